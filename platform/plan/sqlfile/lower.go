@@ -248,6 +248,10 @@ func (l *lowering) scan(r *query.Relation, op *query.Scan) *place {
 		if col.Type.Kind == sqltype.Variant {
 			value, computes = expr.NormalizedVariant(value), true
 		}
+		// Without a key, a retraction finds its row by comparing bytes.
+		if sorted := expr.SortEntries(value); sorted != value && t.Changes && len(t.replaces) == 0 && l.version >= planversion.V2 {
+			value, computes = sorted, true
+		}
 		c.Columns = append(c.Columns, calc.Column{Name: col.Name, Value: value})
 	}
 	for _, f := range s.columns {

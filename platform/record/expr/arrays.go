@@ -114,15 +114,15 @@ func (u *unit) grown(e *Eval, i int32, a []*Vector, at int) {
 	u.out.Items[i] = Constant{Parts: out}
 }
 
-func holds(list []Constant, v *Constant) bool {
-	return slices.ContainsFunc(list, func(c Constant) bool { return c.equal(v) })
+func holds(element *sqltype.Type, list []Constant, v *Constant) bool {
+	return slices.ContainsFunc(list, func(c Constant) bool { return sameValue(element, &c, v) })
 }
 
 // filter keeps some elements, each of them once if so wanted.
 func (u *unit) filter(e *Eval, i int32, from []Constant, keep func(*Constant) bool, once bool) {
 	out := e.parts(len(from))[:0]
 	for n := range from {
-		if keep(&from[n]) && (!once || !holds(out, &from[n])) {
+		if keep(&from[n]) && (!once || !holds(u.node.Type.Elem, out, &from[n])) {
 			out = append(out, from[n])
 		}
 	}

@@ -14,7 +14,7 @@ func collections() []Function {
 	array := func(name, args, doc, example, answer string, least, most int, run kernel) Function {
 		return Function{Name: name, Args: args, Doc: doc, Example: example, Answer: answer, least: least, most: most, bind: bindSameArray, run: run}
 	}
-	sets := func(name, doc, example, answer string, keep func(a, b []Constant, v *Constant) bool, both bool) Function {
+	sets := func(name, doc, example, answer string, keep func(element *sqltype.Type, second []Constant, v *Constant) bool, both bool) Function {
 		return Function{Name: name, Args: "array, array", Doc: doc, Example: example, Answer: answer, least: 2, most: 2, bind: bindArrays,
 			run: byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 				x, y := a[0].Items[i].Parts, a[1].Items[i].Parts
@@ -22,7 +22,7 @@ func collections() []Function {
 				if both {
 					from = slices.Concat(x, y)
 				}
-				u.filter(e, i, from, func(v *Constant) bool { return keep(x, y, v) }, true)
+				u.filter(e, i, from, func(v *Constant) bool { return keep(u.node.Type.Elem, y, v) }, true)
 			})}
 	}
 	return []Function{
@@ -63,7 +63,7 @@ func collections() []Function {
 					return
 				}
 				v := a[1].item(u.args[1].storage, i)
-				u.out.Bools[i] = slices.ContainsFunc(a[0].Items[i].Parts, func(c Constant) bool { return c.equal(&v) })
+				u.out.Bools[i] = slices.ContainsFunc(a[0].Items[i].Parts, func(c Constant) bool { return sameValue(&u.args[1].node.Type, &c, &v) })
 			})},
 		{Name: "ARRAY_POSITION", Args: "array, value", Doc: "Returns the 1-based position of the first occurrence of the value, or 0 if it is not found.", Example: "ARRAY_POSITION(ARRAY['a', 'b'], 'b')", Answer: "2", least: 2, most: 2,
 			bind: func(b *binding) (sqltype.Type, error) {
@@ -72,7 +72,7 @@ func collections() []Function {
 			},
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
 				v := a[1].item(u.args[1].storage, i)
-				u.out.Ints[i] = 1 + int64(slices.IndexFunc(a[0].Items[i].Parts, func(c Constant) bool { return c.equal(&v) }))
+				u.out.Ints[i] = 1 + int64(slices.IndexFunc(a[0].Items[i].Parts, func(c Constant) bool { return sameValue(&u.args[1].node.Type, &c, &v) }))
 			})},
 		{Name: "ARRAY_APPEND", Args: "array, value", Doc: "Appends a value to the array.", Example: "ARRAY_APPEND(ARRAY[1], 2)", Answer: "[1, 2]", least: 2, most: 2, bind: bindGrown,
 			run: everyRow(func(e *Eval, u *unit, i int32, a []*Vector) { u.grown(e, i, a, 0) })},
@@ -85,7 +85,7 @@ func collections() []Function {
 					return
 				}
 				v := a[1].item(u.args[1].storage, i)
-				u.filter(e, i, a[0].Items[i].Parts, func(c *Constant) bool { return !c.equal(&v) }, false)
+				u.filter(e, i, a[0].Items[i].Parts, func(c *Constant) bool { return !sameValue(u.node.Type.Elem, c, &v) }, false)
 			})},
 		{Name: "ARRAY_CONCAT", Args: "array, …", Doc: "Concatenates the arrays.", Example: "ARRAY_CONCAT(ARRAY[1], ARRAY[2])", Answer: "[1, 2]", least: 1, most: -1, bind: bindArrays,
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
@@ -120,9 +120,9 @@ func collections() []Function {
 			}, run: byRow(sorted)},
 		{Name: "ARRAY_MAX", Args: "array", Doc: "Returns the largest element of the array.", Example: "ARRAY_MAX(ARRAY[3, 1])", Answer: "3", least: 1, most: 1, bind: bindExtremeElement, run: byRow(extremeOf(1))},
 		{Name: "ARRAY_MIN", Args: "array", Doc: "Returns the smallest element of the array.", Example: "ARRAY_MIN(ARRAY[3, 1])", Answer: "1", least: 1, most: 1, bind: bindExtremeElement, run: byRow(extremeOf(-1))},
-		sets("ARRAY_UNION", "Returns the distinct elements that are in either array.", "ARRAY_UNION(ARRAY[1, 2], ARRAY[2, 3])", "[1, 2, 3]", func(_, _ []Constant, _ *Constant) bool { return true }, true),
-		sets("ARRAY_EXCEPT", "Returns the distinct elements of the first array that are not in the second.", "ARRAY_EXCEPT(ARRAY[1, 2], ARRAY[2])", "[1]", func(_, y []Constant, v *Constant) bool { return !holds(y, v) }, false),
-		sets("ARRAY_INTERSECT", "Returns the distinct elements that are in both arrays.", "ARRAY_INTERSECT(ARRAY[1, 2], ARRAY[2])", "[2]", func(_, y []Constant, v *Constant) bool { return holds(y, v) }, false),
+		sets("ARRAY_UNION", "Returns the distinct elements that are in either array.", "ARRAY_UNION(ARRAY[1, 2], ARRAY[2, 3])", "[1, 2, 3]", func(*sqltype.Type, []Constant, *Constant) bool { return true }, true),
+		sets("ARRAY_EXCEPT", "Returns the distinct elements of the first array that are not in the second.", "ARRAY_EXCEPT(ARRAY[1, 2], ARRAY[2])", "[1]", func(t *sqltype.Type, y []Constant, v *Constant) bool { return !holds(t, y, v) }, false),
+		sets("ARRAY_INTERSECT", "Returns the distinct elements that are in both arrays.", "ARRAY_INTERSECT(ARRAY[1, 2], ARRAY[2])", "[2]", holds, false),
 		{Name: "ARRAY_JOIN", Args: "array, separator[, null_replacement]", Doc: "Joins the elements into a string. NULL elements are skipped unless a replacement is given.", Example: "ARRAY_JOIN(ARRAY['a', 'b'], '+')", Answer: "a+b", least: 2, most: 3,
 			bind: func(b *binding) (sqltype.Type, error) {
 				err := b.arrays(1)

@@ -93,7 +93,9 @@ func compare(op string) kernel {
 		case inBools:
 			e.each(sel, func(i int32) { u.out.Bools[i] = c.holds(truth(a.Bools[i]) - truth(b.Bools[i])) })
 		case inItems:
-			e.each(sel, func(i int32) { u.out.Bools[i] = c.holds(truth(!a.Items[i].equal(&b.Items[i]))) })
+			e.each(sel, func(i int32) {
+				u.out.Bools[i] = c.holds(truth(!sameValue(&u.args[0].node.Type, &a.Items[i], &b.Items[i])))
+			})
 		}
 	}
 }

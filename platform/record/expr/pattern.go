@@ -8,7 +8,8 @@ import (
 )
 
 // appendPattern writes a time by the letters of Java's DateTimeFormatter, which
-// Flink's DATE_FORMAT takes. An unknown letter is an error. Offsets and zones are supported only if zoned is set.
+// Flink's DATE_FORMAT takes. An unknown letter is an error. If zoned is set, offsets and zones are supported, and
+// letters have their meaning in SimpleDateFormat, which FROM_UNIXTIME uses.
 func appendPattern(dst []byte, t time.Time, pattern string, zoned bool) ([]byte, error) {
 	for pattern != "" {
 		token, rest, ok := nextToken(pattern)
@@ -20,6 +21,12 @@ func appendPattern(dst []byte, t time.Time, pattern string, zoned bool) ([]byte,
 		case token.letter == '[' || token.letter == ']':
 		case zoned && token.isZone():
 			dst = appendZone(dst, t, token)
+		case zoned && token.letter == 'u' && token.count == 1:
+			dst = append(dst, '1'+byte(t.Weekday()+6)%7)
+		case zoned && token.letter == 'a':
+			dst, _ = appendField(dst, t, 'a', 1)
+		case zoned && token.count > 4 && strings.IndexByte("MLE", token.letter) >= 0:
+			dst, _ = appendField(dst, t, token.letter, 4)
 		default:
 			if dst, ok = appendField(dst, t, token.letter, token.count); !ok {
 				return dst, fmt.Errorf("the date pattern contains the unsupported letter %q; use y M d H h K k m s S n A a E e D Q Y w W G, and put literal text "+
@@ -165,19 +172,6 @@ func appendField(dst []byte, t time.Time, c byte, n int) ([]byte, bool) {
 		dst = append(dst, '0')
 	}
 	return append(dst, digits...), n <= 4 || strings.IndexByte("yunA", c) >= 0 && n <= 19
-}
-
-func monthNamed(s string, letters int) (month, length int) {
-	for m := time.January; m <= time.December; m++ {
-		name := m.String()
-		if letters == 3 {
-			name = name[:3]
-		}
-		if strings.HasPrefix(s, name) {
-			return int(m), len(name)
-		}
-	}
-	return 0, 0
 }
 
 // smartDate takes a day up to 31 that its month lacks as the month's last.

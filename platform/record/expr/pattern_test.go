@@ -13,11 +13,12 @@ func FuzzDatePattern(f *testing.F) {
 		at := time.Unix(int64(seconds), 0).In(time.FixedZone("", -210*60))
 		_, _ = appendPattern(nil, at, pattern, true)
 		_, _ = parsePattern(text, pattern)
+		_, _, _ = parseLeniently(text, pattern)
 
 		const full = "EEE yyyy-MM-dd kk:mm:ss XXX"
 		formatted, err := appendPattern(nil, at, full, true)
-		local, zone, rest, ok := parseBeginning(string(formatted), full)
-		if err != nil || !ok || rest != "" || toInstant(zone, local) != at.UnixMicro() {
+		local, zone, ok := parseLeniently(string(formatted), full)
+		if err != nil || !ok || toInstant(zone, local) != at.UnixMicro() {
 			t.Errorf("%s is formatted as %q (%v) and parsed as %d", at, formatted, err, local)
 		}
 	})

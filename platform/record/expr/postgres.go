@@ -228,6 +228,8 @@ func (p *pgBinder) common(a, b sqltype.Type) sqltype.Type {
 		return a
 	case a.Kind.Text() && b.Kind.Text():
 		return text
+	case a.Kind == sqltype.Array && b.Kind == sqltype.Array && a.Elem.Scale != b.Elem.Scale:
+		return sqltype.Type{Kind: sqltype.Array, Elem: new(p.common(*a.Elem, *b.Elem).Null()), Nullable: a.Nullable || b.Nullable}
 	}
 	t, ok := sqltype.Common(a, b)
 	if !ok {

@@ -235,7 +235,7 @@ func (c *pgCall) convertTime(from sqltype.Kind, to sqltype.Type, v int64) (Const
 	case to.Kind == sqltype.Time:
 		return Constant{Int: floorMod(v, microsPerDay)}, nil
 	case to.Kind == sqltype.TimestampLTZ && from != to.Kind:
-		v = pgInstant(c.zone, v)
+		v = toLaterInstant(c.zone, v)
 	}
 	unit := int64(math.Pow10(6 - to.Precision))
 	half := unit / 2

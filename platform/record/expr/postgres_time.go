@@ -57,8 +57,8 @@ func pgTimes() map[string]pgFunction {
 	}
 }
 
-// pgInstant converts a wall-clock time. PostgreSQL reads a time that occurs twice as the later one.
-func pgInstant(zone *time.Location, wall int64) int64 {
+// toLaterInstant converts a wall-clock time. PostgreSQL and SimpleDateFormat read an ambiguous time as the later one.
+func toLaterInstant(zone *time.Location, wall int64) int64 {
 	after := offset(zone, wall+microsPerDay)
 	if offset(zone, wall-after) == after {
 		return wall - after
@@ -124,12 +124,12 @@ func pgShift(c *pgCall, a []Constant) (Constant, error) {
 	switch days := span / microsPerDay * microsPerDay; {
 	case span == 0 && (unit != "" || c.arg(1).Kind == sqltype.Months):
 	case c.arg(1).Kind == sqltype.Months:
-		out = pgInstant(zone, addMonths(toLocal(zone, v), max(-120_000, min(span, 120_000))))
+		out = toLaterInstant(zone, addMonths(toLocal(zone, v), max(-120_000, min(span, 120_000))))
 	case days == 0 && unit == "" && toLocal(zone, v+microsPerDay)-toLocal(zone, v-microsPerDay) != 2*microsPerDay:
 		return Constant{}, errComputedInterval // it may be one day less some hours
 	case days == 0 || unit != "" && !strings.HasPrefix(unit, "DAY") && unit != "WEEK":
 	default:
-		calendar := pgInstant(zone, toLocal(zone, v)+days) + span - days
+		calendar := toLaterInstant(zone, toLocal(zone, v)+days) + span - days
 		if unit == "" && calendar != out {
 			return Constant{}, errComputedInterval
 		}
@@ -230,9 +230,9 @@ func pgTruncate(c *pgCall, a []Constant) (Constant, error) {
 	case micros[unit]+months[unit] == 0:
 		return Constant{}, fmt.Errorf("unit %q is not supported", clipped(a[0].Text))
 	case unit == Week: // which starts on Monday
-		return Constant{Int: pgInstant(zone, floorTo(local-microsPerDay, Week)+microsPerDay)}, nil
+		return Constant{Int: toLaterInstant(zone, floorTo(local-microsPerDay, Week)+microsPerDay)}, nil
 	case months[unit] == 0 && unit != Day: // keeps the UTC offset
 		return Constant{Int: a[1].Int - (local - floorTo(local, unit))}, nil
 	}
-	return Constant{Int: pgInstant(zone, floorTo(local, unit))}, nil
+	return Constant{Int: toLaterInstant(zone, floorTo(local, unit))}, nil
 }

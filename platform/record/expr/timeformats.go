@@ -44,12 +44,12 @@ func timeTexts() []Function {
 			})},
 		{Name: "CONVERT_TZ", Args: "text, from_zone, to_zone", Doc: "Converts a date-time string from one time zone to another. An unknown time zone is treated as UTC.", Example: "CONVERT_TZ('2024-01-01 12:00:00', 'UTC', 'Asia/Tokyo')", Answer: "2024-01-01 21:00:00",
 			least: 3, most: 3, bind: gives(text.Null(), text), run: byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
-				v, _, _, ok := parseBeginning(a[0].Texts[i], usual) // as in Flink, a fraction is ignored
+				v, _, ok := parseLeniently(a[0].Texts[i], usual) // as in Flink, a fraction is ignored
 				if !ok {
 					u.null(e, i)
 					return
 				}
-				u.written(e, i, toLocal(zoneOr(a[2].Texts[i]), toInstant(zoneOr(a[1].Texts[i]), v)), usual)
+				u.written(e, i, toLocal(zoneOr(a[2].Texts[i]), toLaterInstant(zoneOr(a[1].Texts[i]), v)), usual)
 			})},
 	}
 }
@@ -201,9 +201,11 @@ func parsed(usually func(string) (int64, bool), of func(micros int64) int64) ker
 		var v int64
 		var ok bool
 		if len(a) > 1 {
-			var rest string
-			v, _, rest, ok = parseBeginning(a[0].Texts[i], a[1].Texts[i])
-			ok = ok && (rest == "" || u.node.Type.Kind == sqltype.Date)
+			if u.node.Type.Kind == sqltype.Date {
+				v, _, ok = parseLeniently(a[0].Texts[i], a[1].Texts[i])
+			} else {
+				v, ok = parsePattern(a[0].Texts[i], a[1].Texts[i])
+			}
 			v = of(v)
 		} else {
 			v, ok = usually(a[0].Texts[i])
@@ -227,11 +229,11 @@ func unixTime(e *Eval, u *unit, i int32, a []*Vector) {
 		u.null(e, i)
 		return
 	}
-	v, zone, _, ok := parseBeginning(a[0].Texts[i], givenPattern(a, i))
+	v, zone, ok := parseLeniently(a[0].Texts[i], givenPattern(a, i))
 	if zone == nil {
 		zone, _ = u.memory.(*time.Location) // prepared
 	}
-	if u.out.Ints[i] = floorDiv(toInstant(zone, v), microsPerSecond); !ok {
+	if u.out.Ints[i] = floorDiv(toLaterInstant(zone, v), microsPerSecond); !ok {
 		u.out.Ints[i] = math.MinInt64 // as Flink says it
 	}
 }

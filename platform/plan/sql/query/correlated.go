@@ -265,7 +265,8 @@ func (e *each) of(expressions []*expr.Node) []*expr.Node { return renameAll(expr
 // speak of, so that groups of them are of one. Where they compare columns by =, the columns
 // tell that; else rows are joined with the values around.
 func (b *Binder) ofEach(at syntax.Node, in *Relation, conditions []*expr.Node) (*Relation, []*expr.Node) {
-	if !slices.ContainsFunc(conditions, func(c *expr.Node) bool { return !comparesColumn(c) }) && !b.equatesTimes(in, conditions) {
+	notAKey := func(c *expr.Node) bool { return !comparesColumn(c) || b.optimizes() && c.Args[0].Type.Kind.Nested() }
+	if !slices.ContainsFunc(conditions, notAKey) && !b.equatesTimes(in, conditions) {
 		return in, conditions
 	}
 	return b.joinEach(at, in, conditions)

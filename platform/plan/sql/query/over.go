@@ -52,7 +52,11 @@ func (x *selection) over(c *syntax.Call) *expr.Node {
 		o.fn = to
 	}
 	for _, e := range w.Partition {
-		o.partition = append(o.partition, asKey(x.bind(e)))
+		key := asKey(x.bind(e))
+		if key.Type.Kind.Nested() && x.optimizes() { // compared by its JSON, as in GROUP BY
+			key = x.call(e, "JSON_STRING", key)
+		}
+		o.partition = append(o.partition, key)
 		o.window += o.partition[len(o.partition)-1].String() + ","
 	}
 	for _, s := range w.Order {
