@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/format/avro"
+	"github.com/weirstream/weir/platform/record/format/protobuf"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -17,7 +18,7 @@ var (
 	// readingOptions select or decode the records of a source, in addition to formatoptions.ReadFields.
 	readingOptions = []string{
 		"start", "start_offsets", "start_millis", "topic_pattern", "isolation", "snapshot",
-		"format", "message", "header", "key_format", "key_prefix", "value_fields",
+		"format", "message", "header", "key_format", "key_columns", "key_prefix", "value_fields",
 	}
 	// exemptOptions are among formatoptions.ReadFields. The order of fields is compared by column, and a truncate event stops a
 	// job instead of changing its rows.
@@ -63,26 +64,32 @@ func readingChange(from, to *jobgraph.Graph, source string) string {
 		return "option " + names[at]
 	case movesCSVFields(before, after, to.PlanVersion != 0 && !replanned):
 		return "the order of CSV fields"
-	case resolvesDifferently(was, is, "schema", lineage.OutputSchema(before, 0).Names()), resolvesDifferently(was, is, "key_schema", nil):
-		return "a default, alias or enum in the Avro schema"
+	}
+	now := lineage.OutputSchema(after, 0)
+	columns := slices.DeleteFunc(lineage.OutputSchema(before, 0).Names(), func(name string) bool { return now.Index(name) < 0 })
+	for _, prefix := range []string{"", "key_"} {
+		if decodesDifferently(was, is, prefix, columns) {
+			return "option " + prefix + "schema"
+		}
 	}
 	return ""
 }
 
-// resolvesDifferently reports whether an Avro reader schema produces other values for the columns of a source.
-func resolvesDifferently(was, is lineage.Connector, option string, columns []string) bool {
-	var schemas [2]*avro.Type
-	for i, c := range []lineage.Connector{was, is} {
-		text, _ := c.Options[option].(string)
-		var err error
-		if schemas[i], err = avro.Parse(text); err != nil {
-			return false
-		}
-	}
-	if format, _ := is.Options["format"].(string); formats.TellsChanges(format) { // the columns are nested in an envelope
+// decodesDifferently reports whether a changed schema of values or keys produces other values for the columns of a source.
+func decodesDifferently(was, is lineage.Connector, prefix string, columns []string) bool {
+	before, _ := was.Options[prefix+"schema"].(string)
+	after, _ := is.Options[prefix+"schema"].(string)
+	format, _ := is.Options[prefix+"format"].(string)
+	message, _ := is.Options["message"].(string)
+	switch {
+	case before == after:
+		return false
+	case strings.HasPrefix(format, "protobuf"):
+		return protobuf.DecodesDifferently(before, after, message, columns)
+	case prefix != "" || formats.TellsChanges(format): // the fields have other names, or are nested in an envelope
 		columns = nil
 	}
-	return avro.ResolvesDifferently(schemas[0], schemas[1], columns)
+	return avro.DecodesDifferently(before, after, columns, formats.IsFramed(format) || is.Options["path"] != nil)
 }
 
 // optionValue identifies the effective value of an option.

@@ -20,3 +20,20 @@ CREATE MATERIALIZED VIEW v AS SELECT x, e, SUM(r.y) AS n FROM a GROUP BY x, e;`,
 		{":7}", `:7},{"name":"added","type":"int","default":8}`, ""},
 	})
 }
+
+func TestEditsOfASchemaWithoutARegistry(t *testing.T) {
+	const stale = "~view v"
+	script := func(format, schema string) string {
+		return `SET 'pipeline.name' = 'p'; CREATE TABLE a (x BIGINT, e STRING) WITH ('connector' = 'topic', 'topic' = 'a', 'format' = '` + format +
+			`', 'schema' = '` + schema + `'); CREATE MATERIALIZED VIEW v AS SELECT e, SUM(x) AS n FROM a GROUP BY e;`
+	}
+	const x, y = `{"name":"x","type":"int"},`, `{"name":"y","type":"int"},`
+	checkEdits(t, script("avro", `{"type":"record","name":"R","fields":[`+x+y+`{"name":"e","type":{"type":"enum","name":"E","symbols":["A","B"]}}]}`), []revision{
+		{x + y, y + x, stale}, {`"A","B"`, `"B","A"`, stale}, {y, "", stale},
+		{`"B"`, `"B","C"`, ""}, {`"int"`, `"long"`, ""}, {"}}]", `}},{"name":"z","type":"int"}]`, ""},
+	})
+	checkEdits(t, script("protobuf", `syntax = "proto3"; enum E { OLD = 0; } message M { int32 x = 1; E e = 2; int32 y = 3; }`), []revision{
+		{"x = 1", "x = 4", stale}, {"OLD", "NEW", stale}, {"int32 x", "sint32 x", stale}, {"int32 x", "optional int32 x", stale},
+		{"y = 3", "z = 4", ""}, {"int32", "int64", ""}, {"OLD = 0;", "OLD = 0; NEW = 1;", ""}, {"message M", "message N", ""},
+	})
+}

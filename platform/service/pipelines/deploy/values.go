@@ -95,6 +95,9 @@ func compared(out []string, at string, was, is any) []string {
 	if old == now {
 		return out
 	}
+	if cut(old) == cut(now) {
+		return append(out, at+" changed")
+	}
 	return append(out, fmt.Sprintf("%s changed from %s to %s", at, cut(old), cut(now)))
 }
 
