@@ -39,6 +39,11 @@ func (c Connector) Location() string {
 				value = path.Clean(text)
 			}
 		}
+		if in, _ := c.Options["schema_name"].(string); name == "table" && in != "" && in != "public" {
+			if table, _ := value.(string); !strings.Contains(table, ".") {
+				value = in + "." + table
+			}
+		}
 		if name == "topic" && c.HasSeveralTopics() { // the positions name their topics, so they stay valid if the list changes
 			value = nil
 		}
