@@ -80,11 +80,12 @@ func TestImplicitCastsKeepValues(t *testing.T) {
 	}
 }
 
-func TestImplicitCastsThatChangeValuesCauseAWarning(t *testing.T) {
+func TestInexactExpressionsCauseAWarning(t *testing.T) {
 	const script = `SET 'pipeline.plan-version' = '%d';
 		CREATE TABLE t (a DECIMAL(38, 18), b DECIMAL(38, 2), s STRING) WITH ('connector' = 'topic', 'topic' = 't', 'format' = 'json'); SELECT %s FROM t`
 	for query, warnings := range map[string][2]int{
 		"a = b": {1, 0}, "ARRAY_CONTAINS(ARRAY['US'], s)": {1, 0}, "COALESCE(a, b)": {1, 1}, "a FROM t EXCEPT SELECT b": {1, 1},
+		"REGEXP(s, '(')": {1, 1}, "REGEXP(s, '(?=a)')": {}, "JSON_EXISTS(s, '$[?(@.id == 9007199254740993)]')": {1, 1},
 		"COALESCE(a, 0)": {}, "ARRAY_CONTAINS(ARRAY[s], 'US')": {},
 	} {
 		for i, want := range warnings {

@@ -226,7 +226,7 @@ func (r *reader) query(q *syntax.Query) (*query.Relation, *syntax.Error) { retur
 func (r *reader) binder() *query.Binder {
 	return &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Models: r.models, Options: query.Options{
 		Zone: r.options.zone, Once: r.options.once, Span: span, PlanVersion: r.options.version,
-		Optimize: r.optimizer().OptimizeClause, Warn: r.warnOnce, WarnAboutCast: r.warnWithNote, Emit: r.options.windowEmit(), Sharing: r.sharing,
+		Optimize: r.optimizer().OptimizeClause, Warn: r.warnOnce, WarnAboutValue: r.warnWithNote, Emit: r.options.windowEmit(), Sharing: r.sharing,
 	}}
 }
 

@@ -13,7 +13,7 @@ type Coercion struct {
 	Zone string // the session time zone
 	// Lossless avoids implicit casts that change a value. It is not set in plan version 1, whose plans must not change.
 	Lossless bool
-	// Warn, if set, is called for each implicit cast that can change a value.
+	// Warn, if set, is called for each implicit cast that can change a value, and for patterns that cannot work as written.
 	Warn func(message, hint string)
 }
 

@@ -1,31 +1,28 @@
 package expr
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 
 	"github.com/weirstream/weir/platform/record/javaregexp"
 )
 
-// finder is a regular expression: of package regexp, or one in which Java can say more.
-type finder interface {
-	NumSubexp() int
-	MatchString(s string) bool
-	FindStringSubmatchIndex(s string) []int
-}
-
-// compiled is a regular expression that is compiled once as long as it stays the same.
+// compiled is the most recent pattern of a call. It uses package regexp, which runs in linear time, wherever that has the
+// same matches as Java.
 type compiled struct {
 	set    bool
 	text   string
-	re     finder // nil: the text is none
-	every  *retried
-	sought *sought
-	late   error // why an answer was given up
+	linear *regexp.Regexp     // nil if the pattern requires backtracking
+	java   *javaregexp.Regexp // nil if the pattern is not in Java's syntax
+	// matchesEmpty is set if a match can be empty. Only Java finds such a match directly after another one.
+	matchesEmpty bool
+	sought       *sought
+	late         error // why the last search was abandoned
 }
 
-// pattern compiles a regular expression.
-func (u *unit) pattern(s string, translate func(string) string) finder {
+// pattern compiles a pattern as compiled.of does, and caches it in the unit.
+func (u *unit) pattern(s string, translate func(string) string) *compiled {
 	known, _ := u.memory.(*compiled)
 	if known == nil {
 		known = new(compiled)
@@ -34,88 +31,112 @@ func (u *unit) pattern(s string, translate func(string) string) finder {
 	return known.of(s, translate)
 }
 
-// of gives the regular expression of a pattern; nil: it is none.
-func (c *compiled) of(s string, translate func(string) string) finder {
-	if c.set && c.text == s {
-		return c.re
+// of compiles a pattern, and returns nil if it is invalid. translate converts the pattern to the syntax of package regexp, or
+// is nil for a regular expression in Java's syntax.
+func (c *compiled) of(s string, translate func(string) string) *compiled {
+	if !c.set || c.text != s {
+		_ = c.compile(strings.Clone(s), translate) // as in Flink, an invalid pattern is not an error
 	}
-	*c = compiled{set: true, text: strings.Clone(s)}
-	expression := translate(s)
-	if re, err := regexp.Compile(expression); err == nil && (expression != s || !readsOtherwise(expression)) {
-		c.re = re
-		if re.MatchString("") { // after a match, Java finds an empty one that begins where it ends
-			c.every = c.retry(expression)
-		}
-		return c.re
-	}
-	if c.every = c.retry(expression); c.every != nil {
-		c.re = c.every
-	}
-	return c.re
-}
-
-// readsOtherwise tells whether Java reads a set of characters otherwise: with another set in it, or what two have in common.
-func readsOtherwise(expression string) bool {
-	_, set, ok := strings.Cut(expression, "[")
-	for ok {
-		if set = strings.TrimPrefix(strings.TrimPrefix(set, "^"), "]"); strings.HasPrefix(set, `\`) && len(set) > 1 {
-			set = set[2:]
-		}
-		end := strings.IndexAny(set, "[]&")
-		if end < 0 {
-			return false
-		}
-		if set[end] == '[' && (end == 0 || set[end-1] != '\\') || strings.HasPrefix(set[end:], "&&") {
-			return true
-		}
-		if set[end] == '&' {
-			set = set[end+1:]
-			continue
-		}
-		_, set, ok = strings.Cut(set[end:], "[")
-	}
-	return false
-}
-
-func (c *compiled) retry(expression string) *retried {
-	re, err := javaregexp.Compile(expression)
-	if err != nil {
+	if c.linear == nil && c.java == nil {
 		return nil
 	}
-	return &retried{re: re, of: c}
+	return c
 }
 
-// find is where the pattern that pattern gave last matches a text first, as regexp says it.
-func (u *unit) find(s string) []int {
-	known, _ := u.memory.(*compiled)
-	re, ok := known.re.(*regexp.Regexp)
-	if !ok {
-		return known.re.FindStringSubmatchIndex(s)
+func (c *compiled) compile(s string, translate func(string) string) (err error) {
+	*c = compiled{set: true, text: s}
+	if translate != nil {
+		if c.linear, err = regexp.Compile(translate(s)); err != nil {
+			c.java, err = javaregexp.Compile(translate(s))
+		}
+		return err
 	}
-	if known.sought == nil {
-		known.sought = seek(known.text, re)
+	translatable := true
+	if c.java, err = javaregexp.Compile(s); err == nil {
+		s, translatable = c.java.Translate()
+		c.matchesEmpty = c.java.MatchesEmpty()
 	}
-	return known.sought.find(s)
+	if linear, unsupported := regexp.Compile(s); unsupported == nil && translatable {
+		c.linear, err = linear, nil
+	}
+	return err
 }
 
-// findAll is where the pattern that pattern gave last matches.
-func (u *unit) findAll(s string) [][]int {
-	known, _ := u.memory.(*compiled)
-	var all [][]int
-	if known.every != nil {
-		all = known.every.all(s)
+// warnIfInvalid warns about a constant regular expression that cannot match any row.
+func (c Coercion) warnIfInvalid(function string, pattern *Node) {
+	if c.Warn == nil || pattern.Op != OpConstant {
+		return
+	}
+	if err := new(compiled).compile(pattern.Value.Text, nil); err != nil {
+		c.Warn(fmt.Sprintf("%s returns NULL or FALSE for every row, because its regular expression is invalid or not supported: %v", function, err), "correct the regular expression")
+	}
+}
+
+func (c *compiled) groups() int {
+	if c.linear != nil {
+		return c.linear.NumSubexp()
+	}
+	return c.java.NumSubexp()
+}
+
+func (c *compiled) backtracks(s string) bool {
+	return c.linear == nil || c.java != nil && c.java.RequiresBacktracking(s)
+}
+
+func (c *compiled) matches(s string) bool {
+	if c.backtracks(s) {
+		return c.backtrack(s, 0) != nil
+	}
+	return c.linear.MatchString(s)
+}
+
+// find returns the start and end of the first match and of each of its groups, or nil.
+func (c *compiled) find(s string) []int {
+	if c.backtracks(s) {
+		return c.backtrack(s, 0)
+	}
+	if c.sought == nil {
+		c.sought = seek(c.linear.String(), c.linear)
+	}
+	return c.sought.find(s)
+}
+
+func (c *compiled) findAll(s string) (all [][]int) {
+	if c.matchesEmpty || c.backtracks(s) {
+		all = c.backtrackAll(s)
 	} else {
-		re, _ := known.re.(*regexp.Regexp)
-		all = re.FindAllStringSubmatchIndex(s, maxMatches+1)
+		all = c.linear.FindAllStringSubmatchIndex(s, maxMatches+1)
 	}
 	if len(all) > maxMatches {
-		known.late = errMatches
+		c.late = errMatches
 		return nil
 	}
 	return all
 }
 
-// byPattern is byRow for kernels with a pattern, which may take too long for a text.
+func (c *compiled) backtrack(s string, from int) []int {
+	found, err := c.java.Find(s, from)
+	if err != nil {
+		c.late = err
+	}
+	return found
+}
+
+func (c *compiled) backtrackAll(s string) (all [][]int) {
+	for at := 0; at <= len(s) && len(all) <= maxMatches; {
+		found := c.backtrack(s, at)
+		if found == nil {
+			break
+		}
+		all = append(all, found)
+		if at = found[1]; at == found[0] {
+			at++
+		}
+	}
+	return all
+}
+
+// byPattern is like byRow, but fails the rows whose search exceeds a limit.
 func byPattern(f rowKernel) kernel {
 	return byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 		f(e, u, i, a)
@@ -125,38 +146,4 @@ func byPattern(f rowKernel) kernel {
 			known.late = nil
 		}
 	})
-}
-
-// retried is an expression that tries one way after the other.
-type retried struct {
-	re *javaregexp.Regexp
-	of *compiled
-}
-
-func (r *retried) NumSubexp() int            { return r.re.NumSubexp() }
-func (r *retried) MatchString(s string) bool { return r.from(s, 0) != nil }
-
-func (r *retried) FindStringSubmatchIndex(s string) []int { return r.from(s, 0) }
-
-func (r *retried) from(s string, at int) []int {
-	found, err := r.re.Find(s, at)
-	if err != nil {
-		r.of.late = err
-	}
-	return found
-}
-
-func (r *retried) all(s string) [][]int {
-	var out [][]int
-	for at := 0; at <= len(s) && len(out) <= maxMatches; {
-		found := r.from(s, at)
-		if found == nil {
-			break
-		}
-		out = append(out, found)
-		if at = found[1]; at == found[0] {
-			at++ // on to the next character
-		}
-	}
-	return out
 }

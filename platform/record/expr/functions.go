@@ -65,6 +65,12 @@ func (c Coercion) Call(name string, args ...*Node) (*Node, error) {
 	if b.used {
 		n.Zone = c.Zone
 	}
+	switch {
+	case strings.HasPrefix(n.Name, "REGEXP"):
+		c.warnIfInvalid(n.Name, n.Args[1])
+	case n.Name == "JSON_VALUE", n.Name == "JSON_QUERY", n.Name == "JSON_EXISTS":
+		c.warnIfInexact(n.Args[1])
+	}
 	if c.Lossless && !t.Nullable {
 		n.Type.Nullable = returnsUndeclaredNull(n)
 	}

@@ -3,6 +3,7 @@ package expr
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/theory/jsonpath"
@@ -35,6 +36,11 @@ func parsePath(s string) (*path, error) {
 	}
 	full, err := jsonpath.Parse(s)
 	if err != nil {
+		if quoted, invalid := jsonpath.Parse(quoteNames(s)); invalid == nil {
+			full, err = quoted, nil
+		}
+	}
+	if err != nil {
 		return nil, fmt.Errorf("invalid JSON path %q (expected a path such as '$.a.b[0]'): %w", clipped(s), err)
 	}
 	segments := full.Query().Segments()
@@ -47,6 +53,33 @@ func parsePath(s string) (*path, error) {
 		p.steps, segments = append(p.steps, at), segments[1:]
 	}
 	return p, nil
+}
+
+var (
+	// nameOrBrackets matches a name after one or two dots, or a selector in brackets.
+	nameOrBrackets = regexp.MustCompile(`\.\.?[^.\[\]()*'"\\\s]+|\[(?:'[^']*'|"[^"]*"|[^\]])*\]`)
+	// longInteger matches a comparison with an integer that a float64 may not represent exactly.
+	longInteger = regexp.MustCompile(`[=<>]\s*-?\d{16}|\d{16}\s*[=<>!]`)
+)
+
+// quoteNames puts the names of a path in brackets. Flink accepts names such as user-agent and @timestamp without them.
+func quoteNames(path string) string {
+	return nameOrBrackets.ReplaceAllStringFunc(path, func(s string) string {
+		switch {
+		case s[0] == '[':
+			return s
+		case s[1] == '.':
+			return "..['" + s[2:] + "']"
+		}
+		return "['" + s[1:] + "']"
+	})
+}
+
+// warnIfInexact warns about a constant path whose filter cannot distinguish neighboring integers.
+func (c Coercion) warnIfInexact(path *Node) {
+	if c.Warn != nil && path.Op == OpConstant && longInteger.MatchString(path.Value.Text) {
+		c.Warn("a JSON path filter compares numbers as DOUBLE, so it can confuse integers with 16 or more digits", "extract the value, and compare it in SQL")
+	}
 }
 
 func definiteStep(s *spec.Segment) (step, bool) {
@@ -82,7 +115,7 @@ func (p *path) find(doc string) (string, bool) {
 		for _, v := range found {
 			next = appendFound(next, segment, v, func() any {
 				if root == nil {
-					root = decoded(at)
+					root = decoded(doc)
 				}
 				return root
 			})
@@ -119,7 +152,11 @@ func appendFound(out []string, s *spec.Segment, v string, root func() any) []str
 				out = append(out, parts[i])
 			}
 		case *spec.FilterSelector:
-			for _, part := range parts {
+			candidates := parts
+			if v[0] == '{' && !s.IsDescendant() { // as in Flink, the filter tests the object rather than its members
+				candidates = []string{v}
+			}
+			for _, part := range candidates {
 				if at.Eval(decoded(part), root()) {
 					out = append(out, part)
 				}

@@ -99,7 +99,7 @@ func mapOfText(e *Eval, u *unit, i int32, a []*Vector) {
 		known = new([2]compiled)
 		u.memory = known
 	}
-	between, equals := known[0].of(patterns[0], asIs), known[1].of(patterns[1], asIs)
+	between, equals := known[0].of(patterns[0], nil), known[1].of(patterns[1], nil)
 	if between == nil || equals == nil {
 		e.fail(i, "STR_TO_MAP: %q or %q is not a valid regular expression", clipped(patterns[0]), clipped(patterns[1]))
 		u.null(e, i)
@@ -108,19 +108,25 @@ func mapOfText(e *Eval, u *unit, i int32, a []*Vector) {
 	var out []Constant
 	for _, entry := range splitBy(between, a[0].Texts[i]) {
 		key, value := entry, Constant{Null: true}
-		if at := equals.FindStringSubmatchIndex(entry); at != nil {
+		if at := equals.find(entry); at != nil {
 			key, value = entry[:at[0]], Constant{Text: entry[at[1]:]}
 		}
 		out = setEntry(out, Constant{Text: key}, value)
+	}
+	for _, re := range []*compiled{between, equals} {
+		if re.late != nil {
+			e.fail(i, "%v", re.late)
+			re.late = nil
+		}
 	}
 	u.out.Items[i] = Constant{Parts: out}
 }
 
 // splitBy gives what stands between the matches of an expression.
-func splitBy(re finder, s string) []string {
+func splitBy(re *compiled, s string) []string {
 	var out []string
 	for s != "" {
-		at := re.FindStringSubmatchIndex(s)
+		at := re.find(s)
 		if at == nil {
 			return append(out, s)
 		}

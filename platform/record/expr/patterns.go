@@ -22,19 +22,19 @@ func patterns() []Function {
 		{Name: "REGEXP_REPLACE", Args: "text, pattern, replacement", Doc: "Replaces every match of the regular expression.", Example: "REGEXP_REPLACE('a1b22', '[0-9]+', '#')", Answer: "a#b#",
 			least: 3, most: 3, bind: gives(text, text), run: byPattern(replacePattern)},
 		{Name: "REGEXP_COUNT", Args: "text, pattern", Doc: "Returns the number of matches of the regular expression.", Example: "REGEXP_COUNT('a1b22', '[0-9]+')", Answer: "2", least: 2, most: 2, bind: optional(integer),
-			run: matching(func(_ *Eval, u *unit, i int32, re finder, s string) {
-				u.out.Ints[i] = int64(len(u.findAll(s)))
+			run: matching(func(_ *Eval, u *unit, i int32, re *compiled, s string) {
+				u.out.Ints[i] = int64(len(re.findAll(s)))
 			})},
 		{Name: "REGEXP_INSTR", Args: "text, pattern", Doc: "Returns the 1-based position of the first match of the regular expression, or 0 if there is no match.", Example: "REGEXP_INSTR('ab12', '[0-9]')", Answer: "3", least: 2, most: 2, bind: optional(integer),
-			run: matching(func(_ *Eval, u *unit, i int32, re finder, s string) {
+			run: matching(func(_ *Eval, u *unit, i int32, re *compiled, s string) {
 				u.out.Ints[i] = 0
-				if at := re.FindStringSubmatchIndex(s); at != nil {
+				if at := re.find(s); at != nil {
 					u.out.Ints[i] = int64(runes(s[:at[0]])) + beyond(s[:at[0]]) + 1
 				}
 			})},
 		{Name: "REGEXP_SUBSTR", Args: "text, pattern", Doc: "Returns the first match of the regular expression, or NULL if there is no match.", Example: "REGEXP_SUBSTR('ab12', '[0-9]+')", Answer: "12", least: 2, most: 2, bind: optional(text),
-			run: matching(func(e *Eval, u *unit, i int32, re finder, s string) {
-				at := re.FindStringSubmatchIndex(s)
+			run: matching(func(e *Eval, u *unit, i int32, re *compiled, s string) {
+				at := re.find(s)
 				if at == nil {
 					u.null(e, i)
 					return
@@ -50,15 +50,15 @@ func patterns() []Function {
 					escape = a[2].Texts[i]
 				}
 				re := u.pattern(a[1].Texts[i], func(p string) string { return similar(p, escape) })
-				u.out.Bools[i] = re != nil && re.MatchString(a[0].Texts[i])
+				u.out.Bools[i] = re != nil && re.matches(a[0].Texts[i])
 			})},
 	}
 }
 
 // matching is a kernel of a text and a regular expression; one that is none gives NULL.
-func matching(f func(e *Eval, u *unit, i int32, re finder, s string)) kernel {
+func matching(f func(e *Eval, u *unit, i int32, re *compiled, s string)) kernel {
 	return byPattern(func(e *Eval, u *unit, i int32, a []*Vector) {
-		if re := u.pattern(a[1].Texts[i], asIs); re != nil {
+		if re := u.pattern(a[1].Texts[i], nil); re != nil {
 			f(e, u, i, re, a[0].Texts[i])
 			return
 		}
@@ -67,24 +67,24 @@ func matching(f func(e *Eval, u *unit, i int32, re finder, s string)) kernel {
 }
 
 func extractAll(e *Eval, u *unit, i int32, a []*Vector) {
-	re, group := u.pattern(a[1].Texts[i], asIs), int64(1)
+	re, group := u.pattern(a[1].Texts[i], nil), int64(1)
 	if len(a) == 3 {
 		group = a[2].Ints[i]
 	}
-	if re == nil || group < 0 || group > int64(re.NumSubexp()) {
+	if re == nil || group < 0 || group > int64(re.groups()) {
 		u.null(e, i)
 		return
 	}
-	var all []string
 	s := a[0].Texts[i]
-	for _, at := range u.findAll(s) {
-		part := ""
+	found := re.findAll(s)
+	parts := e.parts(len(found))
+	for n, at := range found {
+		parts[n] = Constant{Null: true}
 		if from := at[2*group]; from >= 0 {
-			part = s[from:at[2*group+1]]
+			parts[n] = Constant{Text: s[from:at[2*group+1]]}
 		}
-		all = append(all, part)
 	}
-	u.out.Items[i] = e.texts(all)
+	u.out.Items[i] = Constant{Parts: parts}
 }
 
 // classNames are those of sets of characters, as in [[:ALPHA:]].
@@ -119,11 +119,9 @@ func similar(p, escape string) string {
 	return b.String()
 }
 
-func asIs(s string) string { return s }
-
 func matches(_ *Eval, u *unit, i int32, a []*Vector) {
-	re := u.pattern(a[1].Texts[i], asIs)
-	u.out.Bools[i] = re != nil && a[1].Texts[i] != "" && re.MatchString(a[0].Texts[i])
+	re := u.pattern(a[1].Texts[i], nil)
+	u.out.Bools[i] = re != nil && a[1].Texts[i] != "" && re.matches(a[0].Texts[i])
 }
 
 func extract(e *Eval, u *unit, i int32, a []*Vector) {
@@ -131,9 +129,9 @@ func extract(e *Eval, u *unit, i int32, a []*Vector) {
 	if len(a) == 3 {
 		group = int(max(-1, min(1000, a[2].Ints[i])))
 	}
-	if re := u.pattern(a[1].Texts[i], asIs); re != nil && group >= 0 && group <= re.NumSubexp() {
+	if re := u.pattern(a[1].Texts[i], nil); re != nil && group >= 0 && group <= re.groups() {
 		s := a[0].Texts[i]
-		if at := u.find(s); at != nil && at[2*group] >= 0 {
+		if at := re.find(s); at != nil && at[2*group] >= 0 {
 			u.out.Texts[i] = s[at[2*group]:at[2*group+1]]
 			return
 		}
@@ -142,13 +140,13 @@ func extract(e *Eval, u *unit, i int32, a []*Vector) {
 }
 
 func replacePattern(e *Eval, u *unit, i int32, a []*Vector) {
-	re := u.pattern(a[1].Texts[i], asIs)
+	re := u.pattern(a[1].Texts[i], nil)
 	if re == nil {
 		u.null(e, i)
 		return
 	}
 	s, start, done := a[0].Texts[i], len(e.bytes), 0
-	for _, at := range u.findAll(s) {
+	for _, at := range re.findAll(s) {
 		e.spend(len(a[2].Texts[i]))
 		e.bytes = append(append(e.bytes, s[done:at[0]]...), a[2].Texts[i]...)
 		done = at[1]
@@ -219,7 +217,7 @@ func like(e *Eval, u *unit, i int32, a []*Vector) {
 		}
 	}
 	re := u.pattern(a[1].Texts[i], func(p string) string { return likePattern(p, escape, given) })
-	u.out.Bools[i] = re != nil && re.MatchString(a[0].Texts[i])
+	u.out.Bools[i] = re != nil && re.matches(a[0].Texts[i])
 }
 
 // escapes tells whether an escape character stands only before what it can take the meaning of.

@@ -130,6 +130,9 @@ func formatTime(e *Eval, u *unit, i int32, a []*Vector) {
 		return
 	}
 	v, ok := parseTimestamp(a[0].Texts[i])
+	if !ok { // as in Flink, a suffix such as an offset is ignored
+		v, _, ok = parseLeniently(a[0].Texts[i], usual)
+	}
 	if _, date := parseDate(a[0].Texts[i]); !ok || date && len(a[0].Texts[i]) <= len("2006-01-02") {
 		u.null(e, i)
 		return

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+	"unicode/utf16"
 	"unicode/utf8"
 )
 
@@ -25,7 +26,7 @@ var named = map[string]class{
 	"Lower": between('a', 'z'), "Upper": between('A', 'Z'), "ASCII": between(0, 0x7f), "Alpha": letter, "Digit": digit, "Alnum": either(letter, digit),
 	"Punct": punct, "Graph": between('!', '~'), "Print": between(' ', '~'), "Blank": either(between(' ', ' '), between('\t', '\t')), "Cntrl": either(between(0, 0x1f), between(0x7f, 0x7f)),
 	"XDigit": either(digit, between('a', 'f'), between('A', 'F')), "Space": space,
-	"IsAlphabetic": unicode.IsLetter, "IsLetter": unicode.IsLetter, "IsDigit": unicode.IsDigit, "IsUppercase": unicode.IsUpper, "IsLowercase": unicode.IsLower,
+	"IsAlphabetic": alphabetic, "IsLetter": unicode.IsLetter, "IsDigit": unicode.IsDigit, "IsUppercase": unicode.IsUpper, "IsLowercase": unicode.IsLower,
 	"IsPunctuation": unicode.IsPunct, "IsWhite_Space": unicode.IsSpace,
 	"javaLowerCase": unicode.IsLower, "javaUpperCase": unicode.IsUpper, "javaWhitespace": unicode.IsSpace, "javaLetter": unicode.IsLetter, "javaDigit": unicode.IsDigit,
 }
@@ -45,38 +46,44 @@ func either(of ...class) class {
 
 func not(c class) class { return func(r rune) bool { return !c(r) } }
 
+// noRune is the character that escaped returns for a class.
+const noRune = -1
+
 // escaped reads what stands behind a backslash and is a character, or a class of them.
 func (p *parser) escaped() (of class, r rune, err error) {
 	if p.rest == "" {
 		return nil, 0, errors.New("trailing backslash")
 	}
-	switch r = p.next(); r {
+	r = p.next()
+	p.translation.space = p.translation.space || r == 's' || r == 'S'
+	p.translation.impossible = p.translation.impossible || r == 'v'
+	switch r {
 	case 'd':
-		return digit, unicode.MaxRune, nil
+		return p.predefined("d", digit), noRune, nil
 	case 'D':
-		return not(digit), unicode.MaxRune, nil
+		return not(p.predefined("d", digit)), noRune, nil
 	case 'w':
-		return wordy, unicode.MaxRune, nil
+		return p.predefined("w", wordy), noRune, nil
 	case 'W':
-		return not(wordy), unicode.MaxRune, nil
+		return not(p.predefined("w", wordy)), noRune, nil
 	case 's':
-		return space, unicode.MaxRune, nil
+		return p.predefined("s", space), noRune, nil
 	case 'S':
-		return not(space), unicode.MaxRune, nil
+		return not(p.predefined("s", space)), noRune, nil
 	case 'h':
-		return blank, unicode.MaxRune, nil
+		return blank, noRune, nil
 	case 'H':
-		return not(blank), unicode.MaxRune, nil
+		return not(blank), noRune, nil
 	case 'v':
-		return either(between('\n', '\r'), endsLine), unicode.MaxRune, nil
+		return either(between('\n', '\r'), endsLine), noRune, nil
 	case 'V':
-		return not(either(between('\n', '\r'), endsLine)), unicode.MaxRune, nil
+		return not(either(between('\n', '\r'), endsLine)), noRune, nil
 	case 'p', 'P':
 		of, err = p.property()
 		if err == nil && r == 'P' {
 			of = not(of)
 		}
-		return of, unicode.MaxRune, err
+		return of, noRune, err
 	case 't', 'n', 'r', 'f', 'a', 'e':
 		r = map[rune]rune{'t': '\t', 'n': '\n', 'r': '\r', 'f': '\f', 'a': 7, 'e': 27}[r]
 	case 'x':
@@ -88,7 +95,7 @@ func (p *parser) escaped() (of class, r rune, err error) {
 			r, err = p.number(2, 16)
 		}
 	case 'u':
-		r, err = p.number(4, 16)
+		r, err = p.utf16()
 	case '0':
 		n := 0
 		for n < 3 && n < len(p.rest) && p.rest[n] >= '0' && p.rest[n] <= '7' {
@@ -103,6 +110,19 @@ func (p *parser) escaped() (of class, r rune, err error) {
 		}
 	}
 	return p.only(r), r, err
+}
+
+// utf16 reads the digits after \u, and the second half of a surrogate pair.
+func (p *parser) utf16() (rune, error) {
+	first, err := p.number(4, 16)
+	if rest := p.rest; err == nil && p.eat(`\u`) {
+		second, _ := p.number(4, 16) // an invalid code is reported when it is read again
+		if r := utf16.DecodeRune(first, second); r != unicode.ReplacementChar {
+			return r, nil
+		}
+		p.rest = rest
+	}
+	return first, err
 }
 
 func (p *parser) number(digits, base int) (rune, error) {
@@ -129,13 +149,11 @@ func (p *parser) property() (class, error) {
 		name = string(p.next())
 	}
 	if c := named[name]; c != nil {
-		return c, nil
+		p.translation.impossible = true
+		return p.folded(p.predefined(name, c)), nil
 	}
-	plain := strings.TrimPrefix(strings.TrimPrefix(name, "Is"), "In")
-	for _, tables := range []map[string]*unicode.RangeTable{unicode.Categories, unicode.Scripts} {
-		if t := tables[plain]; t != nil {
-			return func(r rune) bool { return unicode.Is(t, r) }, nil
-		}
+	if c := properties()[propertyKey(name)]; c != nil {
+		return p.folded(c), nil
 	}
 	return nil, fmt.Errorf("unknown character class %q", name)
 }
@@ -152,10 +170,15 @@ func (p *parser) set() (class, error) {
 		if p.rest == "" {
 			return nil, errors.New("missing closing bracket")
 		}
+		if p.eat(`\Q`) {
+			p.quote()
+			continue
+		}
 		if !first && p.eat("]") {
 			break
 		}
 		if p.eat("&&") {
+			p.translation.impossible = true
 			if len(parts) > 0 {
 				both, parts = append(both, either(parts...)), nil
 			}
@@ -188,10 +211,11 @@ func (p *parser) member() (class, error) {
 	of := p.only(from)
 	switch from {
 	case '[':
+		p.translation.impossible = true
 		return p.set()
 	case '\\':
 		var err error
-		if of, from, err = p.escaped(); err != nil || from == unicode.MaxRune {
+		if of, from, err = p.escaped(); err != nil || from == noRune {
 			return of, err
 		}
 	}
@@ -206,17 +230,13 @@ func (p *parser) member() (class, error) {
 			return nil, err
 		}
 	}
-	if to < from || to == unicode.MaxRune {
+	if to < from {
 		return nil, fmt.Errorf("invalid character range %c-%c", from, to)
 	}
-	span := between(from, to)
-	if p.flags.fold {
-		return func(r rune) bool {
-			return span(r) || r < utf8.RuneSelf && unicode.IsLetter(r) && span(r^0x20)
-		}, nil
-	}
-	return span, nil
+	return p.folded(between(from, to)), nil
 }
 
 // joins tells whether a character is part of a word, of which \b is the edge.
-func joins(r rune) bool { return r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r) }
+func joins(r rune) bool {
+	return r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r) || unicode.Is(unicode.Mn, r) && !unicode.Is(unicode.Variation_Selector, r)
+}

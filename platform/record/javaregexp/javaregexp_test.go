@@ -149,11 +149,12 @@ func FuzzCompile(f *testing.F) {
 		if err != nil {
 			return
 		}
+		translated, _ := re.Translate()
 		got, err := re.Find(s, 0)
 		if strings.Trim(expression, "abc.|()*+?") != "" || strings.Trim(s, "abcdef") != "" || err != nil {
 			return
 		}
-		if same, err := regexp.Compile(expression); err == nil {
+		if same, err := regexp.Compile(translated); err == nil {
 			if want := same.FindStringIndex(s); (want == nil) != (got == nil) || want != nil && (want[0] != got[0] || want[1] != got[1]) {
 				t.Errorf("%s in %q: %v, want %v", expression, s, got, want)
 			}

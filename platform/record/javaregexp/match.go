@@ -41,6 +41,9 @@ type Regexp struct {
 	program []instruction
 	groups  int
 	slots   int
+
+	source      string
+	translation translation
 }
 
 // Compile parses a regular expression in Java's syntax.
@@ -49,7 +52,9 @@ func Compile(s string) (*Regexp, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &Regexp{groups: p.groups, slots: 2 * (p.groups + 1)}
+	least, _ := tree.width()
+	p.translation.empty = least == 0
+	out := &Regexp{groups: p.groups, slots: 2 * (p.groups + 1), source: s, translation: p.translation}
 	if !out.emit(tree) || !out.add(instruction{op: opFound}) {
 		return nil, errors.New("the regular expression is too large")
 	}

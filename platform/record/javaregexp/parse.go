@@ -56,7 +56,7 @@ type piece struct {
 }
 
 // flags are those of (?ims).
-type flags struct{ fold, lines, dot, space bool }
+type flags struct{ fold, lines, dot, space, unicode bool }
 
 type parser struct {
 	rest   string
@@ -64,6 +64,8 @@ type parser struct {
 	groups int
 	names  map[string]int
 	depth  int
+
+	translation translation
 }
 
 func parse(s string) (*piece, *parser, error) {
@@ -116,8 +118,7 @@ func (p *parser) sequence() (*piece, error) {
 			continue
 		}
 		if p.eat(`\Q`) {
-			literal, rest, _ := strings.Cut(p.rest, `\E`)
-			p.rest = quoted.ReplaceAllString(literal, `\$0`) + rest
+			p.quote()
 			continue
 		}
 		part, err := p.atom()
@@ -135,6 +136,12 @@ func (p *parser) sequence() (*piece, error) {
 	return out, nil
 }
 
+// quote escapes the characters between \Q and \E.
+func (p *parser) quote() {
+	literal, rest, _ := strings.Cut(p.rest, `\E`)
+	p.rest = quoted.ReplaceAllString(literal, `\$0`) + rest
+}
+
 // blank skips blanks and comments under (?x).
 func (p *parser) blank() bool {
 	if p.eat("#") {
@@ -150,6 +157,9 @@ func (p *parser) blank() bool {
 
 // repeated reads * + ? or {…} behind a part.
 func (p *parser) repeated(of *piece) (*piece, error) {
+	for skipped := p.flags.space; skipped; {
+		skipped = p.rest != "" && p.blank()
+	}
 	out := &piece{kind: repeat, subs: []*piece{of}, most: unlimited}
 	switch {
 	case p.eat("*"):
@@ -194,9 +204,12 @@ func (p *parser) atom() (*piece, error) {
 		if p.flags.dot {
 			return &piece{kind: one, of: func(rune) bool { return true }}, nil
 		}
+		p.translation.dots = append(p.translation.dots, len(p.rest))
 		return &piece{kind: one, of: func(r rune) bool { return !endsLine(r) }}, nil
 	case '^', '$':
+		p.translation.end = p.translation.end || r == '$'
 		if p.flags.lines {
+			p.translation.lineAnchor = true
 			r = map[rune]rune{'^': 'l', '$': 'e'}[r]
 		}
 		return &piece{kind: place, at: r}, nil
@@ -214,10 +227,7 @@ func endsLine(r rune) bool {
 }
 
 func (p *parser) only(c rune) class {
-	if p.flags.fold && c < utf8.RuneSelf && unicode.IsLetter(c) {
-		return func(r rune) bool { return r == c || r < utf8.RuneSelf && r^c == 0x20 }
-	}
-	return func(r rune) bool { return r == c }
+	return p.folded(func(r rune) bool { return r == c })
 }
 
 func (p *parser) bracket() (*piece, error) {
@@ -283,7 +293,9 @@ func (p *parser) setFlags() (scoped bool, err error) {
 			p.flags.dot = on
 		case 'x':
 			p.flags.space = on
-		case 'u', 'd', 'U':
+		case 'U':
+			p.flags.unicode, p.translation.impossible = on, true
+		case 'u', 'd':
 		case ')':
 			return false, nil
 		case ':':
@@ -300,6 +312,7 @@ func (p *parser) escape() (*piece, error) {
 	}
 	switch c := p.rest[0]; {
 	case strings.IndexByte("bBAZzG", c) >= 0:
+		p.translation.boundary = p.translation.boundary || c == 'b' || c == 'B'
 		p.rest = p.rest[1:]
 		return &piece{kind: place, at: rune(c)}, nil
 	case c == 'R':

@@ -26,8 +26,8 @@ type Options struct {
 	Optimize func(*Relation) *Relation
 	// Warn reports a query that is accepted but can give an unexpected result.
 	Warn func(at syntax.Node, message, hint string)
-	// WarnAboutCast reports an implicit cast that can change a value. Unlike Warn, it also applies to ad hoc queries.
-	WarnAboutCast func(at syntax.Node, message, hint string)
+	// WarnAboutValue reports an expression whose value can be inexact. Unlike Warn, it also applies to ad hoc queries.
+	WarnAboutValue func(at syntax.Node, message, hint string)
 	// Span reads a length of time as options have it.
 	Span func(string) (time.Duration, bool)
 	// Emit configures early and late results of window aggregations.
@@ -159,7 +159,7 @@ func (b *Binder) zone() string {
 // binder is that of expressions over a scope.
 func (b *Binder) binder(s *scope) *scalar.Binder {
 	return &scalar.Binder{
-		Scope: s, Zone: b.zone(), Functions: b.value, PlanVersion: b.Options.PlanVersion, Warn: b.Options.WarnAboutCast,
+		Scope: s, Zone: b.zone(), Functions: b.value, PlanVersion: b.Options.PlanVersion, Warn: b.Options.WarnAboutValue,
 		Ignored: func(e *syntax.Error) { b.rejectUnlessVersion1(e.Span, e.Hint, e.Message) },
 	}
 }

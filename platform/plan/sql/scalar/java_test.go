@@ -62,3 +62,20 @@ func TestTimestampDiffDoesNotWrapAround(t *testing.T) {
 		}
 	}
 }
+
+func TestJSONPathsAndZoneNames(t *testing.T) {
+	const doc = `'{"n":2,"a":{"k":"x","v":1},"l":[{"v":1},{"v":2}],"h":[{"user-agent":{"@t":"ok"}}]}'`
+	for sql, want := range map[string]string{
+		"JSON_QUERY(" + doc + `, '$.a[?(@.k=="x")].v')`:               "[1]",
+		"JSON_QUERY(" + doc + `, '$.*[?(@.k=="x")].v')`:               "[1]",
+		"JSON_QUERY(" + doc + ", '$.l[?(@.v==$.n)].v')":               "[2]",
+		"JSON_VALUE(" + doc + ", '$.h[0].user-agent.@t')":             "ok",
+		"DATE_FORMAT('2024-01-05 10:11:12+00', 'dd HH')":              "05 10",
+		"CAST(UNIX_TIMESTAMP('1970 10 ACST', 'yyyy HH z') AS STRING)": "NOT NULL 1800",
+		"CAST(REGEXP_EXTRACT_ALL('ab', '(a)|b') AS STRING)":           "[a, NULL]",
+	} {
+		if got := answerOf(sql); got != "STRING "+want {
+			t.Errorf("%s = %s, want %s", sql, got, want)
+		}
+	}
+}
