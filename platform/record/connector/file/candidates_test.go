@@ -126,12 +126,27 @@ func TestAReplayWarnsOnlyIfAFileWasReplaced(t *testing.T) {
 	}
 }
 
+func TestAReplayIncludesAFileThatIsStillOpen(t *testing.T) {
+	for _, inOrder := range []bool{false, true} {
+		dir := t.TempDir()
+		cfg := SourceConfig{Path: dir, Watch: time.Millisecond, InOrder: inOrder}
+		for i := range 3 {
+			write(t, filepath.Join(dir, fmt.Sprintf("%d.json", i)), jsonLines(i, i+1))
+		}
+		_, _, at := readSome(t, sourceOf(t, "json", cfg), laneID(0, 1), nil, 2)
+		rows, last := replayLane(t, sourceOf(t, "json", cfg), at)
+		if !slices.Equal(rows, []int64{0, 1}) || last.Hold != connector.PastHold || last.Skipped != nil || last.Warning != "" {
+			t.Errorf("ordered names %t: rows %v, last fetch %+v", inOrder, rows, last)
+		}
+	}
+}
+
 // replayLane reads the only lane of a source from its start to a position.
 func replayLane(t *testing.T, s *Source, until connector.Position) (rows []int64, last connector.Fetch) {
 	t.Helper()
 	s.Replay(map[string]connector.Position{laneID(0, 1): until}, nil, false)
 	r, err := s.Open(t.Context(), connector.Split{ID: laneID(0, 1)}, nil)
-	for err == nil && last.Hold != connector.AtHold {
+	for err == nil && last.Hold == connector.BeforeHold {
 		if last, err = r.Next(t.Context()); last.Batch != nil {
 			rows = append(rows, last.Batch.Columns[0].IntAt(0))
 			last.Batch.Release()

@@ -22,7 +22,19 @@ func parseLaneBound(p connector.Position) (*laneBound, error) {
 	return b, err
 }
 
-// contains reports whether a file was read completely.
+// includeOpenFiles adds the files that the other reader has only started. Their rows have already advanced the watermark
+// that a backfill adopts at its bound, so they would be late if they were read afterward.
+func (b *laneBound) includeOpenFiles(inOrder bool) {
+	for _, f := range b.Open {
+		if b.Version = b.Version.plus(f.Version); inOrder {
+			b.After = max(b.After, f.Name)
+		} else {
+			b.order[digestOf(f.Name)] = 1 + len(b.order)
+		}
+	}
+}
+
+// contains reports whether a file is within the bound.
 func (b *laneBound) contains(name string) bool { return b.order[digestOf(name)] > 0 || name <= b.After }
 
 // sortAsRead sorts files into the order in which they were read, which determines the rows that are late.

@@ -126,6 +126,7 @@ func (s *Source) openLane(ctx context.Context, id string, after connector.Positi
 		if l.bound, err = parseLaneBound(until); err != nil {
 			return nil, err
 		}
+		l.bound.includeOpenFiles(s.cfg.InOrder)
 	}
 	if after == nil {
 		l.version = new(version)
