@@ -113,10 +113,7 @@ func (d *Difference) convert(from, to *schema.Schema) error {
 		isKey := slices.Contains(d.Key, f.Name)
 		switch {
 		case d.Upsert && !isKey && (!exact || value.Type.Nullable && !t.Nullable):
-			d.Rewrite, value = true, expr.NullOf(t)
-			if !t.Nullable && !t.Kind.Nested() {
-				value = expr.Literal(t, expr.Constant{})
-			}
+			d.Rewrite, value = true, expr.Literal(t, placeholder(t))
 		case value == nil, d.Upsert && from.Index(f.Name) < 0:
 			return fmt.Errorf("%w, because column %s has changed", ErrIncomparable, f.Name)
 		}
@@ -128,6 +125,16 @@ func (d *Difference) convert(from, to *schema.Schema) error {
 		d.schema = widened.String()
 	}
 	return err
+}
+
+// placeholder returns an arbitrary value of a type.
+func placeholder(t sqltype.Type) (v expr.Constant) {
+	if v.Null = t.Nullable; !v.Null {
+		for _, f := range t.Fields {
+			v.Parts = append(v.Parts, placeholder(f.Type))
+		}
+	}
+	return v
 }
 
 // previousValue returns a column of the previous rows as the given type, or nil. exact reports whether the column

@@ -52,7 +52,7 @@ func (p *planned) checkSnapshots(b *rebuild) error {
 	if p.old.Job.State == catalog.JobFailed {
 		return &obstacle{
 			"a backfill of sinks requires the current query to keep reading its CDC sources until the cutover, but the pipeline has failed",
-			"undo the change in the database and resume the pipeline first, or run the query as a new pipeline that writes to an empty destination",
+			"fix the cause, for example by undoing a schema change, and resume the pipeline first, or run the query as a new pipeline that writes to an empty destination",
 		}
 	}
 	if p.old.Desired == catalog.DesiredStopped {
