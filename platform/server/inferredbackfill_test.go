@@ -55,3 +55,18 @@ func TestRestartingACDCSourceFromASavepointWarnsOfMissedDeletes(t *testing.T) {
 		t.Errorf("got the warnings %s", warnings)
 	}
 }
+
+func TestABackfillChangesARequiredRowAndWritesNullsToAnIcebergTable(t *testing.T) {
+	e, dir := startEditing(t), t.TempDir()
+	files := fileSource(e, true)
+	files.write(account{1, 10})
+	lake := func(fields string) string {
+		return "CREATE TABLE lake (id INT, n INT, r ROW<" + fields + "> NOT NULL, PRIMARY KEY (id) NOT ENFORCED) " +
+			"WITH ('connector' = 'iceberg', 'path' = '" + dir + "', 'commit_interval' = '0s', 'add_columns' = 'true');"
+	}
+	source := editingSettings + "CREATE TABLE accounts (id INT) WITH (" + files.options + ");"
+	e.mustApply(&weirv1.ApplyPipelineRequest{File: source + lake("a INT") + "INSERT INTO lake SELECT id, 0, ROW(id) FROM accounts"}, nil)
+	e.until(lake("a INT")+"SELECT n, r.a FROM lake", []string{"[0,1]"})
+	e.mustApply(&weirv1.ApplyPipelineRequest{File: source + lake("a INT, b INT") + "INSERT INTO lake SELECT id, NULLIF(id, 1), ROW(id, 2) FROM accounts", Backfill: true}, nil)
+	e.until(lake("a INT, b INT")+"SELECT n, r.b FROM lake", []string{"[null,2]"})
+}

@@ -126,6 +126,7 @@ func (t *table) connect(d *syntax.CreateTable) error {
 	if c.Name == datagen.Connector.Name && t.version >= planversion.V2 {
 		t.limitGeneratedStrings()
 	}
+	t.declareOptionalColumns()
 	if err := errors.Join(t.describe(), t.describeKey()); err != nil {
 		return refuse(at("format"), "", "table %s: %v", t.Name, err)
 	}

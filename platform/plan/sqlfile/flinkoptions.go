@@ -2,9 +2,11 @@ package sqlfile
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
@@ -235,6 +237,23 @@ func (t *table) warnOfDefaultStart() {
 				"set 'scan.startup.mode' to 'group-offsets', 'earliest-offset' or 'latest-offset'")
 			return
 		}
+	}
+}
+
+// declareOptionalColumns makes a sink create its table as it is declared, whether or not the current query can return NULL.
+func (t *table) declareOptionalColumns() {
+	const option = "optional_columns"
+	if _, set := t.with[option]; set || t.version < planversion.V2 || !t.hasOption(option) {
+		return
+	}
+	var names []string
+	for _, f := range t.written() {
+		if f.Type.Nullable && !slices.Contains(t.Key, f.Name) && !strings.ContainsAny(f.Name, ";$") {
+			names = append(names, f.Name)
+		}
+	}
+	if len(names) > 0 {
+		t.with[option] = strings.Join(names, ";")
 	}
 }
 

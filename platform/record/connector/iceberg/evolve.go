@@ -17,8 +17,11 @@ import (
 
 // newSchema returns the schema of a new table. Iceberg allows only required columns that are not floating-point numbers
 // as identifier fields, so any other key is not recorded.
-func newSchema(rows *schema.Schema, key []string) *apache.Schema {
+func newSchema(rows *schema.Schema, key, optional []string) *apache.Schema {
 	fields := newFields(rows.Fields, new(int))
+	for i := range fields {
+		fields[i].Required = fields[i].Required && !slices.Contains(optional, fields[i].Name)
+	}
 	columns, identifiers := columnsOf(fields), []int{}
 	for _, name := range key {
 		c := columnNamed(columns, name)
@@ -119,7 +122,7 @@ func (s *Sink) evolved(m *metadata) (c table.TableCommit, after *metadata, err e
 
 // createTable creates the table with the sink's columns, and loads it.
 func (s *Sink) createTable(ctx context.Context) (*metadata, error) {
-	columns := newSchema(s.cfg.Schema, s.cfg.Key)
+	columns := newSchema(s.cfg.Schema, s.cfg.Key, s.cfg.Optional)
 	spec, err := newSpec(s.cfg.Parts, columns)
 	if err == nil {
 		err = s.catalog.create(ctx, columns, spec)

@@ -37,6 +37,7 @@ type Config struct {
 	CommitBytes int
 
 	Key        []string      // the columns by which rows are replaced and deleted; empty if rows are only appended
+	Optional   []string      // the columns that are optional in a new table, in addition to the nullable ones
 	AddColumns bool          // add the columns that the table lacks
 	Compact    bool          // merge small files
 	Retention  time.Duration // the age at which snapshots expire; 0 means never
