@@ -123,3 +123,21 @@ func TestProtobufFieldsAreMatchedByTheNumbersOfTheInferredSchema(t *testing.T) {
 		}
 	}
 }
+
+func TestADefaultDoesNotReplaceTheValueOfAKeyColumn(t *testing.T) {
+	region := func(symbols string) registrytest.Schema {
+		return registrytest.Schema{Text: avroRecord("R", `{"name":"r","default":"OTHER","type":{"type":"enum","name":"E","default":"OTHER","symbols":[`+symbols+`]}}`)}
+	}
+	s := registrytest.Start(t)
+	s.Add("t-key", region(`"OTHER","EU"`))
+	s.Add("t-value", region(`"OTHER","EU"`))
+	read := inferredReader(t, s, map[string]string{"format": "avro-confluent", "key.format": framedAvroKey})
+	extended := frameOf(s, "t-key", region(`"OTHER","EU","US"`))
+	without := frameOf(s, "t-value", registrytest.Schema{Text: avroRecord("R", `{"name":"x","type":"int"}`)})
+	eu, us := extended+"\x02", extended+"\x04"
+	for record, want := range map[[2]string]string{{eu, eu}: `{"r":"EU"}`, {us, us}: "differs between", {eu, without + "\x00"}: "differs between"} {
+		if got := read(record[0], record[1]); !strings.Contains(got, want) {
+			t.Errorf("%q: got %s, want %s", record, got, want)
+		}
+	}
+}

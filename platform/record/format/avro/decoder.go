@@ -48,6 +48,7 @@ func NewDecoder(s *schema.Schema, o format.Options, framed bool) (*Decoder, erro
 		}
 		if d.key {
 			t = t.asKey(s)
+			t.keepUnknownSymbols()
 		}
 		if d.plan, err = newPlan(t, nil, s, o.TimeUnit); err != nil { // also if framed: the columns must fit the reader schema
 			return nil, err

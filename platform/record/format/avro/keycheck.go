@@ -23,6 +23,8 @@ type keyCheck struct {
 
 	keys *Decoder // nil: keys are not compared with values
 	key  *batch.Builder
+
+	inKey, inValue []byte // buffers for comparing a column
 }
 
 type keyVersion struct {
@@ -61,8 +63,8 @@ func (c *keyCheck) DecodeChanges(b *batch.Builder, rec *format.Record) ([]batch.
 	}
 	row := b.Column(0).Len()
 	kinds, err := c.Changes.DecodeChanges(b, rec)
-	if err == nil && c.keys != nil && len(version.missing) > 0 {
-		if err = c.checkDefaults(b, row, rec.Key, version.missing); err != nil {
+	if err == nil && c.keys != nil && len(kinds) > 0 {
+		if err = c.checkValues(b, row, rec.Key, version.missing); err != nil {
 			b.Rows.Truncate(row)
 			return nil, err
 		}
@@ -83,19 +85,34 @@ func (c *keyCheck) compare(s format.Schema) keyVersion {
 		"if the key is inferred, apply the script again with --backfill; otherwise, update or remove key_schema", s.ID, strings.Join(added, ", "))}}
 }
 
-// checkDefaults returns an error unless a row has the default values in the key columns that its record key lacks.
-func (c *keyCheck) checkDefaults(b *batch.Builder, row int, recordKey []byte, missing []string) error {
+// checkValues returns an error unless the key columns of a row equal its record key, in which missing fields have defaults.
+func (c *keyCheck) checkValues(b *batch.Builder, row int, recordKey []byte, missing []string) error {
 	defer c.key.Reset()
 	if err := c.keys.Decode(c.key, &format.Record{Value: recordKey}); err != nil {
 		return err
 	}
-	defaults, columns := c.key.Rows.Columns(), b.Rows.Columns()
+	keys, columns := c.key.Rows.Columns(), b.Rows.Columns()
 	for i, f := range c.key.Schema().Fields {
 		at := b.Schema().Index(f.Name)
-		if slices.Contains(missing, f.Name) && !bytes.Equal(key.AppendColumn(nil, &defaults[i], 0, key.Inner), key.AppendColumn(nil, &columns[at], row, key.Inner)) {
+		c.inKey, c.inValue = key.AppendColumn(c.inKey[:0], &keys[i], 0, key.Inner), key.AppendColumn(c.inValue[:0], &columns[at], row, key.Inner)
+		switch {
+		case bytes.Equal(c.inKey, c.inValue):
+		case !slices.Contains(missing, f.Name):
+			return &format.Error{Column: f.Name, Reason: "this key column differs between the record's key and its value, so the row could overwrite another; " +
+				"if the schema has changed, apply the script again with --backfill, or set value.fields-include = EXCEPT_KEY"}
+		default:
 			return &format.Error{Column: f.Name, Reason: "the record's key lacks this key column and its value is not the default, so a tombstone could not delete the row; " +
 				"declare the columns and the primary key that the records have"}
 		}
 	}
 	return nil
+}
+
+// keepUnknownSymbols removes the enum defaults of a key's reader schema, because they would make different keys equal.
+func (t *Type) keepUnknownSymbols() {
+	for _, f := range append([]Field{{Type: t}}, t.Fields...) {
+		for _, branch := range append([]*Type{f.Type}, f.Type.Branches...) {
+			branch.Default = ""
+		}
+	}
 }
