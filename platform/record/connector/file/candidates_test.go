@@ -189,3 +189,16 @@ func TestAFileThatGrowsAfterItWasReadCausesAWarning(t *testing.T) {
 		t.Errorf("got the warning %q", f.Warning)
 	}
 }
+
+func TestOrderedNamesResumeAfterANameThatIsNotUTF8(t *testing.T) {
+	dir := t.TempDir()
+	cfg := SourceConfig{Path: dir, Watch: time.Millisecond, InOrder: true}
+	if err := os.WriteFile(filepath.Join(dir, "caf\xe9-1.json"), []byte(jsonLines(0, 1)), 0o600); err != nil {
+		t.Skipf("the file system rejects the name: %v", err)
+	}
+	_, _, at := readSome(t, sourceOf(t, "json", cfg), laneID(0, 1), nil, 10)
+	write(t, filepath.Join(dir, "caf\xe9-2.json"), jsonLines(1, 2))
+	if rows, _, _ := readSome(t, sourceOf(t, "json", cfg), laneID(0, 1), at, 10); len(rows) != 1 {
+		t.Errorf("read %q after the restart", rows)
+	}
+}

@@ -68,11 +68,11 @@ func parseLanePosition(p connector.Position) (lanePosition, error) {
 	if len(out.Files)%nameBytes != 0 || out.Read < 0 {
 		return out, fmt.Errorf("position %.100q is corrupt", p)
 	}
-	return out, nil
+	return out.withNames(unescapeName), nil
 }
 
 func (p lanePosition) encode() connector.Position {
-	b, err := json.Marshal(p)
+	b, err := json.Marshal(p.withNames(escapeName))
 	if err != nil {
 		panic("cannot encode the position of the file source: " + err.Error())
 	}

@@ -27,6 +27,7 @@ func parseSequencePosition(p connector.Position) (at sequencePosition, err error
 	} else if json.Unmarshal(p, &at) != nil {
 		err = fmt.Errorf("%w: invalid position %.100q", connector.ErrPermanent, p)
 	}
+	at.Name = unescapeName(at.Name)
 	return at, err
 }
 
@@ -103,7 +104,9 @@ func (r *sequence) stop() (connector.Fetch, error) {
 
 // Position implements connector.Reader.
 func (r *sequence) Position() connector.Position {
-	p, _ := json.Marshal(r.at) // At is valid JSON
+	at := r.at
+	at.Name = escapeName(at.Name)
+	p, _ := json.Marshal(at) // At is valid JSON
 	return p
 }
 

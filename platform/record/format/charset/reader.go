@@ -21,6 +21,7 @@ const headBytes = 4
 type Reader struct {
 	in      io.Reader
 	given   *known
+	guesses bool   // no encoding was given, so UTF-16 is detected even without a byte order mark
 	head    []byte // read to see what the file is, and not given yet
 	looked  bool
 	ended   bool // nothing follows head
@@ -36,7 +37,7 @@ type Reader struct {
 // encoding.
 func NewReader(in io.Reader, name string) (*Reader, error) {
 	k, err := find(name)
-	return &Reader{in: in, given: k}, err
+	return &Reader{in: in, given: k, guesses: name == ""}, err
 }
 
 // AsItStands reports whether the output equals the file's bytes, apart from a byte order mark of
@@ -93,7 +94,7 @@ func (r *Reader) look() error {
 		return fmt.Errorf("%w: this is an Excel workbook or a ZIP archive; save the sheet as CSV UTF-8, or extract the archive", ErrNotText)
 	case compressedFormats[string(h)] != "":
 		return fmt.Errorf("%w: %s compression is not supported; decompress the file", ErrNotText, compressedFormats[string(h)])
-	case r.given.name != UTF8 || len(h) < headBytes:
+	case !r.guesses || len(h) < headBytes:
 	case h[0] != 0 && h[1] == 0 && h[2] != 0 && h[3] == 0: // "{" or a letter, as every second byte says
 		form = encodings[1].form
 	case h[0] == 0 && h[1] != 0 && h[2] == 0 && h[3] != 0:

@@ -47,7 +47,7 @@ func (r *Reader) findLineEnd() error {
 		switch {
 		case r.ends(head, '\n'):
 			r.lineEnd = '\n'
-		case !r.ended && len(head) < headBytes:
+		case !r.ended && (len(head) < headBytes || r.mayContinueFirstLine(head)):
 			if err := r.fill(); err != nil {
 				return err
 			}
@@ -64,6 +64,13 @@ func (r *Reader) findLineEnd() error {
 		}
 		return nil
 	}
+}
+
+// mayContinueFirstLine reports whether the carriage returns so far could belong to one long line, such as a progress bar in
+// a log, or to a line ending that is incomplete.
+func (r *Reader) mayContinueFirstLine(head []byte) bool {
+	first := bytes.IndexByte(head, '\r')
+	return first == len(head)-1 || first >= 0 && r.o.Format == "raw" && len(head) < r.limit
 }
 
 // ends tells whether a sign ends lines of a text. In CSV it may stand in fields, in quotes.

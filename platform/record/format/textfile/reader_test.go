@@ -369,3 +369,12 @@ func TestDecimalCommasDoNotSplitARowWithSemicolons(t *testing.T) {
 		t.Errorf("got %v, want a request for the delimiter", err)
 	}
 }
+
+func TestAnUnusualFirstLineDoesNotAffectTheOtherLinesOfALog(t *testing.T) {
+	for _, first := range []string{strings.Repeat("progress\r", 20_000) + "done", strings.Repeat("x", headBytes-1) + "\r", "1\x002\x00x"} {
+		records, _ := readAll(t, open(t, strings.NewReader(first+"\na\nb\n"), Options{Format: "raw", Encoding: "utf-8"}))
+		if len(records) != 3 {
+			t.Errorf("%.20q: got %d records, want 3", first, len(records))
+		}
+	}
+}
