@@ -63,7 +63,7 @@ func collections() []Function {
 					return
 				}
 				v := a[1].item(u.args[1].storage, i)
-				u.out.Bools[i] = slices.ContainsFunc(a[0].Items[i].Parts, func(c Constant) bool { return sameValue(&u.args[1].node.Type, &c, &v) })
+				u.out.Bools[i] = holds(&u.args[1].node.Type, a[0].Items[i].Parts, &v)
 			})},
 		{Name: "ARRAY_POSITION", Args: "array, value", Doc: "Returns the 1-based position of the first occurrence of the value, or 0 if it is not found.", Example: "ARRAY_POSITION(ARRAY['a', 'b'], 'b')", Answer: "2", least: 2, most: 2,
 			bind: func(b *binding) (sqltype.Type, error) {
