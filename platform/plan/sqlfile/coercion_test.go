@@ -143,7 +143,7 @@ func TestATemporalJoinOfLocalTimesAndInstantsRequiresUTC(t *testing.T) {
 		CREATE TABLE o (k INT, ts TIMESTAMP_LTZ(3), WATERMARK FOR ts AS ts) WITH ('connector' = 'topic', 'topic' = 'o');
 		CREATE TABLE r (k INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'r');
 		SELECT r.ts FROM o JOIN r FOR SYSTEM_TIME AS OF o.ts ON o.k = r.k`
-	for zone, want := range map[string]int{"UTC": 0, "Asia/Tokyo": 1} {
+	for zone, want := range map[string]int{"UTC": 0, "Etc/UTC": 0, "GMT": 0, "Asia/Tokyo": 1} {
 		if _, problems := sqlfile.Parse("test", fmt.Sprintf(script, zone), nil); len(problems) != want {
 			t.Errorf("%s: got the errors %v, want %d", zone, problems, want)
 		}

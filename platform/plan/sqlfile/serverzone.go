@@ -2,14 +2,11 @@ package sqlfile
 
 import (
 	"net/url"
-	"regexp"
 	"strings"
 
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
-
-// utcNames matches the spellings of UTC, and an empty name. An unescaped plus sign in a URL is decoded as a space.
-var utcNames = regexp.MustCompile(`(?i)^(Etc/)?(UTC?|UCT|GMT|Z|Zulu|Universal|Greenwich)?([-+ ]?0[0:]*)?$`)
 
 // warnOfServerZone warns if a MySQL table names a time zone other than UTC. Sessions use UTC regardless, because local times
 // repeat when daylight saving time ends, so they cannot serve as keys or scan positions. This is not an error, because
@@ -25,7 +22,7 @@ func (t *table) warnOfServerZone() {
 				zone = at.Query().Get("serverTimezone")
 			}
 		}
-		if !utcNames.MatchString(zone) {
+		if !timezone.IsUTC(zone) {
 			t.warn(o, "the server time zone "+zone+" is ignored: a MySQL TIMESTAMP column that is declared as TIMESTAMP or STRING is read and written in UTC",
 				"declare MySQL TIMESTAMP columns as TIMESTAMP_LTZ and DATETIME columns as TIMESTAMP, set 'table.local-time-zone', and remove the server time zone")
 		}
@@ -36,7 +33,7 @@ func (t *table) warnOfServerZone() {
 // column stores instants, the connector converts them in UTC. The columns of a catalog have the right types.
 func (r *reader) warnOfLocalTimestamps(t *table) {
 	zone := r.scalarBinder(nil).Zone
-	if c, _ := r.catalogs.find(last(t.definition.Name)); c != nil || t.connector == nil || utcNames.MatchString(zone) {
+	if c, _ := r.catalogs.find(last(t.definition.Name)); c != nil || t.connector == nil || timezone.IsUTC(zone) {
 		return
 	}
 	instants := map[string]string{"postgres": "timestamptz", "mysql": "TIMESTAMP"}[strings.TrimSuffix(t.connector.Name, "-cdc")]

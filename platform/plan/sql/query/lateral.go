@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
 // lateral joins each row with what a query gives that speaks of the row.
@@ -107,7 +108,7 @@ func (b *Binder) versions(t *syntax.Join, right *syntax.TableName, l *Relation, 
 		fail(right, "add PRIMARY KEY (…) NOT ENFORCED and a WATERMARK to the table, or use a view that deduplicates to the latest row per key; move any other filter of the view to ON",
 			"a temporal join requires a versioned table with a primary key and an event-time attribute")
 	}
-	if version := r.Find(op.Times[1]); version.Type.Kind != at.Type.Kind && b.zone() != "UTC" {
+	if version := r.Find(op.Times[1]); version.Type.Kind != at.Type.Kind && !timezone.IsUTC(b.zone()) {
 		b.rejectUnlessVersion1(right.AsOf, "declare both time attributes as TIMESTAMP_LTZ, or both as TIMESTAMP",
 			"unless the session time zone is UTC, the time attributes of a temporal join must have the same type, got "+at.Type.Plain()+" and "+version.Type.Plain())
 	}
