@@ -66,7 +66,9 @@ func TestABackfillChangesARequiredRowAndWritesNullsToAnIcebergTable(t *testing.T
 	}
 	source := editingSettings + "CREATE TABLE accounts (id INT) WITH (" + files.options + ");"
 	e.mustApply(&weirv1.ApplyPipelineRequest{File: source + lake("a INT") + "INSERT INTO lake SELECT id, 0, ROW(id) FROM accounts"}, nil)
+	e.untilReadable(lake("a INT") + "SELECT n FROM lake")
 	e.until(lake("a INT")+"SELECT n, r.a FROM lake", []string{"[0,1]"})
 	e.mustApply(&weirv1.ApplyPipelineRequest{File: source + lake("a INT, b INT") + "INSERT INTO lake SELECT id, NULLIF(id, 1), ROW(id, 2) FROM accounts", Backfill: true}, nil)
+	e.untilReadable(lake("a INT, b INT") + "SELECT r.b FROM lake")
 	e.until(lake("a INT, b INT")+"SELECT n, r.b FROM lake", []string{"[null,2]"})
 }
