@@ -141,3 +141,20 @@ func TestADefaultDoesNotReplaceTheValueOfAKeyColumn(t *testing.T) {
 		}
 	}
 }
+
+func TestARenamedProtobufEnumValueHasItsInferredName(t *testing.T) {
+	s := registrytest.Start(t)
+	version := func(values string) string {
+		text := `syntax = "proto3"; message M { S s = 1; map<string, S> m = 2; enum S { NONE = 0; ` + values + " } }"
+		return frameOf(s, "t-value", registrytest.Schema{Kind: "PROTOBUF", Text: text}) + "\x00"
+	}
+	version("PAID = 1; SENT = 2;")
+	read := inferredReader(t, s, map[string]string{"format": "protobuf-confluent"})
+	for values, want := range map[string]string{
+		"SETTLED = 1;": "PAID", "option allow_alias = true; SETTLED = 1; PAID = 1;": "PAID", "SENT = 1;": "SENT", "NEW = 1; PAID = 2;": "NEW",
+	} {
+		if got := read("", version(values)+"\x08\x01\x12\x05\x0a\x01k\x10\x01"); got != `{"s":"`+want+`","m":{"k":"`+want+`"}}` {
+			t.Errorf("%s: got %s, want %s", values, got, want)
+		}
+	}
+}

@@ -101,6 +101,7 @@ type planner struct {
 	unit format.Unit
 	// reader is the version of the message that the columns are named after. Without one, fields are matched by name.
 	reader protoreflect.MessageDescriptor
+	labels protoreflect.EnumDescriptor // the reader's version of a field's enum, or nil
 }
 
 func (p planner) message(d protoreflect.MessageDescriptor, columns []schema.Field, prefix string) (*message, error) {
@@ -121,7 +122,7 @@ func (p planner) message(d protoreflect.MessageDescriptor, columns []schema.Fiel
 			}
 			return nil, typed.MissingField(path, names)
 		}
-		n, err := planner{p.unit, nestedIn(read)}.field(f, &c.Type, path)
+		n, err := p.forField(read).field(f, &c.Type, path)
 		if err != nil {
 			return nil, err
 		}
@@ -269,13 +270,7 @@ func (p planner) value(f protoreflect.FieldDescriptor, c *schema.Type, path stri
 		return no()
 	default:
 		if kind == protoreflect.EnumKind && c.Kind == schema.Utf8 {
-			n.do, ok, n.names = enum, true, map[int32]string{}
-			for i := range f.Enum().Values().Len() {
-				v := f.Enum().Values().Get(i)
-				if n.names[int32(v.Number())] == "" { // of several names the first one
-					n.names[int32(v.Number())] = string(v.Name())
-				}
-			}
+			n.do, ok, n.names = enum, true, enumLabels(f.Enum(), p.labels)
 			break
 		}
 		n.do = integers[kind]

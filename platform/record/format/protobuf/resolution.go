@@ -66,13 +66,35 @@ func resolve(writer, reader protoreflect.MessageDescriptor, column string) (writ
 	return written, read
 }
 
-// nestedIn returns the message type of a field's values, or nil.
-func nestedIn(f protoreflect.FieldDescriptor) protoreflect.MessageDescriptor {
-	switch {
-	case f == nil:
-		return nil
-	case f.IsMap():
-		return f.MapValue().Message()
+// forField returns the planner for the values of a field of the reader. The field can be nil.
+func (p planner) forField(f protoreflect.FieldDescriptor) planner {
+	if f == nil {
+		return planner{unit: p.unit}
 	}
-	return f.Message()
+	if f.IsMap() {
+		f = f.MapValue()
+	}
+	return planner{unit: p.unit, reader: f.Message(), labels: f.Enum()}
+}
+
+// enumLabels returns the name of each of the writer's enum values. A renamed value has its name in the reader, which can be nil.
+// If the reader has the writer's name under another number, the value was renumbered and keeps its name.
+func enumLabels(writer, reader protoreflect.EnumDescriptor) map[int32]string {
+	labels, values := map[int32]string{}, writer.Values()
+	for i := range values.Len() {
+		number := values.Get(i).Number()
+		label := values.ByNumber(number).Name() // the first of several aliases
+		if reader != nil {
+			byName, byNumber := reader.Values().ByName(label), reader.Values().ByNumber(number)
+			if byNumber != nil && lacksOrEquals(byName, number) && lacksOrEquals(values.ByName(byNumber.Name()), number) {
+				label = byNumber.Name()
+			}
+		}
+		labels[int32(number)] = string(label)
+	}
+	return labels
+}
+
+func lacksOrEquals(v protoreflect.EnumValueDescriptor, number protoreflect.EnumNumber) bool {
+	return v == nil || v.Number() == number
 }
