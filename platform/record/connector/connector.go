@@ -295,6 +295,8 @@ type Writer interface {
 type TableIdentifier interface {
 	// TableID returns an ID that survives a rename but not a replacement, or an empty string if a replacement is harmless.
 	TableID() string
+	// ReplacementWarning describes the effect of having written earlier rows under another ID. It is empty if there is none.
+	ReplacementWarning(earlier string) string
 }
 
 // Finisher is a Writer that keeps output back until it is worth a file. Finish

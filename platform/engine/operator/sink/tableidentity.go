@@ -12,9 +12,6 @@ import (
 // kindTableID is the kind of the item that identifies the table which has received the sink's earlier rows.
 const kindTableID = "table-id"
 
-const replacedTableWarning = "the sink's table has been replaced or created again, so it may lack earlier rows; " +
-	"to write all rows again, apply the unchanged file with --backfill"
-
 func (o *Operator) restoreTableID() {
 	for _, item := range o.ctx.Restored {
 		if item.Kind == kindTableID && len(item.Data) == 1 {
@@ -28,12 +25,21 @@ func (o *Operator) restoreTableID() {
 // is not an error, because a backfill from CDC sources requires a running pipeline.
 func (o *Operator) checkTableID() []snapshot.Item {
 	w, ok := cmp.Or(o.direct, o.writer).(connector.TableIdentifier)
-	if !ok || w.TableID() == "" {
+	if !ok {
 		return nil
 	}
-	o.tableID = cmp.Or(o.tableID, w.TableID())
-	if o.tableID != w.TableID() && o.ctx.Meter.Problem.CompareAndSwap(nil, &operator.Problem{Text: replacedTableWarning, Micros: o.ctx.Clock()}) {
-		o.ctx.Log.Warn(replacedTableWarning)
+	current := w.TableID()
+	if current == "" {
+		return nil
+	}
+	var warning string
+	if o.tableID != "" && o.tableID != current {
+		warning = w.ReplacementWarning(o.tableID)
+	}
+	if warning == "" {
+		o.tableID = current
+	} else if o.ctx.Meter.Problem.CompareAndSwap(nil, &operator.Problem{Text: warning, Micros: o.ctx.Clock()}) {
+		o.ctx.Log.Warn(warning)
 	}
 	return []snapshot.Item{{Kind: kindTableID, Key: strconv.Itoa(o.ctx.Task), Data: [][]byte{[]byte(o.tableID)}}}
 }

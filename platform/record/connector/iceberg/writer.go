@@ -137,6 +137,12 @@ func (w *writer) TableID() string {
 	return cmp.Or(w.sink.changed.Load(), w.table).TableUUID().String()
 }
 
+// ReplacementWarning implements connector.TableIdentifier.
+func (*writer) ReplacementWarning(string) string {
+	return "the sink's table has been replaced or created again, so it may lack earlier rows; " +
+		"to write all rows again, apply the unchanged file with --backfill"
+}
+
 // State returns the length-prefixed description of the buffered rows, followed by the rows.
 func (w *writer) State() []byte {
 	if len(w.open) == 0 {

@@ -12,6 +12,7 @@ import (
 // directWriter sends records at once: the at-least-once guarantee.
 type directWriter struct {
 	connector.DirectWriter
+	*keyPlacement
 	id       connector.WriterID
 	encoding *encoding
 	client   *client

@@ -73,10 +73,12 @@ func NewSink(cfg SinkConfig) (*Sink, error) {
 }
 
 // produce connects a client that writes records one by one.
-func (cfg SinkConfig) produce(largest int) (*client, error) {
+func (cfg SinkConfig) produce(largest int, placement *keyPlacement) (*client, error) {
 	partitions := partitioner
 	if cfg.Changelog && cfg.NewKey == nil {
 		partitions = kgo.ManualPartitioner()
+	} else if placement.topic != "" {
+		partitions = placement.partitioner()
 	}
 	return cfg.connect(cfg.Topic,
 		kgo.DefaultProduceTopic(cfg.Topic),
@@ -119,14 +121,15 @@ func (s *Sink) open(ctx context.Context, id connector.WriterID) (connector.Write
 	if err != nil {
 		return nil, err
 	}
+	placement := newKeyPlacement(&s.cfg, own)
 	if s.cfg.Guarantee == connector.ExactlyOnce {
-		return &writer{sink: s, id: id, encoding: e, lanes: map[string]*lane{}}, nil
+		return &writer{keyPlacement: placement, sink: s, id: id, encoding: e, lanes: map[string]*lane{}}, nil
 	}
-	cl, err := s.cfg.produce(largest)
+	cl, err := s.cfg.produce(largest, placement)
 	if err != nil {
 		return nil, err
 	}
-	return &directWriter{id: id, encoding: e, client: cl, flight: newFlight()}, nil
+	return &directWriter{keyPlacement: placement, id: id, encoding: e, client: cl, flight: newFlight()}, nil
 }
 
 // Publish makes a committed transaction visible; see publisher.

@@ -14,6 +14,7 @@ import (
 
 // writer keeps records, as they will be published, until their checkpoint is committed.
 type writer struct {
+	*keyPlacement
 	sink     *Sink
 	id       connector.WriterID
 	encoding *encoding
@@ -83,6 +84,7 @@ func (w *writer) Buffered() int { return w.bytes }
 // turn follows a topic that may have more partitions than before, or be another one of its name.
 func (w *writer) turn(l *lane, t *traits) {
 	l.traits = t
+	w.observe(len(t.leaders))
 	for i := len(t.leaders); i < len(l.parts); i++ {
 		w.seal(&l.parts[i])
 	}

@@ -1,0 +1,46 @@
+package kafka
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+func TestAnUpsertSinkWarnsOfAddedPartitions(t *testing.T) {
+	for _, guarantee := range []connector.Guarantee{connector.ExactlyOnce, connector.AtLeastOnce} {
+		name := topic(t, 1)
+		s := sinkOf(t, SinkConfig{Topic: name, NewKey: byText, Mode: connector.Upsert, Guarantee: guarantee})
+		w, err := s.Open(t.Context(), connector.WriterID{Pipeline: name, Sink: "sink"})
+		table, ok := w.(connector.TableIdentifier)
+		if err != nil || !ok {
+			t.Fatalf("opened %T: %v", w, err)
+		}
+		first := table.TableID()
+		if _, err := kadm.NewClient(tool(t)).UpdatePartitions(t.Context(), 3, name); err != nil {
+			t.Fatal(err)
+		}
+		for checkpoint, deadline := uint64(1), time.Now().Add(time.Minute); table.TableID() == first && time.Now().Before(deadline); checkpoint++ {
+			if direct, ok := w.(*directWriter); ok {
+				direct.client.ForceMetadataRefresh()
+			}
+			write(t, w, 0, 20)
+			txn, err := w.Prepare(t.Context(), checkpoint)
+			s.topics.stale(name)
+			if err := errors.Join(err, s.Publish(t.Context(), txn)); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(50 * time.Millisecond)
+		}
+		if got := table.ReplacementWarning(first); !strings.Contains(got, "from 1 to 3") {
+			t.Errorf("%s: got the warning %q", guarantee, got)
+		}
+		if got, err := table.ReplacementWarning("other:1"), w.Close(); got != "" || err != nil {
+			t.Errorf("%s: after a change of topic, got the warning %q and the error %v", guarantee, got, err)
+		}
+	}
+}
