@@ -35,6 +35,8 @@ type candidates struct {
 	recent string
 	stamps map[string]uint64 // by name; see version
 
+	link string // a symbolic link to a directory whose files are not listed
+
 	withheld bool // complete files wait for an incomplete one
 
 	// These fields are set only if files must be read in name order.

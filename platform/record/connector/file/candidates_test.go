@@ -202,3 +202,20 @@ func TestOrderedNamesResumeAfterANameThatIsNotUTF8(t *testing.T) {
 		t.Errorf("read %q after the restart", rows)
 	}
 }
+
+func TestALinkThatLeavesAWatchedDirectoryCausesAWarning(t *testing.T) {
+	for _, c := range []struct {
+		target, pattern string
+		warns           bool
+	}{{t.TempDir(), "", true}, {t.TempDir(), "/*/*.json", true}, {t.TempDir(), "/d*/*.json", false}, {"day", "", false}, {"missing", "", false}} {
+		dir := t.TempDir()
+		if err := errors.Join(os.Mkdir(filepath.Join(dir, "day"), 0o700), os.Symlink(c.target, filepath.Join(dir, "latest"))); err != nil {
+			t.Fatal(err)
+		}
+		write(t, filepath.Join(dir, "day", "a.json"), jsonLines(0, 1))
+		f := databasetest.Follow(t, sourceOf(t, "json", SourceConfig{Path: dir + c.pattern, Watch: time.Millisecond}), nil)
+		if f.Take(1); strings.Contains(f.Warning, "latest is a symbolic link") != c.warns {
+			t.Errorf("%+v: got the warning %q", c, f.Warning)
+		}
+	}
+}

@@ -81,6 +81,8 @@ func (p lanePosition) encode() connector.Position {
 
 // lane reads the files of a folder that fall to it, one after the other.
 type lane struct {
+	skippedLink string // the last symbolic link that caused a warning
+
 	source     *Source
 	ctx        context.Context //nolint:containedctx // the task's, which files are opened with
 	number, of int
@@ -219,6 +221,10 @@ func (l *lane) look(ctx context.Context) error {
 	l.found, l.stamps, l.young, l.withheld = found.names, found.stamps, found.young, found.withheld
 	if n := len(l.found); n > 0 {
 		l.checkOrder(l.found[0], l.found[n-1], found.abandoned)
+	}
+	if found.link != "" && found.link != l.skippedLink && !found.replay { // in a replay, a warning means that rows were lost
+		l.skippedLink = found.link
+		l.warning = cmp.Or(l.warning, found.link+" is a symbolic link to a directory, which the source does not follow; read that directory with another table")
 	}
 	l.checkGrowth()
 	l.back(ctx)

@@ -74,3 +74,17 @@ func expand(files connector.Files, names []string) ([]string, error) {
 	}
 	return found, nil
 }
+
+// leavesDirectory reports whether a symbolic link points to a directory outside the watched one. Links to directories are not
+// followed, because files are identified by name and could be read twice.
+func (s *Source) leavesDirectory(link string) bool {
+	if info, err := s.cfg.Files.Stat(link); err != nil || !info.IsDir() {
+		return false
+	}
+	resolve := func(path string) string {
+		path, _ = filepath.Abs(path)
+		path, _ = filepath.EvalSymlinks(path) // empty if the directory has just been deleted
+		return path + string(filepath.Separator)
+	}
+	return !strings.HasPrefix(resolve(link), resolve(s.want.folder()))
+}

@@ -52,4 +52,11 @@ func (s selection) has(name string) bool {
 	return false
 }
 
+// mayContain reports whether files below a directory can be selected.
+func (s selection) mayContain(dir string) bool {
+	parts := strings.Split(s.pattern, "/")
+	matched, _ := path.Match(strings.Join(parts[:min(len(parts), strings.Count(dir, "/")+1)], "/"), dir)
+	return matched || s.has(dir)
+}
+
 func hidden(part string) bool { return part[0] == '.' || part[0] == '_' }

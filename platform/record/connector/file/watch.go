@@ -63,6 +63,9 @@ func (s *Source) find(ctx context.Context, after string, isNew func(string) bool
 				folders = append(folders, name+"/")
 				return nil
 			}
+			if mode&fs.ModeSymlink != 0 && found.link == "" && s.want.mayContain(name) && s.leavesDirectory(name) {
+				found.link = name
+			}
 			if found.full() || !s.want.has(name) || !isNew(name) {
 				return nil
 			}
