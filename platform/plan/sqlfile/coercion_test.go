@@ -86,6 +86,7 @@ func TestInexactExpressionsCauseAWarning(t *testing.T) {
 	for query, warnings := range map[string][2]int{
 		"a = b": {1, 0}, "ARRAY_CONTAINS(ARRAY['US'], s)": {1, 0}, "COALESCE(a, b)": {1, 1}, "a FROM t EXCEPT SELECT b": {1, 1},
 		"REGEXP(s, '(')": {1, 1}, "REGEXP(s, '(?=a)')": {}, "JSON_EXISTS(s, '$[?(@.id == 9007199254740993)]')": {1, 1},
+		"TO_TIMESTAMP_LTZ(s, 'dd/MMM/yyyy:HH:mm:ss Z')": {1, 1}, "TO_TIMESTAMP(s, 'yyyy-MM-dd HH:mmXXX')": {1, 1}, "TO_TIMESTAMP(s, 'yyyy-MM-dd''Z'' HH')": {},
 		"COALESCE(a, 0)": {}, "ARRAY_CONTAINS(ARRAY[s], 'US')": {},
 	} {
 		for i, want := range warnings {

@@ -35,7 +35,7 @@ func (r *reader) warnAboutJoins(plan *query.Relation, at syntax.Node) {
 	}
 	r.warnAboutExpiringGroups(plan, at)
 	r.warnAboutExpiryNearTemporalFilters(plan, at)
-	r.warnAboutChangelogMetadata(plan, at)
+	r.warnAboutKeylessChangelog(plan, at)
 	r.warnAboutNativeTypes(plan, at)
 	for _, in := range plan.Op.Inputs() {
 		r.warnAboutJoins(in, at)

@@ -10,9 +10,9 @@ import (
 // stableMetadata is equal in all changes of a row. The empty name stands for a physical column.
 var stableMetadata = []string{"", "key", "topic"}
 
-// warnAboutChangelogMetadata warns if a query reads metadata from a changelog without a primary key. With a key,
+// warnAboutKeylessChangelog warns if the retractions of a changelog without a primary key can differ from their rows. With a key,
 // retractions are generated from the stored rows, so they match.
-func (r *reader) warnAboutChangelogMetadata(plan *query.Relation, at syntax.Node) {
+func (r *reader) warnAboutKeylessChangelog(plan *query.Relation, at syntax.Node) {
 	scan, ok := plan.Op.(*query.Scan)
 	if !ok || !plan.Changes {
 		return
@@ -20,6 +20,9 @@ func (r *reader) warnAboutChangelogMetadata(plan *query.Relation, at syntax.Node
 	t, ok := scan.Table.Source.(*table)
 	if !ok || len(t.Key) > 0 {
 		return
+	}
+	if t.with["format"] == "debezium-avro-confluent" {
+		r.warnOnce(at, "table "+t.Name+" has no primary key, so updated and deleted rows can remain in the result after its schema changes", "declare the PRIMARY KEY of "+t.Name)
 	}
 	for _, c := range plan.Columns {
 		if !slices.Contains(stableMetadata, t.metadata[c.Name].of) {

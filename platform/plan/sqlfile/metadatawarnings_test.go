@@ -28,3 +28,19 @@ func TestMetadataOfAChangelogWithoutAKeyCausesAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestADebeziumAvroTableWithoutAKeyCausesAWarning(t *testing.T) {
+	const script = `CREATE TABLE s (id INT%s) WITH ('connector' = 'kafka', 'brokers' = 'unused:9092', 'topic' = 's',
+		'%s' = 'debezium-avro-confluent', 'registry' = 'http://unused'); SELECT id FROM s`
+	for want, key := range []string{", PRIMARY KEY (id) NOT ENFORCED", ""} {
+		for _, option := range []string{"format", "value.format"} {
+			s, problems := sqlfile.Parse("test", fmt.Sprintf(script, key, option), nil)
+			if len(problems) > 0 {
+				t.Fatal(problems)
+			}
+			if len(s.File.Warnings) != want {
+				t.Errorf("%s%s: got the warnings %v", option, key, s.File.Warnings)
+			}
+		}
+	}
+}

@@ -271,3 +271,18 @@ func parseZone(s string, token patternToken) (zone *time.Location, rest string) 
 	}
 	return zone, s[len(id):]
 }
+
+// warnIfOffsetIsIgnored warns about a constant pattern that parses an offset or a time zone, which Flink discards.
+func (c Coercion) warnIfOffsetIsIgnored(function string, pattern *Node) {
+	if c.Warn == nil || pattern.Op != OpConstant {
+		return
+	}
+	for rest, ok := pattern.Value.Text, true; ok && rest != ""; {
+		var token patternToken
+		if token, rest, ok = nextToken(rest); ok && token.isZone() {
+			c.Warn(function+" ignores the offset or time zone in its input, as in Flink",
+				"to apply the offset, use TO_TIMESTAMP_LTZ(UNIX_TIMESTAMP(string, pattern), 0)")
+			return
+		}
+	}
+}

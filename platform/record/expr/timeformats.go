@@ -95,6 +95,9 @@ func (b *binding) checkPattern(i int) error {
 	err := b.want(i, text)
 	if p := b.args[i]; err == nil && p.Op == OpConstant && !p.Value.Null {
 		_, err = appendPattern(nil, wallClock(0), p.Value.Text, b.name != "DATE_FORMAT")
+		if strings.HasPrefix(b.name, "TO_TIMESTAMP") {
+			b.coercion.warnIfOffsetIsIgnored(b.name, p)
+		}
 	}
 	return err
 }
