@@ -124,8 +124,8 @@ func TestIntermediateSumsDoNotWrapAround(t *testing.T) {
 func TestValuesThatDoNotFitAnImplicitTypeBecomeDeadLetters(t *testing.T) {
 	ddl := csvTable(t, "t", "d DECIMAL(38, 0), i INT", "d,i", "1,1", strings.Repeat("9", 36)+",")
 	for query, want := range map[string]string{
-		"COALESCE(d, 0.0001) AS v FROM t":                               "out of range for the common type",
-		"d FROM t UNION ALL SELECT 0.0001 FROM t WHERE i = 2":           "out of range for the common type",
+		"COALESCE(d, 0.0001) AS v FROM t":                               "out of range for type",
+		"d FROM t UNION ALL SELECT 0.0001 FROM t WHERE i = 2":           "out of range for type",
 		"CAST(ARRAY[i] AS ARRAY<INT NOT NULL>) AS v FROM t":             "NOT NULL element",
 		"CAST(ARRAY[ROW(i)] AS ARRAY<ROW<a INT NOT NULL>>) AS v FROM t": "NOT NULL element",
 	} {

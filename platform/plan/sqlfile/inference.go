@@ -162,6 +162,8 @@ func (in *inference) elements(t *syntax.CreateTable) (list, with string, _ *synt
 		column := quoteIdentifier(f.Name) + " " + typ.String()
 		if native := d.NativeTypes[f.Name]; native != "" {
 			column += " COMMENT '" + nativeTypeComment + native + "'"
+		} else if typ.Kind == sqltype.Decimal {
+			column += " COMMENT '" + inferredDecimalComment + "'"
 		}
 		elements = append(elements, column)
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -327,18 +326,9 @@ func (r *reader) fit(s *syntax.Insert, t *table, rows *query.Relation) (*query.R
 	r.warnAboutColumnOrder(s, t, given, targets)
 	var present []*expr.Node
 	for i, f := range targets {
-		from := given[i].Type
-		if !storable(from, f.Type) {
-			return nil, refuse(s.Query, "add an explicit CAST", "column %s of table %s has type %s, but the query returns %s", f.Name, t.Name, f.Type.Plain(), from.Plain())
-		}
-		to := f.Type.Or(from.Nullable)
-		if r.options.version < planversion.V2 && to.Kind == sqltype.Time && to.Precision > 0 {
-			to.Precision = 0
-			r.warnOnce(s, "in plan version 1, column "+f.Name+" is written without fractional seconds", "upgrade the pipeline to plan version 2 by running weir pipeline apply --replan")
-		}
-		n, err := expr.Cast(expr.Column(given[i].ID, from), to, r.zone())
-		if err != nil {
-			return nil, refuse(s.Query, "", "column %s: %v", f.Name, err)
+		n, refused := r.assign(s, t, given[i], f)
+		if refused != nil {
+			return nil, refused
 		}
 		switch {
 		case f.Type.Nullable || !n.Type.Nullable:
@@ -350,6 +340,7 @@ func (r *reader) fit(s *syntax.Insert, t *table, rows *query.Relation) (*query.R
 			present = append(present, there)
 			n = expr.As(n, n.Type.Or(false))
 		default:
+			var err error
 			if n, err = expr.Call("REQUIRED", "", n, expr.Text(f.Name+" of "+t.Name)); err != nil {
 				return nil, refuse(s.Query, "", "column %s: %v", f.Name, err)
 			}
@@ -377,21 +368,6 @@ func (r *reader) fit(s *syntax.Insert, t *table, rows *query.Relation) (*query.R
 		out.Values = append(out.Values, v)
 	}
 	return rel, nil
-}
-
-// storable tells whether a value goes into a column without CAST: where the column can
-// hold what it has, and from a time into a date or a time of day.
-func storable(from, to sqltype.Type) bool {
-	a, b := from.Kind, to.Kind
-	switch {
-	case a == b, b == sqltype.Decimal && a.Numeric():
-		return true
-	case a.Numeric() && b.Numeric():
-		return a < b || b.Approximate() && a == sqltype.Decimal
-	case a == sqltype.Timestamp && (b == sqltype.Date || b == sqltype.Time):
-		return true
-	}
-	return a.Text() && b.Text() || a.Blob() && b.Blob() || a.Instant() && b.Instant() || a == sqltype.Date && b.Instant()
 }
 
 func (r *reader) zone() string {

@@ -41,7 +41,7 @@ func cast(n *Node, to sqltype.Type, name, zone string) (*Node, error) {
 	if from.Kind == sqltype.Variant && to.Kind != sqltype.Variant && !to.Kind.Nested() {
 		return cast(variantScalar(n), to.Null(), name, zone)
 	}
-	if !castable(from.Kind, to.Kind) {
+	if !castable(from.Kind, to.Kind) || !partsAreCastable(from, to) {
 		return nil, fmt.Errorf("%s cannot be cast to %s", from.Plain(), to.Plain())
 	}
 	nestedInZone := from.Kind.Nested() && zone != "UTC" && (containsInstant(from) || containsInstant(to)) && (to.Kind.Text() || !keeps(from, to))
@@ -147,7 +147,7 @@ func castRow(e *Eval, u *unit, i int32, args []*Vector) {
 	switch {
 	case ok:
 	case u.node.Name == CheckedCast:
-		e.fail(i, "the value %s is out of range for the common type %s", appendValue(nil, from, a, i), to.Plain())
+		e.fail(i, "the value %s is out of range for type %s", clipped(string(appendValue(nil, from, a, i))), to.Plain())
 		u.null(e, i)
 	case u.node.Name == castName && (from.Kind.Text() || to.Kind != sqltype.Decimal || !to.Nullable): // a number that does not fit a DECIMAL is NULL, if it may be
 		e.fail(i, "cannot cast %q to %s: invalid value", clipped(string(appendValue(nil, from, a, i))), to.Plain())
@@ -199,6 +199,7 @@ func (e *Eval) castValue(u *unit, from, to sqltype.Type, a, out *Vector, i int32
 		out.Items[i], ok = e.castItem(u, from, to, a.Items[i])
 	default:
 		out.Ints[i], ok = toInt(u, from, to, a, i)
+		ok = ok && (u.node.Name != CheckedCast || fitsInteger(from, to, a, i))
 	}
 	return ok
 }

@@ -54,7 +54,7 @@ func alignScales(operands []*Node) {
 	}
 }
 
-// CheckedCast is the function that casts to DECIMAL and fails the row on overflow, where CAST returns NULL.
+// CheckedCast is the function that fails the row on overflow, where CAST returns NULL or wraps around.
 const CheckedCast = "CHECKED CAST"
 
 // Convert casts an input of an operation to the common type of all its inputs.

@@ -31,7 +31,7 @@ func New(by []By, in *schema.Schema) (*Order, error) {
 	for _, b := range by {
 		at := in.Index(b.Column)
 		if at < 0 || !in.Fields[at].Type.Kind.Keyable() {
-			return nil, native.Refuse("", "rows cannot be ordered by %s", b.Column)
+			return nil, native.Refuse("order by a column of a scalar type, such as a field of a ROW", "rows cannot be ordered by %s", b.Column)
 		}
 		o.columns = append(o.columns, at)
 	}
