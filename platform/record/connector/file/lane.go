@@ -282,7 +282,7 @@ func (l *lane) step(ctx context.Context) (_ connector.Fetch, ok bool, err error)
 	}
 	if lost := (*connector.DataLost)(nil); errors.Is(err, connector.ErrPermanent) && !bucket.Refused(err) || errors.As(err, &lost) {
 		// It costs this file, from here on.
-		f = connector.Fetch{Rejected: []connector.Rejected{{Record: connector.Raw{TimeMicros: batch.NoTime, Topic: name}, Reason: connector.Plain(err), Position: name}}}
+		f = connector.Fetch{Rejected: []connector.Rejected{{Record: connector.Raw{TimeMicros: batch.NoTime, Topic: name}, Reason: connector.Plain(err) + "; a corrected file is read only if it has a new name", Position: name}}}
 		err = l.done()
 		f.After = l.Position()
 		return f, err == nil, err

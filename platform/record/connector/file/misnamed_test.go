@@ -12,6 +12,7 @@ import (
 func TestAColumnThatIsNullBecauseOfItsNameIsReported(t *testing.T) {
 	for _, c := range []struct{ name, content, field string }{
 		{"other.csv", "id,user\n1,a\n", `"user"`},
+		{"concatenated.csv", "user_name\na\n\ufeffuser_name\n", "repeats the header"},
 		{"older.csv", "id\n1\n", ""},
 		{"extra.csv", "id,User Name,note\n1,,x\n", ""},
 		{"case.json", `{"id":1,"userName":"a"}`, `"userName"`},

@@ -107,7 +107,7 @@ func (r *reader) start(from position) error {
 		}
 	}
 	o := r.cfg.Text
-	o.Schema = r.cfg.Records
+	o.Schema, o.Stored = r.cfg.Records, r.file != nil
 	var err error
 	if r.text, err = textfile.New(in, o); err != nil {
 		return fmt.Errorf("%w: %w", connector.ErrPermanent, err)
@@ -250,6 +250,10 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 			fetch.Rejected = append(fetch.Rejected, r.reject(rec, err))
 			continue
 		}
+		if fetch.Warning == "" && r.text.RepeatsHeader(rec.Value) {
+			fetch.Warning = fmt.Sprintf("line %d of %s repeats the header, but is read as a row; remove it, or filter it out in the query", rec.Number, r.name)
+			r.source.logHeader.Do(func() { r.source.cfg.Log.Warn(fetch.Warning) })
+		}
 		if !r.emitted && r.builder.Len() == 1 && r.changes == nil {
 			r.firstRecord = bytes.Clone(rec.Value)
 		}
@@ -261,7 +265,7 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 	if r.builder.Len() > 0 {
 		fetch.Batch = r.builder.Finish(r.name, 0)
 		if !r.emitted {
-			r.emitted, fetch.Warning = true, cmp.Or(r.source.undeclaredPartition(r.name, fetch.Batch), r.misnamedColumn(fetch.Batch))
+			r.emitted, fetch.Warning = true, cmp.Or(r.source.undeclaredPartition(r.name, fetch.Batch), r.misnamedColumn(fetch.Batch), fetch.Warning)
 		}
 	}
 	fetch.Bytes = int(at - begin)

@@ -79,8 +79,8 @@ type Source struct {
 	replay   replay
 	sequence []string // the files of a keyed source, as last listed
 
-	logUndeclared sync.Once // see undeclaredPartition
-	logMisnamed   sync.Once // see misnamedColumn
+	logUndeclared          sync.Once // see undeclaredPartition
+	logMisnamed, logHeader sync.Once // see misnamedColumn
 }
 
 // NewSource makes a source.
@@ -188,6 +188,7 @@ func (s *Source) Close() error { return nil }
 // not be touched, or that is not what it should be.
 func lasting(err error) error {
 	switch {
+	case errors.Is(err, connector.ErrPermanent): // already classified
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, gzip.ErrChecksum), errors.Is(err, gzip.ErrHeader):
 		return fmt.Errorf("%w: the compressed data is corrupt or truncated; replace the file: %w", connector.ErrPermanent, err)
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, blob.ErrNotFound), bucket.Refused(err):

@@ -111,6 +111,7 @@ func (r *Reader) peek(c cutter, limit int) ([]byte, error) {
 // beginRows reads the header, and what separates fields.
 func (r *Reader) beginRows() error {
 	said := &r.o.Said
+	r.readAhead()
 	for {
 		delimiter, err := csv.CheckDelimiter(said.Delimiter)
 		if err != nil {
@@ -144,7 +145,17 @@ func (r *Reader) beginRows() error {
 			r.move(len(row))
 			continue
 		}
-		return r.header(row, text)
+		if isEmptyRow(text) {
+			skipped, err := r.skipEmptyRows()
+			if err != nil {
+				return err
+			}
+			if skipped {
+				continue
+			}
+			row = r.buf[r.start : r.start+len(row)] // the buffer may have moved
+		}
+		return r.header(row, r.value(row))
 	}
 }
 

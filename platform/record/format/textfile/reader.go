@@ -43,6 +43,8 @@ type Options struct {
 	// Grows is set if the file is still being written. A leading JSON array is then assumed to be the only one, without
 	// waiting for further input.
 	Grows bool
+	// Stored is set if reading ahead does not wait for a writer, as it would with a pipe.
+	Stored bool
 }
 
 // Record is a record's text.
@@ -68,7 +70,8 @@ type Reader struct {
 	buf  []byte
 	// What was read and not given yet is buf[start:end].
 	start, end int
-	ended      bool // nothing follows
+	ended      bool  // nothing follows
+	deferred   error // from readAhead; it is reported after the buffered records
 	offset     int64
 	number     int64 // lines or items given
 
@@ -107,6 +110,11 @@ func (r *Reader) Said() format.Options { return r.o.Said }
 
 // Head returns the header of a CSV file, or nil.
 func (r *Reader) Head() *csv.Head { return r.head }
+
+// RepeatsHeader reports whether a record equals the header, as in concatenated CSV files.
+func (r *Reader) RepeatsHeader(record []byte) bool {
+	return r.head != nil && string(bytes.TrimPrefix(record, []byte("\ufeff"))) == r.o.Said.Header
+}
 
 // Notes returns log messages about the options that were detected.
 func (r *Reader) Notes() []string { return r.notes }
@@ -260,6 +268,10 @@ func (r *Reader) move(n int) []byte {
 
 // fill reads on. What was given out lies in buf, and may move now.
 func (r *Reader) fill() error {
+	if err := r.deferred; err != nil {
+		r.deferred = nil
+		return err
+	}
 	if r.end == len(r.buf) {
 		if r.start > len(r.buf)/2 {
 			r.end = copy(r.buf, r.buf[r.start:r.end])

@@ -15,7 +15,7 @@ func (r *Reader) Seekable() bool {
 // Continue resumes with in, which starts at an offset that Position returned. Call Begin first.
 func (r *Reader) Continue(in io.Reader, offset, number int64) {
 	r.text = r.text.Continue(in)
-	r.start, r.end, r.ended = 0, 0, false
+	r.start, r.end, r.ended, r.deferred = 0, 0, false, nil
 	r.offset, r.number = offset, number
 	r.restart()
 }

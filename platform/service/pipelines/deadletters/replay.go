@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -165,6 +166,10 @@ func (b *replay) add(ctx context.Context, l *letter) error {
 	if system, object, external := strings.Cut(topic, ":"); external { // such as postgres:public.orders
 		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "dead letter %d: %w; the record came from %s in %s, and replaying an old row could overwrite a newer one", l.id, errNoOrigin, object, system),
 			"correct the row in %s so that a CDC source picks up the change; then remove this dead letter with weir deadletter delete, or skip it with --all --after %d", system, l.id)
+	}
+	if message == nil && filepath.IsAbs(topic) {
+		return problem.Hint(problem.Refuse(catalog.ErrNotFound, "dead letter %d: %w; the record came from file %s", l.id, errNoOrigin, topic),
+			"write the corrected rows to a new file; then remove this dead letter with weir deadletter delete, or skip it with --all --after %d", l.id)
 	}
 	if topic == "" || topic == b.messages && message == nil {
 		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "dead letter %d: %w, or its position was lost in a stateful operator such as an aggregation or upsert normalization", l.id, errNoOrigin),
