@@ -24,7 +24,7 @@ func TestStatementsOfFlinkAreRefusedByNameWithAWayOut(t *testing.T) {
 		"CREATE TABLE t (a INT, PRIMARY KEY (a)) WITH ('connector' = 'topic')": "key constraints cannot be enforced; use PRIMARY KEY (…) NOT ENFORCED",
 		"SHOW TABLES FROM other":                                               "SHOW TABLES supports only the current namespace; select another namespace with weir sql --namespace",
 		"SET 'execution.savepoint.path' = 'x'":                                 "option 'execution.savepoint.path' is not supported; remove the setting, and pass --from-savepoint",
-		"SELECT * FROM click-events":                                           "expected a semicolon, found -; if the hyphen is part of a name",
+		"SELECT * FROM click-events":                                           "expected a semicolon, found \"-\"; if the hyphen is part of a name",
 		"FROBNICATE t":                                                         "unknown statement FROBNICATE",
 	} {
 		_, problems := Parse("p", sql, nil)

@@ -232,7 +232,9 @@ func (p *pgBinder) common(a, b sqltype.Type) sqltype.Type {
 		return sqltype.Type{Kind: sqltype.Array, Elem: new(p.common(*a.Elem, *b.Elem).Null()), Nullable: a.Nullable || b.Nullable}
 	}
 	t, ok := sqltype.Common(a, b)
-	if !ok {
+	if !ok && a.Kind.Interval() && b.Kind.Interval() {
+		p.fail("an interval in months or years cannot be matched with an interval in days or smaller units")
+	} else if !ok {
 		p.fail("types %s and %s cannot be matched", pgTypeName(a), pgTypeName(b))
 	}
 	return t

@@ -13,6 +13,7 @@ func TestInSQLTerms(t *testing.T) {
 		`column "int32?" has type list<map<utf8,int64?>?>?; use json`: `column "int32?" has type ARRAY<MAP<STRING NOT NULL, BIGINT>>; use json`,
 		"want decimal(10,2)?, have text":                              "want DECIMAL(10, 2), have text",
 		"unknown column tme; did you mean time?":                      "unknown column tme; did you mean time?",
+		"invalid input syntax for type timestamp with time zone":      "invalid input syntax for type timestamp with time zone",
 		"unknown column int32 in list<":                               "unknown column int32 in list<",
 	} {
 		if got := InSQLTerms(message); got != want {

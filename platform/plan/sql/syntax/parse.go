@@ -182,7 +182,7 @@ func (p *parser) unexpected(want string) *Error {
 			e.Message = "unexpected character " + strings.ToValidUTF8(t.text, "?")
 		}
 	default:
-		if e.Message += clip(t.text); t.text == "-" {
+		if e.Message += `"` + clip(t.text) + `"`; t.text == "-" {
 			e.Hint = "if the hyphen is part of a name, put the name in backquotes"
 		}
 	}

@@ -78,6 +78,7 @@ func TestRefusalsNameColumnAndWhatWasFound(t *testing.T) {
 		{"a word where an integer belongs", "a:int32,b:int32", "1,x", `column "b": "x" is not a number (byte 2)`, format.Options{}},
 		{"too large", "a:int8", "128", `column "a": 128 is out of range for int8 (byte 0)`, format.Options{}},
 		{"null where none may be", "a:int8", "", `column "a": is null, but the column is not nullable (byte 0)`, format.Options{}},
+		{"a reordered header", "a:int8?,b:utf8", `b,a`, `column "a": "b" is not a number; the line may be a repeated header (byte 0)`, format.Options{}},
 		{"a repeated header", "a:int8?", `a`, `column "a": "a" is not a number; the line may be a repeated header (byte 0)`, format.Options{}},
 		{"an empty field in quotes where a number belongs", "a:int8?", `""`, `column "a": "" is not a number; to read it as NULL, set the null option to "" (byte 0)`, format.Options{}},
 		{"a number that may be a thousand", "a:float64,b:int8", `1.234;5`, `column "a": "1.234" is ambiguous in a semicolon-separated file, because its separator could be a decimal or a thousands separator: set decimal_separator to "." or "," (byte 0)`, format.Options{Delimiter: ";", DelimiterFound: true}},

@@ -95,7 +95,7 @@ func (d *Decoder) value(b *batch.Builder, i int, t []byte, quoted bool) (reason 
 // refuse is the error of a field that its column cannot take.
 func (d *Decoder) refuse(i int, t []byte, at int, reason string) *format.Error {
 	f := &d.schema.Fields[i]
-	if string(trimBlanks(t)) == f.Name {
+	if d.schema.Index(string(trimBlanks(t))) >= 0 {
 		reason += "; the line may be a repeated header"
 	} else if f.Type.Nullable && !f.Type.Kind.VarLen() && !d.options.NullGiven && !bytes.ContainsAny(t, "0123456789") {
 		reason += fmt.Sprintf("; to read it as NULL, set the null option to %q", trimBlanks(t))
