@@ -294,3 +294,14 @@ func TestRoundingAfterAWideningIsNoticed(t *testing.T) {
 		})
 	}
 }
+
+func TestATableThatShadowsTheCapturedOneStopsTheSource(t *testing.T) {
+	s := newScenario(t, plainTable+"; CREATE ROLE @ LOGIN SUPERUSER PASSWORD 'p'; CREATE SCHEMA @")
+	s.cfg.Server, s.cfg.OnDataLost = server(t), connector.SkipLoss
+	s.cfg.Server.User, s.cfg.Server.Password = s.name, "p"
+	at := s.change("CREATE TABLE @.@ (LIKE @ INCLUDING ALL); INSERT INTO @ VALUES (2, 'c')", true).Position()
+	_, err := captureOf(t, s.cfg).Open(t.Context(), connector.Split{ID: changesSplit}, at)
+	databasetest.Permanent(t, err, "instead of public."+s.name)
+	s.exec("DROP TABLE @.@")
+	databasetest.Same(t, databasetest.Follow(t, captureOf(t, s.cfg), at).Take(1), []string{`+{"n":2,"s":"c"}`})
+}

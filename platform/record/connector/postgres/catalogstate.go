@@ -22,6 +22,9 @@ type catalogState struct {
 	Storage     map[string]storageState `json:"storage"` // the table or its leaf partitions, by OID
 	// Key is the OID of the primary key constraint. Rows can have shared a key while there was none.
 	Key string `json:"key,omitempty"`
+	// Requested is the configured name of the table, and Resolved is the qualified name that the search path yielded.
+	Requested Name   `json:"requested,omitempty"`
+	Resolved  string `json:"resolved,omitempty"`
 
 	wal lsn // the end of the WAL at that time
 }
@@ -79,6 +82,7 @@ func readCatalog(ctx context.Context, c *pgconn.PgConn, t *table, columns []stri
 		return nil, err
 	}
 	s := &catalogState{Horizon: string(rows[0][0]), Key: string(rows[0][2]), Publication: p.publicationState, Columns: map[string]columnState{}, Storage: map[string]storageState{}}
+	s.Requested, s.Resolved = t.requested, t.name
 	if s.wal, err = parseLSN(string(rows[0][1])); err != nil {
 		return nil, err
 	}

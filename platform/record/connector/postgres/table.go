@@ -133,6 +133,7 @@ type table struct {
 	types      string // see typeList
 	references []database.ForeignKey
 
+	requested   Name // the name that was looked up, which may be unqualified
 	inherited   bool // it has child tables that are not partitions
 	rowSecurity bool // row-level security may hide rows from the user
 }
@@ -166,7 +167,7 @@ func (s *Server) describe(ctx context.Context, c *pgconn.PgConn, name Name) (*ta
 	}
 	t := &table{id: number(rows[0][0]), oid: string(rows[0][0]), relation: rows[0][1][0], identity: rows[0][2][0], name: string(rows[0][4])}
 	t.inherited, t.rowSecurity = isTrue(rows[0][6]), isTrue(rows[0][7])
-	t.types = string(rows[0][9])
+	t.types, t.requested = string(rows[0][9]), name
 	if err := json.Unmarshal(rows[0][8], &t.references); err != nil {
 		return nil, fmt.Errorf("cannot read the foreign keys of table %s: %w", t.name, err)
 	}
