@@ -411,6 +411,7 @@ func (r *reader) finish() {
 		o := &r.outputs[i]
 		o.rows = r.script.Plans[i]
 		r.warnAboutJoins(o.rows, o.at)
+		r.warnAboutSeparateSnapshots(o.rows, o.at)
 		l.tables(o.rows)
 		l.orderedFilters = append(l.orderedFilters, query.OrderedTemporalFilters(o.rows, o.view == "")...)
 	}

@@ -128,7 +128,7 @@ func (c *cursor) fill() error {
 			c.last = &fetched{ended: true}
 			return nil
 		case f.err != nil:
-			return fmt.Errorf("cannot read split %s of source %s: %w", s.id, c.o.ctx.Operator, f.err)
+			return fmt.Errorf("cannot read split %q of source %s: %w", s.id, c.o.ctx.Operator, f.err)
 		case f.Skipped != nil:
 			c.rows = f.Batch // so that it is released
 			return fmt.Errorf("cannot replay source %s: %w", c.o.ctx.Operator, f.Skipped)

@@ -171,9 +171,9 @@ func (o *Operator) handle(i int, f fetched, now int64) error {
 		o.merger.Update(i, element.Watermark{Time: s.Watermark, Status: element.Finished})
 		return nil
 	case f.err != nil && o.held() && errors.As(f.err, new(*connector.DataLost)):
-		return fmt.Errorf("the backfill cannot continue; cancel it and start it again, without changing on_data_lost: cannot read split %s: %w", s.id, f.err)
+		return fmt.Errorf("the backfill cannot continue; cancel it and start it again, without changing on_data_lost: cannot read split %q: %w", s.id, f.err)
 	case f.err != nil:
-		return fmt.Errorf("cannot read split %s: %w", s.id, f.err)
+		return fmt.Errorf("cannot read split %q: %w", s.id, f.err)
 	}
 	s.Position, s.unordered = f.After, f.Unordered
 	if f.Drained || f.Batch != nil { // the rows of a transaction can arrive after the news of its commit

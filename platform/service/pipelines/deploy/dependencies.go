@@ -54,7 +54,7 @@ import (
 const (
 	impureFunction = "a non-deterministic function"
 	arrivalOrder   = "the order in which rows arrive"
-	lastRowOfKey   = "which row arrives last for a key"
+	lastRowOfKey   = "the order of rows that have the same key"
 	lateRows       = "which rows are late"
 	processingTime = "processing time"
 	stateTTL       = "a state TTL"

@@ -36,7 +36,7 @@ func (b *rebuild) warnOfMovedSink(o outcome, before []*result) {
 	sameName := func(old *result) bool { return old.name == o.name }
 	sameDestination := func(old *result) bool { return old.destination == o.destination }
 	if o.maintained && o.topic() == "" && slices.ContainsFunc(before, sameName) && !slices.ContainsFunc(before, sameDestination) {
-		b.warn("if it is the previous destination under another name, it can keep stale rows; use an empty destination instead",
+		b.warn("use an empty destination; if you only renamed the previous destination, it can keep stale rows",
 			"%s has a new destination, and the backfill does not delete any rows that are already there", o.name)
 	}
 }
