@@ -24,6 +24,10 @@ func (r *reader) warnAboutKeylessChangelog(plan *query.Relation, at syntax.Node)
 	if t.with["format"] == "debezium-avro-confluent" {
 		r.warnOnce(at, "table "+t.Name+" has no primary key, so updated and deleted rows can remain in the result after its schema changes", "declare the PRIMARY KEY of "+t.Name)
 	}
+	if start := t.with["start"]; start != "" && start != "earliest" && start != "earliest-offset" {
+		r.warnOnce(at, "table "+t.Name+" is a changelog without a primary key and is not read from its start, so changes to earlier rows make the results wrong",
+			"declare the PRIMARY KEY of "+t.Name)
+	}
 	for _, c := range plan.Columns {
 		if !slices.Contains(stableMetadata, t.metadata[c.Name].of) {
 			r.warnOnce(at, "metadata column "+c.Name+" of "+t.Name+" differs between a row and its retraction, so updated and deleted rows can remain in the result",

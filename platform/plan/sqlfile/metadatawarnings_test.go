@@ -17,6 +17,8 @@ func TestMetadataOfAChangelogWithoutAKeyCausesAWarning(t *testing.T) {
 		{"", "debezium-json", "ts", 1},
 		{"", "debezium-json", "src", 0},
 		{"", "json", "ts", 0},
+		{"", "debezium-json', 'scan.startup.mode' = 'latest-offset", "src", 1},
+		{"", "debezium-json', 'scan.startup.mode' = 'earliest-offset", "src", 0},
 		{", PRIMARY KEY (id) NOT ENFORCED", "debezium-json", "ts", 0},
 	} {
 		s, problems := sqlfile.Parse("test", fmt.Sprintf(script, c.key, c.format, c.column), nil)

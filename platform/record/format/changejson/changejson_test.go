@@ -64,6 +64,8 @@ func TestRecordsOfOtherToolsBecomeChanges(t *testing.T) {
 		{"canal-json", `{"data":[{"id":"1","name":"a","size":"5"}, {"id":"2","name":"b","size":null}],"old":[{"size":"4"},{"name":"c"}],"type":"UPDATE"}`,
 			`-U[1,"a",4] +U[1,"a",5] -U[2,"c",null] +U[2,"b",null]`, `+U[1,"a",5] +U[2,"b",null]`},
 		{"canal-json", `{"data":[{"id":"1"}],"old":null,"type":"DELETE"}`, `-D[1,null,null]`, `-D[1,null,null]`},
+		{"canal-json", `{"data":[{"id":"1"}],"type":"INIT"}`, `+I[1,null,null]`, `+I[1,null,null]`},
+		{"maxwell-json", `{"type":"table-alter","old":{}}`, ``, ``},
 		{"canal-json", `{"data":null,"isDdl":true,"sql":"create table","type":"CREATE"}`, ``, ``},
 	} {
 		if got, err := read(t, c.name, c.value); got != c.want || err != nil {
@@ -86,8 +88,12 @@ func TestWhatIsNoChangeIsRefusedWithTheReason(t *testing.T) {
 		{"debezium-json", `{"op":"c","after":{"id":1}`, "comma"},
 		{"changelog-json", `{"op":"c","data":{"id":1}}`, "+I, -U, +U and -D"},
 		{"changelog-json", `{"op":"+I"}`, "no data"},
-		{"maxwell-json", `{"type":"table-create"}`, "insert, update and delete"},
+		{"maxwell-json", `{"type":"table-drop"}`, "insert, update and delete"},
 		{"maxwell-json", `{"type":"update","data":{"id":1}}`, "no before image"},
+		{"canal-json", `{"type":"REPLACE","data":[{"id":1}]}`, "unknown type"},
+		{"canal-json", `{"type":"insert","data":{"id":1}}`, "unknown type"},
+		{"canal-json", `{"type":"DELETE","data":null,"old":[{"id":1}]}`, "no data field"},
+		{"debezium-json", `{"op":"u","before":{"id":1}}`, "no after image"},
 		{"canal-json", `{"type":"INSERT","data":{"id":1}}`, "must be arrays"},
 		{"canal-json", `{"type":"UPDATE","data":[{"id":1},{"id":2}],"old":[{"size":2}]}`, "no before image"},
 	} {

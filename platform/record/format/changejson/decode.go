@@ -186,6 +186,9 @@ func (d *Decoder) debezium(b *batch.Builder) error {
 	default:
 		return refuse("unknown op %.20s; the supported values are c, r, u and d", d.parts[op])
 	}
+	if is == nil {
+		return refuse(changerow.NoAfterImage)
+	}
 	return refuse(wholeRows)
 }
 
@@ -209,7 +212,7 @@ func (d *Decoder) changelog(b *batch.Builder) error {
 
 func (d *Decoder) maxwell(b *batch.Builder) error {
 	switch string(d.parts[op]) {
-	case `"bootstrap-start"`, `"bootstrap-complete"`:
+	case `"bootstrap-start"`, `"bootstrap-complete"`, `"table-create"`, `"table-alter"`, `"database-create"`, `"database-alter"`:
 		return nil
 	case `"insert"`, `"bootstrap-insert"`, `"update"`, `"delete"`:
 	default:
@@ -221,13 +224,19 @@ func (d *Decoder) maxwell(b *batch.Builder) error {
 // canal has several rows in a record, in lists.
 func (d *Decoder) canal(b *batch.Builder) error {
 	switch string(d.parts[op]) {
-	case `"INSERT"`, `"UPDATE"`, `"DELETE"`:
+	case `"INSERT"`, `"UPDATE"`, `"DELETE"`, `"INIT"`: // INIT is a snapshot row of Alibaba Cloud DTS
+		if d.parts[after] == nil {
+			return refuse("the record has no data field")
+		}
 	case `"TRUNCATE"`:
 		return format.Truncated(d.skipTruncate)
 	case "":
 		return refuse("the record has no type field; expected INSERT, UPDATE or DELETE")
-	default: // a change of the table and not of its rows
-		return nil
+	default:
+		if rows, err := elements(d.parts[after]); err != nil || len(rows) > 0 {
+			return refuse("unknown type %.40s; the supported values are INSERT, INIT, UPDATE and DELETE", d.parts[op])
+		}
+		return nil // DDL, a heartbeat or a watermark
 	}
 	rows, err := elements(d.parts[after])
 	if err != nil {
@@ -283,7 +292,7 @@ func (d *Decoder) image(b *batch.Builder, row, old []byte) error {
 	case old != nil && old[0] == '{':
 		return d.update(b, d.over(row, old), row)
 	case d.key == nil:
-		return refuse(wholeRows)
+		return refuse("the update has no before image in its old field: declare the table's primary key")
 	}
 	return d.update(b, nil, row)
 }

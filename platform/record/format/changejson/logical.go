@@ -121,11 +121,12 @@ func (l *logical) object(dst, value []byte, t *schema.Type, s *connectSchema, de
 	first := len(dst)
 	err := l.members[depth].Each(value, func(name, value []byte) error {
 		at := slices.IndexFunc(t.Fields, func(f schema.Field) bool { return f.Name == string(name) })
-		if at < 0 {
-			return nil
-		}
 		if len(dst) > first {
 			dst = append(dst, ',')
+		}
+		if at < 0 { // the name is kept for warnings about misnamed columns
+			dst = append(json.AppendString(dst, name), ":0"...)
+			return nil
 		}
 		f := &t.Fields[at]
 		dst = l.value(append(json.AppendString(dst, name), ':'), value, &f.Type, s.field(f.Name), depth+1)

@@ -68,6 +68,9 @@ func (d *Decoder) Decode(*batch.Builder, *format.Record) error { return errChang
 // UnknownDeletedRow is the reason for rejecting a delete event that does not identify its row.
 const UnknownDeletedRow = "the delete event has no before image, which must contain at least the primary key"
 
+// NoAfterImage is the reason for rejecting an insert or update event without its new row.
+const NoAfterImage = "the record has no after image"
+
 const wholeRows = "the record has no before image: log whole rows (REPLICA IDENTITY FULL in PostgreSQL), or declare the table's primary key"
 
 // DecodeChanges implements format.Changes. It ignores a tombstone, which only follows a delete for
@@ -123,6 +126,9 @@ func (d *Decoder) changes(b *batch.Builder, envelope []frame.Column) error {
 		return nil
 	default:
 		return &format.Error{Reason: fmt.Sprintf("unknown op %.20q; the supported values are c, r, u and d", what)}
+	}
+	if is.Null(0) {
+		return &format.Error{Reason: NoAfterImage}
 	}
 	return &format.Error{Reason: wholeRows}
 }
