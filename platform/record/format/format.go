@@ -130,6 +130,8 @@ const NotUTF8 = "is not valid UTF-8: save the data as UTF-8, or set encoding to 
 type Options struct {
 	// Memory is the account from which the rows of a Table reserve their buffers. Nil means unlimited.
 	Memory *memory.Account `json:"-"`
+	// Warn, if set, receives warnings about records that are decoded but probably not as intended.
+	Warn func(warning string) `json:"-"`
 	// RecordKey means that the data is the key of a record. An Avro key with one column need not be an Avro record.
 	RecordKey bool `json:"-"`
 	// TimeUnit is the unit of timestamps that are numbers; text is always RFC 3339.

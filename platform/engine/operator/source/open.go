@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/panics"
@@ -54,7 +55,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	answer := operator.NewWait(ctx.Meter, "waiting for a response")
 	answer.Begin()
 	defer answer.End()
-	if o.source, err = o.deps.Open(background, o.config.Connector, o.config.Options, rows); err != nil {
+	if o.source, err = o.deps.Open(connector.WithWarningListener(background, warningListener(ctx)), o.config.Connector, o.config.Options, rows); err != nil {
 		return fmt.Errorf("open source: %w", err)
 	}
 	if o.placeholders, err = o.newPlaceholderGuard(); err != nil {
@@ -75,6 +76,15 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 		}
 	}
 	return o.openSplits(background)
+}
+
+// warningListener returns a function that shows a warning in the pipeline's status, and logs the first one.
+func warningListener(ctx *operator.Context) func(string) {
+	var logged sync.Once
+	return func(warning string) {
+		ctx.Meter.Problem.Store(&operator.Problem{Text: warning, Micros: time.Now().UnixMicro()})
+		logged.Do(func() { ctx.Log.Warn(warning) })
+	}
 }
 
 // owns reports whether this task reads a split, which is the ith of its source.

@@ -224,11 +224,12 @@ func SourceHeader(v connector.Values) textfile.Header {
 	return textfile.Header(v.Text("header"))
 }
 
-func openSource(_ context.Context, env connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {
+func openSource(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {
 	cfg, err := ReadSourceConfig(env, v, rows)
 	if err != nil {
 		return nil, connector.InvalidConfig(err)
 	}
+	cfg.Text.Said.Warn = connector.WarningListener(ctx)
 	return NewSource(cfg)
 }
 

@@ -18,14 +18,17 @@ func TestAColumnThatIsNullBecauseOfItsNameIsReported(t *testing.T) {
 		{"case.json", `{"id":1,"userName":"a"}`, `"userName"`},
 		{"wrapped.json", `{"data":[{"id":1},{"id":2}]}`, `"data"`},
 		{"optional.json", `{"id":1,"note":"x"}`, ""},
-		{"later.json", `{"id":1,"USER_NAME":"a"}` + "\n" + `{"id":2,"user_name":"b"}`, ""},
+		{"later.json", strings.Repeat(`{"id":1,"user_name":"a"}`+"\n"+`{"id":1,"note":0}`+"\n", 100) + `{"id":2,"USER_NAME":"b"}`, `"USER_NAME"`},
+		{"connect.json", `{"schema":{},"payload":{"id":1}}`, `"payload"`},
+		{"nested.json", `{"user":{"id":1}}`, ""},
 	} {
 		path := write(t, filepath.Join(t.TempDir(), c.name), c.content)
 		v, err := sourceSpec.Read([]byte(`{"path":"` + filepath.ToSlash(path) + `"}`))
 		if err != nil {
 			t.Fatal(err)
 		}
-		s, err := openSource(t.Context(), connector.Env{}, v, schema.MustParse("id:int64?,user_name:utf8?"))
+		var decoded string
+		s, err := openSource(connector.WithWarningListener(t.Context(), func(warning string) { decoded = warning }), connector.Env{}, v, schema.MustParse("id:int64?,user_name:utf8?"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -34,6 +37,7 @@ func TestAColumnThatIsNullBecauseOfItsNameIsReported(t *testing.T) {
 			t.Fatal(err)
 		}
 		f, err := r.Next(t.Context())
+		f.Warning += decoded
 		if _ = r.Close(); err != nil || (f.Warning == "") != (c.field == "") || !strings.Contains(f.Warning, c.field) {
 			t.Errorf("%s: warning %q, error %v", c.name, f.Warning, err)
 		}

@@ -64,7 +64,6 @@ type reader struct {
 	about    []frame.Column // metadata
 	emitted  bool           // a batch has been returned
 
-	firstRecord []byte // until the first batch is returned
 }
 
 func (s *Source) open(ctx context.Context, name string, after connector.Position) (*reader, error) {
@@ -254,9 +253,6 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 			fetch.Warning = fmt.Sprintf("line %d of %s repeats the header, but is read as a row; remove it, or filter it out in the query", rec.Number, r.name)
 			r.source.logHeader.Do(func() { r.source.cfg.Log.Warn(fetch.Warning) })
 		}
-		if !r.emitted && r.builder.Len() == 1 && r.changes == nil {
-			r.firstRecord = bytes.Clone(rec.Value)
-		}
 		// A pipe gives what it has: the next record may be long in coming.
 		if r.pump != nil && !r.text.Buffered() {
 			break
@@ -265,7 +261,7 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 	if r.builder.Len() > 0 {
 		fetch.Batch = r.builder.Finish(r.name, 0)
 		if !r.emitted {
-			r.emitted, fetch.Warning = true, cmp.Or(r.source.undeclaredPartition(r.name, fetch.Batch), r.misnamedColumn(fetch.Batch), fetch.Warning)
+			r.emitted, fetch.Warning = true, cmp.Or(r.source.undeclaredPartition(r.name, fetch.Batch), r.misnamedColumn(), fetch.Warning)
 		}
 	}
 	fetch.Bytes = int(at - begin)

@@ -162,6 +162,7 @@ func (o sourceOptions) open(ctx context.Context, env connector.Env, rows *schema
 	if err != nil {
 		return nil, connector.InvalidConfig(err)
 	}
+	cfg.Text.Said.Warn = connector.WarningListener(ctx)
 	cfg.Watch, cfg.Once = time.Second, true
 	before, err := file.NewSource(cfg)
 	if err != nil {

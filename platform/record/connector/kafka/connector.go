@@ -182,6 +182,7 @@ func openSource(ctx context.Context, env connector.Env, v connector.Values, rows
 		return nil, connector.InvalidConfig(err)
 	}
 	name, options := formatoptions.MessageFormat(v, rows), formatoptions.WithKey(withTextKey(v), rows)
+	options.Warn = connector.WarningListener(ctx)
 	cfg.Tombstones = name == "raw" && layout.value != nil
 	for i := 0; cfg.Tombstones && i < layout.value.Len(); i++ {
 		if raw.PartOf(layout.value, i) == schema.Raw().Index("value") {

@@ -52,7 +52,9 @@ func readMessages(k Kind) *connector.SourceKind {
 				return nil, connector.InvalidConfig(err)
 			}
 			cfg := SourceConfig{Name: name, Schema: rows, Log: env.Log, AdHoc: connector.CallerOf(ctx).AdHoc, Connect: connect}
-			if cfg.NewDecoder, err = formatoptions.Decoders(formatoptions.MessageFormat(v, rows), rows, formatoptions.Of(v)); err != nil {
+			options := formatoptions.Of(v)
+			options.Warn = connector.WarningListener(ctx)
+			if cfg.NewDecoder, err = formatoptions.Decoders(formatoptions.MessageFormat(v, rows), rows, options); err != nil {
 				return nil, connector.InvalidConfig(err)
 			}
 			return NewSource(cfg), nil

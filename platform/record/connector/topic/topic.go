@@ -123,7 +123,9 @@ func openSource(ctx context.Context, env connector.Env, v connector.Values, rows
 		name = "json"
 	}
 	if name != "" && !(plain && name == "raw") {
-		if cfg.NewDecoder, err = formatoptions.Decoders(name, own, formatoptions.WithKey(v, own)); err != nil {
+		options := formatoptions.WithKey(v, own)
+		options.Warn = connector.WarningListener(ctx)
+		if cfg.NewDecoder, err = formatoptions.Decoders(name, own, options); err != nil {
 			return nil, connector.InvalidConfig(err)
 		}
 	}

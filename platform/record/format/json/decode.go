@@ -27,6 +27,9 @@ type Decoder struct {
 	spans   []int  // where the values of the objects being read begin
 	names   []byte // keys of the map being read, for finding equal ones
 	ends    []int
+
+	warn           func(string) // nil disables the search for suspect fields
+	envelopeChecks int
 }
 
 // NewDecoder makes a decoder of a schema's columns.
@@ -34,7 +37,7 @@ func NewDecoder(s *schema.Schema, o format.Options) (*Decoder, error) {
 	if o.Delimiter != "" || o.Decimal != "" || o.Dates != "" || o.Header != "" {
 		return nil, errors.New("format json does not support the CSV options delimiter, decimal_separator, date_order and header")
 	}
-	d := &Decoder{root: newObject(s.Fields, ""), anyText: o.AnyText, lenient: o.Lenient}
+	d := &Decoder{root: newObject(s.Fields, ""), anyText: o.AnyText, lenient: o.Lenient, warn: o.Warn}
 	if o.NullGiven {
 		d.null = AppendString(nil, []byte(o.Null))
 	}
@@ -153,7 +156,11 @@ func (d *Decoder) name(o *object, k int) (int, error) {
 		return 0, d.syntax("a colon")
 	}
 	d.pos++
-	return o.remember(k, name, d.src[start:d.pos]), nil
+	field := o.remember(k, name, d.src[start:d.pos])
+	if field < 0 && d.warn != nil {
+		d.noteUnknown(o, name)
+	}
+	return field, nil
 }
 
 // absent gives null to the columns that the object had nothing for.
@@ -165,6 +172,9 @@ func (d *Decoder) absent(o *object, base int) error {
 		}
 		if !n.typ.Nullable {
 			return &format.Error{Column: n.path, Offset: d.pos, Reason: "is missing, but the column is not nullable"}
+		}
+		if n.suspect != nil {
+			d.warnAboutSuspect(n)
 		}
 		n.col.AppendNull()
 	}

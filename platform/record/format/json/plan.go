@@ -14,22 +14,25 @@ type node struct {
 	object  *object // struct
 	elem    *node   // list: its elements; map: its values
 	key     *node   // map
+	suspect *suspect
 }
 
 // object is the fields of a record or a struct.
 type object struct {
 	fields []node
 	index  map[string]int
+	folded map[string]int // see appendFolded
 	// last holds the members of the previous object, because the records of a stream mostly have the same members in the
 	// same order.
 	last []member
 }
 
 func newObject(fields []schema.Field, prefix string) *object {
-	o := &object{fields: make([]node, len(fields)), index: make(map[string]int, len(fields))}
+	o := &object{fields: make([]node, len(fields)), index: make(map[string]int, len(fields)), folded: make(map[string]int, len(fields))}
 	for i := range fields {
 		o.fields[i] = newNode(&fields[i].Type, prefix+fields[i].Name)
 		o.index[fields[i].Name] = i
+		o.folded[string(appendFolded(nil, []byte(fields[i].Name)))] = i
 	}
 	return o
 }

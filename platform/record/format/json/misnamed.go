@@ -1,0 +1,72 @@
+package json
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+)
+
+// A field is suspect if no column has its name, but it probably contains a column's value: its name differs only in case or
+// word separators, or it is an envelope around the row. Names are examined only when they differ from the previous object's.
+
+// envelopes are the fields in which Kafka Connect, CDC tools and web APIs wrap rows.
+var envelopes = []string{"payload", "after", "data", "items", "records", "results", "rows", "value"}
+
+// maxEnvelopeChecks limits how often a decoder parses the value of a possible envelope.
+const maxEnvelopeChecks = 64
+
+// suspect is a field that probably contains the value of a column.
+type suspect struct {
+	field    string
+	wraps    bool
+	reported bool
+}
+
+// appendFolded appends a name in lower case and without word separators.
+func appendFolded(dst, name []byte) []byte {
+	for _, c := range name {
+		switch {
+		case c >= 'A' && c <= 'Z':
+			dst = append(dst, c+'a'-'A')
+		case c != '_' && c != '-' && c != ' ':
+			dst = append(dst, c)
+		}
+	}
+	return dst
+}
+
+// noteUnknown examines a field that has no column. The scanner is at the field's value.
+func (d *Decoder) noteUnknown(o *object, name []byte) {
+	var buffer [maxRememberedName]byte
+	folded := appendFolded(buffer[:0], name)
+	if i, ok := o.folded[string(folded)]; ok && o.fields[i].suspect == nil {
+		o.fields[i].suspect = &suspect{field: string(name)}
+	}
+	if o != d.root || d.envelopeChecks == maxEnvelopeChecks || !slices.Contains(envelopes, string(folded)) {
+		return
+	}
+	d.envelopeChecks++
+	_ = new(Members).Each(bytes.TrimLeft(d.src[d.pos:], "[ \t\r\n"), func(inner, _ []byte) error { // the text after the object is an error
+		if i, ok := o.index[string(inner)]; ok && o.fields[i].suspect == nil {
+			o.fields[i].suspect = &suspect{field: string(name), wraps: true}
+		}
+		return nil
+	})
+}
+
+// warnAboutSuspect reports once that a column is missing from a record that has its suspect field.
+func (d *Decoder) warnAboutSuspect(n *node) {
+	s := n.suspect
+	if s.reported {
+		return
+	}
+	if !bytes.Contains(d.src[:d.pos], []byte(`"`+s.field+`"`)) {
+		n.suspect = nil
+		return
+	}
+	if s.reported = true; s.wraps {
+		d.warn(fmt.Sprintf("column %s is NULL, because the record has that field only inside %q; declare %[2]s as a nested column, or use the matching changelog format", n.path, s.field))
+	} else {
+		d.warn(fmt.Sprintf("column %s is NULL, because the record names the field %.80q; JSON field names must match exactly", n.path, s.field))
+	}
+}
