@@ -156,6 +156,9 @@ func (r *tableReader) loggedDefinitions(m *replication.TableMapEvent) []definiti
 			if d.Charset = cmp.Or(d.Charset, c.chars); isZerofill(c.full) {
 				d.Type += " zerofill"
 			}
+			if c.kind == "double" && m.ColumnType[i] == gomysql.MYSQL_TYPE_DOUBLE { // the table map lacks the scale
+				d.Type = c.full
+			}
 		}
 		if d.Charset == "binary" {
 			d.Kind = "binary"

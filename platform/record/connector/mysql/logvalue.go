@@ -17,6 +17,7 @@ type reader struct {
 	name     string
 	kind     byte   // the binlog type, with ENUM and SET resolved
 	meta     uint16 // the length or precision that belongs to kind
+	scale    int    // of a DOUBLE; see fixedScale
 	unsigned bool
 	zerofill bool
 	binary   bool
@@ -48,6 +49,7 @@ func (c *column) checkCapturable() error {
 // newReader returns a reader of a column's values. mapping is the repertoire of its character set, or nil.
 func newReader(d *definition, kind byte, meta uint16, mapping repertoire) (*reader, error) {
 	r := &reader{name: d.Name, repertoire: mapping, kind: kind, meta: meta, unsigned: strings.Contains(d.Type, "unsigned"), zerofill: isZerofill(d.Type), binary: d.Kind == "binary", latin1: d.Charset == "latin1", ascii: d.Charset == "ascii"}
+	r.scale = fixedScale(d.Type)
 	if actual := byte(meta >> 8); kind == gomysql.MYSQL_TYPE_STRING && (actual == gomysql.MYSQL_TYPE_ENUM || actual == gomysql.MYSQL_TYPE_SET) {
 		r.kind, r.labels = actual, labels(d.Type)
 		r.masked = maskedLabels(r.labels, d.Charset)
@@ -86,7 +88,7 @@ func (r *reader) append(dst []byte, value any) ([]byte, error) {
 	case float32:
 		return strconv.AppendFloat(dst, float64(v), 'g', -1, 64), nil
 	case float64:
-		return strconv.AppendFloat(dst, v, 'g', -1, 64), nil
+		return strconv.AppendFloat(dst, displayed(v, r.scale), 'g', -1, 64), nil
 	case []byte:
 		if r.kind == gomysql.MYSQL_TYPE_JSON { // an empty value, which MySQL reads as null
 			return append(dst, "null"...), nil

@@ -279,6 +279,8 @@ func (t *table) order(key []string) ([]place, error) {
 		places[i] = place{quote(c.name), c.class}
 		if c.kind == "enum" || c.kind == "set" { // which are in the order of their declaration
 			places[i] = place{quote(c.name) + " + 0", numbers}
+		} else if c.kind == "double" { // a position requires the stored value; see fixedScale
+			places[i].class = floats
 		}
 	}
 	return places, nil

@@ -82,6 +82,11 @@ func (e *encoder) key(dst []byte, c *frame.Column, row int) []byte {
 		if (kind == schema.Float32 || kind == schema.Utf8) && e.column.class == floats {
 			return appendFloat(dst, number(nil, scalar.AppendText(nil, c, row)))
 		}
+		if e.column.kind == "double" && kind != schema.Bool {
+			if scale := fixedScale(e.column.full); scale >= 0 {
+				return append(dst, storedDouble(scalar.AppendText(nil, c, row), scale)...)
+			}
+		}
 		if kind == schema.Utf8 || kind == schema.Float32 || kind == schema.Float64 {
 			return number(dst, scalar.AppendText(nil, c, row))
 		}
