@@ -22,9 +22,9 @@ func (t *table) typeCheck() string {
 		"FROM pg_attribute WHERE attnum > 0 AND attrelid = to_regclass('%s')) IS NOT NULL", typeList, t.types, strings.ReplaceAll(t.name, "'", "''"))
 }
 
-// redefinitionCodes are the errors of a statement that was planned for other column types: that of typeCheck, a cast that
-// does not fit the column, and a missing comparison operator.
-var redefinitionCodes = []string{"42704", "42804", "42883"}
+// redefinitionCodes are the errors of a statement that was planned for another table definition: that of typeCheck, a cast that
+// does not fit the column, a missing comparison operator, and a missing unique index.
+var redefinitionCodes = []string{"42704", "42804", "42883", "42P10"}
 
 // checkRedefinition turns the error of a statement that may be outdated into a request to repeat the transaction.
 func (s *statements) checkRedefinition(err error) error {

@@ -40,5 +40,9 @@ func TestASinkFollowsAlteredColumnTypes(t *testing.T) {
 				t.Fatalf("%s after %s: got %q and error %v, want %q", guarantee, step.alter, got, err, step.want)
 			}
 		}
+		if guarantee == connector.ExactlyOnce {
+			s.Exec(t, "ALTER TABLE "+name+" DROP CONSTRAINT "+name+"_pkey")
+			databasetest.Permanent(t, sink.Publish(t.Context(), databasetest.PrepareChanges(t, w, 9, "1:1")), "CREATE UNIQUE INDEX")
+		}
 	}
 }
