@@ -20,6 +20,7 @@ func TestAColumnThatIsNullBecauseOfItsNameIsReported(t *testing.T) {
 		{"optional.json", `{"id":1,"note":"x"}`, ""},
 		{"later.json", strings.Repeat(`{"id":1,"user_name":"a"}`+"\n"+`{"id":1,"note":0}`+"\n", 100) + `{"id":2,"USER_NAME":"b"}`, `"USER_NAME"`},
 		{"connect.json", `{"schema":{},"payload":{"id":1}}`, `"payload"`},
+		{"export.json", `{"orders": [{"id":1}]}`, `"orders"`},
 		{"nested.json", `{"user":{"id":1}}`, ""},
 	} {
 		path := write(t, filepath.Join(t.TempDir(), c.name), c.content)

@@ -63,7 +63,6 @@ type reader struct {
 	broken   error          // what ended the last fetch early
 	about    []frame.Column // metadata
 	emitted  bool           // a batch has been returned
-
 }
 
 func (s *Source) open(ctx context.Context, name string, after connector.Position) (*reader, error) {

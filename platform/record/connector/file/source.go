@@ -79,8 +79,9 @@ type Source struct {
 	replay   replay
 	sequence []string // the files of a keyed source, as last listed
 
-	logUndeclared          sync.Once // see undeclaredPartition
-	logMisnamed, logHeader sync.Once // see misnamedColumn
+	logUndeclared sync.Once // see undeclaredPartition
+	logMisnamed   sync.Once // see misnamedColumn
+	logHeader     sync.Once // for a repeated CSV header
 }
 
 // NewSource makes a source.

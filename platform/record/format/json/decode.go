@@ -30,6 +30,8 @@ type Decoder struct {
 
 	warn           func(string) // nil disables the search for suspect fields
 	envelopeChecks int
+	failedSearches int
+	started        bool // a record has been read
 }
 
 // NewDecoder makes a decoder of a schema's columns.
@@ -63,6 +65,7 @@ func (d *Decoder) Decode(b *batch.Builder, rec *format.Record) error {
 	}
 	rows := b.Column(0).Len() // those of a record of several rows may be begun
 	err := d.record(rec.Value)
+	d.started = true
 	if err == errRepeated {
 		b.Rows.Truncate(rows)
 		d.careful, d.spans = true, d.spans[:0]

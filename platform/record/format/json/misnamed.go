@@ -15,6 +15,9 @@ var envelopes = []string{"payload", "after", "data", "items", "records", "result
 // maxEnvelopeChecks limits how often a decoder parses the value of a possible envelope.
 const maxEnvelopeChecks = 64
 
+// maxFailedSearches limits how often a decoder searches a record for a suspect field without finding it.
+const maxFailedSearches = 64
+
 // suspect is a field that probably contains the value of a column.
 type suspect struct {
 	field    string
@@ -42,7 +45,8 @@ func (d *Decoder) noteUnknown(o *object, name []byte) {
 	if i, ok := o.folded[string(folded)]; ok && o.fields[i].suspect == nil {
 		o.fields[i].suspect = &suspect{field: string(name)}
 	}
-	if o != d.root || d.envelopeChecks == maxEnvelopeChecks || !slices.Contains(envelopes, string(folded)) {
+	exported := !d.started && d.blanks() == '[' // a file can be one object that lists its rows under any name
+	if o != d.root || d.envelopeChecks == maxEnvelopeChecks || !exported && !slices.Contains(envelopes, string(folded)) {
 		return
 	}
 	d.envelopeChecks++
@@ -57,11 +61,12 @@ func (d *Decoder) noteUnknown(o *object, name []byte) {
 // warnAboutSuspect reports once that a column is missing from a record that has its suspect field.
 func (d *Decoder) warnAboutSuspect(n *node) {
 	s := n.suspect
-	if s.reported {
+	if s.reported || d.failedSearches == maxFailedSearches {
 		return
 	}
 	if !bytes.Contains(d.src[:d.pos], []byte(`"`+s.field+`"`)) {
 		n.suspect = nil
+		d.failedSearches++
 		return
 	}
 	if s.reported = true; s.wraps {
