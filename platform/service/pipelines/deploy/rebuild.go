@@ -162,7 +162,7 @@ func (s *Service) prepare(ctx context.Context, p *planned, b *rebuild) (err erro
 		}
 	}
 	if p.old.Desired == catalog.DesiredStopped {
-		b.warn("if it has CDC sources, resume it so that the backfill can finish", "pipeline %s is stopped, and will be running after the backfill", p.old.Name)
+		b.warn("resume the pipeline if the backfill waits for it to catch up", "pipeline %s is stopped, and will be running after the backfill", p.old.Name)
 	}
 	return p.prepareAppendOnly(b)
 }
