@@ -277,9 +277,10 @@ func (t *table) order(key []string) ([]place, error) {
 			return nil, database.NoColumn(t.name, name, t.names())
 		}
 		places[i] = place{quote(c.name), c.class}
-		if c.kind == "enum" || c.kind == "set" { // which are in the order of their declaration
+		switch c.kind {
+		case "enum", "set": // sorted in the order of their declaration
 			places[i] = place{quote(c.name) + " + 0", numbers}
-		} else if c.kind == "double" { // a position requires the stored value; see fixedScale
+		case "double": // a position requires the stored value; see fixedScale
 			places[i].class = floats
 		}
 	}
