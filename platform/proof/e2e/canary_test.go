@@ -69,12 +69,18 @@ func (c *clicks) edit(name, old, text string) {
 // publish sends a click of each user.
 func (c *clicks) publish() {
 	c.t.Helper()
+	c.publishUsers(0, c.users)
+	c.published++
+}
+
+// publishUsers sends one click for each user in a range.
+func (c *clicks) publishUsers(from, to int) {
+	c.t.Helper()
 	var text strings.Builder
-	for i := range c.users {
+	for i := from; i < to; i++ {
 		fmt.Fprintf(&text, `{"user":"u%d","page":"/","at":"2026-01-05T09:00:00Z"}`+"\n", i)
 	}
 	c.weir(text.String(), "topic", "publish", "clicks", "--file", "-", "--key", "user")
-	c.published++
 }
 
 // steps gives, by user, by how much each click has counted, once all are out.
@@ -179,8 +185,8 @@ func TestACanaryHandlesEachRecordOnceThoughItsProcessIsKilledInTheMiddle(t *test
 	}
 }
 
-// A canary that works at first, and dies of what comes later, is taken back behind its checkpoints.
-// None of its records is lost, and the old code goes on with the counts that the new one has left.
+// A canary that starts to fail after its first checkpoint is rolled back, and the old code continues with its state.
+// Records that failed before the last checkpoint are dead letters, and count exactly once after a replay.
 func TestACanaryThatDiesLaterIsTakenBackAndThePipelineRunsOn(t *testing.T) {
 	c := newClicks(t, alone(t), 200, "100ms")
 	c.publish()
@@ -190,12 +196,21 @@ func TestACanaryThatDiesLaterIsTakenBackAndThePipelineRunsOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.publish() // the second click of each
+	c.steps()
 	if _, err := c.client.Await(within(t, patience), "clicks", "to have a checkpoint of the canary", func(s *weirv1.PipelineStatus) bool {
 		return s.LastCheckpoint.GetRevision() == 2 && s.LastCheckpoint.GetPublished()
 	}); err != nil {
 		t.Fatal(err)
 	}
-	c.publish()
+	const belowThreshold = 15
+	c.publishUsers(0, belowThreshold)
+	for ctx := within(t, patience); !strings.Contains(c.weir("", "deadletter", "list", "clicks"), "too many"); {
+		if err := pause(ctx, pollEvery); err != nil {
+			t.Fatal("no dead letter was committed")
+		}
+	}
+	c.publishUsers(belowThreshold, c.users)
+	c.published++
 	s, err := c.client.Await(within(t, patience), "clicks", "to run the code before", runsCode(3))
 	if err != nil {
 		t.Fatal(err)
@@ -208,6 +223,12 @@ func TestACanaryThatDiesLaterIsTakenBackAndThePipelineRunsOn(t *testing.T) {
 			t.Errorf("weir %s does not say why:\n%s", strings.Join(args, " "), out)
 		}
 	}
+	if _, err := c.client.Await(within(t, patience), "clicks", "to publish a checkpoint of the old code", func(s *weirv1.PipelineStatus) bool {
+		return s.LastCheckpoint.GetRevision() == 3 && s.LastCheckpoint.GetPublished()
+	}); err != nil {
+		t.Fatal(err)
+	}
+	c.weir("", "deadletter", "replay", "clicks", "--all")
 	c.publish()
 	for user, steps := range c.steps() {
 		if fmt.Sprint(steps) != "[1 1 1 1]" {
