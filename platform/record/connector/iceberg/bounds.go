@@ -29,7 +29,12 @@ func (m *metadata) withEmptyBounds(manifest apache.ManifestFile, columns *apache
 	if !changed {
 		return manifest
 	}
-	return apache.NewManifestFile(manifest.Version(), manifest.FilePath(), manifest.Length(), manifest.PartitionSpecID(), manifest.SnapshotID()).
+	return withSummaries(manifest, manifest.Length(), summaries)
+}
+
+// withSummaries returns a copy of a manifest list entry with the given file length and partition summaries.
+func withSummaries(manifest apache.ManifestFile, length int64, summaries []apache.FieldSummary) apache.ManifestFile {
+	return apache.NewManifestFile(manifest.Version(), manifest.FilePath(), length, manifest.PartitionSpecID(), manifest.SnapshotID()).
 		Content(manifest.ManifestContent()).SequenceNum(manifest.SequenceNum(), manifest.MinSequenceNum()).KeyMetadata(manifest.KeyMetadata()).
 		AddedFiles(manifest.AddedDataFiles()).ExistingFiles(manifest.ExistingDataFiles()).DeletedFiles(manifest.DeletedDataFiles()).
 		AddedRows(manifest.AddedRows()).ExistingRows(manifest.ExistingRows()).DeletedRows(manifest.DeletedRows()).

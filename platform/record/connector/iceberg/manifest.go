@@ -47,6 +47,9 @@ func decodeList(text []byte) (all []apache.ManifestFile, err error) {
 // decodeManifest decodes the live entries of a manifest; see decodeList.
 func decodeManifest(manifest apache.ManifestFile, text []byte) (all []apache.ManifestEntry, err error) {
 	err = panics.Catch(func() (err error) {
+		if text, err = withFixedTypesDefined(text); err != nil {
+			return err
+		}
 		all, err = apache.ReadManifest(manifest, bytes.NewReader(text), true)
 		return err
 	})

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/weirstream/weir/abi/frame"
@@ -125,9 +126,9 @@ func (p *plan) key(dst []byte, cols []frame.Column, row int) []byte {
 	return dst
 }
 
-// invalidRows returns the rows with a value that does not fit a uuid or fixed column.
+// invalidRows returns the rows with a value that does not fit a uuid or fixed column, or a partition field.
 func (p *plan) invalidRows(b *batch.Batch) (invalid []connector.RefusedRow) {
-	if !slices.ContainsFunc(p.ids, parquet.ID.HasFixed) {
+	if !slices.ContainsFunc(p.ids, parquet.ID.HasFixed) && !slices.ContainsFunc(p.parts, part.truncatesDecimal) {
 		return nil
 	}
 	for i := range b.Len() {
@@ -135,14 +136,34 @@ func (p *plan) invalidRows(b *batch.Batch) (invalid []connector.RefusedRow) {
 		if batch.TakesBack(b.Kind(row)) { // only its key is used
 			continue
 		}
-		for at, id := range p.ids {
-			if err := id.Check(&b.Columns[at], row); err != nil {
-				invalid = append(invalid, connector.RefusedRow{Row: row, Why: fmt.Errorf("column %q: %w", p.rows.Fields[at].Name, err)})
-				break
-			}
+		if err := p.checkRow(b.Columns, row); err != nil {
+			invalid = append(invalid, connector.RefusedRow{Row: row, Why: err})
 		}
 	}
 	return invalid
+}
+
+func (p *plan) checkRow(cols []frame.Column, row int) error {
+	for at, id := range p.ids {
+		if err := id.Check(&cols[at], row); err != nil {
+			return fmt.Errorf("column %q: %w", p.rows.Fields[at].Name, err)
+		}
+	}
+	for _, by := range p.parts {
+		if !by.truncatesDecimal() || cols[by.at].Null(row) {
+			continue
+		}
+		// Truncation rounds down. A manifest has room for the column's digits and a sign bit, in whole bytes.
+		size := int(math.Ceil((float64(by.source.Precision)*math.Log2(10) + 1) / 8))
+		if p.room = by.appendValue(p.room[:0], by.source, &cols[by.at], row); len(p.room) > size {
+			return fmt.Errorf("column %q: the result of the partition transform %s overflows %s", p.rows.Fields[by.at].Name, by.transform, by.source)
+		}
+	}
+	return nil
+}
+
+func (p part) truncatesDecimal() bool {
+	return p.at >= 0 && p.name == truncate && p.source.Name == decimalType
 }
 
 // maxPartitions bounds the files of a commit.

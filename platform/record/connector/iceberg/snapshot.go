@@ -3,7 +3,6 @@ package iceberg
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -116,16 +115,16 @@ func (d *draft) finish(ctx context.Context, operation table.Operation) (*table.S
 		removed[f.FilePath()] = true
 	}
 	for _, inputs := range rewrites {
-		manifest, err := d.writeManifest(ctx, kindOf(inputs[0]), func(w *apache.ManifestWriter) error { return d.copyEntries(ctx, w, inputs, removed) })
+		manifest, err := d.writeManifest(ctx, kindOf(inputs[0]), func(w *manifestWriter) error { return d.copyEntries(ctx, w, inputs, removed) })
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, manifest)
 	}
 	for _, files := range groupBy(d.added, kindFor) {
-		manifest, err := d.writeManifest(ctx, kindFor(files[0]), func(w *apache.ManifestWriter) (err error) {
+		manifest, err := d.writeManifest(ctx, kindFor(files[0]), func(w *manifestWriter) (err error) {
 			for i := 0; i < len(files) && err == nil; i++ {
-				err = w.Add(apache.NewManifestEntry(apache.EntryStatusADDED, &d.id, nil, nil, files[i]))
+				err = w.write((*apache.ManifestWriter).Add, apache.NewManifestEntry(apache.EntryStatusADDED, &d.id, nil, nil, files[i]))
 			}
 			return err
 		})
@@ -211,18 +210,18 @@ func (d *draft) selectRewrites(inherited []apache.ManifestFile) (kept []apache.M
 }
 
 // copyEntries writes the entries of manifests with their sequence numbers, so that deletes keep applying to the same files.
-func (d *draft) copyEntries(ctx context.Context, w *apache.ManifestWriter, inputs []apache.ManifestFile, removed map[string]bool) error {
+func (d *draft) copyEntries(ctx context.Context, w *manifestWriter, inputs []apache.ManifestFile, removed map[string]bool) error {
 	for _, input := range inputs {
 		entries, err := d.entries(ctx, input)
 		if err != nil {
 			return err
 		}
 		for _, e := range entries {
-			write := w.Existing
+			method := (*apache.ManifestWriter).Existing
 			if removed[e.DataFile().FilePath()] {
-				write = w.Delete
+				method = (*apache.ManifestWriter).Delete
 			}
-			if err := write(e); err != nil {
+			if err := w.write(method, e); err != nil {
 				return err
 			}
 		}
@@ -230,24 +229,19 @@ func (d *draft) copyEntries(ctx context.Context, w *apache.ManifestWriter, input
 	return nil
 }
 
-func (d *draft) writeManifest(ctx context.Context, kind manifestKind, fill func(*apache.ManifestWriter) error) (apache.ManifestFile, error) {
-	spec, err := d.base.manifestSpec(int(kind.spec))
-	if err != nil {
-		return nil, err
-	}
-	var out bytes.Buffer
-	w, err := apache.NewManifestWriter(formatVersion, &out, spec, d.base.CurrentSchema(), d.id, apache.WithManifestWriterContent(kind.content))
+func (d *draft) writeManifest(ctx context.Context, kind manifestKind, fill func(*manifestWriter) error) (apache.ManifestFile, error) {
+	w, err := newManifestWriter(d.base, kind, d.id)
 	if err == nil {
-		err = errors.Join(fill(w), w.Close())
+		err = fill(w)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot write a manifest: %w", err)
 	}
-	path := d.base.folder("metadata") + uuid.NewString() + manifestTag + ".avro"
-	if err := d.create(ctx, path, out.Bytes()); err != nil {
-		return nil, err
+	manifest, file, err := w.finish(d.base.folder("metadata") + uuid.NewString() + manifestTag + ".avro")
+	if err != nil {
+		return nil, fmt.Errorf("cannot encode a manifest: %w", err)
 	}
-	return w.ToManifestFile(path, int64(out.Len()))
+	return manifest, d.create(ctx, manifest.FilePath(), file)
 }
 
 // summary returns the standard counters of the snapshot.

@@ -192,7 +192,7 @@ func (t transform) truncated(dst []byte, source typ, c *frame.Column, row int) [
 		if rest.Sign() < 0 {
 			rest, _ = rest.Add(int128.Of(t.width))
 		}
-		v, _ = v.Sub(rest) // the table's type has room for it, or no reader would
+		v, _ = v.Sub(rest) // checkRow rejects a result that overflows the column's type
 		return appendDecimal(dst, v)
 	}
 	v := c.IntAt(row)

@@ -81,7 +81,8 @@ public class Main {
         var key = table.schema().select("id");
         var factory = new GenericAppenderFactory(table.schema(), table.spec(), new int[] {key.findField("id").fieldId()}, key, null);
         var file = table.io().newOutputFile(table.location() + "/data/" + UUID.randomUUID() + ".parquet");
-        var writer = factory.newEqDeleteWriter(EncryptedFiles.plainAsEncryptedOutput(file), FileFormat.PARQUET, null);
+        var partition = table.spec().isUnpartitioned() ? null : table.newScan().planFiles().iterator().next().file().partition();
+        var writer = factory.newEqDeleteWriter(EncryptedFiles.plainAsEncryptedOutput(file), FileFormat.PARQUET, partition);
         try (writer) {
             writer.write(GenericRecord.create(key).copy("id", id));
         }
