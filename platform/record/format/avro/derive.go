@@ -234,7 +234,7 @@ func (t *Type) column(level int, all *int) (schema.Type, error) {
 		}
 		return schema.StructOf(fields...), nil
 	}
-	return schema.Type{}, errors.New("the Avro null type cannot be mapped to a column")
+	return schema.Type{Kind: schema.Utf8, Nullable: true}, nil // the null type, which exporters use for an empty column
 }
 
 // unionColumn returns the type of a union's only branch besides null, or the common type if all branches are numbers.
