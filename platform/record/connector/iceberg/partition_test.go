@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	apache "github.com/apache/iceberg-go"
+
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 )
@@ -91,5 +93,21 @@ func TestARowIsRejectedIfItsTruncatedDecimalOverflows(t *testing.T) {
 	var refused *connector.Refused
 	if err := openWriter(t, s).Write(b); !errors.As(err, &refused) || len(refused.Rows) != 1 || refused.Rows[0].Row != 1 {
 		t.Errorf("got %v, want the second row to be rejected", err)
+	}
+}
+
+func TestAPartitionKeepsItsIdentityAfterATypePromotion(t *testing.T) {
+	spec := apache.NewPartitionSpec(apache.PartitionField{SourceIDs: []int{1}, FieldID: 1000, Name: "a", Transform: apache.IdentityTransform{}})
+	key := func(value any) string {
+		file, err := (&made{path: "f", Rows: 1, Size: 1}).describe(spec, apache.EntryContentData, map[int]any{1000: value})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return partitionOf(file)
+	}
+	for before, after := range map[any]any{int32(-7): int64(-7), float32(0.1): float64(float32(0.1))} {
+		if key(before) != key(after) {
+			t.Errorf("partition %s becomes %s", key(before), key(after))
+		}
 	}
 }

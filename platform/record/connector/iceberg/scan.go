@@ -48,7 +48,15 @@ type deletedKeys struct {
 }
 
 // partitionOf identifies the partition of a file. The result is only compared, and is never empty.
-func partitionOf(f apache.DataFile) string { return fmt.Sprintf("%d %#v", f.SpecID(), f.Partition()) }
+func partitionOf(f apache.DataFile) string {
+	values := f.Partition()
+	for id, v := range values {
+		if narrow, ok := v.(float32); ok { // the column can be promoted to double
+			values[id] = float64(narrow)
+		}
+	}
+	return fmt.Sprintf("%d %#v", f.SpecID(), values)
+}
 
 // referencedFile returns the only data file to which a position delete file applies, or an empty string.
 func referencedFile(f apache.DataFile) string {
