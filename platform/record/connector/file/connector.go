@@ -225,18 +225,18 @@ func SourceHeader(v connector.Values) textfile.Header {
 }
 
 func openSource(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {
-	cfg, err := ReadSourceConfig(env, v, rows)
+	cfg, err := ReadSourceConfig(ctx, env, v, rows)
 	if err != nil {
 		return nil, connector.InvalidConfig(err)
 	}
-	cfg.Text.Said.Warn = connector.WarningListener(ctx)
 	return NewSource(cfg)
 }
 
 // ReadSourceConfig returns the configuration of a source with the given options.
-func ReadSourceConfig(env connector.Env, v connector.Values, rows *schema.Schema) (cfg SourceConfig, err error) {
+func ReadSourceConfig(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema) (cfg SourceConfig, err error) {
 	v = withLocalPath(v, false)
 	name, options := FormatOf(v), formatoptions.WithKey(v, rows)
+	options.Warn = connector.WarningListener(ctx)
 	all := rows
 	rows, metadata, err := formatoptions.SplitMetadata(sourceSpec, v, rows, Metadata.Check)
 	if err != nil {

@@ -158,11 +158,10 @@ func withPrefix(prefix string, err error) error {
 }
 
 func (o sourceOptions) open(ctx context.Context, env connector.Env, rows *schema.Schema) (connector.Source, error) {
-	cfg, err := file.ReadSourceConfig(env, o.files, rows)
+	cfg, err := file.ReadSourceConfig(ctx, env, o.files, rows)
 	if err != nil {
 		return nil, connector.InvalidConfig(err)
 	}
-	cfg.Text.Said.Warn = connector.WarningListener(ctx)
 	cfg.Watch, cfg.Once = time.Second, true
 	before, err := file.NewSource(cfg)
 	if err != nil {

@@ -68,14 +68,14 @@ type plan struct {
 
 // newPlan holds the schema of a writer against columns. That of a reader, which may be nil,
 // has other names and defaults of fields.
-func newPlan(writer, reader *Type, columns *schema.Schema, unit format.Unit) (*plan, error) {
+func newPlan(writer, reader *Type, columns *schema.Schema, unit format.Unit, warn func(string)) (*plan, error) {
 	if writer.Kind != Record {
 		return nil, fmt.Errorf("the top-level Avro type is %s, expected a record", writer)
 	}
 	if reader != nil && reader.Kind != Record {
 		return nil, fmt.Errorf("the top-level type of the reader schema is %s, expected a record", reader)
 	}
-	c := &planner{unit: unit}
+	c := &planner{unit: unit, warn: warn}
 	p := &plan{typ: writer, root: node{do: record, typ: writer}}
 	var err error
 	p.root.parts, err = c.fields(writer, reader, columns.Fields, "")
@@ -84,6 +84,7 @@ func newPlan(writer, reader *Type, columns *schema.Schema, unit format.Unit) (*p
 
 type planner struct {
 	unit  format.Unit
+	warn  func(string)
 	steps int
 }
 
@@ -114,6 +115,7 @@ func (c *planner) fields(writer, reader *Type, columns []schema.Field, prefix st
 			}
 			n, err = c.value(writer.Fields[at].Type, by, &column.Type, prefix+column.Name)
 		} else {
+			format.WarnIfMisnamed(c.warn, prefix, column.Name, columns, writer.fieldNames())
 			n, err = c.missing(writer, wanted, &column.Type, prefix+column.Name)
 		}
 		if err != nil {
@@ -141,11 +143,7 @@ func (c *planner) missing(writer *Type, wanted *Field, column *schema.Type, path
 	case column.Nullable:
 		return node{do: absent, path: path}, nil
 	}
-	var names []string
-	for _, f := range writer.Fields {
-		names = append(names, f.Name)
-	}
-	return node{}, typed.MissingField(path, names)
+	return node{}, typed.MissingField(path, writer.fieldNames())
 }
 
 func (c *planner) value(w, r *Type, column *schema.Type, path string) (node, error) {

@@ -68,3 +68,11 @@ func (t *Type) fieldsNotIn(other *Type) (names []string) {
 	}
 	return names
 }
+
+func (t *Type) fieldNames() []string {
+	names := make([]string, len(t.Fields))
+	for i, f := range t.Fields {
+		names[i] = f.Name
+	}
+	return names
+}

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+
+	"github.com/weirstream/weir/platform/record/format"
 )
 
 // A field is suspect if no column has its name, but it probably contains a column's value: its name differs only in case or
@@ -25,23 +27,10 @@ type suspect struct {
 	reported bool
 }
 
-// appendFolded appends a name in lower case and without word separators.
-func appendFolded(dst, name []byte) []byte {
-	for _, c := range name {
-		switch {
-		case c >= 'A' && c <= 'Z':
-			dst = append(dst, c+'a'-'A')
-		case c != '_' && c != '-' && c != ' ':
-			dst = append(dst, c)
-		}
-	}
-	return dst
-}
-
 // noteUnknown examines a field that has no column. The scanner is at the field's value.
 func (d *Decoder) noteUnknown(o *object, name []byte) {
 	var buffer [maxRememberedName]byte
-	folded := appendFolded(buffer[:0], name)
+	folded := format.AppendFolded(buffer[:0], name)
 	if i, ok := o.folded[string(folded)]; ok && o.fields[i].suspect == nil {
 		o.fields[i].suspect = &suspect{field: string(name)}
 	}

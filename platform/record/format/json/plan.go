@@ -3,6 +3,7 @@ package json
 import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/format"
 )
 
 // node is a column, or a part of a nested one, with what decoding it needs.
@@ -21,7 +22,7 @@ type node struct {
 type object struct {
 	fields []node
 	index  map[string]int
-	folded map[string]int // see appendFolded
+	folded map[string]int // see format.AppendFolded
 	// last holds the members of the previous object, because the records of a stream mostly have the same members in the
 	// same order.
 	last []member
@@ -32,7 +33,7 @@ func newObject(fields []schema.Field, prefix string) *object {
 	for i := range fields {
 		o.fields[i] = newNode(&fields[i].Type, prefix+fields[i].Name)
 		o.index[fields[i].Name] = i
-		o.folded[string(appendFolded(nil, []byte(fields[i].Name)))] = i
+		o.folded[string(format.AppendFolded(nil, []byte(fields[i].Name)))] = i
 	}
 	return o
 }

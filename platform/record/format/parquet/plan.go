@@ -68,6 +68,7 @@ type planner struct {
 	unit   format.Unit
 	ids    map[*schema.Field]int // nil: fields are matched by name
 	index  *rangeIndex
+	warn   func(string)
 	leaves []*pq.Column // that have to be read
 }
 
@@ -83,12 +84,16 @@ func (p *planner) fields(of *pq.Column, columns []schema.Field, prefix string) (
 			n, err = p.value(found, found.Name(), &c.Type, path)
 		case p.index != nil && p.ids == nil && strings.EqualFold(p.index.Name, path):
 			n, err = p.rangeColumn(p.index, c)
-		case !c.Type.Nullable:
+		default:
 			var names []string
 			for _, f := range of.Columns() {
 				names = append(names, f.Name())
 			}
-			err = typed.MissingField(path, names)
+			if c.Type.Nullable {
+				format.WarnIfMisnamed(p.warn, prefix, c.Name, columns, names)
+			} else {
+				err = typed.MissingField(path, names)
+			}
 		}
 		if err != nil {
 			return nil, err

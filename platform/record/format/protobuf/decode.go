@@ -18,6 +18,7 @@ import (
 type Decoder struct {
 	columns *schema.Schema
 	unit    format.Unit
+	warn    func(string)
 	plan    *message
 	builder *batch.Builder // that plan is bound to
 
@@ -39,7 +40,7 @@ type planned struct {
 // NewDecoder returns a decoder for a schema's columns. Framed records identify their own message
 // type.
 func NewDecoder(s *schema.Schema, o format.Options, framed bool) (*Decoder, error) {
-	d := &Decoder{columns: s, unit: o.TimeUnit, registry: o.Schemas, expected: o.Message}
+	d := &Decoder{columns: s, unit: o.TimeUnit, warn: o.Warn, registry: o.Schemas, expected: o.Message}
 	if framed {
 		d.plans = map[string]planned{}
 		var err error
@@ -52,7 +53,7 @@ func NewDecoder(s *schema.Schema, o format.Options, framed bool) (*Decoder, erro
 	if err != nil {
 		return nil, err
 	}
-	d.plan, err = planner{unit: o.TimeUnit}.message(m, s.Fields, "")
+	d.plan, err = planner{unit: o.TimeUnit, warn: o.Warn}.message(m, s.Fields, "")
 	return d, err
 }
 
@@ -186,7 +187,7 @@ func (d *Decoder) planOf(s format.Schema, places []byte) (*message, error) {
 			return nil, fmt.Errorf("the record has the message type %s, expected %s", m.FullName(), d.expected)
 		}
 	}
-	p := planner{unit: d.unit}
+	p := planner{unit: d.unit, warn: d.warn}
 	if d.reader != nil && d.reader.Name() == m.Name() {
 		p.reader = d.reader
 	}

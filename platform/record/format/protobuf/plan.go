@@ -99,6 +99,7 @@ func (m *message) add(n protowire.Number, of node) {
 
 type planner struct {
 	unit format.Unit
+	warn func(string)
 	// reader is the version of the message that the columns are named after. Without one, fields are matched by name.
 	reader protoreflect.MessageDescriptor
 	labels protoreflect.EnumDescriptor // the reader's version of a field's enum, or nil
@@ -112,13 +113,14 @@ func (p planner) message(d protoreflect.MessageDescriptor, columns []schema.Fiel
 		path := prefix + c.Name
 		f, read := resolve(d, p.reader, c.Name)
 		if f == nil {
-			if c.Type.Nullable {
-				m.nodes = append(m.nodes, node{do: nowhere, child: i})
-				continue
-			}
 			var names []string
 			for i := range d.Fields().Len() {
 				names = append(names, string(d.Fields().Get(i).Name()))
+			}
+			if c.Type.Nullable {
+				format.WarnIfMisnamed(p.warn, prefix, c.Name, columns, names)
+				m.nodes = append(m.nodes, node{do: nowhere, child: i})
+				continue
 			}
 			return nil, typed.MissingField(path, names)
 		}

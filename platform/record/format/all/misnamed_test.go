@@ -1,0 +1,53 @@
+//go:build !light
+
+package all
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/format"
+)
+
+func TestMisnamedFieldsOfBinaryFormatsCauseAWarning(t *testing.T) {
+	const proto = `syntax = "proto3"; message M { message O { int64 UserId = 1; } O o = 1; }`
+	for columns, want := range map[string]string{
+		"o:struct<user_id:int64?>?":               `column o.user_id is not read, because the writer's schema names the field "UserId"`,
+		"o:struct<user_id:int64?,UserId:int64?>?": "",
+		"o:struct<added:int64?>?":                 "",
+	} {
+		for _, name := range []string{"avro", "parquet", "protobuf"} {
+			var got string
+			var err error
+			o := format.Options{Warn: func(warning string) { got, _, _ = strings.Cut(warning, ";") }}
+			if IsTable(name) {
+				_, err = emptyTable(t, name, "o:struct<UserId:int64?>?").Rows(schema.MustParse(columns), o, format.Place{})
+			} else {
+				o.Schema = proto
+				_, err = NewDecoder(name, schema.MustParse(columns), o)
+			}
+			if err != nil || got != want {
+				t.Errorf("%s as %s: got %q and %v, want %q", name, columns, got, err, want)
+			}
+		}
+	}
+}
+
+func emptyTable(t *testing.T, name, columns string) format.Table {
+	t.Helper()
+	var file bytes.Buffer
+	w, err := NewTableWriter(name, &file, schema.MustParse(columns), format.Options{})
+	if err == nil {
+		err = w.Close()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	table, err := OpenTable(name, bytes.NewReader(file.Bytes()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return table
+}
