@@ -17,7 +17,7 @@ func TestRandomFloatingPointValuesAreEqualInTheBinlogAndInAScan(t *testing.T) {
 	s, random := mysqltest.Shared(t), rand.New(rand.NewPCG(1, 2))
 	types, columns := "id int PRIMARY KEY", "id:int32"
 	for i, typ := range []string{"double", "double(30,2)", "real(30,6)", "double(30,0)", "double(60,20)", "float", "float(30,2)"} {
-		for j, readAs := range []string{"float64?", "utf8?"} {
+		for j, readAs := range []string{"float64?", "utf8?", "decimal(38,20)?"} {
 			types, columns = types+fmt.Sprintf(", c%d%d %s", i, j, typ), columns+fmt.Sprintf(",c%d%d:%s", i, j, readAs)
 		}
 	}
@@ -25,7 +25,8 @@ func TestRandomFloatingPointValuesAreEqualInTheBinlogAndInAScan(t *testing.T) {
 	f := databasetest.Follow(t, captureOf(t, CaptureConfig{Table: Name(name), Schema: read, Key: []string{"id"}}), nil)
 	var values []string
 	for id := range rows {
-		value := fmt.Sprintf(", %e", random.NormFloat64()*math.Pow10(random.IntN(22)-4))
+		mantissa := math.Copysign(1+8.9*random.Float64(), random.NormFloat64())
+		value := fmt.Sprintf(", %e", mantissa*math.Pow10(random.IntN(22)-4)) // 17 significant digits fit in the decimal column
 		values = append(values, fmt.Sprint("(", id, strings.Repeat(value, read.Len()-1), ")"))
 	}
 	s.Exec(t, "INSERT INTO "+name+" VALUES "+strings.Join(values, ", "))
