@@ -3,10 +3,10 @@
 package all
 
 import (
-	"bytes"
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/format"
 )
@@ -23,7 +23,7 @@ func TestMisnamedFieldsOfBinaryFormatsCauseAWarning(t *testing.T) {
 			var err error
 			o := format.Options{Warn: func(warning string) { got, _, _ = strings.Cut(warning, ";") }}
 			if IsTable(name) {
-				_, err = emptyTable(t, name, "o:struct<UserId:int64?>?").Rows(schema.MustParse(columns), o, format.Place{})
+				_, err = tableWith(t, name, frame.NewBuilder(schema.MustParse("o:struct<UserId:int64?>?"))).Rows(schema.MustParse(columns), o, format.Place{})
 			} else {
 				o.Schema = proto
 				_, err = NewDecoder(name, schema.MustParse(columns), o)
@@ -33,21 +33,4 @@ func TestMisnamedFieldsOfBinaryFormatsCauseAWarning(t *testing.T) {
 			}
 		}
 	}
-}
-
-func emptyTable(t *testing.T, name, columns string) format.Table {
-	t.Helper()
-	var file bytes.Buffer
-	w, err := NewTableWriter(name, &file, schema.MustParse(columns), format.Options{})
-	if err == nil {
-		err = w.Close()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	table, err := OpenTable(name, bytes.NewReader(file.Bytes()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return table
 }

@@ -175,6 +175,9 @@ func (d *reading) mapping(n *node) {
 	for {
 		count, _ := d.items(n.typ.Items, true)
 		if count == 0 {
+			if d.failed == nil {
+				n.col.MergeDuplicateKeys()
+			}
 			return
 		}
 		for ; count > 0 && d.failed == nil; count-- {

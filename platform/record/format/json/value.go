@@ -111,7 +111,11 @@ func (d *Decoder) value(n *node, depth int) error {
 		if c != '{' {
 			return d.wrong(n, c)
 		}
-		return d.mapping(n, depth)
+		err := d.mapping(n, depth)
+		if err == nil && n.key.typ.Kind != schema.Utf8 { // different names, such as 1 and 1.0, can be the same key
+			n.col.MergeDuplicateKeys()
+		}
+		return err
 	}
 	return d.refuse(n, at, "has a type that cannot be read from JSON")
 }

@@ -310,8 +310,11 @@ func (r *rows) value(n *node) {
 				r.value(&n.parts[i])
 			}
 			if r.failed != nil || !first.another(n.rep) {
-				return
+				break
 			}
+		}
+		if n.do == mapping && r.failed == nil {
+			n.col.MergeDuplicateKeys()
 		}
 	}
 }

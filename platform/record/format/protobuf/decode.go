@@ -263,6 +263,9 @@ func (d *Decoder) message(m *message, src []byte) error {
 	for i := range m.nodes {
 		n := &m.nodes[i]
 		if n.child < 0 || n.col.Len() != base {
+			if n.do == mapping {
+				n.col.MergeDuplicateKeys()
+			}
 			continue
 		}
 		if err := d.missing(n); err != nil {
@@ -487,7 +490,9 @@ func (m *message) tidy(src []byte) []byte {
 	merged := map[protowire.Number][]byte{}
 	each(func(number protowire.Number, n *node, at, value, end int) {
 		switch {
-		case n == nil || n.oneof != 0 && oneofs[n.oneof] != number:
+		case n == nil:
+		case n.oneof != 0 && oneofs[n.oneof] != number:
+			delete(merged, oneofs[n.oneof]) // setting a member of a oneof clears the others
 		case n.do == repeated || n.do == mapping:
 			out = append(out, src[at:end]...)
 		case n.do == inner || n.do == instant || n.do == wrapped:
