@@ -139,6 +139,7 @@ func (s *Service) planText(ctx context.Context, namespace, text string, version 
 	}
 	p.Warnings = append(p.Warnings, s.RetentionWarnings(state, pipelines.GraphUses(p.Graph).Reads, file.Checkpoint.Interval)...)
 	p.warnAboutSharedKeys()
+	p.warnAboutTopicLoops()
 	if err := s.finish(ctx, p); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,22 @@
+package deploy
+
+import (
+	"testing"
+
+	"github.com/weirstream/weir/platform/plan/planversion"
+)
+
+func TestATopicPatternThatMatchesTheSinkCausesAWarning(t *testing.T) {
+	for options, want := range map[string]int{
+		"'brokers' = 'a:1', 'topic' = 'in-copy'": 1, "'brokers' = 'b:1', 'topic' = 'in-copy'": 0, "'brokers' = 'a:1', 'topic' = 'main-copy'": 0,
+	} {
+		const table = " (id INT) WITH ('connector' = 'kafka', 'format' = 'json', "
+		script := "SET 'pipeline.name' = 'p'; CREATE TABLE i" + table + "'brokers' = 'a:1', 'topic-pattern' = 'in-.*');" +
+			"CREATE TABLE o" + table + options + "); INSERT INTO o SELECT * FROM i;"
+		p := &planned{Plan: revise(t, nil, script, planversion.V2).Plan}
+		p.Warnings = nil
+		if p.warnAboutTopicLoops(); len(p.Warnings) != want {
+			t.Errorf("%s: got the warnings %v, want %d", options, p.Warnings, want)
+		}
+	}
+}
