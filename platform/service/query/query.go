@@ -214,7 +214,7 @@ func (s *Service) plan(r *weirv1.RunQueryRequest, tables *tables) (*planner.Plan
 	for i := range script.File.Sources {
 		src := &script.File.Sources[i]
 		if src.File.Value != "" {
-			return nil, nil, refused([]pipelinespec.Problem{{Pos: src.Pos, Message: fmt.Sprintf("table %s reads a file, but ad hoc queries cannot access the server's files", src.Name.Value), Hint: "publish the file to a topic with weir topic publish, or query it locally with weir run"}})
+			return nil, nil, refused([]pipelinespec.Problem{{Pos: src.Pos, Message: fmt.Sprintf("table %s reads a file, but ad hoc queries do not support local files in the file connector", src.Name.Value), Hint: "publish the file to a topic with weir topic publish, or query it locally with weir run"}})
 		}
 		src.Bounded = src.Bounded || script.Once && src.Topic.Value != ""
 	}
