@@ -46,7 +46,7 @@ var sourceSpec = connector.Spec{
 	Kind: "kafka source",
 	Doc: "Reads all partitions of a topic, including those added later, and resumes from the offsets in the pipeline's " +
 		"checkpoints. A row's timestamp is the record's timestamp. The raw format provides the columns key, value, ts and " +
-		"headers. The other formats skip records without a value.",
+		"headers. The other formats skip records without a value, unless the table has a key.",
 	Fields: slices.Concat([]connector.Field{brokersField,
 		{Name: "topic", Type: connector.Text, Public: true, Doc: "The name of the topic, or several names separated by semicolons. Required unless topic_pattern is set."},
 		{Name: "topic_pattern", Also: []string{"topic-pattern"}, Type: connector.Text, Public: true,
@@ -190,6 +190,9 @@ func openSource(ctx context.Context, env connector.Env, v connector.Values, rows
 		}
 	}
 	cfg.Tombstones = cfg.Tombstones || len(options.Key) > 0
+	if formats.TellsChanges(name) && len(options.Key) == 0 {
+		cfg.WarnIfCompacted = options.Warn
+	}
 	if formats.IsFramed(name) {
 		if options.Schemas, err = registryOf(sourceSpec, env, v); err != nil {
 			return nil, connector.InvalidConfig(err)

@@ -128,7 +128,11 @@ func (l *recordLayout) writtenKey() *schema.Schema {
 	if !l.options.Has("key_schema") {
 		return l.split.Key
 	}
-	fields := slices.Clone(l.split.Key.Fields)
+	return notNullable(l.split.Key)
+}
+
+func notNullable(columns *schema.Schema) *schema.Schema {
+	fields := slices.Clone(columns.Fields)
 	for i := range fields {
 		fields[i].Type.Nullable = false
 	}
@@ -194,8 +198,9 @@ func (l *recordLayout) valueEncoder(name string, o format.Options) (format.Encod
 // decoders returns a factory of record decoders. o are the options of the value's format.
 func (l *recordLayout) decoders(env connector.Env, name string, o format.Options) (func() format.Decoder, error) {
 	keyOptions, framed := l.keyOptions(), l.options.Text("key_format") == framedAvroKey
-	checked := framed && len(o.Key) > 0 && keyOptions.Schema != "" && l.keyRegistry().Has("registry")
-	if checked || framed && l.split != nil {
+	registered := framed && len(o.Key) > 0 && l.keyRegistry().Has("registry")
+	checked := registered && keyOptions.Schema != ""
+	if registered || framed && l.split != nil {
 		var err error
 		if keyOptions.Schemas, err = registryOf(l.spec, env, l.keyRegistry()); err != nil {
 			return nil, err
@@ -215,6 +220,9 @@ func (l *recordLayout) decoders(env connector.Env, name string, o format.Options
 }
 
 func (l *recordLayout) decoder(name string, o, keyOptions format.Options) (_ format.Decoder, err error) {
+	if formats.TellsChanges(name) && len(o.Key) > 0 {
+		return l.changelogDecoder(name, o, keyOptions)
+	}
 	if l.split == nil {
 		return formats.NewDecoder(name, l.value, o)
 	}

@@ -81,6 +81,9 @@ func (s *Source) open(ctx context.Context, partition int32, after connector.Posi
 	if hold, ok := s.hold[strconv.Itoa(int(partition))]; ok {
 		r.last, r.held = hold, true
 	}
+	if partition == 0 {
+		s.warnIfCompacted(ctx)
+	}
 	r.empty = r.pos.Offset >= r.end
 	r.decoder, r.builder = s.cfg.NewDecoder(), batch.NewBuilder(s.cfg.Schema)
 	r.changes, _ = r.decoder.(format.Changes)

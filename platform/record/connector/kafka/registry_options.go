@@ -120,6 +120,9 @@ func register(ctx context.Context, spec connector.Spec, env connector.Env, v con
 		}
 	}
 	if o.SchemaID, err = resolve(ctx, subject, kind, text); err != nil {
+		if !readOnly {
+			return fmt.Errorf("cannot get the output schema's ID (if the registry is read-only, set auto_register to false): %w", err)
+		}
 		return fmt.Errorf("cannot get the output schema's ID: %w", err)
 	}
 	return nil

@@ -55,7 +55,9 @@ type SourceConfig struct {
 	Project func(columns *schema.Schema) (format.Decoder, error)
 	// Tombstones is set if the decoder accepts records without a value. Otherwise they are skipped.
 	Tombstones bool
-	Start      Start
+	// WarnIfCompacted is set if compaction of the topic would make results wrong.
+	WarnIfCompacted func(warning string)
+	Start           Start
 	// Group, if set, is the consumer group to which offsets are committed at checkpoints, for monitoring tools.
 	Group       string
 	Bounded     bool // stops at the end offsets that were current when the source was opened

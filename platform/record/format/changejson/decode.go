@@ -78,8 +78,7 @@ var errChanges = errors.New("a changelog record cannot be decoded as a single ro
 // Decode implements format.Decoder.
 func (d *Decoder) Decode(*batch.Builder, *format.Record) error { return errChanges }
 
-// DecodeChanges implements format.Changes. It ignores a tombstone, which only follows a delete for
-// log compaction.
+// DecodeChanges implements format.Changes. It ignores tombstones, which the Kafka source decodes itself.
 func (d *Decoder) DecodeChanges(b *batch.Builder, rec *format.Record) ([]batch.Kind, error) {
 	d.kinds = d.kinds[:0]
 	if len(rec.Value) == 0 {

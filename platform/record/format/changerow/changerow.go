@@ -73,8 +73,7 @@ const NoAfterImage = "the record has no after image"
 
 const wholeRows = "the record has no before image: log whole rows (REPLICA IDENTITY FULL in PostgreSQL), or declare the table's primary key"
 
-// DecodeChanges implements format.Changes. It ignores a tombstone, which only follows a delete for
-// log compaction.
+// DecodeChanges implements format.Changes. It ignores tombstones, which the Kafka source decodes itself.
 func (d *Decoder) DecodeChanges(b *batch.Builder, rec *format.Record) ([]batch.Kind, error) {
 	if len(rec.Value) == 0 {
 		return nil, nil

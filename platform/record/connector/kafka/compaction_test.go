@@ -1,0 +1,97 @@
+package kafka
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/record/connector/registry/registrytest"
+	"github.com/weirstream/weir/platform/record/format"
+)
+
+func TestATombstoneWithoutItsDeleteEventDeletesTheRow(t *testing.T) {
+	const withSchema = `{"schema":{"fields":[{"field":"id","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"1"}}]},"payload":{"id":"Dw=="}}`
+	for _, c := range []struct{ column, keyFormat, key, want string }{
+		{"int32", "", `{"id":2,"__dbz__physicalTableIdentifier":"t"}`, `-{"id":2}`},
+		{"date32", "json", `{"id":1}`, `-{"id":"1970-01-02"}`},
+		{"decimal(3,1)", "", withSchema, `-{"id":1.5}`},
+		{"utf8", "raw", "a", `-{"id":"a"}`},
+		{"int32", "avro", "\x04", `-{"id":2}`},
+		{"utf8", "", "Struct{id=a}", ""},
+		{"int32?", "", `{"tenant":2}`, ""},
+		{"int32", framedAvroKey, string(framed(1, "\x04")), ""}, // no registry is configured
+	} {
+		with := map[string]string{"brokers": "unused:9092", "topic": "t", "format": "debezium-json", "key": "id"}
+		if c.keyFormat != "" {
+			with["key_format"] = c.keyFormat
+		}
+		got, rejected := decodeRecords(t, with, schema.MustParse("id:"+c.column), format.Record{Key: []byte(c.key)})
+		if strings.Join(got, "") != c.want || rejected > 0 {
+			t.Errorf("key %q: got %q and %d dead letters, want %q", c.key, got, rejected, c.want)
+		}
+	}
+}
+
+func TestATombstoneDeletesARowOfAnInferredDebeziumTable(t *testing.T) {
+	const id = `{"name":"id","type":"int"}`
+	s := registrytest.Start(t)
+	s.Add("t-value", registrytest.Schema{Text: avroRecord("Event", `{"name":"after","type":["null",`+avroRecord("Row", id)+`]},{"name":"op","type":"string"}`)})
+	key := frameOf(s, "t-key", registrytest.Schema{Text: avroRecord("Key", id)})
+	read := inferredReader(t, s, map[string]string{"format": "debezium-avro-confluent", "key.format": framedAvroKey})
+	if got := read(key+"\x04", ""); got != `{"id":2}` {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestAChangelogInACompactedTopic(t *testing.T) {
+	name, client := topic(t, 1), tool(t)
+	ctx, cancel := context.WithTimeout(t.Context(), deadline)
+	defer cancel()
+	if _, err := kadm.NewClient(client).AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "cleanup.policy", Value: kadm.StringPtr("compact")}}, name); err != nil {
+		t.Fatal(err)
+	}
+	for s := sourceOf(t, SourceConfig{Topic: name}); !s.isCompacted(ctx) && ctx.Err() == nil; {
+		time.Sleep(20 * time.Millisecond)
+	}
+	if err := client.ProduceSync(ctx,
+		&kgo.Record{Topic: name, Key: []byte(`{"id":1}`), Value: []byte(`{"op":"d","before":{"id":1}}`)},
+		&kgo.Record{Topic: name, Key: []byte(`{"id":1}`)},
+		&kgo.Record{Topic: name, Key: []byte(`other`)},
+		&kgo.Record{Topic: name, Key: []byte(`{"id":2}`)},
+	).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		key, warning string
+		want         []string
+	}{
+		{"id", "a tombstone was ignored", []string{`-{"id":1}`, `-{"id":2}`}},
+		{"", "is compacted", []string{`-{"id":1}`}},
+	} {
+		with := map[string]string{"brokers": cluster(t).Brokers[0], "topic": name, "format": "debezium-json"}
+		if c.key != "" {
+			with["key"] = c.key
+		}
+		v, err := sourceSpec.Read(marshal(t, sourceSpec.Options(with)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var warnings []string
+		s, err := openSource(connector.WithWarningListener(ctx, func(w string) { warnings = append(warnings, w) }), testEnv, v, schema.MustParse("id:int32"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = s.Close() })
+		databasetest.Same(t, databasetest.Follow(t, s, nil).Take(len(c.want)), c.want)
+		if len(warnings) != 1 || !strings.Contains(warnings[0], c.warning) {
+			t.Errorf("key %q: got the warnings %q, want %q", c.key, warnings, c.warning)
+		}
+	}
+}
