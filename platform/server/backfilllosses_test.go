@@ -70,7 +70,16 @@ func TestABackfillFailsIfTheOriginalReportsALossAfterApply(t *testing.T) {
 	if _, err := e.pipelines.ResumePipeline(e.ctx, connect.NewRequest(&weirv1.ResumePipelineRequest{Name: "p"})); err != nil {
 		t.Fatal(err)
 	}
-	e.untilStatus("p-next", func(p *weirv1.Pipeline) bool { return strings.Contains(p.GetError(), "could leave stale rows") })
+	e.untilStatus("p-next", func(p *weirv1.Pipeline) bool {
+		return p.GetState() == "failed" && strings.Contains(p.GetError(), "could leave stale rows")
+	})
+	original, err := e.pipelines.GetPipeline(e.ctx, connect.NewRequest(&weirv1.GetPipelineRequest{Name: "p"}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if warnings := fmt.Sprint(original.Msg.GetStatus().GetWarnings()); !strings.Contains(warnings, "the backfill p-next has failed") {
+		t.Errorf("the warnings are %s", warnings)
+	}
 }
 
 // The WAL does not contain the migration, and the backfill starts before the original pipeline has noticed it.

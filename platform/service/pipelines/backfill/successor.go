@@ -18,6 +18,9 @@ import (
 
 // Progress describes what a backfill is waiting for.
 func (s *Service) Progress(p *catalog.Pipeline) string {
+	if p.Job.State == catalog.JobFailed {
+		return fmt.Sprintf("the backfill %s has failed; resume or delete that pipeline, which keeps its state and any replication slots until then", p.Name)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	text := "backfill in progress; this pipeline replaces the original when it has caught up"

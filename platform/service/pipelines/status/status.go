@@ -159,6 +159,9 @@ func (s *Service) status(ctx context.Context, p *catalog.Pipeline) *weirv1.Pipel
 	if p.Succeeds != nil {
 		out.Warnings = append(out.Warnings, s.backfill.Progress(p))
 	}
+	if next, ok := s.Catalog().Successor(p); ok && next.Job.State == catalog.JobFailed {
+		out.Warnings = append(out.Warnings, s.backfill.Progress(next))
+	}
 	if failed, ok := s.Catalog().TakenBack(p); ok {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("revision %d was rolled back %s because %s, and the previous revision is running again: %s; fix the cause, then run weir "+
 			"pipeline apply FILE",
