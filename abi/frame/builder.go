@@ -68,6 +68,13 @@ func (b *Builder) Columns() []Column {
 	return b.views
 }
 
+// View returns the values of one column, valid until the next change of the builder. Unlike Columns, it can be called
+// while a row is incomplete.
+func (b *Builder) View(i int) *Column {
+	b.cols[i].view(&b.views[i])
+	return &b.views[i]
+}
+
 // Size is the size of the finished block.
 func (b *Builder) Size() int { return b.enc.Size(b.schema, b.Columns(), nil, b.cols[0].length) }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector/registry"
 	"github.com/weirstream/weir/platform/record/connector/registry/registrytest"
@@ -42,7 +43,8 @@ func inferredReader(t *testing.T, s *registrytest.Server, with map[string]string
 	}
 	decoder := decoders()
 	return func(key, value string) string {
-		b, record := batch.NewBuilder(d.Columns), &format.Record{Key: []byte(key), Value: []byte(value)}
+		// A reader appends the metadata columns only after the record has been decoded.
+		b, record := batch.NewBuilder(schema.MustParse(d.Columns.String()+",offset:int64")), &format.Record{Key: []byte(key), Value: []byte(value)}
 		if len(d.Key) > 0 {
 			_, err = decoder.(format.Changes).DecodeChanges(b, record)
 		} else {
@@ -51,7 +53,8 @@ func inferredReader(t *testing.T, s *registrytest.Server, with map[string]string
 		if err != nil {
 			return err.Error()
 		}
-		return string(json.NewEncoder(d.Columns).Append(nil, b.Rows.Columns(), 0))
+		b.Column(d.Columns.Len()).AppendInt64(0)
+		return string(json.NewEncoder(d.Columns).Append(nil, b.Rows.Columns()[:d.Columns.Len()], 0))
 	}
 }
 

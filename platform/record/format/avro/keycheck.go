@@ -91,10 +91,10 @@ func (c *keyCheck) checkValues(b *batch.Builder, row int, recordKey []byte, miss
 	if err := c.keys.Decode(c.key, &format.Record{Value: recordKey}); err != nil {
 		return err
 	}
-	keys, columns := c.key.Rows.Columns(), b.Rows.Columns()
+	keys := c.key.Rows.Columns()
 	for i, f := range c.key.Schema().Fields {
 		at := b.Schema().Index(f.Name)
-		c.inKey, c.inValue = key.AppendColumn(c.inKey[:0], &keys[i], 0, key.Inner), key.AppendColumn(c.inValue[:0], &columns[at], row, key.Inner)
+		c.inKey, c.inValue = key.AppendColumn(c.inKey[:0], &keys[i], 0, key.Inner), key.AppendColumn(c.inValue[:0], b.Rows.View(at), row, key.Inner)
 		switch {
 		case bytes.Equal(c.inKey, c.inValue):
 		case !slices.Contains(missing, f.Name):
