@@ -32,7 +32,15 @@ func (m *metadata) expiry(retention time.Duration) (expired []table.Snapshot, c 
 	if c, err = txn.TableCommit(); err != nil {
 		return nil, c, err
 	}
-	expired = slices.DeleteFunc(m.Snapshots(), func(s table.Snapshot) bool { return after.SnapshotByID(s.SnapshotID) != nil })
+	// A query that started within the retention period can be reading the snapshot that was current at its start.
+	var inUse int64
+	start := time.Now().Add(-retention).UnixMilli()
+	for entry := range m.SnapshotLogs() {
+		if entry.TimestampMs <= start {
+			inUse = entry.SnapshotID
+		}
+	}
+	expired = slices.DeleteFunc(m.Snapshots(), func(s table.Snapshot) bool { return s.SnapshotID == inUse || after.SnapshotByID(s.SnapshotID) != nil })
 	slices.SortStableFunc(expired, func(a, b table.Snapshot) int { return cmp.Compare(a.SequenceNumber, b.SequenceNumber) })
 	expired = expired[:min(len(expired), maxExpiredSnapshots)]
 	c.Updates = slices.DeleteFunc(c.Updates, func(u table.Update) bool { return u.Action() == table.UpdateRemoveSnapshots })

@@ -120,6 +120,10 @@ func TestRetentionPolicies(t *testing.T) {
 	for id := int64(1); id <= 7; id++ {
 		snapshots = append(snapshots, table.Snapshot{SnapshotID: id, ParentSnapshotID: new(id - 1), SequenceNumber: id, TimestampMs: start + id*hour, ManifestList: "list"})
 	}
+	var log []table.SnapshotLogEntry
+	for _, s := range snapshots[:6] {
+		log = append(log, table.SnapshotLogEntry{SnapshotID: s.SnapshotID, TimestampMs: s.TimestampMs})
+	}
 	snapshots[6].ParentSnapshotID = new(int64(2))
 	for _, c := range []struct {
 		hours            int
@@ -127,14 +131,15 @@ func TestRetentionPolicies(t *testing.T) {
 		want             string
 	}{
 		{hours: 0, want: "123457"},
-		{hours: 7, want: "123"},
+		{hours: 7, want: "12"}, // snapshot 3 was still current at 3:30
 		{hours: 0, properties: object{"history.expire.min-snapshots-to-keep": "3"}, want: "1237"},
 		{hours: 0, refs: object{"audit": object{"snapshot-id": 3, "type": "tag"}}, want: "12457"},
 		{hours: 0, refs: object{"audit": object{"snapshot-id": 3, "type": "tag", "max-ref-age-ms": hour}}, want: "123457"},
 		{hours: 0, refs: object{"test": object{"snapshot-id": 7, "type": "branch", "min-snapshots-to-keep": 2}}, want: "1345"},
 		{hours: 0, refs: object{"main": object{"snapshot-id": 6, "type": "branch", "max-snapshot-age-ms": 8 * hour}}, want: "127"},
 	} {
-		m := metadataWith(t, object{"current-snapshot-id": 6, "last-sequence-number": 7, "snapshots": snapshots, "refs": c.refs, "properties": c.properties})
+		m := metadataWith(t, object{"current-snapshot-id": 6, "last-sequence-number": 7, "snapshots": snapshots, "snapshot-log": log, "last-updated-ms": start + 7*hour,
+			"refs": c.refs, "properties": c.properties})
 		expired, _, err := m.expiry(time.Duration(c.hours) * time.Hour)
 		if err != nil {
 			t.Fatal(err)
