@@ -52,6 +52,7 @@ type Decoder struct {
 	merged  []byte
 
 	logical      *logical
+	toastable    []int
 	skipTruncate bool
 }
 
@@ -65,7 +66,7 @@ func NewDecoder(name string, rows *schema.Schema, o format.Options) (*Decoder, e
 	if err != nil {
 		return nil, err
 	}
-	d := &Decoder{style: s, rows: values, logical: newLogical(rows), skipTruncate: o.SkipTruncate}
+	d := &Decoder{style: s, rows: values, logical: newLogical(rows), toastable: changerow.Toastable(rows), skipTruncate: o.SkipTruncate}
 	if len(o.Key) > 0 {
 		d.key, err = rowkey.NewDecoderWith(values, rows, o.Key, rowkey.JSON, format.Options{AnyText: true, TimeUnit: o.TimeUnit})
 	}

@@ -151,6 +151,13 @@ func (d *Decoder) row(b *batch.Builder, image *frame.Column, kind batch.Kind) er
 	keyAlone := kind == batch.Delete && d.key != nil
 	for i := range d.rows.Fields {
 		f, c := &d.rows.Fields[i], &image.Children[i]
+		if kind == batch.UpdateAfter && Unavailable(c, 0) { // with a key, a remaining placeholder is resolved downstream
+			if old := &d.one.Rows.View(before).Children[i]; !old.Null(0) && !Unavailable(old, 0) {
+				c = old
+			} else if d.key == nil {
+				return &format.Error{Column: f.Name, Reason: UnavailableReason}
+			}
+		}
 		switch {
 		case keyAlone && !slices.Contains(d.key, i):
 			b.Column(i).AppendNull()
