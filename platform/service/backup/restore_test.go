@@ -3,7 +3,6 @@ package backup_test
 import (
 	"encoding/json"
 	"maps"
-	"net"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -12,25 +11,14 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/weirstream/weir/platform/base/testport"
 	"github.com/weirstream/weir/platform/server"
 )
-
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
-	return l.Addr().String()
-}
 
 // The first restore makes streams of incarnations above 6, which the golden cluster
 // had come to; to the second one they are streams that were made anew since the backup.
 func TestAStreamThatWasMadeAnewSinceTheBackupIsBoundAndPositionsInItAreLost(t *testing.T) {
-	address := freeAddress(t)
+	address := testport.Address(t)
 	first := freshWith(t, server.Options{SecretsKeyFile: goldenKey, NATSListen: address})
 	first.must("backup", "restore", golden)
 	first.holds("topic info totals -o json", `"incarnation": 8`) // by namespace and name: first-dead-letters is 7
@@ -59,7 +47,7 @@ func TestAStreamThatWasMadeAnewSinceTheBackupIsBoundAndPositionsInItAreLost(t *t
 // A stream of somebody else takes a topic's subject, which is found out when the
 // topic's own stream is made: in the middle of a restore.
 func TestARestoreThatFailsInTheMiddleGoesOnWhenItIsSaidAgain(t *testing.T) {
-	address := freeAddress(t)
+	address := testport.Address(t)
 	c := freshWith(t, server.Options{SecretsKeyFile: goldenKey, NATSListen: address})
 	nc, err := nats.Connect("nats://" + address)
 	if err != nil {

@@ -3,13 +3,14 @@ package connectortest
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/testport"
 )
 
 // StartTimeout is the timeout for starting a server, generous enough for a slow machine.
@@ -53,18 +54,8 @@ func Begin(find []string, prepare func(*Process) error, start func(*Process) *ex
 	return p, ""
 }
 
-// FreePort returns an unused port below the ephemeral range, so that no outgoing connection takes it while a server starts.
-func FreePort() (port uint16, err error) {
-	const first, count, attempts = 10_000, 22_000, 100
-	for range attempts {
-		port = uint16(first + rand.IntN(count))
-		var l net.Listener
-		if l, err = net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(int(port)))); err == nil {
-			return port, l.Close()
-		}
-	}
-	return 0, err
-}
+// FreePort returns an unused port that no other test receives while this process runs.
+func FreePort() (uint16, error) { return testport.Reserve() }
 
 // Address returns the server's listen address.
 func (p *Process) Address() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(int(p.Port))) }

@@ -4,7 +4,6 @@ package natstest
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/url"
 	"strconv"
 	"testing"
@@ -13,6 +12,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/weirstream/weir/platform/base/testport"
 )
 
 // readyWait is for how long a cluster may take to agree on who leads.
@@ -78,12 +79,7 @@ func routes(t testing.TB, count int) []*url.URL {
 	t.Helper()
 	out := make([]*url.URL, count)
 	for i := range out {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close() // together, so that none is given twice
-		out[i] = &url.URL{Scheme: "nats", Host: l.Addr().String()}
+		out[i] = &url.URL{Scheme: "nats", Host: testport.Address(t)}
 	}
 	return out
 }
