@@ -177,7 +177,10 @@ func (h *Host) compile(ctx context.Context, digest Digest, wasm []byte) (*Module
 	}
 	name := digest.String()
 	if h.options.Unmetered {
-		res.Wasm, res.Data, res.Places, name = wasm, nil, nil, name+"-unmetered"
+		if res.Wasm, err = rewrite.Patch(wasm); err != nil {
+			return nil, fmt.Errorf("cannot compile module %s: %w", digest, err)
+		}
+		res.Data, res.Places, name = nil, nil, name+"-unmetered"
 	}
 	m := &Module{host: h, digest: digest, report: res.Report, places: res.Places, begin: beginning{segments: res.Data}}
 	if h.options.CacheDir != "" {

@@ -113,6 +113,8 @@ type funcInfo struct {
 	codeAt  int // offset of the first instruction in the body
 	groups  int // local declarations
 	groupAt int // offset of the first local declaration
+
+	workarounds workarounds
 }
 
 // maxLocals is the limit of wazero and of the browsers.
@@ -147,6 +149,7 @@ func (m *module) survey(i int, infos []funcInfo, rep *Report) error {
 		if r.err != nil {
 			break
 		}
+		info.workarounds.scan(&in)
 		switch in.op {
 		case opBlock, opLoop, opIf:
 			ctl = append(ctl, frame{op: in.op, arity: m.labelArity(&in)})

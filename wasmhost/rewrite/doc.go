@@ -23,6 +23,6 @@
 // the end of the function is lost. Fuel is a slice of time, not a bill, so that
 // costs nothing but an earlier yield.
 //
-// Bytes in, bytes out: the package must not know which engine runs the result,
-// nor what a host does when the module yields.
+// The package does not import the engine, but it avoids instruction sequences that
+// wazero miscompiles: see workarounds.
 package rewrite

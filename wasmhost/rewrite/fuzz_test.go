@@ -20,18 +20,20 @@ import (
 
 var errOutOfYields = errors.New("out of yields")
 
-// twin runs a module as it is and rewritten. The rewritten one goes first and
-// is stopped after so many yields; if it ends, the original must, too.
+// twin runs the original module in the interpreter, and the rewritten module as machine code. The rewritten module runs
+// first and is stopped after a number of yields. If it finishes, the original must finish too.
 type twin struct {
 	ctx    context.Context
 	r      wazero.Runtime
+	oracle wazero.Runtime
 	yields int
 }
 
 func newTwin(t testing.TB) *twin {
 	tw := &twin{ctx: context.Background()}
 	tw.r = wazero.NewRuntimeWithConfig(tw.ctx, wazero.NewRuntimeConfig().WithCoreFeatures(api.CoreFeaturesV2).WithMemoryLimitPages(16))
-	t.Cleanup(func() { tw.r.Close(tw.ctx) })
+	tw.oracle = wazero.NewRuntimeWithConfig(tw.ctx, wazero.NewRuntimeConfigInterpreter().WithCoreFeatures(api.CoreFeaturesV2).WithMemoryLimitPages(16))
+	t.Cleanup(func() { tw.r.Close(tw.ctx); tw.oracle.Close(tw.ctx) })
 	yieldModule(tw.ctx, t, tw.r, func() {
 		if tw.yields--; tw.yields < 0 {
 			panic(errOutOfYields)
@@ -48,7 +50,7 @@ func (tw *twin) same(t *testing.T, wasm []byte) bool {
 		// The engine would allocate whatever a hostile length says, and end the process.
 		return false
 	}
-	original, compileErr := tw.r.CompileModule(tw.ctx, wasm)
+	original, compileErr := tw.oracle.CompileModule(tw.ctx, wasm)
 	if compileErr != nil {
 		return false
 	}
@@ -70,7 +72,7 @@ func (tw *twin) same(t *testing.T, wasm []byte) bool {
 	if errors.Is(errB, errOutOfYields) {
 		return false
 	}
-	a, errA := tw.r.InstantiateModule(tw.ctx, original, config)
+	a, errA := tw.oracle.InstantiateModule(tw.ctx, original, config)
 	if (errA == nil) != (errB == nil) {
 		t.Fatalf("instantiate: %v, rewritten %v\n%x", errA, errB, wasm)
 	}

@@ -73,7 +73,7 @@ func (mt *meter) function(i int, results int) {
 		if mt.credit != dead {
 			mt.spend(st.cost, st.ahead)
 		}
-		mt.instruction(&in, b.raw[in.start:r.pos], st)
+		mt.instruction(&in, mt.fn.workarounds.replacement(&in, b.raw[in.start:r.pos]), st)
 	}
 }
 
@@ -173,13 +173,7 @@ func (mt *meter) locals(b body) {
 		added++
 	}
 	mt.counter, mt.length = uint32(mt.fn.locals), uint32(mt.fn.locals)+1
-	if added == 0 {
-		mt.out = append(mt.out, b.raw[:mt.fn.codeAt]...)
-		return
-	}
-	mt.out = appendU32(mt.out, uint32(mt.fn.groups)+1)
-	mt.out = append(mt.out, b.raw[mt.fn.groupAt:mt.fn.codeAt]...)
-	mt.out = append(appendU32(mt.out, uint32(added)), valI32)
+	mt.out = mt.fn.appendLocals(mt.out, b, added)
 }
 
 // spend uses credit and places a checkpoint where it does not suffice. Ahead is

@@ -72,10 +72,16 @@ const (
 	opI32GtU       = 0x4b
 	opI32LeU       = 0x4d
 	opI32GeS       = 0x4e
+	opI32GeU       = 0x4f
 	opI64Eqz       = 0x50
 	opI64Ne        = 0x52
 	opI32Add       = 0x6a
 	opI32Sub       = 0x6b
+	opI32Mul       = 0x6c
+	opI32DivS      = 0x6d
+	opI32RemS      = 0x6f
+	opI32RemU      = 0x70
+	opI32And       = 0x71
 	opI32Or        = 0x72
 	opI32Shl       = 0x74
 	opI32ShrU      = 0x76
@@ -183,7 +189,7 @@ type instr struct {
 	idx2    uint32
 	labels  []uint32 // br_table: all targets, the default one last
 	blockTy int64    // block, loop, if: the raw signed block type
-	value   int64    // i32.const
+	value   int64    // i32.const, i64.const
 }
 
 // next decodes one instruction, or leaves an error in r.
@@ -231,7 +237,7 @@ func (r *reader) next(in *instr) {
 	case immI32:
 		in.value = r.sleb(32)
 	case immI64:
-		r.sleb(64)
+		in.value = r.sleb(64)
 	case immF32:
 		r.bytes(4)
 	case immF64:

@@ -9,7 +9,7 @@ import (
 
 // Version is part of every key under which a compiled module is cached. Raise
 // it whenever the rewriter's output changes.
-const Version = 3
+const Version = 4
 
 // Limits of a Policy that leaves them at zero.
 const (
