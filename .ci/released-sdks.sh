@@ -1,9 +1,10 @@
 #!/bin/sh
-# Unpacks the SDKs of the latest release into bin/released-sdks and builds their Python and JavaScript runtimes, so that
-# the conformance suite can run released modules on today's host. Run it after the tasks python and typescript, whose
-# compiled objects it reuses.
+# released-sdks.sh [COMMIT] unpacks the SDKs of a release, by default the latest, into bin/released-sdks-COMMIT and builds
+# their Python and JavaScript runtimes, so that the conformance suite can run released modules on today's host. Run it
+# after the tasks python and typescript, whose compiled objects it reuses.
 set -eu
-root=$PWD commit=$(tail -n 1 .ci/released) dir=$PWD/bin/released-sdks
+root=$PWD commit=$(git rev-parse "${1:-$(tail -n 1 .ci/released)}")
+dir=$PWD/bin/released-sdks-$(printf %.7s "$commit")
 [ "$(cat "$dir/commit" 2>/dev/null)" != "$commit" ] || exit 0
 rm -rf "$dir"
 mkdir -p "$dir"

@@ -24,7 +24,11 @@ func releasedGraphs(ctx context.Context, commit, source, dir string) error {
 	if commit == firstRelease {
 		return runInRelease(ctx, source, "graphs", dir, strings.NewReplacer(`"RELEASED/`, platform))
 	}
-	layout := strings.NewReplacer(
+	pipelineFile := platform + "plan/pipelinefile"
+	if commit == secondRelease {
+		pipelineFile = platform + "plan/planner/pipelinefile"
+	}
+	layout := strings.NewReplacer(`"RELEASED/planner/pipelinefile`, pipelineFile,
 		`"RELEASED/connector`, platform+"record/connector", `"RELEASED/`, platform+"plan/", `"/planner/testdata"`, `"/plan/planner/testdata"`)
 	if err := runInRelease(ctx, source, "graphs", dir, layout); err != nil {
 		return err
@@ -85,21 +89,33 @@ func (w *plannerWorld) TopicNames() []string { return w.Topics }
 // A graph's digest decides whether an applied file is unchanged, and the ids in it
 // name what holds state. So both come from the release, its files and its graphs.
 func TestReleasedPipelinesHaveTheGraphsThatTheyHad(t *testing.T) {
-	eachRelease(t, comparePipelineGraphs)
+	eachCommit(t, releasedCommits(t), comparePipelineGraphs)
 }
 
-func comparePipelineGraphs(t *testing.T, r *release) {
-	text, err := os.ReadFile(r.graphs)
+// readGraphs decodes the job graphs that a release planned, from its recording if there is one.
+func readGraphs(t *testing.T, commit, name string, into any) {
+	t.Helper()
+	var text []byte
+	var err error
+	if slices.Contains(recordedReleases(t), commit) {
+		text, err = readCompressed(recording(commit, name+".zst"))
+	} else {
+		text, err = os.ReadFile(filepath.Join(released(t, commit).dir, name))
+	}
+	if err == nil {
+		err = json.Unmarshal(text, into)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+func comparePipelineGraphs(t *testing.T, commit string) {
 	var golden struct {
 		World     *plannerWorld
 		Pipelines []struct{ Name, File, Graph string }
 	}
-	if err := json.Unmarshal(text, &golden); err != nil {
-		t.Fatal(err)
-	}
+	readGraphs(t, commit, "graphs.json", &golden)
 	if len(golden.Pipelines) < 15 {
 		t.Fatalf("only %d pipelines of the release were planned", len(golden.Pipelines))
 	}

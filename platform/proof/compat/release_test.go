@@ -1,17 +1,19 @@
 // Package compat tests today's code against the released versions, whose commits are listed in .ci/released: the data
 // they stored, the job graphs they planned, the modules their SDKs built and their clients must keep working. Each
-// release is built from the repository's history. Some data of the first release is also stored in testdata, so that
-// it is tested in a clone without history.
+// release is built from the repository's history. Data that releases wrote is also stored in testdata, so that it is
+// tested without building them.
 package compat
 
 import (
 	"bytes"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -27,9 +29,7 @@ type release struct {
 	guest    string // modules by the SDK for Go
 	commands string
 	inC      []string // modules by that for C
-	graphs   string   // what its planner makes of its own golden files, see graphs_test.go
-
-	sqlGraphs string // the job graphs of its SQL cases; see sqlgraphs_test.go
+	dir      string   // also contains the job graphs that its planner makes; see releasedGraphs
 }
 
 // modulesInC stand in the released source as they were built.
@@ -38,8 +38,42 @@ var modulesInC = []string{"sdk/c/bench/count_sum.wasm", "examples/02-durations/c
 // errNotHere says that a clone does not reach back to the release.
 var errNotHere = errors.New("this clone does not have the released commit; fetch the whole history (git fetch --unshallow)")
 
-// firstRelease predates SQL and today's package layout.
-const firstRelease = "a1daa134d3c07fbe70cfc8afece30f57b73ed8bc"
+const (
+	// firstRelease predates SQL and today's package layout.
+	firstRelease = "a1daa134d3c07fbe70cfc8afece30f57b73ed8bc"
+	// secondRelease adds SQL, with plan version 1.
+	secondRelease = "de01b096afdd45cffcb493403f3e2939ec904276"
+)
+
+var allReleases = flag.Bool("all-releases", false, "also build and run the releases whose data and job graphs are recorded in testdata")
+
+// recordedReleases returns the releases after the second one. They have the features of features_test.go. Building them
+// takes minutes, so by default only their recordings in testdata are tested.
+func recordedReleases(t *testing.T) []string {
+	t.Helper()
+	commits := releasedCommits(t)
+	return commits[slices.Index(commits, secondRelease)+1:]
+}
+
+// recording returns the path of a file that was recorded from a release.
+func recording(commit, name string) string { return filepath.Join("testdata", commit[:7], name) }
+
+// eachCommit runs test as a subtest for each of the commits.
+func eachCommit(t *testing.T, commits []string, test func(t *testing.T, commit string)) {
+	for _, commit := range commits {
+		t.Run(commit[:7], func(t *testing.T) { test(t, commit) })
+	}
+}
+
+// eachBuilt runs test as a subtest with the release of each of the commits.
+func eachBuilt(t *testing.T, commits []string, test func(*testing.T, *release)) {
+	eachCommit(t, commits, func(t *testing.T, commit string) {
+		if !*allReleases && slices.Contains(recordedReleases(t), commit) {
+			t.Skip("only with -all-releases: go tool task test:compat")
+		}
+		test(t, released(t, commit))
+	})
+}
 
 // releasedCommits returns the commits of all releases, oldest first.
 func releasedCommits(t *testing.T) []string {
@@ -57,18 +91,12 @@ func releasedCommits(t *testing.T) []string {
 
 // eachRelease runs test as a subtest for every release.
 func eachRelease(t *testing.T, test func(*testing.T, *release)) {
-	for _, commit := range releasedCommits(t) {
-		t.Run(commit[:7], func(t *testing.T) { test(t, released(t, commit)) })
-	}
+	eachBuilt(t, releasedCommits(t), test)
 }
 
 // eachSQLRelease runs test as a subtest for every release that supports SQL.
 func eachSQLRelease(t *testing.T, test func(*testing.T, *release)) {
-	for _, commit := range releasedCommits(t) {
-		if commit != firstRelease {
-			t.Run(commit[:7], func(t *testing.T) { test(t, released(t, commit)) })
-		}
-	}
+	eachBuilt(t, releasedCommits(t)[1:], test)
 }
 
 // released returns a release and builds it on first use. If the clone lacks the commit, the test is skipped, or fails in CI.
@@ -84,8 +112,7 @@ func released(t *testing.T, commit string) *release {
 	dir := filepath.Join(root, "bin", "released-"+commit[:7])
 	r := &release{
 		binary: filepath.Join(dir, "weir"), guest: filepath.Join(dir, "benchguest.wasm"),
-		commands: filepath.Join(dir, "commandguest.wasm"), graphs: filepath.Join(dir, "graphs.json"),
-		sqlGraphs: filepath.Join(dir, "sqlgraphs.json"),
+		commands: filepath.Join(dir, "commandguest.wasm"), dir: dir,
 	}
 	for _, file := range modulesInC {
 		r.inC = append(r.inC, filepath.Join(dir, filepath.Base(file)))
@@ -105,9 +132,6 @@ func released(t *testing.T, commit string) *release {
 
 // buildRelease builds everything aside, so that the folder is whole or not there.
 func buildRelease(ctx context.Context, root, commit, dir string) error {
-	if out, err := command(ctx, root, "git", "cat-file", "-e", commit+"^{commit}"); err != nil {
-		return fmt.Errorf("%w: %s", errNotHere, out)
-	}
 	source, err := os.MkdirTemp("", "weir-released-")
 	if err != nil {
 		return err
@@ -121,14 +145,7 @@ func buildRelease(ctx context.Context, root, commit, dir string) error {
 		return err
 	}
 	defer os.RemoveAll(aside)
-	archive := filepath.Join(aside, "source.tar")
-	if out, err := command(ctx, root, "git", "archive", "-o", archive, commit); err != nil {
-		return fmt.Errorf("take the release out of the history: %w: %s", err, out)
-	}
-	if out, err := command(ctx, source, "tar", "-xf", archive); err != nil {
-		return fmt.Errorf("unpack the release: %w: %s", err, out)
-	}
-	if err := os.Remove(archive); err != nil {
+	if err := unpackSource(ctx, root, commit, source); err != nil {
 		return err
 	}
 	if _, err := e2e.BuildServer(ctx, source, aside); err != nil {
@@ -156,6 +173,21 @@ func buildRelease(ctx context.Context, root, commit, dir string) error {
 		return err
 	}
 	return nil
+}
+
+// unpackSource writes the files of a commit into dir.
+func unpackSource(ctx context.Context, root, commit, dir string) error {
+	if out, err := command(ctx, root, "git", "cat-file", "-e", commit+"^{commit}"); err != nil {
+		return fmt.Errorf("%w: %s", errNotHere, out)
+	}
+	archive := filepath.Join(dir, "source.tar")
+	if out, err := command(ctx, root, "git", "archive", "-o", archive, commit); err != nil {
+		return fmt.Errorf("archive release %s: %w: %s", commit, err, out)
+	}
+	if out, err := command(ctx, dir, "tar", "-xf", archive); err != nil {
+		return fmt.Errorf("unpack release %s: %w: %s", commit, err, out)
+	}
+	return os.Remove(archive)
 }
 
 func command(ctx context.Context, dir, name string, args ...string) (string, error) {

@@ -28,6 +28,7 @@ type site struct {
 	process *e2e.Process
 	client  *e2e.Client
 	nc      *nats.Conn
+	cursor  string // of the subscription in features_test.go
 }
 
 // newSite picks ports; nobody serves yet.

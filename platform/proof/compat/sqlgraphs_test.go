@@ -2,13 +2,13 @@ package compat
 
 import (
 	"encoding/json"
-	"os"
 	"testing"
 
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // sqlWorld is a catalog in which every topic and secret exists. It matches the one in testdata/sqlgraphs.go.txt.
@@ -25,21 +25,19 @@ func (sqlWorld) Topic(name string) (jetstream.Topic, bool) {
 
 // The ID of a SQL operator is a hash of its configuration, so a different job graph discards the state of running queries.
 func TestReleasedSQLCasesKeepTheirJobGraphs(t *testing.T) {
-	eachSQLRelease(t, func(t *testing.T, r *release) {
-		text, err := os.ReadFile(r.sqlGraphs)
-		if err != nil {
-			t.Fatal(err)
-		}
+	eachCommit(t, releasedCommits(t)[1:], func(t *testing.T, commit string) {
 		var queries []struct{ Name, SQL, Graph string }
-		if err := json.Unmarshal(text, &queries); err != nil {
-			t.Fatal(err)
-		}
+		readGraphs(t, commit, "sqlgraphs.json", &queries)
 		if len(queries) < 1500 {
 			t.Fatalf("the release planned only %d queries", len(queries))
 		}
 		for _, q := range queries {
 			t.Run(q.Name, func(t *testing.T) {
-				script, problems := sqlfile.ParseVersion("test", q.SQL, nil, planversion.V1)
+				var graph jobgraph.Graph
+				if err := json.Unmarshal([]byte(q.Graph), &graph); err != nil {
+					t.Fatal(err)
+				}
+				script, problems := sqlfile.ParseVersion("test", q.SQL, nil, planversion.Of(&graph))
 				if len(problems) > 0 {
 					t.Fatalf("the script is rejected: %v", problems)
 				}

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-var store = flag.Bool("store", false, "let the released program write testdata/stored anew")
+var store = flag.Bool("store", false, "with TestStoreWhatTheReleaseLeaves, regenerate testdata/stored with the first release")
 
 // What the released program stored, and how this test finds its way in it.
 const (
@@ -22,11 +22,12 @@ const (
 type notes struct {
 	Tokens    tokens
 	Savepoint string // of sums
+	Cursor    string `json:",omitempty"`
 }
 
-func readNotes(t *testing.T) (n notes) {
+func readNotes(t *testing.T, path string) (n notes) {
 	t.Helper()
-	text, err := os.ReadFile(storedNotes)
+	text, err := os.ReadFile(path)
 	if err == nil {
 		err = json.Unmarshal(text, &n)
 	}
@@ -48,7 +49,7 @@ func TestStoreWhatTheReleaseLeaves(t *testing.T) {
 	s.open(r, shop())
 	p := s.people(atServer)
 	p.open()
-	n := notes{s.makeTokens(), s.savepoint("sums")}
+	n := notes{Tokens: s.makeTokens(), Savepoint: s.savepoint("sums")}
 	if err := os.RemoveAll(filepath.Dir(storedFolder)); err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +86,7 @@ func (s *site) unpack(only ...string) {
 }
 
 func TestAStoredFolderGoesOnExactlyOnce(t *testing.T) {
-	n := readNotes(t)
+	n := readNotes(t, storedNotes)
 	s := newSite(t)
 	s.unpack()
 	s.serve(today(t))
