@@ -34,7 +34,7 @@ var rules = map[string][]string{
 var layers = []string{
 	"platform/api",
 
-	"platform/base/testseed", "platform/base/testport", "platform/base/backoff", "platform/base/panics", "platform/base/otlp", "platform/base/trace", "platform/base/metrics", "platform/base/rpcretry", "platform/base/logbook", "platform/base/auth", "platform/base/failpoint", "platform/base/nearest", "platform/base/chunkstream", "platform/base/problem", "platform/base/stopwatch", "platform/base/upgrade", "platform/base/procstats", "platform/base/memory",
+	"platform/base/testseed", "platform/base/testport", "platform/base/backoff", "platform/base/durable", "platform/base/panics", "platform/base/otlp", "platform/base/trace", "platform/base/metrics", "platform/base/rpcretry", "platform/base/logbook", "platform/base/auth", "platform/base/failpoint", "platform/base/nearest", "platform/base/chunkstream", "platform/base/problem", "platform/base/stopwatch", "platform/base/upgrade", "platform/base/procstats", "platform/base/memory",
 
 	"platform/store/blob", "platform/store/objects", "platform/store/state", "platform/store/snapshot", "platform/store/state/lazy", "platform/store/modules", "platform/store/embednats", "platform/store/checkpointlog",
 
@@ -42,7 +42,7 @@ var layers = []string{
 
 	"platform/engine/operator", "platform/engine/runtime", "platform/engine/worker",
 
-	"platform/control/cluster", "platform/control/controller", "platform/control/wakeup", "platform/control/agent",
+	"platform/control/storeowner", "platform/control/cluster", "platform/control/controller", "platform/control/wakeup", "platform/control/agent",
 
 	"platform/plan/planversion", "platform/plan/pipelinespec", "platform/plan/twophase", "platform/plan/lineage", "platform/plan/sql", "platform/plan/planner", "platform/plan/sqlfile", "platform/plan/pipelinefile", "platform/plan/statefunfile", "platform/plan/frontend",
 
@@ -54,7 +54,7 @@ var layers = []string{
 	"platform/program", "platform/cmd",
 
 	"platform/store/blob/hdfs/hdfstest", // it starts its server with connectortest
-	"platform/proof/sim", "platform/proof/sdktest", "platform/proof/e2e", "platform/proof/bench", "platform/proof/chaos", "platform/proof/compat",
+	"platform/proof/powercut", "platform/proof/sim", "platform/proof/sdktest", "platform/proof/e2e", "platform/proof/bench", "platform/proof/chaos", "platform/proof/compat",
 }
 
 // pure folders import nothing but the standard library and the named ones of ours.

@@ -45,6 +45,19 @@ func (n *Node) Raise(ctx context.Context, level int) error {
 	}
 }
 
+// RaiseNew raises a new cluster to the highest level without a survey, because its controllers have not registered their
+// addresses yet. If a worker has already joined, it is like Raise.
+func (n *Node) RaiseNew(ctx context.Context) error {
+	outcomes, err := n.propose(ctx, &catalog.RaiseLevel{At: time.Now().UnixMicro(), Level: catalog.HighestLevel})
+	if err == nil {
+		err = outcomes[0].Err
+	}
+	if errors.Is(err, catalog.ErrStale) {
+		return n.Raise(ctx, catalog.HighestLevel)
+	}
+	return err
+}
+
 // within refuses a command that would stop nodes of an older version for good.
 func (n *Node) within(commands []catalog.Command) error {
 	at := n.View().Settings.Level

@@ -79,6 +79,9 @@ func (n *Node) start() error {
 	if err != nil {
 		return err
 	}
+	if err := syncDirectory(o.DataDir); err != nil {
+		return err
+	}
 	if err := restore(images, n.machine, n.store); err != nil {
 		return err
 	}

@@ -41,26 +41,27 @@ const (
 // Core is the scheduler of a leader. It is not safe for concurrent use: one
 // goroutine steps it. While it does not lead it only follows the catalog.
 type Core struct {
-	interval int64 // of checkpoints, unless a revision has its own
-	cpus     int64 // see OnDemand; 0: there are no on-demand checkpoints
-	busy     int64 // jobs that request them
-	dueAt    int64 // see Due
-	leading  bool
-	seed     uint64
-	now      int64
-	ahead    int64 // by how much people's clock is ahead of now
-	view     *catalog.State
-	jobs     map[string]*job
-	order    []string // uids of jobs, sorted: maps have no order
-	awake    []string // those of order that time may change: all but what sleeps soundly, and
-	waiting  []string // those that only wait for slots, in the order in which they began to
-	turns    uint64   // given to them
-	roomAt   int64    // when it was looked last for jobs that can make room
-	workers  map[uint64]*worker
-	used     map[uint64]int // slots that jobs hold or have been promised, by worker
-	usedBy   map[string]int // and by namespace
-	alarms   alarms         // timers of jobs that sleep
-	actions  []Action
+	interval   int64 // of checkpoints, unless a revision has its own
+	cpus       int64 // see OnDemand; 0: there are no on-demand checkpoints
+	busy       int64 // jobs that request them
+	dueAt      int64 // see Due
+	leading    bool
+	suspension error // see Suspend
+	seed       uint64
+	now        int64
+	ahead      int64 // by how much people's clock is ahead of now
+	view       *catalog.State
+	jobs       map[string]*job
+	order      []string // uids of jobs, sorted: maps have no order
+	awake      []string // those of order that time may change: all but what sleeps soundly, and
+	waiting    []string // those that only wait for slots, in the order in which they began to
+	turns      uint64   // given to them
+	roomAt     int64    // when it was looked last for jobs that can make room
+	workers    map[uint64]*worker
+	used       map[uint64]int // slots that jobs hold or have been promised, by worker
+	usedBy     map[string]int // and by namespace
+	alarms     alarms         // timers of jobs that sleep
+	actions    []Action
 
 	token                  uint64
 	underway               map[uint64]underway // proposals by token
@@ -98,6 +99,10 @@ func New() *Core {
 // file names none: it depends on what a write of the store costs. It is called
 // before the first step.
 func (c *Core) Every(interval int64) { c.interval = interval }
+
+// Suspend ends all attempts without a checkpoint, and starts none until it is called with nil. Jobs report the reason
+// while they wait.
+func (c *Core) Suspend(reason error) { c.suspension = reason }
 
 // Ahead sets by how much people's clock is ahead of the one that steps the core, which
 // never jumps. By it the catalog gets its times, and by nothing else is anything decided.

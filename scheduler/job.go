@@ -197,7 +197,7 @@ func (c *Core) widens(j *job) bool {
 
 func (c *Core) fits(j *job) bool {
 	_, err := Place(c.wishes(j), c.offers(j))
-	return err == nil
+	return err == nil && c.suspension == nil
 }
 
 func (c *Core) starting(j *job) {
@@ -258,6 +258,9 @@ func (c *Core) ending(j *job, wanted bool) {
 // place finds slots for a job, if its namespace may have that many. What is stopped only
 // to start elsewhere keeps what it had, and what starts to publish and stop is let through.
 func (c *Core) place(j *job) (catalog.Slots, error) {
+	if c.suspension != nil {
+		return nil, c.suspension
+	}
 	wishes := c.wishes(j)
 	n, _ := c.view.Namespace(j.p.Namespace)
 	if n != nil && n.Limits.Slots > 0 && j.p.Desired == catalog.DesiredRunning && j.p.Job.State != catalog.JobStopping {
@@ -343,6 +346,10 @@ func (c *Core) markLost(j *job) {
 
 // broken restarts a job that lost a worker or a task.
 func (c *Core) broken(j *job) bool {
+	if c.suspension != nil {
+		c.workerLeft(j, c.suspension.Error())
+		return true
+	}
 	for _, epoch := range j.workers {
 		if c.alive(epoch) {
 			continue

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/audit"
 	"github.com/weirstream/weir/platform/base/auth/secrets"
+	"github.com/weirstream/weir/platform/base/durable"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -116,22 +118,5 @@ func (s *process) givenTokens(ctx context.Context, now int64) error {
 
 // writePrivate replaces a file that only the server's user may read, whole or not at all.
 func writePrivate(file string, text []byte) error {
-	draft, err := os.OpenFile(file+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = draft.Write(text)
-	if err == nil {
-		err = draft.Chmod(0o600) // a draft that was left from before may have other rights
-	}
-	if err == nil {
-		err = draft.Sync()
-	}
-	if cerr := draft.Close(); err == nil {
-		err = cerr
-	}
-	if err != nil {
-		return err
-	}
-	return os.Rename(file+".new", file)
+	return durable.Replace(file, bytes.NewReader(text), 0o600)
 }

@@ -64,37 +64,28 @@ func (s *process) openBlobs(ctx context.Context) error {
 
 // openStore opens the store itself, and tells whether it is far away.
 func (s *process) openStore(ctx context.Context) (store blob.Store, distant bool, err error) {
-	address, durability := s.blobURL(), s.options.Durability
+	address := s.blobURL()
 	if !s.options.has(RoleController) {
 		address = s.about.BlobURL
-		if s.about.Strict {
-			durability = Strict
-		}
 		if !s.reachable(address) {
 			return s.openThroughControllers(ctx, address)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeLimit)
 	defer cancel()
-	sync := fileblob.SyncNever
-	if durability == Strict {
-		sync = fileblob.SyncAlways
-	}
 	if dir, ok := strings.CutPrefix(address, folderScheme); ok && filepath.IsAbs(dir) {
-		store, err = fileblob.Open(dir, fileblob.Options{Sync: sync}) // as it stands: a folder's name may have what a URL's may not
-		return store, false, err
+		store, err = fileblob.Open(dir) // as it stands: a folder's name may have what a URL's may not
+	} else {
+		store, err = bloburl.Open(ctx, address, bloburl.Options{})
 	}
-	store, err = bloburl.Open(ctx, address, bloburl.Options{Sync: sync})
 	if err != nil {
 		return nil, false, fmt.Errorf("cannot open the blob store: %w", err)
 	}
-	if !bloburl.Remote(address) {
-		return store, false, nil
-	}
-	if err := blob.Probe(ctx, store); err != nil {
+	// A full store must not prevent the start, because only a running server can free up space in it.
+	if err := blob.Probe(ctx, store); err != nil && !errors.Is(err, blob.ErrFull) {
 		return nil, false, errors.Join(fmt.Errorf("the blob store %s is not usable: %w", shownURL(address), err), store.Close())
 	}
-	return store, true, nil
+	return store, bloburl.Remote(address), nil
 }
 
 func (s *process) throughControllers() blob.Store {

@@ -7,17 +7,18 @@ import (
 
 	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/store/blob"
+	"github.com/weirstream/weir/platform/store/blob/bloburl"
 	"github.com/weirstream/weir/platform/store/blob/tierblob"
 	"github.com/weirstream/weir/platform/store/checkpointlog"
 )
 
-// openCheckpointLog adds the checkpoint log to a bucket. It sends no request.
+// openCheckpointLog adds the checkpoint log to a remote store. It sends no request.
 func (s *process) openCheckpointLog() error {
-	if s.bucket == nil {
+	if !bloburl.Remote(s.clusterBlobURL()) {
 		return nil
 	}
 	log, err := checkpointlog.New(checkpointlog.Options{
-		Conn: s.conn, Disk: s.logDisk, Cluster: s.clusterID(), Strict: s.options.Durability == Strict || s.about.Strict,
+		Conn: s.conn, Disk: s.logDisk, Cluster: s.cluster, Strict: s.options.Durability == Strict, SyncsAlways: s.natsSyncsAlways(),
 	})
 	if err != nil {
 		return fmt.Errorf("cannot open the checkpoint log: %w", err)

@@ -65,7 +65,9 @@ func (s *process) askTopic(ctx context.Context, namespace, name string) (jetstre
 	case err != nil:
 		return jetstream.Topic{}, fmt.Errorf("cannot look up topic %s: %w", name, err)
 	}
-	return topics.Convert(t), nil
+	topic := topics.Convert(t)
+	topic.Owner = s.cluster()
+	return topic, nil
 }
 
 // followView streams a materialized view from the leading controller.

@@ -10,14 +10,15 @@ import (
 func (s *process) checks() []rpc.Check {
 	hint := "start the server with --durability strict"
 	guarantee := "acknowledged writes are synced to disk"
-	if s.nats == nil {
-		guarantee = "no topic has a single replica; acknowledged writes survive a simultaneous power failure of the NATS servers only with sync_interval: always, which Weir cannot check"
-		hint = "set sync_interval: always on the external NATS server, or use three replicas per stream: nats stream edit STREAM --replicas 3"
+	if s.nats == nil && !s.options.NATSSyncsAlways {
+		guarantee = "no topic has a single replica; acknowledged writes survive a simultaneous power failure of the NATS servers only with sync_interval: always, which you can declare with --nats-sync-always"
+		hint = "set sync_interval: always on the external NATS server and pass --nats-sync-always, or use three replicas per stream: nats stream edit STREAM --replicas 3"
 	}
 	checks := []rpc.Check{
 		rpc.CheckDisk(s.options.DataDir),
 		rpc.CheckBlobs(s.store, shownURL(s.blobURL())),
 		s.checkServed(),
+		s.checkOwnership(),
 		rpc.CheckExposure(s.ports()),
 		checkTLS(s.tls, s.options.Clock),
 		s.checkPeers(),

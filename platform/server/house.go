@@ -24,7 +24,7 @@ func (s *process) keepHouse(ctx context.Context) {
 	tick := time.NewTicker(sweepEvery)
 	defer tick.Stop()
 	swept, released := map[string]sweepMark{}, map[string]releaseMark{}
-	left := leftovers{server: s}
+	left := leftovers{server: s, clock: s.options.Clock}
 	var clean *catalog.State // nothing was left to do behind this one
 	var looked time.Time     // when definitions were swept last
 	led := s.node.Leads()    // then the start has done what a new leader does
@@ -50,7 +50,11 @@ func (s *process) keepHouse(ctx context.Context) {
 			}
 			led = true
 		}
-		if now := s.options.Clock(); now.Sub(looked) >= definitionsEvery {
+		if s.renewClaim(ctx, claimTimeout); s.foreignStore() != nil {
+			continue
+		}
+		// Definitions are named by their content, so another cluster in the same store can use the same ones.
+		if now := s.options.Clock(); left.exclusive && now.Sub(looked) >= definitionsEvery {
 			looked = now
 			if _, err := s.pipelines.Sweep(ctx, now); err != nil && !errors.Is(err, context.Canceled) {
 				s.log().Warn("cannot delete the job graphs and files of old revisions; the deletion will be retried", "error", err)

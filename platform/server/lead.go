@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -41,7 +42,7 @@ func (s *process) lead(ctx, running context.Context) error {
 		ring.Streams = s.nats.Streams
 	}
 	sleepers := wakeup.New(ring)
-	s.controller = controller.New(controller.Options{Bell: sleepers, Node: s.node, Blobs: s.blobs, Log: s.log(), Interval: s.checkpointInterval(), OnDemandCPUs: runtime.GOMAXPROCS(0), Tier: s.tier, Clock: s.options.Clock})
+	s.controller = controller.New(controller.Options{Bell: sleepers, Node: s.node, Blobs: s.blobs, Log: s.log(), Interval: s.checkpointInterval(), OnDemandCPUs: runtime.GOMAXPROCS(0), Tier: s.tier, SyncInput: s.syncNATS, Ownership: storeOwnership{s}, Clock: s.options.Clock})
 	s.desk = cluster.NewDesk(cluster.DeskOptions{Node: s.node, Scheduler: s.controller, About: s.aboutCluster, Lines: s.takeLines, Closing: s.closing, Clock: s.options.Clock})
 	s.controller.SetWorkers(s.desk)
 	if err := s.services(); err != nil {
@@ -59,6 +60,7 @@ func (s *process) lead(ctx, running context.Context) error {
 			return err
 		}
 	}
+	s.tasks.Go(func() { s.watchStorage(running) })
 	s.tasks.Go(func() { sleepers.Run(running) })
 	deciding, rest := context.WithCancel(running)
 	s.rest = rest
@@ -122,6 +124,8 @@ func (s *process) found(ctx context.Context) error {
 		init := &catalog.InitCluster{At: time.Now().UnixMicro(), ClusterID: hex.EncodeToString(id[:]), ExchangeKey: hex.EncodeToString(key[:])}
 		if settings.ClusterID != "" {
 			init.ClusterID = settings.ClusterID
+		} else if err := s.node.RaiseNew(ctx); err != nil && !errors.Is(err, catalog.ErrOlder) {
+			return err // a new cluster has every feature, so that using one does not require all processes to be available
 		}
 		if _, err := s.node.Propose(ctx, init); err != nil {
 			return err
@@ -218,7 +222,7 @@ func (s *process) awaitLeader(ctx context.Context) bool {
 // aboutCluster is what a process that joins is told.
 func (s *process) aboutCluster() cluster.Joined {
 	view := s.node.View()
-	out := cluster.Joined{Cluster: view.Settings.ClusterID, NATSURL: s.NATSURL(), Strict: s.nats != nil && s.options.Durability == Strict, BlobURL: s.blobURL(), ExchangeKey: view.Settings.ExchangeKey}
+	out := cluster.Joined{Cluster: view.Settings.ClusterID, NATSURL: s.NATSURL(), Strict: s.natsSyncsAlways(), BlobURL: s.blobURL(), ExchangeKey: view.Settings.ExchangeKey}
 	for n := range view.Nodes() {
 		if n.HTTPAddress != "" {
 			out.Controllers = append(out.Controllers, n.HTTPAddress)

@@ -1,10 +1,10 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"regexp"
-	"slices"
+	"maps"
 	"strings"
 	"time"
 
@@ -19,21 +19,31 @@ const leftoverAge = time.Minute
 // leftoverEvery is how often all objects are listed; also when something was deleted.
 const leftoverEvery = 10 * time.Minute
 
-// owned are the first parts of names whose owner is in the catalog, or gone for ever.
-var owned = regexp.MustCompile(`^(p[0-9]+(-[0-9a-z]+)?|` + catalog.ImportPrefix + `[0-9a-z]+)$`)
+// maxForgotten limits the UIDs in one catalog command.
+const maxForgotten = 1000
 
 // leftovers finds what no sweep of a pipeline does: files of pipelines and
 // imports that are gone, manifests of savepoints that never came to be or were deleted.
 type leftovers struct {
-	server *process
-	looked time.Time
-	count  int                  // of savepoints and pipelines then
-	since  map[string]time.Time // uid, or name of a manifest -> when it was first seen without an owner
+	server  *process
+	clock   func() time.Time
+	looked  time.Time
+	count   int                  // of savepoints and pipelines then
+	since   map[string]time.Time // uid, or name of a manifest -> when it was first seen without an owner
+	deleted map[string]time.Time // when each deleted UID was first seen without garbage
+	// exclusive is set if the last listing contained no objects of another cluster.
+	exclusive bool
 }
 
 // due tells whether it is to look though the catalog has not changed.
 func (l *leftovers) due() bool {
-	return len(l.since) > 0 || l.server.options.Clock().Sub(l.looked) >= leftoverEvery
+	now := l.clock()
+	for uid := range l.server.deletedUIDs(l.server.node.View()) {
+		if now.Sub(l.deleted[uid]) >= leftoverAge {
+			return true
+		}
+	}
+	return len(l.since) > 0 || now.Sub(l.looked) >= leftoverEvery
 }
 
 // sweep looks once in a while, and deletes.
@@ -45,18 +55,19 @@ func (l *leftovers) sweep(ctx context.Context, view *catalog.State) error {
 	for range view.Pipelines("") {
 		count++
 	}
-	now := l.server.options.Clock()
+	now := l.clock()
 	if count >= l.count && !l.due() {
 		l.count = count
 		return nil
 	}
-	names, err := l.orphans(ctx)
+	deleted := l.server.deletedUIDs(view)
+	found, err := l.server.inventory(ctx)
 	if err != nil {
 		return err
 	}
-	l.looked, l.count = now, count
+	l.looked, l.count, l.exclusive = now, count, len(found.unknown) == 0
 	since := map[string]time.Time{}
-	for _, name := range names {
+	for _, name := range found.garbage {
 		first, known := l.since[name]
 		switch {
 		case !known:
@@ -73,57 +84,26 @@ func (l *leftovers) sweep(ctx context.Context, view *catalog.State) error {
 		}
 	}
 	l.since = since
-	return nil
+	maps.DeleteFunc(deleted, func(uid string, _ bool) bool { return found.dirty[uid] })
+	return l.forget(ctx, deleted, now)
 }
 
-// orphans lists uids and manifests of savepoints that have no owner. The objects are
-// listed before the catalog is read: what has a name in it by then is no orphan.
-func (l *leftovers) orphans(ctx context.Context) ([]string, error) {
-	uids, manifests := map[string]int{}, []string{}
-	for info, err := range l.server.blobs.List(ctx, "") {
-		if err != nil {
-			return nil, fmt.Errorf("list objects: %w", err)
-		}
-		switch first, _, _ := strings.Cut(info.Name, "/"); {
-		case strings.HasPrefix(info.Name, snapshot.SavepointPrefix):
-			manifests = append(manifests, info.Name)
-		case owned.MatchString(first):
-			uids[first]++
+// forget drops the records of deleted UIDs that have had no garbage for leftoverAge, by when late writes have arrived.
+func (l *leftovers) forget(ctx context.Context, clean map[string]bool, now time.Time) error {
+	since, command := map[string]time.Time{}, &catalog.ForgetDeleted{}
+	for uid := range clean {
+		since[uid] = cmp.Or(l.deleted[uid], now)
+		if now.Sub(since[uid]) >= leftoverAge && len(command.UIDs) < maxForgotten {
+			command.UIDs = append(command.UIDs, uid)
+			delete(since, uid)
+			l.server.deletedHere.Delete(uid)
 		}
 	}
-	view := l.server.node.View()
-	var out []string
-	for uid := range uids {
-		if _, ok := view.Pipeline(uid); ok || l.server.savepoints.Importing(uid) {
-			continue
-		}
-		kept, err := l.server.savedManifests(ctx, view, uid)
-		if err != nil {
-			return nil, err
-		}
-		needed := map[string]bool{}
-		for _, m := range kept {
-			for _, name := range m.Objects() {
-				if strings.HasPrefix(name, uid+"/") {
-					needed[name] = true
-				}
-			}
-		}
-		if uids[uid] > len(needed) {
-			out = append(out, uid)
-		}
+	if l.deleted = since; len(command.UIDs) == 0 || l.server.node.View().Settings.Level < catalog.LevelStoreOwnership {
+		return nil
 	}
-	names := map[string]bool{}
-	for sp := range view.Savepoints() {
-		names[savepointName(sp)] = true
-	}
-	for _, name := range manifests {
-		if !names[name] {
-			out = append(out, name)
-		}
-	}
-	slices.Sort(out)
-	return out, nil
+	_, err := l.server.node.Propose(ctx, command)
+	return err
 }
 
 func savepointName(sp *catalog.Savepoint) string {
@@ -152,18 +132,17 @@ func (s *process) sweepGone(ctx context.Context, view *catalog.State, uid string
 	if _, ok := view.Pipeline(uid); ok {
 		return nil
 	}
-	kept, err := s.savedManifests(ctx, view, uid)
+	needed, err := s.savedObjects(ctx, view, uid)
 	if err != nil {
 		return err
 	}
-	needed := map[string]bool{}
-	for _, m := range kept {
-		for _, name := range m.Objects() {
-			needed[name] = true
-		}
-	}
+	return s.deletePrefix(ctx, uid+"/", needed)
+}
+
+// deletePrefix deletes the objects below a prefix, except for the needed ones.
+func (s *process) deletePrefix(ctx context.Context, prefix string, needed map[string]bool) error {
 	var names []string
-	for info, err := range s.blobs.List(ctx, uid+"/") {
+	for info, err := range s.blobs.List(ctx, prefix) {
 		if err != nil {
 			return err
 		}

@@ -79,8 +79,7 @@ sinks:
 	must(err)
 
 	now := time.Now()
-	s.options.Clock = func() time.Time { return now }
-	left := leftovers{server: s}
+	left := leftovers{server: s, clock: func() time.Time { return now }}
 	objects := func() (n int) {
 		for info, err := range s.blobs.List(ctx, "") {
 			must(err)
@@ -90,7 +89,7 @@ sinks:
 		}
 		return n
 	}
-	_, err = s.blobs.Put(ctx, "savepoints/p99/00000000000000000001/manifest-of-none", strings.NewReader("a manifest whose savepoint never came to be"))
+	_, err = s.blobs.Put(ctx, "savepoints/"+uid+"/00000000000000000001/manifest-of-none", strings.NewReader("a manifest whose savepoint never came to be"))
 	must(err)
 	for range 4 {
 		must(left.sweep(ctx, s.node.View()))

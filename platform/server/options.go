@@ -30,7 +30,7 @@ import (
 // Durability says what a power cut may take.
 type Durability string
 
-// The durabilities of the embedded log and the blob folder. A killed process
+// The durabilities of the embedded NATS server. A killed process
 // loses nothing under either.
 const (
 	Interval Durability = "interval" // at most the last 100 ms
@@ -86,7 +86,9 @@ type Options struct {
 	BlobURL    string // where objects are, as bloburl.Open takes it; empty: the folder blobs in DataDir
 	NATSURL    string // an existing NATS; empty: the embedded one
 	NATSLogin  embednats.Login
-	LogBytes   int64 // most that topics may take of the embedded one's disk; 0: what is free, but for a reserve
+	// NATSSyncsAlways declares that the external NATS servers have sync_interval: always.
+	NATSSyncsAlways bool
+	LogBytes        int64 // most that topics may take of the embedded one's disk; 0: what is free, but for a reserve
 	// SavepointInterval and SavepointRetention are the defaults of scheduled savepoints; see savepoints.Schedule.
 	SavepointInterval, SavepointRetention time.Duration
 	// LetterAge and LetterBytes are how much a new topic of dead letters keeps.
@@ -190,6 +192,9 @@ func (o Options) normalize() (Options, error) {
 	}
 	if o.Durability != Interval && o.Durability != Strict {
 		return o, fmt.Errorf("invalid --durability %s: expected %s or %s", o.Durability, Interval, Strict)
+	}
+	if o.NATSSyncsAlways && o.NATSURL == "" {
+		return o, errors.New("--nats-sync-always requires --nats; for the embedded NATS server, use --durability strict")
 	}
 	if o.NodeID == "" {
 		o.NodeID = "node-1"

@@ -59,6 +59,7 @@ func (s *process) release(ctx context.Context, p *catalog.Pipeline, g *jobgraph.
 
 // releaseSavepoint frees the resources that a deleted pipeline kept for a savepoint, once that is deleted too.
 func (s *process) releaseSavepoint(ctx context.Context, sp *catalog.Savepoint) {
+	s.deletedHere.Store(sp.UID, true)
 	if _, exists := s.node.View().Pipeline(sp.UID); exists || sp.Cluster != "" {
 		return
 	}
@@ -118,7 +119,7 @@ func (s *process) releaseSources(ctx context.Context, p *catalog.Pipeline, sourc
 	defer cancel()
 	all := true
 	for id, c := range sources {
-		err := s.mayRelease(p)
+		err := s.mayRelease(ctx, p)
 		if err == nil {
 			err = connectors.Forget(ctx, s.environment(), c.Connector, c.Options, connector.Owner(p.UID, id))
 		}
@@ -130,11 +131,11 @@ func (s *process) releaseSources(ctx context.Context, p *catalog.Pipeline, sourc
 	return all
 }
 
-func (s *process) mayRelease(p *catalog.Pipeline) error {
+func (s *process) mayRelease(ctx context.Context, p *catalog.Pipeline) error {
 	for sp := range s.node.View().Savepoints() {
 		if sp.UID == p.UID {
 			return errors.New("a savepoint of the pipeline still requires these resources")
 		}
 	}
-	return nil
+	return s.verifyStore(ctx) // a copy of the catalog names the same resources as the original
 }

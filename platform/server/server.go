@@ -18,12 +18,14 @@ import (
 	"github.com/weirstream/weir/platform/base/auth/audit"
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
+	"github.com/weirstream/weir/platform/base/durable"
 	"github.com/weirstream/weir/platform/base/logbook"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/control/agent"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/control/controller"
+	"github.com/weirstream/weir/platform/control/storeowner"
 	"github.com/weirstream/weir/platform/engine/operator/answerlog"
 	"github.com/weirstream/weir/platform/engine/operator/quota"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
@@ -60,68 +62,73 @@ const (
 
 // process is a Server. What its roles do not need is nil.
 type process struct {
-	options       Options
-	audit         *audit.Log    // of a controller
-	ring          *secrets.Ring // of a controller
-	hidden        *secrets.Redactor
-	reaches       reaches
-	answers       answerlog.Log
-	shadows       *shadow.Service   // of a controller
-	gated         bool              // whether the API asks for tokens
-	nats          *embednats.Server // nil with an existing NATS
-	conn          *nats.Conn
-	topicThrottle *sink.Throttle // nil without an embedded NATS
-	logDisk       *embednats.Disk
-	served        *meterblob.Store // of a controller: the store as others use it through its port; nil: they need not
-	store         *meterblob.Store // where objects are
-	bucket        *bucket.Store    // the same; nil: it is none
-	cache         *cacheblob.Store // before a store that is far away; nil: none
-	tier          *tierblob.Store  // the bucket and the checkpoint log; nil without a bucket
-	blobs         blob.Store       // the tier, the cache or the store
-	wasm          *wasmhost.Host
-	modules       *modules.Store
-	node          *raftmeta.Node         // of a controller
-	controller    *controller.Controller // of a controller
-	desk          *cluster.Desk          // of a controller
-	client        *cluster.Client        // to the controllers; nil in a controller that is alone
-	toControllers *http.Client           // what it asks by
-	about         cluster.Joined         // what the controllers told a process that is none
-	agent         *agent.Agent           // of a worker
-	session       *cluster.Session       // of a worker
-	hub           *remote.Hub            // of a worker: where records of other workers arrive
-	topics        *topics.Service
-	pipelines     *components.Components
-	savepoints    *savepoints.Service
-	backup        *backup.Service
-	state         *statereader.Service
-	views         *views.Service
-	queries       *query.Service
-	tables        *tables.Service
-	functions     *gateway.Gateway
-	logs          *logbook.Book // of pipelines
-	journal       *logbook.Book // of this process
-	users         *userMetrics
-	wal           atomic.Pointer[map[string]int64] // retained bytes by pipeline UID
-	memory        *memory.Account
-	quotas        quota.Accounts // of a worker
-	rollbacks     udf.Trials
-	usage         *usage.Meter  // of a worker
-	disk          backends.Disk // keyed state that is kept on disk
-	listener      net.Listener
-	postgres      port             // for its clients; nil: they are not answered
-	tls           *tlsfiles.Keeper // nil without TLS
-	trust         *tlsfiles.Keeper // for dialling others; nil in a controller that is alone
-	http          *http.Server
-	fresh         fresh // connections to it without a call yet
-	tasks         sync.WaitGroup
-	stop          context.CancelFunc
-	rest          context.CancelFunc // ends the decisions of a controller
-	unpush        func()             // ends the sending of metrics
-	tracer        *trace.Tracer      // nil: nobody follows records
-	closing       chan struct{}      // closed when Close begins
-	refused       chan struct{}      // closed when the controllers refuse this process for good
-	refusal       error              // why; read after refused
-	lock          *os.File
+	options         Options
+	audit           *audit.Log    // of a controller
+	ring            *secrets.Ring // of a controller
+	hidden          *secrets.Redactor
+	reaches         reaches
+	answers         answerlog.Log
+	shadows         *shadow.Service   // of a controller
+	gated           bool              // whether the API asks for tokens
+	nats            *embednats.Server // nil with an existing NATS
+	conn            *nats.Conn
+	topicThrottle   *sink.Throttle // nil without an embedded NATS
+	logDisk         *embednats.Disk
+	served          *meterblob.Store  // of a controller: the store as others use it through its port; nil: they need not
+	store           *meterblob.Store  // where objects are
+	bucket          *bucket.Store     // the same; nil: it is none
+	cache           *cacheblob.Store  // before a store that is far away; nil: none
+	tier            *tierblob.Store   // the bucket and the checkpoint log; nil without a bucket
+	blobs           blob.Store        // the tier, the cache or the store
+	cluster         func() string     // returns the cluster's ID
+	owner           *storeowner.Owner // of a controller whose store is outside its data directory
+	claimedProgress atomic.Uint64     // see renewClaim
+	deletedHere     sync.Map          // UIDs whose deletion this process has seen; the catalog records them only from level 33
+	wasm            *wasmhost.Host
+	modules         *modules.Store
+	node            *raftmeta.Node         // of a controller
+	controller      *controller.Controller // of a controller
+	desk            *cluster.Desk          // of a controller
+	client          *cluster.Client        // to the controllers; nil in a controller that is alone
+	toControllers   *http.Client           // what it asks by
+	about           cluster.Joined         // what the controllers told a process that is none
+	agent           *agent.Agent           // of a worker
+	session         *cluster.Session       // of a worker
+	hub             *remote.Hub            // of a worker: where records of other workers arrive
+	topics          *topics.Service
+	pipelines       *components.Components
+	savepoints      *savepoints.Service
+	backup          *backup.Service
+	state           *statereader.Service
+	views           *views.Service
+	queries         *query.Service
+	tables          *tables.Service
+	functions       *gateway.Gateway
+	logs            *logbook.Book // of pipelines
+	journal         *logbook.Book // of this process
+	users           *userMetrics
+	wal             atomic.Pointer[map[string]int64] // retained bytes by pipeline UID
+	memory          *memory.Account
+	quotas          quota.Accounts // of a worker
+	rollbacks       udf.Trials
+	usage           *usage.Meter  // of a worker
+	disk            backends.Disk // keyed state that is kept on disk
+	listener        net.Listener
+	postgres        port             // for its clients; nil: they are not answered
+	tls             *tlsfiles.Keeper // nil without TLS
+	trust           *tlsfiles.Keeper // for dialling others; nil in a controller that is alone
+	http            *http.Server
+	fresh           fresh // connections to it without a call yet
+	tasks           sync.WaitGroup
+	stop            context.CancelFunc
+	rest            context.CancelFunc // ends the decisions of a controller
+	unpush          func()             // ends the sending of metrics
+	tracer          *trace.Tracer      // nil: nobody follows records
+	closing         chan struct{}      // closed when Close begins
+	failed          chan struct{}      // see Failed
+	failure         error              // read after failed is closed
+	failOnce        sync.Once
+	lock            *os.File
 }
 
 // launch is Start for those who look inside.
@@ -141,7 +148,7 @@ func launch(ctx context.Context, o Options) (*process, error) {
 	hidden := new(secrets.Redactor)
 	journal := logbook.New()
 	o.Log = slog.New(hidden.Handler(logbook.Whole(o.Log.Handler(), journal)))
-	s := &process{journal: journal, options: o, hidden: hidden, gated: gated, tls: keeper, closing: make(chan struct{}), refused: make(chan struct{}), logs: logbook.New(), users: newUserMetrics()}
+	s := &process{journal: journal, options: o, hidden: hidden, gated: gated, tls: keeper, closing: make(chan struct{}), failed: make(chan struct{}), logs: logbook.New(), users: newUserMetrics()}
 	if err := s.start(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -250,6 +257,8 @@ func (s *process) engines(ctx context.Context) error {
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
+	s.cluster = s.clusterID()
+	s.openOwner()
 	return s.openCheckpointLog()
 }
 
@@ -314,7 +323,7 @@ var ErrInUse = errors.New("the data directory is in use")
 
 // claim keeps two servers out of one data directory.
 func (s *process) claim() error {
-	if err := os.MkdirAll(s.options.DataDir, 0o755); err != nil {
+	if err := durable.MkdirAll(s.options.DataDir, 0o755); err != nil {
 		return fmt.Errorf("cannot create the data directory: %w", err)
 	}
 	lock, err := lockFile(filepath.Join(s.options.DataDir, "lock"))
@@ -378,6 +387,9 @@ func (s *process) NATSURL() string {
 // Close stops tasks, then what they stand on.
 func (s *process) Close() error {
 	var errs []error
+	if s.rest != nil {
+		s.renewClaim(context.Background(), quickClaimTimeout)
+	}
 	s.handOver()
 	close(s.closing)
 	if s.rest != nil {
@@ -464,19 +476,52 @@ func (s *process) goodbye() {
 	}
 }
 
-// Failed is closed when the process cannot go on: its catalog stopped, or the
-// controllers refuse the worker for good.
-func (s *process) Failed() <-chan struct{} {
-	if s.node != nil {
-		return s.node.Failed()
+// Failed is closed when the process cannot continue: its catalog has stopped, its disk has lost messages, or the
+// controllers have rejected the worker permanently.
+func (s *process) Failed() <-chan struct{} { return s.failed }
+
+// Err returns the reason why the process cannot continue, or nil.
+func (s *process) Err() error {
+	select {
+	case <-s.failed:
+		return s.failure
+	default:
+		return nil
 	}
-	return s.refused
 }
 
-// Err says why the process cannot go on.
-func (s *process) Err() error {
-	if s.node != nil {
-		return s.node.Err()
+// fail records the first reason why the process cannot continue.
+func (s *process) fail(err error) {
+	s.failOnce.Do(func() {
+		s.failure = err
+		close(s.failed)
+	})
+}
+
+// watchStorage fails a controller whose catalog or embedded NATS server has failed.
+func (s *process) watchStorage(ctx context.Context) {
+	var disk <-chan struct{}
+	if s.nats != nil {
+		disk = s.nats.Failed()
 	}
-	return s.refusal
+	select {
+	case <-s.node.Failed():
+		s.fail(s.node.Err())
+	case <-disk:
+		s.fail(fmt.Errorf("%w; check the disk, and start the server again: pipelines continue from their last checkpoints", s.nats.Err()))
+	case <-ctx.Done():
+	}
+}
+
+// syncNATS waits until the messages in the embedded NATS server are durable. An external server cannot be asked to sync.
+func (s *process) syncNATS(ctx context.Context) error {
+	if s.nats == nil {
+		return nil
+	}
+	return s.nats.Sync(ctx)
+}
+
+// natsSyncsAlways reports whether NATS syncs every message before it acknowledges the message.
+func (s *process) natsSyncsAlways() bool {
+	return s.options.NATSSyncsAlways || s.about.Strict || s.nats != nil && s.options.Durability == Strict
 }

@@ -95,29 +95,30 @@ func (s *process) natsSpace() (used, limit int64) {
 
 // durability says what a power cut may take.
 func (s *process) durability(d catalog.Delivery) []string {
-	if d != catalog.ExactlyOnce {
+	if d != catalog.ExactlyOnce || s.natsSyncsAlways() {
 		return nil
 	}
 	if s.nats == nil {
 		if topic := s.topics.Single(context.Background()); topic != "" {
 			return []string{fmt.Sprintf("topic %s has a single replica on the external NATS server: exactly-once delivery survives a power failure only with "+
-				"sync_interval: always; see weir doctor", topic)}
+				"sync_interval: always (declare it with --nats-sync-always); see weir doctor", topic)}
 		}
 		return nil
 	}
-	if s.options.Durability != Strict {
-		slow := ""
-		if took := s.nats.Unsynced(); took > 2*embednats.DefaultSyncInterval {
-			slow = fmt.Sprintf(", but this disk is slow (in the last two minutes, a power failure could have lost up to %s of data)", took.Round(10*time.Millisecond))
-		}
-		return []string{"topics are synced to disk every 100 ms" + slow + ": exactly-once delivery survives process crashes; surviving a power failure requires --durability strict"}
+	slow := ""
+	if took := s.nats.Unsynced(); took > 2*embednats.DefaultSyncInterval {
+		slow = fmt.Sprintf(", but this disk is slow (in the last two minutes, a power failure could have lost up to %s of data)", took.Round(10*time.Millisecond))
 	}
-	return nil
+	return []string{"topics are synced to disk every 100 ms" + slow + ": a power failure can lose the most recently acknowledged input, unless you use --durability strict"}
 }
 
 // forget removes what is left of a pipeline that was deleted.
 func (s *process) forget(ctx context.Context, uid string) error {
 	s.users.forget(uid)
+	s.deletedHere.Store(uid, true)
+	if s.foreignStore() != nil {
+		return nil
+	}
 	return s.sweepGone(ctx, s.node.View(), uid)
 }
 

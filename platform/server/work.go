@@ -117,8 +117,7 @@ func (s *process) work(ctx, running context.Context) error {
 	s.tasks.Go(func() { s.usage.Run(running) })
 	s.tasks.Go(func() {
 		if err := s.session.Run(running); err != nil && !errors.Is(err, context.Canceled) {
-			s.refusal = err
-			close(s.refused)
+			s.fail(err)
 		}
 	})
 	return nil

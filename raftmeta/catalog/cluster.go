@@ -18,6 +18,10 @@ type Settings struct {
 	Created     int64  `json:"created,omitempty"` // microseconds since the epoch, as every time here
 	// Level is what every process of the cluster knows; see RaiseLevel.
 	Level int `json:"level,omitempty" level:"1"`
+	// CreatedLevel is the level at which the cluster was created, or 0 if that was below LevelStoreOwnership.
+	CreatedLevel int `json:"created_level,omitempty" level:"33"`
+	// StoreTokens are the tokens of this catalog's latest claims on the object store, oldest first; see ClaimStore.
+	StoreTokens []string `json:"store_tokens,omitempty" level:"33"`
 }
 
 // Namespace separates tenants.
@@ -77,6 +81,9 @@ func (c *InitCluster) apply(tx *txn) error {
 		return refuse(ErrExists, "cannot initialize cluster %s: the data directory belongs to cluster %s; use a different --data-dir", c.ClusterID, tx.Settings.ClusterID)
 	}
 	tx.Settings.ClusterID, tx.Settings.ExchangeKey, tx.Settings.Created = c.ClusterID, c.ExchangeKey, c.At
+	if tx.Settings.Level >= LevelStoreOwnership {
+		tx.Settings.CreatedLevel = tx.Settings.Level
+	}
 	tx.changed(KindSettings, c.ClusterID)
 	return nil
 }

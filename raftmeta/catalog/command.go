@@ -60,6 +60,8 @@ var commands = []struct {
 	{"table.define", LevelTables, func() Command { return new(DefineTables) }},
 	{"pipeline.takeback", LevelRevisions, func() Command { return new(TakeBack) }},
 	{"checkpoint.fold", LevelCheckpointLog, func() Command { return new(FoldCheckpoint) }},
+	{"store.claim", LevelStoreOwnership, func() Command { return new(ClaimStore) }},
+	{"store.forget", LevelStoreOwnership, func() Command { return new(ForgetDeleted) }},
 	{"cluster.level", LevelJoin, func() Command { return new(RaiseLevel) }},
 }
 

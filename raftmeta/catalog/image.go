@@ -37,6 +37,7 @@ type image struct {
 	Tables     []*Table     `json:"tables,omitempty"  level:"11"`
 
 	Revisions []*PastRevision `json:"revisions,omitempty" level:"16"`
+	Deleted   []string        `json:"deleted,omitempty"   level:"33"`
 }
 
 // EncodeImage encodes the whole state. Equal states have equal images.
@@ -46,7 +47,7 @@ func EncodeImage(s *State) ([]byte, error) {
 		Namespaces: slices.Collect(s.Namespaces()), Topics: slices.Collect(s.Topics("")), Modules: slices.Collect(s.Modules("")),
 		Pipelines: slices.Collect(s.Pipelines("")), Savepoints: slices.Collect(s.Savepoints()),
 		Workers: slices.Collect(s.Workers()), Nodes: slices.Collect(s.Nodes()), Tokens: slices.Collect(s.Tokens()), Secrets: slices.Collect(s.Secrets("")),
-		Tables: slices.Collect(s.Tables("")), Revisions: slices.Collect(s.PastRevisions("")),
+		Tables: slices.Collect(s.Tables("")), Revisions: slices.Collect(s.PastRevisions("")), Deleted: slices.Collect(s.Deleted()),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("cannot encode the catalog snapshot: %w", err)
@@ -118,6 +119,9 @@ func (im *image) state() (*State, error) {
 		s.names = s.names.with(Key(p.Namespace, p.Name), p.UID)
 		s.count(p, 1)
 		s.hide(p)
+	}
+	for _, uid := range im.Deleted {
+		s.deletedUIDs = s.deletedUIDs.with(uid, uid)
 	}
 	for _, t := range im.Topics {
 		s.subjects = s.subjects.with(t.Subject, Key(t.Namespace, t.Name))

@@ -76,6 +76,8 @@ const (
 	LevelWorkflows
 	// LevelBucketCopies is for jobs that switch to the bucket's copy of their last checkpoint when their tasks have ended.
 	LevelBucketCopies
+	// LevelStoreOwnership is for claims on the object store, and for the record of deleted pipelines.
+	LevelStoreOwnership
 
 	afterHighest
 )
@@ -123,6 +125,8 @@ var brings = [afterHighest]string{
 	LevelSharedLogs:    "pipelines whose CDC sources share a connection",
 	LevelWorkflows:     "workflows",
 	LevelBucketCopies:  "recovery of idle and stopped pipelines without the checkpoint log",
+
+	LevelStoreOwnership: "claims on the object store",
 }
 
 // LevelFeatures describes the features that a level enables.

@@ -6,7 +6,8 @@ const leap = 1 << 20
 
 // Recovered returns the state with which a single node continues after the cluster has permanently lost its majority.
 // Raft log entries that only other nodes had are lost, so every worker must join again, and every running job restarts
-// from the last checkpoint that this node has.
+// from the last checkpoint that this node has. The lost entries can include claims on the object store, so the state
+// takes the store over.
 func (s *State) Recovered(node string) *State {
 	next := *s
 	next.Revision += leap
@@ -14,6 +15,9 @@ func (s *State) Recovered(node string) *State {
 	next.counters.UID += leap
 	next.counters.Epoch += leap
 	next.counters.Savepoint += leap
+	if s.Settings.Level >= LevelStoreOwnership {
+		next.Settings.StoreTokens = []string{AnyToken}
+	}
 	next.workers = tree[*Worker]{}
 	for n := range s.Nodes() {
 		if n.ID != node {

@@ -42,6 +42,8 @@ type State struct {
 	tokens     tree[*Token]
 	secrets    tree[*Secret] // by namespace/name
 	tables     tree[*Table]  // by namespace/name
+
+	deletedUIDs tree[string] // see Deleted
 }
 
 // counters never run back, so what they number is never numbered again.
@@ -140,6 +142,7 @@ func (s *State) Apply(c Command) (*State, Result, error) {
 		tx.result.Unchanged = true
 		return s, tx.result, nil
 	}
+	tx.recordDeletions(s)
 	tx.result.Revision = draft.Revision
 	return &draft, tx.result, nil
 }

@@ -116,25 +116,12 @@ migrate a cluster without duplicates, use --stop.`,
 
 // writeBackup writes a new file for its owner alone, or standard output. A file that
 // could not be written whole is taken away again.
-func (a *app) writeBackup(name string, in io.Reader) (err error) {
+func (a *app) writeBackup(name string, in io.Reader) error {
 	if name == "-" {
 		_, err := io.Copy(a.env.Stdout, in)
 		return err
 	}
-	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if errors.Is(err, fs.ErrExist) {
-		return fail(ExitConflict, err, "choose another file name, or delete the existing file")
-	}
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(f, in)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		if removed := os.Remove(name); removed != nil {
-			return errors.Join(err, removed)
-		}
-	}
-	return err
+	return writeNew(name, in, 0o600)
 }
 
 // warn shows what the server warns of.

@@ -39,6 +39,7 @@ type clients struct {
 	state      weirv1connect.StateServiceClient
 	functions  weirv1connect.FunctionServiceClient
 	system     weirv1connect.SystemServiceClient
+	store      weirv1connect.StoreServiceClient
 	tokens     weirv1connect.TokenServiceClient
 	workers    weirv1connect.WorkerServiceClient
 	secrets    weirv1connect.SecretServiceClient
@@ -88,6 +89,7 @@ func (a *app) connect() (*clients, error) {
 		state:      weirv1connect.NewStateServiceClient(httpc, base, opts...),
 		functions:  weirv1connect.NewFunctionServiceClient(httpc, base, opts...),
 		system:     weirv1connect.NewSystemServiceClient(httpc, base, opts...),
+		store:      weirv1connect.NewStoreServiceClient(httpc, base, opts...),
 		secrets:    weirv1connect.NewSecretServiceClient(httpc, base, opts...),
 		tokens:     weirv1connect.NewTokenServiceClient(httpc, base, opts...),
 		workers:    weirv1connect.NewWorkerServiceClient(httpc, base, opts...),

@@ -82,7 +82,7 @@ savepoint (which will be empty), and then edit that savepoint.`,
 
 // editSavepoint exports a savepoint to a temporary directory, edits it there and imports the result.
 func (a *app) editSavepoint(ctx context.Context, c *clients, id, label string, o stateedit.Options, addRows func(*stateedit.Edit) error) (*stateedit.Edit, *weirv1.Savepoint, error) {
-	blobs, err := fileblob.Open(filepath.Join(o.Dir, "savepoint"), fileblob.Options{})
+	blobs, err := fileblob.Open(filepath.Join(o.Dir, "savepoint"))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/durable"
 )
 
 // transferPiece is the size of the pieces in which a file travels to the server.
@@ -87,7 +88,7 @@ func (a *app) writeArchive(name string, in io.Reader) (err error) {
 		_, err := io.Copy(a.env.Stdout, in)
 		return err
 	case strings.HasSuffix(name, ".tar"):
-		return writeNew(name, in)
+		return writeNew(name, in, 0o666)
 	}
 	if err := os.Mkdir(name, 0o777); err != nil {
 		return fail(ExitConflict, err, "choose a directory that does not exist yet")
@@ -101,7 +102,7 @@ func (a *app) writeArchive(name string, in io.Reader) (err error) {
 	for {
 		h, err := r.Next()
 		if errors.Is(err, io.EOF) {
-			return nil
+			return durable.MkdirAll(name, 0o777) // syncs its entry
 		}
 		if err != nil {
 			return err
@@ -110,28 +111,22 @@ func (a *app) writeArchive(name string, in io.Reader) (err error) {
 			return fmt.Errorf("archive entry %q points outside the target directory", h.Name)
 		}
 		path := filepath.Join(name, filepath.FromSlash(h.Name))
-		if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
+		if err := durable.MkdirAll(filepath.Dir(path), 0o777); err != nil {
 			return err
 		}
-		if err := writeNew(path, r); err != nil {
+		if err := writeNew(path, r, 0o666); err != nil {
 			return err
 		}
 	}
 }
 
-func writeNew(path string, in io.Reader) (err error) {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o666)
+// writeNew writes a new file durably.
+func writeNew(path string, in io.Reader, perm fs.FileMode) error {
+	err := durable.Create(path, in, perm)
 	if errors.Is(err, fs.ErrExist) {
 		return fail(ExitConflict, err, "choose another file name, or delete the existing file")
 	}
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(f, in)
-	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, os.Remove(path))
-	}
-	return nil
+	return err
 }
 
 // received reads messages as bytes.

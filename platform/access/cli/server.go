@@ -42,7 +42,8 @@ down.
 Durability: with --durability interval, topics are synced to disk every 100 ms. A
 process crash loses nothing, and a power failure loses at most the writes of that
 interval (or of two syncs on a slow disk). With --durability strict, every write is
-synced.
+synced. In both cases, pipelines continue with exactly-once results, because a
+checkpoint is committed only when its files and its input are on disk.
 
 Authentication: on a loopback address, authentication is off by default. On any other
 address, --auth on is required, and every call needs a token (see weir token). The
@@ -112,6 +113,7 @@ port has no authentication. The Raft port requires a client certificate if
 	f.BoolVar(&o.PlainHTTP, "plain-http", false, "allow a non-loopback address without TLS, for use behind a TLS-terminating proxy")
 	f.StringVar(&durability, "durability", durability, "when topics are synced to disk: interval or strict")
 	f.StringVar(&o.NATSURL, "nats", "", "URL of an external NATS server (2.15 or later, with JetStream) to use instead of the embedded one")
+	f.BoolVar(&o.NATSSyncsAlways, "nats-sync-always", false, "declare that the external NATS servers sync every write to disk (sync_interval: always)")
 	f.Var((*sizeFlag)(&o.LogBytes), "nats-max-bytes", "maximum disk space for all topics of the embedded NATS server, such as 200GiB (0: the free space minus 10% of the disk)")
 	f.DurationVar(&o.SavepointInterval, "savepoint-interval", 0, "interval of scheduled savepoints for pipelines that do not set one (0: none)")
 	f.DurationVar(&o.SavepointRetention, "savepoint-retention", 0, "retention of scheduled savepoints for pipelines that do not set one (default 24h)")

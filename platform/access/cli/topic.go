@@ -281,9 +281,11 @@ func (a *app) topicDelete() *cobra.Command {
 			if err := a.sure(cmd.Context(), "delete topic "+args[0]+" with all its records?", yes); err != nil {
 				return err
 			}
-			if _, err := c.topics.DeleteTopic(cmd.Context(), connect.NewRequest(&weirv1.DeleteTopicRequest{Namespace: a.namespace, Name: args[0]})); err != nil {
+			r, err := c.topics.DeleteTopic(cmd.Context(), connect.NewRequest(&weirv1.DeleteTopicRequest{Namespace: a.namespace, Name: args[0]}))
+			if err != nil {
 				return fmt.Errorf("cannot delete topic %q: %w", args[0], err)
 			}
+			a.warn(r.Msg.GetWarnings())
 			a.confirm("deleted topic %s", args[0])
 			return nil
 		}),

@@ -73,6 +73,8 @@ type Deps struct {
 	SignIn   http.Handler // nil: people have tokens, and nothing else
 	// Ready says whether calls can be answered; nil: the node is asked whether a leader is known.
 	Ready func() error
+	// Store can be nil.
+	Store Store
 	// Closing ends streams when the server goes down; nil: nothing does but their callers.
 	Closing <-chan struct{}
 }
@@ -111,6 +113,10 @@ func New(d Deps) http.Handler {
 	if d.Audit != nil {
 		names = append(slices.Clip(names), weirv1connect.AuditServiceName)
 		mux.Handle(weirv1connect.NewAuditServiceHandler(&auditHandler{d.Audit, d.Node}, small...))
+	}
+	if d.Store != nil {
+		names = append(slices.Clip(names), weirv1connect.StoreServiceName)
+		mux.Handle(weirv1connect.NewStoreServiceHandler(&storeHandler{d.Store}, small...))
 	}
 	if d.Queries != nil {
 		names = append(slices.Clip(names), weirv1connect.QueryServiceName)

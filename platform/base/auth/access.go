@@ -96,6 +96,10 @@ var methods = map[string]map[string]Access{
 
 		"SetNamespaceLimits": {admins, Everywhere},
 	},
+	"weir.v1.StoreService": {
+		"ClaimStore": {admins, Everywhere},
+		"CleanStore": {admins, Everywhere},
+	},
 	"weir.v1.SavepointService": {
 		"CreateSavepoint": {deploys, InNamespace},
 		"ListSavepoints":  {readers, InNamespace},

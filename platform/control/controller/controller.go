@@ -48,6 +48,16 @@ type Bell interface {
 	Clear()
 }
 
+// Ownership reports whether the cluster owns its object store.
+type Ownership interface {
+	// Verify reads the store's claim. It is called before a new leader starts any job, and returns within seconds.
+	Verify(ctx context.Context)
+	// Foreign returns an error while the store is known to belong to another cluster. It does not block.
+	Foreign() error
+	// Permit returns nil if the cluster may delete its garbage.
+	Permit(ctx context.Context) error
+}
+
 // Options is what a controller needs.
 type Options struct {
 	Bell    Bell // nil: no pipeline sleeps here
@@ -61,6 +71,10 @@ type Options struct {
 	OnDemandCPUs int
 	// Tier is set if Blobs is a bucket with a checkpoint log, and is then the same store. Interval must be set too.
 	Tier *tierblob.Store
+	// SyncInput waits until all input that tasks have read so far is durable. It can be nil.
+	SyncInput func(context.Context) error
+	// Ownership can be nil if no other cluster can use Blobs.
+	Ownership Ownership
 	// VolumeBits overrides snapshot.DefaultVolumeBits for folds.
 	VolumeBits int
 	// Clock is what people see, and may jump; nil: time.Now.
@@ -184,6 +198,9 @@ func (c *Controller) Run(ctx context.Context) {
 		}
 		now := c.now()
 		core.OnDemand(c.onDemandCPUs())
+		if c.options.Ownership != nil {
+			core.Suspend(c.options.Ownership.Foreign())
+		}
 		core.Ahead(c.options.Clock().UnixMicro() - now)
 		for _, a := range core.Step(now, event) {
 			c.act(ctx, a)
@@ -257,6 +274,9 @@ func (c *Controller) becameLeader(ctx context.Context) scheduler.Event {
 		case <-ctx.Done():
 			return nil
 		}
+	}
+	if c.options.Ownership != nil {
+		c.options.Ownership.Verify(ctx)
 	}
 	var seed [8]byte
 	if _, err := rand.Read(seed[:]); err != nil {

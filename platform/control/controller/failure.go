@@ -3,7 +3,6 @@ package controller
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"strings"
 	"time"
 
@@ -36,8 +35,7 @@ func (c *Controller) keepFailure(ctx context.Context, command catalog.Command) c
 	digest := catalog.Digest(sha256.Sum256([]byte(text)))
 	ctx, cancel := context.WithTimeout(ctx, failureLimit)
 	defer cancel()
-	_, err := c.options.Blobs.Put(ctx, objects.Failure(digest), strings.NewReader(text))
-	if err != nil && !errors.Is(err, blob.ErrExists) { // the same failure again has the same text
+	if err := blob.PutContent(ctx, c.options.Blobs, objects.Failure(digest), []byte(text)); err != nil {
 		c.options.Log.Warn("failed to store the full error message", "pipeline", uid, "text", text, "error", err)
 		return command
 	}

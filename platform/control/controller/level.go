@@ -7,18 +7,14 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-const (
-	// raiseEvery is how often the controller tries to raise the catalog level while the cluster has older processes.
-	raiseEvery = 10 * time.Second
-	// maxControllerStateBytes is the size of a pipeline's state above which workers should compact it.
-	maxControllerStateBytes = 1 << 30
-)
+// raiseEvery is how often the controller tries to raise the catalog level while the cluster has older processes.
+const raiseEvery = 10 * time.Second
 
 func (c *Controller) workersOwnStorage() bool {
 	return c.options.Node.View().Settings.Level >= catalog.LevelWorkerStorage
 }
 
-// raiseLevel lets workers spill and compact, because a running pipeline has reached the limits of the earlier levels.
+// raiseLevel lets workers spill and compact, because a running pipeline has filled a buffer that it cannot spill yet.
 // Without that need, only applying a pipeline raises the level, so that an upgrade alone never prevents a downgrade.
 func (c *Controller) raiseLevel(ctx context.Context) {
 	now, last := c.now(), c.raisedAt.Load()

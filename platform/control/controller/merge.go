@@ -76,9 +76,6 @@ func (c *Controller) mergeAfter(ctx context.Context, uid string, cp catalog.Chec
 func (c *Controller) merge(ctx context.Context, uid string, cp catalog.Checkpoint, id uint64) *snapshot.Part {
 	manifest, err := c.readManifest(ctx, uid, cp)
 	if err == nil {
-		if TotalBytes(manifest) > maxControllerStateBytes {
-			c.raiseLevel(ctx)
-		}
 		due := snapshot.PlanMerge(manifest)
 		if p, ok := c.options.Node.View().Pipeline(uid); ok && p.Job.Revision != p.Current.Number {
 			due = snapshot.KeepOldest(due) // workers load ahead what has changed since they began

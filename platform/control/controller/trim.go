@@ -105,6 +105,11 @@ func (t *trimmer) trim(ctx context.Context) error {
 			}
 			garbage = snapshot.PlanSweep(roots, garbage)
 		}
+		if o.Ownership != nil && len(garbage) > 0 {
+			if failure := o.Ownership.Permit(ctx); failure != nil {
+				return failure
+			}
+		}
 		if failure := o.Tier.Log().Delete(ctx, garbage); failure != nil {
 			return failure
 		}

@@ -3,7 +3,6 @@
 package pipelines
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -36,11 +35,7 @@ import (
 
 // PutObject stores an object that is named by its content.
 func (s *Service) PutObject(ctx context.Context, name string, b []byte) error {
-	_, err := s.Options.Blobs.Put(ctx, name, bytes.NewReader(b))
-	if errors.Is(err, blob.ErrExists) {
-		return nil
-	}
-	return err
+	return blob.PutContent(ctx, s.Options.Blobs, name, b)
 }
 
 func followsLoad(l *catalog.Load) *weirv1.FollowedLoad {

@@ -144,10 +144,7 @@ func (s *Service) enter(ctx context.Context, staged *Staged, namespace, label st
 
 // keep stores an object that is named by its content.
 func (s *Service) keep(ctx context.Context, name string, b []byte) error {
-	if _, err := blob.PutBytes(ctx, s.options.Blobs, name, b); err != nil && !errors.Is(err, blob.ErrExists) {
-		return err
-	}
-	return nil
+	return blob.PutContent(ctx, s.options.Blobs, name, b)
 }
 
 // discardLimit bounds the tidying up after an import that failed; the sweeper takes what is left.

@@ -181,12 +181,13 @@ func (s *Service) enter(ctx context.Context, c catalog.CreateTopic) (*catalog.To
 	if err := s.createStreams(ctx, topic); err != nil {
 		return nil, errors.Join(s.explainCreate(t, err), s.takeBack(t))
 	}
-	return t, nil
+	return t, s.sync(ctx)
 }
 
 // today is a topic as this cluster may have it: older processes want each to have its stream.
 func (s *Service) today(t *catalog.Topic) jetstream.Topic {
 	topic := Convert(t)
+	topic.Owner = s.options.Node.View().Settings.ClusterID
 	topic.Late = topic.Late && s.options.Node.View().Settings.Level >= catalog.LevelLate
 	return topic
 }
@@ -245,14 +246,15 @@ func (s *Service) Delete(ctx context.Context, r *weirv1.DeleteTopicRequest) (*we
 		}
 	}
 	s.forget(t)
-	if err := errors.Join(s.removeMapping(Convert(t)), jetstream.Delete(ctx, s.options.Conn, Convert(t))); err != nil {
+	warnings, err := s.deleteStreams(ctx, t)
+	if err != nil {
 		return nil, err
 	}
 	_, err = s.options.Node.Propose(ctx, &catalog.DeleteTopic{At: s.now(), Namespace: t.Namespace, Name: t.Name, Incarnation: t.Incarnation})
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 		return nil, err
 	}
-	return &weirv1.DeleteTopicResponse{}, nil
+	return &weirv1.DeleteTopicResponse{Warnings: warnings}, nil
 }
 
 // Reconcile makes the streams that a crash between entry and stream left out.
@@ -299,6 +301,9 @@ func (s *Service) reconcileShard(ctx context.Context, t jetstream.Topic) error {
 	if errors.Is(err, jetstream.ErrNoTopic) {
 		s.options.Log.Warn("a topic's stream is missing; creating an empty stream", "topic", catalog.Key(t.Namespace, t.Name), "stream", t.Stream)
 		return s.remake(ctx, t)
+	}
+	if err == nil && s.options.Node.View().Settings.Upgraded() {
+		err = jetstream.Claim(ctx, s.options.Conn, t, false)
 	}
 	if err != nil {
 		return err

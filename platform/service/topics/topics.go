@@ -46,6 +46,10 @@ type Options struct {
 	NATSURL string
 	// Trouble says why streams refuse messages; empty, or nil: they do not.
 	Trouble func() string
+	// Sync waits until the changes to streams are durable. It can be nil.
+	Sync func(context.Context) error
+	// CheckOwner returns an error if the catalog is a copy that must not delete streams. It can be nil.
+	CheckOwner func(context.Context) error
 	// SetMapping changes a subject mapping of the embedded NATS, and CheckMapping tests one of an external NATS. Either
 	// can be nil.
 	SetMapping   func(source, destination string) error
@@ -109,7 +113,9 @@ func (s *Service) Topic(namespace, name string) (jetstream.Topic, bool) {
 	if !ok {
 		return jetstream.Topic{}, false
 	}
-	return Convert(t), true
+	topic := Convert(t)
+	topic.Owner = s.options.Node.View().Settings.ClusterID
+	return topic, true
 }
 
 // Names lists the topics of a namespace that people made.

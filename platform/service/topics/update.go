@@ -36,5 +36,5 @@ func (s *Service) Update(ctx context.Context, r *weirv1.UpdateTopicRequest) (*we
 	if err := jetstream.SetLimits(ctx, s.options.Conn, Convert(&next)); err != nil {
 		return nil, fmt.Errorf("cannot update topic %s: %w", t.Name, s.explain(err))
 	}
-	return &weirv1.UpdateTopicResponse{Topic: message(&next)}, nil
+	return &weirv1.UpdateTopicResponse{Topic: message(&next)}, s.sync(ctx)
 }

@@ -24,7 +24,7 @@ type Info struct {
 }
 
 // Store keeps objects. Put is atomic: an object is whole or absent, also after
-// a crash; a store that syncs has it on the disk before Put returns. Names are
+// a crash, and it is durable when Put returns. Names are
 // as CheckName says, and callers give none that is a folder of another: a folder
 // refuses it with ErrExists, a bucket does not look. All methods may be used by
 // many goroutines.

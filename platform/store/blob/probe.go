@@ -34,3 +34,21 @@ func Probe(ctx context.Context, s Store) (err error) {
 	}
 	return nil
 }
+
+// HonorsConditions reports whether the store rejects a second write of an object. Some S3-compatible stores ignore
+// If-None-Match.
+func HonorsConditions(ctx context.Context, s Store) (bool, error) {
+	name := probeFolder + "/" + rand.Text()
+	if _, err := PutBytes(ctx, s, name, []byte("first")); err != nil {
+		return false, fmt.Errorf("test write: %w", err)
+	}
+	_, err := PutBytes(ctx, s, name, []byte("second"))
+	honored := errors.Is(err, ErrExists)
+	if honored {
+		err = nil
+	}
+	if err = errors.Join(err, s.Delete(ctx, name)); err != nil {
+		return false, fmt.Errorf("test conditional write: %w", err)
+	}
+	return honored, nil
+}

@@ -26,7 +26,7 @@ const (
 	// DefaultMaxBytes limits the stream. NATS reserves this amount of its storage.
 	DefaultMaxBytes = 512 << 20
 
-	chunkBytes     = 512 << 10 // half of the default max_payload
+	maxChunkBytes  = 512 << 10 // half of the default max_payload
 	headerBytes    = 4
 	replicas       = 3
 	appendTimeout  = 3 * time.Second
@@ -34,7 +34,7 @@ const (
 	deleters       = 8 // concurrent requests
 )
 
-var errNotDurable = errors.New("NATS cannot confirm that writes are durable; use the embedded NATS server, or use a three-server cluster and omit --durability strict")
+var errNotDurable = errors.New("NATS cannot confirm that writes are durable; set sync_interval: always in NATS and pass --nats-sync-always, use the embedded NATS server, or use a three-server cluster and omit --durability strict")
 
 // Options configures a Log.
 type Options struct {
@@ -43,8 +43,10 @@ type Options struct {
 	// Cluster returns the ID of the Weir cluster. Clusters that share a NATS account have separate streams.
 	Cluster func() string
 	// Strict requires a sync even if the stream is replicated.
-	Strict   bool
-	MaxBytes int64 // 0 means DefaultMaxBytes
+	Strict bool
+	// SyncsAlways is set if NATS syncs every message before it acknowledges the message.
+	SyncsAlways bool
+	MaxBytes    int64 // 0 means DefaultMaxBytes
 }
 
 // Log implements tierblob.Log.
@@ -129,7 +131,7 @@ func (l *Log) create(ctx context.Context) error {
 		Name: l.Stream(), Description: "Weir: recent checkpoints; do not purge or delete", Subjects: []string{l.prefix() + "*"},
 		Storage: jetstream.FileStorage, MaxBytes: l.options.MaxBytes, Discard: jetstream.DiscardNew, Replicas: replicas,
 	}
-	if l.options.Conn.ConnectedClusterName() == "" || l.options.Strict {
+	if l.options.Conn.ConnectedClusterName() == "" || l.options.Strict && !l.options.SyncsAlways {
 		if err := l.sync(ctx, time.Now()); err != nil {
 			return err
 		}
@@ -142,6 +144,9 @@ func (l *Log) create(ctx context.Context) error {
 }
 
 func (l *Log) sync(ctx context.Context, begun time.Time) error {
+	if l.options.SyncsAlways {
+		return nil
+	}
 	synced, err := l.options.Disk.Synced(ctx, begun)
 	if err == nil && !synced {
 		return errNotDurable
@@ -158,6 +163,10 @@ func (l *Log) Append(ctx context.Context, name string, data []byte) error {
 		return err
 	}
 	begun, subject := time.Now(), l.subject(name)
+	chunkBytes := maxChunkBytes
+	if limit := int(l.options.Conn.MaxPayload()); limit > 0 {
+		chunkBytes = min(chunkBytes, limit/2)
+	}
 	count := max((len(data)+chunkBytes-1)/chunkBytes, 1)
 	message := make([]byte, headerBytes, headerBytes+min(len(data), chunkBytes))
 	binary.LittleEndian.PutUint16(message[2:], uint16(count))

@@ -1,6 +1,7 @@
 package embednats
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"sync"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/weirstream/weir/platform/base/durable"
 )
 
 // mappingsFile holds a JSON object of destinations by source subject. The mappings are stored so that they apply before
@@ -79,15 +82,5 @@ func (m *mappings) save(all map[string]string) error {
 	if err != nil {
 		return err
 	}
-	temporary := m.path + ".tmp"
-	if err := os.WriteFile(temporary, data, 0o600); err != nil {
-		return err
-	}
-	if err := syncFile(temporary); err != nil {
-		return err
-	}
-	if err := os.Rename(temporary, m.path); err != nil {
-		return err
-	}
-	return syncFile(filepath.Dir(m.path))
+	return durable.Replace(m.path, bytes.NewReader(data), 0o600)
 }

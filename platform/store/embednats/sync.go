@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -58,6 +57,8 @@ type syncer struct {
 	done      chan struct{} // closed when the last round is over
 	wanted    chan struct{} // somebody waits for a round
 	exposed   exposure
+	broken    chan struct{} // closed when an fsync has failed
+	failure   error         // read after broken is closed
 
 	mu      sync.Mutex
 	waiting []func() // called when a round that begins from now on is over
@@ -94,6 +95,7 @@ func newSyncer(storeDir string, failed func(error)) *syncer {
 	return &syncer{
 		accounts: folder{path: filepath.Join(storeDir, "jetstream")}, streamsOf: map[string]*folder{}, streams: map[string]*stream{}, busy: map[*stream]bool{},
 		again: []string{storeDir, filepath.Dir(storeDir)}, since: time.Now().Add(-settled), failed: failed, sync: syncFile, done: make(chan struct{}), wanted: make(chan struct{}, 1),
+		broken: make(chan struct{}),
 	}
 }
 
@@ -145,10 +147,12 @@ func (s *syncer) pause(ctx context.Context, least, most time.Duration) bool {
 	return true
 }
 
-// await calls done when everything that has been written up to now is on the disk.
-func (s *syncer) await(done func()) {
+// await calls done when everything that has been written up to now is on the disk. It returns false if the limit of
+// waiting calls is reached.
+func (s *syncer) await(done func()) bool {
 	s.mu.Lock()
-	if len(s.waiting) < maxWaiting {
+	accepted := len(s.waiting) < maxWaiting
+	if accepted {
 		s.waiting = append(s.waiting, done)
 	}
 	s.mu.Unlock()
@@ -156,17 +160,26 @@ func (s *syncer) await(done func()) {
 	case s.wanted <- struct{}{}:
 	default:
 	}
+	return accepted
 }
 
 // round syncs what has been written since the last one: whether there was anything, and
 // whether all of it is on the disk.
 func (s *syncer) round() (synced, whole bool) {
+	if s.failure != nil {
+		return false, false
+	}
 	s.mu.Lock()
 	waiting := s.waiting
 	s.waiting = nil
 	s.mu.Unlock()
 	paths := append(s.again, s.unsynced()...)
 	errs := s.syncAll(paths)
+	if err := errors.Join(errs...); errors.Is(err, errSyncFailed) {
+		s.failure = err
+		close(s.broken)
+		return true, false
+	}
 	s.again = nil
 	for i, err := range errs {
 		if err != nil {
@@ -378,16 +391,4 @@ func (f *folder) read() bool {
 	again := sure || !info.ModTime().Equal(f.changed) || !slices.Equal(names, f.names)
 	f.changed, f.sure, f.names = info.ModTime(), sure, names
 	return again
-}
-
-// syncFile brings a file or folder to the disk; one that is gone needs nothing.
-func syncFile(path string) error {
-	f, err := os.Open(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }

@@ -161,11 +161,26 @@ func TestWhoWaitsIsCalledBehindARoundThatBeganLater(t *testing.T) {
 	}
 }
 
-func TestAFileThatCouldNotBeSyncedIsSyncedAgainAndWhoWaitsWaitsOn(t *testing.T) {
+func TestAFailedFsyncIsNeverRetriedAndConfirmed(t *testing.T) {
+	dir, _ := folderWith(t, 1)
+	server := &Server{syncer: newSyncer(dir, func(err error) { t.Errorf("the failure was treated as temporary: %v", err) })}
+	s := server.syncer
+	s.sync = func(string) error { return errSyncFailed }
+	s.await(func() { t.Error("the sync was confirmed") })
+	s.round()
+	s.sync = func(string) error { return nil } // as Linux does
+	s.await(func() { t.Error("a later sync was confirmed") })
+	s.round()
+	if err := server.Sync(t.Context()); !errors.Is(err, errSyncFailed) || !errors.Is(server.Err(), errSyncFailed) {
+		t.Errorf("Sync returned %v, and Err %v", err, server.Err())
+	}
+}
+
+func TestAFileThatCannotBeOpenedIsSyncedInALaterRound(t *testing.T) {
 	dir, msgs := folderWith(t, 1)
 	told := 0
 	s := newSyncer(dir, func(err error) {
-		if !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), "1.blk") {
+		if !errors.Is(err, syscall.EMFILE) || !strings.Contains(err.Error(), "1.blk") {
 			t.Errorf("it says %v", err)
 		}
 		told++
@@ -177,7 +192,7 @@ func TestAFileThatCouldNotBeSyncedIsSyncedAgainAndWhoWaitsWaitsOn(t *testing.T) 
 		}
 		tries++
 		if broken {
-			return syscall.EIO
+			return syscall.EMFILE
 		}
 		return nil
 	}

@@ -98,10 +98,10 @@ func (s *Store) Push(ctx context.Context, wasm []byte, assets ...frame.Asset) (P
 		out.Warnings = append(out.Warnings, "the module copies memory byte by byte; build it with bulk memory (clang: -mbulk-memory) to make it faster")
 	}
 	out.ManifestDigest = sha256.Sum256(text)
-	if err := s.put(ctx, name(out.Digest.String()), whole); err != nil {
+	if err := blob.PutContent(ctx, s.blobs, name(out.Digest.String()), whole); err != nil {
 		return out, fmt.Errorf("store module: %w", err)
 	}
-	if err := s.put(ctx, manifestName(out.Digest.String()), seal(text)); err != nil {
+	if err := s.putManifest(ctx, out.Digest.String(), text); err != nil {
 		return out, fmt.Errorf("store manifest: %w", err)
 	}
 	e := &entry{module: module, manifest: out.Manifest}
@@ -244,12 +244,13 @@ func unseal(sealed []byte) ([]byte, error) {
 func name(digest string) string         { return "modules/" + digest }
 func manifestName(digest string) string { return "manifests/" + digest }
 
-func (s *Store) put(ctx context.Context, name string, b []byte) error {
-	_, err := s.blobs.Put(ctx, name, bytes.NewReader(b))
-	if errors.Is(err, blob.ErrExists) {
-		return nil // named by content: it is the same
-	}
-	return err
+// putManifest keeps an intact manifest that is already stored, because another version may have described the module in
+// other words.
+func (s *Store) putManifest(ctx context.Context, digest string, text []byte) error {
+	return blob.PutVerified(ctx, s.blobs, manifestName(digest), seal(text), func(stored []byte) bool {
+		_, err := unseal(stored)
+		return err == nil
+	})
 }
 
 func (s *Store) get(ctx context.Context, name string) ([]byte, error) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/abi/manifest"
+	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/modules/bundle"
 )
 
@@ -34,10 +35,10 @@ func (s *Store) Keep(ctx context.Context, whole, text []byte) (Digest, error) {
 	if _, err := manifest.Parse(text); err != nil {
 		return digest, fmt.Errorf("%w: invalid manifest: %w", ErrRefused, err)
 	}
-	if err := s.put(ctx, name(digest.String()), whole); err != nil {
+	if err := blob.PutContent(ctx, s.blobs, name(digest.String()), whole); err != nil {
 		return digest, fmt.Errorf("store module: %w", err)
 	}
-	if err := s.put(ctx, manifestName(digest.String()), seal(text)); err != nil {
+	if err := s.putManifest(ctx, digest.String(), text); err != nil {
 		return digest, fmt.Errorf("store manifest: %w", err)
 	}
 	return digest, nil

@@ -16,7 +16,7 @@ var oneState = []state.Descriptor{{Name: "v", Form: state.Single}}
 // BenchmarkWritePart serialises 100,000 changed keys of 16 + 100 bytes, of which
 // about half compresses, into a synced file.
 func BenchmarkWritePart(b *testing.B) {
-	store, err := fileblob.Open(b.TempDir(), fileblob.Options{Sync: fileblob.SyncAlways})
+	store, err := fileblob.Open(b.TempDir())
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -40,7 +40,7 @@ func BenchmarkRestore(b *testing.B) {
 	all := values(keys, 84)
 	for name, deltas := range map[string]int{"one segment": 0, "eight segments": 7} {
 		b.Run(name, func(b *testing.B) {
-			store, err := fileblob.Open(b.TempDir(), fileblob.Options{})
+			store, err := fileblob.Open(b.TempDir())
 			if err != nil {
 				b.Fatal(err)
 			}

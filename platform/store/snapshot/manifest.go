@@ -151,21 +151,7 @@ func (m *Manifest) Name(digest Digest) string {
 func WriteManifest(ctx context.Context, store blob.Store, m *Manifest) (name string, digest Digest, err error) {
 	b, digest := m.Encode()
 	name = m.Name(digest)
-	_, err = blob.PutBytes(ctx, store, name, b)
-	if errors.Is(err, blob.ErrExists) {
-		if _, err = ReadManifest(ctx, store, name, digest); err == nil {
-			return name, digest, m.noteHeld(name, b) // an earlier try came through
-		}
-		// Or it left half an object, in a store that is not as atomic as it says.
-		// Readers make the name from the digest, so the whole one has to stand there.
-		var damage *DamageError
-		if errors.As(err, &damage) {
-			if err = store.Delete(ctx, name); err == nil {
-				_, err = blob.PutBytes(ctx, store, name, b)
-			}
-		}
-	}
-	if err != nil {
+	if err := blob.PutContent(ctx, store, name, b); err != nil {
 		return "", digest, fmt.Errorf("cannot write the manifest for checkpoint %d: %w", m.Meta.Checkpoint, err)
 	}
 	return name, digest, m.noteHeld(name, b)

@@ -2,7 +2,6 @@ package snapshot
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -43,11 +42,7 @@ func (m *Manifest) WithoutItems(kinds ...string) *Manifest {
 func WriteSavepoint(ctx context.Context, store blob.Store, m *Manifest) (Digest, error) {
 	b, digest := m.Encode()
 	name := SavepointName(m.Meta.Pipeline, m.Meta.Checkpoint, digest)
-	_, err := blob.PutBytes(ctx, store, name, b)
-	if errors.Is(err, blob.ErrExists) {
-		_, err = ReadManifest(ctx, store, name, digest)
-	}
-	if err != nil {
+	if err := blob.PutContent(ctx, store, name, b); err != nil {
 		return digest, fmt.Errorf("cannot write the savepoint for checkpoint %d: %w", m.Meta.Checkpoint, err)
 	}
 	return digest, nil

@@ -936,6 +936,7 @@ func (x *DeleteTopicRequest) GetName() string {
 
 type DeleteTopicResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Warnings      []string               `protobuf:"bytes,1,rep,name=warnings,proto3" json:"warnings,omitempty"` // About streams that were kept because this cluster does not own them.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -968,6 +969,13 @@ func (x *DeleteTopicResponse) ProtoReflect() protoreflect.Message {
 // Deprecated: Use DeleteTopicResponse.ProtoReflect.Descriptor instead.
 func (*DeleteTopicResponse) Descriptor() ([]byte, []int) {
 	return file_weir_v1_topic_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *DeleteTopicResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 type Record struct {
@@ -1801,8 +1809,9 @@ const file_weir_v1_topic_proto_rawDesc = "" +
 	"\x06topics\x18\x01 \x03(\v2\x0e.weir.v1.TopicR\x06topics\"F\n" +
 	"\x12DeleteTopicRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\x15\n" +
-	"\x13DeleteTopicResponse\"\xd0\x02\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"1\n" +
+	"\x13DeleteTopicResponse\x12\x1a\n" +
+	"\bwarnings\x18\x01 \x03(\tR\bwarnings\"\xd0\x02\n" +
 	"\x06Record\x12\x15\n" +
 	"\x03key\x18\x01 \x01(\fH\x00R\x03key\x88\x01\x01\x12\x19\n" +
 	"\x05value\x18\x02 \x01(\fH\x01R\x05value\x88\x01\x01\x12.\n" +

@@ -15,7 +15,10 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
+
+	"github.com/weirstream/weir/platform/base/durable"
 )
 
 // Limits of values. A shorter one could not be taken out of texts without spoiling them.
@@ -96,6 +99,9 @@ func GenerateKey(file string) (*Key, error) {
 	_ = os.Remove(draft) // it has another name by now, or is worth nothing
 	if errors.Is(err, fs.ErrExist) {
 		return ReadKey(file)
+	}
+	if err == nil {
+		err = durable.SyncDir(filepath.Dir(file))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot write the secrets key: %w", err)

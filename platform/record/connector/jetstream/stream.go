@@ -45,7 +45,7 @@ func (t Topic) config() nats_js.StreamConfig {
 		Replicas:           t.Replicas,
 		Duplicates:         t.duplicateWindow(),
 		AllowAtomicPublish: t.Layout == Records,
-		Metadata:           map[string]string{metadataIncarnation: strconv.FormatUint(t.Incarnation, 10)},
+		Metadata:           t.streamMetadata(),
 	}
 	if m := t.Mapping(); t.shard == 0 {
 		c.SubjectTransform = &nats_js.SubjectTransformConfig{Source: m.Source, Destination: m.Destination}
@@ -118,6 +118,9 @@ func (t Topic) create(ctx context.Context, nc *nats.Conn) error {
 		}
 		backoff.Sleep(ctx, storePause) // if ctx is done, the next call reports it
 		_, err = js.CreateStream(ctx, t.config())
+	}
+	if errors.Is(err, nats_js.ErrStreamNameAlreadyInUse) {
+		err = t.attach(ctx, js)
 	}
 	if errors.Is(err, nats_js.ErrStreamNameAlreadyInUse) {
 		return fmt.Errorf("cannot create topic %s: stream %s: %w; delete the stream or choose another name", t.Name, t.Stream, ErrTopicExists)
@@ -207,12 +210,12 @@ func (t Topic) edit(ctx context.Context, nc *nats.Conn, change func(config map[s
 	return nil
 }
 
-// Delete removes the topic's streams. It ignores streams that do not exist.
+// Delete removes the topic's streams. It ignores streams that do not exist, and returns ErrNotOwner for foreign ones.
 func Delete(ctx context.Context, nc *nats.Conn, t Topic) error {
 	return t.eachShard(func(shard Topic) error {
 		js, err := nats_js.New(nc)
 		if err == nil {
-			err = js.DeleteStream(ctx, shard.Stream)
+			err = shard.deleteOwn(ctx, js)
 		}
 		if err != nil && !errors.Is(err, nats_js.ErrStreamNotFound) {
 			return fmt.Errorf("cannot delete topic %s: %w", t.Name, err)

@@ -52,6 +52,8 @@ type Topic struct {
 	Begins *Beginning
 	// Streams is the number of streams that share the partitions; 0 means 1. See shard.go.
 	Streams int
+	// Owner is the ID of the cluster. It is recorded in new streams; see owner.go.
+	Owner string
 
 	shard int // 0: the whole topic; otherwise the number of its stream, plus 1
 }

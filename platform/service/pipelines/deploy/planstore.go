@@ -23,7 +23,12 @@ func (s *Service) keepPlan(ctx context.Context, p *planned) error {
 	}
 	return together(
 		func() error { return s.PutObject(ctx, objects.Graph(p.graph), p.encoded) },
-		func() error { return s.PutObject(ctx, objects.Plan(p.graph, p.spec), b) },
+		func() error { // another version may have stored another plan for the same graph
+			return blob.PutVerified(ctx, s.Options.Blobs, objects.Plan(p.graph, p.spec), b, func(stored []byte) bool {
+				_, err := pipelinespec.Stored(stored)
+				return err == nil
+			})
+		},
 	)
 }
 

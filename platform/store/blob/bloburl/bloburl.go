@@ -20,7 +20,6 @@ var ErrURL = errors.New("invalid blob store URL")
 
 // Options of a store, whatever its kind.
 type Options struct {
-	Sync   fileblob.Sync // of a folder
 	Limits bucket.Limits // of a bucket
 }
 
@@ -41,7 +40,7 @@ func Open(ctx context.Context, address string, o Options) (blob.Store, error) {
 		if u.Host != "" || u.Path == "" || u.RawQuery != "" {
 			return nil, fmt.Errorf("%w: %q: a directory URL has the form file:///DIRECTORY, with three slashes and no query", ErrURL, address)
 		}
-		return fileblob.Open(u.Path, fileblob.Options{Sync: o.Sync})
+		return fileblob.Open(u.Path)
 	case "mem":
 		return memblob.New(memblob.Options{}), nil
 	}

@@ -26,14 +26,11 @@ const (
 // another that is between making its folder and locking it would look dead.
 func takeAside(root string) (aside string, lock *os.File, err error) {
 	parent := filepath.Join(root, asideFolder)
-	gate, err := os.OpenFile(filepath.Join(parent, gateFile), os.O_RDWR|os.O_CREATE, 0o644)
+	gate, err := lockGate(root)
 	if err != nil {
 		return "", nil, err
 	}
 	defer gate.Close()
-	if err := syscall.Flock(int(gate.Fd()), syscall.LOCK_EX); err != nil {
-		return "", nil, err
-	}
 	if err := clearAside(parent); err != nil {
 		return "", nil, err
 	}
@@ -47,6 +44,18 @@ func takeAside(root string) (aside string, lock *os.File, err error) {
 		return "", nil, errors.Join(err, lock.Close())
 	}
 	return aside, lock, nil
+}
+
+// lockGate excludes all other users of the store's gate until the returned file is closed.
+func lockGate(root string) (*os.File, error) {
+	gate, err := os.OpenFile(filepath.Join(root, asideFolder, gateFile), os.O_RDWR|os.O_CREATE, 0o644)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(gate.Fd()), syscall.LOCK_EX); err != nil {
+		return nil, errors.Join(err, gate.Close())
+	}
+	return gate, nil
 }
 
 func clearAside(parent string) error {
@@ -73,71 +82,11 @@ func clearAside(parent string) error {
 	return nil
 }
 
-// makeFolder makes a folder and its parents; each new name is synced in its
-// parent, for a file is only as durable as the path to it. Nobody waits for
-// another one's disk: whoever does not find it among the known folders makes and
-// syncs it himself.
-func (s *Store) makeFolder(folder string) error {
-	s.making.RLock()
-	defer s.making.RUnlock()
-	return s.makeFolders(folder)
-}
-
-func (s *Store) makeFolders(folder string) error {
-	s.mu.Lock()
-	_, known := s.folders[folder]
-	s.mu.Unlock()
-	if known {
-		return nil
-	}
-	if err := s.makeFolders(filepath.Dir(folder)); err != nil {
-		return err
-	}
-	if err := os.Mkdir(folder, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	if s.sync {
-		if err := syncFolder(filepath.Dir(folder)); err != nil {
-			return err
-		}
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.folders) >= maxFolders {
-		s.folders = map[string]struct{}{s.root: {}}
-	}
-	s.folders[folder] = struct{}{}
-	return nil
-}
-
-func (s *Store) forget(folder string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for ; folder != s.root; folder = filepath.Dir(folder) {
-		delete(s.folders, folder)
-	}
-}
-
 // removeEmpty removes a folder and its parents as long as they are empty.
 func (s *Store) removeEmpty(folder string) {
-	s.making.Lock()
-	defer s.making.Unlock()
-	for ; folder != s.root; folder = filepath.Dir(folder) {
-		if os.Remove(folder) != nil {
-			return // not empty
-		}
-		s.mu.Lock()
-		delete(s.folders, folder)
-		s.mu.Unlock()
+	for folder != s.root && syscall.Rmdir(folder) == nil {
+		folder = filepath.Dir(folder)
 	}
-}
-
-func syncFolder(folder string) error {
-	d, err := os.Open(folder)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }
 
 // List walks the folders that can hold names under the prefix.

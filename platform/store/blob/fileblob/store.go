@@ -20,66 +20,42 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"syscall"
 
+	"github.com/weirstream/weir/platform/base/durable"
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/store/blob"
 )
 
-// Options of a folder store.
-type Options struct {
-	Sync Sync
-}
-
-// Sync says when an object has reached the disk.
-type Sync uint8
-
-// SyncNever leaves it to the operating system: objects survive the death of the
-// process, not a power cut. SyncAlways waits for the disk in every Put.
-const (
-	SyncNever Sync = iota
-	SyncAlways
-)
-
-// Store is a blob.Store in a folder.
+// Store is a blob.Store in a directory. An object is durable when Put returns.
 type Store struct {
 	root  string
 	aside string // this process's folder of objects under way
 	lock  *os.File
-	sync  bool
 	next  atomic.Uint64
-	write func(name string, r io.Reader, sync bool) (int64, error) // writeFile, save in tests
 
-	making  sync.RWMutex // held by who makes folders; alone by who removes some
-	mu      sync.Mutex
-	folders map[string]struct{} // exist, and are on the disk if sync
+	// Tests replace these functions.
+	write   func(name string, r io.Reader) (int64, error)
+	link    func(from, to string) error
+	syncDir func(dir string) error
 }
 
 var _ blob.Store = (*Store)(nil)
 
-// maxFolders bounds what is remembered of folders; forgetting costs a stat.
-const maxFolders = 4096
-
 // Open opens a folder, makes it if it is absent, and removes what dead
 // processes left under way.
-func Open(dir string, opts Options) (*Store, error) {
+func Open(dir string) (*Store, error) {
 	root, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, fmt.Errorf("cannot open blob directory %s: %w", dir, err)
 	}
-	if err := os.MkdirAll(filepath.Join(root, asideFolder), 0o755); err != nil {
+	if err := errors.Join(durable.MkdirAll(root, 0o755), os.MkdirAll(filepath.Join(root, asideFolder), 0o755)); err != nil {
 		return nil, describe("open blob directory", dir, root, err)
 	}
 	aside, lock, err := takeAside(root)
 	if err != nil {
 		return nil, describe("open blob directory", dir, root, err)
 	}
-	return &Store{
-		root: root, aside: aside, lock: lock,
-		sync:    opts.Sync == SyncAlways,
-		write:   writeFile,
-		folders: map[string]struct{}{root: {}},
-	}, nil
+	return &Store{root: root, aside: aside, lock: lock, write: writeFile, link: os.Link, syncDir: durable.SyncDir}, nil
 }
 
 // Put writes an object aside and links it into place. A link, unlike a rename,
@@ -93,7 +69,7 @@ func (s *Store) Put(ctx context.Context, name string, r io.Reader) (blob.Info, e
 	}
 	temp := filepath.Join(s.aside, strconv.FormatUint(s.next.Add(1), 36))
 	defer func() { _ = os.Remove(temp) }() // gone already if all went well; else the next open takes it
-	size, err := s.write(temp, &contextReader{ctx: ctx, r: r}, s.sync)
+	size, err := s.write(temp, &contextReader{ctx: ctx, r: r})
 	if err != nil {
 		return blob.Info{}, describe("put object", name, s.root, err)
 	}
@@ -111,7 +87,7 @@ var copyBuffers = sync.Pool{New: func() any { return new([copyBytes]byte) }}
 
 const copyBytes = 32 << 10
 
-func writeFile(name string, r io.Reader, sync bool) (size int64, err error) {
+func writeFile(name string, r io.Reader) (size int64, err error) {
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return 0, err
@@ -119,38 +95,10 @@ func writeFile(name string, r io.Reader, sync bool) (size int64, err error) {
 	buffer := copyBuffers.Get().(*[copyBytes]byte)
 	size, err = io.CopyBuffer(struct{ io.Writer }{f}, r, buffer[:]) // the file itself would take memory of its own
 	copyBuffers.Put(buffer)
-	if err == nil && sync {
+	if err == nil {
 		err = f.Sync()
 	}
 	return size, errors.Join(err, f.Close())
-}
-
-// place links a finished file to its name. A folder that Delete removed in
-// between, because it was empty, is made again.
-func (s *Store) place(temp, final string) error {
-	const attempts = 100
-	folder := filepath.Dir(final)
-	for range attempts {
-		err := s.makeFolder(folder)
-		if err == nil {
-			err = os.Link(temp, final)
-		}
-		if errors.Is(err, fs.ErrNotExist) {
-			if _, gone := os.Stat(s.root); gone != nil {
-				return gone
-			}
-			s.forget(folder)
-			continue
-		}
-		if errors.Is(err, syscall.ENOTDIR) {
-			return fmt.Errorf("a component of the parent path is an object, not a directory: %w", fs.ErrExist)
-		}
-		if err == nil && s.sync {
-			err = syncFolder(folder)
-		}
-		return err
-	}
-	return fmt.Errorf("directory %s was removed %d times while an object was being written to it", folder, attempts)
 }
 
 // Get opens a range of an object.

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -13,9 +14,9 @@ import (
 	"github.com/weirstream/weir/platform/store/blob/blobtest"
 )
 
-func open(t *testing.T, dir string, opts Options) *Store {
+func open(t *testing.T, dir string) *Store {
 	t.Helper()
-	s, err := Open(dir, opts)
+	s, err := Open(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,26 +24,72 @@ func open(t *testing.T, dir string, opts Options) *Store {
 }
 
 func TestFolderStore(t *testing.T) {
-	for name, sync := range map[string]Sync{"not synced": SyncNever, "synced": SyncAlways} {
-		t.Run(name, func(t *testing.T) {
-			blobtest.Run(t, func(t *testing.T) blob.Store { return open(t, t.TempDir(), Options{Sync: sync}) })
-		})
+	blobtest.Run(t, func(t *testing.T) blob.Store { return open(t, t.TempDir()) })
+}
+
+func TestDirectoryWithoutHardLinks(t *testing.T) {
+	blobtest.Run(t, func(t *testing.T) blob.Store {
+		s := open(t, t.TempDir())
+		s.link = func(from, to string) error {
+			return &os.LinkError{Op: "link", Old: from, New: to, Err: syscall.EOPNOTSUPP}
+		}
+		return s
+	})
+}
+
+func TestPutSyncsTheWholePathAndUndoesAFailedSync(t *testing.T) {
+	s := open(t, t.TempDir())
+	defer s.Close()
+	s.syncDir = func(string) error { return syscall.EIO }
+	if _, err := s.Put(t.Context(), "a/b/c", strings.NewReader("x")); !errors.Is(err, syscall.EIO) {
+		t.Fatalf("Put returned %v, want EIO", err)
+	}
+	var synced []string
+	s.syncDir = func(dir string) error {
+		synced = append(synced, dir)
+		return nil
+	}
+	// The second write finds the object, and its caller may rely on it.
+	for _, want := range []error{nil, blob.ErrExists} {
+		synced = nil
+		if _, err := s.Put(t.Context(), "a/b/c", strings.NewReader("x")); !errors.Is(err, want) {
+			t.Fatalf("Put returned %v, want %v", err, want)
+		}
+		if want := []string{s.path("a/b"), s.path("a"), s.root}; !slices.Equal(synced, want) {
+			t.Errorf("synced %v, want %v", synced, want)
+		}
+	}
+}
+
+func TestPutContentReplacesAnIncompleteObject(t *testing.T) {
+	s := open(t, t.TempDir())
+	defer s.Close()
+	for _, stored := range []string{"", "wh", "whole", "wholf"} {
+		if err := os.WriteFile(s.path("object"), []byte(stored), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := blob.PutContent(t.Context(), s, "object", []byte("whole")); err != nil {
+			t.Fatal(err)
+		}
+		if got, _ := os.ReadFile(s.path("object")); string(got) != "whole" {
+			t.Errorf("%q became %q", stored, got)
+		}
 	}
 }
 
 func TestWhatADeadProcessLeftIsRemovedAndWhatALivingOneWritesIsNot(t *testing.T) {
 	dir := t.TempDir()
-	dead := open(t, dir, Options{})
+	dead := open(t, dir)
 	if err := os.WriteFile(filepath.Join(dead.aside, "half"), []byte("half of an obj"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	living := open(t, dir, Options{})
+	living := open(t, dir)
 	defer living.Close()
 	if _, err := os.Stat(filepath.Join(dead.aside, "half")); err != nil {
 		t.Fatalf("a process that holds its lock lost its file: %v", err)
 	}
 	dead.lock.Close() // as the kernel does when a process dies
-	third := open(t, dir, Options{})
+	third := open(t, dir)
 	defer third.Close()
 	if _, err := os.Stat(dead.aside); !errors.Is(err, os.ErrNotExist) {
 		t.Fatalf("the dead process's folder is still there: %v", err)
@@ -54,7 +101,7 @@ func TestWhatADeadProcessLeftIsRemovedAndWhatALivingOneWritesIsNot(t *testing.T)
 
 func TestClosingLeavesNothingButObjects(t *testing.T) {
 	dir := t.TempDir()
-	s := open(t, dir, Options{})
+	s := open(t, dir)
 	if _, err := s.Put(t.Context(), "a/b", strings.NewReader("x")); err != nil {
 		t.Fatal(err)
 	}
@@ -71,11 +118,11 @@ func TestClosingLeavesNothingButObjects(t *testing.T) {
 }
 
 func TestAFullDiskIsSaidWithTheWayOutAndLeavesNothing(t *testing.T) {
-	s := open(t, t.TempDir(), Options{})
+	s := open(t, t.TempDir())
 	defer s.Close()
 	for _, cause := range []error{syscall.ENOSPC, syscall.EDQUOT} {
-		s.write = func(name string, r io.Reader, sync bool) (int64, error) {
-			if _, err := writeFile(name, io.LimitReader(r, 3), sync); err != nil {
+		s.write = func(name string, r io.Reader) (int64, error) {
+			if _, err := writeFile(name, io.LimitReader(r, 3)); err != nil {
 				return 0, err
 			}
 			return 3, &os.PathError{Op: "write", Path: name, Err: cause}

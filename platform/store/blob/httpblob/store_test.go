@@ -24,7 +24,7 @@ func serve(t *testing.T, store blob.Store) (*Store, *httptest.Server) {
 
 func TestAFolderOverHTTPIsAStore(t *testing.T) {
 	blobtest.Run(t, func(t *testing.T) blob.Store {
-		folder, err := fileblob.Open(t.TempDir(), fileblob.Options{})
+		folder, err := fileblob.Open(t.TempDir())
 		if err != nil {
 			t.Fatal(err)
 		}

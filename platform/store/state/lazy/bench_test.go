@@ -68,7 +68,7 @@ var (
 // everything first.
 func BenchmarkRestart(b *testing.B) {
 	keys := *restartKeys
-	store, err := fileblob.Open(b.TempDir(), fileblob.Options{})
+	store, err := fileblob.Open(b.TempDir())
 	must(b, err)
 	defer store.Close()
 	all := manyKeys(keys)

@@ -163,7 +163,7 @@ func BenchmarkUpdates(b *testing.B) {
 
 func updateAll(b *testing.B, pick func(*rand.Rand) uint64) {
 	dir := b.TempDir()
-	blobs, err := fileblob.Open(filepath.Join(dir, "blobs"), fileblob.Options{})
+	blobs, err := fileblob.Open(filepath.Join(dir, "blobs"))
 	if err != nil {
 		b.Fatal(err)
 	}

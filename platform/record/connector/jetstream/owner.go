@@ -1,0 +1,70 @@
+package jetstream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/nats-io/nats.go"
+	nats_js "github.com/nats-io/nats.go/jetstream"
+)
+
+// metadataOwner is the key in a stream's metadata whose value is the ID of the cluster that may delete the stream.
+const metadataOwner = "weir.cluster"
+
+// ErrNotOwner is returned by Delete for a stream that it did not delete, because the stream belongs to another cluster or
+// another topic.
+var ErrNotOwner = errors.New("the stream does not belong to this topic")
+
+// streamMetadata returns the metadata of a new stream.
+func (t Topic) streamMetadata() map[string]string {
+	metadata := map[string]string{metadataIncarnation: strconv.FormatUint(t.Incarnation, 10)}
+	if t.Owner != "" {
+		metadata[metadataOwner] = t.Owner
+	}
+	return metadata
+}
+
+// attach accepts an existing stream that differs from the topic's only in its owner. The owner does not change.
+func (t Topic) attach(ctx context.Context, js nats_js.JetStream) error {
+	existing, err := js.Stream(ctx, t.Stream)
+	if err != nil {
+		return err
+	}
+	t.Owner = existing.CachedInfo().Config.Metadata[metadataOwner]
+	_, err = js.CreateStream(ctx, t.config())
+	return err
+}
+
+// deleteOwn deletes the stream of one shard if this cluster owns it. Released versions recorded no owner, so their
+// streams are identified by the incarnation.
+func (t Topic) deleteOwn(ctx context.Context, js nats_js.JetStream) error {
+	existing, err := js.Stream(ctx, t.Stream)
+	if err != nil {
+		return err
+	}
+	metadata := existing.CachedInfo().Config.Metadata
+	switch owner, incarnation := metadata[metadataOwner], metadata[metadataIncarnation]; {
+	case owner != "" && owner != t.Owner:
+		return fmt.Errorf("%w: stream %s belongs to cluster %s", ErrNotOwner, t.Stream, owner)
+	case owner == "" && incarnation != strconv.FormatUint(t.Incarnation, 10):
+		return fmt.Errorf("%w: stream %s has the incarnation %q, expected %d", ErrNotOwner, t.Stream, incarnation, t.Incarnation)
+	}
+	return js.DeleteStream(ctx, t.Stream)
+}
+
+// Claim records t.Owner in the topic's streams that have no owner, and with takeover also in those that have another one.
+func Claim(ctx context.Context, nc *nats.Conn, t Topic, takeover bool) error {
+	return t.eachShard(func(shard Topic) error {
+		return shard.edit(ctx, nc, func(config map[string]any) bool {
+			metadata, _ := config["metadata"].(map[string]any)
+			owner, owned := metadata[metadataOwner]
+			if metadata[metadataIncarnation] != strconv.FormatUint(t.Incarnation, 10) || owner == t.Owner || owned && !takeover {
+				return false
+			}
+			metadata[metadataOwner] = t.Owner
+			return true
+		})
+	})
+}

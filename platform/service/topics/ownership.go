@@ -1,0 +1,50 @@
+package topics
+
+import (
+	"context"
+	"errors"
+
+	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// ClaimStreams makes this cluster the owner of its topics' streams that have no owner, and with takeover of all of them.
+func (s *Service) ClaimStreams(ctx context.Context, takeover bool) error {
+	var errs []error
+	for t := range s.options.Node.View().Topics("") {
+		errs = append(errs, jetstream.Claim(ctx, s.options.Conn, s.today(t), takeover))
+	}
+	return errors.Join(errs...)
+}
+
+// deleteStreams deletes the streams of a topic, except for those that this cluster does not own, such as the streams that
+// a restored backup has attached. It returns a warning about these.
+func (s *Service) deleteStreams(ctx context.Context, t *catalog.Topic) (warnings []string, err error) {
+	if s.options.CheckOwner != nil {
+		if err := s.options.CheckOwner(ctx); err != nil {
+			return nil, err
+		}
+	}
+	topic := s.today(t)
+	if err := s.removeMapping(topic); err != nil {
+		return nil, err
+	}
+	for _, shard := range topic.Shards() {
+		switch err := jetstream.Delete(ctx, s.options.Conn, shard); {
+		case errors.Is(err, jetstream.ErrNotOwner):
+			s.options.Log.Warn("kept the stream of a deleted topic", "topic", catalog.Key(t.Namespace, t.Name), "reason", err)
+			warnings = append(warnings, "stream "+shard.Stream+" was kept, because it belongs to another cluster or topic; if nothing uses it, run: nats stream rm "+shard.Stream)
+		case err != nil:
+			return nil, err
+		}
+	}
+	return warnings, s.sync(ctx)
+}
+
+// sync waits until the changes to streams are as durable as the catalog's entries for them.
+func (s *Service) sync(ctx context.Context) error {
+	if s.options.Sync == nil {
+		return nil
+	}
+	return s.options.Sync(ctx)
+}
