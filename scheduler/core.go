@@ -174,6 +174,8 @@ func (c *Core) handle(in Event) {
 		c.report(e.UID, e.Attempt, func(j *job) { j.rest.called(e) })
 	case CheckpointRequested:
 		c.request(e.UID, func(j *job) { j.asked = true })
+	case InterruptRequested:
+		c.request(e.UID, func(j *job) { j.forced = j.p.Job.State.HasTasks() })
 	case SavepointRequested:
 		c.askSavepoint(e)
 	case SavepointWritten:

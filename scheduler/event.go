@@ -205,6 +205,9 @@ type Called struct {
 // CheckpointRequested asks for a checkpoint now, also when nothing moved.
 type CheckpointRequested struct{ UID string }
 
+// InterruptRequested ends the running attempt without a final checkpoint. The job then does what the catalog asks for.
+type InterruptRequested struct{ UID string }
+
 // SavepointRequested asks for a savepoint; SavepointDone answers with the same token.
 type SavepointRequested struct {
 	UID       string
@@ -243,5 +246,6 @@ func (OutputPublished) event()     {}
 func (Proposed) event()            {}
 func (Called) event()              {}
 func (CheckpointRequested) event() {}
+func (InterruptRequested) event() {}
 func (SavepointRequested) event()  {}
 func (SavepointWritten) event()    {}

@@ -27,6 +27,7 @@ type job struct {
 	held         CheckpointHeld // the newest that workers hold of an earlier leader's
 	since        int64          // when this leader saw the attempt or its state first
 	lost         map[int]bool
+	forced       bool // the user has asked to end it without a final checkpoint
 	torn         bool // a checkpoint was given up: what changed in its epoch is in no other
 	broken       *catalog.JobError
 	own          bool // the revision is to blame for that
@@ -56,7 +57,7 @@ func (j *job) fresh(now int64) {
 	j.held = CheckpointHeld{}
 	j.since = now
 	j.lost, j.torn, j.broken, j.own, j.canary = make(map[int]bool), false, nil, false, false
-	j.base, j.final, j.demand = 0, 0, demand{}
+	j.base, j.final, j.demand, j.forced = 0, 0, demand{}, false
 	j.failures, j.notBefore = 0, 0
 	j.next, j.rest = nil, rest{since: now, still: make(map[uint64]bool)}
 }
@@ -167,7 +168,9 @@ func (c *Core) restarting(j *job, wanted bool) {
 func (c *Core) stopWithoutCheckpoint(j *job) {
 	job := &j.p.Job
 	reason := &catalog.JobError{Class: catalog.ErrorNoFinalCheckpoint, Text: "the job was restarting", At: c.at()}
-	if job.Error != nil && (job.Failures > 0 || job.State == catalog.JobFailed) {
+	if j.forced {
+		reason.Text = "the stop was forced"
+	} else if job.Error != nil && (job.Failures > 0 || job.State == catalog.JobFailed) {
 		reason.Text = job.Error.Text
 	}
 	c.move(j, &catalog.SetJobState{To: catalog.JobStopped, GiveUp: job.State.Active() && job.Unpublished(), Error: reason})
@@ -348,6 +351,10 @@ func (c *Core) markLost(j *job) {
 func (c *Core) broken(j *job) bool {
 	if c.suspension != nil {
 		c.workerLeft(j, c.suspension.Error())
+		return true
+	}
+	if j.forced {
+		c.workerLeft(j, "the user forced it to end")
 		return true
 	}
 	for _, epoch := range j.workers {

@@ -22,6 +22,7 @@ func (s *process) checks() []rpc.Check {
 		rpc.CheckExposure(s.ports()),
 		checkTLS(s.tls, s.options.Clock),
 		s.checkPeers(),
+		s.checkProcesses(),
 		rpc.CheckNamespaces(s.node.View, s.gated),
 		rpc.CheckTokens(s.node.View, s.options.Clock),
 		rpc.CheckClock(s.node, s.options.Clock),

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"sync"
 	"time"
 
 	"connectrpc.com/connect"
@@ -41,16 +40,7 @@ func (s *process) checkPeers() rpc.Check {
 			return nil, err
 		}
 		found := make([]rpc.Finding, len(peers))
-		var checks sync.WaitGroup
-		slots := make(chan struct{}, maxPeerChecks)
-		for i, p := range peers {
-			slots <- struct{}{}
-			checks.Go(func() {
-				defer func() { <-slots }()
-				found[i] = s.checkPeer(ctx, p)
-			})
-		}
-		checks.Wait()
+		eachPeer(peers, func(i int, p peer) { found[i] = s.checkPeer(ctx, p) })
 		if found = slices.DeleteFunc(found, func(f rpc.Finding) bool { return f.Severity == rpc.OK }); len(found) > 0 {
 			return found, nil
 		}

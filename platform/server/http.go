@@ -33,6 +33,9 @@ const (
 func (s *process) serve() error {
 	mux := http.NewServeMux()
 	s.probes(mux)
+	if s.hub != nil || s.node != nil {
+		mux.HandleFunc("GET "+selfCheckPath, s.answerSelfCheck)
+	}
 	if s.hub != nil {
 		mux.HandleFunc("GET "+remote.Path, s.exchange)
 		mux.HandleFunc("POST "+lookPath, s.answerLook)

@@ -18,9 +18,9 @@ import (
 // topicOptions configures the topic service. Weir sets the subject mappings of the embedded NATS, and only tests those of
 // an external one.
 func (s *process) topicOptions() topics.Options {
-	o := topics.Options{Node: s.node, Conn: s.conn, NATSURL: embednats.Public(s.NATSURL()), Trouble: s.natsTrouble, Sync: s.syncNATS, CheckOwner: s.verifyStore, Log: s.log(), Clock: s.options.Clock}
+	o := topics.Options{Node: s.node, Conn: s.conn, NATSURL: embednats.Public(s.NATSURL()), Sync: s.syncNATS, CheckOwner: s.verifyStore, Log: s.log(), Clock: s.options.Clock}
 	if s.nats != nil {
-		o.SetMapping = s.nats.SetMapping
+		o.SetMapping, o.Trouble = s.nats.SetMapping, s.nats.Trouble
 		return o
 	}
 	o.CheckMapping = func(ctx context.Context, t jetstream.Topic) error {

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/service/views"
 	"github.com/weirstream/weir/platform/store/embednats"
 	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/scheduler"
 )
 
 // services makes what the API calls.
@@ -33,6 +34,7 @@ func (s *process) services() error {
 			return pipelines.Report{ID: r.ID, Took: r.Took, SizeBytes: r.SizeBytes, TotalBytes: r.TotalBytes}, ok
 		},
 		CheckDestination: s.checkDestination,
+		Interrupt:        func(uid string) { s.controller.Tell(scheduler.InterruptRequested{UID: uid}) },
 		OpenSource:       s.openSource, Describe: s.describeSource, Connects: s.options.has(RoleWorker), CheckpointLog: s.tier != nil,
 		Stuck: s.stuckText, LogTrouble: s.natsTrouble, Release: s.release, Deleted: s.forget, Warnings: s.warnings, Interval: s.checkpointInterval(), Letters: s.options.letters(), Patience: s.options.patience, Clock: s.options.Clock, Log: s.log(),
 	})
@@ -77,10 +79,10 @@ func (s *process) warnings(d catalog.Delivery) []string {
 	return s.durability(d)
 }
 
-// natsTrouble says why the embedded server's streams refuse messages; empty if they do not.
+// natsTrouble returns the reason why streams reject messages, or an empty string.
 func (s *process) natsTrouble() string {
 	if s.nats == nil {
-		return ""
+		return s.topics.Full()
 	}
 	return s.nats.Trouble()
 }

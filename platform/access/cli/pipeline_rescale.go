@@ -19,6 +19,7 @@ func (a *app) pipelineRescale() *cobra.Command {
 		to       uint32
 		operator string
 		noWait   bool
+		force    bool
 		o        outputFormat
 	)
 	cmd := &cobra.Command{
@@ -44,7 +45,7 @@ parallelism. weir pipeline diff shows this change in advance.`,
 				return usageError(errors.New("--parallelism is required"), "usage: %s", cmd.UseLine())
 			}
 			r, err := c.pipelines.RescalePipeline(cmd.Context(), connect.NewRequest(&weirv1.RescalePipelineRequest{
-				Namespace: a.namespace, Name: args[0], Parallelism: to, Operator: operator,
+				Namespace: a.namespace, Name: args[0], Parallelism: to, Operator: operator, Force: force,
 			}))
 			if err != nil {
 				return fmt.Errorf("cannot rescale pipeline %q: %w", args[0], err)
@@ -81,6 +82,7 @@ parallelism. weir pipeline diff shows this change in advance.`,
 	f := cmd.Flags()
 	f.Uint32Var(&to, "parallelism", 0, "number of tasks per stage, 1 to 256")
 	f.StringVar(&operator, "operator", "", "rescale only this operator, source or sink")
+	f.BoolVar(&force, "force", false, forceUsage)
 	f.BoolVar(&noWait, "no-wait", false, "return without waiting for the new revision to run")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd

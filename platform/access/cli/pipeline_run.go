@@ -13,20 +13,25 @@ import (
 )
 
 func (a *app) pipelineStop() *cobra.Command {
-	return &cobra.Command{
+	force := false
+	cmd := &cobra.Command{
 		Use: "stop NAME", Short: "Stop a pipeline after a final checkpoint",
 		Long: `Stop a pipeline gracefully. The pipeline takes a final checkpoint, publishes its
 output and releases its slots; the command waits until this is done. Use weir pipeline
 resume to continue from that checkpoint.
 
 If the final checkpoint fails, the pipeline stops at its previous checkpoint and the
-command prints a warning.`,
-		Example:           "  weir pipeline stop flights",
+command prints a warning.
+
+With --force, the pipeline does not wait for a final checkpoint. It discards the work
+since its last committed checkpoint, and repeats that work when it is resumed. The
+output of that checkpoint is still published.`,
+		Example:           "  weir pipeline stop flights\n  weir pipeline stop flights --force",
 		Args:              names("NAME"),
 		ValidArgsFunction: a.completeName(pipelineNames),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			p := a.startProgress(waiting("stopping " + args[0] + ": final checkpoint, publishing"))
-			stopped, err := a.stop(cmd.Context(), c, args[0])
+			stopped, err := a.stopWith(cmd.Context(), c, args[0], force)
 			p.end()
 			if err != nil {
 				return fmt.Errorf("cannot stop pipeline %q: %w", args[0], err)
@@ -43,12 +48,20 @@ command prints a warning.`,
 			return nil
 		}),
 	}
+	cmd.Flags().BoolVar(&force, "force", false, forceUsage)
+	return cmd
 }
+
+const forceUsage = "do not wait for a final checkpoint; fall back to the last committed one"
 
 // stop stops a pipeline and waits until its last output is published and its
 // tasks are gone.
 func (a *app) stop(ctx context.Context, c *clients, name string) (*weirv1.PipelineStatus, error) {
-	r, err := c.pipelines.StopPipeline(ctx, connect.NewRequest(&weirv1.StopPipelineRequest{Namespace: a.namespace, Name: name}))
+	return a.stopWith(ctx, c, name, false)
+}
+
+func (a *app) stopWith(ctx context.Context, c *clients, name string, force bool) (*weirv1.PipelineStatus, error) {
+	r, err := c.pipelines.StopPipeline(ctx, connect.NewRequest(&weirv1.StopPipelineRequest{Namespace: a.namespace, Name: name, Force: force}))
 	if err != nil {
 		return nil, err
 	}
@@ -196,7 +209,7 @@ func resting(state string) bool {
 }
 
 func (a *app) pipelineDelete() *cobra.Command {
-	yes := false
+	yes, force := false, false
 	cmd := &cobra.Command{
 		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a pipeline with its state and checkpoints",
 		Long: "Delete a pipeline with its state and checkpoints. A running pipeline is stopped first.\n" +
@@ -212,7 +225,7 @@ func (a *app) pipelineDelete() *cobra.Command {
 				return err
 			}
 			p := a.startProgress(waiting("deleting " + args[0]))
-			_, err := a.stop(cmd.Context(), c, args[0])
+			_, err := a.stopWith(cmd.Context(), c, args[0], force)
 			if err == nil {
 				_, err = c.pipelines.DeletePipeline(cmd.Context(), connect.NewRequest(&weirv1.DeletePipelineRequest{Namespace: a.namespace, Name: args[0]}))
 			}
@@ -225,6 +238,7 @@ func (a *app) pipelineDelete() *cobra.Command {
 		}),
 	}
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "skip the confirmation prompt")
+	cmd.Flags().BoolVar(&force, "force", false, forceUsage)
 	return cmd
 }
 

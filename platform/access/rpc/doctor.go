@@ -16,7 +16,6 @@ import (
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/embednats"
-	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -24,11 +23,15 @@ import (
 // Bounds of the doctor's checks.
 const (
 	fullPercent      = 90 // of a store, from which on there is a warning
-	verifyPipelines  = 100
-	verifyBytes      = 1 << 30 // of checkpoints that are read whole
 	clockTolerance   = 2 * time.Second
 	maxFindingsShown = 20 // of one check
 )
+
+const fullHint = "reduce topic retention with weir topic set NAME --max-age or --max-bytes, or give NATS more storage (for the embedded server, " +
+	"free up space in the data directory); Weir does not have to be restarted"
+
+// minPayload is the max_payload that NATS has by default, for which the sizes of frames are chosen.
+const minPayload = 1 << 20
 
 // CheckNATS looks at the server's version and how full its store is. trouble is
 // what the embedded server says of streams that refuse messages, space what they take
@@ -36,8 +39,7 @@ const (
 func CheckNATS(conn *nats.Conn, trouble func() string, space func() (used, limit int64)) Check {
 	return Check{Name: "nats", Do: func(ctx context.Context) ([]Finding, error) {
 		if text := trouble(); text != "" {
-			return []Finding{{Error, text, "free up space in the data directory, or reduce topic retention with weir topic set NAME --max-age or --max-bytes; no " +
-				"restart is required"}}, nil
+			return []Finding{{Error, text, fullHint}}, nil
 		}
 		version := conn.ConnectedServerVersion()
 		if err := embednats.CheckVersion(version); err != nil {
@@ -55,6 +57,11 @@ func CheckNATS(conn *nats.Conn, trouble func() string, space func() (used, limit
 		limit := account.Limits.MaxStore
 		if _, most := space(); most > 0 {
 			limit = most
+		} else if err := jetstream.ProbeStorage(ctx, conn); errors.Is(err, jetstream.ErrFull) {
+			return []Finding{{Error, text + ": " + err.Error(), fullHint}}, nil
+		}
+		if payload := conn.MaxPayload(); payload < minPayload {
+			return []Finding{{Warning, fmt.Sprintf("%s; max_payload is only %d bytes, so larger records are rejected", text, payload), "set max_payload to at least 1MB on every NATS server"}}, nil
 		}
 		if limit > 0 {
 			text += fmt.Sprintf(" of %d", limit)
@@ -132,50 +139,11 @@ func CheckBlobs(blobs blob.Store, where string) Check {
 		if err := blob.Probe(ctx, blobs); err != nil {
 			return []Finding{{Error, fmt.Sprintf("%s: %v", where, err), "until the store is available, checkpoints and exactly-once output stall; the checkpoint log delays this by up to a minute"}}, nil
 		}
-		return []Finding{{OK, fmt.Sprintf("%s completed a write, a read and a delete in %s", where, time.Since(begun).Round(time.Millisecond)), ""}}, nil
-	}}
-}
-
-// CheckCheckpoints reads the last checkpoints whole, up to a bound.
-func CheckCheckpoints(node *raftmeta.Node, blobs blob.Store, manifestName func(uid string, cp catalog.Checkpoint) string, totalBytes func(*snapshot.Manifest) int64) Check {
-	return Check{Name: "checkpoints", Do: func(ctx context.Context) ([]Finding, error) {
-		var found []Finding
-		count, skipped, read := 0, 0, int64(0)
-		for p := range node.View().Pipelines("") {
-			if p.Job.Last == nil {
-				continue
-			}
-			if count == verifyPipelines || read > verifyBytes {
-				skipped++
-				continue
-			}
-			m, err := snapshot.ReadManifest(ctx, blobs, manifestName(p.UID, *p.Job.Last), snapshot.Digest(p.Job.Last.Manifest))
-			if err == nil {
-				size := totalBytes(m)
-				if read+size > verifyBytes {
-					skipped++
-					continue
-				}
-				read += size
-				err = snapshot.Verify(ctx, blobs, m)
-			}
-			count++
-			if now, ok := node.View().Pipeline(p.UID); err != nil && (!ok || now.Job.Last == nil || now.Job.Last.ID != p.Job.Last.ID) {
-				continue // a newer one took its place meanwhile, and its files may be swept
-			}
-			if err != nil && len(found) < maxFindingsShown {
-				found = append(found, Finding{Error, fmt.Sprintf("checkpoint %d of pipeline %s: %v", p.Job.Last.ID, catalog.Key(p.Namespace, p.Name), err),
-					"if the pipeline is running, its next checkpoint may fix this; otherwise resume from an older checkpoint: weir checkpoint list " + p.Name})
-			}
+		text := fmt.Sprintf("%s completed a write, a read and a delete in %s", where, time.Since(begun).Round(time.Millisecond))
+		if honored, err := blob.HonorsConditions(ctx, blobs); err == nil && !honored {
+			return []Finding{{Warning, text + ", but it ignores conditional writes", "use a store that supports If-None-Match, or make sure that no second cluster starts with the same --blob URL"}}, nil
 		}
-		if len(found) == 0 {
-			text := "the latest checkpoints of " + plural(count, "pipeline") + " are intact"
-			if skipped > 0 {
-				text += fmt.Sprintf("; %d more were skipped because the check is limited to %d pipelines and %d MiB", skipped, verifyPipelines, int64(verifyBytes)>>20)
-			}
-			found = []Finding{{OK, text, ""}}
-		}
-		return found, nil
+		return []Finding{{OK, text, ""}}, nil
 	}}
 }
 

@@ -10,10 +10,15 @@ import (
 
 	"github.com/weirstream/weir/abi"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/panics"
 )
 
-// checkLimit bounds one check of the doctor.
-const checkLimit = 30 * time.Second
+const (
+	// checkLimit bounds the doctor's checks, which run concurrently.
+	checkLimit = 12 * time.Second
+	// checkGrace is how long a check can take to return after its deadline, before it is abandoned.
+	checkGrace = 500 * time.Millisecond
+)
 
 // Severity says how bad a finding is.
 type Severity = weirv1.Finding_Severity
@@ -51,21 +56,51 @@ func (h *systemHandler) GetVersion(context.Context, *connect.Request[weirv1.GetV
 
 func (h *systemHandler) Doctor(ctx context.Context, _ *connect.Request[weirv1.DoctorRequest]) (*connect.Response[weirv1.DoctorResponse], error) {
 	out := &weirv1.DoctorResponse{}
-	for _, c := range h.deps.Checks {
-		for _, f := range examine(ctx, c) {
-			out.Findings = append(out.Findings, &weirv1.Finding{Severity: f.Severity, Check: c.Name, Text: f.Text, Hint: f.Hint})
+	for i, found := range Examine(ctx, h.deps.Checks) {
+		for _, f := range found {
+			out.Findings = append(out.Findings, &weirv1.Finding{Severity: f.Severity, Check: h.deps.Checks[i].Name, Text: f.Text, Hint: f.Hint})
 		}
 	}
 	return connect.NewResponse(out), nil
 }
 
-// examine makes one check, which always comes to at least one finding.
-func examine(ctx context.Context, c Check) []Finding {
+// Examine runs checks concurrently, and returns at least one finding for each. It does not wait for a check that hangs,
+// for example in a system call on a failed disk.
+func Examine(ctx context.Context, checks []Check) [][]Finding {
 	ctx, cancel := context.WithTimeout(ctx, checkLimit)
 	defer cancel()
-	found, err := c.Do(ctx)
+	results := make([]chan []Finding, len(checks))
+	for i, c := range checks {
+		results[i] = make(chan []Finding, 1)
+		go func() { results[i] <- examine(ctx, c) }()
+	}
+	deadline, _ := ctx.Deadline()
+	abandoned, abandon := context.WithDeadline(context.WithoutCancel(ctx), deadline.Add(checkGrace))
+	defer abandon()
+	found := make([][]Finding, len(checks))
+	for i, result := range results {
+		select {
+		case found[i] = <-result:
+		case <-abandoned.Done():
+			if found[i] = []Finding{checkFailed(ctx.Err())}; len(result) > 0 {
+				found[i] = <-result
+			}
+		}
+	}
+	return found
+}
+
+func checkFailed(err error) Finding {
+	return Finding{Severity: Error, Text: fmt.Sprintf("the check could not be run: %v", err), Hint: "check the server log, then retry"}
+}
+
+func examine(ctx context.Context, c Check) (found []Finding) {
+	err := panics.Catch(func() (err error) {
+		found, err = c.Do(ctx)
+		return err
+	})
 	if err != nil {
-		found = append(found, Finding{Severity: Error, Text: fmt.Sprintf("the check could not be run: %v", err), Hint: "check the server log, then retry"})
+		found = append(found, checkFailed(err))
 	}
 	if len(found) == 0 {
 		found = []Finding{{Severity: OK, Text: "no problems found"}}

@@ -28,6 +28,9 @@ func (s *Service) Stop(ctx context.Context, r *weirv1.StopPipelineRequest) (*wei
 	if err != nil {
 		return nil, err
 	}
+	if r.GetForce() {
+		s.Options.Interrupt(p.UID)
+	}
 	return &weirv1.StopPipelineResponse{Pipeline: now}, nil
 }
 

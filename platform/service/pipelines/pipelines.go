@@ -45,6 +45,9 @@ func followsLoad(l *catalog.Load) *weirv1.FollowedLoad {
 	return &weirv1.FollowedLoad{Min: uint32(l.Least), Max: uint32(l.Most), Least: uint32(l.Least), Most: uint32(l.Most), Since: Timestamp(l.Since), Cause: l.Cause}
 }
 
+// DetailTimeout limits how long a status or a list waits for the details that come from the object store and from NATS.
+const DetailTimeout = 4 * time.Second
+
 // MaxListed bounds a list of pipelines.
 const MaxListed = 10000
 
@@ -98,6 +101,8 @@ type Options struct {
 	CheckDestination func(ctx context.Context, namespace string, sink *jobgraph.Operator) error
 	// Describe infers the columns of a source from its external system.
 	Describe func(ctx context.Context, namespace, kind string, options json.RawMessage) (connector.Description, error)
+	// Interrupt ends the running attempt of a pipeline without a final checkpoint.
+	Interrupt func(uid string)
 	// Deleted removes the objects of a pipeline that is gone.
 	Deleted func(ctx context.Context, uid string) error
 	// Warnings are what every status of a pipeline with that delivery should say of the server.
@@ -135,6 +140,9 @@ func New(o Options) *Service {
 	}
 	if o.Report == nil {
 		o.Report = func(string) (Report, bool) { return Report{}, false }
+	}
+	if o.Interrupt == nil {
+		o.Interrupt = func(string) {}
 	}
 	if o.Stuck == nil {
 		o.Stuck = func(string) string { return "" }
@@ -270,6 +278,8 @@ func ModuleName(state *catalog.State, namespace string, d catalog.Digest) string
 
 // List gives a namespace's pipelines by name.
 func (s *Service) List(ctx context.Context, r *weirv1.ListPipelinesRequest) (*weirv1.ListPipelinesResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, DetailTimeout)
+	defer cancel()
 	out, state := &weirv1.ListPipelinesResponse{}, s.Catalog()
 	for p := range state.Pipelines(topics.Namespace(r.GetNamespace())) {
 		if len(out.Pipelines) == MaxListed {

@@ -180,7 +180,7 @@ func (s *Service) checkRecords(t *catalog.Topic, r *weirv1.PublishRequest, plain
 				return nil, problem.Refuse(catalog.ErrInvalid, "cannot publish to topic %s: record %d: %w", t.Name, i, err)
 			}
 		}
-		if limit := s.options.Conn.MaxPayload() - recordSlack; int64(size) > limit {
+		if limit := s.maxRecordBytes(); int64(size) > limit {
 			return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "cannot publish to topic %s: record %d is %d bytes long, but the limit is %d", t.Name, i, size, limit),
 				"make the record smaller, or raise max_payload on the NATS server")
 		}
@@ -225,6 +225,7 @@ func (s *Service) publish(ctx context.Context, t *catalog.Topic, send func(*jets
 	if err = send(p.pub); err == nil {
 		err = p.pub.Flush(ctx)
 	}
+	s.noteWrite(t, err)
 	if gone := jetstream.Gone(ctx, s.options.Conn, err); errors.Is(gone, jetstream.ErrRestarting) {
 		return fmt.Errorf("cannot publish to topic %s: %w", t.Name, gone)
 	}
@@ -253,7 +254,7 @@ func (s *Service) PublishFrames(ctx context.Context, r *weirv1.PublishFramesRequ
 		if buf, err = checkFrame(t, f, buf); err != nil {
 			return nil, problem.Refuse(catalog.ErrInvalid, "cannot publish to topic %s: frame %d: %w", t.Name, i, err)
 		}
-		if limit := s.options.Conn.MaxPayload() - recordSlack; int64(len(f.GetData())) > limit {
+		if limit := s.maxRecordBytes(); int64(len(f.GetData())) > limit {
 			return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "cannot publish to topic %s: frame %d is %d bytes long, but the limit is %d", t.Name, i, len(f.GetData()), limit), "use fewer rows per frame")
 		}
 	}
@@ -303,4 +304,10 @@ func checkFrame(t *catalog.Topic, f *weirv1.Frame, buf []byte) ([]byte, error) {
 		}
 	}
 	return buf, nil
+}
+
+// maxRecordBytes returns the size limit of a record or a frame.
+func (s *Service) maxRecordBytes() int64 {
+	payload := s.options.Conn.MaxPayload()
+	return payload - min(recordSlack, payload/2)
 }

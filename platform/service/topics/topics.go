@@ -63,6 +63,8 @@ type Service struct {
 	options Options
 	users   func(ctx context.Context, namespace, topic string) (Users, error)
 
+	rejection lastRejection
+
 	mu         sync.Mutex // guards what follows
 	publishers map[string]*shared
 	closed     bool

@@ -2574,6 +2574,7 @@ type StopPipelineRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Force         bool                   `protobuf:"varint,3,opt,name=force,proto3" json:"force,omitempty"` // Stop at the last committed checkpoint instead of taking a final one.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2620,6 +2621,13 @@ func (x *StopPipelineRequest) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *StopPipelineRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
 }
 
 type StopPipelineResponse struct {
@@ -2793,6 +2801,7 @@ type RescalePipelineRequest struct {
 	Parallelism uint32                 `protobuf:"varint,3,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
 	// The operator's name in the status; empty for all operators without their own parallelism in the file.
 	Operator      string `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
+	Force         bool   `protobuf:"varint,5,opt,name=force,proto3" json:"force,omitempty"` // Restart from the last committed checkpoint instead of taking a final one.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2853,6 +2862,13 @@ func (x *RescalePipelineRequest) GetOperator() string {
 		return x.Operator
 	}
 	return ""
+}
+
+func (x *RescalePipelineRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
 }
 
 type RescalePipelineResponse struct {
@@ -4563,10 +4579,11 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"H\n" +
 	"\x15WatchPipelineResponse\x12/\n" +
-	"\x06status\x18\x01 \x01(\v2\x17.weir.v1.PipelineStatusR\x06status\"G\n" +
+	"\x06status\x18\x01 \x01(\v2\x17.weir.v1.PipelineStatusR\x06status\"]\n" +
 	"\x13StopPipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"E\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
+	"\x05force\x18\x03 \x01(\bR\x05force\"E\n" +
 	"\x14StopPipelineResponse\x12-\n" +
 	"\bpipeline\x18\x01 \x01(\v2\x11.weir.v1.PipelineR\bpipeline\"\xae\x02\n" +
 	"\x15ResumePipelineRequest\x12\x1c\n" +
@@ -4580,12 +4597,13 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\x16DOUBT_ASSUME_PUBLISHED\x10\x01\x12\x17\n" +
 	"\x13DOUBT_PUBLISH_AGAIN\x10\x02\"G\n" +
 	"\x16ResumePipelineResponse\x12-\n" +
-	"\bpipeline\x18\x01 \x01(\v2\x11.weir.v1.PipelineR\bpipeline\"\x88\x01\n" +
+	"\bpipeline\x18\x01 \x01(\v2\x11.weir.v1.PipelineR\bpipeline\"\x9e\x01\n" +
 	"\x16RescalePipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
 	"\vparallelism\x18\x03 \x01(\rR\vparallelism\x12\x1a\n" +
-	"\boperator\x18\x04 \x01(\tR\boperator\"\xbe\x01\n" +
+	"\boperator\x18\x04 \x01(\tR\boperator\x12\x14\n" +
+	"\x05force\x18\x05 \x01(\bR\x05force\"\xbe\x01\n" +
 	"\x17RescalePipelineResponse\x12-\n" +
 	"\bpipeline\x18\x01 \x01(\v2\x11.weir.v1.PipelineR\bpipeline\x12\x1c\n" +
 	"\tunchanged\x18\x02 \x01(\bR\tunchanged\x12\x14\n" +

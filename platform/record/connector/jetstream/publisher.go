@@ -73,7 +73,7 @@ func NewPublisher(ctx context.Context, nc *nats.Conn, topic Topic, opts Publishe
 	}
 	p := &Publisher{topic: topic, nc: nc, flight: f, opts: opts, partitions: make([]*accumulator, topic.Partitions), encoder: compressor{how: opts.Compression}}
 	for i := range p.partitions {
-		p.partitions[i] = newAccumulator(schema.Raw(), frameTarget)
+		p.partitions[i] = newAccumulator(schema.Raw(), int(min(frameTarget, nc.MaxPayload()/4)))
 	}
 	return p, nil
 }

@@ -62,7 +62,7 @@ func (s *Service) handOver(ctx context.Context, p, old *catalog.Pipeline) (waits
 		}
 		return "source " + id + " has not caught up", err
 	}
-	theirs, err := s.LastProgress(ctx, old)
+	theirs, err := s.originalProgress(ctx, old, staging)
 	if err != nil {
 		return "", err
 	}

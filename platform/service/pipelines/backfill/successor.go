@@ -144,7 +144,7 @@ func (s *Service) behind(ctx context.Context, p, old *catalog.Pipeline, ends map
 		return "", err
 	}
 	theirs, err := s.SourcePositions(ctx, old)
-	if err != nil {
+	if err != nil && !s.Lost(old, err) { // without the original's positions, the backfill reads the whole backlog
 		return "", err
 	}
 	shared := map[string]bool{}

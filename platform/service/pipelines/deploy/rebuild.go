@@ -118,7 +118,13 @@ func (s *Service) prepare(ctx context.Context, p *planned, b *rebuild) (err erro
 	if p.old.Job.Last == nil && p.old.Job.Base != nil {
 		return &obstacle{"the pipeline has no checkpoint since it was started from a savepoint", "wait until it has completed a checkpoint"}
 	}
-	if b.progress, err = s.backfill.LastProgress(ctx, p.old); err != nil {
+	if b.progress, err = s.backfill.LastProgress(ctx, p.old); s.backfill.Lost(p.old, err) {
+		if err := b.requireConsent("the pipeline's last checkpoint is lost, so its input is processed again from the start: append-only sinks receive their rows again, and keyed sinks keep rows that are no longer produced"); err != nil {
+			return err
+		}
+		b.progress, err = s.backfill.InitialProgress(ctx, p.old)
+	}
+	if err != nil {
 		return err
 	}
 	b.Sources, b.Topics, b.lost, b.renewed = map[string]string{}, map[string]string{}, map[string]string{}, map[string]*catalog.Topic{}

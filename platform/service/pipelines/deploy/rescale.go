@@ -45,6 +45,9 @@ func (s *Service) Rescale(ctx context.Context, r *weirv1.RescalePipelineRequest)
 	}
 	out := &weirv1.RescalePipelineResponse{Kept: kept, Graph: graphLines(p.oldGraph, p.Graph), Warnings: pipelines.Problems(p.Warnings)}
 	if p.graph == old.Current.Graph {
+		if r.GetForce() && old.Job.Revision != old.Current.Number { // an earlier request is waiting for its final checkpoint
+			s.Options.Interrupt(old.UID)
+		}
 		out.Unchanged, out.Pipeline = true, s.Describe(s.Catalog(), old)
 		return out, nil
 	}
@@ -69,6 +72,9 @@ func (s *Service) Rescale(ctx context.Context, r *weirv1.RescalePipelineRequest)
 	result, err := s.Options.Node.Propose(ctx, c)
 	if err != nil {
 		return nil, err
+	}
+	if r.GetForce() {
+		s.Options.Interrupt(result.UID)
 	}
 	state := s.Catalog()
 	now, ok := state.Pipeline(result.UID)

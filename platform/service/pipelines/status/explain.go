@@ -32,6 +32,8 @@ func (s *Service) Explain(ctx context.Context, r *weirv1.ExplainPipelineRequest)
 	if err != nil {
 		return nil, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, pipelines.DetailTimeout)
+	defer cancel()
 	out := &weirv1.ExplainPipelineResponse{}
 	for _, c := range diagnose.Explain(s.facts(ctx, p)) {
 		m := &weirv1.Cause{Code: c.Kind.Code(), Reason: string(c.Kind), Text: c.Text, Hint: c.Do, Operator: c.Operator, Partition: c.Partition, Key: c.Key}

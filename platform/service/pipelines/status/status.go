@@ -45,6 +45,8 @@ func (s *Service) Get(ctx context.Context, r *weirv1.GetPipelineRequest) (*weirv
 		return nil, err
 	}
 	out := &weirv1.GetPipelineResponse{Status: s.status(ctx, p)}
+	ctx, cancel := context.WithTimeout(ctx, pipelines.DetailTimeout)
+	defer cancel()
 	file, err := s.ReadObject(ctx, objects.File(p.Current.Spec), p.Current.Spec)
 	g, failed := s.Graph(ctx, p)
 	if err = errors.Join(err, failed); err != nil { // that is when people look
@@ -142,6 +144,8 @@ func (s *Service) FailureText(ctx context.Context, e *catalog.JobError) string {
 
 // status puts together what catalog, leader and worker know.
 func (s *Service) status(ctx context.Context, p *catalog.Pipeline) *weirv1.PipelineStatus {
+	ctx, cancel := context.WithTimeout(ctx, pipelines.DetailTimeout)
+	defer cancel()
 	out := &weirv1.PipelineStatus{Pipeline: s.Describe(s.Catalog(), p), Warnings: s.Options.Warnings(p.Current.Delivery)}
 	s.DescribeSleep(ctx, p, out.Pipeline)
 	if e := s.failure(ctx, pipelines.CurrentError(p)); e != nil {
@@ -178,6 +182,9 @@ func (s *Service) status(ctx context.Context, p *catalog.Pipeline) *weirv1.Pipel
 	}
 	s.numbers(ctx, p, out)
 	s.addStalledLag(ctx, p, out)
+	if ctx.Err() != nil {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("sizes, lag and operator names may be missing, because the object store or NATS did not answer within %s; run weir doctor", pipelines.DetailTimeout))
+	}
 	return out
 }
 
@@ -372,6 +379,8 @@ func (s *Service) Checkpoints(ctx context.Context, r *weirv1.ListCheckpointsRequ
 	if err != nil {
 		return nil, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, pipelines.DetailTimeout)
+	defer cancel()
 	out := &weirv1.ListCheckpointsResponse{}
 	if p.Job.Last == nil {
 		return out, nil
