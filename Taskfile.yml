@@ -503,6 +503,13 @@ tasks:
     cmds:
       - go run ./platform/proof/chaos -cluster -records 2000000 {{if .SEED}}-seed {{.SEED}}{{end}} {{.CLI_ARGS}}
 
+  chaos:power:
+    desc: 'Cut the power of a single node, on ext4 and on a stricter file system (requires root): task chaos:power CUTS=200'
+    vars: {TEST: 'go test ./platform/proof/e2e -count 1 -timeout 0 -v -run PowerCuts -args -power-cuts {{.CUTS | default 200}}'}
+    cmds:
+      - '{{.TEST}} -power-cut-ext4 {{.CLI_ARGS}}'
+      - '{{.TEST}} {{.CLI_ARGS}}'
+
   chaos:versions:
     desc: 'Run the cluster chaos test with half of the workers at an earlier commit: task chaos:versions REV=HEAD~10'
     deps: ['guests:bench']
