@@ -47,9 +47,6 @@ type Vacater interface {
 
 // resolveConflicts writes as many of the waiting rows as it can. Referenced tables must come first.
 func resolveConflicts(ctx context.Context, parts []*part) error {
-	for _, p := range parts {
-		p.waiting, p.byKey = slices.DeleteFunc(p.waiting, func(row connector.RefusedRow) bool { return row.Of == nil }), nil
-	}
 	many := waitingIn(parts).count() >= manyConflicts
 	retry := retryRounds
 	if many {
@@ -78,13 +75,18 @@ func retryRounds(ctx context.Context, parts []*part) error {
 	return nil
 }
 
+// upsertsWait reports whether an upsert that may move a row to another parent has not been written.
+func upsertsWait(parts []*part) bool {
+	return slices.ContainsFunc(parts, func(p *part) bool {
+		return p.gaveUp || slices.ContainsFunc(p.waiting, func(row connector.RefusedRow) bool { return kindOf(row.Of, row.Row) == upserts })
+	})
+}
+
 // retryOnce retries the deletes from children to parents, then the other rows from parents to children.
 func retryOnce(ctx context.Context, parts []*part) error {
-	upsertWaits := slices.ContainsFunc(parts, func(p *part) bool {
-		return slices.ContainsFunc(p.waiting, func(row connector.RefusedRow) bool { return !batch.TakesBack(row.Of.Kind(row.Row)) })
-	})
+	guard := upsertsWait(parts)
 	for _, p := range slices.Backward(parts) {
-		p.guardsDeletes = upsertWaits
+		p.guardsDeletes = guard
 		err := p.retryWaiting(ctx, true)
 		if p.guardsDeletes = false; err != nil {
 			return err
@@ -131,7 +133,11 @@ func eachBatch(rows []connector.RefusedRow, do func(b *batch.Batch, numbers []in
 // retry writes rows again and returns those that are still rejected.
 func (p *part) retry(ctx context.Context, rows []connector.RefusedRow) (left []connector.RefusedRow, err error) {
 	err = eachBatch(rows, func(b *batch.Batch, numbers []int32, _ []connector.RefusedRow) error {
-		return p.attempt(ctx, b, numbers, &left)
+		attempt := func(some []int32) error { return p.attempt(ctx, b, some, &left) }
+		if p.to.size.slow {
+			return p.inSteps(numbers, attempt)
+		}
+		return attempt(numbers) // rows that depend on each other can be valid in one statement
 	})
 	return left, err
 }

@@ -92,8 +92,12 @@ func (w *directWriter) write(ctx context.Context, b *batch.Batch, refused *[]con
 	}
 	p := &part{sink: w.sink, to: &w.to, statements: w.to.own, isolating: true}
 	defer p.reset()
-	if err := p.write(ctx, b, false); err != nil {
+	var rejected []connector.RefusedRow
+	if err := p.attempt(ctx, b, rows, &rejected); err != nil {
 		return err
+	}
+	for _, row := range rejected {
+		p.classify(row)
 	}
 	if err := resolveConflicts(ctx, []*part{p}); err != nil {
 		return err

@@ -41,10 +41,9 @@ func (p *part) countKeyColumns(quoted string) (inKey, all int) {
 // deleteEarly applies those deletes that are valid already and do not cascade. All deletes are repeated in their turn.
 func deleteEarly(ctx context.Context, parts []*part) error {
 	for _, p := range slices.Backward(parts) {
-		if err := p.eachUnpublished(ctx, func(b *batch.Batch, s Statements) error {
+		if err := p.unpublished.each(ctx, deletes, func(b *batch.Batch, rows []int32, s Statements) error {
 			guarded := part{to: p.to, statements: s, cascades: p.cascades, isolating: true, guardsDeletes: true}
-			_, deletes := SplitDeletes(b, Every(b), nil, nil)
-			return guarded.attempt(ctx, b, deletes, new([]connector.RefusedRow))
+			return guarded.inSteps(rows, func(some []int32) error { return guarded.attempt(ctx, b, some, new([]connector.RefusedRow)) })
 		}); err != nil {
 			return err
 		}

@@ -34,7 +34,7 @@ var errWouldCascade = Conflict{Err: errors.New("cannot delete the row while othe
 // may be about to give the children a new parent, and a cascade would remove them and their own children permanently.
 func (p *part) checkCascades(ctx context.Context, b *batch.Batch, rows []int32) error {
 	checker, ok := p.statements.(ReferenceChecker)
-	if !ok || !p.guardsDeletes {
+	if !ok || !p.guardsDeletes && !(p.gaveUp && kindOf(b, int(rows[0])) == deletes) {
 		return nil
 	}
 	for _, key := range p.cascades {

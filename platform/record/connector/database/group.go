@@ -61,7 +61,7 @@ func order(parts []*part) []*part {
 // checkForeignKeys fails with ErrTransactionConflict if the parts were ordered by foreign keys that have since changed.
 // It runs after the writes, whose table locks keep further foreign keys from being added until the commit.
 func checkForeignKeys(ctx context.Context, parts []*part) error {
-	if !slices.ContainsFunc(parts, func(p *part) bool { return p.hasDeletes || len(p.waiting) > 0 }) {
+	if !slices.ContainsFunc(parts, func(p *part) bool { return p.unpublished.hasDeletes() || len(p.waiting) > 0 }) {
 		return nil // the order made no difference
 	}
 	var changed error

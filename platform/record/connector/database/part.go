@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -14,7 +15,7 @@ import (
 type part struct {
 	sink         *Sink
 	transactions []connector.Transaction
-	unpublished  []connector.Transaction // a subset of transactions
+	unpublished  changeSet // a subset of transactions
 	reject       func(*connector.Refused) error
 	// defersDeletes is set if a table of the group references this one, so that its changes have to come first.
 	defersDeletes bool
@@ -25,80 +26,68 @@ type part struct {
 	to         *target
 	statements Statements
 	// isolating is set if rejected rows are found with savepoints. Otherwise the first one fails the transaction.
-	isolating  bool
-	hasDeletes bool
+	isolating bool
+
+	// held and reasons are the rejected rows that have not been classified as invalid or waiting yet.
+	held      *batch.Builder
+	reasons   []error
+	heldBytes int
 
 	invalid []connector.RefusedRow
-	// waiting are the deferred deletes and the conflicting rows. A row without a batch has been superseded.
-	waiting       []connector.RefusedRow
-	byKey         map[string]int // indexes waiting
-	batches       []*batch.Batch // that invalid and waiting refer to, in order
-	retainedBytes int
+	waiting []connector.RefusedRow // the conflicting rows
+	batches []*batch.Batch         // that invalid and waiting refer to, in order
+	gaveUp  bool                   // conflicting rows were rejected early; see maxHeldBytes
 }
 
 // reset forgets the rows that were not written.
 func (p *part) reset() {
 	release(p.batches)
-	p.invalid, p.waiting, p.byKey, p.batches, p.retainedBytes, p.detaching = nil, nil, nil, nil, 0, false
+	p.held, p.reasons, p.heldBytes = nil, nil, 0
+	p.invalid, p.waiting, p.batches, p.detaching = nil, nil, nil, false
 }
 
-// write writes a batch in the open transaction, except for the rows that have to wait or are invalid.
-func (p *part) write(ctx context.Context, b *batch.Batch, deferDeletes bool) error {
-	var now []int32
-	var unwritten []connector.RefusedRow
-	for _, row := range Every(b) {
-		deletes := batch.TakesBack(b.Kind(int(row)))
-		if p.hasDeletes = p.hasDeletes || deletes; deferDeletes && deletes {
-			unwritten = append(unwritten, connector.RefusedRow{Of: b, Row: int(row)})
-		} else {
-			now = append(now, row)
-		}
-	}
-	if err := p.attempt(ctx, b, now, &unwritten); err != nil {
-		return err
-	}
-	if len(unwritten) > 0 {
-		p.batches = append(p.batches, b.Retain())
-		p.retainedBytes += b.Size()
-	}
-	waitingFrom := len(p.waiting)
-	for _, row := range unwritten {
-		// Without a key, only a missing parent row can be resolved later.
-		if conflict := (Conflict{}); row.Why == nil || errors.As(row.Why, &conflict) && (len(p.sink.cfg.Key) > 0 || !conflict.Unique) {
-			p.waiting = append(p.waiting, row)
-		} else {
-			p.invalid = append(p.invalid, row)
-		}
-	}
-	return p.supersede(b, waitingFrom)
+func (p *part) spilled() bool {
+	return slices.ContainsFunc(p.transactions, func(t connector.Transaction) bool { return t.Spilled != nil })
 }
 
-// supersede drops the waiting rows whose keys occur in b, and indexes the rows of b, which start at waitingFrom.
-func (p *part) supersede(b *batch.Batch, waitingFrom int) error {
-	if len(p.waiting) == 0 || len(p.sink.cfg.Key) == 0 {
-		return nil
-	}
-	keyer, err := batch.NewKeyer(b.Schema, p.sink.cfg.Key)
-	if err == nil {
-		err = keyer.Encode(b)
-	}
-	if err != nil {
-		return err
-	}
-	if p.byKey == nil {
-		p.byKey = map[string]int{}
-	}
-	for i := range b.Len() {
-		if at, ok := p.byKey[string(keyer.Keys.Key(i))]; ok {
-			p.waiting[at].Of = nil
+// write writes the unpublished rows of one kind in the open transaction, and holds those that the database rejects.
+func (p *part) write(ctx context.Context, kind changeKind) error {
+	defer p.seal()
+	return p.unpublished.each(ctx, kind, func(b *batch.Batch, rows []int32, s Statements) error {
+		var rejected []connector.RefusedRow
+		p.statements = s
+		if err := p.inSteps(rows, func(some []int32) error { return p.attempt(ctx, b, some, &rejected) }); err != nil {
+			return err
 		}
-	}
-	physical := Every(b)
-	for at := waitingFrom; at < len(p.waiting); at++ {
-		i, _ := slices.BinarySearch(physical, int32(p.waiting[at].Row))
-		p.byKey[string(keyer.Keys.Key(i))] = at
+		p.hold(rejected)
+		return p.limitHeldRows(ctx)
+	})
+}
+
+// inSteps calls write with as many rows at a time as fit into a statement.
+func (p *part) inSteps(rows []int32, write func([]int32) error) error {
+	for len(rows) > 0 {
+		n := min(len(rows), p.to.size.limit())
+		if err := write(rows[:n]); err != nil {
+			return err
+		}
+		rows = rows[n:]
 	}
 	return nil
+}
+
+// execute writes or detaches rows, and measures how long that takes.
+func (p *part) execute(ctx context.Context, b *batch.Batch, rows []int32) (err error) {
+	start := time.Now()
+	if p.detaching {
+		err = p.statements.(Detacher).Detach(ctx, b, rows)
+	} else {
+		err = p.statements.Write(ctx, b, rows)
+	}
+	if err == nil {
+		p.to.size.observe(len(rows), time.Since(start))
+	}
+	return err
 }
 
 // attempt writes rows. If the part is isolating, it bisects them to find those that the database rejects.
@@ -107,16 +96,14 @@ func (p *part) attempt(ctx context.Context, b *batch.Batch, rows []int32, reject
 	case len(rows) == 0:
 		return nil
 	case !p.isolating:
-		return p.statements.Write(ctx, b, rows)
+		return p.execute(ctx, b, rows)
 	}
 	if err := p.to.Run(ctx, "SAVEPOINT weir"); err != nil {
 		return err
 	}
 	err := p.checkCascades(ctx, b, rows)
-	if err == nil && p.detaching {
-		err = p.statements.(Detacher).Detach(ctx, b, rows)
-	} else if err == nil {
-		err = p.statements.Write(ctx, b, rows)
+	if err == nil {
+		err = p.execute(ctx, b, rows)
 	}
 	if err == nil {
 		return p.to.Run(ctx, "RELEASE SAVEPOINT weir")

@@ -3,7 +3,6 @@ package database
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -68,7 +67,7 @@ func (s *Sink) repeat(ctx context.Context, l Repeatable, t *connector.Transactio
 	}
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s: cannot publish transaction %d of %s: %w", s.cfg.Table, t.Checkpoint, t.Writer, err)
+		return s.wrap(*t, err)
 	case len(refused) > 0 && t.Doubt != connector.AssumePublished:
 		return &connector.Refused{Rows: refused}
 	}

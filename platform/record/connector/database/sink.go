@@ -83,6 +83,7 @@ type target struct {
 	Link
 	rows *schema.Schema
 	own  Statements
+	size statementSize
 }
 
 func (t *target) open(ctx context.Context) error {

@@ -21,34 +21,41 @@ const (
 	rollback = "ROLLBACK"
 
 	maxAttempts = 5 // of a transaction that fails with ErrTransactionConflict
-	// maxRetainedBytes bounds the spilled output whose rows wait for a retry. Beyond it, those that still conflict are
-	// rejected before the rest of the transaction has been written.
-	maxRetainedBytes = 128 << 20
 )
 
-// strategy is a way to write a transaction. Each is slower than the one before, and is tried if that one was rejected.
-type strategy int
+// strategy is a way to write a transaction. The zero value assumes that no row is rejected, which saves the savepoints. Each
+// field makes the transaction slower, and is set after a rejection that it may avoid.
+type strategy struct {
+	earlyDeletes bool // see deleteEarly
+	twoPasses    bool // see writeDetached
+	isolateRows  bool // see part.isolating
+}
 
-const (
-	onePass     strategy = iota // assumes that no row is rejected, which saves the savepoints
-	twoPasses                   // see writeDetached
-	isolateRows                 // see part.isolating
-)
+// after returns the strategy to try after the database has rejected a row.
+func (s strategy) after(rejected connector.RefusedRow, ordered []*part) strategy {
+	switch {
+	case !s.earlyDeletes && violatesUniqueness(rejected) && slices.ContainsFunc(ordered, func(p *part) bool { return p.defersDeletes && p.unpublished.hasDeletes() }):
+		s.earlyDeletes = true // deleted rows may hold the values
+	case !s.twoPasses && violatesForeignKey(rejected) && slices.ContainsFunc(throughLastCycle(ordered), (*part).large):
+		s.twoPasses = true
+	default:
+		s.twoPasses, s.isolateRows = false, true
+	}
+	return s
+}
 
 // commit writes the parts in one transaction on the sink's connection. Each writer's checkpoint number is visible if and
 // only if its rows are, which makes commit idempotent.
 func (s *Sink) commit(ctx context.Context, parts []*part) error {
-	how := onePass
+	var how strategy
 	for attempt := 1; ; attempt++ {
 		err := s.transact(ctx, parts, how)
 		switch {
 		case errors.Is(err, ErrTransactionConflict) && attempt < maxAttempts:
-		case err == nil || how == isolateRows || s.to.Refusal(err) == nil:
+		case err == nil || how.isolateRows || s.to.Refusal(err) == nil:
 			return err
-		case how == onePass && violatesForeignKey(connector.RefusedRow{Why: s.to.Refusal(err)}) && slices.ContainsFunc(throughLastCycle(order(parts)), (*part).large):
-			how = twoPasses
 		default:
-			how = isolateRows
+			how = how.after(connector.RefusedRow{Why: s.to.Refusal(err)}, order(parts))
 		}
 	}
 }
@@ -62,7 +69,7 @@ func (s *Sink) transact(ctx context.Context, parts []*part, how strategy) error 
 	}
 	for _, p := range parts {
 		p.reset()
-		p.to, p.isolating, p.hasDeletes = &p.sink.to, how == isolateRows, false
+		p.to, p.isolating, p.gaveUp = &p.sink.to, how.isolateRows, false
 	}
 	written, err := writeParts(ctx, parts, how)
 	if err != nil || !written {
@@ -84,25 +91,13 @@ func writeParts(ctx context.Context, all []*part, how strategy) (written bool, e
 		if err := p.mark(ctx); err != nil {
 			return false, err
 		}
-		written = written || len(p.unpublished) > 0
+		written = written || len(p.unpublished.transactions) > 0
 	}
 	if !written {
 		return false, nil
 	}
-	if err := deleteEarly(ctx, withUnstableKeys(parts)); err != nil {
+	if err := writeChanges(ctx, parts, how); err != nil {
 		return false, err
-	}
-	if how == twoPasses {
-		if err := writeDetached(ctx, throughLastCycle(parts)); err != nil {
-			return false, err
-		}
-	}
-	for _, p := range parts {
-		for _, t := range p.unpublished {
-			if err := p.writeTransaction(ctx, t); err != nil {
-				return false, p.wrap(t, err)
-			}
-		}
 	}
 	if err := checkForeignKeys(ctx, all); err != nil {
 		return false, err
@@ -113,54 +108,52 @@ func writeParts(ctx context.Context, all []*part, how strategy) (written bool, e
 	return true, failpoint.Hit(failpoint.SinkChunkPublished)
 }
 
+// writeChanges writes the changes from parents to children, and then the deletes of referenced tables from children to parents.
+func writeChanges(ctx context.Context, parts []*part, how strategy) error {
+	early := parts
+	if !how.earlyDeletes {
+		early = withUnstableKeys(parts)
+	}
+	err := deleteEarly(ctx, early)
+	if err == nil && how.twoPasses {
+		err = writeDetached(ctx, throughLastCycle(parts))
+	}
+	for _, p := range parts {
+		if err == nil && !p.defersDeletes {
+			err = p.write(ctx, deletes)
+		}
+		if err == nil {
+			err = p.write(ctx, upserts)
+		}
+	}
+	guard := upsertsWait(parts)
+	for _, p := range slices.Backward(parts) {
+		if err == nil && p.defersDeletes {
+			p.guardsDeletes = guard
+			err = p.write(ctx, deletes)
+			p.guardsDeletes = false
+		}
+	}
+	return err
+}
+
 // mark records the checkpoints of the part's transactions, and collects the unpublished transactions.
 func (p *part) mark(ctx context.Context) error {
-	p.unpublished = nil
+	p.unpublished = changeSet{sink: p.sink}
 	for _, t := range p.transactions {
 		newer, err := p.to.Mark(ctx, t.Writer.String(), t.Checkpoint)
 		if err != nil {
-			return p.wrap(t, err)
+			return p.sink.wrap(t, err)
 		}
 		if newer {
-			p.unpublished = append(p.unpublished, t)
+			p.unpublished.transactions = append(p.unpublished.transactions, t)
 		}
 	}
-	return nil
+	return p.unpublished.index(ctx, maxIndexedKeys)
 }
 
-// eachUnpublished decodes the part's unpublished transactions.
-func (p *part) eachUnpublished(ctx context.Context, visit func(*batch.Batch, Statements) error) error {
-	for _, t := range p.unpublished {
-		loaded, err := t.Loaded(ctx)
-		if err == nil {
-			err = p.sink.eachChunk(ctx, loaded, visit)
-		}
-		if err != nil {
-			return p.wrap(t, err)
-		}
-	}
-	return nil
-}
-
-func (p *part) wrap(t connector.Transaction, err error) error {
-	return fmt.Errorf("%s: cannot publish transaction %d of %s: %w", p.sink.cfg.Table, t.Checkpoint, t.Writer, err)
-}
-
-func (p *part) writeTransaction(ctx context.Context, t connector.Transaction) error {
-	spilled := t.Spilled != nil
-	t, err := t.Loaded(ctx)
-	if err != nil {
-		return err
-	}
-	err = p.sink.eachChunk(ctx, t, func(b *batch.Batch, s Statements) error {
-		p.statements = s
-		return p.write(ctx, b, p.defersDeletes && !spilled)
-	})
-	if err != nil || !spilled || p.retainedBytes <= maxRetainedBytes {
-		return err
-	}
-	defer p.reset()
-	return finish(ctx, []*part{p})
+func (s *Sink) wrap(t connector.Transaction, err error) error {
+	return fmt.Errorf("%s: cannot publish transaction %d of %s: %w", s.cfg.Table, t.Checkpoint, t.Writer, err)
 }
 
 // finish retries the waiting rows, and passes on those that the database still rejects.

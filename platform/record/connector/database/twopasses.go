@@ -17,14 +17,11 @@ const minTwoPassBytes = 8 << 10
 func (p *part) large() bool {
 	size := 0
 	for _, t := range p.transactions {
-		if t.Spilled != nil {
-			return true
-		}
 		for _, chunk := range t.Chunks {
 			size += len(chunk)
 		}
 	}
-	return size >= minTwoPassBytes
+	return size >= minTwoPassBytes || p.spilled()
 }
 
 // throughLastCycle returns the ordered parts up to the last part that is referenced by itself or by an earlier part.
@@ -48,7 +45,10 @@ func writeDetached(ctx context.Context, parts []*part) error {
 		if _, ok := p.to.own.(Detacher); !ok || len(p.sink.cfg.Key) == 0 {
 			continue
 		}
-		if err := p.eachUnpublished(ctx, func(b *batch.Batch, s Statements) error { return s.(Detacher).Detach(ctx, b, Every(b)) }); err != nil {
+		if err := p.unpublished.each(ctx, upserts|deletes, func(b *batch.Batch, rows []int32, s Statements) error {
+			detacher := part{to: p.to, statements: s, detaching: true}
+			return detacher.inSteps(rows, func(some []int32) error { return detacher.execute(ctx, b, some) })
+		}); err != nil {
 			return err
 		}
 	}

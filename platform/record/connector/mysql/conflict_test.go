@@ -103,3 +103,9 @@ func TestASinkFollowsAlteredIndexes(t *testing.T) {
 		}
 	}
 }
+
+func TestASpilledTransactionHasTheEffectOfASmallOne(t *testing.T) {
+	databasetest.SpilledTransactions(t, mysqltest.Shared(t), func(table string) connector.Sink {
+		return sinkOf(t, SinkConfig{Table: Name(table), Key: []string{"n"}, Grouped: true})
+	})
+}

@@ -82,3 +82,9 @@ func TestARowIsReplacedInAPartialUniqueIndex(t *testing.T) {
 	}
 	databasetest.Same(t, s.Rows(t, "SELECT p.n, c.n FROM "+name+" AS p LEFT JOIN "+child+" AS c ON c.s = p.n AND p.s"), []string{"2 7"})
 }
+
+func TestASpilledTransactionHasTheEffectOfASmallOne(t *testing.T) {
+	databasetest.SpilledTransactions(t, postgrestest.Shared(t), func(table string) connector.Sink {
+		return sinkOf(t, SinkConfig{Table: Name(table), Key: []string{"n"}, Grouped: true})
+	})
+}

@@ -28,7 +28,8 @@ func ReorderedParents(t *testing.T, s Server, sink func(table string) connector.
 		g := newGroup(t, s, sink, child, parent)
 		g.run(t, groupStep{"insert", "1:9", "9:5", "1 9;9 5", 0}, false)
 		g.run(t, groupStep{"a parent with a child gets a new key", "1:2", "-9 2:5", "1 2;2 5", 0}, false)
-		g.run(t, groupStep{"a duplicate leaves no placeholder", "", "3:6 4:7 | 3:5 4:6", "1 2;2 5,3 6,4 7", 2}, false)
+		g.run(t, groupStep{"insert", "", "3:6 4:7", "1 2;2 5,3 6,4 7", 0}, false)
+		g.run(t, groupStep{"a duplicate leaves no placeholder", "", "3:5 4:6", "1 2;2 5,3 6,4 7", 2}, false)
 		for i, value := range []func(int) int{func(n int) int { return n }, func(n int) int { return n + 1 }, func(n int) int { return count + 1 - n }} {
 			changes, want := shuffledRows(count, value)
 			g.run(t, groupStep{fmt.Sprint("order ", i), "", changes, "1 2;" + want, 0}, false)
