@@ -68,6 +68,8 @@ type position struct {
 	Server string          `json:"server,omitempty"`
 	Spot   spot            `json:"spot,omitzero"`
 	Last   lastTransaction `json:"last,omitzero"`
+	// Unlogged is nil if the server logs the changes that it replicates, or if that is unknown. It is replaced, never modified.
+	Unlogged *unloggedReplication `json:"unlogged,omitempty"`
 }
 
 // tablePosition is the part of a position that belongs to one table.

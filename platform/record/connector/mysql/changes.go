@@ -67,6 +67,9 @@ func (l *logReader) eachStreaming(do func(*tableReader) error) error {
 func (l *logReader) connect(ctx context.Context) (err error) {
 	l.current, l.drained, l.programs = transaction{}, false, nil
 	if l.current.made, err = parseGTIDSet(l.at.Made); err == nil {
+		err = l.withConnection(ctx, func(c *conn) error { return l.checkBinlog(ctx, c) })
+	}
+	if err == nil {
 		err = l.checkHistory(ctx)
 	}
 	if err == nil {
@@ -102,6 +105,11 @@ func (l *logReader) follow(ctx context.Context) (drained bool, err error) {
 		c.at = l.stream.at
 		if err := l.take(ctx, e); err != nil {
 			return false, err
+		}
+		if c.txn == "" {
+			if err := l.recheckReplication(ctx); err != nil {
+				return false, err
+			}
 		}
 		idle, caughtUp := !l.stream.waits(), c.txn == "" && !l.stream.behind()
 		switch {

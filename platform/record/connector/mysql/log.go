@@ -35,6 +35,8 @@ type logReader struct {
 	// programs is nil until it is needed, and after any statement that may have changed it.
 	programs storedPrograms
 
+	replicationChecked time.Time
+
 	advanced   spot // the position of the last fetch that requested a checkpoint
 	advancedAt time.Time
 	drained    bool // the last fetch reported it
@@ -214,6 +216,14 @@ func (l *logReader) flush(drained bool) (f connector.LogFetch) {
 
 func (l *logReader) advanceDue() bool {
 	return l.current.at != l.advanced && time.Since(l.advancedAt) >= advanceEvery
+}
+
+// aside returns the connection for queries.
+func (l *logReader) aside(ctx context.Context) (_ *conn, err error) {
+	if l.side == nil {
+		l.side, err = l.server.connect(ctx)
+	}
+	return l.side, err
 }
 
 // Close closes the connections. The reader can continue afterward.

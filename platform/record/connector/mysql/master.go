@@ -76,13 +76,9 @@ func parseGTIDs(text string) (gtids, error) {
 
 // master looks at whether the log says what becomes of rows.
 func (s *Server) master(ctx context.Context, c *conn) (*master, error) {
-	rows, err := c.all(ctx, "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'log_bin', 'binlog_format', 'binlog_row_image', 'server_uuid', 'gtid_mode')")
+	set, err := globalVariables(ctx, c, "version", "log_bin", "binlog_format", "binlog_row_image", "server_uuid", "gtid_mode")
 	if err != nil {
 		return nil, s.explain(err)
-	}
-	set := map[string]string{}
-	for _, r := range rows {
-		set[strings.ToLower(string(r[0]))] = strings.ToUpper(string(r[1]))
 	}
 	m := &master{maria: strings.Contains(set["version"], "MARIADB"), id: strings.ToLower(set["server_uuid"]), gtids: set["gtid_mode"] == "ON", repertoires: map[string]repertoire{}}
 	switch {
@@ -94,7 +90,8 @@ func (s *Server) master(ctx context.Context, c *conn) (*master, error) {
 	case !strings.HasPrefix(set["binlog_row_image"], "FULL") && set["binlog_row_image"] != "":
 		return nil, database.Permanent(nil, "the server at %s has binlog_row_image = %s, but CDC requires FULL; run SET GLOBAL binlog_row_image = 'FULL'", s.Address(), set["binlog_row_image"])
 	}
-	if rows, err = c.all(ctx, "SELECT ID, CHARACTER_SET_NAME FROM information_schema.COLLATIONS WHERE ID IS NOT NULL"); err != nil {
+	rows, err := c.all(ctx, "SELECT ID, CHARACTER_SET_NAME FROM information_schema.COLLATIONS WHERE ID IS NOT NULL")
+	if err != nil {
 		return nil, s.explain(err)
 	}
 	m.charsets = make(map[uint64]string, len(rows))
@@ -105,19 +102,37 @@ func (s *Server) master(ctx context.Context, c *conn) (*master, error) {
 	return m, nil
 }
 
-// checkFilters rejects a table whose database the server excludes from the binlog.
-func (s *Server) checkFilters(ctx context.Context, c *conn, t *table) error {
+// globalVariables returns the uppercase values of those variables that the server has.
+func globalVariables(ctx context.Context, c *conn, names ...string) (map[string]string, error) {
+	rows, err := c.all(ctx, "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('"+strings.Join(names, "', '")+"')")
+	set := make(map[string]string, len(rows))
+	for _, r := range rows {
+		set[strings.ToLower(string(r[0]))] = strings.ToUpper(string(r[1]))
+	}
+	return set, err
+}
+
+// binlogFilters are the server's binlog_do_db and binlog_ignore_db options.
+type binlogFilters struct{ only, ignored string }
+
+func readBinlogFilters(ctx context.Context, c *conn) (binlogFilters, error) {
 	rows, err := binlogStatus(ctx, c)
-	if numberOf(err) == needsPrivilege { // MariaDB can be read without this privilege
-		return nil
+	if numberOf(err) == needsPrivilege { // MariaDB can be read without it, and has these variables since 11.2
+		set, err := globalVariables(ctx, c, "binlog_do_db", "binlog_ignore_db")
+		return binlogFilters{set["binlog_do_db"], set["binlog_ignore_db"]}, err
 	}
 	if err != nil || len(rows) == 0 {
-		return s.explain(err)
+		return binlogFilters{}, err
 	}
-	listed := func(list []byte) bool {
-		return slices.ContainsFunc(strings.Split(string(list), ","), func(name string) bool { return strings.EqualFold(name, t.schema) })
+	return binlogFilters{string(rows[0][2]), string(rows[0][3])}, nil
+}
+
+// checkFilters rejects a table whose database the server excludes from the binlog.
+func (s *Server) checkFilters(f binlogFilters, t *table) error {
+	listed := func(list string) bool {
+		return slices.ContainsFunc(strings.Split(list, ","), func(name string) bool { return strings.EqualFold(name, t.schema) })
 	}
-	if only, ignored := rows[0][2], rows[0][3]; len(only) > 0 && !listed(only) || len(only) == 0 && listed(ignored) {
+	if f.only != "" && !listed(f.only) || f.only == "" && listed(f.ignored) {
 		return database.Permanent(nil, "the server at %s does not write changes in database %s to the binlog; change the server's binlog_do_db and binlog_ignore_db options", s.Address(), t.schema)
 	}
 	return nil

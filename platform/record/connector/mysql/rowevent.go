@@ -125,13 +125,12 @@ func (r *tableReader) keyCondition(index int, value []byte) string {
 }
 
 // firstRow runs a query next to the binlog connection, and returns its first row or nil.
-func (l *logReader) firstRow(ctx context.Context, sql string) (_ [][]byte, err error) {
-	if l.side == nil {
-		if l.side, err = l.server.connect(ctx); err != nil {
-			return nil, err
-		}
+func (l *logReader) firstRow(ctx context.Context, sql string) ([][]byte, error) {
+	c, err := l.aside(ctx)
+	if err != nil {
+		return nil, err
 	}
-	rows, err := l.side.all(ctx, sql)
+	rows, err := c.all(ctx, sql)
 	if err != nil || len(rows) == 0 {
 		return nil, err
 	}

@@ -28,12 +28,11 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 		return err
 	}
 	err = l.each(func(r *tableReader) error {
-		if err := r.describe(ctx, c); err != nil && restored {
+		err := r.describe(ctx, c)
+		if err != nil && restored {
 			return r.withLatestDDL(ctx, err)
-		} else if err != nil {
-			return err
 		}
-		return l.server.checkFilters(ctx, c, r.table)
+		return err
 	})
 	if err != nil {
 		return err
@@ -120,6 +119,7 @@ func (r *tableReader) describe(ctx context.Context, c *conn) error {
 
 // begin finds the first position. It checks that the binlog can be read before it starts a long snapshot.
 func (l *logReader) begin(ctx context.Context, c *conn) error {
+	l.at.Unlogged = nil
 	if err := l.reset(ctx, c); err != nil {
 		return err
 	}
@@ -145,20 +145,26 @@ func (l *logReader) begin(ctx context.Context, c *conn) error {
 // reset moves the position to the end of the binlog, or in MariaDB to the connection's snapshot, and schedules the
 // initial snapshots.
 func (l *logReader) reset(ctx context.Context, c *conn) error {
+	unlogged := l.at.Unlogged // from before the snapshot
 	end, err := l.server.standing(ctx, c, l.master)
 	if err == nil {
 		l.at, err = l.server.position(ctx, c, l.master, end)
 	}
+	l.at.Unlogged = unlogged
 	if err != nil {
 		return err
 	}
-	return l.each(func(r *tableReader) error { // afterward, so that the binlog has any later DDL
+	err = l.each(func(r *tableReader) error { // afterward, so that the binlog has any later DDL
 		err := r.describe(ctx, c)
 		if r.at = (tablePosition{Table: r.table.name, Columns: r.table.definitions()}); r.cfg.Start == Initial {
 			r.at.Copying = scanStart
 		}
 		return err
 	})
+	if err != nil {
+		return err
+	}
+	return l.checkBinlog(ctx, c)
 }
 
 // skipsLoss reports whether the options of all tables allow new snapshots in place of lost changes.

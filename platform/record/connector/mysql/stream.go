@@ -25,8 +25,8 @@ const (
 	maxPacket    = 1<<24 - 1
 	// beatEvery is how often the server says that nothing has happened. One that says nothing for
 	// much longer is away.
-	beatEvery  = 10 * time.Second
-	silentFor  = 4 * beatEvery
+	beatEvery  = 2 * time.Second
+	silentFor  = 40 * time.Second
 	longestLog = 1 << 30 // of an event, which is the server's own limit of a packet
 )
 

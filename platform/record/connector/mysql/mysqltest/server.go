@@ -27,13 +27,25 @@ const (
 // Server is a running MySQL or MariaDB server.
 type Server struct {
 	*connectortest.Process
-	db *sql.DB
+	// Flags override the default flags at the next start.
+	Flags []string
+	db    *sql.DB
 }
 
-var shared = connectortest.Real[*Server]{Create: create, End: func(s *Server) {
+var shared = connectortest.Real[*Server]{Create: func() (*Server, string) { return create() }, End: (*Server).end}
+
+func (s *Server) end() {
 	_ = s.db.Close()
 	s.End()
-}}
+}
+
+// New starts another server with additional flags, which stops when the test ends.
+func New(t testing.TB, flags ...string) *Server {
+	t.Helper()
+	own := connectortest.Real[*Server]{Create: func() (*Server, string) { return create(flags...) }, End: (*Server).end}
+	t.Cleanup(own.Stop)
+	return own.Shared(t)
+}
 
 // Shared returns the server of the test process. Without MariaDB, the test is skipped, or fails if CI is set.
 func Shared(t testing.TB) *Server {
@@ -68,14 +80,14 @@ func Installed(t testing.TB) string {
 // Maria reports whether the server is MariaDB rather than MySQL.
 func (s *Server) Maria() bool { return mysqld == "" }
 
-func create() (*Server, string) {
-	s := new(Server)
+func create(flags ...string) (*Server, string) {
+	s := &Server{Flags: flags}
 	var why string
 	programs := []string{"mariadbd", "mariadb-install-db"}
 	if mysqld != "" {
 		programs = []string{mysqld}
 	}
-	s.Process, why = connectortest.Begin(programs, initialize, command, func(p *connectortest.Process) error {
+	s.Process, why = connectortest.Begin(programs, initialize, s.command, func(p *connectortest.Process) error {
 		if s.db == nil {
 			cfg := mysql.NewConfig()
 			cfg.User, cfg.Passwd, cfg.Net, cfg.Addr, cfg.DBName = Admin, Password, "tcp", p.Address(), Database
@@ -121,7 +133,7 @@ func initialize(p *connectortest.Process) error {
 	return nil
 }
 
-func command(p *connectortest.Process) *exec.Cmd {
+func (s *Server) command(p *connectortest.Process) *exec.Cmd {
 	program := "mariadbd"
 	if mysqld != "" {
 		program = mysqld
@@ -131,6 +143,7 @@ func command(p *connectortest.Process) *exec.Cmd {
 		"--log-bin=log", "--binlog-format=ROW", "--server-id=1", "--innodb-flush-log-at-trx-commit=2", "--sync-binlog=0", "--innodb-buffer-pool-size=64M", "--loose-innodb-log-file-size=64M", "--loose-mysqlx=OFF",
 		"--max-connections=100", "--performance-schema=OFF", "--character-set-server=utf8mb4")
 	c.Args = append(c.Args, strings.Fields(os.Getenv("WEIR_MYSQLD_FLAGS"))...)
+	c.Args = append(c.Args, s.Flags...)
 	return c
 }
 
