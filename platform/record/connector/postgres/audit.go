@@ -61,7 +61,7 @@ func (r *tableReader) inspect(ctx context.Context, wait bool) (now *catalogState
 	if err != nil {
 		return nil, f, err
 	}
-	begin := "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"
+	begin := beginRead("")
 	if !wait {
 		begin += "; SET LOCAL lock_timeout = '100ms'"
 	}

@@ -46,6 +46,7 @@ type CaptureConfig struct {
 // one split, because the WAL is totally ordered.
 type Capture struct {
 	cfg    CaptureConfig
+	owner  string        // see connector.Owner
 	own    string        // the name of what is made for the source alone
 	kept   atomic.Uint64 // lsn up to which all is in a checkpoint
 	report chan struct{} // kept has moved
@@ -64,7 +65,7 @@ const changesSplit = "changes"
 // Own derives the slot name from the owner, unless the options specify one. A preview does not use a pipeline's named
 // slot, except with start = slot.
 func (s *Capture) Own(owner string) {
-	s.own = slotOf(owner)
+	s.owner, s.own = owner, slotOf(owner)
 	if s.cfg.Slot == "" || s.cfg.Passing && s.cfg.Start != AtSlot {
 		s.cfg.Slot = s.own
 	}

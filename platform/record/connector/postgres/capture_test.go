@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -127,14 +128,9 @@ func TestAPositionWhoseLogIsGoneIsDataLost(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for begun := time.Now(); s.Rows(t, "SELECT confirmed_flush_lsn FROM pg_replication_slots WHERE slot_name = 'forgetful'")[0] != at.LSN; {
-		if time.Since(begun) > databasetest.Deadline {
-			t.Fatal("the server is not told what it may forget")
-		}
-	}
-	if err := f.Close(); err != nil {
-		t.Fatal(err)
-	}
+	readUntil(t, f, func() bool {
+		return s.Rows(t, "SELECT confirmed_flush_lsn FROM pg_replication_slots WHERE slot_name = 'forgetful'")[0] == at.LSN
+	})
 	refuses := func(want string) {
 		t.Helper()
 		var lost *connector.DataLost
@@ -373,4 +369,32 @@ func TestATableOfPartitionsIsFollowedAsOne(t *testing.T) {
 	f := databasetest.Follow(t, captureOf(t, CaptureConfig{Table: "parts"}), nil)
 	s.Exec(t, "UPDATE parts SET s = 'c' WHERE n = 11; INSERT INTO low VALUES (2, 'd')")
 	databasetest.Same(t, f.Take(4), []string{`+{"n":1,"s":"a"}`, `+{"n":11,"s":"b"}`, `~{"n":11,"s":"c"}`, `+{"n":2,"s":"d"}`})
+}
+
+// readUntil reads a source until a condition holds, and closes it.
+func readUntil(t *testing.T, f *databasetest.Follower, done func() bool) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(f.Ctx)
+	ended := make(chan struct{})
+	var err error
+	go func() {
+		defer close(ended)
+		for err == nil {
+			var fetch connector.Fetch
+			fetch, err = f.Next(ctx)
+			databasetest.Lines(fetch.Batch)
+		}
+	}()
+	defer func() {
+		cancel()
+		<-ended
+		_ = f.Close()
+	}()
+	for !done() {
+		select {
+		case <-ended:
+			t.Fatal(err)
+		case <-time.After(10 * time.Millisecond):
+		}
+	}
 }

@@ -296,7 +296,7 @@ func (r *tableReader) ask(ctx context.Context) error {
 		columns = append(columns, "t."+quote(name))
 	}
 	sql := fmt.Sprintf("SELECT r.n, %s FROM unnest(%s) WITH ORDINALITY AS r(%s, n) JOIN %s AS t ON %s", strings.Join(columns, ", "), strings.Join(arrays, ", "), numbered(len(arrays)), r.table.name, strings.Join(same, " AND "))
-	found := side.ExecParams(ctx, sql, values, nil, nil, nil).Read()
+	found := execute(ctx, side, sql, values, nil, nil)
 	if found.Err != nil {
 		return found.Err
 	}

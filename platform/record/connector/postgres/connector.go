@@ -145,7 +145,7 @@ var captureSpec = connector.Spec{
 		tableField,
 		{Name: "schema_name", Also: []string{"schema-name"}, Type: connector.Text, Public: true, Doc: "The table's schema, if the table option does not include it."},
 		{Name: "key", Type: connector.Text, Public: true, Doc: "The table's primary key columns, separated by semicolons. In SQL, declare a PRIMARY KEY instead."},
-		{Name: "slot", Also: []string{"slot.name"}, Type: connector.Text, Public: true, Doc: "The name of the replication slot. By default, a name is generated. If you set this option, the slot is not shared with other tables or pipelines."},
+		{Name: "slot", Also: []string{"slot.name"}, Type: connector.Text, Public: true, Doc: "The name of the replication slot. By default, a name is generated. If you set this option, the slot is not shared with other tables or pipelines, and it must not exist yet unless start is slot."},
 		{Name: "publication", Also: []string{"debezium.publication.name"}, Type: connector.Text, Public: true, Doc: "The publication that contains the " +
 			"table. It is created if it does not exist. By default, the publication is named after the shared slot. If the slot is not shared, the " +
 			"default name is weir_ followed by the table name."},
@@ -229,9 +229,19 @@ func forgetCapture(ctx context.Context, env connector.Env, v connector.Values, o
 		server.Log.Warn("the source was removed, but its explicitly named replication slot was not dropped; drop the slot if no other source uses it", "slot", v.Text("slot"))
 		return nil
 	}
-	slot := cmp.Or(v.Text("slot"), slotOf(owner))
-	if err := server.dropSlot(ctx, slot); err != nil {
+	slot, gone := v.Text("slot"), true
+	if slot == "" {
+		slot = slotOf(owner)
+		err = server.dropSlot(ctx, slot)
+	} else {
+		gone, err = server.dropNamedSlot(ctx, claimOf(slot, owner))
+	}
+	if err != nil {
 		return err
+	}
+	if !gone {
+		server.Log.Warn("the replication slot was not dropped, because nothing shows that this pipeline created it; drop the slot if no other client uses it", "slot", slot)
+		return nil
 	}
 	return server.releasePublications(ctx, slot)
 }

@@ -66,7 +66,7 @@ func createIfMissing(ctx context.Context, c *pgconn.PgConn, name, definition str
 	if err != nil || string(rows[0][0]) != "t" {
 		return false, err
 	}
-	err = run(ctx, c, "CREATE TABLE IF NOT EXISTS "+name+" "+definition)
+	_, err = query(ctx, c, "CREATE TABLE IF NOT EXISTS "+name+" "+definition)
 	switch codeOf(err) {
 	case alreadyThere, "23505": // another task was first
 		return false, nil

@@ -38,11 +38,21 @@ func (l *logReader) connect(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	if err := l.enableFailover(ctx, by); err != nil {
+		hangUp(by)
+		return err
+	}
 	if l.stream, err = l.server.follow(ctx, by, l.slot, l.publications(), l.lsn, &l.source.kept, l.source.report); err != nil {
 		return err
 	}
-	if l.stream.system != l.at.System {
-		return database.Unrecoverable(&connector.DataLost{Split: l.slot, From: uint64(l.lsn), Reason: fmt.Sprintf("the WAL position belongs to a different server: the system identifier is %s, expected %s", l.stream.system, l.at.System)})
+	if system := l.stream.system; system != l.at.System {
+		l.closeStream() // without advancing that server's slot
+		return database.Unrecoverable(&connector.DataLost{Split: l.slot, From: uint64(l.lsn), Reason: fmt.Sprintf("the WAL position belongs to a different server: the system identifier is %s, expected %s", system, l.at.System)})
+	}
+	if !l.marked { // the position comes from this slot, and no other client is reading it
+		if err := l.markSlot(ctx); err != nil {
+			return err
+		}
 	}
 	l.current.lsn, l.drained = 0, false
 	for _, r := range l.tables {

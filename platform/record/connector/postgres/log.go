@@ -40,6 +40,10 @@ type logReader struct {
 	stream   *stream
 	current  transaction
 
+	confirmed   lsn       // the position to which this reader has advanced the slot
+	confirmedAt time.Time // of the last attempt
+	marked      bool      // the slot's marker has been checked
+
 	advanced   lsn // the position of the last fetch that requested a checkpoint
 	advancedAt time.Time
 	nextAudit  int  // the table whose catalog entries are checked next
@@ -250,6 +254,7 @@ func (l *logReader) aside(ctx context.Context) (*pgconn.PgConn, error) {
 
 // Close closes the connections. The reader can continue afterward.
 func (l *logReader) Close() error {
+	l.confirmLast()
 	l.closeStream()
 	hangUp(l.side)
 	hangUp(l.keeper)

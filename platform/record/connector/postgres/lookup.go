@@ -82,7 +82,7 @@ func (l *asked) Find(ctx context.Context, keys *batch.Batch, some []int32, give 
 	for i, k := range l.keys {
 		l.values[i] = k.texts(l.values[i][:0], &keys.Columns[i], some)
 	}
-	found := l.conn.ExecParams(ctx, l.sql, l.values, l.types, []int16{1}, nil).Read()
+	found := execute(ctx, l.conn, l.sql, l.values, l.types, []int16{1})
 	if found.Err != nil {
 		return l.cfg.Server.explain(found.Err)
 	}

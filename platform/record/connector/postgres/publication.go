@@ -139,7 +139,7 @@ func (l *logReader) publications() string {
 // A preview creates a private publication instead.
 func (r *tableReader) publishIn(ctx context.Context, name string) error {
 	c, t := r.log.side, r.table
-	return inTransaction(ctx, c, "BEGIN; "+lockPublications, func() error {
+	return inTransaction(ctx, c, beginWrite+"; "+lockPublications, func() error {
 		r.publication = name
 		p, found, err := findPublication(ctx, c, r.publication, t)
 		if err != nil {
@@ -183,19 +183,6 @@ func (r *tableReader) publishIn(ctx context.Context, name string) error {
 	})
 }
 
-// inTransaction runs do in a transaction that begin opens, and commits it if do succeeds.
-func inTransaction(ctx context.Context, c *pgconn.PgConn, begin string, do func() error) error {
-	err := run(ctx, c, begin)
-	if err == nil {
-		err = do()
-	}
-	if err != nil {
-		_ = run(ctx, c, "ROLLBACK") // fails only if the connection is lost
-		return err
-	}
-	return run(ctx, c, "COMMIT")
-}
-
 func setUsers(ctx context.Context, c *pgconn.PgConn, publication string, slots []string) error {
 	comment := usersPrefix + " " + strings.Join(slots, " ")
 	return run(ctx, c, "COMMENT ON PUBLICATION "+quote(publication)+" IS '"+strings.ReplaceAll(comment, "'", "''")+"'")
@@ -227,7 +214,8 @@ func (s *Server) dropPublication(ctx context.Context, publication string) error 
 		return err
 	}
 	defer hangUp(c)
-	return s.explain(run(ctx, c, "DROP PUBLICATION IF EXISTS "+quote(publication)))
+	_, err = query(ctx, c, "DROP PUBLICATION IF EXISTS "+quote(publication))
+	return s.explain(err)
 }
 
 // releasePublications removes a dropped slot from the publications that list it, and drops those without users.
@@ -238,7 +226,7 @@ func (s *Server) releasePublications(ctx context.Context, slot string) error {
 		return err
 	}
 	defer hangUp(c)
-	return s.explain(inTransaction(ctx, c, "BEGIN; "+lockPublications, func() error {
+	return s.explain(inTransaction(ctx, c, beginWrite+"; "+lockPublications, func() error {
 		unlisted, err := query(ctx, c, "SELECT slot_name FROM pg_replication_slots WHERE database = current_database() AND starts_with(slot_name, 'weir_') AND NOT temporary AND NOT EXISTS "+
 			"(SELECT FROM pg_publication AS p WHERE slot_name::text = ANY (string_to_array(obj_description(p.oid, 'pg_publication'), ' ')))")
 		if err != nil {

@@ -101,7 +101,7 @@ func (r *scanReader) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err = run(ctx, c, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"); err == nil {
+	if err = run(ctx, c, beginRead("")); err == nil {
 		r.table, err = server.describe(ctx, c, r.cfg.Table)
 	}
 	if err == nil {

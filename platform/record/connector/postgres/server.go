@@ -51,7 +51,7 @@ func (s *Server) connect(ctx context.Context, more map[string]string) (*pgconn.P
 	}
 	c, err := pgconn.ConnectConfig(ctx, cfg)
 	if err == nil {
-		if err = run(ctx, c, sessionSettings); err != nil {
+		if err = configure(ctx, c, more["replication"] != ""); err != nil {
 			hangUp(c)
 		}
 	}
@@ -71,34 +71,21 @@ func hangUp(c *pgconn.PgConn) {
 	_ = c.Close(ctx)
 }
 
-// run runs commands that give no rows.
-func run(ctx context.Context, c *pgconn.PgConn, commands string) error {
-	return c.Exec(ctx, commands).Close()
-}
-
-// query runs one with parameters that are texts, and gives the rows as texts; nil is NULL.
-func query(ctx context.Context, c *pgconn.PgConn, sql string, parameters ...string) ([][][]byte, error) {
-	values := make([][]byte, len(parameters))
-	for i, p := range parameters {
-		values[i] = []byte(p)
-	}
-	r := c.ExecParams(ctx, sql, values, nil, nil, nil).Read()
-	return r.Rows, r.Err
-}
-
 // PostgreSQL's SQLSTATE error codes.
 const (
-	wrongPassword    = "28P01"
-	notLetIn         = "28000"
-	undefinedObject  = "42704"
-	noDatabase       = "3D000"
-	noRight          = "42501"
-	alreadyThere     = "42P07"
-	alreadyAnObject  = "42710"
-	inUse            = "55006"
-	wrongState       = "55000"
-	tooFewSlots      = "53400"
-	lockNotAvailable = "55P03"
+	wrongPassword       = "28P01"
+	notLetIn            = "28000"
+	undefinedObject     = "42704"
+	noDatabase          = "3D000"
+	noRight             = "42501"
+	alreadyThere        = "42P07"
+	alreadyAnObject     = "42710"
+	inUse               = "55006"
+	wrongState          = "55000"
+	tooFewSlots         = "53400"
+	lockNotAvailable    = "55P03"
+	undefinedTable      = "42P01"
+	readOnlyTransaction = "25006"
 )
 
 func codeOf(err error) string {

@@ -114,13 +114,19 @@ func (l *link) Plan(ctx context.Context, rows *schema.Schema) (database.Statemen
 	if err != nil {
 		return nil, err
 	}
-	for _, sql := range []string{s.insert, s.remove} {
-		if sql == "" {
-			continue
+	validate := func() (err error) {
+		if _, err = l.conn.Prepare(ctx, "", s.insert, nil); err == nil && s.remove != "" {
+			_, err = l.conn.Prepare(ctx, "", s.remove, nil)
 		}
-		if _, err := l.conn.Prepare(ctx, "", sql, nil); err != nil {
-			return nil, l.cfg.Server.explain(err)
-		}
+		return err
+	}
+	if l.conn.TxStatus() == noTransaction {
+		err = inTransaction(ctx, l.conn, beginWrite, validate)
+	} else {
+		err = validate()
+	}
+	if err != nil {
+		return nil, l.cfg.Server.explain(err)
 	}
 	return s, nil
 }
@@ -147,7 +153,7 @@ func (l *link) Mark(ctx context.Context, writer string, checkpoint uint64) (newe
 
 // Begin opens a transaction.
 func (l *link) Begin(ctx context.Context) error {
-	return l.Run(ctx, "BEGIN ISOLATION LEVEL READ COMMITTED; SET CONSTRAINTS ALL IMMEDIATE")
+	return l.Run(ctx, beginWrite+"; SET CONSTRAINTS ALL IMMEDIATE")
 }
 
 // Run executes a statement that returns no rows.

@@ -75,15 +75,20 @@ const slotWithin = 10 * time.Second
 // export there is a snapshot of just that moment, as long as the connection does nothing else.
 // PostgreSQL drops a passing one by itself when the connection ends, whatever ends it.
 func (s *Server) createSlot(ctx context.Context, replica, c *pgconn.PgConn, slot string, export, passing bool) (from lsn, snapshot string, err error) {
-	if _, err := query(ctx, c, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1", slot); err != nil {
+	if _, err := query(ctx, c, dropSlotSQL, slot); err != nil {
 		return 0, "", s.slotFault(slot, err)
 	}
 	kind, how := "LOGICAL", "NOEXPORT_SNAPSHOT"
 	if export {
 		how = "EXPORT_SNAPSHOT"
 	}
-	if passing {
+	switch {
+	case passing:
 		kind = "TEMPORARY LOGICAL"
+	case supportsFailover(replica) && export:
+		how = "(SNAPSHOT 'export', FAILOVER true)"
+	case supportsFailover(replica):
+		how = "(SNAPSHOT 'nothing', FAILOVER true)"
 	}
 	defer time.AfterFunc(slotWithin, func() {
 		s.Log.Warn("waiting for running transactions to finish before the replication slot can be created; see pg_stat_activity", "slot", slot)
@@ -100,15 +105,23 @@ func (s *Server) createSlot(ctx context.Context, replica, c *pgconn.PgConn, slot
 	return from, string(row[2]), err
 }
 
-// dropSlot drops a slot. The server may not have noticed yet that nobody reads it any more.
+const dropSlotSQL = "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1"
+
+// dropSlot drops a slot if it exists.
 func (s *Server) dropSlot(ctx context.Context, slot string) error {
 	c, err := s.connect(ctx, nil)
 	if err != nil {
 		return err
 	}
 	defer hangUp(c)
-	for retry := (backoff.Policy{Initial: database.FirstRetry, Max: database.LongestWait}).Start(); ; {
-		_, err := query(ctx, c, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1", slot)
+	return s.whenInactive(ctx, c, slot, dropSlotSQL)
+}
+
+// whenInactive runs a statement that requires an inactive slot, whose name is its first parameter. It retries, because the server
+// may not have noticed yet that the slot's reader has disconnected.
+func (s *Server) whenInactive(ctx context.Context, c *pgconn.PgConn, slot, sql string, more ...string) error {
+	for retry := (backoff.Policy{Initial: 5 * time.Millisecond, Max: database.LongestWait, Timeout: database.Patience}).Start(); ; {
+		_, err := query(ctx, c, sql, append([]string{slot}, more...)...)
 		if codeOf(err) != inUse || !retry.Wait(ctx) {
 			return s.slotFault(slot, err)
 		}

@@ -33,11 +33,7 @@ func (l *logReader) openSnapshot(ctx context.Context, exported string) error {
 	if err != nil {
 		return err
 	}
-	sql := "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"
-	if exported != "" {
-		sql += "; SET TRANSACTION SNAPSHOT '" + exported + "'"
-	}
-	if err := run(ctx, c, sql); err != nil {
+	if err := run(ctx, c, beginRead(exported)); err != nil {
 		return l.server.explain(err)
 	}
 	l.snapshot = &snapshot{begun: time.Now().UnixMicro(), exported: exported != ""}

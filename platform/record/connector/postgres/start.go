@@ -21,6 +21,11 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 	if err != nil {
 		return err
 	}
+	if !restored || l.at.Slot != l.slot { // before a publication lists the slot
+		if err := l.checkOwner(ctx, false); err != nil {
+			return err
+		}
+	}
 	err = l.each(func(r *tableReader) error {
 		t, err := l.server.describe(ctx, side, r.cfg.Table)
 		if err == nil {
@@ -97,10 +102,15 @@ func (l *logReader) begin(ctx context.Context) error {
 	}
 	copies := l.find((*tableReader).copying) != nil
 	var exported string
-	if l.lsn, exported, err = l.server.createSlot(ctx, replica, l.side, l.slot, copies, cfg.Passing); err != nil {
+	err = l.createMarked(ctx, func() (err error) {
+		l.lsn, exported, err = l.server.createSlot(ctx, replica, l.side, l.slot, copies, cfg.Passing)
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	l.source.kept.Store(uint64(l.lsn))
+	l.confirmed = l.lsn
 	l.at.LastCommit = lastCommit{End: uint64(l.lsn)}
 	if cfg.Passing {
 		l.keeper, replica = replica, nil
@@ -131,7 +141,7 @@ func (r *tableReader) reset(ctx context.Context) error {
 // verify checks that the slot still has the WAL that follows the position, and that no table has changed unnoticed.
 func (l *logReader) verify(ctx context.Context) error {
 	if l.at.Slot != l.slot {
-		if err := l.server.copySlot(ctx, l.side, l.at.Slot, l.slot); err != nil {
+		if err := l.createMarked(ctx, func() error { return l.server.copySlot(ctx, l.side, l.at.Slot, l.slot) }); err != nil {
 			return err
 		}
 		l.at.Slot = l.slot
@@ -165,6 +175,9 @@ func (l *logReader) restart(ctx context.Context, lost *connector.DataLost) error
 		if err := r.acceptLoss(lost); err != nil {
 			return err
 		}
+	}
+	if err := l.checkOwner(ctx, true); err != nil {
+		return err
 	}
 	if err := l.each(func(r *tableReader) error { return r.publish(ctx) }); err != nil {
 		return err

@@ -177,8 +177,8 @@ func (s *statements) count(ctx context.Context, sql string, b *batch.Batch, colu
 			s.values[i] = s.columns[at].texts(s.values[i][:0], &b.Columns[at], rows)
 		}
 	}
-	tag, err := s.link.conn.ExecParams(ctx, sql, s.values[:n], s.types[:n], []int16{1}, nil).Close()
-	return tag.RowsAffected(), s.link.cfg.Server.explain(s.checkRedefinition(err))
+	r := execute(ctx, s.link.conn, sql, s.values[:n], s.types[:n], []int16{1})
+	return r.CommandTag.RowsAffected(), s.link.cfg.Server.explain(s.checkRedefinition(r.Err))
 }
 
 // refusal says why the database refuses a row; nil: the error is of something else.

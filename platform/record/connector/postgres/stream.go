@@ -22,7 +22,7 @@ import (
 const (
 	streamBuffer = 256 << 10
 	maxMessage   = 1 << 30 // PostgreSQL's own for a value
-	// reportEvery is how often the server hears that we live, and how far it may forget its log.
+	// reportEvery is how often the server receives a status update.
 	// It hangs up after a minute without, unless somebody has said otherwise.
 	// Each report is answered, which lets an idle reader check the catalog.
 	reportEvery = time.Second
@@ -44,6 +44,9 @@ type stream struct {
 
 	system string // the server's identifier
 	end    lsn    // of the log when the stream began
+
+	opened     time.Time
+	caughtUpIn time.Duration // how long it took to reach end
 
 	kept    *atomic.Uint64 // lsn up to which the server may forget its log
 	asked   time.Time      // when the server last wanted an answer
@@ -73,7 +76,7 @@ var replication = map[string]string{"replication": "database"}
 // It takes over the connection.
 func (s *Server) follow(ctx context.Context, c *pgconn.PgConn, slot, publications string, from lsn, kept *atomic.Uint64, report chan struct{}) (*stream, error) {
 	var err error
-	f := &stream{kept: kept, report: report, closing: make(chan struct{})}
+	f := &stream{opened: time.Now(), kept: kept, report: report, closing: make(chan struct{})}
 	if f.system, f.end, err = identify(ctx, c); err == nil {
 		err = c.SyncConn(ctx)
 	}
@@ -194,8 +197,8 @@ func (f *stream) next() (message []byte, at lsn, err error) {
 				f.asked = time.Now()
 				f.tell()
 			}
-			if at >= f.end {
-				f.behind.Store(false)
+			if at >= f.end && f.behind.Swap(false) {
+				f.caughtUpIn = time.Since(f.opened)
 			}
 			return nil, at, nil
 		}
@@ -210,7 +213,20 @@ func (f *stream) tell() {
 	}
 }
 
-// reports tells the server how far it may forget its log, and asks it to answer.
+// appendStatus appends a standby status update.
+func appendStatus(dst []byte, applied, flushed lsn, wantsReply bool) []byte {
+	dst = append(dst, 'd', 0, 0, 0, 4+34, 'r')
+	for _, at := range []lsn{applied, flushed, applied} { // written, flushed, applied
+		dst = binary.BigEndian.AppendUint64(dst, uint64(at))
+	}
+	dst = binary.BigEndian.AppendUint64(dst, uint64(time.Now().UnixMicro()-microsTo2000))
+	if wantsReply {
+		return append(dst, 1)
+	}
+	return append(dst, 0)
+}
+
+// reports sends status updates that request a reply. They contain no flush position; see confirm.go.
 func (f *stream) reports() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -221,13 +237,7 @@ func (f *stream) reports() {
 		case <-f.closing:
 			return
 		}
-		kept := f.kept.Load()
-		message := []byte{'d', 0, 0, 0, 4 + 34, 'r'}
-		for range 3 { // written, flushed, applied
-			message = binary.BigEndian.AppendUint64(message, kept)
-		}
-		message = append(binary.BigEndian.AppendUint64(message, uint64(time.Now().UnixMicro()-microsTo2000)), 1)
-		if _, err := f.conn.Write(message); err != nil {
+		if _, err := f.conn.Write(appendStatus(nil, lsn(f.kept.Load()), 0, true)); err != nil {
 			return // who reads hears of it too
 		}
 		every := reportEvery

@@ -42,10 +42,12 @@ type Server struct {
 	ended   chan struct{}
 }
 
-var shared = connectortest.Real[*Server]{Create: create, End: func(s *Server) {
+var shared = connectortest.Real[*Server]{Create: create, End: (*Server).end}
+
+func (s *Server) end() {
 	s.Kill()
 	_ = os.RemoveAll(s.dir)
-}}
+}
 
 // Shared returns the server of the test process. Without PostgreSQL, the test is skipped, or fails if CI is set.
 func Shared(t testing.TB) *Server {
@@ -78,6 +80,10 @@ func create() (s *Server, why string) {
 	if err != nil {
 		return nil, err.Error()
 	}
+	return createWith(bin)
+}
+
+func createWith(bin string) (s *Server, why string) {
 	dir, err := os.MkdirTemp("", "weir-postgres-")
 	if err != nil {
 		return nil, err.Error()
