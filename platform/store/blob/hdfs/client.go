@@ -12,12 +12,12 @@ import (
 	"os"
 	"os/user"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	hadoop "github.com/colinmarc/hdfs/v2"
 
-	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/store/blob"
 )
 
@@ -27,6 +27,8 @@ const (
 	// ioTimeout limits a NameNode request, and one read or write of a file.
 	ioTimeout = time.Minute
 	dirMode   = 0o755
+	// hostnamesVariable corresponds to Hadoop's dfs.client.use.datanode.hostname.
+	hostnamesVariable = "WEIR_HDFS_USE_DATANODE_HOSTNAME"
 )
 
 // Address is a parsed hdfs://[USER@]NAMENODE[:PORT][,NAMENODE...]/PATH.
@@ -73,7 +75,9 @@ type Dialer func(ctx context.Context, network, address string) (net.Conn, error)
 // session could neither be canceled nor serve operations concurrently.
 type cluster struct {
 	Address
-	dial Dialer
+	dial      Dialer
+	hostnames bool // DataNodes are addressed by name
+	nodes     *dataNodes
 }
 
 func newCluster(a Address, dial Dialer) (cluster, error) {
@@ -87,14 +91,20 @@ func newCluster(a Address, dial Dialer) (cluster, error) {
 	if dial == nil {
 		dial = new(net.Dialer).DialContext
 	}
-	return cluster{a, dial}, nil
+	hostnames, err := strconv.ParseBool(cmp.Or(os.Getenv(hostnamesVariable), "false"))
+	if err != nil {
+		return cluster{}, fmt.Errorf("invalid value %q of %s: expected true or false", os.Getenv(hostnamesVariable), hostnamesVariable)
+	}
+	return cluster{a, dial, hostnames, new(dataNodes)}, nil
 }
 
 // session is a client whose connections close with its context.
 type session struct {
 	*hadoop.Client
-	ctx    context.Context
-	cancel context.CancelFunc
+	ctx     context.Context
+	cancel  context.CancelFunc
+	nodes   *dataNodes
+	writing bool
 }
 
 func (c cluster) connect(ctx context.Context) (*session, error) {
@@ -112,8 +122,18 @@ func (c cluster) connect(ctx context.Context) (*session, error) {
 		}
 		return conn, err
 	}
+	s := &session{ctx: ctx, cancel: cancel, nodes: c.nodes}
 	client, err := hadoop.NewClient(hadoop.ClientOptions{
-		Addresses: c.NameNodes, User: c.User, NamenodeReadTimeout: ioTimeout, NamenodeWriteTimeout: ioTimeout, DatanodeDialFunc: dial,
+		Addresses: c.NameNodes, User: c.User, NamenodeReadTimeout: ioTimeout, NamenodeWriteTimeout: ioTimeout, UseDatanodeHostname: c.hostnames,
+		DatanodeDialFunc: func(_ context.Context, network, address string) (net.Conn, error) {
+			if !s.writing || !c.nodes.requireProbes() {
+				return dial(ctx, network, address)
+			}
+			return &pipelineConn{first: address, hostnames: c.hostnames,
+				reachable: func(address string) bool { return c.nodes.probe(ctx, c.dial, address) },
+				connect:   func(address string) (net.Conn, error) { return dial(ctx, network, address) },
+			}, nil
+		},
 		NamenodeDialFunc: func(ctx context.Context, network, address string) (conn net.Conn, err error) {
 			conn, dialErr = dial(ctx, network, address)
 			return conn, dialErr
@@ -123,7 +143,8 @@ func (c cluster) connect(ctx context.Context) (*session, error) {
 		cancel()
 		return nil, fmt.Errorf("cannot connect to %s: %w", c.Root, cmp.Or(dialErr, err))
 	}
-	return &session{client, ctx, cancel}, nil
+	s.Client = client
+	return s, nil
 }
 
 func (s *session) close() {
@@ -164,37 +185,6 @@ func (s *session) translate(err error) error {
 		return fmt.Errorf("%w: %w", fs.ErrPermission, err)
 	}
 	return err
-}
-
-// write creates a file, and waits until the DataNodes have stored it.
-func (s *session) write(path string, content io.Reader) (int64, error) {
-	f, err := s.Create(path)
-	if err != nil {
-		return 0, err
-	}
-	size, err := io.Copy(deadlineWriter{f}, content)
-	if err == nil {
-		err = errors.Join(f.SetDeadline(time.Now().Add(ioTimeout)), f.Hsync())
-	}
-	if err != nil {
-		_ = f.Abandon() // it fails if no block is open
-		return 0, err
-	}
-	retry := backoff.Policy{Initial: 5 * time.Millisecond, Max: time.Second, Timeout: ioTimeout}.Start()
-	for {
-		if err := f.Close(); !errors.Is(err, hadoop.ErrReplicating) || !retry.Wait(s.ctx) {
-			return size, err
-		}
-	}
-}
-
-type deadlineWriter struct{ file *hadoop.FileWriter }
-
-func (w deadlineWriter) Write(p []byte) (int, error) {
-	if err := w.file.SetDeadline(time.Now().Add(ioTimeout)); err != nil {
-		return 0, err
-	}
-	return w.file.Write(p)
 }
 
 // open reads a range of a file; length -1 reads to the end.

@@ -8,7 +8,8 @@ import org.apache.hadoop.yarn.server.MiniYARNCluster;
 
 /**
  * Runs a NameNode and a DataNode. The arguments are a directory, the NameNode's port and, to also run a ResourceManager
- * and a NodeManager, the liveness timeout of application masters in milliseconds.
+ * and a NodeManager, the liveness timeout of application masters in milliseconds. With "degraded" instead, it starts
+ * three DataNodes and stops one.
  */
 public class Main {
   public static void main(String[] args) throws Exception {
@@ -18,11 +19,15 @@ public class Main {
     });
     Configuration conf = new Configuration();
     conf.setLong("dfs.blocksize", 1 << 20);
-    conf.setInt("dfs.replication", 1);
+    boolean degraded = args.length > 2 && args[2].equals("degraded");
+    int dataNodes = degraded ? 3 : 1;
+    conf.setInt("dfs.replication", dataNodes);
     MiniDFSCluster cluster =
-        new MiniDFSCluster.Builder(conf, new File(args[0], "dfs")).nameNodePort(Integer.parseInt(args[1])).build();
+        new MiniDFSCluster.Builder(conf, new File(args[0], "dfs")).nameNodePort(Integer.parseInt(args[1])).numDataNodes(dataNodes).build();
     cluster.waitActive();
-    if (args.length > 2) {
+    if (degraded) {
+      cluster.stopDataNode(0);
+    } else if (args.length > 2) {
       startYarn(new YarnConfiguration(conf), args[0], args[2]);
     }
     new File(args[0], "ready").createNewFile();

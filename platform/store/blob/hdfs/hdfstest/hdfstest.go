@@ -30,10 +30,22 @@ type Cluster struct {
 // Start starts HDFS for one test and returns its URL. It skips the test unless WEIR_TEST_HDFS is set.
 func Start(t *testing.T) string {
 	t.Helper()
+	skipUnlessEnabled(t)
+	return start(t).URL
+}
+
+// StartDegraded is like Start, but one of three DataNodes has stopped, and the NameNode has not noticed.
+func StartDegraded(t *testing.T) string {
+	t.Helper()
+	skipUnlessEnabled(t)
+	return start(t, "degraded").URL
+}
+
+func skipUnlessEnabled(t *testing.T) {
+	t.Helper()
 	if os.Getenv("WEIR_TEST_HDFS") == "" {
 		t.Skip("run go tool task test:hdfs")
 	}
-	return start(t).URL
 }
 
 // StartWithYARN starts HDFS and YARN for one test. An application fails after liveness without a heartbeat.
