@@ -14,11 +14,22 @@ import (
 // azureVersion is that of the interface which is spoken; emulators know it too.
 const azureVersion = "2021-08-06"
 
+// azureDirectory is the resource type of a directory. Only accounts with a hierarchical namespace have directories.
+const azureDirectory = "directory"
+
 // azure speaks the interface of Azure's Blob Storage.
 type azure struct {
 	wire
 	container url.URL // with a SAS token in its query, if there is one
 	identify  func(*http.Request) error
+}
+
+// containerURL returns the URL of a container. A SAS token stays in the query.
+func containerURL(service url.URL, container string) url.URL {
+	if service.Path == "" { // JoinPath would return a relative path, which is not valid in a request
+		service.Path = "/"
+	}
+	return *service.JoinPath(container)
 }
 
 // at is the URL of a key, or of the container itself if that is empty.
@@ -80,6 +91,9 @@ func (a *azure) stat(ctx context.Context, key string) (attributes, error) {
 	if err != nil {
 		return attributes{}, err
 	}
+	if h.Get("X-Ms-Resource-Type") == azureDirectory {
+		return attributes{}, &refusal{status: http.StatusNotFound, message: "the name is that of a directory"}
+	}
 	size, err := strconv.ParseInt(h.Get("Content-Length"), 10, 64)
 	return attributes{key: key, size: size, token: h.Get("X-Ms-Meta-" + writeKey)}, err
 }
@@ -99,7 +113,8 @@ func (a *azure) list(ctx context.Context, prefix, next string) (page []attribute
 				Encoded bool   `xml:"Encoded,attr"`
 				Text    string `xml:",chardata"`
 			}
-			Size int64 `xml:"Properties>Content-Length"`
+			Size int64  `xml:"Properties>Content-Length"`
+			Type string `xml:"Properties>ResourceType"`
 		} `xml:"Blobs>Blob"`
 		NextMarker string
 	}
@@ -107,6 +122,9 @@ func (a *azure) list(ctx context.Context, prefix, next string) (page []attribute
 		return nil, "", err
 	}
 	for _, o := range told.Blobs {
+		if o.Type == azureDirectory {
+			continue
+		}
 		name := o.Name.Text
 		if o.Name.Encoded {
 			if name, err = url.PathUnescape(name); err != nil {
@@ -120,6 +138,9 @@ func (a *azure) list(ctx context.Context, prefix, next string) (page []attribute
 
 func (a *azure) remove(ctx context.Context, key string) error {
 	_, _, err := a.do(ctx, request{method: http.MethodDelete, url: a.at(key, nil)})
+	if code(err) == "DirectoryIsNotEmpty" { // so no object has this name
+		return nil
+	}
 	return err
 }
 

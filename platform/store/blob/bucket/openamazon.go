@@ -13,7 +13,7 @@ import (
 )
 
 // amazonOptions are the parameters of s3:// URLs.
-const amazonOptions = "region, endpoint, s3ForcePathStyle, profile, role, anonymous, dualstack, fips"
+const amazonOptions = "region, endpoint, s3ForcePathStyle, profile, role, anonymous, dualstack, fips, ssetype, kmskeyid, requesterpays"
 
 // OpenS3 opens s3://BUCKET/PREFIX with the query parameters in amazonOptions. Credentials come from
 // the environment.
@@ -42,6 +42,7 @@ var errNoRegion = errors.New("no region is configured: add ?region=NAME, or set 
 type amazonSettings struct {
 	region, endpoint, role, profile       string
 	anonymous, pathStyle, dualStack, fips bool
+	policy                                amazonPolicy
 }
 
 // amazonKeys are the credentials that sign a request. Without an ID the request is anonymous.
@@ -54,7 +55,7 @@ type amazonDefaults struct {
 }
 
 func amazonSettingsOf(q url.Values) (s amazonSettings, err error) {
-	for name, to := range map[string]*bool{"anonymous": &s.anonymous, "s3ForcePathStyle": &s.pathStyle, "dualstack": &s.dualStack, "fips": &s.fips} {
+	for name, to := range map[string]*bool{"anonymous": &s.anonymous, "s3ForcePathStyle": &s.pathStyle, "dualstack": &s.dualStack, "fips": &s.fips, "requesterpays": &s.policy.requesterPays} {
 		if *to, err = flag(q, name); err != nil {
 			return s, err
 		}
@@ -66,6 +67,13 @@ func amazonSettingsOf(q url.Values) (s amazonSettings, err error) {
 	s.region, s.endpoint, s.profile = take("region"), take("endpoint"), take("profile")
 	if s.role = take("role"); s.role != "" && !strings.HasPrefix(s.role, "arn:") {
 		return s, fmt.Errorf("role=%s: expected a full ARN with the prefix \"arn:\"", s.role)
+	}
+	s.policy.encryption, s.policy.kmsKey = take("ssetype"), take("kmskeyid")
+	switch usesKMS := s.policy.encryption == "aws:kms" || s.policy.encryption == "aws:kms:dsse"; {
+	case !usesKMS && s.policy.encryption != "" && s.policy.encryption != "AES256":
+		return s, fmt.Errorf("ssetype=%s: expected AES256, aws:kms or aws:kms:dsse", s.policy.encryption)
+	case !usesKMS && s.policy.kmsKey != "":
+		return s, errors.New("kmskeyid requires ssetype=aws:kms or ssetype=aws:kms:dsse")
 	}
 	// These were about another client's ways, and change nothing here.
 	for _, old := range []string{"hostname_immutable", "rate_limiter_capacity", "request_checksum_calculation", "response_checksum_validation", "awssdk"} {
@@ -94,7 +102,7 @@ func (s *amazonSettings) connect(ctx context.Context, access Access, limits Limi
 	if s.region == "" {
 		return nil, errNoRegion
 	}
-	a := &amazon{wire: wire{client: limits.client(), limits: limits}, region: s.region, keys: defaults.keys}
+	a := &amazon{wire: wire{client: limits.client(), limits: limits}, region: s.region, keys: defaults.keys, policy: s.policy}
 	if access.Anonymous && access.KeyID == "" {
 		a.keys = func(context.Context) (amazonKeys, error) { return amazonKeys{}, nil }
 	}

@@ -37,7 +37,7 @@ func OpenAzure(_ context.Context, u *url.URL, limits Limits) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", where(u), err)
 	}
-	a.container = *service.JoinPath(u.Host) // a SAS token stays in the query
+	a.container = containerURL(*service, u.Host)
 	switch {
 	case account.key != "":
 		key, err := newAzureKey(account.name, account.key)

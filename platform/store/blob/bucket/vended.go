@@ -30,7 +30,7 @@ func OpenAzureFiles(container, endpoint, sas string, limits Limits) (*Files, err
 	if err != nil {
 		return nil, fmt.Errorf("cannot open container %s: %w", container, err)
 	}
-	a := &azure{wire: wire{client: limits.client(), limits: limits}, container: *service.JoinPath("/", container), identify: func(*http.Request) error { return nil }}
+	a := &azure{wire: wire{client: limits.client(), limits: limits}, container: containerURL(*service, container), identify: func(*http.Request) error { return nil }}
 	a.container.RawQuery = strings.TrimPrefix(sas, "?")
 	a.sign, a.judge = a.show, a.refusal
 	return vended(a, "abfss://"+container+"@"+service.Host, limits), nil

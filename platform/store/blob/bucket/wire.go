@@ -152,7 +152,7 @@ func passes(err error, again []string) bool {
 	case http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusInternalServerError, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		return true
 	}
-	return slices.Contains(again, no.code)
+	return no.code == "RequestTimeout" || slices.Contains(again, no.code) // S3 reports a stalled upload with status 400
 }
 
 // retry starts the backoff for one request.
