@@ -123,7 +123,7 @@ func (tx *txn) commit(at int64, c *Commit) error {
 	}
 	done.Last = &Checkpoint{ID: c.ID, Attempt: c.Attempt, Manifest: c.Manifest, Revision: job.Revision, Time: at, NextTimer: c.NextTimer, Logged: c.Logged}
 	next.retain(tx, job.Last)
-	done.Newest, done.Base = c.ID, nil
+	done.Newest, done.Base, done.LossAccepted = c.ID, nil, false
 	if c.Revision != 0 {
 		done.Revision = c.Revision
 	}
@@ -201,6 +201,7 @@ func (p *Pipeline) startFrom(tx *txn, what string, from StartFrom) error {
 	if job.Last != nil && p.Current.Delivery == ExactlyOnce && !from.AllowDuplicates {
 		return refuse(ErrConflict, "%s from a point before checkpoint %d: the pipeline's exactly-once sinks would write duplicates; use --allow-duplicates to proceed anyway", what, job.Last.ID)
 	}
+	job.LossAccepted = false
 	at := slices.IndexFunc(job.Retained, func(c Checkpoint) bool { return c.ID == from.Checkpoint })
 	switch {
 	case from.Checkpoint != 0 && at < 0:
@@ -243,5 +244,15 @@ func (p *Pipeline) decide(what string, d Doubt, from StartFrom) error {
 		return refuse(ErrConflict, "%s: there is no in-doubt output to resolve", what)
 	}
 	job.Doubt = d
+	return nil
+}
+
+// acceptLoss lets the next start continue although destinations lack output that was published to them.
+func (p *Pipeline) acceptLoss(what string) error {
+	job := &p.Job
+	if job.State.Active() || job.Last == nil {
+		return refuse(ErrConflict, "%s: lost output can be accepted only for a job that has a checkpoint and is not running", what)
+	}
+	job.LossAccepted = true
 	return nil
 }

@@ -78,6 +78,7 @@ const (
 // class, and uses a stored class only to choose a hint.
 const (
 	ErrorDataLost      ErrorClass = "data_lost" // a source's records were deleted before they were read
+	ErrorOutputLost    ErrorClass = "rollback"  // a sink's destination has lost published output
 	ErrorInDoubt       ErrorClass = "in_doubt"  // it is unknown whether committed output was published
 	ErrorUnpublishable ErrorClass = "rejected"  // committed output can never be published
 	ErrorLimit         ErrorClass = "limit"     // a limit of the namespace is too low
@@ -89,7 +90,7 @@ const ErrorNoFinalCheckpoint ErrorClass = "no_final"
 // Base returns ErrorUser for its subclasses, and any other class unchanged.
 func (c ErrorClass) Base() ErrorClass {
 	switch c {
-	case ErrorDataLost, ErrorInDoubt, ErrorUnpublishable, ErrorLimit:
+	case ErrorDataLost, ErrorOutputLost, ErrorInDoubt, ErrorUnpublishable, ErrorLimit:
 		return ErrorUser
 	}
 	return c
@@ -137,6 +138,8 @@ type Job struct {
 	Retained []Checkpoint `json:"retained,omitempty"`  // older ones that can be chosen, newest first
 	Base     *Base        `json:"base,omitempty"`      // what it starts from while Last is nil
 	Doubt    Doubt        `json:"doubt,omitempty"`     // decided about Last's output while it is not published
+	// LossAccepted makes sinks ignore the marks in Last, until the next checkpoint is committed.
+	LossAccepted bool `json:"lost,omitempty" level:"34"`
 }
 
 // Doubt is what a user has decided about the last checkpoint's output where

@@ -78,6 +78,8 @@ const (
 	LevelBucketCopies
 	// LevelStoreOwnership is for claims on the object store, and for the record of deleted pipelines.
 	LevelStoreOwnership
+	// LevelAcceptedLoss is for jobs that continue although a destination has lost published output.
+	LevelAcceptedLoss
 
 	afterHighest
 )
@@ -127,6 +129,7 @@ var brings = [afterHighest]string{
 	LevelBucketCopies:  "recovery of idle and stopped pipelines without the checkpoint log",
 
 	LevelStoreOwnership: "claims on the object store",
+	LevelAcceptedLoss:   "resuming pipelines with --accept-data-loss",
 }
 
 // LevelFeatures describes the features that a level enables.

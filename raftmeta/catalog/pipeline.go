@@ -313,6 +313,8 @@ type SetDesired struct {
 	From    StartFrom `json:"from"`
 	// Doubt, when set, is decided about the last checkpoint's output where nothing tells whether it is visible.
 	Doubt Doubt `json:"doubt,omitempty"`
+	// AcceptLoss sets Job.LossAccepted.
+	AcceptLoss bool `json:"accept_loss,omitempty" level:"34"`
 }
 
 func (c *SetDesired) apply(tx *txn) error {
@@ -331,8 +333,13 @@ func (c *SetDesired) apply(tx *txn) error {
 	if err := next.decide(what, c.Doubt, c.From); err != nil {
 		return err
 	}
+	if c.AcceptLoss {
+		if err := next.acceptLoss(what); err != nil {
+			return err
+		}
+	}
 	again := c.Desired == DesiredRunning && next.Job.again(c.At)
-	if p.Desired == c.Desired && c.From == (StartFrom{}) && c.Doubt == "" && !again {
+	if p.Desired == c.Desired && c.From == (StartFrom{}) && c.Doubt == "" && !c.AcceptLoss && !again {
 		return nil
 	}
 	next.Desired = c.Desired

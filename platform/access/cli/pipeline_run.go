@@ -90,9 +90,10 @@ func settled(state string) bool {
 
 func (a *app) pipelineResume() *cobra.Command {
 	var (
-		from  uint64
-		allow bool
-		doubt decision
+		from   uint64
+		allow  bool
+		accept bool
+		doubt  decision
 	)
 	cmd := &cobra.Command{
 		Use: "resume NAME", Short: "Resume a stopped or failed pipeline",
@@ -110,7 +111,11 @@ job fails. Choose how to resolve the in-doubt output:
   --assume-published   skip the output; it is lost if it was never published
   --publish-again      publish the output; it is duplicated if it was published
 
-The choice affects only the in-doubt output of that one checkpoint.`,
+The choice affects only the in-doubt output of that one checkpoint.
+
+If a sink's destination has lost output that was already published, for example in a
+failover, the job fails with data_lost. To continue without that output, use
+--accept-data-loss. It applies to all sinks of the pipeline, but not to later losses.`,
 		Example: `  weir pipeline resume flights
   weir pipeline resume flights --from-checkpoint 41 --allow-duplicates
   weir pipeline resume flights --assume-published`,
@@ -121,7 +126,7 @@ The choice affects only the in-doubt output of that one checkpoint.`,
 				return usageError(errors.New("--from-checkpoint republishes all output produced after that checkpoint"), "add --allow-duplicates if consumers can tolerate duplicates")
 			}
 			r, err := c.pipelines.ResumePipeline(cmd.Context(), connect.NewRequest(&weirv1.ResumePipelineRequest{
-				Namespace: a.namespace, Name: args[0], FromCheckpoint: from, AllowDuplicates: allow, Doubt: doubt.message(),
+				Namespace: a.namespace, Name: args[0], FromCheckpoint: from, AllowDuplicates: allow, Doubt: doubt.message(), AcceptDataLoss: accept,
 			}))
 			if err != nil {
 				return fmt.Errorf("cannot resume pipeline %q: %w", args[0], err)
@@ -148,6 +153,7 @@ The choice affects only the in-doubt output of that one checkpoint.`,
 	cmd.Flags().BoolVar(&allow, "allow-duplicates", false, "allow output published after that checkpoint to be duplicated")
 	cmd.Flags().BoolVar(&doubt.assume, "assume-published", false, "treat in-doubt output as published, at the risk of losing it")
 	cmd.Flags().BoolVar(&doubt.again, "publish-again", false, "republish in-doubt output, at the risk of duplicating it")
+	cmd.Flags().BoolVar(&accept, "accept-data-loss", false, "continue although a sink's destination has lost published output")
 	cmd.MarkFlagsMutuallyExclusive("assume-published", "publish-again", "from-checkpoint")
 	return cmd
 }

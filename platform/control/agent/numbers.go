@@ -41,7 +41,7 @@ func (a *Agent) tellOwing(uid string, j *worker.Job) {
 	handled := j.RestoreReads() // a timeout would restart the restore
 	for _, t := range tasks {
 		for _, m := range t.Meters() {
-			handled += m.RecordsIn.Load() + m.RecordsOut.Load() + m.GuestCalls.Load() + m.CommittedTransactions.Load() + m.StateIO.Load()
+			handled += m.RecordsIn.Load() + m.RecordsOut.Load() + m.GuestCalls.Load() + m.CommittedTransactions.Load() + m.PublishSteps.Load() + m.StateIO.Load()
 		}
 	}
 	for _, t := range tasks[:min(len(tasks), maxOwing)] {

@@ -167,6 +167,8 @@ func classOf(err error) catalog.ErrorClass {
 	switch {
 	case errors.As(err, &lost):
 		return catalog.ErrorDataLost
+	case errors.As(err, new(*connector.OutputLost)):
+		return catalog.ErrorOutputLost
 	case errors.Is(err, connector.ErrInDoubt):
 		return catalog.ErrorInDoubt
 	case errors.Is(err, connector.ErrUnpublishable):
@@ -187,7 +189,7 @@ func owns(err error) bool {
 	var user userFault
 	var lost *connector.DataLost
 	var damage *snapshot.DamageError
-	if errors.As(err, &lost) || errors.As(err, &damage) || errors.Is(err, connector.ErrInDoubt) {
+	if errors.As(err, &lost) || errors.As(err, new(*connector.OutputLost)) || errors.As(err, &damage) || errors.Is(err, connector.ErrInDoubt) {
 		return false
 	}
 	return errors.As(err, &user) && user.UserFault() || errors.Is(err, connector.ErrPermanent)

@@ -81,6 +81,7 @@ func (a *Agent) spec(ctx context.Context, w *wish) (worker.Start, error) {
 	}
 	if last := p.Job.Last; last != nil {
 		s.RestoredFrom, s.Published, s.Doubt = last.ID, !p.Job.Unpublished(), doubtOf(p.Job.Doubt)
+		s.LossAccepted = p.Job.LossAccepted
 		s.Manifest, err = snapshot.ReadManifest(ctx, a.options.Blobs, controller.ManifestName(p.UID, *last), snapshot.Digest(last.Manifest))
 		if err != nil {
 			return s, fmt.Errorf("cannot read checkpoint %d: %w", last.ID, err)

@@ -73,6 +73,7 @@ type Meter struct {
 	BulkLoad                atomic.Bool                 // the last two checkpoints each contained a large database transaction
 	Canary                  atomic.Pointer[CanaryMeter] // nil: there is none
 	CommittedTransactions   atomic.Uint64
+	PublishSteps            atomic.Uint64 // see connector.ReportProgress
 	StateIO                 atomic.Uint64 // see state.IOCounter
 	PendingTransactionBytes atomic.Int64
 	SpilledBytes            atomic.Uint64 // of output that a sink wrote to the object store before its barrier

@@ -309,6 +309,10 @@ func (r *region) items(op *jobgraph.Operator, task, parallelism int) ([]snapshot
 		case snapshot.KindSpill:
 			out = append(out, snapshot.Item{Kind: ref.Kind, Key: ref.Key, Stored: ref.Chunks})
 			continue
+		case snapshot.KindMarks, snapshot.KindPendingMarks:
+			if r.start.LossAccepted {
+				continue
+			}
 		case snapshot.KindTransaction:
 			if r.start.Published {
 				continue
@@ -321,6 +325,9 @@ func (r *region) items(op *jobgraph.Operator, task, parallelism int) ([]snapshot
 		it, err := snapshot.OpenItem(r.ctx, r.job.options.Blobs, ref)
 		if err != nil {
 			return nil, 0, fmt.Errorf("cannot open %s %s: %w", ref.Kind, ref.Key, err)
+		}
+		if it.Kind == snapshot.KindPendingMarks && r.start.Published {
+			it.Kind = snapshot.KindMarks
 		}
 		out = append(out, it)
 	}

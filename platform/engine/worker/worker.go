@@ -143,6 +143,8 @@ type Start struct {
 	Published bool
 	// Doubt is what the user decided about output of that checkpoint that is in doubt.
 	Doubt connector.Doubt
+	// LossAccepted is set if the user has accepted that destinations lack output of that checkpoint or earlier ones.
+	LossAccepted bool
 	// Trial: the revision has shown nothing yet, and one that ran well can take its place.
 	Trial bool
 	// PreviousConfigs contains the operator configurations of that other revision by operator ID.

@@ -36,6 +36,21 @@ func ReportRetry(ctx context.Context, reason string) {
 	}
 }
 
+type progressListenerKey struct{}
+
+// WithProgressListener returns a context that receives the reports of ReportProgress.
+func WithProgressListener(ctx context.Context, listener func()) context.Context {
+	return context.WithValue(ctx, progressListenerKey{}, listener)
+}
+
+// ReportProgress reports that the destination has completed a part of a publication, which keeps the next checkpoint
+// from timing out. It is safe for concurrent use until Publish or PublishGroup returns.
+func ReportProgress(ctx context.Context) {
+	if listener, ok := ctx.Value(progressListenerKey{}).(func()); ok {
+		listener()
+	}
+}
+
 // CallerOf returns the owner of a context, or the zero value.
 func CallerOf(ctx context.Context) Caller {
 	w, _ := ctx.Value(callerKey{}).(Caller)

@@ -218,6 +218,11 @@ type Transaction struct {
 	Spilled ChunkLoader
 	// Doubt is the user's decision for this attempt; it is no part of what is stored.
 	Doubt Doubt
+	// Marks are what the transaction leaves in the destination. The writers of a RollbackDetector set them in Prepare.
+	Marks []Mark
+	// Previous are the writer's marks that the destination must contain already, ordered by part. The caller of Publish
+	// sets them, and they must not be modified.
+	Previous []Mark
 }
 
 // Serial is higher than that of each earlier transaction of the pipeline, and of pipelines that were deleted

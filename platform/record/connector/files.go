@@ -145,7 +145,7 @@ func (f Files) ReadDir(path string) ([]fs.DirEntry, error) {
 	return entries, err
 }
 
-// MkdirAll creates a directory and its missing parents.
+// MkdirAll durably creates a directory and its missing parents.
 func (f Files) MkdirAll(path string) error {
 	at, err := f.locate(path)
 	if err != nil {
@@ -156,7 +156,26 @@ func (f Files) MkdirAll(path string) error {
 			return err
 		}
 	}
-	return at.apply(func(dir directory, name string) error { return dir.MkdirAll(name, 0o777) })
+	if err := at.apply(func(dir directory, name string) error { return dir.MkdirAll(name, 0o777) }); err != nil {
+		return err
+	}
+	return f.SyncParents(path) // also if they existed: whoever created them may not have synced them yet
+}
+
+// SyncParents flushes the directory entries that lead to a path. It skips directories that cannot be read or synced,
+// which are not ones that Weir has created.
+func (f Files) SyncParents(path string) error {
+	at, err := f.locate(path)
+	if err == nil {
+		path, err = filepath.Abs(at.Path)
+	}
+	for ; err == nil && filepath.Dir(path) != path; path = filepath.Dir(path) {
+		err = Files{}.SyncDir(filepath.Dir(path))
+		if errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.EROFS) {
+			err = nil
+		}
+	}
+	return err
 }
 
 // Remove deletes a file.

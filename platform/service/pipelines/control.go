@@ -58,7 +58,10 @@ func (s *Service) Resume(ctx context.Context, r *weirv1.ResumePipelineRequest) (
 	if err != nil {
 		return nil, err
 	}
-	now, err := s.desire(ctx, p, &catalog.SetDesired{Desired: catalog.DesiredRunning, From: from, Doubt: doubt})
+	if r.GetAcceptDataLoss() && (!AtRest(p) || p.Job.Last == nil) {
+		return nil, problem.Hint(problem.Refuse(ErrRefused, "cannot resume pipeline %s: only a stopped or failed job that has a checkpoint can accept lost output", p.Name), "omit --accept-data-loss")
+	}
+	now, err := s.desire(ctx, p, &catalog.SetDesired{Desired: catalog.DesiredRunning, From: from, Doubt: doubt, AcceptLoss: r.GetAcceptDataLoss()})
 	if from.Checkpoint != 0 && errors.Is(err, catalog.ErrNotFound) {
 		err = problem.Hint(err, "run weir checkpoint list %s to see the retained checkpoints", p.Name)
 	}
@@ -90,6 +93,11 @@ var doubts = map[weirv1.ResumePipelineRequest_Doubt]catalog.Doubt{
 
 func (s *Service) desire(ctx context.Context, p *catalog.Pipeline, c *catalog.SetDesired) (*weirv1.Pipeline, error) {
 	c.At, c.UID = s.Now(), p.UID
+	if c.AcceptLoss {
+		if err := s.Options.Node.Raise(ctx, catalog.Needs(c)); err != nil {
+			return nil, err
+		}
+	}
 	if _, err := s.Options.Node.Propose(ctx, c); err != nil {
 		return nil, err
 	}

@@ -88,6 +88,10 @@ const (
 	KindTransaction = "transaction"
 	// KindSpill holds the output of one transaction in Item.Stored. It is read only when it is published.
 	KindSpill = "spill"
+	// KindMarks holds the marks that a sink's destination contains, and KindPendingMarks those that the checkpoint's
+	// transactions add when they are published.
+	KindMarks        = "marks"
+	KindPendingMarks = "pending-marks"
 	// KindCompaction protects the objects of an unfinished compaction; see CompactionItem.
 	KindCompaction = "compaction"
 )

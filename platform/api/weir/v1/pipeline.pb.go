@@ -2681,8 +2681,10 @@ type ResumePipelineRequest struct {
 	FromCheckpoint  uint64                      `protobuf:"varint,3,opt,name=from_checkpoint,json=fromCheckpoint,proto3" json:"from_checkpoint,omitempty"`    // 0: the latest checkpoint.
 	AllowDuplicates bool                        `protobuf:"varint,4,opt,name=allow_duplicates,json=allowDuplicates,proto3" json:"allow_duplicates,omitempty"` // Required to resume from an older checkpoint.
 	Doubt           ResumePipelineRequest_Doubt `protobuf:"varint,5,opt,name=doubt,proto3,enum=weir.v1.ResumePipelineRequest_Doubt" json:"doubt,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Continue although a sink's destination has lost published output. That output stays missing.
+	AcceptDataLoss bool `protobuf:"varint,6,opt,name=accept_data_loss,json=acceptDataLoss,proto3" json:"accept_data_loss,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ResumePipelineRequest) Reset() {
@@ -2748,6 +2750,13 @@ func (x *ResumePipelineRequest) GetDoubt() ResumePipelineRequest_Doubt {
 		return x.Doubt
 	}
 	return ResumePipelineRequest_DOUBT_UNSPECIFIED
+}
+
+func (x *ResumePipelineRequest) GetAcceptDataLoss() bool {
+	if x != nil {
+		return x.AcceptDataLoss
+	}
+	return false
 }
 
 type ResumePipelineResponse struct {
@@ -4585,13 +4594,14 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
 	"\x05force\x18\x03 \x01(\bR\x05force\"E\n" +
 	"\x14StopPipelineResponse\x12-\n" +
-	"\bpipeline\x18\x01 \x01(\v2\x11.weir.v1.PipelineR\bpipeline\"\xae\x02\n" +
+	"\bpipeline\x18\x01 \x01(\v2\x11.weir.v1.PipelineR\bpipeline\"\xd8\x02\n" +
 	"\x15ResumePipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12'\n" +
 	"\x0ffrom_checkpoint\x18\x03 \x01(\x04R\x0efromCheckpoint\x12)\n" +
 	"\x10allow_duplicates\x18\x04 \x01(\bR\x0fallowDuplicates\x12:\n" +
-	"\x05doubt\x18\x05 \x01(\x0e2$.weir.v1.ResumePipelineRequest.DoubtR\x05doubt\"S\n" +
+	"\x05doubt\x18\x05 \x01(\x0e2$.weir.v1.ResumePipelineRequest.DoubtR\x05doubt\x12(\n" +
+	"\x10accept_data_loss\x18\x06 \x01(\bR\x0eacceptDataLoss\"S\n" +
 	"\x05Doubt\x12\x15\n" +
 	"\x11DOUBT_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16DOUBT_ASSUME_PUBLISHED\x10\x01\x12\x17\n" +

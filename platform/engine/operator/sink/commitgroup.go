@@ -17,6 +17,7 @@ import (
 type commitGroup struct {
 	members   []*Operator
 	publisher connector.GroupPublisher
+	joined    bool // check has called PublishGroup
 }
 
 // CommitGroupOf returns the commit group in a sink's configuration, or an empty string.
@@ -42,10 +43,11 @@ func (o *Operator) Join(all []operator.Operator) error {
 	for _, other := range all {
 		if m, ok := other.(*Operator); ok && m.config.CommitGroup == o.config.CommitGroup {
 			g.members = append(g.members, m)
-			m.committer.signal, m.committer.done = o.committer.signal, done
+			m.committer.signal, m.committer.done, m.destination = o.committer.signal, done, o.destination
 			context.AfterFunc(m.background, stop) // closing any member waits for the goroutine
 		}
 	}
+	o.committer.watch = func(ctx context.Context) error { return o.watchDestination(ctx, g.check) }
 	go func() {
 		defer stop()
 		o.committer.run(ctx, g.publish)
@@ -70,7 +72,7 @@ func (g *commitGroup) publish(ctx context.Context) (progress bool, err error) {
 	}
 	// Problems are reported as those of the first sink that has output.
 	if first := slices.IndexFunc(parts, func(p connector.GroupMember) bool { return len(p.Transactions) > 0 }); first >= 0 {
-		if err := g.members[first].committer.retry(ctx, upTo, func() error { return g.publisher.PublishGroup(ctx, parts) }); err != nil {
+		if err := g.members[first].committer.retry(ctx, upTo, func(ctx context.Context) error { return g.publishParts(ctx, parts) }); err != nil {
 			return false, err
 		}
 		for i := first + 1; i < len(parts); i++ {
@@ -87,4 +89,44 @@ func (g *commitGroup) publish(ctx context.Context) (progress bool, err error) {
 		}
 	}
 	return progress, nil
+}
+
+func (g *commitGroup) publishParts(ctx context.Context, parts []connector.GroupMember) error {
+	g.members[0].destination.Lock()
+	defer g.members[0].destination.Unlock()
+	for {
+		for i, m := range g.members {
+			earlier := markSet{}
+			for k := range parts[i].Transactions {
+				m.committer.marks.expect(&parts[i].Transactions[k], earlier)
+				earlier.add(parts[i].Transactions[k].Marks)
+			}
+		}
+		err := g.publisher.PublishGroup(ctx, parts)
+		if !slices.ContainsFunc(g.members, func(m *Operator) bool { return m.committer.marks.excuse(err) }) {
+			return err
+		}
+	}
+}
+
+// check compares the marks of all members with the destination.
+func (g *commitGroup) check(ctx context.Context) error {
+	if !g.joined && slices.ContainsFunc(g.members, (*Operator).hasMarksToCheck) { // lets the members share a connection
+		parts := make([]connector.GroupMember, len(g.members))
+		for i, m := range g.members {
+			parts[i].Sink = m.sink
+		}
+		ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+		defer cancel()
+		if err := g.publishParts(ctx, parts); err != nil {
+			return err
+		}
+		g.joined = true
+	}
+	for _, m := range g.members {
+		if err := m.checkDestination(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -2,19 +2,15 @@ package sink
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/weirstream/weir/platform/base/backoff"
-	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/store/snapshot"
 )
 
 // Limits of the committer.
@@ -25,6 +21,8 @@ const (
 	// lastTries is for how long a job that is to stop tries in vain to publish. Its
 	// output stays in its checkpoint, and a resume goes on with it.
 	lastTries = 10 * time.Second
+	// maxRepublications limits how often an epoch starts again because the destination has lost its first transactions.
+	maxRepublications = 3
 )
 
 // committer publishes committed transactions in the order of their checkpoints.
@@ -35,6 +33,8 @@ const (
 // and published with it, so no output is lost with a checkpoint that failed.
 type committer struct {
 	show   func(context.Context, connector.Transaction) error
+	watch  func(context.Context) error // runs concurrently with publishing, and its error fails the task; can be nil
+	marks  *markTracker
 	ctx    *operator.Context
 	onDisk func() func(context.Context) (bool, error) // see Deps
 	done   chan struct{}                              // closed when the goroutine has ended; nil before it starts
@@ -61,7 +61,7 @@ type epoch struct {
 }
 
 func newCommitter(show func(context.Context, connector.Transaction) error, ctx *operator.Context, onDisk func() func(context.Context) (bool, error), free func(), restored []connector.Transaction) *committer {
-	c := &committer{show: show, ctx: ctx, onDisk: onDisk, free: free, signal: make(chan struct{}, 1)}
+	c := &committer{show: show, marks: newMarkTracker(ctx), ctx: ctx, onDisk: onDisk, free: free, signal: make(chan struct{}, 1)}
 	if len(restored) > 0 || ctx.RestoredFrom > 0 {
 		c.epochs = append(c.epochs, &epoch{checkpoint: ctx.RestoredFrom, transactions: restored, published: make(chan struct{})})
 		c.account(c.epochs[0], 1)
@@ -89,13 +89,14 @@ func (c *committer) wake() {
 }
 
 // barrier notes prepared transactions. carried are those that the snapshot must
-// hold; ready, if not nil, is closed when the snapshot may be acknowledged.
+// hold; ready, if not nil, is closed when the committed ones are published and the snapshot may be acknowledged.
 func (c *committer) barrier(checkpoint uint64, ts []connector.Transaction) (carried []connector.Transaction, ready <-chan struct{}, err error) {
 	waiting := 0
 	c.mu.Lock()
 	for _, e := range c.epochs {
 		if e.committed {
 			ready = e.published // the last one of these is published last
+			c.marks.promise(marksOf(e.transactions))
 			continue
 		}
 		e.carriedBy = checkpoint
@@ -175,6 +176,9 @@ func sizeOf(t connector.Transaction) int64 {
 // committed: every epoch up to the checkpoint is in the catalog, the ones before
 // it because it carries them.
 func (c *committer) committed(checkpoint uint64) {
+	if checkpoint > c.ctx.RestoredFrom {
+		c.marks.settleInherited()
+	}
 	c.mu.Lock()
 	c.latest = max(c.latest, checkpoint)
 	for _, e := range c.epochs {
@@ -234,6 +238,17 @@ func (c *committer) latestCommitted() uint64 {
 // run calls publish whenever there may be committed output, and again for as long as it reports progress.
 func (c *committer) run(ctx context.Context, publish func(context.Context) (progress bool, err error)) {
 	defer close(c.done)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if c.watch != nil {
+		watching.Go(func() {
+			if err := panics.Catch(func() error { return c.watch(ctx) }); err != nil && ctx.Err() == nil {
+				c.ctx.Fail(err)
+			}
+		})
+	}
 	for {
 		for progress := true; progress; {
 			if err := panics.Catch(func() (err error) {
@@ -268,6 +283,7 @@ func (c *committer) complete(ctx context.Context, e *epoch, remaining []connecto
 	if err := c.publish(ctx, e.checkpoint, remaining); err != nil {
 		return err
 	}
+	c.marks.add(marksOf(e.transactions)) // before forget, so that a concurrent barrier finds them in one of the two places
 	c.forget(e)
 	if e.report {
 		c.ctx.Published(e.checkpoint)
@@ -287,60 +303,4 @@ func (c *committer) forget(e *epoch) {
 	c.account(e, -1)
 	close(e.published)
 	c.free()
-}
-
-// publish shows an epoch's output and waits until it is on the disk. Until then the
-// next snapshot, which does not hold that output any more, is not acknowledged.
-func (c *committer) publish(ctx context.Context, checkpoint uint64, transactions []connector.Transaction) error {
-	if len(transactions) == 0 {
-		return nil
-	}
-	for {
-		onDisk := c.onDisk()
-		for _, t := range transactions {
-			if err := c.retry(ctx, t.Checkpoint, func() error { return c.show(ctx, t) }); err != nil {
-				return err
-			}
-		}
-		lost, err := onDisk(ctx)
-		if err != nil || !lost {
-			return err
-		}
-		c.ctx.Log.Warn("the NATS host restarted; republishing any output that it lost", "checkpoint", checkpoint)
-	}
-}
-
-// retry calls publish until it succeeds or fails permanently.
-func (c *committer) retry(ctx context.Context, checkpoint uint64, publish func() error) error {
-	if err := failpoint.Hit(failpoint.SinkBeforePublish); err != nil {
-		return err
-	}
-	answer := operator.NewWait(c.ctx.Meter, silent)
-	failing := time.Now()
-	retry := backoff.Policy{Initial: firstRetry, Max: longestWait}.Start()
-	for retried := false; ; retried = true {
-		answer.Begin()
-		err := publish()
-		answer.End()
-		if err == nil {
-			if retried {
-				c.ctx.Meter.Hear("")
-			}
-			c.ctx.Meter.CommittedTransactions.Add(1)
-			return failpoint.Hit(failpoint.SinkPublished)
-		}
-		var damage *snapshot.DamageError
-		if errors.As(err, &damage) || errors.Is(err, connector.ErrInDoubt) || errors.Is(err, connector.ErrPermanent) || ctx.Err() != nil {
-			return err
-		}
-		if c.late(failing) {
-			return fmt.Errorf("the job is stopping, but its output could not be published within %s: %w", lastTries, err)
-		}
-		wait := retry.Next()
-		c.ctx.Meter.Hear(err.Error())
-		c.ctx.Log.Warn("failed to publish committed output; retrying", "checkpoint", checkpoint, "in", wait, "error", err)
-		if !backoff.Sleep(ctx, wait) {
-			return context.Cause(ctx)
-		}
-	}
 }

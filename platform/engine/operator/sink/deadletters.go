@@ -125,9 +125,9 @@ func (l *letters) prepare(ctx context.Context, checkpoint uint64) ([]connector.T
 }
 
 // holdsLetters tells whether a transaction holds dead letters.
-func holdsLetters(t connector.Transaction) bool {
-	return strings.HasSuffix(t.Writer.Sink, lettersSuffix)
-}
+func holdsLetters(t connector.Transaction) bool { return writesLetters(t.Writer) }
+
+func writesLetters(w connector.WriterID) bool { return strings.HasSuffix(w.Sink, lettersSuffix) }
 
 // splitLetters separates the transactions of a sink's rows from those of its dead letters.
 func splitLetters(all []connector.Transaction) (rows, letters []connector.Transaction) {

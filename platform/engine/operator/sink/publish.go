@@ -52,7 +52,7 @@ func (o *Operator) recycle(published []connector.Transaction) {
 	}
 }
 
-// publish shows a transaction where it belongs.
+// publish makes a transaction visible.
 func (o *Operator) publish(ctx context.Context, t connector.Transaction) error {
 	if o.config.Connector == topicConnector || holdsLetters(t) {
 		if err := o.deps.TopicThrottle.Wait(ctx, sizeOf(t)); err != nil {
@@ -63,6 +63,8 @@ func (o *Operator) publish(ctx context.Context, t connector.Transaction) error {
 	if err != nil {
 		return err
 	}
+	o.destination.Lock()
+	defer o.destination.Unlock()
 	if holdsLetters(t) {
 		return o.letters.publish(ctx, t)
 	}

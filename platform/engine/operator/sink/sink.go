@@ -83,6 +83,9 @@ type Operator struct {
 	asked      int64             // when the writer was last asked what is ripe
 	answer     *operator.Wait    // for what is written to; the lock guards it
 
+	adopt       bool        // see adoptMarks; only watchDestination's goroutine uses it
+	destination *sync.Mutex // held while the sink publishes or checks marks; a commit group shares one
+
 	mu      sync.Mutex // the linger timer's goroutine writes too
 	writer  connector.Writer
 	pusher  connector.Pusher // nil: nothing lingers
@@ -103,7 +106,7 @@ func New(d Deps) *Operator {
 	if d.OnDisk == nil {
 		d.OnDisk = onDisk
 	}
-	return &Operator{deps: d}
+	return &Operator{deps: d, destination: &sync.Mutex{}}
 }
 
 // Open starts the writer. The restored checkpoint's transactions are rolled forward when
@@ -173,10 +176,20 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	}
 	o.stored = o.deps.OnDisk()
 	o.committer = newCommitter(o.publish, ctx, o.deps.OnDisk, o.free, restored)
+	if o.adopt, err = o.committer.marks.restore(&o.config, restored); err != nil {
+		return err
+	}
+	o.adopt = o.adopt && o.detectsRollbacks()
 	if o.config.CommitGroup == "" { // otherwise Join starts publishing
+		o.committer.watch = func(ctx context.Context) error { return o.watchDestination(ctx, o.checkDestination) }
 		o.committer.start(o.background)
 	}
 	return nil
+}
+
+func (o *Operator) detectsRollbacks() bool {
+	_, ok := o.sink.(connector.RollbackDetector)
+	return ok && o.guarantee == connector.ExactlyOnce
 }
 
 func (o *Operator) writerID() connector.WriterID {
@@ -273,9 +286,13 @@ func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	if err != nil {
 		return operator.Snapshot{}, err
 	}
+	marks, err := o.committer.marks.items(carried, o.detectsRollbacks())
+	if err != nil {
+		return operator.Snapshot{}, err
+	}
 	o.beginEpoch(b.ID)
 	items, err := makeItems(prepared[0].Writer, carried, o.writer.State(), o.canSpill())
-	return operator.Snapshot{Items: append(items, o.checkTableID()...), Ready: ready}, err
+	return operator.Snapshot{Items: slices.Concat(items, o.checkTableID(), marks), Ready: ready}, err
 }
 
 // Committed says that a checkpoint is in the catalog: its output is published.

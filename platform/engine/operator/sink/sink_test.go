@@ -145,12 +145,16 @@ func (r *rig) write(from, count int) {
 	}
 }
 
+// barrier returns the snapshot without its marks, which markedJob covers.
 func (r *rig) barrier(id uint64) operator.Snapshot {
 	r.t.Helper()
 	s, err := r.op.Barrier(element.Barrier{ID: id, Actions: element.Checkpoint})
 	if err != nil {
 		r.t.Fatal(err)
 	}
+	s.Items = slices.DeleteFunc(s.Items, func(it snapshot.Item) bool {
+		return it.Kind == snapshot.KindMarks || it.Kind == snapshot.KindPendingMarks
+	})
 	return s
 }
 

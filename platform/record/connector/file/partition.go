@@ -257,6 +257,7 @@ func (p *partitioned) Prepare(ctx context.Context, checkpoint uint64) (connector
 		return all, nil
 	}
 	var err error
+	all.Marks = p.sink.marksOf(&all)
 	all.Meta, err = json.Marshal(meta)
 	return all, err
 }
@@ -357,6 +358,7 @@ func (s *Sink) publishAll(ctx context.Context, t connector.Transaction, names []
 		if err := s.below(path.Dir(name)).create(ctx, path.Base(name), content); err != nil {
 			return err
 		}
+		connector.ReportProgress(ctx)
 	}
 	return nil
 }

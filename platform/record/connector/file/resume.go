@@ -23,7 +23,9 @@ func (s *Sink) appendTo() (f *os.File, empty bool, err error) {
 	if err != nil {
 		return nil, false, err
 	}
-	empty, err = s.mend(f)
+	if empty, err = s.mend(f); err == nil {
+		err = s.cfg.Files.SyncParents(s.cfg.Path)
+	}
 	if err != nil {
 		return nil, false, errors.Join(err, f.Close())
 	}

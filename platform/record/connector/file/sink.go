@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -69,8 +70,9 @@ const SuccessName = "_SUCCESS"
 
 // Sink writes files.
 type Sink struct {
-	cfg    SinkConfig
-	folder bool
+	cfg          SinkConfig
+	folder       bool
+	warnUnmarked sync.Once
 }
 
 // NewSink makes a sink. Its folder is made with the first writer.

@@ -151,7 +151,7 @@ func (w *writer) Prepare(ctx context.Context, checkpoint uint64) (connector.Tran
 	if err != nil {
 		return t, err
 	}
-	t.Meta, t.Chunks = meta, [][]byte{text}
+	t.Meta, t.Chunks, t.Marks = meta, [][]byte{text}, w.sink.marksOf(&t)
 	w.open, w.evicted = nil, false
 	return t, nil
 }
@@ -201,23 +201,31 @@ func (s *Sink) Publish(ctx context.Context, t connector.Transaction) error {
 	if len(t.Chunks) == 0 {
 		return nil
 	}
-	var meta txnMeta
-	if err := json.Unmarshal(t.Meta, &meta); err != nil {
-		return fmt.Errorf("cannot publish transaction %d of %s: %w: %w", t.Checkpoint, t.Writer, connector.ErrPermanent, err)
+	err := s.CheckMarks(ctx, t.Previous)
+	if err == nil {
+		err = s.createFiles(ctx, t)
 	}
-	if len(meta.Names) > 0 {
-		if err := s.publishAll(ctx, t, meta.Names); err != nil {
-			return fmt.Errorf("cannot publish transaction %d of %s: %w", t.Checkpoint, t.Writer, err)
-		}
-		return nil
+	if err == nil {
+		err = s.leaveMark(&t)
 	}
-	if meta.Name == "" || meta.Name != filepath.Base(meta.Name) {
-		return fmt.Errorf("cannot publish transaction %d of %s: %w: invalid file name %q", t.Checkpoint, t.Writer, connector.ErrPermanent, meta.Name)
-	}
-	if err := s.create(ctx, meta.Name, t.Chunks); err != nil {
+	if err != nil {
 		return fmt.Errorf("cannot publish transaction %d of %s: %w", t.Checkpoint, t.Writer, err)
 	}
 	return nil
+}
+
+func (s *Sink) createFiles(ctx context.Context, t connector.Transaction) error {
+	var meta txnMeta
+	if err := json.Unmarshal(t.Meta, &meta); err != nil {
+		return fmt.Errorf("%w: %w", connector.ErrPermanent, err)
+	}
+	if len(meta.Names) > 0 {
+		return s.publishAll(ctx, t, meta.Names)
+	}
+	if meta.Name == "" || meta.Name != filepath.Base(meta.Name) {
+		return fmt.Errorf("%w: invalid file name %q", connector.ErrPermanent, meta.Name)
+	}
+	return s.create(ctx, meta.Name, t.Chunks)
 }
 
 // create makes a file appear whole. The name under which it grows is one that no
@@ -228,7 +236,7 @@ func (s *Sink) create(ctx context.Context, name string, chunks [][]byte) (err er
 	}
 	files, final := s.cfg.Files, s.path(name)
 	if _, err := files.Stat(final); err == nil {
-		return nil
+		return files.SyncDir(s.cfg.Path) // the attempt that created the file may have ended before it did this
 	}
 	if err := files.MkdirAll(s.cfg.Path); err != nil {
 		return err

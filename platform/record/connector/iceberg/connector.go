@@ -58,7 +58,8 @@ var accessFields = slices.Concat(tlsoptions.PrefixedFields(catalogPrefix, "This 
 var sinkSpec = connector.Spec{
 	Kind: "iceberg sink",
 	Doc: "Appends rows to a table exactly once, or upserts and deletes them by key. Each commit creates a snapshot and records the checkpoint " +
-		"number in a table property. Other engines can write to the table concurrently. The table is created if it does not exist. An existing " +
+		"number in a table property. The job fails with data_lost if that property is rolled back, for example by a restore of the catalog. " +
+		"Other engines can write to the table concurrently. The table is created if it does not exist. An existing " +
 		"table keeps its partitioning, and can have optional columns that the sink does not write. The sink uses version 2 of the Iceberg table format and writes Parquet data files.",
 	Fields: slices.Concat(tableFields, []connector.Field{
 		{Name: "key", Type: connector.Text, Public: true, Doc: "A semicolon-separated list of the key columns that identify rows for updates and deletes. In " +

@@ -12,6 +12,7 @@ import (
 type ask struct {
 	writer     connector.WriterID
 	checkpoint uint64
+	previous   []connector.Mark
 	files      []prepared
 	table      *metadata // as it was seen last
 

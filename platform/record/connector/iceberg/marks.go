@@ -22,9 +22,19 @@ func mark(checkpoint uint64, now time.Time) string {
 
 // marked reports whether the table contains the rows of a writer's checkpoint.
 func marked(marks map[string]string, w connector.WriterID, checkpoint uint64) bool {
-	last, _, _ := strings.Cut(marks[markPrefix+w.String()], " ")
-	n, err := strconv.ParseUint(last, 10, 64)
-	return err == nil && n >= checkpoint
+	last, _ := readMark(marks, w)
+	return last != 0 && last >= checkpoint
+}
+
+// readMark returns the checkpoint and the date of a writer's mark, or 0 if it has none.
+func readMark(marks map[string]string, w connector.WriterID) (checkpoint uint64, day time.Time) {
+	last, date, _ := strings.Cut(marks[markPrefix+w.String()], " ")
+	checkpoint, err := strconv.ParseUint(last, 10, 64)
+	if err != nil {
+		return 0, day
+	}
+	day, _ = time.Parse(time.DateOnly, date)
+	return checkpoint, day
 }
 
 // forgotten returns the names of the marks that are older than markFor.

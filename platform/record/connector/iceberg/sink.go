@@ -121,7 +121,7 @@ func (s *Sink) Publish(ctx context.Context, t connector.Transaction) error {
 }
 
 func (s *Sink) publish(ctx context.Context, t connector.Transaction) error {
-	a := &ask{writer: t.Writer, checkpoint: t.Checkpoint}
+	a := &ask{writer: t.Writer, checkpoint: t.Checkpoint, previous: t.Previous}
 	last := len(t.Chunks) - 1
 	if err := json.Unmarshal(t.Chunks[last], &a.files); err != nil {
 		return fmt.Errorf("%w: %w", connector.ErrUnpublishable, err)
@@ -132,6 +132,9 @@ func (s *Sink) publish(ctx context.Context, t connector.Transaction) error {
 	}
 	if marked(a.table.Properties(), t.Writer, t.Checkpoint) {
 		return nil
+	}
+	if err := s.compareMarks(a.table, a.previous); err != nil {
+		return err
 	}
 	if err := s.upload(ctx, a, t.Chunks[:last]); err != nil {
 		if errors.Is(err, connector.ErrUnpublishable) && t.Doubt == connector.AssumePublished {
@@ -178,6 +181,7 @@ func (s *Sink) upload(ctx context.Context, a *ask, chunks [][]byte) error {
 			if err := s.files.create(ctx, p.Files[k].path, content); err != nil && !errors.Is(err, blob.ErrExists) {
 				return err
 			}
+			connector.ReportProgress(ctx)
 		}
 	}
 	return nil
@@ -227,6 +231,9 @@ func (s *Sink) commit(ctx context.Context, all []*ask) error {
 // errSchemaChanged makes the runtime publish a transaction again, which checks its files against the new schema.
 var errSchemaChanged = errors.New("the table's schema was changed during the commit")
 
+// errMarksDiffer makes the runtime publish a transaction again, which compares its marks with the current table.
+var errMarksDiffer = errors.New("the commit was based on a version of the table that lacks earlier output")
+
 // add makes a snapshot and commits it to the table as it was loaded.
 func (s *Sink) add(ctx context.Context, d *draft, all []*ask) error {
 	m, now := d.base, time.Now()
@@ -238,6 +245,9 @@ func (s *Sink) add(ctx context.Context, d *draft, all []*ask) error {
 		}
 		if marked(m.Properties(), a.writer, a.checkpoint) || marked(set, a.writer, a.checkpoint) {
 			continue
+		}
+		if s.compareMarks(m, a.previous) != nil { // m can be older than the table that a has seen
+			return errMarksDiffer
 		}
 		if a.table.CurrentSchema().ID != m.CurrentSchema().ID && slices.ContainsFunc(a.files, func(p prepared) bool { return p.outdated(m) || p.checkSchema(m) != nil }) {
 			return errSchemaChanged

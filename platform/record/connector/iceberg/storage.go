@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -235,10 +236,10 @@ func (p *places) aside(path string, content []byte, place func(temp string) erro
 	if err = errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	if err := place(temp); err != nil {
+	if err = place(temp); err != nil && !errors.Is(err, blob.ErrExists) {
 		return err
 	}
-	return p.local.SyncDir(folder)
+	return cmp.Or(p.local.SyncDir(folder), err) // an earlier attempt may have placed the file without syncing it
 }
 
 // remove tidies up: a file that stays does no harm.

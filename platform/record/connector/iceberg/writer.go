@@ -106,7 +106,9 @@ func (w *writer) Prepare(_ context.Context, checkpoint uint64) (connector.Transa
 		return t, nil
 	}
 	about, err := json.Marshal(all)
-	t.Chunks = append(t.Chunks, about)
+	m := t.NewMark()
+	m.Detail = markDetail(cmp.Or(w.sink.changed.Load(), w.table))
+	t.Chunks, t.Marks = append(t.Chunks, about), []connector.Mark{m}
 	return t, err
 }
 

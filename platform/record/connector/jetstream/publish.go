@@ -28,13 +28,15 @@ type publisher struct {
 	topic   Topic
 	batches batchLimits
 
-	mu      sync.Mutex
-	known   map[string]knownEnd // of subjects that were published to from here
-	ledgers map[string]*ledger  // by writer; the next entry is refused if somebody else has written
+	mu    sync.Mutex
+	known map[string]knownEnd // of subjects that were published to from here
+	// verified contains the subjects whose marks were checked. The sequence is 0 if the message had been removed.
+	verified map[string]knownEnd
+	ledgers  map[string]*ledger // by writer; the next entry is refused if somebody else has written
 }
 
 func newPublisher(nc *nats.Conn, t Topic) *publisher {
-	return &publisher{nc: nc, topic: t, known: make(map[string]knownEnd), ledgers: make(map[string]*ledger)}
+	return &publisher{nc: nc, topic: t, known: make(map[string]knownEnd), verified: make(map[string]knownEnd), ledgers: make(map[string]*ledger)}
 }
 
 // knownEnd is a subject's last message, as far as this process knows: it saves

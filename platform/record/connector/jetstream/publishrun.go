@@ -74,6 +74,7 @@ func (r *run) do(ctx context.Context, most int) error {
 		sequence, err := r.send(ctx, n)
 		if err == nil {
 			r.batches.timed(n, time.Since(sent))
+			connector.ReportProgress(ctx)
 			r.next, r.expect, r.unsure, attempts = r.next+n, sequence, false, 0
 			continue
 		}
@@ -176,11 +177,17 @@ func (r *run) look(ctx context.Context) error {
 		return err
 	}
 	if !ok {
+		if err := r.checkPrevious(ctx, 0); err != nil {
+			return err
+		}
 		return r.lookAtEmpty(ctx)
 	}
 	mark, err := parseTxnMark(m.headers().Get(headerTxn))
 	if err != nil {
 		return r.doubt(m.Sequence, fmt.Sprintf("message %d on the writer's subject %s was not written by this writer: %v", m.Sequence, r.subject, err))
+	}
+	if err := r.checkPrevious(ctx, mark.checkpoint); err != nil {
+		return err
 	}
 	r.expect, r.unsure = m.Sequence, false
 	switch {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/nats-io/nats.go"
 	"github.com/weirstream/weir/abi/frame"
@@ -76,6 +77,8 @@ type Sink struct {
 	cfg  SinkConfig
 	nc   *nats.Conn
 	pubs []*publisher // by shard
+
+	reconnects atomic.Uint64 // of the connection, when Publish last checked all marks
 }
 
 // NewSink makes a sink of a topic on a connection, which it does not close.
@@ -88,6 +91,9 @@ func NewSink(nc *nats.Conn, cfg SinkConfig) (*Sink, error) {
 		return nil, err
 	}
 	s := &Sink{cfg: cfg, nc: nc}
+	if nc != nil {
+		s.reconnects.Store(nc.Stats().Reconnects)
+	}
 	for _, shard := range cfg.Topic.Shards() {
 		s.pubs = append(s.pubs, newPublisher(nc, shard))
 	}
@@ -128,9 +134,20 @@ func (s *Sink) Secure(ctx context.Context, ts []connector.Transaction) error {
 	return nil
 }
 
-// Publish makes a committed transaction visible; see publisher.
+// Publish makes a committed transaction visible; see publisher. The expected sequence of each chunk reveals a rollback
+// of its own subject. After a reconnect, the other subjects are checked as well.
 func (s *Sink) Publish(ctx context.Context, t connector.Transaction) error {
-	return concurrently(len(s.pubs), func(i int) error { return s.pubs[i].publish(ctx, t) })
+	if n := s.nc.Stats().Reconnects; n != s.reconnects.Load() {
+		if err := s.CheckMarks(ctx, t.Previous); err != nil {
+			return err
+		}
+		s.reconnects.Store(n)
+	}
+	err := concurrently(len(s.pubs), func(i int) error { return s.pubs[i].publish(ctx, t) })
+	if errors.As(err, new(*connector.OutputLost)) {
+		return widestLoss([]error{err, s.CheckMarks(ctx, t.Previous)})
+	}
+	return err
 }
 
 // Close ends the sink; its connection stays.

@@ -197,6 +197,7 @@ func (w *writer) Prepare(ctx context.Context, checkpoint uint64) (connector.Tran
 		return t, err
 	}
 	t.Chunks = w.chunks
+	t.Marks = w.sink.marksOf(&t, meta)
 	w.chunks, w.bytes = nil, 0
 	w.arena.seal(checkpoint)
 	return t, nil

@@ -82,7 +82,8 @@ const readCommitted = "read_committed"
 var sinkSpec = connector.Spec{
 	Kind: "kafka sink",
 	Doc: "Writes to a topic. With exactly_once, each task writes one transaction per checkpoint, which read_committed consumers see atomically and " +
-		"exactly once. The transaction also records the checkpoint number in a consumer group named after its transactional ID. The sink therefore " +
+		"exactly once. The transaction also records the checkpoint number in a consumer group named after its transactional ID, and the job fails with " +
+		"data_lost if that group or a partition is rolled back. The sink therefore " +
 		"requires Write permission on the transactional IDs and Read permission on the consumer groups. The names of both start with transactional_id_prefix. A record's timestamp " +
 		"is the time at which it is written, unless you use the raw format with a ts column. In the raw format, a null value is a tombstone.",
 	Fields: slices.Concat([]connector.Field{brokersField,

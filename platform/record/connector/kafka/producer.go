@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -39,21 +40,24 @@ type wireRoom struct {
 	compressed bytes.Buffer
 }
 
-// begin acquires a new epoch for a transactional ID and determines its mark. previous is the producer of the
-// last successful transaction under that ID, or nil.
-func (p *publisher) begin(ctx context.Context, name string, previous *producer) (*producer, error) {
+// begin acquires a new epoch for a transactional ID, determines its mark, and checks the expected marks. previous is
+// the producer of the last successful transaction under that ID, or nil.
+func (p *publisher) begin(ctx context.Context, name string, previous *producer, expected []connector.Mark) (*producer, error) {
 	pr := &producer{publisher: p, name: name, rooms: map[int32]*wireRoom{}}
+	if previous != nil {
+		pr.rooms = previous.rooms
+	}
 	if err := pr.bumpEpoch(ctx); err != nil {
 		return nil, err
 	}
-	if previous != nil && previous.id == pr.id && previous.epoch+1 == pr.epoch { // no other producer ran in between
-		pr.marked, pr.rooms = previous.marked, previous.rooms
-		return pr, nil
+	offsets, err := p.client.groupOffsets(ctx, name)
+	if err == nil {
+		err = p.compareMarks(ctx, name, offsets, expected)
 	}
-	var err error
-	if pr.marked, err = p.client.mark(ctx, name); err != nil {
+	if err != nil {
 		return nil, err
 	}
+	pr.marked = newestMark(offsets)
 	return pr, nil
 }
 
@@ -77,6 +81,8 @@ type queue struct {
 	leader int32
 	parts  []part // that are not sent yet
 	next   int32  // number of their first record
+	sent   int32  // the number of records in the last batch that was sent
+	last   int64  // the offset of the last record that was stored
 }
 
 // publish makes a checkpoint's output one transaction, whose last record is the mark.
@@ -241,17 +247,22 @@ func (pr *producer) sendTo(ctx context.Context, leader int32, queues []*queue, r
 		if err != nil {
 			return err
 		}
-		if err := answered(got.(*kmsg.ProduceResponse)); err != nil {
+		if err := answered(got.(*kmsg.ProduceResponse), queues); err != nil {
 			return err
 		}
+		connector.ReportProgress(ctx)
 	}
 }
 
-func answered(got *kmsg.ProduceResponse) error {
+// answered returns the error of a response, and records the offsets in the queues.
+func answered(got *kmsg.ProduceResponse, queues []*queue) error {
 	for _, t := range got.Topics {
 		for _, p := range t.Partitions {
 			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
 				return fmt.Errorf("partition %d: %w", p.Partition, err)
+			}
+			if i := slices.IndexFunc(queues, func(q *queue) bool { return q.place == place{t.Topic, p.Partition} }); i >= 0 {
+				queues[i].last = p.BaseOffset + int64(queues[i].sent) - 1
 			}
 		}
 	}
@@ -277,6 +288,7 @@ func (pr *producer) request(queues []*queue, room *wireRoom) *kmsg.ProduceReques
 		p, from := &q.parts[0], len(room.batches)
 		room.batches = p.appendBatch(room.batches, pr.id, pr.epoch, q.next, func(b []byte) ([]byte, int16) { return pr.compress(b, room) })
 		q.parts, q.next = q.parts[1:], int32((int64(q.next)+int64(p.count))&0x7fffffff) // numbers begin again at 0
+		q.sent = p.count
 		n, ok := at[q.topic]
 		if !ok {
 			n = len(req.Topics)
@@ -313,17 +325,19 @@ func (pr *producer) leaveMark(ctx context.Context, queues []queue, checkpoint ui
 	add.TransactionalID, add.ProducerID, add.ProducerEpoch, add.Group = pr.name, pr.id, pr.epoch, pr.name
 	commit := kmsg.NewPtrTxnOffsetCommitRequest()
 	commit.TransactionalID, commit.ProducerID, commit.ProducerEpoch, commit.Group = pr.name, pr.id, pr.epoch, pr.name
-	has := map[string]bool{}
+	at := map[string]int{}
 	for i := range queues {
-		if has[queues[i].topic] {
-			continue
+		q := &queues[i]
+		n, ok := at[q.topic]
+		if !ok {
+			n = len(commit.Topics)
+			topic := kmsg.NewTxnOffsetCommitRequestTopic()
+			topic.Topic = q.topic
+			at[q.topic], commit.Topics = n, append(commit.Topics, topic)
 		}
-		has[queues[i].topic] = true
 		partition := kmsg.NewTxnOffsetCommitRequestTopicPartition()
-		partition.Offset, partition.Metadata = int64(checkpoint), kmsg.StringPtr("the last published checkpoint")
-		topic := kmsg.NewTxnOffsetCommitRequestTopic()
-		topic.Topic, topic.Partitions = queues[i].topic, []kmsg.TxnOffsetCommitRequestTopicPartition{partition}
-		commit.Topics = append(commit.Topics, topic)
+		partition.Partition, partition.Offset, partition.Metadata = q.partition, int64(checkpoint), kmsg.StringPtr(receipt{q.last, pr.id}.String())
+		commit.Topics[n].Partitions = append(commit.Topics[n].Partitions, partition)
 	}
 	return pr.client.ask(ctx, func(ctx context.Context) error {
 		added, err := add.RequestWith(ctx, pr.client.Client)

@@ -29,7 +29,8 @@ type publisher struct {
 	compressor kgo.Compressor // nil: nothing is compressed
 
 	mu       sync.Mutex
-	producer *producer // of the writer whose output was published last; nil: none
+	producer *producer             // of the writer whose output was published last; nil: none
+	epochs   map[writerPlace]int32 // the leader epochs in which the writers' records were last found
 
 	marks sync.Map // name -> when its mark was last seen
 }
@@ -68,19 +69,23 @@ func (p *publisher) prepare(ctx context.Context, id connector.WriterID) (txnMeta
 // mark reads the number of the last checkpoint that was published under a name. Each topic
 // of a transaction has it.
 func (c *client) mark(ctx context.Context, name string) (int64, error) {
+	offsets, err := c.groupOffsets(ctx, name)
+	return newestMark(offsets), err
+}
+
+func newestMark(offsets kadm.OffsetResponses) int64 {
 	mark := int64(noMark)
-	err := c.ask(ctx, func(ctx context.Context) error {
-		all, err := c.admin.FetchOffsets(kadm.RequireStable(ctx), name) // not while a transaction is being ended
-		if err != nil {
-			return err
-		}
-		all.Each(func(o kadm.OffsetResponse) {
-			err = errors.Join(err, o.Err)
-			mark = max(mark, o.At)
-		})
+	offsets.Each(func(o kadm.OffsetResponse) { mark = max(mark, o.At) })
+	return mark
+}
+
+func (c *client) groupOffsets(ctx context.Context, name string) (offsets kadm.OffsetResponses, err error) {
+	err = c.ask(ctx, func(ctx context.Context) (err error) {
+		offsets, err = c.admin.FetchOffsets(kadm.RequireStable(ctx), name) // not while a transaction is being ended
+		offsets.Each(func(o kadm.OffsetResponse) { err = errors.Join(err, o.Err) })
 		return err
 	})
-	return mark, err
+	return offsets, err
 }
 
 func (p *publisher) publish(ctx context.Context, t connector.Transaction) error {
@@ -91,10 +96,7 @@ func (p *publisher) publish(ctx context.Context, t connector.Transaction) error 
 	if previous != nil && previous.name != name {
 		previous = nil
 	}
-	if previous != nil && previous.marked >= int64(t.Checkpoint) {
-		return nil
-	}
-	pr, err := p.begin(ctx, name, previous)
+	pr, err := p.begin(ctx, name, previous, t.Previous)
 	if p.producer = pr; err != nil {
 		return err
 	}
@@ -116,7 +118,6 @@ func (p *publisher) publish(ctx context.Context, t connector.Transaction) error 
 		}
 		return err
 	}
-	pr.marked = int64(t.Checkpoint)
 	p.marks.Store(name, time.Now())
 	return nil
 }

@@ -65,7 +65,7 @@ func NewSink(cfg SinkConfig) (*Sink, error) {
 		return nil, err
 	}
 	s := &Sink{cfg: cfg, client: cl, topics: &topics{client: cl}}
-	s.publisher = &publisher{Sink: s}
+	s.publisher = &publisher{Sink: s, epochs: map[writerPlace]int32{}}
 	if s.publisher.compressor, err = kgo.DefaultCompressor(codecs[cfg.Compression]); err != nil {
 		return nil, err
 	}

@@ -20,6 +20,7 @@ type traits struct {
 	largest int     // bytes of a batch; 0: not known
 	keyed   bool    // it is compacted: without a key nothing is taken
 	leaders []int32 // by partition
+	id      [16]byte
 }
 
 // batchOverhead is at most what stands around a record's key, value and headers in a batch.
@@ -60,7 +61,7 @@ func (c *client) look(ctx context.Context, topic string) (*traits, error) {
 		if found.Err != nil {
 			return found.Err
 		}
-		t.leaders = make([]int32, len(found.Partitions))
+		t.id, t.leaders = found.ID, make([]int32, len(found.Partitions))
 		for n, p := range found.Partitions {
 			if int(n) >= len(t.leaders) || p.Leader < 0 {
 				return kerr.LeaderNotAvailable

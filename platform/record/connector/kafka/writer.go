@@ -139,6 +139,7 @@ func (w *writer) Prepare(ctx context.Context, checkpoint uint64) (connector.Tran
 		return t, fmt.Errorf("cannot prepare transaction %d of %s: %w", checkpoint, w.id, err)
 	}
 	t.Chunks, w.sealed, w.bytes = w.sealed, nil, 0
+	t.Marks = w.sink.marksOf(&t)
 	return t, nil
 }
 

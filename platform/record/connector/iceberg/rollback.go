@@ -1,0 +1,46 @@
+package iceberg
+
+import (
+	"context"
+	"encoding/json"
+	"strconv"
+	"time"
+
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+// markDetail identifies the table of a connector.Mark. A table that was dropped and created again has not been rolled back.
+func markDetail(m *metadata) json.RawMessage { return strconv.AppendQuote(nil, m.uuid) }
+
+// CheckMarks implements connector.RollbackDetector.
+func (s *Sink) CheckMarks(ctx context.Context, marks []connector.Mark) error {
+	m, err := s.catalog.load(ctx)
+	if err != nil {
+		return err
+	}
+	return s.compareMarks(m, marks)
+}
+
+// ReadMarks implements connector.RollbackDetector.
+func (s *Sink) ReadMarks(ctx context.Context, w connector.WriterID) ([]connector.Mark, error) {
+	m, err := s.catalog.load(ctx)
+	if err != nil {
+		return nil, err
+	}
+	checkpoint, day := readMark(m.Properties(), w)
+	if checkpoint == 0 {
+		return nil, nil
+	}
+	return []connector.Mark{{Writer: w, Checkpoint: checkpoint, Time: day, Detail: markDetail(m)}}, nil
+}
+
+func (s *Sink) compareMarks(m *metadata, marks []connector.Mark) error {
+	for _, expected := range marks {
+		found, _ := readMark(m.Properties(), expected.Writer)
+		expired := found == 0 && time.Since(expected.Time) > markFor-48*time.Hour // the property has only the date
+		if found < expected.Checkpoint && !expired && string(expected.Detail) == string(markDetail(m)) {
+			return expected.Lost(s.name, found)
+		}
+	}
+	return nil
+}
