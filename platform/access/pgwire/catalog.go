@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"cmp"
 	"fmt"
 	"hash/fnv"
 	"slices"
@@ -58,7 +59,7 @@ func (a *about) typeOf(column string) string {
 	if a.types == nil {
 		a.types = map[string]string{}
 		for _, t := range a.statement.Tables() {
-			if c := relations[catalogName(t)]; c != nil {
+			if c := relationOf(t); c != nil {
 				for _, column := range c.columns {
 					a.note(column.name, column.kind)
 				}
@@ -203,22 +204,20 @@ var relations = map[string]*relation{
 		})
 		return rows
 	}},
-	// Those that have no rows, where others are joined to them.
-	"pg_description": {columns("objoid BIGINT, classoid BIGINT, objsubid INT, description STRING"), nothing},
-	"pg_attrdef":     {columns("oid BIGINT, adrelid BIGINT, adnum INT, adbin STRING"), nothing},
-	"pg_collation":   {columns("oid BIGINT, collname STRING, collnamespace BIGINT"), nothing},
-	"pg_index":       {columns("indexrelid BIGINT, indrelid BIGINT, indisprimary BOOLEAN, indisunique BOOLEAN, indisvalid BOOLEAN, indkey STRING, indnatts INT"), nothing},
-	"pg_constraint":  {columns("oid BIGINT, conname STRING, conrelid BIGINT, contype STRING, conindid BIGINT, confrelid BIGINT"), nothing},
 }
 
-func nothing(*about) [][]any { return nil }
-
-// catalogName is the key of a table in relations.
-func catalogName(t dialect.Table) string {
-	if strings.EqualFold(t.Schema, "information_schema") {
-		return "information_schema." + strings.ToLower(t.Name)
+// relationOf returns the system catalog that a table name refers to, or nil.
+func relationOf(t dialect.Table) *relation {
+	empty := dialect.EmptyCatalog(t)
+	if empty == nil {
+		return relations[dialect.CatalogName(t)]
 	}
-	return strings.ToLower(t.Name)
+	r := &relation{rows: func(*about) [][]any { return nil }}
+	for _, column := range empty {
+		name, kind, _ := strings.Cut(column, ":")
+		r.columns = append(r.columns, catalogColumn{name, cmp.Or(kind, "STRING")})
+	}
+	return r
 }
 
 // eachColumn visits the columns of the table that the statement filters by, or of all tables.
@@ -241,8 +240,8 @@ func (a *about) eachColumn(visit func(table string, at int, c *weirv1.QueryColum
 func (a *about) catalog() (views string, tables map[string]*query.Supplied, err error) {
 	tables = map[string]*query.Supplied{}
 	for _, t := range a.statement.Tables() {
-		name := catalogName(t)
-		r, source := relations[name], "pg_catalog_"+strings.ReplaceAll(name, ".", "_")
+		name := dialect.CatalogName(t)
+		r, source := relationOf(t), "pg_catalog_"+strings.ReplaceAll(name, ".", "_")
 		if r == nil || tables[source] != nil {
 			continue
 		}

@@ -64,7 +64,11 @@ func TestCatalogQueriesAreComplete(t *testing.T) {
 		"SELECT count(*) FROM pg_index": "0",
 		"SELECT count(*) FROM pg_class WHERE relname = 'v' AND oid NOT IN (SELECT inhrelid FROM pg_inherits)": "1",
 		"SELECT (pg_catalog.current_schemas(false))[1], current_schemas(true), current_user FROM flink":       "public|{pg_catalog,public}|ann",
-		"SELECT mean FROM flink": "1",
+		"SELECT mean FROM flink":                   "1",
+		"SELECT count(*) FROM pg_catalog.pg_views": "0",
+		"SELECT tablename FROM pg_tables WHERE tablename = 'v' UNION SELECT viewname FROM pg_views":           "v",
+		"SELECT relname, viewname FROM pg_class LEFT JOIN pg_views ON viewname = relname WHERE relname = 'v'": "v|NULL",
+		"SELECT pid, now() - query_start FROM pg_stat_activity":                                               "",
 	} {
 		if got := run(t.Context(), conn, sql).String(); got != want {
 			t.Errorf("%s\ngot  %s\nwant %s", sql, got, want)

@@ -11,7 +11,7 @@ import (
 // prepareLookup translates and parses a prepared statement once, if it can be a lookup by key. Otherwise it returns nil.
 func (c *session) prepareLookup(p *prepared) query.Lookup {
 	s := p.statement
-	if len(s.Words) == 0 || s.Words[0] != "SELECT" || s.Empty() || slices.ContainsFunc(s.Tables(), func(t dialect.Table) bool { return relations[catalogName(t)] != nil }) {
+	if len(s.Words) == 0 || s.Words[0] != "SELECT" || s.Empty() || slices.ContainsFunc(s.Tables(), func(t dialect.Table) bool { return relationOf(t) != nil }) {
 		return nil
 	}
 	placeholders := make([]string, len(p.kinds))

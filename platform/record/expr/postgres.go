@@ -48,7 +48,7 @@ func (c *pgCall) arg(i int) sqltype.Type { return c.Args[i].Type }
 
 func postgresFunctions() []Function {
 	var out []Function
-	for _, group := range []map[string]pgFunction{pgComparisons(), pgCasts(), pgNumbers(), pgAggregates(), pgStrings(), pgPatterns(), pgTimes()} {
+	for _, group := range []map[string]pgFunction{pgComparisons(), pgCasts(), pgNumbers(), pgAggregates(), pgStrings(), pgPatterns(), pgTimes(), pgArrays(), pgEncodings()} {
 		for name, f := range group {
 			out = append(out, Function{Name: PostgresPrefix + name, most: -1, prepare: f.prepare, expand: func(zone string, args []*Node) (*Node, error) {
 				p := &pgBinder{name: name, zone: zone}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
 // compiledPattern caches the last pattern of a call.
@@ -23,7 +25,38 @@ func pgPatterns() map[string]pgFunction {
 		"LIKE": pgLike("", false), "ILIKE": pgLike("i", false), "SIMILAR TO": pgLike("", true),
 		"~": pgMatch(2, ""), "~*": pgMatch(2, "i"), "REGEXP_LIKE": pgMatch(3, ""),
 		"REGEXP_REPLACE": {least: 3, most: 4, bind: signature(text, text), run: pgRegexpReplace},
+		"REGEXP_COUNT":   pgSearch(integer, maxMatches+1, func(_ string, matches [][]int) Constant { return Constant{Int: int64(len(matches))} }),
+		"REGEXP_INSTR": pgSearch(integer, 1, func(s string, matches [][]int) Constant {
+			if matches == nil {
+				return Constant{}
+			}
+			return Constant{Int: int64(runes(s[:matches[0][0]])) + 1}
+		}),
+		"REGEXP_SUBSTR": pgSearch(text, 1, func(s string, matches [][]int) Constant {
+			if matches == nil {
+				return Constant{Null: true}
+			}
+			return Constant{Text: s[matches[0][0]:matches[0][1]]}
+		}),
 	}
+}
+
+// pgSearch defines a function of the first matches of a pattern in a string.
+func pgSearch(result sqltype.Type, limit int, f func(s string, matches [][]int) Constant) pgFunction {
+	return pgFunction{least: 2, most: 2, bind: signature(result, text), run: func(c *pgCall, a []Constant) (Constant, error) {
+		re, err := c.regexp(a[1].Text, "")
+		if err != nil {
+			return Constant{}, err
+		}
+		if limit > 1 && re.MatchString("") { // Go skips an empty match that follows a match
+			return Constant{}, errors.New("counting is not supported with a pattern that matches the empty string")
+		}
+		matches := re.FindAllStringIndex(a[0].Text, limit)
+		if len(matches) > maxMatches {
+			return Constant{}, errMatches
+		}
+		return f(a[0].Text, matches), nil
+	}}
 }
 
 // compile returns the regular expression for a pattern and its option. It calls translate only

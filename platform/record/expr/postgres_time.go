@@ -50,6 +50,12 @@ func pgTimes() map[string]pgFunction {
 			}
 			return Constant{Int: int64(math.RoundToEven((a[0].Real-postgresEpoch/microsPerSecond)*microsPerSecond)) + postgresEpoch}, nil
 		}},
+		"TO_DATE": {least: 1, most: 2, run: pgToDate, bind: func(p *pgBinder, a []*Node) *Node {
+			if len(a) == 1 { // PostgreSQL has no such function
+				return p.call("TO_DATE", p.as(a[0], text))
+			}
+			return signature(sqltype.Of(sqltype.Date), text)(p, a)
+		}},
 		"SHIFT": {run: pgShift, bind: func(p *pgBinder, a []*Node) *Node { return p.mismatch(a...) }},
 		"SPAN": {bind: func(p *pgBinder, a []*Node) *Node { return p.mismatch(a...) }, run: func(_ *pgCall, a []Constant) (Constant, error) {
 			return Constant{Int: a[0].Int - a[1].Int}, nil

@@ -1,28 +1,40 @@
 package dialect
 
 import (
+	_ "embed"
 	"slices"
 	"strings"
+	"sync"
 )
 
-// emptyCatalogs are the system catalogs that describe objects which Weir does not have. Clients
-// query them with much of PostgreSQL's syntax, so such queries are answered without being planned.
-var emptyCatalogs = strings.Fields(`pg_attrdef pg_auth_members pg_collation pg_constraint pg_default_acl pg_depend pg_description pg_enum pg_event_trigger pg_extension
-	pg_available_extensions pg_foreign_data_wrapper pg_foreign_server pg_foreign_table pg_index pg_indexes pg_inherits pg_largeobject_metadata pg_locks pg_matviews pg_opclass
-	pg_partitioned_table pg_policies pg_policy pg_prepared_xacts pg_proc pg_publication pg_publication_namespace pg_publication_rel pg_publication_tables pg_range
-	pg_replication_slots pg_rewrite pg_rules pg_seclabel pg_sequence pg_sequences pg_shdepend pg_shdescription pg_stat_replication pg_stat_user_indexes pg_statistic_ext
-	pg_stats pg_subscription pg_trigger pg_user_mapping pg_user_mappings pg_views
-	information_schema.check_constraints information_schema.constraint_column_usage information_schema.constraint_table_usage information_schema.domains
-	information_schema.key_column_usage information_schema.parameters information_schema.referential_constraints information_schema.routines
-	information_schema.sequences information_schema.table_constraints information_schema.triggers information_schema.views`)
+//go:embed emptycatalogs.txt
+var emptyCatalogText string
 
-func empty(t Table) bool {
-	name := strings.ToLower(t.Name)
-	if strings.EqualFold(t.Schema, "information_schema") {
-		name = "information_schema." + name
+// emptyCatalogs maps the system catalogs that describe objects or statistics which Weir does not have to their columns.
+// Clients query them with much of PostgreSQL's syntax, so a query that cannot have rows is answered without being planned.
+var emptyCatalogs = sync.OnceValue(func() map[string][]string {
+	catalogs := map[string][]string{}
+	for line := range strings.Lines(emptyCatalogText) {
+		if words := strings.Fields(line); words[0] != "#" {
+			catalogs[words[0]] = words[1:]
+		}
 	}
-	return slices.Contains(emptyCatalogs, name)
+	return catalogs
+})
+
+// CatalogName returns the name of a system catalog, which includes the schema only if that is information_schema.
+func CatalogName(t Table) string {
+	if strings.EqualFold(t.Schema, "information_schema") {
+		return "information_schema." + strings.ToLower(t.Name)
+	}
+	return strings.ToLower(t.Name)
 }
+
+// EmptyCatalog returns the columns of a system catalog without rows, or nil for any other table. Each column is
+// NAME:TYPE, or only the name for a STRING.
+func EmptyCatalog(t Table) []string { return emptyCatalogs()[CatalogName(t)] }
+
+func empty(t Table) bool { return EmptyCatalog(t) != nil }
 
 // nothing reports whether parentheses hold a query without rows, or whose only value is NULL.
 func (s *Statement) nothing(open int) bool {

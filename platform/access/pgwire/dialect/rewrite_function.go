@@ -17,8 +17,7 @@ var aliases = map[string]string{
 
 // conflicting are functions that PostgreSQL and Weir both have, with different meanings, and
 // that have no version with PostgreSQL's semantics.
-var conflicting = strings.Fields(`ARRAY_POSITION ARRAY_REMOVE ARRAY_APPEND ARRAY_PREPEND ENCODE DECODE JSON_OBJECT REGEXP_COUNT REGEXP_INSTR REGEXP_SUBSTR
-	SHA224 SHA256 SHA384 SHA512 TO_DATE CURRENT_TIME`)
+var conflicting = []string{"JSON_OBJECT", "CURRENT_TIME"}
 
 func isAggregate(name string) bool {
 	if alias := aliases[name]; alias != "" {
