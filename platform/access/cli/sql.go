@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -187,6 +188,22 @@ type sqlPrinter struct {
 	changes bool       // and may take back others
 	live    *liveTable // nil: rows are written as they come
 	widths  []int      // so far, of a table that follows
+
+	hidesLast bool // the last column is not printed
+}
+
+// withFormerName are the columns of SHOW FUNCTIONS and SET. The last one repeats another under its former name.
+var withFormerName = [][]string{{"function", "arguments", "description", "example", "what it gives"}, {"option", "values", "what it takes"}}
+
+// shown returns the columns to print. Only programs require a column's former name, so a table omits it.
+func (p *sqlPrinter) shown(columns []*weirv1.QueryColumn) []*weirv1.QueryColumn {
+	p.hidesLast = p.format == formatTable && slices.ContainsFunc(withFormerName, func(names []string) bool {
+		return slices.EqualFunc(columns, names, func(c *weirv1.QueryColumn, name string) bool { return c.GetName() == name })
+	})
+	if p.hidesLast {
+		return columns[:len(columns)-1]
+	}
+	return columns
 }
 
 func (p *sqlPrinter) portion(m *weirv1.RunQueryResponse) error {
@@ -198,7 +215,7 @@ func (p *sqlPrinter) portion(m *weirv1.RunQueryResponse) error {
 	}
 	if len(m.GetColumns()) > 0 {
 		var heads []string
-		for _, c := range m.GetColumns() {
+		for _, c := range p.shown(m.GetColumns()) {
 			p.names = append(p.names, c.GetName())
 			head := c.GetName()
 			if numeric(c.GetType()) {
@@ -221,6 +238,9 @@ func (p *sqlPrinter) portion(m *weirv1.RunQueryResponse) error {
 			return err
 		}
 		p.rows++
+		if p.hidesLast {
+			values = values[:len(values)-1]
+		}
 		if err := p.row(values, kind); err != nil {
 			return err
 		}
