@@ -107,7 +107,7 @@ func (h *functionPages) routes() []route {
 func (h *functionPages) page(method string, do func(http.ResponseWriter, *http.Request, string, *weirv1.FunctionMessage) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		namespace := r.URL.Query().Get("namespace")
-		_, err := wellFormedQuery(r.URL.RawQuery)
+		err := checkOwnParameters(r.URL.RawQuery, "namespace", "timeout", "committed")
 		if err == nil {
 			err = auth.AccessTo(r.URL.Path).AdmitNamespace(auth.From(r.Context()), namespace)
 		}

@@ -99,7 +99,7 @@ func TestMessagesAndCallsGoOverPlainHTTP(t *testing.T) {
 		status                                             int
 		want, wantTypename, wantContent                    string
 	}{
-		{"a message", "PUT", "com.example/echo/a?namespace=team", deploy, "application/json; charset=utf-8", "", `{"n":1}`, 200, `{"stored":1,"duplicate":false}` + "\n", "", "application/json"},
+		{"a message", "PUT", "com.example/echo/a?tags=a;b&namespace=team", deploy, "application/json; charset=utf-8", "", `{"n":1}`, 200, `{"stored":1,"duplicate":false}` + "\n", "", "application/json"},
 		{"the same again", "PUT", "com.example/echo/a?namespace=team", deploy, form, "", `{"n":1}`, 200, `{"stored":1,"duplicate":false}` + "\n", "", "application/json"},
 		{"a call", "POST", "com.example/echo/a?namespace=team", deploy, form, "", `{"n":1}`, 200, `{"n":1}`, "io.weir/json", "application/json"},
 		{"a call with bytes", "POST", "com.example/echo/a?namespace=team&timeout=20s", deploy, plain, "", "text", 200, "text", "io.weir/bytes", "application/octet-stream"},

@@ -110,6 +110,23 @@ func wellFormedQuery(raw string) (url.Values, error) {
 	return query, nil
 }
 
+// checkOwnParameters rejects a query string in which one of the given parameters is malformed, or is hidden behind a
+// semicolon. Webhooks add parameters of their own, which Weir ignores in whatever form they have.
+func checkOwnParameters(raw string, names ...string) error {
+	for pair := range strings.SplitSeq(raw, "&") {
+		for part := range strings.SplitSeq(pair, ";") {
+			escaped, _, _ := strings.Cut(part, "=")
+			if name, _ := url.QueryUnescape(escaped); !slices.Contains(names, name) {
+				continue
+			}
+			if _, err := wellFormedQuery(pair); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // parseQuery also rejects unknown and repeated parameters.
 func parseQuery(raw string, known []string) (url.Values, error) {
 	query, err := wellFormedQuery(raw)

@@ -114,6 +114,8 @@ func TestBatchesArePublishedAndReadBack(t *testing.T) {
 		{"GET /v1/topics/t/records?from=yesterday", "", "", "400 invalid position"},
 		{"GET /v1/topics/t/records?from=99", "", "", "410 beyond the last sequence"},
 		{"POST /v1/topics/t?key=a;b", "", "", "400 invalid query string"},
+		{"POST /v1/topics/t?source=a;namespace=team", "", "", "400 invalid query string"},
+		{"POST /v1/topics/t?namespace=100%", "", "", "400 invalid query string"},
 		{"GET /v1/topics/t/records?from=1;limit=1", "", "", "400 invalid query string"},
 		{"GET /v1/topics/t/records?limit=0", "", "", "400 invalid limit"},
 		{"GET /v1/topics/u/records", "", "", "404 no such topic"},

@@ -24,7 +24,7 @@ type topicPages struct {
 func (h *topicPages) post(w http.ResponseWriter, r *http.Request) {
 	namespace, topic := r.URL.Query().Get("namespace"), r.PathValue("topic")
 	duplicate := false
-	_, err := wellFormedQuery(r.URL.RawQuery) // webhooks can add parameters of their own
+	err := checkOwnParameters(r.URL.RawQuery, "namespace", "key", "id_header")
 	if err == nil {
 		err = admit(r, weirv1connect.TopicServicePublishProcedure, namespace)
 	}

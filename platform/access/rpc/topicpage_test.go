@@ -41,7 +41,7 @@ func TestARecordIsTakenOverPlainHTTPOnce(t *testing.T) {
 		status                  int
 		want                    string
 	}{
-		{"a record", "hooks?namespace=team", deploy, `{"n":1}`, []string{"Idempotency-Key", "a", "X-Event", "push", "Cookie", "private", "X-API-Key", "private"}, 200, stored},
+		{"a record", "hooks?tags=a;b&namespace=team&share=100%", deploy, `{"n":1}`, []string{"Idempotency-Key", "a", "X-Event", "push", "Cookie", "private", "X-API-Key", "private"}, 200, stored},
 		{"the same again", "hooks?namespace=team", deploy, `{"n":1}`, []string{"Idempotency-Key", "a"}, 200, again},
 		{"another", "hooks?namespace=team", deploy, `{"n":2}`, []string{"Idempotency-Key", "b"}, 200, stored},
 		{"one known by another header", "hooks?namespace=team&id_header=x-delivery", deploy, `{"n":3}`, []string{"X-Delivery", "c"}, 200, stored},
