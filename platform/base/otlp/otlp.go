@@ -15,10 +15,11 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
-// Port is the default port of otlp+http. The default of otlp+https is 443, which hosted collectors use.
+// Port is the default port of otlp+http. For otlp+https, the client tries 443, which hosted collectors use, and then this port.
 const Port = "4318"
 
 // Options holds the resource attributes of the data.
@@ -33,7 +34,9 @@ type Options struct {
 type Client struct {
 	Name     string // the collector's address, without credentials
 	Resource Resource
-	url      string
+	urls     []string     // the candidates for the collector's URL
+	next     atomic.Int32 // the index of the candidate to try first
+	found    atomic.Bool  // that candidate has accepted a request, so no other is tried
 	headers  http.Header
 	http     *http.Client
 }
@@ -87,7 +90,11 @@ func Open(address, path string, o Options) (*Client, error) {
 	if strings.Trim(u.Path, "/") == "" {
 		u.Path = path
 	}
-	c.url = u.String()
+	c.urls = []string{u.String()}
+	if u.Port() == "" {
+		u.Host = net.JoinHostPort(u.Hostname(), Port)
+		c.urls = append(c.urls, u.String())
+	}
 	for pair := range strings.SplitSeq(o.Headers, ",") {
 		if strings.TrimSpace(pair) == "" {
 			continue
@@ -119,23 +126,45 @@ func (c *Client) Send(ctx context.Context, request any) error {
 	if err := packed.Close(); err != nil {
 		return err
 	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, c.url, &body)
+	first := int(c.next.Load())
+	var failures error
+	for i := range c.urls {
+		at := (first + i) % len(c.urls)
+		accepted, err := c.post(ctx, c.urls[at], body.Bytes())
+		if accepted {
+			c.next.Store(int32(at))
+			c.found.Store(true)
+		}
+		if c.found.Load() {
+			return err
+		}
+		if failures = errors.Join(failures, err); ctx.Err() != nil { // a firewall may drop the packets for this port
+			c.next.Store(int32((at + 1) % len(c.urls)))
+			break
+		}
+	}
+	return failures
+}
+
+// post sends a request to one URL, and reports whether the collector accepted at least a part of it.
+func (c *Client) post(ctx context.Context, address string, body []byte) (accepted bool, err error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
 	if err != nil {
-		return err
+		return false, err
 	}
 	r.Header = c.headers.Clone()
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("Content-Encoding", "gzip")
 	answer, err := c.http.Do(r)
 	if err != nil {
-		return WithoutAddress(err)
+		return false, WithoutAddress(err)
 	}
 	defer answer.Body.Close()
 	said, _ := io.ReadAll(io.LimitReader(answer.Body, maxResponseBytes)) // the status is sufficient
 	if answer.StatusCode/100 != 2 {
-		return fmt.Errorf("%s: %s", answer.Status, bytes.TrimSpace(said[:min(len(said), maxReasonBytes)]))
+		return false, fmt.Errorf("%s: %s", answer.Status, bytes.TrimSpace(said[:min(len(said), maxReasonBytes)]))
 	}
-	return partialSuccess(said)
+	return true, partialSuccess(said)
 }
 
 // Limits of a response, and of the part that appears in an error.
