@@ -39,7 +39,16 @@ func ParseVersion(text []byte, topics Topics, version planversion.Version) (*pip
 	if !IsSQL(text) {
 		return pipelinefile.Parse(text)
 	}
-	script, problems := sqlfile.ParseVersion("", plain(text), topics, version)
+	return pipelineOf(sqlfile.ParseVersion("", plain(text), topics, version))
+}
+
+// ParseAppending parses a SQL script whose Iceberg sinks append even if their tables have a primary key.
+func ParseAppending(text []byte, version planversion.Version) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
+	return pipelineOf(sqlfile.ParseAppending("", plain(text), version))
+}
+
+// pipelineOf returns the pipeline that a script defines, or the problems of the script.
+func pipelineOf(script *sqlfile.Script, problems []pipelinespec.Problem) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
 	if len(problems) > 0 {
 		return nil, problems
 	}

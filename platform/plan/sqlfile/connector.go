@@ -150,7 +150,7 @@ func (t *table) connect(d *syntax.CreateTable) error {
 // key is the PRIMARY KEY: rows replace each other by that alone.
 func (t *table) given(spec connector.Spec, fields []query.Field) map[string]any {
 	with := maps.Clone(t.with)
-	if f, _ := spec.Field("key"); f != nil && len(t.Key) > 0 && (!t.isFile() || t.isChangelogFile() && t.version >= planversion.V2) {
+	if f, _ := spec.Field("key"); f != nil && len(t.Key) > 0 && !t.ignoresKey && (!t.isFile() || t.isChangelogFile() && t.version >= planversion.V2) {
 		with["key"] = strings.Join(t.Key, ";")
 	}
 	if f, _ := spec.Field("any_text"); f == nil {

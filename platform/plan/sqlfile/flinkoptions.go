@@ -172,6 +172,9 @@ var renamed = map[string]string{
 	"sink.rolling-policy.file-size": "roll_bytes", "sink.rolling-policy.rollover-interval": "roll_interval",
 }
 
+// upsertOption is the option with which Flink enables upserts into an Iceberg table.
+const upsertOption = "write.upsert.enabled"
+
 // fixedTableOptions are Flink's table options with the values that describe what Weir does anyway. An option of a format
 // can also have the prefix key. or value.
 var fixedTableOptions = map[string][]string{
@@ -186,7 +189,7 @@ var fixedTableOptions = map[string][]string{
 	"avro.encoding":                          {"binary"}, "avro.timestamp_mapping.legacy": {"true", "false"}, "avro-confluent.timestamp_mapping.legacy": {"true", "false"},
 	"avro-confluent.basic-auth.credentials-source": {"USER_INFO"}, "avro-confluent.bearer-auth.credentials-source": {"STATIC_TOKEN"},
 	"value.fields-include": {"ALL"}, "sink.partitioner": {"default"}, "lookup.cache": {"PARTIAL"},
-	"format-version": {"2"}, "write.upsert.enabled": {"true"}, "write.format.default": {"parquet"},
+	"format-version": {"2"}, upsertOption: {"true"}, "write.format.default": {"parquet"},
 }
 
 // hasOption reports whether the table's connector has an option for reading or for writing.

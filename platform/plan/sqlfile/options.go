@@ -32,6 +32,8 @@ type options struct {
 	lateFire    *bool         // nil: late results are enabled by setting lateness
 	earlyFire   bool
 	idle        time.Duration // the idle timeout of tables that do not set their own
+
+	appending bool // the primary key of an Iceberg table causes upserts only with the option upsertOption
 }
 
 // apply puts into the file what it has a place for.

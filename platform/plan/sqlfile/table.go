@@ -39,6 +39,8 @@ type table struct {
 	replaces  []string             // the key by which its rows replace each other; nil: they do not
 	needs     []string             // columns that its connector reads by
 
+	ignoresKey bool // its connector is not given the primary key; see options.appending
+
 	version planversion.Version
 	warn    func(at syntax.Node, message, hint string)
 
@@ -260,6 +262,9 @@ func (r *reader) bind(t *table) error {
 		t.options[o.Key] = o.Value
 	}
 	t.bound, t.version, t.warn = true, r.options.version, r.warnOnce
+	if t.ignoresKey = r.options.appending && t.options["connector"] == "iceberg" && len(t.Key) > 0 && t.options[upsertOption] == ""; t.ignoresKey {
+		t.warn(d, "this pipeline keeps appending to table "+t.Name+", although the table has a primary key", "to replace rows by key, set '"+upsertOption+"' = 'true'")
+	}
 	t.warnOfServerZone()
 	if err := t.connect(d); err != nil {
 		return err

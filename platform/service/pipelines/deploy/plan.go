@@ -102,7 +102,11 @@ func (s *Service) plan(ctx context.Context, namespace, text string, replan bool)
 func (s *Service) planText(ctx context.Context, namespace, text string, version planversion.Version) (*planned, error) {
 	file, problems := frontend.ParseVersion([]byte(text), nil, version)
 	if len(problems) > 0 {
-		return nil, &pipelines.ProblemsError{Pipeline: nameOf(file), Problems: problems}
+		running := s.runningPlan(ctx, namespace, file, []byte(text), version)
+		if running == nil {
+			return nil, &pipelines.ProblemsError{Pipeline: nameOf(file), Problems: problems}
+		}
+		file = running // an earlier release accepted the text, so its problems are only warnings
 	}
 	p := &planned{namespace: topics.Namespace(namespace), text: []byte(text)}
 	if own := file.Namespace; own.Value != "" {
@@ -123,7 +127,11 @@ func (s *Service) planText(ctx context.Context, namespace, text string, version 
 		return nil, err
 	}
 	if p.old != nil {
-		file = s.kept(ctx, file, p.text, p.old.Current.Graph, p.old.Current.Spec).At(widthOf(p.old))
+		appending, err := s.keepAppending(ctx, file, p.text, p.oldGraph, p.old.Current.Spec)
+		if err != nil {
+			return nil, err
+		}
+		file = s.kept(ctx, appending, p.text, p.old.Current.Graph, p.old.Current.Spec).At(widthOf(p.old))
 	}
 	if err := s.make(ctx, state, p, file); err != nil {
 		return nil, err
@@ -137,6 +145,7 @@ func (s *Service) planText(ctx context.Context, namespace, text string, version 
 	if err := s.namesFree(ctx, state, p); err != nil {
 		return nil, err
 	}
+	p.Warnings = append(p.Warnings, problems...)
 	p.Warnings = append(p.Warnings, s.RetentionWarnings(state, pipelines.GraphUses(p.Graph).Reads, file.Checkpoint.Interval)...)
 	p.warnAboutSharedKeys()
 	p.warnAboutTopicLoops()

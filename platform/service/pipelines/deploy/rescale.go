@@ -125,11 +125,10 @@ func (s *Service) again(ctx context.Context, old *catalog.Pipeline, rev *catalog
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	file, err := parseLike(same, old.Namespace, text)
+	file, err := s.parseRevision(ctx, old.Namespace, text, same, rev.Graph, rev.Spec)
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	file = s.kept(ctx, file, text, rev.Graph, rev.Spec)
 	w := &pinned{world{ctx: func() context.Context { return ctx }, state: s.Catalog(), namespace: old.Namespace, store: s.Options.Modules, same: same, before: graph}, rev.Modules}
 	p := &planned{namespace: old.Namespace, text: text, old: old, oldGraph: graph}
 	if rev.Canary != 0 {

@@ -74,9 +74,12 @@ func (s *Service) compareWith(ctx context.Context, p *planned, id string) error 
 	p.savepoint, p.saved, p.oldGraph = sp, m, graph
 	file := p.File
 	if planversion.Of(graph) != planversion.Of(p.Graph) && !p.replan {
-		if file, err = parseLike(graph, p.namespace, p.text); err != nil {
-			return err
-		}
+		file, err = s.parseRevision(ctx, p.namespace, p.text, graph, sp.Graph, sp.Spec)
+	} else {
+		file, err = s.keepAppending(ctx, file, p.text, graph, sp.Spec)
+	}
+	if err != nil {
+		return err
 	}
 	if err := s.make(ctx, s.Catalog(), p, s.kept(ctx, file, p.text, sp.Graph, sp.Spec)); err != nil {
 		return err
