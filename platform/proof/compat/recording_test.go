@@ -192,6 +192,7 @@ func (s *site) workflowAwaits(step string) {
 }
 
 func TestRecordedWorkflowsResume(t *testing.T) {
+	t.Parallel()
 	eachCommit(t, recordedReleases(t), func(t *testing.T, commit string) {
 		s := newSite(t)
 		s.serve(today(t))
