@@ -92,7 +92,7 @@ func TestTheDoctorFindsAStreamThatIsGone(t *testing.T) {
 			t.Errorf("%s: %v", name, f)
 		}
 	}
-	must(t, jetstream.Delete(t.Context(), w.conn, jetstream.Topic{Name: "flights"}))
+	must(t, jetstream.Delete(t.Context(), w.conn, jetstream.Topic{Name: "flights", Owner: w.node.View().Settings.ClusterID, Incarnation: 1}))
 	got := worst()
 	if f := got["topics"]; f.GetSeverity() != weirv1.Finding_SEVERITY_ERROR || f.GetHint() == "" || !strings.Contains(f.GetText(), "flights") {
 		t.Errorf("topics: %v", f)

@@ -74,7 +74,7 @@ func TestATransactionIsInDoubtIfOneStreamWasRecreated(t *testing.T) {
 	txn := recordTransaction(t, w, 10)
 	other := topic.Shards()[1]
 	other.Incarnation++
-	if err := errors.Join(Delete(t.Context(), nc, other), Create(t.Context(), nc, other)); err != nil {
+	if err := errors.Join(Delete(t.Context(), nc, topic.Shards()[1]), Create(t.Context(), nc, other)); err != nil {
 		t.Fatal(err)
 	}
 	if err := sink.Publish(t.Context(), txn); !errors.Is(err, connector.ErrInDoubt) || !strings.Contains(err.Error(), other.Stream) {

@@ -208,6 +208,10 @@ func TestCreatingATopicTwiceIsNoErrorUnlessItDiffers(t *testing.T) {
 	if err := Create(t.Context(), nc, topic); !errors.Is(err, ErrTopicExists) {
 		t.Errorf("another incarnation: %v", err)
 	}
+	if err := Delete(t.Context(), nc, topic); !errors.Is(err, ErrNotOwner) {
+		t.Errorf("deleting another incarnation: %v", err)
+	}
+	topic.Incarnation = 1
 	for range 2 {
 		if err := Delete(t.Context(), nc, topic); err != nil {
 			t.Error(err)
