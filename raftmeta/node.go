@@ -75,11 +75,8 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 func (n *Node) start() error {
 	o := &n.options
 	logger := newLogger(o.Logger)
-	images, err := raft.NewFileSnapshotStoreWithLogger(o.DataDir, keptImages, logger)
+	images, err := openSnapshotStore(o.DataDir, logger)
 	if err != nil {
-		return err
-	}
-	if err := syncDirectory(o.DataDir); err != nil {
 		return err
 	}
 	if err := restore(images, n.machine, n.store); err != nil {
@@ -130,7 +127,7 @@ func (n *Node) lead() error {
 }
 
 // restore loads the newest image, and makes the log one that follows it.
-func restore(images *raft.FileSnapshotStore, m *machine, log *store) error {
+func restore(images raft.SnapshotStore, m *machine, log *store) error {
 	list, err := images.List()
 	if err != nil {
 		return err

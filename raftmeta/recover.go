@@ -66,7 +66,7 @@ func Recover(dir, id string) (Remains, error) {
 // folder is that of a node which does not run.
 type folder struct {
 	log     *store
-	images  *raft.FileSnapshotStore
+	images  *snapshotStore
 	logger  hclog.Logger
 	remains Remains
 }
@@ -89,7 +89,7 @@ func openFolder(dir string) (*folder, error) {
 
 // look finds out what the image and the log behind it say.
 func (f *folder) look(dir string) (err error) {
-	if f.images, err = raft.NewFileSnapshotStoreWithLogger(dir, keptImages, f.logger); err != nil {
+	if f.images, err = openSnapshotStore(dir, f.logger); err != nil {
 		return err
 	}
 	m := newMachine()

@@ -5,9 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"os"
-	"path/filepath"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -277,19 +274,4 @@ func decodeRecord(index uint64, b []byte, log *raft.Log) error {
 func recordSum(index uint64, b []byte) uint32 {
 	sum := crc32.Checksum(binary.LittleEndian.AppendUint64(make([]byte, 0, 8), index), castagnoli)
 	return crc32.Update(sum, castagnoli, b[4:])
-}
-
-// syncDirectory makes the entries of the Raft log, the snapshot directory and dir itself durable. Neither bbolt nor
-// the snapshot store syncs the entry that it creates.
-func syncDirectory(dir string) error {
-	for _, name := range []string{dir, filepath.Dir(dir)} {
-		d, err := os.Open(name)
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(d.Sync(), d.Close()); err != nil && !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
-			return fmt.Errorf("sync directory %s: %w", name, err)
-		}
-	}
-	return nil
 }
