@@ -98,6 +98,7 @@ type Options struct {
 	NATSListen  string // where the embedded NATS takes plain clients; empty: nowhere
 	NodeID      string
 	RaftListen  string
+	RaftTLS     bool // Raft uses mutual TLS with the CAs of Trust, even if TLS.CA is empty
 	RaftPeers   []raftmeta.Peer
 	AwaitJoin   bool // begin as a controller that the leader has yet to add
 	Slots       int

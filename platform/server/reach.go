@@ -1,11 +1,13 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -36,23 +38,34 @@ const (
 	natsProtocol = "weir-nats"
 )
 
-// reach makes the way to the controllers, unless this process is the only one.
+// reach prepares the connections to other processes. A single controller connects only to its workers.
 func (s *process) reach() error {
-	if s.options.has(RoleController) && s.options.RaftListen == "" { // others could not join it either
+	single := s.options.has(RoleController) && s.options.RaftListen == ""
+	files := tlsfiles.Files{Cert: s.options.TLS.Cert, Key: s.options.TLS.Key, CA: cmp.Or(s.options.Trust, s.options.TLS.CA)}
+	if single && !files.Any() {
 		return nil
-	}
-	files := tlsfiles.Files{Cert: s.options.TLS.Cert, Key: s.options.TLS.Key, CA: s.options.Trust}
-	if files.CA == "" {
-		files.CA = s.options.TLS.CA
 	}
 	var err error
 	if s.trust, err = tlsfiles.Open(files, s.options.Log.With("part", "tls")); err != nil {
 		return err
 	}
-	s.toControllers = &http.Client{Transport: &shown{secret: s.secret, next: s.transport()}}
+	urls := s.controllerURLs()
+	hosts := make([]string, len(urls))
+	for i, u := range urls {
+		hosts[i] = hostOf(u)
+	}
+	s.trust.SetClusterNames(hosts...)
+	if !single {
+		s.toControllers = &http.Client{Transport: &shown{secret: s.secret, next: s.transport()}}
+		s.client = cluster.NewClient(s.toControllers, urls...)
+	}
+	return nil
+}
+
+// controllerURLs returns the controllers that this process contacts first.
+func (s *process) controllerURLs() []string {
 	if s.options.has(RoleController) {
-		s.client = cluster.NewClient(s.toControllers, s.advertised())
-		return nil
+		return []string{s.advertised()}
 	}
 	urls := slices.Clone(s.options.Join)
 	for i, u := range urls {
@@ -60,8 +73,24 @@ func (s *process) reach() error {
 			urls[i] = "http://" + u
 		}
 	}
-	s.client = cluster.NewClient(s.toControllers, urls...)
-	return nil
+	return urls
+}
+
+// hostOf returns the host name or IP address in a URL, or an empty string if the URL is invalid.
+func hostOf(address string) string {
+	u, err := url.Parse(address)
+	if err != nil {
+		return ""
+	}
+	return u.Hostname()
+}
+
+// bracketIPv6 adds the brackets that HOST:PORT lacks if a template has inserted an IPv6 address as the host.
+func bracketIPv6(address string) string {
+	if i := strings.LastIndexByte(address, ':'); i > 0 && net.ParseIP(address[:i]) != nil {
+		return net.JoinHostPort(address[:i], address[i+1:])
+	}
+	return address
 }
 
 // transport calls other processes of the cluster, one call at a time on a connection.
@@ -159,9 +188,10 @@ type natsDialer struct{ s *process }
 
 // Dial opens a tunnel; the address is of no account.
 func (d *natsDialer) Dial(string, string) (net.Conn, error) {
+	leader := d.s.client.URL()
 	return upgrade.Dial(context.Background(), upgrade.Target{
-		URL: d.s.client.URL() + natsPath, Protocol: natsProtocol, Header: http.Header{"Authorization": {auth.Bearer(d.s.secret())}},
-		TLS: d.s.trust.ClientConfig("http/1.1"),
+		URL: leader + natsPath, Protocol: natsProtocol, Header: http.Header{"Authorization": {auth.Bearer(d.s.secret())}},
+		TLS: d.s.trust.PeerConfig(hostOf(leader), "http/1.1"),
 	})
 }
 

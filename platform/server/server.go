@@ -89,7 +89,7 @@ type process struct {
 	node            *raftmeta.Node         // of a controller
 	controller      *controller.Controller // of a controller
 	desk            *cluster.Desk          // of a controller
-	client          *cluster.Client        // to the controllers; nil in a controller that is alone
+	client          *cluster.Client        // to the controllers; nil in a single controller without TLS
 	toControllers   *http.Client           // what it asks by
 	about           cluster.Joined         // what the controllers told a process that is none
 	agent           *agent.Agent           // of a worker
@@ -363,7 +363,7 @@ func (s *process) PostgresAddress() string {
 // address is host:port where other processes reach this one.
 func (s *process) address() string {
 	if s.options.Advertise != "" {
-		return s.options.Advertise
+		return bracketIPv6(s.options.Advertise)
 	}
 	address := s.listener.Addr().String()
 	host, port, err := net.SplitHostPort(address)

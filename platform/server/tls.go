@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"time"
@@ -45,16 +46,23 @@ func (s *process) keepTLS(ctx context.Context) {
 	}
 }
 
-// raftTLS makes voters show each other certificates, if their callers have to show any.
+// raftTLS returns the mutual TLS configuration for Raft, or nil if Raft uses plain TCP.
 func (s *process) raftTLS() (*raftmeta.TLS, error) {
-	if s.options.TLS.CA == "" {
+	files := s.tls
+	switch o := &s.options; {
+	case o.TLS.CA != "":
+	case !o.RaftTLS:
 		return nil, nil
+	case o.TLS.Cert == "" || o.Trust == "":
+		return nil, errors.New("--raft-tls requires --tls-cert, --tls-key and --tls-ca")
+	default:
+		files = s.trust
 	}
-	config, err := s.tls.ServerConfig(raftProtocol)
+	config, err := files.ServerConfig(raftProtocol)
 	if err != nil {
 		return nil, err
 	}
-	return &raftmeta.TLS{Server: config, Dial: s.tls.Dialer(new(net.Dialer), raftProtocol)}, nil
+	return &raftmeta.TLS{Server: config, Dial: files.Dialer(new(net.Dialer), raftProtocol)}, nil
 }
 
 // checkTLS looks at the certificate in use and at newer files.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
 	"github.com/weirstream/weir/platform/base/procstats"
 	"github.com/weirstream/weir/platform/control/agent"
 	"github.com/weirstream/weir/platform/control/cluster"
@@ -22,8 +23,9 @@ import (
 
 // farExchange is the exchange with other workers over the network.
 type farExchange struct {
-	hub    *remote.Hub
-	dialer *remote.Dialer
+	hub     *remote.Hub
+	options remote.Options
+	trust   *tlsfiles.Keeper // nil without TLS
 }
 
 // Open implements worker.Exchange.
@@ -33,7 +35,11 @@ func (x farExchange) Open(a remote.Attempt, inlets map[remote.Channel]remote.Inl
 
 // Dial implements worker.Exchange.
 func (x farExchange) Dial(ctx context.Context, to worker.Peer, a remote.Attempt) (worker.Link, error) {
-	l, err := x.dialer.Dial(ctx, to.Address, to.Epoch, a)
+	options := x.options
+	if x.trust != nil {
+		options.TLS = func() *tls.Config { return x.trust.PeerConfig(hostOf(to.Address), "http/1.1") }
+	}
+	l, err := remote.NewDialer(options).Dial(ctx, to.Address, to.Epoch, a)
 	if err != nil {
 		return nil, err
 	}
@@ -49,11 +55,7 @@ func (l farLink) Channel(c remote.Channel, s *schema.Schema) runtime.Sender {
 
 // exchangeOptions is how this process exchanges records with other workers.
 func (s *process) exchangeOptions() remote.Options {
-	o := remote.Options{Log: s.log(), Self: func() uint64 { return s.session.Epoch() }, Authorization: s.exchangeKey}
-	if s.trust != nil {
-		o.TLS = func() *tls.Config { return s.trust.ClientConfig("http/1.1") }
-	}
-	return o
+	return remote.Options{Log: s.log(), Self: func() uint64 { return s.session.Epoch() }, Authorization: s.exchangeKey}
 }
 
 // exchangeKey is the header that workers show to each other.
@@ -104,7 +106,7 @@ func (s *process) engage() {
 		ID: s.options.WorkerID, Log: s.log(), Blobs: s.blobs, Clock: s.options.Clock,
 		Ended:       func(pipeline string, tasks []*runtime.Task) { s.usage.Ended(readings(pipeline, tasks)) },
 		NewOperator: s.newOperator, NewState: s.newState, Reporter: discreet{s.agent, s.hidden},
-		EagerBytes: s.options.EagerBytes, Spare: spareMemory, Exchange: farExchange{s.hub, remote.NewDialer(exchange)},
+		EagerBytes: s.options.EagerBytes, Spare: spareMemory, Exchange: farExchange{s.hub, exchange, s.trust},
 		BucketInterval: s.checkpointInterval(), Tracer: s.tracer, Spans: spans, OpenAccount: s.pipelineAccount, SpillDir: s.spillDir(),
 	}), s.session)
 }

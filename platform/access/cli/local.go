@@ -90,6 +90,7 @@ type ServerOptions struct {
 	BlobURL         string // object storage instead of a folder; empty: DataDir/blobs
 	NodeID          string
 	RaftListen      string   // empty: in memory, this node is the only voter
+	RaftTLS         bool     // Raft uses mutual TLS with the CAs of Trust
 	RaftPeers       []string // id=host:port of every voter, this one included
 	AwaitJoin       bool     // begin as a controller that the leader has yet to add
 	Slots           int      // tasks that this worker may run; 0: enough for a laptop

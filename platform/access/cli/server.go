@@ -77,7 +77,7 @@ port has no authentication. The Raft port requires a client certificate if
 				return explain(err).as(ExitUsage)
 			}
 			for _, port := range []struct{ flag, address string }{{"--nats-listen", o.NATSListen}, {"--raft-listen", o.RaftListen}} {
-				if auth.Exposed(port.address) && (port.flag != "--raft-listen" || o.TLS.CA == "") {
+				if auth.Exposed(port.address) && (port.flag != "--raft-listen" || o.TLS.CA == "" && !o.RaftTLS) {
 					fmt.Fprintf(a.env.Stderr, "%s %s %s is exposed to the network without authentication, so anyone who can reach it has full access; use a loopback "+
 						"address or a private network\n",
 						a.errs().yellow("warning:"), port.flag, port.address)
@@ -129,6 +129,7 @@ port has no authentication. The Raft port requires a client certificate if
 	f.StringVar(&o.Advertise, "advertise", "", "HOST:PORT at which other processes reach this one (default: --listen)")
 	f.StringVar(&o.NodeID, "node-id", "", "ID of this controller (default: node-1, or derived from its address in --peers)")
 	f.StringVar(&o.RaftListen, "raft-listen", "", "listen address for Raft traffic between controllers; required with --peers")
+	f.BoolVar(&o.RaftTLS, "raft-tls", false, "use mutual TLS for Raft with the CA certificates of --tls-ca, without requiring certificates from API clients")
 	f.BoolVar(&o.AwaitJoin, "await-join", false, "start as a new controller and wait to be added with weir controller add")
 	f.StringSliceVar(&o.RaftPeers, "peers", nil, "comma-separated Raft addresses (HOST:PORT or ID=HOST:PORT) of all three or five controllers, including "+
 		"this one; use the same list on every controller")

@@ -52,7 +52,8 @@ func (k *Keeper) ClientConfig(alpn ...string) *tls.Config {
 // Dialer dials by the files as they are then.
 func (k *Keeper) Dialer(d *net.Dialer, alpn ...string) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		td := tls.Dialer{NetDialer: d, Config: k.ClientConfig(alpn...)}
+		host, _, _ := net.SplitHostPort(address) // dialing reports an invalid address
+		td := tls.Dialer{NetDialer: d, Config: k.PeerConfig(host, alpn...)}
 		return td.DialContext(ctx, network, address)
 	}
 }

@@ -43,6 +43,8 @@ func (f Files) Any() bool { return f != Files{} }
 type Keeper struct {
 	files Files
 	log   *slog.Logger
+	// clusterNames are accepted in the certificates of peers that are dialed by IP address.
+	clusterNames []string
 
 	mu      sync.Mutex // guards what follows
 	now     loaded

@@ -56,10 +56,24 @@ func (a *Authority) Pool() *x509.CertPool {
 // good until a time, and its key, into cert and key.
 func (a *Authority) Issue(cert, key string, until time.Time) {
 	a.t.Helper()
+	a.issue(cert, key, until, []string{"localhost"}, net.IPv4(127, 0, 0, 1))
+}
+
+// PairFor issues a certificate that is valid for an hour, and only for the given host names.
+func (a *Authority) PairFor(names ...string) (cert, key string) {
+	a.t.Helper()
+	dir := a.t.TempDir()
+	cert, key = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+	a.issue(cert, key, time.Now().Add(time.Hour), names)
+	return cert, key
+}
+
+func (a *Authority) issue(cert, key string, until time.Time, names []string, addresses ...net.IP) {
+	a.t.Helper()
 	k := a.newKey()
 	template := &x509.Certificate{
 		SerialNumber: a.serial(), Subject: pkix.Name{CommonName: "weir"}, NotBefore: until.Add(-48 * time.Hour), NotAfter: until,
-		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		DNSNames: names, IPAddresses: addresses,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, &k.PublicKey, a.key)

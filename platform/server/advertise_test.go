@@ -1,0 +1,16 @@
+package server
+
+import "testing"
+
+func TestAnAdvertisedIPv6AddressGetsBrackets(t *testing.T) {
+	for given, want := range map[string]string{
+		"fd00::1:7070":   "http://[fd00::1]:7070",
+		"[fd00::1]:7070": "http://[fd00::1]:7070",
+		"10.0.0.1:7070":  "http://10.0.0.1:7070",
+		"weir-0:7070":    "http://weir-0:7070",
+	} {
+		if got := (&process{options: Options{Advertise: given}}).advertised(); got != want {
+			t.Errorf("%s is advertised as %s, expected %s", given, got, want)
+		}
+	}
+}
