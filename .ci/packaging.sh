@@ -1,6 +1,6 @@
 #!/bin/sh
-# Renders the Helm chart in common configurations, validates it against the Kubernetes schemas and the flags of weir,
-# and tests the Prometheus rules with promtool.
+# Renders the Helm chart in common configurations, validates it against the Kubernetes schemas, and tests the
+# Prometheus rules with promtool. The tests of platform/access/kubernetes run the chart's containers.
 set -eu
 helm=$PWD/bin/kubernetes-server/bin/helm
 validate=$PWD/bin/kubernetes
@@ -18,22 +18,14 @@ if [ -x "$helm" ]; then
     chart=platform/packaging/kubernetes/weir
     "$helm" lint --quiet "$chart"
     "$helm" template one "$chart" >bin/one.yaml
-    "$helm" template three "$chart" --set controllers.replicas=3,nats.install=true,blob='s3://bucket?region=x',tls.secret=tls,workers.replicas=5 >bin/three.yaml
+    "$helm" template three "$chart" --set controllers.replicas=3,nats.install=true,blob='s3://bucket?region=x',tls.secret=tls,workers.replicas=5 \
+        --set workers.maxReplicas=9,workers.storageClass=fast,tls.raft=true,pipelines.namespaces.team=team \
+        --set 'networkPolicy.enabled=true,networkPolicy.from[0].ipBlock.cidr=10.0.0.0/8' >bin/three.yaml
     "$validate/bin/kubernetes-validate" --strict --quiet bin/one.yaml bin/three.yaml
     if "$helm" template no "$chart" --set controllers.replicas=3 2>/dev/null; then
         echo "the chart accepted three controllers without a shared NATS cluster" >&2
         exit 1
     fi
-    go build -o bin/weir ./platform/cmd/weir
-    for process in server worker; do
-        bin/weir $process --help >bin/help
-        awk -v p="- $process\$" '/- (server|worker)$/ { on = $0 ~ p } /env:/ { on = 0 } on' bin/one.yaml bin/three.yaml |
-            sed -n 's/^ *- "*\(--[a-z-]*\).*/\1/p' | sort -u >bin/flags
-        [ -s bin/flags ]
-        while read -r flag; do
-            grep -q -e " $flag " bin/help || { echo "the chart passes the unknown flag $flag to weir $process" >&2; exit 1; }
-        done <bin/flags
-    done
 else missing Helm "the chart"; fi
 
 if [ ! -x "$promtool" ]; then

@@ -1,4 +1,4 @@
-// Package kubernetes reconciles Pipeline resources with a Weir cluster, and scales its workers to
+// Package kubernetes reconciles Pipeline and Topic resources with a Weir cluster, and scales its workers to
 // the slots that the running pipelines require.
 //
 // It calls the Kubernetes REST API directly, because the official client is larger than the rest of
@@ -19,6 +19,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -30,6 +31,7 @@ const (
 	maxAnswer    = 64 << 20
 	maxErrorText = 4 << 10
 	mergePatch   = "application/merge-patch+json"
+	applyPatch   = "application/apply-patch+yaml"
 )
 
 // API is a Kubernetes API server.
@@ -131,17 +133,23 @@ func (a *API) do(ctx context.Context, method, path, kind string, body, out any) 
 	return json.NewDecoder(io.LimitReader(answer.Body, maxAnswer)).Decode(out)
 }
 
-// awaitChange returns when something has changed behind a version of a list, or after a while.
-func (a *API) awaitChange(ctx context.Context, path, version string, while time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, while)
+// awaitChange returns when one of the lists has changed since its version, or after the timeout.
+func (a *API) awaitChange(ctx context.Context, versions map[string]string, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	answer, err := a.ask(ctx, http.MethodGet, path+"?watch=true&resourceVersion="+version, "", nil)
-	if err == nil {
-		defer answer.Body.Close()
-		var first json.RawMessage
-		err = json.NewDecoder(answer.Body).Decode(&first)
+	var watches sync.WaitGroup
+	for path, version := range versions {
+		watches.Go(func() {
+			answer, err := a.ask(ctx, http.MethodGet, path+"?watch=true&resourceVersion="+version, "", nil)
+			if err != nil {
+				return // the list is polled instead
+			}
+			defer answer.Body.Close()
+			if json.NewDecoder(answer.Body).Decode(new(json.RawMessage)) == nil {
+				cancel()
+			}
+		})
 	}
-	if err != nil {
-		<-ctx.Done() // it cannot be watched: then it is looked at now and then
-	}
+	<-ctx.Done()
+	watches.Wait()
 }

@@ -3,311 +3,268 @@ package kubernetes
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"log/slog"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 
 	"connectrpc.com/connect"
 
-	"github.com/weirstream/weir/platform/access/provision"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/plan/frontend"
 )
 
-// These names must match the Helm chart's custom resource definition.
-const (
-	group     = "weirstream.github.io"
-	listPath  = "/apis/" + group + "/v1/pipelines"
-	finalizer = group + "/pipeline" // Kubernetes keeps the resource until the pipeline is gone
-)
+// creationWindow is how soon after the creation of a resource earlier operators created its pipeline.
+const creationWindow = time.Minute
 
-const (
-	// lookEvery is how often states are told, and what failed is tried again.
-	lookEvery = 10 * time.Second
-	// soonEvery is the same while a pipeline starts or stops.
-	soonEvery = time.Second
-)
-
-// resource is a pipeline as Kubernetes has it.
-type resource struct {
-	Metadata struct {
-		Namespace         string     `json:"namespace"`
-		Name              string     `json:"name"`
-		Generation        int64      `json:"generation"`
-		ResourceVersion   string     `json:"resourceVersion"`
-		CreationTimestamp time.Time  `json:"creationTimestamp"`
-		DeletionTimestamp *time.Time `json:"deletionTimestamp"`
-		Finalizers        []string   `json:"finalizers"`
-	} `json:"metadata"`
-	Spec struct {
-		Namespace string `json:"namespace"` // of Weir
-		File      string `json:"file"`
-		Suspend   bool   `json:"suspend"`
-	} `json:"spec"`
-	Status status `json:"status"`
+type pipelineSpec struct {
+	File              string `json:"file,omitempty"`
+	Suspend           bool   `json:"suspend,omitempty"`
+	Backfill          bool   `json:"backfill,omitempty"`
+	AllowDroppedState bool   `json:"allowDroppedState,omitempty"`
 }
 
-type status struct {
-	ObservedGeneration int64       `json:"observedGeneration"` // that Weir has taken, or refused for good
-	State              string      `json:"state"`
-	Message            string      `json:"message"`
-	Conditions         []condition `json:"conditions"`
+// pipelineKind reconciles Pipeline resources.
+type pipelineKind struct {
+	api    weirv1connect.PipelineServiceClient
+	listed map[string][]*weirv1.Pipeline // by namespace
 }
 
-type condition struct {
-	Type               string    `json:"type"`
-	Status             string    `json:"status"`
-	Reason             string    `json:"reason"`
-	Message            string    `json:"message"`
-	ObservedGeneration int64     `json:"observedGeneration"`
-	LastTransitionTime time.Time `json:"lastTransitionTime"`
-}
+func (*pipelineKind) plural() string { return "pipelines" }
 
-func (r *resource) path() string {
-	return fmt.Sprintf("/apis/%s/v1/namespaces/%s/pipelines/%s", group, r.Metadata.Namespace, r.Metadata.Name)
-}
+// timeout is long, because planning can query external systems and compile modules.
+func (*pipelineKind) timeout() time.Duration { return 2 * time.Minute }
 
-// namespace returns the Weir namespace of the pipeline.
-func (r *resource) namespace() string { return cmp.Or(r.Spec.Namespace, "default") }
+func fileOf(t *task) string { return string(frontend.Named([]byte(t.Spec.File), t.name)) }
 
-// key is the pipeline in Weir.
-func (r *resource) key() string { return r.namespace() + "/" + r.Metadata.Name }
-
-// Reconciler applies the Pipeline resources of a Kubernetes cluster to Weir.
-type Reconciler struct {
-	API       *API
-	Pipelines weirv1connect.PipelineServiceClient
-	Log       *slog.Logger
-	Workers   *provision.Scaler                 // nil disables worker autoscaling
-	System    weirv1connect.SystemServiceClient // required with Workers
-
-	moving bool // some pipeline is on its way from one state to another
-}
-
-// Run reconciles until ctx is canceled.
-func (k *Reconciler) Run(ctx context.Context) error {
-	told := ""
-	for ctx.Err() == nil {
-		version, err := k.once(ctx)
-		switch said := fmt.Sprint(err); {
-		case err != nil && ctx.Err() == nil && said != told:
-			k.Log.Warn("failed to reconcile pipelines; retrying", "error", err)
-			told = said
-		case err == nil:
-			told = ""
+// target takes the namespace of a pipeline file into account, because Weir prefers it to the default namespace.
+func (*pipelineKind) target(t *task) (namespace, name string) {
+	namespace = cmp.Or(t.Spec.Namespace, defaultNamespace)
+	if text := []byte(t.Spec.File); namespace == defaultNamespace && !frontend.IsSQL(text) {
+		file, problems := frontend.Parse(text, nil)
+		if len(problems) > 0 {
+			return cmp.Or(t.own.Namespace, namespace), t.Metadata.Name // validate rejects the file
 		}
-		if version == "" {
-			select {
-			case <-time.After(lookEvery):
-			case <-ctx.Done():
-			}
-			continue
+		namespace = cmp.Or(file.Namespace.Value, namespace)
+	}
+	return namespace, t.Metadata.Name
+}
+
+func (k *pipelineKind) find(ctx context.Context, t *task, fresh bool) (*object, error) {
+	all, ok := k.listed[t.namespace]
+	if fresh || !ok {
+		list, err := k.api.ListPipelines(ctx, connect.NewRequest(&weirv1.ListPipelinesRequest{Namespace: t.namespace}))
+		if err != nil {
+			return nil, fmt.Errorf("list pipelines: %w", err)
 		}
-		every := lookEvery
-		if k.moving {
-			every = soonEvery
+		if k.listed == nil {
+			k.listed = map[string][]*weirv1.Pipeline{}
 		}
-		k.API.awaitChange(ctx, listPath, version, every)
+		all = list.Msg.GetPipelines()
+		k.listed[t.namespace] = all
+	}
+	var p, backfill *weirv1.Pipeline
+	for _, one := range all {
+		switch t.name {
+		case one.GetName():
+			p = one
+		case one.GetReplaces():
+			backfill = one
+		}
+	}
+	if p == nil {
+		return nil, nil
+	}
+	return &object{uid: p.GetUid(), successor: backfill.GetUid(), revision: p.GetRevision(), created: p.GetCreated().AsTime(), pipeline: p, backfill: backfill}, nil
+}
+
+func (k *pipelineKind) matches(ctx context.Context, t *task) (bool, error) {
+	current, err := k.api.GetPipeline(ctx, connect.NewRequest(&weirv1.GetPipelineRequest{Namespace: t.namespace, Name: t.name}))
+	if err != nil {
+		return false, err
+	}
+	if current.Msg.GetFile() == fileOf(t) {
+		return true, nil
+	}
+	// Weir adds inferred columns and table definitions to the file that it stores, so compare the plans.
+	diff, err := k.api.DiffPipeline(ctx, connect.NewRequest(&weirv1.DiffPipelineRequest{Namespace: t.namespace, File: fileOf(t)}))
+	if err != nil {
+		if rejected(err) {
+			err = nil
+		}
+		return false, err
+	}
+	changesState := slices.ContainsFunc(diff.Msg.GetState(), func(c *weirv1.StateChange) bool { return c.GetKind() != weirv1.StateChange_KIND_KEPT })
+	return diff.Msg.GetName() == t.name && len(diff.Msg.GetGraph()) == 0 && !changesState, nil
+}
+
+// inherit does not trust the status, because earlier operators reported any pipeline with the resource's name.
+func (k *pipelineKind) inherit(ctx context.Context, t *task) (bool, error) {
+	applied, err := k.matches(ctx, t)
+	if err == nil && !applied {
+		applied, err = k.ranBefore(ctx, t)
+	}
+	if applied && !t.changed() {
+		t.own.Spec = t.Spec.digest() // applying it again would revert changes that were made with the CLI
+	}
+	// If the last edit was rejected, only the time of creation connects the two.
+	age := t.object.created.Sub(t.Metadata.CreationTimestamp)
+	return applied || err == nil && t.Metadata.Generation > 1 && age >= 0 && age <= creationWindow, err
+}
+
+// ranBefore reports whether a retained revision has the resource's file, followed at most by table definitions.
+func (k *pipelineKind) ranBefore(ctx context.Context, t *task) (bool, error) {
+	all, err := k.revisions(ctx, t, 0)
+	if err != nil {
+		return false, err
+	}
+	for _, r := range all {
+		one, err := k.revisions(ctx, t, r.GetRevision())
+		if err != nil {
+			return false, err
+		}
+		if len(one) == 1 && (one[0].GetFile() == fileOf(t) || strings.HasPrefix(one[0].GetFile(), fileOf(t)+"\n;\n")) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// revisions returns one revision with its file, or all retained revisions if number is 0.
+func (k *pipelineKind) revisions(ctx context.Context, t *task, number uint64) ([]*weirv1.PipelineRevision, error) {
+	list, err := k.api.ListRevisions(ctx, connect.NewRequest(&weirv1.ListRevisionsRequest{Namespace: t.namespace, Name: t.name, Revision: number}))
+	if connect.CodeOf(err) == connect.CodeNotFound {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	return list.Msg.GetRevisions(), nil
+}
+
+func (k *pipelineKind) validate(ctx context.Context, t *task) error {
+	valid, err := k.api.ValidatePipeline(ctx, connect.NewRequest(&weirv1.ValidatePipelineRequest{Namespace: t.namespace, File: fileOf(t)}))
+	if err != nil {
+		return err
+	}
+	if problems := valid.Msg.GetProblems(); len(problems) > 0 {
+		p := problems[0]
+		return rejection("line %d, column %d: %s", p.GetLine(), p.GetColumn(), strings.TrimSuffix(p.GetMessage()+"; "+p.GetHint(), "; "))
+	}
+	if given := valid.Msg.GetName(); given != t.name {
+		return rejection("pipeline name %s in the file does not match resource name %s; use the same name for both", given, t.name)
 	}
 	return nil
 }
 
-// once brings everything up to date, and gives the version of the list that it saw; empty: none.
-func (k *Reconciler) once(ctx context.Context) (string, error) {
-	var list struct {
-		Metadata struct{ ResourceVersion string }
-		Items    []resource
-	}
-	if err := k.API.do(ctx, http.MethodGet, listPath, "", nil, &list); err != nil {
-		return "", err
-	}
-	k.moving = false
-	known := map[string]map[string]*weirv1.Pipeline{} // by namespace and name
-	// Of two resources for one pipeline the older one has it.
-	slices.SortStableFunc(list.Items, func(a, b resource) int {
-		return cmp.Or(a.Metadata.CreationTimestamp.Compare(b.Metadata.CreationTimestamp), strings.Compare(a.path(), b.path()))
-	})
-	owners := map[string]*resource{}
-	var errs []error
-	for i := range list.Items {
-		r := &list.Items[i]
-		if owner := owners[r.key()]; owner != nil {
-			errs = append(errs, k.refuseSecond(ctx, r, owner))
-			continue
-		}
-		owners[r.key()] = r
-		var err error
-		if known[r.namespace()] == nil {
-			known[r.namespace()], err = k.pipelinesOf(ctx, r.namespace())
-		}
-		if err == nil {
-			err = k.keep(ctx, r, known[r.namespace()][r.Metadata.Name])
-		}
+func (k *pipelineKind) apply(ctx context.Context, t *task) error {
+	request := &weirv1.ApplyPipelineRequest{Namespace: t.namespace, File: fileOf(t), Stopped: t.Spec.Suspend && (t.object == nil || t.changed())}
+	if t.Spec.Backfill && t.object != nil {
+		// With an unchanged file, a backfill would recompute all results whenever another field changes.
+		same, err := k.matches(ctx, t)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("pipeline %s in namespace %s: %w", r.Metadata.Name, r.Metadata.Namespace, err))
-		}
-	}
-	if k.Workers != nil {
-		errs = append(errs, k.Workers.Poll(ctx, k.System, k.Pipelines))
-	}
-	return list.Metadata.ResourceVersion, errors.Join(errs...)
-}
-
-// pipelinesOf returns the pipelines of a Weir namespace by name.
-func (k *Reconciler) pipelinesOf(ctx context.Context, namespace string) (map[string]*weirv1.Pipeline, error) {
-	listed, err := k.Pipelines.ListPipelines(ctx, connect.NewRequest(&weirv1.ListPipelinesRequest{Namespace: namespace}))
-	if err != nil {
-		return nil, fmt.Errorf("list pipelines: %w", err)
-	}
-	byName := map[string]*weirv1.Pipeline{}
-	for _, p := range listed.Msg.GetPipelines() {
-		byName[p.GetName()] = p
-	}
-	return byName, nil
-}
-
-// refuseSecond leaves a pipeline to the resource that had it first.
-func (k *Reconciler) refuseSecond(ctx context.Context, r, owner *resource) error {
-	if r.Metadata.DeletionTimestamp != nil {
-		return k.release(ctx, r)
-	}
-	return k.tell(ctx, r, status{State: "refused", Message: fmt.Sprintf("pipeline %s belongs to the resource %s in namespace %s", r.key(), owner.Metadata.Name, owner.Metadata.Namespace)})
-}
-
-// keep brings one pipeline up to date; p is nil if Weir does not have it.
-func (k *Reconciler) keep(ctx context.Context, r *resource, p *weirv1.Pipeline) error {
-	namespace, name := r.namespace(), r.Metadata.Name
-	if r.Metadata.DeletionTimestamp != nil {
-		if gone, err := k.remove(ctx, namespace, name, p); err != nil || !gone {
-			k.moving = true
 			return err
 		}
-		return k.release(ctx, r)
+		request.Backfill = !same
 	}
-	if !slices.Contains(r.Metadata.Finalizers, finalizer) {
-		patch := map[string]any{"metadata": map[string]any{"finalizers": append(r.Metadata.Finalizers, finalizer), "resourceVersion": r.Metadata.ResourceVersion}}
-		if err := k.API.do(ctx, http.MethodPatch, r.path(), mergePatch, patch, r); err != nil {
-			return err
+	applied, err := k.api.ApplyPipeline(ctx, connect.NewRequest(request))
+	if connect.CodeOf(err) == connect.CodeFailedPrecondition && t.Spec.AllowDroppedState {
+		if t.own.Dropped {
+			return rejection("spec.allowDroppedState was used by an earlier change; remove it and set it again to accept this one: %s", explain(err))
 		}
+		request.AllowDroppedState = true
+		applied, err = k.api.ApplyPipeline(ctx, connect.NewRequest(request))
 	}
-	if r.Status.ObservedGeneration != r.Metadata.Generation || p == nil && r.Status.State != "refused" {
-		var err error
-		if p, err = k.apply(ctx, r, namespace, name); err != nil {
-			if refused := reason(err); refused != "" {
-				return k.tell(ctx, r, status{ObservedGeneration: r.Metadata.Generation, State: "refused", Message: refused})
-			}
-			return errors.Join(err, k.tell(ctx, r, status{ObservedGeneration: r.Status.ObservedGeneration, State: cmp.Or(r.Status.State, "waiting"), Message: err.Error()}))
-		}
-	}
-	if p == nil {
-		return nil // refused, and said so
-	}
-	p, err := k.desire(ctx, r, p)
 	if err != nil {
 		return err
 	}
-	k.moving = k.moving || slices.Contains([]string{"created", "starting", "restarting", "stopping", "draining"}, p.GetState())
-	return k.tell(ctx, r, status{ObservedGeneration: r.Metadata.Generation, State: shown(p), Message: p.GetError()})
+	if t.object == nil && applied.Msg.GetDiff().GetExists() {
+		return errReplaced
+	}
+	p := applied.Msg.GetPipeline()
+	t.own.Dropped, t.own.Backfill = t.own.Dropped || request.GetAllowDroppedState(), p.GetReplaces() != ""
+	if t.own.Backfill {
+		t.own.Successor = p.GetUid()
+	} else {
+		t.own.UID, t.own.Revision = p.GetUid(), p.GetRevision()
+	}
+	return nil
 }
 
-// reason is why Weir refuses a file, which trying again would not change; empty: that is not known.
-func reason(err error) string {
-	switch connect.CodeOf(err) {
-	case connect.CodeInvalidArgument, connect.CodeFailedPrecondition, connect.CodePermissionDenied, connect.CodeResourceExhausted:
-		var e *connect.Error
-		errors.As(err, &e)
-		return e.Message()
-	}
-	return ""
-}
-
-func (k *Reconciler) apply(ctx context.Context, r *resource, namespace, name string) (*weirv1.Pipeline, error) {
-	file := string(frontend.Named([]byte(r.Spec.File), name))
-	valid, err := k.Pipelines.ValidatePipeline(ctx, connect.NewRequest(&weirv1.ValidatePipelineRequest{Namespace: namespace, File: file}))
-	if err != nil {
-		return nil, err
-	}
-	if given := valid.Msg.GetName(); len(valid.Msg.GetProblems()) == 0 && given != name {
-		return nil, connect.NewError(connect.CodeInvalidArgument, fmt.Errorf("pipeline name %s in the file does not match resource name %s; use the same name for both", given, name))
-	}
-	a, err := k.Pipelines.ApplyPipeline(ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{Namespace: namespace, File: file, Stopped: r.Spec.Suspend}))
-	if err != nil {
-		return nil, err
-	}
-	return a.Msg.GetPipeline(), nil
-}
-
-// desire stops or resumes a pipeline whose resource wants that.
-func (k *Reconciler) desire(ctx context.Context, r *resource, p *weirv1.Pipeline) (*weirv1.Pipeline, error) {
-	switch stopped := p.GetDesired() == "stopped"; {
-	case r.Spec.Suspend && !stopped:
-		a, err := k.Pipelines.StopPipeline(ctx, connect.NewRequest(&weirv1.StopPipelineRequest{Namespace: p.GetNamespace(), Name: p.GetName()}))
-		if err != nil {
-			return p, err
-		}
-		return a.Msg.GetPipeline(), nil
-	case !r.Spec.Suspend && stopped:
-		a, err := k.Pipelines.ResumePipeline(ctx, connect.NewRequest(&weirv1.ResumePipelineRequest{Namespace: p.GetNamespace(), Name: p.GetName()}))
-		if err != nil {
-			return p, err
-		}
-		return a.Msg.GetPipeline(), nil
-	}
-	return p, nil
-}
-
-// remove stops a pipeline, and deletes it when it has stopped.
-func (k *Reconciler) remove(ctx context.Context, namespace, name string, p *weirv1.Pipeline) (gone bool, err error) {
-	switch {
-	case p == nil:
-		return true, nil
-	case slices.Contains([]string{"stopped", "failed", "finished", "created"}, p.GetState()):
-		_, err = k.Pipelines.DeletePipeline(ctx, connect.NewRequest(&weirv1.DeletePipelineRequest{Namespace: namespace, Name: name}))
-		return err == nil || connect.CodeOf(err) == connect.CodeNotFound, err
-	case p.GetDesired() != "stopped":
-		_, err = k.Pipelines.StopPipeline(ctx, connect.NewRequest(&weirv1.StopPipelineRequest{Namespace: namespace, Name: name}))
-	}
-	return false, err
-}
-
-// release lets Kubernetes forget a resource.
-func (k *Reconciler) release(ctx context.Context, r *resource) error {
-	left := slices.DeleteFunc(slices.Clone(r.Metadata.Finalizers), func(f string) bool { return f == finalizer })
-	err := k.API.do(ctx, http.MethodPatch, r.path(), mergePatch, map[string]any{"metadata": map[string]any{"finalizers": left, "resourceVersion": r.Metadata.ResourceVersion}}, nil)
-	if isStatus(err, http.StatusNotFound) {
+func (k *pipelineKind) control(ctx context.Context, t *task) (err error) {
+	switch stopped := t.object.pipeline.GetDesired() == "stopped"; {
+	case t.Spec.Suspend && !stopped:
+		_, err = k.api.StopPipeline(ctx, connect.NewRequest(&weirv1.StopPipelineRequest{Namespace: t.namespace, Name: t.name}))
+	case !t.Spec.Suspend && stopped:
+		_, err = k.api.ResumePipeline(ctx, connect.NewRequest(&weirv1.ResumePipelineRequest{Namespace: t.namespace, Name: t.name}))
+	default:
 		return nil
+	}
+	if err == nil {
+		t.object, err = k.find(ctx, t, true)
 	}
 	return err
 }
 
-// shown is the state that people see.
-func shown(p *weirv1.Pipeline) string {
-	if p.GetAsleepSince() != nil {
-		return "asleep"
+func (k *pipelineKind) describe(ctx context.Context, t *task) (outcome, error) {
+	p, owned := t.object.pipeline, t.object.uid == t.own.UID
+	switch b := t.object.backfill; {
+	case owned && t.own.Backfill && b == nil:
+		return outcome{state: stateRefused, message: "the backfill was canceled, so the previous revision is still deployed"}, nil
+	case owned && t.own.Backfill:
+		return outcome{state: "backfilling", message: cmp.Or(b.GetError(), "for progress, run weir pipeline status "+b.GetName()), busy: true}, nil
+	case owned && t.own.Revision != 0 && t.own.Revision != p.GetRevision():
+		applied, err := k.revisions(ctx, t, t.own.Revision)
+		if err != nil {
+			return outcome{}, err
+		}
+		if len(applied) == 1 && applied[0].GetFailed() != "" {
+			return outcome{state: "rolled-back", message: fmt.Sprintf("revision %d failed and was rolled back: %s", t.own.Revision, applied[0].GetFailed())}, nil
+		}
 	}
-	return p.GetState()
+	return describeJob(p, t.Spec.Suspend), nil
 }
 
-// tell writes a status that has changed.
-func (k *Reconciler) tell(ctx context.Context, r *resource, s status) error {
-	if s.State == r.Status.State && s.Message == r.Status.Message && s.ObservedGeneration == r.Status.ObservedGeneration && len(r.Status.Conditions) > 0 {
-		return nil
+// describeJob compares the state of a pipeline with the state that its resource asks for.
+func describeJob(p *weirv1.Pipeline, suspend bool) outcome {
+	o := outcome{state: p.GetState(), message: p.GetError()}
+	switch {
+	case p.GetAsleepSince() != nil:
+		o.state = "asleep"
+	case o.state == "running" && p.GetRunningRevision() != p.GetRevision():
+		o.state = "updating"
 	}
-	c := condition{Type: "Ready", Status: "False", Reason: reasonOf(s.State), Message: s.Message, ObservedGeneration: r.Metadata.Generation, LastTransitionTime: time.Now().UTC().Truncate(time.Second)}
-	if slices.Contains([]string{"running", "asleep", "finished"}, s.State) || s.State == "stopped" && r.Spec.Suspend {
-		c.Status = "True"
+	stopped := p.GetDesired() == "stopped"
+	o.busy = !slices.Contains([]string{"running", "asleep", "stopped", "failed", "finished"}, o.state)
+	switch {
+	case stopped && !suspend:
+		o.message = cmp.Or(o.message, "the pipeline was stopped outside Kubernetes; run weir pipeline resume, or change the spec")
+	case !stopped && suspend:
+		o.message = cmp.Or(o.message, "the pipeline was started outside Kubernetes; run weir pipeline stop, or change the spec")
+	case stopped:
+		o.ready, o.busy = atRest(p) && o.state != "failed", !atRest(p)
+	default:
+		o.ready = slices.Contains([]string{"running", "asleep", "finished"}, o.state)
 	}
-	if len(r.Status.Conditions) > 0 && r.Status.Conditions[0].Status == c.Status {
-		c.LastTransitionTime = r.Status.Conditions[0].LastTransitionTime
-	}
-	s.Conditions = []condition{c}
-	return k.API.do(ctx, http.MethodPatch, r.path()+"/status", mergePatch, map[string]any{"status": s}, nil)
+	return o
 }
 
-// reasonOf is a state in the form that Kubernetes wants of reasons.
-func reasonOf(state string) string { return strings.ToUpper(state[:1]) + state[1:] }
+func atRest(p *weirv1.Pipeline) bool {
+	return slices.Contains([]string{"stopped", "failed", "finished", "created"}, p.GetState())
+}
+
+// remove stops the pipeline and deletes it once it has stopped. A backfill must be deleted before its pipeline.
+func (k *pipelineKind) remove(ctx context.Context, t *task) (done bool, err error) {
+	if t.Spec.DeletionPolicy == policyRetain {
+		return true, nil
+	}
+	switch p := cmp.Or(t.object.backfill, t.object.pipeline); {
+	case p.GetDesired() != "stopped":
+		_, err = k.api.StopPipeline(ctx, connect.NewRequest(&weirv1.StopPipelineRequest{Namespace: t.namespace, Name: p.GetName()}))
+	case atRest(p):
+		_, err = k.api.DeletePipeline(ctx, connect.NewRequest(&weirv1.DeletePipelineRequest{Namespace: t.namespace, Name: p.GetName()}))
+		delete(k.listed, t.namespace)
+		return err == nil && t.object.backfill == nil, err
+	}
+	return false, err
+}

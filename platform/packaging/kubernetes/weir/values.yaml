@@ -1,3 +1,6 @@
+# A setting whose default is auto is enabled in new installations and disabled in upgraded ones. helm template, which
+# Argo CD uses, cannot tell the two apart, so auto means disabled there.
+
 image:
   repository: weir
   tag: ''  # empty: the chart's appVersion
@@ -24,7 +27,10 @@ workers:
   replicas: 2
   maxReplicas: 0  # if greater than replicas, workers are autoscaled to the slots that running pipelines require
   slots: 8
-  cache: 20Gi  # local disk space for cached objects and state on disk
+  cache: 20Gi  # disk space for state on disk and spill files; cached objects take 20% of it, at most 4 GiB
+  # The storage class of a volume that is created for each worker. By default, workers use an emptyDir, and Kubernetes
+  # evicts a worker that exceeds its size.
+  storageClass: ''
   drainSeconds: 45  # how long a terminating worker waits for other workers to take over its tasks
   resources:
     requests: {cpu: '1', memory: 1Gi}
@@ -39,13 +45,22 @@ workers:
 nats:
   url: ''          # the URLs of an existing cluster: nats://HOST:4222,…
   loginSecret: ''  # the name of a Secret whose key login contains USER:PASSWORD or a token
+  syncAlways: false  # declares that the existing cluster runs with sync_interval: always
   install: false   # deploy a NATS cluster with this chart instead
+  # The name of an existing Secret for the installed cluster. Its key password contains letters and digits and starts
+  # with a letter, and its key login contains weir:PASSWORD. If this value is empty, the chart generates the Secret.
+  passwordSecret: ''
+  syncInterval: always  # with a duration such as 2m, a power failure can lose acknowledged writes
   replicas: 3
   image: nats:2.15-alpine
   storage: 50Gi
   storageClass: ''
   resources:
     requests: {cpu: 500m, memory: 512Mi}
+  requireSpread: auto  # never put two servers on one node while another node has none
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
 
 # The object store for checkpoints: s3://BUCKET/PREFIX?region=NAME, gs://… or azblob://…
 # By default, checkpoints are stored on the controller's volume.
@@ -55,17 +70,32 @@ serviceAccount:
   annotations: {}  # for example, the cloud IAM role that grants access to the bucket
 
 # To enable TLS, name a Secret of type kubernetes.io/tls that includes ca.crt. Its certificate must be valid for
-# *.RELEASE-controllers.NAMESPACE.svc.cluster.local and RELEASE.NAMESPACE.svc. Workers are verified with ca.crt.
+# *.RELEASE-controllers.NAMESPACE.svc.cluster.local and RELEASE.NAMESPACE.svc, where RELEASE is the name of the
+# chart's Service. Workers present the same certificate, so it needs no IP addresses.
 tls:
   secret: ''
+  raft: auto  # mutual TLS between controllers; the certificate must also allow client authentication
 
 # The name of an existing Secret with API tokens. Its keys admin, worker and read each contain one token, and its key
 # tokens lists all of them, one "ROLE TOKEN" per line. If this value is empty, the chart generates the Secret.
 tokensSecret: ''
 
-# Manage Weir pipelines as Pipeline resources, in any Kubernetes namespace.
+# The name of an existing Secret whose key secrets.key contains the encryption key (openssl rand -base64 32). If this
+# value is empty, the chart generates the Secret.
+keySecret: ''
+
+# Manage pipelines and topics as Pipeline and Topic resources.
 pipelines:
   enabled: true
+  # Maps each Kubernetes namespace whose resources are deployed to a Weir namespace: {team-a: team-a, ops: '*'}. The
+  # value '*' lets resources choose, and the key '*' matches all other namespaces. If this value is empty, a new
+  # installation manages only its own namespace, and an upgraded one manages all namespaces.
+  namespaces: {}
+
+# Network policies that admit only controllers to the Raft port, and only NATS servers to the NATS route port.
+networkPolicy:
+  enabled: auto
+  from: []  # the NetworkPolicy peers that can connect to the other ports, besides Weir's pods; empty: all clients
 
 service:
   type: ClusterIP

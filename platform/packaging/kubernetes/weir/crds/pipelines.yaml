@@ -12,6 +12,7 @@ spec:
       storage: true
       subresources: {status: {}}
       additionalPrinterColumns:
+        - {name: Ready, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].status'}
         - {name: State, type: string, jsonPath: .status.state}
         - {name: Message, type: string, jsonPath: .status.message}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
@@ -32,18 +33,29 @@ spec:
                 namespace:
                   type: string
                   default: default
-                  description: The Weir namespace, which is independent of the Kubernetes namespace.
+                  description: The Weir namespace. The operator's namespace mapping can restrict it.
                   x-kubernetes-validations:
-                    - {rule: self == oldSelf, message: delete the resource and make another}
+                    - {rule: self == oldSelf, message: the namespace is immutable; delete the resource and create another}
                 suspend:
                   type: boolean
                   description: Stops the pipeline and keeps its state.
+                backfill:
+                  type: boolean
+                  description: Recomputes the results that a change to the file affects, like weir pipeline apply --backfill.
+                allowDroppedState:
+                  type: boolean
+                  description: Accepts one change that discards state. To accept another, remove the field and set it again.
+                deletionPolicy:
+                  type: string
+                  enum: [Delete, Retain]
+                  description: Whether deleting the resource deletes the pipeline and its state. The default is Delete.
             status:
               type: object
               properties:
                 observedGeneration: {type: integer, format: int64}
                 state: {type: string}
                 message: {type: string}
+                owner: {type: string, description: A copy of the annotation weirstream.github.io/owner.}
                 conditions:
                   type: array
                   x-kubernetes-list-type: map

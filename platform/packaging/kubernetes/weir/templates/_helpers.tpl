@@ -22,6 +22,55 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{ .Values.tokensSecret | default (printf "%s-tokens" (include "weir.name" .)) }}
 {{- end }}
 
+{{- define "weir.key" -}}
+{{ .Values.keySecret | default (printf "%s-key" (include "weir.name" .)) }}
+{{- end }}
+
+{{- define "weir.natsSecret" -}}
+{{ .Values.nats.passwordSecret | default (printf "%s-nats" (include "weir.name" .)) }}
+{{- end }}
+
+{{/* Non-empty if lookup works. Even an empty list has fields, whereas helm template returns nothing. */}}
+{{- define "weir.online" -}}
+{{ if lookup "v1" "Secret" .Release.Namespace "" }}true{{ end }}
+{{- end }}
+
+{{/* Non-empty if the release was first installed with the restrictions whose default is auto. See defaults.yaml. */}}
+{{- define "weir.restricted" -}}
+{{- $name := include "weir.name" . }}
+{{- $key := lookup "v1" "Secret" .Release.Namespace (printf "%s-key" $name) }}
+{{- $reinstalled := dig "metadata" "labels" "helm.sh/chart" "" $key }}
+{{- if lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-defaults" $name) }}true
+{{- else if and .Release.IsInstall (not $reinstalled) (include "weir.online" .) }}true{{ end }}
+{{- end }}
+
+{{/* Non-empty if a setting is enabled. Takes (list $ VALUE). The value is missing after helm upgrade --reuse-values. */}}
+{{- define "weir.enabled" -}}
+{{- $value := index . 1 }}
+{{- if or (kindIs "invalid" $value) (eq (toString $value) "auto") }}{{ include "weir.restricted" (index . 0) }}
+{{- else if eq (toString $value) "true" }}true
+{{- else if ne (toString $value) "false" }}{{ fail (printf "invalid value %v: expected true, false or auto" $value) }}{{ end }}
+{{- end }}
+
+{{/* The namespace mapping as KUBERNETES=WEIR pairs; empty if all namespaces are managed. */}}
+{{- define "weir.namespaces" -}}
+{{- $pairs := list }}
+{{- range $from, $to := .Values.pipelines.namespaces }}{{ $pairs = append $pairs (printf "%s=%v" $from $to) }}{{ end }}
+{{- if $pairs }}{{ join "," $pairs }}{{ else if include "weir.restricted" . }}{{ .Release.Namespace }}=*{{ end }}
+{{- end }}
+
+{{- define "weir.natsSync" -}}
+{{ .Values.nats.syncInterval | default "always" }}
+{{- end }}
+
+{{/* The size of a worker's object cache in MiB. */}}
+{{- define "weir.blobCache" -}}
+{{- $size := toString .Values.workers.cache }}
+{{- $unit := regexFind "[A-Za-z]*$" $size }}
+{{- $units := dict "" 0.00000095 "Ki" 0.00097 "k" 0.00095 "Mi" 1 "M" 0.95 "Gi" 1024 "G" 953 "Ti" 1048576 "T" 953674 }}
+{{- mulf (trimSuffix $unit $size | float64) (get $units $unit) 0.2 | int | min 4096 }}
+{{- end }}
+
 {{- define "weir.scheme" -}}
 {{ if .Values.tls.secret }}https{{ else }}http{{ end }}
 {{- end }}
@@ -39,7 +88,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 
 {{- define "weir.natsLogin" -}}
 {{- $secret := .Values.nats.loginSecret }}
-{{- if .Values.nats.install }}{{ $secret = printf "%s-nats" (include "weir.name" .) }}{{ end }}
+{{- if .Values.nats.install }}{{ $secret = include "weir.natsSecret" . }}{{ end }}
 {{- if $secret }}
 - name: WEIR_NATS_LOGIN
   valueFrom: {secretKeyRef: {name: {{ $secret }}, key: login}}
@@ -47,6 +96,12 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- end }}
 
 {{- define "weir.pod" -}}
+{{ include "weir.podSecurity" . }}
+serviceAccountName: {{ include "weir.name" . }}
+automountServiceAccountToken: false
+{{- end }}
+
+{{- define "weir.podSecurity" -}}
 securityContext:
   runAsNonRoot: true
   runAsUser: 65532
@@ -58,8 +113,6 @@ enableServiceLinks: false
 {{- with .Values.image.pullSecrets }}
 imagePullSecrets: {{ toYaml . | nindent 2 }}
 {{- end }}
-serviceAccountName: {{ include "weir.name" . }}
-automountServiceAccountToken: false
 {{- end }}
 
 {{- define "weir.container" -}}

@@ -63,6 +63,9 @@ spec:
             - --tls-cert=/etc/weir/tls/tls.crt
             - --tls-key=/etc/weir/tls/tls.key
             - --tls-ca=/etc/weir/tls/ca.crt
+            {{- if and (gt $n 1) (include "weir.enabled" (list . .Values.tls.raft)) }}
+            - --raft-tls
+            {{- end }}
             {{- else }}
             - --plain-http
             {{- end }}
@@ -93,7 +96,7 @@ spec:
         - name: tokens
           secret: {secretName: {{ include "weir.tokens" . }}, items: [{key: tokens, path: tokens}]}
         - name: key
-          secret: {secretName: {{ $name }}-key}
+          secret: {secretName: {{ include "weir.key" . }}, items: [{key: secrets.key, path: secrets.key}]}
         {{- if .Values.tls.secret }}
         - name: tls
           secret: {secretName: {{ .Values.tls.secret }}}

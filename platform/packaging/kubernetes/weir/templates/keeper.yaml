@@ -1,4 +1,4 @@
-{{- /* The Kubernetes operator, which reconciles Pipeline resources and autoscales the workers. */}}
+{{- /* The Kubernetes operator, which reconciles Pipeline and Topic resources and autoscales the workers. */}}
 {{- if or .Values.pipelines.enabled (gt (int (include "weir.maxWorkers" .)) 0) }}
 {{- $name := include "weir.name" . }}
 apiVersion: v1
@@ -7,14 +7,15 @@ metadata:
   name: {{ $name }}-keeper
   labels: {{ include "weir.labels" . | nindent 4 }}
 ---
+{{- if .Values.pipelines.enabled }}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: {{ .Release.Namespace }}-{{ $name }}-keeper
   labels: {{ include "weir.labels" . | nindent 4 }}
 rules:
-  - {apiGroups: [weirstream.github.io], resources: [pipelines], verbs: [get, list, watch, patch]}
-  - {apiGroups: [weirstream.github.io], resources: [pipelines/status, pipelines/finalizers], verbs: [patch, update]}
+  - {apiGroups: [weirstream.github.io], resources: [pipelines, topics], verbs: [get, list, watch, patch]}
+  - {apiGroups: [weirstream.github.io], resources: [pipelines/status, pipelines/finalizers, topics/status, topics/finalizers], verbs: [patch, update]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -25,6 +26,8 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ .Rele
 subjects:
   - {kind: ServiceAccount, name: {{ $name }}-keeper, namespace: {{ .Release.Namespace }}}
 ---
+{{- end }}
+{{- if gt (int (include "weir.maxWorkers" .)) 0 }}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -32,6 +35,7 @@ metadata:
   labels: {{ include "weir.labels" . | nindent 4 }}
 rules:
   - {apiGroups: [apps], resources: [deployments/scale], resourceNames: [{{ $name }}-workers], verbs: [get, patch]}
+  - {apiGroups: [''], resources: [pods], verbs: [patch]}  # to set the deletion cost of workers
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -42,6 +46,7 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-kee
 subjects:
   - {kind: ServiceAccount, name: {{ $name }}-keeper, namespace: {{ .Release.Namespace }}}
 ---
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -60,20 +65,30 @@ spec:
         {{- include "weir.labels" . | nindent 8 }}
         app.kubernetes.io/component: keeper
     spec:
-      {{- include "weir.pod" . | replace (printf "serviceAccountName: %s" $name) (printf "serviceAccountName: %s-keeper" $name) | replace "automountServiceAccountToken: false" "automountServiceAccountToken: true" | nindent 6 }}
+      {{- include "weir.podSecurity" . | nindent 6 }}
+      serviceAccountName: {{ $name }}-keeper
+      automountServiceAccountToken: true
       containers:
         - name: weir
           {{- include "weir.container" . | nindent 10 }}
           args:
             - kubernetes
             - --server={{ include "weir.scheme" . }}://{{ $name }}.{{ .Release.Namespace }}.svc:{{ .Values.service.port }}
+            {{- if .Values.pipelines.enabled }}
+            - --instance={{ .Release.Namespace }}/{{ .Release.Name }}
+            {{- with include "weir.namespaces" . }}
+            - {{ printf "--namespaces=%s" . | quote }}
+            {{- end }}
+            {{- else }}
+            - --resources=false
+            {{- end }}
             {{- if .Values.tls.secret }}
             - --tls-ca=/etc/weir/tls/ca.crt
             {{- end }}
             {{- if gt (int (include "weir.maxWorkers" .)) 0 }}
             - --workers={{ .Release.Namespace }}/{{ $name }}-workers
-            - --least={{ .Values.workers.replicas }}
-            - --most={{ include "weir.maxWorkers" . }}
+            - --min-workers={{ .Values.workers.replicas }}
+            - --max-workers={{ include "weir.maxWorkers" . }}
             - --slots={{ .Values.workers.slots }}
             {{- end }}
           env:

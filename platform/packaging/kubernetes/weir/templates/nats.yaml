@@ -1,8 +1,23 @@
+{{- define "weir.natsConfig" -}}
+server_name: $POD
+port: 4222
+http_port: 8222
+max_payload: 8MB
+lame_duck_duration: 30s
+lame_duck_grace_period: 10s
+jetstream { store_dir: /data, sync_interval: {{ include "weir.natsSync" . | quote }} }
+authorization { user: weir, password: $PASSWORD }
+{{- if gt (int .Values.nats.replicas) 1 }}
+# The authorization of clients does not cover routes.
+cluster { name: weir, port: 6222, authorization { user: weir, password: $PASSWORD }, routes: $ROUTES }
+{{- end }}
+{{- end }}
+
 {{- if .Values.nats.install }}
 {{- $name := printf "%s-nats" (include "weir.name" .) }}
 {{- $routes := list }}
 {{- range $i := until (int .Values.nats.replicas) }}
-{{- $routes = append $routes (printf "nats://%s-%d.%s.%s.svc.%s:6222" $name $i $name $.Release.Namespace $.Values.clusterDomain) }}
+{{- $routes = append $routes (printf "nats://weir:$(PASSWORD)@%s-%d.%s.%s.svc.%s:6222" $name $i $name $.Release.Namespace $.Values.clusterDomain) }}
 {{- end }}
 apiVersion: v1
 kind: ConfigMap
@@ -10,18 +25,7 @@ metadata:
   name: {{ $name }}
   labels: {{ include "weir.labels" . | nindent 4 }}
 data:
-  nats.conf: |
-    server_name: $POD
-    port: 4222
-    http_port: 8222
-    max_payload: 8MB
-    lame_duck_duration: 30s
-    lame_duck_grace_period: 10s
-    jetstream { store_dir: /data }
-    authorization { user: weir, password: $PASSWORD }
-    {{- if gt (int .Values.nats.replicas) 1 }}
-    cluster { name: weir, port: 6222, routes: [{{ join ", " $routes }}] }
-    {{- end }}
+  nats.conf: | {{- include "weir.natsConfig" . | nindent 4 }}
 ---
 apiVersion: v1
 kind: Service
@@ -57,10 +61,20 @@ spec:
         {{- include "weir.labels" . | nindent 8 }}
         app.kubernetes.io/component: nats
       annotations:
-        checksum/config: {{ printf "%v" .Values.nats | sha256sum }}
+        checksum/config: {{ include "weir.natsConfig" . | sha256sum }}
     spec:
       {{- include "weir.pod" . | nindent 6 }}
       terminationGracePeriodSeconds: 60
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: {{ if include "weir.enabled" (list . .Values.nats.requireSpread) }}DoNotSchedule{{ else }}ScheduleAnyway{{ end }}
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels:
+              {{- include "weir.select" . | nindent 14 }}
+              app.kubernetes.io/component: nats
+      {{- include "weir.place" .Values.nats | nindent 6 }}
       containers:
         - name: nats
           image: {{ .Values.nats.image }}
@@ -73,7 +87,10 @@ spec:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: PASSWORD
-              valueFrom: {secretKeyRef: {name: {{ $name }}, key: password}}
+              valueFrom: {secretKeyRef: {name: {{ include "weir.natsSecret" . }}, key: password}}
+            # NATS does not expand variables inside a URL, so Kubernetes inserts the password.
+            - name: ROUTES
+              value: {{ toJson $routes | quote }}
           ports:
             - {name: nats, containerPort: 4222}
             - {name: cluster, containerPort: 6222}

@@ -1,16 +1,33 @@
-{{- /* Random values are generated at the first installation. Upgrades reuse the existing secrets. */}}
-{{- $name := include "weir.name" . }}
-{{- if not .Values.tokensSecret }}
-{{- $old := (lookup "v1" "Secret" .Release.Namespace (include "weir.tokens" .)).data | default dict }}
-{{- $admin := $old.admin | default "" | b64dec | default (printf "weir_%sa_%sa" (randAlpha 9 | lower) (randAlpha 51 | lower)) }}
-{{- $worker := $old.worker | default "" | b64dec | default (printf "weir_%sa_%sa" (randAlpha 9 | lower) (randAlpha 51 | lower)) }}
-{{- $read := $old.read | default "" | b64dec | default (printf "weir_%sa_%sa" (randAlpha 9 | lower) (randAlpha 51 | lower)) }}
+{{- /*
+The values must never change, because the data on the volumes depends on them. If lookup works, existing values are
+reused. Otherwise the Secrets are rendered without values, and the Job in secrets-job.yaml fills those that are empty.
+*/}}
+{{- define "weir.secret" -}}
+{{- $root := index . 0 -}}
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ include "weir.tokens" . }}
-  labels: {{ include "weir.labels" . | nindent 4 }}
+  name: {{ index . 1 }}
+  labels: {{ include "weir.labels" $root | nindent 4 }}
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false,Replace=false,ServerSideApply=false
 type: Opaque
+{{- end }}
+
+{{- define "weir.newToken" -}}
+{{ printf "weir_%sa_%sa" (randAlpha 9 | lower) (randAlpha 51 | lower) }}
+{{- end }}
+
+{{- $online := include "weir.online" . }}
+{{- if not .Values.tokensSecret }}
+---
+{{ include "weir.secret" (list . (include "weir.tokens" .)) }}
+{{- if $online }}
+{{- $old := (lookup "v1" "Secret" .Release.Namespace (include "weir.tokens" .)).data | default dict }}
+{{- $admin := $old.admin | default "" | b64dec | default (include "weir.newToken" .) }}
+{{- $worker := $old.worker | default "" | b64dec | default (include "weir.newToken" .) }}
+{{- $read := $old.read | default "" | b64dec | default (include "weir.newToken" .) }}
 stringData:
   admin: {{ $admin }}
   worker: {{ $worker }}
@@ -19,28 +36,25 @@ stringData:
     admin {{ $admin }}
     worker {{ $worker }}
     read {{ $read }}
----
 {{- end }}
-{{- $oldKey := (lookup "v1" "Secret" .Release.Namespace (printf "%s-key" $name)).data | default dict }}
-apiVersion: v1
-kind: Secret
-metadata:
-  name: {{ $name }}-key
-  labels: {{ include "weir.labels" . | nindent 4 }}
-type: Opaque
-stringData:
-  secrets.key: {{ index $oldKey "secrets.key" | default "" | b64dec | default (randBytes 32) | quote }}
-{{- if .Values.nats.install }}
+{{- end }}
+{{- if not .Values.keySecret }}
 ---
-{{- $oldNats := (lookup "v1" "Secret" .Release.Namespace (printf "%s-nats" $name)).data | default dict }}
-{{- $password := $oldNats.password | default "" | b64dec | default (printf "p%s" (randAlphaNum 31)) }}
-apiVersion: v1
-kind: Secret
-metadata:
-  name: {{ $name }}-nats
-  labels: {{ include "weir.labels" . | nindent 4 }}
-type: Opaque
+{{ include "weir.secret" (list . (include "weir.key" .)) }}
+{{- if $online }}
+{{- $old := (lookup "v1" "Secret" .Release.Namespace (include "weir.key" .)).data | default dict }}
+stringData:
+  secrets.key: {{ index $old "secrets.key" | default "" | b64dec | default (randBytes 32) | quote }}
+{{- end }}
+{{- end }}
+{{- if and .Values.nats.install (not .Values.nats.passwordSecret) }}
+---
+{{ include "weir.secret" (list . (include "weir.natsSecret" .)) }}
+{{- if $online }}
+{{- $old := (lookup "v1" "Secret" .Release.Namespace (include "weir.natsSecret" .)).data | default dict }}
+{{- $password := $old.password | default "" | b64dec | default (printf "p%s" (randAlphaNum 31)) }}
 stringData:
   password: {{ $password }}
   login: weir:{{ $password }}
+{{- end }}
 {{- end }}

@@ -40,13 +40,15 @@ spec:
   ports:
     - {name: http, port: 7070, targetPort: http}
     - {name: raft, port: 7080, targetPort: raft}
-{{- range $part, $n := dict "controller" (int .Values.controllers.replicas) "worker" (int .Values.workers.replicas) }}
+{{- $workers := max .Values.workers.replicas (include "weir.maxWorkers" .) }}
+{{- $nats := ternary (int .Values.nats.replicas) 0 (not (not .Values.nats.install)) }}
+{{- range $part, $n := dict "controller" (int .Values.controllers.replicas) "worker" (int $workers) "nats" $nats }}
 {{- if gt $n 1 }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ $name }}-{{ $part }}s
+  name: {{ $name }}-{{ trimSuffix "s" $part }}s
   labels: {{ include "weir.labels" $ | nindent 4 }}
 spec:
   maxUnavailable: 1
@@ -71,6 +73,11 @@ spec:
   podMetricsEndpoints:
     - port: http
       scheme: {{ include "weir.scheme" . }}
+      {{- if .Values.tls.secret }}
+      tlsConfig:
+        ca: {secret: {name: {{ .Values.tls.secret }}, key: ca.crt}}
+        serverName: {{ $name }}.{{ .Release.Namespace }}.svc
+      {{- end }}
       authorization:
         credentials: {name: {{ include "weir.tokens" . }}, key: read}
 {{- end }}

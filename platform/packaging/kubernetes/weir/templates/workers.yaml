@@ -43,6 +43,7 @@ spec:
             - --advertise=$(POD_IP):7070
             - --slots={{ .Values.workers.slots }}
             - --drain-timeout={{ .Values.workers.drainSeconds }}s
+            - --blob-cache={{ include "weir.blobCache" . }}
             - --auth=on
             {{- if .Values.tls.secret }}
             - --tls-cert=/etc/weir/tls/tls.crt
@@ -73,7 +74,16 @@ spec:
             {{- end }}
       volumes:
         - name: cache
+          {{- if .Values.workers.storageClass }}
+          ephemeral:
+            volumeClaimTemplate:
+              spec:
+                accessModes: [ReadWriteOnce]
+                storageClassName: {{ .Values.workers.storageClass }}
+                resources: {requests: {storage: {{ .Values.workers.cache }}}}
+          {{- else }}
           emptyDir: {sizeLimit: {{ .Values.workers.cache }}}
+          {{- end }}
         - name: tmp
           emptyDir: {}
         {{- if .Values.tls.secret }}

@@ -1,0 +1,112 @@
+package kubernetes_test
+
+import (
+	"crypto/tls"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	. "github.com/weirstream/weir/platform/access/kubernetes" //nolint:staticcheck // the helpers of the other tests
+	"github.com/weirstream/weir/platform/base/auth/tlstest"
+)
+
+// The pipeline requires a slot on each of the two workers.
+const resources = `
+{apiVersion: weirstream.github.io/v1, kind: Pipeline, metadata: {name: counts}, spec: {file: "SET 'parallelism.default' = '2';
+  CREATE TABLE events (k STRING) WITH ('connector' = 'topic', 'topic' = 'events', 'format' = 'json');
+  CREATE MATERIALIZED VIEW totals AS SELECT k, COUNT(*) AS n FROM events GROUP BY k;"}}
+---
+{apiVersion: weirstream.github.io/v1, kind: Topic, metadata: {name: events}, spec: {partitions: 2}}`
+
+// prepare creates a namespace with the certificate that values.yaml asks for.
+func prepare(t *testing.T) (*node, *tlstest.Authority) {
+	if runtime.GOOS != "linux" {
+		t.Skip("the pods require several loopback addresses")
+	}
+	t.Parallel()
+	c := Shared.Shared(t)
+	n, ca := newNode(t, c, c.Namespace(t)), tlstest.NewAuthority(t, "ca")
+	cert, key := ca.PairFor("*.weir-controllers."+n.namespace+".svc.cluster.local", n.service())
+	read := func(file string) string {
+		text, err := os.ReadFile(file)
+		Must(t, err)
+		return string(text)
+	}
+	c.Apply(t, n.namespace, fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: tls}, stringData: {tls.crt: %q, tls.key: %q, ca.crt: %q}}", read(cert), read(key), read(ca.File)))
+	return n, ca
+}
+
+// runPipeline starts the pods, deploys the resources and checks the pipeline's result.
+func runPipeline(t *testing.T, n *node, ca *tlstest.Authority) {
+	n.run(n.pods("apps", "statefulsets"))
+	if nats := n.address(n.firstNATS()); nats != nil { // spares the operator a request that times out
+		Until(t, "NATS has a leader", func() bool {
+			health, err := http.Get("http://" + net.JoinHostPort(nats.String(), "8222") + "/healthz")
+			return err == nil && health.Body.Close() == nil && health.StatusCode == http.StatusOK
+		})
+	}
+	n.run(n.pods("apps", "deployments"))
+	n.cluster.Apply(t, n.namespace, resources)
+	var r struct {
+		Status struct {
+			Conditions []struct{ Status, Reason, Message string }
+		}
+	}
+	defer func() { t.Logf("status: %+v", r.Status) }()
+	Until(t, "the resource is ready", func() bool {
+		n.cluster.Get(t, "/apis/weirstream.github.io/v1/namespaces/"+n.namespace+"/pipelines/counts", &r)
+		return len(r.Status.Conditions) > 0 && r.Status.Conditions[0].Status == "True"
+	})
+	var records strings.Builder
+	for i := range 100 {
+		fmt.Fprintf(&records, "{\"k\": \"k%d\"}\n", i%20)
+	}
+	Until(t, "the records are published", func() bool {
+		_, err := n.weir(ca.File, records.String(), "topic", "publish", "events")
+		return err == nil
+	})
+	Until(t, "the view has 20 keys", func() bool {
+		out, _ := n.weir(ca.File, "", "sql", "-o", "csv", "-e", "SELECT COUNT(*) FROM totals WHERE n >= 5")
+		return strings.Contains(out, "\n20\n")
+	})
+	if out, err := n.weir(ca.File, "", "worker", "logs", "weir-workers-0"); err != nil {
+		t.Errorf("the controller cannot reach a worker: %v: %s", err, out)
+	}
+}
+
+func TestTheInstalledChartRunsAPipelineWithTLS(t *testing.T) {
+	n, ca := prepare(t)
+	n.cluster.Helm(t, n.namespace, "install", "--skip-crds", "--set", "tls.secret=tls,workers.slots=1")
+	runPipeline(t, n, ca)
+}
+
+func TestTheRenderedChartRunsAHighlyAvailableCluster(t *testing.T) {
+	n, ca := prepare(t)
+	n.cluster.Apply(t, n.namespace, n.cluster.Helm(t, n.namespace, "template", "--set",
+		"tls.secret=tls,tls.raft=true,workers.slots=1,controllers.replicas=3,nats.install=true,networkPolicy.enabled=true,pipelines.namespaces."+n.namespace+"=default,blob=file://"+t.TempDir()))
+	Until(t, "the Job succeeds", func() bool { return n.pods("batch", "jobs")[0].Run() == nil })
+	runPipeline(t, n, ca)
+
+	raft := net.JoinHostPort(n.address(n.service()).String(), "7080")
+	conn, err := tls.Dial("tcp", raft, &tls.Config{RootCAs: ca.Pool(), ServerName: n.service()})
+	Must(t, err)
+	defer conn.Close()
+	conn.SetDeadline(time.Now().Add(time.Minute))
+	if _, err := conn.Read(make([]byte, 1)); err == nil || !strings.Contains(err.Error(), "certificate required") {
+		t.Errorf("the Raft port answered a client without a certificate with %v", err)
+	}
+
+	route, err := net.Dial("tcp", net.JoinHostPort(n.address(n.firstNATS()).String(), "6222"))
+	Must(t, err)
+	defer route.Close()
+	info := make([]byte, 4096)
+	size, err := route.Read(info)
+	if err != nil || !strings.Contains(string(info[:size]), `"auth_required":true`) {
+		t.Errorf("the NATS route port does not require authentication: %s, %v", info[:size], err)
+	}
+}
