@@ -129,7 +129,7 @@ func TestValuesSelectWhatIsRendered(t *testing.T) {
 	for text, want := range map[string]bool{
 		"kind: Secret": false, "kind: Job": false, "secretName: my-key": true, "name: my-nats, key: password": true, "name: my-nats, key: login": true,
 		"--resources=false": true, "kind: ClusterRole": false, "--blob-cache=1024": true, "storageClassName: fast": true, "sizeLimit": false,
-		`sync_interval: "always"`: true, "kind: PodDisruptionBudget\nmetadata:\n  name: weir-nats\n": true,
+		`sync_interval: "always"`: true, "--nats-sync-always": true, "kind: PodDisruptionBudget\nmetadata:\n  name: weir-nats\n": true,
 	} {
 		if strings.Contains(rendered, text) != want {
 			t.Errorf("the rendered chart contains %q: %v, expected %v", text, !want, want)
