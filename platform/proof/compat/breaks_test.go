@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
+	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 
 // Release de01b096 ignored the primary key of an Iceberg table. Upserts would replace the history that it has written.
@@ -77,4 +80,72 @@ func TestAPipelineWhoseFileIsNowRejectedCanBeOperated(t *testing.T) {
 	for name := range files {
 		s.holds(name, []string{`{"k":1}`})
 	}
+}
+
+// partitionedTable is a table with the columns id and n. Its partitions contain the IDs below 10, below 20 and below 30.
+type partitionedTable struct {
+	connector, url, user, password, name string
+	exec                                 func(testing.TB, string)
+	dropPartition                        string // a format for the table's name and the partition's number
+}
+
+func TestCDCSourcesKeepTheRowsOfDroppedPartitions(t *testing.T) {
+	t.Parallel()
+	t.Run("postgres", func(t *testing.T) {
+		db := postgrestest.Shared(t)
+		db.Exec(t, "CREATE TABLE parted (id int PRIMARY KEY, n int) PARTITION BY RANGE (id)")
+		for i := range 3 {
+			db.Exec(t, fmt.Sprintf("CREATE TABLE parted_%d PARTITION OF parted FOR VALUES FROM (%d) TO (%d)", i, 10*i, 10*i+10))
+		}
+		dropPartitions(t, partitionedTable{"postgres-cdc", db.URL(), postgrestest.Admin, postgrestest.Password, "parted", db.Exec, "DROP TABLE %s_%d"})
+	})
+	t.Run("mysql", func(t *testing.T) {
+		db := mysqltest.Shared(t)
+		db.Exec(t, `CREATE TABLE parted (id int PRIMARY KEY, n int) PARTITION BY RANGE (id)
+			(PARTITION p0 VALUES LESS THAN (10), PARTITION p1 VALUES LESS THAN (20), PARTITION p2 VALUES LESS THAN (30))`)
+		dropPartitions(t, partitionedTable{"mysql-cdc", db.URL(), mysqltest.Admin, mysqltest.Password, "parted", db.Exec, "ALTER TABLE %s DROP PARTITION p%d"})
+	})
+}
+
+// dropPartitions drops a partition under each of two servers of today, so that the second one restores a position that
+// the first one has written. A pipeline that today's server has created fails instead.
+func dropPartitions(t *testing.T, table partitionedTable) {
+	script := func(name string) string {
+		return sqlHeader(name, 1) + fmt.Sprintf(`CREATE TABLE parted (id INT, n INT, PRIMARY KEY (id) NOT ENFORCED)
+WITH ('connector' = '%s', 'url' = '%s', 'username' = '%s', 'password' = '${secret:db}', 'table' = '%s');
+CREATE MATERIALIZED VIEW %s AS SELECT SUM(n) AS total FROM parted;
+`, table.connector, table.url, table.user, table.name, name)
+	}
+	s := newSite(t)
+	total, id := 3, 20
+	insert := func() {
+		total, id = total+1, id+1
+		table.exec(t, fmt.Sprintf("INSERT INTO %s VALUES (%d, 1)", table.name, id))
+		s.answers("SELECT * FROM upgraded", fmt.Sprintf(`{"total":%d}`, total))
+	}
+	reports := func(pipeline, text string) {
+		s.await("pipeline "+pipeline+" to report: "+text, func() (bool, string) {
+			status, err := s.client.Status(t.Context(), pipeline)
+			return strings.Contains(status.String(), text), fmt.Sprint(status, err)
+		})
+	}
+	table.exec(t, "INSERT INTO "+table.name+" VALUES (0, 1), (10, 1), (20, 1)")
+	s.serve(released(t, secondRelease).binary)
+	s.weir(table.password, "secret", "set", "db")
+	s.weir(script("upgraded"), "pipeline", "apply", "-")
+	insert()
+	for partition := range 2 {
+		s.stop()
+		s.serve(today(t))
+		insert()
+		if partition == 1 {
+			s.weir(script("created"), "pipeline", "apply", "-")
+			s.answers("SELECT * FROM created", fmt.Sprintf(`{"total":%d}`, total-1))
+		}
+		table.exec(t, fmt.Sprintf(table.dropPartition, table.name, partition))
+		reports("upgraded", "rows remain in the results")
+		insert()
+	}
+	s.state("created", "failed")
+	insert()
 }

@@ -19,6 +19,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/proof/e2e"
+	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 
@@ -227,6 +228,7 @@ func TestMain(m *testing.M) {
 		}
 		defer os.RemoveAll(folder)
 		defer postgrestest.Stop()
+		defer mysqltest.Stop()
 		return m.Run()
 	}())
 }

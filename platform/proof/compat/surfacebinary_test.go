@@ -111,8 +111,11 @@ func (s surface) hasFlags(name string) bool {
 func (s surface) addRenamedDefault(released surface, prefix, flag string) {
 	for entry := range released {
 		value, ok := strings.CutPrefix(entry, prefix+flag+" ")
+		if !ok {
+			continue
+		}
 		for now := range s {
-			if ok && strings.HasPrefix(now, prefix+"--") && strings.HasSuffix(now, " "+value) {
+			if strings.HasPrefix(now, prefix+"--") && strings.HasSuffix(now, " "+value) {
 				s[entry] = true
 			}
 		}

@@ -87,6 +87,8 @@ type tablePosition struct {
 	Table string `json:"table,omitempty"`
 	// Resnapshot schedules a new snapshot for when the source has caught up.
 	Resnapshot bool `json:"resnapshot,omitempty"`
+	// KeepsDroppedRows is set if the position continues one of release de01b096, which ignored dropped partitions.
+	KeepsDroppedRows bool `json:"keeps_dropped_rows,omitempty"`
 
 	// The remaining fields are only used on a shared connection.
 

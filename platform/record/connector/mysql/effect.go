@@ -24,6 +24,15 @@ type effect struct {
 	clauses       []tokens // of an ALTER TABLE
 }
 
+// dropsPartitions reports whether the statement is ALTER TABLE … DROP PARTITION, which cannot have other clauses.
+func (e effect) dropsPartitions() bool {
+	if len(e.clauses) == 0 {
+		return false
+	}
+	clause := e.clauses[0]
+	return clause.accept("DROP") && clause.accept("PARTITION")
+}
+
 // subject is the captured table as a statement sees it.
 type subject struct {
 	schema, table string

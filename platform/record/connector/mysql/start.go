@@ -75,6 +75,7 @@ func (l *logReader) restore(tables []connector.LogTable) (restored bool, err err
 			l.at, restored = stored.position, true
 		}
 		r.at = stored.tablePosition
+		r.at.KeepsDroppedRows = r.at.KeepsDroppedRows || tables[i].After != nil && r.at.Table == "" && !l.shared
 	}
 	return restored, nil
 }

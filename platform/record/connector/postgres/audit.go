@@ -132,6 +132,8 @@ func (r *tableReader) compare(ctx context.Context, now *catalogState, truncates 
 		was := old.Storage[oid]
 		is, exists := now.Storage[oid]
 		switch {
+		case !exists && r.at.KeepsDroppedRows && !r.cfg.TruncateLosesData:
+			r.pending.Warning = fmt.Sprintf("partition %s was dropped or detached, and its rows remain in the results", was.Name)
 		case !exists:
 			f.removed = append(f.removed, fmt.Sprintf("partition %s was dropped or detached", was.Name))
 		case was.File == "" && is.Empty:

@@ -106,6 +106,8 @@ type tablePlace struct {
 	Catalog *catalogState `json:"catalog,omitempty"`
 	// SnapshotAfter schedules a new snapshot for when the WAL has been read up to this LSN.
 	SnapshotAfter uint64 `json:"snapshot_after,omitempty"`
+	// KeepsDroppedRows is set if the position continues one of release de01b096, which ignored dropped partitions.
+	KeepsDroppedRows bool `json:"keeps_dropped_rows,omitempty"`
 
 	// The remaining fields are only used on a shared slot.
 

@@ -70,6 +70,7 @@ func (l *logReader) restore(tables []connector.LogTable) (restored bool, err err
 			return false, database.ErrPositionsDiffer
 		}
 		l.at, l.lsn, r.at, restored = at.logPlace, from, at.tablePlace, true
+		r.at.KeepsDroppedRows = r.at.KeepsDroppedRows || r.at.Catalog == nil && !l.shared
 	}
 	return restored, nil
 }
