@@ -2,6 +2,7 @@ package javaregexp
 
 import (
 	"errors"
+	"math"
 	"strings"
 	"unicode/utf8"
 )
@@ -160,7 +161,21 @@ func (re *Regexp) repeat(n *piece) bool {
 // Find returns the first match from an offset, as the start and end of the match and of each group,
 // with -1 for an unmatched group. It returns nil if there is no match.
 func (re *Regexp) Find(s string, from int) ([]int, error) {
-	m := &matcher{re: re, s: s, slots: make([]int, re.slots), steps: maxSteps, begin: from}
+	found, err := re.find(s, from, nil)
+	if errors.Is(err, ErrTooLong) {
+		if visited := re.newVisited(len(s) - from); visited != nil {
+			return re.find(s, from, visited)
+		}
+	}
+	return found, err
+}
+
+// find searches with a limit on its steps, or in linear time if visited is not nil.
+func (re *Regexp) find(s string, from int, visited visitedSet) ([]int, error) {
+	m := &matcher{re: re, s: s, slots: make([]int, re.slots), steps: maxSteps, begin: from, visited: visited}
+	if visited != nil {
+		m.steps = math.MaxInt
+	}
 	for start := from; start <= len(s); start++ {
 		if start < len(s) && !utf8.RuneStart(s[start]) {
 			continue
@@ -187,6 +202,8 @@ type matcher struct {
 	steps int
 	begin int
 	undo  []change
+
+	visited visitedSet // nil: alternatives can be tried repeatedly
 }
 
 // change is a way that is left to try (slot -1), or what a slot was before.
@@ -205,8 +222,10 @@ func (m *matcher) run(pc, at, end int) (int, bool) {
 			ok = size > 0 && in.of(r)
 			at += size
 		case opSplit:
-			m.undo = append(m.undo, change{-1, in.b, at})
-			pc = in.a
+			if ok = m.visited == nil || m.visit(pc-1, at); ok {
+				m.undo = append(m.undo, change{-1, in.b, at})
+				pc = in.a
+			}
 		case opJump:
 			pc = in.a
 		case opSave:
