@@ -141,6 +141,9 @@ func (c *changeSet) search(ctx context.Context, transaction int, search *keySear
 			return fmt.Errorf("%w: %w", connector.ErrUnpublishable, err)
 		}
 	}
+	if c.transactions[transaction].Spilled != nil {
+		connector.ReportProgress(ctx)
+	}
 	return ctx.Err()
 }
 

@@ -79,7 +79,9 @@ func (w *directWriter) write(ctx context.Context, b *batch.Batch, refused *[]con
 		return err
 	}
 	rows := Every(b)
-	err := w.to.own.Write(ctx, b, rows)
+	p := &part{sink: w.sink, to: &w.to, statements: w.to.own}
+	defer p.reset()
+	err := p.writeAtomically(ctx, b, rows)
 	if some := (*connector.Refused)(nil); errors.As(err, &some) {
 		*refused = append(*refused, some.Rows...)
 		return nil
@@ -90,10 +92,9 @@ func (w *directWriter) write(ctx context.Context, b *batch.Batch, refused *[]con
 	if err := w.to.Begin(ctx); err != nil {
 		return err
 	}
-	p := &part{sink: w.sink, to: &w.to, statements: w.to.own, isolating: true}
-	defer p.reset()
+	p.isolating = true
 	var rejected []connector.RefusedRow
-	if err := p.attempt(ctx, b, rows, &rejected); err != nil {
+	if err := p.inSteps(deletesFirst(b, rows), func(some []int32) error { return p.attempt(ctx, b, some, &rejected) }); err != nil {
 		return err
 	}
 	for _, row := range rejected {
@@ -104,6 +105,29 @@ func (w *directWriter) write(ctx context.Context, b *batch.Batch, refused *[]con
 	}
 	*refused = p.rejected()
 	return w.to.Run(ctx, commit)
+}
+
+// writeAtomically writes rows outside a transaction. It opens one only if the rows require several statements.
+func (p *part) writeAtomically(ctx context.Context, b *batch.Batch, rows []int32) error {
+	if _, repeatable := p.to.Link.(Repeatable); repeatable || len(rows) <= p.to.size.limit() {
+		return p.execute(ctx, b, rows)
+	}
+	if err := p.to.Begin(ctx); err != nil {
+		return err
+	}
+	if err := p.inSteps(deletesFirst(b, rows), func(some []int32) error { return p.execute(ctx, b, some) }); err != nil {
+		if failed := p.to.Run(ctx, rollback); failed != nil && p.to.Refusal(err) != nil {
+			return failed
+		}
+		return err
+	}
+	return p.to.Run(ctx, commit)
+}
+
+// deletesFirst orders rows as Statements.Write applies them.
+func deletesFirst(b *batch.Batch, rows []int32) []int32 {
+	upserted, deleted := SplitDeletes(b, rows, nil, nil)
+	return append(deleted, upserted...)
 }
 
 // Close discards the buffered rows. They are written again after recovery.

@@ -20,19 +20,30 @@ type Joiner interface {
 }
 
 // PublishGroup implements connector.GroupPublisher. It writes on this sink's connection, and orders the rows so that they
-// satisfy the foreign keys between the tables.
+// satisfy the foreign keys between the tables. A sink outside a group can be passed as the only member.
 func (s *Sink) PublishGroup(ctx context.Context, members []connector.GroupMember) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	parts := make([]*part, len(members))
 	for i, m := range members {
-		member, err := s.join(m.Sink)
-		if err != nil {
-			return err
+		member := s
+		if s.cfg.Grouped || len(members) > 1 {
+			var err error
+			if member, err = s.join(m.Sink); err != nil {
+				return err
+			}
 		}
 		parts[i] = &part{sink: member, transactions: m.Transactions, reject: m.Reject}
 	}
-	err := s.commit(ctx, parts)
+	if !slices.ContainsFunc(parts, func(p *part) bool { return len(p.transactions) > 0 }) {
+		return nil
+	}
+	var err error
+	if l, ok := s.to.Link.(Repeatable); ok {
+		err = s.repeatAll(ctx, l, parts[0])
+	} else {
+		err = s.commit(ctx, parts)
+	}
 	for _, p := range parts {
 		p.reset()
 	}

@@ -86,6 +86,7 @@ func (p *part) execute(ctx context.Context, b *batch.Batch, rows []int32) (err e
 	}
 	if err == nil {
 		p.to.size.observe(len(rows), time.Since(start))
+		connector.ReportProgress(ctx)
 	}
 	return err
 }
@@ -122,6 +123,7 @@ func (p *part) attempt(ctx context.Context, b *batch.Batch, rows []int32, reject
 		return err
 	}
 	if len(rows) == 1 {
+		connector.ReportProgress(ctx)
 		*rejected = append(*rejected, connector.RefusedRow{Of: b, Row: int(rows[0]), Why: why})
 		return nil
 	}

@@ -58,6 +58,7 @@ func (s *Sink) repeat(ctx context.Context, l Repeatable, t *connector.Transactio
 			} else if err != nil {
 				return err
 			}
+			connector.ReportProgress(ctx)
 			return failpoint.Hit(failpoint.SinkChunkPublished)
 		})
 	}
@@ -70,6 +71,23 @@ func (s *Sink) repeat(ctx context.Context, l Repeatable, t *connector.Transactio
 		return s.wrap(*t, err)
 	case len(refused) > 0 && t.Doubt != connector.AssumePublished:
 		return &connector.Refused{Rows: refused}
+	}
+	return nil
+}
+
+// repeatAll writes the transactions of a part one after the other.
+func (s *Sink) repeatAll(ctx context.Context, l Repeatable, p *part) error {
+	for _, t := range p.transactions {
+		loaded, err := t.Loaded(ctx)
+		if err == nil {
+			err = s.repeat(ctx, l, &loaded)
+		}
+		if refused, ok := errors.AsType[*connector.Refused](err); ok {
+			err = p.reject(refused)
+		}
+		if s.forget(); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -58,8 +58,10 @@ type SinkConfig struct {
 	Key       []string       // columns by which rows replace each other; nil: rows are only added
 	Guarantee connector.Guarantee
 	Grouped   bool // see connector.SinkPlan
-	Log       *slog.Logger
-	Link      func() Link // makes one, which is not open
+	// CheckpointTable is the name of the table that the link's Mark writes.
+	CheckpointTable string
+	Log             *slog.Logger
+	Link            func() Link // makes one, which is not open
 	// NewValidator can be nil. Its result rejects a row before the row becomes part of a checkpoint.
 	NewValidator func() func(b *batch.Batch, row int) error
 }

@@ -76,7 +76,7 @@ func (s *Sink) transact(ctx context.Context, parts []*part, how strategy) error 
 		if s.to.Run(ctx, rollback) != nil {
 			s.to.Close()
 		}
-		return err
+		return s.unlessReplica(ctx, err)
 	}
 	if err := s.to.Run(ctx, commit); err != nil {
 		return err
@@ -86,6 +86,9 @@ func (s *Sink) transact(ctx context.Context, parts []*part, how strategy) error 
 
 // writeParts writes the transactions that have not been published, and reports whether there were any.
 func writeParts(ctx context.Context, all []*part, how strategy) (written bool, err error) {
+	if err := checkPrevious(ctx, all); err != nil {
+		return false, err
+	}
 	parts := order(all)
 	for _, p := range parts {
 		if err := p.mark(ctx); err != nil {

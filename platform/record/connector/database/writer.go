@@ -152,6 +152,9 @@ func (w *writer) Prepare(_ context.Context, checkpoint uint64) (connector.Transa
 		return t, err
 	}
 	t.Chunks, w.chunks, w.bytes = w.chunks, nil, 0
+	if _, ok := w.sink.to.Link.(MarkReader); ok && len(t.Chunks) > 0 {
+		t.Marks = []connector.Mark{t.NewMark()}
+	}
 	return t, err
 }
 

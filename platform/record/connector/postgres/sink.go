@@ -31,7 +31,7 @@ func NewSink(cfg SinkConfig) (*database.Sink, error) {
 		return nil, err
 	}
 	return database.NewSink(database.SinkConfig{Table: "table " + string(cfg.Table), Schema: cfg.Schema, Key: cfg.Key, Guarantee: cfg.Guarantee, Grouped: cfg.Grouped, Log: cfg.Server.Log,
-		Link: func() database.Link { return &link{linkConn: &linkConn{}, cfg: &cfg, marks: marks} }})
+		CheckpointTable: string(cfg.Marks), Link: func() database.Link { return &link{linkConn: &linkConn{}, cfg: &cfg, marks: marks} }})
 }
 
 // link is a connection of a sink.

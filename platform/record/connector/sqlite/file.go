@@ -51,7 +51,7 @@ func (f *File) resolve() (string, error) {
 // conn is a connection. One goroutine uses it at a time.
 type conn struct {
 	*sqlite3.Conn
-	file fs.FileInfo // nil if the connection created the file
+	file fs.FileInfo
 }
 
 // replaced reports whether the path no longer leads to the file that a connection has open.
@@ -83,6 +83,9 @@ func (f *File) open(ctx context.Context, make bool) (*conn, error) {
 	}
 	if err != nil {
 		return nil, f.explain(err)
+	}
+	if info == nil {
+		info, _ = f.Files.Stat(path) // it has just been created; without it, the file counts as replaced
 	}
 	c := &conn{db, info}
 	defer c.interrupt(ctx)()

@@ -37,7 +37,7 @@ type Sink struct {
 // NewSink returns a sink. It opens the file on first use.
 func NewSink(cfg SinkConfig) (*Sink, error) {
 	s, err := database.NewSink(database.SinkConfig{Table: "table " + cfg.Table, Schema: cfg.Schema, Key: cfg.Key, Guarantee: cfg.Guarantee, Log: cfg.File.Log,
-		Link: func() database.Link { return &link{cfg: &cfg} }})
+		CheckpointTable: cfg.Marks, Link: func() database.Link { return &link{cfg: &cfg} }})
 	return &Sink{s, &cfg}, err
 }
 

@@ -1,0 +1,24 @@
+package mysql
+
+import (
+	"testing"
+
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
+)
+
+func TestASinkDetectsLostTransactions(t *testing.T) {
+	databasetest.Rollback(t, mysqltest.Shared(t), func(table, marks string, grouped bool) connector.Sink {
+		return sinkOf(t, SinkConfig{Table: Name(table), Key: []string{"n"}, Marks: Name(marks), Grouped: grouped})
+	})
+}
+
+func TestASlowTransactionReportsProgress(t *testing.T) {
+	s := mysqltest.Shared(t)
+	table := s.Table(t, "n bigint PRIMARY KEY, s text")
+	s.Exec(t, "CREATE TRIGGER slow_"+table+" BEFORE INSERT ON "+table+" FOR EACH ROW SET @slept = SLEEP(0.1)")
+	for _, guarantee := range []connector.Guarantee{connector.ExactlyOnce, connector.AtLeastOnce} {
+		databasetest.Progress(t, sinkOf(t, SinkConfig{Table: Name(table), Key: []string{"n"}, Guarantee: guarantee}))
+	}
+}

@@ -1,0 +1,55 @@
+package sqlite
+
+import (
+	"errors"
+	"os"
+	"testing"
+
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/connectortest"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+)
+
+func TestASinkDetectsLostTransactions(t *testing.T) {
+	d, next := newDB(t, "CREATE TABLE t (n INTEGER PRIMARY KEY, s TEXT)"), 0
+	connectortest.SinkRollback(t, connectortest.RollbackCase{
+		SinkCase: connectortest.SinkCase{
+			Open: func(*testing.T) connector.Sink { return d.sink(SinkConfig{}) },
+			Rows: func(n int) *batch.Batch {
+				next += n
+				return databasetest.Rows(next-n, n)
+			},
+			Visible: func(*testing.T) []string { return d.rows("SELECT * FROM t") },
+		},
+		Snapshot: func(*testing.T) func() {
+			d.exec("CREATE TABLE saved AS SELECT * FROM t; CREATE TABLE saved_marks AS SELECT * FROM weir_checkpoints")
+			return func() {
+				d.exec("DELETE FROM t; INSERT INTO t SELECT * FROM saved; DELETE FROM weir_checkpoints; INSERT INTO weir_checkpoints SELECT * FROM saved_marks")
+			}
+		},
+	})
+}
+
+func TestASinkDetectsThatItsFileWasReplacedOrDeleted(t *testing.T) {
+	d := newDB(t, "")
+	sink := d.sink(SinkConfig{})
+	w, err := sink.Open(t.Context(), connector.WriterID{Pipeline: "p"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	first, second := databasetest.PrepareChanges(t, w, 1, "1:a"), databasetest.PrepareChanges(t, w, 2, "2:b")
+	err = sink.Publish(t.Context(), first)
+	backup, failed := os.ReadFile(d.Path)
+	if err = errors.Join(err, failed, sink.Publish(t.Context(), second), os.Remove(d.Path), os.WriteFile(d.Path, backup, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for _, found := range []uint64{1, 0} {
+		err := sink.CheckMarks(t.Context(), second.Marks)
+		if lost, ok := errors.AsType[*connector.OutputLost](err); !ok || lost.Found != found {
+			t.Errorf("got %v, want the loss of the checkpoints after %d", err, found)
+		}
+		os.Remove(d.Path)
+	}
+}
