@@ -7,9 +7,11 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/store/blob/s3test"
 	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/platform/store/embednats/natstest"
 )
 
 func TestDiagnosticsAnswerWhileTheBucketHangs(t *testing.T) {
@@ -71,5 +73,21 @@ func TestDoctorReportsTheProblemsOfOtherProcesses(t *testing.T) {
 	found, _ := controller.checkCatchUp(controller.node.View().Revision + 1000).Do(t.Context())
 	if len(found) != 1 || found[0].Severity != rpc.Error {
 		t.Errorf("a controller that does not reach the leader's revision reports %v", found)
+	}
+}
+
+func TestASmallMaxPayloadWorksAndIsReported(t *testing.T) {
+	nats := natstest.Listening(t, &server.Options{MaxPayload: 64 << 10})
+	a := startWithStore(t, t.TempDir(), Options{NATSURL: nats.ClientURL()})
+	a.run(0, "topic create events --partitions 1")
+	a.apply("counts", countView, false)
+	var records []string
+	for range 5000 {
+		records = append(records, `{"k":"`+rand.Text()+`"}`)
+	}
+	a.publish(records...)
+	a.await("SELECT n FROM totals", "[[5000]]")
+	if out := a.run(0, "doctor"); !strings.Contains(out, "max_payload is only 65536") {
+		t.Errorf("doctor does not report the limit:\n%s", out)
 	}
 }

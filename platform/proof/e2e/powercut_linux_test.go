@@ -35,7 +35,14 @@ var powerCutPlaces = []string{
 	failpoint.SinkChunkPublished, failpoint.SinkPublished, failpoint.PublishedCommit,
 }
 
-const powerCutKeys = 7
+const (
+	powerCutKeys = 7
+	// Every longLifeEvery cuts, the server runs for longLife, in which it collects garbage and its pipelines fall asleep.
+	// It first receives records that fill a block of the input stream.
+	longLifeEvery = 40
+	longLife      = 13 * time.Second
+	blockBytes    = 8 << 20
+)
 
 // powerCutRun is a default single node with pipelines that copy the topic events and aggregate it.
 type powerCutRun struct {
@@ -74,6 +81,10 @@ func TestPowerCuts(t *testing.T) {
 	r.start()
 	r.deploy()
 	for cut := range *powerCuts {
+		if cut%longLifeEvery == longLifeEvery-1 {
+			r.fillBlock()
+			time.Sleep(longLife)
+		}
 		if cut > 0 { // the first cut follows the deployment immediately
 			r.feedUntilCut()
 		}
@@ -153,10 +164,25 @@ func (r *powerCutRun) deploy() {
 
 // publish sends a batch once. Its records may or may not survive.
 func (r *powerCutRun) publish(ctx context.Context) error {
+	return r.publishPadded(ctx, 1+r.random.IntN(6), 0)
+}
+
+func (r *powerCutRun) fillBlock() {
+	const records = 16
+	for range records {
+		_ = r.publishPadded(within(r.t, patience), 1, blockBytes/records) // the server can reach its failpoint
+	}
+}
+
+func (r *powerCutRun) publishPadded(ctx context.Context, records, padBytes int) error {
+	pad := make([]byte, padBytes)
+	for i := range pad {
+		pad[i] = byte('a' + r.random.IntN(26)) // not compressible
+	}
 	request, first := &weirv1.PublishRequest{Topic: "events"}, r.nextID
-	for range 1 + r.random.IntN(20) {
+	for range records {
 		key := fmt.Sprint("k", r.random.IntN(powerCutKeys))
-		request.Records = append(request.Records, &weirv1.Record{Key: []byte(key), Value: fmt.Appendf(nil, `{"k":%q,"id":%d}`, key, r.nextID)})
+		request.Records = append(request.Records, &weirv1.Record{Key: []byte(key), Value: fmt.Appendf(nil, `{"k":%q,"id":%d,"pad":"%s"}`, key, r.nextID, pad)})
 		r.nextID++
 	}
 	_, err := r.client.Topics.Publish(ctx, connect.NewRequest(request))

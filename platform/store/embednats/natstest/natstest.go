@@ -26,6 +26,17 @@ func Server(t testing.TB, o *server.Options) *server.Server {
 	return start(t, o)
 }
 
+// Listening is like Server, but the server accepts connections at its ClientURL.
+func Listening(t testing.TB, o *server.Options) *server.Server {
+	t.Helper()
+	o.Host, o.Port = "127.0.0.1", server.RANDOM_PORT
+	s := start(t, o)
+	if !s.ReadyForConnections(readyWait) {
+		t.Fatalf("the NATS server was not ready after %s", readyWait)
+	}
+	return s
+}
+
 // Cluster starts three servers that replicate streams, and connects to one.
 func Cluster(t testing.TB) *nats.Conn {
 	t.Helper()
