@@ -184,7 +184,7 @@ func TestAClusterMovesByItsBackupUnderTraffic(t *testing.T) {
 			}
 		}
 		done := again.restore(t, nightly)
-		if len(done.Warnings) != 4 || !strings.Contains(strings.Join(done.Warnings, "\n"), "will be duplicated") { // of both pipelines, their output and their dead letters
+		if len(done.Warnings) != 2 || !strings.Contains(strings.Join(done.Warnings, "\n"), "will be duplicated") { // one per pipeline; the dead-letter topics have no streams
 			t.Errorf("warnings %q", done.Warnings)
 		}
 		for _, name := range names {

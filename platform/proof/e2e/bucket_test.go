@@ -9,6 +9,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/control/storeowner"
 	"github.com/weirstream/weir/platform/store/blob/s3test"
 )
 
@@ -37,7 +38,7 @@ func TestStateInABucketLosesAndDoublesNothingAndCostsOneDataObjectACheckpoint(t 
 	w.restartAt(t, Death{})
 	w.state(t, "chaos", "running")
 	for _, r := range bucket.Requests()[before:] {
-		if r.Method == http.MethodGet && r.Key != "" && !strings.Contains(r.Key, "weir-probe/") {
+		if fetchesState(r) {
 			t.Errorf("after a restart %s was fetched", r.Key)
 		}
 	}
@@ -94,12 +95,17 @@ func TestAWorkerThatStartsAgainReadsNothingFromTheBucket(t *testing.T) {
 	w.state(t, "chaos", "running")
 	still()
 	for _, r := range bucket.Requests()[before:] {
-		if r.Method == http.MethodGet && r.Key != "" && !strings.Contains(r.Key, "weir-probe/") {
+		if fetchesState(r) {
 			t.Errorf("after a restart %s was fetched", r.Key)
 		}
 	}
 	feed.Allow(1)
 	w.verdict(t, feed, streams, load)
+}
+
+// fetchesState reports whether a request reads an object that could have been cached. Claims are never cached.
+func fetchesState(r s3test.Request) bool {
+	return r.Method == http.MethodGet && r.Key != "" && !strings.Contains(r.Key, "weir-probe/") && !strings.HasPrefix(r.Key, "weir/"+storeowner.Prefix)
 }
 
 // checkObjects holds what was written: by checkpoint, at most a manifest and an
