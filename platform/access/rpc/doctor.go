@@ -28,7 +28,7 @@ const (
 )
 
 const fullHint = "reduce topic retention with weir topic set NAME --max-age or --max-bytes, or give NATS more storage (for the embedded server, " +
-	"free up space in the data directory); Weir does not have to be restarted"
+	"free up space in the data directory); no restart is required"
 
 // minPayload is the max_payload that NATS has by default, for which the sizes of frames are chosen.
 const minPayload = 1 << 20
