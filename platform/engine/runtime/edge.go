@@ -27,6 +27,9 @@ type outEdge struct {
 	ended   bool
 	pacer   watermarkPacer
 
+	capacity *capacity
+	sentRows []int // by target; see takeWindowsUsed
+
 	// For Hash edges.
 	keyer  *batch.Keyer
 	single *hashkey.Key                                       // set if there is one target, so that rows are not routed by their hashes
@@ -43,6 +46,7 @@ type outEdge struct {
 
 func newOutEdge(spec jobgraph.Edge, targets []Sender) (*outEdge, error) {
 	e := &outEdge{spec: spec, targets: targets, counts: make([]int32, len(targets)), parts: make([]*batch.Batch, len(targets)), fill: make([][]int32, len(targets))}
+	e.sentRows = make([]int, len(targets))
 	if spec.Partitioning == jobgraph.Hash {
 		s, err := schema.Parse(spec.Schema)
 		if err != nil {
@@ -60,6 +64,7 @@ func newOutEdge(spec jobgraph.Edge, targets []Sender) (*outEdge, error) {
 
 // send passes a batch on, taking over the reference.
 func (e *outEdge) send(ctx context.Context, b *batch.Batch) error {
+	defer e.capacity.sent(e.capacity.begin())
 	switch {
 	case e.spec.Partitioning == jobgraph.Hash:
 		return e.scatter(ctx, b)
@@ -67,8 +72,8 @@ func (e *outEdge) send(ctx context.Context, b *batch.Batch) error {
 		for range e.targets[1:] {
 			b.Retain()
 		}
-		for i, t := range e.targets {
-			if err := t.Send(ctx, element.Element{Kind: element.KindBatch, Batch: b}); err != nil {
+		for i := range e.targets {
+			if err := e.sendTo(ctx, i, b); err != nil {
 				for range e.targets[i+1:] {
 					b.Release()
 				}
@@ -77,10 +82,15 @@ func (e *outEdge) send(ctx context.Context, b *batch.Batch) error {
 		}
 		return nil
 	default: // Forward has one target; Rebalance takes turns
-		t := e.targets[e.next]
+		t := e.next
 		e.next = (e.next + 1) % len(e.targets)
-		return t.Send(ctx, element.Element{Kind: element.KindBatch, Batch: b})
+		return e.sendTo(ctx, t, b)
 	}
+}
+
+func (e *outEdge) sendTo(ctx context.Context, target int, b *batch.Batch) error {
+	e.sentRows[target] += b.Len()
+	return e.targets[target].Send(ctx, element.Element{Kind: element.KindBatch, Batch: b})
 }
 
 // scatter hashes the rows' keys and sends each target a view of its rows.
@@ -88,7 +98,7 @@ func (e *outEdge) scatter(ctx context.Context, b *batch.Batch) error {
 	v := b.View()
 	v.Hashes = nil // those of another key, if any
 	if e.single != nil && !e.single.MayBeTooLong(v.Columns) {
-		return e.targets[0].Send(ctx, element.Element{Kind: element.KindBatch, Batch: v})
+		return e.sendTo(ctx, 0, v)
 	}
 	v, err := e.keyer.EncodeFitting(v, e.refuse)
 	if err != nil {
@@ -108,7 +118,7 @@ func (e *outEdge) scatter(ctx context.Context, b *batch.Batch) error {
 	}
 	p := len(e.targets)
 	if p == 1 {
-		return e.targets[0].Send(ctx, element.Element{Kind: element.KindBatch, Batch: v})
+		return e.sendTo(ctx, 0, v)
 	}
 	e.heavy.look(&e.keyer.Keys, e.keyer.Hashes)
 	clear(e.counts)
@@ -145,7 +155,7 @@ func (e *outEdge) scatter(ctx context.Context, b *batch.Batch) error {
 		case failed != nil:
 			part.Release()
 		default:
-			failed = e.targets[t].Send(ctx, element.Element{Kind: element.KindBatch, Batch: part})
+			failed = e.sendTo(ctx, t, part)
 		}
 	}
 	return failed
@@ -172,6 +182,7 @@ func (e *outEdge) broadcast(ctx context.Context, el element.Element) error {
 	if e.ended {
 		return nil
 	}
+	defer e.capacity.sent(e.capacity.begin())
 	for _, t := range e.targets {
 		if err := t.Send(ctx, el); err != nil {
 			return err

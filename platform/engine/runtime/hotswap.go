@@ -118,6 +118,7 @@ func (t *Task) goOver(barrier uint64) error {
 	}
 	t.mu.Unlock()
 	t.gate, _ = t.chain.nodes[0].op.(operator.Gate)
+	t.capacity.reset() // the new code can be slower
 	t.snapshots.Go(func() {
 		for _, op := range gone {
 			if err := op.Close(); err != nil { // it has done its work

@@ -74,6 +74,7 @@ func (t *Task) handle(m local.Message) (held bool, err error) {
 }
 
 func (t *Task) deliver(input int, e element.Element) error {
+	defer t.capacity.worked(t.capacity.begin(), e.Batch.Len())
 	routes := t.chain.heads[input]
 	for range routes[1:] {
 		e.Batch.Retain()
@@ -94,6 +95,7 @@ func (t *Task) onWatermark(channel, input int, w element.Watermark) error {
 	if !changed {
 		return nil
 	}
+	defer t.capacity.worked(t.capacity.begin(), 0)
 	for i := range t.chain.heads[input] {
 		if err := t.chain.heads[input][i].watermark(t.chain.ctx, out); err != nil {
 			return err

@@ -49,7 +49,7 @@ func (t *Task) runSource(ctx context.Context) error {
 		default:
 		}
 		if !t.drained && !t.ended && (!t.services.Checkpoints.Paused() || t.chain.inTransaction()) {
-			more, err := t.chain.source.Poll()
+			more, err := t.poll()
 			if err != nil {
 				return t.chain.nodes[0].wrap(err)
 			}
@@ -101,7 +101,6 @@ func (t *Task) runInputs(ctx context.Context) error {
 	defer t.offWork()
 	start := t.atWork()
 	fired, began, last := start, start, start
-	paced := t.cycle == nil && t.gate == nil // those hold one channel back until another one has brought something
 	for {
 		// Triggers come first. If they competed with an operator that is always awake, they would pile up.
 		for len(t.control) > 0 {
@@ -125,7 +124,7 @@ func (t *Task) runInputs(ctx context.Context) error {
 		case m := <-t.spec.Inbox.C: // work first, as long as there is some
 			err = t.onMessage(m)
 		default:
-			if err := t.chain.flush(); err != nil {
+			if err := t.flush(); err != nil {
 				return err
 			}
 			t.rest()
@@ -161,7 +160,7 @@ func (t *Task) runInputs(ctx context.Context) error {
 		}
 		// A busy inbox must not keep timers waiting, nor who asks how busy the task is.
 		now := time.Now()
-		if paced {
+		if t.cycle == nil { // a cycle has its own flow control
 			t.spec.Inbox.Pace(now.Sub(last))
 		}
 		last = now
@@ -202,7 +201,7 @@ func (t *Task) fireTimers() error {
 	if err := t.chain.sendDueWatermarks(); err != nil {
 		return err
 	}
-	if err := t.chain.flush(); err != nil || t.calm() {
+	if err := t.flush(); err != nil || t.calm() {
 		return err
 	}
 	return t.chain.timers(t.clock)

@@ -49,6 +49,7 @@ func (t *Task) prepare(ctx context.Context) error {
 		return err
 	}
 	t.wireInputs()
+	t.measureCapacity()
 	t.gate, _ = c.nodes[0].op.(operator.Gate)
 	var err error
 	if t.cycle, err = newCycle(t); err != nil {

@@ -49,6 +49,7 @@ type Task struct {
 
 	// Owned by the task's goroutine.
 	chain     *chain
+	capacity  *capacity
 	aligner   *barrier.Aligner
 	merger    []*element.Merger // per stage input, over its channels
 	local     []int             // channel -> its number within its input's merger

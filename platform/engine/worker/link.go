@@ -83,8 +83,21 @@ func (s *farSender) Send(ctx context.Context, e element.Element) error {
 }
 
 func (s *farSender) sender() runtime.Sender {
-	s.once.Do(func() { s.far = s.link.link.Channel(s.channel, s.schema) })
+	s.once.Do(func() {
+		s.far = s.link.link.Channel(s.channel, s.schema)
+		if o, ok := s.far.(*remote.Outlet); ok {
+			o.StartSlowly()
+		}
+	})
 	return s.far
+}
+
+// Window returns the window of the channel, in rows, or 0 if there is no limit.
+func (s *farSender) Window() int {
+	if o, ok := s.far.(*remote.Outlet); ok { // only the sending task calls Window and Send
+		return o.Window()
+	}
+	return 0
 }
 
 // Waited is the time spent waiting for the receiver.

@@ -198,7 +198,7 @@ func (o *Operator) openReaders(ctx context.Context) error {
 			s.reader = r
 			continue
 		}
-		s.start(ctx, r, o.ctx.Wake) // also beside one that fails: it ends with the operator
+		s.start(ctx, r, &o.fetchRows, o.ctx.Wake) // also beside one that fails: it ends with the operator
 	}
 	return cmp.Or(errs...) // the others say the same
 }

@@ -79,16 +79,18 @@ func (o *Operator) Lead(others []operator.Operator) (err error) {
 	o.log, l.progress = l, l.reader.Progress()
 	o.inform = newInformer(o.life, o.source, o.ctx.Log)
 	l.showSnapshot(o.ctx.Clock())
-	go l.read(o.life, o.ctx.Wake)
+	go l.read(o.life, &o.fetchRows, o.ctx.Wake)
 	return nil
 }
 
 // InTransaction reports whether only a part of a transaction has been emitted, so that a barrier has to wait.
 func (o *Operator) InTransaction() bool { return o.log != nil && o.log.progress.InTransaction }
 
-func (l *sharedLog) read(ctx context.Context, wake func()) {
+func (l *sharedLog) read(ctx context.Context, fetchRows *atomic.Int64, wake func()) {
 	defer close(l.done)
+	ctx, limit := newFetchLimit(ctx, fetchRows)
 	for {
+		limit.next()
 		var f connector.LogFetch
 		err := panics.Catch(func() (err error) {
 			f, err = l.reader.Next(ctx)

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -121,6 +122,8 @@ type Operator struct {
 	picker   *trace.Picker           // nil: nobody follows records
 	traced   []connector.Traced      // of the batch at hand
 	blocked  *operator.Problem       // the current warning about an open transaction, or nil
+
+	fetchRows atomic.Int64 // see LimitFetches
 }
 
 // New makes the operator.
@@ -176,6 +179,10 @@ func (o *Operator) handle(i int, f fetched, now int64) error {
 		return fmt.Errorf("cannot read split %q: %w", s.id, f.err)
 	}
 	s.Position, s.unordered = f.After, f.Unordered
+	// Which rows are late must not depend on the size of the parts, so the watermark advances after the last one. A
+	// declared watermark applies to each row.
+	continued := s.partial && !f.Unordered
+	s.partial = f.partial && !f.Unordered && o.declared == nil
 	if f.Drained || f.Batch != nil { // the rows of a transaction can arrive after the news of its commit
 		s.setUncommitted(&f, now)
 	}
@@ -230,7 +237,7 @@ func (o *Operator) handle(i int, f fetched, now int64) error {
 			o.tracker.Advance(s.Watermark, f.Stored, now)
 		}
 	}
-	if f.Drained || f.EndOfSnapshot {
+	if f.Drained || f.EndOfSnapshot || continued && !s.partial {
 		o.applyDeferred(s, f.Stored, now)
 	}
 	o.noteArrival(s, &f)

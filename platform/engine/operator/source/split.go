@@ -29,7 +29,7 @@ type progress struct {
 	Ended     bool               `json:"ended,omitempty"`
 	// Excluded is set while the source's configuration does not select the split.
 	Excluded bool `json:"excluded,omitempty"`
-	// Deferred is the watermark that unordered rows have reached, until the split is drained.
+	// Deferred is the watermark that unordered rows have reached, until the split is drained, or that of a partial fetch.
 	Deferred *int64 `json:"deferred,omitempty"`
 	// Hold tells whether the split has arrived; see Until.
 	Hold connector.HoldState `json:"hold,omitempty"`
@@ -64,6 +64,7 @@ type split struct {
 	lastRecord int64
 	// uncommitted and unordered are the flags that the reader last reported.
 	uncommitted, unordered bool
+	partial                bool // the last fetch was cut short by the limit, so its watermark is deferred
 	// blockedSince is when an open transaction began to hide all new records; 0 if none does.
 	blockedSince int64
 
@@ -125,6 +126,7 @@ type fetched struct {
 	connector.Fetch
 	ended   bool
 	last    bool // nothing is read after this fetch
+	partial bool // see fetchsize.Limit.Partial
 	omitted int  // the number of rows that were removed from the batch
 	err     error
 }
@@ -156,17 +158,19 @@ func (f *fetched) records() int64 {
 }
 
 // start begins to read; s owns the reader from here on.
-func (s *split) start(ctx context.Context, r connector.Reader, wake func()) {
+func (s *split) start(ctx context.Context, r connector.Reader, fetchRows *atomic.Int64, wake func()) {
 	s.reader = r
 	s.queue = make(chan fetched, maxQueued)
 	s.room = make(chan struct{}, 1)
 	s.done = make(chan struct{})
-	go s.read(ctx, wake)
+	go s.read(ctx, fetchRows, wake)
 }
 
-func (s *split) read(ctx context.Context, wake func()) {
+func (s *split) read(ctx context.Context, fetchRows *atomic.Int64, wake func()) {
 	defer close(s.done)
-	for s.awaitRoom(ctx) {
+	ctx, limit := newFetchLimit(ctx, fetchRows)
+	for s.awaitRoom(ctx, limit) {
+		limit.next()
 		var fetch connector.Fetch
 		err := panics.Catch(func() (err error) { // decoders run here
 			fetch, err = s.reader.Next(ctx)
@@ -179,6 +183,7 @@ func (s *split) read(ctx context.Context, wake func()) {
 			return
 		}
 		f := newFetched(fetch, err)
+		f.partial = limit.Partial() && !f.Drained
 		s.mu.Lock()
 		s.bytes += f.Bytes
 		s.mu.Unlock()
@@ -243,10 +248,10 @@ func (s *split) count(ctx context.Context) {
 }
 
 // awaitRoom waits until the queue holds less than its limit; false: the task ends.
-func (s *split) awaitRoom(ctx context.Context) bool {
+func (s *split) awaitRoom(ctx context.Context, limit *fetchLimit) bool {
 	for {
 		s.mu.Lock()
-		full := s.bytes >= maxQueuedBytes
+		full := s.bytes >= maxQueuedBytes || limit.farAhead(len(s.queue))
 		s.mu.Unlock()
 		if !full {
 			return ctx.Err() == nil

@@ -114,7 +114,7 @@ func (o *Operator) watched() bool {
 // advance raises the split's watermark for a row that is being emitted.
 func (s *split) advance(watermark int64) {
 	switch {
-	case !s.unordered:
+	case !s.unordered && !s.partial:
 		s.Watermark = max(s.Watermark, watermark)
 	case s.Deferred == nil:
 		s.Deferred = new(watermark)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
 
 // The maximum size of a batch, and how long a batch waits for rows.
@@ -34,7 +35,7 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 	}
 	most := uint64(max(1, min(maxRows, maxBytes/r.width)))
 	left := (r.source.last-1-r.next)/r.splits + 1
-	n := min(most, left)
+	n := uint64(fetchsize.From(ctx).Take(int(min(most, left))))
 	var lag uint64
 	if r.paced {
 		few := min(n, max(1, r.rate/r.splits/partOfSecond))

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/textfile"
 )
@@ -225,7 +226,8 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 	var fetch connector.Fetch
 	begin, at := int64(0), int64(0)
 	begin, _ = r.text.Position()
-	for taken := 0; taken < maxBatchRows && at-begin < maxBatchBytes; taken++ {
+	limit := fetchsize.From(ctx)
+	for taken := 0; taken < maxBatchRows && at-begin < maxBatchBytes && !limit.Reached(taken); taken++ {
 		rec, err := r.text.Next()
 		at, _ = r.text.Position()
 		if errors.Is(err, context.Canceled) { // of a wait for standard input

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 	"github.com/weirstream/weir/platform/record/connector/rowbuffer"
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"
@@ -105,9 +106,10 @@ func (r *tableReader) Next(ctx context.Context) (connector.Fetch, error) {
 		return connector.Fetch{}, err
 	}
 	var fetch connector.Fetch
-	for r.broken == nil && r.builder.Len() < maxBatchRows && fetch.Bytes < maxBatchBytes && len(fetch.Rejected) < stepRows {
+	limit := fetchsize.From(ctx)
+	for r.broken == nil && r.builder.Len() < maxBatchRows && fetch.Bytes < maxBatchBytes && len(fetch.Rejected) < stepRows && !limit.Reached(r.builder.Len()) {
 		before := r.builder.Len()
-		err := r.rows.Read(r.builder, stepRows, func(bad format.BadRow) {
+		err := r.rows.Read(r.builder, min(stepRows, limit.Room(before)), func(bad format.BadRow) {
 			fetch.Rejected = append(fetch.Rejected, r.reject(bad))
 		})
 		describe(r.builder, r.about, r.builder.Len()-before)

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/parquet"
 )
@@ -108,7 +109,7 @@ func (r *fileReader) next(ctx context.Context, bad func(format.BadRow)) (*batch.
 		return found
 	}
 	before := r.rows.Place().Rows
-	err := r.rows.Read(r.builder, readRows, func(row format.BadRow) {
+	err := r.rows.Read(r.builder, min(readRows, fetchsize.From(ctx).Room(0)), func(row format.BadRow) {
 		if !isDeleted(row.Number) {
 			bad(row)
 		}

@@ -43,7 +43,7 @@ func BenchmarkRead(b *testing.B) {
 	for done := 0; done < b.N; done += n {
 		r.page, r.pos.Offset = page{rest: answer}, 0
 		var f connector.Fetch
-		if err := r.decode(&f); err != nil || f.Batch.Len() != n {
+		if err := r.decode(&f, nil); err != nil || f.Batch.Len() != n {
 			b.Fatal(err)
 		}
 		f.Batch.Release()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 	"github.com/weirstream/weir/platform/record/connector/recordmeta"
 	"github.com/weirstream/weir/platform/record/format"
 )
@@ -156,7 +157,7 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 			}
 		}
 		var fetch connector.Fetch
-		if err := r.decode(&fetch); err != nil {
+		if err := r.decode(&fetch, fetchsize.From(ctx)); err != nil {
 			return connector.Fetch{}, err
 		}
 		if fetch.Batch != nil || fetch.Rejected != nil || r.skipped != nil || r.pos.Offset >= r.end && (!r.drained || r.uncommitted != r.reportedUncommitted) {
@@ -185,9 +186,9 @@ func (r *reader) turn(ctx context.Context) error {
 }
 
 // decode makes rows of the records at hand.
-func (r *reader) decode(fetch *connector.Fetch) error {
+func (r *reader) decode(fetch *connector.Fetch, limit *fetchsize.Limit) error {
 	var rec entry
-	for r.builder.Len() < maxBatchRows {
+	for r.builder.Len() < maxBatchRows && !limit.Reached(r.builder.Len()) {
 		more, err := r.page.next(&rec)
 		if err != nil {
 			return fmt.Errorf("topic %s, partition %d: %w", r.cfg.Topic, r.partition, err)

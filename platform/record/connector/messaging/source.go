@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 	"github.com/weirstream/weir/platform/record/format"
 )
 
@@ -230,7 +231,8 @@ func (r *reader) next(ctx context.Context, fetch *connector.Fetch) error {
 		r.drained, fetch.Drained = true, true
 		return nil
 	}
-	for r.rows.Len() < database.MaxBatchRows && len(fetch.Rejected) < database.MaxBatchRows && fetch.Bytes < database.MaxBatchBytes {
+	limit := fetchsize.From(ctx)
+	for !limit.Reached(r.rows.Len()) && r.rows.Len() < database.MaxBatchRows && len(fetch.Rejected) < database.MaxBatchRows && fetch.Bytes < database.MaxBatchBytes {
 		m, err := r.inbox.Receive(ctx)
 		if fetch.Advanced = errors.Is(err, ErrAdvanced); fetch.Advanced {
 			break

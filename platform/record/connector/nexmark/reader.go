@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
 
 // The maximum size of a batch. A table with few rows skips many events, so a batch also ends after maxEvents events,
@@ -44,13 +45,13 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 		return connector.Fetch{}, io.EOF
 	}
 	var fetch connector.Fetch
-	metered(func() { fetch = r.fetch() })
+	metered(func() { fetch = r.fetch(fetchsize.From(ctx)) })
 	return fetch, nil
 }
 
-func (r *reader) fetch() connector.Fetch {
+func (r *reader) fetch(limit *fetchsize.Limit) connector.Fetch {
 	size := 0
-	for n := 0; n < maxEvents && r.next < r.last && r.builder.Len() < maxRows && size < maxBytes; n++ {
+	for n := 0; n < maxEvents && r.next < r.last && r.builder.Len() < maxRows && size < maxBytes && !limit.Reached(r.builder.Len()); n++ {
 		kind := kindOf(r.next)
 		if r.kind == kind || r.kind == kinds {
 			r.make(r.next, kind)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
 
 // blockFor limits a blocking read, after which the reader checks the stream again.
@@ -116,7 +117,7 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 		}
 		r.trouble.Over()
 		idle := r.drained && len(entries) == 0 && r.skipped == nil
-		r.behind = len(entries) == database.MaxBatchRows
+		r.behind = fetchsize.From(ctx).Reached(len(entries)) || len(entries) == fetchsize.Full
 		if r.drained = !r.behind; !idle {
 			return r.fetch(entries)
 		}
@@ -159,7 +160,7 @@ func (r *reader) poll(ctx context.Context) (entries []goredis.XMessage, err erro
 func (r *reader) read(ctx context.Context) (entries []goredis.XMessage, info streamInfo, err error) {
 	err = r.client.call(ctx, func() error {
 		pipe := r.client.Pipeline()
-		read := pipe.XRead(ctx, &goredis.XReadArgs{Streams: []string{r.cfg.Stream, r.at.String()}, Count: database.MaxBatchRows, Block: -1})
+		read := pipe.XRead(ctx, &goredis.XReadArgs{Streams: []string{r.cfg.Stream, r.at.String()}, Count: int64(fetchsize.From(ctx).Room(0)), Block: -1})
 		state := pipe.XInfoStream(ctx, r.cfg.Stream)
 		_, _ = pipe.Exec(ctx) // each command holds its own error
 		streams, err := read.Result()

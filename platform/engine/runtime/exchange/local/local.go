@@ -5,6 +5,7 @@ package local
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/platform/base/stopwatch"
@@ -14,6 +15,9 @@ import (
 // Credits is how many elements of one channel may wait at the receiver. With
 // batches of about a thousand rows that is some ten milliseconds of work.
 const Credits = 8
+
+// InitialCredits applies until the cost of a channel's elements is known.
+const InitialCredits = 2
 
 // Patience is about how much work may wait at a receiver: barriers stand behind it. Where
 // elements take long, their channels have fewer credits, but never less than one.
@@ -40,6 +44,7 @@ type Inbox struct {
 	C        chan Message
 	channels []*Channel
 	maxBytes int // per channel
+	window   atomic.Int64
 
 	// Owned by the receiver.
 	cost time.Duration // of an element, about: it rises at once and falls slowly
@@ -64,8 +69,9 @@ func (in *Inbox) ShareMemory(inboxes int) {
 // Doubt lets only two elements of a channel wait until it is known how long they take. It is
 // said before anything is sent.
 func (in *Inbox) Doubt() {
+	in.window.Store(1)
 	for _, c := range in.channels {
-		for ; c.kept < Credits-2; c.kept++ {
+		for ; c.kept < Credits-InitialCredits; c.kept++ {
 			c.credits <- struct{}{}
 		}
 	}
@@ -94,6 +100,15 @@ func (in *Inbox) Pace(took time.Duration) {
 		credits = min(credits, int(Patience/all))
 	}
 	in.keep = Credits - max(credits, 1)
+}
+
+// SetCapacity divides the number of rows that the receiver processes within Patience among the channels. 0 means that
+// the receiver is fast enough for batches of any size.
+func (in *Inbox) SetCapacity(rows int) {
+	if rows > 0 {
+		rows = max(rows/max(len(in.channels), 1), 1)
+	}
+	in.window.Store(int64(rows))
 }
 
 // Done gives back the credit of a message that has been handled.
@@ -179,6 +194,12 @@ func (c *Channel) Put(e element.Element, bytes int) bool {
 		return false
 	}
 }
+
+// Window returns the channel's share of the receiver's capacity, in rows, or 0 if there is no limit.
+func (c *Channel) Window() int { return int(c.inbox.window.Load()) }
+
+// Withheld returns how many credits the sender should leave unused. Only the receiver's goroutine can call it.
+func (c *Channel) Withheld() int { return c.inbox.keep }
 
 // Waited is the time spent waiting for credit: the backpressure on the sender.
 func (c *Channel) Waited() time.Duration { return c.waited.Total() }

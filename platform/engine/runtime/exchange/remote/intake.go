@@ -44,6 +44,8 @@ type feed struct {
 	held credits // in the inbox, or being handled
 	owed credits // handled, and the sender not yet told
 	due  bool
+
+	allowance allowance
 }
 
 // run works until the connection ends: without an error if the sender closed it
@@ -196,7 +198,7 @@ func (f *feed) element(fr *frames, h *frame.ExchangeHeader) (element.Element, er
 
 // returned notes that an element has been handled. The sender is told at half of
 // what it may have, and when nothing is left here: so it never waits for a credit
-// that is only not worth a frame.
+// that is only not worth a frame. A slow receiver returns each credit immediately.
 func (f *feed) returned(bytes int) {
 	in := f.intake
 	in.mu.Lock()
@@ -204,7 +206,8 @@ func (f *feed) returned(bytes int) {
 	f.held.bytes -= bytes
 	f.owed.elements++
 	f.owed.bytes += bytes
-	tell := !f.due && (f.held.elements == 0 || f.owed.elements >= local.Credits/2 || f.owed.bytes >= WindowBytes/2)
+	f.allowance = newAllowance(f.to.Window(), f.to.Withheld())
+	tell := !f.due && (f.allowance != 0 || f.held.elements == 0 || f.owed.elements >= local.Credits/2 || f.owed.bytes >= WindowBytes/2)
 	if tell {
 		f.due = true
 		in.due = append(in.due, f)
@@ -240,6 +243,7 @@ func (in *intake) tell(stop chan struct{}) {
 			now, in.due = in.due, now[:0]
 			for _, f := range now {
 				h.Channel, h.Rows, h.Value = f.number, f.owed.elements, int64(f.owed.bytes)
+				h.Sequence = uint16(f.allowance)
 				f.owed, f.due = credits{}, false
 				h.Put(b[:])
 				if err == nil {

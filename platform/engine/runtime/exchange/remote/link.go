@@ -234,7 +234,7 @@ func (l *Link) onFrame(fr *frames, h *frame.ExchangeHeader) error {
 		if o == nil {
 			return fmt.Errorf("%w: received flow control credit for channel %d, which is not open", ErrProtocol, h.Channel)
 		}
-		return o.credit(h.Rows, h.Value)
+		return o.credit(h.Rows, h.Value, allowance(h.Sequence))
 	case frame.ExchangeRefusal:
 		text, err := fr.body(h, maxRefusalBytes)
 		if err != nil {

@@ -31,8 +31,9 @@ type Outlet struct {
 	rows     frame.ExchangeRows
 	origin   frame.ExchangeOriginRows
 
-	mu  sync.Mutex // guards out
-	out credits    // on the way or not handled
+	mu        sync.Mutex // guards what follows
+	out       credits    // on the way or not handled
+	allowance allowance
 }
 
 // Send queues an element, waiting for credit; it takes over the batch's
@@ -151,7 +152,7 @@ func (o *Outlet) acquire(ctx context.Context, bytes int) error {
 func (o *Outlet) tryAcquire(bytes int) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if !o.out.room(bytes) {
+	if !o.out.room(bytes) || o.out.elements >= o.allowance.credits() {
 		return false
 	}
 	o.out.elements++
@@ -160,12 +161,13 @@ func (o *Outlet) tryAcquire(bytes int) bool {
 }
 
 // credit takes back what the receiver has handled.
-func (o *Outlet) credit(elements int, bytes int64) error {
+func (o *Outlet) credit(elements int, bytes int64, a allowance) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if elements > o.out.elements || bytes < 0 || bytes > int64(o.out.bytes) {
 		return fmt.Errorf("%w: received credit for %d elements and %d bytes on channel %s, but only %d elements and %d bytes are in flight", ErrProtocol, elements, bytes, o.name, o.out.elements, o.out.bytes)
 	}
+	o.allowance = a
 	o.out.elements -= elements
 	o.out.bytes -= int(bytes)
 	select {

@@ -17,7 +17,7 @@
 //	 open       6                                                   u32 stage, u32 task, u32 number, u32 0, u64 schema's fingerprint
 //	 ping       8
 //
-// and from the receiver credits (5: rows elements of value bytes were handled),
+// and from the receiver credits (5: rows elements of value bytes were handled; sequence is an allowance),
 // pings, and at the worst a refusal (7: a text), after which it closes. The sender
 // numbers channels from 0 as it opens them. The sequence counts the elements of a
 // channel, from 0, and wraps.
