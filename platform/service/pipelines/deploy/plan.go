@@ -42,6 +42,7 @@ type planned struct {
 	sleep      time.Duration          // how long nothing has to happen before it sleeps; 0: it never does
 	built      *backfill.StagingGraph // of a successor, until it has the name; nil: it has its own at once
 	fileSlots  int                    // of its file, where it has other ones; else 0
+	rescaling  *rescaling             // that the file does not override; nil if there is none
 	canary     int                    // keys of catalog.AllKeys that get its code; 0: all
 	shared     *jobgraph.Graph        // whose canary it keeps, as only its parallelism changes; nil: it keeps none
 	elsewhere  bool                   // sources begin at their topics' start or end, whatever their positions were
@@ -132,6 +133,7 @@ func (s *Service) planText(ctx context.Context, namespace, text string, version 
 			return nil, err
 		}
 		file = s.kept(ctx, appending, p.text, p.old.Current.Graph, p.old.Current.Spec).At(widthOf(p.old))
+		s.recallRescaling(ctx, p, file)
 	}
 	if err := s.make(ctx, state, p, file); err != nil {
 		return nil, err
@@ -185,7 +187,7 @@ func (s *Service) make(ctx context.Context, state *catalog.State, p *planned, fi
 		return &pipelines.ProblemsError{Pipeline: file.Name.Value, Problems: problems}
 	}
 	p.Plan = plan
-	return p.widest(file, w)
+	return cmp.Or(p.keepRescaling(w), p.widest(file, w))
 }
 
 // remake plans the file again after a change to what it continues from.

@@ -175,6 +175,24 @@ func scaleTo(file *pipelinespec.Pipeline, graphIDs map[string]string, now *jobgr
 			kept = append(kept, id+" stays at parallelism 1 because it writes a single file")
 		}
 	}
+	for _, p := range partsOf(file) {
+		part(p.name, p.own, p.single)
+	}
+	if operator != "" && !slices.Contains(ids, operator) {
+		return nil, nil, problem.Hint(problem.Refuse(catalog.ErrNotFound, "unknown operator %q", operator), "the pipeline's operators are %s", strings.Join(ids, ", "))
+	}
+	return scale, kept, err
+}
+
+// filePart is a source, operator or sink that can be rescaled.
+type filePart struct {
+	name   string
+	own    int  // its parallelism in the file; 0 if it follows the pipeline's
+	single bool // it writes a single file
+}
+
+func partsOf(file *pipelinespec.Pipeline) (parts []filePart) {
+	part := func(name string, own int, single bool) { parts = append(parts, filePart{name, own, single}) }
 	for i := range file.Sources {
 		part(file.Sources[i].Name.Value, 0, false)
 	}
@@ -193,10 +211,7 @@ func scaleTo(file *pipelinespec.Pipeline, graphIDs map[string]string, now *jobgr
 			}
 		}
 	}
-	if operator != "" && !slices.Contains(ids, operator) {
-		return nil, nil, problem.Hint(problem.Refuse(catalog.ErrNotFound, "unknown operator %q", operator), "the pipeline's operators are %s", strings.Join(ids, ", "))
-	}
-	return scale, kept, err
+	return parts
 }
 
 // pinned is a world in which a module is the version that a revision uses,
