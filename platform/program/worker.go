@@ -39,7 +39,7 @@ func (p Program) runWorker(ctx context.Context, o cli.WorkerOptions) error {
 		Auth: o.Auth, PlainHTTP: o.PlainHTTP, TLS: o.TLS, Trust: o.Trust, Token: o.Token, NATSURL: o.NATSURL, NATSLogin: natsLogin(o.NATSLogin), Slots: o.Slots, WorkerID: o.ID, Version: p.Build().Version, Revision: p.Build().Revision, Log: log,
 	}
 	if options.Slots == 0 {
-		options.Slots = max(runtime.NumCPU(), leastSlots)
+		options.Slots = max(runtime.GOMAXPROCS(0), leastSlots) // unlike NumCPU, it follows a container's CPU limit
 	}
 	defer memory.Tend()()
 	s, err := startWorker(ctx, options)

@@ -106,7 +106,7 @@ func (s *process) engage() {
 		ID: s.options.WorkerID, Log: s.log(), Blobs: s.blobs, Clock: s.options.Clock,
 		Ended:       func(pipeline string, tasks []*runtime.Task) { s.usage.Ended(readings(pipeline, tasks)) },
 		NewOperator: s.newOperator, NewState: s.newState, Reporter: discreet{s.agent, s.hidden},
-		EagerBytes: s.options.EagerBytes, Spare: spareMemory, Exchange: farExchange{s.hub, exchange, s.trust},
+		EagerBytes: s.options.EagerBytes, Spare: procstats.HasSpareMemory, Exchange: farExchange{s.hub, exchange, s.trust},
 		BucketInterval: s.checkpointInterval(), Tracer: s.tracer, Spans: spans, OpenAccount: s.pipelineAccount, SpillDir: s.spillDir(),
 	}), s.session)
 }

@@ -67,7 +67,7 @@ other workers from their latest checkpoints.`,
 	}
 	f := cmd.Flags()
 	f.StringSliceVar(&o.Join, "join", nil, "comma-separated controller URLs, tried in order (required)")
-	f.IntVar(&o.Slots, "slots", 0, "number of task slots on this worker (0: the number of CPUs, at least 4)")
+	f.IntVar(&o.Slots, "slots", 0, "number of task slots on this worker (0: the number of CPUs or the container's CPU limit, at least 4)")
 	f.StringVar(&o.ID, "id", "", "worker ID, stable across restarts (default: derived from the host name)")
 	f.StringVar(&o.DataDir, "data-dir", "", "directory for caches (default: an unused directory in the user's cache directory)")
 	f.StringVar(&o.Listen, "listen", "127.0.0.1:0", "listen address for other workers, metrics and health checks; port 0 selects a free port")

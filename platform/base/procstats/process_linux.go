@@ -1,13 +1,8 @@
 package procstats
 
 import (
-	"bytes"
 	"fmt"
-	"io/fs"
 	"os"
-	"path"
-	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -52,34 +47,8 @@ var limitBytes = sync.OnceValue(func() int64 {
 	if syscall.Sysinfo(&info) == nil {
 		machine = int64(uint64(info.Totalram) * uint64(info.Unit)) //nolint:unconvert // other architectures have other types
 	}
-	groups, _ := os.ReadFile("/proc/self/cgroup") // without it, only the root of the hierarchy is read
-	if own := cgroupLimit(os.DirFS("/sys/fs/cgroup"), string(groups)); own > 0 && (machine == 0 || own < machine) {
+	if own := cgroupLimit(ownCgroups()); own > 0 && (machine == 0 || own < machine) {
 		return own
 	}
 	return machine
 })
-
-// cgroupLimit returns the lowest memory limit of the cgroups (version 1 or 2) that /proc/self/cgroup lists and of their
-// ancestors, or 0.
-func cgroupLimit(hierarchy fs.FS, groups string) (limit int64) {
-	for line := range strings.Lines(groups + "0::/") {
-		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
-		controllers, group, _ := strings.Cut(rest, ":")
-		mount, file := ".", "memory.max"
-		if controllers == "memory" {
-			mount, file = "memory", "memory.limit_in_bytes"
-		} else if controllers != "" {
-			continue
-		}
-		for group = path.Clean("/" + group); ; group = path.Dir(group) {
-			text, _ := fs.ReadFile(hierarchy, path.Join(mount, group, file)) // a missing file and "max" mean no limit
-			if n, err := strconv.ParseInt(string(bytes.TrimSpace(text)), 10, 64); err == nil && (limit == 0 || n < limit) {
-				limit = n
-			}
-			if group == "/" {
-				break
-			}
-		}
-	}
-	return limit
-}

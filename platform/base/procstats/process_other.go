@@ -20,11 +20,11 @@ func processorTime() time.Duration {
 func memoryBytes() (used, limit int64) {
 	s := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	metrics.Read(s)
-	return int64(s[0].Value.Uint64() - s[1].Value.Uint64()), 0
+	return int64(s[0].Value.Uint64() - s[1].Value.Uint64()), MemoryLimit()
 }
 
-// MemoryLimit returns 0, because the limit is not known on this system.
-func MemoryLimit() int64 { return 0 }
+// HasSpareMemory reports true, because the available memory is not known on this system.
+func HasSpareMemory() bool { return true }
 
 // AnonymousBytes returns 0, because the size is not known on this system.
 func AnonymousBytes() int64 { return 0 }
