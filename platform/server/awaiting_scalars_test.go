@@ -12,6 +12,8 @@ import (
 
 	"github.com/weirstream/weir/platform/access/modulefile"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 func TestInlineFunctionsAwaitEndpoints(t *testing.T) {
@@ -46,6 +48,10 @@ func TestInlineFunctionsAwaitEndpoints(t *testing.T) {
 			rows, err := query("SELECT n, CASE WHEN n = 2 THEN s ELSE shout(shout(s)) END" + from + " WHERE n < 4 ORDER BY n")
 			if got, want := strings.Join(rows, ""), `[1,"--A"][2,"b"][3,"--C"]`; err != nil || got != want {
 				t.Errorf("got %s and %v, want %s", got, err, want)
+			}
+			reader := auth.With(t.Context(), auth.Principal{Role: catalog.RoleRead})
+			if err := s.queries.Run(reader, &weirv1.RunQueryRequest{Sql: function + "SELECT shout(s)" + from}, nil); !strings.Contains(fmt.Sprint(err), "call models or HTTP endpoints") {
+				t.Errorf("a read token: %v", err)
 			}
 			mu.Lock()
 			if slices.Sort(paths); !slices.Equal(paths, []string{"/-A", "/-C", "/a", "/c"}) {

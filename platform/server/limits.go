@@ -37,6 +37,9 @@ func (s *process) findReach(ctx context.Context) (*allowlist.Limits, error) {
 	if strings.HasPrefix(who.PipelineUID, cluster.ReadTokenQueryUID) {
 		l = l.ForReadToken()
 	}
+	if strings.HasPrefix(who.PipelineUID, cluster.OfflineQueryUID) {
+		l = l.Offline()
+	}
 	return l.Protect(s.protected()), nil
 }
 

@@ -25,6 +25,7 @@ func (s *process) queryOptions() query.Options {
 		OpenSource: s.openSource, NewOperator: s.newOperator, NewState: s.newState, Log: s.log(), Clock: s.options.Clock,
 		Memory: s.memory, MemoryLimit: s.options.QueryBytes, SpillDir: s.spillDir(), Timeout: s.options.QueryTimeout,
 		Limits: s.namespaceMemory, Dispatch: s.dispatchQuery,
+		ReadTokenRequests: func(namespace string) bool { return s.node.View().ReadTokenRequests(namespace) },
 	}
 }
 

@@ -80,6 +80,8 @@ const (
 	LevelStoreOwnership
 	// LevelAcceptedLoss is for jobs that continue although a destination has lost published output.
 	LevelAcceptedLoss
+	// LevelTopicQuotas is for the quota of topic storage, and for the setting of requests by read tokens.
+	LevelTopicQuotas
 
 	afterHighest
 )
@@ -130,6 +132,7 @@ var brings = [afterHighest]string{
 
 	LevelStoreOwnership: "claims on the object store",
 	LevelAcceptedLoss:   "resuming pipelines with --accept-data-loss",
+	LevelTopicQuotas:    "quotas for topic storage, and limits on the requests of read tokens",
 }
 
 // LevelFeatures describes the features that a level enables.

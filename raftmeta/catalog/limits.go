@@ -15,6 +15,26 @@ type Limits struct {
 	// Hosts and Folders are all that connectors may reach, with commas between them.
 	Hosts   string `json:"hosts,omitempty"   level:"18"`
 	Folders string `json:"folders,omitempty" level:"18"`
+
+	// TopicBytes bounds the sum of the size limits of the topics.
+	TopicBytes int64 `json:"topic_bytes,omitempty" level:"35"`
+	// ReadTokenRequests is RequestsAllowed, RequestsDenied or empty; see State.ReadTokenRequests.
+	ReadTokenRequests string `json:"read_token_requests,omitempty" level:"35"`
+}
+
+// The values of Limits.ReadTokenRequests.
+const (
+	RequestsAllowed = "allow"
+	RequestsDenied  = "deny"
+)
+
+// ReadTokenRequests reports whether a query with a read token may call models and endpoints. By default, only upgraded
+// clusters allow that.
+func (s *State) ReadTokenRequests(namespace string) bool {
+	if n, ok := s.Namespace(namespace); ok && n.Limits.ReadTokenRequests != "" {
+		return n.Limits.ReadTokenRequests == RequestsAllowed
+	}
+	return s.Settings.Upgraded()
 }
 
 // GuestLimits bound the guests of a namespace in each worker process, which alone knows what they use.
@@ -52,6 +72,9 @@ type LimitChange struct {
 
 	Hosts   *string `json:"hosts,omitempty"   level:"18"`
 	Folders *string `json:"folders,omitempty" level:"18"`
+
+	TopicBytes        *int64  `json:"topic_bytes,omitempty"         level:"35"`
+	ReadTokenRequests *string `json:"read_token_requests,omitempty" level:"35"`
 }
 
 // SetMemory names the memory limits that differ between now and to. Older processes do not know these limits, so
@@ -92,12 +115,22 @@ func (c *SetLimits) apply(tx *txn) error {
 	change(&next.Limits.Memory.Query, c.Limits.QueryMemory)
 	change(&next.Limits.Hosts, c.Limits.Hosts)
 	change(&next.Limits.Folders, c.Limits.Folders)
+	change(&next.Limits.TopicBytes, c.Limits.TopicBytes)
+	change(&next.Limits.ReadTokenRequests, c.Limits.ReadTokenRequests)
 	l := next.Limits
-	if l.Slots < 0 || l.Pipelines < 0 || l.Modules < 0 || l.ModuleBytes < 0 || l.Guests.MemoryBytes < 0 || min(l.Memory.Total, l.Memory.Pipeline, l.Memory.Query) < 0 {
+	if l.Slots < 0 || l.Pipelines < 0 || l.Modules < 0 || l.ModuleBytes < 0 || l.TopicBytes < 0 || l.Guests.MemoryBytes < 0 || min(l.Memory.Total, l.Memory.Pipeline, l.Memory.Query) < 0 {
 		return refuse(ErrInvalid, "%s: a limit must not be negative; 0 means no limit", what)
 	}
 	if s := l.Guests.Share; s != 0 && (s < MinGuestShare || s > MaxGuestShare) {
 		return refuse(ErrInvalid, "%s: invalid CPU limit of %d millicores; expected %d to %d, or 0 for no limit", what, s, MinGuestShare, MaxGuestShare)
+	}
+	if r := l.ReadTokenRequests; r != "" && r != RequestsAllowed && r != RequestsDenied {
+		return refuse(ErrInvalid, "%s: invalid value %.20q for the requests of read tokens; expected %s or %s", what, r, RequestsAllowed, RequestsDenied)
+	}
+	if n.Limits.TopicBytes == 0 && l.TopicBytes != 0 {
+		if err := tx.checkTopicsLimited(what, c.Namespace); err != nil {
+			return err
+		}
 	}
 	if n.Limits == next.Limits {
 		return nil

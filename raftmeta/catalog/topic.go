@@ -114,6 +114,11 @@ func (c *CreateTopic) apply(tx *txn) error {
 	if err := checkLengths(what, c.Stream, c.Subject, c.System); err != nil {
 		return err
 	}
+	if c.System == "" { // pipelines must not fail for the topics that Weir creates for them
+		if err := tx.reserve(what, c.Namespace, 0, c.Retention.MaxBytes); err != nil {
+			return err
+		}
+	}
 	incarnation, err := c.incarnation(tx, what)
 	if err != nil {
 		return err
@@ -186,6 +191,9 @@ func (c *SetTopicRetention) apply(tx *txn) error {
 	}
 	if t.Retention == c.Retention {
 		return nil
+	}
+	if err := tx.reserve(what, c.Namespace, t.Retention.MaxBytes, c.Retention.MaxBytes); err != nil {
+		return err
 	}
 	next := *t
 	next.Retention, next.Changed = c.Retention, tx.Revision

@@ -42,7 +42,8 @@ their active pipelines require, and the total size of their modules. If a limit 
 set, the value is shown as USED/LIMIT.
 
 MEMORY and CPU show only the limits for functions. These limits apply per worker; the
-worker metrics report the actual usage.`,
+worker metrics report the actual usage. TOPIC-BYTES is the total of the topics' size
+limits; weir topic list shows the stored sizes.`,
 		Example: "  weir namespace list\n  weir namespace list -o json | jq -r '.[].name'",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
@@ -53,11 +54,12 @@ worker metrics report the actual usage.`,
 			if o == formatJSON {
 				return printJSONList(a.env.Stdout, r.Msg.GetNamespaces())
 			}
-			t := newTable("NAME", ">TOPICS", ">MODULES", ">PIPELINES", ">SLOTS", ">BYTES", ">MEMORY", ">CPU", "CREATED")
+			t := newTable("NAME", ">TOPICS", ">MODULES", ">PIPELINES", ">SLOTS", ">BYTES", ">MEMORY", ">CPU", "CREATED", ">TOPIC-BYTES")
 			for _, n := range r.Msg.GetNamespaces() {
 				used, limit := n.GetUsed(), n.GetLimits()
 				t.row(n.GetName(), fmt.Sprint(n.GetTopics()), ofLimit(n.GetModules(), limit.GetModules(), count), ofLimit(n.GetPipelines(), limit.GetPipelines(), count),
-					ofLimit(used.GetSlots(), limit.GetSlots(), count), ofLimit(used.GetModuleBytes(), limit.GetModuleBytes(), size), orDash(limit.GetGuestMemory(), size), orDash(limit.GetGuestShare(), cpus), moment(n.GetCreated()))
+					ofLimit(used.GetSlots(), limit.GetSlots(), count), ofLimit(used.GetModuleBytes(), limit.GetModuleBytes(), size), orDash(limit.GetGuestMemory(), size), orDash(limit.GetGuestShare(), cpus), moment(n.GetCreated()),
+					ofLimit(used.GetTopicBytes(), limit.GetTopicBytes(), size))
 			}
 			return t.print(a.env.Stdout, a.out())
 		}),

@@ -15,9 +15,9 @@ import (
 
 func (a *app) namespaceLimit() *cobra.Command {
 	var slots, pipelines, modules uint32
-	var bytes, memory, totalMemory, pipelineMemory, queryMemory uint64
+	var bytes, topicBytes, memory, totalMemory, pipelineMemory, queryMemory uint64
 	var share uint32
-	var hosts, folders string
+	var hosts, folders, requests string
 	var unlimited bool
 	cmd := &cobra.Command{
 		Use: "limit NAME", Short: "Set the resource limits of a namespace",
@@ -32,7 +32,10 @@ reached, state is spilled to disk. A pipeline or query that cannot spill its sta
 fails.
 
 --hosts and --directories are allowlists for connectors. The value "any" removes the
-restriction, and "none" denies all access.`,
+restriction, and "none" denies all access.
+
+--topic-bytes limits the total of the topics' --max-bytes, so every topic in the
+namespace must have a size limit.`,
 		Example: "  weir namespace limit team-a --slots 8 --pipelines 4\n  weir namespace limit team-a --modules 10 --bytes 200MiB\n" +
 			"  weir namespace limit team-a --memory 512MiB --cpu 0.5\n" +
 			"  weir namespace limit team-a --hosts 'db.example.com:5432,*.s3.eu-north-1.amazonaws.com' --directories /data/team-a\n" +
@@ -58,6 +61,9 @@ restriction, and "none" denies all access.`,
 				TotalMemory:    given(cmd, "total-memory", &totalMemory),
 				PipelineMemory: given(cmd, "pipeline-memory", &pipelineMemory),
 				QueryMemory:    given(cmd, "query-memory", &queryMemory),
+
+				TopicBytes:        given(cmd, "topic-bytes", &topicBytes),
+				ReadTokenRequests: given(cmd, "read-token-requests", &requests),
 			}
 			named := !proto.Equal(limits, &weirv1.NamespaceLimits{})
 			switch {
@@ -66,7 +72,7 @@ restriction, and "none" denies all access.`,
 			case unlimited:
 				limits = &weirv1.NamespaceLimits{Slots: new(uint32), Pipelines: new(uint32), Modules: new(uint32), ModuleBytes: new(uint64),
 					GuestShare: new(uint32), GuestMemory: new(uint64), Hosts: new(string), Folders: new(string),
-					TotalMemory: new(uint64), PipelineMemory: new(uint64), QueryMemory: new(uint64)}
+					TotalMemory: new(uint64), PipelineMemory: new(uint64), QueryMemory: new(uint64), TopicBytes: new(uint64)}
 			case !named:
 				return usageError(fmt.Errorf("no limit specified"), "usage: %s; see %s --help", cmd.UseLine(), cmd.CommandPath())
 			}
@@ -90,7 +96,9 @@ restriction, and "none" denies all access.`,
 	cmd.Flags().StringVar(&hosts, "hosts", "", "hosts that connectors can reach: comma-separated names, *.DOMAIN patterns, addresses or networks, each with an optional "+
 		":PORT; or any, or none")
 	cmd.Flags().StringVar(&folders, "directories", "", "server directories that connectors can read and write, comma-separated; or any, or none")
-	cmd.Flags().BoolVar(&unlimited, "unlimited", false, "remove all limits")
+	cmd.Flags().Var((*sizeFlag)(&topicBytes), "topic-bytes", "maximum total of the size limits of all topics, such as 100GiB")
+	cmd.Flags().StringVar(&requests, "read-token-requests", "", "whether queries with a read token can call models and endpoints: allow or deny")
+	cmd.Flags().BoolVar(&unlimited, "unlimited", false, "remove all limits, except --read-token-requests")
 	return cmd
 }
 
@@ -116,7 +124,7 @@ func limitsText(l *weirv1.NamespaceLimits) string {
 		text  string
 		limit uint64
 	}{
-		{"module size", l.GetModuleBytes()}, {"total memory", l.GetTotalMemory()}, {"memory per pipeline", l.GetPipelineMemory()},
+		{"module size", l.GetModuleBytes()}, {"topic size", l.GetTopicBytes()}, {"total memory", l.GetTotalMemory()}, {"memory per pipeline", l.GetPipelineMemory()},
 		{"memory per query", l.GetQueryMemory()}, {"function memory", l.GetGuestMemory()},
 	} {
 		if e.limit > 0 {
@@ -131,6 +139,9 @@ func limitsText(l *weirv1.NamespaceLimits) string {
 	}
 	if l.GetFolders() != "" {
 		list = append(list, "directories "+l.GetFolders())
+	}
+	if l.GetReadTokenRequests() != "" {
+		list = append(list, "read token requests "+l.GetReadTokenRequests())
 	}
 	if len(list) == 0 {
 		return "none"

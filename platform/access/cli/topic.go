@@ -113,11 +113,11 @@ func (a *app) topicList() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List topics",
-		Long:    "List the topics in the namespace, with their partitions, layout and retention.",
+		Long:    "List the topics in the namespace, with their partitions, layout, retention and size.",
 		Example: "  weir topic list\n  weir topic list -o json | jq -r '.[].name'",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
-			r, err := c.topics.ListTopics(cmd.Context(), connect.NewRequest(&weirv1.ListTopicsRequest{Namespace: a.namespace}))
+			r, err := c.topics.ListTopics(cmd.Context(), connect.NewRequest(&weirv1.ListTopicsRequest{Namespace: a.namespace, Sizes: true}))
 			if err != nil {
 				return fmt.Errorf("list topics: %w", err)
 			}
@@ -128,9 +128,13 @@ func (a *app) topicList() *cobra.Command {
 				a.confirm("no topics in namespace %s; create one with: weir topic create NAME", a.namespace)
 				return nil
 			}
-			t := newTable("NAME", ">PARTITIONS", "LAYOUT", "RETENTION", "CREATED")
+			t := newTable("NAME", ">PARTITIONS", "LAYOUT", "RETENTION", "CREATED", ">SIZE")
 			for _, p := range r.Msg.GetTopics() {
-				t.row(p.GetName(), fmt.Sprint(p.GetPartitions()), layoutWord(p.GetLayout()), kept(p), moment(p.GetCreated()))
+				stored := "-"
+				if p.Bytes != nil {
+					stored = size(p.GetBytes())
+				}
+				t.row(p.GetName(), fmt.Sprint(p.GetPartitions()), layoutWord(p.GetLayout()), kept(p), moment(p.GetCreated()), stored)
 			}
 			return t.print(a.env.Stdout, a.out())
 		}),

@@ -12,6 +12,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+	"github.com/weirstream/weir/platform/base/testport"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/server"
 )
@@ -36,7 +37,7 @@ func newFixture(t *testing.T) *fixture {
 // startWeir starts a server that has the topic events.
 func startWeir(t *testing.T, c *Cluster, namespace string) *fixture {
 	t.Helper()
-	s, err := server.Start(t.Context(), server.Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0"})
+	s, err := server.Start(t.Context(), server.Options{DataDir: t.TempDir(), Listen: testport.Address(t)})
 	Must(t, err)
 	stop := sync.OnceFunc(func() { s.Close() })
 	t.Cleanup(stop)

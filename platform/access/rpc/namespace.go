@@ -112,12 +112,13 @@ func (h *systemHandler) setNamespaceLimits(ctx context.Context, r *weirv1.SetNam
 	c := &catalog.SetLimits{At: time.Now().UnixMicro(), Namespace: r.GetName()}
 	if l := r.GetLimits(); l != nil {
 		h.resolveAliases(r.GetName(), l)
-		if n := max(l.GetModuleBytes(), l.GetGuestMemory(), l.GetTotalMemory(), l.GetPipelineMemory(), l.GetQueryMemory()); n > math.MaxInt64 {
+		if n := max(l.GetTopicBytes(), l.GetModuleBytes(), l.GetGuestMemory(), l.GetTotalMemory(), l.GetPipelineMemory(), l.GetQueryMemory()); n > math.MaxInt64 {
 			return nil, fmt.Errorf("cannot set limits for namespace %s: a limit of %d bytes is out of range: %w", r.GetName(), n, catalog.ErrInvalid)
 		}
 		c.Limits = catalog.LimitChange{Slots: as[int](l.Slots), Pipelines: as[int](l.Pipelines), Modules: as[int](l.Modules), ModuleBytes: as[int64](l.ModuleBytes),
 			GuestShare: as[int](l.GuestShare), GuestMemory: as[int64](l.GuestMemory)}
 		h.limitMemory(c, l)
+		h.limitTopicsAndRequests(c, l)
 		if err := h.limitReach(c, l); err != nil {
 			return nil, err
 		}
@@ -164,6 +165,20 @@ func (h *systemHandler) limitMemory(c *catalog.SetLimits, l *weirv1.NamespaceLim
 	c.Limits.SetMemory(now, catalog.MemoryLimits{Total: or(l.TotalMemory, now.Total), Pipeline: or(l.PipelineMemory, now.Pipeline), Query: or(l.QueryMemory, now.Query)})
 }
 
+// limitTopicsAndRequests adds these limits only if they change, because setting them raises the catalog level.
+func (h *systemHandler) limitTopicsAndRequests(c *catalog.SetLimits, l *weirv1.NamespaceLimits) {
+	n, ok := h.deps.Node.View().Namespace(c.Namespace)
+	if !ok {
+		return
+	}
+	if int64(l.GetTopicBytes()) != n.Limits.TopicBytes {
+		c.Limits.TopicBytes = as[int64](l.TopicBytes)
+	}
+	if l.GetReadTokenRequests() != n.Limits.ReadTokenRequests {
+		c.Limits.ReadTokenRequests = l.ReadTokenRequests
+	}
+}
+
 // limitReach adds what connectors may reach, if that changes: older processes do not know of it.
 func (h *systemHandler) limitReach(c *catalog.SetLimits, l *weirv1.NamespaceLimits) error {
 	var now catalog.Limits
@@ -193,7 +208,7 @@ func as[To, From int | int64 | uint32 | uint64](n *From) *To {
 func limitsMessage(l catalog.Limits) *weirv1.NamespaceLimits {
 	return &weirv1.NamespaceLimits{Slots: as[uint32](&l.Slots), Pipelines: as[uint32](&l.Pipelines), Modules: as[uint32](&l.Modules), ModuleBytes: as[uint64](&l.ModuleBytes),
 		GuestShare: as[uint32](&l.Guests.Share), GuestMemory: as[uint64](&l.Guests.MemoryBytes), Hosts: &l.Hosts, Folders: &l.Folders,
-		CpuMillicores: as[uint32](&l.Guests.Share), Directories: &l.Folders,
+		CpuMillicores: as[uint32](&l.Guests.Share), Directories: &l.Folders, TopicBytes: as[uint64](&l.TopicBytes), ReadTokenRequests: &l.ReadTokenRequests,
 		TotalMemory: as[uint64](&l.Memory.Total), PipelineMemory: as[uint64](&l.Memory.Pipeline), QueryMemory: as[uint64](&l.Memory.Query)}
 }
 
@@ -202,7 +217,8 @@ func namespaceMessage(state *catalog.State, n *catalog.Namespace) *weirv1.Namesp
 		Limits: limitsMessage(n.Limits), Used: limitsMessage(state.Used(n.Name))}
 	out.Used.CpuMillicores, out.Used.GuestShare, out.Used.GuestMemory = nil, nil, nil // only workers know
 	out.Used.TotalMemory, out.Used.PipelineMemory, out.Used.QueryMemory = nil, nil, nil
-	out.Used.Hosts, out.Used.Directories, out.Used.Folders = nil, nil, nil
+	out.Used.Hosts, out.Used.Directories, out.Used.Folders, out.Used.ReadTokenRequests = nil, nil, nil, nil
+	out.Used.TopicBytes = new(uint64(state.TopicBytes(n.Name)))
 	if n.Created > 0 {
 		out.Created = timestamppb.New(time.UnixMicro(n.Created))
 	}

@@ -20,6 +20,9 @@ const QueryUID = "query-"
 // ReadTokenQueryUID replaces QueryUID if the caller has the read role.
 const ReadTokenQueryUID = QueryUID + "read-"
 
+// OfflineQueryUID replaces ReadTokenQueryUID if the query may not connect to any host.
+const OfflineQueryUID = ReadTokenQueryUID + "offline-"
+
 // ReachOf returns the connector allowlists of a pipeline's namespace, or of a named namespace.
 func ReachOf(state *catalog.State, namespace, uid string) (string, catalog.Limits, error) {
 	if p, ok := state.Pipeline(uid); ok {

@@ -19,6 +19,7 @@ func limitsOf(n *archive.Namespace) catalog.Limits {
 	return catalog.Limits{
 		Slots: n.Slots, Pipelines: n.Pipelines, Modules: n.Modules, ModuleBytes: n.ModuleBytes,
 		Guests: catalog.GuestLimits{Share: n.GuestShare, MemoryBytes: n.GuestMemory}, Hosts: n.Hosts, Folders: n.Folders, Memory: n.Memory,
+		TopicBytes: n.TopicBytes, ReadTokenRequests: n.ReadTokenRequests,
 	}
 }
 
@@ -47,6 +48,9 @@ func (p *plan) limits(n *archive.Namespace) {
 		c.Limits.SetMemory(catalog.MemoryLimits{}, l.Memory)
 		if l.Hosts+l.Folders != "" { // which older processes do not know
 			c.Limits.Hosts, c.Limits.Folders = &l.Hosts, &l.Folders
+		}
+		if l.TopicBytes != 0 || l.ReadTokenRequests != "" {
+			c.Limits.TopicBytes, c.Limits.ReadTokenRequests = &l.TopicBytes, &l.ReadTokenRequests
 		}
 		return c
 	}})

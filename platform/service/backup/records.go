@@ -20,7 +20,7 @@ func (t *savepointSet) records() (*archive.Catalog, []*catalog.Savepoint) {
 			out.Namespaces = append(out.Namespaces, archive.Namespace{
 				Name: n.Name, Created: n.Created, Slots: n.Limits.Slots, Pipelines: n.Limits.Pipelines, Modules: n.Limits.Modules,
 				ModuleBytes: n.Limits.ModuleBytes, GuestShare: n.Limits.Guests.Share, GuestMemory: n.Limits.Guests.MemoryBytes, Hosts: n.Limits.Hosts, Folders: n.Limits.Folders,
-				Memory: n.Limits.Memory,
+				Memory: n.Limits.Memory, TopicBytes: n.Limits.TopicBytes, ReadTokenRequests: n.Limits.ReadTokenRequests,
 			})
 		}
 	}

@@ -9,10 +9,8 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
@@ -41,11 +39,7 @@ type Job struct {
 // Send receives the results of a query.
 type Send = func(*weirv1.RunQueryResponse) error
 
-func (s *Service) newJob(ctx context.Context, namespace string, g *jobgraph.Graph) *Job {
-	prefix := cluster.QueryUID
-	if auth.From(ctx).Role == catalog.RoleRead {
-		prefix = cluster.ReadTokenQueryUID
-	}
+func (s *Service) newJob(prefix, namespace string, g *jobgraph.Graph) *Job {
 	uid := fmt.Sprintf("%s%d.%s", prefix, s.number.Add(1), namespace)
 	return &Job{UID: uid, Namespace: namespace, Graph: g, Strict: s.strict, NonFinite: s.nonFinite, Limits: s.options.Limits(namespace)}
 }

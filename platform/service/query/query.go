@@ -70,6 +70,8 @@ type Options struct {
 	Timeout time.Duration
 	// Limits returns the memory limits of a namespace.
 	Limits func(namespace string) catalog.MemoryLimits
+	// ReadTokenRequests reports whether a namespace lets read tokens call models and endpoints. Nil means that none does.
+	ReadTokenRequests func(namespace string) bool
 	// Dispatch runs a job on a worker, or returns ErrNotStarted.
 	Dispatch func(ctx context.Context, job *Job, send Send) error
 }
@@ -127,13 +129,17 @@ func (s *Service) answer(ctx context.Context, r *weirv1.RunQueryRequest, out *be
 	if script.Answer != nil || script.Explain {
 		return out.put(ready(script, plan, tables.notes))
 	}
+	prefix, err := s.admitRequests(ctx, tables.namespace, r.GetSql(), plan)
+	if err != nil {
+		return err
+	}
 	first := &weirv1.RunQueryResponse{Notes: append(tables.notes, script.Notes...), Columns: columnsOf(script), Follows: !script.Once, Changes: !script.Once && script.Changes}
 	if out.first = first; !script.Once || len(tables.views.held) == 0 { // it is not asked again
 		if err := out.end(); err != nil {
 			return err
 		}
 	}
-	job := s.newJob(ctx, tables.namespace, plan.Graph)
+	job := s.newJob(prefix, tables.namespace, plan.Graph)
 	job.Progress = r.GetProgress() && script.Once && len(tables.views.held) == 0
 	if err := s.run(ctx, job, tables, out.put); err != nil {
 		return err

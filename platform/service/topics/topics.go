@@ -151,13 +151,16 @@ func (s *Service) find(what, namespace, name string) (*catalog.Topic, error) {
 func (s *Service) now() int64 { return s.options.Clock().UnixMicro() }
 
 // List gives a namespace's topics by name.
-func (s *Service) List(_ context.Context, r *weirv1.ListTopicsRequest) (*weirv1.ListTopicsResponse, error) {
+func (s *Service) List(ctx context.Context, r *weirv1.ListTopicsRequest) (*weirv1.ListTopicsResponse, error) {
 	out := &weirv1.ListTopicsResponse{}
 	for t := range s.options.Node.View().Topics(Namespace(r.GetNamespace())) {
 		if len(out.Topics) == MaxListed {
 			return nil, problem.Refuse(catalog.ErrTooLarge, "cannot list topics: namespace %s exceeds the listing limit of %d topics; use several namespaces", Namespace(r.GetNamespace()), MaxListed)
 		}
 		out.Topics = append(out.Topics, message(t))
+	}
+	if r.GetSizes() {
+		s.addSizes(ctx, out.GetTopics())
 	}
 	return out, nil
 }

@@ -185,8 +185,12 @@ type NamespaceLimits struct {
 	QueryMemory    *uint64 `protobuf:"varint,11,opt,name=query_memory,json=queryMemory,proto3,oneof" json:"query_memory,omitempty"`          // For each ad hoc query.
 	Directories    *string `protobuf:"bytes,12,opt,name=directories,proto3,oneof" json:"directories,omitempty"`                              // The server directories that connectors may access. Empty and "none" work as in hosts.
 	CpuMillicores  *uint32 `protobuf:"varint,13,opt,name=cpu_millicores,json=cpuMillicores,proto3,oneof" json:"cpu_millicores,omitempty"`    // The CPU limit for Wasm guests per worker, from 50 to 1,000,000.
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	TopicBytes     *uint64 `protobuf:"varint,14,opt,name=topic_bytes,json=topicBytes,proto3,oneof" json:"topic_bytes,omitempty"`             // The total of the topics' max_bytes. With this limit, every topic requires max_bytes.
+	// Whether queries with a read token can call models and endpoints: allow or deny. Empty means deny, except in a
+	// cluster that was created before this field existed.
+	ReadTokenRequests *string `protobuf:"bytes,15,opt,name=read_token_requests,json=readTokenRequests,proto3,oneof" json:"read_token_requests,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *NamespaceLimits) Reset() {
@@ -308,6 +312,20 @@ func (x *NamespaceLimits) GetCpuMillicores() uint32 {
 		return *x.CpuMillicores
 	}
 	return 0
+}
+
+func (x *NamespaceLimits) GetTopicBytes() uint64 {
+	if x != nil && x.TopicBytes != nil {
+		return *x.TopicBytes
+	}
+	return 0
+}
+
+func (x *NamespaceLimits) GetReadTokenRequests() string {
+	if x != nil && x.ReadTokenRequests != nil {
+		return *x.ReadTokenRequests
+	}
+	return ""
 }
 
 type SetNamespaceLimitsRequest struct {
@@ -926,7 +944,7 @@ const file_weir_v1_system_proto_rawDesc = "" +
 	"\amodules\x18\x04 \x01(\rR\amodules\x12\x1c\n" +
 	"\tpipelines\x18\x05 \x01(\rR\tpipelines\x120\n" +
 	"\x06limits\x18\x06 \x01(\v2\x18.weir.v1.NamespaceLimitsR\x06limits\x12,\n" +
-	"\x04used\x18\a \x01(\v2\x18.weir.v1.NamespaceLimitsR\x04used\"\xb4\x05\n" +
+	"\x04used\x18\a \x01(\v2\x18.weir.v1.NamespaceLimitsR\x04used\"\xb7\x06\n" +
 	"\x0fNamespaceLimits\x12\x19\n" +
 	"\x05slots\x18\x01 \x01(\rH\x00R\x05slots\x88\x01\x01\x12!\n" +
 	"\tpipelines\x18\x02 \x01(\rH\x01R\tpipelines\x88\x01\x01\x12\x1d\n" +
@@ -943,7 +961,10 @@ const file_weir_v1_system_proto_rawDesc = "" +
 	"\fquery_memory\x18\v \x01(\x04H\n" +
 	"R\vqueryMemory\x88\x01\x01\x12%\n" +
 	"\vdirectories\x18\f \x01(\tH\vR\vdirectories\x88\x01\x01\x12*\n" +
-	"\x0ecpu_millicores\x18\r \x01(\rH\fR\rcpuMillicores\x88\x01\x01B\b\n" +
+	"\x0ecpu_millicores\x18\r \x01(\rH\fR\rcpuMillicores\x88\x01\x01\x12$\n" +
+	"\vtopic_bytes\x18\x0e \x01(\x04H\rR\n" +
+	"topicBytes\x88\x01\x01\x123\n" +
+	"\x13read_token_requests\x18\x0f \x01(\tH\x0eR\x11readTokenRequests\x88\x01\x01B\b\n" +
 	"\x06_slotsB\f\n" +
 	"\n" +
 	"_pipelinesB\n" +
@@ -959,7 +980,9 @@ const file_weir_v1_system_proto_rawDesc = "" +
 	"\x10_pipeline_memoryB\x0f\n" +
 	"\r_query_memoryB\x0e\n" +
 	"\f_directoriesB\x11\n" +
-	"\x0f_cpu_millicores\"a\n" +
+	"\x0f_cpu_millicoresB\x0e\n" +
+	"\f_topic_bytesB\x16\n" +
+	"\x14_read_token_requests\"a\n" +
 	"\x19SetNamespaceLimitsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x120\n" +
 	"\x06limits\x18\x02 \x01(\v2\x18.weir.v1.NamespaceLimitsR\x06limits\"N\n" +

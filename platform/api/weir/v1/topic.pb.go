@@ -84,8 +84,9 @@ type Topic struct {
 	MaxAgeMs    uint64                 `protobuf:"varint,8,opt,name=max_age_ms,json=maxAgeMs,proto3" json:"max_age_ms,omitempty"` // 0: unlimited retention.
 	MaxBytes    uint64                 `protobuf:"varint,9,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`   // 0: no limit.
 	// The purpose of a topic that a pipeline created, such as dead_letter; empty if a user created it.
-	System        string `protobuf:"bytes,10,opt,name=system,proto3" json:"system,omitempty"`
-	Streams       uint32 `protobuf:"varint,11,opt,name=streams,proto3" json:"streams,omitempty"` // The number of streams. Partition p is stored in stream p mod streams.
+	System        string  `protobuf:"bytes,10,opt,name=system,proto3" json:"system,omitempty"`
+	Streams       uint32  `protobuf:"varint,11,opt,name=streams,proto3" json:"streams,omitempty"`   // The number of streams. Partition p is stored in stream p mod streams.
+	Bytes         *uint64 `protobuf:"varint,12,opt,name=bytes,proto3,oneof" json:"bytes,omitempty"` // The stored size. Set only by ListTopics with sizes, if NATS reports it in time.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -193,6 +194,13 @@ func (x *Topic) GetSystem() string {
 func (x *Topic) GetStreams() uint32 {
 	if x != nil {
 		return x.Streams
+	}
+	return 0
+}
+
+func (x *Topic) GetBytes() uint64 {
+	if x != nil && x.Bytes != nil {
+		return *x.Bytes
 	}
 	return 0
 }
@@ -797,6 +805,7 @@ func (x *GetTopicResponse) GetSubjectMapping() string {
 type ListTopicsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Sizes         bool                   `protobuf:"varint,2,opt,name=sizes,proto3" json:"sizes,omitempty"` // Also request the size of each topic from NATS.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -836,6 +845,13 @@ func (x *ListTopicsRequest) GetNamespace() string {
 		return x.Namespace
 	}
 	return ""
+}
+
+func (x *ListTopicsRequest) GetSizes() bool {
+	if x != nil {
+		return x.Sizes
+	}
+	return false
 }
 
 type ListTopicsResponse struct {
@@ -1728,7 +1744,7 @@ var File_weir_v1_topic_proto protoreflect.FileDescriptor
 
 const file_weir_v1_topic_proto_rawDesc = "" +
 	"\n" +
-	"\x13weir/v1/topic.proto\x12\aweir.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xdf\x02\n" +
+	"\x13weir/v1/topic.proto\x12\aweir.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x84\x03\n" +
 	"\x05Topic\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1e\n" +
@@ -1744,7 +1760,9 @@ const file_weir_v1_topic_proto_rawDesc = "" +
 	"\tmax_bytes\x18\t \x01(\x04R\bmaxBytes\x12\x16\n" +
 	"\x06system\x18\n" +
 	" \x01(\tR\x06system\x12\x18\n" +
-	"\astreams\x18\v \x01(\rR\astreams\"n\n" +
+	"\astreams\x18\v \x01(\rR\astreams\x12\x19\n" +
+	"\x05bytes\x18\f \x01(\x04H\x00R\x05bytes\x88\x01\x01B\b\n" +
+	"\x06_bytes\"n\n" +
 	"\rPartitionInfo\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x12\x1a\n" +
 	"\bmessages\x18\x02 \x01(\x04R\bmessages\x12#\n" +
@@ -1802,9 +1820,10 @@ const file_weir_v1_topic_proto_rawDesc = "" +
 	" \x01(\rR\breplicas\x12)\n" +
 	"\x10consume_examples\x18\v \x03(\tR\x0fconsumeExamples\x12-\n" +
 	"\astreams\x18\f \x03(\v2\x13.weir.v1.StreamInfoR\astreams\x12'\n" +
-	"\x0fsubject_mapping\x18\r \x01(\tR\x0esubjectMapping\"1\n" +
+	"\x0fsubject_mapping\x18\r \x01(\tR\x0esubjectMapping\"G\n" +
 	"\x11ListTopicsRequest\x12\x1c\n" +
-	"\tnamespace\x18\x01 \x01(\tR\tnamespace\"<\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x14\n" +
+	"\x05sizes\x18\x02 \x01(\bR\x05sizes\"<\n" +
 	"\x12ListTopicsResponse\x12&\n" +
 	"\x06topics\x18\x01 \x03(\v2\x0e.weir.v1.TopicR\x06topics\"F\n" +
 	"\x12DeleteTopicRequest\x12\x1c\n" +
@@ -1986,6 +2005,7 @@ func file_weir_v1_topic_proto_init() {
 	if File_weir_v1_topic_proto != nil {
 		return
 	}
+	file_weir_v1_topic_proto_msgTypes[0].OneofWrappers = []any{}
 	file_weir_v1_topic_proto_msgTypes[5].OneofWrappers = []any{}
 	file_weir_v1_topic_proto_msgTypes[13].OneofWrappers = []any{}
 	file_weir_v1_topic_proto_msgTypes[19].OneofWrappers = []any{

@@ -29,6 +29,7 @@ type Limits struct {
 	roots          []string
 	protected      *Protected // nil without authentication
 	readToken      bool
+	offline        bool
 }
 
 // rule allows a host: by name, with *. in front also those below it, or by address.
@@ -130,6 +131,10 @@ func (l *Limits) HostsLimited() bool { return l != nil && l.hosts != "" }
 func (l *Limits) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	if l == nil || l.hosts == "" && l.protected == nil {
 		return new(net.Dialer).DialContext(ctx, network, address)
+	}
+	if l.offline {
+		return nil, &Denial{l.namespace, "host " + address, "a query with a read token cannot connect to other systems if it contains table definitions or hints",
+			"query a persistent table, or ask an admin to run: weir namespace limit " + l.namespace + " --read-token-requests allow"}
 	}
 	name, _, err := net.SplitHostPort(address)
 	if err != nil {

@@ -37,6 +37,13 @@ func (l *Limits) ForReadToken() *Limits {
 	return &restricted
 }
 
+// Offline returns a copy of the limits that denies access to all hosts, for a read token that has defined a table.
+func (l *Limits) Offline() *Limits {
+	restricted := *l
+	restricted.hosts, restricted.rules, restricted.offline = None, nil, true
+	return &restricted
+}
+
 // Topic authorizes access to a topic.
 func (l *Limits) Topic(namespace, name string) error { return l.own("topic", namespace, name) }
 

@@ -13,6 +13,7 @@ import (
 type Standing struct {
 	Incarnation uint64 // 0: no client of ours made it
 	Messages    uint64
+	Bytes       uint64
 	Replicas    int   // servers that are to keep it; the lowest number of any stream
 	Behind      int   // replicas that are not there or not up to date
 	LastStored  int64 // when the newest message was stored, in Unix nanoseconds; 0 if there are no messages
@@ -22,6 +23,7 @@ func standingOf(states []state) Standing {
 	out := Standing{Incarnation: states[0].incarnation, Replicas: states[0].replicas}
 	for _, s := range states {
 		out.Messages += s.messages
+		out.Bytes += s.bytes
 		out.Behind += s.behind
 		if s.messages > 0 {
 			out.LastStored = max(out.LastStored, s.lastStored)

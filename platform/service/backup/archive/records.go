@@ -57,6 +57,9 @@ type Namespace struct {
 	Folders     string `json:"folders,omitempty"`
 
 	Memory catalog.MemoryLimits `json:"memory,omitzero"`
+
+	TopicBytes        int64  `json:"topic_bytes,omitempty"`
+	ReadTokenRequests string `json:"read_token_requests,omitempty"`
 }
 
 // Token is a right to call, by the hash of its secret.

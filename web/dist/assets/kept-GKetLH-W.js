@@ -1,1 +1,0 @@
-import{_ as e,h as t}from"./index-CxilVZSk.js";function n(n,r){return[n&&e(n),r&&t(r)].filter(Boolean).join(`, `)||`unlimited`}export{n as t};
