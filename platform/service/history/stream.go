@@ -8,6 +8,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/weirstream/weir/platform/store/natslimits"
 )
 
 // The settings of the history stream, which is created when the first page is stored.
@@ -16,11 +18,12 @@ const (
 	subject = "weir.history"
 	kept    = (coarseStep*coarseKept + 3600) * time.Second
 	// maxPages bounds it: a limit in bytes would be set aside from the start.
-	maxPages  = 1 << 14
-	copies    = 3 // on a log of several servers
-	askLimit  = 10 * time.Second
-	readAhead = 64
-	forgotten = 30 * time.Second // after which the log forgets who reads no more
+	maxPages      = 1 << 14
+	copies        = 3 // on a log of several servers
+	askLimit      = 10 * time.Second
+	readAhead     = 64
+	fallbackBytes = 64 << 20         // the size limit if the NATS account requires one
+	forgotten     = 30 * time.Second // after which the log forgets who reads no more
 )
 
 // stream is a Log in JetStream.
@@ -75,11 +78,11 @@ func create(ctx context.Context, js jetstream.JetStream, clustered bool) error {
 	if clustered {
 		c.Replicas = copies
 	}
-	_, err := js.CreateStream(ctx, c)
+	err := natslimits.CreateStream(ctx, js, c, fallbackBytes)
 	var refused *jetstream.APIError
 	if errors.As(err, &refused) && c.Replicas > 1 && !errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
 		c.Replicas = 1
-		_, err = js.CreateStream(ctx, c)
+		err = natslimits.CreateStream(ctx, js, c, fallbackBytes)
 	}
 	if errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
 		return nil // somebody else was quicker, or has changed its limits
@@ -105,7 +108,7 @@ func (s stream) Read(ctx context.Context, take func(page []byte) error) error {
 	if c.CachedInfo().NumPending == 0 {
 		return nil
 	}
-	messages, err := c.Messages(jetstream.PullMaxMessages(readAhead))
+	messages, err := c.Messages(natslimits.PullMaxMessages(c, readAhead))
 	if err != nil {
 		return fmt.Errorf("cannot read the pipeline history: %w", err)
 	}

@@ -98,6 +98,9 @@ const (
 // DeduplicationWindow is how long a topic of messages knows an idempotency key.
 const DeduplicationWindow = jetstream.DuplicateWindow
 
+// requiredSystemBytes limits a system topic that has no size limit of its own, if the NATS account requires one.
+const requiredSystemBytes = 256 << 20
+
 // CreateSystem makes a topic that Weir itself needs, say for dead letters, if it is not there.
 func (s *Service) CreateSystem(ctx context.Context, namespace, name, why string, keep catalog.Retention) (*catalog.Topic, error) {
 	if t, ok := s.options.Node.View().Topic(namespace, name); ok {
@@ -107,6 +110,9 @@ func (s *Service) CreateSystem(ctx context.Context, namespace, name, why string,
 	t, err := s.create(ctx, c)
 	if errors.Is(err, jetstream.ErrFull) && keep.MaxBytes > 0 { // NATS sets that much aside, and has it no more
 		c.Retention.MaxBytes = 0
+		t, err = s.create(ctx, c)
+	} else if errors.Is(err, jetstream.ErrSizeRequired) {
+		c.Retention.MaxBytes = requiredSystemBytes
 		t, err = s.create(ctx, c)
 	}
 	if errors.Is(err, catalog.ErrExists) { // somebody else was quicker

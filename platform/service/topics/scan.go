@@ -10,6 +10,7 @@ import (
 	nats_js "github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/store/natslimits"
 )
 
 // Waits of a scan.
@@ -68,7 +69,7 @@ func (s *Service) Scan(ctx context.Context, t jetstream.Topic, r Range, take fun
 	if r.UntilEnd && (r.Latest || consumer.CachedInfo().NumPending == 0) {
 		return nil
 	}
-	messages, err := consumer.Messages(nats_js.PullMaxMessages(scanPrefetch))
+	messages, err := consumer.Messages(natslimits.PullMaxMessages(consumer, scanPrefetch))
 	if err != nil {
 		return fmt.Errorf("cannot read stream %s: %w", t.Stream, err)
 	}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/weirstream/weir/platform/store/natslimits"
 )
 
 // The settings of the usage stream, which is created when the first totals are stored.
@@ -21,11 +23,12 @@ const (
 	Kept     = 35 * 24 * time.Hour
 	MaxPages = 1 << 17
 
-	copies    = 3                // on a log of several servers
-	askLimit  = 10 * time.Second // for one answer of the log
-	readAhead = 64               // pages
-	forgotten = 30 * time.Second // after which the log forgets who reads no more
-	tries     = 3
+	copies        = 3                // on a log of several servers
+	askLimit      = 10 * time.Second // for one answer of the log
+	readAhead     = 64               // pages
+	fallbackBytes = 64 << 20         // the size limit if the NATS account requires one
+	forgotten     = 30 * time.Second // after which the log forgets who reads no more
+	tries         = 3
 )
 
 // Log reads and writes the usage stream.
@@ -121,11 +124,11 @@ func create(ctx context.Context, js jetstream.JetStream, clustered bool) error {
 	if clustered {
 		c.Replicas = copies
 	}
-	_, err := js.CreateStream(ctx, c)
+	err := natslimits.CreateStream(ctx, js, c, fallbackBytes)
 	var refused *jetstream.APIError
 	if errors.As(err, &refused) && c.Replicas > 1 && !errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
 		c.Replicas = 1
-		_, err = js.CreateStream(ctx, c)
+		err = natslimits.CreateStream(ctx, js, c, fallbackBytes)
 	}
 	if errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) { // somebody else was quicker, or has changed its limits
 		return nil
@@ -181,7 +184,7 @@ func Read(ctx context.Context, nc *nats.Conn, hour int64, take func(*Row)) error
 	if c.CachedInfo().NumPending == 0 {
 		return nil
 	}
-	messages, err := c.Messages(jetstream.PullMaxMessages(readAhead))
+	messages, err := c.Messages(natslimits.PullMaxMessages(c, readAhead))
 	if err != nil {
 		return fmt.Errorf("cannot read the usage data: %w", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	nats_js "github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nuid"
 )
 
@@ -32,6 +33,7 @@ type consumer struct {
 	stream, name string
 	pending      uint64 // messages that waited when it was made
 	before       uint64 // the stream's sequence before the first one it may deliver
+	maxBatch     int    // the most messages that a request may ask for; 0: no limit
 }
 
 type consumerConfig struct {
@@ -72,9 +74,20 @@ func createConsumer(ctx context.Context, nc *nats.Conn, t Topic, partition int, 
 		Delivered struct {
 			Stream uint64 `json:"stream_seq"`
 		} `json:"delivered"`
+		Config struct {
+			MaxBatch int `json:"max_batch"`
+		} `json:"config"`
 	}
 	body := map[string]any{"stream_name": t.Stream, "config": cfg, "action": "create"}
-	if err := request(ctx, nc, call, body, &answer); err != nil {
+	err := request(ctx, nc, call, body, &answer)
+	if err == nil && answer.tooManyConsumers() && t.allowConsumers(ctx, nc) == nil {
+		answer.Error = nil
+		err = request(ctx, nc, call, body, &answer)
+	}
+	if err == nil && answer.tooManyConsumers() {
+		err = fmt.Errorf("%w: each reader of a partition requires a consumer; raise max_consumers of the NATS account or of stream %s", answer.Error, t.Stream)
+	}
+	if err != nil {
 		return c, fmt.Errorf("cannot open partition %d of topic %s: %w", partition, t.Name, err)
 	}
 	if answer.notFound() {
@@ -83,8 +96,24 @@ func createConsumer(ctx context.Context, nc *nats.Conn, t Topic, partition int, 
 	if answer.Error != nil {
 		return c, fmt.Errorf("cannot open partition %d of topic %s: %w", partition, t.Name, answer.Error)
 	}
-	c.pending, c.before = answer.Pending, answer.Delivered.Stream
+	c.pending, c.before, c.maxBatch = answer.Pending, answer.Delivered.Stream, answer.Config.MaxBatch
 	return c, nil
+}
+
+// maxConsumers replaces the server's default of 1,000 consumers per stream, which four readers of 256 partitions exceed.
+const maxConsumers = 1 << 16
+
+func (e apiError) tooManyConsumers() bool {
+	return e.Error != nil && e.Error.ErrorCode == nats_js.JSErrCodeMaximumConsumersLimit
+}
+
+// allowConsumers raises the consumer limit of a shard, unless an administrator has set one for its stream.
+func (t Topic) allowConsumers(ctx context.Context, nc *nats.Conn) error {
+	return t.edit(ctx, nc, func(c map[string]any) bool {
+		unset := c["max_consumers"] == json.Number("-1")
+		c["max_consumers"] = maxConsumers
+		return unset
+	})
 }
 
 // delete tells the server that nobody reads any more. If the word is lost the

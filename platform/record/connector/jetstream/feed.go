@@ -1,10 +1,12 @@
 package jetstream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -110,10 +112,11 @@ func (f *feed) close() {
 
 // batch is how many messages to ask for at once.
 func (f *feed) batch() int {
-	if f.avgSize == 0 {
-		return firstFeed
+	n := firstFeed
+	if f.avgSize > 0 {
+		n = min(max(feedBytes/f.avgSize, minFeed), maxFeed)
 	}
-	return min(max(feedBytes/f.avgSize, minFeed), maxFeed)
+	return min(n, cmp.Or(f.consumer.maxBatch, n))
 }
 
 // ask keeps at least half a batch of messages on their way.
@@ -215,6 +218,9 @@ func (f *feed) status(ctx context.Context, m *nats.Msg) error {
 	case "404", "408", "409":
 		if m.Header.Get("Description") == "Consumer Deleted" {
 			return f.restart(ctx)
+		}
+		if why := m.Header.Get("Description"); strings.HasPrefix(why, "Exceeded MaxRequest") { // repeating the request cannot help
+			return fmt.Errorf("cannot read partition %d of topic %s: NATS rejected the request: %s", f.partition, f.topic.Name, why)
 		}
 		left, err := strconv.Atoi(m.Header.Get("Nats-Pending-Messages"))
 		if err != nil || left < 0 || left > f.asked {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	nats_js "github.com/nats-io/nats.go/jetstream"
+
+	"github.com/weirstream/weir/platform/store/natslimits"
 )
 
 // A ledger is where a writer notes how far its transactions have come, beside a topic whose
@@ -48,6 +50,9 @@ type settled struct {
 // ledgersKept is for how long a writer's last entry is kept. Without one nothing is
 // taken for granted.
 const ledgersKept = 90 * 24 * time.Hour
+
+// ledgerBytes limits the stream of the ledgers if the NATS account requires that. The oldest entries are then removed first.
+const ledgerBytes = 16 << 20
 
 // forgets tells whether the topic's own limits remove messages.
 func (t Topic) forgets() bool { return t.MaxAge > 0 || t.MaxBytes > 0 || t.MaxMessages > 0 }
@@ -190,10 +195,10 @@ func (l *ledger) write(ctx context.Context) error {
 func (l *ledger) create(ctx context.Context) error {
 	js, err := nats_js.New(l.nc)
 	if err == nil {
-		_, err = js.CreateStream(ctx, nats_js.StreamConfig{
+		err = natslimits.CreateStream(ctx, js, nats_js.StreamConfig{
 			Name: l.stream.Stream, Description: "Weir: progress of exactly-once sinks that write to topics with retention limits", Subjects: []string{l.root() + ">"},
 			Storage: nats_js.FileStorage, Replicas: l.stream.Replicas, MaxMsgsPerSubject: 1, MaxAge: ledgersKept,
-		})
+		}, ledgerBytes)
 	}
 	return err
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/store/embednats/restartnotice"
+	"github.com/weirstream/weir/platform/store/natslimits"
 )
 
 // metadataIncarnation holds the topic's incarnation in the stream's metadata.
@@ -84,6 +85,9 @@ const (
 	storePause                   = 100 * time.Millisecond
 )
 
+// ErrSizeRequired reports that the NATS account accepts only topics with a size limit.
+var ErrSizeRequired = errors.New("the NATS account requires a size limit; set one with --max-bytes")
+
 // Create creates the topic's streams. An identical existing stream is accepted. A stream that differs is
 // ErrTopicExists. If one stream of several fails, Create deletes the others, so repair a topic shard by shard.
 func Create(ctx context.Context, nc *nats.Conn, t Topic) error {
@@ -128,6 +132,9 @@ func (t Topic) create(ctx context.Context, nc *nats.Conn) error {
 	var refused *nats_js.APIError
 	if errors.As(err, &refused) && (refused.ErrorCode == noPeers || refused.ErrorCode == noReplicas) {
 		return fmt.Errorf("cannot create topic %s with %d replicas: %w: %w", t.Name, t.Replicas, ErrFewServers, err)
+	}
+	if natslimits.SizeRequired(err) {
+		return fmt.Errorf("cannot create topic %s: %w: %w", t.Name, ErrSizeRequired, err)
 	}
 	if refused != nil && refused.ErrorCode == noStorage {
 		err = fmt.Errorf("%w: cannot reserve max_bytes for every topic: %w", ErrFull, err)

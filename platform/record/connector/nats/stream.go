@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
+	"github.com/weirstream/weir/platform/store/natslimits"
 )
 
 // follower reads a stream by sequence number, so it needs no acknowledgments.
@@ -81,7 +82,7 @@ func (f *follower) open(ctx context.Context, name, subject, start, place string)
 		return err
 	}
 	f.pending = info.NumPending
-	f.messages, err = consumer.Messages()
+	f.messages, err = consumer.Messages(natslimits.PullMaxMessages(consumer, jetstream.DefaultMaxMessages))
 	return err
 }
 
