@@ -103,10 +103,15 @@ func (t *tableStore) compact(ctx context.Context, m *metadata) error {
 		if err != nil || latest.SnapshotByID(d.id) != nil { // a request that was sent twice conflicts with itself
 			return err
 		}
-		d.discard(ctx)
+		complete := latest.SnapshotByID(*now.table.currentID()) != nil
 		if now, err = t.scan(ctx, latest, latest.CurrentSnapshot()); err != nil {
 			return err
 		}
+		// Nessie shows only the current snapshot. Unless the inputs are still there, the commit may have succeeded.
+		if _, unchanged := now.stillHas(before, inputs); !complete && !unchanged {
+			return nil
+		}
+		d.discard(ctx)
 	}
 }
 

@@ -35,40 +35,54 @@ type storageAccess struct {
 	Credentials []rest.StorageCredential `json:"storage-credentials"`
 }
 
-// properties returns the storage properties for a location, on top of those of the catalog.
-func (a storageAccess) properties(ofCatalog map[string]string, location string) map[string]string {
-	all, longest := maps.Clone(ofCatalog), -1
+// properties returns the table's storage properties, on top of those of the catalog.
+func (a storageAccess) properties(ofCatalog map[string]string) map[string]string {
+	all := maps.Clone(ofCatalog)
 	maps.Copy(all, a.Config)
-	for _, c := range a.Credentials {
-		if strings.HasPrefix(location, c.Prefix) && len(c.Prefix) > longest {
-			longest = len(c.Prefix)
-			maps.Copy(all, c.Config)
-		}
-	}
 	return all
 }
 
-// openStorage opens a bucket or container with the properties that the catalog provided last. p.mu is held.
-func (p *places) openStorage(scheme, name string) (*bucket.Files, error) {
+// credentialFor returns the index of the credential with the longest prefix of a location, or -1.
+func credentialFor(credentials []rest.StorageCredential, location string) int {
+	best := -1
+	for i, c := range credentials {
+		if strings.HasPrefix(location, c.Prefix) && (best < 0 || len(c.Prefix) > len(credentials[best].Prefix)) {
+			best = i
+		}
+	}
+	return best
+}
+
+// credentialsAt returns the vended credentials of a table. Those for its own directory also serve the files that no
+// prefix matches, such as files whose location has another spelling of the scheme.
+func (a storageAccess) credentialsAt(table string) []rest.StorageCredential {
+	if i := credentialFor(a.Credentials, strings.TrimSuffix(table, "/")+"/"); i >= 0 {
+		return append(a.Credentials, rest.StorageCredential{Config: a.Credentials[i].Config})
+	}
+	return a.Credentials
+}
+
+// openStorage opens a bucket or container with properties that the catalog has provided.
+func (p *places) openStorage(scheme, name string, lent map[string]string) (*bucket.Files, error) {
 	switch scheme {
 	case "gs":
-		token := p.lent["gcs.oauth2.token"]
+		token := lent["gcs.oauth2.token"]
 		if token == "" {
 			return nil, fmt.Errorf("gs://%s requires credentials from the catalog, but the catalog did not provide gcs.oauth2.token", name)
 		}
-		return bucket.OpenGCSFiles(name, p.lent["gcs.service.host"], token, p.limits)
+		return bucket.OpenGCSFiles(name, lent["gcs.service.host"], token, p.limits)
 	case "abfs", "abfss", "wasb", "wasbs":
 		container, host, _ := strings.Cut(name, "@")
 		account, _, _ := strings.Cut(host, ".")
-		sas := cmp.Or(p.lent["adls.sas-token."+host], p.lent["adls.sas-token."+account], p.lent["adls.sas-token"])
+		sas := cmp.Or(lent["adls.sas-token."+host], lent["adls.sas-token."+account], lent["adls.sas-token"])
 		if sas == "" {
 			return nil, fmt.Errorf("%s://%s requires credentials from the catalog, but the catalog did not provide adls.sas-token.%s", scheme, name, host)
 		}
 		// The Blob API serves Data Lake Storage accounts too.
 		return bucket.OpenAzureFiles(container, "https://"+strings.Replace(host, ".dfs.", ".blob.", 1), sas, p.limits)
 	}
-	files, err := p.bucket(name, p.lent)
-	if lent := p.lent; err == nil && p.sign != nil && SignsRemotely(lent) {
+	files, err := p.bucket(name, lent)
+	if err == nil && p.sign != nil && SignsRemotely(lent) {
 		files.SignWith(func(r *http.Request, region string) error { return p.sign(r, region, lent) })
 	}
 	return files, err

@@ -3,6 +3,7 @@ package iceberg
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -15,6 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format"
+	"github.com/weirstream/weir/platform/store/blob"
 )
 
 // reloadEvery is how often the table is loaded during a long scan, which renews the credentials that a catalog vends.
@@ -73,11 +75,24 @@ func (r *reader) start(ctx context.Context) (err error) {
 	if r.at.Table == "" {
 		r.at = position{Table: r.table.uuid, Snapshot: r.table.currentID(), Sequence: r.table.LastSequenceNumber(), Fields: r.at.Fields}
 		if !r.cfg.Latest && r.at.Snapshot != nil {
-			r.at.Phase = allFiles
+			r.at.Phase, r.at.List = allFiles, r.table.CurrentSnapshot().ManifestList
+		}
+	}
+	if current := r.table.currentID(); r.at.Totals == nil && (r.at.Snapshot == nil || current != nil && *current == *r.at.Snapshot) {
+		if r.at.Totals = (&totals{}); r.at.Snapshot != nil {
+			r.at.Totals = totalsOf(r.table.CurrentSnapshot())
 		}
 	}
 	if r.at.Phase == completed {
 		return nil
+	}
+	expired := r.lost(fmt.Sprintf("snapshot %d expired while it was being read", *r.at.Snapshot))
+	if r.at.List != "" {
+		err := r.list(ctx, &table.Snapshot{SnapshotID: *r.at.Snapshot, SequenceNumber: r.at.Sequence, ManifestList: r.at.List})
+		if errors.Is(err, blob.ErrNotFound) {
+			return expired
+		}
+		return err
 	}
 	if r.table.SnapshotByID(*r.at.Snapshot) == nil {
 		if r.table, err = r.catalog.history(ctx); err != nil {
@@ -86,7 +101,7 @@ func (r *reader) start(ctx context.Context) (err error) {
 	}
 	s := r.table.SnapshotByID(*r.at.Snapshot)
 	if s == nil {
-		return r.lost(fmt.Sprintf("snapshot %d expired while it was being read", *r.at.Snapshot))
+		return expired
 	}
 	return r.list(ctx, s)
 }
@@ -101,10 +116,13 @@ func (r *reader) list(ctx context.Context, s *table.Snapshot) (err error) {
 	manifests, err := r.manifests(ctx, s)
 	r.current = &scan{}
 	for _, manifest := range manifests {
-		if manifest.SnapshotID() != s.SnapshotID || !manifest.HasAddedFiles() {
+		isData := manifest.ManifestContent() == apache.ManifestContentData
+		own := manifest.SnapshotID() == s.SnapshotID && manifest.HasAddedFiles()
+		merged := isData && manifest.MinSequenceNum() <= s.SequenceNumber && s.SequenceNumber < manifest.SequenceNum() // see catchUp
+		if !own && !merged {
 			continue
 		}
-		if manifest.ManifestContent() != apache.ManifestContentData {
+		if !isData {
 			return unrepresentable(s)
 		}
 		entries, err := r.entries(ctx, manifest)
@@ -112,7 +130,7 @@ func (r *reader) list(ctx context.Context, s *table.Snapshot) (err error) {
 			return err
 		}
 		for _, e := range entries {
-			if e.Status() == apache.EntryStatusADDED && e.SnapshotID() == s.SnapshotID {
+			if (merged || e.Status() == apache.EntryStatusADDED) && e.SnapshotID() == s.SnapshotID {
 				r.current.data = append(r.current.data, liveFile{DataFile: e.DataFile()})
 			}
 		}
@@ -136,7 +154,10 @@ func (r *reader) poll(ctx context.Context) (err error) {
 	if found, err := r.followsExpired(ctx); err != nil || found {
 		return err
 	}
-	return r.lost("the current snapshot does not descend from the last one that was read: unread snapshots have expired, or the table was rolled back or replaced")
+	if found, err := r.catchUp(ctx); err != nil || found {
+		return err
+	}
+	return r.lost("the current snapshot does not descend from the last one that was read: unread snapshots have expired and files were rewritten since, or the table was rolled back or replaced")
 }
 
 // follows reports whether the known snapshots lead from the position to the current one, and sets them waiting.
@@ -212,12 +233,14 @@ func (r *reader) step(ctx context.Context) (fetch connector.Fetch, ready bool, e
 	switch {
 	case ctx.Err() != nil:
 		return fetch, false, ctx.Err()
+	case r.current != nil && time.Since(r.loadedAt) > reloadEvery:
+		return fetch, false, r.load(ctx)
 	case r.file != nil:
 		return r.read(ctx)
 	case r.current != nil && r.at.File < len(r.current.data):
 		return fetch, false, r.openNext(ctx)
 	case r.current != nil:
-		r.current, r.at.Phase, r.at.File = nil, completed, 0
+		r.current, r.at.Phase, r.at.File, r.at.List = nil, completed, 0, ""
 		return connector.Fetch{EndOfSnapshot: true}, r.cfg.Streaming, nil
 	case !r.cfg.Streaming:
 		return fetch, false, io.EOF
@@ -241,19 +264,14 @@ func (r *reader) advance(ctx context.Context) error {
 		return unrepresentable(s)
 	}
 	r.waiting, r.drained = r.waiting[1:], false
-	if r.at.Snapshot, r.at.Sequence = &s.SnapshotID, s.SequenceNumber; operation == table.OpReplace {
+	if r.at.Snapshot, r.at.Sequence, r.at.Totals = &s.SnapshotID, s.SequenceNumber, totalsOf(s); operation == table.OpReplace {
 		return nil
 	}
-	r.at.Phase = addedFiles
+	r.at.Phase, r.at.List = addedFiles, s.ManifestList
 	return r.list(ctx, s)
 }
 
 func (r *reader) openNext(ctx context.Context) error {
-	if time.Since(r.loadedAt) > reloadEvery {
-		if err := r.load(ctx); err != nil {
-			return err
-		}
-	}
 	f := r.current.data[r.at.File]
 	deleted, err := r.current.deletedRows(ctx, f)
 	if err == nil {

@@ -129,7 +129,7 @@ func (r *restCatalog) loadWith(ctx context.Context, x *exchange) (*metadata, err
 	if err != nil {
 		return nil, err
 	}
-	r.files.lend(access.properties(r.properties, loaded.Location()))
+	r.files.lend(access.properties(r.properties), access.credentialsAt(loaded.Location())...)
 	return newMetadata(loaded.Metadata())
 }
 
@@ -138,12 +138,13 @@ func (r *restCatalog) create(ctx context.Context, columns *apache.Schema, spec a
 	if err != nil {
 		return err
 	}
+	location, x := r.location, &exchange{}
 	create := func(ctx context.Context) error {
-		_, err := client.CreateTable(ctx, r.name, columns, catalog.WithPartitionSpec(&spec), catalog.WithLocation(r.location),
+		_, err := client.CreateTable(ctx, r.name, columns, catalog.WithPartitionSpec(&spec), catalog.WithLocation(location),
 			catalog.WithProperties(apache.Properties{table.PropertyFormatVersion: strconv.Itoa(formatVersion)}))
 		return err
 	}
-	if err = r.call(ctx, &exchange{}, create); errors.Is(err, catalog.ErrNoSuchNamespace) {
+	if err = r.call(ctx, x, create); errors.Is(err, catalog.ErrNoSuchNamespace) {
 		for depth := 1; depth < len(r.name); depth++ { // parents first
 			err := r.call(ctx, &exchange{}, func(ctx context.Context) error {
 				return client.CreateNamespace(ctx, r.name[:depth], apache.Properties{})
@@ -152,12 +153,31 @@ func (r *restCatalog) create(ctx context.Context, columns *apache.Schema, spec a
 				return err
 			}
 		}
-		err = r.call(ctx, &exchange{}, create)
+		err = r.call(ctx, x, create)
+	}
+	if x.status == http.StatusBadRequest && location == "" { // Glue does not choose a location
+		if location = r.defaultLocation(ctx, client); location != "" {
+			err = r.call(ctx, x, create)
+		}
 	}
 	if errors.Is(err, catalog.ErrTableAlreadyExists) {
 		return nil
 	}
 	return err
+}
+
+// defaultLocation returns the table's directory within the location of its namespace, or an empty string if that is unknown.
+func (r *restCatalog) defaultLocation(ctx context.Context, client *rest.Catalog) string {
+	last := len(r.name) - 1
+	var properties apache.Properties
+	_ = r.call(ctx, &exchange{}, func(ctx context.Context) (err error) { // the caller reports the original error
+		properties, err = client.LoadNamespaceProperties(ctx, r.name[:last])
+		return err
+	})
+	if properties["location"] == "" {
+		return ""
+	}
+	return strings.TrimSuffix(properties["location"], "/") + "/" + r.name[last]
 }
 
 func (r *restCatalog) commit(ctx context.Context, base *metadata, c table.TableCommit) error {
@@ -171,18 +191,20 @@ func (r *restCatalog) commit(ctx context.Context, base *metadata, c table.TableC
 		return err
 	})
 	switch x.status {
-	case http.StatusOK: // the metadata in the response is not needed
-		return nil
+	case http.StatusOK: // the metadata in the response is not needed, but the response must be the catalog's
+		if !x.notJSON {
+			return nil
+		}
 	case http.StatusConflict:
 		return errConflict
 	case http.StatusBadRequest, http.StatusUnprocessableEntity:
 		// No requirement covers the sequence number. If a commit to another branch has taken it, the catalog
-		// reports an invalid request instead of a conflict.
+		// reports an invalid request instead of a conflict. Unity Catalog reports every conflict in this way.
 		now, failed := r.load(ctx)
 		if failed != nil {
 			return failed
 		}
-		if now.LastSequenceNumber() != base.LastSequenceNumber() || now.uuid != base.uuid {
+		if now.LastSequenceNumber() != base.LastSequenceNumber() || now.uuid != base.uuid || now.LastUpdatedMillis() != base.LastUpdatedMillis() {
 			return errConflict
 		}
 	case http.StatusNotFound:

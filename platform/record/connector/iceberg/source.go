@@ -43,6 +43,10 @@ type position struct {
 	Phase    string       `json:"phase,omitempty"`
 	File     int          `json:"file,omitempty"`
 	Place    format.Place `json:"place,omitzero"`
+	// List is a manifest list that contains the snapshot's files, for catalogs that no longer show the snapshot.
+	List string `json:"list,omitempty"`
+	// Totals are those of the snapshot, or nil if they are unknown. See catchUp.
+	Totals *totals `json:"totals,omitempty"`
 	// Fields are the field IDs of the columns that are read, by path.
 	Fields map[string]int `json:"fields,omitempty"`
 }

@@ -99,8 +99,14 @@ func TestAStreamingSourceFollowsAppends(t *testing.T) {
 	if _, err := s.expire(t.Context(), 0); err != nil {
 		t.Fatal(err)
 	}
+	expect("after an unread snapshot has expired", towns, true, `{"id":21,"town":"c"}`, `{"id":22,"town":"c"}`)
+	l.do(l.python, object{"do": "delete", "where": "id == 20"})
+	commitRows(t, s, 23, `{"id":23,"town":"c"}`)
+	if _, err := s.expire(t.Context(), 0); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := read(towns, true); !errors.As(err, new(*connector.DataLost)) {
-		t.Errorf("after an unread snapshot has expired: %v", err)
+		t.Errorf("after an unread delete has expired: %v", err)
 	}
 }
 

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/apache/iceberg-go/catalog/rest"
+
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/bucket"
@@ -31,17 +33,19 @@ type places struct {
 	limits bucket.Limits                                                      // for Google and Azure storage
 	sign   func(r *http.Request, region string, lent map[string]string) error // nil without access delegation
 
-	mu   sync.Mutex
-	lent map[string]string
-	open map[string]*bucket.Files
+	mu          sync.Mutex
+	lent        map[string]string
+	credentials []rest.StorageCredential
+	open        map[string]*bucket.Files
 }
 
 // lend says what the catalog has told last.
-func (p *places) lend(lent map[string]string) {
+func (p *places) lend(lent map[string]string, credentials ...rest.StorageCredential) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.open == nil || !maps.Equal(p.lent, lent) {
-		p.lent, p.open = lent, map[string]*bucket.Files{}
+	same := func(a, b rest.StorageCredential) bool { return a.Prefix == b.Prefix && maps.Equal(a.Config, b.Config) }
+	if p.open == nil || !maps.Equal(p.lent, lent) || !slices.EqualFunc(p.credentials, credentials, same) {
+		p.lent, p.credentials, p.open = lent, credentials, map[string]*bucket.Files{}
 	}
 }
 
@@ -71,15 +75,21 @@ func (p *places) of(location string) (*bucket.Files, string, error) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	files := p.open[scheme+name]
+	credential := credentialFor(p.credentials, location)
+	key := fmt.Sprint(scheme, "://", name, "/", credential)
+	files := p.open[key]
 	if files == nil {
-		if files, err = p.openStorage(scheme, name); err != nil {
+		lent := map[string]string{}
+		if maps.Copy(lent, p.lent); credential >= 0 {
+			maps.Copy(lent, p.credentials[credential].Config)
+		}
+		if files, err = p.openStorage(scheme, name, lent); err != nil {
 			return nil, "", fmt.Errorf("%w: %w", connector.ErrPermanent, err)
 		}
 		if p.open == nil {
 			p.open = map[string]*bucket.Files{}
 		}
-		p.open[scheme+name] = files
+		p.open[key] = files
 	}
 	return files, rest, nil
 }

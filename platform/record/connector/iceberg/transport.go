@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/apache/iceberg-go/catalog/rest"
 	"golang.org/x/oauth2"
@@ -34,6 +35,8 @@ type transport struct {
 
 	mu    sync.Mutex
 	token *oauth2.Token
+
+	answered atomic.Bool // a request has succeeded, so the address is that of a catalog
 }
 
 // exchange contains the settings and the outcome of one request, which the library does not expose.
@@ -41,8 +44,9 @@ type exchange struct {
 	allSnapshots bool
 	filter       func(body []byte) ([]byte, error) // if set, it replaces the body of a successful response
 
-	status int   // 200 for any success, or 0 without a response
-	err    error // the reason that there is no response
+	status  int   // 200 for any success, or 0 without a response
+	notJSON bool  // the response has a body that is not JSON
+	err     error // the reason that there is no response
 }
 
 type exchangeKey struct{}
@@ -52,11 +56,14 @@ func (t *transport) call(ctx context.Context, x *exchange, request func(context.
 	err := panics.Catch(func() error { return request(context.WithValue(ctx, exchangeKey{}, x)) })
 	switch {
 	case err == nil:
+		t.answered.Store(true)
 		return nil
 	case x.err != nil:
 		return x.err
 	case x.status == 0: // the library rejected the request
 		return fmt.Errorf("%w: %w", connector.ErrPermanent, err)
+	case x.status == http.StatusOK && x.notJSON && t.answered.Load(): // such as a gateway's maintenance page
+		return fmt.Errorf("invalid response from %s: %w", t.cfg.Address, withoutURL(err))
 	case x.status == http.StatusOK:
 		return fmt.Errorf("%w: invalid response: check that %s is the URL of an Iceberg REST catalog: %w", connector.ErrPermanent, t.cfg.Address, withoutURL(err))
 	}
@@ -103,6 +110,7 @@ func (t *transport) RoundTrip(req *http.Request) (_ *http.Response, err error) {
 	if x.status, body, x.err = t.send(req.Context(), req.Method, address.String(), body); x.err != nil {
 		return nil, x.err
 	}
+	x.notJSON = len(body) > 0 && !bytes.HasPrefix(bytes.TrimSpace(body), []byte("{"))
 	if x.status == http.StatusOK && x.filter != nil {
 		if body, err = x.filter(body); err != nil {
 			return nil, err
