@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
 
@@ -47,6 +48,9 @@ func hasCode(err error, codes ...string) bool {
 	return ok && slices.Contains(codes, api.ErrorCode())
 }
 
+// clockSkew matches the messages for a signature with a wrong time, which shares its code with a wrong secret key.
+var clockSkew = regexp.MustCompile(`Signature (expired|not yet current)`)
+
 // explain adds a hint to an error and marks it as permanent if retrying cannot help.
 func (c *client) explain(err error) error {
 	switch {
@@ -54,6 +58,8 @@ func (c *client) explain(err error) error {
 		err = fmt.Errorf("stream %s not found: %w", c.target, err)
 	case hasCode(err, "AccessDeniedException", "AccessDenied"):
 		err = fmt.Errorf("access to stream %s was denied: %w", c.target, err)
+	case hasCode(err, "InvalidSignatureException") && clockSkew.MatchString(err.Error()):
+		return fmt.Errorf("the clock of this machine is wrong: %w", err)
 	case hasCode(err, "UnrecognizedClientException", "InvalidSignatureException", "InvalidClientTokenId", "IncompleteSignatureException"):
 		err = fmt.Errorf("authentication failed: check access_key and secret_key: %w", err)
 	case !hasCode(err, "MissingAuthenticationTokenException", "ValidationException", "KMSAccessDeniedException", "KMSNotFoundException", "KMSDisabledException"):
@@ -180,13 +186,13 @@ type page struct {
 // maxRecords is the most that GetRecords returns.
 const maxRecords = 10_000
 
-func (c *client) records(ctx context.Context, iterator string) (page, error) {
-	out, err := c.api.GetRecords(ctx, &sdk.GetRecordsInput{ShardIterator: &iterator, Limit: aws.Int32(maxRecords), StreamARN: optional(c.target.StreamARN)})
+func (c *client) records(ctx context.Context, iterator string, limit int) (page, error) {
+	out, err := c.api.GetRecords(ctx, &sdk.GetRecordsInput{ShardIterator: &iterator, Limit: aws.Int32(int32(limit)), StreamARN: optional(c.target.StreamARN)})
 	if err != nil {
 		return page{}, c.explain(err)
 	}
 	p := page{records: make([]record, len(out.Records)), next: aws.ToString(out.NextShardIterator), at: serverTime(out.ResultMetadata)}
-	p.behind = p.next != "" && aws.ToInt64(out.MillisBehindLatest) > 0
+	p.behind = p.next != "" && (aws.ToInt64(out.MillisBehindLatest) > 0 || len(out.Records) >= limit)
 	for i := range out.Records {
 		r := &out.Records[i]
 		arrival := aws.ToTime(r.ApproximateArrivalTimestamp).Round(time.Millisecond)

@@ -22,6 +22,7 @@ type cursor struct {
 	at        place         // after the last record that was fetched
 	iterator  string        // empty if a new one is required
 	verifying bool          // the iterator starts at the record at.After, which has not been returned yet
+	limit     int           // the most records of a page; 0: maxRecords
 }
 
 // checkInterval is the resolution of place.Checked. An idle shard changes its position this often.
@@ -37,7 +38,7 @@ func (c *cursor) next(ctx context.Context) (p page, lost *connector.DataLost, er
 		}
 		c.verifying = true
 	}
-	if p, err = c.client.records(ctx, c.iterator); err != nil {
+	if p, err = c.client.records(ctx, c.iterator, cmp.Or(c.limit, maxRecords)); err != nil {
 		if !hasCode(err, throughputExceeded, limitExceeded) {
 			c.iterator = ""
 		}

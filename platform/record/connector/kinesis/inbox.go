@@ -58,6 +58,7 @@ type inbox struct {
 
 	mu       sync.Mutex
 	shards   map[string]*shard
+	reading  int // the shards that have begun and not ended
 	broken   error
 	held     time.Time           // since when records wait for older ones of other shards; zero: none do
 	current  *shard              // whose record is being given
@@ -74,6 +75,7 @@ type shard struct {
 	place   place
 	begun   bool          // a goroutine reads it, or did
 	waiting []record      // that were not given whole
+	bytes   int           // of waiting
 	asked   bool          // Kinesis has answered
 	behind  bool          // it has more
 	over    bool          // nothing more is fetched
@@ -82,9 +84,6 @@ type shard struct {
 	failing time.Time     // since when; zero: it is not
 	taken   chan struct{} // some of what waited is given
 }
-
-// aheadRecords is how many of a shard may wait before nothing more is asked for.
-const aheadRecords = 2000
 
 // openInbox goes on from a place, or begins as configured.
 func openInbox(ctx context.Context, c *client, cfg reading, from string) (*inbox, error) {
@@ -154,6 +153,7 @@ func (b *inbox) begin() {
 			continue
 		}
 		s.begun = true
+		b.reading++
 		from := s.place
 		b.wait.Go(func() { b.read(s, from) })
 	}
@@ -205,7 +205,7 @@ var readRetry = backoff.Policy{Initial: leastPoll, Max: 5 * time.Second}
 
 // read fetches a shard until its end.
 func (b *inbox) read(s *shard, from place) {
-	c := &cursor{client: b.client, shard: s.id, at: from}
+	c := &cursor{client: b.client, shard: s.id, at: from, limit: b.pageLimit(0, nil)}
 	for retry := readRetry.Start(); ; {
 		before, started := c.at, time.Now()
 		got, lost, err := c.next(b.ctx)
@@ -225,6 +225,7 @@ func (b *inbox) read(s *shard, from place) {
 			continue
 		}
 		retry.Reset()
+		c.limit = b.pageLimit(c.limit, got.records)
 		if over := b.fetched(s, got, c.at.Checked, all); over || !b.room(s) {
 			return
 		}
@@ -273,6 +274,9 @@ func (b *inbox) fetched(s *shard, got page, checked int64, all listing) bool {
 	if closed {
 		b.forget(all)
 	}
+	for i := range got.records {
+		s.bytes += got.records[i].size()
+	}
 	if s.waiting = append(s.waiting, got.records...); len(s.waiting) == 0 && checked > s.place.Checked {
 		b.advanced = b.advanced || checked > s.place.Arrived
 		s.place.Checked = checked
@@ -299,24 +303,8 @@ func (b *inbox) forget(all listing) {
 func (b *inbox) end(s *shard) {
 	if s.closed && len(s.waiting) == 0 {
 		s.place = place{Ended: true}
+		b.reading--
 		b.begin()
-	}
-}
-
-// room waits until most of what was fetched is given.
-func (b *inbox) room(s *shard) bool {
-	for {
-		b.mu.Lock()
-		full := len(s.waiting) > aheadRecords
-		b.mu.Unlock()
-		if !full {
-			return b.ctx.Err() == nil
-		}
-		select {
-		case <-s.taken:
-		case <-b.ctx.Done():
-			return false
-		}
 	}
 }
 
@@ -437,6 +425,7 @@ func (b *inbox) give(s *shard) messaging.Message {
 		return m
 	}
 	b.rest, s.place = nil, after(r)
+	s.bytes -= r.size()
 	*r = record{} // its memory is the caller's now
 	s.waiting = s.waiting[1:]
 	b.end(s)
