@@ -51,14 +51,15 @@ var modelOptions = map[string]modelOption{
 	}},
 	"ca": {set: func(c *predict.Config, v string) bool { c.Endpoint.CA = v; return true }},
 
-	"system-prompt":    {task: predict.Completion, set: func(c *predict.Config, v string) bool { c.SystemPrompt = v; return true }},
-	"temperature":      parameter(predict.Completion, "temperature", "a number", finiteNumber),
-	"top-p":            parameter(predict.Completion, "top_p", "a number", finiteNumber),
-	"presence-penalty": parameter(predict.Completion, "presence_penalty", "a number", finiteNumber),
-	"max-tokens":       parameter(predict.Completion, "max_tokens", "an integer", wholeNumber),
-	"seed":             parameter(predict.Completion, "seed", "an integer", wholeNumber),
-	"stop":             parameter(predict.Completion, "stop", "", func(v string) (any, bool) { return strings.Split(v, ","), true }),
-	"n":                {task: predict.Completion, expected: "'1'", set: oneOf("1")},
+	"system-prompt":         {task: predict.Completion, set: func(c *predict.Config, v string) bool { c.SystemPrompt = v; return true }},
+	"temperature":           parameter(predict.Completion, "temperature", "a number", finiteNumber),
+	"top-p":                 parameter(predict.Completion, "top_p", "a number", finiteNumber),
+	"presence-penalty":      parameter(predict.Completion, "presence_penalty", "a number", finiteNumber),
+	"max-tokens":            parameter(predict.Completion, "max_tokens", "an integer", wholeNumber),
+	"max-completion-tokens": parameter(predict.Completion, "max_completion_tokens", "an integer", wholeNumber),
+	"seed":                  parameter(predict.Completion, "seed", "an integer", wholeNumber),
+	"stop":                  parameter(predict.Completion, "stop", "", func(v string) (any, bool) { return strings.Split(v, ","), true }),
+	"n":                     {task: predict.Completion, expected: "'1'", set: oneOf("1")},
 	"response-format": parameter(predict.Completion, "response_format", "'text' or 'json_object'", func(v string) (any, bool) {
 		v = strings.ToLower(v)
 		return map[string]string{"type": v}, v == "text" || v == "json_object"

@@ -54,6 +54,10 @@ func (c *Config) prediction(r endpoint.Response) ([]byte, error) {
 	switch s := r.Status; {
 	case s == http.StatusUnauthorized, s == http.StatusForbidden, s == http.StatusNotFound, s == http.StatusMethodNotAllowed, s/100 == 3:
 		return nil, fmt.Errorf("model %s: %w; check its endpoint, api-key and model options: %w", c.Model, statusError(r), connector.ErrPermanent)
+	case s == http.StatusPaymentRequired, s/100 == 4 && outOfCredit(r.Body):
+		return nil, fmt.Errorf("model %s: %w; check the credit and the billing settings of the provider's account: %w", c.Model, statusError(r), connector.ErrPermanent)
+	case s == http.StatusProxyAuthRequired, s == http.StatusGone, s/100 == 4 && misconfigured(r.Body):
+		return nil, fmt.Errorf("model %s: %w; check its options: %w", c.Model, statusError(r), connector.ErrPermanent)
 	case r.Error != "":
 		err = errors.New(r.Error)
 	case s/100 != 2:
@@ -91,7 +95,9 @@ func statusError(r endpoint.Response) error {
 }
 
 // normalFinishReasons are the names by which servers report that a completion is complete or has reached its token limit.
-var normalFinishReasons = []string{"", "stop", "stop_sequence", "end_turn", "eos", "eos_token", "length", "max_tokens", "model_length"}
+var normalFinishReasons = append([]string{"", "stop", "stop_sequence", "end_turn", "eos", "eos_token"}, truncatedFinishReasons...)
+
+var truncatedFinishReasons = []string{"length", "max_tokens", "model_length"}
 
 func decodeResponse(task Task, body []byte) ([]byte, error) {
 	var r struct {
@@ -120,6 +126,8 @@ func decodeResponse(task Task, body []byte) ([]byte, error) {
 			return nil, errors.New("the model returned tool calls, which are not supported")
 		case !slices.Contains(normalFinishReasons, strings.ToLower(c.FinishReason)):
 			return nil, fmt.Errorf("the completion did not finish normally: its finish_reason is %.*q", maxQuotedBytes, c.FinishReason)
+		case slices.Contains(truncatedFinishReasons, strings.ToLower(c.FinishReason)) && (c.Message.Content == nil || *c.Message.Content == ""):
+			return nil, errors.New("the model reached its token limit before it produced any output, for example while reasoning")
 		case c.Message.Content != nil:
 			return []byte(*c.Message.Content), nil
 		}

@@ -13,6 +13,7 @@ func TestOnlyFinishedCompletionsArePredictions(t *testing.T) {
 		`"message":{"content":"part"},"finish_reason":"content_filter"`:                    "content filter",
 		`"message":{"content":"","refusal":"no"},"finish_reason":"stop"`:                   `refused the request: "no"`,
 		`"message":{"content":"","tool_calls":[{}]}`:                                       "tool calls",
+		`"message":{"content":""},"finish_reason":"length"`:                                "before it produced any output",
 		`"message":{"content":5}`:                                                          "invalid response",
 	} {
 		got, err := decodeResponse(Completion, []byte(`{"choices":[{`+choice+`}]}`))
