@@ -156,6 +156,7 @@ func (c *Client) send(ctx context.Context, r *Request, idempotencyKey string) (R
 	}
 	delays := backoff.Policy{Initial: firstBackoff, Max: maxBackoff}.Start()
 	var deadline time.Time
+	var unanswered Unanswered
 	for attempts := 1; ; attempts++ {
 		if !c.limiter.acquire(ctx) {
 			return Response{}, ctx.Err()
@@ -165,6 +166,9 @@ func (c *Client) send(ctx context.Context, r *Request, idempotencyKey string) (R
 		}
 		response, err := c.attempt(ctx, r, u, idempotencyKey)
 		c.limiter.release()
+		if unanswered.InProgress(response.Status, time.Until(deadline)-maxBackoff) && idempotencyKey != "" && attempts < cmp.Or(c.config.Attempts, MaxAttempts) {
+			err = errInProgress
+		}
 		if err == nil {
 			c.report("")
 			return response, nil
@@ -177,7 +181,11 @@ func (c *Client) send(ctx context.Context, r *Request, idempotencyKey string) (R
 			return Response{}, &permanentError{reason, err}
 		}
 		c.report(reason)
-		delay := max(delays.Next(), retryAfter(response.Headers["retry-after"], time.Now()))
+		requested := retryAfter(response.Headers["retry-after"], time.Now())
+		delay := max(delays.Next(), requested)
+		if response.Status == http.StatusTooManyRequests { // the limit applies to the other requests as well
+			c.limiter.pause(min(requested, maxBackoff))
+		}
 		if errors.Is(err, errTooLarge) || attempts >= cmp.Or(c.config.Attempts, MaxAttempts) || delay > time.Until(deadline) {
 			if response.Error = reason; attempts > 1 {
 				response.Error += fmt.Sprintf(" (after %d attempts)", attempts)
@@ -189,6 +197,8 @@ func (c *Client) send(ctx context.Context, r *Request, idempotencyKey string) (R
 		}
 	}
 }
+
+var errInProgress = errors.New("status 409 Conflict: the server may still be processing an earlier attempt")
 
 var errTooLarge = fmt.Errorf("the response exceeds the limit of %d MiB", MaxResponseBytes>>20)
 

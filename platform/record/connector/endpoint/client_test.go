@@ -66,6 +66,8 @@ func TestRetries(t *testing.T) {
 		{"Retry-After in seconds", Config{}, []int{429, 200}, "42", []time.Duration{0, 42 * time.Second}, ""},
 		{"Retry-After as a date", Config{}, []int{503, 200}, "Sat, 01 Jan 2000 00:01:00 GMT", []time.Duration{0, time.Minute}, ""},
 		{"Retry-After beyond the deadline", Config{}, []int{429}, "3600", []time.Duration{0}, "GET /x on endpoint api: status 429 Too Many Requests"},
+		{"a conflict with an unanswered attempt", Config{TimeoutMs: 1000}, []int{0, 409, 200}, "", []time.Duration{0, 1100 * ms, 1300 * ms}, ""},
+		{"another conflict", Config{}, []int{503, 409}, "", []time.Duration{0, 100 * ms}, ""},
 		{"client error", Config{}, []int{404}, "", []time.Duration{0}, ""},
 		{"attempts", Config{Attempts: 2}, []int{502}, "", []time.Duration{0, 100 * ms}, "GET /x on endpoint api: status 502 Bad Gateway (after 2 attempts)"},
 		{"timeouts", Config{TimeoutMs: 1000, RetryTimeoutMs: 2000}, []int{0}, "", []time.Duration{0, 1100 * ms}, "GET /x on endpoint api: no response within 1s (after 2 attempts)"},
@@ -240,4 +242,21 @@ func TestSecretsInAURLAreEncodedForTheirPosition(t *testing.T) {
 			t.Errorf("%s: got %s and %v, want %s", template, got, err, want)
 		}
 	}
+}
+
+func TestRetryAfterDelaysOtherRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, start := openClient(t, Config{URL: "http://api.test", Attempts: 1}, 1, nil), time.Now()
+		client.http.Transport = inProcess(func(w http.ResponseWriter, _ *http.Request) {
+			if time.Since(start) < 3*time.Second {
+				w.Header().Set("Retry-After", "3")
+				w.WriteHeader(http.StatusTooManyRequests)
+			}
+		})
+		for _, want := range []int{http.StatusTooManyRequests, http.StatusOK} {
+			if response, err := client.Do(t.Context(), get("/x"), "key"); err != nil || response.Status != want {
+				t.Errorf("got %+v, %v; want status %d", response, err, want)
+			}
+		}
+	})
 }

@@ -38,9 +38,6 @@ func (l *limiter) acquire(ctx context.Context) bool {
 	case <-ctx.Done():
 		return false
 	}
-	if l.interval == 0 {
-		return true
-	}
 	l.mu.Lock()
 	wait := max(time.Until(l.next), 0)
 	l.next = time.Now().Add(wait + l.interval)
@@ -50,6 +47,15 @@ func (l *limiter) acquire(ctx context.Context) bool {
 		return false
 	}
 	return true
+}
+
+// pause delays all attempts that have not acquired a slot yet.
+func (l *limiter) pause(d time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if until := time.Now().Add(d); until.After(l.next) {
+		l.next = until
+	}
 }
 
 func (l *limiter) release() { <-l.slots }

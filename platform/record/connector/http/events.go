@@ -124,10 +124,17 @@ func (l *lineFeeds) Read(p []byte) (int, error) {
 	return len(out), err
 }
 
-// Waits reports whether a complete event has been received.
+// Waits reports whether a complete event has been received. A block without data, such as a comment, is not an event.
 func (e *events) Waits() bool {
-	there, err := e.lines.Peek(e.lines.Buffered())
-	return err == nil && bytes.Contains(there, []byte("\n\n"))
+	received, _ := e.lines.Peek(e.lines.Buffered())
+	hasData := false
+	for line := range bytes.Lines(received) {
+		if hasData && line[0] == '\n' {
+			return true
+		}
+		hasData = hasData || bytes.HasPrefix(line, []byte("data:")) || string(line) == "data\n"
+	}
+	return false
 }
 
 // Ack does nothing, because HTTP has no acknowledgments.

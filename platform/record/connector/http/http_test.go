@@ -318,3 +318,18 @@ func FuzzAnswers(f *testing.F) {
 		}
 	})
 }
+
+func TestAConflictWithAnEarlierAttemptRejectsNoRow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		statuses := []int{http.StatusGatewayTimeout, http.StatusConflict, http.StatusConflict, 0}
+		s := &taker{}
+		s.answer = func(*http.Request, string) int { return statuses[min(len(s.keys), len(statuses))-1] }
+		w, err := writerOf(t, network(t, s).Dial, `{"url":"http://server/"}`)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(write(t, w, 1, 2), w.Flush(t.Context())); err != nil || len(s.took()) != 1 || len(slices.Compact(s.keys)) != 1 {
+			t.Errorf("the server took %q with the keys %q: %v", s.took(), s.keys, err)
+		}
+	})
+}

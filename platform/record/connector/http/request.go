@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
 const (
@@ -56,15 +57,19 @@ func (s *sink) request(ctx context.Context, body []byte, key string) (refused, e
 		}
 	}()
 	retry := backoff.Policy{Initial: firstPause, Max: longestPause}.Start()
+	var unanswered endpoint.Unanswered
 	for {
 		status, text, after, err := s.once(ctx, body, key)
+		inProgress := unanswered.InProgress(status, s.retryFor-time.Since(begin)-longestPause)
 		if err == nil {
 			said := errors.New(strings.TrimSpace(fmt.Sprintf("%s responded with %d %s", s.host, status, text)))
 			switch meaning(status) {
 			case accepted:
 				return nil, nil
 			case refusing:
-				return said, nil
+				if !inProgress {
+					return said, nil
+				}
 			case mistaken:
 				return nil, fmt.Errorf("http sink: %w: %w", connector.ErrPermanent, said)
 			}
