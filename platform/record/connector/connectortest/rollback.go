@@ -149,7 +149,7 @@ func SinkRollback(t *testing.T, c RollbackCase) {
 	idle.succeeds("check of an older checkpoint's marks", idle.check(early))
 	upgraded.succeeds("adoption", upgraded.adopt())
 	repeated := unacknowledged.prepare()
-	unacknowledged.succeeds("publication", unacknowledged.sink.Publish(t.Context(), repeated))
+	unacknowledged.succeeds("publication", unacknowledged.persist(func() error { return unacknowledged.sink.Publish(t.Context(), repeated) }))
 	next, restored := busy.prepare(), restarted.prepare()
 	restore()
 

@@ -24,7 +24,7 @@ var brokersField = connector.Field{Name: "brokers", Also: []string{"properties.b
 	Doc: "A comma-separated list of bootstrap brokers, such as kafka-1:9092,kafka-2:9092."}
 
 // clusterFields are the connection options of sources and sinks.
-var clusterFields = []connector.Field{
+var clusterFields = slices.Concat([]connector.Field{
 	{Name: "security", Also: []string{"properties.security.protocol"}, Type: connector.Text, Default: plaintext, Doc: "The security protocol.", Choices: []connector.Choice{
 		{Name: plaintext, Doc: "no encryption or authentication"}, {Name: ssl, Doc: "TLS"}, {Name: saslPlaintext, Doc: "SASL authentication without TLS"}, {Name: saslSSL, Doc: "SASL authentication over TLS"}}},
 	{Name: "mechanism", Also: []string{"properties.sasl.mechanism"}, Type: connector.Text, Default: Plain, Doc: "The SASL mechanism.", Choices: []connector.Choice{
@@ -42,18 +42,22 @@ var clusterFields = []connector.Field{
 	{Name: "access_key", Type: connector.Text, Doc: "For AWS_MSK_IAM: the access key ID. Defaults to the server's AWS credentials."},
 	{Name: "secret_key", Type: connector.Secret, Doc: "For AWS_MSK_IAM: the secret access key."},
 	{Name: "session_token", Type: connector.Secret, Doc: "For AWS_MSK_IAM: the session token of temporary credentials."},
+	{Name: "role", Type: connector.Text, Doc: "For AWS_MSK_IAM: the ARN of an IAM role to assume, for example in the cluster's account."},
 	{Name: "callback_handler", Also: []string{"properties.sasl.login.callback.handler.class", "properties.sasl.client.callback.handler.class"}, Type: connector.Text,
 		Doc: "Accepted for compatibility with the Java client. The value must be Kafka's OAuthBearerLoginCallbackHandler or Amazon's " +
 			"IAMClientCallbackHandler. Both handlers are built in."},
 	{Name: "ca", Also: []string{"properties.ssl.truststore.certificates"}, Type: connector.Text, Doc: "The CA certificates used to verify the brokers, in PEM format. Defaults to the system's CA certificates."},
 	{Name: "certificate", Also: []string{"properties.ssl.keystore.certificate.chain"}, Type: connector.Text, Doc: "The client certificate, followed by any intermediate certificates, in PEM format."},
 	{Name: "certificate_key", Also: []string{"properties.ssl.keystore.key"}, Type: connector.Secret, Doc: "The private key of the client certificate, in PEM format."},
-}
+}, tlsoptions.PrefixedFields(tokenPrefix, "This option applies to the connection to token_url."))
+
+const tokenPrefix = "token_"
 
 // mechanismOptions lists the options that apply to only one SASL mechanism.
 var mechanismOptions = []struct{ option, mechanism string }{
 	{"token", OAuthBearer}, {"token_file", OAuthBearer}, {"token_server", OAuthBearer}, {"scope", OAuthBearer},
-	{"access_key", MSKIAM}, {"secret_key", MSKIAM}, {"session_token", MSKIAM},
+	{"access_key", MSKIAM}, {"secret_key", MSKIAM}, {"session_token", MSKIAM}, {"role", MSKIAM},
+	{"token_ca", OAuthBearer}, {"token_certificate", OAuthBearer},
 }
 
 // callbackHandlers names the Java class that each mechanism replaces. Shaded clients have it in other packages.
@@ -100,7 +104,7 @@ func clusterOf(spec connector.Spec, env connector.Env, v connector.Values) (c Cl
 }
 
 func readIAM(c *Cluster, spec connector.Spec, env connector.Env, v connector.Values) error {
-	c.AWS = AWSKeys{ID: v.Text("access_key"), Secret: v.Text("secret_key"), Session: v.Text("session_token")}
+	c.AWS = AWSKeys{ID: v.Text("access_key"), Secret: v.Text("secret_key"), Session: v.Text("session_token"), Role: v.Text("role")}
 	switch {
 	case v.Has("username") || v.Has("password") || len(jaasOptions(v.Text("jaas"))) > 0:
 		return spec.Fault("mechanism", "%s does not support a user name, a password or JAAS options: set access_key and secret_key", MSKIAM)
@@ -126,6 +130,10 @@ func readLogin(c *Cluster, spec connector.Spec, v connector.Values) error {
 	}
 	if c.Mechanism == OAuthBearer {
 		c.OAuth = OAuth{Token: v.Text("token"), TokenFile: v.Text("token_file"), TokenServer: v.Text("token_server"), Scopes: strings.Fields(cmp.Or(v.Text("scope"), jaas["scope"])), Extensions: map[string]string{}}
+		var err error
+		if c.OAuth.TLS, err = tlsoptions.PrefixedConfig(spec, v, tokenPrefix); err != nil {
+			return err
+		}
 		for option, value := range jaas {
 			if name, ok := strings.CutPrefix(option, "extension_"); ok {
 				c.OAuth.Extensions[name] = value

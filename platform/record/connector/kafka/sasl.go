@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net/http"
@@ -31,7 +32,8 @@ const (
 
 // OAuth configures OAUTHBEARER. With a token server, the cluster's Username and Password are the client ID and secret.
 type OAuth struct {
-	Token       string // a fixed token, or empty
+	TLS         *tls.Config // for the token server; nil uses the system's CA certificates
+	Token       string      // a fixed token, or empty
 	TokenFile   string
 	TokenServer string
 	Scopes      []string
@@ -39,7 +41,7 @@ type OAuth struct {
 }
 
 // AWSKeys configures AWS_MSK_IAM. Without an ID, the server's own AWS credentials are used.
-type AWSKeys struct{ ID, Secret, Session string }
+type AWSKeys struct{ ID, Secret, Session, Role string }
 
 func (c Cluster) mechanism() (sasl.Mechanism, error) {
 	switch c.Mechanism {
@@ -71,7 +73,7 @@ func (c Cluster) oauthMechanism() sasl.Mechanism {
 	grant := &clientcredentials.Config{ClientID: c.Username, ClientSecret: c.Password, TokenURL: c.OAuth.TokenServer, Scopes: c.OAuth.Scopes}
 	client := &http.Client{
 		Timeout:       dialFor,
-		Transport:     &http.Transport{DialContext: c.Dial, Proxy: c.Proxy, DisableKeepAlives: true},
+		Transport:     &http.Transport{DialContext: c.Dial, Proxy: c.Proxy, DisableKeepAlives: true, TLSClientConfig: c.OAuth.TLS},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // the target would receive the secret
 	}
 	var mu sync.Mutex
@@ -114,7 +116,7 @@ func (c Cluster) readToken() (string, error) {
 
 // iamMechanism authenticates to Amazon MSK. The signing region comes from the broker's host name, or from AWS_REGION.
 func (c Cluster) iamMechanism() (sasl.Mechanism, error) {
-	cfg, err := awsconfig.Load(context.Background(), awsconfig.Options{KeyID: c.AWS.ID, Secret: c.AWS.Secret, Session: c.AWS.Session, Dial: c.Dial, Proxy: c.Proxy})
+	cfg, err := awsconfig.Load(context.Background(), awsconfig.Options{KeyID: c.AWS.ID, Secret: c.AWS.Secret, Session: c.AWS.Session, Role: c.AWS.Role, Dial: c.Dial, Proxy: c.Proxy})
 	if err != nil {
 		return nil, err
 	}

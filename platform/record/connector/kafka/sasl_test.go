@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"encoding/base64"
 	"encoding/json"
+	"encoding/pem"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -131,5 +132,20 @@ func TestReadingContinuesWhileTokensAreRenewed(t *testing.T) {
 	for n, first := 0, issued.Load(); issued.Load() < first+3; n++ {
 		produce(t, producer, name, 1, n, 1)
 		same(t, "read", take(t, r, 1), upTo(n, n+1, 1))
+	}
+}
+
+func TestATokenServerCanHaveAPrivateCA(t *testing.T) {
+	issuer := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(map[string]any{"access_token": unsignedToken(kafkatest.Admin), "expires_in": 3600})
+	}))
+	t.Cleanup(issuer.Close)
+	c := oauthCluster(t, map[string]string{
+		"token_url": issuer.URL, "username": kafkatest.Admin, "password": "5ecret",
+		"token_ca": string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: issuer.Certificate().Raw})),
+	})
+	if _, err := sourceOf(t, SourceConfig{Cluster: c, Topic: topic(t, 1)}).Splits(t.Context()); err != nil {
+		t.Error(err)
 	}
 }
