@@ -17,6 +17,12 @@ type MarkReader interface {
 	ReadMarks(ctx context.Context, writers []string) (map[string]uint64, error)
 }
 
+// MarkEvictor is a MarkReader whose server may remove marks by itself.
+type MarkEvictor interface {
+	// EvictsMarks reports whether it may, in which case a missing mark is not a loss.
+	EvictsMarks(ctx context.Context) (bool, error)
+}
+
 // ReplicaChecker is a Link to a server that can be a read-only replica.
 type ReplicaChecker interface {
 	// IsReplica reports whether the server currently is one.
@@ -50,6 +56,13 @@ func compareMarks(ctx context.Context, expected []expectedMark) error {
 		}
 		for _, m := range expected {
 			if checkpoint := found[m.Writer.String()]; inTable(m) && checkpoint < m.Checkpoint {
+				if evictor, ok := reader.(MarkEvictor); ok && checkpoint == 0 {
+					if evicts, err := evictor.EvictsMarks(ctx); err != nil {
+						return err
+					} else if evicts {
+						continue
+					}
+				}
 				return m.Lost(m.sink.cfg.Table, checkpoint)
 			}
 		}
