@@ -115,13 +115,24 @@ func (p *part) writeAtomically(ctx context.Context, b *batch.Batch, rows []int32
 	if err := p.to.Begin(ctx); err != nil {
 		return err
 	}
-	if err := p.inSteps(deletesFirst(b, rows), func(some []int32) error { return p.execute(ctx, b, some) }); err != nil {
+	var refused []connector.RefusedRow
+	if err := p.inSteps(deletesFirst(b, rows), func(some []int32) error {
+		err := p.execute(ctx, b, some)
+		if r, ok := errors.AsType[*connector.Refused](err); ok { // the step's other rows are written
+			refused = append(refused, r.Rows...)
+			return nil
+		}
+		return err
+	}); err != nil {
 		if failed := p.to.Run(ctx, rollback); failed != nil && p.to.Refusal(err) != nil {
 			return failed
 		}
 		return err
 	}
-	return p.to.Run(ctx, commit)
+	if err := p.to.Run(ctx, commit); err != nil || len(refused) == 0 {
+		return err
+	}
+	return &connector.Refused{Rows: refused}
 }
 
 // deletesFirst orders rows as Statements.Write applies them.
