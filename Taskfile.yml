@@ -301,9 +301,18 @@ tasks:
       - go test -count 1 -timeout 20m -run Debian . -args -weir "{{.ROOT_DIR}}/bin/weir"
 
   test:compat:
-    desc: Test compatibility with the released versions, which are built and cached in bin
+    desc: Test compatibility with all released versions, which are built and cached in bin
+    deps: [python, typescript]
     cmds:
-      - go test ./platform/proof/compat -count 1 -timeout 20m {{.CLI_ARGS}}
+      - go test ./platform/proof/compat -count 1 -timeout 60m {{.CLI_ARGS}} -args -all-releases
+      - for commit in $(tail -n +2 .ci/released); do sh .ci/released-sdks.sh "$commit"; done
+      - go test ./sdk/conformance -count 1 -timeout 60m -run Released -args -all-releases
+
+  compat:record:
+    desc: 'Record the data, job graphs and public surface of a release in .ci/released: task compat:record COMMIT=…'
+    requires: {vars: [COMMIT]}
+    cmds:
+      - go test ./platform/proof/compat -count 1 -timeout 60m -run 'TestRecord(Data|Surface)' -args -record {{.COMMIT}}
 
   compat:store:
     desc: Regenerate platform/proof/compat/testdata/stored with the released versions
@@ -335,6 +344,18 @@ tasks:
     desc: 'Run the CDC tests with kills, pauses and random DDL at full size (requires PostgreSQL and MariaDB): task test:cdc SEED=1'
     cmds:
       - go test ./platform/proof/e2e -count 1 -timeout 0 -run 'WholeTransactions|RandomDDL|QuietSource' -args -cdc-full -cdc-seed {{.SEED | default 1}}
+
+  test:postgres:
+    desc: Test the PostgreSQL connector through PgBouncer and a failover (requires pgbouncer and micromamba)
+    env: {WEIR_POSTGRES17: '{{.WEIR_POSTGRES17 | default "/tmp/weir-postgres17/bin"}}'} # the user postgres must be able to read it
+    cmds:
+      - test -x "$WEIR_POSTGRES17/initdb" || micromamba create --yes --quiet --prefix "$(dirname "$WEIR_POSTGRES17")" --channel conda-forge postgresql=17
+      - go test ./platform/record/connector/postgres -count 1 -v -run 'PgBouncer|AfterAFailover'
+
+  test:kafka:restore:
+    desc: Test that the Kafka sink detects a broker that was restored from older data (requires Java and Maven)
+    cmds:
+      - go test ./platform/record/connector/kafka -count 1 -run TestARestoredBrokerIsDetected -args -restore-broker
 
   test:hdfs:
     desc: Test checkpoints and files against Hadoop's mini cluster (requires Java and Maven)
