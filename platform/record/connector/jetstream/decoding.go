@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 	"github.com/weirstream/weir/platform/record/format"
 )
 
@@ -197,8 +198,11 @@ func frameBuffer(data []byte) *batch.Buffer {
 // more tells whether the frame at hand has rows left.
 func (d *decoding) more() bool { return d.row < d.rows }
 
+// left returns the number of unread rows in the current frame.
+func (d *decoding) left() uint64 { return uint64(max(d.rows-d.row, 0)) }
+
 // next gives the next rows of the frame at hand.
-func (d *decoding) next() connector.Fetch {
+func (d *decoding) next(limit *fetchsize.Limit) connector.Fetch {
 	fetch := connector.Fetch{Bytes: len(d.data)}
 	if d.row > 0 {
 		fetch.Bytes = 0
@@ -208,7 +212,7 @@ func (d *decoding) next() connector.Fetch {
 		fetch.Rejected = append(fetch.Rejected, d.reject(record{value: d.data, timeMicros: micros(d.delivery)}, d.delivery.stream, 0, d.bad))
 		return fetch
 	}
-	n := min(d.rows-d.row, maxBatchRows)
+	n := limit.Take(min(d.rows-d.row, maxBatchRows))
 	if d.mode == asIs {
 		fetch.Batch = d.slice(n)
 		for i := 0; i < n && d.trace.On(); i++ {

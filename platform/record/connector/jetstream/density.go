@@ -6,7 +6,7 @@ type density struct{ records, messages uint64 }
 // densityOver is how many messages it looks back on, about.
 const densityOver = 1024
 
-// took notes records that were given, and messages of which nothing is left.
+// took adds messages and the number of records that they contain.
 func (d *density) took(records, messages int) {
 	d.records += uint64(records)
 	d.messages += uint64(messages)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
 
 // reader reads one partition.
@@ -169,6 +170,7 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 		r.drained = false
 		if m.Header != nil && m.Header.Get(headerFrame) == frameVersion1 {
 			r.decode.open(m, d, int(r.pos.skip(d.stream)))
+			r.density.took(r.decode.rows, 1)
 			if h := r.hold; h != nil && h.row > 0 && d.stream == h.sequence {
 				r.decode.rows = min(r.decode.rows, int(h.row))
 			}
@@ -265,22 +267,15 @@ func (r *reader) end(ctx context.Context) error {
 
 // rows gives the next rows of the frame at hand.
 func (r *reader) rows(ctx context.Context) connector.Fetch {
-	fetch := r.decode.next()
+	fetch := r.decode.next(fetchsize.From(ctx))
 	d := r.decode.delivery
 	r.pos = position{Incarnation: r.pos.Incarnation, Sequence: d.stream, TimeNanos: d.timeNanos}
-	given := len(fetch.Rejected)
-	if fetch.Batch != nil {
-		given += fetch.Batch.Len()
-	}
 	switch h := r.hold; {
 	case r.decode.more():
-		r.density.took(given, 0)
 		r.pos.Row = int32(r.decode.row)
 	case h != nil && h.row > 0 && d.stream == h.sequence:
-		r.density.took(given, 0)
 		r.pos.Row = h.row
 	default:
-		r.density.took(given, 1)
 		r.failed = r.peek(ctx)
 	}
 	return r.finish(fetch, d)
@@ -289,7 +284,7 @@ func (r *reader) rows(ctx context.Context) connector.Fetch {
 // records gives the record at hand and those that wait behind it.
 func (r *reader) records(ctx context.Context, m *nats.Msg, d delivery) connector.Fetch {
 	var fetch connector.Fetch
-	bytes, taken := 0, 0
+	bytes, taken, limit := 0, 0, fetchsize.From(ctx)
 	for {
 		r.decode.record(m, d, &fetch)
 		r.pos = position{Incarnation: r.pos.Incarnation, Sequence: d.stream, TimeNanos: d.timeNanos}
@@ -300,7 +295,7 @@ func (r *reader) records(ctx context.Context, m *nats.Msg, d delivery) connector
 			break
 		}
 		if taken == maxBatchRows || bytes >= maxBatchBytes ||
-			r.finishedBy(r.heldAt) || r.stopsBefore(r.heldAt) || r.held.Header != nil && r.held.Header.Get(headerFrame) == frameVersion1 {
+			r.finishedBy(r.heldAt) || r.stopsBefore(r.heldAt) || r.held.Header != nil && r.held.Header.Get(headerFrame) == frameVersion1 || limit.Reached(taken) {
 			break
 		}
 		m, d, r.held = r.held, r.heldAt, nil
@@ -317,7 +312,7 @@ func (r *reader) finish(fetch connector.Fetch, d delivery) connector.Fetch {
 	if r.held != nil {
 		waits = max(waits, uint64(len(r.feed.msgs))+1)
 	}
-	fetch.Lag, fetch.Stored = r.density.of(waits), d.timeNanos/1000
+	fetch.Lag, fetch.Stored = r.density.of(waits)+r.decode.left(), d.timeNanos/1000
 	r.drained = d.pending == 0 && r.pos.Row == 0 && r.held == nil
 	fetch.Drained = r.drained
 	return r.tell(fetch)
@@ -347,7 +342,10 @@ func (r *reader) Position() connector.Position {
 // Waiting says about how many records stand behind what was given.
 func (r *reader) Waiting(ctx context.Context) (uint64, error) {
 	n, err := r.cfg.Topic.count(ctx, r.nc, r.partition, r.pos.next())
-	return r.density.of(n), err
+	if r.decode.more() && n > 0 { // the count includes the current frame
+		n--
+	}
+	return r.density.of(n) + r.decode.left(), err
 }
 
 // Close ends the reader.
