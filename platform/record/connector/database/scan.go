@@ -8,6 +8,7 @@ import (
 	"log/slog"
 
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
 
 // MaxSplits bounds the splits of a scan, each of which has its own connection.
@@ -152,8 +153,8 @@ func (r *scanReader) Next(ctx context.Context) (connector.Fetch, error) {
 
 func (r *scanReader) next(ctx context.Context, fetch *connector.Fetch) error {
 	defer r.link.Interrupt(ctx)()
-	read := r.at.Read
-	for !r.rows.Full(fetch) {
+	read, limit := r.at.Read, fetchsize.From(ctx)
+	for !r.rows.Full(fetch) && !limit.Reached(r.rows.Len()) {
 		values, key, err := r.link.Next()
 		if connector.AtEnd(err) {
 			break

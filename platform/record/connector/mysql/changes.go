@@ -11,6 +11,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
 
 // advanceEvery is how often the position of a quiet table is checkpointed, so that it stays ahead of binlog expiry.
@@ -96,6 +97,7 @@ func (l *logReader) follow(ctx context.Context) (drained bool, err error) {
 	defer l.stream.interrupt(ctx)()
 	c := &l.current
 	c.rows, c.bytes = 0, 0
+	limit := fetchsize.From(ctx)
 	continued, replaying := l.find((*tableReader).inTransaction) != nil, l.find((*tableReader).replaying) != nil
 	for {
 		e, err := l.stream.next(ctx)
@@ -113,7 +115,7 @@ func (l *logReader) follow(ctx context.Context) (drained bool, err error) {
 		}
 		idle, caughtUp := !l.stream.waits(), c.txn == "" && !l.stream.behind()
 		switch {
-		case c.rows >= database.MaxBatchRows || c.bytes >= database.MaxBatchBytes:
+		case c.rows >= database.MaxBatchRows || c.bytes >= database.MaxBatchBytes || c.txn == "" && limit.Reached(c.rows):
 		case l.shared && c.txn != "": // the transaction has committed, so the rest of it follows immediately
 			continue
 		case l.shared && continued && l.find((*tableReader).inTransaction) == nil: // a checkpoint may be waiting

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
 
 const (
@@ -71,6 +72,7 @@ func (l *logReader) follow(ctx context.Context) (drained bool, err error) {
 	defer l.stream.interrupt(ctx)()
 	c := &l.current
 	c.rows, c.bytes = 0, 0
+	limit := fetchsize.From(ctx)
 	for _, r := range l.tables {
 		r.changes.held, r.changes.lacking = r.changes.held[:0], r.changes.lacking[:0]
 		clear(r.changes.heldKeys)
@@ -88,7 +90,7 @@ func (l *logReader) follow(ctx context.Context) (drained bool, err error) {
 		}
 		idle, caughtUp := !l.stream.waits(), c.lsn == 0 && !l.stream.behind.Load()
 		switch {
-		case c.rows >= database.MaxBatchRows || c.bytes >= database.MaxBatchBytes:
+		case c.rows >= database.MaxBatchRows || c.bytes >= database.MaxBatchBytes || c.lsn == 0 && limit.Reached(c.rows):
 		case l.shared && c.lsn != 0: // the transaction has committed, so the rest of it follows immediately
 			continue
 		case l.shared && continued && l.txn == 0: // a checkpoint may be waiting

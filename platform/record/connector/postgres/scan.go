@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 	"github.com/weirstream/weir/platform/record/valuerange"
 )
 
@@ -194,7 +195,7 @@ func (r *scanReader) next(ctx context.Context, fetch *connector.Fetch) error {
 			return io.EOF
 		}
 		read := r.read
-		r.take(fetch)
+		r.take(fetch, fetchsize.From(ctx))
 		if r.read > read {
 			break
 		}
@@ -252,11 +253,11 @@ func (r *scanReader) ask() bool {
 }
 
 // take reads rows of what was asked for.
-func (r *scanReader) take(fetch *connector.Fetch) {
+func (r *scanReader) take(fetch *connector.Fetch, limit *fetchsize.Limit) {
 	width := len(r.rows.Columns)
 	var place [16]byte
 	at := place[:0]
-	for r.rows.Len() < database.MaxBatchRows && len(fetch.Rejected) < database.MaxBatchRows && fetch.Bytes < database.MaxBatchBytes && r.page.NextRow() {
+	for !limit.Reached(r.rows.Len()) && r.rows.Len() < database.MaxBatchRows && len(fetch.Rejected) < database.MaxBatchRows && fetch.Bytes < database.MaxBatchBytes && r.page.NextRow() {
 		r.read++
 		r.at.Read++
 		values := r.page.Values()
