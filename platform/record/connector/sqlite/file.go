@@ -73,6 +73,9 @@ func (f *File) open(ctx context.Context, make bool) (*conn, error) {
 	case errors.Is(err, fs.ErrNotExist) && !make:
 		return nil, database.Permanent(err, "file %s does not exist on the machine that runs this task", f.Path)
 	}
+	if err := patchBinary(); err != nil {
+		return nil, err
+	}
 	flags := sqlite3.OPEN_READWRITE | sqlite3.OPEN_URI // which options cannot have: tests say by one what the disk does
 	if make {
 		flags |= sqlite3.OPEN_CREATE
