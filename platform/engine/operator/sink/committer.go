@@ -32,12 +32,14 @@ const (
 // comes may have been given up; its transaction is carried in the next snapshot
 // and published with it, so no output is lost with a checkpoint that failed.
 type committer struct {
-	show   func(context.Context, connector.Transaction) error
-	watch  func(context.Context) error // runs concurrently with publishing, and its error fails the task; can be nil
-	marks  *markTracker
-	ctx    *operator.Context
-	onDisk func() func(context.Context) (bool, error) // see Deps
-	done   chan struct{}                              // closed when the goroutine has ended; nil before it starts
+	show  func(context.Context, connector.Transaction) error
+	watch func(context.Context) error // runs concurrently with publishing, and its error fails the task; can be nil
+	// together can publish several transactions at once, and returns the others. It can be nil.
+	together func(context.Context, uint64, []connector.Transaction) ([]connector.Transaction, error)
+	marks    *markTracker
+	ctx      *operator.Context
+	onDisk   func() func(context.Context) (bool, error) // see Deps
+	done     chan struct{}                              // closed when the goroutine has ended; nil before it starts
 
 	signal chan struct{} // something is to be done
 
@@ -275,7 +277,14 @@ func (c *committer) publishOldest(ctx context.Context) (bool, error) {
 	if len(epochs) == 0 {
 		return false, nil
 	}
-	return true, c.complete(ctx, epochs[0], epochs[0].transactions)
+	remaining := epochs[0].transactions
+	if c.together != nil {
+		var err error
+		if remaining, err = c.together(ctx, epochs[0].checkpoint, remaining); err != nil {
+			return false, err
+		}
+	}
+	return true, c.complete(ctx, epochs[0], remaining)
 }
 
 // complete publishes the remaining transactions of the oldest epoch, and reports it as published.

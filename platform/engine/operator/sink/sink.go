@@ -127,6 +127,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 		o.linger = time.Duration(o.config.LingerMs) * time.Millisecond
 	}
 	o.background, o.stop = ctx.Life(connector.WithRetryListener(connector.For(context.Background(), connector.Caller{PipelineUID: ctx.PipelineUID}), ctx.Meter.Hear))
+	o.background = connector.WithProgressListener(o.background, func() { ctx.Meter.PublishSteps.Add(1) }) // for at-least-once writers
 	defer func() { err = operator.UnlessCanceled(o.background, err) }()
 	o.answer = operator.NewWait(ctx.Meter, silent)
 	o.answer.Begin()
@@ -182,6 +183,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	o.adopt = o.adopt && o.detectsRollbacks()
 	if o.config.CommitGroup == "" { // otherwise Join starts publishing
 		o.committer.watch = func(ctx context.Context) error { return o.watchDestination(ctx, o.checkDestination) }
+		o.committer.together = o.publishSpilled
 		o.committer.start(o.background)
 	}
 	return nil

@@ -80,6 +80,7 @@ type rigOptions struct {
 	restored     []snapshot.Item
 	restoredFrom uint64
 	gate         func(connector.Transaction) error
+	wrap         func(connector.Sink) connector.Sink
 	onDisk       func() func(context.Context) (bool, error)
 	bufferBytes  int
 	store        operator.OutputStore
@@ -94,6 +95,9 @@ func openRig(t *testing.T, nc *nats.Conn, o rigOptions) *rig {
 	r := &rig{t: t, nc: nc, changed: make(chan struct{}, 100)}
 	r.op = New(Deps{OnDisk: o.onDisk, BufferBytes: o.bufferBytes, Open: func(_ context.Context, _ string, _ json.RawMessage, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error) {
 		s, err := jetstream.NewSink(nc, jetstream.SinkConfig{Topic: topic, Schema: rows, Key: "key", Guarantee: plan.Guarantee})
+		if err == nil && o.wrap != nil {
+			return o.wrap(s), nil
+		}
 		if err != nil || o.gate == nil {
 			return s, err
 		}

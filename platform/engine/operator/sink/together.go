@@ -1,0 +1,21 @@
+package sink
+
+import (
+	"context"
+	"slices"
+
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+// publishSpilled publishes the spilled output of a sink outside a commit group in one transaction, if the sink supports
+// that. A database would otherwise apply changes that a later part reverses. It returns the transactions that are left.
+func (o *Operator) publishSpilled(ctx context.Context, checkpoint uint64, all []connector.Transaction) (left []connector.Transaction, err error) {
+	publisher, ok := o.sink.(connector.GroupPublisher)
+	rows, letters := splitLetters(all)
+	if !ok || !slices.ContainsFunc(rows, func(t connector.Transaction) bool { return t.Spilled != nil }) || slices.ContainsFunc(rows, isDeferred) {
+		return all, nil
+	}
+	alone := commitGroup{members: []*Operator{o}, publisher: publisher}
+	parts := []connector.GroupMember{{Sink: o.sink, Transactions: rows, Reject: func(r *connector.Refused) error { return o.letters.takeLate(ctx, nil, r) }}}
+	return letters, o.committer.retry(ctx, checkpoint, func(ctx context.Context) error { return alone.publishParts(ctx, parts) })
+}
