@@ -552,6 +552,11 @@ tasks:
     cmds:
       - go test ./platform/server -count 1 -timeout 0 -run RandomEdits -args -edit-seeds {{.SEEDS | default 30}}
 
+  sandbox:
+    desc: Compare the sandbox with native code and with an interpreter (about 10 minutes; requires clang 19)
+    cmds:
+      - go test ./platform/proof/sandbox -count 1 -timeout 0 -coverpkg ./wasmhost/rewrite -args -full
+
   sim:
     desc: 'Simulate a cluster in virtual time: task sim SEED=7, or task sim SEED=1 SEEDS=1000'
     cmds:

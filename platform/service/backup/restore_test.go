@@ -36,12 +36,13 @@ func TestAStreamThatWasMadeAnewSinceTheBackupIsBoundAndPositionsInItAreLost(t *t
 			bound++
 		}
 	}
-	if bound != 6 || len(done.Resume) != 1 || len(done.Resume[0].Lost) != 1 || !strings.Contains(done.Resume[0].Lost[0], "topic visits was recreated") {
+	// The two dead-letter topics have no streams yet.
+	if bound != 4 || len(done.Resume) != 1 || len(done.Resume[0].Lost) != 1 || !strings.Contains(done.Resume[0].Lost[0], "topic visits was recreated") {
 		t.Errorf("%d topics are bound: %+v", bound, done)
 	}
 	second.must("topic", "create", "next")
 	second.holds("topic info totals -o json", `"incarnation": 8`)
-	second.holds("topic info next -o json", `"incarnation": 13`) // above the six that are bound
+	second.holds("topic info next -o json", `"incarnation": 13`) // above the six topics of the backup
 }
 
 // A stream of somebody else takes a topic's subject, which is found out when the
