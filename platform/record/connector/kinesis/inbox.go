@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math"
 	"slices"
 	"sync"
 	"time"
@@ -62,7 +61,7 @@ type inbox struct {
 	broken   error
 	held     time.Time           // since when records wait for older ones of other shards; zero: none do
 	current  *shard              // whose record is being given
-	until    int64               // it is gone on with up to there, since another one has its next record then
+	until    int64               // the end of the interval whose records current returns
 	rest     []part              // of the record at hand
 	gap      *connector.DataLost // skipped and not reported yet
 	advanced bool                // an idle shard has a position that Place has not returned yet
@@ -346,18 +345,16 @@ func (b *inbox) choose() *shard {
 	if s := b.current; s != nil && (b.rest != nil || len(s.waiting) > 0 && s.waiting[0].ArrivalMillis <= b.until) {
 		return s
 	}
+	// Fixed intervals and the IDs of shards make the order depend only on the position, and not on the size of pages.
+	interval := func(s *shard) int64 { return s.waiting[0].ArrivalMillis / evenly.Milliseconds() }
 	var first *shard
-	until, holds := int64(math.MaxInt64)-evenly.Milliseconds(), false
+	holds := false
 	for _, s := range b.shards {
 		if len(s.waiting) == 0 {
 			holds = holds || s.begun && !s.over && s.behind && s.failing.IsZero()
 			continue
 		}
-		at := s.waiting[0].ArrivalMillis
-		if first != nil {
-			until = min(until, max(at, first.waiting[0].ArrivalMillis))
-		}
-		if first == nil || at < first.waiting[0].ArrivalMillis {
+		if first == nil || interval(s) < interval(first) || interval(s) == interval(first) && s.id < first.id {
 			first = s
 		}
 	}
@@ -370,7 +367,9 @@ func (b *inbox) choose() *shard {
 	case time.Since(b.held) < holdFor:
 		return nil
 	}
-	b.current, b.until = first, until+evenly.Milliseconds()
+	if b.current = first; first != nil {
+		b.until = (interval(first)+1)*evenly.Milliseconds() - 1
+	}
 	return first
 }
 
