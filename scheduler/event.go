@@ -246,6 +246,6 @@ func (OutputPublished) event()     {}
 func (Proposed) event()            {}
 func (Called) event()              {}
 func (CheckpointRequested) event() {}
-func (InterruptRequested) event() {}
+func (InterruptRequested) event()  {}
 func (SavepointRequested) event()  {}
 func (SavepointWritten) event()    {}

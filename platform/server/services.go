@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/weirstream/weir/platform/access/modulefile"
 	"github.com/weirstream/weir/platform/control/controller"
@@ -18,7 +17,6 @@ import (
 	"github.com/weirstream/weir/platform/service/tables"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/service/views"
-	"github.com/weirstream/weir/platform/store/embednats"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/scheduler"
 )
@@ -93,25 +91,6 @@ func (s *process) natsSpace() (used, limit int64) {
 		return 0, 0
 	}
 	return s.nats.Space()
-}
-
-// durability says what a power cut may take.
-func (s *process) durability(d catalog.Delivery) []string {
-	if d != catalog.ExactlyOnce || s.natsSyncsAlways() {
-		return nil
-	}
-	if s.nats == nil {
-		if topic := s.topics.Single(context.Background()); topic != "" {
-			return []string{fmt.Sprintf("topic %s has a single replica on the external NATS server: exactly-once delivery survives a power failure only with "+
-				"sync_interval: always (declare it with --nats-sync-always); see weir doctor", topic)}
-		}
-		return nil
-	}
-	slow := ""
-	if took := s.nats.Unsynced(); took > 2*embednats.DefaultSyncInterval {
-		slow = fmt.Sprintf(", but this disk is slow (in the last two minutes, a power failure could have lost up to %s of data)", took.Round(10*time.Millisecond))
-	}
-	return []string{"topics are synced to disk every 100 ms" + slow + ": a power failure can lose the most recently acknowledged input, unless you use --durability strict"}
 }
 
 // forget removes what is left of a pipeline that was deleted.

@@ -20,7 +20,7 @@ func TestADamagedFileOfACheckpointStopsTheJobAndIsNamed(t *testing.T) {
 	}
 	in, out := w.topic(t, "hurt-in", 4), w.topic(t, "hurt-out", 4)
 	uid := w.apply(t, countPipeline, "hurt")
-	const keys = 20_000 // so much state that it is not inline
+	const keys = 100_000 // so much state that some of it is not inline
 	if err := newCounts(w.nc, in, "hurt-in", 4).feed(t.Context(), keys, 1); err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +58,7 @@ func newestSegment(t *testing.T, blobs, uid, operator string) (object string, of
 	defer f.Close()
 	newest := slices.Max(slices.Collect(maps.Keys(f.manifests)))
 	for _, s := range f.manifests[newest].Operator(operator).Segments {
-		if s.Inline == nil {
+		if s.Inline == nil && s.Held == "" {
 			return s.Object, s.Offset + (s.Length-s.TailBytes)/2
 		}
 	}

@@ -74,7 +74,7 @@ func (n *node) touch() syscall.Errno {
 func (n *node) add(ctx context.Context, mode uint32, out *fuse.EntryOut) *fs.Inode {
 	child := n.disk.newNode(mode)
 	child.describe(&out.Attr)
-	n.touch()
+	_ = n.touch() // never fails
 	return n.NewPersistentInode(ctx, child, fs.StableAttr{Mode: mode & syscall.S_IFMT})
 }
 

@@ -28,7 +28,7 @@ func (s *Server) Standby(t testing.TB) *Server {
 	t.Helper()
 	standby := &Server{bin: s.bin}
 	var err error
-	if standby.dir, err = os.MkdirTemp("", "weir-postgres-"); err == nil {
+	if standby.dir, err = os.MkdirTemp("", "weir-postgres-"); err == nil { //nolint:usetesting // the user postgres cannot enter t.TempDir
 		standby.Port, err = connectortest.FreePort()
 	}
 	if err == nil {
