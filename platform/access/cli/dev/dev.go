@@ -121,6 +121,9 @@ func (l *loop) run(ctx context.Context, ended <-chan error) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case err := <-ended:
+			if ctx.Err() != nil { // the cancellation has also stopped the server
+				return ctx.Err()
+			}
 			return fmt.Errorf("the server stopped: %w", err)
 		case p := <-c.done:
 			l.follow(ctx, p)

@@ -63,6 +63,7 @@ var leftOut = map[string]bool{
 	"go/internal/benchguest":   true,
 	"go/internal/commandguest": true,
 	"go/internal/ruleguest":    true,
+	"go/internal/slowguest":    true,
 	"go/internal/windowguest":  true,
 	"python/weir_ibis":         true,
 	"c/bench":                  true,
