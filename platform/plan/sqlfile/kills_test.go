@@ -26,6 +26,7 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -82,7 +83,7 @@ func (g gate) Open(ctx context.Context, s connector.Split, after connector.Posit
 func (r gatedReader) Next(ctx context.Context) (connector.Fetch, error) {
 	select {
 	case <-r.permits:
-		return r.Reader.Next(ctx)
+		return r.Reader.Next(fetchsize.With(ctx, nil)) // a permit is for a full fetch
 	case <-ctx.Done():
 		return connector.Fetch{}, ctx.Err()
 	}
