@@ -13,9 +13,9 @@ import (
 // A whole batch would take the function more than a minute. The limits are 3 s between commits and 5 s for a stop, but the
 // test allows four times as much on a shared machine. Set WEIR_TEST_IDLE_MACHINE to check the exact limits.
 func TestASlowFunctionWithABacklogCommitsAndStopsPromptly(t *testing.T) {
-	tolerance := time.Duration(4)
+	commitLimit, stopLimit := 12*time.Second, 20*time.Second
 	if os.Getenv("WEIR_TEST_IDLE_MACHINE") != "" {
-		tolerance = 1
+		commitLimit, stopLimit = 3*time.Second, 5*time.Second
 	}
 	must := func(err error) {
 		t.Helper()
@@ -59,13 +59,13 @@ sinks: {results: {topic: results, input: slow, format: json}}
 		status := w.state(t, "slow", "running")
 		for range 3 {
 			began, last := time.Now(), status.GetLastCheckpoint().GetId()
-			status, err = w.client.Await(within(t, 3*time.Second*tolerance), "slow", "to commit", func(s *weirv1.PipelineStatus) bool {
+			status, err = w.client.Await(within(t, commitLimit), "slow", "to commit", func(s *weirv1.PipelineStatus) bool {
 				return s.GetLastCheckpoint().GetId() > last
 			})
 			must(err)
 			t.Logf("committed after %s", time.Since(began))
 		}
-		began, ctx := time.Now(), within(t, 5*time.Second*tolerance)
+		began, ctx := time.Now(), within(t, stopLimit)
 		must(w.client.Stop(ctx, "slow"))
 		_, err = w.client.AwaitState(ctx, "slow", "stopped")
 		must(err)
