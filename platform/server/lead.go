@@ -130,6 +130,9 @@ func (s *process) found(ctx context.Context) error {
 		if _, err := s.node.Propose(ctx, init); err != nil {
 			return err
 		}
+		if settings.ClusterID == "" {
+			s.log().Info("created a new cluster, because the data directory contains no catalog", "cluster", init.ClusterID)
+		}
 	}
 	if err := s.firstToken(ctx); err != nil {
 		return err
