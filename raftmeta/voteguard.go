@@ -3,6 +3,7 @@ package raftmeta
 import (
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 )
@@ -10,6 +11,9 @@ import (
 // Raft assumes that a member never forgets its log. A member whose disk was replaced starts like one of a new cluster, and
 // would vote for any candidate, even one that lacks entries which only the forgotten log had committed. Such a member
 // therefore stops voting when a candidate shows that the cluster is not new, until a leader has sent it entries.
+//
+// The exception is a candidate whose log is at least as new as that of every other member, because no surviving entry can
+// then be lost. Members without a leader state the end of their logs in their own requests for votes.
 
 const (
 	// bootstrapIndex is the index of the initial configuration.
@@ -25,11 +29,19 @@ type fullTransport interface {
 	raft.WithClose
 }
 
+// logEnd identifies the last entry of a member's log.
+type logEnd struct{ term, index uint64 }
+
+func (e logEnd) after(o logEnd) bool { return e.term > o.term || e.term == o.term && e.index > o.index }
+
 // voteGuard is the transport of a member with an empty log.
 type voteGuard struct {
 	fullTransport
 	empty    func() bool
 	log      *slog.Logger
+	others   []string          // the IDs of the other members
+	ends     map[string]logEnd // by member, from its last request for votes
+	abstains atomic.Bool
 	requests chan raft.RPC
 	closed   chan struct{}
 	close    func()
@@ -47,6 +59,12 @@ func (n *Node) guardVotes(t raft.Transport, images raft.SnapshotStore) raft.Tran
 		return t
 	}
 	g := &voteGuard{fullTransport: full, empty: empty, log: n.options.Logger, requests: make(chan raft.RPC), closed: make(chan struct{})}
+	g.ends = map[string]logEnd{}
+	for _, p := range n.options.Peers {
+		if p.ID != n.options.NodeID {
+			g.others = append(g.others, p.ID)
+		}
+	}
 	g.close = sync.OnceFunc(func() { close(g.closed) })
 	go g.filter()
 	return g
@@ -61,22 +79,37 @@ func (g *voteGuard) Close() error {
 	return g.fullTransport.Close()
 }
 
+// RequestPreVote implements raft.WithPreVote. A member that abstains must not be elected by another empty member.
+func (g *voteGuard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, r *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) error {
+	err := g.fullTransport.RequestPreVote(id, target, r, response)
+	response.Granted = response.Granted && (!g.abstains.Load() || !g.empty())
+	return err
+}
+
+// RequestVote implements raft.Transport, with the same restriction as RequestPreVote.
+func (g *voteGuard) RequestVote(id raft.ServerID, target raft.ServerAddress, r *raft.RequestVoteRequest, response *raft.RequestVoteResponse) error {
+	err := g.fullTransport.RequestVote(id, target, r, response)
+	response.Granted = response.Granted && (!g.abstains.Load() || !g.empty())
+	return err
+}
+
 func (g *voteGuard) filter() {
-	for abstains := false; ; {
+	for {
 		var rpc raft.RPC
 		select {
 		case rpc = <-g.fullTransport.Consumer():
 		case <-g.closed:
 			return
 		}
-		if vote, ok := rpc.Command.(*raft.RequestVoteRequest); ok && (abstains || vote.LastLogIndex > newClusterIndex) && g.empty() {
-			if !abstains {
-				g.log.Warn("this controller has an empty data directory in an existing cluster, so it does not vote until the other controllers have elected a leader",
-					"hint", "start the other controllers; if a majority is permanently lost, run weir controller recover")
+		switch vote := rpc.Command.(type) {
+		case *raft.RequestPreVoteRequest:
+			g.observe(string(vote.ID), logEnd{vote.LastLogTerm, vote.LastLogIndex})
+		case *raft.RequestVoteRequest:
+			end := logEnd{vote.LastLogTerm, vote.LastLogIndex}
+			if g.observe(string(vote.ID), end); g.abstains.Load() && !g.newest(end) && g.empty() {
+				rpc.Respond(&raft.RequestVoteResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: vote.Term}, nil)
+				continue
 			}
-			abstains = true
-			rpc.Respond(&raft.RequestVoteResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: vote.Term}, nil)
-			continue
 		}
 		select {
 		case g.requests <- rpc:
@@ -84,4 +117,29 @@ func (g *voteGuard) filter() {
 			return
 		}
 	}
+}
+
+// observe records the end of a candidate's log.
+func (g *voteGuard) observe(id string, end logEnd) {
+	g.ends[id] = end
+	if !g.abstains.Load() && end.index > newClusterIndex && g.empty() {
+		g.abstains.Store(true)
+		g.log.Warn("this controller has an empty data directory in an existing cluster, so it votes only when all other controllers are running",
+			"hint", "start the other controllers; if one of them is permanently lost, run weir controller recover on the controller that still has its data")
+	}
+}
+
+// newest reports whether the logs of all other members are known, and none has an entry after end.
+func (g *voteGuard) newest(end logEnd) bool {
+	for _, id := range g.others {
+		if _, known := g.ends[id]; !known {
+			return false
+		}
+	}
+	for _, other := range g.ends {
+		if other.after(end) {
+			return false
+		}
+	}
+	return true
 }

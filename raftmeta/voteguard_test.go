@@ -40,3 +40,56 @@ func TestAMemberWithAReplacedDiskDoesNotElectAStaleOne(t *testing.T) {
 		return min(intact.View().Revision, wiped.View().Revision, stale.View().Revision) >= want
 	})
 }
+
+// wipe closes a cluster that has committed a write, and returns the options of its members and the revision. The last
+// members get empty directories.
+func wipe(t *testing.T, wiped int) (options []Options, revision uint64) {
+	t.Helper()
+	nodes, ctx := cluster(t), within(t)
+	revision = write(t, ctx, nodes, 0).View().Revision
+	awaitRevision(t, revision, nodes...)
+	for i, n := range nodes {
+		if err := n.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if options = append(options, n.options); i >= len(nodes)-wiped {
+			options[i].DataDir = t.TempDir()
+		}
+	}
+	return options, revision
+}
+
+func awaitRevision(t *testing.T, revision uint64, nodes ...*Node) {
+	t.Helper()
+	ctx := within(t)
+	for _, n := range nodes {
+		for n.View().Revision < revision {
+			if settle(ctx); ctx.Err() != nil {
+				t.Fatalf("member %s has not reached revision %d", n.options.NodeID, revision)
+			}
+		}
+	}
+}
+
+func TestAClusterRecoversFromReplacedDisksWhenAllMembersRun(t *testing.T) {
+	for wiped := 1; wiped <= 2; wiped++ {
+		options, revision := wipe(t, wiped)
+		// Two empty members that start by themselves form a new cluster, so the last one waits for the first election.
+		first, second := open(t, options[0]), open(t, options[1])
+		for ctx, term := within(t), first.Term(); wiped == 2 && first.Term() == term && ctx.Err() == nil; {
+			settle(ctx)
+		}
+		awaitRevision(t, revision, first, second, open(t, options[2]))
+	}
+}
+
+func TestRecoverRestoresAClusterWithOneLostAndOneEmptyMember(t *testing.T) {
+	options, revision := wipe(t, 1)
+	if _, err := Recover(options[0].DataDir, options[0].NodeID); err != nil {
+		t.Fatal(err)
+	}
+	survivor := open(t, options[0])
+	if got := write(t, within(t), []*Node{survivor}, 1).View().Revision; got <= revision {
+		t.Errorf("the revision is %d, want more than %d", got, revision)
+	}
+}
