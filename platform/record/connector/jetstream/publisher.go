@@ -68,7 +68,7 @@ func NewPublisher(ctx context.Context, nc *nats.Conn, topic Topic, opts Publishe
 		return nil, err
 	}
 	if topic.Replicas > 1 {
-		f.resender = &resender{window: standing.DuplicateWindow, stored: map[string]uint64{}}
+		f.resender = &resender{window: standing.resendWindow, stored: map[string]uint64{}}
 	}
 	if opts.Linger <= 0 {
 		opts.Linger = DefaultLinger

@@ -35,7 +35,7 @@ const duplicateInProcess nats_js.ErrorCode = 10158
 // stream still deduplicates, and no later message of its partition may have been stored.
 // The flight's lock guards all fields.
 type resender struct {
-	window   time.Duration // the stream's duplicate window
+	window   time.Duration // see Standing.resendWindow
 	stalled  bool
 	progress time.Time         // when the oldest pending message became the oldest
 	due      time.Time         // when to resend it
@@ -101,14 +101,15 @@ func (f *flight) resendIfDue() {
 
 func (f *flight) resendOldest() {
 	w := f.at(f.oldest)
-	if w.unsure = w.unsure || !w.rejected; !w.unsure {
+	unsure := w.unsure || !w.rejected // an attempt without a response can still be rejected later
+	if !unsure {
 		w.sent = time.Now()
 	}
 	switch {
 	case f.resender.stored[w.msg.Subject] > f.oldest:
 		f.fail(errors.New("cannot resend a message after a change of stream leader, because later messages have already been stored"))
-	case !w.unsure || w.msg.Header.Get(nats_js.MsgIDHeader) != "" && withinWindow(w.sent, f.resender.window):
-		w.rejected = false
+	case !unsure || w.msg.Header.Get(nats_js.MsgIDHeader) != "" && withinWindow(w.sent, f.resender.window):
+		w.unsure, w.rejected = unsure, false
 		if err := f.nc.PublishMsg(w.msg); err != nil {
 			f.fail(fmt.Errorf("cannot publish to %s: %w", w.msg.Subject, err))
 		}
@@ -170,7 +171,7 @@ func (t Topic) checkWindow(ctx context.Context, nc *nats.Conn, sent time.Time) e
 		return nil
 	}
 	standing, err := Check(ctx, nc, t)
-	if err == nil && !withinWindow(sent, standing.DuplicateWindow) {
+	if err == nil && !withinWindow(sent, standing.resendWindow) {
 		return fmt.Errorf("it is unknown whether the message was stored, and the stream's duplicate window of %s is too short to resend it", standing.DuplicateWindow)
 	}
 	return err

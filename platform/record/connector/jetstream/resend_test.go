@@ -2,6 +2,7 @@ package jetstream
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -223,5 +224,42 @@ func TestARequestWithAnIDIsRetriedOnlyWithinTheDuplicateWindow(t *testing.T) {
 		if standing, err := Check(t.Context(), nc, topic); err != nil || standing.Messages != 1 {
 			t.Errorf("window %s: %d messages, %v", limit, standing.Messages, err)
 		}
+	}
+}
+
+func TestAShortMaximumAgeDoesNotPreventARetry(t *testing.T) {
+	nc := serve(t)
+	topic := create(t, nc, Topic{Name: "t", Partitions: 1, MaxAge: 200 * time.Millisecond})
+	topic.Replicas = 3 // enables retries
+	m := &nats.Msg{Subject: topic.recordSubject(0), Header: nats.Header{nats_js.MsgIDHeader: {"a"}}}
+	if _, err := topic.publishWithRetry(t.Context(), &losesFirstAck{JetStream: natsJS(t, nc), delay: 200 * time.Millisecond}, m, true); err != nil {
+		t.Errorf("a request is not retried: %v", err)
+	}
+	if p := publisherOf(t, nc, topic); !withinWindow(time.Now().Add(-time.Hour), p.flight.resender.window) {
+		t.Errorf("a publisher resends only within %s", p.flight.resender.window)
+	}
+}
+
+func TestARecordIsResentAfterALateRejection(t *testing.T) {
+	nc := serve(t)
+	leader := newFakeLeader(t, nc, noResponders)
+	f, err := newFlight(nc)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.resender = &resender{window: DuplicateWindow, stored: map[string]uint64{}}
+	leader.mu.Lock()
+	err = f.send(t.Context(), "fake", nats.Header{}, []byte("1"))
+	f.mu.Lock()
+	f.resendOldest() // the resend is due before the rejection arrives
+	f.mu.Unlock()
+	leader.mu.Unlock()
+	if err := errors.Join(err, f.flush(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	leader.mu.Lock()
+	defer leader.mu.Unlock()
+	if !slices.Equal(leader.stored, []string{"1"}) {
+		t.Errorf("stored %v", leader.stored)
 	}
 }

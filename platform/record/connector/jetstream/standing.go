@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -20,10 +21,12 @@ type Standing struct {
 	LastStored  int64 // when the newest message was stored, in Unix nanoseconds; 0 if there are no messages
 	// DuplicateWindow is the shortest time for which any of the streams deduplicates messages by their ID.
 	DuplicateWindow time.Duration
+	// resendWindow is how long a message with an ID can be sent again without the streams containing it twice.
+	resendWindow time.Duration
 }
 
 func standingOf(states []state) Standing {
-	out := Standing{Incarnation: states[0].incarnation, Replicas: states[0].replicas, DuplicateWindow: states[0].window}
+	out := Standing{Incarnation: states[0].incarnation, Replicas: states[0].replicas, DuplicateWindow: states[0].window, resendWindow: math.MaxInt64}
 	for _, s := range states {
 		out.Messages += s.messages
 		out.Bytes += s.bytes
@@ -33,6 +36,9 @@ func standingOf(states []state) Standing {
 		}
 		out.Replicas = min(out.Replicas, s.replicas)
 		out.DuplicateWindow = min(out.DuplicateWindow, s.window)
+		if s.maxAge == 0 || s.window < s.maxAge { // otherwise a message is deduplicated for as long as it is retained
+			out.resendWindow = min(out.resendWindow, s.window)
+		}
 	}
 	return out
 }

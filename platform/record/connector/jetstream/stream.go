@@ -240,6 +240,7 @@ type state struct {
 	server      string // the leader's name even if there is one copy; empty outside a cluster
 	replicas    int
 	window      time.Duration // of deduplication by message ID
+	maxAge      time.Duration // 0: unlimited
 	behind      int           // copies that are not there or not up to date
 }
 
@@ -269,7 +270,7 @@ func (t Topic) streamInfo(ctx context.Context, nc *nats.Conn) (state, error) {
 		incarnation: incarnation, first: s.FirstSeq, last: s.LastSeq, messages: s.Msgs, deleted: uint64(s.NumDeleted), bytes: s.Bytes,
 		metadata: answer.Config.Metadata, forgets: answer.Config.MaxAge > 0 || answer.Config.MaxBytes > 0 || answer.Config.MaxMsgs > 0, largest: max(int64(answer.Config.MaxMsgSize), 0),
 		created: answer.Created.UnixNano(), lastStored: s.LastTime.UnixNano(), replicas: max(answer.Config.Replicas, 1), atomic: answer.Config.AllowAtomicPublish,
-		window: answer.Config.Duplicates,
+		window: answer.Config.Duplicates, maxAge: answer.Config.MaxAge,
 	}
 	if answer.Cluster != nil && answer.Cluster.Name != "" {
 		out.server = answer.Cluster.Leader
