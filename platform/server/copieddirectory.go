@@ -2,57 +2,157 @@ package server
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
+	"fmt"
+	"net/url"
+	"path"
 	"time"
 
 	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/dirorigin"
+	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/store/embednats"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 // A copy of a data directory names the same NATS streams and replication slots as the original, which may still be in use.
-// Only an operator knows whether it is, so the copy deletes none of them until a takeover; see ADR 118.
+// The copy therefore deletes none of them until a takeover. Package dirorigin tells a copy from a move; see ADR 118.
 
-const takeoverHint = "if the original is permanently gone, run weir store claim --takeover"
+const (
+	takeoverHint = "if the original is permanently gone, run weir store claim --takeover"
+	// restoreWarningPeriod is how long the restore of an older data directory is reported.
+	restoreWarningPeriod = 24 * time.Hour
+)
 
-// checkOrigin finds out whether a controller's data directory is a copy.
-func (s *process) checkOrigin() {
+// openOrigin starts to track whether a controller's data directory is a copy.
+func (s *process) openOrigin() error {
 	if s.node == nil {
+		return nil
+	}
+	o := dirorigin.Options{Run: rand.Text(), StoreID: storeID(s.options.BlobURL), Clock: s.options.Clock}
+	if s.nats == nil {
+		registry, err := newOriginRegistry(s.conn, s.cluster, o.Run)
+		if err != nil {
+			return fmt.Errorf("cannot respond to copies of the data directory: %w", err)
+		}
+		o.Registry, o.RegistryID = registry, dirorigin.Digest(embednats.Public(s.options.NATSURL)+" "+s.options.NATSDomain)
+	}
+	s.origin = dirorigin.Open(s.options.DataDir, o)
+	return nil
+}
+
+// storeID identifies the objects that a --blob URL names, whatever its other options are.
+func storeID(blobURL string) string {
+	u, err := url.Parse(blobURL)
+	if blobURL == "" || err != nil {
+		return ""
+	}
+	return dirorigin.Digest(u.Scheme + " " + path.Join(u.Host, u.Path) + " " + u.Query().Get("endpoint"))
+}
+
+// singleController reports whether the data directory holds the only catalog. With several controllers, a copied
+// directory is a member's new disk.
+func (s *process) singleController() bool {
+	members, err := s.node.Members()
+	return err != nil || len(members) == 1
+}
+
+// checkOrigin updates the status of the data directory. With renew, the original also outdates its existing copies. It
+// reports whether the check was complete.
+func (s *process) checkOrigin(ctx context.Context, renew bool) bool {
+	ctx, cancel := context.WithTimeout(ctx, quickClaimTimeout)
+	defer cancel()
+	before := s.origin.Status()
+	var err error
+	switch {
+	case !s.singleController():
+		err = s.origin.Adopt()
+	case s.node.View().Settings.ClusterID == "":
+	case renew:
+		err = s.origin.Renew(ctx)
+	default:
+		err = s.origin.Check(ctx)
+	}
+	if err != nil { // neither a full disk nor an unavailable NATS may stop the server
+		s.log().Debug("cannot check whether the data directory is a copy; the check will be retried", "error", err)
+	}
+	after := s.origin.Status()
+	if before.Copy != nil && after.Copy == nil {
+		s.log().Info("the data directory was moved or has replaced the original, and keeps the original's streams and replication slots")
+	}
+	if warning := s.restoreWarning(); warning != "" && before.Restore != after.Restore {
+		s.log().Warn(warning)
+	}
+	return err == nil
+}
+
+// watchOrigin renews the directory's claim after the catalog has changed, and looks for new evidence while the directory
+// counts as a copy. An idle original sends no request.
+func (s *process) watchOrigin(ctx context.Context) {
+	tick := time.NewTicker(sweepEvery)
+	defer tick.Stop()
+	for renewed := uint64(0); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if revision := s.node.View().Revision; (revision != renewed || s.copiedCatalog() != nil) && s.checkOrigin(ctx, true) {
+			renewed = revision
+		}
+	}
+}
+
+// closeOrigin outdates the copies that were made while the server ran.
+func (s *process) closeOrigin() {
+	if s.origin == nil {
 		return
 	}
-	c, err := dirorigin.Check(s.options.DataDir, s.options.Clock())
-	if err != nil { // a full disk must not prevent the start
-		s.log().Warn("cannot record the origin of the data directory", "error", err)
+	if s.rest != nil && s.conn.IsConnected() {
+		s.checkOrigin(context.Background(), true)
 	}
-	s.copied.Store(c)
+	if err := s.origin.Close(); err != nil {
+		s.log().Warn("cannot record the shutdown in the data directory", "error", err)
+	}
 }
 
-// copiedCatalog returns nil unless the whole catalog is a copy. With several controllers, a copied directory is a
-// member's new disk.
+// verifyOwner is called before an external resource is deleted. It returns an error if the store is foreign, and
+// updates the result of copiedCatalog.
+func (s *process) verifyOwner(ctx context.Context) error {
+	s.checkOrigin(ctx, false)
+	return s.verifyStore(ctx)
+}
+
+// copiedCatalog returns nil unless the whole catalog is a copy.
 func (s *process) copiedCatalog() *dirorigin.Copy {
-	c := s.copied.Load()
-	if c == nil {
+	if s.origin == nil {
 		return nil
 	}
-	if members, err := s.node.Members(); err == nil && len(members) > 1 {
-		return nil
+	if c := s.origin.Status().Copy; c != nil && s.singleController() {
+		return c
 	}
-	return c
+	return nil
 }
 
-// streamOwner returns the ID that marks this cluster's streams. The embedded NATS is copied together with the catalog.
-func (s *process) streamOwner() string {
-	id := s.node.View().Settings.ClusterID
+// yieldsStore reports whether the running original uses the same object store.
+func (s *process) yieldsStore() bool { return s.origin.Status().YieldsStore && s.singleController() }
+
+// streamOwner returns the IDs that mark this cluster's streams. The embedded NATS is copied together with the catalog.
+func (s *process) streamOwner() topics.Owner {
+	o := topics.Owner{ID: s.node.View().Settings.ClusterID}
 	if c := s.copiedCatalog(); c != nil && s.nats == nil {
-		id += "/" + c.ID
+		o.ID, o.CopiedAt = o.ID+"/"+c.ID, c.Detected
+	} else if former := s.origin.Status().FormerID; former != "" {
+		o.FormerID = o.ID + "/" + former
 	}
-	return id
+	return o
 }
 
 // checkSharedLog returns an error if the checkpoint log may also be that of the original, whose objects look like garbage here.
 func (s *process) checkSharedLog() error {
 	if s.nats == nil && s.copiedCatalog() != nil {
-		return errors.New("the checkpoint log is read-only, because the data directory was copied or moved; " + takeoverHint)
+		return errors.New("the checkpoint log is read-only, because the data directory is a copy; " + takeoverHint)
 	}
 	return nil
 }
@@ -65,28 +165,39 @@ func (s *process) checkInherited(p *catalog.Pipeline) error {
 	return nil
 }
 
-func (s *process) adoptDirectory() error {
-	if s.copied.Load() == nil {
-		return nil
+// restoreWarning returns an empty string unless the data directory has recently replaced a newer one.
+func (s *process) restoreWarning() string {
+	r := s.origin.Status().Restore
+	if r == nil || s.options.Clock().Sub(r.Detected) > restoreWarningPeriod || !s.singleController() {
+		return ""
 	}
-	if err := dirorigin.Adopt(s.options.DataDir); err != nil {
-		return err
+	const effect = "pipelines continue from their older checkpoints, so they read input from external systems again and publish its output again, even to exactly-once sinks"
+	at := r.Detected.UTC().Format(time.RFC3339)
+	if r.Proven {
+		return fmt.Sprintf("the data directory was restored from an older copy (detected at %s); %s", at, effect)
 	}
-	s.copied.Store(nil)
-	return nil
+	return fmt.Sprintf("the data directory was replaced (detected at %s); if it was restored from an older copy, %s", at, effect)
 }
 
-// withCopyFinding adds a warning to a check if the data directory is a copy.
-func (s *process) withCopyFinding(check rpc.Check) rpc.Check {
+// withOriginFindings adds warnings to a check if the data directory is a copy or was restored.
+func (s *process) withOriginFindings(check rpc.Check) rpc.Check {
 	do := check.Do
 	check.Do = func(ctx context.Context) ([]rpc.Finding, error) {
-		findings, err := do(ctx)
 		if s.copiedCatalog() != nil {
-			findings = append(findings, rpc.Finding{
-				Severity: rpc.Warning,
-				Text:     "the data directory was copied or moved, so this server does not delete the external NATS streams and replication slots of the original",
-				Hint:     takeoverHint,
-			})
+			s.checkOrigin(ctx, false)
+		}
+		findings, err := do(ctx)
+		if c := s.copiedCatalog(); c != nil {
+			cause, hint := "is a copy, and the original has run since the copy was made", takeoverHint
+			if !c.Confirmed {
+				cause = "was copied or moved from " + c.Origin.Path + ", and the original may still be in use"
+				hint = "after a move, remove the old directory; " + hint
+			}
+			text := "the data directory " + cause + ", so this server does not delete the original's external NATS streams and replication slots"
+			findings = append(findings, rpc.Finding{Severity: rpc.Warning, Text: text, Hint: hint})
+		}
+		if warning := s.restoreWarning(); warning != "" {
+			findings = append(findings, rpc.Finding{Severity: rpc.Warning, Text: warning, Hint: "check the destinations for duplicates; this warning ends after 24 hours"})
 		}
 		return findings, err
 	}

@@ -1,15 +1,21 @@
 package server
 
 import (
+	"encoding/json"
+	"errors"
 	"net/http"
 	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"connectrpc.com/connect"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+	"github.com/weirstream/weir/platform/base/dirorigin"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/s3test"
@@ -19,12 +25,7 @@ import (
 func TestACopyOfTheDataDirectoryDeletesNothingOfTheOriginal(t *testing.T) {
 	t.Parallel()
 	db := postgresForCDC(t)
-	nats, err := embednats.Start(t.Context(), embednats.Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(nats.Close)
-	o := Options{NATSURL: nats.URL()}
+	o := externalNATS(t)
 	original := startWithStore(t, t.TempDir(), o)
 	for _, topic := range []string{"events", "other"} {
 		original.run(0, "topic create "+topic)
@@ -48,7 +49,7 @@ func TestACopyOfTheDataDirectoryDeletesNothingOfTheOriginal(t *testing.T) {
 	if _, stderr, exit := weir(t, drill.URL(), "topic", "set", "events", "--max-age", "1s"); exit == 0 || !strings.Contains(stderr, "--takeover") {
 		t.Errorf("reducing the retention exits with %d: %s", exit, stderr)
 	}
-	if stdout, _, _ := weir(t, drill.URL(), "doctor"); !strings.Contains(stdout, "copied or moved") {
+	if stdout, _, _ := weir(t, drill.URL(), "doctor"); !strings.Contains(stdout, "is a copy") {
 		t.Errorf("doctor does not report the copy:\n%s", stdout)
 	}
 	e.untilSlots(1)
@@ -69,15 +70,11 @@ func TestACopyOfTheDataDirectoryDeletesNothingOfTheOriginal(t *testing.T) {
 
 func TestACopyNeitherNeedsNorChangesTheCheckpointLog(t *testing.T) {
 	t.Parallel()
-	nats, err := embednats.Start(t.Context(), embednats.Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(nats.Close)
-	o := Options{NATSURL: nats.URL(), NATSSyncsAlways: true, BlobURL: s3test.New(t).URL(s3test.Bucket, "production")}
+	o := externalNATS(t)
+	o.NATSSyncsAlways, o.BlobURL = true, s3test.New(t).URL(s3test.Bucket, "production")
 	original := startWithStore(t, t.TempDir(), o)
 	original.run(0, "topic create events")
-	_, err = weirv1connect.NewPipelineServiceClient(http.DefaultClient, original.URL()).ApplyPipeline(original.ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{
+	_, err := weirv1connect.NewPipelineServiceClient(http.DefaultClient, original.URL()).ApplyPipeline(original.ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{
 		File: "SET 'pipeline.name' = 'counts'; CREATE TABLE events (k STRING) WITH ('connector' = 'topic', 'topic' = 'events', 'format' = 'json');" + countView,
 	}))
 	original.check(err)
@@ -101,4 +98,110 @@ func TestACopyNeitherNeedsNorChangesTheCheckpointLog(t *testing.T) {
 	}
 	drill.run(0, "store claim --takeover")
 	eventually(t, "the new owner uses the log", drill.tier.Available)
+}
+
+func externalNATS(t *testing.T) Options {
+	t.Helper()
+	nats, err := embednats.Start(t.Context(), embednats.Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(nats.Close)
+	return Options{NATSURL: nats.URL()}
+}
+
+// copyToAnotherHost returns a copy of a data directory that cannot see the original. A clone also keeps the fingerprint.
+func (a *application) copyToAnotherHost(clone bool) string {
+	dir := a.t.TempDir()
+	a.check(os.CopyFS(dir, os.DirFS(a.dir)))
+	name := filepath.Join(dir, "origin.json")
+	read := func() (record map[string]json.RawMessage) {
+		data, err := os.ReadFile(name)
+		a.check(errors.Join(err, json.Unmarshal(data, &record)))
+		return record
+	}
+	record := read()
+	if clone {
+		a.check(dirorigin.Adopt(dir))
+		record["anchor"] = read()["anchor"]
+	}
+	record["host"], record["path"] = []byte(`"elsewhere"`), []byte(`"/elsewhere"`)
+	data, err := json.Marshal(record)
+	a.check(errors.Join(err, os.WriteFile(name, data, 0o600)))
+	return dir
+}
+
+func TestAMovedDataDirectoryBehavesLikeTheOriginal(t *testing.T) {
+	t.Parallel()
+	db := postgresForCDC(t)
+	o := externalNATS(t)
+	o.NATSSyncsAlways, o.BlobURL = true, s3test.New(t).URL(s3test.Bucket, "production")
+	original := startWithStore(t, t.TempDir(), o)
+	original.run(0, "topic create events")
+	original.publish(`{"k":"old"}`)
+	e := &editing{t: t, ctx: original.ctx, url: original.URL()}
+	options := e.databaseOptions("postgres-cdc", db.URL(), postgrestest.Admin, postgrestest.Password, db.Table(t, "id INT PRIMARY KEY"))
+	original.apply("cdc", "CREATE TABLE t (id INT, PRIMARY KEY (id) NOT ENFORCED) WITH ("+options+"); CREATE MATERIALIZED VIEW v AS SELECT COUNT(*) FROM t", false)
+	e.untilSlots(1)
+	original.stop()
+
+	moved := startWithStore(t, original.copyToAnotherHost(false), o)
+	out := moved.run(0, "pipeline status cdc") + moved.run(0, "pipeline delete cdc") + moved.run(0, "topic delete events") + moved.run(0, "topic create events")
+	if out += moved.run(0, "topic read events --from start --until-end"); regexp.MustCompile(`warning:|restored|"old"`).MatchString(out) {
+		t.Errorf("the moved directory reports:\n%s", out)
+	}
+	e.untilSlots(0)
+	eventually(t, "the checkpoint log is used", moved.tier.Available)
+}
+
+func TestACloneOfAnIdleClusterStopsInsteadOfTheOriginal(t *testing.T) {
+	t.Parallel()
+	o := externalNATS(t)
+	o.BlobURL = "file://" + t.TempDir()
+	production, _ := startProduction(t, o)
+	production.stop()
+	dir := production.copyToAnotherHost(true)
+	production = startWithStore(t, production.dir, o)
+
+	clone := startWithStore(t, dir, o)
+	if out := clone.run(1, "doctor"); !strings.Contains(out, "was running when this one was started") {
+		t.Errorf("doctor does not report the original:\n%s", out)
+	}
+	if _, _, exit := weir(t, clone.URL(), "topic", "delete", "events"); exit == 0 {
+		t.Error("the clone deleted a topic")
+	}
+	if err := clone.owner.Renew(clone.ctx); err == nil {
+		t.Error("the clone claimed the store")
+	}
+	production.run(0, "pipeline resume counts")
+	production.publish(`{"k":"c"}`)
+	production.await("SELECT n FROM totals", "[[3]]")
+	production.stop()
+	clone.run(0, "store claim --takeover")
+	clone.check(clone.owner.Renew(clone.ctx))
+}
+
+func TestARestoredDataDirectoryReportsOldStreamsAndRepeatedOutput(t *testing.T) {
+	t.Parallel()
+	o := externalNATS(t)
+	a, _ := startProduction(t, o)
+	a.stop()
+	backup := filepath.Join(t.TempDir(), "backup")
+	a.check(os.CopyFS(backup, os.DirFS(a.dir)))
+	a = startWithStore(t, a.dir, o)
+	a.run(0, "topic create later")
+	_, err := a.conn.Request("later.key", []byte("{}"), time.Minute)
+	a.check(err)
+	a.stop()
+	a.check(errors.Join(os.RemoveAll(a.dir), os.Rename(backup, a.dir)))
+
+	a = startWithStore(t, a.dir, o)
+	for command, want := range map[string]string{"topic create later": "is not empty", "doctor": "publish its output again", "pipeline status counts": "was restored from an older copy"} {
+		if stdout, stderr, _ := weir(t, a.URL(), strings.Fields(command)...); !strings.Contains(stdout+stderr, want) {
+			t.Errorf("weir %s does not report %q:\n%s%s", command, want, stdout, stderr)
+		}
+	}
+	if out := a.run(0, "topic delete events"); strings.Contains(out, "was kept") {
+		t.Errorf("the restored directory does not own its streams: %s", out)
+	}
 }

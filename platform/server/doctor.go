@@ -18,7 +18,7 @@ func (s *process) checks() []rpc.Check {
 		rpc.CheckDisk(s.options.DataDir),
 		rpc.CheckBlobs(s.store, shownURL(s.blobURL())),
 		s.checkServed(),
-		s.withCopyFinding(s.checkOwnership()),
+		s.withOriginFindings(s.checkOwnership()),
 		rpc.CheckExposure(s.ports()),
 		checkTLS(s.tls, s.options.Clock),
 		s.checkPeers(),

@@ -66,6 +66,7 @@ func (s *process) lead(ctx, running context.Context) error {
 	s.rest = rest
 	s.tasks.Go(func() { s.controller.Run(deciding) })
 	s.tasks.Go(func() { s.keepHouse(running) })
+	s.tasks.Go(func() { s.watchOrigin(running) })
 	s.tasks.Go(func() { s.watchWAL(running) })
 	s.tasks.Go(func() { s.savepoints.RunSchedule(running) })
 	s.tasks.Go(func() { s.pipelines.Run(running) })
@@ -140,6 +141,7 @@ func (s *process) found(ctx context.Context) error {
 	if err := s.mark(); err != nil {
 		return fmt.Errorf("cannot write the marker file in the object directory: %w", err)
 	}
+	s.checkOrigin(ctx, false)
 	if err := s.topics.Reconcile(ctx); err != nil {
 		s.log().Warn("cannot update the JetStream streams of some topics to match the topic definitions", "error", err)
 	}

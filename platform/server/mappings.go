@@ -18,7 +18,7 @@ import (
 // topicOptions configures the topic service. Weir sets the subject mappings of the embedded NATS, and only tests those of
 // an external one.
 func (s *process) topicOptions() topics.Options {
-	o := topics.Options{Node: s.node, Conn: s.conn, NATSURL: embednats.Public(s.NATSURL()), Sync: s.syncNATS, CheckOwner: s.verifyStore, Owner: s.streamOwner, Log: s.log(), Clock: s.options.Clock}
+	o := topics.Options{Node: s.node, Conn: s.conn, NATSURL: embednats.Public(s.NATSURL()), Sync: s.syncNATS, CheckOwner: s.verifyOwner, Owner: s.streamOwner, Log: s.log(), Clock: s.options.Clock}
 	if s.nats != nil {
 		o.SetMapping, o.Trouble = s.nats.SetMapping, s.nats.Trouble
 		return o

@@ -28,7 +28,7 @@ func (s *process) openOwner() {
 	if s.node == nil || s.options.BlobURL == "" {
 		return
 	}
-	s.owner = storeowner.New(storeowner.Options{Catalog: s.node, Store: s.store, Name: shownURL(s.blobURL()), Adoptable: s.adoptable, Log: s.log()})
+	s.owner = storeowner.New(storeowner.Options{Catalog: s.node, Store: s.store, Name: shownURL(s.blobURL()), Adoptable: s.adoptable, Yields: s.yieldsStore, Log: s.log()})
 	s.blobs = s.owner.Guard(s.blobs)
 }
 
@@ -60,8 +60,11 @@ func (s *process) verifyStore(ctx context.Context) error {
 type storeOwnership struct{ *process }
 
 func (o storeOwnership) Verify(ctx context.Context) {
-	// A copy of the data directory that is only inspected must not take the store from an idle original.
-	o.claimedProgress.CompareAndSwap(0, storeProgress(o.node.View()))
+	// A copy of the data directory that is only inspected must not take the store from an idle original. A single controller
+	// that restarts in the same directory claims the store again, which outdates the copies that were made in the meantime.
+	if !o.origin.Restarted() || !o.singleController() {
+		o.claimedProgress.CompareAndSwap(0, storeProgress(o.node.View()))
+	}
 	_ = o.verifyStore(ctx) // Foreign reports the result
 }
 
@@ -123,13 +126,14 @@ func (s *process) ClaimStore(ctx context.Context, takeover bool) error {
 	if err := s.node.Raise(ctx, catalog.LevelStoreOwnership); err != nil && (!takeover || !errors.Is(err, catalog.ErrOlder)) {
 		return err
 	}
-	if s.owner != nil {
-		if err := s.owner.Claim(ctx, takeover); err != nil {
+	if takeover {
+		if err := s.origin.Adopt(); err != nil {
 			return err
 		}
+		s.checkOrigin(ctx, true)
 	}
-	if takeover {
-		if err := s.adoptDirectory(); err != nil {
+	if s.owner != nil {
+		if err := s.owner.Claim(ctx, takeover); err != nil {
 			return err
 		}
 	}

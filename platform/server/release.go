@@ -136,8 +136,8 @@ func (s *process) mayRelease(ctx context.Context, p *catalog.Pipeline) error {
 			return errors.New("a savepoint of the pipeline still requires these resources")
 		}
 	}
-	if err := s.checkInherited(p); err != nil {
+	if err := s.verifyOwner(ctx); err != nil { // a copy of the catalog names the same resources as the original
 		return err
 	}
-	return s.verifyStore(ctx) // a copy of the catalog names the same resources as the original
+	return s.checkInherited(p)
 }

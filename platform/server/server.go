@@ -75,17 +75,17 @@ type process struct {
 	conn            *nats.Conn
 	topicThrottle   *sink.Throttle // nil without an embedded NATS
 	logDisk         *embednats.Disk
-	served          *meterblob.Store               // of a controller: the store as others use it through its port; nil: they need not
-	store           *meterblob.Store               // where objects are
-	bucket          *bucket.Store                  // the same; nil: it is none
-	cache           *cacheblob.Store               // before a store that is far away; nil: none
-	tier            *tierblob.Store                // the bucket and the checkpoint log; nil without a bucket
-	blobs           blob.Store                     // the tier, the cache or the store
-	cluster         func() string                  // returns the cluster's ID
-	owner           *storeowner.Owner              // of a controller whose store is outside its data directory
-	copied          atomic.Pointer[dirorigin.Copy] // nil unless the data directory is a copy
-	claimedProgress atomic.Uint64                  // see renewClaim
-	deletedHere     sync.Map                       // UIDs whose deletion this process has seen; the catalog records them only from level 33
+	served          *meterblob.Store   // of a controller: the store as others use it through its port; nil: they need not
+	store           *meterblob.Store   // where objects are
+	bucket          *bucket.Store      // the same; nil: it is none
+	cache           *cacheblob.Store   // before a store that is far away; nil: none
+	tier            *tierblob.Store    // the bucket and the checkpoint log; nil without a bucket
+	blobs           blob.Store         // the tier, the cache or the store
+	cluster         func() string      // returns the cluster's ID
+	owner           *storeowner.Owner  // of a controller whose store is outside its data directory
+	origin          *dirorigin.Tracker // of a controller
+	claimedProgress atomic.Uint64      // see renewClaim
+	deletedHere     sync.Map           // UIDs whose deletion this process has seen; the catalog records them only from level 33
 	wasm            *wasmhost.Host
 	modules         *modules.Store
 	node            *raftmeta.Node         // of a controller
@@ -260,8 +260,10 @@ func (s *process) engines(ctx context.Context) error {
 		return err
 	}
 	s.cluster = s.clusterID()
+	if err := s.openOrigin(); err != nil {
+		return err
+	}
 	s.openOwner()
-	s.checkOrigin()
 	return s.openCheckpointLog()
 }
 
@@ -443,6 +445,7 @@ func (s *process) Close() error {
 	if s.topics != nil {
 		errs = append(errs, s.topics.Close())
 	}
+	s.closeOrigin()
 	if s.conn != nil {
 		s.conn.Close()
 	}

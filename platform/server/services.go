@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/weirstream/weir/platform/access/modulefile"
 	"github.com/weirstream/weir/platform/control/controller"
@@ -70,11 +71,15 @@ func (s *process) answerQueries() *query.Service {
 }
 
 // warnings are what a pipeline should know of this server.
-func (s *process) warnings(d catalog.Delivery) []string {
+func (s *process) warnings(p *catalog.Pipeline) []string {
+	var warnings []string
 	if trouble := s.natsTrouble(); trouble != "" {
-		return append([]string{trouble}, s.durability(d)...)
+		warnings = append(warnings, trouble)
 	}
-	return s.durability(d)
+	if restore := s.restoreWarning(); restore != "" && time.UnixMicro(p.Created).Before(s.origin.Status().Restore.Detected) {
+		warnings = append(warnings, restore)
+	}
+	return append(warnings, s.durability(p.Current.Delivery)...)
 }
 
 // natsTrouble returns the reason why streams reject messages, or an empty string.

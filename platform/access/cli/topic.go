@@ -77,6 +77,7 @@ command fails and prints the mapping to add.`,
 			if err != nil {
 				return fmt.Errorf("cannot create topic %q: %w", args[0], err)
 			}
+			a.warn(r.Msg.GetWarnings())
 			if o == formatJSON {
 				return printJSON(a.env.Stdout, r.Msg.GetTopic())
 			}

@@ -90,7 +90,7 @@ func newWorldWith(t *testing.T, change func(*rpc.Deps)) *world {
 		Node: w.node, Blobs: w.blobs, Modules: store, Topics: w.topics, Logs: w.logs, Jobs: noJobs{}, Tasks: noJobs{},
 		ManifestName: controller.ManifestName, TotalBytes: controller.TotalBytes,
 		Deleted:  func(_ context.Context, uid string) error { w.deleted = append(w.deleted, uid); return nil },
-		Warnings: func(catalog.Delivery) []string { return []string{"a power cut may take the last 100ms"} },
+		Warnings: func(*catalog.Pipeline) []string { return []string{"a power cut may take the last 100ms"} },
 	})
 	w.topics.SetUsers(w.pipelines.Users)
 	ring, err := secrets.OpenRing("", filepath.Join(t.TempDir(), "secrets.key"))

@@ -2,5 +2,11 @@
 
 package dirorigin
 
-// identify returns the same value for every file, so no copy is detected.
-func identify(string) (fingerprint, error) { return fingerprint{}, nil }
+import "os"
+
+// identify returns the same value for every file, so only the other evidence detects a copy.
+func identify(string) fingerprint { return fingerprint{} }
+
+func markInUse(*os.File) {}
+
+func inUse(string) bool { return false }

@@ -81,14 +81,18 @@ type ForeignError struct {
 	store   string
 	claim   claim
 	cluster string // this one
+	// original is set if the owner is known without a claim; see Options.Yields.
+	original bool
 }
 
 func (e *ForeignError) Error() string {
 	owner := fmt.Sprintf("cluster %s, which claimed it at %s", e.claim.Cluster, e.claim.Time.UTC().Format(time.RFC3339))
-	switch e.claim.Cluster {
-	case "":
+	switch {
+	case e.original:
+		owner = "another copy of this cluster's data directory, which was running when this one was started"
+	case e.claim.Cluster == "":
 		owner = "an unknown cluster, because " + claimName(e.claim.Number) + " is damaged"
-	case e.cluster:
+	case e.claim.Cluster == e.cluster:
 		owner = "another copy of this cluster's data directory, which claimed it at " + e.claim.Time.UTC().Format(time.RFC3339)
 	}
 	return fmt.Sprintf("the object store %s belongs to %s; this cluster runs no pipelines and deletes nothing", e.store, owner)

@@ -46,7 +46,10 @@ type Options struct {
 	// Adoptable reports whether a store without claims can be claimed. If it cannot, the store may be in use by a version
 	// that writes no claims, and each cluster deletes only the objects that its catalog knows.
 	Adoptable func(context.Context) (bool, error)
-	Log       *slog.Logger
+	// Yields reports whether the catalog is a copy of one that is running with the same store. Both may know the newest
+	// claim, but the store is foreign to the copy. It can be nil.
+	Yields func() bool
+	Log    *slog.Logger
 }
 
 // Owner checks and renews a cluster's claim. Only the leader may call its methods, except for Foreign.
@@ -69,10 +72,20 @@ func New(o Options) *Owner {
 
 // Foreign returns a *ForeignError if the last claim that was read belongs to another catalog, and otherwise nil.
 func (o *Owner) Foreign() error {
+	if e := o.yielded(); e != nil {
+		return e
+	}
 	if e := o.foreign.Load(); e != nil {
 		return e
 	}
 	return nil
+}
+
+func (o *Owner) yielded() *ForeignError {
+	if o.options.Yields == nil || !o.options.Yields() {
+		return nil
+	}
+	return &ForeignError{store: o.options.Name, original: true}
 }
 
 func (o *Owner) locked(ctx context.Context, do func() error) error {
@@ -100,6 +113,9 @@ func (o *Owner) read(ctx context.Context) (*claim, []string, error) {
 	newest, names, err := readClaims(ctx, o.options.Store)
 	if err != nil {
 		return nil, nil, err
+	}
+	if e := o.yielded(); e != nil {
+		return newest, names, e
 	}
 	// The revision of an old catalog grows, so a claim that was foreign once must remain so.
 	if known := o.foreign.Load(); known != nil && newest != nil && newest.Token == "" && known.claim == *newest {

@@ -105,8 +105,8 @@ type Options struct {
 	Interrupt func(uid string)
 	// Deleted removes the objects of a pipeline that is gone.
 	Deleted func(ctx context.Context, uid string) error
-	// Warnings are what every status of a pipeline with that delivery should say of the server.
-	Warnings func(catalog.Delivery) []string
+	// Warnings returns the warnings about the server that belong in a pipeline's status.
+	Warnings func(*catalog.Pipeline) []string
 	// Interval is that of checkpoints where a pipeline's file names none.
 	Interval time.Duration
 	// Patience is how long load has to last before it changes a parallelism; zero: the scheduler's default.
@@ -151,7 +151,7 @@ func New(o Options) *Service {
 		o.LogTrouble = func() string { return "" }
 	}
 	if o.Warnings == nil {
-		o.Warnings = func(catalog.Delivery) []string { return nil }
+		o.Warnings = func(*catalog.Pipeline) []string { return nil }
 	}
 	if o.Patience == (scheduler.ScaleDelays{}) {
 		o.Patience = scheduler.DefaultScaleDelays

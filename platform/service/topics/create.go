@@ -66,11 +66,15 @@ func (s *Service) Create(ctx context.Context, r *weirv1.CreateTopicRequest) (*we
 	if r.GetStreams() > 1 { // one stream requires no catalog level
 		c.Streams = int(r.GetStreams())
 	}
+	warnings := s.existingRecords(ctx, &c)
 	t, err := s.create(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	return &weirv1.CreateTopicResponse{Topic: message(t)}, nil
+	for _, warning := range warnings {
+		s.options.Log.Warn(warning)
+	}
+	return &weirv1.CreateTopicResponse{Topic: message(t), Warnings: warnings}, nil
 }
 
 // checkLimits refuses what is no duration or size.
@@ -194,7 +198,8 @@ func (s *Service) enter(ctx context.Context, c catalog.CreateTopic) (*catalog.To
 func (s *Service) today(t *catalog.Topic) jetstream.Topic {
 	topic := Convert(t)
 	if topic.Owner = s.options.Node.View().Settings.ClusterID; s.options.Owner != nil {
-		topic.Owner = s.options.Owner()
+		o := s.options.Owner()
+		topic.Owner, topic.FormerOwner, topic.Inherited = o.ID, o.FormerID, time.UnixMicro(t.Created).Before(o.CopiedAt)
 	}
 	topic.Late = topic.Late && s.options.Node.View().Settings.Level >= catalog.LevelLate
 	return topic

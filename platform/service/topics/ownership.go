@@ -3,11 +3,42 @@ package topics
 import (
 	"context"
 	"errors"
+	"fmt"
+	"time"
 
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
+
+// existingRecordsTimeout limits a check that only produces a warning.
+const existingRecordsTimeout = 2 * time.Second
+
+// Owner identifies the streams of a cluster.
+type Owner struct {
+	ID       string // marks new streams
+	FormerID string // may mark older ones
+	// CopiedAt is set if the catalog is a copy. The topics that were created earlier also exist in the original.
+	CopiedAt time.Time
+}
+
+// existingRecords returns a warning if the streams of a topic that is about to be created already contain records. The
+// creation attaches such streams if they match the topic.
+func (s *Service) existingRecords(ctx context.Context, c *catalog.CreateTopic) []string {
+	ctx, cancel := context.WithTimeout(ctx, existingRecordsTimeout)
+	defer cancel()
+	stream := jetstream.StreamName(c.Namespace, c.Name)
+	topic := Convert(&catalog.Topic{Namespace: c.Namespace, Name: c.Name, Partitions: c.Partitions, Layout: c.Layout, Streams: c.Streams, Stream: stream})
+	if jetstream.CheckName("topic", c.Name) != nil {
+		return nil
+	}
+	standing, err := jetstream.Stand(ctx, s.options.Conn, topic)
+	if err != nil || standing.Messages == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("topic %s is not empty: it uses the existing stream %s, whose last message is from %s; the stream was created by another cluster, "+
+		"or before this data directory was restored from an older copy", c.Name, stream, time.Unix(0, standing.LastStored).UTC().Format(time.RFC3339))}
+}
 
 // ClaimStreams makes this cluster the owner of its topics' streams that have no owner, and with takeover of all of them.
 func (s *Service) ClaimStreams(ctx context.Context, takeover bool) error {

@@ -51,8 +51,8 @@ type Options struct {
 	Sync func(context.Context) error
 	// CheckOwner returns an error if the catalog is a copy that must not delete streams. It can be nil.
 	CheckOwner func(context.Context) error
-	// Owner returns the ID that marks the streams of this cluster. The default is the cluster ID.
-	Owner func() string
+	// Owner identifies the streams of this cluster. The default is the cluster ID.
+	Owner func() Owner
 	// SetMapping changes a subject mapping of the embedded NATS, and CheckMapping tests one of an external NATS. Either
 	// can be nil.
 	SetMapping   func(source, destination string) error

@@ -455,6 +455,7 @@ func (x *CreateTopicRequest) GetStreams() uint32 {
 type CreateTopicResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Topic         *Topic                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	Warnings      []string               `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"` // About an existing stream with records that the topic has attached.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -492,6 +493,13 @@ func (*CreateTopicResponse) Descriptor() ([]byte, []int) {
 func (x *CreateTopicResponse) GetTopic() *Topic {
 	if x != nil {
 		return x.Topic
+	}
+	return nil
+}
+
+func (x *CreateTopicResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -1786,9 +1794,10 @@ const file_weir_v1_topic_proto_rawDesc = "" +
 	"max_age_ms\x18\x05 \x01(\x04R\bmaxAgeMs\x12\x1b\n" +
 	"\tmax_bytes\x18\x06 \x01(\x04R\bmaxBytes\x12\x1a\n" +
 	"\breplicas\x18\a \x01(\rR\breplicas\x12\x18\n" +
-	"\astreams\x18\b \x01(\rR\astreams\";\n" +
+	"\astreams\x18\b \x01(\rR\astreams\"W\n" +
 	"\x13CreateTopicResponse\x12$\n" +
-	"\x05topic\x18\x01 \x01(\v2\x0e.weir.v1.TopicR\x05topic\"\xa8\x01\n" +
+	"\x05topic\x18\x01 \x01(\v2\x0e.weir.v1.TopicR\x05topic\x12\x1a\n" +
+	"\bwarnings\x18\x02 \x03(\tR\bwarnings\"\xa8\x01\n" +
 	"\x12UpdateTopicRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12!\n" +

@@ -27,6 +27,21 @@ func (t Topic) streamMetadata() map[string]string {
 	return metadata
 }
 
+// owns reports whether a stream with the given owner is this cluster's. Released versions and late topics record no owner.
+func (t Topic) owns(owner string) bool {
+	if owner == "" {
+		return !t.Inherited
+	}
+	return owner == t.Owner || owner == t.FormerOwner
+}
+
+func (t Topic) errForeign(owner string) error {
+	if owner == "" {
+		return fmt.Errorf("%w: stream %s belongs to the original of this data directory", ErrNotOwner, t.Stream)
+	}
+	return fmt.Errorf("%w: stream %s belongs to cluster %s", ErrNotOwner, t.Stream, owner)
+}
+
 // attach accepts an existing stream that differs from the topic's only in its owner and its duplicate window, which
 // depends on the server's limit at the time of creation. Neither of them changes.
 func (t Topic) attach(ctx context.Context, js nats_js.JetStream) error {
@@ -42,7 +57,7 @@ func (t Topic) attach(ctx context.Context, js nats_js.JetStream) error {
 }
 
 // deleteOwn deletes the stream of one shard if this cluster owns it, and it is not a later one with the same name, which
-// an older catalog does not know. Released versions recorded no owner.
+// an older catalog does not know.
 func (t Topic) deleteOwn(ctx context.Context, js nats_js.JetStream) error {
 	existing, err := js.Stream(ctx, t.Stream)
 	if err != nil {
@@ -50,8 +65,8 @@ func (t Topic) deleteOwn(ctx context.Context, js nats_js.JetStream) error {
 	}
 	metadata := existing.CachedInfo().Config.Metadata
 	switch owner, incarnation := metadata[metadataOwner], metadata[metadataIncarnation]; {
-	case owner != "" && owner != t.Owner:
-		return fmt.Errorf("%w: stream %s belongs to cluster %s", ErrNotOwner, t.Stream, owner)
+	case !t.owns(owner):
+		return t.errForeign(owner)
 	case incarnation != strconv.FormatUint(t.Incarnation, 10):
 		return fmt.Errorf("%w: stream %s has the incarnation %q, expected %d", ErrNotOwner, t.Stream, incarnation, t.Incarnation)
 	}
@@ -69,9 +84,9 @@ func CheckMayLimit(ctx context.Context, nc *nats.Conn, t Topic) error {
 		var foreign error
 		err := shard.edit(ctx, nc, func(config map[string]any) bool {
 			metadata, _ := config["metadata"].(map[string]any)
-			if owner, owned := metadata[metadataOwner]; owned && owner != t.Owner &&
+			if owner, _ := metadata[metadataOwner].(string); !t.owns(owner) &&
 				(lower(int64(shard.MaxAge), config["max_age"]) || lower(shard.MaxBytes, config["max_bytes"])) {
-				foreign = fmt.Errorf("%w: stream %s belongs to cluster %s", ErrNotOwner, shard.Stream, owner)
+				foreign = shard.errForeign(owner)
 			}
 			return false
 		})
@@ -85,7 +100,7 @@ func Claim(ctx context.Context, nc *nats.Conn, t Topic, takeover bool) error {
 		return shard.edit(ctx, nc, func(config map[string]any) bool {
 			metadata, _ := config["metadata"].(map[string]any)
 			owner, owned := metadata[metadataOwner]
-			if metadata[metadataIncarnation] != strconv.FormatUint(t.Incarnation, 10) || owner == t.Owner || owned && !takeover {
+			if metadata[metadataIncarnation] != strconv.FormatUint(t.Incarnation, 10) || owner == t.Owner || (owned || t.Inherited) && !takeover {
 				return false
 			}
 			metadata[metadataOwner] = t.Owner

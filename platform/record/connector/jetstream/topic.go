@@ -54,6 +54,10 @@ type Topic struct {
 	Streams int
 	// Owner is the ID of the cluster. It is recorded in new streams; see owner.go.
 	Owner string
+	// FormerOwner is another ID that the cluster has recorded in streams.
+	FormerOwner string `json:"-"`
+	// Inherited is set if another catalog has the topic too, so that a stream without an owner is not this cluster's.
+	Inherited bool `json:"-"`
 
 	shard int // 0: the whole topic; otherwise the number of its stream, plus 1
 }

@@ -146,7 +146,7 @@ func (s *Service) FailureText(ctx context.Context, e *catalog.JobError) string {
 func (s *Service) status(ctx context.Context, p *catalog.Pipeline) *weirv1.PipelineStatus {
 	ctx, cancel := context.WithTimeout(ctx, pipelines.DetailTimeout)
 	defer cancel()
-	out := &weirv1.PipelineStatus{Pipeline: s.Describe(s.Catalog(), p), Warnings: s.Options.Warnings(p.Current.Delivery)}
+	out := &weirv1.PipelineStatus{Pipeline: s.Describe(s.Catalog(), p), Warnings: s.Options.Warnings(p)}
 	s.DescribeSleep(ctx, p, out.Pipeline)
 	if e := s.failure(ctx, pipelines.CurrentError(p)); e != nil {
 		out.Pipeline.Error, out.Pipeline.ErrorHint = e.Text, pipelines.ErrorHint(p, e)
