@@ -16,12 +16,13 @@ import (
 
 // Writer writes a file with snappy compression and dictionary encoding for repeated strings.
 type Writer struct {
-	out    *pq.GenericWriter[any]
-	fields []writing
-	leaves []leafID
-	values [][]pq.Value // by leaf, of the current rows
-	room   []byte       // buffer for their long decimals and UUIDs
-	err    error
+	out       *pq.GenericWriter[any]
+	fields    []writing
+	leaves    []leafID
+	values    [][]pq.Value // by leaf, of the current rows
+	unchecked []int        // by leaf, the bytes of strings since the last forced page; see writeLeaf
+	room      []byte       // buffer for their long decimals and UUIDs
+	err       error
 }
 
 // writing is a node of the file's schema.
@@ -74,7 +75,7 @@ const maxDictionary = 1 << 20
 func NewNumberedWriter(out io.Writer, s *schema.Schema, ids []ID) *Writer {
 	w := &Writer{}
 	root, fields := w.group(s.Fields, ID{Parts: ids}, 0)
-	w.fields = fields
+	w.fields, w.unchecked = fields, make([]int, len(w.values))
 	w.out = pq.NewGenericWriter[any](out, pq.NewSchema("row", root), pq.Compression(&pq.Snappy), pq.DataPageVersion(1), pq.CreatedBy("weir", "1", ""), pq.DictionaryMaxBytes(maxDictionary))
 	return w
 }
@@ -186,11 +187,34 @@ func (w *Writer) Write(cols []frame.Column, rows int) error {
 		}
 	}
 	for i, c := range w.out.ColumnWriters() {
-		if _, w.err = c.WriteRowValues(w.values[i]); w.err != nil {
+		if w.err = w.writeLeaf(i, c); w.err != nil {
 			return w.err
 		}
 	}
 	return nil
+}
+
+// writeLeaf writes the collected values of a leaf. The library checks the size of a dictionary only at the end of a page,
+// and measures a page by its indexes. A page therefore also ends after maxDictionary bytes of strings, which keeps the
+// dictionary below twice that size, plus one row.
+func (w *Writer) writeLeaf(leaf int, c *pq.ColumnWriter) error {
+	values, start := w.values[leaf], 0
+	for i, v := range values {
+		if w.unchecked[leaf] >= maxDictionary && v.RepetitionLevel() == 0 {
+			if _, err := c.WriteRowValues(values[start:i]); err != nil {
+				return err
+			}
+			if err := c.Flush(); err != nil {
+				return err
+			}
+			start, w.unchecked[leaf] = i, 0
+		}
+		if v.Kind() == pq.ByteArray {
+			w.unchecked[leaf] += len(v.ByteArray())
+		}
+	}
+	_, err := c.WriteRowValues(values[start:])
+	return err
 }
 
 // flat collects the values of a column that is not nested.
