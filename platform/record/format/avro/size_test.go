@@ -37,13 +37,13 @@ func oneBlock(t *testing.T, fieldType, codec string, records ...[]byte) []byte {
 }
 
 // readWithBudget returns the number of rows in each batch, and the reasons for dead letters.
-func readWithBudget(t *testing.T, file []byte, columns string, budget int64) (batches []int, rejected string, err error) {
+func readWithBudget(t *testing.T, file []byte, columns string, budget *memory.Account) (batches []int, rejected string, err error) {
 	c, err := ReadContainer(bytes.NewReader(file))
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := schema.MustParse(columns)
-	r, err := c.Rows(s, format.Options{Memory: memory.NewRoot(budget)}, format.Place{})
+	r, err := c.Rows(s, format.Options{Memory: budget}, format.Place{})
 	for out := batch.NewBuilder(s); err == nil; out.Reset() {
 		if err = r.Read(out, 512, func(bad format.BadRow) { rejected += bad.Why.Error() }); out.Len() > 0 {
 			batches = append(batches, out.Len())
@@ -59,10 +59,10 @@ func TestLargeBlocksAndRecordsAreReadWithinTheBudget(t *testing.T) {
 	small, large := withLength(make([]byte, 3<<19)), withLength(make([]byte, 65<<20))
 	for _, codec := range []string{"null", "zstandard"} {
 		file := oneBlock(t, `"bytes"`, codec, small, small, small, large, small)
-		if batches, rejected, err := readWithBudget(t, file, "v:binary", 512<<20); err != nil || rejected != "" || !slices.Equal(batches, []int{2, 2, 1}) {
+		if batches, rejected, err := readWithBudget(t, file, "v:binary", memory.NewRoot(512<<20)); err != nil || rejected != "" || !slices.Equal(batches, []int{2, 2, 1}) {
 			t.Errorf("%s: read batches of %v rows, rejected %q, and ended with %v", codec, batches, rejected, err)
 		}
-		if batches, _, err := readWithBudget(t, file, "v:binary", 64<<20); len(batches) > 0 || !errors.As(err, new(*memory.LimitError)) {
+		if batches, _, err := readWithBudget(t, file, "v:binary", memory.NewRoot(64<<20)); len(batches) > 0 || !errors.As(err, new(*memory.LimitError)) {
 			t.Errorf("%s with a small budget: read batches of %v rows, and ended with %v", codec, batches, err)
 		}
 	}
@@ -73,10 +73,16 @@ func TestARecordIsMeasuredBeforeItIsDecoded(t *testing.T) {
 		return slices.Concat(stdbinary.AppendVarint(nil, -int64(count)), withLength(make([]byte, count)), []byte{0})
 	}
 	const array = `{"type":"array","items":"long"}`
-	if _, _, err := readWithBudget(t, oneBlock(t, array, "null", zeros(17<<20)), "v:list<int64>", 128<<20); !errors.As(err, new(*memory.LimitError)) {
-		t.Errorf("136 MiB of columns in a budget of 128 MiB: %v", err)
+	file := oneBlock(t, array, "null", zeros(1), zeros(17<<20), zeros(1))
+	if batches, rejected, err := readWithBudget(t, file, "v:list<int64>", memory.NewRoot(128<<20)); err != nil || !slices.Equal(batches, []int{2}) || !strings.Contains(rejected, "out of memory") {
+		t.Errorf("136 MiB of columns in a budget of 128 MiB: read batches of %v rows, rejected %q, and ended with %v", batches, rejected, err)
 	}
-	batches, rejected, err := readWithBudget(t, oneBlock(t, array, "null", zeros(64<<20), zeros(1)), "v:list<int64>", 128<<20)
+	crowded := memory.NewRoot(4 << 30)
+	crowded.Child(memory.Pipeline, "other", 0).Charge(4<<30 - 128<<20)
+	if _, rejected, err := readWithBudget(t, file, "v:list<int64>", crowded.Child(memory.Pipeline, "p", 0)); !errors.As(err, new(*memory.LimitError)) || rejected != "" {
+		t.Errorf("while another pipeline holds the memory: rejected %q, and ended with %v", rejected, err)
+	}
+	batches, rejected, err := readWithBudget(t, oneBlock(t, array, "null", zeros(64<<20), zeros(1)), "v:list<int64>", memory.NewRoot(128<<20))
 	if err != nil || !slices.Equal(batches, []int{1}) || !strings.Contains(rejected, "the limit is 1024 MiB") {
 		t.Errorf("read batches of %v rows, rejected %q, and ended with %v", batches, rejected, err)
 	}
