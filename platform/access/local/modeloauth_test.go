@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"testing"
 
@@ -23,8 +22,9 @@ func TestAModelAuthenticatesWithOAuth(t *testing.T) {
 		fmt.Sprintf("'oauth.token-url' = '%s', 'oauth.ca' = '%s', 'oauth.client-id' = '%s', 'oauth.client-secret' = '${secret:client}', 'oauth.scope' = '%s', 'oauth.audience' = '%s'",
 			issuer.URL, issuer.CA, oauthtest.ClientID, oauthtest.Scope, oauthtest.Audience), 1)
 	got, err := run(t, script, map[string]string{"": reviews})
-	if want := []string{`{"content":"Bearer [redacted]"}`}; err != nil || !slices.Equal(got["result"], want) {
-		t.Errorf("got %q, %v; want %q", got, err, want)
+	// The server has accepted the token and quotes it. The altered prediction is not a result.
+	if letters := got[""]; err != nil || len(got["result"]) != 0 || len(letters) != 1 || !strings.Contains(letters[0], "the prediction contains the secret oauth-token") {
+		t.Errorf("got %q, %v; want a dead letter", got, err)
 	}
 	for _, c := range []struct{ old, new, want string }{
 		{"${secret:client}", "literal", "client_secret is a secret"},

@@ -1,6 +1,8 @@
 package predict
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -12,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/engine/operator/rowqueue"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
@@ -65,13 +68,21 @@ func (c *Config) prediction(r endpoint.Response) ([]byte, error) {
 	default:
 		var value []byte
 		if value, err = decodeResponse(c.Task, r.Body); err == nil {
-			err = c.checkDimension(value)
+			err = cmp.Or(c.checkDimension(value), checkUnaltered(r, value))
 		}
 		if err == nil {
 			return append([]byte{tagValue}, value...), nil
 		}
 	}
 	return rowqueue.Failure(fmt.Sprintf("model %s: %v", c.Model, err)), nil
+}
+
+// checkUnaltered rejects a prediction from which a secret was removed, because a query cannot tell it from a correct one.
+func checkUnaltered(r endpoint.Response, value []byte) error {
+	if names := r.Headers[endpoint.RedactedHeader]; names != "" && bytes.Contains(value, []byte(secrets.Redacted)) {
+		return fmt.Errorf("the prediction contains the secret %s; if that is not a credential, list it in unredacted-secrets", names)
+	}
+	return nil
 }
 
 // checkDimension rejects an embedding from a server that ignores the requested dimension.

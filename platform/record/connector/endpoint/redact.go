@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// redactedHeader lists the credentials that were removed from a successful response.
-	redactedHeader = "weir-redacted"
-	// tokenName stands for an OAuth access token in redactedHeader.
+	// RedactedHeader lists the credentials that were removed from a successful response.
+	RedactedHeader = "weir-redacted"
+	// tokenName stands for an OAuth access token in RedactedHeader.
 	tokenName = "oauth-token"
 	// warnInterval is the minimum time between warnings about redacted responses.
 	warnInterval = time.Minute
@@ -90,7 +90,7 @@ func (c *Client) response(sent *http.Request, received *http.Response, body []by
 	}
 	if slices.Sort(found); len(found) > 0 {
 		found = slices.Compact(found)
-		response.Headers[redactedHeader] = strings.Join(found, ", ")
+		response.Headers[RedactedHeader] = strings.Join(found, ", ")
 		c.warnRedacted(found)
 	}
 	return response

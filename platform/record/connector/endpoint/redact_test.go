@@ -31,13 +31,19 @@ func TestOnlyCredentialsAreRemovedFromSuccessfulResponses(t *testing.T) {
 	}{
 		{url: "https://@/v1", name: "auth-host", value: "a1b2c3d4e5.execute-api.test"},
 		{url: "https://@.shop.test", name: "shop", value: "acme-outlet"},
-		{url: "@", name: "base", value: "https://acme.crm.test/api/v2"},
-		{url: origin + "/accounts/@/", name: "account", value: "123456789012"},
-		{url: origin + "/?key=1&user=@", name: "login", value: "ann@example.com"},
-		{header: "X-Account: @", name: "account", value: "AcmeProduction-2024"},
+		{url: "@", name: "base", value: "https://acme.crm.test/"},
+		{url: "https://@?v=1", name: "host", value: "acme.crm.test:8443"},
+		{header: "X-Account: @", name: "account", value: "AcmeProduction-2024", unredacted: true},
 		{url: origin + "/Accounts/@", name: "sid", value: "AC5f0e3b7a9c1d42e8b6a07c3f91d2e845", unredacted: true},
 
 		{url: origin + "/Accounts/@", name: "sid", value: "AC5f0e3b7a9c1d42e8b6a07c3f91d2e845", credential: true},
+		{url: "@", name: "base", value: "https://hooks.test/correct/horse", credential: true},
+		{url: "https://@/", name: "host", value: "k3j5h7g9f1d2s4a6q8w0e.lambda-url.test", credential: true},
+		{url: "https://@.shop.test/@", name: "shop", value: "acme-outlet", credential: true},
+		{url: "https://@.shop.test", header: "X-Shop: @", name: "shop", value: "acme-outlet", credential: true},
+		{url: origin + "/accounts/@/", name: "risk", value: "correct-horse", credential: true},
+		{url: origin + "/?p=@", name: "risk", value: "correct-horse", credential: true},
+		{header: "X-Risk: @", name: "risk", value: "correct-horse", credential: true},
 		{header: "Authorization: Bearer @", name: "risk", value: "correct-horse", credential: true},
 		{header: "X-Api-Key: @", name: "risk", value: "correct-horse", credential: true},
 		{header: "X-Risk: @", name: "risk-password", value: "correct-horse", credential: true},
@@ -78,7 +84,7 @@ func TestOnlyCredentialsAreRemovedFromSuccessfulResponses(t *testing.T) {
 			want, marker, wantWarnings = "[redacted]", c.name, 1
 		}
 		for range 2 {
-			if got, err := client.Do(t.Context(), get(""), ""); err != nil || string(got.Body) != "<"+want+">" || got.Headers["link"] != want || got.Headers[redactedHeader] != marker {
+			if got, err := client.Do(t.Context(), get(""), ""); err != nil || string(got.Body) != "<"+want+">" || got.Headers["link"] != want || got.Headers[RedactedHeader] != marker {
 				t.Errorf("%+v: got %q with %v, %v", c, got.Body, got.Headers, err)
 			}
 		}
