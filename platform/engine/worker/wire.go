@@ -302,7 +302,7 @@ func (r *region) items(op *jobgraph.Operator, task, parallelism int) ([]snapshot
 	}
 	var out []snapshot.Item
 	dealt := 0
-	for _, ref := range itemsOf(r.start.Manifest, op.ID) {
+	for _, ref := range r.start.itemsFor(op) {
 		switch ref.Kind {
 		case snapshot.KindCompaction:
 			continue
@@ -332,6 +332,27 @@ func (r *region) items(op *jobgraph.Operator, task, parallelism int) ([]snapshot
 		out = append(out, it)
 	}
 	return out, r.start.RestoredFrom, nil
+}
+
+// itemsFor lists the items that an operator restores. Published marks can pass from one sink to another. The marks of
+// pending transactions stay with those transactions.
+func (s *Start) itemsFor(op *jobgraph.Operator) []snapshot.ItemRef {
+	own := itemsOf(s.Manifest, op.ID)
+	if op.Kind != sink.Kind {
+		return own
+	}
+	published := func(it snapshot.ItemRef) bool {
+		return it.Kind == snapshot.KindMarks || it.Kind == snapshot.KindPendingMarks && s.Published
+	}
+	items, heirs := slices.DeleteFunc(own, published), sink.NewMarkHeirs(s.Graph, s.Manifest)
+	for _, owner := range s.Manifest.Operators {
+		for _, it := range itemsOf(s.Manifest, owner.Operator) {
+			if published(it) && heirs.Inherits(op.ID, owner.Operator, it.Key) {
+				items = append(items, it)
+			}
+		}
+	}
+	return items
 }
 
 // itemsOf lists an operator's items over all tasks that wrote them.

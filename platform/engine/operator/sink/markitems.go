@@ -6,9 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
-
-	"github.com/cespare/xxhash/v2"
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -32,7 +31,7 @@ type storedMark struct {
 // checkpoint has no record of the task's marks, which are then adopted from the destination.
 func (m *markTracker) restore(config *Config, restored []connector.Transaction) (adopt bool, err error) {
 	ctx := m.ctx
-	m.options = xxhash.Sum64String(config.Connector + "\n" + string(config.Options))
+	m.options, m.itemKey = config.fingerprint(), strconv.Itoa(ctx.Task)+"/"+config.destinationKey()
 	if ctx.RestoredFrom == 0 { // a savepoint can be restored next to any destination
 		return false, nil
 	}
@@ -41,13 +40,14 @@ func (m *markTracker) restore(config *Config, restored []connector.Transaction) 
 		if item.Kind != snapshot.KindMarks && item.Kind != snapshot.KindPendingMarks {
 			continue
 		}
-		adopt = adopt && item.Key != strconv.Itoa(ctx.Task)
+		task, _, _ := strings.Cut(item.Key, "/")
+		adopt = adopt && task != strconv.Itoa(ctx.Task)
 		if item.Kind == snapshot.KindPendingMarks && ctx.Doubt == connector.AssumePublished {
 			ctx.Meter.Ripe.Add(1) // the transactions may be skipped, so a checkpoint without their marks must follow
 			continue
 		}
 		if err := m.restoreItem(item, restored); err != nil {
-			return false, fmt.Errorf("cannot restore the marks of task %s: %w", item.Key, err)
+			return false, fmt.Errorf("cannot restore the marks of task %s: %w", task, err)
 		}
 	}
 	return adopt, nil
@@ -105,12 +105,12 @@ func (m *markTracker) items(carried []connector.Transaction, always bool) ([]sna
 		return nil, nil
 	}
 	data, err := m.encode(before, m.unconfirmed)
-	items := []snapshot.Item{{Kind: snapshot.KindMarks, Key: strconv.Itoa(m.ctx.Task), Data: data}}
+	items := []snapshot.Item{{Kind: snapshot.KindMarks, Key: m.itemKey, Data: data}}
 	if err != nil || len(pending) == 0 {
 		return items, err
 	}
 	data, err = m.encode(pending, nil)
-	return append(items, snapshot.Item{Kind: snapshot.KindPendingMarks, Key: strconv.Itoa(m.ctx.Task), Data: data}), err
+	return append(items, snapshot.Item{Kind: snapshot.KindPendingMarks, Key: m.itemKey, Data: data}), err
 }
 
 func (m *markTracker) encode(set markSet, unconfirmed map[connector.WriterID]uint64) ([][]byte, error) {

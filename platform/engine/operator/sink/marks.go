@@ -53,6 +53,7 @@ func marksOf(transactions []connector.Transaction) (marks []connector.Mark) {
 type markTracker struct {
 	ctx     *operator.Context
 	options uint64 // the fingerprint of the sink's configuration
+	itemKey string // see MarkHeirs
 
 	mu        sync.Mutex
 	published markSet
