@@ -39,6 +39,9 @@ func NewSink(cfg SinkConfig) (*Sink, error) {
 	if err != nil {
 		return nil, err
 	}
+	if cfg.Guarantee == connector.ExactlyOnce && cfg.Server.Log != nil {
+		cfg.Server.Log.Info("cannot check whether the index has lost output, so a rollback would not be detected", "index", cfg.Index)
+	}
 	s, err := database.NewSink(database.SinkConfig{Table: "index " + cfg.Index, Schema: cfg.Schema, Key: cfg.Key, Guarantee: cfg.Guarantee, Log: cfg.Server.Log,
 		Link: func() database.Link { return &link{cfg: &cfg} }, NewValidator: to.newValidator})
 	return &Sink{s, &cfg}, err

@@ -176,8 +176,8 @@ var sourceSpec = connector.Spec{
 var sinkSpec = connector.Spec{
 	Kind: "file sink",
 	Doc: "Writes files to a directory, where each file appears atomically, or appends to a single file or standard output. The sink records " +
-		"its last checkpoint in an extended attribute of a local directory, and fails with data_lost if the directory is rolled back. It cannot detect " +
-		"a rollback of a bucket or of HDFS.",
+		"its last checkpoint, and fails with data_lost if the directory is rolled back. It uses an extended attribute of a local or HDFS directory, " +
+		"and an object under `_weir_marks/` in a bucket. If it is not allowed to, it keeps writing and logs that it cannot check.",
 	Fields: slices.Concat([]connector.Field{
 		{Name: "path", Type: connector.Text, Public: true, Doc: "The output directory: a path that ends with /, a file:// URI, a bucket prefix " +
 			"(s3://BUCKET/out/) or an HDFS directory (hdfs://NAMENODE/out/). You can also specify a single local file, or a hyphen (-) for standard output. These two destinations support only at-least-once " +

@@ -2,110 +2,136 @@ package file
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/fnv"
 	"io/fs"
-	"os"
-	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/store/blob"
+	"github.com/weirstream/weir/platform/store/blob/bucket"
 )
 
-// A writer's mark in a local directory is an extended attribute of the directory, whose name ends in the writer's last
-// published checkpoint. The data files cannot serve as marks, because their consumers move and delete them, and a marker
-// file would confuse those consumers. The highest checkpoint counts, so a delayed process cannot move a mark back.
+// A writer's mark is its last published checkpoint. The data files cannot serve as marks, because their consumers move and
+// delete them, and a marker file among them would confuse those consumers. See ADR 121.
 //
-// A missing mark proves nothing: the file system may not support attributes, or the directory may have been recreated.
+// A missing mark proves nothing: the destination may not accept marks, or may have been emptied and recreated.
 
-// markPrefix is short, because ext4 has 4 KiB for all attributes of a directory.
-func markPrefix(w connector.WriterID) string {
+// markStore stores the marks of a directory. Its errors wrap errors.ErrUnsupported if the destination rejects marks.
+type markStore interface {
+	// read returns a writer's mark, or 0 if it has none.
+	read(ctx context.Context, w connector.WriterID) (uint64, error)
+	// raise durably writes a mark unless a higher one exists, so a delayed process cannot move a mark back.
+	raise(ctx context.Context, w connector.WriterID, checkpoint uint64) error
+}
+
+func (s *Sink) markStore() markStore {
+	switch remote := s.cfg.Bucket.(type) {
+	case *bucket.Files:
+		return objectMarks{remote, s.cfg.Path}
+	case attributeStore:
+		return attributeMarks{remote, s.cfg.Path}
+	}
+	return attributeMarks{localAttributes{s.cfg.Files}, s.cfg.Path}
+}
+
+// markName identifies a writer. It is short, because ext4 has 4 KiB for all attributes of a directory.
+func markName(w connector.WriterID) string {
 	h := fnv.New64a()
 	fmt.Fprintf(h, "%s/%d", w, w.Born)
-	return "user.weir." + strconv.FormatUint(h.Sum64(), 36) + "."
+	return strconv.FormatUint(h.Sum64(), 36)
 }
 
-func (s *Sink) marksOf(t *connector.Transaction) []connector.Mark {
-	if s.cfg.Bucket != nil {
-		return nil
+// marksOf returns the marks of a transaction whose last data file has a name. The name is empty if there is no such file.
+func (s *Sink) marksOf(t *connector.Transaction, name string) []connector.Mark {
+	mark := t.NewMark()
+	if s.cfg.Bucket != nil && name != "" {
+		mark.Detail, _ = json.Marshal(name) // cannot fail
 	}
-	return []connector.Mark{t.NewMark()}
+	return []connector.Mark{mark}
 }
 
-// inDirectory calls do with the sink's directory and the checkpoints of a writer's marks, unless it cannot have any.
-func (s *Sink) inDirectory(w connector.WriterID, do func(dir *os.File, checkpoints []uint64) error) error {
+func (s *Sink) destination() string {
 	if s.cfg.Bucket != nil {
-		return nil
+		return s.cfg.Bucket.Root() + s.cfg.Path
 	}
-	dir, err := s.cfg.Files.Open(s.cfg.Path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	} else if err != nil {
+	return s.cfg.Path
+}
+
+// unlessUnsupported turns the rejection of marks into a warning.
+func (s *Sink) unlessUnsupported(err error) error {
+	if !errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}
-	defer dir.Close()
-	names, err := listAttributes(dir)
-	if errors.Is(err, errors.ErrUnsupported) || errors.Is(err, fs.ErrPermission) {
-		return nil
-	} else if err != nil {
-		return fmt.Errorf("cannot read the extended attributes of %s: %w", s.cfg.Path, err)
+	s.warnUnchecked(err.Error())
+	return nil
+}
+
+func (s *Sink) warnUnchecked(reason string) {
+	if s.cfg.Log != nil {
+		s.warnUnmarked.Do(func() {
+			s.cfg.Log.Warn("cannot check whether the directory has lost output, so a rollback would not be detected", "directory", s.destination(), "reason", reason)
+		})
 	}
-	var checkpoints []uint64
-	prefix := markPrefix(w)
-	for _, name := range names {
-		text, ok := strings.CutPrefix(name, prefix)
-		if checkpoint, err := strconv.ParseUint(text, 10, 64); ok && err == nil {
-			checkpoints = append(checkpoints, checkpoint)
-		}
-	}
-	return do(dir, checkpoints)
 }
 
 // ReadMarks implements connector.RollbackDetector.
-func (s *Sink) ReadMarks(_ context.Context, w connector.WriterID) (marks []connector.Mark, err error) {
-	err = s.inDirectory(w, func(_ *os.File, checkpoints []uint64) error {
-		if len(checkpoints) > 0 {
-			marks = []connector.Mark{{Writer: w, Checkpoint: slices.Max(checkpoints)}}
-		}
-		return nil
-	})
-	return marks, err
+func (s *Sink) ReadMarks(ctx context.Context, w connector.WriterID) ([]connector.Mark, error) {
+	checkpoint, err := s.markStore().read(ctx, w)
+	if err != nil || checkpoint == 0 {
+		return nil, s.unlessUnsupported(err)
+	}
+	return []connector.Mark{{Writer: w, Checkpoint: checkpoint}}, nil
 }
 
 // CheckMarks implements connector.RollbackDetector.
 func (s *Sink) CheckMarks(ctx context.Context, marks []connector.Mark) error {
 	for _, m := range marks {
-		found, err := s.ReadMarks(ctx, m.Writer)
-		if err != nil {
-			return err
+		if _, rejected := s.unmarked.Load(m.Writer); rejected {
+			continue
 		}
-		if len(found) > 0 && found[0].Checkpoint < m.Checkpoint {
-			return m.Lost("directory "+s.cfg.Path, found[0].Checkpoint)
+		if err := s.unlessUnsupported(s.checkMark(ctx, m)); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// leaveMark durably replaces the writer's earlier marks. If the file system rejects the new one, none remains.
-func (s *Sink) leaveMark(t *connector.Transaction) error {
-	return s.inDirectory(t.Writer, func(dir *os.File, checkpoints []uint64) error {
-		name := func(checkpoint uint64) string { return markPrefix(t.Writer) + strconv.FormatUint(checkpoint, 10) }
-		rejected := setAttribute(dir, name(t.Checkpoint))
-		for _, earlier := range checkpoints {
-			if earlier >= t.Checkpoint {
-				continue
-			}
-			if err := removeAttribute(dir, name(earlier)); err != nil && rejected != nil {
-				return fmt.Errorf("cannot update the extended attributes of %s: %w", s.cfg.Path, err)
-			}
+func (s *Sink) checkMark(ctx context.Context, m connector.Mark) error {
+	found, err := s.markStore().read(ctx, m.Writer)
+	switch {
+	case err != nil || found >= m.Checkpoint:
+		return err
+	case found == 0:
+		s.warnUnchecked("the sink's mark is missing")
+		return nil
+	case s.cfg.Bucket == nil: // a local mark that cannot be raised is removed
+		return m.Lost("directory "+s.destination(), found)
+	}
+	// The mark is also behind if the permission to write it was revoked. It is then still not writable, or was skipped
+	// by a transaction whose file may still exist.
+	var name string
+	if json.Unmarshal(m.Detail, &name) == nil {
+		_, err := s.cfg.Bucket.Stat(ctx, s.cfg.Path+name)
+		if !errors.Is(err, blob.ErrNotFound) && !errors.Is(err, fs.ErrPermission) && !bucket.Refused(err) {
+			return err
 		}
-		if rejected != nil && s.cfg.Log != nil {
-			s.warnUnmarked.Do(func() {
-				s.cfg.Log.Warn("cannot set an extended attribute, so a rollback of the directory would not be detected", "directory", s.cfg.Path, "error", rejected)
-			})
-		}
-		return dir.Sync()
-	})
+	}
+	if err := s.markStore().raise(ctx, m.Writer, found); err != nil {
+		return err
+	}
+	return m.Lost("directory "+s.destination(), found)
+}
+
+// leaveMark records that a transaction is published.
+func (s *Sink) leaveMark(ctx context.Context, t *connector.Transaction) error {
+	err := s.markStore().raise(ctx, t.Writer, t.Checkpoint)
+	if err == nil {
+		s.unmarked.Delete(t.Writer)
+	} else if errors.Is(err, errors.ErrUnsupported) {
+		s.unmarked.Store(t.Writer, true)
+	}
+	return s.unlessUnsupported(err)
 }

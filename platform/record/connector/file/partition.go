@@ -205,6 +205,7 @@ func (p *partitioned) Prepare(ctx context.Context, checkpoint uint64) (connector
 	p.evict()
 	all := connector.Transaction{Writer: p.id, Checkpoint: checkpoint}
 	var meta txnMeta
+	var lastFile string
 	for _, name := range p.sorted() {
 		f := p.folders[name]
 		t, err := f.Prepare(ctx, checkpoint)
@@ -213,7 +214,8 @@ func (p *partitioned) Prepare(ctx context.Context, checkpoint uint64) (connector
 		}
 		if len(t.Chunks) > 0 {
 			all.Chunks = append(all.Chunks, t.Chunks...)
-			meta.Names = append(meta.Names, name+p.sink.finalName(p.id, checkpoint))
+			lastFile = name + p.sink.finalName(p.id, checkpoint)
+			meta.Names = append(meta.Names, lastFile)
 		}
 		if len(f.writer.open) > 0 {
 			continue
@@ -231,7 +233,7 @@ func (p *partitioned) Prepare(ctx context.Context, checkpoint uint64) (connector
 		return all, nil
 	}
 	var err error
-	all.Marks = p.sink.marksOf(&all)
+	all.Marks = p.sink.marksOf(&all, lastFile)
 	all.Meta, err = json.Marshal(meta)
 	return all, err
 }

@@ -73,6 +73,7 @@ type Sink struct {
 	cfg          SinkConfig
 	folder       bool
 	warnUnmarked sync.Once
+	unmarked     sync.Map // contains the writers whose last mark the destination has rejected
 }
 
 // NewSink makes a sink. Its folder is made with the first writer.

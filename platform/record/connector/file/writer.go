@@ -143,7 +143,8 @@ func (w *writer) Prepare(ctx context.Context, checkpoint uint64) (connector.Tran
 	if len(w.open) == 0 || !due {
 		return t, nil
 	}
-	meta, err := json.Marshal(txnMeta{Name: w.sink.finalName(w.id, checkpoint)})
+	name := w.sink.finalName(w.id, checkpoint)
+	meta, err := json.Marshal(txnMeta{Name: name})
 	if err != nil {
 		return t, err
 	}
@@ -151,7 +152,7 @@ func (w *writer) Prepare(ctx context.Context, checkpoint uint64) (connector.Tran
 	if err != nil {
 		return t, err
 	}
-	t.Meta, t.Chunks, t.Marks = meta, [][]byte{text}, w.sink.marksOf(&t)
+	t.Meta, t.Chunks, t.Marks = meta, [][]byte{text}, w.sink.marksOf(&t, name)
 	w.open, w.evicted = nil, false
 	return t, nil
 }
@@ -206,7 +207,7 @@ func (s *Sink) Publish(ctx context.Context, t connector.Transaction) error {
 		err = s.createFiles(ctx, t)
 	}
 	if err == nil {
-		err = s.leaveMark(&t)
+		err = s.leaveMark(ctx, &t)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot publish transaction %d of %s: %w", t.Checkpoint, t.Writer, err)
