@@ -6,6 +6,7 @@ import "github.com/weirstream/weir/raftmeta/catalog"
 type Status struct {
 	Waiting    string   // why it does not start, or nothing
 	Lacks      int64    // since when
+	Suspension error    // why no job starts, or nil; see Core.Suspend
 	Late       []uint64 // workers whose tasks are not open yet
 	Checkpoint uint64   // the one under way, or 0
 	Kind       CheckpointKind
@@ -20,7 +21,7 @@ func (c *Core) Status(uid string) (status Status, ok bool) {
 		return Status{}, false
 	}
 	if j.waiting != "" {
-		status.Waiting, status.Lacks = j.waiting, j.lacks
+		status.Waiting, status.Lacks, status.Suspension = j.waiting, j.lacks, c.suspension
 	}
 	if j.p.Job.State == catalog.JobStarting {
 		status.Late = c.missing(j, j.ready)

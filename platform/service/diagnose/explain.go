@@ -32,6 +32,8 @@ func (f *Facts) standing() (c Cause, ok bool) {
 	switch {
 	case f.Asleep:
 		c.Kind, c.Text = Sleeps, f.asleep()
+	case f.Suspension != "":
+		c.Kind, c.Since, c.Text, c.Do = CannotStore, f.LacksSince, sentence("%s cannot start: %s", f.Name, f.Suspension), f.Hint
 	case f.Lacks != "":
 		lack, do, _ := strings.Cut(f.Lacks, "; ")
 		c.Kind, c.Since = WaitsSlots, f.LacksSince
@@ -159,6 +161,10 @@ func (f *Facts) holding() (out []Cause) {
 			out = append(out, c)
 		}
 	})
+	if took := f.Now.Sub(f.Publishing); len(out) == 0 && !f.Publishing.IsZero() && took >= slowAfter {
+		out = append(out, Cause{Kind: Checkpoints, Since: f.Publishing, Do: "check the load and the locks of the sinks' destinations",
+			Text: sentence("The sinks have been publishing the output of the last checkpoint for %s", span(took))})
+	}
 	if len(out) == 0 {
 		if c, ok := f.eventTime(); ok {
 			out = append(out, c)

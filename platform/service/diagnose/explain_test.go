@@ -50,6 +50,8 @@ func TestEachCauseIsFoundAtTheEndOfItsChain(t *testing.T) {
 			Name: "p", Now: now, Wanted: true, State: Created, Lacks: "needs 4 slots, but only 1 are free on 1 workers (3 missing); start another worker", LacksSince: ago(time.Minute),
 			Holders: []Holder{{"big", 6}, {"other/small", 1}},
 		}, WaitsSlots, []string{"p is waiting for slots: it needs 4 slots", "Slots are held by big (6) and other/small (1)."}, "start another worker", func(c Cause) bool { return c.Since.Equal(ago(time.Minute)) }},
+		{"a foreign claim on the store is not a lack of slots", &Facts{Name: "p", Wanted: true, State: Created, Suspension: "the store belongs to b; this cluster runs no pipelines", Hint: "use another prefix"},
+			CannotStore, []string{"p cannot start: the store belongs to b; this cluster runs no pipelines."}, "use another prefix", nil},
 		{"a failed job says why", &Facts{Name: "p", State: Failed, Since: ago(time.Hour), Error: "record at flights/1@7 cannot be decoded", Hint: "correct the data"},
 			HasFailed, []string{"p has failed: record at flights/1@7 cannot be decoded."}, "correct the data", nil},
 		{"a restart tells when the next try is", &Facts{Name: "p", Now: now, Wanted: true, State: Restarting, Error: "the broker is away", Failures: 3, Again: now.Add(8 * time.Second)},
@@ -196,6 +198,12 @@ func TestEachCauseIsFoundAtTheEndOfItsChain(t *testing.T) {
 				f.Stages[0].Tasks[i].Operators[0].Splits = Splits{Reads: 2, Ahead: now, Drained: ago(time.Minute)}
 			}
 		}), Idle, []string{"p is idle: it has read all records in flights.", "open windows"}, "", nil},
+		{"a slow publication is not idleness", running(func(f *Facts) {
+			f.Publishing = ago(30 * time.Second)
+			for i := range f.Stages[0].Tasks {
+				f.Stages[0].Tasks[i].Records = 0
+			}
+		}), Checkpoints, []string{"publishing the output of the last checkpoint for 30s"}, "locks", nil},
 		{"a source of which nobody else knows whether something has come", running(func(f *Facts) {
 			f.Awake = "mysql-cdc"
 			for i := range f.Stages[0].Tasks {

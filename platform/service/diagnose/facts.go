@@ -23,6 +23,7 @@ type Facts struct {
 
 	Lacks      string // the resource that is missing for a start, a semicolon, and the suggested action
 	LacksSince time.Time
+	Suspension string   // why the cluster runs no pipelines, or empty
 	Holders    []Holder // the pipelines that occupy the slots
 	Late       []string // workers whose tasks are not open yet
 	Left       uint64   // bytes of state that are still to be loaded
@@ -35,6 +36,7 @@ type Facts struct {
 	Log         string // why JetStream rejects messages
 	Store       string // why the object store cannot be read
 	Checkpoint  Checkpoint
+	Publishing  time.Time // the commit time of a checkpoint whose output is not published yet
 	Stages      []Stage
 	Behind      time.Time // since when there has been a continuous backlog
 	ByEventTime bool      // the pipeline has event-time windows, joins or timers

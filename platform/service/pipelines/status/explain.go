@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/engine/operator/fetch"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
@@ -89,7 +90,10 @@ func (s *Service) facts(ctx context.Context, p *catalog.Pipeline) *diagnose.Fact
 	}
 	f.LateRows, f.LettersBeforeSleep = s.lateRows(p), s.lettersBeforeSleep(p)
 	status, _ := s.Options.Jobs.Status(p.UID)
-	if status.Waiting != "" {
+	if status.Suspension != nil {
+		f.Suspension, f.LacksSince = status.Suspension.Error(), moment(status.Lacks)
+		f.Hint, _ = problem.HintOf(status.Suspension)
+	} else if status.Waiting != "" {
 		f.Lacks, f.LacksSince, f.Holders = status.Waiting, moment(status.Lacks), s.holders(p)
 	}
 	for _, epoch := range status.Late {
@@ -98,6 +102,9 @@ func (s *Service) facts(ctx context.Context, p *catalog.Pipeline) *diagnose.Fact
 		}
 	}
 	f.Checkpoint = diagnose.Checkpoint{ID: status.Checkpoint, Began: moment(status.Began), Waits: status.HeldBy, Stuck: s.Options.Stuck(p.UID)}
+	if job.Unpublished() {
+		f.Publishing = moment(job.Last.Time)
+	}
 	if g, err := s.Graph(ctx, p); err == nil {
 		s.running(p, g, f)
 	} else {
