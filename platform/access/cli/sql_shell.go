@@ -99,7 +99,7 @@ func inputReady(input string) bool {
 // edited.
 func (s *session) execute(input string) (pending string, quit bool) {
 	for !isQuit(input) {
-		statement, rest, terminated := syntax.CutStatement(input)
+		statement, rest, terminated := cutScript(input)
 		if terminated {
 			if input = rest; statement != ";" && !s.runEntered(statement) {
 				return "", false
@@ -132,6 +132,23 @@ func (s *session) execute(input string) (pending string, quit bool) {
 	return "", true
 }
 
+// cutScript is syntax.CutStatement, except that definitions and settings on the same line form one script. A table that is
+// created next to a SET therefore belongs to the session, as it does in a script.
+func cutScript(input string) (script, rest string, terminated bool) {
+	script, rest, terminated = syntax.CutStatement(input)
+	for terminated && isLasting(script) {
+		next, after, ok := syntax.CutStatement(rest)
+		gap := strings.TrimSuffix(rest, next+after)
+		if !ok || !isLasting(next) || strings.Contains(gap, "\n") {
+			break
+		}
+		script, rest = script+gap+next, after
+	}
+	return script, rest, terminated
+}
+
+func isLasting(statement string) bool { return lasting[strings.ToUpper(strings.Fields(statement)[0])] }
+
 // runEntered runs a statement that the user entered, and reports whether it succeeded.
 func (s *session) runEntered(statement string) bool {
 	s.previous = statement
@@ -156,7 +173,7 @@ func (s *session) run(text string) bool {
 	if frontend.OnlyCatalogDDL(s.kept, text) {
 		return s.define(text)
 	}
-	if !lasting[strings.ToUpper(strings.Fields(text)[0])] {
+	if !isLasting(text) {
 		return s.ask(text, true)
 	}
 	text = strings.TrimSuffix(text, ";") + ";\n"

@@ -30,6 +30,19 @@ func TestTabCompletesTablesColumnsAndFunctions(t *testing.T) {
 	}
 }
 
+func TestDefinitionsOnOneLineFormOneScript(t *testing.T) {
+	for input, want := range map[string]string{
+		"SET 'a' = 'b'; CREATE TABLE t (x INT); SELECT 1;": "SET 'a' = 'b'; CREATE TABLE t (x INT);",
+		"SET 'a' = 'b';\nCREATE TABLE t (x INT);":          "SET 'a' = 'b';",
+		"SET 'a' = 'b'; CREATE TABLE t (":                  "SET 'a' = 'b';",
+		"SELECT 1; SELECT 2;":                              "SELECT 1;",
+	} {
+		if script, rest, _ := cutScript(input); script != want || script+rest != input {
+			t.Errorf("%q is cut into %q and %q", input, script, rest)
+		}
+	}
+}
+
 func TestShellRecallsWholeStatements(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()
