@@ -83,7 +83,11 @@ func New(s *schema.Schema) *Batch {
 
 // SetColumns gives the batch its columns of n physical rows; the slice is copied.
 func (b *Batch) SetColumns(cols []frame.Column, n int) {
+	replaced := b.Columns
 	b.Columns = append(b.Columns[:0], cols...)
+	// A column beyond the length would survive Release. The next block that is decoded into this batch would then
+	// overwrite its children, which another batch may still be using.
+	clear(replaced[min(len(cols), len(replaced)):])
 	b.rows = n
 }
 

@@ -109,3 +109,27 @@ func TestASelectionOfNoRowsMeansNoRows(t *testing.T) {
 		t.Errorf("%d rows are meant", v.Len())
 	}
 }
+
+func TestANarrowedViewDoesNotLeakNestedColumnsIntoThePool(t *testing.T) {
+	lists := schema.MustParse("n:int64,items:list<int64>")
+	withItem := func(item int64) *Batch {
+		b := NewBuilder(lists)
+		b.Column(0).AppendInt64(0)
+		b.Column(1).AppendList()
+		b.Column(1).Child(0).AppendInt64(item)
+		b.EndRow(NoTime)
+		return b.Finish("", 0)
+	}
+	live := withItem(1)
+	defer live.Release()
+	for range 20 { // the pool may drop a batch
+		narrow := live.Retain().View()
+		narrow.SetColumns(live.Columns[:1], 1)
+		narrow.Release()
+		other := withItem(2)
+		if got := live.Columns[1].Children[0].IntAt(0); got != 1 {
+			t.Fatalf("the live batch contains the item %d of another batch", got)
+		}
+		other.Release()
+	}
+}
