@@ -51,6 +51,7 @@ type node struct {
 	inputs   int
 	ended    int // inputs that have ended
 	done     bool
+	observe  Observer // nil outside of tests
 
 	finishing bool // its inputs have ended, but it has not finished
 	sliceRows int  // see startSlowly; 0: batches are delivered whole
@@ -143,6 +144,9 @@ func (r *route) deliver(ctx context.Context, b *batch.Batch) error {
 
 func (r *route) process(b *batch.Batch) error {
 	r.node.meter.RecordsIn.Add(uint64(b.Len()))
+	if r.node.observe != nil {
+		r.node.observe(r.input, element.Element{Kind: element.KindBatch, Batch: b})
+	}
 	if r.node.budgeted != nil { // an operator upstream in the chain can emit any number of batches between two Advances
 		r.node.budgeted.MakeRoom()
 	}
@@ -168,6 +172,9 @@ func (r *route) watermark(ctx context.Context, w element.Watermark) error {
 			return nil
 		}
 		w = merged
+	}
+	if r.node.observe != nil {
+		r.node.observe(r.input, element.Element{Kind: element.KindWatermark, Watermark: w})
 	}
 	if err := r.node.op.Watermark(r.input, w); err != nil {
 		return r.node.wrap(err)
@@ -197,6 +204,9 @@ func (c *chain) barrier(b element.Barrier, clockMicros int64, task int, groups G
 	snaps := make([]snapshot.OperatorSnapshot, 0, len(c.nodes))
 	var ready []<-chan struct{}
 	for _, n := range c.nodes {
+		if n.observe != nil {
+			n.observe(0, element.Element{Kind: element.KindBarrier, Barrier: b})
+		}
 		s, err := n.op.Barrier(b)
 		if err != nil {
 			return nil, nil, n.wrap(err)

@@ -42,6 +42,9 @@ func (t *Task) prepare(ctx context.Context) error {
 			return fmt.Errorf("operator %s: %w", spec.ID, err)
 		}
 		n := &node{chain: c, op: op, spec: spec, meter: t.meters[i], inputs: len(spec.Inputs), from: make([]operator.Operator, len(spec.Inputs))}
+		if t.services.NewObserver != nil {
+			n.observe = t.services.NewObserver(spec)
+		}
 		n.routes = make([][]route, max(len(spec.Outputs), 1))
 		c.nodes = append(c.nodes, n)
 	}

@@ -104,7 +104,12 @@ type Services struct {
 	// Memory is the job's account, below which each operator gets its own; nil means unlimited.
 	Memory   *memory.Account
 	SpillDir string
+	// NewObserver, if set, is called for each operator of a task. Tests use it to check invariants on every edge.
+	NewObserver func(*jobgraph.Operator) Observer
 }
+
+// Observer is called with each batch, watermark and barrier before an operator receives it. It must not keep the batch.
+type Observer func(input int, e element.Element)
 
 // Groups is a range of key groups, both ends inclusive.
 type Groups struct{ First, Last int }

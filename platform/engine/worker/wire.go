@@ -263,6 +263,7 @@ func (r *region) services() runtime.Services {
 		OutputStore: outputStore{r},
 		Memory:      r.job.memory,
 		SpillDir:    r.job.options.SpillDir,
+		NewObserver: r.job.options.NewObserver,
 	}
 }
 

@@ -59,6 +59,8 @@ type Options struct {
 	// WrapLocal, if set, wraps each channel between two tasks of this worker, except those of feedback edges.
 	// Tests use it to pass every element through the wire encoding.
 	WrapLocal func(to runtime.Sender, columns *schema.Schema) runtime.Sender
+	// NewObserver is passed to tasks; see runtime.Services.
+	NewObserver func(*jobgraph.Operator) runtime.Observer
 	// Tracer and Spans are as runtime.Services has them.
 	Tracer *trace.Tracer
 	Spans  map[string]trace.Kind

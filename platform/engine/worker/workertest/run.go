@@ -29,6 +29,8 @@ const UID = "pipeline"
 type Run struct {
 	// WireEncoding passes all batches between tasks through OverWire. Set it before Start.
 	WireEncoding bool
+	// Ephemeral runs the job without checkpoints, like an ad hoc query. Set it before Start.
+	Ephemeral bool
 
 	Worker *worker.Worker
 	Blobs  blob.Store
@@ -60,10 +62,10 @@ type Heard struct {
 	Failures  []worker.Failure
 }
 
-// New makes a run; Start begins its first attempt.
-func New(t testing.TB, g *jobgraph.Graph, blobs blob.Store, newOperator func(kind string) (operator.Operator, error)) *Run {
+// New returns a run whose worker has the options after all changes. Start begins its first attempt.
+func New(t testing.TB, g *jobgraph.Graph, blobs blob.Store, newOperator func(kind string) (operator.Operator, error), changes ...func(*worker.Options)) *Run {
 	r := &Run{t: t, graph: g, Blobs: blobs, NewState: func(o state.Options) (state.Backend, error) { return arena.Open(o) }}
-	r.Worker = worker.New(worker.Options{
+	options := worker.Options{
 		ID: "worker", Log: slog.New(slog.DiscardHandler), Blobs: blobs, Clock: time.Now, NewOperator: newOperator,
 		NewState: func(_ jobgraph.Backend, o state.Options) (state.Backend, error) { return r.NewState(o) },
 		Reporter: (*reporter)(r),
@@ -73,7 +75,11 @@ func New(t testing.TB, g *jobgraph.Graph, blobs blob.Store, newOperator func(kin
 			}
 			return to
 		},
-	})
+	}
+	for _, change := range changes {
+		change(&options)
+	}
+	r.Worker = worker.New(options)
 	return r
 }
 
@@ -99,7 +105,7 @@ func (r *Run) Restart(regions ...int) error {
 	r.mu.Lock()
 	r.seen = Heard{Acks: map[uint64]worker.Ack{}}
 	r.mu.Unlock()
-	s := worker.Start{Pipeline: "test", UID: UID, Attempt: r.Attempt, Revision: r.Revision, Regions: slices.Clone(r.Regions), Graph: r.graph, Manifest: r.Last, Published: r.LastSeen}
+	s := worker.Start{Pipeline: "test", UID: UID, Attempt: r.Attempt, Revision: r.Revision, Regions: slices.Clone(r.Regions), Graph: r.graph, Manifest: r.Last, Published: r.LastSeen, Ephemeral: r.Ephemeral}
 	if r.Last != nil {
 		s.RestoredFrom = r.Last.Meta.Checkpoint
 	}
