@@ -57,7 +57,7 @@ tasks:
     desc: Test checkpoints and files against Hadoop's mini cluster (requires Java and Maven)
     env: {WEIR_TEST_HDFS: '1'}
     cmds:
-      - go test ./platform/store/blob/hdfs ./platform/proof/e2e -p 1 -count 1 -run HDFS
+      - go test ./platform/store/blob/hdfs ./platform/record/connector/file ./platform/proof/e2e -p 1 -count 1 -run HDFS
 
   test:yarn:
     desc: Test the YARN provider against Hadoop's mini cluster, with killed containers (requires Java and Maven)
@@ -138,6 +138,20 @@ tasks:
     desc: 'Edit running queries at random and compare their results with fresh runs: task test:edits SEEDS=100'
     cmds:
       - go test ./platform/server -count 1 -timeout 0 -run RandomEdits -args -edit-seeds {{.SEEDS | default 30}}
+
+  test:pipelines:
+    desc: 'Run generated pipelines on a worker and on a server, each for some time: task test:pipelines TIME=30m SEED=1'
+    env: {WEIR_TEST_SEED: '{{.SEED | default "random"}}'}
+    cmds:
+      - go test ./platform/proof/metamorphic -count 1 -timeout 0 -v -run PipelinesOn -args -search {{.TIME | default "10m"}} {{.CLI_ARGS}}
+
+  test:model:
+    desc: 'Compare the expected results of the generated pipelines with DuckDB: task test:model SEED=1'
+    env: {WEIR_TEST_SEED: '{{.SEED | default "random"}}'}
+    cmds:
+      - python3 -m venv bin/duckdb
+      - bin/duckdb/bin/pip install --quiet --disable-pip-version-check duckdb==1.5.5
+      - go test ./platform/proof/metamorphic -count 1 -v -run DuckDB -args -duckdb "{{.ROOT_DIR}}/bin/duckdb/bin/python" {{.CLI_ARGS}}
 
   sandbox:
     desc: Compare the sandbox with native code and with an interpreter (about 10 minutes; requires clang 19)

@@ -1,0 +1,43 @@
+package metamorphic
+
+import (
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/hashagg"
+	"github.com/weirstream/weir/platform/engine/operator/predict"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
+	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/view"
+	"github.com/weirstream/weir/platform/proof/metamorphic/model"
+	"github.com/weirstream/weir/platform/record/expr"
+)
+
+// notOnAWorker lists the registry entries that the cases for a worker do not use, with the reasons.
+var notOnAWorker = map[string]string{
+	view.MirrorKind:   "it requires two pipelines, which the cases for a server have",
+	predict.Kind:      "it calls an HTTP endpoint",
+	udf.AwaitCalcKind: "it calls an HTTP endpoint",
+	"SINGLE_VALUE":    "SQL has no syntax for it",
+}
+
+// checkCoverage fails if an operator, a function or a type was never used, or if too many results are empty.
+func checkCoverage(t *testing.T, reached map[string]int) {
+	features := slices.Concat(registry.Kinds(registry.SQL), []string{hashagg.LocalKind}, slices.Collect(maps.Keys(aggfunc.Functions)))
+	for _, f := range expr.Functions() {
+		features = append(features, f.Name)
+	}
+	for _, kind := range model.Kinds {
+		features = append(features, string(kind))
+	}
+	for _, feature := range features {
+		if reached[feature] == 0 && notOnAWorker[feature] == "" {
+			t.Errorf("no case uses %s; extend package scenario", feature)
+		}
+	}
+	if empty, all := reached["empty result"], reached["result"]; empty*5 >= all {
+		t.Errorf("%d of %d results are empty, want fewer than a fifth", empty, all)
+	}
+}

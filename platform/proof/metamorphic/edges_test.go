@@ -1,0 +1,147 @@
+package metamorphic
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/engine/operator/view"
+	"github.com/weirstream/weir/platform/engine/runtime"
+	"github.com/weirstream/weir/platform/proof/metamorphic/model"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// edge is one input of an operator, over all of its tasks.
+type edge struct {
+	operator, columns string
+	input             int
+}
+
+type edgeChange struct {
+	edge
+	change
+}
+
+// edgeRows is the rows that have passed a retract stream.
+type edgeRows struct {
+	counts map[string]int
+	key    []int             // unique columns, or nil
+	keyOf  map[string]string // by row
+}
+
+// edgeChecker checks that watermarks do not go back within an attempt, and that at each committed barrier a retract
+// stream has no negative counts and no duplicate keys.
+type edgeChecker struct {
+	rows map[edge]*edgeRows
+
+	mu      sync.Mutex
+	sealed  map[uint64][]edgeChange // by checkpoint
+	failure *failure
+}
+
+// follow prepares for an attempt. Only the edges of the first graph have a complete history.
+func (c *edgeChecker) follow(g *jobgraph.Graph) {
+	edges := map[edge]*edgeRows{}
+	for stage, o := range g.Operators() {
+		for input, columns := range o.Inputs {
+			if !carriesUpserts(g, stage.ID, o, input) {
+				edges[edge{o.ID, columns, input}] = &edgeRows{counts: map[string]int{}, keyOf: map[string]string{}, key: uniqueKey(o)}
+			}
+		}
+	}
+	if c.rows == nil {
+		c.rows, c.sealed = edges, map[uint64][]edgeChange{}
+	}
+	maps.DeleteFunc(c.rows, func(e edge, _ *edgeRows) bool { return edges[e] == nil })
+}
+
+// uniqueKey returns the columns that the planner has proved to be unique in the input of a view.
+func uniqueKey(o *jobgraph.Operator) (key []int) {
+	var config view.Config
+	if o.Kind == view.Kind && json.Unmarshal(o.Config, &config) == nil && !config.Counted {
+		for _, name := range o.Key[0] {
+			key = append(key, schema.MustParse(o.Inputs[0]).Index(name))
+		}
+	}
+	return key
+}
+
+// carriesUpserts reports whether rows on an input replace each other without retractions.
+func carriesUpserts(g *jobgraph.Graph, stage jobgraph.StageID, o *jobgraph.Operator, input int) bool {
+	var config struct {
+		Mode    connector.Mode
+		Options struct{ Key string }
+	}
+	if json.Unmarshal(o.Config, &config); o.Kind == sink.Kind && config.Mode == connector.Upsert {
+		return true
+	}
+	from := func(stage jobgraph.StageID, index int) bool {
+		o := &g.Stages[stage].Operators[index]
+		if json.Unmarshal(o.Config, &config); o.Kind == source.Kind {
+			return config.Options.Key != ""
+		}
+		return len(o.State) == 0 && carriesUpserts(g, stage, o, 0)
+	}
+	port := o.Upstream[input]
+	if port.Operator >= 0 {
+		return from(stage, port.Operator)
+	}
+	return slices.ContainsFunc(g.Edges, func(e jobgraph.Edge) bool { return e.To == stage && e.Input == port.Output && from(e.From, e.Operator) })
+}
+
+func (c *edgeChecker) newObserver(o *jobgraph.Operator) runtime.Observer {
+	var pending []edgeChange
+	watermarks := slices.Repeat([]int64{element.MinTime}, len(o.Inputs))
+	return func(input int, e element.Element) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		switch e.Kind {
+		case element.KindBatch:
+			for _, change := range changesOf(e.Batch) {
+				pending = append(pending, edgeChange{edge{o.ID, o.Inputs[input], input}, change})
+			}
+		case element.KindWatermark:
+			if e.Watermark.Time < watermarks[input] {
+				c.failure = failf("watermark went back", "input %d of %s: from %d to %d", input, o.ID, watermarks[input], e.Watermark.Time)
+			}
+			watermarks[input] = e.Watermark.Time
+		case element.KindBarrier:
+			c.sealed[e.Barrier.ID], pending = append(c.sealed[e.Barrier.ID], pending...), nil
+		}
+	}
+}
+
+// commit adds the rows of a checkpoint and checks all edges. A TTL can retract rows that it has already removed.
+func (c *edgeChecker) commit(checkpoint uint64, hasTTL bool) *failure {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, ch := range c.sealed[checkpoint] {
+		if rows := c.rows[ch.edge]; rows != nil && !hasTTL {
+			text := model.Key(ch.Row)
+			if rows.counts[text]++; ch.Retracts {
+				rows.counts[text] -= 2
+			}
+			if rows.key != nil {
+				rows.keyOf[text] = model.Key(ch.Row.Pick(rows.key))
+			}
+		}
+	}
+	for e, rows := range c.rows {
+		perKey := map[string]int{}
+		for row, n := range rows.counts {
+			if n < 0 {
+				return failf("negative count", "at checkpoint %d, input %d of %s has the count %d for %.400s", checkpoint, e.input, e.operator, n, row)
+			}
+			if perKey[rows.keyOf[row]] += n; rows.key != nil && perKey[rows.keyOf[row]] > 1 {
+				return failf("duplicate key", "at checkpoint %d, %s has several rows with the key %s", checkpoint, e.operator, rows.keyOf[row])
+			}
+		}
+	}
+	return c.failure
+}

@@ -1,0 +1,147 @@
+package model
+
+import (
+	"math"
+	"math/big"
+	"slices"
+	"strings"
+)
+
+// groupingSets returns, for each grouping set, a bit mask of the keys that it omits.
+func groupingSets(r *Relation) (omitted []int) {
+	for mask := range 1 << len(r.Keys) {
+		isSuffix := (mask+mask&-mask)&(1<<len(r.Keys)-1) == 0
+		if mask == 0 || r.Kind == "CUBE" || r.Kind == "ROLLUP" && isSuffix {
+			omitted = append(omitted, mask)
+		}
+	}
+	return omitted
+}
+
+func (ev *Evaluator) aggregate(r *Relation, in []Row) []Row {
+	return each(groupingSets(r), func(omitted int) []Row {
+		var keys []int
+		for i, key := range r.Keys {
+			if omitted>>i&1 == 0 {
+				keys = append(keys, key)
+			}
+		}
+		groups := partition(in, keys)
+		if len(keys) == 0 {
+			groups = [][]Row{in}
+		}
+		return each(groups, func(group []Row) []Row {
+			row := make(Row, len(r.Keys))
+			for i, key := range r.Keys {
+				if omitted>>i&1 == 0 {
+					row[i] = group[0][key]
+				}
+			}
+			for _, c := range r.Calls {
+				row = append(row, ev.call(c, r.Types[len(row)], group))
+			}
+			return []Row{row}
+		})
+	})
+}
+
+// call applies an aggregate function, whose result has type t, to rows.
+func (ev *Evaluator) call(c Call, t Type, rows []Row) Value {
+	if rows = ev.matches(c.Filter, nil, rows); c.Column < 0 {
+		return int64(len(rows))
+	}
+	var values Row
+	for _, row := range rows {
+		v := row[c.Column]
+		repeated := c.Distinct && slices.ContainsFunc(values, func(earlier Value) bool { return Key(earlier) == Key(v) })
+		if !repeated && (v != nil || c.Function == "ARRAY_AGG") {
+			values = append(values, v)
+		}
+	}
+	switch {
+	case c.Function == "COUNT":
+		return int64(len(values))
+	case c.Function == "COLLECT":
+		entries := Entries{}
+		for _, group := range partition(each(values, func(v Value) []Row { return []Row{{v}} }), []int{0}) {
+			entries = append(entries, Row{group[0][0], int64(len(group))})
+		}
+		return entries
+	case len(values) == 0:
+		return nil
+	}
+	return aggregateValues(c, t, values)
+}
+
+func aggregateValues(c Call, t Type, values Row) Value {
+	switch c.Function {
+	case "MIN":
+		return slices.MinFunc(values, compare)
+	case "MAX":
+		return slices.MaxFunc(values, compare)
+	case "FIRST_VALUE":
+		return values[0]
+	case "LAST_VALUE":
+		return values[len(values)-1]
+	case "ARRAY_AGG":
+		if c.Unordered {
+			slices.SortFunc(values, func(a, b Value) int { return compareRows([]SortKey{{}}, Row{a}, Row{b}) })
+		}
+		return values
+	case "LISTAGG":
+		parts := make([]string, len(values))
+		for i, v := range values {
+			parts[i] = v.(string)
+		}
+		joined := strings.Join(parts, ",")
+		return choose(c.Unordered, int64(len([]rune(joined))), joined)
+	case "SUM", "AVG":
+		return sum(c.Function == "AVG", t, values)
+	}
+	return statistic(c.Function, values)
+}
+
+func sum(average bool, t Type, values Row) Value {
+	total := new(big.Rat)
+	for _, v := range values {
+		if f, ok := v.(float64); ok {
+			v = new(big.Rat).SetFloat64(f)
+		}
+		total.Add(total, rational(v))
+	}
+	if average {
+		total.Quo(total, big.NewRat(int64(len(values)), 1))
+	}
+	switch t.Kind {
+	case Decimal:
+		return round(total, t.Scale)
+	case Double:
+		f, _ := total.Float64()
+		return f
+	}
+	whole := new(big.Int).Quo(total.Num(), total.Denom())
+	return wrap(int64(whole.And(whole, new(big.Int).SetUint64(math.MaxUint64)).Uint64()), t)
+}
+
+// statistic returns the median, a variance or a standard deviation of doubles.
+func statistic(function string, values Row) Value {
+	n := len(values)
+	if function == "PERCENTILE" {
+		slices.SortFunc(values, compare)
+		return (values[(n-1)/2].(float64) + values[n/2].(float64)) / 2
+	}
+	mean, squares := sum(true, Of(Double), values).(float64), 0.0
+	for _, v := range values {
+		squares += (v.(float64) - mean) * (v.(float64) - mean)
+	}
+	if strings.HasSuffix(function, "_SAMP") {
+		n--
+	}
+	switch {
+	case n == 0:
+		return nil
+	case strings.HasPrefix(function, "STDDEV"):
+		return math.Sqrt(squares / float64(n))
+	}
+	return squares / float64(n)
+}

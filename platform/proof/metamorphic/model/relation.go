@@ -1,0 +1,137 @@
+package model
+
+import "slices"
+
+// Op is a relational operation.
+type Op string
+
+// The operations, with the columns that they return.
+const (
+	Scan      Op = "scan"      // the columns of Table
+	Values    Op = "values"    // Rows
+	Filter    Op = "filter"    // the input
+	Project   Op = "project"   // Exprs
+	Aggregate Op = "aggregate" // Keys, then Calls. Kind is empty, ROLLUP or CUBE
+	Join      Op = "join"      // both inputs. Kind is INNER, LEFT, RIGHT or FULL
+	Exists    Op = "exists"    // the first input. Kind is EXISTS or NOT EXISTS, or IN or NOT IN of the columns in Keys
+	Subquery  Op = "subquery"  // the first input, and Calls[0] over the matching rows of the second
+	AsOf      Op = "as of"     // the input and Table, at the time in column Time, or at processing time if Time is -1
+	Set       Op = "set"       // Kind is UNION, INTERSECT or EXCEPT, optionally with ALL
+	Unnest    Op = "unnest"    // the input, and an element of column Keys[0]. Kind is INNER or LEFT
+	TopN      Op = "top-n"     // the input, and the rank if there is one more type. Kind is the ranking function
+	Sort      Op = "sort"      // the input, and only Limit rows unless that is 0
+	Over      Op = "over"      // the input, then Calls. Kind is ROWS or RANGE
+	Window    Op = "window"    // the input, window_start, window_end and window_time. Kind is the window function
+	Match     Op = "match"     // Keys, then three measures for each of Pattern. Kind is the AFTER MATCH strategy
+	Recursive Op = "recursive" // the input, which is one integer, and its repeated halves
+	Handoff   Op = "handoff"   // the input, after it has passed from one pipeline to another. Kind is topic or view
+)
+
+// Relation is a node of a query. Each operation uses only some of the fields.
+type Relation struct {
+	Op      Op
+	Kind    string      `json:",omitempty"`
+	Types   []Type      // of the result
+	Inputs  []*Relation `json:",omitempty"`
+	Table   int         `json:",omitempty"`
+	Rows    []Row       `json:",omitempty"`
+	Exprs   []*Expr     `json:",omitempty"`
+	Where   *Expr       `json:",omitempty"` // over the columns of all inputs
+	Keys    []int       `json:",omitempty"` // to group or partition by
+	Order   []SortKey   `json:",omitempty"`
+	Calls   []Call      `json:",omitempty"`
+	Limit   int         `json:",omitempty"`
+	Time    int         `json:",omitempty"`
+	Pattern []Variable  `json:",omitempty"`
+	// Size is the milliseconds of a window, a session gap, a RANGE frame or WITHIN, or the preceding rows of a frame.
+	// 0 is unbounded.
+	Size int64 `json:",omitempty"`
+	Step int64 `json:",omitempty"` // milliseconds
+}
+
+// SortKey is an item of ORDER BY.
+type SortKey struct {
+	Column     int
+	Descending bool `json:",omitempty"`
+	// NullsHigh sorts NULL as the greatest value instead of the least.
+	NullsHigh bool `json:",omitempty"`
+}
+
+// Call is a call of an aggregate or a window function.
+type Call struct {
+	Function string
+	Column   int   // -1 if there is no argument
+	Distinct bool  `json:",omitempty"`
+	Filter   *Expr `json:",omitempty"`
+	// Unordered applies a function to the result that makes it independent of the order of the rows.
+	Unordered bool `json:",omitempty"`
+}
+
+// Variable is an element of a pattern.
+type Variable struct {
+	Where     *Expr
+	Min, Max  int  // Max is 0 if there is no limit
+	Reluctant bool `json:",omitempty"`
+}
+
+// Walk visits the node and all nodes below it.
+func (r *Relation) Walk(visit func(*Relation)) {
+	visit(r)
+	for _, in := range r.Inputs {
+		in.Walk(visit)
+	}
+}
+
+// CanFail reports whether an expression of the query can turn a row into a dead letter.
+func (r *Relation) CanFail() (can bool) {
+	r.Walk(func(r *Relation) {
+		can = can || r.Where != nil && r.Where.CanFail() || slices.ContainsFunc(r.Exprs, (*Expr).CanFail)
+	})
+	return can
+}
+
+func compareRows(order []SortKey, a, b Row) int {
+	for _, key := range order {
+		var c int
+		switch x, y := a[key.Column], b[key.Column]; {
+		case x != nil && y != nil:
+			c = compare(x, y)
+		case x == nil && y == nil:
+		case (x == nil) == key.NullsHigh:
+			c = 1
+		default:
+			c = -1
+		}
+		if key.Descending {
+			c = -c
+		}
+		if c != 0 {
+			return c
+		}
+	}
+	return 0
+}
+
+// IsSorted reports whether rows are in an order.
+func IsSorted(rows []Row, order []SortKey) bool {
+	return slices.IsSortedFunc(rows, func(a, b Row) int { return compareRows(order, a, b) })
+}
+
+func sorted(rows []Row, order []SortKey) []Row {
+	return slices.SortedStableFunc(slices.Values(rows), func(a, b Row) int { return compareRows(order, a, b) })
+}
+
+// partition groups rows by some columns, and keeps their order.
+func partition(rows []Row, columns []int) (groups [][]Row) {
+	index := map[string]int{}
+	for _, row := range rows {
+		key := Key(row.Pick(columns))
+		if _, seen := index[key]; !seen {
+			index[key], groups = len(groups), append(groups, nil)
+		}
+		groups[index[key]] = append(groups[index[key]], row)
+	}
+	return groups
+}
+
+func extend(row Row, values ...Value) Row { return slices.Concat(row, values) }

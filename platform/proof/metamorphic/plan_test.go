@@ -1,0 +1,124 @@
+package metamorphic
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/sql/scalar"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/platform/proof/metamorphic/model"
+	"github.com/weirstream/weir/platform/proof/metamorphic/scenario"
+	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// world has every topic, and the previous revision of the pipeline.
+type world struct{ before *jobgraph.Graph }
+
+func (world) Module(string) (planner.Module, bool) { return planner.Module{}, false }
+func (world) ModuleNames() []string                { return nil }
+func (world) TopicNames() []string                 { return nil }
+func (world) HasSecret(string) bool                { return false }
+func (world) Renewed() bool                        { return true }
+func (w world) Before() *jobgraph.Graph            { return w.before }
+func (world) Topic(name string) (jetstream.Topic, bool) {
+	return jetstream.Topic{Name: name}.Normalize(), true
+}
+
+// plan returns the job graph of a script.
+func plan(sql string, mode scenario.Mode, parallelism int, before *jobgraph.Graph) (*jobgraph.Graph, *failure) {
+	parse := sqlfile.Parse
+	if mode == scenario.AdHoc {
+		parse = sqlfile.ParseOnce
+	}
+	script, problems := parse("test", sql, nil)
+	if len(problems) == 0 {
+		var p *planner.Plan
+		script.File.Parallelism = max(parallelism, 1)
+		if p, problems = planner.Make(script.File, world{before}); len(problems) == 0 {
+			return p.Graph, nil
+		}
+	}
+	return nil, failf("rejected: "+generatedNames.ReplaceAllString(problems[0].Message, "#"), "%v", problems[0])
+}
+
+var generatedNames = regexp.MustCompile(`[0-9a-f]{10}|\d+`)
+
+type noColumns struct{}
+
+func (noColumns) Column(parts []syntax.Name) (*expr.Node, *syntax.Error) {
+	return nil, &syntax.Error{Span: parts[0].Span, Message: "the expression must be constant"}
+}
+
+// constants caches the results of evaluate, as functions that return them.
+var constants sync.Map
+
+func constant(template, literal string) (model.Value, bool) {
+	result, _ := constants.LoadOrStore(template+literal, sync.OnceValues(func() (model.Value, bool) { return evaluate(template, literal) }))
+	return result.(func() (model.Value, bool))()
+}
+
+func evaluate(template, literal string) (model.Value, bool) {
+	bind := func(argument string) (*expr.Node, *syntax.Error) {
+		e, err := syntax.ParseExpr("COALESCE('=' || " + strings.ReplaceAll(template, "$0", argument) + ", '')")
+		if err != nil {
+			return nil, err
+		}
+		return (&scalar.Binder{Scope: noColumns{}, Zone: "UTC", Lossless: true}).Bind(e)
+	}
+	n, err := bind(literal)
+	if err != nil { // some invalid arguments, such as date patterns, are rejected only if they are constant
+		if n, err = bind("CASE WHEN RAND() < 1 THEN " + literal + " END"); err != nil {
+			return nil, false
+		}
+	}
+	answer, failed := expr.Answer(n)
+	if text, found := strings.CutPrefix(answer, "="); found {
+		return string([]rune(text)), failed == nil // a column contains only valid UTF-8
+	}
+	return nil, failed == nil
+}
+
+// literal matches a string, or a number that is not part of a name.
+var literal = regexp.MustCompile(`'[^']*'|\b\d+(\.\d+)?\b`)
+
+// functions derives a template for each built-in function from the example in its registry entry. The argument
+// replaces the first literal in whose place a column is allowed.
+var functions = sync.OnceValue(func() *scenario.Functions {
+	all := &scenario.Functions{Constant: constant}
+	for _, f := range expr.Functions() {
+		example := "CAST(" + f.Example + " AS STRING)"
+		candidates := []scenario.Template{}
+		for _, at := range literal.FindAllStringIndex(example, -1) {
+			t := scenario.Template{SQL: example[:at[0]] + "$0" + example[at[1]:], Argument: model.Of(model.String)}
+			text := example[at[0]:at[1]]
+			if n, err := strconv.ParseInt(text, 10, 32); err == nil {
+				t.Argument, t.Example = model.Of(model.Int), n
+			} else if x, err := strconv.ParseFloat(text, 64); err == nil {
+				// The sign of zero is unspecified after a GROUP BY, and the addition removes it.
+				t.SQL, t.Argument, t.Example = strings.Replace(t.SQL, "$0", "($0 + 0e0)", 1), model.Of(model.Double), x
+			} else {
+				t.Example = strings.Trim(text, "'")
+			}
+			if !f.Impure && f.Name != "TYPEOF" { // its result depends on the nullability of a column
+				candidates = append(candidates, t)
+			}
+		}
+		for _, t := range append(candidates, scenario.Template{SQL: example, Argument: model.Of(model.Int)}) {
+			sql := fmt.Sprintf("CREATE TABLE t (c %s) WITH ('connector' = 'topic', 'topic' = 't'); CREATE MATERIALIZED VIEW v AS SELECT %s AS x FROM t;",
+				t.Argument, strings.ReplaceAll(t.SQL, "$0", "c"))
+			if _, rejected := plan(sql, scenario.Streaming, 1, nil); rejected == nil {
+				t.Function, t.Impure = f.Name, f.Impure
+				all.Templates = append(all.Templates, t)
+				break
+			}
+		}
+	}
+	return all
+})

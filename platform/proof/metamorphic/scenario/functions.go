@@ -1,0 +1,30 @@
+package scenario
+
+import "github.com/weirstream/weir/platform/proof/metamorphic/model"
+
+// Functions describes the built-in scalar functions that the model does not implement.
+type Functions struct {
+	Templates []Template
+	// Constant is model.Evaluator.Constant.
+	Constant func(template, literal string) (model.Value, bool)
+}
+
+// Template is a call that returns a string.
+type Template struct {
+	Function string
+	SQL      string // $0 stands for the argument, if there is one
+	Argument model.Type
+	Example  model.Value // a typical argument
+	Impure   bool        // the function cannot be applied to every updating stream
+}
+
+// call returns a call of a built-in function. Its argument is the example in some rows, and any other value in the rest.
+func (g *generator) call(s stream) *model.Expr {
+	// Consecutive seeds use different functions, so that few cases reach all of them.
+	t := g.functions.Templates[(g.c.Seed*4+uint64(g.calls))%uint64(len(g.functions.Templates))]
+	if g.calls++; t.Impure && s.updating {
+		return g.call(s)
+	}
+	argument := model.Apply("case", t.Argument, g.predicate(s, 0), model.Literal(t.Argument, t.Example), g.expr(s, t.Argument, 0))
+	return &model.Expr{Op: model.OpCall, Type: text, Template: t.SQL, Args: []*model.Expr{argument}}
+}

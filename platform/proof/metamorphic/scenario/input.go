@@ -1,0 +1,102 @@
+package scenario
+
+import (
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/platform/proof/metamorphic/model"
+)
+
+var firstEventTime = Start.Add(-24 * time.Hour).UnixMicro()
+
+// timeUnitMs is the unit of event times and window sizes, so that many rows are on the boundary of a window.
+const timeUnitMs = 250
+
+// tables generates two append-only tables and some others, and returns their events in the order of publication.
+func (g *generator) tables() (events []model.Event) {
+	forms := []model.Form{model.AppendOnly, model.AppendOnly, pick(g, model.Upserts, model.Debezium, model.Changelog), model.Versioned, model.Static}
+	if g.target != Server && g.oneIn(2) {
+		forms[len(forms)-1] = model.External
+	}
+	eventTime := model.Type{Kind: pick(g, model.Timestamp, model.TimestampLTZ), Precision: 3}
+	shared := []model.Type{g.columnType(2), g.columnType(2)} // so that tables can be joined on any type
+	for _, form := range forms {
+		t := model.Table{Form: form, Key: []int{model.ID}, Partitions: 1 + g.IntN(3), Types: []model.Type{bigint, eventTime, integer, instant}}
+		t.Types = append(t.Types, shared[0], pick(g, shared[1], g.columnType(2)), pick(g, text, text, model.Type{Kind: model.Array, Fields: []model.Type{integer}}, wide))
+		if extra := t.Types[4]; form != model.AppendOnly && form != model.Versioned && extra.Comparable() && g.oneIn(3) {
+			t.Key = append(t.Key, 4)
+		}
+		if t.HasWatermark() {
+			t.DelayMs = pick(g, 1, 1000, 5000)
+		}
+		g.c.Tables = append(g.c.Tables, t)
+	}
+	static := &g.c.Tables[len(forms)-1]
+	for id := range 2 + g.Int64N(6) {
+		static.Rows = append(static.Rows, g.tableRow(static, id, firstEventTime))
+	}
+	now, stepUnits := firstEventTime, pick[int64](g, 2, 4, 12)
+	for n := range pick(g, 30, 60, 60, 120) {
+		now += g.Int64N(stepUnits) * timeUnitMs * 1000
+		events = append(events, g.event(pick(g, 0, 0, 0, 1, 1, 2, 2, 2, 3), int64(n), now))
+	}
+	return events
+}
+
+// event returns a change whose time is before now by less than the watermark delay, so no row is late.
+func (g *generator) event(table int, id, now int64) model.Event {
+	t := &g.c.Tables[table]
+	if t.DelayMs > timeUnitMs && g.oneIn(2) {
+		now -= (g.Int64N(int64(t.DelayMs/timeUnitMs))*timeUnitMs + pick[int64](g, 0, 0, 1, timeUnitMs-1)) * 1000
+	}
+	e := model.Event{Table: table, Bad: g.hasBadRecords && g.oneIn(15)}
+	if t.Form != model.AppendOnly {
+		id, e.Delete = g.Int64N(8), t.Form != model.Versioned && g.oneIn(5)
+	}
+	e.Row = g.tableRow(t, id, now)
+	return e
+}
+
+func (g *generator) tableRow(t *model.Table, id, at int64) model.Row {
+	row := g.row(t.Types)
+	row[model.ID], row[model.EventTime] = id, at
+	if row[model.Group] != nil {
+		row[model.Group] = g.Int64N(4)
+	}
+	if row[model.Due] != nil {
+		row[model.Due] = Start.Add(time.Duration(g.IntN(9)-2) * Tick).UnixMicro()
+	}
+	if slices.Contains(t.Key, 4) && row[4] == nil {
+		row[4] = g.nonNull(t.Types[4])
+	}
+	return row
+}
+
+// steps divides the events among publications, and puts disturbances between them.
+func (g *generator) steps(events []model.Event) (steps []Step) {
+	actions := []Action{Checkpoint, Checkpoint, Checkpoint, Pause, Kill, Rescale, Sleep, Respell}
+	if g.target == Server {
+		actions = []Action{Checkpoint, Kill, Rescale, Sleep, Respell, Edit, Edit, Edit}
+	}
+	queries := g.c.Queries
+	for portion := 1 + len(events)/pick(g, 2, 3, 6); len(events) > 0; {
+		n := min(1+g.IntN(2*portion), len(events))
+		steps, events = append(steps, Step{Action: Publish, Events: events[:n]}), events[n:]
+		for i := g.IntN(3); i > 0 && g.c.Options.Mode != AdHoc; i-- {
+			step := Step{Action: pick(g, actions...)}
+			switch step.Action {
+			case Pause, Sleep:
+				step.N = pick(g, 50, 1500, 4000)
+			case Rescale:
+				step.N = 1 + g.IntN(4)
+			case Respell:
+				step.N = 1 + g.IntN(1000)
+			case Edit:
+				queries = g.edit(queries)
+				step.Queries = queries
+			}
+			steps = append(steps, step)
+		}
+	}
+	return steps
+}

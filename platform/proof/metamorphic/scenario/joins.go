@@ -1,0 +1,152 @@
+package scenario
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/platform/proof/metamorphic/model"
+)
+
+// pair is the inputs of a join, as one stream with the columns of both.
+type pair struct {
+	stream
+	left, right stream
+}
+
+func (g *generator) pair(left, right stream) pair {
+	p := pair{stream: stream{Relation: &model.Relation{Types: slices.Concat(left.Types, right.Types)}}, left: left, right: right}
+	if len(left.sample) > 0 && len(right.sample) > 0 {
+		p.sample = []model.Row{slices.Concat(pick(g, left.sample...), pick(g, right.sample...))}
+	}
+	return p
+}
+
+func (p pair) rightColumn(i int) *model.Expr { return p.column(len(p.left.Types) + i) }
+
+// keyColumns returns a column of each input that can be compared, or nil.
+func (g *generator) keyColumns(p pair) []int {
+	for range maxTries {
+		l, r := g.IntN(len(p.left.Types)), g.IntN(len(p.right.Types))
+		if comparableWith(p.left.Types[l], p.right.Types[r]) && l != p.left.time {
+			return []int{l, r}
+		}
+	}
+	return nil
+}
+
+// condition usually returns an equality, and sometimes a further predicate. It can be nil.
+func (g *generator) condition(p pair) (e *model.Expr) {
+	for n := pick(g, 0, 1, 1, 1, 1, 1, 2); n > 0; n-- {
+		if key := g.keyColumns(p); key != nil {
+			e = and(e, model.Apply(pick(g, "=", "=", "=", "same"), boolean, p.column(key[0]), p.rightColumn(key[1])))
+		}
+	}
+	if g.oneIn(3) {
+		e = and(e, g.predicate(p.stream, 1))
+	}
+	return e
+}
+
+func (p pair) joined(kind string, where *model.Expr) stream {
+	if where == nil {
+		where = model.Literal(boolean, true)
+	}
+	out := combine(p.left, p.right).then(model.Relation{Op: model.Join, Kind: kind, Inputs: []*model.Relation{p.right.Relation}, Where: where}, p.right.Types...)
+	if out.key == nil || p.right.key == nil || kind == "FULL" {
+		out.key = nil
+		return out
+	}
+	for _, c := range p.right.key {
+		out.key = append(slices.Clone(out.key), len(p.left.Types)+c)
+	}
+	return out
+}
+
+func (g *generator) joinKind() string {
+	return pick(g, "INNER", "INNER", "LEFT", "LEFT", "RIGHT", "FULL")
+}
+
+func (g *generator) join(depth int) stream {
+	p := g.pair(g.stream(depth, nil), g.stream(depth-g.IntN(2), nil))
+	return p.joined(g.joinKind(), g.condition(p)).retracting()
+}
+
+func (g *generator) exists(depth int) stream {
+	p := g.pair(g.stream(depth, nil), g.stream(depth-g.IntN(2), nil))
+	r := model.Relation{Op: model.Exists, Kind: pick(g, "EXISTS", "NOT EXISTS"), Inputs: []*model.Relation{p.right.Relation}, Where: g.condition(p)}
+	if key := g.keyColumns(p); key != nil && g.oneIn(2) {
+		if r.Kind, r.Keys = pick(g, "IN", "NOT IN"), key; g.oneIn(2) {
+			r.Where = nil
+		}
+	}
+	return combine(p.left, p.right).then(r).retracting()
+}
+
+func (g *generator) subquery(depth int) stream {
+	p := g.pair(g.stream(depth, nil), g.stream(depth-1, nil))
+	c, t := g.aggregateCall(p.right, false, false)
+	out := combine(p.left, p.right).then(model.Relation{Op: model.Subquery, Inputs: []*model.Relation{p.right.Relation}, Where: g.condition(p), Calls: []model.Call{c}}, t)
+	out.transient = false
+	return out.retracting()
+}
+
+func (g *generator) intervalJoin(depth int) stream {
+	p := g.pair(g.stream(depth, isTimed), g.stream(depth-1, isTimed))
+	l, r := p.column(p.left.time), p.rightColumn(p.right.time)
+	if !l.Type.Equal(r.Type) {
+		return stream{}
+	}
+	shifted := func(e *model.Expr) *model.Expr {
+		return model.Apply("plus seconds", e.Type, e, model.Literal(bigint, g.Int64N(4)))
+	}
+	where := and(and(g.condition(p), model.Apply(pick(g, "<", "<="), boolean, l, shifted(r))), model.Apply(pick(g, "<", "<="), boolean, r, shifted(l)))
+	if g.oneIn(4) {
+		return combine(p.left, p.right).then(model.Relation{Op: model.Exists, Kind: pick(g, "EXISTS", "NOT EXISTS"), Inputs: []*model.Relation{p.right.Relation}, Where: where})
+	}
+	out := p.joined(g.joinKind(), where)
+	if out.window = nil; out.Kind == "RIGHT" || out.Kind == "FULL" {
+		out.time = -1
+	}
+	return out
+}
+
+func (g *generator) windowJoin(depth int) stream {
+	window := g.windowSpec(false)
+	p := g.pair(windowed(g.stream(depth, isTimed), window), windowed(g.stream(depth-1, isTimed), window))
+	p = g.pair(g.measured(p.left), g.measured(p.right))
+	where := g.condition(p)
+	for i := range 2 {
+		where = and(where, model.Apply("=", boolean, p.column(p.left.window[i]), p.rightColumn(p.right.window[i])))
+	}
+	out := p.joined(g.joinKind(), where)
+	if out.Kind == "RIGHT" || out.Kind == "FULL" {
+		out.time, out.window = -1, nil
+	}
+	return out
+}
+
+func (g *generator) temporalJoin(depth int) stream {
+	s := g.stream(depth, isTimed)
+	const versioned = 3
+	if !s.Types[s.time].Equal(g.c.Tables[versioned].Types[model.EventTime]) {
+		return stream{}
+	}
+	return g.asOf(s, versioned, s.time)
+}
+
+func (g *generator) lookupJoin(depth int) stream {
+	return g.asOf(g.stream(depth, func(s stream) bool { return !s.updating }), len(g.c.Tables)-1, -1)
+}
+
+func (g *generator) asOf(s stream, table, time int) stream {
+	p := g.pair(s, g.measured(g.scan(table)))
+	keys := columnsOf(s.Types, func(t model.Type) bool { return t.Bits() > 0 })
+	if len(keys) == 0 {
+		return stream{}
+	}
+	where := model.Apply("=", boolean, p.column(pick(g, keys...)), p.rightColumn(model.ID))
+	if g.oneIn(3) {
+		where = and(where, g.predicate(p.stream, 1))
+	}
+	s.ordered = false
+	return s.then(model.Relation{Op: model.AsOf, Kind: pick(g, "INNER", "LEFT"), Table: table, Time: time, Where: where}, p.right.Types...)
+}

@@ -1,0 +1,310 @@
+package metamorphic
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"path"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
+	"github.com/weirstream/weir/platform/engine/worker"
+	"github.com/weirstream/weir/platform/engine/worker/workertest"
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/proof/metamorphic/model"
+	"github.com/weirstream/weir/platform/proof/metamorphic/scenario"
+	"github.com/weirstream/weir/platform/record/connector"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/store/blob/memblob"
+	"github.com/weirstream/weir/platform/store/state"
+	"github.com/weirstream/weir/platform/store/state/auto"
+	"github.com/weirstream/weir/platform/store/state/pebble"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+const (
+	names scenario.Names = ""
+	// stallTimeout is how long a run waits for a checkpoint or the end of the input.
+	stallTimeout = 30 * time.Second
+)
+
+// workerRun is a case on one worker, for which it acts as the leader.
+type workerRun struct {
+	*workertest.Run
+	t     *testing.T
+	c     *scenario.Case
+	graph *jobgraph.Graph
+	edges edgeChecker
+
+	parallelism int
+	spelling    uint64
+	contents    []model.Contents
+	topics      map[string]*memoryTopic
+	bad         map[string]int // invalid records by topic
+
+	mu           sync.Mutex
+	destinations map[string]*memoryDestination // by topic
+}
+
+// runOnWorker runs a case, and adds the kinds of its operators to reached.
+func runOnWorker(t *testing.T, c *scenario.Case, reached func(name string)) (f *failure) {
+	run := func(t *testing.T) {
+		r := &workerRun{
+			t: t, c: c, parallelism: c.Options.Parallelism, spelling: c.Options.Spelling,
+			topics: map[string]*memoryTopic{}, bad: map[string]int{}, destinations: map[string]*memoryDestination{},
+		}
+		if f = r.run(); r.graph != nil {
+			for _, o := range r.graph.Operators() {
+				reached(o.Kind)
+			}
+		}
+	}
+	if c.Options.Memory == "" {
+		synctest.Test(t, run)
+	} else { // Pebble shares channels between its users, which virtual time does not allow
+		t.Run("real time", run)
+	}
+	return f
+}
+
+func (r *workerRun) run() *failure {
+	r.createTopics()
+	if f := r.replan(); f != nil {
+		return f
+	}
+	closeState := func() {}
+	r.Run = workertest.New(r.t, r.graph, memblob.New(memblob.Options{}), r.newOperator, func(o *worker.Options) {
+		if o.NewObserver = r.edges.newObserver; r.c.Options.Memory != "" {
+			closeState = r.limitMemory(o)
+		}
+	})
+	defer closeState()
+	defer r.Worker.Close()
+	r.WireEncoding, r.Ephemeral = r.c.Options.Wire, r.c.Options.Mode == scenario.AdHoc
+	r.Start()
+	for _, step := range r.c.Steps {
+		if f := r.step(step); f != nil {
+			return f
+		}
+	}
+	return r.finish()
+}
+
+// limitMemory puts state on disk, and returns the function that deletes it.
+func (r *workerRun) limitMemory(o *worker.Options) func() {
+	o.SpillDir = r.t.TempDir()
+	store, err := pebble.OpenStore(pebble.StoreOptions{Dir: r.t.TempDir(), Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	o.NewState = func(_ jobgraph.Backend, so state.Options) (state.Backend, error) {
+		return auto.Open(so, auto.Options{Store: func() (*pebble.Store, error) { return store, nil }, OnDisk: r.c.Options.Memory == "disk", MinSpillBytes: 1, PartitionBytes: 1 << 10})
+	}
+	if r.c.Options.Memory == "tiny" {
+		const limit = 256 << 20
+		o.OpenAccount = func(name string) *memory.Account {
+			// Operators that can spill must do so immediately, but the others still get their buffers.
+			account := memory.NewRoot(limit).Child(memory.Pipeline, name, limit)
+			account.Charge(account.SpillableLimit())
+			return account
+		}
+	}
+	return func() { store.Close() }
+}
+
+func (r *workerRun) createTopics() {
+	for i := range r.c.Tables {
+		table, name := &r.c.Tables[i], names.Input(i)
+		r.contents = append(r.contents, model.Contents{Table: table})
+		r.topics[name] = &memoryTopic{name: name, fetchRows: r.c.Options.FetchRows, partitions: make([][]model.Record, table.Partitions), changed: make(chan struct{})}
+		for _, row := range table.Rows {
+			r.publish([]model.Event{{Table: i, Row: row}})
+		}
+		r.topics[name].closed = table.Form == model.Static
+	}
+}
+
+func (r *workerRun) publish(events []model.Event) {
+	for _, e := range events {
+		topic, id := r.topics[names.Input(e.Table)], int(e.Row[model.ID].(int64))
+		partition := &topic.partitions[max(id, -id)%len(topic.partitions)]
+		topic.update(func() { *partition = append(*partition, r.contents[e.Table].Apply(e)...) })
+		if e.Bad {
+			r.bad[topic.name]++
+		}
+	}
+}
+
+func (r *workerRun) newOperator(kind string) (operator.Operator, error) {
+	var deps registry.Deps
+	deps.Source.Open = func(ctx context.Context, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error) {
+		if kind == connectors.Topic {
+			return openMemorySource(r.topics, options, rows)
+		}
+		return connectors.OpenSource(ctx, connectors.Environment{}, kind, options, rows)
+	}
+	deps.Sink.Open = func(_ context.Context, _ string, options json.RawMessage, _ *schema.Schema, _ connector.SinkPlan) (connector.Sink, error) {
+		var o struct{ Topic string }
+		json.Unmarshal(options, &o)
+		if topic := path.Base(o.Topic); !r.Ephemeral || topic == planner.DeadLetterTopic(names.Pipeline()) {
+			return r.destination(topic), nil
+		}
+		return r.destination(names.Output(0)), nil
+	}
+	deps.Lookup.Open = func(_ context.Context, _ string, options json.RawMessage, key []string, rows *schema.Schema) (connector.Lookup, error) {
+		var o struct{ Table string }
+		lookup, err := &memoryLookup{key: key, rows: rows}, json.Unmarshal(options, &o)
+		for _, records := range r.topics[o.Table].partitions {
+			lookup.records = append(lookup.records, records...)
+		}
+		return lookup, err
+	}
+	return registry.New(kind, deps)
+}
+
+func (r *workerRun) destination(topic string) *memoryDestination {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.destinations[topic] == nil {
+		r.destinations[topic] = &memoryDestination{published: map[string]bool{}, ephemeral: r.Ephemeral}
+	}
+	return r.destinations[topic]
+}
+
+// replan plans the queries as the next revision. Their meaning is unchanged, so all state must be kept.
+func (r *workerRun) replan() *failure {
+	before := r.graph
+	next, f := plan(r.c.Script(names, r.c.Queries, r.spelling), r.c.Options.Mode, r.parallelism, before)
+	if f != nil {
+		return f
+	}
+	if before != nil {
+		for _, o := range before.Operators() {
+			if _, _, kept := next.Operator(o.ID); len(o.State) > 0 && !kept {
+				return failf("state dropped", "%s is missing after a change to\n%s", o.ID, r.c.Script(names, r.c.Queries, r.spelling))
+			}
+		}
+		r.SetGraph(next)
+	}
+	r.graph = next
+	r.edges.follow(next)
+	return nil
+}
+
+func (r *workerRun) step(step scenario.Step) *failure {
+	switch step.Action {
+	case scenario.Publish:
+		r.publish(step.Events)
+		return nil
+	case scenario.Pause:
+		r.pause(time.Duration(step.N) * time.Millisecond)
+		return nil
+	case scenario.Kill:
+		r.pause(time.Millisecond)
+	default:
+		// Some rescales come between the commit and the publication.
+		if f := r.checkpoint(step.Action != scenario.Rescale || step.N%2 == 0); f != nil || step.Action == scenario.Checkpoint {
+			return f
+		}
+	}
+	if f := r.failed(); f != nil {
+		return f
+	}
+	r.Kill()
+	switch step.Action {
+	case scenario.Rescale:
+		r.parallelism = step.N
+	case scenario.Respell:
+		r.spelling = uint64(step.N)
+	case scenario.Sleep:
+		r.pause(time.Duration(step.N) * time.Millisecond)
+	}
+	if f := r.replan(); f != nil {
+		return f
+	}
+	r.Start()
+	return nil
+}
+
+func (r *workerRun) pause(d time.Duration) {
+	if r.c.Options.Memory != "" {
+		d = min(d, 5*time.Millisecond)
+	}
+	time.Sleep(d)
+}
+
+func (r *workerRun) failed() *failure {
+	if failures := r.Heard().Failures; len(failures) > 0 {
+		return failf("job failed: "+generatedNames.ReplaceAllString(fmt.Sprintf("%.60v", failures[0].Err), "#"), "%v", failures[0].Err)
+	}
+	return nil
+}
+
+func (r *workerRun) await(what string, done func(workertest.Heard) bool) *failure {
+	for wait, start := time.Millisecond, time.Now(); !done(r.Heard()); wait = min(wait+wait/4, 100*time.Millisecond) {
+		if f := r.failed(); f != nil {
+			return f
+		}
+		if time.Since(start) > stallTimeout {
+			return failf("stalled", "timed out waiting for %s", what)
+		}
+		time.Sleep(wait)
+	}
+	return nil
+}
+
+func (r *workerRun) checkpoint(publish bool) *failure {
+	if f := r.await("the tasks to start", func(h workertest.Heard) bool { return h.Running }); f != nil {
+		return f
+	}
+	id := r.Trigger()
+	if f := r.await("a checkpoint", func(workertest.Heard) bool { return r.Commit(id) }); f != nil {
+		return f
+	}
+	if publish {
+		r.Notice()
+		if f := r.await("the output", func(h workertest.Heard) bool { return len(h.Published) > 0 && h.Published[len(h.Published)-1] == id }); f != nil {
+			return f
+		}
+		r.LastSeen = true
+	}
+	return r.edges.commit(id, r.c.Options.TTL == time.Second.String())
+}
+
+// finish ends the input just after a tick, and compares the results.
+func (r *workerRun) finish() (f *failure) {
+	r.publish(r.c.SentinelEvents())
+	if r.c.Options.Memory == "" {
+		time.Sleep(time.Until(scenario.Start.Add(3*scenario.Tick + time.Second)))
+	}
+	if !r.c.Options.Sentinels {
+		for _, topic := range r.topics {
+			topic.update(func() { topic.closed = true })
+		}
+		if f = r.await("the end of the input", func(h workertest.Heard) bool { return h.Ended }); f != nil {
+			return f
+		}
+	}
+	// Without an end of the input, the results must become right and then stay right.
+	for start, matches := time.Now(), 0; matches < 2; r.pause(time.Second) {
+		if !r.Ephemeral {
+			if f = r.checkpoint(true); f != nil {
+				return f
+			}
+		}
+		if f = r.compare(); f == nil {
+			matches++
+		}
+		if !r.c.Options.Sentinels || f != nil && (f == knownFault || matches > 0 || time.Since(start) > scenario.Tick/2) {
+			break
+		}
+	}
+	return f
+}
