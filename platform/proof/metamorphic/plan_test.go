@@ -111,7 +111,8 @@ var functions = sync.OnceValue(func() *scenario.Functions {
 			}
 		}
 		for _, t := range append(candidates, scenario.Template{SQL: example, Argument: model.Of(model.Int)}) {
-			sql := fmt.Sprintf("CREATE TABLE t (c %s) WITH ('connector' = 'topic', 'topic' = 't'); CREATE MATERIALIZED VIEW v AS SELECT %s AS x FROM t;",
+			sql := fmt.Sprintf("CREATE TABLE t (c %s) WITH ('connector' = 'topic', 'topic' = 't'); "+
+				"CREATE TABLE u (x STRING) WITH ('connector' = 'topic', 'topic' = 'u'); INSERT INTO u SELECT %s FROM t;",
 				t.Argument, strings.ReplaceAll(t.SQL, "$0", "c"))
 			if _, rejected := plan(sql, scenario.Streaming, 1, nil); rejected == nil {
 				t.Function, t.Impure = f.Name, f.Impure

@@ -15,7 +15,7 @@ type Template struct {
 	SQL      string // $0 stands for the argument, if there is one
 	Argument model.Type
 	Example  model.Value // a typical argument
-	Impure   bool        // the function cannot be applied to every updating stream
+	Impure   bool        // the function is not allowed in every view, or over every updating stream
 }
 
 // call returns a call of a built-in function. Its argument is the example in some rows, and any other value in the rest.
@@ -25,6 +25,7 @@ func (g *generator) call(s stream) *model.Expr {
 	if g.calls++; t.Impure && s.updating {
 		return g.call(s)
 	}
+	g.isImpure = g.isImpure || t.Impure
 	argument := model.Apply("case", t.Argument, g.predicate(s, 0), model.Literal(t.Argument, t.Example), g.expr(s, t.Argument, 0))
 	return &model.Expr{Op: model.OpCall, Type: text, Template: t.SQL, Args: []*model.Expr{argument}}
 }

@@ -34,6 +34,7 @@ type generator struct {
 
 	hasBadRecords bool
 	hasHandoff    bool
+	isImpure      bool     // some query calls a non-deterministic function
 	calls         int      // of built-in functions
 	earlier       []stream // for reuse, so that queries share operators
 }
@@ -125,7 +126,7 @@ func (g *generator) query(s stream) Query {
 		q.Output = Result
 	case !s.updating && g.oneIn(2) && g.target != Server: // an edit cannot correct an append-only sink
 		q.Output = AppendSink
-	case q.Output == View && !slices.ContainsFunc(s.Types, model.Type.Comparable):
+	case q.Output == View && (g.isImpure || !slices.ContainsFunc(s.Types, model.Type.Comparable)):
 		q.Output = ChangelogSink
 	case q.Output == UpsertSink:
 		// The key only has to be unique in the final result.
