@@ -85,7 +85,7 @@ func (r *tableReader) inspect(ctx context.Context, wait bool) (now *catalogState
 			f.lost = fmt.Sprintf("publication %s was dropped", r.publication)
 			return nil
 		}
-		if err := p.check(t, r.cfg.Schema.Names()); err != nil {
+		if err := r.checkPublication(&p); err != nil {
 			return err
 		}
 		if err := r.warnOfUnidentifiedPartitions(ctx, c); err != nil {

@@ -40,6 +40,8 @@ type CaptureConfig struct {
 	ExactFloats bool
 	// Passing is set for a preview. The slot is temporary, and Forget drops the publication if one had to be created.
 	Passing bool
+	// Warn receives the warnings that do not concern the output. If it is nil, they are logged.
+	Warn func(string)
 }
 
 // Capture reads a snapshot of a table and then its changes from the WAL, alone or together with other tables. It has
@@ -58,6 +60,14 @@ type Capture struct {
 // NewCapture returns a source that connects when a split is opened.
 func NewCapture(cfg CaptureConfig) *Capture {
 	return &Capture{cfg: cfg, report: make(chan struct{}, 1)}
+}
+
+func (s *Capture) warn(text string) {
+	if s.cfg.Warn == nil {
+		s.cfg.Server.Log.Warn(text)
+		return
+	}
+	s.cfg.Warn(text)
 }
 
 const changesSplit = "changes"
@@ -87,9 +97,11 @@ type place struct {
 type logPlace struct {
 	System string `json:"system"` // the server's identifier
 	Slot   string `json:"slot"`   // retains the WAL that follows
-	LSN    string `json:"lsn"`
-	Txn    string `json:"txn,omitempty"` // the commit LSN of that transaction
-	Rows   int    `json:"rows,omitempty"`
+	// Substitutes is the slot that the options name, if Slot is used in its place.
+	Substitutes string `json:"substitutes,omitempty"`
+	LSN         string `json:"lsn"`
+	Txn         string `json:"txn,omitempty"` // the commit LSN of that transaction
+	Rows        int    `json:"rows,omitempty"`
 	// Started is the server's start time when its WAL was last known to contain LastCommit.
 	Started    string     `json:"started,omitempty"`
 	LastCommit lastCommit `json:"last_commit,omitzero"`

@@ -145,7 +145,7 @@ var captureSpec = connector.Spec{
 		tableField,
 		{Name: "schema_name", Also: []string{"schema-name"}, Type: connector.Text, Public: true, Doc: "The table's schema, if the table option does not include it."},
 		{Name: "key", Type: connector.Text, Public: true, Doc: "The table's primary key columns, separated by semicolons. In SQL, declare a PRIMARY KEY instead."},
-		{Name: "slot", Also: []string{"slot.name"}, Type: connector.Text, Public: true, Doc: "The name of the replication slot. By default, a name is generated. If you set this option, the slot is not shared with other tables or pipelines, and it must not exist yet unless start is slot."},
+		{Name: "slot", Also: []string{"slot.name"}, Type: connector.Text, Public: true, Doc: "The name of the replication slot. By default, a name is generated. If you set this option, the slot is not shared with other tables or pipelines. If another client has created the slot, the source uses a slot with a generated name instead, unless start is slot."},
 		{Name: "publication", Also: []string{"debezium.publication.name"}, Type: connector.Text, Public: true, Doc: "The publication that contains the " +
 			"table. It is created if it does not exist. By default, the publication is named after the shared slot. If the slot is not shared, the " +
 			"default name is weir_ followed by the table name."},
@@ -208,7 +208,7 @@ func openCapture(ctx context.Context, env connector.Env, v connector.Values, row
 		return nil, fmt.Errorf("%w: %w", connector.ErrPermanent, err)
 	}
 	cfg.Server.Use(env)
-	cfg.Passing = connector.CallerOf(ctx).Once
+	cfg.Passing, cfg.Warn = connector.CallerOf(ctx).Once, connector.WarningListener(ctx)
 	return NewCapture(cfg), nil
 }
 
@@ -224,23 +224,13 @@ func forgetCapture(ctx context.Context, env connector.Env, v connector.Values, o
 		return server.dropPublication(ctx, slotOf(owner))
 	case Start(v.Text("start")) == AtSlot:
 		return nil
-	case connector.CallerOf(ctx).Former && v.Text("slot") != "":
-		server.Log.Warn("the source was removed, but its explicitly named replication slot was not dropped; drop the slot if no other source uses it", "slot", v.Text("slot"))
-		return nil
 	}
-	slot, gone := v.Text("slot"), true
-	if slot == "" {
-		slot = slotOf(owner)
-		err = server.dropSlot(ctx, slot)
-	} else {
-		gone, err = server.dropNamedSlot(ctx, claimOf(slot, owner))
-	}
-	if err != nil {
+	// With a named slot, the generated name is that of the substitute.
+	if err := server.dropSlot(ctx, slotOf(owner)); err != nil {
 		return err
 	}
-	if !gone {
-		server.Log.Warn("the replication slot was not dropped, because nothing shows that this pipeline created it; drop the slot if no other client uses it", "slot", slot)
-		return nil
+	if err := server.releasePublications(ctx, slotOf(owner)); err != nil || v.Text("slot") == "" {
+		return err
 	}
-	return server.releasePublications(ctx, slot)
+	return server.forgetNamedSlot(ctx, claimOf(v.Text("slot"), owner))
 }

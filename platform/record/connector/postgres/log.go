@@ -44,6 +44,8 @@ type logReader struct {
 	confirmedAt time.Time // of the last attempt
 	marked      bool      // the slot's marker has been checked
 
+	foreignSlotChecked time.Time
+
 	advanced   lsn // the position of the last fetch that requested a checkpoint
 	advancedAt time.Time
 	nextAudit  int  // the table whose catalog entries are checked next
@@ -72,7 +74,8 @@ type tableReader struct {
 	changes      changes
 	pending      database.Pending
 
-	identityWarning string // the last result of unidentifiedPartitions
+	identityWarning string // the last warning of warnOfUnidentifiedPartitions
+	insertsOnly     bool   // the publication of a preview omits updates and deletes on purpose
 
 	audited time.Time // when the catalog was last checked
 	polled  time.Time // when the running transactions were last checked

@@ -45,7 +45,7 @@ func (r *tableReader) snapshotDue() bool {
 }
 
 func (l *logReader) maintenanceDue() bool {
-	return l.auditDue() || l.confirmDue() || l.find(func(r *tableReader) bool { return r.snapshotDue() || r.pollDue() || r.recheckDue() }) != nil
+	return l.auditDue() || l.confirmDue() || l.foreignSlotCheckDue() || l.find(func(r *tableReader) bool { return r.snapshotDue() || r.pollDue() || r.recheckDue() }) != nil
 }
 
 // maintain advances the slot, runs the catalog checks and starts the snapshots that are due. No rows may be pending.
@@ -54,6 +54,9 @@ func (l *logReader) maintain(ctx context.Context) error {
 		if err := l.confirm(ctx); err != nil {
 			return err
 		}
+	}
+	if err := l.warnOfForeignSlot(ctx); err != nil {
+		return err
 	}
 	for range l.tables {
 		if !l.auditDue() || l.snapshot != nil { // a check can start over with a new snapshot

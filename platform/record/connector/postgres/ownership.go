@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // Weir drops a slot only with proof that it belongs to the pipeline. A generated name is such proof, because it contains the
@@ -101,25 +101,6 @@ func (l *logReader) claim() (_ slotClaim, required bool) {
 	return claimOf(l.slot, s.owner), l.slot != s.own && !s.cfg.Passing && s.cfg.Start != AtSlot
 }
 
-// checkOwner fails if the slot exists and may belong to someone else. If adopt is set, a slot without any marker passes,
-// because the source's position comes from it.
-func (l *logReader) checkOwner(ctx context.Context, adopt bool) error {
-	claim, required := l.claim()
-	if !required {
-		return nil
-	}
-	c, err := l.aside(ctx)
-	if err != nil {
-		return err
-	}
-	o, err := claim.read(ctx, c)
-	if o.marked = o.marked || adopt; err != nil || !o.exists || o.proven() {
-		return err
-	}
-	return database.Permanent(nil, "replication slot %[1]s already exists and was not created by this pipeline; choose another slot name, set start = slot to read from its position, "+
-		"or drop the slot if nothing else uses it: SELECT pg_drop_replication_slot('%[1]s')", l.slot)
-}
-
 // markSlot records that the slot belongs to the pipeline.
 func (l *logReader) markSlot(ctx context.Context) error {
 	claim, required := l.claim()
@@ -147,7 +128,7 @@ func (l *logReader) createMarked(ctx context.Context, create func() error) error
 			_ = dropMarker(ctx, l.side, claim.marker()) // err is the cause to report
 		}
 	}
-	return err
+	return l.explainSubstitute(err)
 }
 
 // dropNamedSlot drops a slot if it belongs to the pipeline, and reports whether it is gone.
@@ -165,4 +146,21 @@ func (s *Server) dropNamedSlot(ctx context.Context, claim slotClaim) (gone bool,
 		err = dropMarker(ctx, c, claim.marker())
 	}
 	return err == nil && (!o.exists || o.proven()), s.explain(err)
+}
+
+// forgetNamedSlot drops the named slot of a deleted pipeline, or reports why it remains.
+func (s *Server) forgetNamedSlot(ctx context.Context, claim slotClaim) error {
+	if connector.CallerOf(ctx).Former {
+		s.Log.Warn("the source was removed, but its explicitly named replication slot was not dropped; drop the slot if no other source uses it", "slot", claim.slot)
+		return nil
+	}
+	gone, err := s.dropNamedSlot(ctx, claim)
+	if err != nil {
+		return err
+	}
+	if !gone {
+		s.Log.Warn("the replication slot was not dropped, because nothing shows that this pipeline created it; drop the slot if no other client uses it", "slot", claim.slot)
+		return nil
+	}
+	return s.releasePublications(ctx, claim.slot)
 }

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -88,6 +89,11 @@ func (p *publication) check(t *table, columns []string) error {
 	return nil
 }
 
+func (r *tableReader) checkPublication(p *publication) error {
+	p.allRows = p.allRows || r.insertsOnly
+	return p.check(r.table, r.cfg.Schema.Names())
+}
+
 // differs reports whether the definition has changed since an earlier state.
 func (p publicationState) differs(old publicationState) bool {
 	oid, _, _ := strings.Cut(p.Version, "/")
@@ -135,9 +141,21 @@ func (l *logReader) publications() string {
 	return quoteAll(names)
 }
 
-// publishIn creates a publication if it is missing, and registers the slot as one of its users.
-// A preview creates a private publication instead.
+// publishIn makes sure that a publication contains the table, without making writes to the table fail.
 func (r *tableReader) publishIn(ctx context.Context, name string) error {
+	err := r.tryPublish(ctx, name)
+	if !errors.Is(err, errUnidentified) {
+		return err
+	}
+	if err := r.identifyPartitions(ctx, r.log.side); err != nil {
+		return err
+	}
+	return r.tryPublish(ctx, name)
+}
+
+// tryPublish creates a publication if it is missing, and registers the slot as one of its users.
+// A preview creates a private publication instead.
+func (r *tableReader) tryPublish(ctx context.Context, name string) error {
 	c, t := r.log.side, r.table
 	return inTransaction(ctx, c, beginWrite+"; "+lockPublications, func() error {
 		r.publication = name
@@ -150,10 +168,10 @@ func (r *tableReader) publishIn(ctx context.Context, name string) error {
 				r.publication = own
 			}
 			if p, found, err = findPublication(ctx, c, r.publication, t); err == nil && !found {
-				err = checkPublishable(ctx, c, t)
+				err = r.cfg.Server.createPublication(ctx, c, r.publication, name, t, r.log.shared)
 			}
 			if err == nil && !found {
-				err = r.cfg.Server.createPublication(ctx, c, r.publication, name, t, r.log.shared)
+				err = r.protectWriters(ctx, c)
 			}
 			if err == nil {
 				p, _, err = findPublication(ctx, c, r.publication, t)
@@ -165,10 +183,10 @@ func (r *tableReader) publishIn(ctx context.Context, name string) error {
 		}
 		users, managed := strings.CutPrefix(p.comment, usersPrefix)
 		if replaced := r.at.Table != "" && r.at.Table != t.oid; !p.hasTable && p.owned && (managed || replaced) {
-			if err := checkPublishable(ctx, c, t); err != nil {
+			if err := run(ctx, c, "ALTER PUBLICATION "+quote(r.publication)+" ADD TABLE "+t.name); err != nil {
 				return err
 			}
-			if err := run(ctx, c, "ALTER PUBLICATION "+quote(r.publication)+" ADD TABLE "+t.name); err != nil {
+			if err := r.protectWriters(ctx, c); err != nil {
 				return err
 			}
 			if p, _, err = findPublication(ctx, c, r.publication, t); err != nil {
@@ -178,7 +196,7 @@ func (r *tableReader) publishIn(ctx context.Context, name string) error {
 				return database.Permanent(nil, "publication %s publishes partition %s only as part of its parent table; set the slot option to read the partition through its own slot and publication", p.Name, t.name)
 			}
 		}
-		if err := p.check(t, r.cfg.Schema.Names()); err != nil {
+		if err := r.checkPublication(&p); err != nil {
 			return err
 		}
 		slots := strings.Fields(users)

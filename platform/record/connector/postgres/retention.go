@@ -21,7 +21,7 @@ func retainedWAL(ctx context.Context, env connector.Env, v connector.Values, own
 	}
 	defer hangUp(c)
 	rows, err := query(ctx, c, "SELECT COALESCE(max(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - restart_lsn), 0)::int8 "+
-		"FROM pg_replication_slots WHERE slot_name = $1", cmp.Or(v.Text("slot"), slotOf(owner)))
+		"FROM pg_replication_slots WHERE slot_name = COALESCE((SELECT slot_name FROM pg_replication_slots WHERE slot_name = $1), $2)", slotOf(owner), cmp.Or(v.Text("slot"), slotOf(owner)))
 	if err != nil {
 		return 0, server.explain(err)
 	}

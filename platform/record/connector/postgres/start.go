@@ -21,10 +21,8 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 	if err != nil {
 		return err
 	}
-	if !restored || l.at.Slot != l.slot { // before a publication lists the slot
-		if err := l.checkOwner(ctx, false); err != nil {
-			return err
-		}
+	if err := l.chooseSlot(ctx, restored); err != nil { // before a publication lists the slot
+		return err
 	}
 	err = l.each(func(r *tableReader) error {
 		t, err := l.server.describe(ctx, side, r.cfg.Table)
@@ -46,6 +44,9 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 	default:
 		err = l.begin(ctx)
 		l.beginSnapshot()
+	}
+	if err == nil {
+		err = l.warnOfForeignSlot(ctx)
 	}
 	l.source.kept.Store(uint64(l.lsn))
 	l.advanced, l.advancedAt = l.lsn, time.Now()
@@ -82,7 +83,7 @@ func (l *logReader) begin(ctx context.Context) error {
 		return l.server.slotFault(l.slot, err)
 	}
 	defer func() { hangUp(replica) }()
-	l.at = logPlace{Slot: l.slot}
+	l.at = logPlace{Slot: l.slot, Substitutes: l.substitutes()}
 	if l.at.System, _, err = identify(ctx, replica); err != nil {
 		return l.server.explain(err)
 	}
@@ -142,11 +143,11 @@ func (r *tableReader) reset(ctx context.Context) error {
 // verify checks that the slot still has the WAL that follows the position, and that no table has changed unnoticed.
 func (l *logReader) verify(ctx context.Context) error {
 	if l.at.Slot != l.slot {
-		if err := l.createMarked(ctx, func() error { return l.server.copySlot(ctx, l.side, l.at.Slot, l.slot) }); err != nil {
+		if err := l.createMarked(ctx, func() error { return l.copySlot(ctx) }); err != nil {
 			return err
 		}
-		l.at.Slot = l.slot
 	}
+	l.at.Slot, l.at.Substitutes = l.slot, l.substitutes()
 	switch lost, err := l.slotLoss(ctx); {
 	case err != nil:
 		return err
@@ -162,6 +163,18 @@ func (l *logReader) verify(ctx context.Context) error {
 		}
 		return r.audit(ctx, true)
 	})
+}
+
+// copySlot creates the slot from that of the position. If that slot is gone, the named slot may have the same WAL, as
+// it does after the user has renamed a slot by copying it.
+func (l *logReader) copySlot(ctx context.Context) error {
+	err := l.server.copySlot(ctx, l.side, l.at.Slot, l.slot)
+	if named := l.substitutes(); err == nil && named != "" {
+		if stands, unusable := l.server.standing(ctx, l.side, named); unusable == nil && stands <= l.lsn {
+			return l.server.copySlot(ctx, l.side, named, l.slot)
+		}
+	}
+	return err
 }
 
 // slotLoss returns nil if the slot can supply the WAL that follows the position.
@@ -184,7 +197,7 @@ func (l *logReader) restart(ctx context.Context, lost *connector.DataLost) error
 			return err
 		}
 	}
-	if err := l.checkOwner(ctx, true); err != nil {
+	if err := l.avoidForeignSlot(ctx, true); err != nil {
 		return err
 	}
 	if err := l.each(func(r *tableReader) error { return r.publish(ctx) }); err != nil {
