@@ -94,6 +94,8 @@ func Run(ctx context.Context, o Options) (err error) {
 	budget := memory.NewRoot(memory.Budget(memory.DefaultLimit()))
 	defer memory.Watch(memory.DefaultLimit(), budget)()
 	kept := &disk{log: quiet(o.Log), account: budget}
+	identity := &runIdentity{script: o.Pipeline}
+	defer identity.release()
 	w := worker.New(worker.Options{
 		ID: "local", Log: quiet(o.Log), Blobs: memblob.New(memblob.Options{}), Clock: time.Now, Reporter: r,
 		OpenAccount: func(pipeline string) *memory.Account { return budget.Child(memory.Pipeline, pipeline, 0) },
@@ -104,7 +106,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		NewOperator: func(kind string) (operator.Operator, error) {
 			switch kind {
 			case source.Kind:
-				return &eitherSource{lines: &lineSource{read: &in, open: func(name string) (io.ReadCloser, error) { return inputs[name]() }}, given: inputs}, nil
+				return &eitherSource{lines: &lineSource{read: &in, open: func(name string) (io.ReadCloser, error) { return inputs[name]() }}, given: inputs, identity: identity}, nil
 			case sink.Kind:
 				lines := lineSink{mu: &writing, written: &out, begun: begun, write: func(id string, line []byte) error { return o.Write(sinkName(id), line) }}
 				return &eitherSink{Operator: new(lines), deadLetters: new(lines), writesFiles: o.WriteFiles && p.isSQL}, nil

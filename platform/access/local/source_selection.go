@@ -18,14 +18,18 @@ import (
 // eitherSource reads the lines that were supplied for a source. Without any, it reads from the source's connector, as on a server.
 type eitherSource struct {
 	operator.Source
-	lines  *lineSource
-	given  map[string]Input
-	forget func() error // nil if the source holds no external resources
+	lines    *lineSource
+	given    map[string]Input
+	identity *runIdentity
+	forget   func() error // nil if the source holds no external resources
 }
 
 // Open opens the source that the operator's name selects.
 func (e *eitherSource) Open(ctx *operator.Context) error {
 	if e.Source = e.lines; e.given[ctx.Operator] == nil {
+		if holdsResources(ctx.Config) {
+			ctx.PipelineUID = e.identity.uid()
+		}
 		e.Source = source.New(source.Deps{Open: func(c context.Context, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error) {
 			if owner := connector.Owner(ctx.PipelineUID, ctx.Identity.Operator); connectors.Holds(kind) {
 				e.forget = func() error {
@@ -47,9 +51,18 @@ const forgetFor = 10 * time.Second
 func (e *eitherSource) Close() error {
 	err := e.Source.Close()
 	if e.forget != nil {
-		err = errors.Join(err, e.forget())
+		if failed := e.forget(); failed != nil {
+			e.identity.leaked.Store(true)
+			return errors.Join(err, failed)
+		}
 	}
 	return err
+}
+
+// holdsResources reports whether the source with a configuration creates objects in an external system.
+func holdsResources(config json.RawMessage) bool {
+	var c source.Config
+	return json.Unmarshal(config, &c) == nil && connectors.Holds(c.Connector)
 }
 
 // lookups returns the dependencies with which lookup joins query external systems, as on a server.

@@ -1,0 +1,31 @@
+package local
+
+import "testing"
+
+func TestARunSharesItsIdentityOnlyWithAKilledRun(t *testing.T) {
+	for _, variable := range []string{"XDG_CACHE_HOME", "HOME"} {
+		t.Setenv(variable, t.TempDir())
+	}
+	start := func(script string) *runIdentity {
+		r := &runIdentity{script: script}
+		t.Cleanup(r.release)
+		r.uid()
+		return r
+	}
+	first, concurrent := start("a/p.sql"), start("a/p.sql")
+	if first.uid() == concurrent.uid() {
+		t.Errorf("concurrent runs share the UID %s", first.uid())
+	}
+	_ = first.file.Close() // as if it were killed
+	if other := start("b/p.sql"); other.uid() == first.uid() {
+		t.Errorf("two scripts share the UID %s", first.uid())
+	}
+	next := start("a/p.sql")
+	if next.uid() != first.uid() {
+		t.Errorf("got UID %s after a killed run, want %s", next.uid(), first.uid())
+	}
+	next.release()
+	if last := start("a/p.sql"); last.uid() == first.uid() {
+		t.Errorf("the UID %s of a completed run was reused", first.uid())
+	}
+}
