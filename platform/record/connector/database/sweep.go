@@ -43,6 +43,9 @@ func (s *Sweep) Note(rows, rejected int) {
 	s.marked = s.marked && rejected == 0 && s.rows <= changerow.MaxSweepRows
 }
 
+// Incomplete reports whether the rows that have disappeared would remain if the snapshot ended now.
+func (s *Sweep) Incomplete() bool { return s.Cause != "" && !s.marked }
+
 // End must be called after the last row of a snapshot. If another snapshot is scheduled, the sweep is left to that one.
 func (s *Sweep) End(rows *RowReader, time int64, another bool, p *Pending) {
 	switch {

@@ -68,6 +68,9 @@ type position struct {
 	Server string          `json:"server,omitempty"`
 	Spot   spot            `json:"spot,omitzero"`
 	Last   lastTransaction `json:"last,omitzero"`
+	// Created is the creation time of Spot's file in Unix seconds, in MySQL without GTIDs; 0: unknown.
+	Created int64   `json:"created,omitempty"`
+	Lineage lineage `json:"lineage,omitzero"`
 	// Unlogged is nil if the server logs the changes that it replicates, or if that is unknown. It is replaced, never modified.
 	Unlogged *unloggedReplication `json:"unlogged,omitempty"`
 }
@@ -97,6 +100,8 @@ type tablePosition struct {
 	// Replaying is set while rows of a snapshot may be newer than the position.
 	Replaying bool           `json:"replaying,omitempty"`
 	Sweep     database.Sweep `json:"sweep,omitzero"`
+	// MustSweep is set after a failover, when OnDataLost applies to a sweep that cannot be completed.
+	MustSweep bool `json:"must_sweep,omitempty"`
 }
 
 // Open starts reading after a position.

@@ -19,15 +19,18 @@ const advanceEvery = 10 * time.Second
 
 // transaction is the state of reading the binlog.
 type transaction struct {
-	at   spot
-	file uint64                // the number in the name of the file
-	made *gomysql.MysqlGTIDSet // MySQL's transactions that have been read; nil: GTIDs are not used
+	at      spot
+	rotated spot                  // where the last rotation led
+	file    uint64                // the number in the name of the file
+	made    *gomysql.MysqlGTIDSet // MySQL's transactions that have been read; nil: GTIDs are not used
 
 	txn   string                 // the current transaction; empty: none
 	id    gtid                   // its GTID in MariaDB
 	gtid  *replication.GTIDEvent // its GTID in MySQL
 	whole bool                   // it has a BEGIN and an end, as opposed to a single statement
 	time  int64
+	// changed is set if it may have changed a captured table, or the position of one.
+	changed bool
 
 	rows, bytes int // collected for the next fetch
 }
@@ -67,11 +70,14 @@ func (l *logReader) eachStreaming(do func(*tableReader) error) error {
 // connect starts reading the binlog at the position.
 func (l *logReader) connect(ctx context.Context) (err error) {
 	l.current, l.drained, l.programs = transaction{}, false, nil
-	if l.current.made, err = parseGTIDSet(l.at.Made); err == nil {
-		err = l.withConnection(ctx, func(c *conn) error { return l.checkBinlog(ctx, c) })
-	}
+	err = l.withConnection(ctx, func(c *conn) error {
+		if err := l.checkBinlog(ctx, c); err != nil {
+			return err
+		}
+		return l.checkHistory(ctx, c)
+	})
 	if err == nil {
-		err = l.checkHistory(ctx)
+		l.current.made, err = parseGTIDSet(l.at.Made)
 	}
 	if err == nil {
 		err = l.eachStreaming(func(r *tableReader) error {
@@ -139,8 +145,12 @@ func (l *logReader) take(ctx context.Context, e event) error {
 	switch body := e.Event.(type) {
 	case *replication.RotateEvent:
 		c.file, _ = strconv.ParseUint(c.at.File[strings.LastIndexByte(c.at.File, '.')+1:], 10, 32)
+		c.rotated = c.at
+	case *replication.FormatDescriptionEvent: // follows each rotation
 		if c.txn == "" && !l.master.maria {
-			l.at.Spot = c.at
+			if l.at.Spot = c.rotated; c.made == nil {
+				l.at.Created = int64(e.Header.Timestamp)
+			}
 		}
 	case *replication.MariadbGTIDEvent:
 		c.id = gtid{domain: body.GTID.DomainID, server: body.GTID.ServerID, sequence: body.GTID.SequenceNumber}
@@ -173,6 +183,7 @@ func (l *logReader) take(ctx context.Context, e event) error {
 			if !r.captured(body.Table) {
 				return nil
 			}
+			c.changed = true
 			c.bytes, r.pending.Bytes = c.bytes+len(e.body), r.pending.Bytes+len(e.body)
 			return r.rowEvent(ctx, body, e.Header.EventType == replication.PARTIAL_UPDATE_ROWS_EVENT)
 		})
@@ -231,7 +242,10 @@ func (l *logReader) end() {
 	if l.at.Last = (lastTransaction{}); c.gtid != nil || c.made == nil {
 		l.at.Last = lastTransaction{Name: c.txn, Time: c.time}
 	}
-	c.txn, c.gtid = "", nil
+	if c.changed {
+		l.at.noteChange()
+	}
+	c.txn, c.gtid, c.changed = "", nil, false
 	for _, r := range l.tables {
 		r.at.Txn, r.at.Rows, r.changes.xa = "", 0, nil
 	}
@@ -258,6 +272,7 @@ func (l *logReader) query(ctx context.Context, e event, q *replication.QueryEven
 			}
 		}
 	case first == "XA":
+		c.changed = true
 		defer l.end()
 		return l.eachStreaming(func(r *tableReader) error { return r.finishXA(operand, second == "COMMIT") })
 	case first == "COMMIT":
@@ -288,6 +303,7 @@ func (l *logReader) query(ctx context.Context, e event, q *replication.QueryEven
 
 // beginXA marks the current transaction as an XA transaction.
 func (l *logReader) beginXA() {
+	l.current.changed = true
 	for _, r := range l.tables {
 		if !r.at.Added {
 			r.beginXA()

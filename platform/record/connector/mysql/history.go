@@ -18,6 +18,8 @@ import (
 // A server that is restored from a backup reuses GTIDs and binlog offsets for different transactions, so a position
 // can look valid although it belongs to a history that no longer exists. The position therefore records when its last
 // transaction ran. A transaction that reuses the identifier ran after the restore, and has a later time.
+// Without GTIDs, the position also records when its binlog file was created. A server starts a new file whenever it
+// starts, so after a restore that file is missing, too short or newer.
 
 // lastTransaction identifies the last transaction before a position.
 type lastTransaction struct {
@@ -28,58 +30,131 @@ type lastTransaction struct {
 // maxHistoryEvents limits how far timeOf searches for the transaction.
 const maxHistoryEvents = 1000
 
-// gtidPatience is how long a transaction in the binlog can take to appear in gtid_executed, in seconds.
-const gtidPatience = 2
-
-// checkHistory returns a *connector.DataLost if the last transaction before the position has been replaced.
-func (l *logReader) checkHistory(ctx context.Context) error {
-	last := l.at.Last
-	if last.Name == "" {
-		l.noteLastTransaction(ctx)
-		return nil
+// checkHistory returns a *connector.DataLost if the output depends on transactions that the server no longer has. If
+// the server has lost only other transactions, the position moves back to before them.
+func (l *logReader) checkHistory(ctx context.Context, c *conn) (err error) {
+	if !l.at.Lineage.Anchor.Set { // the position of an earlier release
+		l.identifyPosition(ctx)
+		l.at.noteSnapshot()
 	}
-	ran, err := l.timeOf(ctx, last.Name)
-	if err != nil || !ran.After(time.UnixMicro(last.Time)) {
+	switch {
+	case l.at.Made != "":
+		err = l.checkGTIDs(ctx, c)
+	case l.master.maria:
+		if err = l.returnToAnchor(ctx); err == nil {
+			err = l.checkDomains(ctx, c)
+		}
+	default:
+		if err = l.checkServer(ctx, c); err == nil {
+			err = l.returnToAnchor(ctx)
+		}
+	}
+	if err == nil {
+		l.identifyPosition(ctx)
+	}
+	return err
+}
+
+// checkServer rejects a file and offset of another MySQL server, which can take over the address at any reconnection.
+func (l *logReader) checkServer(ctx context.Context, c *conn) error {
+	set, err := globalVariables(ctx, c, "server_uuid")
+	if err != nil {
+		return l.server.explain(err)
+	}
+	if l.master.id = strings.ToLower(set["server_uuid"]); l.master.id != l.at.Server {
+		return l.lostChanges(l.otherServer())
+	}
+	return nil
+}
+
+func (l *logReader) otherServer() *connector.DataLost {
+	return &connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf("the binlog position belongs to a different server: server_uuid is %s, expected %s", l.master.id, l.at.Server)}
+}
+
+// returnToAnchor replaces a position that the server's binlog does not contain with its anchor, if the binlog contains that.
+func (l *logReader) returnToAnchor(ctx context.Context) error {
+	lost, err := l.divergence(ctx, &l.at)
+	if lost == nil {
 		return err
 	}
-	return l.lostChanges(&connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf(
-		"the database was restored to an earlier state: transaction %s had the timestamp %s when it was read, but now has %s",
-		last.Name, time.UnixMicro(last.Time).UTC().Format(time.RFC3339), ran.UTC().Format(time.RFC3339))})
+	back := l.at.atAnchor()
+	if !l.canReturnTo(&back) {
+		return l.lostChanges(lost)
+	}
+	switch also, err := l.divergence(ctx, &back); {
+	case err != nil:
+		return err
+	case also != nil:
+		return l.lostChanges(lost)
+	}
+	l.server.Log.Warn("the server has lost transactions that did not change the captured tables; continuing before them", "of", l.name(), "reason", lost.Reason)
+	l.at = back
+	return nil
 }
 
-// checkExecuted detects a failover to a MySQL server that lacks transactions of the position, which MySQL itself accepts.
-// A replica can still receive them.
-func (l *logReader) checkExecuted(ctx context.Context, c *conn) error {
-	if l.master.maria || l.at.Made == "" {
-		return nil
-	}
-	const missingSQL = "SELECT GTID_SUBTRACT(%s, @@global.gtid_executed), @@global.read_only"
-	rows, err := c.all(ctx, fmt.Sprintf(missingSQL, text(l.at.Made)))
-	if err != nil || len(rows[0][0]) == 0 || string(rows[0][1]) == "1" {
-		return l.server.explain(err)
-	}
-	missing := string(rows[0][0])
-	state, err := readReplication(ctx, c, false)
-	if err != nil || state.running {
-		return l.server.explain(err)
-	}
-	rows, err = c.all(ctx, fmt.Sprintf("SELECT WAIT_FOR_EXECUTED_GTID_SET(%s, %d)", text(missing), gtidPatience))
-	if err != nil || string(rows[0][0]) == "0" {
-		return l.server.explain(err)
-	}
-	return l.lostChanges(&connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf(
-		"the database was restored to an earlier state, or has failed over to a lagging replica: the server at %s lacks the transactions %s", l.server.Address(), missing)})
+// canReturnTo reports whether an anchor can be verified, and no later change has been emitted.
+func (l *logReader) canReturnTo(back *position) bool {
+	return (back.Last.Name != "" || back.Created != 0) && l.find((*tableReader).inTransaction) == nil
 }
 
-// noteLastTransaction identifies the transaction before a position that comes from a snapshot instead of the binlog.
-// If that fails, the position is checked only after the next transaction.
-func (l *logReader) noteLastTransaction(ctx context.Context) {
-	name := l.newestGTID()
-	if name == "" {
-		return
+// divergence returns nil unless the server rejects a position, or its binlog before that position has been replaced.
+func (l *logReader) divergence(ctx context.Context, at *position) (*connector.DataLost, error) {
+	restored := func(format, name string, was, is time.Time) *connector.DataLost {
+		return &connector.DataLost{Split: changesSplit, Reason: "the database was restored to an earlier state: " +
+			fmt.Sprintf(format, name, was.UTC().Format(time.RFC3339), is.UTC().Format(time.RFC3339))}
 	}
-	if ran, err := l.timeOf(ctx, name); err == nil && !ran.IsZero() {
-		l.at.Last = lastTransaction{Name: name, Time: ran.UnixMicro()}
+	if at.Made == "" {
+		created, err := l.fileCreated(ctx, at)
+		if lost, ok := errors.AsType[*connector.DataLost](err); ok {
+			return lost, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		if at.Created != 0 && created != at.Created {
+			return restored("binlog file %s had the creation time %s when it was read, but now has %s", at.Spot.File, time.Unix(at.Created, 0), time.Unix(created, 0)), nil
+		}
+	}
+	if at.Last.Name == "" {
+		return nil, nil
+	}
+	ran, err := l.timeOf(ctx, at, at.Last.Name)
+	if was := time.UnixMicro(at.Last.Time); err == nil && ran.After(was) {
+		return restored("transaction %s had the timestamp %s when it was read, but now has %s", at.Last.Name, was, ran), nil
+	}
+	return nil, err
+}
+
+// fileCreated returns when the binlog file of a position was created, in Unix seconds.
+func (l *logReader) fileCreated(ctx context.Context, at *position) (int64, error) {
+	f, err := l.server.follow(ctx, l.master, *at, func(*replication.TableMapEvent) bool { return false })
+	if err != nil {
+		return 0, err
+	}
+	defer f.close()
+	defer f.interrupt(ctx)()
+	for range maxHistoryEvents {
+		e, err := f.next(ctx)
+		if err != nil {
+			return 0, err
+		}
+		if e.Header.EventType == replication.FORMAT_DESCRIPTION_EVENT {
+			return int64(e.Header.Timestamp), nil
+		}
+	}
+	return 0, fmt.Errorf("%w: the binlog does not start with a format description", errEvent)
+}
+
+// identifyPosition records what precedes a position that was not reached by reading the binlog. If that fails, the
+// position is checked only after the next transaction.
+func (l *logReader) identifyPosition(ctx context.Context) {
+	if !l.master.maria && l.at.Made == "" && l.at.Created == 0 {
+		l.at.Created, _ = l.fileCreated(ctx, &l.at)
+	}
+	if name := l.newestGTID(); name != "" && l.at.Last.Name == "" {
+		if ran, err := l.timeOf(ctx, &l.at, name); err == nil && !ran.IsZero() {
+			l.at.Last = lastTransaction{Name: name, Time: ran.UnixMicro()}
+		}
 	}
 }
 
@@ -109,8 +184,8 @@ func (l *logReader) newestGTID() (name string) {
 }
 
 // timeOf returns when a transaction at the end of the position ran, or the zero time if the binlog does not contain it.
-func (l *logReader) timeOf(ctx context.Context, name string) (ran time.Time, err error) {
-	before, err := l.positionBefore(ctx, name)
+func (l *logReader) timeOf(ctx context.Context, at *position, name string) (ran time.Time, err error) {
+	before, err := l.positionBefore(at, name)
 	if err != nil {
 		return ran, err
 	}
@@ -136,29 +211,24 @@ func (l *logReader) timeOf(ctx context.Context, name string) (ran time.Time, err
 }
 
 // positionBefore returns the position from which the server sends the last transaction again.
-func (l *logReader) positionBefore(ctx context.Context, name string) (position, error) {
+func (l *logReader) positionBefore(at *position, name string) (position, error) {
 	if l.master.maria {
 		var id gtid
 		err := id.UnmarshalText([]byte(name))
-		before := slices.DeleteFunc(slices.Clone(l.at.GTIDs), func(g gtid) bool { return g.domain == id.domain })
+		before := slices.DeleteFunc(slices.Clone(at.GTIDs), func(g gtid) bool { return g.domain == id.domain })
 		if id.sequence--; id.sequence > 0 {
 			before = append(before, id)
 		}
 		return position{GTIDs: before}, err
 	}
-	if l.at.Made == "" {
+	if at.Made == "" {
 		colon := strings.LastIndexByte(name, ':')
 		offset, err := strconv.ParseUint(name[colon+1:], 10, 64)
 		return position{Spot: spot{File: name[:max(colon, 0)], At: offset}}, err
 	}
-	before := position{Made: l.at.Made}
-	err := l.withConnection(ctx, func(c *conn) error {
-		rows, err := c.all(ctx, "SELECT GTID_SUBTRACT("+text(l.at.Made)+", "+text(name)+")")
-		if err == nil && len(rows[0][0]) > 0 {
-			before.Made = string(rows[0][0])
-		}
-		return l.server.explain(err)
-	})
+	var err error
+	parse := parseSets(&err)
+	before := positionOf(parse(at.Made).minus(parse(name)))
 	return before, err
 }
 

@@ -23,6 +23,7 @@ func TestAReplacedLastTransactionStopsTheSource(t *testing.T) {
 
 	// After a restore, the server's transaction with this identifier is later than the one that was read.
 	at.Last.Time -= time.Second.Microseconds()
+	at.Lineage.Anchor.Last = at.Last
 	beforeRestore, _ := json.Marshal(at)
 	databasetest.Follow(t, captureOf(t, s.cfg), beforeRestore).Fails("restored to an earlier state")
 }
@@ -43,6 +44,7 @@ func TestThePositionOfASnapshotDetectsARestore(t *testing.T) {
 				t.Skip("MariaDB rejects such a position itself")
 			}
 			restore(&at)
+			at.Lineage = lineage{} // as in the position of an earlier release
 			beforeRestore, _ := json.Marshal(at)
 			databasetest.Follow(t, captureOf(t, s.cfg), beforeRestore).Fails("restored to an earlier state")
 		})

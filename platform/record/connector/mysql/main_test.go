@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
@@ -13,6 +14,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	gtidPatience = 10 * time.Millisecond
 	code := m.Run()
 	mysqltest.Stop()
 	os.Exit(code)

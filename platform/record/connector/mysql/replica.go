@@ -50,9 +50,6 @@ func (l *logReader) checkBinlog(ctx context.Context, c *conn) error {
 	if err := l.each(func(r *tableReader) error { return l.server.checkFilters(filters, r.table) }); err != nil {
 		return err
 	}
-	if err := l.checkExecuted(ctx, c); err != nil {
-		return err
-	}
 	return l.checkReplication(ctx, c)
 }
 

@@ -51,7 +51,8 @@ func (l *logReader) statement(ctx context.Context, sql string, current []byte, s
 	}
 	err := l.eachStreaming(func(r *tableReader) error {
 		c := &r.changes
-		if effects[r] = r.subject(current).analyze(sql); !effects[r].unlogged {
+		effects[r] = r.subject(current).analyze(sql)
+		if l.current.changed = l.current.changed || indirect || effects[r].unlogged || effects[r].altered; !effects[r].unlogged {
 			// The result of the check depends on the server's current state, so the position does not count the statement.
 			if indirect && c.n >= c.given {
 				return r.checkIndirect(ctx, sql, string(current))

@@ -21,6 +21,7 @@ func (l *logReader) snapshotDue() bool {
 
 func (l *logReader) startScheduledSnapshots(ctx context.Context) error {
 	l.syncGTIDs()
+	l.at.noteSnapshot()
 	_ = l.Close()
 	added := l.find(func(r *tableReader) bool { return r.at.Added }) != nil
 	for _, r := range l.tables {
@@ -93,7 +94,10 @@ func (r *tableReader) copyNext(ctx context.Context) error {
 	r.at.Replaying = r.log.shared
 	fetch, err := r.scan.Next(ctx)
 	if connector.AtEnd(err) {
-		r.at.Copying, r.pending.Advanced = nil, true
+		if r.at.MustSweep && !r.at.Resnapshot && r.at.Sweep.Incomplete() && r.cfg.OnDataLost != connector.SkipLoss {
+			return r.log.lostGTIDs(r.at.Sweep.Cause + ", and the new snapshot had dead letters or was too large to identify the deleted rows")
+		}
+		r.at.Copying, r.pending.Advanced, r.at.MustSweep = nil, true, r.at.MustSweep && r.at.Resnapshot
 		r.at.Sweep.End(r.rows, time.Now().UnixMicro(), r.at.Resnapshot, &r.pending)
 		return r.closeScan()
 	}

@@ -44,7 +44,7 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 		return err
 	}
 	if l.at.Server != l.master.id && !l.master.maria && l.at.Made == "" {
-		return l.lose(ctx, &connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf("the binlog position belongs to a different server: server_uuid is %s, expected %s", l.master.id, l.at.Server)})
+		return l.lose(ctx, l.otherServer())
 	}
 	l.at.Server = l.master.id
 	for i, r := range l.tables {
@@ -53,6 +53,8 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 		}
 		if r.at.Table = r.table.name; tables[i].After == nil && r.cfg.Start == Initial {
 			r.at.Added, r.at.Resnapshot = true, true
+		} else if tables[i].After == nil {
+			l.at.noteSnapshot() // the table's changes start here
 		}
 	}
 	if r := l.find((*tableReader).copying); r != nil {
@@ -74,7 +76,9 @@ func (l *logReader) restore(tables []connector.LogTable) (restored bool, err err
 			}
 			l.at, restored = stored.position, true
 		}
-		r.at = stored.tablePosition
+		if r.at = stored.tablePosition; r.at.MustSweep && r.copying() {
+			r.at.Copying = scanStart // the keys of the earlier rows were not checkpointed
+		}
 		r.at.KeepsDroppedRows = r.at.KeepsDroppedRows || tables[i].After != nil && r.at.Table == "" && !l.shared
 	}
 	return restored, nil
@@ -133,14 +137,18 @@ func (l *logReader) begin(ctx context.Context, c *conn) error {
 	first := l.find((*tableReader).copying)
 	switch {
 	case err != nil || first == nil:
-		return err
 	case l.master.maria: // reports the position of a snapshot
-		return first.openScan(ctx, l.reset)
+		err = first.openScan(ctx, l.reset)
+	default:
+		if err = l.awaitVisible(ctx, c); err == nil {
+			err = first.openScan(ctx, nil)
+		}
 	}
-	if err := l.awaitVisible(ctx, c); err != nil {
-		return err
+	if err == nil {
+		l.identifyPosition(ctx)
+		l.at.noteSnapshot()
 	}
-	return first.openScan(ctx, nil)
+	return err
 }
 
 // reset moves the position to the end of the binlog, or in MariaDB to the connection's snapshot, and schedules the

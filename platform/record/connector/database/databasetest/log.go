@@ -125,6 +125,31 @@ func (r *LogReplica) read(ctx context.Context) {
 	if err != nil {
 		r.t.Fatal(err)
 	}
+	r.applyFetch(f)
+}
+
+// CatchUp returns to the last checkpoint, reads the log to its end, takes a checkpoint, and closes the reader.
+func (r *LogReplica) CatchUp() error {
+	r.t.Helper()
+	r.Kill()
+	defer r.Kill()
+	if err := r.open(); err != nil {
+		return err
+	}
+	for drained := false; !drained || !r.Consistent(); {
+		f, err := r.reader.Next(r.ctx)
+		if err != nil {
+			return err
+		}
+		drained = slices.ContainsFunc(f.Tables, func(part connector.TableFetch) bool { return part.Drained })
+		r.applyFetch(f)
+	}
+	r.Checkpoint()
+	return nil
+}
+
+func (r *LogReplica) applyFetch(f connector.LogFetch) {
+	r.t.Helper()
 	r.LogProgress = f.LogProgress
 	for _, part := range f.Tables {
 		if len(part.Rejected) > 0 {

@@ -158,6 +158,20 @@ func (s *Server) Exec(t testing.TB, text string) {
 	}
 }
 
+// EndDumps ends the server's binlog connections, which outlive their clients until the next heartbeat.
+func (s *Server) EndDumps(t testing.TB) {
+	t.Helper()
+	for {
+		ids := s.Rows(t, "SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%' OR command = 'Killed'")
+		if len(ids) == 0 {
+			return
+		}
+		for _, id := range ids {
+			_, _ = s.db.ExecContext(t.Context(), "KILL "+id) // it may have ended
+		}
+	}
+}
+
 // Rows returns the rows of a query, each as its values separated by spaces. NULL is formatted as null.
 func (s *Server) Rows(t testing.TB, query string) (out []string) {
 	t.Helper()
