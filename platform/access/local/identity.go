@@ -56,7 +56,8 @@ func (r *runIdentity) release() {
 	_ = r.file.Close()
 }
 
-// lockRunFile locks the first file of a script that no other run has locked. It returns nil if that is impossible.
+// lockRunFile locks a file of a script that no other run has locked, preferably that of a killed run. It returns nil
+// if that is impossible.
 func lockRunFile(script string) *os.File {
 	caches, err := os.UserCacheDir()
 	if err != nil {
@@ -68,15 +69,21 @@ func lockRunFile(script string) *os.File {
 	}
 	host, _ := os.Hostname() // hosts can share a directory without sharing its locks
 	digest := sha256.Sum256([]byte(host + "\n" + script))
-	for n := range maxRecordedRuns {
-		f, err := os.OpenFile(filepath.Join(dir, fmt.Sprintf("%x-%d", digest[:8], n)), os.O_RDWR|os.O_CREATE, 0o600)
-		if err != nil {
-			return nil
+	for _, abandoned := range []bool{true, false} {
+		for n := range maxRecordedRuns {
+			name := filepath.Join(dir, fmt.Sprintf("%x-%d", digest[:8], n))
+			if info, err := os.Stat(name); abandoned && (err != nil || info.Size() == 0) {
+				continue
+			}
+			f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
+			if err != nil {
+				return nil
+			}
+			if syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil {
+				return f
+			}
+			_ = f.Close()
 		}
-		if syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil {
-			return f
-		}
-		_ = f.Close()
 	}
 	return nil
 }

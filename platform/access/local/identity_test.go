@@ -12,20 +12,21 @@ func TestARunSharesItsIdentityOnlyWithAKilledRun(t *testing.T) {
 		r.uid()
 		return r
 	}
-	first, concurrent := start("a/p.sql"), start("a/p.sql")
-	if first.uid() == concurrent.uid() {
-		t.Errorf("concurrent runs share the UID %s", first.uid())
+	concurrent, killed := start("a/p.sql"), start("a/p.sql")
+	if killed.uid() == concurrent.uid() {
+		t.Errorf("concurrent runs share the UID %s", killed.uid())
 	}
-	_ = first.file.Close() // as if it were killed
-	if other := start("b/p.sql"); other.uid() == first.uid() {
-		t.Errorf("two scripts share the UID %s", first.uid())
+	concurrent.release()
+	_ = killed.file.Close() // as if it were killed
+	if other := start("b/p.sql"); other.uid() == killed.uid() {
+		t.Errorf("two scripts share the UID %s", killed.uid())
 	}
 	next := start("a/p.sql")
-	if next.uid() != first.uid() {
-		t.Errorf("got UID %s after a killed run, want %s", next.uid(), first.uid())
+	if next.uid() != killed.uid() {
+		t.Errorf("got UID %s after a killed run, want %s", next.uid(), killed.uid())
 	}
 	next.release()
-	if last := start("a/p.sql"); last.uid() == first.uid() {
-		t.Errorf("the UID %s of a completed run was reused", first.uid())
+	if last := start("a/p.sql"); last.uid() == killed.uid() {
+		t.Errorf("the UID %s of a completed run was reused", killed.uid())
 	}
 }
