@@ -31,8 +31,14 @@ func (l *logReader) clearErrantOrigins(ctx context.Context, g *positionGTIDs, se
 		return
 	}
 	unproven := origins.minus(l.harmlessAmong(ctx, origins, server))
-	if rest := g.unread.minus(origins.minus(origins.sharingOrigins(unproven))); len(rest) > 0 { // see rewind
-		g.unread = rest
+	errant := origins.minus(origins.sharingOrigins(unproven))
+	if len(g.unread.minus(errant)) == 0 { // see rewind
+		return
+	}
+	g.unread = g.unread.minus(errant)
+	var err error
+	if a := &l.at.Lineage.Anchor; len(parseSets(&err)(a.Last.Name).intersect(errant)) > 0 { // it could not reveal a restore once it is missing
+		a.Last = l.newestTransaction(ctx, &position{Made: g.unread.String()})
 	}
 }
 

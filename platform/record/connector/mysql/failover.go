@@ -86,13 +86,12 @@ func (l *logReader) lostGTIDs(cause string) error {
 // rewindReusedGTIDs moves the position back over the transactions that a restored server may have replaced.
 func (l *logReader) rewindReusedGTIDs(ctx context.Context, g *positionGTIDs, server *serverGTIDs, missing gtidSet) error {
 	lost, err := l.divergence(ctx, &l.at)
-	if err != nil || lost == nil && len(missing) == 0 {
+	last := parseSets(&err)(l.at.Last.Name)
+	if err != nil || lost == nil && (len(missing) == 0 || len(last.minus(missing)) > 0) { // an intact last transaction rules out a restore
 		return err
 	}
-	suspect, back := g.made, l.at.atAnchor()
-	if lost == nil {
-		suspect = g.made.sharingOrigins(missing).union(g.made.from(server.uuid))
-	} else if !l.canReturnTo(&back) {
+	back := l.at.atAnchor()
+	if lost != nil && !l.canReturnTo(&back) {
 		return l.lostChanges(lost)
 	}
 	if lost, err = l.divergence(ctx, &back); lost != nil {
@@ -101,7 +100,7 @@ func (l *logReader) rewindReusedGTIDs(ctx context.Context, g *positionGTIDs, ser
 	if err != nil || l.find((*tableReader).inTransaction) != nil {
 		return err
 	}
-	if !g.rewind(suspect, server) {
+	if !g.rewind(server) {
 		return l.lostGTIDs("any transaction of the position may have been replaced")
 	}
 	l.at.storeGTIDs(g)

@@ -43,6 +43,8 @@ type history struct {
 	mayFail bool
 	// mayResnapshot is set if a failover has lost anything that the source has read.
 	mayResnapshot bool
+	// reusesUnread is set once GTIDs from before a snapshot can reappear, which causes further snapshots.
+	reusesUnread bool
 }
 
 // The output must equal the table, unless the source reports data_lost. It may report that only if a change of the
@@ -75,19 +77,19 @@ func (h *history) run() {
 		h.primary, h.servers = 1, 1
 	}
 	h.replay()
-	h.write(false)
+	h.write(false, h.IntN(2) == 0)
 	h.writeSome()
 	at := server(h)
 	at.Port = h.db.Port
 	r := databasetest.NewLogReplica(h.T, captureOf(h, CaptureConfig{Server: at, Table: "captured", Schema: databasetest.Balances}))
 	h.mayResnapshot = true
-	for round := 0; round < 4 && h.catchUp(r); round++ {
+	for round := 0; round < 6 && h.catchUp(r); round++ {
 		if h.IntN(3) > 0 {
 			if h.writeSome(); h.IntN(4) > 0 && !h.catchUp(r) {
 				return
 			}
 		}
-		if hasGTIDs := h.db.Maria() || h.uuid != ""; hasGTIDs && h.IntN(3) > 0 {
+		if hasGTIDs := h.db.Maria() || h.uuid != ""; hasGTIDs && h.IntN(2) > 0 {
 			h.failOver()
 		} else {
 			h.restore()
@@ -112,23 +114,25 @@ func (h *history) catchUp(r *databasetest.LogReplica) bool {
 	for i := range h.log {
 		h.log[i].read, h.log[i].beforeSnapshot = true, h.log[i].beforeSnapshot || h.mayResnapshot
 	}
-	h.mayFail, h.mayResnapshot = false, false
+	h.mayFail, h.mayResnapshot = false, h.reusesUnread
 	return true
 }
 
+// writeSome writes a few transactions. In half of the calls, none of them changes the table.
 func (h *history) writeSome() {
+	quiet := h.IntN(2) == 0
 	for range h.IntN(5) {
 		if h.IntN(8) == 0 {
 			h.add(logEntry{})
 		} else {
-			h.write(h.IntN(4) == 0 && (h.db.Maria() || h.uuid != ""))
+			h.write(h.IntN(5) == 0 && (h.db.Maria() || h.uuid != ""), !quiet && h.IntN(4) > 0)
 		}
 	}
 }
 
 // write commits a transaction. An errant one is not replicated, and has an origin and a key of its own.
-func (h *history) write(errant bool) {
-	e, table, key := logEntry{origin: h.primary, errant: errant, captured: h.IntN(3) == 0}, "other", h.IntN(4)
+func (h *history) write(errant, captured bool) {
+	e, table, key := logEntry{origin: h.primary, errant: errant, captured: captured}, "other", h.IntN(4)
 	if errant {
 		h.servers++
 		e.origin, key = h.servers, 100+h.servers
@@ -183,6 +187,7 @@ func (h *history) lose(lost func(int, logEntry) bool, reusesPositions bool) {
 			// The real server cannot hand its UUID over to a replica.
 			h.mayFail = h.mayFail || e.captured || e.beforeSnapshot && (reusesPositions || e.origin == 0)
 			h.mayResnapshot = h.mayResnapshot || e.errant || e.beforeSnapshot
+			h.reusesUnread = h.reusesUnread || h.uuid != "" && reusesPositions && e.beforeSnapshot && e.sql != ""
 		}
 	}
 	h.log = kept

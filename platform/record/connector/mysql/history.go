@@ -151,22 +151,30 @@ func (l *logReader) identifyPosition(ctx context.Context) {
 	if !l.master.maria && l.at.Made == "" && l.at.Created == 0 {
 		l.at.Created, _ = l.fileCreated(ctx, &l.at)
 	}
-	if name := l.newestGTID(); name != "" && l.at.Last.Name == "" {
-		if ran, err := l.timeOf(ctx, &l.at, name); err == nil && !ran.IsZero() {
-			l.at.Last = lastTransaction{Name: name, Time: ran.UnixMicro()}
-		}
+	if l.at.Last.Name == "" {
+		l.at.Last = l.newestTransaction(ctx, &l.at)
 	}
 }
 
+// newestTransaction looks up a transaction at the end of a position. It returns the zero value if that fails.
+func (l *logReader) newestTransaction(ctx context.Context, at *position) lastTransaction {
+	if name := l.newestGTID(at); name != "" {
+		if ran, err := l.timeOf(ctx, &l.at, name); err == nil && !ran.IsZero() {
+			return lastTransaction{Name: name, Time: ran.UnixMicro()}
+		}
+	}
+	return lastTransaction{}
+}
+
 // newestGTID returns the last transaction of one origin in the position, preferably of this server, or "" without GTIDs.
-func (l *logReader) newestGTID() (name string) {
+func (l *logReader) newestGTID(at *position) (name string) {
 	if l.master.maria {
-		if len(l.at.GTIDs) > 0 {
-			name = slices.MaxFunc(l.at.GTIDs, func(a, b gtid) int { return cmp.Compare(a.sequence, b.sequence) }).String()
+		if len(at.GTIDs) > 0 {
+			name = slices.MaxFunc(at.GTIDs, func(a, b gtid) int { return cmp.Compare(a.sequence, b.sequence) }).String()
 		}
 		return name
 	}
-	for origin := range strings.SplitSeq(l.at.Made, ",") {
+	for origin := range strings.SplitSeq(at.Made, ",") {
 		// An origin has the form UUID:1-5:7:TAG:1-3.
 		parts := strings.Split(strings.TrimSpace(origin), ":")
 		for _, interval := range parts[1:] {

@@ -106,10 +106,10 @@ func (g *positionGTIDs) remove(missing gtidSet, s *serverGTIDs) (doubtful gtidSe
 	return doubtful, true
 }
 
-// rewind makes the source read those of the suspect transactions again that did not change a captured table, because
+// rewind makes the source read the transactions again that did not change a captured table, because
 // their GTIDs may now belong to transactions that do. It reports false if no transaction would remain, because
 // a position cannot be the empty set.
-func (g *positionGTIDs) rewind(suspect gtidSet, s *serverGTIDs) bool {
-	g.made = g.made.minus(suspect.minus(g.relevant()).minus(s.purged))
+func (g *positionGTIDs) rewind(s *serverGTIDs) bool {
+	g.made = g.made.intersect(g.relevant().union(s.purged))
 	return len(g.made) > 0
 }
