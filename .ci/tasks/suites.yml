@@ -40,6 +40,7 @@ tasks:
     desc: 'Run the CDC tests with kills, pauses and random DDL at full size (requires PostgreSQL and MariaDB): task test:cdc SEED=1'
     cmds:
       - go test ./platform/proof/e2e -count 1 -timeout 0 -run 'WholeTransactions|RandomDDL|QuietSource' -args -cdc-full -cdc-seed {{.SEED | default 1}}
+      - go test ./platform/record/connector/mysql -count 1 -timeout 0 -run GeneratedFailovers -args -histories 200
 
   test:postgres:
     desc: Test the PostgreSQL connector through PgBouncer and a failover (requires pgbouncer and micromamba)

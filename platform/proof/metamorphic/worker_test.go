@@ -229,7 +229,10 @@ func (r *workerRun) step(step scenario.Step) *failure {
 	if f := r.replan(); f != nil {
 		return f
 	}
-	r.Start()
+	r.Regions = make([]uint64, len(r.graph.Regions()))
+	if err := r.Restart(model.Sequence(len(r.Regions))...); err != nil {
+		return failf("cannot restart", "%v", err)
+	}
 	return nil
 }
 

@@ -143,6 +143,11 @@ func (r *Run) Commit(id uint64) bool {
 	if err != nil {
 		r.t.Fatal(err)
 	}
+	for _, o := range m.Operators { // as the controller does
+		if _, _, exists := r.graph.Operator(o.Operator); !exists {
+			m = m.Without(o.Operator)
+		}
+	}
 	name, digest, err := snapshot.WriteManifest(r.t.Context(), r.Blobs, m)
 	if err != nil {
 		r.t.Fatal(err)
