@@ -258,7 +258,7 @@ func editAtRandom(t *testing.T, seed int) {
 		e.publish("orders", len(ids), `{"id":%d,"customer":%d,"amount":%d,"tax":%d}`, len(ids), data.IntN(customers), data.IntN(100), data.IntN(4))
 		ids = append(ids, fmt.Sprintf("[%d]", len(ids)))
 	}
-	s := &randomScript{version: 2 - seed%2, queries: []randomQuery{newRandomQuery(r), newRandomQuery(r), newRandomQuery(r)}}
+	s := &randomScript{version: []int{3, 1, 2}[seed%3], queries: []randomQuery{newRandomQuery(r), newRandomQuery(r), newRandomQuery(r)}}
 	for range 20 {
 		write()
 	}

@@ -85,6 +85,8 @@ const (
 	// LevelAccessOptions is for graphs with OAuth in endpoints or models, or with the new access options of connectors.
 	// It also allows large reservations of checkpoint IDs.
 	LevelAccessOptions
+	// LevelPlanVersion3 is for graphs of SQL plan version 3, including the operators and options that only they use.
+	LevelPlanVersion3
 
 	afterHighest
 )
@@ -137,6 +139,7 @@ var brings = [afterHighest]string{
 	LevelAcceptedLoss:   "resuming pipelines with --accept-data-loss",
 	LevelTopicQuotas:    "quotas for topic storage, and limits on the requests of read tokens",
 	LevelAccessOptions:  "OAuth, TLS options of the http connector, and encryption options of buckets",
+	LevelPlanVersion3:   "SQL pipelines with plan version 3",
 }
 
 // LevelFeatures describes the features that a level enables.

@@ -27,8 +27,10 @@ const (
 	NamedTimers = 5
 	// PlanVersioned: the graph can record a PlanVersion and EditedState, and its operators can have labels.
 	PlanVersioned = 6
+	// PlanVersion3: the PlanVersion can be 3. A process that reads only version 6 would take it for 2.
+	PlanVersion3 = 7
 
-	newestVersion = PlanVersioned
+	newestVersion = PlanVersion3
 )
 
 // Limits of one graph. A graph past one of them is refused by Validate.
@@ -56,6 +58,9 @@ type Graph struct {
 
 // Lowest is the lowest version that expresses the graph, but for Renumbered and NamedTimers, which do not show.
 func (g *Graph) Lowest() int {
+	if g.PlanVersion >= 3 {
+		return PlanVersion3
+	}
 	if g.PlanVersion != 0 || g.EditedState {
 		return PlanVersioned
 	}

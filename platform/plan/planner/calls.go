@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/project"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -185,7 +186,7 @@ func (l *logical) declared(call pipelinespec.Call, f *callee, at *expr.Node) {
 		return
 	}
 	for i, a := range at.Args {
-		rounded := l.file.PlanVersion != 0 && a.Type.Kind == sqltype.Decimal && !scalar.Holds(f.takes[i], a.Type)
+		rounded := l.has(planversion.ExactTypes) && a.Type.Kind == sqltype.Decimal && !scalar.Holds(f.takes[i], a.Type)
 		if rounded || !becomes(a.Type, f.takes[i]) {
 			l.problem(call.Function.Pos, hint, "function %s expects type %s for argument %d, but the declaration specifies %s", f.Name, f.takes[i].Plain(), i+1, a.Type.Plain())
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
@@ -158,11 +159,11 @@ func (p port) isChangelog() bool { return p.node.outputs[p.output].changelog }
 // defersUpserts reports whether an at-least-once upsert sink writes only committed rows, and warns if it does not. A
 // fixed checkpoint interval would delay the rows for too long, and the job graphs of plan version 1 must not change.
 func (p *physical) defersUpserts(n *node) bool {
-	if p.file.PlanVersion != 0 && p.file.Checkpoint.Interval == 0 {
+	if p.has(planversion.DeferredUpserts) && p.file.Checkpoint.Interval == 0 {
 		return true
 	}
 	hint := "use exactly-once delivery"
-	if p.file.PlanVersion != 0 {
+	if p.has(planversion.DeferredUpserts) {
 		hint += ", or remove the checkpoint interval"
 	}
 	p.plan.Warnings = append(p.plan.Warnings, pipelinespec.Problem{

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/view"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/twophase"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -101,6 +102,11 @@ func (l *logical) isSQL() bool {
 	return l.file.PlanVersion != 0 || slices.ContainsFunc(l.file.Operators, func(o pipelinespec.Operator) bool { return o.Relational })
 }
 
+// has reports whether the pipeline is planned with a feature. A pipeline file has none.
+func (l *logical) has(f planversion.Feature) bool {
+	return planversion.Version(l.file.PlanVersion).Has(f)
+}
+
 // identify gives the sources and the stateful operators of a plan their final IDs, and returns the resulting plan.
 func (l *logical) identify(first *Plan, before *jobgraph.Graph) (*Plan, []pipelinespec.Problem) {
 	id := &identity{logical: l, before: twophase.Merge(cmp.Or(before, &jobgraph.Graph{})), claimed: map[string]bool{}, taken: map[string]bool{}, reused: map[*node]bool{}}
@@ -146,7 +152,7 @@ func (id *identity) matchSources(g *jobgraph.Graph) {
 	renamed := func(n *node, old *jobgraph.Operator) bool {
 		was, is := lineage.ConnectorOf(old), sources[n]
 		return was.Location() == is.Location() && lineage.Fingerprint(was.Options["start"]) == lineage.Fingerprint(is.Options["start"]) &&
-			(id.file.PlanVersion != 0 || is.Kind == connectors.Values)
+			(id.has(planversion.StateIdentity) || is.Kind == connectors.Values)
 	}
 	for _, matches := range []func(*node, *jobgraph.Operator) bool{sameName, renamed} {
 		for _, n := range id.nodes {
@@ -295,7 +301,7 @@ func sameLayout(now, old *described) bool {
 // SQL compiler has put into the name is replaced by a hash of the layout.
 func (id *identity) freshName(n *node, d *described) string {
 	cut := strings.LastIndexByte(n.name, '_')
-	if id.file.PlanVersion == 0 || cut < 0 || strings.Contains(n.name, ".") {
+	if !id.has(planversion.StateIdentity) || cut < 0 || strings.Contains(n.name, ".") {
 		return n.name
 	}
 	return n.name[:cut+1] + d.layout()[:idHashLength]

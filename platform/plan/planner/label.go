@@ -33,6 +33,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -199,7 +200,7 @@ func joinLabel(keys [][]string) string {
 
 // label stores the label and the line of an operator. Graphs of plan version 1 have neither.
 func (p *physical) label(n *node, o *jobgraph.Operator) {
-	if p.file.PlanVersion == 0 {
+	if !p.has(planversion.Labels) {
 		return
 	}
 	switch o.Line = n.line; {

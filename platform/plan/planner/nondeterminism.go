@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/rank"
 	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -62,7 +63,7 @@ func (l *logical) last(sink, n *node) (port, bool) {
 	if len(n.modules) > 0 {
 		return port{}, false // what is computed last is asked of the table of functions alone
 	}
-	if l.file.PlanVersion != 0 && l.readers(n) > 1 {
+	if l.has(planversion.SharedCalls) && l.readers(n) > 1 {
 		return port{}, false // all readers must receive the same values
 	}
 	c, _ := calcOf(n)

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -24,7 +25,7 @@ type LogSharing interface {
 // previous graph, which can be empty.
 func (l *logical) sharesConnections() (*jobgraph.Graph, bool) {
 	w, ok := l.world.(LogSharing)
-	if !ok || l.isSQL() && l.file.PlanVersion == 0 {
+	if !ok || l.isSQL() && !l.has(planversion.SharedConnections) {
 		return nil, false
 	}
 	previous, shares := w.SharesLogs()

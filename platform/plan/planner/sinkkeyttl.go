@@ -5,13 +5,14 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
 	"github.com/weirstream/weir/platform/engine/operator/rank"
 	"github.com/weirstream/weir/platform/engine/operator/tierank"
+	"github.com/weirstream/weir/platform/plan/planversion"
 )
 
 // lastRowConfig configures the operator that selects the last row of each key of a sink. Its rows expire once they can no
 // longer be retracted, or else a delete would restore an outdated row. They must not expire earlier: the two halves of
 // an update can arrive in either order, and the retraction would remove the new row if the two are equal.
 func (l *logical) lastRowConfig(from port) rank.Config {
-	c := rank.Config{First: 1, Last: 1, LastWins: true, ForwardsDeletes: l.file.PlanVersion != 0}
+	c := rank.Config{First: 1, Last: 1, LastWins: true, ForwardsDeletes: l.has(planversion.SinkKeys)}
 	if l.file.State.Expires {
 		c.TTLMs = retractionPeriod(from.node)
 	}

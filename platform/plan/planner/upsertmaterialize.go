@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -67,7 +68,7 @@ const keyPrefix = "key."
 func (l *logical) gather(n *node, from port) port {
 	key := n.chosen.Key
 	own, known := wayOf(from)
-	if !known && l.file.PlanVersion != 0 { // version 1 keeps the key that it has always recorded
+	if !known && l.has(planversion.SinkKeys) { // version 1 keeps the key that it has always recorded
 		own = nil
 	}
 	if len(key) == 0 { // rows are taken back in full, and have no key but their own

@@ -2,10 +2,13 @@
 //
 // The operators, keys and state layouts that a script is planned into must not change while a pipeline runs, or an
 // upgrade would discard its state. A pipeline therefore records its plan version in its job graph and keeps it. A
-// rule that changes the plans of a released version requires a new version.
+// rule that changes the plans of a released version requires a new version. features.go lists the differences.
 package planversion
 
-import "github.com/weirstream/weir/raftmeta/jobgraph"
+import (
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
 
 // Version selects the optimizer rules and the way in which operators are identified.
 type Version int
@@ -15,9 +18,20 @@ const (
 	V1 Version = 1
 	// V2 optimizes the logical plan and identifies state by its meaning.
 	V2 Version = 2
-	// Latest is the version of new pipelines, ad hoc queries and local runs.
-	Latest = V2
+	// V3 is not released yet, so its plans can still change.
+	V3 Version = 3
+	// Latest is the version of local runs, and the one to which --replan moves a pipeline.
+	Latest = V3
 )
+
+// Default returns the version of new plans if all processes support a catalog level. It is at least version 2, for
+// which a new pipeline raises the level.
+func Default(level int) Version {
+	if level >= catalog.LevelPlanVersion3 {
+		return V3
+	}
+	return V2
+}
 
 // Of returns the version with which a job graph was planned. Graphs that record none are of version 1.
 func Of(g *jobgraph.Graph) Version { return max(V1, Version(g.PlanVersion)) }

@@ -27,12 +27,12 @@ func (r *reader) assign(s *syntax.Insert, t *table, given query.Column, f query.
 		t.field(f.Name).Type = f.Type
 	}
 	to := f.Type.Or(from.Nullable)
-	if r.options.version < planversion.V2 && to.Kind == sqltype.Time && to.Precision > 0 {
+	if !r.options.version.Has(planversion.ExactTypes) && to.Kind == sqltype.Time && to.Precision > 0 {
 		to.Precision = 0
-		r.warnOnce(s, "in plan version 1, column "+f.Name+" is written without fractional seconds", "upgrade the pipeline to plan version 2 by running weir pipeline apply --replan")
+		r.warnOnce(s, "in plan version 1, column "+f.Name+" is written without fractional seconds", "upgrade the pipeline to the latest plan version by running weir pipeline apply --replan")
 	}
 	cast := expr.Cast
-	if r.options.version >= planversion.V2 && to.Kind.Nested() || t.hasInferredPrecision(f.Name) {
+	if r.options.version.Has(planversion.ExactTypes) && to.Kind.Nested() || t.hasInferredPrecision(f.Name) {
 		cast = expr.CastChecked
 	}
 	n, err := cast(expr.Column(given.ID, from), to, r.zone())

@@ -11,7 +11,7 @@ import (
 
 // batchOperators reports whether the plan can use the operators for bounded input.
 func (l *lowering) batchOperators() bool {
-	return l.once && !l.unbounded && l.version >= planversion.V2
+	return l.once && !l.unbounded && l.version.Has(planversion.BatchOperators)
 }
 
 // usesHashJoin reports whether a join is lowered to a hash join.

@@ -114,16 +114,16 @@ func (t *table) connect(d *syntax.CreateTable) error {
 		name = t.connector.StoredName(name)
 		t.with[name], written[name] = o.Value, o.Key
 	}
-	if t.isFile() && t.version >= planversion.V2 && t.with["format"] == "" {
+	if t.isFile() && t.version.Has(planversion.TableDeclarations) && t.with["format"] == "" {
 		if implied := formats.OfFile(t.with["path"]); implied != "" {
 			t.with["format"] = implied
 		}
 	}
-	if t.isChangelogFile() && t.version < planversion.V2 && len(t.Key) > 0 {
+	if t.isChangelogFile() && !t.version.Has(planversion.TableDeclarations) && len(t.Key) > 0 {
 		t.warn(d, "in plan version 1, the primary key of table "+t.Name+" is not applied to the changes in its files",
-			"upgrade the pipeline to plan version 2 by running weir pipeline apply --replan")
+			"upgrade the pipeline to the latest plan version by running weir pipeline apply --replan")
 	}
-	if c.Name == datagen.Connector.Name && t.version >= planversion.V2 {
+	if c.Name == datagen.Connector.Name && t.version.Has(planversion.TableDeclarations) {
 		t.limitGeneratedStrings()
 	}
 	if t.readsToEnd && c.Name != connectors.Topic && c.Source != nil && c.Source.Spec.Has("bounded") && t.with["bounded"] == "" {
@@ -153,7 +153,7 @@ func (t *table) connect(d *syntax.CreateTable) error {
 // key is the PRIMARY KEY: rows replace each other by that alone.
 func (t *table) given(spec connector.Spec, fields []query.Field) map[string]any {
 	with := maps.Clone(t.with)
-	if f, _ := spec.Field("key"); f != nil && len(t.Key) > 0 && !t.ignoresKey && (!t.isFile() || t.isChangelogFile() && t.version >= planversion.V2) {
+	if f, _ := spec.Field("key"); f != nil && len(t.Key) > 0 && !t.ignoresKey && (!t.isFile() || t.isChangelogFile() && t.version.Has(planversion.TableDeclarations)) {
 		with["key"] = strings.Join(t.Key, ";")
 	}
 	if f, _ := spec.Field("any_text"); f == nil {
@@ -162,7 +162,7 @@ func (t *table) given(spec connector.Spec, fields []query.Field) map[string]any 
 		with["any_text"] = "true"
 	}
 	isURI := strings.HasPrefix(with["path"], "file:/")
-	if t.version >= planversion.V2 && with["format"] == "csv" {
+	if t.version.Has(planversion.TableDeclarations) && with["format"] == "csv" {
 		if _, hasLiteral := with["null"]; !hasLiteral && with["empty_text"] == "" && spec.Has("empty_text") {
 			with["empty_text"] = "true"
 		}
@@ -181,10 +181,10 @@ func (t *table) given(spec connector.Spec, fields []query.Field) map[string]any 
 		}
 	}
 	// In version 1, only files that may lack a header get the names, so that released job graphs are stable.
-	needsNames := !t.isFile() || t.version >= planversion.V2 || with["header"] == "no" || with["header"] == "" && isURI
+	needsNames := !t.isFile() || t.version.Has(planversion.TableDeclarations) || with["header"] == "no" || with["header"] == "" && isURI
 	if names := t.recorded(); spec.Has("fields") && with["format"] == "csv" && needsNames && len(fields) < len(names)+len(t.metadata)+len(t.keyOnly()) {
 		with["fields"] = strings.Join(names, ";") // the query reads only some of them
-		if t.version >= planversion.V2 && with["header"] == "" && spec.Has("field_types") {
+		if t.version.Has(planversion.TableDeclarations) && with["header"] == "" && spec.Has("field_types") {
 			with["field_types"] = t.csvFieldTypes()
 		}
 	}
@@ -411,7 +411,7 @@ func (t *table) sinkTraits() (connector.SinkTraits, error) {
 // emptyTexts reports whether the plan replaces NULL strings by empty ones, which is how version 1 reads empty CSV fields
 // unless the table sets a null literal.
 func (t *table) emptyTexts() bool {
-	if t == nil || t.connector == nil || t.version >= planversion.V2 {
+	if t == nil || t.connector == nil || t.version.Has(planversion.TableDeclarations) {
 		return false
 	}
 	_, hasLiteral := t.with["null"]

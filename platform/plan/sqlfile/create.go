@@ -65,7 +65,7 @@ func (r *reader) createAs(s *syntax.CreateTable) *syntax.Error {
 			into.Columns = append(into.Columns, c.Name)
 		}
 	}
-	if r.options.version < planversion.V2 {
+	if !r.options.version.Has(planversion.TableDeclarations) {
 		made.Columns = append(made.Columns, added...)
 	} else { // as in Flink, the columns that the query lacks come first
 		made.Columns = append(added, made.Columns...)

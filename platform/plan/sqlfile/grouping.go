@@ -24,7 +24,7 @@ func (l *lowering) aggregateCalls(list []query.Call, r *query.Relation, in, out 
 	}
 	for _, c := range list {
 		argument := r.Op.Inputs()[0].Find(c.Column)
-		precise := argument != nil && l.version >= planversion.V2 && aggfunc.RequiresPrecise(c.Fn, argument.Type)
+		precise := argument != nil && l.version.Has(planversion.ExactTypes) && aggfunc.RequiresPrecise(c.Fn, argument.Type)
 		all = append(all, aggfunc.Call{
 			Fn: c.Fn, Column: named(c.Column), Filter: named(c.Filter), Distinct: c.Distinct, Separator: c.Separator, Fractions: c.Fractions,
 			Type: r.Find(c.ID).Type, As: out.names[c.ID], Precise: precise,
@@ -60,7 +60,7 @@ func (l *lowering) group(r *query.Relation, op *query.Group) *place {
 		c.TTLMs, c.Emit, c.Delay = 0, op.Emit, op.Delay
 	}
 	out.from = l.aggregation(c, op.In, in, in.all(keys), width)
-	if op.Emit.Updates() && l.version >= planversion.V2 {
+	if op.Emit.Updates() && l.version.Has(planversion.SinkKeys) {
 		operators := l.file.Operators
 		operators[slices.IndexFunc(operators, func(o pipelinespec.Operator) bool { return o.Name.Value == out.from })].AlternateKeys = windowKeys(op, in)
 	}

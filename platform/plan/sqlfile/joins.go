@@ -44,7 +44,7 @@ func (l *lowering) join(r *query.Relation, op *query.Join) *place {
 	}
 	if w := op.Within; w != nil {
 		near := equijoin.IntervalConfig{Join: op.Kind, RightKey: c.RightKey, Times: [2]string{left.names[w.Times[0]], right.names[w.Times[1]]}, From: w.From, To: w.To, Delay: w.Delay, Condition: c.Condition}
-		if l.version >= planversion.V2 {
+		if l.version.Has(planversion.Optimizer) {
 			near.NullsMatch = op.NullsMatch
 		}
 		out.from = l.add(equijoin.IntervalKind, near, []string{left.from, right.from}, left.all(keys[0]), width)
@@ -53,9 +53,9 @@ func (l *lowering) join(r *query.Relation, op *query.Join) *place {
 	if op.Close[0] != "" {
 		c.Closes = [2]string{left.names[op.Close[0]], right.names[op.Close[1]]}
 	} else {
-		c.DistinctPartners = l.version >= planversion.V2 && (op.Kind == equijoin.Semi || op.Kind == equijoin.Anti)
+		c.DistinctPartners = l.version.Has(planversion.Optimizer) && (op.Kind == equijoin.Semi || op.Kind == equijoin.Anti)
 		c.TTLMs = [2]int64{l.stateTTL(joinTTLHint(op, 0, l.version), op.Left), l.stateTTL(joinTTLHint(op, 1, l.version), op.Right)}
-		c.StampsRows = l.version >= planversion.V2 && op.Kind != equijoin.Inner && c.TTLMs != [2]int64{}
+		c.StampsRows = l.version.Has(planversion.TTLRenewal) && op.Kind != equijoin.Inner && c.TTLMs != [2]int64{}
 	}
 	out.from = l.add(equijoin.Kind, c, []string{left.from, right.from}, left.all(keys[0]), width)
 	return out

@@ -9,7 +9,7 @@ import (
 
 // noteLines assigns a statement's line to the operators and sources that have none yet. Plans of version 1 record no lines.
 func (r *reader) noteLines(statement syntax.Node) {
-	if r.options.version < planversion.V2 {
+	if !r.options.version.Has(planversion.Labels) {
 		return
 	}
 	f, line := r.script.File, r.pos(statement.At()).Line

@@ -163,7 +163,7 @@ func (l *lowering) relation(r *query.Relation) *place {
 	case *query.Scan:
 		return l.scan(r, op)
 	case *query.Values:
-		if l.leaves[op] == nil || l.version < planversion.V2 {
+		if l.leaves[op] == nil || !l.version.Has(planversion.SharedCalls) {
 			l.leaves[op] = l.values(r, op)
 		}
 		return l.leaves[op]
@@ -249,7 +249,7 @@ func (l *lowering) scan(r *query.Relation, op *query.Scan) *place {
 			value, computes = expr.NormalizedVariant(value), true
 		}
 		// Without a key, a retraction finds its row by comparing bytes.
-		if sorted := expr.SortEntries(value); sorted != value && t.Changes && len(t.replaces) == 0 && l.version >= planversion.V2 {
+		if sorted := expr.SortEntries(value); sorted != value && t.Changes && len(t.replaces) == 0 && l.version.Has(planversion.ExactTypes) {
 			value, computes = sorted, true
 		}
 		c.Columns = append(c.Columns, calc.Column{Name: col.Name, Value: value})

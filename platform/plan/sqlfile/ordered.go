@@ -97,7 +97,7 @@ func (l *lowering) over(r *query.Relation, op *query.Over) *place {
 		c.Closes = in.names[op.Close]
 	}
 	if op.Live {
-		c.Live, c.TTLMs, c.Changes = true, l.stateTTL(0, op.In), l.version >= planversion.V2 && op.In.Changes
+		c.Live, c.TTLMs, c.Changes = true, l.stateTTL(0, op.In), l.version.Has(planversion.TimeSemantics) && op.In.Changes
 	}
 	for _, p := range op.Places {
 		call := over.Call{Fn: p.Fn, Column: in.names[p.Column], Offset: p.Offset, Type: r.Find(p.ID).Type, As: out.names[p.ID]}

@@ -3,6 +3,7 @@ package sqlfile_test
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
@@ -46,28 +48,40 @@ func (c *aCase) plannedModes(t *testing.T) (modes []string) {
 	return modes
 }
 
-// The optimized plans of the cases are in testdata/plans, one file per directory. A change to a plan of a released
-// version discards the state of running queries.
+// planTrees returns the optimized plans of a case in each mode in which they differ.
+func (c *aCase) planTrees(t *testing.T, title string, version planversion.Version) (trees string) {
+	t.Helper()
+	previous := ""
+	for _, mode := range c.plannedModes(t) {
+		script, problems := sqlfile.ParseVersion("test", c.script(t, mode, 1), nil, version)
+		if len(problems) > 0 {
+			continue // TestCases reports whether that is an error
+		}
+		tree := ""
+		for _, plan := range script.Plans {
+			tree += optionsDigest.ReplaceAllString(plan.Tree(), "$1")
+		}
+		if shape := strings.ReplaceAll(tree, " *\n", "\n"); shape != previous {
+			trees += fmt.Sprintf("# %s (%s)\n%s", title, mode, tree)
+			previous = shape
+		}
+	}
+	return trees
+}
+
+// The plans of version 2 are in testdata/plans, one file per directory of cases. They are released, so a change discards
+// the state of running queries. version3.txt contains the plans that differ in version 3.
 func TestGoldenPlans(t *testing.T) {
 	plans := map[string]string{}
 	for _, c := range allCases(t) {
 		topic, name, _ := strings.Cut(c.name, "/")
-		previous := ""
-		for _, mode := range c.plannedModes(t) {
-			script, problems := sqlfile.Parse("test", c.script(t, mode, 1), nil)
-			if len(problems) > 0 {
-				continue // TestCases reports whether that is an error
-			}
-			tree := ""
-			for _, plan := range script.Plans {
-				tree += optionsDigest.ReplaceAllString(plan.Tree(), "$1")
-			}
-			if shape := strings.ReplaceAll(tree, " *\n", "\n"); shape != previous {
-				plans[topic] += fmt.Sprintf("# %s (%s)\n%s", name, mode, tree)
-				previous = shape
-			}
+		released := c.planTrees(t, name, planversion.V2)
+		plans[topic] += released
+		if latest := c.planTrees(t, name, planversion.V3); latest != released {
+			plans["version3"] += strings.ReplaceAll(latest, "# "+name+" (", "# "+c.name+" (")
 		}
 	}
+	maps.DeleteFunc(plans, func(_, trees string) bool { return trees == "" })
 	for topic, got := range plans {
 		path := filepath.Join("testdata", "plans", topic+".txt")
 		if *update {

@@ -10,6 +10,12 @@ import (
 
 const planVersionOption = "pipeline.plan-version"
 
+// VersionedCatalog is a Topics whose cluster may not support the latest plan version.
+type VersionedCatalog interface {
+	// PlanVersion returns the version that applies unless the script or the caller selects one.
+	PlanVersion() planversion.Version
+}
+
 // ParseVersion is Parse with the plan version that applies unless the script sets one.
 func ParseVersion(name, sql string, topics Topics, version planversion.Version) (*Script, []pipelinespec.Problem) {
 	return parse(name, sql, topics, options{version: version})
@@ -37,9 +43,12 @@ func lastSetting(statements []syntax.Statement, key string) (value string) {
 }
 
 // choosePlanVersion fixes the version before any statement is bound, because it applies to the whole script.
-func (o *options) choosePlanVersion(statements []syntax.Statement) {
+func (o *options) choosePlanVersion(statements []syntax.Statement, topics Topics) {
+	cluster, restricts := topics.(VersionedCatalog)
 	if v, ok := parsePlanVersion(lastSetting(statements, planVersionOption)); ok {
 		o.version = v
+	} else if o.version == 0 && restricts {
+		o.version = cluster.PlanVersion()
 	} else if o.version == 0 {
 		o.version = planversion.Latest
 	}
@@ -53,7 +62,7 @@ func parsePlanVersion(value string) (planversion.Version, bool) {
 
 func checkPlanVersion(_ *options, value string) (hint string) {
 	if _, ok := parsePlanVersion(value); !ok {
-		return "use 1 or 2"
+		return "use 1, 2 or 3"
 	}
 	return ""
 }

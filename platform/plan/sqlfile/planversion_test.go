@@ -3,6 +3,7 @@ package sqlfile_test
 import (
 	"testing"
 
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
@@ -15,7 +16,9 @@ func TestTheJobGraphRecordsThePlanVersion(t *testing.T) {
 		fallback planversion.Version
 		recorded int
 	}{
-		{"", planversion.Latest, 2},
+		{"", planversion.Latest, 3},
+		{"", planversion.V2, 2},
+		{"SET 'pipeline.plan-version' = '3';", planversion.V2, 3},
 		{"", planversion.V1, 0},
 		{"SET 'pipeline.plan-version' = '1';", planversion.Latest, 0},
 		{"SET 'pipeline.plan-version' = '2';", planversion.V1, 2},
@@ -31,8 +34,12 @@ func TestTheJobGraphRecordsThePlanVersion(t *testing.T) {
 		if plan.Graph.PlanVersion != c.recorded {
 			t.Errorf("%q with default %d: the graph records %d, want %d", c.set, c.fallback, plan.Graph.PlanVersion, c.recorded)
 		}
+		// Release 9edf33cb supports level 32 and job graph version 6.
+		if level, format := registry.RequiredLevel(plan.Graph), plan.Graph.Version; level > 32 != (c.recorded == 3) || format > 6 != (c.recorded == 3) {
+			t.Errorf("plan version %d requires level %d and job graph version %d", c.recorded, level, format)
+		}
 	}
-	if _, problems := sqlfile.Parse("p", "SET 'pipeline.plan-version' = '3';"+sales+view, nil); len(problems) != 1 || problems[0].Hint != "use 1 or 2" {
-		t.Errorf("version 3: %v", problems)
+	if _, problems := sqlfile.Parse("p", "SET 'pipeline.plan-version' = '4';"+sales+view, nil); len(problems) != 1 || problems[0].Hint != "use 1, 2 or 3" {
+		t.Errorf("version 4: %v", problems)
 	}
 }

@@ -46,7 +46,7 @@ func (r *reader) checkScriptSettings(statements []syntax.Statement) {
 		message := key + " cannot change after the first query, because it applies to the whole script"
 		switch set := changes[key]; {
 		case set == nil:
-		case r.options.version < planversion.V2:
+		case !r.options.version.Has(planversion.ScriptSettings):
 			r.warnOnce(set, message, hint)
 		default:
 			r.problem(refuse(set, hint, "%s", message))

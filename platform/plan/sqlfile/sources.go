@@ -114,12 +114,12 @@ func (r *reader) sources(l *lowering) *syntax.Error {
 		if err != nil {
 			return refuse(t.at(), "remove the column", "%v", err)
 		}
-		if s.versioned && t.Changes && t.version >= planversion.V2 && !slices.ContainsFunc(t.Key, func(name string) bool { return t.field(name).Value != nil }) {
+		if s.versioned && t.Changes && t.version.Has(planversion.TimeSemantics) && !slices.ContainsFunc(t.Key, func(name string) bool { return t.field(name).Value != nil }) {
 			made.VersionKey = t.Key
 		}
-		if s.versioned && t.version < planversion.V2 && t.connector != nil && (t.isChangelogFile() || t.with["format"] == "changelog-json") {
+		if s.versioned && !t.version.Has(planversion.TimeSemantics) && t.connector != nil && (t.isChangelogFile() || t.with["format"] == "changelog-json") {
 			r.warnOnce(t.at(), "in plan version 1, a temporal join can mishandle updates of table "+t.Name+", especially updates that change its key",
-				"upgrade the pipeline to plan version 2 by running weir pipeline apply --replan")
+				"upgrade the pipeline to the latest plan version by running weir pipeline apply --replan")
 		}
 		t.watermarks.apply(&made.EventTime, r.options.idle)
 		r.script.File.Sources = append(r.script.File.Sources, made)

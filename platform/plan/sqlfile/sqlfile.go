@@ -98,7 +98,7 @@ func compile(name, sql string, topics Topics, o options, sharing *query.Sharing)
 	for _, e := range errs {
 		r.problem(e)
 	}
-	r.options.choosePlanVersion(statements)
+	r.options.choosePlanVersion(statements, topics)
 	r.checkScriptSettings(statements)
 	r.foresee(statements)
 	for _, s := range statements {

@@ -303,7 +303,7 @@ func (r *reader) watermark(t *table, b *scalar.Binder, scope tableScope, w *synt
 	if mark.Type.Kind != at.Type.Kind {
 		return refuse(w.Value, "", "the watermark expression has type %s, but column %s has type %s", mark.Type.Plain(), w.Column.Text, at.Type.Plain())
 	}
-	if r.options.version >= planversion.V2 {
+	if r.options.version.Has(planversion.TimeSemantics) {
 		mark = withMinimumDelay(mark, at)
 	}
 	t.Time, t.time, t.Watermark = w.Column.Text, at, mark

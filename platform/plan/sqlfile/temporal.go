@@ -58,7 +58,7 @@ func (r *reader) declaredQuery(q *syntax.Query, inner bool) (*query.Relation, *s
 type clockObstacle struct{ reason, hint string }
 
 func (r *reader) maintainsResults() bool {
-	return !r.options.once && r.options.version >= planversion.V2
+	return !r.options.once && r.options.version.Has(planversion.TemporalFilters)
 }
 
 func (r *reader) bindMaintained(q *syntax.Query) (*query.Relation, *clockObstacle, *syntax.Error) {

@@ -11,7 +11,7 @@ import (
 // stateTTL returns the TTL in milliseconds of the state that stores an input, and records whether any state expires.
 func (l *lowering) stateTTL(hint int64, in *query.Relation) int64 {
 	ttl := effectiveTTL(hint, l.ttl, in)
-	if ttl > 0 && l.version >= planversion.V2 {
+	if ttl > 0 && l.version.Has(planversion.TTLRenewal) {
 		l.file.State.Expires = true
 	}
 	return ttl
@@ -59,7 +59,7 @@ func isUpdatingTable(r *query.Relation) bool {
 // temporal filter, whose retractions must find the same matches as its inserts.
 func joinTTLHint(j *query.Join, side int, version planversion.Version) int64 {
 	in, other := j.Inputs()[side], j.Inputs()[1-side]
-	if j.TTL[side] == 0 && version >= planversion.V2 && (in.Bounded && !other.Bounded || isUpdatingTable(in) && temporallyFiltered(other)) {
+	if j.TTL[side] == 0 && version.Has(planversion.TTLRenewal) && (in.Bounded && !other.Bounded || isUpdatingTable(in) && temporallyFiltered(other)) {
 		return query.NoTTL
 	}
 	return j.TTL[side]

@@ -38,7 +38,7 @@ func compileSharingCalls(compile func(*query.Sharing) *reader) *reader {
 		raised := false
 		for _, call := range r.repeated {
 			// A temporal filter must see the definitions of the columns that read the current time.
-			if r.options.version >= planversion.V2 && (!call.clock || !slices.ContainsFunc(r.script.Plans, query.HasTemporalFilter)) {
+			if r.options.version.Has(planversion.SharedCalls) && (!call.clock || !slices.ContainsFunc(r.script.Plans, query.HasTemporalFilter)) {
 				raised = sharing.Raise(call.site) || raised
 			}
 		}
@@ -55,9 +55,9 @@ func compileSharingCalls(compile func(*query.Sharing) *reader) *reader {
 		at := syntax.Span{From: call.site - 1, To: call.site}
 		switch {
 		case call.clock:
-		case r.options.version < planversion.V2:
+		case !r.options.version.Has(planversion.SharedCalls):
 			r.warnOnce(at, "in plan version 1, this call of "+call.function+" is evaluated more than once per row, so the result can be inconsistent",
-				"upgrade the pipeline to plan version 2 by running weir pipeline apply --replan")
+				"upgrade the pipeline to the latest plan version by running weir pipeline apply --replan")
 		default:
 			r.problem(refuse(at, "compute the value as a column of a subquery in FROM, or insert it into a topic and query that topic",
 				"this query would evaluate the non-deterministic function %s more than once per row", call.function))
@@ -78,7 +78,7 @@ func (l *lowering) callsIn(config any) (calls []writtenCall) {
 		}
 	})
 	for i, call := range calls {
-		if nodes := copies[call.site]; len(nodes) > 1 && !call.clock && (l.version >= planversion.V2 || awaitingCall(l.functions, nodes[0]) != nil) {
+		if nodes := copies[call.site]; len(nodes) > 1 && !call.clock && (l.version.Has(planversion.SharedCalls) || awaitingCall(l.functions, nodes[0]) != nil) {
 			for _, n := range nodes {
 				n.CopyOf = i + 1
 			}
@@ -119,7 +119,7 @@ func (l *lowering) variant(definition string, calls []writtenCall) int {
 			sites = append(sites, call.site)
 		}
 	}
-	if len(sites) == 0 || l.version < planversion.V2 {
+	if len(sites) == 0 || !l.version.Has(planversion.SharedCalls) {
 		return 0
 	}
 	known := l.variants[definition]

@@ -16,7 +16,7 @@ import (
 // bySlices plans a group of a window that can be made of slices of time, in which a
 // row is counted once however many windows it is in; nil: it is made row by row.
 func (l *lowering) bySlices(r *query.Relation, op *query.Group) *place {
-	if op.Close == "" || op.Emit.Updates() || op.In.Changes || l.version < planversion.V2 && l.file.State.Backend.Value == pipelinespec.Disk {
+	if op.Close == "" || op.Emit.Updates() || op.In.Changes || !l.version.Has(planversion.StateIdentity) && l.file.State.Backend.Value == pipelinespec.Disk {
 		return nil
 	}
 	in := rules.MergeCalcs(op.In)

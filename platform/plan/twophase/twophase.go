@@ -19,7 +19,7 @@ import (
 // Split returns a graph in which each eligible aggregation with parallel input has a local phase. The local phases are
 // the last operators of their stages.
 func Split(g *jobgraph.Graph) *jobgraph.Graph {
-	if planversion.Of(g) < planversion.V2 {
+	if !planversion.Of(g).Has(planversion.TwoPhaseAggregation) {
 		return g
 	}
 	out := clone(g)

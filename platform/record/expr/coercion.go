@@ -101,7 +101,7 @@ func (c Coercion) Widened(operation string, t sqltype.Type, value *Node) sqltype
 
 func (c Coercion) warnOfVersion1(message string) {
 	if c.Warn != nil {
-		c.Warn("in plan version 1, "+message, "upgrade the pipeline to plan version 2 by running weir pipeline apply --replan")
+		c.Warn("in plan version 1, "+message, "upgrade the pipeline to the latest plan version by running weir pipeline apply --replan")
 	}
 }
 

@@ -35,6 +35,7 @@ import (
 
 // Pipelines provides the UDFs and views that queries can use.
 type Pipelines interface {
+	Catalog() *catalog.State
 	Module(ctx context.Context, namespace, name string) (planner.Module, bool)
 	ModuleNames(namespace string) []string
 	Views(ctx context.Context, namespace string) ([]pipelines.View, error)

@@ -28,6 +28,7 @@ func (*sweeping) Infer(_ context.Context, _ string, text []byte) ([]byte, error)
 	return text, nil
 }
 func (*sweeping) PushInlineFunctions(context.Context, string, []byte) error { return nil }
+func (*sweeping) Catalog() *catalog.State                                   { return catalog.New() }
 func (s *sweeping) Views(context.Context, string) ([]pipelines.View, error) {
 	s.asked++
 	p := &catalog.Pipeline{Name: "p", Job: catalog.Job{Last: &catalog.Checkpoint{ID: uint64(s.asked), Manifest: catalog.Digest{1}}}}

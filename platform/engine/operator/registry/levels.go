@@ -20,10 +20,13 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
+// planVersionLevels contains the catalog level of each plan version that a job graph can record.
+var planVersionLevels = map[int]int{2: catalog.LevelPlanVersion2, 3: catalog.LevelPlanVersion3}
+
 // RequiredLevel returns the catalog level that a job graph requires. Workers below that level would reject or, worse,
 // ignore one of its operators or options.
 func RequiredLevel(g *jobgraph.Graph) int {
-	level := levelIf(g.PlanVersion != 0 || g.EditedState, catalog.LevelPlanVersion2)
+	level := max(planVersionLevels[g.PlanVersion], levelIf(g.EditedState, catalog.LevelPlanVersion2))
 	for i := range g.Stages {
 		for j := range g.Stages[i].Operators {
 			o := &g.Stages[i].Operators[j]

@@ -134,11 +134,11 @@ func (b *Binder) id(name string) string {
 }
 
 // optimizes reports whether rules choose the keys and the kinds of joins. In plan version 1 the binder does.
-func (b *Binder) optimizes() bool { return b.Options.PlanVersion >= planversion.V2 }
+func (b *Binder) optimizes() bool { return b.Options.PlanVersion.Has(planversion.Optimizer) }
 
 // warnOfVersion1 reports an incorrect result that plan version 1 keeps, because a correction would discard state.
 func (b *Binder) warnOfVersion1(at syntax.Node, what string) {
-	b.Options.Warn(at, "in plan version 1, "+what, "upgrade the pipeline to plan version 2 by running weir pipeline apply --replan")
+	b.Options.Warn(at, "in plan version 1, "+what, "upgrade the pipeline to the latest plan version by running weir pipeline apply --replan")
 }
 
 // rejectUnlessVersion1 rejects a query whose result would be incorrect. Plan version 1 accepts it with a warning.

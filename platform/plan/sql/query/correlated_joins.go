@@ -43,7 +43,7 @@ func (b *Binder) pullJoin(at syntax.Node, r *Relation, op *Join) (*Relation, []*
 		fail(at, hint, inFullJoin)
 	case movable:
 	case !b.optimizes():
-		fail(at, "upgrade the pipeline to plan version 2 by running weir pipeline apply --replan",
+		fail(at, "upgrade the pipeline to the latest plan version by running weir pipeline apply --replan",
 			"in plan version 1, a subquery cannot reference the outer query within an outer join or a nested subquery")
 	case !op.Regular():
 		fail(at, hint, "a correlated subquery cannot reference the outer query inside a time-bounded outer, semi or anti join")

@@ -11,7 +11,7 @@ import (
 // them. That excludes a time that an outer join can make NULL, because NULL sorts before rows that were already emitted. In
 // plan version 1, such rows become dead letters instead.
 func (r *Relation) OrderedByWatermark(id string, version planversion.Version) bool {
-	return r.Find(id).Time && (version < planversion.V2 || !r.Padded(id))
+	return r.Find(id).Time && (!version.Has(planversion.TimeSemantics) || !r.Padded(id))
 }
 
 // arrivalOrder reports whether a sort order is the processing time at which the rows of tables are read.

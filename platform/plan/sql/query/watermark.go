@@ -19,7 +19,7 @@ func (s *scope) IsTimeAttribute(id string) bool {
 // updatesWindows reports whether the rows of windows can be retracted. Only an aggregation fires such windows; a top-N
 // query or a join over them is a regular, updating one.
 func (b *Binder) updatesWindows(r *Relation) bool {
-	return r.Changes && b.Options.PlanVersion >= planversion.V2
+	return r.Changes && b.Options.PlanVersion.Has(planversion.TimeSemantics)
 }
 
 // processingTimeOf binds TUMBLE_PROCTIME and its siblings. The time of a processing-time window is itself a time

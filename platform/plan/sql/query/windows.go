@@ -38,8 +38,8 @@ func parameterIndex(function string, parameters []string, name string) int {
 func (b *Binder) windowed(t *syntax.TableCall, r *Relation, s *scope, args []*syntax.TableArgument, form string) *Relation {
 	time := must(s.Column(args[1].Descriptor[:1]))
 	b.timeOf(args[1].Descriptor[0], r, time, t.Name.Text)
-	if r.Changes && b.Options.PlanVersion < planversion.V2 {
-		fail(t, "upgrade the pipeline to plan version 2 by running weir pipeline apply --replan", "window table functions on an updating input require plan version 2")
+	if r.Changes && !b.Options.PlanVersion.Has(planversion.TimeSemantics) {
+		fail(t, "upgrade the pipeline to the latest plan version by running weir pipeline apply --replan", "window table functions on an updating input require plan version 2 or later")
 	}
 	var spans []int64
 	for _, a := range args[2:] {

@@ -17,12 +17,15 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// planVersion returns the plan version for a script that sets none: that of the pipeline it replaces, unless
-// replan is set, and otherwise the latest.
+// planVersion returns the plan version for a script that sets none: the latest if replan is set, and otherwise that
+// of the pipeline it replaces. A new pipeline has the default version of the catalog's level.
 func (s *Service) planVersion(ctx context.Context, namespace string, text []byte, replan bool) (planversion.Version, error) {
 	old, ok := s.Catalog().PipelineNamed(namespace, frontend.ScriptName(text))
-	if !ok || replan {
+	switch {
+	case replan:
 		return planversion.Latest, nil
+	case !ok:
+		return planversion.Default(s.Catalog().Settings.Level), nil
 	}
 	g, err := s.StoredGraph(ctx, old.Current.Graph)
 	if err != nil {

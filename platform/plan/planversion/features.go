@@ -1,0 +1,47 @@
+package planversion
+
+// Feature is a difference between plan versions. Code that plans SQL asks for a feature, never for a version number.
+type Feature uint8
+
+// The features. docs/operate/plan-versions.md describes their effects.
+const (
+	Optimizer           Feature = iota // rewrite rules, and the standard results of subqueries and grouping sets
+	BatchOperators                     // hash joins and hash aggregation for bounded input
+	TwoPhaseAggregation                // a local aggregation before the shuffle
+	StateIdentity                      // operator IDs follow from lineage instead of names and configurations
+	Labels                             // operators record a label and a line
+	ScriptSettings                     // settings that apply to the whole script cannot change between queries
+	TimeSemantics                      // minimum watermark delay, windows over changelogs, paired updates in temporal joins
+	TemporalFilters                    // conditions on the current time are maintained
+	TTLRenewal                         // the rules by which a state TTL applies and is renewed
+	SharedCalls                        // a non-deterministic call has one value per row
+	ExactTypes                         // implicit conversions and totals lose no digits
+	TableDeclarations                  // keys, lengths and nullability of a table reach its connector
+	SinkKeys                           // keys that updating sinks and views derive from their input
+	DeferredUpserts                    // at-least-once upserts wait for the checkpoint
+	SharedConnections                  // CDC sources share a connection, and database sinks commit together
+
+	featureCount
+)
+
+// since contains the first version that has each feature.
+var since = [featureCount]Version{
+	Optimizer:           V2,
+	BatchOperators:      V2,
+	TwoPhaseAggregation: V2,
+	StateIdentity:       V2,
+	Labels:              V2,
+	ScriptSettings:      V2,
+	TimeSemantics:       V2,
+	TemporalFilters:     V2,
+	TTLRenewal:          V2,
+	SharedCalls:         V2,
+	ExactTypes:          V2,
+	TableDeclarations:   V2,
+	SinkKeys:            V2,
+	DeferredUpserts:     V2,
+	SharedConnections:   V2,
+}
+
+// Has reports whether plans of version v have a feature.
+func (v Version) Has(f Feature) bool { return v >= since[f] }
