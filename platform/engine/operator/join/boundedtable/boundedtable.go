@@ -322,7 +322,10 @@ func (o *Operator) fits(row, held []byte) (bool, error) {
 // Watermark forwards the minimum of both inputs. The table's final watermark marks it as fully
 // read.
 func (o *Operator) Watermark(input int, w element.Watermark) error {
-	if input == table && w.Time == element.MaxTime && !o.read {
+	if input == table && !o.read {
+		if w.Time != element.MaxTime {
+			return nil // even if the table is idle, the watermark must not overtake the rows that wait for it
+		}
 		o.read = true
 		if err := o.release(); err != nil {
 			return err

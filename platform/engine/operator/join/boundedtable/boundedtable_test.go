@@ -98,3 +98,20 @@ func TestRowsMeetAllThatTheTableHadAtItsEnd(t *testing.T) {
 		operatortest.Histories(t, spec, operatortest.WhatHolds, generate, model)
 	}
 }
+
+func TestTheWatermarkWaitsForAnIdleTable(t *testing.T) {
+	spec := operatortest.Spec{Plan: Plan, New: func() operator.Operator { return New() }, Config: `{"right_key":["item"]}`, Inputs: inputsOfTest, Key: []string{"id"}}
+	r := operatortest.Open(t, spec, operatortest.KeepRows)
+	defer r.Close()
+	r.Process(table, operatortest.Of(batch.NoTime, int64(1), int64(10)))
+	r.Process(rows, operatortest.Of(batch.NoTime, int64(1), int64(0)))
+	r.Watermark(rows, element.Watermark{Time: 100})
+	r.Watermark(table, element.Watermark{Time: element.MinTime, Status: element.Idle})
+	if len(r.Marks) > 0 {
+		t.Fatalf("the watermark %v has overtaken a waiting row", r.Marks)
+	}
+	r.Watermark(table, element.Watermark{Time: element.MaxTime, Status: element.Finished})
+	if len(r.Rows) != 1 || len(r.Marks) != 1 || r.Marks[0].Time != 100 {
+		t.Errorf("got the rows %v and the watermarks %v, want one row and the watermark 100", r.Rows, r.Marks)
+	}
+}
