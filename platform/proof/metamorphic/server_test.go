@@ -29,7 +29,7 @@ type sharedServer struct {
 }
 
 func startServer(t *testing.T) *sharedServer {
-	s, err := server.Start(context.WithoutCancel(t.Context()), server.Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0", LogBytes: 1 << 30, Log: slog.New(slog.DiscardHandler)})
+	s, err := server.Start(context.WithoutCancel(t.Context()), server.Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0", LogBytes: 1 << 30, LetterBytes: 1 << 20, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +61,6 @@ type serverRun struct {
 	queries  []scenario.Query // of the revision that the server has accepted
 	spelling uint64
 	contents []model.Contents
-	created  []string // topics
 }
 
 // call sends a request and returns only the error.
@@ -91,7 +90,6 @@ func (s *sharedServer) run(t *testing.T, c *scenario.Case, reached func(string))
 
 func (r *serverRun) start() error {
 	create := func(name string, partitions int) error {
-		r.created = append(r.created, name)
 		return call(r.ctx, r.topics.CreateTopic, &weirv1.CreateTopicRequest{Name: name, Partitions: uint32(partitions)})
 	}
 	for i := range r.c.Tables {
@@ -139,8 +137,14 @@ func (r *serverRun) cleanUp() {
 			call(r.ctx, r.pipelines.DeletePipeline, &weirv1.DeletePipelineRequest{Name: all[i].GetName()})
 		}
 	}
-	for _, name := range r.created {
-		call(r.ctx, r.topics.DeleteTopic, &weirv1.DeleteTopicRequest{Name: name})
+	topics, err := r.topics.ListTopics(r.ctx, connect.NewRequest(&weirv1.ListTopicsRequest{}))
+	if err != nil {
+		return
+	}
+	for _, topic := range topics.Msg.GetTopics() {
+		if strings.HasPrefix(topic.GetName(), string(r.names)) {
+			call(r.ctx, r.topics.DeleteTopic, &weirv1.DeleteTopicRequest{Name: topic.GetName()})
+		}
 	}
 }
 
@@ -151,7 +155,7 @@ func (r *serverRun) apply(queries []scenario.Query, backfill bool) error {
 	}
 	r.queries = queries
 	return r.await("the new revision", func(p *weirv1.Pipeline) bool {
-		return p.GetRunningRevision() == p.GetRevision() || p.GetAsleepSince() != nil
+		return p.GetRunningRevision() == p.GetRevision() || p.GetAsleepSince() != nil || p.GetState() == "finished"
 	})
 }
 

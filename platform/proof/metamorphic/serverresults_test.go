@@ -29,7 +29,7 @@ func (r *serverRun) awaitResults() (f *failure) {
 func (r *serverRun) isSettled() bool {
 	list, err := r.pipelines.ListPipelines(r.ctx, connect.NewRequest(&weirv1.ListPipelinesRequest{}))
 	for _, p := range list.Msg.GetPipelines() {
-		if since := p.GetAsleepSince(); strings.HasPrefix(p.GetName(), string(r.names)) && (since == nil || time.Since(since.AsTime()) < 10*time.Second) {
+		if since := p.GetAsleepSince(); strings.HasPrefix(p.GetName(), string(r.names)) && (since == nil || time.Since(since.AsTime()) < 3*time.Second) {
 			return false
 		}
 	}

@@ -89,7 +89,10 @@ func (r *workerRun) run() *failure {
 	defer r.Worker.Close()
 	r.WireEncoding, r.Ephemeral = r.c.Options.Wire, r.c.Options.Mode == scenario.AdHoc
 	r.Start()
-	for _, step := range r.c.Steps {
+	for i, step := range r.c.Steps {
+		if i == r.c.Options.LoadSteps {
+			r.closeTopics(false)
+		}
 		if f := r.step(step); f != nil {
 			return f
 		}
@@ -127,7 +130,15 @@ func (r *workerRun) createTopics() {
 		for _, row := range table.Rows {
 			r.publish([]model.Event{{Table: i, Row: row}})
 		}
-		r.topics[name].closed = table.Form == model.Static
+	}
+}
+
+// closeTopics ends the bounded table, or all tables.
+func (r *workerRun) closeTopics(all bool) {
+	for i, table := range r.c.Tables {
+		if topic := r.topics[names.Input(i)]; all || table.Form == model.Static {
+			topic.update(func() { topic.closed = true })
+		}
 	}
 }
 
@@ -284,13 +295,12 @@ func (r *workerRun) checkpoint(publish bool) *failure {
 // finish ends the input just after a tick, and compares the results.
 func (r *workerRun) finish() (f *failure) {
 	r.publish(r.c.SentinelEvents())
+	r.closeTopics(false)
 	if r.c.Options.Memory == "" {
 		time.Sleep(time.Until(scenario.Start.Add(3*scenario.Tick + time.Second)))
 	}
 	if !r.c.Options.Sentinels {
-		for _, topic := range r.topics {
-			topic.update(func() { topic.closed = true })
-		}
+		r.closeTopics(true)
 		if f = r.await("the end of the input", func(h workertest.Heard) bool { return h.Ended }); f != nil {
 			return f
 		}

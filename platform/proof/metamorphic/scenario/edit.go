@@ -28,7 +28,7 @@ func (g *generator) edit(queries []Query) []Query {
 		switch q := &edited[i]; {
 		case len(edited) < 4 && g.oneIn(4):
 			i, edited = len(edited), append(edited, g.query(g.stream(2, hasNoHandoff)))
-		case q.Output == View && g.oneIn(3):
+		case q.Output == View && !q.Relation.CanFail() && g.oneIn(3): // an unused expression does not fail
 			s := g.measured(stream{Relation: q.Relation, time: -1})
 			q.Relation = project(s, append(g.narrow(s, len(s.Types)).Exprs, g.expr(s, integer, 1))).Relation
 		case !g.tweak(q.Relation):

@@ -80,7 +80,7 @@ func Generate(seed uint64, target Target, functions *Functions) *Case {
 func (g *generator) options() Options {
 	o := Options{
 		Mode: pick(g, Streaming, Streaming, Streaming, Streaming, Streaming, Batch, AdHoc), Parallelism: pick(g, 1, 2, 2, 3),
-		Spelling: g.Uint64N(4), Wire: g.oneIn(2), FetchRows: pick(g, 0, 1, 3, 16), Memory: pick(g, "disk", "tiny"),
+		Spelling: g.Uint64N(4), Wire: g.oneIn(2), FetchRows: pick(g, 0, 1, 3, 16), LoadSteps: pick(g, 0, 3, 6), Memory: pick(g, "disk", "tiny"),
 	}
 	if !g.oneIn(8) {
 		o.Memory = ""
