@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/sdk/go/weirtest"
 )
 
-func TestAPaymentIsJudgedByTheRuleOfItsTime(t *testing.T) {
+func TestAPaymentIsCheckedAgainstTheRuleInEffect(t *testing.T) {
 	eight := time.Date(2026, 3, 2, 8, 0, 0, 0, time.UTC)
 	at := func(hours int) time.Time { return eight.Add(time.Duration(hours) * time.Hour) }
 	euros := func(n int64) weir.Decimal { return weir.NewDecimal(100*n, 2) }

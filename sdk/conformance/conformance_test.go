@@ -1,4 +1,5 @@
-// Package conformance_test holds all SDKs to the same behaviour: cases has a folder for each, with input, expected output, and a small function in every language that can do it.
+// Package conformance_test checks that all SDKs behave the same. Each behavior has a directory in cases, with input,
+// expected output, and a small function in every language that supports it.
 package conformance_test
 
 import (
@@ -18,7 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/access/local"
 )
 
-// behaviours are the folders of cases, as docs/functions/language-support.md has them.
+// behaviours are the directories of cases, as docs/functions/language-support.md lists them.
 var behaviours = []struct{ folder, title string }{
 	{"rows", "All column types"},
 	{"nested", "Lists, structs and maps"},
@@ -50,7 +51,7 @@ var behaviours = []struct{ folder, title string }{
 	{"graph", "Pipelines declared in the module"},
 }
 
-func TestEveryLanguageDoesTheSame(t *testing.T) {
+func TestAllLanguagesBehaveTheSame(t *testing.T) {
 	for _, l := range languages {
 		t.Run(l.name, func(t *testing.T) {
 			module := l.module(t)
@@ -64,7 +65,7 @@ func TestEveryLanguageDoesTheSame(t *testing.T) {
 	}
 }
 
-// run holds one function to the output that is expected of it.
+// run compares the output of one function with the expected output.
 func run(t *testing.T, l language, name, module string) {
 	c := &testCase{language: l, folder: filepath.Join("cases", name), outputs: map[string]bool{}}
 	for _, line := range lines(t, filepath.Join(c.folder, "expected.jsonl")) {
@@ -77,7 +78,7 @@ func run(t *testing.T, l language, name, module string) {
 	}
 	pipeline := c.pipeline(t, module)
 	log := slog.New(slog.NewJSONHandler(writer(func(line []byte) { c.logged(t, line) }), nil))
-	if batch := filepath.Join(c.folder, "batch.jsonl"); exists(batch) { // rows that come together
+	if batch := filepath.Join(c.folder, "batch.jsonl"); exists(batch) { // rows that arrive in one batch
 		err := local.Run(t.Context(), local.Options{
 			Pipeline: pipeline, Inputs: map[string]local.Input{"": func() (io.ReadCloser, error) { return os.Open(batch) }}, Log: log,
 			Write: func(sink string, line []byte) error { c.take(t, sink, "", line); return nil },
@@ -105,16 +106,16 @@ func run(t *testing.T, l language, name, module string) {
 
 const deadLetters, logLines = "dead_letters", "log"
 
-// testCase is a folder, in one language.
+// testCase is one case directory in one language.
 type testCase struct {
 	language  language
 	folder    string
-	outputs   map[string]bool // that expected lines name
-	reasons   []string        // that are expected of dead letters
+	outputs   map[string]bool // the outputs that expected lines name
+	reasons   []string        // the expected reasons of dead letters
 	want, got []string
 }
 
-// pipeline writes the folder's pipeline for a module, or takes the one that the module declares.
+// pipeline writes the case's pipeline file for a module, or uses the pipeline that the module declares.
 func (c *testCase) pipeline(t *testing.T, module string) string {
 	t.Helper()
 	for _, name := range []string{"pipeline.yaml", "pipeline.sql"} {
@@ -133,7 +134,7 @@ func (c *testCase) pipeline(t *testing.T, module string) string {
 	return path
 }
 
-// take notes a row that came out.
+// take records an output row.
 func (c *testCase) take(t *testing.T, sink, output string, line []byte) {
 	t.Helper()
 	switch {
@@ -149,7 +150,7 @@ func (c *testCase) take(t *testing.T, sink, output string, line []byte) {
 	c.got = append(c.got, output+" "+text)
 }
 
-// logged notes a line of the log, if lines are expected.
+// logged records a log line, if the case expects log lines.
 func (c *testCase) logged(t *testing.T, line []byte) {
 	t.Helper()
 	var l struct{ Level, Msg string }
@@ -167,7 +168,8 @@ var place = regexp.MustCompile(`([\w.-]+\.(?:go|c|rs|py|ts|java)):(\d+)`)
 // stepID matches the part of a caller's ID that identifies the step of its workflow.
 var stepID = regexp.MustCompile(`"w/[0-9a-f]+/`)
 
-// letter is a dead letter with its record, and with the expected reason if its own says the same: the text, and for "here: TEXT" also the line that has the comment "here".
+// letter returns a dead letter with its record, and with the expected reason if the actual reason matches it. The text
+// must match, and for "here: TEXT" so must the line with the comment "here".
 func (c *testCase) letter(t *testing.T, line []byte) []byte {
 	t.Helper()
 	var l struct {
@@ -191,7 +193,7 @@ func (c *testCase) letter(t *testing.T, line []byte) []byte {
 	return fmt.Appendf(nil, `{"record":%s,"reason":%s}`, stepID.ReplaceAll(l.Value, []byte(`"w/STEP/`)), reason)
 }
 
-// isHere says whether a reason names the line with the comment.
+// isHere reports whether a reason names the line with the comment.
 func (c *testCase) isHere(t *testing.T, reason string) bool {
 	t.Helper()
 	source := filepath.Base(c.folder) + c.language.ending
@@ -225,7 +227,7 @@ func steps(t *testing.T, file string) []local.Step {
 	return steps
 }
 
-// canonical is a line without the name of its output, and that.
+// canonical returns a line without the name of its output, and that name.
 func canonical(t *testing.T, line []byte) (output, text string) {
 	t.Helper()
 	d := json.NewDecoder(bytes.NewReader(line))
@@ -273,7 +275,7 @@ type writer func([]byte)
 
 func (w writer) Write(b []byte) (int, error) { w(b); return len(b), nil }
 
-func TestThePageSaysWhatEachLanguageHas(t *testing.T) {
+func TestTheLanguageSupportPageMatchesTheCases(t *testing.T) {
 	var table strings.Builder
 	table.WriteString("| |")
 	for _, l := range languages {

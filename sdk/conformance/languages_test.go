@@ -11,11 +11,11 @@ import (
 	"github.com/weirstream/weir/platform/access/modulefile"
 )
 
-// language is one that functions are written in. All its functions are in one module.
+// language is a language for functions. All of its functions are in one module.
 type language struct {
 	name, ending string
-	tools        []string // programs that it takes
-	// build makes the module in a folder, and says where it is.
+	tools        []string // the required programs
+	// build builds the module in a directory and returns its path.
 	build func(t *testing.T, dir string) string
 }
 
@@ -34,7 +34,7 @@ var languages = []language{
 	}},
 	{"Rust", ".rs", []string{"cargo"}, func(t *testing.T, dir string) string {
 		const target = "wasm32-unknown-unknown"
-		built := inRepository(t, "bin/rust") // where other crates are, so that the SDK is compiled once
+		built := inRepository(t, "bin/rust") // shared with other crates, so that the SDK is compiled once
 		cmd := exec.Command("cargo", "build", "--offline", "--quiet", "--release", "--target", target, "--manifest-path", "cases/Cargo.toml")
 		cmd.Env = append(os.Environ(), "CARGO_TARGET_DIR="+built, // and quickly
 			"CARGO_PROFILE_RELEASE_OPT_LEVEL=0", "CARGO_PROFILE_RELEASE_LTO=off", "CARGO_PROFILE_RELEASE_CODEGEN_UNITS=16")
@@ -52,7 +52,7 @@ var languages = []language{
 	{"Java", ".java", []string{"javac", "mvn"}, java},
 }
 
-// java makes a project as weir init does, of the SDK as it is here.
+// java creates a project like weir init, with the SDK of this repository.
 func java(t *testing.T, dir string) string {
 	files, err := scaffold.Files("keyed", "java", scaffold.Project{Name: "all"})
 	if err != nil {
@@ -87,12 +87,12 @@ func put(t *testing.T, path string, text []byte) {
 	write(t, path, text)
 }
 
-// has says whether the language can do what a folder shows.
+// has reports whether the language supports a case.
 func (l language) has(folder string) bool {
 	return exists(filepath.Join("cases", folder, folder+l.ending))
 }
 
-// module is the language's module, with its assets beside it.
+// module returns the language's module, which has its assets next to it.
 func (l language) module(t *testing.T) string {
 	t.Helper()
 	for _, tool := range l.tools {
@@ -122,7 +122,7 @@ func do(t *testing.T, cmd *exec.Cmd) {
 	}
 }
 
-// inRepository is a path from the repository's root.
+// inRepository resolves a path relative to the repository's root.
 func inRepository(t *testing.T, name string) string {
 	t.Helper()
 	path, err := filepath.Abs(filepath.Join("../..", name))
@@ -132,7 +132,7 @@ func inRepository(t *testing.T, name string) string {
 	return path
 }
 
-// script is one that an interpreter runs, which tasks build into bin.
+// script is a module that runs in an interpreter, which the tasks build into bin.
 func script(t *testing.T, interpreter, variable, name string) string {
 	t.Helper()
 	if os.Getenv(variable) == "" {

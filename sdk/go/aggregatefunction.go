@@ -25,7 +25,7 @@ type Accumulator[A, Acc, R any] struct {
 	Result func(acc *Acc) (R, error)
 }
 
-// group is a row of such a function's calls.
+// group is an input row of an aggregate function.
 type group[A any] struct {
 	State  []byte   `weir:"state,null"`
 	Add    []A      `weir:"add"`
@@ -33,7 +33,7 @@ type group[A any] struct {
 	Merge  [][]byte `weir:"merge"`
 }
 
-// grouped is what it makes of one.
+// grouped is the output row for one group.
 type grouped[R any] struct {
 	State []byte `weir:"state"`
 	Value R      `weir:"value,struct"`
@@ -67,19 +67,19 @@ func AggregateFunction[A, Acc, R any](name string, a Accumulator[A, Acc, R], opt
 	return f
 }
 
-// grouping runs such a function.
+// grouping runs an aggregate function.
 type grouping[A, Acc, R any] struct {
 	Accumulator[A, Acc, R]
 	in, gives *record.Columns
 	acc       *record.Row
 	out       *guest.Output
-	whole     bool // values stand in the call as a slice of them does
+	whole     bool // the call stores the values in the layout of a slice
 	row       group[A]
 	made      []grouped[R]
 	packed    []byte
 }
 
-// Run implements guest.RowHandler: a row is a group.
+// Run implements guest.RowHandler. Each row is a group.
 func (h *grouping[A, Acc, R]) Run(c *guest.Call) {
 	h.packed = h.packed[:0]
 	for i := range c.Rows.Rows {
@@ -94,14 +94,14 @@ func (h *grouping[A, Acc, R]) Run(c *guest.Call) {
 	}
 }
 
-// Places of the columns in a call whose values are numbers.
+// Column positions in a call with numeric values.
 const (
 	addNode    = 1
 	removeNode = 3
 	mergeNode  = 5
 )
 
-// load has a group in Go's form.
+// load decodes a group into Go values.
 func (h *grouping[A, Acc, R]) load(c *guest.Call, i int) error {
 	if !h.whole {
 		return h.in.Load(unsafe.Pointer(&h.row), unsafe.Sizeof(h.row), &c.Rows, i, 1)
@@ -126,7 +126,7 @@ func (h *grouping[A, Acc, R]) load(c *guest.Call, i int) error {
 	return nil
 }
 
-// numbersOf are those of a list, where they stand.
+// numbersOf returns the numbers of a list without copying them.
 func numbersOf[A any](list, items *wire.Column, i int, ok *bool) []A {
 	from, to, fits := list.Span(i)
 	if !fits || to > items.Length {

@@ -41,7 +41,7 @@ type madeGroup struct {
 	Value int64
 }
 
-func TestAnAggregateFunctionGoesOnFromItsState(t *testing.T) {
+func TestAnAggregateFunctionContinuesFromItsState(t *testing.T) {
 	next := func(group givenGroup) madeGroup {
 		t.Helper()
 		h := weirtest.New(t, "total")

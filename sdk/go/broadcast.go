@@ -13,11 +13,11 @@ import (
 // and all other handlers read it. The broadcast states of a function can hold 64 MiB in total.
 type BroadcastState[K MapKey, V any] struct {
 	m *MapState[K, V]
-	// What it held at a version, decoded once for many calls. An instance may keep that: the host says when it changes.
-	version uint64         // 0: it is being written
+	// The decoded contents at one version. An instance can cache them across calls, because the host reports changes.
+	version uint64         // 0 while it is being written
 	places  map[string]int // by encoded key
 	list    []broadcastEntry[K, V]
-	large   bool // nothing is kept: it is too much, or changes
+	large   bool // nothing is cached, because the state is too large or is changing
 }
 
 type broadcastEntry[K MapKey, V any] struct {
@@ -25,7 +25,7 @@ type broadcastEntry[K MapKey, V any] struct {
 	value V
 }
 
-// keptBytes is how much of a broadcast state an instance keeps decoded; a larger one is asked for entry by entry.
+// keptBytes is the maximum size of a broadcast state that an instance caches. Larger state is read entry by entry.
 const keptBytes = 4 << 20
 
 // BroadcastOf declares a broadcast map from K to V.
@@ -90,7 +90,7 @@ func (s *BroadcastState[K, V]) changes(ctx *Context) {
 	}
 }
 
-// kept makes sure that what is decoded is of today, and says whether anything is.
+// kept updates the decoded cache if necessary, and reports whether there is one.
 func (s *BroadcastState[K, V]) kept(ctx *Context) bool {
 	checkWhole(ctx, s.m.fn)
 	if version := ctx.call.Broadcast; version != s.version {
@@ -111,7 +111,7 @@ func (s *BroadcastState[K, V]) load(ctx *Context) {
 			s.places, s.list, s.large = nil, nil, true
 			return
 		}
-		own := slices.Concat(k, v) // the call's memory is used again
+		own := slices.Concat(k, v) // the call's memory is reused
 		var e broadcastEntry[K, V]
 		e.key, _ = decodeKey[K](own[:len(k):len(k)])
 		s.m.decode(ctx, &e.value, own[len(k):])

@@ -13,7 +13,7 @@ import (
 type (
 	rule struct {
 		Kind string
-		Most weir.Null[int64] // none: the rule is gone
+		Most weir.Null[int64] // null deletes the rule
 	}
 	sale struct {
 		Shop   string
@@ -31,7 +31,7 @@ type (
 
 var (
 	watch = weir.Keyed("watch", "shop").With(weir.Doc("what is above the rule of its kind"))
-	// The rules are declared first: the function's own inputs stand before them all the same.
+	// The rules are declared first, but the function's regular inputs still precede them.
 	ruled    = weir.Broadcast[rule](watch, "rules")
 	sold     = weir.In[sale](watch, "sales")
 	excesses = weir.Out[excess](watch)
@@ -77,7 +77,7 @@ func init() {
 	})
 }
 
-func TestRowsReadWhatBroadcastRowsBeforeThemHaveWritten(t *testing.T) {
+func TestRowsSeeEarlierBroadcastWrites(t *testing.T) {
 	h := weirtest.New(t, "watch")
 	rng := rand.New(rand.NewPCG(5, 7))
 	kinds := []string{"ale", "bun", "cod", "dip", "egg"}
@@ -114,7 +114,7 @@ func TestRowsReadWhatBroadcastRowsBeforeThemHaveWritten(t *testing.T) {
 	}
 }
 
-func TestWhatBelongsToAKeyIsNotThereForBroadcastRowsAndTheOtherWayRound(t *testing.T) {
+func TestKeyedAndBroadcastHandlersCannotUseEachOthersOperations(t *testing.T) {
 	h := weirtest.New(t, "watch")
 	h.Send("rules", rule{Kind: "emit"}, rule{"ale", weir.Some(int64(3))}, rule{Kind: "count"})
 	h.Send("sales", sale{"a", "write", 1}, sale{"a", "ale", 5})

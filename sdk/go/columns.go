@@ -44,7 +44,7 @@ func OnColumns[In, Out any](f *Function, handler func(ctx *Context, in *In, out 
 	f.fn.AddOutput(h.out)
 }
 
-// sheets is a function of columns.
+// sheets runs a vectorized function.
 type sheets[In, Out any] struct {
 	ctx       *Context
 	on        func(*Context, *In, *Out) error
@@ -62,7 +62,7 @@ func (h *sheets[In, Out]) Run(c *guest.Call) {
 		h.causes = append(h.causes, uint32(len(h.causes)))
 	}
 	h.gives.Begin(rows)
-	bad := 0 // one of the rows before this one is to blame for a failure
+	bad := 0 // a row before this one caused a failure
 	for from := 0; from < rows; {
 		to := rows
 		if from < bad {
@@ -80,10 +80,11 @@ func (h *sheets[In, Out]) Run(c *guest.Call) {
 	}
 }
 
-// run hands rows from..to to the handler. If it will not have them, nothing is done, and fewer are to be tried, unless it was one.
+// run passes the rows from..to to the handler. If the handler fails, the call has no effect and must be retried with
+// fewer rows, unless there was only one.
 func (h *sheets[In, Out]) run(c *guest.Call, from, to int) (done, more bool) {
-	c.Begin(uint32(from))                                      // a trap is laid to the first; the host tries fewer
-	h.gives.Lend(unsafe.Pointer(&h.given), from, to, &c.Arena) // first: rows that go out may still stand where the next come in
+	c.Begin(uint32(from))                                      // a trap is attributed to the first row, and the host retries with fewer
+	h.gives.Lend(unsafe.Pointer(&h.given), from, to, &c.Arena) // first, because output rows may still alias the memory of the next input
 	if err := h.in.Load(unsafe.Pointer(&h.taken), &c.Rows, from, to); err != nil {
 		guest.Fatal("columns: " + err.Error())
 	}

@@ -50,7 +50,7 @@ type (
 	}
 )
 
-var reused [64]float64 // which a handler may have one of, since it keeps nothing there
+var reused [64]float64 // a handler can reuse a buffer, because it keeps no data there
 
 func parse(ctx *weir.Context, in *lines, out *words) error {
 	out.ID, out.Scale, out.At, out.Raw = in.ID, in.Scale, in.At, in.Raw
@@ -74,7 +74,7 @@ func parse(ctx *weir.Context, in *lines, out *words) error {
 
 func init() { weir.OnColumns(weir.Process("parse"), parse) }
 
-func TestColumnsAreHandledAsRowsAreAndABadOneCostsItself(t *testing.T) {
+func TestVectorizedHandlersMatchRowHandlersAndFailOnlyTheBadRow(t *testing.T) {
 	h := weirtest.New(t, "parse")
 	bad := map[int64]string{7: "error", 8: "panic", 20: "short", 90: "dear"}
 	var want []string
@@ -111,7 +111,7 @@ func TestColumnsAreHandledAsRowsAreAndABadOneCostsItself(t *testing.T) {
 	}
 }
 
-func TestColumnsThatCannotBeAreRefusedByName(t *testing.T) {
+func TestInvalidColumnsAreRejectedByName(t *testing.T) {
 	type flat struct{ ID int64 }
 	type strange struct{ Name []chan int }
 	type twice struct {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// t stands for the *testing.T that a test hands to weirtest: examples have none.
+// t replaces the *testing.T that a test passes to weirtest, because examples have none.
 var t testing.TB = &example{}
 
 type example struct{ testing.TB }

@@ -12,12 +12,12 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/wire"
 )
 
-// result is the row in which a function gives a value.
+// result is the output row of a scalar function.
 type result[R any] struct {
 	Value R `weir:"value,struct"`
 }
 
-// Arguments without names of their own.
+// Rows of unnamed arguments.
 type (
 	one[A any] struct {
 		A A `weir:"a,struct"`
@@ -93,11 +93,11 @@ func Scalar3[A, B, C, R any](name string, fn func(A, B, C) (R, error), opts ...F
 	})
 }
 
-// loop calls a function for rows, and says for how many it gave a value. Such loops stand where the function's arguments are known, because in a module a call costs more than
-// most of what is done for a row.
+// loop calls a function for rows, and returns how many produced a value. Each loop is defined where the function's
+// argument types are known, because in a module a call costs more than most of the work per row.
 type loop[A, R any] func(rows []A, out []result[R]) (int, error)
 
-// values is a function that takes rows one after the other.
+// values runs a function that takes one row at a time.
 type values[A, R any] struct {
 	loop   loop[A, R]
 	in     *record.Columns
@@ -106,8 +106,8 @@ type values[A, R any] struct {
 	rows   []A
 	made   []result[R]
 	causes []uint32
-	fixed  int  // bytes of a value; 0: they differ, or it may not fit
-	shares bool // a value may be changed by who made it
+	fixed  int  // the size of a value; 0 if it varies or a value may not fit
+	shares bool // the function can modify a value after returning it
 }
 
 func scalar[A, R any](name string, opts []FunctionOption, fn loop[A, R]) *Function {
@@ -157,7 +157,7 @@ func (h *values[A, R]) Run(c *guest.Call) {
 	}
 }
 
-// load has rows in Go's form, and room for their values.
+// load decodes rows into Go values, and allocates their results.
 func (h *values[A, R]) load(c *guest.Call, from, n int) {
 	if h.rows == nil {
 		h.rows = make([]A, loadRows)
@@ -171,12 +171,12 @@ func (h *values[A, R]) load(c *guest.Call, from, n int) {
 	h.made = slices.Grow(h.made[:from], n)[:from+n]
 }
 
-// keep has n values go out.
+// keep adds n values to the output.
 func (h *values[A, R]) keep(n int) {
 	h.made, h.out.Causes = h.made[:n], h.causes[:n]
 }
 
-// measure looks at what was made of rows: whether it fits its column, and the call. False ends the call.
+// measure checks that the results of rows fit their column and the call. False ends the call.
 func (h *values[A, R]) measure(c *guest.Call, from, n int) bool {
 	made := h.made[:from+n]
 	for i := from; i < from+n; i++ {

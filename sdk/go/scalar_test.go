@@ -37,7 +37,7 @@ var (
 	_ = weir.ScalarColumns2("share", shares)
 )
 
-// values are what a function gives for rows, through its frames, in whatever way they are cut.
+// values returns the results of a function for rows, using its frames with any split into batches.
 func values[R any](t *testing.T, function string, rows ...any) string {
 	t.Helper()
 	h := weirtest.New(t, function)
@@ -45,7 +45,7 @@ func values[R any](t *testing.T, function string, rows ...any) string {
 	return fmt.Sprint(weirtest.Rows[struct{ Value R }](h, "out"), h.Failures())
 }
 
-func TestFunctionsThatGiveValues(t *testing.T) {
+func TestScalarFunctions(t *testing.T) {
 	express := true
 	for _, c := range []struct{ got, want string }{
 		{values[weir.Decimal](t, "postage", parcel{500, nil}, parcel{500, &express}), "[{2.500000000} {5.000000000}] []"},

@@ -39,7 +39,7 @@ func numbers[T Number](b *wire.Block, column, n int) []T {
 	return unsafe.Slice((*T)(unsafe.Pointer(unsafe.SliceData(b.Columns[column].Values))), n)
 }
 
-// columns is a function that takes rows as columns.
+// columns runs a vectorized scalar function.
 type columns[R Number] struct {
 	fn     func(*wire.Block, []R)
 	out    *guest.Output

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/guest"
 )
 
-// recordedCall is a line of what `weir debug record` writes, as far as a function sees it.
+// recordedCall is the part of a line from `weir debug record` that a function can observe.
 type recordedCall struct {
 	Function, Config string
 	Calls            []struct {
@@ -75,9 +75,9 @@ func Replay(t testing.TB, file string, opts ...Option) {
 	}
 }
 
-// again makes a call. After a panic the instance is another, as it is in a server.
+// again repeats a call. After a panic, it replaces the instance, as a server does.
 func (h *Harness) again(seen *recording, call []byte) (answer []byte, died any) {
-	words := make([]uint64, (len(call)+7)/8) // calls stand at addresses that are divisible by 8
+	words := make([]uint64, (len(call)+7)/8) // calls must be aligned to 8 bytes
 	frame := unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(words))), 8*len(words))[:len(call)]
 	copy(frame, call)
 	defer func() {
@@ -94,7 +94,7 @@ type recordedRead struct {
 	bytes  []byte
 }
 
-// recording is the host as the recorded function met it.
+// recording replays the host's responses to the recorded function.
 type recording struct {
 	t     testing.TB
 	reads []recordedRead

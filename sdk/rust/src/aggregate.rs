@@ -5,7 +5,7 @@ use crate::function::Function;
 use crate::state::{Kept, State};
 use crate::stored::{Misfit, Reader};
 
-/// What is kept of a group; nothing is a new one.
+/// Decodes the stored accumulator of a group. A missing value means a new group.
 #[track_caller]
 pub fn unpack<S: State>(stored: Option<&[u8]>) -> crate::Result<S> {
     let Some(bytes) = stored else { return Ok(S::default()) };
@@ -15,7 +15,7 @@ pub fn unpack<S: State>(stored: Option<&[u8]>) -> crate::Result<S> {
     }
 }
 
-/// The same to be kept.
+/// Encodes an accumulator for storage.
 pub fn pack<S: State>(kept: &S) -> Vec<u8> {
     let mut b = Buffer::default();
     Kept::put(kept, &mut b);
@@ -23,7 +23,7 @@ pub fn pack<S: State>(kept: &S) -> Vec<u8> {
 }
 
 impl Function {
-    /// Says that it keeps a state for groups, and what it can do beside taking rows in.
+    /// Declares an aggregate function, and the operations that it supports besides adding rows.
     pub fn aggregate(&mut self, removes: bool, merges: bool) {
         self.aggregate = Some((removes, merges));
     }

@@ -8,7 +8,7 @@ pub type Unread = &'static str;
 const HEAD: usize = 16;
 const NODE: usize = 24;
 
-/// Values that may be read wherever their bytes stand at a fitting address.
+/// Values that can be read in place from any suitably aligned address.
 ///
 /// # Safety
 /// Every pattern of bits is a value, and there is no padding.
@@ -17,14 +17,14 @@ pub unsafe trait Plain: Copy + Default + 'static {}
 macro_rules! plain { ($($t:ty),*) => { $(unsafe impl Plain for $t {})* }; }
 plain!(u8, i8, i16, i32, i64, u32, f32, f64, [u64; 2]);
 
-/// The bytes as values. `None`: they stand at an odd address, or are no whole number of values.
+/// Casts bytes to values. Returns `None` if they are misaligned or not a whole number of values.
 pub fn cast<T: Plain>(bytes: &[u8]) -> Option<&[T]> {
-    // SAFETY: any bits are a value.
+    // SAFETY: every bit pattern is a valid value.
     let (before, values, after) = unsafe { bytes.align_to::<T>() };
     (before.is_empty() && after.is_empty()).then_some(values)
 }
 
-/// The values as bytes.
+/// Casts values to bytes.
 pub fn bytes_of<T: Plain>(values: &[T]) -> &[u8] {
     // SAFETY: there is no padding.
     unsafe { std::slice::from_raw_parts(values.as_ptr().cast(), size_of_val(values)) }
@@ -34,7 +34,7 @@ pub fn u32_at(b: &[u8], at: usize) -> u32 {
     b.get(at..at + 4).map_or(0, |b| u32::from_le_bytes([b[0], b[1], b[2], b[3]]))
 }
 
-/// The nodes of a block, one after the other.
+/// A reader of the nodes of a block, in order.
 pub struct Nodes<'a> {
     block: &'a [u8],
     at: usize,
@@ -42,7 +42,7 @@ pub struct Nodes<'a> {
 }
 
 impl<'a> Nodes<'a> {
-    /// Opens a block of so many nodes, and says how many rows it has.
+    /// Opens a block with the given number of nodes, and returns its row count.
     pub fn open(block: &'a [u8], nodes: usize) -> Result<(Self, usize), Unread> {
         let end = HEAD + NODE * nodes;
         let size = u32_at(block, 8) as usize;
@@ -55,12 +55,12 @@ impl<'a> Nodes<'a> {
         Ok((Self { block: &block[..size], at: HEAD, end }, u32_at(block, 0) as usize))
     }
 
-    /// The next node without taking it.
+    /// Returns the next node without consuming it.
     pub fn peek(&self) -> Node<'a> {
         Node { block: self.block, at: self.at, data: self.end }
     }
 
-    /// Takes the next node, which must have so many values.
+    /// Consumes the next node, which must have the given number of values.
     pub fn take(&mut self, length: usize, nullable: bool) -> Result<Node<'a>, Unread> {
         let node = self.peek();
         if self.at >= self.end || node.field(0) != length {
@@ -74,7 +74,7 @@ impl<'a> Nodes<'a> {
     }
 }
 
-/// A node: where the buffers of a column are.
+/// A node, which locates the buffers of a column.
 #[derive(Clone, Copy)]
 pub struct Node<'a> {
     block: &'a [u8],
@@ -103,7 +103,7 @@ impl<'a> Node<'a> {
         }
     }
 
-    /// Which values are there, one bit each; empty: all.
+    /// The validity bitmap. If it is empty, no value is null.
     pub fn validity(&self, length: usize) -> Result<&'a [u8], Unread> {
         if self.field(1) == 0 { Ok(&[]) } else { self.buffer(1, length.div_ceil(8)) }
     }
@@ -112,7 +112,7 @@ impl<'a> Node<'a> {
         self.buffer(2, length)
     }
 
-    /// Where each value begins and ends in what stands below: one number more than there are values, or none at all.
+    /// The offsets of the values in the child data: one more than the number of values, or none.
     pub fn offsets(&self, length: usize) -> Result<(&'a [u32], usize), Unread> {
         if length == 0 {
             return Ok((&[], 0));
@@ -133,7 +133,7 @@ impl<'a> Node<'a> {
     }
 }
 
-/// The texts, or pieces of bytes, of a column.
+/// The values of a string or binary column.
 #[derive(Clone, Copy)]
 pub struct Texts<'a> {
     offsets: &'a [u32],
@@ -141,7 +141,7 @@ pub struct Texts<'a> {
 }
 
 impl<'a> Texts<'a> {
-    /// The i-th one. It has no way to fail, so that nothing is left of reading a column that nobody looks at.
+    /// Returns the i-th value. It cannot fail, so the compiler can remove the reads of an unused column.
     #[inline(always)]
     pub fn bytes(&self, i: usize) -> &'a [u8] {
         let (from, to) = range(self.offsets, i);
@@ -152,14 +152,14 @@ impl<'a> Texts<'a> {
     pub fn text(&self, i: usize) -> &'a str {
         let bytes = self.bytes(i);
         if cfg!(target_family = "wasm") {
-            // SAFETY: whoever writes frames for a sandbox has checked its texts; it is what the contract calls trusted.
+            // SAFETY: the writer of a sandbox's frames has validated the strings, which the ABI calls trusted.
             unsafe { std::str::from_utf8_unchecked(bytes) }
         } else {
             std::str::from_utf8(bytes).unwrap_or_default()
         }
     }
 
-    /// All bytes, and where the i-th piece lies in them.
+    /// Returns all bytes, and the range of the i-th value in them.
     #[inline]
     pub fn place(&self, i: usize) -> (&'a [u8], usize, usize) {
         let (from, to) = range(self.offsets, i);
@@ -167,7 +167,7 @@ impl<'a> Texts<'a> {
     }
 }
 
-/// Where the i-th value lies in what stands below its column.
+/// Returns the range of the i-th value in the column's child data.
 #[inline(always)]
 pub fn range(offsets: &[u32], i: usize) -> (usize, usize) {
     match offsets.get(i..i + 2) {
@@ -176,7 +176,7 @@ pub fn range(offsets: &[u32], i: usize) -> (usize, usize) {
     }
 }
 
-/// Whether the i-th bit is set; those of an empty list are.
+/// Reports whether the i-th bit is set. All bits of an empty bitmap count as set.
 #[inline(always)]
 pub fn is_there(bits: &[u8], i: usize) -> bool {
     bits.is_empty() || bits.get(i / 8).is_some_and(|b| b >> (i % 8) & 1 == 1)
@@ -198,7 +198,7 @@ impl<'a> BlockWriter<'a> {
         Self { to, from, node: 0, next: from + HEAD }
     }
 
-    /// Begins the next node. `bits` says which values are there, if any may be missing.
+    /// Starts the next node. `bits` is its validity bitmap, if it is nullable.
     pub fn node(&mut self, length: usize, bits: Option<&Bits>) {
         (self.node, self.next) = (self.next, self.next + NODE);
         self.to.set_u32(self.node, length as u32);
@@ -220,7 +220,7 @@ impl<'a> BlockWriter<'a> {
         }
     }
 
-    /// Offsets are one more than there are ends.
+    /// There is one more offset than there are ends.
     pub fn ends(&mut self, ends: &[u32]) {
         if ends.is_empty() {
             return;
@@ -246,7 +246,7 @@ impl<'a> BlockWriter<'a> {
     }
 }
 
-/// A list of bits.
+/// A bitmap.
 #[derive(Default)]
 pub struct Bits {
     bits: Vec<u8>,

@@ -5,8 +5,8 @@ use std::ptr::{self, NonNull};
 
 const ALIGN: usize = 8;
 
-/// A growing buffer, like `Vec<u8>`, whose short writes compile to few instructions: in the sandbox each call and each
-/// `memory.copy` costs more than the few bytes that it is about.
+/// A growable buffer like `Vec<u8>`, whose short writes compile to few instructions. In the sandbox, a call or a
+/// `memory.copy` costs more than copying a few bytes.
 pub struct Buffer {
     at: NonNull<u8>,
     cap: usize,
@@ -25,7 +25,7 @@ impl Default for Buffer {
 impl Drop for Buffer {
     fn drop(&mut self) {
         if self.cap > 0 {
-            // SAFETY: room made it with this layout.
+            // SAFETY: `room` allocated it with this layout.
             unsafe { dealloc(self.at.as_ptr(), Layout::from_size_align_unchecked(self.cap, ALIGN)) }
         }
     }
@@ -55,7 +55,7 @@ impl Buffer {
         unsafe { std::slice::from_raw_parts_mut(self.at.as_ptr(), self.len) }
     }
 
-    /// The end, behind which there is room for n bytes.
+    /// Returns the end of the buffer, after reserving n more bytes.
     #[inline(always)]
     fn room(&mut self, n: usize) -> *mut u8 {
         if self.cap - self.len < n {
@@ -65,7 +65,7 @@ impl Buffer {
         unsafe { self.at.as_ptr().add(self.len) }
     }
 
-    /// Makes room for n bytes that somebody else writes.
+    /// Reserves n bytes that the caller writes.
     pub fn reserve(&mut self, n: usize) -> *mut u8 {
         self.room(n.max(1))
     }
@@ -75,7 +75,7 @@ impl Buffer {
     fn grow(&mut self, n: usize) {
         let cap = (self.len + n).max(2 * self.cap).max(64).next_multiple_of(ALIGN);
         let layout = Layout::from_size_align(cap, ALIGN).expect("the buffer exceeds the address space");
-        // SAFETY: cap is not 0; the old memory was made with its own layout.
+        // SAFETY: cap is not 0, and the old memory was allocated with its own layout.
         let at = unsafe {
             match self.cap {
                 0 => alloc(layout),
@@ -90,7 +90,7 @@ impl Buffer {
     #[inline]
     pub fn put(&mut self, bytes: &[u8]) {
         let to = self.room(bytes.len());
-        // SAFETY: there is room, and nobody else has it.
+        // SAFETY: the space is reserved and not aliased.
         unsafe { copy(bytes.as_ptr(), to, bytes.len()) }
         self.len += bytes.len();
     }
@@ -103,7 +103,7 @@ impl Buffer {
         self.len += 1;
     }
 
-    /// Appends zeros, and says where they begin.
+    /// Appends zeros, and returns their offset.
     pub fn zeros(&mut self, n: usize) -> usize {
         let to = self.room(n);
         // SAFETY: there is room.
@@ -112,7 +112,7 @@ impl Buffer {
         self.len - n
     }
 
-    /// Fills up to the next multiple of 8.
+    /// Pads to the next multiple of 8.
     pub fn align(&mut self) {
         self.zeros(self.len.next_multiple_of(ALIGN) - self.len);
     }
@@ -125,8 +125,8 @@ impl Buffer {
         self.as_mut_slice()[at..at + 4].copy_from_slice(&v.to_le_bytes());
     }
 
-    /// Appends a number in as few bytes as it needs, seven bits in each. Lengths vary, so that a branch for each would be
-    /// mispredicted: the number is spread over eight bytes, which are all stored, and as many kept as there are.
+    /// Appends a varint, with seven bits per byte. A branch per byte would be mispredicted because lengths vary, so
+    /// this stores eight bytes and keeps only the required ones.
     #[inline(always)]
     pub fn uvarint(&mut self, mut v: u64) {
         if v >> 56 != 0 {
@@ -156,7 +156,7 @@ impl Buffer {
     }
 }
 
-/// Copies short pieces by words that may overlap. A loop would be turned into `memory.copy`.
+/// Copies short slices with words that can overlap. A loop would be compiled to `memory.copy`.
 ///
 /// # Safety
 /// `from` and `to` are valid for n bytes and do not overlap.
@@ -164,7 +164,7 @@ impl Buffer {
 unsafe fn copy(from: *const u8, to: *mut u8, n: usize) {
     macro_rules! words {
         ($t:ty: $($at:expr),*) => {{
-            // SAFETY: each place and its word lie within n bytes; arrays of bytes have no alignment.
+            // SAFETY: each offset and its word are within n bytes, and byte arrays require no alignment.
             unsafe { $(to.add($at).cast::<$t>().write(from.add($at).cast::<$t>().read());)* }
         }};
     }
@@ -175,7 +175,7 @@ unsafe fn copy(from: *const u8, to: *mut u8, n: usize) {
         8..=16 => words!([u8; 8]: 0, n - 8),
         17..=32 => words!([u8; 8]: 0, 8, n - 16, n - 8),
         33..=64 => words!([u8; 8]: 0, 8, 16, 24, n - 32, n - 24, n - 16, n - 8),
-        // SAFETY: the caller's.
+        // SAFETY: guaranteed by the caller.
         _ => unsafe { ptr::copy_nonoverlapping(from, to, n) },
     }
 }
@@ -185,7 +185,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pieces_of_all_lengths_arrive_whole() {
+    fn slices_of_all_lengths_are_copied() {
         let all: Vec<u8> = (0..200).collect();
         let mut b = Buffer::default();
         let mut want = Vec::new();
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_have_seven_bits_a_byte() {
+    fn varints_have_seven_bits_per_byte() {
         for shift in 0..64 {
             for v in [1u64 << shift, (1 << shift) - 1, (1 << shift) + 1, u64::MAX >> shift] {
                 let (mut b, mut want, mut rest) = (Buffer::default(), Vec::new(), v);

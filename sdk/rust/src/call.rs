@@ -45,19 +45,19 @@ macro_rules! fail {
     ($($text:tt)+) => { return ::core::result::Result::Err($crate::Error::from(::std::format!($($text)+))) };
 }
 
-/// A place in the source, as reasons name it.
+/// A source location, as failure reasons report it.
 pub struct Place<'a>(pub &'a Location<'a>);
 
 impl Display for Place<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Of the standard library the place in its own sources is enough.
+        // For the standard library, the path within its own sources is enough.
         let file = self.0.file();
         let file = file.strip_prefix("/rustc/").and_then(|f| f.split_once('/')).map_or(file, |(_, f)| f);
         write!(f, "{file}:{}", self.0.line())
     }
 }
 
-/// What a panic says, as reasons have it.
+/// Formats a panic as a failure reason.
 pub fn panic_text(info: &PanicHookInfo<'_>) -> String {
     let at = info.location().map(|at| format!("{}: ", Place(at))).unwrap_or_default();
     let text = info.payload().downcast_ref::<&str>().copied();
@@ -65,7 +65,7 @@ pub fn panic_text(info: &PanicHookInfo<'_>) -> String {
     format!("panic: {at}{}", text.unwrap_or("a panic without a message"))
 }
 
-/// A cause as its handler has it.
+/// A cause, as its handler sees it.
 #[derive(Clone, Copy)]
 pub struct Now {
     pub cause: u32,
@@ -77,7 +77,7 @@ impl Now {
     pub const NONE: Self = Self { cause: 0, row: 0, slot: NO_SLOT };
 }
 
-/// The slot of what has no key.
+/// The slot of a cause without a key.
 pub const NO_SLOT: u32 = u32::MAX;
 
 /// Why a cause failed.
@@ -114,7 +114,7 @@ pub fn progress() -> *mut u32 {
 
 #[inline(always)]
 pub fn begin_cause(i: u32) {
-    // SAFETY: it is a cell of this thread. Volatile, for what reads it between two causes is no part of this program.
+    // SAFETY: the cell belongs to this thread. The access is volatile because the host reads it between two causes.
     SHARED.with(|s| unsafe { s.cause.as_ptr().write_volatile(i) });
 }
 
@@ -124,18 +124,18 @@ pub fn attention() -> bool {
     SHARED.with(|s| s.attention.get())
 }
 
-/// Begins a call whose effects may take so many bytes, of which some are taken by tables.
+/// Starts a call with a byte limit for its effects, part of which is reserved for tables.
 pub fn begin(taken: usize, max: usize) {
     SHARED.with(|s| {
         s.attention.set(false);
         s.used.set(taken);
-        s.soft.set(max / 2); // so that the cause that passes it need not be taken back
+        s.soft.set(max / 2); // so that the cause that exceeds it need not be undone
         s.max.set(max);
     });
     FAILURE.take();
 }
 
-/// Books bytes of effects on the cause at hand.
+/// Charges bytes of effects to the current cause.
 #[inline(always)]
 pub fn spend(n: usize) {
     SHARED.with(|s| {
@@ -147,25 +147,25 @@ pub fn spend(n: usize) {
     });
 }
 
-/// Whether there is room for so many bytes more.
+/// Whether the given number of bytes still fits.
 pub fn fits(n: usize) -> bool {
     SHARED.with(|s| s.used.get() + n <= s.max.get())
 }
 
-/// Whether effects have passed the cap, so that those of the cause at hand are lost anyway.
+/// Whether the effects have exceeded the limit, so that those of the current cause will be discarded.
 #[inline(always)]
 pub fn is_over() -> bool {
     attention() && SHARED.with(|s| s.used.get() > s.max.get())
 }
 
-/// Fails the cause at hand. The first reason counts.
+/// Fails the current cause. Only the first reason is kept.
 #[cold]
 pub fn fail(code: u32, text: String) {
     FAILURE.with_borrow_mut(|f| f.get_or_insert(Failure { code, text }).code);
     SHARED.with(|s| s.attention.set(true));
 }
 
-/// Fails the call: the module cannot read what it was given.
+/// Fails the call because the module cannot decode its input.
 #[cold]
 pub fn unreadable(why: &str) {
     fail(abi::CODE_CALL_DECODE, format!("cannot read the call: {why}"));

@@ -8,8 +8,8 @@ use crate::block::{self, Bits, BlockWriter, Nodes, Plain, Texts, Unread, bytes_o
 use crate::buffer::Buffer;
 use crate::columns::Whole;
 
-/// A type of columns. `Of<'b>` is the same type with texts borrowed for `'b`: a row is read with those of its frame, and
-/// may be emitted with any.
+/// A column type. `Of<'b>` is the same type with strings borrowed for `'b`. A row that is read borrows from its frame,
+/// and an emitted row can borrow from anywhere.
 pub trait Column: Sized {
     #[doc(hidden)]
     type Of<'b>: Column<Build = Self::Build>;
@@ -19,10 +19,10 @@ pub trait Column: Sized {
     /// The column of an output.
     #[doc(hidden)]
     type Build: Build;
-    /// Bytes that one value takes in an output, without what texts and lists hold.
+    /// The size of one value in an output, excluding the contents of strings and lists.
     #[doc(hidden)]
     const SIZE: usize;
-    /// Whether it takes the capability `nested`.
+    /// Whether it requires the capability `nested`.
     #[doc(hidden)]
     const NESTED: bool = false;
 
@@ -32,15 +32,15 @@ pub trait Column: Sized {
     fn bind<'b>(nodes: &mut Nodes<'b>, length: usize, nullable: bool) -> Result<Self::Read<'b>, Unread>;
     #[doc(hidden)]
     fn read<'b>(from: &Self::Read<'b>, i: usize) -> Self::Of<'b>;
-    /// Appends the value, and says how many bytes its texts and lists hold.
+    /// Appends the value, and returns the size of its strings and lists.
     #[doc(hidden)]
     fn put_into(self, to: &mut Self::Build) -> usize;
-    /// The values of some rows at once.
+    /// Returns the values of several rows.
     #[doc(hidden)]
     fn whole<'b>(from: &Self::Read<'b>, rows: Range<usize>) -> Whole<'b, Self::Of<'b>> {
         Whole::Made(rows.map(|i| Self::read(from, i)).collect())
     }
-    /// Appends many values, and says how many bytes they take.
+    /// Appends several values, and returns their size.
     #[doc(hidden)]
     fn put_all(all: Vec<Self>, to: &mut Self::Build) -> usize {
         let size = all.len() * Self::SIZE;
@@ -50,18 +50,18 @@ pub trait Column: Sized {
 
 /// The same values, if the types are the same.
 pub(crate) fn as_same<A: 'static, B: 'static>(values: &[A]) -> Option<&[B]> {
-    // SAFETY: they are.
+    // SAFETY: the types are the same.
     (TypeId::of::<A>() == TypeId::of::<B>())
         .then(|| unsafe { std::slice::from_raw_parts(values.as_ptr().cast(), values.len()) })
 }
 
-/// The values that an output's column has so far.
+/// The buffered values of an output column.
 pub trait Build: Default + 'static {
     #[doc(hidden)]
     const NODES: usize;
-    /// Appends what stands under a null.
+    /// Appends the placeholder for a null.
     fn push_nothing(&mut self);
-    /// Takes back all but the first n.
+    /// Truncates to the first n values.
     fn cut(&mut self, n: usize);
     /// Writes its nodes, for n values.
     fn store(&self, n: usize, bits: Option<&Bits>, to: &mut BlockWriter<'_>);
@@ -88,7 +88,7 @@ impl<T: Plain> Build for Fixed<T> {
     }
 }
 
-/// Implements a column of a type of fixed width, which is kept as another one or as itself.
+/// Implements a column for a fixed-width type, which is stored as itself or as another type.
 macro_rules! fixed {
     ($t:ty, $name:expr, $plain:ty, $get:expr, $put:expr $(, $p:ident, $s:ident)?) => {
         impl$(<const $p: u8, const $s: u8>)? Column for $t {
@@ -143,13 +143,13 @@ impl<T: Plain> Fixed<T> {
         self.0.push(v);
     }
 
-    /// Appends many.
+    /// Appends several values.
     pub fn add_all(&mut self, all: impl Iterator<Item = T>) {
         self.0.extend(all);
     }
 }
 
-/// Values of one bit.
+/// Boolean values, one bit each.
 #[derive(Default)]
 pub struct Flags(Bits);
 
@@ -196,7 +196,7 @@ impl Column for bool {
     }
 }
 
-/// Texts and pieces of bytes.
+/// String and binary values.
 #[derive(Default)]
 pub struct Pieces {
     ends: Vec<u32>,
@@ -264,13 +264,13 @@ pieces!(['a] &'a [u8], &'b [u8], "binary", |t: Texts<'b>, i| t.bytes(i));
 pieces!([] String, String, "utf8", |t: Texts<'b>, i| t.text(i).to_owned());
 pieces!([] Vec<u8>, Vec<u8>, "binary", |t: Texts<'b>, i| t.bytes(i).to_owned());
 
-/// A column of a frame in which values may be missing.
+/// A nullable column of a frame.
 pub struct Nullable<'b, R> {
     bits: &'b [u8],
     values: R,
 }
 
-/// A column of an output in which values may be missing.
+/// A nullable column of an output.
 #[derive(Default)]
 pub struct Holes<B> {
     bits: Bits,
@@ -329,7 +329,7 @@ impl<T: Column> Column for Option<T> {
     }
 }
 
-/// Lists of a frame, or maps, whose entries stand in one column after the other.
+/// The lists or maps of a frame, whose entries are stored consecutively in a child column.
 pub struct ListRead<'b, R> {
     offsets: &'b [u32],
     held: usize,
@@ -337,7 +337,7 @@ pub struct ListRead<'b, R> {
 }
 
 impl<R> ListRead<'_, R> {
-    /// Where the values of the i-th list are.
+    /// Returns the range of the i-th list's values.
     fn range(&self, i: usize) -> std::ops::Range<usize> {
         let (from, to) = block::range(self.offsets, i);
         if to <= self.held { from..to } else { 0..0 }

@@ -13,7 +13,7 @@ use crate::frame::Frame;
 use crate::function::{Function, Live, Opening, Options, Param, Port, Role};
 use crate::row;
 
-/// The values of a column, as they stand in the frame or made of what is there.
+/// The values of a column, borrowed from the frame or converted from it.
 pub enum Whole<'f, T> {
     Lent(&'f [T]),
     Made(Vec<T>),
@@ -30,7 +30,7 @@ impl<T> Deref for Whole<'_, T> {
     }
 }
 
-/// The columns of some rows of a call, taken one after the other.
+/// A reader of the columns of some rows of a call, in order.
 pub struct Sheet<'f> {
     nodes: Nodes<'f>,
     held: usize, // rows of the frame
@@ -44,13 +44,13 @@ impl<'f> Sheet<'f> {
         Some(Self { nodes, held, rows })
     }
 
-    /// How many rows are taken.
+    /// The number of selected rows.
     #[allow(clippy::len_without_is_empty)] // it never is
     pub fn len(&self) -> usize {
         self.rows.len()
     }
 
-    /// The next column that comes in.
+    /// Returns the next input column.
     pub fn take<T: Column>(&mut self) -> Whole<'f, T::Of<'f>> {
         match T::bind(&mut self.nodes, self.held, false) {
             Ok(column) => T::whole(&column, self.rows.clone()),
@@ -62,10 +62,10 @@ impl<'f> Sheet<'f> {
     }
 }
 
-/// Bytes that a row takes beside its columns: its cause, time and kind.
+/// The size of a row's cause, time and kind, in addition to its columns.
 pub const PER_ROW: usize = 4 + 8 + 1;
 
-/// A column that goes out.
+/// An output column.
 trait Held: Any {
     fn nodes(&self) -> usize;
     fn truncate(&mut self, n: usize);
@@ -86,7 +86,7 @@ impl<B: Build> Held for B {
     }
 }
 
-/// The columns that go out.
+/// The output columns.
 #[derive(Default)]
 pub struct Sheets {
     rows: usize,
@@ -95,7 +95,7 @@ pub struct Sheets {
 }
 
 impl Sheets {
-    /// Appends values to the i-th column, and says how many bytes they take.
+    /// Appends values to the i-th column, and returns their size.
     pub fn give<T: Column>(&mut self, i: usize, values: Vec<T>) -> usize {
         if self.columns.len() <= i {
             self.columns.push(Box::new(T::Build::default()));
@@ -104,7 +104,7 @@ impl Sheets {
         T::put_all(values, column.downcast_mut().expect("a column of another type"))
     }
 
-    /// Has so many rows go out, all of which have been given.
+    /// Emits the given number of rows, whose values have all been appended.
     pub fn keep(&mut self, rows: usize) {
         self.rows = rows;
         while self.causes.len() < rows {
@@ -112,7 +112,7 @@ impl Sheets {
         }
     }
 
-    /// Takes back all but the first rows.
+    /// Truncates to the first rows.
     pub fn cut(&mut self, rows: usize) {
         self.rows = rows;
         self.columns.iter_mut().for_each(|c| c.truncate(rows));
@@ -162,7 +162,7 @@ impl Param for Sheets {
     }
 }
 
-/// What a handler of columns returns: nothing, or why it will not have one of the rows.
+/// The return types of a vectorized handler: nothing, or the error for one of the rows.
 pub trait Verdict {
     fn verdict(self) -> crate::Result;
 }
@@ -180,7 +180,7 @@ impl Verdict for crate::Result {
 }
 
 impl Function {
-    /// Declares a column that comes in, or goes out.
+    /// Declares an input or output column.
     pub fn column<T: Column>(&mut self, name: &str, comes: bool) {
         if self.inputs.is_empty() {
             self.inputs.push(crate::function::Input {

@@ -1,4 +1,4 @@
-//! Containers (abi/README.md, section 5): tables of sections, which are all messages between host and guest.
+//! Containers (abi/README.md, section 5): tables of sections. Every message between host and guest is one.
 
 use crate::abi;
 use crate::block::{Unread, u32_at};
@@ -8,14 +8,14 @@ fn u16_at(b: &[u8], at: usize) -> u16 {
     b.get(at..at + 2).map_or(0, |b| u16::from_le_bytes([b[0], b[1]]))
 }
 
-/// A container that is read.
+/// A container reader.
 #[derive(Clone, Copy)]
 pub struct Container<'a> {
     bytes: &'a [u8],
     sections: usize,
 }
 
-/// One section of it.
+/// A section of a container.
 #[derive(Clone, Copy)]
 pub struct Section<'a> {
     pub id: u16,
@@ -28,7 +28,7 @@ const HEAD: usize = abi::CONTAINER_HEADER_SIZE as usize;
 const ENTRY: usize = abi::SECTION_SIZE as usize;
 
 impl<'a> Container<'a> {
-    /// Opens a container of that kind. Sections that must be understood have to be among `known`.
+    /// Opens a container of the given kind. Every required section must be in `known`.
     pub fn open(bytes: &'a [u8], kind: u32, known: &[u32]) -> Result<Self, Unread> {
         let (size, sections) = (u32_at(bytes, 4) as usize, usize::from(u16_at(bytes, 10)));
         if bytes.len() < HEAD || u32_at(bytes, 0) != abi::CONTAINER_MAGIC {
@@ -68,7 +68,7 @@ impl<'a> Container<'a> {
     }
 }
 
-/// Begins a container with room for so many sections.
+/// Starts a container with room for the given number of sections.
 pub fn begin(to: &mut Buffer, kind: u32, sections: usize) {
     to.clear();
     to.zeros(HEAD + ENTRY * sections);
@@ -76,7 +76,7 @@ pub fn begin(to: &mut Buffer, kind: u32, sections: usize) {
     to.set_u16(8, kind as u16);
 }
 
-/// Appends a section, whose body `write` puts at the end.
+/// Appends a section, whose body `write` appends to the buffer.
 pub fn section(to: &mut Buffer, id: u32, index: usize, must: bool, write: impl FnOnce(&mut Buffer)) {
     let (n, from) = (u16_at(to.as_slice(), 10), to.len());
     write(to);

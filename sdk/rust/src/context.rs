@@ -19,7 +19,7 @@ pub struct Context {
     frame: Option<NonNull<Frame<'static>>>, // of the call, while it lasts
     now: Now,
     random: Cell<u64>,
-    checked: Cell<usize>, // the type of the key that was asked for last
+    checked: Cell<usize>, // the most recently requested key type
 }
 
 /// The location of a row in its topic.
@@ -35,7 +35,7 @@ pub struct Position {
 
 impl Context {
     fn frame(&self) -> &Frame<'_> {
-        // SAFETY: begin sets it and write takes it away, within one call; a context is lent in between only.
+        // SAFETY: `begin` sets it and `write` clears it within one call, and a context is borrowed only in between.
         unsafe { self.frame.expect("the context is valid only during a call").as_ref() }
     }
 

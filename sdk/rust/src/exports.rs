@@ -19,7 +19,8 @@ fn with_instance(ask: impl FnOnce(&mut Instance) -> u64) -> u64 {
 }
 
 unsafe extern "C" {
-    /// Runs what registers the functions. That it is called here keeps the linker from doing so before every export.
+    /// Runs the constructors that register the functions. Calling them here keeps the linker from doing so before every
+    /// export.
     fn __wasm_call_ctors();
 }
 
@@ -28,7 +29,7 @@ extern "C" fn _initialize() {
     // SAFETY: it is called once, before anything else.
     unsafe { __wasm_call_ctors() }
     panic::set_hook(Box::new(|info| {
-        // The host takes the reason of the dead letter from a line that begins like this.
+        // The host reads the dead letter's reason from a line with this prefix.
         host::ask(|h| h.log(abi::LOG_ERROR, &panic_text(info)));
     }));
 }
@@ -49,7 +50,7 @@ extern "C" fn weir_alloc(size: usize) -> *mut u8 {
 /// # Safety
 /// The host has written n bytes at p, which came from `weir_alloc`.
 unsafe fn argument<'a>(p: *const u8, n: usize) -> &'a [u8] {
-    // SAFETY: the caller's.
+    // SAFETY: guaranteed by the caller.
     if n == 0 { &[] } else { unsafe { std::slice::from_raw_parts(p, n) } }
 }
 
@@ -59,7 +60,7 @@ fn packed(answer: &[u8]) -> u64 {
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn weir_describe(p: *const u8, n: usize) -> u64 {
-    // SAFETY: the contract's, here and below.
+    // SAFETY: guaranteed by the ABI, here and below.
     with_instance(|i| packed(i.describe(unsafe { argument(p, n) })))
 }
 

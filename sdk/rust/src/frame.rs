@@ -19,7 +19,7 @@ const KNOWN: &[u32] = &[
 const CAUSE: usize = abi::CAUSE_SIZE as usize;
 const DEFAULT_OUTPUT: usize = 8 << 20;
 
-/// A call that is being handled.
+/// A call that is being processed.
 pub struct Frame<'a> {
     container: Container<'a>,
     pub clock: i64,
@@ -38,7 +38,7 @@ pub struct Frame<'a> {
     kinds: &'a [u8],
 }
 
-/// What a handler is called for.
+/// The row or timer for which a handler is called.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Cause {
     pub kind: u32,
@@ -53,7 +53,7 @@ fn i64_at(b: &[u8], at: usize) -> i64 {
 }
 
 impl<'a> Frame<'a> {
-    /// Reads a call. `keyed` says of an input, or of firings, whether there are keys.
+    /// Decodes a call. `keyed` reports whether an input, or the timer firings, have keys.
     pub fn open(bytes: &'a [u8], keyed: impl Fn(Option<usize>) -> bool) -> Result<Self, Unread> {
         let container = Container::open(bytes, abi::KIND_CALL, KNOWN)?;
         let head = container.find(abi::CALL_CALL, 0).unwrap_or_default();
@@ -111,7 +111,7 @@ impl<'a> Frame<'a> {
         self.listed.is_some()
     }
 
-    /// The i-th cause. What is not listed is a row.
+    /// Returns the i-th cause. A cause that is not listed is a row.
     pub fn cause(&self, i: usize) -> Cause {
         let input = self.input.map_or(0, |(n, _)| n);
         let row = |row: u32| Cause {
@@ -130,12 +130,12 @@ impl<'a> Frame<'a> {
         Cause { kind: head & 0xff, number: head as usize >> 16, slot: u32_at(c, 4), row: at, time: i64_at(c, 16) }
     }
 
-    /// What a row does to the changelog that it is part of.
+    /// Returns the changelog kind of a row.
     pub fn kind(&self, row: u32) -> u32 {
         self.kinds.get(row as usize).map_or(abi::ROW_INSERT, |&k| u32::from(k))
     }
 
-    /// The stored values of a framed state, one for each slot, with the bits that say which are there.
+    /// The stored values of a framed state, one per slot, with their validity bitmap.
     pub fn state(&self, number: usize) -> Result<(&'a [u8], Texts<'a>), Unread> {
         let block = self.container.find(abi::CALL_STATE, number).ok_or("a state is missing")?;
         let (mut nodes, rows) = Nodes::open(block, 1)?;
@@ -146,20 +146,20 @@ impl<'a> Frame<'a> {
         Ok((node.validity(rows)?, node.texts(rows)?))
     }
 
-    /// The keys, a row for each slot.
+    /// The keys, one row per slot.
     pub fn keys(&self, columns: usize) -> Result<Nodes<'a>, Unread> {
         let block = self.container.find(abi::CALL_KEYS, 0).ok_or("the keys are missing")?;
         let (nodes, rows) = Nodes::open(block, columns)?;
         if rows == self.slots { Ok(nodes) } else { Err("the numbers of keys and slots differ") }
     }
 
-    /// Where rows stand in their topic, if the host says it.
+    /// The positions of the rows in their topic, if the host provides them.
     pub fn meta(&self) -> Option<Nodes<'a>> {
         self.container.find(abi::CALL_META, 0).and_then(|block| Nodes::open(block, 3).ok()).map(|(nodes, _)| nodes)
     }
 }
 
-/// A section with a value for each row, or none.
+/// An optional section with one value per row.
 fn values<'a, T: crate::block::Plain>(c: Container<'a>, id: u32, rows: usize, none: bool) -> Result<&'a [T], Unread> {
     match c.find(id, 0) {
         Some(body) if !none => match cast(body) {

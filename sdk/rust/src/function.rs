@@ -16,31 +16,31 @@ use crate::manifest;
 use crate::row::Row;
 use crate::run::Run;
 
-/// What an attribute says of the function below it.
+/// The declaration that an attribute generates for its function.
 pub struct Piece {
     /// The function that it belongs to.
     pub of: &'static str,
     pub what: What,
     pub doc: &'static str,
-    /// File and line, by which pieces are ordered: a linker may have them in any order.
+    /// The file and line, by which pieces are sorted, because the linker can reorder them.
     pub at: (&'static str, u32),
     pub declare: fn(&mut Function),
     pub run: fn(&mut Run<'_, '_>),
     pub next: AtomicPtr<Piece>,
 }
 
-/// What a piece handles.
+/// The kinds of handlers.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum What {
     /// The first input of a function, which declares it.
     Main,
     /// Rows of another input.
     Input,
-    /// Rows of an input that every task knows.
+    /// Rows of a broadcast input.
     Broadcast,
-    /// Messages of a type; the first piece of them declares a function with an address.
+    /// Messages of one type. The first such piece declares a stateful function.
     Message { address: &'static str, typename: &'static str },
-    /// Answers to requests of a name.
+    /// Responses to the requests with one name.
     Answer(&'static str),
     /// A timer.
     Timer(&'static str),
@@ -55,13 +55,13 @@ impl What {
 
 static PIECES: AtomicPtr<Piece> = AtomicPtr::new(ptr::null_mut());
 
-/// Notes a piece. Constructors of the module do it before anything else runs.
+/// Registers a piece. The module's constructors call it before anything else runs.
 pub fn register(piece: &'static Piece) {
     let before = PIECES.swap(ptr::from_ref(piece).cast_mut(), Ordering::AcqRel);
     piece.next.store(before, Ordering::Release);
 }
 
-/// Registers a piece when the module begins. There is no list of functions to forget one in.
+/// Registers a piece when the module starts, so users maintain no list of functions.
 #[macro_export]
 #[doc(hidden)]
 macro_rules! __register {
@@ -79,19 +79,19 @@ macro_rules! __register {
     };
 }
 
-/// What a parameter of a handler is while its function is open.
+/// The runtime state of a handler's parameter while its function is open.
 pub trait Live: Any {
-    /// Takes what a call brings for it.
+    /// Reads its data from a call.
     fn begin(&mut self, _: &Frame<'_>) -> Result<(), &'static str> {
         Ok(())
     }
-    /// Takes back what a cause did, which is the last one that was handled.
+    /// Undoes the effects of the most recently processed cause.
     fn undo(&mut self, _: &Frame<'_>, _cause: u32) {}
-    /// Says how many sections it has to write, once all causes are handled.
+    /// Returns the number of sections to write, after all causes are processed.
     fn settle(&mut self, _: &Frame<'_>) -> usize {
         0
     }
-    /// Writes its sections, and lets go of the call.
+    /// Writes its sections, and releases the call.
     fn write(&mut self, _: &Frame<'_>, _to: &mut Buffer) {}
 }
 
@@ -105,19 +105,19 @@ pub trait Live: Any {
 pub trait Param {
     #[doc(hidden)]
     type Live: Live;
-    /// Declares it, and says which of the function's it is.
+    /// Declares the parameter, and returns its index in the function.
     #[doc(hidden)]
     fn declare(f: &mut Function, name: &'static str, options: &Options) -> usize;
-    /// Gives it to the handler of a cause.
+    /// Passes the parameter to the handler of a cause.
     #[doc(hidden)]
     fn lend(live: &mut Self::Live, now: Now) -> &mut Self;
-    /// Looks at it after the handler.
+    /// Inspects the parameter after the handler has returned.
     #[doc(hidden)]
     #[inline(always)]
     fn settle(_: &mut Self::Live, _: Now) {}
 }
 
-/// What `#[weir(...)]` says of a parameter.
+/// The `#[weir(...)]` options of a parameter.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub struct Options {
     pub name: &'static str,
@@ -127,7 +127,7 @@ pub struct Options {
     pub version: u32,
 }
 
-/// A function with all that belongs to it.
+/// The complete declaration of a function.
 #[derive(Default)]
 pub struct Function {
     pub name: &'static str,
@@ -136,7 +136,7 @@ pub struct Function {
     pub inputs: Vec<Input>,
     pub outputs: Vec<Port>,
     pub states: Vec<State>,
-    /// States that belong to no key.
+    /// Broadcast states.
     pub shared: Vec<State>,
     pub timers: Vec<Timer>,
     pub assets: Vec<&'static str>,
@@ -145,11 +145,11 @@ pub struct Function {
     pub endpoints: Vec<&'static str>,
     pub workflow: Option<Workflow>,
     pub requires: BTreeSet<&'static str>,
-    /// Of one that keeps a state for groups: whether it takes rows out again, and merges groups.
+    /// For an aggregate function, whether it supports retraction and merging.
     pub aggregate: Option<(bool, bool)>,
     pub parts: Vec<Part>,
     pub handlers: Vec<Handler>,
-    /// What is wrong with the declaration.
+    /// The errors in the declaration.
     pub wrong: Vec<String>,
     pub params: Vec<usize>, // of the piece that is being declared
 }
@@ -188,7 +188,7 @@ pub struct Timer {
     pub kind: u32,
 }
 
-/// Something that handlers share by its name.
+/// An object that handlers share by name.
 pub struct Part {
     pub role: Role,
     name: &'static str,
@@ -197,7 +197,7 @@ pub struct Part {
     pub make: Make,
 }
 
-/// In the order in which an answer has them.
+/// The variants are in the order of the response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Role {
     Output,
@@ -206,17 +206,17 @@ pub enum Role {
     Other,
 }
 
-/// Makes a part when its function is opened: from its number in its list.
+/// Creates a part from its index in its list, when its function is opened.
 pub type Make = fn(&Opening<'_>, usize) -> Result<Box<dyn Live>, String>;
 
-/// What a function is opened with.
+/// The arguments with which a function is opened.
 pub struct Opening<'a> {
     pub function: &'static Function,
     pub config: &'a str,
     pub asset: &'a dyn Fn(&str) -> Option<&'a [u8]>,
 }
 
-/// A piece with the parts that its parameters are.
+/// A piece with the parts for its parameters.
 pub struct Handler {
     pub piece: &'static Piece,
     pub params: Vec<usize>,
@@ -244,7 +244,7 @@ impl Function {
         self.inputs.push(Input { name, columns, key: key.to_vec(), broadcast: false });
     }
 
-    /// Says of the input that was declared last that every task knows its rows.
+    /// Marks the most recently declared input as a broadcast input.
     pub fn broadcast(&mut self) {
         self.need("broadcast", true);
         if let Some(input) = self.inputs.last_mut() {
@@ -267,7 +267,7 @@ impl Function {
         }
     }
 
-    /// Finds the part of that name, or makes it.
+    /// Returns the part with the given name, creating it if necessary.
     pub fn part<L: Live>(&mut self, role: Role, name: &'static str, number: usize, make: Make) -> usize {
         let of = (TypeId::of::<L>(), type_name::<L>());
         if let Some(i) = self.parts.iter().position(|p| (p.role, p.name) == (role, name)) {
@@ -347,7 +347,7 @@ impl Function {
         self.handlers.push(Handler { piece, params, number: self.inputs.len().max(1) - 1 });
     }
 
-    /// Checks what can only be known when all pieces are there.
+    /// Runs the checks that require all pieces.
     fn check(&mut self) {
         if let Some(at) = self.outputs.iter().position(|o| o.name == "out") {
             self.outputs[..=at].rotate_right(1); // the main output is the first
@@ -409,13 +409,13 @@ impl Function {
     }
 }
 
-/// All functions of the module, put together once.
+/// Returns all functions of the module, which are assembled once.
 pub fn all() -> &'static [Function] {
     static ALL: OnceLock<Vec<Function>> = OnceLock::new();
     ALL.get_or_init(|| {
         let mut pieces = Vec::new();
         let mut next = PIECES.load(Ordering::Acquire).cast_const();
-        // SAFETY: only pieces that live for ever are registered.
+        // SAFETY: only static pieces are registered.
         while let Some(piece) = unsafe { next.as_ref::<'static>() } {
             pieces.push(piece);
             next = piece.next.load(Ordering::Acquire);
@@ -428,7 +428,7 @@ pub fn all() -> &'static [Function] {
             f.add(piece);
             for broadcast in [false, true] {
                 let others = pieces.iter().filter(|p| p.of == piece.of && !p.what.is_main());
-                others.filter(|p| (p.what == What::Broadcast) == broadcast).for_each(|p| f.add(p)); // those stand last
+                others.filter(|p| (p.what == What::Broadcast) == broadcast).for_each(|p| f.add(p)); // broadcast inputs come last
             }
             f.check();
             if functions.iter().any(|other| other.name == f.name) {
@@ -446,7 +446,7 @@ pub fn all() -> &'static [Function] {
     })
 }
 
-/// Finds what handles a row or a timer; `None`: nothing does.
+/// Returns the handler of a row or a timer, if there is one.
 pub fn handler_of(f: &'static Function, kind: u32, number: usize) -> Option<&'static Handler> {
     f.handlers.iter().find(|h| match h.piece.what {
         What::Main | What::Input | What::Broadcast => kind == abi::CAUSE_ROW && h.number == number,
@@ -455,7 +455,7 @@ pub fn handler_of(f: &'static Function, kind: u32, number: usize) -> Option<&'st
     })
 }
 
-/// Finds what handles a message.
+/// Returns the handler of a message.
 pub fn receiver_of(f: &'static Function, typename: &str, value: Option<&[u8]>) -> Option<&'static Handler> {
     let asker = if typename == http::ANSWER { http::asker(value.unwrap_or_default()) } else { None };
     f.handlers.iter().find(|h| match h.piece.what {

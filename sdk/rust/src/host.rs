@@ -1,6 +1,6 @@
 //! The module's imports from the host (abi/README.md, section 11). In tests, the harness provides them.
 
-/// What a host does for a module. Texts are lines; a map's keys are canonical bytes.
+/// The services that a host provides to a module. Strings are lines, and map keys are canonical bytes.
 pub trait Host {
     fn log(&self, level: u32, text: &str);
     fn metric(&self, kind: u32, name: &str, value: f64);
@@ -10,7 +10,8 @@ pub trait Host {
     fn state_delete(&self, state: u32, slot: u32, key: &[u8]);
     fn state_append(&self, state: u32, slot: u32, value: &[u8]);
     fn state_clear(&self, state: u32, slot: u32);
-    /// A page of entries behind a key: how many, and how many bytes. No entry and some bytes: the next needs so many.
+    /// Reads a page of entries after a key, and returns their count and size. With a count of 0, a nonzero size is the
+    /// space that the next entry requires.
     fn state_scan(&self, state: u32, slot: u32, after: Option<&[u8]>, to: &mut [u8]) -> (usize, usize);
 }
 
@@ -33,7 +34,7 @@ mod sandbox {
     /// The host that runs the module.
     pub struct Sandbox;
 
-    // SAFETY, of all below: the host reads and writes within the lengths that it is given, and keeps no address.
+    // SAFETY, for all calls below: the host reads and writes within the given lengths, and retains no pointer.
     impl Host for Sandbox {
         fn log(&self, level: u32, text: &str) {
             unsafe { log(level, text.as_ptr(), text.len()) }
@@ -72,7 +73,7 @@ mod sandbox {
     }
 }
 
-/// Asks the host of this thread.
+/// Calls the host of this thread.
 #[cfg(target_family = "wasm")]
 pub fn ask<T>(what: impl FnOnce(&dyn Host) -> T) -> T {
     what(&sandbox::Sandbox)
@@ -92,7 +93,7 @@ mod outside {
         static HOST: RefCell<Option<Rc<dyn Host>>> = const { RefCell::new(None) };
     }
 
-    /// Asks the host of this thread.
+    /// Calls the host of this thread.
     pub fn ask<T>(what: impl FnOnce(&dyn Host) -> T) -> T {
         let host = HOST.with_borrow(Clone::clone);
         what(
@@ -100,7 +101,7 @@ mod outside {
         )
     }
 
-    /// Makes something the host of this thread while `run` runs.
+    /// Sets the host of this thread while `run` runs.
     pub fn serve<T>(host: Rc<dyn Host>, run: impl FnOnce() -> T) -> T {
         let before = HOST.replace(Some(host));
         let result = run();

@@ -126,7 +126,7 @@ impl MapKey for String {
     }
 }
 
-/// A state of the host that is open.
+/// An open hosted state.
 pub struct Remote {
     number: u32,
     name: &'static str,
@@ -278,7 +278,7 @@ impl<K: MapKey, V: Stored> Param for Map<K, V> {
 
     fn lend(live: &mut Remote, now: Now) -> &mut Self {
         live.slot = now.slot;
-        // SAFETY: a map is a remote state and nothing else.
+        // SAFETY: a map only wraps a remote state.
         unsafe { &mut *std::ptr::from_mut(live).cast() }
     }
 }
@@ -330,7 +330,7 @@ impl<T: Stored> Param for List<T> {
 
     fn lend(live: &mut Remote, now: Now) -> &mut Self {
         live.slot = now.slot;
-        // SAFETY: a list is a remote state and nothing else.
+        // SAFETY: a list only wraps a remote state.
         unsafe { &mut *std::ptr::from_mut(live).cast() }
     }
 }

@@ -86,10 +86,10 @@ impl Param for Http {
     }
 }
 
-/// The type name of answers to requests.
+/// The type name of responses to requests.
 pub const ANSWER: &str = "io.weir/answer";
 
-/// Which requests an answer belongs to.
+/// Returns the name of the requests that a response belongs to.
 pub fn asker(value: &[u8]) -> Option<String> {
     answer(value).ok().map(|(name, _)| name)
 }
@@ -118,7 +118,7 @@ impl Incoming for Response {
     }
 }
 
-/// The answer to a request as the host writes it, for tests.
+/// Encodes a response as the host does, for tests.
 #[cfg(not(target_family = "wasm"))]
 pub fn write_answer(name: &str, r: &Response) -> Vec<u8> {
     let mut s = String::from("{");

@@ -12,20 +12,19 @@ pub trait Json: Sized {
     const TYPENAME: &'static str = "io.weir/json";
     /// The value of a missing member.
     fn nothing() -> Self;
-    /// Appends its text.
+    /// Appends its JSON encoding.
     fn write(&self, to: &mut String);
     /// Reads the next value.
     fn read(from: &mut Parser<'_>) -> Result<Self, String>;
 }
 
-/// A struct in JSON, member by member.
+/// A struct that is encoded as a JSON object, member by member.
 pub trait Object: Json {
-    /// Reads a member into the value; false: it has none of this name.
+    /// Reads a member into the value. Returns false if it has no member with this name.
     fn member(&mut self, name: &str, from: &mut Parser<'_>) -> Result<bool, String>;
 }
 
-/// Reads a whole text into a value that may have something in it. Members that it does not know are passed over, or
-/// refused if `strict`.
+/// Decodes a whole document into an existing value. Unknown members are skipped, or rejected if `strict` is set.
 pub fn fill<T: Object>(into: &mut T, text: &str, strict: bool) -> Result<(), String> {
     let mut from = Parser::new(text);
     from.object(|name, from| {
@@ -40,7 +39,7 @@ pub fn fill<T: Object>(into: &mut T, text: &str, strict: bool) -> Result<(), Str
     from.end()
 }
 
-/// Reads an object whose unknown members are passed over.
+/// Reads an object, skipping unknown members.
 pub fn read_object<T: Object>(from: &mut Parser<'_>) -> Result<T, String> {
     let mut v = T::nothing();
     from.object(
@@ -49,12 +48,12 @@ pub fn read_object<T: Object>(from: &mut Parser<'_>) -> Result<T, String> {
     Ok(v)
 }
 
-/// Reads a member; a null is nothing.
+/// Reads a member. A null counts as missing.
 pub fn read_member<T: Json>(from: &mut Parser<'_>) -> Result<T, String> {
     if from.null() { Ok(T::nothing()) } else { T::read(from) }
 }
 
-/// Writes a member, with what stands before it.
+/// Writes a member with its prefix.
 pub fn write_member<T: Json>(to: &mut String, comma: &str, name: &str, value: &T) {
     to.push_str(comma);
     write_text(to, name);
@@ -69,7 +68,7 @@ pub fn text_of<T: Json>(value: &T) -> String {
     text
 }
 
-/// Reads a whole text.
+/// Decodes a whole document.
 pub fn parse<T: Json>(text: &str) -> Result<T, String> {
     let mut from = Parser::new(text);
     let v = T::read(&mut from)?;
@@ -79,7 +78,7 @@ pub fn parse<T: Json>(text: &str) -> Result<T, String> {
 
 const MAX_DEPTH: u32 = 256;
 
-/// A text that is being read.
+/// A JSON reader.
 pub struct Parser<'a> {
     text: &'a str,
     at: usize,
@@ -125,7 +124,7 @@ impl<'a> Parser<'a> {
         found
     }
 
-    /// Takes a null, if it is the next value.
+    /// Consumes the next value if it is null.
     pub fn null(&mut self) -> bool {
         self.word("null")
     }
@@ -134,7 +133,7 @@ impl<'a> Parser<'a> {
         if self.peek() == 0 && self.at == self.text.len() { Ok(()) } else { self.wrong("the end of the input") }
     }
 
-    /// Reads a text.
+    /// Reads a string.
     pub fn text(&mut self) -> Result<String, String> {
         self.mark(b'"', "a text")?;
         let mut s = String::new();
@@ -181,7 +180,7 @@ impl<'a> Parser<'a> {
         Ok(char::from_u32(both).unwrap_or(char::REPLACEMENT_CHARACTER))
     }
 
-    /// Reads a number as it is written.
+    /// Returns the literal text of a number.
     pub fn number(&mut self) -> Result<&'a str, String> {
         self.peek();
         let rest = &self.text[self.at..];
@@ -243,7 +242,7 @@ impl<'a> Parser<'a> {
         })
     }
 
-    /// Passes over the next value.
+    /// Skips the next value.
     pub fn skip(&mut self) -> Result<(), String> {
         match self.peek() {
             b'{' => self.object(|_, p| p.skip()),
@@ -261,7 +260,7 @@ impl<'a> Parser<'a> {
     }
 }
 
-/// Appends a text with its quotes.
+/// Appends a quoted string.
 pub fn write_text(to: &mut String, text: &str) {
     to.push('"');
     for c in text.chars() {
@@ -416,8 +415,8 @@ impl<T: Json> Json for BTreeMap<String, T> {
 
 const DIGITS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
-/// Bytes as JSON has them.
-#[cfg(not(target_family = "wasm"))] // a host does it, and a harness
+/// Encodes bytes for JSON.
+#[cfg(not(target_family = "wasm"))] // only a host or a harness encodes
 pub fn to_base64(bytes: &[u8]) -> String {
     let mut s = String::with_capacity(bytes.len().div_ceil(3) * 4);
     for three in bytes.chunks(3) {
@@ -429,7 +428,7 @@ pub fn to_base64(bytes: &[u8]) -> String {
     s
 }
 
-/// Bytes out of JSON.
+/// Decodes bytes from JSON.
 pub fn from_base64(text: &str) -> Result<Vec<u8>, String> {
     let (mut bytes, mut v, mut bits) = (Vec::with_capacity(text.len() / 4 * 3), 0u32, 0);
     for c in text.trim_end_matches('=').bytes() {
@@ -449,7 +448,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_come_back() {
+    fn values_round_trip() {
         type All = BTreeMap<String, Vec<Option<String>>>;
         let text = r#"{"a":["ü\n\"\\",null],"b":[]}"#;
         let v: All = parse(text).unwrap();
@@ -461,7 +460,7 @@ mod tests {
     }
 
     #[test]
-    fn rubbish_is_refused_with_a_reason() {
+    fn invalid_json_is_rejected_with_a_reason() {
         for (text, why) in [
             ("[1,", "expected a number, got the end of the input"),
             ("[300]", "300 is not a valid i8"),
@@ -474,7 +473,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_come_back_from_base64() {
+    fn bytes_round_trip_through_base64() {
         for (bytes, text) in [("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foobar", "Zm9vYmFy")] {
             assert_eq!(to_base64(bytes.as_bytes()), text);
             assert_eq!(from_base64(text).unwrap(), bytes.as_bytes());

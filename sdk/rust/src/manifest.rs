@@ -27,7 +27,7 @@ pub fn column_type<'a>(columns: &'a str, name: &str) -> Option<&'a str> {
     None
 }
 
-/// Writes JSON in the order of its calls, so that a manifest is the same bytes every time.
+/// Writes JSON in call order, so that a manifest is deterministic.
 #[derive(Default)]
 pub struct Writer {
     text: String,
@@ -81,7 +81,7 @@ impl Writer {
         self.object(write);
     }
 
-    /// Writes a text as an element of a list.
+    /// Writes a string as an element of a list.
     pub fn element(&mut self, text: &str) {
         write_text(&mut self.text, text);
     }
@@ -106,7 +106,7 @@ impl Writer {
     }
 }
 
-/// The manifest, or why there is none.
+/// Returns the manifest, or an error.
 pub fn describe() -> String {
     let functions = function::all();
     let mut w = Writer::default();
@@ -238,7 +238,7 @@ fn write_state(w: &mut Writer, s: &State) {
     }
 }
 
-/// How long one value of a state may be.
+/// The maximum size of a state value.
 pub fn max_bytes(s: &State) -> usize {
     if s.options.max_bytes == 0 { DEFAULT_BYTES } else { s.options.max_bytes }
 }

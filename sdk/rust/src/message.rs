@@ -92,7 +92,7 @@ impl Address {
     }
 }
 
-// The rows as the contract has them.
+// The message rows that the ABI defines.
 
 #[allow(missing_docs)]
 #[derive(crate::Row)]
@@ -142,7 +142,7 @@ pub const CANCEL: i8 = 2;
 
 type Build<R> = <R as Row>::Build;
 
-/// What functions of this instance send in a call. Handles of several names share it.
+/// The messages that this instance's functions send in a call. Handles with different names share it.
 #[derive(Default)]
 struct Post {
     sent: Port<Build<Sent<'static>>>,
@@ -155,7 +155,7 @@ thread_local! {
     static POST: RefCell<Post> = RefCell::default();
 }
 
-/// Sends something, unless a suspended handler is being dropped.
+/// Sends a message, unless a suspended handler is being dropped.
 fn with_post(send: impl FnOnce(&mut Post)) {
     if !crate::step::is_abandoned() {
         POST.with_borrow_mut(send);
@@ -173,7 +173,7 @@ impl Post {
     }
 }
 
-/// The part of a stateful function that writes what was sent.
+/// The part of a stateful function that writes the sent messages.
 struct Office([usize; 3]);
 
 impl Office {
@@ -205,7 +205,7 @@ impl Live for Office {
 }
 
 impl Function {
-    /// Declares what a function with an address has.
+    /// Declares the common parts of a stateful function.
     pub fn stateful(&mut self) {
         self.input::<Received>("messages", &["id"]);
         self.output::<Sent>("messages");
@@ -307,7 +307,7 @@ impl Mail {
 impl Live for Mail {
     fn begin(&mut self, frame: &Frame<'_>) -> Result<(), &'static str> {
         let Some((_, block)) = frame.input else { return Ok(()) };
-        // SAFETY: write takes it away again before the frame goes; nobody can ask in between but a handler of the call.
+        // SAFETY: `write` clears it before the frame is released, and only the call's handlers can read it in between.
         let block: &'static [u8] = unsafe { &*std::ptr::from_ref(block) };
         let nodes = <Build<Received<'static>> as crate::row::Members>::NODES;
         let (mut nodes, rows) = crate::block::Nodes::open(block, nodes)?;
@@ -379,7 +379,7 @@ impl<M: Message + 'static> Param for Egress<M> {
     }
 }
 
-/// What a handler of messages is called with.
+/// The argument of a message handler.
 pub trait Incoming: Sized {
     fn receive(value: Option<&[u8]>) -> Result<Self, String>;
 }
@@ -390,7 +390,7 @@ impl<M: Message> Incoming for M {
     }
 }
 
-/// Reads the message at hand, or fails it.
+/// Decodes the current message, or fails it.
 pub fn receive<T: Incoming>(rows: &<Received<'_> as Row>::Read<'_>, now: Now) -> Option<T> {
     let row = <Received<'_> as Row>::read(rows, now.row as usize);
     T::receive(row.value)

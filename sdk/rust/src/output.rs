@@ -42,15 +42,15 @@ impl Kind {
     }
 }
 
-/// The rows that an output has so far.
+/// The buffered rows of an output.
 #[derive(Default)]
 pub struct Port<B> {
     pub number: usize,
     cause: u32,
     columns: B,
     causes: Vec<u32>,
-    times: Vec<(usize, i64)>,  // of rows that have another than their cause's
-    kinds: Vec<(usize, Kind)>, // of rows that are no inserts
+    times: Vec<(usize, i64)>,  // for rows whose time differs from their cause's
+    kinds: Vec<(usize, Kind)>, // for rows that are not inserts
 }
 
 const PER_ROW: usize = 4 + 8 + 1; // cause, time, kind
@@ -69,7 +69,7 @@ impl<B: Members> Port<B> {
     #[inline(always)]
     pub fn push<R: Row<Build = B>>(&mut self, row: R) {
         if call::is_over() {
-            return; // the cause is lost, and may go on without end
+            return; // the cause will be discarded, and may loop indefinitely
         }
         self.causes.push(self.cause);
         let held = row.put_into(&mut self.columns);
@@ -157,7 +157,7 @@ impl<R: Row> Output<R> {
         self.forget();
     }
 
-    /// Drops the time and kind of a row that was too much.
+    /// Drops the time and kind of a row that exceeded the limit.
     fn forget(&mut self) {
         let n = self.port.causes.len();
         self.port.times.pop_if(|&mut (i, _)| i >= n);
@@ -176,7 +176,7 @@ impl<R: Row> Param for Output<R> {
     #[inline(always)]
     fn lend(live: &mut Port<R::Build>, now: Now) -> &mut Self {
         live.cause = now.cause;
-        // SAFETY: an output is a port and nothing else.
+        // SAFETY: an output only wraps a port.
         unsafe { &mut *std::ptr::from_mut(live).cast() }
     }
 }
@@ -197,7 +197,7 @@ pub trait Answer {
     fn give(self, to: &mut Port<Self::Rows>);
 }
 
-/// The columns of an output that is not there.
+/// The columns of a missing output.
 #[derive(Default)]
 pub struct NoRows;
 
@@ -274,7 +274,7 @@ impl<A: Answer> Answer for Result<A, Error> {
 }
 
 impl Function {
-    /// Declares what a handler returns, which goes to the main output like what it emits there.
+    /// Declares a handler's return value, which goes to the main output like the rows that it emits.
     pub fn returns<A: Answer>(&mut self) {
         A::declare(self);
         let number = self.outputs.iter().position(|o| o.name == "out").unwrap_or_default();
@@ -285,7 +285,7 @@ impl Function {
     }
 }
 
-/// Takes what a handler returned.
+/// Emits a handler's return value.
 #[inline(always)]
 pub fn give<A: Answer>(answer: A, to: &mut Port<A::Rows>, now: Now) {
     to.cause = now.cause;

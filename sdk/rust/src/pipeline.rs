@@ -247,7 +247,7 @@ type Declared = (&'static str, fn(&mut Pipeline));
 
 static DECLARED: Mutex<Vec<Declared>> = Mutex::new(Vec::new());
 
-/// Notes a pipeline when the module begins.
+/// Registers a pipeline when the module starts.
 pub fn register_pipeline(name: &'static str, declare: fn(&mut Pipeline)) {
     DECLARED.lock().expect("pipelines").push((name, declare));
 }

@@ -32,7 +32,7 @@ pub trait Row: Sized {
     fn put_into(self, to: &mut Self::Build) -> usize;
 }
 
-/// The columns of an output, side by side.
+/// The column buffers of an output.
 #[allow(missing_docs)]
 pub trait Members: Default + 'static {
     const NODES: usize;
@@ -89,7 +89,7 @@ impl<R: Row> Column for R {
     }
 }
 
-/// Writes a column's name as schemas have it.
+/// Writes a column's name in schema syntax.
 pub fn write_name(to: &mut String, name: &str) {
     if !to.is_empty() && !to.ends_with('<') {
         to.push(',');
@@ -105,7 +105,7 @@ pub fn write_name(to: &mut String, name: &str) {
     to.push(':');
 }
 
-/// A row of one column without a name of its own: what a function gives to queries.
+/// A row with one unnamed column, which is the result of a SQL function.
 pub struct One<T>(pub T);
 
 /// Its column.

@@ -18,7 +18,7 @@ use crate::row::{Members, Row};
 use crate::time::Timestamp;
 use crate::timer;
 
-/// The way of a handler through its causes. What `#[weir::function]` writes drives it.
+/// A handler's iteration over its causes. The code that `#[weir::function]` generates drives it.
 pub struct Run<'c, 'f> {
     frame: &'c Frame<'f>,
     parts: &'c mut [Option<Box<dyn Live>>],
@@ -35,8 +35,8 @@ impl<'f> Run<'_, 'f> {
         bound.inspect_err(|why| call::unreadable(why)).ok()
     }
 
-    /// Hands rows to a handler that takes them as columns, and says how many bytes it gave. What fails with others is
-    /// tried in halves, until one row is left.
+    /// Passes rows to a vectorized handler, and returns the size of its output. A batch that fails is bisected until
+    /// one row is left.
     pub fn columns(
         &mut self,
         columns: usize,
@@ -46,12 +46,12 @@ impl<'f> Run<'_, 'f> {
         let Some((_, block)) = self.frame.input.filter(|_| !self.frame.is_listed()) else {
             return call::unreadable("a vectorized function cannot process a list of causes");
         };
-        let mut bad = 0; // one of the rows before this one is to blame for a failure
+        let mut bad = 0; // a row before this one caused a failure
         while self.at < self.end && !call::attention() {
             let from = self.at;
             let to = if from < bad { from + (bad - from).div_ceil(2) } else { self.end };
             let Some(mut sheet) = Sheet::open(block, columns, from..to) else { return };
-            call::begin_cause(from as u32); // a trap is laid to the first; the host tries fewer
+            call::begin_cause(from as u32); // a trap is attributed to the first row, and the host retries with fewer
             let made = handle(&mut sheet, out, Now { cause: from as u32, row: from as u32, slot: NO_SLOT });
             let size = made.as_ref().map_or(0, |size| size + PER_ROW * (to - from));
             if (made.is_err() || !call::fits(size)) && to - from > 1 {
@@ -68,12 +68,12 @@ impl<'f> Run<'_, 'f> {
         }
     }
 
-    /// Takes what a parameter is, until `put` gives it back.
+    /// Takes a parameter's part, until `put` returns it.
     pub fn take<P: Param>(&mut self, n: usize) -> Box<P::Live> {
         self.part(n)
     }
 
-    /// Takes where a handler's answers go.
+    /// Takes the output for a handler's return values.
     pub fn answers<A: Answer>(&mut self, n: usize) -> Box<Port<A::Rows>> {
         self.part(n)
     }
@@ -87,9 +87,9 @@ impl<'f> Run<'_, 'f> {
         self.parts[self.handler.params[n]] = Some(live);
     }
 
-    /// Begins the next cause, unless the call has to end before it.
+    /// Starts the next cause, unless the call has to end before it.
     #[inline(always)]
-    #[allow(clippy::should_implement_trait)] // it lends nothing, and is no iterator
+    #[allow(clippy::should_implement_trait)] // it borrows nothing, and is not an iterator
     pub fn next(&mut self) -> Option<Now> {
         let i = self.at;
         if i >= self.end || call::attention() {
@@ -114,11 +114,11 @@ impl<'f> Run<'_, 'f> {
 struct Opened {
     function: &'static Function,
     parts: Vec<Option<Box<dyn Live>>>,
-    order: Vec<usize>, // of parts, as the sections of an answer have them
-    tables: usize,     // bytes that those of an answer take at most
+    order: Vec<usize>, // of the parts, matching the sections of a response
+    tables: usize,     // the maximum size of a response's tables
 }
 
-/// What this instance has open, and the last answer.
+/// The open functions of this instance, and its last response.
 #[derive(Default)]
 pub struct Instance {
     opened: Vec<Opened>,
@@ -129,7 +129,7 @@ const MAX_OPEN: usize = 1024;
 const MAX_TEXT: usize = 1024;
 
 impl Instance {
-    /// Answers `weir_describe`.
+    /// Implements `weir_describe`.
     pub fn describe(&mut self, bytes: &[u8]) -> &[u8] {
         let text = match Container::open(bytes, abi::KIND_DESCRIBE, &[abi::DESCRIBE_PARAMS]) {
             Ok(_) => manifest::describe(),
@@ -140,7 +140,7 @@ impl Instance {
         self.answer.as_slice()
     }
 
-    /// Answers `weir_open`.
+    /// Implements `weir_open`.
     pub fn open(&mut self, bytes: &[u8]) -> &[u8] {
         let opened = self.try_open(bytes);
         container::begin(&mut self.answer, abi::KIND_OPENED, 1);
@@ -191,7 +191,7 @@ impl Instance {
         Ok(self.opened.len() as u32 - 1)
     }
 
-    /// Answers `weir_call`.
+    /// Implements `weir_call`.
     pub fn call(&mut self, handle: u32, bytes: &[u8]) -> &[u8] {
         call::begin(0, usize::MAX);
         match self.opened.get_mut(handle as usize) {
@@ -206,7 +206,7 @@ impl Instance {
     }
 }
 
-/// Bytes that an answer's tables take, with the padding behind buffers.
+/// The size of a response's tables, including the padding after buffers.
 fn tables(f: &Function) -> usize {
     const SECTION: usize = 16 + 8;
     const NODE: usize = 24 + 3 * 8;
@@ -225,7 +225,7 @@ fn split_asset(body: &[u8]) -> Option<(&[u8], &[u8])> {
     Some((body.get(4..n.checked_add(4)?)?, body.get((4 + n).next_multiple_of(8)..)?))
 }
 
-/// An answer with nothing but the failure.
+/// A response that contains only the failure.
 fn refuse(answer: &mut Buffer) {
     let f = call::failure().expect("a refusal has a reason");
     container::begin(answer, abi::KIND_EFFECTS, 2);
@@ -273,7 +273,7 @@ impl Opened {
             (begun, if begun < frame.causes { abi::STATUS_MORE } else { abi::STATUS_DONE });
         let mut why = None;
         if over || failure.is_some() {
-            // What is before the cause that failed, or that was too much, goes out.
+            // The effects before the cause that failed or exceeded the limit are kept.
             consumed = begun.saturating_sub(1);
             self.parts.iter_mut().flatten().for_each(|p| p.undo(&frame, consumed as u32));
             timer::undo(consumed as u32);
@@ -292,7 +292,7 @@ impl Opened {
         self.write(&frame, answer, consumed, status, why.as_ref());
     }
 
-    /// Handles cause after cause, and says how many it has begun.
+    /// Processes the causes in order, and returns how many it has started.
     fn handle(&mut self, frame: &Frame<'_>) -> usize {
         let messages = match messages(self.function, frame) {
             Ok(messages) => messages,
@@ -381,7 +381,7 @@ fn messages<'f>(
     <Received<'static> as Row>::bind(&mut nodes, rows).map(Some)
 }
 
-/// Whether the row and the key of a cause are there.
+/// Whether the row and the key of a cause exist.
 fn is_whole(frame: &Frame<'_>, c: Cause) -> bool {
     let rows = frame.input.map_or(0, |(_, block)| crate::block::u32_at(block, 0));
     let row = c.kind != abi::CAUSE_ROW || (c.row < rows && frame.input.is_some_and(|(n, _)| n == c.number));

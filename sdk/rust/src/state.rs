@@ -24,7 +24,7 @@ use crate::stored::{Fields, Misfit, Reader, Stored};
 )]
 pub trait State: Fields + Default {}
 
-/// Anything that is kept for a key as one value.
+/// A type that is stored as one value per key.
 pub trait Kept: Default + 'static {
     const KIND: &'static str = "value";
     fn write_value(to: &mut String, placed: &mut Vec<u32>);
@@ -50,7 +50,7 @@ impl<S: State> Kept for S {
     }
 }
 
-/// Implements state of one value without fields, which is a row of the field 1.
+/// Implements state for a value without fields, which is stored as a row with the field 1.
 macro_rules! single {
     ($([$($g:ident)?] $t:ty, $kind:literal;)*) => { $(impl$(<$g: Stored>)? Kept for $t {
         const KIND: &'static str = $kind;
@@ -79,7 +79,7 @@ pub struct Held<T> {
     name: &'static str,
     max_bytes: usize,
     entries: Vec<Entry<T>>,
-    /// Of values that own memory: where in `sealed` each stands as the last cause left it.
+    /// For values that own memory, the location in `sealed` of each value after the last cause.
     places: Vec<(u32, u32)>,
     sealed: Buffer,
     fresh: Buffer, // the default, as it is stored
@@ -89,28 +89,28 @@ pub struct Held<T> {
 
 struct Entry<T> {
     value: Option<T>,
-    last: u32, // the cause that had it last
+    last: u32, // the last cause that accessed it
     is: Is,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Is {
-    /// Lent as `&mut T`: the default counts as nothing.
+    /// Borrowed as `&mut T`. The default value counts as missing.
     Plain,
-    /// Lent as `&mut Option<T>`.
+    /// Borrowed as `&mut Option<T>`.
     Optional,
-    /// What is stored cannot be read.
+    /// The stored value cannot be decoded.
     Damaged,
 }
 
-/// What the cause at hand found.
+/// The value before the current cause.
 struct Undo<T> {
     last: u32,
     value: Option<ManuallyDrop<T>>,
     place: (u32, u32),
 }
 
-/// The place of no value.
+/// The location of a missing value.
 const NOWHERE: (u32, u32) = (u32::MAX, 0);
 
 #[derive(Default)]
@@ -126,7 +126,7 @@ const UNTOUCHED: u32 = u32::MAX;
 const PER_WRITE: usize = 16;
 
 impl<T: Kept> Held<T> {
-    /// Values that own memory cannot be copied as they are, and may be of any size. They are encoded after each cause.
+    /// Values that own memory cannot be copied bitwise, and can have any size. They are encoded after each cause.
     const OWNS: bool = needs_drop::<T>();
 
     fn make(o: &Opening<'_>, number: usize) -> Result<Box<dyn Live>, String> {
@@ -158,7 +158,7 @@ impl<T: Kept> Held<T> {
         } else if Self::OWNS {
             self.undo.place = self.places[now.slot as usize];
         } else {
-            // SAFETY: T owns nothing, and is made of plain values, so that a copy of its bytes is one more value.
+            // SAFETY: T owns nothing and consists of plain values, so a bitwise copy is a valid value.
             self.undo.value = e.value.as_ref().map(|v| ManuallyDrop::new(unsafe { std::ptr::read(v) }));
         }
         e.last = now.cause;
@@ -172,7 +172,7 @@ impl<T: Kept> Held<T> {
         call::fail(abi::CODE_STATE_DECODE, text);
     }
 
-    /// Encodes what a cause left, which is how much room it takes, and what the next failure goes back to.
+    /// Encodes the value after a cause. The encoding determines its size, and the next failure rolls back to it.
     fn seal(&mut self, now: Now) {
         let from = self.sealed.len();
         let Some(v) = &self.entries[now.slot as usize].value else {
@@ -226,7 +226,7 @@ impl<T: Kept> Live for Held<T> {
         let Some(e) = self.entries.get_mut(slot).filter(|e| e.last == cause) else { return };
         e.last = self.undo.last;
         if e.last == UNTOUCHED {
-            return; // what it was does not matter: it is not written
+            return; // its previous value is irrelevant, because it is not written
         }
         e.value = if Self::OWNS {
             let ((from, to), all) = (self.undo.place, self.sealed.as_slice());
@@ -297,8 +297,8 @@ impl<T: Kept> Live for Held<T> {
     }
 }
 
-/// Whether two stored values are the same. Those that are not differ at their beginning as a rule, for which a call is
-/// too much.
+/// Reports whether two stored values are equal. Unequal values usually differ in their first bytes, which does not
+/// justify a call.
 #[inline(always)]
 fn same(a: &[u8], b: &[u8]) -> bool {
     let early = matches!((a.first_chunk::<8>(), b.first_chunk::<8>()), (Some(a), Some(b)) if a != b);

@@ -6,14 +6,14 @@ use crate::abi;
 use crate::buffer::Buffer;
 use crate::column::Column;
 
-/// What a stored value is read from.
+/// A reader of a stored value.
 pub struct Reader<'a> {
-    bytes: &'a [u8], // may go on behind the value, so that words can be read at its end
+    bytes: &'a [u8], // can extend past the value, so that words can be read at its end
     at: usize,
     end: usize,
 }
 
-/// A value of another shape than the declared one, or damage.
+/// The value does not have the declared type, or is corrupt.
 #[derive(Debug)]
 pub struct Misfit;
 
@@ -24,7 +24,7 @@ impl<'a> Reader<'a> {
         Self { bytes, at: 0, end: bytes.len() }
     }
 
-    /// Reads a value among others.
+    /// Returns a reader of one value within a larger buffer.
     #[inline]
     pub fn within(bytes: &'a [u8], from: usize, to: usize) -> Self {
         Self { bytes, at: from, end: to }
@@ -34,7 +34,7 @@ impl<'a> Reader<'a> {
         self.at >= self.end
     }
 
-    /// Reads a number that has one byte as a rule.
+    /// Reads a varint that usually has one byte.
     #[inline(always)]
     fn short(&mut self) -> Result<u64> {
         match self.bytes.get(self.at) {
@@ -46,7 +46,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads a number of any length: eight bytes at once, since a loop over them would be mispredicted.
+    /// Reads a varint of any length, eight bytes at a time, because a loop would be mispredicted.
     #[inline(always)]
     pub fn uvarint(&mut self) -> Result<u64> {
         if let Some(word) = self.bytes.get(self.at..).and_then(|rest| rest.first_chunk::<8>()) {
@@ -64,14 +64,14 @@ impl<'a> Reader<'a> {
         self.long()
     }
 
-    /// Reads a number byte by byte: one that is long, or stands at the very end.
+    /// Reads a varint byte by byte, if it is long or at the end of the buffer.
     #[cold]
     fn long(&mut self) -> Result<u64> {
         let rest = self.bytes.get(self.at..).ok_or(Misfit)?;
         let mut v = 0;
         for (i, &b) in rest.iter().take(10).enumerate() {
             if i == 9 && b > 1 {
-                return Err(Misfit); // passes 64 bits
+                return Err(Misfit); // exceeds 64 bits
             }
             v |= u64::from(b & 0x7f) << (7 * i);
             if b < 0x80 {
@@ -119,7 +119,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads a row: `field` takes the value of an id, or says that it does not know it.
+    /// Reads a row. `field` reads the value for an ID, or reports that the ID is unknown.
     #[inline(always)]
     pub fn row(&mut self, mut field: impl FnMut(u32, u32, &mut Self) -> Result<bool>) -> Result<()> {
         let mut before = 0;
@@ -138,14 +138,14 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// A value that state may hold. It owns what it has, since it outlives the call.
+/// A value that state can contain. It owns its data, because it outlives the call.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be stored in state",
     note = "state supports the same types as columns, but must own its strings: use String instead of &str"
 )]
 pub trait Stored: Column + 'static {
     const WIRE: u32;
-    /// What an absent field is.
+    /// The value of a missing field.
     fn nothing() -> Self;
     fn put(&self, to: &mut Buffer);
     fn take(from: &mut Reader<'_>, wire: u32) -> Result<Self>;
@@ -162,7 +162,7 @@ pub trait Stored: Column + 'static {
         self.put(to);
     }
 
-    /// Writes the type as a row of its own has it: of a struct its fields, of anything else the field 1.
+    /// Writes the type as a top-level row: the fields of a struct, or the field 1 for any other type.
     fn write_row(to: &mut String, _placed: &mut Vec<u32>) {
         write_field::<Self>(to, 1, "value");
     }
@@ -191,7 +191,7 @@ pub trait Stored: Column + 'static {
     }
 }
 
-/// The zigzag of a number, which keeps small ones small.
+/// Returns the zigzag encoding of a number, which keeps small magnitudes small.
 fn zigzag(v: i64) -> u64 {
     (v << 1 ^ v >> 63) as u64
 }
@@ -217,7 +217,7 @@ macro_rules! integers {
 }
 integers!(i8, i16, i32, i64);
 
-/// Implements state for what is another type inside.
+/// Implements state for a wrapper of another type.
 macro_rules! stored_as {
     ($t:ty, $inner:ty, $of:expr, $to:expr) => {
         impl Stored for $t {
@@ -314,7 +314,7 @@ fn put_bytes(bytes: &[u8], to: &mut Buffer) {
     to.put(bytes);
 }
 
-/// Writes something with its length before it, which is known only afterwards.
+/// Writes a value with a length prefix, although the length is known only afterwards.
 fn put_sized(to: &mut Buffer, write: impl FnOnce(&mut Buffer)) {
     let from = to.len();
     write(to);
@@ -443,15 +443,15 @@ impl<K: Stored + Ord + for<'b> Column<Of<'b> = K>, V: Stored> Stored for BTreeMa
 
 /// A struct whose fields are stored: `#[derive(weir::State)]`, or `#[derive(weir::Row)]` for one inside of another.
 pub trait Fields: Column + 'static {
-    /// What it is before any field is read.
+    /// The value before any field is read.
     fn fresh() -> Self;
-    /// Writes the fields as a manifest has them, and notes the ids that are only places.
+    /// Writes the fields in manifest syntax, and records the IDs that are only positions.
     fn write_fields(to: &mut String, placed: &mut Vec<u32>);
     fn put_fields(&self, to: &mut Buffer);
     fn take_field(&mut self, id: u32, wire: u32, from: &mut Reader<'_>) -> Result<bool>;
 }
 
-/// Marks fields whose ids are their places, as those of a struct inside of another have to be.
+/// Marks fields whose IDs are their positions, as required for a nested struct.
 pub trait InPlace: Fields {}
 
 impl<F: InPlace> Stored for F {
@@ -484,7 +484,7 @@ impl<F: InPlace> Stored for F {
     }
 }
 
-/// Writes one field as a manifest has it.
+/// Writes one field in manifest syntax.
 pub fn write_field<T: Column>(to: &mut String, id: u32, name: &str) {
     if !to.is_empty() {
         to.push(',');

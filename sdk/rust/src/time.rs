@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn every_day_comes_back() {
+    fn every_date_round_trips() {
         for days in (-200_000..200_000).step_by(97) {
             assert_eq!(Date(days).to_string().parse(), Ok(Date(days)));
         }

@@ -1,4 +1,4 @@
-// A score of two columns, a row at a time and by whole columns.
+// A score of two columns, computed row by row and vectorized.
 import { columns, map } from "weir"
 
 const In = { id: "int64", a: "float64", b: "float64" } as const

@@ -1,4 +1,4 @@
-// npm takes packages of git from the root of a repository alone, so that has a package.json, too.
+// npm installs Git packages only from the root of a repository, so the root also has a package.json.
 import assert from "node:assert/strict"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"

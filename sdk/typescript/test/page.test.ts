@@ -1,4 +1,4 @@
-// The steps of docs/functions/typescript.md, in a shell, as they stand there.
+// Runs the steps of docs/functions/typescript.md in a shell, exactly as written.
 import assert from "node:assert/strict"
 import { type ChildProcess, spawn, spawnSync } from "node:child_process"
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"

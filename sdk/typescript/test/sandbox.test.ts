@@ -1,4 +1,4 @@
-// Scripts in the sandbox, by the program that runs pipelines. The harness, which runs them here, is what it is compared with.
+// Runs scripts in the sandbox with the weir binary, and compares the results with those of the harness.
 import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"

@@ -1,4 +1,4 @@
-// What the compiler knows of functions, and has to refuse: tsc reads this file, and nobody runs it.
+// Type checks of functions, including code that the compiler must reject. tsc checks this file, which is never run.
 import { columns, endpoint, eventTimer, input, keyed, map, mapOf, nullable, type Of, output, row, scalar } from "weir"
 import { harness } from "weir/testing"
 

@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_without_an_end_is_given_up_after_four_hours() {
+    fn a_run_without_an_end_times_out_after_four_hours() {
         let mut h = Harness::new("durations");
         h.send([event("START", nine())]);
         h.advance(nine() + LIMIT - Duration::from_secs(1));

@@ -7,7 +7,7 @@ type number struct{ N int64 }
 // In Go the line is that where the function begins.
 var _ = weir.Map("endless", func(r *number) (number, error) { // here
 	for r.N == 13 {
-		r.N |= 1 // which it is
+		r.N |= 1 // identifies the record
 	}
 	return *r, nil
 })

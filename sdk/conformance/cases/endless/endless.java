@@ -7,7 +7,7 @@ class Numbers {
 
     static long turns;
 
-    /** In Java the line is that where the method begins. */
+    /** In Java, the reported line is the first line of the method. */
     static void turn(long n) {
         while (n == 13) turns++; // here
     }

@@ -28,7 +28,7 @@ func init() {
 		n := total.Edit(ctx)
 		*n += m.N
 		weir.Reply(ctx, asSum, sum{*n})
-		weir.SendAfterWithToken(ctx, "over", time.Hour, ctx.Self(), over, "") // in place of the one before
+		weir.SendAfterWithToken(ctx, "over", time.Hour, ctx.Self(), over, "") // replaces the previous one
 		return nil
 	})
 	weir.On(counter, over, func(ctx *weir.Context, _ *string) error {

@@ -28,7 +28,7 @@ class Counters {
     static void messages(More more, Total total, Mail mail) {
         total.n += more.n();
         mail.reply(new Sum(total.n));
-        mail.sendAfter(Duration.ofHours(1), mail.own(), new Over(), "over"); // in place of the one before
+        mail.sendAfter(Duration.ofHours(1), mail.own(), new Over(), "over"); // replaces the previous one
     }
 
     @OnMessage("messages")

@@ -20,7 +20,7 @@ struct Over {}
 fn messages(more: More, total: &mut i64, mail: &mut Mail) {
     *total += more.n;
     mail.reply(&Sum { total: *total });
-    mail.send_after_with("over", Duration::from_secs(60 * 60), &mail.own(), &Over {}); // in place of the one before
+    mail.send_after_with("over", Duration::from_secs(60 * 60), &mail.own(), &Over {}); // replaces the previous one
 }
 
 #[weir::message(messages)]

@@ -9,8 +9,8 @@ import (
 // costlyRounds take 20 to 30 µs.
 const costlyRounds = 5_000
 
-// costly counts as count_sum does, and has much to do for each record: what
-// docs/internals/benchmarks.md measures for a load that one task cannot cope with.
+// costly counts like count_sum, but is expensive per record. docs/internals/benchmarks.md uses it as a load that
+// exceeds the capacity of one task.
 var (
 	costly        = weir.Keyed("costly", "key")
 	costlyRecords = weir.In[Record](costly, "in")

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// panicked tells of a panic as reasons do, with the line of the user's that it happened in. It is called by the function that recovers it.
+// panicked formats a panic as a failure reason, with the line of user code in which it happened. The function that
+// recovers the panic must call it.
 func panicked(why any) string {
 	callers := make([]uintptr, 64)
 	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers)])
@@ -17,7 +18,7 @@ func panicked(why any) string {
 		var f runtime.Frame
 		f, more = frames.Next()
 		if strings.HasPrefix(f.Function, "runtime.") {
-			begun = true // what stands above it is the recovery
+			begun = true // the frames above belong to the recovery
 			continue
 		}
 		if !begun {
@@ -34,7 +35,8 @@ func panicked(why any) string {
 	return "panic: " + place + fmt.Sprint(why)
 }
 
-// isUsers says whether a function belongs neither to the standard library, whose packages have no domain, nor to this SDK.
+// isUsers reports whether a function belongs neither to the standard library, whose packages have no domain, nor to
+// this SDK.
 func isUsers(function string) bool {
 	function, _, _ = strings.Cut(function, "[")
 	if inside, ok := strings.CutPrefix(function, "github.com/weirstream/weir/sdk/go"); ok {

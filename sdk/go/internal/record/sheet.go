@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/wire"
 )
 
-// Sheet is how a Go struct of slices lies over columns: each field has the values of a column, one for each row.
+// Sheet maps a Go struct of slices to columns. Each field contains the values of one column, one per row.
 type Sheet struct {
 	Row    *Columns // a row of the same columns
 	fields []sheetField
@@ -20,17 +20,17 @@ type sheetField struct {
 	off   uintptr      // of the slice in the struct
 	slice reflect.Type // and its type
 	size  uintptr      // of a value
-	node  int          // the column's first one in a block
+	node  int          // the column's first node in a block
 	value *Columns     // one value, as if it were a row
-	plain bool         // values stand in a block as they do in Go
+	plain bool         // values have the same layout in a block as in Go
 	check bool         // not every value fits
 
-	own    reflect.Value // a slice with room for what goes out of a call
-	out    sliceHeader   // what goes out
-	copied int           // of that, so many share nothing with what the user has
+	own    reflect.Value // a slice with capacity for the output of a call
+	out    sliceHeader   // the output
+	copied int           // how many output values share no memory with the user's code
 }
 
-// SheetOf plans a struct type.
+// SheetOf returns the mapping of a struct type.
 func SheetOf(t reflect.Type) (*Sheet, error) {
 	if t.Kind() != reflect.Struct || t == timeType {
 		return nil, errors.New("type " + t.String() + " is not a struct: use a struct with one slice per column")
@@ -58,14 +58,14 @@ func SheetOf(t reflect.Type) (*Sheet, error) {
 	return s, s.Row.check()
 }
 
-// plain says whether values of the one column stand in a block as they do in Go.
+// plain reports whether the column's values have the same layout in a block as in Go.
 func (c *Columns) plain() bool {
 	col := &c.columns[0]
 	number := col.kind >= wire.Int8 && col.kind <= wire.Float64 || col.kind == wire.Date32
 	return len(c.columns) == 1 && number && col.null == notNull && c.Type.Size() == uintptr(col.kind.Width())
 }
 
-// include adds the columns of another row behind its own.
+// include appends the columns of another row.
 func (c *Columns) include(other *Columns) {
 	for _, col := range other.columns {
 		col.node += len(c.Kinds)
@@ -75,7 +75,7 @@ func (c *Columns) include(other *Columns) {
 	c.Nested = c.Nested || other.Nested
 }
 
-// Load gives the struct at p the values of rows from..to of a block. Numbers are those of the block itself.
+// Load sets the struct at p to the rows from..to of a block. Numeric slices alias the block.
 func (s *Sheet) Load(p unsafe.Pointer, block *wire.Block, from, to int) error {
 	n := to - from
 	for i := range s.fields {
@@ -106,7 +106,7 @@ func (f *sheetField) reserve(n int) {
 	}
 }
 
-// Begin makes room for what goes out of a call of so many rows.
+// Begin allocates the output of a call with the given number of rows.
 func (s *Sheet) Begin(rows int) {
 	for i := range s.fields {
 		f := &s.fields[i]
@@ -115,7 +115,7 @@ func (s *Sheet) Begin(rows int) {
 	}
 }
 
-// Lend gives the struct at p room for rows from..to, zero values so far.
+// Lend sets the struct at p to zeroed space for the rows from..to.
 func (s *Sheet) Lend(p unsafe.Pointer, from, to int, arena *wire.Arena) {
 	for i := range s.fields {
 		f := &s.fields[i]
@@ -126,7 +126,7 @@ func (s *Sheet) Lend(p unsafe.Pointer, from, to int, arena *wire.Arena) {
 	}
 }
 
-// settle puts the rows before from where the user, who is about to be called again, has no hand on them.
+// settle moves the rows before from out of reach of the user's code, which is about to be called again.
 func (f *sheetField) settle(from int, arena *wire.Arena) {
 	if from == 0 {
 		return
@@ -144,7 +144,8 @@ func (f *sheetField) values(h *sliceHeader) reflect.Value {
 	return reflect.NewAt(f.slice, unsafe.Pointer(h)).Elem()
 }
 
-// Measure looks at what the user has left in the struct at p for so many rows: whether it fits its columns, and how many bytes it takes at most.
+// Measure checks that the rows that the user's code has left in the struct at p fit their columns, and returns an upper
+// bound on their size in bytes.
 func (s *Sheet) Measure(p unsafe.Pointer, rows int) (bytes int, err error) {
 	for i := range s.fields {
 		f := &s.fields[i]
@@ -169,13 +170,13 @@ func (s *Sheet) Measure(p unsafe.Pointer, rows int) (bytes int, err error) {
 	return bytes, nil
 }
 
-// Keep has what the struct at p holds go out as rows from..to.
+// Keep adds the contents of the struct at p to the output, as the rows from..to.
 func (s *Sheet) Keep(p unsafe.Pointer, from, to int) {
 	for i := range s.fields {
 		f := &s.fields[i]
 		given := f.in(p)
 		if from == 0 {
-			f.out = *given // as it is, unless the user is called again
+			f.out = *given // not copied, unless the user's code is called again
 			continue
 		}
 		if given.data != unsafe.Add(f.out.data, uintptr(from)*f.size) {
@@ -185,14 +186,14 @@ func (s *Sheet) Keep(p unsafe.Pointer, from, to int) {
 	}
 }
 
-// Truncate keeps the first n rows of what goes out.
+// Truncate keeps the first n rows of the output.
 func (s *Sheet) Truncate(n int) {
 	for i := range s.fields {
 		s.fields[i].out.len = min(n, s.fields[i].out.len)
 	}
 }
 
-// Store writes what goes out as a column block.
+// Store writes the output as a column block.
 func (s *Sheet) Store(b *wire.Builder) {
 	n := s.fields[0].out.len
 	w := b.Block(n, len(s.Row.Kinds))

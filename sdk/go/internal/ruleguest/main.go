@@ -1,5 +1,5 @@
-// Command ruleguest is the module by which crash tests look at broadcast inputs: its
-// rows tell which rules were known when they were handled.
+// Command ruleguest is the module for crash tests of broadcast inputs. Each output row reports which rules were known
+// when its input was processed.
 package main
 
 import (
@@ -8,33 +8,33 @@ import (
 	weir "github.com/weirstream/weir/sdk/go"
 )
 
-// Step is a row: seq counts up by one for each key.
+// Step is an input row. Its seq increases by one per key.
 type Step struct {
 	Key   string
 	Seq   int64
 	Value int64
 }
 
-// Rule is the n-th rule of one of those who make them.
+// Rule is the n-th rule of one publisher.
 type Rule struct {
 	Maker int64
 	N     int64
 }
 
-// Makers is how many there are.
+// Makers is the number of rule publishers.
 const Makers = 3
 
-// Known is what a row knew.
+// Known describes the rules that a row saw.
 type Known struct {
 	Key      string
 	Seq      int64
-	A, B, C  int64 // how many rules of each maker
-	All      int64 // how many rules
-	Sequence int64 // tells in which order they came
-	Gap      bool  // the key's rows are not one behind the other
+	A, B, C  int64 // the number of rules from each maker
+	All      int64 // the total number of rules
+	Sequence int64 // identifies the order in which they arrived
+	Gap      bool  // the key's rows are not consecutive
 }
 
-// Order is kept beside the rules, by the handler that counts them.
+// Order is stored next to the rules by the handler that counts them.
 type Order struct {
 	All      int64
 	Sequence int64
@@ -57,7 +57,7 @@ func init() {
 		o, _ := order.Get(ctx, "")
 		order.Put(ctx, "", Order{o.All + 1, o.Sequence*31 + r.Maker + 1})
 		if r.N != n+1 {
-			return errors.New("a rule out of its turn") // and what was written is gone
+			return errors.New("a rule out of its turn") // this also discards the handler's writes
 		}
 		return nil
 	})

@@ -1,4 +1,4 @@
-//! What docs/internals/benchmarks.md measures for Rust: the twins of sdk/c/bench.
+//! The Rust benchmarks of docs/internals/benchmarks.md, equivalent to those in sdk/c/bench.
 
 #[derive(weir::Row)]
 struct Record<'a> {
@@ -28,7 +28,7 @@ fn count_sum(row: Record, total: &mut Total) -> Sum {
     Sum { key: row.key, count: total.count, sum: total.sum }
 }
 
-/// The length of a hypotenuse, by columns.
+/// The length of a hypotenuse, vectorized.
 #[weir::columns]
 fn hypot(a: &[f64], b: &[f64], out: &mut [f64]) {
     for ((a, b), out) in a.iter().zip(b).zip(out) {
@@ -44,7 +44,7 @@ fn add(a: &[f64], b: &[f64], out: &mut [f64]) {
     }
 }
 
-/// The same row by row.
+/// The same, row by row.
 #[weir::scalar]
 fn hypot_rows(a: f64, b: f64) -> f64 {
     (a * a + b * b).sqrt()

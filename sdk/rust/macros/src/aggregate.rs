@@ -6,7 +6,7 @@ use crate::function::{check, value};
 use crate::parse::{Result, Wrong, methods, options, with_lifetime};
 use crate::quote::{fill, text};
 
-/// The name of a struct as functions have theirs.
+/// Converts a struct's name to a function name.
 fn snake(name: &str) -> String {
     let mut all = String::new();
     for c in name.chars() {

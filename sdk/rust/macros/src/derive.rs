@@ -7,7 +7,7 @@ use proc_macro::{Literal, TokenStream, TokenTree};
 use crate::parse::{Field, Result, Struct, Wrong, structure, with_lifetime};
 use crate::quote::{fill, text};
 
-/// Fills a template in for each field, with its number in front of the names that it has there.
+/// Expands a template for each field, prefixing the template's names with the field's number.
 fn each(fields: &[&Field], template: &str, more: impl Fn(usize) -> TokenStream) -> TokenStream {
     let one = |(i, f): (usize, &&Field)| {
         fill(
@@ -27,7 +27,7 @@ fn none(_: usize) -> TokenStream {
     TokenStream::new()
 }
 
-/// The name that a field has outside of the program.
+/// The external name of a field.
 fn name_of(f: &Field) -> String {
     let given = f.options.iter().find(|o| o.name == "name").and_then(|o| o.value.clone());
     given.unwrap_or_else(|| f.name.to_string().trim_start_matches("r#").to_owned())
@@ -89,7 +89,7 @@ fn refs(s: &Struct) -> Vec<&Field> {
     s.fields.iter().collect()
 }
 
-/// What makes a struct a row.
+/// Generates the row implementation of a struct.
 fn columns(s: &Struct) -> Result<TokenStream> {
     if s.fields.is_empty() {
         return Err(Wrong::at(s.name.span(), "a row requires at least one field"));
@@ -182,7 +182,7 @@ fn ids(s: &Struct) -> Result<Vec<u32>> {
     Ok(all)
 }
 
-/// What makes a struct something that state holds.
+/// Generates the state implementation of a struct.
 fn fields(s: &Struct, ids: &[u32], fresh: TokenStream) -> TokenStream {
     let mut order: Vec<usize> = (0..ids.len()).collect();
     order.sort_by_key(|&i| ids[i]); // as they are written

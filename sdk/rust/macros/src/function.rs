@@ -5,10 +5,10 @@ use proc_macro::{Ident, Literal, TokenStream, TokenTree};
 use crate::parse::{Field, Handler, Opt, Result, Wrong, handler, options, reference, with_lifetime};
 use crate::quote::{fill, text};
 
-/// What a handler is called with first.
+/// The kind of a handler's first parameter.
 enum First {
     Row,
-    /// A row that every task knows.
+    /// A broadcast row.
     Rule,
     Time,
     /// A message, with the statement that declares the function or the handler's role.
@@ -17,7 +17,7 @@ enum First {
 
 pub fn function(given: TokenStream, item: TokenStream) -> Result<TokenStream> {
     let (options, h) = (options(given)?, handler(item)?);
-    check(&options, &["key", "changelog", "positions", "name", "removes", "merges"])?; // the last two as aggregate.rs has them
+    check(&options, &["key", "changelog", "positions", "name", "removes", "merges"])?; // aggregate.rs sets the last two
     let name = value(&options, "name").unwrap_or_else(|| h.name.to_string());
     piece(&h, &name, &fill("__weir::What::Main", &[]), First::Row, &options)
 }
@@ -109,7 +109,7 @@ pub fn answer(given: TokenStream, item: TokenStream) -> Result<TokenStream> {
     piece(&h, &of, &what, First::Message(""), &options)
 }
 
-/// Reads what belongs to another function, whose name is the first option.
+/// Parses a handler that belongs to another function, whose name is the first option.
 fn belongs(given: TokenStream, item: TokenStream) -> Result<(String, Vec<Opt>, Handler)> {
     let (mut options, h) = (options(given)?, handler(item)?);
     if options.is_empty() || options[0].value.is_some() {
@@ -148,7 +148,7 @@ fn number(n: usize) -> TokenStream {
     TokenTree::Literal(Literal::usize_suffixed(n)).into()
 }
 
-/// Writes the loop that calls a handler, and what tells the module of it.
+/// Generates the loop that calls a handler, and its registration.
 fn piece(h: &Handler, of: &str, what: &TokenStream, first: First, options: &[Opt]) -> Result<TokenStream> {
     let Some((lead, others)) = h.params.split_first() else {
         let why = match first {
@@ -210,7 +210,7 @@ fn piece(h: &Handler, of: &str, what: &TokenStream, first: First, options: &[Opt
             format!("{by_reference}__message"),
         ),
     };
-    // A message that cannot be read has failed, and ends the loop.
+    // A message that cannot be decoded fails, and ends the loop.
     let read = match first {
         First::Message(_) => {
             "let ::core::option::Option::Some(__message) = __weir::receive::<__ROW>(&__rows, __now) else { continue };"
@@ -290,12 +290,12 @@ fn piece(h: &Handler, of: &str, what: &TokenStream, first: First, options: &[Opt
     Ok(all)
 }
 
-/// The loop has a name like its handler's, because that is what the report of a trap shows.
+/// The loop is named after its handler, because the report of a trap shows that name.
 fn runner(h: &Handler) -> TokenStream {
     TokenTree::Ident(Ident::new(&format!("{}_of_rows", plain_name(&h.name)), h.name.span())).into()
 }
 
-/// Tells the module of a handler.
+/// Generates the registration of a handler.
 fn register(h: &Handler, of: &str, what: &TokenStream) -> TokenStream {
     fill(
         "static __PIECE: __weir::Piece = __weir::Piece {
@@ -312,7 +312,7 @@ fn register(h: &Handler, of: &str, what: &TokenStream) -> TokenStream {
     )
 }
 
-/// What stands before a parameter, as the crate's `Options`.
+/// Converts a parameter's attributes to the crate's `Options`.
 fn param_options(f: &Field) -> Result<TokenStream> {
     check(&f.options, &["name", "ttl", "on_read", "max_bytes", "version"])?;
     let mut all = String::new();
@@ -391,7 +391,7 @@ pub fn scalar(given: TokenStream, item: TokenStream) -> Result<TokenStream> {
     Ok(all)
 }
 
-/// The element of a column: of `&[T]` or `&mut [T]`, which says that it goes out.
+/// The element type of a column: `&[T]` for an input, or `&mut [T]` for an output.
 fn column(ty: &TokenStream) -> Option<(bool, TokenStream)> {
     let (mutable, ty) = reference(ty.clone())?;
     match ty.into_iter().collect::<Vec<_>>().as_slice() {
@@ -406,7 +406,7 @@ pub fn columns(given: TokenStream, item: TokenStream) -> Result<TokenStream> {
     let name = value(&options, "name").unwrap_or_else(|| h.name.to_string());
     let (mut declare, mut lend, mut nodes, mut take, mut arguments, mut give, mut put) =
         <(_, _, _, _, _, _, _)>::default();
-    let (mut comes, mut goes, mut others) = (0, 0, 1); // the first part is what goes out
+    let (mut comes, mut goes, mut others) = (0, 0, 1); // the first part is the output
     for f in &h.params {
         let (kind, ty) = match column(&f.ty) {
             Some((mutable, ty)) => (Some(mutable), ty),

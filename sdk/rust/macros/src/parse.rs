@@ -6,7 +6,7 @@ use proc_macro::{Delimiter, Ident, Span, TokenStream, TokenTree, token_stream};
 
 use crate::quote::{fill, text};
 
-/// Why something is refused, and where that stands.
+/// An error with its source position.
 pub struct Wrong {
     why: String,
     at: Span,
@@ -17,7 +17,7 @@ impl Wrong {
         Self { why: why.into(), at }
     }
 
-    /// An error of the compiler at that place.
+    /// Returns a compiler error at that position.
     pub fn into_tokens(self) -> TokenStream {
         let made = fill("::core::compile_error!(__WHY);", &[("__WHY", text(&self.why))]);
         made.into_iter()
@@ -41,7 +41,7 @@ pub struct Field {
     pub options: Vec<Opt>,
 }
 
-/// What `#[weir(...)]` says.
+/// The options of `#[weir(...)]`.
 #[derive(Clone)]
 pub struct Opt {
     pub name: String,
@@ -92,10 +92,10 @@ pub fn options(tokens: TokenStream) -> Result<Vec<Opt>> {
     Ok(all)
 }
 
-/// What stands above something.
+/// The attributes of an item.
 #[derive(Default)]
 pub struct Attributes {
-    /// All but those of weir, as they were.
+    /// All attributes except weir's, unchanged.
     pub others: TokenStream,
     pub options: Vec<Opt>,
     pub doc: String,
@@ -137,7 +137,7 @@ fn visibility(rest: &mut Tokens) -> TokenStream {
     all
 }
 
-/// Takes tokens up to a comma that stands outside of `<...>`.
+/// Takes tokens up to the next comma outside of `<...>`.
 fn until_comma(rest: &mut Tokens) -> TokenStream {
     let (mut all, mut depth, mut dash) = (TokenStream::new(), 0, false);
     while let Some(t) = rest.peek() {
@@ -159,7 +159,7 @@ fn until_comma(rest: &mut Tokens) -> TokenStream {
 /// A struct with named fields.
 pub struct Struct {
     pub name: Ident,
-    /// Its one lifetime, if it borrows.
+    /// Its only lifetime, if it borrows.
     pub lifetime: Option<Ident>,
     pub fields: Vec<Field>,
     pub options: Vec<Opt>,
@@ -204,14 +204,14 @@ fn fields(body: TokenStream) -> Result<Vec<Field>> {
     Ok(all)
 }
 
-/// A function that handles something.
+/// A handler function.
 pub struct Handler {
     pub name: Ident,
     pub doc: String,
     pub params: Vec<Field>,
     pub returns: TokenStream,
     pub is_async: bool,
-    /// The function without what weir alone understands.
+    /// The function without weir's attributes.
     pub item: TokenStream,
 }
 
@@ -254,7 +254,7 @@ pub fn handler(item: TokenStream) -> Result<Handler> {
 /// A method.
 pub struct Method {
     pub name: Ident,
-    /// Those behind `self`.
+    /// The parameters after `self`.
     pub params: Vec<Field>,
     pub returns: TokenStream,
 }
@@ -284,7 +284,7 @@ pub fn methods(item: TokenStream) -> Result<Methods> {
             return Err(Wrong::at(t.span(), "the methods cannot have type parameters"));
         };
         let is_body = |t: &TokenTree| matches!(t, TokenTree::Group(g) if g.delimiter() == Delimiter::Brace);
-        let returns = inside.by_ref().take_while(|t| !is_body(t)).skip(2).collect(); // the arrow is two
+        let returns = inside.by_ref().take_while(|t| !is_body(t)).skip(2).collect(); // the arrow is two tokens
         let mut given = list.stream().into_iter().peekable();
         until_comma(&mut given); // self
         all.push(Method { name, params: params(given.collect())?.0, returns });
@@ -292,7 +292,7 @@ pub fn methods(item: TokenStream) -> Result<Methods> {
     Ok(Methods { of, doc: above.doc.trim().to_owned(), all })
 }
 
-/// Parameters, and the same without the attributes of weir.
+/// Returns the parameters, and their tokens without weir's attributes.
 fn params(list: TokenStream) -> Result<(Vec<Field>, TokenStream)> {
     let (mut all, mut clean, mut rest) = (Vec::new(), TokenStream::new(), list.into_iter().peekable());
     while rest.peek().is_some() {
@@ -315,7 +315,7 @@ fn params(list: TokenStream) -> Result<(Vec<Field>, TokenStream)> {
     Ok((all, clean))
 }
 
-/// A type behind a reference: whether it can be written to, and the type itself.
+/// Splits a reference type into its mutability and its target type.
 pub fn reference(ty: TokenStream) -> Option<(bool, TokenStream)> {
     let mut rest = ty.into_iter().peekable();
     if !is(rest.next().as_ref(), '&') {
@@ -331,7 +331,7 @@ pub fn reference(ty: TokenStream) -> Option<(bool, TokenStream)> {
     Some((mutable, rest.collect()))
 }
 
-/// The type with another name for each of its lifetimes, those that are left out in references too.
+/// Returns the type with all lifetimes renamed, including those that references elide.
 pub fn with_lifetime(ty: TokenStream, lifetime: &str) -> TokenStream {
     let own: TokenStream = format!("'{lifetime}").parse().expect("a lifetime");
     let (mut all, mut rest) = (TokenStream::new(), ty.into_iter().peekable());

@@ -2,7 +2,7 @@
 
 use proc_macro::{Group, TokenStream, TokenTree};
 
-/// Makes tokens of a template. A word of it that is a name in `with` becomes those tokens.
+/// Tokenizes a template, replacing each word that is a name in `with` by its tokens.
 pub fn fill(template: &str, with: &[(&str, TokenStream)]) -> TokenStream {
     replace(template.parse().expect("a template that is Rust"), with)
 }
@@ -26,7 +26,7 @@ fn replace(tokens: TokenStream, with: &[(&str, TokenStream)]) -> TokenStream {
     all
 }
 
-/// A text as Rust writes it.
+/// Returns a string as a Rust literal.
 pub fn text(s: &str) -> TokenStream {
     TokenTree::Literal(proc_macro::Literal::string(s)).into()
 }

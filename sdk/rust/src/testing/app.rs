@@ -196,11 +196,11 @@ impl App {
         self.settle();
     }
 
-    /// Delivers until nothing is on its way.
+    /// Delivers messages until none is pending.
     pub(super) fn settle(&mut self) {
         for _ in 0..MOST {
             let Some(first) = self.waiting.first() else { return };
-            // One of those that waits, but of one sender the first: that order holds.
+            // Pick any pending message that is the first of its sender, which preserves each sender's order.
             let mut at = 0;
             if let Some(h) = self.functions.get_mut(first.to.kind.as_str()) {
                 at = h.draw(self.waiting.len() as u64) as usize;

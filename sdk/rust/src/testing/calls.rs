@@ -23,7 +23,7 @@ thread_local! {
     static WATCHED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Runs a handler whose panic is an answer, too.
+/// Runs a handler, and returns a panic as a result.
 pub(super) fn watch<T>(run: impl FnOnce() -> T) -> Result<T, String> {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
@@ -48,7 +48,7 @@ impl Harness {
         (self.random >> 33) % n
     }
 
-    /// Hands over the rows that were sent, cut by chance.
+    /// Passes the sent rows to the function, in random batches.
     pub(super) fn flush(&mut self) {
         while let Some(first) = self.waiting.front() {
             let input = first.input;
@@ -69,7 +69,7 @@ impl Harness {
         }
     }
 
-    /// Fires what is due, the earliest of each key, until nothing is.
+    /// Fires the earliest due timer of each key, until none is due.
     pub(super) fn fire(&mut self) {
         for _ in 0..MOST_ROUNDS {
             let (function, watermark, clock) = (self.function, self.watermark, self.clock);
@@ -101,7 +101,7 @@ impl Harness {
         );
     }
 
-    /// Drops state that has come to its end.
+    /// Drops expired state.
     pub(super) fn expire(&mut self, key: &[Value]) {
         let (clock, Some(k)) = (self.clock, self.keys.get_mut(key)) else { return };
         for (i, s) in self.function.states.iter().enumerate().filter(|(_, s)| s.options.ttl_ms > 0) {
@@ -133,9 +133,9 @@ impl Harness {
             let (answer, seen) = match self.call(&frame, &slots, Vec::new()) {
                 Ok(done) => done,
                 Err(why) => {
-                    // As a host does it, on a fresh instance: what was before it, then the suspect alone. A function that
-                    // takes columns cannot tell which row it was.
-                    // SAFETY: it is a cell of this thread.
+                    // Like a host, use a fresh instance for the causes before the suspect, and then for the suspect
+                    // alone. A vectorized function cannot identify the row that failed.
+                    // SAFETY: the cell belongs to this thread.
                     let at = unsafe { *call::progress() } as usize;
                     self.instance = None;
                     assert!(at < batch.len(), "{}: {why}", self.function.name);
@@ -225,7 +225,7 @@ impl Harness {
         Ok((answer, desk.take()))
     }
 
-    /// Writes the frame of a call, and says which key each slot is.
+    /// Encodes the frame of a call, and returns the key of each slot.
     pub(super) fn encode(&mut self, batch: &Batch) -> (Buffer, Vec<Vec<Value>>) {
         let mut slots: Vec<Vec<Value>> = Vec::new();
         let mut slot_of = |key: Vec<Value>| {
@@ -320,7 +320,7 @@ impl Harness {
         }
     }
 
-    /// Does what an answer says, and tells how many causes it consumed and why the next one failed.
+    /// Applies a response, and returns how many causes it consumed and why the next one failed.
     pub(super) fn take(
         &mut self,
         batch: &Batch,
@@ -378,7 +378,7 @@ impl Harness {
         (consumed as usize, text.filter(|_| status == abi::STATUS_FAILED))
     }
 
-    /// Does what the causes before `consumed` asked of their host.
+    /// Applies the host requests of the causes before `consumed`.
     pub(super) fn apply(&mut self, seen: Seen, slots: &[Vec<Value>], consumed: u32) {
         for (cause, done) in seen.done {
             let mut change = |state: u32, slot: u32, change: &dyn Fn(&mut Key, usize)| {
@@ -400,7 +400,7 @@ impl Harness {
                 Done::Put { state, slot, key, value } => change(state, slot, &|k, i| {
                     let (all, next) = k.hosted.entry(i).or_default();
                     all.insert(key.clone(), value.clone());
-                    *next += 1; // of use to lists only
+                    *next += 1; // used only by lists
                     k.since.insert((i, key.clone()), clock);
                 }),
                 Done::Delete { state, slot, key } => change(state, slot, &|k, i| {
@@ -412,7 +412,7 @@ impl Harness {
     }
 }
 
-/// The number in a value of fixed width.
+/// Decodes the number in a fixed-width value.
 pub(super) fn whole(v: &Value) -> i64 {
     let Value::Fixed(b) = v else { return 0 };
     let mut all = [if b.last().is_some_and(|b| b & 0x80 != 0) { 0xff } else { 0 }; 8];

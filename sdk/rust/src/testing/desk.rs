@@ -11,20 +11,20 @@ use crate::host::Host;
 /// The entries of a hosted state.
 pub type Entries = BTreeMap<Vec<u8>, Vec<u8>>;
 
-/// What a call may see, and what it did.
+/// The data that a call can read, and its effects.
 #[derive(Default)]
 pub struct Desk(RefCell<Seen>);
 
 #[derive(Default)]
 pub struct Seen {
-    /// Hosted states of the call's slots, with the number that a list's next element has.
+    /// The hosted states of the call's slots, with the index of each list's next element.
     pub states: BTreeMap<(u32, u32), (Entries, u64)>,
-    /// What was done, by the cause that did it.
+    /// The effects, by cause.
     pub done: Vec<(u32, Done)>,
     pub journal: Journal,
 }
 
-/// Something that a handler did by asking its host.
+/// An effect of a handler's host call.
 pub enum Done {
     Log(String),
     Add(String, f64),
@@ -44,7 +44,7 @@ impl Desk {
     }
 
     fn note(&self, what: Done) {
-        // SAFETY: it is a cell of this thread.
+        // SAFETY: the cell belongs to this thread.
         let cause = unsafe { *call::progress() };
         self.0.borrow_mut().done.push((cause, what));
     }
@@ -55,7 +55,7 @@ impl Desk {
     }
 }
 
-/// How many entries a page of a scan has: few, so that functions meet its end.
+/// The number of entries per page of a scan. It is small, so that functions reach the end of a page.
 const PAGE: usize = 3;
 
 impl Host for Desk {

@@ -72,7 +72,7 @@ pub struct Harness {
     sent: i64,
     waiting: VecDeque<Sent>,
     keys: BTreeMap<Vec<Value>, Key>,
-    shared: BTreeMap<usize, (Entries, u64)>, // by state that belongs to no key
+    shared: BTreeMap<usize, (Entries, u64)>, // by broadcast state
     given: Vec<Vec<Given>>,
     failures: Vec<Failure>,
     asked: Cell<bool>,
@@ -103,7 +103,7 @@ pub struct Emitted<R> {
 #[derive(Clone)]
 struct Sent {
     input: usize,
-    number: i64, // its place in its topic
+    number: i64, // its position in its topic
     values: Vec<Value>,
     time: i64,
     kind: Kind,
@@ -115,16 +115,16 @@ struct Given {
     kind: Kind,
 }
 
-/// What is kept for a key.
+/// The stored state of a key.
 #[derive(Clone, Default)]
 struct Key {
-    framed: BTreeMap<usize, (Vec<u8>, i64)>, // by state, with the time from which it counts
+    framed: BTreeMap<usize, (Vec<u8>, i64)>, // by state, with the start of its TTL
     hosted: BTreeMap<usize, (Entries, u64)>,
     since: BTreeMap<(usize, Vec<u8>), i64>,
     timers: BTreeSet<(i64, usize)>,
 }
 
-/// What a call is about.
+/// The input of a call.
 #[derive(Clone)]
 enum Batch {
     Rows(Vec<Sent>),

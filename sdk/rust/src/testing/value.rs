@@ -197,7 +197,7 @@ fn take(t: &Type, nodes: &mut Nodes<'_>, n: usize) -> Result<Vec<Value>, Unread>
     Ok(values)
 }
 
-/// A typed row as values.
+/// Converts a typed row to values.
 pub fn of_row<R: Row>(row: R) -> Vec<Value> {
     let (mut columns, mut build, mut block) = (String::new(), R::Build::default(), Buffer::default());
     R::write_columns(&mut columns);
@@ -208,7 +208,7 @@ pub fn of_row<R: Row>(row: R) -> Vec<Value> {
     read(&types(&columns), block.as_slice()).expect("a row that was just written").remove(0)
 }
 
-/// Values as typed rows. What they borrow lives as long as the test.
+/// Converts values to typed rows. The borrowed data lives as long as the test.
 pub fn to_rows<R: Row>(types: &[Type], rows: &[&[Value]]) -> Vec<R::Of<'static>> {
     let mut block = Buffer::default();
     write(types, rows, &mut block);
@@ -219,7 +219,7 @@ pub fn to_rows<R: Row>(types: &[Type], rows: &[&[Value]]) -> Vec<R::Of<'static>>
     (0..rows.len()).map(|i| <R as Row>::read(&columns, i)).collect()
 }
 
-/// A key as a test names it: a value, or a tuple of two or three.
+/// A key in a test: a value, or a tuple of two or three.
 pub trait Keys {
     #[doc(hidden)]
     fn values(self) -> Vec<Value>;

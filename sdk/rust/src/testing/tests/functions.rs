@@ -1,4 +1,4 @@
-//! Functions that do everything once, and what has to become of it.
+//! Tests of functions that together use every feature.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -39,7 +39,7 @@ struct Seen {
     tags: BTreeMap<String, Option<i64>>,
 }
 
-/// Gives each trip as it is, and keeps what there is of it.
+/// Emits each trip unchanged, and stores its values.
 #[crate::function(key = "id, day")]
 fn again(trip: Trip, seen: &mut Seen, days: &mut Map<Date, f64>, names: &mut List<Stop>, ctx: &Context) -> Trip {
     seen.rank = trip.rank.or(seen.rank);
@@ -84,7 +84,7 @@ fn trips() -> Vec<Trip> {
 }
 
 #[test]
-fn every_type_comes_in_lies_in_state_and_goes_out() {
+fn every_type_round_trips_through_rows_and_state() {
     let mut h = Harness::new("again");
     h.send(trips());
     let mut got = h.rows::<Trip>("out");
@@ -174,14 +174,14 @@ fn events(all: &[(&'static str, &'static str, i64)]) -> Vec<Event<'static>> {
     all.iter().map(|&(key, op, n)| Event { key, op, n: (n != 0).then_some(n) }).collect()
 }
 
-/// The line on which a text stands in this file first.
+/// Returns the first line of this file that contains a string.
 fn line(text: &str) -> String {
     let at = include_str!("functions.rs").lines().position(|l| l.contains(text)).unwrap();
     format!("functions.rs:{}: ", at + 1)
 }
 
 #[test]
-fn a_row_that_fails_loses_what_it_did_and_no_other() {
+fn a_failed_row_loses_only_its_own_effects() {
     let mut h = Harness::new("act");
     h.send(events(&[("a", "emit", 5), ("a", "fail", 7), ("a", "panic", 1), ("b", "index", 9), ("a", "emit", 1)]));
     assert_eq!(h.rows::<Count>("out"), [Count { key: "a".into(), count: 1 }, Count { key: "a".into(), count: 2 }]);
@@ -222,7 +222,7 @@ fn timers_fire_at_their_time() {
 }
 
 #[test]
-fn state_ends_when_it_is_the_default_and_by_its_time() {
+fn state_is_dropped_at_its_default_and_after_its_ttl() {
     let mut h = Harness::new("act");
     h.send(events(&[("a", "note", 10), ("a", "brief", 3), ("a", "log", 2)]));
     assert_eq!((h.state::<i64>("brief", "a"), h.state::<String>("note", "a")), (Some(3), Some("n".repeat(10))));
@@ -234,7 +234,7 @@ fn state_ends_when_it_is_the_default_and_by_its_time() {
 }
 
 #[test]
-fn too_much_is_refused_by_its_limit() {
+fn exceeding_a_limit_is_rejected() {
     let mut h = Harness::new("act");
     h.max_output = 4096;
     let mut rows = events(&[("a", "note", 900), ("a", "note", 200), ("a", "many", 1000), ("a", "emit", 0)]);
@@ -303,7 +303,7 @@ fn places(number: Number, ctx: &Context) -> Number {
 }
 
 #[test]
-fn rows_have_their_places() {
+fn rows_have_their_positions() {
     let mut h = Harness::new("places");
     h.send([Number { n: 7 }, Number { n: 8 }]);
     assert_eq!(h.rows::<Number>("out").iter().map(|r| r.n).collect::<Vec<_>>(), [701, 802]);
@@ -317,7 +317,7 @@ fn forgetful(number: Number) -> Number {
 }
 
 #[test]
-fn what_is_kept_outside_of_state_is_told() {
+fn data_kept_outside_of_state_is_reported() {
     let told = super::super::calls::watch(|| {
         let mut h = Harness::new("forgetful");
         h.send((0..200).map(|n| Number { n }));
@@ -346,9 +346,9 @@ struct Sums {
 }
 
 #[test]
-fn columns_come_and_go_whole() {
+fn vectorized_functions_read_and_write_whole_columns() {
     let mut h = Harness::new("both");
-    h.max_output = 4096; // so that not all go at once
+    h.max_output = 4096; // so that the output takes several calls
     h.send((0..1000).map(|i| Pair { a: f64::from(i), b: 2 * i }));
     let want: Vec<_> = (0..1000).map(|i| Sums { sum: f64::from(3 * i), less: i.into() }).collect();
     assert_eq!(h.rows::<Sums>("out"), want);
@@ -399,7 +399,7 @@ struct Named {
 }
 
 #[test]
-fn a_row_that_columns_cannot_have_is_found_among_many() {
+fn a_bad_row_of_a_vectorized_function_is_isolated() {
     let mut h = Harness::new("lines").config(r#"{"most": 5000}"#);
     let bad = |i: i64| match i {
         9 => "nine".to_owned(),
@@ -421,7 +421,7 @@ fn a_row_that_columns_cannot_have_is_found_among_many() {
 }
 
 #[test]
-fn the_manifest_says_all_of_it() {
+fn the_manifest_is_complete() {
     let text = crate::testing::manifest();
     assert_eq!(text, crate::testing::manifest());
     for part in [
@@ -493,7 +493,7 @@ struct Grouped {
 }
 
 #[test]
-fn a_group_keeps_its_state_alone() {
+fn a_group_stores_only_its_accumulator() {
     let sample = |n, weight| Sample { n, weight, unit: "kg".into() };
     let group = |state, add, remove, merge| Group { state, add, remove, merge };
     let mut h = Harness::new("weighted_mean").settled();

@@ -1,4 +1,4 @@
-//! Damaged frames are answered, and never a reason to panic.
+//! A corrupt frame produces an error response, and never a panic.
 
 use crate::testing::calls::watch;
 use crate::testing::{Batch, Harness, Sent, value};
@@ -13,7 +13,7 @@ struct In<'a> {
     n: Option<i64>,
 }
 
-/// Uses each kind of thing, and cannot panic by itself.
+/// Uses every kind of parameter, and cannot panic by itself.
 #[crate::function(key = "key")]
 fn careful<'a>(row: In<'a>, total: &mut i64, texts: &mut Vec<String>) -> Option<In<'a>> {
     *total = total.wrapping_add(row.n.unwrap_or_default());

@@ -1,4 +1,4 @@
-//! Functions with addresses.
+//! Tests of stateful functions.
 
 use std::time::Duration;
 
@@ -90,7 +90,7 @@ fn a_request_is_answered_by_the_function_of_its_name() {
 }
 
 #[test]
-fn a_message_that_nothing_handles_is_refused() {
+fn a_message_without_a_handler_is_rejected() {
     let mut app = App::new();
     app.deliver(&Address::new("shop/total", "all"), &Text("hello".into()));
     app.deliver(&Address::new("shop/visitor", "ann"), &Text("hello".into()));

@@ -1,4 +1,4 @@
-//! What an independent program made of the contract's text alone.
+//! Golden vectors that an independent program generated from the ABI's specification alone.
 
 use crate::testing::value::{self, types};
 use crate::testing::{Harness, Instance};
@@ -90,12 +90,12 @@ fn calls_have_their_effects_byte_for_byte() {
         let mut instance: Instance = Harness::new(if failing { "golden_failing" } else { "golden" }).open();
         let (got, want) = (instance.call(0, unhex(&v.call).as_slice()).to_vec(), unhex(&v.effects));
         if failing {
-            // The reason names the line, where the vector has the text alone.
+            // The reason includes the line, but the vector has only the message.
             assert_eq!(super::result(&got), super::result(want.as_slice()));
             let text = String::from_utf8_lossy(&got).into_owned();
             assert!(text.contains("vectors.rs:") && text.contains(": no such n"), "{text}");
         } else if v.name == "a firing clears the state" {
-            // There is none, so that this SDK writes nothing, where others clear it.
+            // The state is missing, so this SDK writes nothing, whereas others clear it.
             assert_eq!(super::result(&got), super::result(want.as_slice()));
         } else {
             assert_eq!(got, want.as_slice(), "{}", v.name);

@@ -1,4 +1,4 @@
-// Whole columns: numbers as typed arrays, all else as arrays; one row that is bad among many.
+// Vectorized functions: numbers in typed arrays, other columns in arrays, and one bad row among many.
 import { columns } from "weir"
 
 const In = { id: "int64", a: "float64", b: "float32", at: "timestamp", name: "utf8", maybe: "int32?" } as const

@@ -1,4 +1,4 @@
-// What a function has besides its rows: files, a configuration, several inputs, kinds of rows, facts, metrics.
+// A function's environment: files, a configuration, several inputs, row kinds, context values and metrics.
 import { asset, config, count, input, keyed, map, mapOf } from "weir"
 
 const countries: Record<string, string> = JSON.parse(new TextDecoder().decode(asset("countries.json")))

@@ -1,4 +1,4 @@
-// Rows that types tell.
+// Rows whose columns are derived from types.
 import { type int64, keyed, map } from "weir"
 
 interface Visit {

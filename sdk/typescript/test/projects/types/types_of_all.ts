@@ -1,4 +1,4 @@
-// Every type there is comes in, lies in state, and goes out.
+// Every type is read from the input, stored in state, and written to the output.
 import { dict, keyed, listOf, mapOf, nullable, type Of, output, row } from "weir"
 
 const Stop = row({ name: "utf8", after: "int32?" })

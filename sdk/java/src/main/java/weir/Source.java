@@ -6,7 +6,7 @@ import java.util.Map;
 
 /** An input of a {@link Flow}. */
 public final class Source {
-    private final Class<?> row; // null: the columns are told
+    private final Class<?> row; // null if the columns are given explicitly
     private final Map<String, Object> members = new LinkedHashMap<>();
 
     private Source(String topic, Class<?> row, String columns) {

@@ -25,8 +25,8 @@ import org.teavm.model.instructions.LongConstantInstruction;
 import org.teavm.model.instructions.NumericOperandType;
 
 /**
- * Gives {@link Math} its functions, which the compiler leaves to whoever runs the module: Weir's hosts know no mathematics.
- * And makes a division by zero an exception.
+ * Implements the functions of {@link Math}, which the compiler expects from the host, because Weir's hosts provide
+ * none. It also turns a division by zero into an exception.
  */
 final class Arithmetic implements ClassHolderTransformer {
     private static final String MODULE = "teavmMath";
@@ -68,8 +68,8 @@ final class Arithmetic implements ClassHolderTransformer {
     }
 
     /**
-     * Asks functions of numbers that are objects. The compiler takes {@code d.isNaN()} for {@code Double.isNaN(d)}, and
-     * makes code of it that no engine takes.
+     * Rewrites method calls on boxed numbers. The compiler mistakes {@code d.isNaN()} for {@code Double.isNaN(d)}, and
+     * generates code that no engine accepts.
      */
     private static void ask(MethodHolder m) {
         if (m.getProgram() == null) {
@@ -88,7 +88,7 @@ final class Arithmetic implements ClassHolderTransformer {
         }
     }
 
-    /** Calls a method for each division of whole numbers, but for those by a constant, which need none. */
+    /** Replaces each integer division with a method call, unless the divisor is a constant. */
     private static void divide(MethodHolder m) {
         if (m.getProgram() == null) {
             return;
@@ -111,7 +111,10 @@ final class Arithmetic implements ClassHolderTransformer {
         }
     }
 
-    /** Whether an instruction does what Java does: it divides no whole numbers, or by a constant that is written right before it. */
+    /**
+     * Whether an instruction already has Java's semantics: it is not an integer division, or its divisor is a constant
+     * that is defined right before it.
+     */
     private static boolean isSafe(BinaryInstruction b) {
         boolean divides = b.getOperation() == BinaryOperation.DIVIDE || b.getOperation() == BinaryOperation.MODULO;
         boolean whole = b.getOperandType() == NumericOperandType.INT || b.getOperandType() == NumericOperandType.LONG;

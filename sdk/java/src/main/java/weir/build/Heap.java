@@ -20,13 +20,16 @@ import org.teavm.model.instructions.LongConstantInstruction;
 import org.teavm.model.instructions.NumericOperandType;
 import org.teavm.model.util.InstructionVariableMapper;
 
-/** Fits the memory of a module to Weir's sandbox, and mends what is wrong with how the compiler's collector makes room. */
+/** Fits a module's memory to Weir's sandbox, and fixes how the compiler's garbage collector allocates space. */
 final class Heap implements ClassHolderTransformer {
-    /** The stack of references is never longer than half of the engine's, which the host ends at 4 MiB. Nobody checks its end. */
+    /**
+     * The size of the reference stack, which has no overflow check. It never exceeds half of the engine's stack, which
+     * the host limits to 4 MiB.
+     */
     private static final int STACK = 5 << 19;
-    /** The most that fits into the 64 MiB that a function may have, with the collector's own tables. */
+    /** The largest heap that fits into a function's 64 MiB, together with the collector's tables. */
     private static final int SIZE = 56 << 20;
-    private static final int TOO_MUCH = 1 << 12; // pages: below the most that the module declares, which the engine checks itself
+    private static final int TOO_MUCH = 1 << 12; // in pages; below the module's declared maximum, which the engine checks itself
 
     @Override
     public void transformClass(ClassHolder cls, ClassHolderTransformerContext context) {
@@ -43,7 +46,9 @@ final class Heap implements ClassHolderTransformer {
         }
     }
 
-    /** Asks for 16 bytes more than a large object needs: if 4 were left over, it would not be taken for large enough. */
+    /**
+     * Requests 16 extra bytes for a large object, because a block with 4 bytes to spare would be rejected as too small.
+     */
     private static void more(Program p) {
         for (BasicBlock b : p.getBasicBlocks()) {
             if (b.getLastInstruction() instanceof ExitInstruction exit) {
@@ -61,7 +66,7 @@ final class Heap implements ClassHolderTransformer {
         }
     }
 
-    /** Gives a parameter another value. */
+    /** Overrides the value of a parameter. */
     private static void set(Program p, int parameter, int value) {
         Variable old = p.variableAt(parameter);
         IntegerConstantInstruction constant = constant(p, value);
@@ -70,7 +75,7 @@ final class Heap implements ClassHolderTransformer {
         p.basicBlockAt(0).addFirst(constant);
     }
 
-    /** Asks the host for more than it has, so that it knows why the module ends. */
+    /** Requests more memory than the host allows, so that the host can report why the module ends. */
     private static void tell(Program p) {
         IntegerConstantInstruction pages = constant(p, TOO_MUCH);
         InvokeInstruction grow = new InvokeInstruction();

@@ -17,13 +17,14 @@ import org.teavm.model.Program;
 import org.teavm.model.TextLocation;
 
 /**
- * Names the functions of a module by where their methods begin, as in {@code shop.Cart.add(Cart.java:12)}. The host says so
- * when it ends a call itself, for its time or memory. It costs some bytes a method, and nothing that runs.
+ * Names a module's functions after the first lines of their methods, as in {@code shop.Cart.add(Cart.java:12)}. The
+ * host reports that name when it aborts a call for its time or memory. This costs a few bytes per method, and nothing
+ * at run time.
  */
 final class Places implements WasmIntrinsic {
     private static final List<String> LIBRARIES = List.of("java.", "org.teavm.", "kotlin.", "weir.runtime.");
 
-    /** Whether this is the call that stands for the names: only where calls are compiled are functions at hand. */
+    /** Whether this is the marker call for the names. Functions are accessible only while calls are compiled. */
     @Override
     public boolean isApplicable(MethodReference method) {
         return method.getClassName().equals("weir.runtime.Exports") && method.getName().equals("nameFunctions");
@@ -48,12 +49,12 @@ final class Places implements WasmIntrinsic {
                 String file = at.getFileName().substring(at.getFileName().lastIndexOf('/') + 1);
                 String place = cls.getName() + "." + m.getName() + "(" + file + ":" + at.getLine() + ")";
                 manager.getFunctions().forMethod(m.getReference(), m.hasModifier(ElementModifier.STATIC))
-                        .setName(place.replaceAll("[^ -~]", "_")); // the compiler writes a byte for each letter
+                        .setName(place.replaceAll("[^ -~]", "_")); // the compiler writes one byte per character
             }
         }
     }
 
-    /** The first line of a method that does something. */
+    /** Returns the first executable line of a method. */
     private static TextLocation beginning(Program p) {
         TextLocation first = null;
         for (BasicBlock b : p.getBasicBlocks()) {

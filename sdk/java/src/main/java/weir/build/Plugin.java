@@ -4,7 +4,7 @@ import org.teavm.backend.wasm.TeaVMWasmHost;
 import org.teavm.vm.spi.TeaVMHost;
 import org.teavm.vm.spi.TeaVMPlugin;
 
-/** Makes modules that Weir's sandbox runs. The compiler finds it by its service. */
+/** Adapts modules to Weir's sandbox. The compiler loads it as a service. */
 public final class Plugin implements TeaVMPlugin {
     @Override
     public void install(TeaVMHost host) {

@@ -1,2 +1,2 @@
-/** What the compiler to WebAssembly is told beside the project's classes. */
+/** Extensions of the WebAssembly compiler, which apply in addition to the project's classes. */
 package weir.build;

@@ -3,17 +3,17 @@ package weir.processor;
 /**
  * A Java type as a column.
  *
- * @param type as schemas have it
- * @param nodes how many it takes in a block
+ * @param type the type in schema syntax
+ * @param nodes the number of nodes that it takes in a block
  * @param of the expression of its weir.runtime.Type
- * @param direct the name of the methods of Block and Columns that read and write it without an object; null: there are none
- * @param stored the name of those of Stored and Buffer
- * @param cast what the number that Stored gives is cast to
+ * @param direct the name of the methods of Block and Columns that read and write it without boxing, or null
+ * @param stored the name of the corresponding methods of Stored and Buffer
+ * @param cast the type to which the number from Stored is cast
  */
 record Column(String type, int nodes, String of, String direct, String stored, String cast) {
     private static final String TYPES = "weir.runtime.Types.";
 
-    /** Finds the column of a type that is not made of others; null: it is none. */
+    /** Returns the column of a non-composite type, or null for any other type. */
     static Column leaf(String java) {
         return switch (java) {
             case "boolean", "java.lang.Boolean" -> leaf("bool", "BOOL", "bool", "flag", "");
@@ -72,7 +72,7 @@ record Column(String type, int nodes, String of, String direct, String stored, S
         return new Column(type + "?", nodes, TYPES + "nullable(" + of + ")", null, null, "");
     }
 
-    /** Whether state may be keyed by it. */
+    /** Whether it can be a state key. */
     boolean isKey() {
         return nodes == 1 && !type.equals("binary") && !type.startsWith("decimal") && !type.endsWith("?");
     }

@@ -21,7 +21,7 @@ import weir.Name;
 import weir.OnMessage;
 import weir.State;
 
-/** A function, put together from its handlers. {@link Written} writes its class. */
+/** A function, assembled from its handlers. {@link Written} generates its class. */
 final class Declared {
     private static final int MAX_BYTES = 1 << 20;
 
@@ -29,25 +29,25 @@ final class Declared {
     final String packageName;
     final String className;
     final String doc;
-    final String address; // the type of a function with addresses, else empty
+    final String address; // the type of a stateful function, otherwise empty
     final boolean keyed;
     final List<Port> inputs = new ArrayList<>();
     final Map<String, Port> outputs = new LinkedHashMap<>();
     final Map<String, Kept> states = new LinkedHashMap<>();
-    final Map<String, Kept> shared = new LinkedHashMap<>(); // maps that belong to no key
-    final Map<String, Boolean> timers = new LinkedHashMap<>(); // whether each is of event time
-    final Map<String, String> others = new LinkedHashMap<>(); // fields for configuration, files and ways out
+    final Map<String, Kept> shared = new LinkedHashMap<>(); // broadcast maps
+    final Map<String, Boolean> timers = new LinkedHashMap<>(); // whether each uses event time
+    final Map<String, String> others = new LinkedHashMap<>(); // fields for the configuration, assets and egresses
     final TreeSet<String> requires = new TreeSet<>();
-    final List<String> rows = new ArrayList<>(); // what handles the rows of each input
+    final List<String> rows = new ArrayList<>(); // the handler of each input
     final Map<String, String> firings = new LinkedHashMap<>();
-    final Map<String, String> messages = new LinkedHashMap<>(); // what handles those of a type name
+    final Map<String, String> messages = new LinkedHashMap<>(); // the handler of each message type
     final Awaits awaits = new Awaits();
-    String columns = ""; // what handles whole columns
+    String columns = ""; // the vectorized handler
     int nodes; // of an input without a shape
-    String aggregate = ""; // what the manifest says of one
+    String aggregate = ""; // the manifest entry of an aggregate function
     final Element main;
     private final Model model;
-    private boolean broadcasting; // the handler at hand is that of a broadcast input
+    private boolean broadcasting; // the current handler belongs to a broadcast input
 
     Declared(Model model, Element main, String name, String address, boolean keyed) {
         this.model = model;
@@ -68,7 +68,7 @@ final class Declared {
         requires.add(capability);
     }
 
-    /** Takes the handler of an input. */
+    /** Adds the handler of an input. */
     void input(ExecutableElement m, List<String> key) {
         if (!address.isEmpty()) {
             throw new Wrong(m, name + " is a stateful function, which receives messages: use @OnMessage(\"" + name + "\")");
@@ -93,7 +93,7 @@ final class Declared {
         rows.add(call(m, s.constant() + ".readFields(in, 0, i)"));
     }
 
-    /** Takes the handler of an input whose rows every task knows. */
+    /** Adds the handler of a broadcast input. */
     void broadcast(ExecutableElement m) {
         Shape s = rowOf(m);
         if (m.getReturnType().getKind() != TypeKind.VOID) {
@@ -124,7 +124,7 @@ final class Declared {
         inputs.add(Port.of(port, s).keyed(key, types));
     }
 
-    /** Takes what a timer calls. */
+    /** Adds the handler of a timer. */
     void timer(ExecutableElement m) {
         check(m);
         if (m.getParameters().isEmpty() || !model.erased(m.getParameters().get(0).asType()).equals("java.time.Instant")) {
@@ -133,7 +133,7 @@ final class Declared {
         firings.put(m.getSimpleName().toString(), call(m, "at"));
     }
 
-    /** Takes what handles messages, or answers to requests. */
+    /** Adds a handler of messages, or of responses to requests. */
     void message(ExecutableElement m, boolean answers) {
         check(m);
         if (address.isEmpty()) {
@@ -177,7 +177,7 @@ final class Declared {
         }
     }
 
-    /** Takes a method that gives values. */
+    /** Adds a scalar function. */
     void scalar(ExecutableElement m) {
         check(m);
         if (m.getParameters().isEmpty() || m.getReturnType().getKind() == TypeKind.VOID) {
@@ -202,7 +202,7 @@ final class Declared {
         return Text.name(own == null ? p.getSimpleName().toString() : own.value());
     }
 
-    /** Takes a method of whole columns. */
+    /** Adds a vectorized handler. */
     void columns(ExecutableElement m) {
         check(m);
         List<? extends VariableElement> all = m.getParameters();
@@ -234,7 +234,7 @@ final class Declared {
         }
     }
 
-    /** Takes a class that gives the value of a group. */
+    /** Adds the class of an aggregate function. */
     void aggregate(TypeElement of) {
         Shape kept = model.shape(of.asType(), of);
         Map<String, ExecutableElement> methods = new LinkedHashMap<>();
@@ -331,7 +331,7 @@ final class Declared {
         }
     }
 
-    /** The expression of what a parameter is given. */
+    /** Returns the expression of a parameter's argument. */
     private String argument(VariableElement p) {
         TypeMirror t = p.asType();
         String n = p.getSimpleName().toString();
@@ -444,7 +444,7 @@ final class Declared {
         return "s_" + n;
     }
 
-    /** Checks what can only be known when all handlers are there. */
+    /** Runs the checks that require all handlers. */
     void finish() {
         for (String t : timers.keySet()) {
             if (!firings.containsKey(t)) {

@@ -3,18 +3,18 @@ package weir.processor;
 import weir.State;
 
 /**
- * State.
+ * A state declaration.
  *
  * @param kind value, list or map
- * @param key the expression of the type of a map's keys, and null for others
- * @param keyType the same as schemas have it
+ * @param key the expression of a map's key type, or null for other kinds
+ * @param keyType the key type in schema syntax
  * @param type the expression of its type
- * @param value its fields as schemas have them
- * @param fields how many it has, if it is a class
- * @param options null: none
- * @param plain whether handlers are lent the object itself
- * @param shared whether it belongs to no key
- * @param java its type in Java
+ * @param value its fields in schema syntax
+ * @param fields the number of fields, if it is a class
+ * @param options its options, or null
+ * @param plain whether handlers receive the object itself
+ * @param shared whether it is broadcast state
+ * @param java its Java type
  */
 record Kept(String name, String kind, String key, String keyType, String type, String value, int fields, State options, boolean plain, boolean shared,
         String java) {
@@ -28,7 +28,7 @@ record Kept(String name, String kind, String key, String keyType, String type, S
         return options == null || options.maxBytes() == 0 ? DEFAULT_BYTES : options.maxBytes();
     }
 
-    /** How long it is kept; -1: that is no time. */
+    /** Returns the TTL, or -1 if it is invalid. */
     long millis() {
         String ttl = options == null ? "" : options.ttl();
         if (ttl.isEmpty()) {

@@ -30,7 +30,7 @@ import weir.Message;
 import weir.Name;
 import weir.State;
 
-/** Finds out what Java types are as columns. */
+/** Maps Java types to columns. */
 final class Model {
     private static final String PLAIN = "io.weir/json";
 
@@ -51,17 +51,17 @@ final class Model {
         return env.getElementUtils().getDocComment(e);
     }
 
-    /** All classes that were asked for, with whether each has a form in JSON. */
+    /** Returns all requested classes, and whether each has a JSON encoding. */
     Map<Shape, Boolean> shapes() {
         Map<Shape, Boolean> all = new LinkedHashMap<>();
         shapes.values().forEach(s -> all.put(s, written.contains(s.java())));
         return all;
     }
 
-    /** Has a class read and written as JSON: a configuration, or messages. */
+    /** Marks a class of a configuration or of messages for JSON encoding. */
     void inJson(Shape s) {
         if (written.add(s.java())) {
-            for (Shape.Member m : s.members) { // and what it is made of
+            for (Shape.Member m : s.members) { // and its members
                 shapes.values().stream().filter(in -> m.is().of().contains(in.constant())).toList().forEach(this::inJson);
             }
         }
@@ -69,7 +69,7 @@ final class Model {
 
     /** The shape of a class of messages. */
     Shape message(TypeMirror t, Element where) {
-        Shape s = find(t, where); // a message may say all by its type
+        Shape s = find(t, where); // a message can consist of its type alone
         inJson(s);
         Message marked = s.of.getAnnotation(Message.class);
         s.typename = marked == null ? PLAIN : marked.value();
@@ -99,7 +99,7 @@ final class Model {
         return all;
     }
 
-    /** A type as source has it, without its annotations. */
+    /** Returns a type as source code, without its annotations. */
     String java(TypeMirror t) {
         if (t.getKind().isPrimitive()) {
             return t.getKind().name().toLowerCase(java.util.Locale.ROOT);
@@ -115,7 +115,7 @@ final class Model {
         return of.isEmpty() ? name : name + "<" + String.join(", ", of.stream().map(this::java).toList()) + ">";
     }
 
-    /** The name of a class without what it is made of. */
+    /** Returns the name of a class without its type arguments. */
     String erased(TypeMirror t) {
         return t instanceof DeclaredType d ? ((TypeElement) d.asElement()).getQualifiedName().toString() : t.toString();
     }
@@ -137,7 +137,7 @@ final class Model {
                 "java.lang.Double").contains(java);
     }
 
-    /** The column of a component, field or parameter, whose annotations may stand at several elements. */
+    /** Returns the column of a component, field or parameter, whose annotations can be on several elements. */
     Column column(TypeMirror t, List<? extends Element> at, boolean lenient) {
         Element where = at.get(0);
         boolean nullable = isBoxed(java(t)) || saysNullable(t.getAnnotationMirrors()) || at.stream().anyMatch(e -> saysNullable(e.getAnnotationMirrors()))
@@ -219,7 +219,7 @@ final class Model {
         try {
             members(of, s.members);
         } finally {
-            inside.pop(); // other functions may have it too, and are told the same
+            inside.pop(); // other functions may use it too, and get the same error
         }
         shapes.put(name, s);
         return s;

@@ -6,11 +6,11 @@ import java.util.Locale;
 /**
  * An input or an output.
  *
- * @param shape the expression of its rows' shape; null: generated code reads and writes its columns by itself
+ * @param shape the expression of its rows' shape, or null if generated code accesses its columns directly
  * @param java the class of its rows
- * @param key the columns that are the key
- * @param types what these are
- * @param broadcast whether every task knows its rows
+ * @param key the key columns
+ * @param types the types of the key columns
+ * @param broadcast whether it is a broadcast input
  */
 record Port(String name, String shape, String java, String columns, List<String> key, List<Column> types, boolean broadcast) {
     private static final String LETTER = "weir.runtime.Letter.";
@@ -23,7 +23,7 @@ record Port(String name, String shape, String java, String columns, List<String>
         return new Port(name, null, "Object", columns, List.of(), List.of(), false);
     }
 
-    /** An input or output of a function with addresses. */
+    /** Returns an input or output of a stateful function. */
     static Port letters(String name, String rows, String columns) {
         return new Port(name, LETTER + rows.toUpperCase(Locale.ROOT), LETTER + rows, columns, List.of(), List.of(), false);
     }

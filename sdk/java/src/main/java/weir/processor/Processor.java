@@ -34,7 +34,10 @@ import weir.Scalar;
 import weir.Stateful;
 import weir.Workflow;
 
-/** Finds the functions of a project, and writes a class for each, for each class of rows and state, and the main one. */
+/**
+ * Finds the functions of a project. It generates a class for each function, row class and state class, and the main
+ * class.
+ */
 @SupportedAnnotationTypes("weir.*")
 public final class Processor extends AbstractProcessor {
     private static final String MAIN = "weir.generated";
@@ -82,7 +85,7 @@ public final class Processor extends AbstractProcessor {
             guarded(() -> model.message(c.asType(), c));
         }
         each(round, Input.class, m -> find(m, m.getAnnotation(Input.class).value()).input(m, List.of(m.getAnnotation(Input.class).key())));
-        each(round, Broadcast.class, m -> find(m, m.getAnnotation(Broadcast.class).value()).broadcast(m)); // such inputs stand last
+        each(round, Broadcast.class, m -> find(m, m.getAnnotation(Broadcast.class).value()).broadcast(m)); // broadcast inputs come last
         each(round, OnTimer.class, m -> find(m, m.getAnnotation(OnTimer.class).value()).timer(m));
         each(round, OnMessage.class, m -> find(m, m.getAnnotation(OnMessage.class).value()).message(m, false));
         each(round, OnAnswer.class, m -> find(m, m.getAnnotation(OnAnswer.class).value()).message(m, true));
@@ -163,7 +166,7 @@ public final class Processor extends AbstractProcessor {
             String own = pipeline.getAnnotation(Pipeline.class).value();
             method(b, "protected String pipeline()", "return " + Text.quote(own.isEmpty() ? nameOf(pipeline) : own));
             String in = model.packageOf(pipeline);
-            String name = pipeline.getEnclosingElement().getSimpleName() + "_" + nameOf(pipeline); // beside it, because it need not be public
+            String name = pipeline.getEnclosingElement().getSimpleName() + "_" + nameOf(pipeline); // next to it, because it need not be public
             write(in, name, Text.HEAD + "package " + in + ";\n\n/** Declares the pipeline. */\npublic final class " + name + " {\n    private " + name
                     + "() {}\n\n    public static void declare(weir.Flow flow) {\n        " + Declared.owner(pipeline) + "(flow);\n    }\n}\n");
             method(b, "protected void declare(weir.Flow flow)", in + "." + name + ".declare(flow)");

@@ -10,7 +10,7 @@ final class Shape {
      * A field.
      *
      * @param column its name in schemas
-     * @param java its type in Java
+     * @param java its Java type
      * @param get the expression of its value in v
      * @param set the statement that sets it in v, with %s for the value; null if the constructor takes it
      */
@@ -18,9 +18,9 @@ final class Shape {
 
     final TypeElement of;
     final String packageName;
-    final String name; // of the class that is written
+    final String name; // of the generated class
     final List<Member> members = new ArrayList<>();
-    String typename; // of messages; null: it is none
+    String typename; // the message type name, or null if it is not a message
 
     Shape(TypeElement of, String packageName, String flat) {
         this.of = of;
@@ -44,7 +44,7 @@ final class Shape {
         return String.join(",", members.stream().map(m -> Text.name(m.column()) + ":" + m.is().type()).toList());
     }
 
-    /** The fields as a manifest has them of state: with their places as ids. */
+    /** Returns the fields in the manifest's syntax for state, with their positions as IDs. */
     String stored() {
         List<String> all = new ArrayList<>();
         for (int i = 0; i < members.size(); i++) {
@@ -93,7 +93,7 @@ final class Shape {
             String quoted = Text.quote(m.column());
             String its = object ? type : is.of();
             String member = its + ".of(json.get(" + quoted + "), at + " + Text.quote("." + m.column()) + ")";
-            given.add(m.set() == null ? member : "json.containsKey(" + quoted + ") ? " + member + " : " + m.get()); // what is left out is as in a new one
+            given.add(m.set() == null ? member : "json.containsKey(" + quoted + ") ? " + member + " : " + m.get()); // a missing member keeps its default
             names.add(quoted);
             told.append("        json.put(").append(quoted).append(", ").append(its).append(".json(").append(m.get()).append("));\n");
             n += is.nodes();

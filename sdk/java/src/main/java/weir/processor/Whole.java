@@ -7,8 +7,8 @@ import java.util.List;
  *
  * @param name the record's component
  * @param column its name in schemas
- * @param java the type of its elements
- * @param is what these are
+ * @param java the Java type of its elements
+ * @param is the column type of its elements
  */
 record Whole(String name, String column, String java, Column is) {
     static String columns(List<Whole> all) {

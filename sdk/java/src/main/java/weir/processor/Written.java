@@ -6,10 +6,10 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Writes the class of a function, and what a manifest says of it. */
+/** Generates the class of a function and its manifest entry. */
 final class Written {
     private static final String RUNTIME = "weir.runtime.";
-    private static final int BROADCAST_MINOR = 2; // of the contract
+    private static final int BROADCAST_MINOR = 2; // of the ABI
     private static final int AGGREGATE_MINOR = 3;
 
     private final Declared f;
@@ -25,7 +25,7 @@ final class Written {
         return all;
     }
 
-    // What a manifest has (abi/README.md, section 9).
+    // The contents of a manifest (abi/README.md, section 9).
 
     private String manifest() {
         List<String> members = new ArrayList<>(List.of("\"name\":" + Text.quote(f.name)));

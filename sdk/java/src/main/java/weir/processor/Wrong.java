@@ -2,7 +2,7 @@ package weir.processor;
 
 import javax.lang.model.element.Element;
 
-/** What is wrong with a declaration, and where. */
+/** An error in a declaration, with its position. */
 final class Wrong extends RuntimeException {
     private static final long serialVersionUID = 1;
 

@@ -1,2 +1,2 @@
-/** Writes, while a project compiles, the code that stands between its functions and their host. */
+/** Generates the code between a project's functions and their host at compile time. */
 package weir.processor;

@@ -3,14 +3,14 @@ package weir.runtime;
 import java.time.Instant;
 import org.teavm.interop.Address;
 
-/** The columns of a frame, read where they stand (abi/README.md, section 2). Nodes are counted from 0. */
+/** The columns of a frame, read in place (abi/README.md, section 2). Nodes are numbered from 0. */
 public final class Block {
     private static final int HEAD = 16;
     private static final int NODE = 24;
 
     byte[] bytes;
     int rows;
-    private int[] valid = new int[0]; // where the buffers of nodes are; 0: none
+    private int[] valid = new int[0]; // the offsets of the nodes' buffers, or 0
     private int[] values;
     private int[] texts;
 
@@ -44,13 +44,13 @@ public final class Block {
         return at == 0 ? 0 : from + at;
     }
 
-    /** Whether the value is there, and not null. */
+    /** Whether the value is not null. */
     public boolean there(int n, int i) {
         int at = valid[n];
         return at == 0 || (bytes[at + (i >> 3)] >> (i & 7) & 1) != 0;
     }
 
-    /** Reads a value, as all below. */
+    /** Reads a value, like the methods below. */
     public boolean bool(int n, int i) {
         return (bytes[values[n] + (i >> 3)] >> (i & 7) & 1) != 0;
     }
@@ -88,7 +88,7 @@ public final class Block {
         return Texts.read(bytes, texts[n] + from, i32(n, i + 1) - from);
     }
 
-    /** Reads the values of some rows, as those below. */
+    /** Reads the values of several rows, like the methods below. */
     public long[] i64s(int n, int from, int rows) {
         long[] all = new long[rows];
         if (Memory.isSandbox()) {
@@ -113,17 +113,17 @@ public final class Block {
         return all;
     }
 
-    /** Where the bytes of a text begin. */
+    /** Returns the offset of a string's bytes. */
     int from(int n, int i) {
         return texts[n] + i32(n, i);
     }
 
-    /** How long a text, list or map is. */
+    /** Returns the length of a string, list or map. */
     int length(int n, int i) {
         return i32(n, i + 1) - i32(n, i);
     }
 
-    /** Where 16 bytes stand. */
+    /** Returns the offset of a 16-byte value. */
     int sixteen(int n, int i) {
         return values[n] + 16 * i;
     }

@@ -3,13 +3,13 @@ package weir.runtime;
 import java.time.Instant;
 import java.util.Arrays;
 
-/** Bytes that are written one behind the other, and the containers and stored values that are made of them. */
+/** An append-only byte buffer that encodes containers and stored values. */
 public final class Buffer {
-    private static final int CONTAINER = 16; // bytes of a container's head, and of an entry of its table
+    private static final int CONTAINER = 16; // the size of a container's header, and of an entry of its table
 
     byte[] bytes = new byte[1024];
     int size;
-    int start; // where a container begins: at an address that 8 divides
+    int start; // the start of a container, aligned to 8 bytes
     private int entry;
     private int body;
 
@@ -18,12 +18,12 @@ public final class Buffer {
         start = 0;
     }
 
-    /** All that was written. */
+    /** Returns a copy of the contents. */
     public byte[] copy() {
         return Arrays.copyOfRange(bytes, start, size);
     }
 
-    /** Writes these bytes in the place of all others. */
+    /** Replaces the contents. */
     public void fill(byte[] all) {
         clear();
         put(all, 0, all.length);
@@ -33,7 +33,7 @@ public final class Buffer {
         return size - start;
     }
 
-    /** Makes room for more bytes, and says where they go. */
+    /** Reserves more bytes, and returns their offset. */
     int room(int more) {
         int at = size;
         if (at + more > bytes.length) {
@@ -77,7 +77,7 @@ public final class Buffer {
         zeros(-(size - start) & 7);
     }
 
-    /** Writes a text without its length. */
+    /** Writes a string without its length. */
     void letters(String s) {
         int at = room(3 * s.length());
         size = at + Texts.write(s, bytes, at);
@@ -93,7 +93,7 @@ public final class Buffer {
         entry = at;
     }
 
-    /** Begins a section; its body is what is written until {@link #end}. */
+    /** Starts a section, whose body is everything that is written until {@link #end}. */
     void section(int id, int index, boolean must) {
         Memory.put16(bytes, start + 10, Memory.get16(bytes, start + 10) + 1);
         entry += CONTAINER;
@@ -125,7 +125,7 @@ public final class Buffer {
         uvarint((long) id << 3 | wire);
     }
 
-    /** Writes the length of what stands behind a place before it. */
+    /** Inserts the length of the data after an offset before that data. */
     void measure(int from) {
         int n = size - from;
         int head = n < 1 << 7 ? 1 : n < 1 << 14 ? 2 : n < 1 << 21 ? 3 : n < 1 << 28 ? 4 : 5;
@@ -136,13 +136,13 @@ public final class Buffer {
         size = from + head + n;
     }
 
-    /** Writes a field with a whole number. */
+    /** Writes an integer field. */
     public void whole(int id, long v) {
         tag(id, Abi.WIRE_VARINT);
         zigzag(v);
     }
 
-    /** Writes a field with a truth. */
+    /** Writes a boolean field. */
     public void flag(int id, boolean v) {
         whole(id, v ? 1 : 0);
     }

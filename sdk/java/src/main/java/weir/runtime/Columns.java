@@ -4,7 +4,7 @@ import java.time.Instant;
 import java.util.Arrays;
 import org.teavm.interop.Address;
 
-/** Columns that are being made, value after value (abi/README.md, section 2). Nodes are counted from 0. */
+/** A builder of columns (abi/README.md, section 2). Nodes are numbered from 0. */
 public final class Columns {
     private static final int HEAD = 16;
     private static final int NODE = 24;
@@ -15,14 +15,14 @@ public final class Columns {
     private final byte[] widths;
     private final int[] next;
     private final int[] lengths;
-    private final byte[][] values; // of fixed width; of bits a byte each; of texts and lists where each ends
+    private final byte[][] values; // fixed-width values, one byte per boolean, or the end offsets of strings and lists
     private final int[] sizes;
     private final byte[][] texts;
-    private final int[] written; // bytes of texts
+    private final int[] written; // the bytes of strings
     private final int[][] missing; // which values are null
     private final int[] nulls;
 
-    /** About how many bytes all of it takes in a frame. */
+    /** The approximate size of the columns in a frame. */
     long weight;
 
     Columns(String schema) {
@@ -81,7 +81,7 @@ public final class Columns {
         return at;
     }
 
-    /** Appends a value, as all below. */
+    /** Appends a value, like the methods below. */
     public void bool(int n, boolean v) {
         int at = room(n, 1);
         values[n][at] = (byte) (v ? 1 : 0);
@@ -115,7 +115,7 @@ public final class Columns {
         i64(n, Double.doubleToRawLongBits(v));
     }
 
-    /** Appends many values, as those below. */
+    /** Appends several values, like the methods below. */
     public void i64s(int n, long[] all) {
         int at = room(n, 8, all.length);
         if (Memory.isSandbox()) {
@@ -186,7 +186,7 @@ public final class Columns {
         weight++;
     }
 
-    /** Wants a value that is there. */
+    /** Requires a value that is not null. */
     <T> T given(int n, T v) {
         if (v == null) {
             throw new NullPointerException("the column " + names[n] + " is null: mark it @Nullable, or give it a value");
@@ -203,7 +203,7 @@ public final class Columns {
         nothing(n);
     }
 
-    /** Appends what stands under a null. */
+    /** Appends the placeholder for a null. */
     private void nothing(int n) {
         switch (kinds[n]) {
             case Schema.STRUCT -> {
@@ -222,7 +222,7 @@ public final class Columns {
         }
     }
 
-    /** Takes all back but the first rows. */
+    /** Truncates to the first rows. */
     void cut(int rows) {
         if (rows == 0) {
             weight = 0;
@@ -275,7 +275,7 @@ public final class Columns {
                 }
             } else {
                 if (kinds[n] != Schema.FIXED) {
-                    to.put32(0); // where the first one begins
+                    to.put32(0); // the offset of the first value
                 }
                 to.put(values[n], 0, sizes[n]);
             }

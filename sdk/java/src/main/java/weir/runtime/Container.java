@@ -1,6 +1,6 @@
 package weir.runtime;
 
-/** A table of sections, read where it stands (abi/README.md, section 5). */
+/** A table of sections, read in place (abi/README.md, section 5). */
 final class Container {
     private static final int HEAD = 16;
     private static final int ENTRY = 16;
@@ -11,7 +11,7 @@ final class Container {
     private int from;
     private int sections;
 
-    /** Opens one; sections that must be understood are among the known ones, a bit each. */
+    /** Opens a container. Every required section must have its bit set in known. */
     void open(byte[] bytes, int from, int size, int kind, int known) {
         if (size < HEAD || Memory.get32(bytes, from) != Abi.CONTAINER_MAGIC) {
             throw new Unread("invalid container header");
@@ -44,7 +44,7 @@ final class Container {
         return from + HEAD + ENTRY * i;
     }
 
-    /** Finds a section, and says where its body begins; -1: there is none. An index of -1 finds any, behind the first ones. */
+    /** Returns the offset of a section's body, or -1. An index of -1 matches any section after the skipped ones. */
     int find(int id, int index, int skipped) {
         for (int i = 0; i < sections; i++) {
             int entry = entry(i);

@@ -3,7 +3,7 @@ package weir.runtime;
 import org.teavm.backend.wasm.runtime.WasmSupport;
 import org.teavm.interop.Export;
 
-/** What the host calls (abi/README.md, section 8). */
+/** The functions that the host calls (abi/README.md, section 8). */
 public final class Exports {
     private static Instance instance;
     private static byte[] argument;
@@ -17,10 +17,10 @@ public final class Exports {
         WasmSupport.runWithArgs(new String[0]);
     }
 
-    /** Makes the compiler name functions by their places; {@code weir.build.Places} is what it does. */
+    /** Makes the compiler name functions after their source locations. {@code weir.build.Places} implements it. */
     private static void nameFunctions() {}
 
-    /** Takes what the module has. */
+    /** Registers the module's project. */
     public static void begin(Project project) {
         argument = new byte[64 << 10];
         instance = new Instance(project, Sandbox.HOST);
@@ -35,7 +35,7 @@ public final class Exports {
     @Export(name = "weir_alloc")
     public static int alloc(int size) {
         if (argument.length < size + 8) {
-            argument = null; // so that its room can be used
+            argument = null; // so that its memory can be reused
             argument = new byte[size + (size >> 2) + 8];
         }
         return Memory.address(argument) + 7 & ~7;
@@ -60,7 +60,9 @@ public final class Exports {
         return packed(instance.call(handle, argument, place(at), size));
     }
 
-    /** Gives an answer, which begins at an address that 8 divides: the collector may have moved it since it was begun. */
+    /**
+     * Returns a response aligned to 8 bytes. The collector may have moved the buffer since the response was started.
+     */
     private static long packed(Buffer answer) {
         int size = answer.length();
         answer.room(8);

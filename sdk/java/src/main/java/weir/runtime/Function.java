@@ -4,14 +4,14 @@ package weir.runtime;
 public abstract class Function {
     final String name;
     final String manifest;
-    final String requires; // capabilities, each with a blank behind it
+    final String requires; // capabilities, each followed by a space
     final Type<?>[] key;
     final Shape<?>[] inputs;
     final Shape<?>[] outputs;
     final Type<?>[] keys; // of maps; null for other states
-    final Type<?>[] states; // first those of keys, then those that belong to no key
-    final int minor; // of the contract, which it takes at least
-    final int broadcasts; // of the inputs, the last ones
+    final Type<?>[] states; // keyed states, followed by broadcast states
+    final int minor; // the minimum minor version of the ABI
+    final int broadcasts; // the number of broadcast inputs, which come last
 
     protected Function(
             String name, String manifest, String requires, Type<?>[] key, Shape<?>[] inputs, Shape<?>[] outputs, Type<?>[] keys,
@@ -28,7 +28,7 @@ public abstract class Function {
         this.broadcasts = broadcasts;
     }
 
-    /** Whether every task knows the rows of an input, which have no key. */
+    /** Whether an input is a broadcast input, whose rows have no key. */
     final boolean isBroadcast(int input) {
         return input >= inputs.length - broadcasts;
     }

@@ -1,21 +1,21 @@
 package weir.runtime;
 
 /**
- * What an aggregate keeps of a group, as it stands in the rows of its calls.
+ * The accumulator of an aggregate function, as the rows of its calls encode it.
  *
- * @param <T> the class
+ * @param <T> the accumulator class
  */
 public final class Group<T> {
     private final Shape<T> shape;
     private final Stored reader = new Stored();
     private final Buffer packed = new Buffer();
 
-    /** Makes it of the class's shape. */
+    /** Creates a group from the class's shape. */
     public Group(Shape<T> shape) {
         this.shape = shape;
     }
 
-    /** What was kept, or a new one. */
+    /** Returns the stored accumulator, or a new one. */
     public T open(Block in, int n, int i) {
         if (!in.there(n, i)) {
             return shape.nothing();
@@ -25,7 +25,7 @@ public final class Group<T> {
         return shape.takeRow(reader);
     }
 
-    /** Keeps it. */
+    /** Stores the accumulator. */
     public void close(Columns to, T kept) {
         packed.clear();
         shape.putRow(packed, kept);

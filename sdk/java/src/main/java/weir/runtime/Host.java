@@ -1,6 +1,6 @@
 package weir.runtime;
 
-/** What a function asks of whoever runs it (abi/README.md, section 11). */
+/** The services that a host provides to a function (abi/README.md, section 11). */
 public abstract class Host {
     private static final ThreadLocal<Host> OUTSIDE = new ThreadLocal<>();
 
@@ -16,12 +16,12 @@ public abstract class Host {
         return h;
     }
 
-    /** Makes this the host of the thread; null: there is none. */
+    /** Sets the host of the thread, which can be null. */
     public static void serve(Host host) {
         OUTSIDE.set(host);
     }
 
-    /** Notes which row or timer is handled, which the host looks up after a crash; -1: none. */
+    /** Records the current row or timer, or -1 for none. The host reads it after a crash. */
     public abstract void progress(int cause);
 
     /** Writes a line to the log, at a level from 0 to 3. */
@@ -30,7 +30,7 @@ public abstract class Host {
     /** Adds to a counter (kind 0), or sets a gauge (1). */
     public abstract void metric(int kind, String name, double value);
 
-    /** Reads an entry of a map into a buffer; false: there is none. */
+    /** Reads a map entry into a buffer. Returns false if it does not exist. */
     public abstract boolean get(int state, int slot, Buffer key, Buffer to);
 
     /** Writes an entry of a map. */
@@ -46,10 +46,10 @@ public abstract class Host {
     public abstract void clear(int state, int slot);
 
     /**
-     * Reads entries behind a key, or from the first one if there is no key: for each the lengths of key and value, both,
-     * and zeros up to a multiple of 8.
+     * Reads the entries after a key, or from the start if there is no key. Each consists of the lengths of its key and
+     * value, the key, the value, and padding to a multiple of 8.
      *
-     * @return how many there are; 0: none is left
+     * @return the number of entries, or 0 if none is left
      */
     public abstract int scan(int state, int slot, Buffer after, Buffer to);
 }

@@ -4,7 +4,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 
-/** A module that runs: what it says of itself, and what it has open. */
+/** A running module, with its manifest and its open functions. */
 public final class Instance {
     private static final String SDK = "},\"sdk\":\"java/0.1.0\",\"requires\":[";
     private static final int OPEN = 1 << Abi.OPEN_FUNCTION | 1 << Abi.OPEN_CONFIG | 1 << Abi.OPEN_CAPABILITIES | 1 << Abi.OPEN_SCHEMAS

@@ -5,9 +5,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Reads JSON: into maps, lists, texts, Long or Double, truths and null. */
+/** Parses JSON into maps, lists, strings, Long or Double, booleans and null. */
 public final class Json {
-    /** Where the places of a configuration begin. */
+    /** The root of the paths in a configuration. */
     static final String CONFIG = "config";
 
     private final String text;
@@ -17,7 +17,7 @@ public final class Json {
         this.text = text;
     }
 
-    /** Reads a text. */
+    /** Parses a document. */
     public static Object parse(String text) {
         Json j = new Json(text);
         Object v = j.value();
@@ -28,14 +28,14 @@ public final class Json {
     }
 
     /** The members of an object that was read. */
-    @SuppressWarnings("unchecked") // the keys are texts
+    @SuppressWarnings("unchecked") // the keys are strings
     public static Map<String, Object> members(Object json) {
         return (Map<String, Object>) json;
     }
 
     /**
-     * Refuses members of a configuration that nobody asks for, which are misspelt as a rule. Those of a message may come from
-     * a newer version of its sender.
+     * Rejects unknown members of a configuration, which are usually misspelled. Unknown members of a message are
+     * allowed, because they can come from a newer sender.
      */
     public static void known(Map<String, Object> json, String at, String... names) {
         if (!at.startsWith(CONFIG)) {
@@ -109,7 +109,7 @@ public final class Json {
         }
     }
 
-    /** What stands without quotes: a number, a truth or null; of any other text itself. */
+    /** Parses an unquoted number, boolean or null, and returns any other string unchanged. */
     static Object word(String text) {
         try {
             Json j = new Json(text);
@@ -170,7 +170,7 @@ public final class Json {
         throw wrong();
     }
 
-    /** Writes maps, lists, texts, numbers, truths and null. */
+    /** Encodes maps, lists, strings, numbers, booleans and null. */
     public static String write(Object json) {
         StringBuilder b = new StringBuilder();
         write(b, json);
@@ -197,7 +197,7 @@ public final class Json {
             }
             to.append(all.isEmpty() ? "[]" : "]");
         } else if (json instanceof Number n && n.doubleValue() - n.doubleValue() != 0) {
-            to.append("null"); // JSON knows neither NaN nor infinity, and the compiler makes no valid code of Double.isNaN
+            to.append("null"); // JSON has neither NaN nor infinity, and the compiler generates invalid code for Double.isNaN
         } else {
             to.append(json);
         }

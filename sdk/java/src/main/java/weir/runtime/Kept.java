@@ -4,14 +4,14 @@ import java.util.Arrays;
 import weir.Value;
 
 /**
- * State that travels with calls: the values of all keys of a call. After each cause the value that it had is encoded,
- * which tells whether it has changed, how long it is, and what the next failure goes back to.
+ * Framed state: the values of all keys of a call. The value is encoded after each cause. The encoding shows whether it
+ * has changed and how large it is, and the next failure rolls back to it.
  *
  * @param <T> the value
  */
 public final class Kept<T> implements Value<T> {
     private static final int UNTOUCHED = -1;
-    private static final int NONE = -1; // the place of no value
+    private static final int NONE = -1; // the location of a missing value
 
     private final Operator of;
     private final Frame frame;
@@ -20,7 +20,7 @@ public final class Kept<T> implements Value<T> {
     private final int maxBytes;
     private final boolean plain;
     private final Type<T> type;
-    private final byte[] fresh; // a value that is as new, which is not stored if it is lent as it is
+    private final byte[] fresh; // the encoded default value, which is not stored for a plain state
 
     private final Block stored = new Block();
     private final Stored reader = new Stored();
@@ -29,7 +29,7 @@ public final class Kept<T> implements Value<T> {
     private Object[] live = {};
     private boolean[] loaded = {};
     private int[] last = {}; // the cause that changed it last
-    private int[] from = {}; // where its encoding stands, in sealed once it was touched
+    private int[] from = {}; // the location of its encoding, which is in sealed after an access
     private int[] to = {};
     private boolean touched;
     private int undoSlot;
@@ -100,7 +100,7 @@ public final class Kept<T> implements Value<T> {
         return (T) live[slot];
     }
 
-    /** Lends the value to who changes it in place. */
+    /** Returns the value for modification in place. */
     public T lend() {
         T v = get();
         if (v == null) {
@@ -117,7 +117,7 @@ public final class Kept<T> implements Value<T> {
         live[of.slot] = value;
     }
 
-    /** Encodes what the cause at hand left. */
+    /** Encodes the value after the current cause. */
     @SuppressWarnings("unchecked")
     void settle() {
         if (!touched) {
@@ -158,7 +158,7 @@ public final class Kept<T> implements Value<T> {
         return there == was && (!there || same(stored.bytes, stored.from(0, slot), stored.length(0, slot), begin, size));
     }
 
-    /** Whether bytes are those that begin at a place in sealed. */
+    /** Whether bytes equal those at an offset in sealed. */
     private boolean same(byte[] a, int at, int length, int begin, int size) {
         return length == size && Memory.same(a, at, sealed.bytes, begin, size);
     }
@@ -171,7 +171,7 @@ public final class Kept<T> implements Value<T> {
         }
     }
 
-    /** Puts together what the first causes changed, and says how many sections it takes. */
+    /** Collects the changes of the first causes, and returns the number of sections that they require. */
     int gather(int causes) {
         writes.cut(0);
         if (frame.slots == 0) {

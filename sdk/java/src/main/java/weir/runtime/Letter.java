@@ -1,19 +1,19 @@
 package weir.runtime;
 
-/** The rows of functions with addresses, as abi/README.md has them in section 9. */
+/** The rows of stateful functions (abi/README.md, section 9). */
 public final class Letter {
     private Letter() {}
 
-    /** A message as it comes; without a caller it is from outside. */
+    /** An incoming message. An external message has no caller. */
     public record Received(String id, String callerType, String callerId, String typename, byte[] value) {}
 
-    /** What goes to another function. */
+    /** A message to another function. */
     public record Sent(String type, String id, String typename, byte[] value, byte op, long delayMs, String token) {}
 
-    /** What goes to an egress. */
+    /** A message to an egress. */
     public record Given(String egress, String typename, byte[] key, byte[] value) {}
 
-    /** A call over HTTP. */
+    /** An HTTP request. */
     public record Asked(String method, String url, String headers, byte[] body, String handler, byte[] payload, long timeoutMs, int attempts) {}
 
     static final byte SEND = 0;

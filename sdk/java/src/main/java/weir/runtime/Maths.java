@@ -3,22 +3,22 @@ package weir.runtime;
 import java.math.BigInteger;
 
 /**
- * The functions of {@link Math} that WebAssembly has no instruction for, within a few units of the last place: the
- * argument is made small, and a series does the rest.
+ * The functions of {@link Math} that have no WebAssembly instruction, accurate to a few units in the last place. Each
+ * reduces its argument and evaluates a series.
  */
 public final class Maths {
     private static final double LN2_HIGH = 0x1.62e42feep-1; // 32 bits, so that products with an exponent are exact
     private static final double LN2_LOW = 0x1.a39ef35793c76p-33;
     private static final double HALF_PI = 0x1.921fb54442d18p0;
     private static final double HALF_PI_REST = 0x1.1a62633145c07p-54;
-    private static final double LARGE = 0x1p20; // from here on a quarter turn in doubles is too rough
+    private static final double LARGE = 0x1p20; // from here on, pi/2 as a double is too imprecise
     private static final int PI_BITS = 1300;
 
-    private static BigInteger quarter; // of a turn, times 2^PI_BITS
+    private static BigInteger quarter; // pi/2, times 2^PI_BITS
 
     private Maths() {}
 
-    /** Divides as Java does. WebAssembly's instruction would end the call at a zero, and at what has no room for the result. */
+    /** Divides as Java does. WebAssembly's instruction would trap on a zero divisor and on overflow. */
     public static int divide(int a, int b) {
         return nonzero(b) == -1 ? -a : a / b;
     }
@@ -124,7 +124,10 @@ public final class Maths {
         return n * LN2_HIGH + (f - (half - (s * (half + 2 * sum) + n * LN2_LOW)));
     }
 
-    /** Takes quarters of a turn off, and says how many: what is left stands in rest[0], and what that is short of in rest[1]. */
+    /**
+     * Subtracts multiples of pi/2, and returns their number. The remainder is in rest[0], and its correction in
+     * rest[1].
+     */
     private static int reduce(double x, double[] rest) {
         if (Math.abs(x) < LARGE) {
             double k = floor(x / HALF_PI + 0.5);
@@ -138,7 +141,7 @@ public final class Maths {
             return (int) ((long) k & 3);
         }
         if (quarter == null) {
-            quarter = inverse(5).shiftLeft(2).subtract(inverse(239)).shiftLeft(1); // Machin's formula for a half of pi
+            quarter = inverse(5).shiftLeft(2).subtract(inverse(239)).shiftLeft(1); // Machin's formula for pi/2
         }
         long bits = Double.doubleToRawLongBits(x);
         int exponent = (int) (bits >> 52 & 0x7ff) - 1075;
@@ -146,7 +149,7 @@ public final class Maths {
         BigInteger[] parts = (x < 0 ? exact.negate() : exact).add(quarter.shiftRight(1)).divideAndRemainder(quarter);
         BigInteger left = parts[1].subtract(quarter.shiftRight(1));
         int turns = parts[0].intValue() & 3;
-        if (parts[1].signum() < 0) { // division goes towards zero
+        if (parts[1].signum() < 0) { // division truncates toward zero
             left = left.add(quarter);
             turns = turns - 1 & 3;
         }
@@ -155,7 +158,7 @@ public final class Maths {
         return turns;
     }
 
-    /** The arc whose tangent is 1/n, times 2^PI_BITS. */
+    /** Returns atan(1/n), times 2^PI_BITS. */
     private static BigInteger inverse(int n) {
         BigInteger square = BigInteger.valueOf((long) n * n);
         BigInteger power = BigInteger.ONE.shiftLeft(PI_BITS).divide(BigInteger.valueOf(n));
@@ -217,7 +220,7 @@ public final class Maths {
         if (Math.abs(x) > 1) {
             return (x > 0 ? HALF_PI : -HALF_PI) - atan(1 / x);
         }
-        double r = x / (1 + sqrt(1 + x * x)); // the tangent of a half of the arc, and again
+        double r = x / (1 + sqrt(1 + x * x)); // halve the angle, twice
         r /= 1 + sqrt(1 + r * r);
         double z = r * r;
         double sum = 0;

@@ -6,15 +6,15 @@ import org.teavm.interop.Platforms;
 import org.teavm.interop.Unmanaged;
 
 /**
- * Numbers in arrays of bytes, little endian. In the sandbox each is one instruction. Addresses are taken anew each time,
- * because the collector moves arrays. Nothing here makes an object or throws, which the compiler is told, so that calls are
- * cheap.
+ * Little-endian numbers in byte arrays. In the sandbox, each access is one instruction. Addresses are computed for each
+ * access, because the collector moves arrays. The annotation tells the compiler that nothing here allocates or throws,
+ * which makes calls cheap.
  */
 @Unmanaged
 final class Memory {
     private Memory() {}
 
-    /** Whether this is compiled for the sandbox, known to the compiler. */
+    /** Whether this is compiled for the sandbox. It is a compile-time constant. */
     @PlatformMarker(Platforms.WEBASSEMBLY)
     static boolean isSandbox() {
         return false;
@@ -72,14 +72,17 @@ final class Memory {
         put32(a, at + 4, (int) (v >> 32));
     }
 
-    /** Copies numbers of 8 bytes into an array, whose elements begin at an address. Arrays of long and double are alike there. */
+    /**
+     * Copies 8-byte numbers into an array whose elements start at an address. Arrays of long and double have the same
+     * layout there.
+     */
     static void copy64(Address from, Address to, int n) {
         for (int i = 0; i < n; i++) {
             to.add(8 * i).putLong(from.add(8 * i).getLong());
         }
     }
 
-    /** Writes a number in as few bytes as it takes, and says where they end. */
+    /** Writes a varint, and returns its end offset. */
     static int putVarint(byte[] a, int at, long v) {
         while ((v & ~127L) != 0) {
             put8(a, at++, (int) v | 128);
@@ -97,7 +100,7 @@ final class Memory {
         a[at] = (byte) v;
     }
 
-    /** Makes letters of bytes, and says how many of them are below 128 before the first that is not. */
+    /** Converts bytes to chars, and returns the length of the ASCII prefix. */
     static int widen(byte[] from, int at, char[] to, int n) {
         Address bytes = Address.ofData(from).add(at);
         Address letters = Address.ofData(to);
@@ -111,7 +114,7 @@ final class Memory {
         return n;
     }
 
-    /** Makes bytes of letters, and says how many of them are below 128 before the first that is not. */
+    /** Converts chars to bytes, and returns the length of the ASCII prefix. */
     static int narrow(char[] from, int n, byte[] to, int at) {
         Address letters = Address.ofData(from);
         Address bytes = Address.ofData(to).add(at);

@@ -5,7 +5,7 @@ import weir.Context;
 import weir.Kind;
 import weir.Position;
 
-/** What is known of the cause at hand. */
+/** The context of the current cause. */
 final class Now implements Context {
     private static final Kind[] KINDS = Kind.values();
 
@@ -15,7 +15,7 @@ final class Now implements Context {
     private final Block keys = new Block();
     private final Block meta = new Block();
     private boolean opened;
-    private int drawn; // numbers by chance
+    private int drawn; // the count of random numbers drawn
     private int drawnFor;
 
     Now(Operator of, Frame frame, Type<?>[] types) {
@@ -45,7 +45,7 @@ final class Now implements Context {
     }
 
     @Override
-    @SuppressWarnings("unchecked") // the caller says what the column is
+    @SuppressWarnings("unchecked") // the caller specifies the column's type
     public <K> K key(int column) {
         if (column >= types.length) {
             throw new IllegalArgumentException("the key has " + types.length + " columns");

@@ -2,7 +2,7 @@ package weir.runtime;
 
 import java.util.Map;
 
-/** What a function is opened with. */
+/** The arguments with which a function is opened. */
 public final class Opening {
     final Project project;
     final Function function;

@@ -6,8 +6,8 @@ import weir.Context;
 import weir.Suspended;
 
 /**
- * A function that is open: it reads calls, has its handlers called, and writes their effects. The processor writes a class
- * of it for each function, which has a field for each thing that handlers take.
+ * An open function, which decodes calls, invokes its handlers and encodes their effects. The processor generates a
+ * subclass per function, with a field for each parameter of the handlers.
  */
 public abstract class Operator {
     private static final int MAX_TEXT = 1024;
@@ -24,7 +24,7 @@ public abstract class Operator {
     private Port<?>[] ports = {};
     private Kept<?>[] kept = {};
     private int[] timersOf = {}; // the cause of each change
-    private int tables = 128; // bytes that those of an answer take at most
+    private int tables = 128; // the maximum size of a response's tables
     int cause;
     int slot;
     int row;
@@ -41,13 +41,13 @@ public abstract class Operator {
         journal = new Journal(opening.host, opening.project, frame);
     }
 
-    /** Handles the row at that place of the block. */
+    /** Processes the row at an index of the block. */
     protected void row(int input, int i) throws Throwable {}
 
-    /** Handles rows of the block as whole columns, in a function that takes them so. */
+    /** Processes rows of the block as whole columns, in a vectorized function. */
     protected void columns(int from, int n) throws Throwable {}
 
-    /** Wants a value for each row. */
+    /** Requires one value per row. */
     protected static void sized(int n, String column, int length) {
         if (length != n) {
             throw new IllegalArgumentException("the column " + column + " has " + length + " values for " + n + " rows");
@@ -57,7 +57,7 @@ public abstract class Operator {
     /** Handles a timer that fires. */
     protected void timer(int number, Instant at) throws Throwable {}
 
-    // What generated fields are made by.
+    // Factories of generated fields.
 
     protected final Context context() {
         return now;
@@ -67,7 +67,7 @@ public abstract class Operator {
         return journal;
     }
 
-    /** Makes an output, whose columns are the shape's, or those of the text. */
+    /** Creates an output with the columns of the shape or of the schema string. */
     protected final <T> Port<T> output(int number, Shape<T> shape, String columns) {
         Port<T> port = new Port<>(this, frame, number, shape, columns);
         ports = Arrays.copyOf(ports, ports.length + 1);
@@ -76,7 +76,7 @@ public abstract class Operator {
         return port;
     }
 
-    /** Makes state that travels with calls; one that is plain is lent as an object that handlers change. */
+    /** Creates framed state. Plain state is passed to handlers as an object that they modify. */
     protected final <T> Kept<T> state(int number, String name, int maxBytes, boolean plain, Type<T> type) {
         Kept<T> state = new Kept<>(this, frame, number, name, maxBytes, plain, type);
         kept = Arrays.copyOf(kept, kept.length + 1);
@@ -89,7 +89,7 @@ public abstract class Operator {
         return new RemoteMap<>(this, opening.host, number, shared, key, value);
     }
 
-    /** Makes what a function with addresses sends by, for messages of these types. */
+    /** Creates the mailbox of a stateful function that handles these message types. */
     protected final Post post(String type, Port<Letter.Sent> sent, String... handled) {
         return new Post(this, opening.project, type, sent, handled);
     }
@@ -120,7 +120,7 @@ public abstract class Operator {
         return Texts.read(file, 0, file.length);
     }
 
-    /** Ends a cause that has more effects than a call may have, and may go on without end. */
+    /** Aborts a cause whose effects exceed the limit of a call, because it may loop indefinitely. */
     final void full() {
         if (weight() > most) {
             throw new TooMuch(tooMuch());
@@ -195,27 +195,27 @@ public abstract class Operator {
         }
     }
 
-    /** Whether the function takes whole columns. */
+    /** Whether the function is vectorized. */
     protected boolean takesColumns() {
         return false;
     }
 
-    /** Hands all rows over at once. What fails with others is tried in halves, until one row is left. */
+    /** Passes all rows to the handler together. A batch that fails is bisected until one row is left. */
     private void handleColumns(Buffer to) {
         String why = null;
         int done = 0;
-        int bad = 0; // one of the rows before this one is to blame for a failure
+        int bad = 0; // a row before this one caused a failure
         while (done < frame.causes) {
             int end = done < bad ? done + (bad - done + 1) / 2 : frame.causes;
             boolean full = false;
             cause = done;
-            opening.host.progress(done); // a trap is laid to the first; the host tries fewer
+            opening.host.progress(done); // a trap is attributed to the first row, and the host retries with fewer
             try {
                 columns(done, end - done);
                 full = weight() > most;
             } catch (Throwable e) {
                 full = e instanceof TooMuch;
-                why = full && end > 1 ? null : reason(e); // with fewer rows, or in the next call, it has room
+                why = full && end > 1 ? null : reason(e); // it can fit with fewer rows, or in the next call
             }
             if (!full && why == null) {
                 done = end;
@@ -231,7 +231,7 @@ public abstract class Operator {
         end(to, done, Abi.CODE_USER, why);
     }
 
-    /** How many nodes the columns of an input have, if no shape tells it. */
+    /** Returns the number of nodes of an input that has no shape. */
     protected int inputNodes(int input) {
         return nodes[input];
     }
@@ -251,7 +251,7 @@ public abstract class Operator {
                 full = weight() > most;
             } catch (TooMuch e) {
                 full = true;
-                why = done == 0 ? reason(e) : null; // after others it has room in the next call
+                why = done == 0 ? reason(e) : null; // after other causes, it can fit in the next call
             } catch (Refusal e) {
                 why = e.getMessage();
                 code = e.code;
@@ -348,11 +348,11 @@ public abstract class Operator {
         result(to, 0, Abi.STATUS_FAILED, Abi.CODE_CALL_DECODE, "cannot read the call: " + why);
     }
 
-    /** Why a handler failed, with the line of its code that did. */
+    /** Returns why a handler failed, with the failing line of its code. */
     static String reason(Throwable e) {
         StringBuilder s = new StringBuilder();
         StackTraceElement[] stack = e.getStackTrace();
-        for (StackTraceElement at : stack == null ? new StackTraceElement[0] : stack) { // the sandbox knows some places only
+        for (StackTraceElement at : stack == null ? new StackTraceElement[0] : stack) { // the sandbox has only some source locations
             String in = at == null ? null : at.getClassName();
             boolean own = in != null && !in.startsWith("java.") && !in.startsWith("weir.runtime.") && !in.startsWith("kotlin.")
                     && !in.startsWith("org.teavm.") && !in.startsWith("jdk.") && !in.startsWith("sun.");
@@ -365,7 +365,7 @@ public abstract class Operator {
             return s.append(e.getMessage()).toString();
         }
         String name = e.getClass().getName();
-        if (name == null) { // in the sandbox classes that only its runtime makes have none
+        if (name == null) { // in the sandbox, classes that only the runtime instantiates have no name
             name = e instanceof IndexOutOfBoundsException ? "IndexOutOfBoundsException" : "exception";
         }
         s.append(name.substring(name.lastIndexOf('.') + 1));

@@ -1,6 +1,6 @@
 package weir.runtime;
 
-/** Goes through state that stays with the host, page by page. */
+/** Iterates over hosted state, page by page. */
 final class Pages {
     private static final int PAGE = 64 << 10;
 
@@ -11,7 +11,7 @@ final class Pages {
     private Pages() {}
 
     static void each(Host host, int state, int slot, Entry entry) {
-        Buffer page = new Buffer(); // of its own, since a handler may go through two at once
+        Buffer page = new Buffer(); // a separate buffer, because a handler can run two iterations concurrently
         page.room(PAGE);
         Buffer after = null;
         while (true) {

@@ -6,12 +6,12 @@ import weir.Kind;
 import weir.Output;
 
 /**
- * The rows that an output has so far.
+ * The buffered rows of an output.
  *
  * @param <T> the rows
  */
 public final class Port<T> implements Output<T> {
-    /** The columns, for who fills them by itself and then says {@link #added}. */
+    /** The columns, for code that fills them directly and then calls {@link #added}. */
     public final Columns columns;
 
     private final Operator of;
@@ -20,8 +20,8 @@ public final class Port<T> implements Output<T> {
     private final Shape<T> shape;
     int rows;
     private int[] causes = new int[64];
-    private long[] times; // where any row has another time than its cause's
-    private byte[] kinds; // where any row is no insert
+    private long[] times; // set if any row's time differs from its cause's
+    private byte[] kinds; // set if any row is not an insert
 
     Port(Operator of, Frame frame, int number, Shape<T> shape, String columns) {
         this.of = of;
@@ -31,14 +31,14 @@ public final class Port<T> implements Output<T> {
         this.columns = new Columns(columns);
     }
 
-    /** Takes what a handler returned; null is nothing. */
+    /** Emits a handler's return value, unless it is null. */
     public void give(T row) {
         if (row != null) {
             emit(row);
         }
     }
 
-    /** Takes the rows that a handler returned. */
+    /** Emits the rows that a handler returned. */
     public void giveAll(Iterable<? extends T> all) {
         if (all != null) {
             for (T row : all) {
@@ -67,7 +67,7 @@ public final class Port<T> implements Output<T> {
         }
     }
 
-    /** Counts rows of whole columns, one for each cause from the one at hand on. */
+    /** Counts the rows of whole columns, one per cause, starting with the current cause. */
     public void added(int n) {
         if (rows + n > causes.length) {
             causes = Arrays.copyOf(causes, Math.max(2 * rows, rows + n));

@@ -15,9 +15,9 @@ import weir.runtime.Letter.Given;
 import weir.runtime.Letter.Received;
 import weir.runtime.Letter.Sent;
 
-/** The message at hand of a function with addresses, and those that it sends. */
+/** The current message of a stateful function, and the messages that it sends. */
 public final class Post implements Mail {
-    /** The type name of answers to requests. */
+    /** The type name of responses to requests. */
     public static final String ANSWER = "io.weir/answer";
 
     private static final String TEXT = "io.weir/text";
@@ -31,7 +31,7 @@ public final class Post implements Mail {
     private Received now;
     private Map<String, Object> answer;
 
-    /** Takes the type names that there are handlers for; those of answers are {@link #ANSWER}, a blank and their name. */
+    /** Takes the type names that have handlers. For responses, that is {@link #ANSWER}, a space and their name. */
     Post(Operator of, Project project, String type, Port<Sent> sent, String... handled) {
         this.of = of;
         this.project = project;
@@ -40,7 +40,7 @@ public final class Post implements Mail {
         this.handled = handled;
     }
 
-    /** Opens the message in a row, and says which handler it is for. */
+    /** Opens the message in a row, and returns the index of its handler. */
     public int open(int i) {
         now = Letter.RECEIVED.readFields(of.in, 0, i);
         String wanted = now.typename();
@@ -60,7 +60,7 @@ public final class Post implements Mail {
         return now.value() == null ? new byte[0] : now.value();
     }
 
-    /** The message as a text. */
+    /** The message as a string. */
     public String text() {
         return new String(value(), StandardCharsets.UTF_8);
     }
@@ -79,7 +79,7 @@ public final class Post implements Mail {
         return shape.of(value.length == 0 ? Map.of() : Json.parse(new String(value, StandardCharsets.UTF_8)), "message");
     }
 
-    /** The answer to a request. */
+    /** The response to a request. */
     public Response response() {
         Map<String, String> headers = new LinkedHashMap<>();
         if (answer.get("headers") != null) {
@@ -94,7 +94,7 @@ public final class Post implements Mail {
         return answer.get(member) instanceof String text ? Base64.getDecoder().decode(text) : new byte[0];
     }
 
-    /** The type name by which a message goes. */
+    /** Returns the type name of a message. */
     static String typename(Project project, Object message) {
         return typenameOf(project, message.getClass());
     }
@@ -173,13 +173,13 @@ public final class Post implements Mail {
         return bytes.length == 0 ? null : bytes;
     }
 
-    /** A way out. */
+    /** Returns an egress. */
     public <M> Egress<M> egress(String name, Port<Given> to) {
         return (key, message) -> emit(to,
                 new Given(name, typename(project, message), unlessEmpty(key.getBytes(StandardCharsets.UTF_8)), encode(project, message)));
     }
 
-    /** Requests whose answers go to the handler of that name. */
+    /** Returns a client whose responses go to the handler with that name. */
     public Http http(String name, Port<Asked> to) {
         return r -> emit(to, new Asked(r.method(), r.url(), r.headers().isEmpty() ? null : Json.write(r.headers()), unlessEmpty(r.body()), name,
                 unlessEmpty(r.payload()), r.timeout().toMillis(), r.attempts()));

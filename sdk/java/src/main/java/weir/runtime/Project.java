@@ -3,7 +3,7 @@ package weir.runtime;
 import java.util.Map;
 import weir.Flow;
 
-/** What the processor found in a project. */
+/** The declarations that the processor found in a project. */
 public abstract class Project {
     private Shape<?>[] messages;
 
@@ -13,7 +13,7 @@ public abstract class Project {
     /** The classes of messages. */
     protected abstract Shape<?>[] messages();
 
-    /** The name of the pipeline that the project declares; empty: it has none. */
+    /** The name of the pipeline that the project declares, or an empty string. */
     protected String pipeline() {
         return "";
     }
@@ -21,7 +21,7 @@ public abstract class Project {
     /** Declares that pipeline. */
     protected void declare(Flow flow) {}
 
-    /** How objects of a class stand in messages. */
+    /** Returns the shape of a message class. */
     @SuppressWarnings("unchecked") // it is the shape of that class
     final <T> Shape<T> message(Class<T> of) {
         if (messages == null) {
@@ -35,7 +35,7 @@ public abstract class Project {
         throw new IllegalArgumentException(of.getName() + " is not a message class: annotate it with @Message, or send a String or byte[]");
     }
 
-    /** The pipeline in JSON; empty: there is none. */
+    /** The pipeline in JSON, or an empty string. */
     final String graph() {
         if (pipeline().isEmpty()) {
             return "";

@@ -1,6 +1,6 @@
 package weir.runtime;
 
-/** Why a row fails that is no fault of its handler's code, with a code of the contract. */
+/** A row failure that is not caused by its handler's code, with an error code of the ABI. */
 final class Refusal extends RuntimeException {
     private static final long serialVersionUID = 1;
 

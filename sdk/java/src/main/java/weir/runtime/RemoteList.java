@@ -4,7 +4,7 @@ import java.util.function.Consumer;
 import weir.ListState;
 
 /**
- * A list that stays with the host.
+ * A list that is stored in the host.
  *
  * @param <T> the elements
  */

@@ -4,7 +4,7 @@ import java.util.function.BiConsumer;
 import weir.SharedMap;
 
 /**
- * A map that stays with the host.
+ * A map that is stored in the host.
  *
  * @param <K> the keys
  * @param <V> the values
@@ -13,7 +13,7 @@ public final class RemoteMap<K, V> implements SharedMap<K, V> {
     private final Operator of;
     private final Host host;
     private final int number;
-    private final boolean shared; // it belongs to no key
+    private final boolean shared; // it is broadcast state
     private final Type<K> keys;
     private final Type<V> values;
     private final Buffer key = new Buffer();

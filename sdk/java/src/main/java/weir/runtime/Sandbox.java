@@ -3,11 +3,11 @@ package weir.runtime;
 import org.teavm.interop.Address;
 import org.teavm.interop.Import;
 
-/** The host of a module in its sandbox. Addresses are taken where they are handed over. */
+/** The host of a module in its sandbox. Addresses are computed right where they are passed to the host. */
 class Sandbox extends Host {
     static final Sandbox HOST = new Sandbox();
 
-    /** Where the progress word stands: the compiler puts nothing into the first 256 bytes. */
+    /** The address of the progress word. The compiler leaves the first 256 bytes unused. */
     static final int PROGRESS = 128;
 
     @Import(module = "weir", name = "log")
@@ -98,7 +98,7 @@ class Sandbox extends Host {
             if (page >>> 32 != 0 || to.size == 0) {
                 return (int) (page >>> 32);
             }
-            int need = to.size; // the next entry alone has so many bytes
+            int need = to.size; // the size of the next entry alone
             to.size = 0;
             to.room(need);
         }

@@ -3,7 +3,7 @@ package weir.runtime;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A schema's text, read (abi/README.md, section 1). */
+/** A parsed schema (abi/README.md, section 1). */
 final class Schema {
     static final int BITS = 0; // kinds of nodes
     static final int FIXED = 1;
@@ -17,7 +17,7 @@ final class Schema {
         String type; // without the question mark
         int kind;
         int width;
-        int next; // the node behind it and what it is made of
+        int next; // the node after it and its children
         boolean top;
     }
 

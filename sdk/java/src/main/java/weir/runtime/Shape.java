@@ -3,8 +3,8 @@ package weir.runtime;
 import java.util.Map;
 
 /**
- * A record, or another class with fields: as rows, as structs within them, and as stored values. Its fields are what the
- * processor writes.
+ * The encoding of a record or another class with fields, as a row, a nested struct and a stored value. The processor
+ * generates the code for its fields.
  *
  * @param <T> the class
  */
@@ -16,7 +16,7 @@ public abstract class Shape<T> extends Type<T> {
         this.columns = columns;
     }
 
-    /** The class, which tests tell rows by. */
+    /** The class, by which tests distinguish rows. */
     protected abstract Class<T> type();
 
     /** Reads the fields, whose columns begin at a node. */
@@ -29,17 +29,17 @@ public abstract class Shape<T> extends Type<T> {
 
     protected abstract T takeFields(Stored from);
 
-    /** Takes the members of a configuration or message. */
+    /** Creates an object from the members of a configuration or message. */
     protected T ofMembers(Map<String, Object> json, String at) {
         throw new IllegalStateException(name + " cannot be converted to or from JSON");
     }
 
-    /** What a message has as members. */
+    /** Returns the members of a message. */
     protected Map<String, Object> members(T v) {
         throw new IllegalStateException(name + " cannot be converted to or from JSON");
     }
 
-    /** By which receivers tell messages of the class from others. */
+    /** The type name by which receivers recognize messages of the class. */
     protected String typename() {
         return "io.weir/json";
     }

@@ -10,7 +10,7 @@ public final class Stored {
     private int before;
     int wire;
 
-    /** The field at hand. */
+    /** The ID of the current field. */
     public int id;
 
     void open(byte[] bytes, int from, int end) {
@@ -20,7 +20,7 @@ public final class Stored {
         before = 0;
     }
 
-    /** Reads what stands inside of a value with a length. */
+    /** Returns a reader of the contents of a length-prefixed value. */
     Stored inside() {
         int n = length();
         Stored in = new Stored();
@@ -88,7 +88,7 @@ public final class Stored {
         return new Refusal(Abi.CODE_STATE_DECODE, "the stored state has a different type: rename the field whose type changed");
     }
 
-    /** Passes the field over. */
+    /** Skips the field. */
     public void skip() {
         switch (wire) {
             case Abi.WIRE_VARINT -> uvarint();
@@ -103,25 +103,25 @@ public final class Stored {
         }
     }
 
-    /** Reads a whole number. */
+    /** Reads an integer. */
     public long whole() {
         want(Abi.WIRE_VARINT);
         long v = uvarint();
         return v >>> 1 ^ -(v & 1);
     }
 
-    /** Reads a truth. */
+    /** Reads a boolean. */
     public boolean flag() {
         return whole() != 0;
     }
 
-    /** Reads a number of 32 bits. */
+    /** Reads a 32-bit float. */
     public float real32() {
         want(Abi.WIRE_FIXED32);
         return Float.intBitsToFloat(Memory.get32(bytes, fixed(4)));
     }
 
-    /** Reads a number of 64 bits, or one that had 32. */
+    /** Reads a 64-bit float, or widens a 32-bit one. */
     public double real64() {
         if (wire == Abi.WIRE_FIXED32) {
             return real32();
@@ -134,7 +134,7 @@ public final class Stored {
         return fixed(16);
     }
 
-    /** Reads a text. */
+    /** Reads a string. */
     public String text() {
         int n = length();
         at += n;

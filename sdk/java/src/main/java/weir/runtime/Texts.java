@@ -2,7 +2,7 @@ package weir.runtime;
 
 import java.nio.charset.StandardCharsets;
 
-/** Texts as UTF-8. Most have one byte a letter, which is all that the fast ways know. */
+/** UTF-8 encoding of strings. The fast paths handle only ASCII, which is the common case. */
 final class Texts {
     private static char[] letters = new char[256]; // in the sandbox, which has one thread
 
@@ -21,7 +21,7 @@ final class Texts {
         return Memory.widen(a, from, letters, n) == n ? new String(letters, 0, n) : new String(a, from, n, StandardCharsets.UTF_8);
     }
 
-    /** Writes a text and says how many bytes it has; there is room for three a letter. */
+    /** Writes a string and returns its size in bytes. The array must have room for three bytes per char. */
     static int write(String s, byte[] to, int from) {
         int n = s.length();
         int i = 0;
@@ -41,7 +41,7 @@ final class Texts {
             int c = s.codePointAt(i);
             i += Character.charCount(c);
             if (c >= 0xd800 && c < 0xe000) {
-                c = 0xfffd; // half a letter
+                c = 0xfffd; // an unpaired surrogate
             }
             if (c < 0x80) {
                 to[at++] = (byte) c;

@@ -2,7 +2,7 @@ package weir.runtime;
 
 import java.time.Instant;
 
-/** Times as the contract has them: microseconds. */
+/** Times in the ABI's unit, microseconds. */
 final class Times {
     private Times() {}
 

@@ -13,7 +13,7 @@ import weir.Kind;
 import weir.runtime.Letter.Asked;
 import weir.runtime.Letter.Received;
 
-/** The host's side of a function, for tests: it makes frames of objects, and objects of answers. */
+/** The host's side of a function in tests. It encodes objects as frames, and decodes responses into objects. */
 public final class Trial {
     /** The generated class that knows all functions. */
     private static final String MAIN = "weir.generated.Main";
@@ -22,10 +22,10 @@ public final class Trial {
      * A row, or a timer that fires.
      *
      * @param row null for a timer
-     * @param number of the input or timer
+     * @param number the index of the input or timer
      * @param time the event time, or the timer's
-     * @param kind what a row does to its changelog
-     * @param sequence where a row stands in its topic
+     * @param kind the row's changelog kind
+     * @param sequence the row's position in its topic
      * @param key its key; empty if the function has none
      */
     public record Cause(Object row, int number, long time, Kind kind, long sequence, List<Object> key) {}
@@ -39,10 +39,10 @@ public final class Trial {
     /** A change of a timer. */
     public record Change(int slot, int timer, boolean set, long at) {}
 
-    /** What a call came to. */
+    /** The result of a call. */
     public record Answer(int consumed, String failure, List<Emitted> rows, List<Write> writes, List<Change> timers, byte[] bytes) {}
 
-    /** Where encoded state is found. */
+    /** A source of encoded state. */
     public interface States {
         byte[] of(int state, int slot);
     }
@@ -52,7 +52,7 @@ public final class Trial {
     private final Host host;
     private final Columns[] inputs;
 
-    /** What the manifest says of the function. */
+    /** The function's manifest entry. */
     public final Map<String, Object> manifest;
 
     /** Finds a function of the project. */
@@ -84,12 +84,12 @@ public final class Trial {
         }
     }
 
-    /** What the module says of all its functions. */
+    /** Returns the manifest of the whole module. */
     public static String manifestOfAll() {
         return Instance.manifest(project());
     }
 
-    /** The functions with addresses: their types, and their names. */
+    /** Returns the types and names of the stateful functions. */
     public static Map<String, String> addresses() {
         Map<String, String> all = new LinkedHashMap<>();
         for (Function f : project().functions()) {
@@ -101,14 +101,14 @@ public final class Trial {
         return all;
     }
 
-    /** A message as it comes; a caller may be null. */
+    /** Returns an incoming message. The caller can be null. */
     public static Received message(Address to, Address caller, Object message) {
         Project project = project();
         return new Received(to.id(), caller == null ? null : caller.type(), caller == null ? null : caller.id(), Post.typename(project, message),
                 Post.encode(project, message));
     }
 
-    /** The answer to a request as it comes. */
+    /** Returns the incoming response to a request. */
     public static Received answer(Address to, Asked request, int status, byte[] body, String error) {
         Map<String, Object> all = new LinkedHashMap<>();
         all.put("handler", request.handler());
@@ -282,7 +282,7 @@ public final class Trial {
         return part("timers").get(timer).get("kind").equals("event");
     }
 
-    /** Whether a state travels with calls. */
+    /** Whether a state is framed, which means that it is passed with each call. */
     public boolean isFramed(int state) {
         return part("state").get(state).get("form").equals("framed");
     }
@@ -389,12 +389,12 @@ public final class Trial {
         return all;
     }
 
-    /** Whether every task knows the rows of an input. */
+    /** Whether an input is a broadcast input. */
     public boolean isBroadcast(int input) {
         return function.isBroadcast(input);
     }
 
-    /** The value that was stored. Maps that belong to no key stand behind the other states. */
+    /** Decodes a stored value. Broadcast maps are numbered after the other states. */
     public Object value(int state, byte[] stored) {
         Stored in = new Stored();
         in.open(stored, 0, stored.length);

@@ -1,12 +1,12 @@
 package weir.runtime;
 
 /**
- * How a Java type stands in columns and in stored values.
+ * The encoding of a Java type in columns and in stored values.
  *
  * @param <T> the type
  */
 public abstract class Type<T> {
-    final String name; // as schemas have it
+    final String name; // its name in schemas
     final int wire;
 
     Type(String name, int wire) {
@@ -20,7 +20,7 @@ public abstract class Type<T> {
     /** Appends a value to a column. */
     public abstract void write(Columns to, int n, T v);
 
-    /** What an absent field is. */
+    /** Returns the value of a missing field. */
     public abstract T nothing();
 
     abstract void put(Buffer to, T v);
@@ -69,7 +69,7 @@ public abstract class Type<T> {
         return v;
     }
 
-    /** Takes a value of a configuration; null: there is none. */
+    /** Converts a configuration value, which is null if it is missing. */
     public T of(Object json, String at) {
         if (json == null) {
             return nothing();
@@ -81,12 +81,12 @@ public abstract class Type<T> {
         return v;
     }
 
-    /** What JSON has of a value: maps, lists, texts, numbers, truths and null. */
+    /** Converts a value to JSON's maps, lists, strings, numbers, booleans and null. */
     public Object json(T v) {
         return v;
     }
 
-    /** The value of JSON, or null if it is none of this type. */
+    /** Converts a JSON value, or returns null if it does not have this type. */
     T convert(Object json, String at) {
         throw new IllegalArgumentException(at + ": a configuration cannot contain the type " + name);
     }

@@ -20,7 +20,7 @@ public final class Types {
 
     private static final int THERE = 2; // begins a key that is not null
 
-    /** Compares the canonical bytes of keys, which have the order of what they stand for. */
+    /** Compares the canonical bytes of keys, which sort like the keys themselves. */
     public static int compare(byte[] a, byte[] b) {
         for (int i = 0; i < a.length && i < b.length; i++) {
             if (a[i] != b[i]) {
@@ -30,7 +30,7 @@ public final class Types {
         return a.length - b.length;
     }
 
-    /** What is a whole number inside. */
+    /** A type that is represented as an integer. */
     private abstract static class Whole<T> extends Type<T> {
         Whole(String name) {
             super(name, Abi.WIRE_VARINT);
@@ -72,7 +72,7 @@ public final class Types {
         }
     }
 
-    /** A truth. */
+    /** A boolean. */
     public static final Type<Boolean> BOOL = new Whole<>("bool") {
         @Override
         long number(Boolean v) {
@@ -111,7 +111,7 @@ public final class Types {
         }
     };
 
-    /** A number of 8 bits. */
+    /** An 8-bit integer. */
     public static final Type<Byte> I8 = new Whole<>("int8") {
         @Override
         long number(Byte v) {
@@ -134,7 +134,7 @@ public final class Types {
         }
     };
 
-    /** A number of 16 bits. */
+    /** A 16-bit integer. */
     public static final Type<Short> I16 = new Whole<>("int16") {
         @Override
         long number(Short v) {
@@ -157,7 +157,7 @@ public final class Types {
         }
     };
 
-    /** A number of 32 bits. */
+    /** A 32-bit integer. */
     public static final Type<Integer> I32 = new Whole<>("int32") {
         @Override
         long number(Integer v) {
@@ -180,7 +180,7 @@ public final class Types {
         }
     };
 
-    /** A number of 64 bits. */
+    /** A 64-bit integer. */
     public static final Type<Long> I64 = new Whole<>("int64") {
         @Override
         long number(Long v) {
@@ -203,7 +203,7 @@ public final class Types {
         }
     };
 
-    /** A time. */
+    /** A timestamp. */
     public static final Type<Instant> TIMESTAMP = new Whole<>("timestamp") {
         @Override
         long number(Instant v) {
@@ -236,7 +236,7 @@ public final class Types {
         }
     };
 
-    /** A day. */
+    /** A date. */
     public static final Type<LocalDate> DATE = new Whole<>("date32") {
         @Override
         long number(LocalDate v) {
@@ -269,7 +269,7 @@ public final class Types {
         }
     };
 
-    /** A day and a time of day, anywhere. */
+    /** A date and time without a time zone. */
     public static final Type<LocalDateTime> DATETIME = new Whole<>("datetime") {
         @Override
         long number(LocalDateTime v) {
@@ -347,7 +347,7 @@ public final class Types {
         return Double.longBitsToDouble(bits < 0 ? bits ^ Long.MIN_VALUE : ~bits);
     }
 
-    /** A number of 32 bits with a fraction. */
+    /** A 32-bit float. */
     public static final Type<Float> F32 = new Type<>("float32", Abi.WIRE_FIXED32) {
         @Override
         public Float read(Block from, int n, int i) {
@@ -390,7 +390,7 @@ public final class Types {
         }
     };
 
-    /** A number of 64 bits with a fraction. */
+    /** A 64-bit float. */
     public static final Type<Double> F64 = new Type<>("float64", Abi.WIRE_FIXED64) {
         @Override
         public Double read(Block from, int n, int i) {
@@ -433,7 +433,7 @@ public final class Types {
         }
     };
 
-    /** A text. */
+    /** A string. */
     public static final Type<String> TEXT = new Type<>("utf8", Abi.WIRE_BYTES) {
         @Override
         public String read(Block from, int n, int i) {
@@ -519,7 +519,7 @@ public final class Types {
         }
     };
 
-    /** A number with a fixed number of digits behind its point. */
+    /** A fixed-point decimal. */
     public static Type<BigDecimal> decimal(int precision, int scale) {
         return new Type<>("decimal(" + precision + "," + scale + ")", Abi.WIRE_DECIMAL) {
             private BigDecimal of(byte[] from, int at) {
@@ -581,7 +581,7 @@ public final class Types {
         };
     }
 
-    /** A text that is the name of a constant. */
+    /** An enum constant, encoded as its name. */
     public static <E extends Enum<E>> Type<E> word(E[] all) {
         return new Type<>("utf8", Abi.WIRE_BYTES) {
             private E of(String name) {
@@ -640,7 +640,7 @@ public final class Types {
         };
     }
 
-    /** What may be null. */
+    /** A nullable type. */
     public static <T> Type<T> nullable(Type<T> of) {
         return new Type<>(of.name + "?", of.wire) {
             @Override
@@ -770,7 +770,7 @@ public final class Types {
         };
     }
 
-    /** A map. Stored values have it in the order of its keys. */
+    /** A map. Stored values contain its entries in key order. */
     public static <K, V> Type<Map<K, V>> map(Type<K> key, Type<V> value) {
         int nodes = new Schema("k:" + key.name).nodes.size();
         return new Type<>("map<" + key.name + "," + value.name + ">", Abi.WIRE_BYTES) {

@@ -1,2 +1,2 @@
-/** How functions speak with their host (abi/README.md). Generated code is made of it; it may change at any time. */
+/** The guest side of the ABI (abi/README.md). Generated code uses it, and it can change at any time. */
 package weir.runtime;

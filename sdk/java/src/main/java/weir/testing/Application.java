@@ -34,13 +34,13 @@ public final class Application {
      */
     public record Told<M>(String key, M message) {}
 
-    /** What is on its way to an address. */
+    /** A message in flight to an address. */
     private record Parcel(Address to, Received message) {}
 
-    /** What waits for its time. */
+    /** A delayed message. */
     private record Waiting(long at, Address sender, String token, Parcel parcel) {}
 
-    /** Who asks for a call over HTTP. */
+    /** An HTTP request and its sender. */
     private record Asking(Address by, Asked request) {}
 
     private static final byte AFTER = 1;
@@ -177,7 +177,7 @@ public final class Application {
     }
 
     private void post(Address sender, Sent s) {
-        if (s.token() != null) { // another message takes the place of the one that waits
+        if (s.token() != null) { // the new message replaces the pending one
             waiting.removeIf(w -> w.sender().equals(sender) && s.token().equals(w.token()));
         }
         Address to = new Address(s.type(), s.id());

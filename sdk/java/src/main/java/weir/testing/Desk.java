@@ -14,7 +14,7 @@ import weir.runtime.Types;
 
 /** The host imports during a call. A function sees its own writes, and only those of consumed causes are kept. */
 final class Desk extends Host {
-    /** Something that was asked for, and the cause that did. */
+    /** A requested change and its cause. */
     record Done(int cause, Runnable change) {}
 
     /** The entries of a map or list of one key. */
@@ -27,7 +27,7 @@ final class Desk extends Host {
         }
     }
 
-    /** Where the entries are kept between calls. */
+    /** Stores the entries between calls. */
     interface Store {
         Entries of(int state, int slot);
     }
@@ -52,7 +52,7 @@ final class Desk extends Host {
         done.clear();
     }
 
-    /** Does what the first causes asked for. */
+    /** Applies the changes of the first causes. */
     void end(int consumed) {
         done.stream().filter(d -> d.cause() < consumed).forEach(d -> d.change().run());
     }
@@ -154,7 +154,7 @@ final class Desk extends Host {
         if (e == null) {
             return 0;
         }
-        int size = 8 + e.getKey().length + e.getValue().length + 7 & ~7; // pages of one entry, so that their ends are tried
+        int size = 8 + e.getKey().length + e.getValue().length + 7 & ~7; // pages of one entry, to test page boundaries
         ByteBuffer page = ByteBuffer.allocate(size).order(ByteOrder.LITTLE_ENDIAN);
         to.fill(page.putInt(e.getKey().length).putInt(e.getValue().length).put(e.getKey()).put(e.getValue()).array());
         return 1;

@@ -58,7 +58,7 @@ public final class Harness {
     private String eventTime;
     private long lateness = -1;
     private boolean settled;
-    private boolean broadcasting; // rows that all tasks know
+    private boolean broadcasting; // the rows are broadcast
     private int maxOutput = 8 << 20;
     private boolean asked;
     private int reported; // the failures that drain has seen
@@ -377,7 +377,7 @@ public final class Harness {
         }
     }
 
-    /** Fires what is due, the earliest of each key, until nothing is. */
+    /** Fires the earliest due timer of each key, until none is due. */
     private void fire() {
         for (int round = 0; round < MOST_ROUNDS; round++) {
             List<Cause> due = store.dueTimers(watermark, clock);

@@ -30,7 +30,7 @@ final class StateStore {
 
     record Alarm(long at, int timer) {}
 
-    final Key broadcast = new Key(); // contains the maps that belong to no key
+    final Key broadcast = new Key(); // contains the broadcast maps
     private final Map<List<Object>, Key> keys = new LinkedHashMap<>();
     private final Trial trial;
 

@@ -16,7 +16,7 @@ import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Mistakes are told where they are made. */
+/** Errors are reported at their source position. */
 class ProcessorTest {
     private static final String HEAD = "package p; import weir.*; import java.time.*; import java.util.*; class C { record R(String k, long n) {} ";
 
@@ -39,7 +39,7 @@ class ProcessorTest {
     }
 
     @Test
-    void mistakesAreToldWithTheWayOut() {
+    void errorsAreReportedWithAFix() {
         for (Map.Entry<String, String> e : Map.ofEntries(
                 Map.entry("@Function R f(R r) { return r; }", "it must be static"),
                 Map.entry("@Function private static R f(R r) { return r; }", "it must not be private"),
@@ -70,7 +70,7 @@ class ProcessorTest {
     }
 
     @Test
-    void otherClassesThanRecordsAreRowsAndStateToo() {
+    void classesOtherThanRecordsCanBeRowsAndState() {
         List<String> errors = compile("static class P { private final String k; private final Long n; P(String k, Long n) { this.k = k; this.n = n; }"
                 + " public String getK() { return k; } public Long getN() { return n; } }"
                 + " @State static class S { private long n; public long getN() { return n; } public void setN(long n) { this.n = n; } }"

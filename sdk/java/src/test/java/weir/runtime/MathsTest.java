@@ -9,7 +9,7 @@ import java.util.function.DoubleBinaryOperator;
 import java.util.function.DoubleUnaryOperator;
 import org.junit.jupiter.api.Test;
 
-/** What the JDK computes is the measure. */
+/** The expected values come from the JDK. */
 class MathsTest {
     private static final double[] ODD = {0.0, -0.0, 1, -1, 0.5, -0.5, 2, 1e-310, -1e-310, Double.MIN_VALUE, Double.MAX_VALUE, -Double.MAX_VALUE,
         Double.POSITIVE_INFINITY, Double.NEGATIVE_INFINITY, Double.NaN, Math.PI, Math.PI / 2, -Math.PI / 4, 0.7853981633974483, 4503599627370497.5, 1e22, 709.7, -745.1, 1.0000000000000002};
@@ -34,7 +34,7 @@ class MathsTest {
     }
 
     @Test
-    void functionsAreThoseOfTheJdk() {
+    void functionsMatchTheJdk() {
         check("floor", StrictMath::floor, Maths::floor, 1e3);
         check("ceil", StrictMath::ceil, Maths::ceil, 1e3);
         check("sqrt", StrictMath::sqrt, Maths::sqrt, 1e9);
@@ -52,7 +52,7 @@ class MathsTest {
     }
 
     @Test
-    void wholeNumbersAreDividedAsTheJdkDoes() {
+    void integerDivisionMatchesTheJdk() {
         long[] numbers = {0, 1, -1, 2, -2, 7, -7, Integer.MIN_VALUE, Integer.MAX_VALUE, 1L << 32, Long.MIN_VALUE, Long.MAX_VALUE};
         for (long a : numbers) {
             for (long b : numbers) {
@@ -71,7 +71,7 @@ class MathsTest {
     }
 
     @Test
-    void anglesAreThoseOfTheJdk() {
+    void trigonometricFunctionsMatchTheJdk() {
         DoubleBinaryOperator want = StrictMath::atan2;
         for (double y : ODD) {
             for (double x : ODD) {

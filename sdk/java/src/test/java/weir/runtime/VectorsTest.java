@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** What an independent program made of the contract's text alone. */
+/** Golden vectors that an independent program generated from the ABI's specification alone. */
 class VectorsTest {
     private static Object read(String name) throws IOException {
         return Json.parse(Files.readString(Path.of("../../abi/testdata/vectors/" + name + ".json")));
@@ -29,7 +29,7 @@ class VectorsTest {
         return ((List<?>) list).stream().map(Json::members).toList();
     }
 
-    /** Fields as a schema's text has them, with ids before their names if it is one of state. */
+    /** Fields in schema syntax. In a state schema, IDs precede the names. */
     private static final class Fields extends Shape<List<Object>> {
         final List<Type<Object>> types = new ArrayList<>();
         final List<Integer> ids = new ArrayList<>();
@@ -218,7 +218,8 @@ class VectorsTest {
             byte[] got = instance.call(0, call, 0, call.length).copy();
             byte[] want = bytes(v.get("effects"));
             if (failing || v.get("name").equals("a firing clears the state")) {
-                // The reason names the line, where the vector has the text alone; and state that is not there is not cleared again.
+                // The reason includes the line, but the vector has only the message. Missing state is not cleared
+                // again.
                 assertArrayEquals(Arrays.copyOfRange(want, result(want), result(want) + 16), Arrays.copyOfRange(got, result(got), result(got) + 16));
             } else {
                 assertArrayEquals(want, got, (String) v.get("name"));

@@ -28,7 +28,7 @@ import weir.State;
 import weir.OnTimer;
 import weir.Value;
 
-/** Functions that do one of many things, as their rows ask. */
+/** Functions whose rows select one of many actions. */
 final class Act {
     private Act() {}
 
@@ -47,8 +47,7 @@ final class Act {
     private static final int[] ONE = {1};
     private static int here = 7;
 
-    /** Does what a row
-     *  asks for. */
+    /** Performs the action that a row requests. */
     @Keyed("key")
     static Count act(Event event, Account account, @State(ttl = "1h") Value<Long> brief, @State(maxBytes = 1000) Value<String> note,
             MapState<String, Long> seen, ListState<Event> all, EventTimer wake, ProcessingTimer tick, Output<Count> late, Context context) {
@@ -113,7 +112,7 @@ final class Act {
         Every every;
     }
 
-    /** Gives back what it keeps. */
+    /** Emits the values that it stores. */
     @Keyed("i32")
     static Every every(Every row, Last last) {
         Every before = last.every;

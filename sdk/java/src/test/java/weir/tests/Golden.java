@@ -7,7 +7,7 @@ import weir.State;
 import weir.OnTimer;
 import weir.Value;
 
-/** The function of the contract's golden calls, and one that fails. */
+/** The function of the ABI's golden calls, and one that fails. */
 final class Golden {
     private Golden() {}
 

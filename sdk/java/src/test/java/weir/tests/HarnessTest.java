@@ -37,7 +37,7 @@ class HarnessTest {
     }
 
     @Test
-    void aRowThatFailsLosesWhatItDidAndNoOther() {
+    void aFailedRowLosesOnlyItsOwnEffects() {
         Harness h = new Harness("act");
         h.send(event("a", "emit", 5), event("a", "fail", 7), event("b", "index", 9), event("a", "emit", 1), new Event("a", "emit", null));
         List<String> why = h.failures();
@@ -53,7 +53,7 @@ class HarnessTest {
     }
 
     @Test
-    void whoeverDoesNotAskForFailuresIsTold() {
+    void uncheckedFailuresFailTheTest() {
         Harness h = new Harness("act");
         h.send(event("a", "fail", 7));
         assertTrue(assertThrows(AssertionError.class, () -> h.rows("out", Count.class)).getMessage().contains("7 is refused"));
@@ -76,7 +76,7 @@ class HarnessTest {
     }
 
     @Test
-    void stateEndsWhenItIsAsNewAndByItsTime() {
+    void stateIsDroppedAtItsDefaultAndAfterItsTtl() {
         Harness h = new Harness("act");
         h.send(event("a", "note", 10), event("a", "brief", 3), event("a", "log", 2));
         assertEquals(3L, h.state("brief", Long.class, "a"));
@@ -91,7 +91,7 @@ class HarnessTest {
     }
 
     @Test
-    void tooMuchIsRefusedByItsLimit() {
+    void exceedingALimitIsRejected() {
         Harness h = new Harness("act").maxOutput(8192);
         h.send(event("a", "note", 900), event("a", "note", 1200), event("a", "many", 1000), event("a", "emit", 0));
         for (int i = 0; i < 500; i++) {
@@ -106,7 +106,7 @@ class HarnessTest {
     }
 
     @Test
-    void everyTypeComesAndGoesAndStays() {
+    void everyTypeRoundTripsThroughRowsAndState() {
         Harness h = new Harness("every");
         Instant at = Instant.parse("1969-12-31T23:59:59.000001Z");
         Every one = new Every(true, (byte) -1, (short) 300, 1, 1.5f, -0.1, LocalDate.of(2026, 1, 5), new BigDecimal("-12345678901234.567"), Colour.GREEN, null,
@@ -142,14 +142,14 @@ class HarnessTest {
     }
 
     @Test
-    void rowsHaveTheirPlaces() {
+    void rowsHaveTheirPositions() {
         Harness h = new Harness("places");
         h.send(new Number(7), new Number(8));
         assertEquals(List.of(new Number(701), new Number(802)), h.rows("out", Number.class));
     }
 
     @Test
-    void everyTaskKnowsWhatABroadcastRowWrites() {
+    void everyTaskSeesBroadcastWrites() {
         Harness h = new Harness("judge").settled();
         h.send(new Event("NO", "early", 900L), new Rule("NO", 500), new Event("NO", "late", 501L), new Event("SE", "other", 999L));
         assertEquals(List.of(new Count("late", 1)), h.rows("out", Count.class));
@@ -166,7 +166,7 @@ class HarnessTest {
         app.send(ann, new Post.Add(2, Instant.EPOCH), me);
         app.send(ann, new Post.Add(3, null), me);
         assertEquals(List.of(new Post.Sum(2, List.of(Colour.RED)), new Post.Sum(5, List.of(Colour.RED))), app.sent(me, Post.Sum.class));
-        app.advance(Duration.ofMinutes(1)); // the second one took the place of the first
+        app.advance(Duration.ofMinutes(1)); // the second one replaced the first
         assertEquals(List.of(new Told<>("ann", "5 are over")), app.egress("tests/told", String.class));
         assertEquals(List.of("http://example.com/5"), app.requests());
         app.answer(200, "7".getBytes(StandardCharsets.UTF_8));
@@ -177,14 +177,14 @@ class HarnessTest {
     }
 
     @Test
-    void whatIsKeptOutsideOfStateIsTold() {
+    void dataKeptOutsideOfStateIsReported() {
         Harness h = new Harness("forgetful");
         h.send(LongStream.range(0, 1000).mapToObj(Number::new).toArray());
         assertTrue(assertThrows(AssertionError.class, h::failures).getMessage().contains("keeps data outside of its state"));
     }
 
     @Test
-    void theManifestSaysAllOfIt() {
+    void theManifestIsComplete() {
         String text = Trial.manifestOfAll();
         for (String part : List.of(
                 "\"name\":\"act\",\"doc\":\"Does what a row asks for.\",\"inputs\":[{\"name\":\"event\",\"columns\":\"key:utf8,op:utf8,n:int64?\",\"key\":[\"key\"]}]",

@@ -18,7 +18,7 @@ import weir.Stateful;
 import weir.Value;
 import weir.tests.Act.Colour;
 
-/** A function with addresses. */
+/** A stateful function. */
 final class Post {
     private Post() {}
 

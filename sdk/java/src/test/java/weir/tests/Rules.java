@@ -13,7 +13,7 @@ import weir.Source;
 import weir.tests.Act.Count;
 import weir.tests.Act.Event;
 
-/** A function whose rules all tasks know, an aggregate, and a pipeline. */
+/** A function with broadcast rules, an aggregate, and a pipeline. */
 final class Rules {
     private Rules() {}
 
