@@ -59,7 +59,7 @@ otherwise idle.`,
 	return cmd
 }
 
-// nexmarkJSON is a query in -o json.
+// nexmarkJSON is the result of one query in -o json.
 type nexmarkJSON struct {
 	Query      string  `json:"query"`
 	Events     uint64  `json:"events"`
@@ -71,7 +71,7 @@ type nexmarkJSON struct {
 	Nanosecond float64 `json:"cpu_nanoseconds_per_event"`
 }
 
-// nexmark shows a line of each query as soon as it is through.
+// nexmark prints one line per query as soon as the query has finished.
 func (a *app) nexmark(cmd *cobra.Command, o *NexmarkOptions, format outputFormat) error {
 	const line = "%-6s %14s %9s %9s %11s %16s\n"
 	w := a.env.Stdout
@@ -81,7 +81,7 @@ func (a *app) nexmark(cmd *cobra.Command, o *NexmarkOptions, format outputFormat
 	all := []nexmarkJSON{}
 	var failed error
 	o.Tell = func(r NexmarkResult) {
-		own := max(r.CPU-r.Making, time.Microsecond).Seconds() // a clock of a short run may be too coarse
+		own := max(r.CPU-r.Making, time.Microsecond).Seconds() // the CPU clock may be too coarse for a short run
 		rate := float64(r.Events) / own
 		if format == formatJSON {
 			all = append(all, nexmarkJSON{r.Query, r.Events, r.Elapsed.Seconds(), r.CPU.Seconds(), r.Making.Seconds(), float64(r.Events) / r.Elapsed.Seconds(), rate, 1e9 / rate})

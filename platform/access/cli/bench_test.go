@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestNexmarkTellsWhatAQueryTook(t *testing.T) {
+func TestNexmarkReportsTheCostOfAQuery(t *testing.T) {
 	var got NexmarkOptions
 	local := Local{Nexmark: []string{"q0", "q5"}, RunNexmark: func(_ context.Context, o NexmarkOptions) error {
 		got = o
@@ -28,7 +28,7 @@ func TestNexmarkTellsWhatAQueryTook(t *testing.T) {
 	}
 }
 
-func TestNexmarkRefusesWhatItCannotMeasure(t *testing.T) {
+func TestNexmarkRejectsInvalidArguments(t *testing.T) {
 	local := Local{Nexmark: []string{"q0", "q5"}, RunNexmark: func(context.Context, NexmarkOptions) error { return errors.New("it was run") }}
 	for want, args := range map[string][]string{
 		"available queries: q0, q5":      {"--queries", "q6"},

@@ -88,7 +88,8 @@ func (a *app) connectorNames() []string {
 	return all
 }
 
-// connectorJSON is a connector for scripts. Without options a half is true.
+// connectorJSON is the JSON form of a connector. Source and Sink are true if that side exists but its options are not
+// listed.
 type connectorJSON struct {
 	Name    string   `json:"name"`
 	Doc     string   `json:"doc"`

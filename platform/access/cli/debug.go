@@ -71,7 +71,7 @@ the first call after it wakes up may be missing.`,
 				args = append(args, one)
 			}
 			how := os.O_TRUNC
-			if file == "" { // nobody has said that another recording may go
+			if file == "" { // the user has not allowed overwriting another recording
 				file, how = args[0]+".calls", os.O_EXCL
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), lasts)
@@ -102,7 +102,7 @@ the first call after it wakes up may be missing.`,
 	return cmd
 }
 
-// onlyFunction names the one operator of a pipeline that runs a function.
+// onlyFunction returns the name of the only operator of a pipeline that runs a function.
 func (c *clients) onlyFunction(ctx context.Context, namespace, pipeline string) (string, error) {
 	r, err := c.pipelines.GetPipeline(ctx, connect.NewRequest(&weirv1.GetPipelineRequest{Namespace: namespace, Name: pipeline}))
 	if err != nil {
@@ -123,7 +123,7 @@ func (c *clients) onlyFunction(ctx context.Context, namespace, pipeline string) 
 	return "", usageError(fmt.Errorf("missing argument OPERATOR: pipeline %s has %d functions, so you must select one", pipeline, len(found)), "specify one of: %s", strings.Join(found, ", "))
 }
 
-// record writes a line for each call, and tells when the first can come.
+// record writes one line per call. It calls begun once the recording has started.
 func (c *clients) record(ctx context.Context, r *weirv1.RecordCallsRequest, most int, to io.Writer, begun func()) (calls, dropped int, err error) {
 	stream, err := c.state.RecordCalls(ctx, connect.NewRequest(r))
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// someConnectors are what this program has in transcripts.
+// someConnectors are the connectors that the transcripts show.
 var someConnectors = []connector.Connector{
 	{Name: "queue", Doc: "Queues of somebody's.", Also: []string{"mq"}, Lookup: &connector.LookupKind{}, Source: &connector.SourceKind{Spec: connector.Spec{Kind: "queue source", Doc: "Reads a queue.", Fields: []connector.Field{
 		{Name: "queue", Type: connector.Text, Required: true, Doc: "Which one."},
@@ -19,7 +19,7 @@ var someConnectors = []connector.Connector{
 	{Name: "hole", Doc: "Takes everything.", Sink: &connector.SinkKind{Spec: connector.Spec{Kind: "hole sink", Doc: "Keeps nothing."}}},
 }
 
-// fakeConnectors answers ConnectorService.
+// fakeConnectors implements ConnectorService.
 type fakeConnectors struct{}
 
 func (fakeConnectors) TryConnectors(_ context.Context, r *connect.Request[weirv1.TryConnectorsRequest]) (*connect.Response[weirv1.TryConnectorsResponse], error) {

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/record/functions"
 )
 
-// watchEvery is how often new messages are asked for.
+// watchEvery is the polling interval for new messages.
 const watchEvery = 500 * time.Millisecond
 
 func (a *app) functionWatch() *cobra.Command {
@@ -38,7 +38,7 @@ up.`,
 				switch {
 				case cmd.Context().Err() != nil:
 					return nil //nolint:nilerr // the user has ended the command
-				case connect.CodeOf(err) == connect.CodeAborted: // its task moves
+				case connect.CodeOf(err) == connect.CodeAborted: // its task is moving
 				case err != nil:
 					return fmt.Errorf("watch %s: %w", args[0], err)
 				default:
@@ -69,7 +69,7 @@ up.`,
 	return cmd
 }
 
-// eventWords say what a message is to the address, before who the other one is.
+// eventWords describe an event from the address's point of view. The other party follows them.
 var eventWords = map[weirv1.FunctionEvent_Kind]string{
 	weirv1.FunctionEvent_KIND_RECEIVED: "received from", weirv1.FunctionEvent_KIND_SENT: "sent to", weirv1.FunctionEvent_KIND_DELAYED: "scheduled for",
 	weirv1.FunctionEvent_KIND_CANCELED: "canceled message to", weirv1.FunctionEvent_KIND_EGRESS: "sent to egress", weirv1.FunctionEvent_KIND_REFUSED: "rejected",
@@ -102,7 +102,7 @@ func (a *app) printEvent(e *weirv1.FunctionEvent, o outputFormat) error {
 	default:
 		shown = size(e.GetValueBytes())
 	}
-	if t := e.GetTime(); t != nil { // one that waits has none
+	if t := e.GetTime(); t != nil { // a pending message has no time
 		what = p.dim(t.AsTime().UTC().Format("2006-01-02T15:04:05.000Z")) + "  " + what
 	}
 	_, err := fmt.Fprintf(a.env.Stdout, "%s  %s  %s\n", what, p.dim(e.GetTypename()), shown)

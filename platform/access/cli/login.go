@@ -24,10 +24,10 @@ import (
 	"github.com/weirstream/weir/platform/base/auth"
 )
 
-// signInLimit is how long weir login waits for somebody to sign in.
+// signInLimit is how long weir login waits for the user to sign in.
 const signInLimit = 10 * time.Minute
 
-// signInFlags are those of the server about an identity provider.
+// signInFlags are the server's flags for an identity provider.
 func signInFlags(cmd *cobra.Command, o *signin.Options, secretFile *string) {
 	f := cmd.Flags()
 	f.StringVar(&o.Issuer, "oidc-issuer", "", "issuer URL of the OpenID Connect provider for weir login and the console, such as https://login.example.com")
@@ -126,7 +126,7 @@ copy. Tokens from weir token create are not affected.`,
 				return err
 			}
 			_ = answer.Body.Close()
-			if answer.StatusCode != http.StatusNoContent && answer.StatusCode != http.StatusUnauthorized { // that one is over already
+			if answer.StatusCode != http.StatusNoContent && answer.StatusCode != http.StatusUnauthorized { // that session has already ended
 				return fmt.Errorf("sign-out failed: the server returned %s", answer.Status)
 			}
 			delete(all, c.url)
@@ -139,7 +139,7 @@ copy. Tokens from weir token create are not affected.`,
 	}
 }
 
-// getJSON asks one of the pages for people without a token.
+// getJSON fetches one of the sign-in pages, which require no token.
 func (c *clients) getJSON(ctx context.Context, path string, to any) error {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, c.url+auth.SignInPath+path, nil)
 	if err != nil {
@@ -159,7 +159,7 @@ func (c *clients) getJSON(ctx context.Context, path string, to any) error {
 	return json.NewDecoder(io.LimitReader(answer.Body, maxNoticeBytes)).Decode(to)
 }
 
-// redeem takes the token that a code stands for.
+// redeem exchanges a code for a token.
 func (c *clients) redeem(ctx context.Context, code, verifier string) (*signin.Issued, error) {
 	form := url.Values{"code": {code}, "verifier": {verifier}}.Encode()
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, c.url+auth.SignInPath+"/token", strings.NewReader(form))
@@ -183,7 +183,7 @@ func (c *clients) redeem(ctx context.Context, code, verifier string) (*signin.Is
 	return got, json.Unmarshal(text, got)
 }
 
-// signInCode has somebody sign in, and gives the code with which that ends.
+// signInCode lets the user sign in, and returns the resulting code.
 func (a *app) signInCode(ctx context.Context, how signin.ProviderInfo, challenge string, byHand bool) (string, error) {
 	ask := url.Values{"challenge": {challenge}, "port": {"0"}}
 	if byHand {
@@ -210,7 +210,7 @@ func (a *app) signInCode(ctx context.Context, how signin.ProviderInfo, challenge
 		}
 		select {
 		case codes <- r.URL.Query().Get("code"):
-		default: // the page was loaded again
+		default: // the page was reloaded
 		}
 		fmt.Fprintln(w, "You are signed in. You can close this page and return to the terminal.")
 	})}
@@ -227,7 +227,7 @@ func (a *app) signInCode(ctx context.Context, how signin.ProviderInfo, challenge
 	}
 }
 
-// openBrowser does what it can: the address was printed, too.
+// openBrowser ignores failures, because the URL has also been printed.
 func openBrowser(ctx context.Context, address string) {
 	command := map[string][]string{"darwin": {"open"}, "windows": {"rundll32", "url.dll,FileProtocolHandler"}}[runtime.GOOS]
 	if command == nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/platform/plan/frontend"
 )
 
-// modulePaths are the modules that a pipeline file names by paths, as they are found from
-// here. A file that does not parse has none: whoever plans it says what is wrong with it.
+// modulePaths returns the modules that a pipeline file references by path, as seen from the working directory. It
+// returns none if the file does not parse, because planning reports that error.
 func modulePaths(file string, text []byte) []string {
 	if file == "-" {
 		return nil
@@ -30,8 +30,8 @@ func modulePathsIn(dir string, text []byte) []string {
 	return paths
 }
 
-// buildChanged builds the modules of a pipeline file whose source is another than the one
-// that they were built from, and those that are not there.
+// buildChanged builds the modules of a pipeline file that are missing, or whose source has changed since their last
+// build.
 func (a *app) buildChanged(ctx context.Context, file string) error {
 	text, err := a.readPipeline(ctx, file)
 	if err != nil {
@@ -61,7 +61,7 @@ func (a *app) buildChanged(ctx context.Context, file string) error {
 func (a *app) build(ctx context.Context, m modulebuild.Module) error {
 	start := time.Now()
 	if !a.env.ErrTerminal {
-		a.confirm("compiling %s…", m.Path) // the first time, with all that it imports, this takes a while
+		a.confirm("compiling %s…", m.Path) // the first build includes all imports and is slow
 	}
 	p := a.startProgress(waiting("compiling " + m.Path))
 	err := m.Build(ctx)
@@ -78,7 +78,7 @@ func (a *app) build(ctx context.Context, m modulebuild.Module) error {
 	return nil
 }
 
-// caution says on standard error what does not end the command.
+// caution prints a warning to standard error.
 func (a *app) caution(text, hint string) {
 	p := a.errs()
 	fmt.Fprintf(a.env.Stderr, "%s %s\n", p.yellow("warning:"), text)

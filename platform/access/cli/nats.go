@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// natsFlags are those of a login at an outside NATS. What is secret comes by a file or
-// by the environment, for other users of the machine see a command line.
+// natsFlags are the flags for the credentials of an external NATS server. Secrets come from a file or the environment,
+// because other users of the machine can see a command line.
 func (a *app) natsFlags(cmd *cobra.Command, l *NATSLogin) {
 	f := cmd.Flags()
 	l.Text = strings.TrimSpace(a.env.Getenv("WEIR_NATS_LOGIN"))
@@ -20,7 +20,7 @@ func (a *app) natsFlags(cmd *cobra.Command, l *NATSLogin) {
 	f.StringVar(&l.TLS.Key, "nats-key", a.env.Getenv("WEIR_NATS_KEY"), "PEM file of the private key of --nats-cert (or WEIR_NATS_KEY)")
 }
 
-// checkNATS refuses a login that nobody would see, and says that others see one on the command line.
+// checkNATS rejects credentials that would not be used, and warns about credentials on the command line.
 func (a *app) checkNATS(cmd *cobra.Command, address string, joins bool) error {
 	if address == "" && !joins && cmd.Flags().Changed("nats-creds") {
 		return usageError(errors.New("--nats-creds requires --nats"), "specify the external NATS server with --nats nats://HOST:PORT")

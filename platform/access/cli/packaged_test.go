@@ -15,7 +15,7 @@ func TestTheVersionIsAFlagToo(t *testing.T) {
 	}
 }
 
-// The files that packages bring name flags that are there, in what is commented out too.
+// The configuration files of the packages name only flags that exist, even in commented-out lines.
 func TestPackagedSettingsNameFlags(t *testing.T) {
 	setting := regexp.MustCompile(`(?m)^(?:# )?([a-z]+(?:-[a-z]+)*): \S+$`)
 	for _, command := range []string{"server", "worker"} {

@@ -10,10 +10,10 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 )
 
-// allKeys is the measure of a canary's share in the API.
+// allKeys is the canary share that means 100% in the API.
 const allKeys = 10_000
 
-// share is a part of the keys, such as 5%. Its zero value is none.
+// share is a fraction of the keys, such as 5%. Its zero value means no keys.
 type share uint32
 
 func (s *share) String() string {
@@ -40,7 +40,7 @@ func shareOf(keys uint32) string {
 	return strconv.FormatFloat(float64(keys)*100/allKeys, 'f', -1, 64) + "%"
 }
 
-// canaryLine says which keys have the newest code; empty: all have it.
+// canaryLine describes which keys run the newest code. It is empty if all keys do.
 func canaryLine(c *weirv1.Canary) string {
 	if c == nil {
 		return ""
@@ -48,7 +48,7 @@ func canaryLine(c *weirv1.Canary) string {
 	return fmt.Sprintf("%s of the keys since %s; the other keys run revision %d", shareOf(c.GetShare()), moment(c.GetSince()), c.GetOthers())
 }
 
-// canaryTable compares the codes of functions that have two; nil: none has.
+// canaryTable compares the two versions of each function that has a canary. It returns nil if there are none.
 func canaryTable(operators []*weirv1.OperatorStatus) *table {
 	var t *table
 	for _, o := range operators {

@@ -2,7 +2,7 @@ package cli
 
 import "testing"
 
-func TestAShareOfTheKeysIsWrittenInPercent(t *testing.T) {
+func TestACanaryShareIsAPercentage(t *testing.T) {
 	for text, want := range map[string]string{"5%": "5%", "0.01%": "0.01%", "99.99%": "99.99%", "12.345%": "12.35%", " 50 %": "50%"} {
 		var s share
 		if err := s.Set(text); err != nil || s.String() != want {

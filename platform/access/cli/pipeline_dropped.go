@@ -11,8 +11,8 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 )
 
-// mayDrop asks a person at a terminal about state that applying a file would drop, and tells
-// whether it may go. A script is not asked, and refused.
+// mayDrop asks at a terminal whether applying a file may drop state, and reports the answer. In a script, it returns
+// false without prompting.
 func (a *app) mayDrop(ctx context.Context, c *clients, text []byte) (bool, error) {
 	if !a.env.InTerminal || !a.env.ErrTerminal {
 		return false, nil
@@ -38,8 +38,8 @@ func (a *app) mayDrop(ctx context.Context, c *clients, text []byte) (bool, error
 	return true, nil
 }
 
-// succeeded refuses to delete a pipeline while another is built to take its place: before it
-// is stopped for that.
+// succeeded rejects the deletion of a pipeline while a backfill is building its replacement, before the pipeline is
+// stopped.
 func (a *app) succeeded(ctx context.Context, c *clients, name string) error {
 	next := name + "-next"
 	r, err := c.pipelines.GetPipeline(ctx, connect.NewRequest(&weirv1.GetPipelineRequest{Namespace: a.namespace, Name: next}))

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// At a terminal a person is asked about state that would go; a script has to say it.
-func TestWhoDropsStateIsAsked(t *testing.T) {
+// At a terminal, the user confirms that state is dropped. A script has to allow it explicitly.
+func TestDroppingStateRequiresConfirmation(t *testing.T) {
 	_, url := newFake(t)
 	file := filepath.Join(t.TempDir(), "alerts.yaml")
 	if err := os.WriteFile(file, []byte("pipeline: alerts\n"), 0o600); err != nil {

@@ -13,7 +13,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 )
 
-// formatDot is the language of Graphviz.
+// formatDot is the Graphviz DOT format.
 const formatDot outputFormat = "dot"
 
 func (a *app) pipelinePlan() *cobra.Command {
@@ -57,7 +57,7 @@ marked as a changelog. Use -o dot to render the plan with Graphviz.`,
 	return cmd
 }
 
-// planOf plans a file, or the one that a pipeline was applied from at the width at which it runs.
+// planOf plans a file, or the applied file of a pipeline at its current parallelism.
 func (a *app) planOf(cmd *cobra.Command, c *clients, name string) ([]*weirv1.GraphOperator, error) {
 	if _, err := os.Stat(name); err == nil || name == "-" {
 		text, err := a.readPipeline(cmd.Context(), name)
@@ -75,7 +75,7 @@ func (a *app) planOf(cmd *cobra.Command, c *clients, name string) ([]*weirv1.Gra
 		return nil, fmt.Errorf("cannot get pipeline %q: %w", name, err)
 	}
 	graph := r.Msg.GetGraph()
-	if planned, err := a.validated(cmd, c, name, r.Msg.GetFile(), nil); err == nil { // a module may be gone meanwhile
+	if planned, err := a.validated(cmd, c, name, r.Msg.GetFile(), nil); err == nil { // a module may have been deleted since
 		changes := map[string]bool{}
 		for _, op := range planned {
 			changes[op.GetOperator()] = op.GetChanges()
@@ -160,7 +160,7 @@ func readsOf(op *weirv1.GraphOperator) string {
 	return strings.Join(out, ", ")
 }
 
-// wayOf says how rows get there, unless they stay in their task.
+// wayOf describes the partitioning of an input. It is empty if rows stay in their task.
 func wayOf(in *weirv1.GraphInput) string {
 	switch {
 	case len(in.GetKey()) > 0:
@@ -188,7 +188,7 @@ func dotOf(graph []*weirv1.GraphOperator) string {
 	return b.String()
 }
 
-// dotText writes a text as Graphviz reads it back.
+// dotText escapes a string for Graphviz.
 func dotText(s string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`).Replace(s) + `"`
 }

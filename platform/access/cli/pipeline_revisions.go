@@ -47,7 +47,7 @@ revision.`,
 	return cmd
 }
 
-// revisionTable has a line for each change of a revision.
+// revisionTable returns a table with one row per change of a revision.
 func (a *app) revisionTable(list []*weirv1.PipelineRevision) *table {
 	p, t := a.out(), newTable(">REVISION", "APPLIED", "BY", "CHANGES")
 	for _, r := range list {

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// madeProject is a folder whose module is its source, copied by build.sh.
+// madeProject returns a project whose build.sh copies its source to its module.
 func madeProject(t *testing.T) string {
 	t.Helper()
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
@@ -27,7 +27,7 @@ func madeProject(t *testing.T) string {
 	return dir
 }
 
-func TestATestBuildsWhatHasChangedAndNothingElse(t *testing.T) {
+func TestWeirTestBuildsOnlyChangedModules(t *testing.T) {
 	dir, tested := madeProject(t), ""
 	local := Local{RunTest: func(_ context.Context, o TestOptions) error {
 		b, err := os.ReadFile(filepath.Join(o.Dir, "m.wasm"))
@@ -123,7 +123,7 @@ func testConfirmation(t *testing.T, kind, name string) {
 	}
 }
 
-func TestWordsOfOtherProgramsLeadToTheCommand(t *testing.T) {
+func TestCommandsOfOtherProgramsGetASuggestion(t *testing.T) {
 	for line, want := range map[string]string{
 		"get pipelines":            "weir pipeline list",
 		"get pipeline flights":     "weir pipeline status NAME",
@@ -146,13 +146,13 @@ func TestWordsOfOtherProgramsLeadToTheCommand(t *testing.T) {
 	}
 }
 
-// Every command that a word leads to is there.
-func TestWordsLeadToCommandsThatExist(t *testing.T) {
+// Every suggested command exists.
+func TestSuggestedCommandsExist(t *testing.T) {
 	root := (&app{env: Env{Getenv: func(string) string { return "" }}}).root()
 	for under, words := range others {
 		for word, to := range words {
 			if under == "" {
-				continue // only where there is such a subcommand
+				continue // applies only if there is such a subcommand
 			}
 			args := strings.Fields(strings.ReplaceAll(to, ",", " "))
 			if under != "weir" {

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/access/signin"
 )
 
-// sessions are the tokens that weir login got, by the server's URL, in a file that only this user may read.
+// sessions are the tokens from weir login, by server URL. They are stored in a file that only the user can read.
 type sessions map[string]signin.Issued
 
 func sessionsFile() (string, error) {
@@ -39,7 +39,7 @@ func readSessions() (sessions, error) {
 	return s, nil
 }
 
-// write replaces the file whole, without what is over.
+// write replaces the whole file, omitting expired sessions.
 func (s sessions) write(now time.Time) error {
 	for url, one := range s {
 		if one.Expires.Before(now) {
@@ -57,7 +57,7 @@ func (s sessions) write(now time.Time) error {
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		return err
 	}
-	draft, err := os.CreateTemp(filepath.Dir(file), "sessions-*") // for its owner alone
+	draft, err := os.CreateTemp(filepath.Dir(file), "sessions-*") // accessible only to its owner
 	if err != nil {
 		return err
 	}
@@ -71,8 +71,8 @@ func (s sessions) write(now time.Time) error {
 	return nil
 }
 
-// sessionToken is that of weir login at a server, if it is still good. A file that cannot be read is as none: the server
-// will say that it wants a token.
+// sessionToken returns the token from weir login for a server, if it is still valid. It treats an unreadable file as
+// missing, and the server then reports that it requires a token.
 func (a *app) sessionToken(server string) string {
 	all, err := readSessions()
 	if err != nil || !all[server].Expires.After(time.Now()) {

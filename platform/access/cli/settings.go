@@ -15,14 +15,15 @@ import (
 	"github.com/weirstream/weir/platform/record/format/charset"
 )
 
-// maxSettings bounds a file of settings.
+// maxSettings is the maximum size of a configuration file.
 const maxSettings = 1 << 20
 
-// ofClients are flags that say how people call weir, and mean nothing to a process that stays.
+// ofClients are the flags that control an invocation of the CLI, and do not apply to a long-running process.
 var ofClients = map[string]bool{"help": true, "config": true, "server": true, "namespace": true, "quiet": true, "no-color": true}
 
-// settings lets the flags of a process that stays come from the environment too, with a prefix of their own since the
-// names without it are those of clients, and from a file. The command line counts first, the file last.
+// settings lets a long-running process also read its flags from the environment and from a file. The variables have
+// their own prefix, because the names without it belong to clients. The command line has the highest precedence, and
+// the file the lowest.
 func (a *app) settings(cmd *cobra.Command, prefix string) {
 	path := cmd.Flags().String("config", "", "YAML file of flag values, such as data-dir: /var/lib/weir (or "+prefix+"CONFIG)")
 	must(cmd.MarkFlagFilename("config", "yaml", "yml"))
@@ -62,7 +63,7 @@ func envName(prefix, flag string) string {
 	return prefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// fromFile sets flags that nobody has set yet.
+// fromFile sets the flags that are not set yet.
 func fromFile(flags *pflag.FlagSet, path string) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -81,7 +82,7 @@ func fromFile(flags *pflag.FlagSet, path string) error {
 	}
 	var file yaml.Node
 	if err := yaml.Unmarshal(text, &file); err != nil || file.Kind == 0 {
-		return err // of an empty file: none
+		return err // nil for an empty file
 	}
 	root := file.Content[0]
 	if root.Kind == yaml.ScalarNode && root.Tag == "!!null" {

@@ -11,7 +11,7 @@ import (
 
 func TestFlagsComeFromTheEnvironmentAndAFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "server.yaml")
-	// As Windows saves it: with a byte-order mark and its own line ends.
+	// The file is saved as on Windows, with a byte-order mark and CRLF line endings.
 	text := "\ufeff# the one in the cellar\r\ndata-dir: /from/file\r\nslots: 9\r\nrole: [controller, gateway]\r\nauth: off\r\npostgres: :7432\r\nnode_id: n1\r\nblob:\r\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
@@ -31,7 +31,7 @@ func TestFlagsComeFromTheEnvironmentAndAFile(t *testing.T) {
 	}
 }
 
-func TestWrongSettingsAreRefusedWithTheirLine(t *testing.T) {
+func TestInvalidSettingsAreRejectedWithTheirLine(t *testing.T) {
 	local := Local{RunWorker: func(context.Context, WorkerOptions) error { t.Error("it runs"); return nil }}
 	for text, want := range map[string]string{
 		"join: http://a\nslot: 3":      "line 2: slot: unknown flag; did you mean \"slots\"?",

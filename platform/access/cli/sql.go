@@ -19,7 +19,7 @@ import (
 	"golang.org/x/term"
 )
 
-// maxSQLBytes bounds a text of SQL, as pipeline files are bounded.
+// maxSQLBytes is the maximum size of a SQL script, like the limit on pipeline files.
 const maxSQLBytes = 256 << 10
 
 func (a *app) sqlCommand() *cobra.Command {
@@ -180,7 +180,7 @@ func (a *app) runSQL(cmd *cobra.Command, c *clients, r *weirv1.RunQueryRequest, 
 	return w.Flush()
 }
 
-// sqlPrinter writes rows as they come, but for a table, whose columns need all.
+// sqlPrinter prints rows as they arrive, except in a table, whose column widths depend on all rows.
 type sqlPrinter struct {
 	app     *app
 	format  outputFormat
@@ -189,10 +189,10 @@ type sqlPrinter struct {
 	numeric []bool // by column
 	table   *table
 	rows    int
-	follows bool       // rows go on coming
-	changes bool       // and may take back others
-	live    *liveTable // nil: rows are written as they come
-	widths  []int      // so far, of a table that follows
+	follows bool       // the query is unbounded
+	changes bool       // rows can be retracted
+	live    *liveTable // nil if rows are printed as they arrive
+	widths  []int      // the column widths so far, for an unbounded query
 
 	hidesLast bool // the last column is not printed
 }
@@ -295,7 +295,7 @@ func (p *sqlPrinter) row(values []json.RawMessage, kind byte) error {
 	if p.format == formatCSV {
 		return p.csv(cells)
 	}
-	if len(cells) == 1 && p.names[0] == "statement" { // of SHOW CREATE TABLE, to be copied
+	if len(cells) == 1 && p.names[0] == "statement" { // SHOW CREATE TABLE, whose output users copy
 		p.table = nil
 		for line := range strings.SplitSeq(cells[0], "\n") {
 			_, _ = p.to.WriteString(oneLine(line) + "\n") // bufio keeps the error for Flush
@@ -320,7 +320,7 @@ func (p *sqlPrinter) row(values []json.RawMessage, kind byte) error {
 	return nil
 }
 
-// oneLine keeps a value from breaking the table, or the terminal.
+// oneLine keeps a value from corrupting the table or the terminal.
 func oneLine(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f {

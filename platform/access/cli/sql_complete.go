@@ -6,13 +6,12 @@ import (
 	"unicode/utf8"
 )
 
-// sqlWords are completed in capitals.
+// sqlWords are the keywords, which are completed in uppercase.
 var sqlWords = strings.Fields(`SELECT FROM WHERE GROUP BY HAVING ORDER LIMIT JOIN LEFT RIGHT FULL CROSS UNION DISTINCT CREATE TABLE VIEW TEMPORARY ALTER DROP WITH WATERMARK
 	INTERVAL TUMBLE HOP CUMULATE SESSION DESCRIPTOR PARTITION DESCRIBE EXPLAIN SHOW TABLES FUNCTIONS`)
 
-// completions are the words that begin as the one before the cursor does, which stands
-// from there on: tables and the columns of those that the statement names; if there
-// are none, functions and words of SQL.
+// completions returns the start of the word before the cursor, and its candidates: tables, and the columns of the
+// tables in the statement. If none of these match, the candidates are functions and SQL keywords.
 func (s *session) completions(line string, at int) (from int, found []string) {
 	from = strings.LastIndexAny(line[:at], " \t\n(),.;=<>") + 1
 	word := line[from:at]
@@ -51,11 +50,11 @@ func (s *session) completions(line string, at int) (from int, found []string) {
 	return from, slices.Compact(found)
 }
 
-// columnsOf asks for the columns of a table once.
+// columnsOf returns the columns of a table, which it requests only once.
 func (s *session) columnsOf(table string) []string {
 	columns, known := s.columns[table]
 	if !known {
-		columns, _ = s.look(s.kept + "DESCRIBE `" + table + "`") // without them there is less to complete
+		columns, _ = s.look(s.kept + "DESCRIBE `" + table + "`") // a failure only limits completion
 		s.columns[table] = columns
 	}
 	return columns

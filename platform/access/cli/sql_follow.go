@@ -6,11 +6,11 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 )
 
-// changeNames say what a row does, by its kind.
+// changeNames are the labels of the row kinds.
 var changeNames = [...]string{"+I", "-U", "+U", "-D"}
 
-// begin writes what stands before the rows. A table waits for all of them, unless they go
-// on coming: then it changes at a terminal, and has a line for each change elsewhere.
+// begin prints the header. A table waits for all rows, unless the query is unbounded. In that case, the table is
+// updated in place at a terminal, and has one line per change elsewhere.
 func (p *sqlPrinter) begin(m *weirv1.RunQueryResponse, heads []string) error {
 	p.follows, p.changes = m.GetFollows(), m.GetChanges()
 	names := p.names
@@ -37,7 +37,7 @@ func (p *sqlPrinter) begin(m *weirv1.RunQueryResponse, heads []string) error {
 	return nil
 }
 
-// line writes cells below those before them, as far as those were as wide.
+// line prints a row, padding each cell to the widest of its column so far.
 func (p *sqlPrinter) line(cells []string) error {
 	for len(p.widths) < len(cells) {
 		p.widths = append(p.widths, 0)
@@ -53,7 +53,7 @@ func (p *sqlPrinter) line(cells []string) error {
 	return err
 }
 
-// leave ends the drawing of a table that changes.
+// leave stops redrawing a live table.
 func (p *sqlPrinter) leave() {
 	if p.live != nil {
 		p.live.end()

@@ -12,29 +12,29 @@ import (
 	"golang.org/x/term"
 )
 
-// redrawEvery is how often a table that changes is drawn anew at most.
+// redrawEvery is the minimum interval between redraws of a live table.
 const redrawEvery = 100 * time.Millisecond
 
-// liveTable shows rows that change at a terminal, each where it stood.
+// liveTable shows an updating result at a terminal. An updated row keeps its position.
 type liveTable struct {
 	to    io.Writer
 	dress paint
 	heads []string
 	size  func() (width, height int)
 
-	mu    sync.Mutex // guards what follows: it is drawn beside who changes it
+	mu    sync.Mutex // guards the fields below, because another goroutine draws the table
 	rows  []liveRow
-	at    map[string][]int // where the rows of a text stand
-	free  []int            // places of rows that were taken back, for those that follow
+	at    map[string][]int // the positions of the rows with the same text
+	free  []int            // the positions of retracted rows, for reuse
 	drawn int              // lines on the screen
-	fresh bool             // the screen has all
+	fresh bool             // the screen is up to date
 	stop  chan struct{}
 	ended chan struct{}
 }
 
 type liveRow struct {
 	text  string
-	cells []string // nil: the place is free
+	cells []string // nil if the position is free
 }
 
 func newLiveTable(to io.Writer, dress paint, heads []string) *liveTable {
@@ -49,7 +49,7 @@ func newLiveTable(to io.Writer, dress paint, heads []string) *liveTable {
 	return l
 }
 
-// start draws the table whenever it has changed.
+// start redraws the table whenever it has changed.
 func (l *liveTable) start() {
 	go func() {
 		defer close(l.ended)
@@ -67,13 +67,13 @@ func (l *liveTable) start() {
 	}()
 }
 
-// end leaves the table on the screen as it is.
+// end stops redrawing and leaves the table on the screen.
 func (l *liveTable) end() {
 	close(l.stop)
 	<-l.ended
 }
 
-// change takes a row in, or one out that is equal.
+// change adds a row, or retracts an equal one.
 func (l *liveTable) change(takesBack bool, cells []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -100,7 +100,7 @@ func (l *liveTable) change(takesBack bool, cells []string) {
 	l.at[text] = append(l.at[text], place)
 }
 
-// close up the places that nobody took.
+// closeUp removes the gaps that retracted rows have left.
 func (l *liveTable) closeUp() {
 	if len(l.free) == 0 {
 		return
@@ -116,7 +116,7 @@ func (l *liveTable) closeUp() {
 	l.rows, l.free = rows, nil
 }
 
-// draw writes the table over itself.
+// draw redraws the table in place.
 func (l *liveTable) draw() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -127,7 +127,7 @@ func (l *liveTable) draw() {
 	l.closeUp()
 	width, height := l.size()
 	t := newTable(l.heads...)
-	shown := min(len(l.rows), max(height-3, 1)) // the heads, the number of rows, and the cursor's line
+	shown := min(len(l.rows), max(height-3, 1)) // leave room for the header, the row count and the cursor's line
 	most := l.widest(shown, width)
 	for _, r := range l.rows[:shown] {
 		cells := make([]string, len(r.cells))
@@ -137,7 +137,7 @@ func (l *liveTable) draw() {
 		t.row(cells...)
 	}
 	var text strings.Builder
-	_ = t.print(&text, l.dress) // a builder takes everything
+	_ = t.print(&text, l.dress) // a strings.Builder never fails
 	count := fmt.Sprintf("%d rows", len(l.rows))
 	if len(l.rows) == 1 {
 		count = "1 row"
@@ -154,13 +154,13 @@ func (l *liveTable) draw() {
 	for _, line := range lines {
 		out.WriteString(clip(line, width) + "\n")
 	}
-	_, _ = io.WriteString(l.to, out.String()) // a terminal that is gone ends the program in other ways
+	_, _ = io.WriteString(l.to, out.String()) // a closed terminal ends the program in other ways
 }
 
-// leastCell is how wide a cell is at least, before columns leave the screen.
+// leastCell is the minimum width of a cell. If that is still too wide, columns are cut off.
 const leastCell = 8
 
-// widest is how wide cells may be so that the first rows fit next to each other.
+// widest returns the maximum cell width at which the first rows fit on the screen.
 func (l *liveTable) widest(rows, screen int) int {
 	widths, most := make([]int, len(l.heads)), 0
 	for i, h := range l.heads {
@@ -182,7 +182,7 @@ func (l *liveTable) widest(rows, screen int) int {
 	return most
 }
 
-// clip cuts a line to what a terminal shows of it in one row.
+// clip truncates a line to the width of the terminal.
 func clip(line string, columns int) string {
 	if width(line) <= columns {
 		return line

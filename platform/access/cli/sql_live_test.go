@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/base/testseed"
 )
 
-// screen does what a terminal does with the little that a table needs of it.
+// screen emulates the few terminal features that a live table uses.
 type screen struct {
 	lines  []string
 	cursor int
@@ -45,9 +45,8 @@ func (s *screen) write(text string) {
 	}
 }
 
-// After any changes the screen shows the rows that hold, each once, and one that is
-// updated stands where it stood.
-func TestRowsChangeWhereTheyStand(t *testing.T) {
+// After any changes, the screen shows each current row once, and an updated row keeps its position.
+func TestLiveTableUpdatesRowsInPlace(t *testing.T) {
 	seed := testseed.Next(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	var out bytes.Buffer

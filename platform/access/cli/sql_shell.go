@@ -22,19 +22,19 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
-// session is what the statements of a shell leave for those that follow.
+// session is the state that the statements of a shell leave for later statements.
 type session struct {
 	app  *app
 	cmd  *cobra.Command
 	c    *clients
-	held []string // CREATE TEMPORARY, SET and others that hold until the end, each ending a line
-	kept string   // all of them
+	held []string // CREATE TEMPORARY, SET and other statements that last for the session, each ending with a newline
+	kept string   // the concatenation of held
 
 	history  *lineeditor.History
 	previous string // the last statement that was entered
 	timing   bool
 
-	// To complete: tables, functions, and the columns of tables that were asked for.
+	// Completion candidates: tables, functions, and the columns that have been requested so far.
 	names, functions []string
 	columns          map[string][]string
 }
@@ -164,11 +164,11 @@ func (s *session) report(err error) {
 	explain(err).print(s.app.env.Stderr, s.app.colours(s.app.env.ErrTerminal))
 }
 
-// lasting statements hold for those that follow.
+// lasting contains the statements that also affect later statements.
 var lasting = map[string]bool{"CREATE": true, "SET": true, "DROP": true, "ALTER": true, "USE": true}
 
-// run asks one statement. What describes tables or sets an option is held against the
-// server with the next question, and kept at once.
+// run executes one statement. A table definition or a setting is validated by the server immediately, and then kept for
+// later statements.
 func (s *session) run(text string) bool {
 	if frontend.OnlyCatalogDDL(s.kept, text) {
 		return s.define(text)
@@ -189,7 +189,7 @@ func (s *session) run(text string) bool {
 	return true
 }
 
-// define changes tables that last, and learns their names.
+// define runs DDL on persistent tables, and reloads their names.
 func (s *session) define(text string) bool {
 	s.app.before = 0
 	if err := s.app.defineTables(s.cmd.Context(), s.c, text); err != nil {
@@ -201,14 +201,14 @@ func (s *session) define(text string) bool {
 	if err != nil && s.forget() {
 		names, err = s.look(s.kept + "SHOW TABLES")
 	}
-	if err == nil { // without them there is less to complete
+	if err == nil { // a failure only limits completion
 		s.names = names
 	}
 	return true
 }
 
-// forget drops statements of the session that mean nothing any more, since a table that they
-// were about is gone: else they would spoil all that follow. It tells whether there were some.
+// forget drops the session's statements that refer to a table that no longer exists, because they would make all later
+// statements fail. It reports whether it dropped any.
 func (s *session) forget() bool {
 	held := s.held
 	s.held, s.kept = nil, ""
@@ -222,7 +222,7 @@ func (s *session) forget() bool {
 	return len(s.held) < len(held)
 }
 
-// hold has a statement stand before all that follow.
+// hold adds a statement that precedes all later statements.
 func (s *session) hold(statement string) {
 	s.held = append(s.held, statement)
 	s.kept += statement
@@ -252,7 +252,7 @@ func (s *session) ask(text string, show bool) bool {
 	return false
 }
 
-// rows gives the first column of an answer, and shows what is wrong with the question.
+// rows returns the first column of a query's result, and reports errors in the query to the user.
 func (s *session) rows(text string) ([]string, error) {
 	out, err := s.look(text)
 	if err != nil {
@@ -261,7 +261,7 @@ func (s *session) rows(text string) ([]string, error) {
 	return out, nil
 }
 
-// look gives the same, and shows nothing.
+// look is like rows, but prints nothing.
 func (s *session) look(text string) (out []string, err error) {
 	rows, err := s.app.answerRows(s.cmd.Context(), s.c, text)
 	for _, row := range rows {
@@ -270,7 +270,7 @@ func (s *session) look(text string) (out []string, err error) {
 	return out, err
 }
 
-// learn asks for the names of tables and functions; without them there is less to complete.
+// learn loads the names of tables and functions. A failure only limits completion.
 func (s *session) learn() {
 	s.names, _ = s.look("SHOW TABLES")
 	s.functions, _ = s.look("SHOW FUNCTIONS")

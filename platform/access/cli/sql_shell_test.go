@@ -16,7 +16,7 @@ func TestTabCompletesTablesColumnsAndFunctions(t *testing.T) {
 		{"SELECT * FROM cl", "SELECT * FROM cli"},
 		{"SELECT subst", "SELECT SUBSTRING("},
 		{"SELECT price FROM orders WHERE\npr", "SELECT price FROM orders WHERE\nprice "},
-		{"SELECT pr", "SELECT pr"}, // of no table that the statement names
+		{"SELECT pr", "SELECT pr"}, // the column is not in a table of the statement
 	} {
 		if got, at, _ := s.complete(c.line, len(c.line)); got != c.want || at != len(c.want) {
 			t.Errorf("%q becomes %q", c.line, got)

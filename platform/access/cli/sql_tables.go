@@ -9,7 +9,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 )
 
-// defineTables does what a text says of tables that last.
+// defineTables runs the statements of a script that define persistent tables.
 func (a *app) defineTables(ctx context.Context, c *clients, text string) error {
 	r, err := c.queries.DefineTables(ctx, connect.NewRequest(&weirv1.DefineTablesRequest{Namespace: a.namespace, Sql: text}))
 	if connect.CodeOf(err) == connect.CodePermissionDenied && err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// others are words that people bring from other programs, and what they are called here:
-// by the command under which they were tried, or "" for any that has such a subcommand.
+// others maps command names from other programs to Weir's. They are grouped by parent command, where "" matches any
+// command that has such a subcommand.
 var others = map[string]map[string]string{
 	"": {
 		"describe": "info", "get": "info", "show": "info", "inspect": "info", "status": "info",
@@ -38,8 +38,8 @@ var others = map[string]map[string]string{
 	},
 }
 
-// meant is the command for a word that is none here; empty if nobody knows it. Words may
-// stand the other way round: get pipelines, describe pipeline NAME.
+// meant returns the command to suggest for an unknown one, or an empty string. It also accepts the reverse word order:
+// get pipelines, describe pipeline NAME.
 func meant(cmd *cobra.Command, args []string) string {
 	word := strings.ToLower(args[0])
 	if !cmd.HasParent() && len(args) > 1 {
@@ -75,7 +75,7 @@ func subcommand(of *cobra.Command, name string) string {
 	return ""
 }
 
-// plainFile is the hint for -f before a file that is an argument here.
+// plainFile returns the hint for -f before a file that the command takes as an argument.
 func plainFile(cmd *cobra.Command, err error) string {
 	if strings.HasSuffix(cmd.Use, " FILE") && (strings.Contains(err.Error(), "'f' in -f") || strings.Contains(err.Error(), "unknown flag: --file")) {
 		return "pass the file as an argument: " + cmd.CommandPath() + " FILE"

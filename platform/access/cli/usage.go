@@ -73,7 +73,7 @@ line contains one pipeline's usage for one hour.`,
 	return cmd
 }
 
-// usageTotal adds up hours by pipeline.
+// usageTotal sums the hourly usage per pipeline.
 type usageTotal struct {
 	from *timestamppb.Timestamp
 	rows []*weirv1.Usage
@@ -116,8 +116,7 @@ func (t *usageTotal) table() *table {
 
 func spent(s float64) string { return span(time.Duration(s * float64(time.Second))) }
 
-// held writes byte-seconds as people are billed for them, by gibibyte and hour; and what
-// would hardly be seen there by smaller units.
+// held formats byte-seconds in GiB-hours, the usual billing unit. Small values use smaller units.
 func held(byteSeconds float64) string {
 	if hours := byteSeconds / 3600; hours < 1<<30/10 {
 		return size(uint64(hours)) + "·h"

@@ -44,7 +44,7 @@ listed first.`,
 	return cmd
 }
 
-// whyText writes a cause a paragraph.
+// whyText formats each cause as a paragraph.
 func whyText(p paint, causes []*weirv1.Cause, now time.Time) string {
 	var b strings.Builder
 	for i, c := range causes {

@@ -23,7 +23,7 @@ import (
 
 var packAnew = flag.Bool("pack", false, "write fraud.zip anew")
 
-// exampleFiles are those of the fraud example that the demo runs.
+// exampleFiles are the files of the fraud example that the demo runs.
 func exampleFiles(t *testing.T) map[string][]byte {
 	t.Helper()
 	files, folder := map[string][]byte{}, os.DirFS(filepath.Join("../../..", fraudFolder))
@@ -71,7 +71,7 @@ func TestTheDemoBringsTheExampleAsItIs(t *testing.T) {
 	}
 }
 
-// screen ends the demo when it has shown everything.
+// screen stops the demo once it has printed everything.
 type screen struct {
 	bytes.Buffer
 	end context.CancelFunc
@@ -84,8 +84,8 @@ func (s *screen) Write(p []byte) (int, error) {
 	return s.Buffer.Write(p)
 }
 
-// Nothing of the repository is at hand here, as for those who installed the program.
-func TestTheDemoShowsTheAlertsThatWereCalculated(t *testing.T) {
+// The test runs outside the repository, like an installed binary.
+func TestTheDemoShowsTheExpectedAlerts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: no example is compiled")
 	}
@@ -106,7 +106,7 @@ func TestTheDemoShowsTheAlertsThatWereCalculated(t *testing.T) {
 	}
 }
 
-func TestADemoThatIsNotThereIsRefused(t *testing.T) {
+func TestAnUnknownDemoIsRejected(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for name, want := range map[string]string{"fruad": `"fruad"; available demos: flights, fraud, sql`, "flights": "from a clone of the Weir repository"} {
 		if err := Run(t.Context(), Options{Name: name, Out: &bytes.Buffer{}, Log: &bytes.Buffer{}}); err == nil || !strings.Contains(err.Error(), want) {

@@ -20,8 +20,8 @@ import (
 //go:embed fraud.zip
 var fraudZip []byte
 
-// source gives the folder of an example: that of a clone of the repository if the demo
-// runs in one, else the fraud example as this program brings it.
+// source returns the directory of an example. If the demo runs in a clone of the repository, that is the clone's
+// directory. Otherwise it is a copy of the embedded fraud example.
 func (s *stage) source(example string) (string, error) {
 	if inClone(example) {
 		return filepath.Abs(example)
@@ -35,7 +35,7 @@ func (s *stage) source(example string) (string, error) {
 		return "", err
 	}
 	dir := filepath.Join(s.dir, example)
-	// The example's go.mod finds the SDK where the repository has it.
+	// The example's go.mod expects the SDK at the same relative path as in the repository.
 	return dir, errors.Join(os.CopyFS(dir, files), os.CopyFS(filepath.Join(s.dir, "sdk", "go"), sdk))
 }
 
@@ -45,10 +45,10 @@ func inClone(example string) bool {
 	return err == nil
 }
 
-// forWasm makes the go command build a module as Weir takes it.
+// forWasm makes the go command build a module that Weir can load.
 var forWasm = []string{"GOOS=wasip1", "GOARCH=wasm"}
 
-// build compiles packages of an example into the demo's folder.
+// build compiles packages of an example into the demo's directory.
 func (s *stage) build(ctx context.Context, source string, env []string, args ...string) error {
 	cmd := exec.CommandContext(ctx, "go", append([]string{"build", "-ldflags=-s -w"}, args...)...)
 	cmd.Dir = source

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/service/conntest"
 )
 
-// connectorHandler answers ConnectorService.
+// connectorHandler implements ConnectorService.
 type connectorHandler struct{ trials *conntest.Service }
 
 func (h *connectorHandler) TryConnectors(ctx context.Context, r *connect.Request[weirv1.TryConnectorsRequest]) (*connect.Response[weirv1.TryConnectorsResponse], error) {

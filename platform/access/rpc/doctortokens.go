@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	tokenSoon   = 14 * 24 * time.Hour // before its end there is a warning, as of certificates
-	tokenRecent = 24 * time.Hour      // after it whoever wonders where a worker is finds the reason
+	tokenSoon   = 14 * 24 * time.Hour // the warning period before expiry, as for certificates
+	tokenRecent = 24 * time.Hour      // how long an expired token is reported, to explain a missing worker
 )
 
 // CheckTokens warns about expiring worker tokens, because a worker exits when its token expires.

@@ -22,7 +22,7 @@ func TestTheDoctorWarnsBeforeWorkersLoseTheirToken(t *testing.T) {
 	do(&catalog.CreateToken{At: begun.UnixMicro(), ID: "workersaaa", Role: catalog.RoleWorker, Hash: catalog.Digest{1}, Label: "rack 2", Expires: begun.Add(30 * 24 * time.Hour).UnixMicro()})
 	do(&catalog.CreateToken{At: begun.UnixMicro(), ID: "peoplesaaa", Role: catalog.RoleRead, Hash: catalog.Digest{2}, Expires: begun.Add(time.Hour).UnixMicro()})
 	for _, c := range []struct {
-		days int // after it was made
+		days int // since its creation
 		want Severity
 		says string
 	}{

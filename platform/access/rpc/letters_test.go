@@ -25,7 +25,7 @@ func (w *world) letters(t *testing.T, q *weirv1.ListDeadLettersRequest) (string,
 	return text, a
 }
 
-func TestTheNewestDeadLettersComeFirstAndSayWhetherTheyWereReplayed(t *testing.T) {
+func TestDeadLettersAreListedNewestFirstWithTheirReplayStatus(t *testing.T) {
 	w := registered(t)
 	w.bury(t, "a", "b", "c")
 	w.bury(t, "d", "e")

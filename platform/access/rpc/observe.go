@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/service/pipelines/components"
 )
 
-// observeHandler answers ObserveService.
+// observeHandler implements ObserveService.
 type observeHandler struct{ pipelines *components.Components }
 
 func (h *observeHandler) ListStandings(ctx context.Context, r *connect.Request[weirv1.ListStandingsRequest]) (*connect.Response[weirv1.ListStandingsResponse], error) {

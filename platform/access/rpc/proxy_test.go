@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/base/rpcretry"
 )
 
-func TestOnlyCallsThatMayBeDoneTwiceAreRepeatedWhenALeaderDiesOverThem(t *testing.T) {
+func TestOnlyIdempotentCallsAreRetriedWhenTheLeaderFails(t *testing.T) {
 	for path, want := range map[string]int{
 		weirv1connect.PipelineServiceApplyPipelineProcedure:  http.StatusOK,
 		weirv1connect.PipelineServiceStopPipelineProcedure:   http.StatusOK,

@@ -14,7 +14,7 @@ import (
 // headerNonFinite requests NaN and the infinities as strings instead of null.
 const headerNonFinite = "Weir-Non-Finite"
 
-// queryHandler answers QueryService.
+// queryHandler implements QueryService.
 type queryHandler struct {
 	query  *query.Service
 	tables *tables.Service

@@ -22,7 +22,7 @@ func (w *world) warnings(t *testing.T, with string) (found []string) {
 	return found
 }
 
-func TestDeadLettersThatAgeOutUnseenAreTold(t *testing.T) {
+func TestDeadLettersThatExpireUnseenAreReported(t *testing.T) {
 	w := registered(t)
 	letters, _ := w.node.View().Topic("default", "sums-dead-letters")
 	if want := (catalog.Retention{MaxAgeMs: 30 * 24 * 3600 * 1000, MaxBytes: 64 << 20}); letters.Retention != want {
@@ -61,7 +61,7 @@ func TestDeadLettersThatAgeOutUnseenAreTold(t *testing.T) {
 	}
 }
 
-func TestATopicOfDeadLettersThatIsThereKeepsItsLimits(t *testing.T) {
+func TestAnExistingDeadLetterTopicKeepsItsLimits(t *testing.T) {
 	w := newWorld(t)
 	for _, name := range []string{"numbers", "sums", "sums-dead-letters"} {
 		w.createTopic(t, name, 1)
@@ -73,7 +73,7 @@ func TestATopicOfDeadLettersThatIsThereKeepsItsLimits(t *testing.T) {
 	}
 }
 
-func TestATopicThatForgetsFasterThanCheckpointsComeIsWarnedOf(t *testing.T) {
+func TestRetentionShorterThanTheCheckpointIntervalRaisesAWarning(t *testing.T) {
 	w := registered(t)
 	const back = "a restart resumes from the last checkpoint"
 	if got := w.warnings(t, back); len(got) != 0 {

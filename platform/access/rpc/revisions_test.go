@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// numbers of revisions, the newest first.
+// numbers returns the revision numbers, newest first.
 func (w *world) revisions(t *testing.T) (numbers []uint64, list []*weirv1.PipelineRevision) {
 	t.Helper()
 	list = call(t, w.pipeline.ListRevisions, &weirv1.ListRevisionsRequest{Name: "sums"}).GetRevisions()
@@ -23,7 +23,7 @@ func (w *world) revisions(t *testing.T) (numbers []uint64, list []*weirv1.Pipeli
 	return numbers, list
 }
 
-func TestRevisionsAreKeptWithWhatTheyChangedAndComeBackWithTheirModules(t *testing.T) {
+func TestRevisionsRecordTheirChangesAndRollBackWithTheirModules(t *testing.T) {
 	w := registered(t)
 	w.stopped(t, w.ran(t, "sums"))
 	first := call(t, w.pipeline.GetPipeline, &weirv1.GetPipelineRequest{Name: "sums"}).GetStatus().GetPipeline().GetModules()[0]
@@ -72,7 +72,7 @@ func TestRevisionsAreKeptWithWhatTheyChangedAndComeBackWithTheirModules(t *testi
 	refused(t, connect.CodeNotFound, w.pipeline.RollbackPipeline, &weirv1.RollbackPipelineRequest{Name: "sums", Revision: 2})
 }
 
-func TestGoingBackDoesNotLoseStateWithoutAWord(t *testing.T) {
+func TestRollbackDoesNotDropStateSilently(t *testing.T) {
 	w := registered(t)
 	w.stopped(t, w.ran(t, "sums"))
 	renamed := strings.ReplaceAll(strings.ReplaceAll(sums, "  total:", "  add:"), "input: total", "input: add")

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/base/testseed"
 )
 
-// gather follows a search from answer to answer, to the beginning of the topic.
+// gather follows a search from page to page, back to the start of the topic.
 func (w *world) gather(t *testing.T, q *weirv1.SearchRequest) (values []string, calls int) {
 	t.Helper()
 	for {
@@ -30,14 +30,14 @@ func (w *world) gather(t *testing.T, q *weirv1.SearchRequest) (values []string, 
 	}
 }
 
-func TestASearchGoesBackOverEveryRecordOnce(t *testing.T) {
+func TestASearchScansEveryRecordOnceInReverse(t *testing.T) {
 	w := newWorld(t)
 	w.createTopic(t, "events", 3)
 	seed := testseed.Next(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	const records = 2000
 	for n := 0; n < records; {
-		portion := []*weirv1.Record{} // which come to frames of several rows
+		portion := []*weirv1.Record{} // these become frames of several rows
 		for range min(1+r.IntN(40), records-n) {
 			portion = append(portion, &weirv1.Record{Key: fmt.Appendf(nil, "k%d", n%5), Value: fmt.Appendf(nil, "Value %d.", n), Headers: map[string][]byte{"Seventh": fmt.Appendf(nil, "%t", n%7 == 0)}})
 			n++

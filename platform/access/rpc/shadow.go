@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/service/shadow"
 )
 
-// shadowHandler answers ShadowService.
+// shadowHandler implements ShadowService.
 type shadowHandler struct{ runs *shadow.Service }
 
 func (h *shadowHandler) StartShadowRun(ctx context.Context, r *connect.Request[weirv1.StartShadowRunRequest]) (*connect.Response[weirv1.StartShadowRunResponse], error) {

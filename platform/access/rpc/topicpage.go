@@ -14,11 +14,11 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// topicPages take records over plain HTTP, from programs that know nothing of Weir and
-// send again what was not answered: webhooks.
+// topicPages accepts records over plain HTTP from webhook senders, which are unaware of Weir and retry unanswered
+// requests.
 type topicPages struct {
 	topics *topics.Service
-	audit  *audit.Log // nil: nothing is written down
+	audit  *audit.Log // nil disables auditing
 }
 
 func (h *topicPages) post(w http.ResponseWriter, r *http.Request) {
@@ -44,7 +44,7 @@ func (h *topicPages) post(w http.ResponseWriter, r *http.Request) {
 	_, _ = fmt.Fprintf(w, "{\"stored\":1,\"duplicate\":%t}\n", duplicate) // the caller is gone if it fails
 }
 
-// store makes a record of a request and stores it.
+// store converts a request to a record and stores it.
 func (h *topicPages) store(w http.ResponseWriter, r *http.Request, namespace, topic string) (duplicate bool, err error) {
 	id := r.Header.Get(headerKey)
 	if name := r.URL.Query().Get("id_header"); name != "" {

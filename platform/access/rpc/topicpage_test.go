@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-func TestARecordIsTakenOverPlainHTTPOnce(t *testing.T) {
+func TestARecordPostedOverPlainHTTPIsStoredOnce(t *testing.T) {
 	g := shop(t)
 	deploy, reader, elsewhere := g.token(catalog.RoleDeploy, "team", 0), g.token(catalog.RoleRead, "team", 0), g.token(catalog.RoleDeploy, "default", 0)
 	client := trusting()
@@ -59,7 +59,7 @@ func TestARecordIsTakenOverPlainHTTPOnce(t *testing.T) {
 			t.Errorf("%s: status %d: %s", c.name, status, text)
 		}
 	}
-	var wg sync.WaitGroup // as a sender does that has waited for too long
+	var wg sync.WaitGroup // like a sender that retries after a timeout
 	answers := make([]string, 8)
 	for i := range answers {
 		wg.Go(func() { _, answers[i] = post("hooks?namespace=team", deploy, `{"n":4}`, "Idempotency-Key", "d") })

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/raftmeta"
 )
 
-// usageHandler answers UsageService.
+// usageHandler implements UsageService.
 type usageHandler struct {
 	usage *usage.Service
 	node  *raftmeta.Node

@@ -15,10 +15,10 @@ import (
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
-// maxExampleBytes is how long a record may be that stands in a command to copy.
+// maxExampleBytes is the maximum size of a record in a suggested command.
 const maxExampleBytes = 200
 
-// ready waits until what was applied runs, and says how to send it something.
+// ready waits until the applied pipeline is running, and prints how to send it a record.
 func (l *loop) ready(ctx context.Context, p project) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -45,8 +45,8 @@ func (l *loop) ready(ctx context.Context, p project) {
 	}
 }
 
-// example is a command that sends a record to the first input, one of the project's test
-// cases if there is any; empty for a pipeline that reads no topic.
+// example returns a command that sends a record to the first input, using a record of the project's test cases if there
+// is one. It returns an empty string for a pipeline that reads no topic.
 func (l *loop) example(p project) string {
 	topic, name := firstInput(p.file)
 	if topic == "" {
@@ -57,7 +57,7 @@ func (l *loop) example(p project) string {
 		command = strings.Replace(command, " --server", " --namespace "+p.namespace+" --server", 1)
 	}
 	for _, file := range []string{"input.jsonl", "input." + name + ".jsonl"} {
-		paths, _ := filepath.Glob(filepath.Join(l.options.Dir, "testdata", "*", file)) // the pattern is good
+		paths, _ := filepath.Glob(filepath.Join(l.options.Dir, "testdata", "*", file)) // the pattern is valid
 		for _, path := range paths {
 			if record := firstRecord(path); record != "" {
 				return "echo '" + record + "' | " + command + "-"
@@ -81,8 +81,7 @@ func firstInput(f *pipelinespec.Pipeline) (topic, name string) {
 	return "", ""
 }
 
-// firstRecord is the first line of a case that is a record and nothing else, and can stand
-// between quotes; empty if there is none.
+// firstRecord returns the first line of a test case that contains only a record and can be quoted, or an empty string.
 func firstRecord(path string) string {
 	text, err := os.ReadFile(path)
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/platform/access/cli/modulebuild"
 )
 
-// snapshot is a fingerprint of the project's sources: names, sizes, times. A
-// file that cannot be looked at is as one that is not there.
+// snapshot returns a fingerprint of the names, sizes and times of the project's sources. It treats an inaccessible file
+// as missing.
 func (l *loop) snapshot() uint64 {
 	h := fnv.New64a()
 	_ = filepath.WalkDir(l.options.Dir, func(path string, d fs.DirEntry, err error) error {
@@ -40,7 +40,7 @@ func (l *loop) snapshot() uint64 {
 	return h.Sum64()
 }
 
-// passedOver tells whether a folder holds nothing that a build reads.
+// passedOver reports whether a directory contains nothing that a build reads.
 func passedOver(path string) bool {
 	return modulebuild.Ignored(path) || filepath.Base(path) == "testdata"
 }

@@ -16,10 +16,10 @@ import (
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
-// killed is how long a build that was killed may hold its output open.
+// killed is how long a killed build can keep its output open.
 const killed = time.Second
 
-// noSuchCommand is the exit code of a shell that does not find a program.
+// noSuchCommand is the exit code of a shell that cannot find a program.
 const noSuchCommand = 127
 
 // ErrToolNotInstalled is returned if the build tool is not installed.
@@ -62,7 +62,7 @@ func (m Module) Build(ctx context.Context) error {
 		cmd = exec.CommandContext(ctx, "make", filepath.Base(m.Path))
 	}
 	cmd.Dir = m.dir()
-	// What a shell has started must not write the module after its time.
+	// Kill the whole process group, so that a child of the shell cannot write the module later.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = killed
@@ -75,7 +75,7 @@ func (m Module) Build(ctx context.Context) error {
 		}
 		return fmt.Errorf("build %s: %w\n%s", m.Path, err, told(out))
 	}
-	// An edit that came during the build may be in the module or not.
+	// The module may or may not include an edit that was made during the build.
 	if after, _, err := m.source(); err == nil && beforeErr == nil && after == before {
 		m.note(after)
 	}
@@ -90,7 +90,7 @@ func Ignored(path string) bool {
 	if strings.HasPrefix(name, ".") || strings.HasSuffix(name, "~") || name == "node_modules" || name == "__pycache__" {
 		return true
 	}
-	if _, err := os.Stat(filepath.Join(path, "CACHEDIR.TAG")); err == nil { // which Cargo puts there
+	if _, err := os.Stat(filepath.Join(path, "CACHEDIR.TAG")); err == nil { // Cargo creates this file
 		return true
 	}
 	if _, err := os.Stat(filepath.Join(filepath.Dir(path), "pom.xml")); err == nil && name == "target" { // Maven's

@@ -22,7 +22,7 @@ func write(t *testing.T, dir string, files map[string]string) {
 	}
 }
 
-// begin makes a project whose module is a copy of its source, and builds it.
+// begin creates and builds a project whose module is a copy of its source.
 func begin(t *testing.T) (dir string, m Module) {
 	t.Helper()
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
@@ -47,7 +47,7 @@ func begin(t *testing.T) (dir string, m Module) {
 	return dir, m
 }
 
-func TestAModuleIsCurrentUntilItsSourceIsAnother(t *testing.T) {
+func TestAModuleIsCurrentUntilItsSourceChanges(t *testing.T) {
 	for name, c := range map[string]struct {
 		files map[string]string
 		want  State
@@ -78,7 +78,7 @@ func TestAModuleIsCurrentUntilItsSourceIsAnother(t *testing.T) {
 	}
 }
 
-func TestWhatGoMayEmbedCounts(t *testing.T) {
+func TestEmbeddableFilesCountAsSource(t *testing.T) {
 	dir, m := begin(t)
 	write(t, dir, map[string]string{"main.go": "package main\n//go:embed rules.yaml\nvar rules string\n", "rules.yaml": "one"})
 	if err := m.Build(t.Context()); err != nil || m.State() != Current {
@@ -90,7 +90,7 @@ func TestWhatGoMayEmbedCounts(t *testing.T) {
 	}
 }
 
-func TestOfAModuleThatWeirHasNotBuiltTheTimesTellOnce(t *testing.T) {
+func TestAnExternallyBuiltModuleIsCheckedByTimeOnce(t *testing.T) {
 	dir, m := begin(t)
 	at := func(name string, hours int) {
 		when := time.Now().Add(time.Duration(hours) * time.Hour)
@@ -118,7 +118,7 @@ func TestOfAModuleThatWeirHasNotBuiltTheTimesTellOnce(t *testing.T) {
 	}
 }
 
-func TestAModuleIsBuiltAsItWasLast(t *testing.T) {
+func TestAModuleIsRebuiltWithItsLastCommand(t *testing.T) {
 	dir, m := begin(t)
 	m.Command = "printf 'by hand' >m.wasm"
 	if err := m.Build(t.Context()); err != nil {
@@ -137,7 +137,7 @@ func TestAModuleIsBuiltAsItWasLast(t *testing.T) {
 	}
 }
 
-func TestABuildThatFailsSaysWhatItSaidAndWhetherToolsAreMissing(t *testing.T) {
+func TestAFailedBuildReportsItsOutputAndMissingTools(t *testing.T) {
 	dir, m := begin(t)
 	for script, tools := range map[string]bool{"echo no such type >&2; exit 1": true, "no-such-compiler main.c": false} {
 		write(t, dir, map[string]string{"build.sh": script})

@@ -5,8 +5,7 @@ import (
 	"strings"
 )
 
-// told is what a build has said. Maven says each error twice, and then what it thinks of
-// errors in general.
+// told returns the relevant output of a build. Maven prints each error twice, followed by generic advice.
 func told(out []byte) string {
 	if !bytes.Contains(out, []byte("[ERROR] ")) {
 		return string(bytes.TrimSpace(out))

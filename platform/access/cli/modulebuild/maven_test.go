@@ -2,7 +2,7 @@ package modulebuild
 
 import "testing"
 
-func TestAnErrorOfMavenIsToldOnce(t *testing.T) {
+func TestAMavenErrorIsReportedOnce(t *testing.T) {
 	const out = "\x1b[0m\x1b[0m[ERROR] COMPILATION ERROR : \n[ERROR] /a/B.java:[42,27] ';' expected\n" +
 		"[ERROR] Failed to execute goal compile: Compilation failure\n[ERROR] /a/B.java:[42,27] ';' expected\n[ERROR] \n[ERROR] -> [Help 1]\n[ERROR] \n[ERROR] To see more\n\x1b[0m\x1b[0m\n"
 	if got, want := told([]byte(out)), "[ERROR] COMPILATION ERROR :\n[ERROR] /a/B.java:[42,27] ';' expected"; got != want {

@@ -15,8 +15,8 @@ import (
 	"time"
 )
 
-// largeBytes is from which size on a file counts by its size and time: reading it at each
-// run would take longer than the build.
+// largeBytes is the size from which a file is identified by its size and modification time. Reading it on every run
+// would take longer than the build.
 const largeBytes = 16 << 20
 
 // State describes whether a module is up to date with its source.
@@ -57,7 +57,7 @@ func (m Module) State() State {
 	return Current
 }
 
-// digest is the module's own, with the time at which it was written.
+// digest returns the digest and the modification time of the module file.
 func (m Module) digest() (digest string, at time.Time, err error) {
 	info, err := os.Stat(m.Path)
 	if err != nil {
@@ -68,8 +68,8 @@ func (m Module) digest() (digest string, at time.Time, err error) {
 	return hex.EncodeToString(sum[:]), info.ModTime(), err
 }
 
-// notes is where it stands what a module was built from, and how: among the user's caches,
-// so that the project stays as it is.
+// notes returns the path of the record of a module's source and build command. It is in the user's cache directory, so
+// that the project is not modified.
 func (m Module) notes() (string, error) {
 	caches, err := os.UserCacheDir()
 	if err != nil {
@@ -94,7 +94,7 @@ func (m Module) noted() (module, source, command string) {
 	return module, source, command
 }
 
-// note is a help: a module about which nothing can be noted is built more often.
+// note ignores errors: a module without a record is only rebuilt more often.
 func (m Module) note(source string) {
 	path, err := m.notes()
 	if err != nil {
@@ -110,15 +110,14 @@ func (m Module) note(source string) {
 	}
 }
 
-// replaced finds the folders that go.mod puts in the place of modules.
+// replaced returns the directories of the replace directives in go.mod.
 var replaced = regexp.MustCompile(`(?m)=>\s*(\.\.?/\S*)`)
 
-// embeds is how Go takes any file into a module.
+// embeds is the directive with which Go can include any file in a module.
 var embeds = []byte("//go:embed ")
 
-// source is a digest of what a build reads, names and contents of files, and when the last
-// of them was written. Tests, data, texts and pipeline files count only where Go may embed
-// them.
+// source returns a digest of the names and contents of the files that a build reads, and their latest modification
+// time. Tests, data, text files and pipeline files count only if Go may embed them.
 func (m Module) source() (digest string, at time.Time, err error) {
 	code, beside, err := m.files()
 	if err != nil {
@@ -143,11 +142,11 @@ func (m Module) source() (digest string, at time.Time, err error) {
 	return hex.EncodeToString(sum.Sum(nil)), at, nil
 }
 
-// file is one that a build may read, by a name that is the same wherever the project is.
+// file is a file that a build may read. Its name does not depend on the project's location.
 type file struct{ name, path string }
 
-// files lists the module's folder and those that go.mod puts in the place of modules. What
-// may not be looked into is passed over: a build cannot read it either.
+// files lists the module's directory and those of the replace directives in go.mod. It skips inaccessible directories,
+// which a build cannot read either.
 func (m Module) files() (code, beside []file, err error) {
 	roots := []string{m.dir()}
 	if text, err := os.ReadFile(filepath.Join(m.dir(), "go.mod")); err == nil {
@@ -162,7 +161,7 @@ func (m Module) files() (code, beside []file, err error) {
 				return nil
 			case err != nil:
 				return err
-			case d.IsDir() && path != root && (Ignored(path) || slices.Contains(roots, path)): // another root has its own turn
+			case d.IsDir() && path != root && (Ignored(path) || slices.Contains(roots, path)): // another root is walked separately
 				return fs.SkipDir
 			case d.IsDir() || Ignored(path) || filepath.Ext(path) == ".wasm":
 				return nil
@@ -200,7 +199,7 @@ func IsOwnOutput(file fs.FileInfo) bool {
 	return false
 }
 
-// besideCode tells by a file's name that a build does not read it, unless it embeds it.
+// besideCode reports whether a file's name shows that a build reads it only by embedding it.
 func besideCode(name string) bool {
 	for _, folder := range []string{"testdata", "assets"} {
 		if slices.Contains(strings.Split(filepath.ToSlash(filepath.Dir(name)), "/"), folder) {
@@ -215,7 +214,7 @@ func contents(path string) (text []byte, written time.Time, err error) {
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission):
-		return nil, written, nil // a link to nowhere, or what a build cannot read either
+		return nil, written, nil // a dangling link, or a file that a build cannot read either
 	case err != nil:
 		return nil, written, err
 	case !info.Mode().IsRegular():
