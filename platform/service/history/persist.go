@@ -11,8 +11,8 @@ import (
 
 // The interval, the shutdown timeout and the page size for persisting the history.
 const (
-	keepEvery = 10 * time.Second // what a kill may take
-	lastLimit = 2 * time.Second  // for the last words of a server that ends
+	keepEvery = 10 * time.Second // the most history that a kill can lose
+	lastLimit = 2 * time.Second  // for the final write at shutdown
 	rowsAPage = 500
 )
 
@@ -24,7 +24,7 @@ type Log interface {
 	Read(ctx context.Context, take func(page []byte) error) error
 }
 
-// row is what is stored of a pipeline and a step. A later one of the same step has all that is in it.
+// row is the stored form of one step of a pipeline. A later row for the same step includes it.
 type row struct {
 	UID    string  `json:"uid"`
 	Point  *Point  `json:"p,omitempty"`
@@ -51,7 +51,7 @@ func (b *Store) Keep(ctx context.Context, log Log, leads func() bool, known func
 			if led {
 				last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastLimit)
 				defer cancel()
-				_ = k.store(last, clock().Unix()+coarseStep) // for good, though the step is open; seconds may be missing
+				_ = k.store(last, clock().Unix()+coarseStep) // permanently, although the step is open and may lack seconds
 			}
 			return
 		case <-tick.C:
@@ -64,18 +64,18 @@ func (b *Store) Keep(ctx context.Context, log Log, leads func() bool, known func
 	}
 }
 
-// keeper stores a book.
+// keeper persists a Store.
 type keeper struct {
 	book *Store
 	log  Log
-	open []uint64 // pages with a step that was open: the next ones have all that is in them
+	open []uint64 // pages with an open step, which the next pages supersede
 }
 
-// load takes over what is stored, of pipelines that are there.
+// load restores the stored history of the pipelines that exist.
 func (k *keeper) load(ctx context.Context, known func(uid string) bool, now time.Time) error {
 	b, oldest := k.book, now.Unix()-coarseStep*coarseKept
 	b.mu.Lock()
-	b.stored = now.Unix() - now.Unix()%coarseStep // what was before is stored
+	b.stored = now.Unix() - now.Unix()%coarseStep // earlier steps are stored
 	b.mu.Unlock()
 	k.open = nil
 	stored := map[string]*line{}
@@ -114,7 +114,7 @@ func (k *keeper) load(ctx context.Context, known func(uid string) bool, now time
 	return err
 }
 
-// follow takes over what servers before this one have stored.
+// follow merges in the history that earlier servers have stored.
 func (l *line) follow(before *line) {
 	events := slices.Clone(before.events)
 	for _, e := range l.events {
@@ -135,7 +135,7 @@ func (l *line) follow(before *line) {
 	l.begun = points[len(points)-1]
 	if len(own) > 0 {
 		n, both := before.coarse.find(own[0].At)
-		if both { // of that step each has a part
+		if both { // each has a part of that step
 			l.begun = points[n]
 			points[n].merge(&own[0])
 			own[0] = points[n]
@@ -145,8 +145,8 @@ func (l *line) follow(before *line) {
 	l.coarse.points = append(points, own...)
 }
 
-// store stores what has happened since it did so before. What it stores of a step that is
-// still open it does again, and drops the pages before.
+// store persists the activity since its previous call. It rewrites a step that is still open, and drops the earlier
+// pages of that step.
 func (k *keeper) store(ctx context.Context, now int64) error {
 	b := k.book
 	to := now - now%coarseStep
@@ -173,7 +173,7 @@ func (k *keeper) store(ctx context.Context, now int64) error {
 		k.open = nil
 	}
 	for _, page := range old {
-		err = errors.Join(err, k.log.Drop(ctx, page)) // one that stays does no harm
+		err = errors.Join(err, k.log.Drop(ctx, page)) // a page that remains is harmless
 	}
 	return err
 }
@@ -193,7 +193,7 @@ func (k *keeper) write(ctx context.Context, rows []row) (pages []uint64, err err
 	return pages, nil
 }
 
-// due gives what is not stored for good, if there is any news or a step has ended.
+// due returns the rows that are not stored permanently, if there is new activity or a step has ended.
 func (b *Store) due(to int64) (rows []row, told map[string]int, ended bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -216,5 +216,5 @@ func (b *Store) due(to int64) (rows []row, told map[string]int, ended bool) {
 	return rows, told, ended
 }
 
-// errEnough ends reading.
+// errEnough stops reading.
 var errEnough = errors.New("enough")

@@ -28,7 +28,7 @@ type Point struct {
 	Took float32 `json:"c,omitempty"`
 }
 
-// merge adds what came later in the same step.
+// merge adds a later sample of the same step.
 func (p *Point) merge(next *Point) {
 	p.Read += next.Read
 	p.Written += next.Written
@@ -55,7 +55,7 @@ func (p *Point) sameWatermark(before *Point, step int64) bool {
 	return p.Delay*(1+rounding) >= before.Delay+max(float32(p.At-before.At-step), minGrowth)
 }
 
-// series is points of one length of step, the oldest first, at most one for each.
+// series contains points with one step length, oldest first, and at most one per step.
 type series struct {
 	step, kept int64
 	points     []Point
@@ -75,7 +75,7 @@ func (s *series) add(p Point) {
 	s.points[len(s.points)-1].merge(&p)
 }
 
-// put takes a point as it was kept, in place of what is known of its step.
+// put inserts a stored point, replacing any point of the same step.
 func (s *series) put(p Point) {
 	i, known := s.find(p.At)
 	if known {
@@ -89,8 +89,7 @@ func (s *series) find(at int64) (int, bool) {
 	return slices.BinarySearchFunc(s.points, at, func(p Point, at int64) int { return int(p.At - at) })
 }
 
-// trim leaves out what is past its time, but for the newest of that: things stand as it says
-// until the next one.
+// trim removes expired points, except for the newest, whose values apply until the next point.
 func (s *series) trim(now int64) {
 	oldest := now - s.step*s.kept
 	oldest -= oldest % s.step
@@ -103,8 +102,8 @@ func (s *series) trim(now int64) {
 	}
 }
 
-// over gives each step from begin up to end as it was: nothing was read in those without a
-// point, the watermark lag grew with the clock, and all else stood as before.
+// over returns one point per step from begin up to end. In a step without a point, nothing was read, the watermark lag
+// grew with the clock, and all other values stayed the same.
 func (s *series) over(begin, end int64) []Point {
 	begin -= begin % s.step
 	out := make([]Point, 0, max((end-begin)/s.step, 0))

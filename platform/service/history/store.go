@@ -9,7 +9,7 @@ import (
 // Limits of a Store.
 const (
 	MaxPipelines   = 4096 // no history is kept for further pipelines
-	maxEvents      = 50   // of a pipeline, the newest
+	maxEvents      = 50   // per pipeline; the newest are kept
 	maxCheckpoints = 50
 	maxTextBytes   = 2 << 10
 )
@@ -45,13 +45,13 @@ type Checkpoint struct {
 	SizeBytes, TotalBytes int64
 }
 
-// line is what is known of a pipeline.
+// line is the history of one pipeline.
 type line struct {
 	fine, coarse series
-	since        int64 // when its first point of this process was taken: before, only coarse ones are known
-	begun        Point // what a server before this one has seen of the step in which this one began
+	since        int64 // the time of this process's first point; earlier times have only coarse points
+	begun        Point // an earlier server's part of the step in which this one started
 	events       []Event
-	told         int // events that are stored
+	told         int // the number of stored events
 	checkpoints  []Checkpoint
 }
 
@@ -59,14 +59,15 @@ type line struct {
 type Store struct {
 	mu        sync.Mutex // guards what follows
 	pipelines map[string]*line
-	stored    int64 // begin of the coarse step up to which points are stored for good
-	moved     bool  // something has happened that no page has
+	stored    int64 // the start of the coarse step up to which points are stored permanently
+	moved     bool  // there is activity that no page contains
 }
 
 // New returns an empty store.
 func New() *Store { return &Store{pipelines: map[string]*line{}} }
 
-// line finds or begins what is kept of a pipeline; nil: there are too many. The lock is held.
+// line returns the history of a pipeline, creating it if necessary. It returns nil if there are too many. The caller
+// holds the lock.
 func (b *Store) line(uid string) *line {
 	l := b.pipelines[uid]
 	if l == nil && len(b.pipelines) < MaxPipelines {
@@ -138,7 +139,8 @@ func (b *Store) Committed(uid string, c Checkpoint) {
 	}
 }
 
-// resign drops the points: while another server leads, it counts. Whoever leads again begins with what is stored.
+// resign drops the points, because another server records them while it leads. A server that leads again starts from
+// the stored history.
 func (b *Store) resign() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -170,7 +172,7 @@ func (b *Store) Over(uid string, past time.Duration, now time.Time) ([]Point, ti
 	return l.both(begin, end), fineStep * time.Second
 }
 
-// both gives fine steps, made of coarse ones where only those are known.
+// both returns fine steps, derived from coarse steps where only those are available.
 func (l *line) both(begin, end int64) []Point {
 	out := l.fine.over(begin, end)
 	for i := range out {
@@ -180,7 +182,7 @@ func (l *line) both(begin, end int64) []Point {
 		}
 		step, share := at-at%coarseStep, float32(fineStep)/coarseStep
 		p := l.begun
-		if l.since != 0 && step+coarseStep > l.since { // of that step the coarse point has both
+		if l.since != 0 && step+coarseStep > l.since { // the coarse point of that step includes both parts
 			share = fineStep / float32(l.since-step)
 		} else if k, known := l.coarse.find(step); known {
 			p = l.coarse.points[k]

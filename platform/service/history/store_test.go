@@ -13,17 +13,17 @@ import (
 	"github.com/weirstream/weir/platform/base/testseed"
 )
 
-const begin = 1_800_000_000 // the begin of a coarse step
+const begin = 1_800_000_000 // the start of a coarse step
 
 func second(n int64) time.Time { return time.Unix(begin+n, 0) }
 
-// A pipeline reads by a rate that changes, rests, and reads again; what the book says of
-// each step is held against the sums of a model.
-func TestEachStepHasWhatWasReadInIt(t *testing.T) {
+// A pipeline reads at a varying rate, idles, and reads again. Each step of the history is compared with the sums of a
+// model.
+func TestEachStepCountsTheRecordsReadInIt(t *testing.T) {
 	seed := testseed.Next(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	b, read := New(), map[int64]float64{}
-	const last = 30 * 3600 // more than is kept
+	const last = 30 * 3600 // longer than the retention
 	for at, rate := int64(0), 0; at < last; at++ {
 		if at%600 == 0 {
 			rate = r.IntN(3) * r.IntN(1000)
@@ -51,7 +51,7 @@ func TestEachStepHasWhatWasReadInIt(t *testing.T) {
 	}
 }
 
-func TestWhatRestsCostsNothing(t *testing.T) {
+func TestAnIdlePipelineUsesNoStorage(t *testing.T) {
 	b := New()
 	b.Add("p", Point{At: begin, Read: 5, Lag: 3, Tasks: 1})
 	for at := int64(1); at < 7200; at++ {
@@ -93,7 +93,7 @@ func TestIdlePipelineReportsWatermarkLagAndStateSize(t *testing.T) {
 	}
 }
 
-func TestARateIsOfTheLastSeconds(t *testing.T) {
+func TestARateCoversTheLastSeconds(t *testing.T) {
 	b := New()
 	for at := int64(0); at < 95; at++ {
 		b.Add("p", Point{At: begin + at, Read: 100, Written: 10, Dead: 1})
@@ -104,11 +104,11 @@ func TestARateIsOfTheLastSeconds(t *testing.T) {
 	}
 }
 
-// shelf is a log in memory.
+// shelf is an in-memory Log.
 type shelf struct {
 	pages     [][]byte // nil: dropped
 	dropped   int
-	unplugged bool // nothing that is sent arrives
+	unplugged bool // all writes are lost
 }
 
 func (s *shelf) Append(_ context.Context, page []byte) (uint64, error) {
@@ -140,9 +140,9 @@ func (s *shelf) Read(_ context.Context, take func([]byte) error) error {
 	return nil
 }
 
-// Servers are killed one after the other, at any moment of a step, and each counts from its
-// first second on, before it has read what is stored. At most ten seconds of each are lost.
-func TestAKillTakesAFewSeconds(t *testing.T) {
+// Servers are killed one after the other, at any moment of a step. Each counts from its first second, before it has
+// loaded the stored history. At most ten seconds are lost per server.
+func TestAKillLosesOnlyAFewSecondsOfHistory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, sum := &shelf{}, 0.0
 		always, known := func() bool { return true }, func(string) bool { return true }
@@ -184,7 +184,7 @@ func TestAKillTakesAFewSeconds(t *testing.T) {
 			b.Add("p", Point{At: time.Now().Unix(), Busy: 0.001})
 			time.Sleep(time.Second)
 		}
-		if more := len(log.pages) - before; more > 1 { // that of the step in which the last server was killed
+		if more := len(log.pages) - before; more > 1 { // one is for the step in which the last server was killed
 			t.Errorf("an hour in which nothing happens writes %d pages", more)
 		}
 		stop()
@@ -192,8 +192,8 @@ func TestAKillTakesAFewSeconds(t *testing.T) {
 	})
 }
 
-// Another server leads for a while, and counts. What this one had counted by then is not counted twice.
-func TestWhoLeadsAgainKnowsWhatTheOtherCounted(t *testing.T) {
+// Another server leads and counts for a while. The earlier counts of this server are not counted twice.
+func TestAReelectedLeaderLoadsTheOtherLeadersCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, sum := &shelf{}, 0.0
 		known := func(string) bool { return true }
@@ -220,8 +220,8 @@ func TestWhoLeadsAgainKnowsWhatTheOtherCounted(t *testing.T) {
 	})
 }
 
-// Three servers follow each other, each reads ten records a second for a while and ends in
-// order. The last one knows what all have read, and why the job failed.
+// Three servers run in turn. Each reads ten records per second for a while and shuts down gracefully. The last one
+// reports the records of all three, and why the job failed.
 func TestAHistoryOutlivesItsServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, sum, first := &shelf{}, 0.0, time.Now().Unix()
@@ -250,7 +250,7 @@ func TestAHistoryOutlivesItsServer(t *testing.T) {
 					gaps++
 				}
 			}
-			if gaps > 3*server+1 { // where one server follows another, steps are cut
+			if gaps > 3*server+1 { // steps are split where one server follows another
 				t.Errorf("server %d shows %d steps in which not about 100 records were read", server, gaps)
 			}
 			b.Note("p", Event{Kind: Restarted, At: time.Now().UnixMicro(), Text: "it broke"})

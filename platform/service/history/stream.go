@@ -18,13 +18,13 @@ const (
 	Stream  = "WEIR+history"
 	subject = "weir.history"
 	kept    = (coarseStep*coarseKept + 3600) * time.Second
-	// maxPages bounds it: a limit in bytes would be set aside from the start.
+	// maxPages bounds the stream, because JetStream would reserve a limit in bytes up front.
 	maxPages      = 1 << 14
-	copies        = 3 // on a log of several servers
+	copies        = 3 // on a NATS cluster
 	askLimit      = 10 * time.Second
 	readAhead     = 64
 	fallbackBytes = 64 << 20         // the size limit if the NATS account requires one
-	forgotten     = 30 * time.Second // after which the log forgets who reads no more
+	forgotten     = 30 * time.Second // after which NATS deletes an inactive consumer
 )
 
 // stream is a Log in JetStream.
@@ -86,7 +86,7 @@ func create(ctx context.Context, js jetstream.JetStream, clustered bool) error {
 		err = natslimits.CreateStream(ctx, js, c, fallbackBytes)
 	}
 	if errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
-		return nil // somebody else was quicker, or has changed its limits
+		return nil // another server created it first, or its limits were changed
 	}
 	return err
 }
@@ -124,7 +124,7 @@ func (s stream) Read(ctx context.Context, take func(page []byte) error) error {
 	}
 }
 
-// next takes one page; errEnough says that it was the last.
+// next reads one page. It returns errEnough after the last one.
 func next(ctx context.Context, messages jetstream.MessagesContext, take func(page []byte) error) error {
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()

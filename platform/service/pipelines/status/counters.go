@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// counters are what an operator's tasks have counted.
+// counters are the totals of an operator's tasks.
 type counters struct {
 	kind                                                        string
 	recordsIn, recordsOut, bytesIn, bytesOut, late, deadLetters uint64
@@ -28,8 +28,8 @@ func (c *counters) add(o *cluster.OperatorNumbers) {
 	}
 }
 
-// follow goes over to the attempt that a job is at. One that was begun because the job was
-// woken counts on from where the one before fell asleep. The lock is held.
+// follow switches to a job's current attempt. An attempt that starts because the job woke up continues the counts of
+// the attempt that went to sleep. The caller holds the lock.
 func (l *live) follow(p *catalog.Pipeline) *lately {
 	h, job := l.jobs[p.UID], &p.Job
 	if h == nil {
@@ -50,10 +50,10 @@ func (l *live) follow(p *catalog.Pipeline) *lately {
 	return h
 }
 
-// counts are by operator.
+// counts are the counters by operator.
 type counts map[string]counters
 
-// ofOneCode forgets what the codes of a canary did, each by itself: another revision compares others.
+// ofOneCode drops the separate counts of a canary's two versions, because another revision compares other versions.
 func (c counts) ofOneCode() counts {
 	out := counts{}
 	for id, sum := range c {
@@ -63,7 +63,7 @@ func (c counts) ofOneCode() counts {
 	return out
 }
 
-// with adds what tasks have counted, and leaves c as it is.
+// with returns the sum of c and the counters of tasks. It does not modify c.
 func (c counts) with(tasks []cluster.TaskNumbers) counts {
 	out := counts{}
 	maps.Copy(out, c)
@@ -78,7 +78,8 @@ func (c counts) with(tasks []cluster.TaskNumbers) counts {
 	return out
 }
 
-// before gives what earlier attempts counted, from sleep to sleep, and the last numbers of a job that sleeps or has finished.
+// before returns the counts of earlier attempts, accumulated across sleeps, and the last metrics of a job that sleeps
+// or has finished.
 func (l *live) before(p *catalog.Pipeline) (counts, []cluster.TaskNumbers) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

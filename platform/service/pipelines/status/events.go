@@ -53,8 +53,8 @@ func (s *Service) Observe(ctx context.Context) {
 	<-kept
 }
 
-// committed notes the newest checkpoint of a pipeline that its leader has measured. That
-// happens behind its commit, so it may be the one before the last.
+// committed records the newest checkpoint of a pipeline that the leader has measured. The measurement follows the
+// commit, so this can be the second-newest checkpoint.
 func (s *Service) committed(p *catalog.Pipeline) {
 	r, ok := s.Options.Report(p.UID)
 	if !ok || p.Job.Last == nil {
@@ -69,7 +69,7 @@ func (s *Service) committed(p *catalog.Pipeline) {
 	}
 }
 
-// happened says what has become of a pipeline; before is nil for a new one.
+// happened returns the events between two states of a pipeline. before is nil for a new pipeline.
 func happened(before, now *catalog.Pipeline) (out []history.Event) {
 	if before == nil {
 		return []history.Event{{Kind: history.Revised, At: now.Created, Revision: now.Current.Shown(now.Current.Number)}}
@@ -101,7 +101,7 @@ func happened(before, now *catalog.Pipeline) (out []history.Event) {
 		note(history.Failed, at, text)
 	case failure:
 		note(history.Restarted, is.Error.At, is.Error.Text)
-	case is.Restarts > was.Restarts && was.State != catalog.JobRestarting: // else it was told with its reason
+	case is.Restarts > was.Restarts && was.State != catalog.JobRestarting: // otherwise it was already reported with its reason
 		note(history.Restarted, is.Since, "a worker was lost")
 	case is.State == catalog.JobFinished && was.State != catalog.JobFinished:
 		note(history.Finished, is.Since, "")

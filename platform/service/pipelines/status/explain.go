@@ -51,7 +51,7 @@ func (s *Service) Explain(ctx context.Context, r *weirv1.ExplainPipelineRequest)
 	return out, nil
 }
 
-// moment is a time of the catalog or of a meter; 0 is none.
+// moment converts a timestamp from the catalog or a meter. Zero and the extreme values mean no time.
 func moment(micros int64) time.Time {
 	if micros == 0 || micros == element.MinTime || micros == element.MaxTime {
 		return time.Time{}
@@ -59,7 +59,7 @@ func moment(micros int64) time.Time {
 	return time.UnixMicro(micros)
 }
 
-// facts gathers what catalog, leader and workers know.
+// facts collects information from the catalog, the leader and the workers.
 func (s *Service) facts(ctx context.Context, p *catalog.Pipeline) *diagnose.Facts {
 	job := &p.Job
 	f := &diagnose.Facts{
@@ -118,8 +118,8 @@ func firstLine(err error) string {
 	return line
 }
 
-// holders are the pipelines that have slots for which another one waits, those with most
-// first: of its own namespace, if that may have no more.
+// holders returns the pipelines that hold the slots for which another one waits, largest first. If that pipeline's
+// namespace is at its slot limit, it returns only those of the namespace.
 func (s *Service) holders(waits *catalog.Pipeline) (out []diagnose.Holder) {
 	state, namespace := s.Catalog(), ""
 	if n, ok := state.Namespace(waits.Namespace); ok && n.Limits.Slots > 0 && state.Used(n.Name).Slots > n.Limits.Slots {
@@ -139,7 +139,7 @@ func (s *Service) holders(waits *catalog.Pipeline) (out []diagnose.Holder) {
 	return out
 }
 
-// running adds what the tasks know.
+// running adds the information from the tasks.
 func (s *Service) running(p *catalog.Pipeline, g *jobgraph.Graph, f *diagnose.Facts) {
 	var tasks []cluster.TaskNumbers
 	if p.Job.State.HasTasks() {
@@ -169,7 +169,7 @@ func (s *Service) running(p *catalog.Pipeline, g *jobgraph.Graph, f *diagnose.Fa
 	for i := range tasks {
 		t := &tasks[i]
 		if t.Stage >= len(g.Stages) {
-			continue // of another revision
+			continue // it belongs to another revision
 		}
 		id := idOf(t)
 		out := diagnose.Task{Busy: busy[id], Waited: waited[id], Owes: t.Owes != 0 && t.Owes == f.Checkpoint.ID}
@@ -247,7 +247,7 @@ func StageName(stage *jobgraph.Stage) string {
 	return strings.Join(names, "+")
 }
 
-// connected names what a source or sink reads or writes, as people of its namespace do.
+// connected names what a source or sink reads or writes, without the namespace prefix.
 func connected(p *catalog.Pipeline, o *jobgraph.Operator) string {
 	_, at := pipelines.Connection(o)
 	switch {
@@ -270,7 +270,7 @@ func HotKeys(g *jobgraph.Graph, stage int, said []cluster.HeavyKey) (out []diagn
 		}
 		senders += g.Stages[e.From].Parallelism
 		if rows, err := schema.Parse(e.Schema); err == nil && columns == nil {
-			columns, _ = rows.Project(e.Key...) // without it no key is named
+			columns, _ = rows.Project(e.Key...) // without the columns, no key is reported
 		}
 	}
 	for _, k := range said {
@@ -282,7 +282,7 @@ func HotKeys(g *jobgraph.Graph, stage int, said []cluster.HeavyKey) (out []diagn
 		}
 		text, err := jsonformat.KeyText(columns, []byte(encoded))
 		if err != nil {
-			continue // of another side of a join, perhaps
+			continue // it may belong to the other side of a join
 		}
 		task := runtime.TaskOf(int(key.Group(key.Hash([]byte(encoded)))), g.Stages[stage].Parallelism)
 		out = append(out, diagnose.Key{Text: text, Share: share, Task: task})

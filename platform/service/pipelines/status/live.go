@@ -15,38 +15,38 @@ const (
 	sampleKept     = 5
 )
 
-// live keeps samples of the jobs that run here, for rates.
+// live stores samples of the jobs that run here, to compute rates.
 type live struct {
 	mu       sync.Mutex // guards what follows
 	jobs     map[string]*lately
-	revision uint64              // of the catalog when run was listed
-	run      []*catalog.Pipeline // those that have tasks
+	revision uint64              // the catalog revision at which run was listed
+	run      []*catalog.Pipeline // the pipelines that have tasks
 	finished []*catalog.Pipeline
-	begins   int // that were to start then, or were made since
+	begins   int // the pipelines that were starting then, or were created since
 }
 
-// lately is the newest samples of an attempt, oldest first.
+// lately contains the newest samples of an attempt, oldest first.
 type lately struct {
 	attempt uint64
 	samples []sample
-	tasks   []cluster.TaskNumbers // of the newest one
-	counted counts                // by attempts that ended by falling asleep
-	behind  time.Time             // since when something waits to be read, at every sample; zero: nothing does
-	// Of the job:
+	tasks   []cluster.TaskNumbers // from the newest sample
+	counted counts                // by the attempts that ended in sleep
+	behind  time.Time             // since when every sample has had unread input; zero if there is none
+	// These fields describe the job.
 	restarts, revision uint64
 	slept              bool // after this attempt
 }
 
-// sample is the time that tasks had spent at some moment.
+// sample is the time that tasks had spent up to some moment.
 type sample struct {
 	at     time.Time
 	busy   map[taskID]time.Duration
 	waited map[taskID]time.Duration
 	spent  map[taskID]spent
-	tasks  []cluster.TaskNumbers // what it was taken of
+	tasks  []cluster.TaskNumbers // the metrics that the sample is based on
 }
 
-// spent is what a task has handled, and what functions took, by operator.
+// spent is the number of records that a task has processed, and the time of its functions, by operator.
 type spent struct {
 	records             uint64
 	calls, worked, held []uint64 // nanoseconds
@@ -83,14 +83,14 @@ func (s *Service) Run(ctx context.Context) {
 func (s *Service) sample() {
 	leads := s.Options.Node.Leads()
 	if !leads {
-		s.meters.began = s.Options.Clock() // who leads has counted until then
+		s.meters.began = s.Options.Clock() // the leader has counted up to then
 	}
 	for _, p := range s.live.running(s.Catalog()) {
 		if tasks := s.Options.Tasks.Tasks(p.UID, p.Job.Attempt); len(tasks) > 0 {
 			now := s.Options.Clock()
 			s.live.before(p)
 			s.live.note(p.UID, p.Job.Attempt, take(tasks, now))
-			if leads { // who does not hears of the tasks of its own process alone
+			if leads { // a follower receives metrics only from the tasks of its own process
 				s.history.Add(p.UID, s.meters.read(p, tasks, now))
 			}
 		}
@@ -101,8 +101,8 @@ func (s *Service) sample() {
 	}
 }
 
-// running lists the pipelines that have tasks, and forgets what was known of others but of
-// those that sleep or have finished. It goes through all only when the catalog has moved.
+// running lists the pipelines that have tasks, and drops the samples of all others, except those that sleep or have
+// finished. It scans all pipelines only if the catalog has changed.
 func (l *live) running(state *catalog.State) []*catalog.Pipeline {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -126,7 +126,7 @@ func (l *live) running(state *catalog.State) []*catalog.Pipeline {
 		case runs, p.Job.State == catalog.JobFinished:
 			known[p.UID] = h
 		case p.Job.State == catalog.JobDormant:
-			h.samples, h.slept = nil, true // only its sums are still told
+			h.samples, h.slept = nil, true // only its totals are still reported
 			known[p.UID] = h
 		}
 	}
@@ -137,7 +137,7 @@ func (l *live) running(state *catalog.State) []*catalog.Pipeline {
 // CountStart counts a new pipeline, and reports whether many others are already running or starting.
 func (s *Service) CountStart() (crowded bool) { return s.live.begin() }
 
-// begin tells whether a crowd runs already as one more pipeline is made.
+// begin counts a new pipeline, unless many are already running or starting, and reports whether they are.
 func (l *live) begin() (crowded bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -169,7 +169,7 @@ func (l *live) note(uid string, attempt uint64, s sample) {
 	h.samples = append(h.samples, s)
 }
 
-// rates is the share of the time since the oldest kept sample that tasks were busy, and waited.
+// rates returns the fractions of the time since the oldest sample that tasks were busy and were waiting.
 func (l *live) rates(uid string, attempt uint64, now sample) (busy, waited map[taskID]float64) {
 	busy, waited = map[taskID]float64{}, map[taskID]float64{}
 	l.mu.Lock()
@@ -186,13 +186,13 @@ func (l *live) rates(uid string, attempt uint64, now sample) (busy, waited map[t
 	for id, d := range now.busy {
 		busy[id] = ratio(d-old.busy[id], span)
 		waited[id] = ratio(now.waited[id]-old.waited[id], span)
-		// Waiting for others is no work, though a task that waits is at it.
+		// A task's busy time includes its waits for other tasks, which are not work.
 		busy[id] = max(busy[id]-waited[id], 0)
 	}
 	return busy, waited
 }
 
-// past gives the oldest kept sample, and since when something waits to be read.
+// past returns the oldest sample, and the time since which there has been unread input.
 func (l *live) past(uid string, attempt uint64) (sample, time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -215,7 +215,7 @@ func spentBy(t *cluster.TaskNumbers) spent {
 	return s
 }
 
-// waitsFor tells whether anything waits to be read.
+// waitsFor reports whether there is unread input.
 func waitsFor(tasks []cluster.TaskNumbers) bool {
 	for i := range tasks {
 		for k := range tasks[i].Operators {
@@ -227,7 +227,7 @@ func waitsFor(tasks []cluster.TaskNumbers) bool {
 	return false
 }
 
-// perSecond is how much a counter has grown; 0 without a sample before.
+// perSecond returns the rate of a counter, or 0 without an earlier sample.
 func perSecond(now, before uint64, span time.Duration) float64 {
 	if now < before || span <= 0 || span > time.Hour {
 		return 0
@@ -237,7 +237,7 @@ func perSecond(now, before uint64, span time.Duration) float64 {
 
 func ratio(d, span time.Duration) float64 { return min(max(float64(d)/float64(span), 0), 1) }
 
-// hasWatermark tells a time from none, and from the end of all input.
+// hasWatermark reports whether a watermark is a real time, and neither unset nor the end of the input.
 func hasWatermark(micros int64) bool {
 	return micros != 0 && micros != element.MinTime && micros != element.MaxTime
 }

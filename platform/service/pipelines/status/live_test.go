@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// Most pipelines sleep now and then, and each time their tasks begin to count anew.
-func TestWhatTheCodesOfACanaryHaveDoneIsSummedThroughSleep(t *testing.T) {
+// Most pipelines sleep occasionally, which resets the counters of their tasks.
+func TestCanaryCountersAreSummedAcrossSleep(t *testing.T) {
 	tasks := []cluster.TaskNumbers{{Operators: []cluster.OperatorNumbers{{ID: "count", Codes: &cluster.Codes{Canary: cluster.Code{Records: 5, DeadLetters: 1, Nanos: 10}, Others: cluster.Code{Records: 95}}}}}}
 	l := live{jobs: map[string]*lately{}}
 	p := &catalog.Pipeline{UID: "p", Current: catalog.Revision{Number: 2, SleepMs: 1}, Job: catalog.Job{State: catalog.JobRunning, Attempt: 1, Revision: 2}}
@@ -22,13 +22,13 @@ func TestWhatTheCodesOfACanaryHaveDoneIsSummedThroughSleep(t *testing.T) {
 		}
 		l.jobs["p"].tasks = tasks
 	}
-	p.Current.Number, p.Job.Revision = 3, 3 // while the tasks run on
+	p.Current.Number, p.Job.Revision = 3, 3 // while the tasks keep running
 	if sum, _ := l.before(p); sum["count"].canary != nil {
 		t.Errorf("another revision compares %+v", sum["count"])
 	}
 }
 
-func TestRatesAreOfTheLastSeconds(t *testing.T) {
+func TestRatesCoverTheLastSeconds(t *testing.T) {
 	l := live{jobs: map[string]*lately{}}
 	id := taskID{stage: 1}
 	at := func(seconds int, busy time.Duration) sample {
@@ -45,7 +45,7 @@ func TestRatesAreOfTheLastSeconds(t *testing.T) {
 		l.note("p", 1, at(10+s, time.Duration(s)*time.Second/2))
 	}
 	busy, waited := l.rates("p", 1, at(15, 2500*time.Millisecond))
-	if busy[id] != 0.375 || waited[id] != 0.125 { // 2.5 s of 5 s at it, a quarter of which it waited
+	if busy[id] != 0.375 || waited[id] != 0.125 { // busy for 2.5 s of 5 s, and waiting for 25% of that
 		t.Errorf("busy %v, waited %v", busy[id], waited[id])
 	}
 	if busy, _ := l.rates("p", 2, at(16, 0)); len(busy) != 0 {
@@ -53,7 +53,7 @@ func TestRatesAreOfTheLastSeconds(t *testing.T) {
 	}
 }
 
-func TestAFewPipelinesStartAlthoughNothingIsThere(t *testing.T) {
+func TestAFewPipelinesStartWithoutInput(t *testing.T) {
 	l := live{}
 	for i := range crowd + 3 {
 		if crowded := l.begin(); crowded != (i >= crowd) {

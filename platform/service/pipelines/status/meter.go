@@ -11,31 +11,30 @@ import (
 	"time"
 )
 
-// meters turn the counters of tasks, which begin anew with each attempt, into what has
-// happened from one look to the next.
+// meters convert the counters of tasks, which are reset with each attempt, into the activity between two reads.
 type meters struct {
-	began time.Time // to lead: counters of tasks that are older say nothing of what came since
+	began time.Time // the start of leadership; the counters of older tasks do not show the activity since
 	jobs  map[string]*meter
 	round uint64
 }
 
-// meter is what a job's tasks had counted when they were read last.
+// meter contains the counters of a job's tasks at the previous read.
 type meter struct {
 	attempt, round uint64
 	at             time.Time
 	tasks          map[taskID]tally
 }
 
-// tally is what a task has counted.
+// tally contains the counters of one task.
 type tally struct {
 	read, written, dead uint64
 	busy, waited        time.Duration
 }
 
-// read gives what has happened to a job since it was read last.
+// read returns the activity of a job since the previous read.
 func (m *meters) read(p *catalog.Pipeline, tasks []cluster.TaskNumbers, now time.Time) history.Point {
 	job := m.jobs[p.UID]
-	whole := len(p.Job.Regions) <= 1 // its tasks began together
+	whole := len(p.Job.Regions) <= 1 // all tasks started together
 	switch {
 	case job == nil:
 		job = &meter{attempt: p.Job.Attempt, at: now, tasks: map[taskID]tally{}}
@@ -59,7 +58,7 @@ func (m *meters) read(p *catalog.Pipeline, tasks []cluster.TaskNumbers, now time
 		id := idOf(t)
 		is, stands := tallyOf(t)
 		was := job.tasks[id]
-		if is.read < was.read || is.written < was.written || is.busy < was.busy { // its region began anew
+		if is.read < was.read || is.written < was.written || is.busy < was.busy { // its region has restarted
 			was = tally{}
 		}
 		job.tasks[id] = is
@@ -81,13 +80,13 @@ func (m *meters) read(p *catalog.Pipeline, tasks []cluster.TaskNumbers, now time
 	return out
 }
 
-// sweep forgets jobs that were not read in this round.
+// sweep removes the jobs that were not read in this round.
 func (m *meters) sweep() {
 	maps.DeleteFunc(m.jobs, func(_ string, job *meter) bool { return job.round != m.round })
 	m.round++
 }
 
-// standing is how a task stands.
+// standing contains the current lag, state size and watermark of a task.
 type standing struct {
 	lag, state uint64
 	watermark  int64 // 0: none
@@ -113,7 +112,7 @@ func tallyOf(t *cluster.TaskNumbers) (c tally, s standing) {
 	return c, s
 }
 
-// shares is a time that the tasks of a stage have spent together.
+// shares is the total time that the tasks of a stage have spent.
 type shares struct {
 	sum   time.Duration
 	tasks int
@@ -128,7 +127,7 @@ func add(list []shares, stage int, d time.Duration) []shares {
 	return list
 }
 
-// most is how long the tasks did something, on average, in the stage that did it longest.
+// most returns the average time per task in the stage where that average is highest.
 func most(list []shares, span time.Duration) float32 {
 	longest := 0.0
 	for _, s := range list {

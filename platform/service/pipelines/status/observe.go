@@ -68,7 +68,7 @@ func (s *Service) Outage(p *catalog.Pipeline) string {
 	return s.live.trouble(p.UID)
 }
 
-// trouble says what outside of a job does not answer; empty if there is nothing.
+// trouble describes the external system that a job cannot reach, or returns an empty string.
 func (l *live) trouble(uid string) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -88,7 +88,7 @@ func (l *live) trouble(uid string) string {
 	return ""
 }
 
-// eventKinds are the words of the API.
+// eventKinds are the API's names of the event kinds.
 var eventKinds = map[history.Kind]weirv1.HistoryEvent_Kind{
 	history.Revised: weirv1.HistoryEvent_KIND_REVISION, history.Restarted: weirv1.HistoryEvent_KIND_RESTART, history.Failed: weirv1.HistoryEvent_KIND_FAILED,
 	history.Resized: weirv1.HistoryEvent_KIND_WIDTH, history.Stopped: weirv1.HistoryEvent_KIND_STOPPED, history.Resumed: weirv1.HistoryEvent_KIND_RESUMED,

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-func TestWhatHappensToAPipelineIsSaidOnce(t *testing.T) {
+func TestEachPipelineEventIsRecordedOnce(t *testing.T) {
 	running := func(change func(*catalog.Pipeline)) *catalog.Pipeline {
 		p := &catalog.Pipeline{Desired: catalog.DesiredRunning, Current: catalog.Revision{Number: 3, Applied: 30}, Job: catalog.Job{State: catalog.JobRunning, Attempt: 5, Restarts: 2, Since: 50, Error: &catalog.JobError{At: 40, Text: "old"}}}
 		change(p)
@@ -44,8 +44,8 @@ func TestWhatHappensToAPipelineIsSaidOnce(t *testing.T) {
 	}
 }
 
-// A job that is interrupted waits first, and its restart is counted with its next attempt.
-func TestARestartIsToldOnceThoughItWaits(t *testing.T) {
+// An interrupted job waits first, and its restart is counted with its next attempt.
+func TestADelayedRestartIsRecordedOnce(t *testing.T) {
 	running := &catalog.Pipeline{Job: catalog.Job{State: catalog.JobRunning, Attempt: 1, Since: 10}}
 	waiting := &catalog.Pipeline{Job: catalog.Job{State: catalog.JobRestarting, Attempt: 1, Since: 20, Error: &catalog.JobError{At: 20, Text: "worker w1 was lost"}}}
 	again := &catalog.Pipeline{Job: catalog.Job{State: catalog.JobStarting, Attempt: 2, Since: 30, Restarts: 1, Error: waiting.Job.Error}}
@@ -55,8 +55,8 @@ func TestARestartIsToldOnceThoughItWaits(t *testing.T) {
 	}
 }
 
-// Counters of tasks begin anew with an attempt, and what they have counted does not.
-func TestWhatTasksCountIsSummedThroughRestarts(t *testing.T) {
+// The counters of tasks are reset with each attempt, but the totals are not.
+func TestTaskCountersAreSummedAcrossRestarts(t *testing.T) {
 	now := time.Unix(1000, 0)
 	m := meters{began: now, jobs: map[string]*meter{}}
 	task := func(read, written uint64, busy time.Duration) []cluster.TaskNumbers {
@@ -73,12 +73,12 @@ func TestWhatTasksCountIsSummedThroughRestarts(t *testing.T) {
 		read, written = read+out.Read, written+out.Written
 		return out
 	}
-	look(task(500, 50, time.Hour)) // what an earlier leader has counted
+	look(task(500, 50, time.Hour)) // counted by an earlier leader
 	if out := look(task(600, 60, time.Hour+time.Second/2)); out.Busy != 0.5 || out.Lag != 9 {
 		t.Errorf("%+v", out)
 	}
 	p.Job.Attempt = 2
-	look(task(700, 10, 0)) // more than before, though it has begun anew
+	look(task(700, 10, 0)) // more than before, although the task has restarted
 	look(task(750, 15, 0))
 	if read != 850 || written != 25 {
 		t.Errorf("%g were read and %g written, want 850 and 25", read, written)

@@ -27,7 +27,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// whyBack says when it is that a revision is taken back.
+// whyBack returns the reason why a revision was rolled back.
 func whyBack(r *catalog.PastRevision) string {
 	if r.Revision.Canary != 0 {
 		return "its new code failed"
@@ -35,7 +35,7 @@ func whyBack(r *catalog.PastRevision) string {
 	return "it failed before its first checkpoint"
 }
 
-// watchEvery is how often a watcher hears of numbers, and at most of changes.
+// watchEvery is the interval at which a watcher receives metrics, and the minimum interval between changes.
 const watchEvery = time.Second
 
 // Get returns the status of a pipeline and its applied file.
@@ -49,7 +49,7 @@ func (s *Service) Get(ctx context.Context, r *weirv1.GetPipelineRequest) (*weirv
 	defer cancel()
 	file, err := s.ReadObject(ctx, objects.File(p.Current.Spec), p.Current.Spec)
 	g, failed := s.Graph(ctx, p)
-	if err = errors.Join(err, failed); err != nil { // that is when people look
+	if err = errors.Join(err, failed); err != nil { // users look at the status especially during failures
 		out.Status.Warnings = append(out.Status.Warnings, "cannot read the pipeline file and job graph: "+firstLine(err)+"; run weir doctor to check the storage")
 		return out, nil
 	}
@@ -76,7 +76,7 @@ func (s *Service) Watch(ctx context.Context, r *weirv1.WatchPipelineRequest, sen
 			if concerns(u, uid) {
 				select {
 				case moves <- struct{}{}:
-				default: // one that waits tells of this too
+				default: // a pending notification covers this change too
 				}
 			}
 		}
@@ -120,14 +120,14 @@ func concerns(u raftmeta.Update, uid string) bool {
 	return false
 }
 
-// failure is a job's error with its whole text; nil if the catalog has all there is.
+// failure returns a job's error with its full message, or nil if the catalog already contains all of it.
 func (s *Service) failure(ctx context.Context, e *catalog.JobError) *catalog.JobError {
 	if e == nil || e.Evidence.IsZero() {
 		return nil
 	}
 	text, err := s.ReadObject(ctx, objects.Failure(e.Evidence), e.Evidence)
 	if err != nil {
-		return nil // its beginning is better than no status
+		return nil // a truncated message is better than no status
 	}
 	whole := *e
 	whole.Text = string(text)
@@ -142,7 +142,7 @@ func (s *Service) FailureText(ctx context.Context, e *catalog.JobError) string {
 	return e.Text
 }
 
-// status puts together what catalog, leader and worker know.
+// status combines the information from the catalog, the leader and the workers.
 func (s *Service) status(ctx context.Context, p *catalog.Pipeline) *weirv1.PipelineStatus {
 	ctx, cancel := context.WithTimeout(ctx, pipelines.DetailTimeout)
 	defer cancel()
@@ -188,7 +188,7 @@ func (s *Service) status(ctx context.Context, p *catalog.Pipeline) *weirv1.Pipel
 	return out
 }
 
-// outside says what an operator cannot do for as long as something outside does not answer; empty: it does.
+// outside describes what an operator cannot do while an external system is unavailable, or returns an empty string.
 func outside(m *cluster.OperatorNumbers) string {
 	if m.Problem == "" || m.ProblemSince == 0 {
 		return ""
@@ -226,10 +226,10 @@ func (s *Service) CheckpointProblem(p *catalog.Pipeline) string {
 	return fmt.Sprintf("checkpoint %d has been running for %s and is waiting for %s", status.Checkpoint, took.Round(time.Second), status.HeldBy)
 }
 
-// slowCheckpoint is when a checkpoint under way is worth a word.
+// slowCheckpoint is the duration after which a checkpoint in progress is reported.
 const slowCheckpoint = 5 * time.Second
 
-// numbers adds up the meters of the job's tasks.
+// numbers sums the metrics of the job's tasks.
 func (s *Service) numbers(ctx context.Context, p *catalog.Pipeline, out *weirv1.PipelineStatus) {
 	s.sampleFinal(p)
 	counted, tasks := s.live.before(p)
@@ -249,7 +249,7 @@ func (s *Service) numbers(ctx context.Context, p *catalog.Pipeline, out *weirv1.
 				o = &weirv1.OperatorStatus{Operator: m.ID, Kind: m.Kind, Stage: uint32(t.Stage)}
 				if c, ok := counted[m.ID]; ok {
 					o.RecordsIn, o.RecordsOut, o.BytesIn, o.BytesOut, o.LateRecords, o.DeadLetters = c.recordsIn, c.recordsOut, c.bytesIn, c.bytesOut, c.late, c.deadLetters
-					if m.Codes != nil { // the codes of a canary that is gone are nobody's
+					if m.Codes != nil { // the counts of a finished canary are not reported
 						o.Canary, o.Others = c.canary, c.others
 					}
 				}
@@ -309,7 +309,7 @@ func (s *Service) numbers(ctx context.Context, p *catalog.Pipeline, out *weirv1.
 	}
 }
 
-// tell adds what an operator of one more task has counted, and holds.
+// tell adds the counters and gauges of one more task to an operator's status.
 func tell(o *weirv1.OperatorStatus, m *cluster.OperatorNumbers) {
 	o.Tasks++
 	o.RecordsIn += m.RecordsIn
@@ -332,7 +332,7 @@ func with(sum *weirv1.CodeNumbers, c cluster.Code) *weirv1.CodeNumbers {
 	return &weirv1.CodeNumbers{Records: sum.GetRecords() + c.Records, DeadLetters: sum.GetDeadLetters() + c.DeadLetters, Nanos: sum.GetNanos() + c.Nanos}
 }
 
-// waits adds what an operator of functions knows of things that wait.
+// waits adds the pending work that an operator of stateful functions reports.
 func waits(m *cluster.OperatorNumbers, out *weirv1.PipelineStatus) {
 	if m.Kind == dispatch.Kind && out.Functions == nil {
 		out.Functions = &weirv1.FunctionsStatus{}
@@ -356,7 +356,7 @@ func waits(m *cluster.OperatorNumbers, out *weirv1.PipelineStatus) {
 	}
 }
 
-// checkpoint tells of a committed checkpoint what catalog, leader and manifest know.
+// checkpoint describes a committed checkpoint, using the catalog, the leader and the manifest.
 func (s *Service) checkpoint(ctx context.Context, p *catalog.Pipeline, cp catalog.Checkpoint) *weirv1.Checkpoint {
 	name := s.Options.ManifestName(p.UID, cp)
 	out := &weirv1.Checkpoint{
@@ -366,7 +366,7 @@ func (s *Service) checkpoint(ctx context.Context, p *catalog.Pipeline, cp catalo
 		out.SizeBytes, out.TotalBytes, out.DurationMs = uint64(max(r.SizeBytes, 0)), uint64(max(r.TotalBytes, 0)), uint32(r.Took.Milliseconds())
 		return out
 	}
-	// The leader that took it is gone: the manifest still knows what it names.
+	// The leader that took the checkpoint is gone, but the manifest still lists its files.
 	if m, err := snapshot.ReadManifest(ctx, s.Options.Blobs, name, snapshot.Digest(cp.Manifest)); err == nil {
 		out.TotalBytes = uint64(max(s.Options.TotalBytes(m), 0))
 	}
