@@ -27,13 +27,13 @@ sinks:
   known: {topic: known, input: judge, format: columns, key: key}
 `
 
-// beforeAll is the share of the rows by which all rules are made.
+// beforeAll is the fraction of the rows by which all rules have been published.
 const beforeAll = 0.7
 
-// makers is ruleguest.Makers: each writes to a partition of its own.
+// makers equals ruleguest.Makers. Each maker writes to its own partition.
 const makers = 3
 
-// makeRules publishes the rules of each maker, some of them bad, as fast as share allows.
+// makeRules publishes the rules of each maker, including invalid ones, as fast as share allows.
 func makeRules(ctx context.Context, js jetstream.JetStream, stream string, maker, rules int, share func() float64) (bad int, err error) {
 	subject, last := fmt.Sprintf("weir.t.%s.rules.%d.r", Namespace, maker), uint64(0)
 	publish := func(n int) {
@@ -54,11 +54,11 @@ func makeRules(ctx context.Context, js jetstream.JetStream, stream string, maker
 	return bad, err
 }
 
-// ruleOrder is what rows say of the order in which rules came: the same in all tasks, through
-// all deaths, or two rows that know equally many rules would know others.
+// ruleOrder is the order of the rules, as the rows report it. It must be the same in all tasks and across crashes.
+// Otherwise, two rows that saw the same number of rules would have seen different ones.
 type ruleOrder struct {
-	byCount map[int64][4]int64 // of each maker, and the sequence
-	most    map[string]int64   // how many a key's last row knew
+	byCount map[int64][4]int64 // the count of each maker, and the sequence
+	most    map[string]int64   // how many rules the last row of a key saw
 	Problem Mismatch
 }
 
@@ -77,7 +77,7 @@ func (o *ruleOrder) row(key string, made [makers]int64, all, sequence int64) {
 	o.most[key] = all
 }
 
-// follow checks that counts which stand side by side differ by one rule.
+// follow checks that consecutive counts differ by one rule.
 func (o *ruleOrder) follow() {
 	for all, knows := range o.byCount {
 		before, seen := o.byCount[all-1]
@@ -97,7 +97,7 @@ func (o *ruleOrder) follow() {
 	}
 }
 
-func TestRulesReachAllTasksInOneOrderThroughDeathsAndOtherParallelisms(t *testing.T) {
+func TestRulesReachAllTasksInOneOrderThroughKillsAndRescaling(t *testing.T) {
 	w := alone(t)
 	root, err := Root()
 	if err != nil {
@@ -139,7 +139,7 @@ func TestRulesReachAllTasksInOneOrderThroughDeathsAndOtherParallelisms(t *testin
 	events, width := []int{5, code, kill, 1, 3, code, kill}, 2
 	for i, parallelism := range events {
 		last := uint64(0)
-		for part := range 10 { // so that rows and rules take turns
+		for part := range 10 { // so that rows and rules alternate
 			last = w.state(t, "chaos", "running").LastCheckpoint.GetId()
 			feed.Allow(beforeAll * (float64(i) + float64(part+1)/10) / float64(len(events)))
 			if err := pause(t.Context(), pollEvery); err != nil {
@@ -179,7 +179,7 @@ func TestRulesReachAllTasksInOneOrderThroughDeathsAndOtherParallelisms(t *testin
 		}
 		bad += m.bad
 	}
-	// The barrier of a checkpoint that has all rules stood behind them in every task.
+	// In a checkpoint that contains all rules, the barrier followed them in every task.
 	if err := insist(t.Context(), patience, func(ctx context.Context) error {
 		out, err := w.setup.Weir(ctx, nil, "state", "get", "chaos", "broadcast.judge", "", "--state", "order")
 		if err == nil && !strings.Contains(out, fmt.Sprintf(`"all":%d,`, makers*rules)) {
@@ -189,7 +189,7 @@ func TestRulesReachAllTasksInOneOrderThroughDeathsAndOtherParallelisms(t *testin
 	}); err != nil {
 		t.Fatal(err)
 	}
-	later := rows - int(feed.Fed.Load()) - load.Partitions*maxFrameRows // but for what is on its way
+	later := rows - int(feed.Fed.Load()) - load.Partitions*maxFrameRows // excluding the rows in flight
 	feed.Allow(1)
 	if err := feed.Wait(); err != nil {
 		t.Fatal(err)

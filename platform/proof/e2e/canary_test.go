@@ -17,8 +17,8 @@ import (
 	"github.com/weirstream/weir/platform/base/failpoint"
 )
 
-// clicks is the project of the guide, whose function counts by one, or by what a test says. So a
-// count tells which code has handled each record that is in it.
+// clicks is the guide's project. Its function counts in steps of one, or of a size that the test sets, so a count shows
+// which code processed each record.
 type clicks struct {
 	*world
 	t         *testing.T
@@ -27,7 +27,7 @@ type clicks struct {
 	published int
 }
 
-const bySteps = 1000 // what new code counts by
+const bySteps = 1000 // the increment of the new code
 
 func newClicks(t *testing.T, w *world, users int, interval string) *clicks {
 	t.Helper()
@@ -66,7 +66,7 @@ func (c *clicks) edit(name, old, text string) {
 	}
 }
 
-// publish sends a click of each user.
+// publish sends one click per user.
 func (c *clicks) publish() {
 	c.t.Helper()
 	c.publishUsers(0, c.users)
@@ -83,7 +83,7 @@ func (c *clicks) publishUsers(from, to int) {
 	c.weir(text.String(), "topic", "publish", "clicks", "--file", "-", "--key", "user")
 }
 
-// steps gives, by user, by how much each click has counted, once all are out.
+// steps waits for all output, and returns the increment of each click, by user.
 func (c *clicks) steps() map[string][]int {
 	c.t.Helper()
 	for ctx := within(c.t, patience); ; {
@@ -110,10 +110,9 @@ func (c *clicks) steps() map[string][]int {
 	}
 }
 
-// A share that grows, whose process is killed between the opening of its code and the end of the
-// checkpoint behind which it takes over: each click counts once, and each user has the old code
-// first, and from some click on the new one.
-func TestACanaryHandlesEachRecordOnceThoughItsProcessIsKilledInTheMiddle(t *testing.T) {
+// The process is killed while the canary's share grows, after the new code is opened and before the checkpoint of the
+// hot swap completes. Each click counts once, and each user switches from the old code to the new code once.
+func TestACanaryProcessesEachRecordOnceThroughAKill(t *testing.T) {
 	c := newClicks(t, alone(t), 200, "1h")
 	c.edit("main.go", "*n++", fmt.Sprint("*n += ", bySteps))
 	revision := uint64(1)
@@ -123,7 +122,7 @@ func TestACanaryHandlesEachRecordOnceThoughItsProcessIsKilledInTheMiddle(t *test
 		if err := insist(t.Context(), patience, func(ctx context.Context) error {
 			select {
 			case <-c.process.Ended():
-				return nil // it may die before it answers
+				return nil // the server may be killed before it responds
 			default:
 				_, err := c.setup.Weir(ctx, nil, append([]string{"pipeline", "apply", c.file()}, args...)...)
 				return err
@@ -156,7 +155,7 @@ func TestACanaryHandlesEachRecordOnceThoughItsProcessIsKilledInTheMiddle(t *test
 		}
 		c.publish()
 	}
-	c.weir("", "pipeline", "rescale", "clicks", "--parallelism", "3") // who has the new code keeps it
+	c.weir("", "pipeline", "rescale", "clicks", "--parallelism", "3") // keys that have the new code keep it
 	if _, err := c.client.Await(within(t, patience), "clicks", "to run at 3", runsAt(revision+1, 3)); err != nil {
 		t.Fatal(err)
 	}
@@ -187,7 +186,7 @@ func TestACanaryHandlesEachRecordOnceThoughItsProcessIsKilledInTheMiddle(t *test
 
 // A canary that starts to fail after its first checkpoint is rolled back, and the old code continues with its state.
 // Records that failed before the last checkpoint are dead letters, and count exactly once after a replay.
-func TestACanaryThatDiesLaterIsTakenBackAndThePipelineRunsOn(t *testing.T) {
+func TestACanaryThatFailsLaterIsRolledBackAndThePipelineContinues(t *testing.T) {
 	c := newClicks(t, alone(t), 200, "100ms")
 	c.publish()
 	c.edit("main.go", "*n++", `if *n++; *n > 2 { panic("too many") }`)
@@ -237,7 +236,7 @@ func TestACanaryThatDiesLaterIsTakenBackAndThePipelineRunsOn(t *testing.T) {
 	}
 }
 
-// Messages of functions to each other go to the code of whom they are for.
+// A message between functions is processed by the code version of its recipient.
 func TestStatefulFunctionsHaveACanary(t *testing.T) {
 	a := startFunctions(t, alone(t), "tried", 2)
 	r := rand.New(rand.NewPCG(43, 1))
@@ -272,7 +271,7 @@ func TestStatefulFunctionsHaveACanary(t *testing.T) {
 	a.verify()
 }
 
-func TestWhatCannotHaveACanaryIsRefusedByName(t *testing.T) {
+func TestUnsupportedCanariesAreRejectedByName(t *testing.T) {
 	w := alone(t)
 	w.pushGuest(t, "names.txt", "ada grace")
 	w.topic(t, "tried-in", 2)
@@ -335,11 +334,11 @@ SET 'pipeline.name' = 'asked';
 	}
 }
 
-// canaryHeading begins what docs/operate/updates.md says of canaries.
+// canaryHeading starts the section on canaries in docs/operate/updates.md.
 const canaryHeading = "## Canary deployments"
 
-// The commands of that part can be typed one after the other, and the status looks as it says.
-func TestThePageOfCanariesIsTrue(t *testing.T) {
+// The commands of that section work in order, and the status looks as documented.
+func TestTheDocumentedCanaryCommandsWork(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/operate/updates.md")
 	if err != nil {
 		t.Fatal(err)
@@ -366,7 +365,7 @@ func TestThePageOfCanariesIsTrue(t *testing.T) {
 		}
 		out := c.weir("", strings.Fields(strings.ReplaceAll(command, "pipeline.yaml", c.file()))[1:]...)
 		if strings.Contains(command, "status") {
-			for ctx := within(t, patience); !strings.Contains(out, "FUNCTION"); { // workers tell it every second
+			for ctx := within(t, patience); !strings.Contains(out, "FUNCTION"); { // workers report every second
 				if err := pause(ctx, pollEvery); err != nil {
 					t.Fatalf("the status compares nothing:\n%s", out)
 				}

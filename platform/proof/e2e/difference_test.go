@@ -13,7 +13,7 @@ import (
 )
 
 // The server is killed during the cutover of a backfill. A changelog sink still receives the difference exactly once.
-func TestADifferenceIsWrittenOnceThoughTheServerDies(t *testing.T) {
+func TestADifferenceIsWrittenOnceThroughAKill(t *testing.T) {
 	for _, place := range []string{failpoint.WayMade, failpoint.NameTaken, failpoint.DifferenceEmitted} {
 		t.Run(place, func(t *testing.T) {
 			w := alone(t, "--log-max-bytes", "1GiB")

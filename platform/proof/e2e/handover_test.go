@@ -15,8 +15,8 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// longestSilence is how long output may stand still when a process ends in order. The usual time is
-// below a second; the limit is for machines that many share.
+// longestSilence is the maximum pause in the output during a graceful shutdown. The pause is usually below a second,
+// and the limit allows for shared machines.
 const longestSilence = 30 * time.Second
 
 // ruled is a cluster of three controllers and two workers with a pipeline that copies records.
@@ -45,7 +45,7 @@ func ruledCluster(t *testing.T) *ruled {
 	return &ruled{c, t, Setup{Binary: built.binary, Dir: dir}}
 }
 
-// weir runs a command against a controller, once: what a change of leader cuts off is repeated by itself.
+// weir runs a command against a controller once. Weir itself retries a call that a leader change interrupts.
 func (r *ruled) weir(controller int, args ...string) string {
 	r.t.Helper()
 	out, err := r.setup.Weir(within(r.t, 3*patience), nil, append([]string{"--server", r.URLs[controller]}, args...)...)
@@ -55,7 +55,7 @@ func (r *ruled) weir(controller int, args ...string) string {
 	return out
 }
 
-// leader is the index of the controller that leads.
+// leader returns the index of the leading controller.
 func (r *ruled) leader() int {
 	r.t.Helper()
 	var all []struct {
@@ -76,7 +76,7 @@ func (r *ruled) leader() int {
 	return 0
 }
 
-// flow publishes a record every 20 ms, and gives the longest time without output. stop tells how many there were.
+// flow publishes a record every 20 ms, and tracks the longest time without output. stop returns the number of records.
 func (r *ruled) flow(partitions int, record func(i int) string) (longest *atomic.Int64, stop func() int) {
 	r.t.Helper()
 	nc, err := DialNATS(r.NATSURL)
@@ -114,7 +114,7 @@ func (r *ruled) flow(partitions int, record func(i int) string) (longest *atomic
 	}
 }
 
-// flows waits until output comes steadily.
+// flows waits until the output is steady.
 func (r *ruled) flows(pipeline string, longest *atomic.Int64) {
 	r.t.Helper()
 	for ctx := within(r.t, patience); longest.Load() == 0; {
@@ -136,7 +136,7 @@ func (r *ruled) apply(text string) {
 	r.weir(0, "pipeline", "apply", file)
 }
 
-func TestAPipelineGoesOnWhileItsNewModuleIsCompiled(t *testing.T) {
+func TestAPipelineKeepsRunningWhileItsNewModuleIsCompiled(t *testing.T) {
 	r := ruledCluster(t)
 	r.weir(0, "topic", "create", "in", "--partitions", "2", "--layout", "records")
 	r.weir(0, "topic", "create", "out", "--layout", "records")
@@ -144,7 +144,7 @@ func TestAPipelineGoesOnWhileItsNewModuleIsCompiled(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// push makes a module that no worker has seen, by a section that means nothing.
+	// push creates a module that no worker has compiled, by adding a meaningless section.
 	push := func(version byte) {
 		file := filepath.Join(r.Dir, "guest.wasm")
 		if err := os.WriteFile(file, append(wasm[:len(wasm):len(wasm)], 0, 3, 1, 'v', version), 0o600); err != nil {
@@ -179,13 +179,13 @@ sinks:
 	}
 	time.Sleep(time.Second)
 	t.Logf("the new module runs after %s; the longest silence: %s", time.Since(begun), time.Duration(longest.Load()))
-	const prepared = 2 * time.Minute // what is not compiled by then is compiled while the job waits
+	const prepared = 2 * time.Minute // a module that is not compiled by then is compiled while the job waits
 	if gap := time.Duration(longest.Load()); gap > longestSilence && time.Since(begun) < prepared {
 		t.Errorf("no output for %s", gap)
 	}
 }
 
-func TestALeaderThatEndsInOrderLeavesNoSilence(t *testing.T) {
+func TestGracefulLeaderShutdownDoesNotStallOutput(t *testing.T) {
 	r := ruledCluster(t)
 	r.weir(0, "topic", "create", "in", "--partitions", "2", "--layout", "records")
 	r.weir(0, "topic", "create", "out", "--layout", "records")
@@ -206,7 +206,7 @@ sinks:
 	begun := time.Now()
 	go func() { ended <- r.Controllers[leader].Stop() }()
 	for i, running := 0, true; running; i++ {
-		r.weir(other, "topic", "create", fmt.Sprintf("t%d", i)) // no call fails, whoever leads
+		r.weir(other, "topic", "create", fmt.Sprintf("t%d", i)) // no call fails, regardless of the leader
 		select {
 		case err := <-ended:
 			if err != nil {
@@ -226,7 +226,7 @@ sinks:
 	if status := r.weir(other, "pipeline", "status", "copy"); !strings.Contains(status, "0 restarts") {
 		t.Errorf("a change of leader is no failure of a job:\n%s", status)
 	}
-	// The one that is gone shows.
+	// The unreachable controller is reported.
 	if list := r.weir(other, "controller", "list"); strings.Count(list, "no (unreachable for") != 1 || strings.Count(list, "yes") != 2 {
 		t.Errorf("controllers:\n%s", list)
 	}
@@ -236,7 +236,7 @@ sinks:
 	}
 }
 
-func TestALeaderThatHangsIsNotWaitedFor(t *testing.T) {
+func TestAHungLeaderDoesNotBlockTheCluster(t *testing.T) {
 	r := ruledCluster(t)
 	r.weir(0, "topic", "create", "before")
 	leader := r.leader()

@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/platform/service/history"
 )
 
-// What a pipeline has counted a few seconds before its server is killed is known to the next one.
-func TestCountersOutliveAKill(t *testing.T) {
+// Counters from a few seconds before a server is killed are available on the next server.
+func TestCountersSurviveAKill(t *testing.T) {
 	w := alone(t)
 	if err := w.client.PushModule(t.Context(), "count", built.count); err != nil {
 		t.Fatal(err)
@@ -26,7 +26,7 @@ func TestCountersOutliveAKill(t *testing.T) {
 		t.Fatal(err)
 	}
 	rows := 0
-	w.follow(t, out, func(m Message) error { // then a checkpoint has it, and nothing is read again
+	w.follow(t, out, func(m Message) error { // a checkpoint then covers it, and nothing is read again
 		rows += m.Frame.Rows
 		return nil
 	}, func() bool { return rows == keys })

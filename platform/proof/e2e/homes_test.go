@@ -12,10 +12,10 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// tally counts messages by address in a state "n", as text, and notes who was asked.
+// tally counts messages per address in the state "n", as a string, and records which endpoint was called.
 type tally struct {
 	mu    sync.Mutex
-	seen  map[string]int64 // address -> its number when it was last asked
+	seen  map[string]int64 // by address, the count at its last call
 	where map[string]string
 }
 
@@ -56,7 +56,7 @@ func (c *tally) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(appendBytes(nil, 100, appendBytes(nil, 1, mutation)))
 }
 
-// eachField visits the fields of a message that hold bytes.
+// eachField visits the bytes fields of a message.
 func eachField(b []byte, visit func(protowire.Number, []byte)) {
 	for len(b) > 0 {
 		number, kind, n := protowire.ConsumeTag(b)
@@ -76,7 +76,7 @@ func eachField(b []byte, visit func(protowire.Number, []byte)) {
 	}
 }
 
-// await waits until an address has counted to n, and tells where.
+// await waits until an address has counted to n, and returns the endpoint that was called.
 func (c *tally) await(t *testing.T, address string, n int64) (place string) {
 	t.Helper()
 	for ctx := within(t, patience); ; {
@@ -92,10 +92,9 @@ func (c *tally) await(t *testing.T, address string, n int64) (place string) {
 	}
 }
 
-// The savepoint is of an earlier release. Its file had the functions exp/* at one
-// server. exp/c/9 has counted four messages and exp/d/9 two; a message to exp/c/waits
-// was not taken yet.
-func TestATypeThatGetsAServerOfItsOwnKeepsTheStateAndTheMessagesOfAnEarlierRelease(t *testing.T) {
+// The savepoint is from an earlier release, whose file mapped the functions exp/* to one server. exp/c/9 has counted
+// four messages and exp/d/9 two. A message to exp/c/waits is still pending.
+func TestAFunctionTypeMovedToItsOwnServerKeepsReleasedStateAndMessages(t *testing.T) {
 	c := &tally{seen: map[string]int64{}, where: map[string]string{}}
 	server := httptest.NewServer(c)
 	defer server.Close()
@@ -119,7 +118,8 @@ func TestATypeThatGetsAServerOfItsOwnKeepsTheStateAndTheMessagesOfAnEarlierRelea
 	send("exp/d/9")
 	counts("exp/d/9", 3, "/all")
 
-	// And back. What ran takes messages until it has ended; each counts once, wherever.
+	// Switch back. The previous revision processes messages until it stops, and each message counts once on either
+	// server.
 	w.mustWeir(t, file(""), "pipeline", "apply", "-")
 	for n, ctx := int64(6), within(t, patience); ; n++ {
 		send("exp/c/9")

@@ -25,9 +25,9 @@ WITH ('connector' = 'kafka', 'properties.bootstrap.servers' = '%[1]s', 'topic' =
 INSERT INTO doubled SELECT city, n * 2 FROM clicks WHERE n IS NOT NULL AND city IS NOT NULL;
 `
 
-// Records of two versions of a schema stand in one topic. What is written names the schema
-// that Flink would have registered.
-func TestRecordsOfARegistryGoThroughKafka(t *testing.T) {
+// One topic contains records of two versions of a schema. The output references the schema that Flink would have
+// registered.
+func TestSchemaRegistryRecordsPassThroughKafka(t *testing.T) {
 	broker, registry := kafkatest.Shared(t), registrytest.Start(t)
 	from, to := broker.Topic(t, 1), broker.Topic(t, 1)
 	old := registry.Add(from+"-value", registrytest.Schema{Text: `{"type":"record","name":"Click","fields":[{"name":"n","type":"int"},{"name":"city","type":"string"}]}`})
@@ -41,13 +41,13 @@ func TestRecordsOfARegistryGoThroughKafka(t *testing.T) {
 	}
 	records := []*kgo.Record{
 		framed(old, "02"+"0261"), framed(young, "0262"+"c801"+"0204"), framed(young, "0263"+"c801"+"00"), framed(old, "06"+"0264"),
-		framed(9999, "06"), // nobody knows its schema: a dead letter
+		framed(9999, "06"), // an unknown schema makes it a dead letter
 		framed(old, "08"+"0265"),
 	}
 	if err := broker.Client(t).ProduceSync(t.Context(), records...).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	registry.GoAway(15) // longer than one attempt has patience: nothing is lost by that
+	registry.GoAway(15) // longer than the timeout of one attempt, which must lose nothing
 	w := alone(t)
 	file := filepath.Join(t.TempDir(), "doubled.sql")
 	if err := os.WriteFile(file, fmt.Appendf(nil, registrySQL, broker.Address, from, to, registry.URL), 0o600); err != nil {

@@ -32,9 +32,9 @@ sinks:
   out: {connector: kafka, input: in, options: {brokers: "%[1]s", topic: %[3]s, key: n, compression: lz4}}
 `
 
-// From a topic of Kafka by a SQL file to a second one, and by a pipeline file to a third,
-// while the server is killed at the worst places.
-func TestWhatGoesFromKafkaToKafkaArrivesOnceThroughKills(t *testing.T) {
+// A SQL script copies a Kafka topic to a second one, and a pipeline file copies that to a third, while the server is
+// killed at the worst moments.
+func TestKafkaToKafkaIsExactlyOnceThroughKills(t *testing.T) {
 	broker := kafkatest.Shared(t)
 	from, between, to := broker.Topic(t, 3), broker.Topic(t, 4), broker.Topic(t, 2)
 	w := alone(t)
@@ -101,7 +101,7 @@ func TestWhatGoesFromKafkaToKafkaArrivesOnceThroughKills(t *testing.T) {
 			t.Fatalf("%d of %d numbers have come", len(seen), fed)
 		}
 	}
-	for _, name := range []string{"doubles", "onwards"} { // then nothing more is on its way
+	for _, name := range []string{"doubles", "onwards"} { // nothing is in flight afterwards
 		if err := w.client.Stop(t.Context(), name); err != nil {
 			t.Fatal(err)
 		}

@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// leavingPipeline shows rows at once, so that those behind the last checkpoint would appear
-// again if the job went back to it.
+// leavingPipeline emits rows immediately, so a restart from the last checkpoint would duplicate the rows after it.
 const leavingPipeline = `pipeline: copy
 parallelism: 2
 checkpoint: {interval: 1h}
@@ -21,9 +20,9 @@ sinks:
 
 func TestWorkersThatAreReplacedOneByOneRepeatNothing(t *testing.T) {
 	r := ruledCluster(t)
-	// One of each kind, and one more has room for either's tasks.
+	// The cluster has one worker of each kind, and a third with room for the tasks of either.
 	r.Workers[1].Args = append([]string{"server", "--role", "worker"}, r.Workers[1].Args[1:]...)
-	if err := r.Workers[1].Stop(); err != nil { // in order, or tasks could be given to what is gone
+	if err := r.Workers[1].Stop(); err != nil { // gracefully, so that no tasks are assigned to a lost worker
 		t.Fatal(err)
 	}
 	third := &Member{Name: "worker-3", Binary: built.binary, Log: filepath.Join(r.Dir, "worker-3.log"), Args: []string{

@@ -21,9 +21,9 @@ functions:
     - {types: late/*, url: "%s", call_timeout: 1h}
 `
 
-// A server takes its time for a call, so what comes for the address meanwhile waits. Nothing
-// is wrong with it, and everybody can see what waits: in a checkpoint, and at its task.
-func TestTheMailboxOfAnyAddressIsSeen(t *testing.T) {
+// A remote call is slow, so later messages to its address wait. That is not an error, and the waiting messages are
+// visible both in a checkpoint and at the task.
+func TestTheMailboxOfAnyAddressIsVisible(t *testing.T) {
 	answers := make(chan struct{})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)

@@ -29,9 +29,9 @@ WITH ('connector' = 'jdbc', 'url' = 'jdbc:%[1]s', 'username' = '%[2]s', 'passwor
 INSERT INTO seen SELECT c.n, t.name FROM clicks AS c JOIN names FOR SYSTEM_TIME AS OF c.at AS t ON MOD(c.n, 3) = t.id;
 `
 
-// A table follows another one, and a third gets rows with names that are looked up in a fourth,
-// while the server is killed at the worst places and the database restarts.
-func TestTablesOfPostgresAreRightThroughKills(t *testing.T) {
+// One table mirrors another, and a third receives rows with names from a lookup join on a fourth. Meanwhile, the server
+// is killed at the worst moments and the database restarts.
+func TestPostgresTablesAreCorrectThroughKills(t *testing.T) {
 	db := postgrestest.Shared(t)
 	db.Exec(t, "CREATE TABLE orders (id bigint PRIMARY KEY, customer int, amount numeric(10, 2)); CREATE TABLE sums (customer int PRIMARY KEY, n bigint, amount numeric);"+
 		"CREATE TABLE names (id int, name text); INSERT INTO names VALUES (0, 'none'), (1, 'one'), (2, 'two'); CREATE TABLE seen (n bigint, name text);"+
@@ -113,7 +113,7 @@ func TestTablesOfPostgresAreRightThroughKills(t *testing.T) {
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
-	for _, name := range []string{"sums", "seen"} { // then nothing more is on its way
+	for _, name := range []string{"sums", "seen"} { // nothing is in flight afterwards
 		if err := w.client.Stop(t.Context(), name); err != nil {
 			t.Fatal(err)
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/base/failpoint"
 )
 
-// leavesOut writes each number once, but for those that end in its own version.
+// leavesOut writes each number once, except for those whose last digit is its version.
 func leavesOut(version, parallelism int) string {
 	return fmt.Sprintf(`
 CREATE TABLE numbers (id BIGINT) WITH ('connector' = 'topic', 'topic' = 'numbers', 'format' = 'json');
@@ -23,10 +23,9 @@ SET 'execution.checkpointing.interval' = '200 ms';
 SET 'parallelism.default' = '%[2]d';`, version, parallelism)
 }
 
-// A query gets other conditions, its function gets another module, and its width changes, all
-// while rows come; then its server dies while tasks go over to one more text. Each row is handled
-// once, by the text before or by the one behind the barrier.
-func TestAQueryGetsAnotherConditionWithoutAStop(t *testing.T) {
+// A query's conditions, its function's module and its parallelism change while rows arrive. The server is then killed
+// during a hot swap to another script. Each row is processed once, by the script before or after the barrier.
+func TestAQueryConditionIsHotSwapped(t *testing.T) {
 	w := alone(t)
 	root, err := Root()
 	if err != nil {
@@ -101,7 +100,7 @@ func TestAQueryGetsAnotherConditionWithoutAStop(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.waitForOrDeath(t, "leaves", "to take a checkpoint", func(s *weirv1.PipelineStatus) bool { return s.LastCheckpoint.GetId() > last && s.LagRecords == 0 })
-		_, _ = w.setup.Weir(within(t, patience), strings.NewReader(leavesOut(4+i, 2)), "pipeline", "apply", "-") // it may die before it answers
+		_, _ = w.setup.Weir(within(t, patience), strings.NewReader(leavesOut(4+i, 2)), "pipeline", "apply", "-") // the server may be killed before it responds
 		w.awaitDeath(t)
 		w.restartAt(t, Death{})
 		w.mustWeir(t, leavesOut(4+i, 2), "pipeline", "apply", "-")

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// Three controllers, of which two are lost with their disks.
-func TestOneControllerGoesOnWhenTheMajorityIsLost(t *testing.T) {
+// Two of three controllers are lost with their disks.
+func TestOneControllerRecoversWhenTheMajorityIsLost(t *testing.T) {
 	const voters = 3
 	ctx := within(t, 5*patience)
 	var setups []Setup
@@ -57,12 +57,12 @@ func TestOneControllerGoesOnWhenTheMajorityIsLost(t *testing.T) {
 		}
 		must("", <-started)
 	}
-	// The first, which began alone, finds another leader when it comes back, and passes calls on.
+	// The first controller, which started alone, finds another leader when it returns, and forwards calls.
 	processes[0].Kill()
 	start(0)
 	must("", <-started)
 	must(weir(0, "topic", "create", "before"))
-	// until waits for a command to say something, whatever its exit code.
+	// until waits until a command prints a string, regardless of its exit code.
 	until := func(i int, want string, args ...string) {
 		t.Helper()
 		for {
@@ -75,7 +75,7 @@ func TestOneControllerGoesOnWhenTheMajorityIsLost(t *testing.T) {
 			}
 		}
 	}
-	// One that was removed says so, and can be taken in again as it is.
+	// A removed controller reports its removal, and can be added again unchanged.
 	must(weir(0, "controller", "remove", "n1"))
 	until(1, "was removed from its cluster", "topic", "list")
 	must(weir(0, "controller", "add", "n1", raft[1]))

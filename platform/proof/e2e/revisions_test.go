@@ -16,13 +16,13 @@ import (
 	"github.com/weirstream/weir/platform/base/failpoint"
 )
 
-// pushGuest makes a version of the guest with an asset.
+// pushGuest pushes a version of the guest with an asset.
 func (w *world) pushGuest(t *testing.T, asset, text string) {
 	t.Helper()
 	w.pushVersion(t, "guest", built.guest, asset, text)
 }
 
-// pushVersion makes a version of a module with an asset, and so with a digest of its own.
+// pushVersion pushes a version of a module with an asset, which gives it its own digest.
 func (w *world) pushVersion(t *testing.T, name, file, asset, text string) {
 	t.Helper()
 	wasm, err := os.ReadFile(file)
@@ -36,16 +36,17 @@ func (w *world) pushVersion(t *testing.T, name, file, asset, text string) {
 	}
 }
 
-// runsCode is true once the tasks run the revision's code; running already when it was applied.
+// runsCode reports whether the tasks run the revision's code. The job was already running when the revision was
+// applied.
 func runsCode(revision uint64) func(*weirv1.PipelineStatus) bool {
 	return func(s *weirv1.PipelineStatus) bool {
 		return s.Pipeline.RunningRevision == revision && s.Pipeline.State == "running"
 	}
 }
 
-// A new leader takes one checkpoint as soon as something moves; the next one is that behind
-// which the tasks go over, so its failpoints are passed for the second time.
-func TestNewCodeTakesOverExactlyOnceThoughItsProcessIsKilledInTheMiddle(t *testing.T) {
+// A new leader takes a checkpoint as soon as there is activity. The hot swap follows the next checkpoint, so it happens
+// on the second pass through the failpoints.
+func TestHotSwapIsExactlyOnceThroughAKill(t *testing.T) {
 	w := alone(t)
 	w.pushGuest(t, "version", "0")
 	streams := map[string]string{}
@@ -77,7 +78,7 @@ func TestNewCodeTakesOverExactlyOnceThoughItsProcessIsKilledInTheMiddle(t *testi
 		if refused := insist(t.Context(), patience, func(ctx context.Context) error {
 			select {
 			case <-w.process.Ended():
-				return nil // it may die before it answers
+				return nil // the server may be killed before it responds
 			default:
 				_, err := w.client.Apply(ctx, file)
 				return err
@@ -101,9 +102,9 @@ func TestNewCodeTakesOverExactlyOnceThoughItsProcessIsKilledInTheMiddle(t *testi
 	w.verdict(t, feed, streams, load)
 }
 
-// Functions that send messages round in cycles get new code while messages are on their way, and
-// the tasks run on. Each message counts once, with the count that was there.
-func TestNewCodeOfStatefulFunctionsTakesOverWithoutAStop(t *testing.T) {
+// Functions that send messages in cycles are hot-swapped while messages are in flight, and their tasks keep running.
+// Each message counts once, on top of the existing count.
+func TestStatefulFunctionsAreHotSwapped(t *testing.T) {
 	a := startFunctions(t, alone(t), "renewed", 2)
 	r := rand.New(rand.NewPCG(41, 1))
 	attempt := a.state(t, a.name, "running").Pipeline.Attempt
@@ -131,8 +132,8 @@ func TestNewCodeOfStatefulFunctionsTakesOverWithoutAStop(t *testing.T) {
 	a.verify()
 }
 
-// The function takes names from an asset. Where that has none it divides by zero, with every record.
-func TestAModuleThatTrapsAtOnceIsTakenBackAndNothingIsLost(t *testing.T) {
+// The function reads names from an asset. If the asset has none, it divides by zero for every record.
+func TestAModuleThatTrapsImmediatelyIsRolledBackWithoutLoss(t *testing.T) {
 	w := alone(t)
 	weir := func(stdin string, args ...string) string {
 		t.Helper()
@@ -155,7 +156,7 @@ sinks:
   out: {topic: trapped-out, input: named, format: json}
 `
 	rows := 0
-	more := func() { // sends some, and wants each of all so far once
+	more := func() { // sends more records, and expects each record so far exactly once
 		t.Helper()
 		var text strings.Builder
 		for range 5 {
@@ -193,7 +194,7 @@ sinks:
 	if letters := weir("", "deadletter", "list", "trapped", "-o", "json"); strings.Contains(letters, "reason") {
 		t.Errorf("there are dead letters: %s", letters)
 	}
-	// Going back to what was taken back is allowed, and ends in the same way.
+	// Returning to a revision that was rolled back is allowed, and causes another rollback.
 	weir("", "pipeline", "rollback", "trapped", "2")
 	if _, err := w.client.Await(within(t, patience), "trapped", "to run the new code", runsCode(4)); err != nil {
 		t.Fatal(err)
@@ -204,14 +205,14 @@ sinks:
 	}
 }
 
-// What docs/operate/updates.md shows is what happens.
-func TestThePageOfRevisionsIsTrue(t *testing.T) {
+// The examples in docs/operate/updates.md work as shown.
+func TestTheDocumentedRevisionCommandsWork(t *testing.T) {
 	w := alone(t)
 	page, err := os.ReadFile("../../../docs/operate/updates.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, _, _ := strings.Cut(string(page), canaryHeading) // which has a test of its own
+	text, _, _ := strings.Cut(string(page), canaryHeading) // that section has its own test
 	block := func(language string) string {
 		_, rest, found := strings.Cut(text, "```"+language+"\n")
 		code, after, ended := strings.Cut(rest, "```")
@@ -235,10 +236,10 @@ func TestThePageOfRevisionsIsTrue(t *testing.T) {
 		command, ok := strings.CutPrefix(strings.TrimSpace(line), "$ ")
 		if !ok || !strings.HasPrefix(line, "    ") {
 			if !strings.HasPrefix(line, " ") {
-				shown = "" // what the command has printed ends here
+				shown = "" // the command's output ends here
 			}
 			if steps > 0 && strings.HasPrefix(line, "    ") && strings.Contains(shown, "REVISION") {
-				for _, word := range strings.Fields(line) { // but for times
+				for _, word := range strings.Fields(line) { // except for times
 					if !strings.Contains(shown, word) && !strings.ContainsAny(word, "-:") {
 						t.Errorf("the page shows %q, which is not in\n%s", word, shown)
 					}

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/base/auth/tlstest"
 )
 
-// secure is a cluster over TLS with what calls it.
+// secure is a cluster that uses TLS, with its clients.
 type secure struct {
 	*Cluster
 	t       *testing.T
@@ -49,7 +49,7 @@ func secureCluster(t *testing.T) *secure {
 	return &secure{c, t, Setup{Binary: built.binary, Dir: dir}, &http.Client{Transport: &http.Transport{TLSClientConfig: trust.ClientConfig()}}}
 }
 
-// weir runs a command against a controller, again while a new leader is being found.
+// weir runs a command against a controller, and retries during a leader election.
 func (s *secure) weir(controller int, args ...string) string {
 	s.t.Helper()
 	ctx := within(s.t, patience)
@@ -66,7 +66,7 @@ func (s *secure) weir(controller int, args ...string) string {
 	}
 }
 
-// metrics reads those of a worker.
+// metrics returns the metrics of a worker.
 func (s *secure) metrics(w *Member, token string) (status int, text string) {
 	s.t.Helper()
 	r, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, "https://"+w.Flag("--listen")+"/metrics", nil)
@@ -88,7 +88,7 @@ func (s *secure) metrics(w *Member, token string) (status int, text string) {
 
 func TestAClusterOverTLSRunsAPipelineOnAllItsWorkersThroughAChangeOfLeader(t *testing.T) {
 	s := secureCluster(t)
-	// Followers have told the leader where they are.
+	// The followers have reported their URLs to the leader.
 	type controller struct {
 		URL   string
 		Leads bool
@@ -136,7 +136,7 @@ sinks:
 	if err := os.WriteFile(in, []byte(lines.String()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	// counted waits until every user has been seen so often.
+	// counted waits until every user has the given count.
 	counted := func(controller, times int) {
 		t.Helper()
 		ctx := within(t, patience)

@@ -26,7 +26,7 @@ func (w *world) asleep(t *testing.T, name string) *weirv1.PipelineStatus {
 	return w.waitFor(t, name, "to fall asleep", func(s *weirv1.PipelineStatus) bool { return s.Pipeline.AsleepSince != nil })
 }
 
-func TestAPipelineThatSleepsGoesOnExactlyOnceWhateverWakesIt(t *testing.T) {
+func TestASleepingPipelineResumesExactlyOnceAfterAnyWakeUp(t *testing.T) {
 	w := alone(t, "--slots", "1")
 	if err := w.client.PushModule(t.Context(), "count", built.count); err != nil {
 		t.Fatal(err)
@@ -59,11 +59,11 @@ func TestAPipelineThatSleepsGoesOnExactlyOnceWhateverWakesIt(t *testing.T) {
 	if err != nil || len(workers.Msg.Workers) != 1 || workers.Msg.Workers[0].Used != 0 {
 		t.Errorf("the workers are %v, %v", workers, err)
 	}
-	feed(2) // a record wakes it, and it counts on
+	feed(2) // a record wakes it, and it continues counting
 	if s = w.asleep(t, "nap"); s.RecordsIn != 2*keys || s.Pipeline.Restarts != 0 {
 		t.Errorf("behind a record it is %+v", s)
 	}
-	// The server dies while it sleeps, and a record comes right after its start.
+	// The server is killed while the pipeline sleeps, and a record arrives right after the restart.
 	w.process.Kill()
 	if w.process, err = w.setup.Start(t.Context()); err != nil {
 		t.Fatal(err)
@@ -73,7 +73,7 @@ func TestAPipelineThatSleepsGoesOnExactlyOnceWhateverWakesIt(t *testing.T) {
 	if err := checkCounts(t.Context(), w.nc, out, keys, keys, 3); err != nil {
 		t.Error(err)
 	}
-	// It is stopped in its sleep, and resumed.
+	// The pipeline is stopped while it sleeps, and then resumed.
 	if _, err := w.client.Pipelines.StopPipeline(t.Context(), connect.NewRequest(&weirv1.StopPipelineRequest{Name: "nap"})); err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +89,7 @@ func TestAPipelineThatSleepsGoesOnExactlyOnceWhateverWakesIt(t *testing.T) {
 	}
 }
 
-// Two pipelines share one slot, which only whoever has something to do needs.
+// Two pipelines share one slot, which each requires only while it has input.
 func TestPipelinesThatSleepShareASlot(t *testing.T) {
 	w := alone(t, "--slots", "1")
 	if err := w.client.PushModule(t.Context(), "count", built.count); err != nil {

@@ -19,9 +19,9 @@ INSERT INTO hourly
   GROUP BY city, window_start, window_end;
 SET 'pipeline.name' = 'hourly';`
 
-// What is half counted when the same text is applied again, when the width changes and
-// when the process is killed is in the hour's total, once.
-func TestAQueryGoesOnThroughItsOwnTextAnotherWidthAndAKill(t *testing.T) {
+// The same script is applied again, the parallelism changes and the process is killed, all in the middle of a window.
+// Each row counts once in the hourly total.
+func TestAQueryKeepsItsStateThroughReapplyRescalingAndAKill(t *testing.T) {
 	w := alone(t)
 	w.topic(t, "sales", 1)
 	w.topic(t, "hourly", 1)
@@ -62,7 +62,7 @@ func TestAQueryGoesOnThroughItsOwnTextAnotherWidthAndAKill(t *testing.T) {
 	})
 }
 
-// eventually waits until a text has what is wanted in it.
+// eventually waits until a string contains the expected text.
 func eventually(t *testing.T, want string, get func() string) {
 	t.Helper()
 	got := get()
@@ -80,8 +80,8 @@ func sorted(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// A function of a module counts within a query, as it does in a pipeline.
-func TestAQueryOfTopicsCallsAFunctionOfAModule(t *testing.T) {
+// A module's function counts in an ad hoc query as it does in a pipeline.
+func TestAnAdHocQueryCallsAModuleFunction(t *testing.T) {
 	w := together(t)
 	w.topic(t, "drawn", 1)
 	w.mustWeir(t, `{"key":1,"value":5,"pad":""}`+"\n"+`{"key":2,"value":7,"pad":""}`+"\n"+`{"key":1,"value":6,"pad":""}`, "topic", "publish", "drawn", "--format", "json")

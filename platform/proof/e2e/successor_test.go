@@ -13,10 +13,9 @@ import (
 	"github.com/weirstream/weir/platform/base/failpoint"
 )
 
-// A view whose query has changed is built anew beside the old one. The server is killed right
-// behind the moment in which the name changes hands. Whoever asks gets the whole old view or
-// the whole new one, at any time, and the new one is that of all records.
-func TestAViewChangesHandsThoughTheServerDies(t *testing.T) {
+// A view whose query has changed is backfilled next to the old one. The server is killed right after the names are
+// swapped. At any time, a query returns the whole old view or the whole new one, and the new one covers all records.
+func TestAViewBackfillCutsOverThroughAKill(t *testing.T) {
 	w := alone(t, "--log-max-bytes", "1GiB")
 	w.topic(t, "sales", 4)
 	const file = "SET 'pipeline.name' = 'sales'; SET 'parallelism.default' = '2'; SET 'execution.checkpointing.interval' = '50 ms';\n" +
@@ -76,7 +75,7 @@ func TestAViewChangesHandsThoughTheServerDies(t *testing.T) {
 	if w.process, err = w.setup.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	// The new view, whole at once: the old one's numbers are above zero.
+	// The new view must be complete immediately. The old view's numbers are positive.
 	if got := w.ask(t, "SELECT * FROM revenue"); !slices.Equal(got, rows(counts, -1)) {
 		t.Errorf("behind the change revenue is %v, want %v", got, rows(counts, -1))
 	}
@@ -98,17 +97,16 @@ func TestAViewChangesHandsThoughTheServerDies(t *testing.T) {
 			t.Fatalf("there are still pipelines %v", names)
 		}
 	}
-	// The same file is what runs.
+	// The running pipeline matches the same file.
 	again, err := w.client.Pipelines.ApplyPipeline(t.Context(), connect.NewRequest(&weirv1.ApplyPipelineRequest{Namespace: Namespace, File: fmt.Sprintf(file, "-COUNT(*)")}))
 	if err != nil || !again.Msg.GetUnchanged() || again.Msg.GetPipeline().GetRevision() != 2 {
 		t.Errorf("applied again: %v, %v", again, err)
 	}
 }
 
-// The result that a pipeline writes into a topic is built anew, and the server is killed in
-// the middle of the exchange. Who stands in the topic gets something for each number once, of
-// the old query or of the new one; who begins to read it gets all of the new one.
-func TestWhoeverStandsInATopicThatIsBuiltAnewGoesOn(t *testing.T) {
+// A pipeline's output topic is backfilled, and the server is killed during the cutover. An existing reader receives one
+// row per number, from the old or the new query. A new reader receives the whole result of the new query.
+func TestReadersOfABackfilledTopicContinue(t *testing.T) {
 	for _, place := range []string{failpoint.WayMade, failpoint.NameTaken} {
 		t.Run(place, func(t *testing.T) { builtAnew(t, place) })
 	}
@@ -133,7 +131,7 @@ func builtAnew(t *testing.T, place string) {
 		}
 		w.publish(t, "numbers", records)
 	}
-	// until waits for an answer: how many rows, of how many numbers, how many of the new query.
+	// until polls the number of rows, of distinct numbers, and of rows from the new query, until done accepts them.
 	until := func(topic string, done func(rows, numbers, anew int) bool) {
 		t.Helper()
 		for deadline := time.Now().Add(patience); ; time.Sleep(pollEvery) {

@@ -15,9 +15,9 @@ import (
 	"github.com/weirstream/weir/platform/base/testseed"
 )
 
-// The example's tables are right by the last record of each key, although the server is
-// killed again and again, and the number of tasks is another one each time.
-func TestTablesInTopicsAreRightThroughDeathsAndOtherParallelisms(t *testing.T) {
+// The last record of each key in the example's tables is correct, although the server is killed repeatedly and the
+// parallelism changes each time.
+func TestUpsertTopicsAreCorrectThroughKillsAndRescaling(t *testing.T) {
 	w := alone(t)
 	root, err := Root()
 	if err != nil {
@@ -63,7 +63,7 @@ func TestTablesInTopicsAreRightThroughDeathsAndOtherParallelisms(t *testing.T) {
 	w.table(t, "sizes", sizes)
 }
 
-// table waits until the last records of a topic's keys are those wanted.
+// table waits until the last record of each key in a topic is the expected one.
 func (w *world) table(t *testing.T, topic string, want map[string]string) {
 	t.Helper()
 	stream, err := w.client.Topics.Read(within(t, patience), connect.NewRequest(&weirv1.ReadRequest{Namespace: Namespace, Topic: topic, From: &weirv1.ReadRequest_Start{Start: true}}))

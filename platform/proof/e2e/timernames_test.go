@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// remindsCode sets two timers for each user. What it declares stands in the order that a test says.
+// remindsCode sets two timers per user. The test chooses the order of its declarations.
 const remindsCode = `package main
 
 import (
@@ -72,7 +72,7 @@ var remindsStates = []string{
 	`	visits = weir.MapOf[string, int64](counter, "visits")`,
 }
 
-// declares has the code of a project declare its timers and states in that order.
+// declares makes the project's code declare its timers and states in the given order.
 func (c *clicks) declares(lines []string) {
 	c.t.Helper()
 	if err := os.WriteFile(filepath.Join(c.dir, "main.go"), fmt.Appendf(nil, remindsCode, strings.Join(lines, "\n")), 0o600); err != nil {
@@ -80,7 +80,7 @@ func (c *clicks) declares(lines []string) {
 	}
 }
 
-// send publishes a click of each user, and one of somebody else that moves event time on.
+// send publishes one click per user, and a click of another user that advances event time.
 func (c *clicks) send(page, at string) {
 	c.t.Helper()
 	var text strings.Builder
@@ -90,7 +90,7 @@ func (c *clicks) send(page, at string) {
 	c.weir(text.String(), "topic", "publish", "clicks", "--file", "-", "--key", "user")
 }
 
-// said wants every user to have had these firings, in this order.
+// said checks that every user has had these firings, in this order.
 func (c *clicks) said(topic string, want ...string) {
 	c.t.Helper()
 	for ctx := within(c.t, patience); ; {
@@ -118,9 +118,9 @@ func (c *clicks) said(topic string, want ...string) {
 	}
 }
 
-// Timers that are set belong to the names of their handlers, and state to its own, wherever a new version declares them: in tasks
-// that run on, in a canary, in tasks that begin anew, and from a savepoint.
-func TestTimersAndStateFindTheirHandlersInAnotherOrder(t *testing.T) {
+// Timers and state are matched by name, regardless of the order in which a new version declares them. This holds for a
+// hot swap, a canary, a restart of the tasks, and a restore from a savepoint.
+func TestTimersAndStateSurviveReorderedDeclarations(t *testing.T) {
 	w := alone(t)
 	c := &clicks{world: w, t: t, dir: filepath.Join(t.TempDir(), "clicks"), users: 40}
 	c.weir("", "init", "--lang", "go", c.dir)
@@ -160,7 +160,7 @@ func TestTimersAndStateFindTheirHandlersInAnotherOrder(t *testing.T) {
 	if err := json.Unmarshal([]byte(c.weir("", "savepoint", "create", "clicks", "-o", "json")), &saved); err != nil {
 		t.Fatal(err)
 	}
-	slices.Reverse(lines) // states too: tasks begin anew
+	slices.Reverse(lines) // the states too, which restarts the tasks
 	c.declares(lines)
 	apply("--build")
 	c.send("end", "2026-01-05T11:10:00Z")
@@ -174,7 +174,7 @@ func TestTimersAndStateFindTheirHandlersInAnotherOrder(t *testing.T) {
 	c.weir("", "pipeline", "apply", c.file(), "--build", "--from-savepoint", saved.ID)
 	c.said("copied", "forget a7 b7")
 
-	// One that is gone has nobody to call.
+	// A timer that is no longer declared has no handler to call.
 	gone := slices.DeleteFunc(lines, func(line string) bool { return strings.Contains(line, "forget") })
 	c.declares(gone)
 	c.edit("main.go", "		forget.Set(ctx, c.At.Add(2*time.Hour))\n", "")

@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/base/testseed"
 )
 
-// ask gives the rows of a query, sorted.
+// ask returns the sorted rows of a query.
 func (w *world) ask(t *testing.T, sql string) []string {
 	t.Helper()
 	answer, err := weirv1connect.NewQueryServiceClient(http.DefaultClient, w.setup.URL()).Run(within(t, patience), connect.NewRequest(&weirv1.RunQueryRequest{Namespace: Namespace, Sql: sql}))
@@ -36,10 +36,9 @@ func (w *world) ask(t *testing.T, sql string) []string {
 	return rows
 }
 
-// The example's views hold what a model says, although the server is killed in the middle
-// of its work and the number of tasks is another one each time. Whenever somebody looks,
-// the views fit together.
-func TestViewsAreRightThroughDeathsAndOtherParallelisms(t *testing.T) {
+// The example's views match a model, although the server is killed while it works and the parallelism changes each
+// time. The views are consistent with each other at every read.
+func TestViewsAreCorrectThroughKillsAndRescaling(t *testing.T) {
 	w := alone(t, "--log-max-bytes", "1GiB")
 	root, err := Root()
 	if err != nil {

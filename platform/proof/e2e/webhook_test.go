@@ -12,10 +12,10 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Whoever sends a webhook tries until it is told that it was taken. The topic has it once, though the
-// server is killed between storing it and saying so.
-func TestWebhooksAreTakenOnceThroughKills(t *testing.T) {
-	const kills, senders, each = 4, 4, 50 // of each sender between two kills
+// A webhook sender retries until it receives an acknowledgment. The topic contains the record once, although the server
+// is killed between storing and acknowledging it.
+func TestWebhooksAreStoredOnceThroughKills(t *testing.T) {
+	const kills, senders, each = 4, 4, 50 // per sender between two kills
 	w := alone(t)
 	stream := w.topic(t, "hooks", 2)
 	ctx := within(t, 4*patience)
