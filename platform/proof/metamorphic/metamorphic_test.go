@@ -95,7 +95,11 @@ func describe(c *scenario.Case, reach func(string)) {
 
 // report shrinks a failure and saves its case file.
 func report(t *testing.T, target scenario.Target, c *scenario.Case, f *failure, run runner) {
-	c = scenario.Shrink(c, *shrinkRuns, func(smaller *scenario.Case) bool {
+	budget := *shrinkRuns
+	if strings.HasPrefix(f.symptom, "rejected") {
+		budget = 0 // the smaller case could be one that is rightly rejected
+	}
+	c = scenario.Shrink(c, budget, func(smaller *scenario.Case) bool {
 		again := run(t, smaller, func(string) {})
 		if again == nil || again.symptom != f.symptom {
 			return false

@@ -81,6 +81,9 @@ func (r *workerRun) run() *failure {
 	}
 	closeState := func() {}
 	r.Run = workertest.New(r.t, r.graph, memblob.New(memblob.Options{}), r.newOperator, func(o *worker.Options) {
+		if !r.c.Options.LazyRestore {
+			o.EagerBytes = 1 << 30
+		}
 		if o.NewObserver = r.edges.newObserver; r.c.Options.Memory != "" {
 			closeState = r.limitMemory(o)
 		}

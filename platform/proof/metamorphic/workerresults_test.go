@@ -2,13 +2,18 @@ package metamorphic
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/deadletter"
+	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
+	"github.com/weirstream/weir/platform/engine/operator/over"
 	"github.com/weirstream/weir/platform/engine/operator/view"
+	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
+	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
 	"github.com/weirstream/weir/platform/proof/metamorphic/scenario"
@@ -37,9 +42,38 @@ func (r *workerRun) compare() *failure {
 			return f
 		}
 		if q.Output == scenario.Result && q.Relation.Op == model.Sort && !model.IsSorted(got, q.Relation.Order) {
-			return failf("wrong order", "%s", model.Key(model.Entries(got[:1])))
+			return failf("wrong order", "%.1000s", fmt.Sprint(got))
 		}
 	}
+	return r.checkStateIsReleased()
+}
+
+// checkStateIsReleased requires that operators which the watermark bounds have no state after their last window.
+func (r *workerRun) checkStateIsReleased() *failure {
+	for _, o := range r.graph.Operators() {
+		var config struct {
+			Closes            any
+			Within, Preceding int64
+			Rows, Live        bool
+		}
+		json.Unmarshal(o.Config, &config)
+		bounded := slices.Contains([]string{windowagg.Kind, sessionagg.Kind, equijoin.IntervalKind}, o.Kind) || config.Closes != nil || config.Within > 0 ||
+			o.Kind == over.Kind && config.Preceding > 0 && !config.Rows && !config.Live
+		if !bounded || !r.c.Options.Sentinels {
+			continue
+		}
+		var entries entryCounter
+		if err := snapshot.Restore(r.t.Context(), r.Blobs, r.Last, o.ID, snapshot.AllGroups(), &entries); err != nil || entries > 0 {
+			return failf("state remains in "+o.Kind, "%s has %d entries (error: %v)", o.ID, entries, err)
+		}
+	}
+	return nil
+}
+
+type entryCounter int
+
+func (c *entryCounter) Load(state.Entry) error {
+	*c++
 	return nil
 }
 

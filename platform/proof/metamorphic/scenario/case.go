@@ -47,6 +47,8 @@ type Options struct {
 	Spelling    uint64 `json:",omitempty"` // the seed of model.Printer.Spelling
 	Wire        bool   `json:",omitempty"` // batches pass through the encoding between workers
 	FetchRows   int    `json:",omitempty"` // the largest batch of a source
+	// LazyRestore loads state while it is used.
+	LazyRestore bool `json:",omitempty"`
 	// LoadSteps is the number of steps before the bounded table ends.
 	LoadSteps int `json:",omitempty"`
 	// Memory is "disk" for the disk backend, or "tiny" for a budget that makes operators spill. Both run in real time.

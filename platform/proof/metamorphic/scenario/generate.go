@@ -20,7 +20,7 @@ const (
 
 // The limits of a generated query.
 const (
-	maxRows    = 400 // of any node
+	maxRows    = 400 // of any node, at scale 1
 	maxColumns = 14
 	maxTries   = 12 // to generate a node with the required properties
 )
@@ -32,6 +32,7 @@ type generator struct {
 	c         *Case
 	ev        *model.Evaluator
 
+	scale         int // multiplies the number of rows and keys
 	hasBadRecords bool
 	hasHandoff    bool
 	isImpure      bool     // some query calls a non-deterministic function
@@ -57,7 +58,9 @@ type stream struct {
 // Generate returns the case of a seed.
 func Generate(seed uint64, target Target, functions *Functions) *Case {
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, uint64(target))), target: target, functions: functions, c: &Case{Seed: seed}}
-	g.hasBadRecords = g.oneIn(4)
+	if g.hasBadRecords, g.scale = g.oneIn(4), 1; target == Worker && g.oneIn(30) {
+		g.scale = 16 // enough for several batches, chunks and pages
+	}
 	g.c.Options = g.options()
 	events := g.tables()
 	g.ev = &model.Evaluator{Tables: g.c.Tables, Events: events, Now: Start.Add(3 * Tick).UnixMicro(), Constant: functions.Constant}
@@ -82,6 +85,7 @@ func (g *generator) options() Options {
 		Mode: pick(g, Streaming, Streaming, Streaming, Streaming, Streaming, Batch, AdHoc), Parallelism: pick(g, 1, 2, 2, 3),
 		Spelling: g.Uint64N(4), Wire: g.oneIn(2), FetchRows: pick(g, 0, 1, 3, 16), LoadSteps: pick(g, 0, 3, 6), Memory: pick(g, "disk", "tiny"),
 	}
+	o.LazyRestore = g.oneIn(2)
 	if !g.oneIn(8) {
 		o.Memory = ""
 	}
@@ -186,7 +190,7 @@ func (g *generator) stream(depth int, wanted func(stream) bool) stream {
 		if len(s.Types) > maxColumns {
 			s = g.narrow(s, maxColumns/2)
 		}
-		if s = g.measured(s); (wanted == nil || wanted(s)) && len(s.sample) <= maxRows && (len(s.sample) > 0 || g.oneIn(10)) {
+		if s = g.measured(s); (wanted == nil || wanted(s)) && len(s.sample) <= maxRows*g.scale && (len(s.sample) > 0 || g.oneIn(10)) {
 			g.earlier = append(g.earlier, s)
 			return s
 		}

@@ -36,7 +36,7 @@ func (g *generator) tables() (events []model.Event) {
 		static.Rows = append(static.Rows, g.tableRow(static, id, firstEventTime))
 	}
 	now, stepUnits := firstEventTime, pick[int64](g, 2, 4, 12)
-	for n := range pick(g, 30, 60, 60, 120) {
+	for n := range g.scale * pick(g, 30, 60, 60, 120) {
 		now += g.Int64N(stepUnits) * timeUnitMs * 1000
 		events = append(events, g.event(pick(g, 0, 0, 0, 1, 1, 2, 2, 2, 3), int64(n), now))
 	}
@@ -51,7 +51,7 @@ func (g *generator) event(table int, id, now int64) model.Event {
 	}
 	e := model.Event{Table: table, Bad: g.hasBadRecords && g.oneIn(15)}
 	if t.Form != model.AppendOnly {
-		id, e.Delete = g.Int64N(8), t.Form != model.Versioned && g.oneIn(5)
+		id, e.Delete = g.Int64N(int64(8*g.scale)), t.Form != model.Versioned && g.oneIn(5)
 	}
 	e.Row = g.tableRow(t, id, now)
 	return e

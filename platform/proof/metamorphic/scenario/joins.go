@@ -20,6 +20,9 @@ func (g *generator) pair(left, right stream) pair {
 	return p
 }
 
+// isTooLarge reports whether the model's nested loops would take too long.
+func (p pair) isTooLarge() bool { return len(p.left.sample)*len(p.right.sample) > maxRows*maxRows }
+
 func (p pair) rightColumn(i int) *model.Expr { return p.column(len(p.left.Types) + i) }
 
 // keyColumns returns a column of each input that can be compared, or nil.
@@ -67,11 +70,17 @@ func (g *generator) joinKind() string {
 
 func (g *generator) join(depth int) stream {
 	p := g.pair(g.stream(depth, nil), g.stream(depth-g.IntN(2), nil))
+	if p.isTooLarge() {
+		return stream{}
+	}
 	return p.joined(g.joinKind(), g.condition(p)).retracting()
 }
 
 func (g *generator) exists(depth int) stream {
 	p := g.pair(g.stream(depth, nil), g.stream(depth-g.IntN(2), nil))
+	if p.isTooLarge() {
+		return stream{}
+	}
 	r := model.Relation{Op: model.Exists, Kind: pick(g, "EXISTS", "NOT EXISTS"), Inputs: []*model.Relation{p.right.Relation}, Where: g.condition(p)}
 	if key := g.keyColumns(p); key != nil && g.oneIn(2) {
 		if r.Kind, r.Keys = pick(g, "IN", "NOT IN"), key; g.oneIn(2) {
@@ -83,6 +92,9 @@ func (g *generator) exists(depth int) stream {
 
 func (g *generator) subquery(depth int) stream {
 	p := g.pair(g.stream(depth, nil), g.stream(depth-1, nil))
+	if p.isTooLarge() {
+		return stream{}
+	}
 	c, t := g.aggregateCall(p.right, false, false)
 	out := combine(p.left, p.right).then(model.Relation{Op: model.Subquery, Inputs: []*model.Relation{p.right.Relation}, Where: g.condition(p), Calls: []model.Call{c}}, t)
 	out.transient = false
@@ -92,13 +104,13 @@ func (g *generator) subquery(depth int) stream {
 func (g *generator) intervalJoin(depth int) stream {
 	p := g.pair(g.stream(depth, isTimed), g.stream(depth-1, isTimed))
 	l, r := p.column(p.left.time), p.rightColumn(p.right.time)
-	if !l.Type.Equal(r.Type) {
+	if !l.Type.Equal(r.Type) || p.isTooLarge() {
 		return stream{}
 	}
-	shifted := func(e *model.Expr) *model.Expr {
-		return model.Apply("plus seconds", e.Type, e, model.Literal(bigint, g.Int64N(4)))
+	shifted := func(e *model.Expr, least int64) *model.Expr {
+		return model.Apply("plus seconds", e.Type, e, model.Literal(bigint, least+g.Int64N(3)))
 	}
-	where := and(and(g.condition(p), model.Apply(pick(g, "<", "<="), boolean, l, shifted(r))), model.Apply(pick(g, "<", "<="), boolean, r, shifted(l)))
+	where := and(and(g.condition(p), model.Apply(pick(g, "<", "<="), boolean, l, shifted(r, 0))), model.Apply(pick(g, "<", "<="), boolean, r, shifted(l, 1)))
 	if g.oneIn(4) {
 		return combine(p.left, p.right).then(model.Relation{Op: model.Exists, Kind: pick(g, "EXISTS", "NOT EXISTS"), Inputs: []*model.Relation{p.right.Relation}, Where: where})
 	}
@@ -113,6 +125,9 @@ func (g *generator) windowJoin(depth int) stream {
 	window := g.windowSpec(false)
 	p := g.pair(windowed(g.stream(depth, isTimed), window), windowed(g.stream(depth-1, isTimed), window))
 	p = g.pair(g.measured(p.left), g.measured(p.right))
+	if p.isTooLarge() {
+		return stream{}
+	}
 	where := g.condition(p)
 	for i := range 2 {
 		where = and(where, model.Apply("=", boolean, p.column(p.left.window[i]), p.rightColumn(p.right.window[i])))
