@@ -177,9 +177,7 @@ func (t *Tracer) root(o *jobgraph.Operator, output int) *Stream {
 // addValueTypes distinguishes the columns of a source by the types that decode the same record to different values.
 func (s *Stream) addValueTypes(columns *schema.Schema) {
 	for _, f := range columns.Fields {
-		if !f.Type.Kind.Integer() {
-			s.Columns[f.Name] = Fingerprint(s.Columns[f.Name], f.Type.Kind, f.Type.Scale)
-		}
+		s.Columns[f.Name] = withShape(s.Columns[f.Name], &f.Type)
 	}
 }
 

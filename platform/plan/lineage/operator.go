@@ -35,6 +35,7 @@ func (t *Tracer) derived(o *jobgraph.Operator, output int, inputs []*Stream) *St
 	config := t.configOf(o)
 	prefix, _ := config["right_prefix"].(string)
 	scope.extractResults(config)
+	scope.identifyFields(o, config)
 	var rows []string
 	var keys [][]string
 	for i, in := range inputs {
@@ -110,15 +111,17 @@ type scope struct {
 // input returns the lineage of an input column, or an empty string if there is no such column.
 func (s *scope) input(name string) string {
 	var parts []any
+	shapes := ""
 	for i, in := range s.inputs {
 		if value, ok := in.Columns[name]; ok {
-			parts = append(parts, i, value)
+			column, shape := splitShape(value)
+			parts, shapes = append(parts, i, column), shapes+shape
 		}
 	}
 	if parts == nil {
 		return ""
 	}
-	return Fingerprint(parts...)
+	return Fingerprint(parts...) + shapes
 }
 
 // extractResults removes the definitions of output columns from a configuration, and records their lineage.

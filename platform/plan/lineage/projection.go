@@ -89,6 +89,9 @@ func (s *Stream) expression(n *expr.Node, functions map[string]udf.Config) strin
 	parts, constant := []any{n.Op, name, n.Type.Plain(), n.Value, n.Zone}, n.Op == expr.OpConstant
 	for _, arg := range n.Args {
 		value := s.expression(arg, functions)
+		if n.Name == "FIELD" || n.Name == "CARDINALITY" { // the name and the type of a field are among the parts
+			value, _ = splitShape(value)
+		}
 		if arg.Type.Kind.Temporal() && n.Type.Kind.Text() { // equal times are formatted with different numbers of digits
 			parts = append(parts, arg.Type.Precision)
 		}

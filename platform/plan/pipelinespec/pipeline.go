@@ -157,6 +157,8 @@ type Operator struct {
 	Line        int             `json:"Line,omitempty"` // of the first SQL statement that uses it, from plan version 2 on
 	// AlternateKeys are subsets of Key that determine its other columns.
 	AlternateKeys [][]string `json:"AlternateKeys,omitempty"`
+	// UniqueKey lists the columns that identify a row of a view, as the logical plan proves. It is set from plan version 3 on.
+	UniqueKey []string `json:"UniqueKey,omitempty"`
 }
 
 // MaxAlternateKeys is the number of columns that can identify a window: its start and its end.

@@ -209,8 +209,11 @@ func renameForView(supplied []calc.Column, visible int, old *described) (key []s
 		}
 		names[supplied[i].Name], supplied[i].Name = name, name
 	}
-	if c.Counted { // equal rows are counted, so every column matters
-		return nil, len(distinct) == len(supplied) && len(distinct) == visible
+	if (c.Counted || c.Unordered) && len(distinct) != len(supplied) { // a retraction finds its row by all columns
+		return nil, false
+	}
+	if c.Counted {
+		return nil, len(distinct) == visible
 	}
 	for _, name := range old.Key[0] {
 		key = append(key, names[name])

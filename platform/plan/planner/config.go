@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/engine/operator/view"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -175,9 +176,13 @@ func (p *physical) defersUpserts(n *node) bool {
 
 // deadLetterConfig writes dead letters as columns, so that a record's bytes stay as they were.
 func (p *physical) deadLetterConfig() sink.Config {
+	guarantee := p.plan.Guarantee
+	if p.has(planversion.ViewDeadLetters) && slices.ContainsFunc(p.nodes, func(n *node) bool { return n.kind == view.Kind }) {
+		guarantee = connector.ExactlyOnce // as the view is
+	}
 	return sink.Config{
 		Connector: connectors.Topic,
-		Guarantee: p.plan.Guarantee,
+		Guarantee: guarantee,
 		Options:   encode(map[string]any{"topic": p.topicName(p.plan.DeadLetters), "format": formatColumns}),
 	}
 }

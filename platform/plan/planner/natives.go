@@ -59,14 +59,13 @@ func (l *logical) native(n *node) {
 	for _, k := range o.Key {
 		key = append(key, k.Value)
 	}
-	name := o.Kind.Value
+	name, config := o.Kind.Value, o.Config
 	if name == view.Kind && len(n.inputs) == 1 {
-		key = l.viewKey(n)
+		config, key = l.viewConfig(n)
 	}
 	var p native.Plan
 	var err error
 	computes, relational := false, o.Relational
-	config := o.Config
 	if translate != nil {
 		to, made, err := translate(o.Config, inputs, key)
 		if err != nil {

@@ -7,26 +7,36 @@ import (
 	"github.com/weirstream/weir/platform/plan/planversion"
 )
 
-// viewKey gives the columns by which a view keeps its rows; none: by all. One that runs
-// goes on by those that it has, as long as they are right: what a later version knows of
-// its query must not cost its state.
-func (l *logical) viewKey(n *node) []string {
-	own, known := uniqueKey(n.inputs[0], keySearch{alternate: -1, throughUDFs: l.has(planversion.SinkKeys)})
-	if !known {
-		own = nil
-	}
-	w, ok := l.world.(Revised)
-	if !ok || w.Before() == nil {
-		return own
-	}
-	_, was, found := w.Before().Operator(n.name)
+// viewConfig returns the configuration of a view, and the columns by which it stores its rows, or nil for all columns.
+// It prefers a key whose changes arrive in order to the unique key of the logical plan, which costs more per row.
+func (l *logical) viewConfig(n *node) (config json.RawMessage, key []string) {
+	o := n.operator
+	ordered, known := uniqueKey(n.inputs[0], keySearch{alternate: -1, throughUDFs: l.has(planversion.SinkKeys)})
+	was, wasKey := l.runningView(n.name)
 	var c view.Config
 	switch {
-	case !found || was.Kind != view.Kind || len(was.Key) != 1 || json.Unmarshal(was.Config, &c) != nil:
-	case c.Counted:
-		return nil
-	case known && subset(own, was.Key[0]):
-		return was.Key[0]
+	case was.Counted: // a better key must not cost a running view its rows
+		return o.Config, nil
+	case known && wasKey != nil && subset(ordered, wasKey):
+		return o.Config, wasKey
+	case known && len(ordered) > 0:
+		return o.Config, ordered
+	case len(o.UniqueKey) == 0 || json.Unmarshal(o.Config, &c) != nil:
+		return o.Config, nil
 	}
-	return own
+	c.Unordered = true
+	return encode(c), o.UniqueKey
+}
+
+// runningView returns the configuration and the key of a view in the previous revision, or zero values.
+func (l *logical) runningView(id string) (c view.Config, key []string) {
+	w, ok := l.world.(Revised)
+	if !ok || w.Before() == nil {
+		return c, nil
+	}
+	_, was, found := w.Before().Operator(id)
+	if !found || was.Kind != view.Kind || len(was.Key) != 1 || json.Unmarshal(was.Config, &c) != nil {
+		return view.Config{}, nil
+	}
+	return c, was.Key[0]
 }

@@ -21,6 +21,11 @@ const (
 	DeferredUpserts                    // at-least-once upserts wait for the checkpoint
 	SharedConnections                  // CDC sources share a connection, and database sinks commit together
 
+	LogicalViewKeys  // a view has a key whenever the logical plan proves one
+	PositiveZeroKeys // a group's key is never a negative zero
+	GreedyStar       // the pattern quantifiers * and {0,} are greedy
+	ViewDeadLetters  // a pipeline with a view writes its dead letters exactly once
+
 	featureCount
 )
 
@@ -41,6 +46,11 @@ var since = [featureCount]Version{
 	SinkKeys:            V2,
 	DeferredUpserts:     V2,
 	SharedConnections:   V2,
+
+	LogicalViewKeys:  V3,
+	PositiveZeroKeys: V3,
+	GreedyStar:       V3,
+	ViewDeadLetters:  V3,
 }
 
 // Has reports whether plans of version v have a feature.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/calc"
 	"github.com/weirstream/weir/platform/engine/operator/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
@@ -11,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/rules"
+	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
@@ -37,7 +39,7 @@ func (l *lowering) group(r *query.Relation, op *query.Group) *place {
 	if out := l.bySlices(r, op); out != nil {
 		return out
 	}
-	in := l.relation(op.In)
+	in := l.withPositiveZeros(op.In, op.Keys)
 	keys, width := op.Keys, 0
 	var c groupagg.Config
 	if len(keys) == 0 {
@@ -67,6 +69,31 @@ func (l *lowering) group(r *query.Relation, op *query.Group) *place {
 	return out
 }
 
+// withPositiveZeros lowers the input of an aggregation. Both zeros belong to one group, but the operator takes the key of
+// a result from the latest row, so a retraction could otherwise differ from the row that it retracts.
+func (l *lowering) withPositiveZeros(r *query.Relation, keys []string) *place {
+	in := l.relation(r)
+	if !l.version.Has(planversion.PositiveZeroKeys) {
+		return in
+	}
+	out, changed := &place{names: map[string]string{}}, false
+	var c calc.Config
+	for _, column := range r.Columns {
+		name := in.names[column.ID]
+		value := expr.Column(name, column.Type)
+		if slices.Contains(keys, column.ID) {
+			value = expr.PositiveZeros(value)
+		}
+		out.names[column.ID], changed = name, changed || value.Op != expr.OpColumn
+		c.Columns = append(c.Columns, calc.Column{Name: name, Value: value})
+	}
+	if !changed {
+		return in
+	}
+	out.from = l.add(calc.Kind, c, []string{in.from}, nil, 0)
+	return out
+}
+
 // windowKeys returns the keys of a window aggregation that contain only the start or only the end of the window.
 func windowKeys(op *query.Group, in *place) (keys [][]string) {
 	merged := rules.MergeCalcs(op.In)
@@ -89,7 +116,7 @@ func windowKeys(op *query.Group, in *place) (keys [][]string) {
 }
 
 func (l *lowering) sessions(r *query.Relation, op *query.Sessions) *place {
-	in := l.relation(op.In)
+	in := l.withPositiveZeros(op.In, op.Keys)
 	c := sessionagg.Config{Time: in.names[op.Time], Gap: op.Gap, Emit: op.Emit}
 	keys, width := op.Keys, 0
 	if len(keys) == 0 {

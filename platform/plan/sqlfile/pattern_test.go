@@ -62,7 +62,7 @@ func (p *pattern) match(a attempt, repeats int, next func(attempt)) {
 	again := func(a attempt) { p.match(a, repeats+1, next) }
 	leave := func() {
 		if left := a; repeats >= p.least {
-			if p.parts == nil && !p.reluctant && p.most != 1 && p.least != p.most {
+			if p.parts == nil && !p.reluctant && p.most != 1 && (p.least != p.most || p.most == 0) {
 				left.greedy |= 1 << p.variable
 			}
 			next(left)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/view"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
@@ -63,4 +64,17 @@ func (l *lowering) keep(name string, rows *query.Relation, at *place) {
 	id := l.add(view.Kind, c, []string{at.from}, nil, 0)
 	made := &l.file.Operators[len(l.file.Operators)-1]
 	made.Name.Value = name + strings.TrimPrefix(id, view.Kind) // people are told of its state by it
+	if l.version.Has(planversion.LogicalViewKeys) {
+		made.UniqueKey = at.all(storableKey(rows))
+	}
+}
+
+// storableKey returns the first unique key of a relation by which rows can be stored, or nil.
+func storableKey(rows *query.Relation) []string {
+	for _, key := range rows.AllUniqueKeys() {
+		if len(key) > 0 && !slices.ContainsFunc(key, func(id string) bool { return rows.Find(id).Type.Kind.Nested() }) {
+			return key
+		}
+	}
+	return nil
 }

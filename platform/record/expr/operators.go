@@ -44,6 +44,7 @@ func operators() []Function {
 		{Name: Rescale, least: 1, most: 1, bind: notByName, run: byRow(rescale)},
 		{Name: CheckedCast, least: 1, most: 1, bind: notByName, prepare: prepareCast},
 		{Name: sortEntriesName, least: 1, most: 1, bind: notByName, run: byRow(sortEntries)},
+		{Name: positiveZerosName, least: 1, most: 1, bind: notByName, run: byRow(positiveZeros)},
 		{Name: castName, least: 1, most: 1, bind: notByName, prepare: prepareCast},
 		{Name: tryCastName, least: 1, most: 1, bind: notByName, prepare: prepareCast},
 	}

@@ -105,7 +105,7 @@ func (d *definition) parseKeys(texts []string) ([][]byte, error) {
 	case len(texts) > MaxKeys:
 		return nil, problem.Refuse(catalog.ErrTooLarge, "the request has %d keys, but the limit is %d", len(texts), MaxKeys)
 	case len(texts) > 0 && d.Counted:
-		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "view %s has no unique key", d.Name), "select all GROUP BY columns in the view's query, or filter the view with SQL; an ARRAY, MAP or ROW column cannot be part of a key")
+		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "view %s has no unique key", d.Name), "select all GROUP BY columns or the primary key in the view's query, or filter the view with SQL; an ARRAY, MAP or ROW column cannot be part of a key")
 	}
 	var keys [][]byte
 	seen := map[string]bool{}

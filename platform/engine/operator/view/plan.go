@@ -27,11 +27,13 @@ type Config struct {
 	// Counted is set if the view has no known key, so equal rows are counted. Otherwise a row replaces the one with the
 	// same key.
 	Counted bool `json:"counted,omitempty"`
+	// Unordered is set if the changes of a key can arrive from several tasks, as after a join on other columns.
+	Unordered bool `json:"unordered,omitempty"`
 	// TTLMs is how long a row is retained after it arrives. 0 means indefinitely.
 	TTLMs int64 `json:"ttl_ms,omitempty"`
 }
 
-// State is the name of the only state.
+// State is the name of the state that contains the rows.
 const State = "rows"
 
 // Plan validates the input. Without a key, rows are stored by all columns whose types can be keys.
@@ -45,6 +47,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	}
 	in := inputs[0].Schema
 	if c.Counted = len(key) == 0; c.Counted {
+		c.Unordered = false
 		for i := range in.Fields {
 			if in.Fields[i].Type.Kind.Keyable() {
 				key = append(key, in.Fields[i].Name)
@@ -65,7 +68,12 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	if c.TTLMs > 0 {
 		state.TTLMs, state.TTLOn = c.TTLMs, "write"
 	}
-	return native.Plan{Config: c, Output: in, Key: [][]string{key}, State: []jobgraph.State{state}}, nil
+	states := []jobgraph.State{state}
+	if c.Unordered {
+		state.Name, state.Codec = "overlapping rows", "sql counted rows"
+		states = append(states, state)
+	}
+	return native.Plan{Config: c, Output: in, Key: [][]string{key}, State: states}, nil
 }
 
 // layout describes where the columns of a row are stored: in the state's key or in its value.

@@ -30,6 +30,7 @@ type Operator struct {
 	last   []int32 // by number of the key: its last row in the batch
 	packed []byte
 	bag    []byte
+	single []byte // a bag of one row
 
 	lastBarrier uint64 // or the restored checkpoint
 }
@@ -69,6 +70,9 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.slots[:0])
 	if o.config.Counted {
 		return o.count(b)
+	}
+	if o.config.Unordered {
+		return o.merge(b)
 	}
 	return o.replace(b)
 }

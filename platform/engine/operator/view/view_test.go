@@ -37,11 +37,11 @@ func contents(t *testing.T, s operatortest.Spec, r *operatortest.Run, wanted str
 	if err != nil {
 		t.Fatal(err)
 	}
-	type place struct{ key, sub string }
+	type place struct{ state, key, sub string }
 	newest := map[place]state.Entry{}
 	for _, segment := range segments {
 		for _, e := range segment {
-			newest[place{string(e.Key), string(e.Sub)}] = e
+			newest[place{e.State, string(e.Key), string(e.Sub)}] = e
 		}
 	}
 	for _, e := range newest {

@@ -125,7 +125,7 @@ func (b *Binder) distinguishable(c *syntax.Call, fn string, argument *expr.Node)
 	if fn != "COUNT" {
 		fail(c, "remove the duplicates with SELECT DISTINCT in a subquery, and apply the aggregate function to its result", "%s(DISTINCT …) does not support type %s", c.Name.Text, argument.Type.Plain())
 	}
-	return b.call(c, "JSON_STRING", argument)
+	return b.keyText(c, argument)
 }
 
 // countsRows reports whether the arguments are those of COUNT(*).

@@ -240,7 +240,7 @@ func (b *Binder) each(at syntax.Node, expressions []*expr.Node) *each {
 				lists.calls = append(lists.calls, Call{Fn: "FIRST_VALUE", Column: list.ID, ID: kept.ID})
 				lists.results = append(lists.results, kept)
 				out.ids[name] = kept.ID
-				value, around = b.call(at, "JSON_STRING", value), b.call(at, "JSON_STRING", around)
+				value, around = b.keyText(at, value), b.keyText(at, around)
 			}
 			own := Column{ID: b.id("each"), Type: value.Type}
 			if out.ids[name] == "" {

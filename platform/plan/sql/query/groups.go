@@ -370,7 +370,7 @@ func (b *Binder) groupedByParts(in *Relation, keys []string, g *groups) *Relatio
 		if !c.Type.Kind.Nested() {
 			continue
 		}
-		text := b.call(syntax.Span{}, "JSON_STRING", c.node())
+		text := b.keyText(syntax.Span{}, c.node())
 		key := Column{ID: b.id("key"), Type: text.Type}
 		in = b.extend(in, []Column{key}, []*expr.Node{text})
 		first := Column{ID: b.id("first_value"), Type: c.Type}

@@ -91,7 +91,7 @@ func isRowTime(e syntax.Expr) bool {
 
 // pattern reads variables, their conditions, and where the next match may begin.
 func (m *matcher) pattern(t *syntax.Match, spec *match.Config) {
-	rejectGreedyEnd(t.Pattern)
+	m.rejectGreedyEnd(t.Pattern)
 	m.sequence(t.Pattern)
 	spec.Pattern, spec.Timeouts = m.elements, t.Timeouts
 	if t.Absent != nil {

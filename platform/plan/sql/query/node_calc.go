@@ -84,17 +84,3 @@ func (o *Calc) derive(r *Relation) {
 		}
 	}
 }
-
-func (o *Calc) uniqueKeys(r *Relation) (keys [][]string) {
-	passed := o.passed(r)
-	for _, key := range o.In.UniqueKeys() {
-		renamed := make([]string, len(key))
-		for i, id := range key {
-			renamed[i] = passed[id]
-		}
-		if !slices.Contains(renamed, "") {
-			keys = append(keys, renamed)
-		}
-	}
-	return keys
-}

@@ -40,5 +40,3 @@ func (o *Group) withInputs(in []*Relation) Op {
 func (o *Group) String() string {
 	return describe("Group", "by", list(o.Keys), "window", o.Close, "calls", formatCalls(o.Calls))
 }
-
-func (o *Group) uniqueKeys(*Relation) [][]string { return [][]string{o.Keys} }

@@ -132,20 +132,6 @@ func (o *Join) String() string {
 	return describe(name, "keys", strings.Join(keys, ", "), "window", o.Close[0], "interval", interval, "on", Format(o.Condition))
 }
 
-// uniqueKeys returns the keys of an input whose rows each have at most one partner.
-func (o *Join) uniqueKeys(*Relation) (keys [][]string) {
-	if o.LeftOnly() {
-		return o.Left.UniqueKeys()
-	}
-	if !o.Preserves(1) && o.Right.UniqueOn(o.Keys[1]...) {
-		return o.Left.UniqueKeys()
-	}
-	if !o.Preserves(0) && o.Left.UniqueOn(o.Keys[0]...) {
-		return o.Right.UniqueKeys()
-	}
-	return nil
-}
-
 // Padded reports whether an outer join can replace the value of a column with NULL.
 func (r *Relation) Padded(id string) bool {
 	switch op := r.Op.(type) {

@@ -53,8 +53,6 @@ func (o *Over) String() string {
 	return describe("Over", "by", list(o.Keys), "order", cmp.Or(o.Time, formatOrder(o.Order)), "window", o.Close, "calls", formatCalls(calls))
 }
 
-func (o *Over) uniqueKeys(*Relation) [][]string { return o.In.UniqueKeys() }
-
 // AsRank returns an equivalent Rank without bounds if the only function is an updating RANK or DENSE_RANK, or else nil.
 func (o *Over) AsRank() *Rank {
 	if !o.Live || len(o.Calls) > 0 || len(o.Places) != 1 || o.Places[0].Fn != "RANK" && o.Places[0].Fn != "DENSE_RANK" {

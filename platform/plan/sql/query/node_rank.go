@@ -128,10 +128,3 @@ func (o *Rank) String() string {
 	}
 	return describe("Rank", "by", list(o.Keys), "order", formatOrder(o.Order), "rows", rows, "ties", o.Ties, "window", o.Close)
 }
-
-func (o *Rank) uniqueKeys(*Relation) [][]string {
-	if o.Last == max(o.First, 1) && o.Ties == "" {
-		return [][]string{o.Keys}
-	}
-	return o.In.UniqueKeys()
-}

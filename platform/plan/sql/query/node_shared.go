@@ -28,8 +28,6 @@ func (*Shared) String() string { return "Shared" }
 
 func (o *Shared) derive(r *Relation) { r.inherit(o.In) }
 
-func (o *Shared) uniqueKeys(*Relation) [][]string { return o.In.UniqueKeys() }
-
 // Use records the columns that one reader requires, and returns all columns that any reader has required so far.
 func (o *Shared) Use(required map[string]bool) (ids []string) {
 	for position, id := range o.ids {

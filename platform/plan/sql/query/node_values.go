@@ -15,10 +15,3 @@ func (*Values) Inputs() []*Relation { return nil }
 func (o *Values) withInputs([]*Relation) Op { return o }
 
 func (o *Values) String() string { return describe("Values", "rows", strconv.Itoa(len(o.Rows))) }
-
-func (o *Values) uniqueKeys(*Relation) [][]string {
-	if len(o.Rows) > 1 {
-		return nil
-	}
-	return [][]string{{}}
-}

@@ -54,7 +54,7 @@ func (x *selection) over(c *syntax.Call) *expr.Node {
 	for _, e := range w.Partition {
 		key := asKey(x.bind(e))
 		if key.Type.Kind.Nested() && x.optimizes() { // compared by its JSON, as in GROUP BY
-			key = x.call(e, "JSON_STRING", key)
+			key = x.keyText(e, key)
 		}
 		o.partition = append(o.partition, key)
 		o.window += o.partition[len(o.partition)-1].String() + ","

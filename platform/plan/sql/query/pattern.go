@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/match"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
@@ -23,16 +24,22 @@ func (m *matcher) variable(name syntax.Name) int {
 	return at
 }
 
-func isGreedy(p *syntax.PatternPart) bool { return !p.Reluctant && p.Most != 1 && p.Least != p.Most }
+// isGreedy reports whether a part takes every row that it can. As in Flink, the quantifier ? does not.
+func (m *matcher) isGreedy(p *syntax.PatternPart) bool {
+	if p.Least == 0 && p.Most == 0 {
+		return !p.Reluctant && m.b.Options.PlanVersion.Has(planversion.GreedyStar)
+	}
+	return !p.Reluctant && p.Most != 1 && p.Least != p.Most
+}
 
 // rejectGreedyEnd rejects a pattern whose match could always be extended by a later row.
-func rejectGreedyEnd(sequence []syntax.PatternPart) {
+func (m *matcher) rejectGreedyEnd(sequence []syntax.PatternPart) {
 	last := &sequence[len(sequence)-1]
-	if isGreedy(last) {
+	if m.isGreedy(last) {
 		fail(last, "end the pattern with a variable that has no quantifier, or make the quantifier reluctant, as in A+?", "a pattern cannot end with a greedy quantifier")
 	}
 	for _, choice := range last.Choices {
-		rejectGreedyEnd(choice)
+		m.rejectGreedyEnd(choice)
 	}
 }
 
@@ -53,7 +60,7 @@ func (m *matcher) sequence(parts []syntax.PatternPart) {
 	for i := range parts {
 		p := &parts[i]
 		if p.Choices == nil {
-			m.add(p, match.Element{Variable: m.variable(p.Name), Least: p.Least, Most: p.Most, Greedy: isGreedy(p)})
+			m.add(p, match.Element{Variable: m.variable(p.Name), Least: p.Least, Most: p.Most, Greedy: m.isGreedy(p)})
 		} else {
 			m.repeat(p)
 		}

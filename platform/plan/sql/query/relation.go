@@ -49,9 +49,6 @@ type Op interface {
 // inputs, so that they improve when a rule improves an input.
 type transparent interface{ derive(r *Relation) }
 
-// unique is an operation that knows unique keys of its result.
-type unique interface{ uniqueKeys(r *Relation) [][]string }
-
 // With returns a relation with the same columns that another operation produces.
 func (r *Relation) With(op Op) *Relation {
 	out := &Relation{Columns: slices.Clone(r.Columns), Changes: r.Changes, Bounded: r.Bounded, Window: r.Window, Op: op}
@@ -67,21 +64,6 @@ func (r *Relation) WithInputs(in ...*Relation) *Relation {
 		return r
 	}
 	return r.With(r.Op.withInputs(in))
-}
-
-// UniqueKeys returns sets of columns in which no two rows are equal. An empty set means at most one row.
-func (r *Relation) UniqueKeys() [][]string {
-	if k, ok := r.Op.(unique); ok {
-		return k.uniqueKeys(r)
-	}
-	return nil
-}
-
-// UniqueOn reports whether no two rows are equal in the given columns.
-func (r *Relation) UniqueOn(columns ...string) bool {
-	return slices.ContainsFunc(r.UniqueKeys(), func(key []string) bool {
-		return !slices.ContainsFunc(key, func(id string) bool { return !slices.Contains(columns, id) })
-	})
 }
 
 // inherit gives r the changelog mode, the window and the time attributes of an input whose rows it extends.

@@ -72,8 +72,10 @@ func prepareType(t *schema.Type) written {
 	switch t.Kind {
 	case schema.Struct:
 		return prepare(t.Fields)
-	case schema.List, schema.Map:
+	case schema.List:
 		return written{types: []written{prepareType(t.Elem)}}
+	case schema.Map:
+		return written{types: []written{prepareType(t.Elem), prepareType(t.Key)}}
 	}
 	return written{}
 }
@@ -145,6 +147,8 @@ func appendMap(dst []byte, w *written, c *frame.Column, row int) []byte {
 			dst = append(dst, '"')
 			dst = base64.StdEncoding.AppendEncode(dst, keys.BytesAt(i))
 			dst = append(dst, '"')
+		case schema.List, schema.Struct, schema.Map: // a name must be a string, so it contains the key's JSON
+			dst = AppendString(dst, appendValue(nil, &w.types[1], keys, i))
 		default:
 			dst = append(dst, '"')
 			dst = scalar.AppendText(dst, keys, i)

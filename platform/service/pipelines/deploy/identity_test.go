@@ -211,9 +211,9 @@ func TestLostStateIsNamedByItsLabelAndLine(t *testing.T) {
 	}
 }
 
-// Without the rank, no columns tell the rows of a top-N apart, so the view counts equal rows.
+// Without the rank or the key of its input, no columns tell the rows of a top-N apart, so the view counts equal rows.
 func TestATopNViewWithoutItsRankHasNoKey(t *testing.T) {
-	const query = "CREATE MATERIALIZED VIEW v AS SELECT id, name FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY name ORDER BY id) AS n FROM shops) WHERE n <= 2;"
+	const query = "CREATE MATERIALIZED VIEW v AS SELECT size, name FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY name ORDER BY id) AS n FROM shops) WHERE n <= 2;"
 	for version := planversion.V1; version <= planversion.Latest; version++ {
 		g := revise(t, nil, identityTables+query, version).Graph
 		if !pipelines.AnyOperator(g, func(o *jobgraph.Operator) bool { return strings.Contains(string(o.Config), `"counted":true`) }) {
