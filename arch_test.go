@@ -1,12 +1,14 @@
 package weir_test
 
 import (
+	"go/ast"
 	"go/parser"
 	"go/token"
 	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,7 +56,7 @@ var layers = []string{
 	"platform/program", "platform/cmd",
 
 	"platform/store/blob/hdfs/hdfstest", // it starts its server with connectortest
-	"platform/proof/metamorphic", "platform/proof/powercut", "platform/proof/sim", "platform/proof/sdktest", "platform/proof/e2e", "platform/proof/bench", "platform/proof/chaos", "platform/proof/compat",
+	"platform/proof/metamorphic", "platform/proof/optionedits", "platform/proof/powercut", "platform/proof/sim", "platform/proof/sdktest", "platform/proof/e2e", "platform/proof/bench", "platform/proof/chaos", "platform/proof/compat",
 }
 
 // pure folders import nothing but the standard library and the named ones of ours.
@@ -220,4 +222,37 @@ func keys(m map[string][]string) []string {
 		out = append(out, k)
 	}
 	return out
+}
+
+const connectorFolder = "platform/record/connector"
+
+var (
+	// The packages and names of the connectors to other systems. The names nats and http are omitted,
+	// because they are also protocols that Weir itself uses.
+	externalPackages = []string{"elastic", "http", "iceberg", "jdbc", "kafka", "kinesis", "mqtt", "mysql", "nats", "postgres", "rabbitmq", "redis", "sqlite"}
+	externalNames    = regexp.MustCompile(`^(-cdc|(upsert-)?kafka|(postgres|mysql|mariadb)(-cdc)?|jdbc|sqlite|iceberg|kinesis|redis|elasticsearch|opensearch|rabbitmq|mqtt)$`)
+	// otherMeanings lists where those words do not select behavior by connector.
+	otherMeanings = []string{
+		"platform/plan/statefunfile",                                                             // translates StateFun's Kafka and Kinesis components
+		"platform/access/pgwire", "platform/access/cli/server.go", "platform/server/postgres.go", // the PostgreSQL port
+	}
+)
+
+// Other packages must ask a connector's descriptor, so that a new or custom connector requires no change to them.
+func TestOnlyConnectorsNameExternalConnectors(t *testing.T) {
+	eachFile(t, func(file string, f *ast.File) {
+		if strings.HasSuffix(file, "_test.go") || !within(file, "platform") || within(file, connectorFolder) || longest(file, otherMeanings) != "" {
+			return
+		}
+		ast.Inspect(f, func(n ast.Node) bool {
+			if literal, ok := n.(*ast.BasicLit); ok && literal.Kind == token.STRING {
+				text, _ := strconv.Unquote(literal.Value)
+				pkg, isConnector := strings.CutPrefix(text, module+connectorFolder+"/")
+				if externalNames.MatchString(text) || isConnector && slices.Contains(externalPackages, pkg) {
+					t.Errorf("%s names the connector %s; declare a capability in its descriptor instead", file, literal.Value)
+				}
+			}
+			return true
+		})
+	})
 }

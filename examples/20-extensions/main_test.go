@@ -51,11 +51,7 @@ func TestCustomBuildSurvivesACrash(t *testing.T) {
 		}
 	}
 
-	t.Setenv(asWeir, "1")
-	binary, err := os.Executable()
-	check(t, err)
-	setup, err := e2e.NewSetup(binary, t.TempDir())
-	check(t, err)
+	setup := newSetup(t)
 	out := t.TempDir()
 	server, err := setup.Start(t.Context(), "WEIR_FAILPOINT=sink.published:1:kill")
 	check(t, err)
@@ -73,18 +69,9 @@ func TestCustomBuildSurvivesACrash(t *testing.T) {
 	_, err = e2e.NewClient(setup.URL()).AwaitState(t.Context(), "first", "finished")
 	check(t, err)
 
-	got := map[string]int{}
-	files, err := filepath.Glob(filepath.Join(out, "*.jsonl"))
-	check(t, err)
-	for _, name := range files {
-		text, err := os.ReadFile(name)
-		check(t, err)
-		for line := range strings.FieldsSeq(string(text)) {
-			got[line]++
-		}
-	}
+	got := spooled(t, out)
 	if !maps.Equal(got, want) {
-		t.Errorf("the %d distinct rows in %d files differ from the %d rows of a sieve", len(got), len(files), len(want))
+		t.Errorf("the %d distinct rows differ from the %d rows of a sieve", len(got), len(want))
 	}
 	if log, _ := os.ReadFile(setup.LogPath()); !strings.Contains(string(log), "opened *mapstate.backend") {
 		t.Errorf("the server did not use the custom backend:\n%s", log)
@@ -98,6 +85,30 @@ func TestCustomBuildSurvivesACrash(t *testing.T) {
 			t.Errorf("weir run did not print %s:\n%s", row, printed)
 		}
 	}
+}
+
+func newSetup(t *testing.T) e2e.Setup {
+	t.Setenv(asWeir, "1")
+	binary, err := os.Executable()
+	check(t, err)
+	setup, err := e2e.NewSetup(binary, t.TempDir())
+	check(t, err)
+	return setup
+}
+
+// spooled counts the rows in a spool directory.
+func spooled(t *testing.T, dir string) map[string]int {
+	rows := map[string]int{}
+	files, err := filepath.Glob(filepath.Join(dir, "*.jsonl"))
+	check(t, err)
+	for _, name := range files {
+		text, err := os.ReadFile(name)
+		check(t, err)
+		for line := range strings.FieldsSeq(string(text)) {
+			rows[line]++
+		}
+	}
+	return rows
 }
 
 func check(t *testing.T, err error) {

@@ -2,9 +2,11 @@
 package primes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"math/big"
 	"strconv"
 
@@ -15,15 +17,18 @@ import (
 
 // Connector describes the connector.
 var Connector = connector.Connector{
-	Name:   "primes",
-	Doc:    "Returns the prime numbers below a limit.",
-	Source: &connector.SourceKind{Spec: spec, About: about, Open: open},
+	Name: "primes",
+	Doc:  "Returns the prime numbers below a limit.",
+	Source: &connector.SourceKind{
+		Spec: spec, About: about, Open: open,
+		Capabilities: connector.SourceCapabilities{Replay: connector.ReplayLog}, // allows backfills; see HoldAt
+	},
 }
 
 var spec = connector.Spec{
 	Kind:   "primes source",
 	Doc:    "Returns one row per prime number, in a table with one BIGINT column.",
-	Fields: []connector.Field{{Name: "below", Type: connector.Number, Required: true, Doc: "The exclusive upper limit."}},
+	Fields: []connector.Field{{Name: "below", Type: connector.Number, Role: connector.RoleSelection, Required: true, Doc: "The exclusive upper limit."}},
 }
 
 // candidatesPerFetch limits the size of a batch.
@@ -44,6 +49,13 @@ func open(_ context.Context, _ connector.Env, v connector.Values, columns *schem
 type source struct {
 	below   int64
 	columns *schema.Schema
+	holds   map[string]connector.Position
+}
+
+// HoldAt implements connector.Holder, with which a backfill stops at the position of the pipeline that it replaces.
+func (s *source) HoldAt(positions map[string]connector.Position) error {
+	s.holds = positions
+	return nil
 }
 
 // Splits returns a single split, so one task reads the source.
@@ -52,23 +64,35 @@ func (*source) Splits(context.Context) ([]connector.Split, error) {
 }
 
 // Open starts at the position that a checkpoint stored, or at 2.
-func (s *source) Open(_ context.Context, _ connector.Split, after connector.Position) (connector.Reader, error) {
-	r := &reader{below: s.below, next: 2, rows: batch.NewBuilder(s.columns)}
-	if after != nil {
-		var err error
-		if r.next, err = strconv.ParseInt(string(after), 10, 64); err != nil {
-			return nil, fmt.Errorf("primes: invalid position %.100q: %w", after, connector.ErrPermanent)
-		}
+func (s *source) Open(_ context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
+	next, err := parsePosition(after, 2)
+	if err != nil {
+		return nil, err
 	}
-	return r, nil
+	hold, err := parsePosition(s.holds[split.ID], math.MaxInt64)
+	if err != nil {
+		return nil, err
+	}
+	return &reader{below: s.below, next: next, hold: hold, rows: batch.NewBuilder(s.columns)}, nil
+}
+
+func parsePosition(p connector.Position, ifNil int64) (int64, error) {
+	if p == nil {
+		return ifNil, nil
+	}
+	n, err := strconv.ParseInt(string(p), 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("primes: invalid position %.100q: %w", p, connector.ErrPermanent)
+	}
+	return n, nil
 }
 
 // Close does nothing.
 func (*source) Close() error { return nil }
 
 type reader struct {
-	below, next int64
-	rows        *batch.Builder
+	below, next, hold int64
+	rows              *batch.Builder
 }
 
 // Next returns the primes among the next candidates.
@@ -79,13 +103,13 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 	if r.next >= r.below {
 		return connector.Fetch{}, io.EOF
 	}
-	for end := r.next + min(candidatesPerFetch, r.below-r.next); r.next < end; r.next++ {
+	for end := r.next + min(candidatesPerFetch, r.below-r.next, r.hold-r.next); r.next < end; r.next++ {
 		if big.NewInt(r.next).ProbablyPrime(0) { // exact below 2^64
 			r.rows.Column(0).AppendInt64(r.next)
 			r.rows.EndRow(batch.NoTime)
 		}
 	}
-	fetch := connector.Fetch{After: r.Position()}
+	fetch := connector.Fetch{After: r.Position(), Hold: connector.HoldStateOf(cmp.Compare(r.next, r.hold))}
 	if r.rows.Len() > 0 {
 		fetch.Batch = r.rows.Finish("", 0)
 	}

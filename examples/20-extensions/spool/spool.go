@@ -25,7 +25,7 @@ var Connector = connector.Connector{
 var spec = connector.Spec{
 	Kind:   "spool sink",
 	Doc:    "Writes one file of JSON lines per task and checkpoint.",
-	Fields: []connector.Field{{Name: "directory", Type: connector.Text, Required: true, Doc: "The output directory."}},
+	Fields: []connector.Field{{Name: "directory", Type: connector.Text, Role: connector.RoleLocation, Required: true, Doc: "The output directory."}},
 }
 
 func about(connector.Values, *schema.Schema) (connector.SinkTraits, error) {

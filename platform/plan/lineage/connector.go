@@ -2,11 +2,12 @@ package lineage
 
 import (
 	"encoding/json"
-	"path"
 	"strings"
 
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -15,48 +16,113 @@ import (
 type Connector struct {
 	Kind    string         `json:"connector"`
 	Options map[string]any `json:"options"`
+	IsSink  bool           `json:"-"`
 }
 
 // ConnectorOf returns the connector of a source or sink, and the zero value for other operators.
 func ConnectorOf(o *jobgraph.Operator) (c Connector) {
-	if o.Kind == source.Kind || o.Kind == sink.Kind {
+	if c.IsSink = o.Kind == sink.Kind; c.IsSink || o.Kind == source.Kind {
 		_ = json.Unmarshal(o.Config, &c) // the planner has validated it
 	}
 	return c
 }
 
-// locationOptions select a table or a topic within a system. Addresses are not among
-// them: they also change when the same data moves to another server.
-var locationOptions = []string{"topic", "path", "database", "table", "index", "hashes", "stream", "subject", "exchange"}
-
-// Location identifies the data that a source reads or a sink writes.
-func (c Connector) Location() string {
-	parts := []any{c.Kind}
-	for _, name := range locationOptions {
-		value := c.Options[name]
-		if text, ok := value.(string); ok && c.Kind == "sqlite" {
-			if value = strings.ToLower(text); name == "path" { // table names ignore case
-				value = path.Clean(text)
-			}
-		}
-		if in, _ := c.Options["schema_name"].(string); name == "table" && in != "" && in != "public" {
-			if table, _ := value.(string); !strings.Contains(table, ".") {
-				value = in + "." + table
-			}
-		}
-		if name == "topic" && c.HasSeveralTopics() { // the positions name their topics, so they stay valid if the list changes
-			value = nil
-		}
-		parts = append(parts, value)
+// SourceCapabilities returns the capabilities of a source, and none for other operators.
+func (c Connector) SourceCapabilities() (none connector.SourceCapabilities) {
+	if c.IsSink {
+		return none
 	}
-	if c.Kind == connectors.Values {
-		parts = append(parts, c.Options["rows"])
-	}
-	return Fingerprint(parts...)
+	return connectors.SourceCapabilities(c.Kind)
 }
 
-// HasSeveralTopics reports whether the connector reads a list or a pattern of Kafka topics.
-func (c Connector) HasSeveralTopics() bool {
-	topic, _ := c.Options["topic"].(string)
-	return c.Kind == "kafka" && (strings.Contains(topic, ";") || c.Options["topic_pattern"] != nil)
+// SinkCapabilities returns the capabilities of a sink, and none for other operators.
+func (c Connector) SinkCapabilities() (none connector.SinkCapabilities) {
+	if !c.IsSink {
+		return none
+	}
+	return connectors.SinkCapabilities(c.Kind)
+}
+
+// Settings returns the options with their roles.
+func (c Connector) Settings() connector.Settings { return c.SettingsFor(nil) }
+
+// SettingsFor is like Settings, but omits the options that affect none of the columns.
+func (c Connector) SettingsFor(columns *schema.Schema) connector.Settings {
+	if c.Kind == "" {
+		return nil
+	}
+	return c.spec().Settings(c.Options, columns)
+}
+
+// OptionName returns the documented name of a stored option.
+func (c Connector) OptionName(stored string) string {
+	if f, _ := c.spec().Field(stored); f != nil && f.Renamed != "" {
+		return f.Renamed
+	}
+	return stored
+}
+
+func (c Connector) spec() connector.Spec {
+	specOf := connectors.SourceSpec
+	if c.IsSink {
+		specOf = connectors.SinkSpec
+	}
+	spec, _ := specOf(c.Kind) // the options of an unknown connector have no declared role
+	return spec
+}
+
+// Location identifies the data that a source reads or a sink writes. The server is not part of it, because that also changes
+// when the same data moves.
+func (c Connector) Location() string { return LocationOf(c.Kind, c.Settings()) }
+
+// LocationOf is like Connector.Location for given settings.
+func LocationOf(kind string, s connector.Settings) string {
+	parts := s.With(connector.RoleLocation)
+	if url := s["url"]; url.Role == connector.RoleAddress && !s.Has("database") && !strings.ContainsAny(plainAddress(url.Value), ",;") {
+		if _, database, _ := strings.Cut(plainAddress(url.Value), "/"); database != "" {
+			parts["database"] = database
+		}
+	}
+	return Fingerprint(kind, parts)
+}
+
+// Address identifies the server. Different addresses can still belong to one server.
+func (c Connector) Address() string {
+	parts := c.Settings().With(connector.RoleAddress)
+	for name, value := range parts {
+		parts[name] = plainAddress(value)
+	}
+	return Fingerprint(parts)
+}
+
+// plainAddress returns an address without the parts that commonly differ between spellings.
+func plainAddress(text string) string {
+	text, _, _ = strings.Cut(strings.TrimPrefix(text, "jdbc:"), "?")
+	if _, rest, ok := strings.Cut(text, "://"); ok {
+		text = rest
+	}
+	return strings.ReplaceAll(strings.TrimSuffix(text, "/"), "localhost", "127.0.0.1")
+}
+
+// StoredLocations returns the digests that can identify a sink's destination in jobgraph.Graph.FormerDestinations, starting
+// with the one to store. Released graphs contain digests that omit some location options, such as the name of a queue.
+func (c Connector) StoredLocations() []string {
+	s := c.Settings()
+	parts, omitted := []any{c.Kind}, s.With(connector.RoleLocation)
+	for _, name := range connectors.ReleasedLocationOptions {
+		var value any
+		if s.Has(name) {
+			value = s.Text(name)
+		}
+		parts = append(parts, value)
+		delete(omitted, name)
+	}
+	released := Fingerprint(parts...)
+	if _, database, _ := strings.Cut(plainAddress(s.Text("url")), "/"); database != "" {
+		released = Fingerprint(released, database)
+	}
+	if len(omitted) == 0 {
+		return []string{released}
+	}
+	return []string{Fingerprint(released, omitted), released}
 }

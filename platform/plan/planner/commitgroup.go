@@ -18,7 +18,7 @@ func (p *physical) groupSinks(previous *jobgraph.Graph) {
 			continue
 		}
 		kind, options := p.sinkOptions(n.sink)
-		if old := predecessor(previous, kindSink, n.id(), lineage.Connector{Kind: kind, Options: options}); old == nil || sink.CommitGroupOf(old.Config) != "" {
+		if old := predecessor(previous, kindSink, n.id(), lineage.Connector{Kind: kind, Options: options, IsSink: true}); old == nil || sink.CommitGroupOf(old.Config) != "" {
 			n.parallelism, n.chosen.Grouped = 1, true
 			p.commitGroups[n.commitKey] = append(p.commitGroups[n.commitKey], n)
 		}

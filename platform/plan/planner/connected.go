@@ -161,7 +161,7 @@ func (l *logical) choose(n *node, kind string, options map[string]any, rows *sch
 // waysOut says how a sink can take changes, or a query be without them.
 func waysOut(spec connector.Spec, s *pipelinespec.Sink) string {
 	var ways []string
-	if s.Replaces && s.Key.Value == "" && s.Connector.Value == "iceberg" {
+	if s.Replaces && s.Key.Value == "" && connectors.SinkCapabilities(s.Connector.Value).IgnoredKeys {
 		ways = append(ways, "set 'write.upsert.enabled' = 'true' to replace rows by key")
 	} else if f, _ := spec.Field("key"); f != nil && s.Key.Value == "" {
 		ways = append(ways, "declare a key to write upserts (PRIMARY KEY in SQL, key: in a pipeline file)")

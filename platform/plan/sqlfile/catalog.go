@@ -9,12 +9,6 @@ import (
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 )
 
-// catalogTypes maps the type of a catalog to the connector that scans and writes its tables. The connector that
-// captures their changes has the same name with cdcSuffix.
-var catalogTypes = map[string]string{"postgres": "postgres", "postgresql": "postgres", "mysql": "mysql", "mariadb": "mysql"}
-
-const cdcSuffix = "-cdc"
-
 // perTableOptions cannot be set for a whole catalog.
 var perTableOptions = []string{"table", "schema_name", "key", "slot", "hostname", "port", "database"}
 
@@ -25,21 +19,18 @@ type catalog struct {
 }
 
 func newCatalog(s *syntax.Catalog) (*catalog, *syntax.Error) {
-	const types = "set 'type' to 'postgres' or 'mysql'"
+	_, names := connectors.ForCatalog("")
+	types := "set 'type' to '" + strings.Join(names, "' or '") + "'"
 	at := slices.IndexFunc(s.Options, func(o syntax.Option) bool { return o.Key == "type" })
 	if at < 0 {
 		return nil, refuse(s, types, "catalog %s is missing the 'type' option", s.Name.Text)
 	}
-	kind := catalogTypes[s.Options[at].Value]
-	if kind == "" {
+	c := &catalog{Catalog: s}
+	if c.tables, _ = connectors.ForCatalog(s.Options[at].Value); c.tables == nil {
 		return nil, refuse(s.Options[at], types, "catalog type %q is not supported", s.Options[at].Value)
 	}
-	c := &catalog{Catalog: s}
 	var err error
-	if c.tables, err = connectors.Find(kind); err == nil {
-		c.changes, err = connectors.Find(kind + cdcSuffix)
-	}
-	if err != nil {
+	if c.changes, err = connectors.Find(c.tables.Catalog.CDC); err != nil {
 		return nil, refuse(s.Options[at], "", "%v", err)
 	}
 	for _, o := range s.Options {
@@ -53,7 +44,7 @@ func newCatalog(s *syntax.Catalog) (*catalog, *syntax.Error) {
 		}
 	}
 	if !slices.ContainsFunc(s.Options, func(o syntax.Option) bool { return o.Key == "url" }) {
-		return nil, refuse(s, "add 'url' = '"+kind+"://HOST/DATABASE'", "catalog %s is missing the 'url' option", s.Name.Text)
+		return nil, refuse(s, "add 'url' = '"+c.tables.Name+"://HOST/DATABASE'", "catalog %s is missing the 'url' option", s.Name.Text)
 	}
 	return c, nil
 }
@@ -128,7 +119,9 @@ func (r *reader) newTable(s *syntax.CreateTable) *table {
 // checkCapturable rejects reading the changes of a catalog's table that has no key.
 func (t *table) checkCapturable() *syntax.Error {
 	d := t.definition
-	captured := func(o syntax.Option) bool { return o.Key == "connector" && strings.HasSuffix(o.Value, cdcSuffix) }
+	captured := func(o syntax.Option) bool {
+		return o.Key == "connector" && connectors.SourceCapabilities(o.Value).Replay == connector.ReplaySnapshot
+	}
 	if t.sinkDefinition == nil || len(d.Key) > 0 || !slices.ContainsFunc(d.Options, captured) {
 		return nil
 	}

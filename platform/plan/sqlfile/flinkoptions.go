@@ -231,7 +231,7 @@ func (t *table) warnOfIgnoredKey() {
 // warnOfDefaultStart warns if a Kafka table seems to rely on Flink's default startup mode, group-offsets. Flink's
 // upsert-kafka connector always starts at the earliest offset.
 func (t *table) warnOfDefaultStart() {
-	if t.definition == nil || t.options["connector"] != "kafka" || t.with["start"] != "" || t.options["scan.startup.mode"] != "" {
+	if t.definition == nil || !hasPartitionKeys(t.options["connector"]) || t.with["start"] != "" || t.options["scan.startup.mode"] != "" {
 		return
 	}
 	for _, o := range t.definition.Options {

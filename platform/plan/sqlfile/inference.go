@@ -150,7 +150,7 @@ func (in *inference) elements(t *syntax.CreateTable) (list, with string, _ *synt
 	if d.Columns == nil {
 		return "", "", nil
 	}
-	if insert := in.partial[name]; insert != nil && catalogTypes[kind] != "" && len(insert.Columns) < len(d.Columns.Fields) {
+	if insert := in.partial[name]; insert != nil && isDatabase(kind) && len(insert.Columns) < len(d.Columns.Fields) {
 		return "", "", refuse(insert, "declare only the columns to write, or use a catalog table", "INSERT omits some inferred columns of table %s, which would be set to NULL", name)
 	}
 	var elements, key []string
@@ -170,12 +170,12 @@ func (in *inference) elements(t *syntax.CreateTable) (list, with string, _ *synt
 	for _, column := range d.Key {
 		key = append(key, quoteIdentifier(column))
 	}
-	if kind == "kafka" && !hasRowKey(t) {
+	if hasPartitionKeys(kind) && !hasRowKey(t) {
 		if len(key) > 0 && lacksKeyFields(t) {
 			with = fmt.Sprintf("'key.fields' = '%s', ", strings.ReplaceAll(strings.Join(d.Key, ";"), "'", "''"))
 		}
 		key = nil
-	} else if kind == "kafka" && len(key)+len(t.Key) == 0 && optionsOf(t)["connector"] == upsertKafka {
+	} else if len(key)+len(t.Key) == 0 && isUpsertAlias(optionsOf(t)["connector"]) {
 		return "", "", refuse(t, "declare a PRIMARY KEY, or set 'key.format' = 'avro-confluent'", "cannot infer the primary key of table %s", name)
 	}
 	if len(key) > 0 && len(t.Key) == 0 {
@@ -187,12 +187,22 @@ func (in *inference) elements(t *syntax.CreateTable) (list, with string, _ *synt
 	return strings.Join(elements, ", "), with, nil
 }
 
-const upsertKafka = "upsert-kafka"
+// isUpsertAlias reports whether the name of a connector declares that record keys are primary keys.
+func isUpsertAlias(name string) bool {
+	c, err := connectors.Find(name)
+	return err == nil && c.UpsertAlias == name
+}
+
+// hasPartitionKeys reports whether the name of a connector leaves open whether record keys are primary keys.
+func hasPartitionKeys(name string) bool {
+	c, err := connectors.Find(name)
+	return err == nil && c.UpsertAlias != "" && c.UpsertAlias != name
+}
 
 // hasRowKey reports whether the record key of a Kafka table identifies a row, instead of only selecting a partition.
 func hasRowKey(t *syntax.CreateTable) bool {
 	with := optionsOf(t)
-	return with["connector"] == upsertKafka || formats.TellsChanges(cmp.Or(with["format"], with["value.format"]))
+	return isUpsertAlias(with["connector"]) || formats.TellsChanges(cmp.Or(with["format"], with["value.format"]))
 }
 
 // lacksKeyFields reports whether a Kafka table reads columns from the record key without naming them.

@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"strings"
 
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
@@ -18,7 +19,7 @@ func (t *table) warnOfServerZone() {
 		case "server-time-zone", "server_time_zone":
 			zone = o.Value
 		case "url":
-			if at, err := url.Parse(strings.TrimPrefix(o.Value, "jdbc:")); err == nil && (at.Scheme == "mysql" || at.Scheme == "mariadb") {
+			if at, err := url.Parse(strings.TrimPrefix(o.Value, "jdbc:")); err == nil && isDatabase(at.Scheme) {
 				zone = at.Query().Get("serverTimezone")
 			}
 		}
@@ -36,7 +37,7 @@ func (r *reader) warnOfLocalTimestamps(t *table) {
 	if c, _ := r.catalogs.find(last(t.definition.Name)); c != nil || t.connector == nil || timezone.IsUTC(zone) {
 		return
 	}
-	instants := map[string]string{"postgres": "timestamptz", "mysql": "TIMESTAMP"}[strings.TrimSuffix(t.connector.Name, "-cdc")]
+	instants := t.connector.InstantType
 	for _, f := range t.Columns {
 		if instants != "" && f.Value == nil && f.Type.Kind == sqltype.Timestamp {
 			t.warn(t.definition, "if column "+f.Name+" has the type "+instants+" in the database, it is read and written in UTC, not in "+zone,
@@ -44,4 +45,10 @@ func (r *reader) warnOfLocalTimestamps(t *table) {
 			return
 		}
 	}
+}
+
+// isDatabase reports whether the name of a connector or the scheme of a URL is a type of catalog.
+func isDatabase(name string) bool {
+	c, _ := connectors.ForCatalog(name)
+	return c != nil
 }

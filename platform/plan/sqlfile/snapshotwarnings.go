@@ -32,7 +32,7 @@ func (r *reader) warnAboutSeparateSnapshots(plan *query.Relation, at syntax.Node
 // scannedDatabaseTable returns the table that a plan node reads with a bounded database source, or nil.
 func scannedDatabaseTable(plan *query.Relation) *table {
 	if scan, ok := plan.Op.(*query.Scan); ok {
-		if t, ok := scan.Table.Source.(*table); ok && t.connector != nil && catalogTypes[t.connector.Name] != "" {
+		if t, ok := scan.Table.Source.(*table); ok && t.connector != nil && t.connector.Catalog != nil {
 			return t
 		}
 	}

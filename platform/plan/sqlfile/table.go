@@ -263,7 +263,7 @@ func (r *reader) bind(t *table) error {
 		t.options[o.Key] = o.Value
 	}
 	t.bound, t.version, t.warn = true, r.options.version, r.warnOnce
-	if t.ignoresKey = r.options.appending && t.options["connector"] == "iceberg" && len(t.Key) > 0 && t.options[upsertOption] == ""; t.ignoresKey {
+	if t.ignoresKey = r.options.appending && connectors.SinkCapabilities(t.options["connector"]).IgnoredKeys && len(t.Key) > 0 && t.options[upsertOption] == ""; t.ignoresKey {
 		t.warn(d, "this pipeline keeps appending to table "+t.Name+", although the table has a primary key", "to replace rows by key, set '"+upsertOption+"' = 'true'")
 	}
 	_, adHoc := r.topics.(StateCatalog)

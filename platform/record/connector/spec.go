@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/nearest"
 )
 
@@ -57,6 +58,10 @@ type Field struct {
 	Choices  []Choice // of a text; nil: any
 	// Public is a text that shows in positions, names or status: no secret may stand in it.
 	Public bool
+	// Role determines the effect of changing the option. If it depends on other options, this is the most significant one.
+	Role Role
+	// Exclusive is set if the option names an external resource that only one pipeline can use. A backfill omits it.
+	Exclusive bool
 }
 
 // Names returns all names of a field, starting with the documented one.
@@ -76,6 +81,9 @@ type Spec struct {
 	Kind   string
 	Doc    string
 	Fields []Field
+	// Normalize gives equivalent settings the same spelling, and removes those that have no effect on the columns, which
+	// are nil for all. It receives the options that were given, including explicit defaults. It can be nil.
+	Normalize func(s Settings, columns *schema.Schema)
 }
 
 // Values is a configuration that was read and checked.

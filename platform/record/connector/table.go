@@ -25,6 +25,16 @@ type Connector struct {
 	Source  *SourceKind // nil: it cannot be read
 	Sink    *SinkKind   // nil: it cannot be written
 	Lookup  *LookupKind // nil if lookups are not supported
+
+	// Catalog is nil if CREATE CATALOG does not support the connector.
+	Catalog *Catalog
+	// UpsertAlias is the name in Also that declares the keys of records to be primary keys. If it is set, an inferred key
+	// is otherwise only a partitioning key.
+	UpsertAlias string
+	// InstantType is the name of the external system's type for instants, which are converted to TIMESTAMP in UTC.
+	InstantType string
+	// System returns the name of the external system for messages. If it is nil, that is Name.
+	System func(Settings) string
 }
 
 // LookupKind describes a connector's lookup.
@@ -64,14 +74,15 @@ const (
 
 // LookupFields are the options that every connector with a lookup has.
 var LookupFields = []Field{
-	{Name: CacheRows, Also: []string{"lookup.partial-cache.max-rows", "lookup.cache.max-rows"}, Type: Number, Default: "10000",
+	{Name: CacheRows, Also: []string{"lookup.partial-cache.max-rows", "lookup.cache.max-rows"}, Type: Number, Role: RoleTuning, Default: "10000",
 		Doc: "The maximum number of lookup results that each task caches in a lookup join (FOR SYSTEM_TIME AS OF PROCTIME()). Set it to 0 to disable the cache."},
-	{Name: CacheFor, Renamed: "cache_ttl", Also: []string{"lookup.partial-cache.expire-after-write", "lookup.cache.ttl"}, Type: Duration, Default: "10s", Doc: "How long a lookup result is cached."},
+	{Name: CacheFor, Renamed: "cache_ttl", Also: []string{"lookup.partial-cache.expire-after-write", "lookup.cache.ttl"}, Type: Duration, Role: RoleTuning, Default: "10s", Doc: "How long a lookup result is cached."},
 }
 
 // SourceKind describes a connector's source.
 type SourceKind struct {
-	Spec Spec
+	Spec         Spec
+	Capabilities SourceCapabilities
 	// About describes the behavior of sources with these options, for the planner. It accesses no external system, and rejects options that
 	// do not fit the columns. The columns are nil if the user declares none.
 	About func(Values, *schema.Schema) (SourceTraits, error)
@@ -102,9 +113,10 @@ type Description struct {
 
 // SinkKind describes a connector's sink.
 type SinkKind struct {
-	Spec  Spec
-	About func(Values, *schema.Schema) (SinkTraits, error)
-	Open  func(context.Context, Env, Values, *schema.Schema, SinkPlan) (Sink, error)
+	Spec         Spec
+	Capabilities SinkCapabilities
+	About        func(Values, *schema.Schema) (SinkTraits, error)
+	Open         func(context.Context, Env, Values, *schema.Schema, SinkPlan) (Sink, error)
 }
 
 // Mode is the changelog mode of a stream. Each row carries its kind in the batch's Kinds.

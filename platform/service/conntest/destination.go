@@ -3,21 +3,18 @@ package conntest
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/record/connector"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
-
-// tableConnectors write to destinations that have their own columns.
-var tableConnectors = []string{"postgres", "mysql", "jdbc", "iceberg"}
 
 // CheckDestination returns an error if a sink writes to a table and would fail permanently when it opens. It writes
 // nothing, and accepts a destination that is only unavailable.
 func (s *Service) CheckDestination(ctx context.Context, namespace string, sink *jobgraph.Operator) error {
 	t := s.trial(sink)
-	if t == nil || !slices.Contains(tableConnectors, t.Connector) {
+	if t == nil || !connectors.SinkCapabilities(t.Connector).ChecksColumns {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(connector.For(ctx, connector.Caller{Namespace: namespace, Once: true}), patience)

@@ -2,10 +2,10 @@ package pipelines
 
 import (
 	"encoding/json"
-	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/lineage"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -22,21 +22,10 @@ func Endpoint(o *jobgraph.Operator) string {
 	return SystemName(o)
 }
 
-// SystemName returns the connector name that messages show for a source or sink. A jdbc table is stored under the name
-// postgres even if its URL selects MySQL.
+// SystemName returns the connector name that messages show for a source or sink.
 func SystemName(o *jobgraph.Operator) string {
-	kind, _ := Connection(o)
-	var c struct {
-		Options struct {
-			URL string `json:"url"`
-		} `json:"options"`
-	}
-	if kind == "postgres" && json.Unmarshal(o.Config, &c) == nil {
-		if scheme, _, _ := strings.Cut(strings.TrimPrefix(c.Options.URL, "jdbc:"), ":"); scheme == "mysql" || scheme == "mariadb" {
-			return "mysql"
-		}
-	}
-	return kind
+	c := lineage.ConnectorOf(o)
+	return connectors.SystemName(c.Kind, c.Settings())
 }
 
 // Location is where an operator's connector reads or writes.

@@ -1,7 +1,6 @@
 package query
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/engine/operator/predict"
 	"github.com/weirstream/weir/platform/plan/planner"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -34,5 +34,5 @@ func (s *Service) admitRequests(ctx context.Context, namespace, sql string, plan
 
 // sendsRequests reports whether an operator calls a model or uses the HTTP connector, which can be nested in another.
 func sendsRequests(o *jobgraph.Operator) bool {
-	return o.Kind == predict.Kind || bytes.Contains(o.Config, []byte(`"connector":"http"`))
+	return o.Kind == predict.Kind || connectors.UsesHTTP(o.Config)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/view"
+	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -25,14 +26,6 @@ import (
 
 // probeLimit bounds the check of one source.
 const probeLimit = 15 * time.Second
-
-// The source connectors whose history is known. Reading is free of side effects only for those that are probed.
-var (
-	probed      = []string{"topic", "kafka"}
-	generated   = []string{"datagen", "nexmark", "values"}
-	forgetful   = []string{"mqtt", "rabbitmq", "postgres-cdc"}
-	discardsAll = []string{"blackhole", "replies"}
-)
 
 // sinkEffect returns what restoring a savepoint means for the output of a sink or view, or nil for other operators.
 func (s *Service) sinkEffect(ctx context.Context, sp *catalog.Savepoint, op *jobgraph.Operator, rewinds bool) *weirv1.RestoredSink {
@@ -46,7 +39,7 @@ func (s *Service) sinkEffect(ctx context.Context, sp *catalog.Savepoint, op *job
 		out.Effect, out.Detail = weirv1.RestoredSink_EFFECT_UNAFFECTED, "nothing was written after the savepoint"
 	case deadletter.IsSink(op.ID) && s.unwrittenSince(ctx, op, sp):
 		out.Effect, out.Detail = weirv1.RestoredSink_EFFECT_UNAFFECTED, "no dead letter was written after the savepoint"
-	case slices.Contains(discardsAll, c.Connector):
+	case lineage.ConnectorOf(op).SinkCapabilities().Discards:
 		out.Effect, out.Detail = weirv1.RestoredSink_EFFECT_UNAFFECTED, "the sink does not store its output"
 	case op.Kind == view.Kind:
 		out.Effect, out.Detail = weirv1.RestoredSink_EFFECT_OVERWRITTEN, "the view is reset to the savepoint and updated from there"
@@ -92,12 +85,12 @@ func endpoint(op *jobgraph.Operator) string {
 // sourceEffect reports whether a source can still be read from the positions of a savepoint.
 func (s *Service) sourceEffect(ctx context.Context, p *catalog.Pipeline, m *snapshot.Manifest, op *jobgraph.Operator, rewinds bool) *weirv1.RestoredSource {
 	out := &weirv1.RestoredSource{Operator: op.ID, Endpoint: endpoint(op), Availability: weirv1.RestoredSource_AVAILABILITY_AVAILABLE}
-	switch kind, _ := pipelines.Connection(op); {
-	case slices.Contains(generated, kind):
+	switch can := lineage.ConnectorOf(op).SourceCapabilities(); {
+	case can.Replay == connector.ReplayGenerated:
 		out.Detail = "records are generated again"
-	case slices.Contains(forgetful, kind) && rewinds:
+	case can.Consumes && rewinds:
 		out.Availability, out.Detail = weirv1.RestoredSource_AVAILABILITY_LOST, "the source system discards records after they have been checkpointed"
-	case !slices.Contains(probed, kind):
+	case !can.DetectsLoss:
 		out.Availability, out.Detail = weirv1.RestoredSource_AVAILABILITY_UNKNOWN, "this connector cannot be checked in advance"
 	default:
 		var lost *connector.DataLost

@@ -2,7 +2,6 @@ package shadow
 
 import (
 	"encoding/json"
-	"slices"
 
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/fetch"
@@ -12,18 +11,16 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/plan/lineage"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// replayedConnectors can read a range of records again without affecting other readers.
-var replayedConnectors = []string{connectors.Topic, "kafka", connectors.File}
-
+// isReplayed reports whether a source can read a range of records again without affecting other readers.
 func isReplayed(o *jobgraph.Operator) bool {
 	c := lineage.ConnectorOf(o)
-	return slices.Contains(replayedConnectors, c.Kind) && c.Options["path"] != "-"
+	return c.SourceCapabilities().Replay == connector.ReplayLog && c.Options["path"] != "-"
 }
 
 // checkGraph rejects a version that cannot be given production's input, or cannot run without external effects.

@@ -15,7 +15,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -83,8 +82,7 @@ func sourceLevel(c *connectorConfig) int {
 
 func sinkLevel(c *connectorConfig) int {
 	changelog := c.Mode == connector.Upsert || c.Mode == connector.Retract && !connectors.Later(c.Connector)
-	format, _ := c.Options["format"].(string)
-	kafkaChangelog := c.Connector == "kafka" && formats.TellsChanges(format)
+	kafkaChangelog := connectors.WritesKafkaChangelog(c.Connector, c.Options)
 	return max(c.level(false), levelIf(changelog, catalog.LevelChanges), levelIf(kafkaChangelog, catalog.LevelPlanVersion2))
 }
 

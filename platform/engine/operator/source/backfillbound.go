@@ -8,9 +8,9 @@ import (
 	"hash/crc32"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/weirstream/weir/platform/record/connector"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/snapshot"
 )
@@ -138,7 +138,11 @@ func (o *Operator) checkLossless(report string) error {
 	return connector.InvalidConfig(fmt.Errorf("the backfill could leave stale rows in the sinks, because the source may have missed changes: %s", report))
 }
 
-func (o *Operator) isCDC() bool { return strings.HasSuffix(o.config.Connector, "-cdc") }
+func (o *Operator) isCDC() bool { return o.replay() == connector.ReplaySnapshot }
+
+func (o *Operator) replay() connector.Replay {
+	return connectors.SourceCapabilities(o.config.Connector).Replay
+}
 
 // held reports whether the source is limited to the input of another pipeline.
 func (o *Operator) held() bool { return o.config.Until != nil && o.config.Until.Source != "" }
@@ -182,6 +186,11 @@ func (o *Operator) hold(ctx context.Context) error {
 	case connector.Holder:
 		maps.DeleteFunc(positions, func(id string, _ connector.Position) bool { return ended[id] })
 		return s.HoldAt(positions)
+	case connector.BoundSetter:
+	default:
+		if o.replay() == connector.ReplayLog || o.isCDC() {
+			return connector.InvalidConfig(fmt.Errorf("connector %s declares that it can be replayed, but its source does not implement connector.Holder", o.config.Connector))
+		}
 	}
 	return nil
 }

@@ -130,12 +130,22 @@ func Find(kind string) (*connector.Connector, error) {
 
 // find gives any connector that a graph may have.
 func find(kind string) (*connector.Connector, error) {
-	for i := range placed {
-		if placed[i].Name == kind {
-			return &placed[i], nil
-		}
+	if c := registered(kind); c != nil {
+		return c, nil
 	}
 	return Find(kind)
+}
+
+// registered is like find, but returns nil for an unknown name.
+func registered(kind string) *connector.Connector {
+	for _, table := range [][]connector.Connector{connectors, placed} {
+		for i := range table {
+			if c := &table[i]; c.Name == kind || slices.Contains(c.Also, kind) {
+				return c
+			}
+		}
+	}
+	return nil
 }
 
 // Later tells whether workers of commit a1daa13 do not know a connector.

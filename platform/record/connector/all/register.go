@@ -3,6 +3,7 @@ package all
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/platform/record/connector"
 )
@@ -13,7 +14,7 @@ func Register(custom ...connector.Connector) error {
 		if err := validateCustom(&c); err != nil {
 			return fmt.Errorf("cannot register connector %q: %w", c.Name, err)
 		}
-		connectors = append(connectors, c)
+		connectors = append(connectors, withReleasedRoles(c))
 	}
 	return nil
 }
@@ -38,4 +39,61 @@ func validateCustom(c *connector.Connector) error {
 		return errors.New("the connector must set Lookup.Open")
 	}
 	return nil
+}
+
+// Before options had roles, they were recognized by name. These are the names that had an effect.
+var (
+	releasedSinkRoles = map[connector.Role][]string{
+		connector.RoleLocation: ReleasedLocationOptions,
+		connector.RoleAddress:  {"url", "brokers", "catalog"},
+		connector.RoleKey:      {"key_prefix"},
+		connector.RoleEncoding: {"value_fields"},
+	}
+	releasedSourceRoles = map[connector.Role][]string{
+		connector.RoleLocation:  ReleasedLocationOptions,
+		connector.RoleSelection: {"start", "start_offsets", "start_millis", "topic_pattern", "isolation", "snapshot"},
+		connector.RoleEnd:       {"bounded"},
+		connector.RoleEncoding: {
+			"format", "message", "header", "key_format", "key_columns", "key_prefix", "value_fields",
+			"time_unit", "null", "delimiter", "encoding", "empty_text", "any_text", "ignore_bad_values", "decimal", "dates",
+		},
+	}
+)
+
+// ReleasedLocationOptions identified a table or a topic before options had roles. Stored digests depend on their order.
+var ReleasedLocationOptions = []string{"topic", "path", "database", "table", "index", "hashes", "stream", "subject", "exchange"}
+
+// withReleasedRoles returns a copy of a custom connector in which the options without a role behave as they did before
+// there were roles.
+func withReleasedRoles(c connector.Connector) connector.Connector {
+	if c.Source != nil {
+		source := *c.Source
+		source.Spec, c.Source = withRoles(source.Spec, releasedSourceRoles), &source
+	}
+	if c.Sink != nil {
+		sink := *c.Sink
+		sink.Spec, c.Sink = withRoles(sink.Spec, releasedSinkRoles), &sink
+	}
+	if c.Lookup != nil {
+		lookup := *c.Lookup
+		lookup.Spec, c.Lookup = withRoles(lookup.Spec, nil), &lookup
+	}
+	return c
+}
+
+func withRoles(spec connector.Spec, roles map[connector.Role][]string) connector.Spec {
+	spec.Fields = slices.Clone(spec.Fields)
+	for i := range spec.Fields {
+		f := &spec.Fields[i]
+		if f.Role != connector.RoleUndeclared {
+			continue
+		}
+		f.Role = connector.RoleTuning
+		for role, names := range roles {
+			if slices.Contains(names, f.Name) {
+				f.Role = role
+			}
+		}
+	}
+	return spec
 }

@@ -14,7 +14,8 @@ var Connector = connector.Connector{
 	Name: "blackhole",
 	Doc:  "Discards all rows. Use it to benchmark or test the upstream part of a pipeline.",
 	Sink: &connector.SinkKind{
-		Spec: connector.Spec{Kind: "blackhole sink", Doc: "Accepts all rows and discards them."},
+		Capabilities: connector.SinkCapabilities{Discards: true},
+		Spec:         connector.Spec{Kind: "blackhole sink", Doc: "Accepts all rows and discards them."},
 		About: func(connector.Values, *schema.Schema) (connector.SinkTraits, error) {
 			return connector.SinkTraits{
 				Takes:      []connector.Mode{connector.Retract, connector.Append},

@@ -13,13 +13,13 @@ import (
 
 // Fields are the options. Their aliases are the names used by Flink, Iceberg and the AWS tools.
 var Fields = append([]connector.Field{
-	{Name: "endpoint", Also: []string{"s3.endpoint"}, Type: connector.Text, Doc: "The endpoint of an S3-compatible service, such as http://minio:9000 or https://ACCOUNT.r2.cloudflarestorage.com."},
-	{Name: "region", Also: []string{"s3.region", "client.region"}, Type: connector.Text, Doc: "The region of the bucket. Defaults to the server's AWS_REGION. For Cloudflare R2, use auto."},
-	{Name: "access_key", Also: []string{"s3.access-key", "s3.access-key-id", "aws_access_key_id"}, Type: connector.Text, Doc: "The access key ID. Defaults to the server's own credentials, found through the standard AWS credential chain."},
-	{Name: "secret_key", Also: []string{"s3.secret-key", "s3.secret-access-key", "aws_secret_access_key"}, Type: connector.Secret, Doc: "The secret access key."},
-	{Name: "session_token", Also: []string{"s3.session-token", "aws_session_token"}, Type: connector.Secret, Doc: "The session token of temporary credentials."},
-	{Name: "anonymous", Type: connector.Flag, Doc: "Access a public bucket without credentials."},
-	{Name: "path_style", Also: []string{"s3.path.style.access", "s3.path-style-access"}, Type: connector.Flag, Doc: "Use path-style access, which puts the " +
+	{Name: "endpoint", Also: []string{"s3.endpoint"}, Type: connector.Text, Role: connector.RoleAddress, Doc: "The endpoint of an S3-compatible service, such as http://minio:9000 or https://ACCOUNT.r2.cloudflarestorage.com."},
+	{Name: "region", Also: []string{"s3.region", "client.region"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The region of the bucket. Defaults to the server's AWS_REGION. For Cloudflare R2, use auto."},
+	{Name: "access_key", Also: []string{"s3.access-key", "s3.access-key-id", "aws_access_key_id"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The access key ID. Defaults to the server's own credentials, found through the standard AWS credential chain."},
+	{Name: "secret_key", Also: []string{"s3.secret-key", "s3.secret-access-key", "aws_secret_access_key"}, Type: connector.Secret, Role: connector.RoleAccess, Doc: "The secret access key."},
+	{Name: "session_token", Also: []string{"s3.session-token", "aws_session_token"}, Type: connector.Secret, Role: connector.RoleAccess, Doc: "The session token of temporary credentials."},
+	{Name: "anonymous", Type: connector.Flag, Role: connector.RoleAccess, Doc: "Access a public bucket without credentials."},
+	{Name: "path_style", Also: []string{"s3.path.style.access", "s3.path-style-access"}, Type: connector.Flag, Role: connector.RoleAccess, Doc: "Use path-style access, which puts the " +
 		"bucket name in the URL path instead of the host name. Defaults to true for a custom endpoint."},
 }, PolicyFields...)
 

@@ -17,10 +17,10 @@ const (
 
 // PolicyFields are the options for what a bucket can require of requests.
 var PolicyFields = []connector.Field{
-	{Name: "encryption", Also: []string{encryptionProperty}, Type: connector.Text, Doc: "The server-side encryption to request for new files. Reading requires no option.", Choices: []connector.Choice{
+	{Name: "encryption", Also: []string{encryptionProperty}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The server-side encryption to request for new files. Reading requires no option.", Choices: []connector.Choice{
 		{Name: "none", Doc: "the bucket's default encryption"}, {Name: "s3", Doc: "SSE-S3"}, {Name: "kms", Doc: "SSE-KMS"}, {Name: "dsse-kms", Doc: "DSSE-KMS"}}},
-	{Name: "kms_key", Also: []string{keyProperty}, Type: connector.Text, Doc: "The ID, ARN or alias of the KMS key for kms and dsse-kms. Defaults to the AWS managed key."},
-	{Name: "requester_pays", Type: connector.Flag, Doc: "Accept the charges for requests to a Requester Pays bucket."},
+	{Name: "kms_key", Also: []string{keyProperty}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The ID, ARN or alias of the KMS key for kms and dsse-kms. Defaults to the AWS managed key."},
+	{Name: "requester_pays", Type: connector.Flag, Role: connector.RoleAccess, Doc: "Accept the charges for requests to a Requester Pays bucket."},
 }
 
 var encryptions = map[string]string{"": "", "none": "", "s3": bucket.EncryptionS3, "kms": bucket.EncryptionKMS, "dsse-kms": bucket.EncryptionDualKMS}

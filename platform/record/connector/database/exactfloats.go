@@ -13,7 +13,7 @@ import (
 
 // ExactFloatsField is the option that keeps a source from rounding values to FLOAT or DOUBLE.
 var ExactFloatsField = connector.Field{
-	Name: "exact_floats", Type: connector.Flag,
+	Name: "exact_floats", Type: connector.Flag, Role: connector.RoleEncoding,
 	Doc: "If set, a value that a FLOAT or DOUBLE column cannot represent becomes a dead letter instead of being rounded. Weir sets this option " +
 		"when it infers such a column of a CDC table, because that column can be widened later. In MySQL, it also restricts a BOOLEAN column to 0 and 1.",
 }
@@ -21,16 +21,26 @@ var ExactFloatsField = connector.Field{
 // ProtectFloats sets ExactFloatsField in the description of a table that has a floating-point column or one of the other
 // kinds, unless the option is given.
 func ProtectFloats(d *connector.Description, given connector.Values, others ...schema.Kind) {
-	isFloat := func(f schema.Field) bool {
+	if d.Columns != nil && hasFloats(d.Columns, others) && !slices.Contains(given.Given(), ExactFloatsField.Name) {
+		d.Options = map[string]string{ExactFloatsField.Name: "true"}
+	}
+}
+
+// NormalizeExactFloats removes ExactFloatsField if it affects none of the columns. The other kinds are as in ProtectFloats.
+func NormalizeExactFloats(s connector.Settings, columns *schema.Schema, others ...schema.Kind) {
+	if columns != nil && !hasFloats(columns, others) {
+		delete(s, ExactFloatsField.Name)
+	}
+}
+
+func hasFloats(columns *schema.Schema, others []schema.Kind) bool {
+	return slices.ContainsFunc(columns.Fields, func(f schema.Field) bool {
 		t := &f.Type
 		for t.Kind == schema.List {
 			t = t.Elem
 		}
 		return t.Kind == schema.Float32 || t.Kind == schema.Float64 || slices.Contains(others, t.Kind)
-	}
-	if d.Columns != nil && slices.ContainsFunc(d.Columns.Fields, isFloat) && !slices.Contains(given.Given(), ExactFloatsField.Name) {
-		d.Options = map[string]string{ExactFloatsField.Name: "true"}
-	}
+	})
 }
 
 // maxFloatDigits is the number of decimal digits that identify any FLOAT.

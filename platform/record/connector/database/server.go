@@ -65,10 +65,10 @@ type URL struct {
 // Fields returns the connection options.
 func (u URL) Fields() []connector.Field {
 	return append([]connector.Field{
-		{Name: "url", Type: connector.Text, Public: true, Doc: "The database URL, such as " + u.Example + ". " + u.Doc},
-		{Name: "username", Type: connector.Text, Doc: "The user name."},
-		{Name: "password", Type: connector.Secret, Doc: "The password."},
-		{Name: "sslmode", Type: connector.Text, Default: tlsPrefer, Doc: "The TLS mode. It can also be set in the URL: ?sslmode=require.", Choices: []connector.Choice{
+		{Name: "url", Type: connector.Text, Role: connector.RoleAddress, Public: true, Doc: "The database URL, such as " + u.Example + ". " + u.Doc},
+		{Name: "username", Type: connector.Text, Role: connector.RoleAccess, Doc: "The user name."},
+		{Name: "password", Type: connector.Secret, Role: connector.RoleAccess, Doc: "The password."},
+		{Name: "sslmode", Type: connector.Text, Role: connector.RoleAccess, Default: tlsPrefer, Doc: "The TLS mode. It can also be set in the URL: ?sslmode=require.", Choices: []connector.Choice{
 			{Name: tlsDisable, Doc: "do not use TLS"}, {Name: tlsPrefer, Doc: "use TLS if the server supports it"}, {Name: tlsRequire, Doc: "require TLS without verifying the server certificate"},
 			{Name: tlsVerify, Doc: "require TLS and verify the server certificate"}}},
 	}, tlsoptions.Fields...)
@@ -78,9 +78,9 @@ func (u URL) Fields() []connector.Field {
 func (u URL) HostFields() []connector.Field {
 	usual, _ := u.parts()
 	return []connector.Field{
-		{Name: "hostname", Type: connector.Text, Public: true, Doc: "The server's host name. For compatibility with Flink, you can set this option instead of url."},
-		{Name: "port", Type: connector.Number, Default: usual.Port(), Doc: "The server's port, used with hostname."},
-		{Name: "database", Also: []string{"database-name"}, Type: connector.Text, Public: true, Doc: "The database name, used with hostname."},
+		{Name: "hostname", Type: connector.Text, Role: connector.RoleAddress, Public: true, Doc: "The server's host name. For compatibility with Flink, you can set this option instead of url."},
+		{Name: "port", Type: connector.Number, Role: connector.RoleAddress, Default: usual.Port(), Doc: "The server's port, used with hostname."},
+		{Name: "database", Also: []string{"database-name"}, Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The database name, used with hostname."},
 	}
 }
 

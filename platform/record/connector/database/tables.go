@@ -20,6 +20,8 @@ type Tables[S, W any] struct {
 	Ask    func(of S, env connector.Env, key []string) connector.Lookup
 	Fill   func(W, connector.Env, connector.SinkPlan) (connector.Sink, error)
 	Single bool // one task writes
+	// ChecksColumns is the value for connector.SinkCapabilities.
+	ChecksColumns bool
 	// CommitKey returns the connector.SinkTraits.CommitKey of a sink. It requires a Link that is a Joiner, and is optional.
 	CommitKey func(W, connector.Values) string
 	// Describe infers the columns of a source. It is optional.
@@ -29,7 +31,8 @@ type Tables[S, W any] struct {
 // SourceKind returns the bounded source.
 func (t Tables[S, W]) SourceKind() *connector.SourceKind {
 	return &connector.SourceKind{
-		Spec: t.Source, Describe: t.Describe,
+		Capabilities: connector.SourceCapabilities{Replay: connector.ReplayScan},
+		Spec:         t.Source, Describe: t.Describe,
 		About: func(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
 			_, err := t.Read(v, rows)
 			return connector.SourceTraits{Bounded: true}, err
@@ -61,7 +64,8 @@ func (t Tables[S, W]) LookupKind() *connector.LookupKind {
 // SinkKind returns the sink.
 func (t Tables[S, W]) SinkKind() *connector.SinkKind {
 	return &connector.SinkKind{
-		Spec: t.Sink,
+		Capabilities: connector.SinkCapabilities{Upserts: true, TypedKeys: true, ChecksColumns: t.ChecksColumns},
+		Spec:         t.Sink,
 		About: func(v connector.Values, rows *schema.Schema) (connector.SinkTraits, error) {
 			traits := Traits(v)
 			traits.Single = t.Single

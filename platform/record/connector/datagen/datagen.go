@@ -19,7 +19,7 @@ import (
 var Connector = connector.Connector{
 	Name:   "datagen",
 	Doc:    "Generates rows for any schema, for testing and benchmarking.",
-	Source: &connector.SourceKind{Spec: spec, About: about, Open: open},
+	Source: &connector.SourceKind{Capabilities: connector.SourceCapabilities{Replay: connector.ReplayGenerated}, Spec: spec, About: about, Open: open},
 }
 
 // Limits, and the defaults that the option descriptions mention.
@@ -33,32 +33,33 @@ const (
 
 // RateFields are the options that determine which rows are generated, and when.
 var RateFields = []connector.Field{
-	{Name: "rows_per_second", Also: []string{"rows-per-second"}, Type: connector.Number, Default: "10000",
+	{Name: "rows_per_second", Also: []string{"rows-per-second"}, Type: connector.Number, Role: connector.RoleSelection, Default: "10000",
 		Doc: "The number of rows per second across all splits. If set to 0, rows are generated as fast as they are consumed, and their timestamps advance as " +
 			"if the rate were 10000 rows per second."},
-	{Name: "number_of_rows", Also: []string{"number-of-rows"}, Type: connector.Number, Default: "0", Doc: "The total number of rows. If set to 0, the source is unbounded unless a sequence column has an end value."},
-	{Name: "seed", Type: connector.Number, Default: "0", Doc: "The random seed. A different seed generates different rows."},
-	{Name: "start_time", Type: connector.Text, Doc: "The timestamp of the first row, such as 2026-01-02T15:04:05Z. Defaults to the time at which the source is first opened."},
-	{Name: "splits", Also: []string{"scan.parallelism"}, Type: connector.Number, Default: "1", Doc: "The number of splits, which limits the parallelism. Changing it restarts the source from the first row."},
+	{Name: "number_of_rows", Also: []string{"number-of-rows"}, Type: connector.Number, Role: connector.RoleSelection, Default: "0", Doc: "The total number of rows. If set to 0, the source is unbounded unless a sequence column has an end value."},
+	{Name: "seed", Type: connector.Number, Role: connector.RoleSelection, Default: "0", Doc: "The random seed. A different seed generates different rows."},
+	{Name: "start_time", Type: connector.Text, Role: connector.RoleSelection, Doc: "The timestamp of the first row, such as 2026-01-02T15:04:05Z. Defaults to the time at which the source is first opened."},
+	{Name: "splits", Also: []string{"scan.parallelism"}, Type: connector.Number, Role: connector.RoleProgress, Default: "1", Doc: "The number of splits, which limits the parallelism. Changing it restarts the source from the first row."},
 }
 
 var spec = connector.Spec{
-	Kind: "datagen source",
+	Kind:      "datagen source",
+	Normalize: Normalize,
 	Doc: "Generates rows deterministically from their row numbers and the seed. Rows follow a fixed schedule: row n is due n / rows_per_second seconds after the first row. The " +
 		"schedule advances even while the source is not being read, so the source catches up after a pause. The scheduled time is used as the row's " +
 		"timestamp and as the value of its time columns. For nested types, set options under fields.NAME.element (lists), fields.NAME.key and " +
 		"fields.NAME.value (maps), or fields.NAME.MEMBER (structs).",
 	Fields: append(slices.Clone(RateFields), []connector.Field{
-		{Name: "fields.#.kind", Type: connector.Text, Doc: "How the column's values are generated. Defaults to random.", Choices: []connector.Choice{
+		{Name: "fields.#.kind", Type: connector.Text, Role: connector.RoleEncoding, Doc: "How the column's values are generated. Defaults to random.", Choices: []connector.Choice{
 			{Name: random, Doc: "random values within the range"}, {Name: sequence, Doc: "consecutive values from start to end"}}},
-		{Name: "fields.#.min", Type: connector.Value, Doc: "The minimum random value. Defaults to the minimum of the type, or 0 for floating-point and decimal types."},
-		{Name: "fields.#.max", Type: connector.Value, Doc: "The maximum random value. Defaults to the maximum of the type, or 1 for floating-point types."},
-		{Name: "fields.#.max_past", Also: []string{"fields.#.max-past"}, Type: connector.Duration, Doc: "How far in the past a random timestamp can be, relative to the row's timestamp. Defaults to 0."},
-		{Name: "fields.#.length", Type: connector.Number, Doc: "The length of random strings, lists and maps. Defaults to 100 for strings and 3 for lists and maps."},
-		{Name: "fields.#.var_len", Also: []string{"fields.#.var-len"}, Type: connector.Flag, Doc: "Generate strings of random length, between 1 and the value of the length option."},
-		{Name: "fields.#.start", Type: connector.Value, Doc: "The first value of a sequence. Defaults to 0."},
-		{Name: "fields.#.end", Type: connector.Value, Doc: "The last value of a sequence. The source finishes when this value is reached."},
-		{Name: "fields.#.null_rate", Also: []string{"fields.#.null-rate"}, Type: connector.Value, Doc: "The fraction of values that are NULL, from 0 to 1. Defaults to 0."},
+		{Name: "fields.#.min", Type: connector.Value, Role: connector.RoleEncoding, Doc: "The minimum random value. Defaults to the minimum of the type, or 0 for floating-point and decimal types."},
+		{Name: "fields.#.max", Type: connector.Value, Role: connector.RoleEncoding, Doc: "The maximum random value. Defaults to the maximum of the type, or 1 for floating-point types."},
+		{Name: "fields.#.max_past", Also: []string{"fields.#.max-past"}, Type: connector.Duration, Role: connector.RoleEncoding, Doc: "How far in the past a random timestamp can be, relative to the row's timestamp. Defaults to 0."},
+		{Name: "fields.#.length", Type: connector.Number, Role: connector.RoleEncoding, Doc: "The length of random strings, lists and maps. Defaults to 100 for strings and 3 for lists and maps."},
+		{Name: "fields.#.var_len", Also: []string{"fields.#.var-len"}, Type: connector.Flag, Role: connector.RoleEncoding, Doc: "Generate strings of random length, between 1 and the value of the length option."},
+		{Name: "fields.#.start", Type: connector.Value, Role: connector.RoleEncoding, Doc: "The first value of a sequence. Defaults to 0."},
+		{Name: "fields.#.end", Type: connector.Value, Role: connector.RoleEncoding, Doc: "The last value of a sequence. The source finishes when this value is reached."},
+		{Name: "fields.#.null_rate", Also: []string{"fields.#.null-rate"}, Type: connector.Value, Role: connector.RoleEncoding, Doc: "The fraction of values that are NULL, from 0 to 1. Defaults to 0."},
 	}...),
 }
 

@@ -26,12 +26,12 @@ CREATE TABLE pages (page STRING, clicks BIGINT, PRIMARY KEY (page) NOT ENFORCED)
 );
 INSERT INTO log SELECT customer, page, ts FROM clicks;
 INSERT INTO pages SELECT page, COUNT(*) FROM clicks GROUP BY page;`,
-	Source: &connector.SourceKind{Spec: sourceSpec, About: aboutSource, Open: openSource},
-	Sink:   &connector.SinkKind{Spec: sinkSpec, About: aboutSink, Open: openSink},
+	Source: &connector.SourceKind{Capabilities: connector.SourceCapabilities{Replay: connector.ReplayScan}, Spec: sourceSpec, About: aboutSource, Open: openSource},
+	Sink:   &connector.SinkKind{Capabilities: connector.SinkCapabilities{Upserts: true}, Spec: sinkSpec, About: aboutSink, Open: openSink},
 	Lookup: &connector.LookupKind{Spec: sourceSpec, ByKey: true, Validate: validateLookup, Open: openLookup},
 }
 
-var betweenField = connector.Field{Name: "key_delimiter", Also: []string{"document-id.key-delimiter"}, Type: connector.Text, Default: "|",
+var betweenField = connector.Field{Name: "key_delimiter", Also: []string{"document-id.key-delimiter"}, Type: connector.Text, Role: connector.RoleKey, Default: "|",
 	Doc: "The delimiter between key columns in a document ID. Flink's default is an underscore."}
 
 var sourceSpec = connector.Spec{
@@ -41,8 +41,8 @@ var sourceSpec = connector.Spec{
 		"PROCTIME() in SQL) fetches documents by ID. The ID is derived from the key in the same way as in the sink. Lookups do not have to wait for " +
 		"an index refresh.",
 	Fields: slices.Concat(serverFields, []connector.Field{
-		{Name: "index", Type: connector.Text, Required: true, Public: true, Doc: "The index, alias or data stream. Use a wildcard, such as logs-*, to scan several indexes. A lookup join requires a single index."},
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The fields that uniquely identify a document, separated by semicolons. These fields must be numbers, dates or keywords. In SQL, this is the PRIMARY KEY."},
+		{Name: "index", Type: connector.Text, Role: connector.RoleLocation, Required: true, Public: true, Doc: "The index, alias or data stream. Use a wildcard, such as logs-*, to scan several indexes. A lookup join requires a single index."},
+		{Name: "key", Type: connector.Text, Role: connector.RoleProgress, Public: true, Doc: "The fields that uniquely identify a document, separated by semicolons. These fields must be numbers, dates or keywords. In SQL, this is the PRIMARY KEY."},
 		betweenField,
 	}, connector.LookupFields),
 }
@@ -112,15 +112,15 @@ var sinkSpec = connector.Spec{
 		"keeps retrying. Writing to a data stream works like writing to an index without a key. A data stream requires a column named `@timestamp`. " +
 		"The sink cannot detect that the index has lost documents, for example after a restore from a snapshot.",
 	Fields: slices.Concat(serverFields, []connector.Field{
-		{Name: "index", Type: connector.Text, Required: true, Public: true, Doc: "The index, alias or data stream. The name may contain column placeholders, " +
+		{Name: "index", Type: connector.Text, Role: connector.RoleLocation, Required: true, Public: true, Doc: "The index, alias or data stream. The name may contain column placeholders, " +
 			"as in orders-{country}. Dates and timestamps require a format after a colon, as in logs-{ts:yyyy.MM.dd}, and are formatted in UTC."},
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The columns that form the document ID, separated by semicolons. In SQL, this is the PRIMARY KEY."},
+		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The columns that form the document ID, separated by semicolons. In SQL, this is the PRIMARY KEY."},
 		betweenField,
 		database.DeliveryField,
-		{Name: "batch_size", Also: []string{"sink.bulk-flush.max-size"}, Type: connector.Size, Default: "5MiB", Doc: "The maximum size of a bulk request. A " +
+		{Name: "batch_size", Also: []string{"sink.bulk-flush.max-size"}, Type: connector.Size, Role: connector.RoleTuning, Default: "5MiB", Doc: "The maximum size of a bulk request. A " +
 			"larger document is sent in a separate request. Keep this below the server's http.max_content_length."},
-		{Name: "gzip", Type: connector.Flag, Doc: "Compress requests with gzip, which helps on slow networks."},
-		{Name: "sink.bulk-flush.#", Type: connector.Value, Doc: "Accepted for compatibility with Flink, but has no effect."},
+		{Name: "gzip", Type: connector.Flag, Role: connector.RoleTuning, Doc: "Compress requests with gzip, which helps on slow networks."},
+		{Name: "sink.bulk-flush.#", Type: connector.Value, Role: connector.RoleTuning, Doc: "Accepted for compatibility with Flink, but has no effect."},
 	}),
 }
 

@@ -46,11 +46,11 @@ type Server struct {
 }
 
 var serverFields = slices.Concat([]connector.Field{
-	{Name: "url", Also: []string{"hosts"}, Type: connector.Text, Required: true, Public: true, Doc: "The cluster URL, such as https://search.example.com:9200, or a semicolon-separated list of node URLs. Each task uses one node and switches to the next if that node fails."},
-	{Name: "username", Type: connector.Text, Doc: "The user name."},
-	{Name: "password", Type: connector.Secret, Doc: "The password."},
-	{Name: "api_key", Type: connector.Secret, Doc: "A Base64-encoded Elasticsearch API key, as an alternative to a user name and password."},
-	{Name: "timeout", Also: []string{"connection.request-timeout", "socket.timeout"}, Type: connector.Duration, Default: "1m", Doc: "The request timeout."},
+	{Name: "url", Also: []string{"hosts"}, Type: connector.Text, Role: connector.RoleAddress, Required: true, Public: true, Doc: "The cluster URL, such as https://search.example.com:9200, or a semicolon-separated list of node URLs. Each task uses one node and switches to the next if that node fails."},
+	{Name: "username", Type: connector.Text, Role: connector.RoleAccess, Doc: "The user name."},
+	{Name: "password", Type: connector.Secret, Role: connector.RoleAccess, Doc: "The password."},
+	{Name: "api_key", Type: connector.Secret, Role: connector.RoleAccess, Doc: "A Base64-encoded Elasticsearch API key, as an alternative to a user name and password."},
+	{Name: "timeout", Also: []string{"connection.request-timeout", "socket.timeout"}, Type: connector.Duration, Role: connector.RoleTuning, Default: "1m", Doc: "The request timeout."},
 }, tlsoptions.Fields)
 
 // serverOf parses the connection options. Its errors are *connector.FieldError.

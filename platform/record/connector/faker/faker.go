@@ -31,19 +31,20 @@ CREATE TABLE visits (visitor STRING, city STRING, status INT, visited_at TIMESTA
 );
 CREATE TABLE missing (visitor STRING, city STRING) WITH ('connector' = 'print');
 INSERT INTO missing SELECT visitor, city FROM visits WHERE status = 404;`,
-	Source: &connector.SourceKind{Spec: spec, About: about, Open: open},
+	Source: &connector.SourceKind{Capabilities: connector.SourceCapabilities{Replay: connector.ReplayGenerated}, Spec: spec, About: about, Open: open},
 	Lookup: &connector.LookupKind{Spec: spec, Open: openLookup},
 }
 
 var spec = connector.Spec{
-	Kind: "faker source",
-	Doc:  "Generates each value from its column's expression, the row number and the seed, so a replay returns the same rows. The rate is controlled in the same way as in the datagen connector. In a lookup join, every key matches exactly one generated row.",
+	Kind:      "faker source",
+	Normalize: datagen.Normalize,
+	Doc:       "Generates each value from its column's expression, the row number and the seed, so a replay returns the same rows. The rate is controlled in the same way as in the datagen connector. In a lookup join, every key matches exactly one generated row.",
 	Fields: slices.Concat([]connector.Field{
-		{Name: "fields.#.expression", Type: connector.Text, Doc: "The expression that generates the values of a column. For an array column, it generates the elements. " +
+		{Name: "fields.#.expression", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The expression that generates the values of a column. For an array column, it generates the elements. " +
 			"Required for every column. For a map, set fields.NAME.key.expression and fields.NAME.value.expression; for a row, set " +
 			"fields.NAME.FIELD.expression."},
-		{Name: "fields.#.null_rate", Also: []string{"fields.#.null-rate"}, Type: connector.Value, Doc: "The fraction of values that are NULL, from 0 to 1. Defaults to 0."},
-		{Name: "fields.#.length", Type: connector.Number, Doc: "The number of elements of an array or a map. Defaults to 1."},
+		{Name: "fields.#.null_rate", Also: []string{"fields.#.null-rate"}, Type: connector.Value, Role: connector.RoleEncoding, Doc: "The fraction of values that are NULL, from 0 to 1. Defaults to 0."},
+		{Name: "fields.#.length", Type: connector.Number, Role: connector.RoleEncoding, Doc: "The number of elements of an array or a map. Defaults to 1."},
 	}, datagen.RateFields, connector.LookupFields),
 }
 

@@ -36,7 +36,8 @@ CREATE TABLE cities (city STRING, amount INT) PARTITIONED BY (city) WITH (
 );
 INSERT INTO cities SELECT city, amount FROM landed;`,
 	Source: &connector.SourceKind{
-		Spec: sourceSpec,
+		Capabilities: connector.SourceCapabilities{Replay: connector.ReplayLog, CheckReplay: checkReplay, Overlaps: overlaps},
+		Spec:         sourceSpec,
 		About: func(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
 			v = withLocalPath(v, false)
 			traits := connector.SourceTraits{Bounded: v.Duration("watch") == 0}
@@ -150,26 +151,27 @@ func partitionOf(v connector.Values, rows *schema.Schema) (own *schema.Schema, p
 }
 
 var sourceSpec = connector.Spec{
-	Kind: "file source",
+	Kind:      "file source",
+	Normalize: normalizeSource,
 	Doc: "Reads JSON Lines, CSV or plain text (optionally compressed with gzip or zstd), Parquet, or Avro container files. If the watch option is set, the source keeps " +
 		"reading new files in a directory. Each file is identified by its name and read only once, and an unreadable file becomes a dead letter. " +
 		"Files whose names start with a dot or an underscore are skipped. Write each file under such a name, and rename it when it is complete.",
 	Fields: slices.Concat([]connector.Field{
-		{Name: "path", Type: connector.Text, Public: true, Doc: "A file, a directory or a pattern such as logs/*.jsonl, which can be local (optionally as a file:// URI), in a bucket " +
+		{Name: "path", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "A file, a directory or a pattern such as logs/*.jsonl, which can be local (optionally as a file:// URI), in a bucket " +
 			"(s3://BUCKET/logs/) or in HDFS (hdfs://NAMENODE/logs/). Use - for standard input.", Required: true},
-		{Name: "format", Type: connector.Text, Doc: "The file format. By default, it is inferred from the file extension. If that is not possible, json is used.", Choices: slices.Concat(formatoptions.ReadFormats, formatoptions.TableFormats)},
+		{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The file format. By default, it is inferred from the file extension. If that is not possible, json is used.", Choices: slices.Concat(formatoptions.ReadFormats, formatoptions.TableFormats)},
 		formatoptions.SchemaField,
-		{Name: "field_types", Type: connector.Text, Doc: "The names and types of all CSV fields, which are used to detect a header. " +
+		{Name: "field_types", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The names and types of all CSV fields, which are used to detect a header. " +
 			"In SQL, this option is set automatically if a query reads only some of the columns."},
-		{Name: "header", Type: connector.Text, Doc: "Whether the first line of a CSV file is a header. If this option is omitted, a first line that is a valid row is read " +
+		{Name: "header", Type: connector.Text, Role: connector.RoleEncoding, Doc: "Whether the first line of a CSV file is a header. If this option is omitted, a first line that is a valid row is read " +
 			"as data. However, the line is treated as a header if it contains most of the column names. If the line contains only a few of the column names and all of its values are strings, you must set this option.", Default: "yes", Choices: yesNo},
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The key columns of a changelog format, separated by semicolons. If set, the files are read in name order, " +
+		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The key columns of a changelog format, separated by semicolons. If set, the files are read in name order, " +
 			"and each change replaces or deletes the row with its key. In SQL, declare a PRIMARY KEY instead."},
-		{Name: "watch", Also: []string{"source.monitor-interval"}, Type: connector.Duration, Doc: "The interval, such as 10s, at which the source checks a directory for new files. If omitted, the source reads the existing files and finishes."},
-		{Name: "settle", Renamed: "min_file_age", Type: connector.Duration, Default: "2s", Doc: "If watch is set, a local or HDFS file is read only after it has been unmodified for this long."},
-		{Name: "in_order", Renamed: "ordered_names", Type: connector.Flag, Doc: "Set this option for a watched directory if the names of new files always sort after the existing names, for " +
+		{Name: "watch", Also: []string{"source.monitor-interval"}, Type: connector.Duration, Role: connector.RoleProgress, Doc: "The interval, such as 10s, at which the source checks a directory for new files. If omitted, the source reads the existing files and finishes."},
+		{Name: "settle", Renamed: "min_file_age", Type: connector.Duration, Role: connector.RoleTuning, Default: "2s", Doc: "If watch is set, a local or HDFS file is read only after it has been unmodified for this long."},
+		{Name: "in_order", Renamed: "ordered_names", Type: connector.Flag, Role: connector.RoleProgress, Doc: "Set this option for a watched directory if the names of new files always sort after the existing names, for " +
 			"example because they start with a timestamp. Weir then stores only the last name instead of 8 bytes per file, and lists a bucket starting from that name."},
-		{Name: "splits", Type: connector.Number, Default: "1", Doc: "The number of tasks that can read a watched directory in parallel. If set to 1, files are read in name order."},
+		{Name: "splits", Type: connector.Number, Role: connector.RoleTuning, Default: "1", Doc: "The number of tasks that can read a watched directory in parallel. If set to 1, files are read in name order."},
 	}, bucketoptions.Fields, formatoptions.ReadFields, []connector.Field{metadataField}),
 }
 
@@ -179,18 +181,18 @@ var sinkSpec = connector.Spec{
 		"its last checkpoint, and fails with data_lost if the directory is rolled back. It uses an extended attribute of a local or HDFS directory, " +
 		"and an object under `_weir_marks/` in a bucket. If it is not allowed to, it keeps writing and logs that it cannot check.",
 	Fields: slices.Concat([]connector.Field{
-		{Name: "path", Type: connector.Text, Public: true, Doc: "The output directory: a path that ends with /, a file:// URI, a bucket prefix " +
+		{Name: "path", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The output directory: a path that ends with /, a file:// URI, a bucket prefix " +
 			"(s3://BUCKET/out/) or an HDFS directory (hdfs://NAMENODE/out/). You can also specify a single local file, or a hyphen (-) for standard output. These two destinations support only at-least-once " +
 			"delivery. In SQL, this guarantee is selected automatically. In a pipeline file, set guarantee: at_least_once.", Required: true},
-		{Name: "format", Type: connector.Text, Doc: "The file format. By default, it is inferred from the file extension. If that is not possible, json is used.", Choices: slices.Concat(formatoptions.WriteFormats, formatoptions.TableFormats)},
+		{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The file format. By default, it is inferred from the file extension. If that is not possible, json is used.", Choices: slices.Concat(formatoptions.WriteFormats, formatoptions.TableFormats)},
 		formatoptions.SchemaField,
-		{Name: "header", Type: connector.Text, Doc: "Whether CSV files start with a header line.", Default: "yes", Choices: yesNo},
-		{Name: "partition", Type: connector.Text, Doc: "The partition columns, separated by semicolons, outermost first. The values of partition columns are " +
+		{Name: "header", Type: connector.Text, Role: connector.RoleEncoding, Doc: "Whether CSV files start with a header line.", Default: "yes", Choices: yesNo},
+		{Name: "partition", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The partition columns, separated by semicolons, outermost first. The values of partition columns are " +
 			"stored in directory names (COLUMN=value/) instead of in the files. For a time column, use year(COLUMN), month(COLUMN), day(COLUMN) or hour(COLUMN). For example, day(ts) creates directories such as ts_day=2026-01-02/."},
-		{Name: "roll_bytes", Type: connector.Size, Doc: "The file size at which the sink rolls over to a new file. This option applies only if the path is a directory.", Default: "8MiB"},
-		{Name: "roll_interval", Type: connector.Duration, Doc: "How long a file stays open before the sink rolls over to a new file. This option applies only if the path is a directory.", Default: "10s"},
-		{Name: "compression", Type: connector.Text, Doc: "The compression codec for text files that are written to a directory. By default, files are not compressed.", Choices: []connector.Choice{{Name: string(Gzip)}, {Name: string(Zstd)}}},
-		{Name: "success_after", Renamed: "success_file_delay", Also: []string{"sink.partition-commit.delay"}, Type: connector.Duration,
+		{Name: "roll_bytes", Type: connector.Size, Role: connector.RoleTuning, Doc: "The file size at which the sink rolls over to a new file. This option applies only if the path is a directory.", Default: "8MiB"},
+		{Name: "roll_interval", Type: connector.Duration, Role: connector.RoleTuning, Doc: "How long a file stays open before the sink rolls over to a new file. This option applies only if the path is a directory.", Default: "10s"},
+		{Name: "compression", Type: connector.Text, Role: connector.RoleTuning, Doc: "The compression codec for text files that are written to a directory. By default, files are not compressed.", Choices: []connector.Choice{{Name: string(Gzip)}, {Name: string(Zstd)}}},
+		{Name: "success_after", Renamed: "success_file_delay", Also: []string{"sink.partition-commit.delay"}, Type: connector.Duration, Role: connector.RoleTuning,
 			Doc: "How long the sink waits after the last row for a directory before it writes an empty _SUCCESS file to that directory. When the input ends, the sink writes this file to every directory. If this option is set, the sink runs as a single task. By default, no _SUCCESS files are written."},
 	}, bucketoptions.Fields, formatoptions.WriteFields),
 }
@@ -298,7 +300,7 @@ func openSink(_ context.Context, env connector.Env, v connector.Values, rows *sc
 	return NewSink(cfg)
 }
 
-var metadataField = connector.Field{Name: formatoptions.MetadataPrefix + connector.AnyName, Type: connector.Text, Doc: "The file metadata to read into the column. Metadata columns must come after all other columns.",
+var metadataField = connector.Field{Name: formatoptions.MetadataPrefix + connector.AnyName, Type: connector.Text, Role: connector.RoleEncoding, Doc: "The file metadata to read into the column. Metadata columns must come after all other columns.",
 	Choices: []connector.Choice{{Name: string(MetaPath)}, {Name: string(MetaName)}, {Name: string(MetaSize)}, {Name: string(MetaTime)}, {Name: string(MetaFolder), Doc: "the value from a partition directory named COLUMN=value/"}}}
 
 var yesNo = []connector.Choice{{Name: "yes"}, {Name: "no"}}

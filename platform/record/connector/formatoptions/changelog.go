@@ -19,12 +19,12 @@ var (
 )
 
 // KeyFormat is the option for the format of a record's key.
-var KeyFormat = connector.Field{Name: "key_format", Also: []string{"key.format"}, Type: connector.Text,
+var KeyFormat = connector.Field{Name: "key_format", Also: []string{"key.format"}, Type: connector.Text, Role: connector.RoleKey,
 	Doc:     "The format of the record key. The default is raw for one key column and json for multiple key columns.",
 	Choices: []connector.Choice{{Name: string(rowkey.Raw), Doc: "the column's value as a string"}, {Name: string(rowkey.JSON), Doc: "a JSON object with the key columns"}}}
 
 // UpsertKey is the option that makes a source an upsert stream.
-var UpsertKey = connector.Field{Name: "key", Type: connector.Text, Public: true, Doc: "The key columns, separated by semicolons. If set, the topic is read as an upsert stream: a record replaces the previous " +
+var UpsertKey = connector.Field{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The key columns, separated by semicolons. If set, the topic is read as an upsert stream: a record replaces the previous " +
 	"record with the same key, and a record without a value deletes the key. In SQL, declare a PRIMARY KEY instead."}
 
 // SetReadMode sets the changelog mode and the key of a source.

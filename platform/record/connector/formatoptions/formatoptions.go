@@ -19,29 +19,29 @@ var TextFormats = []connector.Choice{{Name: "json", Doc: "a JSON object"}, {Name
 
 // formatFields are the options of formats that any connector passes on.
 var formatFields = []connector.Field{
-	{Name: "time_unit", Type: connector.Text, Doc: "The unit of numeric timestamps.", Choices: []connector.Choice{
+	{Name: "time_unit", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The unit of numeric timestamps.", Choices: []connector.Choice{
 		{Name: "s", Doc: "seconds"}, {Name: "ms", Doc: "milliseconds"}, {Name: "us", Doc: "microseconds"}, {Name: "ns", Doc: "nanoseconds"}}},
-	{Name: "null", Type: connector.Text, Doc: "The string that represents NULL. In CSV, the default is the empty string. In JSON, this option applies only to non-string columns."},
-	{Name: "delimiter", Type: connector.Text, Doc: "The CSV field delimiter. The default is a comma. When reading, Weir can detect another delimiter from the header."},
+	{Name: "null", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The string that represents NULL. In CSV, the default is the empty string. In JSON, this option applies only to non-string columns."},
+	{Name: "delimiter", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The CSV field delimiter. The default is a comma. When reading, Weir can detect another delimiter from the header."},
 }
 
 // ReadFields are the format options of sources.
 var ReadFields = append(slices.Clone(formatFields),
-	connector.Field{Name: "encoding", Type: connector.Text, Doc: "The character encoding of the input, such as windows-1252. Set this option if the input is not UTF-8."},
-	connector.Field{Name: "fields", Type: connector.Text, Doc: "The names of the CSV fields, separated by semicolons, for data without a header. The default is the columns in their declared order."},
-	connector.Field{Name: "empty_text", Renamed: "empty_as_string", Type: connector.Flag, Doc: "In CSV, reads an empty field of a string column as an " +
+	connector.Field{Name: "encoding", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The character encoding of the input, such as windows-1252. Set this option if the input is not UTF-8."},
+	connector.Field{Name: "fields", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The names of the CSV fields, separated by semicolons, for data without a header. The default is the columns in their declared order."},
+	connector.Field{Name: "empty_text", Renamed: "empty_as_string", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "In CSV, reads an empty field of a string column as an " +
 		"empty string instead of NULL. In SQL, this is enabled automatically unless you set the null option."},
-	connector.Field{Name: "any_text", Renamed: "json_as_string", Type: connector.Flag, Doc: "Allows a string column to accept any JSON value. The column receives the value as JSON text."},
-	connector.Field{Name: "ignore_bad_values", Type: connector.Flag, Doc: "In JSON and CSV, reads an invalid value as NULL if its column is nullable. Otherwise the record becomes a dead letter."},
-	connector.Field{Name: "on_truncate", Type: connector.Text, Doc: "How CDC formats handle a truncate event, which does not identify the deleted rows. The default is fail.",
+	connector.Field{Name: "any_text", Renamed: "json_as_string", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "Allows a string column to accept any JSON value. The column receives the value as JSON text."},
+	connector.Field{Name: "ignore_bad_values", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "In JSON and CSV, reads an invalid value as NULL if its column is nullable. Otherwise the record becomes a dead letter."},
+	connector.Field{Name: "on_truncate", Type: connector.Text, Role: connector.RoleTuning, Doc: "How CDC formats handle a truncate event, which does not identify the deleted rows. The default is fail.",
 		Choices: []connector.Choice{{Name: "fail", Doc: "the job fails"}, {Name: "skip", Doc: "the event is ignored, and the deleted rows remain in results"}}},
-	connector.Field{Name: "decimal", Renamed: "decimal_separator", Type: connector.Text, Doc: "The decimal separator of numbers in CSV. If set, numbers may also contain thousands separators.", Choices: []connector.Choice{{Name: "."}, {Name: ","}}},
-	connector.Field{Name: "dates", Renamed: "date_order", Type: connector.Text, Doc: "The order of day and month in CSV dates that end with the year, such as 31/12/2006.", Choices: []connector.Choice{{Name: "dmy", Doc: "day first"}, {Name: "mdy", Doc: "month first"}}},
+	connector.Field{Name: "decimal", Renamed: "decimal_separator", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The decimal separator of numbers in CSV. If set, numbers may also contain thousands separators.", Choices: []connector.Choice{{Name: "."}, {Name: ","}}},
+	connector.Field{Name: "dates", Renamed: "date_order", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The order of day and month in CSV dates that end with the year, such as 31/12/2006.", Choices: []connector.Choice{{Name: "dmy", Doc: "day first"}, {Name: "mdy", Doc: "month first"}}},
 )
 
 // WriteFields are the format options of sinks.
 var WriteFields = append(slices.Clone(formatFields),
-	connector.Field{Name: "spreadsheet", Type: connector.Flag, Doc: "Writes CSV for spreadsheets: adds a byte-order mark, and prefixes strings that look " +
+	connector.Field{Name: "spreadsheet", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "Writes CSV for spreadsheets: adds a byte-order mark, and prefixes strings that look " +
 		"like formulas with a single quote (')."},
 )
 

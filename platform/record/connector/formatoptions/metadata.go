@@ -10,9 +10,9 @@ const MetadataPrefix = "metadata."
 
 // The metadata options of topics.
 var (
-	ReadMetadata = connector.Field{Name: MetadataPrefix + connector.AnyName, Type: connector.Text, Doc: "The record metadata to read into the column. Metadata columns must come after all other columns.",
+	ReadMetadata = connector.Field{Name: MetadataPrefix + connector.AnyName, Type: connector.Text, Role: connector.RoleEncoding, Doc: "The record metadata to read into the column. Metadata columns must come after all other columns.",
 		Choices: []connector.Choice{{Name: "key"}, {Name: "timestamp"}, {Name: "headers"}, {Name: "topic"}, {Name: "partition"}, {Name: "offset", Doc: "for a Weir topic, the message's sequence number"}}}
-	WriteMetadata = connector.Field{Name: MetadataPrefix + connector.AnyName, Type: connector.Text, Doc: "The record metadata that the column's value is written to. Metadata columns must come after all other columns.",
+	WriteMetadata = connector.Field{Name: MetadataPrefix + connector.AnyName, Type: connector.Text, Role: connector.RoleEncoding, Doc: "The record metadata that the column's value is written to. Metadata columns must come after all other columns.",
 		Choices: []connector.Choice{{Name: "timestamp"}, {Name: "headers"}}}
 )
 

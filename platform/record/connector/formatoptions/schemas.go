@@ -14,13 +14,13 @@ var (
 )
 
 // SchemaField is the option for the record schema.
-var SchemaField = connector.Field{Name: "schema", Type: connector.Text,
+var SchemaField = connector.Field{Name: "schema", Type: connector.Text, Role: connector.RoleEncoding,
 	Doc: "The record schema. For Avro, the schema definition in JSON. By default, it is derived from the columns. If records or files carry their " +
 		"own Avro schema, this is the reader schema, which supplies field names and defaults. For Protobuf, the text of the " +
 		".proto file or a Base64-encoded descriptor set. With a schema registry, a source takes the field numbers of its columns from this schema."}
 
 // MessageField is the option for the Protobuf message type.
-var MessageField = connector.Field{Name: "message", Also: []string{"protobuf.message-class-name"}, Type: connector.Text, Doc: "The Protobuf message type. Required if the schema defines more than one."}
+var MessageField = connector.Field{Name: "message", Also: []string{"protobuf.message-class-name"}, Type: connector.Text, Role: connector.RoleEncoding, Doc: "The Protobuf message type. Required if the schema defines more than one."}
 
 // CheckRead checks that the format can decode the columns, if its schema is known.
 func CheckRead(spec connector.Spec, v connector.Values, name string, rows *schema.Schema) error {

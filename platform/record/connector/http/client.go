@@ -20,12 +20,12 @@ const (
 
 // oauthFields are the options of the client credentials grant.
 var oauthFields = slices.Concat([]connector.Field{
-	{Name: "token_url", Type: connector.Text, Doc: "The URL of an OAuth 2.0 token endpoint. The connector requests bearer tokens with the client credentials grant, " +
+	{Name: "token_url", Type: connector.Text, Role: connector.RoleAccess, Doc: "The URL of an OAuth 2.0 token endpoint. The connector requests bearer tokens with the client credentials grant, " +
 		"renews them before they expire, and repeats a request once with a new token after status 401."},
-	{Name: "client_id", Type: connector.Text, Doc: "The OAuth client ID."},
-	{Name: "client_secret", Type: connector.Secret, Doc: "The OAuth client secret."},
-	{Name: "scope", Type: connector.Text, Doc: "The OAuth scopes to request, separated by spaces."},
-	{Name: "audience", Type: connector.Text, Doc: "The audience parameter of the token request, which providers such as Auth0 require."},
+	{Name: "client_id", Type: connector.Text, Role: connector.RoleAccess, Doc: "The OAuth client ID."},
+	{Name: "client_secret", Type: connector.Secret, Role: connector.RoleAccess, Doc: "The OAuth client secret."},
+	{Name: "scope", Type: connector.Text, Role: connector.RoleAccess, Doc: "The OAuth scopes to request, separated by spaces."},
+	{Name: "audience", Type: connector.Text, Role: connector.RoleAccess, Doc: "The audience parameter of the token request, which providers such as Auth0 require."},
 }, tlsoptions.PrefixedFields(tokenPrefix, "This option applies to the connection to token_url."))
 
 // SecurityFields are the TLS and OAuth options of sources and sinks.

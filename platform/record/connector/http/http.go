@@ -26,7 +26,7 @@ CREATE TABLE orders (id BIGINT, amount DOUBLE) WITH (
 );
 CREATE TABLE alerts (id BIGINT) WITH ('connector' = 'http', 'url' = 'https://example.com/alerts');
 INSERT INTO alerts SELECT id FROM orders WHERE amount > 1000;`,
-	Source: messaging.Kind{Name: "http", Source: &sourceSpec}.Connector().Source,
+	Source: messaging.Kind{Name: "http", Source: &sourceSpec, Normalize: normalizeSource}.Connector().Source,
 	Sink:   &connector.SinkKind{Spec: spec, About: about, Open: open},
 }
 
@@ -44,17 +44,17 @@ var spec = connector.Spec{
 		"splits it until the offending rows are isolated. Those rows become dead letters. Any other error status fails the job. After a restart, " +
 		"rows may be sent again in different requests.",
 	Fields: append([]connector.Field{
-		{Name: "url", Type: connector.Text, Required: true, Doc: "The URL to send requests to."},
-		{Name: "method", Type: connector.Text, Default: http.MethodPost, Doc: "The HTTP method.",
+		{Name: "url", Type: connector.Text, Role: connector.RoleAddress, Required: true, Doc: "The URL to send requests to."},
+		{Name: "method", Type: connector.Text, Role: connector.RoleTuning, Default: http.MethodPost, Doc: "The HTTP method.",
 			Choices: []connector.Choice{{Name: http.MethodPost}, {Name: http.MethodPut}, {Name: http.MethodPatch}}},
-		{Name: "body", Type: connector.Text, Default: list, Doc: "The format of the request body.", Choices: []connector.Choice{
+		{Name: "body", Type: connector.Text, Role: connector.RoleEncoding, Default: list, Doc: "The format of the request body.", Choices: []connector.Choice{
 			{Name: list, Doc: "a JSON array of rows"}, {Name: lines, Doc: "one JSON row per line"}, {Name: row, Doc: "one row per request"}}},
-		{Name: "token", Type: connector.Secret, Doc: "A bearer token for the Authorization header."},
-		{Name: "headers.#", Type: connector.Text, Doc: "A header to add to every request."},
-		{Name: "batch_rows", Type: connector.Number, Default: "500", Doc: "The maximum number of rows per request."},
-		{Name: "batch_size", Type: connector.Size, Default: "1MiB", Doc: "The maximum size of a request. A larger row is sent in a separate request."},
-		{Name: "timeout", Type: connector.Duration, Default: "10s", Doc: "The response timeout."},
-		{Name: "retry_for", Renamed: "retry_timeout", Type: connector.Duration, Default: "30s", Doc: "How long to retry a request. After this time, the job restarts and keeps retrying."},
+		{Name: "token", Type: connector.Secret, Role: connector.RoleAccess, Doc: "A bearer token for the Authorization header."},
+		{Name: "headers.#", Type: connector.Text, Role: connector.RoleAccess, Doc: "A header to add to every request."},
+		{Name: "batch_rows", Type: connector.Number, Role: connector.RoleTuning, Default: "500", Doc: "The maximum number of rows per request."},
+		{Name: "batch_size", Type: connector.Size, Role: connector.RoleTuning, Default: "1MiB", Doc: "The maximum size of a request. A larger row is sent in a separate request."},
+		{Name: "timeout", Type: connector.Duration, Role: connector.RoleTuning, Default: "10s", Doc: "The response timeout."},
+		{Name: "retry_for", Renamed: "retry_timeout", Type: connector.Duration, Role: connector.RoleTuning, Default: "30s", Doc: "How long to retry a request. After this time, the job restarts and keeps retrying."},
 	}, SecurityFields...),
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
@@ -21,13 +22,13 @@ var sourceSpec = messaging.SourceSpec{
 		"in the URL. This placeholder is replaced by the value of a field in the last row that was read. With {after}, rows that were also in the previous response are skipped. " +
 		"After a restart or a failed request, this applies to the last 16,384 rows of that response.",
 	Fields: append([]connector.Field{
-		{Name: "url", Type: connector.Text, Required: true, Doc: "The URL to read, such as https://example.com/orders?after={after}."},
-		{Name: "every", Renamed: "poll_interval", Type: connector.Duration, Doc: "The polling interval. If omitted, the source reads server-sent events (text/event-stream)."},
-		{Name: "after", Renamed: "cursor_field", Type: connector.Text, Default: "id", Doc: "The field whose value replaces {after}. The value is empty until the first row is read."},
-		{Name: "items", Type: connector.Text, Doc: "The field that contains the array of rows, if the response is an object. Use dots for nested fields."},
-		{Name: "token", Type: connector.Secret, Doc: "A bearer token for the Authorization header."},
-		{Name: "headers.#", Type: connector.Text, Doc: "A header to add to every request."},
-		{Name: "timeout", Type: connector.Duration, Default: "10s", Doc: "The response timeout. For server-sent events, the timeout applies only until the stream starts."},
+		{Name: "url", Type: connector.Text, Role: connector.RoleSelection, Required: true, Doc: "The URL to read, such as https://example.com/orders?after={after}."},
+		{Name: "every", Renamed: "poll_interval", Type: connector.Duration, Role: connector.RoleProgress, Doc: "The polling interval. If omitted, the source reads server-sent events (text/event-stream)."},
+		{Name: "after", Renamed: "cursor_field", Type: connector.Text, Role: connector.RoleProgress, Default: "id", Doc: "The field whose value replaces {after}. The value is empty until the first row is read."},
+		{Name: "items", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The field that contains the array of rows, if the response is an object. Use dots for nested fields."},
+		{Name: "token", Type: connector.Secret, Role: connector.RoleAccess, Doc: "A bearer token for the Authorization header."},
+		{Name: "headers.#", Type: connector.Text, Role: connector.RoleAccess, Doc: "A header to add to every request."},
+		{Name: "timeout", Type: connector.Duration, Role: connector.RoleTuning, Default: "10s", Doc: "The response timeout. For server-sent events, the timeout applies only until the stream starts."},
 	}, SecurityFields...),
 	Open: openReading,
 }
@@ -123,4 +124,8 @@ func (a *asker) ask(ctx context.Context, at string, more ...string) (*http.Respo
 		return nil, said
 	}
 	return nil, database.Permanent(said, "%v", said)
+}
+
+func normalizeSource(s connector.Settings, _ *schema.Schema) {
+	s.Rewrite("every", func(string) string { return "true" }) // positions depend only on whether the source polls
 }

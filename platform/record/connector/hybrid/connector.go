@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -35,12 +34,14 @@ INSERT INTO counts SELECT city, COUNT(*) FROM clicks GROUP BY city;`
 
 // Connector returns the hybrid connector. Its live source is one of candidates.
 func Connector(candidates []connector.Connector) connector.Connector {
+	spec := sourceSpec
+	spec.Normalize = func(s connector.Settings, columns *schema.Schema) { normalize(candidates, s, columns) }
 	return connector.Connector{
 		Name:    Name,
 		Doc:     "Hybrid source: reads historical files, then switches to a live topic.",
 		Example: example,
 		Source: &connector.SourceKind{
-			Spec: sourceSpec,
+			Spec: spec,
 			About: func(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
 				o, err := parseOptions(candidates, v, rows)
 				if err == nil {
@@ -65,12 +66,12 @@ var sourceSpec = connector.Spec{
 		"topic. No rows are duplicated. No rows are missed as long as the files contain all rows before the switchover time and the topic retains " +
 		"all rows from that time on. The topic is read only after all files have been read and checkpointed. Until then, event time is determined by the files.",
 	Fields: []connector.Field{
-		{Name: "until", Type: connector.Text, Public: true, Required: true, Doc: "The switchover time, such as 2026-01-02T00:00:00Z."},
-		{Name: "time", Type: connector.Text, Public: true, Required: true, Doc: "The time column, which must exist in both the files and the topic. Rows " +
+		{Name: "until", Type: connector.Text, Role: connector.RoleSelection, Public: true, Required: true, Doc: "The switchover time, such as 2026-01-02T00:00:00Z."},
+		{Name: "time", Type: connector.Text, Role: connector.RoleSelection, Public: true, Required: true, Doc: "The time column, which must exist in both the files and the topic. Rows " +
 			"with a NULL time are read from both sources."},
-		{Name: filesPrefix + connector.AnyName, Type: connector.Value, Doc: "Options of the file connector, such as files.path, files.format and files.endpoint."},
-		{Name: "live.connector", Type: connector.Text, Public: true, Default: topic.Name, Doc: "The connector for live data, such as kafka."},
-		{Name: livePrefix + connector.AnyName, Type: connector.Value, Doc: "Options of the live connector, such as live.topic and live.format."},
+		{Name: filesPrefix + connector.AnyName, Type: connector.Value, Role: connector.RoleSelection, Doc: "Options of the file connector, such as files.path, files.format and files.endpoint."},
+		{Name: "live.connector", Type: connector.Text, Role: connector.RoleLocation, Public: true, Default: topic.Name, Doc: "The connector for live data, such as kafka."},
+		{Name: livePrefix + connector.AnyName, Type: connector.Value, Role: connector.RoleSelection, Doc: "Options of the live connector, such as live.topic and live.format."},
 	},
 }
 
@@ -97,13 +98,9 @@ func parseOptions(candidates []connector.Connector, v connector.Values, rows *sc
 	if kind := rows.Fields[o.column].Type.Kind; kind != schema.Timestamp && kind != schema.DateTime {
 		return o, sourceSpec.Fault("time", "column %s has type %s, expected a timestamp", v.Text("time"), rows.Fields[o.column].Type)
 	}
-	i := slices.IndexFunc(candidates, func(c connector.Connector) bool {
-		return c.Source != nil && (c.Name == v.Text("live.connector") || slices.Contains(c.Also, v.Text("live.connector")))
-	})
-	if i < 0 {
+	if o.liveKind = findLive(candidates, v.Text("live.connector")); o.liveKind == nil {
 		return o, sourceSpec.Fault("live.connector", "connector %q cannot be used for the live data of a hybrid source; use topic or kafka", v.Text("live.connector"))
 	}
-	o.liveKind = candidates[i].Source
 	if o.files, err = prefixedOptions(filesPrefix, file.Connector.Source.Spec, v); err != nil {
 		return o, err
 	}

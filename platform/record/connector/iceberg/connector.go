@@ -29,8 +29,8 @@ CREATE TABLE lake (city STRING, at TIMESTAMP_LTZ(3)) WITH (
   'credential' = '${secret:catalog}', 'partition' = 'day(at);bucket(16, city)'
 );
 INSERT INTO lake SELECT city, at FROM clicks;`,
-	Source: &connector.SourceKind{Spec: sourceSpec, About: aboutSource, Open: openSource, Describe: describeTable},
-	Sink:   &connector.SinkKind{Spec: sinkSpec, About: aboutSink, Open: openSink},
+	Source: &connector.SourceKind{Capabilities: connector.SourceCapabilities{Replay: connector.ReplayScan}, Spec: sourceSpec, About: aboutSource, Open: openSource, Describe: describeTable},
+	Sink:   &connector.SinkKind{Capabilities: sinkCapabilities, Spec: sinkSpec, About: aboutSink, Open: openSink},
 }
 
 // catalogPrefix starts the names of the TLS options for the catalog.
@@ -38,40 +38,41 @@ const catalogPrefix = "catalog_"
 
 // tableFields are the options that locate a table.
 var tableFields = []connector.Field{
-	{Name: "catalog", Also: []string{"uri"}, Type: connector.Text, Public: true, Doc: "The URL of an Iceberg REST catalog (Polaris, Nessie, Lakekeeper or similar), such as http://catalog:8181/api/catalog."},
-	{Name: "table", Type: connector.Text, Public: true, Doc: "The name of the table in the catalog, qualified with its namespace, such as shop.clicks."},
-	{Name: "warehouse", Type: connector.Text, Public: true, Doc: "The warehouse to use, if the catalog serves more than one."},
-	{Name: "credential", Type: connector.Secret, Doc: "The OAuth 2.0 client credentials, as ID:SECRET, which are exchanged for a token."},
-	{Name: "token", Type: connector.Secret, Doc: "A bearer token, as an alternative to the credential option."},
-	{Name: "token_server", Renamed: "token_url", Also: []string{"oauth2-server-uri"}, Type: connector.Text, Doc: "The OAuth 2.0 token endpoint, such as https://login.example.com/oauth2/token. Defaults to the catalog's own endpoint."},
-	{Name: "scope", Type: connector.Text, Default: "catalog", Doc: "The OAuth 2.0 scope. Polaris requires PRINCIPAL_ROLE:ALL."},
-	{Name: "signing", Also: []string{"rest.signing-name"}, Type: connector.Text, Doc: "The AWS service name to use when signing catalog requests with SigV4. Requests are signed with access_key or the server's own credentials.", Choices: []connector.Choice{
+	{Name: "catalog", Also: []string{"uri"}, Type: connector.Text, Role: connector.RoleAddress, Public: true, Doc: "The URL of an Iceberg REST catalog (Polaris, Nessie, Lakekeeper or similar), such as http://catalog:8181/api/catalog."},
+	{Name: "table", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The name of the table in the catalog, qualified with its namespace, such as shop.clicks."},
+	{Name: "warehouse", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The warehouse to use, if the catalog serves more than one."},
+	{Name: "credential", Type: connector.Secret, Role: connector.RoleAccess, Doc: "The OAuth 2.0 client credentials, as ID:SECRET, which are exchanged for a token."},
+	{Name: "token", Type: connector.Secret, Role: connector.RoleAccess, Doc: "A bearer token, as an alternative to the credential option."},
+	{Name: "token_server", Renamed: "token_url", Also: []string{"oauth2-server-uri"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The OAuth 2.0 token endpoint, such as https://login.example.com/oauth2/token. Defaults to the catalog's own endpoint."},
+	{Name: "scope", Type: connector.Text, Role: connector.RoleAccess, Default: "catalog", Doc: "The OAuth 2.0 scope. Polaris requires PRINCIPAL_ROLE:ALL."},
+	{Name: "signing", Also: []string{"rest.signing-name"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The AWS service name to use when signing catalog requests with SigV4. Requests are signed with access_key or the server's own credentials.", Choices: []connector.Choice{
 		{Name: "glue", Doc: "https://glue.REGION.amazonaws.com/iceberg; the warehouse is the account ID"}, {Name: "s3tables", Doc: "https://s3tables.REGION.amazonaws.com/iceberg; the warehouse is the ARN of the table bucket"}}},
-	{Name: "access_delegation", Also: []string{"header.X-Iceberg-Access-Delegation"}, Type: connector.Text, Default: VendedCredentials,
+	{Name: "access_delegation", Also: []string{"header.X-Iceberg-Access-Delegation"}, Type: connector.Text, Role: connector.RoleAccess, Default: VendedCredentials,
 		Doc: "The method that the catalog uses to grant access to the table's storage. Ignored if access_key or anonymous is set.", Choices: []connector.Choice{
 			{Name: VendedCredentials, Doc: "temporary credentials for S3, Google Cloud Storage (gs://) or Azure Data Lake Storage (abfss://)"}, {Name: RemoteSigning, Doc: "the catalog signs each S3 request"}}},
-	{Name: "path", Also: []string{"location"}, Type: connector.Text, Public: true, Doc: "If no catalog is used, this is the table's directory, either in a bucket (s3://BUCKET/clicks/) or on the server. If a catalog is used, this is the location of a new table; by default, the catalog chooses the location."},
+	{Name: "path", Also: []string{"location"}, Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "If no catalog is used, this is the table's directory, either in a bucket (s3://BUCKET/clicks/) or on the server. If a catalog is used, this is the location of a new table; by default, the catalog chooses the location."},
 }
 
 var accessFields = slices.Concat(tlsoptions.PrefixedFields(catalogPrefix, "This option applies to the catalog connection."), bucketoptions.Fields)
 
 var sinkSpec = connector.Spec{
-	Kind: "iceberg sink",
+	Kind:      "iceberg sink",
+	Normalize: normalize,
 	Doc: "Appends rows to a table exactly once, or upserts and deletes them by key. Each commit creates a snapshot and records the checkpoint " +
 		"number in a table property. The job fails with data_lost if that property is rolled back, for example by a restore of the catalog. " +
 		"Other engines can write to the table concurrently. The table is created if it does not exist. An existing " +
 		"table keeps its partitioning, and can have optional columns that the sink does not write. The sink uses version 2 of the Iceberg table format and writes Parquet data files.",
 	Fields: slices.Concat(tableFields, []connector.Field{
-		{Name: "key", Type: connector.Text, Public: true, Doc: "A semicolon-separated list of the key columns that identify rows for updates and deletes. In " +
+		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "A semicolon-separated list of the key columns that identify rows for updates and deletes. In " +
 			"SQL, declare a PRIMARY KEY. A sink with a key runs as a single task."},
-		{Name: "partition", Type: connector.Text, Doc: "A semicolon-separated list of the partition fields of a new table: column names, or transforms such as year(ts), month(ts), day(ts), hour(ts), bucket(16, id) and truncate(4, name)."},
-		{Name: "commit_interval", Type: connector.Duration, Default: "1m", Doc: "The maximum time that rows are buffered before a commit. Each commit creates a snapshot and one file per partition. Set " +
+		{Name: "partition", Type: connector.Text, Role: connector.RoleTuning, Doc: "A semicolon-separated list of the partition fields of a new table: column names, or transforms such as year(ts), month(ts), day(ts), hour(ts), bucket(16, id) and truncate(4, name)."},
+		{Name: "commit_interval", Type: connector.Duration, Role: connector.RoleTuning, Default: "1m", Doc: "The maximum time that rows are buffered before a commit. Each commit creates a snapshot and one file per partition. Set " +
 			"it to 0s to commit at every checkpoint."},
-		{Name: "commit_bytes", Type: connector.Size, Default: "64MiB", Doc: "Commit early once the buffered rows take up this much memory."},
-		{Name: "add_columns", Type: connector.Flag, Doc: "If the table lacks any of the sink's columns or struct fields, add them as optional columns. Also promote top-level int, float and decimal columns that are too narrow."},
-		{Name: "optional_columns", Type: connector.Text, Doc: "The columns that are optional in a new table even if the sink's input cannot be null, separated by semicolons. In SQL, the default is all columns that are not declared NOT NULL."},
-		{Name: "compaction", Type: connector.Flag, Doc: "Compact small data files, and rewrite files that contain many deleted rows. Defaults to true if the sink has a key."},
-		{Name: "snapshot_retention", Type: connector.Duration, Doc: "Expire snapshots that are older than this, and delete the files that no other snapshot " +
+		{Name: "commit_bytes", Type: connector.Size, Role: connector.RoleTuning, Default: "64MiB", Doc: "Commit early once the buffered rows take up this much memory."},
+		{Name: "add_columns", Type: connector.Flag, Role: connector.RoleTuning, Doc: "If the table lacks any of the sink's columns or struct fields, add them as optional columns. Also promote top-level int, float and decimal columns that are too narrow."},
+		{Name: "optional_columns", Type: connector.Text, Role: connector.RoleTuning, Doc: "The columns that are optional in a new table even if the sink's input cannot be null, separated by semicolons. In SQL, the default is all columns that are not declared NOT NULL."},
+		{Name: "compaction", Type: connector.Flag, Role: connector.RoleTuning, Doc: "Compact small data files, and rewrite files that contain many deleted rows. Defaults to true if the sink has a key."},
+		{Name: "snapshot_retention", Type: connector.Duration, Role: connector.RoleTuning, Doc: "Expire snapshots that are older than this, and delete the files that no other snapshot " +
 			"references. By default, snapshots never expire."},
 	}, accessFields),
 }

@@ -12,14 +12,15 @@ import (
 const latest = "latest"
 
 var sourceSpec = connector.Spec{
-	Kind: "iceberg source",
+	Kind:      "iceberg source",
+	Normalize: normalize,
 	Doc: "Reads the current snapshot of a table in a single task, and applies position deletes, equality deletes and deletion vectors. If the streaming option is set, the source then continues to " +
 		"read appended rows. It skips compactions, and fails if it encounters a snapshot that updates or deletes rows. Columns are matched by name. If you declare no columns, they are inferred from the table. The table must use format version 1, 2 or 3, and Parquet files with field IDs.",
 	Fields: slices.Concat(tableFields, []connector.Field{
-		{Name: "streaming", Type: connector.Flag, Doc: "Keep reading the rows that are appended by later snapshots."},
-		{Name: "start", Type: connector.Text, Default: "snapshot", Doc: "Where a streaming source starts if there is no checkpoint.", Choices: []connector.Choice{
+		{Name: "streaming", Type: connector.Flag, Role: connector.RoleEnd, Doc: "Keep reading the rows that are appended by later snapshots."},
+		{Name: "start", Type: connector.Text, Role: connector.RoleSelection, Default: "snapshot", Doc: "Where a streaming source starts if there is no checkpoint.", Choices: []connector.Choice{
 			{Name: "snapshot", Doc: "read all rows of the current snapshot first"}, {Name: latest, Doc: "read only rows that are appended later"}}},
-		{Name: "monitor_interval", Also: []string{"monitor-interval"}, Type: connector.Duration, Default: "10s", Doc: "How often a streaming source checks for new snapshots."},
+		{Name: "monitor_interval", Also: []string{"monitor-interval"}, Type: connector.Duration, Role: connector.RoleTuning, Default: "10s", Doc: "How often a streaming source checks for new snapshots."},
 	}, accessFields),
 }
 

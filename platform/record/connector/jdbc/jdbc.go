@@ -16,15 +16,18 @@ import (
 var Connector = func() connector.Connector {
 	c, pg, my := postgres.Connector, postgres.Connector, mysql.Connector
 	c.Doc = "Reads and writes PostgreSQL tables. A MySQL or MariaDB URL selects the mysql connector, as in Flink's jdbc connector."
-	of := func(v connector.Values) *connector.Connector {
-		address := strings.TrimPrefix(v.Text("url"), "jdbc:")
+	ofURL := func(url string) *connector.Connector {
+		address := strings.TrimPrefix(url, "jdbc:")
 		if strings.HasPrefix(address, "mysql:") || strings.HasPrefix(address, "mariadb:") {
 			return &my
 		}
 		return &pg
 	}
+	of := func(v connector.Values) *connector.Connector { return ofURL(v.Text("url")) }
+	c.System = func(s connector.Settings) string { return ofURL(s.Text("url")).Name }
 	c.Source = &connector.SourceKind{
-		Spec: pg.Source.Spec,
+		Capabilities: pg.Source.Capabilities,
+		Spec:         pg.Source.Spec,
 		About: func(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
 			return of(v).Source.About(v, rows)
 		},
@@ -36,7 +39,8 @@ var Connector = func() connector.Connector {
 		},
 	}
 	c.Sink = &connector.SinkKind{
-		Spec: pg.Sink.Spec,
+		Capabilities: pg.Sink.Capabilities,
+		Spec:         pg.Sink.Spec,
 		About: func(v connector.Values, rows *schema.Schema) (connector.SinkTraits, error) {
 			return of(v).Sink.About(v, rows)
 		},

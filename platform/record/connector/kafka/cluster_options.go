@@ -20,35 +20,35 @@ const (
 	saslSSL       = "SASL_SSL"
 )
 
-var brokersField = connector.Field{Name: "brokers", Also: []string{"properties.bootstrap.servers"}, Type: connector.Text, Public: true, Required: true,
+var brokersField = connector.Field{Name: "brokers", Also: []string{"properties.bootstrap.servers"}, Type: connector.Text, Role: connector.RoleAddress, Public: true, Required: true,
 	Doc: "A comma-separated list of bootstrap brokers, such as kafka-1:9092,kafka-2:9092."}
 
 // clusterFields are the connection options of sources and sinks.
 var clusterFields = slices.Concat([]connector.Field{
-	{Name: "security", Also: []string{"properties.security.protocol"}, Type: connector.Text, Default: plaintext, Doc: "The security protocol.", Choices: []connector.Choice{
+	{Name: "security", Also: []string{"properties.security.protocol"}, Type: connector.Text, Role: connector.RoleAccess, Default: plaintext, Doc: "The security protocol.", Choices: []connector.Choice{
 		{Name: plaintext, Doc: "no encryption or authentication"}, {Name: ssl, Doc: "TLS"}, {Name: saslPlaintext, Doc: "SASL authentication without TLS"}, {Name: saslSSL, Doc: "SASL authentication over TLS"}}},
-	{Name: "mechanism", Also: []string{"properties.sasl.mechanism"}, Type: connector.Text, Default: Plain, Doc: "The SASL mechanism.", Choices: []connector.Choice{
+	{Name: "mechanism", Also: []string{"properties.sasl.mechanism"}, Type: connector.Text, Role: connector.RoleAccess, Default: Plain, Doc: "The SASL mechanism.", Choices: []connector.Choice{
 		{Name: Plain}, {Name: Scram256}, {Name: Scram512},
 		{Name: OAuthBearer, Doc: "OAuth 2.0, with token, token_file or token_url"}, {Name: MSKIAM, Doc: "IAM access control for Amazon MSK"}}},
-	{Name: "username", Also: []string{"properties.sasl.oauthbearer.client.credentials.client.id"}, Type: connector.Text, Doc: "The SASL user name, or the OAuth client ID."},
-	{Name: "password", Also: []string{"properties.sasl.oauthbearer.client.credentials.client.secret"}, Type: connector.Secret, Doc: "The SASL password, or the OAuth client secret."},
-	{Name: "jaas", Also: []string{"properties.sasl.jaas.config"}, Type: connector.Secret,
+	{Name: "username", Also: []string{"properties.sasl.oauthbearer.client.credentials.client.id"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The SASL user name, or the OAuth client ID."},
+	{Name: "password", Also: []string{"properties.sasl.oauthbearer.client.credentials.client.secret"}, Type: connector.Secret, Role: connector.RoleAccess, Doc: "The SASL password, or the OAuth client secret."},
+	{Name: "jaas", Also: []string{"properties.sasl.jaas.config"}, Type: connector.Secret, Role: connector.RoleAccess,
 		Doc: "The credentials as a JAAS configuration. For OAUTHBEARER, the configuration can contain clientId, clientSecret, scope and extension_NAME. " +
 			`Example: org.apache.kafka.common.security.plain.PlainLoginModule required username="me" password="${secret:NAME}";`},
-	{Name: "token", Type: connector.Secret, Doc: "For OAUTHBEARER: a fixed access token."},
-	{Name: "token_file", Type: connector.Text, Doc: "For OAUTHBEARER: a file on the server that contains the access token. It is read for each authentication, so the token can be rotated."},
-	{Name: "token_server", Renamed: "token_url", Also: []string{"properties.sasl.oauthbearer.token.endpoint.url"}, Type: connector.Text, Doc: "For OAUTHBEARER: the URL of the token endpoint. The connector requests tokens with the client credentials grant, using username as the client ID and password as the client secret. As in the Java client, a file: URL is equivalent to token_file."},
-	{Name: "scope", Also: []string{"properties.sasl.oauthbearer.scope"}, Type: connector.Text, Doc: "For OAUTHBEARER: the scopes to request, separated by spaces."},
-	{Name: "access_key", Type: connector.Text, Doc: "For AWS_MSK_IAM: the access key ID. Defaults to the server's AWS credentials."},
-	{Name: "secret_key", Type: connector.Secret, Doc: "For AWS_MSK_IAM: the secret access key."},
-	{Name: "session_token", Type: connector.Secret, Doc: "For AWS_MSK_IAM: the session token of temporary credentials."},
-	{Name: "role", Type: connector.Text, Doc: "For AWS_MSK_IAM: the ARN of an IAM role to assume, for example in the cluster's account."},
-	{Name: "callback_handler", Also: []string{"properties.sasl.login.callback.handler.class", "properties.sasl.client.callback.handler.class"}, Type: connector.Text,
+	{Name: "token", Type: connector.Secret, Role: connector.RoleAccess, Doc: "For OAUTHBEARER: a fixed access token."},
+	{Name: "token_file", Type: connector.Text, Role: connector.RoleAccess, Doc: "For OAUTHBEARER: a file on the server that contains the access token. It is read for each authentication, so the token can be rotated."},
+	{Name: "token_server", Renamed: "token_url", Also: []string{"properties.sasl.oauthbearer.token.endpoint.url"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "For OAUTHBEARER: the URL of the token endpoint. The connector requests tokens with the client credentials grant, using username as the client ID and password as the client secret. As in the Java client, a file: URL is equivalent to token_file."},
+	{Name: "scope", Also: []string{"properties.sasl.oauthbearer.scope"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "For OAUTHBEARER: the scopes to request, separated by spaces."},
+	{Name: "access_key", Type: connector.Text, Role: connector.RoleAccess, Doc: "For AWS_MSK_IAM: the access key ID. Defaults to the server's AWS credentials."},
+	{Name: "secret_key", Type: connector.Secret, Role: connector.RoleAccess, Doc: "For AWS_MSK_IAM: the secret access key."},
+	{Name: "session_token", Type: connector.Secret, Role: connector.RoleAccess, Doc: "For AWS_MSK_IAM: the session token of temporary credentials."},
+	{Name: "role", Type: connector.Text, Role: connector.RoleAccess, Doc: "For AWS_MSK_IAM: the ARN of an IAM role to assume, for example in the cluster's account."},
+	{Name: "callback_handler", Also: []string{"properties.sasl.login.callback.handler.class", "properties.sasl.client.callback.handler.class"}, Type: connector.Text, Role: connector.RoleAccess,
 		Doc: "Accepted for compatibility with the Java client. The value must be Kafka's OAuthBearerLoginCallbackHandler or Amazon's " +
 			"IAMClientCallbackHandler. Both handlers are built in."},
-	{Name: "ca", Also: []string{"properties.ssl.truststore.certificates"}, Type: connector.Text, Doc: "The CA certificates used to verify the brokers, in PEM format. Defaults to the system's CA certificates."},
-	{Name: "certificate", Also: []string{"properties.ssl.keystore.certificate.chain"}, Type: connector.Text, Doc: "The client certificate, followed by any intermediate certificates, in PEM format."},
-	{Name: "certificate_key", Also: []string{"properties.ssl.keystore.key"}, Type: connector.Secret, Doc: "The private key of the client certificate, in PEM format."},
+	{Name: "ca", Also: []string{"properties.ssl.truststore.certificates"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The CA certificates used to verify the brokers, in PEM format. Defaults to the system's CA certificates."},
+	{Name: "certificate", Also: []string{"properties.ssl.keystore.certificate.chain"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The client certificate, followed by any intermediate certificates, in PEM format."},
+	{Name: "certificate_key", Also: []string{"properties.ssl.keystore.key"}, Type: connector.Secret, Role: connector.RoleAccess, Doc: "The private key of the client certificate, in PEM format."},
 }, tlsoptions.PrefixedFields(tokenPrefix, "This option applies to the connection to token_url."))
 
 const tokenPrefix = "token_"

@@ -17,9 +17,10 @@ import (
 
 // Connector reads and writes Kafka topics.
 var Connector = connector.Connector{
-	Name: "kafka",
-	Doc:  "Reads and writes topics in Apache Kafka and Kafka-compatible systems.",
-	Also: []string{"upsert-kafka"},
+	Name:        "kafka",
+	Doc:         "Reads and writes topics in Apache Kafka and Kafka-compatible systems.",
+	Also:        []string{upsertAlias},
+	UpsertAlias: upsertAlias,
 	Example: `
 CREATE TABLE orders (id BIGINT, country STRING, amount DOUBLE) WITH (
   'connector' = 'kafka', 'brokers' = 'localhost:9092', 'topic' = 'orders', 'format' = 'json'
@@ -29,11 +30,12 @@ CREATE TABLE large (id BIGINT, country STRING) WITH (
 );
 INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 	Source: &connector.SourceKind{
-		Spec:     sourceSpec,
-		About:    aboutSource,
-		Open:     openSource,
-		Describe: inferColumns,
-		Poller:   &connector.PollerKind{Place: pollerPlace, Open: openPoller},
+		Capabilities: sourceCapabilities,
+		Spec:         sourceSpec,
+		About:        aboutSource,
+		Open:         openSource,
+		Describe:     inferColumns,
+		Poller:       &connector.PollerKind{Place: pollerPlace, Open: openPoller},
 	},
 	Sink: &connector.SinkKind{
 		Spec:  sinkSpec,
@@ -43,37 +45,38 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 }
 
 var sourceSpec = connector.Spec{
-	Kind: "kafka source",
+	Kind:      "kafka source",
+	Normalize: normalizeSource,
 	Doc: "Reads all partitions of a topic, including those added later, and resumes from the offsets in the pipeline's " +
 		"checkpoints. A row's timestamp is the record's timestamp. The raw format provides the columns key, value, ts and " +
 		"headers. The other formats skip records without a value, unless the table has a key.",
 	Fields: slices.Concat([]connector.Field{brokersField,
-		{Name: "topic", Type: connector.Text, Public: true, Doc: "The name of the topic, or several names separated by semicolons. Required unless topic_pattern is set."},
-		{Name: "topic_pattern", Also: []string{"topic-pattern"}, Type: connector.Text, Public: true,
+		{Name: "topic", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The name of the topic, or several names separated by semicolons. Required unless topic_pattern is set."},
+		{Name: "topic_pattern", Also: []string{"topic-pattern"}, Type: connector.Text, Role: connector.RoleSelection, Public: true,
 			Doc: "A regular expression in RE2 syntax. The source reads all topics whose full name matches the expression. Topics that are created later are " +
 				"read from the beginning, and a deleted topic produces a warning once the source stops retrying it. If a topic is recreated, " +
 				"on_data_lost applies. A pipeline with a topic pattern or a topic list does not sleep."},
 	}, clusterFields, []connector.Field{
-		{Name: "format", Type: connector.Text, Doc: "The record format. Defaults to json, or to raw if the declared columns match those of the raw format.", Choices: slices.Concat(formatoptions.ReadFormats, formatoptions.BareFormats, framedFormats, framedChanges)},
-		{Name: "start", Also: []string{"scan.startup.mode"}, Type: connector.Text, Public: true, Default: string(Earliest),
+		{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The record format. Defaults to json, or to raw if the declared columns match those of the raw format.", Choices: slices.Concat(formatoptions.ReadFormats, formatoptions.BareFormats, framedFormats, framedChanges)},
+		{Name: "start", Also: []string{"scan.startup.mode"}, Type: connector.Text, Role: connector.RoleSelection, Public: true, Default: string(Earliest),
 			Doc: "Where to start if there is no checkpoint: earliest, latest, group (the consumer group's committed offsets), offsets, or " +
 				"an RFC 3339 timestamp. Partitions that are added later are read from the beginning."},
-		{Name: "start_offsets", Also: []string{"scan.startup.specific-offsets"}, Type: connector.Text, Public: true,
+		{Name: "start_offsets", Also: []string{"scan.startup.specific-offsets"}, Type: connector.Text, Role: connector.RoleSelection, Public: true,
 			Doc: "The first offset to read in each partition, such as 0:42;1:300. This option applies when start is set to offsets. Partitions that are not listed start at the consumer group's committed offsets."},
-		{Name: "start_otherwise", Renamed: "auto_offset_reset", Also: []string{"properties.auto.offset.reset"}, Type: connector.Text, Default: string(Earliest), Doc: "Where to start if a partition has no committed or specified offset, or if that offset is out of range.",
+		{Name: "start_otherwise", Renamed: "auto_offset_reset", Also: []string{"properties.auto.offset.reset"}, Type: connector.Text, Role: connector.RoleSelection, Default: string(Earliest), Doc: "Where to start if a partition has no committed or specified offset, or if that offset is out of range.",
 			Choices: []connector.Choice{{Name: string(Earliest)}, {Name: string(Latest)}}},
-		{Name: "start_millis", Also: []string{"scan.startup.timestamp-millis"}, Type: connector.Number, Doc: "The start time in milliseconds since the Unix epoch. As in Flink, this option applies when the start option is set to timestamp."},
-		{Name: "group", Also: []string{"properties.group.id"}, Type: connector.Text, Public: true,
+		{Name: "start_millis", Also: []string{"scan.startup.timestamp-millis"}, Type: connector.Number, Role: connector.RoleSelection, Doc: "The start time in milliseconds since the Unix epoch. As in Flink, this option applies when the start option is set to timestamp."},
+		{Name: "group", Also: []string{"properties.group.id"}, Type: connector.Text, Role: connector.RoleSelection, Exclusive: true, Public: true,
 			Doc: "The consumer group to which offsets are committed at each checkpoint, for monitoring. Pipelines with the same group do " +
 				"not divide the partitions among themselves."},
-		{Name: "bounded", Type: connector.Flag, Doc: "Stop reading at the end offset that each partition had when the source started."},
-		{Name: "isolation", Also: []string{"properties.isolation.level"}, Type: connector.Text, Default: readCommitted, Doc: "The isolation level for transactional records.", Choices: []connector.Choice{
+		{Name: "bounded", Type: connector.Flag, Role: connector.RoleEnd, Doc: "Stop reading at the end offset that each partition had when the source started."},
+		{Name: "isolation", Also: []string{"properties.isolation.level"}, Type: connector.Text, Role: connector.RoleSelection, Default: readCommitted, Doc: "The isolation level for transactional records.", Choices: []connector.Choice{
 			{Name: readCommitted, Doc: "read only committed records"}, {Name: "read_uncommitted", Doc: "read all records immediately"}}},
-		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do if records were deleted before they were read.", Default: string(connector.FailOnLoss),
+		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Doc: "What to do if records were deleted before they were read.", Default: string(connector.FailOnLoss),
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "continue reading and show a warning in the pipeline status"}}},
-		{Name: "discover_every", Renamed: "discovery_interval", Also: []string{"scan.topic-partition-discovery.interval"}, Type: connector.Duration, Default: "30s", Doc: "How often to check for new partitions and topics. Set it to 0s to disable discovery."},
+		{Name: "discover_every", Renamed: "discovery_interval", Also: []string{"scan.topic-partition-discovery.interval"}, Type: connector.Duration, Role: connector.RoleTuning, Default: "30s", Doc: "How often to check for new partitions and topics. Set it to 0s to disable discovery."},
 		formatoptions.UpsertKey, keyColumnsField, keySubjectField,
-		{Name: "subject", Also: subjectField.Also, Type: connector.Text, Public: true, Doc: "The subject in the schema registry. If the table declares no columns, they are inferred from the latest schema of this subject. Defaults to TOPIC-value."},
+		{Name: "subject", Also: subjectField.Also, Type: connector.Text, Role: connector.RoleTuning, Public: true, Doc: "The subject in the schema registry. If the table declares no columns, they are inferred from the latest schema of this subject. Defaults to TOPIC-value."},
 	}, keyFields, registryFields, formatoptions.ReadFields, []connector.Field{formatoptions.ReadMetadata}),
 }
 
@@ -87,21 +90,21 @@ var sinkSpec = connector.Spec{
 		"requires Write permission on the transactional IDs and Read permission on the consumer groups. The names of both start with transactional_id_prefix. A record's timestamp " +
 		"is the time at which it is written, unless you use the raw format with a ts column. In the raw format, a null value is a tombstone.",
 	Fields: slices.Concat([]connector.Field{brokersField,
-		{Name: "topic", Type: connector.Text, Public: true, Doc: "The name of the topic. Optional if topic_header is set."},
-		{Name: "topic_header", Type: connector.Text, Public: true,
+		{Name: "topic", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The name of the topic. Optional if topic_header is set."},
+		{Name: "topic_header", Type: connector.Text, Role: connector.RoleSelection, Public: true,
 			Doc: "For the raw format: the header that selects each record's topic, overriding the topic option. The header itself is not written. A missing " +
 				"topic is created if the brokers allow it (auto.create.topics.enable); otherwise, the records for that topic become dead letters."},
 	}, clusterFields, []connector.Field{
-		{Name: "format", Type: connector.Text, Doc: "The record format. Defaults to json, or to raw if the declared columns match those of the raw format.", Choices: slices.Concat(formatoptions.WriteFormats, formatoptions.BareFormats, framedFormats)},
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The key columns, separated by semicolons. The key determines the partition in the same way " +
+		{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The record format. Defaults to json, or to raw if the declared columns match those of the raw format.", Choices: slices.Concat(formatoptions.WriteFormats, formatoptions.BareFormats, framedFormats)},
+		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The key columns, separated by semicolons. The key determines the partition in the same way " +
 			"as in Kafka's Java client. An updating stream is written as upserts, with a tombstone for each delete, unless the format is a changelog format. " +
 			"A changelog without a key is written to partition 0, which preserves its order."},
-		{Name: "compression", Also: []string{"properties.compression.type"}, Type: connector.Text, Default: "none", Doc: "The compression codec for record batches.",
+		{Name: "compression", Also: []string{"properties.compression.type"}, Type: connector.Text, Role: connector.RoleTuning, Default: "none", Doc: "The compression codec for record batches.",
 			Choices: []connector.Choice{{Name: "none"}, {Name: "gzip"}, {Name: "snappy"}, {Name: "lz4"}, {Name: "zstd"}}},
-		{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Default: "exactly-once", Doc: "The delivery guarantee of a sink that is defined in SQL. In a pipeline file, use the sink's guarantee field.",
+		{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Role: connector.RoleTuning, Default: "exactly-once", Doc: "The delivery guarantee of a sink that is defined in SQL. In a pipeline file, use the sink's guarantee field.",
 			Choices: []connector.Choice{{Name: "exactly-once"}, {Name: atLeastOnce}}},
-		{Name: "transactional_id_prefix", Also: []string{"sink.transactional-id-prefix"}, Type: connector.Text, Public: true, Default: "weir-", Doc: "The prefix of the sink's transactional IDs and of the consumer groups that are named after them."},
-		{Name: "transaction_timeout", Also: []string{"properties.transaction.timeout.ms"}, Type: connector.Duration, Default: "1m",
+		{Name: "transactional_id_prefix", Also: []string{"sink.transactional-id-prefix"}, Type: connector.Text, Role: connector.RoleTuning, Public: true, Default: "weir-", Doc: "The prefix of the sink's transactional IDs and of the consumer groups that are named after them."},
+		{Name: "transaction_timeout", Also: []string{"properties.transaction.timeout.ms"}, Type: connector.Duration, Role: connector.RoleTuning, Default: "1m",
 			Doc: "The time after which the brokers abort an unfinished transaction. Until then, the transaction can block read_committed consumers of the topic."},
 		subjectField, keySubjectField, autoRegisterField,
 	}, keyFields, registryFields, formatoptions.WriteFields),

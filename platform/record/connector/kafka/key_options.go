@@ -25,22 +25,22 @@ const (
 
 // keyFields are the options that describe record keys, for sources and sinks.
 var keyFields = []connector.Field{
-	{Name: "key_format", Also: formatoptions.KeyFormat.Also, Type: connector.Text, Doc: formatoptions.KeyFormat.Doc, Choices: append(slices.Clone(formatoptions.KeyFormat.Choices),
+	{Name: "key_format", Also: formatoptions.KeyFormat.Also, Type: connector.Text, Role: connector.RoleKey, Doc: formatoptions.KeyFormat.Doc, Choices: append(slices.Clone(formatoptions.KeyFormat.Choices),
 		connector.Choice{Name: "csv"}, connector.Choice{Name: "avro"}, connector.Choice{Name: framedAvroKey})},
-	{Name: "value_fields", Also: []string{"value.fields-include"}, Type: connector.Text, Doc: "The columns that the record value contains. The default is ALL.",
+	{Name: "value_fields", Also: []string{"value.fields-include"}, Type: connector.Text, Role: connector.RoleEncoding, Doc: "The columns that the record value contains. The default is ALL.",
 		Choices: []connector.Choice{{Name: "ALL"}, {Name: exceptKey, Doc: "all but the key columns, which are only in the record key"}}},
-	{Name: "key_prefix", Also: []string{"key.fields-prefix"}, Type: connector.Text, Doc: "A prefix that is added to the names of the key columns in the " +
+	{Name: "key_prefix", Also: []string{"key.fields-prefix"}, Type: connector.Text, Role: connector.RoleKey, Doc: "A prefix that is added to the names of the key columns in the " +
 		"table. The field names in the record key do not include it. Requires EXCEPT_KEY."},
-	{Name: "key_schema", Also: []string{"key.avro-confluent.schema"}, Type: connector.Text, Doc: "The Avro schema of the key. By default it is derived from the key columns."},
-	{Name: "key_registry", Also: []string{"key.avro-confluent.url", "key.avro-confluent.schema-registry.url"}, Type: connector.Text, Doc: "The URL of the schema registry for keys. Defaults to the value of the registry option."},
-	{Name: "key_registry_login", Renamed: "key_registry_credentials", Also: []string{"key.avro-confluent.basic-auth.user-info"}, Type: connector.Secret, Doc: "Basic authentication credentials for key_registry, as user:password."},
-	{Name: "key_registry_token", Also: []string{"key.avro-confluent.bearer-auth.token"}, Type: connector.Secret, Doc: "A bearer token for key_registry."},
+	{Name: "key_schema", Also: []string{"key.avro-confluent.schema"}, Type: connector.Text, Role: connector.RoleKey, Doc: "The Avro schema of the key. By default it is derived from the key columns."},
+	{Name: "key_registry", Also: []string{"key.avro-confluent.url", "key.avro-confluent.schema-registry.url"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The URL of the schema registry for keys. Defaults to the value of the registry option."},
+	{Name: "key_registry_login", Renamed: "key_registry_credentials", Also: []string{"key.avro-confluent.basic-auth.user-info"}, Type: connector.Secret, Role: connector.RoleAccess, Doc: "Basic authentication credentials for key_registry, as user:password."},
+	{Name: "key_registry_token", Also: []string{"key.avro-confluent.bearer-auth.token"}, Type: connector.Secret, Role: connector.RoleAccess, Doc: "A bearer token for key_registry."},
 }
 
 var (
-	keyColumnsField = connector.Field{Name: "key_columns", Type: connector.Text,
+	keyColumnsField = connector.Field{Name: "key_columns", Type: connector.Text, Role: connector.RoleEncoding,
 		Doc: "A semicolon-separated list of the columns to read from the record key. This option applies if value_fields is EXCEPT_KEY and the topic is not an upsert stream. In SQL, use key.fields."}
-	keySubjectField = connector.Field{Name: "key_subject", Also: []string{"key.avro-confluent.subject"}, Type: connector.Text, Public: true,
+	keySubjectField = connector.Field{Name: "key_subject", Also: []string{"key.avro-confluent.subject"}, Type: connector.Text, Role: connector.RoleKey, Public: true,
 		Doc: "The subject of the key's schema in the registry. Defaults to TOPIC-key."}
 )
 

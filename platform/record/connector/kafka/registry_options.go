@@ -31,15 +31,15 @@ const registryPrefix = "registry_"
 var registryFields = slices.Concat([]connector.Field{
 	renamedField(formatoptions.SchemaField, flinks("schema")...),
 	formatoptions.MessageField,
-	{Name: "registry", Also: append(flinks("url"), flinks("schema-registry.url")...), Type: connector.Text, Doc: "The URL of the schema registry, such as http://registry:8081."},
-	{Name: "registry_login", Renamed: "registry_credentials", Also: flinks("basic-auth.user-info"), Type: connector.Secret, Doc: "Basic authentication credentials for the schema registry, as user:password."},
-	{Name: "registry_token", Also: flinks("bearer-auth.token"), Type: connector.Secret, Doc: "A bearer token for the schema registry, as an alternative to registry_credentials."},
+	{Name: "registry", Also: append(flinks("url"), flinks("schema-registry.url")...), Type: connector.Text, Role: connector.RoleAccess, Doc: "The URL of the schema registry, such as http://registry:8081."},
+	{Name: "registry_login", Renamed: "registry_credentials", Also: flinks("basic-auth.user-info"), Type: connector.Secret, Role: connector.RoleAccess, Doc: "Basic authentication credentials for the schema registry, as user:password."},
+	{Name: "registry_token", Also: flinks("bearer-auth.token"), Type: connector.Secret, Role: connector.RoleAccess, Doc: "A bearer token for the schema registry, as an alternative to registry_credentials."},
 }, tlsoptions.PrefixedFields(registryPrefix, "This option applies to the schema registry connection."))
 
-var subjectField = connector.Field{Name: "subject", Also: flinks("subject"), Type: connector.Text, Public: true,
+var subjectField = connector.Field{Name: "subject", Also: flinks("subject"), Type: connector.Text, Role: connector.RoleTuning, Public: true,
 	Doc: "The subject of the schema in the registry. Defaults to TOPIC-value."}
 
-var autoRegisterField = connector.Field{Name: "auto_register", Also: append(flinks("auto.register.schemas"), "properties.auto.register.schemas"), Type: connector.Flag, Default: "true",
+var autoRegisterField = connector.Field{Name: "auto_register", Also: append(flinks("auto.register.schemas"), "properties.auto.register.schemas"), Type: connector.Flag, Role: connector.RoleTuning, Default: "true",
 	Doc: "Register the schemas of keys and values if they are not yet registered under their subjects. If false, the sink never modifies the registry, " +
 		"and any schema that you specify must already be registered. If you do not set the schema option, the sink uses the latest Avro schema of the subject."}
 

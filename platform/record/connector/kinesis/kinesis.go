@@ -6,10 +6,12 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
 	sdk "github.com/aws/aws-sdk-go-v2/service/kinesis"
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
 	"github.com/weirstream/weir/platform/store/blob/awsconfig"
@@ -27,15 +29,16 @@ CREATE TABLE large (id BIGINT, country STRING) WITH (
   'connector' = 'kinesis', 'stream' = 'large', 'region' = 'eu-west-1', 'route_by' = 'country', 'format' = 'json'
 );
 INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
+	Normalize: normalize,
 	Source: &messaging.SourceSpec{
 		Doc: "Reads all shards of a stream in a single task. After a split or merge, a child shard is read only after its parents, so the records of a key " +
 			"stay in order. Checkpoints store sequence numbers, so each record is processed exactly once. A row's timestamp is the record's arrival " +
 			"time. Records aggregated by the Kinesis Producer Library are de-aggregated. The raw format provides the columns key, value and ts.",
 		Fields: append([]connector.Field{
-			{Name: "start", Also: []string{"scan.stream.initpos", "source.init.position"}, Type: connector.Text, Public: true, Default: startLatest, Doc: "Where to start if there is no checkpoint: earliest, latest, or an RFC 3339 timestamp."},
-			{Name: "bounded", Type: connector.Flag, Doc: "Stop when all available records have been read."},
-			{Name: "poll", Renamed: "poll_interval", Also: []string{"scan.shard.getrecords.intervalmillis"}, Type: connector.Duration, Default: "500ms", Doc: "How often to poll a shard that has been read to its end. Kinesis allows five reads per second per shard, shared by all consumers."},
-			{Name: "on_data_lost", Type: connector.Text, Default: string(connector.FailOnLoss), Doc: "What to do if records may have expired before they were read.",
+			{Name: "start", Also: []string{"scan.stream.initpos", "source.init.position"}, Type: connector.Text, Role: connector.RoleSelection, Public: true, Default: startLatest, Doc: "Where to start if there is no checkpoint: earliest, latest, or an RFC 3339 timestamp."},
+			{Name: "bounded", Type: connector.Flag, Role: connector.RoleEnd, Doc: "Stop when all available records have been read."},
+			{Name: "poll", Renamed: "poll_interval", Also: []string{"scan.shard.getrecords.intervalmillis"}, Type: connector.Duration, Role: connector.RoleTuning, Default: "500ms", Doc: "How often to poll a shard that has been read to its end. Kinesis allows five reads per second per shard, shared by all consumers."},
+			{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Default: string(connector.FailOnLoss), Doc: "What to do if records may have expired before they were read.",
 				Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "continue reading and show a warning in the pipeline status"}}},
 		}, access...),
 		Open: openSource,
@@ -43,8 +46,8 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 	Sink: &messaging.SinkSpec{
 		Doc: "Writes one record per row, in batches, and retries throttled records. Records can be as large as the stream's maximum record size. Without the kinesis:DescribeStreamSummary permission, the sink assumes a limit of 1 MiB.",
 		Fields: append([]connector.Field{
-			{Name: "route_by", Also: []string{"partition_key"}, Type: connector.Text, Public: true, Doc: "The column that provides the partition key, which determines the shard. By default, records are distributed randomly."},
-			{Name: "preserve_order", Type: connector.Flag, Default: "true", Doc: "Whether to preserve the order of records that have the same partition key. If true, the sink sends at most " +
+			{Name: "route_by", Also: []string{"partition_key"}, Type: connector.Text, Role: connector.RoleSelection, Public: true, Doc: "The column that provides the partition key, which determines the shard. By default, records are distributed randomly."},
+			{Name: "preserve_order", Type: connector.Flag, Role: connector.RoleTuning, Default: "true", Doc: "Whether to preserve the order of records that have the same partition key. If true, the sink sends at most " +
 				"one record per key in each request. Set this option to false for higher throughput if there are few keys and record order does not matter."},
 		}, access...),
 		Open: openSink,
@@ -53,14 +56,14 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 
 // access lists the options for the stream's location and credentials.
 var access = []connector.Field{
-	{Name: "stream", Also: []string{"stream.name"}, Type: connector.Text, Public: true, Doc: "The name of the stream."},
-	{Name: "arn", Also: []string{"stream.arn"}, Type: connector.Text, Public: true, Doc: "The ARN of the stream, as an alternative to its name. Required for a stream in another account."},
-	{Name: "region", Also: []string{"aws.region"}, Type: connector.Text, Doc: "The AWS region. Defaults to the region in the ARN, or else to the server's AWS_REGION or AWS profile."},
-	{Name: "endpoint", Also: []string{"aws.endpoint"}, Type: connector.Text, Doc: "The URL of a custom Kinesis endpoint."},
-	{Name: "access_key", Also: []string{"aws.credentials.basic.accesskeyid"}, Type: connector.Text, Doc: "The access key ID. Defaults to the credentials in the server's environment or in ~/.aws."},
-	{Name: "secret_key", Also: []string{"aws.credentials.basic.secretkey"}, Type: connector.Secret, Doc: "The secret access key."},
-	{Name: "session_token", Type: connector.Secret, Doc: "The session token of temporary credentials."},
-	{Name: "machine_role", Renamed: "instance_role", Type: connector.Flag, Doc: "Use the IAM role of the machine or container if no other credentials are configured."},
+	{Name: "stream", Also: []string{"stream.name"}, Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The name of the stream."},
+	{Name: "arn", Also: []string{"stream.arn"}, Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The ARN of the stream, as an alternative to its name. Required for a stream in another account."},
+	{Name: "region", Also: []string{"aws.region"}, Type: connector.Text, Role: connector.RoleAddress, Doc: "The AWS region. Defaults to the region in the ARN, or else to the server's AWS_REGION or AWS profile."},
+	{Name: "endpoint", Also: []string{"aws.endpoint"}, Type: connector.Text, Role: connector.RoleAddress, Doc: "The URL of a custom Kinesis endpoint."},
+	{Name: "access_key", Also: []string{"aws.credentials.basic.accesskeyid"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The access key ID. Defaults to the credentials in the server's environment or in ~/.aws."},
+	{Name: "secret_key", Also: []string{"aws.credentials.basic.secretkey"}, Type: connector.Secret, Role: connector.RoleAccess, Doc: "The secret access key."},
+	{Name: "session_token", Type: connector.Secret, Role: connector.RoleAccess, Doc: "The session token of temporary credentials."},
+	{Name: "machine_role", Renamed: "instance_role", Type: connector.Flag, Role: connector.RoleAccess, Doc: "Use the IAM role of the machine or container if no other credentials are configured."},
 }
 
 const (
@@ -165,4 +168,12 @@ func openSink(spec connector.Spec, env connector.Env, v connector.Values) (strin
 		}
 		return &outbox{client: c, recordBytes: limits.recordBytes, ordered: v.Flag("preserve_order")}, nil
 	}, nil
+}
+
+// normalize replaces an ARN with the stream's name, and treats its region and account as the address.
+func normalize(s connector.Settings, _ *schema.Schema) {
+	if _, name, ok := strings.Cut(s.Text("arn"), ":stream/"); ok {
+		s["stream"] = connector.Setting{Role: connector.RoleLocation, Value: name}
+		s.SetRole(connector.RoleAddress, "arn")
+	}
 }

@@ -27,11 +27,12 @@ func (k Kind) Connector() connector.Connector {
 }
 
 func readMessages(k Kind) *connector.SourceKind {
-	spec := connector.Spec{Kind: k.Name + " source", Doc: k.Source.Doc, Fields: slices.Concat(k.Source.Fields, []connector.Field{
-		{Name: "format", Type: connector.Text, Doc: "The message format. The default is json, or raw if the declared columns match those of the raw format.", Choices: slices.Concat(formatoptions.ReadFormats, formatoptions.BareFormats)},
+	spec := connector.Spec{Kind: k.Name + " source", Doc: k.Source.Doc, Normalize: k.Normalize, Fields: slices.Concat(k.Source.Fields, []connector.Field{
+		{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The message format. The default is json, or raw if the declared columns match those of the raw format.", Choices: slices.Concat(formatoptions.ReadFormats, formatoptions.BareFormats)},
 		formatoptions.SchemaField, formatoptions.MessageField}, formatoptions.ReadFields)}
 	return &connector.SourceKind{
-		Spec: spec,
+		Capabilities: k.Source.Capabilities,
+		Spec:         spec,
 		About: func(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
 			traits := connector.SourceTraits{Bounded: v.Flag("bounded")}
 			_, _, err := k.Source.Open(spec, connector.Env{}, v)
@@ -63,8 +64,8 @@ func readMessages(k Kind) *connector.SourceKind {
 }
 
 func writeMessages(k Kind) *connector.SinkKind {
-	spec := connector.Spec{Kind: k.Name + " sink", Doc: k.Sink.Doc, Fields: slices.Concat(k.Sink.Fields, []connector.Field{
-		{Name: "format", Type: connector.Text, Doc: "The message format. The default is json, or raw if the declared columns match those of the raw format.", Choices: slices.Concat(formatoptions.WriteFormats, formatoptions.BareFormats)},
+	spec := connector.Spec{Kind: k.Name + " sink", Doc: k.Sink.Doc, Normalize: k.Normalize, Fields: slices.Concat(k.Sink.Fields, []connector.Field{
+		{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The message format. The default is json, or raw if the declared columns match those of the raw format.", Choices: slices.Concat(formatoptions.WriteFormats, formatoptions.BareFormats)},
 		formatoptions.SchemaField, formatoptions.MessageField}, formatoptions.WriteFields)}
 	column := func(v connector.Values, rows *schema.Schema) (int, error) {
 		name := v.Text(routeBy)

@@ -3,6 +3,7 @@ package messaging
 import (
 	"context"
 
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -12,6 +13,8 @@ type Kind struct {
 	Also               []string
 	Source             *SourceSpec // nil if reading is not supported
 	Sink               *SinkSpec   // nil if writing is not supported
+	// Normalize is the connector.Spec.Normalize of both directions.
+	Normalize func(connector.Settings, *schema.Schema)
 }
 
 // SourceSpec describes the source of a Kind.
@@ -23,6 +26,7 @@ type SourceSpec struct {
 	Open func(connector.Spec, connector.Env, connector.Values) (name string, connect func(ctx context.Context, from StartPosition) (Inbox, error), err error)
 	// Subscription returns the subscription that valid options name, if any. It can be nil.
 	Subscription func(connector.Values) connector.Subscription
+	Capabilities connector.SourceCapabilities
 }
 
 // SinkSpec describes the sink of a Kind.

@@ -32,10 +32,13 @@ GROUP BY c.name, k.page;`,
 	Source: tables.SourceKind(),
 	Sink:   tables.SinkKind(),
 	Lookup: tables.LookupKind(),
+
+	Catalog:     &connector.Catalog{Types: []string{"mysql", "mariadb"}, CDC: CDC.Name},
+	InstantType: instantType,
 }
 
 var tables = database.Tables[ScanConfig, SinkConfig]{
-	Source: scanSpec, Sink: sinkSpec, Read: scanConfig, Write: sinkConfig, Describe: describer(scanSpec),
+	Source: scanSpec, Sink: sinkSpec, Read: scanConfig, Write: sinkConfig, Describe: describer(scanSpec), ChecksColumns: true,
 	Scan: func(cfg ScanConfig, env connector.Env) connector.Source {
 		cfg.Server.Use(env)
 		return &restrictedScan{NewScan(cfg), cfg}
@@ -58,7 +61,7 @@ var tables = database.Tables[ScanConfig, SinkConfig]{
 var address = database.URL{Example: "mysql://db.example.com:3306/shop", Also: []string{"mariadb"}, Doc: "Flink's jdbc:mysql://… form is also accepted.",
 	Ignored: []string{"useSSL", "useUnicode", "characterEncoding", "serverTimezone", "rewriteBatchedStatements", "allowPublicKeyRetrieval", "autoReconnect", "zeroDateTimeBehavior"}}
 
-var tableField = connector.Field{Name: "table", Also: []string{"table-name"}, Type: connector.Text, Public: true, Required: true,
+var tableField = connector.Field{Name: "table", Also: []string{"table-name"}, Type: connector.Text, Role: connector.RoleLocation, Public: true, Required: true,
 	Doc: "The table name, optionally qualified with its database: orders or sales.orders. If a name contains a dot, enclose the name in double quotes."}
 
 func serverOf(spec connector.Spec, v connector.Values) (Server, error) {
@@ -67,14 +70,15 @@ func serverOf(spec connector.Spec, v connector.Values) (Server, error) {
 }
 
 var scanSpec = connector.Spec{
-	Kind: "mysql source",
+	Kind:      "mysql source",
+	Normalize: normalize,
 	Doc: "Reads a table once, in primary key order, as a bounded source. Use mysql-cdc to capture later changes. In SQL, a lookup " +
 		"join (FOR SYSTEM_TIME AS OF PROCTIME()) queries the current rows for each key. Any column type can be read as a string, " +
 		"and JSON can also be read as a struct, list or map. A row with the invalid date 0000-00-00 becomes a dead letter unless " +
 		"the column is read as a string.",
 	Fields: slices.Concat(address.Fields(), []connector.Field{
 		tableField,
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The columns that uniquely identify a row, separated by semicolons. Required for a view or a table without a primary " +
+		{Name: "key", Type: connector.Text, Role: connector.RoleProgress, Public: true, Doc: "The columns that uniquely identify a row, separated by semicolons. Required for a view or a table without a primary " +
 			"key. In SQL, declare a PRIMARY KEY instead."},
 		database.SplitsField, database.ExactFloatsField,
 	}, connector.LookupFields, []connector.Field{database.DriverField}),
@@ -106,7 +110,7 @@ var sinkSpec = connector.Spec{
 		"The job then restarts and keeps retrying. Strings can be written to columns of any type. Lists, structs and maps are written as JSON.",
 	Fields: slices.Concat(address.Fields(), []connector.Field{
 		tableField,
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The upsert key columns, separated by semicolons. The table must have a primary key or unique index on exactly these " +
+		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The upsert key columns, separated by semicolons. The table must have a primary key or unique index on exactly these " +
 			"columns. In SQL, declare a PRIMARY KEY instead."},
 		database.CreateTableField, database.DeliveryField, database.MarksField, database.DriverField,
 	}),
@@ -142,13 +146,15 @@ CREATE TABLE sums (customer INT, amount DECIMAL(38, 2), PRIMARY KEY (customer) N
   'username' = 'weir', 'password' = '${secret:shop}'
 );
 INSERT INTO sums SELECT customer, SUM(amount) FROM orders GROUP BY customer;`,
-	Source: &connector.SourceKind{Spec: captureSpec, About: aboutCapture, Open: openCapture, Describe: describer(captureSpec), LogKey: logKey},
+	InstantType: instantType,
+	Source:      &connector.SourceKind{Capabilities: captureCapabilities, Spec: captureSpec, About: aboutCapture, Open: openCapture, Describe: describer(captureSpec), LogKey: logKey},
 }
 
 const notNeeded = "Accepted for compatibility with Flink, but has no effect."
 
 var captureSpec = connector.Spec{
-	Kind: "mysql-cdc source",
+	Kind:      "mysql-cdc source",
+	Normalize: normalize,
 	Doc: "Takes an initial snapshot of a table, then reads each INSERT, UPDATE and DELETE from the binlog exactly once, in commit order. The output is an " +
 		"upsert stream, and Weir keeps the current rows in state. The event time of a change is its transaction's timestamp, in whole seconds. The " +
 		"server must be configured with binlog_format = ROW and binlog_row_image = FULL. Both settings are the defaults in MySQL, but in MariaDB you must set " +
@@ -159,15 +165,15 @@ var captureSpec = connector.Spec{
 		"binlog_row_metadata = FULL if the table may be replaced or converted to another character set while the source is behind.",
 	Fields: slices.Concat(address.Fields(), address.HostFields(), []connector.Field{
 		tableField,
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The table's primary key columns, separated by semicolons. In SQL, declare a PRIMARY KEY instead."},
-		{Name: "start", Also: []string{"scan.startup.mode"}, Type: connector.Text, Public: true, Default: string(Initial), Doc: "Where to start when there is no checkpoint.", Choices: []connector.Choice{
+		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The table's primary key columns, separated by semicolons. In SQL, declare a PRIMARY KEY instead."},
+		{Name: "start", Also: []string{"scan.startup.mode"}, Type: connector.Text, Role: connector.RoleSelection, Public: true, Default: string(Initial), Doc: "Where to start when there is no checkpoint.", Choices: []connector.Choice{
 			{Name: string(Initial), Doc: "take an initial snapshot, then read changes"}, {Name: string(Latest), Doc: "read only new changes"}, {Name: flinksLatest, Doc: "the Flink alias for latest"}}},
-		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do if the source cannot read some of the table's changes. Changes are lost if the binlog has expired, or if a statement such as " +
+		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Doc: "What to do if the source cannot read some of the table's changes. Changes are lost if the binlog has expired, or if a statement such as " +
 			"DROP PARTITION does not identify the rows that it deletes. By default, TRUNCATE deletes all rows from the results. If you set this option explicitly, even to fail, TRUNCATE counts as data loss instead.", Default: string(connector.FailOnLoss),
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot or skip the statement, and show a warning in the pipeline status; rows whose deletion was missed remain in the results"}}},
 		database.ExactFloatsField,
-		{Name: "server_id", Also: []string{"server-id"}, Type: connector.Value, Doc: notNeeded},
-		{Name: "server_time_zone", Also: []string{"server-time-zone"}, Type: connector.Text, Doc: "Accepted for compatibility with Flink. Values are not converted to this time zone, so declare MySQL TIMESTAMP columns as TIMESTAMP_LTZ."},
+		{Name: "server_id", Also: []string{"server-id"}, Type: connector.Value, Role: connector.RoleTuning, Doc: notNeeded},
+		{Name: "server_time_zone", Also: []string{"server-time-zone"}, Type: connector.Text, Role: connector.RoleTuning, Doc: "Accepted for compatibility with Flink. Values are not converted to this time zone, so declare MySQL TIMESTAMP columns as TIMESTAMP_LTZ."},
 	}),
 }
 

@@ -37,11 +37,11 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 	Source: &messaging.SourceSpec{
 		Doc: "Reads a JetStream stream exactly once, or subscribes to a subject. If no stream is set, messages published while the pipeline is stopped or restarting are lost.",
 		Fields: slices.Concat(serverFields, []connector.Field{
-			{Name: "stream", Type: connector.Text, Public: true, Doc: "The stream to read."},
-			{Name: "subject", Type: connector.Text, Public: true, Doc: "The subject to subscribe to, which may contain the wildcards * and >. If a stream is " +
+			{Name: "stream", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The stream to read."},
+			{Name: "subject", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The subject to subscribe to, which may contain the wildcards * and >. If a stream is " +
 				"set, the subject filters the stream's messages."},
-			{Name: "start", Type: connector.Text, Public: true, Default: earliest, Doc: "The position in the stream at which to start if there is no checkpoint.", Choices: []connector.Choice{{Name: earliest}, {Name: latest, Doc: "after the last stored message"}}},
-			{Name: "on_data_lost", Type: connector.Text, Default: string(connector.FailOnLoss), Doc: "The action to take when messages were removed from the stream before they were read.",
+			{Name: "start", Type: connector.Text, Role: connector.RoleSelection, Public: true, Default: earliest, Doc: "The position in the stream at which to start if there is no checkpoint.", Choices: []connector.Choice{{Name: earliest}, {Name: latest, Doc: "after the last stored message"}}},
+			{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Default: string(connector.FailOnLoss), Doc: "The action to take when messages were removed from the stream before they were read.",
 				Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "continue and show a warning in the pipeline status"}}},
 		}),
 		Open: openSource,
@@ -49,9 +49,9 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 	Sink: &messaging.SinkSpec{
 		Doc: "Publishes rows to a subject. With wait_for_ack, each row is resent until a JetStream stream acknowledges it (at least once). Without wait_for_ack, only the current subscribers receive the row. A row that has an invalid subject or exceeds the size limit becomes a dead letter.",
 		Fields: slices.Concat(serverFields, []connector.Field{
-			{Name: "subject", Type: connector.Text, Public: true, Required: true, Doc: "The subject to publish to."},
-			{Name: "route_by", Type: connector.Text, Public: true, Doc: "A column whose value is appended to the subject after a dot."},
-			{Name: "stored", Renamed: "wait_for_ack", Type: connector.Flag, Doc: "Wait until a stream has stored each message. The job fails if no stream is configured to store the subject."}}),
+			{Name: "subject", Type: connector.Text, Role: connector.RoleLocation, Public: true, Required: true, Doc: "The subject to publish to."},
+			{Name: "route_by", Type: connector.Text, Role: connector.RoleSelection, Public: true, Doc: "A column whose value is appended to the subject after a dot."},
+			{Name: "stored", Renamed: "wait_for_ack", Type: connector.Flag, Role: connector.RoleTuning, Doc: "Wait until a stream has stored each message. The job fails if no stream is configured to store the subject."}}),
 		Open: openSink,
 	},
 }
@@ -62,12 +62,12 @@ const (
 )
 
 var serverFields = slices.Concat([]connector.Field{
-	{Name: "url", Type: connector.Text, Required: true, Public: true, Doc: "The server URL, such as nats://nats.example.com:4222, or a comma-separated list of URLs. Use tls:// for TLS."},
-	{Name: "domain", Type: connector.Text, Public: true, Doc: "The JetStream domain of the stream. Required if the stream is on the other side of a leaf node connection."},
-	{Name: "username", Type: connector.Text, Doc: "The user name."},
-	{Name: "password", Type: connector.Secret, Doc: "The password."},
-	{Name: "token", Type: connector.Secret, Doc: "An authentication token, as an alternative to a user name and password."},
-	{Name: "credentials", Type: connector.Secret, Doc: "The contents of a credentials (.creds) file, as an alternative to a user name and password."},
+	{Name: "url", Type: connector.Text, Role: connector.RoleAddress, Required: true, Public: true, Doc: "The server URL, such as nats://nats.example.com:4222, or a comma-separated list of URLs. Use tls:// for TLS."},
+	{Name: "domain", Type: connector.Text, Role: connector.RoleAddress, Public: true, Doc: "The JetStream domain of the stream. Required if the stream is on the other side of a leaf node connection."},
+	{Name: "username", Type: connector.Text, Role: connector.RoleAccess, Doc: "The user name."},
+	{Name: "password", Type: connector.Secret, Role: connector.RoleAccess, Doc: "The password."},
+	{Name: "token", Type: connector.Secret, Role: connector.RoleAccess, Doc: "An authentication token, as an alternative to a user name and password."},
+	{Name: "credentials", Type: connector.Secret, Role: connector.RoleAccess, Doc: "The contents of a credentials (.creds) file, as an alternative to a user name and password."},
 }, tlsoptions.Fields)
 
 // server holds the address of a server and the credentials for it.

@@ -18,7 +18,7 @@ import (
 var Connector = connector.Connector{
 	Name:   "nexmark",
 	Doc:    "Generates the events of the Nexmark benchmark: the persons, auctions and bids of an auction site.",
-	Source: &connector.SourceKind{Spec: spec, About: about, Open: open},
+	Source: &connector.SourceKind{Capabilities: connector.SourceCapabilities{Replay: connector.ReplayGenerated}, Spec: spec, About: about, Open: open},
 }
 
 // allEvents is the table with one row for each event.
@@ -31,16 +31,16 @@ var spec = connector.Spec{
 	Doc: "Generates events deterministically from their event numbers, as fast as they are consumed. If no columns are declared, " +
 		"the source has all columns of the selected table.",
 	Fields: []connector.Field{
-		{Name: "table", Type: connector.Text, Doc: "The type of event to generate.", Default: allEvents, Choices: []connector.Choice{
+		{Name: "table", Type: connector.Text, Role: connector.RoleLocation, Doc: "The type of event to generate.", Default: allEvents, Choices: []connector.Choice{
 			{Name: tableNames[person], Doc: "persons: 1 of every 50 events"},
 			{Name: tableNames[auction], Doc: "auctions: 3 of every 50 events"},
 			{Name: tableNames[bid], Doc: "bids: 46 of every 50 events"},
 			{Name: allEvents, Doc: "all events, with event_type 0, 1 or 2 and one struct column per kind"},
 		}},
-		{Name: "events", Also: []string{"events.num"}, Type: connector.Number, Default: "0", Doc: "The total number of events of all kinds. If set to 0, the source is unbounded."},
-		{Name: "first_event", Type: connector.Number, Default: "0", Doc: "The number of the first event."},
-		{Name: "rate", Also: []string{"next-event.rate", "first-event.rate"}, Type: connector.Number, Default: "10000", Doc: "The number of events per second of event time."},
-		{Name: "splits", Type: connector.Number, Default: "1", Doc: "The number of splits, which limits the parallelism. With one split, rows are in event order."},
+		{Name: "events", Also: []string{"events.num"}, Type: connector.Number, Role: connector.RoleSelection, Default: "0", Doc: "The total number of events of all kinds. If set to 0, the source is unbounded."},
+		{Name: "first_event", Type: connector.Number, Role: connector.RoleSelection, Default: "0", Doc: "The number of the first event."},
+		{Name: "rate", Also: []string{"next-event.rate", "first-event.rate"}, Type: connector.Number, Role: connector.RoleSelection, Default: "10000", Doc: "The number of events per second of event time."},
+		{Name: "splits", Type: connector.Number, Role: connector.RoleProgress, Default: "1", Doc: "The number of splits, which limits the parallelism. With one split, rows are in event order."},
 	},
 }
 

@@ -33,10 +33,13 @@ SELECT c.name, k.page FROM clicks AS k LEFT JOIN customers FOR SYSTEM_TIME AS OF
 	Source: tables.SourceKind(),
 	Sink:   tables.SinkKind(),
 	Lookup: tables.LookupKind(),
+
+	Catalog:     &connector.Catalog{Types: []string{"postgres", "postgresql"}, CDC: CDC.Name},
+	InstantType: instantType,
 }
 
 var tables = database.Tables[ScanConfig, SinkConfig]{
-	Source: scanSpec, Sink: sinkSpec, Read: scanConfig, Write: sinkConfig, Describe: describer(scanSpec),
+	Source: scanSpec, Sink: sinkSpec, Read: scanConfig, Write: sinkConfig, Describe: describer(scanSpec), ChecksColumns: true,
 	Scan: func(cfg ScanConfig, env connector.Env) connector.Source {
 		cfg.Server.Use(env)
 		return NewScan(cfg)
@@ -57,13 +60,14 @@ var tables = database.Tables[ScanConfig, SinkConfig]{
 }
 
 var scanSpec = connector.Spec{
-	Kind: "postgres source",
+	Kind:      "postgres source",
+	Normalize: normalize,
 	Doc: "Reads a table once, as a bounded source. Use postgres-cdc to capture later changes. In SQL, a lookup join (FOR " +
 		"SYSTEM_TIME AS OF PROCTIME()) queries the current rows for each key. Views, partitioned tables and tables with child " +
 		"tables are read in key order. Any column type can be read as a string, in PostgreSQL's text format.",
 	Fields: slices.Concat(address.Fields(), []connector.Field{
 		tableField,
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The key columns of a view, separated by semicolons. In SQL, declare a PRIMARY KEY instead."},
+		{Name: "key", Type: connector.Text, Role: connector.RoleProgress, Public: true, Doc: "The key columns of a view, separated by semicolons. In SQL, declare a PRIMARY KEY instead."},
 		database.SplitsField, database.ExactFloatsField,
 	}, connector.LookupFields, []connector.Field{database.DriverField}),
 }
@@ -86,7 +90,8 @@ func scanConfig(v connector.Values, rows *schema.Schema) (cfg ScanConfig, err er
 }
 
 var sinkSpec = connector.Spec{
-	Kind: "postgres sink",
+	Kind:      "postgres sink",
+	Normalize: normalize,
 	Doc: "Writes to a table. With exactly_once, the sink commits the rows of a checkpoint in one transaction and records the " +
 		"checkpoint in a separate table, so that no transaction is repeated. With a key, the sink upserts with INSERT … ON " +
 		"CONFLICT DO UPDATE and removes retracted rows with DELETE. A row that the database rejects becomes a dead letter. If " +
@@ -94,7 +99,7 @@ var sinkSpec = connector.Spec{
 		"written to columns of any type, such as uuid, jsonb or enums. Lists are written to arrays, and structs and maps to jsonb.",
 	Fields: slices.Concat(address.Fields(), []connector.Field{
 		tableField,
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The upsert key columns, separated by semicolons. The table must have a primary key or unique index on exactly these " +
+		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The upsert key columns, separated by semicolons. The table must have a primary key or unique index on exactly these " +
 			"columns. In SQL, declare a PRIMARY KEY instead."},
 		database.CreateTableField, database.DeliveryField, database.MarksField, database.DriverField,
 	}),
@@ -129,11 +134,13 @@ CREATE TABLE sums (customer INT, amount DECIMAL(38, 2), PRIMARY KEY (customer) N
   'username' = 'weir', 'password' = '${secret:shop}'
 );
 INSERT INTO sums SELECT customer, SUM(amount) FROM orders GROUP BY customer;`,
-	Source: &connector.SourceKind{Spec: captureSpec, About: aboutCapture, Open: openCapture, Describe: describer(captureSpec), LogKey: logKey, Forget: forgetCapture, RetainedWAL: retainedWAL},
+	InstantType: instantType,
+	Source:      &connector.SourceKind{Capabilities: captureCapabilities, Spec: captureSpec, About: aboutCapture, Open: openCapture, Describe: describer(captureSpec), LogKey: logKey, Forget: forgetCapture, RetainedWAL: retainedWAL},
 }
 
 var captureSpec = connector.Spec{
-	Kind: "postgres-cdc source",
+	Kind:      "postgres-cdc source",
+	Normalize: normalize,
 	Doc: "Takes an initial snapshot of a table, then reads each INSERT, UPDATE and DELETE from the WAL exactly once, in commit order. The output is an " +
 		"upsert stream, and Weir keeps the current rows in state. The event time of a change is its transaction's commit time. The server must have " +
 		"wal_level = logical, and the user must have the REPLICATION attribute and the SELECT privilege on the table. A replication slot retains the WAL until its " +
@@ -143,18 +150,18 @@ var captureSpec = connector.Spec{
 		"checkpoints contain only complete transactions.",
 	Fields: slices.Concat(address.Fields(), address.HostFields(), []connector.Field{
 		tableField,
-		{Name: "schema_name", Also: []string{"schema-name"}, Type: connector.Text, Public: true, Doc: "The table's schema, if the table option does not include it."},
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The table's primary key columns, separated by semicolons. In SQL, declare a PRIMARY KEY instead."},
-		{Name: "slot", Also: []string{"slot.name"}, Type: connector.Text, Public: true, Doc: "The name of the replication slot. By default, a name is generated. If you set this option, the slot is not shared with other tables or pipelines. If another client has created the slot, the source uses a slot with a generated name instead, unless start is slot."},
-		{Name: "publication", Also: []string{"debezium.publication.name"}, Type: connector.Text, Public: true, Doc: "The publication that contains the " +
+		{Name: "schema_name", Also: []string{"schema-name"}, Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The table's schema, if the table option does not include it."},
+		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The table's primary key columns, separated by semicolons. In SQL, declare a PRIMARY KEY instead."},
+		{Name: "slot", Also: []string{"slot.name"}, Type: connector.Text, Role: connector.RoleSelection, Exclusive: true, Public: true, Doc: "The name of the replication slot. By default, a name is generated. If you set this option, the slot is not shared with other tables or pipelines. If another client has created the slot, the source uses a slot with a generated name instead, unless start is slot."},
+		{Name: "publication", Also: []string{"debezium.publication.name"}, Type: connector.Text, Role: connector.RoleTuning, Public: true, Doc: "The publication that contains the " +
 			"table. It is created if it does not exist. By default, the publication is named after the shared slot. If the slot is not shared, the " +
 			"default name is weir_ followed by the table name."},
-		{Name: "start", Also: []string{"scan.startup.mode"}, Type: connector.Text, Public: true, Default: string(Initial), Doc: "Where to start when there is no checkpoint.", Choices: []connector.Choice{
+		{Name: "start", Also: []string{"scan.startup.mode"}, Type: connector.Text, Role: connector.RoleSelection, Public: true, Default: string(Initial), Doc: "Where to start when there is no checkpoint.", Choices: []connector.Choice{
 			{Name: string(Initial), Doc: "take an initial snapshot, then read changes"}, {Name: string(Latest), Doc: "read only new changes"}, {Name: string(AtSlot), Doc: "read from the position of an existing replication slot"}}},
-		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do if the source cannot read some of the table's changes. Changes are lost if the replication slot or publication is replaced. They are also lost if a partition is removed, because the WAL does not identify the deleted rows. If you set this option explicitly, even to fail, truncating or replacing the table also counts as data loss.", Default: string(connector.FailOnLoss),
+		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Doc: "What to do if the source cannot read some of the table's changes. Changes are lost if the replication slot or publication is replaced. They are also lost if a partition is removed, because the WAL does not identify the deleted rows. If you set this option explicitly, even to fail, truncating or replacing the table also counts as data loss.", Default: string(connector.FailOnLoss),
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot or skip the statement, and show a warning in the pipeline status; rows whose deletion was missed can remain in the results"}}},
 		database.ExactFloatsField,
-		{Name: "plugin", Also: []string{"decoding.plugin.name"}, Type: connector.Text, Default: "pgoutput", Doc: "The logical decoding output plugin.", Choices: []connector.Choice{{Name: "pgoutput", Doc: "PostgreSQL's built-in plugin"}}},
+		{Name: "plugin", Also: []string{"decoding.plugin.name"}, Type: connector.Text, Role: connector.RoleTuning, Default: "pgoutput", Doc: "The logical decoding output plugin.", Choices: []connector.Choice{{Name: "pgoutput", Doc: "PostgreSQL's built-in plugin"}}},
 	}),
 }
 

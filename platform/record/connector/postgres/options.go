@@ -9,7 +9,7 @@ import (
 
 var address = database.URL{Example: "postgres://db.example.com:5432/shop", Also: []string{"postgresql"}, Doc: "Flink's jdbc:postgresql://… form is also accepted."}
 
-var tableField = connector.Field{Name: "table", Also: []string{"table-name"}, Type: connector.Text, Public: true, Required: true,
+var tableField = connector.Field{Name: "table", Also: []string{"table-name"}, Type: connector.Text, Role: connector.RoleLocation, Public: true, Required: true,
 	Doc: "The table name, optionally qualified with its schema: orders or sales.orders. Names are case-sensitive. If a name contains a dot, enclose the name in double quotes."}
 
 // tableOf returns the table that the options of a source name.

@@ -25,9 +25,9 @@ var spec = connector.Spec{
 	Kind: "print sink",
 	Doc:  "Writes one line per row. For a changelog, each line starts with +I, -U, +U or -D.",
 	Fields: []connector.Field{
-		{Name: "format", Type: connector.Text, Doc: "The output format.", Default: "json",
+		{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The output format.", Default: "json",
 			Choices: []connector.Choice{{Name: "json", Doc: "a JSON object"}, {Name: "csv", Doc: "comma-separated fields"}}},
-		{Name: "prefix", Also: []string{"print-identifier"}, Type: connector.Text, Doc: "A prefix for every line."},
+		{Name: "prefix", Also: []string{"print-identifier"}, Type: connector.Text, Role: connector.RoleTuning, Doc: "A prefix for every line."},
 	},
 }
 

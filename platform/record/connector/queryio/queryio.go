@@ -18,13 +18,13 @@ const (
 )
 
 // View reads a materialized view at one checkpoint.
-var View = checkpointSource(ViewName, "The rows of a materialized view.", connector.Field{Name: "view", Type: connector.Text, Public: true, Doc: "The view name.", Required: true})
+var View = checkpointSource(ViewName, "The rows of a materialized view.", connector.Field{Name: "view", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The view name.", Required: true})
 
 // State reads the state of a pipeline's operator.
 var State = checkpointSource(StateName, "The state of a pipeline's operator.",
-	connector.Field{Name: "pipeline", Type: connector.Text, Public: true, Doc: "The pipeline.", Required: true},
-	connector.Field{Name: "operator", Type: connector.Text, Public: true, Doc: "The operator.", Required: true},
-	connector.Field{Name: "at", Type: connector.Text, Public: true, Doc: "A checkpoint or a savepoint. The default is the latest checkpoint."})
+	connector.Field{Name: "pipeline", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The pipeline.", Required: true},
+	connector.Field{Name: "operator", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The operator.", Required: true},
+	connector.Field{Name: "at", Type: connector.Text, Role: connector.RoleSelection, Public: true, Doc: "A checkpoint or a savepoint. The default is the latest checkpoint."})
 
 // checkpointSource declares a source that reads from a checkpoint.
 func checkpointSource(name, doc string, fields ...connector.Field) connector.Connector {

@@ -37,30 +37,31 @@ CREATE TABLE large (id BIGINT, country STRING) WITH (
 );
 INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 	Source: &messaging.SourceSpec{
-		Doc: "Consumes messages from a queue with at-least-once delivery. Messages are acknowledged after the checkpoint that contains them is committed, and are redelivered if the pipeline fails before that. Pipelines that consume the same queue share its messages.",
+		Capabilities: connector.SourceCapabilities{Consumes: true},
+		Doc:          "Consumes messages from a queue with at-least-once delivery. Messages are acknowledged after the checkpoint that contains them is committed, and are redelivered if the pipeline fails before that. Pipelines that consume the same queue share its messages.",
 		Fields: slices.Concat(serverFields, []connector.Field{
-			{Name: "queue", Type: connector.Text, Public: true, Required: true, Doc: "The queue to consume. It must already exist."},
-			{Name: "unacknowledged", Renamed: "prefetch", Type: connector.Number, Default: "20000", Doc: "The prefetch count: the maximum number of " +
+			{Name: "queue", Type: connector.Text, Role: connector.RoleLocation, Public: true, Required: true, Doc: "The queue to consume. It must already exist."},
+			{Name: "unacknowledged", Renamed: "prefetch", Type: connector.Number, Role: connector.RoleTuning, Default: "20000", Doc: "The prefetch count: the maximum number of " +
 				"unacknowledged messages waiting for a checkpoint, up to 65535. When this limit is reached, the source pauses until the next checkpoint."}}),
 		Open: openSource, Subscription: subscriptionOf,
 	},
 	Sink: &messaging.SinkSpec{
 		Doc: "Publishes rows as persistent messages to an exchange or directly to a queue, and resends them until the broker confirms them (at least once). Unless mandatory is set, an exchange discards messages that do not match any binding. A row that has an invalid routing key or exceeds the broker's size limit becomes a dead letter.",
 		Fields: slices.Concat(serverFields, []connector.Field{
-			{Name: "exchange", Type: connector.Text, Public: true, Doc: "The exchange to publish to. It must already exist."},
-			{Name: "queue", Type: connector.Text, Public: true, Doc: "The queue to publish to, as an alternative to an exchange. It must already exist."},
-			{Name: "routing_key", Type: connector.Text, Public: true, Doc: "The routing key, which the exchange uses to select queues."},
-			{Name: "route_by", Type: connector.Text, Public: true, Doc: "The column that contains the routing key of each row."},
-			{Name: "mandatory", Type: connector.Flag, Doc: "Prevents the exchange from discarding messages that do not match any binding. With route_by, the affected rows become dead letters; otherwise, the sink retries until a binding exists."},
+			{Name: "exchange", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The exchange to publish to. It must already exist."},
+			{Name: "queue", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The queue to publish to, as an alternative to an exchange. It must already exist."},
+			{Name: "routing_key", Type: connector.Text, Role: connector.RoleSelection, Public: true, Doc: "The routing key, which the exchange uses to select queues."},
+			{Name: "route_by", Type: connector.Text, Role: connector.RoleSelection, Public: true, Doc: "The column that contains the routing key of each row."},
+			{Name: "mandatory", Type: connector.Flag, Role: connector.RoleTuning, Doc: "Prevents the exchange from discarding messages that do not match any binding. With route_by, the affected rows become dead letters; otherwise, the sink retries until a binding exists."},
 		}),
 		Open: openSink,
 	},
 }
 
 var serverFields = slices.Concat([]connector.Field{
-	{Name: "url", Type: connector.Text, Required: true, Public: true, Doc: "The broker URL, such as amqp://rabbit.example.com:5672. Append /NAME to select a virtual host, and use amqps:// for TLS."},
-	{Name: "username", Type: connector.Text, Default: "guest", Doc: "The user name."},
-	{Name: "password", Type: connector.Secret, Doc: "The password."},
+	{Name: "url", Type: connector.Text, Role: connector.RoleAddress, Required: true, Public: true, Doc: "The broker URL, such as amqp://rabbit.example.com:5672. Append /NAME to select a virtual host, and use amqps:// for TLS."},
+	{Name: "username", Type: connector.Text, Role: connector.RoleAccess, Default: "guest", Doc: "The user name."},
+	{Name: "password", Type: connector.Secret, Role: connector.RoleAccess, Doc: "The password."},
 }, tlsoptions.Fields)
 
 const (

@@ -29,14 +29,14 @@ CREATE TABLE counts (name STRING, clicks BIGINT, PRIMARY KEY (name) NOT ENFORCED
 INSERT INTO counts
 SELECT c.name, COUNT(*) FROM clicks AS k JOIN customers FOR SYSTEM_TIME AS OF k.at AS c ON k.customer = c.id
 GROUP BY c.name;`,
-	Source: &connector.SourceKind{Spec: sourceSpec, About: aboutSource, Open: openSource},
-	Sink:   &connector.SinkKind{Spec: sinkSpec, About: aboutSink, Open: openSink},
+	Source: &connector.SourceKind{Capabilities: connector.SourceCapabilities{Replay: connector.ReplayScan}, Spec: sourceSpec, About: aboutSource, Open: openSource},
+	Sink:   &connector.SinkKind{Capabilities: connector.SinkCapabilities{Upserts: true}, Spec: sinkSpec, About: aboutSink, Open: openSink},
 	Lookup: &connector.LookupKind{Spec: sourceSpec, ByKey: true, Validate: validateLookup, Open: openLookup},
 }
 
 var (
-	hashesField = connector.Field{Name: "hashes", Renamed: "hash_prefix", Type: connector.Text, Public: true}
-	streamField = connector.Field{Name: "stream", Type: connector.Text, Public: true}
+	hashesField = connector.Field{Name: "hashes", Renamed: "hash_prefix", Type: connector.Text, Role: connector.RoleLocation, Public: true}
+	streamField = connector.Field{Name: "stream", Type: connector.Text, Role: connector.RoleLocation, Public: true}
 )
 
 func described(f connector.Field, doc string) connector.Field {
@@ -50,13 +50,13 @@ var sourceSpec = connector.Spec{
 		"Hashes cannot be scanned, but a lookup join (FOR SYSTEM_TIME AS OF PROCTIME() in SQL) can read them by key; the row contains the hash's fields and the key columns. Structs, lists and maps are encoded as JSON.",
 	Fields: slices.Concat(serverFields, []connector.Field{
 		described(streamField, "The stream to read."),
-		{Name: "start", Type: connector.Text, Public: true, Default: earliest, Doc: "The position at which to start if there is no checkpoint: earliest, " +
+		{Name: "start", Type: connector.Text, Role: connector.RoleSelection, Public: true, Default: earliest, Doc: "The position at which to start if there is no checkpoint: earliest, " +
 			"latest, or an entry ID to start after. A Unix time in milliseconds is also a valid ID."},
-		{Name: "bounded", Type: connector.Flag, Doc: "Stop after the last entry that existed when the source started."},
-		{Name: "on_data_lost", Type: connector.Text, Doc: "The action to take when entries were removed before they were read.", Default: string(connector.FailOnLoss),
+		{Name: "bounded", Type: connector.Flag, Role: connector.RoleEnd, Doc: "Stop after the last entry that existed when the source started."},
+		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Doc: "The action to take when entries were removed before they were read.", Default: string(connector.FailOnLoss),
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "continue and show a warning in the pipeline status"}}},
 		described(hashesField, "The key prefix of the hashes to look up. For example, the key customer:17 has the prefix 'customer:'."),
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The key columns, separated by semicolons. The Redis key consists of the prefix followed by " +
+		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The key columns, separated by semicolons. The Redis key consists of the prefix followed by " +
 			"the values of these columns, joined with colons. In SQL, the key is the PRIMARY KEY."},
 	}, connector.LookupFields),
 }
@@ -133,12 +133,12 @@ var sinkSpec = connector.Spec{
 		"a transaction is limited to one hash slot, so to write hashes you must use either at_least_once or a prefix with a hash tag, such as {customer}:.",
 	Fields: slices.Concat(serverFields, []connector.Field{
 		described(streamField, "The stream to append to."),
-		{Name: "max_length", Type: connector.Number, Doc: "The approximate maximum length of the stream. By default, the stream is not trimmed."},
+		{Name: "max_length", Type: connector.Number, Role: connector.RoleTuning, Doc: "The approximate maximum length of the stream. By default, the stream is not trimmed."},
 		described(hashesField, "The key prefix of the hashes to write. For example, the key customer:17 has the prefix 'customer:'. Set this option to write hashes instead of a stream."),
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The key columns, separated by semicolons. The Redis key consists of the prefix followed by " +
+		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The key columns, separated by semicolons. The Redis key consists of the prefix followed by " +
 			"the values of these columns, joined with colons. In SQL, this is the PRIMARY KEY."},
 		database.DeliveryField,
-		{Name: "marks", Renamed: "checkpoint_prefix", Type: connector.Text, Public: true, Default: "weir:checkpoint:", Doc: "The prefix of the marker keys in which tasks record their last committed checkpoint. Keep these keys for as long as the pipeline exists."},
+		{Name: "marks", Renamed: "checkpoint_prefix", Type: connector.Text, Role: connector.RoleTuning, Public: true, Default: "weir:checkpoint:", Doc: "The prefix of the marker keys in which tasks record their last committed checkpoint. Keep these keys for as long as the pipeline exists."},
 	}),
 }
 

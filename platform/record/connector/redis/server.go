@@ -31,9 +31,9 @@ type Server struct {
 }
 
 var serverFields = slices.Concat([]connector.Field{
-	{Name: "url", Type: connector.Text, Required: true, Public: true, Doc: "The server URL, such as redis://cache.example.com:6379. Append /1 to select database 1, and use rediss:// for TLS. For Redis Cluster, specify any node; the others are discovered."},
-	{Name: "username", Type: connector.Text, Doc: "The user name, if the server uses ACLs."},
-	{Name: "password", Type: connector.Secret, Doc: "The password."},
+	{Name: "url", Type: connector.Text, Role: connector.RoleAddress, Required: true, Public: true, Doc: "The server URL, such as redis://cache.example.com:6379. Append /1 to select database 1, and use rediss:// for TLS. For Redis Cluster, specify any node; the others are discovered."},
+	{Name: "username", Type: connector.Text, Role: connector.RoleAccess, Doc: "The user name, if the server uses ACLs."},
+	{Name: "password", Type: connector.Secret, Role: connector.RoleAccess, Doc: "The password."},
 }, tlsoptions.Fields)
 
 func serverOf(spec connector.Spec, v connector.Values) (s Server, err error) {

@@ -17,7 +17,8 @@ var Connector = connector.Connector{
 	Name: Name,
 	Doc:  "Sends the replies of function calls to their callers.",
 	Sink: &connector.SinkKind{
-		Spec: connector.Spec{Kind: "replies", Doc: "Sends the replies of function calls to their callers."},
+		Capabilities: connector.SinkCapabilities{Discards: true},
+		Spec:         connector.Spec{Kind: "replies", Doc: "Sends the replies of function calls to their callers."},
 		About: func(connector.Values, *schema.Schema) (connector.SinkTraits, error) {
 			return connector.SinkTraits{Takes: []connector.Mode{connector.Append}, Guarantees: []connector.Guarantee{connector.AtLeastOnce}}, nil
 		},

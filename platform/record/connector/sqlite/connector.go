@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"path"
 	"slices"
 	"strings"
 
@@ -49,27 +50,28 @@ var tables = database.Tables[ScanConfig, SinkConfig]{
 }
 
 var fileFields = []connector.Field{
-	{Name: "path", Type: connector.Text, Required: true, Public: true, Doc: "The database file on the machine that runs the task. In a cluster, the file must be at the same path on every worker."},
-	{Name: "table", Type: connector.Text, Required: true, Public: true, Doc: "The table name. A source can also read a view."},
+	{Name: "path", Type: connector.Text, Role: connector.RoleLocation, Required: true, Public: true, Doc: "The database file on the machine that runs the task. In a cluster, the file must be at the same path on every worker."},
+	{Name: "table", Type: connector.Text, Role: connector.RoleLocation, Required: true, Public: true, Doc: "The table name. A source can also read a view."},
 }
 
 func fileOf(spec connector.Spec, v connector.Values) (File, error) {
-	path := v.Text("path")
-	if strings.HasPrefix(path, "file:") || strings.HasPrefix(path, ":") {
-		return File{}, spec.Fault("path", "invalid path %q: expected a file path, such as /data/shop.db", path)
+	name := v.Text("path")
+	if strings.HasPrefix(name, "file:") || strings.HasPrefix(name, ":") {
+		return File{}, spec.Fault("path", "invalid path %q: expected a file path, such as /data/shop.db", name)
 	}
-	return File{Path: path}, nil
+	return File{Path: name}, nil
 }
 
 var sourceSpec = connector.Spec{
-	Kind: "sqlite source",
+	Kind:      "sqlite source",
+	Normalize: normalize,
 	Doc: "Reads a table once in rowid order, as a bounded source. Other programs can write to the table during the scan; if they change a row, the scan " +
 		"may return either its old or its new version. A lookup join (FOR SYSTEM_TIME AS OF PROCTIME()) reads the current rows for each key. " +
 		"Integers in a timestamp column are interpreted as seconds since the Unix epoch. Structs, lists and maps are stored as JSON.",
 	Fields: slices.Concat(fileFields, []connector.Field{
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The columns that uniquely identify a row, separated by semicolons. Required if the table has " +
+		{Name: "key", Type: connector.Text, Role: connector.RoleProgress, Public: true, Doc: "The columns that uniquely identify a row, separated by semicolons. Required if the table has " +
 			"neither a primary key nor a rowid, as is the case for a view. In SQL, declare a PRIMARY KEY instead."},
-		{Name: "splits", Type: connector.Number, Default: "1", Doc: "The number of splits that can be read in parallel."},
+		{Name: "splits", Type: connector.Number, Role: connector.RoleProgress, Default: "1", Doc: "The number of splits that can be read in parallel."},
 	}, connector.LookupFields),
 }
 
@@ -88,14 +90,15 @@ func scanConfig(v connector.Values, rows *schema.Schema) (cfg ScanConfig, err er
 }
 
 var sinkSpec = connector.Spec{
-	Kind: "sqlite sink",
+	Kind:      "sqlite sink",
+	Normalize: normalize,
 	Doc: "Writes to a table from a single task, creating the file and the table if necessary. With exactly_once, the rows of each checkpoint are written " +
 		"in one transaction, which is recorded in a separate table so that it is never repeated. With a key, rows are upserted with INSERT … ON " +
 		"CONFLICT DO UPDATE and removed with DELETE. A row that the database rejects becomes a dead letter. If another program has locked the file, " +
 		"the sink waits up to a minute. If the file is still locked, the job restarts and keeps retrying. Decimals, dates and times are stored as text, and structs, lists " +
 		"and maps as JSON.",
 	Fields: slices.Concat(fileFields, []connector.Field{
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The upsert key columns, separated by semicolons. An existing table requires a primary key or unique index on exactly " +
+		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The upsert key columns, separated by semicolons. An existing table requires a primary key or unique index on exactly " +
 			"these columns. In SQL, declare a PRIMARY KEY instead."},
 		database.DeliveryField, database.MarksField,
 	}),
@@ -105,4 +108,9 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 	cfg.File, err = fileOf(sinkSpec, v)
 	cfg.Schema, cfg.Table, cfg.Marks, cfg.Key = rows, v.Text("table"), v.Text("marks"), connector.KeyColumns(v.Text("key"), rows)
 	return cfg, err
+}
+
+func normalize(s connector.Settings, _ *schema.Schema) {
+	s.Rewrite("path", path.Clean)
+	s.Rewrite("table", strings.ToLower) // table names ignore case
 }

@@ -11,9 +11,9 @@ import (
 
 // Fields lists the options.
 var Fields = []connector.Field{
-	{Name: "ca", Type: connector.Text, Doc: "The CA certificates, in PEM format, used to verify the server's TLS certificate. By default, the system's trusted CAs are used."},
-	{Name: "certificate", Type: connector.Text, Doc: "The TLS client certificate in PEM format, followed by any intermediate certificates."},
-	{Name: "certificate_key", Type: connector.Secret, Doc: "The private key of the client certificate, in PEM format."},
+	{Name: "ca", Type: connector.Text, Role: connector.RoleAccess, Doc: "The CA certificates, in PEM format, used to verify the server's TLS certificate. By default, the system's trusted CAs are used."},
+	{Name: "certificate", Type: connector.Text, Role: connector.RoleAccess, Doc: "The TLS client certificate in PEM format, followed by any intermediate certificates."},
+	{Name: "certificate_key", Type: connector.Secret, Role: connector.RoleAccess, Doc: "The private key of the client certificate, in PEM format."},
 }
 
 // hidden is the prefix of an unresolved secret reference. The planner sees such values.

@@ -35,9 +35,10 @@ var Connector = connector.Connector{
 	Name: Name,
 	Doc:  "Reads and writes topics in this cluster.",
 	Source: &connector.SourceKind{
-		Spec:  sourceSpec,
-		About: aboutSource,
-		Open:  openSource,
+		Capabilities: connector.SourceCapabilities{Replay: connector.ReplayLog, CheckReplay: connector.RejectStarts("latest", "end"), DetectsLoss: true},
+		Spec:         sourceSpec,
+		About:        aboutSource,
+		Open:         openSource,
 	},
 	Sink: &connector.SinkKind{
 		Spec:  sinkSpec,
@@ -72,15 +73,16 @@ func aboutSink(v connector.Values, rows *schema.Schema) (connector.SinkTraits, e
 }
 
 var sourceSpec = connector.Spec{
-	Kind: "topic source",
-	Doc:  "Reads a topic. If the records are stored as typed columns, the columns are matched by name. Other records are decoded with the configured format.",
+	Kind:      "topic source",
+	Normalize: normalizeSource,
+	Doc:       "Reads a topic. If the records are stored as typed columns, the columns are matched by name. Other records are decoded with the configured format.",
 	Fields: append([]connector.Field{
-		{Name: "topic", Type: connector.Text, Public: true, Doc: "The name of a topic in the pipeline's namespace.", Required: true},
-		{Name: "format", Type: connector.Text, Doc: "The record format. The default is json, or raw if the declared columns match those of the raw format.", Choices: slices.Concat(formatoptions.ReadFormats, formatoptions.BareFormats)},
+		{Name: "topic", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The name of a topic in the pipeline's namespace.", Required: true},
+		{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The record format. The default is json, or raw if the declared columns match those of the raw format.", Choices: slices.Concat(formatoptions.ReadFormats, formatoptions.BareFormats)},
 		formatoptions.SchemaField, formatoptions.MessageField,
-		{Name: "start", Type: connector.Text, Public: true, Doc: "Where to start reading if there is no checkpoint: earliest, latest, a sequence number, or a time (RFC 3339).", Default: "earliest"},
-		{Name: "bounded", Type: connector.Flag, Doc: "Stops after reading the records that existed at startup."},
-		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do if unread records have been deleted.", Default: string(connector.FailOnLoss),
+		{Name: "start", Type: connector.Text, Role: connector.RoleSelection, Public: true, Doc: "Where to start reading if there is no checkpoint: earliest, latest, a sequence number, or a time (RFC 3339).", Default: "earliest"},
+		{Name: "bounded", Type: connector.Flag, Role: connector.RoleEnd, Doc: "Stops after reading the records that existed at startup."},
+		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Doc: "What to do if unread records have been deleted.", Default: string(connector.FailOnLoss),
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "the job fails"}, {Name: string(connector.SkipLoss), Doc: "reading continues, and the pipeline status shows a warning"}}},
 	}, slices.Concat([]connector.Field{formatoptions.UpsertKey, formatoptions.KeyFormat}, formatoptions.ReadFields, []connector.Field{formatoptions.ReadMetadata})...),
 }
@@ -89,13 +91,13 @@ var sinkSpec = connector.Spec{
 	Kind: "topic sink",
 	Doc:  "Writes to a topic, using the topic's layout. With exactly_once, the job fails with data_lost if NATS loses records that the sink has published.",
 	Fields: append([]connector.Field{
-		{Name: "topic", Type: connector.Text, Public: true, Doc: "The name of a topic in the pipeline's namespace.", Required: true},
-		{Name: "format", Type: connector.Text, Doc: "The record format. The default is json for a topic with the records layout, and columns otherwise.", Choices: slices.Concat([]connector.Choice{{Name: formatoptions.Columns, Doc: "typed frames"}}, formatoptions.WriteFormats, formatoptions.BareFormats)},
+		{Name: "topic", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The name of a topic in the pipeline's namespace.", Required: true},
+		{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The record format. The default is json for a topic with the records layout, and columns otherwise.", Choices: slices.Concat([]connector.Choice{{Name: formatoptions.Columns, Doc: "typed frames"}}, formatoptions.WriteFormats, formatoptions.BareFormats)},
 		formatoptions.SchemaField, formatoptions.MessageField,
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The key columns, separated by semicolons. Without a key, records are distributed " +
+		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The key columns, separated by semicolons. Without a key, records are distributed " +
 			"round-robin. An updating stream is written as upserts, and each delete is written as a record without a value."},
 		formatoptions.KeyFormat,
-		{Name: "codec", Type: connector.Text, Doc: "The compression codec for frames.", Default: frame.CodecNone.String(),
+		{Name: "codec", Type: connector.Text, Role: connector.RoleTuning, Doc: "The compression codec for frames.", Default: frame.CodecNone.String(),
 			Choices: []connector.Choice{{Name: frame.CodecNone.String(), Doc: "no compression"}, {Name: frame.CodecS2.String(), Doc: "fast compression"}, {Name: frame.CodecZstd.String(), Doc: "smaller but slower"}}},
 	}, append(slices.Clone(formatoptions.WriteFields), formatoptions.WriteMetadata)...),
 }
@@ -205,4 +207,10 @@ func openSink(ctx context.Context, env connector.Env, v connector.Values, rows *
 		return nil, connector.InvalidConfig(err)
 	}
 	return sink, nil
+}
+
+func normalizeSource(s connector.Settings, _ *schema.Schema) {
+	if start, err := parseStart(s.Text("start")); err == nil && start.Kind == jetstream.Earliest {
+		delete(s, "start")
+	}
 }

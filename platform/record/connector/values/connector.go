@@ -15,8 +15,9 @@ var Connector = connector.Connector{
 	Name: Name,
 	Doc:  "Literal rows in a query.",
 	Source: &connector.SourceKind{
+		Capabilities: connector.SourceCapabilities{Replay: connector.ReplayGenerated},
 		Spec: connector.Spec{Kind: "values source", Doc: "Literal rows in a query.", Fields: []connector.Field{
-			{Name: "rows", Type: connector.Text, Public: true, Doc: "The rows, as JSON.", Required: true}}},
+			{Name: "rows", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The rows, as JSON.", Required: true}}},
 		About: func(connector.Values, *schema.Schema) (connector.SourceTraits, error) {
 			return connector.SourceTraits{Bounded: true}, nil
 		},

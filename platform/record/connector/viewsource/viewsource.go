@@ -34,8 +34,8 @@ WITH ('connector' = 'view', 'view' = 'revenue');
 SELECT COUNT(*) FROM revenue WHERE total > 1000;`,
 	Source: &connector.SourceKind{
 		Spec: connector.Spec{Kind: "view source", Doc: "Each declared column must exist in the view and have the same type.", Fields: []connector.Field{
-			{Name: "view", Type: connector.Text, Public: true, Required: true, Doc: "The name of a materialized view in the same namespace."},
-			{Name: "key", Type: connector.Text, Public: true, Doc: "The view's key columns, in order. In SQL, this option is derived from the primary key."},
+			{Name: "view", Type: connector.Text, Role: connector.RoleLocation, Public: true, Required: true, Doc: "The name of a materialized view in the same namespace."},
+			{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The view's key columns, in order. In SQL, this option is derived from the primary key."},
 		}},
 		About: func(v connector.Values, columns *schema.Schema) (connector.SourceTraits, error) {
 			if columns == nil {

@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -21,50 +19,43 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-const kafkaConnector = "kafka"
-
-var (
-	// logConnectors retain their records, and their readers can be held at a position. The values are the starts at
-	// which a second reader would not get the same records.
-	logConnectors = map[string][]any{
-		connectors.Topic: {"latest", "end"},
-		kafkaConnector:   {"latest", "latest-offset", "group", "group-offsets"},
-		connectors.File:  nil,
-		"postgres-cdc":   {"latest", "latest-offset", "slot"},
-		"mysql-cdc":      {"latest", "latest-offset"},
-	}
-	// scanConnectors can be read again if they are bounded, but may then return other rows.
-	scanConnectors = []string{"postgres", "mysql", "sqlite", "elasticsearch", "redis", "iceberg", "datagen", "nexmark", "faker"}
-)
-
 // Replayable returns an error if an operator is a source that cannot be read again from its start.
 func Replayable(o *jobgraph.Operator) error {
 	c := lineage.ConnectorOf(o)
-	starts, isLog := logConnectors[c.Kind]
-	switch {
-	case o.Kind != source.Kind, c.Kind == connectors.Values:
-	case c.Options["path"] == "-":
-		return errors.New("reads standard input")
-	case isLog && slices.Contains(starts, c.Options["start"]):
-		return fmt.Errorf("has the start position '%v', which skips the existing records", c.Options["start"])
-	case isLog && c.Options["slot"] != nil:
-		return errors.New("specifies a replication slot that the running pipeline is already using")
+	switch can := c.SourceCapabilities(); {
+	case o.Kind != source.Kind:
+	case can.Replay == connector.NoReplay:
+		return fmt.Errorf("uses the connector %s, which cannot replay earlier records", c.Kind)
 	case IsScan(o) && !IsBounded(o):
 		return fmt.Errorf("uses the connector %s in streaming mode, in which it cannot replay earlier records", c.Kind)
-	case !isLog && !IsScan(o):
-		return fmt.Errorf("uses the connector %s, which cannot replay earlier records", c.Kind)
+	case can.CheckReplay != nil:
+		return can.CheckReplay(c.Settings())
 	}
 	return nil
 }
 
+// CopyReplayable is like Replayable for the copy that a backfill makes of an operator of the original pipeline.
+func CopyReplayable(o *jobgraph.Operator) error {
+	if o.Kind != source.Kind {
+		return nil
+	}
+	copied := *o
+	if err := stageCopy(&copied); err != nil {
+		return err
+	}
+	return Replayable(&copied)
+}
+
 // IsScan reports whether a source reads the current contents of an external table, or generates rows.
 func IsScan(o *jobgraph.Operator) bool {
-	return o.Kind == source.Kind && slices.Contains(scanConnectors, lineage.ConnectorOf(o).Kind)
+	c := lineage.ConnectorOf(o)
+	replay := c.SourceCapabilities().Replay
+	return replay == connector.ReplayScan || replay == connector.ReplayGenerated && c.Kind != connectors.Values
 }
 
 // IsCDC reports whether an operator is a source that starts with a snapshot of a table, and then reads its changes.
 func IsCDC(o *jobgraph.Operator) bool {
-	return o.Kind == source.Kind && strings.HasSuffix(lineage.ConnectorOf(o).Kind, "-cdc")
+	return lineage.ConnectorOf(o).SourceCapabilities().Replay == connector.ReplaySnapshot
 }
 
 // IsBounded reports whether an operator is a source that ends by itself.
@@ -97,7 +88,7 @@ func (s *Service) CheckHistory(ctx context.Context, namespace string, o *jobgrap
 	if err = errors.Join(err, json.Unmarshal(o.Config, &c)); err != nil {
 		return err
 	}
-	retains := c.Connector == connectors.Topic || c.Connector == kafkaConnector || c.Connector == connectors.File
+	retains := connectors.SourceCapabilities(c.Connector).Replay == connector.ReplayLog
 	if !retains || len(read.Splits) == 0 || s.Options.OpenSource == nil || !s.Options.Connects && c.Connector != connectors.Topic {
 		return nil
 	}

@@ -139,10 +139,15 @@ func editOptions(options *json.RawMessage, edit func(map[string]json.RawMessage)
 func stageSource(o *jobgraph.Operator, original string) error {
 	return editConfig(o, func(c *source.Config) error {
 		c.Until = &source.Until{Source: original}
+		spec, err := connectors.SourceSpec(c.Connector)
+		if err != nil {
+			return err
+		}
 		return editOptions(&c.Options, func(options map[string]json.RawMessage) {
-			delete(options, "slot") // the original still uses its replication slot and its consumer group
-			if original != "" && c.Connector == kafkaConnector {
-				delete(options, "group")
+			for _, f := range spec.Fields {
+				if f.Exclusive && original != "" { // the original still uses the resource
+					delete(options, f.Name)
+				}
 			}
 		})
 	})

@@ -2,11 +2,13 @@ package deploy
 
 import (
 	"cmp"
-	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/format/avro"
@@ -15,19 +17,12 @@ import (
 )
 
 var (
-	// readingOptions select or decode the records of a source, in addition to formatoptions.ReadFields.
-	readingOptions = []string{
-		"start", "start_offsets", "start_millis", "topic_pattern", "isolation", "snapshot",
-		"format", "message", "header", "key_format", "key_columns", "key_prefix", "value_fields",
-	}
-	// exemptOptions are among formatoptions.ReadFields. The order of fields is compared by column, and a truncate event stops a
-	// job instead of changing its rows.
-	exemptOptions = []string{"fields", "on_truncate"}
-	// defaultValues are the spellings of an option that are equivalent to omitting it.
-	defaultValues = map[string][]string{
-		"start": {"", "earliest", "start", "initial"}, "ignore_bad_values": {"false"}, "any_text": {"false"}, "empty_text": {"false"},
-		"isolation": {"read_committed"},
-	}
+	// significantRoles are those of the options that determine the rows at a location, apart from their keys.
+	significantRoles = []connector.Role{connector.RoleUndeclared, connector.RoleSelection, connector.RoleEncoding}
+	// readingRoles are those of the options that determine which rows a source or a lookup returns.
+	readingRoles = append([]connector.Role{connector.RoleKey}, significantRoles...)
+	// columnOptions are the format options that SQL derives from the columns. They are compared column by column.
+	columnOptions = []string{"schema", "key_schema", "fields", "field_types"}
 )
 
 // readingChanges describes the first change that makes a source produce other rows from the records that it has already
@@ -46,29 +41,24 @@ func readingChange(from, to *jobgraph.Graph, source string) string {
 		return ""
 	}
 	was, is := lineage.ConnectorOf(before), lineage.ConnectorOf(after)
-	names := slices.Clone(readingOptions)
-	if is.HasSeveralTopics() {
-		names = append(names, "topic")
+	columns, replanned := commonColumns(lineage.OutputSchema(before, 0), lineage.OutputSchema(after, 0)), from.PlanVersion != to.PlanVersion
+	earlier, later := readingSettings(was, columns), readingSettings(is, columns)
+	if replanned { // plan versions set different options to read empty CSV fields
+		earlier.SetRole(connector.RoleTuning, "empty_text")
+		later.SetRole(connector.RoleTuning, "empty_text")
+		if earlier.Has("null") != later.Has("null") {
+			delete(earlier, "null")
+			delete(later, "null")
+		}
 	}
-	for _, f := range formatoptions.ReadFields {
-		names = append(names, f.Name)
+	if option := earlier.Changed(later, readingRoles...); option != "" {
+		return "option " + is.OptionName(option)
 	}
-	replanned := from.PlanVersion != to.PlanVersion
-	at := slices.IndexFunc(names, func(name string) bool {
-		// Plan versions set different options to read empty CSV fields.
-		implicit := name == "empty_text" || name == "null" && (was.Options[name] == nil || is.Options[name] == nil)
-		return !slices.Contains(exemptOptions, name) && (!replanned || !implicit) && optionValue(was, name) != optionValue(is, name)
-	})
-	switch {
-	case at >= 0:
-		return "option " + names[at]
-	case movesCSVFields(before, after, to.PlanVersion != 0 && !replanned):
+	if movesCSVFields(before, after, to.PlanVersion != 0 && !replanned) {
 		return "the order of CSV fields"
 	}
-	now := lineage.OutputSchema(after, 0)
-	columns := slices.DeleteFunc(lineage.OutputSchema(before, 0).Names(), func(name string) bool { return now.Index(name) < 0 })
 	for _, prefix := range []string{"", "key_"} {
-		if decodesDifferently(was, is, prefix, columns) {
+		if decodesDifferently(was, is, prefix, columns.Names()) {
 			return "option " + prefix + "schema"
 		}
 	}
@@ -92,17 +82,29 @@ func decodesDifferently(was, is lineage.Connector, prefix string, columns []stri
 	return avro.DecodesDifferently(before, after, columns, formats.IsFramed(format) || is.Options["path"] != nil)
 }
 
-// optionValue identifies the effective value of an option.
-func optionValue(c lineage.Connector, name string) string {
-	value := c.Options[name]
-	switch {
-	case name == "format" && value == nil:
-		path, _ := c.Options["path"].(string)
-		value = cmp.Or(formats.OfFile(path), "json")
-	case slices.Contains(defaultValues[name], strings.ToLower(fmt.Sprint(value))):
-		value = nil
+// readingSettings returns the settings of a source without those that are compared column by column.
+func readingSettings(c lineage.Connector, columns *schema.Schema) connector.Settings {
+	s := c.SettingsFor(columns)
+	maps.DeleteFunc(s, func(name string, _ connector.Setting) bool {
+		return slices.Contains(columnOptions, name) || strings.HasPrefix(name, formatoptions.MetadataPrefix)
+	})
+	s["format"] = connector.Setting{Role: connector.RoleEncoding, Value: formatOf(c)}
+	return s
+}
+
+func formatOf(c lineage.Connector) string {
+	format, _ := c.Options["format"].(string)
+	path, _ := c.Options["path"].(string)
+	return cmp.Or(format, formats.OfFile(path), "json")
+}
+
+// commonColumns returns the columns of a whose names are also in b.
+func commonColumns(a, b *schema.Schema) *schema.Schema {
+	common, err := schema.New(slices.DeleteFunc(slices.Clone(a.Fields), func(f schema.Field) bool { return b.Index(f.Name) < 0 })...)
+	if err != nil {
+		return &schema.Schema{}
 	}
-	return lineage.Fingerprint(value)
+	return common
 }
 
 // movesCSVFields reports whether a source reads a column from another position of a CSV record without a header. Without the
@@ -113,7 +115,7 @@ func movesCSVFields(before, after *jobgraph.Operator, columnsAreFields bool) boo
 		c := lineage.ConnectorOf(o)
 		fields, _ := c.Options["fields"].(string)
 		switch {
-		case optionValue(c, "format") != lineage.Fingerprint("csv") || c.Options["header"] == "yes":
+		case formatOf(c) != "csv" || c.Options["header"] == "yes":
 			return false
 		case fields != "":
 			positions[i] = strings.Split(fields, ";")

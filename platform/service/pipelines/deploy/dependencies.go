@@ -42,6 +42,8 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/record/connector"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -142,7 +144,8 @@ func isPure(n *expr.Node) bool { return n == nil || n.Pure() }
 
 func sourceDependencies(o *jobgraph.Operator) (found []string) {
 	c := lineage.ConnectorOf(o)
-	if backfill.IsScan(o) || c.Kind == "kafka" && backfill.IsBounded(o) {
+	readsToCurrentEnd := c.Kind != connectors.Topic && len(c.Settings().With(connector.RoleEnd)) > 0 && backfill.IsBounded(o) // a topic is held at its earlier end
+	if backfill.IsScan(o) || readsToCurrentEnd {
 		found = append(found, "the current contents of source "+o.ID)
 	}
 	if source.UsesProcessingTime(o.Config) {

@@ -2,34 +2,14 @@ package deploy
 
 import (
 	"context"
-	"path"
 	"slices"
-	"strings"
 
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
-	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
-	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
-
-// destinationOf returns the connector of a sink with one spelling of its table.
-func destinationOf(o *jobgraph.Operator) lineage.Connector {
-	c := lineage.ConnectorOf(o)
-	location, _ := c.Options["path"].(string)
-	table, _ := c.Options["table"].(string)
-	switch {
-	case c.Kind == "iceberg" && c.Options["catalog"] != nil: // the path is only the location of a new table
-		delete(c.Options, "path")
-	case c.Kind == "iceberg" && location != "":
-		c.Options["path"] = path.Clean(location)
-	case (c.Kind == "postgres" || c.Kind == "jdbc") && table != "":
-		c.Options["table"] = strings.TrimPrefix(table, "public.")
-	}
-	return c
-}
 
 // warnOfMovedSink warns if a keyed or changelog sink has another destination, which could be the same table under a new name.
 func (b *rebuild) warnOfMovedSink(o outcome, before []*result) {

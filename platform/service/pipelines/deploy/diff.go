@@ -66,6 +66,7 @@ type shape struct {
 	state          jobgraph.State
 	key            [][]string
 	input          string // of a source: the input to which its positions refer
+	location       string // identifies the data in which the positions of a source are valid
 }
 
 func (s *shape) String() string {
@@ -108,7 +109,7 @@ func shapes(g *jobgraph.Graph) []shape {
 				summary = ""
 			}
 			if o.Kind == source.Kind {
-				out = append(out, shape{operator: o.ID, title: title, name: positions, input: positionsInput(o)})
+				out = append(out, shape{operator: o.ID, title: title, name: positions, input: pipelines.Endpoint(o), location: lineage.ConnectorOf(o).Location()})
 			}
 			if o.Kind == difference.Kind {
 				continue // it is empty once a backfill is complete
@@ -119,14 +120,6 @@ func shapes(g *jobgraph.Graph) []shape {
 		}
 	}
 	return out
-}
-
-// positionsInput names the input in which the positions of a source are valid.
-func positionsInput(o *jobgraph.Operator) string {
-	if lineage.ConnectorOf(o).HasSeveralTopics() {
-		return "a list or pattern of Kafka topics"
-	}
-	return pipelines.Endpoint(o)
 }
 
 // stateChanges compares the states of two graphs. The planner has verified those of the reused operators.
@@ -164,7 +157,7 @@ func stateChanges(from, to *jobgraph.Graph, reused map[string]bool) []*weirv1.St
 func incompatible(old, now *shape) string {
 	a, b := &old.state, &now.state
 	switch {
-	case old.input != now.input:
+	case old.input != now.input, old.location != now.location:
 		return "the stored positions are not valid for the new input"
 	case a.Kind != b.Kind:
 		return "the state kind differs"

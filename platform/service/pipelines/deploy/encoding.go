@@ -19,21 +19,25 @@ type encoding struct {
 }
 
 func encodingOf(sink *jobgraph.Operator) (e encoding) {
-	options := lineage.ConnectorOf(sink).Options
+	settings := lineage.ConnectorOf(sink).Settings()
 	columns, err := schema.Parse(sink.Inputs[0])
 	if err != nil {
 		return e
 	}
 	e.columns = columns.Fields
-	parts := []any{options["key_prefix"], options["value_fields"]}
-	switch format, _ := options["format"].(string); {
+	options := settings.With(significantRoles...)
+	for _, name := range []string{"format", "schema", "message"} { // their effect depends on the format
+		delete(options, name)
+	}
+	parts := []any{options}
+	switch format := settings.Text("format"); {
 	case formats.TellsChanges(format):
 		e.retracts = true
 	case format == "csv":
-		parts = append(parts, columns.Names(), options["null"], options["delimiter"], options["time_unit"], options["spreadsheet"])
+		parts = append(parts, columns.Names())
 	case !formats.HasSchema(format), formats.IsFramed(format): // each record names its fields or its schema
-	case options["schema"] != nil:
-		parts = append(parts, options["schema"], options["message"])
+	case settings.Has("schema"):
+		parts = append(parts, settings.Text("schema"), settings.Text("message"))
 	default:
 		parts = append(parts, sink.Inputs[0])
 	}

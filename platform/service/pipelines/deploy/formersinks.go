@@ -19,14 +19,15 @@ func (p *planned) recordFormerDestinations() {
 	if from == nil || p.Graph.PlanVersion == 0 {
 		return
 	}
-	former := slices.Clone(from.FormerDestinations)
+	former, current := slices.Clone(from.FormerDestinations), resultsOf(p.Graph)
 	for _, r := range resultsOf(from) {
-		if r.Kind == sink.Kind && (p.replaced != nil || p.continuesState()) && !slices.Contains(former, r.destination) {
-			former = append(former, r.destination)
+		remains := slices.ContainsFunc(current, func(now *result) bool { return now.destination == r.destination })
+		if r.Kind == sink.Kind && !remains && (p.replaced != nil || p.continuesState()) && !slices.Contains(former, r.storedAs[0]) {
+			former = append(former, r.storedAs[0])
 		}
 	}
-	for _, r := range resultsOf(p.Graph) {
-		former = slices.DeleteFunc(former, func(destination string) bool { return destination == r.destination })
+	for _, r := range current {
+		former = slices.DeleteFunc(former, r.isStoredAs)
 	}
 	p.Graph.FormerDestinations = former[max(len(former)-maxFormerDestinations, 0):]
 }

@@ -4,18 +4,16 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
-
-const icebergConnector = "iceberg"
 
 // keepAppending parses a script again, so that the primary keys of its Iceberg sinks do not cause upserts, if the
 // revision with the given graph and text digest appends despite such a key. Release de01b096 planned that way, and
@@ -43,7 +41,7 @@ func (s *Service) keepAppending(ctx context.Context, file *pipelinespec.Pipeline
 // icebergSinks counts the Iceberg sinks that have a key, or that have none.
 func icebergSinks(file *pipelinespec.Pipeline, keyed bool) (n int) {
 	for i := range file.Sinks {
-		if s := &file.Sinks[i]; s.Connector.Value == icebergConnector && (s.Key.Value != "") == keyed {
+		if s := &file.Sinks[i]; connectors.SinkCapabilities(s.Connector.Value).IgnoredKeys && (s.Key.Value != "") == keyed {
 			n++
 		}
 	}
@@ -52,10 +50,7 @@ func icebergSinks(file *pipelinespec.Pipeline, keyed bool) (n int) {
 
 func appendingIcebergOperators(g *jobgraph.Graph) (n int) {
 	for _, o := range g.Operators() {
-		if o.Kind != sink.Kind {
-			continue
-		}
-		if c := lineage.ConnectorOf(o); c.Kind == icebergConnector && c.Options["key"] == nil {
+		if c := lineage.ConnectorOf(o); c.SinkCapabilities().IgnoredKeys && c.Options["key"] == nil {
 			n++
 		}
 	}

@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -11,9 +10,6 @@ import (
 	"github.com/weirstream/weir/platform/record/format/rowkey"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
-
-// typedKeyConnectors compare keys by value. The destinations of all other connectors compare the encoded bytes.
-var typedKeyConnectors = []string{"postgres", "mysql", "jdbc", "sqlite", "iceberg"}
 
 // keyEncoding describes how a sink converts its key columns to bytes.
 type keyEncoding struct {
@@ -25,7 +21,7 @@ func keyEncodingOf(sink *jobgraph.Operator) (e keyEncoding) {
 	c := lineage.ConnectorOf(sink)
 	option := func(name string) string { text, _ := c.Options[name].(string); return text }
 	rows, err := schema.Parse(sink.Inputs[0])
-	if err != nil || option("key") == "" || slices.Contains(typedKeyConnectors, c.Kind) {
+	if err != nil || option("key") == "" || c.SinkCapabilities().TypedKeys {
 		return e
 	}
 	columns, form := connector.KeyColumns(option("key"), rows), rowkey.Raw
@@ -33,7 +29,10 @@ func keyEncodingOf(sink *jobgraph.Operator) (e keyEncoding) {
 		form = rowkey.JSON
 	}
 	format := cmp.Or(option("key_format"), string(form))
-	parts := []any{format, option("key_prefix")}
+	others := c.Settings().With(connector.RoleKey)
+	delete(others, "key_format")
+	delete(others, "key_schema")
+	parts := []any{format, others}
 	for _, name := range columns {
 		if at := rows.Index(name); at >= 0 {
 			parts = append(parts, keyType(rows.Fields[at].Type, format))

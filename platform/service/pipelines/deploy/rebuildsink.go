@@ -49,7 +49,7 @@ func (s *Service) prepareSink(ctx context.Context, p *planned, b *rebuild, o out
 	if key, _ := lineage.ConnectorOf(o.Operator).Options["key"].(string); previous != nil && key != "" { // the destination can lack rows that both queries produce
 		doubtful = doubtful || b.failed.Expired || slices.Contains(b.failed.Operators, previous.ID)
 		// The new sink cannot know that the table was replaced, so it would not repeat the warning about missing rows.
-		doubtful = doubtful || lineage.ConnectorOf(o.Operator).Kind == "iceberg"
+		doubtful = doubtful || lineage.ConnectorOf(o.Operator).SinkCapabilities().RecreatesTable
 	}
 	// A temporal filter changes its result between the original's last checkpoint and the cutover. A query with the same
 	// meaning can accept rows that were dead letters, even if those have been deleted.
@@ -130,7 +130,7 @@ func differenceFor(o outcome, previous *result, differs, doubtful bool) (*backfi
 			return nil, fmt.Errorf("%w, because its key or its format has changed", backfill.ErrIncomparable)
 		}
 		for _, u := range previous.upstream {
-			if err := backfill.Replayable(u); err != nil && lineage.ConnectorOf(u).Options["slot"] == nil {
+			if err := backfill.CopyReplayable(u); err != nil {
 				return nil, fmt.Errorf("%w, because the previous source %s %w", backfill.ErrIncomparable, u.ID, err)
 			}
 		}

@@ -24,6 +24,7 @@ type result struct {
 	*jobgraph.Operator
 	name        string   // for users, such as "view revenue"
 	destination string   // identifies where the rows are stored
+	storedAs    []string // the destination of a sink, as in jobgraph.Graph.FormerDestinations
 	key         string   // identifies how rows replace each other
 	encoding    encoding // of a maintained sink
 	keyEncoding keyEncoding
@@ -35,9 +36,6 @@ type result struct {
 	versionedCDC []string
 	timing       []string // see timingOf
 }
-
-// upsertingConnectors replace rows by their key option even if their input is append-only.
-var upsertingConnectors = []string{"postgres", "mysql", "sqlite", "elasticsearch", "redis"}
 
 // ResultName returns the name of a view or a sink for messages, and an empty string for other operators.
 func ResultName(o *jobgraph.Operator) string {
@@ -74,18 +72,16 @@ func resultsOf(g *jobgraph.Graph) (results []*result) {
 
 func (r *result) describeSink() {
 	var c sink.Config
-	to := destinationOf(r.Operator)
+	to := lineage.ConnectorOf(r.Operator)
+	r.storedAs = []string{r.name}
 	if json.Unmarshal(r.Config, &c) != nil || to.Options == nil {
 		return // a sink without options stores nothing
 	}
 	key, _ := to.Options["key"].(string)
-	r.destination = to.Location()
-	if _, database, _ := strings.Cut(address(to.Options["url"]), "/"); database != "" {
-		r.destination = lineage.Fingerprint(r.destination, database)
-	}
+	r.destination, r.storedAs = to.Location(), to.StoredLocations()
 	format, _ := to.Options["format"].(string)
 	r.maintained = to.Options["path"] != "-" &&
-		(c.Mode != connector.Append || formats.TellsChanges(format) || key != "" && slices.Contains(upsertingConnectors, c.Connector))
+		(c.Mode != connector.Append || formats.TellsChanges(format) || key != "" && to.SinkCapabilities().Upserts)
 	if key != "" {
 		r.key, r.keyEncoding = lineage.Fingerprint(key), keyEncodingOf(r.Operator)
 	}
@@ -131,3 +127,6 @@ func (r *result) fateAfter(old *result) fate {
 	}
 	return worst
 }
+
+// isStoredAs reports whether an entry of jobgraph.Graph.FormerDestinations is the destination of a result.
+func (r *result) isStoredAs(entry string) bool { return slices.Contains(r.storedAs, entry) }

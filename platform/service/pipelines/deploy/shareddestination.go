@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -17,34 +16,18 @@ import (
 
 const combineSinksHint = "insert both queries into one declared table, without OPTIONS hints, and apply the file with --backfill"
 
-// addressOptions select the server of a destination.
-var addressOptions = []string{"url", "brokers", "catalog"}
-
 // sharesDestination reports whether two sinks appear to write to the same table or topic of the same server.
 func (r *result) sharesDestination(other *result) bool {
-	a, b := destinationOf(r.Operator), destinationOf(other.Operator)
-	if r.Kind != sink.Kind || other.Kind != sink.Kind || a.Options == nil || b.Options == nil {
+	a, b := lineage.ConnectorOf(r.Operator), lineage.ConnectorOf(other.Operator)
+	if !a.IsSink || !b.IsSink || a.Options == nil || b.Options == nil || a.Address() != b.Address() {
 		return false
 	}
-	if slices.ContainsFunc(addressOptions, func(name string) bool { return address(a.Options[name]) != address(b.Options[name]) }) {
-		return false
-	}
-	x, _ := lineage.ConnectorOf(r.Operator).Options["table"].(string) // as written, because public.t differs from other.t
-	y, _ := lineage.ConnectorOf(other.Operator).Options["table"].(string)
+	x, _ := a.Options["table"].(string) // as written, because public.t differs from other.t
+	y, _ := b.Options["table"].(string)
 	if strings.HasSuffix(x, "."+y) || strings.HasSuffix(y, "."+x) { // one of the names is qualified
-		a.Options["table"] = b.Options["table"]
+		a.Options["table"] = y
 	}
 	return a.Location() == b.Location()
-}
-
-// address returns a server's address without the parts that commonly differ between spellings.
-func address(option any) string {
-	text, _ := option.(string)
-	text, _, _ = strings.Cut(strings.TrimPrefix(text, "jdbc:"), "?")
-	if _, rest, ok := strings.Cut(text, "://"); ok {
-		text = rest
-	}
-	return strings.ReplaceAll(strings.TrimSuffix(text, "/"), "localhost", "127.0.0.1")
 }
 
 // warnAboutSharedKeys warns about keyed sinks with one destination, because their changes of a key are not ordered.

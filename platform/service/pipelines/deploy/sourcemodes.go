@@ -1,12 +1,10 @@
 package deploy
 
 import (
-	"fmt"
-
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/lineage"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -33,23 +31,13 @@ func changedSourceMode(from, to *jobgraph.Graph) string {
 			continue
 		}
 		was, is := lineage.ConnectorOf(before), lineage.ConnectorOf(after)
-		toggled := func(name string) bool { return isEnabled(was, name) != isEnabled(is, name) }
-		switch {
+		switch option := was.Settings().Changed(is.Settings(), connector.RoleProgress); {
 		case was.Location() != is.Location():
-		case is.Kind == connectors.File && (toggled("watch") || isEnabled(is, "watch") && toggled("in_order")):
-			return "source " + after.ID + " would read all of its files again, because watch or ordered_names was added or removed"
-		case isEnabled(was, "bounded") && toggled("bounded"), backfill.IsBounded(before) && !backfill.IsBounded(after):
+		case option != "":
+			return "source " + after.ID + " cannot continue from its offsets and would read its input again, because option " + is.OptionName(option) + " has changed"
+		case was.Settings().Has("bounded") && !is.Settings().Has("bounded"), backfill.IsBounded(before) && !backfill.IsBounded(after):
 			return "source " + after.ID + " would not read new records, because it was bounded when the pipeline started"
 		}
 	}
 	return ""
-}
-
-// isEnabled reports whether a flag or a duration is set.
-func isEnabled(c lineage.Connector, option string) bool {
-	switch fmt.Sprint(c.Options[option]) {
-	case "<nil>", "", "false", "0", "0s":
-		return false
-	}
-	return true
 }

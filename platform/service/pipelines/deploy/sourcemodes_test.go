@@ -20,10 +20,10 @@ func TestSourceOptionsThatInvalidatePositions(t *testing.T) {
 			"CREATE TABLE o (id INT) WITH ('connector' = 'topic', 'topic' = 'o'); INSERT INTO o SELECT id FROM a;"
 	}
 	for _, e := range []revision{
-		{files, watched, "files again"},
-		{watched, files, "files again"},
-		{watched, watched + ", 'ordered_names' = 'true'", "files again"},
-		{watched + ", 'ordered_names' = 'true'", watched, "files again"},
+		{files, watched, "input again"},
+		{watched, files, "input again"},
+		{watched, watched + ", 'ordered_names' = 'true'", "input again"},
+		{watched + ", 'ordered_names' = 'true'", watched, "input again"},
 		{bounded, topic, "would not read new records"},
 		{lake, lake + ", 'streaming' = 'true'", "would not read new records"},
 		{watched, files + ", 'watch' = '5 s', 'ordered_names' = 'false'", ""},

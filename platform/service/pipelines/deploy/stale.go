@@ -106,6 +106,8 @@ func outcomes(from, to *jobgraph.Graph, changes []*weirv1.StateChange, failed fa
 		case o.fate == added:
 		case reading != "":
 			o.fate, o.cause = changed, "has a source whose records are now selected or decoded differently ("+reading+" has changed), and the records already read are not corrected"
+		case o.fate != changed && changedLookup(o.previous, r) != "":
+			o.fate, o.cause = changed, "has a lookup join that now finds other rows ("+changedLookup(o.previous, r)+" has changed), and the rows already joined are not corrected"
 		case r.rekeys(o.previous) && r.input.Rows() == o.previous.input.Rows():
 			o.cause = "has a changed key or format, and the rows already written are not rewritten"
 		case r.reencodes(o.previous) && r.input.Rows() == o.previous.input.Rows():
@@ -123,7 +125,8 @@ func outcomes(from, to *jobgraph.Graph, changes []*weirv1.StateChange, failed fa
 		// A result that reads only new sources is complete, unless it contains rows already.
 		hasRows := r.Kind == sink.Kind && o.previous != nil && o.previous.destination == r.destination && o.previous.name == r.name
 		o.stale = r.maintained && o.fate != continued && (hasRows || slices.ContainsFunc(r.input.Sources, wasRead))
-		if o.leftovers = r.maintained && slices.Contains(from.FormerDestinations, r.destination); o.leftovers {
+		o.stale = o.stale || hasRows && o.previous.encoding.retracts && !r.maintained // plain rows would follow a changelog
+		if o.leftovers = r.maintained && slices.ContainsFunc(from.FormerDestinations, r.isStoredAs); o.leftovers {
 			o.stale, o.cause = true, "writes to a destination that may still contain the rows of a sink that was removed earlier"
 		}
 		all = append(all, o)

@@ -14,7 +14,7 @@ func (p *planned) warnAboutTopicLoops() {
 		for _, u := range r.upstream {
 			from := lineage.ConnectorOf(u)
 			pattern, _ := from.Options["topic_pattern"].(string)
-			if pattern == "" || from.Kind != to.Kind || address(from.Options["brokers"]) != address(to.Options["brokers"]) {
+			if pattern == "" || from.Kind != to.Kind || from.Address() != to.Address() {
 				continue
 			}
 			if matches, _ := regexp.MatchString("^(?:"+pattern+")$", topic); matches { // the planner has validated the pattern
