@@ -93,10 +93,10 @@ func (r *workerRun) checkDeadLetters() *failure {
 			return failf("dead letter: "+generatedNames.ReplaceAllString(reason, "#"), "%s: %s", field(letter.Row, "operator"), reason)
 		}
 	}
-	// In plan versions 1 and 2, a pipeline without a sink writes dead letters at least once. That is a known fault.
-	hasSink := slices.ContainsFunc(r.c.Queries, func(q scenario.Query) bool { return q.Output != scenario.View })
+	// In plan version 2, a pipeline without a sink writes dead letters at least once. That is a known fault.
+	exactlyOnce := r.c.Options.PlanVersion != 2 || slices.ContainsFunc(r.c.Queries, func(q scenario.Query) bool { return q.Output != scenario.View })
 	for source, n := range undecodable {
-		if n < r.bad[source[1]] || n > r.bad[source[1]] && hasSink {
+		if n < r.bad[source[1]] || n > r.bad[source[1]] && exactlyOnce {
 			return failf("wrong number of dead letters", "%s has %d, want %d", source[0], n, r.bad[source[1]])
 		}
 	}

@@ -36,6 +36,8 @@ const (
 // Options are the settings that must not affect the results. Zero values are the simplest choices.
 type Options struct {
 	Mode Mode `json:",omitempty"`
+	// PlanVersion is 0 for the latest version.
+	PlanVersion int `json:",omitempty"`
 	// Sentinels closes the last windows with later rows instead of the end of the input.
 	Sentinels bool `json:",omitempty"`
 	// Idleness selects the default policy for partitions without records, instead of waiting for them.

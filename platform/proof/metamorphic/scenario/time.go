@@ -116,8 +116,8 @@ func (g *generator) match(int) stream {
 			if hasChoice && !v.Greedy() {
 				v.Max, v.Reluctant = 2, false
 			}
-			// In plan versions 1 and 2, the quantifier * is not greedy. That is a known fault.
-			if hasChoice = hasChoice || !v.Greedy(); len(r.Pattern) == 0 || v.Max == 0 && !v.Reluctant {
+			// In plan version 2, the quantifier * is not greedy. That is a known fault.
+			if hasChoice = hasChoice || !v.Greedy(); len(r.Pattern) == 0 || v.Max == 0 && !v.Reluctant && g.c.Options.PlanVersion == 2 {
 				v.Min = max(v.Min, 1)
 			}
 			v.Reluctant = v.Reluctant && v.Min != v.Max
