@@ -32,6 +32,7 @@ func (s *process) services() error {
 			r, ok := s.controller.Report(uid)
 			return pipelines.Report{ID: r.ID, Took: r.Took, SizeBytes: r.SizeBytes, TotalBytes: r.TotalBytes}, ok
 		},
+		Memory: s.memory, QueryBytes: s.options.QueryBytes,
 		CheckDestination: s.checkDestination,
 		Interrupt:        func(uid string) { s.controller.Tell(scheduler.InterruptRequested{UID: uid}) },
 		OpenSource:       s.openSource, Describe: s.describeSource, Connects: s.options.has(RoleWorker), CheckpointLog: s.tier != nil,

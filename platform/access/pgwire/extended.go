@@ -242,6 +242,7 @@ func (c *session) columns(m *meaning, formats []int16) error {
 	if m.ready == nil {
 		ctx, done := c.running()
 		defer done(nil)
+		c.reader.watch()
 		var err error
 		if from, err = c.server.options.Queries.Describe(query.WithTables(ctx, m.catalog), &weirv1.RunQueryRequest{Namespace: c.namespace, Sql: m.sql}); err != nil {
 			return err

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
@@ -40,6 +41,20 @@ func ParseVersion(text []byte, topics Topics, version planversion.Version) (*pip
 		return pipelinefile.Parse(text)
 	}
 	return pipelineOf(sqlfile.ParseVersion("", plain(text), topics, version))
+}
+
+// ParseMetered is like ParseVersion without topics, but returns an error if the meter stops it.
+func ParseMetered(meter *budget.Meter, text []byte, version planversion.Version) (*pipelinespec.Pipeline, []pipelinespec.Problem, error) {
+	if !IsSQL(text) {
+		file, problems := pipelinefile.Parse(text)
+		return file, problems, nil
+	}
+	script, problems, err := sqlfile.Compile(meter, sqlfile.Request{SQL: plain(text), Version: version})
+	if err != nil {
+		return nil, nil, err
+	}
+	file, problems := pipelineOf(script, problems)
+	return file, problems, nil
 }
 
 // ParseAppending parses a SQL script whose Iceberg sinks append even if their tables have a primary key.

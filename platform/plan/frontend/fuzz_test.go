@@ -23,6 +23,7 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text []byte) {
 		InlineFunctions(text)
 		_, _ = ParseVersion(text, nil, planversion.V1) // must not panic
+		_, _, _ = ParseMetered(nil, text, planversion.V2)
 		_, _ = ParseLocal(text)
 		_, _ = ParseAppending(text, planversion.V1)
 		file, problems := Parse(text, nil)

@@ -133,6 +133,9 @@ func bind(text string, how func(*scalar.Binder, syntax.Expr) (*expr.Node, *synta
 	if problem == nil {
 		var n *expr.Node
 		if n, problem = how(&scalar.Binder{Scope: columns{in}, Zone: "UTC", Lossless: true}, e); problem == nil {
+			if new(expr.Sizes).Of(n).Nodes > expr.MaxNodes {
+				return nil, native.Refuse("compute parts of it in a preceding operator", "an expression exceeds the limit of %d operations", expr.MaxNodes)
+			}
 			return n, nil
 		}
 	}

@@ -25,6 +25,8 @@ const (
 	PositiveZeroKeys // a group's key is never a negative zero
 	GreedyStar       // the pattern quantifiers * and {0,} are greedy
 	ViewDeadLetters  // a pipeline with a view writes its dead letters exactly once
+	SharedOperands   // a large operand that CASE, IN, BETWEEN or NULLIF repeats is stored once
+	BoundedRewrites  // filters keep shared subplans shared, and do not move through long chains of projections
 
 	featureCount
 )
@@ -51,6 +53,8 @@ var since = [featureCount]Version{
 	PositiveZeroKeys: V3,
 	GreedyStar:       V3,
 	ViewDeadLetters:  V3,
+	SharedOperands:   V3,
+	BoundedRewrites:  V3,
 }
 
 // Has reports whether plans of version v have a feature.

@@ -11,7 +11,6 @@ import (
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
-	"github.com/weirstream/weir/platform/plan/sql/rules"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
@@ -64,7 +63,7 @@ func (l *lowering) group(r *query.Relation, op *query.Group) *place {
 	out.from = l.aggregation(c, op.In, in, in.all(keys), width)
 	if op.Emit.Updates() && l.version.Has(planversion.SinkKeys) {
 		operators := l.file.Operators
-		operators[slices.IndexFunc(operators, func(o pipelinespec.Operator) bool { return o.Name.Value == out.from })].AlternateKeys = windowKeys(op, in)
+		operators[slices.IndexFunc(operators, func(o pipelinespec.Operator) bool { return o.Name.Value == out.from })].AlternateKeys = l.windowKeys(op, in)
 	}
 	return out
 }
@@ -95,8 +94,8 @@ func (l *lowering) withPositiveZeros(r *query.Relation, keys []string) *place {
 }
 
 // windowKeys returns the keys of a window aggregation that contain only the start or only the end of the window.
-func windowKeys(op *query.Group, in *place) (keys [][]string) {
-	merged := rules.MergeCalcs(op.In)
+func (l *lowering) windowKeys(op *query.Group, in *place) (keys [][]string) {
+	merged := l.merger.Merge(op.In)
 	c, ok := merged.Op.(*query.Calc)
 	if !ok {
 		return nil

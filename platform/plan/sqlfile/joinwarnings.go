@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// warnAboutJoins warns about the joins of a statement that become slower or larger without limit, or can be wrong.
+// warnAboutJoins warns if an operation, such as a join, becomes slower or larger without limit, or can be wrong.
 func (r *reader) warnAboutJoins(plan *query.Relation, at syntax.Node) {
 	if j, ok := plan.Op.(*query.Join); ok {
 		if len(j.Keys[0]) == 0 && j.Regular() && !fewRows(j.Left) && !fewRows(j.Right) {
@@ -37,9 +37,6 @@ func (r *reader) warnAboutJoins(plan *query.Relation, at syntax.Node) {
 	r.warnAboutExpiryNearTemporalFilters(plan, at)
 	r.warnAboutKeylessChangelog(plan, at)
 	r.warnAboutNativeTypes(plan, at)
-	for _, in := range plan.Op.Inputs() {
-		r.warnAboutJoins(in, at)
-	}
 }
 
 // comparesTime reports whether the condition of a join reads a timestamp of one of its inputs.
@@ -80,16 +77,12 @@ func joinTitle(j *query.Join) string {
 // tableNames lists the tables that a relation reads.
 func tableNames(r *query.Relation) string {
 	var names []string
-	var visit func(r *query.Relation)
-	visit = func(r *query.Relation) {
+	r.Walk(func(r *query.Relation) {
 		if scan, ok := r.Op.(*query.Scan); ok && !slices.Contains(names, scan.Table.Name) {
 			names = append(names, scan.Table.Name)
 		}
-		for _, in := range r.Op.Inputs() {
-			visit(in)
-		}
-	}
-	if visit(r); len(names) > 1 {
+	})
+	if len(names) > 1 {
 		return "(" + strings.Join(names, ", ") + ")"
 	}
 	return cmp.Or(strings.Join(names, ""), "VALUES")

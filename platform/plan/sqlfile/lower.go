@@ -1,10 +1,12 @@
 package sqlfile
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"regexp"
 	"strconv"
 	"strings"
@@ -19,6 +21,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/rules"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -41,6 +44,11 @@ type lowering struct {
 	leaves  map[query.Op]*place
 	problem func(*syntax.Error)
 	pos     func(syntax.Span) pipelinespec.Pos
+
+	meter   *budget.Meter
+	merger  rules.CalcMerger
+	lowered map[*query.Relation]*place
+	stages  int // a lower bound
 
 	written  map[int]*writtenCall // by site
 	variants map[string][][]int   // see variant
@@ -89,15 +97,17 @@ func (p *place) all(ids []string) []string {
 // named gives columns their names: the first with a name has it.
 func named(columns []query.Column, taken map[string]bool) []string {
 	var out []string
+	longest := map[string]string{} // by base name; all shorter variants are taken
 	for i, c := range columns {
 		name := c.Name
 		if name == "" || taken[name] {
 			name = plainID(c.ID, i)
 		}
-		for taken[name] {
+		base := name
+		for name = cmp.Or(longest[base], base); taken[name]; {
 			name += "_"
 		}
-		taken[name] = true
+		taken[name], longest[base] = true, name
 		out = append(out, name)
 	}
 	return out
@@ -135,6 +145,7 @@ func (l *lowering) add(kind string, config any, inputs []string, key []string, p
 	if l.made[name] {
 		return name
 	}
+	l.checkOperator(b, inputs, key)
 	l.made[name] = true
 	o := pipelinespec.Operator{Name: text(name), Kind: text(kind), Config: b, Parallelism: parallelism, Relational: true}
 	for _, in := range inputs {
@@ -157,8 +168,25 @@ func (l *lowering) add(kind string, config any, inputs []string, key []string, p
 
 func text(s string) pipelinespec.Text { return pipelinespec.Text{Value: s} }
 
+// relation lowers a plan. A shared relation is lowered once, except in plan version 1, where each reader of VALUES has its own source.
 func (l *lowering) relation(r *query.Relation) *place {
-	r = rules.MergeCalcs(r)
+	l.meter.Step(1 + len(r.Columns))
+	if l.lowered[r] == nil || !l.version.Has(planversion.SharedCalls) {
+		l.lowered[r] = l.operation(l.merged(r))
+	}
+	p := *l.lowered[r]
+	p.names = maps.Clone(p.names)
+	return &p
+}
+
+// merged merges the calculations at the root of a plan, and checks the size of the result.
+func (l *lowering) merged(r *query.Relation) *query.Relation {
+	r = l.merger.Merge(r)
+	l.checkExpressions(r)
+	return r
+}
+
+func (l *lowering) operation(r *query.Relation) *place {
 	switch op := r.Op.(type) {
 	case *query.Scan:
 		return l.scan(r, op)

@@ -11,7 +11,7 @@ import (
 
 // optimizer returns the optimizer for the current settings.
 func (r *reader) optimizer() *rules.Optimizer {
-	o := &rules.Optimizer{Version: r.options.version, Batch: r.options.once, Zone: r.zone(), ByClock: r.ByClock}
+	o := &rules.Optimizer{Version: r.options.version, Batch: r.options.once, Zone: r.zone(), ByClock: r.ByClock, Meter: r.meter}
 	o.Awaits = func(n *expr.Node) bool { return awaitingCall(r.functions, n) != nil }
 	_, o.NaNEqualsNaN = r.topics.(Rewriter)
 	// Only local runs look at files. A server must authorize file access, and the job graph of a pipeline must not
@@ -32,6 +32,7 @@ func (r *reader) optimizedPlans() []*query.Relation {
 			if o.rows.Changes && r.options.once {
 				o.rows = &query.Relation{Columns: o.rows.Columns, Bounded: true, Op: &query.Rank{In: o.rows, First: 1, AtEnd: true}}
 			}
+			r.current = o.at.At()
 			plans[i] = r.optimizer().Optimize(o.rows)
 		}
 	}

@@ -14,8 +14,7 @@ func (r *reader) restrictSources() {
 		return
 	}
 	ranges := map[string][]valuerange.Range{}
-	var visit func(plan *query.Relation)
-	visit = func(plan *query.Relation) {
+	visit := func(plan *query.Relation) {
 		if scan, ok := plan.Op.(*query.Scan); ok {
 			t, _ := scan.Table.Source.(*table)
 			own := slices.DeleteFunc(slices.Clone(scan.Ranges), func(v valuerange.Range) bool { return t == nil || t.metadata[v.Column].of != "" })
@@ -24,12 +23,9 @@ func (r *reader) restrictSources() {
 			}
 			ranges[scan.Table.Name] = own
 		}
-		for _, in := range plan.Op.Inputs() {
-			visit(in)
-		}
 	}
 	for _, plan := range r.script.Plans {
-		visit(plan)
+		plan.Walk(visit)
 	}
 	for i := range r.script.File.Sources {
 		source := &r.script.File.Sources[i]

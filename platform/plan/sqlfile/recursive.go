@@ -14,7 +14,12 @@ import (
 // the operator, and the other parts become its inputs.
 func (l *lowering) recursive(r *query.Relation, op *query.Recursive) *place {
 	out := new(place).with(r.Columns)
-	t := &recursiveTerm{outer: l, op: op, names: out.all(query.IDs(r.Columns)), done: map[*query.Relation]*query.Relation{}}
+	t := &recursiveTerm{outer: l, op: op, names: out.all(query.IDs(r.Columns)), done: map[*query.Relation]*query.Relation{}, depends: map[*query.Relation]bool{}}
+	if nested := t.nestedRecursion(); nested != nil {
+		l.problem(refuse(nested.At, "compute the inner recursion without "+op.Previous.Name+", and join its result",
+			"a WITH RECURSIVE query inside a recursive term cannot read the outer recursive table %s", op.Previous.Name))
+		return out
+	}
 	t.inputs = []string{l.aligned(l.final(op.Start), r.Columns, t.names)}
 	if !l.batchOperators() {
 		l.problem(refuse(op.At, "use only bounded tables in this script", "WITH RECURSIVE requires bounded input"))
@@ -22,6 +27,7 @@ func (l *lowering) recursive(r *query.Relation, op *query.Recursive) *place {
 	}
 	inner := *l
 	inner.file, inner.made, inner.inRecursion = &pipelinespec.Pipeline{}, map[string]bool{}, true
+	inner.lowered = map[*query.Relation]*place{}
 	inner.aligned(t.isolate(op.Step), r.Columns, t.names)
 
 	c := recursive.Config{Distinct: op.Distinct && op.Key == nil}
@@ -64,11 +70,12 @@ func (l *lowering) final(r *query.Relation) *query.Relation {
 
 // recursiveTerm separates the steps of a recursive term from its inputs.
 type recursiveTerm struct {
-	outer  *lowering
-	op     *query.Recursive
-	names  []string // of the columns of the result
-	inputs []string // the operators that provide the streams
-	done   map[*query.Relation]*query.Relation
+	outer   *lowering
+	op      *query.Recursive
+	names   []string // of the columns of the result
+	inputs  []string // the operators that provide the streams
+	done    map[*query.Relation]*query.Relation
+	depends map[*query.Relation]bool // the results of dependent
 }
 
 // isolate lowers the parts of a relation that do not depend on the previous iteration, and replaces them by placeholders.
@@ -97,6 +104,20 @@ func (t *recursiveTerm) isolate(r *query.Relation) *query.Relation {
 	return t.done[r]
 }
 
+// dependent reports whether a relation reads the previous iteration.
 func (t *recursiveTerm) dependent(r *query.Relation) bool {
-	return r.Op == t.op.Previous || slices.ContainsFunc(r.Op.Inputs(), t.dependent)
+	if _, known := t.depends[r]; !known {
+		t.depends[r] = r.Op == t.op.Previous || slices.ContainsFunc(r.Op.Inputs(), t.dependent)
+	}
+	return t.depends[r]
+}
+
+// nestedRecursion returns a recursion that would have to run again in each iteration, or nil.
+func (t *recursiveTerm) nestedRecursion() (nested *query.Recursive) {
+	t.op.Step.Walk(func(r *query.Relation) {
+		if op, ok := r.Op.(*query.Recursive); ok && nested == nil && t.dependent(r) {
+			nested = op
+		}
+	})
+	return nested
 }

@@ -55,22 +55,25 @@ func (t *table) source(fields []query.Field, once bool) (pipelinespec.Source, er
 }
 
 // tables notes which columns of which tables a relation reads.
-func (l *lowering) tables(r *query.Relation) {
-	if scan, ok := r.Op.(*query.Scan); ok {
-		s := l.sources[scan.Table]
-		if s == nil {
-			s = &source{name: scan.Table.Name}
-			l.sources[scan.Table] = s
+func (l *lowering) tables(plan *query.Relation) {
+	var versioned []*query.Table
+	plan.Walk(func(r *query.Relation) {
+		switch op := r.Op.(type) {
+		case *query.Scan:
+			if l.sources[op.Table] == nil {
+				l.sources[op.Table] = &source{name: op.Table.Name}
+			}
+			for _, c := range r.Columns {
+				l.sources[op.Table].want(query.Field{Name: c.Name, Type: c.Type})
+			}
+		case *query.Versions:
+			if t := op.VersionedTable(); t != nil {
+				versioned = append(versioned, t)
+			}
 		}
-		for _, c := range r.Columns {
-			s.want(query.Field{Name: c.Name, Type: c.Type})
-		}
-	}
-	for _, in := range r.Op.Inputs() {
-		l.tables(in)
-	}
-	if join, ok := r.Op.(*query.Versions); ok && join.VersionedTable() != nil {
-		l.sources[join.VersionedTable()].versioned = true
+	})
+	for _, t := range versioned {
+		l.sources[t].versioned = true
 	}
 }
 
@@ -148,7 +151,8 @@ func (l *lowering) values(r *query.Relation, op *query.Values) *place {
 	}
 	columns, err := columnsOf(fields)
 	if err != nil {
-		panic(refuse(syntax.Span{}, "", "%v", err))
+		l.problem(refuse(syntax.Span{}, "select fewer columns, or CAST the values", "VALUES: %v", err))
+		return p
 	}
 	calls := l.callsIn(op.Rows)
 	rows, err := json.Marshal(op.Rows)
@@ -164,6 +168,7 @@ func (l *lowering) values(r *query.Relation, op *query.Values) *place {
 	}
 	l.noteCalls(name, calls...)
 	options, _ := json.Marshal(map[string]string{"rows": string(rows)}) // plain data
+	checkConfig(options, "the rows of VALUES", "read the rows from a file or a topic")
 	l.file.Sources = append(l.file.Sources, pipelinespec.Source{Name: text(name), Columns: text(columns), Connector: text("values"), Options: options})
 	p.from = name
 	return p

@@ -3,6 +3,7 @@
 package sqlfile
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,7 +12,9 @@ import (
 
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/plan/sql/rules"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
@@ -85,29 +88,28 @@ func ParseOnce(name, sql string, topics Topics) (*Script, []pipelinespec.Problem
 }
 
 func parse(name, sql string, topics Topics, o options) (*Script, []pipelinespec.Problem) {
-	r := compileSharingCalls(func(s *query.Sharing) *reader { return compile(name, sql, topics, o, s) })
-	if len(r.problems) > 0 {
-		return nil, r.problems
-	}
-	return r.script, nil
+	script, problems, _ := parseMetered(budget.New(context.Background(), nil), name, sql, topics, o) // nothing can stop this meter
+	return script, problems
 }
 
-func compile(name, sql string, topics Topics, o options, sharing *query.Sharing) *reader {
-	r := &reader{text: sql, sharing: sharing, options: o, tables: map[string]*table{}, views: map[string]*syntax.CreateView{}, functions: map[string]*query.Function{}, topics: topics, fileRows: map[*table]float64{}, script: &Script{File: &pipelinespec.Pipeline{Name: text(name)}}}
-	statements, errs := syntax.Parse(sql)
+func newReader(name, sql string, topics Topics, o options) *reader {
+	return &reader{text: sql, options: o, tables: map[string]*table{}, views: map[string]*syntax.CreateView{}, functions: map[string]*query.Function{}, topics: topics, fileRows: map[*table]float64{}, script: &Script{File: &pipelinespec.Pipeline{Name: text(name)}}}
+}
+
+func (r *reader) compile() {
+	statements, errs := syntax.ParseMetered(r.text, r.meter)
 	for _, e := range errs {
 		r.problem(e)
 	}
-	r.options.choosePlanVersion(statements, topics)
+	r.options.choosePlanVersion(statements, r.topics)
 	r.checkScriptSettings(statements)
 	r.foresee(statements)
 	for _, s := range statements {
 		r.next(s)
 	}
-	if len(r.problems) == 0 {
+	if r.validateViews(); len(r.problems) == 0 {
 		r.finish()
 	}
-	return r
 }
 
 // reader goes through the statements of a text.
@@ -128,6 +130,11 @@ type reader struct {
 	problems  []pipelinespec.Problem
 	sharing   *query.Sharing
 	repeated  []*writtenCall
+
+	meter      *budget.Meter
+	current    syntax.Span // the statement that is being planned
+	declared   declaredViews
+	boundViews map[*syntax.CreateView]bool
 
 	batchScript bool // its queries run in batch mode, even if a SET after the current statement decides that
 
@@ -163,6 +170,11 @@ func refuse(at syntax.Node, hint, format string, args ...any) *syntax.Error {
 }
 
 func (r *reader) statement(s syntax.Statement) {
+	if v, ok := s.(*syntax.CreateView); !ok || v.Materialized {
+		r.validateViews()
+	}
+	r.current = s.At()
+	r.meter.Step(1)
 	var err *syntax.Error
 	if r.unclear {
 		switch s.(type) {
@@ -180,13 +192,9 @@ func (r *reader) statement(s syntax.Statement) {
 	case *syntax.CreateView:
 		if s.Materialized {
 			err = r.materialize(s)
-			break
+		} else {
+			r.declareView(s)
 		}
-		if s.IfMissing && r.views[last(s.Name)] != nil {
-			break
-		}
-		r.views[last(s.Name)] = s
-		_, err = r.declaredQuery(s.Query, true)
 	case *syntax.Database:
 		err = r.database(s)
 	case *syntax.Catalog:
@@ -226,15 +234,15 @@ func last(name []syntax.Name) string { return name[len(name)-1].Text }
 func (r *reader) query(q *syntax.Query) (*query.Relation, *syntax.Error) { return r.binder().Query(q) }
 
 func (r *reader) binder() *query.Binder {
-	return &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Models: r.models, Options: query.Options{
+	return &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Models: r.models, BoundViews: r.boundViews, Options: query.Options{
 		Zone: r.options.zone, Once: r.options.once, Span: span, PlanVersion: r.options.version,
-		Optimize: r.optimizer().OptimizeClause, Warn: r.warnOnce, WarnAboutValue: r.warnWithNote, Emit: r.options.windowEmit(), Sharing: r.sharing,
+		Optimize: r.optimizer().OptimizeClause, Warn: r.warnOnce, WarnAboutValue: r.warnWithNote, Emit: r.options.windowEmit(), Sharing: r.sharing, Meter: r.meter,
 	}}
 }
 
 // scalarBinder returns a binder for expressions outside queries.
 func (r *reader) scalarBinder(scope scalar.Scope) *scalar.Binder {
-	return &scalar.Binder{Scope: scope, Zone: r.zone(), PlanVersion: r.options.version, Warn: r.warnWithNote}
+	return &scalar.Binder{Scope: scope, Zone: r.zone(), PlanVersion: r.options.version, Warn: r.warnWithNote, Meter: r.meter}
 }
 
 func (r *reader) show(s *syntax.Show) *syntax.Error {
@@ -410,6 +418,7 @@ func (r *reader) finish() {
 	}
 	r.script.Once = r.options.once
 	l := &lowering{file: r.script.File, version: r.options.version, zone: r.options.zone, once: r.options.once, ttl: r.options.ttl, sources: map[*query.Table]*source{}, made: map[string]bool{}, leaves: map[query.Op]*place{}, problem: r.problem, pos: r.pos, functions: r.functions}
+	l.meter, l.merger, l.lowered = r.meter, rules.CalcMerger{}, map[*query.Relation]*place{}
 	l.written, l.variants = map[int]*writtenCall{}, map[string][][]int{}
 	if r.sharing.Active() {
 		l.equalValues = map[string]string{}
@@ -420,7 +429,7 @@ func (r *reader) finish() {
 	for i := range r.outputs {
 		o := &r.outputs[i]
 		o.rows = r.script.Plans[i]
-		r.warnAboutJoins(o.rows, o.at)
+		o.rows.Walk(func(plan *query.Relation) { r.warnAboutJoins(plan, o.at) })
 		r.warnAboutSeparateSnapshots(o.rows, o.at)
 		l.tables(o.rows)
 		l.orderedFilters = append(l.orderedFilters, query.OrderedTemporalFilters(o.rows, o.view == "")...)
@@ -431,6 +440,7 @@ func (r *reader) finish() {
 	}
 	r.restrictSources()
 	for i := range r.outputs {
+		r.current = r.outputs[i].at.At()
 		if err := r.sink(l, &r.outputs[i]); err != nil {
 			r.problem(err)
 		}

@@ -8,7 +8,6 @@ import (
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
-	"github.com/weirstream/weir/platform/plan/sql/rules"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
@@ -19,7 +18,7 @@ func (l *lowering) bySlices(r *query.Relation, op *query.Group) *place {
 	if op.Close == "" || op.Emit.Updates() || op.In.Changes || !l.version.Has(planversion.StateIdentity) && l.file.State.Backend.Value == pipelinespec.Disk {
 		return nil
 	}
-	in := rules.MergeCalcs(op.In)
+	in := l.merger.Merge(op.In)
 	c, ok := in.Op.(*query.Calc)
 	if !ok {
 		return nil

@@ -128,10 +128,8 @@ func (n *Node) Columns(visit func(name string)) {
 
 // Pure reports whether the expression is deterministic.
 func (n *Node) Pure() bool {
-	if n.Op == OpCall {
-		if f := lookup(n.Name); n.Varies || f != nil && f.Impure {
-			return false
-		}
+	if n.impureCall() {
+		return false
 	}
 	for _, a := range n.Args {
 		if !a.Pure() {
@@ -141,26 +139,48 @@ func (n *Node) Pure() bool {
 	return true
 }
 
+// impureCall reports whether the node itself is a call of a non-deterministic function.
+func (n *Node) impureCall() bool {
+	if n.Op != OpCall {
+		return false
+	}
+	f := lookup(n.Name)
+	return n.Varies || f != nil && f.Impure
+}
+
 // String formats the expression. Equal strings mean equal expressions.
 func (n *Node) String() string {
+	var text strings.Builder
+	var write func(*Node)
+	write = func(n *Node) { n.format(&text, write) }
+	write(n)
+	return text.String()
+}
+
+// format writes the node, and calls writeArg where an argument belongs.
+func (n *Node) format(text *strings.Builder, writeArg func(*Node)) {
 	switch n.Op {
 	case OpColumn:
-		return "`" + n.Name + "`"
+		text.WriteString("`" + n.Name + "`")
+		return
 	case OpConstant:
-		return n.constant()
+		text.WriteString(n.constant())
+		return
 	}
-	args := make([]string, len(n.Args))
+	text.WriteString(n.Name + "(")
 	for i, a := range n.Args {
-		args[i] = a.String()
+		if i > 0 {
+			text.WriteString(", ")
+		}
+		writeArg(a)
 	}
-	text := n.Name + "(" + strings.Join(args, ", ") + ")"
 	if n.Name == castName || n.Name == tryCastName || n.Name == CheckedCast || n.Name == Rescale {
-		text = n.Name + "(" + args[0] + " AS " + n.Type.Plain() + ")"
+		text.WriteString(" AS " + n.Type.Plain())
 	}
+	text.WriteByte(')')
 	if n.Zone != "" {
-		text += "@" + n.Zone
+		text.WriteString("@" + n.Zone)
 	}
-	return text
 }
 
 func (n *Node) constant() string {

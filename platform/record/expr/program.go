@@ -23,11 +23,15 @@ type Program struct {
 	roots []*unit
 	eval  Eval
 	input *schema.Schema
-	known map[string]*unit // what every row computes: equal parts are one unit
+	known map[int]*unit // what every row computes, by identity: equal parts are one unit
 	nodes int
 
-	called map[string]*called // by what is called, with its arguments
-	copied map[string]*copiedCall
+	identities Identities
+	sizes      Sizes
+
+	called   map[int]*called        // by the identity of the call
+	copied   map[[2]int]*copiedCall // by CopyOf and identity
+	operands map[*Node]*copiedCall  // of templates
 }
 
 // Eval is the kernels' view of the current batch.
@@ -76,7 +80,7 @@ type kernel func(e *Eval, u *unit, sel []int32)
 
 // NewProgram returns an empty program for a schema.
 func NewProgram(in *schema.Schema) *Program {
-	return &Program{input: in, known: map[string]*unit{}, copied: map[string]*copiedCall{}}
+	return &Program{input: in, known: map[int]*unit{}, copied: map[[2]int]*copiedCall{}, operands: map[*Node]*copiedCall{}}
 }
 
 // Add compiles an expression and returns its index for Value.
@@ -95,12 +99,17 @@ func (p *Program) compile(n *Node, lazy bool) (*unit, error) {
 	if p.nodes++; p.nodes > MaxNodes {
 		return nil, fmt.Errorf("the expression exceeds the limit of %d operations; split the query into smaller queries that are connected by a view or a topic", MaxNodes)
 	}
-	if n.CopyOf != 0 {
+	switch operand := p.operands[n]; {
+	case operand != nil:
+		return p.useOfOperand(n, operand)
+	case n.CopyOf != 0:
 		return p.copyOfCall(n)
+	case n.Op == OpCall && n.Name == templateName:
+		return p.template(n, lazy)
 	}
-	key := ""
-	if n.Pure() {
-		key = n.String()
+	key := 0
+	if !p.sizes.Of(n).Impure {
+		key = p.identities.Of(n)
 	}
 	shared := p.known[key]
 	if shared != nil && !lazy {
@@ -121,7 +130,7 @@ func (p *Program) compile(n *Node, lazy bool) (*unit, error) {
 	if err != nil {
 		return nil, err
 	}
-	if key != "" && !lazy {
+	if key != 0 && !lazy {
 		p.known[key] = u
 	}
 	return u, nil

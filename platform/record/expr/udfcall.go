@@ -38,7 +38,7 @@ func (p *Program) outside(u *unit) error {
 		return err
 	}
 	u.view = true
-	key := u.node.String()
+	key := p.identities.Of(u.node)
 	if c := p.called[key]; c != nil && !u.node.Varies {
 		u.run = c.run
 		return nil
@@ -46,7 +46,7 @@ func (p *Program) outside(u *unit) error {
 	c := &called{callee: callee, args: u.args, storage: u.storage}
 	u.run = c.run
 	if p.called == nil {
-		p.called = map[string]*called{}
+		p.called = map[int]*called{}
 	}
 	p.called[key] = c
 	if callee == nil {

@@ -30,6 +30,9 @@ func convertsBytes(n *Node) bool {
 		return !isValidValue(n.Type, n.Value)
 	case n.Op != OpCall:
 		return false
+	case n.Name == templateName:
+		body, err := templateBody(n)
+		return err == nil && (convertsBytes(body) || slices.ContainsFunc(n.Args[1:], convertsBytes))
 	case n.Name == "FROM_BASE64", containsText(n.Type) && slices.ContainsFunc(n.Args, func(a *Node) bool { return containsKind(a.Type, sqltype.Kind.Blob) }):
 		return true
 	}

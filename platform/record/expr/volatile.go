@@ -1,7 +1,5 @@
 package expr
 
-import "strconv"
-
 // Volatile reports whether the node itself is a call that can return a different value each time, even within one batch.
 // The current time and the watermark are not deterministic either, but they are the same for a whole batch.
 func (n *Node) Volatile() bool {
@@ -31,7 +29,7 @@ type copiedCall struct {
 
 // copyOfCall returns a unit for a node whose CopyOf is set.
 func (p *Program) copyOfCall(n *Node) (*unit, error) {
-	key := strconv.Itoa(n.CopyOf) + " " + n.String()
+	key := [2]int{n.CopyOf, p.identities.Of(n)}
 	c := p.copied[key]
 	if c == nil {
 		original := *n

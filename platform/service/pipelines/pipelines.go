@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/logbook"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
@@ -78,6 +79,9 @@ type Options struct {
 	Logs    *logbook.Book
 	Jobs    Jobs
 	Tasks   Tasks
+	// Memory is the account of the process, and QueryBytes limits the memory for planning one script.
+	Memory     *memory.Account
+	QueryBytes int64
 	// ReadScript returns the module of an inline function.
 	ReadScript func(name, source string) ([]byte, []frame.Asset, error)
 	// ManifestName says where manifests are kept,

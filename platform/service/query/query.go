@@ -3,6 +3,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,6 +21,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
@@ -161,10 +163,19 @@ func (s *Service) tables(ctx context.Context, namespace string) *tables {
 	return t
 }
 
+// plan plans a query within the time and the memory of a query, even if it then follows its input without a time limit.
 func (s *Service) plan(r *weirv1.RunQueryRequest, tables *tables) (*planner.Plan, *sqlfile.Script, error) {
-	parse := sqlfile.ParseOnce
-	if r.GetFollow() {
-		parse = sqlfile.Parse
+	ctx, cancel := s.withTimeout(tables.ctx)
+	defer cancel()
+	meter, done := pipelines.PlanningMeter(ctx, s.options.Memory, tables.namespace, s.options.Limits(tables.namespace), s.options.MemoryLimit)
+	defer done()
+	plan, script, err := s.planMetered(meter, r, tables)
+	return plan, script, classify(err)
+}
+
+func (s *Service) planMetered(meter *budget.Meter, r *weirv1.RunQueryRequest, tables *tables) (*planner.Plan, *sqlfile.Script, error) {
+	parse := func(text []byte) (*sqlfile.Script, []pipelinespec.Problem, error) {
+		return sqlfile.Compile(meter, sqlfile.Request{Name: "query", SQL: string(text), Topics: tables, Once: !r.GetFollow()})
 	}
 	if tables.pipelines != nil {
 		if err := tables.pipelines.PushInlineFunctions(tables.ctx, tables.namespace, []byte(r.GetSql())); err != nil {
@@ -182,15 +193,15 @@ func (s *Service) plan(r *weirv1.RunQueryRequest, tables *tables) (*planner.Plan
 			return nil, nil, refused(bad.Problems)
 		}
 		// A persistent table that is being defined requires no columns if it is only a template for LIKE.
-		if _, problems := parse("query", string(whole), tables); len(problems) > 0 {
-			return nil, nil, refused(bad.Problems)
+		if _, problems, err := parse(whole); err != nil || len(problems) > 0 {
+			return nil, nil, cmp.Or(err, refused(bad.Problems))
 		}
 		inferred = whole
 	} else if err != nil {
 		return nil, nil, err
 	}
-	script, problems := parse("query", string(inferred), tables)
-	if err := tables.views.failure; err != nil {
+	script, problems, err := parse(inferred)
+	if err := cmp.Or(err, tables.views.failure); err != nil {
 		return nil, nil, err
 	}
 	if len(problems) > 0 {
@@ -214,7 +225,7 @@ func (s *Service) plan(r *weirv1.RunQueryRequest, tables *tables) (*planner.Plan
 		return nil, nil, refused([]pipelinespec.Problem{{Pos: script.Views[0].Pos, Message: "an ad hoc query cannot create a materialized view", Hint: "create the view in a pipeline: weir pipeline apply FILE.sql"}})
 	}
 	if !script.Once && !script.Explain && tables.followViews(script.File) {
-		return s.plan(r, tables)
+		return s.planMetered(meter, r, tables)
 	}
 	tables.narrow(script.File)
 	script.File.Namespace.Value = tables.namespace

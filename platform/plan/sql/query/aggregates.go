@@ -131,7 +131,7 @@ func (b *Binder) distinguishable(c *syntax.Call, fn string, argument *expr.Node)
 // countsRows reports whether the arguments are those of COUNT(*).
 func (b *Binder) countsRows(args []syntax.Expr) bool {
 	star, ok := first(args).(*syntax.Star)
-	if ok && len(star.Table) > 0 && hasOuterJoin(b.around) { // other databases do not count the rows that the join adds
+	if ok && len(star.Table) > 0 && b.around != nil && b.around.Contains((*Relation).IsOuterJoin) { // other databases do not count the rows that the join adds
 		b.rejectUnlessVersion1(star, "use COUNT(*), or count a column of the table", "COUNT(table.*) is not supported with an outer join")
 	}
 	return ok || len(args) == 0

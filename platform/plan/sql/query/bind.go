@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -38,6 +39,8 @@ type Options struct {
 	PlanVersion planversion.Version
 	// Sharing selects the non-deterministic calls whose subplans are shared.
 	Sharing *Sharing
+	// Meter, if set, is charged for the plan.
+	Meter *budget.Meter
 }
 
 // Binder binds the queries of one statement.
@@ -50,6 +53,8 @@ type Binder struct {
 	Options   Options
 	// ClockFilters is a result of Query.
 	ClockFilters ClockFilters
+	// BoundViews, if set, receives the views that are bound.
+	BoundViews map[*syntax.CreateView]bool
 
 	clockColumns map[string]clockUse // by column ID
 
@@ -80,7 +85,7 @@ type commonTable struct {
 
 // Query binds a query.
 func (b *Binder) Query(q *syntax.Query) (r *Relation, err *syntax.Error) {
-	b.postgres = q.Postgres
+	b.postgres, b.read = q.Postgres, map[*syntax.CommonTable]bool{}
 	defer func() {
 		switch e := recover().(type) {
 		case nil:
@@ -159,7 +164,7 @@ func (b *Binder) zone() string {
 // binder is that of expressions over a scope.
 func (b *Binder) binder(s *scope) *scalar.Binder {
 	return &scalar.Binder{
-		Scope: s, Zone: b.zone(), Functions: b.value, PlanVersion: b.Options.PlanVersion, Warn: b.Options.WarnAboutValue,
+		Scope: s, Zone: b.zone(), Functions: b.value, PlanVersion: b.Options.PlanVersion, Warn: b.Options.WarnAboutValue, Meter: b.Options.Meter,
 		Ignored: func(e *syntax.Error) { b.rejectUnlessVersion1(e.Span, e.Hint, e.Message) },
 	}
 }
@@ -186,6 +191,7 @@ func (b *Binder) calc(in *Relation, where *expr.Node, columns []Column, values [
 		in = b.settled(in, nil) // what is by chance is asked of rows that stay
 	}
 	out := &Relation{Columns: columns, Changes: in.Changes, Bounded: in.Bounded, Op: &Calc{In: in, Where: where, Values: values}}
+	b.admit(out)
 	passed := map[string]string{}
 	for i, v := range values {
 		if v.Op != expr.OpColumn {

@@ -12,7 +12,7 @@ type Comparison struct {
 
 // Comparisons returns the comparisons in the conditions, keys, sort orders and aggregates of a relation's own operation.
 func (r *Relation) Comparisons() (out []Comparison) {
-	for _, e := range r.expressions() {
+	for _, e := range r.Expressions() {
 		e.Walk(func(n *expr.Node) {
 			switch n.Name {
 			case "=", "<>", "IN", "IS DISTINCT FROM", "IS NOT DISTINCT FROM", "NULLIF":

@@ -21,18 +21,18 @@ func (b *Binder) joinOuterValues(at syntax.Node, kind string, e *each, in *Relat
 		return join(e.rows), e.same
 	}
 	if w := g.In.Window; w.within(g.Keys) {
-		if out := b.Options.Optimize(join(closed(e.rows, w.Time))); out.Window != nil && !out.Changes {
+		if out := b.optimize(join(closed(e.rows, w.Time))); out.Window != nil && !out.Changes {
 			return out, e.same
 		}
 	}
 	for i, key := range g.Keys {
 		// After an outer join, a time can be NULL, and a left join must produce a result for that value as well.
-		if c := g.In.Find(key); !c.Time || c.Now || kind == Left && hasOuterJoin(g.In) {
+		if c := g.In.Find(key); !c.Time || c.Now || kind == Left && g.In.Contains((*Relation).IsOuterJoin) {
 			continue
 		}
 		values := closed(e.rows, key)
 		values.Op.(*Group).Delay = trigger.Millisecond // an interval join also accepts a row whose time equals the watermark
-		if out := b.Options.Optimize(join(values)); out.Find(key).Time {
+		if out := b.optimize(join(values)); out.Find(key).Time {
 			b.outerTimes = append(b.outerTimes, key)
 			return out, slices.Concat(e.same, b.withinMillisecond(at, e.same[i].Args[0], e.same[i].Args[1]))
 		}

@@ -9,18 +9,19 @@ import (
 )
 
 // Conjuncts returns the operands of nested ANDs, in the order of their evaluation.
-func Conjuncts(n *expr.Node) []*expr.Node {
+func Conjuncts(n *expr.Node) []*expr.Node { return appendConjuncts(nil, n) }
+
+func appendConjuncts(all []*expr.Node, n *expr.Node) []*expr.Node {
 	if n == nil {
-		return nil
+		return all
 	}
 	if n.Op != expr.OpCall || n.Name != "AND" {
-		return []*expr.Node{n}
+		return append(all, n)
 	}
-	var out []*expr.Node
 	for _, a := range n.Args {
-		out = append(out, Conjuncts(a)...)
+		all = appendConjuncts(all, a)
 	}
-	return out
+	return all
 }
 
 // And returns the conjunction of the conditions that are not nil, or nil if there are none.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/base/nearest"
+	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 )
@@ -35,7 +36,9 @@ func (b *Binder) from(t syntax.Table, outer *scope) (*Relation, *scope) {
 	case *syntax.Match:
 		return b.renamed(t, b.match(t, outer), t.As, t.Columns, "", outer)
 	case *syntax.Join:
-		return b.join(t, outer)
+		r, names := b.join(t, outer)
+		b.admit(r)
+		return r, names
 	}
 	fail(t, "", "this expression is not supported in FROM")
 	return nil, nil
@@ -78,10 +81,10 @@ func DistinctNames(columns []Column) []Column {
 	for _, c := range columns {
 		taken[c.Name] = true
 	}
-	seen := map[string]bool{}
+	seen, next := map[string]bool{}, map[string]int{}
 	for i, c := range columns {
-		for n := 0; seen[columns[i].Name]; n++ {
-			if name := c.Name + strconv.Itoa(n); !taken[name] {
+		for ; seen[columns[i].Name]; next[c.Name]++ {
+			if name := c.Name + strconv.Itoa(next[c.Name]); !taken[name] {
 				columns[i].Name = name
 			}
 		}
@@ -113,7 +116,9 @@ func (b *Binder) named(t *syntax.TableName) *Relation {
 		if b.within == nil {
 			b.within = map[*syntax.CreateView]bool{}
 		}
-		b.within[v] = true
+		if b.within[v] = true; b.BoundViews != nil {
+			b.BoundViews[v] = true
+		}
 		defer delete(b.within, v)
 		return b.commonTable(&commonTable{query: &syntax.CommonTable{Name: name, Columns: v.Columns, Query: v.Query}})
 	}
@@ -147,9 +152,6 @@ const MaxReads = 1000
 func (b *Binder) commonTable(c *commonTable) *Relation {
 	if b.reads++; b.reads > MaxReads {
 		fail(c.query.Name, "store an intermediate result with CREATE MATERIALIZED VIEW", "the query contains more than %d references to views and WITH queries, including nested references", MaxReads)
-	}
-	if b.read == nil {
-		b.read = map[*syntax.CommonTable]bool{}
 	}
 	b.read[c.query] = true
 	before := b.common
@@ -195,6 +197,7 @@ func (b *Binder) scan(t *Table) *Relation {
 			continue
 		}
 		columns = append(columns, Column{ID: b.id(f.Name), Name: f.Name, Type: f.Type, Time: f.Name == t.Time, ofTable: true})
+		b.Options.Meter.Hold(new(expr.Sizes).Of(f.Value).Nodes, scalar.NodeBytes)
 		values = append(values, Rename(f.Value, ids))
 	}
 	out := b.calc(r, nil, columns, values)

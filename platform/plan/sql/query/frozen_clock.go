@@ -5,7 +5,7 @@ import "github.com/weirstream/weir/platform/record/expr"
 // FrozenClock returns the name of a function for the current time that a plan evaluates only once per row, or "" if there
 // is none. PROCTIME() and the computed columns of tables are exempt, because they denote the time of arrival.
 func FrozenClock(r *Relation) string {
-	expressions := r.expressions()
+	expressions := r.Expressions()
 	if _, ok := r.Op.(*Calc); ok {
 		for i, c := range r.Columns {
 			if c.ofTable {

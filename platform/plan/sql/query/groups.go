@@ -10,15 +10,10 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// ofGroup tells whether something in an expression is known of a group alone.
-func ofGroup(e syntax.Expr) (found bool) {
-	walk(e, func(e syntax.Expr) bool {
-		if c, ok := e.(*syntax.Call); ok && !c.Operator {
-			found = found || aggregateOf(c) != "" || strings.HasPrefix(c.Name.Text, "GROUP") || isWindowPart(c.Name.Text)
-		}
-		return !found
-	})
-	return found
+// isGroupCall reports whether an expression is a call that has a value only for a group.
+func isGroupCall(e syntax.Expr) bool {
+	c, ok := e.(*syntax.Call)
+	return ok && !c.Operator && (aggregateOf(c) != "" || strings.HasPrefix(c.Name.Text, "GROUP") || isWindowPart(c.Name.Text))
 }
 
 func isWindowPart(name string) bool {
@@ -46,10 +41,16 @@ type groups struct {
 	computed map[string]string // value -> its column
 	known    map[string]*expr.Node
 	queries  map[string]map[string]*expr.Node // the subqueries that were joined to the rows, by text and by guards
+
+	// before examines every subexpression of the select list. These fields keep that linear.
+	groupCalls, subqueries search
+	probe                  *scalar.Binder
+	identities             expr.Identities
 }
 
 type key struct {
 	text   string // of the expression
+	id     int    // of the expression in groups.identities
 	column Column
 }
 
@@ -87,7 +88,7 @@ func (g *groups) key(e syntax.Expr) int {
 		}
 	}
 	id := g.compute(n)
-	g.keys = append(g.keys, key{text, Column{ID: id, Type: n.Type}})
+	g.keys = append(g.keys, key{text, g.identities.Of(n), Column{ID: id, Type: n.Type}})
 	return len(g.keys) - 1
 }
 
@@ -176,7 +177,7 @@ func (g *groups) groupWindow(c *syntax.Call) {
 	g.window, g.of = g.in.Window, g.windowText(c)
 	for _, id := range []string{g.window.Start, g.window.End, g.window.Time} {
 		n := g.in.Find(id).node()
-		g.keys = append(g.keys, key{n.String(), Column{ID: g.compute(n), Type: n.Type}})
+		g.keys = append(g.keys, key{n.String(), g.identities.Of(n), Column{ID: g.compute(n), Type: n.Type}})
 	}
 }
 
@@ -202,19 +203,23 @@ func (g *groups) before(e syntax.Expr) (*expr.Node, *syntax.Error) {
 			return n, nil
 		}
 	}
-	if _, ok := e.(*syntax.Literal); ok || ofGroup(e) || g.asksAnew(e) {
+	if _, ok := e.(*syntax.Literal); ok || g.groupCalls.contains(e, isGroupCall) || g.subqueries.contains(e, isQuery) && g.asksAnew(e) {
 		return nil, nil
 	}
-	n, err := g.binder().Bind(e)
+	if g.probe == nil {
+		g.probe = g.binder()
+		g.probe.Probing = true
+	}
+	n, err := g.probe.Bind(e)
 	if err != nil {
 		return nil, err
 	}
 	if n.Op == expr.OpColumn && isOuter(n.Name) {
 		return n, nil
 	}
-	text := n.String()
+	id := g.identities.Of(n)
 	for _, k := range g.keys {
-		if k.text == text {
+		if k.id == id {
 			return g.keyNode(k), nil
 		}
 	}
@@ -226,9 +231,9 @@ func (g *groups) before(e syntax.Expr) (*expr.Node, *syntax.Error) {
 
 func (g *groups) keyNode(k key) *expr.Node {
 	t := k.column.Type
-	for _, set := range g.sets { // left out of a set it is NULL
-		at := slices.IndexFunc(g.keys, func(o key) bool { return o.text == k.text })
-		t.Nullable = t.Nullable || g.inSets(at) && !slices.Contains(set, at)
+	if g.sets != nil && !t.Nullable { // left out of a set it is NULL
+		at := slices.IndexFunc(g.keys, func(o key) bool { return o.id == k.id })
+		t.Nullable = g.inSets(at) && slices.ContainsFunc(g.sets, func(set []int) bool { return !slices.Contains(set, at) })
 	}
 	return expr.Column(k.column.ID, t)
 }
@@ -290,7 +295,7 @@ func first(args []syntax.Expr) syntax.Expr {
 // build makes the relation of groups, once all aggregates are known.
 func (g *groups) build(*Relation) *Relation {
 	if len(g.queries) > 0 && !g.b.Options.Once {
-		g.in = g.b.Options.Optimize(g.in) // a subquery that becomes a window join preserves the window
+		g.in = g.b.optimize(g.in) // a subquery that becomes a window join preserves the window
 	}
 	in := g.in
 	if of := in.grouped; of != nil && g.sets == nil && g.bySession(of) {

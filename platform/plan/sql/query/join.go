@@ -15,7 +15,7 @@ func (b *Binder) join(t *syntax.Join, outer *scope) (*Relation, *scope) {
 	switch right := t.Right.(type) {
 	case *syntax.TableName:
 		if right.AsOf != nil {
-			return b.versions(t, right, b.Options.Optimize(l), ls, outer)
+			return b.versions(t, right, b.optimize(l), ls, outer)
 		}
 	case *syntax.TableCall:
 		if right.Name.Text == "UNNEST" {
@@ -137,7 +137,7 @@ func (b *Binder) merged(t *syntax.Join, out *Relation, ls, rs, both *scope, shar
 		columns, values = append(columns, c), append(values, c.node())
 	}
 	if t.Kind == "FULL" && hidden["window_start"] {
-		out = b.Options.Optimize(out) // finds a window join
+		out = b.optimize(out) // finds a window join
 	}
 	r := b.withFullWindow(b.calc(out, nil, columns, values))
 	for i := range both.tables {
@@ -152,6 +152,7 @@ func (b *Binder) merged(t *syntax.Join, out *Relation, ls, rs, both *scope, shar
 
 // joined joins two relations by the parts of a condition.
 func (b *Binder) joined(at syntax.Node, kind string, l, r *Relation, parts []*expr.Node) *Relation {
+	b.admit(l)
 	if (l.Changes || r.Changes) && slices.ContainsFunc(parts, func(p *expr.Node) bool { return !p.Pure() }) {
 		if !b.Options.Once {
 			fail(at, "use a subquery to compute the value as a column of one of the inputs", "a join of updating inputs cannot use a non-deterministic function in its condition, "+

@@ -59,7 +59,7 @@ func (b *Binder) joinOnSubquery(t *syntax.Join, kind string, inputs [2]*Relation
 	both.requireUnambiguous(t.On)
 	preserved := preservedSide(kind)
 	lateral := &scope{tables: names[1-preserved].tables, outer: &scope{tables: names[preserved].tables, outer: both.outer}}
-	filtered := b.Options.Optimize(b.where(inputs[1-preserved], lateral, t.On))
+	filtered := b.optimize(b.where(inputs[1-preserved], lateral, t.On))
 	b.around = inputs[preserved]
 	nullable, conditions := b.correlated(t.On, filtered)
 	inputs[1-preserved] = nullable

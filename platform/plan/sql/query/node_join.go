@@ -146,11 +146,8 @@ func (r *Relation) Padded(id string) bool {
 	return slices.ContainsFunc(r.Op.Inputs(), func(in *Relation) bool { return in.Find(id) != nil && in.Padded(id) })
 }
 
-// hasOuterJoin reports whether an outer join contributes to a relation, which can be nil.
-func hasOuterJoin(r *Relation) bool {
-	if r == nil {
-		return false
-	}
+// IsOuterJoin reports whether a relation is a left, right or full join.
+func (r *Relation) IsOuterJoin() bool {
 	j, ok := r.Op.(*Join)
-	return ok && j.Kind != Inner && !j.LeftOnly() || slices.ContainsFunc(r.Op.Inputs(), hasOuterJoin)
+	return ok && j.Kind != Inner && !j.LeftOnly()
 }

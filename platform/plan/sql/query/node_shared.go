@@ -124,7 +124,7 @@ func (r *Relation) sites() (sites []int) {
 	case *Apply:
 		return []int{op.Site}
 	}
-	for _, e := range r.expressions() {
+	for _, e := range r.Expressions() {
 		e.Walk(func(n *expr.Node) {
 			if n.Site != 0 {
 				sites = append(sites, n.Site)

@@ -33,6 +33,7 @@ type Relation struct {
 	Op      Op
 	// grouped is the relation that GROUP BY aggregates instead of this one, or nil.
 	grouped *Relation
+	size    planSize // see Binder.admit
 }
 
 // Op is the operation that produces a relation. Each operation is in a file named node_*.go.
@@ -79,6 +80,29 @@ func (r *Relation) inherit(in *Relation) {
 	}
 }
 
+// Walk calls visit once for each relation of a plan, before its inputs.
+func (r *Relation) Walk(visit func(*Relation)) {
+	seen := map[*Relation]bool{}
+	var walk func(r *Relation)
+	walk = func(r *Relation) {
+		if seen[r] {
+			return
+		}
+		seen[r] = true
+		visit(r)
+		for _, in := range r.Op.Inputs() {
+			walk(in)
+		}
+	}
+	walk(r)
+}
+
+// Contains reports whether any relation of a plan matches.
+func (r *Relation) Contains(matches func(*Relation) bool) (found bool) {
+	r.Walk(func(r *Relation) { found = found || matches(r) })
+	return found
+}
+
 // Find returns the column with an ID.
 func (r *Relation) Find(id string) *Column {
 	for i := range r.Columns {
@@ -100,8 +124,8 @@ func (r *Relation) Visible() []Column {
 	return out
 }
 
-// expressions returns the expressions of a relation's own operation. The values of a Calc come last.
-func (r *Relation) expressions() (expressions []*expr.Node) {
+// Expressions returns the expressions of a relation's own operation. The values of a Calc come last.
+func (r *Relation) Expressions() (expressions []*expr.Node) {
 	switch op := r.Op.(type) {
 	case *Calc:
 		expressions = slices.Concat(Conjuncts(op.Where), op.Values)

@@ -14,8 +14,9 @@ func (b *Binder) query(q *syntax.Query, outer *scope) *Relation {
 	before := b.common
 	b.depth++
 	defer func() { b.common, b.depth = before, b.depth-1 }()
+	b.common = slices.Clip(b.common)
 	for i := range q.With {
-		b.common = append(b.common[:len(b.common):len(b.common)], commonTable{name: q.With[i].Name.Text, query: &q.With[i], visible: len(b.common)})
+		b.common = append(b.common, commonTable{name: q.With[i].Name.Text, query: &q.With[i], visible: len(b.common)})
 	}
 	defer b.unread(q, len(before))
 	if s, ok := q.Body.(*syntax.Select); ok {
@@ -54,16 +55,20 @@ func position(at *syntax.Literal, n *expr.Node, columns int) int {
 }
 
 // unread binds the queries of WITH that nobody asked for: what is wrong with one is said all the same.
+// It starts with the last one, which can read the others.
 func (b *Binder) unread(q *syntax.Query, first int) {
-	for i := range q.With {
+	for i := range slices.Backward(q.With) {
 		if !b.read[&q.With[i]] {
+			discard := b.Options.Meter.Scope()
 			b.scratch().commonTable(&commonTable{query: &q.With[i], visible: first + i})
+			discard()
 		}
 	}
 }
 
 // scratch returns a copy of the binder whose results are discarded. It does not affect the IDs of later columns.
 func (b *Binder) scratch() *Binder {
+	b.Options.Meter.Step(len(b.used))
 	c := *b
 	c.used, c.numbered, c.clockColumns = maps.Clone(b.used), maps.Clone(b.numbered), maps.Clone(b.clockColumns)
 	return &c

@@ -98,7 +98,7 @@ func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order)
 		in = b.filter(in, having)
 	}
 	if len(x.singles)+len(x.joins) > 0 {
-		in = b.Options.Optimize(in)
+		in = b.optimize(in)
 	}
 	in = x.number(in)
 	for _, m := range x.afterOvers {
@@ -174,6 +174,7 @@ func (x *selection) storable(s *syntax.Select, it *item) {
 func (x *selection) items(s *syntax.Select) []item {
 	var out []item
 	for i, it := range s.Items {
+		checkColumns(len(out))
 		star, ok := it.Value.(*syntax.Star)
 		if !ok {
 			name := nameOf(it.Value, i)
@@ -208,11 +209,11 @@ func numbered(items []item) []item {
 	for _, it := range items {
 		taken[it.name] = true
 	}
-	seen := map[string]bool{}
+	seen, numbers := map[string]bool{}, map[string]int{}
 	for i := range items {
 		it := &items[i]
-		for n, name := 0, it.name; it.value == nil && seen[it.name]; n++ {
-			if next := name + strconv.Itoa(n); !taken[next] {
+		for name := it.name; it.value == nil && seen[it.name]; numbers[name]++ {
+			if next := name + strconv.Itoa(numbers[name]); !taken[next] {
 				it.name, taken[next] = next, true
 			}
 		}

@@ -17,7 +17,7 @@ func (g *groups) grouping(c *syntax.Call) {
 	sets := g.setsOf(c)
 	g.setsAt = c.At().From
 	if n := len(sets) * max(len(g.sets), 1); n > maxSets {
-		fail(c, "", "too many grouping sets: %d (the limit is %d)", n, maxSets)
+		fail(c, "compute some of the groupings in another query", "too many grouping sets: %d (the limit is %d)", n, maxSets)
 	}
 	if g.sets == nil {
 		g.sets = sets
@@ -37,7 +37,9 @@ func (g *groups) setsOf(c *syntax.Call) (out [][]int) {
 	var parts [][]int
 	for _, a := range c.Args {
 		if inner, ok := a.(*syntax.Call); ok && inner.Operator && isGrouping(inner.Name.Text) {
-			parts = append(parts, g.setsOf(inner)...)
+			if parts = append(parts, g.setsOf(inner)...); len(parts) > maxSets {
+				break // grouping reports it
+			}
 			continue
 		}
 		list := []syntax.Expr{a}
@@ -54,6 +56,9 @@ func (g *groups) setsOf(c *syntax.Call) (out [][]int) {
 	case "GROUPING SETS":
 		return parts
 	case "ROLLUP":
+		if len(parts) >= maxSets {
+			fail(c, "use GROUPING SETS to list only the groupings that you need", "too many grouping sets: %d (the limit is %d)", len(parts)+1, maxSets)
+		}
 		for n := len(parts); n >= 0; n-- {
 			out = append(out, slices.Concat(parts[:n]...))
 		}

@@ -67,15 +67,17 @@ func containsQuery(e syntax.Expr) (found bool) {
 }
 
 // parts are the parts of a condition as it was written.
-func parts(e syntax.Expr) []syntax.Expr {
-	if c, ok := e.(*syntax.Call); ok && c.Operator && c.Name.Text == "AND" {
-		var out []syntax.Expr
-		for _, a := range c.Args {
-			out = append(out, parts(a)...)
-		}
-		return out
+func parts(e syntax.Expr) []syntax.Expr { return appendParts(nil, e) }
+
+func appendParts(all []syntax.Expr, e syntax.Expr) []syntax.Expr {
+	c, ok := e.(*syntax.Call)
+	if !ok || !c.Operator || c.Name.Text != "AND" {
+		return append(all, e)
 	}
-	return []syntax.Expr{e}
+	for _, a := range c.Args {
+		all = appendParts(all, a)
+	}
+	return all
 }
 
 // semi makes a join of EXISTS and IN with a query; false if the condition is neither.

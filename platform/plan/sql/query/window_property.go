@@ -67,7 +67,7 @@ func (r *Relation) WindowAliases(orNull bool) map[string]string {
 // optimized applies the rules to the FROM and WHERE clauses. It lets the names of equal window columns refer to the window of
 // the result, so that a later clause can use those of any joined table.
 func (b *Binder) optimized(in *Relation, names *scope) *Relation {
-	if in = b.Options.Optimize(in); !b.optimizes() {
+	if in = b.optimize(in); !b.optimizes() {
 		return in
 	}
 	aliases := in.WindowAliases(false)

@@ -59,14 +59,30 @@ func reorderable(r *query.Relation) bool {
 
 // newJoinGraph flattens the joins at the root of a relation. It returns nil if they cannot be reordered.
 func newJoinGraph(r *query.Relation) *joinGraph {
-	if !reorderable(r) {
+	if !reorderable(r) || joinInputs(r.Op.(*query.Join), maxJoinInputs) > maxJoinInputs {
 		return nil
 	}
 	g := &joinGraph{owner: map[string]int{}}
-	if g.values, _ = g.addJoin(r.Op.(*query.Join)); g.ambiguous || len(g.inputs) > maxJoinInputs {
+	if g.values, _ = g.addJoin(r.Op.(*query.Join)); g.ambiguous {
 		return nil
 	}
 	return g
+}
+
+// joinInputs returns the number of inputs that addJoin would add, or any number above limit.
+func joinInputs(j *query.Join, limit int) (count int) {
+	for side := 1; side >= 0 && count <= limit; side-- { // trees are usually deep on the left
+		in := j.Inputs()[side]
+		if j.TTL[side] != 0 || !containsJoins(in) {
+			count++
+			continue
+		}
+		for c, ok := in.Op.(*query.Calc); ok; c, ok = in.Op.(*query.Calc) {
+			in = c.In
+		}
+		count += joinInputs(in.Op.(*query.Join), limit-count)
+	}
+	return count
 }
 
 // containsJoins reports whether a relation is an inner join, possibly renamed, whose conditions can be

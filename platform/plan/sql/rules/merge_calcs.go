@@ -7,14 +7,24 @@ import (
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
-// MergeCalcs merges the chain of calculations at the root of a plan, unless that would compute a value twice.
+// CalcMerger merges calculations. It contains the result for each relation, because lowering asks for every link of a chain.
+type CalcMerger map[*query.Relation]*query.Relation
+
+// Merge merges the chain of calculations at the root of a plan, unless that would compute a value twice.
 // Lowering calls it for each operator, because lowering adds calculations of its own.
-func MergeCalcs(r *query.Relation) *query.Relation {
+func (m CalcMerger) Merge(r *query.Relation) *query.Relation {
 	outer, ok := r.Op.(*query.Calc)
 	if !ok {
 		return r
 	}
-	in := MergeCalcs(outer.In)
+	if m[r] == nil {
+		m[r] = mergeCalc(r, outer, m.Merge(outer.In))
+	}
+	return m[r]
+}
+
+// mergeCalc returns the calculation r over the input in.
+func mergeCalc(r *query.Relation, outer *query.Calc, in *query.Relation) *query.Relation {
 	inner, ok := in.Op.(*query.Calc)
 	if !ok || !computesOnce(outer, in, inner) {
 		if in == outer.In {

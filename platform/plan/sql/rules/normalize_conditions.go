@@ -56,40 +56,61 @@ var (
 	}
 )
 
+// conjuncts is normalize for a condition whose constants are folded.
 func conjuncts(n *expr.Node) []*expr.Node {
+	var c conjunction
+	if c.add(n); c.hasAnd {
+		return distinct(c.parts)
+	}
+	return c.parts
+}
+
+// conjunction collects the conjuncts of a condition.
+type conjunction struct {
+	parts  []*expr.Node
+	hasAnd bool
+}
+
+func (c *conjunction) add(n *expr.Node) {
 	switch {
 	case isFalse(n):
-		return []*expr.Node{truth(false)}
+		c.parts = append(c.parts, truth(false))
 	case n.Op == expr.OpConstant:
-		return nil
 	case isCall(n, "AND"):
-		var all []*expr.Node
+		c.hasAnd = true
 		for _, a := range n.Args {
-			all = append(all, conjuncts(a)...)
+			c.add(a)
 		}
-		return distinct(all)
 	case isCall(n, "OR"):
-		return factor(n)
+		c.parts = append(c.parts, factor(n)...)
+	default:
+		if simpler := simplify(n); simpler != nil {
+			c.add(simpler)
+		} else {
+			c.parts = append(c.parts, n)
+		}
+	}
+}
+
+// simplify returns a condition that is TRUE for the same rows and closer to the normal form, or nil.
+func simplify(n *expr.Node) *expr.Node {
+	switch {
 	case isCall(n, "IS TRUE"), isCall(n, "CASE", "IF") && len(n.Args) == 3 && isTrue(n.Args[1]) && isFalse(n.Args[2]):
-		return conjuncts(n.Args[0])
+		return n.Args[0]
 	case isCall(n, "=") && n.Args[1].Op == expr.OpConstant && n.Args[1].Type.Kind == boolean.Kind && !isFalse(n.Args[1]):
-		return conjuncts(n.Args[0])
+		return n.Args[0]
 	case isCall(n, "=", "<>", "<", "<=", ">", ">=") && n.Args[1].Op == expr.OpConstant && selectsConstant(n.Args[0]):
 		choice := n.Args[0]
 		compared := func(value *expr.Node) *expr.Node { return foldConstants(predicate(n.Name, value, n.Args[1])) }
 		if isTrue(compared(choice.Args[1])) && isFalse(compared(choice.Args[2])) {
-			return conjuncts(choice.Args[0])
+			return choice.Args[0]
 		}
 	case isCall(n, "NOT"):
-		if inverse := negate(n.Args[0]); inverse != nil {
-			return conjuncts(inverse)
-		}
-	case n.Op == expr.OpCall && mirrored[n.Name] != "" && n.Args[0].Op == expr.OpConstant:
-		if n.Args[1].Op != expr.OpConstant {
-			return conjuncts(predicate(mirrored[n.Name], n.Args[1], n.Args[0]))
-		}
+		return negate(n.Args[0])
+	case n.Op == expr.OpCall && mirrored[n.Name] != "" && n.Args[0].Op == expr.OpConstant && n.Args[1].Op != expr.OpConstant:
+		return predicate(mirrored[n.Name], n.Args[1], n.Args[0])
 	}
-	return []*expr.Node{n}
+	return nil
 }
 
 // selectsConstant reports whether n chooses between two constants, as CASE WHEN c THEN 1 ELSE 0 END does.
@@ -109,7 +130,7 @@ func negate(n *expr.Node) *expr.Node {
 	case isCall(n, "AND", "OR"):
 		args := make([]*expr.Node, len(n.Args))
 		for i, a := range n.Args {
-			args[i] = foldConstants(predicate("NOT", a))
+			args[i], _ = expr.Fold(predicate("NOT", a))
 		}
 		return predicate(negated[n.Name], args...)
 	case n.Args[0].Type.Kind.Approximate() || n.Args[0].Type.Kind.Nested(): // NaN and nested NULLs are unordered
@@ -144,17 +165,9 @@ func distinct(all []*expr.Node) []*expr.Node {
 // factor rewrites (a AND b) OR (a AND c) to a AND (b OR c).
 func factor(or *expr.Node) []*expr.Node {
 	var branches [][]*expr.Node
-	counts := map[string]int{}
 	for _, a := range or.Args {
-		branch := conjuncts(a)
-		if len(branch) == 1 && isFalse(branch[0]) {
-			continue
-		}
-		branches = append(branches, branch)
-		for _, c := range branch {
-			if c.Pure() {
-				counts[fingerprint(c)]++
-			}
+		if branch := conjuncts(a); len(branch) != 1 || !isFalse(branch[0]) {
+			branches = append(branches, branch)
 		}
 	}
 	if len(branches) == 0 {
@@ -163,13 +176,16 @@ func factor(or *expr.Node) []*expr.Node {
 	if len(branches) == 1 {
 		return branches[0]
 	}
-	specific := func(c *expr.Node) bool { return counts[fingerprint(c)] < len(branches) || query.CanFail(c) }
+	inAll := inAllBranches(branches)
+	specific := func(c *expr.Node) bool { return !inAll(c) || query.CanFail(c) }
 	common := slices.DeleteFunc(slices.Clone(branches[0]), specific)
 	var rest []*expr.Node
 	for _, branch := range branches {
 		switch c := query.And(slices.DeleteFunc(branch, func(c *expr.Node) bool { return !specific(c) })...); {
 		case c == nil:
 			return common
+		case isCall(c, "OR") && rest == nil:
+			rest = c.Args // no other node has them, because factor has made c
 		case isCall(c, "OR"):
 			rest = append(rest, c.Args...)
 		default:
@@ -177,4 +193,24 @@ func factor(or *expr.Node) []*expr.Node {
 		}
 	}
 	return append(common, disjunction(rest))
+}
+
+// inAllBranches returns a function that reports whether a deterministic conjunct occurs as often as there are branches. It compares
+// shapes first, because the first branch of a OR b OR … OR z contains all others but the last.
+func inAllBranches(branches [][]*expr.Node) func(*expr.Node) bool {
+	type shape struct {
+		name string
+		args int
+	}
+	all, shapes, counts := slices.Concat(branches...), map[shape]int{}, map[string]int{}
+	for _, c := range all {
+		shapes[shape{c.Name, len(c.Args)}]++
+	}
+	candidate := func(c *expr.Node) bool { return shapes[shape{c.Name, len(c.Args)}] >= len(branches) }
+	for _, c := range all {
+		if candidate(c) && c.Pure() {
+			counts[fingerprint(c)]++
+		}
+	}
+	return func(c *expr.Node) bool { return candidate(c) && counts[fingerprint(c)] >= len(branches) }
 }

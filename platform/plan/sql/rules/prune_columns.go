@@ -4,13 +4,25 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
 // pruneColumns removes the columns that do not contribute to the visible columns of the result.
-func pruneColumns(_ *Optimizer, r *query.Relation) *query.Relation {
-	return prune(r, wanted{}.add(query.IDs(r.Visible())...))
+func pruneColumns(o *Optimizer, r *query.Relation) *query.Relation {
+	return pruner{o.Meter, map[*query.Relation][]pruned{}}.prune(r, wanted{}.add(query.IDs(r.Visible())...))
+}
+
+// pruner records its results, which keeps a shared relation shared if all readers require the same columns.
+type pruner struct {
+	meter *budget.Meter
+	done  map[*query.Relation][]pruned
+}
+
+type pruned struct {
+	wanted wanted
+	out    *query.Relation
 }
 
 // wanted is a set of column IDs.
@@ -39,7 +51,22 @@ func (w wanted) of(columns []query.Column) []query.Column {
 }
 
 // prune returns a relation with the wanted columns, and possibly others that its operator emits anyway.
-func prune(r *query.Relation, w wanted) *query.Relation {
+func (p pruner) prune(r *query.Relation, w wanted) *query.Relation {
+	for _, done := range p.done[r] {
+		if maps.Equal(done.wanted, w) {
+			return done.out
+		}
+	}
+	p.meter.Step(len(w) * (1 + len(p.done[r])))
+	if len(p.done[r]) > 0 {
+		p.meter.Hold(len(r.Columns), query.ColumnBytes)
+	}
+	out := p.pruneOperation(r, w)
+	p.done[r] = append(p.done[r], pruned{w, out})
+	return out
+}
+
+func (p pruner) pruneOperation(r *query.Relation, w wanted) *query.Relation {
 	out := *r
 	switch op := r.Op.(type) {
 	case *query.Scan:
@@ -61,11 +88,11 @@ func prune(r *query.Relation, w wanted) *query.Relation {
 		if c.Where != nil && !c.Where.Pure() || slices.ContainsFunc(c.Values, func(v *expr.Node) bool { return !v.Pure() }) {
 			c.RowKey = op.RowKey
 		}
-		c.In = prune(op.In, wanted{}.read(c.Values...).read(c.Where).add(c.RowKey...))
+		c.In = p.prune(op.In, wanted{}.read(c.Values...).read(c.Where).add(c.RowKey...))
 		out.Op = &c
 	case *query.Windows:
 		n := *op
-		n.In = prune(op.In, w.without(r.Columns[len(r.Columns)-3:]).add(op.Time))
+		n.In = p.prune(op.In, w.without(r.Columns[len(r.Columns)-3:]).add(op.Time))
 		out.Columns = append(slices.Clone(n.In.Columns), r.Columns[len(r.Columns)-3:]...)
 		out.Op = &n
 	case *query.Group:
@@ -78,7 +105,7 @@ func prune(r *query.Relation, w wanted) *query.Relation {
 		for _, c := range n.Calls {
 			in.add(c.Column, c.Filter)
 		}
-		n.In = trimmed(op.In, in)
+		n.In = p.trimmed(op.In, in)
 		out.Columns = slices.DeleteFunc(slices.Clone(r.Columns), func(c query.Column) bool { return !w[c.ID] && !slices.Contains(op.Keys, c.ID) })
 		out.Op = &n
 	case *query.Sessions:
@@ -87,7 +114,7 @@ func prune(r *query.Relation, w wanted) *query.Relation {
 		for _, c := range n.Calls {
 			in.add(c.Column, c.Filter)
 		}
-		n.In = trimmed(op.In, in)
+		n.In = p.trimmed(op.In, in)
 		out.Op = &n
 	case *query.Join:
 		n := *op
@@ -95,8 +122,8 @@ func prune(r *query.Relation, w wanted) *query.Relation {
 		if op.Within != nil {
 			both.add(op.Within.Times[:]...)
 		}
-		n.Left = trimmed(op.Left, both.copy().add(op.Keys[0]...).add(op.Close[0]))
-		n.Right = trimmed(op.Right, both.copy().add(op.Keys[1]...).add(op.Close[1]))
+		n.Left = p.trimmed(op.Left, both.copy().add(op.Keys[0]...).add(op.Close[0]))
+		n.Right = p.trimmed(op.Right, both.copy().add(op.Keys[1]...).add(op.Close[1]))
 		out.Columns = slices.DeleteFunc(slices.Clone(r.Columns), func(c query.Column) bool { return n.Left.Find(c.ID) == nil && n.Right.Find(c.ID) == nil })
 		out.Op = &n
 	case *query.Rank:
@@ -109,7 +136,7 @@ func prune(r *query.Relation, w wanted) *query.Relation {
 			n.Number = ""
 		}
 		delete(in, op.Number)
-		n.In = trimmed(op.In, in)
+		n.In = p.trimmed(op.In, in)
 		out.Columns = slices.Clone(n.In.Columns)
 		if n.Number != "" {
 			out.Columns = append(out.Columns, *r.Find(n.Number))
@@ -117,21 +144,21 @@ func prune(r *query.Relation, w wanted) *query.Relation {
 		out.Op = &n
 	case *query.TemporalFilter:
 		n := *op
-		n.In = trimmed(op.In, w.copy().add(op.Keys...))
+		n.In = p.trimmed(op.In, w.copy().add(op.Keys...))
 		marks := len(r.Columns) - len(op.Marks)
 		out.Columns = slices.DeleteFunc(slices.Clone(r.Columns[:marks]), func(c query.Column) bool { return n.In.Find(c.ID) == nil })
 		out.Columns = append(out.Columns, r.Columns[marks:]...)
 		out.Op = &n
 	case *query.Repeat:
 		n := *op
-		n.In = trimmed(op.In, w.copy().add(op.Times))
+		n.In = p.trimmed(op.In, w.copy().add(op.Times))
 		out.Columns, out.Op = n.In.Columns, &n
 	case *query.Shared:
 		n := *op
-		n.In = trimmed(op.In, wanted{}.add(op.Use(w)...))
+		n.In = p.trimmed(op.In, wanted{}.add(op.Use(w)...))
 		out.Columns, out.Op = wanted{}.add(query.IDs(n.In.Columns)...).of(r.Columns), &n
 	case *query.Over:
-		return pruneOver(&out, op, w)
+		return p.pruneOver(&out, op, w)
 	case *query.Match:
 		n := *op
 		in := wanted{}.add(op.Keys...).add(op.Spec.Time)
@@ -144,39 +171,39 @@ func prune(r *query.Relation, w wanted) *query.Relation {
 				in.add(r.Call.Column)
 			}
 		}
-		n.In = trimmed(op.In, in)
+		n.In = p.trimmed(op.In, in)
 		out.Op = &n
 	case *query.Versions:
 		n := *op
 		both := w.copy().read(op.Condition)
-		n.Left = trimmed(op.Left, both.copy().add(op.Keys[0]...).add(op.Times[0]))
-		n.Right = trimmed(op.Right, both.copy().add(op.Keys[1]...).add(op.Times[1]))
+		n.Left = p.trimmed(op.Left, both.copy().add(op.Keys[0]...).add(op.Times[0]))
+		n.Right = p.trimmed(op.Right, both.copy().add(op.Keys[1]...).add(op.Times[1]))
 		out.Columns = slices.DeleteFunc(slices.Clone(r.Columns), func(c query.Column) bool { return n.Left.Find(c.ID) == nil && n.Right.Find(c.ID) == nil })
 		out.Op = &n
 	case *query.Unnest:
 		n := *op
 		own := r.Columns[len(op.In.Columns):]
-		n.In = trimmed(op.In, w.copy().read(op.Where).without(own).add(op.Column))
+		n.In = p.trimmed(op.In, w.copy().read(op.Where).without(own).add(op.Column))
 		out.Columns = append(slices.Clone(n.In.Columns), own...)
 		out.Op = &n
 	case *query.Predict:
 		n := *op
 		own := r.Columns[len(r.Columns)-1:]
-		n.In = trimmed(op.In, w.copy().without(own).add(op.Column))
+		n.In = p.trimmed(op.In, w.copy().without(own).add(op.Column))
 		out.Columns, out.Op = append(slices.Clone(n.In.Columns), own...), &n
 	case *query.Apply:
 		n := *op
 		n.In = nil
 		for _, in := range op.In { // only the module knows which columns it reads
-			n.In = append(n.In, prune(in, wanted{}.add(query.IDs(in.Visible())...)))
+			n.In = append(n.In, p.prune(in, wanted{}.add(query.IDs(in.Visible())...)))
 		}
 		out.Op = &n
 	case *query.Recursive: // the next iteration can read any column
-		return mapInputs(r, func(in *query.Relation) *query.Relation { return prune(in, wanted{}.add(query.IDs(r.Columns)...)) })
+		return mapInputs(r, func(in *query.Relation) *query.Relation { return p.prune(in, wanted{}.add(query.IDs(r.Columns)...)) })
 	case *query.Union:
 		n := query.Union{}
 		for _, in := range op.In {
-			n.In = append(n.In, trimmed(in, w))
+			n.In = append(n.In, p.trimmed(in, w))
 		}
 		out.Columns = w.of(r.Columns)
 		if len(out.Columns) == 0 {
@@ -187,10 +214,10 @@ func prune(r *query.Relation, w wanted) *query.Relation {
 	return &out
 }
 
-func pruneOver(out *query.Relation, op *query.Over, w wanted) *query.Relation {
+func (p pruner) pruneOver(out *query.Relation, op *query.Over, w wanted) *query.Relation {
 	n := *op
 	n.Calls = slices.DeleteFunc(slices.Clone(op.Calls), func(c query.Call) bool { return !w[c.ID] })
-	n.Places = slices.DeleteFunc(slices.Clone(op.Places), func(p query.Place) bool { return !w[p.ID] })
+	n.Places = slices.DeleteFunc(slices.Clone(op.Places), func(place query.Place) bool { return !w[place.ID] })
 	results := out.Columns[len(op.In.Columns):]
 	in := w.without(results).add(op.Keys...).add(op.Time, op.Close)
 	for _, o := range slices.Concat(op.Order, op.Then) {
@@ -199,10 +226,10 @@ func pruneOver(out *query.Relation, op *query.Over, w wanted) *query.Relation {
 	for _, c := range n.Calls {
 		in.add(c.Column, c.Filter)
 	}
-	for _, p := range n.Places {
-		in.add(p.Column, p.Default)
+	for _, place := range n.Places {
+		in.add(place.Column, place.Default)
 	}
-	n.In = trimmed(op.In, in)
+	n.In = p.trimmed(op.In, in)
 	out.Columns = append(slices.Clone(n.In.Columns), w.of(results)...)
 	out.Op = &n
 	return out
@@ -219,8 +246,8 @@ func (w wanted) without(columns []query.Column) wanted {
 }
 
 // trimmed is like prune, but returns only the wanted columns. It is for operators that store their input.
-func trimmed(r *query.Relation, w wanted) *query.Relation {
-	r = prune(r, w)
+func (p pruner) trimmed(r *query.Relation, w wanted) *query.Relation {
+	r = p.prune(r, w)
 	columns := w.of(r.Columns)
 	if len(columns) == 0 {
 		columns = r.Columns[:1]

@@ -1,8 +1,10 @@
 package rules
 
 import (
+	"reflect"
 	"slices"
 
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
 )
@@ -12,12 +14,23 @@ import (
 // A condition that can fail never moves to where it would see more rows, so it cannot cause a dead letter
 // that the original query would not. Non-deterministic and correlated conditions do not move. No condition
 // enters a scan, which assigns the watermarks and normalizes the changelog.
-func pushFilters(_ *Optimizer, r *query.Relation) *query.Relation {
-	return pusher{}.filter(r, nil)
+func pushFilters(o *Optimizer, r *query.Relation) *query.Relation {
+	return o.newPusher().filter(r, nil)
 }
 
-// pusher contains the results for relations that received no conditions, which keeps them shared.
-type pusher map[*query.Relation]*query.Relation
+// pusher moves conditions. It records its results, which keeps a shared relation shared if all readers push the same conditions.
+type pusher struct {
+	*Optimizer
+	done map[*query.Relation][]pushed // has an entry for each relation that was visited
+}
+
+// pushed contains the argument and the results of a call of push.
+type pushed struct {
+	conditions, rest []*expr.Node
+	out              *query.Relation
+}
+
+func (o *Optimizer) newPusher() pusher { return pusher{o, map[*query.Relation][]pushed{}} }
 
 // filter returns the rows of a relation for which all conditions are true.
 func (p pusher) filter(r *query.Relation, conditions []*expr.Node) *query.Relation {
@@ -27,12 +40,25 @@ func (p pusher) filter(r *query.Relation, conditions []*expr.Node) *query.Relati
 
 // push moves conditions into a relation. It returns those that the caller has to apply to the result.
 func (p pusher) push(r *query.Relation, conditions []*expr.Node) (out *query.Relation, rest []*expr.Node) {
-	if len(conditions) == 0 {
-		if done := p[r]; done != nil {
-			return done, nil
+	earlier, visited := p.done[r]
+	for _, done := range earlier {
+		if slices.EqualFunc(done.conditions, conditions, func(a, b *expr.Node) bool { return reflect.DeepEqual(a, b) }) {
+			return done.out, slices.Clone(done.rest)
 		}
-		defer func() { p[r] = out }()
 	}
+	p.Meter.Step(1 + len(conditions) + len(earlier))
+	if visited { // this reader gets its own copy
+		p.Meter.Hold(len(r.Columns), query.ColumnBytes)
+	}
+	out, rest = p.pushInto(r, conditions)
+	if len(conditions) == 0 || p.Version.Has(planversion.BoundedRewrites) {
+		earlier = append(earlier, pushed{slices.Clone(conditions), slices.Clone(rest), out})
+	}
+	p.done[r] = earlier
+	return out, rest
+}
+
+func (p pusher) pushInto(r *query.Relation, conditions []*expr.Node) (*query.Relation, []*expr.Node) {
 	switch op := r.Op.(type) {
 	case *query.Calc:
 		return p.calc(r, op, conditions)
@@ -89,6 +115,9 @@ func passingColumns(r *query.Relation) func(id string) bool {
 }
 
 func (p pusher) calc(r *query.Relation, op *query.Calc, conditions []*expr.Node) (*query.Relation, []*expr.Node) {
+	if p.endsLongChain(r) {
+		return r.WithInputs(p.filter(op.In, nil)), conditions
+	}
 	values := definitions(r, op)
 	copied := func(id string) bool { return values[id].Op != expr.OpCall }
 	moved, rest := split(conditions, func(c *expr.Node) bool {
@@ -138,13 +167,13 @@ func (p pusher) join(r *query.Relation, j query.Join, conditions []*expr.Node) (
 
 // addImpliedFilters filters each input of each join by conditions that every matching row satisfies. It
 // skips the inputs whose unmatched rows the join preserves.
-func addImpliedFilters(root *query.Relation, implied func(j *query.Join, side int) []*expr.Node) *query.Relation {
+func (o *Optimizer) addImpliedFilters(root *query.Relation, implied func(j *query.Join, side int) []*expr.Node) *query.Relation {
 	return traverse(root, func(r *query.Relation, visit func(*query.Relation) *query.Relation) *query.Relation {
 		if j, ok := r.Op.(*query.Join); ok {
 			inputs := j.Inputs()
 			for side, in := range inputs {
 				if conditions := implied(j, side); len(conditions) > 0 && !j.Preserves(side) {
-					inputs[side] = pusher{}.filter(in, distinct(conditions))
+					inputs[side] = o.newPusher().filter(in, distinct(conditions))
 				}
 			}
 			r = r.WithInputs(inputs...)

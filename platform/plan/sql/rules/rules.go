@@ -13,6 +13,7 @@ import (
 	"strconv"
 
 	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -88,6 +89,8 @@ type Optimizer struct {
 	ByClock func(*query.Table) *query.Table
 	// Awaits reports whether an expression, which can be nil, calls a function that awaits an endpoint.
 	Awaits func(*expr.Node) bool
+	// Meter, if set, counts the work of the rules.
+	Meter *budget.Meter
 
 	generated int // the number of columns that rules have added
 }
@@ -99,7 +102,30 @@ func (o *Optimizer) OptimizeClause(r *query.Relation) *query.Relation {
 	if o.Version < planversion.V2 {
 		return r
 	}
+	if o.endsLongChain(r) {
+		return r
+	}
+	defer o.Meter.Scope()() // the result replaces the argument
 	return o.apply(clauseRules, r)
+}
+
+// maxChain is how many consecutive calculations a condition moves through. Without this limit, each of n layers of views
+// would rewrite all layers below it.
+const maxChain = 32
+
+// endsLongChain reports whether a relation is the last of more than maxChain calculations over each other.
+func (o *Optimizer) endsLongChain(r *query.Relation) bool {
+	if !o.Version.Has(planversion.BoundedRewrites) {
+		return false
+	}
+	for range maxChain + 1 {
+		c, ok := r.Op.(*query.Calc)
+		if !ok {
+			return false
+		}
+		r = c.In
+	}
+	return true
 }
 
 // Optimize rewrites the plan of a complete statement.
@@ -117,7 +143,10 @@ func (o *Optimizer) column(name string, t sqltype.Type) query.Column {
 }
 
 func (o *Optimizer) apply(rules []Rule, r *query.Relation) *query.Relation {
+	size := 0
+	r.Walk(func(r *query.Relation) { size += 1 + len(r.Columns) })
 	for _, rule := range rules {
+		o.Meter.Step(size)
 		r = rule.Rewrite(o, r)
 	}
 	return r

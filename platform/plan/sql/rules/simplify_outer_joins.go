@@ -3,25 +3,31 @@ package rules
 import (
 	"slices"
 
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
 // simplifyOuterJoins stops an outer join from padding an input with NULLs if a condition above the join
 // discards the padded rows.
-func simplifyOuterJoins(_ *Optimizer, root *query.Relation) *query.Relation {
+func simplifyOuterJoins(o *Optimizer, root *query.Relation) *query.Relation {
+	if o.Version.Has(planversion.BoundedRewrites) && !root.Contains((*query.Relation).IsOuterJoin) {
+		return root // the rewrite would give each reader of a shared relation its own copy
+	}
 	return traverse(root, func(r *query.Relation, visit func(*query.Relation) *query.Relation) *query.Relation {
-		return simplifyBelow(r, nil, visit)
+		return o.simplifyBelow(r, nil, visit)
 	})
 }
 
 // simplifyBelow rewrites a relation whose rows are discarded unless all conditions are true.
-func simplifyBelow(r *query.Relation, conditions []*expr.Node, visit func(*query.Relation) *query.Relation) *query.Relation {
+func (o *Optimizer) simplifyBelow(r *query.Relation, conditions []*expr.Node, visit func(*query.Relation) *query.Relation) *query.Relation {
 	descend := func(in *query.Relation, conditions []*expr.Node) *query.Relation {
-		if len(conditions) == 0 {
+		if len(conditions) == 0 || o.endsLongChain(in) {
 			return visit(in)
 		}
-		return simplifyBelow(in, conditions, visit)
+		o.Meter.Step(len(conditions))
+		o.Meter.Hold(len(in.Columns), query.ColumnBytes/2)
+		return o.simplifyBelow(in, conditions, visit)
 	}
 	switch op := r.Op.(type) {
 	case *query.Calc:

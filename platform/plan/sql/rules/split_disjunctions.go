@@ -9,8 +9,8 @@ import (
 
 // splitDisjunctions derives filters for single inputs from an OR that reads both inputs of a join:
 // (a.x = 1 AND b.y = 2) OR (a.x = 3 AND b.y = 4) implies a.x = 1 OR a.x = 3.
-func splitDisjunctions(_ *Optimizer, root *query.Relation) *query.Relation {
-	return addImpliedFilters(root, func(j *query.Join, side int) (implied []*expr.Node) {
+func splitDisjunctions(o *Optimizer, root *query.Relation) *query.Relation {
+	return o.addImpliedFilters(root, func(j *query.Join, side int) (implied []*expr.Node) {
 		for _, c := range query.Conjuncts(j.Condition) {
 			if local := restrictTo(c, j.Inputs()[side]); local != nil {
 				implied = append(implied, normalize(local)...)

@@ -9,8 +9,8 @@ import (
 
 // transitiveFilters copies filters across the equalities of joins: a.id = b.id AND a.id < 10 implies
 // b.id < 10.
-func transitiveFilters(_ *Optimizer, root *query.Relation) *query.Relation {
-	return addImpliedFilters(root, func(j *query.Join, side int) (implied []*expr.Node) {
+func transitiveFilters(o *Optimizer, root *query.Relation) *query.Relation {
+	return o.addImpliedFilters(root, func(j *query.Join, side int) (implied []*expr.Node) {
 		for _, pair := range equalColumns(j) {
 			implied = append(implied, filtersOfPartner(j, pair, side)...)
 		}

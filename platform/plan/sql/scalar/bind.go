@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -41,8 +42,18 @@ type Binder struct {
 	Lossless bool
 	// Warn, if set, receives warnings about implicit casts.
 	Warn func(at syntax.Node, message, hint string)
+	// Meter, if set, is charged for the expressions.
+	Meter *budget.Meter
+	// Probing is set if the results are only compared, and do not become part of a plan.
+	Probing bool
 
-	guards []guard
+	guards     []guard
+	bound      map[syntax.Expr]*expr.Node
+	operands   []syntax.Expr       // see bindOnce
+	marked     map[*expr.Node]bool // see markSite
+	sizes      expr.Sizes
+	depth      int // of the calls of Bind
+	operations int // the number of subqueries and OVER functions so far
 }
 
 // Function is a user-defined scalar function.
@@ -56,8 +67,7 @@ type Function struct {
 	Aggregate bool
 }
 
-// Bind resolves and type-checks an expression.
-func (b *Binder) Bind(e syntax.Expr) (*expr.Node, *syntax.Error) {
+func (b *Binder) bind(e syntax.Expr) (*expr.Node, *syntax.Error) {
 	if c, ok := e.(*syntax.Call); ok && !c.Operator {
 		if err := b.CheckModifiers(c); err != nil {
 			return nil, err
@@ -79,7 +89,7 @@ func (b *Binder) Bind(e syntax.Expr) (*expr.Node, *syntax.Error) {
 		return b.literal(e)
 	case *syntax.Call:
 		n, err := b.call(e)
-		markSite(n, e)
+		b.markSite(n, e)
 		return n, err
 	case *syntax.Cast:
 		return b.cast(e)
@@ -102,19 +112,6 @@ func (b *Binder) Bind(e syntax.Expr) (*expr.Node, *syntax.Error) {
 		return folded(n, err)
 	}
 	return nil, refuse(e, "", "this expression is not allowed here")
-}
-
-// markSite gives the non-deterministic call that a written call produced its position. The arguments already have theirs.
-// PROCTIME() has none, because it denotes a time attribute rather than a value.
-func markSite(bound *expr.Node, written *syntax.Call) {
-	if written.Operator || written.Name.To == 0 {
-		return
-	}
-	bound.Walk(func(n *expr.Node) {
-		if n.Site == 0 && (n.Volatile() || len(n.Args) == 0 && n.ReadsClock() && n.Name != "PROCTIME") {
-			n.Site = written.Name.From + 1
-		}
-	})
 }
 
 // Condition binds a boolean expression.
@@ -328,6 +325,7 @@ func (b *Binder) timePrecision(t sqltype.Type) sqltype.Type {
 
 func (b *Binder) caseOf(e *syntax.Case) (*expr.Node, *syntax.Error) {
 	defer b.dropGuards(len(b.guards))
+	defer b.bindOnce(e.Operand)()
 	var args []*expr.Node
 	for _, w := range e.Whens {
 		condition := w.If

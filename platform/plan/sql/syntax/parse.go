@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 )
 
 // MaxTextBytes is the maximum size of a SQL script, and MaxDepth is its maximum nesting depth.
@@ -28,11 +30,18 @@ func (e *Error) Error() string {
 
 // Parse parses statements. After an error it continues at the next semicolon, so it can report
 // several errors.
-func Parse(s string) ([]Statement, []*Error) {
+func Parse(s string) ([]Statement, []*Error) { return ParseMetered(s, nil) }
+
+// tokenBytes estimates the memory of a token and its part of the syntax tree.
+const tokenBytes = 160
+
+// ParseMetered is like Parse, and charges the syntax tree to a meter.
+func ParseMetered(s string, meter *budget.Meter) ([]Statement, []*Error) {
 	if len(s) > MaxTextBytes {
 		return nil, []*Error{{Message: fmt.Sprintf("the script is %d bytes long, but the limit is %d", len(s), MaxTextBytes), Hint: "split the script into several pipelines"}}
 	}
 	p := &parser{source: s, tokens: lex(s)}
+	meter.Hold(len(p.tokens), tokenBytes)
 	var out []Statement
 	var errs []*Error
 	for p.here().kind != atEnd {
@@ -74,6 +83,9 @@ type parser struct {
 	at     int
 	depth  int
 	closes []int // see closing
+
+	repeated, height, joinCount int // see limits.go
+
 	// aggregates are those of modules that the text has named so far, in capitals.
 	aggregates map[string]*CreateFunction
 	databases  databases
@@ -95,7 +107,7 @@ func guarded[T any](p *parser, f func() T) (out T, err *Error) {
 			panic(r)
 		}
 	}()
-	p.depth = 0
+	p.depth, p.height, p.joinCount = 0, 0, 0
 	return f(), nil
 }
 

@@ -13,6 +13,7 @@ func (p *parser) callFollows() bool {
 
 // call reads a function. Some have words between their arguments.
 func (p *parser) call() Expr {
+	start := p.expanded()
 	t := p.advance()
 	p.expect("(")
 	name := strings.ToUpper(t.text)
@@ -67,6 +68,7 @@ func (p *parser) call() Expr {
 		p.expect(")")
 	}
 	if c.IgnoreNulls && name == "ARRAY_AGG" && len(c.Args) > 0 {
+		p.repeat(start, 1)
 		there := Operator(c.Args[0].At(), "IS NOT NULL", c.Args[0])
 		if c.Filter != nil {
 			there = Operator(c.Args[0].At(), "AND", c.Filter, there)
@@ -84,6 +86,7 @@ func (p *parser) call() Expr {
 	}
 	c.Span = t.Span.to(p.last())
 	if f := p.aggregates[name]; f != nil {
+		p.repeat(start, 1)
 		return f.over(c)
 	}
 	return c

@@ -33,8 +33,12 @@ func Operator(at Span, name string, args ...Expr) *Call {
 // climb reads an expression of operators that bind at least so strongly.
 func (p *parser) climb(least int) Expr {
 	defer p.deeper()()
+	defer func(siblings int) { p.height = max(p.height, siblings) }(p.height)
+	p.height = 0
+	start := p.expanded()
 	left := p.prefix()
 	for {
+		p.raise()
 		t := p.here()
 		key := t.text
 		if t.kind == word {
@@ -46,7 +50,7 @@ func (p *parser) climb(least int) Expr {
 		}
 		switch key {
 		case "IS", "IN", "BETWEEN", "LIKE", "SIMILAR", "NOT", "OVERLAPS":
-			next := p.predicate(left)
+			next := p.predicate(left, start)
 			if next == nil {
 				return left
 			}
@@ -106,7 +110,7 @@ func (p *parser) prefix() Expr {
 
 // postfix reads what may stand behind a value: .field, [index] and ::type.
 func (p *parser) postfix(x Expr) Expr {
-	for {
+	for ; ; p.raise() {
 		switch {
 		case p.eat("["):
 			index := p.expr()
@@ -126,8 +130,8 @@ func (p *parser) postfix(x Expr) Expr {
 }
 
 // predicate reads what stands behind a value: IS …, [NOT] IN, BETWEEN, LIKE. NOT
-// belongs to one of these or to nothing here.
-func (p *parser) predicate(left Expr) Expr {
+// belongs to one of these or to nothing here. start is the result of expanded before left.
+func (p *parser) predicate(left Expr, start int) Expr {
 	t := p.here()
 	if p.eat("IS") {
 		not := ""
@@ -170,6 +174,8 @@ func (p *parser) predicate(left Expr) Expr {
 		in.Span = left.At().to(p.last())
 		return in
 	case p.eat("BETWEEN"):
+		p.repeat(start, 1)
+		start = p.expanded()
 		symmetric := p.eat("SYMMETRIC")
 		if !symmetric {
 			p.eat("ASYMMETRIC")
@@ -178,6 +184,7 @@ func (p *parser) predicate(left Expr) Expr {
 		p.expect("AND")
 		high := p.climb(5)
 		if symmetric {
+			p.repeat(start, 1)
 			low, high = Operator(t.Span, "LEAST", low, high), Operator(t.Span, "GREATEST", low, high)
 		}
 		return deny(Operator(t.Span, "AND", Operator(t.Span, ">=", left, low), Operator(t.Span, "<=", left, high)))
@@ -188,7 +195,9 @@ func (p *parser) predicate(left Expr) Expr {
 		}
 		return deny(Operator(t.Span, "LIKE", args...))
 	case p.eat("OVERLAPS"):
-		return p.overlaps(t, left)
+		overlaps := p.overlaps(t, left)
+		p.repeat(start, 3)
+		return overlaps
 	case p.eat("SIMILAR", "TO"):
 		args := []Expr{left, p.climb(5)}
 		if p.eat("ESCAPE") {
@@ -382,7 +391,9 @@ func (p *parser) caseOf(from Span) Expr {
 		if len(conditions) > 1 && out.Operand == nil {
 			panic(p.unexpected("one condition after WHEN"))
 		}
+		start := p.expanded()
 		then := p.expr()
+		p.repeat(start, len(conditions)-1)
 		for _, c := range conditions {
 			out.Whens = append(out.Whens, When{c, then})
 		}

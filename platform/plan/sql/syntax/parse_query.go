@@ -146,7 +146,9 @@ func (p *parser) selection(from Span) Body {
 		}
 	}
 	if p.eat("FROM") {
-		s.From = p.tables()
+		outer := p.joinCount
+		p.joinCount = 0
+		s.From, p.joinCount = p.tables(), outer
 	}
 	if p.eat("WHERE") {
 		s.Where = p.expr()
@@ -260,6 +262,7 @@ func (p *parser) alias(what string) *Name {
 func (p *parser) tables() Table {
 	left := p.joined()
 	for p.eat(",") {
+		p.countJoin()
 		right := p.joined()
 		left = &Join{relation: relation{Span: left.At().to(right.At())}, Kind: "CROSS", Left: left, Right: right}
 	}
@@ -287,6 +290,7 @@ func (p *parser) joins(left Table) Table {
 		default:
 			return left
 		}
+		p.countJoin()
 		j.Right = p.table()
 		if j.Kind != "CROSS" && !j.Natural && !p.is("ON") && !p.is("USING") {
 			j.Right = p.joins(j.Right) // a JOIN b JOIN c ON … ON …: the inner one comes first

@@ -1,7 +1,9 @@
 package syntax
 
 import (
+	"crypto/sha256"
 	"fmt"
+	"hash"
 	"reflect"
 	"strings"
 )
@@ -82,10 +84,16 @@ func Reads(s Statement) (names []string) {
 		name := path[len(path)-1].Text
 		seen[name], names = true, append(names, name)
 	}
+	visited := map[any]bool{} // BETWEEN and similar forms reference an operand repeatedly
 	var walk func(v reflect.Value)
 	walk = func(v reflect.Value) {
 		switch v.Kind() {
-		case reflect.Pointer, reflect.Interface:
+		case reflect.Pointer:
+			if !v.IsNil() && !visited[v.Interface()] {
+				visited[v.Interface()] = true
+				walk(v.Elem())
+			}
+		case reflect.Interface:
 			if !v.IsNil() {
 				walk(v.Elem())
 			}
@@ -119,37 +127,42 @@ func Reads(s Statement) (names []string) {
 	return names
 }
 
-// Text returns a canonical string, which is equal for equal expressions regardless of their
-// position.
+// Text returns a digest, which is equal for equal expressions regardless of their position.
 func Text(e Expr) string {
-	var b strings.Builder
-	var write func(v reflect.Value)
-	write = func(v reflect.Value) {
-		switch v.Kind() {
-		case reflect.Pointer, reflect.Interface:
-			if v.IsNil() {
-				b.WriteByte('-')
-				return
+	digests := map[any][]byte{} // by pointer, because BETWEEN and similar forms reference an operand repeatedly
+	var write func(h hash.Hash, v reflect.Value)
+	write = func(h hash.Hash, v reflect.Value) {
+		switch k := v.Kind(); {
+		case (k == reflect.Pointer || k == reflect.Interface) && v.IsNil():
+			fmt.Fprint(h, "-")
+		case k == reflect.Interface:
+			write(h, v.Elem())
+		case k == reflect.Pointer:
+			if digests[v.Interface()] == nil {
+				part := sha256.New()
+				write(part, v.Elem())
+				digests[v.Interface()] = part.Sum(nil)
 			}
-			write(v.Elem())
-		case reflect.Slice:
-			fmt.Fprintf(&b, "%d[", v.Len())
+			fmt.Fprintf(h, "%x", digests[v.Interface()])
+		case k == reflect.Slice:
+			fmt.Fprintf(h, "%d[", v.Len())
 			for i := range v.Len() {
-				write(v.Index(i))
+				write(h, v.Index(i))
 			}
-		case reflect.Struct:
-			b.WriteString(v.Type().Name() + "{")
+		case k == reflect.Struct:
+			fmt.Fprint(h, v.Type().Name()+"{")
 			for i := range v.NumField() {
 				if f := v.Type().Field(i); f.IsExported() && f.Type != reflect.TypeFor[Span]() {
-					write(v.Field(i))
+					write(h, v.Field(i))
 				}
 			}
-		case reflect.String:
-			fmt.Fprintf(&b, "%q", v.String())
+		case k == reflect.String:
+			fmt.Fprintf(h, "%q", v.String())
 		default:
-			fmt.Fprintf(&b, "%v,", v.Interface())
+			fmt.Fprintf(h, "%v,", v.Interface())
 		}
 	}
-	write(reflect.ValueOf(e))
-	return b.String()
+	whole := sha256.New()
+	write(whole, reflect.ValueOf(e))
+	return string(whole.Sum(nil))
 }

@@ -100,7 +100,10 @@ func (s *Service) plan(ctx context.Context, namespace, text string, replan bool)
 
 // planText plans a self-contained text, as it is stored, with the plan version that applies unless the text sets one.
 func (s *Service) planText(ctx context.Context, namespace, text string, version planversion.Version) (*planned, error) {
-	file, problems := frontend.ParseVersion([]byte(text), nil, version)
+	file, problems, err := s.Compile(ctx, topics.Namespace(namespace), []byte(text), version)
+	if err != nil {
+		return nil, err
+	}
 	if len(problems) > 0 {
 		running := s.runningPlan(ctx, namespace, file, []byte(text), version)
 		if running == nil {

@@ -1,0 +1,43 @@
+package syntax
+
+import "fmt"
+
+// These limits bound every walk of a syntax tree. MaxDepth does not: the parser reads a chain of operators or joins in a loop,
+// and it expands some forms into several references to one operand.
+const (
+	// MaxChain is the greatest height of an expression, in which a + b + c counts as three levels.
+	MaxChain = 100_000
+	// MaxRepeatedTokens limits how many tokens BETWEEN and similar forms repeat in a script.
+	MaxRepeatedTokens = 4_000_000
+	// MaxJoins limits consecutive joins, each of which lists the columns of all before it. It is twice the stages of a job graph.
+	MaxJoins = 512
+)
+
+// expanded returns the number of tokens read so far, including repetitions.
+func (p *parser) expanded() int { return p.at + p.repeated }
+
+// repeat records that everything read since start, a result of expanded, occurs the given number of additional times.
+func (p *parser) repeat(start, times int) {
+	tokens := p.expanded() - start
+	if times > 0 && tokens > (MaxRepeatedTokens-p.repeated)/times {
+		panic(&Error{
+			Span: p.last(), Message: fmt.Sprintf("the operands that BETWEEN, OVERLAPS and lists after WHEN repeat exceed the limit of %d tokens", MaxRepeatedTokens),
+			Hint: "compute the inner expression as a column of a subquery",
+		})
+	}
+	p.repeated += tokens * times
+}
+
+// raise records another operator above the expression that is being read.
+func (p *parser) raise() {
+	if p.height++; p.height > MaxChain {
+		panic(&Error{Span: p.here().Span, Message: fmt.Sprintf("the expression exceeds the limit of %d consecutive operators", MaxChain), Hint: "use IN or a join with a table instead"})
+	}
+}
+
+// countJoin records another join in the FROM clause that is being read.
+func (p *parser) countJoin() {
+	if p.joinCount++; p.joinCount > MaxJoins {
+		panic(&Error{Span: p.last(), Message: fmt.Sprintf("the FROM clause exceeds the limit of %d joins", MaxJoins), Hint: "store an intermediate result with CREATE MATERIALIZED VIEW"})
+	}
+}

@@ -1,0 +1,94 @@
+package sqlfile
+
+import (
+	"errors"
+
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
+	"github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/plan/sql/scalar"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// configFactor estimates the memory of the decoded and compiled forms of an operator, per byte of its configuration.
+const configFactor = 16
+
+// Request is a script to compile.
+type Request struct {
+	Name, SQL string
+	Topics    Topics
+	// Once makes batch mode the default, as in ParseOnce.
+	Once bool
+	// Version applies unless the script sets one. Zero selects the default.
+	Version planversion.Version
+}
+
+// Compile is like Parse, but reports its work to a meter. It returns an error if the meter's context is done or its memory is
+// exhausted. A script that exceeds a fixed limit has a problem instead.
+func Compile(meter *budget.Meter, r Request) (*Script, []pipelinespec.Problem, error) {
+	return parseMetered(meter, r.Name, r.SQL, r.Topics, options{once: r.Once, asks: r.Once, version: r.Version})
+}
+
+func parseMetered(meter *budget.Meter, name, sql string, topics Topics, o options) (*Script, []pipelinespec.Problem, error) {
+	var stopped error
+	discard := meter.Scope()
+	r := compileSharingCalls(func(s *query.Sharing) *reader {
+		discard()
+		r := newReader(name, sql, topics, o)
+		r.meter, r.sharing = meter, s
+		if stopped = budget.Run(r.compile); stopped != nil {
+			problem := &syntax.Error{Span: r.current, Message: stopped.Error()}
+			if limit, ok := errors.AsType[*budget.LimitError](stopped); ok {
+				problem.Message, problem.Hint, stopped = limit.Message, limit.Hint, nil
+			}
+			r.problem(problem)
+		}
+		return r
+	})
+	switch {
+	case stopped != nil:
+		return nil, nil, stopped
+	case len(r.problems) > 0:
+		return nil, r.problems, nil
+	}
+	return r.script, nil, nil
+}
+
+// checkExpressions rejects a relation whose expressions cannot be stored, before they are copied and encoded.
+func (l *lowering) checkExpressions(r *query.Relation) {
+	defer l.meter.Scope()() // only the encoded form is kept
+	var sizes expr.Sizes
+	for _, n := range r.Expressions() {
+		if n == nil { // a pattern variable without a definition
+			continue
+		}
+		size := sizes.Of(n)
+		if size.Nodes > expr.MaxNodes {
+			budget.Exceed(scalar.SplitHint, "an expression exceeds the limit of %d operations", expr.MaxNodes)
+		}
+		l.meter.Hold(size.Nodes, scalar.NodeBytes)
+		l.meter.Hold(size.ConstantBytes/scalar.NodeBytes, 2*scalar.NodeBytes)
+	}
+}
+
+// checkOperator applies the limits of a job graph to a new operator, so that lowering stops early.
+func (l *lowering) checkOperator(config []byte, inputs, key []string) {
+	checkConfig(config, "the expressions of one operator", scalar.SplitHint)
+	l.meter.Hold(len(config)/scalar.NodeBytes+1, configFactor*scalar.NodeBytes)
+	if l.inRecursion || len(inputs) == 1 && len(key) == 0 {
+		return
+	}
+	if l.stages++; l.stages > jobgraph.MaxStages {
+		budget.Exceed("split it into two pipelines that are connected by a topic",
+			"the job graph exceeds the limit of %d stages, of which each join, aggregation and UNION requires one", jobgraph.MaxStages)
+	}
+}
+
+func checkConfig(config []byte, what, hint string) {
+	if len(config) > jobgraph.MaxConfigBytes {
+		budget.Exceed(hint, "%s take %d bytes, but the limit is %d", what, len(config), jobgraph.MaxConfigBytes)
+	}
+}
