@@ -25,6 +25,9 @@ func newCatalog(s *syntax.Catalog) (*catalog, *syntax.Error) {
 	if at < 0 {
 		return nil, refuse(s, types, "catalog %s is missing the 'type' option", s.Name.Text)
 	}
+	if _, err := connectors.Find(s.Options[at].Value); err != nil && len(names) == 0 { // a light build
+		return nil, refuse(s.Options[at], "", "%v", err)
+	}
 	c := &catalog{Catalog: s}
 	if c.tables, _ = connectors.ForCatalog(s.Options[at].Value); c.tables == nil {
 		return nil, refuse(s.Options[at], types, "catalog type %q is not supported", s.Options[at].Value)

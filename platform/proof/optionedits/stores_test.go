@@ -20,7 +20,7 @@ import (
 )
 
 // Each case has two inputs, and each pipeline two destinations. The names of the second ones end with this suffix, and the
-// second input has the additional record.
+// second input has the additional record in place of all but the first one.
 const (
 	other      = "_b"
 	additional = `{"id":5,"s":"additional"}`
@@ -38,7 +38,7 @@ func (c *editCase) inputs(records []string) map[string][]string {
 	if c.fed > 0 {
 		return map[string][]string{"": records, other: records}
 	}
-	return map[string][]string{"": records, other: append([]string{additional}, records...)}
+	return map[string][]string{"": records, other: {additional, records[0]}}
 }
 
 func prepareInputTopics(c *editCase) { c.createTopics(c.name, c.name+other) }
