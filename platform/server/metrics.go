@@ -10,9 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/base/metrics"
 	"github.com/weirstream/weir/platform/control/controller"
 	"github.com/weirstream/weir/platform/engine/operator/dispatch"
-	"github.com/weirstream/weir/platform/engine/operator/fetch"
-	"github.com/weirstream/weir/platform/engine/operator/predict"
-	"github.com/weirstream/weir/platform/engine/operator/remote"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
@@ -169,7 +167,7 @@ func operatorNumbers(t *tasks.Task, now int64) []metrics.Operator {
 	var out []metrics.Operator
 	for i, m := range t.Meters() {
 		spec := &t.Stage().Operators[i]
-		w := m.WatermarkMicros.Load()
+		w, external := m.WatermarkMicros.Load(), registry.Of(spec.Kind).External
 		o := metrics.Operator{
 			ID: spec.ID, Task: t.ID().Index, First: i == 0, Source: spec.Kind == source.Kind && m.LagKnown.Load(),
 			RecordsIn: m.RecordsIn.Load(), RecordsOut: m.RecordsOut.Load(), BytesIn: m.BytesIn.Load(), BytesOut: m.BytesOut.Load(),
@@ -180,7 +178,7 @@ func operatorNumbers(t *tasks.Task, now int64) []metrics.Operator {
 			LiveSegments: m.LiveSegments.Load(), CompactionDebt: m.CompactionDebt.Load(),
 			PendingBytes: m.PendingTransactionBytes.Load(), SpilledBytes: m.SpilledBytes.Load(), Sink: spec.Kind == sink.Kind,
 			GuestCalls: m.GuestCalls.Load(), GuestSeconds: float64(m.GuestNanos.Load()) / 1e9, GuestMemory: m.GuestBytes.Load(), GuestTraps: m.GuestTraps.Load(),
-			Asks: spec.Kind == remote.Kind || spec.Kind == fetch.Kind || spec.Kind == predict.Kind || udf.Awaits(spec), MessagesWaiting: m.MessagesWaiting.Load(), RequestsInFlight: m.RequestsInFlight.Load(), Quarantined: m.Quarantined.Load(),
+			Asks: external != registry.NoExternal && external != registry.ExternalTable || udf.Awaits(spec), MessagesWaiting: m.MessagesWaiting.Load(), RequestsInFlight: m.RequestsInFlight.Load(), Quarantined: m.Quarantined.Load(),
 			Loops: spec.Kind == dispatch.Kind, LoopBytes: m.LoopBytes.Load(),
 		}
 		if c := m.Canary.Load(); c != nil {

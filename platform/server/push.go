@@ -4,10 +4,6 @@ import (
 	"github.com/weirstream/weir/platform/base/metrics"
 	"github.com/weirstream/weir/platform/base/metrics/push"
 	"github.com/weirstream/weir/platform/base/trace"
-	asking "github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
-	"github.com/weirstream/weir/platform/engine/operator/remote"
-	"github.com/weirstream/weir/platform/engine/operator/sink"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
 )
 
 // pushMetrics pushes metrics to the collectors that do not scrape them.
@@ -22,9 +18,6 @@ func (s *process) pushMetrics() (err error) {
 	})
 	return err
 }
-
-// spans lists the operators that appear in a trace: those that users write, but not those that Weir inserts.
-var spans = map[string]trace.Kind{udf.Kind: trace.Internal, udf.CalcKind: trace.Internal, remote.Kind: trace.Internal, asking.Kind: trace.Client, sink.Kind: trace.Producer}
 
 // traceRecords starts tracing records, if that is configured.
 func (s *process) traceRecords() (err error) {

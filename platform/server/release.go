@@ -3,13 +3,13 @@ package server
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -31,12 +31,9 @@ const (
 func holdingSources(graphs ...*jobgraph.Graph) map[string]source.Config {
 	sources := map[string]source.Config{}
 	for _, g := range graphs {
-		for i := range g.Stages {
-			for _, o := range g.Stages[i].Operators {
-				var c source.Config
-				if o.Kind == source.Kind && json.Unmarshal(o.Config, &c) == nil && connectors.Holds(c.Connector) {
-					sources[cmp.Or(c.SharedLog, o.ID)] = c
-				}
+		for o, c := range physical.Nodes[source.Config](g) {
+			if connectors.Holds(c.Connector) {
+				sources[cmp.Or(c.SharedLog, o.ID)] = *c
 			}
 		}
 	}

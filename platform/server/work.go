@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/base/procstats"
 	"github.com/weirstream/weir/platform/control/agent"
 	"github.com/weirstream/weir/platform/control/cluster"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/remote"
 	"github.com/weirstream/weir/platform/engine/worker"
@@ -107,7 +108,7 @@ func (s *process) engage() {
 		Ended:       func(pipeline string, tasks []*runtime.Task) { s.usage.Ended(readings(pipeline, tasks)) },
 		NewOperator: s.newOperator, NewState: s.newState, Reporter: discreet{s.agent, s.hidden},
 		EagerBytes: s.options.EagerBytes, Spare: procstats.HasSpareMemory, Exchange: farExchange{s.hub, exchange, s.trust},
-		BucketInterval: s.checkpointInterval(), Tracer: s.tracer, Spans: spans, OpenAccount: s.pipelineAccount, SpillDir: s.spillDir(),
+		BucketInterval: s.checkpointInterval(), Tracer: s.tracer, Spans: registry.Spans(), OpenAccount: s.pipelineAccount, SpillDir: s.spillDir(),
 	}), s.session)
 }
 

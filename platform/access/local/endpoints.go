@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/engine/operator/predict"
+	"github.com/weirstream/weir/platform/plan/physical"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
@@ -105,8 +106,7 @@ func (p *project) endpointNames() (names []string) {
 		names = append(names, e.Name.Value)
 	}
 	for i := range p.file.Operators {
-		var c predict.Config
-		if o := &p.file.Operators[i]; o.Kind.Value == predict.Kind && json.Unmarshal(o.Config, &c) == nil {
+		if c := physical.As[predict.Config](p.file.Operators[i].Stored()); c != nil {
 			names = append(names, c.Model)
 		}
 	}

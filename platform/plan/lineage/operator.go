@@ -10,16 +10,15 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/over"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// The configuration of any operator is interpreted by the names of its JSON fields. A field that is not listed here
-// counts as it is written, so a new operator or option is treated conservatively.
+// The configuration of any operator is interpreted by the names of its JSON fields. A field counts as it is written,
+// unless it is listed here or the operator's descriptor declares it as tuning.
 var (
-	// tuningFields do not define the result.
-	tuningFields = []string{"ttl", "ttl_ms", "per", "options", "cache_rows", "cache_ms", "quick", "forward_unchanged", "stamps_rows", "forwards_deletes", "discard"}
 	// codeFields can change the result without invalidating state.
 	codeFields = []string{"module", "system_prompt", "model_parameters"}
 	// columnFields contain names of input columns.
@@ -31,7 +30,7 @@ var (
 // derived returns the lineage of an operator that is neither a projection nor a union. Its rows depend on its key, its
 // configuration and the rows of its inputs. An aggregate call defines only its own column.
 func (t *Tracer) derived(o *jobgraph.Operator, output int, inputs []*Stream) *Stream {
-	scope := &scope{purpose: t.purpose, inputs: inputs, results: map[string]string{}, external: o.Kind == lookupjoin.Kind}
+	scope := &scope{purpose: t.purpose, inputs: inputs, tuning: registry.Of(o.Kind).Tuning, results: map[string]string{}, external: o.Kind == lookupjoin.Kind}
 	config := t.configOf(o)
 	prefix, _ := config["right_prefix"].(string)
 	scope.extractResults(config)
@@ -104,6 +103,7 @@ func (t *Tracer) configOf(o *jobgraph.Operator) map[string]any {
 type scope struct {
 	purpose  Purpose
 	inputs   []*Stream
+	tuning   []string          // the fields that do not define the result
 	results  map[string]string // the lineage of the columns that the operator computes, by name
 	external bool              // the right key names columns of an external table
 }
@@ -178,7 +178,7 @@ func (s *scope) canonical(field string, value any) any {
 		out := map[string]any{}
 		for name, item := range v {
 			switch {
-			case slices.Contains(tuningFields, name), slices.Contains(codeFields, name) && s.purpose == OfState:
+			case slices.Contains(s.tuning, name), slices.Contains(codeFields, name) && s.purpose == OfState:
 			case name == "type", name == "value" && v["op"] == string(expr.OpConstant):
 				out[name] = item
 			case name == "name" && v["op"] == string(expr.OpColumn):

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/valuerange"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // MaxNameBytes is the maximum length of the name of a pipeline or of its parts.
@@ -159,6 +160,15 @@ type Operator struct {
 	AlternateKeys [][]string `json:"AlternateKeys,omitempty"`
 	// UniqueKey lists the columns that identify a row of a view, as the logical plan proves. It is set from plan version 3 on.
 	UniqueKey []string `json:"UniqueKey,omitempty"`
+}
+
+// Stored returns the name, the kind and the configuration of a native operator as a job graph has them. It returns an
+// empty operator if o is nil.
+func (o *Operator) Stored() *jobgraph.Operator {
+	if o == nil {
+		return &jobgraph.Operator{}
+	}
+	return &jobgraph.Operator{ID: o.Name.Value, Kind: o.Kind.Value, Config: o.Config}
 }
 
 // MaxAlternateKeys is the number of columns that can identify a window: its start and its end.

@@ -31,7 +31,7 @@ import (
 
 // unusedColumn names the NULL that takes the place of a column. The constant carries this name too, so that its lineage
 // differs from that of every expression in a query: the stored values must never be read again.
-const unusedColumn = "$unused"
+const unusedColumn = registry.UnusedColumn
 
 // IsUnusedColumn reports whether a column of a view is stored only because the layout of its state requires it.
 func IsUnusedColumn(name string) bool { return strings.HasPrefix(name, unusedColumn) }

@@ -15,8 +15,10 @@ import (
 	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -76,12 +78,26 @@ func (s *Service) Run(ctx context.Context, r *weirv1.TryConnectorsRequest) (*wei
 
 // connection is the union of the connection fields in operator configurations. No operator has all of them.
 type connection struct {
-	Connector string          `json:"connector"`
-	Options   json.RawMessage `json:"options"`
-	Mode      connector.Mode  `json:"mode"`
-	Key       []string        `json:"key"`
-	Columns   string          `json:"columns"`
-	RightKey  []string        `json:"right_key"`
+	Connector string
+	Options   json.RawMessage
+	Mode      connector.Mode
+	Key       []string
+	Columns   string
+	RightKey  []string
+}
+
+// connectionOf returns the zero value for an operator without a connector.
+func connectionOf(o *jobgraph.Operator) connection {
+	if c := physical.As[source.Config](o); c != nil {
+		return connection{Connector: c.Connector, Options: c.Options}
+	}
+	if c := physical.As[sink.Config](o); c != nil {
+		return connection{Connector: c.Connector, Options: c.Options, Mode: c.Mode, Key: c.Key}
+	}
+	if c := physical.As[lookupjoin.Config](o); c != nil {
+		return connection{Connector: c.Connector, Options: c.Options, Key: c.Key, Columns: c.Columns, RightKey: c.RightKey}
+	}
+	return connection{}
 }
 
 // trial is the connection test of one operator.
@@ -99,10 +115,8 @@ type trial struct {
 func (s *Service) trial(o *jobgraph.Operator) *trial {
 	t := &trial{operator: o, env: s.options.Env(), said: &weirv1.ConnectorTrial{Operator: o.ID}}
 	var spec connector.Spec
-	c, err := (*connector.Connector)(nil), json.Unmarshal(o.Config, &t.connection)
-	if err == nil {
-		c, err = connectors.Find(t.Connector)
-	}
+	t.connection = connectionOf(o)
+	c, err := connectors.Find(t.Connector)
 	switch {
 	case err != nil || planner.IsDeadLetters(o.ID):
 		return nil
@@ -110,7 +124,7 @@ func (s *Service) trial(o *jobgraph.Operator) *trial {
 		t.said.Role, t.try, spec = "source", t.read, c.Source.Spec
 	case o.Kind == sink.Kind && c.Sink != nil:
 		t.said.Role, t.try, spec = "sink", t.reach, c.Sink.Spec
-	case o.Kind == lookupjoin.Kind && c.Lookup != nil:
+	case registry.Of(o.Kind).External == registry.ExternalTable && c.Lookup != nil:
 		t.said.Role, t.try, spec = "lookup", t.question, c.Lookup.Spec
 	default:
 		return nil

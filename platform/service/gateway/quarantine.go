@@ -11,6 +11,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/functions"
@@ -25,7 +26,7 @@ const maxQuarantined = 1000
 // remoteOf finds the operator that has the state of a type whose functions are
 // elsewhere; nil: they are a module's.
 func remoteOf(g *jobgraph.Graph, typ string) *jobgraph.Operator {
-	if o := planner.HandlerOf(g, typ); o != nil && o.Kind == remote.Kind {
+	if o := planner.HandlerOf(g, typ); o != nil && registry.Of(o.Kind).External == registry.RemoteFunctions {
 		return o
 	}
 	return nil
@@ -63,7 +64,7 @@ func (g *Gateway) Quarantine(ctx context.Context, r *weirv1.ListQuarantineReques
 		}
 		for i := range graph.Stages {
 			for j := range graph.Stages[i].Operators {
-				if o := &graph.Stages[i].Operators[j]; o.Kind == remote.Kind {
+				if o := &graph.Stages[i].Operators[j]; registry.Of(o.Kind).External == registry.RemoteFunctions {
 					if err := g.quarantineOf(ctx, p, o.ID, r, out); err != nil {
 						return nil, fmt.Errorf("cannot list the quarantined addresses of pipeline %s: %w", p.Name, err)
 					}

@@ -20,7 +20,9 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/ingress"
 	"github.com/weirstream/weir/platform/engine/operator/messagetap"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -165,14 +167,14 @@ func (g *Gateway) List(ctx context.Context, r *weirv1.ListFunctionsRequest) (*we
 func (g *Gateway) describe(graph *jobgraph.Graph, name string, p *catalog.Pipeline) *weirv1.FunctionType {
 	out := &weirv1.FunctionType{Type: name, Pipeline: p.Name, State: string(p.Shown())}
 	_, o, ok := graph.Operator(name)
-	if !ok || o.Kind != udf.Kind {
+	if !ok || !physical.Is[udf.Config](o) {
 		if far := remoteOf(graph, name); far != nil {
 			out.Remote = remote.PlaceOf(far.Config, name)
 		}
 		return out
 	}
-	var c udf.Config
-	if json.Unmarshal(o.Config, &c) != nil {
+	c := physical.As[udf.Config](o)
+	if c == nil {
 		return out
 	}
 	out.ModuleDigest, out.Function = c.Module, c.Function
@@ -229,23 +231,15 @@ func (g *Gateway) Info(ctx context.Context, r *weirv1.GetFunctionRequest) (*weir
 // describeEnd notes an operator by which messages come to the type or go from it.
 func describeEnd(out *weirv1.GetFunctionResponse, s *jobgraph.Stage, at int) {
 	o := &s.Operators[at]
-	switch {
-	case o.Kind == ingress.Kind:
-		var c ingress.Config
-		if json.Unmarshal(o.Config, &c) != nil || at == 0 {
-			return
-		}
+	if c := physical.As[ingress.Config](o); c != nil && at > 0 {
 		for _, to := range c.To {
 			if to == out.GetFunction().GetType() {
 				out.Ingress = append(out.Ingress, &weirv1.FunctionIngress{Topic: pipelines.TopicOf(&s.Operators[at-1]), Field: c.Field, Typename: c.Typename})
 			}
 		}
-	case strings.HasPrefix(o.ID, planner.EgressPrefix):
-		var c struct {
-			Guarantee string `json:"guarantee"`
-		}
-		if json.Unmarshal(o.Config, &c) == nil {
-			out.Egress = append(out.Egress, &weirv1.FunctionEgress{Id: strings.TrimPrefix(o.ID, planner.EgressPrefix), Topic: pipelines.TopicOf(o), Guarantee: c.Guarantee})
-		}
+	}
+	if id, isEgress := strings.CutPrefix(o.ID, planner.EgressPrefix); isEgress {
+		c := cmp.Or(physical.As[sink.Config](o), &sink.Config{})
+		out.Egress = append(out.Egress, &weirv1.FunctionEgress{Id: id, Topic: pipelines.TopicOf(o), Guarantee: string(c.Guarantee)})
 	}
 }

@@ -1,10 +1,6 @@
 package pipelines
 
 import (
-	"encoding/json"
-
-	"github.com/weirstream/weir/platform/engine/operator/sink"
-	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -30,23 +26,16 @@ func SystemName(o *jobgraph.Operator) string {
 
 // Location is where an operator's connector reads or writes.
 type Location struct {
-	Topic string `json:"topic"` // namespace/name
-	Path  string `json:"path"`
+	Topic string // namespace/name
+	Path  string
 }
 
 // Connection returns the endpoint of a source or sink. It is empty for other operators.
 func Connection(o *jobgraph.Operator) (kind string, at Location) {
-	var c struct {
-		Connector string          `json:"connector"`
-		Options   json.RawMessage `json:"options"`
-	}
-	if o.Kind != source.Kind && o.Kind != sink.Kind || json.Unmarshal(o.Config, &c) != nil {
-		return "", at
-	}
-	if len(c.Options) > 0 && json.Unmarshal(c.Options, &at) != nil {
-		return "", Location{}
-	}
-	return c.Connector, at
+	c := lineage.ConnectorOf(o)
+	at.Topic, _ = c.Options["topic"].(string)
+	at.Path, _ = c.Options["path"].(string)
+	return c.Kind, at
 }
 
 func AnyOperator(g *jobgraph.Graph, is func(*jobgraph.Operator) bool) bool {

@@ -2,7 +2,6 @@ package pipelines
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"github.com/weirstream/weir/abi/manifest"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/engine/operator/dispatch"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/service/topics"
@@ -61,15 +61,10 @@ func (s *Service) DropFunctionTopics(ctx context.Context, namespace, pipeline st
 
 // FunctionTypes lists the types of stateful functions in a graph.
 func FunctionTypes(g *jobgraph.Graph) []string {
-	_, o, ok := g.Operator(planner.DispatchID)
-	if !ok || o.Kind != dispatch.Kind {
-		return nil
+	for _, c := range physical.Nodes[dispatch.Config](g) {
+		return c.Types // a graph has one such operator
 	}
-	var c dispatch.Config
-	if json.Unmarshal(o.Config, &c) != nil {
-		return nil
-	}
-	return c.Types
+	return nil
 }
 
 // TypeTaken finds another pipeline of the namespace that has one of a graph's types; empty if none has.

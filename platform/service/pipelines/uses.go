@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/topics"
@@ -22,6 +23,8 @@ type Uses struct {
 	views                []View   // without their pipeline
 	DeadLetters          string   // the topic of its dead letters; empty: there is none
 	outside              []string // what it reads that is no topic
+	// KnownFaults is the result of physical.KnownFaults. Only UsesOf sets it.
+	KnownFaults string
 }
 
 // Users names the pipelines that use a topic: by their names, or, in another
@@ -69,7 +72,7 @@ func (s *Service) UsesOf(ctx context.Context, p *catalog.Pipeline) (Uses, error)
 		return u, err
 	}
 	u = GraphUses(g)
-	u.types = FunctionTypes(g)
+	u.types, u.KnownFaults = FunctionTypes(g), physical.KnownFaults(g)
 	if u.views, err = ViewsOf(g); err != nil {
 		return u, err
 	}

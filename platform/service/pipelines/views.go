@@ -2,7 +2,6 @@ package pipelines
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/view"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -49,22 +49,16 @@ type View struct {
 // ViewsOf lists the views of a job graph, without setting their pipeline.
 func ViewsOf(g *jobgraph.Graph) ([]View, error) {
 	var out []View
-	for i := range g.Stages {
-		for j := range g.Stages[i].Operators {
-			o := &g.Stages[i].Operators[j]
-			if o.Kind != view.Kind || len(o.Inputs) != 1 || len(o.Key) != 1 {
-				continue
-			}
-			v := View{Operator: o.ID, Key: o.Key[0]}
-			err := json.Unmarshal(o.Config, &v.Config)
-			if err == nil {
-				v.Input, err = schema.Parse(o.Inputs[0])
-			}
-			if err != nil {
-				return nil, fmt.Errorf("cannot read view %s: %w", o.ID, err)
-			}
-			out = append(out, v)
+	for _, o := range g.Operators() {
+		if !physical.Is[view.Config](o) || len(o.Inputs) != 1 || len(o.Key) != 1 {
+			continue
 		}
+		c, err := physical.Load[view.Config](o)
+		input, invalid := schema.Parse(o.Inputs[0])
+		if err = errors.Join(err, invalid); err != nil {
+			return nil, fmt.Errorf("cannot read view %s: %w", o.ID, err)
+		}
+		out = append(out, View{Config: *c, Operator: o.ID, Input: input, Key: o.Key[0]})
 	}
 	return out, nil
 }

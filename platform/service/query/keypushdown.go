@@ -2,7 +2,6 @@ package query
 
 import (
 	"bytes"
-	"encoding/json"
 	"maps"
 	"slices"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/calc"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -59,13 +59,7 @@ func onlyReader(f *pipelinespec.Pipeline, name string) (reader *pipelinespec.Ope
 }
 
 // calcOf returns the configuration of a calc operator, and nil for any other.
-func calcOf(o *pipelinespec.Operator) *calc.Config {
-	var c calc.Config
-	if o == nil || o.Kind.Value != calc.Kind || json.Unmarshal(o.Config, &c) != nil {
-		return nil
-	}
-	return &c
-}
+func calcOf(o *pipelinespec.Operator) *calc.Config { return physical.As[calc.Config](o.Stored()) }
 
 // keysOf returns the keys of all rows that can satisfy a condition, or nil if they are unknown. If exact is true, all rows
 // with these keys satisfy it.

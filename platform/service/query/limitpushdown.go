@@ -1,12 +1,12 @@
 package query
 
 import (
-	"encoding/json"
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/calc"
 	"github.com/weirstream/weir/platform/engine/operator/rank"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -36,8 +36,8 @@ func limitAfter(f *pipelinespec.Pipeline, first *pipelinespec.Operator) *limit {
 		}
 		last = c
 	}
-	var r rank.Config
-	if o == nil || o.Kind.Value != rank.Kind || json.Unmarshal(o.Config, &r) != nil || len(r.Order) > 0 || r.Last == 0 || r.LastWins || r.Changes {
+	r := physical.As[rank.Config](o.Stored())
+	if r == nil || len(r.Order) > 0 || r.Last == 0 || r.LastWins || r.Changes {
 		return nil
 	}
 	for _, key := range o.Key {

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/base/rpcretry"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/viewsource"
@@ -89,11 +90,12 @@ func (o outcome) err() error {
 
 // readsLocalTables reports whether a job reads views, operator state or system tables, which require the catalog.
 func readsLocalTables(g *jobgraph.Graph) bool {
-	return slices.ContainsFunc(g.Stages, func(s jobgraph.Stage) bool {
-		var c source.Config
-		first := &s.Operators[0]
-		return first.Kind == source.Kind && (json.Unmarshal(first.Config, &c) != nil || slices.Contains([]string{connectors.View, viewsource.Name, connectors.State}, c.Connector))
-	})
+	for _, c := range physical.Nodes[source.Config](g) {
+		if slices.Contains([]string{connectors.View, viewsource.Name, connectors.State}, c.Connector) {
+			return true
+		}
+	}
+	return false
 }
 
 // ServeJob runs the job that a controller has posted, until it ends or the controller disconnects. It passes error

@@ -2,9 +2,7 @@ package savepoints
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -17,6 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/view"
 	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -29,8 +28,8 @@ const probeLimit = 15 * time.Second
 
 // sinkEffect returns what restoring a savepoint means for the output of a sink or view, or nil for other operators.
 func (s *Service) sinkEffect(ctx context.Context, sp *catalog.Savepoint, op *jobgraph.Operator, rewinds bool) *weirv1.RestoredSink {
-	var c sink.Config
-	if op.Kind != view.Kind && (op.Kind != sink.Kind || json.Unmarshal(op.Config, &c) != nil) {
+	c := physical.As[sink.Config](op)
+	if c == nil && op.Kind != view.Kind {
 		return nil
 	}
 	out := &weirv1.RestoredSink{Operator: op.ID, Endpoint: endpoint(op)}
@@ -67,17 +66,11 @@ func (s *Service) unwrittenSince(ctx context.Context, op *jobgraph.Operator, sp 
 
 // endpoint describes the view that an operator stores, or the system and table that it is connected to.
 func endpoint(op *jobgraph.Operator) string {
-	var v view.Config
-	if op.Kind == view.Kind && json.Unmarshal(op.Config, &v) == nil {
+	if v := physical.As[view.Config](op); v != nil {
 		return "view " + v.Name
 	}
-	var c struct {
-		Options struct {
-			Table string `json:"table"`
-		} `json:"options"`
-	}
-	if json.Unmarshal(op.Config, &c) == nil && c.Options.Table != "" {
-		return pipelines.Endpoint(op) + " " + c.Options.Table
+	if table, _ := lineage.ConnectorOf(op).Options["table"].(string); table != "" {
+		return pipelines.Endpoint(op) + " " + table
 	}
 	return pipelines.Endpoint(op)
 }
@@ -122,9 +115,9 @@ func (s *Service) probe(ctx context.Context, p *catalog.Pipeline, m *snapshot.Ma
 	if err != nil {
 		return err
 	}
-	var c source.Config
-	if err := json.Unmarshal(op.Config, &c); err != nil {
-		return fmt.Errorf("read configuration: %w", err)
+	c, err := physical.Load[source.Config](op)
+	if err != nil {
+		return err
 	}
 	rows, err := schema.Parse(op.Outputs[source.Rows])
 	if err != nil {

@@ -1,16 +1,11 @@
 package shadow
 
 import (
-	"encoding/json"
-
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/engine/operator/fetch"
-	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
-	"github.com/weirstream/weir/platform/engine/operator/predict"
-	"github.com/weirstream/weir/platform/engine/operator/remote"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
@@ -27,11 +22,11 @@ func isReplayed(o *jobgraph.Operator) bool {
 // A bounded source of any connector passes, because production has normally read it before the fork.
 func checkGraph(g, production *jobgraph.Graph) error {
 	for _, o := range g.Operators() {
-		switch {
-		case o.Kind == remote.Kind:
+		switch external := physical.ExternalOf(o); {
+		case external == registry.RemoteFunctions:
 			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "operator %s calls remote functions, and a shadow run cannot prevent their side effects", o.ID),
 				"test the new version of a remote function with a separate pipeline")
-		case o.Kind == fetch.Kind:
+		case external == registry.Callbacks:
 			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "operator %s sends HTTP requests whose responses are delivered to callbacks, and a shadow run cannot reuse those responses", o.ID),
 				"await an endpoint in the function instead")
 		case o.Kind != source.Kind:
@@ -53,9 +48,7 @@ func notReplayable(o *jobgraph.Operator) error {
 // externalCaller returns an operator that calls endpoints or looks up rows, or nil.
 func externalCaller(g *jobgraph.Graph) *jobgraph.Operator {
 	for _, o := range g.Operators() {
-		var c udf.Config
-		if o.Kind == lookupjoin.Kind || o.Kind == predict.Kind || o.Kind == udf.AwaitCalcKind ||
-			o.Kind == udf.Kind && json.Unmarshal(o.Config, &c) == nil && len(c.Endpoints) > 0 {
+		if external := physical.ExternalOf(o); external == registry.ExternalTable || external == registry.Endpoint {
 			return o
 		}
 	}

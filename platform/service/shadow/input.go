@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/plan/physical"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -93,16 +94,16 @@ func (p *replay) end(id string) error {
 
 // sourceContext configures a source to stop at the position of production's source in a cut.
 func (p *replay) sourceContext(job runtime.Job, o *jobgraph.Operator, until *cut) (*operator.Context, error) {
-	var config source.Config
+	config, invalid := physical.Load[source.Config](o)
 	outputs, err := runtime.Schemas(o.Outputs)
-	if err = errors.Join(err, json.Unmarshal(o.Config, &config)); err != nil {
+	if err = errors.Join(err, invalid); err != nil {
 		return nil, err
 	}
 	config.Until = &source.Until{Source: backfill.Counterpart(until.graph, o), Complete: p.muted}
 	if config.Until.Source == "" {
 		return nil, fmt.Errorf("the production pipeline no longer reads %s", pipelines.Endpoint(o))
 	}
-	if err := backfill.HoldSource(&config, until.progress); err != nil {
+	if err := backfill.HoldSource(config, until.progress); err != nil {
 		return nil, err
 	}
 	encoded, err := json.Marshal(config)

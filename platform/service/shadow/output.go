@@ -1,7 +1,6 @@
 package shadow
 
 import (
-	"encoding/json"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -11,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/view"
 	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -79,14 +79,13 @@ func outputsOf(g *jobgraph.Graph) map[string]*output {
 }
 
 func declaredKey(o *jobgraph.Operator, rows *schema.Schema) (key []string, upsert bool) {
-	var v view.Config
-	var s sink.Config
+	v, s := physical.As[view.Config](o), physical.As[sink.Config](o)
 	switch {
 	case o.ID == planner.RepliesID:
 		return []string{"caller_type", "caller_id"}, false
-	case o.Kind == view.Kind && json.Unmarshal(o.Config, &v) == nil && !v.Counted:
-		return o.Key[0], true
-	case o.Kind == view.Kind || json.Unmarshal(o.Config, &s) != nil:
+	case v != nil && !v.Counted:
+		return o.Key[0], !v.Unordered // only ordered changes replace each other
+	case s == nil:
 		return nil, false
 	case len(s.Key) > 0:
 		return s.Key, s.Mode == connector.Upsert

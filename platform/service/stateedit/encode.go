@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/groupagg"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/format"
 	jsonformat "github.com/weirstream/weir/platform/record/format/json"
@@ -90,8 +91,8 @@ func keyProjection(op *jobgraph.Operator, columns []string) (*projection, error)
 
 // checkAggregate rejects aggregations whose state cannot be changed consistently.
 func checkAggregate(g *jobgraph.Graph, op *jobgraph.Operator, stateName string) error {
-	var c groupagg.Config
-	if err := json.Unmarshal(op.Config, &c); err != nil {
+	c, err := physical.Load[groupagg.Config](op)
+	if err != nil {
 		return err
 	}
 	switch {
@@ -136,8 +137,8 @@ func statefulConsumer(g *jobgraph.Graph, id string) *jobgraph.Operator {
 
 // aggregateEncoder derives accumulators from the results of the aggregates.
 func aggregateEncoder(op *jobgraph.Operator, columns []string) (encoder, error) {
-	var c groupagg.Config
-	if err := json.Unmarshal(op.Config, &c); err != nil {
+	c, err := physical.Load[groupagg.Config](op)
+	if err != nil {
 		return nil, err
 	}
 	in, err := schema.Parse(op.Inputs[0])

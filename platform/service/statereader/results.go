@@ -1,13 +1,13 @@
 package statereader
 
 import (
-	"encoding/json"
 	"fmt"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/batch"
 	jsonformat "github.com/weirstream/weir/platform/record/format/json"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -21,15 +21,11 @@ type results struct {
 
 // resultsOf returns nil for operators without such state, and for aggregates that require more than one state entry.
 func resultsOf(op *jobgraph.Operator) (*results, error) {
-	if op.Kind != groupagg.Kind && op.Kind != windowagg.Kind {
+	c := physical.As[groupagg.Config](op)
+	if w := physical.As[windowagg.Config](op); w != nil {
+		c = &groupagg.Config{Calls: w.Calls}
+	} else if c == nil || op.Kind != groupagg.Kind { // a hash aggregation has the same configuration, but other state
 		return nil, nil
-	}
-	var c struct {
-		Calls   []aggfunc.Call `json:"calls"`
-		Changes bool           `json:"changes"`
-	}
-	if err := json.Unmarshal(op.Config, &c); err != nil {
-		return nil, err
 	}
 	in, err := schema.Parse(op.Inputs[0])
 	if err != nil {

@@ -17,22 +17,15 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/engine/operator/fetch"
-	"github.com/weirstream/weir/platform/engine/operator/outbox"
-	"github.com/weirstream/weir/platform/engine/operator/parked"
-	"github.com/weirstream/weir/platform/engine/operator/remote"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/plan/physical"
 	jsonformat "github.com/weirstream/weir/platform/record/format/json"
 	"github.com/weirstream/weir/platform/record/packed"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
-
-// addressColumns are those of the key of operators that keep state of addresses.
-var addressColumns = map[string][]string{
-	remote.Kind: {"type", "id"}, parked.Kind: {"type", "id"}, outbox.Kind: {"caller_type", "caller_id"}, fetch.Kind: {"caller_type", "caller_id"},
-}
 
 // kindTimer is the kind of what stands under state.TimerState.
 const kindTimer = "timer"
@@ -159,7 +152,7 @@ func (s *shapes) keyOf(op *jobgraph.Operator) error {
 		return fmt.Errorf("cannot read the input of operator %s: %w", op.ID, err)
 	}
 	columns := op.Key[0]
-	if of, ok := addressColumns[op.Kind]; ok {
+	if of := registry.Of(op.Kind).AddressKey; of != nil {
 		columns, s.address = of, true
 	}
 	if s.key, err = in.Project(columns...); err != nil {
@@ -205,8 +198,8 @@ func shapeOf(st jobgraph.State) (*shape, error) {
 // timersOf are the names of a function's timers. A savepoint may be of a module
 // that is not here: its timers are then shown by their numbers.
 func (s *Service) timersOf(ctx context.Context, op *jobgraph.Operator) []string {
-	var c udf.Config
-	if op.Kind != udf.Kind || json.Unmarshal(op.Config, &c) != nil {
+	c := physical.As[udf.Config](op)
+	if c == nil {
 		return nil
 	}
 	m, err := s.options.Modules.Manifest(ctx, c.Module)

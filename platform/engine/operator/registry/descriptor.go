@@ -6,9 +6,11 @@ package registry
 import (
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/native"
@@ -59,15 +61,66 @@ type Descriptor struct {
 	Final func(config json.RawMessage, input int) bool
 	// StatefulFunctions marks the parts of the stateful functions stage, which form a cycle.
 	StatefulFunctions bool
+
+	// Config is the type to which a stored configuration is decoded. It is nil if the kind has no configuration.
+	Config reflect.Type
+	// Tuning lists the JSON fields of the configuration, at any depth, that do not define the result. All other fields
+	// count for lineage. Operator IDs depend on it, so add only new fields.
+	Tuning []string
+	// External is the kind of system that the operator calls for its rows.
+	External External
+	// Span is the kind of the operator's spans in a trace. Operators that users do not write have none.
+	Span trace.Kind
+	// AddressKey names the input columns with the type and the ID of a function, if state is stored by that address.
+	AddressKey []string
+	// KeepsLateRows is set if the operator counts late rows, but still processes them.
+	KeepsLateRows bool
+
+	// label describes an operator. The default is Description with the key. Job graphs store it, so it must not change.
+	label func(*labelParts) string
+	// bound returns what limits an operator's state. The default follows from the descriptions of its states.
+	bound func(*jobgraph.Operator) StateBound
 }
+
+// External is a kind of system that an operator calls while it processes rows.
+type External uint8
+
+// The kinds of external systems. A shadow run can replay the responses of tables and endpoints.
+const (
+	NoExternal      External = iota
+	ExternalTable            // queried by key
+	Endpoint                 // an HTTP API or a model, whose response the row awaits
+	RemoteFunctions          // code with side effects in another process
+	Callbacks                // an HTTP API whose response is delivered as a message
+)
 
 // Lookup returns the descriptor of an operator kind.
 func Lookup(kind string) (Descriptor, bool) {
-	i := slices.IndexFunc(descriptors, func(d Descriptor) bool { return d.Kind == kind })
-	if i < 0 {
-		return Descriptor{}, false
+	d := Of(kind)
+	return *d, d != &unknown
+}
+
+var unknown Descriptor
+
+// Of returns the descriptor of an operator kind, or an empty one if the kind is unknown. Do not modify it.
+func Of(kind string) *Descriptor {
+	for i := range descriptors {
+		if descriptors[i].Kind == kind {
+			return &descriptors[i]
+		}
 	}
-	return descriptors[i], true
+	return &unknown
+}
+
+// Spans returns the kind of span for each kind of operator that appears in traces.
+func Spans() map[string]trace.Kind {
+	spans := map[string]trace.Kind{}
+	for i := range descriptors {
+		if d := &descriptors[i]; d.Span != 0 {
+			spans[d.Kind] = d.Span
+		}
+	}
+	return spans
 }
 
 // Kinds returns the sorted kinds of the operators with one of the given origins.

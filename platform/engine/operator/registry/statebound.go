@@ -5,25 +5,15 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
-	"github.com/weirstream/weir/platform/engine/operator/externalsort"
 	"github.com/weirstream/weir/platform/engine/operator/groupagg"
-	"github.com/weirstream/weir/platform/engine/operator/hashagg"
-	"github.com/weirstream/weir/platform/engine/operator/join/boundedtable"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
-	"github.com/weirstream/weir/platform/engine/operator/join/hashjoin"
-	"github.com/weirstream/weir/platform/engine/operator/join/temporal"
 	"github.com/weirstream/weir/platform/engine/operator/match"
 	"github.com/weirstream/weir/platform/engine/operator/over"
-	"github.com/weirstream/weir/platform/engine/operator/predict"
 	"github.com/weirstream/weir/platform/engine/operator/rank"
 	"github.com/weirstream/weir/platform/engine/operator/rowqueue"
-	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/tierank"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/engine/operator/view"
 	"github.com/weirstream/weir/platform/engine/operator/window/customwindow"
-	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
-	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -39,36 +29,12 @@ const (
 	Unbounded   StateBound = "nothing"
 )
 
-// stateBounds contains the operators whose bound does not follow from the descriptions of their states.
-var stateBounds = map[string]func(*jobgraph.Operator) StateBound{
-	windowagg.Kind:        always(ByWatermark),
-	sessionagg.Kind:       always(ByWatermark),
-	equijoin.IntervalKind: always(ByWatermark),
-	udf.AwaitCalcKind:     queueBound,
-	predict.Kind:          queueBound,
-	temporal.Kind:         always(ByKeys),
-	externalsort.Kind:     always(ByInput),
-	hashjoin.Kind:         always(ByInput),
-	hashagg.Kind:          configured(groupBound),
-	boundedtable.Kind:     always(ByInput),
-	temporalfilter.Kind:   always(ByInput),
-	equijoin.Kind:         configured(joinBound),
-	groupagg.Kind:         configured(groupBound),
-	rank.Kind:             configured(rankBound),
-	tierank.Kind:          configured(tieRankBound),
-	over.Kind:             configured(overBound),
-	match.Kind:            configured(matchBound),
-	customwindow.Kind:     configured(customWindowBound),
-	view.Kind:             configured(viewBound),
-	view.MirrorKind:       always(ByInput),
-}
-
 // StateBoundOf returns what bounds the keyed state of an operator, or an empty string if it has none.
 func StateBoundOf(o *jobgraph.Operator) StateBound {
 	if len(o.State) == 0 {
 		return ""
 	}
-	if bound := stateBounds[o.Kind]; bound != nil {
+	if bound := Of(o.Kind).bound; bound != nil {
 		return bound(o)
 	}
 	return declaredBound(o)

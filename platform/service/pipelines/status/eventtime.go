@@ -7,7 +7,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/control/cluster"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/service/diagnose"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -15,7 +15,7 @@ import (
 )
 
 // dropsLate reports whether an operator leaves late rows out of its results. A function only counts them.
-func dropsLate(kind string) bool { return kind != udf.Kind }
+func dropsLate(kind string) bool { return !registry.Of(kind).KeepsLateRows }
 
 // eventTimeWarnings returns one status warning per operator that dropped late rows, and one per idle source.
 func eventTimeWarnings(operators []*weirv1.OperatorStatus, tasks []cluster.TaskNumbers) (out []string) {

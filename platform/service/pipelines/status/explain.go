@@ -12,9 +12,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/control/cluster"
-	"github.com/weirstream/weir/platform/engine/operator/fetch"
-	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
-	"github.com/weirstream/weir/platform/engine/operator/remote"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/runtime"
@@ -219,12 +217,15 @@ func kindOf(kind string) diagnose.Kind {
 		return diagnose.Source
 	case sink.Kind:
 		return diagnose.Sink
-	case remote.Kind, fetch.Kind:
-		return diagnose.Server
-	case lookupjoin.Kind:
-		return diagnose.Lookup
 	}
-	return diagnose.Other
+	switch registry.Of(kind).External {
+	case registry.RemoteFunctions, registry.Callbacks:
+		return diagnose.Server
+	case registry.ExternalTable:
+		return diagnose.Lookup
+	default:
+		return diagnose.Other
+	}
 }
 
 // maxStageNames is how many operators of a stage its name lists.

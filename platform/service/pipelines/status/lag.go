@@ -2,13 +2,13 @@ package status
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -81,10 +81,6 @@ func (s *Service) positions(ctx context.Context, m *snapshot.Manifest, operator 
 }
 
 func startsAtEarliest(o *jobgraph.Operator) bool {
-	var c struct {
-		Options struct {
-			Start string `json:"start"`
-		} `json:"options"`
-	}
-	return json.Unmarshal(o.Config, &c) == nil && (c.Options.Start == "" || c.Options.Start == "earliest" || c.Options.Start == "start")
+	start := lineage.ConnectorOf(o).Options["start"]
+	return start == nil || start == "" || start == "earliest" || start == "start"
 }

@@ -14,11 +14,12 @@ import (
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/engine/operator/dispatch"
-	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/outbox"
 	"github.com/weirstream/weir/platform/engine/operator/parked"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/store/objects"
@@ -175,6 +176,9 @@ func (s *Service) status(ctx context.Context, p *catalog.Pipeline) *weirv1.Pipel
 		for _, w := range s.RetentionWarnings(s.Catalog(), u.Reads, time.Duration(p.Current.IntervalMs)*time.Millisecond) {
 			out.Warnings = append(out.Warnings, w.Message+"; "+w.Hint)
 		}
+		if u.KnownFaults != "" {
+			out.Warnings = append(out.Warnings, u.KnownFaults+"; "+physical.UpgradeHint)
+		}
 	}
 	if n := s.deadletters.LettersDropped(ctx, p); n > 0 {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("%d dead-letter messages were dropped by the retention limits of their topic before they were viewed: weir deadletter "+
@@ -198,7 +202,8 @@ func outside(m *cluster.OperatorNumbers) string {
 		return "sink " + m.ID + " cannot write"
 	case source.Kind:
 		return "source " + m.ID + " cannot read"
-	case lookupjoin.Kind:
+	}
+	if registry.Of(m.Kind).External == registry.ExternalTable {
 		return m.ID + " cannot perform lookups"
 	}
 	return ""

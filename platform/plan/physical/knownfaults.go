@@ -1,0 +1,87 @@
+package physical
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/deadletter"
+	"github.com/weirstream/weir/platform/engine/operator/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/match"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/view"
+	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// UpgradeHint tells how to remove the known faults of a pipeline.
+const UpgradeHint = "upgrade the pipeline with weir pipeline apply FILE.sql --replan; see docs/operate/plan-versions.md first"
+
+// knownFaults lists the wrong results that a plan has unless its version has a feature.
+var knownFaults = []struct {
+	fixedBy planversion.Feature
+	affects func(*jobgraph.Graph) bool
+	text    string
+}{
+	{planversion.Optimizer, func(*jobgraph.Graph) bool { return true }, "some conversions, subqueries and time operations return wrong results"},
+	{planversion.GreedyStar, hasReluctantStar, "the pattern quantifier * is reluctant, like *?"},
+	{planversion.PositiveZeroKeys, groupsByFloat, "a floating-point group key can alternate between 0.0 and -0.0, which can leave outdated rows"},
+	{planversion.ViewDeadLetters, repeatsDeadLettersOfViews, "dead letters can be duplicated after a failure"},
+}
+
+// compiledID matches the IDs that the SQL compiler assigns.
+var compiledID = regexp.MustCompile(`_[0-9a-f]{10}($|\.)`)
+
+// KnownFaults describes the faults of its plan version that can affect a SQL pipeline. It returns an empty string if there
+// are none, or if the graph is that of a pipeline file.
+func KnownFaults(g *jobgraph.Graph) string {
+	isSQL := g.PlanVersion != 0
+	for _, o := range g.Operators() {
+		isSQL = isSQL || compiledID.MatchString(o.ID)
+	}
+	var found []string
+	version := planversion.Of(g)
+	for _, f := range knownFaults {
+		if isSQL && !version.Has(f.fixedBy) && f.affects(g) {
+			found = append(found, f.text)
+		}
+	}
+	if len(found) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("in plan version %d, %s", version, strings.Join(found, "; "))
+}
+
+func hasReluctantStar(g *jobgraph.Graph) bool {
+	for _, c := range Nodes[match.Config](g) {
+		if slices.ContainsFunc(c.Pattern, func(e match.Element) bool { return e.Variable != match.Branch && e.Least == 0 && e.Most == 0 }) {
+			return true
+		}
+	}
+	return false
+}
+
+func groupsByFloat(g *jobgraph.Graph) bool {
+	for o := range Nodes[groupagg.Config](g) {
+		out, err := schema.Parse(o.Outputs[0])
+		if err == nil && slices.ContainsFunc(out.Fields, func(f schema.Field) bool {
+			return (f.Type.Kind == schema.Float32 || f.Type.Kind == schema.Float64) && slices.Contains(o.Key[0], f.Name)
+		}) {
+			return true
+		}
+	}
+	return false
+}
+
+func repeatsDeadLettersOfViews(g *jobgraph.Graph) bool {
+	hasView, repeats := false, false
+	for _, o := range g.Operators() {
+		c := As[sink.Config](o)
+		hasView = hasView || Is[view.Config](o)
+		repeats = repeats || c != nil && deadletter.IsSink(o.ID) && c.Guarantee == connector.AtLeastOnce
+	}
+	return hasView && repeats
+}
