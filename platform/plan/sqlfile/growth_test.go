@@ -42,6 +42,7 @@ var namesLimit = regexp.MustCompile(`limit (of|is) \d+|more than \d+`)
 type planningCost struct {
 	steps, bytes int64
 	problems     []pipelinespec.Problem
+	outOfMemory  bool
 }
 
 func measurePlanning(t *testing.T, sql string) (cost planningCost) {
@@ -50,18 +51,20 @@ func measurePlanning(t *testing.T, sql string) (cost planningCost) {
 	meter := budget.New(t.Context(), memory.NewRoot(memory.Budget(1<<30)))
 	runtime.ReadMemStats(&before)
 	script, problems, err := sqlfile.Compile(meter, sqlfile.Request{Name: "test", SQL: sql})
-	if err != nil {
+	if _, cost.outOfMemory = errors.AsType[*memory.LimitError](err); cost.outOfMemory {
+		problems = []pipelinespec.Problem{{Message: err.Error()}}
+	} else if err != nil {
 		t.Fatal(err)
 	}
 	if len(problems) == 0 {
 		_, problems = planner.Make(script.File, revised{})
 	}
 	runtime.ReadMemStats(&after)
-	return planningCost{meter.Steps(), int64(after.TotalAlloc - before.TotalAlloc), problems}
+	return planningCost{meter.Steps(), int64(after.TotalAlloc - before.TotalAlloc), problems, cost.outOfMemory}
 }
 
 // requireBounded checks a script that is ten times as large as the one with the cost small. Only the latest plan version must be
-// linear, because the rules of the others are frozen.
+// linear, because the rules of the others are frozen. They can also stop at the memory budget.
 func requireBounded(t *testing.T, d dimension, version planversion.Version, n int, small planningCost) planningCost {
 	t.Helper()
 	large := measurePlanning(t, d.script(int(version), n))
@@ -75,6 +78,9 @@ func requireBounded(t *testing.T, d dimension, version planversion.Version, n in
 		if version == planversion.Latest && (large.steps > growth*small.steps || large.bytes > growth*small.bytes) {
 			t.Errorf("planning size %d takes more than %d times the work of size %d", n, growth, n/10)
 		}
+		return large
+	}
+	if large.outOfMemory && version != planversion.Latest {
 		return large
 	}
 	if p := large.problems[0]; !namesLimit.MatchString(p.Message) || p.Hint == "" {
