@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"errors"
+	"math"
 	"strconv"
 	"unicode/utf8"
 
@@ -36,7 +37,7 @@ func (b *binder) bind(s *sqlite3.Stmt, param int, c *frame.Column, row int) erro
 		return s.BindBool(param, c.Bool(row))
 	case kind.Integer():
 		return s.BindInt64(param, c.IntAt(row))
-	case kind == schema.Float32, kind == schema.Float64:
+	case (kind == schema.Float32 || kind == schema.Float64) && !math.IsNaN(c.FloatAt(row)): // SQLite would store NaN as NULL
 		return s.BindFloat(param, c.FloatAt(row))
 	case kind == schema.Binary:
 		if text := c.BytesAt(row); len(text) > 0 {
@@ -69,6 +70,13 @@ func isTimed(kind schema.Kind) bool {
 	return kind == schema.Timestamp || kind == schema.DateTime || kind == schema.Date32
 }
 
+const microsPerSecond = 1_000_000
+
+// isEpochSeconds reports whether a number of seconds can be converted to microseconds. A larger one would wrap around.
+func isEpochSeconds(n int64) bool {
+	return n >= math.MinInt64/microsPerSecond && n <= math.MaxInt64/microsPerSecond
+}
+
 func (t *texts) read(s *sqlite3.Stmt) [][]byte {
 	t.room = t.room[:0]
 	for i := range t.values {
@@ -77,8 +85,8 @@ func (t *texts) read(s *sqlite3.Stmt) [][]byte {
 		case kind == sqlite3.NULL:
 			t.values[i] = nil
 			continue
-		case kind == sqlite3.INTEGER && t.timed[i]:
-			t.room = scalar.AppendDateTime(t.room, s.ColumnInt64(i)*1_000_000)
+		case kind == sqlite3.INTEGER && t.timed[i] && isEpochSeconds(s.ColumnInt64(i)):
+			t.room = scalar.AppendDateTime(t.room, s.ColumnInt64(i)*microsPerSecond)
 		case kind == sqlite3.INTEGER:
 			t.room = strconv.AppendInt(t.room, s.ColumnInt64(i), 10)
 		case kind == sqlite3.FLOAT:
