@@ -3,6 +3,7 @@ package redis
 import (
 	"errors"
 	"strconv"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
@@ -42,6 +43,8 @@ func (d *decoder) Append(to *frame.ColumnBuilder, text []byte) error {
 		}
 		to.AppendBool(b)
 		return nil
+	case d.typ.Kind == schema.Utf8 && !utf8.Valid(text):
+		return database.InvalidValue(text, "is not valid UTF-8; declare the column as BYTES")
 	}
 	return database.AppendScalar(to, d.typ, text)
 }
