@@ -149,6 +149,10 @@ func (r *reader) string(dst []byte, s string) ([]byte, error) {
 			precision, scale := int(r.meta>>8), int(r.meta&0xff)
 			dst = append(dst, strings.Repeat("0", max(precision-scale-len(whole), 0))...)
 		}
+	case gomysql.MYSQL_TYPE_TIMESTAMP2: // go-mysql returns the first second of 1970, which MariaDB can store, as a zero date
+		if clock, zeroDate := strings.CutPrefix(s, "0000-00-00"); zeroDate && strings.ContainsAny(clock, "123456789") {
+			s = "1970-01-01" + clock
+		}
 	case gomysql.MYSQL_TYPE_TIME2: // go-mysql omits a fraction of zero
 		if dst = append(dst, s...); r.meta > 0 && !strings.Contains(s, ".") {
 			dst = append(dst, ".000000"[:1+min(r.meta, 6)]...)

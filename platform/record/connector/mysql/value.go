@@ -46,6 +46,9 @@ func (e *encoder) value(dst []byte, c *frame.Column, row int) []byte {
 		return append(dst, '0')
 	case kind.Integer(), kind == schema.Decimal:
 		return scalar.AppendText(dst, c, row)
+	case kind == schema.Float32 && e.column.class == floats:
+		// The server parses a DOUBLE first. The shortest text of a FLOAT could then be out of range, or be rounded twice.
+		return append(strconv.AppendFloat(append(dst, '\''), c.FloatAt(row), 'g', -1, 64), '\'')
 	case kind == schema.Timestamp: // without a time zone, so the session's applies
 		return append(scalar.AppendDateTime(append(dst, '\''), c.IntAt(row)), '\'')
 	}
