@@ -182,6 +182,9 @@ func (d *Decoder) DecodeChanges(b *batch.Builder, rec *format.Record) ([]batch.K
 
 const invalidTombstone = "invalid tombstone key: "
 
+// nonFinite maps the keys that sinks write for NaN and the infinities to JSON.
+var nonFinite = map[string]string{"NaN": `"NaN"`, "+Inf": `"Infinity"`, "-Inf": `"-Infinity"`}
+
 // read fills the one row of d.key.
 func (d *Decoder) read(key []byte, headers map[string][]byte) error {
 	if key == nil {
@@ -199,7 +202,9 @@ func (d *Decoder) read(key []byte, headers map[string][]byte) error {
 			return nil
 		}
 		d.text = append(json.AppendString(append(d.text[:0], '{'), []byte(d.keys.Fields[0].Name)), ':')
-		if bare(typ.Kind) {
+		if name := nonFinite[string(key)]; name != "" && (typ.Kind == schema.Float32 || typ.Kind == schema.Float64) {
+			d.text = append(d.text, name...)
+		} else if bare(typ.Kind) {
 			if !plain(key) {
 				return &format.Error{Column: d.keys.Fields[0].Name, Reason: fmt.Sprintf("the record's key %.40q is not a valid %s", key, typ)}
 			}
