@@ -74,7 +74,7 @@ func exponential(x twice) (twice, int) {
 
 // logarithm is that of a positive number.
 func logarithm(x float64) twice {
-	near := math.Log(x)
+	near := nearLog(x)
 	back, k := exponential(twice{-near, 0})
 	fraction, exponent := math.Frexp(x)
 	back = back.mul(twice{fraction, 0})
@@ -82,6 +82,14 @@ func logarithm(x float64) twice {
 	back.high, back.low = back.high*scale, back.low*scale
 	off := back.add(twice{-1, 0})
 	return sum(near, off.value())
+}
+
+// nearLog is math.Log, which on amd64 is wrong for subnormal numbers.
+func nearLog(x float64) float64 {
+	if x > 0 && x < 0x1p-1022 {
+		return math.Log(x*0x1p54) - 54*math.Ln2
+	}
+	return math.Log(x)
 }
 
 // full tells whether a result has all its digits, so that it can be made exact.
@@ -107,7 +115,7 @@ func pow(x, y float64) float64 {
 }
 
 func ln(x float64) float64 {
-	if v := math.Log(x); !full(v) || x < 1e-290 {
+	if v := nearLog(x); !full(v) || x < 1e-290 {
 		return v
 	}
 	return logarithm(x).value()
