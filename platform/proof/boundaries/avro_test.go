@@ -1,0 +1,97 @@
+package boundaries
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/twmb/avro"
+	"github.com/twmb/avro/ocf"
+
+	"github.com/weirstream/weir/platform/proof/boundaries/sample"
+	"github.com/weirstream/weir/platform/proof/metamorphic/model"
+	"github.com/weirstream/weir/platform/record/format"
+	formats "github.com/weirstream/weir/platform/record/format/all"
+)
+
+func schemaText(s any) string { return string(must(json.Marshal(s))) }
+
+func avroCodec(name string) newCodec {
+	return func(g sample.Generator, tb *table, weirWrites bool) codec {
+		framed := formats.IsFramed(name)
+		a := (&avroGenerator{Generator: g, evolves: framed && !weirWrites}).record("c", tb.outside, tb.nullable)
+		if formats.TellsChanges(name) {
+			a = debeziumEnvelope(a)
+		}
+		c, header, wire := codec{format: name, options: format.Options{Schema: schemaText(a.reader)}}, "", must(avro.Parse(schemaText(a.wire)))
+		if framed {
+			header, c.options.SchemaID, c.options.Schemas = confluentHeader, 1, registry{ID: 1, Kind: "AVRO", Text: schemaText(a.writer)}
+		}
+		c.encode = func(row model.Row) []byte { return must(wire.AppendEncode([]byte(header), a.datum(row))) }
+		c.decode = avroDecoder(tb, header, c.options.Schema)
+		return c
+	}
+}
+
+func avroDecoder(tb *table, header, schema string) func([]byte) ([]model.Row, error) {
+	s := must(avro.Parse(schema))
+	return func(data []byte) ([]model.Row, error) {
+		var datum any
+		if rest, err := s.Decode(bytes.TrimPrefix(data, []byte(header)), &datum); err != nil || len(rest) > 0 {
+			return nil, errors.Join(fmt.Errorf("%d bytes remain", len(rest)), err)
+		}
+		return []model.Row{fromAvroRecord("c", tb.outside, datum)}, nil
+	}
+}
+
+// derivedAvroCodec decodes with the schema that Weir derives from the columns.
+func derivedAvroCodec(_ sample.Generator, tb *table, _ bool) codec {
+	_, schema, err := formats.ToRegister("avro", tb.schema(), format.Options{})
+	return codec{format: "avro", decode: avroDecoder(tb, "", must(schema, err))}
+}
+
+func debeziumEnvelope(row avroType) avroType {
+	envelope := func(row any) any {
+		return object{"type": "record", "name": "Envelope", "fields": []object{
+			{"name": "before", "type": []any{"null", row}}, {"name": "after", "type": []any{"null", row.(object)["name"]}}, {"name": "op", "type": "string"},
+		}}
+	}
+	return avroType{envelope(row.reader), envelope(row.writer), envelope(row.wire), func(v model.Value) any {
+		return object{"before": nil, "after": row.datum(v), "op": "c"}
+	}}
+}
+
+func readAvroFile(t *testing.T, g sample.Generator, tb *table) outcome {
+	a := (&avroGenerator{Generator: g, evolves: true}).record("c", tb.outside, tb.nullable)
+	var file bytes.Buffer
+	compression := sample.Pick[ocf.Codec](g, ocf.DeflateCodec(1), ocf.SnappyCodec())
+	w := must(ocf.NewWriter(&file, must(avro.Parse(schemaText(a.wire))), ocf.WithSchema(schemaText(a.writer)), ocf.WithCodec(compression), ocf.WithBlockCount(1+g.IntN(500))))
+	for _, row := range tb.rows {
+		noError(t, w.Encode(a.datum(row)))
+	}
+	noError(t, w.Close())
+	path := filepath.Join(t.TempDir(), "rows.avro")
+	noError(t, os.WriteFile(path, file.Bytes(), 0o600))
+	return endpoint{kind: "file", options: options{"path": path, "schema": schemaText(a.reader)}}.read(t, tb.schema(), untilEnd)
+}
+
+func writeAvroFile(t *testing.T, _ sample.Generator, tb *table) outcome {
+	dir := t.TempDir()
+	out := endpoint{kind: "file", options: options{"path": dir + "/", "format": "avro"}}.append(t, tb.schema(), tb.rows)
+	for _, file := range readFiles(dir) {
+		for r := must(ocf.NewReader(bytes.NewReader(file))); ; {
+			var datum any
+			err := r.Decode(&datum)
+			if errors.Is(err, io.EOF) {
+				break
+			}
+			out.rows = append(out.rows, fromAvroRecord("c", tb.outside, must(datum, err)))
+		}
+	}
+	return out
+}

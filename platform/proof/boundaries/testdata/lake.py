@@ -1,0 +1,181 @@
+"""Reads and writes Parquet files and Iceberg tables for lake_test.go. Requests and responses are JSON lines.
+
+Types and rows have the JSON form of package model.
+"""
+
+import datetime
+import decimal
+import json
+import pathlib
+import random
+import sys
+import traceback
+from fractions import Fraction
+
+import pyarrow as pa
+import pyarrow.parquet as pq
+from pyiceberg.catalog.noop import NoopCatalog
+from pyiceberg.conversions import from_bytes
+from pyiceberg.io import load_file_io
+from pyiceberg.partitioning import UNPARTITIONED_PARTITION_SPEC
+from pyiceberg.serializers import ToOutputFile
+from pyiceberg.table import CommitTableResponse, StaticTable, Table
+from pyiceberg.table.metadata import new_table_metadata
+from pyiceberg.table.sorting import UNSORTED_SORT_ORDER
+from pyiceberg.table.update import update_table_metadata
+
+decimal.getcontext().prec = 100
+EPOCH = datetime.datetime(1970, 1, 1)
+MICROSECOND = datetime.timedelta(microseconds=1)
+SCALARS = {
+    "BOOLEAN": pa.bool_(), "TINYINT": pa.int8(), "SMALLINT": pa.int16(), "INT": pa.int32(), "BIGINT": pa.int64(),
+    "FLOAT": pa.float32(), "DOUBLE": pa.float64(), "BYTES": pa.binary(), "DATE": pa.date32(), "TIME": pa.time64("us"),
+    "TIMESTAMP": pa.timestamp("us"), "TIMESTAMP_LTZ": pa.timestamp("us", "UTC"),
+}
+
+
+def arrow_type(t, nullable):
+    kind, parts = t["Kind"], [arrow_type(part, nullable) for part in t.get("Fields", [])]
+    if kind == "DECIMAL":
+        return pa.decimal128(t["Precision"], t.get("Scale", 0))
+    if kind == "ARRAY":
+        return pa.list_(pa.field("element", parts[0], nullable))
+    if kind in ("MAP", "MULTISET"):
+        return pa.map_(parts[0], pa.field("value", parts[1] if kind == "MAP" else pa.int32(), nullable and kind == "MAP"))
+    if kind == "ROW":
+        return pa.struct([pa.field(f"f{i}", part, nullable) for i, part in enumerate(parts)])
+    return SCALARS.get(kind, pa.string())
+
+
+def to_python(t, v, repeat_keys):
+    if v is None:
+        return None
+    if pa.types.is_map(t):
+        entries = [(to_python(t.key_type, key, repeat_keys), to_python(t.item_type, item, repeat_keys)) for key, item in v["map"]]
+        return [(entries[1][0], entries[0][1])] + entries if repeat_keys and len(entries) > 1 else entries
+    if pa.types.is_list(t):
+        return [to_python(t.value_type, item, repeat_keys) for item in v]
+    if pa.types.is_struct(t):
+        return {field.name: to_python(field.type, item, repeat_keys) for field, item in zip(t, v)}
+    if pa.types.is_decimal(t):
+        number = Fraction(v["decimal"])
+        return decimal.Decimal(number.numerator) / number.denominator
+    if pa.types.is_floating(t):
+        return float(v["float"])
+    return bytes.fromhex(v["bytes"]) if pa.types.is_binary(t) else v
+
+
+def to_model(t, v):
+    if v is None:
+        return None
+    if pa.types.is_map(t):
+        return {"map": [[to_model(t.key_type, key), to_model(t.item_type, item)] for key, item in v]}
+    if isinstance(v, list):
+        return [to_model(t.value_type, item) for item in v]
+    if isinstance(v, dict):
+        return [to_model(field.type, v[field.name]) for field in t]
+    if isinstance(v, decimal.Decimal):
+        return {"decimal": str(Fraction(v))}
+    if isinstance(v, float):
+        return {"float": repr(v)}
+    return {"bytes": v.hex()} if isinstance(v, bytes) else ordinal(v)
+
+
+def ordinal(v):
+    """Returns the days of a date or the microseconds of a time. Other values are returned unchanged."""
+    if isinstance(v, datetime.datetime):
+        return (v.replace(tzinfo=None) - EPOCH) // MICROSECOND
+    if isinstance(v, datetime.date):
+        return (v - EPOCH.date()).days
+    return ordinal(datetime.datetime.combine(EPOCH, v)) if isinstance(v, datetime.time) else v
+
+
+def arrow_table(request, repeat_keys):
+    nullable = request["nullable"]
+    schema = pa.schema([pa.field(f"c{i}", arrow_type(t, nullable), nullable and i > 0) for i, t in enumerate(request["types"])])
+    columns = [pa.array([to_python(field.type, row[i], repeat_keys) for row in request["rows"]], field.type) for i, field in enumerate(schema)]
+    return pa.Table.from_arrays(columns, schema=schema)
+
+
+def model_rows(table):
+    return [[to_model(field.type, row[field.name]) for field in table.schema] for row in table.to_pylist()]
+
+
+def write_parquet(request):
+    pick = random.Random(request["seed"]).choice
+    table = arrow_table(request, pick([False, True]))
+    t = table.schema[1].type
+    options = {
+        "compression": pick(["none", "snappy", "gzip", "brotli", "lz4", "zstd"]), "data_page_version": pick(["1.0", "2.0"]),
+        "row_group_size": pick([5, 1000]), "data_page_size": pick([32, 1 << 20]), "write_batch_size": pick([3, 1024]),
+        "use_dictionary": pick([False, True]), "store_decimal_as_integer": pick([False, True]), "store_schema": pick([False, True]),
+        "use_compliant_nested_type": pick([False, True]), "use_deprecated_int96_timestamps": pick([False, False, True]),
+    }
+    if pa.types.is_timestamp(t) and request["types"][1].get("Precision", 0) <= 3:
+        options["coerce_timestamps"] = pick(["ms", "us"])
+    encodings = ["PLAIN"]
+    if pa.types.is_integer(t):
+        encodings += ["DELTA_BINARY_PACKED", "BYTE_STREAM_SPLIT"]
+    elif pa.types.is_floating(t):
+        encodings += ["BYTE_STREAM_SPLIT"]
+    elif pa.types.is_string(t) or pa.types.is_binary(t):
+        encodings += ["DELTA_BYTE_ARRAY", "DELTA_LENGTH_BYTE_ARRAY"]
+    if not options["use_dictionary"]:
+        options["column_encoding"] = {"c1": pick(encodings)}
+    pq.write_table(table, request["path"], **options)
+
+
+def read_parquet(request):
+    return model_rows(pq.ParquetFile(request["path"]).read())
+
+
+class DirectoryCatalog(NoopCatalog):
+    """Commits the first version of a table in a directory."""
+
+    def commit_table(self, table, requirements, updates):
+        metadata = update_table_metadata(table.metadata, updates)
+        location = f"{metadata.location}/metadata/v1.metadata.json"
+        ToOutputFile.table_metadata(metadata, table.io.new_output(location))
+        pathlib.Path(metadata.location, "metadata/version-hint.text").write_text("1")
+        return CommitTableResponse(metadata=metadata, metadata_location=location)
+
+
+def write_iceberg(request):
+    rows, catalog = arrow_table(request, False), DirectoryCatalog("directory")
+    schema = catalog._convert_schema_if_needed(rows.schema)
+    metadata = new_table_metadata(schema, UNPARTITIONED_PARTITION_SPEC, UNSORTED_SORT_ORDER, request["path"], {})
+    Table(("test", "rows"), metadata, "", load_file_io({}, request["path"]), catalog).append(rows)
+
+
+def pruning_error(table, file, field, value):
+    """Returns why a query for a value would skip the file that contains it, or None."""
+    for position, partition in enumerate(table.spec().fields):
+        expected = partition.transform.transform(field.field_type)(value)
+        if partition.source_id == field.field_id and ordinal(file.partition[position]) != ordinal(expected):
+            return f"{partition.transform} is {file.partition[position]!r}, expected {expected!r}"
+    lower, upper = (bounds.get(field.field_id) for bounds in (file.lower_bounds or {}, file.upper_bounds or {}))
+    if lower is not None and value < from_bytes(field.field_type, lower) or upper is not None and value > from_bytes(field.field_type, upper):
+        return f"outside the bounds {lower!r} and {upper!r}"
+    return None
+
+
+def read_iceberg(request):
+    """Returns the rows of a table. A value that contradicts the metadata of its file is replaced by the reason."""
+    table, rows = StaticTable.from_metadata(request["path"]), []
+    for task in table.scan().plan_files():
+        data = pq.ParquetFile(task.file.file_path.removeprefix("file://")).read()
+        for values, row in zip(data.to_pylist(), model_rows(data)):
+            for i, field in enumerate(table.schema().fields[1:], 1):
+                if row[i] is not None and field.field_type.is_primitive:
+                    row[i] = pruning_error(table, task.file, field, ordinal(values[field.name])) or row[i]
+            rows.append(row)
+    return rows
+
+
+for line in sys.stdin:
+    request = json.loads(line)
+    try:
+        response = {"Rows": globals()[request["function"]](request)}
+    except Exception:
+        response = {"Error": traceback.format_exc(limit=-3)}
+    print(json.dumps(response), flush=True)
