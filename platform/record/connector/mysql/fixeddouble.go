@@ -19,6 +19,8 @@ func fixedScale(columnType string) int {
 	return scale
 }
 
+func (c *column) isFixedDouble() bool { return c.kind == "double" && fixedScale(c.full) >= 0 }
+
 // displayed rounds a stored value as SELECT does.
 func displayed(value float64, scale int) float64 {
 	if scale >= 0 {

@@ -15,10 +15,16 @@ import (
 // writtenKey returns the literal for a key that the sink has written. Unlike a lookup key, a string is converted as it was
 // on insert, even if only the server can parse it as a time.
 func (e *encoder) writtenKey(c *frame.Column, row int) []byte {
-	if c.Null(row) || c.Type.Kind != schema.Utf8 || !slices.Contains([]class{texts, dates, moments, clocks}, e.column.class) {
+	if c.Null(row) || c.Type.Kind != schema.Utf8 {
 		return e.key(nil, c, row)
 	}
-	return []byte(text(e.column.storedString(c.StringAt(row))))
+	switch e.column.class {
+	case texts, dates, moments, clocks:
+		return []byte(text(e.column.storedString(c.StringAt(row))))
+	case numbers, truths, floats: // an insert ignores the white space around a number
+		return e.numericKey(nil, c.Type.Kind, bytes.TrimSpace(c.BytesAt(row)))
+	}
+	return e.key(nil, c, row)
 }
 
 // storedString returns the form in which the column stores a string.
@@ -37,6 +43,14 @@ func (c *column) storedString(value string) string {
 		}
 	case "set": // members are stored once each, in their declared order
 		all, members := labels(c.full), strings.Split(value, ",")
+		if bits, err := strconv.ParseUint(strings.TrimLeft(strings.TrimSpace(value), "+"), 10, 64); err == nil && !slices.Contains(all, strings.TrimRight(value, " ")) {
+			members = nil // a number that is not a label selects members by its bits
+			for i, label := range all {
+				if bits>>i&1 == 1 {
+					members = append(members, label)
+				}
+			}
+		}
 		position := func(member string) int {
 			if i := slices.Index(all, member); i >= 0 {
 				return i

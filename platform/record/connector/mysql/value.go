@@ -46,6 +46,8 @@ func (e *encoder) value(dst []byte, c *frame.Column, row int) []byte {
 		return append(dst, '0')
 	case kind.Integer(), kind == schema.Decimal:
 		return scalar.AppendText(dst, c, row)
+	case e.column.kind == "bit": // the column would store the bytes of a string instead of its number
+		return append(quoted(append(dst, "CAST("...), func(dst []byte) []byte { return scalar.AppendText(dst, c, row) }), " AS DECIMAL(65))"...)
 	case kind == schema.Float32 && e.column.class == floats:
 		// The server parses a DOUBLE first. The shortest text of a FLOAT could then be out of range, or be rounded twice.
 		return append(strconv.AppendFloat(append(dst, '\''), c.FloatAt(row), 'g', -1, 64), '\'')
@@ -82,16 +84,8 @@ func (e *encoder) key(dst []byte, c *frame.Column, row int) []byte {
 	}
 	switch e.column.class {
 	case numbers, truths, floats:
-		if (kind == schema.Float32 || kind == schema.Utf8) && e.column.class == floats {
-			return appendFloat(dst, number(nil, scalar.AppendText(nil, c, row)))
-		}
-		if e.column.kind == "double" && kind != schema.Bool {
-			if scale := fixedScale(e.column.full); scale >= 0 {
-				return append(dst, storedDouble(scalar.AppendText(nil, c, row), scale)...)
-			}
-		}
-		if kind == schema.Utf8 || kind == schema.Float32 || kind == schema.Float64 {
-			return number(dst, scalar.AppendText(nil, c, row))
+		if kind == schema.Utf8 || kind == schema.Float32 || kind == schema.Float64 || kind != schema.Bool && e.column.isFixedDouble() {
+			return e.numericKey(dst, kind, scalar.AppendText(nil, c, row))
 		}
 		return e.value(dst, c, row)
 	case dates, moments, clocks:
@@ -103,6 +97,17 @@ func (e *encoder) key(dst []byte, c *frame.Column, row int) []byte {
 		return append(scalar.AppendText(append(dst, '\''), c, row), '\'')
 	}
 	return e.value(dst, c, row)
+}
+
+// numericKey appends the text of a value of the given kind, for a comparison with a numeric column.
+func (e *encoder) numericKey(dst []byte, kind schema.Kind, text []byte) []byte {
+	switch {
+	case e.column.class == floats && kind != schema.Float64:
+		return appendFloat(dst, number(nil, text))
+	case e.column.isFixedDouble():
+		return append(dst, storedDouble(text, fixedScale(e.column.full))...)
+	}
+	return number(dst, text)
 }
 
 // number appends text if it is a number, and NULL otherwise.
