@@ -259,7 +259,7 @@ func (r *Reader) beginValues() error {
 	case err != nil && !more:
 		listed = listed && n > 1 // an invalid line or item affects only itself
 	case err == nil && !listed: // Amazon Data Firehose writes objects without a separator
-		listed = bytes.HasPrefix(line[n:], []byte("{"))
+		listed = bytes.HasPrefix(bytes.TrimLeft(line[n:], " \t"), []byte("{"))
 	case err == nil:
 		// Lines can themselves be arrays. A file with only one such line is an array of records.
 		if r.o.Grows {
