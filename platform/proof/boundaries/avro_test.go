@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/twmb/avro"
@@ -26,7 +24,7 @@ func avroCodec(name string) newCodec {
 		framed := formats.IsFramed(name)
 		a := (&avroGenerator{Generator: g, evolves: framed && !weirWrites}).record("c", tb.outside, tb.nullable)
 		if formats.TellsChanges(name) {
-			a = debeziumEnvelope(a)
+			a = debeziumEnvelope(g, tb, a)
 		}
 		c, header, wire := codec{format: name, options: format.Options{Schema: schemaText(a.reader)}}, "", must(avro.Parse(schemaText(a.wire)))
 		if framed {
@@ -55,13 +53,18 @@ func derivedAvroCodec(_ sample.Generator, tb *table, _ bool) codec {
 	return codec{format: "avro", decode: avroDecoder(tb, "", must(schema, err))}
 }
 
-func debeziumEnvelope(row avroType) avroType {
+func debeziumEnvelope(g sample.Generator, tb *table, row avroType) avroType {
 	envelope := func(row any) any {
 		return object{"type": "record", "name": "Envelope", "fields": []object{
 			{"name": "before", "type": []any{"null", row}}, {"name": "after", "type": []any{"null", row.(object)["name"]}}, {"name": "op", "type": "string"},
 		}}
 	}
 	return avroType{envelope(row.reader), envelope(row.writer), envelope(row.wire), func(v model.Value) any {
+		// The placeholder of times is in the unit of the schema, which is random.
+		values, isTime := v.(model.Row), func(t model.Type) bool { return t.Is(model.Time, model.Timestamp) }
+		if placeholder := toastPlaceholder(tb.outside[1]); placeholder != nil && values[1] != nil && !sample.AnyType(tb.outside[1], isTime) && g.OneIn(2) {
+			return object{"before": row.datum(v), "after": row.datum(model.Row{values[0], placeholder}), "op": "u"}
+		}
 		return object{"before": nil, "after": row.datum(v), "op": "c"}
 	}}
 }
@@ -75,9 +78,7 @@ func readAvroFile(t *testing.T, g sample.Generator, tb *table) outcome {
 		noError(t, w.Encode(a.datum(row)))
 	}
 	noError(t, w.Close())
-	path := filepath.Join(t.TempDir(), "rows.avro")
-	noError(t, os.WriteFile(path, file.Bytes(), 0o600))
-	return endpoint{kind: "file", options: options{"path": path, "schema": schemaText(a.reader)}}.read(t, tb.schema(), untilEnd)
+	return readFile(t, g, tb, codec{format: "avro", options: format.Options{Schema: schemaText(a.reader)}}, file.Bytes())
 }
 
 func writeAvroFile(t *testing.T, _ sample.Generator, tb *table) outcome {

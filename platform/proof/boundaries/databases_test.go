@@ -77,6 +77,14 @@ func postgresTable(t *testing.T, g sample.Generator, tb *table) store {
 func mysqlTable(t *testing.T, _ sample.Generator, tb *table) store  { return mysql(t).store(tb) }
 func sqliteTable(t *testing.T, _ sample.Generator, tb *table) store { return sqlite(t).store(tb) }
 
+func withExactFloats(open newStore) newStore {
+	return func(t *testing.T, g sample.Generator, tb *table) store {
+		s := open(t, g, tb)
+		s.endpoint = s.with(options{"exact_floats": "true"})
+		return s
+	}
+}
+
 // isJSONB reports whether PostgreSQL has no array type for a nested type.
 func isJSONB(t model.Type) bool {
 	return sample.IsNested(t) && (!t.Is(model.Array) || sample.IsNested(t.Fields[0]))

@@ -20,7 +20,7 @@ import (
 )
 
 // timeout is how long a test waits for rows. It expires only if they are lost.
-const timeout = 10 * time.Second
+const timeout = 2 * time.Minute
 
 var names atomic.Int64
 

@@ -5,7 +5,9 @@ import (
 	"math/big"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
@@ -33,7 +35,7 @@ func forValues(tables string, values func(model.Type, model.Value) bool, reason 
 var knownFaults = exceptions{
 	forValues(`^(write .*(json|elasticsearch)|key .*(json|elasticsearch))`, isNotFinite, "JSON output has null for NaN and the infinities"),
 	forValues(`^write (postgres|mysql|sqlite|redis) `, containsNotFinite, "nested values are stored as JSON, which has null for NaN and the infinities"),
-	forValues(`^(read|write) .* BIGINT>DOUBLE`, isLargeInteger, "integers above 2^53 are rounded to fit a DOUBLE"),
+	forValues(`^(read|write) (file/)?[^/]* BIGINT>DOUBLE`, isLargeInteger, "integers above 2^53 are rounded to fit a DOUBLE"),
 	forValues(`^write (postgres|mysql) (DECIMAL\(12, 4\)|DOUBLE)>`, hasFraction, "a destination with fewer decimal places receives rounded values"),
 	forValues(`^native (b\d+ /\* )?numeric($|\[| )`, exceedsScale, "a numeric without a precision is rounded to 18 places"),
 	forValues(`^write iceberg/partitioned`, isNearLeastInteger, "the truncate transform overflows"),
@@ -41,9 +43,10 @@ var knownFaults = exceptions{
 
 // conversions are changes that follow from the declared types, or from what the other system can represent.
 var conversions = exceptions{
-	forValues(`DOUBLE>FLOAT`, isInFloatRange, "a FLOAT column has the nearest value"),
+	forValues(`^(read|write) (file/)?[^/]* DOUBLE>FLOAT`, isInFloatRange, "a FLOAT column has the nearest value"),
+	forValues(`/exact DOUBLE>FLOAT`, isTextOfFloat, "the text could be that of a FLOAT"),
 	forValues(`^read (json|debezium-json|csv|elasticsearch) DECIMAL\(12, 4\)>`, hasFraction, "text formats round decimals, as in Flink"),
-	forValues(`^read (json|debezium-json|csv|elasticsearch|postgres) BYTES>STRING`, isAny, "the string is the Base64 or hexadecimal text"),
+	forValues(`^read (json|debezium-json|csv|elasticsearch|postgres.*) BYTES>STRING`, isAny, "the string is the Base64 or hexadecimal text"),
 	forValues(`DOUBLE>BIGINT`, isLargeInteger, "the integer has the digits of the shortest text of the DOUBLE"),
 	forValues(`^write (postgres|mysql) STRING>`, endsWithSpace, "SQL removes trailing spaces that exceed the length"),
 	forValues(`^read sqlite BIGINT>TIMESTAMP`, isEpochSeconds, "integers are seconds since 1970"),
@@ -65,6 +68,7 @@ var limits = exceptions{
 	forTypes(`mysql`, func(t model.Type) bool { return t.Scale > 30 }, "MySQL has at most 30 decimal places"),
 	forValues(`postgres`, containsNUL, "PostgreSQL cannot store NUL in a string"),
 	forValues(`mysql`, isNotFinite, "MySQL has no NaN and no infinities"),
+	forValues(`^key elasticsearch`, isInvalidDocumentID, "a document ID is valid UTF-8 and not empty"),
 	forValues(`^(read|lookup) sqlite`, isNaN, "SQLite's REAL has no NaN"),
 }
 
@@ -149,6 +153,17 @@ func exceedsScale(t model.Type, v model.Value) bool {
 func containsNUL(_ model.Type, v model.Value) bool {
 	s, _ := v.(string)
 	return strings.Contains(s, "\x00")
+}
+
+func isInvalidDocumentID(_ model.Type, v model.Value) bool {
+	id := bytesOf(v)
+	return id != nil && (len(id) == 0 || len(id) > 512 || !utf8.Valid(id))
+}
+
+// isTextOfFloat reports whether a number has as few digits as the text of a FLOAT.
+func isTextOfFloat(t model.Type, v model.Value) bool {
+	f, _ := v.(float64)
+	return isInFloatRange(t, v) && must(strconv.ParseFloat(strconv.FormatFloat(f, 'g', 9, 64), 64)) == f
 }
 
 func endsWithSpace(_ model.Type, v model.Value) bool {

@@ -58,7 +58,7 @@ func callLake(t *testing.T, g sample.Generator, tb *table, function, path string
 func readParquet(t *testing.T, g sample.Generator, tb *table) outcome {
 	path := filepath.Join(t.TempDir(), "rows.parquet")
 	callLake(t, g, tb, "write_parquet", path, tb.rows)
-	return endpoint{kind: "file", options: options{"path": path}}.read(t, tb.schema(), untilEnd)
+	return readFile(t, g, tb, codec{format: "parquet"}, must(os.ReadFile(path)))
 }
 
 func writeParquet(t *testing.T, g sample.Generator, tb *table) outcome {

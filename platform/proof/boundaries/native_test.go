@@ -3,7 +3,6 @@ package boundaries
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"math/big"
 	"slices"
 	"strings"
@@ -37,7 +36,7 @@ type nativeTable struct {
 }
 
 // checkNativeTypes compares the snapshot, the log, a scan and a lookup with the text that the database prints.
-func checkNativeTypes(t *testing.T, db database, columns []nativeColumn) {
+func checkNativeTypes(t *testing.T, g sample.Generator, db database, columns []nativeColumn) {
 	name := uniqueName()
 	n := &nativeTable{database: db, columns: append([]nativeColumn{{ddl: "bigint PRIMARY KEY"}}, columns...)}
 	n.endpoint = db.with(options{"table": name})
@@ -60,6 +59,8 @@ func checkNativeTypes(t *testing.T, db database, columns []nativeColumn) {
 	n.compare(t, "lookup", found)
 	n.checkLookupKeys(t, scanned.rows)
 	n.checkSink(t, name+"_copy", scanned.rows)
+
+	n.checkStringKeys(t, g)
 
 	log, stringLog := must(n.inferred.open(t, n.schema)), must(n.inferred.open(t, asStrings))
 	for _, step := range [][]string{
@@ -157,46 +158,6 @@ func (n *nativeTable) compareStrings(t *testing.T, channel string, scanned, capt
 	for id, column := range n.column {
 		if got[id] != want[id] {
 			t.Errorf("%s: %s as STRING is %.150s, but %.150s in a scan", channel, n.columns[column].ddl, model.Text(got[id]), model.Text(want[id]))
-		}
-	}
-}
-
-// checkLookupKeys checks that each value, as Weir has read it, finds its row.
-func (n *nativeTable) checkLookupKeys(t *testing.T, scanned []model.Row) {
-	for column, c := range n.columns {
-		if column == 0 || c.noLookup {
-			continue
-		}
-		missing := map[model.Value]model.Row{}
-		for _, row := range scanned {
-			if id := row[0].(int64); row[column] != nil && !knownFaults.cover("native "+c.ddl, n.typeOf(column), n.want[id]) {
-				missing[id] = model.Row{id, row[column]}
-			}
-		}
-		keys := slices.Collect(maps.Values(missing))
-		found, of := n.lookUp(t, must(schema.New(n.schema.Fields[0], n.schema.Fields[column])), 1, keys)
-		for i, row := range found.rows {
-			if row[0] == keys[of[i]][0] {
-				delete(missing, row[0])
-			}
-		}
-		if found.err != nil || len(missing) > 0 {
-			t.Errorf("lookup: %s keys do not find their rows: %.200s %v", c.ddl, model.Text(model.Entries(slices.Collect(maps.Values(missing)))), found.err)
-		}
-	}
-}
-
-// checkSink checks that a table is the same after Weir has copied it.
-func (n *nativeTable) checkSink(t *testing.T, name string, scanned []model.Row) {
-	scanned = slices.DeleteFunc(slices.Clone(scanned), func(row model.Row) bool { return n.columns[n.column[row[0].(int64)]].noSink })
-	if out := n.with(options{"table": name}).append(t, n.schema, scanned); out.err != nil || len(out.rejected) > 0 {
-		t.Errorf("sink: %v %.1000q", out.err, distinct(out.rejected))
-	}
-	copied := n.printed(name)
-	for _, row := range scanned {
-		id := row[0].(int64)
-		if column := n.column[id]; model.Key(copied[id]) != model.Key(row[column]) {
-			t.Errorf("sink: %s %.150s was stored as %.150s", n.columns[column].ddl, model.Text(row[column]), model.Text(copied[id]))
 		}
 	}
 }

@@ -24,7 +24,7 @@ func TestMySQLTypes(t *testing.T) {
 		if !mysqltest.Shared(t).Maria() {
 			json.values = append(json.values, "JSON_ARRAY(1.50, -0.001, DATE '2024-02-29', TIME '-12:00:00.5', TIMESTAMP '2024-02-29 12:00:00', x'ff00')")
 		}
-		t.Run("", func(t *testing.T) { checkNativeTypes(t, db, append(columns, json)) })
+		t.Run("", func(t *testing.T) { checkNativeTypes(t, g, db, append(columns, json)) })
 	})
 }
 

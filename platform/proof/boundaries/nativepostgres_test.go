@@ -82,7 +82,7 @@ func TestPostgresTypes(t *testing.T) {
 				columns = append(columns, postgresArray(g, c))
 			}
 		}
-		t.Run("", func(t *testing.T) { checkNativeTypes(t, db, columns) }) // its end drops the replication slots
+		t.Run("", func(t *testing.T) { checkNativeTypes(t, g, db, columns) }) // its end drops the replication slots
 		for _, row := range db.run(`SELECT typname FROM pg_type WHERE typnamespace = 'pg_catalog'::regnamespace AND typtype IN ('b', 'r', 'm')
 			AND typname !~ '^_' AND typname !~ $1 AND oid NOT IN (SELECT atttypid FROM pg_attribute WHERE attrelid::regclass::text ~ '^b\d+_rows$')`, internalPostgresTypes) {
 			t.Errorf("no column has the type %s; add it to postgresLiterals", *row[0])

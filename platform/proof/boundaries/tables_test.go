@@ -111,8 +111,10 @@ func (tb *table) fill(g sample.Generator, b boundary) {
 		if !b.writes() { // the other system cannot store these values either
 			values = slices.DeleteFunc(values, func(v model.Value) bool { return limits.cover(tb.name, tb.sent[column], v) })
 		}
-		if b.shapes&keys != 0 { // -0.0 is the same key as 0.0
-			values = slices.DeleteFunc(values, func(v model.Value) bool { return isNegativeZero(tb.sent[column], v) })
+		if b.shapes&keys != 0 { // the other values would not be distinct keys
+			values = slices.DeleteFunc(values, func(v model.Value) bool {
+				return isNegativeZero(tb.sent[column], v) || knownFaults.cover(tb.name, tb.sent[column], v)
+			})
 		}
 		g.Shuffle(len(values), func(i, j int) { values[i], values[j] = values[j], values[i] })
 		for _, v := range values {

@@ -136,14 +136,21 @@ func envelopeCodec(name string, templates ...string) newCodec {
 	}
 }
 
-func csvCodec(g sample.Generator, tb *table, _ bool) codec {
+func csvCodec(g sample.Generator, tb *table, weirWrites bool) codec {
 	o := format.Options{Delimiter: sample.Pick(g, ",", "|", "\t"), Null: sample.Pick(g, "", `\N`, "NULL")}
-	o.NullGiven = o.Null != ""
+	if o.NullGiven = o.Null != ""; !weirWrites {
+		o.Dates = sample.Pick(g, "", "mdy")
+	}
 	field := func(i int, v model.Value) string {
 		if v == nil {
 			return o.Null
 		}
 		text := sample.Pick(g, sample.Text(tb.outside[i], v), otherText(g, tb.outside[i], v))
+		if b, ok := v.(bool); ok {
+			text = sample.Pick(g, text, text[:1], strings.ToUpper(text), map[bool]string{false: "0", true: "1"}[b])
+		} else if micros, ok := v.(int64); ok && o.Dates != "" && tb.outside[i].Is(model.Timestamp) {
+			text = time.UnixMicro(micros).UTC().Format(sample.Pick(g, "01/02/2006 15:04:05.999999", "1/2/2006 3:04:05.999999 PM"))
+		}
 		if text == o.Null || g.OneIn(4) {
 			return `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
 		}

@@ -27,8 +27,8 @@ type transport struct {
 	subscribes bool
 }
 
-func (tr transport) using(c codec) endpoint {
-	return tr.with(options{"format": c.format, "schema": c.options.Schema, "delimiter": c.options.Delimiter, "null": c.options.Null})
+func (e endpoint) using(c codec) endpoint {
+	return e.with(options{"format": c.format, "schema": c.options.Schema, "delimiter": c.options.Delimiter, "null": c.options.Null, "date_order": c.options.Dates})
 }
 
 // consume returns the transfer in which a source reads the records of a codec.
@@ -89,10 +89,7 @@ func textFiles(t *testing.T) transport {
 	dir := t.TempDir()
 	return transport{
 		endpoint: endpoint{kind: "file", options: options{"path": dir + "/", "header": "no"}},
-		put: func(records [][]byte) {
-			noError(t, os.WriteFile(filepath.Join(dir, "rows"), bytes.Join(records, []byte("\n")), 0o600))
-		},
-		get: func(int) [][]byte { return readFiles(dir) },
+		get:      func(int) [][]byte { return readFiles(dir) },
 	}
 }
 

@@ -27,7 +27,7 @@ type table struct {
 var textColumns = [][2]string{
 	{"w", `¦a¦b¦ab¦aa¦aba¦abab a¦ Ab-cD ¦a,b,,c¦,¦a%b¦a_b¦a.b¦12¦a1b22¦é¦aéb¦😀¦a😀b¦a` + "\n" + `b`},
 	{"lk", `¦%¦_¦a%¦%a¦%b%¦a_b¦%a%b%¦_%_¦%😀_¦a!%b¦a!_%¦a.b¦%é%¦__`},
-	{"re", `a¦^a¦b$¦[0-9]+¦(a)(b)¦a.b¦[^a-z]¦(ab)+¦a{2}¦,¦é|😀¦\d\d¦(b)`},
+	{"re", `a¦^a¦b$¦[0-9]+¦(a)(b)¦a[^,]b¦[^a-z]¦(ab)+¦a{2}¦,¦é|😀¦\d\d¦(b)`},
 	{"digits", `0¦-0¦7¦+7¦ 42 ¦007¦-128¦128¦2147483647¦2147483648¦-9223372036854775808¦1.5¦-2.5¦.5¦5.¦0.005¦-0.0¦1e3¦1E-3¦1e400¦NaN¦-Infinity¦abc¦¦-¦true¦F¦yes`},
 	{"doc", `{}¦[]¦1¦"a"¦null¦{"a":1}¦{"a":null}¦{"a":"x\"é\u00e9\n"}¦{"a":[1,"b",{"c":true}]}¦{"a":{"b":-1.5}}¦[{"a":2}]¦ { "a" : false } ¦{"a":¦{a:1}`},
 	{"tz", `UTC¦Europe/Oslo¦America/New_York¦Asia/Kathmandu¦Australia/Lord_Howe`},

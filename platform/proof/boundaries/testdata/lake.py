@@ -123,6 +123,10 @@ def write_parquet(request):
     if not options["use_dictionary"]:
         options["column_encoding"] = {"c1": pick(encodings)}
     pq.write_table(table, request["path"], **options)
+    try:
+        pq.ParquetFile(request["path"]).read()
+    except pa.ArrowInvalid:  # with tiny pages, PyArrow can write an empty one that it cannot read itself
+        pq.write_table(table, request["path"], **{**options, "data_page_size": None})
 
 
 def read_parquet(request):
