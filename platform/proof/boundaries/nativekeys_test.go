@@ -56,12 +56,15 @@ func (n *nativeTable) checkSink(t *testing.T, name string, scanned []model.Row) 
 // notAPrimaryKey matches the types that have an equality, but no index for a primary key. An invalid regclass fails like a missing table.
 var notAPrimaryKey = regexp.MustCompile(`text$|blob$|^(box|circle|line|lseg|path|xid|cid|regclass)$`)
 
-// checkStringKeys writes strings to key columns of some native types. The database normalizes them or rejects them, and
+// checkStringKeys writes strings to key columns of native types. The database normalizes them or rejects them, and
 // the same strings must delete the rows.
 func (n *nativeTable) checkStringKeys(t *testing.T, g sample.Generator) {
-	const tables = 8
 	s := schema.MustParse("c0:int64,c1:utf8")
 	candidates := slices.DeleteFunc(slices.Clone(n.columns[1:]), func(c nativeColumn) bool { return c.noLookup || notAPrimaryKey.MatchString(c.ddl) })
+	tables := len(candidates)
+	if n.kind == "postgres" && *nightlySeeds == 0 { // its connections are slow to open
+		tables = 8
+	}
 	for _, i := range g.Perm(len(candidates))[:tables] {
 		c, name := candidates[i], uniqueName()
 		texts := []string{"1", " 2 ", "+3", "4.0", "5e0", "6 ", "a", "B  ", "(", "2024-2-9"}
