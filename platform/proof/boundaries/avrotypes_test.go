@@ -143,7 +143,7 @@ func avroScalar(t model.Type, v model.Value) any {
 	case model.Date:
 		return time.UnixMicro(v.(int64) * sample.MicrosPerDay).UTC()
 	case model.Time:
-		return time.Duration(v.(int64)) * time.Microsecond
+		return time.Duration(v.(int64) * 1000)
 	case model.Timestamp, model.TimestampLTZ:
 		return time.UnixMicro(v.(int64)).UTC()
 	}
