@@ -96,3 +96,15 @@ func appendLatin1(dst []byte, value string) []byte {
 	}
 	return dst
 }
+
+// appendUCS2 converts ucs2 as the server does, which encodes each surrogate like a character. That is not valid UTF-8.
+func appendUCS2(dst []byte, value string) []byte {
+	for ; len(value) >= 2; value = value[2:] {
+		if r := rune(value[0])<<8 | rune(value[1]); utf8.ValidRune(r) {
+			dst = utf8.AppendRune(dst, r)
+		} else {
+			dst = append(dst, 0xe0|byte(r>>12), 0x80|byte(r>>6)&0x3f, 0x80|byte(r)&0x3f)
+		}
+	}
+	return dst
+}

@@ -23,6 +23,7 @@ type reader struct {
 	binary   bool
 	latin1   bool
 	ascii    bool
+	ucs2     bool
 	labels   []string // of an ENUM or a SET
 	masked   []maskedLabel
 	chars    *charset.Decoder // nil if strings are in UTF-8, or if only the server knows the character set
@@ -49,7 +50,7 @@ func (c *column) checkCapturable() error {
 // newReader returns a reader of a column's values. mapping is the repertoire of its character set, or nil.
 func newReader(d *definition, kind byte, meta uint16, mapping repertoire) (*reader, error) {
 	r := &reader{name: d.Name, repertoire: mapping, kind: kind, meta: meta, unsigned: strings.Contains(d.Type, "unsigned"), zerofill: isZerofill(d.Type), binary: d.Kind == "binary", latin1: d.Charset == "latin1", ascii: d.Charset == "ascii"}
-	r.scale = fixedScale(d.Type)
+	r.scale, r.ucs2 = fixedScale(d.Type), d.Charset == "ucs2"
 	if actual := byte(meta >> 8); kind == gomysql.MYSQL_TYPE_STRING && (actual == gomysql.MYSQL_TYPE_ENUM || actual == gomysql.MYSQL_TYPE_SET) {
 		r.kind, r.labels = actual, labels(d.Type)
 		r.masked = maskedLabels(r.labels, d.Charset)
@@ -181,6 +182,9 @@ func (r *reader) convert(dst []byte, from int) ([]byte, error) {
 	}
 	if r.latin1 {
 		return appendLatin1(dst[:from], string(dst[from:])), nil
+	}
+	if r.ucs2 {
+		return appendUCS2(dst[:from], string(dst[from:])), nil
 	}
 	text, rest := r.repertoire.decode(nil, dst[from:])
 	for len(rest) >= maxCharacterBytes && r.repertoire != nil && r.chars != nil { // a repertoire has no supplementary characters

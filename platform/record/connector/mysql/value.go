@@ -171,7 +171,7 @@ func (d *decoder) Append(to *frame.ColumnBuilder, text []byte) error {
 		}
 	case d.json != nil:
 		return d.json.Append(to, text)
-	case kind == schema.Utf8 && d.class == bytesOf && !utf8.Valid(text):
+	case kind == schema.Utf8 && !utf8.Valid(text): // a text column can contain surrogates
 		return database.InvalidValue(text, errBytes)
 	case kind == schema.Utf8 && d.class == floats: // it was read as a double, which has more digits than a FLOAT holds
 		if value, err := strconv.ParseFloat(string(text), 32); err == nil {
