@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
@@ -123,7 +124,7 @@ func (n *nativeTable) printed(name string) []model.Value {
 func doesNotFit(t model.Type, v model.Value) bool {
 	_, invalid := v.(error)
 	r, isDecimal := v.(*big.Rat)
-	return invalid || isDecimal && sample.Overflows(t, r)
+	return invalid || sample.IsText(t) && !utf8.Valid(bytesOf(v)) || isDecimal && sample.Overflows(t, r)
 }
 
 func (n *nativeTable) byID(t *testing.T, channel string, out outcome) map[int]model.Value {

@@ -84,6 +84,10 @@ func mysqlStrings(g sample.Generator) (columns []nativeColumn) {
 	for _, ddl := range []string{"binary(3)", "binary(255)", "varbinary(3)", "tinyblob", "blob", "mediumblob", "longblob"} {
 		columns = append(columns, nativeColumn{ddl: ddl, values: mysqlValues(g, model.Of(model.Bytes))})
 	}
+	for _, name := range []string{"ucs2", "utf8mb4"} { // these accept surrogates
+		values := []string{"_ucs2 x'00e9feff'", "_ucs2 x'd800'", "_ucs2 x'd83dde00'"}
+		columns = append(columns, nativeColumn{ddl: "varchar(3) CHARACTER SET " + name, values: values, noLookup: true})
+	}
 	labels := literals(`b|a|it's|\\|é|2|x y|NULL|(|)`)
 	return append(columns,
 		nativeColumn{ddl: "enum(" + strings.Join(labels, ", ") + ", '', 'a,b')", values: append(labels, "''", "'a,b'")},

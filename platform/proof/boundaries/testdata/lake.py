@@ -113,6 +113,8 @@ def write_parquet(request):
     }
     if pa.types.is_timestamp(t) and request["types"][1].get("Precision", 0) <= 3:
         options["coerce_timestamps"] = pick(["ms", "us"])
+    if options["data_page_version"] == "2.0" and pa.types.is_nested(t):
+        del options["data_page_size"]  # PyArrow could write an empty page, which Weir rejects and PyArrow itself can fail to read
     encodings = ["PLAIN"]
     if pa.types.is_integer(t):
         encodings += ["DELTA_BINARY_PACKED", "BYTE_STREAM_SPLIT"]
@@ -123,10 +125,6 @@ def write_parquet(request):
     if not options["use_dictionary"]:
         options["column_encoding"] = {"c1": pick(encodings)}
     pq.write_table(table, request["path"], **options)
-    try:
-        pq.ParquetFile(request["path"]).read()
-    except pa.ArrowInvalid:  # with tiny pages, PyArrow can write an empty one that it cannot read itself
-        pq.write_table(table, request["path"], **{**options, "data_page_size": None})
 
 
 def read_parquet(request):
