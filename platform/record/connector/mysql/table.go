@@ -93,7 +93,7 @@ func (c *column) fits(t *schema.Type) bool {
 func (c *column) read() string {
 	switch c.class {
 	case floats:
-		return quote(c.name) + " + 0e0"
+		return quote(c.name) + " * 1e0" // an addition would turn -0 into 0
 	case truths:
 		return quote(c.name) + " + 0"
 	case shapes:
