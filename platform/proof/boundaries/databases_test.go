@@ -156,13 +156,14 @@ func nullableText(_ int, text []byte) *string {
 }
 
 var mysqlTypes = map[model.Kind]string{
-	model.Char: "VARCHAR(3)", model.String: "TEXT", model.Variant: "TEXT", model.Bytes: "BLOB", model.Timestamp: "DATETIME(6)", model.TimestampLTZ: "DATETIME(6)",
+	model.Char: "VARCHAR(3) CHARSET utf8mb4", model.Varchar: "VARCHAR(3) CHARSET utf8mb4", model.String: "TEXT CHARSET utf8mb4", model.Variant: "TEXT",
+	model.Bytes: "BLOB", model.Timestamp: "DATETIME(6)", model.TimestampLTZ: "DATETIME(6)",
 	model.Array: "JSON", model.Map: "JSON", model.Multiset: "JSON", model.Struct: "JSON",
 }
 
 func mysql(t *testing.T) database {
 	server := mysqltest.Shared(t)
-	pool := must(sql.Open("mysql", fmt.Sprintf("%s:%s@tcp(%s)/%s?interpolateParams=true&time_zone=%%27%%2B00:00%%27", mysqltest.Admin, mysqltest.Password, server.Address(), mysqltest.Database)))
+	pool := must(sql.Open("mysql", fmt.Sprintf("%s:%s@tcp(%s)/%s?charset=utf8mb4&interpolateParams=true&time_zone=%%27%%2B00:00%%27", mysqltest.Admin, mysqltest.Password, server.Address(), mysqltest.Database)))
 	pool.SetMaxOpenConns(1)
 	t.Cleanup(func() { pool.Close() })
 	return database{

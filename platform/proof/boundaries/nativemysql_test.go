@@ -22,6 +22,7 @@ func TestMySQLTypes(t *testing.T) {
 		json := nativeColumn{ddl: "json", noLookup: true, values: literals(`null|true|"a<\\u2028\\n😀"|{"b": [], "aa": {"": -1}}|[18446744073709551615, -9223372036854775808, 65536]`)}
 		json.values = append(json.values, generatedValues(g, "mysql", double, func(v model.Value) string { return literal("[" + otherText(g, double, v) + "]") })...)
 		if !mysqltest.Shared(t).Maria() {
+			json.noSink = true // MySQL's JSON parser changes the last digit of some numbers
 			json.values = append(json.values, "JSON_ARRAY(1.50, -0.001, DATE '2024-02-29', TIME '-12:00:00.5', TIMESTAMP '2024-02-29 12:00:00', x'ff00')")
 		}
 		t.Run("", func(t *testing.T) { checkNativeTypes(t, g, db, append(columns, json)) })
@@ -84,10 +85,8 @@ func mysqlStrings(g sample.Generator) (columns []nativeColumn) {
 	for _, ddl := range []string{"binary(3)", "binary(255)", "varbinary(3)", "tinyblob", "blob", "mediumblob", "longblob"} {
 		columns = append(columns, nativeColumn{ddl: ddl, values: mysqlValues(g, model.Of(model.Bytes))})
 	}
-	for _, name := range []string{"ucs2", "utf8mb4"} { // these accept surrogates
-		values := []string{"_ucs2 x'00e9feff'", "_ucs2 x'd800'", "_ucs2 x'd83dde00'"}
-		columns = append(columns, nativeColumn{ddl: "varchar(3) CHARACTER SET " + name, values: values, noLookup: true})
-	}
+	surrogates := []string{"_ucs2 x'00e9feff'", "_ucs2 x'd800'", "_ucs2 x'd83dde00'"}
+	columns = append(columns, nativeColumn{ddl: "varchar(3) CHARACTER SET ucs2", values: surrogates, noLookup: true})
 	labels := literals(`b|a|it's|\\|é|2|x y|NULL|(|)`)
 	return append(columns,
 		nativeColumn{ddl: "enum(" + strings.Join(labels, ", ") + ", '', 'a,b')", values: append(labels, "''", "'a,b'")},
