@@ -134,7 +134,14 @@ func (r *serverRun) cleanUp() {
 	all := list.Msg.GetPipelines()
 	for i := len(all) - 1; i >= 0; i-- { // readers of a view sort after its pipeline
 		if strings.HasPrefix(all[i].GetName(), string(r.names)) {
-			call(r.ctx, r.pipelines.DeletePipeline, &weirv1.DeletePipelineRequest{Name: all[i].GetName()})
+			name := all[i].GetName()
+			call(r.ctx, r.pipelines.StopPipeline, &weirv1.StopPipelineRequest{Name: name, Force: true})
+			for range 100 { // until it has stopped
+				if err := call(r.ctx, r.pipelines.DeletePipeline, &weirv1.DeletePipelineRequest{Name: name}); connect.CodeOf(err) != connect.CodeFailedPrecondition {
+					break
+				}
+				time.Sleep(20 * time.Millisecond)
+			}
 		}
 	}
 	topics, err := r.topics.ListTopics(r.ctx, connect.NewRequest(&weirv1.ListTopicsRequest{}))

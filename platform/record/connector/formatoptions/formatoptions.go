@@ -40,10 +40,17 @@ var ReadFields = append(slices.Clone(formatFields),
 )
 
 // WriteFields are the format options of sinks.
-var WriteFields = append(slices.Clone(formatFields),
+var WriteFields = append(asTuning(formatFields, "time_unit"), // no encoder uses it
 	connector.Field{Name: "spreadsheet", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "Writes CSV for spreadsheets: adds a byte-order mark, and prefixes strings that look " +
 		"like formulas with a single quote (')."},
 )
+
+// asTuning returns a copy of fields in which one has no effect on results.
+func asTuning(fields []connector.Field, name string) []connector.Field {
+	fields = slices.Clone(fields)
+	fields[slices.IndexFunc(fields, func(f connector.Field) bool { return f.Name == name })].Role = connector.RoleTuning
+	return fields
+}
 
 // headerOf formats the configured field names as a header line.
 func headerOf(v connector.Values) string {

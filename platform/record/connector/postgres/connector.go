@@ -152,7 +152,7 @@ var captureSpec = connector.Spec{
 		tableField,
 		{Name: "schema_name", Also: []string{"schema-name"}, Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The table's schema, if the table option does not include it."},
 		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The table's primary key columns, separated by semicolons. In SQL, declare a PRIMARY KEY instead."},
-		{Name: "slot", Also: []string{"slot.name"}, Type: connector.Text, Role: connector.RoleSelection, Exclusive: true, Public: true, Doc: "The name of the replication slot. By default, a name is generated. If you set this option, the slot is not shared with other tables or pipelines. If another client has created the slot, the source uses a slot with a generated name instead, unless start is slot."},
+		{Name: "slot", Also: []string{"slot.name"}, Type: connector.Text, Role: connector.RoleTuning, Exclusive: true, Public: true, Doc: "The name of the replication slot. By default, a name is generated. If you set this option, the slot is not shared with other tables or pipelines. If another client has created the slot, the source uses a slot with a generated name instead, unless start is slot."},
 		{Name: "publication", Also: []string{"debezium.publication.name"}, Type: connector.Text, Role: connector.RoleTuning, Public: true, Doc: "The publication that contains the " +
 			"table. It is created if it does not exist. By default, the publication is named after the shared slot. If the slot is not shared, the " +
 			"default name is weir_ followed by the table name."},
