@@ -49,7 +49,7 @@ func (c Connector) Settings() connector.Settings { return c.SettingsFor(nil) }
 // SettingsFor is like Settings, but omits the options that affect none of the columns.
 func (c Connector) SettingsFor(columns *schema.Schema) connector.Settings {
 	if c.Kind == "" {
-		return nil
+		return connector.Settings{}
 	}
 	return c.spec().Settings(c.Options, columns)
 }
