@@ -9,11 +9,11 @@ import (
 
 	"github.com/weirstream/weir/platform/base/metrics"
 	"github.com/weirstream/weir/platform/control/controller"
-	"github.com/weirstream/weir/platform/engine/operator/dispatch"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
 	tasks "github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/raftmeta/catalog"

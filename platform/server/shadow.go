@@ -7,7 +7,7 @@ import (
 	"net/url"
 
 	"github.com/weirstream/weir/platform/base/auth"
-	"github.com/weirstream/weir/platform/engine/operator/answerlog"
+	"github.com/weirstream/weir/platform/engine/operator/support/answerlog"
 	"github.com/weirstream/weir/platform/service/shadow"
 )
 

@@ -24,7 +24,7 @@ func workflowModule(t *testing.T, version string) []byte {
 	t.Helper()
 	target := filepath.Join(t.TempDir(), "guest.wasm")
 	cmd := exec.Command("go", "build", "-buildmode=c-shared", "-ldflags=-s -w -X main.version="+version, "-o", target, ".")
-	cmd.Dir, cmd.Env = "../engine/operator/udf/testdata/guest", append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "GOWORK=off", "GOFLAGS=")
+	cmd.Dir, cmd.Env = "../engine/operator/function/udf/testdata/guest", append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "GOWORK=off", "GOFLAGS=")
 	if text, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, text)
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
-	"github.com/weirstream/weir/platform/engine/operator/view"
 	"github.com/weirstream/weir/platform/plan/planner"
 )
 

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/engine/operator/native"
-	"github.com/weirstream/weir/platform/engine/operator/predict"
+	"github.com/weirstream/weir/platform/engine/operator/function/predict"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/plan/physical"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/frame"
-	"github.com/weirstream/weir/platform/engine/operator/outbox"
+	"github.com/weirstream/weir/platform/engine/operator/statefun/outbox"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/format"

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/weirstream/weir/platform/engine/operator/outbox"
-	"github.com/weirstream/weir/platform/engine/operator/parked"
-	"github.com/weirstream/weir/platform/engine/operator/remote"
+	"github.com/weirstream/weir/platform/engine/operator/statefun/outbox"
+	"github.com/weirstream/weir/platform/engine/operator/statefun/parked"
+	"github.com/weirstream/weir/platform/engine/operator/statefun/remote"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/raftmeta/jobgraph"

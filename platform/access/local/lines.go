@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/deadletter"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"

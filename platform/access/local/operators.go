@@ -4,8 +4,8 @@ import (
 	"log/slog"
 
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
 )
 
 // newOperator creates the operators that are the same in bounded runs and in tests.

@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/access/modulefile"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/platform/store/modules"
 	"github.com/weirstream/weir/wasmhost"

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/access/rpc"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
-	"github.com/weirstream/weir/platform/engine/operator/dispatch"
+	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/service/gateway"

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/logbook"
-	"github.com/weirstream/weir/platform/engine/operator/deadletter"
+	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/raftmeta/catalog"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/control/cluster"
-	"github.com/weirstream/weir/platform/engine/operator/quota"
+	"github.com/weirstream/weir/platform/engine/operator/support/quota"
 	"github.com/weirstream/weir/platform/engine/worker"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/control/cluster"
-	"github.com/weirstream/weir/platform/engine/operator/quota"
+	"github.com/weirstream/weir/platform/engine/operator/support/quota"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

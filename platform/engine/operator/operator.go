@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/trace"
-	"github.com/weirstream/weir/platform/engine/operator/messagetap"
+	"github.com/weirstream/weir/platform/engine/operator/support/messagetap"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/element"

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/deadletter"
-	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/batch"
 )
 

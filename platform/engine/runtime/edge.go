@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/hashkey"
+	"github.com/weirstream/weir/platform/engine/operator/support/hashkey"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/raftmeta/jobgraph"

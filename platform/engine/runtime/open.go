@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/messagetap"
+	"github.com/weirstream/weir/platform/engine/operator/support/messagetap"
 	"github.com/weirstream/weir/platform/engine/runtime/barrier"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/local"
 	"github.com/weirstream/weir/platform/record/element"

@@ -14,11 +14,11 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/difference"
+	"github.com/weirstream/weir/platform/engine/operator/backfill/difference"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/engine/operator/union"
-	"github.com/weirstream/weir/platform/engine/operator/view"
+	"github.com/weirstream/weir/platform/engine/operator/transform/union"
 	"github.com/weirstream/weir/platform/plan/twophase"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )

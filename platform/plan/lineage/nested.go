@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/unnest"
+	"github.com/weirstream/weir/platform/engine/operator/transform/unnest"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 

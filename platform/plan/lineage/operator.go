@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/over"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
-	"github.com/weirstream/weir/platform/engine/operator/over"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )

@@ -8,8 +8,8 @@ import (
 	"iter"
 	"reflect"
 
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 

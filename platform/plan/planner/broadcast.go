@@ -2,7 +2,7 @@ package planner
 
 import (
 	"github.com/weirstream/weir/abi/manifest"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/manifest"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/plan/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"

@@ -7,9 +7,9 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/nearest"
-	"github.com/weirstream/weir/platform/engine/operator/calc"
-	"github.com/weirstream/weir/platform/engine/operator/native"
-	"github.com/weirstream/weir/platform/engine/operator/project"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
+	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
+	"github.com/weirstream/weir/platform/engine/operator/transform/project"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"

@@ -3,7 +3,7 @@ package planner
 import (
 	"encoding/json"
 
-	"github.com/weirstream/weir/platform/engine/operator/predict"
+	"github.com/weirstream/weir/platform/engine/operator/function/predict"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 

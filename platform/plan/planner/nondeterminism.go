@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/weirstream/weir/platform/engine/operator/calc"
-	"github.com/weirstream/weir/platform/engine/operator/changelognormalize"
-	"github.com/weirstream/weir/platform/engine/operator/rank"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
+	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
+	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/manifest"
-	"github.com/weirstream/weir/platform/engine/operator/deadletter"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
+	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/twophase"
 	"github.com/weirstream/weir/platform/record/connector"

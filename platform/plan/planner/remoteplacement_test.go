@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/base/testseed"
-	"github.com/weirstream/weir/platform/engine/operator/remote"
+	"github.com/weirstream/weir/platform/engine/operator/statefun/remote"
 	"github.com/weirstream/weir/platform/plan/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/raftmeta/jobgraph"

@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/weirstream/weir/platform/engine/operator/deadletter"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/plan/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/planner"
 )

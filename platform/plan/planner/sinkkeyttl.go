@@ -1,10 +1,10 @@
 package planner
 
 import (
-	"github.com/weirstream/weir/platform/engine/operator/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
-	"github.com/weirstream/weir/platform/engine/operator/rank"
-	"github.com/weirstream/weir/platform/engine/operator/tierank"
+	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
+	"github.com/weirstream/weir/platform/engine/operator/ranking/tierank"
 	"github.com/weirstream/weir/platform/plan/planversion"
 )
 

@@ -3,7 +3,7 @@ package planner
 import (
 	"encoding/json"
 
-	"github.com/weirstream/weir/platform/engine/operator/view"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/plan/planversion"
 )
 

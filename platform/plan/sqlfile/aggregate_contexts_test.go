@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
 )
 
 // aggregateResults are calculated by hand for the values 4, NULL, 1, 4 and 7, in that order. s is the same value as a string,

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/engine/operator/rank"
-	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
+	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 

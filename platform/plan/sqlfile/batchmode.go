@@ -3,8 +3,8 @@ package sqlfile
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/engine/operator/groupagg"
-	"github.com/weirstream/weir/platform/engine/operator/hashagg"
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/hashagg"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 )

@@ -3,9 +3,9 @@ package sqlfile
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
-	"github.com/weirstream/weir/platform/engine/operator/calc"
-	"github.com/weirstream/weir/platform/engine/operator/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"

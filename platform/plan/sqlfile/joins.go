@@ -3,12 +3,12 @@ package sqlfile
 import (
 	"strconv"
 
-	"github.com/weirstream/weir/platform/engine/operator/calc"
 	"github.com/weirstream/weir/platform/engine/operator/join/boundedtable"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
 	"github.com/weirstream/weir/platform/engine/operator/join/hashjoin"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/join/temporal"
+	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/base/nearest"
-	"github.com/weirstream/weir/platform/engine/operator/predict"
+	"github.com/weirstream/weir/platform/engine/operator/function/predict"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"

@@ -1,12 +1,12 @@
 package sqlfile
 
 import (
-	"github.com/weirstream/weir/platform/engine/operator/externalsort"
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/over"
 	"github.com/weirstream/weir/platform/engine/operator/match"
-	"github.com/weirstream/weir/platform/engine/operator/ordering"
-	"github.com/weirstream/weir/platform/engine/operator/over"
-	"github.com/weirstream/weir/platform/engine/operator/rank"
-	"github.com/weirstream/weir/platform/engine/operator/tierank"
+	"github.com/weirstream/weir/platform/engine/operator/ranking/externalsort"
+	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
+	"github.com/weirstream/weir/platform/engine/operator/ranking/tierank"
+	"github.com/weirstream/weir/platform/engine/operator/support/ordering"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 )

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/weirstream/weir/platform/engine/operator/ordering"
 	"github.com/weirstream/weir/platform/engine/operator/recursive"
+	"github.com/weirstream/weir/platform/engine/operator/support/ordering"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 )

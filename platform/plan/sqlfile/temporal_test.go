@@ -12,7 +12,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/worker/workertest"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/store/blob/memblob"

@@ -4,9 +4,9 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/weirstream/weir/platform/engine/operator/changelognormalize"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
-	"github.com/weirstream/weir/platform/engine/operator/rank"
+	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
 )
 
 func TestUnchangedUpsertsAreForwardedIfStateExpires(t *testing.T) {

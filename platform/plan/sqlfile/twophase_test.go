@@ -11,7 +11,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/weirstream/weir/platform/engine/operator/hashagg"
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/hashagg"
 	"github.com/weirstream/weir/platform/plan/twophase"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )

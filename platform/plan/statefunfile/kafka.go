@@ -8,7 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/platform/base/nearest"
-	"github.com/weirstream/weir/platform/engine/operator/outbox"
+	"github.com/weirstream/weir/platform/engine/operator/statefun/outbox"
 )
 
 const kafkaConnector = "kafka"

@@ -10,8 +10,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/groupagg"
-	"github.com/weirstream/weir/platform/engine/operator/hashagg"
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/hashagg"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/access/local"
-	"github.com/weirstream/weir/platform/engine/operator/remote"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
+	"github.com/weirstream/weir/platform/engine/operator/statefun/remote"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/platform/store/modules"
 	"github.com/weirstream/weir/wasmhost"

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/logbook"
-	"github.com/weirstream/weir/platform/engine/operator/dispatch"
+	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/record/functions"

@@ -9,7 +9,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/engine/operator/messagetap"
+	"github.com/weirstream/weir/platform/engine/operator/support/messagetap"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/raftmeta/catalog"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/weirstream/weir/abi/manifest"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/engine/operator/dispatch"
+	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/functions"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/access/pgwire/dialect"
-	"github.com/weirstream/weir/platform/engine/operator/view"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/format/json"
 	"github.com/weirstream/weir/platform/record/sqltype"

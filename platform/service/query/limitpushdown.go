@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/calc"
-	"github.com/weirstream/weir/platform/engine/operator/rank"
+	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
+	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/batch"

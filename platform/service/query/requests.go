@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/control/cluster"
-	"github.com/weirstream/weir/platform/engine/operator/predict"
+	"github.com/weirstream/weir/platform/engine/operator/function/predict"
 	"github.com/weirstream/weir/platform/plan/planner"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/pipelines"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/backoff"
-	"github.com/weirstream/weir/platform/engine/operator/answerlog"
+	"github.com/weirstream/weir/platform/engine/operator/support/answerlog"
 )
 
 const (

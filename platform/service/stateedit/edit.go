@@ -13,8 +13,8 @@ import (
 
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/groupagg"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	jsonformat "github.com/weirstream/weir/platform/record/format/json"
 	"github.com/weirstream/weir/platform/service/savepoints"
 	"github.com/weirstream/weir/platform/store/snapshot"

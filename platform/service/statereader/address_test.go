@@ -3,7 +3,7 @@ package statereader
 import (
 	"testing"
 
-	"github.com/weirstream/weir/platform/engine/operator/parked"
+	"github.com/weirstream/weir/platform/engine/operator/statefun/parked"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/format/keytext"
 	"github.com/weirstream/weir/platform/record/functions"

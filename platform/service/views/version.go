@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/engine/operator/view"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/record/format/json"
 	"github.com/weirstream/weir/platform/record/format/keytext"
 	"github.com/weirstream/weir/platform/service/pipelines"

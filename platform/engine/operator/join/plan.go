@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 

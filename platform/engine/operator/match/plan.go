@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
-	"github.com/weirstream/weir/platform/engine/operator/eventtimebuffer"
-	"github.com/weirstream/weir/platform/engine/operator/native"
-	"github.com/weirstream/weir/platform/engine/operator/ordering"
+	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/support/eventtimebuffer"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
+	"github.com/weirstream/weir/platform/engine/operator/support/ordering"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )

@@ -6,8 +6,8 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/hashkey"
-	"github.com/weirstream/weir/platform/engine/operator/ordering"
+	"github.com/weirstream/weir/platform/engine/operator/support/hashkey"
+	"github.com/weirstream/weir/platform/engine/operator/support/ordering"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/packed"
 )

@@ -10,13 +10,13 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/calc"
-	"github.com/weirstream/weir/platform/engine/operator/hashagg"
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/hashagg"
 	"github.com/weirstream/weir/platform/engine/operator/join/hashjoin"
-	"github.com/weirstream/weir/platform/engine/operator/native"
-	"github.com/weirstream/weir/platform/engine/operator/repeat"
-	"github.com/weirstream/weir/platform/engine/operator/union"
-	"github.com/weirstream/weir/platform/engine/operator/unnest"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
+	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
+	"github.com/weirstream/weir/platform/engine/operator/transform/repeat"
+	"github.com/weirstream/weir/platform/engine/operator/transform/union"
+	"github.com/weirstream/weir/platform/engine/operator/transform/unnest"
 	"github.com/weirstream/weir/platform/record/batch"
 )
 

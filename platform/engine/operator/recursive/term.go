@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/join/hashjoin"
-	"github.com/weirstream/weir/platform/engine/operator/spill"
+	"github.com/weirstream/weir/platform/engine/operator/support/spill"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 )

@@ -12,11 +12,11 @@ import (
 
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
-	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 

@@ -3,12 +3,12 @@ package registry
 import (
 	"encoding/json"
 
-	"github.com/weirstream/weir/platform/engine/operator/calc"
-	"github.com/weirstream/weir/platform/engine/operator/groupagg"
-	"github.com/weirstream/weir/platform/engine/operator/hashagg"
-	"github.com/weirstream/weir/platform/engine/operator/rank"
-	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
-	"github.com/weirstream/weir/platform/engine/operator/view"
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/hashagg"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
+	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )

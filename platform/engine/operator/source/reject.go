@@ -3,7 +3,7 @@ package source
 import (
 	"fmt"
 
-	"github.com/weirstream/weir/platform/engine/operator/deadletter"
+	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 

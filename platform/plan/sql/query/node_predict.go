@@ -1,6 +1,6 @@
 package query
 
-import "github.com/weirstream/weir/platform/engine/operator/predict"
+import "github.com/weirstream/weir/platform/engine/operator/function/predict"
 
 // Predict appends a model's prediction for a column to each row. The prediction is the last column of its relation.
 type Predict struct {

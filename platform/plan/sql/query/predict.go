@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/weirstream/weir/platform/base/nearest"
-	"github.com/weirstream/weir/platform/engine/operator/predict"
+	"github.com/weirstream/weir/platform/engine/operator/function/predict"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 

@@ -3,7 +3,7 @@ package query
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 )

@@ -3,7 +3,7 @@ package scalar
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 

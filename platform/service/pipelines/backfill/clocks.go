@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/jobgraph"

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"

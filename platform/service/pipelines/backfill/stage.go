@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/weirstream/weir/platform/engine/operator/backfill/watermarklimit"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
-	"github.com/weirstream/weir/platform/engine/operator/watermarklimit"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/engine/operator/deadletter"
+	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/platform/service/topics"

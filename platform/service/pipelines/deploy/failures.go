@@ -7,9 +7,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/weirstream/weir/platform/engine/operator/calc"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/service/pipelines/deadletters"

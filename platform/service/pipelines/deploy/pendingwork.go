@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/weirstream/weir/platform/engine/operator/predict"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/function/predict"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/window/customwindow"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/raftmeta/jobgraph"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/engine/operator/aggregate"
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/aggregate"
 	"github.com/weirstream/weir/platform/engine/operator/join"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/frontend"

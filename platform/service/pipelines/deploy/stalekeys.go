@@ -3,12 +3,12 @@ package deploy
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/engine/operator/calc"
-	"github.com/weirstream/weir/platform/engine/operator/difference"
-	"github.com/weirstream/weir/platform/engine/operator/groupagg"
-	"github.com/weirstream/weir/platform/engine/operator/rank"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
-	"github.com/weirstream/weir/platform/engine/operator/union"
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/backfill/difference"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
+	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
+	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
+	"github.com/weirstream/weir/platform/engine/operator/transform/union"
 	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
 	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/platform/plan/lineage"

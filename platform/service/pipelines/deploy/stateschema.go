@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/abi/row"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 	"slices"
 )

@@ -3,10 +3,10 @@ package deploy
 import (
 	"slices"
 
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/over"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
 	"github.com/weirstream/weir/platform/engine/operator/join/temporal"
 	"github.com/weirstream/weir/platform/engine/operator/match"
-	"github.com/weirstream/weir/platform/engine/operator/over"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
 	"github.com/weirstream/weir/platform/engine/operator/window/customwindow"

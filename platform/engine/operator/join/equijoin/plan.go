@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )

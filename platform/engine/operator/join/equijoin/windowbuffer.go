@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/frame"
-	"github.com/weirstream/weir/platform/engine/operator/hashkey"
+	"github.com/weirstream/weir/platform/engine/operator/support/hashkey"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/state"

@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/spill"
+	"github.com/weirstream/weir/platform/engine/operator/support/spill"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/store/state"
 )

@@ -3,7 +3,7 @@ package hashjoin
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/engine/operator/spill"
+	"github.com/weirstream/weir/platform/engine/operator/support/spill"
 	"github.com/weirstream/weir/platform/record/batch"
 )
 

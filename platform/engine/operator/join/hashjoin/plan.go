@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
-	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/raftmeta/jobgraph"

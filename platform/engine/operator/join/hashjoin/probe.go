@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/hashkey"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
+	"github.com/weirstream/weir/platform/engine/operator/support/hashkey"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/expr"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/frame"
-	"github.com/weirstream/weir/platform/engine/operator/hashkey"
-	"github.com/weirstream/weir/platform/engine/operator/spill"
+	"github.com/weirstream/weir/platform/engine/operator/support/hashkey"
+	"github.com/weirstream/weir/platform/engine/operator/support/spill"
 	"github.com/weirstream/weir/platform/record/batch"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/weirstream/weir/platform/engine/operator/answerlog"
+	"github.com/weirstream/weir/platform/engine/operator/support/answerlog"
 )
 
 // recordedAnswer is an answer in the answer log.

@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"

@@ -16,7 +16,7 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"

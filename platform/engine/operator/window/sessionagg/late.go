@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/store/state"
 )

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
-	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
+	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/record/sqltype"

@@ -1,7 +1,7 @@
 package windowagg
 
 import (
-	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/store/state"
 )

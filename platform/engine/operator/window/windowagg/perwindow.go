@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
-	"github.com/weirstream/weir/platform/engine/operator/keytable"
+	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/support/keytable"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/raftmeta/jobgraph"

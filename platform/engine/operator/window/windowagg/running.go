@@ -3,7 +3,7 @@ package windowagg
 import (
 	"encoding/binary"
 
-	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
 	"github.com/weirstream/weir/platform/store/state"
 )
 

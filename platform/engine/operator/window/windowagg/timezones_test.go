@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
+	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/record/element"

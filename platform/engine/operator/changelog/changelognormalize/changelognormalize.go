@@ -1,0 +1,176 @@
+// Package changelognormalize is the native operator that converts an upsert stream to a changelog.
+// It stores the latest row of each key, so that it can retract it.
+package changelognormalize
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+
+	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/record/format/changerow"
+	"github.com/weirstream/weir/platform/record/packed"
+	"github.com/weirstream/weir/platform/store/state"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// Kind identifies the operator in job graphs.
+const Kind = "newest"
+
+// Config is the operator's configuration in a job graph.
+type Config struct {
+	// ForwardUnchanged is set if an identical row is emitted as an update, so that it renews state with a TTL downstream.
+	ForwardUnchanged bool `json:"forward_unchanged,omitempty"`
+}
+
+// held is the state that stores the latest row of a key.
+const held state.ID = 0
+
+// Plan checks the input and infers the output, which has the same columns.
+func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
+	var c Config
+	if err := native.Decode(raw, &c); err != nil {
+		return native.Plan{}, err
+	}
+	if len(inputs) != 1 || len(key) == 0 {
+		return native.Plan{}, native.Refuse("", "changelog normalization requires exactly one input, which must have a key")
+	}
+	in := inputs[0].Schema
+	if _, err := batch.NewKeyer(in, key); err != nil {
+		return native.Plan{}, native.Refuse("", "%v", err)
+	}
+	return native.Plan{Config: c, Output: in, Key: [][]string{key}, Changelog: true, State: []jobgraph.State{
+		{Name: "row", Kind: "value", Form: "framed", Codec: "sql row", Value: in.String()},
+	}}, nil
+}
+
+// Operator stores the latest row of each key.
+type Operator struct {
+	operator.Stateless
+	ctx    *operator.Context
+	config Config
+	keyer  *batch.Keyer
+	format *packed.Format
+	out    *batch.Builder
+	slots  []state.Slot
+	row    []byte
+
+	toastable []int // columns
+	marks     marks
+}
+
+// New returns the operator.
+func New() *Operator { return &Operator{} }
+
+// Open binds the operator to its input.
+func (o *Operator) Open(ctx *operator.Context) error {
+	o.ctx, o.Output = ctx, ctx.Output
+	if len(ctx.Inputs) != 1 || len(ctx.Key) != 1 || ctx.State == nil {
+		return fmt.Errorf("changelog normalization requires one keyed input, got %d input(s) and %d key(s)", len(ctx.Inputs), len(ctx.Key))
+	}
+	err := native.Decode(ctx.Config, &o.config)
+	if err != nil {
+		return fmt.Errorf("read configuration: %w", err)
+	}
+	o.keyer, err = batch.NewKeyer(ctx.Inputs[0], ctx.Key[0])
+	o.format, o.out = packed.NewWithSignedZero(ctx.Inputs[0]), batch.NewBuilder(ctx.Inputs[0])
+	o.toastable = changerow.Toastable(ctx.Inputs[0])
+	return err
+}
+
+// Process replaces the stored rows of the batch's keys. By default, an identical row produces no output.
+func (o *Operator) Process(_ int, b *batch.Batch) error {
+	if frame.HasTableKind(b.Kinds) {
+		return o.processWithTableKinds(b)
+	}
+	return o.process(b)
+}
+
+func (o *Operator) process(b *batch.Batch) error {
+	b, err := o.keyer.EncodeFitting(b, o.ctx.Refuse)
+	if err != nil {
+		return err
+	}
+	defer b.Release()
+	o.marks.note(o.keyer.Hashes)
+	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.slots[:0])
+	for i, slot := range o.slots {
+		if row := b.Row(i); batch.TakesBack(b.Kind(row)) {
+			err = o.remove(slot, b.Time(row))
+		} else {
+			err = o.upsert(b, row, slot)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return operator.Flush(o.ctx.Output, o.out)
+}
+
+// remove deletes the row of a key, if there is one.
+func (o *Operator) remove(slot state.Slot, time int64) error {
+	was, known := o.ctx.State.Get(slot, held)
+	if !known {
+		return nil
+	}
+	err := o.emit(was, time, batch.Delete)
+	o.ctx.State.Clear(slot, held)
+	return err
+}
+
+// upsert inserts or replaces the row of a key.
+func (o *Operator) upsert(b *batch.Batch, row int, slot state.Slot) error {
+	was, known := o.ctx.State.Get(slot, held)
+	partial := o.unavailable(b, row)
+	switch {
+	case partial < 0:
+		o.row = o.format.Append(o.row[:0], b.Columns, row)
+	case !known:
+		return o.ctx.Refuse(fmt.Sprintf("column %q %s", b.Schema.Fields[partial].Name, changerow.UnavailableReason), b, row)
+	default:
+		if err := o.complete(b, row, was); err != nil {
+			return err
+		}
+	}
+	if len(o.row) > state.MaxValueBytes {
+		return o.ctx.Refuse(fmt.Sprintf("the row is %d bytes long, but the limit for a table with a primary key is %d: select fewer columns", len(o.row), state.MaxValueBytes), b, row)
+	}
+	kind := batch.Insert
+	if known {
+		if !o.config.ForwardUnchanged && bytes.Equal(was, o.row) {
+			return nil
+		}
+		if err := o.emit(was, b.Time(row), batch.UpdateBefore); err != nil {
+			return err
+		}
+		kind = batch.UpdateAfter
+	}
+	if err := o.ctx.State.Put(slot, held, o.row); err != nil {
+		return fmt.Errorf("cannot store the current row for a key: %w", err)
+	}
+	if partial >= 0 {
+		return o.emit(o.row, b.Time(row), kind)
+	}
+	for c := range b.Columns {
+		o.out.Column(c).AppendFrom(&b.Columns[c], row)
+	}
+	o.out.EndChange(b.Time(row), kind)
+	return nil
+}
+
+func (o *Operator) emit(row []byte, time int64, kind batch.Kind) error {
+	if err := o.format.Read(row, o.out.Rows, 0); err != nil {
+		return fmt.Errorf("cannot read the current row for a key: %w", err)
+	}
+	o.out.EndChange(time, kind)
+	return nil
+}
+
+// Barrier snapshots the rows.
+func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
+	return operator.Snapshot{Keyed: o.ctx.State.Freeze()}, nil
+}

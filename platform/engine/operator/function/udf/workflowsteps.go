@@ -1,0 +1,235 @@
+package udf
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
+	"github.com/weirstream/weir/platform/record/functions"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// outcome is the head of the response to a call, a sleep or a signal.
+type outcome struct {
+	Typename string `json:"typename"`
+	Time     int64  `json:"time"` // the handler's clock from now on, or 0
+	Code     string `json:"code"` // empty on success
+	Error    string `json:"error"`
+}
+
+// The codes of failed steps.
+const (
+	codeTimeout  = "timeout"
+	codeCanceled = "canceled"
+	codeFailed   = "failed"
+)
+
+const (
+	callTokenBytes = 16
+	// firingsPerTurn bounds the timers that fire before the task can attend to barriers and input again.
+	firingsPerTurn = 256
+)
+
+// startSteps adds steps to a handler's journal and starts them. Some can complete immediately.
+func (a address) startSteps(h *handler, steps []issuedStep) error {
+	j := h.Journal
+	for _, issued := range steps {
+		s, r, number := issued.step, issued.request, len(j.Steps)
+		j.Steps, s.Pending = append(j.Steps, s), true
+		if r.Ms != nil {
+			s.Due = a.w.o.ctx.Clock() + r.duration().Microseconds()
+		}
+		var err error
+		switch {
+		case s.Kind == stepEndpoint:
+			err = a.startRequest(j, number, r)
+		case h.Interrupt:
+		case s.Kind == stepCall:
+			err = a.startCall(h, number, r)
+		case s.Kind == stepSignal:
+			var m *message
+			s.Signal = r.Typename
+			if m, _, err = a.dequeue(signals, s.Signal); m != nil {
+				err = a.complete(h, number, outcome{Typename: m.Typename}, m.value)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return a.interrupt(h)
+}
+
+// interrupt delivers a cancellation to the pending steps. It spares requests, whose outcome the handler needs in order to
+// compensate for them.
+func (a address) interrupt(h *handler) error {
+	if !h.Interrupt {
+		return nil
+	}
+	for number, s := range h.Journal.Steps {
+		if s.Pending && s.Kind != stepEndpoint {
+			h.Interrupt = false
+			if err := a.complete(h, number, outcome{Code: codeCanceled, Error: s.Summary + ": the workflow was canceled"}, nil); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// complete records the outcome of a call, a sleep or a signal.
+func (a address) complete(h *handler, number int, result outcome, value []byte) error {
+	s := h.Journal.Steps[number]
+	if s.Kind.advancesClock() {
+		s.Resumed = max(a.w.o.ctx.Clock(), h.Journal.Clock)
+		result.Time = s.Resumed
+	}
+	return a.storeResponse(h.Journal, number, encodeMessage(result, value))
+}
+
+func (j *journal) callToken(number int) string { return j.stepKey(number)[:callTokenBytes] }
+
+func (a address) startCall(h *handler, number int, r *stepRequest) error {
+	call := functions.WorkflowCall{Chain: append(h.message.chain(), h.Journal.callToken(number)), Caller: a.name()}
+	err := r.callee().Check()
+	switch {
+	case err != nil:
+	case len(call.Chain) > functions.MaxCallDepth:
+		err = fmt.Errorf("the chain of nested calls exceeds the maximum depth of %d", functions.MaxCallDepth)
+	case len(r.Typename) > functions.MaxTypenameBytes || functions.Internal(r.Typename):
+		err = fmt.Errorf("the type name is reserved or exceeds the limit of %d bytes", functions.MaxTypenameBytes)
+	case len(r.Body) > functions.MaxValueBytes:
+		err = fmt.Errorf("the value is %d bytes long, but the limit is %d", len(r.Body), functions.MaxValueBytes)
+	default:
+		return a.w.o.send(functions.Address{Type: functions.CallType, ID: call.String()}, r.callee(), r.Typename, r.Body, h.message.Time)
+	}
+	return a.complete(h, number, outcome{Code: codeFailed, Error: fmt.Sprintf("%s: %v", h.Journal.Steps[number].Summary, err)}, nil)
+}
+
+// awaitingCall returns the number of the pending call with a token, or -1.
+func (h *handler) awaitingCall(token string) int {
+	for number, s := range h.Journal.Steps {
+		if s.Pending && s.Kind == stepCall && h.Journal.callToken(number) == token {
+			return number
+		}
+	}
+	return -1
+}
+
+// awaitingSignal returns the number of the pending step that awaits a signal, or -1. The handler can be nil.
+func (h *handler) awaitingSignal(typename string) int {
+	if h == nil {
+		return -1
+	}
+	return slices.IndexFunc(h.Journal.Steps, func(s *journalStep) bool { return s.Pending && s.Kind == stepSignal && s.Signal == typename })
+}
+
+// receiveReply completes a call. It ignores a second reply, and a reply after a timeout or a cancellation.
+func (a address) receiveReply(h *handler, m *message) error {
+	reply, err := functions.ParseReply(m.value)
+	call, ok := functions.ParseWorkflowCall(reply.Call)
+	if err != nil || !ok {
+		return a.reject(m, "invalid reply to a call", false)
+	}
+	if h == nil {
+		return nil
+	}
+	number := h.awaitingCall(call.Chain[len(call.Chain)-1])
+	if number < 0 {
+		return nil
+	}
+	result, value := outcome{Typename: reply.Typename}, reply.Value
+	if reply.Typename == functions.RefusalTypename {
+		result, value = outcome{Code: codeFailed, Error: fmt.Sprintf("%s: %s", h.Journal.Steps[number].Summary, value)}, nil
+	}
+	if err := a.complete(h, number, result, value); err != nil {
+		return err
+	}
+	return a.resume(h)
+}
+
+func (a address) receiveSignal(h *handler, m *message) error {
+	if number := h.awaitingSignal(m.Typename); number >= 0 {
+		if due := h.Journal.Steps[number].Due; due != 0 && due < min(m.Time, a.w.o.ctx.Clock()) { // a backlog has delayed the timeout
+			if err := a.expireSteps(h, due); err != nil {
+				return err
+			}
+			return a.receive(m)
+		}
+		if err := a.complete(h, number, outcome{Typename: m.Typename}, m.value); err != nil {
+			return err
+		}
+		return a.resume(h)
+	}
+	if _, err := a.enqueue(signals, m.Typename, m); err != nil || h != nil {
+		return err
+	}
+	return a.renewSignals()
+}
+
+// TimerHorizon returns the time up to which the operator's processing-time timers can fire. The timers of a workflow wait
+// for the messages that were stored before them.
+func (o *Operator) TimerHorizon(now int64) int64 {
+	if o.workflows == nil || o.workflows.head == nil {
+		return now
+	}
+	return o.workflows.head.Horizon(now)
+}
+
+// fire handles some of the timers that are due.
+func (w *workflows) fire(now int64) error {
+	backend := w.o.ctx.State
+	now = w.o.TimerHorizon(now)
+	if next, ok := backend.NextTimer(state.ProcessingTime); !ok || next > now || w.o.ctx.Crowded != nil && w.o.ctx.Crowded() {
+		return nil
+	}
+	state.MakeRoom(backend)
+	w.due = backend.Due(state.ProcessingTime, now, firingsPerTurn, w.due[:0])
+	for _, d := range w.due {
+		a := w.addressAt(d.Slot)
+		h, err := a.loadHandler()
+		switch {
+		case err != nil:
+		case h != nil && w.awaitsFeedback(h):
+			a.moveTimer(timerSteps, &h.status.Until, w.o.ctx.Clock()+dispatch.FeedbackGrace.Microseconds())
+			err = a.storeStatus(h)
+		case h != nil:
+			err = a.expireSteps(h, now)
+		case d.Timer.Name == timerSignals:
+			err = a.expireSignals()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return w.requests.advance()
+}
+
+// awaitsFeedback reports whether a signal or a reply that was sent before the handler's timeout may still be in flight.
+func (w *workflows) awaitsFeedback(h *handler) bool {
+	return w.head != nil && slices.ContainsFunc(h.Journal.Steps, func(s *journalStep) bool {
+		return s.Pending && s.Due != 0 && s.Kind != stepSleep && w.head.AwaitsFeedback(s.Due, w.o.ctx.Clock())
+	})
+}
+
+// IsWorkflow reports whether the operator runs a workflow with the given function type.
+func (o *Operator) IsWorkflow(functionType []byte) bool {
+	return o.workflows != nil && o.config.Address == string(functionType)
+}
+
+// expireSteps completes the sleeps that have ended and the steps that have timed out.
+func (a address) expireSteps(h *handler, now int64) error {
+	for number, s := range h.Journal.Steps {
+		if !s.Pending || s.Due == 0 || s.Due > now {
+			continue
+		}
+		var result outcome
+		if s.Kind != stepSleep {
+			result = outcome{Code: codeTimeout, Error: s.Summary + ": timed out"}
+		}
+		if err := a.complete(h, number, result, nil); err != nil {
+			return err
+		}
+	}
+	return a.resume(h)
+}
