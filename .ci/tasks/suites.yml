@@ -151,6 +151,18 @@ tasks:
     cmds:
       - go test ./platform/plan/sqlfile -count 1 -run PlanningGrows -args -hundredfold
 
+  test:boundaries:
+    desc: Send generated values through every format and connector, including the slow servers and MySQL
+    cmds:
+      - go test ./platform/proof/boundaries -count 1 -timeout 60m -seeds 20
+      - go test ./platform/proof/boundaries/expressions -count 1 -seeds 50
+      - WEIR_MYSQLD="{{.ROOT_DIR}}/bin/mysql-server/bin/mysqld" go test ./platform/proof/boundaries -count 1 -timeout 30m -seeds 10 -run 'MySQL|Exactly/.*mysql'
+
+  test:flink:
+    desc: Compare scalar functions and operators with Flink, with a fixed seed (requires Java and Maven)
+    cmds:
+      - WEIR_TEST_SEED= go test ./platform/proof/boundaries/expressions -count 1 -timeout 20m -run Flink -flink
+
   test:model:
     desc: 'Compare the expected results of the generated pipelines with DuckDB: task test:model SEED=1'
     env: {WEIR_TEST_SEED: '{{.SEED | default "random"}}'}
