@@ -99,7 +99,7 @@ func writePartitionedIceberg(t *testing.T, g sample.Generator, tb *table) outcom
 		transforms = append(transforms, "truncate(2, c1)")
 	}
 	g.Shuffle(len(transforms), func(i, j int) { transforms[i], transforms[j] = transforms[j], transforms[i] })
-	return writeIcebergTable(t, g, tb, strings.Join(transforms[:1+g.IntN(len(transforms))], ";"))
+	return writeIcebergTable(t, g, tb, strings.Join(transforms, ";"))
 }
 
 func writeIcebergTable(t *testing.T, g sample.Generator, tb *table, partition string) outcome {
