@@ -2,7 +2,7 @@
 
 package weir.runtime;
 
-/** The constants of the ABI between host and guest (abi/README.md). */
+/** The numbers of the contract between host and guest (abi/README.md). */
 final class Abi {
     private Abi() {}
 
