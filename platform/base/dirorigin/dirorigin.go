@@ -69,7 +69,7 @@ func open(d disk, o Options) *Tracker {
 		t.previous = now
 	case err != nil:
 		r.Copy = t.newCopy()
-	case t.relocated(r, now):
+	case t.relocated(r, now) || r.Copy != nil && r.Host != now.Host: // the latter may be a clone of a copy
 		r.AnyClaim = false
 		if r.Copy == nil {
 			r.Copy = t.newCopy()

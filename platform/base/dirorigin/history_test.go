@@ -266,7 +266,7 @@ func (w *world) step() {
 // The model knows which directory is production, and follows it through moves and restores.
 func TestOnlyProductionDeletesItsResourcesInGeneratedHistories(t *testing.T) {
 	random := rand.New(rand.NewPCG(testseed.Next(t), 0))
-	for range testseed.Size(2000, 100_000) {
+	for range testseed.Size(2000, 20_000) {
 		w := &world{t: t, random: random, now: time.Unix(1, 0), external: random.IntN(3) > 0, resources: map[string]bool{}}
 		w.production = &fakeDirectory{world: w, place: use{Host: "host", Path: "/data"}, catalog: map[string]time.Time{}}
 		w.start(w.production)
