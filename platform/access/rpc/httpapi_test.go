@@ -44,7 +44,10 @@ func (w *world) exchange(t *testing.T, line, body string, headers ...string) str
 func TestPlainHTTPHasTheAccessRulesOfConnect(t *testing.T) {
 	g := newGuardedWith(t, func(d *rpc.Deps) {
 		d.Views = views.New(views.Options{Node: d.Node, List: d.Pipelines.Views})
-		d.Queries = query.New(query.Options{Topics: d.Topics, Views: d.Views, Pipelines: d.Pipelines.Deploy})
+		d.Queries = query.New(query.Options{
+			Topics: d.Topics, Views: d.Views, Pipelines: d.Pipelines.Deploy,
+			Limits: func(string) catalog.MemoryLimits { return catalog.MemoryLimits{} },
+		})
 	})
 	must(t, propose(t, g.world, &catalog.CreateNamespace{At: 1, Name: "team"}))
 	_, err := g.topics.Create(t.Context(), &weirv1.CreateTopicRequest{Namespace: "team", Name: "records", Partitions: 1})
