@@ -64,8 +64,8 @@ func (l *lowering) keep(name string, rows *query.Relation, at *place) {
 	id := l.add(view.Kind, c, []string{at.from}, nil, 0)
 	made := &l.file.Operators[len(l.file.Operators)-1]
 	made.Name.Value = name + strings.TrimPrefix(id, view.Kind) // people are told of its state by it
-	if l.version.Has(planversion.LogicalViewKeys) {
-		made.UniqueKey = at.all(storableKey(rows))
+	if key := storableKey(rows); key != nil && l.version.Has(planversion.LogicalViewKeys) {
+		made.UniqueKey = at.all(key)
 	}
 }
 
