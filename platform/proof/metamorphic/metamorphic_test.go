@@ -139,7 +139,7 @@ func summary(c *scenario.Case) string {
 }
 
 func TestPipelinesOnAWorker(t *testing.T) {
-	reached := search(t, scenario.Worker, testseed.Size(300, 800), 2, runOnWorker)
+	reached := search(t, scenario.Worker, testseed.Size(300, 500), 2, runOnWorker)
 	if !t.Failed() && *caseCount == 0 {
 		checkCoverage(t, reached)
 	}

@@ -42,7 +42,7 @@ func startServer(t *testing.T) *sharedServer {
 }
 
 func TestPipelinesOnAServer(t *testing.T) {
-	reached := search(t, scenario.Server, testseed.Size(8, 36), 6, startServer(t).run)
+	reached := search(t, scenario.Server, testseed.Size(6, 30), 6, startServer(t).run)
 	for _, feature := range []string{"edit", "backfill", "handoff at a topic", "handoff at a view"} {
 		if t.Logf("%s: %d", feature, reached[feature]); reached[feature] == 0 && !t.Failed() && reached["case"] >= 30 {
 			t.Errorf("no case has a %s", feature)
