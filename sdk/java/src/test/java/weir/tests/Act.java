@@ -47,7 +47,8 @@ final class Act {
     private static final int[] ONE = {1};
     private static int here = 7;
 
-    /** Performs the action that a row requests. */
+    /** Performs the action
+     *  that a row requests. */
     @Keyed("key")
     static Count act(Event event, Account account, @State(ttl = "1h") Value<Long> brief, @State(maxBytes = 1000) Value<String> note,
             MapState<String, Long> seen, ListState<Event> all, EventTimer wake, ProcessingTimer tick, Output<Count> late, Context context) {

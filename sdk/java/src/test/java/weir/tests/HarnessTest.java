@@ -187,7 +187,7 @@ class HarnessTest {
     void theManifestIsComplete() {
         String text = Trial.manifestOfAll();
         for (String part : List.of(
-                "\"name\":\"act\",\"doc\":\"Does what a row asks for.\",\"inputs\":[{\"name\":\"event\",\"columns\":\"key:utf8,op:utf8,n:int64?\",\"key\":[\"key\"]}]",
+                "\"name\":\"act\",\"doc\":\"Performs the action that a row requests.\",\"inputs\":[{\"name\":\"event\",\"columns\":\"key:utf8,op:utf8,n:int64?\",\"key\":[\"key\"]}]",
                 "\"outputs\":[{\"name\":\"out\",\"columns\":\"key:utf8,count:int64\"},{\"name\":\"late\"",
                 "\"value\":\"1:count:int32,2:sum:int64,3:note:utf8?,4:last:list<utf8>?\",\"placed\":[1,2,3,4],\"version\":1",
                 "\"name\":\"brief\",\"kind\":\"value\",\"form\":\"framed\",\"codec\":\"row\",\"value\":\"1:value:int64\",\"version\":1,\"ttl_ms\":3600000",
