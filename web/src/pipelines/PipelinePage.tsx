@@ -44,14 +44,14 @@ function Pipeline({ namespace, name, live }: { namespace: string; name: string; 
   const { status } = live
   const p = status.pipeline
   const [part, show] = useTab(parts)
-  const [{ uid: firstUid, name: firstName }] = useState({ uid: p?.uid, name: p?.name })
+  const [first] = useState({ uid: p?.uid, replaces: p?.replaces })
   const whole = useQuery({
     queryKey: ['pipeline', namespace, name, p?.uid, String(p?.revision), p?.parallelism],
     queryFn: () => pipelines.getPipeline({ namespace, name }),
     refetchInterval: false,
   })
-  // At the cutover, a backfill takes the name of the pipeline that it replaces.
-  if (p && p.name !== name && p.uid === firstUid && firstName === name) return <Redirect to={at(namespace, 'pipelines', p.name)} replace />
+  // At the cutover, a backfill takes the name of the pipeline that it replaces. That one is renamed too, but then deleted.
+  if (p && p.name !== name && p.uid === first.uid && p.name === first.replaces) return <Redirect to={at(namespace, 'pipelines', p.name)} replace />
   const dead = status.operators.reduce((sum, o) => sum + o.deadLetters, 0n)
   return (
     <>
