@@ -256,10 +256,11 @@ CREATE MATERIALIZED VIEW labels AS SELECT k, body, name, label FROM ML_PREDICT(T
 
 func TestAShadowRunOfStatefulFunctions(t *testing.T) {
 	t.Parallel()
+	wasm := map[string][]byte{"1": workflowModule(t, "1"), "2": workflowModule(t, "2")} // before the rig's timeout starts
 	r := startShadowRig(t, Options{}, "reports")
 	modules, functions := weirv1connect.NewModuleServiceClient(http.DefaultClient, r.url), weirv1connect.NewFunctionServiceClient(http.DefaultClient, r.url)
 	push := func(version string) {
-		r.must(modules.PushModule(r.ctx, connect.NewRequest(&weirv1.PushModuleRequest{Name: "script", Wasm: workflowModule(t, version)})))
+		r.must(modules.PushModule(r.ctx, connect.NewRequest(&weirv1.PushModuleRequest{Name: "script", Wasm: wasm[version]})))
 	}
 	call := func(id, commands string) {
 		r.must(functions.Call(r.ctx, connect.NewRequest(&weirv1.CallRequest{Message: &weirv1.FunctionMessage{Type: "test/script", Id: id, Typename: "io.weir/text", Value: []byte(commands)}})))
