@@ -115,6 +115,7 @@ func TestAJoinEqualsTheNestedLoop(t *testing.T) {
 	})
 	t.Run("of changelogs", func(t *testing.T) {
 		operatortest.Histories(t, spec(byOrder, true), operatortest.EveryRow, generate(true), model)
+		operatortest.Histories(t, translated(spec(byOrder, true)), operatortest.EveryRow, generate(true), model)
 	})
 }
 

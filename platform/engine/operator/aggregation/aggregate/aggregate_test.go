@@ -56,6 +56,7 @@ func TestEveryFunctionEqualsAModelThatRecomputesEveryKey(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			operatortest.Histories(t, all(c.input, c.options), c.compare, generate(c.input), model(c.emit))
+			operatortest.Histories(t, translated(all(c.input, c.options)), c.compare, generate(c.input), model(c.emit))
 		})
 	}
 }

@@ -25,13 +25,16 @@ func BenchmarkCountAndSum(b *testing.B) {
 		if options != "" {
 			name = strings.NewReplacer(`,`, "", `"`, "", ":", "=").Replace(options)
 		}
-		b.Run(name, func(b *testing.B) { bench(b, options) })
+		in := native.Input{Schema: schema.MustParse("k:int64,v:int64,payload:utf8")}
+		s := spec(in, options, `{"fn":"count","as":"n"}`, `{"fn":"sum","column":"v","as":"total"}`)
+		b.Run(name, func(b *testing.B) { bench(b, translated(s)) })
+		b.Run(name+"/version=1", func(b *testing.B) { bench(b, s) })
 	}
 }
 
-func bench(b *testing.B, options string) {
-	in := native.Input{Schema: schema.MustParse("k:int64,v:int64,payload:utf8")}
-	o := operatortest.Open(b, spec(in, options, `{"fn":"count","as":"n"}`, `{"fn":"sum","column":"v","as":"total"}`), operatortest.DropRows)
+func bench(b *testing.B, s operatortest.Spec) {
+	in := s.Inputs[0]
+	o := operatortest.Open(b, s, operatortest.DropRows)
 	defer o.Close()
 	r := rand.New(rand.NewPCG(1, 2))
 	payload := strings.Repeat("x", 80)

@@ -44,7 +44,11 @@ type Operator struct {
 	started  bool // Woken has run
 
 	folders aggfunc.Folders // nil if UDFs are not available
-	refused bool            // a UDF has rejected rows of the batch
+	refused bool            // the calls have rejected rows of the batch
+
+	pending, next, head []int32 // of running totals: indexes of rows
+	times               []int64 // likewise: the latest time of each group
+	floatKey            bool    // likewise: a key column is a floating-point number
 }
 
 // New returns the operator.
@@ -77,6 +81,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	}
 	for _, name := range ctx.Key[0][o.config.Hidden:] {
 		o.keys = append(o.keys, in.Index(name))
+		o.floatKey = o.floatKey || o.config.Running != nil && isFloat(in.Fields[in.Index(name)].Type.Kind)
 	}
 	o.resolver = keytable.NewResolver(in, ctx.Key[0])
 	set.SetMemory(ctx.Memory)
@@ -132,6 +137,9 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 		return nil
 	}
 	o.begin(b)
+	if o.config.Running != nil {
+		return o.updateRunning(b)
+	}
 	if o.config.Emit.Updates() {
 		o.armUpdating(b)
 	}
@@ -281,16 +289,18 @@ func (o *Operator) write(b *batch.Batch, kind batch.Kind, groupMaps aggfunc.Grou
 		if kind == batch.UpdateAfter && !o.had[g] {
 			as = batch.Insert
 		}
-		row := b.Row(int(o.table.First[g]))
-		for i, c := range o.keys {
-			o.out.Column(i).AppendFrom(&b.Columns[c], row)
-		}
-		if err := o.set.Write(acc, groupMaps, uint32(g), o.out, len(o.keys)); err != nil {
+		if err := o.writeResult(b, uint32(g), groupMaps); err != nil {
 			return err
 		}
 		o.out.EndChange(batch.NoTime, as)
 	}
 	return nil
+}
+
+// writeResult appends the key and the results of a group of the batch. The caller ends the row.
+func (o *Operator) writeResult(b *batch.Batch, g uint32, groupMaps aggfunc.GroupMaps) error {
+	o.appendKey(b, b.Row(int(o.table.First[g])))
+	return o.set.Write(o.rows.Accs[g], groupMaps, g, o.out, len(o.keys))
 }
 
 // forget deletes groups without rows. A group with more retractions than inserts is kept, because the missing inserts

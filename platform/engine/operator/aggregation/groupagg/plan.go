@@ -35,6 +35,8 @@ type Config struct {
 	TTLMs int64 `json:"ttl_ms,omitempty"`
 	// Partial is set if the last input column contains partial accumulators. It is the schema that Calls refer to.
 	Partial string `json:"partial,omitempty"`
+	// Running is set for the aggregate operator of a pipeline file.
+	Running *Running `json:"running,omitempty"`
 }
 
 // accumulators is the first state. The states for distinct values and maps follow if they are required.
@@ -76,6 +78,9 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		}
 	}
 	p := native.Plan{Config: c, Output: out, Key: [][]string{key}, Changelog: !c.final()}
+	if c.Running != nil {
+		shape, p.Changelog = shape+c.runningShape(inputs[0].Schema), !c.Running.Appends
+	}
 	p.State = []jobgraph.State{{Name: "accumulators", Kind: "aggregating", Form: "framed", Codec: "sql accumulators", Value: shape}}
 	if set.Valued() {
 		p.State = append(p.State, jobgraph.State{Name: "values", Kind: "value", Form: "framed", Codec: "sql distinct values", Value: shape})

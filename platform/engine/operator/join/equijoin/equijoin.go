@@ -29,6 +29,7 @@ type Operator struct {
 	appends  bool // see appended
 	appended appended
 	buffered *windowBuffer // nil unless it is an append-only window join
+	ordered  [sides]orderedSide
 }
 
 // New returns the operator.
@@ -54,6 +55,9 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	o.appends = len(ctx.Shapes) > 0 && ctx.Shapes[0].Codec == inOrder
 	for i, in := range ctx.Inputs {
 		o.appended.pairs.unpacked[i] = frame.NewBuilder(in)
+	}
+	if o.config.Ordered {
+		o.openOrdered()
 	}
 	if o.config.Closes[0] != "" {
 		o.clock, err = trigger.New(ctx.Inputs, o.config.Closes[:], ctx.Restored)
@@ -89,6 +93,9 @@ func (o *Operator) store(input int, b *batch.Batch) error {
 	}
 	defer b.Release()
 	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: own.keyer.Keys.Bytes, Offsets: own.keyer.Keys.Offsets}, own.keyer.Hashes, o.slots[:0])
+	if o.config.Ordered {
+		return o.takeOrdered(input, b)
+	}
 	if o.appends {
 		return o.takeAppended(input, b)
 	}

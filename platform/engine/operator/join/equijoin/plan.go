@@ -25,6 +25,8 @@ const (
 
 const sides = 2
 
+var sideNames = [sides]string{"left", "right"}
+
 // Config is the operator's configuration in a job graph.
 type Config struct {
 	Join string `json:"join"`
@@ -44,6 +46,9 @@ type Config struct {
 	DistinctPartners bool `json:"distinct_partners,omitempty"`
 	// StampsRows makes a row expire by its own age, even if the updates of its number of matches renew its state entry.
 	StampsRows bool `json:"stamps_rows,omitempty"`
+	// Ordered selects the inner join of a pipeline file, which has no condition. Pairs follow the order in which their rows
+	// have arrived, and keep event times and row kinds. The right key is not part of the output.
+	Ordered bool `json:"ordered,omitempty"`
 }
 
 // Plan validates a configuration against the inputs and infers the output: the left columns, then
@@ -67,9 +72,11 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		}
 	}
 	p := native.Plan{Config: c, Output: out, Key: [][]string{key, c.RightKey}, Changelog: c.changes()}
-	for i, name := range [sides]string{"left", "right"} {
+	for i, name := range sideNames {
 		st := jobgraph.State{Name: name, Kind: "map", Form: "hosted", Codec: "sql join rows", Value: inputs[i].Schema.String()}
-		if c.appends() {
+		if c.Ordered {
+			st.Codec, st.Value = withTimes, (&schema.Schema{Fields: c.emitted(i, inputs[i].Schema)}).String()
+		} else if c.appends() {
 			st.Codec = inOrder
 		}
 		if c.TTLMs[i] > 0 {
@@ -105,7 +112,7 @@ func (c *Config) schemas(l, r *schema.Schema) (pair, out *schema.Schema, err err
 	}
 	var fields []schema.Field
 	for side, s := range [sides]*schema.Schema{l, r} {
-		for _, f := range s.Fields {
+		for _, f := range c.emitted(side, s) {
 			if side == 1 {
 				f.Name = c.RightPrefix + f.Name
 			}

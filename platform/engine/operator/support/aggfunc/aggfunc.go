@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/store/state"
 )
 
 // MaxCalls is the maximum number of aggregates per operator, because a key in GroupMaps starts with
@@ -41,6 +42,8 @@ type Call struct {
 	// Precise makes a variance avoid cancellation, and a sum avoid intermediate overflow. Plan version 1 lacks it, because
 	// a retraction is recomputed and must equal the result that an earlier release has emitted.
 	Precise bool `json:"precise,omitempty"`
+	// Strict makes Set.Check reject a row that would overflow a sum, or that retracts an unknown value from MIN or MAX.
+	Strict bool `json:"strict,omitempty"`
 	// Module and Function identify the UDF if Fn names a function in a module, such as "fees.wasm#typical".
 	Module   string `json:"module,omitempty"`
 	Function string `json:"function,omitempty"`
@@ -111,6 +114,8 @@ type Set struct {
 	once     []*once
 	folds    []*folded
 	texts    []textLimit
+	strict   []int   // the calls that Check asks
+	counts   []int64 // of AddRunning
 	width    int
 	usesMaps bool
 
@@ -135,6 +140,9 @@ type call struct {
 	over    int  // its column, or -1
 	accs    [][]byte
 	sub     Rows
+
+	checker checker // nil unless the call is strict
+	of      *Call
 }
 
 // New returns the set for an input schema. If changes is true, rows can be retracted.
@@ -150,7 +158,7 @@ func New(calls []Call, in *schema.Schema, changes bool) (*Set, error) {
 				return nil, fmt.Errorf("aggregate %s: unknown column %q", c.Fn, c.Column)
 			}
 		}
-		out := call{offset: s.width, filter: -1, over: at}
+		out := call{offset: s.width, filter: -1, over: at, of: &calls[i]}
 		if c.Filter != "" {
 			if out.filter = in.Index(c.Filter); out.filter < 0 {
 				return nil, fmt.Errorf("aggregate %s: unknown column %q", c.Fn, c.Filter)
@@ -179,9 +187,12 @@ func New(calls []Call, in *schema.Schema, changes bool) (*Set, error) {
 		keeps = keeps && sh.needsMap()
 		s.usesMaps = s.usesMaps || keeps
 		if (keeps && !c.Outside() || out.once) && at >= 0 && in.Fields[at].Type.Kind.VarLen() {
-			s.texts = append(s.texts, textLimit{c.As, at, maxTextBytes(f, out.once, changes)})
+			s.texts = append(s.texts, textLimit{c.As, at, maxTextBytes(f, out.once, changes, c.Strict)})
 		}
 		out.function = f
+		if check, ok := f.(checker); ok && c.Strict {
+			out.checker, s.strict = check, append(s.strict, i)
+		}
 		if _, all := f.(countRows); all && out.filter < 0 { // every accumulator starts with that count
 			out.offset, out.implied = 0, true
 		} else {
@@ -209,7 +220,13 @@ type textLimit struct {
 
 // maxTextBytes returns the limit of a function. The limit for updating input must not change between releases, because
 // the retraction of a rejected row has to be rejected too.
-func maxTextBytes(f function, distinct, changes bool) int {
+func maxTextBytes(f function, distinct, changes, strict bool) int {
+	switch {
+	case strict && changes: // the limits of a pipeline file
+		return state.MaxEntryKeyBytes - len("\x00\x00\x00") // the call's index and the end of the string
+	case strict:
+		return state.MaxValueBytes
+	}
 	switch f.(type) {
 	case *list, quickText:
 		if !distinct && !changes {

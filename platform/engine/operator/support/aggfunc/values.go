@@ -77,13 +77,18 @@ func (e *keptExtreme) add(r *Rows) error {
 	return nil
 }
 
-func (e *keptExtreme) take(s GroupMaps, g uint32, col *frame.Column, row int, sign int64, expiring bool) error {
+// encodeKey sets e.key to the key of a value.
+func (e *keptExtreme) encodeKey(col *frame.Column, row int) {
 	e.key = key.AppendColumn(append(e.key[:0], e.id), col, row, key.Inner)
 	if e.max {
 		for i := range e.key[1:] {
 			e.key[1+i] = ^e.key[1+i]
 		}
 	}
+}
+
+func (e *keptExtreme) take(s GroupMaps, g uint32, col *frame.Column, row int, sign int64, expiring bool) error {
+	e.encodeKey(col, row)
 	if !e.changes {
 		if best, ok := e.best(s, g); ok {
 			if string(best) <= string(e.key) {

@@ -4,6 +4,7 @@ import (
 	"math/big"
 
 	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/int128"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
@@ -100,7 +101,7 @@ func (s sumDecimals) result(acc []byte) (int128.Int, bool) {
 	return int128.DivBig(total.Lsh(total, 128).Add(total, sum.Big()), big.NewInt(n), s.to.Scale-s.scale)
 }
 
-// meanOfBigInts is the truncated mean of BIGINT values. Its sum has 128 bits.
+// meanOfBigInts is the mean of BIGINT values, which is truncated unless the result is a DOUBLE. Its sum has 128 bits.
 type meanOfBigInts struct{ column int }
 
 func (meanOfBigInts) width() int { return valuesBytes + 16 }
@@ -127,11 +128,14 @@ func (m meanOfBigInts) add(r *Rows) error {
 func (meanOfBigInts) merge(m *merging) error { return sumDecimals{}.merge(m) }
 
 func (meanOfBigInts) write(acc []byte, _ GroupMaps, _ uint32, out *frame.ColumnBuilder) error {
-	if n := load(acc); n > 0 {
-		mean, _ := loadWide(acc[valuesBytes:]).QuoRem(int128.Of(n))
-		out.AppendInt64(int64(mean.Lo))
-	} else {
+	switch n, sum := load(acc), loadWide(acc[valuesBytes:]); {
+	case n <= 0:
 		out.AppendNull()
+	case out.Type().Kind == schema.Float64:
+		out.AppendFloat64(sum.Float(0) / float64(n))
+	default:
+		mean, _ := sum.QuoRem(int128.Of(n))
+		out.AppendInt64(int64(mean.Lo))
 	}
 	return nil
 }

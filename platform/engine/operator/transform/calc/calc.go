@@ -28,6 +28,8 @@ type Column struct {
 type Config struct {
 	Columns []Column   `json:"columns"`
 	Where   *expr.Node `json:"where,omitempty"` // nil keeps all rows
+	// KindColumn, if set, names an additional last column with the row kind. The output is then append-only.
+	KindColumn string `json:"kind_column,omitempty"`
 }
 
 // Plan validates a configuration against the input and infers the output.
@@ -51,7 +53,7 @@ func (c *Config) Plan(in native.Input, callees Callees) (native.Plan, error) {
 	if _, err := compile(c, in.Schema, out, callees); err != nil {
 		return native.Plan{}, native.Refuse("", "%v", err)
 	}
-	return native.Plan{Config: *c, Output: out, Changelog: in.Changelog}, nil
+	return native.Plan{Config: *c, Output: out, Changelog: in.Changelog && c.KindColumn == ""}, nil
 }
 
 // Callees resolves the UDFs that expressions call. It is nil if there are none.
@@ -65,6 +67,9 @@ func (c *Config) output() (*schema.Schema, error) {
 			return nil, native.Refuse("add an explicit CAST", "column %s: %v", col.Name, err)
 		}
 		fields[i] = schema.Field{Name: col.Name, Type: t}
+	}
+	if c.KindColumn != "" {
+		fields = append(fields, schema.Field{Name: c.KindColumn, Type: schema.Of(schema.Utf8)})
 	}
 	s, err := schema.New(fields...)
 	if err != nil {
@@ -205,6 +210,9 @@ func (o *Operator) process(b *batch.Batch, limit int) error {
 			continue
 		}
 		o.columns = append(o.columns, vector.Column(&o.out.Fields[i].Type, b.Physical(), v.Sel, v))
+	}
+	if last := len(o.columns); last < len(o.out.Fields) { // see Config.KindColumn
+		o.columns, v.Kinds = append(o.columns, RowKinds(&o.out.Fields[last].Type, b, v)), nil
 	}
 	v.Schema, v.Hashes = o.out, nil // the hashed columns may have been dropped
 	v.SetColumns(o.columns, b.Physical())

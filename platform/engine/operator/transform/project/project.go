@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
@@ -69,7 +70,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 		o.columns = append(o.columns, cast(&o.out.Fields[i].Type, &b.Columns[at], v))
 	}
 	if o.kinds {
-		o.columns = append(o.columns, kindColumn(&o.out.Fields[len(o.from)].Type, b, v))
+		o.columns = append(o.columns, calc.RowKinds(&o.out.Fields[len(o.from)].Type, b, v))
 		v.Kinds = nil
 	}
 	v.Schema = o.out
@@ -77,24 +78,4 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 	v.SetColumns(o.columns, b.Physical())
 	clear(o.columns)
 	return o.ctx.Output.Emit(0, v)
-}
-
-const (
-	kindTexts = "+I-U+U-D" // two letters each, by kind
-	kindBytes = 2
-)
-
-func kindColumn(t *schema.Type, b, keep *batch.Batch) frame.Column {
-	n := b.Physical()
-	buf := batch.NewBuffer((n+1)*4 + n*kindBytes)
-	keep.Keep(buf)
-	c := frame.Column{Type: t, Length: n, Values: buf.Bytes[:(n+1)*4], Bytes: buf.Bytes[(n+1)*4:]}
-	for i, offsets := 0, c.Offsets(); i <= n; i++ {
-		offsets[i] = int32(i * kindBytes)
-	}
-	for i := range n {
-		k := int(b.Kind(i)) * kindBytes
-		copy(c.Bytes[i*kindBytes:], kindTexts[k:k+kindBytes])
-	}
-	return c
 }
