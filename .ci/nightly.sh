@@ -4,7 +4,7 @@ set -u
 cd "$(dirname "$0")/.." || exit
 seed=${SEED:-$(date +%s)}
 echo "To repeat this run's simulation, chaos and fuzz tests, set SEED=$seed."
-[ $# -gt 0 ] || set -- tools guests python typescript released:sdks coverage \
+[ $# -gt 0 ] || set -- test:dependencies coverage \
     sim sandbox fuzz test:pipelines test:model test:planning test:boundaries test:flink \
     test:edits test:cdc test:fraud test:subscribers test:bootstrap \
     chaos chaos:functions chaos:cluster chaos:power test:memory test:parallelism test:compat test:race:long test:arm64 \

@@ -5,16 +5,21 @@ tasks:
   test:all:
     desc: Install the test dependencies and run all tests, without the checks
     cmds:
-      - task: tools
-      - task: guests
-      - task: python
-      - task: typescript
-      - task: released:sdks
+      - task: test:dependencies
       - task: test:parallel
       - task: test:toolchains
       - task: test:examples
       - task: test:console
       - task: test:packaging
+
+  test:dependencies:
+    desc: Install the servers and toolchains, and build the modules and runtimes that the tests use
+    cmds:
+      - task: tools
+      - task: guests
+      - task: python
+      - task: typescript
+      - task: released:sdks
 
   tools:
     desc: Install the servers, toolchains and browser that the tests use (Debian only)
