@@ -118,8 +118,8 @@ func (b *Watcher) positions(ctx context.Context, m *snapshot.Manifest, operator 
 
 // sourceOf returns the topic that a source reads, or how to poll the source.
 func (b *Watcher) sourceOf(ctx context.Context, uid string, o *jobgraph.Operator) (out stand, err error) {
-	var c source.Config
-	if err := json.Unmarshal(o.Config, &c); err != nil {
+	c, err := source.ParseConfig(o.Config)
+	if err != nil {
 		return out, fmt.Errorf("source %s: %w: %w", o.ID, err, connector.ErrPermanent)
 	}
 	if c.Connector != topicConnector {

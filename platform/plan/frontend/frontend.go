@@ -57,9 +57,14 @@ func ParseMetered(meter *budget.Meter, text []byte, version planversion.Version)
 	return file, problems, nil
 }
 
-// ParseAppending parses a SQL script whose Iceberg sinks append even if their tables have a primary key.
-func ParseAppending(text []byte, version planversion.Version) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
-	return pipelineOf(sqlfile.ParseAppending("", plain(text), version))
+// ParseAppending is like ParseMetered for a SQL script whose Iceberg sinks append even if their tables have a primary key.
+func ParseAppending(meter *budget.Meter, text []byte, version planversion.Version) (*pipelinespec.Pipeline, []pipelinespec.Problem, error) {
+	script, problems, err := sqlfile.Compile(meter, sqlfile.Request{SQL: plain(text), Version: version, Appending: true})
+	if err != nil {
+		return nil, nil, err
+	}
+	file, problems := pipelineOf(script, problems)
+	return file, problems, nil
 }
 
 // pipelineOf returns the pipeline that a script defines, or the problems of the script.

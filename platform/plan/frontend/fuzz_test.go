@@ -25,7 +25,7 @@ func FuzzParse(f *testing.F) {
 		_, _ = ParseVersion(text, nil, planversion.V1) // must not panic
 		_, _, _ = ParseMetered(nil, text, planversion.V2)
 		_, _ = ParseLocal(text)
-		_, _ = ParseAppending(text, planversion.V1)
+		_, _, _ = ParseAppending(nil, text, planversion.V1)
 		file, problems := Parse(text, nil)
 		once, problemsOnce := ParseOnce(text)
 		if file == nil && len(problems) == 0 || once == nil && len(problemsOnce) == 0 {

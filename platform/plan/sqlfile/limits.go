@@ -22,6 +22,8 @@ type Request struct {
 	Topics    Topics
 	// Once makes batch mode the default, as in ParseOnce.
 	Once bool
+	// Appending makes Iceberg sinks append even if their tables have a primary key.
+	Appending bool
 	// Version applies unless the script sets one. Zero selects the default.
 	Version planversion.Version
 }
@@ -29,7 +31,7 @@ type Request struct {
 // Compile is like Parse, but reports its work to a meter. It returns an error if the meter's context is done or its memory is
 // exhausted. A script that exceeds a fixed limit has a problem instead.
 func Compile(meter *budget.Meter, r Request) (*Script, []pipelinespec.Problem, error) {
-	return parseMetered(meter, r.Name, r.SQL, r.Topics, options{once: r.Once, asks: r.Once, version: r.Version})
+	return parseMetered(meter, r.Name, r.SQL, r.Topics, options{once: r.Once, asks: r.Once, version: r.Version, appending: r.Appending})
 }
 
 func parseMetered(meter *budget.Meter, name, sql string, topics Topics, o options) (*Script, []pipelinespec.Problem, error) {

@@ -21,11 +21,6 @@ func ParseVersion(name, sql string, topics Topics, version planversion.Version) 
 	return parse(name, sql, topics, options{version: version})
 }
 
-// ParseAppending is ParseVersion for a pipeline that appends to Iceberg tables even if they have a primary key.
-func ParseAppending(name, sql string, version planversion.Version) (*Script, []pipelinespec.Problem) {
-	return parse(name, sql, nil, options{version: version, appending: true})
-}
-
 // PipelineName returns the name that a script sets, without compiling the script.
 func PipelineName(sql string) string {
 	statements, _ := syntax.Parse(sql) // errors are reported when the script is compiled

@@ -61,6 +61,16 @@ type Descriptor struct {
 	Final func(config json.RawMessage, input int) bool
 	// StatefulFunctions marks the parts of the stateful functions stage, which form a cycle.
 	StatefulFunctions bool
+	// Messages is the role of an operator that the planner adds to that stage for the function types in it.
+	Messages MessageRole
+	// UserState is set if user code declares the operator's states, so that they can change with that code.
+	UserState bool
+	// Queryable is set if clients query the operator's state, which therefore exists before the first row.
+	Queryable bool
+	// facts returns the result of FactsOf. It is nil if the kind declares none.
+	facts func(*jobgraph.Operator) Facts
+	// awaits returns the result of Awaits. It is nil if the kind never awaits.
+	awaits func(*jobgraph.Operator) bool
 
 	// Config is the type to which a stored configuration is decoded. It is nil if the kind has no configuration.
 	Config reflect.Type
@@ -81,6 +91,17 @@ type Descriptor struct {
 	// bound returns what limits an operator's state. The default follows from the descriptions of its states.
 	bound func(*jobgraph.Operator) StateBound
 }
+
+// MessageRole is what an operator does with the messages between stateful functions.
+type MessageRole uint8
+
+// The roles.
+const (
+	NoMessages       MessageRole = iota
+	RoutesMessages               // the head of the stage, which receives its feedback edge
+	DeliversMessages             // its timers are the delayed messages
+	ParksMessages                // its keys are the addresses whose function type is not defined
+)
 
 // External is a kind of system that an operator calls while it processes rows.
 type External uint8

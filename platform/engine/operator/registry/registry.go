@@ -9,9 +9,8 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/hashagg"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/over"
-	"github.com/weirstream/weir/platform/engine/operator/backfill/difference"
-	"github.com/weirstream/weir/platform/engine/operator/backfill/watermarklimit"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/difference"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/function/predict"
@@ -44,6 +43,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
 	"github.com/weirstream/weir/platform/engine/operator/window/customwindow"
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
+	"github.com/weirstream/weir/platform/engine/operator/window/watermarklimit"
 	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -56,88 +56,103 @@ import (
 var descriptors = []Descriptor{
 	{
 		Kind: source.Kind, Description: "Reads records from a connector and generates watermarks",
+		facts:       deterministic,
 		ConfigLevel: decoded(sourceLevel),
 		New:         func(d Deps) operator.Operator { return source.New(d.Source) },
 		Config:      reflect.TypeFor[source.Config](), Tuning: []string{"options"},
 	},
 	{
 		Kind: sink.Kind, Description: "Writes records to a connector",
+		facts:       deterministic,
 		ConfigLevel: decoded(sinkLevel),
 		New:         func(d Deps) operator.Operator { return sink.New(d.Sink) },
 		Config:      reflect.TypeFor[sink.Config](), Tuning: []string{"options"}, Span: trace.Producer,
 	},
 	{
 		Kind: udf.Kind, Description: "Calls a Wasm function",
+		facts: fixed(Facts{Nondeterminism: []string{"a keyed or table function"}}), UserState: true, awaits: udf.Awaits,
 		ConfigLevel: decoded(functionLevel), HotSwap: jobgraph.Config,
 		New:    func(d Deps) operator.Operator { return udf.New(d.Functions) },
 		Config: reflect.TypeFor[udf.Config](), label: template("function {function}{by}"), Span: trace.Internal, KeepsLateRows: true,
 	},
 	{
 		Kind: udf.CalcKind, Description: "Filters rows and computes columns with scalar UDFs",
+		facts:   derived(calcFacts),
 		HotSwap: jobgraph.Config | jobgraph.Name,
 		New:     func(d Deps) operator.Operator { return udf.NewCalc(d.Functions) },
 		Config:  reflect.TypeFor[udf.CalcConfig](), label: calcLabel, Span: trace.Internal,
 	},
 	{
 		Kind: customwindow.Kind, Description: "Buffers the rows of windows for a window function, and calls their trigger", Final: anyInput,
+		facts:  fixed(Facts{Nondeterminism: []string{LateRows}, TimedByRows: true, Timers: true}),
 		Level:  catalog.LevelWorkflows,
 		New:    func(d Deps) operator.Operator { return customwindow.New(d.Functions) },
 		Config: reflect.TypeFor[customwindow.Config](), bound: configured(customWindowBound),
 	},
 	{
-		Kind: difference.Kind, Description: "Writes the difference between the old and new results to a sink after a backfill",
+		Kind: difference.Kind, Description: "Compares two results, and emits the changes that turn one into the other",
+		facts: fixed(Facts{KeyOrigin: sameColumns, TransientState: true, ignoresWatermark: true}),
 		Level: catalog.LevelPlanVersion2, New: plain(difference.New),
 		Config: reflect.TypeFor[difference.Config](),
 	},
 	{
-		Kind: watermarklimit.Kind, Description: "Keeps a watermark of a backfill at that of the original pipeline",
+		Kind: watermarklimit.Kind, Description: "Limits the watermark to that of another pipeline",
 		Level: catalog.LevelPlanVersion2, New: plain(watermarklimit.New),
 		Config: reflect.TypeFor[watermarklimit.Config](),
 	},
 
 	{
 		Kind: project.Kind, Description: "Selects and casts columns, and filters rows",
+		facts:  derived(projectFacts),
 		Origin: PipelineFile, Plan: project.Plan, New: plain(project.New),
 		Config: reflect.TypeFor[project.Config](),
 	},
 	{
 		Kind: aggregate.Kind, Description: "Aggregates rows by key",
+		facts:  deterministic,
 		Origin: PipelineFile, Plan: aggregate.Plan, New: plain(aggregate.New),
 		Config: reflect.TypeFor[aggregate.Config](), Tuning: []string{"per"},
 	},
 	{
 		Kind: join.Kind, Description: "Joins two inputs by key",
+		facts:  deterministic,
 		Origin: PipelineFile, Plan: join.Plan, New: plain(join.New),
 		Config: reflect.TypeFor[join.Config](), Tuning: []string{"ttl"},
 	},
 
 	{
 		Kind: calc.Kind, Description: "Filters rows and computes columns",
+		facts:  derived(calcFacts),
 		Origin: SQL, Plan: calc.Plan, New: plain(calc.New), Level: catalog.LevelRelations, HotSwap: jobgraph.Config | jobgraph.Name,
 		Config: reflect.TypeFor[calc.Config](), label: calcLabel,
 	},
 	{
 		Kind: union.Kind, Description: "Merges its inputs (UNION ALL)",
+		facts:  fixed(Facts{KeyOrigin: sameColumns, MergesInputs: true}),
 		Origin: SQL, Plan: union.Plan, New: plain(union.New), Level: catalog.LevelRelations, HotSwap: jobgraph.Name,
 		label: template("UNION ALL"),
 	},
 	{
 		Kind: unnest.Kind, Description: "Emits one row per element of a collection",
+		facts:  derived(unnestFacts),
 		Origin: SQL, Plan: unnest.Plan, New: plain(unnest.New), Level: catalog.LevelRelations, HotSwap: jobgraph.Name,
 		Config: reflect.TypeFor[unnest.Config](), Tuning: []string{"discard"}, label: template("UNNEST"),
 	},
 	{
 		Kind: repeat.Kind, Description: "Repeats each row, for INTERSECT ALL and EXCEPT ALL",
+		facts:  deterministic,
 		Origin: SQL, Plan: repeat.Plan, New: plain(repeat.New), Level: catalog.LevelRelations, HotSwap: jobgraph.Name,
 		Config: reflect.TypeFor[repeat.Config](), label: template("row repetition"),
 	},
 	{
 		Kind: changelognormalize.Kind, Description: "Stores the latest row per key, to turn upserts into retractions",
+		facts:  fixed(Facts{StoresTable: true}),
 		Origin: SQL, Plan: changelognormalize.Plan, New: plain(changelognormalize.New), Level: catalog.LevelChanges,
 		Config: reflect.TypeFor[changelognormalize.Config](), Tuning: []string{"forward_unchanged"}, label: template("latest row{by}"),
 	},
 	{
 		Kind: groupagg.Kind, Description: "Group aggregation", Final: ifWindowedOrBatch,
+		facts:  derived(groupFacts),
 		Origin: SQL, Plan: groupagg.Plan, Level: catalog.LevelRelations, ConfigLevel: decoded(groupLevel),
 		New:    func(d Deps) operator.Operator { return groupagg.With(udf.NewFolders(d.Functions)) },
 		Config: reflect.TypeFor[groupagg.Config](), Tuning: []string{"ttl_ms", "quick"},
@@ -150,11 +165,13 @@ var descriptors = []Descriptor{
 	},
 	{
 		Kind: hashagg.PartialKind, Description: "Partial aggregation of bounded input before the shuffle",
+		facts:  derived(partialAggregationFacts),
 		Origin: SQL, Plan: hashagg.PlanPartial, New: plain(hashagg.NewPartial), Level: catalog.LevelPlanVersion2,
 		Config: reflect.TypeFor[hashagg.PartialConfig](), Tuning: []string{"quick"},
 	},
 	{
 		Kind: hashagg.Kind, Description: "Hash aggregation of bounded input", Final: anyInput,
+		facts:  derived(hashAggregationFacts),
 		Origin: SQL, Plan: hashagg.Plan, New: plain(hashagg.New), Level: catalog.LevelPlanVersion2,
 		Config: reflect.TypeFor[groupagg.Config](), Tuning: []string{"ttl_ms", "quick"},
 		label: template("aggregation{by}{calls}"), bound: configured(groupBound),
@@ -166,17 +183,20 @@ var descriptors = []Descriptor{
 	},
 	{
 		Kind: assigner.Kind, Description: "Assigns rows to tumbling, hopping or cumulative windows",
+		facts:  derived(assignerFacts),
 		Origin: SQL, Plan: assigner.Plan, New: plain(assigner.New), Level: catalog.LevelRelations, HotSwap: jobgraph.Name,
 		Config: reflect.TypeFor[assigner.Config](), label: template("window assignment"),
 	},
 	{
 		Kind: windowagg.Kind, Description: "Window aggregation", Final: anyInput,
+		facts:  derived(windowFacts),
 		Origin: SQL, Plan: windowagg.Plan, New: plain(windowagg.New), Level: catalog.LevelRelations, ConfigLevel: decoded(windowLevel),
 		Config: reflect.TypeFor[windowagg.Config](), Tuning: []string{"quick"},
 		label: template("{window} window aggregation{by}{calls}"), bound: always(ByWatermark),
 	},
 	{
 		Kind: sessionagg.Kind, Description: "Session window aggregation", Final: anyInput,
+		facts:  derived(sessionFacts),
 		Origin: SQL, Plan: sessionagg.Plan, Level: catalog.LevelRelations, ConfigLevel: decoded(sessionLevel),
 		New:    func(d Deps) operator.Operator { return sessionagg.With(udf.NewFolders(d.Functions)) },
 		Config: reflect.TypeFor[sessionagg.Config](), Tuning: []string{"quick"},
@@ -184,58 +204,69 @@ var descriptors = []Descriptor{
 	},
 	{
 		Kind: over.Kind, Description: "OVER aggregation", Final: anyInput,
+		facts:  derived(overFacts),
 		Origin: SQL, Plan: over.Plan, New: plain(over.New), Level: catalog.LevelRelations,
 		Config: reflect.TypeFor[over.Config](), Tuning: []string{"ttl_ms", "quick"},
 		label: template("OVER aggregation{by}{calls}"), bound: configured(overBound),
 	},
 	{
 		Kind: rank.Kind, Description: "Top-N and deduplication", Final: ifWindowedOrBatch,
+		facts:  derived(rankFacts),
 		Origin: SQL, Plan: rank.Plan, New: plain(rank.New), Level: catalog.LevelRelations,
 		Config: reflect.TypeFor[rank.Config](), Tuning: []string{"ttl_ms", "forwards_deletes"}, label: rankLabel, bound: configured(rankBound),
 	},
 	{
 		Kind: tierank.Kind, Description: "Top-N with ties",
+		facts:  deterministic,
 		Origin: SQL, Plan: tierank.Plan, New: plain(tierank.New), Level: catalog.LevelPlanVersion2,
 		Config: reflect.TypeFor[tierank.Config](), Tuning: []string{"ttl_ms"}, bound: configured(tieRankBound),
 	},
 	{
 		Kind: externalsort.Kind, Description: "Sorts bounded input", Final: anyInput,
+		facts:  derived(sortFacts),
 		Origin: SQL, Plan: externalsort.Plan, New: plain(externalsort.New), Level: catalog.LevelOnce,
 		Config: reflect.TypeFor[externalsort.Config](), label: template("sort{by}"), bound: always(ByInput),
 	},
 	{
 		Kind: match.Kind, Description: "Pattern recognition (MATCH_RECOGNIZE)", Final: anyInput,
+		facts:  fixed(Facts{Nondeterminism: []string{LateRows}, TimedByRows: true}),
 		Origin: SQL, Plan: match.Plan, New: plain(match.New), Level: catalog.LevelRelations, ConfigLevel: decoded(matchLevel),
 		Config: reflect.TypeFor[match.Config](), Tuning: []string{"quick"}, bound: configured(matchBound),
 	},
 	{
 		Kind: equijoin.Kind, Description: "Regular join or window join", Final: ifWindowedOrBatch,
+		facts:  derived(joinFacts),
 		Origin: SQL, Plan: equijoin.Plan, New: plain(equijoin.New), Level: catalog.LevelRelations,
 		Config: reflect.TypeFor[equijoin.Config](), Tuning: []string{"ttl_ms", "stamps_rows"},
 		label: template("{join} join{on}"), bound: configured(joinBound),
 	},
 	{
 		Kind: hashjoin.Kind, Description: "Hash join of bounded inputs", Final: anyInput,
+		facts:  derived(hashJoinFacts),
 		Origin: SQL, Plan: hashjoin.Plan, New: plain(hashjoin.New), Level: catalog.LevelPlanVersion2,
 		Config: reflect.TypeFor[hashjoin.Config](), label: template("{join} hash join{on}"), bound: always(ByInput),
 	},
 	{
 		Kind: equijoin.IntervalKind, Description: "Interval join", Final: anyInput,
+		facts:  derived(intervalJoinFacts),
 		Origin: SQL, Plan: equijoin.PlanInterval, New: plain(equijoin.NewInterval), Level: catalog.LevelRelations,
 		Config: reflect.TypeFor[equijoin.IntervalConfig](), label: template("{join} interval join{on}"), bound: always(ByWatermark),
 	},
 	{
 		Kind: temporal.Kind, Description: "Event-time temporal join", Final: anyInput,
+		facts:  derived(temporalJoinFacts),
 		Origin: SQL, Plan: temporal.Plan, New: plain(temporal.New), Level: catalog.LevelRelations,
 		Config: reflect.TypeFor[temporal.Config](), label: template("temporal join{on}"), bound: always(ByKeys),
 	},
 	{
 		Kind: boundedtable.Kind, Description: "Joins a stream with a bounded table", Final: secondInput,
+		facts:  derived(boundedTableFacts),
 		Origin: SQL, Plan: boundedtable.Plan, New: plain(boundedtable.New), Level: catalog.LevelRelations,
 		Config: reflect.TypeFor[boundedtable.Config](), label: template("join with a bounded table{by}"), bound: always(ByInput),
 	},
 	{
 		Kind: lookupjoin.Kind, Description: "Lookup join with an external table",
+		facts:  derived(lookupFacts),
 		Origin: SQL, Plan: lookupjoin.Plan, Level: catalog.LevelRelations,
 		New:    func(d Deps) operator.Operator { return lookupjoin.New(d.Lookup) },
 		Config: reflect.TypeFor[lookupjoin.Config](), Tuning: []string{"options", "cache_rows", "cache_ms"},
@@ -243,12 +274,14 @@ var descriptors = []Descriptor{
 	},
 	{
 		Kind: udf.AwaitCalcKind, Description: "Filters rows and computes columns with scalar UDFs that await endpoints",
+		facts: fixed(Facts{Nondeterminism: []string{"a function that awaits endpoints"}, Requests: true}), awaits: udf.Awaits,
 		Origin: SQL, Plan: calc.Plan, Level: catalog.LevelWorkflows, ConfigLevel: decoded(awaitCalcLevel),
 		New:    func(d Deps) operator.Operator { return udf.NewAwaitCalc(d.Functions) },
 		Config: reflect.TypeFor[udf.AwaitCalcConfig](), Tuning: []string{"options"}, External: Endpoint, label: awaitCalcLabel, bound: queueBound,
 	},
 	{
 		Kind: predict.Kind, Description: "Adds a model's prediction to each row",
+		facts:  fixed(Facts{Nondeterminism: []string{"a model"}, Requests: true}),
 		Origin: SQL, Plan: predict.Plan, Level: catalog.LevelEndpoints, ConfigLevel: decoded(predictLevel),
 		New:    func(d Deps) operator.Operator { return predict.New(d.Functions.Endpoints) },
 		Config: reflect.TypeFor[predict.Config](), Tuning: []string{"options"},
@@ -256,16 +289,19 @@ var descriptors = []Descriptor{
 	},
 	{
 		Kind: temporalfilter.Kind, Description: "Inserts and retracts rows as the current time passes their bounds",
+		facts:  fixed(Facts{FollowsClock: true}), // deterministic, because a replay can stop its clock
 		Origin: SQL, Plan: temporalfilter.Plan, New: plain(temporalfilter.New), Level: catalog.LevelPlanVersion2,
 		Config: reflect.TypeFor[temporalfilter.Config](), label: template("temporal filter"), bound: always(ByInput),
 	},
 	{
 		Kind: view.Kind, Description: "Stores the rows of a materialized view",
+		facts: fixed(Facts{ignoresWatermark: true}), Queryable: true,
 		Origin: SQL, Plan: view.Plan, New: plain(view.New), Level: catalog.LevelViews,
 		Config: reflect.TypeFor[view.Config](), Tuning: []string{"ttl_ms"}, label: template("view {name}"), bound: configured(viewBound),
 	},
 	{
 		Kind: view.MirrorKind, Description: "Stores a copy of another pipeline's view, and emits its changes",
+		facts:  deterministic,
 		Origin: SQL, Plan: view.PlanMirror, New: plain(view.NewMirror), Level: catalog.LevelViewSources,
 		Config: reflect.TypeFor[view.MirrorConfig](), label: template("copy of a view"), bound: always(ByInput),
 	},
@@ -282,6 +318,7 @@ var descriptors = []Descriptor{
 	},
 	{
 		Kind: dispatch.Kind, Description: "Routes messages by function type",
+		facts: derived(dispatchFacts), Messages: RoutesMessages,
 		New: plain(dispatch.New), StatefulFunctions: true,
 		Config: reflect.TypeFor[dispatch.Config](),
 	},
@@ -297,12 +334,14 @@ var descriptors = []Descriptor{
 	},
 	{
 		Kind: parked.Kind, Description: "Buffers messages for function types that the pipeline does not define",
-		New: plain(parked.New), StatefulFunctions: true,
+		Messages: ParksMessages,
+		New:      plain(parked.New), StatefulFunctions: true,
 		Config: reflect.TypeFor[parked.Config](), AddressKey: []string{"type", "id"},
 	},
 	{
 		Kind: outbox.Kind, Description: "Delivers the messages that stateful functions send",
-		New: plain(outbox.New), StatefulFunctions: true,
+		Messages: DeliversMessages,
+		New:      plain(outbox.New), StatefulFunctions: true,
 		Config: reflect.TypeFor[outbox.Config](), AddressKey: []string{"caller_type", "caller_id"},
 	},
 }

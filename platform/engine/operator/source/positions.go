@@ -53,3 +53,9 @@ func SharedLogOf(config json.RawMessage) string {
 	_ = json.Unmarshal(config, &c) // Open reports an invalid configuration
 	return c.SharedLog
 }
+
+// ParseConfig decodes a stored configuration, for packages below package physical.
+func ParseConfig(stored json.RawMessage) (c Config, err error) {
+	err = json.Unmarshal(stored, &c)
+	return c, err
+}

@@ -22,8 +22,8 @@ func (o *Operator) reject(s *split, rejected []connector.Rejected) error {
 		if r.Fatal {
 			return &RecordError{fmt.Sprintf("cannot continue past the record at %s: %s", r.Position, r.Reason)}
 		}
-		if o.dead == nil && o.held() && o.isCDC() { // a backfill turns off the dead letters of the previous query
-			return &RecordError{fmt.Sprintf("the backfill cannot decode the record at %s: %s", r.Position, r.Reason)}
+		if o.dead == nil && o.held() && o.isCDC() { // the replay has turned off dead letters, so the hint below would not help
+			return &RecordError{fmt.Sprintf("cannot decode the replayed record at %s: %s", r.Position, r.Reason)}
 		}
 		if o.dead == nil {
 			return &RecordError{fmt.Sprintf("cannot decode the record at %s (set errors: dead_letter to skip such records): %s", r.Position, r.Reason)}

@@ -62,7 +62,7 @@ func (o *Operator) Lead(others []operator.Operator) (err error) {
 			return fmt.Errorf("source %s cannot share the CDC connection %s with other sources", m.ctx.Operator, o.config.SharedLog)
 		}
 		if m.skips(m.splits[0]) {
-			return nil // a backfill must not read before the original pipeline has a position
+			return nil // a bounded source must not read before the original pipeline has a position
 		}
 		tables[i] = connector.LogTable{Source: m.source, After: m.splits[0].Position, StoredValues: m.allowStoredValues()}
 	}

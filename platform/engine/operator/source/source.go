@@ -70,7 +70,7 @@ type Config struct {
 	Ranges []valuerange.Range `json:"ranges,omitempty"`
 	// VersionKey is the primary key of a changelog that a temporal join reads; see updatePairs.
 	VersionKey []string `json:"version_key,omitempty"`
-	// Until is set in the staging graph of a backfill.
+	// Until bounds the source by the positions of another pipeline. It can be nil.
 	Until *Until `json:"until,omitempty"`
 	// SharedLog names the database log that the source reads together with the other sources of its stage. It replaces
 	// the operator's ID as the owner of external resources.
@@ -174,7 +174,7 @@ func (o *Operator) handle(i int, f fetched, now int64) error {
 		o.merger.Update(i, element.Watermark{Time: s.Watermark, Status: element.Finished})
 		return nil
 	case f.err != nil && o.held() && errors.As(f.err, new(*connector.DataLost)):
-		return fmt.Errorf("the backfill cannot continue; cancel it and start it again, without changing on_data_lost: cannot read split %q: %w", s.id, f.err)
+		return fmt.Errorf("the replay cannot continue; cancel the backfill or shadow run and start it again, without changing on_data_lost: cannot read split %q: %w", s.id, f.err)
 	case f.err != nil:
 		return fmt.Errorf("cannot read split %q: %w", s.id, f.err)
 	}

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/weirstream/weir/platform/engine/operator/backfill/watermarklimit"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/engine/operator/window/watermarklimit"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
@@ -176,8 +176,8 @@ func holdAt(staging *jobgraph.Graph, progress *Progress) (*StagingGraph, error) 
 		case o.Kind == temporalfilter.Kind && isCopy:
 			err = holdFilter(o, progress.clocks[original])
 		case o.Kind == watermarklimit.Kind:
-			err = editConfig(o, func(c *limitConfig) error {
-				c.hold(progress)
+			err = editConfig(o, func(c *watermarklimit.Config) error {
+				holdLimit(c, progress)
 				return nil
 			})
 		}

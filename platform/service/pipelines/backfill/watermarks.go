@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/weirstream/weir/platform/engine/operator/backfill/difference"
-	"github.com/weirstream/weir/platform/engine/operator/backfill/watermarklimit"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/difference"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
+	"github.com/weirstream/weir/platform/engine/operator/window/watermarklimit"
 	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/twophase"
@@ -87,19 +87,8 @@ func sameSource(id string) string { return id }
 // UsesEventTime reports whether a graph has state that may depend on watermarks. Its backfill requires a staging graph.
 func UsesEventTime(g *jobgraph.Graph) bool { return len(timedOperators(g, sameSource)) > 0 }
 
-// limitConfig is the configuration of a watermark limit, with the origins of the limit in the order of preference.
-type limitConfig struct {
-	watermarklimit.Config
-	// Same is the operator of the original pipeline that computes the same rows.
-	Same string `json:"same,omitempty"`
-	// Similar are its operators that receive the undelayed watermark of the same sources.
-	Similar []string `json:"similar,omitempty"`
-	Sources []string `json:"sources"`
-	Delayed bool     `json:"delayed,omitempty"`
-}
-
-func newLimit(t timedOperator, originals []timedOperator) limitConfig {
-	c := limitConfig{Sources: t.sources, Delayed: t.delayed}
+func newLimit(t timedOperator, originals []timedOperator) watermarklimit.Config {
+	c := watermarklimit.Config{Sources: t.sources, Delayed: t.delayed}
 	for _, old := range originals {
 		switch {
 		case !slices.Equal(old.sources, t.sources):
@@ -115,8 +104,8 @@ func newLimit(t timedOperator, originals []timedOperator) limitConfig {
 	return c
 }
 
-// hold sets the limit from the progress of the original pipeline.
-func (c *limitConfig) hold(progress *Progress) {
+// holdLimit sets a limit from the progress of the original pipeline.
+func holdLimit(c *watermarklimit.Config, progress *Progress) {
 	if c.Limit, c.Advance = progress.watermarks[c.Same]; c.Advance {
 		return
 	}
@@ -136,7 +125,7 @@ func (c *limitConfig) hold(progress *Progress) {
 // graph. The others are copies, and those of keepLate accept all rows.
 func limitWatermarks(staging, original *jobgraph.Graph, added []timedOperator, keepLate []string) error {
 	originals := timedOperators(original, sameSource)
-	limits, idle := map[string]limitConfig{}, map[string]bool{}
+	limits, idle := map[string]watermarklimit.Config{}, map[string]bool{}
 	awaited := map[string]bool{} // operators that must forward idleness to one that is unchanged
 	for _, t := range added {
 		limits[t.id] = newLimit(t, originals)

@@ -11,6 +11,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -249,15 +250,15 @@ func canaryLine(old, now *jobgraph.Operator) string {
 	}
 	before, stays := without(old)
 	after, others := without(now)
-	switch same := values(before, after) == ""; {
+	switch same := physical.ChangedSettings(before, after) == ""; {
 	case is == nil && same:
 		return "the canary for " + pipelines.ShareText(was.Share) + " of the keys is promoted to all keys"
-	case is == nil && values(stays, after) == "":
+	case is == nil && physical.ChangedSettings(stays, after) == "":
 		return "the " + pipelines.ShareText(was.Share) + " of the keys return from the canary to the stable code"
 	case is == nil:
-		return values(stays, after)
+		return physical.ChangedSettings(stays, after)
 	case was != nil && same:
 		return fmt.Sprintf("canary share changes from %s to %s of the keys", pipelines.ShareText(was.Share), pipelines.ShareText(is.Share))
 	}
-	return fmt.Sprintf("for %s of the keys, %s", pipelines.ShareText(is.Share), values(others, after))
+	return fmt.Sprintf("for %s of the keys, %s", pipelines.ShareText(is.Share), physical.ChangedSettings(others, after))
 }

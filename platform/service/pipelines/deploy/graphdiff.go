@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/statefun/outbox"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/parked"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/twophase"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -39,7 +40,7 @@ func graphLines(from, to *jobgraph.Graph) []string {
 			_, now, _ := to.Operator(c.Operator)
 			why := c.Why
 			if old.Kind == now.Kind {
-				why = cmp.Or(canaryLine(old, now), values(old, now), why)
+				why = cmp.Or(canaryLine(old, now), physical.ChangedSettings(old, now), why)
 			}
 			lines = append(lines, "~ "+describe(to, c.Operator)+": "+why)
 		}

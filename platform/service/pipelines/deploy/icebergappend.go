@@ -30,7 +30,10 @@ func (s *Service) keepAppending(ctx context.Context, file *pipelinespec.Pipeline
 	if declared, problems := frontend.ParseVersion(earlier, nil, planversion.Of(before)); len(problems) == 0 && icebergSinks(declared, false) >= appending {
 		return file, nil // the sinks that append had no key
 	}
-	kept, problems := frontend.ParseAppending(text, max(planversion.V1, planversion.Version(file.PlanVersion)))
+	kept, problems, err := frontend.ParseAppending(nil, text, max(planversion.V1, planversion.Version(file.PlanVersion)))
+	if err != nil {
+		return nil, err
+	}
 	if len(problems) > 0 {
 		return nil, &pipelines.ProblemsError{Pipeline: file.Name.Value, Problems: problems}
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
-	"github.com/weirstream/weir/platform/engine/operator/backfill/difference"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/difference"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"

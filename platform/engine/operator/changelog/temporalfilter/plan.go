@@ -29,7 +29,7 @@ type Config struct {
 	Marks     []Mark     `json:"marks,omitempty"` // instead of Condition
 	// Changes is set if the input contains retractions. Rows in the result are then stored even if they never expire.
 	Changes bool `json:"changes,omitempty"`
-	// Until stops the clock, in the order of key groups. It is set in the staging graph of a backfill.
+	// Until stops the clock, in the order of key groups. It is set in a replay of another pipeline.
 	Until []Clock `json:"until,omitempty"`
 }
 

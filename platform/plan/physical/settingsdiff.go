@@ -1,14 +1,15 @@
-package deploy
+package physical
 
 import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"github.com/weirstream/weir/raftmeta/jobgraph"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // Limits on the values that a diff line shows for an operator.
@@ -17,13 +18,13 @@ const (
 	maxValueRunes  = 80
 )
 
-// values describes the changed settings of an operator by name, with their old and new values. It is empty if there are none.
-func values(old, now *jobgraph.Operator) string {
+// ChangedSettings describes the changed settings of an operator by name, with their old and new values. It is empty if there are none.
+func ChangedSettings(old, now *jobgraph.Operator) string {
 	var out []string
-	from, errFrom := decoded(old.Config)
-	to, errTo := decoded(now.Config)
+	from, errFrom := storedSettings(old.Config)
+	to, errTo := storedSettings(now.Config)
 	if errFrom == nil && errTo == nil {
-		out = compared(nil, "", from, to)
+		out = compareSettings(nil, "", from, to)
 	}
 	for _, s := range []struct {
 		what     string
@@ -31,7 +32,7 @@ func values(old, now *jobgraph.Operator) string {
 	}{{"input", old.Inputs, now.Inputs}, {"output", old.Outputs, now.Outputs}} {
 		// An added or removed port comes with a connection, which the diff already shows.
 		for i := range min(len(s.was), len(s.are)) {
-			out = compared(out, s.what+" "+strconv.Itoa(i+1), s.was[i], s.are[i])
+			out = compareSettings(out, s.what+" "+strconv.Itoa(i+1), s.was[i], s.are[i])
 		}
 	}
 	if more := len(out) - maxShownValues; more > 0 {
@@ -40,7 +41,7 @@ func values(old, now *jobgraph.Operator) string {
 	return strings.Join(out, "; ")
 }
 
-func decoded(config json.RawMessage) (v any, err error) {
+func storedSettings(config json.RawMessage) (v any, err error) {
 	if len(config) == 0 {
 		return nil, nil
 	}
@@ -56,8 +57,8 @@ func decoded(config json.RawMessage) (v any, err error) {
 // declaredExpressions names the expressions of a SQL source, whose stored form is not readable.
 var declaredExpressions = map[string]string{"declared.time": "the event-time column", "declared.watermark": "the WATERMARK expression"}
 
-// compared descends recursively to the values that differ.
-func compared(out []string, at string, was, is any) []string {
+// compareSettings descends recursively to the values that differ.
+func compareSettings(out []string, at string, was, is any) []string {
 	if what := declaredExpressions[at]; what != "" {
 		if reflect.DeepEqual(was, is) {
 			return out
@@ -78,15 +79,15 @@ func compared(out []string, at string, was, is any) []string {
 		}
 		slices.Sort(names)
 		for _, name := range names {
-			out = compared(out, strings.TrimPrefix(at+"."+name, "."), a[name], b[name])
+			out = compareSettings(out, strings.TrimPrefix(at+"."+name, "."), a[name], b[name])
 		}
 		return out
 	}
-	old, now := shown(was), shown(is)
+	old, now := settingText(was), settingText(is)
 	if listA, ok := was.([]any); ok {
 		if listB, ok := is.([]any); ok && len(listA) == len(listB) {
 			for i := range listA {
-				out = compared(out, fmt.Sprintf("%s[%d]", at, i), listA[i], listB[i])
+				out = compareSettings(out, fmt.Sprintf("%s[%d]", at, i), listA[i], listB[i])
 			}
 			return out
 		}
@@ -94,13 +95,13 @@ func compared(out []string, at string, was, is any) []string {
 	if old == now {
 		return out
 	}
-	if cut(old) == cut(now) {
+	if shorten(old) == shorten(now) {
 		return append(out, at+" changed")
 	}
-	return append(out, fmt.Sprintf("%s changed from %s to %s", at, cut(old), cut(now)))
+	return append(out, fmt.Sprintf("%s changed from %s to %s", at, shorten(old), shorten(now)))
 }
 
-func shown(v any) string {
+func settingText(v any) string {
 	if v == nil {
 		return "(unset)"
 	}
@@ -119,8 +120,8 @@ func shown(v any) string {
 	return strings.TrimSpace(b.String())
 }
 
-// cut shortens a value in the middle, because digests and lists can differ at either end.
-func cut(text string) string {
+// shorten shortens a value in the middle, because digests and lists can differ at either end.
+func shorten(text string) string {
 	r := []rune(text)
 	if len(r) <= maxValueRunes {
 		return text

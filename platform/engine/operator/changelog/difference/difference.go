@@ -1,11 +1,11 @@
-// Package difference is the native operator that brings a keyed or changelog sink from the result of one query to that
-// of another.
+// Package difference is the native operator that compares two results, and emits the changes that turn one into the
+// other. It has two phases, in successive job graphs.
 //
-// During a backfill it collects: input 0 is the new query and input 1 the previous one, both over the input that the
-// original pipeline has read, and nothing is emitted. After the cutover the same operator precedes the sink. It emits
-// the difference of the two results once, and then forwards its input. Its state is cleared in the checkpoint whose
-// transaction contains the difference, so that is published exactly once. A difference that is too large for one
-// transaction is spread over several checkpoints, and that of a key always precedes the key's new rows.
+// While it collects, input 0 is the current result and input 1 the previous one, and nothing is emitted. Both are folded
+// to their net rows in keyed state. Afterward the same operator precedes a sink. It emits the difference once, and
+// then forwards its input. Its state is cleared in the checkpoint whose transaction contains the difference, so that is
+// published exactly once. A difference that is too large for one transaction is spread over several checkpoints, and
+// that of a key always precedes the key's new rows.
 package difference
 
 import (

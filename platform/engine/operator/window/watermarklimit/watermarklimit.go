@@ -1,9 +1,9 @@
-// Package watermarklimit is the native operator that keeps event time in a backfill equal to that of the original
-// pipeline, so that both have closed the same windows at the cutover.
+// Package watermarklimit is the native operator that keeps event time in a replay equal to that of the original
+// pipeline, so that both have closed the same windows when the replay's sources reach their bounds (source.Until).
 //
 // The watermark of an operator cannot be derived from the positions of its sources. It also depends on which inputs
-// were idle earlier, and on the watermark delay, which may have been edited. The staging graph therefore has this
-// operator before each input of a stateful operator. A source of that graph becomes idle when it has reached its bounds.
+// were idle earlier, and on the watermark delay, which may have been edited. A replay therefore has this operator
+// before each input of a stateful operator, and its sources become idle when they have reached their bounds.
 package watermarklimit
 
 import (
@@ -28,6 +28,17 @@ type Config struct {
 	OnlyWhenIdle bool `json:"only_when_idle,omitempty"`
 	// StayActive hides the idleness of the input from downstream operators.
 	StayActive bool `json:"stay_active,omitempty"`
+
+	// The other fields name the origins of the limit, in the order of preference. They are used to move it.
+
+	// Same is the operator of the original pipeline that computes the same rows.
+	Same string `json:"same,omitempty"`
+	// Similar are its operators that receive the undelayed watermark of the same sources.
+	Similar []string `json:"similar,omitempty"`
+	// Sources are the IDs of those sources.
+	Sources []string `json:"sources"`
+	// Delayed is set if an operator upstream holds the watermark back.
+	Delayed bool `json:"delayed,omitempty"`
 }
 
 // Operator forwards rows, and limits watermarks.

@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/platform/store/snapshot"
 )
 
-// Until limits a source of a backfill to the input that the original pipeline has read. The source reports in each
-// checkpoint whether its splits have arrived.
+// Until bounds a source: it replays the input that another pipeline, the original, had read at a checkpoint. The source
+// reports in each of its own checkpoints whether its splits have arrived.
 //
 // A held split does not time out. When it arrives, it takes the watermark of the original's source.
 type Until struct {
@@ -122,20 +122,20 @@ func (o *Operator) noteLoss(s *split, f *fetched) {
 	}
 }
 
-// checkComplete fails a backfill if a fetch reports a loss that the user has not accepted.
+// checkComplete fails a replay if a fetch reports a loss that the user has not accepted.
 func (o *Operator) checkComplete(f *fetched) error {
 	if f.Skipped != nil && o.held() && o.config.Until.Complete {
-		return fmt.Errorf("backfill: %w", f.Skipped)
+		return fmt.Errorf("cannot replay the input: %w", f.Skipped)
 	}
 	return o.checkLossless(f.Warning)
 }
 
-// checkLossless fails a backfill if a report of missed changes means that it would leave stale rows in a sink.
+// checkLossless fails a replay if a report of missed changes means that it would leave stale rows in a sink.
 func (o *Operator) checkLossless(report string) error {
 	if report == "" || !o.held() || !o.config.Until.Lossless {
 		return nil
 	}
-	return connector.InvalidConfig(fmt.Errorf("the backfill could leave stale rows in the sinks, because the source may have missed changes: %s", report))
+	return connector.InvalidConfig(fmt.Errorf("replaying the input could leave stale rows in the sinks, because the source may have missed changes: %s", report))
 }
 
 func (o *Operator) isCDC() bool { return o.replay() == connector.ReplaySnapshot }
@@ -173,7 +173,7 @@ func (o *Operator) hold(ctx context.Context) error {
 	}
 	if until.Complete && o.ctx.RestoredFrom == 0 && o.ctx.Task == 0 {
 		if err := CheckHistory(ctx, o.source, until.Splits); err != nil {
-			return fmt.Errorf("backfill: %w", err)
+			return fmt.Errorf("cannot replay the input: %w", err)
 		}
 	}
 	positions, ended := map[string]connector.Position{}, map[string]bool{}
@@ -216,7 +216,7 @@ func (o *Operator) resetArrival(s *split) {
 		s.Hold, s.HoldOf = connector.BeforeHold, 0
 	}
 	if s.Hold != connector.BeforeHold {
-		// The cutover waits for a checkpoint of this revision, even if only the clock of a temporal filter has changed.
+		// The arrival has to reach a checkpoint of this revision, even if only the clock of a temporal filter has changed.
 		o.ctx.Meter.Ripe.Add(1)
 	}
 	if o.held() {
