@@ -64,7 +64,7 @@ func (e *eitherSink) Timers(clock int64) error {
 	}
 	e.flushAt, e.flushes = clock+flushInterval.Microseconds(), e.flushes+1
 	_, err := e.files.Barrier(element.Barrier{ID: e.flushes})
-	e.files.Committed(e.flushes)
+	e.files.Committed(operator.Commit{Checkpoint: e.flushes})
 	return err
 }
 

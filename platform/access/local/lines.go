@@ -175,6 +175,8 @@ type lineSource struct {
 	done    bool
 }
 
+var _ operator.Source = (*lineSource)(nil)
+
 func (s *lineSource) Open(ctx *operator.Context) (err error) {
 	s.ctx = ctx
 	if s.decoder, err = newDecoder(ctx); err != nil {
@@ -218,6 +220,9 @@ func (s *lineSource) Poll() (bool, error) {
 	}
 	return true, s.ctx.Output.Watermark(s.decoder.watermark())
 }
+
+func (*lineSource) InTransaction() bool { return false }
+func (*lineSource) CanSleep() bool      { return false }
 
 func (s *lineSource) readBatch() (*batch.Batch, error) {
 	for !s.atEOF && s.decoder.builder.Len() < rowsPerBatch {

@@ -24,6 +24,8 @@ type eitherSource struct {
 	forget   func() error // nil if the source holds no external resources
 }
 
+var _ operator.Source = (*eitherSource)(nil)
+
 // Open opens the source that the operator's name selects.
 func (e *eitherSource) Open(ctx *operator.Context) error {
 	if e.Source = e.lines; e.given[ctx.Operator] == nil {

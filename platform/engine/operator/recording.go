@@ -32,11 +32,3 @@ type RecordedRead struct {
 	Result int64  // the length, or -1; for a page of entries, their count above 32 bits that hold their size
 	Bytes  []byte // as returned to the function
 }
-
-// Recorder is an operator whose calls can be recorded. Its task collects them.
-type Recorder interface {
-	// Record returns the calls recorded since the last request, and continues recording for a few seconds.
-	Record(Recording) Recorded
-	// Recording reports whether a recording is active.
-	Recording() bool
-}

@@ -220,7 +220,7 @@ func (c *chain) recordsRead() (sum uint64) {
 
 // flush lets operators emit the rows that they have gathered, and measures the work on these rows.
 func (t *Task) flush() error {
-	if len(t.chain.gatherers) > 0 {
+	if len(t.chain.flushers) > 0 {
 		defer t.capacity.worked(t.capacity.begin(), 0)
 	}
 	return t.chain.flush()

@@ -37,8 +37,9 @@ type route struct {
 
 // node is an operator in its chain. It is its operator's Output.
 type node struct {
-	chain    *chain
-	op       operator.Operator
+	chain *chain
+	op    operator.Operator
+	hooks
 	spec     *jobgraph.Operator
 	state    state.Backend
 	budgeted state.Budgeted // state, if it implements the interface
@@ -61,28 +62,19 @@ type node struct {
 
 // chain is the operators of one task.
 type chain struct {
-	ctx     context.Context
-	nodes   []*node
-	source  operator.Source // nil if the head takes inputs
-	heads   [][]route       // stage input -> operators
-	edges   []*outEdge
-	brakes  []operator.Brake
-	callers []operator.Caller
-	alarmed []operator.Alarmed
+	ctx    context.Context
+	nodes  []*node
+	source operator.Source // nil if the head takes inputs
+	heads  [][]route       // stage input -> operators
+	edges  []*outEdge
 
-	gatherers []*node
+	flushers  []*node
 	listeners []listener
 	witness   *messagetap.Tap // of messages of functions; nil in a Direct
 
 	tracer *trace.Tracer // nil: nobody follows records
 	spans  map[string]trace.Kind
 	trace  trace.Context // of the record that is being handled
-}
-
-// listener is an operator that is told of commits. No other one takes its place.
-type listener struct {
-	id string
-	op operator.Operator
 }
 
 // Emit passes a batch to everything that reads the output.
@@ -223,10 +215,8 @@ func (c *chain) barrier(b element.Barrier, clockMicros int64, task int, groups G
 			}
 			out.Items = append(append(out.Items, clockItem(task, clockMicros)), floors...)
 			out.Timers = nextTimers(n.state)
-			if a, ok := n.op.(operator.Alarmed); ok {
-				if at, any := a.Alarm(); any && (out.Timers.Processing == snapshot.NoTimer || at < out.Timers.Processing) {
-					out.Timers.Processing = at
-				}
+			if at := n.nextTimer(clockMicros); at != operator.NoTimer && (out.Timers.Processing == snapshot.NoTimer || at < out.Timers.Processing) {
+				out.Timers.Processing = at
 			}
 			n.measure()
 		} else if s.WakeAt != 0 {
@@ -320,34 +310,6 @@ func (c *chain) endNode(n *node) error {
 	return nil
 }
 
-// timerHolder is an operator whose due timers can wait for its input. The task checks them again at each tick.
-type timerHolder interface {
-	TimerHorizon(now int64) int64
-}
-
-// nextTimer is the earliest processing-time timer of the chain.
-func (c *chain) nextTimer(now int64) (int64, bool) {
-	least, found := int64(0), false
-	for _, n := range c.nodes {
-		if n.state == nil {
-			continue
-		}
-		at, ok := n.state.NextTimer(state.ProcessingTime)
-		if h, holds := n.op.(timerHolder); ok && holds && at <= now && h.TimerHorizon(now) < at {
-			at = now + TickEvery.Microseconds()
-		}
-		if ok && (!found || at < least) {
-			least, found = at, true
-		}
-	}
-	for _, a := range c.alarmed {
-		if at, ok := a.Alarm(); ok && (!found || at < least) {
-			least, found = at, true
-		}
-	}
-	return least, found
-}
-
 // behind says that a backend has more to clean than an Advance takes.
 func (c *chain) behind() bool {
 	for _, n := range c.nodes {
@@ -362,16 +324,6 @@ func (c *chain) behind() bool {
 func (c *chain) timers(clockMicros int64) error {
 	for _, n := range c.nodes {
 		if err := n.op.Timers(clockMicros); err != nil {
-			return n.wrap(err)
-		}
-	}
-	return nil
-}
-
-// flush lets operators hand on what they have kept back.
-func (c *chain) flush() error {
-	for _, n := range c.gatherers {
-		if err := n.op.(operator.Gatherer).Flush(); err != nil {
 			return n.wrap(err)
 		}
 	}

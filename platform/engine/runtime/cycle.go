@@ -294,15 +294,7 @@ func (t *Task) braking() bool {
 	if t.trigger.ID > t.done {
 		return false
 	}
-	if t.crowded() {
-		return true
-	}
-	for _, b := range t.chain.brakes {
-		if b.Braking() {
-			return true
-		}
-	}
-	return false
+	return t.crowded() || t.chain.full()
 }
 
 // crowded says whether more is on its way round than is taken.

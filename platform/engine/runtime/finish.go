@@ -1,22 +1,15 @@
 package runtime
 
-import (
-	"slices"
-
-	"github.com/weirstream/weir/platform/engine/operator"
-)
+import "slices"
 
 // unfinished reports whether the operator still has output to produce without further input.
-func (n *node) unfinished() bool {
-	f, ok := n.op.(operator.Finisher)
-	return ok && f.Unfinished()
-}
+func (n *node) unfinished() bool { return n.status().Unfinished }
 
 // wake lets operators handle the results of their external calls, and ends those that were waiting only for these.
 func (c *chain) wake() error {
 	for _, n := range c.nodes {
-		if w, ok := n.op.(operator.Waker); ok {
-			if err := w.Woken(); err != nil {
+		if n.async != nil {
+			if err := n.async.Woken(); err != nil {
 				return n.wrap(err)
 			}
 		}

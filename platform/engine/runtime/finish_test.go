@@ -20,6 +20,8 @@ type lingering struct {
 	released atomic.Bool
 }
 
+var _ operator.Async = (*lingering)(nil)
+
 func (o *lingering) Open(ctx *operator.Context) error {
 	o.ctx = ctx
 	ctx.Wake()
@@ -48,7 +50,8 @@ func (o *lingering) Barrier(element.Barrier) (operator.Snapshot, error) {
 	return operator.Snapshot{Keyed: o.ctx.State.Freeze()}, nil
 }
 
-func (o *lingering) Unfinished() bool                       { return len(o.batches) > 0 }
+func (o *lingering) Status() operator.Status { return operator.Status{Unfinished: len(o.batches) > 0} }
+
 func (o *lingering) Watermark(int, element.Watermark) error { return nil }
 func (o *lingering) Timers(int64) error                     { return nil }
 func (o *lingering) EndOfInput(int) error                   { return nil }

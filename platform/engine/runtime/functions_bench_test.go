@@ -74,6 +74,8 @@ type starter struct {
 	done bool
 }
 
+var _ operator.Source = (*starter)(nil)
+
 func (s *starter) Poll() (bool, error) {
 	if s.done {
 		return false, nil
@@ -99,6 +101,9 @@ func (s *starter) Poll() (bool, error) {
 	}
 	return true, nil
 }
+
+func (*starter) InTransaction() bool { return false }
+func (*starter) CanSleep() bool      { return false }
 
 // BenchmarkMessagesRound is what a message costs beside its function: the cycle,
 // the dispatch, the outbox.

@@ -41,6 +41,8 @@ type roots struct {
 	out   *batch.Builder
 }
 
+var _ operator.Source = (*roots)(nil)
+
 func (s *roots) Open(ctx *operator.Context) error {
 	s.ctx, s.out = ctx, batch.NewBuilder(functions.Message)
 	for _, it := range ctx.Restored {
@@ -61,6 +63,9 @@ func (s *roots) Poll() (bool, error) {
 	}
 	return true, s.ctx.Output.Emit(0, s.out.Finish("", 0))
 }
+
+func (*roots) InTransaction() bool { return false }
+func (*roots) CanSleep() bool      { return false }
 
 func (s *roots) append(root *functiontest.Send, seq int64) {
 	s.out.Column(functions.MessageType).AppendString(root.Type)

@@ -21,7 +21,11 @@ type gated struct {
 	missing int
 }
 
-func (g *gated) Shut(input int) bool { return input == 0 && g.missing > 0 }
+var _ operator.Async = (*gated)(nil)
+
+func (g *gated) Status() operator.Status { return operator.Status{BlockedInputs: min(g.missing, 1)} }
+
+func (g *gated) Woken() error { return nil }
 
 func (g *gated) Open(ctx *operator.Context) error { g.ctx = ctx; return nil }
 
@@ -38,7 +42,7 @@ func (g *gated) Process(input int, b *batch.Batch) error {
 }
 
 func (g *gated) Watermark(input int, _ element.Watermark) error {
-	if g.Shut(input) {
+	if input == 0 && g.missing > 0 {
 		return errors.New("event time has come through a shut gate")
 	}
 	return nil

@@ -108,7 +108,7 @@ func (t *Task) goOver(barrier uint64) error {
 		before := h.node.op
 		h.op.Succeed(before)
 		t.mu.Lock()
-		h.node.op = h.op
+		h.node.op, h.node.hooks = h.op, hooksOf(h.op)
 		t.mu.Unlock()
 		gone = append(gone, before)
 	}
@@ -117,7 +117,6 @@ func (t *Task) goOver(barrier uint64) error {
 		n.rename(&next.stage.Operators[i])
 	}
 	t.mu.Unlock()
-	t.gate, _ = t.chain.nodes[0].op.(operator.Gate)
 	t.capacity.reset() // the new code can be slower
 	t.snapshots.Go(func() {
 		for _, op := range gone {

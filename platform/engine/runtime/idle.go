@@ -3,8 +3,6 @@ package runtime
 import (
 	"math"
 	"time"
-
-	"github.com/weirstream/weir/platform/engine/operator"
 )
 
 // Still reports whether the task is idle and has no work due soon, other than input that can wake
@@ -28,18 +26,11 @@ func (t *Task) rested(at int64, any bool) {
 
 // resting reports whether the source has nothing to read and no call is in progress.
 func (c *chain) resting() bool {
-	if c.source != nil {
-		if s, ok := c.source.(operator.Resting); !ok || !s.Resting() {
-			return false
-		}
-	}
-	for _, caller := range c.callers {
-		if caller.Calling() > 0 {
-			return false
-		}
+	if c.source != nil && !c.source.CanSleep() || c.pending() > 0 {
+		return false
 	}
 	for _, n := range c.nodes {
-		if r, can := n.op.(operator.Recorder); can && r.Recording() {
+		if n.recorder != nil && n.recorder.Recording() {
 			return false // after a sleep, the first call would run before the recording is requested again
 		}
 	}

@@ -31,7 +31,7 @@ func (t *Task) handle(m local.Message) (held bool, err error) {
 	if t.cyclic(m.Channel) {
 		return t.handleCyclic(m)
 	}
-	if t.braking() || t.gate != nil && t.gate.Shut(input) {
+	if t.braking() || t.chain.blocks(input) {
 		t.braked = true
 		return true, nil
 	}

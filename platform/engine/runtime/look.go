@@ -121,8 +121,8 @@ func (t *Task) onLook(l look) {
 // recorded asks an operator for its calls.
 func (t *Task) recorded(q Question) looked {
 	for _, n := range t.chain.nodes {
-		if r, can := n.op.(operator.Recorder); can && n.spec.ID == q.Operator {
-			calls := r.Record(*q.Record)
+		if n.recorder != nil && n.spec.ID == q.Operator {
+			calls := n.recorder.Record(*q.Record)
 			return looked{Look: Look{Recorded: &calls}}
 		}
 	}

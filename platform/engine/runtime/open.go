@@ -53,7 +53,6 @@ func (t *Task) prepare(ctx context.Context) error {
 	}
 	t.wireInputs()
 	t.measureCapacity()
-	t.gate, _ = c.nodes[0].op.(operator.Gate)
 	var err error
 	if t.cycle, err = newCycle(t); err != nil {
 		return err
@@ -69,17 +68,8 @@ func (t *Task) prepare(ctx context.Context) error {
 			return n.wrap(err)
 		}
 	}
-	if err := c.joinSinks(); err != nil {
+	if err := c.link(); err != nil {
 		return err
-	}
-	if err := c.lead(); err != nil {
-		return err
-	}
-	for _, n := range c.nodes {
-		switch n.op.(type) {
-		case operator.Committer, operator.CommitListener, operator.CommitObserver:
-			c.listeners = append(c.listeners, listener{n.spec.ID, n.op})
-		}
 	}
 	for _, e := range c.edges {
 		e.refuse = c.nodes[e.spec.Operator].refused.refuse
@@ -208,18 +198,9 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 		SpillDir:    t.services.SpillDir,
 		Ephemeral:   t.spec.Job.Ephemeral,
 	}
-	n.about = about
-	if _, ok := n.op.(operator.Gatherer); ok {
-		n.chain.gatherers = append(n.chain.gatherers, n)
-	}
-	if b, ok := n.op.(operator.Brake); ok {
-		n.chain.brakes = append(n.chain.brakes, b)
-	}
-	if c, ok := n.op.(operator.Caller); ok {
-		n.chain.callers = append(n.chain.callers, c)
-	}
-	if a, ok := n.op.(operator.Alarmed); ok {
-		n.chain.alarmed = append(n.chain.alarmed, a)
+	n.about, n.hooks = about, hooksOf(n.op)
+	if n.flusher != nil {
+		n.chain.flushers = append(n.chain.flushers, n)
 	}
 	return n.op.Open(about)
 }

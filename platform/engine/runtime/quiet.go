@@ -84,12 +84,8 @@ func (t *Task) rest() {
 	if t.cycle == nil {
 		return
 	}
-	calls := 0
-	for _, c := range t.chain.callers {
-		calls += c.Calling()
-	}
 	m := &t.motion
-	m.calls.Store(int64(calls))
+	m.calls.Store(int64(t.chain.pending()))
 	m.closed.Store(t.cycle.outside == 0)
 	m.calm.Store(t.calm())
 	m.handled.Store(t.cycle.handled) // last: see Rest

@@ -60,11 +60,10 @@ type Task struct {
 	done      uint64            // id of the last barrier that was handled
 	alignFrom time.Time
 	clock     int64
-	measured  int64         // when the size of its state was last published
-	restoring bool          // some state is still to be loaded
-	cycle     *cycle        // nil without feedback edges
-	braked    bool          // something of held is there because of the brake, or of the gate
-	gate      operator.Gate // of the chain's head; nil: it has none
+	measured  int64  // when the size of its state was last published
+	restoring bool   // some state is still to be loaded
+	cycle     *cycle // nil without feedback edges
+	braked    bool   // held has elements because an operator is full or blocks an input
 	drained   bool
 	ended     bool
 
@@ -159,33 +158,24 @@ func (t *Task) Trigger(b element.Barrier) error {
 func (t *Task) Committers() []string {
 	var ids []string
 	for _, l := range t.chain.listeners {
-		if _, ok := l.op.(operator.Committer); ok {
+		if l.Publishes() {
 			ids = append(ids, l.id)
 		}
 	}
 	return ids
 }
 
-// Committed tells the operators that a checkpoint is in the catalog. It may be
-// called from any goroutine once the task has sent its snapshot.
-func (t *Task) Committed(id uint64) {
-	for _, l := range t.chain.listeners {
-		if op, ok := l.op.(operator.Committer); ok {
-			op.Committed(id)
-		}
-		if op, ok := l.op.(operator.CommitObserver); ok {
-			op.ObserveCommit(id)
-		}
-	}
-}
+// Committed notifies the operators that a checkpoint is in the catalog. Any goroutine can call it once the task has sent
+// its snapshot.
+func (t *Task) Committed(id uint64) { t.notify(operator.Commit{Checkpoint: id}) }
 
 // Durable notifies the operators that a committed checkpoint no longer depends on the checkpoint log. It is called like
 // Committed.
-func (t *Task) Durable(id uint64) {
+func (t *Task) Durable(id uint64) { t.notify(operator.Commit{Checkpoint: id, Durable: true}) }
+
+func (t *Task) notify(c operator.Commit) {
 	for _, l := range t.chain.listeners {
-		if op, ok := l.op.(operator.CommitListener); ok {
-			op.Inform(id)
-		}
+		l.Committed(c)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"strconv"
 
 	"github.com/weirstream/weir/platform/base/trace"
-	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
@@ -14,9 +13,9 @@ func (r *route) follow(b *batch.Batch) error {
 	n, c := r.node, r.node.chain
 	outer := c.trace
 	defer func() { c.trace = outer }()
-	if g, ok := n.op.(operator.Gatherer); ok { // its buffered rows belong to other records
+	if n.flusher != nil { // its buffered rows belong to other records
 		c.trace = trace.Context{}
-		if err := g.Flush(); err != nil {
+		if err := n.flusher.Flush(); err != nil {
 			b.Release()
 			return n.wrap(err)
 		}

@@ -19,6 +19,8 @@ type slow struct {
 	prepare func(config string) error
 }
 
+var _ operator.Preparer = (*slow)(nil)
+
 func (s slow) Prepare(_ context.Context, config json.RawMessage) error {
 	return s.prepare(string(config))
 }

@@ -321,7 +321,7 @@ func runInto(t testing.TB, sql string, out *result) (*result, error) {
 				return &sinkOf{Operator: &capture{mu: &mu, out: out}}, nil
 			}
 			if op, err := registry.New(kind, registry.Deps{}); err == nil {
-				if _, gathers := op.(operator.Gatherer); pieces > 0 && !gathers {
+				if _, gathers := op.(operator.Flusher); pieces > 0 && !gathers {
 					op = &cut{op}
 				}
 				return op, nil

@@ -66,6 +66,8 @@ type source struct {
 	out   *batch.Builder
 }
 
+var _ operator.Source = (*source)(nil)
+
 func (s *source) Open(ctx *operator.Context) error {
 	s.ctx, s.out = ctx, batch.NewBuilder(functions.Message)
 	for _, it := range ctx.Restored {
@@ -103,6 +105,9 @@ func (s *source) Poll() (bool, error) {
 	}
 	return true, s.ctx.Output.Emit(0, s.out.Finish("", 0))
 }
+
+func (*source) InTransaction() bool { return false }
+func (*source) CanSleep() bool      { return false }
 
 func (s *source) Done() bool { return false }
 func (s *source) Barrier(element.Barrier) (operator.Snapshot, error) {

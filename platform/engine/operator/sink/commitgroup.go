@@ -29,8 +29,8 @@ func CommitGroupOf(config json.RawMessage) string {
 	return c.CommitGroup
 }
 
-// Join is called with the operators of the task when all are open. The first sink of a commit group starts publishing.
-func (o *Operator) Join(all []operator.Operator) error {
+// Link forms the sink's commit group. The first sink of the group starts publishing.
+func (o *Operator) Link(all []operator.Operator) error {
 	if o.config.CommitGroup == "" || o.committer.done != nil {
 		return nil
 	}

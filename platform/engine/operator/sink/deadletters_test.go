@@ -92,7 +92,7 @@ func (p *post) operator(t *testing.T, o mailOptions) (*Operator, <-chan uint64, 
 	if err := op.Open(ctx); err != nil {
 		t.Fatal(err)
 	}
-	op.Committed(ctx.RestoredFrom) // the other tasks are open
+	op.Committed(operator.Commit{Checkpoint: ctx.RestoredFrom}) // the other tasks are open
 	return op, published, failed
 }
 
@@ -154,7 +154,7 @@ func TestARowThatTheTopicRejectsIsADeadLetterOfTheSameEpoch(t *testing.T) {
 	if n := len(p.holds(t, "plain")) + len(p.holds(t, "letters")); n != 0 {
 		t.Errorf("%d records are visible before the commit", n)
 	}
-	op.Committed(1)
+	op.Committed(operator.Commit{Checkpoint: 1})
 	<-published
 	if err := op.Close(); err != nil {
 		t.Error(err)
@@ -231,7 +231,7 @@ func TestARowRejectedAtPublishTimeDoesNotAffectOthers(t *testing.T) {
 	if _, err := op.Barrier(element.Barrier{ID: 1, Actions: element.Checkpoint}); err != nil {
 		t.Fatal(err)
 	}
-	op.Committed(1)
+	op.Committed(operator.Commit{Checkpoint: 1})
 	<-published
 	if err := op.Close(); err != nil {
 		t.Error(err)
@@ -294,7 +294,7 @@ func TestAnOversizedDeadLetterOmitsItsRecord(t *testing.T) {
 	if _, err := op.Barrier(element.Barrier{ID: 1, Actions: element.Checkpoint}); err != nil {
 		t.Fatal(err)
 	}
-	op.Committed(1)
+	op.Committed(operator.Commit{Checkpoint: 1})
 	<-published
 	if err := op.Close(); err != nil {
 		t.Error(err)

@@ -19,7 +19,7 @@ func TestADeferredSinkWritesOnlyCommittedRows(t *testing.T) {
 		t.Errorf("the rows caused %d checkpoint requests, want 1", requests)
 	}
 	r.barrier(1)
-	r.op.Committed(1)
+	r.op.Committed(operator.Commit{Checkpoint: 1})
 	r.await(1)
 
 	// The process fails after checkpoint 2 is committed and before the sink learns of it.
@@ -37,7 +37,7 @@ func TestADeferredSinkWritesOnlyCommittedRows(t *testing.T) {
 	r.write(9, 1)
 	r.await(2)
 	r.barrier(4)
-	r.op.Committed(4)
+	r.op.Committed(operator.Commit{Checkpoint: 4})
 	r.await(2, 4)
 	if got := stored(t, nc); !slices.Equal(got, []int64{0, 1, 2, 3, 9}) {
 		t.Errorf("after recovery, the topic contains %v", got)

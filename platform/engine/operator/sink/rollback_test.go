@@ -164,7 +164,7 @@ func (j *markedJob) restart(parallelism int, published bool) {
 				j.failed = err
 			},
 		})
-		if err := errors.Join(err, o.Join([]operator.Operator{o})); err != nil {
+		if err := errors.Join(err, o.Link([]operator.Operator{o})); err != nil {
 			j.t.Fatal(err)
 		}
 		j.tasks = append(j.tasks, o)
@@ -194,7 +194,7 @@ func (j *markedJob) prepare(key string, tasks ...int) {
 
 func (j *markedJob) commit() {
 	for _, o := range j.tasks {
-		o.Committed(j.checkpoint)
+		o.Committed(operator.Commit{Checkpoint: j.checkpoint})
 	}
 	synctest.Wait()
 }

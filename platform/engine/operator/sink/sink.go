@@ -101,6 +101,11 @@ type Operator struct {
 	lastID  uint64                  // the next transaction has a higher one
 }
 
+var (
+	_ operator.CommitListener = (*Operator)(nil)
+	_ operator.Linker         = (*Operator)(nil)
+)
+
 // New makes the operator.
 func New(d Deps) *Operator {
 	if d.OnDisk == nil {
@@ -181,7 +186,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 		return err
 	}
 	o.adopt = o.adopt && o.detectsRollbacks()
-	if o.config.CommitGroup == "" { // otherwise Join starts publishing
+	if o.config.CommitGroup == "" { // otherwise Link starts publishing
 		o.committer.watch = func(ctx context.Context) error { return o.watchDestination(ctx, o.checkDestination) }
 		o.committer.together = o.publishSpilled
 		o.committer.start(o.background)
@@ -297,8 +302,15 @@ func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	return operator.Snapshot{Items: slices.Concat(items, o.checkTableID(), marks), Ready: ready}, err
 }
 
-// Committed says that a checkpoint is in the catalog: its output is published.
-func (o *Operator) Committed(checkpoint uint64) { o.committer.committed(checkpoint) }
+// Committed publishes the output of a checkpoint as soon as the checkpoint is in the catalog.
+func (o *Operator) Committed(c operator.Commit) {
+	if !c.Durable {
+		o.committer.committed(c.Checkpoint)
+	}
+}
+
+// Publishes implements operator.CommitListener.
+func (o *Operator) Publishes() bool { return true }
 
 // Watermark is of no use here.
 func (o *Operator) Watermark(int, element.Watermark) error { return nil }

@@ -125,7 +125,7 @@ func openRig(t *testing.T, nc *nats.Conn, o rigOptions) *rig {
 	}
 	t.Cleanup(r.close)
 	if o.restoredFrom > 0 { // the other tasks are open
-		r.op.Committed(o.restoredFrom)
+		r.op.Committed(operator.Commit{Checkpoint: o.restoredFrom})
 	}
 	return r
 }
@@ -253,7 +253,7 @@ func TestOutputIsPublishedWhenItsCheckpointIsCommittedAndTheNextWaitsForThat(t *
 		t.Fatalf("%+v", s)
 	}
 	check(t, nc, 0)
-	r.op.Committed(1)
+	r.op.Committed(operator.Commit{Checkpoint: 1})
 	r.write(100, 50)
 	second := r.barrier(2)
 	if second.Ready == nil || closed(second.Ready) {
@@ -266,8 +266,8 @@ func TestOutputIsPublishedWhenItsCheckpointIsCommittedAndTheNextWaitsForThat(t *
 	<-second.Ready
 	check(t, nc, 100)
 	r.await(1)
-	r.op.Committed(2)
-	r.op.Committed(2) // as often as anyone likes
+	r.op.Committed(operator.Commit{Checkpoint: 2})
+	r.op.Committed(operator.Commit{Checkpoint: 2}) // as often as anyone likes
 	r.await(1, 2)
 	check(t, nc, 150)
 }
@@ -278,7 +278,7 @@ func TestAnEpochWithoutOutputIsReportedAsPublishedToo(t *testing.T) {
 	if s := r.barrier(1); len(s.Items) != 0 {
 		t.Errorf("%+v", s)
 	}
-	r.op.Committed(1)
+	r.op.Committed(operator.Commit{Checkpoint: 1})
 	r.await(1)
 }
 
@@ -297,7 +297,7 @@ func TestACheckpointThatWasGivenUpIsCarriedByTheNext(t *testing.T) {
 		t.Fatalf("%v %v", txns, err)
 	}
 	check(t, nc, 0)
-	r.op.Committed(2)
+	r.op.Committed(operator.Commit{Checkpoint: 2})
 	r.await(2)
 	check(t, nc, 20)
 }
@@ -320,7 +320,7 @@ func TestRestoredTransactionsArePublishedByWhicheverTaskTheyFallTo(t *testing.T)
 	}
 	check(t, nc, 20)
 	r.await(5)
-	r.op.Committed(6)
+	r.op.Committed(operator.Commit{Checkpoint: 6})
 	r.await(5, 6)
 	check(t, nc, 30)
 	// And once more from the same checkpoint: a zombie.
@@ -339,7 +339,7 @@ func TestPublishingIsTriedAgainUntilItSucceedsAndNothingIsDoubled(t *testing.T) 
 	}})
 	r.write(0, 1000)
 	r.barrier(1)
-	r.op.Committed(1)
+	r.op.Committed(operator.Commit{Checkpoint: 1})
 	r.await(1)
 	check(t, nc, 1000)
 }
@@ -349,7 +349,7 @@ func TestDoubtAboutATransactionFailsTheTask(t *testing.T) {
 	r := openRig(t, nc, rigOptions{gate: func(connector.Transaction) error { return connector.ErrInDoubt }})
 	r.write(0, 1)
 	r.barrier(1)
-	r.op.Committed(1)
+	r.op.Committed(operator.Commit{Checkpoint: 1})
 	<-r.changed
 	if !errors.Is(r.failed, connector.ErrInDoubt) || len(r.published) > 0 {
 		t.Errorf("%v, published %v", r.failed, r.published)
@@ -373,7 +373,7 @@ func TestACrashAtEveryPlaceOfACommitLeavesTheOutputOnce(t *testing.T) {
 				<-r.op.background.Done()
 				return failpoint.ErrInjected
 			})
-			r.op.Committed(next)
+			r.op.Committed(operator.Commit{Checkpoint: next})
 			<-r.op.committer.doneOr(r.changed)
 			r.close()
 			disarm()
@@ -540,7 +540,7 @@ func TestAtLeastOnceOutputIsThereWithoutACheckpointWithinItsLinger(t *testing.T)
 	}
 	<-s.Ready // the task goes on meanwhile; only the snapshot waits until all of it is there
 	check(t, nc, 200)
-	r.op.Committed(1)
+	r.op.Committed(operator.Commit{Checkpoint: 1})
 	r.await(1)
 }
 
@@ -590,7 +590,7 @@ func TestAPipelineThatStopsLeavesNoFileOpen(t *testing.T) {
 	}
 	r.write(0, 10)
 	r.barrier(1)
-	op.Committed(1)
+	op.Committed(operator.Commit{Checkpoint: 1})
 	<-published
 	if n := files(); n != 0 {
 		t.Fatalf("%d files, though the first is neither full nor old", n)
@@ -598,7 +598,7 @@ func TestAPipelineThatStopsLeavesNoFileOpen(t *testing.T) {
 	if _, err := op.Barrier(element.Barrier{ID: 2, Actions: element.Checkpoint | element.Drain}); err != nil {
 		t.Fatal(err)
 	}
-	op.Committed(2)
+	op.Committed(operator.Commit{Checkpoint: 2})
 	<-published
 	if n := files(); n != 1 {
 		t.Errorf("%d files after the last checkpoint, want 1", n)

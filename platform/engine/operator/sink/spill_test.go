@@ -101,7 +101,7 @@ func TestSpilledOutputIsPublishedOnceWhereverTheTaskFails(t *testing.T) {
 		}
 		s := r.barrier(1)
 		check(t, nc, 0)
-		r.op.Committed(1)
+		r.op.Committed(operator.Commit{Checkpoint: 1})
 		r.op.committer.wait()
 		r.close()
 
@@ -111,7 +111,7 @@ func TestSpilledOutputIsPublishedOnceWhereverTheTaskFails(t *testing.T) {
 		next := store.LastUsedID() + 1
 		r.write(rows, 10)
 		r.barrier(next)
-		r.op.Committed(next)
+		r.op.Committed(operator.Commit{Checkpoint: next})
 		r.await(1, next)
 		check(t, nc, rows+10)
 	}
@@ -152,7 +152,7 @@ func TestPartitionedFilesAreRolledAndSpilledBeforeTheyFillTheMemory(t *testing.T
 	}
 	_, err := op.Barrier(element.Barrier{ID: 1, Actions: element.Checkpoint | element.Drain})
 	must(err)
-	op.Committed(1)
+	op.Committed(operator.Commit{Checkpoint: 1})
 	<-published
 	names, err := filepath.Glob(dir + "*/*")
 	must(err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -39,7 +40,7 @@ func TestASinkOutsideAGroupReceivesItsSpilledOutputTogether(t *testing.T) {
 	}
 	spilled := len(r.op.spilled)
 	r.barrier(1)
-	r.op.Committed(1)
+	r.op.Committed(operator.Commit{Checkpoint: 1})
 	r.await(1)
 	check(t, nc, rows)
 	if spilled < 2 || len(recorder.calls) != 1 || recorder.calls[0] < spilled {

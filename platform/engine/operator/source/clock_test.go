@@ -28,7 +28,7 @@ func TestProcessingTimeAdvancesWithoutRecords(t *testing.T) {
 			t.Errorf("at %d: %v %v", at, r.last(), err)
 		}
 	}
-	if r.op.Resting() {
+	if r.op.CanSleep() {
 		t.Error("it rests, and nobody would end its windows")
 	}
 }

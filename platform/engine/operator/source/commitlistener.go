@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"sync"
 
+	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -101,8 +102,15 @@ func (i *informer) close() {
 	}
 }
 
-// Inform reports that a checkpoint is durable.
-func (o *Operator) Inform(checkpoint uint64) {
+// Publishes implements operator.CommitListener.
+func (o *Operator) Publishes() bool { return false }
+
+// Committed acknowledges the positions of a checkpoint to the external system once the checkpoint is durable.
+func (o *Operator) Committed(c operator.Commit) {
+	if !c.Durable {
+		return
+	}
+	checkpoint := c.Checkpoint
 	if o.log != nil && checkpoint > o.log.committed.Load() {
 		o.log.committed.Store(checkpoint)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -65,7 +66,7 @@ func TestANewSplitStartsAtTheCurrentWatermark(t *testing.T) {
 		t.Errorf("%s is told before the commit", text)
 	default:
 	}
-	r.op.Inform(1)
+	r.op.Committed(operator.Commit{Checkpoint: 1, Durable: true})
 	if got, want := <-g.told, `{"0":"2","1":"1"}`; got != want {
 		t.Errorf("told %s, want %s", got, want)
 	}

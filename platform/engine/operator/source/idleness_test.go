@@ -209,7 +209,7 @@ func (k *simulatedTask) step() {
 }
 
 func (s *simulation) resting() bool {
-	return !slices.ContainsFunc(s.tasks, func(k *simulatedTask) bool { return !k.op.Resting() })
+	return !slices.ContainsFunc(s.tasks, func(k *simulatedTask) bool { return !k.op.CanSleep() })
 }
 
 func (s *simulation) expectWatermark(when string, want int64) {

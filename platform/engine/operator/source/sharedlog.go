@@ -45,13 +45,13 @@ type logFetched struct {
 	err error
 }
 
-// Lead starts reading the log that the source shares with the other operators of its stage, which are open.
-func (o *Operator) Lead(others []operator.Operator) (err error) {
-	if o.config.SharedLog == "" || len(o.splits) == 0 {
+// Link makes the first source of a task start reading the log that it shares with the others. Only that source is polled.
+func (o *Operator) Link(all []operator.Operator) (err error) {
+	if all[0] != o || o.config.SharedLog == "" || len(o.splits) == 0 {
 		return nil
 	}
 	l := &sharedLog{members: []*Operator{o}, queue: make(chan logFetched, maxLogFetches), done: make(chan struct{})}
-	for _, other := range others {
+	for _, other := range all[1:] {
 		if member, ok := other.(*Operator); ok {
 			l.members = append(l.members, member)
 		}

@@ -126,6 +126,13 @@ type Operator struct {
 	fetchRows atomic.Int64 // see LimitFetches
 }
 
+var (
+	_ operator.Source         = (*Operator)(nil)
+	_ operator.CommitListener = (*Operator)(nil)
+	_ operator.TimerScheduler = (*Operator)(nil)
+	_ operator.Linker         = (*Operator)(nil)
+)
+
 // New makes the operator.
 func New(d Deps) *Operator { return &Operator{deps: d} }
 

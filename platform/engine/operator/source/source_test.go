@@ -284,8 +284,8 @@ func TestOnlyADrainedSplitBecomesIdleAndHoldsNothingBack(t *testing.T) {
 	s.put(1, connector.Fetch{Drained: true})
 	r.until("the first split", func() bool { return len(r.rows) == 1 })
 	r.until("the drained split", func() bool { return r.op.splits[1].drainedAt != 0 })
-	if at, found := r.op.Alarm(); !found || at != r.clock+100_000 {
-		t.Errorf("the next timer is at %d, %t, want in 100 ms", at-r.clock, found)
+	if at := r.op.NextTimer(r.clock, operator.NoTimer); at != r.clock+100_000 {
+		t.Errorf("the next timer is at %d, want in 100 ms", at-r.clock)
 	}
 	r.clock += 99_000
 	if err := r.op.Timers(r.clock); err != nil || len(r.marks) != 0 {
@@ -295,7 +295,7 @@ func TestOnlyADrainedSplitBecomesIdleAndHoldsNothingBack(t *testing.T) {
 	if err := r.op.Timers(r.clock); err != nil || r.last() != (element.Watermark{Time: 8_999}) {
 		t.Errorf("after 100 ms: %v %v", r.marks, err)
 	}
-	if at, found := r.op.Alarm(); found {
+	if at := r.op.NextTimer(r.clock, operator.NoTimer); at != operator.NoTimer {
 		t.Errorf("a timer at %d though no split can become idle", at)
 	}
 	r.clock += 10_000_000

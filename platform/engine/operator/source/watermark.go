@@ -37,24 +37,24 @@ func (o *Operator) idleAt(s *split) (int64, bool) {
 	return s.drainedAt + after, true
 }
 
-// Alarm returns the time at which the next split becomes idle, so that windows fire and the job can sleep without
+// NextTimer returns the time at which the next split becomes idle, so that windows fire and the job can sleep without
 // waiting for the task's regular timer check.
-func (o *Operator) Alarm() (micros int64, found bool) {
+func (o *Operator) NextTimer(_, next int64) int64 {
 	if o.drained || o.declared != nil && o.declared.clock {
-		return 0, false
+		return next
 	}
 	if p := o.idleness; p != nil {
 		if p.pending(o) {
-			return p.checked + adoptEvery, true
+			return min(next, p.checked+adoptEvery)
 		}
-		return 0, false
+		return next
 	}
 	for _, s := range o.splits {
-		if at, tires := o.idleAt(s); tires && (!found || at < micros) {
-			micros, found = at, true
+		if at, tires := o.idleAt(s); tires {
+			next = min(next, at)
 		}
 	}
-	return micros, found
+	return next
 }
 
 // markIdle finds the splits that have been drained for long. A split with a
@@ -78,8 +78,8 @@ func (o *Operator) markIdle(now int64) error {
 	return nil
 }
 
-// Resting reports whether every split has ended, or is idle and watched for new records.
-func (o *Operator) Resting() bool {
+// CanSleep reports whether every split has ended, or is idle and watched for new records.
+func (o *Operator) CanSleep() bool {
 	if o.declared != nil && o.declared.clock && !o.Done() {
 		return false // processing-time windows end even without records
 	}

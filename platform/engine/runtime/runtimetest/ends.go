@@ -24,10 +24,17 @@ type source struct {
 	rows   *batch.Builder
 }
 
-// Inform implements operator.CommitListener.
-func (s *source) Inform(checkpoint uint64) {
-	if s.world.Informed != nil {
-		s.world.Informed(s.ctx.PipelineUID, checkpoint)
+var (
+	_ operator.Source         = (*source)(nil)
+	_ operator.CommitListener = (*source)(nil)
+)
+
+func (s *source) Publishes() bool     { return false }
+func (s *source) InTransaction() bool { return false }
+
+func (s *source) Committed(c operator.Commit) {
+	if c.Durable && s.world.Informed != nil {
+		s.world.Informed(s.ctx.PipelineUID, c.Checkpoint)
 	}
 }
 
@@ -91,8 +98,8 @@ func (s *source) Done() bool {
 	return true
 }
 
-// Resting implements operator.Resting: whoever lets it read more wakes its pipeline too.
-func (s *source) Resting() bool {
+// CanSleep implements operator.Source. A test that allows more rows also wakes the pipeline.
+func (s *source) CanSleep() bool {
 	allowed := s.world.Allowed()
 	for _, n := range s.next {
 		if n < allowed {
@@ -127,6 +134,8 @@ type sink struct {
 	mu      sync.Mutex // guards what follows
 	pending []prepared
 }
+
+var _ operator.CommitListener = (*sink)(nil)
 
 type prepared struct {
 	checkpoint uint64
@@ -181,10 +190,15 @@ func (s *sink) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	return out, nil
 }
 
-func (s *sink) Committed(checkpoint uint64) {
+func (s *sink) Publishes() bool { return true }
+
+func (s *sink) Committed(c operator.Commit) {
+	if c.Durable {
+		return
+	}
 	s.mu.Lock()
 	var shown []prepared
-	for len(s.pending) > 0 && s.pending[0].checkpoint <= checkpoint {
+	for len(s.pending) > 0 && s.pending[0].checkpoint <= c.Checkpoint {
 		shown = append(shown, s.pending[0])
 		s.pending = s.pending[1:]
 	}

@@ -110,6 +110,11 @@ type count struct {
 	took   int    // batches
 }
 
+var (
+	_ operator.Successor = (*count)(nil)
+	_ operator.Preparer  = (*count)(nil)
+)
+
 // Follows implements operator.Successor.
 func (c *count) Follows(operator.Operator, json.RawMessage) error { return nil }
 

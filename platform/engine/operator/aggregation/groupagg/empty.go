@@ -2,6 +2,7 @@ package groupagg
 
 import (
 	"github.com/weirstream/weir/abi/key"
+	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/store/state"
 )
@@ -33,6 +34,9 @@ func (o *Operator) Woken() error {
 	o.out.EndChange(batch.NoTime, batch.Insert)
 	return o.emit()
 }
+
+// Status implements operator.Async. The operator never waits.
+func (o *Operator) Status() operator.Status { return operator.Status{} }
 
 // globalSlot returns the slot of the only group of a global aggregate, whose key is TRUE, if this task owns it.
 func (o *Operator) globalSlot() (slot state.Slot, owned bool, err error) {

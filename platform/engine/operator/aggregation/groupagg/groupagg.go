@@ -51,6 +51,11 @@ type Operator struct {
 	floatKey            bool    // likewise: a key column is a floating-point number
 }
 
+var (
+	_ operator.Async    = (*Operator)(nil)
+	_ operator.Preparer = (*Operator)(nil)
+)
+
 // New returns the operator.
 func New() *Operator { return &Operator{} }
 

@@ -56,7 +56,7 @@ func (a *attempt) answer(r *endpoint.Request) (endpoint.Response, bool, error) {
 
 func (a *attempt) wake() {
 	synctest.Wait()
-	if err := a.Operator.(operator.Waker).Woken(); err != nil {
+	if err := a.Operator.(operator.Async).Woken(); err != nil {
 		a.t.Fatal(err)
 	}
 	synctest.Wait()

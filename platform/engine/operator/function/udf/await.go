@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/manifest"
+	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/support/async"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/element"
@@ -118,7 +119,7 @@ func (a *awaiter) close() error {
 	return a.versions.close()
 }
 
-// Woken implements operator.Waker. It resumes the handlers whose responses have arrived.
+// Woken implements operator.Async. It resumes the handlers whose responses have arrived.
 func (o *Operator) Woken() error {
 	switch {
 	case o.awaiter != nil:
@@ -140,21 +141,15 @@ func (o *Operator) backlog() *async.Backlog {
 	return nil
 }
 
-// Calling implements operator.Caller, so that a pipeline does not sleep while rows wait for endpoints.
-func (o *Operator) Calling() (rows int) {
+// Status implements operator.Async.
+func (o *Operator) Status() (s operator.Status) {
 	if b := o.backlog(); b != nil {
-		rows, _ = b.Size()
+		s = b.Status()
 	}
-	return rows
-}
-
-// Unfinished implements operator.Finisher.
-func (o *Operator) Unfinished() bool { return o.Calling() > 0 }
-
-// Braking implements operator.Brake.
-func (o *Operator) Braking() bool {
-	b := o.backlog()
-	return b != nil && b.Full()
+	if o.copies != nil && !o.copies.whole {
+		s.BlockedInputs = len(o.inputs)
+	}
+	return s
 }
 
 func (a *awaiter) resume() error {
@@ -178,7 +173,7 @@ const callsPerTurn = 32
 // runnable returns the list whose first queue runs next, or nil.
 func (a *awaiter) runnable() *[]*keyQueue {
 	switch {
-	case a.restored && a.o.Shut(0): // the broadcast state has not been restored yet
+	case a.restored && a.o.Status().BlockedInputs > 0: // the broadcast state has not been restored yet
 	case len(a.answered) > 0:
 		return &a.answered
 	case len(a.ready) > 0 && a.hasRoom() && a.o.ctx.Clock() >= a.startAfter:
@@ -217,7 +212,7 @@ func (a *awaiter) advance() error {
 		}
 	}
 	a.o.meter()
-	a.o.ctx.Meter.MessagesWaiting.Store(int64(a.o.Calling()))
+	a.o.ctx.Meter.MessagesWaiting.Store(int64(a.o.Status().Pending))
 	a.o.ctx.Meter.RequestsInFlight.Store(int64(a.calls.Flying()))
 	a.backlog.Throttle()
 	w := a.input

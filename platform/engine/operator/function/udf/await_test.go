@@ -179,8 +179,8 @@ func (r *awaitRig) verifySessions(rows []operatortest.Row, want map[string][]str
 		r.t.Errorf("%d rows were emitted behind the watermark", late)
 	}
 	_, bytes := r.awaiter.backlog.Size()
-	if last := r.marks[len(r.marks)-1].Time; last != element.MaxTime || r.Unfinished() || bytes != 0 {
-		r.t.Errorf("at the end, the watermark is %d and %d causes with %d bytes wait", last, r.Calling(), bytes)
+	if last := r.marks[len(r.marks)-1].Time; last != element.MaxTime || r.Status().Unfinished || bytes != 0 {
+		r.t.Errorf("at the end, the watermark is %d and %d causes with %d bytes wait", last, r.Status().Pending, bytes)
 	}
 }
 
@@ -243,7 +243,7 @@ func TestAwaitingSurvivesAKillAtEveryStep(t *testing.T) {
 		}
 		segments = append(segments, second.barrier())
 		second.close()
-		if third := openAwaiting(t, plan{function: "sessions", segments: segments}); third.Unfinished() {
+		if third := openAwaiting(t, plan{function: "sessions", segments: segments}); third.Status().Unfinished {
 			t.Fatalf("kill at %d: completed rows were restored", killAt)
 		}
 	}
@@ -282,12 +282,12 @@ func TestABacklogPausesTheSourcesButNotBarriers(t *testing.T) {
 	control := &operator.CheckpointControl{PauseChanged: func() {}}
 	r.awaiter.backlog.Checkpoints = control
 	r.send(0, slices.Repeat([]operatortest.Row{operatortest.Of(1, "a", int64(1))}, async.MaxBacklogRows)...)
-	if !r.Braking() || !control.Paused() {
-		t.Fatalf("with %d rows waiting: braking %t, paused %t", r.Calling(), r.Braking(), control.Paused())
+	if !r.Status().Full || !control.Paused() {
+		t.Fatalf("with %d rows waiting: braking %t, paused %t", r.Status().Pending, r.Status().Full, control.Paused())
 	}
 	restored := openAwaiting(t, plan{function: "cached", segments: [][]state.Entry{r.barrier()}})
-	if restored.Calling() != async.MaxBacklogRows || !restored.Braking() {
-		t.Errorf("%d rows were restored, want %d and backpressure", restored.Calling(), async.MaxBacklogRows)
+	if restored.Status().Pending != async.MaxBacklogRows || !restored.Status().Full {
+		t.Errorf("%d rows were restored, want %d and backpressure", restored.Status().Pending, async.MaxBacklogRows)
 	}
 	if r.close(); control.Paused() {
 		t.Error("the sources are still paused after Close")
@@ -306,8 +306,8 @@ func TestTheFinalCheckpointCompletesSuspendedHandlers(t *testing.T) {
 		}
 		s.Keyed.Release()
 	}
-	if len(r.rows[0]) != 1 || r.Calling() != 1 || r.awaiter.calls.Flying() != 0 {
-		t.Errorf("%d rows completed and %d wait, with %d requests; want 1, 1 and 0", len(r.rows[0]), r.Calling(), r.awaiter.calls.Flying())
+	if len(r.rows[0]) != 1 || r.Status().Pending != 1 || r.awaiter.calls.Flying() != 0 {
+		t.Errorf("%d rows completed and %d wait, with %d requests; want 1, 1 and 0", len(r.rows[0]), r.Status().Pending, r.awaiter.calls.Flying())
 	}
 }
 

@@ -81,7 +81,7 @@ func waitForRows(t *testing.T, r *operatortest.Run, n int) {
 }
 
 func finishRows(t *testing.T, r *operatortest.Run) {
-	for o := r.Operator.(*rowqueue.Operator); o.Unfinished(); runtime.Gosched() {
+	for o := r.Operator.(*rowqueue.Operator); o.Status().Unfinished; runtime.Gosched() {
 		if err := o.Woken(); err != nil {
 			t.Fatal(err)
 		}

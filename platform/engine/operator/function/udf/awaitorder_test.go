@@ -67,7 +67,7 @@ func TestUnkeyedRowsKeepTheirOrderThroughAKillAtEveryStep(t *testing.T) {
 		}
 		segments = append(segments, second.barrier())
 		second.close()
-		if third := openAwaiting(t, plan{function: "doubled", segments: segments}); third.Unfinished() {
+		if third := openAwaiting(t, plan{function: "doubled", segments: segments}); third.Status().Unfinished {
 			t.Fatalf("kill at %d: completed rows were restored", killAt)
 		}
 	}

@@ -215,11 +215,6 @@ func (c *copies) settle() {
 	c.slots = ownKey(c.stored, c.slots[:0])
 }
 
-// Shut reports whether an input must wait, because a group of broadcast changes is incomplete.
-func (o *Operator) Shut(input int) bool {
-	return o.copies != nil && !o.copies.whole && input < len(o.inputs)
-}
-
 // States returns the function's states that an operator with this configuration stores.
 func (c *Config) States(f *manifest.Function) []manifest.State {
 	if c.Broadcast {

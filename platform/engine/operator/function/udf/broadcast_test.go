@@ -179,7 +179,7 @@ func TestEveryTaskKnowsTheRulesThatAModelKnowsThroughRestartsAtOtherParallelisms
 			failed = 0
 			r = openRuled(t, 1+rng.IntN(4), checkpoint, true)
 			for task := range r.tasks {
-				if got, want := r.known(task), showRules(rules); got != want || r.tasks[task].Shut(0) {
+				if got, want := r.known(task), showRules(rules); got != want || r.tasks[task].Status().BlockedInputs > 0 {
 					t.Fatalf("seed %d, round %d: task %d was restored with\n%s\nwant\n%s", seed, round, task, got, want)
 				}
 			}
@@ -201,17 +201,17 @@ func TestTheFirstRowsWaitForRulesUntilATimeout(t *testing.T) {
 			if err := r.keeper.Timers(r.keeper.now); err != nil {
 				t.Fatal(err)
 			}
-			if !task.Shut(0) || task.Shut(1) {
+			if task.Status().BlockedInputs != 1 {
 				t.Error("rows do not wait, or the rules themselves do")
 			}
 			if err := opens(r.keeper); err != nil {
 				t.Fatal(err)
 			}
-			if task.Shut(0) {
+			if task.Status().BlockedInputs > 0 {
 				t.Error("rows still wait")
 			}
 			r.order("put 2 b")
-			if got := r.known(0); got != "1=a,2=b" || task.Shut(0) {
+			if got := r.known(0); got != "1=a,2=b" || task.Status().BlockedInputs > 0 {
 				t.Errorf("known are %s", got)
 			}
 		})
@@ -225,12 +225,12 @@ func TestRowsDoNotSeePartialBroadcastChanges(t *testing.T) {
 	changes := batch.NewBuilder(ChangeSchema)
 	k := keeper{changes: changes}
 	k.add(0, []byte{2, 0x80, 0, 0, 0, 0, 0, 0, 1}, []byte{0x0a, 1, 'a'})
-	if err := r.tasks[0].Process(1, changes.Finish("", 0)); err != nil || !r.tasks[0].Shut(0) {
-		t.Errorf("%v, rows wait: %t", err, r.tasks[0].Shut(0))
+	if err := r.tasks[0].Process(1, changes.Finish("", 0)); err != nil || r.tasks[0].Status().BlockedInputs == 0 {
+		t.Errorf("%v, rows wait: %t", err, r.tasks[0].Status().BlockedInputs > 0)
 	}
 	k.add(holds, nil, nil)
-	if err := r.tasks[0].Process(1, changes.Finish("", 0)); err != nil || r.tasks[0].Shut(0) {
-		t.Errorf("%v, rows wait: %t", err, r.tasks[0].Shut(0))
+	if err := r.tasks[0].Process(1, changes.Finish("", 0)); err != nil || r.tasks[0].Status().BlockedInputs > 0 {
+		t.Errorf("%v, rows wait: %t", err, r.tasks[0].Status().BlockedInputs > 0)
 	}
 	if got := r.known(0); got != "1=a" {
 		t.Errorf("known are %s", got)

@@ -34,6 +34,11 @@ type Calc struct {
 	awaiting func(call *expr.Node, v *value) (expr.Callee, error)
 }
 
+var (
+	_ operator.Preparer  = (*Calc)(nil)
+	_ operator.Successor = (*Calc)(nil)
+)
+
 // NewCalc returns a calc with UDFs.
 func NewCalc(d Deps) *Calc { return &Calc{deps: d, values: map[string]*value{}} }
 

@@ -20,8 +20,6 @@ type recorder struct {
 	now   *operator.RecordedCall // the call in progress; nil if it is not recorded
 }
 
-var _ operator.Recorder = (*Operator)(nil)
-
 // Record implements operator.Recorder.
 func (o *Operator) Record(q operator.Recording) operator.Recorded {
 	if o.codes != nil {

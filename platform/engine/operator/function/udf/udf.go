@@ -160,6 +160,15 @@ type Operator struct {
 	passed      int64 // the watermark that stands downstream
 }
 
+var (
+	_ operator.Async          = (*Operator)(nil)
+	_ operator.CommitListener = (*Operator)(nil)
+	_ operator.TimerScheduler = (*Operator)(nil)
+	_ operator.Preparer       = (*Operator)(nil)
+	_ operator.Successor      = (*Operator)(nil)
+	_ operator.Recorder       = (*Operator)(nil)
+)
+
 // New makes the operator.
 func New(d Deps) *Operator { return &Operator{deps: d} }
 
@@ -298,7 +307,7 @@ func (o *Operator) Timers(clockMicros int64) error {
 	if o.codes != nil {
 		return o.codes.timers(clockMicros)
 	}
-	if a := o.awaiter; a != nil && !o.Shut(0) {
+	if a := o.awaiter; a != nil && o.Status().BlockedInputs == 0 {
 		return a.addTimers(state.ProcessingTime, clockMicros, a.input.Time)
 	}
 	if o.workflows != nil {
@@ -307,7 +316,7 @@ func (o *Operator) Timers(clockMicros int64) error {
 	if o.keeper != nil && clockMicros >= o.keeper.until {
 		return o.keeper.begin()
 	}
-	if o.ctx.State == nil || o.Shut(0) { // timers read what is broadcast, too
+	if o.ctx.State == nil || o.Status().BlockedInputs > 0 { // timers read what is broadcast, too
 		return nil
 	}
 	if next, ok := o.ctx.State.NextTimer(state.ProcessingTime); !ok || next > clockMicros {

@@ -174,8 +174,8 @@ func TestCancellationDoesNotFailTheJob(t *testing.T) {
 	s.must(s.deliver(commands("a", "post;say unreachable").row(), control("a", functions.TerminateCommand).row()))
 	s.run()
 	s.expect("a: post")
-	if s.script.Calling() != 0 || len(s.requests) != 1 {
-		t.Errorf("%d requests are pending, and %v were sent", s.script.Calling(), s.requests)
+	if s.script.Status().Pending != 0 || len(s.requests) != 1 {
+		t.Errorf("%d requests are pending, and %v were sent", s.script.Status().Pending, s.requests)
 	}
 }
 
@@ -220,7 +220,7 @@ func TestSuspendedHandlerTakesLessThanAKilobyte(t *testing.T) {
 	if stats := s.backends[0].Stats(); stats.TotalBytes > 1000*handlers {
 		t.Errorf("%d handlers take %+v", handlers, stats)
 	}
-	if s.script.Calling() != 0 {
+	if s.script.Status().Pending != 0 {
 		t.Error("the pipeline cannot sleep")
 	}
 }

@@ -108,10 +108,13 @@ func (a address) startRequest(j *journal, number int, request *stepRequest) erro
 	return a.putRecord(stateJournal, requestRecord(number), encoded)
 }
 
-// ObserveCommit implements operator.CommitObserver.
-func (o *Operator) ObserveCommit(checkpoint uint64) {
-	if w := o.workflows; w != nil && len(w.function.Endpoints) > 0 {
-		w.requests.committed.Store(checkpoint)
+// Publishes implements operator.CommitListener.
+func (o *Operator) Publishes() bool { return false }
+
+// Committed implements operator.CommitListener.
+func (o *Operator) Committed(c operator.Commit) {
+	if w := o.workflows; w != nil && !c.Durable && len(w.function.Endpoints) > 0 {
+		w.requests.committed.Store(c.Checkpoint)
 		o.ctx.Wake()
 	}
 }

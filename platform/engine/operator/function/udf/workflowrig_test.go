@@ -187,7 +187,7 @@ func (s *stage) checkpoint() {
 	}
 	s.committed = s.stageCheckpoint
 	s.committed.feedback, s.committed.reports = slices.Clone(s.feedback), slices.Clone(s.reports)
-	s.script.ObserveCommit(s.id)
+	s.script.Committed(operator.Commit{Checkpoint: s.id})
 }
 
 func (s *stage) deliver(rows ...operatortest.Row) error {

@@ -3,6 +3,7 @@ package udf
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
 	"github.com/weirstream/weir/platform/record/functions"
@@ -167,19 +168,30 @@ func (a address) receiveSignal(h *handler, m *message) error {
 	return a.renewSignals()
 }
 
-// TimerHorizon returns the time up to which the operator's processing-time timers can fire. The timers of a workflow wait
+// timerHorizon returns the time up to which the operator's processing-time timers can fire. The timers of a workflow wait
 // for the messages that were stored before them.
-func (o *Operator) TimerHorizon(now int64) int64 {
+func (o *Operator) timerHorizon(now int64) int64 {
 	if o.workflows == nil || o.workflows.head == nil {
 		return now
 	}
 	return o.workflows.head.Horizon(now)
 }
 
+// horizonPoll is how often a task checks whether delayed timers can fire.
+const horizonPoll = 10 * time.Millisecond
+
+// NextTimer implements operator.TimerScheduler.
+func (o *Operator) NextTimer(now, stored int64) int64 {
+	if stored <= now && o.timerHorizon(now) < stored {
+		return now + horizonPoll.Microseconds()
+	}
+	return stored
+}
+
 // fire handles some of the timers that are due.
 func (w *workflows) fire(now int64) error {
 	backend := w.o.ctx.State
-	now = w.o.TimerHorizon(now)
+	now = w.o.timerHorizon(now)
 	if next, ok := backend.NextTimer(state.ProcessingTime); !ok || next > now || w.o.ctx.Crowded != nil && w.o.ctx.Crowded() {
 		return nil
 	}

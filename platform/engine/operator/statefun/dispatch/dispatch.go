@@ -77,6 +77,8 @@ type Operator struct {
 	fill    [][]int32 // selections by output, while they are written
 }
 
+var _ operator.Flusher = (*Operator)(nil)
+
 // New makes the operator.
 func New() *Operator { return &Operator{} }
 

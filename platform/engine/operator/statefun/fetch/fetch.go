@@ -43,6 +43,8 @@ type Operator struct {
 	resting []resting // addresses to be forgotten
 }
 
+var _ operator.Async = (*Operator)(nil)
+
 // job is a request by its place in state. The key stands for the slot, which
 // need not be the same after a checkpoint.
 type job struct {
@@ -190,7 +192,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 
 // Woken gives answers to those who asked.
 func (o *Operator) Woken() error {
-	was := o.Braking()
+	was := o.Status().Full
 	for _, r := range o.calls.Take() {
 		if r.trace.On() { // what it is answered goes by itself
 			if err := o.emit(trace.Context{}); err != nil {
@@ -208,7 +210,7 @@ func (o *Operator) Woken() error {
 	}
 	o.start()
 	o.meter()
-	if was && !o.Braking() {
+	if was && !o.Status().Full {
 		o.ctx.Wake()
 	}
 	return o.emit(trace.Context{})
@@ -261,11 +263,10 @@ func (o *Operator) ending() bool {
 	}
 }
 
-// Calling is how many requests are under way.
-func (o *Operator) Calling() int { return o.calls.Flying() }
-
-// Braking: what waits for servers is bounded.
-func (o *Operator) Braking() bool { return o.bytes > MaxWaitingBytes }
+// Status implements operator.Async.
+func (o *Operator) Status() operator.Status {
+	return operator.Status{Pending: o.calls.Flying(), Full: o.bytes > MaxWaitingBytes}
+}
 
 // Barrier freezes what waits; calls go on beside it.
 func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {

@@ -62,6 +62,8 @@ type Operator struct {
 	scratch  []byte
 }
 
+var _ operator.Async = (*Operator)(nil)
+
 // New makes the operator.
 func New() *Operator { return &Operator{} }
 
@@ -116,8 +118,8 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 func (o *Operator) Woken() error       { return o.drain() }
 func (o *Operator) Timers(int64) error { return o.drain() }
 
-// Braking: what has waited goes before what comes from outside now.
-func (o *Operator) Braking() bool { return o.draining }
+// Status applies backpressure, so that parked messages are delivered before new input.
+func (o *Operator) Status() operator.Status { return operator.Status{Full: o.draining} }
 
 // drain delivers what has a type by now, as fast as it is taken.
 func (o *Operator) drain() error {

@@ -276,6 +276,6 @@ func (o *Operator) problem(a *address, q *Quarantine, at int64) {
 // meter tells how much waits.
 func (o *Operator) meter() {
 	o.ctx.Meter.MessagesWaiting.Store(o.waiting)
-	o.ctx.Meter.RequestsInFlight.Store(int64(o.Calling()))
+	o.ctx.Meter.RequestsInFlight.Store(int64(o.Status().Pending))
 	o.ctx.Meter.Quarantined.Store(int64(len(o.quarantined)))
 }

@@ -57,6 +57,11 @@ type Operator struct {
 	letters *batch.Builder // rows for the dead letters' writer
 }
 
+var (
+	_ operator.Async    = (*Operator)(nil)
+	_ operator.Preparer = (*Operator)(nil)
+)
+
 // address is one with mail.
 type address struct {
 	functions.Address
@@ -243,7 +248,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 
 // Woken applies replies and makes the next requests.
 func (o *Operator) Woken() error {
-	was := o.Braking()
+	was := o.Status().Full
 	for _, p := range o.places {
 		for _, r := range p.calls.Take() {
 			if err := o.finishTraced(r); err != nil {
@@ -257,7 +262,7 @@ func (o *Operator) Woken() error {
 	if err := o.start(); err != nil {
 		return err
 	}
-	if was && !o.Braking() {
+	if was && !o.Status().Full {
 		o.ctx.Wake()
 	}
 	return nil
@@ -292,13 +297,13 @@ func (o *Operator) emit(t trace.Context) error {
 	return nil
 }
 
-// Braking: what waits for the endpoint is bounded. Quarantine has a bound of its own.
-func (o *Operator) Braking() bool {
-	over := o.bytes > MaxMailBytes
-	if o.dead == nil { // nothing can be dropped, so what is in quarantine counts too
-		over = over || o.quarantinedBytes > MaxQuarantinedBytes
+// Status implements operator.Async. Quarantined messages cause backpressure only if they cannot become dead letters.
+func (o *Operator) Status() (s operator.Status) {
+	for _, p := range o.places {
+		s.Pending += p.calls.Flying()
 	}
-	return over
+	s.Full = o.bytes > MaxMailBytes || o.dead == nil && o.quarantinedBytes > MaxQuarantinedBytes
+	return s
 }
 
 // Barrier freezes what waits; requests go on beside it, and what they bring

@@ -154,7 +154,7 @@ func (r *rig) send(typ, id string) {
 // settle waits until no call is in flight.
 func (r *rig) settle() {
 	r.t.Helper()
-	for r.op.Calling() > 0 {
+	for r.op.Status().Pending > 0 {
 		select {
 		case <-r.wake:
 		case <-time.After(time.Minute):

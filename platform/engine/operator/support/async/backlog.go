@@ -31,6 +31,11 @@ func (b *Backlog) Size() (rows, bytes int) { return b.rows, b.bytes }
 // Full reports whether the operator must apply backpressure.
 func (b *Backlog) Full() bool { return b.full }
 
+// Status returns the status of an operator that must emit all of its waiting rows before it ends.
+func (b *Backlog) Status() operator.Status {
+	return operator.Status{Pending: b.rows, Unfinished: b.rows > 0, Full: b.full}
+}
+
 // Throttle updates the backpressure after the counts have changed.
 func (b *Backlog) Throttle() {
 	switch {

@@ -60,6 +60,8 @@ type Operator struct {
 	stored        storage
 }
 
+var _ operator.Async = (*Operator)(nil)
+
 // entry is a row that waits for its own result or for those of earlier rows.
 type entry struct {
 	sequence  uint64
@@ -143,7 +145,7 @@ func (o *Operator) Watermark(_ int, w element.Watermark) error {
 	return o.advance()
 }
 
-// Woken implements operator.Waker.
+// Woken implements operator.Async.
 func (o *Operator) Woken() error {
 	for _, c := range o.calls.Take() {
 		if c.err != nil {
@@ -308,14 +310,8 @@ func (o *Operator) emit(e *entry) (err error) {
 	return nil
 }
 
-// Calling implements operator.Caller.
-func (o *Operator) Calling() int { return len(o.queue) }
-
-// Unfinished implements operator.Finisher.
-func (o *Operator) Unfinished() bool { return len(o.queue) > 0 }
-
-// Braking implements operator.Brake.
-func (o *Operator) Braking() bool { return o.backlog.Full() }
+// Status implements operator.Async.
+func (o *Operator) Status() operator.Status { return o.backlog.Status() }
 
 // Timers does nothing, because the operator has no timers that fire.
 func (o *Operator) Timers(int64) error { return nil }

@@ -128,6 +128,8 @@ type Operator struct {
 	checkpointsWatermark bool
 }
 
+var _ operator.Successor = (*Operator)(nil)
+
 // New returns the operator.
 func New() *Operator { return &Operator{} }
 

@@ -54,6 +54,8 @@ type Operator struct {
 	contents *frame.Builder // the rows of the window that fires
 }
 
+var _ operator.Preparer = (*Operator)(nil)
+
 // New returns the operator.
 func New(d udf.Deps) *Operator {
 	return &Operator{deps: d, openFunction: func(ctx *operator.Context, c udf.Config) (mapper, error) { return udf.OpenMapper(ctx, d, c) }}

@@ -168,6 +168,8 @@ type Operator struct {
 	folders aggfunc.Folders // nil: user-defined aggregates are not available
 }
 
+var _ operator.Preparer = (*Operator)(nil)
+
 // another returns an additional session for the current key.
 func (o *Operator) another() *session {
 	if len(o.all) == len(o.spare) {

@@ -51,6 +51,8 @@ type Operator struct {
 	boundsOf int64    // its local end
 }
 
+var _ operator.TimerScheduler = (*Operator)(nil)
+
 // New returns the operator.
 func New() *Operator { return &Operator{} }
 
@@ -316,20 +318,20 @@ func (o *Operator) flush() error {
 	return operator.Flush(o.ctx.Output, o.out)
 }
 
-// Alarm returns the end of the next processing-time window.
-func (o *Operator) Alarm() (int64, bool) {
+// NextTimer adds the end of the next processing-time window to the stored timers.
+func (o *Operator) NextTimer(_, stored int64) int64 {
 	if !o.config.Clock || o.windows != nil { // perWindow has timers
-		return 0, false
+		return stored
 	}
 	o.starts = o.panes.Starts(math.MinInt64, math.MaxInt64, o.starts[:0])
 	if len(o.starts) == 0 {
-		return 0, false
+		return stored
 	}
 	end := o.frames.firstEnd(o.starts[0])
 	for o.frames.due(end) <= o.clock.Passed() {
 		end = o.frames.next(end)
 	}
-	return o.frames.due(end), true
+	return min(stored, o.frames.due(end))
 }
 
 // Timers fires processing-time windows.
