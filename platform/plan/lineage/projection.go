@@ -87,6 +87,9 @@ func (s *Stream) expression(n *expr.Node, functions map[string]udf.Config) strin
 		name = f.Module + "#" + f.Function
 	}
 	parts, constant := []any{n.Op, name, n.Type.Plain(), n.Value, n.Zone}, n.Op == expr.OpConstant
+	if n.Corrected && !n.IsCast() { // ADR 136
+		parts = append(parts, "corrected")
+	}
 	for _, arg := range n.Args {
 		value := s.expression(arg, functions)
 		if n.Name == "FIELD" || n.Name == "CARDINALITY" { // the name and the type of a field are among the parts

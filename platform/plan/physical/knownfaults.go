@@ -12,8 +12,10 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/match"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
+	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -30,6 +32,7 @@ var knownFaults = []struct {
 	{planversion.GreedyStar, hasReluctantStar, "the pattern quantifier * is reluctant, like *?"},
 	{planversion.PositiveZeroKeys, groupsByFloat, "a floating-point group key can alternate between 0.0 and -0.0, which can leave outdated rows"},
 	{planversion.ViewDeadLetters, repeatsDeadLettersOfViews, "dead letters can be duplicated after a failure"},
+	{planversion.CorrectedValues, hasUncorrectedValues, "some functions and nested group keys are wrong for NaN and other unusual values"},
 }
 
 // compiledID matches the IDs that the SQL compiler assigns.
@@ -74,6 +77,23 @@ func groupsByFloat(g *jobgraph.Graph) bool {
 		}
 	}
 	return false
+}
+
+// hasUncorrectedValues ignores casts, which are very common and differ only in the sign of a zero or in extreme inputs.
+func hasUncorrectedValues(g *jobgraph.Graph) (found bool) {
+	var keys []string
+	for _, o := range g.Operators() {
+		keys = append(keys, slices.Concat(o.Key...)...)
+	}
+	for _, c := range Nodes[calc.Config](g) {
+		for _, column := range append(c.Columns, calc.Column{Value: c.Where}) {
+			column.Value.Walk(func(n *expr.Node) {
+				isKey := n == column.Value && n.Op == expr.OpCall && n.Name == "JSON_STRING" && slices.Contains(keys, column.Name)
+				found = found || n.HasCorrection() && !n.IsCast() || isKey && !expr.IsJSONKey(n.Args[0].Type)
+			})
+		}
+	}
+	return found
 }
 
 func repeatsDeadLettersOfViews(g *jobgraph.Graph) bool {

@@ -62,10 +62,13 @@ CREATE TABLE counts (n BIGINT) WITH ('connector' = 'topic', 'topic' = 'c', 'form
 	for query, want := range map[string]string{
 		pattern:                               "",
 		strings.Replace(pattern, "+", "*", 1): "in plan version 2, the pattern quantifier * is reluctant",
-		"INSERT INTO counts SELECT COUNT(x) FROM t GROUP BY n":       "",
-		"INSERT INTO counts SELECT COUNT(n) FROM t GROUP BY CEIL(x)": "in plan version 2, a floating-point group key",
-		"CREATE MATERIALIZED VIEW v AS SELECT n FROM t":              "in plan version 2, dead letters can be duplicated",
-		"CREATE MATERIALIZED VIEW v AS SELECT n FROM t;" + pattern:   "",
+		"INSERT INTO counts SELECT COUNT(x) FROM t GROUP BY n":                  "",
+		"INSERT INTO counts SELECT COUNT(n) FROM t GROUP BY CEIL(x)":            "in plan version 2, a floating-point group key",
+		"INSERT INTO counts SELECT n FROM t WHERE LEAST(x, 1) > 0":              "in plan version 2, some functions and nested group keys",
+		"INSERT INTO counts SELECT COUNT(n) FROM t GROUP BY ARRAY[ts]":          "in plan version 2, some functions and nested group keys",
+		"INSERT INTO counts SELECT COUNT(n) FROM t GROUP BY ARRAY[LEAST(n, 1)]": "",
+		"CREATE MATERIALIZED VIEW v AS SELECT n FROM t":                         "in plan version 2, dead letters can be duplicated",
+		"CREATE MATERIALIZED VIEW v AS SELECT n FROM t;" + pattern:              "",
 	} {
 		if got := physical.KnownFaults(graphOf(t, tables+query, planversion.V2)); !strings.HasPrefix(got, want) || want == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", query, got, want)

@@ -27,6 +27,7 @@ const (
 	ViewDeadLetters  // a pipeline with a view writes its dead letters exactly once
 	SharedOperands   // a large operand that CASE, IN, BETWEEN or NULLIF repeats is stored once
 	BoundedRewrites  // filters keep shared subplans shared, and do not move through long chains of projections
+	CorrectedValues  // NaN, signed zeros, casts and nested keys follow package sqlvalue
 
 	featureCount
 )
@@ -55,6 +56,7 @@ var since = [featureCount]Version{
 	ViewDeadLetters:  V3,
 	SharedOperands:   V3,
 	BoundedRewrites:  V3,
+	CorrectedValues:  V3,
 }
 
 // Has reports whether plans of version v have a feature.

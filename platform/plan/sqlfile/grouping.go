@@ -29,6 +29,7 @@ func (l *lowering) aggregateCalls(list []query.Call, r *query.Relation, in, out 
 		all = append(all, aggfunc.Call{
 			Fn: c.Fn, Column: named(c.Column), Filter: named(c.Filter), Distinct: c.Distinct, Separator: c.Separator, Fractions: c.Fractions,
 			Type: r.Find(c.ID).Type, As: out.names[c.ID], Precise: precise,
+			Corrected: c.Fn == "PERCENTILE" && l.version.Has(planversion.CorrectedValues) && argument.Type.Contains(sqltype.Kind.Approximate),
 		})
 	}
 	return all

@@ -107,7 +107,11 @@ func named(columns []query.Column, taken map[string]bool) []string {
 		for name = cmp.Or(longest[base], base); taken[name]; {
 			name += "_"
 		}
-		taken[name], longest[base] = true, name
+		longest[base] = name
+		for n := i; len(name) > max(len(base), schema.MaxNameBytes) || taken[name]; n++ { // there is no room for another underscore
+			name = "c" + strconv.Itoa(n+1)
+		}
+		taken[name] = true
 		out = append(out, name)
 	}
 	return out

@@ -1,12 +1,11 @@
 package expr
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // arrays checks that the first n arguments are arrays.
@@ -115,7 +114,7 @@ func (u *unit) grown(e *Eval, i int32, a []*Vector, at int) {
 }
 
 func holds(element *sqltype.Type, list []Constant, v *Constant) bool {
-	return slices.ContainsFunc(list, func(c Constant) bool { return sameValue(element, &c, v) })
+	return slices.ContainsFunc(list, func(c Constant) bool { return sqlvalue.Equal(element, &c, v) })
 }
 
 // filter keeps some elements, each of them once if so wanted.
@@ -140,7 +139,10 @@ func slice(_ *Eval, u *unit, i int32, a []*Vector) {
 	}
 	from, to := max(1, place(a[1].Ints[i])), n
 	if len(a) == 3 {
-		to = min(n, max(1, place(a[2].Ints[i])))
+		if to = place(a[2].Ints[i]); to == 0 || to < 0 && !u.node.Corrected { // Flink treats position 0 as 1
+			to = 1
+		}
+		to = min(to, n)
 	}
 	u.out.Items[i] = Constant{}
 	if from <= to {
@@ -148,23 +150,7 @@ func slice(_ *Eval, u *unit, i int32, a []*Vector) {
 	}
 }
 
-// compareItems orders two values of a type that has an order; NULL comes last.
-func compareItems(s storage, a, b *Constant) int {
-	switch {
-	case a.Null || b.Null:
-		return truth(a.Null) - truth(b.Null)
-	case s == inReals:
-		return cmp.Compare(a.Real, b.Real)
-	case s == inWides:
-		return a.Wide.Cmp(b.Wide)
-	case s == inTexts:
-		return strings.Compare(a.Text, b.Text)
-	}
-	return cmp.Compare(a.Int, b.Int)
-}
-
 func sorted(_ *Eval, u *unit, i int32, a []*Vector) {
-	s := storageOf(*u.node.Type.Elem)
 	up := len(a) < 2 || a[1].Bools[i]
 	nullsFirst := up
 	if len(a) == 3 {
@@ -172,7 +158,7 @@ func sorted(_ *Eval, u *unit, i int32, a []*Vector) {
 	}
 	out := slices.Clone(a[0].Items[i].Parts)
 	slices.SortStableFunc(out, func(x, y Constant) int {
-		order := compareItems(s, &x, &y)
+		order := u.order(u.node.Type.Elem, &x, &y)
 		if x.Null != y.Null {
 			if nullsFirst {
 				return -order
@@ -191,7 +177,7 @@ func extremeOf(sign int) rowKernel {
 	return func(e *Eval, u *unit, i int32, a []*Vector) {
 		best := Constant{Null: true}
 		for _, v := range a[0].Items[i].Parts {
-			if !v.Null && (best.Null || sign*compareItems(u.storage, &v, &best) > 0) {
+			if !v.Null && (best.Null || sign*u.order(&u.node.Type, &v, &best) > 0) {
 				best = v
 			}
 		}

@@ -5,8 +5,8 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/record/int128"
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // Callee is a function that is not built in, such as a UDF. It receives whole columns, with all
@@ -66,17 +66,14 @@ func (a *Answers) Set(values *frame.Column, from int, rows []int32) {
 	case schema.Float64:
 		put(out.Reals, values.Float64s(), from, rows)
 	case schema.Decimal:
-		each(values.Length, from, rows, func(i int, row int32) {
-			hi, lo := values.Decimal(i)
-			out.Wides[row] = int128.Int{Hi: hi, Lo: lo}
-		})
+		each(values.Length, from, rows, func(i int, row int32) { out.Wides[row] = sqlvalue.DecimalAt(values, i) })
 	case schema.Utf8, schema.Binary:
 		start := len(e.bytes)
 		e.bytes = append(e.bytes, values.Bytes...)
 		all, ends := view(e.bytes[start:]), values.Offsets()
 		each(values.Length, from, rows, func(i int, row int32) { out.Texts[row] = all[ends[i]:ends[i+1]] })
 	case schema.List, schema.Map, schema.Struct:
-		each(values.Length, from, rows, func(i int, row int32) { out.Items[row] = e.read(values, i).clone() })
+		each(values.Length, from, rows, func(i int, row int32) { out.Items[row] = e.read(values, i).Clone() })
 	default:
 		put(out.Ints, values.Int64s(), from, rows)
 	}

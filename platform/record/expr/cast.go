@@ -2,7 +2,6 @@ package expr
 
 import (
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/record/int128"
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // The function names of casts in stored plans.
@@ -22,16 +22,16 @@ const (
 // Cast converts an expression to another type. The time zone applies between TIMESTAMP and
 // TIMESTAMP_LTZ.
 func Cast(n *Node, to sqltype.Type, zone string) (*Node, error) {
-	return cast(n, to.Or(to.Nullable || n.Type.Nullable), castName, zone)
+	return Coercion{Zone: zone}.Cast(n, to)
 }
 
 // TryCast is like Cast, but yields NULL for values that cannot be converted.
 func TryCast(n *Node, to sqltype.Type, zone string) (*Node, error) {
-	return cast(n, to.Null(), tryCastName, zone)
+	return Coercion{Zone: zone}.TryCast(n, to)
 }
 
-func cast(n *Node, to sqltype.Type, name, zone string) (*Node, error) {
-	from := n.Type
+func (c Coercion) cast(n *Node, to sqltype.Type, name string) (*Node, error) {
+	from, zone := n.Type, c.Zone
 	if from.Same(to) && name == castName {
 		return n, nil
 	}
@@ -39,7 +39,7 @@ func cast(n *Node, to sqltype.Type, name, zone string) (*Node, error) {
 		return NullOf(to), nil
 	}
 	if from.Kind == sqltype.Variant && to.Kind != sqltype.Variant && !to.Kind.Nested() {
-		return cast(variantScalar(n), to.Null(), name, zone)
+		return c.cast(variantScalar(n), to.Null(), name)
 	}
 	if !castable(from.Kind, to.Kind) || !partsAreCastable(from, to) {
 		return nil, fmt.Errorf("%s cannot be cast to %s", from.Plain(), to.Plain())
@@ -48,7 +48,7 @@ func cast(n *Node, to sqltype.Type, name, zone string) (*Node, error) {
 	if from.Kind == sqltype.TimestampLTZ == (to.Kind == sqltype.TimestampLTZ) && !nestedInZone {
 		zone = ""
 	}
-	out := &Node{Op: OpCall, Name: name, Type: to, Args: []*Node{n}, Zone: zone}
+	out := c.Correct(&Node{Op: OpCall, Name: name, Type: to, Args: []*Node{n}, Zone: zone})
 	if folded, ok := Fold(out); ok {
 		return folded, nil
 	}
@@ -185,16 +185,11 @@ func (e *Eval) castValue(u *unit, from, to sqltype.Type, a, out *Vector, i int32
 			out.Bools[i] = a.Ints[i] != 0
 		}
 	case inReals:
-		bits := 64
-		if to.Kind == sqltype.Float {
-			bits = 32
-		}
-		out.Reals[i], ok = toReal(from, a, i, bits)
-		if bits == 32 {
+		if out.Reals[i], ok = toReal(u, from, to, a, i); to.Kind == sqltype.Float {
 			out.Reals[i] = float64(float32(out.Reals[i]))
 		}
 	case inWides:
-		out.Wides[i], ok = toWide(from, to, a, i)
+		out.Wides[i], ok = toWide(u, from, to, a, i)
 	case inItems:
 		out.Items[i], ok = e.castItem(u, from, to, a.Items[i])
 	default:
@@ -247,7 +242,7 @@ func appendValue(dst []byte, t sqltype.Type, v *Vector, i int32) []byte {
 	case sqltype.Double:
 		return appendReal(dst, v.Reals[i], 64)
 	case sqltype.Decimal:
-		return appendDecimal(dst, v.Wides[i], t.Scale)
+		return sqlvalue.AppendDecimal(dst, v.Wides[i], t.Scale)
 	case sqltype.Char, sqltype.Varchar, sqltype.Binary, sqltype.Varbinary, sqltype.Variant:
 		return append(dst, v.Texts[i]...)
 	case sqltype.Date:
@@ -264,38 +259,48 @@ func appendValue(dst []byte, t sqltype.Type, v *Vector, i int32) []byte {
 	return strconv.AppendInt(dst, v.Ints[i], 10)
 }
 
-func toReal(from sqltype.Type, a *Vector, i int32, bits int) (float64, bool) {
+func toReal(u *unit, from, to sqltype.Type, a *Vector, i int32) (float64, bool) {
 	switch {
 	case from.Kind.Text():
-		return parseReal(a.Texts[i], bits)
+		bits := 64
+		if to.Kind == sqltype.Float {
+			bits = 32
+		}
+		v, ok := parseReal(a.Texts[i], bits)
+		if !u.node.Corrected || u.args[0].node.Op == OpConstant { // in Flink, a constant has no sign either
+			v = sqlvalue.CanonicalFloat(v)
+		}
+		return v, ok
 	case from.Kind == sqltype.Decimal:
 		return a.Wides[i].Float(from.Scale), true
 	case from.Kind.Approximate():
 		return a.Reals[i], true
 	case from.Kind == sqltype.Boolean:
 		return float64(truth(a.Bools[i])), true
+	case to.Kind == sqltype.Float && u.node.Corrected:
+		return float64(float32(a.Ints[i])), true
 	}
 	return float64(a.Ints[i]), true
 }
 
-func toWide(from, to sqltype.Type, a *Vector, i int32) (int128.Int, bool) {
-	var (
-		v  int128.Int
-		ok bool
-	)
+func toWide(u *unit, from, to sqltype.Type, a *Vector, i int32) (int128.Int, bool) {
 	switch {
 	case from.Kind.Text():
-		return parseDecimal(a.Texts[i], to.Precision, to.Scale)
+		s, ok := strings.TrimSpace(a.Texts[i]), true
+		if !u.node.Corrected {
+			s, ok = uncorrectedDecimal(s, to.Scale)
+		}
+		v, problem := sqlvalue.RoundDecimal([]byte(s), to.Precision, to.Scale)
+		return v, ok && problem == ""
 	case from.Kind.Approximate():
-		return parseDecimal(strconv.FormatFloat(a.Reals[i], 'e', -1, 64), to.Precision, to.Scale)
+		v, problem := sqlvalue.RoundFloat(a.Reals[i], to.Precision, to.Scale)
+		return v, problem == ""
 	case from.Kind == sqltype.Decimal:
-		v, ok = a.Wides[i].Rescale(from.Scale, to.Scale)
+		return sqlvalue.RoundToScale(a.Wides[i], from.Scale, to.Precision, to.Scale)
 	case from.Kind == sqltype.Boolean:
-		v, ok = int128.Of(int64(truth(a.Bools[i]))).Rescale(0, to.Scale)
-	default:
-		v, ok = int128.Of(a.Ints[i]).Rescale(0, to.Scale)
+		return sqlvalue.RoundToScale(int128.Of(int64(truth(a.Bools[i]))), 0, to.Precision, to.Scale)
 	}
-	return v, ok && v.Fits(to.Precision)
+	return sqlvalue.RoundToScale(int128.Of(a.Ints[i]), 0, to.Precision, to.Scale)
 }
 
 func toInt(u *unit, from, to sqltype.Type, a *Vector, i int32) (int64, bool) {
@@ -305,12 +310,12 @@ func toInt(u *unit, from, to sqltype.Type, a *Vector, i int32) (int64, bool) {
 	case from.Kind == sqltype.Boolean:
 		return int64(truth(a.Bools[i])), true
 	case from.Kind.Approximate():
-		return wholeOf(a.Reals[i], to.Kind), true
+		return sqlvalue.SaturateFloat(a.Reals[i], to.Kind), true
 	case from.Kind == sqltype.Decimal:
 		whole, _ := a.Wides[i].QuoRem(int128.Pow10(from.Scale))
-		return wrapped(int64(whole.Lo), to.Kind), true
+		return sqlvalue.WrapInt(int64(whole.Lo), to.Kind), true
 	case to.Kind.Integer():
-		return wrapped(a.Ints[i], to.Kind), true
+		return sqlvalue.WrapInt(a.Ints[i], to.Kind), true
 	}
 	v := a.Ints[i]
 	if zone, ok := u.memory.(*time.Location); ok && from.Kind == sqltype.TimestampLTZ {
@@ -321,14 +326,14 @@ func toInt(u *unit, from, to sqltype.Type, a *Vector, i int32) (int64, bool) {
 	}
 	switch to.Kind {
 	case sqltype.Date:
-		return floorDiv(v, microsPerDay), true
+		return sqlvalue.FloorDiv(v, microsPerDay), true
 	case sqltype.Time:
-		return cutTo(floorMod(v, microsPerDay), to.Precision), true
+		return sqlvalue.FloorTime(sqlvalue.FloorMod(v, microsPerDay), to.Precision), true
 	}
 	if zone, ok := u.memory.(*time.Location); ok && to.Kind == sqltype.TimestampLTZ {
 		v = toInstant(zone, v)
 	}
-	return cutTo(v, to.Precision), true
+	return sqlvalue.FloorTime(v, to.Precision), true
 }
 
 func textToInt(u *unit, to sqltype.Type, s string) (int64, bool) {
@@ -337,43 +342,14 @@ func textToInt(u *unit, to sqltype.Type, s string) (int64, bool) {
 		return parseDate(s)
 	case sqltype.Time:
 		v, ok := parseClock(s)
-		return cutTo(v, to.Precision), ok
+		return sqlvalue.FloorTime(v, to.Precision), ok
 	case sqltype.Timestamp, sqltype.TimestampLTZ:
 		v, ok := parseTimestamp(s)
 		if zone, has := u.memory.(*time.Location); ok && has {
 			v = toInstant(zone, v)
 		}
-		return cutTo(v, to.Precision), ok
+		return sqlvalue.FloorTime(v, to.Precision), ok
 	}
 	v, ok := parseWhole(s)
-	return v, ok && wrapped(v, to.Kind) == v
-}
-
-func wrapped(v int64, k sqltype.Kind) int64 {
-	switch k {
-	case sqltype.TinyInt:
-		return int64(int8(v))
-	case sqltype.SmallInt:
-		return int64(int16(v))
-	case sqltype.Int:
-		return int64(int32(v))
-	}
-	return v
-}
-
-// wholeOf cuts towards zero and stops at the ends of the type, as Java does.
-func wholeOf(v float64, k sqltype.Kind) int64 {
-	low, high := float64(math.MinInt32), float64(math.MaxInt32)
-	if k == sqltype.BigInt {
-		low, high = math.MinInt64, math.MaxInt64
-	}
-	switch {
-	case math.IsNaN(v):
-		return 0
-	case v >= high && k == sqltype.BigInt:
-		return math.MaxInt64
-	case v <= low && k == sqltype.BigInt:
-		return math.MinInt64
-	}
-	return wrapped(int64(max(low, min(high, v))), k)
+	return v, ok && sqlvalue.FitsInt(v, to.Kind)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/int128"
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // NestedPairs yields the corresponding element, key and field types of two types, at every depth.
@@ -52,7 +53,7 @@ func CastChecked(n *Node, to sqltype.Type, zone string) (*Node, error) {
 	if !overflows {
 		return Cast(n, to, zone)
 	}
-	return cast(n, to.Or(to.Nullable || n.Type.Nullable), CheckedCast, zone)
+	return Coercion{Zone: zone}.cast(n, to.Or(to.Nullable || n.Type.Nullable), CheckedCast)
 }
 
 func canOverflow(from, to sqltype.Type) bool {
@@ -78,10 +79,10 @@ func fitsInteger(from, to sqltype.Type, a *Vector, i int32) bool {
 	case !to.Kind.Integer() || !from.Kind.Numeric():
 		return true
 	case from.Kind.Approximate():
-		return float64(wholeOf(a.Reals[i], to.Kind)) == math.Trunc(a.Reals[i]) && a.Reals[i] < 1<<63
+		return float64(sqlvalue.SaturateFloat(a.Reals[i], to.Kind)) == math.Trunc(a.Reals[i]) && a.Reals[i] < 1<<63
 	case from.Kind == sqltype.Decimal:
 		whole, _ := a.Wides[i].QuoRem(int128.Pow10(from.Scale))
-		return whole == int128.Of(wrapped(int64(whole.Lo), to.Kind))
+		return whole == int128.Of(sqlvalue.WrapInt(int64(whole.Lo), to.Kind))
 	}
-	return wrapped(a.Ints[i], to.Kind) == a.Ints[i]
+	return sqlvalue.FitsInt(a.Ints[i], to.Kind)
 }

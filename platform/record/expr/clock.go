@@ -5,24 +5,16 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // Times are in microseconds and dates are in days, both since the Unix epoch.
 const (
-	microsPerMilli  = 1000
-	microsPerSecond = 1_000_000
-	microsPerDay    = 86_400 * microsPerSecond
+	microsPerMilli  = sqlvalue.MicrosPerMilli
+	microsPerSecond = sqlvalue.MicrosPerSecond
+	microsPerDay    = sqlvalue.MicrosPerDay
 )
-
-func floorDiv(a, b int64) int64 {
-	q := a / b
-	if a%b != 0 && (a < 0) != (b < 0) {
-		q--
-	}
-	return q
-}
-
-func floorMod(a, b int64) int64 { return a - floorDiv(a, b)*b }
 
 // wallClock is the calendar's view of microseconds, whatever they are of.
 func wallClock(micros int64) time.Time { return time.UnixMicro(micros).UTC() }
@@ -65,17 +57,8 @@ func appendClock(dst []byte, micros int64, precision int) []byte {
 }
 
 func appendTimestamp(dst []byte, micros int64, precision int) []byte {
-	dst = append(appendDate(dst, floorDiv(micros, microsPerDay)), ' ')
-	return appendClock(dst, floorMod(micros, microsPerDay), precision)
-}
-
-// cutTo drops the digits behind a precision.
-func cutTo(micros int64, precision int) int64 {
-	unit := int64(microsPerSecond)
-	for range min(precision, 6) {
-		unit /= 10
-	}
-	return floorDiv(micros, unit) * unit
+	dst = append(appendDate(dst, sqlvalue.FloorDiv(micros, microsPerDay)), ' ')
+	return appendClock(dst, sqlvalue.FloorMod(micros, microsPerDay), precision)
 }
 
 // digitsOf reads a part of a date or time of 1 to most digits.
@@ -91,7 +74,7 @@ func digitsOf(s string, most int) (int, bool) {
 func parseDate(s string) (int64, bool) {
 	year, month, day, ok := dateParts(s)
 	t := time.Date(year, time.Month(month), day, 0, 0, 0, 0, time.UTC)
-	return floorDiv(t.Unix(), 86_400), ok && t.Year() == year && int(t.Month()) == month && t.Day() == day
+	return sqlvalue.FloorDiv(t.Unix(), 86_400), ok && t.Year() == year && int(t.Month()) == month && t.Day() == day
 }
 
 func dateParts(s string) (year, month, day int, ok bool) {

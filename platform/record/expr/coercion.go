@@ -13,6 +13,8 @@ type Coercion struct {
 	Zone string // the session time zone
 	// Lossless avoids implicit casts that change a value. It is not set in plan version 1, whose plans must not change.
 	Lossless bool
+	// Corrected applies the corrections of plan version 3. See Correct.
+	Corrected bool
 	// Warn, if set, is called for each implicit cast that can change a value, and for patterns that cannot work as written.
 	Warn func(message, hint string)
 }
@@ -67,7 +69,17 @@ func (c Coercion) Convert(operation string, n *Node, common sqltype.Type) (*Node
 		c.Warn(fmt.Sprintf("%s rounds %s to %s, because its inputs together require more than %d digits", operation, from.Plain(), common.Plain(), sqltype.MaxPrecision),
 			"CAST the inputs to the same type")
 	}
-	return cast(n, common.Or(from.Nullable), name, c.Zone)
+	return c.cast(n, common.Or(from.Nullable), name)
+}
+
+// Cast is the function Cast with the zone and the corrections of c.
+func (c Coercion) Cast(n *Node, to sqltype.Type) (*Node, error) {
+	return c.cast(n, to.Or(to.Nullable || n.Type.Nullable), castName)
+}
+
+// TryCast is the function TryCast with the zone and the corrections of c.
+func (c Coercion) TryCast(n *Node, to sqltype.Type) (*Node, error) {
+	return c.cast(n, to.Null(), tryCastName)
 }
 
 func rounds(from, to sqltype.Type) bool {

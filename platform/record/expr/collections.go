@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // collections are the functions of arrays, maps and rows.
@@ -72,7 +73,7 @@ func collections() []Function {
 			},
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
 				v := a[1].item(u.args[1].storage, i)
-				u.out.Ints[i] = 1 + int64(slices.IndexFunc(a[0].Items[i].Parts, func(c Constant) bool { return sameValue(&u.args[1].node.Type, &c, &v) }))
+				u.out.Ints[i] = 1 + int64(slices.IndexFunc(a[0].Items[i].Parts, func(c Constant) bool { return sqlvalue.Equal(&u.args[1].node.Type, &c, &v) }))
 			})},
 		{Name: "ARRAY_APPEND", Args: "array, value", Doc: "Appends a value to the array.", Example: "ARRAY_APPEND(ARRAY[1], 2)", Answer: "[1, 2]", least: 2, most: 2, bind: bindGrown,
 			run: everyRow(func(e *Eval, u *unit, i int32, a []*Vector) { u.grown(e, i, a, 0) })},
@@ -85,7 +86,7 @@ func collections() []Function {
 					return
 				}
 				v := a[1].item(u.args[1].storage, i)
-				u.filter(e, i, a[0].Items[i].Parts, func(c *Constant) bool { return !sameValue(u.node.Type.Elem, c, &v) }, false)
+				u.filter(e, i, a[0].Items[i].Parts, func(c *Constant) bool { return !sqlvalue.Equal(u.node.Type.Elem, c, &v) }, false)
 			})},
 		{Name: "ARRAY_CONCAT", Args: "array, …", Doc: "Concatenates the arrays.", Example: "ARRAY_CONCAT(ARRAY[1], ARRAY[2])", Answer: "[1, 2]", least: 1, most: -1, bind: bindArrays,
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
@@ -171,7 +172,7 @@ func collections() []Function {
 				var out []Constant
 				for _, v := range a {
 					for parts := v.Items[i].Parts; len(parts) > 0; parts = parts[2:] {
-						out = setEntry(out, parts[0], parts[1])
+						out = u.setEntry(out, parts[0], parts[1])
 					}
 				}
 				u.out.Items[i] = Constant{Parts: out}
@@ -223,7 +224,7 @@ func together(e *Eval, u *unit, i int32, a []*Vector) {
 	if u.node.Type.Kind == sqltype.Map {
 		var distinct []Constant
 		for ; len(out) > 0; out = out[2:] {
-			distinct = setEntry(distinct, out[0], out[1])
+			distinct = u.setEntry(distinct, out[0], out[1])
 		}
 		out = distinct
 	}
@@ -298,7 +299,7 @@ func itemAt(e *Eval, u *unit, i int32, a []*Vector) {
 	}
 	key := a[1].item(u.args[1].storage, i)
 	for n := 0; n < len(parts); n += 2 {
-		if parts[n].equal(&key) {
+		if sqlvalue.Equal(u.keyType(&u.args[1].node.Type), &parts[n], &key) {
 			u.give(e, i, &parts[n+1])
 			return
 		}

@@ -1,6 +1,10 @@
 package expr
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/weirstream/weir/platform/record/sqlvalue"
+)
 
 // comparison is one of the six; those that turn the sides around share a kernel.
 type comparison struct {
@@ -94,7 +98,7 @@ func compare(op string) kernel {
 			e.each(sel, func(i int32) { u.out.Bools[i] = c.holds(truth(a.Bools[i]) - truth(b.Bools[i])) })
 		case inItems:
 			e.each(sel, func(i int32) {
-				u.out.Bools[i] = c.holds(truth(!sameValue(&u.args[0].node.Type, &a.Items[i], &b.Items[i])))
+				u.out.Bools[i] = c.holds(truth(!sqlvalue.Equal(&u.args[0].node.Type, &a.Items[i], &b.Items[i])))
 			})
 		}
 	}
@@ -120,25 +124,12 @@ func distinct(want bool) kernel {
 			case nullA || nullB:
 				equal = nullA && nullB
 			case u.args[0].storage == inReals:
-				equal = order(inReals, a, b, i) == 0
+				equal = sqlvalue.CompareFloats(a.Reals[i], b.Reals[i]) == 0
+			case u.node.Corrected:
+				equal = sqlvalue.NotDistinct(&u.args[0].node.Type, &a.Items[i], &b.Items[i])
 			}
 			u.out.Bools[i] = equal != want
 		})
 		u.out.Valid = nil
 	}
-}
-
-// order compares a row's values of two vectors.
-func order(s storage, a, b *Vector, i int32) int {
-	switch s {
-	case inReals:
-		return cmp.Compare(a.Reals[i], b.Reals[i])
-	case inWides:
-		return a.Wides[i].Cmp(b.Wides[i])
-	case inTexts:
-		return cmp.Compare(a.Texts[i], b.Texts[i])
-	case inBools:
-		return truth(a.Bools[i]) - truth(b.Bools[i])
-	}
-	return cmp.Compare(a.Ints[i], b.Ints[i])
 }

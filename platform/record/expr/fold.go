@@ -19,15 +19,15 @@ func Fold(n *Node) (*Node, bool) {
 		return n, false
 	}
 	value, err := once(n, 0, maxFoldedBytes)
-	if err != nil || !value.finite() {
+	if err != nil || !isFinite(&value) {
 		return n, false // it fails when a row comes to it, if one does
 	}
 	return Literal(n.Type, value), true
 }
 
-// finite tells whether the value can be written down: JSON has no NaN and nothing infinite.
-func (c *Constant) finite() bool {
-	return !math.IsNaN(c.Real) && !math.IsInf(c.Real, 0) && !slices.ContainsFunc(c.Parts, func(p Constant) bool { return !p.finite() })
+// isFinite reports whether a value contains neither NaN nor an infinity, which JSON cannot store.
+func isFinite(c *Constant) bool {
+	return !math.IsNaN(c.Real) && !math.IsInf(c.Real, 0) && !slices.ContainsFunc(c.Parts, func(p Constant) bool { return !isFinite(&p) })
 }
 
 var one = schema.MustParse("one:bool")
@@ -123,5 +123,5 @@ func once(n *Node, now int64, limit int) (Constant, error) {
 	if failed := p.Failed(); len(failed) > 0 {
 		return Constant{}, errors.New(failed[0].Text)
 	}
-	return v.item(storageOf(n.Type), 0).clone(), nil
+	return v.item(storageOf(n.Type), 0).Clone(), nil
 }

@@ -74,7 +74,10 @@ func (c Coercion) Call(name string, args ...*Node) (*Node, error) {
 	if c.Lossless && !t.Nullable {
 		n.Type.Nullable = returnsUndeclaredNull(n)
 	}
-	return n, nil
+	for i, a := range n.Args { // binding adds casts
+		n.Args[i] = c.Correct(a)
+	}
+	return c.Correct(n), nil
 }
 
 // UnknownError reports an unknown function.

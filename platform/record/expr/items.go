@@ -2,13 +2,12 @@ package expr
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/int128"
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // Nested values are trees of Constants: their parts lie in the program's memory
@@ -37,8 +36,7 @@ func (e *Eval) read(c *frame.Column, i int) Constant {
 	case schema.Float32, schema.Float64:
 		return Constant{Real: c.FloatAt(i)}
 	case schema.Decimal:
-		hi, lo := c.Decimal(i)
-		return Constant{Wide: int128.Int{Hi: hi, Lo: lo}}
+		return Constant{Wide: sqlvalue.DecimalAt(c, i)}
 	case schema.Utf8, schema.Binary:
 		return Constant{Text: c.StringAt(i)}
 	case schema.Struct:
@@ -110,10 +108,8 @@ func write(c *frame.ColumnBuilder, v *Constant) {
 	switch t := c.Type(); t.Kind {
 	case schema.Bool:
 		c.AppendBool(v.Int != 0)
-	case schema.Float32:
-		c.AppendFloat32(float32(v.Real))
-	case schema.Float64:
-		c.AppendFloat64(v.Real)
+	case schema.Float32, schema.Float64:
+		sqlvalue.AppendFloat(c, v.Real)
 	case schema.Decimal:
 		c.AppendDecimal(v.Wide.Hi, v.Wide.Lo)
 	case schema.Utf8, schema.Binary:
@@ -187,47 +183,8 @@ func (u *unit) give(e *Eval, row int32, c *Constant) {
 	u.out.put(u.storage, row, c)
 }
 
-func (c Constant) clone() Constant {
-	c.Text = strings.Clone(c.Text)
-	c.Parts = slices.Clone(c.Parts)
-	for i := range c.Parts {
-		c.Parts[i] = c.Parts[i].clone()
-	}
-	return c
-}
-
-// equal compares values of one type by all that they hold; NULL equals NULL here.
-func (c *Constant) equal(o *Constant) bool {
-	if c.Null || o.Null {
-		return c.Null && o.Null
-	}
-	if c.Int != o.Int || c.Real != o.Real || c.Text != o.Text || c.Wide != o.Wide || len(c.Parts) != len(o.Parts) {
-		return false
-	}
-	for i := range c.Parts {
-		if !c.Parts[i].equal(&o.Parts[i]) {
-			return false
-		}
-	}
-	return true
-}
-
-// part is the type of a part by its place.
-func part(t sqltype.Type, i int) sqltype.Type {
-	switch t.Kind {
-	case sqltype.Row:
-		return t.Fields[i].Type
-	case sqltype.Map:
-		if i%2 == 0 {
-			return *t.Key
-		}
-	case sqltype.Multiset:
-		if i%2 == 1 {
-			return integer
-		}
-	}
-	return *t.Elem
-}
+// part returns the type of a part of a nested value.
+func part(t sqltype.Type, i int) sqltype.Type { return *sqlvalue.PartType(&t, i) }
 
 // appendItem writes a value as text, as CAST does: [a, b], {k=v} and (x, y).
 func appendItem(dst []byte, t sqltype.Type, v *Constant) []byte {
@@ -280,7 +237,7 @@ func (e *Eval) castItem(u *unit, from, to sqltype.Type, v Constant) (Constant, b
 	}
 	if !from.Kind.Nested() || !to.Kind.Nested() {
 		if (from.Kind == sqltype.TimestampLTZ) == (to.Kind == sqltype.TimestampLTZ) && !from.Kind.Nested() {
-			u = &unit{node: u.node} // the time zone is for other parts
+			u = &unit{node: u.node, args: u.args} // the time zone is for other parts
 		}
 		var in, out Vector
 		in.grow(storageOf(from), 1)

@@ -10,6 +10,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // appendTidy writes a JSON text without blanks and with the members by their keys.
@@ -70,7 +71,7 @@ func appendJSON(dst []byte, t sqltype.Type, v *Constant) []byte {
 	case k.Integer():
 		return strconv.AppendInt(dst, v.Int, 10)
 	case k == sqltype.Decimal:
-		return appendDecimal(dst, v.Wide, t.Scale)
+		return sqlvalue.AppendDecimal(dst, v.Wide, t.Scale)
 	case k.Approximate() && !math.IsNaN(v.Real) && !math.IsInf(v.Real, 0):
 		said := javaDouble(v.Real)
 		if at := strings.IndexByte(said, 'E'); at >= 0 && said[at+1] != '-' {

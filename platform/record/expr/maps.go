@@ -5,6 +5,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 func bindMap(b *binding) (sqltype.Type, error) {
@@ -33,9 +34,11 @@ func bindMap(b *binding) (sqltype.Type, error) {
 	return t, nil
 }
 
-func setEntry(entries []Constant, key, value Constant) []Constant {
+// setEntry adds an entry to the parts of the unit's map, or replaces its value.
+func (u *unit) setEntry(entries []Constant, key, value Constant) []Constant {
+	keys := u.keyType(u.node.Type.Key)
 	for i := 0; i < len(entries); i += 2 {
-		if entries[i].equal(&key) {
+		if sqlvalue.Equal(keys, &entries[i], &key) {
 			entries[i+1] = value
 			return entries
 		}
@@ -111,7 +114,7 @@ func mapOfText(e *Eval, u *unit, i int32, a []*Vector) {
 		if at := equals.find(entry); at != nil {
 			key, value = entry[:at[0]], Constant{Text: entry[at[1]:]}
 		}
-		out = setEntry(out, Constant{Text: key}, value)
+		out = u.setEntry(out, Constant{Text: key}, value)
 	}
 	for _, re := range []*compiled{between, equals} {
 		if re.late != nil {

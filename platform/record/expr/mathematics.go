@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/int128"
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 var double = sqltype.Of(sqltype.Double)
@@ -139,7 +140,7 @@ func absolute(_ *Eval, u *unit, i int32, a []*Vector) {
 		if v < 0 {
 			v = -v
 		}
-		u.out.Ints[i] = wrapped(v, u.node.Type.Kind)
+		u.out.Ints[i] = sqlvalue.WrapInt(v, u.node.Type.Kind)
 	}
 }
 
@@ -232,7 +233,7 @@ func round(nearest bool) rowKernel {
 			u.out.Wides[i] = roundWide(a[0].Wides[i], u.args[0].node.Type.Scale, digits, u.node.Type.Scale, nearest)
 		default:
 			v := roundWide(int128.Of(a[0].Ints[i]), 0, digits, 0, nearest)
-			u.out.Ints[i] = wrapped(int64(v.Lo), u.node.Type.Kind)
+			u.out.Ints[i] = sqlvalue.WrapInt(int64(v.Lo), u.node.Type.Kind)
 		}
 	}
 }
@@ -247,8 +248,8 @@ func roundReal(v float64, digits int, nearest bool) float64 {
 	if len(decimals) <= digits {
 		return v
 	}
-	w, ok := parseDecimal(written, sqltype.MaxPrecision, len(decimals))
-	if !ok {
+	w, problem := sqlvalue.RoundFloat(v, sqltype.MaxPrecision, len(decimals))
+	if problem != "" {
 		return v // too long to be a matter of decimals
 	}
 	return roundWide(w, len(decimals), digits, max(digits, 0), nearest).Float(max(digits, 0))

@@ -28,7 +28,7 @@ func (s *Sizes) Of(n *Node) Size {
 	case OpColumn:
 		return Size{Nodes: 1}
 	case OpConstant:
-		return Size{Nodes: 1, ConstantBytes: n.Value.bytes()}
+		return Size{Nodes: 1, ConstantBytes: storedBytes(n.Value)}
 	}
 	size, ok := s.known[n]
 	if ok {
@@ -49,11 +49,11 @@ func (s *Sizes) Of(n *Node) Size {
 	return size
 }
 
-func (c *Constant) bytes() int {
+func storedBytes(c *Constant) int {
 	const partBytes = 16
 	total := len(c.Text)
 	for i := range c.Parts {
-		total += partBytes + c.Parts[i].bytes()
+		total += partBytes + storedBytes(&c.Parts[i])
 	}
 	return total
 }

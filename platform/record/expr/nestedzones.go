@@ -9,7 +9,7 @@ import (
 
 // containsInstant reports whether a type is or contains TIMESTAMP_LTZ.
 func containsInstant(t sqltype.Type) bool {
-	return containsKind(t, func(k sqltype.Kind) bool { return k == sqltype.TimestampLTZ })
+	return t.Contains(func(k sqltype.Kind) bool { return k == sqltype.TimestampLTZ })
 }
 
 // withLocalTimes returns a copy of a value in which every TIMESTAMP_LTZ is the local time of a zone.

@@ -4,15 +4,13 @@
 package expr
 
 import (
-	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
 	"unicode/utf16"
-	"unicode/utf8"
 
-	"github.com/weirstream/weir/platform/record/int128"
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // Op is the kind of a Node.
@@ -39,46 +37,12 @@ type Node struct {
 	Site int `json:"-"`
 	// CopyOf is the same positive number for the copies of a volatile call in a program, which share one value per row.
 	CopyOf int `json:"copy_of,omitempty"`
+	// Corrected is set for a call whose result was wrong for some arguments before plan version 3. See corrections.go.
+	Corrected bool `json:"corrected,omitempty"`
 }
 
-// Constant is one value. The node's type determines which field holds it.
-type Constant struct {
-	Null bool       `json:"null,omitempty"`
-	Int  int64      `json:"int,omitempty"` // integers, booleans, dates, times and intervals
-	Real float64    `json:"real,omitempty"`
-	Text string     `json:"text,omitempty"`
-	Wide int128.Int `json:"wide,omitzero"` // decimals, unscaled
-	// Parts are the elements of an array, the fields of a row, or the alternating keys and values of a map.
-	Parts []Constant `json:"parts,omitempty"`
-}
-
-// MarshalJSON implements json.Marshaler. Bytes that are not valid UTF-8 are stored separately, in
-// base64.
-func (c Constant) MarshalJSON() ([]byte, error) {
-	type plain Constant
-	if utf8.ValidString(c.Text) {
-		return json.Marshal(plain(c))
-	}
-	return json.Marshal(struct {
-		plain
-		Text  string `json:"text,omitempty"`
-		Bytes []byte `json:"bytes"`
-	}{plain: plain(c), Bytes: []byte(c.Text)})
-}
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (c *Constant) UnmarshalJSON(b []byte) error {
-	type plain Constant
-	in := struct {
-		*plain
-		Bytes []byte `json:"bytes"`
-	}{plain: (*plain)(c)}
-	err := json.Unmarshal(b, &in)
-	if in.Bytes != nil {
-		c.Text = string(in.Bytes)
-	}
-	return err
-}
+// Constant is one value of the node's type.
+type Constant = sqlvalue.Value
 
 // Column returns a reference to an input column.
 func Column(name string, t sqltype.Type) *Node { return &Node{Op: OpColumn, Name: name, Type: t} }
@@ -174,7 +138,7 @@ func (n *Node) format(text *strings.Builder, writeArg func(*Node)) {
 		}
 		writeArg(a)
 	}
-	if n.Name == castName || n.Name == tryCastName || n.Name == CheckedCast || n.Name == Rescale {
+	if n.IsCast() || n.Name == Rescale {
 		text.WriteString(" AS " + n.Type.Plain())
 	}
 	text.WriteByte(')')
@@ -194,7 +158,7 @@ func (n *Node) constant() string {
 	case k == sqltype.Variant:
 		return strconv.Quote(v.Text) + ":VARIANT"
 	case k == sqltype.Decimal:
-		return string(appendDecimal(nil, v.Wide, n.Type.Scale))
+		return string(sqlvalue.AppendDecimal(nil, v.Wide, n.Type.Scale))
 	case k.Approximate():
 		return javaDouble(v.Real) + ":" + n.Type.Plain()
 	case k.Nested():

@@ -44,7 +44,7 @@ func operators() []Function {
 		{Name: Rescale, least: 1, most: 1, bind: notByName, run: byRow(rescale)},
 		{Name: CheckedCast, least: 1, most: 1, bind: notByName, prepare: prepareCast},
 		{Name: sortEntriesName, least: 1, most: 1, bind: notByName, run: byRow(sortEntries)},
-		{Name: positiveZerosName, least: 1, most: 1, bind: notByName, run: byRow(positiveZeros)},
+		{Name: KeyTextName, least: 1, most: 1, bind: notByName, run: byRow(keyText)},
 		{Name: castName, least: 1, most: 1, bind: notByName, prepare: prepareCast},
 		{Name: tryCastName, least: 1, most: 1, bind: notByName, prepare: prepareCast},
 	}
@@ -257,12 +257,12 @@ func bindExtreme(b *binding) (sqltype.Type, error) {
 
 func extreme(sign int) kernel {
 	return byRow(func(_ *Eval, u *unit, i int32, args []*Vector) {
-		best := args[0]
+		best := args[0].item(u.storage, i)
 		for _, a := range args[1:] {
-			if order(u.storage, a, best, i)*sign > 0 {
-				best = a
+			if v := a.item(u.storage, i); u.order(&u.node.Type, &v, &best)*sign > 0 {
+				best = v
 			}
 		}
-		u.out.copyRow(u.storage, best, i)
+		u.out.put(u.storage, i, &best)
 	})
 }

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // appendPattern writes a time by the letters of Java's DateTimeFormatter, which
@@ -180,5 +182,5 @@ func smartDate(year, month, day int) (int64, bool) {
 		return 0, false
 	}
 	last := time.Date(year, time.Month(month)+1, 0, 0, 0, 0, 0, time.UTC).Day()
-	return floorDiv(time.Date(year, time.Month(month), min(day, last), 0, 0, 0, 0, time.UTC).Unix(), 86_400), true
+	return sqlvalue.FloorDiv(time.Date(year, time.Month(month), min(day, last), 0, 0, 0, 0, time.UTC).Unix(), 86_400), true
 }

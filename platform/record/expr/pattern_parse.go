@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // parsedTime contains the fields that a date pattern has read.
@@ -57,7 +58,7 @@ func (t *parsedTime) parse(s, pattern string) (micros int64, rest string, ok boo
 func (t *parsedTime) date() (days int64, ok bool) {
 	days, ok = smartDate(t.year, t.month, t.day)
 	first := time.Date(t.year, time.Month(t.month), 1, 0, 0, 0, 0, time.UTC)
-	switch start := floorDiv(first.Unix(), 86_400); {
+	switch start := sqlvalue.FloorDiv(first.Unix(), 86_400); {
 	case t.week > 0 && t.month == 1 && t.day == 1:
 		days = start + int64(7*(t.week-1)+t.weekday-int(first.Weekday()))
 	case t.dayOfYear > 0 && t.day == 1:

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/int128"
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // pgCasts are the type conversions.
@@ -229,15 +230,15 @@ func (c *pgCall) convertTime(from sqltype.Kind, to sqltype.Type, v int64) (Const
 	}
 	switch {
 	case to.Kind == sqltype.Date:
-		return Constant{Int: floorDiv(v, microsPerDay)}, nil
+		return Constant{Int: sqlvalue.FloorDiv(v, microsPerDay)}, nil
 	case to.Kind == sqltype.Time && v%microsPerSecond != 0:
 		return Constant{}, errors.New("time values with fractional seconds are not supported")
 	case to.Kind == sqltype.Time:
-		return Constant{Int: floorMod(v, microsPerDay)}, nil
+		return Constant{Int: sqlvalue.FloorMod(v, microsPerDay)}, nil
 	case to.Kind == sqltype.TimestampLTZ && from != to.Kind:
 		v = toLaterInstant(c.zone, v)
 	}
-	unit := int64(math.Pow10(6 - to.Precision))
+	unit := sqlvalue.PrecisionUnit(to.Precision)
 	half := unit / 2
 	if v -= postgresEpoch; v < 0 {
 		half = -half

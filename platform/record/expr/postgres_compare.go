@@ -1,11 +1,11 @@
 package expr
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // pgComparisons are comparisons, conditional expressions and array operations.
@@ -83,14 +83,7 @@ func bindPgComparison(p *pgBinder, a []*Node) *Node {
 
 // floatKey returns an integer that is the same for all floating-point values that PostgreSQL considers equal.
 func floatKey(_ *pgCall, a []Constant) (Constant, error) {
-	v := a[0].Real
-	switch {
-	case math.IsNaN(v):
-		v = math.NaN()
-	case v == 0:
-		v = 0 // also for negative zero
-	}
-	return Constant{Int: int64(math.Float64bits(v))}, nil
+	return Constant{Int: int64(math.Float64bits(sqlvalue.CanonicalFloat(a[0].Real)))}, nil
 }
 
 // bindPgIn binds value, constant, ... Several constants are converted to the common type of all operands, so that 0.1 is
@@ -117,37 +110,8 @@ func satisfies(operator string, order int) bool {
 	return c.holds(order)
 }
 
-// pgOrder compares two values of one type. NaN equals itself and exceeds every number, and NULL equals itself and
-// exceeds every value.
-func pgOrder(t sqltype.Type, a, b *Constant) int {
-	switch {
-	case a.Null || b.Null:
-		return truth(a.Null) - truth(b.Null)
-	case t.Kind.Approximate():
-		return cmp.Compare(-b.Real, -a.Real) // cmp.Compare puts NaN first
-	case t.Kind.Nested():
-		for i := range min(len(a.Parts), len(b.Parts)) {
-			if order := pgOrder(partType(t, i), &a.Parts[i], &b.Parts[i]); order != 0 {
-				return order
-			}
-		}
-		return cmp.Compare(len(a.Parts), len(b.Parts))
-	}
-	return compareItems(storageOf(t), a, b)
-}
-
-// partType returns the type of an element of Constant.Parts.
-func partType(t sqltype.Type, i int) sqltype.Type {
-	switch {
-	case t.Kind == sqltype.Row:
-		return t.Fields[i].Type
-	case t.Kind == sqltype.Array, t.Kind == sqltype.Map && i%2 == 1, t.Kind == sqltype.Multiset && i%2 == 0:
-		return *t.Elem
-	case t.Kind == sqltype.Map:
-		return *t.Key
-	}
-	return integer // the count of a multiset's element
-}
+// pgOrder compares two values of one type. PostgreSQL uses the total order for all comparisons.
+func pgOrder(t sqltype.Type, a, b *Constant) int { return sqlvalue.Compare(&t, a, b) }
 
 // bindPgCase binds condition, value, ..., value.
 func bindPgCase(p *pgBinder, a []*Node) *Node {

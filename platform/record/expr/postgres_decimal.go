@@ -180,7 +180,7 @@ func pgAggregates() map[string]pgFunction {
 				return p.node(a[0].Type, a...)
 			},
 			run: func(_ *pgCall, a []Constant) (Constant, error) {
-				return Constant{Real: a[0].Real, Null: a[0].finite()}, nil
+				return Constant{Real: a[0].Real, Null: isFinite(&a[0])}, nil
 			}},
 		// CHECK OVERFLOW(result, number of non-finite inputs) fails if finite inputs have a non-finite result.
 		"CHECK OVERFLOW": {least: 2, most: 2,
@@ -191,7 +191,7 @@ func pgAggregates() map[string]pgFunction {
 				return p.node(a[0].Type, a...)
 			},
 			run: func(_ *pgCall, a []Constant) (Constant, error) {
-				if !a[0].finite() && a[1].Int == 0 {
+				if !isFinite(&a[0]) && a[1].Int == 0 {
 					return Constant{}, errFloatRange
 				}
 				return a[0], nil

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // This file has the text forms of values in PostgreSQL.
@@ -68,7 +69,7 @@ func pgText(t sqltype.Type, v *Constant, zone *time.Location) string {
 	case sqltype.Double:
 		return PostgresFloat(v.Real, 64)
 	case sqltype.Decimal:
-		return string(appendDecimal(nil, v.Wide, t.Scale))
+		return string(sqlvalue.AppendDecimal(nil, v.Wide, t.Scale))
 	case sqltype.Char, sqltype.Varchar:
 		return v.Text
 	case sqltype.Binary, sqltype.Varbinary:
@@ -106,7 +107,7 @@ func (c *pgCall) parse(to sqltype.Type, input string) (Constant, error) {
 		out.Int, ok = int64(truth(yes)), yes || no
 	case kind.Integer():
 		n, err := strconv.ParseInt(s, 10, 64)
-		if out.Int, ok = n, err == nil; ok && wrapped(n, kind) != n {
+		if out.Int, ok = n, err == nil; ok && !sqlvalue.FitsInt(n, kind) {
 			return out, fmt.Errorf("value %q is out of range for type %s", s, pgTypeName(to))
 		}
 	case kind.Approximate():

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/int128"
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 var (
@@ -98,7 +99,7 @@ func pgArithmetic(operator byte) pgKernel {
 }
 
 func checkedInteger(v int128.Int, t sqltype.Type) (Constant, error) {
-	if n, ok := v.Int64(); ok && wrapped(n, t.Kind) == n {
+	if n, ok := v.Int64(); ok && sqlvalue.FitsInt(n, t.Kind) {
 		return Constant{Int: n}, nil
 	}
 	return Constant{}, fmt.Errorf("%s out of range", pgTypeName(t))
@@ -130,7 +131,7 @@ func floatArithmetic(operator byte, t sqltype.Type, a []Constant) (Constant, err
 // checkedFloat rejects an overflow, an underflow or a NaN that results from finite arguments.
 func checkedFloat(v float64, nonzero bool, args ...Constant) (Constant, error) {
 	for i := range args {
-		if !args[i].finite() {
+		if !isFinite(&args[i]) {
 			return Constant{Real: v}, nil
 		}
 	}

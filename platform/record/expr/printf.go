@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 func bindPrintf(b *binding) (sqltype.Type, error) { return text.Null(), b.want(0, text) }
@@ -155,7 +156,7 @@ func (s *specifier) fraction(t sqltype.Type, v *Vector, i int32) (string, bool) 
 	var plain string
 	switch {
 	case t.Kind == sqltype.Decimal:
-		plain = string(appendDecimal(nil, v.Wides[i], t.Scale))
+		plain = string(sqlvalue.AppendDecimal(nil, v.Wides[i], t.Scale))
 	case !t.Kind.Approximate():
 		return "", false
 	case math.IsNaN(v.Reals[i]):

@@ -151,15 +151,15 @@ func (v *Vector) size(row int32) int {
 	case len(v.Texts) > 0:
 		return len(v.Texts[row])
 	case len(v.Items) > 0:
-		return v.Items[row].size()
+		return itemSize(&v.Items[row])
 	}
 	return 0
 }
 
-func (c *Constant) size() int {
+func itemSize(c *Constant) int {
 	n := len(c.Text) + len(c.Parts)*constantBytes
 	for i := range c.Parts {
-		n += c.Parts[i].size()
+		n += itemSize(&c.Parts[i])
 	}
 	return n
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // usual is how FROM_UNIXTIME and UNIX_TIMESTAMP write a time unless told otherwise.
@@ -21,10 +22,10 @@ func timeTexts() []Function {
 		{Name: "TO_TIMESTAMP", Args: "text[, pattern]", Doc: "Parses a string as a timestamp. Returns NULL for invalid input.", Example: "TO_TIMESTAMP('29.02.2024', 'dd.MM.yyyy')", Answer: "2024-02-29 00:00:00.000",
 			least: 1, most: 2, bind: bindParsed(wall.Null()), run: parsed(func(s string) (int64, bool) {
 				v, ok := parseTimestamp(s)
-				return cutTo(v, 3), ok
-			}, func(v int64) int64 { return cutTo(v, 3) })},
+				return sqlvalue.FloorTime(v, 3), ok
+			}, func(v int64) int64 { return sqlvalue.FloorTime(v, 3) })},
 		{Name: "TO_DATE", Args: "text[, pattern]", Doc: "Parses a string as a date. Returns NULL for invalid input.", Example: "TO_DATE('2024-02-29')", Answer: "2024-02-29",
-			least: 1, most: 2, bind: bindParsed(date.Null()), run: parsed(parseDate, func(v int64) int64 { return floorDiv(v, microsPerDay) })},
+			least: 1, most: 2, bind: bindParsed(date.Null()), run: parsed(parseDate, func(v int64) int64 { return sqlvalue.FloorDiv(v, microsPerDay) })},
 		{Name: "TO_TIMESTAMP_LTZ", Args: "number[, precision]|text[, pattern[, zone]]", Doc: "Converts epoch milliseconds (seconds with precision 0, or microseconds with precision 6) to TIMESTAMP_LTZ, or parses a string in UTC or the given time zone. Returns NULL outside the years 0 to 9999. As in Flink, fractional seconds require a DOUBLE rather than a DECIMAL.",
 			Example: "TO_TIMESTAMP_LTZ(1700000000, 0) = TO_TIMESTAMP_LTZ(1700000000000)", Answer: "TRUE", least: 1, most: 3, bind: bindInstant, run: byRow(instantOf)},
 		{Name: "UNIX_TIMESTAMP", Args: "[text[, pattern]]", Doc: "Returns the current Unix time in seconds, or converts a string in the session time zone to Unix time.", Example: "UNIX_TIMESTAMP('1970-01-01 00:01:00')", Answer: "60", most: 2, Impure: true,
@@ -127,7 +128,7 @@ func formatTime(e *Eval, u *unit, i int32, a []*Vector) {
 			if last.grain == 0 {
 				last.grain = grainOf(p.Value.Text)
 			}
-			last.from = floorDiv(at, last.grain) * last.grain
+			last.from = sqlvalue.FloorDiv(at, last.grain) * last.grain
 			last.to, last.text, last.turn = last.from+last.grain, u.out.Texts[i], e.turn
 		}
 		return
@@ -228,7 +229,7 @@ func unixTime(e *Eval, u *unit, i int32, a []*Vector) {
 		if e.clocks != nil {
 			now = e.clocks[i]
 		}
-		u.out.Ints[i] = floorDiv(now, microsPerSecond)
+		u.out.Ints[i] = sqlvalue.FloorDiv(now, microsPerSecond)
 		return
 	}
 	if a[0].Null(i) || len(a) > 1 && a[1].Null(i) {
@@ -239,7 +240,7 @@ func unixTime(e *Eval, u *unit, i int32, a []*Vector) {
 	if zone == nil {
 		zone, _ = u.memory.(*time.Location) // prepared
 	}
-	if u.out.Ints[i] = floorDiv(toLaterInstant(zone, v), microsPerSecond); !ok {
+	if u.out.Ints[i] = sqlvalue.FloorDiv(toLaterInstant(zone, v), microsPerSecond); !ok {
 		u.out.Ints[i] = math.MinInt64 // as Flink says it
 	}
 }
@@ -282,7 +283,7 @@ func instantOf(e *Eval, u *unit, i int32, a []*Vector) {
 		if len(a) > 2 {
 			zone = zoneOr(a[2].Texts[i])
 		}
-		if u.out.Ints[i] = cutTo(toInstant(zone, v), 3); !ok {
+		if u.out.Ints[i] = sqlvalue.FloorTime(toInstant(zone, v), 3); !ok {
 			u.null(e, i)
 		}
 		return

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 var (
@@ -33,12 +34,12 @@ func times() []Function {
 			return appendDuration(dst, a[0].Ints[i], u.args[0].node.Type.Kind == sqltype.Months)
 		})},
 		{Name: "MINUS TIME", least: 3, most: 3, bind: bindApart, run: byRow(apart), prepare: prepareZone},
-		now("CURRENT_TIMESTAMP", "Returns the current timestamp, evaluated when the row is processed.", instant, func(v int64) int64 { return cutTo(v, 3) }),
+		now("CURRENT_TIMESTAMP", "Returns the current timestamp, evaluated when the row is processed.", instant, func(v int64) int64 { return sqlvalue.FloorTime(v, 3) }),
 		procTime(),
 		currentWatermark(),
-		now("LOCALTIMESTAMP", "Returns the current date and time in the session time zone.", wall, func(v int64) int64 { return cutTo(v, 3) }),
-		now("CURRENT_DATE", "Returns the current date in the session time zone.", date, func(v int64) int64 { return floorDiv(v, microsPerDay) }),
-		now("CURRENT_TIME", "Returns the current time of day in the session time zone.", sqltype.TimeOf(sqltype.Time, 0), func(v int64) int64 { return cutTo(floorMod(v, microsPerDay), 0) }),
+		now("LOCALTIMESTAMP", "Returns the current date and time in the session time zone.", wall, func(v int64) int64 { return sqlvalue.FloorTime(v, 3) }),
+		now("CURRENT_DATE", "Returns the current date in the session time zone.", date, func(v int64) int64 { return sqlvalue.FloorDiv(v, microsPerDay) }),
+		now("CURRENT_TIME", "Returns the current time of day in the session time zone.", sqltype.TimeOf(sqltype.Time, 0), func(v int64) int64 { return sqlvalue.FloorTime(sqlvalue.FloorMod(v, microsPerDay), 0) }),
 	}
 }
 
@@ -160,9 +161,9 @@ func later(k sqltype.Kind, v, span int64, inMonths bool) int64 {
 	}
 	switch k {
 	case sqltype.Date:
-		return floorDiv(v, microsPerDay)
+		return sqlvalue.FloorDiv(v, microsPerDay)
 	case sqltype.Time:
-		return floorMod(v, microsPerDay)
+		return sqlvalue.FloorMod(v, microsPerDay)
 	}
 	return v
 }
@@ -172,7 +173,7 @@ func addMonths(v, n int64) int64 {
 	t := wallClock(v)
 	first := time.Date(t.Year(), t.Month()+time.Month(n), 1, 0, 0, 0, 0, time.UTC)
 	last := first.AddDate(0, 1, -1).Day()
-	return first.AddDate(0, 0, min(t.Day(), last)-1).UnixMicro() + floorMod(v, microsPerDay)
+	return first.AddDate(0, 0, min(t.Day(), last)-1).UnixMicro() + sqlvalue.FloorMod(v, microsPerDay)
 }
 
 // prepareZone loads the session's zone where the result depends on it.
@@ -356,7 +357,7 @@ func prepareFloor(u *unit) error {
 		}
 		switch zone, _ := u.memory.(*time.Location); {
 		case u.node.Type.Kind == sqltype.Date:
-			start = floorDiv(start, microsPerDay)
+			start = sqlvalue.FloorDiv(start, microsPerDay)
 		case zone != nil && micros[to] > 0 && micros[to] < microsPerDay: // keeps the offset, also in a repeated hour
 			start -= v - a[0].Ints[i]
 		case zone != nil:
@@ -383,13 +384,13 @@ func floorTo(v int64, unit Unit) int64 {
 	case Month:
 		return time.Date(t.Year(), t.Month(), 1, 0, 0, 0, 0, time.UTC).UnixMicro()
 	case Week: // begins on Sunday
-		return (floorDiv(v, microsPerDay) - int64(t.Weekday())) * microsPerDay
+		return (sqlvalue.FloorDiv(v, microsPerDay) - int64(t.Weekday())) * microsPerDay
 	}
-	return floorDiv(v, micros[unit]) * micros[unit]
+	return sqlvalue.FloorDiv(v, micros[unit]) * micros[unit]
 }
 
 func procTime() Function {
-	f := now("PROCTIME", "Returns the processing time, for use in lookup joins with FOR SYSTEM_TIME AS OF.", instant, func(v int64) int64 { return cutTo(v, 3) })
+	f := now("PROCTIME", "Returns the processing time, for use in lookup joins with FOR SYSTEM_TIME AS OF.", instant, func(v int64) int64 { return sqlvalue.FloorTime(v, 3) })
 	f.Example = "PROCTIME() IS NULL"
 	return f
 }

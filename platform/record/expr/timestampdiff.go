@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // WideDifference is TIMESTAMPDIFF with a BIGINT result. It occurs only in the result of Node.Operands, never in a stored plan.
@@ -66,7 +67,7 @@ func unitsBetween(e *Eval, u *unit, i int32, a []*Vector) {
 // month if the last one ends on the day of to, but later in that day. The time of day is
 // compared in the same way when to is before from, so the function is not antisymmetric.
 func monthsBetween(from, to int64) int64 {
-	fromClock, toClock := floorMod(from, microsPerDay), floorMod(to, microsPerDay)
+	fromClock, toClock := sqlvalue.FloorMod(from, microsPerDay), sqlvalue.FloorMod(to, microsPerDay)
 	from, to = from-fromClock, to-toClock
 	n := monthsBetweenDates(from, to)
 	if addMonths(from, n) == to && toClock/microsPerMilli < fromClock/microsPerMilli {

@@ -33,19 +33,13 @@ func convertsBytes(n *Node) bool {
 	case n.Name == templateName:
 		body, err := templateBody(n)
 		return err == nil && (convertsBytes(body) || slices.ContainsFunc(n.Args[1:], convertsBytes))
-	case n.Name == "FROM_BASE64", containsText(n.Type) && slices.ContainsFunc(n.Args, func(a *Node) bool { return containsKind(a.Type, sqltype.Kind.Blob) }):
+	case n.Name == "FROM_BASE64", containsText(n.Type) && slices.ContainsFunc(n.Args, func(a *Node) bool { return a.Type.Contains(sqltype.Kind.Blob) }):
 		return true
 	}
 	return slices.ContainsFunc(n.Args, convertsBytes)
 }
 
-func containsText(t sqltype.Type) bool { return containsKind(t, sqltype.Kind.Text) }
-
-// containsKind reports whether a type or one of its parts has a kind that matches.
-func containsKind(t sqltype.Type, matches func(sqltype.Kind) bool) bool {
-	return matches(t.Kind) || t.Elem != nil && containsKind(*t.Elem, matches) || t.Key != nil && containsKind(*t.Key, matches) ||
-		slices.ContainsFunc(t.Fields, func(f sqltype.Field) bool { return containsKind(f.Type, matches) })
-}
+func containsText(t sqltype.Type) bool { return t.Contains(sqltype.Kind.Text) }
 
 func isValidValue(t sqltype.Type, v *Constant) bool {
 	for i := range v.Parts {

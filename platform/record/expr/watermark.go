@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // CurrentWatermark is the name of the function that returns the watermark of the operator that evaluates it.
@@ -32,7 +33,7 @@ func (p *Program) prepareWatermark(u *unit) error {
 			clear(u.out.allValid(e.rows))
 			watermark = 0
 		}
-		repeat(u.out.Ints, cutTo(watermark, 3))
+		repeat(u.out.Ints, sqlvalue.FloorTime(watermark, 3))
 	}
 	return nil
 }

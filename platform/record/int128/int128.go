@@ -35,6 +35,14 @@ var powers = func() (p [MaxDigits + 1]Int) {
 // Pow10 returns 10^n for n from 0 to MaxDigits.
 func Pow10(n int) Int { return powers[n] }
 
+// bigPow10 returns 10^n for any n that is not negative.
+func bigPow10(n int) *big.Int {
+	if n >= 0 && n <= MaxDigits {
+		return powers[n].Big()
+	}
+	return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil)
+}
+
 // Sign returns -1, 0 or 1.
 func (a Int) Sign() int {
 	switch {
@@ -186,7 +194,7 @@ func (a Int) halfUp(remainder, divisor Int) (Int, bool) {
 // DivBig is like DivRound for a dividend that can exceed 128 bits. It overwrites x.
 func DivBig(x, y *big.Int, scale int) (Int, bool) {
 	negative := x.Sign() != y.Sign()
-	x.Mul(x, new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(scale)), nil))
+	x.Mul(x, bigPow10(scale))
 	r := new(big.Int)
 	x.QuoRem(x, y, r)
 	if r.Abs(r).Lsh(r, 1).CmpAbs(y) >= 0 {
@@ -243,7 +251,7 @@ func (a Int) Float(scale int) float64 {
 	if v, ok := a.Int64(); ok && (scale == 0 || scale <= 22 && v > -(1<<53) && v < 1<<53) {
 		return float64(v) / math.Pow10(scale) // both are exact, so the quotient is the nearest
 	}
-	f, _ := new(big.Rat).SetFrac(a.Big(), powers[scale].Big()).Float64()
+	f, _ := new(big.Rat).SetFrac(a.Big(), bigPow10(scale)).Float64()
 	return f
 }
 

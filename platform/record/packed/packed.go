@@ -1,5 +1,5 @@
 // Package packed encodes rows canonically. Equal rows have equal bytes, so a retraction can find
-// its row by value.
+// its row by value. Package sqlvalue calls this relation row identity.
 package packed
 
 import (
@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // ErrRow is returned for bytes that are not a packed row of the schema.
@@ -101,13 +102,10 @@ func (f *Format) appendMember(dst []byte, c *frame.Column, row int) []byte {
 }
 
 func (f *Format) plain(v float64) float64 {
-	switch {
-	case v == 0 && !f.signedZero:
-		return 0 // and not -0
-	case v != v:
-		return math.NaN()
+	if v == 0 && f.signedZero {
+		return v
 	}
-	return v
+	return sqlvalue.CanonicalFloat(v)
 }
 
 // Read appends a packed row to a builder, starting at the column first.

@@ -116,6 +116,19 @@ func (k Kind) Temporal() bool { return k >= Date && k <= TimestampLTZ }
 // Nested reports whether the kind is a composite type.
 func (k Kind) Nested() bool { return k >= Array && k <= Row }
 
+// HasEntries reports whether the kind is MAP or MULTISET.
+func (k Kind) HasEntries() bool { return k == Map || k == Multiset }
+
+// Contains reports whether the type or one of its parts, at any depth, has a kind that matches.
+func (t *Type) Contains(matches func(Kind) bool) bool {
+	for i := range t.Fields {
+		if t.Fields[i].Type.Contains(matches) {
+			return true
+		}
+	}
+	return matches(t.Kind) || t.Elem != nil && t.Elem.Contains(matches) || t.Key != nil && t.Key.Contains(matches)
+}
+
 // Equal reports whether two types are identical, including their nullability.
 func (t Type) Equal(o Type) bool {
 	if t.Kind != o.Kind || t.Nullable != o.Nullable || t.Precision != o.Precision || t.Scale != o.Scale {

@@ -137,8 +137,8 @@ func (f *keyFinder) ofRank(op *Rank) (keys [][]string) {
 
 // keyText returns a string that is equal for equal arrays, maps or rows, which cannot be keys themselves.
 func (b *Binder) keyText(at syntax.Node, nested *expr.Node) *expr.Node {
-	if b.Options.PlanVersion.Has(planversion.PositiveZeroKeys) {
-		nested = expr.PositiveZeros(nested)
+	if b.Options.PlanVersion.Has(planversion.CorrectedValues) && !expr.IsJSONKey(nested.Type) { // other types keep their state after --replan
+		return expr.KeyText(nested)
 	}
 	return b.call(at, "JSON_STRING", nested)
 }

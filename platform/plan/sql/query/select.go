@@ -140,7 +140,7 @@ func (b *Binder) cast(at syntax.Node, n *expr.Node, to sqltype.Type) *expr.Node 
 	if n.Type.Same(to) {
 		return n
 	}
-	out, err := expr.Cast(n, to.Or(n.Type.Nullable), b.zone())
+	out, err := b.coercion(at).Cast(n, to.Or(n.Type.Nullable))
 	if err != nil {
 		fail(at, "", "%v", err)
 	}

@@ -304,11 +304,12 @@ func (b *Binder) cast(e *syntax.Cast) (*expr.Node, *syntax.Error) {
 			return nil, err
 		}
 	}
-	cast := expr.Cast
+	coercion := b.Coercion(e)
+	cast := coercion.Cast
 	if e.Try {
-		cast = expr.TryCast
+		cast = coercion.TryCast
 	}
-	n, problem := cast(value, b.timePrecision(to).Or(value.Type.Nullable), b.Zone)
+	n, problem := cast(value, b.timePrecision(to).Or(value.Type.Nullable))
 	if problem != nil {
 		return nil, refuse(e, "", "%v", problem)
 	}

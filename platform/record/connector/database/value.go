@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/format/scalar"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 func join(names []string) string { return strings.Join(names, ", ") }
@@ -36,22 +37,18 @@ func AppendScalar(to *frame.ColumnBuilder, t *schema.Type, text []byte) error {
 	switch t.Kind {
 	case schema.Int8, schema.Int16, schema.Int32, schema.Int64:
 		var n int64
-		if n, p = scalar.ParseInt(text); p == "" && !to.AppendInt(n) {
-			p = scalar.TooLarge
+		if n, p = sqlvalue.ParseInt(text); p == "" && !to.AppendInt(n) {
+			p = sqlvalue.TooLarge
 		}
 	case schema.Float32, schema.Float64:
 		size := 8 * t.Kind.Width()
 		f, err := strconv.ParseFloat(unsafe.String(unsafe.SliceData(text), len(text)), size)
-		switch {
-		case err != nil:
-			return InvalidValue(text, "is out of range")
-		case size == 32:
-			to.AppendFloat32(float32(f))
-		default:
-			to.AppendFloat64(f)
+		if err != nil {
+			return InvalidValue(text, sqlvalue.TooLarge)
 		}
+		sqlvalue.AppendFloat(to, f)
 	case schema.Decimal:
-		v, problem := scalar.ParseDecimal(text, t.Precision, t.Scale)
+		v, problem := sqlvalue.ParseDecimal(text, t.Precision, t.Scale)
 		if p = problem; p == "" {
 			to.AppendDecimal(v.Hi, v.Lo)
 		}

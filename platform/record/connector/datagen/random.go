@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/record/format/scalar"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // random returns a generator of random values of a type.
@@ -112,7 +112,7 @@ func (m *maker) decimal(name string, otherwise int64, t *schema.Type) (int64, er
 	if !ok {
 		return otherwise, nil
 	}
-	v, problem := scalar.ParseDecimal([]byte(text), t.Precision, t.Scale)
+	v, problem := sqlvalue.ParseDecimal([]byte(text), t.Precision, t.Scale)
 	n, fits := v.Int64()
 	if problem != "" || !fits {
 		return 0, spec.Fault(name, "invalid value %s: expected a %s with at most %d digits", text, t, maxDigits)
@@ -160,13 +160,9 @@ func (m *maker) times(path string, seed uint64, t *schema.Type) (value, int, err
 	return func(c *frame.ColumnBuilder, _, key uint64, at int64) {
 		at -= int64(within(mix(seed+key*step), past))
 		if of > 0 {
-			at = (at%of + of) % of
+			at = sqlvalue.FloorMod(at, of)
 		}
-		v := at / per
-		if at%per < 0 {
-			v--
-		}
-		c.AppendInt(v)
+		c.AppendInt(sqlvalue.FloorDiv(at, per))
 	}, t.Kind.Width(), nil
 }
 

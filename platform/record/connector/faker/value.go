@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/record/format/scalar"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // appendValue converts generated text to the type of its column. It returns false if the text is not valid for that type.
@@ -20,30 +20,24 @@ func appendValue(to *frame.ColumnBuilder, text []byte) bool {
 		v, err := strconv.ParseBool(string(text))
 		to.AppendBool(v)
 		return err == nil
-	case schema.Float32:
-		v, err := strconv.ParseFloat(string(text), 32)
-		to.AppendFloat32(float32(v))
-		return err == nil
-	case schema.Float64:
-		v, err := strconv.ParseFloat(string(text), 64)
-		to.AppendFloat64(v)
+	case schema.Float32, schema.Float64:
+		v, err := strconv.ParseFloat(string(text), 8*t.Kind.Width())
+		sqlvalue.AppendFloat(to, v)
 		return err == nil
 	case schema.Decimal:
 		exact, ok := new(big.Rat).SetString(string(text))
 		if !ok {
 			return false
 		}
-		v, problem := scalar.ParseDecimal([]byte(exact.FloatString(t.Scale)), t.Precision, t.Scale)
+		v, problem := sqlvalue.ParseDecimal([]byte(exact.FloatString(t.Scale)), t.Precision, t.Scale)
 		to.AppendDecimal(v.Hi, v.Lo)
 		return problem == ""
 	case schema.Date32, schema.Time, schema.DateTime, schema.Timestamp:
 		return appendTime(to, string(text))
 	}
-	v, problem := scalar.ParseInt(text)
+	v, problem := sqlvalue.ParseInt(text)
 	return problem == "" && to.AppendInt(v)
 }
-
-const microsPerDay = int64(24 * time.Hour / time.Microsecond)
 
 func appendTime(to *frame.ColumnBuilder, text string) bool {
 	for _, layout := range []string{time.DateTime, time.DateOnly, time.TimeOnly, time.RFC3339} {
@@ -52,12 +46,11 @@ func appendTime(to *frame.ColumnBuilder, text string) bool {
 			continue
 		}
 		micros := at.UnixMicro()
-		ofDay := (micros%microsPerDay + microsPerDay) % microsPerDay
 		switch to.Type().Kind {
 		case schema.Time:
-			micros = ofDay
+			micros = sqlvalue.FloorMod(micros, sqlvalue.MicrosPerDay)
 		case schema.Date32:
-			micros = (micros - ofDay) / microsPerDay
+			micros = sqlvalue.FloorDiv(micros, sqlvalue.MicrosPerDay)
 		default:
 		}
 		return to.AppendInt(micros)

@@ -2,6 +2,7 @@ package iceberg
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"math"
 	"unicode/utf8"
@@ -9,6 +10,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/record/format/typed"
 	"github.com/weirstream/weir/platform/record/int128"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // Bounds and partition values are encoded as single values. Integers and times have four or eight bytes, little-endian.
@@ -43,11 +45,6 @@ func appendDecimal(dst []byte, v int128.Int) []byte {
 	return append(dst, all[16-size:]...)
 }
 
-func decimalAt(c *frame.Column, row int) int128.Int {
-	hi, lo := c.Decimal(row)
-	return int128.Int{Hi: hi, Lo: lo}
-}
-
 // appendSingle writes a value of a column.
 func (t typ) appendSingle(dst []byte, c *frame.Column, row int) []byte {
 	switch {
@@ -57,7 +54,7 @@ func (t typ) appendSingle(dst []byte, c *frame.Column, row int) []byte {
 		}
 		return append(dst, 0)
 	case t.Name == decimalType:
-		return appendDecimal(dst, decimalAt(c, row))
+		return appendDecimal(dst, sqlvalue.DecimalAt(c, row))
 	case t.width() > 0:
 		return appendInt(dst, t.width(), c.IntAt(row))
 	}
@@ -85,14 +82,7 @@ func (t typ) compare(a, b []byte) int {
 		return x.Cmp(y)
 	}
 	if t.width() > 0 {
-		x, y := integer(a), integer(b)
-		switch {
-		case x < y:
-			return -1
-		case x > y:
-			return 1
-		}
-		return 0
+		return cmp.Compare(integer(a), integer(b))
 	}
 	return bytes.Compare(a, b)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/int128"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // Part is a partition field of a new table.
@@ -140,18 +141,7 @@ func (t transform) result(source typ) typ {
 	return source
 }
 
-const (
-	microsPerHour = int64(time.Hour / time.Microsecond)
-	microsPerDay  = 24 * microsPerHour
-)
-
-func floor(v, by int64) int64 {
-	q := v / by
-	if v%by < 0 {
-		q--
-	}
-	return q
-}
+const microsPerHour = 3600 * sqlvalue.MicrosPerSecond
 
 // appendValue writes the single value of a partition for a row whose column is not null.
 func (t transform) appendValue(dst []byte, source typ, c *frame.Column, row int) []byte {
@@ -163,11 +153,11 @@ func (t transform) appendValue(dst []byte, source typ, c *frame.Column, row int)
 	case truncate:
 		return t.truncated(dst, source, c, row)
 	case hour:
-		return appendInt(dst, 4, floor(c.IntAt(row), microsPerHour))
+		return appendInt(dst, 4, sqlvalue.FloorDiv(c.IntAt(row), microsPerHour))
 	}
 	days := c.IntAt(row)
 	if source.Name != "date" {
-		days = floor(days, microsPerDay)
+		days = sqlvalue.FloorDiv(days, sqlvalue.MicrosPerDay)
 	}
 	if t.name == day {
 		return appendInt(dst, 4, days)
@@ -187,7 +177,7 @@ func (t transform) truncated(dst []byte, source typ, c *frame.Column, row int) [
 		b := c.BytesAt(row)
 		return append(dst, b[:min(int64(len(b)), t.width)]...)
 	case decimalType:
-		v := decimalAt(c, row)
+		v := sqlvalue.DecimalAt(c, row)
 		_, rest := v.QuoRem(int128.Of(t.width))
 		if rest.Sign() < 0 {
 			rest, _ = rest.Add(int128.Of(t.width))
@@ -196,7 +186,7 @@ func (t transform) truncated(dst []byte, source typ, c *frame.Column, row int) [
 		return appendDecimal(dst, v)
 	}
 	v := c.IntAt(row)
-	return appendInt(dst, source.width(), floor(v, t.width)*t.width)
+	return appendInt(dst, source.width(), sqlvalue.Floor(v, t.width))
 }
 
 // hash returns the 32-bit Murmur3 hash that determines the bucket.
@@ -204,7 +194,7 @@ func hash(source typ, c *frame.Column, row int) uint32 {
 	var room [16]byte
 	switch {
 	case source.Name == decimalType:
-		return murmur(appendDecimal(room[:0], decimalAt(c, row)))
+		return murmur(appendDecimal(room[:0], sqlvalue.DecimalAt(c, row)))
 	case source.width() > 0:
 		return murmur(binary.LittleEndian.AppendUint64(room[:0], uint64(c.IntAt(row))))
 	}

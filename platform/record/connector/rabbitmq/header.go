@@ -7,8 +7,8 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/weirstream/weir/platform/record/format/scalar"
 	"github.com/weirstream/weir/platform/record/int128"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // headerValue converts an AMQP field to bytes. Byte arrays and strings are unchanged, tables and arrays become JSON, and
@@ -22,7 +22,7 @@ func headerValue(value any) []byte {
 	case time.Time:
 		return v.UTC().AppendFormat(nil, time.RFC3339)
 	case amqp091.Decimal:
-		return scalar.AppendDecimal(nil, int128.Of(int64(v.Value)), int(v.Scale))
+		return sqlvalue.AppendDecimal(nil, int128.Of(int64(v.Value)), int(v.Scale))
 	case amqp091.Table, []any:
 		if text, err := json.Marshal(v); err == nil {
 			return text

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/format/json"
 	"github.com/weirstream/weir/platform/record/format/scalar"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // binder binds a column's values to statements. Numbers and bytes use SQLite's corresponding types, and all other values are text.
@@ -70,11 +71,10 @@ func isTimed(kind schema.Kind) bool {
 	return kind == schema.Timestamp || kind == schema.DateTime || kind == schema.Date32
 }
 
-const microsPerSecond = 1_000_000
-
-// isEpochSeconds reports whether a number of seconds can be converted to microseconds. A larger one would wrap around.
+// isEpochSeconds reports whether a number of seconds can be converted to microseconds.
 func isEpochSeconds(n int64) bool {
-	return n >= math.MinInt64/microsPerSecond && n <= math.MaxInt64/microsPerSecond
+	_, fits := sqlvalue.Micros(n, sqlvalue.MicrosPerSecond)
+	return fits
 }
 
 func (t *texts) read(s *sqlite3.Stmt) [][]byte {
@@ -86,7 +86,7 @@ func (t *texts) read(s *sqlite3.Stmt) [][]byte {
 			t.values[i] = nil
 			continue
 		case kind == sqlite3.INTEGER && t.timed[i] && isEpochSeconds(s.ColumnInt64(i)):
-			t.room = scalar.AppendDateTime(t.room, s.ColumnInt64(i)*microsPerSecond)
+			t.room = scalar.AppendDateTime(t.room, s.ColumnInt64(i)*sqlvalue.MicrosPerSecond)
 		case kind == sqlite3.INTEGER:
 			t.room = strconv.AppendInt(t.room, s.ColumnInt64(i), 10)
 		case kind == sqlite3.FLOAT:

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/typed"
-	"github.com/weirstream/weir/platform/record/int128"
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // writing is the plan for encoding a value.
@@ -196,17 +196,10 @@ func (w *writing) append(dst []byte, c *frame.Column, row int) []byte {
 }
 
 // time converts microseconds to another unit. Fractions of a millisecond are rounded down.
-func (w *writing) time(v int64) int64 {
-	q := v / w.by
-	if v%w.by < 0 {
-		q--
-	}
-	return q
-}
+func (w *writing) time(v int64) int64 { return sqlvalue.FloorDiv(v, w.by) }
 
 func (w *writing) decimal(dst []byte, c *frame.Column, row int) []byte {
-	hi, lo := c.Decimal(row)
-	v, _ := int128.Int{Hi: hi, Lo: lo}.Rescale(0, w.scale) // writeValue has checked that it fits
+	v, _ := sqlvalue.DecimalAt(c, row).Rescale(0, w.scale) // writeValue has checked that it fits
 	var all [16]byte
 	size := typed.PutBigEndian(&all, v)
 	if w.do == decimal {

@@ -1,12 +1,9 @@
 package avro
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/klauspost/compress/zstd"
-
-	"github.com/weirstream/weir/platform/base/memory"
 )
 
 const (
@@ -30,8 +27,8 @@ func (r *rows) blockLimit() int {
 	return maxBlockBytes
 }
 
-// reserveRecord reserves memory for the next record if it is large. It fails a record that exceeds the size of a batch
-// or the memory that the job can expect.
+// reserveRecord reserves memory for the next record if it is large. A record that exceeds the size of a batch becomes
+// a dead letter. A lack of memory fails the job instead, because it depends on the worker and on other jobs.
 func (r *rows) reserveRecord() error {
 	begin := r.pos
 	if len(r.src)-begin <= largeRecordBytes {
@@ -51,10 +48,7 @@ func (r *rows) reserveRecord() error {
 		r.fail(nil, fmt.Sprintf("the record can expand to %d MiB, but the limit is %d MiB", decoded>>20, maxBlockBytes>>20))
 		return nil
 	}
-	err := r.recordBuffer.Grow(r.memory, decoded)
-	if limit, ok := errors.AsType[*memory.LimitError](err); ok && limit.UserFault() {
-		r.fail(nil, fmt.Sprintf("the record can expand to %d MiB: %v", decoded>>20, err))
-	} else if err != nil { // other jobs hold the memory, so the record is read after a restart
+	if err := r.recordBuffer.Grow(r.memory, decoded); err != nil {
 		return fmt.Errorf("row %d can expand to %d MiB: %w", r.place.Rows+1, decoded>>20, err)
 	}
 	return nil

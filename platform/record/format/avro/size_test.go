@@ -74,13 +74,15 @@ func TestARecordIsMeasuredBeforeItIsDecoded(t *testing.T) {
 	}
 	const array = `{"type":"array","items":"long"}`
 	file := oneBlock(t, array, "null", zeros(1), zeros(17<<20), zeros(1))
-	if batches, rejected, err := readWithBudget(t, file, "v:list<int64>", memory.NewRoot(128<<20)); err != nil || !slices.Equal(batches, []int{2}) || !strings.Contains(rejected, "out of memory") {
+	if batches, rejected, err := readWithBudget(t, file, "v:list<int64>", memory.NewRoot(128<<20)); !errors.As(err, new(*memory.LimitError)) || !slices.Equal(batches, []int{1}) || rejected != "" {
 		t.Errorf("136 MiB of columns in a budget of 128 MiB: read batches of %v rows, rejected %q, and ended with %v", batches, rejected, err)
 	}
-	crowded := memory.NewRoot(4 << 30)
-	crowded.Child(memory.Pipeline, "other", 0).Charge(4<<30 - 128<<20)
-	if _, rejected, err := readWithBudget(t, file, "v:list<int64>", crowded.Child(memory.Pipeline, "p", 0)); !errors.As(err, new(*memory.LimitError)) || rejected != "" {
-		t.Errorf("while another pipeline holds the memory: rejected %q, and ended with %v", rejected, err)
+	for _, limit := range []int64{1 << 30, 4 << 30} { // the record requires more and less than a quarter
+		crowded := memory.NewRoot(limit)
+		crowded.Child(memory.Pipeline, "other", 0).Charge(limit - 128<<20)
+		if _, rejected, err := readWithBudget(t, file, "v:list<int64>", crowded.Child(memory.Pipeline, "p", 0)); !errors.As(err, new(*memory.LimitError)) || rejected != "" {
+			t.Errorf("while another pipeline holds most of %d bytes: rejected %q, and ended with %v", limit, rejected, err)
+		}
 	}
 	batches, rejected, err := readWithBudget(t, oneBlock(t, array, "null", zeros(64<<20), zeros(1)), "v:list<int64>", memory.NewRoot(128<<20))
 	if err != nil || !slices.Equal(batches, []int{1}) || !strings.Contains(rejected, "the limit is 1024 MiB") {

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/format/json"
 	"github.com/weirstream/weir/platform/record/format/scalar"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // By default, Debezium writes dates and times as integers and decimals as base64. The Kafka Connect schema
@@ -163,7 +164,7 @@ func appendTemporal(dst, value []byte, kind schema.Kind, name string) []byte {
 		}
 		return append(scalar.AppendDate(append(dst, '"'), days), '"')
 	}
-	micros, problem := scalar.ScaleTime(value, digits)
+	micros, problem := sqlvalue.ParseMicros(value, digits)
 	if !timed || problem != "" {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/int128"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // Placeholder is the value that Debezium sends in place of a large (TOASTed) PostgreSQL value that an update
@@ -76,9 +77,8 @@ func encodesByte(c *frame.Column, i int, n int64) bool {
 	case kind == schema.Float32, kind == schema.Float64:
 		return c.FloatAt(i) == float64(n)
 	case kind == schema.Decimal:
-		hi, lo := c.Decimal(i)
 		scaled, ok := int128.Of(n).Rescale(0, c.Type.Scale)
-		return ok && scaled == int128.Int{Hi: hi, Lo: lo}
+		return ok && scaled == sqlvalue.DecimalAt(c, i)
 	case kind == schema.Binary:
 		return len(c.BytesAt(i)) == 1 && int64(c.BytesAt(i)[0]) == n
 	case kind == schema.Struct: // VariableScaleDecimal, whose last field is the unscaled value

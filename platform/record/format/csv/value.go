@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/scalar"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // value appends a field to its column, or returns the reason why it is invalid.
@@ -126,19 +127,15 @@ func (d *Decoder) numeric(col *frame.ColumnBuilder, typ *schema.Type, t []byte) 
 		if err != nil || bytes.IndexByte(n, '_') >= 0 { // Go also accepts 1_000
 			return fmt.Sprintf("expected %s, got %q%s", format.TypeName(typ), t, d.otherPoint(t))
 		}
-		if size == 32 {
-			col.AppendFloat32(float32(v))
-		} else {
-			col.AppendFloat64(v)
-		}
+		sqlvalue.AppendFloat(col, v)
 	case schema.Decimal:
-		v, p := scalar.RoundDecimal(n, typ.Precision, typ.Scale)
+		v, p := sqlvalue.RoundDecimal(n, typ.Precision, typ.Scale)
 		if p != "" {
 			return fmt.Sprintf("%q %s (the column type is %s)%s", t, p, format.TypeName(typ), d.otherPoint(t))
 		}
 		col.AppendDecimal(v.Hi, v.Lo)
 	default:
-		v, p := scalar.ParseInt(n)
+		v, p := sqlvalue.ParseInt(n)
 		if p != "" {
 			return fmt.Sprintf("%q %s%s", t, p, d.otherPoint(t))
 		}
@@ -151,7 +148,7 @@ func (d *Decoder) numeric(col *frame.ColumnBuilder, typ *schema.Type, t []byte) 
 
 func (d *Decoder) time(t []byte) (int64, scalar.Problem) {
 	if d.units {
-		if v, p := scalar.ScaleTime(t, d.unit); p != scalar.NotANumber {
+		if v, p := sqlvalue.ParseMicros(t, d.unit); p != sqlvalue.NotANumber {
 			return v, p
 		}
 	}

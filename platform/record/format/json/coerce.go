@@ -6,6 +6,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/format/scalar"
 	"github.com/weirstream/weir/platform/record/int128"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // coerce appends an invalid value that Flink's JSON format converts, and reports whether it did. Without it, a lenient
@@ -32,8 +33,8 @@ func (d *Decoder) coerce(n *node) bool {
 		}
 		return ok
 	case kind.Integer(), kind == schema.Decimal, kind == schema.Float32, kind == schema.Float64:
-		_, p := scalar.FloorDecimal(t, int128.MaxDigits, 0) // excludes spellings that only Go accepts, such as inf
-		return p != scalar.NotANumber && d.numberText(n, d.pos, t) == nil
+		_, p := sqlvalue.FloorDecimal(t, int128.MaxDigits, 0) // excludes spellings that only Go accepts, such as inf
+		return p != sqlvalue.NotANumber && d.numberText(n, d.pos, t) == nil
 	}
 	return false
 }
@@ -41,7 +42,7 @@ func (d *Decoder) coerce(n *node) bool {
 // appendTruncated appends the integer part of a number, and reports whether it is in range.
 func appendTruncated(n *node, number []byte) bool {
 	magnitude, negative := bytes.CutPrefix(number, []byte("-"))
-	whole, p := scalar.FloorDecimal(magnitude, int128.MaxDigits, 0)
+	whole, p := sqlvalue.FloorDecimal(magnitude, int128.MaxDigits, 0)
 	if negative {
 		whole = whole.Neg()
 	}

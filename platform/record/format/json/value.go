@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/scalar"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // maxShown is how much of a wrong value an error repeats.
@@ -244,11 +245,7 @@ func (d *Decoder) numberText(n *node, at int, t []byte) error {
 		if err != nil {
 			return d.refuse(n, at, fmt.Sprintf("%s is out of range for %s", clip(t), format.TypeName(n.typ)))
 		}
-		if size == 32 {
-			n.col.AppendFloat32(float32(f))
-		} else {
-			n.col.AppendFloat64(f)
-		}
+		sqlvalue.AppendFloat(n.col, f)
 		return nil
 	case schema.Decimal:
 		return d.decimal(n, at, t)
@@ -256,14 +253,14 @@ func (d *Decoder) numberText(n *node, at int, t []byte) error {
 		if !d.units {
 			return d.refuse(n, at, fmt.Sprintf("is the number %s, which cannot be read as a timestamp without a time unit: set time_unit to s, ms, us or ns", clip(t)))
 		}
-		v, p := scalar.ScaleTime(t, d.unit)
+		v, p := sqlvalue.ParseMicros(t, d.unit)
 		if p != "" {
 			return d.refuse(n, at, fmt.Sprintf("%s %s", clip(t), p))
 		}
 		n.col.AppendInt64(v)
 		return nil
 	}
-	v, p := scalar.ParseInt(t)
+	v, p := sqlvalue.ParseInt(t)
 	if p != "" {
 		return d.refuse(n, at, fmt.Sprintf("%s %s", clip(t), p))
 	}
@@ -274,7 +271,7 @@ func (d *Decoder) numberText(n *node, at int, t []byte) error {
 }
 
 func (d *Decoder) decimal(n *node, at int, t []byte) error {
-	v, p := scalar.RoundDecimal(t, n.typ.Precision, n.typ.Scale)
+	v, p := sqlvalue.RoundDecimal(t, n.typ.Precision, n.typ.Scale)
 	if p != "" {
 		return d.refuse(n, at, fmt.Sprintf("%s %s (the column type is %s)", clip(t), p, format.TypeName(n.typ)))
 	}
@@ -308,7 +305,7 @@ func (d *Decoder) fromText(n *node, at int, t []byte, ascii bool) error {
 		n.col.AppendInt32(v)
 	case schema.Timestamp:
 		if d.units {
-			if v, p := scalar.ScaleTime(t, d.unit); p == "" {
+			if v, p := sqlvalue.ParseMicros(t, d.unit); p == "" {
 				n.col.AppendInt64(v)
 				return nil
 			}

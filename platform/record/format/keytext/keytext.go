@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/format"
 	jsonformat "github.com/weirstream/weir/platform/record/format/json"
-	"github.com/weirstream/weir/platform/record/format/scalar"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -84,7 +84,7 @@ func keyBytes(s *schema.Schema, text string) ([]byte, error) {
 			continue
 		}
 		// The decoder rounds decimals, which would select the row of another key.
-		if _, p := scalar.ParseDecimal(bytes.Trim(values[i], `" `), f.Type.Precision, f.Type.Scale); p != "" {
+		if _, p := sqlvalue.ParseDecimal(bytes.Trim(values[i], `" `), f.Type.Precision, f.Type.Scale); p != "" {
 			return nil, fmt.Errorf("column %s:%s: the value %s", schema.QuoteName(f.Name), f.Type, p)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/format"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
@@ -283,13 +284,8 @@ func (w *writing) appendValue(dst []byte, c *frame.Column, row int) []byte {
 	return end(dst, at)
 }
 
-const microsPerSecond = 1_000_000
-
 func appendInstant(dst []byte, micros int64) []byte {
-	seconds, rest := micros/microsPerSecond, micros%microsPerSecond
-	if rest < 0 {
-		seconds, rest = seconds-1, rest+microsPerSecond
-	}
+	seconds, rest := sqlvalue.FloorDiv(micros, sqlvalue.MicrosPerSecond), sqlvalue.FloorMod(micros, sqlvalue.MicrosPerSecond)
 	if seconds != 0 {
 		dst = protowire.AppendVarint(append(dst, 1<<3), uint64(seconds))
 	}

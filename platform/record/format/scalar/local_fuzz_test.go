@@ -2,7 +2,6 @@ package scalar
 
 import (
 	"regexp"
-	"strconv"
 	"testing"
 	"time"
 
@@ -14,7 +13,6 @@ var (
 	plainDate     = regexp.MustCompile(`^\d{4}-\d\d-\d\d$`)
 	plainDateTime = regexp.MustCompile(`^\d{4}-\d\d-\d\dT\d\d:\d\d:[0-5]\d(\.\d{1,9})?$`)
 	plainClock    = regexp.MustCompile(`^\d\d:\d\d:[0-5]\d(\.\d{1,6})?$`)
-	plainInt      = regexp.MustCompile(`^-?\d{1,25}$`)
 )
 
 func FuzzDatesAndClocksAgreeWithTheStandardLibrary(f *testing.F) {
@@ -43,22 +41,6 @@ func FuzzDatesAndClocksAgreeWithTheStandardLibrary(f *testing.F) {
 		clock, p := ParseLocal([]byte(text), schema.Time)
 		if plainClock.MatchString(text) {
 			agree(t, "1970-01-01T"+text, "2006-01-02T15:04:05", clock, time.Microsecond, p)
-		}
-	})
-}
-
-func FuzzIntegersAgreeWithTheStandardLibrary(f *testing.F) {
-	for _, s := range []string{"0", "-0", "9223372036854775807", "-9223372036854775808", "9223372036854775808", "1e3", "1.50", ""} {
-		f.Add(s)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		got, p := ParseInt([]byte(text))
-		if !plainInt.MatchString(text) {
-			return
-		}
-		want, err := strconv.ParseInt(text, 10, 64)
-		if (err == nil) != (p == "") || err == nil && got != want {
-			t.Fatalf("%q: %d (%q), want %d, %v", text, got, p, want, err)
 		}
 	})
 }

@@ -1,3 +1,5 @@
+// Package scalar reads and writes single values as text, as JSON, CSV and record keys contain them. It allocates nothing.
+// The text of exact numbers is defined by package sqlvalue.
 package scalar
 
 import (
@@ -6,8 +8,11 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/record/int128"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
+
+// Problem is the reason why a text is not a value of the requested type. It is empty after a success.
+type Problem = sqlvalue.Problem
 
 // AppendText writes a value that is no list, struct or map as plain text, as CSV
 // fields and record keys have it. Null writes nothing.
@@ -25,8 +30,7 @@ func AppendText(dst []byte, c *frame.Column, row int) []byte {
 	case schema.Float64:
 		return strconv.AppendFloat(dst, c.FloatAt(row), 'g', -1, 64)
 	case schema.Decimal:
-		hi, lo := c.Decimal(row)
-		return AppendDecimal(dst, int128.Int{Hi: hi, Lo: lo}, c.Type.Scale)
+		return sqlvalue.AppendDecimal(dst, sqlvalue.DecimalAt(c, row), c.Type.Scale)
 	case schema.Date32:
 		return AppendDate(dst, c.IntAt(row))
 	case schema.Timestamp:
@@ -44,15 +48,4 @@ func AppendText(dst []byte, c *frame.Column, row int) []byte {
 func ParseBool(text []byte) (value, ok bool) {
 	value = bytes.EqualFold(text, []byte("true"))
 	return value, value || bytes.EqualFold(text, []byte("false"))
-}
-
-// ScaleTime turns a count of units into microseconds, given as a number's text;
-// scale is format.Unit's. What is below a microsecond is cut, as in the text of a time.
-func ScaleTime(text []byte, scale int) (int64, Problem) {
-	v, p := FloorDecimal(text, intDigits, scale)
-	n, ok := v.Int64()
-	if p == "" && !ok {
-		p = TooLarge
-	}
-	return n, p
 }

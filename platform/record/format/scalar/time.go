@@ -1,6 +1,10 @@
 package scalar
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/weirstream/weir/platform/record/sqlvalue"
+)
 
 // The problems of times.
 const (
@@ -11,7 +15,7 @@ const (
 
 const (
 	secondsPerDay = 86400
-	microsPerSec  = 1000000
+	microsPerSec  = sqlvalue.MicrosPerSecond
 	daysPerEra    = 146097 // 400 years
 	daysToEpoch   = 719468 // from 0000-03-01 to 1970-01-01
 )
@@ -156,7 +160,7 @@ func daysOf(year, month, day int) int {
 		year--
 		month += 12
 	}
-	era := floorDiv(year, 400)
+	era := sqlvalue.FloorDiv(year, 400)
 	ofEra := year - era*400
 	ofYear := (153*(month-3)+2)/5 + day - 1
 	return era*daysPerEra + ofEra*365 + ofEra/4 - ofEra/100 + ofYear - daysToEpoch
@@ -164,7 +168,7 @@ func daysOf(year, month, day int) int {
 
 func civil(days int) (year, month, day int) {
 	days += daysToEpoch
-	era := floorDiv(days, daysPerEra)
+	era := sqlvalue.FloorDiv(days, daysPerEra)
 	ofEra := days - era*daysPerEra
 	yearOfEra := (ofEra - ofEra/1460 + ofEra/36524 - ofEra/146096) / 365
 	ofYear := ofEra - (365*yearOfEra + yearOfEra/4 - yearOfEra/100)
@@ -179,28 +183,12 @@ func civil(days int) (year, month, day int) {
 	return year, month, day
 }
 
-func floorDiv(a, b int) int {
-	q := a / b
-	if a%b < 0 {
-		q--
-	}
-	return q
-}
-
 // AppendTime writes microseconds since 1970 as RFC 3339 in UTC, with as many
 // fractional digits as needed and none for whole seconds. Years beyond 9999 have
 // more digits, years before 0 a sign; RFC 3339 has no form for either.
 func AppendTime(dst []byte, micros int64) []byte {
-	seconds, rest := micros/microsPerSec, micros%microsPerSec
-	if rest < 0 {
-		seconds--
-		rest += microsPerSec
-	}
-	days, ofDay := seconds/secondsPerDay, int(seconds%secondsPerDay)
-	if ofDay < 0 {
-		days--
-		ofDay += secondsPerDay
-	}
+	seconds, rest := sqlvalue.FloorDiv(micros, microsPerSec), sqlvalue.FloorMod(micros, microsPerSec)
+	days, ofDay := sqlvalue.FloorDiv(seconds, secondsPerDay), int(sqlvalue.FloorMod(seconds, secondsPerDay))
 	dst = AppendDate(dst, days)
 	dst = append(dst, 'T')
 	dst = append2(dst, ofDay/3600)

@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/record/format"
-	"github.com/weirstream/weir/platform/record/format/scalar"
 	"github.com/weirstream/weir/platform/record/int128"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // LogicalType is the logical type of an integer.
@@ -115,16 +115,13 @@ func (i *Ints) Append(c *frame.ColumnBuilder, v int64) (why string) {
 			return TooLarge
 		}
 	case times:
-		if v > math.MaxInt64/i.by || v < math.MinInt64/i.by {
+		micros, fits := sqlvalue.Micros(v, i.by)
+		if !fits {
 			return TooLarge
 		}
-		c.AppendInt64(v * i.by)
+		c.AppendInt64(micros)
 	case divided: // fractions of a microsecond are dropped
-		q := v / i.by
-		if v%i.by < 0 {
-			q--
-		}
-		c.AppendInt64(q)
+		c.AppendInt64(sqlvalue.FloorDiv(v, i.by))
 	case toDouble:
 		c.AppendFloat64(float64(v))
 	case toFloat:
@@ -167,19 +164,12 @@ func DecimalsFor(scale int, t *schema.Type) Decimals {
 
 // Append appends a number exactly, or returns the reason why it does not fit.
 func (d *Decimals) Append(c *frame.ColumnBuilder, v int128.Int) (why string) {
-	ok := true
-	switch {
-	case d.scale > d.from:
-		v, ok = v.Rescale(d.from, d.scale)
-	case d.scale < d.from:
-		cut, fits := v.Rescale(d.from, d.scale)
-		back, whole := cut.Rescale(d.scale, d.from)
-		if !fits || !whole || back != v {
-			return Inexact
-		}
-		v = cut
-	}
-	if !ok || !v.Fits(d.precision) {
+	v, problem := sqlvalue.Rescale(v, d.from, d.precision, d.scale)
+	switch problem {
+	case "":
+	case sqlvalue.Inexact:
+		return Inexact
+	default:
 		return TooLarge
 	}
 	c.AppendDecimal(v.Hi, v.Lo)
@@ -189,9 +179,9 @@ func (d *Decimals) Append(c *frame.ColumnBuilder, v int128.Int) (why string) {
 // Text formats an unscaled number for an error message.
 func (d *Decimals) Text(v int128.Int) string {
 	if d.from < 0 || d.from > schema.MaxPrecision {
-		return fmt.Sprintf("%se%d", scalar.AppendDecimal(nil, v, 0), -d.from)
+		return fmt.Sprintf("%se%d", sqlvalue.AppendDecimal(nil, v, 0), -d.from)
 	}
-	return string(scalar.AppendDecimal(nil, v, d.from))
+	return string(sqlvalue.AppendDecimal(nil, v, d.from))
 }
 
 // BigEndian decodes a two's complement number. It returns false if the number exceeds 128 bits.

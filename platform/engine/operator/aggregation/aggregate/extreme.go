@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
-	"github.com/weirstream/weir/platform/engine/operator/support/ordering"
 	"github.com/weirstream/weir/platform/record/int128"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 	"github.com/weirstream/weir/platform/store/state"
 )
 
@@ -164,7 +164,7 @@ func (e *extreme) form(col *frame.Column, row int) []byte {
 	case schema.Decimal:
 		v.Hi, v.Lo = col.Decimal(row)
 	case schema.Float32, schema.Float64:
-		v.Hi = ordering.OfFloat(col.FloatAt(row))
+		v.Hi = sqlvalue.OrderedFloat(col.FloatAt(row))
 	default:
 		v.Hi = col.IntAt(row)
 	}
@@ -188,7 +188,7 @@ func (e *extreme) read(w *work, k uint32, v *vector, at int) error {
 	case schema.Decimal:
 		v.decimal(at, loadWide(acc))
 	case schema.Float32, schema.Float64:
-		v.float(at, ordering.FloatOf(loadWide(acc).Hi))
+		v.float(at, sqlvalue.FromOrderedFloat(loadWide(acc).Hi))
 	default:
 		v.integer(at, loadWide(acc).Hi)
 	}

@@ -44,6 +44,8 @@ type Call struct {
 	Precise bool `json:"precise,omitempty"`
 	// Strict makes Set.Check reject a row that would overflow a sum, or that retracts an unknown value from MIN or MAX.
 	Strict bool `json:"strict,omitempty"`
+	// Corrected makes PERCENTILE sort NaN last, and ignore a neighbor that has no weight. Plan versions 1 and 2 lack it.
+	Corrected bool `json:"corrected,omitempty"`
 	// Module and Function identify the UDF if Fn names a function in a module, such as "fees.wasm#typical".
 	Module   string `json:"module,omitempty"`
 	Function string `json:"function,omitempty"`

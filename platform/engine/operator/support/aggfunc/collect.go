@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/record/int128"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // gather writes results that are computed from all values of a group.
@@ -77,21 +77,25 @@ func (l *list) percentiles(all []string, out *frame.ColumnBuilder) error {
 			}
 			w.times, c = c.Children[1].IntAt(0), &c.Children[0]
 		}
-		w.value = realOf(c)
+		w.value = sqlvalue.DoubleAt(c, 0)
 		values, total = append(values, w), total+w.times
 	}
 	if total == 0 {
 		out.AppendNull()
 		return nil
 	}
-	slices.SortFunc(values, func(a, b weighed) int { return cmp.Compare(a.value, b.value) })
+	compare := cmp.Compare[float64]
+	if l.corrected {
+		compare = sqlvalue.CompareFloats
+	}
+	slices.SortFunc(values, func(a, b weighed) int { return compare(a.value, b.value) })
 	if out.Type().Kind != schema.List {
-		out.AppendFloat64(percentile(values, total, l.fractions[0]))
+		out.AppendFloat64(l.percentile(values, total, l.fractions[0]))
 		return nil
 	}
 	out.AppendList()
 	for _, f := range l.fractions {
-		out.Child(0).AppendFloat64(percentile(values, total, f))
+		out.Child(0).AppendFloat64(l.percentile(values, total, f))
 	}
 	return nil
 }
@@ -102,7 +106,7 @@ type weighed struct {
 	times int64
 }
 
-func percentile(values []weighed, total int64, fraction float64) float64 {
+func (l *list) percentile(values []weighed, total int64, fraction float64) float64 {
 	place := fraction * float64(total-1)
 	at := func(n int64) float64 {
 		for _, v := range values {
@@ -113,16 +117,8 @@ func percentile(values []weighed, total int64, fraction float64) float64 {
 		return values[len(values)-1].value
 	}
 	low := int64(place)
-	return at(low) + (at(min(low+1, total-1))-at(low))*(place-float64(low))
-}
-
-func realOf(c *frame.Column) float64 {
-	switch c.Type.Kind {
-	case schema.Float32, schema.Float64:
-		return c.FloatAt(0)
-	case schema.Decimal:
-		hi, lo := c.Decimal(0)
-		return int128.Int{Hi: hi, Lo: lo}.Float(c.Type.Scale)
+	if l.corrected && float64(low) == place { // the next value can be NaN or infinite
+		return at(low)
 	}
-	return float64(c.IntAt(0))
+	return at(low) + (at(min(low+1, total-1))-at(low))*(place-float64(low))
 }

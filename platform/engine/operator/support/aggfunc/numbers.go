@@ -8,10 +8,10 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/support/ordering"
 	"github.com/weirstream/weir/platform/record/exactsum"
 	"github.com/weirstream/weir/platform/record/int128"
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 func load(b []byte) int64     { return int64(binary.LittleEndian.Uint64(b)) }
@@ -165,22 +165,8 @@ func (s sumInts) write(acc []byte, _ GroupMaps, _ uint32, out *frame.ColumnBuild
 	if s.mean {
 		sum /= n
 	}
-	appendCut(out, sum)
+	sqlvalue.AppendWrapped(out, sum)
 	return nil
-}
-
-// appendCut appends a value truncated to the width of the column.
-func appendCut(out *frame.ColumnBuilder, v int64) {
-	switch out.Type().Kind.Width() {
-	case 8:
-		out.AppendInt64(v)
-	case 4:
-		out.AppendInt32(int32(v))
-	case 2:
-		out.AppendInt16(int16(v))
-	default:
-		out.AppendInt8(int8(v))
-	}
 }
 
 // sumFloats uses ordinary floating-point addition.
@@ -223,15 +209,7 @@ func writeFloat(n int64, sum float64, mean bool, out *frame.ColumnBuilder) {
 	case mean:
 		sum /= float64(n)
 	}
-	appendFloat(out, sum)
-}
-
-func appendFloat(out *frame.ColumnBuilder, v float64) {
-	if out.Type().Kind == schema.Float32 {
-		out.AppendFloat32(float32(v))
-		return
-	}
-	out.AppendFloat64(v)
+	sqlvalue.AppendFloat(out, sum)
 }
 
 // sumExactly is for input with retractions, because x + y - x is not y in floating point.
@@ -284,7 +262,7 @@ func (d deviation) add(r *Rows) error {
 		if col.Null(row) {
 			continue
 		}
-		v, acc, sign := numberAt(col, row), r.Accs[g], r.sign(i)
+		v, acc, sign := sqlvalue.DoubleAt(col, row), r.Accs[g], r.sign(i)
 		bump(acc, sign)
 		// The exact square of a double takes two doubles: the rounded square and its rounding error.
 		square := v * v
@@ -293,18 +271,6 @@ func (d deviation) add(r *Rows) error {
 		exactsum.Add(acc[valuesBytes+exactsum.Bytes:], math.FMA(v, v, -square), sign)
 	}
 	return nil
-}
-
-func numberAt(c *frame.Column, row int) float64 {
-	switch k := c.Type.Kind; {
-	case k.Integer():
-		return float64(c.IntAt(row))
-	case k == schema.Decimal:
-		var v int128.Int
-		v.Hi, v.Lo = c.Decimal(row)
-		return v.Float(c.Type.Scale)
-	}
-	return c.FloatAt(row)
 }
 
 func (d deviation) merge(m *merging) error {
@@ -344,7 +310,7 @@ func (d deviation) write(acc []byte, _ GroupMaps, _ uint32, out *frame.ColumnBui
 	}
 	switch k := out.Type().Kind; {
 	case k.Integer():
-		appendCut(out, int64(v))
+		sqlvalue.AppendWrapped(out, int64(v))
 	case k == schema.Decimal:
 		scaled, ok := int128.FromFloat(v, d.to.Scale)
 		if !ok {
@@ -353,7 +319,7 @@ func (d deviation) write(acc []byte, _ GroupMaps, _ uint32, out *frame.ColumnBui
 		}
 		out.AppendDecimal(scaled.Hi, scaled.Lo)
 	default:
-		appendFloat(out, v)
+		sqlvalue.AppendFloat(out, v)
 	}
 	return nil
 }
@@ -377,7 +343,7 @@ func (e quickExtreme) add(r *Rows) error {
 	default:
 		for i, g := range r.Groups {
 			if row := int(r.Rows[i]); !col.Null(row) {
-				e.take(r.Accs[g], orderedAt(col, row))
+				e.take(r.Accs[g], sqlvalue.OrderedAt(col, row))
 			}
 		}
 	}
@@ -420,32 +386,6 @@ func (e quickExtreme) write(acc []byte, _ GroupMaps, _ uint32, out *frame.Column
 		out.AppendNull()
 		return nil
 	}
-	switch v := loadWide(acc[8:]); out.Type().Kind {
-	case schema.Bool:
-		out.AppendBool(v.Lo != 0)
-	case schema.Decimal:
-		out.AppendDecimal(v.Hi, v.Lo)
-	case schema.Float32, schema.Float64:
-		appendFloat(out, ordering.FloatOf(int64(v.Lo)))
-	default:
-		appendCut(out, int64(v.Lo))
-	}
+	sqlvalue.AppendOrdered(out, loadWide(acc[8:]))
 	return nil
-}
-
-// orderedAt returns a value as an order-preserving integer.
-func orderedAt(c *frame.Column, row int) int128.Int {
-	switch c.Type.Kind {
-	case schema.Bool:
-		if c.Bool(row) {
-			return int128.Of(1)
-		}
-		return int128.Int{}
-	case schema.Decimal:
-		hi, lo := c.Decimal(row)
-		return int128.Int{Hi: hi, Lo: lo}
-	case schema.Float32, schema.Float64:
-		return int128.Of(ordering.OfFloat(c.FloatAt(row)))
-	}
-	return int128.Of(c.IntAt(row))
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/record/int128"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // Unseedable returns the index of the first call whose accumulator cannot be derived from its result, or -1. The input
@@ -48,7 +49,7 @@ func (s *Set) Seed(results []frame.Column, row int) ([]byte, error) {
 			}
 			store(part, result.IntAt(row))
 		case quickExtreme:
-			f.take(part, orderedAt(result, row))
+			f.take(part, sqlvalue.OrderedAt(result, row))
 		case sumInts:
 			store(part, 1)
 			store(part[valuesBytes:], result.IntAt(row))

@@ -1,6 +1,5 @@
 // Package hashkey hashes and compares the keys of batch operators one column at a time, without encoding rows. Keys are
-// equal as in abi/key: integers of any width and decimals of any scale compare by value, -0 equals 0, NaN equals NaN
-// and NULL equals NULL. The hashes are never stored or sent.
+// equal by the grouping equality of package sqlvalue. The hashes are never stored or sent.
 package hashkey
 
 import (
@@ -14,6 +13,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/int128"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // nullWord is hashed in place of NULL.
@@ -153,29 +153,19 @@ func wordAt(c *frame.Column, row int32) uint64 {
 	case schema.Bool:
 		return uint64(c.Values[row>>3] >> (row & 7) & 1)
 	case schema.Float32, schema.Float64:
-		return math.Float64bits(canonical(c.FloatAt(int(row))))
+		return math.Float64bits(sqlvalue.CanonicalFloat(c.FloatAt(int(row))))
 	default:
 		return uint64(c.IntAt(int(row)))
 	}
 }
 
-func canonical(v float64) float64 {
-	switch {
-	case v == 0:
-		return 0
-	case math.IsNaN(v):
-		return math.NaN()
-	}
-	return v
-}
-
 // decimalAt returns a decimal at a scale that is at least its own, or false if it overflows.
 func decimalAt(c *frame.Column, row int32, scale int) (int128.Int, bool) {
-	hi, lo := c.Decimal(int(row))
+	v := sqlvalue.DecimalAt(c, int(row))
 	if scale == c.Type.Scale {
-		return int128.Int{Hi: hi, Lo: lo}, true
+		return v, true
 	}
-	return int128.Int{Hi: hi, Lo: lo}.Rescale(c.Type.Scale, scale)
+	return v.Rescale(c.Type.Scale, scale)
 }
 
 // Sequence provides the row numbers 0, 1, 2 and so on. The zero value is ready to use.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // Absent is the number of a key that is not in a Table.
@@ -170,13 +171,10 @@ func appendKeys(to *frame.ColumnBuilder, c *frame.Column, rows []int32) {
 		return
 	}
 	for _, r := range rows {
-		switch {
-		case c.Null(int(r)):
+		if c.Null(int(r)) {
 			to.AppendNull()
-		case kind == schema.Float32:
-			to.AppendFloat32(float32(canonical(c.FloatAt(int(r)))))
-		default:
-			to.AppendFloat64(canonical(c.FloatAt(int(r))))
+		} else {
+			sqlvalue.AppendFloat(to, sqlvalue.CanonicalFloat(c.FloatAt(int(r))))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/format/scalar"
 	"github.com/weirstream/weir/platform/record/int128"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // constant gives the predicate its value in the column's type. Numbers may
@@ -30,18 +31,18 @@ func (p *predicate) constant(t schema.Type, value json.RawMessage) scalar.Proble
 		p.text = number
 	case schema.Decimal:
 		var d int128.Int
-		d, problem = scalar.ParseDecimal([]byte(number), t.Precision, t.Scale)
+		d, problem = sqlvalue.ParseDecimal([]byte(number), t.Precision, t.Scale)
 		p.high, p.low = d.Hi, d.Lo
 	case schema.Float32, schema.Float64:
 		if json.Unmarshal([]byte(number), &p.float) != nil || math.IsNaN(p.float) {
-			return scalar.NotANumber
+			return sqlvalue.NotANumber
 		}
 	case schema.Timestamp:
 		if isText {
 			p.integer, problem = scalar.ParseTime([]byte(number))
 			break
 		}
-		p.integer, problem = scalar.ParseInt([]byte(number))
+		p.integer, problem = sqlvalue.ParseInt([]byte(number))
 	case schema.Date32:
 		if isText {
 			var days int32
@@ -49,9 +50,9 @@ func (p *predicate) constant(t schema.Type, value json.RawMessage) scalar.Proble
 			p.integer = int64(days)
 			break
 		}
-		p.integer, problem = scalar.ParseInt([]byte(number))
+		p.integer, problem = sqlvalue.ParseInt([]byte(number))
 	default:
-		p.integer, problem = scalar.ParseInt([]byte(number))
+		p.integer, problem = sqlvalue.ParseInt([]byte(number))
 	}
 	return problem
 }

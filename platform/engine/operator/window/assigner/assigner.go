@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // Kind identifies the operator in job graphs.
@@ -160,19 +161,19 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 func (c *Config) Each(at int64, visit func(start, end int64)) {
 	switch c.Window {
 	case Tumble:
-		start := Floor(at-c.Offset, c.Size) + c.Offset
+		start := sqlvalue.Floor(at-c.Offset, c.Size) + c.Offset
 		visit(start, start+c.Size)
 	case Hop:
-		last := Floor(at-c.Offset, c.Slide) + c.Offset
-		first := Floor(last-c.Size+c.Slide-c.Offset, c.Slide) + c.Offset
+		last := sqlvalue.Floor(at-c.Offset, c.Slide) + c.Offset
+		first := sqlvalue.Floor(last-c.Size+c.Slide-c.Offset, c.Slide) + c.Offset
 		for start := first; start <= last; start += c.Slide {
 			if start+c.Size > at {
 				visit(start, start+c.Size)
 			}
 		}
 	default:
-		start := Floor(at-c.Offset, c.Size) + c.Offset
-		for end := start + Floor(at-start, c.Slide) + c.Slide; end <= start+c.Size; end += c.Slide {
+		start := sqlvalue.Floor(at-c.Offset, c.Size) + c.Offset
+		for end := start + sqlvalue.Floor(at-start, c.Slide) + c.Slide; end <= start+c.Size; end += c.Slide {
 			visit(start, end)
 		}
 	}

@@ -3,6 +3,8 @@ package assigner
 import (
 	"sort"
 	"time"
+
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // maxOffset (microseconds) exceeds the UTC offset of every time zone.
@@ -55,15 +57,6 @@ func offsetsAround(wall int64, zone *time.Location) (before, after int64) {
 // transition returns the instant in [from, to] at which clocks are set forward. Transitions fall
 // on whole seconds.
 func transition(from, to int64, zone *time.Location) int64 {
-	from, after := Floor(from, 1e6), offsetAt(to, zone)
+	from, after := sqlvalue.Floor(from, 1e6), offsetAt(to, zone)
 	return from + 1e6*int64(sort.Search(int((to-from)/1e6), func(i int) bool { return offsetAt(from+int64(i)*1e6, zone) == after }))
-}
-
-// Floor returns the largest multiple of a unit that is not greater than v.
-func Floor(v, unit int64) int64 {
-	rest := v % unit
-	if rest < 0 {
-		rest += unit
-	}
-	return v - rest
 }

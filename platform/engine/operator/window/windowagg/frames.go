@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // frames is the geometry of windows in local time: the slice that a row falls into, and the slices that make up each
@@ -49,7 +50,7 @@ func divisor(a, b int64) int64 {
 }
 
 // onGrid returns the last time on a grid that is not after v.
-func onGrid(v, unit, offset int64) int64 { return assigner.Floor(v-offset, unit) + offset }
+func onGrid(v, unit, offset int64) int64 { return sqlvalue.Floor(v-offset, unit) + offset }
 
 // lastEnd returns the end of the last window that contains a slice. It returns false if there is none, which happens if
 // the window size is less than the slide.

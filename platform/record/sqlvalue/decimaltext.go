@@ -1,22 +1,9 @@
-// Package scalar reads and writes single values as text: integers, decimals,
-// times, as JSON, CSV and record keys have them. It allocates nothing, and must
-// not know what a value belongs to.
-package scalar
+package sqlvalue
 
 import (
 	"math/bits"
 
 	"github.com/weirstream/weir/platform/record/int128"
-)
-
-// Problem says why a text is no value of the type asked for; empty if it is.
-type Problem string
-
-// The problems of numbers.
-const (
-	NotANumber Problem = "is not a number"
-	TooLarge   Problem = "is out of range"
-	Inexact    Problem = "has more fractional digits than the column"
 )
 
 const (
@@ -72,6 +59,9 @@ func parseDecimal(text []byte, precision, scale int, finer finer) (int128.Int, P
 		}
 		seen = true
 		if rest { // no more digits are kept
+			if !fraction {
+				exponent++
+			}
 			continue
 		}
 		if fraction {
@@ -84,7 +74,7 @@ func parseDecimal(text []byte, precision, scale int, finer finer) (int128.Int, P
 			continue
 		}
 		if digits+zeros+1 > maxDigits {
-			if finer == exact || !fraction {
+			if finer == exact {
 				return int128.Int{}, tooMany(text[i:], exponent, scale)
 			}
 			rest, dropped = true, c
@@ -275,4 +265,14 @@ func AppendDecimal(dst []byte, v int128.Int, scale int) []byte {
 		dst = append(append(dst, '.'), digits[point:]...)
 	}
 	return dst
+}
+
+// ParseMicros parses a count of a unit of 10^scale microseconds. It rounds down to a microsecond.
+func ParseMicros(text []byte, scale int) (int64, Problem) {
+	v, p := FloorDecimal(text, intDigits, scale)
+	n, ok := v.Int64()
+	if p == "" && !ok {
+		p = TooLarge
+	}
+	return n, p
 }
