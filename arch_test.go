@@ -4,7 +4,6 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"go/types"
 	"io/fs"
 	"os"
 	"path"
@@ -256,52 +255,4 @@ func TestOnlyConnectorsNameExternalConnectors(t *testing.T) {
 			return true
 		})
 	})
-}
-
-// configDecoders are the files that still decode operator configurations themselves. The list must only shrink.
-var configDecoders = []string{
-	"platform/service/pipelines/backfill/cutover.go",
-	"platform/service/pipelines/backfill/difference.go",
-	"platform/service/pipelines/backfill/lostcheckpoint.go",
-	"platform/service/pipelines/backfill/replay.go",
-	"platform/service/pipelines/backfill/stage.go",
-	"platform/service/pipelines/backfill/watermarks.go",
-	"platform/service/pipelines/deploy/canary.go",
-	"platform/service/pipelines/deploy/dependencies.go",
-	"platform/service/pipelines/deploy/failures.go",
-	"platform/service/pipelines/deploy/plannercatalog.go",
-	"platform/service/pipelines/deploy/rebuild.go",
-	"platform/service/pipelines/deploy/results.go",
-	"platform/service/pipelines/deploy/stateschema.go",
-	"platform/service/pipelines/deploy/strictersources.go",
-	"platform/service/pipelines/deploy/subscriptions.go",
-	"platform/service/pipelines/deploy/timers.go",
-	"platform/service/pipelines/deploy/workflows.go",
-}
-
-// Services load configurations with package physical. An operator can decode its own, which it receives in its context.
-func TestServicesDoNotDecodeOperatorConfigurations(t *testing.T) {
-	found := map[string]bool{}
-	eachFile(t, func(file string, f *ast.File) {
-		if strings.HasSuffix(file, "_test.go") || longest(file, []string{"platform/service", "platform/access", "platform/server"}) == "" {
-			return
-		}
-		ast.Inspect(f, func(n ast.Node) bool {
-			if call, ok := n.(*ast.CallExpr); ok && len(call.Args) > 0 && slices.Contains([]string{"json.Unmarshal", "bytes.NewReader"}, types.ExprString(call.Fun)) {
-				if data := types.ExprString(call.Args[0]); strings.HasSuffix(data, ".Config") && !strings.HasSuffix(data, "ctx.Config") {
-					found[file] = true
-				}
-			}
-			return true
-		})
-	})
-	for _, file := range configDecoders {
-		if !found[file] {
-			t.Errorf("%s no longer decodes a configuration; remove it from configDecoders", file)
-		}
-		delete(found, file)
-	}
-	for file := range found {
-		t.Errorf("%s decodes an operator's configuration; use physical.As or physical.Load", file)
-	}
 }

@@ -9,11 +9,9 @@ import (
 
 	"github.com/weirstream/weir/platform/base/metrics"
 	"github.com/weirstream/weir/platform/control/controller"
-	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
 	tasks "github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -178,8 +176,8 @@ func operatorNumbers(t *tasks.Task, now int64) []metrics.Operator {
 			LiveSegments: m.LiveSegments.Load(), CompactionDebt: m.CompactionDebt.Load(),
 			PendingBytes: m.PendingTransactionBytes.Load(), SpilledBytes: m.SpilledBytes.Load(), Sink: spec.Kind == sink.Kind,
 			GuestCalls: m.GuestCalls.Load(), GuestSeconds: float64(m.GuestNanos.Load()) / 1e9, GuestMemory: m.GuestBytes.Load(), GuestTraps: m.GuestTraps.Load(),
-			Asks: external != registry.NoExternal && external != registry.ExternalTable || udf.Awaits(spec), MessagesWaiting: m.MessagesWaiting.Load(), RequestsInFlight: m.RequestsInFlight.Load(), Quarantined: m.Quarantined.Load(),
-			Loops: spec.Kind == dispatch.Kind, LoopBytes: m.LoopBytes.Load(),
+			Asks: external != registry.NoExternal && external != registry.ExternalTable || registry.Awaits(spec), MessagesWaiting: m.MessagesWaiting.Load(), RequestsInFlight: m.RequestsInFlight.Load(), Quarantined: m.Quarantined.Load(),
+			Loops: registry.Of(spec.Kind).Messages == registry.RoutesMessages, LoopBytes: m.LoopBytes.Load(),
 		}
 		if c := m.Canary.Load(); c != nil {
 			o.Codes = new([2]metrics.Code)

@@ -14,7 +14,6 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
@@ -94,8 +93,8 @@ func connectionOf(o *jobgraph.Operator) connection {
 	if c := physical.As[sink.Config](o); c != nil {
 		return connection{Connector: c.Connector, Options: c.Options, Mode: c.Mode, Key: c.Key}
 	}
-	if c := physical.As[lookupjoin.Config](o); c != nil {
-		return connection{Connector: c.Connector, Options: c.Options, Key: c.Key, Columns: c.Columns, RightKey: c.RightKey}
+	if c := registry.FactsOf(o).Lookup; c != nil {
+		return connection{Connector: c.Connector, Options: c.Options, Key: c.InputKey, Columns: c.Columns, RightKey: c.Key}
 	}
 	return connection{}
 }

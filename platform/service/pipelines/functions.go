@@ -10,8 +10,7 @@ import (
 
 	"github.com/weirstream/weir/abi/manifest"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
-	"github.com/weirstream/weir/platform/plan/physical"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/service/topics"
@@ -61,8 +60,10 @@ func (s *Service) DropFunctionTopics(ctx context.Context, namespace, pipeline st
 
 // FunctionTypes lists the types of stateful functions in a graph.
 func FunctionTypes(g *jobgraph.Graph) []string {
-	for _, c := range physical.Nodes[dispatch.Config](g) {
-		return c.Types // a graph has one such operator
+	for _, o := range g.Operators() {
+		if registry.Of(o.Kind).Messages == registry.RoutesMessages { // a graph has one such operator
+			return registry.FactsOf(o).FunctionTypes
+		}
 	}
 	return nil
 }

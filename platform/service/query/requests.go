@@ -7,7 +7,8 @@ import (
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/control/cluster"
-	"github.com/weirstream/weir/platform/engine/operator/function/predict"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -32,7 +33,7 @@ func (s *Service) admitRequests(ctx context.Context, namespace, sql string, plan
 	return cluster.ReadTokenQueryUID, nil
 }
 
-// sendsRequests reports whether an operator calls a model or uses the HTTP connector, which can be nested in another.
+// sendsRequests reports whether an operator calls a model or an endpoint, or uses the HTTP connector, which can be nested in another.
 func sendsRequests(o *jobgraph.Operator) bool {
-	return o.Kind == predict.Kind || connectors.UsesHTTP(o.Config)
+	return physical.ExternalOf(o) == registry.Endpoint || connectors.UsesHTTP(o.Config)
 }

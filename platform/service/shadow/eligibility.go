@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/service/pipelines"
-	"github.com/weirstream/weir/platform/service/pipelines/backfill"
+	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -30,9 +30,9 @@ func checkGraph(g, production *jobgraph.Graph) error {
 			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "operator %s sends HTTP requests whose responses are delivered to callbacks, and a shadow run cannot reuse those responses", o.ID),
 				"await an endpoint in the function instead")
 		case o.Kind != source.Kind:
-		case !isReplayed(o) && !backfill.IsBounded(o):
+		case !isReplayed(o) && !sourcebound.IsBounded(o):
 			return notReplayable(o)
-		case backfill.Counterpart(production, o) == "":
+		case sourcebound.Counterpart(production, o) == "":
 			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "source %s reads %s, which the production pipeline does not read", o.ID, pipelines.Endpoint(o)),
 				"both versions must read the same input")
 		}

@@ -8,7 +8,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/service/pipelines/backfill"
+	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 	"github.com/weirstream/weir/platform/service/savepoints"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -48,7 +48,7 @@ func (r *run) readCut(ctx context.Context, savepoint string) (*cut, error) {
 		c.manifest, err = snapshot.ReadManifest(ctx, pipelines.Options.Blobs, snapshot.SavepointName(sp.UID, sp.Checkpoint, digest), digest)
 	}
 	if err == nil {
-		c.progress, err = backfill.ProgressIn(ctx, pipelines.Options.Blobs, c.graph, c.manifest)
+		c.progress, err = sourcebound.ProgressIn(ctx, pipelines.Options.Blobs, c.graph, c.manifest)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot read savepoint %s: %w", savepoint, err)

@@ -13,7 +13,7 @@ import (
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/service/pipelines"
-	"github.com/weirstream/weir/platform/service/pipelines/backfill"
+	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -25,7 +25,7 @@ func (p *replay) forkPositions() (positions map[string][]snapshot.Item, err erro
 		if o.Kind != source.Kind {
 			continue
 		}
-		if positions[o.ID], err = p.forkItems(backfill.Counterpart(p.run.fork.graph, o)); err != nil {
+		if positions[o.ID], err = p.forkItems(sourcebound.Counterpart(p.run.fork.graph, o)); err != nil {
 			return nil, err
 		}
 	}
@@ -99,11 +99,11 @@ func (p *replay) sourceContext(job runtime.Job, o *jobgraph.Operator, until *cut
 	if err = errors.Join(err, invalid); err != nil {
 		return nil, err
 	}
-	config.Until = &source.Until{Source: backfill.Counterpart(until.graph, o), Complete: p.muted}
+	config.Until = &source.Until{Source: sourcebound.Counterpart(until.graph, o), Complete: p.muted}
 	if config.Until.Source == "" {
 		return nil, fmt.Errorf("the production pipeline no longer reads %s", pipelines.Endpoint(o))
 	}
-	if err := backfill.HoldSource(config, until.progress); err != nil {
+	if err := sourcebound.Move(config, until.progress); err != nil {
 		return nil, err
 	}
 	encoded, err := json.Marshal(config)

@@ -4,10 +4,8 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
-	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
-	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/batch"
 	jsonformat "github.com/weirstream/weir/platform/record/format/json"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -21,17 +19,15 @@ type results struct {
 
 // resultsOf returns nil for operators without such state, and for aggregates that require more than one state entry.
 func resultsOf(op *jobgraph.Operator) (*results, error) {
-	c := physical.As[groupagg.Config](op)
-	if w := physical.As[windowagg.Config](op); w != nil {
-		c = &groupagg.Config{Calls: w.Calls}
-	} else if c == nil || op.Kind != groupagg.Kind { // a hash aggregation has the same configuration, but other state
+	c := registry.FactsOf(op).Accumulators
+	if c == nil {
 		return nil, nil
 	}
 	in, err := schema.Parse(op.Inputs[0])
 	if err != nil {
 		return nil, err
 	}
-	set, err := aggfunc.New(c.Calls, in, c.Changes)
+	set, err := aggfunc.New(c.Calls, in, c.Changelog)
 	if err != nil || set.UsesMaps() {
 		return nil, err
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/platform/engine/operator/recursive"
 )
 
 // jsonFields adds the names of the JSON fields of a type, at any depth.
@@ -34,6 +36,15 @@ func TestTuningFieldsExist(t *testing.T) {
 			if !names[name] {
 				t.Errorf("the configuration of %s has no field %s", d.Kind, name)
 			}
+		}
+	}
+}
+
+// Without facts, every result that an operator computes would be treated as non-deterministic.
+func TestOperatorsThatUsersWriteDeclareFacts(t *testing.T) {
+	for i := range descriptors {
+		if d := &descriptors[i]; d.Origin != Internal && d.facts == nil && d.Kind != recursive.Kind { // a pipeline cannot be recursive
+			t.Errorf("%s declares no facts", d.Kind)
 		}
 	}
 }

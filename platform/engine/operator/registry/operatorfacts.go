@@ -88,6 +88,7 @@ func calcFacts(_ *jobgraph.Operator, c *calc.Config) Facts {
 		}
 	}
 	f.dependsOn(LateRows, f.UsesWatermark)
+	f.dependsOn(ArrivalOrder, c.KindColumn != "")
 	f.KeyOrigin = func(columns []string) KeyOrigin { return columnsRead(*c, columns) }
 	return f
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -39,7 +40,7 @@ func clocksIn(ctx context.Context, blobs blob.Store, m *snapshot.Manifest) (map[
 
 // holdFilter stops the copy of a temporal filter at the times of the original.
 func holdFilter(o *jobgraph.Operator, clocks []temporalfilter.Clock) error {
-	return editConfig(o, func(c *temporalfilter.Config) error {
+	return physical.Edit(o, func(c *temporalfilter.Config) error {
 		if c.Until = clocks; len(clocks) == 0 { // the original has no checkpoint yet
 			c.Until = []temporalfilter.Clock{{LastGroup: math.MaxUint8}}
 		}

@@ -2,7 +2,6 @@ package backfill
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,10 +12,12 @@ import (
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -95,8 +96,8 @@ func (s *Service) handOver(ctx context.Context, p, old *catalog.Pipeline) (waits
 func isOutput(o *jobgraph.Operator) bool { return o.Kind == sink.Kind && !planner.IsDeadLetters(o.ID) }
 
 func lacksUntil(o *jobgraph.Operator) bool {
-	var c source.Config
-	return o.Kind == source.Kind && json.Unmarshal(o.Config, &c) == nil && c.Until == nil
+	c := physical.As[source.Config](o)
+	return c != nil && c.Until == nil
 }
 
 // upgrade continues a backfill that an earlier release has started. Its sources are topics, and do not report their arrival.
@@ -117,7 +118,7 @@ func (s *Service) upgrade(ctx context.Context, p, old *catalog.Pipeline, staging
 	}
 	for _, o := range staging.Operators() {
 		if o.Kind == source.Kind {
-			if err := stageSource(o, Counterpart(original, o)); err != nil {
+			if err := stageSource(o, sourcebound.Counterpart(original, o)); err != nil {
 				return err
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/operator/transform/union"
 	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/expr"
 	formats "github.com/weirstream/weir/platform/record/format/all"
@@ -48,10 +49,11 @@ var ErrIncomparable = errors.New("the sink's previous rows cannot be deleted")
 
 // NewDifference plans the difference for a sink. previous is the sink that it replaces, or nil.
 func NewDifference(to, previous *jobgraph.Operator, rewrite bool) (Difference, error) {
-	var c, was sink.Config
+	was := &sink.Config{}
+	c, invalid := physical.Load[sink.Config](to)
 	columns, err := schema.Parse(to.Inputs[0])
-	if err = errors.Join(err, json.Unmarshal(to.Config, &c)); err == nil && previous != nil {
-		err = json.Unmarshal(previous.Config, &was)
+	if err = errors.Join(err, invalid); err == nil && previous != nil {
+		was, err = physical.Load[sink.Config](previous)
 	}
 	if err != nil {
 		return Difference{}, err
@@ -159,12 +161,8 @@ func previousValue(from *schema.Schema, name string, as sqltype.Type) (value *ex
 
 // DifferencesOf returns the differences that a final graph emits.
 func DifferencesOf(g *jobgraph.Graph) (out []Difference) {
-	for _, o := range g.Operators() {
-		d := Difference{Sink: strings.TrimPrefix(o.ID, differencePrefix)}
-		if o.Kind == difference.Kind && json.Unmarshal(o.Config, &d.Config) == nil {
-			d.Key, d.schema = o.Key[0], o.Inputs[0]
-			out = append(out, d)
-		}
+	for o, c := range physical.Nodes[difference.Config](g) {
+		out = append(out, Difference{Config: *c, Sink: strings.TrimPrefix(o.ID, differencePrefix), Key: o.Key[0], schema: o.Inputs[0]})
 	}
 	return out
 }
@@ -227,7 +225,7 @@ func (d *Difference) Insert(g *jobgraph.Graph) error {
 	stage := &g.Stages[to]
 	writer.Inputs, writer.Upstream = []string{d.schema}, []jobgraph.Port{{Operator: len(stage.Operators) - 1}}
 	stage.Operators = append(stage.Operators, writer)
-	return editConfig(&stage.Operators[len(stage.Operators)-1], func(c *sink.Config) error {
+	return physical.Edit(&stage.Operators[len(stage.Operators)-1], func(c *sink.Config) error {
 		if c.Mode == connector.Append { // the new query deletes nothing, but the difference does
 			c.Mode, c.Key = connector.Retract, d.Key
 			if format, _ := lineage.ConnectorOf(&writer).Options["format"].(string); d.Upsert && !formats.TellsChanges(format) {

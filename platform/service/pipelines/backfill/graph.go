@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -154,7 +155,7 @@ func stageCopy(o *jobgraph.Operator) error {
 	if err := stageSource(o, o.ID); err != nil {
 		return err
 	}
-	return editConfig(o, func(c *source.Config) error {
+	return physical.Edit(o, func(c *source.Config) error {
 		c.SharedLog = ""
 		return nil
 	})

@@ -2,10 +2,10 @@ package backfill
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -40,9 +40,8 @@ func (s *Service) originalProgress(ctx context.Context, old *catalog.Pipeline, s
 }
 
 func acceptsLoss(staging *jobgraph.Graph) bool {
-	for _, o := range staging.Operators() {
-		var c source.Config
-		if o.Kind == source.Kind && (json.Unmarshal(o.Config, &c) != nil || c.Until == nil || c.Until.Complete) {
+	for _, c := range physical.Nodes[source.Config](staging) {
+		if c.Until == nil || c.Until.Complete {
 			return false
 		}
 	}

@@ -11,12 +11,13 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/window/watermarklimit"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/blackhole"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -49,8 +50,17 @@ type StagingGraph struct {
 	Encoded []byte
 }
 
-// Stage returns the staging graph for a job graph, and adds the operators to g that emit the differences.
-func Stage(g, original *jobgraph.Graph, plan *Plan, progress *Progress) (*StagingGraph, error) {
+// Stage returns the two graphs of a backfill that runs g. The final one also has the operators that emit the differences.
+func Stage(g, original *jobgraph.Graph, plan *Plan, progress *Progress) (final *jobgraph.Graph, staging *StagingGraph, err error) {
+	if final, err = clone(g); err != nil {
+		return nil, nil, err
+	}
+	staging, err = stage(final, original, plan, progress)
+	return final, staging, err
+}
+
+// stage returns the staging graph for g, and turns g into the final graph.
+func stage(g, original *jobgraph.Graph, plan *Plan, progress *Progress) (*StagingGraph, error) {
 	staging, err := clone(g)
 	if err != nil {
 		return nil, err
@@ -85,10 +95,10 @@ func Stage(g, original *jobgraph.Graph, plan *Plan, progress *Progress) (*Stagin
 		if o.Kind != source.Kind {
 			continue
 		}
-		if err := editConfig(o, func(c *source.Config) error {
+		if err := physical.Edit(o, func(c *source.Config) error {
 			c.Until.Complete, c.Until.OtherTime = plan.Complete, plan.Sources[o.ID] != sameTime[o.ID]
 			c.Until.Lossless = slices.Contains(plan.Lossless, c.Until.Source)
-			if _, isCopy := originalOf(o.ID); isCopy && plan.Complete && IsCDC(o) {
+			if _, isCopy := originalOf(o.ID); isCopy && plan.Complete && sourcebound.IsCDC(o) {
 				c.DeadLetters = false // the sink can contain an earlier version of such a row, which nothing would delete
 			}
 			return nil
@@ -111,39 +121,14 @@ func clone(g *jobgraph.Graph) (*jobgraph.Graph, error) {
 	return jobgraph.Decode(b)
 }
 
-// editConfig changes the configuration of an operator.
-func editConfig[Config any](o *jobgraph.Operator, edit func(*Config) error) (err error) {
-	var c Config
-	if err := json.Unmarshal(o.Config, &c); err != nil {
-		return err
-	}
-	if err := edit(&c); err != nil {
-		return err
-	}
-	o.Config, err = json.Marshal(c)
-	return err
-}
-
-func editOptions(options *json.RawMessage, edit func(map[string]json.RawMessage)) (err error) {
-	fields := map[string]json.RawMessage{}
-	if len(*options) > 0 {
-		if err := json.Unmarshal(*options, &fields); err != nil {
-			return err
-		}
-	}
-	edit(fields)
-	*options, err = json.Marshal(fields)
-	return err
-}
-
 func stageSource(o *jobgraph.Operator, original string) error {
-	return editConfig(o, func(c *source.Config) error {
+	return physical.Edit(o, func(c *source.Config) error {
 		c.Until = &source.Until{Source: original}
 		spec, err := connectors.SourceSpec(c.Connector)
 		if err != nil {
 			return err
 		}
-		return editOptions(&c.Options, func(options map[string]json.RawMessage) {
+		return physical.EditOptions(&c.Options, func(options map[string]json.RawMessage) {
 			for _, f := range spec.Fields {
 				if f.Exclusive && original != "" { // the original still uses the resource
 					delete(options, f.Name)
@@ -154,12 +139,12 @@ func stageSource(o *jobgraph.Operator, original string) error {
 }
 
 func stageSink(o *jobgraph.Operator, topic string) error {
-	return editConfig(o, func(c *sink.Config) error {
+	return physical.Edit(o, func(c *sink.Config) error {
 		if topic == "" {
 			*c = sink.Config{Connector: blackhole.Connector.Name, Guarantee: connector.AtLeastOnce, Mode: connector.Retract}
 			return nil
 		}
-		return editOptions(&c.Options, func(options map[string]json.RawMessage) { options["topic"] = json.RawMessage(strconv.Quote(topic)) })
+		return physical.EditOptions(&c.Options, func(options map[string]json.RawMessage) { options["topic"] = json.RawMessage(strconv.Quote(topic)) })
 	})
 }
 
@@ -172,11 +157,11 @@ func holdAt(staging *jobgraph.Graph, progress *Progress) (*StagingGraph, error) 
 	for _, o := range g.Operators() {
 		switch original, isCopy := originalOf(o.ID); {
 		case o.Kind == source.Kind:
-			err = editConfig(o, func(c *source.Config) error { return HoldSource(c, progress.Sources) })
-		case o.Kind == temporalfilter.Kind && isCopy:
+			err = physical.Edit(o, func(c *source.Config) error { return sourcebound.Move(c, progress.Sources) })
+		case physical.Is[temporalfilter.Config](o) && isCopy:
 			err = holdFilter(o, progress.clocks[original])
 		case o.Kind == watermarklimit.Kind:
-			err = editConfig(o, func(c *watermarklimit.Config) error {
+			err = physical.Edit(o, func(c *watermarklimit.Config) error {
 				holdLimit(c, progress)
 				return nil
 			})
@@ -190,28 +175,6 @@ func holdAt(staging *jobgraph.Graph, progress *Progress) (*StagingGraph, error) 
 	}
 	b, err := jobgraph.Encode(g)
 	return &StagingGraph{jobgraph.DigestOf(b), b}, err
-}
-
-// HoldSource limits a source whose Until names a counterpart to the progress of that counterpart.
-func HoldSource(c *source.Config, progress map[string]source.Progress) (err error) {
-	if c.Until == nil || c.Until.Source == "" {
-		return nil
-	}
-	p := progress[c.Until.Source]
-	c.Until.Splits, c.Until.Watermark = p.Splits, p.Watermark
-	if c.Until.Lossless {
-		c.Until.Loss = p.Loss
-	}
-	if c.Connector != connectors.Topic {
-		return nil
-	}
-	positions := map[string]connector.Position{}
-	c.Until.Splits = map[string]source.Bound{}
-	for id, b := range p.Splits {
-		positions[id], c.Until.Splits[id] = connector.Position(b.Position), source.Bound{Ended: b.Ended}
-	}
-	c.Hold, err = jetstream.Hold(positions)
-	return err
 }
 
 // detours maps the topics of a final graph to those that its staging graph writes in their place.

@@ -2,22 +2,19 @@ package backfill
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
 
-	"github.com/weirstream/weir/platform/engine/operator/changelog/difference"
-	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
-	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/engine/operator/window/watermarklimit"
-	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/twophase"
 	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -42,12 +39,12 @@ func timedOperators(g *jobgraph.Graph, counterpart func(id string) string) (all 
 	}
 	traced := lineage.New(g, lineage.OfState)
 	for _, o := range twophase.Merge(g).Operators() {
-		if !mayStoreEventTime(o) {
+		if !registry.FactsOf(o).UsesWatermark {
 			continue
 		}
 		t := timedOperator{id: o.ID, kind: o.Kind, rows: traced.Output(o.ID).Rows()}
 		for _, u := range traced.Upstream(o.ID)[1:] {
-			t.upstream, t.delayed = append(t.upstream, u.ID), t.delayed || u.Kind == equijoin.IntervalKind
+			t.upstream, t.delayed = append(t.upstream, u.ID), t.delayed || registry.FactsOf(u).DelaysWatermark
 			if hasEventTime[u.ID] && counterpart(u.ID) != "" {
 				t.sources = append(t.sources, counterpart(u.ID))
 			}
@@ -59,27 +56,20 @@ func timedOperators(g *jobgraph.Graph, counterpart func(id string) string) (all 
 	return all
 }
 
-func mayStoreEventTime(o *jobgraph.Operator) bool {
-	switch o.Kind {
-	case view.Kind, difference.Kind:
-		return false
-	case calc.Kind:
-		var c calc.Config
-		return json.Unmarshal(o.Config, &c) == nil && c.ReadsWatermark()
-	case windowagg.Kind:
-		var c windowagg.Config
-		return json.Unmarshal(o.Config, &c) == nil && !c.Clock
-	}
-	return len(o.State) > 0
-}
-
 // EventTimeOf identifies how a source computes event times. It is empty for the timestamps of the records.
 func EventTimeOf(g *jobgraph.Graph, id string) string {
-	var c source.Config
-	if _, o, ok := g.Operator(id); ok && json.Unmarshal(o.Config, &c) == nil && c.Declared != nil {
-		return c.Declared.Time.String()
+	_, o, ok := g.Operator(id)
+	if !ok {
+		return ""
 	}
-	return c.EventTime
+	switch c := physical.As[source.Config](o); {
+	case c == nil:
+		return ""
+	case c.Declared != nil:
+		return c.Declared.Time.String()
+	default:
+		return c.EventTime
+	}
 }
 
 func sameSource(id string) string { return id }
@@ -144,12 +134,12 @@ func limitWatermarks(staging, original *jobgraph.Graph, added []timedOperator, k
 		}
 		if c, ok := limits[o.ID]; ok {
 			// An interval join still emits rows behind the watermark, so it must hold back the inputs that it is merged with.
-			c.StayActive = o.Kind == equijoin.IntervalKind && !awaited[o.ID]
+			c.StayActive = registry.FactsOf(o).DelaysWatermark && !awaited[o.ID]
 			c.OnlyWhenIdle = isCopy && slices.Contains(keepLate, id)
 			limits[o.ID], ids = c, append(ids, o.ID)
 		}
 		if o.Kind == source.Kind && idle[o.ID] {
-			if err := editConfig(o, func(c *source.Config) error {
+			if err := physical.Edit(o, func(c *source.Config) error {
 				c.Until.Idle = !c.Until.OtherTime
 				return nil
 			}); err != nil {
@@ -168,7 +158,7 @@ func limitWatermarks(staging, original *jobgraph.Graph, added []timedOperator, k
 func watermarksIn(ctx context.Context, blobs blob.Store, m *snapshot.Manifest) (map[string]int64, error) {
 	out := map[string]int64{}
 	for _, o := range m.Operators {
-		items, err := openItems(ctx, blobs, m.Items(o.Operator, trigger.ItemWatermark))
+		items, err := sourcebound.OpenItems(ctx, blobs, m.Items(o.Operator, trigger.ItemWatermark))
 		var w *trigger.Watermark
 		if err == nil {
 			w, err = trigger.NewWatermark(1, items)

@@ -53,8 +53,8 @@ func TestBackfillsThatAnAppendOnlySinkPrevents(t *testing.T) {
 		edited := strings.Replace(c.query, c.old, c.now, 1)
 		now := revise(t, was, timedTables+edited, planversion.Latest)
 		for _, accepted := range []bool{false, true} {
-			b := &rebuild{Plan: backfill.Plan{Sources: map[string]string{}}, acceptsLoss: accepted, outcomes: now.outcomes}
-			err := (&planned{Plan: now.Plan, oldGraph: was}).prepareAppendOnly(b)
+			b := &rebuild{Plan: backfill.Plan{Sources: map[string]string{}}, comparison: now.compare(t, baseline{oldGraph: was}, planOptions{acceptsLoss: accepted})}
+			err := b.prepareAppendOnly()
 			if (err != nil) != (c.obstacle != "" && !accepted) || !strings.Contains(fmt.Sprint(err, b.warnings), c.obstacle) || strings.Join(slices.Collect(maps.Keys(b.Sources)), ",") != c.deferred {
 				t.Errorf("from %s\nto %s\ngot the error %v, warnings %v and sources %v; want %q, deferred: %q", c.query, edited, err, b.warnings, b.Sources, c.obstacle, c.deferred)
 			}

@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/planversion"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
+	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 )
 
 // The checks and the staging graph of a backfill handle the sources and sinks in the example of every connector.
@@ -21,24 +22,25 @@ func TestABackfillIsPlannedWithEveryConnector(t *testing.T) {
 			now := revise(t, was, text, planversion.Latest)
 			plan := &backfill.Plan{Sources: map[string]string{}}
 			for _, o := range now.Graph.Operators() {
-				plan.Sources[o.ID] = backfill.Counterpart(was, o)
-				t.Log(o.ID, "replayable:", backfill.Replayable(o))
+				plan.Sources[o.ID] = sourcebound.Counterpart(was, o)
+				t.Log(o.ID, "replayable:", sourcebound.Replayable(o))
 			}
 			for _, o := range now.outcomes {
 				if t.Log(o.name, "depends on", o.dependencies()); o.fate != continued {
 					t.Errorf("an unchanged file is reported as: %s", o)
 				}
 				if o.maintained {
-					d, err := differenceFor(o, o.previous, backfill.Replayable(o.upstream[len(o.upstream)-1]) == nil, true)
+					d, err := differenceFor(o, o.previous, sourcebound.Replayable(o.upstream[len(o.upstream)-1]) == nil, true)
 					if err == nil && d != nil {
 						plan.Differences = append(plan.Differences, *d)
 					}
 				}
 			}
-			if _, err := backfill.Stage(now.Graph, was, plan, &backfill.Progress{}); err != nil {
+			final, _, err := backfill.Stage(now.Graph, was, plan, &backfill.Progress{})
+			if err != nil {
 				t.Fatal(err)
 			}
-			if err := now.Graph.Validate(); err != nil {
+			if err := final.Validate(); err != nil {
 				t.Error(err)
 			}
 		})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -24,7 +25,7 @@ func counting(module, config string) *jobgraph.Graph {
 
 func tried(t *testing.T, now, was *jobgraph.Graph, share int) *jobgraph.Graph {
 	t.Helper()
-	if err := setCanary(&now.Stages[0].Operators[0], share, &was.Stages[0].Operators[0]); err != nil {
+	if err := setCanary(&now.Stages[0].Operators[0], &udf.Canary{Share: share, Others: *physical.As[udf.Config](&was.Stages[0].Operators[0])}); err != nil {
 		t.Fatal(err)
 	}
 	return now
@@ -58,7 +59,8 @@ func TestACanaryIsKeptWhereOnlyTheParallelismChanges(t *testing.T) {
 	if registry.RequiredLevel(runs) != catalog.LevelCanary || registry.RequiredLevel(counting(a.String(), `{}`)) != catalog.LevelReleased {
 		t.Error("the level of a graph does not tell whether it has a canary")
 	}
-	p := &planned{shared: runs, canary: 500, old: &catalog.Pipeline{Current: catalog.Revision{Modules: []catalog.Digest{b, a}}}, modules: []catalog.Digest{b}}
+	old := &catalog.Pipeline{Current: catalog.Revision{Canary: 500, Modules: []catalog.Digest{b, a}}}
+	p := &plan{definition: &definition{baseline: baseline{old: old}, retained: &old.Current, same: runs}, modules: []catalog.Digest{b}}
 	p.Plan = &planner.Plan{Graph: counting(b.String(), `{}`)}
 	if err := p.keepCanary(); err != nil {
 		t.Fatal(err)

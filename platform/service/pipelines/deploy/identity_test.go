@@ -49,6 +49,16 @@ func revise(t *testing.T, before *jobgraph.Graph, text string, version planversi
 	return edit{p, changes, outcomes(before, p.Graph, changes, failures{}, false)}
 }
 
+// compare runs the compare stage for an edit of a text that differs from the running one.
+func (e edit) compare(t *testing.T, from baseline, o planOptions) *comparison {
+	t.Helper()
+	c, err := compareWith(&plan{definition: &definition{baseline: from, compiled: e.File, spec: catalog.Digest{1}}, planOptions: o, Plan: e.Plan}, failures{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
 // lost returns the kinds of the operators whose state is dropped or unreadable.
 func (e edit) lost(before *jobgraph.Graph) string {
 	var kinds []string
@@ -204,8 +214,8 @@ func TestLostStateIsNamedByItsLabelAndLine(t *testing.T) {
 		planversion.V2: `cannot apply pipeline p: the state of "aggregation by city: MAX(amount)" (line 5) and the state of "view v" (line 5) would be lost, and view v would omit the input`,
 	} {
 		was := revise(t, nil, text, version).Graph
-		p := &planned{Plan: revise(t, was, strings.Replace(text, "MAX", "MIN", 1), version).Plan, oldGraph: was, savepoint: &catalog.Savepoint{}, saved: &snapshot.Manifest{}}
-		if err := p.allowed(p.diff(), false); err == nil || !strings.HasPrefix(err.Error(), want) {
+		c := revise(t, was, strings.Replace(text, "MAX", "MIN", 1), version).compare(t, baseline{oldGraph: was, savepoint: &catalog.Savepoint{}, saved: &snapshot.Manifest{}}, planOptions{})
+		if _, err := c.checkLosses(false, backfillChoice{}); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("got  %v\nwant %s", err, want)
 		}
 	}
@@ -218,6 +228,26 @@ func TestATopNViewWithoutItsRankHasNoKey(t *testing.T) {
 		g := revise(t, nil, identityTables+query, version).Graph
 		if !pipelines.AnyOperator(g, func(o *jobgraph.Operator) bool { return strings.Contains(string(o.Config), `"counted":true`) }) {
 			t.Errorf("version %d: the view does not count its rows", version)
+		}
+	}
+}
+
+// A result is marked only in the stored graph, and only if the user has accepted a loss of state that existed.
+func TestAcceptedLossesMarkTheStoredGraphOnly(t *testing.T) {
+	const text = identityTables + "CREATE MATERIALIZED VIEW v AS SELECT city, MAX(amount) AS most FROM sales GROUP BY city;"
+	was := revise(t, nil, text, planversion.Latest).Graph
+	e := revise(t, was, strings.Replace(text, "MAX", "MIN", 1), planversion.Latest)
+	marked := func(g *jobgraph.Graph) bool {
+		return pipelines.AnyOperator(g, func(o *jobgraph.Operator) bool { return o.Incomplete })
+	}
+	for _, state := range []catalog.JobState{catalog.JobRunning, catalog.JobStopped} {
+		for _, accepted := range []bool{true, false} {
+			old := &catalog.Pipeline{}
+			old.Job.State = state
+			c := e.compare(t, baseline{old: old, oldGraph: was}, planOptions{acceptsLoss: accepted})
+			if want := accepted && state == catalog.JobRunning; marked(c.final.Graph) != want || marked(e.Graph) {
+				t.Errorf("%s, accepted: %t: the stored graph is marked: %t, want %t; the plan is marked: %t", state, accepted, marked(c.final.Graph), want, marked(e.Graph))
+			}
 		}
 	}
 }

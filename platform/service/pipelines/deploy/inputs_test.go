@@ -1,13 +1,14 @@
 package deploy
 
 import (
+	"strings"
+	"testing"
+
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
-	"strings"
-	"testing"
 )
 
 // A file can connect a function's inputs by position. If only the function reorders them, rows would reach other handlers.
@@ -47,7 +48,7 @@ func TestReorderedPositionalInputsAreRejected(t *testing.T) {
 		"the file says which is what": {file("right", "left"), graph("a", "b"), function("right", "left"), ""},
 		"one has another name":        {file(), graph("a", "b"), function("left", "other"), ""},
 	} {
-		p := &planned{oldGraph: graph("a", "b"), Plan: &planner.Plan{File: c.file, Graph: c.now}}
+		p := &plan{definition: &definition{baseline: baseline{oldGraph: graph("a", "b")}}, Plan: &planner.Plan{File: c.file, Graph: c.now}}
 		err := p.inputsInPlace("join", function("left", "right"), c.f)
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)

@@ -132,7 +132,10 @@ func stops(t *testing.T, kind, name string, r plannedScript, f *connector.Field)
 	}
 	script, edited := r.text, false
 	for _, o := range running.Operators() {
-		config := configOf[map[string]any](o)
+		var config map[string]any
+		if err := json.Unmarshal(o.Config, &config); err != nil {
+			t.Fatal(err)
+		}
 		options, _ := config["options"].(map[string]any)
 		if o.Kind != kind || config["connector"] != name || strings.HasSuffix(o.ID, "input") || ResultName(o) == "" && kind == sink.Kind {
 			continue
@@ -144,9 +147,11 @@ func stops(t *testing.T, kind, name string, r plannedScript, f *connector.Field)
 	if !edited {
 		t.Fatalf("no %s uses the connector in %s", kind, script)
 	}
-	p := &planned{Plan: revise(t, running, script, planversion.Latest).Plan, oldGraph: running, spec: jobgraph.DigestOf([]byte(script)), old: &catalog.Pipeline{}}
-	p.old.Job.State = catalog.JobRunning
-	return cmp.Or(p.checkSourceModes(), p.allowed(p.diff(), false)) != nil
+	old := &catalog.Pipeline{}
+	old.Job.State = catalog.JobRunning
+	c := revise(t, running, script, planversion.Latest).compare(t, baseline{old: old, oldGraph: running}, planOptions{})
+	_, err = c.checkLosses(false, backfillChoice{})
+	return cmp.Or(c.checkSourceModes(), err) != nil
 }
 
 // mustStop reports whether a change of an option has to be rejected for one of the valid tables.

@@ -25,7 +25,7 @@ CREATE MATERIALIZED VIEW v AS `
 		was := revise(t, nil, e.old, planversion.Latest).Graph
 		view := revise(t, was, e.now, planversion.Latest).outcomes[0]
 		for _, accepted := range []bool{false, true} {
-			b := &rebuild{acceptsLoss: accepted}
+			b := rebuildThatAccepts(accepted)
 			err := new(Service).checkPendingWork(t.Context(), b, view)
 			if (err != nil) != (e.want != "" && !accepted) || !strings.Contains(fmt.Sprint(err, b.warnings), e.want) {
 				t.Errorf("from %s\nto %s\ngot the error %v and the warnings %v, want %q", e.old, e.now, err, b.warnings, e.want)
@@ -59,13 +59,17 @@ func TestABackfillWithTheTimersOrEndpointsOfAKeyedFunctionRequiresConsent(t *tes
 		with.upstream = append(with.upstream, &jobgraph.Operator{ID: "f", Kind: udf.Kind, Config: fmt.Appendf(nil, `{"module":%q,"function":"f"}`, module)})
 		s := &Service{Service: &pipelines.Service{}}
 		for _, o := range []outcome{{result: &with, previous: without}, {result: without, previous: &with}} {
-			if err := s.checkPendingWork(ctx, &rebuild{}, o); (err != nil) != (c.want != "") || !strings.Contains(fmt.Sprint(err), c.want) {
+			if err := s.checkPendingWork(ctx, rebuildThatAccepts(false), o); (err != nil) != (c.want != "") || !strings.Contains(fmt.Sprint(err), c.want) {
 				t.Errorf("%s with %q: got the error %v, want %q", c.query, c.declared, err, c.want)
 			}
-			b := &rebuild{acceptsLoss: true}
+			b := rebuildThatAccepts(true)
 			if err := s.checkPendingWork(ctx, b, o); err != nil || len(b.warnings) > 1 || !strings.Contains(fmt.Sprint(b.warnings), c.want) {
 				t.Errorf("%s with %q and consent: got %v and the warnings %v, want one with %q", c.query, c.declared, err, b.warnings, c.want)
 			}
 		}
 	}
+}
+
+func rebuildThatAccepts(losses bool) *rebuild {
+	return &rebuild{comparison: &comparison{plan: &plan{planOptions: planOptions{acceptsLoss: losses}}}}
 }

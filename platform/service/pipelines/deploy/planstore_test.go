@@ -16,16 +16,16 @@ func TestAnUnchangedScriptKeepsItsStoredPlan(t *testing.T) {
 	named := func(operator string) *pipelinespec.Pipeline {
 		return &pipelinespec.Pipeline{Namespace: pipelinespec.Text{Value: "n"}, Operators: []pipelinespec.Operator{{Name: pipelinespec.Text{Value: operator}}}}
 	}
-	p := &planned{text: text, encoded: graph, graph: jobgraph.DigestOf(graph), spec: jobgraph.DigestOf(text)}
+	p, final := &plan{definition: &definition{text: text, spec: jobgraph.DigestOf(text)}}, storedGraph{encoded: graph, digest: jobgraph.DigestOf(graph)}
 	now := named("as a later build names it")
 	operator := func(text []byte) string {
-		return s.kept(t.Context(), now, text, p.graph, p.spec).Operators[0].Name.Value
+		return s.kept(t.Context(), now, text, final.digest, p.spec).Operators[0].Name.Value
 	}
 	if got := operator(text); got != "as a later build names it" {
 		t.Errorf("with no plan kept it is %q", got)
 	}
 	p.Plan = &planner.Plan{File: named("as it was")}
-	if err := s.keepPlan(t.Context(), p); err != nil {
+	if err := s.storePlan(t.Context(), p, final, nil); err != nil {
 		t.Fatal(err)
 	}
 	if got := operator(text); got != "as it was" {

@@ -1,5 +1,15 @@
-// Package deploy plans pipeline files, compares them with the running revision, and applies, rescales and rolls back
-// pipelines.
+// Package deploy applies, rescales and rolls back pipelines. Every request passes through the same stages, and stops
+// after the last one that it requires:
+//
+//	Stage    Result      Contents
+//	resolve  definition  the self-contained text, its compiled form, and the state that it continues from
+//	plan     plan        the job graph, adapted to that state
+//	compare  comparison  what happens to each state and to each view and sink
+//	decide   decision    an update in place or a backfill, unless the request is rejected
+//	commit               the stored objects and the catalog entry
+//
+// The files of a stage start with its name. A result contains that of the previous stage, and is not modified after it
+// was returned. To change an input, such as the state to discard, run the stages again. See ADR 133.
 package deploy
 
 import (

@@ -1,12 +1,12 @@
 package deploy
 
 import (
-	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/raftmeta/catalog"
-	"github.com/weirstream/weir/raftmeta/jobgraph"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 func TestPipelinesSleepByDefaultUnlessSleepWasDisabledBefore(t *testing.T) {
@@ -46,7 +46,7 @@ func TestPipelinesSleepByDefaultUnlessSleepWasDisabledBefore(t *testing.T) {
 		{"a stored one with another file", silent, stored(0), false, raised, 10 * time.Second},
 		{"a stored one that slept and shall not", never, stored(10_000), false, raised, 0},
 	} {
-		p := &planned{Plan: &planner.Plan{File: &pipelinespec.Pipeline{SleepAfter: c.says}}, old: c.old}
+		p := &definition{compiled: &pipelinespec.Pipeline{SleepAfter: c.says}, baseline: baseline{old: c.old}}
 		if c.same {
 			p.spec = spec
 		}

@@ -170,10 +170,9 @@ CREATE MATERIALIZED VIEW counts AS SELECT k, COUNT(*) AS n FROM events GROUP BY 
 
 	was := revise(t, nil, text, planversion.Latest).Graph
 	for duration, want := range map[string]int{"24 h": 0, "2 d": 1} {
-		p := &planned{Plan: revise(t, was, strings.Replace(text, "1 d", duration, 1), planversion.Latest).Plan, oldGraph: was}
-		before := len(p.Warnings)
-		if p.warnOfTTLChanges(); len(p.Warnings)-before != want {
-			t.Errorf("changing the TTL to %s gives the warnings %v, want %d", duration, p.Warnings[before:], want)
+		c := revise(t, was, strings.Replace(text, "1 d", duration, 1), planversion.Latest).compare(t, baseline{oldGraph: was}, planOptions{})
+		if got := c.ttlWarnings(); len(got) != want {
+			t.Errorf("changing the TTL to %s gives the warnings %v, want %d", duration, got, want)
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -24,11 +23,11 @@ func TestSourcesThatShareASubscription(t *testing.T) {
 		for i, options := range []string{c.first, c.second} {
 			stage.Operators = append(stage.Operators, jobgraph.Operator{ID: fmt.Sprint("s", i), Kind: source.Kind, Config: fmt.Appendf(nil, `{"connector":%q,"options":{%s}}`, c.kind, options)})
 		}
-		p, got := &planned{Plan: &planner.Plan{}}, ""
-		if err := p.claimSubscriptions(subscribersOf(&jobgraph.Graph{Stages: []jobgraph.Stage{stage}}), map[string]string{}); err != nil {
+		got := ""
+		if found, err := claimSubscriptions(subscribersOf(&jobgraph.Graph{Stages: []jobgraph.Stage{stage}}), map[string]string{}); err != nil {
 			got = err.Error()
-		} else if len(p.Warnings) > 0 {
-			got = p.Warnings[0].Message
+		} else if len(found) > 0 {
+			got = found[0].Message
 		}
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s and %s: got %q, want %q", c.first, c.second, got, c.want)

@@ -13,10 +13,9 @@ func TestATopicPatternThatMatchesTheSinkCausesAWarning(t *testing.T) {
 		const table = " (id INT) WITH ('connector' = 'kafka', 'format' = 'json', "
 		script := "SET 'pipeline.name' = 'p'; CREATE TABLE i" + table + "'brokers' = 'a:1', 'topic-pattern' = 'in-.*');" +
 			"CREATE TABLE o" + table + options + "); INSERT INTO o SELECT * FROM i;"
-		p := &planned{Plan: revise(t, nil, script, planversion.V2).Plan}
-		p.Warnings = nil
-		if p.warnAboutTopicLoops(); len(p.Warnings) != want {
-			t.Errorf("%s: got the warnings %v, want %d", options, p.Warnings, want)
+		p := revise(t, nil, script, planversion.V2)
+		if got := topicLoopWarnings(resultsOf(p.Graph)); len(got) != want {
+			t.Errorf("%s: got the warnings %v, want %d", options, got, want)
 		}
 	}
 }

@@ -8,17 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/protobuf/types/known/timestamppb"
-
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
-	"github.com/weirstream/weir/platform/engine/operator/statefun/outbox"
-	"github.com/weirstream/weir/platform/engine/operator/statefun/parked"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -26,6 +21,7 @@ import (
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
+	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
 // whyBack returns the reason why a revision was rolled back.
@@ -292,7 +288,7 @@ func (s *Service) numbers(ctx context.Context, p *catalog.Pipeline, out *weirv1.
 		if w, ok := watermarks[o.Operator]; ok {
 			o.Watermark = timestamppb.New(time.UnixMicro(w))
 		}
-		if o.Kind == parked.Kind && o.StateKeys > 0 {
+		if registry.Of(o.Kind).Messages == registry.ParksMessages && o.StateKeys > 0 {
 			out.Warnings = append(out.Warnings, fmt.Sprintf("messages to %d addresses are on hold because the pipeline does not define their function type; the "+
 				"messages will be delivered when a revision adds that type. To see the messages, run: weir state dump %s %s", o.StateKeys, p.Name, o.Operator))
 		}
@@ -339,7 +335,8 @@ func with(sum *weirv1.CodeNumbers, c cluster.Code) *weirv1.CodeNumbers {
 
 // waits adds the pending work that an operator of stateful functions reports.
 func waits(m *cluster.OperatorNumbers, out *weirv1.PipelineStatus) {
-	if m.Kind == dispatch.Kind && out.Functions == nil {
+	role := registry.Of(m.Kind).Messages
+	if role == registry.RoutesMessages && out.Functions == nil {
 		out.Functions = &weirv1.FunctionsStatus{}
 	}
 	f := out.Functions
@@ -350,10 +347,10 @@ func waits(m *cluster.OperatorNumbers, out *weirv1.PipelineStatus) {
 	f.MessagesWaiting += uint64(max(m.MessagesWaiting, 0))
 	f.RequestsInFlight += uint64(max(m.RequestsInFlight, 0))
 	f.Quarantined += uint64(max(m.Quarantined, 0))
-	switch m.Kind {
-	case outbox.Kind:
+	switch role {
+	case registry.DeliversMessages:
 		f.Delayed += uint64(max(m.Timers, 0))
-	case parked.Kind:
+	case registry.ParksMessages:
 		f.Parked += uint64(max(m.StateKeys, 0))
 	}
 	if m.Problem != "" && (f.ProblemTime == nil || f.ProblemTime.AsTime().UnixMicro() < m.ProblemMicros) {

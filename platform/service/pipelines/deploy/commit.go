@@ -1,0 +1,225 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/panics"
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/service/pipelines/backfill"
+	"github.com/weirstream/weir/platform/store/blob"
+	"github.com/weirstream/weir/platform/store/objects"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// commit stores the objects of a decision and records them in the catalog. It completes the command, in which the
+// caller has set what the request asks for.
+func (s *Service) commit(ctx context.Context, d *decision, c *catalog.ApplyPipeline) (catalog.Result, error) {
+	if d.backfill != nil || d.Messages != "" || registry.RequiredLevel(d.Graph) >= catalog.LevelViews {
+		// Function types and views are unique, so no other pipeline may claim one between the check and the catalog entry.
+		s.Typing().Lock()
+		defer s.Typing().Unlock()
+		if err := s.namesFree(ctx, s.Catalog(), d.plan); err != nil {
+			return catalog.Result{}, err
+		}
+	}
+	if d.backfill != nil {
+		return s.commitBackfill(ctx, d)
+	}
+	if c.Name = d.name(); d.functionsReturn() {
+		if err := s.DropFunctionTopics(ctx, d.namespace, c.Name); err != nil {
+			return catalog.Result{}, fmt.Errorf("cannot delete the old function messages of pipeline %s: %w", c.Name, err)
+		}
+	}
+	if d.old != nil {
+		c.Expect = d.old.Current.Number
+	}
+	result, err := s.enter(ctx, d.plan, d.final, nil, c)
+	return result, s.moved(d.old, err)
+}
+
+// commitBackfill creates the pipeline that succeeds the existing one.
+func (s *Service) commitBackfill(ctx context.Context, d *decision) (_ catalog.Result, err error) {
+	b, final := d.backfill, d.final
+	succeeds := &catalog.Succession{UID: b.old.UID, Spec: b.old.Current.Spec}
+	var staging *backfill.StagingGraph
+	if b.staged {
+		if final, staging, err = s.stage(ctx, final.Graph, b); err != nil {
+			return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", d.name(), err)
+		}
+		succeeds.Graph, succeeds.SleepMs = final.digest, d.sleep.Milliseconds()
+	}
+	return s.enter(ctx, d.plan, final, staging, &catalog.ApplyPipeline{Name: d.name() + backfill.Suffix, Succeeds: succeeds})
+}
+
+// stage creates the topics that replace the beginnings of the rebuilt ones, and returns both job graphs of a backfill.
+func (s *Service) stage(ctx context.Context, g *jobgraph.Graph, b *rebuild) (final storedGraph, staging *backfill.StagingGraph, err error) {
+	if err := s.Options.Node.Raise(ctx, catalog.LevelPlanVersion2); err != nil {
+		return final, nil, err
+	}
+	steps := b.Plan
+	steps.Topics = maps.Clone(b.Topics)
+	for _, key := range slices.Sorted(maps.Keys(b.renewed)) {
+		t := b.renewed[key]
+		suffix := fmt.Sprintf("-built-%d", s.Catalog().Incarnations()+1)
+		name := t.Name[:min(len(t.Name), catalog.MaxNameBytes-len(suffix), pipelinespec.MaxNameBytes-len(suffix))] + suffix
+		made, err := s.Options.Topics.CreateBeginning(ctx, t, name)
+		if err != nil {
+			return final, nil, fmt.Errorf("cannot create the backfill topic for %s: %w", t.Name, err)
+		}
+		for id, topic := range b.Topics {
+			if topic == key {
+				steps.Topics[id] = catalog.Key(made.Namespace, made.Name)
+			}
+		}
+	}
+	if g, staging, err = backfill.Stage(g, b.oldGraph, &steps, b.progress); err != nil {
+		return final, nil, err
+	}
+	final, err = encodeGraph(g)
+	return final, staging, err
+}
+
+// commitParallelism records the revision of a command, which differs from the current one only in its parallelism and
+// therefore requires no other topics, names or catalog level.
+func (s *Service) commitParallelism(ctx context.Context, d *decision, c *catalog.ApplyPipeline) (catalog.Result, error) {
+	s.Naming().Lock()
+	defer s.Naming().Unlock()
+	if err := s.storePlan(ctx, d.plan, d.final, nil); err != nil {
+		return catalog.Result{}, fmt.Errorf("cannot store the job graph to rescale pipeline %s: %w", d.old.Name, err)
+	}
+	c.At, c.Namespace, c.Name, c.Expect = s.Now(), d.old.Namespace, d.old.Name, d.old.Current.Number
+	return s.Options.Node.Propose(ctx, c)
+}
+
+// enter stores the objects of a plan, and records them in the catalog. A backfill runs staging, if it is set, until the
+// cutover.
+func (s *Service) enter(ctx context.Context, p *plan, final storedGraph, staging *backfill.StagingGraph, c *catalog.ApplyPipeline) (catalog.Result, error) {
+	if err := s.Options.Node.Raise(ctx, max(registry.RequiredLevel(final.Graph), catalog.Needs(c), p.levelOfLoad())); err != nil {
+		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", c.Name, err)
+	}
+	sleeps, err := s.letSleep(ctx, p)
+	if err != nil {
+		return catalog.Result{}, fmt.Errorf("cannot enable scale to zero for pipeline %s: %w", c.Name, err)
+	}
+	if err := s.sign(ctx, p, c); err != nil {
+		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", c.Name, err)
+	}
+	c.At, c.Namespace, c.Nonce, c.Revision = s.Now(), p.namespace, nonce(), p.revision(final)
+	if staging != nil {
+		c.Revision.Graph = staging.Digest
+	}
+	if staging != nil || !sleeps { // a waiting backfill must not be mistaken for an idle pipeline
+		c.Revision.SleepMs = 0
+	}
+	c.Asleep = s.beginsAsleep(p, c)
+	if err := s.Options.Node.Raise(ctx, catalog.Needs(c)); err != nil { // for the settings of the revision
+		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", c.Name, err)
+	}
+	s.Naming().Lock()
+	defer s.Naming().Unlock()
+	commands := []catalog.Command{c}
+	if letters := s.letterEntry(p); letters != nil {
+		commands = []catalog.Command{letters, c}
+	}
+	if err := together( // each waits for several disk syncs
+		func() error { return s.makeTopics(ctx, p, len(commands) == 1) },
+		func() error { return about("store job graph", s.storePlan(ctx, p, final, staging)) },
+		func() error { return about("store pipeline file", s.PutObject(ctx, objects.File(p.spec), p.text)) },
+	); err != nil {
+		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", c.Name, err)
+	}
+	outcomes, err := s.Options.Node.ProposeAll(ctx, commands...)
+	if err != nil {
+		return catalog.Result{}, err
+	}
+	last := outcomes[len(outcomes)-1]
+	if last.Err == nil && outcomes[0].Err != nil { // the topic was created concurrently, or this call reports the error
+		last.Err = s.makeTopics(ctx, p, true)
+	}
+	return last.Result, last.Err
+}
+
+// storePlan stores a graph together with the plan that it was built from. The caller holds naming until the catalog
+// refers to the graph.
+func (s *Service) storePlan(ctx context.Context, p *plan, final storedGraph, staging *backfill.StagingGraph) error {
+	b, err := pipelinespec.Store(p.File)
+	if err != nil {
+		return err
+	}
+	if staging != nil {
+		if err := s.PutObject(ctx, objects.Graph(staging.Digest), staging.Encoded); err != nil {
+			return err
+		}
+	}
+	return together(
+		func() error { return s.PutObject(ctx, objects.Graph(final.digest), final.encoded) },
+		func() error { // another version may have stored another plan for the same graph
+			return blob.PutVerified(ctx, s.Options.Blobs, objects.Plan(final.digest, p.spec), b, func(stored []byte) bool {
+				_, err := pipelinespec.Stored(stored)
+				return err == nil
+			})
+		},
+	)
+}
+
+// describeCommitted returns the pipeline that a commit has changed.
+func (s *Service) describeCommitted(result catalog.Result, verb, name string) (*weirv1.Pipeline, error) {
+	state := s.Catalog()
+	now, ok := state.Pipeline(result.UID)
+	if !ok {
+		return nil, problem.Refuse(catalog.ErrConflict, "cannot %s pipeline %s: the pipeline was deleted concurrently", verb, name)
+	}
+	return s.Describe(state, now), nil
+}
+
+// errMoved reports that autoscaling changed the parallelism while a file was being planned for the previous one.
+var errMoved = errors.New("was rescaled concurrently")
+
+// moved distinguishes a concurrent rescale from a conflict with another user's revision.
+func (s *Service) moved(old *catalog.Pipeline, err error) error {
+	if old == nil || !errors.Is(err, catalog.ErrConflict) {
+		return err
+	}
+	if now, ok := s.Catalog().Pipeline(old.UID); ok && now.Current.Number != old.Current.Number && now.Current.Covers(old.Current.Number) {
+		return errMoved
+	}
+	return err
+}
+
+// together runs functions concurrently, and returns the first error in argument order.
+func together(do ...func() error) error {
+	errs := make([]error, len(do))
+	var all sync.WaitGroup
+	for i, f := range do {
+		all.Go(func() { errs[i] = panics.Catch(f) })
+	}
+	all.Wait()
+	return cmp.Or(errs...)
+}
+
+func about(what string, err error) error {
+	if err != nil {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	return nil
+}
+
+func nonce() string {
+	var b [4]byte
+	if _, err := rand.Read(b[:]); err != nil {
+		panic(err) // the operating system provides no randomness, which is fatal
+	}
+	return hex.EncodeToString(b[:])
+}

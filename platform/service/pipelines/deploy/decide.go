@@ -1,0 +1,101 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// decision is the result of the decide stage: a change that may be committed.
+type decision struct {
+	*comparison // of the plan to commit, which can differ from the first one in the state that it uses
+	changes     *weirv1.DiffPipelineResponse
+	warnings    warnings
+	start       catalog.StartFrom
+	// backfill is set if the plan runs as a second pipeline, which then replaces the existing one.
+	backfill *rebuild
+}
+
+// decide chooses between an update in place and a backfill. It rejects a request that would lose state or leave stale
+// results without the user's consent.
+func (s *Service) decide(ctx context.Context, c *comparison, r *weirv1.ApplyPipelineRequest) (*decision, error) {
+	found, err := s.checkSubscriptions(ctx, c.plan)
+	if err != nil {
+		return nil, fmt.Errorf("apply pipeline: %w", err)
+	}
+	if err := c.checkSourceModes(); err != nil {
+		return nil, err
+	}
+	if !r.GetBackfill() {
+		found = append(found, c.stricterSourceWarnings()...)
+	}
+	choice, err := s.chooseBackfill(ctx, c, r)
+	if err != nil {
+		return nil, err
+	}
+	if found = append(found, choice.warnings...); choice.rebuild != nil {
+		return s.decideBackfill(ctx, choice, found)
+	}
+	start, ofStart, err := s.startFrom(ctx, c.plan, r.GetAllowDuplicates())
+	if err != nil {
+		return nil, err
+	}
+	d, err := s.decideUpdate(ctx, c, choice, slices.Concat(found, ofStart)...)
+	if err != nil {
+		return nil, err
+	}
+	d.start, d.warnings = start, append(d.warnings, d.sealedSourceWarnings()...)
+	return d, nil
+}
+
+// decideUpdate decides on an update in place. A rejection uses choice to explain whether a backfill would help.
+func (s *Service) decideUpdate(ctx context.Context, c *comparison, choice backfillChoice, found ...pipelinespec.Problem) (_ *decision, err error) {
+	if c.acceptsLoss {
+		if c, err = s.discardState(ctx, c); err != nil {
+			return nil, err
+		}
+	}
+	losses, err := c.checkLosses(c.acceptsLoss, choice)
+	if err != nil {
+		return nil, err
+	}
+	return &decision{comparison: c, changes: c.diff(), warnings: slices.Concat(c.planWarnings(), found, losses)}, nil
+}
+
+// decideBackfill plans the same definition without state.
+func (s *Service) decideBackfill(ctx context.Context, choice backfillChoice, found warnings) (*decision, error) {
+	b := choice.rebuild
+	unwritable, err := s.checkDestinations(ctx, b.comparison)
+	if err != nil {
+		return nil, err
+	}
+	successor, err := s.planAndCompare(ctx, b.fromScratch(), b.planOptions)
+	if err != nil {
+		return nil, err
+	}
+	d := &decision{comparison: successor, changes: b.diff(), warnings: slices.Concat(b.planWarnings(), found, b.warnings, unwritable), backfill: b}
+	if setStartsEmpty(d.changes, choice.results); !b.explicit {
+		d.changes.Backfills = choice.results
+	}
+	return d, nil
+}
+
+// planWarnings returns the warnings that apply however the plan is committed.
+func (c *comparison) planWarnings() warnings {
+	found := warnings(slices.Clone(c.Warnings))
+	if c.separateLogs {
+		found.add("upgrade all processes before you create the pipeline",
+			"each CDC source has its own connection, and checkpoints can split transactions, because some processes in the cluster run an earlier release")
+	}
+	for _, o := range c.outcomes {
+		if o.previous != nil && slices.Contains(c.droppedDifferences, o.previous.ID) {
+			found.add("run the query as a new pipeline that writes to an empty destination",
+				"%s has not received the result of the last backfill, so its destination can have stale or missing rows", o.name)
+		}
+	}
+	return found
+}

@@ -1,0 +1,84 @@
+package deploy
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
+)
+
+// checkResults rejects a plan with stale results, or returns a warning for each if the user has accepted them.
+func (c *comparison) checkResults(accepted bool, choice backfillChoice) (found warnings, err error) {
+	var reasons []string
+	for _, o := range c.outcomes {
+		if accepted {
+			found = append(found, c.skippedDeleteWarnings(o)...)
+		}
+		switch {
+		case o.stale:
+			reasons = append(reasons, o.String())
+		case accepted && o.startsEmpty && o.fate != added:
+			reasons = append(reasons, o.name+" is computed from state that starts empty, so it omits any input that its sources cannot replay")
+		case o.startsEmpty && o.appendOnly() && slices.ContainsFunc(o.input.Sources, c.hasRead):
+			found.add("", "%s is computed from state that starts empty, so its first windows, aggregates and joins omit the input that the pipeline has already read", o.name)
+		}
+	}
+	if len(reasons) > 0 && !accepted {
+		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "cannot apply pipeline %s: results would be stale or incomplete: %s", c.name(), strings.Join(reasons, "; ")),
+			"%s, or add --allow-dropped-state to apply the change to new input only", c.rebuildHint(choice))
+	}
+	for _, reason := range reasons {
+		found.add("", "%s", reason)
+	}
+	return found, nil
+}
+
+// skippedDeleteWarnings returns a warning if an update in place gives an existing sink the rows of a new snapshot.
+func (p *plan) skippedDeleteWarnings(o outcome) (found warnings) {
+	if o.Kind != sink.Kind || o.previous == nil || !slices.ContainsFunc(o.previous.upstream, sourcebound.IsCDC) {
+		return nil
+	}
+	for _, u := range o.upstream {
+		if sourcebound.IsCDC(u) && (!p.hasRead(u.ID) || slices.Contains(p.discarded, u.ID)) {
+			found.add("to remove these rows, empty the destination and run the query as a new pipeline",
+				"source %s starts over with a new snapshot, so %s keeps the rows that were deleted between the last checkpoint and that snapshot", p.sourceName(u.ID), o.name)
+		}
+	}
+	return found
+}
+
+const emptyDestinationHint = "empty the destination and apply the file with --backfill and --allow-dropped-state"
+
+// rebuildHint describes how to recompute the results from the whole input.
+func (c *comparison) rebuildHint(choice backfillChoice) string {
+	const (
+		newPipeline  = "run the query as a new pipeline that writes to an empty destination"
+		backfillHint = "apply the file with --backfill to rebuild the results from the sources"
+	)
+	if c.savepoint != nil {
+		return newPipeline
+	}
+	if slices.ContainsFunc(c.outcomes, func(o outcome) bool { return o.leftovers && o.topic() == "" }) {
+		return emptyDestinationHint
+	}
+	if err := c.editedState(); err != nil && c.replayable() == nil {
+		return fmt.Sprintf("%s (a backfill also requires --allow-dropped-state, because %v)", newPipeline, err)
+	}
+	if err := sharedDestination(c.outcomes); err != nil && obstacleHint(err) != applyInPlaceHint && c.replayable() == nil {
+		return fmt.Sprintf("%s (%v)", combineSinksHint, err)
+	}
+	switch err := cmp.Or(choice.obstacle, c.replayable(), sharedDestination(c.outcomes), lostVersions(c.outcomes)); {
+	case err != nil && obstacleHint(err) == consentHint:
+		return fmt.Sprintf("%s (a backfill also requires --allow-dropped-state, because %v)", newPipeline, err)
+	case err != nil:
+		return fmt.Sprintf("%s (a backfill is not possible: %v)", newPipeline, err)
+	case choice.declined != nil:
+		return fmt.Sprintf("%s ("+declinedFormat+")", backfillHint, choice.declined)
+	}
+	return backfillHint
+}

@@ -1,0 +1,71 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/physical"
+	"github.com/weirstream/weir/platform/record/connector"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// subscriber is a source that reads a named subscription of a message broker.
+type subscriber struct {
+	connector.Subscription
+	source string
+}
+
+func subscribersOf(g *jobgraph.Graph) (all []subscriber) {
+	for o, c := range physical.Nodes[source.Config](g) {
+		if s := connectors.Subscription(c.Connector, c.Options); s.Name != "" {
+			all = append(all, subscriber{s, o.ID})
+		}
+	}
+	return all
+}
+
+// checkSubscriptions finds sources that would take messages from each other, or from a running pipeline of the same
+// namespace.
+func (s *Service) checkSubscriptions(ctx context.Context, p *plan) (warnings, error) {
+	own := subscribersOf(p.Graph)
+	if len(own) == 0 {
+		return nil, nil
+	}
+	readers := map[string]string{}
+	for other := range s.Catalog().Pipelines(p.namespace) {
+		if other.Name == p.name() || other.Succeeds != nil || !pipelines.Runs(other) {
+			continue
+		}
+		g, err := s.StoredGraph(ctx, other.Current.Graph)
+		if err != nil {
+			return nil, fmt.Errorf("read the job graph of pipeline %s: %w", other.Name, err)
+		}
+		for _, r := range subscribersOf(g) {
+			readers[r.Name] = "pipeline " + other.Name
+		}
+	}
+	return claimSubscriptions(own, readers)
+}
+
+// claimSubscriptions rejects a second reader of an exclusive subscription, and warns about one of a shared subscription.
+// Readers maps the names of subscriptions to their current readers.
+func claimSubscriptions(own []subscriber, readers map[string]string) (found warnings, err error) {
+	for _, r := range own {
+		switch other := readers[r.Name]; {
+		case other == "":
+			readers[r.Name] = "source " + r.source
+		case r.Exclusive:
+			return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "source %s and %s both use %s, so they would disconnect each other and lose messages", r.source, other, r.Name),
+				"use a different client ID for each source, or remove the option; a table with an OPTIONS hint is a separate source")
+		default:
+			found.add("if both require all messages, use a separate queue or subscription for each",
+				"source %s and %s both read %s, so each receives only some of the messages", r.source, other, r.Name)
+		}
+	}
+	return found, nil
+}

@@ -1,0 +1,40 @@
+package deploy
+
+import (
+	"regexp"
+	"slices"
+
+	"github.com/weirstream/weir/platform/plan/lineage"
+)
+
+// topicLoopWarnings warns if the topic pattern of a Kafka source matches a topic to which its rows are written.
+func topicLoopWarnings(results []*result) (found warnings) {
+	for _, r := range results {
+		to := lineage.ConnectorOf(r.Operator)
+		topic, _ := to.Options["topic"].(string)
+		for _, u := range r.upstream {
+			from := lineage.ConnectorOf(u)
+			pattern, _ := from.Options["topic_pattern"].(string)
+			if pattern == "" || from.Kind != to.Kind || from.Address() != to.Address() {
+				continue
+			}
+			if matches, _ := regexp.MatchString("^(?:"+pattern+")$", topic); matches { // the planner has validated the pattern
+				found.add("narrow the pattern, or write to another topic",
+					"%s writes to topic %s, which matches the source's topic pattern %q, so the pipeline reads its own output", r.name, topic, pattern)
+			}
+		}
+	}
+	return found
+}
+
+// sharedKeyWarnings warns about keyed sinks with one destination, because their changes of a key are not ordered.
+func sharedKeyWarnings(results []*result) (found warnings) {
+	keyed := slices.DeleteFunc(slices.Clone(results), func(r *result) bool { return !r.maintained || r.key == "" })
+	for i, r := range keyed {
+		if j := slices.IndexFunc(keyed[:i], r.sharesDestination); j >= 0 {
+			found.add("insert both queries into one declared table, without OPTIONS hints, unless their keys never overlap",
+				"%s and %s write to the same destination independently; if a key moves from one query to the other, its row can be lost", keyed[j].name, r.name)
+		}
+	}
+	return found
+}

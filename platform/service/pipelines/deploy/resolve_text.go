@@ -1,0 +1,84 @@
+package deploy
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/store/objects"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// submission is a text that a client has sent.
+type submission struct {
+	namespace string // as requested; it can be empty
+	text      []byte // as it is stored
+	origin    string // the comment that ends text; see originComment
+	// typed and withTables are the text before and after the definitions of persistent tables were appended.
+	typed, withTables []byte
+
+	replan       bool // move to the latest plan version
+	olderCluster bool // a process supports only plan version 1
+}
+
+// complete makes a SQL script self-contained, so that a revision does not change with the catalog or with external
+// systems. It adds the types of UDFs, the definitions of persistent tables, and inferred columns. This is the only
+// place that changes a text.
+func (s *Service) complete(ctx context.Context, namespace string, text []byte) (submission, error) {
+	known := s.worldOf(ctx, topics.Namespace(namespace))
+	in := submission{namespace: namespace, typed: frontend.Typed(text, known.Module)}
+	if known.err != nil {
+		return in, known.err
+	}
+	if in.withTables = in.typed; frontend.IsSQL(in.typed) {
+		in.withTables = frontend.WithDefinitions(in.typed, tablesOf(known.state, known.namespace))
+	}
+	inferred, err := s.Infer(ctx, known.namespace, in.withTables)
+	in.attributeProblems(err)
+	in.origin = originComment(in.withTables, inferred)
+	in.text = slices.Concat(inferred, []byte(in.origin))
+	return in, err
+}
+
+// attributeProblems makes the problems of a *ProblemsError in an appended definition name their table.
+func (in *submission) attributeProblems(err error) {
+	if bad, ok := errors.AsType[*pipelines.ProblemsError](err); ok && in.typed != nil {
+		bad.Problems = frontend.AttributeProblems(in.typed, in.withTables, bad.Problems)
+	}
+}
+
+// originComment returns the comment that ends a stored script and identifies the script before inference. It is empty if
+// nothing was inferred.
+func originComment(script, inferred []byte) string {
+	if bytes.Equal(script, inferred) {
+		return ""
+	}
+	return fmt.Sprintf("\n-- Digest of the script without inferred columns: %.16s\n", jobgraph.DigestOf(script))
+}
+
+// hasOrigin reports whether a pipeline runs a script that ends with an origin comment.
+func (s *Service) hasOrigin(ctx context.Context, p *catalog.Pipeline, origin string) (bool, error) {
+	if origin == "" {
+		return false, nil
+	}
+	running, err := s.ReadObject(ctx, objects.File(p.Current.Spec), p.Current.Spec)
+	return bytes.HasSuffix(running, []byte(origin)), err
+}
+
+func misplaced(f *pipelinespec.Pipeline, at pipelinespec.Pos, hint, format string, args ...any) error {
+	return &pipelines.ProblemsError{Pipeline: nameOf(f), Problems: []pipelinespec.Problem{{Pos: at, Message: fmt.Sprintf(format, args...), Hint: hint}}}
+}
+
+func nameOf(f *pipelinespec.Pipeline) string {
+	if f == nil {
+		return ""
+	}
+	return f.Name.Value
+}

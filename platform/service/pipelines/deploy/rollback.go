@@ -1,0 +1,109 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// Rollback applies an earlier revision with its original modules. State is carried over as in an
+// apply.
+func (s *Service) Rollback(ctx context.Context, r *weirv1.RollbackPipelineRequest) (*weirv1.RollbackPipelineResponse, error) {
+	for {
+		out, err := s.rollback(ctx, r)
+		if !errors.Is(err, errMoved) {
+			return out, err
+		}
+	}
+}
+
+func (s *Service) rollback(ctx context.Context, r *weirv1.RollbackPipelineRequest) (*weirv1.RollbackPipelineResponse, error) {
+	old, err := s.Find("roll back", r.GetNamespace(), r.GetName())
+	if err != nil {
+		return nil, err
+	}
+	if next, ok := s.Catalog().Successor(old); ok || old.Hidden() {
+		name := old.Name
+		if ok {
+			name = next.Name
+		}
+		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "cannot roll back pipeline %s: a backfill is in progress", old.Name), "run weir pipeline status %s to see the progress of the backfill", name)
+	}
+	to, err := earlier(s.Catalog(), old, r.GetRevision())
+	if err != nil {
+		return nil, err
+	}
+	c, err := s.planRollback(ctx, old, &to.Revision, r.GetAllowDroppedState())
+	if err != nil {
+		return nil, fmt.Errorf("cannot roll back pipeline %s to revision %d: %w", old.Name, to.Number(), err)
+	}
+	d, err := s.decideUpdate(ctx, c, backfillChoice{})
+	if err != nil {
+		if hint, ok := problem.HintOf(err); ok { // it was written for apply
+			err = problem.Hint(err, "%s (to get the file, run weir pipeline revisions %s --file %d > FILE)", hint, old.Name, to.Number())
+		}
+		return nil, err
+	}
+	result, err := s.commit(ctx, d, &catalog.ApplyPipeline{Again: to.Number()})
+	if err != nil {
+		return nil, err
+	}
+	now, err := s.describeCommitted(result, "roll back", old.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &weirv1.RollbackPipelineResponse{Pipeline: now, Revision: to.Number(), Unchanged: result.Unchanged, Diff: d.changes, Warnings: pipelines.Problems(d.warnings)}, nil
+}
+
+// earlier finds the revision to roll back to. 0 selects the last one before the current revision that was not itself rolled back.
+func earlier(state *catalog.State, p *catalog.Pipeline, number uint64) (*catalog.PastRevision, error) {
+	for _, k := range slices.Backward(pastRevisions(state, p)) {
+		if number == k.Number() && k.Revision.Canary != 0 && !p.Current.Covers(number) {
+			return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "cannot roll back pipeline %s: revision %d was a canary that processed only %s of the keys", p.Name, number, pipelines.ShareText(k.Revision.Canary)),
+				"weir pipeline revisions %s --file %d prints its file; apply that file, with or without --canary", p.Name, number)
+		}
+		if number == k.Number() || number == 0 && k.Failed == nil && !p.Current.Covers(k.Number()) && k.Revision.Canary == 0 {
+			return k, nil
+		}
+	}
+	if number == 0 {
+		return nil, problem.Hint(problem.Refuse(catalog.ErrNotFound, "cannot roll back pipeline %s: no earlier revision is retained", p.Name),
+			"apply the earlier file: weir pipeline apply FILE")
+	}
+	return nil, notKept("roll back", p, number)
+}
+
+// planRollback plans an earlier revision again, with its modules and its parallelism.
+func (s *Service) planRollback(ctx context.Context, old *catalog.Pipeline, rev *catalog.Revision, acceptsLoss bool) (*comparison, error) {
+	d, err := s.resolveRevision(ctx, old, rev)
+	if err == nil {
+		d, err = s.afterBackfill(ctx, d)
+	}
+	if err != nil {
+		return nil, err
+	}
+	options := planOptions{acceptsLoss: acceptsLoss, ownSlots: rev.FileSlots}
+	if d.compiled.Follows != (pipelinespec.Range{}) {
+		d = d.with(d.compiled.At(widthOf(old)))
+	} else {
+		var graphIDs map[string]string
+		if then, err := s.place(ctx, d.asItRan(), planOptions{}); err == nil { // otherwise, the plan below reports the cause
+			graphIDs = then.IDs
+		}
+		if options.scale, _, err = scaleTo(d.compiled, graphIDs, d.same, 0, ""); err != nil {
+			return nil, err
+		}
+	}
+	c, err := s.planAndCompare(ctx, d, options)
+	if err != nil {
+		return nil, err
+	}
+	return c, c.checkTopics(s.Catalog())
+}
