@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 func TestSourceOptionsThatInvalidatePositions(t *testing.T) {
@@ -30,7 +32,14 @@ func TestSourceOptionsThatInvalidatePositions(t *testing.T) {
 		{topic, bounded, ""},
 	} {
 		was := revise(t, nil, script(e.old), planversion.Latest).Graph
-		got := changedSourceMode(was, revise(t, was, script(e.now), planversion.Latest).Graph)
+		now := revise(t, was, script(e.now), planversion.Latest)
+		for _, at := range []catalog.Positions{catalog.PositionsKeep, catalog.PositionsStart} {
+			from := baseline{oldGraph: was, savepoint: &catalog.Savepoint{}, saved: &snapshot.Manifest{}, positions: at}
+			if err := now.compare(t, from, planOptions{}).checkSourceModes(); (err != nil) != (e.want != "" && at == catalog.PositionsKeep) {
+				t.Errorf("from a savepoint of %s to %s, with the positions %q: got the error %v", e.old, e.now, at, err)
+			}
+		}
+		got := changedSourceMode(was, now.Graph)
 		if !strings.Contains(got, e.want) || (got == "") != (e.want == "") {
 			t.Errorf("from %s to %s: got %q, want %q", e.old, e.now, got, e.want)
 		}
