@@ -248,6 +248,9 @@ func number(v float64, digits int) string {
 	if math.IsNaN(v) || math.IsInf(v, 0) {
 		return strconv.Quote(strings.Replace(strings.TrimPrefix(fmt.Sprint(v), "+"), "Inf", "Infinity", 1))
 	}
+	if v == 0 { // Flink's answers were rounded as a BigDecimal, whose zero has no sign
+		return "0"
+	}
 	f, _ := strconv.ParseFloat(strconv.FormatFloat(v, 'g', digits, 64), 64)
 	return strconv.FormatFloat(f, 'g', -1, 64)
 }
