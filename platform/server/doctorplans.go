@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/access/rpc"
-	"github.com/weirstream/weir/platform/plan/physical"
+	"github.com/weirstream/weir/platform/plan/legacy"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -27,7 +27,7 @@ func (s *process) withKnownFaults(check rpc.Check) rpc.Check {
 			}
 		}
 		for _, faults := range slices.Sorted(maps.Keys(affected)) {
-			findings = append(findings, rpc.Finding{Severity: rpc.Warning, Text: strings.Join(affected[faults], ", ") + ": " + faults, Hint: physical.UpgradeHint})
+			findings = append(findings, rpc.Finding{Severity: rpc.Warning, Text: strings.Join(affected[faults], ", ") + ": " + faults, Hint: legacy.UpgradeHint})
 		}
 		return findings, err
 	}

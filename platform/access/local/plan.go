@@ -17,10 +17,12 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/platform/access/modulefile"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
@@ -48,17 +50,15 @@ type project struct {
 	dir     string
 	isSQL   bool
 	file    *pipelinespec.Pipeline
+	meter   *budget.Meter // of planning
 	host    *wasmhost.Host
 	modules *modules.Store
 	known   map[string]planner.Module
 }
 
-// parser is frontend.ParseOnce or frontend.ParseLocal.
-type parser func(text []byte) (*pipelinespec.Pipeline, []pipelinespec.Problem)
-
 // open reads a pipeline file and the modules that it names by path. Modules
-// says where others are, by name.
-func open(ctx context.Context, path string, paths map[string]string, parse parser) (*project, error) {
+// says where others are, by name. For mayStream, see frontend.ParseLocal.
+func open(ctx context.Context, path string, paths map[string]string, mayStream bool) (*project, error) {
 	var text []byte
 	var err error
 	if modulefile.Is(path) {
@@ -76,7 +76,12 @@ func open(ctx context.Context, path string, paths map[string]string, parse parse
 	if len(problems) > 0 {
 		return nil, &ProblemsError{path, problems}
 	}
-	f, problems := parse(text)
+	meter := budget.New(ctx, memory.NewRoot(memory.Budget(memory.DefaultLimit()))) // nothing else runs during planning
+	discard := meter.Scope()
+	f, problems, err := frontend.ParseLocal(meter, text, mayStream)
+	if err != nil {
+		return nil, fmt.Errorf("plan %s: %w", path, err)
+	}
 	if len(problems) > 0 && !frontend.OmitsTypes(text) {
 		return nil, &ProblemsError{path, problems}
 	}
@@ -88,13 +93,15 @@ func open(ctx context.Context, path string, paths map[string]string, parse parse
 	if err != nil {
 		return nil, err
 	}
-	p := &project{dir: filepath.Dir(path), isSQL: frontend.IsSQL(text), file: f, host: host, modules: modules.New(host, memblob.New(memblob.Options{})), known: map[string]planner.Module{}}
+	p := &project{dir: filepath.Dir(path), isSQL: frontend.IsSQL(text), file: f, meter: meter, host: host, modules: modules.New(host, memblob.New(memblob.Options{})), known: map[string]planner.Module{}}
 	if err := errors.Join(p.load(ctx, files, paths), p.loadInline(ctx, path, text)); err != nil {
 		return nil, errors.Join(err, p.close())
 	}
 	if frontend.OmitsTypes(text) { // the modules know it
-		if p.file, problems = parse(frontend.Typed(text, p.Module)); len(problems) > 0 {
-			return nil, errors.Join(&ProblemsError{path, problems}, p.close())
+		discard()
+		p.file, problems, err = frontend.ParseLocal(meter, frontend.Typed(text, p.Module), mayStream)
+		if err := planningError(path, problems, err); err != nil {
+			return nil, errors.Join(err, p.close())
 		}
 	}
 	return p, nil
@@ -165,11 +172,19 @@ func (p *project) close() error { return p.host.Close(context.Background()) }
 
 // plan makes the job graph. Every topic that the file names is taken to exist.
 func (p *project) plan(path string) (*planner.Plan, error) {
-	plan, problems := planner.Make(p.file, p)
-	if len(problems) > 0 {
-		return nil, &ProblemsError{path, problems}
+	plan, problems, err := planner.MakeMetered(p.meter, p.file, p, nil)
+	return plan, planningError(path, problems, err)
+}
+
+// planningError returns why a step of planning has failed, or nil.
+func planningError(path string, problems []pipelinespec.Problem, err error) error {
+	switch {
+	case err != nil:
+		return fmt.Errorf("plan %s: %w", path, err)
+	case len(problems) > 0:
+		return &ProblemsError{path, problems}
 	}
-	return plan, nil
+	return nil
 }
 
 // Module gives a module of the project.

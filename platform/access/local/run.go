@@ -18,7 +18,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/remote"
 	"github.com/weirstream/weir/platform/engine/worker"
-	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/platform/store/state"
@@ -51,11 +50,7 @@ const (
 
 // Run runs a pipeline until its input is through.
 func Run(ctx context.Context, o Options) (err error) {
-	parse := frontend.ParseLocal
-	if len(o.Inputs) > 0 { // they can replace the unbounded tables
-		parse = frontend.ParseOnce
-	}
-	p, err := open(ctx, o.Pipeline, o.Modules, parse)
+	p, err := open(ctx, o.Pipeline, o.Modules, len(o.Inputs) == 0) // inputs can replace the unbounded tables
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/statefun/fetch"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/remote"
 	"github.com/weirstream/weir/platform/engine/runtime"
-	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
@@ -63,7 +62,7 @@ var epoch = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)
 // Test runs a pipeline over steps, one after the other, under virtual time. Where
 // no step moves event time, rows do, as the pipeline says of its sources.
 func Test(ctx context.Context, o TestOptions) (err error) {
-	p, err := open(ctx, o.Pipeline, nil, frontend.ParseOnce)
+	p, err := open(ctx, o.Pipeline, nil, false)
 	if err != nil {
 		return err
 	}

@@ -1,8 +1,12 @@
 package frontend
 
 import (
+	"context"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 )
 
 const ledger = "CREATE TABLE ledger (id INT) WITH ('connector' = 'topic', 'topic' = 'ledger');\n"
@@ -15,7 +19,7 @@ func TestErrorsInASQLFileAreAboutSQL(t *testing.T) {
 		"SELEC":                         "SELECT",
 		"-- nothing yet":                "INSERT INTO",
 	} {
-		_, problems := ParseOnce(OfFile([]byte(text), "dir/a.sql"))
+		_, problems := parseOnce(OfFile([]byte(text), "dir/a.sql"))
 		if len(problems) == 0 || !strings.Contains(problems[0].Message+problems[0].Hint, want) {
 			t.Errorf("%q: %v, want a SQL error that mentions %s", text, problems, want)
 		}
@@ -41,7 +45,7 @@ func TestExplainIsNeverExecuted(t *testing.T) {
 	for _, statement := range []string{"EXPLAIN INSERT INTO ledger VALUES (7);", "EXPLAIN SELECT 42;"} {
 		text := OfFile([]byte(ledger+statement), "a.sql")
 		_, applied := Parse(text, nil)
-		_, run := ParseOnce(text)
+		_, run := parseOnce(text)
 		if len(applied) != 1 || len(run) != 1 || !strings.Contains(applied[0].Message, "EXPLAIN") || applied[0] != run[0] || run[0].Pos.Line != 2 {
 			t.Errorf("%s: apply reports %v, run reports %v", statement, applied, run)
 		}
@@ -55,10 +59,15 @@ func TestTableWithoutColumnsIsRejected(t *testing.T) {
 		"t (n AS 1) WITH ('connector' = 'topic', 'topic' = 't', 'format' = 'json')",
 	} {
 		for _, use := range []string{"SELECT * FROM t", "SELECT COUNT(*) FROM t", "INSERT INTO t SELECT 1"} {
-			_, problems := ParseOnce([]byte("CREATE TABLE " + table + ";\n" + use))
+			_, problems := parseOnce([]byte("CREATE TABLE " + table + ";\n" + use))
 			if len(problems) == 0 || !strings.Contains(problems[0].Message, "no physical columns") {
 				t.Errorf("%s; %s: %v", table, use, problems)
 			}
 		}
 	}
+}
+
+func parseOnce(text []byte) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
+	file, problems, _ := ParseLocal(budget.New(context.Background(), nil), text, false) // nothing can stop this meter
+	return file, problems
 }

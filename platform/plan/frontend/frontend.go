@@ -86,31 +86,25 @@ func pipelineOf(script *sqlfile.Script, problems []pipelinespec.Problem) (*pipel
 	return script.File, nil
 }
 
-// ParseOnce parses a pipeline for bounded input. The rows of a SELECT go to standard output as
-// JSON.
-func ParseOnce(text []byte) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
-	return parseLocal(text, false)
-}
-
-// ParseLocal is like ParseOnce, but a script that reads an unbounded table runs in streaming mode unless it sets another
-// mode, because batch mode would never emit its results. Rows that can change are written as changelog-json.
-func ParseLocal(text []byte) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
-	return parseLocal(text, true)
-}
-
-func parseLocal(text []byte, mayStream bool) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
+// ParseLocal parses a pipeline for a local run, in batch mode by default. The rows of a SELECT go to standard output as JSON, or as
+// changelog-json if they can change. If mayStream is set, a script that reads an unbounded table runs in streaming mode unless it
+// sets another mode, because batch mode would never emit its results. ParseLocal returns an error if the meter stops it.
+func ParseLocal(meter *budget.Meter, text []byte, mayStream bool) (*pipelinespec.Pipeline, []pipelinespec.Problem, error) {
 	if !IsSQL(text) {
-		return pipelinefile.Parse(text)
+		file, problems := pipelinefile.Parse(text)
+		return file, problems, nil
 	}
-	script, problems := sqlfile.ParseOnce("", plain(text), nil)
-	if mayStream && len(problems) == 0 && len(script.Endless) > 0 {
-		script, problems = sqlfile.Parse("", plain(text), nil)
+	discard := meter.Scope()
+	script, problems, err := sqlfile.Compile(meter, sqlfile.Request{SQL: plain(text), Once: true})
+	if mayStream && script != nil && len(script.Endless) > 0 {
+		discard()
+		script, problems, err = sqlfile.Compile(meter, sqlfile.Request{SQL: plain(text)})
 	}
-	if len(problems) > 0 {
-		return nil, problems
+	if script == nil {
+		return nil, problems, err
 	}
 	if script.Explain {
-		return nil, explained(script)
+		return nil, explained(script), nil
 	}
 	for i := range script.File.Sinks {
 		if s := &script.File.Sinks[i]; s.Connector.Value == connectors.Result {
@@ -120,7 +114,7 @@ func parseLocal(text []byte, mayStream bool) (*pipelinespec.Pipeline, []pipeline
 			}
 		}
 	}
-	return script.File, nil
+	return script.File, nil, nil
 }
 
 // explained rejects a script with EXPLAIN, whose statement must not be executed.

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 )
 
 // Whatever a text is, it gives a file or problems, and those are in the text.
@@ -24,10 +25,10 @@ func FuzzParse(f *testing.F) {
 		InlineFunctions(text)
 		_, _ = ParseVersion(text, nil, planversion.V1) // must not panic
 		_, _, _ = ParseMetered(nil, text, planversion.V2)
-		_, _ = ParseLocal(text)
 		_, _, _ = ParseAppending(nil, text, planversion.V1)
+		_, _, _ = ParseLocal(budget.New(t.Context(), nil), text, true)
 		file, problems := Parse(text, nil)
-		once, problemsOnce := ParseOnce(text)
+		once, problemsOnce := parseOnce(text)
 		if file == nil && len(problems) == 0 || once == nil && len(problemsOnce) == 0 {
 			t.Fatalf("%q: neither a file nor a problem", text)
 		}

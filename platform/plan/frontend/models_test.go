@@ -37,4 +37,12 @@ INSERT INTO labels SELECT label FROM ML_PREDICT(TABLE reviews, MODEL m, DESCRIPT
 	if _, got := plan(edited, before); got != want || got == "" {
 		t.Errorf("the operator's ID changed from %q to %q", want, got)
 	}
+
+	// Without the second column, the operator continues with its previous layout.
+	wide := strings.NewReplacer("(body STRING)", "(body STRING, author STRING)", "SELECT label", "SELECT label || author").Replace(script)
+	before, want = plan(wide, nil)
+	after, got := plan(edited, before)
+	if _, o, _ := after.Operator(got); got != want || !strings.Contains(string(o.Config), "b.test") || !strings.Contains(string(o.Config), "large") {
+		t.Errorf("operator %s continues as %s with %s", want, got, o.Config)
+	}
 }

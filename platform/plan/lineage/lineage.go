@@ -2,7 +2,7 @@
 // sources. Streams with equal lineage have equal contents, even if they belong to different revisions of a pipeline.
 //
 // Lineage does not depend on operator or column names, parallelism, TTL, the state backend, connection options, unused
-// columns and aggregates, or the order of filters. It is computed from the graph and never stored, so it works for
+// columns and aggregates, or the order of filters. It is computed from the plan and never stored, so it works for
 // pipelines of any release and may be refined. It is conservative: streams with different lineage can still be equal.
 package lineage
 
@@ -14,11 +14,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/changelog/difference"
-	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
-	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/engine/operator/transform/union"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/twophase"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -56,44 +53,34 @@ const (
 	OfResults
 )
 
-// Tracer computes the lineage of the streams of one graph.
+// Tracer computes the lineage of the streams of one plan.
 type Tracer struct {
-	purpose   Purpose
-	operators map[string]*jobgraph.Operator
-	inputs    map[string][]port
-	known     map[port]*Stream
+	purpose Purpose
+	plan    *physical.Plan
+	known   map[physical.Port]*Stream
 }
 
-// port is an output of an operator.
-type port struct {
-	operator string
-	output   int
-}
-
-// New returns a tracer for a graph.
+// New returns a tracer for a job graph.
 func New(g *jobgraph.Graph, purpose Purpose) *Tracer {
-	g = twophase.Merge(g)
-	t := &Tracer{purpose: purpose, operators: map[string]*jobgraph.Operator{}, inputs: map[string][]port{}, known: map[port]*Stream{}}
-	for stage, o := range g.Operators() {
-		t.operators[o.ID] = o
-		for _, up := range o.Upstream {
-			if up.Operator >= 0 {
-				t.inputs[o.ID] = append(t.inputs[o.ID], port{stage.Operators[up.Operator].ID, up.Output})
-				continue
-			}
-			for _, e := range g.Edges {
-				if e.To == stage.ID && e.Input == up.Output {
-					t.inputs[o.ID] = append(t.inputs[o.ID], port{g.Stages[e.From].Operators[e.Operator].ID, e.Output})
-				}
-			}
-		}
+	return Trace(physical.LoadPlan(twophase.Merge(g)), purpose)
+}
+
+// Trace returns a tracer for a plan whose aggregations are not split into two phases.
+func Trace(p *physical.Plan, purpose Purpose) *Tracer {
+	return &Tracer{purpose: purpose, plan: p, known: map[physical.Port]*Stream{}}
+}
+
+// producers returns the outputs that an operator reads, and none if the operator does not exist.
+func (t *Tracer) producers(id string) []physical.Port {
+	if n := t.plan.Node(id); n != nil {
+		return n.Producers
 	}
-	return t
+	return nil
 }
 
 // Inputs returns the lineage of each stream that an operator reads.
 func (t *Tracer) Inputs(id string) (inputs []*Stream) {
-	for _, p := range t.inputs[id] {
+	for _, p := range t.producers(id) {
 		inputs = append(inputs, t.stream(p))
 	}
 	return inputs
@@ -101,51 +88,51 @@ func (t *Tracer) Inputs(id string) (inputs []*Stream) {
 
 // Producers returns the operators whose output an operator reads.
 func (t *Tracer) Producers(id string) (producers []*jobgraph.Operator) {
-	for _, p := range t.inputs[id] {
-		producers = append(producers, t.operators[p.operator])
+	for _, p := range t.producers(id) {
+		producers = append(producers, p.Node.Stored)
 	}
 	return producers
 }
 
 // Output returns the lineage of an operator's main output.
-func (t *Tracer) Output(id string) *Stream { return t.stream(port{operator: id}) }
+func (t *Tracer) Output(id string) *Stream { return t.stream(physical.Port{Node: t.plan.Node(id)}) }
 
 // Upstream returns an operator and all operators that it depends on.
 func (t *Tracer) Upstream(id string) []*jobgraph.Operator {
-	found, seen := []*jobgraph.Operator{t.operators[id]}, map[string]bool{id: true}
+	found, seen := []*jobgraph.Operator{t.plan.Node(id).Stored}, map[string]bool{id: true}
 	for i := 0; i < len(found); i++ {
-		for _, p := range t.inputs[found[i].ID] {
-			if !seen[p.operator] {
-				found, seen[p.operator] = append(found, t.operators[p.operator]), true
+		for _, o := range t.Producers(found[i].ID) {
+			if !seen[o.ID] {
+				found, seen[o.ID] = append(found, o), true
 			}
 		}
 	}
 	return found
 }
 
-func (t *Tracer) stream(p port) *Stream {
-	if s := t.known[p]; s != nil {
-		return s
+func (t *Tracer) stream(p physical.Port) *Stream {
+	if t.known[p] == nil {
+		t.known[p] = &Stream{} // ends a cycle
+		t.known[p] = t.trace(p.Node, p.Output)
 	}
-	o := t.operators[p.operator]
-	var s *Stream
-	if d, _ := registry.Lookup(o.Kind); d.StatefulFunctions || o.Kind == source.Kind {
-		s = t.root(o, p.output) // stateful functions form a cycle, and are not traced
-	} else {
-		t.known[p] = &Stream{} // ends any other cycle
-		inputs := t.Inputs(o.ID)
-		switch s = t.projected(o, p.output, inputs); {
-		case s != nil:
-		case len(inputs) == 1 && (o.Kind == view.Kind || o.Kind == union.Kind || o.Kind == difference.Kind):
-			s = inputs[0]
-		case o.Kind == union.Kind:
-			s = united(o, inputs)
-		default:
-			s = t.derived(o, p.output, inputs)
-		}
+	return t.known[p]
+}
+
+func (t *Tracer) trace(n *physical.Node, output int) *Stream {
+	d := registry.Of(n.Kind)
+	if d.Lineage == registry.Root || d.StatefulFunctions { // stateful functions form a cycle, and are not traced
+		return t.root(n, output)
 	}
-	t.known[p] = s
-	return s
+	inputs := t.Inputs(n.Stored.ID)
+	switch p, projects := n.Projection(); {
+	case d.Lineage == registry.Projected && projects && output == 0 && !p.Flattens:
+		return t.projected(&p, inputs[0])
+	case len(inputs) == 1 && (d.Lineage == registry.Unchanged || d.Lineage == registry.United):
+		return inputs[0]
+	case d.Lineage == registry.United:
+		return united(n, inputs)
+	}
+	return t.derived(n, output, inputs)
 }
 
 // OutputSchema returns the columns of an operator's output. It returns no columns if the operator has no such output.
@@ -158,18 +145,19 @@ func OutputSchema(o *jobgraph.Operator, output int) *schema.Schema {
 	return &schema.Schema{}
 }
 
-func (t *Tracer) root(o *jobgraph.Operator, output int) *Stream {
+func (t *Tracer) root(n *physical.Node, output int) *Stream {
+	o, columns := n.Stored, n.Output(output).Schema
 	options := ConnectorOf(o).Options
 	s := &Stream{origin: Fingerprint(o.ID, output), Columns: map[string]string{}, Sources: []string{o.ID}}
-	for _, name := range OutputSchema(o, output).Names() {
+	for _, name := range columns.Names() {
 		if metadata := options["metadata."+name]; metadata != nil {
 			s.Columns[name] = Fingerprint("metadata", metadata)
 		} else {
 			s.Columns[name] = Fingerprint(name)
 		}
 	}
-	if t.purpose == OfResults && o.Kind == source.Kind {
-		s.addValueTypes(OutputSchema(o, output))
+	if t.purpose == OfResults && registry.Of(n.Kind).Lineage == registry.Root {
+		s.addValueTypes(columns)
 	}
 	return s
 }
@@ -190,7 +178,7 @@ func sourcesOf(inputs []*Stream) (sources []string) {
 }
 
 // united returns the lineage of a union, which does not depend on the order of its inputs.
-func united(o *jobgraph.Operator, inputs []*Stream) *Stream {
+func united(n *physical.Node, inputs []*Stream) *Stream {
 	inputs = slices.Clone(inputs)
 	slices.SortStableFunc(inputs, func(a, b *Stream) int { return strings.Compare(a.Rows(), b.Rows()) })
 	s := &Stream{Columns: map[string]string{}, Sources: sourcesOf(inputs)}
@@ -198,8 +186,8 @@ func united(o *jobgraph.Operator, inputs []*Stream) *Stream {
 	for _, in := range inputs {
 		rows = append(rows, in.Rows())
 	}
-	s.origin = Fingerprint(o.Kind, rows)
-	for _, name := range OutputSchema(o, 0).Names() {
+	s.origin = Fingerprint(n.Kind, rows)
+	for _, name := range n.Output(0).Schema.Names() {
 		var values []string
 		for _, in := range inputs {
 			values = append(values, in.Columns[name])

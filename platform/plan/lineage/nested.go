@@ -1,11 +1,12 @@
 package lineage
 
 import (
+	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/transform/unnest"
-	"github.com/weirstream/weir/raftmeta/jobgraph"
+	"github.com/weirstream/weir/platform/plan/physical"
 )
 
 // A format finds the fields of a ROW by name, so a nested column of a source has other values if a field is renamed, even
@@ -48,19 +49,23 @@ func splitShape(value string) (column, shape string) {
 }
 
 // identifyFields makes the columns that UNNEST adds depend on the fields that they contain, and its rows on no field.
-func (s *scope) identifyFields(o *jobgraph.Operator, config map[string]any) {
-	name, _ := config["column"].(string)
-	out := OutputSchema(o, 0) // the input's columns, and then the new ones
-	at := out.Index(name)
-	if o.Kind != unnest.Kind || s.purpose != OfResults || at < 0 {
+func (s *scope) identifyFields(n *physical.Node, fields []field) {
+	index := slices.IndexFunc(fields, func(f field) bool { return f.role == collection })
+	if index < 0 || s.purpose != OfResults {
 		return
 	}
-	config["column"], _ = splitShape(s.input(name))
-	collection, first := &out.Fields[at].Type, len(s.inputs[0].Columns)
+	name, out := fields[index].value.String(), n.Output(0).Schema // the input's columns, and then the new ones
+	at := out.Index(name)
+	if at < 0 {
+		return
+	}
+	whole, _ := splitShape(s.input(name))
+	fields[index].value = reflect.ValueOf(whole)
+	list, first := &out.Fields[at].Type, len(s.inputs[0].Columns)
 	for i, f := range out.Fields[min(first, out.Len()):] {
 		field := ""
-		if collection.Kind == schema.List && i < len(collection.Elem.Fields) {
-			field = collection.Elem.Fields[i].Name
+		if list.Kind == schema.List && i < len(list.Elem.Fields) {
+			field = list.Elem.Fields[i].Name
 		}
 		s.results[f.Name] = withShape(Fingerprint(s.results[f.Name], field), &f.Type)
 	}

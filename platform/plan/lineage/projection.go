@@ -2,53 +2,32 @@ package lineage
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/engine/operator/function/udf"
-	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
-	"github.com/weirstream/weir/platform/engine/operator/transform/project"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/expr"
-	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// projected returns the lineage of a filter or a projection, and nil for other operators.
-func (t *Tracer) projected(o *jobgraph.Operator, output int, inputs []*Stream) *Stream {
-	if len(inputs) != 1 || output != 0 {
-		return nil
-	}
-	in := inputs[0]
+// projected returns the lineage of a filter or a projection.
+func (t *Tracer) projected(p *native.Projection, in *Stream) *Stream {
 	s := &Stream{origin: in.origin, filters: slices.Clone(in.filters), Columns: map[string]string{}, Sources: in.Sources}
-	var computed udf.CalcConfig
-	var selected project.Config
-	switch {
-	case (o.Kind == calc.Kind || o.Kind == udf.CalcKind) && json.Unmarshal(o.Config, &computed) == nil:
-		if t.purpose == OfState {
-			computed.Functions = nil
+	functions := p.Functions
+	if t.purpose == OfState {
+		functions = nil
+	}
+	for _, c := range p.Columns {
+		value := in.expression(c.Value, functions)
+		if c.Cast != "" && t.purpose == OfResults { // in SQL, it only adapts a column to a function
+			value = Fingerprint(value, c.Cast)
 		}
-		for _, c := range computed.Columns {
-			s.Columns[c.Name] = in.expression(c.Value, computed.Functions)
-		}
-		for _, condition := range conjuncts(computed.Where) {
-			s.filters = append(s.filters, in.expression(condition, computed.Functions))
-		}
-	case o.Kind == project.Kind && json.Unmarshal(o.Config, &selected) == nil && selected.KindColumn == "":
-		if len(selected.Columns) == 0 {
-			s.Columns = in.Columns
-		}
-		for _, c := range selected.Columns {
-			value := in.Columns[c.Column]
-			if c.Cast != "" && t.purpose == OfResults { // in SQL, it only adapts a column to a function
-				value = Fingerprint(value, c.Cast)
-			}
-			s.Columns[cmp.Or(c.As, c.Column)] = value
-		}
-		for _, p := range selected.Where {
-			s.filters = append(s.filters, Fingerprint(in.Columns[p.Column], p.Op, p.Value))
-		}
-	default:
-		return nil
+		s.Columns[c.Name] = value
+	}
+	for _, condition := range conjuncts(p.Where) {
+		s.filters = append(s.filters, in.expression(condition, functions))
+	}
+	for _, c := range p.Comparisons {
+		s.filters = append(s.filters, Fingerprint(in.Columns[c.Column], c.Op, c.Value))
 	}
 	return s
 }
@@ -75,17 +54,14 @@ func (s *Stream) IsConstant(column string) bool {
 }
 
 // expression identifies the value of an expression over the columns of s.
-func (s *Stream) expression(n *expr.Node, functions map[string]udf.Config) string {
-	if column := PreservedColumn(n); column != "" {
+func (s *Stream) expression(n *expr.Node, functions map[string]string) string {
+	if column := native.PreservedColumn(n); column != "" {
 		return s.Columns[column]
 	}
 	if n.Op == expr.OpCall && n.Name == "REQUIRED" { // the check of a NOT NULL column
 		return s.expression(n.Args[0], functions)
 	}
-	name := n.Name
-	if f, ok := functions[name]; ok {
-		name = f.Module + "#" + f.Function
-	}
+	name := cmp.Or(functions[n.Name], n.Name)
 	parts, constant := []any{n.Op, name, n.Type.Plain(), n.Value, n.Zone}, n.Op == expr.OpConstant
 	if n.Corrected && !n.IsCast() { // ADR 136
 		parts = append(parts, "corrected")
@@ -104,20 +80,4 @@ func (s *Stream) expression(n *expr.Node, functions map[string]udf.Config) strin
 		return constantPrefix + Fingerprint(parts...)
 	}
 	return Fingerprint(parts...)
-}
-
-// PreservedColumn returns the column whose values an expression passes on without loss, or "" if there is none.
-func PreservedColumn(n *expr.Node) string {
-	switch {
-	case n.Op == expr.OpColumn:
-		return n.Name
-	case n.Op != expr.OpCall || len(n.Args) == 0:
-		return ""
-	}
-	from, to := n.Args[0].Type, n.Type
-	wider := from.Kind == to.Kind && from.Precision <= to.Precision && from.Scale == to.Scale || from.Kind.Integer() && to.Kind.Integer() && from.Kind < to.Kind
-	if n.Name == "REQUIRED" || n.Name == "CAST" && wider {
-		return PreservedColumn(n.Args[0])
-	}
-	return ""
 }

@@ -1,5 +1,6 @@
-// Package physical loads the operators of a stored job graph, of any released version, as typed nodes. Services use it
-// instead of decoding configurations themselves, so that only the operator registry knows which kind has which type.
+// Package physical is the typed form of a job graph. The planner creates its nodes, and LoadPlan restores them from a stored
+// graph of any released version. Services use it instead of decoding configurations themselves, so that only the operator
+// registry knows which kind has which type.
 package physical
 
 import (

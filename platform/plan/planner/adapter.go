@@ -2,24 +2,19 @@ package planner
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
-	"github.com/weirstream/weir/platform/engine/operator/aggregation/hashagg"
-	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
-	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
-	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -36,9 +31,6 @@ const unusedColumn = registry.UnusedColumn
 // IsUnusedColumn reports whether a column of a view is stored only because the layout of its state requires it.
 func IsUnusedColumn(name string) bool { return strings.HasPrefix(name, unusedColumn) }
 
-// aggregating are the kinds that store accumulators, and no rows.
-var aggregating = []string{groupagg.Kind, hashagg.Kind, windowagg.Kind, sessionagg.Kind}
-
 func unusedValue(t sqltype.Type) *expr.Node {
 	n := *expr.NullOf(t)
 	n.Name = unusedColumn
@@ -47,8 +39,8 @@ func unusedValue(t sqltype.Type) *expr.Node {
 
 // projection returns an unnamed node that computes columns, or from's node if they are its columns already.
 func projection(from port, columns []calc.Column) (port, bool) {
-	in := from.node.outputs[from.output]
-	if slices.EqualFunc(columns, in.schema.Fields, func(c calc.Column, f schema.Field) bool {
+	in := from.node.Outputs[from.output]
+	if slices.EqualFunc(columns, in.Schema.Fields, func(c calc.Column, f schema.Field) bool {
 		return c.Name == f.Name && c.Value.Op == expr.OpColumn && c.Value.Name == f.Name
 	}) {
 		return from, true
@@ -58,20 +50,22 @@ func projection(from port, columns []calc.Column) (port, bool) {
 }
 
 func newProjection(from port, columns []calc.Column) (*node, bool) {
-	in := from.node.outputs[from.output]
-	p, err := calc.Plan(encode(calc.Config{Columns: columns}), []native.Input{{Schema: in.schema, Changelog: in.changelog}}, nil)
-	return &node{
-		pos: from.node.pos, line: from.node.line, kind: calc.Kind, native: p, parallelism: from.node.parallelism, inputs: []port{from},
-		outputs: []output{{schema: p.Output, changelog: p.Changelog}}, done: true,
-	}, err == nil
+	p, err := calc.Plan(calc.Config{Columns: columns}, []native.Input{*from.stream()}, nil)
+	if err != nil {
+		return nil, false
+	}
+	n := &node{pos: from.node.pos, line: from.node.line, parallelism: from.node.parallelism, inputs: []port{from}, done: true}
+	n.adopt(calc.Kind, &p)
+	n.derive()
+	return n, true
 }
 
 // selectColumns computes the wanted columns from those with the same lineage and type. The value of a column that
 // has no counterpart is nil. It fails if a counterpart has another type.
-func selectColumns(wanted string, of *lineage.Stream, available string, from *lineage.Stream) ([]calc.Column, bool) {
+func selectColumns(wanted *schema.Schema, of *lineage.Stream, available *schema.Schema, from *lineage.Stream) ([]calc.Column, bool) {
 	var out []calc.Column
-	have, used := columns{&schema.Schema{Fields: fieldsOf(available)}}, map[int]bool{}
-	for _, want := range fieldsOf(wanted) {
+	have, used := columns{available}, map[int]bool{}
+	for _, want := range wanted.Fields {
 		found, mistyped := -1, false
 		for i := range have.Fields {
 			switch f := &have.Fields[i]; {
@@ -100,12 +94,12 @@ func isMissing(c calc.Column) bool { return c.Value == nil }
 // adapt lets n continue from the state of an operator with another layout. It returns the node that now holds the
 // state, or nil if the state does not suffice.
 func (id *identity) adapt(n *node, now, old *described) *node {
-	results, ok := selectColumns(now.Outputs[0], now.output, old.Outputs[0], old.output)
-	if !ok || slices.ContainsFunc(results, isMissing) || n.function != nil || len(n.outputs) != 1 {
+	results, ok := selectColumns(now.Output(0).Schema, now.output, old.Output(0).Schema, old.output)
+	if !ok || slices.ContainsFunc(results, isMissing) || n.function != nil || len(n.Outputs) != 1 {
 		return nil
 	}
 	config, key, filter := now.Config, old.Key[0], false
-	if n.kind != view.Kind {
+	if n.Kind != view.Kind {
 		if config, filter, ok = continuedConfig(now, old, results); !ok {
 			return nil
 		}
@@ -115,7 +109,7 @@ func (id *identity) adapt(n *node, now, old *described) *node {
 	var inputs []native.Input
 	for i, from := range n.inputs {
 		supplied, ok := suppliedColumns(n, i, now, old, filter)
-		if ok && n.kind == view.Kind {
+		if ok && n.Kind == view.Kind {
 			key, ok = renameForView(supplied, len(results), old)
 		}
 		if ok {
@@ -124,20 +118,19 @@ func (id *identity) adapt(n *node, now, old *described) *node {
 		if !ok {
 			return nil
 		}
-		out := from.node.outputs[from.output]
-		holder.inputs, inputs = append(holder.inputs, from), append(inputs, native.Input{Schema: out.schema, Changelog: out.changelog})
+		holder.inputs, inputs = append(holder.inputs, from), append(inputs, *from.stream())
 	}
-	kind, _ := registry.Lookup(n.kind)
-	p, err := kind.Plan(config, inputs, key)
-	if err != nil || encodingOf(p.State) != encodingOf(old.State) || p.Changelog != n.native.Changelog {
+	p, err := registry.Of(n.Kind).Plan(config, inputs, key)
+	if err != nil || encodingOf(p.State) != encodingOf(old.State) {
 		return nil
 	}
-	if accumulatorWidth(encode(p.Config), inputs[0].Schema.Fields) != accumulatorWidth(old.Config, fieldsOf(old.Inputs[0])) {
+	holder.adopt(n.Kind, &p)
+	holder.derive()
+	if holder.Output(0).Changelog != n.Output(0).Changelog || accumulatorWidth(&holder.Node) != accumulatorWidth(old.Node) {
 		return nil
 	}
-	holder.native, holder.key, holder.outputs = p, p.Key, []output{{schema: p.Output, changelog: p.Changelog}}
 	after, ok := projection(port{node: &holder}, results)
-	if n.kind == view.Kind {
+	if n.Kind == view.Kind {
 		after, ok = port{node: &holder}, true
 	}
 	if !ok {
@@ -145,7 +138,7 @@ func (id *identity) adapt(n *node, now, old *described) *node {
 	}
 	for i, in := range holder.inputs {
 		if in != n.inputs[i] {
-			in.node.name = fmt.Sprintf("input.%s.%d", old.ID, i)
+			in.node.name = fmt.Sprintf("input.%s.%d", old.Stored.ID, i)
 			id.nodes = append(id.nodes, in.node)
 		}
 	}
@@ -153,15 +146,18 @@ func (id *identity) adapt(n *node, now, old *described) *node {
 	if after.node == &holder {
 		return n
 	}
-	n.name, n.adapts, id.nodes = "output."+old.ID, &holder, append(id.nodes, &holder)
+	n.name, n.adapts, id.nodes = "output."+old.Stored.ID, &holder, append(id.nodes, &holder)
 	return &holder
 }
 
 // accumulatorWidth returns the size of an aggregation's accumulators, which its state descriptions do not contain.
-func accumulatorWidth(config json.RawMessage, input []schema.Field) int {
-	var c groupagg.Config
-	_ = json.Unmarshal(config, &c) // other operators have the same fields, or no calls
-	set, err := aggfunc.New(c.Calls, &schema.Schema{Fields: input}, c.Changes)
+func accumulatorWidth(n *physical.Node) int {
+	c, ok := n.Config.(aggfunc.Caller)
+	if !ok {
+		return 0
+	}
+	calls, retracts := c.Aggregates()
+	set, err := aggfunc.New(calls, n.Input(0).Schema, retracts)
 	if err != nil {
 		return 0
 	}
@@ -170,14 +166,14 @@ func accumulatorWidth(config json.RawMessage, input []schema.Field) int {
 
 // suppliedColumns computes an input of the old operator from that of the new one.
 func suppliedColumns(n *node, input int, now, old *described, filter bool) ([]calc.Column, bool) {
-	supplied, ok := selectColumns(old.Inputs[input], old.inputs[input], now.Inputs[input], now.inputs[input])
+	supplied, ok := selectColumns(old.Input(input).Schema, old.inputs[input], now.Input(input).Schema, now.inputs[input])
 	if !ok {
 		return nil, false
 	}
-	from := n.inputs[input]
 	// A retraction finds a stored row by all of its values, unless rows replace each other by key.
-	byValue := from.node.outputs[from.output].changelog && !slices.Contains(aggregating, n.kind) && n.kind != changelognormalize.Kind && n.kind != view.Kind
-	for i, f := range fieldsOf(old.Inputs[input]) {
+	_, aggregates := n.Config.(aggfunc.Aggregation)
+	byValue := n.inputs[input].isChangelog() && !aggregates && !registry.Of(n.Kind).ReplacesByKey
+	for i, f := range old.Input(input).Schema.Fields {
 		if supplied[i].Value != nil {
 			continue
 		}
@@ -195,8 +191,8 @@ func suppliedColumns(n *node, input int, now, old *described, filter bool) ([]ca
 
 // renameForView gives the stored columns of a view their new names, by which queries read them. It returns the key.
 func renameForView(supplied []calc.Column, visible int, old *described) (key []string, ok bool) {
-	var c view.Config
-	if json.Unmarshal(old.Config, &c) != nil {
+	c, ok := old.Config.(view.Config)
+	if !ok {
 		return nil, false
 	}
 	names, distinct := map[string]string{}, map[string]bool{}
@@ -221,25 +217,17 @@ func renameForView(supplied []calc.Column, visible int, old *described) (key []s
 	return key, len(distinct) == visible
 }
 
-// continuedConfig returns the configuration of the old operator with the TTL and the function code of the new one.
+// continuedConfig returns the configuration of the old operator with the tuning and the function code of the new one.
 // filter reports whether it disables an aggregate call by unusedColumn.
-func continuedConfig(now, old *described, results []calc.Column) (config json.RawMessage, filter, ok bool) {
-	var was, is map[string]json.RawMessage
-	if json.Unmarshal(old.Config, &was) != nil || json.Unmarshal(now.Config, &is) != nil {
-		return nil, false, false
+func continuedConfig(now, old *described, results []calc.Column) (config any, filter, ok bool) {
+	config, ok = lineage.Retuned(old.Config, now.Config)
+	was, aggregates := config.(aggfunc.Aggregation)
+	if !aggregates {
+		return config, false, ok
 	}
-	for _, field := range []string{"ttl_ms", "forward_unchanged", "stamps_rows", "forwards_deletes"} {
-		if delete(was, field); is[field] != nil {
-			was[field] = is[field]
-		}
-	}
-	if !slices.Contains(aggregating, old.Kind) {
-		return encode(was), false, true
-	}
-	var stored, wanted []aggfunc.Call
-	if json.Unmarshal(was["calls"], &stored) != nil || json.Unmarshal(is["calls"], &wanted) != nil {
-		return nil, false, false
-	}
+	stored, _ := was.Aggregates()
+	wanted, _ := now.Config.(aggfunc.Aggregation).Aggregates() // it has the same type
+	stored = slices.Clone(stored)
 	for i := range stored {
 		call := &stored[i]
 		if call.Outside() {
@@ -254,17 +242,16 @@ func continuedConfig(now, old *described, results []calc.Column) (config json.Ra
 			call.Filter, call.Type, filter = unusedColumn, call.Type.Or(true), true
 		}
 	}
-	was["calls"] = encode(stored)
-	return encode(was), filter, true
+	return was.WithAggregates(stored), filter, true
 }
 
 // share replaces n by a projection of another operator with the same meaning, if that provides all of n's columns.
 func (id *identity) share(n *node, now *described, holder *node, other *described) bool {
 	sameTTL := slices.EqualFunc(now.State, other.State, func(a, b jobgraph.State) bool { return a.TTLMs == b.TTLMs })
-	if now.meaning() != other.meaning() || !sameTTL || n.function != nil || n.kind == view.Kind || len(n.outputs) != 1 {
+	if now.meaning() != other.meaning() || !sameTTL || n.function != nil || n.Kind == view.Kind || len(n.Outputs) != 1 {
 		return false
 	}
-	results, ok := selectColumns(now.Outputs[0], now.output, other.Outputs[0], other.output)
+	results, ok := selectColumns(now.Output(0).Schema, now.output, other.Output(0).Schema, other.output)
 	if !ok || slices.ContainsFunc(results, isMissing) {
 		return false
 	}

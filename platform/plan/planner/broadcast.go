@@ -3,6 +3,7 @@ package planner
 import (
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -15,12 +16,13 @@ func (l *logical) broadcast(n *node) {
 	plain := n.function.PlainInputs()
 	k := &node{
 		name: broadcastPrefix + n.name, pos: n.pos, operator: n.operator, module: n.module, function: n.function, keeps: true, parallelism: 1,
-		inputs: n.inputs[plain:], outputs: []output{{schema: udf.ChangeSchema}}, letters: n.letters, done: true,
+		inputs: n.inputs[plain:], letters: n.letters, done: true,
 	}
+	k.Outputs = []native.Stream{{Schema: udf.ChangeSchema}}
 	l.nodes = append(l.nodes, k)
 	n.inputs = append(n.inputs[:plain:plain], port{node: k})
-	if n.key != nil {
-		n.key = append(n.key[:plain:plain], nil)
+	if n.Key != nil {
+		n.Key = append(n.Key[:plain:plain], nil)
 	}
 }
 

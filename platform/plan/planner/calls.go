@@ -2,6 +2,7 @@ package planner
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/abi/manifest"
@@ -29,8 +30,8 @@ type callee struct {
 
 // calls plans a calc whose expressions call functions of modules.
 func (l *logical) calls(n *node, in native.Input) {
-	var c calc.Config
-	if err := native.Decode(n.operator.Config, &c); err != nil {
+	c, err := native.ConfigAs[calc.Config](n.written())
+	if err != nil {
 		l.refused(n, err)
 		return
 	}
@@ -72,7 +73,7 @@ func (l *logical) calls(n *node, in native.Input) {
 	if len(l.problems) > before {
 		return
 	}
-	c.Where = converted(c.Where, callees)
+	c.Where, c.Columns = converted(c.Where, callees), slices.Clone(c.Columns)
 	for i := range c.Columns {
 		c.Columns[i].Value = converted(c.Columns[i].Value, callees)
 	}
@@ -83,12 +84,11 @@ func (l *logical) calls(n *node, in native.Input) {
 	}
 	out.Config = p.Config.(calc.Config)
 	p.Config = out
-	n.kind, n.native = udf.CalcKind, p
+	kind := udf.CalcKind
 	if n.operator.Kind.Value == udf.AwaitCalcKind {
-		n.kind, n.native = udf.AwaitCalcKind, udf.PlanAwaitCalc(p, out, in, []string{n.operator.Key[0].Value})
-		n.key = n.native.Key
+		kind, p = udf.AwaitCalcKind, udf.PlanAwaitCalc(p, out, in, []string{n.operator.Key[0].Value})
 	}
-	n.outputs = []output{{schema: p.Output, changelog: p.Changelog}}
+	n.adopt(kind, &p)
 }
 
 func expressionsOf(c *calc.Config) []*expr.Node {
@@ -238,13 +238,10 @@ func cast(n *expr.Node, to sqltype.Type) *expr.Node {
 	return out
 }
 
-// calcOf is the configuration of an operator that computes columns.
+// calcOf returns the configuration of a stateless operator that computes columns with expressions.
 func calcOf(n *node) (calc.Config, bool) {
-	switch c := n.native.Config.(type) {
-	case calc.Config:
-		return c, true
-	case udf.CalcConfig:
-		return c.Config, true
+	if c, ok := n.Config.(interface{ Calculation() calc.Config }); ok && len(n.State) == 0 {
+		return c.Calculation(), true
 	}
 	return calc.Config{}, false
 }

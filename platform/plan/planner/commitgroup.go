@@ -11,7 +11,7 @@ import (
 
 // groupSinks finds the exactly-once sinks that commit to one database together, in one task. A sink stays outside if its
 // parallelism is set explicitly to more than 1, or if its predecessor was outside.
-func (p *physical) groupSinks(previous *jobgraph.Graph) {
+func (p *placer) groupSinks(previous *jobgraph.Graph) {
 	p.commitGroups = map[string][]*node{}
 	for _, n := range p.nodes {
 		if n.commitKey == "" || n.sink.Parallelism > 1 || cmp.Or(connector.Guarantee(n.sink.Guarantee.Value), n.chosen.Guarantee) != connector.ExactlyOnce {
@@ -26,7 +26,7 @@ func (p *physical) groupSinks(previous *jobgraph.Graph) {
 }
 
 // commitGroup returns the sinks that commit together with a node, including itself, or nil.
-func (p *physical) commitGroup(n *node) []*node {
+func (p *placer) commitGroup(n *node) []*node {
 	if !n.chosen.Grouped {
 		return nil
 	}
@@ -34,7 +34,7 @@ func (p *physical) commitGroup(n *node) []*node {
 }
 
 // placeGroup places sinks in one stage, which has an input for each of them.
-func (p *physical) placeGroup(sinks []*node) error {
+func (p *placer) placeGroup(sinks []*node) error {
 	var operators []jobgraph.Operator
 	for i, n := range sinks {
 		if err := p.node(n.inputs[0].node); err != nil {

@@ -25,22 +25,21 @@ const (
 // formatColumns is the format of frames of typed columns, in which nothing is decoded.
 const formatColumns = "columns"
 
-func (p *physical) sourceConfig(n *node) source.Config {
-	s := n.source
-	c := source.Config{
-		EventTime:   s.EventTime.Column.Value,
-		LatenessMs:  s.EventTime.Lateness.Milliseconds(),
-		IdleMs:      s.EventTime.Idle.Milliseconds(),
-		MaxDriftMs:  s.EventTime.MaxDrift.Milliseconds(),
-		MaxAheadMs:  p.maxAhead(s).Milliseconds(),
-		DeadLetters: n.letters,
-		Ranges:      s.Ranges,
-		VersionKey:  s.VersionKey,
-		SharedLog:   p.logs[n],
-	}
-	if t := s.EventTime; t.Time != nil {
+// eventTimeConfig returns the part of a source's configuration that defines its time attribute.
+func eventTimeConfig(s *pipelinespec.Source) source.Config {
+	c := source.Config{EventTime: s.EventTime.Column.Value}
+	if t := &s.EventTime; t.Time != nil {
 		c.Declared = &source.Declared{Time: t.Time, Watermark: t.Watermark}
 	}
+	return c
+}
+
+func (p *placer) sourceConfig(n *node) source.Config {
+	s := n.source
+	c := eventTimeConfig(s)
+	c.LatenessMs, c.IdleMs = s.EventTime.Lateness.Milliseconds(), s.EventTime.Idle.Milliseconds()
+	c.MaxDriftMs, c.MaxAheadMs = s.EventTime.MaxDrift.Milliseconds(), p.maxAhead(s).Milliseconds()
+	c.DeadLetters, c.Ranges, c.VersionKey, c.SharedLog = n.letters, s.Ranges, s.VersionKey, p.logs[n]
 	var options map[string]any
 	c.Connector, options = p.sourceOptions(s)
 	if s.Topic.Value != "" {
@@ -125,7 +124,7 @@ func (l *logical) checkOptions(at optionsAt, err error, options map[string]any) 
 	l.checkSecrets(at, options)
 }
 
-func (p *physical) sinkConfig(n *node) sink.Config {
+func (p *placer) sinkConfig(n *node) sink.Config {
 	s := n.sink
 	c := sink.Config{Mode: n.chosen.Mode, Guarantee: connector.Guarantee(s.Guarantee.Value)}
 	if c.Mode != connector.Append { // who only appends has the key among the options, as ever
@@ -155,11 +154,11 @@ func (p *physical) sinkConfig(n *node) sink.Config {
 	return c
 }
 
-func (p port) isChangelog() bool { return p.node.outputs[p.output].changelog }
+func (p port) isChangelog() bool { return p.node.Outputs[p.output].Changelog }
 
 // defersUpserts reports whether an at-least-once upsert sink writes only committed rows, and warns if it does not. A
 // fixed checkpoint interval would delay the rows for too long, and the job graphs of plan version 1 must not change.
-func (p *physical) defersUpserts(n *node) bool {
+func (p *placer) defersUpserts(n *node) bool {
 	if p.has(planversion.DeferredUpserts) && p.file.Checkpoint.Interval == 0 {
 		return true
 	}
@@ -175,9 +174,9 @@ func (p *physical) defersUpserts(n *node) bool {
 }
 
 // deadLetterConfig writes dead letters as columns, so that a record's bytes stay as they were.
-func (p *physical) deadLetterConfig() sink.Config {
+func (p *placer) deadLetterConfig() sink.Config {
 	guarantee := p.plan.Guarantee
-	if p.has(planversion.ViewDeadLetters) && slices.ContainsFunc(p.nodes, func(n *node) bool { return n.kind == view.Kind }) {
+	if p.has(planversion.ViewDeadLetters) && slices.ContainsFunc(p.nodes, func(n *node) bool { return n.Kind == view.Kind }) {
 		guarantee = connector.ExactlyOnce // as the view is
 	}
 	return sink.Config{

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
@@ -54,24 +55,11 @@ func named(name pipelinespec.Text, err error) error {
 	return err
 }
 
-// sourceTraits asks the connector of a source how it behaves. Columns are nil if the
-// file names none. What Read refuses is left to checkOptions.
-func sourceTraits(kind string, options map[string]any, columns *schema.Schema) (traits connector.SourceTraits, err error) {
-	s, err := connectors.Source(kind)
-	if err != nil {
-		return traits, nil //nolint:nilerr // see above
-	}
-	if v, err := s.Spec.Read(encode(options)); err == nil {
-		return s.About(v, columns)
-	}
-	return traits, nil
-}
-
-// sinkTraits does so for a sink.
+// sinkTraits returns how a sink behaves. checkOptions reports an unknown connector and invalid options.
 func sinkTraits(kind string, options map[string]any, rows *schema.Schema) (traits connector.SinkTraits, err error) {
 	s, err := connectors.Sink(kind)
 	if err != nil {
-		return traits, nil //nolint:nilerr // as above
+		return traits, nil //nolint:nilerr // see above
 	}
 	if v, err := s.Spec.Read(encode(options)); err == nil {
 		return s.About(v, rows)
@@ -175,9 +163,9 @@ func waysOut(spec connector.Spec, s *pipelinespec.Sink) string {
 }
 
 // question checks what an operator tells the connector that it asks, and names its secrets in full.
-func (l *logical) question(n *node, config json.RawMessage) json.RawMessage {
-	var c lookupjoin.Config
-	if json.Unmarshal(config, &c) != nil {
+func (l *logical) question(n *node, config any) any {
+	c, err := native.ConfigAs[lookupjoin.Config](config)
+	if err != nil {
 		return config // whose planning says so
 	}
 	kind, err := connectors.Find(c.Connector)
@@ -188,5 +176,5 @@ func (l *logical) question(n *node, config json.RawMessage) json.RawMessage {
 	options := l.qualify(optionsOf(c.Options))
 	l.checkOptions(optionsAt{part: n.pos, spec: kind.Lookup.Spec}, nil, options)
 	c.Options = encode(options)
-	return encode(c)
+	return c
 }

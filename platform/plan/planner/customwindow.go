@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/engine/operator/window/customwindow"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -94,7 +95,7 @@ func (l *logical) customWindow(n *node) {
 		l.refused(n, err)
 		return
 	}
-	w := &node{name: windowPrefix + n.name, pos: n.pos, kind: customwindow.Kind, parallelism: n.parallelism, letters: n.letters, done: true}
+	w := &node{name: windowPrefix + n.name, pos: n.pos, parallelism: n.parallelism, letters: n.letters, done: true}
 	c.Function = f.Inputs[0].Columns
 	if trigger != "" {
 		if c.Trigger = l.trigger(n, trigger); c.Trigger == nil {
@@ -116,26 +117,24 @@ func (l *logical) customWindow(n *node) {
 	for _, k := range o.Key {
 		key = append(key, k.Value)
 	}
-	in := from.node.outputs[from.output]
-	if w.native, err = customwindow.Plan(encode(c), []native.Input{{Name: portName(from), Schema: in.schema, Changelog: in.changelog}}, key); err != nil {
+	p, err := customwindow.Plan(c, []native.Input{from.input()}, key)
+	if err != nil {
 		l.refused(n, err)
 		return
 	}
-	if c.Late && slices.ContainsFunc(n.outputs, func(out output) bool { return out.name == "late" }) {
+	if c.Late && slices.ContainsFunc(n.Outputs, func(out native.Stream) bool { return out.Name == "late" }) {
 		l.problem(n.pos, "rename the function's output", "operator %s: the window and function %s both define a side output named \"late\"", n.name, f.Name)
 	}
-	w.inputs, w.key, w.outputs = []port{from}, w.native.Key, []output{{schema: w.native.Output, changelog: w.native.Changelog}}
-	for i, side := range w.native.Side {
-		isLate := c.Late && i == len(w.native.Side)-1
-		w.outputs = append(w.outputs, output{name: side.Name, schema: side.Schema, changelog: !isLate})
-	}
+	w.inputs = []port{from}
+	w.adopt(customwindow.Kind, &p)
+	w.derive()
 	l.nodes, n.window = append(l.nodes, w), w
 	if n.replaced = c.Retracting != nil; n.replaced {
 		return
 	}
 	n.inputs = []port{l.fit(o.Inputs[0].From.Pos, port{node: w}, n, 0)}
 	if f.Keyed() {
-		n.key = [][]string{f.Inputs[0].Key}
+		n.Key = [][]string{f.Inputs[0].Key}
 	}
 }
 
@@ -187,8 +186,7 @@ func (n *node) mapperConfig(f *manifest.Function) udf.Config {
 // NameInFile returns the name of an operator in its pipeline file. It is the ID, except for a window operator that
 // replaces the operator of its window function.
 func NameInFile(o *jobgraph.Operator) string {
-	var c customwindow.Config
-	if o.Kind == customwindow.Kind && json.Unmarshal(o.Config, &c) == nil && c.Retracting != nil {
+	if c := physical.As[customwindow.Config](o); c != nil && c.Retracting != nil {
 		return strings.TrimPrefix(o.ID, windowPrefix)
 	}
 	return o.ID

@@ -28,10 +28,10 @@ type letterOutput struct {
 
 // deadLetters adds the sinks that take every operator's dead letters: one for each
 // region, so that the failure of one does not restart another.
-func (p *physical) deadLetters() error {
+func (p *placer) deadLetters() error {
 	for _, n := range p.nodes {
 		if n.letters {
-			p.letters = append(p.letters, letterOutput{p.places[n], len(n.outputs)})
+			p.letters = append(p.letters, letterOutput{p.places[n], len(n.Outputs)})
 		}
 	}
 	if len(p.letters) == 0 {

@@ -76,11 +76,7 @@ func expressions(raw json.RawMessage, inputs []native.Input) (native.Plan, bool,
 		}
 		c.Columns = append(c.Columns, out)
 	}
-	b, err := json.Marshal(c)
-	if err != nil {
-		return native.Plan{}, true, fmt.Errorf("plan expressions: %w", err)
-	}
-	p, err := calc.Plan(b, inputs, nil)
+	p, err := calc.Plan(c, inputs, nil)
 	return p, true, err
 }
 

@@ -20,17 +20,17 @@ const castPrefix = "cast."
 // fit checks that the columns which a function declares come. Where they come
 // in narrower types it puts a projection in front that widens them.
 func (l *logical) fit(pos pipelinespec.Pos, from port, n *node, input int) port {
-	f, out := n.function, from.node.outputs[from.output]
-	if out.changelog && !n.module.Manifest.Needs(f, abi.CapabilityChangelog) {
+	f, out := n.function, from.node.Outputs[from.output]
+	if out.Changelog && !n.module.Manifest.Needs(f, abi.CapabilityChangelog) {
 		l.problem(pos, fmt.Sprintf("set 'emit: updates' on %s, or change the function to accept changelog input", portName(from)), "%s produces retractions, but function %s does not support them", portName(from), f.Name)
 	}
 	name, typeName := portName(from), schema.Type.String
 	if n.operator.Relational {
 		name, typeName = "the query", sqlTypeName
 		from = l.required(pos, from, n, input)
-		out = from.node.outputs[from.output]
+		out = from.node.Outputs[from.output]
 	}
-	have, want := out.schema, f.Inputs[input].Schema()
+	have, want := out.Schema, f.Inputs[input].Schema()
 	casts := map[string]string{}
 	problems := len(l.problems)
 	for i := range want.Fields {
@@ -76,21 +76,21 @@ func digits(m *manifest.Manifest, t schema.Type) string {
 // cast makes a projection that widens the named columns and keeps all others,
 // because dead letters show whole rows.
 func (l *logical) cast(from port, n *node, input int, casts map[string]string) port {
-	out := from.node.outputs[from.output]
+	out := from.node.Outputs[from.output]
 	var c project.Config
-	for _, name := range out.schema.Names() {
+	for _, name := range out.Schema.Names() {
 		c.Columns = append(c.Columns, project.Column{Column: name, Cast: casts[name]})
 	}
 	cast := &node{
-		name: fmt.Sprintf("%s%s.%d", castPrefix, n.name, input), pos: n.pos, kind: project.Kind,
+		name: fmt.Sprintf("%s%s.%d", castPrefix, n.name, input), pos: n.pos,
 		parallelism: from.node.parallelism, inputs: []port{from}, done: true,
 	}
-	p, err := project.Plan(encode(c), []native.Input{{Name: portName(from), Schema: out.schema, Changelog: out.changelog}}, nil)
+	p, err := project.Plan(c, []native.Input{from.input()}, nil)
 	if err != nil {
 		l.problem(n.pos, "", "operator %s: %v", n.name, err)
 		return from
 	}
-	cast.native = p
-	cast.outputs = []output{{schema: p.Output, changelog: p.Changelog}}
+	cast.adopt(project.Kind, &p)
+	cast.derive()
 	return port{node: cast}
 }

@@ -1,28 +1,23 @@
 package planner
 
 import (
-	"encoding/json"
-
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// folds finds the functions of modules that keep a state for an operator's groups, and says
-// in its configuration which ones they are.
-func (l *logical) folds(n *node, config json.RawMessage, in native.Input) json.RawMessage {
-	var whole map[string]json.RawMessage
-	var c struct {
-		Calls   []aggfunc.Call `json:"calls"`
-		Changes bool           `json:"changes"`
+// folds returns the configuration of an aggregation with the module and the name of each aggregate UDF.
+func (l *logical) folds(n *node, config any, in native.Input) any {
+	c, ok := physical.Config(n.operator.Stored()).(aggfunc.Aggregation)
+	if !ok {
+		return config // planning the operator reports it
 	}
-	if json.Unmarshal(config, &whole) != nil || json.Unmarshal(config, &c) != nil {
-		return config // planning it says what is wrong
-	}
+	calls, retracts := c.Aggregates()
 	for _, call := range n.operator.Calls {
 		m, ok := l.module(call.Module)
 		if !ok {
@@ -38,8 +33,8 @@ func (l *logical) folds(n *node, config json.RawMessage, in native.Input) json.R
 		}
 		n.modules = append(n.modules, m.Digest)
 		hint := "use CREATE AGGREGATE FUNCTION " + f.Name + Declaration(f, true)
-		for i := range c.Calls {
-			of := &c.Calls[i]
+		for i := range calls {
+			of := &calls[i]
 			if of.Fn != call.Name {
 				continue
 			}
@@ -53,7 +48,7 @@ func (l *logical) folds(n *node, config json.RawMessage, in native.Input) json.R
 			if t, err := of.Type.Columns(); err != nil || !expr.Alike(&t, &gives) {
 				l.problem(call.Function.Pos, hint, "function %s returns %s, but is declared to return %s", f.Name, shown(gives), of.Type.Plain())
 			}
-			if c.Changes && !f.Aggregate.Removes {
+			if retracts && !f.Aggregate.Removes {
 				l.problem(call.Function.Pos, "implement the Remove method, or use an append-only input", "function %s does not support retractions, but its input contains them", f.Name)
 			}
 			if n.operator.Kind.Value == sessionagg.Kind && !f.Aggregate.Merges {
@@ -61,11 +56,7 @@ func (l *logical) folds(n *node, config json.RawMessage, in native.Input) json.R
 			}
 		}
 	}
-	var err error
-	if whole["calls"], err = json.Marshal(c.Calls); err != nil {
-		return config
-	}
-	return encode(whole)
+	return c.WithAggregates(calls)
 }
 
 func shown(t schema.Type) string {

@@ -20,7 +20,7 @@ import (
 const requiredPrefix = "required."
 
 func (l *logical) required(pos pipelinespec.Pos, from port, n *node, input int) port {
-	have, want := from.node.outputs[from.output].schema, n.function.Inputs[input].Schema()
+	have, want := from.node.Outputs[from.output].Schema, n.function.Inputs[input].Schema()
 	var c calc.Config
 	needed := false
 	for _, f := range have.Fields {
@@ -41,7 +41,7 @@ func (l *logical) required(pos pipelinespec.Pos, from port, n *node, input int) 
 		return from
 	}
 	out := l.beside(fmt.Sprintf("%s%s.%d", requiredPrefix, n.name, input), calc.Kind, c, nil, from, pos, n.operator.Errors)
-	if len(out.node.outputs) == 0 {
+	if len(out.node.Outputs) == 0 {
 		return from // what is wrong has been said
 	}
 	return out
@@ -50,7 +50,7 @@ func (l *logical) required(pos pipelinespec.Pos, from port, n *node, input int) 
 // gives holds what a query relies on against what its function gives.
 func (l *logical) gives(n *node) {
 	text := n.operator.Gives
-	if text.Value == "" || len(n.outputs) == 0 {
+	if text.Value == "" || len(n.Outputs) == 0 {
 		return
 	}
 	declared, err := schema.Parse(text.Value)
@@ -59,7 +59,7 @@ func (l *logical) gives(n *node) {
 		l.problem(text.Pos, hint, "invalid columns for function %s: %s", n.function.Name, reason)
 		return
 	}
-	given := n.outputs[0].schema
+	given := n.Outputs[0].Schema
 	for _, want := range declared.Fields {
 		i := given.Index(want.Name)
 		if i < 0 {

@@ -37,13 +37,13 @@ func (l *logical) addEgressNodes() {
 		if e.Output.Value == "" {
 			continue
 		}
-		n := &node{name: e.Output.Value, pos: e.Output.Pos, egress: e, kind: egressrows.Kind, parallelism: l.functionsWidth(), letters: l.deadLetters(f.Errors), done: true}
-		n.native.Config = egressrows.Config{DeadLetters: n.letters}
+		n := &node{name: e.Output.Value, pos: e.Output.Pos, egress: e, parallelism: l.functionsWidth(), letters: l.deadLetters(f.Errors), done: true}
+		n.Kind, n.Config = egressrows.Kind, egressrows.Config{DeadLetters: n.letters}
 		if columns, err := schema.Parse(e.Columns.Value); err != nil {
 			reason, hint := explainColumns(err)
 			l.problem(e.Columns.Pos, hint, "invalid columns for egress %s: %s", e.ID.Value, reason)
 		} else {
-			n.outputs = []output{{schema: columns}}
+			n.Outputs = []native.Stream{{Schema: columns}}
 		}
 		if l.byName[n.name] != nil {
 			l.problem(n.pos, "choose a different name", "duplicate name %q", n.name)
@@ -58,15 +58,15 @@ func (l *logical) addRouter(a *application, in *pipelinespec.Ingress) {
 	if !ok {
 		return
 	}
-	rows := from.node.outputs[from.output]
+	rows := from.node.Outputs[from.output]
 	column, _, _ := strings.Cut(in.Field.Value, ".")
 	switch {
-	case rows.changelog:
+	case rows.Changelog:
 		l.problem(in.Input.Pos, "convert the input with a project operator that sets kind_column", "ingress %s requires append-only input, but %s produces retractions", in.Name.Value, portName(from))
 	case column == "":
 		l.problem(in.Pos, "add 'id: {field: COLUMN}' to the ingress", "ingress %s cannot use the record key as the function ID, because its input rows have no record key", in.Name.Value)
-	case rows.schema.Index(column) < 0:
-		l.problem(in.Field.Pos, nearest.Suggest(column, rows.schema.Names()), "ingress %s: %s has no column %q", in.Name.Value, portName(from), column)
+	case rows.Schema.Index(column) < 0:
+		l.problem(in.Field.Pos, nearest.Suggest(column, rows.Schema.Names()), "ingress %s: %s has no column %q", in.Name.Value, portName(from), column)
 	case from.node.readsEgress(false, map[*node]bool{}):
 		l.problem(in.Input.Pos, "break the cycle by sending the messages through a topic", "ingress %s creates a cycle: its input %s depends on the output of the same functions that it sends messages to", in.Name.Value, portName(from))
 	}
@@ -74,9 +74,10 @@ func (l *logical) addRouter(a *application, in *pipelinespec.Ingress) {
 	config := ingressConfig(in, letters)
 	config.Rows = true
 	n := &node{
-		name: routerPrefix + in.Name.Value, pos: in.Pos, kind: ingress.Kind, native: native.Plan{Config: config}, parallelism: from.node.parallelism,
-		inputs: []port{from}, outputs: []output{{schema: functions.Message}}, letters: letters, done: true,
+		name: routerPrefix + in.Name.Value, pos: in.Pos, parallelism: from.node.parallelism,
+		inputs: []port{from}, letters: letters, done: true,
 	}
+	n.Kind, n.Config, n.Outputs = ingress.Kind, config, []native.Stream{{Schema: functions.Message}}
 	l.nodes, a.routers = append(l.nodes, n), append(a.routers, n)
 }
 
@@ -109,7 +110,7 @@ func (l *logical) checkWatermarks() {
 }
 
 func (n *node) needsWatermarks() bool {
-	switch c := n.native.Config.(type) {
+	switch c := n.Config.(type) {
 	case windowagg.Config:
 		return !c.Clock
 	case customwindow.Config:
@@ -118,5 +119,5 @@ func (n *node) needsWatermarks() bool {
 	if n.function != nil {
 		return slices.ContainsFunc(n.function.Timers, func(t manifest.Timer) bool { return t.Kind == manifest.EventTime })
 	}
-	return n.kind == sessionagg.Kind || n.kind == equijoin.IntervalKind
+	return n.Kind == sessionagg.Kind || n.Kind == equijoin.IntervalKind
 }

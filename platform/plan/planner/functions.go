@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/statefun/fetch"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/ingress"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/remote"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
@@ -307,7 +308,7 @@ func (l *logical) ingress(a *application, in *pipelinespec.Ingress) {
 	}
 	l.checkOptions(at, named(in.Connector, err), options)
 	if in.Connector.Value != "" {
-		_, why := sourceTraits(kind, options, schema.Raw())
+		_, _, why := physical.SourceTraits(kind, encode(options), schema.Raw())
 		l.mistakes(at, why)
 	}
 }

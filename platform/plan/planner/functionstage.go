@@ -38,13 +38,13 @@ const callerColumn = "caller_id"
 //	source of the API ──┴─► dispatch ─ types, parked ─ outbox ─ sinks
 //	                           ▲ hash by id, feedback  │
 //	                           └───────────────────────┘
-func (p *physical) functionStage() error {
+func (p *placer) functionStage() error {
 	a := p.functions
 	if a == nil || p.plan.Messages != "" { // a reader of an egress has already placed them
 		return nil
 	}
 	p.plan.Messages, p.plan.Replies = MessagesTopic(p.file.Name.Value), RepliesTopic(p.file.Name.Value)
-	b := &stageBuilder{physical: p, app: a}
+	b := &stageBuilder{placer: p, app: a}
 	for _, n := range a.routers {
 		if err := p.node(n); err != nil {
 			return err
@@ -69,7 +69,7 @@ func (p *physical) functionStage() error {
 
 // stageBuilder adds operators to the stage of functions.
 type stageBuilder struct {
-	*physical
+	*placer
 	app     *application
 	entries []place // where messages come from outside
 	stage   jobgraph.StageID
@@ -286,11 +286,11 @@ func (b *stageBuilder) outbox() {
 
 // egressRows places the node of an egress that has an output.
 func (b *stageBuilder) egressRows(n *node, from []jobgraph.Port) {
-	op := jobgraph.Operator{ID: n.id(), Kind: n.kind, Inputs: []string{schema.Raw().String()}, Outputs: []string{n.outputs[0].schema.String()}, Upstream: from}
+	op := jobgraph.Operator{ID: n.id(), Kind: n.Kind, Inputs: []string{schema.Raw().String()}, Outputs: []string{n.Outputs[0].Schema.String()}, Upstream: from}
 	if n.letters {
 		op.Outputs = append(op.Outputs, deadletter.Schema.String())
 	}
-	b.places[n] = place{b.stage, b.add(op, n.native.Config)}
+	b.places[n] = place{b.stage, b.add(op, n.Config)}
 }
 
 // replies places the two ways of answers to calls: at once to whoever waits, and,
@@ -317,7 +317,7 @@ func (b *stageBuilder) ingress(in *pipelinespec.Ingress) {
 	if n := b.scale[id]; n > 0 {
 		width = n
 	}
-	at := b.source(id, width, schema.Raw(), n.letters, b.physical.sourceConfig(n))
+	at := b.source(id, width, schema.Raw(), n.letters, b.placer.sourceConfig(n))
 	router := jobgraph.Operator{
 		ID: routerPrefix + in.Name.Value, Kind: ingress.Kind, Inputs: []string{schema.Raw().String()}, Outputs: []string{message},
 		Upstream: []jobgraph.Port{{Operator: at.operator}}, Config: encode(ingressConfig(in, n.letters)),
@@ -353,7 +353,7 @@ func (b *stageBuilder) source(id string, parallelism int, rows *schema.Schema, l
 	if letters {
 		op.Outputs = append(op.Outputs, deadletter.Schema.String())
 	}
-	at := b.physical.stage(id, parallelism, op)
+	at := b.placer.stage(id, parallelism, op)
 	if letters {
 		b.letter(at, 1)
 	}

@@ -2,6 +2,7 @@ package planner_test
 
 import (
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -15,6 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/plan/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/plantest"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -114,7 +116,7 @@ func plan(t *testing.T, text []byte, w planner.World) string {
 	if p == nil {
 		return b.String()
 	}
-	if err := p.Graph.Validate(); err != nil {
+	if err := errors.Join(p.Graph.Validate(), plantest.CheckLoader(p)); err != nil {
 		t.Error(err)
 	}
 	fmt.Fprintf(&b, "guarantee %s, reads %v, writes %v, dead letters %q, %d modules\n", p.Guarantee, p.Reads, p.Writes, p.DeadLetters, len(p.Modules))

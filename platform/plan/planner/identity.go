@@ -7,8 +7,9 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
-	"github.com/weirstream/weir/platform/engine/operator/function/udf"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/twophase"
@@ -48,13 +49,13 @@ type identity struct {
 
 // described is an operator with the lineage of its inputs and output.
 type described struct {
-	*jobgraph.Operator
+	*physical.Node
 	inputs []*lineage.Stream
 	output *lineage.Stream
 }
 
-func describe(t *lineage.Tracer, o *jobgraph.Operator) *described {
-	return &described{o, t.Inputs(o.ID), t.Output(o.ID)}
+func describe(t *lineage.Tracer, n *physical.Node) *described {
+	return &described{n, t.Inputs(n.Stored.ID), t.Output(n.Stored.ID)}
 }
 
 // meaning identifies the rows that the operator emits, or stores if it is a view.
@@ -62,9 +63,9 @@ func (d *described) meaning() string { return d.Kind + d.output.Rows() }
 
 // layout identifies the meaning, the columns and the encoding of the operator's state.
 func (d *described) layout() string {
-	parts := []any{d.meaning(), encodingOf(d.State), typedColumns(d.Outputs[0], d.output)}
+	parts := []any{d.meaning(), encodingOf(d.State), typedColumns(d.Output(0).Schema, d.output)}
 	for i, in := range d.inputs {
-		parts = append(parts, typedColumns(d.Inputs[i], in))
+		parts = append(parts, typedColumns(d.Input(i).Schema, in))
 		if i < len(d.Key) {
 			parts = append(parts, in.Values(d.Key[i]))
 		}
@@ -82,19 +83,11 @@ func encodingOf(states []jobgraph.State) string {
 	return lineage.Fingerprint(parts...)
 }
 
-func typedColumns(columns string, s *lineage.Stream) (out []string) {
-	for _, f := range fieldsOf(columns) {
+func typedColumns(columns *schema.Schema, s *lineage.Stream) (out []string) {
+	for _, f := range columns.Fields {
 		out = append(out, s.Columns[f.Name]+f.Type.String())
 	}
 	return out
-}
-
-func fieldsOf(columns string) []schema.Field {
-	s, err := schema.Parse(columns)
-	if err != nil {
-		return nil // graphs are validated
-	}
-	return s.Fields
 }
 
 // isSQL reports whether the pipeline was compiled from a script. Operators of pipeline files keep their given names.
@@ -125,7 +118,7 @@ func (l *logical) identify(first *Plan, before *jobgraph.Graph) (*Plan, []pipeli
 	if len(problems) > 0 {
 		return nil, problems
 	}
-	id.matchOperators(plan.Graph)
+	id.matchOperators(plan.Physical)
 	if plan, problems = l.build(); len(problems) > 0 {
 		return nil, problems
 	}
@@ -195,11 +188,13 @@ func (id *identity) unused(name string) string {
 }
 
 // matchOperators matches the stateful operators, upstream first.
-func (id *identity) matchOperators(g *jobgraph.Graph) {
-	was, is := lineage.New(id.before, lineage.OfState), lineage.New(g, lineage.OfState)
+func (id *identity) matchOperators(plan *physical.Plan) {
+	before := physical.LoadPlan(id.before)
+	was, is := lineage.Trace(before, lineage.OfState), lineage.Trace(plan, lineage.OfState)
 	candidates := map[string][]*described{}
-	for _, o := range id.before.Operators() {
-		if len(o.State) > 0 || o.Kind == udf.Kind {
+	for _, o := range before.Nodes {
+		if len(o.State) > 0 || isFunction(o) {
+			id.meter.Step(len(o.Stored.Config))
 			d := describe(was, o)
 			candidates[d.meaning()] = append(candidates[d.meaning()], d)
 		}
@@ -207,11 +202,13 @@ func (id *identity) matchOperators(g *jobgraph.Graph) {
 	nodes, operators, upstream := map[string]*node{}, map[*node]*described{}, map[*node][]*node{}
 	var stateful []*node
 	for _, n := range id.nodes {
-		if _, o, _ := g.Operator(n.id()); len(o.State) > 0 || n.function != nil {
-			nodes[o.ID], operators[n], stateful = n, describe(is, o), append(stateful, n)
+		if o := plan.Node(n.id()); len(o.State) > 0 || isFunction(o) {
+			id.meter.Step(len(o.Stored.Config))
+			nodes[n.id()], operators[n], stateful = n, describe(is, o), append(stateful, n)
 		}
 	}
 	for _, n := range stateful {
+		id.meter.Step(len(plan.Nodes))
 		for _, o := range is.Upstream(n.id())[1:] {
 			if nodes[o.ID] != nil {
 				upstream[n] = append(upstream[n], nodes[o.ID])
@@ -222,6 +219,7 @@ func (id *identity) matchOperators(g *jobgraph.Graph) {
 	for waiting := stateful; len(waiting) > 0; {
 		var ready, later []*node
 		for _, n := range waiting {
+			id.meter.Step(len(upstream[n]))
 			switch {
 			case slices.ContainsFunc(upstream[n], func(u *node) bool { return slices.Contains(waiting, u) }):
 				later = append(later, n)
@@ -256,20 +254,22 @@ func (id *identity) matchAll(nodes []*node, operators map[*node]*described, cand
 	}
 	var holders []*node
 	for _, match := range []matcher{
-		when(func(now, old *described) bool { return now.ID == old.ID }),
+		when(func(now, old *described) bool { return now.Stored.ID == old.Stored.ID }),
 		when(func(now, old *described) bool {
-			return lineage.Fingerprint(now.Inputs, now.Outputs, now.Label) == lineage.Fingerprint(old.Inputs, old.Outputs, old.Label)
+			is, was := now.Stored, old.Stored
+			return is.Label == was.Label && slices.Equal(is.Inputs, was.Inputs) && slices.Equal(is.Outputs, was.Outputs)
 		}),
 		when(func(_, _ *described) bool { return true }),
 		id.adapt,
 	} {
 		for _, n := range nodes {
 			for _, old := range candidates[operators[n].meaning()] {
-				if continued[n] || id.claimed[old.ID] {
+				if continued[n] || id.claimed[old.Stored.ID] {
 					continue
 				}
+				id.meter.Step(1 + old.Output(0).Schema.Len())
 				if holder := match(n, operators[n], old); holder != nil {
-					id.claim(holder, old.ID)
+					id.claim(holder, old.Stored.ID)
 					continued[n], holders = true, append(holders, n)
 				}
 			}
@@ -282,9 +282,11 @@ func (id *identity) matchAll(nodes []*node, operators map[*node]*described, cand
 	}
 }
 
+func isFunction(n *physical.Node) bool { return registry.Of(n.Kind).Lineage == registry.Function }
+
 // sameLayout reports whether an operator can read the state of another one with the same meaning as it is.
 func sameLayout(now, old *described) bool {
-	if now.Kind != udf.Kind {
+	if !isFunction(now.Node) {
 		return now.layout() == old.layout()
 	}
 	for i, in := range now.inputs { // the state's schema is the function's own concern
@@ -320,7 +322,7 @@ func (id *identity) needed() map[*node]bool {
 		}
 	}
 	for _, n := range id.nodes {
-		if n.sink != nil || n.kind == view.Kind {
+		if n.sink != nil || n.Kind == view.Kind {
 			visit(n)
 		}
 	}

@@ -11,16 +11,20 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/connector/viewsource"
 )
 
-// node is a source, an operator or a sink of the logical plan.
+// node is a node of the physical plan, with what the planner requires to resolve and place it.
 type node struct {
+	physical.Node
 	name        string
 	pos         pipelinespec.Pos
 	line        int // of the SQL statement that it belongs to; 0 if unknown
@@ -33,8 +37,6 @@ type node struct {
 	parallelism int
 	alone       bool // it runs in the one task that reads a source of one part
 	inputs      []port
-	key         [][]string // per input; nil: not keyed
-	outputs     []output
 	table       *node // what others read in its place: see table and remember
 	window      *node // buffers the windows of a window function
 	letters     bool  // it may have dead letters, which are its last output
@@ -42,13 +44,12 @@ type node struct {
 	function    *manifest.Function
 	endpoints   map[string]endpoint.Config
 	awaiting    []awaitingScalar
-	kind        string   // of a native operator
 	modules     []string // digests of those whose functions its expressions call
-	native      native.Plan
-	adapts      *node // the stateful operator whose output this projection adapts
-	replaced    bool  // others stand in for it
-	keeps       bool  // it handles the broadcast inputs of function, for one that reads what they write
-	done, busy  bool  // while outputs are resolved
+	adapts      *node    // the stateful operator whose output this projection adapts
+	replaced    bool     // others stand in for it
+	keeps       bool     // it handles the broadcast inputs of function, for one that reads what they write
+	derived     bool     // its outputs have their properties
+	done, busy  bool     // while outputs are resolved
 }
 
 // port is an output of a node.
@@ -57,12 +58,34 @@ type port struct {
 	output int
 }
 
-// output is what others may read.
-type output struct {
-	name   string // of a side output; "" for the main one
-	schema *schema.Schema
-	// changelog: rows may take back earlier ones.
-	changelog bool
+func (p port) stream() *native.Stream { return p.node.Output(p.output) }
+
+// input describes a port to the operator that reads it.
+func (p port) input() native.Input {
+	in := *p.stream()
+	in.Name = portName(p)
+	return in
+}
+
+// adopt makes n the operator that a Plan function has described.
+func (n *node) adopt(kind string, p *native.Plan) {
+	n.Kind, n.Config, n.Key, n.State, n.Outputs = kind, p.Config, p.Key, p.State, p.Outputs()
+}
+
+// derive sets the properties of the node's outputs. Its inputs and its parallelism must be final.
+func (n *node) derive() {
+	if len(n.Outputs) == 0 || slices.ContainsFunc(n.inputs, func(in port) bool { return in.node == nil }) {
+		return // a problem has been reported
+	}
+	n.Inputs, n.derived = nil, true
+	for _, in := range n.inputs {
+		n.Inputs = append(n.Inputs, *in.stream())
+	}
+	n.Redistributed = len(n.inputs) > 0 && n.inputs[0].node.parallelism != n.parallelism
+	n.Derive()
+	for i := 0; n.operator != nil && i < min(len(n.operator.AlternateKeys), pipelinespec.MaxAlternateKeys); i++ {
+		n.Outputs[0].Keys = append(n.Outputs[0].Keys, native.Key{Columns: n.operator.AlternateKeys[i], Origin: native.Alternate})
+	}
 }
 
 // logical is a pipeline whose names are resolved.
@@ -70,6 +93,7 @@ type logical struct {
 	file   *pipelinespec.Pipeline
 	world  World
 	scale  Scale
+	meter  *budget.Meter
 	nodes  []*node // sources and operators in the order of the file, then sinks
 	byName map[string]*node
 	// functions are the pipeline's stateful functions; nil: it has none.
@@ -82,8 +106,8 @@ func (l *logical) problem(pos pipelinespec.Pos, hint, format string, args ...any
 	l.problems = append(l.problems, pipelinespec.Problem{Pos: pos, Message: fmt.Sprintf(format, args...), Hint: hint})
 }
 
-func resolve(f *pipelinespec.Pipeline, w World, scale Scale) *logical {
-	l := &logical{file: f, world: w, scale: scale, byName: map[string]*node{}}
+func resolve(meter *budget.Meter, f *pipelinespec.Pipeline, w World, scale Scale) *logical {
+	l := &logical{file: f, world: w, scale: scale, meter: meter, byName: map[string]*node{}}
 	width := l.width()
 	for _, written := range f.Sources {
 		s := &written
@@ -198,7 +222,10 @@ func (l *logical) node(n *node) {
 	default:
 		l.sink(n)
 	}
-	n.steady()
+	if n.steady(); n.operator != nil {
+		n.derive()
+	}
+	l.meter.Step(1 + n.Output(0).Schema.Len())
 	n.busy, n.done = false, true
 }
 
@@ -222,7 +249,7 @@ func (l *logical) source(n *node) {
 		l.topic(s.Topic)
 	}
 	kind, options := l.sourceOptions(s)
-	traits, why := sourceTraits(kind, options, columns)
+	traits, _, why := physical.SourceTraits(kind, encode(options), columns) // checkOptions reports invalid options
 	switch {
 	case columns == nil && traits.Columns != nil:
 		columns = traits.Columns
@@ -238,7 +265,9 @@ func (l *logical) source(n *node) {
 			l.problem(c.Pos, "declare the column with the type timestamp", "event_time: column %s has type %s, but a timestamp is required", c.Value, columns.Fields[i].Type)
 		}
 	}
-	n.outputs = []output{{schema: columns, changelog: traits.Mode != connector.Append}}
+	n.Kind, n.Config, n.DeclaredMode = kindSource, eventTimeConfig(s), true
+	n.Outputs = []native.Stream{{Schema: columns, Changelog: traits.Mode != connector.Append}}
+	n.derive()
 	spec, err := connectors.SourceSpec(kind)
 	l.checkOptions(optionsAt{n.pos, s.Places, spec}, named(s.Connector, err), options)
 	l.mistakes(optionsAt{n.pos, s.Places, spec}, why)
@@ -283,13 +312,14 @@ func (l *logical) operator(n *node) {
 		return
 	}
 	n.module, n.function = m, f
+	n.Kind, n.Config, n.DeclaredMode = udf.Kind, udf.Config{}, true // the configuration is completed when the node is placed
 	for i := range f.Outputs {
 		// What a function that handles changes gives out are changes.
-		out := output{schema: f.Outputs[i].Schema(), changelog: m.Manifest.Needs(f, abi.CapabilityChangelog)}
+		out := native.Stream{Schema: f.Outputs[i].Schema(), Changelog: m.Manifest.Needs(f, abi.CapabilityChangelog)}
 		if i > 0 {
-			out.name = f.Outputs[i].Name
+			out.Name = f.Outputs[i].Name
 		}
-		n.outputs = append(n.outputs, out)
+		n.Outputs = append(n.Outputs, out)
 	}
 	defer l.placeAwaiting(n)
 	if o.Window != nil {
@@ -368,7 +398,7 @@ func (l *logical) functionInputs(n *node, f *manifest.Function) {
 			l.problem(n.pos, "add the input to the operator's 'inputs' field", "input %s of function %s is not connected", f.Inputs[i].Name, f.Name)
 		}
 		if f.Keyed() {
-			n.key = append(n.key, f.Inputs[i].Key)
+			n.Key = append(n.Key, f.Inputs[i].Key)
 		}
 	}
 	if f.PlainInputs() < len(f.Inputs) {
@@ -390,17 +420,17 @@ func (l *logical) sink(n *node) {
 		return
 	}
 	n.inputs = []port{from}
-	columns := from.node.outputs[from.output].schema
+	columns := from.node.Outputs[from.output].Schema
 	for _, column := range connector.KeyColumns(s.Key.Value, columns) {
 		if columns.Index(column) < 0 {
 			l.problem(s.Key.Pos, nearest.Suggest(column, columns.Names()), "sink %s: %s has no column %q", n.name, portName(from), column)
 			return
 		}
 	}
-	l.choose(n, kind, options, columns, from.node.outputs[from.output].changelog)
+	l.choose(n, kind, options, columns, from.node.Outputs[from.output].Changelog)
 	from = l.asked(n, from)
 	n.inputs[0] = from
-	if n.chosen.Mode != connector.Append && from.node.outputs[from.output].changelog {
+	if n.chosen.Mode != connector.Append && from.node.Outputs[from.output].Changelog {
 		n.inputs[0] = l.gather(n, from)
 	}
 }

@@ -1,25 +1,22 @@
 package planner
 
 import (
-	"encoding/json"
-
 	"github.com/weirstream/weir/platform/engine/operator/function/predict"
-	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
+	"github.com/weirstream/weir/platform/plan/physical"
 )
 
-// modelOf returns the configuration of an operator that calls a model.
-func modelOf(o *pipelinespec.Operator) (c predict.Config, ok bool) {
-	ok = o.Kind.Value == predict.Kind && json.Unmarshal(o.Config, &c) == nil
-	return c, ok
-}
-
 // modelConfig validates the endpoint of an operator that calls a model, and divides its limits among the model's callers.
-func (l *logical) modelConfig(n *node, c predict.Config) json.RawMessage {
+func (l *logical) modelConfig(n *node, config any) any {
+	c, err := native.ConfigAs[predict.Config](config)
+	if err != nil {
+		return config // planning the operator reports it
+	}
 	c.Endpoint = l.checkEndpoint("model "+c.Model, n.pos, c.Endpoint)
 	for i := range l.file.Operators {
-		if other, ok := modelOf(&l.file.Operators[i]); ok && other.Model == c.Model {
+		if other := physical.As[predict.Config](l.file.Operators[i].Stored()); other != nil && other.Model == c.Model {
 			c.Endpoint.Operators++
 		}
 	}
-	return encode(c)
+	return c
 }

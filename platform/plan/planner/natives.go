@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/engine/operator/function/predict"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
@@ -17,6 +18,7 @@ import (
 // native resolves an operator of a kind that Weir itself has.
 func (l *logical) native(n *node) {
 	o := n.operator
+	l.meter.Hold(len(o.Config), 1)
 	origin, translate := registry.PipelineFile, translated[o.Kind.Value]
 	if o.Relational {
 		origin, translate = registry.SQL, nil
@@ -48,8 +50,7 @@ func (l *logical) native(n *node) {
 	}
 	var inputs []native.Input
 	for _, from := range n.inputs {
-		out := from.node.outputs[from.output]
-		inputs = append(inputs, native.Input{Name: portName(from), Schema: out.schema, Changelog: out.changelog})
+		inputs = append(inputs, from.input())
 	}
 	if len(o.Calls) > 0 && len(inputs) == 1 && (o.Kind.Value == calc.Kind || o.Kind.Value == udf.AwaitCalcKind) {
 		l.calls(n, inputs[0])
@@ -59,7 +60,7 @@ func (l *logical) native(n *node) {
 	for _, k := range o.Key {
 		key = append(key, k.Value)
 	}
-	name, config := o.Kind.Value, o.Config
+	name, config := o.Kind.Value, n.written()
 	if name == view.Kind && len(n.inputs) == 1 {
 		config, key = l.viewConfig(n)
 	}
@@ -73,7 +74,7 @@ func (l *logical) native(n *node) {
 			return
 		}
 		if to != "" {
-			name, config, relational = to, encode(made), true
+			name, config, relational = to, made, true
 			kind, _ = registry.Lookup(to)
 		}
 	}
@@ -83,8 +84,8 @@ func (l *logical) native(n *node) {
 	if name == lookupjoin.Kind {
 		config = l.question(n, config)
 	}
-	if c, ok := modelOf(o); ok {
-		config = l.modelConfig(n, c)
+	if name == predict.Kind {
+		config = l.modelConfig(n, config)
 	}
 	if name == project.Kind && len(key) == 0 {
 		p, computes, err = expressions(o.Config, inputs)
@@ -98,13 +99,17 @@ func (l *logical) native(n *node) {
 		l.refused(n, err)
 		return
 	}
-	n.kind, n.native = name, p
+	n.adopt(name, &p)
 	n.letters = n.letters && (computes || relational || len(p.Key) > 0 && l.renewed()) // without a key there is nothing that a row of the others could be refused for
-	n.key = p.Key
-	n.outputs = []output{{schema: p.Output, changelog: p.Changelog}}
-	for _, side := range p.Side {
-		n.outputs = append(n.outputs, output{name: side.Name, schema: side.Schema})
+}
+
+// written returns the configuration of a native operator before it is planned. It is JSON if it comes from the pipeline, and
+// typed if the planner has created the operator.
+func (n *node) written() any {
+	if n.Config != nil {
+		return n.Config
 	}
+	return n.operator.Config
 }
 
 // renewed tells whether operators that were released without dead letters have them.

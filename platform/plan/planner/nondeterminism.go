@@ -6,8 +6,8 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
-	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -29,7 +29,7 @@ const (
 // value the next time; chooses: its condition is such, and a row may stay that should go.
 func (n *node) fickle() (computes, chooses bool) {
 	c, ok := calcOf(n)
-	if !ok || len(n.outputs) == 0 || !n.outputs[0].changelog {
+	if !ok || len(n.Outputs) == 0 || !n.Outputs[0].Changelog {
 		return false, false
 	}
 	for _, column := range c.Columns {
@@ -46,7 +46,7 @@ func (l *logical) asked(sink *node, from port) port {
 		return from
 	}
 	if sink.chosen.Mode == connector.Upsert && !chooses {
-		way, known := wayOf(from)
+		way, known := l.orderedKey(from, 0)
 		if known && subset(way, sink.chosen.Key) {
 			return from // what a row was before is not written
 		}
@@ -68,7 +68,7 @@ func (l *logical) last(sink, n *node) (port, bool) {
 	}
 	c, _ := calcOf(n)
 	in := n.inputs[0]
-	rows := columns{in.node.outputs[in.output].schema}
+	rows := columns{in.node.Outputs[in.output].Schema}
 	before, after := calc.Config{Where: c.Where}, calc.Config{}
 	var key []string
 	read := map[string]bool{}
@@ -164,9 +164,10 @@ func (l *logical) remember(n *node) *node {
 	}
 	if len(all.Columns) > len(c.Columns) {
 		whole := *n.operator // the file stays as it is written
-		whole.Kind.Value, whole.Config, whole.Relational = calc.Kind, encode(all), true
-		n.operator, n.inputs = &whole, nil
+		whole.Kind.Value, whole.Relational = calc.Kind, true
+		n.operator, n.Config, n.inputs = &whole, all, nil
 		l.native(n)
+		n.derive()
 	}
 	n.table = l.beside(rememberedPrefix+n.name, changelognormalize.Kind, l.normalizeConfig(), key, port{node: n}, n.pos, n.operator.Errors).node
 	if len(all.Columns) > len(c.Columns) {
@@ -180,14 +181,14 @@ func (l *logical) remember(n *node) *node {
 
 // apart names the columns that tell the rows of an operator apart, as its input knows
 // them; those that it leaves out are added. Where there is one row, a constant does.
-func (*logical) apart(in port, c *calc.Config, more func(*expr.Node) string) (key []string, known bool) {
-	way, known := wayOf(in)
+func (l *logical) apart(in port, c *calc.Config, more func(*expr.Node) string) (key []string, known bool) {
+	way, known := l.orderedKey(in, 0)
 	if known && len(way) == 0 {
 		return []string{more(expr.Literal(sqltype.Of(sqltype.Boolean), expr.Constant{Int: 1}))}, true
 	}
-	rows := columns{in.node.outputs[in.output].schema}
+	rows := columns{in.node.Outputs[in.output].Schema}
 	for _, name := range way {
-		at := slices.IndexFunc(c.Columns, func(of calc.Column) bool { return lineage.PreservedColumn(of.Value) == name })
+		at := slices.IndexFunc(c.Columns, func(of calc.Column) bool { return native.PreservedColumn(of.Value) == name })
 		if at >= 0 {
 			key = append(key, c.Columns[at].Name)
 			continue

@@ -6,7 +6,7 @@ package planner
 // reads them without a key runs where they are made, or in one task if they come from stages of different width.
 func (n *node) steady() {
 	own := n.operator != nil && n.operator.Parallelism > 0 || n.sink != nil && (n.sink.Parallelism > 0 || n.sink.Key.Value != "")
-	if own || len(n.key) > 0 || n.parallelism == 1 {
+	if own || len(n.Key) > 0 || n.parallelism == 1 {
 		return
 	}
 	changes, width, alone := false, 0, len(n.inputs) > 0
@@ -14,7 +14,7 @@ func (n *node) steady() {
 		if in.node == nil {
 			return // a problem that is known
 		}
-		changes = changes || in.node.outputs[in.output].changelog
+		changes = changes || in.node.Outputs[in.output].Changelog
 		alone = alone && in.node.alone
 		if i > 0 && in.node.parallelism != width {
 			width = 1

@@ -5,11 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/twophase"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -24,8 +27,10 @@ const (
 
 // Plan is what a pipeline file comes to.
 type Plan struct {
-	File        *pipelinespec.Pipeline
-	Graph       *jobgraph.Graph
+	File  *pipelinespec.Pipeline
+	Graph *jobgraph.Graph
+	// Physical is the typed form of Graph, before aggregations are split into two phases.
+	Physical    *physical.Plan
 	Modules     []string // digests
 	Guarantee   connector.Guarantee
 	DeadLetters string // topic; empty: nothing can go there
@@ -54,7 +59,21 @@ func Make(f *pipelinespec.Pipeline, w World) (*Plan, []pipelinespec.Problem) {
 // MakeScaled plans a file at another parallelism than its own. What the scale
 // does not name is as the file says.
 func MakeScaled(f *pipelinespec.Pipeline, w World, scale Scale) (*Plan, []pipelinespec.Problem) {
-	l := resolve(f, w, scale)
+	return makePlan(nil, f, w, scale)
+}
+
+// MakeMetered is like MakeScaled, but reports its work to a meter. It returns an error if the meter's context is done or its memory
+// is exhausted. A pipeline that exceeds a fixed limit has a problem instead.
+func MakeMetered(meter *budget.Meter, f *pipelinespec.Pipeline, w World, scale Scale) (plan *Plan, problems []pipelinespec.Problem, err error) {
+	err = budget.Run(func() { plan, problems = makePlan(meter, f, w, scale) })
+	if limit, ok := errors.AsType[*budget.LimitError](err); ok {
+		return nil, []pipelinespec.Problem{{Message: limit.Message, Hint: limit.Hint}}, nil
+	}
+	return plan, problems, err
+}
+
+func makePlan(meter *budget.Meter, f *pipelinespec.Pipeline, w World, scale Scale) (*Plan, []pipelinespec.Problem) {
+	l := resolve(meter, f, w, scale)
 	if len(l.problems) > 0 {
 		for i := 0; i < len(l.problems) && l.isSQL(); i++ {
 			p := &l.problems[i]
@@ -75,7 +94,7 @@ func MakeScaled(f *pipelinespec.Pipeline, w World, scale Scale) (*Plan, []pipeli
 // build places the nodes in stages.
 func (l *logical) build() (*Plan, []pipelinespec.Problem) {
 	f := l.file
-	p := &physical{logical: l, places: map[*node]place{}, plan: &Plan{
+	p := &placer{logical: l, places: map[*node]place{}, typed: map[string]*physical.Node{}, plan: &Plan{
 		File: f, Graph: &jobgraph.Graph{PlanVersion: f.PlanVersion}, Guarantee: connector.AtLeastOnce, Warnings: slices.Concat(f.Warnings, l.warnings),
 		Changes: map[string]bool{}, IDs: map[string]string{}, Reused: map[string]bool{},
 	}}
@@ -102,6 +121,7 @@ func (l *logical) build() (*Plan, []pipelinespec.Problem) {
 		}
 		return nil, []pipelinespec.Problem{{Message: err.Error()}}
 	}
+	p.plan.Physical = physical.NewPlan(p.plan.Graph, p.typed)
 	return p.plan, nil
 }
 
@@ -110,7 +130,7 @@ func isPaned(op *jobgraph.Operator) bool {
 }
 
 // backend says where the keyed operators keep their state.
-func (p *physical) backend() {
+func (p *placer) backend() {
 	chosen := p.file.State.Backend
 	if chosen.Value != pipelinespec.Disk {
 		return
@@ -132,12 +152,13 @@ func (p *physical) backend() {
 	}
 }
 
-// physical places nodes in stages.
-type physical struct {
+// placer places nodes in stages.
+type placer struct {
 	*logical
 	plan    *Plan
 	places  map[*node]place
-	logs    map[*node]string // the shared log of each source that has one
+	typed   map[string]*physical.Node // the placed nodes that have their properties, by ID
+	logs    map[*node]string          // the shared log of each source that has one
 	letters []letterOutput
 
 	commitGroups map[string][]*node // by commit key
@@ -149,7 +170,7 @@ type place struct {
 	operator int
 }
 
-func (p *physical) node(n *node) error {
+func (p *placer) node(n *node) error {
 	if _, done := p.places[n]; done {
 		return nil
 	}
@@ -189,7 +210,7 @@ func (p *physical) node(n *node) error {
 	return nil
 }
 
-func (p *physical) stage(name string, parallelism int, operators ...jobgraph.Operator) place {
+func (p *placer) stage(name string, parallelism int, operators ...jobgraph.Operator) place {
 	g := p.plan.Graph
 	id := jobgraph.StageID(len(g.Stages))
 	g.Stages = append(g.Stages, jobgraph.Stage{ID: id, Name: name, Parallelism: parallelism, Operators: operators})
@@ -197,27 +218,27 @@ func (p *physical) stage(name string, parallelism int, operators ...jobgraph.Ope
 }
 
 // chainable says whether a node can run in its upstream's task: rows stay where they are.
-func (p *physical) chainable(n *node) (place, bool) {
-	if len(n.inputs) != 1 || len(n.key) > 0 || n.sink != nil && n.scattered() || n.inputs[0].node.egress != nil {
+func (p *placer) chainable(n *node) (place, bool) {
+	if len(n.inputs) != 1 || len(n.Key) > 0 || n.sink != nil && n.scattered() || n.inputs[0].node.egress != nil {
 		return place{}, false
 	}
 	up := p.places[n.inputs[0].node]
 	return up, p.plan.Graph.Stages[up.stage].Parallelism == n.parallelism
 }
 
-func (p *physical) edge(n *node, input int, from port, to place) {
+func (p *placer) edge(n *node, input int, from port, to place) {
 	up := p.places[from.node]
 	e := jobgraph.Edge{
 		From: up.stage, Operator: up.operator, Output: from.output, To: to.stage, Input: input,
-		Schema: from.node.outputs[from.output].schema.String(),
+		Schema: from.node.Outputs[from.output].Schema.String(),
 	}
 	switch {
 	case from.node.keeps:
 		e.Partitioning = jobgraph.Broadcast
-	case len(n.key) > 0:
+	case len(n.Key) > 0:
 		// A row whose key is longer than key.MaxBytes becomes a dead letter of the
 		// nearest operator before the edge that has those; without one it fails the job.
-		e.Partitioning, e.Key = jobgraph.Hash, n.key[input]
+		e.Partitioning, e.Key = jobgraph.Hash, n.Key[input]
 	case p.plan.Graph.Stages[up.stage].Parallelism == n.parallelism && !(n.sink != nil && n.scattered()):
 		e.Partitioning = jobgraph.Forward
 	case n.sink != nil && len(n.chosen.Key) > 0:
@@ -236,14 +257,14 @@ func (p *physical) edge(n *node, input int, from port, to place) {
 }
 
 // operator describes a node as an operator of the job graph.
-func (p *physical) operator(n *node) (jobgraph.Operator, error) {
-	op := jobgraph.Operator{ID: n.id(), Key: n.key}
+func (p *placer) operator(n *node) (jobgraph.Operator, error) {
+	op := jobgraph.Operator{ID: n.id(), Key: n.Key}
 	for _, in := range n.inputs {
-		op.Inputs = append(op.Inputs, in.node.outputs[in.output].schema.String())
+		op.Inputs = append(op.Inputs, in.node.Outputs[in.output].Schema.String())
 	}
-	for _, out := range n.outputs {
-		op.Outputs = append(op.Outputs, out.schema.String())
-		p.plan.Changes[op.ID] = p.plan.Changes[op.ID] || out.changelog
+	for _, out := range n.Outputs {
+		op.Outputs = append(op.Outputs, out.Schema.String())
+		p.plan.Changes[op.ID] = p.plan.Changes[op.ID] || out.Changelog
 	}
 	if n.letters {
 		op.Outputs = append(op.Outputs, deadletter.Schema.String())
@@ -264,16 +285,21 @@ func (p *physical) operator(n *node) (jobgraph.Operator, error) {
 		}
 		p.uses(n.module.Digest)
 	default:
-		op.Kind, op.State, config = n.kind, n.native.State, n.native.Config
+		op.Kind, op.State, config = n.Kind, n.State, n.Config
 		p.uses(n.modules...)
 	}
 	b, err := json.Marshal(config)
 	op.Config = b
+	p.meter.Hold(len(b)+len(strings.Join(slices.Concat(op.Inputs, op.Outputs), "")), 1)
+	if n.derived || n.sink != nil {
+		placed := n.Node
+		placed.Config, p.typed[op.ID] = config, &placed
+	}
 	p.label(n, &op)
 	return op, err
 }
 
-func (p *physical) uses(modules ...string) {
+func (p *placer) uses(modules ...string) {
 	for _, digest := range modules {
 		if !slices.Contains(p.plan.Modules, digest) {
 			p.plan.Modules = append(p.plan.Modules, digest)

@@ -42,7 +42,7 @@ func (l *logical) output(t pipelinespec.Text) (port, bool) {
 	if n.window != nil && n.replaced {
 		n = n.window
 	}
-	if len(n.outputs) == 0 {
+	if len(n.Outputs) == 0 {
 		return port{}, false // its own problem is noted already
 	}
 	if side == "" {
@@ -50,12 +50,12 @@ func (l *logical) output(t pipelinespec.Text) (port, bool) {
 	}
 	var names []string
 	for ; n != nil; n = n.window {
-		for i, out := range n.outputs {
-			if out.name == side && i > 0 {
+		for i, out := range n.Outputs {
+			if out.Name == side && i > 0 {
 				return port{node: n, output: i}, true
 			}
-			if out.name != "" {
-				names = append(names, name+"."+out.name)
+			if out.Name != "" {
+				names = append(names, name+"."+out.Name)
 			}
 		}
 	}
@@ -69,11 +69,11 @@ func (l *logical) output(t pipelinespec.Text) (port, bool) {
 
 func portName(p port) string {
 	name := p.node.name
-	if p.node.kind == customwindow.Kind && p.node.native.Changelog { // it replaces the window function's operator
+	if p.node.Kind == customwindow.Kind && p.node.Output(0).Changelog { // it replaces the window function's operator
 		name = strings.TrimPrefix(name, windowPrefix)
 	}
 	if p.output == 0 {
 		return name
 	}
-	return name + "." + p.node.outputs[p.output].name
+	return name + "." + p.node.Outputs[p.output].Name
 }

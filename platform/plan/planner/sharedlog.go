@@ -45,7 +45,7 @@ type logGroup struct {
 //
 // Positions are only comparable within one log, so a source is grouped as its predecessor was, which may be not at
 // all. A new source joins the first group with the same connection.
-func (p *physical) shareLogs(previous *jobgraph.Graph) {
+func (p *placer) shareLogs(previous *jobgraph.Graph) {
 	p.logs = map[*node]string{}
 	groups, taken := p.logGroups(previous), map[string]bool{}
 	for i, g := range groups {
@@ -68,7 +68,7 @@ func (g *logGroup) sameDatabase(other *logGroup) bool {
 	return strings.HasPrefix(other.key, database+"\n")
 }
 
-func (p *physical) warnOfSeparateLogs(a, b *logGroup) {
+func (p *placer) warnOfSeparateLogs(a, b *logGroup) {
 	hint := "use the same connection options and publication for both sources; after the pipeline is applied, they can be combined only in a new pipeline"
 	if a.key == b.key {
 		hint = "an earlier revision gave the sources separate connections; create a new pipeline to combine them"
@@ -127,7 +127,7 @@ func predecessor(g *jobgraph.Graph, kind, id string, c lineage.Connector) (found
 }
 
 // joinLog places a source in the stage of its shared log, and reports whether that stage exists already.
-func (p *physical) joinLog(n *node, op jobgraph.Operator) bool {
+func (p *placer) joinLog(n *node, op jobgraph.Operator) bool {
 	for other, at := range p.places {
 		if p.logs[n] != "" && p.logs[other] == p.logs[n] {
 			stage := &p.plan.Graph.Stages[at.stage]

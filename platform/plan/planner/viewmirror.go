@@ -3,6 +3,7 @@ package planner
 import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/connector/viewsource"
 )
 
@@ -21,7 +22,7 @@ func (l *logical) mirror(n *node, columns *schema.Schema) {
 		l.problem(n.pos, "", "invalid columns for source %s: %v", n.name, err)
 		return
 	}
-	n.outputs = []output{{schema: updates}}
+	n.Outputs = []native.Stream{{Schema: updates}}
 	key := []string{updates.Fields[viewsource.BucketColumn].Name}
 	n.table = l.beside(tablePrefix+n.name, view.MirrorKind, view.MirrorConfig{}, key, port{node: n}, n.pos, n.source.Errors).node
 }

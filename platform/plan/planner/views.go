@@ -1,31 +1,35 @@
 package planner
 
 import (
-	"encoding/json"
-
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planversion"
 )
 
 // viewConfig returns the configuration of a view, and the columns by which it stores its rows, or nil for all columns.
 // It prefers a key whose changes arrive in order to the unique key of the logical plan, which costs more per row.
-func (l *logical) viewConfig(n *node) (config json.RawMessage, key []string) {
-	o := n.operator
-	ordered, known := uniqueKey(n.inputs[0], keySearch{alternate: -1, throughUDFs: l.has(planversion.SinkKeys)})
+func (l *logical) viewConfig(n *node) (config any, key []string) {
+	c, err := native.ConfigAs[view.Config](n.written())
+	if err != nil {
+		return n.written(), nil // planning the operator reports it
+	}
+	var allowed native.KeyOrigin
+	if l.has(planversion.SinkKeys) {
+		allowed = native.ThroughUDF
+	}
+	ordered, known := l.orderedKey(n.inputs[0], allowed)
 	was, wasKey := l.runningView(n.name)
-	var c view.Config
 	switch {
 	case was.Counted: // a better key must not cost a running view its rows
-		return o.Config, nil
+		return c, nil
 	case known && wasKey != nil && subset(ordered, wasKey):
-		return o.Config, wasKey
+		return c, wasKey
 	case known && len(ordered) > 0:
-		return o.Config, ordered
-	case len(o.UniqueKey) == 0 || json.Unmarshal(o.Config, &c) != nil:
-		return o.Config, nil
+		return c, ordered
 	}
-	c.Unordered = true
-	return encode(c), o.UniqueKey
+	c.Unordered = len(n.operator.UniqueKey) > 0
+	return c, n.operator.UniqueKey
 }
 
 // runningView returns the configuration and the key of a view in the previous revision, or zero values.
@@ -34,9 +38,10 @@ func (l *logical) runningView(id string) (c view.Config, key []string) {
 	if !ok || w.Before() == nil {
 		return c, nil
 	}
-	_, was, found := w.Before().Operator(id)
-	if !found || was.Kind != view.Kind || len(was.Key) != 1 || json.Unmarshal(was.Config, &c) != nil {
-		return view.Config{}, nil
+	if _, was, found := w.Before().Operator(id); found && len(was.Key) == 1 {
+		if stored := physical.As[view.Config](was); stored != nil {
+			return *stored, was.Key[0]
+		}
 	}
-	return c, was.Key[0]
+	return c, nil
 }

@@ -28,6 +28,7 @@ const (
 	SharedOperands   // a large operand that CASE, IN, BETWEEN or NULLIF repeats is stored once
 	BoundedRewrites  // filters keep shared subplans shared, and do not move through long chains of projections
 	CorrectedValues  // NaN, signed zeros, casts and nested keys follow package sqlvalue
+	WindowRankTimes  // the window time is the only time attribute of a window top-N, even after column pruning
 
 	featureCount
 )
@@ -57,6 +58,7 @@ var since = [featureCount]Version{
 	SharedOperands:   V3,
 	BoundedRewrites:  V3,
 	CorrectedValues:  V3,
+	WindowRankTimes:  V3,
 }
 
 // Has reports whether plans of version v have a feature.

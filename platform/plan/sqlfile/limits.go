@@ -25,13 +25,21 @@ type Request struct {
 	// Appending makes Iceberg sinks append even if their tables have a primary key.
 	Appending bool
 	// Version applies unless the script sets one. Zero selects the default.
-	Version planversion.Version
+	Version  planversion.Version
+	Observer Observer
+}
+
+// Observer receives the intermediate results of a compilation, so that tests can validate them. Its functions can be nil.
+type Observer struct {
+	AfterRule func(rule string, before, after *query.Relation)
+	// Lowered receives a relation, the name of the source or operator that emits its rows, and the names of its columns there, by ID.
+	Lowered func(r *query.Relation, operator string, names map[string]string)
 }
 
 // Compile is like Parse, but reports its work to a meter. It returns an error if the meter's context is done or its memory is
 // exhausted. A script that exceeds a fixed limit has a problem instead.
 func Compile(meter *budget.Meter, r Request) (*Script, []pipelinespec.Problem, error) {
-	return parseMetered(meter, r.Name, r.SQL, r.Topics, options{once: r.Once, asks: r.Once, version: r.Version, appending: r.Appending})
+	return parseMetered(meter, r.Name, r.SQL, r.Topics, options{once: r.Once, asks: r.Once, version: r.Version, appending: r.Appending, observer: r.Observer})
 }
 
 func parseMetered(meter *budget.Meter, name, sql string, topics Topics, o options) (*Script, []pipelinespec.Problem, error) {

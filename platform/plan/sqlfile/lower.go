@@ -48,7 +48,8 @@ type lowering struct {
 	meter   *budget.Meter
 	merger  rules.CalcMerger
 	lowered map[*query.Relation]*place
-	stages  int // a lower bound
+	observe func(r *query.Relation, operator string, names map[string]string) // see Observer
+	stages  int                                                               // a lower bound
 
 	written  map[int]*writtenCall // by site
 	variants map[string][][]int   // see variant
@@ -179,6 +180,9 @@ func (l *lowering) relation(r *query.Relation) *place {
 		l.lowered[r] = l.operation(l.merged(r))
 	}
 	p := *l.lowered[r]
+	if l.observe != nil && !l.inRecursion {
+		l.observe(r, p.from, p.names)
+	}
 	p.names = maps.Clone(p.names)
 	return &p
 }

@@ -12,6 +12,7 @@ import (
 // optimizer returns the optimizer for the current settings.
 func (r *reader) optimizer() *rules.Optimizer {
 	o := &rules.Optimizer{Version: r.options.version, Batch: r.options.once, Zone: r.zone(), ByClock: r.ByClock, Meter: r.meter}
+	o.AfterRule = r.options.observer.AfterRule
 	o.Awaits = func(n *expr.Node) bool { return awaitingCall(r.functions, n) != nil }
 	_, o.NaNEqualsNaN = r.topics.(Rewriter)
 	// Only local runs look at files. A server must authorize file access, and the job graph of a pipeline must not

@@ -16,6 +16,8 @@ import (
 
 // options are what SET says.
 type options struct {
+	observer Observer
+
 	version     planversion.Version
 	zone        string
 	once        bool

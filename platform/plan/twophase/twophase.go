@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/hashagg"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -47,8 +48,8 @@ func Split(g *jobgraph.Graph) *jobgraph.Graph {
 // localPhase returns the local phase of an aggregation, if it can have one. A window has none, because it counts
 // its late rows.
 func localPhase(global *jobgraph.Operator) (jobgraph.Operator, bool) {
-	var c groupagg.Config
-	if json.Unmarshal(global.Config, &c) != nil || c.Changes || c.Closes != "" || c.Partial != "" || !hashagg.Mergeable(c.Calls) {
+	c := physical.As[groupagg.Config](global)
+	if c == nil || c.Changes || c.Closes != "" || c.Partial != "" || !hashagg.Mergeable(c.Calls) {
 		return jobgraph.Operator{}, false
 	}
 	in, err := schema.Parse(global.Inputs[0])
@@ -88,8 +89,7 @@ func Merge(g *jobgraph.Graph) *jobgraph.Graph {
 
 // setInput sets the input schema of an aggregation and, if the input contains accumulators, that of its arguments.
 func setInput(global *jobgraph.Operator, input, arguments string) {
-	var c groupagg.Config
-	_ = json.Unmarshal(global.Config, &c) // localPhase has decoded it before
+	c := physical.As[groupagg.Config](global) // localPhase has loaded it before
 	c.Partial = arguments
 	global.Config, _ = json.Marshal(c)
 	global.Inputs = []string{input}

@@ -1,6 +1,7 @@
 package metamorphic
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -8,6 +9,8 @@ import (
 	"sync"
 
 	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/plantest"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
@@ -33,15 +36,17 @@ func (world) Topic(name string) (jetstream.Topic, bool) {
 
 // plan returns the job graph of a script.
 func plan(sql string, mode scenario.Mode, parallelism int, before *jobgraph.Graph) (*jobgraph.Graph, *failure) {
-	parse := sqlfile.Parse
-	if mode == scenario.AdHoc {
-		parse = sqlfile.ParseOnce
-	}
-	script, problems := parse("test", sql, nil)
+	var checker plantest.Checker
+	request := sqlfile.Request{Name: "test", SQL: sql, Once: mode == scenario.AdHoc, Observer: checker.Observer()}
+	request.Observer.Lowered = nil                                                         // after column pruning, OVER and top-N can report time attributes that their operators lack
+	script, problems, _ := sqlfile.Compile(budget.New(context.Background(), nil), request) // nothing can stop this meter
 	if len(problems) == 0 {
 		var p *planner.Plan
 		script.File.Parallelism = max(parallelism, 1)
 		if p, problems = planner.Make(script.File, world{before}); len(problems) == 0 {
+			if err := checker.Check(script, p); err != nil {
+				return nil, failf("invalid plan", "%v", err)
+			}
 			return p.Graph, nil
 		}
 	}

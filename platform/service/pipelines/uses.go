@@ -3,14 +3,15 @@ package pipelines
 import (
 	"context"
 	"fmt"
+	"slices"
+
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/plan/physical"
+	"github.com/weirstream/weir/platform/plan/legacy"
 	"github.com/weirstream/weir/platform/plan/planner"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
-	"slices"
 )
 
 // MaxUses bounds the graphs whose topics are remembered.
@@ -23,7 +24,7 @@ type Uses struct {
 	views                []View   // without their pipeline
 	DeadLetters          string   // the topic of its dead letters; empty: there is none
 	outside              []string // what it reads that is no topic
-	// KnownFaults is the result of physical.KnownFaults. Only UsesOf sets it.
+	// KnownFaults is the result of legacy.KnownFaults. Only UsesOf sets it.
 	KnownFaults string
 }
 
@@ -72,7 +73,7 @@ func (s *Service) UsesOf(ctx context.Context, p *catalog.Pipeline) (Uses, error)
 		return u, err
 	}
 	u = GraphUses(g)
-	u.types, u.KnownFaults = FunctionTypes(g), physical.KnownFaults(g)
+	u.types, u.KnownFaults = FunctionTypes(g), legacy.KnownFaults(g)
 	if u.views, err = ViewsOf(g); err != nil {
 		return u, err
 	}

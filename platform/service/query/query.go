@@ -236,7 +236,10 @@ func (s *Service) planMetered(meter *budget.Meter, r *weirv1.RunQueryRequest, ta
 		}
 		src.Bounded = src.Bounded || script.Once && src.Topic.Value != ""
 	}
-	plan, problems := planner.Make(script.File, tables)
+	plan, problems, err := planner.MakeMetered(meter, script.File, tables, nil)
+	if err != nil {
+		return nil, nil, err
+	}
 	if tables.usesSecrets {
 		if err := admitSecrets(auth.From(tables.ctx), r.GetSql()); err != nil {
 			return nil, nil, err

@@ -108,8 +108,8 @@ func model(events []operatortest.Event) []testRow {
 func TestAJoinEqualsTheNestedLoop(t *testing.T) {
 	t.Run("of inserts", func(t *testing.T) {
 		s := spec(byOrder, false)
-		if p := s.MustPlan(t); p.Changelog || p.Output.String() != orders+",p_amount:float64?,p_small:float32,p_at:timestamp,p_raw:binary" {
-			t.Errorf("planned %s, changelog %v", p.Output, p.Changelog)
+		if p := s.Output(t); p.Changelog || p.Schema.String() != orders+",p_amount:float64?,p_small:float32,p_at:timestamp,p_raw:binary" {
+			t.Errorf("planned %s, changelog %v", p.Schema, p.Changelog)
 		}
 		operatortest.Histories(t, s, operatortest.EveryRow, generate(false), model)
 	})
@@ -266,7 +266,7 @@ func TestConfigurationsThatCannotWorkAreRefusedWithTheWayOut(t *testing.T) {
 		{`{"ttl":"soon"}`, inputs("k:int64", "k:int64,v:utf8"), []string{"k"}, "use a duration of at least 1ms, such as 90m"},
 		{`{"kind":"left"}`, inputs("k:int64", "k:int64,v:utf8"), []string{"k"}, "unknown field"},
 	} {
-		_, err := Plan(json.RawMessage(c.config), c.inputs, c.key)
+		_, err := native.Typed(Plan)(json.RawMessage(c.config), c.inputs, c.key)
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: error is %v, want %q", c.config, err, c.want)
 		}

@@ -1,7 +1,6 @@
 package join
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,23 +26,19 @@ var sideNames = [sides]string{"left", "right"}
 // Config is the operator's part of a pipeline and of a job graph.
 type Config struct {
 	// RightKey names the right input's key columns where they are not those of the left.
-	RightKey []string `json:"right_key,omitempty"`
+	RightKey []string `json:"right_key,omitempty" lineage:"rightkey"`
 	// RightPrefix goes before the names of the right input's columns in the output.
-	RightPrefix string `json:"right_prefix,omitempty"`
+	RightPrefix string `json:"right_prefix,omitempty" lineage:"prefix"`
 	// TTL, such as 24h, is how long a row waits for its matches; empty: for ever.
 	// A row that is taken back after that takes nothing back.
-	TTL string `json:"ttl,omitempty"`
+	TTL string `json:"ttl,omitempty" lineage:"tuning"`
 	// Retracting is set by the planner: which inputs are changelogs.
 	Retracting [sides]bool `json:"retracting"`
 }
 
 // Plan checks a configuration against the inputs and infers the output: the
 // left columns, then the right ones without the key, which is equal.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	switch {
 	case len(inputs) != sides:
 		return native.Plan{}, native.Refuse("specify both inputs, as in 'inputs: [left, right]'", "a join requires two inputs, got %d", len(inputs))
@@ -63,7 +58,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	if err != nil {
 		return native.Plan{}, err
 	}
-	p := native.Plan{Config: c, Output: l.out, Key: keys, Changelog: inputs[left].Changelog || inputs[right].Changelog}
+	p := native.Plan{Config: c, Output: l.out, Key: keys}
 	for s, name := range sideNames {
 		st := jobgraph.State{Name: name, Kind: "list", Form: "hosted", Codec: "join row", Value: l.sides[s].shape()}
 		if ttl > 0 {

@@ -54,7 +54,7 @@ type Reference struct {
 	Name     string `json:"name"`
 	Kind     string `json:"kind"`
 	Variable int    `json:"variable"` // -1 means any variable
-	Column   string `json:"column,omitempty"`
+	Column   string `json:"column,omitempty" lineage:"column"`
 	Offset   int    `json:"offset,omitempty"` // counted forward from the first row or backward from the last
 	// Call is the aggregate, over the columns of the input.
 	Call *aggfunc.Call `json:"call,omitempty"`
@@ -70,13 +70,13 @@ const (
 
 // Measure is a column of the result.
 type Measure struct {
-	Name  string     `json:"name"`
+	Name  string     `json:"name" lineage:"result"`
 	Value *expr.Node `json:"value"` // over the references
 }
 
 // Config is the operator's configuration in a job graph.
 type Config struct {
-	Time string `json:"time"`
+	Time string `json:"time" lineage:"column"`
 	// Order sorts rows with equal times. If it is empty, they keep their arrival order.
 	Order      []ordering.By `json:"order,omitempty"`
 	Pattern    []Element     `json:"pattern"`
@@ -121,11 +121,7 @@ func (c *Config) memoryless() bool {
 
 // Plan validates a configuration against the input and infers the output: the key, then the
 // measures.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) != 1 || len(key) == 0 || inputs[0].Changelog || len(c.Pattern) == 0 {
 		return native.Plan{}, native.Refuse("", "MATCH_RECOGNIZE requires one append-only input and a key")
 	}
@@ -149,6 +145,21 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		jobgraph.State{Name: "rows", Kind: "map", Form: "hosted", Codec: "sql rows", Value: in},
 		jobgraph.State{Name: "runs", Kind: "value", Form: "framed", Codec: "pattern runs", Value: string(shape)},
 	)}, nil
+}
+
+// Derive implements native.Deriver.
+func (c Config) Derive(_ *native.Operator, out *native.Stream) {
+	out.Changelog = false
+	for _, r := range c.References {
+		if r.Kind != RowTime && (r.Kind != Last || r.Variable >= 0 || r.Offset != 0 || r.Column != c.Time) {
+			continue // not the time of the last row
+		}
+		for _, m := range c.Measures {
+			if native.PreservedColumn(m.Value) == r.Name {
+				out.Times = append(out.Times, m.Name)
+			}
+		}
+	}
 }
 
 func (c *Config) build(in *schema.Schema, key []string) (out, refs *schema.Schema, err error) {

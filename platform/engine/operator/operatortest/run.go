@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -24,7 +25,8 @@ import (
 
 // Spec is an operator as it is planned and made.
 type Spec struct {
-	Plan   func(config json.RawMessage, inputs []native.Input, key []string) (native.Plan, error)
+	// Plan is a native.Planner, or a function like it with a typed configuration.
+	Plan   any
 	New    func() operator.Operator
 	Config string
 	Inputs []native.Input
@@ -42,11 +44,34 @@ type Spec struct {
 // MustPlan plans the operator or fails the test.
 func (s Spec) MustPlan(t testing.TB) native.Plan {
 	t.Helper()
-	p, err := s.Plan(json.RawMessage(s.Config), s.Inputs, s.Key)
+	p, err := callPlan(s.Plan, json.RawMessage(s.Config), s.Inputs, s.Key)
 	if err != nil {
 		t.Fatalf("plan %s: %v", s.Config, err)
 	}
 	return p
+}
+
+// callPlan calls a function like Spec.Plan, with the configuration in the type that the function requires.
+func callPlan(plan any, raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
+	config := reflect.ValueOf(raw)
+	if t := reflect.TypeOf(plan).In(0); !config.Type().AssignableTo(t) {
+		config = reflect.New(t).Elem()
+		if err := native.Decode(raw, config.Addr().Interface()); err != nil {
+			return native.Plan{}, err
+		}
+	}
+	results := reflect.ValueOf(plan).Call([]reflect.Value{config, reflect.ValueOf(inputs), reflect.ValueOf(key)})
+	err, _ := results[1].Interface().(error)
+	return results[0].Interface().(native.Plan), err
+}
+
+// Output returns the main output of the planned operator, with its properties.
+func (s Spec) Output(t testing.TB) native.Stream {
+	t.Helper()
+	p := s.MustPlan(t)
+	o := native.Operator{Config: p.Config, Key: p.Key, State: p.State, Inputs: s.Inputs, Outputs: p.Outputs()}
+	o.Derive()
+	return o.Outputs[0]
 }
 
 // Run is an operator at work.

@@ -13,11 +13,11 @@ import (
 )
 
 // Translated returns the spec of the SQL operator that runs a pipeline file's operator; see native.Translator.
-func (s Spec) Translated(plan func(json.RawMessage, []native.Input, []string) (native.Plan, error), create func() operator.Operator) Spec {
+func (s Spec) Translated(plan any, create func() operator.Operator) Spec {
 	original := s.Plan
 	s.New = create
 	s.Plan = func(config json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-		p, err := original(config, inputs, key)
+		p, err := callPlan(original, config, inputs, key)
 		if err != nil {
 			return p, err
 		}
@@ -32,7 +32,7 @@ func (s Spec) Translated(plan func(json.RawMessage, []native.Input, []string) (n
 		if config, err = json.Marshal(translated); err != nil {
 			return p, err
 		}
-		return plan(config, inputs, key)
+		return callPlan(plan, config, inputs, key)
 	}
 	return s
 }
@@ -64,8 +64,8 @@ func SameOutput(t *testing.T, gotSpec, wantSpec Spec, seed uint64, longest int, 
 		}
 	}
 	got, want := runs[0], runs[1]
-	if !got.Plan.Output.Equal(want.Plan.Output) || got.Plan.Changelog != want.Plan.Changelog {
-		t.Errorf("the output is %s (changelog: %t), want %s (%t)", got.Plan.Output, got.Plan.Changelog, want.Plan.Output, want.Plan.Changelog)
+	if !got.Plan.Output.Equal(want.Plan.Output) || gotSpec.Output(t).Changelog != wantSpec.Output(t).Changelog {
+		t.Errorf("the output is %s (changelog: %t), want %s (%t)", got.Plan.Output, gotSpec.Output(t).Changelog, want.Plan.Output, wantSpec.Output(t).Changelog)
 	}
 	if (failed[0] == nil) != (failed[1] == nil) || !slices.Equal(got.Refused, want.Refused) {
 		t.Errorf("%s: got the error %v and rejected %q, want %v and %q", gotSpec.Config, failed[0], got.Refused, failed[1], want.Refused)

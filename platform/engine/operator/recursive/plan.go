@@ -48,30 +48,26 @@ type Step struct {
 
 // stepKind is a kind of operator that can be a step.
 type stepKind struct {
-	plan func(json.RawMessage, []native.Input, []string) (native.Plan, error)
+	plan native.Planner
 	new  func() operator.Operator
 	// stateless is set if one instance can serve all iterations.
 	stateless bool
 }
 
 var stepKinds = map[string]stepKind{
-	calc.Kind:     {calc.Plan, func() operator.Operator { return calc.New() }, true},
-	union.Kind:    {union.Plan, func() operator.Operator { return union.New() }, true},
-	unnest.Kind:   {unnest.Plan, func() operator.Operator { return unnest.New() }, true},
-	repeat.Kind:   {repeat.Plan, func() operator.Operator { return repeat.New() }, true},
-	hashjoin.Kind: {hashjoin.Plan, func() operator.Operator { return hashjoin.New() }, false},
-	hashagg.Kind:  {hashagg.Plan, func() operator.Operator { return hashagg.New() }, false},
+	calc.Kind:     {native.Typed(calc.Plan), func() operator.Operator { return calc.New() }, true},
+	union.Kind:    {native.Typed(union.Plan), func() operator.Operator { return union.New() }, true},
+	unnest.Kind:   {native.Typed(unnest.Plan), func() operator.Operator { return unnest.New() }, true},
+	repeat.Kind:   {native.Typed(repeat.Plan), func() operator.Operator { return repeat.New() }, true},
+	hashjoin.Kind: {native.Typed(hashjoin.Plan), func() operator.Operator { return hashjoin.New() }, false},
+	hashagg.Kind:  {native.Typed(hashagg.Plan), func() operator.Operator { return hashagg.New() }, false},
 }
 
 // Supports reports whether an operator kind can be a step.
 func Supports(kind string) bool { return stepKinds[kind].plan != nil }
 
 // Plan validates a configuration against the inputs. The output has the columns of the first input.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) == 0 || len(key) > 0 || len(c.Steps) == 0 {
 		return native.Plan{}, native.Refuse("", "a recursive query requires an input and a recursive step, and does not take a key")
 	}
@@ -92,6 +88,11 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	}
 	_, err := c.planSteps(schemas)
 	return native.Plan{Config: c, Output: schemas[0]}, err
+}
+
+// Derive implements native.Deriver.
+func (Config) Derive(_ *native.Operator, out *native.Stream) {
+	out.Times, out.ComputedTime = nil, nil
 }
 
 // planSteps returns the part of each step's context that describes the step.

@@ -49,7 +49,7 @@ type Descriptor struct {
 	Description string // one line for users
 	Origin      Origin
 	// Plan validates a configuration against its inputs. It is nil for Internal operators.
-	Plan func(config json.RawMessage, inputs []native.Input, key []string) (native.Plan, error)
+	Plan native.Planner
 	New  func(Deps) operator.Operator
 	// Level is the lowest catalog level at which all workers support the kind.
 	Level int
@@ -74,9 +74,10 @@ type Descriptor struct {
 
 	// Config is the type to which a stored configuration is decoded. It is nil if the kind has no configuration.
 	Config reflect.Type
-	// Tuning lists the JSON fields of the configuration, at any depth, that do not define the result. All other fields
-	// count for lineage. Operator IDs depend on it, so add only new fields.
-	Tuning []string
+	// Lineage is how the output follows from the inputs. Operator IDs depend on it, so it must not change.
+	Lineage Lineage
+	// ReplacesByKey is set if a retraction finds the stored row by its key instead of by all its values.
+	ReplacesByKey bool
 	// External is the kind of system that the operator calls for its rows.
 	External External
 	// Span is the kind of the operator's spans in a trace. Operators that users do not write have none.
@@ -101,6 +102,19 @@ const (
 	RoutesMessages               // the head of the stage, which receives its feedback edge
 	DeliversMessages             // its timers are the delayed messages
 	ParksMessages                // its keys are the addresses whose function type is not defined
+)
+
+// Lineage selects how package lineage traces an operator. The tags of the configuration's fields provide the details.
+type Lineage uint8
+
+// The kinds of lineage.
+const (
+	Computed  Lineage = iota // the rows depend on the inputs, the key and the configuration
+	Root                     // the rows come from an external system
+	Projected                // the configuration is a native.Projector
+	Unchanged                // the rows are those of the input
+	United                   // the rows are those of all inputs, in any order
+	Function                 // user code, which can be replaced without losing state, computes the rows
 )
 
 // External is a kind of system that an operator calls while it processes rows.

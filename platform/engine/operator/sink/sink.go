@@ -32,10 +32,10 @@ const DefaultLinger = 5 * time.Millisecond
 type Config struct {
 	// Connector and Options are what Deps.Open makes the sink of.
 	Connector string              `json:"connector"`
-	Options   json.RawMessage     `json:"options,omitempty"`
+	Options   json.RawMessage     `json:"options,omitempty" lineage:"tuning"`
 	Guarantee connector.Guarantee `json:"guarantee,omitempty"` // exactly_once if empty
 	Mode      connector.Mode      `json:"mode,omitempty"`
-	Key       []string            `json:"key,omitempty"` // see connector.SinkPlan
+	Key       []string            `json:"key,omitempty" lineage:"column"` // see connector.SinkPlan
 	LingerMs  int64               `json:"linger_ms,omitempty"`
 	// CommitGroup names the sinks of the task that publish each checkpoint in one transaction; see commitGroup.
 	CommitGroup string `json:"commit_group,omitempty"`

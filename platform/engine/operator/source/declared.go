@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -151,4 +152,16 @@ func (o *Operator) withoutTime(b *batch.Batch, row int) error {
 		return errNullTime(o.config.EventTime)
 	}
 	return o.rejectRow(nullTime, b, row)
+}
+
+// Derive implements native.Deriver. The connector declares the changelog mode.
+func (c Config) Derive(_ *native.Operator, out *native.Stream) {
+	switch {
+	case c.Declared == nil:
+		out.Times = []string{c.EventTime}
+	case c.Declared.Time.Op == expr.OpColumn:
+		out.Times = []string{c.Declared.Time.Name}
+	default:
+		out.ComputedTime = c.Declared.Time
+	}
 }

@@ -3,7 +3,7 @@ package query
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -85,7 +85,7 @@ func (f *keyFinder) ofCalc(r *Relation, op *Calc) (keys [][]string) {
 		if !f.all || v.Op != expr.OpCall {
 			continue
 		}
-		if from := lineage.PreservedColumn(v); from != "" && passed[from] == "" {
+		if from := native.PreservedColumn(v); from != "" && passed[from] == "" {
 			passed[from] = r.Columns[i].ID
 		}
 	}

@@ -3,7 +3,7 @@ package query
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
@@ -60,7 +60,7 @@ func LatestBeforeMarks(r *Relation, key []string) (result *Relation, ok bool) {
 	case *Calc:
 		var below []string
 		for _, id := range key {
-			if column := lineage.PreservedColumn(op.Values[slices.Index(IDs(r.Columns), id)]); column != "" && op.Where == nil {
+			if column := native.PreservedColumn(op.Values[slices.Index(IDs(r.Columns), id)]); column != "" && op.Where == nil {
 				below = append(below, column)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -11,13 +12,14 @@ import (
 
 // pruneColumns removes the columns that do not contribute to the visible columns of the result.
 func pruneColumns(o *Optimizer, r *query.Relation) *query.Relation {
-	return pruner{o.Meter, map[*query.Relation][]pruned{}}.prune(r, wanted{}.add(query.IDs(r.Visible())...))
+	return pruner{o.Meter, o.Version, map[*query.Relation][]pruned{}}.prune(r, wanted{}.add(query.IDs(r.Visible())...))
 }
 
 // pruner records its results, which keeps a shared relation shared if all readers require the same columns.
 type pruner struct {
-	meter *budget.Meter
-	done  map[*query.Relation][]pruned
+	meter   *budget.Meter
+	version planversion.Version
+	done    map[*query.Relation][]pruned
 }
 
 type pruned struct {
@@ -138,6 +140,11 @@ func (p pruner) pruneOperation(r *query.Relation, w wanted) *query.Relation {
 		delete(in, op.Number)
 		n.In = p.trimmed(op.In, in)
 		out.Columns = slices.Clone(n.In.Columns)
+		for i := range out.Columns { // a window top-N emits rows after the watermark has passed their other times
+			if c := &out.Columns[i]; op.Close != "" && c.ID != op.Close && p.version.Has(planversion.WindowRankTimes) {
+				c.Time = false
+			}
+		}
 		if n.Number != "" {
 			out.Columns = append(out.Columns, *r.Find(n.Number))
 		}

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/weirstream/weir/platform/plan/legacy"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/query"
@@ -29,7 +30,7 @@ type Rule struct {
 }
 
 var version1 = []Rule{
-	{"push-comparisons", pushComparisons},
+	{"push-comparisons", func(_ *Optimizer, r *query.Relation) *query.Relation { return legacy.PushComparisons(r) }},
 	{"identify-awaiting-rows", identifyAwaitingRows},
 	{"prune-columns", pruneColumns},
 }
@@ -91,6 +92,8 @@ type Optimizer struct {
 	Awaits func(*expr.Node) bool
 	// Meter, if set, counts the work of the rules.
 	Meter *budget.Meter
+	// AfterRule, if set, receives the argument and the result of each rule. Tests validate plans with it.
+	AfterRule func(rule string, before, after *query.Relation)
 
 	generated int // the number of columns that rules have added
 }
@@ -99,7 +102,7 @@ type Optimizer struct {
 // them depend on the result: a window, for example, requires the time attribute that only an interval
 // join preserves.
 func (o *Optimizer) OptimizeClause(r *query.Relation) *query.Relation {
-	if o.Version < planversion.V2 {
+	if !o.Version.Has(planversion.Optimizer) {
 		return r
 	}
 	if o.endsLongChain(r) {
@@ -130,7 +133,7 @@ func (o *Optimizer) endsLongChain(r *query.Relation) bool {
 
 // Optimize rewrites the plan of a complete statement.
 func (o *Optimizer) Optimize(r *query.Relation) *query.Relation {
-	if o.Version < planversion.V2 {
+	if !o.Version.Has(planversion.Optimizer) {
 		return o.apply(version1, r)
 	}
 	return o.apply(version2, r)
@@ -147,7 +150,10 @@ func (o *Optimizer) apply(rules []Rule, r *query.Relation) *query.Relation {
 	r.Walk(func(r *query.Relation) { size += 1 + len(r.Columns) })
 	for _, rule := range rules {
 		o.Meter.Step(size)
-		r = rule.Rewrite(o, r)
+		before := r
+		if r = rule.Rewrite(o, r); o.AfterRule != nil {
+			o.AfterRule(rule.Name, before, r)
+		}
 	}
 	return r
 }

@@ -166,7 +166,7 @@ func (b *Binder) call(e *syntax.Call) (*expr.Node, *syntax.Error) {
 			return b.Bind(parts)
 		}
 	}
-	if e.Operator && name == "<>" && b.PlanVersion >= planversion.V2 {
+	if e.Operator && name == "<>" && b.PlanVersion.Has(planversion.Optimizer) {
 		if parts := byParts(e.Span, e.Args[0], e.Args[1]); parts != nil {
 			return b.Bind(syntax.Operator(e.Span, "NOT", parts))
 		}
@@ -318,7 +318,7 @@ func (b *Binder) cast(e *syntax.Cast) (*expr.Node, *syntax.Error) {
 
 // timePrecision returns the type of a literal or a cast. In plan version 1, as in Flink, a TIME has whole seconds.
 func (b *Binder) timePrecision(t sqltype.Type) sqltype.Type {
-	if t.Kind == sqltype.Time && b.PlanVersion < planversion.V2 {
+	if t.Kind == sqltype.Time && !b.PlanVersion.Has(planversion.ExactTypes) {
 		t.Precision = 0
 	}
 	return t

@@ -266,7 +266,7 @@ func (d *Difference) collect(staging, original *jobgraph.Graph) error {
 			if err != nil {
 				return err
 			}
-			p, err := calc.Plan(encode(calc.Config{Columns: d.columns}), []native.Input{{Schema: in, Changelog: true}}, nil)
+			p, err := calc.Plan(calc.Config{Columns: d.columns}, []native.Input{{Schema: in, Changelog: true}}, nil)
 			if err != nil {
 				return fmt.Errorf("%w: %w", ErrIncomparable, err)
 			}

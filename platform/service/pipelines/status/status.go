@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/plan/physical"
+	"github.com/weirstream/weir/platform/plan/legacy"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/store/objects"
@@ -173,7 +173,7 @@ func (s *Service) status(ctx context.Context, p *catalog.Pipeline) *weirv1.Pipel
 			out.Warnings = append(out.Warnings, w.Message+"; "+w.Hint)
 		}
 		if u.KnownFaults != "" {
-			out.Warnings = append(out.Warnings, u.KnownFaults+"; "+physical.UpgradeHint)
+			out.Warnings = append(out.Warnings, u.KnownFaults+"; "+legacy.UpgradeHint)
 		}
 	}
 	if n := s.deadletters.LettersDropped(ctx, p); n > 0 {

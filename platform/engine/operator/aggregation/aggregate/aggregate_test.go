@@ -211,13 +211,13 @@ func TestConfigurationsThatCannotWorkAreRefusedWithTheWayOut(t *testing.T) {
 		`{"aggregates":[{"fn":"count","as":"n"}],"every":"hour"}`:                                                   "unknown field",
 		`{"aggregates":[` + strings.Repeat(`{"fn":"count","as":"n"},`, MaxAggregates) + `{"fn":"count","as":"n"}]}`: "the limit is 31",
 	} {
-		_, err := Plan(json.RawMessage(config), []native.Input{in}, []string{"k"})
+		_, err := native.Typed(Plan)(json.RawMessage(config), []native.Input{in}, []string{"k"})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error is %v, want %q", config, err, want)
 		}
 	}
 	for _, key := range [][]string{nil, {"nobody"}, {"l"}} {
-		if _, err := Plan(json.RawMessage(`{"aggregates":[{"fn":"count","as":"n"}]}`), []native.Input{in}, key); err == nil {
+		if _, err := native.Typed(Plan)(json.RawMessage(`{"aggregates":[{"fn":"count","as":"n"}]}`), []native.Input{in}, key); err == nil {
 			t.Errorf("key %v was accepted", key)
 		}
 	}

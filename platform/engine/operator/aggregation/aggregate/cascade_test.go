@@ -23,11 +23,11 @@ func TestAnAggregateOverAnAggregateFollowsItsRetractions(t *testing.T) {
 		t.Logf("per %s", per)
 		r := rand.New(rand.NewPCG(seed, 0))
 		first := spec(words, fmt.Sprintf(`,"emit":"changelog","per":%q`, per), `{"fn":"count","as":"n"}`)
-		plan := first.MustPlan(t)
+		plan := first.Output(t)
 		if !plan.Changelog {
 			t.Fatal("the planner would not see that the first gives a changelog")
 		}
-		second := spec(native.Input{Schema: plan.Output, Changelog: plan.Changelog}, `,"emit":"changelog"`,
+		second := spec(native.Input{Schema: plan.Schema, Changelog: plan.Changelog}, `,"emit":"changelog"`,
 			`{"fn":"count","as":"words"}`, `{"fn":"min","column":"word","as":"first"}`)
 		second.Key = []string{"n"}
 		a := operatortest.Open(t, first, operatortest.KeepRows)

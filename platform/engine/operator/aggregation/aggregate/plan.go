@@ -1,7 +1,6 @@
 package aggregate
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -35,8 +34,8 @@ const (
 // Aggregate is one column of the output. Count without a column counts rows.
 type Aggregate struct {
 	Fn     string `json:"fn"`
-	Column string `json:"column,omitempty"`
-	As     string `json:"as"`
+	Column string `json:"column,omitempty" lineage:"column"`
+	As     string `json:"as" lineage:"result"`
 }
 
 // Emit says what the output is.
@@ -66,7 +65,7 @@ const (
 type Config struct {
 	Aggregates []Aggregate `json:"aggregates"`
 	Emit       Emit        `json:"emit,omitempty"`
-	Per        Per         `json:"per,omitempty"`
+	Per        Per         `json:"per,omitempty" lineage:"tuning"`
 	// Retracting is set by the planner: the input is a changelog.
 	Retracting bool `json:"retracting,omitempty"`
 }
@@ -75,11 +74,7 @@ type Config struct {
 const accumulators = "accumulators"
 
 // Plan checks a configuration against the input and infers the output.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	switch {
 	case len(inputs) != 1:
 		return native.Plan{}, native.Refuse("specify exactly one input", "an aggregate operator requires exactly one input, got %d", len(inputs))
@@ -99,7 +94,12 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		shape = append(shape, f.shape())
 	}
 	states[0].Value = strings.Join(shape, ";")
-	return native.Plan{Config: c, State: states, Output: out, Key: [][]string{key}, Changelog: c.Emit == Changelog}, nil
+	return native.Plan{Config: c, State: states, Output: out, Key: [][]string{key}}, nil
+}
+
+// Derive implements native.Deriver.
+func (c Config) Derive(o *native.Operator, out *native.Stream) {
+	out.Changelog, out.Keys = c.Emit == Changelog, o.KeyWith()
 }
 
 func (c *Config) complete() error {

@@ -1,8 +1,8 @@
 package groupagg
 
 import (
-	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
@@ -24,7 +24,7 @@ type Config struct {
 	// Always is set if a global aggregate has a result even while it has no input rows.
 	Always bool `json:"always,omitempty"`
 	// Closes is the key column with the window time. If it is set, a group has one result, when its window ends.
-	Closes string `json:"closes,omitempty"`
+	Closes string `json:"closes,omitempty" lineage:"column"`
 	// Delay holds back the watermark, in microseconds.
 	Delay int64 `json:"delay,omitempty"`
 	// Emit adds early and late results to a window.
@@ -32,7 +32,7 @@ type Config struct {
 	// AtEnd emits one result per group, at the end of the input.
 	AtEnd bool `json:"at_end,omitempty"`
 	// TTLMs is how long a group is kept after its last change. Zero means no expiry.
-	TTLMs int64 `json:"ttl_ms,omitempty"`
+	TTLMs int64 `json:"ttl_ms,omitempty" lineage:"tuning"`
 	// Partial is set if the last input column contains partial accumulators. It is the schema that Calls refer to.
 	Partial string `json:"partial,omitempty"`
 	// Running is set for the aggregate operator of a pipeline file.
@@ -44,15 +44,11 @@ const accumulators state.ID = 0
 
 // Plan validates a configuration against the input and infers the output: the key, then the
 // results.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) != 1 || len(key) == 0 {
 		return native.Plan{}, native.Refuse("", "an aggregation requires exactly one input, which must have a key")
 	}
-	c.Changes = c.Changes || inputs[0].Changelog
+	c.Changes, c.Calls = c.Changes || inputs[0].Changelog, slices.Clone(c.Calls)
 	for i := range c.Calls {
 		call := &c.Calls[i]
 		at := inputs[0].Schema.Index(call.Column)
@@ -77,9 +73,9 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 			shape += "quick;"
 		}
 	}
-	p := native.Plan{Config: c, Output: out, Key: [][]string{key}, Changelog: !c.final()}
+	p := native.Plan{Config: c, Output: out, Key: [][]string{key}}
 	if c.Running != nil {
-		shape, p.Changelog = shape+c.runningShape(inputs[0].Schema), !c.Running.Appends
+		shape += c.runningShape(inputs[0].Schema)
 	}
 	p.State = []jobgraph.State{{Name: "accumulators", Kind: "aggregating", Form: "framed", Codec: "sql accumulators", Value: shape}}
 	if set.Valued() {
@@ -94,6 +90,32 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		}
 	}
 	return p, nil
+}
+
+// Derive implements native.Deriver.
+func (c Config) Derive(o *native.Operator, out *native.Stream) {
+	out.Changelog, out.RetractionMs = !c.final(), c.TTLMs
+	if c.Running != nil {
+		out.Changelog = !c.Running.Appends
+	}
+	if c.Closes != "" && !out.Changelog {
+		out.Times = []string{c.Closes}
+	}
+	switch keys := o.KeyWith(); {
+	case c.Hidden == 0:
+		out.Keys = keys
+	case len(keys) > 0 && c.Hidden == len(keys[0].Columns): // all rows are one group
+		out.Keys = []native.Key{{}}
+	}
+}
+
+// Aggregates implements aggfunc.Caller.
+func (c Config) Aggregates() ([]aggfunc.Call, bool) { return c.Calls, c.Changes }
+
+// WithAggregates implements aggfunc.Aggregation.
+func (c Config) WithAggregates(calls []aggfunc.Call) any {
+	c.Calls = calls
+	return c
 }
 
 // final reports whether a group emits a single result without updates.

@@ -33,11 +33,7 @@ type PartialConfig struct {
 }
 
 // PlanPartial validates a configuration against the input and infers the output: the key, then the accumulators.
-func PlanPartial(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c PartialConfig
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func PlanPartial(c PartialConfig, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) != 1 || len(key) > 0 || inputs[0].Changelog || !Mergeable(c.Calls) {
 		return native.Plan{}, native.Refuse("", "a partial aggregation requires one append-only input and mergeable aggregate functions, and does not take a key")
 	}

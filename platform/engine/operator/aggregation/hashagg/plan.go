@@ -1,7 +1,6 @@
 package hashagg
 
 import (
-	"encoding/json"
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
@@ -14,12 +13,12 @@ import (
 const Kind = "hash_aggregate"
 
 // Plan validates a configuration against the input and infers the output: the key, then the results.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	p, err := groupagg.Plan(raw, inputs, key)
+func Plan(c groupagg.Config, inputs []native.Input, key []string) (native.Plan, error) {
+	p, err := groupagg.Plan(c, inputs, key)
 	if err != nil {
 		return native.Plan{}, err
 	}
-	if c, ok := p.Config.(groupagg.Config); !ok || c.Changes || !c.AtEnd || !Supports(c.Calls) {
+	if c.Changes || inputs[0].Changelog || !c.AtEnd || !Supports(c.Calls) {
 		return native.Plan{}, native.Refuse("", "a hash aggregation supports only bounded, append-only input and built-in aggregate functions")
 	}
 	if _, err := batch.NewKeyer(inputs[0].Schema, key); err != nil {

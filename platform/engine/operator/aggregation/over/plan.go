@@ -32,22 +32,22 @@ const (
 // Call is a window function that depends on a row's position.
 type Call struct {
 	Fn      string       `json:"fn"`
-	Column  string       `json:"column,omitempty"`  // for LAG and LEAD
-	Offset  int64        `json:"offset,omitempty"`  // for LAG and LEAD; for NTILE, the number of buckets
-	Default string       `json:"default,omitempty"` // the column whose value is used if there is no such row
+	Column  string       `json:"column,omitempty" lineage:"column"`  // for LAG and LEAD
+	Offset  int64        `json:"offset,omitempty"`                   // for LAG and LEAD; for NTILE, the number of buckets
+	Default string       `json:"default,omitempty" lineage:"column"` // the column whose value is used if there is no such row
 	Type    sqltype.Type `json:"type"`
-	As      string       `json:"as"`
+	As      string       `json:"as" lineage:"result"`
 }
 
 // Config is the operator's configuration in a job graph.
 type Config struct {
 	// Time is the event time column. Rows are processed in its order as the watermark passes them. If it is empty, all
 	// rows are buffered until the end of the input and sorted by Order.
-	Time  string        `json:"time,omitempty"`
+	Time  string        `json:"time,omitempty" lineage:"column"`
 	Order []ordering.By `json:"order,omitempty"`
 	// Closes is the time of the window that the key contains, or empty. The state of a key is deleted when its window
 	// ends. Without Time, its rows are processed then, instead of at the end of the input.
-	Closes string `json:"closes,omitempty"`
+	Closes string `json:"closes,omitempty" lineage:"column"`
 	// Then orders rows that have the same Time.
 	Then []ordering.By `json:"then,omitempty"`
 	// Rows selects a ROWS frame. Otherwise it is a RANGE frame, which includes the peers of a row.
@@ -63,9 +63,9 @@ type Config struct {
 	Places    []Call         `json:"places,omitempty"`
 	// Live emits results immediately, sorted by Order, and updates them as rows are inserted and retracted.
 	Live  bool  `json:"live,omitempty"`
-	TTLMs int64 `json:"ttl_ms,omitempty"` // for live results
+	TTLMs int64 `json:"ttl_ms,omitempty" lineage:"tuning"` // for live results
 	// Changes is set if the input is a changelog, whose current rows bound the state. Plan version 1 does not set it.
-	Changes bool `json:"changes,omitempty"`
+	Changes bool `json:"changes,omitempty" lineage:"implied"`
 }
 
 // waitsForWindow reports whether the rows of a key are processed together when their window ends.
@@ -78,11 +78,7 @@ func (c *Config) limitedByTime() bool {
 
 // Plan validates a configuration against the input and infers the output: its columns, then the
 // results.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) != 1 || len(key) == 0 || inputs[0].Changelog && !c.Live {
 		return native.Plan{}, native.Refuse("", "an OVER window requires one append-only input and a key")
 	}
@@ -93,7 +89,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	in := inputs[0].Schema.String()
 	if c.Live {
 		order, _ := json.Marshal(c.Order) // plain data
-		p := native.Plan{Config: c, Output: out, Key: [][]string{key}, Changelog: true, State: eventtimebuffer.States(in + " by " + string(order))}
+		p := native.Plan{Config: c, Output: out, Key: [][]string{key}, State: eventtimebuffer.States(in + " by " + string(order))}
 		for i := range p.State {
 			if c.TTLMs > 0 {
 				p.State[i].TTLMs, p.State[i].TTLOn = c.TTLMs, "write"
@@ -110,6 +106,20 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	}
 	return p, nil
 }
+
+// Derive implements native.Deriver.
+func (c Config) Derive(o *native.Operator, out *native.Stream) {
+	switch out.Changelog = c.Live; {
+	case c.Live:
+	case c.Time == "" && c.Closes != "":
+		out.Times = []string{c.Closes}
+	default:
+		out.Times = o.Input(0).Times
+	}
+}
+
+// Aggregates implements aggfunc.Caller.
+func (c Config) Aggregates() ([]aggfunc.Call, bool) { return c.Calls, c.Changes }
 
 func (c *Config) build(in *schema.Schema) (*schema.Schema, *aggfunc.Set, error) {
 	if c.Live && (c.Time != "" || c.Closes != "") {

@@ -4,7 +4,6 @@ package changelognormalize
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 
 	"github.com/weirstream/weir/abi/frame"
@@ -24,18 +23,14 @@ const Kind = "newest"
 // Config is the operator's configuration in a job graph.
 type Config struct {
 	// ForwardUnchanged is set if an identical row is emitted as an update, so that it renews state with a TTL downstream.
-	ForwardUnchanged bool `json:"forward_unchanged,omitempty"`
+	ForwardUnchanged bool `json:"forward_unchanged,omitempty" lineage:"tuning"`
 }
 
 // held is the state that stores the latest row of a key.
 const held state.ID = 0
 
 // Plan checks the input and infers the output, which has the same columns.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) != 1 || len(key) == 0 {
 		return native.Plan{}, native.Refuse("", "changelog normalization requires exactly one input, which must have a key")
 	}
@@ -43,9 +38,15 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	if _, err := batch.NewKeyer(in, key); err != nil {
 		return native.Plan{}, native.Refuse("", "%v", err)
 	}
-	return native.Plan{Config: c, Output: in, Key: [][]string{key}, Changelog: true, State: []jobgraph.State{
+	return native.Plan{Config: c, Output: in, Key: [][]string{key}, State: []jobgraph.State{
 		{Name: "row", Kind: "value", Form: "framed", Codec: "sql row", Value: in.String()},
 	}}, nil
+}
+
+// Derive implements native.Deriver.
+func (Config) Derive(o *native.Operator, out *native.Stream) {
+	out.Changelog, out.Keys = true, o.KeyWith()
+	out.Times, out.ComputedTime = o.Input(0).Times, o.Input(0).ComputedTime
 }
 
 // Operator stores the latest row of each key.

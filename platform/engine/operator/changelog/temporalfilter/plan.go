@@ -9,7 +9,6 @@
 package temporalfilter
 
 import (
-	"encoding/json"
 	"slices"
 	"strings"
 
@@ -39,7 +38,7 @@ const MaxMarks = 64
 // Mark is an additional output column that reports whether a condition is currently true.
 type Mark struct {
 	Condition *expr.Node `json:"condition"`
-	As        string     `json:"as"`
+	As        string     `json:"as" lineage:"result"`
 }
 
 // conditions returns the conditions in the order of their bits in a status.
@@ -72,11 +71,7 @@ const (
 )
 
 // Plan validates a configuration against the input. The output is a changelog with the columns of the input and the marks.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) != 1 || len(key) == 0 || (c.Condition == nil) == (len(c.Marks) == 0) || len(c.Marks) > MaxMarks {
 		return native.Plan{}, native.Refuse("", "a temporal filter requires exactly one input and a key, and must define either a condition or up to %d columns that depend on the current time", MaxMarks)
 	}
@@ -93,8 +88,13 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		return native.Plan{}, native.Refuse("", "%v", err)
 	}
 	c.Changes = inputs[0].Changelog
-	return native.Plan{Config: c, Output: out, Key: [][]string{key}, Changelog: true, State: []jobgraph.State{
+	return native.Plan{Config: c, Output: out, Key: [][]string{key}, State: []jobgraph.State{
 		{Name: "status", Kind: "value", Form: "framed", Codec: "temporal filter status", Value: strings.Join(conditions, "; ")},
 		{Name: "rows", Kind: "map", Form: "hosted", Codec: "temporal filter rows", Value: in.String()},
 	}}, nil
+}
+
+// Derive implements native.Deriver.
+func (Config) Derive(_ *native.Operator, out *native.Stream) {
+	out.Changelog = true
 }

@@ -3,7 +3,6 @@ package view
 import (
 	"bytes"
 	"encoding/binary"
-	"encoding/json"
 	"fmt"
 
 	"github.com/weirstream/weir/platform/engine/operator"
@@ -24,7 +23,7 @@ const MirrorKind = "view_mirror"
 type MirrorConfig struct{}
 
 // PlanMirror validates the input, which must be a view source, and returns the columns of its table.
-func PlanMirror(_ json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
+func PlanMirror(_ MirrorConfig, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) != 1 || len(key) != 1 {
 		return native.Plan{}, native.Refuse("", "a view synchronization operator requires exactly one input and exactly one key column")
 	}
@@ -32,9 +31,14 @@ func PlanMirror(_ json.RawMessage, inputs []native.Input, key []string) (native.
 	if err != nil {
 		return native.Plan{}, native.Refuse("", "%v", err)
 	}
-	return native.Plan{Config: MirrorConfig{}, Output: table, Key: [][]string{key}, Changelog: true, State: []jobgraph.State{
+	return native.Plan{Config: MirrorConfig{}, Output: table, Key: [][]string{key}, State: []jobgraph.State{
 		{Name: State, Kind: "map", Form: "hosted", Codec: "sql mirrored rows", Value: table.String()},
 	}}, nil
+}
+
+// Derive implements native.Deriver.
+func (MirrorConfig) Derive(_ *native.Operator, out *native.Stream) {
+	out.Changelog = true
 }
 
 // Mirror keeps a copy of another pipeline's view, and turns the updates of a view source into a changelog. Because it emits

@@ -3,8 +3,6 @@
 package view
 
 import (
-	"encoding/json"
-
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -30,18 +28,14 @@ type Config struct {
 	// Unordered is set if the changes of a key can arrive from several tasks, as after a join on other columns.
 	Unordered bool `json:"unordered,omitempty"`
 	// TTLMs is how long a row is retained after it arrives. 0 means indefinitely.
-	TTLMs int64 `json:"ttl_ms,omitempty"`
+	TTLMs int64 `json:"ttl_ms,omitempty" lineage:"tuning"`
 }
 
 // State is the name of the state that contains the rows.
 const State = "rows"
 
 // Plan validates the input. Without a key, rows are stored by all columns whose types can be keys.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) != 1 {
 		return native.Plan{}, native.Refuse("", "a view requires exactly one input")
 	}
@@ -74,6 +68,11 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		states = append(states, state)
 	}
 	return native.Plan{Config: c, Output: in, Key: [][]string{key}, State: states}, nil
+}
+
+// Derive implements native.Deriver.
+func (Config) Derive(_ *native.Operator, out *native.Stream) {
+	out.Changelog = false // a view emits no rows
 }
 
 // layout describes where the columns of a row are stored: in the state's key or in its value.

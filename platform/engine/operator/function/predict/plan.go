@@ -28,21 +28,17 @@ const (
 type Config struct {
 	Model        string `json:"model"` // the name in the script
 	Task         Task   `json:"task"`
-	Column       string `json:"column"`
-	As           string `json:"as"`
-	SystemPrompt string `json:"system_prompt,omitempty"`
+	Column       string `json:"column" lineage:"column"`
+	As           string `json:"as" lineage:"result"`
+	SystemPrompt string `json:"system_prompt,omitempty" lineage:"code"`
 	// Parameters are the fields of each request's body, apart from the input.
-	Parameters map[string]json.RawMessage `json:"model_parameters"`
+	Parameters map[string]json.RawMessage `json:"model_parameters" lineage:"code"`
 	// Endpoint is stored as "options", because lineage ignores that field: a new key or limit keeps the state.
-	Endpoint endpoint.Config `json:"options"`
+	Endpoint endpoint.Config `json:"options" lineage:"tuning"`
 }
 
 // Plan validates a configuration against the input.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) != 1 || len(key) == 0 || inputs[0].Changelog {
 		return native.Plan{}, native.Refuse("", "ML_PREDICT requires one append-only input and a key")
 	}
@@ -60,4 +56,9 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		return native.Plan{}, native.Refuse("", "%v", err)
 	}
 	return native.Plan{Config: c, Output: out, Key: [][]string{key}, State: rowqueue.States("predict "+string(c.Task), in)}, nil
+}
+
+// Derive implements native.Deriver.
+func (Config) Derive(o *native.Operator, out *native.Stream) {
+	out.Times = o.Input(0).Times
 }

@@ -31,7 +31,7 @@ const AwaitCalcKind = "await_calc"
 type AwaitCalcConfig struct {
 	calc.Config
 	// Functions are stored as "options", because lineage ignores that field: a new module or key keeps the queue.
-	Functions map[string]Config `json:"options"`
+	Functions map[string]Config `json:"options" lineage:"tuning"`
 }
 
 // AwaitingFunctions returns the sorted names of the functions that have endpoints.

@@ -43,13 +43,13 @@ const (
 
 // Config is the operator's part of a job graph.
 type Config struct {
-	Module   string          `json:"module"` // digest
-	Function string          `json:"function"`
+	Module   string          `json:"module" lineage:"code"` // digest
+	Function string          `json:"function" lineage:"identity"`
 	Config   json.RawMessage `json:"config,omitempty"` // the function's own
 	// Address is the type of a stateful function: its outputs get the caller's columns.
 	Address string `json:"address,omitempty"`
 	// Broadcast: the operator handles the function's broadcast inputs, and no others.
-	Broadcast bool `json:"broadcast,omitempty"`
+	Broadcast bool `json:"broadcast,omitempty" lineage:"identity"`
 	// DeadLetters: refused rows go to the output after the function's own; otherwise they fail the job.
 	DeadLetters bool `json:"dead_letters,omitempty"`
 	// CallTimeoutMs and MemoryPages override the defaults.

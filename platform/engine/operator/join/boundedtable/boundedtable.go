@@ -43,18 +43,14 @@ const itemRead = "read"
 
 // Config is the operator's configuration in a job graph.
 type Config struct {
-	RightKey []string `json:"right_key"`
+	RightKey []string `json:"right_key" lineage:"rightkey"`
 	Keep     bool     `json:"keep,omitempty"` // keep rows without a match, padded with NULL
 	// Condition refers to the stream's columns followed by the table's. It can be nil.
 	Condition *expr.Node `json:"condition,omitempty"`
 }
 
 // Plan validates a configuration against the inputs and infers the output: the columns of both.
-func Plan(raw json.RawMessage, in []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, in []native.Input, key []string) (native.Plan, error) {
 	if len(in) != inputs || len(key) == 0 || len(key) != len(c.RightKey) || in[rows].Changelog {
 		return native.Plan{}, native.Refuse("", "a lookup join requires an equality condition and an append-only left input")
 	}
@@ -71,6 +67,11 @@ func Plan(raw json.RawMessage, in []native.Input, key []string) (native.Plan, er
 		{Name: "waiting", Kind: "list", Form: "hosted", Codec: "sql rows", Value: in[rows].Schema.String()},
 		{Name: "table", Kind: "list", Form: "hosted", Codec: "sql rows", Value: in[table].Schema.String()},
 	}}, nil
+}
+
+// Derive implements native.Deriver.
+func (Config) Derive(o *native.Operator, out *native.Stream) {
+	out.Changelog, out.Times = false, o.Input(rows).Times
 }
 
 // Operator joins rows with the table.

@@ -25,10 +25,10 @@ const IntervalKind = "interval_join"
 // is between From and To microseconds, inclusive.
 type IntervalConfig struct {
 	Join        string        `json:"join"`
-	RightKey    []string      `json:"right_key"`
-	NullsMatch  []int         `json:"nulls_match,omitempty"` // the indexes of the keys in which NULL equals NULL
-	RightPrefix string        `json:"right_prefix,omitempty"`
-	Times       [sides]string `json:"times"`
+	RightKey    []string      `json:"right_key" lineage:"rightkey"`
+	NullsMatch  []int         `json:"nulls_match,omitempty" lineage:"keypositions"` // the indexes of the keys in which NULL equals NULL
+	RightPrefix string        `json:"right_prefix,omitempty" lineage:"prefix"`
+	Times       [sides]string `json:"times" lineage:"column"`
 	From        int64         `json:"from"`
 	To          int64         `json:"to"`
 	Condition   *expr.Node    `json:"condition,omitempty"`
@@ -53,11 +53,7 @@ func (c *IntervalConfig) schemas(l, r *schema.Schema) (pair, out *schema.Schema,
 }
 
 // PlanInterval validates a configuration against the inputs and infers the output.
-func PlanInterval(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c IntervalConfig
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func PlanInterval(c IntervalConfig, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) != sides || len(key) == 0 || len(key) != len(c.RightKey) || inputs[0].Changelog || inputs[1].Changelog {
 		return native.Plan{}, native.Refuse("", "an interval join requires two append-only inputs with the same number of key columns")
 	}
@@ -75,6 +71,11 @@ func PlanInterval(raw json.RawMessage, inputs []native.Input, key []string) (nat
 		p.State = append(p.State, jobgraph.State{Name: name, Kind: "map", Form: "hosted", Codec: "sql rows by time", Value: inputs[i].Schema.String()})
 	}
 	return p, nil
+}
+
+// Derive implements native.Deriver.
+func (c IntervalConfig) Derive(_ *native.Operator, out *native.Stream) {
+	out.Changelog, out.Times = false, []string{c.Times[0], c.RightPrefix + c.Times[1]}
 }
 
 // Interval is the interval join. It stores a row until no match can arrive, and an outer join then

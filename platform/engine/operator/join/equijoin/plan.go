@@ -1,7 +1,6 @@
 package equijoin
 
 import (
-	"encoding/json"
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -31,21 +30,21 @@ var sideNames = [sides]string{"left", "right"}
 type Config struct {
 	Join string `json:"join"`
 	// RightKey are the key columns of the right input, in the order of the left ones.
-	RightKey []string `json:"right_key"`
+	RightKey []string `json:"right_key" lineage:"rightkey"`
 	// RightPrefix is prepended to the names of the right columns.
-	RightPrefix string `json:"right_prefix,omitempty"`
+	RightPrefix string `json:"right_prefix,omitempty" lineage:"prefix"`
 	// NullsMatch lists the indexes of the key columns in which NULL equals NULL.
-	NullsMatch []int `json:"nulls_match,omitempty"`
+	NullsMatch []int `json:"nulls_match,omitempty" lineage:"keypositions"`
 	// Condition refers to the left columns followed by the right columns.
 	Condition *expr.Node    `json:"condition,omitempty"`
 	Changes   [sides]bool   `json:"changes"`
-	TTLMs     [sides]int64  `json:"ttl_ms,omitzero"`
-	Closes    [sides]string `json:"closes,omitzero"` // the window time columns of a window join
+	TTLMs     [sides]int64  `json:"ttl_ms,omitzero" lineage:"tuning"`
+	Closes    [sides]string `json:"closes,omitzero" lineage:"column"` // the window time columns of a window join
 	// DistinctPartners makes a semi or anti join count equal right rows as one partner. A duplicate then does not
 	// visit all left rows of its key.
 	DistinctPartners bool `json:"distinct_partners,omitempty"`
 	// StampsRows makes a row expire by its own age, even if the updates of its number of matches renew its state entry.
-	StampsRows bool `json:"stamps_rows,omitempty"`
+	StampsRows bool `json:"stamps_rows,omitempty" lineage:"tuning"`
 	// Ordered selects the inner join of a pipeline file, which has no condition. Pairs follow the order in which their rows
 	// have arrived, and keep event times and row kinds. The right key is not part of the output.
 	Ordered bool `json:"ordered,omitempty"`
@@ -53,11 +52,7 @@ type Config struct {
 
 // Plan validates a configuration against the inputs and infers the output: the left columns, then
 // the right columns except for Semi and Anti.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) != sides || len(key) == 0 || len(key) != len(c.RightKey) {
 		return native.Plan{}, native.Refuse("", "a join requires two inputs with the same number of key columns")
 	}
@@ -71,7 +66,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 			return native.Plan{}, native.Refuse("", "%v", err)
 		}
 	}
-	p := native.Plan{Config: c, Output: out, Key: [][]string{key, c.RightKey}, Changelog: c.changes()}
+	p := native.Plan{Config: c, Output: out, Key: [][]string{key, c.RightKey}}
 	for i, name := range sideNames {
 		st := jobgraph.State{Name: name, Kind: "map", Form: "hosted", Codec: "sql join rows", Value: inputs[i].Schema.String()}
 		if c.Ordered {
@@ -85,6 +80,28 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		p.State = append(p.State, st)
 	}
 	return p, nil
+}
+
+// Derive implements native.Deriver.
+func (c Config) Derive(_ *native.Operator, out *native.Stream) {
+	out.Changelog = c.changes()
+	if c.Closes[0] != "" {
+		out.Times = []string{c.Closes[0], c.RightPrefix + c.Closes[1]}
+	}
+	if min(c.TTLMs[0], c.TTLMs[1]) > 0 && !c.retractsExpiredRows() {
+		out.RetractionMs = max(c.TTLMs[0], c.TTLMs[1])
+	}
+}
+
+// retractsExpiredRows reports whether the join can pass on the retraction of a row that has expired from its state.
+func (c *Config) retractsExpiredRows() bool {
+	switch c.Join {
+	case Inner:
+		return false
+	case Left, Semi, Anti:
+		return c.Changes[0]
+	}
+	return c.Changes[0] || c.Changes[1]
 }
 
 // changes reports whether the output can contain retractions.

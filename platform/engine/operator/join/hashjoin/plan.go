@@ -1,8 +1,6 @@
 package hashjoin
 
 import (
-	"encoding/json"
-
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -23,23 +21,19 @@ const (
 // Config is the operator's configuration in a job graph. The fields have the same meaning as in equijoin.Config.
 type Config struct {
 	Join       string     `json:"join"`
-	RightKey   []string   `json:"right_key"`
-	NullsMatch []int      `json:"nulls_match,omitempty"`
+	RightKey   []string   `json:"right_key" lineage:"rightkey"`
+	NullsMatch []int      `json:"nulls_match,omitempty" lineage:"keypositions"`
 	Condition  *expr.Node `json:"condition,omitempty"`
 }
 
 // Plan validates a configuration against the inputs and infers the output: the left columns, then the right columns
 // except for semi and anti joins.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
-	p, err := equijoin.Plan(raw, inputs, key)
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
+	p, err := equijoin.Plan(equijoin.Config{Join: c.Join, RightKey: c.RightKey, NullsMatch: c.NullsMatch, Condition: c.Condition}, inputs, key)
 	if err != nil {
 		return native.Plan{}, err
 	}
-	p.Config, p.Changelog, p.State = c, false, nil
+	p.Config, p.State = c, nil
 	for side, name := range [sides]string{"left", "right"} {
 		in := inputs[side]
 		if in.Changelog {
@@ -51,6 +45,11 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		p.State = append(p.State, jobgraph.State{Name: name, Kind: "list", Form: "hosted", Codec: "column blocks", Value: in.Schema.String()})
 	}
 	return p, nil
+}
+
+// Derive implements native.Deriver.
+func (Config) Derive(_ *native.Operator, out *native.Stream) {
+	out.Changelog = false
 }
 
 // emitsPairs reports whether the result contains the columns of both sides.

@@ -25,17 +25,17 @@ const Kind = "ask"
 type Config struct {
 	// Connector and Options are passed to Deps.Open to create the lookup.
 	Connector string          `json:"connector"`
-	Options   json.RawMessage `json:"options,omitempty"`
-	Columns   string          `json:"columns"` // the schema of the requested columns
-	As        []string        `json:"as"`      // their names in the output
-	Key       []string        `json:"key"`     // columns of the input
+	Options   json.RawMessage `json:"options,omitempty" lineage:"tuning"`
+	Columns   string          `json:"columns"`              // the schema of the requested columns
+	As        []string        `json:"as" lineage:"result"`  // their names in the output
+	Key       []string        `json:"key" lineage:"column"` // columns of the input
 	RightKey  []string        `json:"right_key"`
 	Keep      bool            `json:"keep,omitempty"` // keep rows without a match, padded with NULL
 	// Condition refers to the output columns. It can be nil.
 	Condition *expr.Node `json:"condition,omitempty"`
 	// The cache holds up to CacheRows results, each for CacheMs. Zero disables caching.
-	CacheRows int64 `json:"cache_rows,omitempty"`
-	CacheMs   int64 `json:"cache_ms,omitempty"`
+	CacheRows int64 `json:"cache_rows,omitempty" lineage:"tuning"`
+	CacheMs   int64 `json:"cache_ms,omitempty" lineage:"tuning"`
 }
 
 // output returns the schema of the requested columns, and the output: the input columns followed by the renamed requested ones.
@@ -59,11 +59,7 @@ func (c *Config) output(rows *schema.Schema) (wanted, out *schema.Schema, err er
 }
 
 // Plan validates a configuration against the input and infers the output: the columns of both.
-func Plan(raw json.RawMessage, in []native.Input, _ []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, in []native.Input, _ []string) (native.Plan, error) {
 	if len(in) != 1 || len(c.Key) == 0 || len(c.Key) != len(c.RightKey) || in[0].Changelog {
 		return native.Plan{}, native.Refuse("", "a lookup join requires an equality condition and an append-only input")
 	}

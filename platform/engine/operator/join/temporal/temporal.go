@@ -33,9 +33,9 @@ const (
 
 // Config is the operator's configuration in a job graph.
 type Config struct {
-	RightKey []string       `json:"right_key"`
-	Times    [inputs]string `json:"times"`          // columns
-	Keep     bool           `json:"keep,omitempty"` // keep rows without a valid version, padded with NULL
+	RightKey []string       `json:"right_key" lineage:"rightkey"`
+	Times    [inputs]string `json:"times" lineage:"column"` // columns
+	Keep     bool           `json:"keep,omitempty"`         // keep rows without a valid version, padded with NULL
 	// Condition refers to the left columns followed by the right columns. It can be nil.
 	Condition *expr.Node `json:"condition,omitempty"`
 }
@@ -49,11 +49,7 @@ const (
 )
 
 // Plan validates a configuration against the inputs and infers the output: the columns of both.
-func Plan(raw json.RawMessage, in []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, in []native.Input, key []string) (native.Plan, error) {
 	if len(in) != inputs || len(key) == 0 || len(key) != len(c.RightKey) || in[left].Changelog {
 		return native.Plan{}, native.Refuse("", "a temporal join requires equality keys and an append-only left input")
 	}
@@ -71,6 +67,11 @@ func Plan(raw json.RawMessage, in []native.Input, key []string) (native.Plan, er
 		{Name: "versions", Kind: "map", Form: "hosted", Codec: "sql versions", Value: in[right].Schema.String()},
 		{Name: "next", Kind: "value", Form: "framed", Codec: "number"},
 	}}, nil
+}
+
+// Derive implements native.Deriver.
+func (Config) Derive(o *native.Operator, out *native.Stream) {
+	out.Changelog, out.Times = false, o.Input(left).Times
 }
 
 // Operator joins rows with versions.

@@ -28,7 +28,7 @@ type Config struct {
 	First int64 `json:"first,omitempty"`
 	Last  int64 `json:"last,omitempty"`
 	// Number is the name of the row number column, or empty for none.
-	Number string `json:"number,omitempty"`
+	Number string `json:"number,omitempty" lineage:"result"`
 	// LastWins sorts the most recent row first among ties.
 	LastWins bool `json:"last_wins,omitempty"`
 	Changes  bool `json:"changes,omitempty"` // the input contains retractions
@@ -42,11 +42,7 @@ const blocks state.ID = 0
 const maxRow = state.MaxValueBytes / 2
 
 // Plan validates a configuration against the input and infers the output.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) != 1 || len(key) != 1 {
 		return native.Plan{}, native.Refuse("", "a sort requires exactly one input and a constant partitioning key")
 	}
@@ -59,6 +55,11 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	return native.Plan{Config: c, Output: out, Key: [][]string{key}, State: []jobgraph.State{
 		{Name: "blocks", Kind: "value", Form: "framed", Codec: "sorted rows", Value: inputs[0].Schema.String() + " by " + string(order)},
 	}}, nil
+}
+
+// Derive implements native.Deriver.
+func (Config) Derive(_ *native.Operator, out *native.Stream) {
+	out.Changelog = false
 }
 
 func (c *Config) build(in *schema.Schema) (*schema.Schema, *ordering.Order, error) {

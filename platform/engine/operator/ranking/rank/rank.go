@@ -33,17 +33,17 @@ type Config struct {
 	First int64 `json:"first,omitempty"`
 	Last  int64 `json:"last,omitempty"`
 	// Number is the name of the row number column, or empty for none.
-	Number string `json:"number,omitempty"`
+	Number string `json:"number,omitempty" lineage:"result"`
 	// LastWins sorts the most recent row first among ties.
 	LastWins bool `json:"last_wins,omitempty"`
 	Changes  bool `json:"changes,omitempty"`
 	// Closes is the column with the window time. The result is emitted when the window ends.
-	Closes string `json:"closes,omitempty"`
+	Closes string `json:"closes,omitempty" lineage:"column"`
 	// AtEnd emits the result at the end of the input.
 	AtEnd bool  `json:"at_end,omitempty"`
-	TTLMs int64 `json:"ttl_ms,omitempty"`
+	TTLMs int64 `json:"ttl_ms,omitempty" lineage:"tuning"`
 	// ForwardsDeletes emits a retraction even if the group has no rows, because a keyed sink outlives expired or dropped state.
-	ForwardsDeletes bool `json:"forwards_deletes,omitempty"`
+	ForwardsDeletes bool `json:"forwards_deletes,omitempty" lineage:"tuning"`
 }
 
 // The states.
@@ -53,11 +53,7 @@ const (
 )
 
 // Plan validates a configuration against the input and infers the output.
-func Plan(raw json.RawMessage, inputs []native.Input, groupKey []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, groupKey []string) (native.Plan, error) {
 	if len(inputs) != 1 || len(groupKey) == 0 {
 		return native.Plan{}, native.Refuse("", "a top-N operator requires one input and a key")
 	}
@@ -68,7 +64,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, groupKey []string) (native
 		return native.Plan{}, err
 	}
 	order, _ := json.Marshal(c.Order) // plain data
-	p := native.Plan{Config: c, Output: out, Key: [][]string{groupKey}, Changelog: !c.once() && !c.stays()}
+	p := native.Plan{Config: c, Output: out, Key: [][]string{groupKey}}
 	value := inputs[0].Schema.String() + " by " + string(order)
 	p.State = []jobgraph.State{
 		{Name: "rows", Kind: "map", Form: "hosted", Codec: "sql ranked rows", Value: value},
@@ -83,6 +79,23 @@ func Plan(raw json.RawMessage, inputs []native.Input, groupKey []string) (native
 		}
 	}
 	return p, nil
+}
+
+// Derive implements native.Deriver.
+func (c Config) Derive(o *native.Operator, out *native.Stream) {
+	out.Changelog, out.RetractionMs = !c.once() && !c.stays(), c.TTLMs
+	switch {
+	case c.Last == 1:
+		out.Keys = o.KeyWith()
+	case c.Number != "":
+		out.Keys = o.KeyWith(c.Number)
+	}
+	switch {
+	case c.Closes != "":
+		out.Times = []string{c.Closes}
+	case c.stays() || c.Last == 1 && !c.AtEnd: // a deduplication emits a row when it arrives
+		out.Times = o.Input(0).Times
+	}
 }
 
 // once reports whether results are final.

@@ -21,10 +21,10 @@ type Config struct {
 	// First and Last are the selected ranks, from 1.
 	First  int64  `json:"first,omitempty"`
 	Last   int64  `json:"last"`
-	Number string `json:"number,omitempty"` // the column with the rank, or empty
+	Number string `json:"number,omitempty" lineage:"result"` // the column with the rank, or empty
 	// Changes is set if the input contains retractions. The rows after the last rank are then stored as well.
 	Changes bool  `json:"changes,omitempty"`
-	TTLMs   int64 `json:"ttl_ms,omitempty"`
+	TTLMs   int64 `json:"ttl_ms,omitempty" lineage:"tuning"`
 }
 
 // The states of a key:
@@ -42,11 +42,7 @@ const (
 )
 
 // Plan validates a configuration against the input. The output has the columns of the input, followed by the rank.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) != 1 || len(key) == 0 || len(c.Order) == 0 || c.Last < 1 {
 		return native.Plan{}, native.Refuse("", "a top-N operator with ties requires one input, a key, a sort order and a last rank")
 	}
@@ -60,7 +56,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	}
 	c.First, c.Changes = max(c.First, 1), inputs[0].Changelog
 	order, _ := json.Marshal(c.Order) // plain data
-	p := native.Plan{Config: c, Output: out, Key: [][]string{key}, Changelog: true}
+	p := native.Plan{Config: c, Output: out, Key: [][]string{key}}
 	for _, name := range []string{"peers", "rows"} {
 		s := jobgraph.State{Name: name, Kind: "map", Form: "hosted", Codec: "sql tied " + name, Value: in.String() + " by " + string(order)}
 		if c.TTLMs > 0 {
@@ -69,4 +65,9 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		p.State = append(p.State, s)
 	}
 	return p, nil
+}
+
+// Derive implements native.Deriver.
+func (c Config) Derive(_ *native.Operator, out *native.Stream) {
+	out.Changelog, out.RetractionMs = true, c.TTLMs
 }

@@ -29,16 +29,16 @@ const maxUnkeyedBytes = 1_000_000
 // Call is one aggregate over the rows of a group.
 type Call struct {
 	Fn        string       `json:"fn"`
-	Column    string       `json:"column,omitempty"` // empty for COUNT(*)
-	Filter    string       `json:"filter,omitempty"` // a column: only rows where it is TRUE count
+	Column    string       `json:"column,omitempty" lineage:"column"` // empty for COUNT(*)
+	Filter    string       `json:"filter,omitempty" lineage:"column"` // a column: only rows where it is TRUE count
 	Distinct  bool         `json:"distinct,omitempty"`
 	Separator string       `json:"separator,omitempty"` // of LISTAGG
 	Fractions []float64    `json:"fractions,omitempty"` // of PERCENTILE
 	Type      sqltype.Type `json:"type"`                // of the result
-	As        string       `json:"as"`
+	As        string       `json:"as" lineage:"result"`
 	// Quick selects a representation of variable-width values that requires fewer reads and writes. It is for
 	// append-only input and groups that are never merged, and it never deletes distinct values.
-	Quick bool `json:"quick,omitempty"`
+	Quick bool `json:"quick,omitempty" lineage:"tuning"`
 	// Precise makes a variance avoid cancellation, and a sum avoid intermediate overflow. Plan version 1 lacks it, because
 	// a retraction is recomputed and must equal the result that an earlier release has emitted.
 	Precise bool `json:"precise,omitempty"`
@@ -47,7 +47,7 @@ type Call struct {
 	// Corrected makes PERCENTILE sort NaN last, and ignore a neighbor that has no weight. Plan versions 1 and 2 lack it.
 	Corrected bool `json:"corrected,omitempty"`
 	// Module and Function identify the UDF if Fn names a function in a module, such as "fees.wasm#typical".
-	Module   string `json:"module,omitempty"`
+	Module   string `json:"module,omitempty" lineage:"code"`
 	Function string `json:"function,omitempty"`
 }
 

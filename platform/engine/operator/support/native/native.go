@@ -1,6 +1,5 @@
-// Package native is what a native operator tells the planner about itself: the
-// schema it gives, the state it keeps, and whether its rows are a changelog. It
-// must not know any operator, nor how a plan becomes a job graph.
+// Package native contains the types by which an operator describes itself to the planner: its columns, its state, and the
+// properties of its output. It does not depend on any operator, or on how a plan becomes a job graph.
 package native
 
 import (
@@ -15,21 +14,51 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Input is what comes into an operator.
-type Input struct {
-	Name      string // of the output that is read, for messages
-	Schema    *schema.Schema
-	Changelog bool // rows may take back earlier ones
-}
+// Input is a stream that an operator reads.
+type Input = Stream
 
 // Plan is a native operator whose configuration and inputs fit together.
 type Plan struct {
-	Config    any // what the operator reads at Open
-	State     []jobgraph.State
-	Output    *schema.Schema
-	Key       [][]string // per input; nil: not keyed
-	Changelog bool       // of the output
-	Side      []Side     // further outputs
+	Config any // what the operator reads at Open
+	State  []jobgraph.State
+	Output *schema.Schema
+	Key    [][]string // per input; nil: not keyed
+	Side   []Side     // further outputs
+}
+
+// Outputs returns the outputs of the operator, without their properties.
+func (p *Plan) Outputs() []Stream {
+	outputs := []Stream{{Schema: p.Output}}
+	for _, side := range p.Side {
+		outputs = append(outputs, Stream{Name: side.Name, Schema: side.Schema})
+	}
+	return outputs
+}
+
+// Planner validates a configuration against its inputs. The configuration is typed, or a json.RawMessage.
+type Planner func(config any, inputs []Input, key []string) (Plan, error)
+
+// Typed returns the Planner for a Plan function. That function must not modify what its configuration refers to.
+func Typed[C any](plan func(C, []Input, []string) (Plan, error)) Planner {
+	return func(config any, inputs []Input, key []string) (Plan, error) {
+		c, err := ConfigAs[C](config)
+		if err != nil {
+			return Plan{}, err
+		}
+		return plan(c, inputs, key)
+	}
+}
+
+// ConfigAs returns a configuration that is a C, and decodes one that is a json.RawMessage.
+func ConfigAs[C any](config any) (c C, err error) {
+	switch config := config.(type) {
+	case C:
+		return config, nil
+	case json.RawMessage:
+		err = Decode(config, &c)
+		return c, err
+	}
+	return c, fmt.Errorf("the configuration is a %T, but a %T is required", config, c)
 }
 
 // Side is an output beside the main one, which others read as OPERATOR.NAME.

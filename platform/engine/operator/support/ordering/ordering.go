@@ -13,7 +13,7 @@ import (
 
 // By is a sort column.
 type By struct {
-	Column     string `json:"column"`
+	Column     string `json:"column" lineage:"column"`
 	Descending bool   `json:"descending,omitempty"`
 	// NullsApart sorts NULL as the greatest value instead of the least.
 	NullsApart bool `json:"nulls_apart,omitempty"`

@@ -33,15 +33,23 @@ type Config struct {
 }
 
 // Plan validates a configuration against the input and infers the output.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) != 1 || len(key) > 0 {
 		return native.Plan{}, native.Refuse("", "a calc operator requires exactly one input and does not take a key")
 	}
 	return c.Plan(inputs[0], nil)
+}
+
+// Calculation returns c. The configurations that embed a Config inherit the method.
+func (c Config) Calculation() Config { return c }
+
+// Projection implements native.Projector.
+func (c Config) Projection(*schema.Schema) native.Projection {
+	p := native.Projection{Where: c.Where, Flattens: c.KindColumn != "", Columns: make([]native.ProjectedColumn, len(c.Columns))}
+	for i, column := range c.Columns {
+		p.Columns[i] = native.ProjectedColumn{Name: column.Name, Value: column.Value}
+	}
+	return p
 }
 
 // Plan validates a configuration whose expressions call UDFs, and infers the output.
@@ -53,7 +61,7 @@ func (c *Config) Plan(in native.Input, callees Callees) (native.Plan, error) {
 	if _, err := compile(c, in.Schema, out, callees); err != nil {
 		return native.Plan{}, native.Refuse("", "%v", err)
 	}
-	return native.Plan{Config: *c, Output: out, Changelog: in.Changelog && c.KindColumn == ""}, nil
+	return native.Plan{Config: *c, Output: out}, nil
 }
 
 // Callees resolves the UDFs that expressions call. It is nil if there are none.

@@ -1,11 +1,13 @@
 package project
 
 import (
+	"cmp"
 	"encoding/json"
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
+	"github.com/weirstream/weir/platform/record/expr"
 )
 
 // Kind is the operator's name in pipelines and job graphs.
@@ -17,9 +19,9 @@ const MaxPredicates = 64
 // Column is one column of the output. In a pipeline it may be written as the
 // bare name of a column.
 type Column struct {
-	Column string `json:"column"`
-	As     string `json:"as,omitempty"`   // its name; empty: as before
-	Cast   string `json:"cast,omitempty"` // its type; empty: as before
+	Column string `json:"column" lineage:"column"`
+	As     string `json:"as,omitempty" lineage:"result"` // its name; empty: as before
+	Cast   string `json:"cast,omitempty"`                // its type; empty: as before
 }
 
 // UnmarshalJSON reads a column, or the bare name of one.
@@ -34,7 +36,7 @@ func (c *Column) UnmarshalJSON(b []byte) error {
 // Predicate compares a column with a constant. Rows for which every predicate
 // is true stay; a comparison with null is never true.
 type Predicate struct {
-	Column string          `json:"column"`
+	Column string          `json:"column" lineage:"column"`
 	Op     string          `json:"op"`
 	Value  json.RawMessage `json:"value,omitempty"`
 }
@@ -49,11 +51,7 @@ type Config struct {
 }
 
 // Plan checks a configuration against the input and infers the output.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	switch {
 	case len(inputs) != 1:
 		return native.Plan{}, native.Refuse("specify one input", "a project operator requires exactly one input, got %d", len(inputs))
@@ -67,7 +65,26 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	if _, err := compile(c.Where, inputs[0].Schema); err != nil {
 		return native.Plan{}, err
 	}
-	return native.Plan{Config: c, Output: out, Changelog: inputs[0].Changelog && c.KindColumn == ""}, nil
+	return native.Plan{Config: c, Output: out}, nil
+}
+
+// Projection implements native.Projector.
+func (c Config) Projection(in *schema.Schema) native.Projection {
+	p := native.Projection{Flattens: c.KindColumn != ""}
+	if len(c.Columns) == 0 {
+		c.Columns = make([]Column, in.Len())
+		for i, name := range in.Names() {
+			c.Columns[i].Column = name
+		}
+	}
+	for _, column := range c.Columns {
+		value := &expr.Node{Op: expr.OpColumn, Name: column.Column}
+		p.Columns = append(p.Columns, native.ProjectedColumn{Name: cmp.Or(column.As, column.Column), Value: value, Cast: column.Cast})
+	}
+	for _, predicate := range c.Where {
+		p.Comparisons = append(p.Comparisons, native.Comparison(predicate))
+	}
+	return p
 }
 
 // build gives the output and, for each of its columns, the input's.

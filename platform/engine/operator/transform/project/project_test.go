@@ -106,7 +106,7 @@ func TestColumnsAreChosenRenamedReorderedAndWidened(t *testing.T) {
 
 func TestTheKindOfAChangeCanBecomeAColumn(t *testing.T) {
 	s := spec("k:int64", `{"kind_column":"op","where":[{"column":"k","op":"!=","value":3}]}`)
-	if s.MustPlan(t).Changelog {
+	if s.Output(t).Changelog {
 		t.Error("the output is still called a changelog")
 	}
 	o := operatortest.Open(t, s, operatortest.KeepRows)
@@ -181,12 +181,12 @@ func TestConfigurationsThatCannotWorkAreRefusedWithTheWayOut(t *testing.T) {
 		`{"where":[` + strings.Repeat(`{},`, MaxPredicates) + `{}]}`: "(the limit is 64)",
 	} {
 		s := spec(wide, config)
-		_, err := Plan(json.RawMessage(config), s.Inputs, nil)
+		_, err := native.Typed(Plan)(json.RawMessage(config), s.Inputs, nil)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error is %v, want %q", config, err, want)
 		}
 	}
-	if _, err := Plan(nil, spec(wide, "").Inputs, []string{"a"}); err == nil {
+	if _, err := Plan(Config{}, spec(wide, "").Inputs, []string{"a"}); err == nil {
 		t.Error("a key was accepted")
 	}
 }

@@ -17,22 +17,18 @@ const Kind = "repeat"
 
 // Config is the operator's configuration in a job graph.
 type Config struct {
-	Times string `json:"times"` // the column with the repeat count; a count below 1 drops the row
+	Times string `json:"times" lineage:"column"` // the column with the repeat count; a count below 1 drops the row
 }
 
 // Plan validates a configuration against the input.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) != 1 || len(key) > 0 {
 		return native.Plan{}, native.Refuse("", "a repeat operator requires exactly one input and does not take a key")
 	}
 	if at := inputs[0].Schema.Index(c.Times); at < 0 || inputs[0].Schema.Fields[at].Type.Kind != schema.Int64 {
 		return native.Plan{}, native.Refuse("", "integer column %s not found", c.Times)
 	}
-	return native.Plan{Config: c, Output: inputs[0].Schema, Changelog: inputs[0].Changelog}, nil
+	return native.Plan{Config: c, Output: inputs[0].Schema}, nil
 }
 
 // Operator repeats rows.

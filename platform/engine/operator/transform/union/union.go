@@ -2,7 +2,6 @@
 package union
 
 import (
-	"encoding/json"
 	"fmt"
 
 	"github.com/weirstream/weir/platform/engine/operator"
@@ -15,7 +14,7 @@ import (
 const Kind = "union"
 
 // Plan checks that the inputs have the same columns.
-func Plan(_ json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
+func Plan(_ struct{}, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) < 2 || len(key) > 0 {
 		return native.Plan{}, native.Refuse("", "a union requires at least two inputs and must not have a key")
 	}
@@ -24,7 +23,6 @@ func Plan(_ json.RawMessage, inputs []native.Input, key []string) (native.Plan, 
 		if !in.Schema.Equal(p.Output) {
 			return native.Plan{}, native.Refuse("", "the inputs of a union have different columns: %s and %s", p.Output, in.Schema)
 		}
-		p.Changelog = p.Changelog || in.Changelog
 	}
 	return p, nil
 }

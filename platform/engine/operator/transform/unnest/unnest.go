@@ -19,33 +19,29 @@ const Kind = "unnest"
 
 // Config is the operator's configuration in a job graph.
 type Config struct {
-	Column string `json:"column"`
+	Column string `json:"column" lineage:"collection"`
 	// As lists the names of the new columns: the element or its fields, or the key and value of a map.
-	As []string `json:"as"`
+	As []string `json:"as" lineage:"result"`
 	// Number is the name of the ordinality column, which counts from 1, or empty for none.
-	Number string `json:"number,omitempty"`
+	Number string `json:"number,omitempty" lineage:"result"`
 	// Keep emits a row that has no elements once, with NULL in the new columns.
 	Keep bool `json:"keep,omitempty"`
 	// Counted is set if the column is a multiset, which maps each element to its count.
 	Counted bool `json:"counted,omitempty"`
 	// Discard leaves Column NULL or empty in the output, because no later operator reads it.
-	Discard bool `json:"discard,omitempty"`
+	Discard bool `json:"discard,omitempty" lineage:"tuning"`
 	// Where filters the unnested rows. With Keep, a row with no matching element is treated like a row without
 	// elements.
 	Where *expr.Node `json:"where,omitempty"`
 }
 
 // Plan validates a configuration against the input and infers the output.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) != 1 || len(key) > 0 {
 		return native.Plan{}, native.Refuse("", "UNNEST requires one input and does not take a key")
 	}
 	out, _, err := c.build(inputs[0].Schema)
-	return native.Plan{Config: c, Output: out, Changelog: inputs[0].Changelog}, err
+	return native.Plan{Config: c, Output: out}, err
 }
 
 func (c *Config) build(in *schema.Schema) (*schema.Schema, int, error) {

@@ -31,27 +31,28 @@ const (
 // Config is the operator's configuration in a job graph. Durations are in microseconds.
 type Config struct {
 	Window string `json:"window"`
-	Time   string `json:"time"` // the column
+	Time   string `json:"time" lineage:"column"` // the column
 	Size   int64  `json:"size"`
 	Slide  int64  `json:"slide,omitempty"` // of Hop and Cumulate
 	Offset int64  `json:"offset,omitempty"`
 	// Zone is the time zone in which days start, if the time is an instant.
 	Zone string `json:"zone,omitempty"`
 	// Names of the columns that are added: start, end, time.
-	As [3]string `json:"as"`
+	As [3]string `json:"as" lineage:"result"`
 }
 
 // Plan validates a configuration against the input and infers the output.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) != 1 || len(key) > 0 {
 		return native.Plan{}, native.Refuse("", "a window assigner requires one input and does not take a key")
 	}
 	out, _, err := c.build(inputs[0].Schema)
-	return native.Plan{Config: c, Output: out, Changelog: inputs[0].Changelog}, err
+	return native.Plan{Config: c, Output: out}, err
+}
+
+// Derive implements native.Deriver.
+func (c Config) Derive(_ *native.Operator, out *native.Stream) {
+	out.Times = append(out.Times, c.As[2])
 }
 
 // Check rejects invalid window durations.

@@ -104,7 +104,7 @@ func specOf(c Config, decide func(triggerEvent) triggerResult, timer string) ope
 	config, _ := json.Marshal(c)
 	return operatortest.Spec{
 		Plan: func(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-			p, err := Plan(raw, inputs, key)
+			p, err := native.Typed(Plan)(raw, inputs, key)
 			p.Output = textSchema
 			return p, err
 		},
@@ -274,7 +274,7 @@ func TestPlanNamesTheMistake(t *testing.T) {
 		{rows, "state:int64?", fire, "but not in its output"},
 	} {
 		config, _ := json.Marshal(Config{Window: Global, Function: c.function, Trigger: &TriggerConfig{Input: c.in, Output: c.out}})
-		if _, err := Plan(config, []native.Input{{Schema: input}}, []string{"k"}); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := native.Typed(Plan)(json.RawMessage(config), []native.Input{{Schema: input}}, []string{"k"}); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%+v: got the error %v", c, err)
 		}
 	}

@@ -1,7 +1,6 @@
 package customwindow
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -36,7 +35,7 @@ const RowsColumn = "rows"
 // Config is the operator's configuration in a job graph. Durations are in microseconds.
 type Config struct {
 	Window string `json:"window"`
-	Time   string `json:"time,omitempty"` // the column; empty means the event time of the row
+	Time   string `json:"time,omitempty" lineage:"column"` // the column; empty means the event time of the row
 	// Size is a number of rows for Count, as is Slide, and the gap for Session.
 	Size     int64 `json:"size,omitempty"`
 	Slide    int64 `json:"slide,omitempty"`
@@ -70,11 +69,7 @@ type layout struct {
 }
 
 // Plan validates a configuration against the input and infers the output.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	switch {
 	case len(inputs) != 1 || len(key) == 0:
 		return native.Plan{}, native.Refuse("add a 'key' field to the operator, as in 'key: [COLUMN]'", "a window requires exactly one input and a key")
@@ -106,6 +101,14 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		p.Side = append(p.Side, native.Side{Name: "late", Schema: in})
 	}
 	return p, nil
+}
+
+// Derive implements native.Deriver.
+func (c Config) Derive(o *native.Operator, out *native.Stream) {
+	out.Changelog = c.Retracting != nil
+	for i := 1; out.Changelog && i < min(len(c.Retracting.Outputs), len(o.Outputs)); i++ {
+		o.Outputs[i].Changelog = true
+	}
 }
 
 func (c *Config) check() error {

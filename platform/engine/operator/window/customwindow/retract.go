@@ -61,7 +61,7 @@ func (c *RetractingConfig) bind(l *layout, declared *schema.Schema) (err error) 
 }
 
 func (c *RetractingConfig) plan(p *native.Plan, l *layout, shape string) {
-	p.Output, p.Changelog = l.results[0], true
+	p.Output = l.results[0]
 	for i, columns := range l.results {
 		if shape += ";" + columns.String(); i > 0 {
 			p.Side = append(p.Side, native.Side{Name: c.Outputs[i].Name, Schema: columns})

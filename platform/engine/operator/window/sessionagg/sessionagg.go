@@ -29,7 +29,7 @@ const Kind = "sessions"
 
 // Config is the operator's configuration in a job graph.
 type Config struct {
-	Time  string         `json:"time"`
+	Time  string         `json:"time" lineage:"column"`
 	Gap   int64          `json:"gap"` // microseconds without a row that end a session
 	Calls []aggfunc.Call `json:"calls"`
 	// Changes is set if the input contains retractions. As in Flink, a retraction does not shrink or split its session.
@@ -40,7 +40,7 @@ type Config struct {
 	Hidden int    `json:"hidden,omitempty"`
 	Zone   string `json:"zone,omitempty"` // the time zone of start and end, if the time is an instant
 	// As are the names of the start, the end and the time of the session.
-	As [3]string `json:"as"`
+	As [3]string `json:"as" lineage:"result"`
 }
 
 // The state IDs. A session is keyed by its start time, and has a number that prefixes the keys of its variable-size
@@ -62,11 +62,7 @@ const (
 )
 
 // Plan validates a configuration against the input and infers the output.
-func Plan(raw json.RawMessage, inputs []native.Input, groupKey []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, groupKey []string) (native.Plan, error) {
 	if len(inputs) != 1 || len(groupKey) == 0 {
 		return native.Plan{}, native.Refuse("", "a session window requires exactly one input and a key")
 	}
@@ -79,7 +75,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, groupKey []string) (native
 	if c.Changes {                    // the accumulators have another layout
 		calls = append(calls, " with retractions"...)
 	}
-	p := native.Plan{Config: c, Output: out, Key: [][]string{groupKey}, Changelog: c.Emit.Updates()}
+	p := native.Plan{Config: c, Output: out, Key: [][]string{groupKey}}
 	p.State = []jobgraph.State{
 		{Name: "sessions", Kind: "map", Form: "hosted", Codec: "sql sessions", Value: string(calls)},
 		{Name: "next", Kind: "value", Form: "framed", Codec: "number"},
@@ -88,6 +84,26 @@ func Plan(raw json.RawMessage, inputs []native.Input, groupKey []string) (native
 		p.State = append(p.State, jobgraph.State{Name: "shelves", Kind: "map", Form: "hosted", Codec: "sql shelves", Value: string(calls)})
 	}
 	return p, nil
+}
+
+// Derive implements native.Deriver.
+func (c Config) Derive(o *native.Operator, out *native.Stream) {
+	if out.Changelog = c.Emit.Updates(); !out.Changelog {
+		out.Times = []string{c.As[2]}
+		return
+	}
+	for _, key := range o.KeyWith(c.As[:2]...) {
+		out.Keys = append(out.Keys, native.Key{Columns: key.Columns, Origin: native.OfSessions})
+	}
+}
+
+// Aggregates implements aggfunc.Caller.
+func (c Config) Aggregates() ([]aggfunc.Call, bool) { return c.Calls, c.Changes }
+
+// WithAggregates implements aggfunc.Aggregation.
+func (c Config) WithAggregates(calls []aggfunc.Call) any {
+	c.Calls = calls
+	return c
 }
 
 func (c *Config) build(in *schema.Schema, groupKey []string) (*schema.Schema, *aggfunc.Set, error) {

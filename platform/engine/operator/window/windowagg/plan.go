@@ -1,7 +1,6 @@
 package windowagg
 
 import (
-	"encoding/json"
 	"fmt"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -18,8 +17,8 @@ const Kind = "window"
 
 // Config is the operator's configuration in a job graph. Durations are in microseconds.
 type Config struct {
-	Window string `json:"window"`         // a window kind of package assigner
-	Time   string `json:"time,omitempty"` // the column; empty: the event time of the row
+	Window string `json:"window"`                          // a window kind of package assigner
+	Time   string `json:"time,omitempty" lineage:"column"` // the column; empty: the event time of the row
 	Size   int64  `json:"size"`
 	Slide  int64  `json:"slide,omitempty"`
 	Offset int64  `json:"offset,omitempty"`
@@ -27,7 +26,7 @@ type Config struct {
 	Zone  string         `json:"zone,omitempty"`
 	Calls []aggfunc.Call `json:"calls"`
 	// As lists the column names of the start, end and last millisecond. A column with an empty name is omitted.
-	As [3]string `json:"as"`
+	As [3]string `json:"as" lineage:"result"`
 	// Instants is set if start and end are also instants instead of local times.
 	Instants bool `json:"instants,omitempty"`
 	// Hidden is the number of leading key columns that are omitted from the output.
@@ -41,11 +40,7 @@ type Config struct {
 }
 
 // Plan validates a configuration against the input and infers the output.
-func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-	var c Config
-	if err := native.Decode(raw, &c); err != nil {
-		return native.Plan{}, err
-	}
+func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) != 1 || len(key) == 0 || inputs[0].Changelog {
 		return native.Plan{}, native.Refuse("", "a window operator requires one append-only input and a key")
 	}
@@ -57,7 +52,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	for _, call := range c.Calls {
 		shape += fmt.Sprintf("%s(%s %s) %s;", call.Fn, call.Column, call.Filter, call.Type.Plain())
 	}
-	p := native.Plan{Config: c, Output: out, Key: [][]string{key}, Changelog: c.Emit.Updates(), State: []jobgraph.State{{
+	p := native.Plan{Config: c, Output: out, Key: [][]string{key}, State: []jobgraph.State{{
 		Name: "slices", Kind: "aggregating", Form: jobgraph.InPanes, Width: set.Width(), Codec: "sql accumulators", Value: shape,
 	}}}
 	if !fits(set) || c.Emit.Updates() {
@@ -67,6 +62,24 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		p.Side = []native.Side{{Name: "late", Schema: inputs[0].Schema}}
 	}
 	return p, nil
+}
+
+// Derive implements native.Deriver.
+func (c Config) Derive(o *native.Operator, out *native.Stream) {
+	if out.Changelog = c.Emit.Updates(); out.Changelog {
+		out.Keys = o.KeyWith(c.As[:2]...)
+	} else {
+		out.Times = []string{c.As[2]}
+	}
+}
+
+// Aggregates implements aggfunc.Caller.
+func (c Config) Aggregates() ([]aggfunc.Call, bool) { return c.Calls, false }
+
+// WithAggregates implements aggfunc.Aggregation.
+func (c Config) WithAggregates(calls []aggfunc.Call) any {
+	c.Calls = calls
+	return c
 }
 
 // Fits reports whether the aggregates have a fixed width, so that they can be stored in panes.

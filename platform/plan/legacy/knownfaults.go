@@ -1,4 +1,4 @@
-package physical
+package legacy
 
 import (
 	"fmt"
@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -59,7 +60,7 @@ func KnownFaults(g *jobgraph.Graph) string {
 }
 
 func hasReluctantStar(g *jobgraph.Graph) bool {
-	for _, c := range Nodes[match.Config](g) {
+	for _, c := range physical.Nodes[match.Config](g) {
 		if slices.ContainsFunc(c.Pattern, func(e match.Element) bool { return e.Variable != match.Branch && e.Least == 0 && e.Most == 0 }) {
 			return true
 		}
@@ -68,7 +69,7 @@ func hasReluctantStar(g *jobgraph.Graph) bool {
 }
 
 func groupsByFloat(g *jobgraph.Graph) bool {
-	for o := range Nodes[groupagg.Config](g) {
+	for o := range physical.Nodes[groupagg.Config](g) {
 		out, err := schema.Parse(o.Outputs[0])
 		if err == nil && slices.ContainsFunc(out.Fields, func(f schema.Field) bool {
 			return (f.Type.Kind == schema.Float32 || f.Type.Kind == schema.Float64) && slices.Contains(o.Key[0], f.Name)
@@ -85,7 +86,7 @@ func hasUncorrectedValues(g *jobgraph.Graph) (found bool) {
 	for _, o := range g.Operators() {
 		keys = append(keys, slices.Concat(o.Key...)...)
 	}
-	for _, c := range Nodes[calc.Config](g) {
+	for _, c := range physical.Nodes[calc.Config](g) {
 		for _, column := range append(c.Columns, calc.Column{Value: c.Where}) {
 			column.Value.Walk(func(n *expr.Node) {
 				isKey := n == column.Value && n.Op == expr.OpCall && n.Name == "JSON_STRING" && slices.Contains(keys, column.Name)
@@ -99,8 +100,8 @@ func hasUncorrectedValues(g *jobgraph.Graph) (found bool) {
 func repeatsDeadLettersOfViews(g *jobgraph.Graph) bool {
 	hasView, repeats := false, false
 	for _, o := range g.Operators() {
-		c := As[sink.Config](o)
-		hasView = hasView || Is[view.Config](o)
+		c := physical.As[sink.Config](o)
+		hasView = hasView || physical.Is[view.Config](o)
 		repeats = repeats || c != nil && deadletter.IsSink(o.ID) && c.Guarantee == connector.AtLeastOnce
 	}
 	return hasView && repeats

@@ -1,4 +1,4 @@
-package rules
+package legacy
 
 import (
 	"slices"
@@ -7,16 +7,20 @@ import (
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
-// pushComparisons is the filter push-down of plan version 1. It moves comparisons from a filter directly
+// PushComparisons is the filter push-down of plan version 1. It moves comparisons from a filter directly
 // above an inner join to the one input that they read.
-func pushComparisons(o *Optimizer, r *query.Relation) *query.Relation {
+func PushComparisons(r *query.Relation) *query.Relation {
 	out := r
 	if c, ok := r.Op.(*query.Calc); ok {
 		if j, ok := c.In.Op.(*query.Join); ok && j.Kind == query.Inner {
 			out = splitComparisons(r, c, j)
 		}
 	}
-	out = mapInputs(out, func(in *query.Relation) *query.Relation { return pushComparisons(o, in) })
+	inputs := slices.Clone(out.Op.Inputs())
+	for i, in := range inputs {
+		inputs[i] = PushComparisons(in)
+	}
+	out = out.WithInputs(inputs...)
 	out.Changes = r.Changes // the binder's value is part of the operator IDs
 	return out
 }
