@@ -27,7 +27,7 @@ const (
 	NamedTimers = 5
 	// PlanVersioned: the graph can record a PlanVersion and EditedState, and its operators can have labels.
 	PlanVersioned = 6
-	// PlanVersion3: the PlanVersion can be 3. A process that reads only version 6 would take it for 2.
+	// PlanVersion3: the PlanVersion or FileVersion can be 3, which a process that reads only version 6 would ignore.
 	PlanVersion3 = 7
 
 	newestVersion = PlanVersion3
@@ -50,6 +50,8 @@ type Graph struct {
 	Edges   []Edge  `json:"edges"`
 	// PlanVersion is the version of the SQL planner that produced the graph. It is zero for version 1 and for pipeline files.
 	PlanVersion int `json:"plan_version,omitempty"`
+	// FileVersion is the plan version of a pipeline file. It is zero below version 3, the first to change such plans.
+	FileVersion int `json:"file_version,omitempty"`
 	// EditedState is set if the state derives from an edited savepoint, and therefore cannot be recomputed from the sources.
 	EditedState bool `json:"edited_state,omitempty"`
 	// FormerDestinations identifies the tables and topics that only earlier revisions write to. It requires a PlanVersion.
@@ -58,7 +60,7 @@ type Graph struct {
 
 // Lowest is the lowest version that expresses the graph, but for Renumbered and NamedTimers, which do not show.
 func (g *Graph) Lowest() int {
-	if g.PlanVersion >= 3 {
+	if max(g.PlanVersion, g.FileVersion) >= 3 {
 		return PlanVersion3
 	}
 	if g.PlanVersion != 0 || g.EditedState {

@@ -38,15 +38,24 @@ func ScriptName(text []byte) string {
 // ParseVersion is Parse with the plan version that applies unless the script sets one.
 func ParseVersion(text []byte, topics Topics, version planversion.Version) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
 	if !IsSQL(text) {
-		return pipelinefile.Parse(text)
+		return parseFile(text, version)
 	}
 	return pipelineOf(sqlfile.ParseVersion("", plain(text), topics, version))
+}
+
+// parseFile parses a pipeline file. The versions that plan it alike are all recorded as version 1.
+func parseFile(text []byte, version planversion.Version) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
+	file, problems := pipelinefile.Parse(text)
+	if file != nil && version.Has(planversion.SharedOperators) {
+		file.FileVersion = version.Stored()
+	}
+	return file, problems
 }
 
 // ParseMetered is like ParseVersion without topics, but returns an error if the meter stops it.
 func ParseMetered(meter *budget.Meter, text []byte, version planversion.Version) (*pipelinespec.Pipeline, []pipelinespec.Problem, error) {
 	if !IsSQL(text) {
-		file, problems := pipelinefile.Parse(text)
+		file, problems := parseFile(text, version)
 		return file, problems, nil
 	}
 	script, problems, err := sqlfile.Compile(meter, sqlfile.Request{SQL: plain(text), Version: version})
@@ -91,7 +100,7 @@ func pipelineOf(script *sqlfile.Script, problems []pipelinespec.Problem) (*pipel
 // sets another mode, because batch mode would never emit its results. ParseLocal returns an error if the meter stops it.
 func ParseLocal(meter *budget.Meter, text []byte, mayStream bool) (*pipelinespec.Pipeline, []pipelinespec.Problem, error) {
 	if !IsSQL(text) {
-		file, problems := pipelinefile.Parse(text)
+		file, problems := parseFile(text, planversion.Latest)
 		return file, problems, nil
 	}
 	discard := meter.Scope()

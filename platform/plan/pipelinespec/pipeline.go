@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/valuerange"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -49,6 +50,13 @@ type Pipeline struct {
 	Warnings []Problem `json:"-"`
 	// PlanVersion is the plan version of a SQL script, as the job graph records it.
 	PlanVersion int `json:"PlanVersion,omitempty"`
+	// FileVersion is the plan version of a pipeline file, as the job graph records it.
+	FileVersion int `json:"FileVersion,omitempty"`
+}
+
+// Version returns the plan version of a script or a pipeline file.
+func (p *Pipeline) Version() planversion.Version {
+	return max(planversion.V1, planversion.Version(p.PlanVersion), planversion.Version(p.FileVersion))
 }
 
 // Checkpoint configures checkpoints and scheduled savepoints. Zero values select the defaults.

@@ -64,7 +64,7 @@ func newProjection(from port, columns []calc.Column) (*node, bool) {
 // has no counterpart is nil. It fails if a counterpart has another type.
 func selectColumns(wanted *schema.Schema, of *lineage.Stream, available *schema.Schema, from *lineage.Stream) ([]calc.Column, bool) {
 	var out []calc.Column
-	have, used := columns{available}, map[int]bool{}
+	have, used := columns{Schema: available}, map[int]bool{}
 	for _, want := range wanted.Fields {
 		found, mistyped := -1, false
 		for i := range have.Fields {

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/operator/transform/project"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -31,7 +32,7 @@ type computed struct {
 }
 
 // expressions turns a project that has expressions into a calc; false if it has none.
-func expressions(raw json.RawMessage, inputs []native.Input) (native.Plan, bool, error) {
+func expressions(version planversion.Version, raw json.RawMessage, inputs []native.Input) (native.Plan, bool, error) {
 	var w written
 	if json.Unmarshal(raw, &w) != nil {
 		return native.Plan{}, false, nil //nolint:nilerr // planning the projection reports it
@@ -50,26 +51,26 @@ func expressions(raw json.RawMessage, inputs []native.Input) (native.Plan, bool,
 	if w.KindColumn != "" {
 		return native.Plan{}, true, native.Refuse("add a second project operator after this one", "kind_column cannot be combined with expressions")
 	}
-	in := inputs[0].Schema
+	in := columns{inputs[0].Schema, version}
 	var c calc.Config
 	if len(w.Where) > 0 && string(w.Where) != "null" {
 		if where == "" {
 			return native.Plan{}, true, native.Refuse(`use an expression such as where: "delay > 30 AND origin = 'OSL'"`, "a list of predicates cannot be used in an operator that also uses expressions")
 		}
-		condition, err := Condition(where, in)
+		condition, err := in.condition(where)
 		if err != nil {
 			return native.Plan{}, true, err
 		}
 		c.Where = condition
 	}
-	columns := w.Columns
-	if len(columns) == 0 {
+	selected := w.Columns
+	if len(selected) == 0 {
 		for _, name := range in.Names() {
 			b, _ := json.Marshal(name) // a text
-			columns = append(columns, b)
+			selected = append(selected, b)
 		}
 	}
-	for _, column := range columns {
+	for _, column := range selected {
 		out, err := columnOf(column, in)
 		if err != nil {
 			return native.Plan{}, true, err
@@ -85,7 +86,7 @@ func isComputed(column json.RawMessage) bool {
 	return json.Unmarshal(column, &c) == nil && c.Value != ""
 }
 
-func columnOf(raw json.RawMessage, in *schema.Schema) (calc.Column, error) {
+func columnOf(raw json.RawMessage, in columns) (calc.Column, error) {
 	if isComputed(raw) {
 		var c computed
 		if err := native.Decode(raw, &c); err != nil {
@@ -94,7 +95,7 @@ func columnOf(raw json.RawMessage, in *schema.Schema) (calc.Column, error) {
 		if c.As == "" {
 			return calc.Column{}, native.Refuse("add as: NAME", "the expression %q has no column name", c.Value)
 		}
-		value, err := expression(c.Value, in)
+		value, err := in.bind(c.Value, (*scalar.Binder).Bind)
 		return calc.Column{Name: c.As, Value: value}, err
 	}
 	var c project.Column
@@ -111,24 +112,20 @@ func columnOf(raw json.RawMessage, in *schema.Schema) (calc.Column, error) {
 	if c.As == "" {
 		c.As = c.Column
 	}
-	value, err := columns{in}.field(at)
+	value, err := in.field(at)
 	return calc.Column{Name: c.As, Value: value}, err
 }
 
-// Condition parses a condition over the columns of a schema, such as "delay > 30".
-func Condition(text string, in *schema.Schema) (*expr.Node, error) {
-	return bind(text, func(b *scalar.Binder, e syntax.Expr) (*expr.Node, *syntax.Error) { return b.Condition(e, "where") }, in)
+// condition parses a condition over the columns, such as "delay > 30".
+func (c columns) condition(text string) (*expr.Node, error) {
+	return c.bind(text, func(b *scalar.Binder, e syntax.Expr) (*expr.Node, *syntax.Error) { return b.Condition(e, "where") })
 }
 
-func expression(text string, in *schema.Schema) (*expr.Node, error) {
-	return bind(text, (*scalar.Binder).Bind, in)
-}
-
-func bind(text string, how func(*scalar.Binder, syntax.Expr) (*expr.Node, *syntax.Error), in *schema.Schema) (*expr.Node, error) {
+func (c columns) bind(text string, how func(*scalar.Binder, syntax.Expr) (*expr.Node, *syntax.Error)) (*expr.Node, error) {
 	e, problem := syntax.ParseExpr(text)
 	if problem == nil {
 		var n *expr.Node
-		if n, problem = how(&scalar.Binder{Scope: columns{in}, Zone: "UTC", Lossless: true}, e); problem == nil {
+		if n, problem = how(&scalar.Binder{Scope: c, Zone: "UTC", Lossless: true, PlanVersion: c.version}, e); problem == nil {
 			if new(expr.Sizes).Of(n).Nodes > expr.MaxNodes {
 				return nil, native.Refuse("compute parts of it in a preceding operator", "an expression exceeds the limit of %d operations", expr.MaxNodes)
 			}
@@ -140,7 +137,10 @@ func bind(text string, how func(*scalar.Binder, syntax.Expr) (*expr.Node, *synta
 }
 
 // columns are those of a schema, as the scope of an expression.
-type columns struct{ *schema.Schema }
+type columns struct {
+	*schema.Schema
+	version planversion.Version
+}
 
 func (c columns) Column(parts []syntax.Name) (*expr.Node, *syntax.Error) {
 	at := c.Index(parts[0].Text)

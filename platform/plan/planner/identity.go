@@ -95,7 +95,7 @@ func (l *logical) isSQL() bool {
 	return l.file.PlanVersion != 0 || slices.ContainsFunc(l.file.Operators, func(o pipelinespec.Operator) bool { return o.Relational })
 }
 
-// has reports whether the pipeline is planned with a feature. A pipeline file has none.
+// has reports whether the pipeline is planned with a feature. A pipeline file has none of those of SQL.
 func (l *logical) has(f planversion.Feature) bool {
 	return planversion.Version(l.file.PlanVersion).Has(f)
 }

@@ -21,12 +21,13 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
 // translation turns the configuration of a kind, as people write it in a pipeline file,
 // into an operator's kind and its configuration.
-type translation func(raw json.RawMessage, inputs []native.Input, key []string) (kind string, config any, err error)
+type translation func(version planversion.Version, raw json.RawMessage, inputs []native.Input, key []string) (kind string, config any, err error)
 
 // translated are the kinds of pipeline files that are made of SQL's operators.
 var translated = map[string]translation{
@@ -81,7 +82,7 @@ type writtenAggregate struct {
 // windowNames are the windows as people call them.
 var windowNames = map[string]string{"tumbling": assigner.Tumble, "sliding": assigner.Hop, "cumulating": assigner.Cumulate, "session": "session"}
 
-func windowKind(raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
+func windowKind(_ planversion.Version, raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
 	var of struct{ Window string }
 	if json.Unmarshal(raw, &of) == nil && (of.Window == customwindow.Count || of.Window == customwindow.Global) {
 		return "", nil, native.Refuse("replace the 'kind' and 'config' fields with 'function: NAME' and 'window: {type: "+of.Window+", …}'", "a %s window requires a window function", of.Window)
@@ -210,7 +211,7 @@ func (a *writtenAggregate) parameters(call *aggfunc.Call, defaultSeparator strin
 	return nil
 }
 
-func deduplicateKind(raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
+func deduplicateKind(_ planversion.Version, raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
 	var w struct {
 		Keep string `json:"keep"`
 		By   string `json:"by"`
@@ -232,7 +233,7 @@ func deduplicateKind(raw json.RawMessage, inputs []native.Input, key []string) (
 	return rank.Kind, c, nil
 }
 
-func topKind(raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
+func topKind(_ planversion.Version, raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
 	var w struct {
 		N     int64         `json:"n"`
 		By    []ordering.By `json:"by"`
@@ -249,7 +250,7 @@ func topKind(raw json.RawMessage, inputs []native.Input, key []string) (string, 
 	return rank.Kind, rank.Config{First: 1, Last: w.N, Order: w.By, Number: cmp.Or(w.Rank, w.Place), TTLMs: w.TTL.Milliseconds()}, nil
 }
 
-func unionKind(raw json.RawMessage, _ []native.Input, _ []string) (string, any, error) {
+func unionKind(_ planversion.Version, raw json.RawMessage, _ []native.Input, _ []string) (string, any, error) {
 	var c struct{}
 	return union.Kind, c, native.Decode(raw, &c)
 }
@@ -269,7 +270,7 @@ type writtenJoin struct {
 }
 
 // joinKind: an inner join without a condition is the operator that it always was.
-func joinKind(raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
+func joinKind(version planversion.Version, raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(raw, &fields) != nil || fields["type"] == nil && fields["where"] == nil && fields["within"] == nil {
 		return "", nil, nil //nolint:nilerr // planning the operator reports it
@@ -293,7 +294,7 @@ func joinKind(raw json.RawMessage, inputs []native.Input, key []string) (string,
 		if err != nil {
 			return "", nil, err
 		}
-		if c.Condition, err = Condition(w.Where, pair); err != nil {
+		if c.Condition, err = (columns{pair, version}).condition(w.Where); err != nil {
 			return "", nil, err
 		}
 	}

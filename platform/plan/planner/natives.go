@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/operator/transform/project"
+	"github.com/weirstream/weir/platform/plan/planversion"
 )
 
 // native resolves an operator of a kind that Weir itself has.
@@ -68,7 +69,7 @@ func (l *logical) native(n *node) {
 	var err error
 	computes, relational := false, o.Relational
 	if translate != nil {
-		to, made, err := translate(o.Config, inputs, key)
+		to, made, err := translate(l.file.Version(), o.Config, inputs, key)
 		if err != nil {
 			l.refused(n, err)
 			return
@@ -88,19 +89,25 @@ func (l *logical) native(n *node) {
 		config = l.modelConfig(n, config)
 	}
 	if name == project.Kind && len(key) == 0 {
-		p, computes, err = expressions(o.Config, inputs)
+		p, computes, err = expressions(l.file.Version(), o.Config, inputs)
 	}
 	if computes {
 		name = calc.Kind
 	} else {
 		p, err = kind.Plan(config, inputs, key)
 	}
+	translator, shared := p.Config.(native.Translator)
+	if shared = shared && l.file.Version().Has(planversion.SharedOperators); shared {
+		if name, config, err = translator.Translate(inputs, p.Output); err == nil {
+			p, err = registry.Of(name).Plan(config, inputs, key)
+		}
+	}
 	if err != nil {
 		l.refused(n, err)
 		return
 	}
 	n.adopt(name, &p)
-	n.letters = n.letters && (computes || relational || len(p.Key) > 0 && l.renewed()) // without a key there is nothing that a row of the others could be refused for
+	n.letters = n.letters && (computes || relational || len(p.Key) > 0 && (shared || l.renewed())) // without a key there is nothing that a row of the others could be refused for
 }
 
 // written returns the configuration of a native operator before it is planned. It is JSON if it comes from the pipeline, and

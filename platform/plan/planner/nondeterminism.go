@@ -68,7 +68,7 @@ func (l *logical) last(sink, n *node) (port, bool) {
 	}
 	c, _ := calcOf(n)
 	in := n.inputs[0]
-	rows := columns{in.node.Outputs[in.output].Schema}
+	rows := columns{Schema: in.node.Outputs[in.output].Schema}
 	before, after := calc.Config{Where: c.Where}, calc.Config{}
 	var key []string
 	read := map[string]bool{}
@@ -186,7 +186,7 @@ func (l *logical) apart(in port, c *calc.Config, more func(*expr.Node) string) (
 	if known && len(way) == 0 {
 		return []string{more(expr.Literal(sqltype.Of(sqltype.Boolean), expr.Constant{Int: 1}))}, true
 	}
-	rows := columns{in.node.Outputs[in.output].Schema}
+	rows := columns{Schema: in.node.Outputs[in.output].Schema}
 	for _, name := range way {
 		at := slices.IndexFunc(c.Columns, func(of calc.Column) bool { return native.PreservedColumn(of.Value) == name })
 		if at >= 0 {

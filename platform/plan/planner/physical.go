@@ -53,17 +53,11 @@ type Scale map[string]int
 
 // Make plans a file. Either there is a plan or there are problems.
 func Make(f *pipelinespec.Pipeline, w World) (*Plan, []pipelinespec.Problem) {
-	return MakeScaled(f, w, nil)
+	return makePlan(nil, f, w, nil)
 }
 
-// MakeScaled plans a file at another parallelism than its own. What the scale
-// does not name is as the file says.
-func MakeScaled(f *pipelinespec.Pipeline, w World, scale Scale) (*Plan, []pipelinespec.Problem) {
-	return makePlan(nil, f, w, scale)
-}
-
-// MakeMetered is like MakeScaled, but reports its work to a meter. It returns an error if the meter's context is done or its memory
-// is exhausted. A pipeline that exceeds a fixed limit has a problem instead.
+// MakeMetered is like Make, but applies a scale, which can be nil, and reports its work to a meter. It returns an error if the
+// meter's context is done or its memory is exhausted. A pipeline that exceeds a fixed limit has a problem instead.
 func MakeMetered(meter *budget.Meter, f *pipelinespec.Pipeline, w World, scale Scale) (plan *Plan, problems []pipelinespec.Problem, err error) {
 	err = budget.Run(func() { plan, problems = makePlan(meter, f, w, scale) })
 	if limit, ok := errors.AsType[*budget.LimitError](err); ok {
@@ -95,7 +89,7 @@ func makePlan(meter *budget.Meter, f *pipelinespec.Pipeline, w World, scale Scal
 func (l *logical) build() (*Plan, []pipelinespec.Problem) {
 	f := l.file
 	p := &placer{logical: l, places: map[*node]place{}, typed: map[string]*physical.Node{}, plan: &Plan{
-		File: f, Graph: &jobgraph.Graph{PlanVersion: f.PlanVersion}, Guarantee: connector.AtLeastOnce, Warnings: slices.Concat(f.Warnings, l.warnings),
+		File: f, Graph: &jobgraph.Graph{PlanVersion: f.PlanVersion, FileVersion: f.FileVersion}, Guarantee: connector.AtLeastOnce, Warnings: slices.Concat(f.Warnings, l.warnings),
 		Changes: map[string]bool{}, IDs: map[string]string{}, Reused: map[string]bool{},
 	}}
 	if previous, ok := p.sharesConnections(); ok {

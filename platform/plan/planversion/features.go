@@ -29,6 +29,7 @@ const (
 	BoundedRewrites  // filters keep shared subplans shared, and do not move through long chains of projections
 	CorrectedValues  // NaN, signed zeros, casts and nested keys follow package sqlvalue
 	WindowRankTimes  // the window time is the only time attribute of a window top-N, even after column pruning
+	SharedOperators  // a pipeline file's aggregate, project and join run on the SQL operators
 
 	featureCount
 )
@@ -57,6 +58,7 @@ var since = [featureCount]Version{
 	ViewDeadLetters:  V3,
 	SharedOperands:   V3,
 	BoundedRewrites:  V3,
+	SharedOperators:  V3,
 	CorrectedValues:  V3,
 	WindowRankTimes:  V3,
 }

@@ -1,4 +1,4 @@
-// Package planversion numbers the ways in which SQL is planned.
+// Package planversion numbers the ways in which SQL scripts and pipeline files are planned.
 //
 // The operators, keys and state layouts that a script is planned into must not change while a pipeline runs, or an
 // upgrade would discard its state. A pipeline therefore records its plan version in its job graph and keeps it. A
@@ -34,7 +34,7 @@ func Default(level int) Version {
 }
 
 // Of returns the version with which a job graph was planned. Graphs that record none are of version 1.
-func Of(g *jobgraph.Graph) Version { return max(V1, Version(g.PlanVersion)) }
+func Of(g *jobgraph.Graph) Version { return max(V1, Version(g.PlanVersion), Version(g.FileVersion)) }
 
 // Stored returns the number that plans and job graphs record. It is zero for version 1, which has to remain readable
 // by programs that predate plan versions.

@@ -20,7 +20,7 @@ import (
 // Split returns a graph in which each eligible aggregation with parallel input has a local phase. The local phases are
 // the last operators of their stages.
 func Split(g *jobgraph.Graph) *jobgraph.Graph {
-	if !planversion.Of(g).Has(planversion.TwoPhaseAggregation) {
+	if !planversion.Version(g.PlanVersion).Has(planversion.TwoPhaseAggregation) { // a pipeline file has no SQL features
 		return g
 	}
 	out := clone(g)

@@ -25,7 +25,7 @@ var planVersionLevels = map[int]int{2: catalog.LevelPlanVersion2, 3: catalog.Lev
 // RequiredLevel returns the catalog level that a job graph requires. Workers below that level would reject or, worse,
 // ignore one of its operators or options.
 func RequiredLevel(g *jobgraph.Graph) int {
-	level := max(planVersionLevels[g.PlanVersion], levelIf(g.EditedState, catalog.LevelPlanVersion2))
+	level := max(planVersionLevels[max(g.PlanVersion, g.FileVersion)], levelIf(g.EditedState, catalog.LevelPlanVersion2))
 	for i := range g.Stages {
 		for j := range g.Stages[i].Operators {
 			o := &g.Stages[i].Operators[j]

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -95,7 +96,7 @@ func (p *plan) leavesIncomplete(o outcome) bool {
 
 // sameDefinition reports whether the pipeline already runs the same file, modules and plan version.
 func (p *plan) sameDefinition() bool {
-	return p.old.Current.Spec == p.spec && slices.Equal(p.old.Current.Modules, p.modules) && p.oldGraph.PlanVersion == p.Graph.PlanVersion
+	return p.old.Current.Spec == p.spec && slices.Equal(p.old.Current.Modules, p.modules) && planversion.Of(p.oldGraph) == planversion.Of(p.Graph)
 }
 
 // recomputesAll reports whether the user's file is unchanged, so that --backfill applies to all results.

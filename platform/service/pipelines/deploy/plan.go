@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -41,16 +42,18 @@ type plan struct {
 	droppedDifferences []string
 }
 
-// place is the only call of the planner, which places the compiled operators in a job graph. The limits of a job graph
-// bound its work (ADR 128).
-func (s *Service) place(ctx context.Context, d *definition, o planOptions) (*planner.Plan, error) {
-	if err := context.Cause(ctx); err != nil {
-		return nil, err
-	}
+// place is the only call of the planner, which places the compiled operators in a job graph.
+func (s *Service) place(ctx context.Context, d *definition, o planOptions) (placed *planner.Plan, err error) {
 	w := s.worldOf(ctx, d.namespace)
 	w.definition, w.options = d, o
-	placed, problems := planner.MakeScaled(d.compiled, w, o.scale)
+	var problems []pipelinespec.Problem
+	err = s.metered(ctx, d.namespace, func(meter *budget.Meter) (err error) {
+		placed, problems, err = planner.MakeMetered(meter, d.compiled, w, o.scale)
+		return err
+	})
 	switch {
+	case err != nil:
+		return nil, err
 	case w.err != nil:
 		return nil, w.err
 	case len(problems) > 0:

@@ -8,6 +8,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/topics"
@@ -93,7 +94,7 @@ func (s *Service) resolve(ctx context.Context, namespace, text string, replan bo
 	if err != nil {
 		return nil, err
 	}
-	in.replan = replan
+	in.replan = replan && frontend.IsSQL(in.text) // the operators of a pipeline file could not keep their state
 	return s.define(ctx, in)
 }
 

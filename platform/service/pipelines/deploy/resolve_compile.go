@@ -36,9 +36,8 @@ func (s *Service) planVersion(in submission, continued *jobgraph.Graph) planvers
 // parser is frontend.ParseMetered or frontend.ParseAppending.
 type parser func(*budget.Meter, []byte, planversion.Version) (*pipelinespec.Pipeline, []pipelinespec.Problem, error)
 
-// compile is the only call of the SQL compiler and the pipeline file parser. It stops when ctx is done, and is charged to
-// the memory of the namespace. With a *ProblemsError, it can also return a partial result.
-func (s *Service) compile(ctx context.Context, namespace string, parse parser, text []byte, version planversion.Version) (*pipelinespec.Pipeline, error) {
+// metered runs a step of planning that stops when ctx is done, and is charged to the memory of the namespace.
+func (s *Service) metered(ctx context.Context, namespace string, step func(*budget.Meter) error) error {
 	n, ok := s.Catalog().Namespace(namespace)
 	if !ok { // the caller reports it; an account would never be closed
 		namespace = catalog.DefaultNamespace
@@ -50,11 +49,22 @@ func (s *Service) compile(ctx context.Context, namespace string, parse parser, t
 	}
 	meter, done := pipelines.PlanningMeter(ctx, s.Options.Memory, namespace, limits, s.Options.QueryBytes)
 	defer done()
-	file, problems, err := parse(meter, text, version)
-	switch {
-	case err != nil && ctx.Err() == nil:
-		err = problem.Hint(problem.Refuse(catalog.ErrLimit, "plan the script: %v", err), "simplify the script, or raise the limit named in the error")
-	case err == nil && len(problems) > 0:
+	err := step(meter)
+	if err != nil && ctx.Err() == nil {
+		return problem.Hint(problem.Refuse(catalog.ErrLimit, "plan the script: %v", err), "simplify the script, or raise the limit named in the error")
+	}
+	return err
+}
+
+// compile is the only call of the SQL compiler and the pipeline file parser. With a *ProblemsError, it can also return a
+// partial result.
+func (s *Service) compile(ctx context.Context, namespace string, parse parser, text []byte, version planversion.Version) (file *pipelinespec.Pipeline, err error) {
+	var problems []pipelinespec.Problem
+	err = s.metered(ctx, namespace, func(meter *budget.Meter) (err error) {
+		file, problems, err = parse(meter, text, version)
+		return err
+	})
+	if err == nil && len(problems) > 0 {
 		err = &pipelines.ProblemsError{Pipeline: nameOf(file), Problems: problems}
 	}
 	return file, err
@@ -109,7 +119,7 @@ func (s *Service) compileRevision(ctx context.Context, namespace string, text []
 // same text, and those would start without state. It returns file if the text has changed or the stored plan cannot be read.
 func (s *Service) kept(ctx context.Context, file *pipelinespec.Pipeline, text []byte, graph, spec catalog.Digest) *pipelinespec.Pipeline {
 	stored := s.storedPlan(ctx, text, graph, spec)
-	if stored == nil || stored.PlanVersion != file.PlanVersion {
+	if stored == nil || stored.Version() != file.Version() {
 		return file
 	}
 	stored.Namespace = file.Namespace

@@ -35,7 +35,7 @@ func (s *Service) keepAppending(ctx context.Context, file *pipelinespec.Pipeline
 	case err != nil && !errors.As(err, new(*pipelines.ProblemsError)):
 		return nil, err
 	}
-	kept, err := s.compile(ctx, namespace, frontend.ParseAppending, text, max(planversion.V1, planversion.Version(file.PlanVersion)))
+	kept, err := s.compile(ctx, namespace, frontend.ParseAppending, text, file.Version())
 	if err != nil {
 		return nil, err
 	}

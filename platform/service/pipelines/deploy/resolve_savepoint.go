@@ -6,6 +6,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -44,7 +45,7 @@ func (s *Service) fromSavepoint(ctx context.Context, d *definition, id string, a
 		return nil, problem.Hint(problem.Refuse(catalog.ErrDamaged, "savepoint %s: %w", id, err), "import an exported copy of the savepoint, or use another savepoint")
 	}
 	var file *pipelinespec.Pipeline
-	if graph.PlanVersion != d.compiled.PlanVersion && !d.submission.replan {
+	if planversion.Of(graph) != d.compiled.Version() && !d.submission.replan {
 		file, err = s.compileRevision(ctx, d.namespace, d.text, graph, sp.Graph, sp.Spec)
 	} else {
 		file, err = s.keepAppending(ctx, d.compiled, d.text, graph, sp.Spec)

@@ -27,7 +27,7 @@ func TestFunctionsAreRescaledTogetherAndIngressesByThemselves(t *testing.T) {
 			t.Errorf("%q: %v, %v, want %v", operator, scale, err, want)
 			continue
 		}
-		p, problems := planner.MakeScaled(f, types{}, scale)
+		p, problems, _ := planner.MakeMetered(nil, f, types{}, scale) // only a meter can cause an error
 		if len(problems) > 0 {
 			t.Fatal(problems)
 		}

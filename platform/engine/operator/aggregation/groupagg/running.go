@@ -15,7 +15,7 @@ import (
 // the input and have its event times, the halves of an update are adjacent, and a row that the calls reject has no effect.
 type Running struct {
 	// PerRow emits a result for each row. Otherwise, a group has one result per batch.
-	PerRow bool `json:"per_row,omitempty"`
+	PerRow bool `json:"per_row,omitempty" lineage:"tuning"`
 	// Appends emits each new result as an insert, even if its group has become empty, and retracts nothing.
 	Appends bool `json:"appends,omitempty"`
 }

@@ -1,0 +1,56 @@
+package planner_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/weirstream/weir/platform/engine/operator/registry"
+	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+func TestAPipelineFileUsesTheSQLOperatorsOnlyInVersion3(t *testing.T) {
+	const text = `pipeline: p
+parallelism: 2
+sources: {in: {topic: in, format: json, columns: "k:utf8,v:int32"}}
+operators:
+  p: {kind: project, input: in, config: {where: [{column: v, op: ">", value: 0}]}}
+  a: {kind: aggregate, input: p, key: [k], config: {aggregates: [{fn: sum, column: v, as: total}]}}
+  j: {kind: join, inputs: [in, a], key: [k]}
+sinks: {out: {topic: out, input: j, format: json}}
+`
+	released := []string{"project", "aggregate", "join"}
+	operators := 0
+	for version, want := range map[planversion.Version][]string{planversion.V1: released, planversion.V2: released, planversion.V3: {"calc", "group", "equijoin"}} {
+		f, problems := frontend.ParseVersion([]byte(text), nil, version)
+		if len(problems) > 0 {
+			t.Fatal(problems)
+		}
+		p, problems := planner.Make(f, known{&file{topics: []string{"in", "out"}}, true})
+		if len(problems) > 0 {
+			t.Fatal(problems)
+		}
+		var got []string
+		for _, id := range []string{"p", "a", "j"} {
+			_, o, _ := p.Graph.Operator(id)
+			got = append(got, o.Kind)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("version %d: got the kinds %q, want %q", version, got, want)
+		}
+		isNew := version == planversion.V3
+		if level := registry.RequiredLevel(p.Graph); isNew != (level == catalog.LevelPlanVersion3) || isNew != (planversion.Of(p.Graph) > planversion.V1) {
+			t.Errorf("version %d: the graph has version %d and requires level %d", version, planversion.Of(p.Graph), level)
+		}
+		n := 0
+		for range p.Graph.Operators() {
+			n++
+		}
+		if operators != 0 && n != operators {
+			t.Errorf("version %d: %d operators, but another version has %d", version, n, operators)
+		}
+		operators = n
+	}
+}
