@@ -72,6 +72,9 @@ func (o *Operator) changeKey(slot state.Slot, b *batch.Batch, rows []int32) erro
 		if x.rows < minIndexedRows {
 			o.dropIndex(slot, x)
 		}
+		if x.rows == 0 {
+			o.ctx.State.Clear(slot, nextNumber)
+		}
 		return err
 	}
 	if t := o.live.tails[string(key)]; t != nil {
@@ -100,6 +103,8 @@ func (o *Operator) recompute(slot state.Slot, b *batch.Batch, rows []int32) erro
 		return err
 	}
 	switch key, _ := s.Key(slot); {
+	case len(after) == 0:
+		s.Clear(slot, nextNumber)
 	case len(after) >= minTailRows && o.config.extensible() && o.follows(before, b, rows) && !o.ctx.Memory.ShouldSpill():
 		return o.startTail(key, after)
 	case len(after) >= minIndexedRows && o.live.reach != nil:

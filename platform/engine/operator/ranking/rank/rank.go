@@ -257,9 +257,7 @@ func (o *Operator) group(b *batch.Batch, slot state.Slot, wanted []int32) error 
 	if kept > o.last {
 		o.trim(slot)
 	}
-	var v [8]byte
-	binary.LittleEndian.PutUint64(v[:], uint64(number))
-	if err := o.ctx.State.Put(slot, next, v[:]); err != nil {
+	if err := o.storeNumber(slot, number, batch.TakesBack(b.Kind(int(wanted[len(wanted)-1])))); err != nil {
 		return err
 	}
 	if o.config.once() {
@@ -271,6 +269,20 @@ func (o *Operator) group(b *batch.Batch, slot state.Slot, wanted []int32) error 
 		}
 	}
 	return o.emitChanges(slot, before)
+}
+
+// storeNumber stores the last row number of a group, unless a retraction has left the group empty.
+func (o *Operator) storeNumber(slot state.Slot, number int64, retracted bool) error {
+	if retracted {
+		o.cursor.BeginLookup(o.ctx.State, slot, rows, nil)
+		if _, _, hasRows := o.cursor.Next(); !hasRows {
+			o.ctx.State.Clear(slot, next)
+			return nil
+		}
+	}
+	var v [8]byte
+	binary.LittleEndian.PutUint64(v[:], uint64(number))
+	return o.ctx.State.Put(slot, next, v[:])
 }
 
 // trim deletes the rows after the last selected rank. It returns the number of remaining rows and the key of the last.
