@@ -136,9 +136,11 @@ tasks:
       - go run ./platform/proof/chaos -functions 300000 {{if .SEED}}-seed {{.SEED}}{{end}} {{.CLI_ARGS}}
 
   test:edits:
-    desc: 'Edit running queries at random and compare their results with fresh runs: task test:edits SEEDS=100'
+    desc: 'Edit running queries at random and compare their results with fresh runs: task test:edits SEEDS=100 TIME=30m'
+    env: {WEIR_TEST_SEED: '{{.SEED | default "random"}}'}
     cmds:
       - go test ./platform/server -count 1 -timeout 0 -run RandomEdits -args -edit-seeds {{.SEEDS | default 30}}
+      - go test ./platform/proof/optionedits -count 1 -timeout 0 -run EditedScripts -args -search {{.TIME | default "10m"}} {{.CLI_ARGS}}
 
   test:pipelines:
     desc: 'Run generated pipelines on a worker and on a server, each for some time: task test:pipelines TIME=30m SEED=1'

@@ -251,6 +251,9 @@ func (w *memoryWriter) End() {
 	}
 }
 
+// Buffered counts each row as one byte.
+func (w *memoryWriter) Buffered() int { return len(w.changes) }
+
 func (w *memoryWriter) State() []byte                 { return nil }
 func (w *memoryWriter) Restore([]byte) error          { return nil }
 func (w *memoryWriter) Recycle(connector.Transaction) {}

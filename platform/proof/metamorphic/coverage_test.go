@@ -7,7 +7,6 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/hashagg"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
-	"github.com/weirstream/weir/platform/engine/operator/function/predict"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
@@ -17,15 +16,12 @@ import (
 
 // notOnAWorker lists the registry entries that the cases for a worker do not use, with the reasons.
 var notOnAWorker = map[string]string{
-	view.MirrorKind:   "it requires two pipelines, which the cases for a server have",
-	predict.Kind:      "it calls an HTTP endpoint",
-	udf.AwaitCalcKind: "it calls an HTTP endpoint",
-	"SINGLE_VALUE":    "SQL has no syntax for it",
+	view.MirrorKind: "it requires two pipelines, which the cases for a server have",
 }
 
 // checkCoverage fails if an operator, a function or a type was never used, or if too many results are empty.
 func checkCoverage(t *testing.T, reached map[string]int) {
-	features := slices.Concat(registry.Kinds(registry.SQL), []string{hashagg.LocalKind}, slices.Collect(maps.Keys(aggfunc.Functions)))
+	features := slices.Concat(registry.Kinds(registry.SQL), []string{hashagg.LocalKind, udf.CalcKind}, slices.Collect(maps.Keys(aggfunc.Functions)))
 	for _, f := range expr.Functions() {
 		features = append(features, f.Name)
 	}

@@ -31,7 +31,7 @@ func TestModelAgainstDuckDB(t *testing.T) {
 	}
 	defer cmd.Wait()
 	defer stdin.Close()
-	requests, responses := json.NewEncoder(stdin), json.NewDecoder(stdout)
+	scripts, responses := json.NewEncoder(stdin), json.NewDecoder(stdout)
 	reached := search(t, scenario.Reference, 1000, 1, func(_ *testing.T, c *scenario.Case, reached func(string)) *failure {
 		ev := c.Evaluator(scenario.Start.Add(3*scenario.Tick), functions())
 		for _, q := range c.Queries {
@@ -40,7 +40,7 @@ func TestModelAgainstDuckDB(t *testing.T) {
 				Error string
 			}
 			sql := duckDBScript(ev, q.Relation)
-			if err := requests.Encode(sql); err != nil || responses.Decode(&response) != nil {
+			if err := scripts.Encode(sql); err != nil || responses.Decode(&response) != nil {
 				return failf("DuckDB has exited", "%v", err)
 			}
 			switch _, query, _ := strings.Cut(sql, "-- query\n"); {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -50,7 +51,8 @@ func (c *edgeChecker) follow(g *jobgraph.Graph) {
 	edges := map[edge]*edgeRows{}
 	for stage, o := range g.Operators() {
 		for input, columns := range o.Inputs {
-			if !carriesUpserts(g, stage.ID, o, input) {
+			// Until the operator that remembers non-deterministic values, a retraction differs from its row.
+			if !carriesUpserts(g, stage.ID, o, input) && !strings.HasPrefix(o.ID, "remembered.") {
 				edges[edge{o.ID, columns, input}] = &edgeRows{counts: map[string]int{}, keyOf: map[string]string{}, key: uniqueKey(o)}
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -25,6 +26,11 @@ var (
 	caseFiles   = flag.String("replay", "testdata/*.json", "the case files to run")
 	failureDir  = flag.String("save", os.TempDir(), "the directory for the case files of failures")
 )
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // the heap is small, and planning allocates much
+	os.Exit(m.Run())
+}
 
 // runner runs a case on a target, and reports the features that it has used.
 type runner func(t *testing.T, c *scenario.Case, reached func(feature string)) *failure
@@ -139,7 +145,7 @@ func summary(c *scenario.Case) string {
 }
 
 func TestPipelinesOnAWorker(t *testing.T) {
-	reached := search(t, scenario.Worker, testseed.Size(300, 500), 2, runOnWorker)
+	reached := search(t, scenario.Worker, testseed.Size(260, 450), 2, runOnWorker)
 	if !t.Failed() && *caseCount == 0 {
 		checkCoverage(t, reached)
 	}

@@ -24,18 +24,21 @@ import (
 // world has every topic, and the previous revision of the pipeline.
 type world struct{ before *jobgraph.Graph }
 
-func (world) Module(string) (planner.Module, bool) { return planner.Module{}, false }
-func (world) ModuleNames() []string                { return nil }
-func (world) TopicNames() []string                 { return nil }
-func (world) HasSecret(string) bool                { return false }
-func (world) Renewed() bool                        { return true }
-func (w world) Before() *jobgraph.Graph            { return w.before }
+func (world) ModuleNames() []string     { return nil }
+func (world) TopicNames() []string      { return nil }
+func (world) HasSecret(string) bool     { return false }
+func (world) Renewed() bool             { return true }
+func (w world) Before() *jobgraph.Graph { return w.before }
+func (world) Module(name string) (planner.Module, bool) {
+	return planner.Module{Name: name, Digest: guest().Digest.String(), Manifest: guest().Manifest}, true
+}
+
 func (world) Topic(name string) (jetstream.Topic, bool) {
 	return jetstream.Topic{Name: name}.Normalize(), true
 }
 
-// plan returns the job graph of a script.
-func plan(sql string, mode scenario.Mode, parallelism int, before *jobgraph.Graph) (*jobgraph.Graph, *failure) {
+// plan returns the plan of a script.
+func plan(sql string, mode scenario.Mode, parallelism int, before *jobgraph.Graph) (*planner.Plan, *failure) {
 	var checker plantest.Checker
 	request := sqlfile.Request{Name: "test", SQL: sql, Once: mode == scenario.AdHoc, Observer: checker.Observer()}
 	request.Observer.Lowered = nil                                                         // after column pruning, OVER and top-N can report time attributes that their operators lack
@@ -47,7 +50,7 @@ func plan(sql string, mode scenario.Mode, parallelism int, before *jobgraph.Grap
 			if err := checker.Check(script, p); err != nil {
 				return nil, failf("invalid plan", "%v", err)
 			}
-			return p.Graph, nil
+			return p, nil
 		}
 	}
 	return nil, failf("rejected: "+generatedNames.ReplaceAllString(problems[0].Message, "#"), "%v", problems[0])

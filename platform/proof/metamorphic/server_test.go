@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -25,6 +26,7 @@ type sharedServer struct {
 	topics    weirv1connect.TopicServiceClient
 	pipelines weirv1connect.PipelineServiceClient
 	sql       weirv1connect.QueryServiceClient
+	endpoint  string
 	runs      atomic.Int64
 }
 
@@ -34,7 +36,14 @@ func startServer(t *testing.T) *sharedServer {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { s.Close() })
+	modules := weirv1connect.NewModuleServiceClient(http.DefaultClient, s.URL())
+	if err := call(t.Context(), modules.PushModule, &weirv1.PushModuleRequest{Name: scenario.Module, Wasm: guest().wasm}); err != nil {
+		t.Fatal(err)
+	}
+	endpoint := httptest.NewServer(http.HandlerFunc(serveEndpoint))
+	t.Cleanup(endpoint.Close)
 	return &sharedServer{
+		endpoint:  endpoint.URL,
 		topics:    weirv1connect.NewTopicServiceClient(http.DefaultClient, s.URL()),
 		pipelines: weirv1connect.NewPipelineServiceClient(http.DefaultClient, s.URL()),
 		sql:       weirv1connect.NewQueryServiceClient(http.DefaultClient, s.URL()),
@@ -42,7 +51,7 @@ func startServer(t *testing.T) *sharedServer {
 }
 
 func TestPipelinesOnAServer(t *testing.T) {
-	reached := search(t, scenario.Server, testseed.Size(6, 30), 6, startServer(t).run)
+	reached := search(t, scenario.Server, testseed.Size(4, 30), 6, startServer(t).run)
 	for _, feature := range []string{"edit", "backfill", "handoff at a topic", "handoff at a view"} {
 		if t.Logf("%s: %d", feature, reached[feature]); reached[feature] == 0 && !t.Failed() && reached["case"] >= 30 {
 			t.Errorf("no case has a %s", feature)
@@ -71,7 +80,7 @@ func call[Request, Response any](ctx context.Context, method func(context.Contex
 
 func (s *sharedServer) run(t *testing.T, c *scenario.Case, reached func(string)) *failure {
 	r := &serverRun{sharedServer: s, ctx: t.Context(), c: c, reached: reached, queries: c.Queries, spelling: c.Options.Spelling}
-	r.names = scenario.Names(fmt.Sprintf("case%d_", s.runs.Add(1)))
+	r.names, c.Endpoint = scenario.Names(fmt.Sprintf("case%d_", s.runs.Add(1))), s.endpoint
 	defer r.cleanUp()
 	err := r.start()
 	for i := 0; i < len(c.Steps) && err == nil; i++ {

@@ -38,10 +38,11 @@ const (
 // workerRun is a case on one worker, for which it acts as the leader.
 type workerRun struct {
 	*workertest.Run
-	t     *testing.T
-	c     *scenario.Case
-	graph *jobgraph.Graph
-	edges edgeChecker
+	t        *testing.T
+	c        *scenario.Case
+	graph    *jobgraph.Graph
+	edges    edgeChecker
+	warnings string // of the plan
 
 	parallelism int
 	spelling    uint64
@@ -55,6 +56,8 @@ type workerRun struct {
 
 // runOnWorker runs a case, and adds the kinds of its operators to reached.
 func runOnWorker(t *testing.T, c *scenario.Case, reached func(name string)) (f *failure) {
+	guest() // it must not be created in virtual time
+	c.Endpoint = memoryEndpoint
 	run := func(t *testing.T) {
 		r := &workerRun{
 			t: t, c: c, parallelism: c.Options.Parallelism, spelling: c.Options.Spelling,
@@ -65,6 +68,7 @@ func runOnWorker(t *testing.T, c *scenario.Case, reached func(name string)) (f *
 				reached(o.Kind)
 			}
 		}
+		time.Sleep(maxLatency) // for the requests of the last attempt
 	}
 	if c.Options.Memory == "" {
 		synctest.Test(t, run)
@@ -158,6 +162,7 @@ func (r *workerRun) publish(events []model.Event) {
 
 func (r *workerRun) newOperator(kind string) (operator.Operator, error) {
 	var deps registry.Deps
+	deps.Functions.Modules, deps.Functions.Endpoints, deps.Sink.BufferBytes = guest().store, memoryEndpoints, r.c.Options.SinkRows
 	deps.Source.Open = func(ctx context.Context, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error) {
 		if kind == connectors.Topic {
 			return openMemorySource(r.topics, options, rows)
@@ -195,10 +200,11 @@ func (r *workerRun) destination(topic string) *memoryDestination {
 // replan plans the queries as the next revision. Their meaning is unchanged, so all state must be kept.
 func (r *workerRun) replan() *failure {
 	before := r.graph
-	next, f := plan(r.c.Script(names, r.c.Queries, r.spelling), r.c.Options.Mode, r.parallelism, before)
+	p, f := plan(r.c.Script(names, r.c.Queries, r.spelling), r.c.Options.Mode, r.parallelism, before)
 	if f != nil {
 		return f
 	}
+	next := p.Graph
 	if before != nil {
 		for _, o := range before.Operators() {
 			if _, _, kept := next.Operator(o.ID); len(o.State) > 0 && !kept {
@@ -207,9 +213,9 @@ func (r *workerRun) replan() *failure {
 		}
 		r.SetGraph(next)
 	}
-	r.graph = next
+	r.graph, r.warnings = next, fmt.Sprint(p.Warnings)
 	r.edges.follow(next)
-	return nil
+	return r.checkViewKeys()
 }
 
 func (r *workerRun) step(step scenario.Step) *failure {
@@ -222,6 +228,10 @@ func (r *workerRun) step(step scenario.Step) *failure {
 		return nil
 	case scenario.Kill:
 		r.pause(time.Millisecond)
+	case scenario.Age:
+		if f := r.drain(); f != nil {
+			return f
+		}
 	default:
 		// Some rescales come between the commit and the publication.
 		if f := r.checkpoint(step.Action != scenario.Rescale || step.N%2 == 0); f != nil || step.Action == scenario.Checkpoint {
@@ -232,15 +242,20 @@ func (r *workerRun) step(step scenario.Step) *failure {
 		return f
 	}
 	r.Kill()
+	var f *failure
 	switch step.Action {
 	case scenario.Rescale:
 		r.parallelism = step.N
+		f = r.replan()
 	case scenario.Respell:
 		r.spelling = uint64(step.N)
+		f = r.replan()
 	case scenario.Sleep:
 		r.pause(time.Duration(step.N) * time.Millisecond)
+	case scenario.Age:
+		r.pause(time.Duration(step.N) * time.Hour)
 	}
-	if f := r.replan(); f != nil {
+	if f != nil {
 		return f
 	}
 	r.Regions = make([]uint64, len(r.graph.Regions()))
@@ -292,7 +307,25 @@ func (r *workerRun) checkpoint(publish bool) *failure {
 		}
 		r.LastSeen = true
 	}
-	return r.edges.commit(id, r.c.Options.TTL == time.Second.String())
+	return r.edges.commit(id, r.c.Options.TTL == scenario.ShortTTL || r.c.Options.TTL == scenario.LongTTL)
+}
+
+// drain takes checkpoints until one has no output, because a sink with a full buffer pauses the sources until the next one.
+func (r *workerRun) drain() *failure {
+	for before := -1; ; {
+		r.pause(10 * time.Millisecond)
+		if f := r.checkpoint(true); f != nil {
+			return f
+		}
+		written := len(r.destination(planner.DeadLetterTopic(names.Pipeline())).written())
+		for i := range r.c.Queries {
+			written += len(r.destination(names.Output(i)).written())
+		}
+		if written == before || r.c.Options.SinkRows == 0 {
+			return nil
+		}
+		before = written
+	}
 }
 
 // finish ends the input just after a tick, and compares the results.
@@ -302,25 +335,38 @@ func (r *workerRun) finish() (f *failure) {
 	if r.c.Options.Memory == "" {
 		time.Sleep(time.Until(scenario.Start.Add(3*scenario.Tick + time.Second)))
 	}
-	if !r.c.Options.Sentinels {
-		r.closeTopics(true)
-		if f = r.await("the end of the input", func(h workertest.Heard) bool { return h.Ended }); f != nil {
+	if r.c.Options.Sentinels {
+		if f = r.settle(r.compare); f != nil {
+			return f
+		}
+		return r.deleteAllRows()
+	}
+	r.closeTopics(true)
+	for start := time.Now(); r.c.Options.SinkRows > 0 && !r.Heard().Ended && time.Since(start) < stallTimeout; {
+		if f = r.drain(); f != nil {
 			return f
 		}
 	}
-	// Without an end of the input, the results must become right and then stay right.
+	if f = r.await("the end of the input", func(h workertest.Heard) bool { return h.Ended }); f == nil && !r.Ephemeral {
+		f = r.checkpoint(true)
+	}
+	if f != nil {
+		return f
+	}
+	return r.compare()
+}
+
+// settle waits until a check passes twice in a row, which is required while the input has no end.
+func (r *workerRun) settle(check func() *failure) (f *failure) {
 	for start, matches := time.Now(), 0; matches < 2; r.pause(time.Second) {
-		if !r.Ephemeral {
-			if f = r.checkpoint(true); f != nil {
-				return f
-			}
+		if f = r.drain(); f != nil {
+			return f
 		}
-		if f = r.compare(); f == nil {
+		if f = check(); f == nil {
 			matches++
-		}
-		if !r.c.Options.Sentinels || f != nil && (f == knownFault || matches > 0 || time.Since(start) > scenario.Tick/2) {
-			break
+		} else if f == knownFault || matches > 0 || time.Since(start) > scenario.Tick/2 {
+			return f
 		}
 	}
-	return f
+	return nil
 }

@@ -1,4 +1,6 @@
-// Package optionedits changes the connector options of running pipelines on a real server. Whatever the server accepts, with
-// or without a backfill, must give the result of a fresh run. The tests do not rely on the declared roles of the options,
-// so they detect a wrong one.
+// Package optionedits edits running pipelines on a real server. Whatever the server accepts, with or without a backfill,
+// must give the result of a fresh run.
+//
+// One test changes each connector option. It does not rely on the declared roles of the options, so it detects a wrong one.
+// The other generates pipelines over real sources and sinks, edits their scripts, and compares the results with SQLite's.
 package optionedits

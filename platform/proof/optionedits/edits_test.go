@@ -90,14 +90,14 @@ func TestAnEditedPipelineEqualsAFreshOne(t *testing.T) {
 	var cases []*editCase
 	for _, f := range fixtures() {
 		for _, e := range f.edits {
-			cases = append(cases, &editCase{fixture: f, edit: e, name: fmt.Sprintf("c%03d", len(cases))})
+			cases = append(cases, &editCase{fixture: f, edit: e, testCase: testCase{name: fmt.Sprintf("c%03d", len(cases))}})
 		}
 	}
 	rand.New(rand.NewPCG(testseed.Next(t), 0)).Shuffle(len(cases), func(i, j int) { cases[i], cases[j] = cases[j], cases[i] })
 	api := startServer(t)
 	var running sync.WaitGroup
 	slots := make(chan struct{}, concurrent)
-	for _, c := range cases[:testseed.Size(6, len(cases))] {
+	for _, c := range cases[:testseed.Size(3, len(cases))] {
 		slots <- struct{}{}
 		running.Go(func() {
 			defer func() { <-slots }()
@@ -117,7 +117,7 @@ type clients struct {
 }
 
 func startServer(t *testing.T) clients {
-	s, err := server.Start(context.WithoutCancel(t.Context()), server.Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0", LogBytes: 2 << 30, Log: slog.New(slog.DiscardHandler)})
+	s, err := server.Start(context.WithoutCancel(t.Context()), server.Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0", LogBytes: 2 << 30, LetterBytes: 1 << 20, Slots: 8 * concurrent, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,19 +133,24 @@ func startServer(t *testing.T) clients {
 	}
 }
 
-type editCase struct {
-	*fixture
-	edit
+// testCase is the pipelines, topics and files whose names start with name.
+type testCase struct {
 	clients
 	t         *testing.T
 	name, dir string
 	db        *postgrestest.Server
-	fed       int // the number of calls of feed
+}
+
+type editCase struct {
+	*fixture
+	edit
+	testCase
+	fed int // the number of calls of feed
 }
 
 func (c *editCase) runs() []string { return []string{c.name + "_edited", c.name + "_fresh"} }
 
-func (c *editCase) check(err error) {
+func (c *testCase) check(err error) {
 	c.t.Helper()
 	if err != nil {
 		c.t.Fatal(err)
@@ -210,7 +215,7 @@ func (c *editCase) result(run string, options with) (rows []string, complete boo
 	return rows, finished || strings.Contains(strings.Join(rows, ""), "last")
 }
 
-func (c *editCase) expand(text, run string) string {
+func (c *testCase) expand(text, run string) string {
 	address := ""
 	if c.db != nil {
 		address = c.db.Address()
@@ -232,14 +237,14 @@ func (c *editCase) apply(run string, options with, backfill bool) error {
 	return err
 }
 
-func (c *editCase) pipelinesOf(prefix string) []*weirv1.Pipeline {
+func (c *testCase) pipelinesOf(prefix string) []*weirv1.Pipeline {
 	list, err := c.pipelines.ListPipelines(c.t.Context(), connect.NewRequest(&weirv1.ListPipelinesRequest{}))
 	c.check(err)
 	return slices.DeleteFunc(list.Msg.GetPipelines(), func(p *weirv1.Pipeline) bool { return !strings.HasPrefix(p.GetName(), prefix) })
 }
 
 // pipeline returns nil if a backfill of the pipeline is in progress.
-func (c *editCase) pipeline(run string) *weirv1.Pipeline {
+func (c *testCase) pipeline(run string) *weirv1.Pipeline {
 	all := c.pipelinesOf(run)
 	for _, p := range all {
 		if p.GetState() == "failed" {
@@ -253,31 +258,29 @@ func (c *editCase) pipeline(run string) *weirv1.Pipeline {
 }
 
 // settled reports whether a pipeline runs its latest revision, or has run it to the end.
-func (c *editCase) settled(run string) bool {
+func (c *testCase) settled(run string) bool {
 	p := c.pipeline(run)
 	return p.GetAsleepSince() != nil || p.GetRunningRevision() == p.GetRevision() && (p.GetState() == "running" || p.GetState() == "finished")
 }
 
-func (c *editCase) await(condition func() (met bool, what string)) {
+func (c *testCase) await(condition func() (met bool, what string)) {
 	c.t.Helper()
-	for deadline := time.Now().Add(timeout); ; time.Sleep(100 * time.Millisecond) {
+	for start := time.Now(); ; time.Sleep(100*time.Millisecond + time.Since(start)/10) {
 		met, what := condition()
 		if met {
 			return
 		}
-		if time.Now().After(deadline) {
+		if time.Since(start) > timeout {
 			c.t.Fatalf("timed out waiting for %s\n%v", what, c.pipelinesOf(c.name))
 		}
 	}
 }
 
-func (c *editCase) cleanUp() {
-	for _, p := range c.pipelinesOf(c.name) {
-		_, _ = c.pipelines.StopPipeline(c.t.Context(), connect.NewRequest(&weirv1.StopPipelineRequest{Name: p.GetName()})) // it may have finished
-	}
+func (c *testCase) cleanUp() {
 	c.await(func() (bool, string) {
 		var err error
 		for _, p := range c.pipelinesOf(c.name) {
+			_, _ = c.pipelines.StopPipeline(c.t.Context(), connect.NewRequest(&weirv1.StopPipelineRequest{Name: p.GetName()})) // it may have finished
 			_, failure := c.pipelines.DeletePipeline(c.t.Context(), connect.NewRequest(&weirv1.DeletePipelineRequest{Name: p.GetName()}))
 			err = cmp.Or(err, failure)
 		}

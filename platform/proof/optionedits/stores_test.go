@@ -26,7 +26,7 @@ const (
 	additional = `{"id":5,"s":"additional"}`
 )
 
-func (c *editCase) createTopics(names ...string) {
+func (c *testCase) createTopics(names ...string) {
 	for _, name := range names {
 		_, err := c.topics.CreateTopic(c.t.Context(), connect.NewRequest(&weirv1.CreateTopicRequest{Name: name, Partitions: 1}))
 		c.check(err)
@@ -78,32 +78,45 @@ func readTopic(c *editCase, run string, options with) (rows []string) {
 }
 
 // readView returns no rows until the view has a checkpoint.
-func readView(c *editCase, run string, _ with) (rows []string) {
-	stream, err := c.sql.Run(c.t.Context(), connect.NewRequest(&weirv1.RunQueryRequest{Sql: "SELECT * FROM " + run}))
-	c.check(err)
-	defer stream.Close()
-	for stream.Receive() {
-		rows = append(rows, stream.Msg().GetRows()...)
-	}
-	if stream.Err() != nil {
-		c.t.Log(stream.Err())
+func readView(c *editCase, run string, _ with) []string {
+	rows, err := c.query("SELECT * FROM " + run)
+	if err != nil {
+		c.t.Log(err)
 		return nil
 	}
 	return rows
 }
 
+func (c *testCase) query(sql string) (rows []string, _ error) {
+	stream, err := c.sql.Run(c.t.Context(), connect.NewRequest(&weirv1.RunQueryRequest{Sql: sql}))
+	c.check(err)
+	defer stream.Close()
+	for stream.Receive() {
+		rows = append(rows, stream.Msg().GetRows()...)
+	}
+	return rows, stream.Err()
+}
+
 func feedFiles(c *editCase, records []string) {
 	for suffix, records := range c.inputs(records) {
-		dir := filepath.Join(c.dir, "in"+suffix)
-		c.check(os.MkdirAll(dir, 0o700))
-		c.check(os.WriteFile(filepath.Join(dir, ".new"), []byte(strings.Join(records, "\n")+"\n"), 0o600))
-		c.check(os.Rename(filepath.Join(dir, ".new"), filepath.Join(dir, fmt.Sprint(c.fed))))
+		c.addFile("in"+suffix, fmt.Sprint(c.fed), strings.Join(records, "\n")+"\n")
 	}
 }
 
-// readFiles returns the lines of all finished files, each after the name of its subdirectory.
-func readFiles(c *editCase, run string, options with) (rows []string) {
-	root := os.DirFS(c.expand(options["path"], run))
+func (c *testCase) addFile(dir, name, text string) {
+	dir = filepath.Join(c.dir, dir)
+	c.check(os.MkdirAll(dir, 0o700))
+	c.check(os.WriteFile(filepath.Join(dir, ".new"), []byte(text), 0o600))
+	c.check(os.Rename(filepath.Join(dir, ".new"), filepath.Join(dir, name)))
+}
+
+func readFiles(c *editCase, run string, options with) []string {
+	return c.readLines(c.expand(options["path"], run))
+}
+
+// readLines returns the lines of all finished files, each after the name of its subdirectory.
+func (c *testCase) readLines(dir string) (rows []string) {
+	root := os.DirFS(dir)
 	_ = fs.WalkDir(root, ".", func(name string, d fs.DirEntry, err error) error { // the directory may not exist yet
 		if err != nil || d.IsDir() || strings.ContainsAny(d.Name()[:1], "._") {
 			return err
@@ -140,11 +153,17 @@ func (c *editCase) insert(table string, records []string) (sql string) {
 	return sql
 }
 
-func (c *editCase) openSQLite(path string) *sqlite3.Conn {
+func (c *testCase) openSQLite(path string) *sqlite3.Conn {
 	db, err := sqlite3.Open(path)
 	c.check(err)
 	c.check(db.BusyTimeout(timeout))
 	return db
+}
+
+func (c *testCase) exec(path, sql string) {
+	db := c.openSQLite(path)
+	c.check(db.Exec(sql))
+	c.check(db.Close())
 }
 
 // feedSQLite fills the tables t and t_b of the file in, and t of in_b. A scan has ended when the second records arrive.
@@ -153,10 +172,8 @@ func feedSQLite(c *editCase, records []string) {
 		return
 	}
 	for _, to := range [][2]string{{"", ""}, {"", other}, {other, ""}} {
-		db := c.openSQLite(filepath.Join(c.dir, "in"+to[0]))
 		table := "t" + to[1]
-		c.check(db.Exec("CREATE TABLE " + table + " (id INTEGER PRIMARY KEY, s TEXT, d REAL);" + c.insert(table, c.inputs(records)[to[0]+to[1]])))
-		c.check(db.Close())
+		c.exec(filepath.Join(c.dir, "in"+to[0]), "CREATE TABLE "+table+" (id INTEGER PRIMARY KEY, s TEXT, d REAL);"+c.insert(table, c.inputs(records)[to[0]+to[1]]))
 	}
 }
 

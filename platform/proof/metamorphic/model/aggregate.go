@@ -19,6 +19,11 @@ func groupingSets(r *Relation) (omitted []int) {
 }
 
 func (ev *Evaluator) aggregate(r *Relation, in []Row) []Row {
+	for _, c := range r.Calls {
+		if c.isStrict() { // a row that fails is left out of all aggregates
+			in = slices.DeleteFunc(slices.Clone(in), func(row Row) bool { return row[c.Column] == rejectedNumber })
+		}
+	}
 	return each(groupingSets(r), func(omitted int) []Row {
 		var keys []int
 		for i, key := range r.Keys {
@@ -79,7 +84,7 @@ func aggregateValues(c Call, t Type, values Row) Value {
 		return slices.MinFunc(values, compare)
 	case "MAX":
 		return slices.MaxFunc(values, compare)
-	case "FIRST_VALUE":
+	case "FIRST_VALUE", SingleValue:
 		return values[0]
 	case "LAST_VALUE":
 		return values[len(values)-1]
@@ -95,7 +100,7 @@ func aggregateValues(c Call, t Type, values Row) Value {
 		}
 		joined := strings.Join(parts, ",")
 		return choose(c.Unordered, int64(len([]rune(joined))), joined)
-	case "SUM", "AVG":
+	case "SUM", "AVG", Total, StrictTotal:
 		return sum(c.Function == "AVG", t, values)
 	}
 	return statistic(c.Function, values)

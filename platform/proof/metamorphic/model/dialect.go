@@ -104,6 +104,9 @@ func (d Dialect) call(c Call, t Type, columns []string, over string) string {
 	case function == "COUNT":
 		argument = "*"
 	}
+	if function == SingleValue {
+		return argument
+	}
 	if c.Distinct {
 		argument = "DISTINCT " + argument
 	}
@@ -133,6 +136,11 @@ func (d Dialect) duckDBCall(c Call, t Type, argument, suffix string) string {
 	switch {
 	case c.Function == "AVG" && t.Bits() > 0:
 		sql = call("SUM") + " // " + call("COUNT")
+	case c.Function == "AVG" && t.Is(Decimal):
+		// DuckDB averages decimals as doubles. This divides integers instead, and rounds halves away from zero.
+		total := fmt.Sprintf("replace(CAST(%s AS %s)::VARCHAR, '.', '')::HUGEINT", call("SUM"), t)
+		unscaled := fmt.Sprintf("(2 * %s + sign(%[1]s) * %s) // (2 * %[2]s)", total, call("COUNT"))
+		sql = fmt.Sprintf("CAST(%s AS DECIMAL(38, 0)) * 0.%0*d", unscaled, t.Scale, 1)
 	case c.Function == "PERCENTILE":
 		sql = call("quantile_cont")
 	case c.Function == "COLLECT":

@@ -3,18 +3,21 @@ package model
 import (
 	"slices"
 	"strings"
+	"time"
 )
 
 // Evaluator computes the results of queries after all events.
 type Evaluator struct {
 	Tables []Table
 	Events []Event
-	Now    int64 // microseconds
+	Now    int64          // microseconds
+	Zone   *time.Location // of windows
 	// Constant evaluates the template of an OpCall for a literal, and reports whether that succeeded. Such functions are
 	// therefore compared only with their own results for a single row.
 	Constant func(template, literal string) (Value, bool)
 
 	results map[*Relation][]Row
+	serial  int64 // the last result of a non-deterministic call
 }
 
 // Rows returns the result of a query, which must not be modified. The order is that of arrival, or of a Sort.
@@ -32,7 +35,7 @@ func (ev *Evaluator) Rows(r *Relation) []Row {
 // Specified reports whether SQL defines the result. As in Flink, an outermost aggregate of no rows may be missing.
 func (ev *Evaluator) Specified(r *Relation) (specified bool) {
 	for ; len(r.Inputs) == 1; r = r.Inputs[0] {
-		if r.Op == Aggregate && (len(r.Keys) == 0 || r.Kind != "") && len(ev.Rows(r.Inputs[0])) == 0 {
+		if r.Op == Aggregate && r.IsGlobal() && len(ev.Rows(r.Inputs[0])) == 0 {
 			return false
 		}
 	}
@@ -78,7 +81,16 @@ func (ev *Evaluator) compute(r *Relation) []Row {
 	case Over:
 		return each(partition(in, r.Keys), func(group []Row) []Row { return ev.over(r, sorted(group, r.Order)) })
 	case Window:
-		return windows(r, in)
+		return slices.DeleteFunc(ev.windows(r, in), ev.isLate(r.Inputs[0], len(r.Types)-1, int64(r.Limit)*1000))
+	case OnTime:
+		return slices.DeleteFunc(slices.Clone(in), ev.isLate(r.Inputs[0], EventTime, 0))
+	case Predict:
+		return each(in, func(row Row) []Row {
+			if v := bracket(row[r.Keys[0]], r.Kind == StrictModel); v != Value(errRow) {
+				return []Row{extend(row, v)}
+			}
+			return nil
+		})
 	case Match:
 		return each(partition(in, r.Keys), func(group []Row) []Row { return ev.match(r, sorted(group, r.Order)) })
 	case Recursive:
@@ -148,6 +160,11 @@ func (ev *Evaluator) join(r *Relation, left, right []Row) (out []Row) {
 	for _, l := range left {
 		before := len(out)
 		for i := range right {
+			if n := int64(r.Limit); n > 0 {
+				if apart := l[ID].(int64)/n - right[i][ID].(int64)/n; max(apart, -apart) > 1 {
+					continue
+				}
+			}
 			if both := extend(l, right[i]...); ev.value(r.Where, both) == true {
 				out, matched[i] = append(out, both), true
 			}

@@ -42,7 +42,7 @@ func Apply(op string, t Type, args ...*Expr) *Expr { return &Expr{Op: op, Type: 
 type operator struct {
 	flink, duckDB string // duckDB is empty if it is the same
 	seesNull      bool   // otherwise, the result is NULL if an argument is
-	// apply returns the result, or an error if the row fails.
+	// apply returns the result, or an error if the row fails. If it is nil, each result is greater than all earlier ones.
 	apply func(t Type, a Row) Value
 }
 
@@ -114,6 +114,36 @@ var operators = map[string]operator{
 	"plus seconds": {flink: "($0 + INTERVAL '$V' SECOND(3))", duckDB: "($0 + to_seconds($V))", apply: func(_ Type, a Row) Value {
 		return a[0].(int64) + a[1].(int64)*1_000_000
 	}},
+	"minus seconds": {flink: "TIMESTAMPADD(SECOND, -$V, $0)", duckDB: "($0 - to_seconds($V))", apply: func(_ Type, a Row) Value {
+		return a[0].(int64) - a[1].(int64)*1_000_000
+	}},
+	"seconds between": {flink: "TIMESTAMPDIFF(SECOND, $0, $1)", duckDB: "((epoch_us($1) - epoch_us($0)) // 1000000)", apply: func(_ Type, a Row) Value {
+		return (a[1].(int64) - a[0].(int64)) / 1_000_000
+	}},
+
+	// A query can only compare the results of these calls with each other.
+	"uuid": {flink: "UUID()"}, "ticket": {flink: "ticket('')"}, "processing time": {flink: "PROCTIME()"},
+
+	// These are user-defined functions. The strict ones fail for one argument, and the brackets come from an endpoint.
+	"triple": {flink: "triple($0)", apply: func(_ Type, a Row) Value { return 3 * a[0].(int64) }},
+	"strict triple": {flink: "strict_triple($0)", apply: func(_ Type, a Row) Value {
+		return choose(a[0] == rejectedNumber, errRow, 3*a[0].(int64))
+	}},
+	"bracket":        {flink: "bracket($0)", apply: func(_ Type, a Row) Value { return bracket(a[0], false) }},
+	"strict bracket": {flink: "strict_bracket($0)", apply: func(_ Type, a Row) Value { return bracket(a[0], true) }},
+}
+
+// The arguments for which strict functions and models fail.
+const (
+	rejectedNumber int64 = 2
+	RejectedString       = "b"
+)
+
+func bracket(v Value, strict bool) Value {
+	if v == nil {
+		return nil
+	}
+	return choose(strict && v == RejectedString, errRow, "<"+v.(string)+">")
 }
 
 func choose(condition bool, yes, no Value) Value {
@@ -185,9 +215,15 @@ func cast(t Type, a Row) Value {
 	return round(rational(a[0]), t.Scale)
 }
 
+// Contains reports whether the expression or one of its arguments is an operation.
+func (e *Expr) Contains(op string) bool {
+	return e.Op == op || slices.ContainsFunc(e.Args, func(arg *Expr) bool { return arg.Contains(op) })
+}
+
 // CanFail reports whether the expression can turn a row into a dead letter.
 func (e *Expr) CanFail() bool {
-	return e.Op == "/" || e.Op == OpCall || e.Op == "cast" && e.Args[0].Type.Kind == String || slices.ContainsFunc(e.Args, (*Expr).CanFail)
+	return e.Op == "/" || e.Op == OpCall || strings.HasPrefix(e.Op, "strict") ||
+		e.Op == "cast" && e.Args[0].Type.Kind == String || slices.ContainsFunc(e.Args, (*Expr).CanFail)
 }
 
 // value returns the value of an expression, or errRow.
@@ -211,6 +247,10 @@ func (ev *Evaluator) value(e *Expr, row Row) Value {
 		return choose(ok, v, errRow)
 	}
 	op := operators[e.Op]
+	if op.apply == nil {
+		ev.serial++
+		return ev.serial
+	}
 	if !op.seesNull && slices.ContainsFunc(args, func(v Value) bool { return v == nil }) {
 		return nil
 	}

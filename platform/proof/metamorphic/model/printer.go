@@ -55,7 +55,7 @@ func (p *Printer) from(r *Relation) source {
 		return p.aliased(p.TableName(r.Table), len(r.Types))
 	case r.Op == Window && p.Dialect == Flink && (r.Kind == "SESSION" || !p.alternative()):
 		return p.windowFunction(r)
-	case p.alternative():
+	case r.Shared || p.alternative():
 		return p.aliased(p.view(r), len(r.Types))
 	}
 	return p.aliased("("+p.Query(r)+")", len(r.Types))
@@ -133,6 +133,9 @@ func (p *Printer) Query(r *Relation) string {
 	case Recursive:
 		return fmt.Sprintf("WITH RECURSIVE %s (c0) AS ((%s) UNION SELECT %s FROM %[1]s WHERE c0 <> 0) SELECT c0 FROM %[1]s",
 			p.name("halves"), p.Query(r.Inputs[0]), map[Dialect]string{Flink: "c0 / 2", DuckDB: "c0 // 2"}[p.Dialect])
+	case Predict:
+		return fmt.Sprintf("%s, prediction AS c%d FROM ML_PREDICT(TABLE %s, MODEL `%s`, DESCRIPTOR(c%d))",
+			"SELECT "+list(r.Inputs[0].Types, func(i int, _ Type) string { return columnName(i) }), len(r.Types)-1, p.view(r.Inputs[0]), r.Kind, r.Keys[0])
 	case Handoff:
 		if p.HandoffName == nil {
 			return p.Query(r.Inputs[0])
@@ -148,6 +151,11 @@ func (p *Printer) unary(r *Relation, in source) string {
 	switch r.Op {
 	case Filter:
 		return p.selectAll(in) + from + " WHERE " + d.expr(r.Where, in.columns)
+	case OnTime:
+		if r.Kind != "" {
+			from += fmt.Sprintf(" WHERE CURRENT_WATERMARK(%s) IS NULL OR %[1]s > CURRENT_WATERMARK(%[1]s)", in.columns[EventTime])
+		}
+		return p.selectAll(in) + from
 	case Project:
 		for _, e := range r.Exprs {
 			computed = append(computed, d.expr(e, in.columns))

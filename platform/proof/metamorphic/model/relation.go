@@ -24,6 +24,8 @@ const (
 	Window    Op = "window"    // the input, window_start, window_end and window_time. Kind is the window function
 	Match     Op = "match"     // Keys, then three measures for each of Pattern. Kind is the AFTER MATCH strategy
 	Recursive Op = "recursive" // the input, which is one integer, and its repeated halves
+	Predict   Op = "predict"   // the input, and a model's prediction for column Keys[0]. Kind is the name of the model
+	OnTime    Op = "on time"   // the rows of a Scan that are not late. Kind is WHERE, or empty if the next operator drops the others
 	Handoff   Op = "handoff"   // the input, after it has passed from one pipeline to another. Kind is topic or view
 )
 
@@ -40,14 +42,29 @@ type Relation struct {
 	Keys    []int       `json:",omitempty"` // to group or partition by
 	Order   []SortKey   `json:",omitempty"`
 	Calls   []Call      `json:",omitempty"`
-	Limit   int         `json:",omitempty"`
 	Time    int         `json:",omitempty"`
 	Pattern []Variable  `json:",omitempty"`
+	// Limit is a number of rows, or the allowed lateness of a Window in milliseconds. In a Join of two scans, it is the
+	// number of IDs per generation, and the state TTL separates rows unless their generations are equal or consecutive.
+	Limit int `json:",omitempty"`
+	// Shared makes all references to the node read one view, so that they see the same non-deterministic values.
+	Shared bool `json:",omitempty"`
 	// Size is the milliseconds of a window, a session gap, a RANGE frame or WITHIN, or the preceding rows of a frame.
 	// 0 is unbounded.
 	Size int64 `json:",omitempty"`
 	Step int64 `json:",omitempty"` // milliseconds
 }
+
+// The models of Predict, and the user-defined aggregate functions. The strict ones fail for one argument.
+const (
+	LenientModel = "lenient"
+	StrictModel  = "strict"
+	Total        = "total"
+	StrictTotal  = "strict_total"
+)
+
+// SingleValue is the call of a Subquery that selects a column of at most one row.
+const SingleValue = "SINGLE_VALUE"
 
 // SortKey is an item of ORDER BY.
 type SortKey struct {
@@ -67,6 +84,8 @@ type Call struct {
 	Unordered bool `json:",omitempty"`
 }
 
+func (c Call) isStrict() bool { return c.Function == StrictTotal }
+
 // Variable is an element of a pattern.
 type Variable struct {
 	Where     *Expr
@@ -82,12 +101,22 @@ func (r *Relation) Walk(visit func(*Relation)) {
 	}
 }
 
+// Contains reports whether the node or one below it satisfies a condition.
+func (r *Relation) Contains(wanted func(*Relation) bool) bool {
+	return wanted(r) || slices.ContainsFunc(r.Inputs, func(in *Relation) bool { return in.Contains(wanted) })
+}
+
+// IsGlobal reports whether the node can return an aggregate of no rows.
+func (r *Relation) IsGlobal() bool {
+	return r.Op == Aggregate && (len(r.Keys) == 0 || r.Kind != "") || r.Op == Subquery || r.Kind == "NOT IN"
+}
+
 // CanFail reports whether an expression of the query can turn a row into a dead letter.
-func (r *Relation) CanFail() (can bool) {
-	r.Walk(func(r *Relation) {
-		can = can || r.Where != nil && r.Where.CanFail() || slices.ContainsFunc(r.Exprs, (*Expr).CanFail)
+func (r *Relation) CanFail() bool {
+	return r.Contains(func(r *Relation) bool {
+		return r.Where != nil && r.Where.CanFail() || slices.ContainsFunc(r.Exprs, (*Expr).CanFail) ||
+			r.Kind == StrictModel || slices.ContainsFunc(r.Calls, Call.isStrict) || slices.ContainsFunc(r.Pattern, func(v Variable) bool { return v.Where.CanFail() })
 	})
-	return can
 }
 
 func compareRows(order []SortKey, a, b Row) int {

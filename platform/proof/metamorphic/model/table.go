@@ -35,6 +35,7 @@ type Table struct {
 	Key        []int
 	Partitions int
 	DelayMs    int   `json:",omitempty"` // of the watermark
+	Late       bool  `json:",omitempty"` // some rows are behind the watermark, and there is one partition
 	Rows       []Row `json:",omitempty"` // of a static or external table
 }
 

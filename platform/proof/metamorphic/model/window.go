@@ -1,9 +1,44 @@
 package model
 
+import "time"
+
+// isLate returns a function that reports whether the watermark had passed a time column, plus the allowed lateness, when a
+// row of a scan arrived.
+func (ev *Evaluator) isLate(scan *Relation, column int, lateness int64) func(Row) bool {
+	watermarks := map[Value]int64{} // by ID
+	if table := &ev.Tables[scan.Table]; scan.Op == Scan && table.Late {
+		var latest int64
+		for _, row := range ev.Rows(scan) {
+			watermarks[row[ID]], latest = latest-int64(table.DelayMs)*1000, max(latest, row[EventTime].(int64))
+		}
+	}
+	return func(row Row) bool { return len(watermarks) > 0 && row[column].(int64)+lateness <= watermarks[row[ID]] }
+}
+
+// localTime returns what the clocks of a zone show at an instant.
+func localTime(zone *time.Location, instant int64) int64 {
+	_, offset := time.UnixMicro(instant).In(zone).Zone()
+	return instant + int64(offset)*1_000_000
+}
+
+// lastInstant returns the last millisecond at which the clocks of a zone are not past a local time.
+func lastInstant(zone *time.Location, local int64) (instant int64) {
+	for _, near := range []int64{local + microsPerDay, local - microsPerDay} {
+		if instant = local - (localTime(zone, near) - near); localTime(zone, instant) == local {
+			return instant
+		}
+	}
+	transition, _ := time.UnixMicro(instant).In(zone).ZoneBounds() // it has skipped the local time
+	return transition.UnixMicro() - 1000
+}
+
 // windows assigns rows to the windows of a window table function.
-func windows(r *Relation, in []Row) []Row {
-	size, step := r.Size*1000, r.Step*1000
-	assign := func(row Row, start, end int64) Row { return extend(row, start, end, end-1000) }
+func (ev *Evaluator) windows(r *Relation, in []Row) []Row {
+	size, step, zone := r.Size*1000, r.Step*1000, time.UTC
+	if r.Inputs[0].Types[r.Time].Is(TimestampLTZ) {
+		zone = ev.Zone
+	}
+	assign := func(row Row, start, end int64) Row { return extend(row, start, end, lastInstant(zone, end-1000)) }
 	if r.Kind == "SESSION" {
 		return each(partition(in, r.Keys), func(group []Row) (out []Row) {
 			group = sorted(group, []SortKey{{Column: r.Time}})
@@ -14,7 +49,7 @@ func windows(r *Relation, in []Row) []Row {
 					continue
 				}
 				for _, row := range group[first : i+1] {
-					out = append(out, assign(row, at(first), at(i)+size))
+					out = append(out, extend(row, localTime(zone, at(first)), localTime(zone, at(i)+size), at(i)+size-1000))
 				}
 				first = i + 1
 			}
@@ -22,7 +57,7 @@ func windows(r *Relation, in []Row) []Row {
 		})
 	}
 	return each(in, func(row Row) (out []Row) {
-		at := row[r.Time].(int64)
+		at := localTime(zone, row[r.Time].(int64))
 		switch r.Kind {
 		case "HOP":
 			for start := floor(at, step); start+size > at; start -= step {

@@ -17,15 +17,16 @@ func (g *generator) withNumbers(s stream) stream {
 	if !g.oneIn(3) {
 		return s
 	}
-	exprs := s.only(model.Sequence(len(s.Types))).Exprs
-	small := model.Apply("cast", smallDouble, g.expr(s, model.Of(model.TinyInt), 0))
-	return g.measured(project(s, append(exprs, small)))
+	return g.measured(s.with(model.Apply("cast", smallDouble, g.expr(s, model.Of(model.TinyInt), 0))))
 }
 
 // addCalls adds aggregate calls over s to r.
 func (g *generator) addCalls(r *model.Relation, s stream, ordered bool) {
 	for range 1 + g.IntN(4) {
 		c, t := g.aggregateCall(s, ordered, true)
+		if numbers := columnsOf(s.Types, bigint.Equal); g.hasUDFs && len(numbers) > 0 && g.oneIn(3) {
+			c, t = model.Call{Function: model.Total, Column: pick(g, numbers...)}, bigint
+		}
 		if g.oneIn(6) {
 			c.Filter = g.predicate(s, 1)
 		}

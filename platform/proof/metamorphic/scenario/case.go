@@ -4,6 +4,7 @@ package scenario
 import (
 	"slices"
 	"time"
+	_ "time/tzdata" // for systems without a zone database
 
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
 )
@@ -21,6 +22,8 @@ type Case struct {
 	Tables  []model.Table
 	Queries []Query
 	Steps   []Step
+	// Endpoint is the URL that models and awaiting functions call. The target sets it.
+	Endpoint string `json:"-"`
 }
 
 // Mode is the way in which the queries run.
@@ -42,13 +45,15 @@ type Options struct {
 	Sentinels bool `json:",omitempty"`
 	// Idleness selects the default policy for partitions without records, instead of waiting for them.
 	Idleness    bool   `json:",omitempty"`
-	TTL         string `json:",omitempty"`
+	TTL         TTL    `json:",omitempty"`
+	Zone        string `json:",omitempty"` // the session time zone, which affects only windows
 	Lateness    bool   `json:",omitempty"`
 	EarlyFire   bool   `json:",omitempty"`
 	Parallelism int    `json:",omitempty"`
 	Spelling    uint64 `json:",omitempty"` // the seed of model.Printer.Spelling
 	Wire        bool   `json:",omitempty"` // batches pass through the encoding between workers
 	FetchRows   int    `json:",omitempty"` // the largest batch of a source
+	SinkRows    int    `json:",omitempty"` // how many rows fill the buffer of a sink
 	// LazyRestore loads state while it is used.
 	LazyRestore bool `json:",omitempty"`
 	// LoadSteps is the number of steps before the bounded table ends.
@@ -74,6 +79,8 @@ type Query struct {
 	Output   Output
 	Key      []int `json:",omitempty"` // of an upsert sink
 	Relation *model.Relation
+	// Approximate is set if the TTL can make the result wrong, which the planner must then warn about.
+	Approximate bool `json:",omitempty"`
 }
 
 // Action is what a step does.
@@ -88,6 +95,7 @@ const (
 	Rescale    Action = "rescale"    // to N tasks
 	Sleep      Action = "sleep"      // until the next events
 	Respell    Action = "respell"    // applies the same queries with the spelling N
+	Age        Action = "age"        // stops the job for N thirds of LongTTL
 	Edit       Action = "edit"       // applies Queries, with a backfill if one is required
 )
 
@@ -102,10 +110,21 @@ type Step struct {
 // Evaluator returns the evaluator for the end of the run.
 func (c *Case) Evaluator(now time.Time, functions *Functions) *model.Evaluator {
 	ev := &model.Evaluator{Tables: c.Tables, Now: now.UnixMicro(), Constant: functions.Constant}
+	ev.Zone = c.Options.zone()
 	for _, step := range c.Steps {
-		ev.Events = append(ev.Events, step.Events...)
+		if ev.Events = append(ev.Events, step.Events...); step.Action == Age && step.N > 3 {
+			ev.Events = nil // all state has expired
+		}
 	}
 	return ev
+}
+
+func (o Options) zone() *time.Location {
+	zone, err := time.LoadLocation(o.Zone)
+	if err != nil {
+		panic(err) // the names are constants of this package
+	}
+	return zone
 }
 
 // LastQueries returns the queries after all edits. An edit never removes a query or changes the kind of its output.
@@ -152,4 +171,31 @@ func (c *Case) SentinelEvents() (events []model.Event) {
 		}
 	}
 	return events
+}
+
+// ProvenKey returns the columns that the manual promises as the key of a view, or nil.
+func (c *Case) ProvenKey(r *model.Relation) []int {
+	switch r.Op {
+	case model.Scan:
+		if t := c.Tables[r.Table]; t.Form == model.Upserts || t.Form == model.Debezium {
+			return t.Key
+		}
+	case model.Aggregate:
+		if !r.IsGlobal() && r.Inputs[0].Kind != "SESSION" { // two sessions can have the same bounds
+			return model.Sequence(len(r.Keys))
+		}
+	case model.Filter:
+		if c.Options.PlanVersion != 2 || !r.Where.Contains(model.OpNow) {
+			return c.ProvenKey(r.Inputs[0])
+		}
+	case model.Project:
+		if c.Options.PlanVersion != 2 || !slices.ContainsFunc(r.Exprs, func(e *model.Expr) bool { return e.Contains(model.OpNow) }) {
+			return project(stream{Relation: r.Inputs[0], key: c.ProvenKey(r.Inputs[0])}, r.Exprs).key
+		}
+	case model.Join:
+		if left, right := r.Inputs[0], r.Inputs[1]; c.Options.PlanVersion != 2 {
+			return pair{left: stream{Relation: left, key: c.ProvenKey(left)}, right: stream{Relation: right, key: c.ProvenKey(right)}}.joined(r.Kind, r.Where).key
+		}
+	}
+	return nil
 }

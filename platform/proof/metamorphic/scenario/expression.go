@@ -13,9 +13,14 @@ func columnsOf(types []model.Type, wanted func(model.Type) bool) []int {
 
 func (s stream) column(i int) *model.Expr { return model.Column(i, s.Types[i]) }
 
+// isLocal reports whether constants and functions of a type depend on a time zone, which the model does not implement.
+func (g *generator) isLocal(t model.Type) bool {
+	return t.Is(model.TimestampLTZ) && g.c.Options.Zone != ""
+}
+
 // literal returns a constant, preferably one that occurs in the stream.
 func (g *generator) literal(s stream, t model.Type) *model.Expr {
-	if !t.Comparable() {
+	if !t.Comparable() || g.isLocal(t) {
 		return model.Literal(t, nil)
 	}
 	if same := columnsOf(s.Types, t.Equal); len(same) > 0 && len(s.sample) > 0 {
@@ -69,7 +74,7 @@ func (g *generator) compound(s stream, t model.Type, depth int) *model.Expr {
 			add("cast", s.column(i))
 		case c.Is(model.Decimal) && t.Is(model.Decimal) && c.Precision-c.Scale < t.Precision-t.Scale:
 			add("cast", s.column(i))
-		case c.Is(model.Timestamp, model.TimestampLTZ) && c.Equal(t):
+		case c.Is(model.Timestamp, model.TimestampLTZ) && c.Equal(t) && !g.isLocal(t):
 			add("minute", s.column(i))
 		case c.Is(model.Double) && c.Equal(t):
 			add("negate", s.column(i))

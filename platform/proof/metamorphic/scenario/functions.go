@@ -18,10 +18,12 @@ type Template struct {
 	Impure   bool        // the function is not allowed in every view, or over every updating stream
 }
 
+const callsPerQuery = 8
+
 // call returns a call of a built-in function. Its argument is the example in some rows, and any other value in the rest.
 func (g *generator) call(s stream) *model.Expr {
 	// Consecutive seeds use different functions, so that few cases reach all of them.
-	t := g.functions.Templates[(g.c.Seed*4+uint64(g.calls))%uint64(len(g.functions.Templates))]
+	t := g.functions.Templates[(g.c.Seed*callsPerQuery+uint64(g.calls))%uint64(len(g.functions.Templates))]
 	if g.calls++; t.Impure && s.updating {
 		return g.call(s)
 	}

@@ -3,7 +3,6 @@ package scenario
 import (
 	"math/rand/v2"
 	"slices"
-	"time"
 
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
 )
@@ -35,6 +34,8 @@ type generator struct {
 	scale         int // multiplies the number of rows and keys
 	hasBadRecords bool
 	hasHandoff    bool
+	hasLateRows   bool
+	hasUDFs       bool
 	isImpure      bool     // some query calls a non-deterministic function
 	calls         int      // of built-in functions
 	earlier       []stream // for reuse, so that queries share operators
@@ -61,22 +62,30 @@ func Generate(seed uint64, target Target, functions *Functions) *Case {
 	if g.hasBadRecords, g.scale = g.oneIn(4), 1; target == Worker && g.oneIn(30) {
 		g.scale = 16 // enough for several batches, chunks and pages
 	}
-	g.c.Options = g.options()
+	g.c.Options, g.hasUDFs = g.options(), target != Reference && g.oneIn(4)
 	events := g.tables()
-	g.ev = &model.Evaluator{Tables: g.c.Tables, Events: events, Now: Start.Add(3 * Tick).UnixMicro(), Constant: functions.Constant}
-	expires := false
+	if g.c.Options.TTL == LongTTL && !g.oneIn(4) {
+		g.c.Steps = append(g.steps(events[:len(events)/3]), Step{Action: Age, N: 4})
+		events = events[len(events)/3:]
+	}
+	g.ev = g.c.Evaluator(Start.Add(3*Tick), functions)
+	if g.ev.Events = events; g.c.Options.TTL == LongTTL && g.c.Steps == nil {
+		g.generations(events)
+		return g.c
+	}
 	for len(g.c.Queries) == 0 || g.c.Options.Mode != AdHoc && len(g.c.Queries) < 3 && g.oneIn(3) {
 		s := g.root()
-		if q := g.query(s); q.Specified(g.ev) {
-			g.c.Queries, expires = append(g.c.Queries, q), expires || s.expires || q.Output == UpsertSink || q.Output == View && !s.transient
+		q := g.query(s)
+		if g.c.Options.TTL == ShortTTL && g.oneIn(12) {
+			q = g.approximate()
+		}
+		if g.allows(s) && q.Specified(g.ev) && (g.c.Options.TTL != LongTTL || q.Output == View) {
+			g.c.Queries = append(g.c.Queries, q)
+		} else if len(g.c.Queries) == 0 {
+			g.isImpure, g.hasHandoff = false, false
 		}
 	}
-	if g.c.Options.Mode == Streaming && g.oneIn(3) {
-		if g.c.Options.TTL = "1 d"; !expires && target == Worker {
-			g.c.Options.TTL = time.Second.String()
-		}
-	}
-	g.c.Steps = g.steps(events)
+	g.c.Steps = append(g.c.Steps, g.steps(events)...)
 	return g.c
 }
 
@@ -93,8 +102,27 @@ func (g *generator) options() Options {
 		o.Mode, o.Wire, o.FetchRows, o.Memory = Streaming, false, 0, ""
 	}
 	if o.Mode == Streaming && g.target != Reference {
-		o.Sentinels, o.Idleness = g.target == Server || g.oneIn(3), g.target == Worker && g.oneIn(4)
+		// Without sentinels, a source could become idle while an operator buffers its rows, which then are late.
+		o.Sentinels = g.target == Server || g.oneIn(3)
+		o.Idleness = g.oneIn(2) && g.target == Worker && o.Sentinels
 		o.Lateness, o.EarlyFire = g.oneIn(10), g.oneIn(10)
+		o.TTL = pick(g, "", "", "", UnreachedTTL)
+	}
+	if g.target != Worker {
+		return o
+	}
+	if o.Mode != AdHoc && g.oneIn(5) {
+		o.SinkRows = pick(g, 4, 30) * g.scale
+	}
+	switch virtualTime := o.Mode == Streaming && o.Memory == ""; g.IntN(12) {
+	case 0:
+		o.Zone = pick(g, "Europe/Oslo", "America/St_Johns", "Australia/Lord_Howe")
+	case 1: // with several tasks, it is unspecified which rows are late
+		g.hasLateRows, o.Parallelism, o.Lateness = o.Mode == Streaming, 1, o.Mode == Streaming && g.oneIn(3)
+	case 2, 3, 4:
+		if virtualTime {
+			o.TTL = pick(g, ShortTTL, ShortTTL, LongTTL)
+		}
 	}
 	return o
 }
@@ -107,6 +135,12 @@ func (g *generator) root() stream {
 		return g.measured(g.recursive(s))
 	case g.c.Options.Mode == AdHoc && g.oneIn(3):
 		return g.measured(g.sort(s, 0))
+	case g.hasUDFs && !s.updating && g.oneIn(8):
+		return g.measured(g.predict(s, model.StrictModel))
+	case g.hasUDFs && g.oneIn(8):
+		return g.measured(g.strictAggregate(s))
+	case g.hasUDFs && g.oneIn(3):
+		return g.measured(s.with(g.udf(s, "strict ")))
 	case g.oneIn(2):
 		return s
 	}
@@ -114,7 +148,7 @@ func (g *generator) root() stream {
 	for _, c := range g.some(model.Sequence(len(s.Types)), 6) {
 		exprs = append(exprs, s.column(c))
 	}
-	for g.target != Reference && g.calls < 4*(len(g.c.Queries)+1) {
+	for g.target != Reference && g.c.Options.Zone == "" && g.calls < callsPerQuery*(len(g.c.Queries)+1) {
 		exprs = append(exprs, g.call(s))
 	}
 	if g.oneIn(4) {
@@ -125,9 +159,14 @@ func (g *generator) root() stream {
 
 func (g *generator) query(s stream) Query {
 	q := Query{Output: pick(g, View, View, ChangelogSink, UpsertSink), Relation: s.Relation}
+	if g.c.Options.TTL == LongTTL {
+		q.Output = View
+	}
 	switch {
 	case g.c.Options.Mode == AdHoc:
 		q.Output = Result
+	case g.c.Options.TTL == ShortTTL && q.Output == View && !s.transient:
+		q.Output = ChangelogSink
 	case !s.updating && g.oneIn(2) && g.target != Server: // an edit cannot correct an append-only sink
 		q.Output = AppendSink
 	case q.Output == View && (g.isImpure || !slices.ContainsFunc(s.Types, model.Type.Comparable)):
@@ -157,17 +196,27 @@ func (g *generator) some(items []int, n int) []int {
 func (g *generator) operations() []func(depth int) stream {
 	all := []func(int) stream{
 		g.filter, g.projection, g.projection, g.aggregate, g.aggregate, g.join, g.join, g.exists, g.subquery, g.set, g.unnest, g.topN,
-		g.limit, g.over, g.windowAggregate, g.windowAggregate, g.windowTopN, g.windowJoin, g.intervalJoin, g.timeOver, g.deduplicate,
-		g.temporalJoin, g.lookupJoin,
+		g.limit, g.over,
 	}
-	if g.target != Reference {
-		all = append(all, g.match)
+	add := func(copies int, wanted bool, operations ...func(int) stream) {
+		if wanted {
+			all = append(all, slices.Repeat(operations, copies)...)
+		}
 	}
-	if g.target == Server {
-		return append(all, g.handoff, g.handoff, g.handoff)
+	o := g.c.Options
+	if o.TTL == LongTTL {
+		return all
 	}
-	if g.c.Options.Mode == Streaming && g.c.Options.Memory == "" {
-		all = append(all, g.temporalFilter, g.temporalFilter)
+	add(1, true, g.windowAggregate, g.windowAggregate, g.windowTopN, g.windowJoin, g.intervalJoin, g.timeOver, g.deduplicate, g.temporalJoin, g.lookupJoin, g.singleValue)
+	add(1, g.target != Reference, g.match)
+	add(3, g.target == Server, g.handoff)
+	add(4, g.hasUDFs, g.userFunction, g.userFunction, g.nonDeterministic)
+	add(8, g.hasLateRows, g.lateRows)
+	add(8, o.Zone != "", g.windowAggregate)
+	if g.target != Server && o.Mode == Streaming && o.Memory == "" && o.Zone == "" {
+		add(2, true, g.temporalFilter)
+		add(1, g.target == Worker, g.arrivalOrder)
+		add(6, o.TTL == ShortTTL, g.temporalFilter, g.enrich)
 	}
 	return all
 }
@@ -190,13 +239,14 @@ func (g *generator) stream(depth int, wanted func(stream) bool) stream {
 		if len(s.Types) > maxColumns {
 			s = g.narrow(s, maxColumns/2)
 		}
-		if s = g.measured(s); (wanted == nil || wanted(s)) && len(s.sample) <= maxRows*g.scale && (len(s.sample) > 0 || g.oneIn(10)) {
+		if s = g.measured(s); (wanted == nil || wanted(s)) && g.allows(s) &&
+			len(s.sample) <= maxRows*g.scale && (len(s.sample) > 0 || g.oneIn(10)) {
 			g.earlier = append(g.earlier, s)
 			return s
 		}
 		depth -= g.IntN(4) / 3
 	}
-	return g.measured(g.scan(0))
+	return g.measured(g.source(0))
 }
 
 func (g *generator) measured(s stream) stream {
@@ -206,14 +256,29 @@ func (g *generator) measured(s stream) stream {
 
 func (g *generator) leaf() stream {
 	table := pick(g, 0, 0, 1, 2, 2, 2, 3, 4)
+	if g.c.Options.TTL == LongTTL {
+		return g.source(g.IntN(2))
+	}
 	if g.c.Tables[table].Form != model.External && !g.oneIn(20) {
-		return g.scan(table)
+		return g.source(table)
 	}
 	r := &model.Relation{Op: model.Values, Types: []model.Type{integer, text}}
 	for range 1 + g.IntN(4) {
 		r.Rows = append(r.Rows, g.row(r.Types))
 	}
 	return stream{Relation: r, time: -1}
+}
+
+// source returns the rows of a table in a form that suits all operations.
+func (g *generator) source(table int) stream {
+	s := g.scan(table)
+	switch {
+	case g.c.Tables[table].Late && g.oneIn(2):
+		return s.then(model.Relation{Op: model.OnTime, Kind: "WHERE"})
+	case g.c.Tables[table].Late || g.c.Options.TTL == LongTTL:
+		return s.only(slices.Delete(model.Sequence(len(s.Types)), model.EventTime, model.EventTime+1))
+	}
+	return s
 }
 
 func (g *generator) scan(table int) stream {

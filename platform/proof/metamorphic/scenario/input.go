@@ -12,6 +12,12 @@ var firstEventTime = Start.Add(-24 * time.Hour).UnixMicro()
 // timeUnitMs is the unit of event times and window sizes, so that many rows are on the boundary of a window.
 const timeUnitMs = 250
 
+// The indexes of the tables that some operations require.
+const (
+	lateTable     = 1
+	UpdatingTable = 2
+)
+
 // tables generates two append-only tables and some others, and returns their events in the order of publication.
 func (g *generator) tables() (events []model.Event) {
 	forms := []model.Form{model.AppendOnly, model.AppendOnly, pick(g, model.Upserts, model.Debezium, model.Changelog), model.Versioned, model.Static}
@@ -19,6 +25,9 @@ func (g *generator) tables() (events []model.Event) {
 		forms[len(forms)-1] = model.External
 	}
 	eventTime := model.Type{Kind: pick(g, model.Timestamp, model.TimestampLTZ), Precision: 3}
+	if g.c.Options.Zone != "" {
+		eventTime.Kind = model.TimestampLTZ
+	}
 	shared := []model.Type{g.columnType(2), g.columnType(2)} // so that tables can be joined on any type
 	for _, form := range forms {
 		t := model.Table{Form: form, Key: []int{model.ID}, Partitions: 1 + g.IntN(3), Types: []model.Type{bigint, eventTime, integer, instant}}
@@ -31,23 +40,40 @@ func (g *generator) tables() (events []model.Event) {
 		}
 		g.c.Tables = append(g.c.Tables, t)
 	}
+	if g.hasLateRows {
+		g.c.Tables[lateTable].Late, g.c.Tables[lateTable].Partitions = true, 1
+	}
 	static := &g.c.Tables[len(forms)-1]
 	for id := range 2 + g.Int64N(6) {
 		static.Rows = append(static.Rows, g.tableRow(static, id, firstEventTime))
 	}
 	now, stepUnits := firstEventTime, pick[int64](g, 2, 4, 12)
-	for n := range g.scale * pick(g, 30, 60, 60, 120) {
-		now += g.Int64N(stepUnits) * timeUnitMs * 1000
+	count, shift := g.scale*pick(g, 30, 60, 60, 120), 0
+	if g.c.Options.Zone != "" { // the clocks change after a quarter of the events
+		_, transition := time.Date(1999, pick(g, time.January, time.June), 1, 0, 0, 0, 0, g.c.Options.zone()).ZoneBounds()
+		_, before := transition.Add(-time.Second).Zone()
+		_, after := transition.Zone()
+		now, shift = transition.UnixMicro()-int64(count/8)*stepUnits*timeUnitMs*1000, max(before-after, after-before)
+	}
+	first := now
+	for n := range count {
+		if now += g.Int64N(stepUnits) * timeUnitMs * 1000; shift > 0 && n == count/2 {
+			// If the clocks were set back, the first local times occur again, but no session repeats exactly.
+			now = first + int64(shift)*1_000_000 + 7000
+		}
 		events = append(events, g.event(pick(g, 0, 0, 0, 1, 1, 2, 2, 2, 3), int64(n), now))
 	}
 	return events
 }
 
-// event returns a change whose time is before now by less than the watermark delay, so no row is late.
+// event returns a change. Unless the table has late rows, its time is before now by less than the watermark delay.
 func (g *generator) event(table int, id, now int64) model.Event {
 	t := &g.c.Tables[table]
 	if t.DelayMs > timeUnitMs && g.oneIn(2) {
 		now -= (g.Int64N(int64(t.DelayMs/timeUnitMs))*timeUnitMs + pick[int64](g, 0, 0, 1, timeUnitMs-1)) * 1000
+	}
+	if t.Late && g.oneIn(3) {
+		now -= (int64(t.DelayMs/timeUnitMs) + g.Int64N(24)) * timeUnitMs * 1000
 	}
 	e := model.Event{Table: table, Bad: g.hasBadRecords && g.oneIn(15)}
 	if t.Form != model.AppendOnly {
@@ -88,7 +114,9 @@ func (g *generator) steps(events []model.Event) (steps []Step) {
 			case Pause, Sleep:
 				step.N = pick(g, 50, 1500, 4000)
 			case Rescale:
-				step.N = 1 + g.IntN(4)
+				if step.N = 1 + g.IntN(4); g.hasLateRows {
+					step.N = 1
+				}
 			case Respell:
 				step.N = 1 + g.IntN(1000)
 			case Edit:

@@ -49,6 +49,22 @@ func (g *generator) condition(p pair) (e *model.Expr) {
 	return e
 }
 
+// failingCondition sometimes adds a comparison that fails for some pairs of rows, which then do not match.
+func (g *generator) failingCondition(p pair, where *model.Expr) *model.Expr {
+	left, right := columnsOf(p.left.Types, integer.Equal), columnsOf(p.right.Types, integer.Equal)
+	if len(left) == 0 || len(right) == 0 || !g.oneIn(6) {
+		return where
+	}
+	difference := model.Apply("-", integer, p.column(pick(g, left...)), p.rightColumn(pick(g, right...)))
+	return and(where, g.comparesQuotient(difference))
+}
+
+// comparesQuotient returns a condition that fails if the divisor is zero.
+func (g *generator) comparesQuotient(divisor *model.Expr) *model.Expr {
+	quotient := model.Apply("/", integer, model.Literal(integer, int64(12)), divisor)
+	return model.Apply(pick(g, "<", "<>"), boolean, quotient, model.Literal(integer, int64(6)))
+}
+
 func (p pair) joined(kind string, where *model.Expr) stream {
 	if where == nil {
 		where = model.Literal(boolean, true)
@@ -73,7 +89,7 @@ func (g *generator) join(depth int) stream {
 	if p.isTooLarge() {
 		return stream{}
 	}
-	return p.joined(g.joinKind(), g.condition(p)).retracting()
+	return p.joined(g.joinKind(), g.failingCondition(p, g.condition(p))).retracting()
 }
 
 func (g *generator) exists(depth int) stream {
@@ -88,6 +104,17 @@ func (g *generator) exists(depth int) stream {
 		}
 	}
 	return combine(p.left, p.right).then(r).retracting()
+}
+
+// singleValue returns a scalar subquery that reads a row of the bounded table.
+func (g *generator) singleValue(depth int) stream {
+	p := g.pair(g.stream(depth, nil), g.measured(g.scan(len(g.c.Tables)-1)))
+	if g.c.Tables[p.right.Table].Form != model.Static {
+		return stream{}
+	}
+	where := model.Apply("=", boolean, g.expr(p.left, bigint, 0), p.rightColumn(model.ID))
+	r := model.Relation{Op: model.Subquery, Inputs: []*model.Relation{p.right.Relation}, Where: where, Calls: []model.Call{{Function: model.SingleValue, Column: model.Group}}}
+	return combine(p.left, p.right).then(r, integer).retracting()
 }
 
 func (g *generator) subquery(depth int) stream {
@@ -110,11 +137,18 @@ func (g *generator) intervalJoin(depth int) stream {
 	shifted := func(e *model.Expr, least int64) *model.Expr {
 		return model.Apply("plus seconds", e.Type, e, model.Literal(bigint, least+g.Int64N(3)))
 	}
-	where := and(and(g.condition(p), model.Apply(pick(g, "<", "<="), boolean, l, shifted(r, 0))), model.Apply(pick(g, "<", "<="), boolean, r, shifted(l, 1)))
-	if g.oneIn(4) {
-		return combine(p.left, p.right).then(model.Relation{Op: model.Exists, Kind: pick(g, "EXISTS", "NOT EXISTS"), Inputs: []*model.Relation{p.right.Relation}, Where: where})
+	seconds := model.Literal(bigint, 1+g.Int64N(3))
+	upper := pick(g, model.Apply(pick(g, "<", "<="), boolean, r, shifted(l, 1)),
+		model.Apply(">", boolean, l, model.Apply("minus seconds", r.Type, r, seconds)),
+		model.Apply("<=", boolean, model.Apply("seconds between", integer, l, r), seconds))
+	where, right := and(and(g.condition(p), model.Apply(pick(g, "<", "<="), boolean, l, shifted(r, 0))), upper), []*model.Relation{p.right.Relation}
+	switch n := g.IntN(8); {
+	case n < 2:
+		return combine(p.left, p.right).then(model.Relation{Op: model.Exists, Kind: pick(g, "EXISTS", "NOT EXISTS"), Inputs: right, Where: where})
+	case n == 2 && g.c.Options.Mode == Streaming:
+		return combine(p.left, p.right).then(model.Relation{Op: model.Subquery, Inputs: right, Where: where, Calls: []model.Call{{Function: "COUNT", Column: -1}}}, bigint)
 	}
-	out := p.joined(g.joinKind(), where)
+	out := p.joined(g.joinKind(), g.failingCondition(p, where))
 	if out.window = nil; out.Kind == "RIGHT" || out.Kind == "FULL" {
 		out.time = -1
 	}
@@ -163,5 +197,5 @@ func (g *generator) asOf(s stream, table, time int) stream {
 		where = and(where, g.predicate(p.stream, 1))
 	}
 	s.ordered = false
-	return s.then(model.Relation{Op: model.AsOf, Kind: pick(g, "INNER", "LEFT"), Table: table, Time: time, Where: where}, p.right.Types...)
+	return s.then(model.Relation{Op: model.AsOf, Kind: pick(g, "INNER", "LEFT"), Table: table, Time: time, Where: g.failingCondition(p, where)}, p.right.Types...)
 }

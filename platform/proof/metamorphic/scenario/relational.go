@@ -58,7 +58,7 @@ func (g *generator) narrow(s stream, n int) stream {
 func (g *generator) filter(depth int) stream {
 	s := g.stream(depth, nil)
 	if g.oneIn(8) { // a row that fails is dropped, wherever the optimizer moves the condition
-		return s.then(model.Relation{Op: model.Filter, Where: model.Apply(">", boolean, g.failing(s), model.Literal(integer, int64(3)))})
+		return s.then(model.Relation{Op: model.Filter, Where: model.Apply(pick(g, "<", ">"), boolean, g.failing(s), model.Literal(integer, int64(3)))})
 	}
 	return s.then(model.Relation{Op: model.Filter, Where: g.predicate(s, 2)})
 }
@@ -108,7 +108,7 @@ func (g *generator) aggregate(depth int) stream {
 func (g *generator) totalOrder(s stream) (stream, []model.SortKey) {
 	comparable, tieBreakers := columnsOf(s.Types, model.Type.Comparable), s.key
 	if len(comparable) == 0 {
-		return g.totalOrder(g.measured(g.scan(0)))
+		return g.totalOrder(g.measured(g.source(0)))
 	}
 	if tieBreakers == nil {
 		s = g.measured(s.only(g.some(comparable, 4)))

@@ -74,7 +74,9 @@ func (c *Case) script(names Names, pipeline string, queries []Query, output func
 			statements = append(statements, "INSERT INTO "+declare(output(i), sink(q, output(i)))+" "+query+";")
 		}
 	}
-	return strings.Join(slices.Concat(c.Options.settings(pipeline), tables, p.Views, statements), "\n") + "\n"
+	statements = append(p.Views, statements...)
+	functions := c.functions(strings.Join(statements, "\n"))
+	return strings.Join(slices.Concat(c.Options.settings(pipeline), tables, functions, statements), "\n") + "\n"
 }
 
 func (o Options) settings(pipeline string) (statements []string) {
@@ -89,7 +91,8 @@ func (o Options) settings(pipeline string) (statements []string) {
 	set(o.Parallelism > 1, "parallelism.default", o.Parallelism)
 	set(!o.Idleness, "table.exec.source.idle-timeout", "0 s")
 	set(o.TTL != "", "table.exec.state.ttl", o.TTL)
-	set(o.Lateness, "table.exec.emit.allow-lateness", "3 s")
+	set(o.Zone != "", "table.local-time-zone", o.Zone)
+	set(o.Lateness, "table.exec.emit.allow-lateness", fmt.Sprint(latenessMs, " ms"))
 	set(o.EarlyFire, "table.exec.emit.early-fire.enabled", true)
 	return statements
 }

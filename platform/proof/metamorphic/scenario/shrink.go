@@ -4,6 +4,7 @@ import (
 	"iter"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
 )
@@ -47,7 +48,7 @@ func simplifications(c *Case) iter.Seq[func()] {
 		}
 	}
 	for i, step := range c.Steps {
-		if step.Action != Publish {
+		if step.Action != Publish && step.Action != Age {
 			add(func() { c.Steps = slices.Delete(c.Steps, i, i+1) })
 		}
 	}
@@ -56,7 +57,7 @@ func simplifications(c *Case) iter.Seq[func()] {
 	}
 	options := reflect.ValueOf(&c.Options).Elem()
 	for i := range options.NumField() {
-		if name := options.Type().Field(i).Name; !options.Field(i).IsZero() && name != "Mode" {
+		if name := options.Type().Field(i).Name; !options.Field(i).IsZero() && name != "Mode" && name != "Lateness" && (name != "Sentinels" || !c.Options.Idleness) && c.Options.TTL != LongTTL {
 			add(options.Field(i).SetZero)
 		}
 	}
@@ -116,7 +117,7 @@ func simplifyQuery(q *Query, add func(func())) {
 }
 
 func simplifyExpr(e *model.Expr, add func(func())) {
-	if e == nil || e.Op == "plus seconds" {
+	if e == nil || strings.Contains(e.Op, "seconds") {
 		return
 	}
 	for _, arg := range e.Args {

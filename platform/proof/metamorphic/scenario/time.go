@@ -33,9 +33,34 @@ func windowed(s stream, window model.Relation) stream {
 	return s
 }
 
+// latenessMs is the allowed lateness of Options.Lateness.
+const latenessMs = 3000
+
+// lateRows returns an operation that drops late rows itself.
+func (g *generator) lateRows(int) stream {
+	s := g.measured(g.scan(lateTable))
+	onTime := g.measured(s.then(model.Relation{Op: model.OnTime}))
+	switch g.IntN(4) {
+	case 0:
+		return g.pattern(onTime)
+	case 1:
+		if s := g.frames(onTime); !s.updating { // a ranking keeps late rows
+			return s
+		}
+	}
+	window := g.windowSpec(false)
+	if g.c.Options.Lateness {
+		window.Limit = latenessMs
+	}
+	return g.aggregateWindows(s, window)
+}
+
 func (g *generator) windowAggregate(depth int) stream {
-	in := g.withNumbers(g.stream(depth, isTimed))
-	keys, window := g.groupKeys(in), g.windowSpec(true)
+	return g.aggregateWindows(g.withNumbers(g.stream(depth, isTimed)), g.windowSpec(true))
+}
+
+func (g *generator) aggregateWindows(in stream, window model.Relation) stream {
+	keys := g.groupKeys(in)
 	if window.Kind == "SESSION" {
 		window.Keys = keys
 	}
@@ -76,7 +101,10 @@ func (s stream) hasUniqueTimes(keys []int) bool {
 }
 
 func (g *generator) timeOver(depth int) stream {
-	s := g.withNumbers(g.stream(depth, isTimed))
+	return g.frames(g.withNumbers(g.stream(depth, isTimed)))
+}
+
+func (g *generator) frames(s stream) stream {
 	r := model.Relation{Op: model.Over, Kind: "RANGE", Keys: g.groupKeys(s), Order: []model.SortKey{{Column: s.time}}, Size: pick[int64](g, 0, 4, 20) * timeUnitMs}
 	if s.hasUniqueTimes(r.Keys) && !g.oneIn(4) {
 		r.Kind, r.Size = "ROWS", g.Int64N(3)
@@ -99,7 +127,13 @@ func (g *generator) deduplicate(depth int) stream {
 }
 
 func (g *generator) match(int) stream {
-	s := g.measured(g.scan(g.IntN(2)))
+	if table := g.IntN(2); !g.c.Tables[table].Late {
+		return g.pattern(g.measured(g.scan(table)))
+	}
+	return stream{}
+}
+
+func (g *generator) pattern(s stream) stream {
 	r := &model.Relation{
 		Op: model.Match, Kind: pick(g, model.SkipPastLastRow, "SKIP TO NEXT ROW"), Inputs: []*model.Relation{s.Relation}, Keys: g.groupKeys(s),
 		Order: []model.SortKey{{Column: s.time}, {Column: model.ID}}, Time: s.time, Size: pick[int64](g, 0, 0, 20, 80) * timeUnitMs,
@@ -109,6 +143,9 @@ func (g *generator) match(int) stream {
 	}
 	for n, hasChoice := 2+g.IntN(2), false; n > 0; n-- {
 		v := model.Variable{Where: g.predicate(s, 1), Min: 1, Max: 1}
+		if g.oneIn(10) {
+			v.Where = g.comparesQuotient(s.column(model.Group))
+		}
 		if n > 1 && !g.oneIn(3) {
 			bounds := pick(g, [2]int{1, 0}, [2]int{1, 3}, [2]int{2, 0}, [2]int{0, 0}, [2]int{0, 1}, [2]int{0, 2})
 			v.Min, v.Max, v.Reluctant = bounds[0], bounds[1], g.oneIn(4)
@@ -125,24 +162,4 @@ func (g *generator) match(int) stream {
 		r.Pattern, r.Types = append(r.Pattern, v), append(r.Types, bigint, bigint, bigint)
 	}
 	return stream{Relation: r, time: -1}
-}
-
-func (g *generator) temporalFilter(depth int) stream {
-	s := g.stream(depth, nil)
-	due := slices.DeleteFunc(columnsOf(s.Types, instant.Equal), func(c int) bool {
-		// Other times could be between two ticks.
-		return slices.ContainsFunc(s.sample, func(row model.Row) bool {
-			at, _ := row[c].(int64)
-			return at%Tick.Microseconds() != 0
-		})
-	})
-	if len(due) == 0 {
-		return stream{}
-	}
-	c, now := s.column(pick(g, due...)), &model.Expr{Op: model.OpNow, Type: instant}
-	recent := model.Apply(">", boolean, model.Apply("plus seconds", instant, c, model.Literal(bigint, g.Int64N(3)*int64(Tick.Seconds()))), now)
-	started := model.Apply("<=", boolean, c, now)
-	where := pick(g, recent, recent, started, and(started, recent), model.Apply("or", boolean, g.predicate(s, 0), recent))
-	s.updating, s.time, s.window, s.ordered, s.transient = true, -1, nil, false, where == recent
-	return s.then(model.Relation{Op: model.Filter, Where: where})
 }
