@@ -39,7 +39,8 @@ type edgeRows struct {
 // edgeChecker checks that watermarks do not go back within an attempt, and that at each committed barrier a retract
 // stream has no negative counts and no duplicate keys.
 type edgeChecker struct {
-	rows map[edge]*edgeRows
+	rows       map[edge]*edgeRows
+	signedZero bool // a retraction must also repeat the sign of zero
 
 	mu      sync.Mutex
 	sealed  map[uint64][]edgeChange // by checkpoint
@@ -126,6 +127,9 @@ func (c *edgeChecker) commit(checkpoint uint64, hasTTL bool) *failure {
 	for _, ch := range c.sealed[checkpoint] {
 		if rows := c.rows[ch.edge]; rows != nil && !hasTTL {
 			text := model.Key(ch.Row)
+			if c.signedZero {
+				text = model.Text(ch.Row)
+			}
 			if rows.counts[text]++; ch.Retracts {
 				rows.counts[text] -= 2
 			}

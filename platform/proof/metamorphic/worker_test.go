@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -80,6 +81,11 @@ func runOnWorker(t *testing.T, c *scenario.Case, reached func(name string)) (f *
 
 func (r *workerRun) run() *failure {
 	r.createTopics()
+	r.edges.signedZero = r.c.Options.PlanVersion != 2 && !slices.ContainsFunc(r.c.Queries, func(q scenario.Query) bool {
+		return q.Relation.Contains(func(r *model.Relation) bool {
+			return r.Op != model.Scan && r.Op != model.Filter && r.Op != model.Project
+		})
+	})
 	if f := r.replan(); f != nil {
 		return f
 	}

@@ -276,16 +276,20 @@ func (c *testCase) await(condition func() (met bool, what string)) {
 	}
 }
 
-func (c *testCase) cleanUp() {
+func (c *testCase) deletePipelines(prefix string) {
 	c.await(func() (bool, string) {
 		var err error
-		for _, p := range c.pipelinesOf(c.name) {
+		for _, p := range c.pipelinesOf(prefix) {
 			_, _ = c.pipelines.StopPipeline(c.t.Context(), connect.NewRequest(&weirv1.StopPipelineRequest{Name: p.GetName()})) // it may have finished
 			_, failure := c.pipelines.DeletePipeline(c.t.Context(), connect.NewRequest(&weirv1.DeletePipelineRequest{Name: p.GetName()}))
 			err = cmp.Or(err, failure)
 		}
 		return err == nil, fmt.Sprint("the deletion of the pipelines: ", err)
 	})
+}
+
+func (c *testCase) cleanUp() {
+	c.deletePipelines(c.name)
 	list, err := c.topics.ListTopics(c.t.Context(), connect.NewRequest(&weirv1.ListTopicsRequest{}))
 	c.check(err)
 	for _, topic := range list.Msg.GetTopics() { // each one reserves storage

@@ -95,6 +95,9 @@ func (c *scriptCase) run() {
 		c.edit(true)
 		return
 	}
+	if c.current.version > 1 && c.oneIn(8) {
+		c.failBackfill()
+	}
 	for range 3 {
 		c.edit(false)
 	}
@@ -146,6 +149,27 @@ func (c *scriptCase) edit(historyChanged bool) {
 }
 
 func isRejected(err error) bool { return connect.CodeOf(err) == connect.CodeFailedPrecondition }
+
+// failBackfill starts a backfill that cannot succeed. The original pipeline must report that, and continue unharmed.
+func (c *scriptCase) failBackfill() {
+	request := &weirv1.ApplyPipelineRequest{Backfill: true, File: c.expand(c.current.script()) + fmt.Sprintf(
+		"SET 'pipeline.errors' = 'fail'; CREATE MATERIALIZED VIEW %s_failing AS SELECT 1 / (id - %d) AS n FROM %s;", c.name, firstID, c.current.tableName(0))}
+	_, err := c.pipelines.ApplyPipeline(c.t.Context(), connect.NewRequest(request))
+	if isRejected(err) {
+		return
+	}
+	c.check(err)
+	backfill := c.name + "-next"
+	c.await(func() (bool, string) {
+		original, err := c.pipelines.GetPipeline(c.t.Context(), connect.NewRequest(&weirv1.GetPipelineRequest{Name: c.name}))
+		c.check(err)
+		hasFailed := slices.ContainsFunc(c.pipelinesOf(backfill), func(p *weirv1.Pipeline) bool { return p.GetState() == "failed" })
+		return hasFailed && strings.Contains(fmt.Sprint(original.Msg.GetStatus().GetWarnings()), backfill), "a warning about the failed backfill"
+	})
+	c.feed()
+	c.deletePipelines(backfill)
+	c.awaitResults()
+}
 
 // disturb prepares the circumstances of an edit, and reports whether the pipeline has processed all input.
 func (c *scriptCase) disturb() (isQuiet bool) {

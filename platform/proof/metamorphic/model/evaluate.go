@@ -73,13 +73,13 @@ func (ev *Evaluator) compute(r *Relation) []Row {
 	case Unnest:
 		return unnest(r, in)
 	case TopN:
-		return each(partition(in, r.Keys), func(group []Row) []Row { return topN(r, sorted(group, r.Order)) })
+		return each(partition(in, r.partitionKeys()), func(group []Row) []Row { return topN(r, sorted(group, r.Order)) })
 	case Sort:
 		if in = sorted(in, r.Order); r.Limit > 0 {
 			return in[:min(r.Limit, len(in))]
 		}
 	case Over:
-		return each(partition(in, r.Keys), func(group []Row) []Row { return ev.over(r, sorted(group, r.Order)) })
+		return each(partition(in, r.partitionKeys()), func(group []Row) []Row { return ev.over(r, sorted(group, r.Order)) })
 	case Window:
 		return slices.DeleteFunc(ev.windows(r, in), ev.isLate(r.Inputs[0], len(r.Types)-1, int64(r.Limit)*1000))
 	case OnTime:

@@ -42,7 +42,7 @@ type Relation struct {
 	Keys    []int       `json:",omitempty"` // to group or partition by
 	Order   []SortKey   `json:",omitempty"`
 	Calls   []Call      `json:",omitempty"`
-	Time    int         `json:",omitempty"`
+	Time    int         `json:",omitempty"` // in TopN and Over, 0 or a window time that partitions the rows too
 	Pattern []Variable  `json:",omitempty"`
 	// Limit is a number of rows, or the allowed lateness of a Window in milliseconds. In a Join of two scans, it is the
 	// number of IDs per generation, and the state TTL separates rows unless their generations are equal or consecutive.
@@ -148,6 +148,14 @@ func IsSorted(rows []Row, order []SortKey) bool {
 
 func sorted(rows []Row, order []SortKey) []Row {
 	return slices.SortedStableFunc(slices.Values(rows), func(a, b Row) int { return compareRows(order, a, b) })
+}
+
+// partitionKeys returns the columns that partition a TopN or an Over.
+func (r *Relation) partitionKeys() []int {
+	if r.Time > 0 {
+		return append(slices.Clone(r.Keys), r.Time)
+	}
+	return r.Keys
 }
 
 // partition groups rows by some columns, and keeps their order.

@@ -49,7 +49,7 @@ func (g *generator) aggregateCall(s stream, ordered, wraps bool) (model.Call, mo
 		choices = append(choices, "FIRST_VALUE", "LAST_VALUE")
 	}
 	if t.Comparable() && (ordered || wraps) && t.Is(model.String, model.Int, model.BigInt) {
-		choices = append(choices, "ARRAY_AGG")
+		choices = append(choices, "ARRAY_AGG", "ARRAY_AGG")
 		if t.Is(model.String) {
 			choices = append(choices, "LISTAGG", "COLLECT")
 		}
@@ -63,7 +63,8 @@ func (g *generator) aggregateCall(s stream, ordered, wraps bool) (model.Call, mo
 		return c, inexact
 	}
 	c.Function = pick(g, choices...)
-	c.Distinct = t.Comparable() && slices.Contains([]string{"COUNT", "SUM", "AVG"}, c.Function) && g.oneIn(3)
+	c.Distinct = t.Comparable() && slices.Contains([]string{"COUNT", "SUM", "AVG"}, c.Function) && g.oneIn(3) ||
+		wraps && (c.Function == "LISTAGG" || c.Function == "ARRAY_AGG") && g.oneIn(2)
 	switch c.Function {
 	case "COUNT":
 		if !c.Distinct && g.oneIn(2) {
@@ -114,4 +115,18 @@ func (g *generator) withWindowFunctions(s stream, r model.Relation, lookAhead bo
 		r.Calls, types = append(r.Calls, c), append(types, t)
 	}
 	return s.then(r, types...)
+}
+
+// longAggregate aggregates strings above the limit for keys, which requires append-only input.
+func (g *generator) longAggregate(int) stream {
+	s := g.measured(g.source(0))
+	c, t := model.Call{Function: pick(g, "MIN", "MAX", "LISTAGG"), Column: len(s.Types) - 1}, wide
+	if c.Function == "LISTAGG" {
+		c.Unordered, t = true, integer
+	} else if s.ordered && g.oneIn(2) {
+		c.Function = pick(g, "FIRST_VALUE", "LAST_VALUE")
+	}
+	s = grouped(s, []int{model.Group}, c)
+	s.Types[1] = t
+	return s
 }

@@ -100,7 +100,7 @@ func (g *generator) variants(r *model.Relation) (changes []func()) {
 		for i := range r.Calls {
 			if c := &r.Calls[i]; opposite[c.Function] != "" {
 				add(func() { c.Function = opposite[c.Function] })
-			} else if c.Distinct {
+			} else if c.Distinct && c.Function != "LISTAGG" {
 				add(func() { c.Distinct = false })
 			} else if c.Function != model.StrictTotal {
 				add(func() { c.Filter = g.predicate(input(), 0) })

@@ -35,6 +35,7 @@ type generator struct {
 	hasBadRecords bool
 	hasHandoff    bool
 	hasLateRows   bool
+	hasLongValues bool // above the limit for keys
 	hasUDFs       bool
 	isImpure      bool     // some query calls a non-deterministic function
 	calls         int      // of built-in functions
@@ -119,6 +120,8 @@ func (g *generator) options() Options {
 		o.Zone = pick(g, "Europe/Oslo", "America/St_Johns", "Australia/Lord_Howe")
 	case 1: // with several tasks, it is unspecified which rows are late
 		g.hasLateRows, o.Parallelism, o.Lateness = o.Mode == Streaming, 1, o.Mode == Streaming && g.oneIn(3)
+	case 5:
+		g.hasLongValues = true
 	case 2, 3, 4:
 		if virtualTime {
 			o.TTL = pick(g, ShortTTL, ShortTTL, LongTTL)
@@ -169,7 +172,7 @@ func (g *generator) query(s stream) Query {
 		q.Output = ChangelogSink
 	case !s.updating && g.oneIn(2) && g.target != Server: // an edit cannot correct an append-only sink
 		q.Output = AppendSink
-	case q.Output == View && (g.isImpure || !slices.ContainsFunc(s.Types, model.Type.Comparable)):
+	case q.Output == View && (g.isImpure || g.hasLongValues || !slices.ContainsFunc(s.Types, model.Type.Comparable)):
 		q.Output = ChangelogSink
 	case q.Output == UpsertSink:
 		// The key only has to be unique in the final result.
@@ -207,12 +210,13 @@ func (g *generator) operations() []func(depth int) stream {
 	if o.TTL == LongTTL {
 		return all
 	}
-	add(1, true, g.windowAggregate, g.windowAggregate, g.windowTopN, g.windowJoin, g.intervalJoin, g.timeOver, g.deduplicate, g.temporalJoin, g.lookupJoin, g.singleValue)
+	add(1, true, g.windowAggregate, g.windowAggregate, g.windowTopN, g.windowJoin, g.intervalJoin, g.timeOver, g.deduplicate, g.temporalJoin, g.lookupJoin, g.singleValue, g.windowOver)
 	add(1, g.target != Reference, g.match)
 	add(3, g.target == Server, g.handoff)
 	add(4, g.hasUDFs, g.userFunction, g.userFunction, g.nonDeterministic)
 	add(8, g.hasLateRows, g.lateRows)
-	add(8, o.Zone != "", g.windowAggregate)
+	add(8, o.Zone != "", g.windowAggregate, g.windowTopN)
+	add(8, g.hasLongValues, g.longAggregate)
 	if g.target != Server && o.Mode == Streaming && o.Memory == "" && o.Zone == "" {
 		add(2, true, g.temporalFilter)
 		add(1, g.target == Worker, g.arrivalOrder)

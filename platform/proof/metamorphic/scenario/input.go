@@ -32,6 +32,9 @@ func (g *generator) tables() (events []model.Event) {
 	for _, form := range forms {
 		t := model.Table{Form: form, Key: []int{model.ID}, Partitions: 1 + g.IntN(3), Types: []model.Type{bigint, eventTime, integer, instant}}
 		t.Types = append(t.Types, shared[0], pick(g, shared[1], g.columnType(2)), pick(g, text, text, model.Type{Kind: model.Array, Fields: []model.Type{integer}}, wide))
+		if g.hasLongValues {
+			t.Types[len(t.Types)-1] = wide
+		}
 		if extra := t.Types[4]; form != model.AppendOnly && form != model.Versioned && extra.Comparable() && g.oneIn(3) {
 			t.Key = append(t.Key, 4)
 		}
@@ -55,11 +58,10 @@ func (g *generator) tables() (events []model.Event) {
 		_, after := transition.Zone()
 		now, shift = transition.UnixMicro()-int64(count/8)*stepUnits*timeUnitMs*1000, max(before-after, after-before)
 	}
-	first := now
 	for n := range count {
 		if now += g.Int64N(stepUnits) * timeUnitMs * 1000; shift > 0 && n == count/2 {
-			// If the clocks were set back, the first local times occur again, but no session repeats exactly.
-			now = first + int64(shift)*1_000_000 + 7000
+			events = append(events, repeated(events, int64(shift)*1_000_000)...)
+			now += int64(shift) * 1_000_000
 		}
 		events = append(events, g.event(pick(g, 0, 0, 0, 1, 1, 2, 2, 2, 3), int64(n), now))
 	}
@@ -127,4 +129,18 @@ func (g *generator) steps(events []model.Event) (steps []Step) {
 		}
 	}
 	return steps
+}
+
+// repeated returns the append-only events again, with other IDs and later. If the clocks were set back by that time, windows
+// repeat with the same local bounds.
+func repeated(events []model.Event, micros int64) (again []model.Event) {
+	const idOffset = 1_000_000
+	for _, e := range events {
+		if e.Table < UpdatingTable {
+			e.Row = slices.Clone(e.Row)
+			e.Row[model.ID], e.Row[model.EventTime] = e.Row[model.ID].(int64)+idOffset, e.Row[model.EventTime].(int64)+micros
+			again = append(again, e)
+		}
+	}
+	return again
 }

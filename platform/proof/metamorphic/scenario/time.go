@@ -14,7 +14,7 @@ func isTimed(s stream) bool { return s.time >= 0 && !s.updating }
 func (g *generator) windowSpec(sessions bool) model.Relation {
 	r := model.Relation{Op: model.Window, Kind: pick(g, "TUMBLE", "TUMBLE", "HOP", "CUMULATE"), Size: pick[int64](g, 1, 4, 20, 60) * timeUnitMs}
 	switch {
-	case sessions && g.oneIn(4):
+	case sessions && (g.oneIn(3) || g.c.Options.Zone != "" && g.oneIn(3)):
 		// No two rows are exactly one gap apart, because their sessions would merge only if the first had not fired.
 		r.Kind, r.Size = "SESSION", pick[int64](g, 2, 8)*timeUnitMs+timeUnitMs/2
 	case r.Kind != "TUMBLE":
@@ -72,22 +72,42 @@ func (g *generator) aggregateWindows(in stream, window model.Relation) stream {
 	g.addCalls(r, in, false)
 	n := len(keys)
 	s.Relation, s.key, s.window, s.time = r, model.Sequence(n+2), []int{n, n + 1}, n+2
+	if window.Kind == "SESSION" { // in a repeated hour, only the time distinguishes two sessions
+		s.key = model.Sequence(n + 3)
+	}
 	if g.c.Options.Lateness || g.c.Options.EarlyFire {
 		return s.retracting()
 	}
 	return s
 }
 
-func (g *generator) windowTopN(depth int) stream {
+// perWindow applies an operation to the rows of each window, in a total order.
+func (g *generator) perWindow(depth int, apply func(s stream, keys []int, order []model.SortKey) stream) stream {
 	s := g.stream(depth, isTimed)
-	if s.window == nil {
+	if s.window == nil && g.oneIn(2) {
+		s = g.measured(g.aggregateWindows(s, g.windowSpec(true)))
+	} else if s.window == nil {
 		s = g.measured(windowed(s, g.windowSpec(false)))
 	}
-	if s.key == nil {
+	if s.key == nil || s.updating || s.time == 0 {
 		return stream{}
 	}
 	s, order := g.totalOrder(s)
-	return g.ranked(s, slices.Concat(s.window, g.groupKeys(s)), order)
+	s = apply(s, slices.Concat(s.window, g.groupKeys(s)), order)
+	s.Time = s.time
+	return s
+}
+
+func (g *generator) windowTopN(depth int) stream { return g.perWindow(depth, g.ranked) }
+
+func (g *generator) windowOver(depth int) stream {
+	return g.perWindow(depth, func(s stream, keys []int, order []model.SortKey) stream {
+		r := model.Relation{Op: model.Over, Kind: "ROWS", Keys: keys, Order: order, Size: g.Int64N(3)}
+		if g.oneIn(3) {
+			r.Kind, r.Order, r.Size = "RANGE", []model.SortKey{{Column: s.time}}, 0
+		}
+		return g.withWindowFunctions(s, r, false)
+	})
 }
 
 // hasUniqueTimes reports whether the order by time is total within each partition.

@@ -29,7 +29,7 @@ func (g *generator) oneIn(n int) bool { return g.IntN(n) == 0 }
 func (g *generator) columnType(depth int) model.Type {
 	t := model.Of(pick(g, model.Kinds...))
 	if g.oneIn(4) {
-		t.Kind = pick(g, model.String, model.Int, model.Array, model.Decimal)
+		t.Kind = pick(g, model.String, model.Int, model.Array, model.Decimal, model.Double)
 	}
 	if nested := t.Is(model.Array, model.Map, model.Multiset, model.Struct); nested && depth == 0 || t.Is(model.Variant) && depth < 2 {
 		return integer
@@ -64,7 +64,7 @@ func (g *generator) value(t model.Type) model.Value {
 
 func (g *generator) nonNull(t model.Type) model.Value {
 	if t.Opaque && t.Is(model.String) {
-		return strings.Repeat(pick(g, "w", "é"), pick(g, 1, 300, 1500))
+		return strings.Repeat(pick(g, "w", "é"), pick(g, 1, 300, map[bool]int{false: 1500, true: 5000}[g.hasLongValues]))
 	}
 	switch t.Kind {
 	case model.Boolean:
@@ -104,7 +104,7 @@ func (g *generator) nonNull(t model.Type) model.Value {
 }
 
 func (g *generator) float(t model.Type) float64 {
-	values := []float64{0, math.Copysign(0, -1), 1, 1.5, -2.25, math.MaxFloat32, math.SmallestNonzeroFloat32}
+	values := []float64{0, math.Copysign(0, -1), math.Copysign(0, -1), 1, 1.5, -2.25, math.MaxFloat32, math.SmallestNonzeroFloat32}
 	if t.Kind == model.Double {
 		values = append(values, 0.1, -math.MaxFloat64)
 	}
