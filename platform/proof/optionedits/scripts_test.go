@@ -66,6 +66,9 @@ type scriptCase struct {
 	modelURL string
 	current  pipeline // the revision that the server has accepted
 
+	// isUnspecified is set after the user has accepted wrong results that a backfill cannot repair.
+	isUnspecified bool
+
 	rows           map[int]row // of all sources, by ID
 	rounds         int         // of input
 	hasLargeValues bool
@@ -98,7 +101,7 @@ func (c *scriptCase) run() {
 	if c.current.version > 1 && c.oneIn(8) {
 		c.failBackfill()
 	}
-	for range 3 {
+	for i := 0; i < 3 && !c.isUnspecified; i++ {
 		c.edit(false)
 	}
 }
@@ -138,7 +141,9 @@ func (c *scriptCase) edit(historyChanged bool) {
 		c.afterBackfill()
 	}
 	if request.GetAllowDroppedState() && len(response.GetWarnings()) > 0 {
-		c.repair()
+		if c.repair(); c.isUnspecified {
+			return
+		}
 	} else if isQuiet && !addsSource { // a reader never sees a part of the new result
 		if problem := c.compare(func(o output) bool { return o.sink == "view" }); problem != "" {
 			c.t.Fatal("immediately after the edit, ", problem)
@@ -201,15 +206,15 @@ func (c *scriptCase) fallsAsleep() bool {
 	return false
 }
 
-// repair backfills results that apply has warned about. That must make them right, or be rejected, which ends the case.
+// repair backfills results that apply has warned about. That must make them right, or be rejected.
 func (c *scriptCase) repair() {
 	for i := range c.current.outputs {
 		c.current.outputs[i].unspecified = true
 	}
 	c.feed()
 	_, err := c.apply(c.current, &weirv1.ApplyPipelineRequest{Backfill: true})
-	if isRejected(err) {
-		c.t.SkipNow()
+	if c.isUnspecified = isRejected(err); c.isUnspecified {
+		return
 	}
 	c.check(err)
 	c.awaitRevision()
