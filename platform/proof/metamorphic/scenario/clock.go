@@ -31,7 +31,9 @@ func (g *generator) temporalFilter(depth int) stream {
 			return isSet && (at%Tick.Microseconds() != 0 || time.UnixMicro(at).Sub(Start).Abs() > 48*time.Hour)
 		})
 	})
-	if len(due) == 0 {
+	// The result of a finished pipeline no longer changes.
+	isUnbounded := func(r *model.Relation) bool { return r.Op == model.Scan && g.c.Tables[r.Table].Form != model.Static }
+	if len(due) == 0 || !s.Contains(isUnbounded) {
 		return stream{}
 	}
 	c := s.column(pick(g, due...))

@@ -120,7 +120,9 @@ func (g *generator) steps(events []model.Event) (steps []Step) {
 					step.N = 1
 				}
 			case Respell:
-				step.N = 1 + g.IntN(1000)
+				if step.N = 1 + g.IntN(1000); g.hasUDFs { // another spelling can lose the state of an awaiting function
+					step = Step{Action: Checkpoint}
+				}
 			case Edit:
 				queries = g.edit(queries)
 				step.Queries = queries
