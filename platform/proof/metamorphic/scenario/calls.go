@@ -49,9 +49,11 @@ func (g *generator) aggregateCall(s stream, ordered, wraps bool) (model.Call, mo
 		choices = append(choices, "FIRST_VALUE", "LAST_VALUE")
 	}
 	if t.Comparable() && (ordered || wraps) && t.Is(model.String, model.Int, model.BigInt) {
-		choices = append(choices, "ARRAY_AGG", "ARRAY_AGG")
+		choices = append(choices, "ARRAY_AGG")
 		if t.Is(model.String) {
-			choices = append(choices, "LISTAGG", "COLLECT")
+			choices = append(choices, "COLLECT", "LISTAGG", "COLLECT")
+		} else {
+			choices = append(choices, "ARRAY_AGG")
 		}
 	}
 	if t.Bits() > 0 || t.Is(model.Decimal) && t.Precision <= 20 {
