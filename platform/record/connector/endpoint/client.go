@@ -11,13 +11,11 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/platform/base/auth/secrets"
-	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/oauth"
 )
@@ -124,8 +122,7 @@ func (c *Client) connect(config Config, env Env) (err error) {
 		// Requests share an HTTP/2 connection, so their timeouts do not close one whose peer has disappeared.
 		HTTP2: &http.HTTP2Config{SendPingTimeout: 15 * time.Second},
 	}
-	// A redirect could send the credentials to another server.
-	c.http = &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	c.http = WithoutRedirects(transport)
 	if c.config.OAuth != (OAuth{}) {
 		c.tokens, err = c.config.tokenSource(env)
 		c.http.Transport = &oauth.Transport{Source: c.tokens, Base: transport}
@@ -165,48 +162,55 @@ func (c *Client) send(ctx context.Context, r *Request, idempotencyKey string) (R
 	if err != nil {
 		return Response{Error: fmt.Sprintf("%s: %v", r, err)}, nil
 	}
-	delays := backoff.Policy{Initial: firstBackoff, Max: maxBackoff}.Start()
-	var deadline time.Time
+	return c.retry(ctx, r, u, idempotencyKey)
+}
+
+// retry sends a valid request until it has a final response, or reaches a limit of the endpoint.
+func (c *Client) retry(ctx context.Context, r *Request, u *url.URL, idempotencyKey string) (Response, error) {
+	if !c.limiter.acquire(ctx) { // the wait for the first attempt does not count toward the timeout
+		return Response{}, ctx.Err()
+	}
+	policy := RetryPolicy{
+		FirstBackoff: firstBackoff, MaxBackoff: maxBackoff,
+		Attempts: cmp.Or(c.config.Attempts, MaxAttempts), Timeout: duration(c.config.RetryTimeoutMs, DefaultRetryTimeout),
+	}
+	var response Response
+	var reason string // why the last attempt failed
 	var unanswered Unanswered
-	for attempts := 1; ; attempts++ {
-		if !c.limiter.acquire(ctx) {
-			return Response{}, ctx.Err()
+	attempts, err := policy.Run(ctx, func(a Attempt) (_ Verdict, err error) {
+		if a.Number > 1 && !c.limiter.acquire(ctx) {
+			return Verdict{}, ctx.Err()
 		}
-		if attempts == 1 {
-			deadline = time.Now().Add(duration(c.config.RetryTimeoutMs, DefaultRetryTimeout))
-		}
-		response, err := c.attempt(ctx, r, u, idempotencyKey)
+		response, err = c.attempt(ctx, r, u, idempotencyKey)
 		c.limiter.release()
-		if unanswered.InProgress(response.Status, time.Until(deadline)-maxBackoff) && idempotencyKey != "" && attempts < cmp.Or(c.config.Attempts, MaxAttempts) {
+		left := policy.Timeout - time.Since(a.Started)
+		if unanswered.InProgress(response.Status, left-maxBackoff) && idempotencyKey != "" && a.Number < policy.Attempts {
 			err = errInProgress
 		}
-		if err == nil {
+		if reason = ""; err == nil {
 			c.report("")
-			return response, nil
+			return Verdict{}, nil
 		}
 		if ctx.Err() != nil {
-			return Response{}, ctx.Err()
+			return Verdict{}, ctx.Err()
 		}
-		reason := c.redact(fmt.Sprintf("%s: %v", r, err))
-		if isPermanent(err) {
-			return Response{}, &permanentError{reason, err}
+		if reason = c.redact(fmt.Sprintf("%s: %v", r, err)); isPermanent(err) {
+			return Verdict{}, &permanentError{reason, err}
 		}
 		c.report(reason)
-		requested := retryAfter(response.Headers["retry-after"], time.Now())
-		delay := max(delays.Next(), requested)
+		requested := RetryAfter(response.Headers["retry-after"])
 		if response.Status == http.StatusTooManyRequests { // the limit applies to the other requests as well
 			c.limiter.pause(min(requested, maxBackoff))
 		}
-		if errors.Is(err, errTooLarge) || attempts >= cmp.Or(c.config.Attempts, MaxAttempts) || delay > time.Until(deadline) {
-			if response.Error = reason; attempts > 1 {
-				response.Error += fmt.Sprintf(" (after %d attempts)", attempts)
-			}
-			return response, nil
-		}
-		if !backoff.Sleep(ctx, delay) {
-			return Response{}, ctx.Err()
-		}
+		return Verdict{Retry: !errors.Is(err, errTooLarge), RetryAfter: requested}, nil
+	})
+	if err != nil {
+		return Response{}, err
 	}
+	if reason != "" {
+		response.Error = AfterAttempts(reason, attempts)
+	}
+	return response, nil
 }
 
 var errInProgress = errors.New("status 409 Conflict: the server may still be processing an earlier attempt")
@@ -283,11 +287,6 @@ func (c *Client) authorize(r *http.Request, body []byte) error {
 	return c.sign(r, body)
 }
 
-// Retryable reports whether a status is retried.
-func Retryable(status int) bool {
-	return status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status >= 500 && status != http.StatusNotImplemented
-}
-
 // withoutURL strips the URL, which can contain a secret, from an error of net/http.
 func withoutURL(err error) error {
 	var wrapped *url.Error
@@ -310,14 +309,3 @@ type permanentError struct {
 
 func (e *permanentError) Error() string   { return e.message }
 func (e *permanentError) Unwrap() []error { return []error{e.cause, connector.ErrPermanent} }
-
-// retryAfter parses a Retry-After header, which is a number of seconds or a date.
-func retryAfter(value string, now time.Time) time.Duration {
-	if seconds, err := strconv.ParseUint(value, 10, 32); err == nil {
-		return time.Duration(seconds) * time.Second
-	}
-	if at, err := http.ParseTime(value); err == nil {
-		return at.Sub(now)
-	}
-	return 0
-}

@@ -1,5 +1,6 @@
 // Package endpoint is the HTTP client behind the named endpoints of pipelines and the models of SQL. It adds the
 // configured credentials, enforces concurrency and rate limits, and retries. Secrets exist only inside a Client.
+// Callers with another protocol, such as remote functions, share its RetryPolicy.
 package endpoint
 
 import (

@@ -9,55 +9,45 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/weirstream/weir/platform/base/trace"
+	httpendpoint "github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
-// Call posts a request for a function and gives the reply's bytes. key is the
-// call's Idempotency-Key; it stays the same when the call is made again. A call
-// that fails gives an *Error, one that is given up the context's.
-func (e *Endpoint) Call(ctx context.Context, function, key string, request []byte) ([]byte, error) {
+// Call posts a request to a function and returns the reply. All attempts have the same Idempotency-Key. The error is an
+// *Error, or that of ctx.
+func (e *Endpoint) Call(ctx context.Context, function, key string, request []byte) (reply []byte, err error) {
 	budget, cancel := context.WithTimeout(ctx, e.call)
 	defer cancel()
-	start := time.Now()
 	target := e.url.target(function)
-	backoff := FirstBackoff
-	for attempt := 1; ; attempt++ {
-		reply, failed, wait := e.attempt(budget, target, key, request)
-		if failed == nil {
+	var failed *Error
+	// An attempt must start before the call's timeout, not at it.
+	policy := httpendpoint.RetryPolicy{FirstBackoff: FirstBackoff, MaxBackoff: MaxBackoff, Timeout: e.call - time.Nanosecond}
+	if e.Failed != nil {
+		policy.OnRetry = func() { e.Failed(function, failed) }
+	}
+	_, err = policy.Run(ctx, func(a httpendpoint.Attempt) (v httpendpoint.Verdict, _ error) {
+		if reply, failed, v.RetryAfter = e.attempt(budget, target, key, request); failed == nil {
 			e.failures.Store(0)
-			return reply, nil
+			return v, nil
 		}
 		if ctx.Err() != nil {
-			return nil, ctx.Err()
+			return v, ctx.Err()
 		}
-		failed.URL, failed.Attempts, failed.Took = target, attempt, time.Since(start)
-		if failed.Final { // the server is there
+		failed.URL, failed.Attempts, failed.Took = target, a.Number, time.Since(a.Started)
+		if v.Retry = !failed.Final; failed.Final { // the server is available
 			e.failures.Store(0)
 		} else if e.failures.Add(1) > manyFailures {
-			backoff = max(backoff, min(backoffAfterMany, e.call/backoffAfterManyOf))
+			v.MinBackoff = min(backoffAfterMany, e.call/backoffAfterManyOf)
 		}
-		wait = max(backoff, wait)
-		// A pause that the budget has no room for would only keep the caller up.
-		if failed.Final || budget.Err() != nil || time.Since(start)+wait >= e.call {
-			return nil, failed
-		}
-		if e.Failed != nil {
-			e.Failed(function, failed)
-		}
-		timer := time.NewTimer(wait)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
-			return nil, ctx.Err()
-		}
-		backoff = min(2*backoff, MaxBackoff)
+		return v, nil
+	})
+	if err == nil && failed != nil {
+		return nil, failed
 	}
+	return reply, err
 }
 
 // attempt makes one; wait is what the server asks for before the next.
@@ -95,7 +85,7 @@ func (e *Endpoint) attempt(budget context.Context, target, key string, request [
 	case resp.StatusCode < 200 || resp.StatusCode > 299:
 		failed.Body = shown(body)
 		failed.Final, failed.Cause = !passing(resp.StatusCode), statusError(resp, failed.Body)
-		return nil, failed, retryAfter(resp)
+		return nil, failed, httpendpoint.RetryAfter(resp.Header.Get("Retry-After"))
 	}
 	return body, nil, 0
 }
@@ -109,18 +99,6 @@ func statusError(resp *http.Response, body string) error {
 		text += ": " + body
 	}
 	return fmt.Errorf("%w %s", ErrStatus, text)
-}
-
-// retryAfter reads both forms of the header.
-func retryAfter(resp *http.Response) time.Duration {
-	text := strings.TrimSpace(resp.Header.Get("Retry-After"))
-	if seconds, err := strconv.ParseUint(text, 10, 31); err == nil {
-		return time.Duration(seconds) * time.Second
-	}
-	if at, err := http.ParseTime(text); err == nil {
-		return max(time.Until(at), 0)
-	}
-	return 0
 }
 
 // watch ends an attempt that stands still. Each step of it has a limit of its own,

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	httpendpoint "github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
 // Defaults and limits.
@@ -149,7 +151,7 @@ func build(c Config, through dial) (*Endpoint, error) {
 func newEndpoint(c Config, url template, t http.RoundTripper) *Endpoint {
 	return &Endpoint{
 		url: url, call: limit(c.CallTimeoutMs, DefaultCallTimeout), write: limit(c.WriteMs, DefaultAttemptTimeout), read: limit(c.ReadMs, DefaultAttemptTimeout),
-		client: &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+		client: httpendpoint.WithoutRedirects(t),
 	}
 }
 

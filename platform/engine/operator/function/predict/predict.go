@@ -7,12 +7,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/support/async"
 	"github.com/weirstream/weir/platform/engine/operator/support/rowqueue"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/packed"
 )
@@ -26,8 +25,7 @@ func New(endpoints func(context.Context) endpoint.Env) *rowqueue.Operator {
 type model struct {
 	endpoints func(context.Context) endpoint.Env
 	config    Config
-	client    *endpoint.Client
-	stop      func()
+	clients   *async.Endpoints
 	format    *packed.Format
 	column    int // of the input text
 }
@@ -39,16 +37,12 @@ func (m *model) Open(ctx *operator.Context) (backlog int, err error) {
 	if m.endpoints == nil {
 		return 0, fmt.Errorf("model %s cannot be called in this execution mode", m.config.Model)
 	}
-	var life context.Context
-	life, m.stop = ctx.Life(connector.For(context.Background(), connector.Caller{PipelineUID: ctx.PipelineUID}))
-	life = connector.WithWarningListener(life, func(warning string) {
-		ctx.Meter.Problem.Store(&operator.Problem{Text: warning, Micros: time.Now().UnixMicro()})
-	})
-	if m.client, err = endpoint.Open(m.config.Model, m.config.Endpoint, 1, m.endpoints(life), ctx.Meter.Hear); err != nil {
+	m.clients = async.NewEndpoints(ctx, m.endpoints)
+	if err := m.clients.Open(m.config.Model, m.config.Endpoint, 1); err != nil {
 		return 0, err
 	}
 	m.format, m.column = packed.New(ctx.Inputs[0]), ctx.Inputs[0].Index(m.config.Column)
-	return m.client.Backlog(), nil
+	return m.clients.Backlog(), nil
 }
 
 func (m *model) Begin(id []byte) rowqueue.Step {
@@ -64,7 +58,7 @@ func (m *model) Begin(id []byte) rowqueue.Step {
 		request, err := m.config.request(text.StringAt(0))
 		return nil, func(ctx context.Context) error {
 			key := sha256.Sum256(slices.Concat(id, request.Body))
-			response, err := m.client.Do(ctx, request, hex.EncodeToString(key[:16]))
+			response, err := m.clients.Client(m.config.Model).Do(ctx, request, hex.EncodeToString(key[:16]))
 			if err == nil {
 				prediction, err = m.config.prediction(response)
 			}
@@ -82,11 +76,6 @@ func (m *model) Append(out *batch.Builder, row, prediction []byte) (bool, error)
 }
 
 func (m *model) Close() error {
-	if m.client != nil {
-		m.client.Close()
-	}
-	if m.stop != nil {
-		m.stop()
-	}
+	m.clients.Close()
 	return nil
 }

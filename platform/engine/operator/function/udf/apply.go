@@ -9,51 +9,73 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// output is scratch space of one output.
-type output struct{ enc frame.Encoder }
-
-// taker takes what calls give itself: its function keeps nothing here.
-type taker interface{ take(e *frame.Effects) }
-
-// apply carries out the effects of a call, all of them or, with an error that
-// fails the task, none that lasts: state writes, timers, then output.
-func (o *Operator) apply(c causes) error {
-	e := &o.effects
-	if v, ok := c.(taker); ok {
-		v.take(e)
-		return nil
-	}
-	if o.ctx.State != nil && (o.replay == nil || !o.replay.readOnly) {
-		for id := range e.Writes {
-			if err := o.applyWrites(state.ID(id), &e.Writes[id]); err != nil {
-				return err
-			}
-		}
-		o.applyTimers(&e.Timers)
-		if err := o.hosted.apply(e.Consumed); err != nil {
-			return err
-		}
-	}
-	if o.keeper != nil {
-		if err := o.keeper.tell(e.Consumed); err != nil {
-			return err
-		}
-	}
-	return o.emitOutputs(c)
+// callHandler surrounds the calls of a runner, and decides what happens to their effects.
+type callHandler interface {
+	// begin is called when runner.call is prepared. It can change the call's header.
+	begin()
+	// finish handles runner.effects. It is not called after a trap.
+	finish(c causes) (result, error)
+	// end is called after every begin.
+	end()
 }
 
-// emitOutputs emits the output rows of a call, except those that an earlier call of the same handler has emitted.
-func (o *Operator) emitOutputs(c causes) error {
-	for i := range o.effects.Outputs {
-		out := &o.effects.Outputs[i]
+// directCalls applies all effects of each call.
+type directCalls struct{ r *runner }
+
+func (directCalls) begin() {}
+func (directCalls) end()   {}
+
+func (d directCalls) finish(c causes) (result, error) {
+	if err := d.r.applyState(); err != nil {
+		return result{}, err
+	}
+	return d.r.deliver(c, nil)
+}
+
+// applyState applies the state writes and timer changes of a call. An error fails the task, so none of them lasts.
+func (r *runner) applyState() error {
+	if r.ctx.State == nil {
+		return nil
+	}
+	e := &r.effects
+	for id := range e.Writes {
+		if err := r.applyWrites(state.ID(id), &e.Writes[id]); err != nil {
+			return err
+		}
+	}
+	r.applyTimers(&e.Timers)
+	return r.hosted.apply(e.Consumed)
+}
+
+// deliver passes on the selected output rows of a call, and returns its outcome.
+func (r *runner) deliver(c causes, selection [][]int32) (result, error) {
+	if err := c.deliver(selection); err != nil {
+		return result{}, err
+	}
+	res := result{consumed: r.effects.Consumed}
+	if r.effects.Status == abi.StatusFailed {
+		res.refused = r.failed()
+	}
+	return res, nil
+}
+
+// eventTimes fills in the event times of a call's causes.
+type eventTimes interface {
+	times(out []int64, causes []uint32)
+}
+
+// emitOutputs emits the selected output rows of a call.
+func (r *runner) emitOutputs(c eventTimes, selections [][]int32) error {
+	for i := range r.effects.Outputs {
+		out := &r.effects.Outputs[i]
 		rows := out.Rows
 		var selection []int32
-		if o.replay != nil && o.replay.unsent != nil {
-			selection = o.replay.unsent[i]
+		if selections != nil {
+			selection = selections[i]
 			rows = len(selection)
 		}
 		if rows > 0 {
-			if err := o.emit(i, out, selection, c); err != nil {
+			if err := r.emit(i, out, selection, c); err != nil {
 				return err
 			}
 		}
@@ -61,48 +83,45 @@ func (o *Operator) emitOutputs(c causes) error {
 	return nil
 }
 
-func (o *Operator) applyWrites(id state.ID, w *frame.StateWrites) error {
+func (r *runner) applyWrites(id state.ID, w *frame.StateWrites) error {
 	for i := range w.Rows {
-		slot := o.table.Slots[w.Slots[i]]
+		slot := r.table.Slots[w.Slots[i]]
 		if w.Value.Null(i) {
-			o.ctx.State.Clear(slot, id)
+			r.ctx.State.Clear(slot, id)
 			continue
 		}
-		if err := o.ctx.State.Put(slot, id, o.numbered.stored(id, w.Value.BytesAt(i))); err != nil {
-			return fmt.Errorf("cannot write state %s: %w", o.sig.States[id].Name, err)
+		if err := r.ctx.State.Put(slot, id, r.numbered.stored(id, w.Value.BytesAt(i))); err != nil {
+			return fmt.Errorf("cannot write state %s: %w", r.sig.States[id].Name, err)
 		}
 	}
 	return nil
 }
 
-func (o *Operator) applyTimers(t *frame.TimerChanges) {
+func (r *runner) applyTimers(t *frame.TimerChanges) {
 	for i := range t.Rows {
-		timer := state.Timer{Kind: state.EventTime, Name: o.timed.toStored(uint16(t.Timers[i])), Time: t.Times[i]}
+		timer := state.Timer{Kind: state.EventTime, Name: r.timed.toStored(uint16(t.Timers[i])), Time: t.Times[i]}
 		if uint8(t.Kinds[i]) == abi.TimerProcessing {
 			timer.Kind = state.ProcessingTime
 		}
-		if o.awaiter != nil && o.awaiter.changeTimer(timer, t.Ops[i] == abi.TimerSet) {
-			continue
-		}
-		slot := o.table.Slots[t.Slots[i]]
+		slot := r.table.Slots[t.Slots[i]]
 		if t.Ops[i] == abi.TimerSet {
-			o.ctx.State.SetTimer(slot, timer)
+			r.hooks.timers.SetTimer(slot, timer)
 		} else {
-			o.ctx.State.DeleteTimer(slot, timer)
+			r.hooks.timers.DeleteTimer(slot, timer)
 		}
 	}
 }
 
 // emit copies an output out of the guest's memory and passes it on. A nil selection means all rows.
-func (o *Operator) emit(i int, out *frame.Output, selection []int32, c causes) error {
-	s := o.sig.Outputs[i]
-	enc := &o.outputs[i].enc
+func (r *runner) emit(i int, out *frame.Output, selection []int32, c eventTimes) error {
+	s := r.sig.Outputs[i]
+	enc := &r.encoders[i]
 	buf := batch.NewBuffer(enc.Size(s, out.Columns, nil, out.Rows))
 	enc.Put(buf.Bytes, s, out.Columns, nil, out.Rows)
 	b := batch.New(s)
 	b.SetBlock(buf, out.Rows)
-	if o.config.Address != "" {
-		o.addCaller(i, b, out)
+	if r.config.Address != "" {
+		r.addCaller(i, b, out)
 	}
 	times := b.MakeTimes()
 	if out.Times != nil {
@@ -112,7 +131,7 @@ func (o *Operator) emit(i int, out *frame.Output, selection []int32, c causes) e
 	}
 	late := uint64(0)
 	for _, t := range times {
-		if t <= o.passed && t != batch.NoTime {
+		if t <= r.passed && t != batch.NoTime {
 			late++
 		}
 	}
@@ -120,10 +139,10 @@ func (o *Operator) emit(i int, out *frame.Output, selection []int32, c causes) e
 		copy(b.MakeKinds(), out.Kinds)
 	}
 	if late > 0 {
-		o.ctx.Meter.LateRecords.Add(late)
+		r.ctx.Meter.LateRecords.Add(late)
 	}
 	if selection != nil {
 		copy(b.Select(len(selection)), selection)
 	}
-	return o.ctx.Output.Emit(i, b)
+	return r.ctx.Output.Emit(i, b)
 }

@@ -2,13 +2,17 @@ package udf
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/engine/operator/support/async"
+	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/store/state"
 )
 
 // A function with endpoints awaits by replay. Each call has one cause. If the handler issues a request that has no
@@ -29,14 +33,15 @@ const (
 	restartGrace = 20 * time.Second
 )
 
-// awaiter is the part of an operator whose function has endpoints.
+// awaiter is the mode of a function with endpoints.
 type awaiter struct {
-	o        *Operator
-	function *manifest.Function
-	versions codeVersions
-	clients  endpointClients
-	calls    *async.Calls[completion]
-	arrived  chan struct{} // signaled along with Context.Wake
+	driver
+	current   *replayer // of the function's current version
+	function  *manifest.Function
+	versions  codeVersions
+	endpoints *async.Endpoints
+	calls     *async.Calls[completion]
+	arrived   chan struct{} // signaled along with Context.Wake
 
 	queues   map[string]*keyQueue // by canonical key
 	ready    []*keyQueue          // queues whose next cause has not started
@@ -49,41 +54,82 @@ type awaiter struct {
 	running  *keyQueue // whose handler is being called
 	order    *rowOrder // set if the function has no key
 
+	slots      [1]state.Slot // a buffer
 	backlog    async.Backlog
 	restored   bool  // the task started with waiting causes
-	suspended  int   // at most clients.backlog
+	suspended  int   // at most endpoints.Backlog()
 	startAfter int64 // the processing time before which no handler starts, because the attempt is about to end
 }
 
 // completion is the outcome of one request.
 type completion struct {
 	queue    *keyQueue
-	step     *journalStep
+	step     *replay.Step
 	response endpoint.Response
 	err      error
 }
 
-func (o *Operator) openAwaiter(f *manifest.Function) error {
-	start := element.Watermark{Time: element.MinTime}
-	a := &awaiter{
-		o: o, function: f, arrived: make(chan struct{}, 1),
-		queues: map[string]*keyQueue{}, changed: map[string]*keyQueue{}, input: start, output: start,
-		backlog: async.Backlog{Checkpoints: o.ctx.Checkpoints, Wake: o.ctx.Wake},
+func (a *awaiter) open(s setup) (err error) {
+	f, ctx, start := s.function, s.ctx, element.Watermark{Time: element.MinTime}
+	a.function, a.arrived, a.input, a.output = f, make(chan struct{}, 1), start, start
+	a.queues, a.changed = map[string]*keyQueue{}, map[string]*keyQueue{}
+	a.backlog = async.Backlog{Checkpoints: ctx.Checkpoints, Wake: ctx.Wake}
+	if !f.Keyed() {
+		ordered := *ctx
+		a.order = &rowOrder{Output: ctx.Output, a: a}
+		ordered.Output, s.ctx = a.order, &ordered
 	}
-	a.calls = async.New[completion](0, a.responded) // the number of suspended handlers bounds the calls
-	o.awaiter = a
-	a.versions.open(o, f)
-	if a.order, _ = o.ctx.Output.(*rowOrder); a.order != nil {
-		a.order.a = a
-	}
-	if err := a.clients.open(o.ctx, o, f.Endpoints); err != nil {
+	if err := a.versions.open(s, func(r *runner) { r.hooks.timers = a }); err != nil {
 		return err
 	}
-	for i := range o.inputs {
-		a.layouts = append(a.layouts, &layout{Input: f.Inputs[i].Name, Columns: o.ctx.Inputs[i].String(), schema: o.ctx.Inputs[i], bound: &o.inputs[i]})
+	a.current = a.versions.current
+	if err := a.start(a.current.runner); err != nil {
+		return err
+	}
+	if a.endpoints, err = s.openEndpoints(ctx.Parallelism); err != nil {
+		return err
+	}
+	a.calls = async.New[completion](0, a.responded) // the number of suspended handlers bounds the calls
+	for i := range a.current.inputs {
+		a.layouts = append(a.layouts, &layout{Input: f.Inputs[i].Name, Columns: ctx.Inputs[i].String(), schema: ctx.Inputs[i], bound: &a.current.inputs[i]})
 	}
 	return a.restore()
 }
+
+// Process queues the rows of a batch.
+func (a *awaiter) Process(in int, b *batch.Batch) error {
+	b, err := a.current.encodeKeys(in, b)
+	if err != nil {
+		return err
+	}
+	defer b.Release()
+	return a.addRows(in, b)
+}
+
+// Watermark queues the event-time timers that are due.
+func (a *awaiter) Watermark(in int, w element.Watermark) error {
+	merged, changed := a.merger.Update(in, w)
+	if !changed {
+		return nil
+	}
+	hold := a.input.Time
+	a.input = merged
+	return a.addTimers(state.EventTime, merged.Time, hold)
+}
+
+// Timers queues the processing-time timers that are due.
+func (a *awaiter) Timers(clockMicros int64) error {
+	return a.addTimers(state.ProcessingTime, clockMicros, a.input.Time)
+}
+
+func (a *awaiter) Barrier(b element.Barrier) (operator.Snapshot, error) {
+	if err := a.storeQueues(b); err != nil {
+		return operator.Snapshot{}, err
+	}
+	return a.driver.Barrier(b)
+}
+
+func (a *awaiter) Status() operator.Status { return a.backlog.Status() }
 
 // While at least busyRequests are outstanding, the task collects responses for responseDelay before it runs their handlers.
 // Consecutive calls are much faster than scattered ones, because the guest's code stays in the CPU's caches.
@@ -94,7 +140,7 @@ const (
 
 // responded is called by the first request that completes after the task has taken the earlier responses.
 func (a *awaiter) responded() {
-	if a.o.ctx.Meter.RequestsInFlight.Load() < busyRequests {
+	if a.ctx.Meter.RequestsInFlight.Load() < busyRequests {
 		a.wake()
 	} else {
 		time.AfterFunc(responseDelay, a.wake)
@@ -106,59 +152,29 @@ func (a *awaiter) wake() {
 	case a.arrived <- struct{}{}:
 	default:
 	}
-	a.o.ctx.Wake()
+	a.ctx.Wake()
 }
 
-func (a *awaiter) close() error {
-	a.calls.Close()
-	a.clients.close()
+func (a *awaiter) Close() error {
+	if a.calls != nil {
+		a.calls.Close()
+	}
+	a.endpoints.Close()
 	a.backlog.Close()
 	if a.order != nil {
 		a.order.close()
 	}
-	return a.versions.close()
+	return errors.Join(a.driver.Close(), a.versions.closeEarlier())
 }
 
-// Woken implements operator.Async. It resumes the handlers whose responses have arrived.
-func (o *Operator) Woken() error {
-	switch {
-	case o.awaiter != nil:
-		return o.awaiter.resume()
-	case o.workflows != nil:
-		return o.workflows.requests.advance()
-	}
-	return nil
-}
-
-// backlog returns the backlog of work that waits for endpoints, or nil if the function does not await.
-func (o *Operator) backlog() *async.Backlog {
-	switch {
-	case o.awaiter != nil:
-		return &o.awaiter.backlog
-	case o.workflows != nil:
-		return &o.workflows.requests.backlog
-	}
-	return nil
-}
-
-// Status implements operator.Async.
-func (o *Operator) Status() (s operator.Status) {
-	if b := o.backlog(); b != nil {
-		s = b.Status()
-	}
-	if o.copies != nil && !o.copies.whole {
-		s.BlockedInputs = len(o.inputs)
-	}
-	return s
-}
-
-func (a *awaiter) resume() error {
+// Woken resumes the handlers whose responses have arrived.
+func (a *awaiter) Woken() error {
 	for _, c := range a.calls.Take() {
 		if c.err != nil {
 			return c.err
 		}
 		q := c.queue
-		c.step.Response = encodeResponse(c.response)
+		c.step.Response = replay.EncodeResponse(c.response)
 		a.resize(q, q.Running, len(c.step.Response))
 		if q.outstanding--; q.outstanding == 0 {
 			a.answered = append(a.answered, q)
@@ -173,10 +189,10 @@ const callsPerTurn = 32
 // runnable returns the list whose first queue runs next, or nil.
 func (a *awaiter) runnable() *[]*keyQueue {
 	switch {
-	case a.restored && a.o.Status().BlockedInputs > 0: // the broadcast state has not been restored yet
+	case a.restored && a.current.blocked(): // the broadcast state has not been restored yet
 	case len(a.answered) > 0:
 		return &a.answered
-	case len(a.ready) > 0 && a.hasRoom() && a.o.ctx.Clock() >= a.startAfter:
+	case len(a.ready) > 0 && a.hasRoom() && a.ctx.Clock() >= a.startAfter:
 		return &a.ready
 	}
 	return nil
@@ -188,7 +204,7 @@ const maxStartedBytes = 2 * async.MaxBacklogBytes
 // hasRoom reports whether another handler can start.
 func (a *awaiter) hasRoom() bool {
 	_, bytes := a.backlog.Size()
-	return a.suspended == 0 || a.suspended < a.clients.backlog && bytes < maxStartedBytes
+	return a.suspended == 0 || a.suspended < a.endpoints.Backlog() && bytes < maxStartedBytes
 }
 
 // advance runs some of the handlers that can run, and then updates the backpressure and the output watermark.
@@ -211,9 +227,9 @@ func (a *awaiter) advance() error {
 			return err
 		}
 	}
-	a.o.meter()
-	a.o.ctx.Meter.MessagesWaiting.Store(int64(a.o.Status().Pending))
-	a.o.ctx.Meter.RequestsInFlight.Store(int64(a.calls.Flying()))
+	a.publish()
+	a.ctx.Meter.MessagesWaiting.Store(int64(a.Status().Pending))
+	a.ctx.Meter.RequestsInFlight.Store(int64(a.calls.Flying()))
 	a.backlog.Throttle()
 	w := a.input
 	if hold, ok := a.holds.lowest(); ok {
@@ -222,13 +238,13 @@ func (a *awaiter) advance() error {
 	if w.Time = max(w.Time, a.output.Time); w == a.output {
 		return nil
 	}
-	a.output, a.o.passed = w, w.Time
-	return a.o.ctx.Output.Watermark(w)
+	a.output, a.current.passed = w, w.Time
+	return a.ctx.Output.Watermark(w)
 }
 
 // drain lets suspended handlers complete before the next attempt, whose revision may be unable to run their code.
 func (a *awaiter) drain() error {
-	a.startAfter = a.o.ctx.Clock() + (DrainTimeout + restartGrace).Microseconds()
+	a.startAfter = a.ctx.Clock() + (DrainTimeout + restartGrace).Microseconds()
 	timeout := time.NewTimer(DrainTimeout)
 	defer timeout.Stop()
 	for a.suspended > 0 {
@@ -236,10 +252,10 @@ func (a *awaiter) drain() error {
 		case <-a.arrived:
 		case <-timeout.C:
 			return nil
-		case <-a.o.ctx.Ending:
+		case <-a.ctx.Ending:
 			return context.Canceled
 		}
-		if err := a.resume(); err != nil {
+		if err := a.Woken(); err != nil {
 			return err
 		}
 	}

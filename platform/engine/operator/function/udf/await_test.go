@@ -33,6 +33,7 @@ type heldRequest struct {
 // awaitRig runs a function against a server whose responses the test releases one at a time.
 type awaitRig struct {
 	*rig
+	awaiter  *awaiter
 	arrivals chan *heldRequest
 	held     []*heldRequest
 	received []*heldRequest
@@ -59,6 +60,7 @@ func openAwaiting(t *testing.T, p plan) *awaitRig {
 	p.endpoints = map[string]endpoint.Config{"api": {URL: server.URL, TimeoutMs: time.Hour.Milliseconds()}}
 	p.deps.Endpoints = func(context.Context) endpoint.Env { return endpoint.Env{Dial: new(net.Dialer).DialContext} }
 	r.rig = open(t, p)
+	r.awaiter = r.innerMode().(*awaiter)
 	r.wake()
 	return r
 }
@@ -329,20 +331,4 @@ func TestWaitingRowsKeepTheirColumnsAcrossRevisions(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "requires column n") {
 		t.Errorf("restoring rows without a required column: %v", err)
 	}
-}
-
-func FuzzDecodeRequest(f *testing.F) {
-	f.Add([]byte("{\"endpoint\":\"api\",\"method\":\"GET\",\"path\":\"/\",\"headers\":{\"a\":\"b\"}}\nbody\n"))
-	f.Add([]byte(`{"step":"sleep","ms":5}` + "\n"))
-	f.Fuzz(func(t *testing.T, encoded []byte) {
-		r, err := decodeRequest(encoded)
-		if err != nil {
-			return
-		}
-		canonical := encodeMessage(r, r.Body)
-		again, err := decodeRequest(canonical)
-		if err != nil || !slices.Equal(encodeMessage(again, again.Body), canonical) {
-			t.Fatalf("%q does not survive a round trip: %v", canonical, err)
-		}
-	})
 }

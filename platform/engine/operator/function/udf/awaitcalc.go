@@ -12,6 +12,8 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/function/replay"
+	"github.com/weirstream/weir/platform/engine/operator/support/async"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/engine/operator/support/rowqueue"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
@@ -78,8 +80,8 @@ type awaitCalc struct {
 type evaluation struct {
 	id       []byte
 	clock    int64
-	journals map[string]*journal // by call and arguments
-	wait     rowqueue.Wait       // set if a function is suspended
+	journals map[string]*replay.Journal // by call and arguments
+	wait     rowqueue.Wait              // set if a function is suspended
 	result   []byte
 }
 
@@ -89,10 +91,9 @@ func (a *awaitCalc) Open(ctx *operator.Context) (backlog int, err error) {
 		return 0, fmt.Errorf("read configuration: %w", err)
 	}
 	a.outer, a.format, a.callees = *ctx, packed.New(ctx.Outputs[0]), map[string]*awaitingValue{}
-	a.outer.Parallelism = 1 // one task has all rows, and therefore the whole limits of the endpoints
 	a.current = &evaluation{clock: ctx.Clock()}
 	inner := *ctx
-	inner.Config, inner.Output, inner.Restored = encodeJSON(CalcConfig(c)), a, nil
+	inner.Config, inner.Output, inner.Restored = replay.EncodeJSON(CalcConfig(c)), a, nil
 	inner.Clock = func() int64 { return a.current.clock }
 	inner.Refuse = func(reason string, _ *batch.Batch, _ int) error {
 		a.current.result = rowqueue.Failure(reason)
@@ -103,7 +104,7 @@ func (a *awaitCalc) Open(ctx *operator.Context) (backlog int, err error) {
 		return 0, err
 	}
 	for _, v := range a.callees {
-		backlog += v.clients.backlog
+		backlog += v.endpoints.Backlog()
 	}
 	return max(backlog, 1), nil
 }
@@ -119,13 +120,15 @@ func (a *awaitCalc) callee(call *expr.Node, v *value) (_ expr.Callee, err error)
 	if w == nil {
 		w = &awaitingValue{value: v, calc: a, arguments: packed.New(v.takes)}
 		a.callees[call.Name] = w
-		err = w.clients.open(&a.outer, v.Operator, v.replay.function.Endpoints)
+		s := v.setup
+		s.ctx = &a.outer                      // whose meter receives the problems
+		w.endpoints, err = s.openEndpoints(1) // one task has all rows, and therefore the whole limits
 	}
 	return &awaitingCall{w, number}, err
 }
 
 func (a *awaitCalc) Begin(id []byte) rowqueue.Step {
-	e := &evaluation{id: id, clock: a.outer.Clock(), journals: map[string]*journal{}}
+	e := &evaluation{id: id, clock: a.outer.Clock(), journals: map[string]*replay.Journal{}}
 	return func(row *batch.Batch) ([]byte, rowqueue.Wait, error) {
 		a.current, e.wait, e.result = e, nil, []byte{tagFiltered}
 		row.Retain()
@@ -153,7 +156,7 @@ func (a *awaitCalc) Append(out *batch.Builder, _, result []byte) (bool, error) {
 
 func (a *awaitCalc) Close() error {
 	for _, v := range a.callees {
-		v.clients.close()
+		v.endpoints.Close()
 	}
 	return a.calc.Close()
 }
@@ -163,7 +166,7 @@ type awaitingValue struct {
 	*value
 	calc      *awaitCalc
 	arguments *packed.Format
-	clients   endpointClients
+	endpoints *async.Endpoints
 }
 
 // awaitingCall is one call of such a function in an expression.
@@ -198,30 +201,30 @@ func (v *awaitingCall) callOne(columns []frame.Column, n int, row int32, answers
 	key := string(v.arguments.Append(binary.AppendUvarint(nil, uint64(v.number)), columns, int(row)))
 	j := e.journals[key]
 	if j == nil {
-		if len(e.journals) == MaxSteps {
-			answers.Fail(row, fmt.Sprintf("the row exceeds the limit of %d calls to functions that await endpoints", MaxSteps))
+		if len(e.journals) == replay.MaxSteps {
+			answers.Fail(row, fmt.Sprintf("the row exceeds the limit of %d calls to functions that await endpoints", replay.MaxSteps))
 			return nil
 		}
-		j = v.newJournal()
+		j = v.replayer.newJournal()
 		j.ID, e.journals[key] = slices.Concat(e.id, []byte(key)), j
 	}
-	v.replay.use(j)
-	if err := v.value.Call(columns, n, []int32{row}, answers); err != nil || !v.replay.suspended {
+	v.replayer.use(j, false)
+	if err := v.value.Call(columns, n, []int32{row}, answers); err != nil || !v.replayer.handler.Suspended() {
 		return err
 	}
-	pending := v.replay.pending()
+	pending := v.replayer.handler.Pending()
 	keys := make([]string, len(pending))
 	for i, issued := range pending {
-		j.Steps = append(j.Steps, issued.step)
-		keys[i] = j.stepKey(len(j.Steps) - 1)
+		j.Steps = append(j.Steps, issued.Step)
+		keys[i] = j.StepKey(len(j.Steps) - 1)
 	}
 	e.wait = func(ctx context.Context) error {
 		var requests sync.WaitGroup
 		errs := make([]error, len(pending))
 		for i, issued := range pending {
 			requests.Go(func() {
-				response, err := v.clients.byName[issued.request.Endpoint].Do(ctx, &issued.request.Request, keys[i])
-				issued.step.Response, errs[i] = encodeResponse(response), err
+				response, err := v.endpoints.Client(issued.Request.Endpoint).Do(ctx, &issued.Request.Request, keys[i])
+				issued.Step.Response, errs[i] = replay.EncodeResponse(response), err
 			})
 		}
 		requests.Wait()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/support/async"
 	"github.com/weirstream/weir/platform/engine/operator/support/rowqueue"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/store/state"
@@ -25,9 +26,9 @@ import (
 // rowOrder restores the input order of the output. It replaces the operator's output.
 type rowOrder struct {
 	operator.Output
-	a           *awaiter
-	rows        []*keyQueue // not yet emitted, in input order
-	next, saved uint64      // sequence numbers
+	a     *awaiter
+	queue async.Queue[*keyQueue]
+	saved uint64 // the stored value of queue.Next
 }
 
 type heldBatch struct {
@@ -44,13 +45,12 @@ var (
 
 // add returns the queue of a new row.
 func (r *rowOrder) add() *keyQueue {
-	r.next++
-	return r.queueAt(binary.BigEndian.AppendUint64(slices.Clone(keyTag), r.next-1))
+	return r.queueAt(binary.BigEndian.AppendUint64(slices.Clone(keyTag), r.queue.Next))
 }
 
 // identify sets the ID of a new row.
 func (r *rowOrder) identify(c *cause, origin *batch.Origin) (err error) {
-	ctx := r.a.o.ctx
+	ctx := r.a.ctx
 	state.MakeRoom(ctx.State)
 	c.ID, err = rowqueue.NextRowID(ctx, ownKey(ctx.State, nil)[0], r.a.stateID(stateCounter), origin, c.Time, c.Block)
 	return err
@@ -58,7 +58,7 @@ func (r *rowOrder) identify(c *cause, origin *batch.Origin) (err error) {
 
 func (r *rowOrder) queueAt(sequence []byte) *keyQueue {
 	q := r.a.queueOf(sequence, emptyKeyHash)
-	r.rows = append(r.rows, q)
+	r.queue.Push(binary.BigEndian.Uint64(sequence[len(keyTag):]), q)
 	return q
 }
 
@@ -72,33 +72,37 @@ func (r *rowOrder) Emit(output int, b *batch.Batch) error {
 
 // complete marks a row as completed, and emits the output that no longer waits for an earlier row.
 func (r *rowOrder) complete(q *keyQueue) error {
-	for q.completed = true; len(r.rows) > 0 && r.rows[0].completed; {
-		q = r.rows[0]
-		for len(q.held) > 0 {
-			held := q.held[0]
-			q.held = q.held[1:]
-			if err := r.Output.Emit(held.output, held.Batch); err != nil {
-				return err
-			}
-		}
-		r.rows[0], r.rows = nil, r.rows[1:]
-		r.a.finish(q)
+	q.completed = true
+	return r.queue.Release(r.emitHead)
+}
+
+func (r *rowOrder) emitHead(q *keyQueue) (emitted bool, err error) {
+	if !q.completed {
+		return false, nil
 	}
-	return nil
+	for len(q.held) > 0 {
+		held := q.held[0]
+		q.held = q.held[1:]
+		if err := r.Output.Emit(held.output, held.Batch); err != nil {
+			return false, err
+		}
+	}
+	r.a.finish(q)
+	return true, nil
 }
 
 func (r *rowOrder) close() {
-	for _, q := range r.rows {
+	for _, q := range r.queue.Rows {
 		for _, held := range q.held {
 			held.Release()
 		}
 	}
-	r.rows = nil
+	r.queue.Rows = nil
 }
 
 // store replaces the stored copy of a row. A nil value deletes it.
 func (r *rowOrder) store(q *keyQueue, slot state.Slot, encoded []byte) error {
-	backend, id := r.a.o.ctx.State, r.a.stateID(stateQueue)
+	backend, id := r.a.ctx.State, r.a.stateID(stateQueue)
 	entry := func(part int) []byte { return binary.BigEndian.AppendUint16([]byte(q.key), uint16(part)) }
 	parts := slices.Collect(slices.Chunk(encoded, state.MaxValueBytes))
 	for part := len(parts); part < q.parts; part++ {
@@ -115,21 +119,21 @@ func (r *rowOrder) store(q *keyQueue, slot state.Slot, encoded []byte) error {
 
 // storeCounter keeps sequence numbers unique across restarts.
 func (r *rowOrder) storeCounter() error {
-	if r.saved == r.next {
+	if r.saved == r.queue.Next {
 		return nil
 	}
-	r.saved = r.next
-	backend := r.a.o.ctx.State
-	return backend.PutEntry(ownKey(backend, nil)[0], r.a.stateID(stateCounter), keyTag, binary.BigEndian.AppendUint64(nil, r.next))
+	r.saved = r.queue.Next
+	backend := r.a.ctx.State
+	return backend.PutEntry(ownKey(backend, nil)[0], r.a.stateID(stateCounter), keyTag, binary.BigEndian.AppendUint64(nil, r.queue.Next))
 }
 
 func (r *rowOrder) restore() error {
-	backend := r.a.o.ctx.State
+	backend := r.a.ctx.State
 	slot := ownKey(backend, nil)[0]
 	if value, _ := backend.GetEntry(slot, r.a.stateID(stateCounter), keyTag); len(value) == 8 {
-		r.next = binary.BigEndian.Uint64(value)
+		r.queue.Next = binary.BigEndian.Uint64(value)
 	}
-	r.saved = r.next
+	r.saved = r.queue.Next
 	var encoded [][]byte // by row
 	for entry, part := range backend.Scan(slot, r.a.stateID(stateQueue), nil) {
 		if len(entry) < rowKeyBytes {
@@ -139,11 +143,11 @@ func (r *rowOrder) restore() error {
 			r.queueAt(entry[:rowKeyBytes])
 			encoded = append(encoded, nil)
 		}
-		last := len(r.rows) - 1
+		last := len(r.queue.Rows) - 1
 		encoded[last] = append(encoded[last], part...)
-		r.rows[last].parts++
+		r.queue.Rows[last].parts++
 	}
-	for i, q := range r.rows {
+	for i, q := range r.queue.Rows {
 		if err := r.a.decode(q, encoded[i]); err != nil {
 			return err
 		}

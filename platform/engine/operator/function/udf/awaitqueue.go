@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/state"
@@ -47,9 +48,9 @@ type cause struct {
 	Watermark int64 `json:"watermark"`
 	Arrived   int64 `json:"arrived"`
 	// Hold is the limit of the output watermark while the cause waits.
-	Hold    int64        `json:"hold"`
-	Journal *journal     `json:"journal,omitempty"`
-	Code    *codeVersion `json:"code,omitempty"` // on which the handler has started
+	Hold    int64               `json:"hold"`
+	Journal *replay.Journal     `json:"journal,omitempty"`
+	Code    *replay.CodeVersion `json:"code,omitempty"` // on which the handler has started
 
 	size int
 }
@@ -129,7 +130,7 @@ func (a *awaiter) queueOf(key []byte, hash uint64) *keyQueue {
 func (a *awaiter) admit(q *keyQueue, c *cause) {
 	a.backlog.Add(1, 0)
 	a.holds.add(c.Hold, 1)
-	a.resize(q, c, causeOverhead+len(c.Block)+c.Journal.size())
+	a.resize(q, c, causeOverhead+len(c.Block)+c.Journal.Size())
 	if c.Code != nil {
 		a.resize(q, c, len(c.Code.Config))
 	}
@@ -150,7 +151,7 @@ func (a *awaiter) resize(q *keyQueue, c *cause, by int) {
 
 // addRows queues the rows of a batch whose keys, if any, have been encoded.
 func (a *awaiter) addRows(in int, b *batch.Batch) error {
-	keyer, now := a.o.inputs[in].keyer, a.o.ctx.Clock()
+	keyer, now := a.current.inputs[in].keyer, a.ctx.Clock()
 	var encoder frame.Encoder
 	for i := range b.Len() {
 		row := b.Row(i)
@@ -177,16 +178,9 @@ func (a *awaiter) addRows(in int, b *batch.Batch) error {
 	return a.advance()
 }
 
-// watermark queues the event-time timers that a new input watermark makes due.
-func (a *awaiter) watermark(w element.Watermark) error {
-	hold := a.input.Time
-	a.input = w
-	return a.addTimers(state.EventTime, w.Time, hold)
-}
-
 // addTimers moves the due timers from keyed state to their queues.
 func (a *awaiter) addTimers(kind state.TimerKind, upTo, hold int64) error {
-	backend := a.o.ctx.State
+	backend := a.ctx.State
 	var due []state.Firing
 	for {
 		if due = backend.Due(kind, upTo, MaxFirings, due[:0]); len(due) == 0 {
@@ -194,7 +188,7 @@ func (a *awaiter) addTimers(kind state.TimerKind, upTo, hold int64) error {
 		}
 		for _, d := range due {
 			key, hash := backend.Key(d.Slot)
-			if d.Timer != queueMarker {
+			if d.Timer != replay.PendingMarker {
 				a.addTimer(a.queueOf(key, hash), d.Timer, hold)
 			} else if q := a.queues[string(key)]; q != nil {
 				a.changed[q.key] = q // the next barrier sets the marker again
@@ -209,9 +203,23 @@ func (a *awaiter) addTimer(q *keyQueue, t state.Timer, hold int64) {
 	if exists {
 		return
 	}
-	c := &cause{Time: t.Time, Timer: t.Name, Processing: t.Kind == state.ProcessingTime, Watermark: a.watermarkOf(q), Arrived: a.o.ctx.Clock(), Hold: hold}
+	c := &cause{Time: t.Time, Timer: t.Name, Processing: t.Kind == state.ProcessingTime, Watermark: a.watermarkOf(q), Arrived: a.ctx.Clock(), Hold: hold}
 	q.Timers = slices.Insert(q.Timers, i, c)
 	a.admit(q, c)
+}
+
+// SetTimer is the runner's hook for the timers of the running handler.
+func (a *awaiter) SetTimer(slot state.Slot, t state.Timer) {
+	if !a.changeTimer(t, true) {
+		a.ctx.State.SetTimer(slot, t)
+	}
+}
+
+// DeleteTimer is the counterpart of SetTimer.
+func (a *awaiter) DeleteTimer(slot state.Slot, t state.Timer) {
+	if !a.changeTimer(t, false) {
+		a.ctx.State.DeleteTimer(slot, t)
+	}
 }
 
 // changeTimer applies a timer change of the running handler to its queue. It returns false if keyed state must apply it.

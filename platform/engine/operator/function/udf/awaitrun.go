@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/state"
@@ -17,30 +18,30 @@ func (a *awaiter) handle(q *keyQueue) error {
 	}
 	c := q.Running
 	if c.Journal == nil {
-		c.Journal, c.Code = a.o.newJournal(), &a.versions.current
+		c.Journal, c.Code = a.current.newJournal(), &a.versions.version
 		a.resize(q, c, len(c.Code.Config))
 	}
-	o, in, err := a.codeOf(c)
+	code, in, err := a.codeOf(c)
 	if err != nil {
 		return err
 	}
-	size := c.Journal.size()
-	state.MakeRoom(o.ctx.State)
+	size := c.Journal.Size()
+	state.MakeRoom(code.ctx.State)
 	slot := a.slot(q)
-	a.running, o.call.Watermark, o.passed = q, c.Watermark, a.o.passed
-	o.replay.use(c.Journal)
+	a.running, code.call.Watermark, code.passed = q, c.Watermark, a.current.passed
+	code.use(c.Journal, false)
 	if c.Block != nil {
 		q.chained = 0
-		err = a.handleRow(o, in, c, slot)
+		err = a.handleRow(code, in, c, slot)
 	} else {
-		err = a.handleTimer(o, q, slot)
+		err = a.handleTimer(code, q, slot)
 	}
-	if err == nil && o.replay.suspended {
-		err = a.suspend(q, slot, o.replay.pending())
+	if err == nil && code.handler.Suspended() {
+		err = a.suspend(q, slot, code.handler.Pending())
 	}
-	a.resize(q, c, c.Journal.size()-size)
+	a.resize(q, c, c.Journal.Size()-size)
 	switch {
-	case err != nil || o.replay.suspended:
+	case err != nil || code.handler.Suspended():
 		return err
 	case a.order != nil:
 		return a.order.complete(q)
@@ -49,27 +50,27 @@ func (a *awaiter) handle(q *keyQueue) error {
 	return nil
 }
 
-// codeOf returns the operator that runs the handler of a cause, and its input for a row. It is the version on which the
+// codeOf returns the runner that runs the handler of a cause, and its input for a row. It is the version on which the
 // handler has started, unless that version does not fit the current pipeline.
-func (a *awaiter) codeOf(c *cause) (o *Operator, in *input, err error) {
+func (a *awaiter) codeOf(c *cause) (code *replayer, in *input, err error) {
 	if c.Code != nil {
-		if o, _, err = a.versions.of(c.Journal.Module, c.Code); err != nil {
+		if code, _, err = a.versions.of(c.Journal.Module, c.Code); err != nil {
 			return nil, nil, err
 		}
 	}
-	if o == nil {
-		o, c.Code = a.o, nil // the handler stays on the current version from now on
+	if code == nil {
+		code, c.Code = a.current, nil // the handler stays on the current version from now on
 	}
 	if c.Block == nil {
-		return o, nil, nil
+		return code, nil, nil
 	}
 	l := a.layouts[c.Layout]
-	if o != a.o {
-		if bound, err := l.bind(o, o.replay.function); err == nil {
-			return o, bound, nil
+	if code != a.current {
+		if bound, err := l.bind(code.runner); err == nil {
+			return code, bound, nil
 		}
 	}
-	return a.o, l.bound, nil
+	return a.current, l.bound, nil
 }
 
 // finish removes the running cause of a queue.
@@ -86,16 +87,13 @@ func (a *awaiter) finish(q *keyQueue) {
 }
 
 func (a *awaiter) slot(q *keyQueue) state.Slot {
-	o := a.o
 	if a.order != nil {
-		o.resolved = ownKey(o.ctx.State, o.resolved[:0])
-		return o.resolved[0]
+		return ownKey(a.ctx.State, a.slots[:0])[0]
 	}
-	o.resolved = o.ctx.State.Resolve(state.Keys{Bytes: []byte(q.key), Offsets: []int32{0, int32(len(q.key))}}, []uint64{q.hash}, o.resolved[:0])
-	return o.resolved[0]
+	return a.ctx.State.Resolve(state.Keys{Bytes: []byte(q.key), Offsets: []int32{0, int32(len(q.key))}}, []uint64{q.hash}, a.slots[:0])[0]
 }
 
-func (a *awaiter) handleRow(o *Operator, in *input, c *cause, slot state.Slot) error {
+func (a *awaiter) handleRow(code *replayer, in *input, c *cause, slot state.Slot) error {
 	b := batch.New(a.layouts[c.Layout].schema)
 	defer b.Release()
 	buffer := batch.NewBuffer(len(c.Block))
@@ -111,26 +109,26 @@ func (a *awaiter) handleRow(o *Operator, in *input, c *cause, slot state.Slot) e
 		origin := b.MakeOrigin(p.Topic, p.Partition)
 		origin.Sequences[0], origin.Rows[0] = p.Sequence, p.Row
 	}
-	o.resolved = append(o.resolved[:0], slot)
-	return o.handleRows(in, b)
+	return code.handleRow(in, b, slot)
 }
 
-func (a *awaiter) handleTimer(o *Operator, q *keyQueue, slot state.Slot) error {
-	c, f := q.Running, &o.firing
-	if f.due = o.timed.known(append(f.due[:0], state.Firing{Slot: slot, Timer: c.timer()})); len(f.due) == 0 {
+func (a *awaiter) handleTimer(code *replayer, q *keyQueue, slot state.Slot) error {
+	c := q.Running
+	f := state.Firing{Slot: slot, Timer: c.timer()}
+	if !code.addFiring(&f) {
 		return nil
 	}
 	if c.Time > q.lastFired && c.Watermark != element.MaxTime {
 		q.chained, q.lastFired = 0, c.Time
 	}
 	if q.chained++; q.chained > MaxChainedFirings+len(q.Timers) {
-		return o.neverEnds(c.timer().Kind, f.due[0], q.chained, c.Watermark)
+		return code.neverEnds(c.timer().Kind, f, q.chained, c.Watermark)
 	}
-	return o.work(f, 1)
+	return code.fire()
 }
 
 // suspend adds the new steps of the last call to the journal, and sends the requests that have no response.
-func (a *awaiter) suspend(q *keyQueue, slot state.Slot, pending []issuedStep) error {
+func (a *awaiter) suspend(q *keyQueue, slot state.Slot, pending []replay.IssuedStep) error {
 	j := q.Running.Journal
 	if j.ID == nil {
 		var err error
@@ -139,15 +137,15 @@ func (a *awaiter) suspend(q *keyQueue, slot state.Slot, pending []issuedStep) er
 		}
 	}
 	for _, issued := range pending {
-		s := issued.step
+		s := issued.Step
 		number := slices.Index(j.Steps, s)
 		if number < 0 {
 			number, j.Steps = len(j.Steps), append(j.Steps, s)
 		}
-		key, client := j.stepKey(number), a.clients.byName[issued.request.Endpoint]
+		key, client := j.StepKey(number), a.endpoints.Client(issued.Request.Endpoint)
 		q.outstanding++
 		a.calls.Start(func(ctx context.Context) completion {
-			response, err := client.Do(ctx, &issued.request.Request, key)
+			response, err := client.Do(ctx, &issued.Request.Request, key)
 			return completion{q, s, response, err}
 		})
 	}

@@ -4,12 +4,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/function/replay"
+	"github.com/weirstream/weir/platform/engine/operator/function/workflow"
+	"github.com/weirstream/weir/platform/engine/operator/support/async"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/store/state"
@@ -34,7 +36,7 @@ func AwaitStates(f *manifest.Function) []jobgraph.State {
 	case !f.Awaits():
 		return nil
 	case f.Workflow != nil:
-		return workflowStates()
+		return workflow.States()
 	case !f.Keyed():
 		return []jobgraph.State{
 			{Name: queueState, Kind: jobgraph.BroadcastState, Form: "hosted", Key: "binary", Codec: "bytes", Version: 1},
@@ -54,10 +56,6 @@ func Awaits(o *jobgraph.Operator) bool {
 
 func (a *awaiter) stateID(n int) state.ID { return state.ID(len(a.function.State) + n) }
 
-// queueMarker is a timer that is always due. Each key with a stored queue or a workflow's pending request has it, so
-// that a restore finds those keys.
-var queueMarker = state.Timer{Kind: state.EventTime, Name: math.MaxUint16, Time: element.MinTime + 1}
-
 type storedQueue struct {
 	Queue   *keyQueue       `json:"queue"`
 	Layouts map[int]*layout `json:"layouts,omitempty"`
@@ -71,8 +69,8 @@ func (q *keyQueue) causes() []*cause {
 	return all
 }
 
-// barrier writes the changed queues to keyed state.
-func (a *awaiter) barrier(b element.Barrier) error {
+// storeQueues writes the changed queues to keyed state.
+func (a *awaiter) storeQueues(b element.Barrier) error {
 	if b.Actions&element.Final != 0 {
 		if err := a.drain(); err != nil {
 			return err
@@ -105,11 +103,11 @@ func (a *awaiter) closeUnusedVersions() error {
 		return nil
 	}
 	for _, q := range a.queues {
-		if c := q.Running; c != nil && c.Code != &a.versions.current {
+		if c := q.Running; c != nil && c.Code != &a.versions.version {
 			return nil
 		}
 	}
-	return a.versions.close()
+	return a.versions.closeEarlier()
 }
 
 // encode returns the stored form of a queue, or nil if it is empty.
@@ -124,11 +122,11 @@ func (a *awaiter) encode(q *keyQueue) []byte {
 			s.Layouts[c.Layout] = a.layouts[c.Layout]
 		}
 	}
-	return encodeJSON(s)
+	return replay.EncodeJSON(s)
 }
 
 func (a *awaiter) store(q *keyQueue) error {
-	backend, id := a.o.ctx.State, a.stateID(stateQueue)
+	backend, id := a.ctx.State, a.stateID(stateQueue)
 	state.MakeRoom(backend)
 	slot, encoded := a.slot(q), a.encode(q)
 	if a.order != nil {
@@ -138,7 +136,7 @@ func (a *awaiter) store(q *keyQueue) error {
 		backend.Clear(slot, id)
 	}
 	if q.parts = 0; encoded == nil {
-		backend.DeleteTimer(slot, queueMarker)
+		backend.DeleteTimer(slot, replay.PendingMarker)
 		return nil
 	}
 	for part := range slices.Chunk(encoded, state.MaxValueBytes) {
@@ -147,7 +145,7 @@ func (a *awaiter) store(q *keyQueue) error {
 		}
 		q.parts++
 	}
-	backend.SetTimer(slot, queueMarker)
+	backend.SetTimer(slot, replay.PendingMarker)
 	return nil
 }
 
@@ -163,28 +161,18 @@ func (a *awaiter) restore() (err error) {
 	}
 	if a.restored = len(a.ready) > 0; a.restored {
 		a.backlog.Throttle()
-		a.o.ctx.Wake()
+		a.ctx.Wake()
 	}
 	return nil
 }
 
 func (a *awaiter) restoreKeys() error {
-	backend := a.o.ctx.State
-	var due, others []state.Firing
-	for {
-		if due = backend.Due(state.EventTime, queueMarker.Time, MaxFirings, due[:0]); len(due) == 0 {
-			break
+	for _, d := range async.TakeMarkers(a.ctx.State) {
+		if d.Timer != replay.PendingMarker {
+			a.ctx.State.SetTimer(d.Slot, d.Timer)
+		} else if err := a.load(d.Slot); err != nil {
+			return err
 		}
-		for _, d := range due {
-			if d.Timer != queueMarker {
-				others = append(others, d)
-			} else if err := a.load(d.Slot); err != nil {
-				return err
-			}
-		}
-	}
-	for _, d := range others {
-		backend.SetTimer(d.Slot, d.Timer)
 	}
 	return nil
 }
@@ -192,13 +180,13 @@ func (a *awaiter) restoreKeys() error {
 func (a *awaiter) load(slot state.Slot) error {
 	var encoded []byte
 	parts := 0
-	for _, part := range a.o.ctx.State.Scan(slot, a.stateID(stateQueue), nil) {
+	for _, part := range a.ctx.State.Scan(slot, a.stateID(stateQueue), nil) {
 		encoded, parts = append(encoded, part...), parts+1
 	}
 	if parts == 0 {
 		return nil // an earlier revision dropped the state
 	}
-	q := a.queueOf(a.o.ctx.State.Key(slot))
+	q := a.queueOf(a.ctx.State.Key(slot))
 	q.parts = parts
 	return a.decode(q, encoded)
 }
@@ -237,20 +225,20 @@ func (a *awaiter) adoptLayout(l *layout) (int, error) {
 	if l.schema, err = schema.Parse(l.Columns); err != nil {
 		return 0, err
 	}
-	if l.bound, err = l.bind(a.o, a.function); err != nil {
-		return 0, a.o.blame("this revision cannot process the waiting rows: %v; roll back, and apply the change when no rows are waiting", err)
+	if l.bound, err = l.bind(a.current.runner); err != nil {
+		return 0, a.current.blame("this revision cannot process the waiting rows: %v; roll back, and apply the change when no rows are waiting", err)
 	}
 	a.layouts = append(a.layouts, l)
 	return len(a.layouts) - 1, nil
 }
 
 // bind maps the input of a function to the columns of the layout.
-func (l *layout) bind(o *Operator, f *manifest.Function) (*input, error) {
-	inputs := f.Inputs[:f.PlainInputs()]
+func (l *layout) bind(r *runner) (*input, error) {
+	inputs := r.function.Inputs[:r.function.PlainInputs()]
 	number := slices.IndexFunc(inputs, func(in manifest.Input) bool { return in.Name == l.Input })
 	if number < 0 && len(inputs) != 1 { // scripts name their only input after a parameter, which can be renamed
 		return nil, fmt.Errorf("the input %s no longer exists", l.Input)
 	}
-	bound, err := o.bindInput(f, max(number, 0), l.schema)
+	bound, err := r.bindInput(max(number, 0), l.schema)
 	return &bound, err
 }

@@ -82,7 +82,7 @@ func BenchmarkCountSum(b *testing.B) {
 			}
 			runtime.LockOSThread()
 			defer runtime.UnlockOSThread()
-			guest, cpu, began := r.guest.stats().GuestTime, cpuTime(), time.Now()
+			guest, cpu, began := r.core().guest.usage().guestTime, cpuTime(), time.Now()
 			b.ReportAllocs()
 			b.ResetTimer()
 			for i := range b.N {
@@ -91,11 +91,11 @@ func BenchmarkCountSum(b *testing.B) {
 			b.StopTimer()
 			cpu = cpuTime() - cpu
 			// The guest's part is known by the clock alone; the thread's own time is split as the clock's.
-			part := float64(r.guest.stats().GuestTime-guest) / float64(time.Since(began))
+			part := float64(r.core().guest.usage().guestTime-guest) / float64(time.Since(began))
 			perRow := float64(cpu) / float64(b.N*benchRows)
 			b.ReportMetric(perRow*part, "guest-cpu-ns/row")
 			b.ReportMetric(perRow*(1-part), "host-cpu-ns/row")
-			b.ReportMetric(float64(r.rowsPerCall), "rows/call")
+			b.ReportMetric(float64(r.core().rowsPerCall), "rows/call")
 			for _, batch := range batches {
 				batch.Release()
 			}

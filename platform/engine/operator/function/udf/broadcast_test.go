@@ -80,7 +80,7 @@ func openRuled(t *testing.T, tasks int, from []state.Entry, restored bool) *rule
 		if broadcast {
 			all.keeper = r
 		}
-		if err := r.Open(&operator.Context{
+		if err := r.start(&operator.Context{
 			Identity: operator.Identity{Pipeline: "test", Operator: "ruled", Parallelism: 1, LastGroup: 255},
 			Config:   config, Inputs: inputs, State: r.state, Output: output(r), Restored: items, Log: slog.New(slog.DiscardHandler),
 			Clock: func() int64 { return r.now }, Wake: func() {}, Meter: &r.meter,
@@ -256,7 +256,7 @@ func TestBroadcastStateLimitIsReportedAndSpaceCanBeFreed(t *testing.T) {
 
 func TestGuestAccessToBroadcastStateIsRestricted(t *testing.T) {
 	r := openRuled(t, 1, nil, true)
-	task, keeper := &r.tasks[0].hosted, &r.keeper.hosted
+	task, keeper := &r.tasks[0].core().hosted, &r.keeper.core().hosted
 	r.order("put 1 a")
 	r.known(0)
 	for want, err := range map[string]error{

@@ -5,7 +5,7 @@ import "github.com/weirstream/weir/wasmhost"
 var _ wasmhost.MemoryBudget = (*overlay)(nil)
 
 // ReserveMemory implements wasmhost.MemoryBudget with the operator's account.
-func (h *overlay) ReserveMemory(bytes int64) error { return h.o.ctx.Memory.Reserve(bytes) }
+func (h *overlay) ReserveMemory(bytes int64) error { return h.r.ctx.Memory.Reserve(bytes) }
 
 // ReleaseMemory implements wasmhost.MemoryBudget.
-func (h *overlay) ReleaseMemory(bytes int64) { h.o.ctx.Memory.Release(bytes) }
+func (h *overlay) ReleaseMemory(bytes int64) { h.r.ctx.Memory.Release(bytes) }

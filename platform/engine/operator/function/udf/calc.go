@@ -57,7 +57,7 @@ func (o *Calc) callee(n *expr.Node) (expr.Callee, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case v.replay == nil:
+	case v.replayer == nil:
 		return v, nil
 	case o.awaiting == nil:
 		return nil, fmt.Errorf("function %s calls endpoints, but the plan does not include them: apply the pipeline again", n.Name)

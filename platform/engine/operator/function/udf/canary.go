@@ -4,15 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/state"
-	"github.com/weirstream/weir/wasmhost"
 )
 
 // A canary runs new code for a share of the keys, while all other keys keep their previous code. Both versions run in one
@@ -41,7 +38,7 @@ func FitsCanary(now, was *manifest.Function) error {
 	switch {
 	case !now.Keyed() || !was.Keyed():
 		return errors.New("the function has no key, so records cannot be divided between the old and the new code")
-	case now.PlainInputs() < len(now.Inputs) || was.PlainInputs() < len(was.Inputs):
+	case hasBroadcastInputs(now) || hasBroadcastInputs(was):
 		return errors.New("the function has broadcast inputs, and broadcast state is shared by all keys")
 	case now.Awaits() || was.Awaits():
 		return errors.New("the function has asynchronous handlers")
@@ -57,60 +54,73 @@ const (
 	ofOthers
 )
 
-// codes holds an operator's two code versions. The operator itself then calls no function.
-type codes struct {
-	o      *Operator
-	parts  [2]*Operator
-	due    []state.Firing
+// canary is the mode that divides the keys between two runners.
+type canary struct {
+	driver
+	share  *Canary
 	meter  operator.CanaryMeter
 	losses losses
 }
 
-// openCodes opens both code versions.
-func (o *Operator) openCodes() error {
-	c := &codes{o: o}
-	o.codes = c
-	own := o.config
-	own.Canary = nil
-	for i, config := range []Config{own, o.config.Canary.Others} {
-		p := New(o.deps)
-		c.parts[i], p.of = p, c
-		about := *o.ctx
-		about.Config, about.Trial = config.text(), o.ctx.Trial && i == ofCanary
-		if err := p.Open(&about); err != nil {
+func (c *canary) open(s setup) error {
+	c.share, s.config.Canary = s.config.Canary, nil
+	c.meter.Share, c.canaryMeter = c.share.Share, &c.meter
+	for code, config := range []Config{ofCanary: s.config, ofOthers: c.share.Others} {
+		ctx := *s.ctx
+		ctx.Config, ctx.Trial = config.text(), ctx.Trial && code == ofCanary
+		if err := c.openVersion(code, s.deps, &ctx, config); err != nil {
 			return err
 		}
 	}
-	if c.parts[ofCanary].sig.Key == nil || c.parts[ofOthers].sig.Key == nil || c.parts[ofCanary].copies != nil || c.parts[ofCanary].keeper != nil {
-		return fmt.Errorf("cannot start a canary deployment of function %s: the function must be keyed and must not have broadcast inputs", o.config.Function)
+	c.runnerOf = func(slot state.Slot) *runner {
+		_, hash := c.ctx.State.Key(slot)
+		return c.runnerOfHash(hash)
 	}
-	o.passed, o.call.Watermark = element.MinTime, element.MinTime
-	o.merger = element.NewMerger(len(o.ctx.Inputs))
-	c.meter.Share = o.config.Canary.Share
-	if o.follows == nil {
-		o.ctx.Meter.Canary.Store(&c.meter)
+	if !s.hotSwap {
+		c.ctx.Meter.Canary.Store(&c.meter)
 	}
 	return nil
 }
 
-// begin is called when the two versions take over from a running operator.
-func (c *codes) begin() {
-	for _, p := range c.parts {
-		p.passed, p.call.Watermark = c.o.passed, c.o.call.Watermark
-	}
-	c.o.ctx.Meter.Canary.Store(&c.meter)
-}
-
-// process divides a batch by its rows' keys. Rows of a key stay in their order.
-func (c *codes) process(in int, b *batch.Batch) error {
-	k := c.parts[ofOthers].inputs[in].keyer // each version encodes its own rows again
-	b, err := k.EncodeFitting(b, c.parts[ofOthers].refuseKey)
+func (c *canary) openVersion(code int, deps Deps, ctx *operator.Context, config Config) error {
+	s, err := newSetup(deps, ctx, config)
 	if err != nil {
 		return err
 	}
-	canary, mine := c.o.config.Canary, 0
+	if f := s.function; !f.Keyed() || hasBroadcastInputs(f) || f.Awaits() {
+		return fmt.Errorf("cannot start a canary deployment of function %s: the function must be keyed, and must not have broadcast inputs or await", f.Name)
+	}
+	r, err := newRunner(s)
+	if err != nil {
+		return err
+	}
+	r.canary = code == ofCanary
+	r.hooks.observe = func(res result) error { return c.judge(code, res) }
+	if discard := r.hooks.discard; config.DeadLetters {
+		r.hooks.discard = func(b *batch.Batch, row int, reason string) error {
+			c.meter.Codes[code].DeadLetters.Add(1)
+			return discard(b, row, reason)
+		}
+	}
+	return c.start(r)
+}
+
+func (c *canary) runnerOfHash(hash uint64) *runner {
+	if c.share.Takes(hash) {
+		return c.runners[ofCanary]
+	}
+	return c.runners[ofOthers]
+}
+
+// Process divides a batch by its rows' keys. Rows of a key stay in their order.
+func (c *canary) Process(in int, b *batch.Batch) error {
+	b, err := c.runners[ofOthers].encodeKeys(in, b) // each version encodes its own rows again
+	if err != nil {
+		return err
+	}
+	k, mine := c.runners[ofOthers].inputs[in].keyer, 0
 	for _, h := range k.Hashes {
-		if canary.Takes(h) {
+		if c.share.Takes(h) {
 			mine++
 		}
 	}
@@ -125,7 +135,7 @@ func (c *codes) process(in int, b *batch.Batch) error {
 	var at [2]int
 	for i, h := range k.Hashes {
 		code := ofOthers
-		if canary.Takes(h) {
+		if c.share.Takes(h) {
 			code = ofCanary
 		}
 		rows[code][at[code]] = int32(b.Row(i))
@@ -139,141 +149,17 @@ func (c *codes) process(in int, b *batch.Batch) error {
 	return c.run(ofOthers, in, views[ofOthers])
 }
 
-func (c *codes) run(code, in int, b *batch.Batch) error {
+func (c *canary) run(code, in int, b *batch.Batch) error {
 	c.meter.Codes[code].Records.Add(uint64(b.Len()))
-	return c.parts[code].Process(in, b)
+	return c.runners[code].process(in, b)
 }
 
-func (c *codes) watermark(in int, w element.Watermark) error {
-	o := c.o
-	merged, changed := o.merger.Update(in, w)
-	if !changed {
-		return nil
+// Record records the calls of the version that handles the key. Without a key, it records the canary.
+func (c *canary) Record(q operator.Recording) operator.Recorded {
+	if len(q.Key) == 0 {
+		return c.runners[ofCanary].takeRecorded(q)
 	}
-	o.call.Watermark = merged.Time
-	for _, p := range c.parts {
-		p.call.Watermark = merged.Time
-	}
-	if err := c.fire(state.EventTime, merged.Time, o.ctx.Clock()); err != nil {
-		return err
-	}
-	o.passed = merged.Time
-	for _, p := range c.parts {
-		p.passed = merged.Time
-	}
-	return o.ctx.Output.Watermark(merged)
-}
-
-func (c *codes) timers(clockMicros int64) error {
-	if next, ok := c.o.ctx.State.NextTimer(state.ProcessingTime); !ok || next > clockMicros {
-		return nil
-	}
-	return c.fire(state.ProcessingTime, clockMicros, clockMicros)
-}
-
-// fire is like Operator.fire, but passes each timer to the version for its key.
-func (c *codes) fire(kind state.TimerKind, upTo, clock int64) error {
-	s, w := c.o.ctx.State, endless{last: element.MinTime}
-	for {
-		c.due = s.Due(kind, upTo, MaxFirings, c.due[:0])
-		if len(c.due) == 0 {
-			return nil
-		}
-		for _, p := range c.parts {
-			p.clock, p.firing.due = clock, p.firing.due[:0]
-		}
-		known := c.due[:0]
-		for _, d := range c.due {
-			if p := c.of(d.Slot); p.timed.toOwn(&d.Timer) {
-				known, p.firing.due = append(known, d), append(p.firing.due, d)
-			}
-		}
-		if c.due = known; len(known) == 0 {
-			continue
-		}
-		if w.suspects(c.due, upTo) && w.certain(s.Stats()) {
-			return c.of(c.due[0].Slot).neverEnds(kind, c.due[0], w.fired, upTo)
-		}
-		for _, p := range c.parts {
-			if len(p.firing.due) == 0 {
-				continue
-			}
-			if err := p.work(&p.firing, len(p.firing.due)); err != nil {
-				return err
-			}
-			p.meter()
-		}
-	}
-}
-
-// of returns the version that handles a key.
-func (c *codes) of(s state.Slot) *Operator {
-	_, hash := c.o.ctx.State.Key(s)
-	return c.ofHash(hash)
-}
-
-func (c *codes) ofHash(hash uint64) *Operator {
-	if c.o.config.Canary.Takes(hash) {
-		return c.parts[ofCanary]
-	}
-	return c.parts[ofOthers]
-}
-
-// barrier freezes the shared state.
-func (c *codes) barrier() (operator.Snapshot, error) {
-	if err := c.parts[ofCanary].endTrial(); err != nil {
-		return operator.Snapshot{}, err
-	}
-	return operator.Snapshot{Keyed: c.o.ctx.State.Freeze()}, nil
-}
-
-// recorder returns the version whose calls are recorded for a key. Without a key, it returns the canary.
-func (c *codes) recorder(k []byte) *Operator {
-	if len(k) == 0 {
-		return c.parts[ofCanary]
-	}
-	return c.ofHash(key.Hash(k))
-}
-
-// stats returns the combined counters of both versions.
-func (c *codes) stats() (s wasmhost.Stats) {
-	for _, p := range c.parts {
-		if p == nil {
-			continue
-		}
-		one := p.guest.stats()
-		s.Calls += one.Calls
-		s.GuestTime += one.GuestTime
-		s.MemoryBytes += one.MemoryBytes
-	}
-	return s
-}
-
-// processor returns the combined CPU time of both versions.
-func (c *codes) processor() time.Duration {
-	return c.parts[ofCanary].processor.spent + c.parts[ofOthers].processor.spent
-}
-
-// tell publishes the usage of one version, and then the total of both.
-func (c *codes) tell(p *Operator) {
-	c.counts(p).Nanos.Store(uint64(p.guest.stats().GuestTime))
-	c.o.meter()
-}
-
-func (c *codes) counts(p *Operator) *operator.CodeMeter {
-	if p == c.parts[ofCanary] {
-		return &c.meter.Codes[ofCanary]
-	}
-	return &c.meter.Codes[ofOthers]
-}
-
-func (c *codes) close() (err error) {
-	for _, p := range c.parts {
-		if p != nil {
-			err = errors.Join(err, p.Close())
-		}
-	}
-	return err
+	return c.runnerOfHash(key.Hash(q.Key)).takeRecorded(q)
 }
 
 // maxLosses is the number of consecutive records on which a canary may fail while the other version succeeds.
@@ -291,36 +177,29 @@ type losses struct {
 
 // judge evaluates the result of a call to either version. Without it, a canary could turn all of its records into dead
 // letters until someone notices.
-func (c *codes) judge(p *Operator, r *result) error {
-	l := &c.losses
+func (c *canary) judge(code int, res result) error {
+	l, r := &c.losses, c.runners[ofCanary]
 	switch {
-	case p == c.parts[ofOthers]:
-		l.others += r.consumed
-		if r.refused != nil {
+	case code == ofOthers:
+		l.others += res.consumed
+		if res.refused != nil {
 			l.others--
 		}
-	case r.consumed > 0:
+	case res.consumed > 0:
 		*l = losses{}
 	}
-	if p == c.parts[ofCanary] && r.refused != nil {
-		_, hash := c.o.ctx.State.Key(p.table.Slots[p.call.Slot(r.consumed)])
+	if code == ofCanary && res.refused != nil {
+		_, hash := c.ctx.State.Key(r.table.Slots[r.call.Slot(res.consumed)])
 		if l.lost++; l.lost == 1 {
 			l.key, l.others = hash, 0
 		}
-		l.several, l.reason = l.several || hash != l.key, r.refused.reason
+		l.several, l.reason = l.several || hash != l.key, res.refused.reason
 	}
 	if l.lost < maxLosses || !l.several || l.others < maxLosses {
 		return nil
 	}
-	return c.parts[ofCanary].blame("the canary of function %s fails on every record: the last %d failed, while the previous code processed %d others: %s", c.o.config.Function, l.lost, l.others, l.reason)
+	return r.blame("the canary of function %s fails on every record: the last %d failed, while the previous code processed %d others: %s", r.config.Function, l.lost, l.others, l.reason)
 }
-
-// blame returns an error that only the user can fix.
-func (o *Operator) blame(format string, args ...any) error {
-	return &UserError{Text: fmt.Sprintf(format, args...), Canary: o.isCanary()}
-}
-
-func (o *Operator) isCanary() bool { return o.of != nil && o.of.parts[ofCanary] == o }
 
 // CanaryFault marks the error as specific to the canary's code.
 func (e *UserError) CanaryFault() bool { return e.Canary }

@@ -44,7 +44,7 @@ func (w *endless) certain(now state.Stats) bool {
 	return false
 }
 
-func (o *Operator) neverEnds(kind state.TimerKind, f state.Firing, fired int, upTo int64) error {
+func (r *runner) neverEnds(kind state.TimerKind, f state.Firing, fired int, upTo int64) error {
 	what, hint := "event time has not advanced", "set it later than the watermark"
 	switch {
 	case kind == state.ProcessingTime:
@@ -52,7 +52,7 @@ func (o *Operator) neverEnds(kind state.TimerKind, f state.Firing, fired int, up
 	case upTo == element.MaxTime:
 		what, hint = "the input has ended", "do not set it again once the watermark has reached the new time"
 	}
-	return o.blame("timer %s of function %s is in an infinite loop: %s, and it is still firing after %d firings (the limit for chained "+
+	return r.blame("timer %s of function %s is in an infinite loop: %s, and it is still firing after %d firings (the limit for chained "+
 		"timers is %d, plus %d per key): %s",
-		o.sig.Timers[f.Timer.Name].Name, o.config.Function, what, fired, MaxChainedFirings, MaxChainedFiringsPerKey, hint)
+		r.sig.Timers[f.Timer.Name].Name, r.config.Function, what, fired, MaxChainedFirings, MaxChainedFiringsPerKey, hint)
 }

@@ -104,7 +104,7 @@ func (f *folder) Fold(values *frame.Column, groups []aggfunc.Fold, answer func(i
 	f.columns, f.rows, f.answer = b.Columns(), nil, answer
 	f.clock = f.ctx.Clock()
 	err := f.work(f, len(groups))
-	f.Operator.meter()
+	f.hooks.publish()
 	meterAll(f.all.outer.Meter, spent{}, func(yield func(*value)) {
 		for _, one := range f.all.open {
 			yield(one.value)
@@ -113,8 +113,9 @@ func (f *folder) Fold(values *frame.Column, groups []aggfunc.Fold, answer func(i
 	return err
 }
 
-// take passes on the results of a call.
-func (f *folder) take(e *frame.Effects) {
+// deliver passes on the results of a call.
+func (f *folder) deliver([][]int32) error {
+	e := &f.effects
 	out := &e.Outputs[0]
 	at := 0
 	for cause := range uint32(e.Consumed) {
@@ -128,6 +129,7 @@ func (f *folder) take(e *frame.Effects) {
 		}
 		f.answer(f.from+int(cause), next)
 	}
+	return nil
 }
 
 // refuse reports why a group has no next state.

@@ -2,32 +2,73 @@ package udf
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"strings"
 	"time"
 
 	"github.com/weirstream/weir/abi"
 	"github.com/weirstream/weir/abi/frame"
-	"github.com/weirstream/weir/abi/manifest"
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/support/quota"
 	"github.com/weirstream/weir/wasmhost"
 )
 
-// guest is the live instance and how to make another.
+// guest is the current instance of a function, with its limits and its usage.
 type guest struct {
+	ctx      *operator.Context
 	opening  *wasmhost.Opening
 	instance *wasmhost.Instance
 	handle   uint32
-	fresh    bool           // not called yet
-	before   wasmhost.Stats // of instances that are gone
+	fresh    bool // the instance has not been called
+
+	timeout  time.Duration
+	quota    *quota.Account // nil: no limits
+	reserved int64          // bytes of the quota's memory
+
+	writer    frame.CallWriter
+	write     func(dst []byte) // writer.Write, so that a call allocates no closure
+	closed    usage            // of earlier instances
+	processor processor
 }
 
-// renew replaces the instance by a fresh one with the function open.
-func (g *guest) renew(ctx context.Context) error {
-	if err := g.close(ctx); err != nil {
+// open reserves the memory of an instance and starts the first one.
+func (g *guest) open(s *setup, assets []frame.Asset, imports wasmhost.Imports) error {
+	g.ctx, g.timeout, g.write = s.ctx, CallTimeout, func(dst []byte) { g.writer.Write(dst) }
+	if s.config.CallTimeoutMs > 0 {
+		g.timeout = time.Duration(s.config.CallTimeoutMs) * time.Millisecond
+	}
+	namespace, _, _ := strings.Cut(s.ctx.Pipeline, "/")
+	request := OpenRequest(s.config, s.manifest, s.function, assets)
+	g.opening = s.module.Opening(namespace, request, wasmhost.InstanceOptions{MemoryPages: s.config.MemoryPages, Imports: imports})
+	if s.deps.Quotas != nil {
+		g.quota = s.deps.Quotas.Of(namespace)
+		bytes := int64(g.opening.MemoryBytes())
+		if err := g.quota.Reserve(bytes); err != nil {
+			return err
+		}
+		g.reserved = bytes
+	}
+	return g.renew()
+}
+
+// beginTurn waits for the namespace's share of CPU time.
+func (g *guest) beginTurn() (turn quota.Turn, err error) {
+	if g.quota == nil {
+		return turn, nil
+	}
+	return g.quota.Begin(g.ctx.Ending, &g.ctx.Meter.GuestHeld)
+}
+
+// renew replaces the instance. That counts toward the quota, because the module's start functions run.
+func (g *guest) renew() error {
+	turn, err := g.beginTurn()
+	if err != nil {
 		return err
 	}
-	instance, handle, err := g.opening.Instance(ctx)
+	defer func(started time.Time) { turn.End(time.Since(started)) }(time.Now())
+	if err := g.closeInstance(); err != nil {
+		return err
+	}
+	instance, handle, err := g.opening.Instance(context.Background())
 	if err != nil {
 		return err
 	}
@@ -35,95 +76,84 @@ func (g *guest) renew(ctx context.Context) error {
 	return nil
 }
 
-func (g *guest) close(ctx context.Context) error {
-	if g.instance == nil {
+// call runs the call that the writer has prepared, and returns its encoded effects.
+func (g *guest) call(c *frame.Call, size int) (out []byte, took time.Duration, err error) {
+	turn, err := g.beginTurn()
+	if err != nil {
+		return nil, 0, err
+	}
+	defer func() { turn.End(took) }() // also after a panic, so that other calls do not wait for this one
+	g.fresh = false
+	started := time.Now()
+	options := wasmhost.CallOptions{
+		Deadline: started.Add(g.timeout), ClockMicros: c.Clock, Seed: c.Seed, MaxOutputBytes: c.MaxOutput + abi.EffectsSlackBytes,
+	}
+	if turn.Apart() {
+		options.Deadline = started.Add(quota.Stretch * g.timeout)
+		return g.callApart(turn, size, options)
+	}
+	return g.processor.run(started, func() ([]byte, error) {
+		return g.instance.Call(context.Background(), g.handle, size, g.write, options)
+	})
+}
+
+// callApart makes a call for a namespace that is at its limit. Unlike other calls, it allocates.
+func (g *guest) callApart(turn quota.Turn, size int, options wasmhost.CallOptions) (out []byte, took time.Duration, err error) {
+	took = turn.RunApart(func() {
+		out, err = g.instance.Call(context.Background(), g.handle, size, g.write, options)
+	})
+	g.processor.spent += took
+	return out, took, err
+}
+
+func (g *guest) closeInstance() error {
+	instance := g.instance
+	if instance == nil {
 		return nil
 	}
-	s := g.instance.Stats()
-	g.before.Calls += s.Calls
-	g.before.GuestTime += s.GuestTime
-	instance := g.instance
+	s := instance.Stats()
+	g.closed.add(usage{calls: s.Calls, guestTime: s.GuestTime})
 	g.instance = nil
-	return instance.Close(ctx)
+	return instance.Close(context.Background())
 }
 
-// stats are the counters of all instances so far.
-func (g *guest) stats() wasmhost.Stats {
-	s := g.before
+func (g *guest) close() error {
+	err := g.closeInstance()
+	if g.reserved > 0 {
+		g.quota.Release(g.reserved)
+		g.reserved = 0
+	}
+	return err
+}
+
+// usage returns the usage of all instances so far.
+func (g *guest) usage() usage {
+	u := g.closed
+	u.cpuTime = g.processor.spent
 	if g.instance != nil {
-		now := g.instance.Stats()
-		s.Calls += now.Calls
-		s.GuestTime += now.GuestTime
-		s.MemoryBytes = now.MemoryBytes
+		s := g.instance.Stats()
+		u.add(usage{calls: s.Calls, guestTime: s.GuestTime, memoryBytes: int64(s.MemoryBytes)})
 	}
-	return s
+	return u
 }
 
-// stats are the counters of all that the operator has called.
-func (o *Operator) stats() wasmhost.Stats {
-	s := o.guest.stats()
-	if o.codes != nil {
-		both := o.codes.stats()
-		s.Calls, s.GuestTime, s.MemoryBytes = s.Calls+both.Calls, s.GuestTime+both.GuestTime, both.MemoryBytes
-	}
-	return s
+// usage is the resource usage of guests.
+type usage struct {
+	calls              uint64
+	guestTime, cpuTime time.Duration
+	memoryBytes        int64
 }
 
-// worked is the processor time of that.
-func (o *Operator) worked() time.Duration {
-	if o.codes != nil {
-		return o.processor.spent + o.codes.processor()
-	}
-	return o.processor.spent
+func (u *usage) add(other usage) {
+	u.calls += other.calls
+	u.guestTime += other.guestTime
+	u.cpuTime += other.cpuTime
+	u.memoryBytes += other.memoryBytes
 }
 
-// OpenRequest writes the container that weir_open takes. Nothing in it belongs to one task.
-func OpenRequest(c Config, m *manifest.Manifest, f *manifest.Function, assets []frame.Asset) []byte {
-	config := []byte(c.Config)
-	if len(config) == 0 {
-		config = []byte("{}")
-	}
-	granted := []byte(strings.Join(append(append([]string{}, m.Requires...), f.Requires...), "\n"))
-	sig := f.Signature()
-	var schemas struct {
-		Inputs  []string `json:"inputs"`
-		Outputs []string `json:"outputs"`
-	}
-	for _, s := range sig.Inputs {
-		schemas.Inputs = append(schemas.Inputs, s.String())
-	}
-	for _, s := range sig.Outputs {
-		schemas.Outputs = append(schemas.Outputs, s.String())
-	}
-	text, err := json.Marshal(schemas)
-	if err != nil {
-		panic(fmt.Sprintf("udf: cannot encode a schema: %v", err))
-	}
-	parts := []struct {
-		id   uint16
-		must uint16
-		body []byte
-	}{
-		{abi.OpenSectionFunction, abi.SectionMustUnderstand, []byte(f.Name)},
-		{abi.OpenSectionConfig, abi.SectionMustUnderstand, config},
-		{abi.OpenSectionCapabilities, abi.SectionMustUnderstand, granted},
-		{abi.OpenSectionSchemas, 0, text},
-	}
-	var w frame.ContainerWriter
-	w.Reset(frame.KindOpen)
-	for _, p := range parts {
-		w.Reserve(p.id, 0, p.must, len(p.body))
-	}
-	for i, a := range assets {
-		w.Reserve(abi.OpenSectionAsset, uint32(i), 0, a.Size())
-	}
-	out := make([]byte, w.Size())
-	w.Begin(out)
-	for i, p := range parts {
-		copy(w.Body(i), p.body)
-	}
-	for i, a := range assets {
-		a.Put(w.Body(len(parts) + i))
-	}
-	return out
+func (u usage) store(m *operator.Meter) {
+	m.GuestCalls.Store(u.calls)
+	m.GuestNanos.Store(uint64(u.guestTime))
+	m.GuestProcessorNanos.Store(uint64(u.cpuTime))
+	m.GuestBytes.Store(u.memoryBytes)
 }

@@ -3,7 +3,6 @@ package udf
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -24,15 +23,13 @@ const (
 // call's causes are consumed, so that reads see them and those of a failed
 // cause vanish.
 type overlay struct {
-	o       *Operator
+	r       *runner
 	lists   []bool // by state: a list, else a map
-	room    int    // bytes that a call may write
 	writes  []hostedWrite
 	bytes   []byte // keys and values of writes
 	index   hostedIndex
 	appends map[hostedPlace]uint64 // list -> elements appended in this call
 	page    []scanEntry
-	cursor  storedCursor
 
 	writesPerCause, bytesPerCause int // of the last call
 }
@@ -71,8 +68,8 @@ type span struct{ from, to int }
 // they sort behind every number that it gives.
 const appendedKey = 1 << 63
 
-func (h *overlay) open(o *Operator, states []manifest.State) {
-	h.o, h.room = o, MaxHostedBytes
+func (h *overlay) open(r *runner, states []manifest.State) {
+	h.r = r
 	for i := range states {
 		h.lists = append(h.lists, states[i].Kind == manifest.List)
 	}
@@ -93,26 +90,26 @@ func (h *overlay) apply(consumed int) error {
 	if consumed > 0 {
 		h.writesPerCause, h.bytesPerCause = len(h.writes)/consumed, len(h.bytes)/consumed
 	}
-	s := h.o.ctx.State
+	s := h.r.ctx.State
 	for i := range h.writes {
 		w := &h.writes[i]
 		if int(w.cause) >= consumed {
 			continue
 		}
-		slot := h.o.table.Slots[w.place.slot]
+		slot := h.r.table.Slots[w.place.slot]
 		var err error
 		switch w.op {
 		case opPut:
-			err = s.PutEntry(slot, w.place.id, h.get(w.key), h.o.numbered.stored(w.place.id, h.get(w.value)))
+			err = s.PutEntry(slot, w.place.id, h.get(w.key), h.r.numbered.stored(w.place.id, h.get(w.value)))
 		case opDelete:
 			s.DeleteEntry(slot, w.place.id, h.get(w.key))
 		case opAppend:
-			err = s.AppendEntry(slot, w.place.id, h.o.numbered.stored(w.place.id, h.get(w.value)))
+			err = s.AppendEntry(slot, w.place.id, h.r.numbered.stored(w.place.id, h.get(w.value)))
 		case opClear:
 			s.Clear(slot, w.place.id)
 		}
 		if err != nil {
-			return fmt.Errorf("cannot write state %s: %w", h.o.sig.States[w.place.id].Name, err)
+			return fmt.Errorf("cannot write state %s: %w", h.r.sig.States[w.place.id].Name, err)
 		}
 	}
 	return nil
@@ -126,52 +123,33 @@ func (h *overlay) keep(b []byte) span {
 	return span{from, len(h.bytes)}
 }
 
-// place checks a state number and a slot.
-func (h *overlay) place(number, slot uint32) (hostedPlace, error) {
-	if p, is, err := h.placeBroadcast(number, slot); is {
-		return p, err
-	}
-	sig := h.o.sig
-	switch {
-	case int(number) >= len(sig.States):
-		return hostedPlace{}, fmt.Errorf("state index %d is out of range: function %s declares %d states", number, sig.Name, len(sig.States))
-	case sig.States[number].Framed:
-		return hostedPlace{}, fmt.Errorf("state %s of function %s cannot be accessed through host calls, because it is passed into each function call (its 'form' is 'framed')", sig.States[number].Name, sig.Name)
-	case int(slot) >= len(h.o.table.Slots):
-		return hostedPlace{}, fmt.Errorf("key index %d is out of range: the call contains only %d keys", slot, len(h.o.table.Slots))
-	}
-	return hostedPlace{state.ID(number), slot}, nil
-}
-
 func (h *overlay) otherKind(number uint32) error {
 	if h.lists[number] {
-		return fmt.Errorf("state %s is a list, which supports only append, scan and clear", h.o.sig.States[number].Name)
+		return fmt.Errorf("state %s is a list, which supports only append, scan and clear", h.r.sig.States[number].Name)
 	}
-	return fmt.Errorf("state %s is a map, which does not support append", h.o.sig.States[number].Name)
+	return fmt.Errorf("state %s is a map, which does not support append", h.r.sig.States[number].Name)
 }
 
 func (h *overlay) write(at wasmhost.Access, number, slot uint32, op hostedOp, key, value []byte) error {
-	p, err := h.place(number, slot)
+	p, err := h.r.hooks.storage.locate(number, slot, true)
 	if err != nil {
 		return err
 	}
 	switch {
-	case p.slot == abi.BroadcastSlot:
-		return fmt.Errorf("cannot write broadcast state %s: only rows of broadcast inputs can modify it", h.o.copies.states[number].Name)
 	case op != opClear && h.lists[number] != (op == opAppend):
 		return h.otherKind(number)
-	case int(at.Cause) >= h.o.call.CauseCount():
-		return fmt.Errorf("cannot write state %s because no row or timer is being processed; the function must first report the index of the current row or timer (see 'progress word' in the ABI specification)", h.o.sig.States[number].Name)
-	case h.o.keeper == nil && h.o.call.Slot(int(at.Cause)) != slot:
-		return fmt.Errorf("cannot write state %s for key index %d: the current row or timer (index %d) has key index %d", h.o.sig.States[number].Name, slot, at.Cause, h.o.call.Slot(int(at.Cause)))
+	case int(at.Cause) >= h.r.call.CauseCount():
+		return fmt.Errorf("cannot write state %s because no row or timer is being processed; the function must first report the index of the current row or timer (see 'progress word' in the ABI specification)", h.r.sig.States[number].Name)
 	case len(h.writes) >= MaxHostedWrites:
 		return fmt.Errorf("a single call can write to map or list state at most %d times; the function must return the status 'more' before it reaches this limit", MaxHostedWrites)
-	case op == opPut && h.room < MaxHostedBytes && len(h.bytes)+len(key)+len(value) > h.room:
-		return fmt.Errorf("the broadcast state of function %s would exceed the limit of %d MiB: delete obsolete entries", h.o.sig.Name, MaxBroadcastBytes>>20)
-	case len(h.bytes)+len(key)+len(value) > MaxHostedBytes:
+	}
+	w, size := hostedWrite{place: p, cause: at.Cause, op: op}, len(h.bytes)+len(key)+len(value)
+	if err := h.r.hooks.storage.admit(w, size); err != nil {
+		return err
+	}
+	if size > MaxHostedBytes {
 		return fmt.Errorf("a single call can write at most %d bytes to map or list state; the function must return the status 'more' before it reaches this limit", MaxHostedBytes)
 	}
-	w := hostedWrite{place: p, cause: at.Cause, op: op}
 	if op == opAppend {
 		var numbered [8]byte
 		binary.BigEndian.PutUint64(numbered[:], appendedKey|h.appends[p])
@@ -198,12 +176,6 @@ func (h *overlay) StateDelete(at wasmhost.Access, number, slot uint32, key []byt
 
 // StateAppend adds an element to a list.
 func (h *overlay) StateAppend(at wasmhost.Access, number, slot uint32, value []byte) error {
-	switch {
-	case number == abi.JournalState && h.o.replay != nil:
-		return h.o.replay.issue(value)
-	case number == abi.JournalState && h.o.keeper != nil:
-		return errors.New("the handler of a broadcast input cannot await endpoints")
-	}
 	return h.write(at, number, slot, opAppend, nil, value)
 }
 
@@ -218,25 +190,26 @@ func (h *overlay) StateGet(_ wasmhost.Access, number, slot uint32, key, dst []by
 	if err != nil {
 		return 0, err
 	}
+	return h.answer(value, ok, dst), nil
+}
+
+// answer copies the result of a read to dst if it fits, and returns its length, or -1 if there is no value.
+func (h *overlay) answer(value []byte, ok bool, dst []byte) int64 {
 	if !ok {
 		h.told(-1, nil)
-		return -1, nil
+		return -1
 	}
 	n := 0
 	if len(value) <= len(dst) {
 		n = copy(dst, value)
 	}
 	h.told(int64(len(value)), dst[:n])
-	return int64(len(value)), nil
+	return int64(len(value))
 }
 
-// lookup returns a map entry or, for the journal, a response.
+// lookup returns a map entry.
 func (h *overlay) lookup(number, slot uint32, key []byte) (value []byte, ok bool, err error) {
-	if number == abi.JournalState && h.o.replay != nil {
-		value, err = h.o.replay.response(key)
-		return value, value != nil, err
-	}
-	p, err := h.place(number, slot)
+	p, err := h.r.hooks.storage.locate(number, slot, false)
 	if err != nil {
 		return nil, false, err
 	}
@@ -245,6 +218,14 @@ func (h *overlay) lookup(number, slot uint32, key []byte) (value []byte, ok bool
 	}
 	value, ok = h.read(p, key)
 	return value, ok, nil
+}
+
+// own converts a stored value to the function's field IDs. A task's copy of broadcast state already uses these IDs.
+func (h *overlay) own(p hostedPlace, value []byte) []byte {
+	if p.slot == abi.BroadcastSlot {
+		return value
+	}
+	return h.r.numbered.own(p.id, value)
 }
 
 func (h *overlay) read(p hostedPlace, key []byte) ([]byte, bool) {
@@ -256,11 +237,7 @@ func (h *overlay) read(p hostedPlace, key []byte) ([]byte, bool) {
 	if cleared >= 0 {
 		return nil, false
 	}
-	stored, slot := h.stands(p)
-	value, ok := stored.GetEntry(slot, p.id, key)
-	if h.o.replay != nil {
-		value, ok = h.o.replay.pin(p, key, value, ok)
-	}
+	value, ok := h.r.hooks.storage.entry(p, key)
 	return h.own(p, value), ok
 }
 
@@ -268,7 +245,7 @@ type scanEntry struct{ key, value []byte }
 
 // StateScan writes a page: backend and this call's writes merged, in the order of keys.
 func (h *overlay) StateScan(_ wasmhost.Access, number, slot uint32, after, dst []byte) (entries, size uint32, err error) {
-	p, err := h.place(number, slot)
+	p, err := h.r.hooks.storage.locate(number, slot, false)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -306,8 +283,8 @@ func (h *overlay) StateScan(_ wasmhost.Access, number, slot uint32, after, dst [
 		return true
 	}
 	if cleared < 0 {
-		h.cursor.begin(h, p, after)
-		for key, value, ok := h.cursor.Next(); ok; key, value, ok = h.cursor.Next() {
+		stored := h.r.hooks.storage.scan(p, after)
+		for key, value, ok := stored.Next(); ok; key, value, ok = stored.Next() {
 			if !upTo(key) {
 				return entries, size, nil
 			}
@@ -349,22 +326,12 @@ func (h *overlay) fresh(p hostedPlace, after []byte, cleared int) []scanEntry {
 // Log passes a line of the guest on.
 func (h *overlay) Log(level int, line []byte) {
 	levels := [...]slog.Level{slog.LevelDebug, slog.LevelInfo, slog.LevelWarn, slog.LevelError}
-	severity, text := levels[min(max(level, 0), len(levels)-1)], string(line)
-	if r := h.o.replay; r != nil && r.active {
-		r.deferReport(func() { h.o.ctx.Log.Log(noContext, severity, text) })
-		return
-	}
-	h.o.ctx.Log.Log(noContext, severity, text)
+	h.r.ctx.Log.Log(noContext, levels[min(max(level, 0), len(levels)-1)], string(line))
 }
 
 // Metric passes a metric of the guest on.
 func (h *overlay) Metric(kind int, name []byte, value float64) {
-	o, gauge, text := h.o, kind == wasmhost.MetricGauge, string(name)
-	switch {
-	case o.deps.Metrics == nil:
-	case o.replay != nil && o.replay.active:
-		o.replay.deferReport(func() { o.deps.Metrics.Metric(o.ctx.PipelineUID, o.ctx.Operator, gauge, text, value) })
-	default:
-		o.deps.Metrics.Metric(o.ctx.PipelineUID, o.ctx.Operator, gauge, text, value)
+	if r := h.r; r.deps.Metrics != nil {
+		r.deps.Metrics.Metric(r.ctx.PipelineUID, r.ctx.Operator, kind == wasmhost.MetricGauge, string(name), value)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/record/element"
 )
 
 // Follows implements operator.Successor.
@@ -29,49 +30,50 @@ func (o *Operator) Follows(before operator.Operator, config json.RawMessage) err
 	if len(c.Endpoints)+len(old.config.Endpoints) > 0 {
 		return errors.New("a function that uses endpoints cannot be hot swapped, because its suspended handlers can complete only after a restart")
 	}
-	o.follows = old
+	o.replaces = old
 	return nil
 }
 
-// agrees returns an error if the operator cannot continue with its predecessor's broadcast state although the graph is the
-// same. Tasks store their copies with the function's field IDs.
-func (o *Operator) agrees(broadcast []manifest.State) error {
-	if o.follows == nil || slices.EqualFunc(broadcast, o.follows.broadcast, sameState) {
-		return nil
+// sameBroadcastState returns an error if a function cannot continue with its predecessor's broadcast state although the
+// graph is the same. Tasks store their copies with the function's field IDs.
+func sameBroadcastState(now, was *manifest.Function) error {
+	if !slices.EqualFunc(now.BroadcastState, was.BroadcastState, sameState) {
+		return errors.New("the function's broadcast state declarations have changed")
 	}
-	return errors.New("the function's broadcast state declarations have changed")
+	return nil
 }
 
 func sameState(a, b manifest.State) bool {
 	return a.Name == b.Name && a.Kind == b.Kind && a.Form == b.Form && a.Codec == b.Codec && a.Key == b.Key && a.Value == b.Value && slices.Equal(a.Placed, b.Placed)
 }
 
-// Succeed implements operator.Successor. It carries over the watermarks, the broadcast state and
-// the counters.
+// Succeed implements operator.Successor.
 func (o *Operator) Succeed(before operator.Operator) {
-	old := before.(*Operator)
-	o.follows = nil
-	o.merger, o.passed, o.call.Watermark = old.merger, old.passed, old.call.Watermark
-	o.continues(old)
-	switch {
-	case o.codes != nil:
-		o.codes.begin()
-	case old.codes != nil:
-		o.ctx.Meter.Canary.Store(nil)
-	}
-	if o.copies != nil { // the new operator's copies are empty, and are closed with the old operator
-		o.copies, old.copies = old.copies, o.copies
-	}
-	if o.keeper != nil {
-		o.keeper.whole, o.keeper.until, o.keeper.ended = old.keeper.whole, old.keeper.until, old.keeper.ended
-	}
+	o.replaces = nil
+	o.takeOver(before.(*Operator).handOver())
 }
 
-// continues carries over the counters.
-func (o *Operator) continues(old *Operator) {
-	o.guest.before = old.stats()
-	o.guest.before.MemoryBytes = 0
-	o.processor.spent = old.worked()
+// handover is what a hot swap carries over in addition to keyed state. The mode can change, as when a canary starts.
+type handover struct {
+	merger            *element.Merger
+	watermark, passed int64
+	usage             usage
+	copies            *copies     // of a replica
+	initialLoad       initialLoad // of a keeper
+}
+
+func (d *driver) handOver() handover {
+	h := handover{merger: d.merger, watermark: d.runners[0].call.Watermark, passed: d.runners[0].passed, usage: d.usage()}
+	h.usage.memoryBytes = 0 // the instances are closed next
+	return h
+}
+
+func (d *driver) takeOver(h handover) {
+	d.merger, d.before = h.merger, h.usage
+	for _, r := range d.runners {
+		r.call.Watermark, r.passed = h.watermark, h.passed
+	}
+	d.ctx.Meter.Canary.Store(d.canaryMeter)
 }
 
 // Follows implements operator.Successor. The operator is stateless.

@@ -23,7 +23,7 @@ func TestHotSwapReplacesAFunction(t *testing.T) {
 	if err := next.Follows(before, config); err != nil {
 		t.Fatal(err)
 	}
-	about := *before.ctx
+	about := *r.ctx
 	if err := next.Open(&about); err != nil {
 		t.Fatal(err)
 	}
@@ -40,8 +40,8 @@ func TestHotSwapReplacesAFunction(t *testing.T) {
 	if now := r.meter.GuestCalls.Load(); now <= calls {
 		t.Errorf("%d calls are counted after %d", now, calls)
 	}
-	if next.passed != 7 {
-		t.Errorf("the watermark is %d", next.passed)
+	if next.core().passed != 7 {
+		t.Errorf("the watermark is %d", next.core().passed)
 	}
 	for name, c := range map[string]Config{"broadcast input": {Broadcast: true}, "another address": {Address: "a/b"}} {
 		text, err := json.Marshal(c)

@@ -101,21 +101,21 @@ type broken struct {
 }
 
 // trust fails the job when the function, not its records, is at fault.
-func (o *Operator) trust(r result) error {
-	if r.consumed > 0 || r.refused == nil || !r.refused.outside {
-		o.broken.n = 0
+func (r *runner) trust(res result) error {
+	if res.consumed > 0 || res.refused == nil || !res.refused.outside {
+		r.broken.n = 0
 	}
-	if r.refused == nil || !r.refused.outside {
+	if res.refused == nil || !res.refused.outside {
 		return nil
 	}
-	if r.refused.reason != o.broken.text {
-		o.broken = broken{text: r.refused.reason}
+	if res.refused.reason != r.broken.text {
+		r.broken = broken{text: res.refused.reason}
 	}
-	if o.broken.n++; o.broken.n < maxOutsideRefusals {
+	if r.broken.n++; r.broken.n < maxOutsideRefusals {
 		return nil
 	}
-	return o.blame("function %s is broken: the last %d records failed outside their handlers with the same error: %s; rebuild the module "+
-		"with the SDK of this Weir version, apply the pipeline again, and replay the dead letters", o.config.Function, o.broken.n, o.broken.text)
+	return r.blame("function %s is broken: the last %d records failed outside their handlers with the same error: %s; rebuild the module "+
+		"with the SDK of this Weir version, apply the pipeline again, and replay the dead letters", r.config.Function, r.broken.n, r.broken.text)
 }
 
 // unreadable tells whether the guest says that it cannot read the call. SDKs that knew no code for it had only the text.

@@ -13,7 +13,7 @@ import (
 // because it depends only on the cause and on its sequence number. The counters expire, so the event time, or else the
 // current period of their TTL, separates equal rows that are far apart.
 func (a *awaiter) identify(q *keyQueue, slot state.Slot) ([]byte, error) {
-	ctx, c := a.o.ctx, q.Running
+	ctx, c := a.ctx, q.Running
 	if c.ID != nil {
 		return c.ID, nil
 	}

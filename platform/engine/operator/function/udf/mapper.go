@@ -58,7 +58,7 @@ func (m *Mapper) Map(columns []frame.Column, n int, results Results) error {
 }
 
 func (m *Mapper) report() {
-	m.Operator.meter()
+	m.hooks.publish()
 	var total spent
 	total.add(m.value)
 	bytes := m.value.meter.GuestBytes.Load()
@@ -70,7 +70,10 @@ func (m *Mapper) report() {
 	m.metered, m.meteredBytes = total, bytes
 }
 
-func (m *Mapper) take(e *frame.Effects) { m.results.Take(m.from, e.Consumed, e.Outputs) }
+func (m *Mapper) deliver([][]int32) error {
+	m.results.Take(m.from, m.effects.Consumed, m.effects.Outputs)
+	return nil
+}
 
 func (m *Mapper) refuse(i int, why *refusal) error {
 	if why.report != "" {

@@ -60,9 +60,9 @@ func TestAPoisonedRecordInABatchOfAThousandCostsOnlyItself(t *testing.T) {
 				// take is the machine's affair.
 				var r *rig
 				r = open(t, plan{function: "script", deps: Deps{BeforeCall: func(*wasmhost.Instance) error {
-					r.timeout = time.Hour
-					if c.endless && slices.Contains(r.pick, int32(at)) {
-						r.timeout = 200 * time.Millisecond
+					r.core().guest.timeout = time.Hour
+					if c.endless && slices.Contains(r.core().rows.pick, int32(at)) {
+						r.core().guest.timeout = 200 * time.Millisecond
 					}
 					return nil
 				}}})
@@ -166,7 +166,7 @@ func TestManyBadRecordsAreEachRefusedOnce(t *testing.T) {
 	var r *rig
 	sent := 0
 	r = open(t, plan{function: "script", deps: Deps{BeforeCall: func(*wasmhost.Instance) error {
-		sent += r.call.CauseCount()
+		sent += r.core().call.CauseCount()
 		return nil
 	}}})
 	var rows []operatortest.Row
@@ -198,7 +198,7 @@ func TestACallThatIsFullIsFollowedByAnother(t *testing.T) {
 	for i := range 40 { // 20 MiB of output
 		rows = append(rows, operatortest.Of(int64(i), "k", "fill 500; add 1"))
 	}
-	r.rowsPerCall = len(rows)
+	r.core().rowsPerCall = len(rows)
 	r.send(0, rows...)
 	if len(r.rows[0]) != 40*501 || len(r.letters()) != 0 {
 		t.Fatalf("%d rows, %d dead letters", len(r.rows[0]), len(r.letters()))
@@ -229,7 +229,7 @@ func TestACallThatWouldBeTooLargeIsCutAndARecordThatIsByItselfIsRefused(t *testi
 		}
 	}
 	b := operatortest.Batch(nil, r.inputs[0], rows)
-	r.rowsPerCall = 4096
+	r.core().rowsPerCall = 4096
 	if err := r.Process(0, b); err != nil {
 		t.Fatal(err)
 	}

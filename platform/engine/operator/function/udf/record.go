@@ -20,58 +20,49 @@ type recorder struct {
 	now   *operator.RecordedCall // the call in progress; nil if it is not recorded
 }
 
-// Record implements operator.Recorder.
-func (o *Operator) Record(q operator.Recording) operator.Recorded {
-	if o.codes != nil {
-		return o.codes.recorder(q.Key).Record(q)
-	}
-	out := operator.Recorded{Module: o.config.Module, Function: o.config.Function, Config: o.config.Config}
-	if r := o.recorder; r == nil || r.ID != q.ID {
-		o.recorder = &recorder{Recording: q}
+// takeRecorded returns the calls recorded since the last request, and starts or extends the recording.
+func (r *runner) takeRecorded(q operator.Recording) operator.Recorded {
+	out := operator.Recorded{Module: r.config.Module, Function: r.config.Function, Config: r.config.Config}
+	if rec := r.recorder; rec == nil || rec.ID != q.ID {
+		r.recorder = &recorder{Recording: q}
 	} else {
-		out.Calls, out.Dropped = r.kept, r.lost
-		r.kept, r.lost, r.bytes = nil, 0, 0
+		out.Calls, out.Dropped = rec.kept, rec.lost
+		rec.kept, rec.lost, rec.bytes = nil, 0, 0
 	}
-	o.recorder.until = time.Now().Add(recordFor)
+	r.recorder.until = time.Now().Add(recordFor)
 	return out
 }
 
-// Recording implements operator.Recorder.
-func (o *Operator) Recording() bool {
-	if o.codes != nil {
-		return o.codes.parts[ofCanary].Recording() || o.codes.parts[ofOthers].Recording()
-	}
-	return o.recorder != nil && time.Now().Before(o.recorder.until)
-}
+func (r *runner) recording() bool { return r.recorder != nil && time.Now().Before(r.recorder.until) }
 
 // record starts recording the prepared call if an active recording selects it.
-func (o *Operator) record(size int, now time.Time) {
-	r := o.recorder
-	if r == nil {
+func (r *runner) record(size int) {
+	rec := r.recorder
+	if rec == nil {
 		return
 	}
-	if now.After(r.until) {
-		o.recorder = nil
+	if time.Now().After(rec.until) {
+		r.recorder = nil
 		return
 	}
-	if !o.has(r.Key) {
+	if !r.has(rec.Key) {
 		return
 	}
-	if r.bytes+size > r.Bytes {
-		r.lost++
+	if rec.bytes+size > rec.Bytes {
+		rec.lost++
 		return
 	}
-	r.now = &operator.RecordedCall{Micros: o.call.Clock, Seed: o.call.Seed, Rows: o.call.CauseCount(), Call: make([]byte, size)}
-	o.writer.Write(r.now.Call)
+	rec.now = &operator.RecordedCall{Micros: r.call.Clock, Seed: r.call.Seed, Rows: r.call.CauseCount(), Call: make([]byte, size)}
+	r.guest.writer.Write(rec.now.Call)
 }
 
 // has reports whether the call includes a key.
-func (o *Operator) has(key []byte) bool {
-	if len(key) == 0 || o.ctx.State == nil {
+func (r *runner) has(key []byte) bool {
+	if len(key) == 0 || r.ctx.State == nil {
 		return true
 	}
-	for _, s := range o.table.Slots[:o.call.Slots] {
-		if k, _ := o.ctx.State.Key(s); bytes.Equal(k, key) {
+	for _, s := range r.table.Slots[:r.call.Slots] {
+		if k, _ := r.ctx.State.Key(s); bytes.Equal(k, key) {
 			return true
 		}
 	}
@@ -79,30 +70,30 @@ func (o *Operator) has(key []byte) bool {
 }
 
 // recorded completes the recording that record started.
-func (o *Operator) recorded(answer []byte, err error) {
-	r := o.recorder
-	if r == nil || r.now == nil {
+func (r *runner) recorded(answer []byte, err error) {
+	rec := r.recorder
+	if rec == nil || rec.now == nil {
 		return
 	}
 	if err != nil {
-		r.now.Died = err.Error()
+		rec.now.Died = err.Error()
 		if trap, ok := trapOf(err); ok {
-			r.now.Died = trap.Report()
+			rec.now.Died = trap.Report()
 		}
 	} else {
-		r.now.Answer = bytes.Clone(answer)
+		rec.now.Answer = bytes.Clone(answer)
 	}
-	r.kept = append(r.kept, *r.now)
-	r.bytes += len(r.now.Call) + len(r.now.Answer) + len(r.now.Died)
-	for i := range r.now.Reads {
-		r.bytes += len(r.now.Reads[i].Bytes)
+	rec.kept = append(rec.kept, *rec.now)
+	rec.bytes += len(rec.now.Call) + len(rec.now.Answer) + len(rec.now.Died)
+	for i := range rec.now.Reads {
+		rec.bytes += len(rec.now.Reads[i].Bytes)
 	}
-	r.now = nil
+	rec.now = nil
 }
 
 // told records the result of a read of hosted state.
 func (h *overlay) told(result int64, given []byte) {
-	if r := h.o.recorder; r != nil && r.now != nil {
-		r.now.Reads = append(r.now.Reads, operator.RecordedRead{Result: result, Bytes: bytes.Clone(given)})
+	if rec := h.r.recorder; rec != nil && rec.now != nil {
+		rec.now.Reads = append(rec.now.Reads, operator.RecordedRead{Result: result, Bytes: bytes.Clone(given)})
 	}
 }

@@ -7,31 +7,44 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
-// refuse takes a cause out of the stream as configured: its row goes to the dead
-// letters, as output of the same epoch, or the job fails.
-func (o *Operator) refuse(b *batch.Batch, row int, why *refusal) error {
-	place := placeOf(b, row)
-	if o.config.Address != "" {
-		place = " to " + o.addressOf(b, row)
-	}
+// refuse removes a row from the stream: it becomes a dead letter of the same epoch, or the job fails.
+func (r *runner) refuse(b *batch.Batch, row int, why *refusal) error {
 	if why.report != "" {
-		o.ctx.Log.Error("a function crashed while processing a record", "function", o.config.Function, "record", place, "report", why.report)
+		r.ctx.Log.Error("a function crashed while processing a record", "function", r.config.Function, "record", r.describeRow(b, row), "report", why.report)
 	}
-	if o.dead == nil && o.replay != nil && o.replay.canceled {
-		o.ctx.Log.Warn("a workflow stopped because it was canceled", "address", o.addressOf(b, row), "reason", why.reason)
-		return nil
+	return r.hooks.discard(b, row, why.reason)
+}
+
+// refuseKey refuses a row whose key is too large.
+func (r *runner) refuseKey(reason string, b *batch.Batch, row int) error {
+	return r.refuse(b, row, &refusal{reason: reason})
+}
+
+// refuseRow refuses a row on which the function has failed, and reports that to the caller of a stateful function.
+func (r *runner) refuseRow(b *batch.Batch, row int, why *refusal) error {
+	if err := r.refuse(b, row, why); err != nil || r.config.Address == "" {
+		return err
 	}
-	if o.dead == nil {
-		return o.blame("function %s rejected a record%s: %s; fix the function or the record, or set `errors: dead_letter` to skip such records", o.config.Function, place, why.reason)
+	return r.answerRefusal(why.reason, b, row)
+}
+
+func (r *runner) failJob(b *batch.Batch, row int, reason string) error {
+	return r.blame("function %s rejected a record%s: %s; fix the function or the record, or set `errors: dead_letter` to skip such records", r.config.Function, r.describeRow(b, row), reason)
+}
+
+func (r *runner) writeDeadLetter(b *batch.Batch, row int, reason string) error {
+	r.ctx.Meter.DeadLetters.Add(1)
+	if r.config.Address != "" {
+		r.ctx.Witness.Refused(b, row, reason)
 	}
-	o.ctx.Meter.DeadLetters.Add(1)
-	if o.of != nil {
-		o.of.counts(o).DeadLetters.Add(1)
+	return r.dead.Row(reason, b, row)
+}
+
+func (r *runner) describeRow(b *batch.Batch, row int) string {
+	if r.config.Address != "" {
+		return " to " + r.addressOf(b, row)
 	}
-	if o.config.Address != "" {
-		o.ctx.Witness.Refused(b, row, why.reason)
-	}
-	return o.dead.Row(why.reason, b, row)
+	return placeOf(b, row)
 }
 
 // placeOf says where a row was read, if it is known.

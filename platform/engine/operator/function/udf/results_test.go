@@ -170,7 +170,7 @@ func TestResultsDoNotDependOnHowBatchesAreCut(t *testing.T) {
 			r := open(t, plan{function: "script"})
 			for rest := steps; len(rest) > 0; {
 				if rng.IntN(2) == 0 {
-					r.rowsPerCall = 1 + rng.IntN(40)
+					r.core().rowsPerCall = 1 + rng.IntN(40)
 				}
 				rest = r.play(rng, rest, longest)
 			}
@@ -191,7 +191,7 @@ func TestResultsDoNotDependOnWhenTheInstanceIsReplaced(t *testing.T) {
 			return in.Close(context.Background())
 		}}})
 		for rest := steps; len(rest) > 0; {
-			r.rowsPerCall = 1 + rng.IntN(40)
+			r.core().rowsPerCall = 1 + rng.IntN(40)
 			rest = r.play(rng, rest, 60)
 		}
 		r.close()

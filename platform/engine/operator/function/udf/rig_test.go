@@ -174,6 +174,7 @@ type canaryPlan struct {
 // rig is an operator at work, as a task would run it.
 type rig struct {
 	*Operator
+	ctx     *operator.Context
 	t       testing.TB
 	state   state.Backend
 	inputs  []*schema.Schema
@@ -240,13 +241,33 @@ func tryOpen(t testing.TB, p plan) (*rig, error) {
 		previous = c.text()
 	}
 	t.Cleanup(r.close)
-	return r, r.Open(&operator.Context{
+	return r, r.start(&operator.Context{
 		Identity: operator.Identity{Pipeline: cmp.Or(p.pipeline, "test"), PipelineUID: "uid", Operator: p.function, Parallelism: 1, LastGroup: 255, Attempt: 4},
 		Config:   config.text(), Inputs: r.inputs, Outputs: f.Signature().Outputs, State: r.state, Shapes: p.shapes, Output: (*collector)(r),
 		Log:   slog.New(slog.NewTextHandler(&r.log, nil)),
 		Clock: func() int64 { return r.now }, Wake: func() {}, Ending: p.ending, Fail: func(err error) { t.Error(err) },
 		Published: func(uint64) {}, Meter: &r.meter, Trial: p.trial, PreviousConfig: previous,
 	})
+}
+
+func (r *rig) start(ctx *operator.Context) error {
+	r.ctx = ctx
+	return r.Open(ctx)
+}
+
+// innerMode returns the operator's mode without a replica.
+func (o *Operator) innerMode() mode {
+	if p, ok := o.mode.(*replica); ok {
+		return p.mode
+	}
+	return o.mode
+}
+
+func (d *driver) firstRunner() *runner { return d.runners[0] }
+
+// core returns the runner of the function's current version.
+func (o *Operator) core() *runner {
+	return o.innerMode().(interface{ firstRunner() *runner }).firstRunner()
 }
 
 func descriptors(f *manifest.Function) []state.Descriptor {

@@ -61,23 +61,23 @@ func (t *Trials) join(key trialKey) (s *sharedTrial, leave func()) {
 }
 
 // startTrial puts the function on trial if the revision is, unless the revision has not changed the operator.
-func (o *Operator) startTrial(sdk string) {
-	ctx, t := o.ctx, &o.trial
+func (r *runner) startTrial() {
+	ctx, t := r.ctx, &r.trial
 	if !ctx.Trial {
 		return
 	}
 	var previous Config
 	if json.Unmarshal(ctx.PreviousConfig, &previous) == nil {
-		if bytes.Equal(previous.text(), o.config.text()) {
+		if bytes.Equal(previous.text(), r.config.text()) {
 			return
 		}
-		t.sameCode = previous.Module == o.config.Module && previous.Function == o.config.Function && bytes.Equal(previous.Config, o.config.Config)
+		t.sameCode = previous.Module == r.config.Module && previous.Function == r.config.Function && bytes.Equal(previous.Config, r.config.Config)
 	}
-	trials := o.deps.Trials
+	trials := r.deps.Trials
 	if trials == nil {
 		trials = &Trials{}
 	}
-	t.on, t.script = true, isScript(sdk)
+	t.on, t.script = true, isScript(r.manifest.SDK)
 	t.shared, t.leave = trials.join(trialKey{ctx.PipelineUID, ctx.Operator, string(ctx.Config), ctx.Attempt})
 }
 
@@ -92,30 +92,30 @@ func (t *trial) crashed(r *result) bool {
 	return r.consumed == 0 && (r.trapped != nil || t.script && r.refused != nil && r.tooLarge == nil)
 }
 
-// observeCall adds the outcome of a call to the trial. A suspended handler counts as a success.
-func (o *Operator) observeCall(r *result) error {
-	t := &o.trial
+// observeTrial adds the outcome of a call to the trial. A suspended handler counts as a success.
+func (r *runner) observeTrial(res *result) error {
+	t := &r.trial
 	switch {
 	case !t.on:
 		return nil
-	case !t.crashed(r):
+	case !t.crashed(res):
 		t.on = false
 		t.shared.passed.Store(true)
 		return nil
 	}
 	if t.failures++; t.failures == 1 {
-		t.first = r.refused.reason
+		t.first = res.refused.reason
 	}
 	if t.failures < maxFirstFailures {
 		return nil
 	}
-	return o.endTrial()
+	return r.endTrial()
 }
 
 // endTrial fails the function if it has crashed on every record. At a barrier, one record is enough for new code,
 // because there is no later opportunity to roll back.
-func (o *Operator) endTrial() error {
-	t := &o.trial
+func (r *runner) endTrial() error {
+	t := &r.trial
 	if !t.on {
 		return nil
 	}
@@ -123,7 +123,7 @@ func (o *Operator) endTrial() error {
 	if t.failures == 0 || t.sameCode && t.failures < maxFirstFailures || t.shared.passed.Load() {
 		return nil
 	}
-	return o.blame("function %s has crashed on every record since this revision started (%d so far): %s", o.config.Function, t.failures, t.first)
+	return r.blame("function %s has crashed on every record since this revision started (%d so far): %s", r.config.Function, t.failures, t.first)
 }
 
 func (t *trial) close() {

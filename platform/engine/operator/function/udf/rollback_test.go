@@ -52,7 +52,7 @@ func TestAFunctionOnTrialThatCrashesOnAllRecordsFailsBeforeItsFirstCheckpoint(t 
 func TestAScriptOnTrialThatThrowsOnEveryRecordFails(t *testing.T) {
 	for sdk, want := range map[string]int{"python/0.1.0": maxFirstFailures, "typescript/0.1.0": maxFirstFailures, "go/0.1.0": 0} {
 		r := open(t, plan{function: "script", trial: true})
-		r.trial.script = isScript(sdk)
+		r.core().trial.script = isScript(sdk)
 		failedAt := 0
 		for i := 1; i <= 2*maxFirstFailures && failedAt == 0; i++ {
 			var user *UserError
@@ -125,10 +125,11 @@ func TestASuccessInAnotherTaskEndsTheTrial(t *testing.T) {
 
 func TestASuspendedHandlerEndsTheTrial(t *testing.T) {
 	s := newStage(t)
-	s.script.ctx.Trial = true
-	s.script.startTrial("python/0.1.0")
+	s.script.core().ctx.Trial = true
+	s.script.core().startTrial()
+	s.script.core().trial.script = true
 	s.run(commands("a", "signal"))
-	if s.script.trial.on {
+	if s.script.core().trial.on {
 		t.Error("the function is still on trial")
 	}
 }

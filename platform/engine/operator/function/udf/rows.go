@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/abi/frame"
-	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/store/state"
@@ -20,29 +19,24 @@ type input struct {
 	keys    []frame.Column
 }
 
-// bind finds the columns that the function declares among those that come.
-func (o *Operator) bind(f *manifest.Function, from, to int) error {
-	wired := to - from
-	if o.copies != nil {
-		wired++ // the changes of broadcast states come last
+// bind finds the columns that the function declares among those of the operator's inputs.
+func (r *runner) bind(p part) error {
+	if len(r.ctx.Inputs) != p.operatorInputs {
+		return fmt.Errorf("function %s declares %d inputs, but %d are connected", r.function.Name, p.operatorInputs, len(r.ctx.Inputs))
 	}
-	if len(o.ctx.Inputs) != wired {
-		return fmt.Errorf("function %s declares %d inputs, but %d are connected", f.Name, wired, len(o.ctx.Inputs))
-	}
-	for i := from; i < to; i++ {
-		in, err := o.bindInput(f, i, o.ctx.Inputs[i-from])
+	for i := p.from; i < p.to; i++ {
+		in, err := r.bindInput(i, r.ctx.Inputs[i-p.from])
 		if err != nil {
 			return err
 		}
-		o.inputs = append(o.inputs, in)
+		r.inputs = append(r.inputs, in)
 	}
-	o.outputs = make([]output, len(o.sig.Outputs))
 	return nil
 }
 
 // bindInput maps the declared columns of input i to the columns of its rows.
-func (o *Operator) bindInput(f *manifest.Function, i int, have *schema.Schema) (input, error) {
-	want := o.sig.Inputs[i]
+func (r *runner) bindInput(i int, have *schema.Schema) (input, error) {
+	f, want := r.function, r.sig.Inputs[i]
 	in := input{number: i, view: make([]frame.Column, len(want.Fields))}
 	for j := range want.Fields {
 		at := have.Index(want.Fields[j].Name)
@@ -51,7 +45,7 @@ func (o *Operator) bindInput(f *manifest.Function, i int, have *schema.Schema) (
 		}
 		in.columns = append(in.columns, at)
 	}
-	if o.sig.Key == nil {
+	if r.sig.Key == nil {
 		return in, nil
 	}
 	in.keys = make([]frame.Column, len(f.Inputs[i].Key))
@@ -72,170 +66,150 @@ func fits(have, want schema.Type) bool {
 	return have.Equal(&want)
 }
 
-// Process calls the function for the batch's rows, in as many calls as it takes.
-func (o *Operator) Process(in int, b *batch.Batch) error {
-	if o.codes != nil {
-		return o.codes.process(in, b)
+// encodeKeys encodes the keys of a batch in the input's keyer, and rejects the rows whose keys are too large. It takes over
+// the reference to b, and returns the remaining rows.
+func (r *runner) encodeKeys(in int, b *batch.Batch) (*batch.Batch, error) {
+	if r.sig.Key == nil {
+		return b, nil
 	}
-	if in == len(o.inputs) {
-		o.call.Broadcast = versions.Add(1)
-		if err := o.copies.take(b); err != nil || o.awaiter == nil {
-			return err
-		}
-		return o.awaiter.advance()
-	}
-	src := &o.inputs[in]
-	if o.sig.Key != nil {
-		var err error
-		if b, err = src.keyer.EncodeFitting(b, o.refuseKey); err != nil {
-			return err
-		}
+	return r.inputs[in].keyer.EncodeFitting(b, r.refuseKey)
+}
+
+// process calls the function for the rows of a batch, which it releases.
+func (r *runner) process(in int, b *batch.Batch) error {
+	b, err := r.encodeKeys(in, b)
+	if err != nil {
+		return err
 	}
 	defer b.Release()
-	if o.awaiter != nil {
-		return o.awaiter.addRows(in, b)
-	}
-	if o.workflows != nil {
-		return o.workflows.process(b)
-	}
-	o.clock = o.ctx.Clock()
-	if o.sig.Key != nil {
+	src := &r.inputs[in]
+	r.clock = r.ctx.Clock()
+	if r.sig.Key != nil {
 		keys := state.Keys{Bytes: src.keyer.Keys.Bytes, Offsets: src.keyer.Keys.Offsets}
-		o.resolved = o.ctx.State.Resolve(keys, src.keyer.Hashes, o.resolved[:0])
+		r.rows.slots = r.ctx.State.Resolve(keys, src.keyer.Hashes, r.rows.slots[:0])
 	}
-	err := o.handleRows(src, b)
-	o.meter()
+	err = r.handleRows(src, b)
+	r.hooks.publish()
 	return err
 }
 
-// handleRows calls the function for rows whose slots are in o.resolved.
-func (o *Operator) handleRows(src *input, b *batch.Batch) error {
+// handleRow calls the function for a batch with one row, whose key has the given slot.
+func (r *runner) handleRow(src *input, b *batch.Batch, slot state.Slot) error {
+	r.rows.slots = append(r.rows.slots[:0], slot)
+	return r.handleRows(src, b)
+}
+
+// handleRows calls the function for rows whose slots are in r.rows.slots.
+func (r *runner) handleRows(src *input, b *batch.Batch) error {
 	for i, c := range src.columns {
 		src.view[i] = b.Columns[c]
 		// The function's own type decides nullability in the frame.
-		src.view[i].Type = &o.sig.Inputs[src.number].Fields[i].Type
+		src.view[i].Type = &r.sig.Inputs[src.number].Fields[i].Type
 	}
 	for i, c := range src.keyCols {
 		src.keys[i] = src.view[c]
-		src.keys[i].Type = &o.sig.Key.Fields[i].Type
+		src.keys[i].Type = &r.sig.Key.Fields[i].Type
 	}
-	o.rows = rowCauses{o: o, src: src, b: b}
-	if o.sig.Positions {
-		o.rows.meta = o.meta.columns(b)
+	r.rows.src, r.rows.b = src, b
+	if r.sig.Positions {
+		r.rows.meta = r.rows.positions.columns(b)
 	}
-	return o.work(&o.rows, b.Len())
+	return r.work(&r.rows, b.Len())
 }
 
-// rowCauses are the rows of one batch as causes of calls.
+// rowCauses are the rows of one batch.
 type rowCauses struct {
-	o   *Operator
-	src *input
-	b   *batch.Batch
+	r     *runner
+	src   *input
+	b     *batch.Batch
+	slots []state.Slot // of its rows' keys
 
-	meta []frame.Column // where the rows were read, if the function asks
+	meta      []frame.Column // where the rows were read, if the function requires that
+	positions metaColumns
+	pick      []int32 // the physical rows of the call
+	firstRow  []int32 // a physical row for each key of the call
 }
 
-// prepare describes n rows, from the given one on, in o.call.
-func (r *rowCauses) prepare(from, n int) {
-	o, c := r.o, &r.o.call
-	src := r.src
-	o.pick = o.pick[:0]
+func (c *rowCauses) prepare(from, n int) {
+	r, call, src := c.r, &c.r.call, c.src
+	c.pick = c.pick[:0]
 	for i := from; i < from+n; i++ {
-		o.pick = append(o.pick, int32(r.b.Row(i)))
+		c.pick = append(c.pick, int32(c.b.Row(i)))
 	}
-	c.Clock, c.Seed = o.clock, o.rng.Uint64()
-	c.Input, c.Rows, c.Columns, c.Selection = src.number, r.b.Physical(), src.view, o.pick
-	if r.b.Sel == nil && n == c.Rows {
-		c.Selection = nil // the whole batch: columns are copied as they lie
+	call.Clock, call.Seed = r.clock, r.rng.Uint64()
+	call.Input, call.Rows, call.Columns, call.Selection = src.number, c.b.Physical(), src.view, c.pick
+	if c.b.Sel == nil && n == call.Rows {
+		call.Selection = nil // the columns are copied whole
 	}
-	c.Times, c.Kinds, c.Causes, c.Meta = r.b.Times, r.b.Kinds, nil, r.meta
-	c.Slots, c.RowSlots = 0, nil
-	if o.keeper != nil {
-		o.keeper.resolve()
-		o.hosted.room = o.keeper.room()
-	}
-	if o.sig.Key == nil {
+	call.Times, call.Kinds, call.Causes, call.Meta = c.b.Times, c.b.Kinds, nil, c.meta
+	call.Slots, call.RowSlots = 0, nil
+	if r.sig.Key == nil {
 		return
 	}
-	o.table.Fill(o.resolved[from : from+n])
-	o.firstRow = o.firstRow[:0]
-	for _, i := range o.table.First {
-		o.firstRow = append(o.firstRow, o.pick[i])
+	r.table.Fill(c.slots[from : from+n])
+	c.firstRow = c.firstRow[:0]
+	for _, i := range r.table.First {
+		c.firstRow = append(c.firstRow, c.pick[i])
 	}
-	c.Slots, c.RowSlots = len(o.table.Slots), o.table.Numbers
-	c.Keys, c.KeySelection = src.keys, o.firstRow
-	o.fetchStates(o.table.Slots, n)
+	call.Slots, call.RowSlots = len(r.table.Slots), r.table.Numbers
+	call.Keys, call.KeySelection = src.keys, c.firstRow
+	r.fetchStates(r.table.Slots, n)
 }
 
-// times are the event times of causes of the call.
-func (r *rowCauses) times(out []int64, causes []uint32) {
-	if r.b.Times == nil {
+func (c *rowCauses) deliver(selection [][]int32) error { return c.r.emitOutputs(c, selection) }
+
+func (c *rowCauses) times(out []int64, causes []uint32) {
+	if c.b.Times == nil {
 		for i := range out {
 			out[i] = batch.NoTime
 		}
 		return
 	}
-	pick, times := r.o.pick, r.b.Times
+	pick, times := c.pick, c.b.Times
 	for i, cause := range causes {
 		out[i] = times[pick[cause]]
 	}
 }
 
-// most is how many rows the next call takes: by measured time, by bytes of rows
-// and state, and by writes of hosted state.
-func (r *rowCauses) most() int {
+// most limits a call by its measured time, by the size of its rows and state, and by its writes to hosted state.
+func (c *rowCauses) most() int {
 	size := 0
-	view := r.src.view
+	view := c.src.view
 	for i := range view {
 		size += view[i].Size()
 	}
-	perRow := size/max(r.b.Physical(), 1) + r.o.statePerRow + 1
-	return max(1, min(r.o.rowsPerCall, aimBytesPerCall/perRow, r.o.hosted.most()))
+	perRow := size/max(c.b.Physical(), 1) + c.r.statePerRow + 1
+	return max(1, min(c.r.rowsPerCall, aimBytesPerCall/perRow, c.r.hosted.most()))
 }
 
-// refuseKey takes out a row whose key is over the limit.
-func (o *Operator) refuseKey(reason string, b *batch.Batch, row int) error {
-	return o.refuse(b, row, &refusal{reason: reason})
-}
-
-// refuse takes a row out: to the dead letters, or the job fails.
-func (r *rowCauses) refuse(i int, why *refusal) error {
-	row := r.b.Row(i)
-	if err := r.o.refuse(r.b, row, why); err != nil || r.o.config.Address == "" {
-		return err
-	}
-	return r.o.answerRefusal(why.reason, r.b, row)
-}
+func (c *rowCauses) refuse(i int, why *refusal) error { return c.r.refuseRow(c.b, c.b.Row(i), why) }
 
 // fetchStates lends the call the framed state of its keys, by reference.
-func (o *Operator) fetchStates(slots []state.Slot, causes int) {
+func (r *runner) fetchStates(slots []state.Slot, causes int) {
 	size := 0
-	o.numbered.begin()
-	for id := range o.sig.States {
-		if !o.sig.States[id].Framed {
+	r.numbered.begin()
+	for id := range r.sig.States {
+		if !r.sig.States[id].Framed {
 			continue
 		}
-		v := &o.call.States[id]
+		v := &r.call.States[id]
 		v.Values = v.Values[:0]
-		state.Warm(o.ctx.State, slots, state.ID(id))
+		state.Warm(r.ctx.State, slots, state.ID(id))
 		for _, s := range slots {
-			value, ok := o.ctx.State.Get(s, state.ID(id))
-			if o.replay != nil {
-				value, ok = o.replay.pin(hostedPlace{id: state.ID(id)}, nil, value, ok)
-			}
+			value, ok := r.hooks.values.Get(s, state.ID(id))
 			if ok && value == nil {
 				value = emptyValue
 			}
 			if !ok {
 				value = nil
 			} else {
-				value = o.numbered.own(state.ID(id), value)
+				value = r.numbered.own(state.ID(id), value)
 			}
 			v.Values = append(v.Values, value)
 			size += len(value)
 		}
 	}
-	o.statePerRow = size / causes
+	r.statePerRow = size / causes
 }
 
 var emptyValue = []byte{}

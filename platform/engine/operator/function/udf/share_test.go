@@ -14,10 +14,10 @@ func TestOthersRunBetweenTheCallsOfOneBatch(t *testing.T) {
 	calls := 0
 	r = open(t, plan{module: cModule, function: "count_sum", deps: Deps{BeforeCall: func(*wasmhost.Instance) error {
 		calls++
-		r.turn = TargetCallTime // as if the calls so far had taken that long
+		r.core().turn = TargetCallTime // as if the calls so far had taken that long
 		return nil
 	}}})
-	r.rowsPerCall = MinRowsPerCall
+	r.core().rowsPerCall = MinRowsPerCall
 	r.discard = true
 	records := counted(r, 1000, 1)[0]
 	var turns atomic.Int64

@@ -103,14 +103,3 @@ func (n *timerNumbers) toOwn(t *state.Timer) bool {
 	t.Name = uint16(number)
 	return true
 }
-
-// known returns the due timers that the function still has, with the function's own numbers.
-func (n *timerNumbers) known(due []state.Firing) []state.Firing {
-	kept := due[:0]
-	for _, d := range due {
-		if n.toOwn(&d.Timer) {
-			kept = append(kept, d)
-		}
-	}
-	return kept
-}

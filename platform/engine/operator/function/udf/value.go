@@ -1,8 +1,6 @@
 package udf
 
 import (
-	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -14,7 +12,7 @@ import (
 )
 
 // A scalar function returns one row with one column for each input row. Expressions call it with the rows for which they
-// need its value. The operator handles everything about calls: batching, metering, quotas, and isolating the row that
+// need its value. The runner handles everything about calls: batching, metering, quotas, and isolating the row that
 // crashes a call.
 
 // CheckScalar returns an error if a function cannot be called in an expression.
@@ -37,10 +35,11 @@ func CheckScalar(f *manifest.Function) error {
 
 // value runs such a function for the expressions of one operator.
 type value struct {
-	*Operator
-	name  string
-	meter operator.Meter
-	takes *schema.Schema
+	*runner
+	replayer *replayer // the same runner, if the function awaits
+	name     string
+	meter    operator.Meter
+	takes    *schema.Schema
 
 	// The current call from an expression.
 	columns []frame.Column
@@ -52,32 +51,34 @@ type value struct {
 
 // openValue starts a function after checking it with unfit.
 func openValue(ctx *operator.Context, deps Deps, c Config, unfit func(*manifest.Function) error) (*value, error) {
-	_, m, err := deps.Modules.Module(context.Background(), c.Module)
+	v := &value{}
+	inner := &operator.Context{
+		Identity: ctx.Identity, Log: ctx.Log, Clock: ctx.Clock, Wake: ctx.Wake, Fail: ctx.Fail, Ending: ctx.Ending, Meter: &v.meter, Memory: ctx.Memory,
+	}
+	s, err := newSetup(deps, inner, c)
 	if err != nil {
 		return nil, err
 	}
-	f := m.Function(c.Function)
-	if f == nil {
-		return nil, fmt.Errorf("module %s has no function %q", c.Module, c.Function)
-	}
+	f := s.function
 	if err := unfit(f); err != nil {
 		return nil, fmt.Errorf("function %s cannot be called from SQL: %w", f.Name, err)
 	}
-	config, err := json.Marshal(c)
-	if err != nil {
+	v.name, v.takes = f.Name, f.Signature().Inputs[0]
+	inner.Inputs, inner.Outputs = []*schema.Schema{v.takes}, f.Signature().Outputs
+	if v.runner, err = newRunner(s); err != nil {
 		return nil, err
 	}
-	v := &value{Operator: New(deps), name: f.Name, takes: f.Signature().Inputs[0]}
-	v.inExpression = true
-	inner := &operator.Context{
-		Identity: ctx.Identity, Config: config, Inputs: []*schema.Schema{v.takes}, Outputs: f.Signature().Outputs,
-		Log: ctx.Log, Clock: ctx.Clock, Wake: ctx.Wake, Fail: ctx.Fail, Ending: ctx.Ending, Meter: &v.meter, Memory: ctx.Memory,
+	if f.Awaits() {
+		v.replayer = withReplay(v.runner)
 	}
-	if err := v.Open(inner); err != nil {
+	if err := v.start(); err != nil {
 		return nil, errors.Join(err, v.Close())
 	}
 	return v, nil
 }
+
+// Close closes the function's instance.
+func (v *value) Close() error { return v.close() }
 
 // Takes implements expr.Callee.
 func (v *value) Takes() *schema.Schema { return v.takes }
@@ -90,7 +91,7 @@ func (v *value) Call(columns []frame.Column, n int, rows []int32, answers *expr.
 	}
 	v.clock = v.ctx.Clock()
 	err := v.work(v, n)
-	v.Operator.meter()
+	v.hooks.publish()
 	return err
 }
 
@@ -112,8 +113,9 @@ func (v *value) prepare(from, n int) {
 	}
 }
 
-// take passes on the results of a call. The value is NULL for a row that produced no output.
-func (v *value) take(e *frame.Effects) {
+// deliver passes on the results of a call. The value is NULL for a row that produced no output.
+func (v *value) deliver([][]int32) error {
+	e := &v.effects
 	out := &e.Outputs[0]
 	rows := v.rows
 	if rows != nil {
@@ -123,7 +125,7 @@ func (v *value) take(e *frame.Effects) {
 		if out.Rows > 0 {
 			v.answers.Set(&out.Columns[0], v.from, rows)
 		}
-		return
+		return nil
 	}
 	v.picked = v.picked[:0]
 	next := uint32(0)
@@ -143,6 +145,7 @@ func (v *value) take(e *frame.Effects) {
 	if out.Rows > 0 {
 		v.answers.Set(&out.Columns[0], 0, v.picked)
 	}
+	return nil
 }
 
 // oneEach reports whether each cause has exactly one row. The causes are ascending, and there are as many as rows.
@@ -162,9 +165,6 @@ func (v *value) row(cause int) int32 {
 	}
 	return int32(v.from + cause)
 }
-
-// times does nothing: it applies only to outputs that are sent downstream.
-func (v *value) times([]int64, []uint32) {}
 
 // most returns the maximum number of rows for the next call.
 func (v *value) most() int {

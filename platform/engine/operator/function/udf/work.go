@@ -1,7 +1,6 @@
 package udf
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"runtime"
@@ -10,15 +9,17 @@ import (
 
 	"github.com/weirstream/weir/abi"
 	"github.com/weirstream/weir/abi/frame"
-	"github.com/weirstream/weir/platform/engine/operator/support/quota"
 	"github.com/weirstream/weir/wasmhost"
 )
 
-// causes are what calls are made for: the rows of a batch, or firings.
+// causes are what calls are made for: the rows of a batch, timer firings, or the arguments of an expression.
 type causes interface {
-	prepare(from, n int)                // describe n causes in o.call
-	times(out []int64, causes []uint32) // event times of causes of the call
+	// most returns the maximum number of causes for the next call.
 	most() int
+	// prepare describes n causes, starting at from, in runner.call.
+	prepare(from, n int)
+	// deliver passes on the output rows in runner.effects. selection lists them by output; nil means all rows.
+	deliver(selection [][]int32) error
 	refuse(i int, why *refusal) error
 }
 
@@ -48,70 +49,76 @@ type trapped struct {
 	refusal
 }
 
-// work handles all causes, in as many calls as it takes. After a trap what stood
-// before the culprit is done again on a fresh instance, then the culprit alone.
-func (o *Operator) work(c causes, total int) error {
+// work handles all causes, in as many calls as it takes. After a trap, it repeats the causes before the suspected one on a
+// fresh instance, and then calls that one alone.
+func (r *runner) work(c causes, total int) error {
 	h := hunt{culprit: -1}
 	for from := 0; from < total; {
 		n := h.next(from, min(total-from, c.most()))
-		if h.culprit == from && !o.guest.fresh {
-			if err := o.renew(); err != nil {
-				return fmt.Errorf("cannot start a new instance of the function: %w", err)
+		if h.culprit == from && !r.guest.fresh {
+			if err := r.replaceInstance(); err != nil {
+				return err
 			}
 		}
 		c.prepare(from, n)
-		r, err := o.invoke(c)
+		res, err := r.invoke(c)
 		switch {
 		case err != nil:
 			return err
-		case r.suspended:
-			o.share(r.took)
-			return o.observeCall(&r)
-		case r.tooLarge != nil && n > 1:
-			o.cut(n / 2)
+		case res.suspended:
+			r.share(res.took)
+			return r.observeTrial(&res)
+		case res.tooLarge != nil && n > 1:
+			r.cut(n / 2)
 			continue
-		case r.tooLarge != nil:
-			r.refused = r.tooLarge
-		case r.trapped != nil:
-			if err := o.bury(); err != nil {
+		case res.tooLarge != nil:
+			res.refused = res.tooLarge
+		case res.trapped != nil:
+			r.ctx.Meter.GuestTraps.Add(1)
+			if err := r.replaceInstance(); err != nil {
 				return err
 			}
-			if r.trapped.late && n > 1 {
-				o.cut(int(min(r.trapped.at, uint32(n))) / 2)
+			if res.trapped.late && n > 1 {
+				r.cut(int(min(res.trapped.at, uint32(n))) / 2)
 			}
-			guilty, err := h.died(from, n, r.trapped.at, r.fresh)
+			guilty, err := h.died(from, n, res.trapped.at, res.fresh)
 			if err != nil {
-				return fmt.Errorf("function %s: %w: %s", o.config.Function, err, r.trapped.report)
+				return fmt.Errorf("function %s: %w: %s", r.config.Function, err, res.trapped.report)
 			}
 			if !guilty {
 				continue
 			}
-			r.refused = &r.trapped.refusal
+			res.refused = &res.trapped.refusal
 		case h.culprit == from:
-			o.cut(min(o.rowsPerCall, total-from) / 2) // innocent by itself: the company was too much
+			r.cut(min(r.rowsPerCall, total-from) / 2) // the cause succeeds alone, so the call was too large
 		}
-		h.progress(r.consumed, r.refused != nil)
-		if err := o.observeCall(&r); err != nil {
+		h.progress(res.consumed, res.refused != nil)
+		if err := r.observeTrial(&res); err != nil {
 			return err
 		}
-		if o.of != nil {
-			if err := o.of.judge(o, &r); err != nil {
-				return err
-			}
-		}
-		if err := o.trust(r); err != nil {
+		if err := r.hooks.observe(res); err != nil {
 			return err
 		}
-		from += r.consumed
-		if r.refused != nil {
-			if err := c.refuse(from, r.refused); err != nil {
+		if err := r.trust(res); err != nil {
+			return err
+		}
+		from += res.consumed
+		if res.refused != nil {
+			if err := c.refuse(from, res.refused); err != nil {
 				return err
 			}
 			from++
 			continue
 		}
-		o.tune(r.consumed, r.took)
-		o.share(r.took)
+		r.tune(res.consumed, res.took)
+		r.share(res.took)
+	}
+	return nil
+}
+
+func (r *runner) replaceInstance() error {
+	if err := r.guest.renew(); err != nil {
+		return fmt.Errorf("cannot start a new instance of the function: %w", err)
 	}
 	return nil
 }
@@ -119,128 +126,71 @@ func (o *Operator) work(c causes, total int) error {
 // share lets others run once calls have taken TargetCallTime: a batch may take hundreds
 // of them, and Go cannot interrupt a guest, so whoever has a short thing to do would
 // wait for the whole batch. Nor would others see before its end what the calls have taken.
-func (o *Operator) share(took time.Duration) {
-	if o.turn += took; o.turn >= TargetCallTime {
-		o.turn = 0
-		o.meter()
+func (r *runner) share(took time.Duration) {
+	if r.turn += took; r.turn >= TargetCallTime {
+		r.turn = 0
+		r.hooks.publish()
 		runtime.Gosched()
 	}
 }
 
-// bury replaces an instance whose call died.
-func (o *Operator) bury() error {
-	o.ctx.Meter.GuestTraps.Add(1)
-	if err := o.renew(); err != nil {
-		return fmt.Errorf("cannot start a new instance of the function: %w", err)
-	}
-	return nil
-}
-
-// invoke makes one call for what o.call describes and applies its effects.
-func (o *Operator) invoke(c causes) (result, error) {
-	if hook := o.deps.BeforeCall; hook != nil {
-		if err := hook(o.guest.instance); err != nil {
+// invoke makes the call that r.call describes, and lets the call handler apply its effects.
+func (r *runner) invoke(c causes) (result, error) {
+	g := &r.guest
+	if hook := r.deps.BeforeCall; hook != nil {
+		if err := hook(g.instance); err != nil {
 			return result{}, err
 		}
 	}
-	if o.guest.instance.Dead() {
-		if err := o.renew(); err != nil {
+	if g.instance.Dead() {
+		if err := g.renew(); err != nil {
 			return result{}, err
 		}
 	}
-	size, err := o.writer.Prepare(o.sig, &o.call)
+	size, err := g.writer.Prepare(r.sig, &r.call)
 	if errors.Is(err, frame.ErrCallSize) {
 		return result{tooLarge: &refusal{reason: err.Error()}}, nil
 	}
 	if err != nil {
 		return result{}, err
 	}
-	var turn quota.Turn
-	if o.quota != nil {
-		if turn, err = o.quota.Begin(o.ctx.Ending, &o.ctx.Meter.GuestHeld); err != nil {
-			return result{}, err
-		}
-	}
-	ended := false
-	defer func() {
-		if !ended { // a panic: others must not wait for this call
-			turn.End(0)
-		}
-	}()
-	o.hosted.begin()
-	if o.replay != nil {
-		o.call.Seed = o.replay.beginCall()
-		defer o.replay.endCall()
-	}
-	r := result{fresh: o.guest.fresh}
-	o.guest.fresh = false
-	started := time.Now()
-	o.record(size, started)
-	var out []byte
-	if turn.Apart() {
-		out, r.took, err = o.callApart(turn, size, started)
-		o.processor.spent += r.took
-	} else {
-		out, r.took, err = o.processor.run(started, func() ([]byte, error) {
-			return o.guest.instance.Call(context.Background(), o.guest.handle, size, o.write, o.options(started))
-		})
-	}
-	ended = true
-	turn.End(r.took)
-	if err := o.guest.instance.BudgetError(); err != nil {
+	r.hosted.begin()
+	r.hooks.calls.begin()
+	defer r.hooks.calls.end()
+	r.record(size)
+	fresh := g.fresh
+	out, took, err := g.call(&r.call, size)
+	if err := g.instance.BudgetError(); err != nil {
 		return result{}, err
 	}
-	o.recorded(out, err)
+	r.recorded(out, err)
 	if err == nil {
-		err = o.effects.Decode(o.sig, &o.call, out)
+		err = r.effects.Decode(r.sig, &r.call, out)
 	}
-	if err != nil {
-		r.trapped, err = died(err)
-		return r, err
+	var res result
+	switch e := &r.effects; {
+	case err != nil:
+		res.trapped, err = died(err)
+	case e.Status == abi.StatusFailed && e.Consumed == 0 && strings.HasPrefix(string(e.Text), outOfMemory):
+		return result{tooLarge: &refusal{reason: string(e.Text)}}, nil
+	default:
+		res, err = r.hooks.calls.finish(c)
 	}
-	if o.effects.Status == abi.StatusFailed && o.effects.Consumed == 0 && strings.HasPrefix(string(o.effects.Text), outOfMemory) {
-		return result{tooLarge: &refusal{reason: string(o.effects.Text)}}, nil
-	}
-	if o.replay != nil {
-		r.suspended, r.refused = o.replay.finishCall()
-		if r.suspended && o.config.Workflow {
-			return r, o.emitOutputs(c)
-		}
-		if r.suspended || r.refused != nil {
-			return r, nil
-		}
-	}
-	if err := o.apply(c); err != nil {
-		return result{}, err
-	}
-	r.consumed = o.effects.Consumed
-	if o.effects.Status == abi.StatusFailed {
-		r.refused = o.failed()
-	}
-	return r, nil
+	res.took, res.fresh = took, fresh
+	return res, err
 }
 
 // outOfMemory is how an SDK begins the reason that there was no memory for a call. It may
 // be enough for fewer causes.
 const outOfMemory = "out of memory"
 
-// callApart is the call of a namespace at its limit. It allocates, which others do not.
-func (o *Operator) callApart(turn quota.Turn, size int, started time.Time) (out []byte, took time.Duration, err error) {
-	options := o.options(started)
-	options.Deadline = started.Add(quota.Stretch * o.timeout)
-	took = turn.RunApart(func() {
-		out, err = o.guest.instance.Call(context.Background(), o.guest.handle, size, o.write, options)
-	})
-	return out, took, err
-}
-
 // failed is the guest's own word on why a cause failed.
-func (o *Operator) failed() *refusal {
-	text := string(o.effects.Text)
+func (r *runner) failed() *refusal {
+	text := string(r.effects.Text)
 	if text == "" {
 		text = "the function rejected the record without a reason"
 	}
-	return &refusal{reason: text, outside: unreadable(o.effects.Code, text)}
+	return &refusal{reason: text, outside: unreadable(r.effects.Code, text)}
 }
 
 // died turns a failed call into how it died. Effects that break the contract
@@ -277,45 +227,4 @@ func lastWords(t *wasmhost.Trap) string {
 		}
 	}
 	return ""
-}
-
-// cut makes calls smaller, because one was too much for the guest. Later ones
-// grow again, but not at once: each such death costs an instance.
-func (o *Operator) cut(rows int) {
-	o.rowsPerCall = max(1, rows)
-	o.leastRows = min(o.leastRows, o.rowsPerCall)
-	o.wary = waryCalls
-}
-
-// tune moves the cut towards TargetCallTime, slowly upwards.
-func (o *Operator) tune(rows int, took time.Duration) {
-	if rows < o.rowsPerCall/2 {
-		return // the batch was small; it says little about the function
-	}
-	want := MaxRowsPerCall
-	if took > 0 {
-		want = int(int64(rows) * int64(TargetCallTime) / int64(took))
-	}
-	if o.wary > 0 {
-		o.wary--
-		want = min(want, o.rowsPerCall)
-	}
-	want = min(want, 2*o.rowsPerCall)
-	o.rowsPerCall = min(max((3*o.rowsPerCall+want+3)/4, o.leastRows), MaxRowsPerCall)
-}
-
-// meter publishes the guest's counters.
-func (o *Operator) meter() {
-	if o.retained {
-		return // the meter belongs to the current version
-	}
-	if o.of != nil {
-		o.of.tell(o)
-		return
-	}
-	s := o.stats()
-	o.ctx.Meter.GuestCalls.Store(s.Calls)
-	o.ctx.Meter.GuestNanos.Store(uint64(s.GuestTime))
-	o.ctx.Meter.GuestProcessorNanos.Store(uint64(o.worked()))
-	o.ctx.Meter.GuestBytes.Store(int64(s.MemoryBytes))
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/platform/engine/operator/function/workflow"
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/store/state"
@@ -122,7 +123,7 @@ func TestWorkflowSteps(t *testing.T) {
 		"signals keep their order and expire": {
 			[]stageInput{
 				signal("a", "1"), signal("a", "2"), signal("a", "3"), commands("a", "sleep 200h;signal;signal"), wait(199 * time.Hour), wait(time.Hour),
-				wait(SignalRetention), commands("a", "signal 0s"),
+				wait(workflow.SignalRetention), commands("a", "signal 0s"),
 			},
 			[]string{"a: sleep", "a: signal 1", "a: signal 2", "a: signal signal test/signal: timed out"},
 		},
@@ -182,14 +183,16 @@ func TestCancellationDoesNotFailTheJob(t *testing.T) {
 func TestFullMailboxDoesNotBlockASignal(t *testing.T) {
 	s := newStage(t, commands("a", "must"))
 	s.run()
-	rows := make([]operatortest.Row, MaxMailboxBytes/functions.MaxValueBytes)
+	rows := make([]operatortest.Row, workflow.MaxMailboxBytes/functions.MaxValueBytes)
 	for i := range rows {
 		rows[i] = commands("a", "sleep "+strings.Repeat(" ", functions.MaxValueBytes-6)).row()
 	}
 	s.must(s.deliver(rows...))
 	var status functions.WorkflowStatus
-	a := s.script.workflows.addressOf("a")
-	stored, _ := s.backends[0].Get(a.slot, a.stateID(stateStatus))
+	var stored []byte
+	for slot := range s.backends[0].Keys() {
+		stored, _ = s.backends[0].Get(slot, state.ID(len(s.script.function.State))) // the first of workflow.States
+	}
 	if s.must(json.Unmarshal(stored, &status)); status.Queued != len(rows)-1 || status.Awaiting != "signal test/signal" {
 		t.Errorf("the status is %+v", status)
 	}

@@ -24,12 +24,13 @@ func TestDelayedSignalsCountByTheirDueTimeAfterDowntime(t *testing.T) {
 	}
 	s.checkpoint()
 	s.committed.now += 3 * time.Hour.Microseconds()
-	s.restart()
+	s.now = s.committed.now
 
 	head := dispatch.New()
 	s.must(head.Open(&operator.Context{Config: []byte("{}"), Outputs: []*schema.Schema{functions.Message}, Output: emitter(nil), Clock: func() int64 { return s.now }}))
 	s.must(head.Watermark(0, element.Watermark{Time: element.MinTime, Status: element.Idle}))
-	s.script.workflows.head = head
+	s.head = head
+	s.restart()
 	s.run(wait(dispatch.FeedbackGrace))
 	s.expect("a: signal delayed", "b: signal signal test/signal: timed out", "c: signal signal test/signal: timed out")
 }

@@ -58,6 +58,7 @@ type stage struct {
 	script    *Operator
 	operators [3]operator.Operator
 	backends  [3]state.Backend
+	head      operator.Operator // precedes test/script; can be nil
 
 	sendUncommitted bool // the endpoint has wait_for_checkpoint: false
 
@@ -165,8 +166,12 @@ func (s *stage) open(i int, o operator.Operator, states []jobgraph.State, config
 	encoded, err := json.Marshal(config)
 	s.must(err)
 	s.operators[i], s.backends[i] = o, backend
+	upstream := s.operators[:i]
+	if i == 0 {
+		upstream = []operator.Operator{s.head}
+	}
 	s.must(o.Open(&operator.Context{
-		Identity: operator.Identity{Pipeline: "test", Parallelism: 1, LastGroup: 255}, Config: encoded, Inputs: inputs, Outputs: outputs, Upstream: s.operators[:i],
+		Identity: operator.Identity{Pipeline: "test", Parallelism: 1, LastGroup: 255}, Config: encoded, Inputs: inputs, Outputs: outputs, Upstream: upstream,
 		State: backend, Shapes: states, RestoredFrom: s.id, Output: emit, Log: slog.New(slog.DiscardHandler), Meter: &operator.Meter{},
 		Clock: func() int64 { return s.now }, Wake: func() {}, Crowded: func() bool { return false },
 		Checkpoints: &operator.CheckpointControl{Requested: func(operator.CheckpointRequest) {}, PauseChanged: func() {}},
@@ -199,30 +204,31 @@ func (in stageInput) row() operatortest.Row {
 	return operatortest.Row{Values: []any{"test/script", in.id, nil, nil, in.typename, in.text}}
 }
 
+func (s *stage) flying() int64 { return s.script.core().ctx.Meter.RequestsInFlight.Load() }
+
 // step does the next piece of work, and returns false if there is none.
 func (s *stage) step() bool {
 	s.t.Helper()
-	requests := &s.script.workflows.requests
 	due := slices.IndexFunc(s.backends[:], func(b state.Backend) bool {
 		at, ok := b.NextTimer(state.ProcessingTime)
 		return ok && at <= s.now
 	})
-	switch flying := requests.calls.Flying(); {
+	switch flying, pending := s.flying(), s.script.Status().Pending; {
 	case len(s.feedback) > 0:
 		row := s.feedback[0]
 		s.feedback = s.feedback[1:]
 		s.must(s.deliver(row))
 	case flying > 0:
 		s.answers <- struct{}{}
-		for requests.calls.Flying() == flying {
+		for s.flying() == flying {
 			runtime.Gosched()
 			s.must(s.script.Woken())
 		}
-	case len(requests.ready) > 0:
-		s.must(s.script.Woken())
-	case len(requests.uncommitted) > 0:
-		s.checkpoint()
-		s.must(s.script.Woken())
+	case pending > 0:
+		if s.must(s.script.Woken()); s.flying() == 0 && s.script.Status().Pending == pending { // the requests await a checkpoint
+			s.checkpoint()
+			s.must(s.script.Woken())
+		}
 	case due >= 0:
 		s.must(s.operators[due].Timers(s.now))
 	case len(s.inputs) > 0:

@@ -26,7 +26,7 @@ const addressesPerStep = 1024
 
 // index is the timer that every address with requests has, always past: who
 // restores the state finds by it what is under way.
-var index = state.Timer{Kind: state.EventTime, Time: element.MinTime + 1}
+var index = state.Timer{Kind: state.EventTime, Time: async.MarkerTime}
 
 // Operator makes requests and keeps each in state until its answer is out.
 type Operator struct {
@@ -85,13 +85,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 }
 
 func (o *Operator) resume() error {
-	var waiting, some []state.Firing
-	for {
-		if some = o.ctx.State.Due(state.EventTime, index.Time, addressesPerStep, some); len(some) == 0 {
-			break
-		}
-		waiting = append(waiting, some...)
-	}
+	waiting := async.TakeMarkers(o.ctx.State)
 	for _, f := range waiting {
 		key, hash := o.ctx.State.Key(f.Slot)
 		key = bytes.Clone(key)

@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,6 +21,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/functions"
 )
 
@@ -193,7 +195,7 @@ func newCaller(allow []string) *caller {
 		// away without a word.
 		HTTP2: &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: pongLimit},
 	}
-	return &caller{allow: allow, client: &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
+	return &caller{allow: allow, client: endpoint.WithoutRedirects(t)}
 }
 
 // call makes a request, again as often as it says, and always has an answer.
@@ -211,24 +213,16 @@ func (c *caller) call(ctx context.Context, r *request, idempotencyKey string) an
 		out.Error = err.Error()
 		return out
 	}
-	backoff := FirstBackoff
-	for attempt := int32(1); ; attempt++ {
-		retry, wait, err := c.once(ctx, r, idempotencyKey, &out)
-		if err == nil || !retry || attempt >= max(r.Attempts, 1) || ctx.Err() != nil {
-			if err != nil {
-				out.Error = err.Error()
-				if attempt > 1 {
-					out.Error += fmt.Sprintf(" (after %d attempts)", attempt)
-				}
-			}
-			return out
-		}
-		select {
-		case <-time.After(max(backoff, wait)):
-		case <-ctx.Done():
-		}
-		backoff = min(2*backoff, MaxBackoff)
+	policy := endpoint.RetryPolicy{FirstBackoff: FirstBackoff, MaxBackoff: MaxBackoff, Attempts: max(int(r.Attempts), 1)}
+	var failure error
+	attempts, err := policy.Run(ctx, func(endpoint.Attempt) (v endpoint.Verdict, _ error) {
+		v.Retry, v.RetryAfter, failure = c.once(ctx, r, idempotencyKey, &out)
+		return v, nil
+	})
+	if failure = cmp.Or(failure, err); failure != nil {
+		out.Error = endpoint.AfterAttempts(failure.Error(), attempts)
 	}
+	return out
 }
 
 // once makes one attempt. A status that asks for another is an error with it.
@@ -276,11 +270,8 @@ func (c *caller) once(ctx context.Context, r *request, key string, out *answer) 
 			out.Headers[name] = resp.Header.Get(name)
 		}
 	}
-	switch s := resp.StatusCode; {
-	case s == http.StatusRequestTimeout, s == http.StatusTooManyRequests, s >= 500 && s != http.StatusNotImplemented:
-		if seconds, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil {
-			wait = min(time.Duration(max(seconds, 0))*time.Second, MaxBackoff)
-		}
+	if endpoint.Retryable(resp.StatusCode) {
+		wait = min(endpoint.RetryAfter(resp.Header.Get("Retry-After")), MaxBackoff)
 		return true, wait, fmt.Errorf("%s %s: status %s", method, r.URL, resp.Status)
 	}
 	return false, 0, nil

@@ -257,13 +257,16 @@ func (o *Operator) fire(f state.Firing, clockMicros int64) error {
 	}
 }
 
+// WorkflowRunner is an operator before the outbox that can run a workflow.
+type WorkflowRunner interface {
+	IsWorkflow(functionType []byte) bool
+}
+
 // timestamp returns the time of a delayed message. A workflow compares that time with its timeouts, so downtime must not
 // change it.
 func (o *Operator) timestamp(d *delayed, due, now int64) int64 {
 	for _, up := range o.ctx.Upstream {
-		if f, ok := up.(interface {
-			IsWorkflow(functionType []byte) bool
-		}); ok && f.IsWorkflow(d.Type) {
+		if f, ok := up.(WorkflowRunner); ok && f.IsWorkflow(d.Type) {
 			return due
 		}
 	}

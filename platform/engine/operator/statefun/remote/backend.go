@@ -1,7 +1,6 @@
 package remote
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 
@@ -11,22 +10,20 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
 	"github.com/weirstream/weir/platform/engine/operator/support/async"
-	"github.com/weirstream/weir/platform/record/connector"
-	httpendpoint "github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/statefun/endpoint"
 )
 
 // place is a function endpoint, or a module that contains the functions, with the addresses that are waiting to send a
 // request to it.
 type place struct {
-	config     Place
-	endpoint   *endpoint.Endpoint
-	module     *module // used instead of the endpoint; can be nil
-	calls      *async.Calls[result]
-	flying     int64      // bytes of the requests in flight
-	ready      []*address // addresses with pending messages and no request in flight
-	closeNamed func()     // set for a named endpoint
-	id         uint64     // changes with any change of the configuration
+	config   Place
+	endpoint *endpoint.Endpoint
+	module   *module // used instead of the endpoint; can be nil
+	calls    *async.Calls[result]
+	flying   int64            // bytes of the requests in flight
+	ready    []*address       // addresses with pending messages and no request in flight
+	named    *async.Endpoints // set for a named endpoint
+	id       uint64           // changes with any change of the configuration
 }
 
 func openPlace(ctx *operator.Context, config Place, modules udf.Deps) (p *place, err error) {
@@ -61,19 +58,13 @@ func openPlace(ctx *operator.Context, config Place, modules udf.Deps) (p *place,
 
 // openNamed connects to a named endpoint of the pipeline.
 func (p *place) openNamed(ctx *operator.Context, deps udf.Deps) error {
-	named := p.config.Endpoint.Named
-	if deps.Endpoints == nil {
-		return fmt.Errorf("endpoint %s is not available in this execution mode", named.Name)
-	}
-	life, stop := ctx.Life(connector.For(context.Background(), connector.Caller{PipelineUID: ctx.PipelineUID}))
-	client, err := httpendpoint.Open(named.Name, named.Config, ctx.Parallelism, deps.Endpoints(life), ctx.Meter.Hear)
-	if err != nil {
-		stop()
+	named, clients := p.config.Endpoint.Named, async.NewEndpoints(ctx, deps.Endpoints)
+	if err := clients.Open(named.Name, named.Config, ctx.Parallelism); err != nil {
+		clients.Close()
 		return err
 	}
-	p.endpoint = endpoint.NewNamed(p.config.Endpoint, client)
-	p.calls = async.New[result](min(p.config.MaxInFlight, client.Backlog()), ctx.Wake) // more calls would time out in the queue
-	p.closeNamed = func() { stop(); client.Close() }
+	p.named, p.endpoint = clients, endpoint.NewNamed(p.config.Endpoint, clients.Client(named.Name))
+	p.calls = async.New[result](min(p.config.MaxInFlight, clients.Backlog()), ctx.Wake) // more calls would time out in the queue
 	return nil
 }
 
@@ -86,9 +77,7 @@ func (p *place) close() error {
 	if p.endpoint != nil {
 		p.endpoint.Close()
 	}
-	if p.closeNamed != nil {
-		p.closeNamed()
-	}
+	p.named.Close()
 	if p.module != nil {
 		return p.module.op.Close()
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
+	"github.com/weirstream/weir/platform/engine/operator/support/async"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
@@ -21,7 +22,7 @@ import (
 
 // index is the timer that every address with mail has: who restores the state
 // finds by it what waits.
-var index = state.Timer{Kind: state.EventTime, Name: timerMail, Time: element.MinTime + 1}
+var index = state.Timer{Kind: state.EventTime, Name: timerMail, Time: async.MarkerTime}
 
 // Operator runs the functions whose state it has.
 type Operator struct {
@@ -134,13 +135,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 
 // restoreMail finds the addresses with mail.
 func (o *Operator) restoreMail() error {
-	var waiting, some []state.Firing
-	for {
-		if some = o.ctx.State.Due(state.EventTime, index.Time, addressesPerStep, some); len(some) == 0 {
-			break
-		}
-		waiting = append(waiting, some...)
-	}
+	waiting := async.TakeMarkers(o.ctx.State)
 	for _, f := range waiting {
 		o.ctx.State.SetTimer(f.Slot, index)
 		key, hash := o.ctx.State.Key(f.Slot)

@@ -1,6 +1,6 @@
-// Package async runs calls to the outside beside a task, and hands their results
-// back to it: the task never waits for one. It must not know what is called, nor
-// what becomes of a result.
+// Package async makes the external calls of operators without blocking their task: Endpoints opens the clients, Calls
+// runs the calls and collects their results, Queue restores the input order, and Backlog applies backpressure. Each
+// operator stores its pending calls in its own format. Package endpoint retries the calls.
 package async
 
 import (

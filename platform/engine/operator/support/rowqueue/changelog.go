@@ -43,16 +43,16 @@ func IsChangelog(states []jobgraph.State) bool { return len(states) > int(result
 // headComplete reports whether the first row can leave. The two rows of an update leave together, so that no checkpoint
 // has only the retraction.
 func (o *Operator) headComplete() bool {
-	if len(o.queue) > 1 && o.queue[0].kind == batch.UpdateBefore && o.queue[1].kind == batch.UpdateAfter {
-		return o.queue[1].complete()
+	if len(o.queue.Rows) > 1 && o.queue.Rows[0].kind == batch.UpdateBefore && o.queue.Rows[1].kind == batch.UpdateAfter {
+		return o.queue.Rows[1].complete()
 	}
-	return len(o.queue) > 0 && o.queue[0].complete()
+	return o.queue.Rows[0].complete()
 }
 
 // unchanged reports whether the row at an index of the queue completes an update that changes none of its columns.
 func (o *Operator) unchanged(i int) bool {
-	return i > 0 && i < len(o.queue) && o.queue[i].kind == batch.UpdateAfter && o.queue[i-1].kind == batch.UpdateBefore &&
-		bytes.Equal(o.queue[i].row, o.queue[i-1].row)
+	return i > 0 && i < len(o.queue.Rows) && o.queue.Rows[i].kind == batch.UpdateAfter && o.queue.Rows[i-1].kind == batch.UpdateBefore &&
+		bytes.Equal(o.queue.Rows[i].row, o.queue.Rows[i-1].row)
 }
 
 // mayKeepResult reports whether the row at an index is unchanged and not known to have failed. Earlier rows can still replace
@@ -61,16 +61,16 @@ func (o *Operator) mayKeepResult(i int) bool {
 	if !o.unchanged(i) {
 		return false
 	}
-	previous, _ := o.resultsOf(o.queue[i].row).last() // completeUnchangedHead reports the error
+	previous, _ := o.resultsOf(o.queue.Rows[i].row).last() // completeUnchangedHead reports the error
 	return previous == nil || previous[0] != TagFailed
 }
 
 // completeUnchangedHead gives an unchanged row at the head of the queue its previous result, or retries its failed call.
 func (o *Operator) completeUnchangedHead() error {
-	if !o.unchanged(1) || !o.queue[1].unstarted() {
+	if !o.unchanged(1) || !o.queue.Rows[1].unstarted() {
 		return nil
 	}
-	e := o.queue[1]
+	e := o.queue.Rows[1]
 	previous, err := o.resultsOf(e.row).last()
 	switch {
 	case err != nil:

@@ -54,7 +54,7 @@ type Operator struct {
 	backlog   async.Backlog
 	changelog bool // the input contains retractions
 
-	queue         []*entry
+	queue         async.Queue[*entry]
 	started       int // entries of queue that have started or completed
 	input, output element.Watermark
 	stored        storage
@@ -117,7 +117,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 	}
 	for i := range b.Len() {
 		row := b.Row(i)
-		e := &entry{sequence: o.stored.next, kind: b.Kind(row), time: b.Time(row), watermark: o.input.Time, origin: encodeOrigin(b.Origin, row), row: o.format.Append(nil, b.Columns, row)}
+		e := &entry{sequence: o.queue.Next, kind: b.Kind(row), time: b.Time(row), watermark: o.input.Time, origin: encodeOrigin(b.Origin, row), row: o.format.Append(nil, b.Columns, row)}
 		if e.size() > MaxRowBytes {
 			if err := o.refuse(fmt.Sprintf("the row is %d bytes long, but a row that is queued for an external call is limited to %d bytes", e.size(), MaxRowBytes), b, row); err != nil {
 				return err
@@ -135,7 +135,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 }
 
 func (o *Operator) add(e *entry) {
-	o.queue, o.stored.next = append(o.queue, e), e.sequence+1
+	o.queue.Push(e.sequence, e)
 	o.backlog.Add(1, e.size())
 }
 
@@ -158,52 +158,49 @@ func (o *Operator) Woken() error {
 	return o.advance()
 }
 
-// emitCompleted emits the completed rows at the head of the queue.
-func (o *Operator) emitCompleted() error {
-	for {
-		if err := o.completeUnchangedHead(); err != nil || !o.headComplete() {
-			return err
-		}
-		e := o.queue[0]
-		o.queue[0], o.queue, o.started = nil, o.queue[1:], max(o.started-1, 0)
-		o.backlog.Add(-1, -e.size())
-		if err := o.passWatermark(element.Watermark{Time: e.watermark}); err != nil {
-			return err
-		}
-		if err := o.emit(e); err != nil {
-			return err
-		}
+// emitHead emits the first row of the queue if it has completed.
+func (o *Operator) emitHead(e *entry) (emitted bool, err error) {
+	if err := o.completeUnchangedHead(); err != nil || !o.headComplete() {
+		return false, err
 	}
+	o.started = max(o.started-1, 0)
+	o.backlog.Add(-1, -e.size())
+	if err := o.passWatermark(element.Watermark{Time: e.watermark}); err != nil {
+		return false, err
+	}
+	return true, o.emit(e)
 }
 
-func (o *Operator) canStart() bool { return o.started < min(len(o.queue), o.window) && o.calls.Room() }
+func (o *Operator) canStart() bool {
+	return o.started < min(len(o.queue.Rows), o.window) && o.calls.Room()
+}
 
 // advance starts further rows and emits completed ones.
 func (o *Operator) advance() error {
-	if err := o.emitCompleted(); err != nil {
+	if err := o.queue.Release(o.emitHead); err != nil {
 		return err
 	}
 	for ; o.canStart(); o.started++ {
-		if e := o.queue[o.started]; e.unstarted() && !o.mayKeepResult(o.started) {
+		if e := o.queue.Rows[o.started]; e.unstarted() && !o.mayKeepResult(o.started) {
 			if err := o.start(e); err != nil {
 				return err
 			}
 		}
 	}
-	if err := o.emitCompleted(); err != nil {
+	if err := o.queue.Release(o.emitHead); err != nil {
 		return err
 	}
 	if o.canStart() { // rows have completed without a call
 		o.ctx.Wake()
 	}
 	o.backlog.Throttle()
-	o.ctx.Meter.MessagesWaiting.Store(int64(len(o.queue)))
+	o.ctx.Meter.MessagesWaiting.Store(int64(len(o.queue.Rows)))
 	o.ctx.Meter.RequestsInFlight.Store(int64(o.calls.Flying()))
 	if err := o.flush(); err != nil {
 		return err
 	}
-	if len(o.queue) > 0 {
-		return o.passWatermark(element.Watermark{Time: o.queue[0].watermark})
+	if len(o.queue.Rows) > 0 {
+		return o.passWatermark(element.Watermark{Time: o.queue.Rows[0].watermark})
 	}
 	return o.passWatermark(o.input)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/support/async"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/state"
@@ -41,14 +42,13 @@ const MaxRowBytes = state.MaxValueBytes - headerBytes
 var counterEntry = []byte{}
 
 // marker is a timer that the key has while its queue is stored, so that a restore finds the key.
-var marker = state.Timer{Kind: state.EventTime, Time: element.MinTime + 1}
+var marker = state.Timer{Kind: state.EventTime, Time: async.MarkerTime}
 
 // storage tracks the copy of the queue in keyed state.
 type storage struct {
 	key      []byte // nil before the first row
 	hash     uint64
 	from, to uint64 // the stored sequence numbers; to is exclusive
-	next     uint64
 }
 
 func (o *Operator) rememberKey(b *batch.Batch) error {
@@ -65,14 +65,14 @@ func (o *Operator) rememberKey(b *batch.Batch) error {
 	o.stored.key, o.stored.hash = bytes.Clone(keyer.Keys.Bytes[:keyer.Keys.Offsets[1]]), keyer.Hashes[0]
 	if value, _ := o.ctx.State.GetEntry(o.slot(), queueState, counterEntry); len(value) == 8 {
 		next := binary.BigEndian.Uint64(value)
-		o.stored.from, o.stored.to, o.stored.next = next, next, next
+		o.stored.from, o.stored.to, o.queue.Next = next, next, next
 	}
 	return nil
 }
 
 // Barrier writes the changes of the queue to keyed state.
 func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
-	if s := &o.stored; s.from < s.next {
+	if o.stored.from < o.queue.Next {
 		if err := o.store(); err != nil {
 			return operator.Snapshot{}, fmt.Errorf("cannot store the queue: %w", err)
 		}
@@ -90,20 +90,20 @@ func (o *Operator) slot() state.Slot {
 func (o *Operator) store() error {
 	s, backend := &o.stored, o.ctx.State
 	slot := o.slot()
-	first := s.next - uint64(len(o.queue))
+	first := o.queue.Next - uint64(len(o.queue.Rows))
 	for sequence := s.from; sequence < min(s.to, first); sequence++ {
 		backend.DeleteEntry(slot, queueState, binary.BigEndian.AppendUint64(nil, sequence))
 	}
-	if err := backend.PutEntry(slot, queueState, counterEntry, binary.BigEndian.AppendUint64(nil, s.next)); err != nil {
+	if err := backend.PutEntry(slot, queueState, counterEntry, binary.BigEndian.AppendUint64(nil, o.queue.Next)); err != nil {
 		return err
 	}
-	if s.from, s.to = first, s.next; len(o.queue) == 0 {
+	if s.from, s.to = first, o.queue.Next; len(o.queue.Rows) == 0 {
 		backend.DeleteTimer(slot, marker)
 		return nil
 	}
 	backend.SetTimer(slot, marker)
 	var value []byte
-	for _, e := range o.queue {
+	for _, e := range o.queue.Rows {
 		if e.stored {
 			continue
 		}
@@ -140,7 +140,7 @@ func (o *Operator) restore() error {
 		}
 		o.add(e)
 	}
-	o.stored.from, o.stored.to = o.stored.next-uint64(len(o.queue)), o.stored.next
+	o.stored.from, o.stored.to = o.queue.Next-uint64(len(o.queue.Rows)), o.queue.Next
 	o.backlog.Throttle()
 	o.ctx.Wake()
 	return nil

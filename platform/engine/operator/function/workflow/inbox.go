@@ -1,4 +1,4 @@
-package udf
+package workflow
 
 import (
 	"encoding/binary"
@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 )
 
 // Limits of one address of a workflow. Signals have their own limits, so a full mailbox never blocks one.
@@ -51,7 +53,7 @@ func (a address) loadSize(q inbox) (size inboxSize, err error) {
 
 func (a address) storeSize(q inbox, size inboxSize) error {
 	if size.Messages > 0 {
-		return a.putRecord(stateInbox, q.name, encodeJSON(size))
+		return a.putRecord(stateInbox, q.name, replay.EncodeJSON(size))
 	}
 	a.moveTimer(timerSignals, &size.Expires, 0)
 	a.deleteRecord(stateInbox, q.name, 0)
@@ -109,14 +111,14 @@ func (a address) renewSignals() error {
 	if err != nil || size.Messages == 0 {
 		return err
 	}
-	a.moveTimer(timerSignals, &size.Expires, a.w.o.ctx.Clock()+SignalRetention.Microseconds())
+	a.moveTimer(timerSignals, &size.Expires, a.w.ctx.Clock()+SignalRetention.Microseconds())
 	return a.storeSize(signals, size)
 }
 
 // expireSignals discards the signals of an address without a suspended handler, whose mailbox is therefore empty.
 func (a address) expireSignals() error {
 	size, err := a.loadSize(signals)
-	a.w.o.ctx.Log.Warn("discarding signals that were never consumed by a handler", "address", a.name().String(), "signals", size.Messages)
+	a.w.ctx.Log.Warn("discarding signals that were never consumed by a handler", "address", a.name().String(), "signals", size.Messages)
 	a.backend().Clear(a.slot, a.stateID(stateInbox))
 	return err
 }

@@ -1,22 +1,23 @@
-package udf
+package workflow
 
 import (
 	"encoding/hex"
 	"reflect"
 	"testing"
 
+	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/record/functions"
 )
 
 func sampleHandler() *handler {
 	return &handler{
-		Journal: &journal{
+		Journal: &replay.Journal{
 			Clock: 1, Seed: 2, Attempt: 3, Module: "m", ID: []byte{4}, Sent: []uint64{5},
-			Steps: []*journalStep{{Digest: []byte{6}, Summary: "s", Kind: stepSignal, Signal: "t", Due: 7, Pending: true, Resumed: 8}},
+			Steps: []*replay.Step{{Digest: []byte{6}, Summary: "s", Kind: replay.StepSignal, Signal: "t", Due: 7, Pending: true, Resumed: 8}},
 			Reads: map[string][]byte{"r": {}},
-			Scans: map[string]*pinnedScan{"l": {Entries: []pinnedEntry{{[]byte{9}, []byte{10}}}, Complete: true}},
+			Scans: map[string]*replay.PinnedScan{"l": {Entries: []replay.PinnedEntry{{Key: []byte{9}, Value: []byte{10}}}, Complete: true}},
 		},
-		Code: codeVersion{Function: "f", Config: "c", Shapes: map[string]string{"a": "b"}}, Canceled: true,
+		Code: replay.CodeVersion{Function: "f", Config: "c", Shapes: map[string]string{"a": "b"}}, Canceled: true,
 		status: functions.WorkflowStatus{Module: "m"},
 	}
 }
@@ -28,10 +29,10 @@ func TestStoredHandlersStayReadable(t *testing.T) {
 		t.Errorf("the format has changed: %s", got)
 	}
 	want.Journal.Reads["absent"] = nil
-	for _, stored := range [][]byte{want.encode(), encodeJSON(want)} {
-		got := &handler{Journal: &journal{}, status: want.status}
+	for _, stored := range [][]byte{want.encode(), replay.EncodeJSON(want)} {
+		got := &handler{Journal: &replay.Journal{}, status: want.status}
 		if err := got.decode(stored); err != nil || !reflect.DeepEqual(got, want) {
-			t.Errorf("%q: got %s, %v", stored, encodeJSON(got), err)
+			t.Errorf("%q: got %s, %v", stored, replay.EncodeJSON(got), err)
 		}
 	}
 }
@@ -39,7 +40,7 @@ func TestStoredHandlersStayReadable(t *testing.T) {
 func FuzzStoredMessage(f *testing.F) {
 	m := &message{Caller: functions.Address{Type: "a/b", ID: "c"}, Typename: "t", Time: -1, value: []byte("v")}
 	f.Add(m.encode())
-	f.Add(encodeMessage(m, m.value))
+	f.Add(replay.EncodeMessage(m, m.value))
 	f.Fuzz(func(t *testing.T, stored []byte) {
 		var first, second message
 		if first.decode(stored) != nil {

@@ -1,4 +1,4 @@
-package udf
+package workflow
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -20,7 +21,8 @@ const (
 	stateInbox
 )
 
-func workflowStates() []jobgraph.State {
+// States returns the states that follow those of the function.
+func States() []jobgraph.State {
 	return []jobgraph.State{
 		{Name: functions.WorkflowStatusState, Kind: "value", Form: "framed", Codec: "json", Version: 1},
 		{Name: "workflow.journal", Kind: "map", Form: "hosted", Codec: "bytes", Version: 1},
@@ -43,7 +45,7 @@ const (
 	timerSignals        // buffered signals expire
 )
 
-func (a address) backend() state.Backend { return a.w.o.ctx.State }
+func (a address) backend() state.Backend { return a.w.ctx.State }
 
 func (a address) stateID(n int) state.ID { return state.ID(len(a.w.function.State) + n) }
 
@@ -86,7 +88,7 @@ func (a address) corrupt(err error) error {
 // loadHandler returns the suspended handler without its message and responses, or nil.
 func (a address) loadHandler() (h *handler, err error) {
 	if status, ok := a.backend().Get(a.slot, a.stateID(stateStatus)); ok {
-		h = &handler{Journal: &journal{}, stored: true}
+		h = &handler{Journal: &replay.Journal{}, stored: true}
 		err = json.Unmarshal(status, &h.status)
 		err = errors.Join(err, h.decode(a.getRecord(stateJournal, handlerRecord)))
 	}
@@ -111,7 +113,7 @@ func (a address) decodeStoredMessage(stored []byte) (m *message, err error) {
 	return m, a.corrupt(m.decode(stored))
 }
 
-func (a address) storeResponse(j *journal, number int, response []byte) error {
+func (a address) storeResponse(j *replay.Journal, number int, response []byte) error {
 	s := j.Steps[number]
 	s.Response, s.Pending, s.Due, s.Signal = response, false, 0, ""
 	return a.putRecord(stateJournal, responseRecord(number), response)
@@ -119,7 +121,7 @@ func (a address) storeResponse(j *journal, number int, response []byte) error {
 
 // storeHandler stores a suspended handler, and updates its status and timers.
 func (a address) storeHandler(h *handler) error {
-	var pending []*journalStep
+	var pending []*replay.Step
 	var until int64
 	for _, s := range h.Journal.Steps {
 		s.Response = nil // it has its own record
@@ -132,10 +134,10 @@ func (a address) storeHandler(h *handler) error {
 		h.status.Awaiting += fmt.Sprintf(" and %d more", len(pending)-1)
 	}
 	a.moveTimer(timerSteps, &h.status.Until, until)
-	if slices.ContainsFunc(pending, func(s *journalStep) bool { return s.Kind == stepEndpoint }) {
-		a.backend().SetTimer(a.slot, queueMarker)
+	if slices.ContainsFunc(pending, func(s *replay.Step) bool { return s.Kind == replay.StepEndpoint }) {
+		a.backend().SetTimer(a.slot, replay.PendingMarker)
 	} else {
-		a.backend().DeleteTimer(a.slot, queueMarker)
+		a.backend().DeleteTimer(a.slot, replay.PendingMarker)
 	}
 	if !h.stored {
 		if err := a.putRecord(stateJournal, messageRecord, h.message.encode()); err != nil {
@@ -146,7 +148,7 @@ func (a address) storeHandler(h *handler) error {
 }
 
 func (a address) storeStatus(h *handler) error {
-	return a.backend().Put(a.slot, a.stateID(stateStatus), encodeJSON(h.status))
+	return a.backend().Put(a.slot, a.stateID(stateStatus), replay.EncodeJSON(h.status))
 }
 
 func (a address) deleteHandler(h *handler) {
@@ -154,7 +156,7 @@ func (a address) deleteHandler(h *handler) {
 		return
 	}
 	a.moveTimer(timerSteps, &h.status.Until, 0)
-	a.backend().DeleteTimer(a.slot, queueMarker)
+	a.backend().DeleteTimer(a.slot, replay.PendingMarker)
 	a.backend().Clear(a.slot, a.stateID(stateStatus))
 	a.backend().Clear(a.slot, a.stateID(stateJournal))
 }

@@ -1,4 +1,4 @@
-package udf
+package workflow
 
 import (
 	"bytes"
@@ -7,6 +7,8 @@ import (
 	"fmt"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
+
+	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 )
 
 // A suspended handler and its messages are stored in MessagePack, with each struct as an array of its exported fields.
@@ -20,7 +22,7 @@ var compactFormat = func() *codec.MsgpackHandle {
 
 func encodeCompact(v any) (encoded []byte) {
 	if err := codec.NewEncoderBytes(&encoded, compactFormat).Encode(v); err != nil {
-		panic(fmt.Sprintf("udf: cannot encode a %T: %v", v, err))
+		panic(fmt.Sprintf("workflow: cannot encode a %T: %v", v, err))
 	}
 	return encoded
 }
@@ -54,7 +56,7 @@ func (m *message) encode() []byte { return append(encodeCompact(m), m.value...) 
 // decode makes the value an alias of stored.
 func (m *message) decode(stored []byte) (err error) {
 	if isJSONRecord(stored) {
-		m.value, err = decodeMessage(stored, m)
+		m.value, err = replay.DecodeMessage(stored, m)
 		return err
 	}
 	d := codec.NewDecoderBytes(stored, compactFormat)

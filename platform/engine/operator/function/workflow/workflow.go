@@ -1,4 +1,4 @@
-package udf
+package workflow
 
 import (
 	"cmp"
@@ -6,36 +6,15 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/weirstream/weir/abi/manifest"
-	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
+	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// A workflow is a stateful function whose handlers await by replay. Unlike the handlers of a keyed function, they can stay
-// suspended for days, so a suspended handler exists only in the keyed state of its address.
-//
-//	message -> idle address: start its handler <------------------------------ next message of the mailbox
-//	           suspended address: mailbox   |                                              ^
-//	                                        +-> completed: apply the effects --------------+
-//	                                        \-> suspended: send its new messages, start its steps
-//	reply, signal, timer, response, cancellation -> complete a step; after the last one, replay the handler
-
-// workflows is the part of an operator whose function is a workflow.
-type workflows struct {
-	o        *Operator
-	function *manifest.Function
-	versions codeVersions
-	requests workflowRequests
-	incoming *batch.Builder
-	due      []state.Firing
-	head     *dispatch.Operator // nil if timers ignore backlogs
-}
-
 // address is the key of one instance of the function.
 type address struct {
-	w    *workflows
+	w    *Engine
 	slot state.Slot // valid until the backend makes room
 	id   string     // can point into the batch that is being processed
 }
@@ -52,8 +31,8 @@ type message struct {
 
 // handler is a handler that has started.
 type handler struct {
-	Journal *journal    `json:"journal"`
-	Code    codeVersion `json:"code"`
+	Journal *replay.Journal    `json:"journal"`
+	Code    replay.CodeVersion `json:"code"`
 	// Canceled is set by a cancellation. Interrupt stays set until a step has failed because of it.
 	Canceled  bool `json:"canceled,omitempty"`
 	Interrupt bool `json:"interrupt,omitempty"`
@@ -63,38 +42,24 @@ type handler struct {
 	stored  bool
 }
 
-func (o *Operator) openWorkflows(f *manifest.Function) error {
-	w := &workflows{o: o, function: f, incoming: batch.NewBuilder(functions.Message)}
-	if ctx := o.ctx; len(ctx.Upstream) > 0 && !ctx.Ephemeral && ctx.Checkpoints != nil {
-		w.head, _ = ctx.Upstream[0].(*dispatch.Operator)
-	}
-	o.workflows = w
-	w.versions.open(o, f)
-	return w.requests.open(w)
-}
-
-func (w *workflows) close() error {
-	w.requests.close()
-	return w.versions.close()
-}
-
-func (w *workflows) addressAt(slot state.Slot) address {
-	key, _ := w.o.ctx.State.Key(slot)
+func (w *Engine) addressAt(slot state.Slot) address {
+	key, _ := w.ctx.State.Key(slot)
 	return address{w, slot, string(key[1:])} // a canonical key is a tag byte followed by the ID
 }
 
-func (w *workflows) addressOf(id string) address {
-	backend, key := w.o.ctx.State, append([]byte{2}, id...)
+func (w *Engine) addressOf(id string) address {
+	backend, key := w.ctx.State, append([]byte{2}, id...)
 	state.MakeRoom(backend)
 	slots := backend.Resolve(state.Keys{Bytes: key, Offsets: []int32{0, int32(len(key))}}, []uint64{functions.Address{ID: id}.Hash()}, nil)
 	return address{w, slots[0], id}
 }
 
 func (a address) name() functions.Address {
-	return functions.Address{Type: a.w.o.config.Address, ID: a.id}
+	return functions.Address{Type: a.w.function.Type, ID: a.id}
 }
 
-func (w *workflows) process(b *batch.Batch) error {
+// Process handles a batch of messages, which it does not release.
+func (w *Engine) Process(b *batch.Batch) error {
 	columns := b.Columns
 	for i := range b.Len() {
 		row := b.Row(i)
@@ -133,7 +98,7 @@ func (a address) receive(m *message) error {
 	case slices.ContainsFunc(m.chain(), func(token string) bool { return h.awaitingCall(token) >= 0 }):
 		b := a.batchOf(m)
 		defer b.Release()
-		return a.w.o.answerRefusal(fmt.Sprintf("call cycle: %s is suspended until the call that led to this one returns", a.name()), b, 0)
+		return a.w.guest.AnswerWithError(b, fmt.Sprintf("call cycle: %s is suspended until the call that led to this one returns", a.name()))
 	}
 	queued, err := a.enqueue(mailbox, "", m)
 	if err != nil || queued == 0 {
@@ -153,14 +118,14 @@ func (m *message) chain() []string {
 }
 
 func (a address) newHandler(m *message) *handler {
-	j := a.w.o.newJournal()
-	return &handler{Journal: j, Code: a.w.versions.current, message: m, status: functions.WorkflowStatus{Typename: m.Typename, Started: j.Clock, Module: j.Module}}
+	j, code := a.w.guest.NewHandler()
+	return &handler{Journal: j, Code: code, message: m, status: functions.WorkflowStatus{Typename: m.Typename, Started: j.Clock, Module: j.Module}}
 }
 
 // resume runs a handler if none of its steps is pending, and then the handlers of the mailbox, until one is suspended.
 func (a address) resume(h *handler) error {
 	for h != nil {
-		if slices.ContainsFunc(h.Journal.Steps, func(s *journalStep) bool { return s.Pending }) {
+		if slices.ContainsFunc(h.Journal.Steps, func(s *replay.Step) bool { return s.Pending }) {
 			return a.storeHandler(h)
 		}
 		steps, err := a.call(h, false)
@@ -179,28 +144,14 @@ func (a address) resume(h *handler) error {
 	return nil
 }
 
-// call runs a handler once, on the code that started it. It returns the steps at which the handler is suspended.
-func (a address) call(h *handler, readOnly bool) ([]issuedStep, error) {
+// call runs a handler once. It returns the steps at which the handler is suspended.
+func (a address) call(h *handler, readOnly bool) ([]replay.IssuedStep, error) {
 	if err := a.loadInputs(h); err != nil {
 		return nil, err
 	}
-	code, obstacle, err := a.w.versions.of(h.Journal.Module, &h.Code)
-	if err != nil {
-		return nil, err
-	}
-	if obstacle != "" {
-		return nil, a.reject(h.message, "the suspended handler cannot continue: "+obstacle, h.Canceled)
-	}
 	b := a.batchOf(h.message)
 	defer b.Release()
-	r := code.replay
-	r.use(h.Journal)
-	r.readOnly, r.canceled = readOnly, h.Canceled
-	code.resolved = append(code.resolved[:0], a.slot)
-	if err := code.handleRows(&code.inputs[0], b); err != nil || !r.suspended {
-		return nil, err
-	}
-	return r.pending(), nil
+	return a.w.guest.Run(Invocation{Message: b, Slot: a.slot, Journal: h.Journal, Code: &h.Code, ReadOnly: readOnly, Canceled: h.Canceled})
 }
 
 // finish deletes a handler, and returns that of the next message in the mailbox, or nil.
@@ -244,13 +195,12 @@ func (a address) cancel(h *handler, force bool) error {
 func (a address) reject(m *message, reason string, canceled bool) error {
 	b := a.batchOf(m)
 	defer b.Release()
-	a.w.o.replay.canceled = canceled
-	return (&rowCauses{o: a.w.o, b: b}).refuse(0, &refusal{reason: reason})
+	return a.w.guest.Reject(b, reason, canceled)
 }
 
 func (a address) batchOf(m *message) *batch.Batch {
 	b := a.w.incoming
-	b.Column(functions.MessageType).AppendString(a.w.o.config.Address)
+	b.Column(functions.MessageType).AppendString(a.w.function.Type)
 	b.Column(functions.MessageID).AppendString(a.id)
 	if m.Caller.Type == "" {
 		b.Column(functions.MessageCallerType).AppendNull()

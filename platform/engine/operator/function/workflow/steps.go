@@ -1,10 +1,11 @@
-package udf
+package workflow
 
 import (
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/store/state"
@@ -32,22 +33,22 @@ const (
 )
 
 // startSteps adds steps to a handler's journal and starts them. Some can complete immediately.
-func (a address) startSteps(h *handler, steps []issuedStep) error {
+func (a address) startSteps(h *handler, steps []replay.IssuedStep) error {
 	j := h.Journal
 	for _, issued := range steps {
-		s, r, number := issued.step, issued.request, len(j.Steps)
+		s, r, number := issued.Step, issued.Request, len(j.Steps)
 		j.Steps, s.Pending = append(j.Steps, s), true
 		if r.Ms != nil {
-			s.Due = a.w.o.ctx.Clock() + r.duration().Microseconds()
+			s.Due = a.w.ctx.Clock() + r.Duration().Microseconds()
 		}
 		var err error
 		switch {
-		case s.Kind == stepEndpoint:
+		case s.Kind == replay.StepEndpoint:
 			err = a.startRequest(j, number, r)
 		case h.Interrupt:
-		case s.Kind == stepCall:
+		case s.Kind == replay.StepCall:
 			err = a.startCall(h, number, r)
-		case s.Kind == stepSignal:
+		case s.Kind == replay.StepSignal:
 			var m *message
 			s.Signal = r.Typename
 			if m, _, err = a.dequeue(signals, s.Signal); m != nil {
@@ -68,7 +69,7 @@ func (a address) interrupt(h *handler) error {
 		return nil
 	}
 	for number, s := range h.Journal.Steps {
-		if s.Pending && s.Kind != stepEndpoint {
+		if s.Pending && s.Kind != replay.StepEndpoint {
 			h.Interrupt = false
 			if err := a.complete(h, number, outcome{Code: codeCanceled, Error: s.Summary + ": the workflow was canceled"}, nil); err != nil {
 				return err
@@ -81,18 +82,18 @@ func (a address) interrupt(h *handler) error {
 // complete records the outcome of a call, a sleep or a signal.
 func (a address) complete(h *handler, number int, result outcome, value []byte) error {
 	s := h.Journal.Steps[number]
-	if s.Kind.advancesClock() {
-		s.Resumed = max(a.w.o.ctx.Clock(), h.Journal.Clock)
+	if s.Kind.AdvancesClock() {
+		s.Resumed = max(a.w.ctx.Clock(), h.Journal.Clock)
 		result.Time = s.Resumed
 	}
-	return a.storeResponse(h.Journal, number, encodeMessage(result, value))
+	return a.storeResponse(h.Journal, number, replay.EncodeMessage(result, value))
 }
 
-func (j *journal) callToken(number int) string { return j.stepKey(number)[:callTokenBytes] }
+func callToken(j *replay.Journal, number int) string { return j.StepKey(number)[:callTokenBytes] }
 
-func (a address) startCall(h *handler, number int, r *stepRequest) error {
-	call := functions.WorkflowCall{Chain: append(h.message.chain(), h.Journal.callToken(number)), Caller: a.name()}
-	err := r.callee().Check()
+func (a address) startCall(h *handler, number int, r *replay.Request) error {
+	call := functions.WorkflowCall{Chain: append(h.message.chain(), callToken(h.Journal, number)), Caller: a.name()}
+	err := r.Callee().Check()
 	switch {
 	case err != nil:
 	case len(call.Chain) > functions.MaxCallDepth:
@@ -102,7 +103,7 @@ func (a address) startCall(h *handler, number int, r *stepRequest) error {
 	case len(r.Body) > functions.MaxValueBytes:
 		err = fmt.Errorf("the value is %d bytes long, but the limit is %d", len(r.Body), functions.MaxValueBytes)
 	default:
-		return a.w.o.send(functions.Address{Type: functions.CallType, ID: call.String()}, r.callee(), r.Typename, r.Body, h.message.Time)
+		return a.w.guest.Send(functions.Address{Type: functions.CallType, ID: call.String()}, r.Callee(), r.Typename, r.Body, h.message.Time)
 	}
 	return a.complete(h, number, outcome{Code: codeFailed, Error: fmt.Sprintf("%s: %v", h.Journal.Steps[number].Summary, err)}, nil)
 }
@@ -110,7 +111,7 @@ func (a address) startCall(h *handler, number int, r *stepRequest) error {
 // awaitingCall returns the number of the pending call with a token, or -1.
 func (h *handler) awaitingCall(token string) int {
 	for number, s := range h.Journal.Steps {
-		if s.Pending && s.Kind == stepCall && h.Journal.callToken(number) == token {
+		if s.Pending && s.Kind == replay.StepCall && callToken(h.Journal, number) == token {
 			return number
 		}
 	}
@@ -122,7 +123,7 @@ func (h *handler) awaitingSignal(typename string) int {
 	if h == nil {
 		return -1
 	}
-	return slices.IndexFunc(h.Journal.Steps, func(s *journalStep) bool { return s.Pending && s.Kind == stepSignal && s.Signal == typename })
+	return slices.IndexFunc(h.Journal.Steps, func(s *replay.Step) bool { return s.Pending && s.Kind == replay.StepSignal && s.Signal == typename })
 }
 
 // receiveReply completes a call. It ignores a second reply, and a reply after a timeout or a cancellation.
@@ -151,7 +152,7 @@ func (a address) receiveReply(h *handler, m *message) error {
 
 func (a address) receiveSignal(h *handler, m *message) error {
 	if number := h.awaitingSignal(m.Typename); number >= 0 {
-		if due := h.Journal.Steps[number].Due; due != 0 && due < min(m.Time, a.w.o.ctx.Clock()) { // a backlog has delayed the timeout
+		if due := h.Journal.Steps[number].Due; due != 0 && due < min(m.Time, a.w.ctx.Clock()) { // a backlog has delayed the timeout
 			if err := a.expireSteps(h, due); err != nil {
 				return err
 			}
@@ -168,31 +169,30 @@ func (a address) receiveSignal(h *handler, m *message) error {
 	return a.renewSignals()
 }
 
-// timerHorizon returns the time up to which the operator's processing-time timers can fire. The timers of a workflow wait
-// for the messages that were stored before them.
-func (o *Operator) timerHorizon(now int64) int64 {
-	if o.workflows == nil || o.workflows.head == nil {
+// timerHorizon returns the time up to which timers can fire. They wait for the messages that were stored before them.
+func (w *Engine) timerHorizon(now int64) int64 {
+	if w.head == nil {
 		return now
 	}
-	return o.workflows.head.Horizon(now)
+	return w.head.Horizon(now)
 }
 
 // horizonPoll is how often a task checks whether delayed timers can fire.
 const horizonPoll = 10 * time.Millisecond
 
 // NextTimer implements operator.TimerScheduler.
-func (o *Operator) NextTimer(now, stored int64) int64 {
-	if stored <= now && o.timerHorizon(now) < stored {
+func (w *Engine) NextTimer(now, stored int64) int64 {
+	if stored <= now && w.timerHorizon(now) < stored {
 		return now + horizonPoll.Microseconds()
 	}
 	return stored
 }
 
-// fire handles some of the timers that are due.
-func (w *workflows) fire(now int64) error {
-	backend := w.o.ctx.State
-	now = w.o.timerHorizon(now)
-	if next, ok := backend.NextTimer(state.ProcessingTime); !ok || next > now || w.o.ctx.Crowded != nil && w.o.ctx.Crowded() {
+// Timers handles some of the timers that are due.
+func (w *Engine) Timers(now int64) error {
+	backend := w.ctx.State
+	now = w.timerHorizon(now)
+	if next, ok := backend.NextTimer(state.ProcessingTime); !ok || next > now || w.ctx.Crowded != nil && w.ctx.Crowded() {
 		return nil
 	}
 	state.MakeRoom(backend)
@@ -203,7 +203,7 @@ func (w *workflows) fire(now int64) error {
 		switch {
 		case err != nil:
 		case h != nil && w.awaitsFeedback(h):
-			a.moveTimer(timerSteps, &h.status.Until, w.o.ctx.Clock()+dispatch.FeedbackGrace.Microseconds())
+			a.moveTimer(timerSteps, &h.status.Until, w.ctx.Clock()+dispatch.FeedbackGrace.Microseconds())
 			err = a.storeStatus(h)
 		case h != nil:
 			err = a.expireSteps(h, now)
@@ -218,15 +218,10 @@ func (w *workflows) fire(now int64) error {
 }
 
 // awaitsFeedback reports whether a signal or a reply that was sent before the handler's timeout may still be in flight.
-func (w *workflows) awaitsFeedback(h *handler) bool {
-	return w.head != nil && slices.ContainsFunc(h.Journal.Steps, func(s *journalStep) bool {
-		return s.Pending && s.Due != 0 && s.Kind != stepSleep && w.head.AwaitsFeedback(s.Due, w.o.ctx.Clock())
+func (w *Engine) awaitsFeedback(h *handler) bool {
+	return w.head != nil && slices.ContainsFunc(h.Journal.Steps, func(s *replay.Step) bool {
+		return s.Pending && s.Due != 0 && s.Kind != replay.StepSleep && w.head.AwaitsFeedback(s.Due, w.ctx.Clock())
 	})
-}
-
-// IsWorkflow reports whether the operator runs a workflow with the given function type.
-func (o *Operator) IsWorkflow(functionType []byte) bool {
-	return o.workflows != nil && o.config.Address == string(functionType)
 }
 
 // expireSteps completes the sleeps that have ended and the steps that have timed out.
@@ -236,7 +231,7 @@ func (a address) expireSteps(h *handler, now int64) error {
 			continue
 		}
 		var result outcome
-		if s.Kind != stepSleep {
+		if s.Kind != replay.StepSleep {
 			result = outcome{Code: codeTimeout, Error: s.Summary + ": timed out"}
 		}
 		if err := a.complete(h, number, result, nil); err != nil {

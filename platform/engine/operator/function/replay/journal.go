@@ -1,0 +1,192 @@
+package replay
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"time"
+
+	"github.com/weirstream/weir/platform/engine/operator/support/async"
+	"github.com/weirstream/weir/platform/record/connector/endpoint"
+	"github.com/weirstream/weir/platform/record/functions"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// Journal makes every call of a handler for the same cause see the same inputs. The order of its fields, and of those
+// of Step, is stored by workflows: add fields only at the end.
+type Journal struct {
+	Clock   int64   `json:"clock"`
+	Seed    uint64  `json:"seed"`
+	Attempt uint32  `json:"attempt"`
+	Module  string  `json:"module"`       // that started the handler
+	ID      []byte  `json:"id,omitempty"` // the basis of its idempotency keys
+	Steps   []*Step `json:"steps,omitempty"`
+	// Reads and Scans have what the handler read from broadcast state and state with a TTL. A nil value was absent.
+	Reads map[string][]byte      `json:"reads,omitempty"`
+	Scans map[string]*PinnedScan `json:"scans,omitempty"`
+	// Sent has a digest of each output row that a workflow has emitted.
+	Sent []uint64 `json:"sent,omitempty"`
+}
+
+// Step is one step that a handler awaits.
+type Step struct {
+	Digest   []byte `json:"digest"`
+	Summary  string `json:"summary"`
+	Response []byte `json:"response,omitempty"` // in the ABI's encoding; nil until it arrives
+
+	// Only workflows set the remaining fields.
+	Kind    StepKind `json:"kind,omitempty"`
+	Signal  string   `json:"signal,omitempty"`  // the type name that a signal step awaits
+	Due     int64    `json:"due,omitempty"`     // the end of a sleep or a timeout
+	Pending bool     `json:"pending,omitempty"` // it has started and has no response yet
+	Resumed int64    `json:"resumed,omitempty"` // the handler's clock after a sleep or a signal
+
+	issuedAs [sha256.Size]byte // the hash of the request as the guest encoded it; not stored
+}
+
+// StepKind is the field step of a request in the ABI.
+type StepKind string
+
+// The kinds of steps.
+const (
+	StepEndpoint StepKind = ""
+	StepCall     StepKind = "call"
+	StepSleep    StepKind = "sleep"
+	StepSignal   StepKind = "signal"
+)
+
+// AdvancesClock reports whether the handler's clock moves to the completion of the step. Such a step is never concurrent
+// with another, so every replay sees the same clock at the same point.
+func (k StepKind) AdvancesClock() bool { return k == StepSleep || k == StepSignal }
+
+// Request is a step as a handler issues it.
+type Request struct {
+	endpoint.Request
+	Kind     StepKind `json:"step,omitempty"`
+	Type     string   `json:"type,omitempty"` // of the callee
+	ID       string   `json:"id,omitempty"`
+	Typename string   `json:"typename,omitempty"` // of the call's message or of the signal
+	Ms       *int64   `json:"ms,omitempty"`       // the duration of a sleep, or a timeout
+}
+
+// maxWait is the longest sleep or timeout.
+const maxWait = 10 * 366 * 24 * time.Hour
+
+// Callee returns the address of a call.
+func (r *Request) Callee() functions.Address { return functions.Address{Type: r.Type, ID: r.ID} }
+
+func (r *Request) String() string {
+	switch r.Kind {
+	case StepCall:
+		return "call to " + r.Callee().String()
+	case StepSleep:
+		return "sleep for " + r.Duration().String()
+	case StepSignal:
+		return "signal " + r.Typename
+	case StepEndpoint:
+	}
+	return r.Request.String()
+}
+
+// Duration returns the length of a sleep or a timeout. Ms must be set.
+func (r *Request) Duration() time.Duration {
+	return time.Duration(max(*r.Ms, 0)) * time.Millisecond
+}
+
+// DecodeRequest parses and validates a step in the ABI's encoding.
+func DecodeRequest(encoded []byte) (*Request, error) {
+	r := &Request{}
+	body, err := DecodeMessage(encoded, r)
+	r.Body = bytes.Clone(body)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("invalid request: %w", err)
+	case r.Kind != StepEndpoint && r.Kind != StepCall && !r.Kind.AdvancesClock():
+		return nil, fmt.Errorf("unknown step %q: upgrade Weir", r.Kind)
+	case r.Kind == StepSleep && r.Ms == nil:
+		return nil, errors.New("a sleep operation requires a duration")
+	case r.Ms != nil && *r.Ms > maxWait.Milliseconds():
+		return nil, fmt.Errorf("the sleep or timeout duration (%d ms) exceeds the limit of ten years", *r.Ms)
+	}
+	return r, nil
+}
+
+// Size returns the approximate size of the journal, which can be nil, in bytes.
+func (j *Journal) Size() int {
+	if j == nil {
+		return 0
+	}
+	n := 8 * len(j.Sent)
+	for _, s := range j.Steps {
+		n += len(s.Digest) + len(s.Summary) + len(s.Response)
+	}
+	for name, value := range j.Reads {
+		n += len(name) + len(value)
+	}
+	for _, s := range j.Scans {
+		for _, e := range s.Entries {
+			n += len(e.Key) + len(e.Value)
+		}
+	}
+	return n
+}
+
+// EncodeMessage returns the ABI's encoding of a request or response: a line of JSON, followed by the body.
+func EncodeMessage(head any, body []byte) []byte {
+	return append(append(EncodeJSON(head), '\n'), body...)
+}
+
+// DecodeMessage is the inverse of EncodeMessage. The body aliases encoded.
+func DecodeMessage(encoded []byte, head any) (body []byte, err error) {
+	line, body, ok := bytes.Cut(encoded, []byte{'\n'})
+	if !ok {
+		return nil, errors.New("expected a JSON header line followed by a body")
+	}
+	return body, json.Unmarshal(line, head)
+}
+
+// EncodeJSON encodes plain data, which cannot fail.
+func EncodeJSON(v any) []byte {
+	encoded, err := json.Marshal(v)
+	if err != nil {
+		panic(fmt.Sprintf("replay: cannot encode a %T: %v", v, err))
+	}
+	return encoded
+}
+
+// EncodeResponse returns the ABI's encoding of an endpoint's response.
+func EncodeResponse(r endpoint.Response) []byte {
+	if r.Headers == nil {
+		r.Headers = map[string]string{}
+	}
+	return EncodeMessage(r, r.Body)
+}
+
+// StepKey returns the idempotency key of a step.
+func (j *Journal) StepKey(number int) string {
+	key := sha256.Sum256(fmt.Appendf(nil, "%x %d %x", j.ID, number, j.Steps[number].Digest))
+	return hex.EncodeToString(key[:16])
+}
+
+// CodeVersion identifies, together with the journal's module, the code on which a handler has started. The order of its
+// fields is stored; see Journal.
+type CodeVersion struct {
+	Function string `json:"function"`
+	Config   string `json:"config,omitempty"`
+	// Shapes has the stored schema of each state for which it differs from the function's own. Stored field IDs are never
+	// reused, so the schema stays valid in later revisions.
+	Shapes map[string]string `json:"shapes,omitempty"`
+}
+
+// Equal reports whether two versions are the same.
+func (v *CodeVersion) Equal(other *CodeVersion) bool {
+	return v.Function == other.Function && v.Config == other.Config && maps.Equal(v.Shapes, other.Shapes)
+}
+
+// PendingMarker is the timer of each key that has a stored queue or a workflow's pending request. See async.MarkerTime.
+var PendingMarker = state.Timer{Kind: state.EventTime, Name: math.MaxUint16, Time: async.MarkerTime}

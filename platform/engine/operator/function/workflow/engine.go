@@ -1,0 +1,105 @@
+// Package workflow schedules the handlers of workflows: their steps, mailboxes, signals, timers and requests. It runs
+// user code only through the interface Guest.
+//
+// A workflow is a stateful function whose handlers await by replay. Unlike the handlers of a keyed function, they can stay
+// suspended for days, so a suspended handler exists only in the keyed state of its address.
+//
+//	message -> idle address: start its handler <------------------------------ next message of the mailbox
+//	           suspended address: mailbox   |                                              ^
+//	                                        +-> completed: apply the effects --------------+
+//	                                        \-> suspended: send its new messages, start its steps
+//	reply, signal, timer, response, cancellation -> complete a step; after the last one, replay the handler
+package workflow
+
+import (
+	"github.com/weirstream/weir/abi/manifest"
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/function/replay"
+	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
+	"github.com/weirstream/weir/platform/engine/operator/support/async"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector/endpoint"
+	"github.com/weirstream/weir/platform/record/functions"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// Guest runs the handlers of a workflow, and emits their output.
+type Guest interface {
+	// NewHandler returns the journal and the code of a handler that starts now.
+	NewHandler() (*replay.Journal, replay.CodeVersion)
+	// Run calls a handler until it is suspended, and returns the steps that it awaits. Without steps, the handler has
+	// completed and its effects are applied, or it has failed and its message is rejected.
+	Run(Invocation) ([]replay.IssuedStep, error)
+	// Reject makes a message a dead letter, and reports the reason to its caller.
+	Reject(message *batch.Batch, reason string, canceled bool) error
+	// AnswerWithError only reports the reason to the caller.
+	AnswerWithError(message *batch.Batch, reason string) error
+	// Send emits a message on behalf of a handler.
+	Send(from, to functions.Address, typename string, value []byte, time int64) error
+	// PublishUsage updates the metrics of the guest.
+	PublishUsage()
+}
+
+// Invocation is one call of a handler.
+type Invocation struct {
+	Message *batch.Batch // one row: the message that started the handler
+	Slot    state.Slot   // of the address
+	Journal *replay.Journal
+	Code    *replay.CodeVersion // on which the handler has started
+	// ReadOnly forbids steps and discards state changes.
+	ReadOnly bool
+	// Canceled keeps a failure of the handler from failing the job.
+	Canceled bool
+}
+
+// Engine runs the addresses of one workflow in one task. Its methods correspond to those of an operator.
+type Engine struct {
+	ctx       *operator.Context
+	function  *manifest.Function
+	guest     Guest
+	endpoints *async.Endpoints
+	configs   map[string]endpoint.Config
+	requests  requests
+	incoming  *batch.Builder
+	due       []state.Firing
+	head      *dispatch.Operator // nil if timers ignore backlogs
+}
+
+// New returns an engine, which the caller must close before its endpoints.
+func New(ctx *operator.Context, f *manifest.Function, guest Guest, endpoints *async.Endpoints, configs map[string]endpoint.Config) *Engine {
+	w := &Engine{ctx: ctx, function: f, guest: guest, endpoints: endpoints, configs: configs, incoming: batch.NewBuilder(functions.Message)}
+	if len(ctx.Upstream) > 0 && !ctx.Ephemeral && ctx.Checkpoints != nil {
+		w.head, _ = ctx.Upstream[0].(*dispatch.Operator)
+	}
+	r := &w.requests
+	r.w, r.lastBarrier = w, ctx.RestoredFrom
+	r.backlog = async.Backlog{Checkpoints: ctx.Checkpoints, Wake: ctx.Wake}
+	r.calls = async.New[requestResult](max(endpoints.Backlog(), 1), ctx.Wake)
+	return w
+}
+
+// Restore schedules the requests that were pending at the checkpoint.
+func (w *Engine) Restore() error { return w.requests.restore() }
+
+// Woken delivers responses and sends further requests.
+func (w *Engine) Woken() error { return w.requests.advance() }
+
+// Status counts only requests, so a pipeline can sleep while handlers await other steps.
+func (w *Engine) Status() operator.Status { return w.requests.backlog.Status() }
+
+// Barrier starts a new epoch of requests. Handlers are always in keyed state, so nothing needs to be written.
+func (w *Engine) Barrier(id uint64) { w.requests.lastBarrier = id }
+
+// Committed releases the requests that a checkpoint has stored. It is safe for concurrent use.
+func (w *Engine) Committed(c operator.Commit) {
+	if !c.Durable && len(w.function.Endpoints) > 0 {
+		w.requests.committed.Store(c.Checkpoint)
+		w.ctx.Wake()
+	}
+}
+
+// Close cancels the outstanding requests.
+func (w *Engine) Close() {
+	w.requests.calls.Close()
+	w.requests.backlog.Close()
+}
