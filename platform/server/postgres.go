@@ -7,7 +7,6 @@ import (
 	"net"
 
 	"github.com/weirstream/weir/platform/access/pgwire"
-	"github.com/weirstream/weir/platform/access/pgwire/dialect"
 )
 
 // postgresProtocol is the ALPN protocol that PostgreSQL clients request in the TLS handshake.
@@ -19,7 +18,7 @@ func (s *process) servePostgres() error {
 		return nil
 	}
 	o := pgwire.Options{
-		Queries: s.queries.WithDialect(dialect.Rewrite), Version: s.options.Version, Log: s.log().With("part", "postgres"),
+		Queries: s.queries.Strict(), Version: s.options.Version, Log: s.log().With("part", "postgres"),
 		Namespace: func(name string) bool { _, ok := s.node.View().Namespace(name); return ok },
 	}
 	if gate := s.gate(); gate != nil {

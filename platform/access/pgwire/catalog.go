@@ -77,8 +77,12 @@ func (a *about) typeOf(column string) string {
 func (a *about) isStored(name string) bool {
 	if a.stored == nil {
 		a.stored = map[string]bool{}
+		read := map[string]bool{}
+		for _, t := range a.statement.Tables() {
+			read[strings.ToLower(t.Name)] = true
+		}
 		for _, table := range a.tables() {
-			if !a.statement.Uses(table) {
+			if !read[strings.ToLower(table)] {
 				continue
 			}
 			a.stored[table] = true

@@ -82,6 +82,17 @@ func TestCatalogQueriesAreComplete(t *testing.T) {
 			t.Errorf("%s: got %s, want SQLSTATE %s", sql, got, want)
 		}
 	}
+	// Positions count the characters of the whole query string. The mark § precedes them.
+	for _, marked := range []string{
+		"SET TIME ZONE 'Asia/Tokyo'; SELECT 'é',\n §missing FROM pg_class, flink", "SELECT 'é'; SELECT 1 §^ 2", "SELECT 'é'; COPY v (k, §missing) TO STDOUT",
+		"SELECT 'é'; SELECT §json_object()",
+	} {
+		before, after, _ := strings.Cut(marked, "§")
+		var failure *pgconn.PgError
+		if err := conn.Exec(t.Context(), before+after).Close(); !errors.As(err, &failure) || int(failure.Position) != len([]rune(before))+1 {
+			t.Errorf("%s: got %#v", marked, err)
+		}
+	}
 }
 
 func TestSettingsFollowTransactions(t *testing.T) {

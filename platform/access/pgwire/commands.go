@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/weirstream/weir/platform/access/pgwire/dialect"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/service/query"
 )
 
@@ -22,30 +21,10 @@ type meaning struct {
 	fetch *fetching
 	copy  *copying // the COPY format; nil for ordinary rows
 
-	sql     string
-	before  int // the length of the generated prefix of sql
-	text    *dialect.Text
-	labels  func([]string) []string
-	about   *about
-	catalog map[string]*query.Supplied
-	last    *description // nil unless it is a prepared lookup
-}
-
-// place maps a position in sql to an offset in the client's query.
-func (m *meaning) place(at problem.Pos) (int, bool) {
-	if m.text == nil {
-		return 0, false
-	}
-	rest, begin := m.sql, 0
-	for line := 1; line < at.Line; line++ {
-		next := strings.IndexByte(rest, '\n') + 1
-		rest, begin = rest[next:], begin+next
-	}
-	for range at.Column - 1 {
-		_, size := utf8.DecodeRuneInString(rest)
-		rest, begin = rest[size:], begin+size
-	}
-	return m.text.Place(begin - m.before), begin >= m.before
+	query  *query.Statement // nil unless the planner runs the statement
+	labels func([]string) []string
+	about  *about
+	last   *description // nil unless it is a prepared lookup
 }
 
 // nothings maps the commands that change no data to their command tags.
@@ -57,8 +36,8 @@ var nothings = map[string]string{
 // writes lists the keywords of statements that modify data or objects.
 var writes = []string{"INSERT", "UPDATE", "DELETE", "MERGE", "CREATE", "ALTER", "DROP", "TRUNCATE", "GRANT", "REVOKE", "COMMENT", "REFRESH", "CALL"}
 
-// understand interprets a statement. The parameters are literals in Weir's SQL.
-func (c *session) understand(s *dialect.Statement, parameters []string) (*meaning, error) {
+// understand interprets a statement.
+func (c *session) understand(s *dialect.Statement, arguments []syntax.Argument) (*meaning, error) {
 	first, second := "SELECT", ""
 	if len(s.Words) > 0 {
 		first = s.Words[0]
@@ -69,7 +48,7 @@ func (c *session) understand(s *dialect.Statement, parameters []string) (*meanin
 	if c.transaction == failed && !slices.Contains([]string{"ROLLBACK", "ABORT", "COMMIT", "END"}, first) {
 		return nil, &refusal{code: abortedTransaction, text: "current transaction is aborted, commands ignored until end of transaction block", hint: "end the transaction with ROLLBACK"}
 	}
-	if words := strings.ToUpper(strings.Join(s.Values(), " ")); nothings[first] != "" && strings.HasSuffix(words, "AND CHAIN") {
+	if nothings[first] != "" && strings.HasSuffix(strings.ToUpper(strings.Join(s.Values(), " ")), "AND CHAIN") {
 		return nil, &refusal{code: notSupported, text: first + " AND CHAIN is not supported", hint: "start the next transaction with BEGIN"}
 	}
 	if tag := nothings[first]; tag != "" {
@@ -96,7 +75,7 @@ func (c *session) understand(s *dialect.Statement, parameters []string) (*meanin
 	case first == "SHOW" && !slices.Contains([]string{"TABLES", "VIEWS", "FUNCTIONS", "CREATE"}, second):
 		return c.show(s.Values())
 	case first == "DECLARE":
-		return c.declare(s, parameters)
+		return c.declare(s, arguments)
 	case first == "FETCH":
 		return c.fetch(s.Values())
 	case first == "COPY":
@@ -107,8 +86,8 @@ func (c *session) understand(s *dialect.Statement, parameters []string) (*meanin
 		return nil, &refusal{code: readOnly, text: first + " is not allowed: the PostgreSQL port is read-only", hint: "create tables with weir sql, and materialized views with weir pipeline apply FILE.sql"}
 	case !slices.Contains([]string{"SELECT", "WITH", "VALUES", "EXPLAIN", "SHOW", "DESCRIBE", "DESC"}, first):
 		return nil, &refusal{code: notSupported, text: first + " is not supported", hint: "the PostgreSQL port only runs queries"}
-	case s.Uses(typeInformationQuery):
-		return typeInformation(parameters), nil
+	case s.Defines(typeInformationQuery):
+		return typeInformation(arguments), nil
 	case s.Empty():
 		m := &meaning{ready: &weirv1.RunQueryResponse{}}
 		for _, label := range s.Labels(nil) {
@@ -116,20 +95,32 @@ func (c *session) understand(s *dialect.Statement, parameters []string) (*meanin
 		}
 		return m, nil
 	}
+	return c.query(s, arguments)
+}
+
+// query interprets a statement that the query service answers.
+func (c *session) query(s *dialect.Statement, arguments []syntax.Argument) (*meaning, error) {
 	about := &about{session: c, statement: s}
-	m := &meaning{about: about, labels: s.Labels, text: s.In(about.world(), parameters)}
-	if zone := c.settings["timezone"]; zone != "UTC" {
-		m.sql = "SET 'table.local-time-zone' = " + dialect.Quote(zone) + "; "
+	parsed, bad := s.Resolve(about.world(), arguments)
+	if bad != nil {
+		return nil, refusalAt(syntaxError, bad, s.Offset)
 	}
 	views, tables, err := about.catalog()
 	if err != nil {
 		return nil, err
 	}
-	m.sql, m.catalog = m.sql+views, tables
-	m.before = len(m.sql)
-	m.sql += m.text.SQL
+	m := &meaning{about: about, labels: s.Labels}
 	if len(tables) == 0 {
-		m.ready = c.lookUp(c.server.options.Queries.PrepareLookup(m.text.SQL), nil)
+		if m.ready = c.lookUp(c.server.options.Queries.PrepareParsedLookup(parsed), nil); m.ready != nil {
+			return m, nil
+		}
+	}
+	if bad := dialect.Rewrite(parsed.Statement, c.namespace); bad != nil {
+		return nil, refusalAt(about.undefined(bad.From), bad, s.Offset)
+	}
+	m.query = &query.Statement{Namespace: c.namespace, Parsed: parsed, Preamble: views, Tables: tables}
+	if zone := c.settings["timezone"]; zone != "UTC" {
+		m.query.Preamble = "SET 'table.local-time-zone' = " + dialect.Quote(zone) + "; " + views
 	}
 	return m, nil
 }

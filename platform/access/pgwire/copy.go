@@ -8,20 +8,21 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/weirstream/weir/platform/access/pgwire/dialect"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
 // copying formats rows for COPY. It reuses its buffer.
 type copying struct {
-	*dialect.Copy
+	*syntax.Copy
 	line []byte
 }
 
 func (c *session) copies(s *dialect.Statement) (*meaning, error) {
-	read, bad := s.Copied()
+	read, bad := s.Copy()
 	if bad != nil {
-		return nil, &refusal{code: notSupported, text: bad.Message, at: bad.At + 1}
+		return nil, refusalAt(notSupported, bad, s.Offset)
 	}
-	m, err := c.understand(read.Query, nil)
+	m, err := c.understand(&dialect.Statement{Source: read.Query}, nil)
 	if err != nil {
 		return nil, err
 	}

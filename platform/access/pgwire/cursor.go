@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/weirstream/weir/platform/access/pgwire/dialect"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
 // fetching is a FETCH of rows from a cursor, which is a portal with its own statement.
@@ -17,7 +18,7 @@ type fetching struct {
 }
 
 // declare creates a cursor, which is closed when its transaction ends.
-func (c *session) declare(s *dialect.Statement, parameters []string) (*meaning, error) {
+func (c *session) declare(s *dialect.Statement, arguments []syntax.Argument) (*meaning, error) {
 	name, query := s.Cursor()
 	switch {
 	case query == nil:
@@ -27,7 +28,7 @@ func (c *session) declare(s *dialect.Statement, parameters []string) (*meaning, 
 	case len(c.portals) >= MaxPrepared:
 		return nil, &refusal{code: overLimit, text: fmt.Sprintf("the connection has reached the limit of %d portals and cursors", MaxPrepared)}
 	}
-	asked, err := c.understand(query, parameters)
+	asked, err := c.understand(&dialect.Statement{Source: query}, arguments)
 	if err != nil {
 		return nil, err
 	}

@@ -70,18 +70,20 @@ var codes = []struct {
 	{query.ErrBusy, overLimit}, {catalog.ErrLimit, overLimit}, {catalog.ErrStale, superseded}, {catalog.ErrTooLarge, tooLarge}, {catalog.ErrInvalid, syntaxError}, {catalog.ErrNotFound, noTable},
 }
 
-// undefined returns the error code for a problem at a byte offset in the client's query: that of an undefined object if
-// an unknown name starts there, and otherwise that of a syntax error.
-func (m *meaning) undefined(at int) string {
-	if _, bad := syntax.Parse(m.text.SQL); len(bad) > 0 {
-		return syntaxError
-	}
-	switch name, role := m.about.statement.NameAt(at); {
-	case role == dialect.TableName && !slices.Contains(m.about.tables(), name):
+// refusalAt returns the refusal for an error in a statement that starts at an offset of the client's query.
+func refusalAt(code string, err *syntax.Error, offset int) *refusal {
+	return &refusal{code: code, text: err.Message, hint: err.Hint, at: offset + err.From + 1}
+}
+
+// undefined returns the error code for a problem at a byte offset in the statement: that of an undefined object if an
+// unknown name starts there, and otherwise that of a syntax error.
+func (a *about) undefined(at int) string {
+	switch name, role := a.statement.NameAt(at); {
+	case role == dialect.TableName && !slices.Contains(a.tables(), name):
 		return noTable
 	case role == dialect.FunctionName:
 		return noFunction
-	case role == dialect.ColumnName && m.about.typeOf(name) == "":
+	case role == dialect.ColumnName && a.typeOf(name) == "":
 		return noColumn
 	}
 	return syntaxError
@@ -112,10 +114,8 @@ func (c *session) errorOf(err error, asked *meaning, text string) *pgproto3.Erro
 		for _, more := range bad.Problems[1:] {
 			out.Detail += fmt.Sprintln(more.Message)
 		}
-		if asked != nil && first.Pos.Line > 0 {
-			if at, ok := asked.place(first.Pos); ok {
-				out.Position, out.Code = position(text, at), asked.undefined(at)
-			}
+		if at, ok := query.StatementOffset(first.Pos); ok && asked != nil && asked.query != nil {
+			out.Position, out.Code = position(text, asked.about.statement.Offset+at), asked.about.undefined(at)
 		}
 	}
 	return out

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/platform/access/pgwire/dialect"
-	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/service/query"
 )
 
@@ -18,7 +18,7 @@ type prepared struct {
 	text      string
 	statement *dialect.Statement // nil for an empty query
 	oids      []uint32           // the parameter types as the client sees them
-	kinds     []string           // the types that the client declared, in Weir's SQL; empty: taken from the context
+	casts     []syntax.Type      // the types that the client declared; without a name, the type is taken from the context
 	lookup    query.Lookup       // nil unless the statement can be a lookup by key
 	described description
 }
@@ -81,7 +81,7 @@ func (c *session) parse(m *pgproto3.Parse) error {
 	statements, bad := dialect.Parse(m.Query)
 	switch {
 	case bad != nil:
-		return &refusal{code: syntaxError, text: bad.Message, at: bad.At + 1}
+		return refusalAt(syntaxError, bad, 0)
 	case len(statements) > 1:
 		return &refusal{code: syntaxError, text: "cannot insert multiple commands into a prepared statement", hint: "send the statements separately"}
 	case len(c.prepared) >= MaxPrepared && c.prepared[m.Name] == nil:
@@ -91,22 +91,22 @@ func (c *session) parse(m *pgproto3.Parse) error {
 	if len(statements) == 1 {
 		p.statement = statements[0]
 		values := (&about{session: c, statement: p.statement}).world()
-		p.kinds = p.statement.ParameterTypes(values)
-		ambiguous := p.statement.AmbiguousParameters(values)
-		for i, kind := range p.kinds {
+		kinds, ambiguous := p.statement.ParameterTypes(values)
+		p.casts = make([]syntax.Type, len(kinds))
+		for i, kind := range kinds {
 			element, list := strings.CutSuffix(kind, dialect.Array)
 			oid := dialect.TypeOf(element).OID
 			if list {
 				oid = dialect.ArrayOIDs[oid]
 			}
-			if p.statement.Uses(typeInformationQuery) { // asyncpg would inspect any other type with the same query
+			if p.statement.Defines(typeInformationQuery) { // asyncpg would inspect any other type with the same query
 				oid = pgtype.OIDArrayOID
 			}
-			if p.kinds[i] = ""; i < len(m.ParameterOIDs) && m.ParameterOIDs[i] != 0 {
+			if i < len(m.ParameterOIDs) && m.ParameterOIDs[i] != 0 {
 				oid = m.ParameterOIDs[i]
-				p.kinds[i] = kindOf(oid)
+				p.casts[i] = castOf(oid)
 			} else if ambiguous[i] { // a parameter has one type in the whole statement
-				p.kinds[i] = kindOf(oid)
+				p.casts[i] = castOf(oid)
 			}
 			p.oids = append(p.oids, oid)
 		}
@@ -117,17 +117,19 @@ func (c *session) parse(m *pgproto3.Parse) error {
 	return nil
 }
 
-// kindOf returns the Weir SQL type for a type OID. An empty result means a string.
-func kindOf(oid uint32) string {
-	for element, array := range dialect.ArrayOIDs {
-		if array == oid && kindOf(element) != "" {
-			return kindOf(element) + " ARRAY"
-		}
+// parameterCasts maps the OIDs of parameter types to Weir's types. A value of any other type is read as a string literal.
+var parameterCasts = map[uint32]syntax.Type{
+	pgtype.BoolOID: {Name: "BOOLEAN"}, pgtype.ByteaOID: {Name: "BYTES"}, pgtype.Int2OID: {Name: "SMALLINT"}, pgtype.Int4OID: {Name: "INT"}, pgtype.Int8OID: {Name: "BIGINT"},
+	pgtype.Float4OID: {Name: "FLOAT"}, pgtype.Float8OID: {Name: "DOUBLE"}, pgtype.NumericOID: {Name: "DECIMAL"}, pgtype.DateOID: {Name: "DATE"},
+	pgtype.TimeOID: {Name: "TIME", Precision: []int{6}}, pgtype.TimestampOID: {Name: "TIMESTAMP", Precision: []int{6}}, pgtype.TimestamptzOID: {Name: "TIMESTAMP_LTZ", Precision: []int{6}},
+}
+
+// castOf returns the type to which a parameter is cast. Its name is empty if there is none.
+func castOf(oid uint32) syntax.Type {
+	if element, ok := parameterCasts[elementOID(oid)]; ok {
+		return syntax.Type{Name: "ARRAY", Of: []syntax.Type{element}}
 	}
-	return map[uint32]string{
-		pgtype.BoolOID: "BOOLEAN", pgtype.ByteaOID: "BYTES", pgtype.Int2OID: "SMALLINT", pgtype.Int4OID: "INT", pgtype.Int8OID: "BIGINT", pgtype.Float4OID: "FLOAT", pgtype.Float8OID: "DOUBLE",
-		pgtype.NumericOID: "DECIMAL", pgtype.DateOID: "DATE", pgtype.TimeOID: "TIME(6)", pgtype.TimestampOID: "TIMESTAMP(6)", pgtype.TimestamptzOID: "TIMESTAMP_LTZ(6)",
-	}[oid]
+	return parameterCasts[oid]
 }
 
 func (c *session) bind(m *pgproto3.Bind) error {
@@ -179,22 +181,11 @@ func (c *session) withParameters(p *prepared, m *pgproto3.Bind) (*meaning, error
 	if rows := c.lookUp(lookup, values); rows != nil {
 		return &meaning{ready: rows, labels: p.statement.Labels, last: &p.described}, nil
 	}
+	arguments := make([]syntax.Argument, len(values))
 	for i, b := range m.Parameters {
-		literal := "NULL"
-		if b != nil {
-			literal = dialect.Quote(values[i])
-		}
-		values[i] = typed(literal, p.kinds[i])
+		arguments[i] = syntax.Argument{Text: values[i], Null: b == nil, Type: p.casts[i]}
 	}
-	return c.admitted(p.statement, values)
-}
-
-// typed casts a literal to a type. Without one, the literal takes its type from the context.
-func typed(literal, kind string) string {
-	if kind == "" {
-		return literal
-	}
-	return "CAST(" + literal + " AS " + kind + ")"
+	return c.admitted(p.statement, arguments)
 }
 
 func (c *session) describe(m *pgproto3.Describe) (*meaning, string, error) {
@@ -214,9 +205,9 @@ func (c *session) describe(m *pgproto3.Describe) (*meaning, string, error) {
 		c.backend.Send(&pgproto3.NoData{})
 		return nil, "", nil
 	}
-	samples := make([]string, len(p.kinds))
-	for i, kind := range p.kinds {
-		samples[i] = typed("NULL", kind)
+	samples := make([]syntax.Argument, len(p.casts))
+	for i, cast := range p.casts {
+		samples[i] = syntax.Argument{Null: true, Type: cast}
 	}
 	asked, err := c.admitted(p.statement, samples)
 	if err != nil {
@@ -244,7 +235,7 @@ func (c *session) columns(m *meaning, formats []int16) error {
 		defer done(nil)
 		c.reader.watch()
 		var err error
-		if from, err = c.server.options.Queries.Describe(query.WithTables(ctx, m.catalog), &weirv1.RunQueryRequest{Namespace: c.namespace, Sql: m.sql}); err != nil {
+		if from, err = c.server.options.Queries.DescribeStatement(ctx, m.query); err != nil {
 			return err
 		}
 	}

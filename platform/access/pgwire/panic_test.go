@@ -4,26 +4,28 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/service/query"
 )
 
-// buggyQueries panics when it runs a query, and also when it prepares one that mentions "session".
+// buggyQueries panics when it runs a query, and also when it prepares one that reads the table session.
 type buggyQueries struct{ numbers }
 
-func (buggyQueries) PrepareLookup(sql string) query.Lookup {
-	if strings.Contains(sql, "session") {
+func (buggyQueries) PrepareParsedLookup(p *syntax.Parsed) query.Lookup {
+	if slices.Contains(syntax.Reads(p.Statement), "session") {
 		panic("a bug in the session")
 	}
 	return nil
 }
 
-func (buggyQueries) Run(context.Context, *weirv1.RunQueryRequest, func(*weirv1.RunQueryResponse) error) error {
+func (buggyQueries) RunStatement(context.Context, *query.Statement, func(*weirv1.RunQueryResponse) error) error {
 	panic("a bug in the planner")
 }
 
@@ -45,7 +47,7 @@ func TestAPanicFailsOnlyItsQueryOrConnection(t *testing.T) {
 			t.Errorf("a panic in the query returned %v", err)
 		}
 	}
-	if err := conn.Exec(t.Context(), "SELECT 'session' FROM numbers").Close(); err == nil || !conn.IsClosed() {
+	if err := conn.Exec(t.Context(), "SELECT n FROM session").Close(); err == nil || !conn.IsClosed() {
 		t.Errorf("a panic in the session returned %v, want a closed connection", err)
 	}
 }

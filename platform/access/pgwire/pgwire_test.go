@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/platform/access/pgwire/dialect"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/service/query"
 )
 
@@ -24,8 +26,8 @@ type numbers struct{}
 
 var numberColumn = []*weirv1.QueryColumn{{Name: "n", Type: "BIGINT"}}
 
-func (numbers) Run(_ context.Context, r *weirv1.RunQueryRequest, send func(*weirv1.RunQueryResponse) error) error {
-	endless := strings.Contains(r.GetSql(), "endless")
+func (numbers) RunStatement(_ context.Context, s *query.Statement, send func(*weirv1.RunQueryResponse) error) error {
+	endless := slices.Contains(syntax.Reads(s.Parsed.Statement), "endless")
 	if err := send(&weirv1.RunQueryResponse{Columns: numberColumn}); err != nil {
 		return err
 	}
@@ -40,9 +42,9 @@ func (numbers) Run(_ context.Context, r *weirv1.RunQueryRequest, send func(*weir
 	return nil
 }
 
-func (numbers) PrepareLookup(string) query.Lookup { return nil }
+func (numbers) PrepareParsedLookup(*syntax.Parsed) query.Lookup { return nil }
 
-func (numbers) Describe(context.Context, *weirv1.RunQueryRequest) ([]*weirv1.QueryColumn, error) {
+func (numbers) DescribeStatement(context.Context, *query.Statement) ([]*weirv1.QueryColumn, error) {
 	return numberColumn, nil
 }
 func (numbers) Tables(context.Context, string) []string { return []string{"numbers"} }
@@ -119,6 +121,7 @@ func TestMessagesAreAnsweredInOrder(t *testing.T) {
 	}{
 		{[]pgproto3.FrontendMessage{&pgproto3.Query{String: "SELECT n FROM numbers; SHOW search_path;"}}, "RowDescription 1 2 3 4 5 SELECT-5 RowDescription public SELECT-1 I"},
 		{[]pgproto3.FrontendMessage{&pgproto3.Query{String: " -- nothing"}}, "EmptyQueryResponse I"},
+		{[]pgproto3.FrontendMessage{&pgproto3.Query{String: "SELECT 1; SELECT 1::; SELECT 2"}}, "RowDescription 1 2 3 4 5 SELECT-5 42601 I"},
 		{[]pgproto3.FrontendMessage{&pgproto3.Query{String: "SELECT 1; DROP x; SELECT 2"}}, "RowDescription 1 2 3 4 5 SELECT-5 25006 I"},
 		{[]pgproto3.FrontendMessage{ // rows in several fetches
 			&pgproto3.Parse{Query: "SELECT n FROM numbers WHERE n > $1"}, &pgproto3.Describe{ObjectType: 'S'}, &pgproto3.Bind{Parameters: [][]byte{[]byte("0")}},
@@ -133,7 +136,7 @@ func TestMessagesAreAnsweredInOrder(t *testing.T) {
 		{[]pgproto3.FrontendMessage{&pgproto3.Query{String: "SET search_path TO a; DISCARD ALL; SHOW search_path"}}, "SET DISCARD-ALL RowDescription public SELECT-1 I"},
 		{[]pgproto3.FrontendMessage{&pgproto3.Execute{Portal: "none"}, &pgproto3.Sync{}}, "34000 I"},
 		{[]pgproto3.FrontendMessage{&pgproto3.Bind{PreparedStatement: "none"}, &pgproto3.Sync{}}, "26000 I"},
-		{[]pgproto3.FrontendMessage{&pgproto3.Query{String: "BEGIN; SELECT n FROM numbers LIMIT 1::; SELECT 1"}}, "BEGIN RowDescription 1 2 3 4 5 SELECT-5 RowDescription 1 2 3 4 5 SELECT-5 T"},
+		{[]pgproto3.FrontendMessage{&pgproto3.Query{String: "BEGIN; SELECT n FROM numbers LIMIT 1; SELECT 1"}}, "BEGIN RowDescription 1 2 3 4 5 SELECT-5 RowDescription 1 2 3 4 5 SELECT-5 T"},
 		{[]pgproto3.FrontendMessage{&pgproto3.Query{String: `DECLARE "c" NO SCROLL CURSOR FOR SELECT n FROM numbers; FETCH FORWARD 2 FROM "c"; FETCH c`}}, "DECLARE-CURSOR RowDescription 1 2 FETCH-2 RowDescription 3 FETCH-1 T"},
 		{[]pgproto3.FrontendMessage{&pgproto3.Query{String: "FETCH ALL IN c; FETCH c; CLOSE c"}}, "RowDescription 4 5 FETCH-2 RowDescription FETCH-0 CLOSE-CURSOR T"},
 		{[]pgproto3.FrontendMessage{&pgproto3.Query{String: "DELETE FROM x"}}, "25006 E"},
@@ -161,7 +164,7 @@ func TestCopyQuotesValuesOnlyWhenRequired(t *testing.T) {
 		if bad != nil {
 			t.Fatal(bad)
 		}
-		read, bad := statements[0].Copied()
+		read, bad := statements[0].Copy()
 		if bad != nil {
 			t.Fatal(bad)
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/platform/access/pgwire/dialect"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/panics"
-	"github.com/weirstream/weir/platform/service/query"
 )
 
 // answer is a query result that is being sent to the client.
@@ -42,8 +41,7 @@ func (c *session) ask(m *meaning, formats []int16) (*answer, error) {
 		go func() { // ends when stop cancels ctx
 			defer close(a.portions)
 			a.failure = panics.Catch(func() error {
-				request := &weirv1.RunQueryRequest{Namespace: c.namespace, Sql: m.sql}
-				return c.server.options.Queries.Run(query.WithTables(ctx, m.catalog), request, func(r *weirv1.RunQueryResponse) error { return a.enqueue(ctx, r) })
+				return c.server.options.Queries.RunStatement(ctx, m.query, func(r *weirv1.RunQueryResponse) error { return a.enqueue(ctx, r) })
 			})
 		}()
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/panics"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/service/query"
 )
 
@@ -37,10 +38,10 @@ const (
 
 // Queries executes SQL queries.
 type Queries interface {
-	Run(ctx context.Context, r *weirv1.RunQueryRequest, send func(*weirv1.RunQueryResponse) error) error
-	// PrepareLookup returns nil unless the query can be a lookup by key.
-	PrepareLookup(sql string) query.Lookup
-	Describe(ctx context.Context, r *weirv1.RunQueryRequest) ([]*weirv1.QueryColumn, error)
+	RunStatement(ctx context.Context, s *query.Statement, send func(*weirv1.RunQueryResponse) error) error
+	// PrepareParsedLookup returns nil unless the query can be a lookup by key.
+	PrepareParsedLookup(p *syntax.Parsed) query.Lookup
+	DescribeStatement(ctx context.Context, s *query.Statement) ([]*weirv1.QueryColumn, error)
 	Tables(ctx context.Context, namespace string) []string
 	Columns(ctx context.Context, namespace, table string) ([]*weirv1.QueryColumn, error)
 }

@@ -8,13 +8,14 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/weirstream/weir/platform/access/pgwire/dialect"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
 // simple runs the statements of a query string in order, until one fails.
 func (c *session) simple(text string) error {
 	statements, bad := dialect.Parse(text)
 	if bad != nil {
-		c.backend.Send(c.errorOf(&refusal{code: syntaxError, text: bad.Message, at: bad.At + 1}, nil, text))
+		c.backend.Send(c.errorOf(refusalAt(syntaxError, bad, 0), nil, text))
 		return c.ready()
 	}
 	if len(statements) == 0 {
@@ -38,13 +39,13 @@ func (c *session) simple(text string) error {
 }
 
 // admitted interprets a statement if the session's token is still valid.
-func (c *session) admitted(s *dialect.Statement, parameters []string) (*meaning, error) {
+func (c *session) admitted(s *dialect.Statement, arguments []syntax.Argument) (*meaning, error) {
 	if gate := c.server.options.Gate; gate != nil {
 		if err := gate.Still(c.principal); err != nil {
 			return nil, err
 		}
 	}
-	return c.understand(s, parameters)
+	return c.understand(s, arguments)
 }
 
 func (c *session) one(m *meaning) error {

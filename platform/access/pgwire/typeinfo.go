@@ -9,10 +9,11 @@ import (
 
 	"github.com/weirstream/weir/platform/access/pgwire/dialect"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// typeInformationQuery is a name that identifies the query of typeInformation.
+// typeInformationQuery is the WITH table that identifies the query of typeInformation.
 const typeInformationQuery = "typeinfo_tree"
 
 var digitRuns = regexp.MustCompile(`\d+`)
@@ -67,13 +68,16 @@ func sizesOf(kind string, t dialect.Type) []any {
 
 // typeInformation answers the recursive query with which asyncpg inspects array types. Its
 // parameter lists type OIDs. The engine has no recursive queries.
-func typeInformation(parameters []string) *meaning {
+func typeInformation(arguments []syntax.Argument) *meaning {
 	m := &meaning{ready: &weirv1.RunQueryResponse{}}
 	for _, c := range columns(`oid BIGINT, ns STRING, name STRING, kind BYTES, basetype BIGINT, elemtype BIGINT, elemdelim BYTES, range_subtype BIGINT,
 		attrtypoids STRING, attrnames STRING, depth INT, basetype_name STRING, elemtype_name STRING, range_subtype_name STRING`) {
 		m.ready.Columns = append(m.ready.Columns, &weirv1.QueryColumn{Name: c.name, Type: c.kind})
 	}
-	wanted := digitRuns.FindAllString(strings.Join(parameters, " "), -1)
+	var wanted []string
+	for _, a := range arguments {
+		wanted = append(wanted, digitRuns.FindAllString(a.Text, -1)...)
+	}
 	for _, t := range dialect.Types {
 		if element, ok := dialect.TypeByOID(elementOID(t.OID)); ok && slices.Contains(wanted, strconv.FormatUint(uint64(t.OID), 10)) {
 			// The kind b and the delimiter "," are bytes, and so in Base64.

@@ -43,10 +43,10 @@ type StateCatalog interface {
 // Listed is a Topics that reports which of its Names are views.
 type Listed interface{ Views() []string }
 
-// Rewriter is implemented by Topics whose queries are written in another SQL dialect.
-// Only the query whose rows are shown is rewritten: views keep their meaning.
-type Rewriter interface {
-	Rewrite(q *syntax.Query) (*syntax.Query, *syntax.Error)
+// AdHocCatalog is the Topics of an ad hoc query on a server.
+type AdHocCatalog interface {
+	// Parsed returns the statement in another dialect whose Script is being compiled, or nil for an ordinary script.
+	Parsed() *syntax.Parsed
 }
 
 // Script is a compiled SQL script.
@@ -100,6 +100,9 @@ func (r *reader) compile() {
 	statements, errs := syntax.ParseMetered(r.text, r.meter)
 	for _, e := range errs {
 		r.problem(e)
+	}
+	if adHoc, ok := r.topics.(AdHocCatalog); ok && adHoc.Parsed() != nil {
+		adHoc.Parsed().Substitute(statements, r.meter)
 	}
 	r.options.choosePlanVersion(statements, r.topics)
 	r.checkScriptSettings(statements)
@@ -246,14 +249,7 @@ func (r *reader) scalarBinder(scope scalar.Scope) *scalar.Binder {
 }
 
 func (r *reader) show(s *syntax.Show) *syntax.Error {
-	q := s.Query
-	if dialect, ok := r.topics.(Rewriter); ok {
-		var err *syntax.Error
-		if q, err = dialect.Rewrite(q); err != nil {
-			return err
-		}
-	}
-	rows, err := r.maintainedQuery(q)
+	rows, err := r.maintainedQuery(s.Query)
 	if err != nil {
 		return err
 	}

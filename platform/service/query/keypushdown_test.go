@@ -16,7 +16,7 @@ import (
 )
 
 // narrowed plans a query over a view v with the given key, and returns how the view is read.
-func narrowed(t *testing.T, d Dialect, key, sql string) *held {
+func narrowed(t *testing.T, postgres bool, key, sql string) *held {
 	t.Helper()
 	v := pipelines.View{Config: view.Config{Name: "v", Columns: []view.Column{
 		{Name: "city", Type: sqltype.String()}, {Name: "id", Type: sqltype.Of(sqltype.Int)}, {Name: "n", Type: sqltype.Of(sqltype.BigInt)},
@@ -34,7 +34,20 @@ func narrowed(t *testing.T, d Dialect, key, sql string) *held {
 	if v.Input, err = schema.New(fields...); err != nil {
 		t.Fatal(err)
 	}
-	tables := &tables{dialect: d, views: &queryViews{listed: true, known: []pipelines.View{v}, held: map[string]*held{}}}
+	tables := &tables{views: &queryViews{listed: true, known: []pipelines.View{v}, held: map[string]*held{}}}
+	if postgres {
+		statements, bad := dialect.Parse(sql)
+		if bad != nil {
+			t.Fatal(bad)
+		}
+		if tables.parsed, bad = statements[0].Resolve(&dialect.SessionValues{}, nil); bad != nil {
+			t.Fatal(bad)
+		}
+		if bad := dialect.Rewrite(tables.parsed.Statement, "default"); bad != nil {
+			t.Fatal(bad)
+		}
+		sql = tables.parsed.Script("")
+	}
 	script, problems := sqlfile.ParseOnce("query", sql, tables)
 	if len(problems) > 0 {
 		t.Fatalf("%s: %v", sql, problems)
@@ -63,10 +76,10 @@ func TestFiltersOnKeysReadOnlyThoseKeys(t *testing.T) {
 		{"id", "id NOT IN (5, 7)", scan},
 		{"id", "id = 2 + 3", "5"},
 		{"id", "ARRAY_CONTAINS(ARRAY[5, 7], id)", "5 7"},
-		{"id", "pg: id = PG_ANY('{5,NULL,7}')", "5 7"},
-		{"id", "pg: id = PG_ANY(ARRAY[5, 7])", "5 7"},
-		{"id", "pg: id = PG_ANY(CAST('{5,7}' AS BIGINT ARRAY))", "5 7"},
-		{"id", "pg: id <> PG_ANY('{5,7}')", scan},
+		{"id", "pg: id = ANY('{5,NULL,7}')", "5 7"},
+		{"id", "pg: id = ANY(ARRAY[5, 7])", "5 7"},
+		{"id", "pg: id = ANY(CAST('{5,7}' AS BIGINT ARRAY))", "5 7"},
+		{"id", "pg: id <> ANY('{5,7}')", scan},
 		{"id", "pg: id IN ('5', 7) OR id = CAST('9' AS BIGINT)", "5 7 9"},
 		{"city id", "pg: (city, id) IN (('Oslo', 5), ('Rome', 6))", `["Oslo",5] ["Rome",6]`},
 		{"d", "d = DATE '2026-01-02'", "2026-01-02"},
@@ -75,12 +88,8 @@ func TestFiltersOnKeysReadOnlyThoseKeys(t *testing.T) {
 		{"price", "price IN (1.5, 2)", "1.50 2.00"},
 		{"price", "price = 1.555", scan},
 	} {
-		var d Dialect
 		where, postgres := strings.CutPrefix(c.where, "pg: ")
-		if postgres {
-			d = dialect.Rewrite
-		}
-		h := narrowed(t, d, c.key, "SELECT city, id, n FROM v WHERE "+where)
+		h := narrowed(t, postgres, c.key, "SELECT city, id, n FROM v WHERE "+where)
 		by, err := h.Input.Project(h.Key...)
 		if err != nil {
 			t.Fatal(err)
@@ -114,7 +123,7 @@ func TestLimitWithoutOrderEndsTheScan(t *testing.T) {
 		"SELECT * FROM v OFFSET 5 ROWS":                        0,
 	} {
 		var got int64
-		if l := narrowed(t, nil, "id", sql).limit; l != nil {
+		if l := narrowed(t, false, "id", sql).limit; l != nil {
 			got = l.rows
 		}
 		if got != want {

@@ -29,12 +29,31 @@ type Lookup func(ctx context.Context, namespace string, parameters []string) *we
 
 const placeholderPrefix = "\x00"
 
-// Placeholder returns the string literal that stands for a parameter of a Lookup, counted from 0.
-func Placeholder(i int) string { return "'" + placeholderPrefix + strconv.Itoa(i) + "'" }
+// Placeholder returns the string that stands for a parameter of a Lookup, counted from 0.
+func Placeholder(i int) string { return placeholderPrefix + strconv.Itoa(i) }
 
 // PrepareLookup parses a query. It returns nil if the query does not have the form of a lookup.
 func (s *Service) PrepareLookup(sql string) Lookup {
-	q := parseLookup(sql)
+	if len(sql) > maxLookupSQLBytes {
+		return nil
+	}
+	statements, errs := syntax.Parse(sql)
+	if len(errs) > 0 || len(statements) != 1 {
+		return nil
+	}
+	return s.prepareLookup(statements[0], false)
+}
+
+// PrepareParsedLookup is PrepareLookup for a statement in PostgreSQL's dialect that has not been rewritten.
+func (s *Service) PrepareParsedLookup(p *syntax.Parsed) Lookup {
+	if p.Bytes > maxLookupSQLBytes {
+		return nil
+	}
+	return s.prepareLookup(p.Statement, true)
+}
+
+func (s *Service) prepareLookup(statement syntax.Statement, untyped bool) Lookup {
+	q := lookupOf(statement)
 	if q == nil {
 		return nil
 	}
@@ -43,7 +62,7 @@ func (s *Service) PrepareLookup(sql string) Lookup {
 			return nil
 		}
 		err := s.options.Views.Read(ctx, namespace, q.name, func(v *views.Version) (err error) {
-			out, err = s.lookup(ctx, lookup{q, v, parameters, s.dialect != nil})
+			out, err = s.lookup(ctx, lookup{q, v, parameters, untyped})
 			return err
 		})
 		if err != nil {
@@ -65,15 +84,8 @@ type lookupQuery struct {
 	positions []int
 }
 
-func parseLookup(sql string) *lookupQuery {
-	if len(sql) > maxLookupSQLBytes {
-		return nil
-	}
-	statements, errs := syntax.Parse(sql)
-	if len(errs) > 0 || len(statements) != 1 {
-		return nil
-	}
-	show, ok := statements[0].(*syntax.Show)
+func lookupOf(statement syntax.Statement) *lookupQuery {
+	show, ok := statement.(*syntax.Show)
 	if !ok || len(show.Query.With) > 0 || len(show.Query.Order) > 0 || show.Query.Skip != nil {
 		return nil
 	}

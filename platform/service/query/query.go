@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
@@ -84,9 +85,8 @@ type Service struct {
 	options   Options
 	running   *admission
 	number    *atomic.Uint64
-	dialect   Dialect // nil: Flink's
-	strict    bool    // see Strict
-	nonFinite bool    // see KeepNonFinite
+	strict    bool // see Strict
+	nonFinite bool // see KeepNonFinite
 }
 
 // New returns the service.
@@ -158,7 +158,8 @@ func columnsOf(script *sqlfile.Script) (out []*weirv1.QueryColumn) {
 }
 
 func (s *Service) tables(ctx context.Context, namespace string) *tables {
-	t := &tables{ctx: ctx, topics: s.options.Topics, pipelines: s.options.Pipelines, namespace: topics.Namespace(namespace), dialect: s.dialect, supplied: suppliedTables(ctx)}
+	st := statementOf(ctx)
+	t := &tables{ctx: ctx, topics: s.options.Topics, pipelines: s.options.Pipelines, namespace: topics.Namespace(namespace), parsed: st.Parsed, supplied: st.Tables}
 	t.views = &queryViews{service: s, held: map[string]*held{}, manifests: map[string]*snapshot.Manifest{}}
 	return t
 }
@@ -241,7 +242,7 @@ func (s *Service) planMetered(meter *budget.Meter, r *weirv1.RunQueryRequest, ta
 		return nil, nil, err
 	}
 	if tables.usesSecrets {
-		if err := admitSecrets(auth.From(tables.ctx), r.GetSql()); err != nil {
+		if err := admitSecrets(auth.From(tables.ctx), r.GetSql(), statementOf(tables.ctx).trees()...); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -267,7 +268,7 @@ type tables struct {
 	views       *queryViews
 	namespace   string
 	notes       []string
-	dialect     Dialect
+	parsed      *syntax.Parsed // nil for an ordinary script
 	supplied    map[string]*Supplied
 	usesSecrets bool                                             // the planner has looked up a secret
 	drafts      func(name string) (statement string, found bool) // pending changes to persistent tables; nil if there are none

@@ -27,7 +27,7 @@ func (s *Service) admitRequests(ctx context.Context, namespace, sql string, plan
 	case len(plan.File.Endpoints) > 0 || pipelines.AnyOperator(plan.Graph, sendsRequests):
 		return "", problem.Hint(fmt.Errorf("namespace %s does not allow tokens with the read role to call models or HTTP endpoints: %w", namespace, auth.ErrDenied),
 			"use a token with the deploy role, or ask an admin to run: weir namespace limit %s --read-token-requests allow", namespace)
-	case setsOptions(sql): // the caller could choose the host of any connector
+	case setsOptions(sql, statementOf(ctx).trees()...): // the caller could choose the host of any connector
 		return cluster.OfflineQueryUID, nil
 	}
 	return cluster.ReadTokenQueryUID, nil

@@ -20,18 +20,6 @@ type Supplied struct {
 	Rows   [][]any
 }
 
-type suppliedKey struct{}
-
-// WithTables returns a context whose queries can read the given tables by name.
-func WithTables(ctx context.Context, tables map[string]*Supplied) context.Context {
-	return context.WithValue(ctx, suppliedKey{}, tables)
-}
-
-func suppliedTables(ctx context.Context) map[string]*Supplied {
-	tables, _ := ctx.Value(suppliedKey{}).(map[string]*Supplied)
-	return tables
-}
-
 // suppliedSource reads the wanted columns of a supplied table.
 type suppliedSource struct {
 	*Supplied

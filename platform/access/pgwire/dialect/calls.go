@@ -5,153 +5,165 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
-// fixedCalls maps functions to results that do not depend on their arguments. $user, $database and $version are placeholders.
-var fixedCalls = map[string]string{
-	"version": "$version", "current_database": "$database", "current_catalog": "$database", "current_schema": "'" + publicSchema + "'",
-	"pg_get_userbyid": "$user", "pg_backend_pid": "$pid", "pg_advisory_unlock_all": "''", "pg_is_in_recovery": "FALSE", "pg_encoding_to_char": "'UTF8'", "pg_my_temp_schema": "0",
-	"pg_table_is_visible": "TRUE", "pg_type_is_visible": "TRUE", "pg_function_is_visible": "TRUE", "pg_is_other_temp_schema": "FALSE",
-	"has_table_privilege": "TRUE", "has_schema_privilege": "TRUE", "has_database_privilege": "TRUE", "has_column_privilege": "TRUE", "has_any_column_privilege": "TRUE",
-	"pg_get_expr": null, "pg_get_viewdef": null, "pg_get_constraintdef": null, "pg_get_indexdef": null, "pg_get_partkeydef": null, "pg_get_triggerdef": null,
-	"obj_description": null, "col_description": null, "shobj_description": null, "pg_tablespace_location": null,
-	"pg_get_serial_sequence": null, "pg_table_size": noNumber, "pg_relation_size": noNumber, "pg_total_relation_size": noNumber, "pg_database_size": noNumber,
+// constant is a literal, or a NULL of the type that is its kind.
+type constant struct{ kind, text string }
+
+var (
+	yes, no    = constant{"BOOLEAN", "TRUE"}, constant{"BOOLEAN", "FALSE"}
+	nullString = constant{kind: "STRING"}
+	nullNumber = constant{kind: "BIGINT"}
+)
+
+func (c constant) at(n syntax.Node) syntax.Expr {
+	if c != nullString && c != nullNumber {
+		return literalAt(n, c.kind, c.text)
+	}
+	return castAt(n, literalAt(n, "NULL", ""), c.kind)
+}
+
+func castAt(n syntax.Node, value syntax.Expr, kind string) syntax.Expr {
+	cast := &syntax.Cast{Value: value, Type: syntax.Type{Span: n.At(), Name: kind}}
+	cast.Span = n.At()
+	return cast
+}
+
+func numberAt(n syntax.Node, value uint32) syntax.Expr {
+	return literalAt(n, "NUMBER", strconv.FormatUint(uint64(value), 10))
+}
+
+func stringsAt(n syntax.Node, values ...string) syntax.Expr {
+	array := &syntax.Items{Kind: "ARRAY"}
+	array.Span = n.At()
+	for _, v := range values {
+		array.List = append(array.List, literalAt(n, "TEXT", v))
+	}
+	return array
+}
+
+// fixedCalls maps functions to results that depend on neither their arguments nor the session.
+var fixedCalls = map[string]constant{
+	"pg_advisory_unlock_all": {"TEXT", ""}, "pg_is_in_recovery": no, "pg_encoding_to_char": {"TEXT", "UTF8"}, "pg_my_temp_schema": {"NUMBER", "0"},
+	"pg_table_is_visible": yes, "pg_type_is_visible": yes, "pg_function_is_visible": yes, "pg_is_other_temp_schema": no,
+	"has_table_privilege": yes, "has_schema_privilege": yes, "has_database_privilege": yes, "has_column_privilege": yes, "has_any_column_privilege": yes,
+	"pg_get_expr": nullString, "pg_get_viewdef": nullString, "pg_get_constraintdef": nullString, "pg_get_indexdef": nullString, "pg_get_partkeydef": nullString,
+	"pg_get_triggerdef": nullString, "obj_description": nullString, "col_description": nullString, "shobj_description": nullString,
+	"pg_tablespace_location": nullString, "pg_get_serial_sequence": nullString,
+	"pg_table_size": nullNumber, "pg_relation_size": nullNumber, "pg_total_relation_size": nullNumber, "pg_database_size": nullNumber,
 }
 
 var readPrivilege = regexp.MustCompile(`(?i)select|usage|connect`)
 
-// niladic lists the words that are function calls if there is no table whose columns they could name.
-var niladic = map[string]string{"USER": "$user", "CURRENT_USER": "$user", "SESSION_USER": "$user", "CURRENT_ROLE": "$user", "CURRENT_CATALOG": "$database", "CURRENT_SCHEMA": "'" + publicSchema + "'"}
-
-func (w *writer) fixed(s string) string {
-	switch s {
-	case "$user":
-		return Quote(w.world.User)
-	case "$database":
-		return Quote(w.world.Database)
-	case "$pid":
-		return strconv.FormatUint(uint64(w.world.Process), 10)
-	case "$version":
-		return Quote("PostgreSQL " + w.setting("server_version"))
-	}
-	return s
-}
-
-func (w *writer) setting(name string) string {
-	if w.world.Setting == nil {
+// niladicName returns the lowercase name of a function that is written without parentheses, or an empty string for a column.
+func niladicName(c *syntax.Column) string {
+	name := strings.ToLower(c.Parts[0].Text)
+	if len(c.Parts) > 1 || quoted(&c.Parts[0]) || !slices.Contains([]string{"user", "current_user", "session_user", "current_role", "current_catalog", "current_schema"}, name) {
 		return ""
 	}
-	return w.world.Setting(name)
+	return name
 }
 
-// arguments returns the token range of each argument of a call.
-func (s *Statement) arguments(open int) (out [][2]int) {
-	end := s.tokens[open].match
-	from := open + 1
-	for i := from; i <= end; i++ {
-		switch t := &s.tokens[i]; {
-		case i == end || t.is(","):
-			if i > from {
-				out = append(out, [2]int{from, i})
-			}
-			from = i + 1
-		case t.match > i:
-			i = t.match
-		}
+// sessionValue returns the result of a function that describes the session, or nil for any other name.
+func (r *resolver) sessionValue(at syntax.Node, name string) syntax.Expr {
+	switch name {
+	case "user", "current_user", "session_user", "current_role", "pg_get_userbyid":
+		return literalAt(at, "TEXT", r.session.User)
+	case "current_database", "current_catalog":
+		return literalAt(at, "TEXT", r.session.Database)
+	case "current_schema":
+		return literalAt(at, "TEXT", publicSchema)
+	case "pg_backend_pid":
+		return numberAt(at, r.session.Process)
+	case "version":
+		return literalAt(at, "TEXT", "PostgreSQL "+r.session.Setting("server_version"))
 	}
-	return out
+	return nil
 }
 
-// call translates a function that has a different form in Weir, and returns the index of the token after the call. It
-// returns 0 if the call requires no translation.
-func (w *writer) call(i int) int {
-	name, open := strings.ToLower(w.tokens[i].text), i+1
-	end := w.tokens[open].match + 1
-	if s, ok := fixedCalls[name]; ok {
-		if last := &w.tokens[end-2]; strings.HasSuffix(name, "_privilege") && last.kind == text && !readPrivilege.MatchString(last.text) {
-			s = "FALSE"
-		}
-		w.put(i, w.fixed(s))
-		return end
+// call returns the result of a function that describes the session or the catalog, or nil for any other function.
+func (r *resolver) call(c *syntax.Call) syntax.Expr {
+	name, args := functionName(c), c.Args
+	if c.Over != nil || c.Filter != nil {
+		return nil
 	}
-	args := w.arguments(open)
-	first := ""
-	if len(args) > 0 && (args[0][1] == args[0][0]+1 || args[0][1] == args[0][0]+3 && w.tokens[args[0][0]+1].is("::")) {
-		first = w.constant(args[0][0])
+	if value := r.sessionValue(c, name); value != nil {
+		return value
 	}
-	// A parameter has no value while the statement is being described.
-	unbound := len(args) > 0 && w.tokens[args[0][0]].kind == parameter && w.number(args[0][0]) < len(w.parameters) && w.parameters[w.number(args[0][0])] == "NULL"
-	write := func(parts ...any) int {
-		for _, p := range parts {
-			switch p := p.(type) {
-			case string:
-				w.put(i, p)
-			case int:
-				w.tokensTo(args[p][0], args[p][1])
+	if result, ok := fixedCalls[name]; ok {
+		if strings.HasSuffix(name, "_privilege") && len(args) > 0 {
+			if privilege, ok := stringOf(args[len(args)-1]); ok && !readPrivilege.MatchString(privilege) {
+				result = no
 			}
 		}
-		return end
+		return result.at(c)
 	}
+	if len(args) == 0 {
+		return nil
+	}
+	value := args[0]
+	if cast, ok := value.(*syntax.Cast); ok {
+		value = cast.Value
+	}
+	first, _ := stringOf(value)
+	unbound := isNullLiteral(value) // as a parameter is while the statement is being described
 	switch {
-	case name == "current_setting" && first != "" && (w.setting(first) != "" || len(args) == 1 && first == "application_name"):
-		return write(Quote(w.setting(first)))
+	case name == "current_setting" && first != "" && (r.session.Setting(first) != "" || len(args) == 1 && first == "application_name"):
+		return literalAt(c, "TEXT", r.session.Setting(first))
 	case name == "current_setting" && (first != "" && len(args) == 2 || unbound):
-		return write(null)
+		return nullString.at(c)
 	case name == "set_config" && len(args) > 1 && first != "" && !slices.Contains([]string{"timezone", "statement_timeout"}, strings.ToLower(first)):
-		return write("CAST(", 1, "AS STRING)") // the other settings do not affect results
-	case name == "substring" && len(args) == 1 && w.lengthFirst(args[0]) > 0:
-		at := w.lengthFirst(args[0])
-		args = [][2]int{{args[0][0], at}, {at, args[0][1]}}
-		return write("SUBSTRING(", 0, "FROM 1", 1, ")")
+		return castAt(c, args[1], "STRING") // the other settings do not affect results
 	case name == "current_schemas" && len(args) == 1:
-		return write("CASE WHEN", 0, "THEN ARRAY['pg_catalog', 'public'] ELSE ARRAY['public'] END")
-	case name == "pg_size_pretty" && w.names(open, func(s string) bool { return fixedCalls[s] == noNumber }),
-		name == "array_to_string" && w.readsCatalog() && w.names(open, func(s string) bool { return strings.HasSuffix(s, "acl") || strings.HasSuffix(s, "options") }):
-		return write(null)
+		out := &syntax.Case{Whens: []syntax.When{{If: args[0], Then: stringsAt(c, "pg_catalog", publicSchema)}}, Else: stringsAt(c, publicSchema)}
+		out.Span = c.Span
+		return out
+	case name == "pg_size_pretty" && contains(c, func(e syntax.Expr) bool { return fixedCalls[functionName(e)] == nullNumber }),
+		name == "array_to_string" && r.readsCatalog() && contains(c, isNullArray):
+		return nullString.at(c)
 	case name == "to_regtype" && len(args) == 1:
-		parts := []any{"CASE", 0}
+		out := &syntax.Case{Operand: args[0]}
+		out.Span = c.Span
 		for _, t := range Types {
-			parts = append(parts, "WHEN "+Quote(t.Name)+", "+Quote(t.Internal)+" THEN "+strconv.FormatUint(uint64(t.OID), 10))
+			out.Whens = append(out.Whens, syntax.When{If: literalAt(c, "TEXT", t.Name), Then: numberAt(c, t.OID)}, syntax.When{If: literalAt(c, "TEXT", t.Internal), Then: numberAt(c, t.OID)})
 		}
-		return write(append(parts, "END")...)
+		return out
 	case name == "parse_ident" && first != "":
-		var parts []string
-		for _, p := range strings.Split(first, ".") {
-			parts = append(parts, Quote(strings.Trim(p, `"`)))
+		parts := strings.Split(first, ".")
+		for i := range parts {
+			parts[i] = strings.Trim(parts[i], `"`)
 		}
-		return write("ARRAY[" + strings.Join(parts, ", ") + "]")
+		return stringsAt(c, parts...)
 	case name == "to_regclass" && (first != "" || unbound):
-		return write(w.numberOf(first))
-	case name == "array" && w.nothing(open):
-		return write("'{}'")
-	}
-	return 0
-}
-
-// numberOf returns the OID of a table whose name is cast to regclass, or NULL.
-func (w *writer) numberOf(name string) string {
-	if w.world.Table != nil {
-		name = name[strings.LastIndexByte(name, '.')+1:]
-		if n := w.world.Table(strings.Trim(name, `"`)); n != 0 {
-			return strconv.FormatUint(uint64(n), 10)
+		return r.tableOID(c, first)
+	case name == "array":
+		if s, ok := args[0].(*syntax.Subquery); ok && isEmpty(s.Query) {
+			return literalAt(c, "TEXT", "{}")
 		}
+		r.fail(&syntax.Error{Span: c.Span, Message: "ARRAY(SELECT …) is not supported on the PostgreSQL port", Hint: "use array_agg in the subquery"})
 	}
-	return noNumber
+	return nil
 }
 
-// lengthFirst returns the position of a FOR that no FROM precedes in the arguments of SUBSTRING, or 0.
-func (s *Statement) lengthFirst(argument [2]int) int {
-	for i := argument[0]; i < argument[1] && !s.tokens[i].is("FROM"); i = max(i, s.tokens[i].match) + 1 {
-		if s.tokens[i].is("FOR") {
-			return i
-		}
-	}
-	return 0
+func isNullLiteral(e syntax.Expr) bool {
+	l, ok := e.(*syntax.Literal)
+	return ok && l.Kind == "NULL"
 }
 
-// names reports whether a name that satisfies a test occurs between parentheses.
-func (s *Statement) names(open int, test func(lowercase string) bool) bool {
-	return slices.ContainsFunc(s.tokens[open:s.tokens[open].match], func(t token) bool { return t.kind == word && test(strings.ToLower(t.text)) })
+// isNullArray reports whether an expression is a catalog column with privileges or options, which is always NULL.
+func isNullArray(e syntax.Expr) bool {
+	name := strings.ToLower(columnName(e))
+	return strings.HasSuffix(name, "acl") || strings.HasSuffix(name, "options")
+}
+
+// tableOID returns the OID of a table whose name is cast to regclass, or NULL.
+func (r *resolver) tableOID(at syntax.Node, name string) syntax.Expr {
+	if oid := r.session.Table(strings.Trim(name[strings.LastIndexByte(name, '.')+1:], `"`)); oid != 0 {
+		return numberAt(at, oid)
+	}
+	return nullNumber.at(at)
 }
 
 func (s *Statement) readsCatalog() bool {

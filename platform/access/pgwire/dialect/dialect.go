@@ -1,41 +1,23 @@
-// Package dialect translates PostgreSQL's SQL into Weir's in two steps. Statement.In works on
-// tokens and translates the syntax: quotes, type names, operators and catalog functions.
-// Rewrite works on the parsed query and gives it PostgreSQL's semantics. The package must not
-// know where tables are stored, sessions, or the wire protocol.
+// Package dialect gives PostgreSQL's meaning to the syntax trees of its dialect, in two steps. Statement.Resolve replaces
+// what depends on the session or the system catalogs. Rewrite replaces operators, casts and functions with those that have
+// PostgreSQL's semantics. The package must not know where tables are stored, sessions, or the wire protocol.
 package dialect
 
 import (
-	"sort"
-	"strconv"
+	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
-// MaxParameters is the maximum number of parameters of a statement.
-const MaxParameters = 1000
-
-// Error is a syntax error with its byte offset.
-type Error struct {
-	At      int
-	Message string
-}
-
-func (e *Error) Error() string { return e.Message }
-
-// Statement is one statement of a client's query string.
+// Statement is one statement of a client's query string. It is not safe for concurrent use.
 type Statement struct {
-	// Words are the first words of the statement, at most three, in uppercase.
-	Words []string
-	// Parameters is the highest parameter number.
-	Parameters int
+	*syntax.Source
 
-	tokens []token // padded with end tokens
+	analyzed bool
+	written  syntax.Statement // see tree
+	tables   []Table
 }
-
-// ends is the number of end tokens that follow the last token, for lookahead.
-const ends = 4
-
-// end is the number of tokens.
-func (s *Statement) end() int { return len(s.tokens) - ends }
 
 // SessionValues provides the session values that a statement depends on.
 type SessionValues struct {
@@ -47,73 +29,54 @@ type SessionValues struct {
 	Type func(column string) string
 	// Table returns a table's OID in pg_class, or 0 if the table is not found.
 	Table func(name string) uint32
-	// Stored reports whether a table that the statement mentions, or one of its columns, has exactly this name.
+	// Stored reports whether a table that the statement reads, or one of its columns, has exactly this name.
 	Stored func(name string) bool
 }
 
 // Parse splits a query string into statements.
-func Parse(s string) ([]*Statement, *Error) {
-	tokens, err := lex(s)
-	if err != nil {
-		return nil, err
+func Parse(text string) (out []*Statement, err *syntax.Error) {
+	sources, err := syntax.PostgreSQL.Split(text)
+	for _, source := range sources {
+		out = append(out, &Statement{Source: source})
 	}
-	var out []*Statement
-	begin, depth := 0, 0
-	for i := range tokens {
-		t := &tokens[i]
-		switch {
-		case t.is("("):
-			depth++
-		case t.is(")"):
-			depth--
-		case t.kind == atEnd || t.is(";") && depth <= 0:
-			if i > begin {
-				made, err := statementOf(tokens[begin:i], begin, t.from)
-				if err != nil {
-					return nil, err
-				}
-				out = append(out, made)
-			}
-			begin = i + 1
-		}
-	}
-	return out, nil
+	return out, err
 }
 
-func statementOf(tokens []token, begin, end int) (*Statement, *Error) {
-	s := &Statement{tokens: append([]token{}, tokens...)}
-	for range ends {
-		s.tokens = append(s.tokens, token{kind: atEnd, from: end, match: -1})
+// tree returns the statement as it is written, with its placeholders, or nil if it cannot be parsed. The tree of DECLARE is
+// that of its query. Callers must not change it.
+func (s *Statement) tree() syntax.Statement {
+	if s.analyzed {
+		return s.written
 	}
-	for i := range s.end() {
-		t := &s.tokens[i]
-		if t.match >= 0 {
-			t.match -= begin
-		}
-		if i == len(s.Words) && i < 3 && t.kind == word {
-			s.Words = append(s.Words, t.upper)
-		}
-		if t.kind == parameter {
-			n, err := strconv.Atoi(t.text)
-			if err != nil || n < 1 || n > MaxParameters {
-				return nil, &Error{t.from, "parameter numbers must be between $1 and $" + strconv.Itoa(MaxParameters)}
-			}
-			s.Parameters = max(s.Parameters, n)
-		}
+	s.analyzed = true
+	source := s.Source
+	if _, query := s.Cursor(); query != nil {
+		source = query
 	}
-	return s, nil
+	if parsed, err := source.Parse(nil); err == nil {
+		s.written = parsed.Statement
+	}
+	syntax.Visitor{Table: func(t *syntax.Table) bool {
+		if name, ok := (*t).(*syntax.TableName); ok {
+			s.tables = append(s.tables, tableOf(name))
+		}
+		return true
+	}}.Walk(s.written)
+	return s.written
 }
 
-// Values returns the identifiers and strings after the leading keywords of SET and SHOW.
-func (s *Statement) Values() []string {
-	var out []string
-	for i := 1; i < s.end(); i++ {
-		if t := &s.tokens[i]; t.kind != symbol {
-			out = append(out, t.text)
-		}
+// query returns the tree of a statement that is a query, and otherwise nil.
+func (s *Statement) query() *syntax.Query {
+	if show, ok := s.tree().(*syntax.Show); ok {
+		return show.Query
 	}
-	return out
+	return nil
 }
+
+// quoted reports whether a name is written in quotes.
+func quoted(n *syntax.Name) bool { return n.To-n.From > len(n.Text) }
+
+func lastName(parts []syntax.Name) string { return parts[len(parts)-1].Text }
 
 // Table is a table that a statement reads.
 type Table struct {
@@ -121,114 +84,66 @@ type Table struct {
 	Name   string
 }
 
-// Tables returns all tables that the statement reads.
+func tableOf(t *syntax.TableName) Table {
+	if len(t.Parts) == 1 {
+		return Table{Name: t.Parts[0].Text}
+	}
+	return Table{t.Parts[len(t.Parts)-2].Text, lastName(t.Parts)}
+}
+
+// Tables returns all tables that the statement reads. Callers must not change the result.
 func (s *Statement) Tables() []Table {
-	var out []Table
-	for i := range s.tokens {
-		if s.tokens[i].is("FROM") || s.tokens[i].is("JOIN") {
-			for _, at := range s.sources(i+1, names) {
-				out = append(out, s.table(at))
-			}
-		}
-	}
-	return out
+	s.tree()
+	return s.tables
 }
 
-// table parses schema.name.
-func (s *Statement) table(i int) (t Table) {
-	t.Name, _ = s.tokens[i].name()
-	for s.tokens[i+1].is(".") {
-		i += 2
-		t.Schema = t.Name
-		t.Name, _ = s.tokens[i].name()
-	}
-	return t
+// Defines reports whether the outermost WITH clause defines a table.
+func (s *Statement) Defines(table string) bool {
+	q := s.query()
+	return q != nil && slices.ContainsFunc(q.With, func(t syntax.CommonTable) bool { return t.Name.Text == table })
 }
-
-// The modes of Statement.sources: find only named tables, or also parenthesized subqueries.
-const (
-	names = iota
-	queries
-)
-
-// sources returns the first token of each table in the list that follows FROM or JOIN.
-func (s *Statement) sources(i, which int) (out []int) {
-	for first := true; ; i++ {
-		t := &s.tokens[i]
-		switch {
-		case t.kind == atEnd, t.is(")"), t.kind == word && clause[t.upper]:
-			return out
-		case t.is("(") && t.match > 0:
-			if first && which == queries {
-				out = append(out, i)
-			}
-			i, first = t.match, false
-		case t.is(","):
-			first = true
-		case first:
-			if _, ok := t.name(); ok {
-				out = append(out, i)
-			}
-			first = false
-		}
-	}
-}
-
-// clause contains the keywords that end a list of tables or columns.
-var clause = map[string]bool{
-	"FROM": true, "WHERE": true, "GROUP": true, "HAVING": true, "ORDER": true, "LIMIT": true, "OFFSET": true, "FETCH": true, "UNION": true,
-	"EXCEPT": true, "INTERSECT": true, "WINDOW": true, "FOR": true, "JOIN": true, "LEFT": true, "RIGHT": true, "FULL": true, "INNER": true, "CROSS": true, "NATURAL": true, "ON": true, "USING": true,
-}
-
-// Text is a statement in Weir's dialect.
-type Text struct {
-	SQL    string
-	places []place
-}
-
-type place struct{ ours, theirs int }
-
-// Place maps a byte offset in the translated statement to the offset in the client's query.
-func (t *Text) Place(at int) int {
-	i := sort.Search(len(t.places), func(i int) bool { return t.places[i].ours > at })
-	if i == 0 {
-		return 0
-	}
-	return t.places[i-1].theirs
-}
-
-// In translates the statement to Weir's dialect, with the parameters as literals.
-func (s *Statement) In(w *SessionValues, parameters []string) *Text {
-	o := &writer{Statement: s.foldAliases(w), world: w, parameters: parameters}
-	o.tokensTo(0, s.end())
-	return &Text{SQL: o.out.String(), places: o.places}
-}
-
-// quoteName returns a name in backquotes.
-func quoteName(s string) string { return "`" + strings.ReplaceAll(s, "`", "``") + "`" }
 
 // Quote returns a string as a SQL literal.
 func Quote(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
 
-// Cursor returns the name and query of DECLARE name CURSOR FOR query. The query is nil for other
-// statements.
-func (s *Statement) Cursor() (name string, query *Statement) {
-	name, ok := s.tokens[1].name()
-	if !ok || !s.tokens[0].is("DECLARE") {
-		return "", nil
-	}
-	declared := false
-	for i := 2; i < s.end(); i++ {
-		switch t := &s.tokens[i]; {
-		case t.is("CURSOR"):
-			declared = true
-		case declared && t.is("FOR"):
-			query, err := statementOf(s.tokens[i+1:s.end()], i+1, s.tokens[s.end()].from)
-			if err != nil {
-				return "", nil
+// contains reports whether a node has an expression that satisfies a test, including in its subqueries.
+func contains(n syntax.Node, test func(syntax.Expr) bool) (found bool) {
+	syntax.Visitor{Expr: func(e *syntax.Expr) bool {
+		found = found || test(*e)
+		return !found
+	}}.Walk(n)
+	return found
+}
+
+// outsideSubqueries visits the expressions in a node, but not those in its subqueries or in the tables of its FROM clause.
+func outsideSubqueries(n syntax.Node, visit func(syntax.Expr)) {
+	syntax.Visitor{Table: func(*syntax.Table) bool { return false }, Expr: func(e *syntax.Expr) bool {
+		visit(*e)
+		switch e := (*e).(type) {
+		case *syntax.Subquery:
+			return false
+		case *syntax.In:
+			if e.Query != nil {
+				outsideSubqueries(e.Value, visit)
+				return false
 			}
-			return name, query
 		}
+		return true
+	}}.Walk(n)
+}
+
+// functionName returns the lowercase name of the function that an expression calls, or an empty string.
+func functionName(e syntax.Expr) string {
+	if c, ok := e.(*syntax.Call); ok && !c.Operator {
+		return strings.ToLower(c.Name.Text)
 	}
-	return "", nil
+	return ""
+}
+
+// stringOf returns the value of a string literal.
+func stringOf(e syntax.Expr) (string, bool) {
+	if l, ok := e.(*syntax.Literal); ok && l.Kind == "TEXT" {
+		return l.Text, true
+	}
+	return "", false
 }

@@ -18,52 +18,66 @@ var world = &SessionValues{
 	Table:  func(name string) uint32 { return map[string]uint32{"revenue": 20000}[name] },
 }
 
-func TestPostgresSyntaxIsTranslated(t *testing.T) {
-	for in, want := range map[string]string{
-		`SELECT userId AS USERID, r.zipCode AS zipcode FROM t`:            "SELECT userId AS `userid` , r . zipCode AS `zipcode` FROM t",
-		`SELECT n AS Total FROM t ORDER BY "Total"`:                       "SELECT n AS `Total` FROM t ORDER BY `Total`",
-		`SELECT "city", total::text FROM "public"."revenue"`:              "SELECT `city` , total :: STRING FROM `public` . `revenue`",
-		`SELECT "a""b", 'it''s', E'a\'\n', $$x'y$$ -- end`:                "SELECT `a\"b` , 'it''s' , 'a''\n' , 'x''y'",
-		`SELECT a::numeric(10, 2), b::varchar, c::double precision`:       "SELECT a :: DECIMAL(10,2) , b :: STRING , c :: DOUBLE",
-		`SELECT CAST(a AS character varying(5)), CAST(f(x, y) AS float8)`: "SELECT CAST( a AS VARCHAR(5) ) , CAST( f ( x , y ) AS DOUBLE )",
-		`SELECT a::timestamp with time zone, b::timestamp(3)`:             "SELECT a :: TIMESTAMP_LTZ(6) , b :: TIMESTAMP(3)",
-		`now() - interval '5 minutes' > '1 hour'::interval`:               "now ( ) - INTERVAL '5' MINUTE > INTERVAL '1' HOUR",
-		`interval '5' day`: "interval '5' day",
-		`SELECT version(), current_user, 'revenue'::regclass::oid`:                                     "SELECT 'PostgreSQL server_version of 15' , 'ann' , 20000 :: BIGINT",
-		`SELECT user FROM clicks`:                                                                      "SELECT user FROM clicks",
-		`relname OPERATOR(pg_catalog.~) '^(revenue)$' COLLATE pg_catalog.default AND x !~ '^pg_toast'`: "relname LIKE `pg operator ~` ||| '^(revenue)$' AND x NOT LIKE `pg operator ~` ||| '^pg_toast'",
-		`SELECT (SELECT d.adbin FROM pg_catalog.pg_attrdef d WHERE d.x = a.x), EXISTS(SELECT 1 FROM pg_index) FROM pg_catalog.pg_attribute a`: "SELECT NULL , FALSE FROM pg_attribute a",
-		`SELECT quote_ident(table_name) FROM information_schema.tables WHERE (parse_ident('a.b'))[1] = 'x'`:                                   "SELECT quote_ident ( table_name ) FROM `information_schema.tables` WHERE ( ARRAY['a', 'b'] ) [ 1 ] = 'x'",
-		`WHERE city = ANY(SELECT a FROM b) AND n <> ALL($2::int[])`:                                                                           "WHERE city = ANY ( SELECT a FROM b ) AND n <> PG_ALL ( 'two' :: INT ARRAY )",
-		`SELECT floor(x) AS "t", city, count(*) AS value FROM r GROUP BY 1, city, (a, b) ORDER BY 1`:                                          "SELECT floor ( x ) AS `t` , city , count ( * ) AS `value` FROM r GROUP BY ( floor ( x ) ) , city , ( a , b ) ORDER BY 1",
-		`SELECT x + 1 t, n + 1 AS n FROM (SELECT y, 1 FROM z GROUP BY 1) GROUP BY t, n`:                                                       "SELECT x + 1 t , n + 1 AS `n` FROM ( SELECT y , 1 FROM z GROUP BY ( y ) ) GROUP BY ( x + 1 ) , n",
-		`WHERE city = $2 AND n > $1`: "WHERE city = 'two' AND n > 1",
+func resolve(t *testing.T, sql string) (*syntax.Parsed, *syntax.Error) {
+	t.Helper()
+	statements, err := Parse(sql)
+	if err != nil || len(statements) != 1 {
+		t.Fatalf("%s: %v, %v", sql, statements, err)
+	}
+	return statements[0].Resolve(world, []syntax.Argument{{Text: "1", Type: syntax.Type{Name: "INT"}}, {Text: "two"}})
+}
+
+// digest is equal for queries whose trees differ only in their positions.
+func digest(s syntax.Statement) string {
+	return syntax.Text(&syntax.Subquery{Query: s.(*syntax.Show).Query})
+}
+
+func TestResolvedQueriesEqualTheirFlinkForms(t *testing.T) {
+	for in, flink := range map[string]string{
+		`SELECT userId AS USERID, r.zipCode AS zipcode FROM t`:        "SELECT userId AS userid, r.zipCode AS zipcode FROM t",
+		`SELECT n AS Total FROM t ORDER BY "Total"`:                   "SELECT n AS Total FROM t ORDER BY Total",
+		`SELECT * FROM (SELECT extract(day FROM at) AS Day FROM t) x`: "SELECT * FROM (SELECT EXTRACT(DAY FROM at) AS day FROM t) x",
+		`SELECT version(), current_user, 'revenue'::regclass::oid`:    "SELECT 'PostgreSQL server_version of 15', 'ann', 20000::BIGINT",
+		`SELECT user FROM clicks`:                                     "SELECT user FROM clicks",
+		`SELECT relname COLLATE pg_catalog.default`:                   "SELECT relname",
+		`SELECT (SELECT d.adbin FROM pg_catalog.pg_attrdef d WHERE d.x = a.x), EXISTS(SELECT 1 FROM pg_index) FROM pg_catalog.pg_attribute a`: "SELECT NULL, FALSE FROM pg_attribute a",
+		`SELECT (SELECT string_agg(a, ',' ORDER BY a[1:2]) FROM pg_enum), pg_get_expr(a #> b)`:                                                "SELECT NULL, CAST(NULL AS STRING)",
+		`SELECT 1 FROM t LEFT JOIN (SELECT a ^ 2 AS b FROM pg_enum) e ON true`:                                                                "SELECT 1 FROM t LEFT JOIN (SELECT CAST(NULL AS BIGINT) AS b WHERE FALSE) e ON TRUE",
+		`SELECT 1 WHERE s IN (SELECT trim(s[1]) FROM string_to_array(current_setting('search_path'), ',') s)`:                                 "SELECT 1 WHERE s IN ('public')",
+		`SELECT quote_ident(table_name) FROM information_schema.tables WHERE (parse_ident('a.b'))[1] = 'x'`:                                   "SELECT quote_ident(table_name) FROM `information_schema.tables` WHERE ARRAY['a', 'b'][1] = 'x'",
+		`SELECT floor(x) AS "t", city, count(*) AS value FROM r GROUP BY 1, city, (a, b) ORDER BY 1`:                                          "SELECT floor(x) AS t, city, count(*) AS `value` FROM r GROUP BY floor(x), city, (a, b) ORDER BY 1",
+		`SELECT x + 1 t, n + 1 AS n FROM (SELECT y, 1 FROM z GROUP BY 1) GROUP BY t, n`:                                                       "SELECT x + 1 t, n + 1 AS n FROM (SELECT y, 1 FROM z GROUP BY y) GROUP BY x + 1, n",
+		`SELECT x + 1 AS rows FROM t GROUP BY rows`:                                                                                           "SELECT x + 1 AS `rows` FROM t GROUP BY x + 1",
+		`SELECT 1 WHERE city = $2 AND n > $1 AND $3`:                                                                                          "SELECT 1 WHERE city = 'two' AND n > CAST('1' AS INT) AND NULL",
 	} {
-		statements, err := Parse(in)
-		if err != nil || len(statements) != 1 {
-			t.Errorf("%s: %v, %v", in, statements, err)
-			continue
-		}
-		if got := statements[0].In(world, []string{"1", "'two'"}).SQL; got != want {
-			t.Errorf("%s\ngives %s\nwant  %s", in, got, want)
+		want, errs := syntax.Parse(flink)
+		if got, err := resolve(t, in); err != nil || len(errs) > 0 {
+			t.Errorf("%s: %v, %v", in, err, errs)
+		} else if digest(got.Statement) != digest(want[0]) {
+			t.Errorf("%s\ndiffers from %s", in, flink)
 		}
 	}
 }
 
-func TestPositionsMapToTheClientsQuery(t *testing.T) {
-	const in = `SELECT  1;  SELECT "a" , total::text FROM   nowhere`
-	statements, err := Parse(in)
-	if err != nil || len(statements) != 2 {
-		t.Fatal(statements, err)
-	}
-	out := statements[1].In(world, nil)
-	if at := out.Place(strings.Index(out.SQL, "nowhere")); at != strings.Index(in, "nowhere") {
-		t.Errorf("it stands at %d of %s", at, in)
-	}
-	for _, bad := range []string{`SELECT 'a`, `SELECT "a`, `SELECT /* a`, `SELECT )`, `SELECT $0`, `SELECT $$a`, `SELECT $a b`} {
-		if _, err := Parse(bad); err == nil {
-			t.Errorf("%s is read", bad)
+// The mark § precedes the position of the error.
+func TestSyntaxErrorsInRemainingPartsAreReported(t *testing.T) {
+	for _, marked := range []string{
+		`SELECT "ä", a §^ b FROM t`, `SELECT 1 + §FROM t`, `SELECT f(a §ORDER BY b), c ^ d`, `SELECT count(*) §^ 2 FROM pg_index`, `SELECT 1 FROM t x §y`,
+		`SELECT (SELECT a ^ b FROM pg_index), 1 LIMIT 1 §FOR UPDATE`, `SELECT 1 FROM a JOIN b ON a.x §@> b.x`, `SELECT §ARRAY(SELECT 1)`, `SELECT a::§`,
+	} {
+		if _, err := resolve(t, strings.Replace(marked, "§", "", 1)); err == nil || err.From != strings.Index(marked, "§") {
+			t.Errorf("%s: got %#v", marked, err)
 		}
+	}
+}
+
+func TestRepetitionsInGroupByAreLimited(t *testing.T) {
+	sql := "1"
+	for range 20 {
+		sql = "(SELECT " + sql + " GROUP BY 1, 1)"
+	}
+	if _, err := resolve(t, "SELECT "+sql); err == nil || !strings.Contains(err.Message, "exceed the limit") {
+		t.Errorf("3^20 copies of an expression: got %v", err)
 	}
 }
 
@@ -72,6 +86,7 @@ func TestColumnsHavePostgresLabels(t *testing.T) {
 		`SELECT total::text, count(*), 1+1, 'x', t.a, sum(n) AS "All", max(x) latest, CASE WHEN a THEN b END FROM t`: "total count ?column? ?column? a All latest case",
 		`WITH x AS (SELECT 1) SELECT DISTINCT x.a::int, '1'::bigint, NOT a, extract(epoch FROM b) FROM x`:            "a int8 ?column? extract",
 		`SELECT count(*)`: "count",
+		`(SELECT NULL, true, NULL::int, a ISNULL, t + interval '1' day, EXISTS (SELECT 1)) UNION SELECT 1`: "?column? ?column? int4 ?column? ?column? exists",
 	} {
 		statements, err := Parse(in)
 		if err != nil {
@@ -94,7 +109,18 @@ func TestParameterTypesAreInferredFromContext(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []string{"BIGINT", "TIMESTAMP_LTZ(3)", "TIMESTAMP_LTZ(3)", "TIMESTAMP_LTZ(3)", "BIGINT", "", "INT", "BIGINT", "STRING[]", "BIGINT[]"}
-	if got := statements[0].ParameterTypes(world); !slices.Equal(got, want) {
+	if got, _ := statements[0].ParameterTypes(world); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestParametersInUnsupportedSyntaxHaveTypes(t *testing.T) {
+	statements, err := Parse("SELECT f(a ORDER BY $1::int) FROM pg_index WHERE (n = $2 AND a @> b OR at > $3)")
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []string{"INT", "BIGINT", "TIMESTAMP_LTZ(3)"}
+	if got, _ := statements[0].ParameterTypes(world); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -107,8 +133,11 @@ func TestCatalogsOfUnsupportedObjectsAreEmpty(t *testing.T) {
 		"SELECT c.relname FROM pg_class c LEFT JOIN pg_catalog.pg_index i ON i.indrelid = c.oid":                 false,
 		"SELECT c.relname FROM pg_class c JOIN pg_catalog.pg_index i ON i.indrelid = c.oid":                      true,
 		"SELECT a FROM (SELECT b FROM pg_class JOIN (SELECT c FROM pg_constraint) AS x ON true) AS y GROUP BY a": true,
-		"SELECT count(*) FROM pg_index":                                     false,
-		"SELECT 1 FROM pg_index RIGHT JOIN pg_class ON true":                false,
+		"SELECT DISTINCT ON (a) a[1:2], b ->> 'c' FROM pg_index WHERE a @> b ORDER BY 1 USING < FOR UPDATE":      true,
+		"SELECT count(*) ^ 2 FROM pg_index":                                                                      false,
+		"SELECT 1 FROM pg_index LIMIT 1 FOR UPDATE UNION SELECT 1":                                               false,
+		"SELECT count(*) FROM pg_index":                                                                          false,
+		"SELECT 1 FROM pg_index RIGHT JOIN pg_class ON true":                                                     false,
 		"SELECT * FROM pg_orders":                                           false,
 		"SELECT 1 FROM revenue":                                             false,
 		"SELECT (SELECT 1 FROM pg_index) FROM pg_class":                     false,
@@ -124,38 +153,32 @@ func TestCatalogsOfUnsupportedObjectsAreEmpty(t *testing.T) {
 	}
 }
 
-// Any input results in a translation or an error, and all positions are within the input.
+// Any input results in a tree or an error, and all positions are within the input.
 func FuzzParse(f *testing.F) {
-	for _, s := range []string{`SELECT "a"::int, E'\x41' FROM t WHERE b ~ '^(x)$' AND c IN ($1, '2')`, `CAST(x AS`, `a::`, `interval '5 min'`, `OPERATOR(`, `pg_catalog.`, `information_schema.`, `date_trunc('a',`, `COLLATE x.`} {
+	for _, s := range []string{`SELECT "a"::int, E'\x41' FROM t WHERE b ~ '^(x)$' AND c IN ($1, '2')`, `CAST(x AS`, `a::`, `interval '5 min'`, `OPERATOR(`, `pg_catalog.`, `information_schema.`, `date_trunc('a',`, `COLLATE x.`,
+		`SELECT a ^ b c, f(x ORDER BY y) FROM (SELECT * FROM pg_index) i JOIN t ON a @> ANY($1) GROUP BY 1, c`, `DECLARE c CURSOR FOR SELECT $1`, `COPY t (a) TO STDOUT csv`} {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, in string) {
 		statements, err := Parse(in)
 		if err != nil {
-			if err.At < 0 || err.At > len(in) {
-				t.Fatalf("%q: an error at %d", in, err.At)
+			if err.From < 0 || err.From > len(in) {
+				t.Fatalf("%q: an error at %d", in, err.From)
 			}
 			return
 		}
 		for _, s := range statements {
-			out := s.In(world, s.ParameterTypes(world))
-			for i := range out.SQL {
-				if at := out.Place(i); at < 0 || at > len(in) {
-					t.Fatalf("%q: a place at %d", in, at)
-				}
+			parsed, err := s.Resolve(world, nil)
+			if err == nil {
+				err = Rewrite(parsed.Statement, "default")
 			}
-			s.Tables()
+			if err != nil && (err.From < 0 || s.Offset+err.From > len(in)) {
+				t.Fatalf("%q: an error at %d", in, s.Offset+err.From)
+			}
+			s.ParameterTypes(world)
 			s.OnlyTable()
 			s.NameAt(0)
-			if parsed, _ := syntax.Parse(out.SQL); len(parsed) == 1 {
-				if show, ok := parsed[0].(*syntax.Show); ok {
-					_, _ = Rewrite(show.Query, "default")
-				}
-			}
-			_, _ = s.Copied()
-			_, _ = s.Cursor()
 			s.Empty()
-			s.Values()
 			s.Labels([]string{"EXPR$0", "b"})
 		}
 	})

@@ -2,9 +2,10 @@ package dialect
 
 import (
 	_ "embed"
-	"slices"
 	"strings"
 	"sync"
+
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
 //go:embed emptycatalogs.txt
@@ -34,82 +35,71 @@ func CatalogName(t Table) string {
 // NAME:TYPE, or only the name for a STRING.
 func EmptyCatalog(t Table) []string { return emptyCatalogs()[CatalogName(t)] }
 
-func empty(t Table) bool { return EmptyCatalog(t) != nil }
-
-// nothing reports whether parentheses hold a query without rows, or whose only value is NULL.
-func (s *Statement) nothing(open int) bool {
-	end := s.tokens[open].match
-	if !s.tokens[open+1].is("SELECT") || end < 0 || !s.without(open+1, end) {
-		return false
-	}
-	if !s.aggregates(open+1, end) {
-		return true
-	}
-	// An aggregate of no rows returns one row. As a scalar it is NULL, except for these.
-	return open > 0 && !slices.ContainsFunc([]string{"FROM", "JOIN", "IN", "EXISTS", "ANY", "ALL"}, s.tokens[open-1].is) &&
-		!s.names(open, func(name string) bool { return name == "count" || name == "coalesce" })
-}
-
 // Empty reports whether the statement has no rows because it reads an empty system catalog.
 func (s *Statement) Empty() bool {
-	return s.tokens[0].is("SELECT") && s.without(0, s.end()) && !s.aggregates(0, s.end())
+	q := s.query()
+	return q != nil && isEmpty(q)
 }
 
-// aggregates reports whether a query has an aggregate function and no GROUP BY.
-func (s *Statement) aggregates(from, to int) (found bool) {
-	for i := from; i < to; i++ {
-		switch t := &s.tokens[i]; {
-		case t.match > i && s.tokens[i+1].is("SELECT"):
-			i = t.match
-		case t.is("GROUP") && s.tokens[i+1].is("BY"):
-			return false
-		case s.tokens[i+1].is("("):
-			found = found || isAggregate(t.upper)
+// isEmpty reports whether a query has no rows because it reads an empty system catalog.
+func isEmpty(q *syntax.Query) bool {
+	return len(q.With) == 0 && readsNothing(q.Body) && !aggregates(q.Body)
+}
+
+// isNull reports whether a scalar subquery is NULL because it reads an empty system catalog. An aggregate of no rows is
+// NULL too, except for a count.
+func isNull(q *syntax.Query) bool {
+	return len(q.With) == 0 && readsNothing(q.Body) && (!aggregates(q.Body) || !contains(q, func(e syntax.Expr) bool {
+		return functionName(e) == "count" || functionName(e) == "coalesce"
+	}))
+}
+
+// aggregates reports whether a query computes an aggregate function without GROUP BY, which returns a row even for no input.
+func aggregates(body syntax.Body) (found bool) {
+	switch b := body.(type) {
+	case *syntax.SetOperation:
+		return aggregates(b.Left) || aggregates(b.Right)
+	case *syntax.Select:
+		if len(b.Group) == 0 {
+			outsideSubqueries(b, func(e syntax.Expr) { found = found || isAggregate(strings.ToUpper(functionName(e))) })
 		}
 	}
 	return found
 }
 
-// without reports whether each SELECT of a query reads an empty table, other than by an outer join.
-func (s *Statement) without(from, to int) bool {
-	found := false
-	for i := from; i < to; i++ {
-		switch t := &s.tokens[i]; {
-		case t.match > i:
-			i = t.match
-		case t.is("UNION"), t.is("EXCEPT"):
-			if !found {
-				return false
-			}
-			found = false
-		case t.is("JOIN") && s.joins(i, "RIGHT", "FULL"):
-			return false
-		case t.is("FROM"), t.is("JOIN") && !s.joins(i, "LEFT"):
-			for _, at := range s.sources(i+1, queries) {
-				if s.tokens[at].is("(") {
-					found = found || s.nothing(at)
-					continue
-				}
-				found = found || empty(s.table(at))
-			}
+// readsNothing reports whether each SELECT of a query reads an empty table, other than by an outer join.
+func readsNothing(body syntax.Body) bool {
+	switch b := body.(type) {
+	case *syntax.SetOperation:
+		if b.Kind == "INTERSECT" {
+			return readsNothing(b.Left) || readsNothing(b.Right)
 		}
+		return readsNothing(b.Left) && readsNothing(b.Right)
+	case *syntax.Select:
+		return isEmptyTable(b.From)
 	}
-	return found
+	return false
 }
 
-// joins reports whether a JOIN is of one of the given kinds.
-func (s *Statement) joins(join int, kinds ...string) bool {
-	return slices.ContainsFunc(s.tokens[max(join-2, 0):join], func(t token) bool { return slices.ContainsFunc(kinds, t.is) })
+func isEmptyTable(table syntax.Table) bool {
+	switch t := table.(type) {
+	case *syntax.TableName:
+		return EmptyCatalog(tableOf(t)) != nil
+	case *syntax.TableQuery:
+		return isEmpty(t.Query)
+	case *syntax.TableCall: // some catalogs are views of a function with the same name
+		return EmptyCatalog(Table{Name: t.Name.Text}) != nil
+	case *syntax.Join:
+		return t.Kind != "RIGHT" && t.Kind != "FULL" && (isEmptyTable(t.Left) || t.Kind != "LEFT" && isEmptyTable(t.Right))
+	}
+	return false
 }
 
-// emptyQuery returns the replacement of a parenthesized query for which nothing is true.
-func (s *Statement) emptyQuery(open int) string {
-	if open == 0 || !slices.ContainsFunc([]string{"FROM", "JOIN", "IN", "ANY", "ALL"}, s.tokens[open-1].is) {
-		return "NULL"
+// emptyQuery returns a query without rows that has the column names of q.
+func emptyQuery(q *syntax.Query) *syntax.Query {
+	var items []syntax.Item
+	for _, it := range resultItems(q) {
+		items = append(items, namedItem(nullNumber.at(q), itemLabel(it)))
 	}
-	var columns []string
-	for _, it := range s.items(open + 1) {
-		columns = append(columns, noNumber+" AS "+quoteName(s.label(it)))
-	}
-	return "(SELECT " + strings.Join(columns, ", ") + " WHERE FALSE)"
+	return constantQuery(q, no.at(q), items...)
 }

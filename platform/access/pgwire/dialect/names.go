@@ -2,7 +2,8 @@ package dialect
 
 import (
 	"slices"
-	"strings"
+
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
 // Role is the kind of object that a name in a statement refers to.
@@ -16,72 +17,70 @@ const (
 	ColumnName
 )
 
-// NameAt returns the name that starts at a byte of the client's text.
-func (s *Statement) NameAt(at int) (string, Role) {
-	i := slices.IndexFunc(s.tokens[:s.end()], func(t token) bool { return t.from == at })
-	if i < 0 {
-		return "", NoName
+// NameAt returns the name that starts at a byte of the statement.
+func (s *Statement) NameAt(at int) (name string, role Role) {
+	function := func(n syntax.Name) {
+		if n.From == at {
+			name, role = n.Text, FunctionName
+		}
 	}
-	name, ok := s.tokens[i].name()
-	switch {
-	case !ok || slices.ContainsFunc([]string{"CAST", "CASE", "NOT", "NULL", "ARRAY", "INTERVAL", "TRUE", "FALSE"}, s.tokens[i].is):
-		return "", NoName
-	case s.tokens[i+1].is("("):
-		return name, FunctionName
-	case slices.ContainsFunc(s.Tables(), func(t Table) bool { return t.Name == name }):
-		return name, TableName
-	case s.tokens[i+1].is("."):
-		return "", NoName
+	syntax.Visitor{
+		Expr: func(e *syntax.Expr) bool {
+			if c, ok := (*e).(*syntax.Call); ok && !c.Operator {
+				function(c.Name)
+			}
+			return true
+		},
+		Table: func(t *syntax.Table) bool {
+			if c, ok := (*t).(*syntax.TableCall); ok {
+				function(c.Name)
+			}
+			return true
+		},
+		Name: func(n, _ *syntax.Name, r syntax.Role) {
+			switch {
+			case n.From != at:
+			case slices.ContainsFunc(s.Tables(), func(t Table) bool { return t.Name == n.Text }):
+				name, role = n.Text, TableName
+			case r != syntax.Qualifier:
+				name, role = n.Text, ColumnName
+			}
+		},
+	}.Walk(s.tree())
+	if look, ok := s.tree().(*syntax.Look); ok && len(look.Name) > 0 && look.Name[len(look.Name)-1].From == at {
+		return lastName(look.Name), TableName
 	}
-	return name, ColumnName
-}
-
-// Uses reports whether a name occurs in the statement.
-func (s *Statement) Uses(name string) bool {
-	return slices.ContainsFunc(s.tokens, func(t token) bool { return (t.kind == word || t.kind == quoted) && strings.EqualFold(t.text, name) })
+	return name, role
 }
 
 // OnlyTable returns the name or OID of the only table whose columns a catalog query can return.
 // It recognizes a query over just one of the column catalogs whose WHERE clause requires
 // table_name = 'name' or attrelid = 'oid', and otherwise returns false.
 func (s *Statement) OnlyTable() (table string, ok bool) {
-	if len(slices.DeleteFunc(s.Tables(), func(t Table) bool { return t.Name != "pg_attribute" && t.Name != "columns" })) != 1 {
+	listsColumns := func(t Table) bool { return t.Name == "pg_attribute" || t.Name == "columns" }
+	q := s.query()
+	if q == nil || plainSelect(q) == nil || len(slices.DeleteFunc(slices.Clone(s.Tables()), func(t Table) bool { return !listsColumns(t) })) != 1 {
 		return "", false
 	}
-	filtering := false
-	for i := 0; i < s.end(); i++ {
-		switch t := &s.tokens[i]; {
-		case t.match > i:
-			i = t.match
-		case t.is("OR"), t.is("UNION"), t.is("EXCEPT"), t.is("CASE") && filtering, t.is("BETWEEN"), t.is("WITH"), t.is("JOIN"):
-			return "", false
-		case t.is("FROM"):
-			sources := s.sources(i+1, queries)
-			if len(sources) != 1 || !slices.Contains([]string{"pg_attribute", "columns"}, s.table(sources[0]).Name) {
-				return "", false
-			}
-		case t.kind == word && clause[t.upper]:
-			filtering = t.is("WHERE")
-		}
-		if filtering && (s.tokens[i].is("WHERE") || s.tokens[i].is("AND")) {
-			if value, found := s.tableFilter(i + 1); found {
-				table, ok = value, true
-			}
-		}
+	body := plainSelect(q)
+	if from, named := body.From.(*syntax.TableName); !named || !listsColumns(tableOf(from)) || len(from.Columns) > 0 {
+		return "", false
 	}
-	return table, ok
+	return tableFilter(body.Where)
 }
 
-func isTableColumn(t *token) bool { return t.text == "table_name" || t.text == "attrelid" }
-
-// tableFilter reads a whole condition of the form [alias.]column = 'value'.
-func (s *Statement) tableFilter(i int) (string, bool) {
-	if s.tokens[i+1].is(".") {
-		i += 2
+// tableFilter returns the value that a condition requires for the column that identifies a table.
+func tableFilter(condition syntax.Expr) (string, bool) {
+	c, ok := condition.(*syntax.Call)
+	switch {
+	case !ok || !c.Operator:
+	case c.Name.Text == "AND":
+		if table, ok := tableFilter(c.Args[1]); ok {
+			return table, true
+		}
+		return tableFilter(c.Args[0])
+	case c.Name.Text == "=" && (columnName(c.Args[0]) == "table_name" || columnName(c.Args[0]) == "attrelid"):
+		return stringOf(c.Args[1])
 	}
-	if i+3 >= len(s.tokens) || !isTableColumn(&s.tokens[i]) || !s.tokens[i+1].is("=") || s.tokens[i+2].kind != text {
-		return "", false
-	}
-	after := &s.tokens[i+3]
-	return s.tokens[i+2].text, after.kind == atEnd || after.is("AND") || after.kind == word && clause[after.upper]
+	return "", false
 }

@@ -9,32 +9,6 @@ import (
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
-// Weir's grammar lacks some of PostgreSQL's operators. Statement.In writes them with markers
-// that Rewrite removes: x ~ y as x LIKE `pg operator ~` || y, and x = ANY(y) as x = PG_ANY(y).
-const (
-	operatorPrefix   = "pg operator "
-	quantifierPrefix = "PG_"
-)
-
-func patternOperator(name string) string {
-	return "LIKE " + quoteName(operatorPrefix+name) + " " + syntax.PostgresConcat
-}
-
-// cutOperator removes the marker of patternOperator from a pattern.
-func cutOperator(pattern syntax.Expr) (name string, rest syntax.Expr) {
-	c, ok := pattern.(*syntax.Call)
-	if !ok || c.Name.Text != "||" {
-		return "LIKE", pattern
-	}
-	if marker, ok := c.Args[0].(*syntax.Column); ok {
-		if name, ok := strings.CutPrefix(marker.Parts[0].Text, operatorPrefix); ok {
-			return name, c.Args[1]
-		}
-	}
-	name, left := cutOperator(c.Args[0])
-	return name, syntax.Operator(c.Name.Span, "||", left, c.Args[1])
-}
-
 func literalAt(at syntax.Node, kind, value string) *syntax.Literal {
 	l := &syntax.Literal{Kind: kind, Text: value}
 	l.Span = at.At()
@@ -126,24 +100,17 @@ func isRow(e syntax.Expr) bool {
 
 func (r *rewriter) operator(c *syntax.Call) syntax.Expr {
 	name, args := c.Name.Text, c.Args
-	if name != "||" && name != "LIKE" {
+	switch name {
+	case "ANY", "ALL":
+		return postgres(c, name, args[0], r.expr(args[1]), r.expr(args[2]))
+	case "COLLATE":
+		return r.reject(c, "a collation other than C")
+	case "||", "LIKE", "ILIKE", "~", "~*":
+	default:
 		args = typeUUIDLiterals(args)
-	}
-	if len(args) == 2 && comparisons[name] && name != "LIKE" {
-		if q, ok := args[1].(*syntax.Call); ok && len(q.Args) == 1 && (q.Name.Text == quantifierPrefix+"ANY" || q.Name.Text == quantifierPrefix+"ALL") {
-			return postgres(c, strings.TrimPrefix(q.Name.Text, quantifierPrefix), literalAt(c, "TEXT", name), r.expr(args[0]), r.expr(q.Args[0]))
-		}
 	}
 	if out := r.addIntervalSum(c); out != nil {
 		return out
-	}
-	if name == "LIKE" {
-		args = append([]syntax.Expr{}, args...)
-		marked, _ := args[1].(*syntax.Call)
-		// PostgreSQL reads x ~ y || z as (x ~ y) || z.
-		if name, args[1] = cutOperator(args[1]); name[0] == '~' && args[1] != marked.Args[1] {
-			return r.reject(c, "|| without parentheses after the operator %s", name)
-		}
 	}
 	args = r.list(args)
 	if out := compareRows(c, name, args); out != nil {
@@ -301,8 +268,6 @@ func (r *rewriter) cast(e *syntax.Cast) syntax.Expr {
 		t.Of[0].Name = "STRING"
 	case t.Name == "UUID":
 		return postgres(e, "UUID INPUT", value)
-	case t.Name == "COLLATION":
-		return r.reject(e, "a collation other than C")
 	case literal && l.Kind == "TEXT" && t.Name == "REGPROC":
 		return literalAt(l, "TEXT", strings.TrimPrefix(l.Text, "pg_catalog."))
 	case t.Name == "REGTYPE":

@@ -2,7 +2,6 @@ package dialect
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -107,7 +106,7 @@ func (r *rewriter) aggregate(c *syntax.Call) syntax.Expr {
 
 // formatType returns the name of the type with an OID and a modifier, as pg_attribute has them.
 func formatType(oid, modifier syntax.Expr) syntax.Expr {
-	number := func(n uint32) syntax.Expr { return literalAt(oid, "NUMBER", strconv.FormatUint(uint64(n), 10)) }
+	number := func(n uint32) syntax.Expr { return numberAt(oid, n) }
 	str := func(s string) syntax.Expr { return literalAt(oid, "TEXT", s) }
 	size := postgres(oid, "-", modifier, number(ModifierOffset))
 	var branches []syntax.Expr

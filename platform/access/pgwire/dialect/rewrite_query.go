@@ -8,11 +8,19 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
-// Rewrite changes a parsed query, in place, so that it returns what PostgreSQL returns or fails.
+// Rewrite changes a resolved query, in place, so that it returns what PostgreSQL returns or fails.
 // Operators, casts and the functions that both systems have are replaced by the operations of
 // expr.PostgresPrefix. Functions that only Weir has keep their meaning. The database is the namespace
-// of the connection.
-func Rewrite(q *syntax.Query, database string) (*syntax.Query, *syntax.Error) {
+// of the connection. Other statements than queries and their EXPLAIN do not change.
+func Rewrite(statement syntax.Statement, database string) *syntax.Error {
+	if explain, ok := statement.(*syntax.Explain); ok {
+		return Rewrite(explain.What, database)
+	}
+	show, ok := statement.(*syntax.Show)
+	if !ok {
+		return nil
+	}
+	q := show.Query
 	r := &rewriter{database: database, done: map[syntax.Expr]syntax.Expr{}}
 	r.query(q)
 	if s, ok := q.Body.(*syntax.Select); ok {
@@ -23,7 +31,7 @@ func Rewrite(q *syntax.Query, database string) (*syntax.Query, *syntax.Error) {
 		}
 	}
 	q.Postgres = true
-	return q, r.err
+	return r.err
 }
 
 type rewriter struct {

@@ -87,7 +87,7 @@ trim(s), ltrim(s), rtrim(s, 'a '), btrim(s, 'ab'), trim(LEADING 'ba' FROM s), re
 s LIKE '%\_1\%', s LIKE '_a\\b%', s NOT LIKE 'b_n%', s LIKE '%!%' ESCAPE '!', s LIKE '4.', s LIKE '\4\2', s ILIKE 'HELLO%', s || k NOT ILIKE 'B' || '%F', s ~~ '4_'
 s ~ '^[0-9]+$', s ~ 'o_w', s !~ 'an', s ~* '^h', s !~* ('B' || 'A'), s ~ '\d{2}', s SIMILAR TO '(b|4)%', s SIMILAR TO '%\_1\%', s SIMILAR TO 'b.nana'
 regexp_replace(s, 'an', '<\&>'), regexp_replace(s, '(a)(n)', '\2\1', 'g'), regexp_replace(s, 'B|BA', '', 'i')
-? s ~ 'b' || 'a'
+s ~ 'b' || 'a'
 ? s ~ '\ba'
 ? s ~ '(an)\1'
 regexp_replace(s, '(a|b)(n|an)', '\2-\1')
@@ -238,7 +238,7 @@ SELECT k FROM v ORDER BY n IS NULL DESC, -n, k
 SELECT n::text, count(*) FROM v GROUP BY n ORDER BY 1
 ? SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY n) FROM v
 ? SELECT 1 + 2 * 3 % 4, - 2 * -3, 7 / 2 * 2.0, 1 = 1 IS TRUE, NOT 1 = 2, 'a' || 1 + 2
-? SELECT true = 1 IN (2), 1
+SELECT true = 1 IN (2), 1
 SELECT false = false BETWEEN false AND false, false = true IS NULL
 SELECT 5 BETWEEN 1 AND 9 = true
 SELECT -2147483648, -9223372036854775808, 2147483648, -(2147483647), 0.1 + 0.2, 0.1::float8 + 0.2, 1e-3, .5
@@ -336,3 +336,8 @@ SELECT 'a0eebc999c0b4ef8bb6d6bb9bd380a11'::uuid = 'A0EEBC99-9C0B-4EF8-BB6D-6BB9B
 -- Abbreviated intervals.
 ts + interval '5m', ts - interval '1h30m', ts + '10s'::interval, ts + interval '2w', ts + interval '1 mon'
 ? ts + interval '5ms'
+
+-- IS binds more weakly than comparisons, and these more weakly than patterns and other operators.
+ok = s LIKE 'b%', ok = s ~ 'a', ok IS DISTINCT FROM n = 1, ok = n BETWEEN 1 AND 2, s ~~ 'b' || '%', n OPERATOR(pg_catalog./) 1 + 1
+CAST('{1}' AS int ARRAY), CAST('{1}' AS int[2]), ts + CAST('1 day' AS interval)
+SELECT n % 2 AS rows, count(*) FROM v GROUP BY rows ORDER BY 1

@@ -20,7 +20,7 @@ type Parameter struct {
 func Bind(script string, parameters []Parameter) (string, error) {
 	var out strings.Builder
 	used, copied := make([]bool, len(parameters)), 0
-	tokens := lex(script)
+	tokens := lex(script, Flink)
 	for i := 1; i < len(tokens); i++ {
 		dollar, digits := &tokens[i-1], &tokens[i]
 		if dollar.kind != symbol || dollar.text != "$" || digits.kind != number || digits.From != dollar.To {

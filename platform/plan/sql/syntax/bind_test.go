@@ -42,7 +42,7 @@ func FuzzBind(f *testing.F) {
 			return
 		}
 		plain, _ := Bind(script, []Parameter{{Literals: []string{"''"}}})
-		if got, want := len(lex(bound)), len(lex(plain)); got != want {
+		if got, want := len(lex(bound, Flink)), len(lex(plain, Flink)); got != want {
 			t.Errorf("%q has %d tokens, want %d", bound, got, want)
 		}
 	})

@@ -1,5 +1,5 @@
-// Package syntax parses Flink SQL into syntax trees with source positions. It does not resolve
-// names or types.
+// Package syntax parses the SQL of Flink and of PostgreSQL into the same syntax trees, with source
+// positions. It does not resolve names or types.
 package syntax
 
 import (
@@ -22,12 +22,14 @@ type tokenKind uint8
 const (
 	atEnd  tokenKind = iota
 	word             // a bare name or a keyword
-	quoted           // a name in backquotes
+	quoted           // a name in backquotes, or in PostgreSQL's double quotes
 	number
 	text
-	hexText // X'…'
+	hexText   // X'…'
+	parameter // PostgreSQL's $1
 	symbol
-	broken // what no token begins with, or one without its end
+	broken    // what no token begins with, or one without its end
+	malformed // invalid in PostgreSQL wherever it occurs; the text is the error message
 )
 
 type token struct {
@@ -37,12 +39,9 @@ type token struct {
 	upper string // of a word
 }
 
-// Operators of more than one character, the longest first.
-var symbols = []string{"<=", ">=", "<>", "!=", PostgresConcat, "||", "::", "=>", "->"}
-
 // lex cuts a text into tokens; the last one is the end.
-func lex(s string) []token {
-	l := lexer{s: s}
+func lex(s string, d Dialect) []token {
+	l := lexer{s: s, dialect: d}
 	for {
 		l.blanks()
 		t := l.next()
@@ -54,10 +53,11 @@ func lex(s string) []token {
 }
 
 type lexer struct {
-	s      string
-	at     int
-	hint   bool // in a hint, which ends as a comment does
-	tokens []token
+	s       string
+	dialect Dialect
+	at      int
+	hint    bool // in a hint, which ends as a comment does
+	tokens  []token
 }
 
 // blanks skips white space and comments.
@@ -68,12 +68,18 @@ func (l *lexer) blanks() {
 		switch {
 		case unicode.IsSpace(r), r == '\uFEFF':
 			l.at += size
-		case strings.HasPrefix(rest, "--"), strings.HasPrefix(rest, "//"):
+		case strings.HasPrefix(rest, "--"), strings.HasPrefix(rest, "//") && l.dialect == Flink:
 			if end := strings.IndexByte(rest, '\n'); end >= 0 {
 				l.at += end
 			} else {
 				l.at = len(l.s)
 			}
+		case strings.HasPrefix(rest, "/*") && l.dialect == PostgreSQL: // which has no hints
+			length := nestedComment(rest)
+			if length == 0 {
+				return
+			}
+			l.at += length
 		case strings.HasPrefix(rest, "/*") && !strings.HasPrefix(rest, "/*+"):
 			end := strings.Index(rest[2:], "*/")
 			if end < 0 {
@@ -96,6 +102,11 @@ func (l *lexer) next() token {
 		return l.token(atEnd, from, "")
 	}
 	rest := l.s[from:]
+	if l.dialect == PostgreSQL {
+		if t, ok := l.postgresToken(); ok {
+			return t
+		}
+	}
 	switch c := rest[0]; {
 	case c == '\'':
 		return l.quote(from, '\'', text)
@@ -107,15 +118,15 @@ func (l *lexer) next() token {
 		t := l.quote(from, c, quoted)
 		t.kind, t.text = broken, string(c)
 		return t
-	case (c == 'X' || c == 'x') && strings.HasPrefix(rest[1:], "'"):
+	case (c == 'X' || c == 'x') && strings.HasPrefix(rest[1:], "'") && l.dialect == Flink:
 		l.at++
 		return l.quote(from, '\'', hexText)
-	case (c == 'U' || c == 'u') && strings.HasPrefix(rest[1:], "&'"):
+	case (c == 'U' || c == 'u') && strings.HasPrefix(rest[1:], "&'") && l.dialect == Flink:
 		l.at += 2
 		t := l.quote(from, '\'', text)
 		t.text, t.kind = codePoints(t.text, t.kind)
 		return t
-	case c >= '0' && c <= '9', c == '.' && len(rest) > 1 && rest[1] >= '0' && rest[1] <= '9':
+	case startsNumber(rest):
 		return l.number(from)
 	}
 	if r, _ := utf8.DecodeRuneInString(rest); r == '_' || unicode.IsLetter(r) {
@@ -136,7 +147,7 @@ func (l *lexer) next() token {
 		l.at, l.hint = l.at+len(mark), false
 		return l.token(symbol, from, mark)
 	}
-	for _, s := range symbols {
+	for _, s := range grammars[l.dialect].symbols {
 		if strings.HasPrefix(rest, s) {
 			l.at += len(s)
 			return l.token(symbol, from, s)
@@ -182,6 +193,11 @@ func (l *lexer) dollarQuoted(from int, mark string) token {
 	}
 	l.at += len(body) + 2*len(mark)
 	return l.token(text, from, body)
+}
+
+func startsNumber(s string) bool {
+	s = strings.TrimPrefix(s, ".")
+	return s != "" && s[0] >= '0' && s[0] <= '9'
 }
 
 func (l *lexer) number(from int) token {

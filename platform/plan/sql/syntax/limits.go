@@ -22,7 +22,7 @@ func (p *parser) repeat(start, times int) {
 	if times > 0 && tokens > (MaxRepeatedTokens-p.repeated)/times {
 		panic(&Error{
 			Span: p.last(), Message: fmt.Sprintf("the operands that BETWEEN, OVERLAPS and lists after WHEN repeat exceed the limit of %d tokens", MaxRepeatedTokens),
-			Hint: "compute the inner expression as a column of a subquery",
+			Hint: "compute the inner expression as a column of a subquery", limit: true,
 		})
 	}
 	p.repeated += tokens * times
@@ -31,13 +31,13 @@ func (p *parser) repeat(start, times int) {
 // raise records another operator above the expression that is being read.
 func (p *parser) raise() {
 	if p.height++; p.height > MaxChain {
-		panic(&Error{Span: p.here().Span, Message: fmt.Sprintf("the expression exceeds the limit of %d consecutive operators", MaxChain), Hint: "use IN or a join with a table instead"})
+		panic(&Error{Span: p.here().Span, Message: fmt.Sprintf("the expression exceeds the limit of %d consecutive operators", MaxChain), Hint: "use IN or a join with a table instead", limit: true})
 	}
 }
 
 // countJoin records another join in the FROM clause that is being read.
 func (p *parser) countJoin() {
 	if p.joinCount++; p.joinCount > MaxJoins {
-		panic(&Error{Span: p.last(), Message: fmt.Sprintf("the FROM clause exceeds the limit of %d joins", MaxJoins), Hint: "store an intermediate result with CREATE MATERIALIZED VIEW"})
+		panic(&Error{Span: p.last(), Message: fmt.Sprintf("the FROM clause exceeds the limit of %d joins", MaxJoins), Hint: "store an intermediate result with CREATE MATERIALIZED VIEW", limit: true})
 	}
 }

@@ -19,6 +19,8 @@ type Error struct {
 	Span
 	Message string
 	Hint    string
+
+	limit bool // a limit is exceeded, so the parser does not recover
 }
 
 func (e *Error) Error() string {
@@ -40,7 +42,7 @@ func ParseMetered(s string, meter *budget.Meter) ([]Statement, []*Error) {
 	if len(s) > MaxTextBytes {
 		return nil, []*Error{{Message: fmt.Sprintf("the script is %d bytes long, but the limit is %d", len(s), MaxTextBytes), Hint: "split the script into several pipelines"}}
 	}
-	p := &parser{source: s, tokens: lex(s)}
+	p := &parser{source: s, tokens: lex(s, Flink)}
 	meter.Hold(len(p.tokens), tokenBytes)
 	var out []Statement
 	var errs []*Error
@@ -48,10 +50,7 @@ func ParseMetered(s string, meter *budget.Meter) ([]Statement, []*Error) {
 		if p.eat(";") {
 			continue
 		}
-		statement, err := p.one()
-		if err == nil && p.here().kind != atEnd && !p.is(";") {
-			err = p.unexpected("a semicolon")
-		}
+		statement, err := p.one(p.statement)
 		if err != nil {
 			errs = append(errs, err)
 			p.skip()
@@ -67,7 +66,7 @@ func ParseExpr(s string) (Expr, *Error) {
 	if len(s) > MaxTextBytes {
 		return nil, &Error{Message: "the expression is too long"}
 	}
-	p := &parser{tokens: lex(s)}
+	p := &parser{tokens: lex(s, Flink)}
 	return guarded(p, func() Expr {
 		e := p.expr()
 		if p.here().kind != atEnd {
@@ -78,13 +77,18 @@ func ParseExpr(s string) (Expr, *Error) {
 }
 
 type parser struct {
-	source string
-	tokens []token
-	at     int
-	depth  int
-	closes []int // see closing
+	dialect Dialect
+	source  string
+	tokens  []token
+	at      int
+	depth   int
+	closes  []int // see closing
 
 	repeated, height, joinCount int // see limits.go
+
+	recovers  bool       // see recovery.go
+	completed []Expr     // the expressions that are not yet part of a larger one, if the parser recovers
+	arguments []Argument // see Source.Parse
 
 	// aggregates are those of modules that the text has named so far, in capitals.
 	aggregates map[string]*CreateFunction
@@ -93,8 +97,12 @@ type parser struct {
 }
 
 // one parses a statement. Productions panic with an *Error, which ends here.
-func (p *parser) one() (Statement, *Error) {
-	return guarded(p, p.statement)
+func (p *parser) one(production func() Statement) (Statement, *Error) {
+	statement, err := guarded(p, production)
+	if err == nil && p.here().kind != atEnd && !p.is(";") {
+		err = p.unexpected("a semicolon")
+	}
+	return statement, err
 }
 
 func guarded[T any](p *parser, f func() T) (out T, err *Error) {
@@ -114,7 +122,7 @@ func guarded[T any](p *parser, f func() T) (out T, err *Error) {
 // deeper bounds how far productions call each other.
 func (p *parser) deeper() func() {
 	if p.depth++; p.depth > MaxDepth {
-		panic(&Error{Span: p.here().Span, Message: fmt.Sprintf("the statement is nested more than %d levels deep", MaxDepth), Hint: "move part of the query into a WITH clause or a view"})
+		panic(&Error{Span: p.here().Span, Message: fmt.Sprintf("the statement is nested more than %d levels deep", MaxDepth), Hint: "move part of the query into a WITH clause or a view", limit: true})
 	}
 	return func() { p.depth-- }
 }
@@ -129,9 +137,9 @@ func (p *parser) closing(at int) int {
 		for i := range p.tokens {
 			p.closes[i] = len(p.tokens) - 1
 			switch t := &p.tokens[i]; {
-			case t.is("("):
+			case t.is("("), t.is("[") && p.dialect == PostgreSQL:
 				open = append(open, i)
-			case t.is(")") && len(open) > 0:
+			case (t.is(")") || t.is("]") && p.dialect == PostgreSQL) && len(open) > 0:
 				p.closes[open[len(open)-1]] = i
 				open = open[:len(open)-1]
 			}
@@ -194,9 +202,11 @@ func (p *parser) unexpected(want string) *Error {
 		if e.Message == "" {
 			e.Message = "unexpected character " + strings.ToValidUTF8(t.text, "?")
 		}
+	case parameter:
+		e.Message += "the parameter $" + t.text
 	default:
 		if e.Message += `"` + clip(t.text) + `"`; t.text == "-" {
-			e.Hint = "if the hyphen is part of a name, put the name in backquotes"
+			e.Hint = "if the hyphen is part of a name, put the name in " + grammars[p.dialect].quotes
 		}
 	}
 	if p.afterComma() && (t.kind == atEnd || t.is(")") || t.is(";")) {
@@ -228,18 +238,29 @@ func (p *parser) skip() {
 // name reads an identifier; what says of what it is the name.
 func (p *parser) name(what string) Name {
 	t := p.here()
-	if t.kind != quoted && (t.kind != word || reserved[t.upper]) {
-		e := p.unexpected("the name of " + what)
+	if !p.isName(t) && !p.isLabel() {
+		g := &grammars[p.dialect]
+		e, quote := p.unexpected("the name of "+what), "write "+g.quote+t.text+g.quote+" in "+g.quotes
 		if t.kind == word {
-			e.Hint = "this is a reserved word: write `" + t.text + "` in backquotes"
+			e.Hint = "this is a reserved word: " + quote
 		}
 		if next := p.ahead(1); p.afterComma() && slices.Contains(clauses, t.upper) && !next.is(",") && !next.is("FROM") {
-			e.Hint = "remove the comma before " + t.upper + "; if this is a name, write `" + t.text + "` in backquotes"
+			e.Hint = "remove the comma before " + t.upper + "; if this is a name, " + quote
 		}
 		panic(e)
 	}
 	p.at++
 	return Name{t.Span, t.text}
+}
+
+// isName reports whether a token is a quoted name or a word that is not reserved.
+func (p *parser) isName(t *token) bool {
+	return t.kind == quoted || t.kind == word && (!reserved[t.upper] || t.upper == "VALUE" && p.dialect == PostgreSQL)
+}
+
+// isLabel reports whether the next token is a word after AS or a dot, where PostgreSQL reserves no words.
+func (p *parser) isLabel() bool {
+	return p.dialect == PostgreSQL && p.here().kind == word && p.at > 0 && (p.tokens[p.at-1].is("AS") || p.tokens[p.at-1].is("."))
 }
 
 // path reads names with dots between them.

@@ -7,8 +7,7 @@ import (
 
 // callFollows reports whether the next tokens are a function name, which can be quoted, and a parenthesis.
 func (p *parser) callFollows() bool {
-	t := p.here()
-	return (t.kind == quoted || t.kind == word && !reserved[t.upper]) && p.ahead(1).is("(")
+	return p.isName(p.here()) && p.ahead(1).is("(")
 }
 
 // call reads a function. Some have words between their arguments.
@@ -22,13 +21,13 @@ func (p *parser) call() Expr {
 	case "JSON_VALUE", "JSON_QUERY", "JSON_EXISTS", "JSON_OBJECT", "JSON_ARRAY", "JSON_OBJECTAGG", "JSON_ARRAYAGG":
 		return p.json(c)
 	case "CURRENT_DATABASE":
-		if p.eat(")") {
+		if p.dialect == Flink && p.eat(")") {
 			return &Literal{expression: expression{t.Span.to(p.last())}, Kind: "TEXT", Text: p.currentDatabase()}
 		}
 	case "TRIM":
 		p.trim(c)
 	case "POSITION":
-		c.Args = append(c.Args, p.climb(5))
+		c.Args = append(c.Args, p.operand())
 		if !p.eat("IN") {
 			p.expect(",")
 		}
@@ -36,9 +35,14 @@ func (p *parser) call() Expr {
 			c.Args = append(c.Args, p.expr())
 		}
 	case "SUBSTRING":
-		c.Args = p.keywordArguments("FROM", "FOR")
+		c.Args = []Expr{p.expr()}
+		if at := p.here().Span; p.dialect == PostgreSQL && p.eat("FOR") {
+			c.Args = append(c.Args, &Literal{expression: expression{at}, Kind: "NUMBER", Text: "1"}, p.expr())
+			break
+		}
+		c.Args = p.keywordArguments(c.Args[0], "FROM", "FOR")
 	case "OVERLAY":
-		c.Args = p.keywordArguments("PLACING", "FROM", "FOR")
+		c.Args = p.keywordArguments(p.expr(), "PLACING", "FROM", "FOR")
 	case "CEIL", "CEILING", "FLOOR":
 		c.Args = append(c.Args, p.expr())
 		if p.eat("TO") {
@@ -92,9 +96,9 @@ func (p *parser) call() Expr {
 	return c
 }
 
-// keywordArguments reads arguments that are separated by commas, or by keywords in the given order.
-func (p *parser) keywordArguments(keywords ...string) []Expr {
-	args := []Expr{p.expr()}
+// keywordArguments reads the arguments after the first. They are separated by commas, or by keywords in the given order.
+func (p *parser) keywordArguments(first Expr, keywords ...string) []Expr {
+	args := []Expr{first}
 	for _, keyword := range keywords {
 		if p.is(")") {
 			break
@@ -180,7 +184,7 @@ func (p *parser) over() Over {
 	from := p.here().Span
 	p.expect("(")
 	var w Over
-	if t := p.here(); t.kind == quoted || t.kind == word && !reserved[t.upper] && t.upper != "RANGE" {
+	if t := p.here(); p.isName(t) && !t.is("RANGE") {
 		n := p.name("a window")
 		w.Name = &n
 	}
@@ -220,7 +224,7 @@ func (p *parser) bound() Bound {
 	case p.eat("UNBOUNDED"):
 		b.Unbounded = true
 	default:
-		b.By = p.climb(5)
+		b.By = p.operand()
 	}
 	if b.Following = p.eat("FOLLOWING"); !b.Following {
 		p.expect("PRECEDING")

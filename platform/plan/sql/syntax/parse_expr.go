@@ -1,25 +1,15 @@
 package syntax
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 )
 
-// PostgresConcat is the token to which the PostgreSQL port translates ||. It has a lower precedence than arithmetic,
-// whereas Flink's || has the precedence of multiplication.
-const PostgresConcat = "|||"
+func (p *parser) expr() Expr { return p.climb(orStrength) }
 
-// binary operators and how strongly they bind.
-var binding = map[string]int{
-	"OR": 1, "AND": 2,
-	"=": 4, "<>": 4, "!=": 4, "<": 4, "<=": 4, ">": 4, ">=": 4,
-	"IS": 4, "IN": 4, "BETWEEN": 4, "LIKE": 4, "SIMILAR": 4, "NOT": 4, "OVERLAPS": 4,
-	PostgresConcat: 5, "+": 6, "-": 6, "||": 7, "*": 7, "/": 7, "%": 7,
-}
-
-const strongest = 8 // of a sign in front
-
-func (p *parser) expr() Expr { return p.climb(1) }
+// operand reads an expression that ends before a comparison or a predicate.
+func (p *parser) operand() Expr { return p.climb(otherStrength) }
 
 // Operator returns the call that represents an operator.
 func Operator(at Span, name string, args ...Expr) *Call {
@@ -35,39 +25,53 @@ func (p *parser) climb(least int) Expr {
 	defer p.deeper()()
 	defer func(siblings int) { p.height = max(p.height, siblings) }(p.height)
 	p.height = 0
-	start := p.expanded()
+	start, siblings := p.expanded(), len(p.completed)
 	left := p.prefix()
 	for {
-		p.raise()
+		if p.raise(); p.recovers {
+			p.completed = append(p.completed[:siblings], left)
+		}
 		t := p.here()
 		key := t.text
 		if t.kind == word {
 			key = t.upper
 		}
-		strength := binding[key]
+		strength := grammars[p.dialect].strengths[key]
 		if t.kind != word && t.kind != symbol || strength == 0 || strength < least {
 			return left
 		}
 		switch key {
-		case "IS", "IN", "BETWEEN", "LIKE", "SIMILAR", "NOT", "OVERLAPS":
+		case "IS", "IN", "BETWEEN", "LIKE", "SIMILAR", "NOT", "OVERLAPS", "ILIKE", "ISNULL", "NOTNULL":
 			next := p.predicate(left, start)
 			if next == nil {
 				return left
 			}
 			left = next
 			continue
-		case "!=":
-			key = "<>"
-		case PostgresConcat:
-			key = "||"
+		case "OPERATOR":
+			if !p.ahead(1).is("(") {
+				return left
+			}
+			key = p.qualifiedOperator()
+		default:
+			p.at++
 		}
-		p.at++
-		if any := p.quantified(t, key, left); any != nil {
-			left = any
-			continue
-		}
-		left = Operator(t.Span, key, left, p.climb(strength+1))
+		left = p.binary(t, key, left, strength)
 	}
+}
+
+// binary reads the right operand of an operator.
+func (p *parser) binary(at *token, operator string, left Expr, strength int) Expr {
+	spelling := spellings[operator]
+	operator = cmp.Or(spelling.name, operator)
+	if quantified := p.quantified(at, operator, left); quantified != nil {
+		return quantified
+	}
+	out := Operator(at.Span, operator, left, p.climb(strength+1))
+	if spelling.negated {
+		return Operator(at.Span, "NOT", out)
+	}
+	return out
 }
 
 // denied are comparisons that hold where others do not.
@@ -80,7 +84,9 @@ func (p *parser) quantified(at *token, by string, left Expr) Expr {
 	if denied[by] == "" || !all && !p.is("ANY") && !p.is("SOME") || !p.ahead(1).is("(") {
 		return nil
 	}
-	p.at += 2
+	if p.at += 2; p.dialect == PostgreSQL && !p.is("SELECT") && !p.is("WITH") && !p.is("VALUES") {
+		return p.arrayComparison(at, by, all, left)
+	}
 	in := &In{Value: left, By: by, Not: all}
 	if all {
 		in.By = denied[by]
@@ -95,17 +101,24 @@ func (p *parser) prefix() Expr {
 	t := p.here()
 	switch {
 	case p.eat("NOT"):
-		return Operator(t.Span, "NOT", p.climb(3))
-	case p.eat("-"):
-		x := p.climb(strongest)
-		if n, ok := x.(*Literal); ok && n.Kind == "NUMBER" && !strings.HasPrefix(n.Text, "-") {
-			return &Literal{expression: expression{t.Span.to(n.Span)}, Kind: n.Kind, Text: "-" + n.Text}
-		}
-		return Operator(t.Span, "NEGATE", x)
-	case p.eat("+"):
-		return p.climb(strongest)
+		return Operator(t.Span, "NOT", p.climb(notStrength))
+	case p.eat("-"), p.eat("+"):
+		return signed(t.Span, t.text, p.climb(signStrength))
+	case p.recovers:
+		return p.recoveredValue()
 	}
 	return p.postfix(p.primary())
+}
+
+// signed applies the sign + or - to a value.
+func signed(at Span, sign string, x Expr) Expr {
+	if sign == "+" {
+		return x
+	}
+	if n, ok := x.(*Literal); ok && n.Kind == "NUMBER" && !strings.HasPrefix(n.Text, "-") {
+		return &Literal{expression: expression{at.to(n.Span)}, Kind: n.Kind, Text: "-" + n.Text}
+	}
+	return Operator(at, "NEGATE", x)
 }
 
 // postfix reads what may stand behind a value: .field, [index] and ::type.
@@ -121,8 +134,10 @@ func (p *parser) postfix(x Expr) Expr {
 			n := p.name("a field")
 			x = &Field{expression: expression{x.At().to(n.Span)}, Of: x, Name: n}
 		case p.eat("::"):
-			t := p.typ()
-			x = &Cast{expression: expression{x.At().to(t.Span)}, Value: x, Type: t}
+			t := p.castType()
+			x = p.cast(x.At().to(t.Span), x, t, false)
+		case p.dialect == PostgreSQL && p.is("COLLATE"):
+			x = p.collate(x)
 		default:
 			return x
 		}
@@ -133,6 +148,12 @@ func (p *parser) postfix(x Expr) Expr {
 // belongs to one of these or to nothing here. start is the result of expanded before left.
 func (p *parser) predicate(left Expr, start int) Expr {
 	t := p.here()
+	switch {
+	case p.eat("ISNULL"):
+		return Operator(t.Span, "IS NULL", left)
+	case p.eat("NOTNULL"):
+		return Operator(t.Span, "IS NOT NULL", left)
+	}
 	if p.eat("IS") {
 		not := ""
 		if p.eat("NOT") {
@@ -150,7 +171,7 @@ func (p *parser) predicate(left Expr, start int) Expr {
 			return p.isJSON(left, t, not)
 		}
 		if p.eat("DISTINCT", "FROM") {
-			return Operator(t.Span.to(p.last()), "IS "+not+"DISTINCT FROM", left, p.climb(5))
+			return Operator(t.Span.to(p.last()), "IS "+not+"DISTINCT FROM", left, p.climb(isStrength+1))
 		}
 		panic(p.unexpected("NULL, TRUE, FALSE, UNKNOWN, JSON or DISTINCT FROM"))
 	}
@@ -180,28 +201,29 @@ func (p *parser) predicate(left Expr, start int) Expr {
 		if !symmetric {
 			p.eat("ASYMMETRIC")
 		}
-		low := p.climb(5)
+		low := p.operand()
 		p.expect("AND")
-		high := p.climb(5)
+		high := p.operand()
 		if symmetric {
 			p.repeat(start, 1)
 			low, high = Operator(t.Span, "LEAST", low, high), Operator(t.Span, "GREATEST", low, high)
 		}
 		return deny(Operator(t.Span, "AND", Operator(t.Span, ">=", left, low), Operator(t.Span, "<=", left, high)))
-	case p.eat("LIKE"):
-		args := []Expr{left, p.climb(5)}
+	case p.is("LIKE"), p.is("ILIKE") && p.dialect == PostgreSQL:
+		name := p.advance().upper
+		args := []Expr{left, p.operand()}
 		if p.eat("ESCAPE") {
-			args = append(args, p.climb(5))
+			args = append(args, p.operand())
 		}
-		return deny(Operator(t.Span, "LIKE", args...))
+		return deny(Operator(t.Span, name, args...))
 	case p.eat("OVERLAPS"):
 		overlaps := p.overlaps(t, left)
 		p.repeat(start, 3)
 		return overlaps
 	case p.eat("SIMILAR", "TO"):
-		args := []Expr{left, p.climb(5)}
+		args := []Expr{left, p.operand()}
 		if p.eat("ESCAPE") {
-			args = append(args, p.climb(5))
+			args = append(args, p.operand())
 		}
 		return deny(Operator(t.Span, "SIMILAR TO", args...))
 	case not:
@@ -211,6 +233,11 @@ func (p *parser) predicate(left Expr, start int) Expr {
 }
 
 func (p *parser) primary() Expr {
+	if p.dialect == PostgreSQL {
+		if e := p.postgresPrimary(); e != nil {
+			return e
+		}
+	}
 	t := p.here()
 	switch t.kind {
 	case number:
@@ -264,6 +291,9 @@ func (p *parser) bracket() Expr {
 	list := p.exprs()
 	p.expect(")")
 	if len(list) == 1 {
+		if c, ok := list[0].(*Call); ok {
+			c.parenthesized = true
+		}
 		return p.apart(list[0])
 	}
 	return &Items{expression: expression{t.Span.to(p.last())}, Kind: "ROW", List: list}
@@ -288,7 +318,7 @@ var intervalUnits = map[string]bool{"YEAR": true, "MONTH": true, "DAY": true, "H
 
 // overlaps compares two periods, whose ends may stand either way round.
 func (p *parser) overlaps(at *token, left Expr) Expr {
-	right := p.climb(5)
+	right := p.operand()
 	a, ok1 := left.(*Items)
 	b, ok2 := right.(*Items)
 	if !ok1 || !ok2 || len(a.List) != 2 || len(b.List) != 2 {
@@ -324,16 +354,16 @@ func (p *parser) keyword() Expr {
 		p.expect("(")
 		value := p.expr()
 		p.expect("AS")
-		if p.eat("INTERVAL") { // so many of a unit
+		if p.dialect == Flink && p.eat("INTERVAL") { // so many of a unit
 			one := &Literal{Kind: "INTERVAL", Text: "1", Unit: p.unit().(*Literal).Text}
 			p.precision()
 			p.expect(")")
 			one.Span = t.Span.to(p.last())
 			return Operator(one.Span, "*", value, one)
 		}
-		typ := p.typ()
+		typ := p.castType()
 		p.expect(")")
-		return &Cast{expression: expression{t.Span.to(p.last())}, Value: value, Type: typ, Try: t.upper == "TRY_CAST"}
+		return p.cast(t.Span.to(p.last()), value, typ, t.upper == "TRY_CAST")
 	case p.eat("EXISTS"):
 		p.expect("(")
 		q := p.query()
@@ -362,7 +392,7 @@ func (p *parser) keyword() Expr {
 		list := p.exprs()
 		p.expect(")")
 		return &Items{expression: expression{t.Span.to(p.last())}, Kind: "ROW", List: list}
-	case (t.upper == "N" || t.upper == "_UTF8" || t.upper == "_UTF16") && p.ahead(1).kind == text && p.ahead(1).From == t.To: // in a character set
+	case (t.upper == "N" || t.upper == "_UTF8" || t.upper == "_UTF16") && p.ahead(1).kind == text && p.ahead(1).From == t.To && p.dialect == Flink: // in a character set
 		p.at++
 		return p.primary()
 	case (t.upper == "DATE" || t.upper == "TIME" || t.upper == "TIMESTAMP") && p.ahead(1).kind == text:
@@ -429,6 +459,11 @@ func (p *parser) interval(from Span) Expr {
 		panic(p.unexpected("a string such as '5' after INTERVAL"))
 	}
 	p.at++
+	if p.dialect == PostgreSQL && t.kind == text && sign == "" && !intervalUnits[strings.TrimSuffix(p.here().upper, "S")] {
+		if sum := intervalTerms(from.to(t.Span), t.text); sum != nil {
+			return sum
+		}
+	}
 	if count, unit := inlineUnit(t); unit != "" {
 		return &Literal{expression: expression{from.to(t.Span)}, Kind: "INTERVAL", Text: sign + count, Unit: unit}
 	}

@@ -147,7 +147,7 @@ func (p *parser) jsonKey() Expr {
 	if p.is("KEY") && !p.ahead(1).is("VALUE") {
 		p.at++
 	}
-	key := p.climb(5)
+	key := p.operand()
 	if !p.eat("VALUE") && !p.eat(":") {
 		panic(p.unexpected("VALUE"))
 	}

@@ -50,6 +50,9 @@ func (p *parser) query() *Query {
 		_ = p.eat("ROWS") || p.eat("ROW")
 		p.expect("ONLY")
 	}
+	if rest := p.recovered(p.endsQuery, func() {}); rest != nil {
+		q.Order = append(q.Order, Order{By: rest})
+	}
 	q.Span = from.to(p.last())
 	return q
 }
@@ -141,7 +144,7 @@ func (p *parser) selection(from Span) Body {
 		p.eat("ALL")
 	}
 	for {
-		if s.Items = append(s.Items, p.item()); !p.eat(",") {
+		if s.Items = append(s.Items, p.recoveredItem()); !p.eat(",") {
 			break
 		}
 	}
@@ -151,13 +154,13 @@ func (p *parser) selection(from Span) Body {
 		s.From, p.joinCount = p.tables(), outer
 	}
 	if p.eat("WHERE") {
-		s.Where = p.expr()
+		s.Where = p.recoveredExpr(p.endsItem)
 	}
 	if p.eat("GROUP", "BY") {
 		s.Group, s.Grouped = p.grouping(), true
 	}
 	if p.eat("HAVING") {
-		s.Having = p.expr()
+		s.Having = p.recoveredExpr(p.endsItem)
 	}
 	if p.eat("QUALIFY") {
 		s.Qualify = p.expr()
@@ -187,8 +190,10 @@ func (p *parser) grouping() []Expr {
 			p.at += 2
 		} else if c := p.sets(); c != nil {
 			out = append(out, c)
+		} else if c := p.groupingLabel(); c != nil {
+			out = append(out, c)
 		} else {
-			out = append(out, p.expr())
+			out = append(out, p.recoveredExpr(p.endsItem))
 		}
 		if !p.eat(",") {
 			return out
@@ -238,6 +243,7 @@ func (p *parser) item() Item {
 		return Item{Value: &Star{expression: expression{t.Span}}}
 	}
 	i := Item{Value: p.expr()}
+	i.keyword = p.is("AS")
 	i.As = p.alias("a column")
 	return i
 }
@@ -251,7 +257,7 @@ func (p *parser) alias(what string) *Name {
 	if p.is("PIVOT") && p.ahead(1).is("(") && p.ahead(3).is("(") { // unlike an alias with column names
 		panic(&Error{Span: t.Span, Message: "PIVOT is not supported", Hint: "use GROUP BY with aggregates such as SUM(n) FILTER (WHERE kind = 'a')"})
 	}
-	if p.eat("AS") || t.kind == quoted || t.kind == word && !reserved[t.upper] {
+	if p.eat("AS") || p.isName(t) {
 		n := p.name(what)
 		return &n
 	}
@@ -269,7 +275,7 @@ func (p *parser) tables() Table {
 	return left
 }
 
-func (p *parser) joined() Table { return p.joins(p.table()) }
+func (p *parser) joined() Table { return p.joins(p.recoveredTable()) }
 
 // joins reads what is joined to a table, until something else comes.
 func (p *parser) joins(left Table) Table {
@@ -291,7 +297,7 @@ func (p *parser) joins(left Table) Table {
 			return left
 		}
 		p.countJoin()
-		j.Right = p.table()
+		j.Right = p.recoveredTable()
 		if j.Kind != "CROSS" && !j.Natural && !p.is("ON") && !p.is("USING") {
 			j.Right = p.joins(j.Right) // a JOIN b JOIN c ON … ON …: the inner one comes first
 		}
@@ -301,7 +307,7 @@ func (p *parser) joins(left Table) Table {
 			j.Using = p.names("a column")
 		default:
 			p.expect("ON")
-			j.On = p.expr()
+			j.On = p.recoveredExpr(p.endsTable)
 		}
 		j.Span = left.At().to(p.last())
 		left = j
@@ -325,6 +331,7 @@ func (p *parser) table() Table {
 	defer p.deeper()()
 	from := p.here().Span
 	lateral := p.eat("LATERAL")
+	p.skipSystemSchema()
 	switch {
 	case p.is("(") && p.queryFollows():
 		p.at++

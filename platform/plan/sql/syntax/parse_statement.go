@@ -8,6 +8,7 @@ func (p *parser) statement() Statement {
 	p.eat("EXECUTE", "STATEMENT", "SET", "BEGIN") // the first statement of the set follows
 	switch {
 	case p.is("SELECT"), p.is("WITH"), p.is("VALUES"), p.is("TABLE"), p.is("("):
+		p.recovers = p.dialect == PostgreSQL
 		q := p.query()
 		return &Show{at(), q}
 	case p.eat("INSERT", "INTO"), p.eat("EXECUTE", "INSERT", "INTO"):
@@ -125,7 +126,7 @@ func (p *parser) insert(from Span) Statement {
 		}
 		p.expect(")")
 	}
-	if p.is("(") && (p.ahead(1).kind == quoted || p.ahead(1).kind == word && !reserved[p.ahead(1).upper]) {
+	if p.is("(") && p.isName(p.ahead(1)) {
 		s.Columns = p.names("a column")
 	}
 	s.Query = p.query()

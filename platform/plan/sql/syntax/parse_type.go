@@ -56,6 +56,11 @@ func (p *parser) typ() Type {
 		t.Precision = p.precision()
 		p.zone(&t)
 	}
+	return p.typeSuffixes(t, first.Span)
+}
+
+// typeSuffixes reads the nullability and the collection keywords after a type that starts at from.
+func (p *parser) typeSuffixes(t Type, from Span) Type {
 	for {
 		switch {
 		case p.eat("NOT", "NULL"):
@@ -65,7 +70,7 @@ func (p *parser) typ() Type {
 		case p.is("ARRAY") || p.is("MULTISET"): // INT ARRAY is ARRAY<INT>
 			t = Type{Name: p.advance().upper, Of: []Type{t}}
 		default:
-			t.Span = first.Span.to(p.last())
+			t.Span = from.to(p.last())
 			return t
 		}
 	}

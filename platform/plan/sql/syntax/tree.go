@@ -54,6 +54,8 @@ type (
 		Fold *CreateFunction
 
 		RespectNulls, IgnoreNulls bool
+
+		parenthesized bool // unexported, so that Text ignores it
 	}
 	// Case is CASE; Operand may be nil.
 	Case struct {
@@ -99,7 +101,15 @@ type (
 		Kind string
 		List []Expr
 	}
+	// Placeholder is PostgreSQL's $1 in a statement that was parsed without arguments.
+	Placeholder struct {
+		expression
+		Number int // counted from 1
+	}
 )
+
+// Parenthesized reports whether the call or operation is written in parentheses.
+func (c *Call) Parenthesized() bool { return c.parenthesized }
 
 // When is a branch of CASE.
 type When struct{ If, Then Expr }

@@ -1,0 +1,168 @@
+package syntax
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// postgresPrimary reads a value that only PostgreSQL's dialect has. It returns nil for any other value.
+func (p *parser) postgresPrimary() Expr {
+	p.skipSystemSchema()
+	switch t := p.here(); {
+	case t.kind == parameter:
+		return p.parameter()
+	case t.is("ARRAY") && p.ahead(1).is("(") && p.ahead(2).is("SELECT"):
+		p.at++
+		query := p.bracket()
+		return &Call{expression: expression{t.to(p.last())}, Name: Name{t.Span, "ARRAY"}, Args: []Expr{query}}
+	case t.is("OPERATOR") && p.ahead(1).is("("):
+		sign := p.qualifiedOperator()
+		if sign != "+" && sign != "-" {
+			panic(&Error{Span: t.Span, Message: "the prefix operator " + sign + " is not supported"})
+		}
+		return signed(t.Span, sign, p.climb(otherStrength+1))
+	case p.timestampFollows():
+		typ, value := p.castType(), p.advance()
+		return p.cast(t.to(value.Span), words(value.Span, value.text), typ, false)
+	}
+	return nil
+}
+
+// groupingLabel reads a reserved word that is a whole item of PostgreSQL's GROUP BY, where it can name a result column. It
+// returns nil for any other item.
+func (p *parser) groupingLabel() Expr {
+	t, next := p.here(), p.ahead(1)
+	if p.dialect == Flink || t.kind != word || p.isName(t) || t.is("NULL") || t.is("TRUE") || t.is("FALSE") || t.is("UNKNOWN") ||
+		next.kind != atEnd && !next.is(")") && !p.endsItem(p.at+1) {
+		return nil
+	}
+	p.at++
+	return &Column{expression{t.Span}, []Name{{t.Span, t.text}}}
+}
+
+// skipSystemSchema skips the qualifier pg_catalog of a function.
+func (p *parser) skipSystemSchema() {
+	if t := p.here(); p.dialect == PostgreSQL && p.ahead(1).is(".") && p.ahead(3).is("(") && p.isName(t) && strings.EqualFold(t.text, "pg_catalog") {
+		p.at += 2
+	}
+}
+
+// timestampFollows reports whether the next tokens are a literal such as TIMESTAMP WITH TIME ZONE '…'.
+func (p *parser) timestampFollows() bool {
+	if !p.is("TIMESTAMPTZ") && !p.is("TIMESTAMP") {
+		return false
+	}
+	n := 1
+	if p.ahead(n).is("(") { // a precision
+		n += 3
+	}
+	if p.ahead(n+1).is("TIME") && p.ahead(n+2).is("ZONE") {
+		n += 3
+	}
+	return p.ahead(n).kind == text && (n > 1 || p.is("TIMESTAMPTZ"))
+}
+
+// parameter reads $1 and returns its argument, if the statement has arguments.
+func (p *parser) parameter() Expr {
+	t := p.advance()
+	n, _ := strconv.Atoi(t.text) // Split has checked it
+	if p.arguments == nil {
+		return &Placeholder{expression{t.Span}, n}
+	}
+	a := argument(p.arguments, t)
+	value := words(t.Span, a.Text)
+	if a.Null {
+		value.Kind = "NULL"
+	}
+	if a.Type.Name == "" {
+		return value
+	}
+	a.Type.Span = t.Span
+	return &Cast{expression: expression{t.Span}, Value: value, Type: a.Type}
+}
+
+// qualifiedOperator reads OPERATOR(schema.symbol) and returns the symbol.
+func (p *parser) qualifiedOperator() string {
+	p.expect("OPERATOR", "(")
+	p.skipQualifiers()
+	t := p.here()
+	if t.kind != symbol || grammars[p.dialect].strengths[t.text] == 0 {
+		panic(p.unexpected("a supported operator"))
+	}
+	p.at++
+	p.expect(")")
+	return t.text
+}
+
+// skipQualifiers skips the names and dots before the last part of a name, and reports whether there were any.
+func (p *parser) skipQualifiers() (qualified bool) {
+	for p.isName(p.here()) && p.ahead(1).is(".") {
+		p.at, qualified = p.at+2, true
+	}
+	return qualified
+}
+
+// arrayComparison reads the array and the closing parenthesis of x = ANY(array) or x = ALL(array). The operands of the
+// result are the comparison's name, x and the array.
+func (p *parser) arrayComparison(at *token, comparison string, all bool, left Expr) Expr {
+	name := "ANY"
+	if all {
+		name = "ALL"
+	}
+	out := Operator(at.Span, name, words(at.Span, comparison), left, p.expr())
+	p.expect(")")
+	out.Span = left.At().to(p.last())
+	return out
+}
+
+// collate reads COLLATE name after a value.
+func (p *parser) collate(x Expr) Expr {
+	at := p.advance().Span
+	p.skipQualifiers()
+	collation := p.name("a collation")
+	return Operator(at, "COLLATE", x, words(collation.Span, collation.Text))
+}
+
+// cast returns a cast. In PostgreSQL, the cast of a string to an interval is a literal.
+func (p *parser) cast(at Span, value Expr, t Type, try bool) Expr {
+	if l, ok := value.(*Literal); ok && p.dialect == PostgreSQL && l.Kind == "TEXT" && t.Name == "INTERVAL" && t.Precision == nil {
+		if sum := intervalTerms(at, l.Text); sum != nil {
+			return sum
+		}
+	}
+	return &Cast{expression: expression{at}, Value: value, Type: t, Try: try}
+}
+
+// numberAndUnit matches the parts of an interval such as 1h30m.
+var numberAndUnit = regexp.MustCompile(`(\d)([a-zA-Z]+)`)
+
+// shortUnits are the abbreviations of units. MS is missing because it means milliseconds.
+var shortUnits = map[string]string{
+	"S": "SECOND", "SEC": "SECOND", "SECS": "SECOND", "M": "MINUTE", "MIN": "MINUTE", "MINS": "MINUTE", "H": "HOUR", "HR": "HOUR", "HRS": "HOUR",
+	"D": "DAY", "W": "WEEK", "MON": "MONTH", "MONS": "MONTH", "Y": "YEAR",
+}
+
+// intervalTerms returns the literal for a string such as '5 minutes', or the sum of several for '1 day 2 hours'. It returns
+// nil if the string has another form.
+func intervalTerms(at Span, s string) (sum Expr) {
+	parts := strings.Fields(numberAndUnit.ReplaceAllString(s, "$1 $2 "))
+	if len(parts)%2 != 0 || len(parts) > 2*len(intervalUnits) {
+		return nil
+	}
+	for i := len(parts) - 2; i >= 0; i -= 2 {
+		count, unit := parts[i], strings.ToUpper(parts[i+1])
+		if long := shortUnits[unit]; long != "" {
+			unit = long
+		}
+		if unit = strings.TrimSuffix(unit, "S"); !intervalUnits[unit] && unit != "WEEK" || strings.Trim(strings.TrimPrefix(count, "-"), "0123456789") != "" {
+			return nil
+		}
+		if term := (&Literal{expression: expression{at}, Kind: "INTERVAL", Text: count, Unit: unit}); sum == nil {
+			sum = term
+		} else {
+			sum = Operator(at, "+", term, sum)
+		}
+	}
+	return sum
+}

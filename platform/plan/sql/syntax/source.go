@@ -1,0 +1,167 @@
+package syntax
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/weirstream/weir/platform/plan/sql/budget"
+)
+
+// MaxParameters is the maximum number of parameters of a Source.
+const MaxParameters = 1000
+
+// Source is one statement before it is parsed. A prepared statement is parsed again for each set of arguments.
+type Source struct {
+	// Text is the statement. The positions in its trees and errors are relative to it.
+	Text string
+	// Offset is the position of Text in the input of Split.
+	Offset int
+	// Words are the first words of the statement, at most three, in uppercase.
+	Words []string
+	// Parameters is the highest parameter number.
+	Parameters int
+
+	dialect Dialect
+	tokens  []token // the last one is the end
+	table   bool    // the tokens are the table and the columns of COPY
+}
+
+// Split returns the statements of an input. It reports only the errors that make the whole input unreadable, such as an
+// unterminated string.
+func (d Dialect) Split(input string) ([]*Source, *Error) {
+	var out []*Source
+	tokens := lex(input, d)
+	begin, depth := 0, 0
+	for i := range tokens {
+		switch t := &tokens[i]; {
+		case t.kind == malformed:
+			return nil, &Error{Span: t.Span, Message: t.text}
+		case t.kind == parameter:
+			if n, err := strconv.Atoi(t.text); err != nil || n < 1 || n > MaxParameters {
+				return nil, &Error{Span: t.Span, Message: "parameter numbers must be between $1 and $" + strconv.Itoa(MaxParameters)}
+			}
+		case t.is("("), t.is("["):
+			depth++
+		case t.is(")"), t.is("]"):
+			if depth--; depth < 0 {
+				return nil, &Error{Span: t.Span, Message: "unmatched closing parenthesis or bracket"}
+			}
+		case t.kind == atEnd, t.is(";") && depth == 0:
+			if i > begin {
+				out = append(out, (&Source{Text: input, dialect: d, tokens: tokens}).part(begin, i))
+			}
+			begin = i + 1
+		}
+	}
+	return out, nil
+}
+
+// part returns a range of tokens as a statement.
+func (s *Source) part(begin, end int) *Source {
+	from, to := s.tokens[begin].From, s.tokens[end].From
+	out := &Source{Text: s.Text[from:to], Offset: s.Offset + from, dialect: s.dialect, tokens: slices.Clone(s.tokens[begin : end+1])}
+	out.tokens[end-begin] = token{Span: Span{to, to}}
+	for i := range out.tokens {
+		t := &out.tokens[i]
+		t.From, t.To = t.From-from, t.To-from
+		if i == len(out.Words) && i < 3 && t.kind == word {
+			out.Words = append(out.Words, t.upper)
+		}
+		if t.kind == parameter {
+			n, _ := strconv.Atoi(t.text) // Split has checked it
+			out.Parameters = max(out.Parameters, n)
+		}
+	}
+	return out
+}
+
+// BareWords returns the keywords and the unquoted names that no parenthesis follows.
+func (s *Source) BareWords() (out []Name) {
+	for i, t := range s.tokens {
+		if t.kind == word && !s.tokens[i+1].is("(") {
+			out = append(out, Name{t.Span, t.text})
+		}
+	}
+	return out
+}
+
+// Argument is the value of a parameter. Without a type it is read like a string literal.
+type Argument struct {
+	Text string
+	Null bool
+	Type Type
+}
+
+// argument returns the value of a parameter token, which is NULL if there are too few arguments.
+func argument(arguments []Argument, t *token) Argument {
+	if n, _ := strconv.Atoi(t.text); n <= len(arguments) { // Split has checked it
+		return arguments[n-1]
+	}
+	return Argument{Null: true}
+}
+
+// Parsed is a parsed Source. The caller owns the tree and can change it.
+type Parsed struct {
+	Statement Statement
+	// Bytes is the length of the statement, in which each parameter counts with the length of its argument.
+	Bytes int
+
+	length, tokens int // of the source
+}
+
+// Parse parses the statement. Parameters become their arguments, or a Placeholder if arguments is nil.
+func (s *Source) Parse(arguments []Argument) (*Parsed, *Error) {
+	p := s.parser()
+	out := &Parsed{Bytes: len(s.Text), length: len(s.Text), tokens: len(s.tokens)}
+	if p.arguments = arguments; arguments != nil && s.Parameters > 0 {
+		p.tokens = slices.Clone(s.tokens)
+		for i := range p.tokens {
+			if t := &p.tokens[i]; t.kind == parameter {
+				a := argument(arguments, t)
+				if out.Bytes += len(a.Text); !a.Null && a.Type.Name == "" {
+					t.kind, t.text = text, a.Text
+				}
+			}
+		}
+	}
+	if out.Bytes > MaxTextBytes {
+		return nil, &Error{Message: fmt.Sprintf("the statement and its parameters are %d bytes long, but the limit is %d", out.Bytes, MaxTextBytes)}
+	}
+	production := p.statement
+	if s.table {
+		production = p.copiedTable
+	}
+	var err *Error
+	if out.Statement, err = p.one(production); err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (s *Source) parser() *parser {
+	return &parser{dialect: s.dialect, source: s.Text, tokens: s.tokens}
+}
+
+// Script returns a Flink script for the steps of planning that work on text, such as adding the definitions of persistent
+// tables. Its first line is blank and as long as the source, so that a column in it is a byte of the source. The preamble
+// follows, and then a query that reads the same tables as the statement. Substitute replaces that query.
+func (p *Parsed) Script(preamble string) string {
+	var b strings.Builder
+	b.WriteString(strings.Repeat(" ", p.length) + "\n" + preamble + " VALUES 1")
+	for _, table := range Reads(p.Statement) {
+		b.WriteString(" UNION TABLE " + quotedName(Name{Text: table}))
+	}
+	return b.String()
+}
+
+// Substitute puts the statement in the place of the query of its Script, and charges its tree to a meter.
+func (p *Parsed) Substitute(script []Statement, meter *budget.Meter) {
+	meter.Hold(p.tokens, tokenBytes)
+	for i, s := range script {
+		if _, query := s.(*Show); query {
+			script[i] = p.Statement
+		}
+	}
+}
