@@ -71,7 +71,10 @@ func (f *Finder) find(level int) error {
 }
 
 // Members takes objects apart without decoding their values. It is not for concurrent use.
-type Members struct{ scanner }
+type Members struct {
+	scanner
+	name []byte
+}
 
 // Each calls visit with every member of an object: its name, and its value as it is
 // written. The name is valid until the next one.
@@ -84,11 +87,12 @@ func (m *Members) Each(object []byte, visit func(name, value []byte) error) erro
 		return &format.Error{Reason: "expected a JSON object, got " + what(c)}
 	}
 	err := m.members(0, func(name []byte) error {
+		m.name = append(m.name[:0], name...) // an escaped name shares its buffer with the strings of the value
 		from := m.pos
 		if err := m.skip(1); err != nil {
 			return err
 		}
-		return visit(name, m.src[from:m.pos])
+		return visit(m.name, m.src[from:m.pos])
 	})
 	if err != nil {
 		return err
