@@ -319,6 +319,8 @@ func (d *Decoder) missing(n *node) error {
 		return d.missing(&n.message.nodes[0])
 	case n.do == text || n.do == binary:
 		n.col.AppendBytes(nil)
+	case n.do == enum: // the value of a map entry
+		n.col.AppendString(n.names[0])
 	case n.do == boolean:
 		n.col.AppendBool(false)
 	case n.do == float:
