@@ -15,7 +15,7 @@ func (d *Decoder) plain(t []byte) (number []byte, reason string) {
 		return t, ""
 	}
 	point := d.options.Decimal[0]
-	if point == '.' && !bytes.ContainsAny(t, ", '\u00a0\u202f") {
+	if !bytes.ContainsAny(t, ", '\u00a0\u202f") && (point == '.' || bytes.IndexByte(t, '.') < 0) {
 		return t, ""
 	}
 	out, ok := ungroup(d.number[:0], t, point)
