@@ -39,6 +39,17 @@ func (r *rows) largestPage(column *pq.Column) (largest int64, err error) {
 	if chunk.NumValues <= maxUnmeasuredValues && !slices.Contains(chunk.Encoding, pqformat.DeltaByteArray) {
 		return 0, nil
 	}
+	err = r.eachPage(column, func(in *bufio.Reader, header *pqformat.PageHeader) error {
+		size, err := r.decodedSize(in, header, column)
+		largest = max(largest, size)
+		return err
+	})
+	return largest, err
+}
+
+// eachPage calls consume for each page of a column chunk, with a reader that is positioned after the header.
+func (r *rows) eachPage(column *pq.Column, consume func(*bufio.Reader, *pqformat.PageHeader) error) error {
+	chunk := &r.file.Metadata().RowGroups[r.place.Block].Columns[column.Index()].MetaData
 	start := chunk.DataPageOffset
 	if chunk.DictionaryPageOffset != 0 {
 		start = chunk.DictionaryPageOffset
@@ -48,15 +59,13 @@ func (r *rows) largestPage(column *pq.Column) (largest int64, err error) {
 	for {
 		var header pqformat.PageHeader
 		if err := headers.Decode(&header); errors.Is(err, io.EOF) {
-			return largest, nil
+			return nil
 		} else if err != nil {
-			return 0, damaged(err)
+			return damaged(err)
 		}
-		size, err := r.decodedSize(in, &header, column)
-		if err != nil {
-			return 0, err
+		if err := consume(in, &header); err != nil {
+			return err
 		}
-		largest = max(largest, size)
 	}
 }
 

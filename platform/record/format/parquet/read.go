@@ -198,7 +198,7 @@ func (r *rows) group() error {
 			if err := r.reservePages(l, r.columns[i]); err != nil {
 				return err
 			}
-			l.at, l.n, l.ended, l.pages = 0, 0, false, reservingPages{chunks[l.column].Pages(), r.memory, &l.buffer}
+			l.at, l.n, l.ended, l.pages = 0, 0, false, reservingPages{r.pagesOf(chunks[l.column], r.columns[i]), r.memory, &l.buffer}
 			if err := l.pages.SeekToRow(r.place.Row); err != nil {
 				return err
 			}
