@@ -75,9 +75,9 @@ func (s *Source) about(ctx context.Context, name string) ([]frame.Column, error)
 	for i, m := range s.cfg.Metadata {
 		switch to := b.Column(i); m {
 		case MetaPath:
-			to.AppendString(name)
+			to.AppendString(strings.ToValidUTF8(name, "\uFFFD"))
 		case MetaName:
-			to.AppendString(filepath.Base(name))
+			to.AppendString(strings.ToValidUTF8(filepath.Base(name), "\uFFFD"))
 		case MetaSize:
 			to.AppendInt64(size)
 		case MetaTime:
@@ -107,6 +107,10 @@ func folderValue(b *batch.Builder, i int, name string) error {
 				return fmt.Errorf("directory %s does not specify a value for column %s, which is not nullable", folder, f.Name)
 			}
 			b.Column(i).AppendNull()
+			return nil
+		}
+		if f.Type.Kind == schema.Binary { // CSV would expect Base64
+			b.Column(i).AppendString(text)
 			return nil
 		}
 		one, err := schema.New(*f)

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -131,7 +132,7 @@ func (p *partitioned) appendName(dst []byte, b *batch.Batch, row int) []byte {
 		}
 		if len(dst) == from {
 			dst = append(dst, "__DEFAULT_PARTITION__"...)
-		} else if text := dst[from:]; slices.ContainsFunc(text, special) {
+		} else if text := dst[from:]; slices.ContainsFunc(text, special) || !utf8.Valid(text) {
 			dst = appendEscaped(dst[:from], slices.Clone(text))
 		}
 		dst = append(dst, '/')
@@ -141,9 +142,11 @@ func (p *partitioned) appendName(dst []byte, b *batch.Batch, row int) []byte {
 
 func special(c byte) bool { return c < ' ' || strings.IndexByte(reserved, c) >= 0 }
 
+// appendEscaped also escapes all bytes beyond ASCII in a value that is not UTF-8, because transactions store names as JSON.
 func appendEscaped(dst, text []byte) []byte {
+	valid := utf8.Valid(text)
 	for _, c := range text {
-		if special(c) {
+		if special(c) || !valid && c >= utf8.RuneSelf {
 			dst = fmt.Appendf(dst, "%%%02X", c)
 		} else {
 			dst = append(dst, c)
