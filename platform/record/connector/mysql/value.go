@@ -18,12 +18,15 @@ import (
 type encoder struct {
 	column *column
 	json   *json.ValueEncoder // nil for scalar types
+	// constructs is set if the server would round the numbers in the text of a document.
+	constructs bool
+	document   []byte
 }
 
 func newEncoder(t *schema.Type, c *column) *encoder {
 	e := &encoder{column: c}
 	if t.Kind.Nested() {
-		e.json = json.NewValueEncoder(t)
+		e.json, e.constructs = json.NewValueEncoder(t), c.kind == "json" && hasFractions(t)
 	}
 	return e
 }
@@ -35,6 +38,9 @@ func (e *encoder) value(dst []byte, c *frame.Column, row int) []byte {
 	switch kind := c.Type.Kind; {
 	case c.Null(row):
 		return append(dst, null...)
+	case e.constructs:
+		e.document = e.json.Append(e.document[:0], c, row)
+		return appendJSONConstructor(dst, e.document)
 	case e.json != nil:
 		return quoted(dst, func(dst []byte) []byte { return e.json.Append(dst, c, row) })
 	case kind == schema.Binary:
