@@ -24,6 +24,8 @@ type statements struct {
 	columns        []*encoder
 	key            []int // column indexes in the schema; nil means append-only
 
+	namesObjects bool // a column has a type such as regclass
+
 	outdated  bool // the table may have been altered
 	replanned bool // and no statement has run since
 
@@ -56,6 +58,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 			insists = "OVERRIDING SYSTEM VALUE "
 		}
 		s.columns = append(s.columns, newEncoder(&f.Type, c.kind))
+		s.namesObjects = s.namesObjects || slices.Contains(objectNameOIDs, cmp.Or(c.kind.elem, c.kind).oid)
 		names = append(names, quote(f.Name))
 		arrays = append(arrays, fmt.Sprintf("$%d::text[]", i+1))
 		// The cast omits the column's length, so a string that is too long is rejected instead of truncated.
@@ -178,7 +181,20 @@ func (s *statements) count(ctx context.Context, sql string, b *batch.Batch, colu
 		}
 	}
 	r := execute(ctx, s.link.conn, sql, s.values[:n], s.types[:n], []int16{1})
+	if pg, ok := errors.AsType[*pgconn.PgError](r.Err); ok && s.namesObjects && isUnknownObject(pg) {
+		pg.Code = invalidText
+	}
 	return r.CommandTag.RowsAffected(), s.link.cfg.Server.explain(s.checkRedefinition(r.Err))
+}
+
+// objectNameOIDs are the types whose values name objects of the catalog, such as regclass.
+var objectNameOIDs = []uint32{24, 2202, 2203, 2204, 2205, 2206, 3734, 3769, 4089, 4096, 4191}
+
+const invalidText = "22P02"
+
+// isUnknownObject reports whether a value names no object. The same errors have a position if a statement causes them.
+func isUnknownObject(pg *pgconn.PgError) bool {
+	return pg.Position == 0 && pg.Where == "" && slices.Contains([]string{"0A000", "3F000", "42602", "42704", "42725", "42883", "42P01"}, pg.Code)
 }
 
 // refusal returns the reason why the database rejected a row, or nil if the error has another cause.
