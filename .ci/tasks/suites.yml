@@ -156,9 +156,9 @@ tasks:
   test:boundaries:
     desc: Send generated values through every format and connector, including the slow servers and MySQL
     cmds:
-      - go test ./platform/proof/boundaries -count 1 -timeout 60m -seeds 20
+      - go test ./platform/proof/boundaries -count 1 -timeout 90m -seeds 20
       - go test ./platform/proof/boundaries/expressions -count 1 -seeds 50
-      - WEIR_MYSQLD="{{.ROOT_DIR}}/bin/mysql-server/bin/mysqld" go test ./platform/proof/boundaries -count 1 -timeout 30m -seeds 10 -run 'MySQL|Exactly/.*mysql'
+      - WEIR_MYSQLD="{{.ROOT_DIR}}/bin/mysql-server/bin/mysqld" go test ./platform/proof/boundaries -count 1 -timeout 30m -seeds 10 -run 'MySQL|(Exactly|Scenarios)/.*mysql'
 
   test:flink:
     desc: Compare scalar functions and operators with Flink, with a fixed seed (requires Java and Maven)

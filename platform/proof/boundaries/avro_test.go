@@ -28,7 +28,7 @@ func avroCodec(name string) newCodec {
 		}
 		c, header, wire := codec{format: name, options: format.Options{Schema: schemaText(a.reader)}}, "", must(avro.Parse(schemaText(a.wire)))
 		if framed {
-			header, c.options.SchemaID, c.options.Schemas = confluentHeader, 1, registry{ID: 1, Kind: "AVRO", Text: schemaText(a.writer)}
+			header, c.options.SchemaID, c.options.Schemas = confluentHeader(schemaID), schemaID, registry{ID: schemaID, Kind: "AVRO", Text: schemaText(a.writer)}
 		}
 		c.encode = func(row model.Row) []byte { return must(wire.AppendEncode([]byte(header), a.datum(row))) }
 		c.decode = avroDecoder(tb, header, c.options.Schema)
@@ -53,13 +53,14 @@ func derivedAvroCodec(_ sample.Generator, tb *table, _ bool) codec {
 	return codec{format: "avro", decode: avroDecoder(tb, "", must(schema, err))}
 }
 
+func avroEnvelope(row any) any {
+	return object{"type": "record", "name": "Envelope", "fields": []object{
+		{"name": "before", "type": []any{"null", row}}, {"name": "after", "type": []any{"null", row.(object)["name"]}}, {"name": "op", "type": "string"},
+	}}
+}
+
 func debeziumEnvelope(g sample.Generator, tb *table, row avroType) avroType {
-	envelope := func(row any) any {
-		return object{"type": "record", "name": "Envelope", "fields": []object{
-			{"name": "before", "type": []any{"null", row}}, {"name": "after", "type": []any{"null", row.(object)["name"]}}, {"name": "op", "type": "string"},
-		}}
-	}
-	return avroType{envelope(row.reader), envelope(row.writer), envelope(row.wire), func(v model.Value) any {
+	return avroType{avroEnvelope(row.reader), avroEnvelope(row.writer), avroEnvelope(row.wire), func(v model.Value) any {
 		// The placeholder of times is in the unit of the schema, which is random.
 		values, isTime := v.(model.Row), func(t model.Type) bool { return t.Is(model.Time, model.Timestamp) }
 		if placeholder := toastPlaceholder(tb.outside[1]); placeholder != nil && values[1] != nil && !sample.AnyType(tb.outside[1], isTime) && g.OneIn(2) {

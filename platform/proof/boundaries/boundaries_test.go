@@ -28,7 +28,7 @@ var nightlySeeds = flag.Int("seeds", 0, "run this many seeds at every boundary, 
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	for _, stop := range []func(){postgrestest.Stop, mysqltest.Stop, redistest.Stop, mqtttest.Stop, kafkatest.Stop, rabbitmqtest.Stop, elastictest.Stop, kinesistest.Shared.Stop, python.Stop} {
+	for _, stop := range []func(){postgrestest.Stop, mysqltest.Stop, redistest.Stop, mqtttest.Stop, kafkatest.Stop, rabbitmqtest.Stop, elastictest.Stop, kinesistest.Shared.Stop, python.Stop, weir.Stop} {
 		stop()
 	}
 	os.Exit(code)
@@ -44,23 +44,28 @@ const (
 )
 
 // eachSeed runs a test with each of its seeds, or skips it if it belongs to a larger suite.
-func eachSeed(t *testing.T, s suite, test func(sample.Generator)) {
+func eachSeed(t *testing.T, s suite, test func(*testing.T, sample.Generator)) {
 	if *nightlySeeds == 0 && int(s) > testseed.Size(int(quick), int(full)) {
 		t.Skip("run go tool task test:boundaries")
 	}
-	defer func() { // a panic would end the process and leave the servers running
-		if cause := recover(); cause != nil {
-			t.Errorf("%v\n%s", cause, debug.Stack())
-		}
-	}()
 	for i := 0; i < max(*nightlySeeds, 1) && !t.Failed(); i++ {
-		test(sample.New(testseed.Next(t)))
+		g := sample.New(testseed.Next(t))
+		t.Run(fmt.Sprint(i), func(t *testing.T) { // its end closes the connections
+			defer func() { // a panic would end the process and leave the servers running
+				if cause := recover(); cause != nil {
+					t.Errorf("%v\n%s", cause, debug.Stack())
+				}
+			}()
+			test(t, g)
+		})
 	}
 }
 
 // outcome is what has arrived on the far side of a boundary.
 type outcome struct {
-	rows     []model.Row
+	rows     []model.Row // without retractions
+	changes  []sample.Change
+	warnings []string
 	rejected []string // the reason for each dead letter
 	err      error    // if the whole table was rejected
 }
@@ -81,7 +86,7 @@ func TestValuesArriveExactly(t *testing.T) {
 	for _, b := range boundaries {
 		t.Run(strings.NewReplacer(" ", "-", "/", "-").Replace(b.name), func(t *testing.T) {
 			t.Parallel()
-			eachSeed(t, b.suite, func(g sample.Generator) {
+			eachSeed(t, b.suite, func(t *testing.T, g sample.Generator) {
 				arrived := 0
 				for _, tb := range b.tables(g) {
 					arrived += tb.check(t, b.transfer(t, g, tb))

@@ -42,6 +42,7 @@ func (db database) store(tb *table) store {
 	}
 	return store{
 		endpoint: db.with(options{"table": name, "create_table": "true"}),
+		run:      db.run,
 		create: func() {
 			db.run(fmt.Sprintf("CREATE TABLE %s (%s, PRIMARY KEY (c0))", name, columns(func(t model.Type, c string) string { return c + " " + db.typeName(t) })))
 		},

@@ -16,18 +16,19 @@ type object = map[string]any
 func debeziumCodec(g sample.Generator, tb *table, weirWrites bool) codec {
 	c := envelopeCodec("debezium-json")(g, tb, weirWrites)
 	c.encode = func(row model.Row) []byte {
-		rowSchema := func(field string) object {
-			s := connectRowSchema("c", tb.outside)
-			s["field"] = field
-			return s
-		}
 		payload := object{"op": sample.Pick(g, "c", "r"), "after": connectRow(g, "c", tb.outside, row)}
 		if placeholder := toastPlaceholder(tb.outside[1]); placeholder != nil && row[1] != nil && g.OneIn(2) {
 			payload = object{"op": "u", "before": payload["after"], "after": connectRow(g, "c", tb.outside, model.Row{row[0], placeholder})}
 		}
-		return must(json.Marshal(object{"schema": object{"fields": []object{rowSchema("before"), rowSchema("after")}}, "payload": payload}))
+		return withConnectSchema(tb.outside, payload)
 	}
 	return c
+}
+
+func withConnectSchema(types []model.Type, payload object) []byte {
+	before, after := connectRowSchema("c", types), connectRowSchema("c", types)
+	before["field"], after["field"] = "before", "after"
+	return must(json.Marshal(object{"schema": object{"fields": []object{before, after}}, "payload": payload}))
 }
 
 // toastPlaceholder returns the value that Debezium sends for an unchanged value of a type, or nil if there is none.

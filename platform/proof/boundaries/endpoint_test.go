@@ -35,6 +35,8 @@ type endpoint struct {
 	kind    string
 	options options
 	env     connectors.Environment
+	// restarts makes a source continue from its position with a new reader after each fetch.
+	restarts bool
 }
 
 // with returns a copy with more options.
@@ -54,8 +56,12 @@ func (e endpoint) append(t *testing.T, s *schema.Schema, rows []model.Row) outco
 	return e.write(t, s, batch.Insert, rows)
 }
 
-// write commits rows in one transaction, and returns the rejections.
-func (e endpoint) write(t *testing.T, s *schema.Schema, kind batch.Kind, rows []model.Row) (out outcome) {
+func (e endpoint) write(t *testing.T, s *schema.Schema, kind batch.Kind, rows []model.Row) outcome {
+	return e.apply(t, s, sample.Changes(kind, rows))
+}
+
+// apply commits changes in one transaction, and returns the rejections.
+func (e endpoint) apply(t *testing.T, s *schema.Schema, changes []sample.Change) (out outcome) {
 	sinkKind := must(connectors.Sink(e.kind))
 	given := e.optionsFor(sinkKind.Spec)
 	traits, err := sinkKind.About(must(sinkKind.Spec.Read(given)), s)
@@ -76,7 +82,7 @@ func (e endpoint) write(t *testing.T, s *schema.Schema, kind batch.Kind, rows []
 		return outcome{err: err}
 	}
 	defer w.Close()
-	b := sample.Batch(s, kind, rows)
+	b := sample.Batch(s, changes)
 	defer b.Release()
 	out.note(w.Write(b))
 	if plan.Guarantee == connector.AtLeastOnce {
@@ -113,25 +119,28 @@ func (out *outcome) note(err error) bool {
 
 // stream is an open source.
 type stream struct {
-	source      connector.Source
-	readers     []connector.Reader
-	retractions []model.Row
+	source   connector.Source
+	splits   []connector.Split
+	readers  []connector.Reader
+	restarts bool
+	warnings chan string
 }
 
 func (e endpoint) open(t *testing.T, s *schema.Schema) (*stream, error) {
 	given, owner := e.optionsFor(must(connectors.SourceSpec(e.kind))), connector.Owner(uniqueName(), "source")
-	source, err := connectors.OpenSource(t.Context(), e.env, e.kind, given, s)
+	st := &stream{restarts: e.restarts, warnings: make(chan string, maxRecords)}
+	source, err := connectors.OpenSource(connector.WithWarningListener(t.Context(), func(w string) { st.warnings <- w }), e.env, e.kind, given, s)
 	if err != nil {
 		return nil, err
 	}
 	if o, ok := source.(connector.OwnerSetter); ok {
 		o.Own(owner)
 	}
-	st := &stream{source: source}
-	splits, err := source.Splits(t.Context())
-	for i := 0; i < len(splits) && err == nil; i++ {
+	st.source = source
+	st.splits, err = source.Splits(t.Context())
+	for i := 0; i < len(st.splits) && err == nil; i++ {
 		var r connector.Reader
-		if r, err = source.Open(t.Context(), splits[i], nil); err == nil {
+		if r, err = source.Open(t.Context(), st.splits[i], nil); err == nil {
 			st.readers = append(st.readers, r)
 		}
 	}
@@ -158,23 +167,48 @@ func (st *stream) read(t *testing.T, n int) outcome {
 func (st *stream) readUntil(t *testing.T, done func(out outcome, drained bool) bool) (out outcome) {
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
-	for _, r := range st.readers {
+	for i := range st.readers {
 		for drained := false; !done(out, drained); {
-			fetch, err := r.Next(ctx)
+			fetch, err := st.readers[i].Next(ctx)
 			if connector.AtEnd(err) {
 				break
 			} else if err != nil {
 				out.err = fmt.Errorf("after %d rows: %w", len(out.rows), err)
 				return out
 			}
-			rows, retractions := drain(fetch.Batch)
-			out.rows, st.retractions, drained = append(out.rows, rows...), append(st.retractions, retractions...), fetch.Drained
+			out.add(fetch.Batch)
 			for _, rejected := range fetch.Rejected {
 				out.rejected = append(out.rejected, rejected.Reason)
 			}
+			if fetch.Warning != "" {
+				out.warnings = append(out.warnings, fetch.Warning)
+			}
+			if drained = fetch.Drained; st.restarts && (fetch.Batch != nil || len(fetch.Rejected) > 0) {
+				st.restart(t, i, fetch.After)
+			}
 		}
 	}
+	for len(st.warnings) > 0 {
+		out.warnings = append(out.warnings, <-st.warnings)
+	}
 	return out
+}
+
+func (st *stream) restart(t *testing.T, i int, at connector.Position) {
+	if s, ok := st.readers[i].(connector.PositionSnapshotter); ok {
+		at = must(s.Keep(at))
+	}
+	st.readers[i].Close()
+	st.readers[i] = must(st.source.Open(t.Context(), st.splits[i], at))
+}
+
+// describe returns the inferred columns, and the endpoint with the inferred options.
+func (e endpoint) describe(t *testing.T) (endpoint, *schema.Schema) {
+	d, err := connectors.Describe(t.Context(), e.env, "default", e.kind, e.optionsFor(must(connectors.SourceSpec(e.kind))))
+	if err != nil {
+		t.Fatalf("infer the columns of %v: %v", e.options, err)
+	}
+	return e.with(d.Options), d.Columns
 }
 
 func (e endpoint) read(t *testing.T, s *schema.Schema, n int) outcome {
@@ -198,13 +232,13 @@ func (e endpoint) lookUp(t *testing.T, s *schema.Schema, column int, rows []mode
 		return outcome{err: err}, nil
 	}
 	defer lookup.Close()
-	keys := sample.Batch(must(schema.New(key)), batch.Insert, mapSlice(rows, func(_ int, row model.Row) model.Row { return row[column : column+1] }))
+	keys := sample.Batch(must(schema.New(key)), sample.Changes(batch.Insert, pick(rows, column)))
 	defer keys.Release()
 	found, of, err := lookup.Find(t.Context(), keys)
 	if unanswered, ok := errors.AsType[*connector.Unanswered](err); ok {
 		out.rejected, err = mapSlice(unanswered.Keys, func(int, int32) string { return unanswered.Error() }), nil
 	}
-	out.rows, _ = drain(found)
+	out.add(found)
 	out.err = err
 	return out, of
 }

@@ -36,10 +36,10 @@ func forValues(tables string, values func(model.Type, model.Value) bool, reason 
 var knownFaults = exceptions{
 	forValues(`^(write .*(json|elasticsearch)|key .*(json|elasticsearch))`, isNotFinite, "JSON output has null for NaN and the infinities"),
 	forValues(`^write (postgres|mysql|sqlite|redis) `, containsNotFinite, "nested values are stored as JSON, which has null for NaN and the infinities"),
-	forValues(`^(read|write) (file/)?[^/]* BIGINT>DOUBLE`, isLargeInteger, "integers above 2^53 are rounded to fit a DOUBLE"),
-	forValues(`^write (postgres|mysql) (DECIMAL\(12, 4\)|DOUBLE)>`, hasFraction, "a destination with fewer decimal places receives rounded values"),
+	forValues(`^(read|write) (file/)?[^/]*(/inferred)? BIGINT>DOUBLE`, isLargeInteger, "integers above 2^53 are rounded to fit a DOUBLE"),
+	forValues(`^write (postgres|mysql)(/inferred)? (DECIMAL\(12, 4\)|DOUBLE)>`, hasFraction, "a destination with fewer decimal places receives rounded values"),
 	forValues(`^native (b\d+ /\* )?numeric($|\[| )`, exceedsScale, "a numeric without a precision is rounded to 18 places"),
-	forValues(`^write mysql nullable`, isRoundedInJSON, "nested values are stored as JSON, whose numbers MySQL rounds"),
+	forValues(`^delete bit\(`, func(t model.Type, v model.Value) bool { return strings.Contains(sample.Text(t, v), ".") }, "MySQL rounds a BIT key only when it stores it"),
 	forValues(`^write iceberg/partitioned`, isNearLeastInteger, "the truncate transform overflows"),
 }
 
@@ -47,13 +47,15 @@ var knownFaults = exceptions{
 var conversions = exceptions{
 	forValues(`^(read|write) (file/)?[^/]* DOUBLE>FLOAT`, isInFloatRange, "a FLOAT column has the nearest value"),
 	forValues(`/exact DOUBLE>FLOAT`, isTextOfFloat, "the text could be that of a FLOAT"),
+	forValues(`/exact (DECIMAL\(38, 18\)|BIGINT)>DOUBLE`, isTextOfDouble, "the digits are those of the shortest text of a DOUBLE"),
 	forValues(`^read (json|debezium-json|csv|elasticsearch) DECIMAL\(12, 4\)>`, hasFraction, "text formats round decimals, as in Flink"),
 	forValues(`^read (json|debezium-json|csv|elasticsearch|postgres.*) BYTES>STRING`, isAny, "the string is the Base64 or hexadecimal text"),
 	forValues(`DOUBLE>BIGINT`, isLargeInteger, "the integer has the digits of the shortest text of the DOUBLE"),
-	forValues(`^write (postgres|mysql) STRING>`, endsWithSpace, "SQL removes trailing spaces that exceed the length"),
+	forValues(`^write (postgres|mysql)(/inferred)? STRING>`, endsWithSpace, "SQL removes trailing spaces that exceed the length"),
 	forValues(`^read sqlite BIGINT>TIMESTAMP`, isEpochSeconds, "integers are seconds since 1970"),
+	forValues(`^key file`, isEmpty, "as in Flink, an empty partition value is NULL"),
 	forValues(`^write raw`, isNull, "NULL is an empty record"),
-	forValues(` (mysql|sqlite)|postgres`, isNegativeZero, "the database, or its JSON type, has no negative zero"),
+	forValues(` (mysql|sqlite|view)|postgres`, isNegativeZero, "the database, or its JSON type, has no negative zero"),
 }
 
 // limits are the types and values that a boundary does not support. Weir may reject them, but must not change them.
@@ -67,9 +69,11 @@ var limits = exceptions{
 	forTypes(`protobuf.* nullable`, isRepeated, "repeated fields and their elements cannot be NULL"),
 	forTypes(`^read iceberg`, func(t model.Type) bool { return isRepeated(t) && sample.AnyType(t, isRow) }, "PyIceberg writes NULL as an empty list"),
 	forTypes(`iceberg/partitioned`, func(t model.Type) bool { return t.Is(model.Float, model.Double) }, "the sink rejects such partitions"),
+	forTypes(` view`, isVariant, "the JSON text of a result does not tell a VARIANT from a string"),
+	forValues(`^key file`, isLong, "a directory name has at most 255 bytes"),
 	forTypes(`mysql`, func(t model.Type) bool { return t.Scale > 30 }, "MySQL has at most 30 decimal places"),
 	forValues(`postgres`, containsNUL, "PostgreSQL cannot store NUL in a string"),
-	forValues(`mysql(-cdc)? nullable`, isRoundedInJSON, "MySQL's JSON has no exact numbers"),
+	forValues(`^(read|lookup) mysql(-cdc)? nullable`, isRoundedInJSON, "MySQL's JSON has no exact numbers"),
 	forValues(`mysql`, isNotFinite, "MySQL has no NaN and no infinities"),
 	forValues(`^key elasticsearch`, isInvalidDocumentID, "a document ID is valid UTF-8 and not empty"),
 	forValues(`^(read|lookup) sqlite`, isNaN, "SQLite's REAL has no NaN"),
@@ -91,10 +95,14 @@ func (all exceptions) cover(table string, t model.Type, v model.Value) bool {
 
 func isMap(t model.Type) bool      { return t.Is(model.Map, model.Multiset) }
 func isRow(t model.Type) bool      { return t.Is(model.Struct) }
+func isVariant(t model.Type) bool  { return t.Is(model.Variant) }
 func isRepeated(t model.Type) bool { return isMap(t) || t.Is(model.Array) }
 
 func isAny(model.Type, model.Value) bool      { return true }
 func isNull(_ model.Type, v model.Value) bool { return v == nil }
+
+func isEmpty(_ model.Type, v model.Value) bool { return v == "" || v == model.Binary("") }
+func isLong(_ model.Type, v model.Value) bool  { return len(bytesOf(v)) > 150 }
 
 func isNotFinite(_ model.Type, v model.Value) bool {
 	f, ok := v.(float64)
@@ -172,6 +180,16 @@ func isInvalidDocumentID(_ model.Type, v model.Value) bool {
 func isTextOfFloat(t model.Type, v model.Value) bool {
 	f, _ := v.(float64)
 	return isInFloatRange(t, v) && must(strconv.ParseFloat(strconv.FormatFloat(f, 'g', 9, 64), 64)) == f
+}
+
+func isTextOfDouble(t model.Type, v model.Value) bool {
+	if !t.Exact() || v == nil {
+		return false
+	}
+	exact, _ := new(big.Rat).SetString(sample.Text(t, v))
+	nearest, _ := exact.Float64()
+	shortest, _ := new(big.Rat).SetString(model.Text(nearest))
+	return shortest.Cmp(exact) == 0
 }
 
 func endsWithSpace(_ model.Type, v model.Value) bool {

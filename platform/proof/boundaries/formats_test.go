@@ -1,6 +1,7 @@
 package boundaries
 
 import (
+	"encoding/binary"
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -46,8 +47,8 @@ func decode(create newCodec) transfer {
 	}
 }
 
-// decodeRecords returns the rows of records, without the retractions.
 func decodeRecords(name string, o format.Options, s *schema.Schema, records [][]byte) (out outcome) {
+	o.Warn = func(warning string) { out.warnings = append(out.warnings, warning) }
 	d, err := formats.NewDecoder(name, s, o)
 	if err != nil {
 		return outcome{err: err}
@@ -68,25 +69,23 @@ func decodeRecords(name string, o format.Options, s *schema.Schema, records [][]
 		}
 	}
 	if b.Len() > 0 {
-		out.rows, _ = drain(b.Finish("", 0))
+		out.add(b.Finish("", 0))
 	}
 	return out
 }
 
-// drain returns the rows of a batch and its retractions, and releases it.
-func drain(b *batch.Batch) (rows, retractions []model.Row) {
+// add appends the rows of a batch, which can be nil, and releases it.
+func (out *outcome) add(b *batch.Batch) {
 	if b == nil {
-		return nil, nil
+		return
 	}
 	defer b.Release()
 	for i := range b.Len() {
-		if row := sample.RowAt(b.Columns, b.Row(i)); batch.TakesBack(b.Kind(b.Row(i))) {
-			retractions = append(retractions, row)
-		} else {
-			rows = append(rows, row)
+		c := sample.Change{Kind: b.Kind(b.Row(i)), Row: sample.RowAt(b.Columns, b.Row(i))}
+		if out.changes = append(out.changes, c); !batch.TakesBack(c.Kind) {
+			out.rows = append(out.rows, c.Row)
 		}
 	}
-	return rows, retractions
 }
 
 // encode returns the transfer in which a codec decodes Weir's records.
@@ -103,7 +102,7 @@ func encodeRecords(name string, o format.Options, s *schema.Schema, rows []model
 	if err != nil {
 		return nil, err
 	}
-	b := sample.Batch(s, batch.Insert, rows)
+	b := sample.Batch(s, sample.Changes(batch.Insert, rows))
 	defer b.Release()
 	return mapSlice(rows, func(i int, _ model.Row) []byte { return e.Append(nil, b.Columns, i) }), nil
 }
@@ -156,5 +155,10 @@ type registry format.Schema
 
 func (r registry) Find(int32) (format.Schema, error) { return format.Schema(r), nil }
 
-// confluentHeader precedes the records of the schema with the ID 1.
-const confluentHeader = "\x00\x00\x00\x00\x01"
+// schemaID is the ID of the first schema in a registrytest.Server.
+const schemaID = 100
+
+// confluentHeader precedes the records of a registered schema.
+func confluentHeader(id int) string {
+	return string(binary.BigEndian.AppendUint32([]byte{0}, uint32(id)))
+}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
@@ -61,6 +62,16 @@ func readParquet(t *testing.T, g sample.Generator, tb *table) outcome {
 	return readFile(t, g, tb, codec{format: "parquet"}, must(os.ReadFile(path)))
 }
 
+// arrowTypes reads the types that Weir does not write, from files whose schemas differ. The columns are inferred.
+func arrowTypes(t *testing.T, g sample.Generator) {
+	e := directory(t, options{"format": "parquet"}, nil)
+	want := callLake(t, g, &table{}, "write_arrow_types", e.options["path"], nil)
+	e, inferred := e.describe(t)
+	e.restarts = g.OneIn(2)
+	s := must(schema.New(append(inferred.Fields, schema.Field{Name: "position", Type: sample.ColumnType(bigint, true)})...))
+	e.read(t, s, untilEnd).expect(t, s, want, 0)
+}
+
 func writeParquet(t *testing.T, g sample.Generator, tb *table) outcome {
 	dir := t.TempDir()
 	out := endpoint{kind: "file", options: options{"path": dir + "/", "format": "parquet"}}.append(t, tb.schema(), tb.rows)
@@ -73,7 +84,11 @@ func writeParquet(t *testing.T, g sample.Generator, tb *table) outcome {
 func readIceberg(t *testing.T, g sample.Generator, tb *table) outcome {
 	dir := t.TempDir()
 	callLake(t, g, tb, "write_iceberg", dir, tb.rows)
-	return endpoint{kind: "iceberg", options: options{"path": dir}}.read(t, tb.schema(), untilEnd)
+	e, s := endpoint{kind: "iceberg", options: options{"path": dir}}, tb.schema()
+	if !tb.narrowed && g.OneIn(2) {
+		e, s = e.describe(t)
+	}
+	return e.read(t, s, untilEnd)
 }
 
 func writeIceberg(t *testing.T, g sample.Generator, tb *table) outcome {

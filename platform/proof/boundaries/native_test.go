@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 )
 
 // nativeColumn is a column of one of a database's own types.
@@ -47,13 +46,8 @@ func checkNativeTypes(t *testing.T, g sample.Generator, db database, columns []n
 	n.infer(t)
 	n.want = n.printed(name)
 
-	asStrings := must(schema.New(mapSlice(n.schema.Fields, func(i int, f schema.Field) schema.Field {
-		if i > 0 {
-			f.Type = schema.Of(schema.Utf8).Null()
-		}
-		return f
-	})...))
-	scanned, scannedStrings := n.read(t, n.schema, untilEnd), n.read(t, asStrings, untilEnd)
+	redeclared := n.redeclared(g)
+	scanned, rescanned := n.read(t, n.schema, untilEnd), n.read(t, redeclared, untilEnd)
 	n.compare(t, "scan", scanned)
 	ids := mapSlice(n.column, func(id, _ int) model.Row { return model.Row{int64(id)} })
 	found, _ := n.lookUp(t, n.schema, 0, ids)
@@ -61,9 +55,9 @@ func checkNativeTypes(t *testing.T, g sample.Generator, db database, columns []n
 	n.checkLookupKeys(t, scanned.rows)
 	n.checkSink(t, name+"_copy", scanned.rows)
 
-	n.checkStringKeys(t, g)
+	n.checkPrimaryKeys(t, g)
 
-	log, stringLog := must(n.inferred.open(t, n.schema)), must(n.inferred.open(t, asStrings))
+	log, otherLog := must(n.inferred.open(t, n.schema)), must(n.cdc().open(t, redeclared))
 	for _, step := range [][]string{
 		{"snapshot"},
 		{"update", "UPDATE %s SET version = 1"}, // large values are unchanged, so PostgreSQL does not log them
@@ -73,7 +67,7 @@ func checkNativeTypes(t *testing.T, g sample.Generator, db database, columns []n
 			n.run(fmt.Sprintf(statement, name))
 		}
 		n.compare(t, step[0], log.read(t, len(n.column)))
-		n.compareStrings(t, step[0], scannedStrings, stringLog.read(t, len(n.column)))
+		n.compareRedeclared(t, step[0], redeclared, rescanned, otherLog.read(t, len(n.column)))
 	}
 }
 
@@ -92,10 +86,29 @@ func (n *nativeTable) fill(name string) {
 }
 
 func (n *nativeTable) infer(t *testing.T) {
-	n.inferred = n.with(options{"key": "c0"})
-	n.inferred.kind += "-cdc"
-	d := must(connectors.Describe(t.Context(), n.env, "default", n.inferred.kind, n.inferred.optionsFor(must(connectors.SourceSpec(n.inferred.kind)))))
-	n.inferred, n.schema = n.inferred.with(d.Options), must(schema.New(d.Columns.Fields[:len(n.columns)]...))
+	n.inferred, n.schema = n.cdc().describe(t)
+	n.schema = must(schema.New(n.schema.Fields[:len(n.columns)]...))
+}
+
+// cdc returns the CDC source of a table whose key is c0.
+func (e endpoint) cdc() endpoint {
+	e.kind += "-cdc"
+	return e.with(options{"key": "c0"})
+}
+
+// redeclared returns the columns with other types than the inferred ones.
+func (n *nativeTable) redeclared(g sample.Generator) *schema.Schema {
+	others := map[model.Kind][]model.Type{
+		model.SmallInt: {double, decimalType(5, 2)}, model.Int: {model.Of(model.TinyInt), model.Of(model.Float)}, model.BigInt: {model.Of(model.Int), double},
+		model.Decimal: {double, decimalType(38, 4), bigint}, model.Float: {double}, model.Double: {model.Of(model.Float)},
+		model.Timestamp: {model.Of(model.TimestampLTZ)}, model.TimestampLTZ: {model.Of(model.Timestamp)},
+	}
+	return must(schema.New(mapSlice(n.schema.Fields, func(i int, f schema.Field) schema.Field {
+		if i > 0 {
+			f.Type = sample.ColumnType(sample.Pick(g, append(others[n.typeOf(i).Kind], text)...), true)
+		}
+		return f
+	})...))
 }
 
 func (n *nativeTable) typeOf(column int) model.Type {
@@ -153,12 +166,12 @@ func (n *nativeTable) compare(t *testing.T, channel string, out outcome) {
 	}
 }
 
-// compareStrings checks that columns declared as STRING have the same text in a scan and in a CDC source.
-func (n *nativeTable) compareStrings(t *testing.T, channel string, scanned, captured outcome) {
+// compareRedeclared checks that columns with other types have the same values in a scan and in a CDC source.
+func (n *nativeTable) compareRedeclared(t *testing.T, channel string, s *schema.Schema, scanned, captured outcome) {
 	want, got := n.byID(t, "scan", scanned), n.byID(t, channel, captured)
 	for id, column := range n.column {
-		if got[id] != want[id] {
-			t.Errorf("%s: %s as STRING is %.150s, but %.150s in a scan", channel, n.columns[column].ddl, model.Text(got[id]), model.Text(want[id]))
+		if model.Text(got[id]) != model.Text(want[id]) {
+			t.Errorf("%s: %s as %s is %.150s, but %.150s in a scan", channel, n.columns[column].ddl, s.Fields[column].Type, model.Text(got[id]), model.Text(want[id]))
 		}
 	}
 }
@@ -174,7 +187,7 @@ func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "'
 func generatedValues(g sample.Generator, kind string, t model.Type, sql func(model.Value) string) []string {
 	values := slices.DeleteFunc(g.Values(t, false), func(v model.Value) bool { return limits.cover(kind, t, v) })
 	if t.Is(model.Float, model.Double) { // few values are printed in an unusual way
-		for range 40 {
+		for range 200 {
 			if v := g.Random(t); !isNotFinite(t, v) {
 				values = append(values, v)
 			}

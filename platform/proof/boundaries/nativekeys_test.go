@@ -1,6 +1,7 @@
 package boundaries
 
 import (
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -53,33 +54,72 @@ func (n *nativeTable) checkSink(t *testing.T, name string, scanned []model.Row) 
 	}
 }
 
-// notAPrimaryKey matches the types that have an equality, but no index for a primary key. An invalid regclass fails like a missing table.
-var notAPrimaryKey = regexp.MustCompile(`text$|blob$|^(box|circle|line|lseg|path|xid|cid|regclass)$`)
+// notAPrimaryKey matches the types, and their domains, that have an equality but no index for a primary key.
+var notAPrimaryKey = regexp.MustCompile(`(tiny|medium|long|^)(text|blob)$|\b(box|circle|line|lseg|path|xid|cid)\b`)
 
-// checkStringKeys writes strings to key columns of native types. The database normalizes them or rejects them, and
-// the same strings must delete the rows.
-func (n *nativeTable) checkStringKeys(t *testing.T, g sample.Generator) {
-	s := schema.MustParse("c0:int64,c1:utf8")
-	candidates := slices.DeleteFunc(slices.Clone(n.columns[1:]), func(c nativeColumn) bool { return c.noLookup || notAPrimaryKey.MatchString(c.ddl) })
-	tables := len(candidates)
-	if n.kind == "postgres" && *nightlySeeds == 0 { // its connections are slow to open
-		tables = 8
+// checkPrimaryKeys uses some native types as the keys of sinks and scans.
+func (n *nativeTable) checkPrimaryKeys(t *testing.T, g sample.Generator) {
+	columns := slices.DeleteFunc(g.Perm(len(n.columns)), func(i int) bool {
+		return i == 0 || n.columns[i].noLookup || notAPrimaryKey.MatchString(n.columns[i].ddl)
+	})
+	if *nightlySeeds == 0 {
+		columns = columns[:4]
 	}
-	for _, i := range g.Perm(len(candidates))[:tables] {
-		c, name := candidates[i], uniqueName()
-		texts := []string{"1", " 2 ", "+3", "4.0", "5e0", "6 ", "a", "B  ", "(", "2024-2-9"}
+	for i, column := range columns {
+		c := n.columns[column]
+		texts := []model.Value{"1", " 2 ", "+3", "4.0", "5e0", "6 ", "7.25", "a", "B  ", "(", "2024-2-9", "2024-02-09 10:11:12.56"}
 		for _, value := range c.values[:min(len(c.values), 12)] {
 			if value[0] == '\'' {
 				texts = append(texts, strings.ReplaceAll(value[1:len(value)-1], "''", "'"))
 			}
 		}
-		rows := mapSlice(slices.Compact(slices.Sorted(slices.Values(texts))), func(id int, text string) model.Row { return model.Row{int64(id), text} })
-		n.run("CREATE TABLE " + name + " (c0 bigint, c1 " + strings.TrimSuffix(c.ddl, " NULL") + " PRIMARY KEY)")
-		sink := n.with(options{"table": name, "key": "c1"})
-		written, deleted := sink.write(t, s, batch.Insert, rows), sink.write(t, s, batch.Delete, rows)
-		if left := n.run("SELECT c0 FROM " + name); written.err != nil || len(left) > 0 {
-			ids := mapSlice(left, func(_ int, row []*string) model.Value { return rows[sample.Parse(bigint, *row[0]).(int64)][1] })
-			t.Errorf("sink: the %s keys %q were not deleted: %v %v %q", c.ddl, ids, written.err, deleted.err, distinct(deleted.rejected))
+		n.checkDeletes(t, c, text, texts)
+		if wider, ok := widerTypes[n.typeOf(column).Kind]; ok {
+			n.checkDeletes(t, c, wider, g.Values(wider, false))
 		}
+		if *nightlySeeds > 0 && i < 10 {
+			n.checkPages(t, g, column)
+		}
+	}
+}
+
+// widerTypes have values that a column of each kind rounds.
+var widerTypes = map[model.Kind]model.Type{
+	model.Int: decimalType(12, 2), model.Decimal: decimalType(14, 8), model.Float: double, model.Double: double, model.Bytes: model.Of(model.Bytes),
+	model.Time: {Kind: model.Time, Precision: 6}, model.Timestamp: {Kind: model.Timestamp, Precision: 6}, model.TimestampLTZ: {Kind: model.TimestampLTZ, Precision: 6},
+}
+
+// checkDeletes writes keys of another type. The database normalizes them or rejects them, and the same keys must delete the rows.
+func (n *nativeTable) checkDeletes(t *testing.T, c nativeColumn, typ model.Type, keys []model.Value) {
+	name, tb := uniqueName(), table{weir: []model.Type{bigint, typ}}
+	keys = slices.DeleteFunc(keys, func(key model.Value) bool { return knownFaults.cover("delete "+c.ddl, typ, key) })
+	rows := mapSlice(keys, func(id int, key model.Value) model.Row { return model.Row{int64(id), key} })
+	n.run("CREATE TABLE " + name + " (c0 bigint, c1 " + strings.TrimSuffix(c.ddl, " NULL") + " PRIMARY KEY)")
+	sink := n.with(options{"table": name, "key": "c1"})
+	written, deleted := sink.write(t, tb.schema(), batch.Insert, rows), sink.write(t, tb.schema(), batch.Delete, rows)
+	if left := n.run("SELECT c0 FROM " + name); written.err != nil || deleted.err != nil || len(left) > 0 {
+		ids := mapSlice(left, func(_ int, row []*string) model.Value { return keys[sample.Parse(bigint, *row[0]).(int64)] })
+		t.Errorf("sink: the %s keys %.300s of a %s were not deleted: %v %v %.300q", typ, model.Text(model.Row(ids)), c.ddl, written.err, deleted.err, distinct(deleted.rejected))
+	}
+}
+
+// checkPages scans a table or a view that is ordered by a column, with so many rows that it takes several fetches.
+func (n *nativeTable) checkPages(t *testing.T, g sample.Generator, column int) {
+	name, c, source := uniqueName(), columnName(column), n.options["table"]
+	n.run(fmt.Sprintf("CREATE TABLE %s (c0 bigint, c1 %s, PRIMARY KEY (c1, c0))", name, strings.TrimSuffix(n.columns[column].ddl, " NULL")))
+	n.run(fmt.Sprintf("INSERT INTO %s SELECT a.c0 * 10000 + b.c0, a.%s FROM (SELECT c0, %[2]s FROM %s WHERE %[2]s IS NOT NULL ORDER BY c0 LIMIT 15) a, %[3]s b WHERE b.c0 < 900", name, c, source))
+	if g.OneIn(2) {
+		n.run(fmt.Sprintf("CREATE VIEW %s_view AS SELECT * FROM %[1]s", name))
+		name += "_view"
+	}
+	e := n.with(options{"table": name, "key": "c1;c0", "splits": sample.Pick(g, "1", "3")})
+	e.restarts = true
+	out := e.read(t, must(schema.New(n.schema.Fields[0], schema.Field{Name: "c1", Type: n.schema.Fields[column].Type})), untilEnd)
+	ids := map[model.Value]bool{}
+	for _, row := range out.rows {
+		ids[row[0]] = true
+	}
+	if want := *n.run("SELECT count(*) FROM " + name)[0][0]; out.err != nil || len(ids) != len(out.rows) || fmt.Sprint(len(ids)+len(out.rejected)) != want {
+		t.Errorf("scan of %v by %s: of %s rows, %d arrived with %d IDs, and %d were rejected: %v", e.options, n.columns[column].ddl, want, len(out.rows), len(ids), len(out.rejected), out.err)
 	}
 }

@@ -15,7 +15,7 @@ import (
 // The tests omit the types that the manual lists as unsupported in the binlog: spatial types, UUID, INET4, INET6 and utf32.
 func TestMySQLTypes(t *testing.T) {
 	t.Parallel()
-	eachSeed(t, full, func(g sample.Generator) {
+	eachSeed(t, full, func(t *testing.T, g sample.Generator) {
 		db := mysql(t)
 		db.run("SET sql_mode = ''") // values are rounded, clamped and truncated to fit, and zero dates are allowed
 		columns := slices.Concat(mysqlNumbers(g), mysqlTimes(g), mysqlStrings(g), mysqlCharacterSets(g, db))
@@ -25,7 +25,7 @@ func TestMySQLTypes(t *testing.T) {
 			json.noSink = true // MySQL's JSON parser changes the last digit of some numbers
 			json.values = append(json.values, "JSON_ARRAY(1.50, -0.001, DATE '2024-02-29', TIME '-12:00:00.5', TIMESTAMP '2024-02-29 12:00:00', x'ff00')")
 		}
-		t.Run("", func(t *testing.T) { checkNativeTypes(t, g, db, append(columns, json)) })
+		checkNativeTypes(t, g, db, append(columns, json))
 	})
 }
 
@@ -107,4 +107,15 @@ func mysqlCharacterSets(g sample.Generator, db database) (columns []nativeColumn
 		columns = append(columns, nativeColumn{ddl: sample.Pick(g, "char(30)", "varchar(30)", "text") + " CHARACTER SET " + name, values: values, noLookup: true, noSink: true})
 	}
 	return columns
+}
+
+// mysqlSingleBytes stores arbitrary bytes in each single-byte character set.
+func mysqlSingleBytes(t *testing.T, g sample.Generator) {
+	db := mysql(t)
+	db.run("SET sql_mode = ''")
+	names := db.run("SELECT character_set_name FROM information_schema.character_sets WHERE character_set_name <> 'binary' AND maxlen = 1 ORDER BY 1")
+	checkNativeTypes(t, g, db, mapSlice(names, func(_ int, name []*string) nativeColumn {
+		values := mapSlice(make([]bool, 4), func(int, bool) string { return fmt.Sprintf("x'%016x'", g.Uint64()) })
+		return nativeColumn{ddl: "text CHARACTER SET " + *name[0], values: values, noLookup: true, noSink: true}
+	}))
 }

@@ -17,6 +17,7 @@ const toasted = "(SELECT string_agg(md5(n::text), '') FROM generate_series(1, 30
 // postgresLiterals has values of the types that have no generated values, and additional ones for the others.
 var postgresLiterals = map[string]string{
 	"numeric": "0|1.50|-0.000000000000000001|0.1234567890123456789|99999999999999999999|1e20|NaN|Infinity", "numeric(50, 10)": "0|-1e39|1e-10|NaN",
+	"numeric(6, 1)": "0|1.25|-0.04", "time(0)": "12:00:00.5", "timestamp(0)": "2024-02-29 23:59:59.5", "interval second(1)": "1.25 s",
 	"numeric(3, -2)": "0|99900|-150", "numeric(2, 5)": "0|-0.00099", "money": "0|-92233720368547758.08|1234.5",
 	"char(5)": "|a| a |日本語", "varchar(5)": "|a |日本語", "name": "|a b|é", `"char"`: "|a|\\377",
 	"date": "infinity|-infinity|0001-12-31 BC|10000-01-01", "time(6)": "24:00:00", "timetz": "00:00:00+15:59|23:59:59.999999-00:00:01",
@@ -65,7 +66,7 @@ func postgresColumns(g sample.Generator) (columns []nativeColumn) {
 
 func TestPostgresTypes(t *testing.T) {
 	t.Parallel()
-	eachSeed(t, full, func(g sample.Generator) {
+	eachSeed(t, full, func(t *testing.T, g sample.Generator) {
 		db := postgres(t, g)
 		db.run(`DO $$ BEGIN
 			CREATE TYPE mood AS ENUM ('', 'NULL', 'a,b', '😀'); CREATE TYPE pair AS (n int, s text);
@@ -76,13 +77,13 @@ func TestPostgresTypes(t *testing.T) {
 			if g.OneIn(4) {
 				domain := uniqueName()
 				db.run("CREATE DOMAIN " + domain + " AS " + c.ddl)
-				columns = append(columns, nativeColumn{ddl: domain + " /* " + c.ddl + " */", values: c.values, noLookup: true})
+				columns = append(columns, nativeColumn{ddl: domain + " /* " + c.ddl + " */", values: c.values, noLookup: c.noLookup})
 			}
 			if !strings.HasSuffix(c.ddl, "[]") {
 				columns = append(columns, postgresArray(g, c))
 			}
 		}
-		t.Run("", func(t *testing.T) { checkNativeTypes(t, g, db, columns) }) // its end drops the replication slots
+		checkNativeTypes(t, g, db, columns)
 		for _, row := range db.run(`SELECT typname FROM pg_type WHERE typnamespace = 'pg_catalog'::regnamespace AND typtype IN ('b', 'r', 'm')
 			AND typname !~ '^_' AND typname !~ $1 AND oid NOT IN (SELECT atttypid FROM pg_attribute WHERE attrelid::regclass::text ~ '^b\d+_rows$')`, internalPostgresTypes) {
 			t.Errorf("no column has the type %s; add it to postgresLiterals", *row[0])

@@ -102,7 +102,7 @@ func protobufCodec(name string) newCodec {
 		}
 		c, header := codec{format: name, options: format.Options{Schema: version(false, false), Message: "M0"}}, ""
 		if formats.IsFramed(name) {
-			header, c.options.SchemaID, c.options.Schemas = confluentHeader+"\x00", 1, registry{ID: 1, Kind: "PROTOBUF", Text: version(g.OneIn(2), false)}
+			header, c.options.SchemaID, c.options.Schemas = confluentHeader(schemaID)+"\x00", schemaID, registry{ID: schemaID, Kind: "PROTOBUF", Text: version(g.OneIn(2), false)}
 		}
 		declared, wire := compileProto(c.options.Schema), compileProto(version(false, true))
 		c.encode = func(row model.Row) []byte {

@@ -41,6 +41,7 @@ var boundaries = []boundary{
 	{"write file/avro", quick, wide, writeAvroFile},
 	{"read file/parquet", full, single | narrowed, readParquet},
 	{"write file/parquet", full, single, writeParquet},
+	{"key file/json", full, keys, throughPartitions},
 	{"read iceberg", full, wide | narrowed, readIceberg},
 	{"write iceberg", full, wide, writeIceberg},
 	{"write iceberg/partitioned", full, keys, writePartitionedIceberg},
@@ -64,6 +65,11 @@ var boundaries = []boundary{
 	{"read rabbitmq/avro", nightly, wide, consume(rabbitQueue, avroCodec("avro"))},
 	{"write rabbitmq/avro", nightly, wide, produce(rabbitQueue, avroCodec("avro"))},
 
+	{"read view/query", nightly, wide, throughView(queryView)},
+	{"read view/subscription", nightly, wide, throughView(subscribeToView)},
+	{"read view/connector", nightly, wide, throughView(followView)},
+	{"key view", nightly, keys, lookUpInView},
+
 	{"read sqlite", quick, wide | narrowed, scan(sqliteTable)},
 	{"write sqlite", quick, wide, insert(sqliteTable)},
 	{"lookup sqlite", quick, wide, lookUp(sqliteTable)},
@@ -71,12 +77,14 @@ var boundaries = []boundary{
 	{"read postgres", full, wide | narrowed, scan(postgresTable)},
 	{"read postgres/exact", full, narrowed, scan(withExactFloats(postgresTable))},
 	{"write postgres", full, wide | narrowed, insert(postgresTable)},
+	{"write postgres/inferred", nightly, narrowed, insertWithSQL(postgresTable)},
 	{"lookup postgres", full, wide, lookUp(postgresTable)},
 	{"key postgres", full, keys, upsert(postgresTable)},
 	{"read postgres-cdc", full, wide, capture(postgresTable)},
 	{"read mysql", full, wide | narrowed, scan(mysqlTable)},
 	{"read mysql/exact", full, narrowed, scan(withExactFloats(mysqlTable))},
 	{"write mysql", full, wide | narrowed, insert(mysqlTable)},
+	{"write mysql/inferred", nightly, narrowed, insertWithSQL(mysqlTable)},
 	{"lookup mysql", full, wide, lookUp(mysqlTable)},
 	{"key mysql", full, keys, upsert(mysqlTable)},
 	{"read mysql-cdc", full, wide, capture(mysqlTable)},
@@ -101,7 +109,6 @@ var notTested = map[string]string{
 	"write debezium-avro-confluent": readOnly, "write maxwell-json": readOnly, "write canal-json": readOnly,
 	"write blackhole": "it discards its rows",
 	"read history":    "it passes on the batches of a file source and a topic source",
-	"read view":       "it requires a server; package metamorphic splits pipelines at views",
 }
 
 func TestEveryFormatAndConnectorHasABoundary(t *testing.T) {

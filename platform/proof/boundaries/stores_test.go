@@ -22,6 +22,7 @@ type store struct {
 	// create defines the columns, fill inserts the rows, and rows returns the contents.
 	create, fill func()
 	rows         func() []model.Row
+	run          func(statement string, args ...any) [][]*string // of a database
 }
 
 type newStore func(t *testing.T, g sample.Generator, tb *table) store
@@ -40,8 +41,7 @@ func capture(open newStore) transfer {
 	return func(t *testing.T, g sample.Generator, tb *table) outcome {
 		s := open(t, g, tb)
 		s.create()
-		s.kind += "-cdc"
-		st, err := s.with(options{"key": "c0"}).open(t, tb.schema())
+		st, err := s.cdc().open(t, tb.schema())
 		noError(t, err)
 		noError(t, st.read(t, 0).err)
 		s.fill()

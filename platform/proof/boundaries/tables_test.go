@@ -32,6 +32,7 @@ type table struct {
 	// weir and outside are the column types on each side of the boundary, and sent are those of the rows.
 	weir, outside, sent []model.Type
 	nullable, narrowed  bool
+	names               []string // of the columns on Weir's side, unless they are c0, c1 and so on
 	rows                []model.Row
 	column              []int // by row, the column that is set
 }
@@ -125,6 +126,43 @@ func (tb *table) fill(g sample.Generator, b boundary) {
 	}
 }
 
+// denseTable returns a table of random nullable types in which all values of a row are set. Its values cross the
+// boundary with the given name exactly. The first types can be specified.
+func denseTable(g sample.Generator, name string, columns, rows int, first ...model.Type) *table {
+	tb := &table{name: name + " nullable", nullable: true, sent: append([]model.Type{bigint}, first...)}
+	for len(tb.sent) <= columns {
+		t := g.Type(sample.Pick(g, model.Kinds...))
+		if g.OneIn(4) {
+			t = g.Nest(t)
+		}
+		if !limits.exclude(tb.name, t) && !sample.AnyType(t, isVariant) {
+			tb.sent = append(tb.sent, t)
+		}
+	}
+	tb.weir, tb.outside = tb.sent, tb.sent
+	for id := range rows {
+		tb.rows = append(tb.rows, model.Row{int64(id)})
+	}
+	for _, t := range tb.sent[1:] {
+		values := slices.DeleteFunc(g.Values(t, true), func(v model.Value) bool {
+			return v != nil && (limits.cover(tb.name, t, v) || knownFaults.cover(tb.name, t, v) || sample.AnyValue(t, v, isNegativeZero))
+		})
+		for id := range rows {
+			tb.rows[id] = append(tb.rows[id], sample.Pick(g, values...))
+		}
+	}
+	return tb
+}
+
+// pick returns some columns of rows.
+func pick(rows []model.Row, columns ...int) []model.Row {
+	return mapSlice(rows, func(_ int, row model.Row) model.Row { return row.Pick(columns) })
+}
+
+func shuffled[T any](g sample.Generator, items ...T) []T {
+	return mapSlice(g.Perm(len(items)), func(_, i int) T { return items[i] })
+}
+
 func columnName(i int) string { return fmt.Sprint("c", i) }
 
 // schema returns the columns on Weir's side.
@@ -132,6 +170,9 @@ func (tb *table) schema() *schema.Schema {
 	fields := make([]schema.Field, len(tb.weir))
 	for i, t := range tb.weir {
 		fields[i] = schema.Field{Name: columnName(i), Type: sample.ColumnType(t, tb.nullable && i > 0)}
+		if tb.names != nil {
+			fields[i].Name = tb.names[i]
+		}
 	}
 	return must(schema.New(fields...))
 }

@@ -91,11 +91,11 @@ func otherText(g sample.Generator, t model.Type, v model.Value) string {
 		return fmt.Sprintf("%vE-%d", sample.Unscaled(t, v.(*big.Rat)), t.Scale)
 	case t.Is(model.Float, model.Double) && !isNotFinite(t, v):
 		return strconv.FormatFloat(v.(float64), sample.Pick[byte](g, 'E', 'f'), -1, 64)
-	case t.Is(model.Timestamp):
-		return time.UnixMicro(v.(int64)).UTC().Format("2006-01-02T15:04:05.000000000")
+	case t.Is(model.Timestamp): // nanoseconds are truncated
+		return time.UnixMicro(v.(int64)).Add(sample.Pick[time.Duration](g, 0, 999)).UTC().Format("2006-01-02T15:04:05.000000000")
 	case t.Is(model.TimestampLTZ):
 		if local := time.UnixMicro(v.(int64)).In(time.FixedZone("", 900*(g.IntN(96)-48))); local.Year() >= 1 && local.Year() <= 9999 {
-			return local.Format(time.RFC3339Nano)
+			return local.Add(sample.Pick[time.Duration](g, 0, 999)).Format(time.RFC3339Nano)
 		}
 	}
 	return sample.Text(t, v)

@@ -75,12 +75,12 @@ func recordKeys(open func(*testing.T) transport, keyFormats ...string) transfer 
 		}
 		records := 2*len(tb.rows) - len(out.rejected) - len(deleted.rejected)
 		read := st.readUntil(t, func(read outcome, drained bool) bool {
-			return drained || len(read.rows)+len(read.rejected)+len(st.retractions) >= records
+			return drained || len(read.changes)+len(read.rejected) >= records
 		})
-		if len(read.rejected) > 0 || len(read.rows) != len(st.retractions) {
-			t.Fatalf("%s %s: read %d upserts, %d deletes and the dead letters %q", tb.name, tb.sent[1], len(read.rows), len(st.retractions), read.rejected)
+		if len(read.rejected) > 0 || 2*len(read.rows) != len(read.changes) {
+			t.Fatalf("%s %s: read %d upserts, %d deletes and the dead letters %q", tb.name, tb.sent[1], len(read.rows), len(read.changes)-len(read.rows), read.rejected)
 		}
-		out.rows = mapSlice(read.rows, func(i int, row model.Row) model.Row { return model.Row{row[0], st.retractions[i][1]} })
+		out.rows = mapSlice(read.rows, func(i int, row model.Row) model.Row { return model.Row{row[0], read.changes[len(read.rows)+i].Row[1]} })
 		return out
 	}
 }

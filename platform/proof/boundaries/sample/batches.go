@@ -50,14 +50,29 @@ func TypeOf(column *schema.Type) model.Type {
 	return model.Type{Kind: model.Array, Fields: []model.Type{TypeOf(column.Elem)}}
 }
 
-// Batch returns a batch of rows that all have the same kind. The caller releases it.
-func Batch(s *schema.Schema, kind batch.Kind, rows []model.Row) *batch.Batch {
+// Change is a row of a changelog.
+type Change struct {
+	Kind batch.Kind
+	Row  model.Row
+}
+
+// Changes returns a changelog whose rows all have the same kind.
+func Changes(kind batch.Kind, rows []model.Row) []Change {
+	changes := make([]Change, len(rows))
+	for i, row := range rows {
+		changes[i] = Change{kind, row}
+	}
+	return changes
+}
+
+// Batch returns a changelog as a batch. The caller releases it.
+func Batch(s *schema.Schema, changes []Change) *batch.Batch {
 	b := batch.NewBuilder(s)
-	for _, row := range rows {
-		for i, v := range row {
+	for _, c := range changes {
+		for i, v := range c.Row {
 			appendValue(b.Column(i), v)
 		}
-		b.EndChange(batch.NoTime, kind)
+		b.EndChange(batch.NoTime, c.Kind)
 	}
 	return b.Finish("", 0)
 }

@@ -121,7 +121,9 @@ func (g Generator) Random(t model.Type) model.Value {
 		return Pick(g, edges(t)...)
 	case model.Float, model.Double:
 		anyBits := map[model.Kind]float64{model.Float: float64(math.Float32frombits(g.Uint32())), model.Double: math.Float64frombits(g.Uint64())}[t.Kind]
-		return float(t, Pick(g, anyBits, float64(g.IntN(200_000)-100_000)/100, g.NormFloat64(), float64(g.Int64()>>g.IntN(64))))
+		// Printers disagree about powers of two, and about values that lie halfway between two short texts.
+		fewBits := math.Ldexp(float64(Pick(g, 1, 1, 3, 1+g.IntN(1000))), Pick(g, g.IntN(48)-24, g.IntN(200)-100))
+		return float(t, Pick(g, anyBits, fewBits, fewBits, float64(g.IntN(200_000)-100_000)/100, g.NormFloat64(), float64(g.Int64()>>g.IntN(64))))
 	case model.Decimal:
 		n := new(big.Int).Mul(big.NewInt(g.Int64()), big.NewInt(int64(g.Uint64())))
 		return decimal(t, n.Rem(n, pow10(1+g.IntN(t.Precision))))

@@ -10,6 +10,7 @@ import pathlib
 import random
 import sys
 import traceback
+import uuid
 from fractions import Fraction
 
 import pyarrow as pa
@@ -113,8 +114,6 @@ def write_parquet(request):
     }
     if pa.types.is_timestamp(t) and request["types"][1].get("Precision", 0) <= 3:
         options["coerce_timestamps"] = pick(["ms", "us"])
-    if options["data_page_version"] == "2.0" and pa.types.is_nested(t):
-        del options["data_page_size"]  # PyArrow could write an empty page, which Weir rejects and PyArrow itself can fail to read
     encodings = ["PLAIN"]
     if pa.types.is_integer(t):
         encodings += ["DELTA_BINARY_PACKED", "BYTE_STREAM_SPLIT"]
@@ -125,6 +124,49 @@ def write_parquet(request):
     if not options["use_dictionary"]:
         options["column_encoding"] = {"c1": pick(encodings)}
     pq.write_table(table, request["path"], **options)
+
+
+def arrow_columns():
+    """Returns arrays of two values, each with the values that Weir must read."""
+    def same(t, *values):
+        return pa.array(values, t), list(values)
+    ids = [uuid.UUID(int=1), uuid.UUID(int=(1 << 128) - 2)]
+    cents = [decimal.Decimal("-0.01"), decimal.Decimal("9999999.99")]
+    return [same(t, 0, (1 << t.bit_width) - 1) for t in (pa.uint8(), pa.uint16(), pa.uint32())] + [
+        (pa.array([1, (1 << 64) - 1], pa.uint64()), [decimal.Decimal(1), decimal.Decimal((1 << 64) - 1)]),
+        (pa.array([-65504.0, 2.0**-24], pa.float32()).cast(pa.float16()), [-65504.0, 2.0**-24]),
+        (pa.array([-1, 1999], pa.timestamp("ns")), [-1, 1]), (pa.array([-1, 1], pa.timestamp("s", "Europe/Oslo")), [-10**6, 10**6]),
+        (pa.array([0, 86399], pa.time32("s")), [0, 86399 * 10**6]), (pa.array([999, 86399999999999], pa.time64("ns")), [0, 86399999999]),
+        (pa.array([-86400000, 0], pa.date64()), [-1, 0]), (pa.array([-1, 5], pa.duration("ns")), [-1, 5]),
+        (pa.array([u.bytes for u in ids], pa.uuid()), [str(u) for u in ids]), (pa.array(["b", "a"]).dictionary_encode(), ["b", "a"]),
+        same(pa.null(), None, None), same(pa.list_(pa.null()), [], [None]), same(pa.large_string(), "", "é"), same(pa.json_(), "{}", "1"),
+        same(pa.binary(2), b"\0\0", b"\xff "), same(pa.decimal256(20, 2), *cents), same(pa.decimal32(9, 2), *cents),
+        same(pa.large_list(pa.int8()), [], [None, -128]), same(pa.list_(pa.int32(), 2), [1, 2], [None, 3]),
+    ]
+
+
+def write_arrow_types(request):
+    """Writes two files and returns their rows. Each row ends with the pandas index, which only the metadata contains."""
+    rng, rows = random.Random(request["seed"]), []
+    columns = rng.sample(arrow_columns(), 4)
+    for name in ("1-older", "2-newer"):
+        arrays, values = {}, []
+        for i, (array, expected) in enumerate(columns):
+            change = rng.choice(["none", "upper case", "missing", "null type", "other type"]) if i and name == "1-older" else "none"
+            if change in ("null type", "other type"):
+                array = pa.nulls(2, pa.null() if change == "null type" else pa.float64())
+            if change != "missing":
+                arrays[f"C{i}" if change == "upper case" else f"c{i}"] = array
+            values.append(expected if change in ("none", "upper case") else [None, None])
+        start, step, length = rng.randrange(-5, 5), rng.choice([1, 3, -2]), rng.choice([2, 2, 5])  # a filter leaves a wrong length
+        index = {"kind": "range", "name": "position", "start": start, "stop": start + step * length, "step": step}
+        values.append([start, start + step] if length == 2 else [None, None])
+        table = pa.table(arrays).replace_schema_metadata({"pandas": json.dumps({"index_columns": [index]})})
+        with pq.ParquetWriter(f"{request['path']}{name}", table.schema, data_page_version=rng.choice(["1.0", "2.0"])) as writer:
+            for part in rng.choice([[table], [table[:0], table[:1], table[:0], table[1:]]]):
+                writer.write_table(part)
+        rows += [[to_model(pa.list_(pa.null()), v) for v in row] for row in zip(*values)]
+    return rows
 
 
 def read_parquet(request):
