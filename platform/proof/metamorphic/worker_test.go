@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"path"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -207,6 +208,9 @@ func (r *workerRun) destination(topic string) *memoryDestination {
 func (r *workerRun) replan() *failure {
 	before := r.graph
 	p, f := plan(r.c.Script(names, r.c.Queries, r.spelling), r.c.Options.Mode, r.parallelism, before)
+	if f != nil && r.c.HasClockColumn() && strings.Contains(f.details, "CURRENT_TIMESTAMP") {
+		return knownFault // later operations can put the column where the manual does not support it
+	}
 	if f != nil {
 		return f
 	}

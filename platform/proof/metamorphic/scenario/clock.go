@@ -71,3 +71,12 @@ func (g *generator) arrivalOrder(int) stream {
 	s.key = keys
 	return s.then(model.Relation{Op: model.TopN, Kind: "ROW_NUMBER", Keys: keys, Order: order, Limit: 1}).retracting().only(columns)
 }
+
+// HasClockColumn reports whether a query computes a column from the current time.
+func (c *Case) HasClockColumn() bool {
+	return slices.ContainsFunc(c.Queries, func(q Query) bool {
+		return q.Relation.Contains(func(r *model.Relation) bool {
+			return slices.ContainsFunc(r.Exprs, func(e *model.Expr) bool { return e.Contains(model.OpNow) })
+		})
+	})
+}
