@@ -237,11 +237,15 @@ func (c *scriptCase) apply(p pipeline, request *weirv1.ApplyPipelineRequest) (*w
 	return response.Msg, nil
 }
 
-// awaitRevision waits until the pipeline runs the accepted revision. Every accepted backfill must finish.
+// awaitRevision waits until the pipeline runs the accepted revision. Every accepted backfill must finish, even if an
+// operator resumes the pipeline when it pauses for the cutover.
 func (c *scriptCase) awaitRevision() {
+	interferes := true
 	c.await(func() (bool, string) {
-		p := c.pipeline(c.name)
-		if p.GetDesired() == "stopped" {
+		p, both := c.pipeline(c.name), c.pipelinesOf(c.name)
+		paused := len(both) == 2 && both[0].GetDesired() == "stopped" && both[1].GetDesired() == "stopped"
+		if p.GetDesired() == "stopped" || paused && interferes {
+			interferes = interferes && !paused
 			_, _ = c.pipelines.ResumePipeline(c.t.Context(), connect.NewRequest(&weirv1.ResumePipelineRequest{Name: c.name})) // it is retried
 		}
 		return p != nil && c.settled(c.name), "the new revision"

@@ -39,6 +39,12 @@ func (s *Service) handOver(ctx context.Context, p, old *catalog.Pipeline) (waits
 	switch {
 	case halted && (!pipelines.AtRest(old) || old.Job.Unpublished()):
 		return fmt.Sprintf("waiting for pipeline %s to pause for the cutover", old.Name), nil
+	case !halted && p.Desired == catalog.DesiredStopped && p.Succeeds.Halted != 0:
+		// A user has resumed the original during the cutover, which therefore starts over.
+		if _, err := s.Options.Node.Propose(ctx, &catalog.SetDesired{At: s.Now(), UID: p.UID, Desired: catalog.DesiredRunning}); err != nil {
+			return "", err
+		}
+		return "", s.halt(ctx, p, true)
 	case !halted && p.Desired == catalog.DesiredStopped:
 		return "the backfill is stopped", nil
 	}
