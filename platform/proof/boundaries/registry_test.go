@@ -41,7 +41,7 @@ var boundaries = []boundary{
 	{"write file/avro", quick, wide, writeAvroFile},
 	{"read file/parquet", full, single | narrowed, readParquet},
 	{"write file/parquet", full, single, writeParquet},
-	{"key file/json", full, keys, throughPartitions},
+	{"key file/json", nightly, keys, throughPartitions},
 	{"read iceberg", full, wide | narrowed, readIceberg},
 	{"write iceberg", full, wide, writeIceberg},
 	{"write iceberg/partitioned", full, keys, writePartitionedIceberg},
