@@ -2,7 +2,7 @@ package frontend
 
 import "testing"
 
-func TestSQLIsToldFromPipelineFiles(t *testing.T) {
+func TestSQLIsDistinguishedFromPipelineFiles(t *testing.T) {
 	for text, want := range map[string]bool{
 		"CREATE TABLE t (a INT)":                        true,
 		"-- a comment\n/* and\nanother */ insert\ninto": true,
@@ -19,7 +19,7 @@ func TestSQLIsToldFromPipelineFiles(t *testing.T) {
 	}
 }
 
-func TestAFileOfSQLHasItsFilesName(t *testing.T) {
+func TestASQLScriptIsNamedAfterItsFile(t *testing.T) {
 	const sql = "CREATE TABLE a (n INT) WITH ('connector' = 'topic', 'topic' = 'a', 'format' = 'json');\nCREATE TABLE b (n INT) WITH ('connector' = 'topic', 'topic' = 'b', 'format' = 'json');\nINSERT INTO b SELECT n FROM a"
 	if _, problems := Parse([]byte(sql), nil); len(problems) != 1 {
 		t.Errorf("without a name: %v", problems)

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 )
 
-// Whatever a text is, it gives a file or problems, and those are in the text.
+// Any input results in a pipeline or in problems whose positions are within the input.
 func FuzzParse(f *testing.F) {
 	cases, err := filepath.Glob("../sqlfile/testdata/cases/*/*.case")
 	if err != nil || len(cases) == 0 {
@@ -40,7 +40,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// scriptOf is the query of a case of sqlfile's, behind the tables that it reads.
+// scriptOf returns the query of a sqlfile test case, preceded by the tables that it reads.
 func scriptOf(f testing.TB, name string) (script []byte) {
 	f.Helper()
 	text, err := os.ReadFile(name)

@@ -13,7 +13,7 @@ import (
 )
 
 func TestTheMeterStopsThePlannerAndLocalRuns(t *testing.T) {
-	var queries []string // whose operators require more than the memory that planning gets without a reservation
+	var queries []string // their operators require more memory than planning gets without a reservation
 	for q := range 4 {
 		var columns []string
 		for i := range 45 {

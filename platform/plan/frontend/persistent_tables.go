@@ -17,9 +17,9 @@ type Tables func(name string) string
 // WithDefinitions appends the current definitions of the persistent tables and views that a script uses,
 // so later catalog changes do not affect it. Positions in the script do not change.
 func WithDefinitions(text []byte, tables Tables) []byte {
-	statements, errs := syntax.Parse(string(text)) // with its mark of the byte order, if it has one
+	statements, errs := syntax.Parse(string(text)) // including any byte order mark
 	if len(errs) > 0 {
-		return text // which are told by whoever reads it
+		return text // the errors are reported when the script is compiled
 	}
 	known := map[string]bool{}
 	var found []string
@@ -36,7 +36,7 @@ func WithDefinitions(text []byte, tables Tables) []byte {
 			}
 			known[name] = true
 			if statement := tables(name); statement != "" {
-				more, _ := syntax.Parse(statement) // it was read when it was made
+				more, _ := syntax.Parse(statement) // it was validated when it was created
 				statements, found = append(statements, more...), append(found, statement)
 			}
 		}
@@ -67,7 +67,7 @@ func UndeclaredTables(text []byte) (names []string) {
 // copied introduces the appended definitions.
 const copied = "-- Definitions of the persistent tables and views that this script uses:"
 
-// made is the name of what a statement makes.
+// made returns the name of the object that a statement creates.
 func made(s syntax.Statement) string {
 	switch s := s.(type) {
 	case *syntax.CreateTable:
@@ -90,7 +90,7 @@ func isCatalog(s syntax.Statement) bool {
 	return ok
 }
 
-// heading is how a statement begins that makes a table which lasts.
+// heading matches the start of a statement that creates a persistent table or view.
 var heading = regexp.MustCompile("^CREATE (TABLE|VIEW) `([^`]*)`")
 
 // AttributeProblems attributes problems in the appended definitions to their tables.

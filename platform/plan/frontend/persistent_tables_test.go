@@ -21,8 +21,8 @@ func completed(text string) string {
 	return string(frontend.WithDefinitions([]byte(text), func(name string) string { return catalog[name] }))
 }
 
-// A text takes along what it uses, and what that uses; its own tables come first.
-func TestATextIsCompletedWithWhatItUses(t *testing.T) {
+// A script receives the definitions that it uses, transitively. Its own tables take precedence.
+func TestUsedDefinitionsAreAppended(t *testing.T) {
 	for text, want := range map[string]string{
 		"SELECT * FROM dear -- all":                                                     "dear orders",
 		"SELECT 1 WHERE EXISTS (SELECT * FROM `orders`)":                                "orders",
@@ -54,7 +54,7 @@ func TestATextIsCompletedWithWhatItUses(t *testing.T) {
 	}
 }
 
-func TestWhatIsWrongWithATableThatLastsNamesIt(t *testing.T) {
+func TestErrorsInAPersistentTableNameIt(t *testing.T) {
 	const text = "SET 'pipeline.name' = 'p';\nCREATE MATERIALIZED VIEW v AS\nSELECT * FROM wrong"
 	whole := completed(text)
 	_, problems := frontend.Parse([]byte(whole), nil)
@@ -71,7 +71,7 @@ func TestWhatIsWrongWithATableThatLastsNamesIt(t *testing.T) {
 	}
 }
 
-func TestWhichTextsChangeTablesThatLast(t *testing.T) {
+func TestOnlyCatalogDDL(t *testing.T) {
 	const before = "CREATE TEMPORARY TABLE mine (a INT);"
 	for text, want := range map[string]bool{
 		"CREATE TABLE t (a INT); CREATE VIEW v AS SELECT a FROM t;": true,

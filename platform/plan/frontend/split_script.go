@@ -77,7 +77,7 @@ func Renamed(text []byte, name string) []byte {
 	return append(append(bytes.Clone(text), "\n;\nSET 'pipeline.name' = '"...), name+"';\n"...)
 }
 
-// blank leaves nothing of a text but its room.
+// blank replaces every character except newlines with a space.
 func blank(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r == '\n' {

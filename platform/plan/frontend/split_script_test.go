@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/frontend"
 )
 
-func TestEachQuestionIsAskedWithWhatWasSaidBefore(t *testing.T) {
+func TestEachQueryKeepsThePrecedingDefinitions(t *testing.T) {
 	for text, want := range map[string][]string{
 		"SET 'a' = 'b'; SELECT 1":  {"SET 'a' = 'b'; SELECT 1"},
 		"SELECT 'é';\nSELECT 2;\n": {"SELECT 'é'", "          ;\nSELECT 2"},

@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
-// Whatever a front can make of a text comes back from the store as it was.
-func TestAStoredPlanIsThatOfItsText(t *testing.T) {
+// Every pipeline that a front end can produce is restored unchanged from its stored form.
+func TestAStoredPlanRoundTrips(t *testing.T) {
 	var paths []string
 	for _, pattern := range []string{"../planner/testdata/*.yaml", "../../../examples/*/*.yaml", "../../../examples/*/*.sql", "../../../examples/*/*/*.sql"} {
 		found, err := filepath.Glob(pattern)
@@ -47,7 +47,7 @@ func TestAStoredPlanIsThatOfItsText(t *testing.T) {
 	}
 }
 
-func TestAPlanThatCannotBeUsedIsNoPlan(t *testing.T) {
+func TestAnUnusableStoredPlanIsRejected(t *testing.T) {
 	b, err := pipelinespec.Store(&pipelinespec.Pipeline{})
 	if err != nil {
 		t.Fatal(err)

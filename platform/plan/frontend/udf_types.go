@@ -18,7 +18,7 @@ type Modules func(name string) (planner.Module, bool)
 // the script can be planned without them. Unknown functions are left unchanged.
 func Typed(text []byte, modules Modules) []byte {
 	functions := untyped(text)
-	for i := len(functions) - 1; i >= 0; i-- { // places before the last stay what they are
+	for i := len(functions) - 1; i >= 0; i-- { // backward, so that earlier positions stay valid
 		f := functions[i]
 		module, name, _ := strings.Cut(f.As.Text, "#")
 		m, ok := modules(planner.ModuleName(module))
@@ -39,14 +39,14 @@ func Typed(text []byte, modules Modules) []byte {
 // OmitsTypes reports whether a script omits types that Typed would add.
 func OmitsTypes(text []byte) bool { return len(untyped(text)) > 0 }
 
-// untyped are the functions of a text that do not say what they give, and aggregates that do
-// not say whether they keep a state.
+// untyped returns the functions of a script that omit their return type, and the aggregates that omit whether they keep
+// state.
 func untyped(text []byte) []*syntax.CreateFunction {
 	if !IsSQL(text) || !bytes.Contains(bytes.ToUpper(text), []byte("FUNCTION")) {
 		return nil
 	}
 	if bytes.HasPrefix(text, []byte("\xef\xbb\xbf")) {
-		return nil // places in it would be others
+		return nil // the positions would be shifted
 	}
 	var out []*syntax.CreateFunction
 	for _, f := range functionsOf(text) {

@@ -14,7 +14,7 @@ const known = `{"abi":{"major":1,"minor":0},"requires":["nested"],"functions":[
  {"name":"mean","inputs":[{"name":"in","columns":"a:list<struct<x:float64,weight:int32>>"}],"outputs":[{"name":"out","columns":"value:float64"}]},
  {"name":"people","inputs":[{"name":"in","columns":"user:utf8","key":["user"]}],"outputs":[{"name":"out","columns":"user:utf8,at:timestamp"}]}]}`
 
-func TestWhatATextLeavesOutOfItsFunctionsIsWrittenIntoIt(t *testing.T) {
+func TestOmittedFunctionTypesAreAddedToTheScript(t *testing.T) {
 	m, err := manifest.Parse([]byte(known))
 	if err != nil {
 		t.Fatal(err)

@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// UpgradeHint tells how to remove the known faults of a pipeline.
+// UpgradeHint explains how to remove the known faults of a pipeline.
 const UpgradeHint = "upgrade the pipeline with weir pipeline apply FILE.sql --replan; see docs/operate/plan-versions.md first"
 
 // knownFaults lists the wrong results that a plan has unless its version has a feature.

@@ -134,7 +134,7 @@ func (s *scope) text(v string, r role) any {
 	if of := cmp.Or(s.input(v), s.results[v]); of != "" && (r == column || r == collection || r == rightKey) {
 		return of
 	}
-	return []string{v, s.input(v)} // in case that it names a column
+	return []string{v, s.input(v)} // in case it names a column
 }
 
 // expressionFields returns the fields of an expression, whose roles depend on its kind.

@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-func TestADiffSaysOldAndNewValues(t *testing.T) {
+func TestADiffShowsOldAndNewValues(t *testing.T) {
 	op := func(config string, inputs ...string) *jobgraph.Operator {
 		return &jobgraph.Operator{Config: []byte(config), Inputs: inputs}
 	}

@@ -60,7 +60,7 @@ func (r *reader) remote(n *yaml.Node) pipelinespec.Remote {
 				"cert_file":   func(n *yaml.Node) { out.TLS.CertFile = r.text(n) },
 				"key_file":    func(n *yaml.Node) { out.TLS.KeyFile = r.text(n) },
 				"server_name": func(n *yaml.Node) { out.TLS.ServerName = r.text(n) },
-				// The name says what it means, so that nobody writes it by chance.
+				// The explicit name keeps users from setting it by accident.
 				"insecure_skip_verify": func(n *yaml.Node) { out.TLS.Insecure = r.flag(n) },
 			})
 		},
@@ -129,7 +129,7 @@ func (r *reader) ingress(n *yaml.Node) pipelinespec.Ingress {
 	return in
 }
 
-// idField reads `key`, which is no field, or {field: NAME}.
+// idField reads {field: NAME}, or `key`, for which the field is empty.
 func (r *reader) idField(n *yaml.Node) (field pipelinespec.Text) {
 	if n := resolve(n); n.Kind == yaml.MappingNode {
 		r.fields(n, "id", table{"field": func(n *yaml.Node) { field = r.text(n) }})
@@ -172,7 +172,7 @@ func (r *reader) egress(n *yaml.Node) pipelinespec.Egress {
 	return e
 }
 
-// end wants a topic or a connector.
+// end requires a topic or a connector.
 func (r *reader) end(n *yaml.Node, what string, topic, connector pipelinespec.Text) {
 	r.conflictingOptions(n, what)
 	if topic.Value == "" && connector.Value == "" {
@@ -194,8 +194,8 @@ func (r *reader) list(n *yaml.Node, what string, part func(*yaml.Node)) {
 	}
 }
 
-// uniqueIngress refuses two ingresses of one name, since state belongs to names,
-// and two egresses of one id.
+// uniqueIngress rejects two ingresses with the same name, which identifies their state, and two egresses with the same
+// ID.
 func (r *reader) uniqueIngress(f *pipelinespec.Functions) {
 	seen := map[string]bool{}
 	for _, in := range f.Ingress {

@@ -30,7 +30,7 @@ func (r *reader) state(n *yaml.Node, s *pipelinespec.State) {
 	})
 }
 
-// sleep reads never, or after how long.
+// sleep reads "never" or a duration.
 func (r *reader) sleep(n *yaml.Node) time.Duration {
 	if n = resolve(n); n.Kind == yaml.ScalarNode {
 		if t := r.text(n); t.Value != "never" {
@@ -71,7 +71,7 @@ func (r *reader) source(name pipelinespec.Text, n *yaml.Node) pipelinespec.Sourc
 	return s
 }
 
-// places finds where the names in a mapping stand.
+// places returns the positions of the names in a mapping.
 func places(n *yaml.Node) pipelinespec.Places {
 	out := pipelinespec.Places{}
 	var visit func(string, *yaml.Node, int)
@@ -89,10 +89,10 @@ func places(n *yaml.Node) pipelinespec.Places {
 	return out
 }
 
-// maxDepth is how deep mappings of options are looked into.
+// maxDepth limits the traversal of nested option mappings.
 const maxDepth = 8
 
-// key takes a column or a list of them.
+// key reads a column or a list of columns.
 func (r *reader) key(n *yaml.Node) pipelinespec.Text {
 	var names []string
 	for _, t := range r.texts(n) {
@@ -101,7 +101,7 @@ func (r *reader) key(n *yaml.Node) pipelinespec.Text {
 	return pipelinespec.Text{Value: strings.Join(names, ";"), Pos: posOf(n)}
 }
 
-// columns takes a schema's text, or a mapping from names to types.
+// columns reads a schema string, or a mapping from names to types.
 func (r *reader) columns(n *yaml.Node) pipelinespec.Text {
 	n = resolve(n)
 	if n.Kind != yaml.MappingNode {
@@ -111,7 +111,7 @@ func (r *reader) columns(n *yaml.Node) pipelinespec.Text {
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		name := n.Content[i].Value
 		if _, rest, err := schema.ParseName(name); err != nil || rest != "" {
-			name = schema.QuoteName(name) // the text of a schema has such names in backquotes; who wrote them may have too
+			name = schema.QuoteName(name) // a schema requires backquotes around such names, which the user may have written already
 		}
 		fields = append(fields, name+":"+r.text(n.Content[i+1]).Value)
 	}
@@ -174,7 +174,7 @@ func (r *reader) inputs(n *yaml.Node, o *pipelinespec.Operator) {
 	})
 }
 
-// input is what an input reads, alone or in a mapping that says more.
+// input reads an input, which is a name or a mapping with further settings.
 func (r *reader) input(name pipelinespec.Text, n *yaml.Node) pipelinespec.Input {
 	in := pipelinespec.Input{Name: name}
 	if resolve(n).Kind != yaml.MappingNode {
@@ -213,7 +213,7 @@ func (r *reader) sink(name pipelinespec.Text, n *yaml.Node) pipelinespec.Sink {
 	return s
 }
 
-// place wants one of the fields that say where rows come from or go to.
+// place requires one of the fields that specify the origin or destination of rows.
 func (r *reader) place(n *yaml.Node, what string, topic, file, connector pipelinespec.Text) {
 	r.conflictingOptions(n, what)
 	switch {
@@ -226,7 +226,7 @@ func (r *reader) place(n *yaml.Node, what string, topic, file, connector pipelin
 	}
 }
 
-// either wants exactly one of two fields.
+// either requires exactly one of two fields.
 func (r *reader) either(n *yaml.Node, what, nameA string, a pipelinespec.Text, nameB string, b pipelinespec.Text) {
 	switch {
 	case a.Value == "" && b.Value == "":
@@ -236,7 +236,7 @@ func (r *reader) either(n *yaml.Node, what, nameA string, a pipelinespec.Text, n
 	}
 }
 
-// uniqueNames refuses two parts of one name: they could not be told apart as inputs.
+// uniqueNames rejects two parts with the same name, which would be ambiguous as inputs.
 func (r *reader) uniqueNames(f *pipelinespec.Pipeline) {
 	seen := map[string]pipelinespec.Pos{}
 	check := func(t pipelinespec.Text) {
@@ -252,7 +252,7 @@ func (r *reader) uniqueNames(f *pipelinespec.Pipeline) {
 	for _, o := range f.Operators {
 		check(o.Name)
 	}
-	// A sink may be called like what it takes, since nothing reads from a sink.
+	// A sink can have the name of its input, because nothing reads from a sink.
 	sinks := map[string]bool{}
 	for _, s := range f.Sinks {
 		if sinks[s.Name.Value] {

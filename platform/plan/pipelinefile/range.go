@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
-// parallelism is a number, or {min: 1, max: 32}.
+// parallelism reads a number, or {min: 1, max: 32}.
 func (r *reader) parallelism(n *yaml.Node, f *pipelinespec.Pipeline) {
 	if resolve(n).Kind != yaml.MappingNode {
 		f.Parallelism = r.count(n, 1, pipelinespec.MaxParallelism)

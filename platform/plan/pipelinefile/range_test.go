@@ -34,7 +34,7 @@ func TestParallelismIsANumberOrARange(t *testing.T) {
 	}
 }
 
-func TestARangeOfSQLIsWrittenWithTwoDots(t *testing.T) {
+func TestASQLRangeIsWrittenWithTwoDots(t *testing.T) {
 	for text, want := range map[string]pipelinespec.Range{"3": {Least: 3, Most: 3}, "1..32": {Least: 1, Most: 32}, "2 .. 4": {Least: 2, Most: 4}, "0": {}, "4..2": {}, "1..": {}, "..4": {}, "1..257": {}, "1...4": {}, "": {}} {
 		if got, ok := pipelinespec.ParseRange(text); ok != (want != pipelinespec.Range{}) || ok && got != want {
 			t.Errorf("%q: %v, %v", text, got, ok)

@@ -55,7 +55,7 @@ func parse(text []byte) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
 		if errors.Is(err, io.EOF) {
 			break
 		}
-		if err != nil || len(next.Content) > 0 && next.Content[0].Tag != "!!null" { // a last --- begins an empty one
+		if err != nil || len(next.Content) > 0 && next.Content[0].Tag != "!!null" { // a trailing --- starts an empty document
 			return nil, []pipelinespec.Problem{{Message: "the file contains more than one YAML document", Hint: "define one pipeline per file"}}
 		}
 	}
@@ -111,7 +111,7 @@ func (r *reader) add(n *yaml.Node, message, hint string) {
 
 func posOf(n *yaml.Node) pipelinespec.Pos { return pipelinespec.Pos{Line: n.Line, Column: n.Column} }
 
-// fields reads a mapping of known fields; an unknown one is refused with the nearest name.
+// fields reads a mapping of known fields. It rejects an unknown field and suggests the nearest name.
 func (r *reader) fields(n *yaml.Node, what string, known table) {
 	n = resolve(n)
 	if n.Kind != yaml.MappingNode {
@@ -191,7 +191,7 @@ func (r *reader) duration(n *yaml.Node) time.Duration {
 	return d
 }
 
-// limit takes a duration above 0, or none.
+// limit reads a positive duration, or "none".
 func (r *reader) limit(n *yaml.Node) time.Duration {
 	t := r.text(n)
 	if t.Value == "none" {
@@ -229,7 +229,7 @@ func (r *reader) oneOf(n *yaml.Node, got string, allowed ...string) {
 	r.add(n, fmt.Sprintf("%q is not one of %s", got, strings.Join(allowed, ", ")), hint)
 }
 
-// json keeps a part of the file that somebody else reads.
+// json returns a part of the file as JSON, for another package to parse.
 func (r *reader) json(n *yaml.Node) json.RawMessage {
 	var v any
 	namesAreText(n, map[*yaml.Node]bool{})
@@ -244,7 +244,7 @@ func (r *reader) json(n *yaml.Node) json.RawMessage {
 	return b
 }
 
-// namesAreText keeps a name such as null, yes or 1 from being another type than text.
+// namesAreText makes names such as null, yes and 1 strings.
 func namesAreText(n *yaml.Node, seen map[*yaml.Node]bool) {
 	if n == nil || seen[n] {
 		return
@@ -293,7 +293,7 @@ func kindName(n *yaml.Node) string {
 
 const notYAML = "the file is not well-formed YAML"
 
-// syntaxProblem takes the line out of the YAML library's message.
+// syntaxProblem extracts the line number from the YAML library's message.
 func syntaxProblem(err error) pipelinespec.Problem {
 	text := strings.TrimPrefix(err.Error(), "yaml: ")
 	p := pipelinespec.Problem{Message: text, Hint: notYAML}

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/record/format/charset"
 )
 
-// decode gives a file as UTF-8, in whatever way an editor saved it.
+// decode converts a file to UTF-8 from the encoding in which an editor saved it.
 func decode(file []byte) ([]byte, []pipelinespec.Problem) {
 	text, err := charset.Text(file, "")
 	if err != nil {
@@ -33,8 +33,7 @@ func decode(file []byte) ([]byte, []pipelinespec.Problem) {
 	return text, nil
 }
 
-// lookalikes are signs that stand in text copied from pages and word processors,
-// where a file needs the plain one.
+// lookalikes are characters that replace their ASCII equivalents in text copied from web pages and word processors.
 var lookalikes = []struct{ sign, name, plain string }{
 	{"\t", "a tab", "spaces"},
 	{"\u00a0", "a no-break space", "a regular space"},
@@ -49,8 +48,7 @@ var lookalikes = []struct{ sign, name, plain string }{
 	{"```", "a Markdown code fence", "nothing"},
 }
 
-// explain says of problems what only looks like YAML in their lines, or above them
-// where the text makes no sense at all.
+// explain points out lookalike characters in the line of each problem, or also above it if the text is not valid YAML.
 func explain(text []byte, problems []pipelinespec.Problem) []pipelinespec.Problem {
 	lines := strings.Split(string(text), "\n")
 	for i := range problems {

@@ -9,11 +9,11 @@ import (
 // ingresses and egresses.
 type Functions struct {
 	Modules     []Text        `json:"Modules"`     // empty: the pipeline's
-	Types       []Text        `json:"Types"`       // empty: all that the modules have
+	Types       []Text        `json:"Types"`       // empty: all types of the modules
 	Parallelism int           `json:"Parallelism"` // 0: the pipeline's
 	Errors      Policy        `json:"Errors"`
-	CallTimeout time.Duration `json:"CallTimeout"` // of one call of a function; 0: the default
-	MemoryMiB   int           `json:"MemoryMiB"`   // of an instance; 0: the default
+	CallTimeout time.Duration `json:"CallTimeout"` // per function call; 0: the default
+	MemoryMiB   int           `json:"MemoryMiB"`   // per instance; 0: the default
 	Config      []TypeConfig  `json:"Config"`
 	Ingress     []Ingress     `json:"Ingress"`
 	Egress      []Egress      `json:"Egress"`
@@ -26,11 +26,11 @@ type Functions struct {
 type Remote struct {
 	Types       []Text        `json:"Types"` // each a type, or namespace/*
 	URL         Text          `json:"URL"`
-	Module      Text          `json:"Module"`      // in place of the URL and of all that is about connections
-	MaxBatch    int           `json:"MaxBatch"`    // messages of a request; 0: the default
-	MaxInFlight int           `json:"MaxInFlight"` // requests under way in a task; 0: the default
-	CallTimeout time.Duration `json:"CallTimeout"` // of a call with all its attempts; 0: the default
-	// How long an attempt may stand still in each of its parts; 0: the defaults.
+	Module      Text          `json:"Module"`      // replaces the URL and all connection settings
+	MaxBatch    int           `json:"MaxBatch"`    // messages per request; 0: the default
+	MaxInFlight int           `json:"MaxInFlight"` // concurrent requests per task; 0: the default
+	CallTimeout time.Duration `json:"CallTimeout"` // per call, including retries; 0: the default
+	// The timeouts for each phase of an attempt. Zero selects the default.
 	ConnectTimeout time.Duration `json:"ConnectTimeout"`
 	WriteTimeout   time.Duration `json:"WriteTimeout"`
 	ReadTimeout    time.Duration `json:"ReadTimeout"`
@@ -48,13 +48,13 @@ type ClientTLS struct {
 	CertFile   Text `json:"CertFile"`
 	KeyFile    Text `json:"KeyFile"`
 	ServerName Text `json:"ServerName"`
-	Insecure   bool `json:"Insecure"` // whoever answers is believed
+	Insecure   bool `json:"Insecure"` // skips certificate verification
 }
 
 // HTTP specifies the servers to which functions may send HTTP requests.
 type HTTP struct {
 	Allow       []Text `json:"Allow"`
-	MaxInFlight int    `json:"MaxInFlight"` // requests under way in a task; 0: the default
+	MaxInFlight int    `json:"MaxInFlight"` // concurrent requests per task; 0: the default
 }
 
 // TypeConfig is the configuration that a module receives for one function type.
@@ -67,10 +67,10 @@ type TypeConfig struct {
 type Ingress struct {
 	Name      Text            `json:"Name"` // defaults to the topic's name
 	Topic     Text            `json:"Topic"`
-	Connector Text            `json:"Connector,omitzero"` // instead of Topic: Options say all else
+	Connector Text            `json:"Connector,omitzero"` // instead of Topic; configured by Options
 	Input     Text            `json:"Input,omitzero"`     // instead of Topic: the source or operator whose rows become messages
 	To        []Text          `json:"To"`                 // types
-	Field     Text            `json:"Field"`              // of the record's JSON that is the id; empty: the record's key
+	Field     Text            `json:"Field"`              // the JSON field with the ID; empty: the record's key
 	Typename  Text            `json:"Typename"`
 	Wrap      bool            `json:"Wrap"`
 	Start     Text            `json:"Start"`
@@ -84,7 +84,7 @@ type Ingress struct {
 type Egress struct {
 	ID        Text            `json:"ID"` // namespace/name
 	Topic     Text            `json:"Topic"`
-	Connector Text            `json:"Connector,omitzero"` // instead of Topic: Options say all else
+	Connector Text            `json:"Connector,omitzero"` // instead of Topic; configured by Options
 	Output    Text            `json:"Output,omitzero"`    // instead of Topic: the name by which operators and sinks read the records
 	Columns   Text            `json:"Columns,omitzero"`   // of Output
 	Guarantee Text            `json:"Guarantee"`

@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// IsModuleFile tells whether a module is named by its file: WebAssembly, or a script.
+// IsModuleFile reports whether a module name is the path of a WebAssembly file or a script.
 func IsModuleFile(name string) bool { return strings.HasSuffix(name, ".wasm") || IsScript(name) }
 
-// IsScript tells whether a module is a script, which an interpreter runs.
+// IsScript reports whether a module is a script, which an interpreter runs.
 func IsScript(name string) bool {
 	return strings.HasSuffix(name, ".py") || strings.HasSuffix(name, ".ts") || strings.HasSuffix(name, ".js")
 }

@@ -30,15 +30,15 @@ type Text struct {
 type Pipeline struct {
 	Name        Text `json:"Name"` // field pipeline
 	Namespace   Text `json:"Namespace"`
-	Module      Text `json:"Module"`      // the module of operators that name none
+	Module      Text `json:"Module"`      // the default module of operators
 	Parallelism int  `json:"Parallelism"` // 0: the default
-	// Follows is set where load decides on the parallelism, and Parallelism is the one to plan for.
+	// Follows is the autoscaling range, if any. Parallelism is then the value to plan for.
 	Follows     Range         `json:"Follows,omitzero"`
 	Errors      Policy        `json:"Errors"`
 	DeadLetters Text          `json:"DeadLetters"` // topic
 	Checkpoint  Checkpoint    `json:"Checkpoint"`
 	State       State         `json:"State"`
-	SleepAfter  time.Duration `json:"SleepAfter"` // how long nothing has to happen before it sleeps; NoLimit: it never does; 0: the file does not say
+	SleepAfter  time.Duration `json:"SleepAfter"` // the idle time before it sleeps; NoLimit: never; 0: not set
 	MaxRestarts int           `json:"MaxRestarts"`
 	Sources     []Source      `json:"Sources"`
 	Operators   []Operator    `json:"Operators"`
@@ -102,18 +102,18 @@ type Source struct {
 	Name      Text            `json:"Name"`
 	Topic     Text            `json:"Topic"`
 	File      Text            `json:"File"`      // instead of Topic
-	Connector Text            `json:"Connector"` // instead of both: Options say all else
+	Connector Text            `json:"Connector"` // instead of both; configured by Options
 	Format    Text            `json:"Format"`
 	Columns   Text            `json:"Columns"`
-	Key       Text            `json:"Key"` // as a sink's: a row replaces the one with its key
+	Key       Text            `json:"Key"` // the upsert key, as in a sink
 	EventTime EventTime       `json:"EventTime"`
 	Start     Text            `json:"Start"`
 	Bounded   bool            `json:"Bounded"`
 	Errors    Policy          `json:"Errors"`
 	Options   json.RawMessage `json:"Options,omitempty"` // of the connector and the format; nil: none
 	Places    Places          `json:"Places"`            // of the options
-	// Alone: it has one part, such as a single file, so one task reads it. Whoever takes its
-	// rows as they come runs in that task, and watermarks come in step with them.
+	// Alone is set if the source has one split, such as a single file, so one task reads it. Operators that read it
+	// without a shuffle run in that task, and watermarks stay in step with the rows.
 	Alone bool `json:"Alone"`
 	// VersionKey is the primary key of a changelog that a temporal join reads.
 	VersionKey []string `json:"VersionKey,omitempty"`
@@ -135,7 +135,7 @@ const NoLimit time.Duration = -1
 
 // EventTime specifies how event times are extracted and how late rows may arrive.
 type EventTime struct {
-	// Time and Watermark are as SQL declares them, over the columns that are read. Nil: see Column.
+	// Time and Watermark are the SQL declarations, over the physical columns. If they are nil, Column applies.
 	Time      *expr.Node    `json:"Time"`
 	Watermark *expr.Node    `json:"Watermark"`
 	Column    Text          `json:"Column"` // empty: the time the record was stored
@@ -154,12 +154,12 @@ type Operator struct {
 	Inputs      []Input         `json:"Inputs"`
 	Key         []Text          `json:"Key"` // of a native operator or a window; other functions declare their own
 	Parallelism int             `json:"Parallelism"`
-	Relational  bool            `json:"Relational"`      // it was planned from SQL: its kind has no other name
-	Gives       Text            `json:"Gives"`           // the columns that a query relies on a function to give; empty: none does
+	Relational  bool            `json:"Relational"`      // it was planned from SQL, so Kind is not translated
+	Gives       Text            `json:"Gives"`           // the output columns that a query expects of a function, if any
 	Calls       []Call          `json:"Calls,omitempty"` // functions that its expressions call
 	Errors      Policy          `json:"Errors"`
-	CallTimeout time.Duration   `json:"CallTimeout"` // of one call of the function; 0: the default
-	MemoryMiB   int             `json:"MemoryMiB"`   // of an instance; 0: the default
+	CallTimeout time.Duration   `json:"CallTimeout"` // per function call; 0: the default
+	MemoryMiB   int             `json:"MemoryMiB"`   // per instance; 0: the default
 	Config      json.RawMessage `json:"Config,omitempty"`
 	Window      json.RawMessage `json:"Window,omitempty"` // makes the function a window function
 	Pos         Pos             `json:"Pos"`
@@ -184,10 +184,10 @@ const MaxAlternateKeys = 2
 
 // Call identifies a UDF that expressions call.
 type Call struct {
-	Name      string `json:"Name"` // that it has in expressions
+	Name      string `json:"Name"` // its name in expressions
 	Module    Text   `json:"Module"`
 	Function  Text   `json:"Function"`
-	Aggregate bool   `json:"Aggregate,omitempty"` // the text has it as one
+	Aggregate bool   `json:"Aggregate,omitempty"` // the script declares it as an aggregate
 	// SeparateCalls is set for an awaiting function whose equal calls must not share a result.
 	SeparateCalls bool           `json:"SeparateCalls,omitempty"`
 	Limits        FunctionLimits `json:"Limits,omitzero"`
@@ -201,9 +201,9 @@ type FunctionLimits struct {
 
 // Input wires an input to an output: "name" or "name.output".
 type Input struct {
-	Name Text `json:"Name"` // of the function's input; empty: its only one
+	Name Text `json:"Name"` // of the function's input; empty: its only input
 	From Text `json:"From"`
-	// Broadcast: the author says that the function declares the input so.
+	// Broadcast is set if the file states that the function declares a broadcast input.
 	Broadcast bool `json:"Broadcast"`
 }
 
@@ -215,10 +215,10 @@ type Sink struct {
 	Connector   Text            `json:"Connector"`
 	Input       Text            `json:"Input"`
 	Format      Text            `json:"Format"`
-	Key         Text            `json:"Key"` // the records' key: a column, or several with a semicolon between them
+	Key         Text            `json:"Key"` // the record key: one or more columns, separated by semicolons
 	Guarantee   Text            `json:"Guarantee"`
 	Parallelism int             `json:"Parallelism"`
-	Replaces    bool            `json:"Replaces"` // a row replaces the one with its key, also where none is ever taken back
+	Replaces    bool            `json:"Replaces"` // rows are upserts, even if the input is append-only
 	Options     json.RawMessage `json:"Options,omitempty"`
 	Places      Places          `json:"Places"`
 	Pos         Pos             `json:"Pos"`

@@ -8,8 +8,8 @@ import (
 	"fmt"
 )
 
-// storedFormat counts up when a field's meaning changes. Who meets another number, or a
-// field that it does not know, reads the pipeline's text anew.
+// storedFormat increases when the meaning of a field changes. A reader that finds another number or an unknown field
+// parses the pipeline's text again.
 const storedFormat = 1
 
 // ErrStored reports a stored plan that this build cannot use.

@@ -7,11 +7,11 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// broadcastPrefix begins the ids of operators that handle a function's broadcast inputs.
+// broadcastPrefix starts the IDs of operators that handle a function's broadcast inputs.
 const broadcastPrefix = "broadcast."
 
-// broadcast puts an operator of one task before a function. It takes the broadcast inputs,
-// so that their rows have one order, and the function takes what it makes of them.
+// broadcast inserts a single-task operator before a function. It merges the broadcast inputs, so that their rows have
+// one order, and the function reads its output.
 func (l *logical) broadcast(n *node) {
 	plain := n.function.PlainInputs()
 	k := &node{
@@ -26,7 +26,7 @@ func (l *logical) broadcast(n *node) {
 	}
 }
 
-// broadcastStates carries a function's broadcast states into the graph.
+// broadcastStates returns a function's broadcast states for the job graph.
 func broadcastStates(f *manifest.Function) []jobgraph.State {
 	out := statesOf(f.BroadcastState)
 	for i := range out {

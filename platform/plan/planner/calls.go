@@ -18,8 +18,8 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// A query says which types its functions take and give, and casts what it has to those.
-// The module has types of its own. What comes between the two is found here.
+// A query declares the argument and return types of its functions, and casts its values to them. The module has its own
+// types. This file converts between the two.
 
 // callee is a function that expressions of an operator call.
 type callee struct {
@@ -28,7 +28,7 @@ type callee struct {
 	gives sqltype.Type
 }
 
-// calls plans a calc whose expressions call functions of modules.
+// calls plans a calc whose expressions call UDFs.
 func (l *logical) calls(n *node, in native.Input) {
 	c, err := native.ConfigAs[calc.Config](n.written())
 	if err != nil {
@@ -149,7 +149,7 @@ func Declaration(f *manifest.Function, aggregate bool) string {
 	return "(" + columns + ") RETURNS " + gives.Plain()
 }
 
-// valuesOf are the arguments whose values stand together in a list.
+// valuesOf returns the arguments that one element of a list contains.
 func valuesOf(list schema.Type) []schema.Field {
 	if list.Elem.Kind == schema.Struct {
 		return list.Elem.Fields
@@ -157,7 +157,7 @@ func valuesOf(list schema.Type) []schema.Field {
 	return []schema.Field{{Name: "x", Type: *list.Elem}}
 }
 
-// columnsOf are those of the first schema, as SQL declares them.
+// columnsOf returns the columns of the first schema, as SQL declares them.
 func columnsOf(schemas []*schema.Schema) (string, error) {
 	if len(schemas) == 0 {
 		return "", errors.New("the function does not declare a schema")
@@ -173,8 +173,8 @@ func columnsOf(schemas []*schema.Schema) (string, error) {
 	return strings.Join(out, ", "), nil
 }
 
-// declared holds the types that a query has for a function against the module's. An
-// argument may become wider, and so may the value; a DECIMAL is rounded to what is declared.
+// declared checks the types that a query declares for a function against the module's. Arguments and the result can be
+// widened, and a DECIMAL is rounded to its declared type.
 func (l *logical) declared(call pipelinespec.Call, f *callee, at *expr.Node) {
 	hint := "use CREATE FUNCTION "
 	if call.Aggregate {
@@ -205,7 +205,7 @@ func becomes(from, to sqltype.Type) bool {
 	return err1 == nil && err2 == nil && (project.Widens(a, b) || from.Kind.Nested() && expr.Alike(&a, &b))
 }
 
-// converted gives calls the module's types, and casts what comes in and out.
+// converted gives calls the module's types, and casts their arguments and results.
 func converted(n *expr.Node, callees map[string]*callee) *expr.Node {
 	if n == nil || n.Op != expr.OpCall {
 		return n
@@ -226,10 +226,10 @@ func converted(n *expr.Node, callees map[string]*callee) *expr.Node {
 	return cast(&out, n.Type)
 }
 
-// cast is between types of which one becomes the other, so it cannot be refused.
+// cast converts between types that are known to be castable, so it cannot fail.
 func cast(n *expr.Node, to sqltype.Type) *expr.Node {
 	if to.Kind.Nested() {
-		return expr.As(n, to.Or(n.Type.Nullable)) // they are alike
+		return expr.As(n, to.Or(n.Type.Nullable)) // the types are equivalent
 	}
 	out, err := expr.Cast(n, to.Or(n.Type.Nullable), "UTC")
 	if err != nil {

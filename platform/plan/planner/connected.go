@@ -17,8 +17,7 @@ import (
 	formats "github.com/weirstream/weir/platform/record/format/all"
 )
 
-// shorten writes a topic or a file that is named as a connector as the field that
-// means the same.
+// shorten rewrites a topic or file connector to the equivalent topic or file field.
 func shorten(name *pipelinespec.Text, options *json.RawMessage, topic, file *pipelinespec.Text) {
 	c, err := connectors.Find(name.Value)
 	if err != nil || c.Name != connectors.Topic && c.Name != connectors.File {
@@ -31,13 +30,13 @@ func shorten(name *pipelinespec.Text, options *json.RawMessage, topic, file *pip
 	given := optionsOf(*options)
 	text, _ := given[option].(string)
 	if text == "" {
-		return // the connector says that it is required
+		return // the connector reports the missing option
 	}
 	delete(given, option)
 	*to, *options, *name = pipelinespec.Text{Value: text, Pos: name.Pos}, encode(given), pipelinespec.Text{}
 }
 
-// ownName is the name that a connector has in graphs, whatever the file calls it.
+// ownName returns the name of a connector in job graphs, given any of its aliases.
 func ownName(name string) string {
 	if c, err := connectors.Find(name); err == nil {
 		return c.Name
@@ -45,7 +44,7 @@ func ownName(name string) string {
 	return name
 }
 
-// named refuses connectors that only fronts place: these stand nowhere in a text.
+// named rejects the internal connectors, which only front ends can add, if a user names one.
 func named(name pipelinespec.Text, err error) error {
 	if name.Pos != (pipelinespec.Pos{}) && name.Value != "" {
 		if _, unknown := connectors.Find(name.Value); unknown != nil {
@@ -67,15 +66,15 @@ func sinkTraits(kind string, options map[string]any, rows *schema.Schema) (trait
 	return traits, nil
 }
 
-// optionsAt is where the options of a part stand in the file.
+// optionsAt contains the positions of a part's options in the file.
 type optionsAt struct {
 	part   pipelinespec.Pos
 	places pipelinespec.Places
 	spec   connector.Spec
 }
 
-// option is where an option stands, whatever it is called there. One that was written
-// as a field of the part stands at the part.
+// option returns the position of an option under any of its names. An option that was written as a field has the
+// position of the part.
 func (w optionsAt) option(name string) pipelinespec.Pos {
 	if pos, ok := w.places[name]; ok {
 		return pos
@@ -88,7 +87,7 @@ func (w optionsAt) option(name string) pipelinespec.Pos {
 	return w.part
 }
 
-// mistakes notes what a connector refuses, each where it stands.
+// mistakes reports each of a connector's errors at its position.
 func (l *logical) mistakes(at optionsAt, err error) {
 	if all, ok := err.(interface{ Unwrap() []error }); ok { //nolint:errorlint // errors.Join's own
 		for _, err := range all.Unwrap() {
@@ -105,8 +104,7 @@ func (l *logical) mistakes(at optionsAt, err error) {
 	}
 }
 
-// choose decides between the ways of a connector's sink. Changes tells whether its rows
-// may take back earlier ones.
+// choose selects the mode of a connector's sink. changes is set if its input can contain retractions.
 func (l *logical) choose(n *node, kind string, options map[string]any, rows *schema.Schema, changes bool) {
 	s := n.sink
 	traits, err := sinkTraits(kind, options, rows)
@@ -129,7 +127,7 @@ func (l *logical) choose(n *node, kind string, options map[string]any, rows *sch
 		l.problem(n.pos, ways, "sink %s is append-only, but %s produces updates and retractions", n.name, of)
 	}
 	if s.Connector.Value == "" || len(traits.Guarantees) == 0 {
-		return // topics and folders take what the file says, and wholeFiles knows of others
+		return // topics and directories use the file's setting; wholeFiles handles the others
 	}
 	n.chosen.Guarantee = traits.Guarantees[0]
 	if traits.CommitKey != "" {
@@ -146,7 +144,7 @@ func (l *logical) choose(n *node, kind string, options map[string]any, rows *sch
 	}
 }
 
-// waysOut says how a sink can take changes, or a query be without them.
+// waysOut returns a hint on how to make a sink accept updates, or a query append-only.
 func waysOut(spec connector.Spec, s *pipelinespec.Sink) string {
 	var ways []string
 	if s.Replaces && s.Key.Value == "" && connectors.SinkCapabilities(s.Connector.Value).IgnoredKeys {
@@ -162,11 +160,11 @@ func waysOut(spec connector.Spec, s *pipelinespec.Sink) string {
 	return strings.Join(append(ways, "use a window aggregation without allowed lateness or early firing, whose results are append-only"), "; or ")
 }
 
-// question checks what an operator tells the connector that it asks, and names its secrets in full.
+// question validates the connector options of a lookup join, and qualifies their secrets.
 func (l *logical) question(n *node, config any) any {
 	c, err := native.ConfigAs[lookupjoin.Config](config)
 	if err != nil {
-		return config // whose planning says so
+		return config // planning the operator reports it
 	}
 	kind, err := connectors.Find(c.Connector)
 	if err != nil || kind.Lookup == nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/planner"
 )
 
-func TestConnectorsThatThePlannerPlacesStandInNoFile(t *testing.T) {
+func TestInternalConnectorsAreRejectedInFiles(t *testing.T) {
 	for _, kind := range []string{"values", "replies", "result"} {
 		f, problems := pipelinefile.Parse(fmt.Appendf(nil, "pipeline: p\nsources: {a: {connector: %s, options: {rows: '[]'}}}\nsinks: {a: {connector: %s, input: a}}\n", kind, kind))
 		if len(problems) == 0 {

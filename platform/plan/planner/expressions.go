@@ -17,21 +17,21 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// written is the configuration of a project as people may write it. Without texts
-// of expressions it is an operator of its own kind, as it always was.
+// written is the configuration of a project operator in a pipeline file. Without expressions, it keeps its released
+// operator kind.
 type written struct {
 	Columns    []json.RawMessage `json:"columns"`
 	Where      json.RawMessage   `json:"where"`
 	KindColumn string            `json:"kind_column"`
 }
 
-// computed is a column that is an expression.
+// computed is a column that an expression defines.
 type computed struct {
 	Value string `json:"value"`
 	As    string `json:"as"`
 }
 
-// expressions turns a project that has expressions into a calc; false if it has none.
+// expressions converts a project operator with expressions to a calc. It returns false if there are none.
 func expressions(version planversion.Version, raw json.RawMessage, inputs []native.Input) (native.Plan, bool, error) {
 	var w written
 	if json.Unmarshal(raw, &w) != nil {
@@ -66,7 +66,7 @@ func expressions(version planversion.Version, raw json.RawMessage, inputs []nati
 	selected := w.Columns
 	if len(selected) == 0 {
 		for _, name := range in.Names() {
-			b, _ := json.Marshal(name) // a text
+			b, _ := json.Marshal(name) // a string always encodes
 			selected = append(selected, b)
 		}
 	}
@@ -136,7 +136,7 @@ func (c columns) bind(text string, how func(*scalar.Binder, syntax.Expr) (*expr.
 	return nil, native.Refuse(problem.Hint, "%s, at character %d of %q", problem.Message, len([]rune(text[:from]))+1, text)
 }
 
-// columns are those of a schema, as the scope of an expression.
+// columns makes a schema the scope of an expression.
 type columns struct {
 	*schema.Schema
 	version planversion.Version

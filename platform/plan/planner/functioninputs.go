@@ -12,11 +12,11 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// Columns of SQL may be NULL unless they are declared otherwise, and most functions have
-// no nulls. So a query's function gets its rows by way of a calc, which refuses a row
-// with a NULL where the function has none: a dead letter, like any row without a value.
+// SQL columns are nullable by default, and the columns of most functions are not. A query's function therefore reads
+// its rows through a calc, which turns a row with a NULL in such a column into a dead letter, like any row that lacks a
+// required value.
 
-// requiredPrefix begins the ids of these operators.
+// requiredPrefix starts the IDs of these operators.
 const requiredPrefix = "required."
 
 func (l *logical) required(pos pipelinespec.Pos, from port, n *node, input int) port {
@@ -42,12 +42,12 @@ func (l *logical) required(pos pipelinespec.Pos, from port, n *node, input int) 
 	}
 	out := l.beside(fmt.Sprintf("%s%s.%d", requiredPrefix, n.name, input), calc.Kind, c, nil, from, pos, n.operator.Errors)
 	if len(out.node.Outputs) == 0 {
-		return from // what is wrong has been said
+		return from // the problem has been reported
 	}
 	return out
 }
 
-// gives holds what a query relies on against what its function gives.
+// gives checks the columns that a query expects against the output of its function.
 func (l *logical) gives(n *node) {
 	text := n.operator.Gives
 	if text.Value == "" || len(n.Outputs) == 0 {

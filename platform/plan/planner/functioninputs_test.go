@@ -24,7 +24,7 @@ INSERT INTO out SELECT k, total FROM %s`, function, from), nil)
 
 const returns = "RETURNS TABLE (k STRING, total BIGINT) LANGUAGE WASM AS 'm.wasm#sums'"
 
-func TestAQueryCallsAFunctionOfAModule(t *testing.T) {
+func TestAQueryCallsATableUDF(t *testing.T) {
 	for _, from := range []string{"sums(TABLE events)", "TABLE(sums(`in` => TABLE events))"} {
 		p, problems := queried(t, returns, from)
 		if len(problems) > 0 {
@@ -38,13 +38,13 @@ func TestAQueryCallsAFunctionOfAModule(t *testing.T) {
 				}
 			}
 		}
-		if want := "udf by [[k]] of [k:utf8,v:int64,f:float64?]"; found != want { // v may be NULL in the table: such rows stop before
+		if want := "udf by [[k]] of [k:utf8,v:int64,f:float64?]"; found != want { // v is nullable in the table, so such rows are rejected first
 			t.Errorf("%s: %q, want %q", from, found, want)
 		}
 	}
 }
 
-func TestWhatAQueryGetsWrongAboutAFunctionIsTold(t *testing.T) {
+func TestTableUDFMismatchesAreReported(t *testing.T) {
 	for _, c := range []struct{ function, from, message string }{
 		{strings.Replace(returns, "BIGINT", "INT", 1), "sums(TABLE events)", "line 3, column 75: function sums returns column total as BIGINT NOT NULL, but RETURNS declares INT"},
 		{strings.Replace(returns, "total", "sum", 1), "sums(TABLE events)", "unknown column total"},
@@ -92,7 +92,7 @@ INSERT INTO out %s`, function, query), nil)
 
 const feeOf = "FUNCTION fee(amount DECIMAL(10, 2), land STRING, n INT) RETURNS DECIMAL(10, 2) LANGUAGE WASM AS 'm.wasm#fee'"
 
-func TestExpressionsCallAFunctionOfAModule(t *testing.T) {
+func TestExpressionsCallAScalarUDF(t *testing.T) {
 	for _, query := range []string{
 		"SELECT fee(d, k, v) FROM sales WHERE fee(d, k, v) > 1",
 		"SELECT SUM(fee(d, k, v)) FROM sales GROUP BY k HAVING SUM(fee(d, k, v)) > 1",
@@ -124,8 +124,8 @@ func TestExpressionsCallAFunctionOfAModule(t *testing.T) {
 	}
 }
 
-// What gives another value the next time is asked once of a row that changes.
-func TestWhatAFunctionGaveARowThatChangesIsRemembered(t *testing.T) {
+// A non-deterministic function is called once per row of an updating stream.
+func TestNonDeterministicResultsOfUpdatingRowsAreStored(t *testing.T) {
 	const query = "SELECT fee(s, k, 1) FROM (SELECT k, SUM(d) AS s FROM sales GROUP BY k)"
 	for function, want := range map[string]bool{feeOf: false, strings.Replace(feeOf, "LANGUAGE", "NOT DETERMINISTIC LANGUAGE", 1): true} {
 		p, problems := asked(t, function, query)
@@ -144,7 +144,7 @@ func TestWhatAFunctionGaveARowThatChangesIsRemembered(t *testing.T) {
 	}
 }
 
-func TestAnAggregateOfAModuleStandsWhereOthersDo(t *testing.T) {
+func TestAnAggregateUDFIsUsableLikeABuiltIn(t *testing.T) {
 	const mean = "AGGREGATE FUNCTION mean(x DOUBLE, weight INT) RETURNS DOUBLE LANGUAGE WASM AS 'm.wasm#mean'"
 	for _, query := range []string{
 		"SELECT CAST(mean(v, v) AS DECIMAL(10, 2)) FROM sales GROUP BY k HAVING mean(v, 1) > 2",
@@ -157,7 +157,7 @@ func TestAnAggregateOfAModuleStandsWhereOthersDo(t *testing.T) {
 	}
 }
 
-func TestWhatAQueryGetsWrongAboutAValueIsTold(t *testing.T) {
+func TestScalarUDFMismatchesAreReported(t *testing.T) {
 	const query = "SELECT fee(d, k, v) FROM sales"
 	const hint = "use CREATE FUNCTION fee(`amount` DECIMAL(38, 9), `land` STRING, `n` BIGINT) RETURNS DECIMAL(38, 9)"
 	for _, c := range []struct{ function, query, message string }{

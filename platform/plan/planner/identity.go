@@ -29,7 +29,7 @@ import (
 type Continuation interface {
 	// Discards reports whether the state of an operator must not be reused.
 	Discards(operatorID string) bool
-	// ResetsOffsets reports whether the sources start anew, so that they may read other topics with the same state.
+	// ResetsOffsets reports whether the sources start over, so that they may read other topics with the same state.
 	ResetsOffsets() bool
 }
 

@@ -25,11 +25,10 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// translation turns the configuration of a kind, as people write it in a pipeline file,
-// into an operator's kind and its configuration.
+// translation converts a configuration in a pipeline file to an operator's kind and configuration.
 type translation func(version planversion.Version, raw json.RawMessage, inputs []native.Input, key []string) (kind string, config any, err error)
 
-// translated are the kinds of pipeline files that are made of SQL's operators.
+// translated contains the kinds of pipeline files that run on the SQL operators.
 var translated = map[string]translation{
 	"window":      windowKind,
 	"deduplicate": deduplicateKind,
@@ -38,10 +37,10 @@ var translated = map[string]translation{
 	"join":        joinKind,
 }
 
-// span is a duration as text, such as 10m.
+// span is a duration that is written as a string, such as 10m.
 type span struct{ time.Duration }
 
-// UnmarshalJSON reads the text.
+// UnmarshalJSON parses the string.
 func (s *span) UnmarshalJSON(b []byte) error {
 	var text string
 	if err := json.Unmarshal(b, &text); err != nil {
@@ -79,7 +78,7 @@ type writtenAggregate struct {
 	Fraction  *float64 `json:"fraction"`  // of percentile
 }
 
-// windowNames are the windows as people call them.
+// windowNames maps the window names of pipeline files to those of the operators.
 var windowNames = map[string]string{"tumbling": assigner.Tumble, "sliding": assigner.Hop, "cumulating": assigner.Cumulate, "session": "session"}
 
 func windowKind(_ planversion.Version, raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
@@ -137,10 +136,10 @@ func windowKind(_ planversion.Version, raw json.RawMessage, inputs []native.Inpu
 	return windowagg.Kind, c, nil
 }
 
-// processing in place of a column means the clock of the process.
+// processing selects processing time in place of a column.
 const processing = "processing"
 
-// aggregatesOf gives integers that are summed a BIGINT, and means a DOUBLE, as kind aggregate does.
+// aggregatesOf uses BIGINT for sums of integers and DOUBLE for averages, as the kind aggregate does.
 func aggregatesOf(list []writtenAggregate, in *schema.Schema, separator string) ([]aggfunc.Call, error) {
 	if len(list) == 0 {
 		return nil, native.Refuse("add an aggregate, as in 'aggregates: [{fn: count, as: n}]'", "at least one aggregate is required")
@@ -269,7 +268,7 @@ type writtenJoin struct {
 	} `json:"within"`
 }
 
-// joinKind: an inner join without a condition is the operator that it always was.
+// joinKind translates a join. An inner join without a condition keeps its released operator.
 func joinKind(version planversion.Version, raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(raw, &fields) != nil || fields["type"] == nil && fields["where"] == nil && fields["within"] == nil {

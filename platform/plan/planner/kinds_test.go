@@ -12,7 +12,7 @@ import (
 const visits = `  visits: {topic: visits, format: json, columns: "user:utf8,points:int32?,at:timestamp", event_time: {column: at}}
   orders: {topic: orders, format: json, columns: "user:utf8,amount:int64,paid_at:timestamp", event_time: {column: paid_at}}`
 
-func TestKindsOfPipelineFilesComeToOperators(t *testing.T) {
+func TestPipelineFileKindsBecomeOperators(t *testing.T) {
 	for _, c := range []struct{ operator, kind, columns string }{
 		{`{kind: window, input: visits, key: [user], config: {window: tumbling, size: 1m, aggregates: [{fn: count, as: n}, {fn: sum, column: points, as: total}, {fn: avg, column: points, as: mean}]}}`,
 			"window", "user:utf8,n:int64,total:int64?,mean:float64?,window_start:timestamp,window_end:timestamp"},
@@ -56,7 +56,7 @@ func TestWindowsKeepTheDefaultBackendWhereOtherStateIsOnDisk(t *testing.T) {
 	}
 }
 
-func TestChangesNeedASinkThatTakesThem(t *testing.T) {
+func TestUpdatesRequireASinkThatAcceptsThem(t *testing.T) {
 	for _, operator := range []string{
 		`{kind: top, input: visits, key: [user], config: {n: 3, by: [{column: points, descending: true}]}}`,
 		`{kind: deduplicate, input: visits, key: [user], config: {keep: last}}`,
@@ -71,7 +71,7 @@ func TestChangesNeedASinkThatTakesThem(t *testing.T) {
 	}
 }
 
-func TestWhatIsWrongWithAKindIsSaidWithAWayOut(t *testing.T) {
+func TestInvalidKindsAreReportedWithAHint(t *testing.T) {
 	for operator, want := range map[string]string{
 		`{kind: window, input: visits, key: [user], config: {window: tumblin, size: 1m, aggregates: [{fn: count, as: n}]}}`: "did you mean",
 		`{kind: window, input: visits, key: [user], config: {window: tumbling, aggregates: [{fn: count, as: n}]}}`:          "size must be positive",

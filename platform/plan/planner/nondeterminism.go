@@ -14,19 +14,19 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// A row that changes is taken back by its content. What gives another value each time it
-// is asked, like the clock or chance, would not find it again. So such rows are remembered;
-// or it is asked last, if what follows only wants the newest row of each key.
+// A retraction identifies its row by content. A non-deterministic value, such as the current time or a random number,
+// would not match the second time. Such rows are therefore stored, or the value is computed last if the consumer
+// requires only the latest row of each key.
 
 const (
-	rememberedPrefix = "remembered." // begins the id of the operator that keeps such rows by their key
-	chosenPrefix     = "chosen."     // and that of the one which then applies their condition
-	beforePrefix     = "before."     // and that of what can be computed before the rows of a sink's key are together
-	lastPrefix       = "last."       // and that of what is computed then
+	rememberedPrefix = "remembered." // starts the ID of the operator that stores such rows by key
+	chosenPrefix     = "chosen."     // the same for the operator that then applies their condition
+	beforePrefix     = "before."     // the same for the part that is computed before the shuffle by a sink's key
+	lastPrefix       = "last."       // the same for the part that is computed after it
 )
 
-// fickle tells whether an operator computes, over rows that change, what may be another
-// value the next time; chooses: its condition is such, and a row may stay that should go.
+// fickle reports whether an operator computes non-deterministic values over an updating stream. chooses is set if its
+// condition is non-deterministic, so that a retraction could be lost.
 func (n *node) fickle() (computes, chooses bool) {
 	c, ok := calcOf(n)
 	if !ok || len(n.Outputs) == 0 || !n.Outputs[0].Changelog {
@@ -39,7 +39,7 @@ func (n *node) fickle() (computes, chooses bool) {
 	return computes || chooses, chooses
 }
 
-// asked gives a sink the rows of such an operator; of any other as they come.
+// asked returns the input of a sink. It changes only the output of a fickle operator.
 func (l *logical) asked(sink *node, from port) port {
 	computes, chooses := from.node.fickle()
 	if !computes || from.output > 0 {
@@ -48,7 +48,7 @@ func (l *logical) asked(sink *node, from port) port {
 	if sink.chosen.Mode == connector.Upsert && !chooses {
 		way, known := l.orderedKey(from, 0)
 		if known && subset(way, sink.chosen.Key) {
-			return from // what a row was before is not written
+			return from // retractions are not written
 		}
 		if out, ok := l.last(sink, from.node); ok {
 			return out
@@ -57,11 +57,10 @@ func (l *logical) asked(sink *node, from port) port {
 	return port{node: l.remember(from.node)}
 }
 
-// last brings the rows of a sink's key together before it asks for values that differ each
-// time. The key cannot be of such values.
+// last shuffles rows by a sink's key before it computes non-deterministic values. The key cannot contain such values.
 func (l *logical) last(sink, n *node) (port, bool) {
 	if len(n.modules) > 0 {
-		return port{}, false // what is computed last is asked of the table of functions alone
+		return port{}, false // only built-in functions can be computed last
 	}
 	if l.has(planversion.SharedCalls) && l.readers(n) > 1 {
 		return port{}, false // all readers must receive the same values
@@ -125,7 +124,7 @@ func (l *logical) readers(n *node) (count int) {
 	return count
 }
 
-// prune drops operators that others stand in for, unless somebody reads them yet.
+// prune removes the operators that have been replaced, unless they still have readers.
 func (l *logical) prune() {
 	read := map[*node]bool{}
 	for _, n := range l.nodes {
@@ -136,8 +135,8 @@ func (l *logical) prune() {
 	l.nodes = slices.DeleteFunc(l.nodes, func(n *node) bool { return n.replaced && !read[n] })
 }
 
-// remember gives the rows of such an operator as they were when they came. What its
-// condition said is kept with them, and so is what tells them apart.
+// remember stores the rows of a fickle operator as they were first computed, together with their key and the result of
+// the condition.
 func (l *logical) remember(n *node) *node {
 	if n.table != nil {
 		return n.table
@@ -163,7 +162,7 @@ func (l *logical) remember(n *node) *node {
 		return n
 	}
 	if len(all.Columns) > len(c.Columns) {
-		whole := *n.operator // the file stays as it is written
+		whole := *n.operator // the file is not modified
 		whole.Kind.Value, whole.Relational = calc.Kind, true
 		n.operator, n.Config, n.inputs = &whole, all, nil
 		l.native(n)
@@ -179,8 +178,8 @@ func (l *logical) remember(n *node) *node {
 	return n.table
 }
 
-// apart names the columns that tell the rows of an operator apart, as its input knows
-// them; those that it leaves out are added. Where there is one row, a constant does.
+// apart returns the columns that identify the rows of an operator, from the key of its input, and adds any that the
+// operator omits. A single row is identified by a constant.
 func (l *logical) apart(in port, c *calc.Config, more func(*expr.Node) string) (key []string, known bool) {
 	way, known := l.orderedKey(in, 0)
 	if known && len(way) == 0 {

@@ -1,9 +1,9 @@
 package planner
 
-// steady gives a node the number of tasks at which its result is right, where the file leaves that to Weir.
+// steady chooses a parallelism at which a node's result is correct, unless the file sets one.
 //
-// Rows that take back earlier ones must come after them. Dealt out to several tasks they would not, so who
-// reads them without a key runs where they are made, or in one task if they come from stages of different width.
+// A retraction must follow the row that it retracts, which rebalancing would not preserve. An operator that reads a
+// changelog without a key therefore runs in the tasks of its input, or in one task if its inputs differ in parallelism.
 func (n *node) steady() {
 	own := n.operator != nil && n.operator.Parallelism > 0 || n.sink != nil && (n.sink.Parallelism > 0 || n.sink.Key.Value != "")
 	if own || len(n.Key) > 0 || n.parallelism == 1 {
@@ -12,7 +12,7 @@ func (n *node) steady() {
 	changes, width, alone := false, 0, len(n.inputs) > 0
 	for i, in := range n.inputs {
 		if in.node == nil {
-			return // a problem that is known
+			return // the problem has been reported
 		}
 		changes = changes || in.node.Outputs[in.output].Changelog
 		alone = alone && in.node.alone

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
-// port finds what others read by "name" or "name.output".
+// port resolves "name" or "name.output" to the port that consumers read.
 func (l *logical) port(t pipelinespec.Text) (port, bool) {
 	p, ok := l.output(t)
 	if !ok || p.output > 0 {
@@ -20,7 +20,7 @@ func (l *logical) port(t pipelinespec.Text) (port, bool) {
 	return p, true
 }
 
-// output finds it as it is given out.
+// output is like port, but returns the operator's own output.
 func (l *logical) output(t pipelinespec.Text) (port, bool) {
 	if t.Value == "" {
 		return port{}, false
@@ -43,7 +43,7 @@ func (l *logical) output(t pipelinespec.Text) (port, bool) {
 		n = n.window
 	}
 	if len(n.Outputs) == 0 {
-		return port{}, false // its own problem is noted already
+		return port{}, false // its problem has been reported
 	}
 	if side == "" {
 		return port{node: n}, true

@@ -14,29 +14,29 @@ import (
 // Revised is a World that has a previous revision of the pipeline.
 type Revised interface {
 	World
-	// Before is the graph whose state the pipeline goes on from; nil: it begins anew.
+	// Before returns the graph whose state the pipeline continues from, or nil if it starts without state.
 	Before() *jobgraph.Graph
 }
 
-// home is an operator of functions elsewhere. The state of a type stays where it is
-// for good, whatever patterns files have had since (ADR 20).
+// home is an operator for remote functions. The state of a type stays in its operator permanently, however the patterns
+// in the file change (ADR 20).
 type home struct {
 	id    string
 	rooms []room
-	keeps []string // patterns that it has had, and nothing in the file is for now
+	keeps []string // its former patterns that the file does not currently match
 }
 
-// room is a pattern of a home and which of the file's remotes has its functions.
+// room is a pattern of a home, with the index of the remote that serves it.
 type room struct {
 	pattern string
 	remote  int
 }
 
-// former is where a graph has the state of a pattern's types.
+// former is a pattern with the operator that stores the state of its types.
 type former struct{ pattern, home string }
 
-// homes says which operators the file's remotes come to. Where nothing was before
-// there is one for each remote, called after its first pattern.
+// homes maps the file's remotes to operators. Without a previous revision, each remote has one, named after its first
+// pattern.
 func homes(remotes []pipelinespec.Remote, before *jobgraph.Graph) []home {
 	h := &housing{remotes: remotes, before: formers(before), at: map[string]int{}}
 	h.place()
@@ -44,7 +44,7 @@ func homes(remotes []pipelinespec.Remote, before *jobgraph.Graph) []home {
 	return h.homes
 }
 
-// formers lists the patterns of a graph's remote operators, those that they keep too.
+// formers lists the patterns of a graph's remote operators, including the retained ones.
 func formers(g *jobgraph.Graph) (out []former) {
 	if g == nil {
 		return nil
@@ -56,7 +56,7 @@ func formers(g *jobgraph.Graph) (out []former) {
 				continue
 			}
 			var c remote.Config
-			_ = json.Unmarshal(o.Config, &c) // one that cannot be read keeps nothing
+			_ = json.Unmarshal(o.Config, &c) // an invalid configuration retains no patterns
 			for _, pattern := range append(RemoteTypes(g, o), c.Keeps...) {
 				out = append(out, former{pattern, o.ID})
 			}
@@ -69,10 +69,10 @@ type housing struct {
 	remotes []pipelinespec.Remote
 	before  []former
 	homes   []home
-	at      map[string]int // by id
+	at      map[string]int // by ID
 }
 
-// place gives each pattern of the file its home.
+// place assigns each pattern of the file to a home.
 func (h *housing) place() {
 	for i := range h.remotes {
 		r := &h.remotes[i]
@@ -86,8 +86,8 @@ func (h *housing) place() {
 	}
 }
 
-// newcomers is where patterns of a remote go that nobody had before: to what it takes
-// over, so that a server has one operator if it can.
+// newcomers returns the home for the new patterns of a remote. It prefers one that the remote inherits, so that a
+// server has one operator if possible.
 func (h *housing) newcomers(i int) string {
 	for _, t := range h.remotes[i].Types {
 		if id, ok := h.formerOf(t.Value); ok {
@@ -102,8 +102,8 @@ func (h *housing) newcomers(i int) string {
 	return remotePrefix + h.remotes[i].Types[0].Value
 }
 
-// keep looks after what the file does not name as it was: it has a room of its own
-// where a wider pattern would lead elsewhere, or is kept in mind.
+// keep handles the former patterns that the file no longer lists. Each gets its own room if a wider pattern would route
+// it elsewhere, and is retained if none matches it.
 func (h *housing) keep() {
 	for _, f := range h.before {
 		i, pattern := h.remoteOf(f.pattern)
@@ -132,8 +132,8 @@ func (h *housing) add(id string, r room) {
 	h.homes[at].rooms = append(h.homes[at].rooms, r)
 }
 
-// remoteOf finds which remote of the file has all types of a pattern, and by which of
-// its own; an empty one: none has.
+// remoteOf returns the remote that serves all types of a pattern, and its matching pattern, which is empty if there is
+// none.
 func (h *housing) remoteOf(pattern string) (at int, own string) {
 	for i := range h.remotes {
 		for _, t := range h.remotes[i].Types {
@@ -148,7 +148,7 @@ func (h *housing) remoteOf(pattern string) (at int, own string) {
 	return at, own
 }
 
-// formerOf finds where the state of a pattern's types is.
+// formerOf returns the operator that stores the state of a pattern's types.
 func (h *housing) formerOf(pattern string) (id string, ok bool) {
 	for _, f := range h.before {
 		if f.pattern == pattern {
@@ -161,8 +161,7 @@ func (h *housing) formerOf(pattern string) (id string, ok bool) {
 	return id, ok
 }
 
-// alone says which remote has all that a home does; false if there are several, or
-// something is kept.
+// alone returns the only remote of a home. It returns false if there are several, or if the home retains patterns.
 func (h *home) alone() (remote int, ok bool) {
 	for _, r := range h.rooms {
 		if r.remote != h.rooms[0].remote {

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// revised is a world in which the pipeline has been before.
+// revised is a world with a previous revision of the pipeline.
 type revised struct {
 	*file
 	before *jobgraph.Graph
@@ -22,7 +22,7 @@ type revised struct {
 
 func (r revised) Before() *jobgraph.Graph { return r.before }
 
-// at is the server of a test's remote.
+// at returns the server of a test's remote.
 func at(i int) string { return fmt.Sprintf("http://127.0.0.1:%d/", 8000+i) }
 
 // revise plans remotes, each a list of patterns, for the state of a graph.
@@ -43,7 +43,7 @@ func revise(t *testing.T, w *file, before *jobgraph.Graph, remotes ...[]string) 
 	return p.Graph
 }
 
-// takes says who takes a type: the operator that has its state, and the server.
+// takes returns the operator that stores the state of a type, and the server that handles it.
 func takes(g *jobgraph.Graph, typ string) (operator, server string) {
 	o := planner.HandlerOf(g, typ)
 	if o == nil {
@@ -52,7 +52,7 @@ func takes(g *jobgraph.Graph, typ string) (operator, server string) {
 	return o.ID, remote.PlaceOf(o.Config, typ)
 }
 
-func TestATypesStateStaysWhereItIsWhateverTheFilesPatternsAre(t *testing.T) {
+func TestATypesStateStaysInPlaceWhenPatternsChange(t *testing.T) {
 	w := readWorld(t)
 	all := revise(t, w, nil, []string{"exp/*"})
 	for _, c := range []struct {
@@ -91,8 +91,8 @@ func TestATypesStateStaysWhereItIsWhateverTheFilesPatternsAre(t *testing.T) {
 	}
 }
 
-// TestRevisionsNeverPartATypeFromItsState goes through random files. The model is
-// where each type's state was when it was last called.
+// TestRevisionsNeverPartATypeFromItsState plans random files. The model records where each type's state was at its last
+// call.
 func TestRevisionsNeverPartATypeFromItsState(t *testing.T) {
 	seed := testseed.Next(t)
 	r, w := rand.New(rand.NewPCG(seed, 0)), readWorld(t)
@@ -124,7 +124,7 @@ func TestRevisionsNeverPartATypeFromItsState(t *testing.T) {
 			g = revise(t, w, g, used...)
 			for typ, home := range homes {
 				if _, _, lives := g.Operator(home); !lives {
-					delete(homes, typ) // dropped, which is refused unless it is meant
+					delete(homes, typ) // dropped, which is rejected unless it is confirmed
 				}
 			}
 			for _, typ := range types {
@@ -146,7 +146,7 @@ func TestRevisionsNeverPartATypeFromItsState(t *testing.T) {
 	}
 }
 
-func TestAnUnchangedFileIsPlannedAsItWasBefore(t *testing.T) {
+func TestAnUnchangedFileKeepsItsPlan(t *testing.T) {
 	w := readWorld(t)
 	text, err := os.ReadFile("testdata/functions_remote.yaml")
 	if err != nil {

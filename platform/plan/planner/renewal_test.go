@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/planner"
 )
 
-// known is a world in which the pipeline may run already.
+// known is a world in which the pipeline may already be running.
 type known struct {
 	*file
 	renewed bool
@@ -22,7 +22,7 @@ func (k known) BoundsTime() bool { return k.renewed }
 func TestANativeOperatorHasDeadLettersUnlessItRunsWithoutThem(t *testing.T) {
 	const ends = "pipeline: p\nsources: {in: {topic: in, format: json, columns: \"k:utf8,at:timestamp\", event_time: at}}\nsinks: {out: {topic: out, input: n, format: json}}\n"
 	const text = ends + "operators: {n: {kind: aggregate, input: in, key: [k], config: {aggregates: [{fn: count, as: n}]}}}\n"
-	// these were never released without
+	// these were never released without dead letters
 	const windows = ends + "operators: {n: {kind: window, input: in, key: [k], config: {window: tumbling, size: 1m, aggregates: [{fn: count, as: n}]}}}\n"
 	const computes = ends + "operators: {n: {kind: project, input: in, config: {columns: [{as: k, value: \"UPPER(k)\"}]}}}\n"
 	for _, c := range []struct {
@@ -45,7 +45,7 @@ func TestANativeOperatorHasDeadLettersUnlessItRunsWithoutThem(t *testing.T) {
 	}
 }
 
-func TestEventTimeIsBoundedWhereDataAreLiveAndTheFileIsNewOrSaysSo(t *testing.T) {
+func TestEventTimeOfLiveDataIsBoundedIfNewOrConfigured(t *testing.T) {
 	for _, c := range []struct {
 		source  string
 		renewed bool

@@ -12,11 +12,10 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Where rows replace each other by a key, whoever takes them relies on two things: a
-// key has one row at a time, and its changes come in their order. What an operator gives
-// out has that by its own key; for any other key the operators here see to it.
+// A consumer of upserts relies on two properties: a key has one row at a time, and its changes arrive in order. An
+// operator's output has them for its own key. The operators in this file provide them for any other key.
 
-// beside places an operator between two parts of the file.
+// beside inserts an operator between two parts of the file.
 func (l *logical) beside(id, kind string, config any, key []string, from port, pos pipelinespec.Pos, errors pipelinespec.Policy) port {
 	o := &pipelinespec.Operator{Name: text(id), Kind: text(kind), Relational: true, Errors: errors, Pos: pos}
 	for _, k := range key {
@@ -37,11 +36,10 @@ func (l *logical) beside(id, kind string, config any, key []string, from port, p
 
 func text(s string) pipelinespec.Text { return pipelinespec.Text{Value: s} }
 
-// tablePrefix begins the id of the operator that makes a table of a source's rows.
+// tablePrefix starts the ID of the operator that normalizes the upserts of a source.
 const tablePrefix = "table."
 
-// table gives others the changes of a source whose rows replace each other, in full:
-// with what each row takes the place of.
+// table converts the upserts of a source to a full changelog, which retracts each replaced row.
 func (l *logical) table(n *node, key []string) {
 	config := l.normalizeConfig()
 	// As in Flink, an update in a file reaches the query even if it changes none of the selected columns.
@@ -56,11 +54,11 @@ func (l *logical) normalizeConfig() changelognormalize.Config {
 	return changelognormalize.Config{ForwardUnchanged: l.file.State.Expires}
 }
 
-// keyPrefix begins the id of the operator that brings the changes of a sink's keys together.
+// keyPrefix starts the ID of the operator that merges the changes of each sink key.
 const keyPrefix = "key."
 
-// gather gives a sink rows that come in order by its key: as they come if they do, else
-// of the last row that holds by that key.
+// gather returns rows that are ordered by a sink's key: its input if that already is, or else the last remaining row of
+// each key.
 func (l *logical) gather(n *node, from port) port {
 	key := n.chosen.Key
 	if len(key) == 0 { // a retraction contains the whole row, so the sink uses the key of its input
@@ -107,8 +105,7 @@ func (l *logical) lastRowConfig(from port) rank.Config {
 	return c
 }
 
-// scattered tells whether a sink's rows have to be brought together by its key: those
-// of an input that never takes one back come from anywhere.
+// scattered reports whether a sink's rows must be shuffled by its key, because append-only rows can come from any task.
 func (n *node) scattered() bool {
 	return n.chosen.Mode == connector.Upsert && n.parallelism > 1 && !n.inputs[0].node.Outputs[n.inputs[0].output].Changelog
 }

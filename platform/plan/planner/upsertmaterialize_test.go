@@ -9,9 +9,9 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// A sink with a key takes changes: as they come where they come in order by that key, and
-// else by way of an operator that brings them together.
-func TestChangesComeToASinkByItsKey(t *testing.T) {
+// A keyed sink reads changes directly if they are ordered by its key, and otherwise through an operator that merges
+// them.
+func TestChangesReachASinkByItsKey(t *testing.T) {
 	const counts = `  counts: {kind: aggregate, input: visits, key: [user], config: {emit: changelog, aggregates: [{fn: count, as: n}]}}
 `
 	for _, c := range []struct{ operators, out, kinds, partitioning string }{

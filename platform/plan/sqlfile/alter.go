@@ -12,10 +12,10 @@ import (
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 )
 
-// lastingHint is the way out where a text wants to change what it has not made.
+// lastingHint is the hint for a script that alters an object that it has not created.
 const lastingHint = "to change a persistent table or view, run the statement in a script that contains no query: weir sql -e \"…\""
 
-// alter changes a table or a view of the text.
+// alter changes a table or a view of the script.
 func (r *reader) alter(s *syntax.Alter) *syntax.Error {
 	name := s.Name[len(s.Name)-1]
 	if v := r.views[name.Text]; v != nil && s.View && !v.Materialized {
@@ -163,7 +163,7 @@ func (a *altering) put(c *syntax.Put) *syntax.Error {
 	return nil
 }
 
-// fits refuses ADD of what is there, and MODIFY of what is not.
+// fits rejects ADD of an existing part, and MODIFY of a missing one.
 func (a *altering) fits(at syntax.Node, what string, there, instead bool) *syntax.Error {
 	switch {
 	case there && !instead:
@@ -225,7 +225,7 @@ func PlainSecret(t *syntax.CreateTable) *syntax.Option {
 	var c *connector.Connector
 	for _, o := range t.Options {
 		if o.Key == "connector" {
-			c, _ = connectors.Find(o.Value) // who reads the table says that there is none
+			c, _ = connectors.Find(o.Value) // binding the table reports an unknown connector
 		}
 	}
 	for i := range t.Options {
@@ -236,8 +236,7 @@ func PlainSecret(t *syntax.CreateTable) *syntax.Option {
 	return nil
 }
 
-// secretWords stand in the names of options that hold secrets, such as headers, which no
-// connector describes one by one.
+// secretWords occur in the names of secret options that no connector declares individually, such as headers.
 var secretWords = []string{"password", "secret", "token", "authorization", "api-key", "apikey"}
 
 func secret(c *connector.Connector, o syntax.Option) bool {

@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
-// Flink's forms of ALTER TABLE, and what DESCRIBE says of the table behind them.
-func TestATableIsAlteredInFlinksWords(t *testing.T) {
+// Flink's forms of ALTER TABLE, with the result of DESCRIBE after each.
+func TestAlterTableInFlinkSyntax(t *testing.T) {
 	const was = "id*,price,at~,total="
 	for _, c := range []struct{ alter, want string }{
 		{"ADD city STRING", was + ",city"},
@@ -30,7 +30,7 @@ func TestATableIsAlteredInFlinksWords(t *testing.T) {
 		{"DROP CONSTRAINT pk", "id,price,at~,total="},
 		{"RENAME id TO number", "number*,price,at~,total="},
 		{"RENAME id TO price", "table orders already has a column named price"},
-		{"RENAME price TO cost", "unknown column price"}, // total is computed of it
+		{"RENAME price TO cost", "unknown column price"}, // total is computed from it
 		{"SET ('topic' = 'others')", was},
 		{"SET ('topc' = 'others')", "topc"},
 		{"RESET ('format', 'topic')", "topic"},
@@ -58,8 +58,8 @@ func TestATableIsAlteredInFlinksWords(t *testing.T) {
 	}
 }
 
-// A definition may stand behind what uses it, and nothing may read itself.
-func TestADefinitionMayStandBehindItsUse(t *testing.T) {
+// A definition can follow its use, but cannot reference itself.
+func TestADefinitionCanFollowItsUse(t *testing.T) {
 	for sql, want := range map[string]string{
 		"DESCRIBE dear; CREATE VIEW dear AS SELECT id FROM orders; " + orders:                                   "[[id BIGINT NOT NULL]]",
 		"DESCRIBE more; CREATE TABLE more (n INT) LIKE orders; " + orders:                                       "[[id BIGINT NOT NULL key] [price DECIMAL(10, 2) ] [at TIMESTAMP_LTZ(3) event time] [total DECIMAL(21, 2) computed] [n INT ]]",
@@ -79,8 +79,8 @@ func TestADefinitionMayStandBehindItsUse(t *testing.T) {
 	}
 }
 
-// Views that each read the one before twice would come to a million queries here.
-func TestViewsOverViewsHaveABound(t *testing.T) {
+// Each view reads the previous one twice, which would expand to a million queries.
+func TestNestedViewsAreLimited(t *testing.T) {
 	views, with := orders+"CREATE VIEW v0 AS SELECT id FROM orders;\n", orders+"WITH v0 AS (SELECT id FROM orders)"
 	for i := range 20 {
 		query := fmt.Sprintf("SELECT a.id FROM v%[1]d AS a JOIN v%[1]d AS b ON a.id = b.id", i)
@@ -94,7 +94,7 @@ func TestViewsOverViewsHaveABound(t *testing.T) {
 	}
 }
 
-func TestASecretOfATextIsNotShown(t *testing.T) {
+func TestALiteralSecretIsNotShown(t *testing.T) {
 	for option, hidden := range map[string]bool{
 		"'token' = 'hunter2'": true, "'token' = '${secret:pw}'": false, "'url' = 'http://me:hunter2@localhost'": true, "'headers.Authorization' = 'Basic hunter2'": true, "'url' = 'http://hunter2'": false,
 	} {

@@ -47,7 +47,7 @@ var folders = flag.String("cases", "", "folders of cases in place of testdata/ca
 
 var once = flag.Bool("once", false, "run each case in one mode and with one number of tasks, drawn by its name: for very many")
 
-// pieces is how many rows operators get at once; 0: as they come.
+// pieces is the number of rows per batch that operators receive. Zero leaves batches unchanged.
 var pieces = 0
 
 // wrapLocal is the worker's option of that name; nil leaves channels between tasks as they are.
@@ -56,15 +56,15 @@ var wrapLocal func(runtime.Sender, *schema.Schema) runtime.Sender
 // topics is the catalog with which scripts are compiled.
 var topics sqlfile.Topics
 
-// clock is what processing time goes by.
+// clock provides the processing time.
 var clock = time.Now
 
 const casesDir = "testdata/cases"
 
-// aCase is one file: statements, and what they give in each mode.
+// aCase is one file: statements, and their results in each mode.
 type aCase struct {
 	name    string
-	tables  string // the folder with them
+	tables  string // the directory of the tables
 	keys    map[string]string
 	sql     string
 	answers map[string]string
@@ -98,7 +98,7 @@ func readCase(t testing.TB, folder, path string) aCase {
 	return c
 }
 
-// world takes every topic and file to be there.
+// world is a catalog in which every topic and file exists.
 type world struct{}
 
 func (world) Module(string) (planner.Module, bool) { return planner.Module{}, false }
@@ -110,15 +110,15 @@ func (world) TopicNames() []string  { return nil }
 func (world) HasSecret(string) bool { return true }
 func (world) Renewed() bool         { return true }
 
-// result is what a query gave.
+// result is the result of a query.
 type result struct {
 	script *sqlfile.Script
-	rows   []string       // as the cases write them, the order kept
-	counts map[string]int // in their place, if it is there: how often there is a row, in plain text
+	rows   []string       // in the format of the cases, in order
+	counts map[string]int // if set, replaces rows: the count of each row in plain text
 	dead   []string
 }
 
-// capture is a sink that keeps rows, with what was taken back gone.
+// capture is a sink that stores rows and applies retractions.
 type capture struct {
 	mu   *sync.Mutex
 	out  *result
@@ -229,7 +229,7 @@ func nested(c *frame.Column, row int) any {
 	return string(scalar.AppendText(nil, c, row))
 }
 
-// plainNumber is a number of a document, or the text for one that has no digits.
+// plainNumber returns a JSON number, or a string for NaN and the infinities.
 func plainNumber(v float64, digits int) any {
 	if text := number(v, digits); text[0] != '"' {
 		return json.RawMessage(text)
@@ -348,7 +348,7 @@ func runInto(t testing.TB, sql string, out *result) (*result, error) {
 	}
 }
 
-// cut gives an operator its rows in small pieces.
+// cut passes rows to an operator in small batches.
 type cut struct{ operator.Operator }
 
 func (c *cut) Process(input int, b *batch.Batch) error {
@@ -367,7 +367,7 @@ func (c *cut) Process(input int, b *batch.Batch) error {
 	return nil
 }
 
-// sinkOf finds out at Open whose sink it is: of dead letters, of the query, or of a table, which is written.
+// sinkOf determines in Open whether it is the sink of dead letters, of the query, or of a table, which it writes.
 type sinkOf struct{ operator.Operator }
 
 func (s *sinkOf) Open(ctx *operator.Context) error {
@@ -387,7 +387,7 @@ func (s *sinkOf) Open(ctx *operator.Context) error {
 	return s.Operator.Open(ctx)
 }
 
-// folderSink shows the files of a folder at the end of the input, as the last checkpoint of a job does.
+// folderSink commits the files of a directory at the end of the input, as the last checkpoint of a job does.
 type folderSink struct {
 	operator.Operator
 	sink   connector.Sink
@@ -423,7 +423,7 @@ func (f *folderSink) EndOfInput(int) error {
 
 func (f *folderSink) Close() error { return f.writer.Close() }
 
-// expected reads an answer: its refusal, or its types and rows.
+// expected parses an expected result: an error, or types and rows.
 func expected(t testing.TB, answer string) (refused string, types string, rows []string) {
 	t.Helper()
 	lines := strings.Split(strings.TrimSpace(answer), "\n")
@@ -474,7 +474,7 @@ func expected(t testing.TB, answer string) (refused string, types string, rows [
 			}
 			var parts any
 			if v[0] == '[' || v[0] == '{' {
-				_ = json.Unmarshal(v, &parts) // it was read once
+				_ = json.Unmarshal(v, &parts) // it was parsed before
 				v, _ = json.Marshal(parts)
 			}
 			values = append(values, string(v))
@@ -511,18 +511,18 @@ func (c *aCase) script(t testing.TB, mode string, parallelism int) string {
 	return text
 }
 
-// check gives what is wrong with a case in a mode; empty: nothing.
+// check returns why a case fails in a mode, or an empty string.
 func check(t testing.TB, c *aCase, mode string, parallelism int) string {
 	t.Helper()
 	got, runErr := run(t, c.script(t, mode, parallelism))
 	refused, types, rows := expected(t, c.answers[mode])
 	if refused == "unsupported" && c.name == "changes/total-of-nothing-left" {
-		return "" // over input that ends there is a total of no rows: 0 and NULL
+		return "" // bounded input has an aggregate of no rows: 0 and NULL
 	}
 	if refused == "unsupported" && runErr == nil {
-		// The question has a meaning, and Flink no plan for it in this mode. Who has one gives the other mode's answer.
+		// The query is valid, but Flink cannot plan it in this mode. The result of the other mode applies.
 		other := map[string]string{"batch": "streaming", "streaming": "batch"}[mode]
-		types = "" // what may be NULL differs
+		types = "" // nullability differs
 		if refused, _, rows = expected(t, c.answers[other]); refused != "" {
 			return ""
 		}
@@ -560,7 +560,7 @@ func check(t testing.TB, c *aCase, mode string, parallelism int) string {
 	return ""
 }
 
-// Each case holds in both modes, with one task and with three.
+// Each case runs in both modes, with one task and with three.
 func TestCases(t *testing.T) {
 	folders := strings.Fields(*folders)
 	if len(folders) == 0 {
@@ -596,7 +596,7 @@ func TestCases(t *testing.T) {
 	fmt.Printf("%d passed, %d failed\n", passed, failed)
 }
 
-// drawn is a number that the case's name gives.
+// drawn returns a hash of the case's name.
 func (c *aCase) drawn() int { return int(crc32.ChecksumIEEE([]byte(c.name)) >> 1) }
 
 // differsOverWire runs the case as if each task were on its own worker.
@@ -630,7 +630,7 @@ func (c *aCase) differs(t *testing.T, mode string) string {
 	case *once && c.drawn()/2%2 == 0:
 		return why
 	case c.keys["slip"] != "":
-		return "" // a mistake of the engine that was asked: either answer will do
+		return "" // a bug in the reference engine, so either result is accepted
 	case why != "" || c.needsOneTask():
 		return why
 	}

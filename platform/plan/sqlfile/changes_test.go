@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
-// What a text of SQL says of a table comes to the options of its connector.
-func TestKeysAndMetadataComeToTheConnector(t *testing.T) {
+// The parts of a table definition become options of its connector.
+func TestKeysAndMetadataReachTheConnector(t *testing.T) {
 	const events = `CREATE TABLE events (
   ts TIMESTAMP_LTZ(3) METADATA FROM 'timestamp', city STRING, headers MAP<STRING, BYTES> METADATA, n INT, part INT METADATA FROM 'partition' VIRTUAL,
   WATERMARK FOR ts AS ts - INTERVAL '5' SECOND

@@ -25,10 +25,10 @@ import (
 // defaultSuccessDelay is how long a directory must be idle before the success-file policy writes its _SUCCESS file.
 const defaultSuccessDelay = "1m"
 
-// starts are where a topic's reading begins, in Flink's words.
+// starts maps Flink's startup modes to the start positions of a topic.
 var starts = map[string]string{"earliest-offset": "earliest", "latest-offset": "latest"}
 
-// connect finds out where a table's rows are, and refuses options that mean nothing.
+// connect resolves the connector of a table, and rejects unknown options.
 func (t *table) connect(d *syntax.CreateTable) error {
 	kind := t.options["connector"]
 	if kind == "" {
@@ -63,7 +63,7 @@ func (t *table) connect(d *syntax.CreateTable) error {
 		}
 		t.folders = nil
 	}
-	written := map[string]string{} // our name of an option -> as it was written
+	written := map[string]string{} // Weir's name of an option -> its name as written
 	for _, o := range d.Options {
 		name := o.Key
 		ofFormat := strings.TrimPrefix(name, "value.")
@@ -149,15 +149,14 @@ func (t *table) connect(d *syntax.CreateTable) error {
 	return nil
 }
 
-// given are the options as the connector has them, for some of the table's columns. Its
-// key is the PRIMARY KEY: rows replace each other by that alone.
+// given returns the connector's options for some of the table's columns. Only the PRIMARY KEY becomes its upsert key.
 func (t *table) given(spec connector.Spec, fields []query.Field) map[string]any {
 	with := maps.Clone(t.with)
 	if f, _ := spec.Field("key"); f != nil && len(t.Key) > 0 && !t.ignoresKey && (!t.isFile() || t.isChangelogFile() && t.version.Has(planversion.TableDeclarations)) {
 		with["key"] = strings.Join(t.Key, ";")
 	}
 	if f, _ := spec.Field("any_text"); f == nil {
-		delete(with, "ignore_bad_values") // it is for reading
+		delete(with, "ignore_bad_values") // only for sources
 	} else if with["format"] == "json" {
 		with["any_text"] = "true"
 	}
@@ -170,7 +169,7 @@ func (t *table) given(spec connector.Spec, fields []query.Field) map[string]any 
 			with["header"] = "no"
 		}
 	}
-	if f, _ := spec.Field("partition"); f != nil && len(t.folders) > 0 { // a sink's
+	if f, _ := spec.Field("partition"); f != nil && len(t.folders) > 0 { // only for sinks
 		with["partition"] = strings.Join(t.folders, ";")
 		with["path"] = strings.TrimSuffix(with["path"], "/") + "/"
 		return spec.Options(with)
@@ -216,7 +215,7 @@ func (t *table) inValue(column string) bool {
 	return t.metadata[column].of == "" && !slices.Contains(t.keyOnly(), column)
 }
 
-// recorded are the names of the columns that records have, in their order.
+// recorded returns the names of the columns in a record, in order.
 func (t *table) recorded() (names []string) {
 	for _, f := range t.read() {
 		if t.inValue(f.Name) {
@@ -226,8 +225,7 @@ func (t *table) recorded() (names []string) {
 	return names
 }
 
-// describe tells the connector of all columns that the records have, where nothing in them
-// names those that a query reads.
+// describe passes all columns of the records to the connector, for formats whose records do not name their fields.
 func (t *table) describe() error {
 	for name := range t.with {
 		if name == "schema" || strings.HasSuffix(name, ".schema") && !strings.HasPrefix(name, "key.") {
@@ -259,8 +257,7 @@ func (t *table) derivedSchema(format string, columns []sqltype.Field) (string, e
 	return formats.SchemaOf(format, columns)
 }
 
-// about asks the connector how the table behaves. Its options may be for both directions, of
-// which each is told its own.
+// about asks the connector how the table behaves. The source and the sink each receive only their own options.
 func (t *table) about() error {
 	var refused error
 	if src := t.connector.Source; src != nil {
@@ -300,7 +297,7 @@ func leave(options map[string]any, spec, other connector.Spec) {
 	maps.DeleteFunc(options, func(name string, _ any) bool { return !spec.Has(name) && other.Has(name) })
 }
 
-// take gives a table without columns those that its connector has.
+// take gives a table without columns those of its connector.
 func (t *table) take(columns *schema.Schema) error {
 	if len(t.Columns) > 0 || columns == nil {
 		return nil
@@ -315,7 +312,7 @@ func (t *table) take(columns *schema.Schema) error {
 	return nil
 }
 
-// physical is columns as they are read or written; nil: none were declared.
+// physical returns the schema with which columns are read or written, or nil if none were declared.
 func physical(fields []query.Field) (*schema.Schema, error) {
 	if len(fields) == 0 {
 		return nil, nil
@@ -335,7 +332,7 @@ func raw(options map[string]any) json.RawMessage {
 	return b
 }
 
-// place puts a source's or sink's options where a pipeline file has them.
+// place converts the options of a source or sink to the fields of a pipeline file.
 func (t *table) place(spec connector.Spec, fields []query.Field) (kind, topic, path, format, key pipelinespec.Text, options json.RawMessage) {
 	all := t.given(spec, fields)
 	out := func(name string) pipelinespec.Text {
@@ -356,7 +353,7 @@ func (t *table) place(spec connector.Spec, fields []query.Field) (kind, topic, p
 	}
 	for name := range all {
 		if f, _ := spec.Field(name); f == nil {
-			delete(all, name) // it is of the other direction
+			delete(all, name) // it is for the other direction
 		}
 	}
 	if len(all) > 0 {
@@ -365,7 +362,7 @@ func (t *table) place(spec connector.Spec, fields []query.Field) (kind, topic, p
 	return kind, topic, path, format, key, options
 }
 
-// sink makes a sink write the table.
+// sink configures a sink that writes the table.
 func (t *table) sink(s *pipelinespec.Sink, at syntax.Node) *syntax.Error {
 	if t.kept != "" {
 		return refuse(at, "", "cannot insert into materialized view %s", t.Name)

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
-// create notes a table. A topic of its name is hidden by it.
+// create declares a table, which hides any topic with the same name.
 func (r *reader) create(s *syntax.CreateTable) *syntax.Error {
 	if s.Query != nil {
 		return r.createAs(s)
@@ -36,7 +36,7 @@ func (r *reader) create(s *syntax.CreateTable) *syntax.Error {
 	return nil
 }
 
-// createAs makes a table with the columns of a query, and writes its rows there.
+// createAs creates a table with the columns of a query, and inserts the query's rows.
 func (r *reader) createAs(s *syntax.CreateTable) *syntax.Error {
 	rows, err := r.declaredQuery(s.Query, false)
 	if err != nil {
@@ -117,7 +117,7 @@ func Merged(s, like *syntax.CreateTable) *syntax.CreateTable {
 	return &out
 }
 
-// forget takes a table's name away; who reads it already goes on.
+// forget removes a table's name. Queries that already read it are not affected.
 func (r *reader) forget(name string) {
 	if t := r.tables[name]; t != nil && t.definition != nil {
 		r.gone = append(r.gone, t)

@@ -7,8 +7,8 @@ import (
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 )
 
-// What the page of connectors shows is SQL that can be applied.
-func TestExamplesOfConnectorsAreRight(t *testing.T) {
+// The examples on the connectors page are valid SQL.
+func TestConnectorExamplesAreValid(t *testing.T) {
 	seen := 0
 	for _, kind := range connectors.Kinds() {
 		c, err := connectors.Find(kind)
@@ -28,8 +28,8 @@ func TestExamplesOfConnectorsAreRight(t *testing.T) {
 	}
 }
 
-// Rows of a table that is partitioned have the columns that say so, other than files in folders.
-func TestATableOfIcebergIsPartitionedByItsColumns(t *testing.T) {
+// The rows of a partitioned table contain the partition columns, unlike files in partition directories.
+func TestAnIcebergTableIsPartitionedByItsColumns(t *testing.T) {
 	const text = `CREATE TABLE made (n INT, city STRING) WITH ('connector' = 'datagen');
 CREATE TABLE lake (n INT, city STRING, day STRING) PARTITIONED BY (day, city) WITH ('connector' = 'iceberg', 'path' = 's3://lake/t/', 'region' = 'eu-north-1');
 INSERT INTO lake SELECT n, city, 'monday' FROM made;`

@@ -2,8 +2,8 @@ package sqlfile
 
 import "github.com/weirstream/weir/platform/plan/sql/syntax"
 
-// foresee notes which statements make tables and views. They may stand behind those that
-// use them: so do definitions that a text was completed with.
+// foresee records the statements that create tables and views. They can follow their uses, as the appended definitions
+// of persistent tables do.
 func (r *reader) foresee(statements []syntax.Statement) {
 	r.ahead = map[string][]syntax.Statement{}
 	for _, s := range statements {
@@ -13,7 +13,7 @@ func (r *reader) foresee(statements []syntax.Statement) {
 	}
 }
 
-// makes is the name of the table or the view that a statement makes, if its result is not kept.
+// makes returns the name of the table or non-materialized view that a statement creates.
 func makes(s syntax.Statement) string {
 	switch s := s.(type) {
 	case *syntax.CreateTable:
@@ -26,12 +26,12 @@ func makes(s syntax.Statement) string {
 	return ""
 }
 
-// next comes to a statement, and before that to what it uses and only later ones make.
+// next processes a statement, after any later statements that create what it uses.
 func (r *reader) next(s syntax.Statement) {
 	if name := makes(s); name != "" {
 		left := r.ahead[name]
 		if len(left) == 0 || left[0] != s {
-			return // it was needed before
+			return // it was processed early
 		}
 		if r.ahead[name] = left[1:]; len(left) == 1 {
 			delete(r.ahead, name)

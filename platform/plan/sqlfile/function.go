@@ -18,8 +18,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// function names a function of a module. What it gives is said here and held against
-// the module when the pipeline is planned.
+// function declares a UDF. Its declared result is checked against the module when the pipeline is planned.
 func (r *reader) function(s *syntax.CreateFunction) *syntax.Error {
 	if earlier := r.functions[strings.ToUpper(s.Name.Text)]; earlier != nil && !s.Replace {
 		if s.IfMissing {
@@ -81,7 +80,7 @@ func (r *reader) function(s *syntax.CreateFunction) *syntax.Error {
 	return nil
 }
 
-// valueOf gives a function that gives a value by its name in capitals.
+// valueOf returns a scalar UDF by its uppercase name.
 func (r *reader) valueOf(name string) *scalar.Function {
 	if f := r.functions[name]; f != nil {
 		return f.Value
@@ -89,7 +88,7 @@ func (r *reader) valueOf(name string) *scalar.Function {
 	return nil
 }
 
-// value names a function that gives a value.
+// value declares a function that returns a value.
 func (r *reader) value(s *syntax.CreateFunction, f *query.Function, module string) *syntax.Error {
 	gives, err := scalar.Type(*s.Gives)
 	if err != nil {
@@ -106,7 +105,7 @@ func (r *reader) value(s *syntax.CreateFunction, f *query.Function, module strin
 		f.Value.Takes = append(f.Value.Takes, t)
 		fields = append(fields, sqltype.Field{Name: a.Name.Text, Type: t})
 	}
-	if s.Aggregate { // the parser has it called with an array of what it takes
+	if s.Aggregate { // the parser passes it an array of its arguments
 		of := sqltype.Type{Kind: sqltype.Row, Fields: fields}
 		if len(fields) == 1 {
 			of = fields[0].Type
@@ -127,7 +126,7 @@ func calledFunction(functions map[string]*query.Function, n *expr.Node) *query.F
 	return nil
 }
 
-// calls are the functions of modules that a calc calls.
+// calls returns the UDFs that a calc calls.
 func (l *lowering) calls(c calc.Config) []pipelinespec.Call {
 	var out []pipelinespec.Call
 	note := func(n *expr.Node) {
@@ -149,7 +148,7 @@ func (l *lowering) calls(c calc.Config) []pipelinespec.Call {
 	return out
 }
 
-// folds are the aggregates of modules that keep a state for groups.
+// folds returns the aggregate UDFs that keep state per group.
 func (l *lowering) folds(calls []aggfunc.Call) []pipelinespec.Call {
 	var out []pipelinespec.Call
 	for i := range calls {
@@ -168,8 +167,8 @@ func (l *lowering) folds(calls []aggfunc.Call) []pipelinespec.Call {
 	return out
 }
 
-// apply places a function of a module. Like every operator it is called by what it is
-// and what stands before it, so that its state outlives edits elsewhere.
+// apply adds the operator of a table UDF. Like every operator, it is named after its definition and its inputs, so that
+// its state survives unrelated edits.
 func (l *lowering) apply(r *query.Relation, op *query.Apply) *place {
 	f := op.Function
 	columns, err := columnsOf(f.Columns)
@@ -205,7 +204,7 @@ func (l *lowering) apply(r *query.Relation, op *query.Apply) *place {
 	return out
 }
 
-// plainly places a relation whose columns have the names that people see.
+// plainly lowers a relation so that its columns have their visible names.
 func (l *lowering) plainly(r *query.Relation) string {
 	in := l.relation(r)
 	c, same := calc.Config{}, true

@@ -18,7 +18,7 @@ import (
 func (l *lowering) aggregateCalls(list []query.Call, r *query.Relation, in, out *place) []aggfunc.Call {
 	var all []aggfunc.Call
 	named := func(id string) string {
-		if id == "" { // of rows, not of a column: a place may have one under that id for all of them
+		if id == "" { // an aggregate of rows; a place can use the empty ID for the column that all rows share
 			return ""
 		}
 		return in.names[id]

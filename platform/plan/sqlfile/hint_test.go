@@ -7,8 +7,8 @@ import (
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
-// A hint says how long the state of single tables is kept; all others keep to the setting.
-func TestHintsSayHowLongStateIsKept(t *testing.T) {
+// A hint sets the state TTL of individual tables. The others use the setting.
+func TestHintsSetTheStateTTL(t *testing.T) {
 	const setting = "SET 'table.exec.state.ttl' = '1 h';\n"
 	for _, c := range []struct{ query, want string }{
 		{"SELECT /*+ STATE_TTL('a' = '1 d') */ a.id FROM orders AS a JOIN orders AS b ON a.id = b.id", `"ttl_ms":[86400000,3600000]`},

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// join gives the columns of the right other names where the left has them too.
+// join lowers a join, and renames the right columns whose names the left input also has.
 func (l *lowering) join(r *query.Relation, op *query.Join) *place {
 	left, right := l.relation(op.Left), l.relation(op.Right)
 	width := 0
@@ -95,7 +95,7 @@ func (l *lowering) apart(r *query.Relation, left, right *place) *place {
 	return out
 }
 
-// asks places a question to the system that has the other side.
+// asks lowers a lookup join.
 func (l *lowering) asks(op *query.Versions) *place {
 	left := l.relation(op.Left)
 	scan := op.Right.Op.(*query.Scan)

@@ -32,7 +32,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// epochs keeps what a sink was given, by the checkpoint that seals it: rows count once that is committed.
+// epochs stores the rows of a sink by the checkpoint that seals them. They count once it is committed.
 type epochs struct {
 	mu     sync.Mutex
 	sealed map[uint64][]map[string]int
@@ -64,7 +64,7 @@ func (s *epochSink) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	return operator.Snapshot{}, nil
 }
 
-// gate lets readers take a portion at a time.
+// gate lets readers fetch one portion at a time.
 type gate struct {
 	connector.Source
 	permits chan struct{}
@@ -89,7 +89,7 @@ func (r gatedReader) Next(ctx context.Context) (connector.Fetch, error) {
 	}
 }
 
-// Queries give the same through kills, and at another parallelism after each: every row once.
+// Queries return every row exactly once through kills, with another parallelism after each.
 func TestQueriesAreExactThroughKillsAndOtherParallelism(t *testing.T) {
 	const events = 30_000
 	for _, name := range []string{"q4", "q5", "q7", "q8", "q11", "q17", "q18", "q20"} {
@@ -109,7 +109,7 @@ func TestQueriesAreExactThroughKillsAndOtherParallelism(t *testing.T) {
 	}
 }
 
-// Random queries do so too, over tables that come row by row.
+// The same holds for random queries over tables that arrive row by row.
 func TestRandomQueriesAreExactThroughKills(t *testing.T) {
 	folder := casesDir
 	if *folders != "" {

@@ -27,7 +27,7 @@ func (t *table) asked(fields []query.Field, c *lookupjoin.Config) error {
 	options := t.given(spec, fields)
 	for name := range options {
 		if !spec.Has(name) {
-			delete(options, name) // it is for writing
+			delete(options, name) // only for sinks
 		}
 	}
 	delete(options, "key") // the join passes the key columns

@@ -29,9 +29,8 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// lowering makes operators of relations. Between operators columns have plain names:
-// those of the query where they are alone with them, so that a change elsewhere in
-// the text changes neither a name nor the state that is kept by it.
+// lowering converts relations to operators. Between operators, columns have plain names: those of the query if they are
+// unique. An unrelated edit to the script therefore changes neither a name nor the state that is stored under it.
 type lowering struct {
 	file    *pipelinespec.Pipeline
 	version planversion.Version
@@ -64,7 +63,7 @@ type lowering struct {
 	inRecursion bool
 }
 
-// source is a table that is read, with the columns that any query wants of it.
+// source is a table that is read, with the columns that any query requires.
 type source struct {
 	name    string
 	columns []query.Field
@@ -72,11 +71,11 @@ type source struct {
 	versioned bool
 }
 
-// place is where a relation came to be: an operator, and the names of its columns by their ids.
+// place is a lowered relation: an operator, and the names of its columns by ID.
 type place struct {
 	from  string
 	names map[string]string
-	// columns are those that there are, in their order; nil: nobody noted them.
+	// columns lists all output columns in order, or is nil if they are unknown.
 	columns []string
 }
 
@@ -95,7 +94,7 @@ func (p *place) all(ids []string) []string {
 	return out
 }
 
-// named gives columns their names: the first with a name has it.
+// named returns the names of columns. The first column with a name keeps it.
 func named(columns []query.Column, taken map[string]bool) []string {
 	var out []string
 	longest := map[string]string{} // by base name; all shorter variants are taken
@@ -118,11 +117,10 @@ func named(columns []query.Column, taken map[string]bool) []string {
 	return out
 }
 
-// numbered is the end that tells apart two columns of one name somewhere in the text.
+// numbered matches the suffix that distinguishes columns with the same name in a script.
 var numbered = regexp.MustCompile(`_[0-9]+$`)
 
-// plainID is a name for a column that has none: what it was made of, without what
-// depends on the rest of the text.
+// plainID derives a name for an unnamed column from its ID, without the parts that depend on the rest of the script.
 func plainID(id string, at int) string {
 	if id = numbered.ReplaceAllString(id, ""); id == "" || strings.ContainsAny(id, "\x00$") {
 		return "c" + strconv.Itoa(at+1)
@@ -130,8 +128,8 @@ func plainID(id string, at int) string {
 	return id
 }
 
-// add places an operator. Its name says what it is and what stands before it: equal
-// ones are one, and state belongs to what it means and not to where it stands.
+// add adds an operator, named after its definition and its inputs. Equal operators are therefore merged, and state
+// depends on an operator's meaning instead of its position.
 func (l *lowering) add(kind string, config any, inputs []string, key []string, parallelism int) string {
 	if c, ok := config.(calc.Config); ok && kind == calc.Kind {
 		if name, awaits := l.await(c, inputs[0], nil); awaits {
@@ -254,7 +252,7 @@ func (l *lowering) operation(r *query.Relation) *place {
 	panic(fmt.Sprintf("sqlfile: no operator for %T", r.Op))
 }
 
-// with is the place with more columns behind its own.
+// with returns the place with additional columns appended.
 func (p *place) with(columns []query.Column) *place {
 	out := &place{from: p.from, names: map[string]string{}}
 	taken := map[string]bool{}
@@ -294,7 +292,7 @@ func (l *lowering) scan(r *query.Relation, op *query.Scan) *place {
 		p.columns = append(p.columns, f.Name)
 	}
 	if computes || len(s.columns) > len(r.Columns) {
-		p.columns = nil // another query reads more of it
+		p.columns = nil // another query reads more columns
 		p.from = l.add(calc.Kind, c, []string{p.from}, nil, 0)
 	}
 	return p
@@ -313,7 +311,7 @@ func (l *lowering) calc(r *query.Relation, op *query.Calc) *place {
 		out.columns = append(out.columns, name)
 		passes = passes && v.Op == expr.OpColumn && v.Name == name && in.columns[i] == name
 	}
-	if passes { // every column goes on as it is
+	if passes { // every column is passed through
 		out.from = in.from
 		return out
 	}
@@ -328,7 +326,7 @@ func (l *lowering) calc(r *query.Relation, op *query.Calc) *place {
 	return out
 }
 
-// one adds the column that all rows have in common, for operators that want a key.
+// one adds a constant column, for operators that require a key.
 func (l *lowering) one(r *query.Relation, in *place, name string) *place {
 	out := &place{names: map[string]string{}}
 	c := calc.Config{}
@@ -361,7 +359,7 @@ func (l *lowering) unnest(r *query.Relation, op *query.Unnest) *place {
 	return out
 }
 
-// union wants equal columns of all: each input computes them under the union's names.
+// union lowers a union. Its inputs must have equal columns, so each computes them under the union's names.
 func (l *lowering) union(r *query.Relation, op *query.Union) *place {
 	out := &place{names: map[string]string{}}
 	names := named(r.Columns, map[string]bool{})
@@ -389,7 +387,7 @@ func (l *lowering) aligned(side *query.Relation, columns []query.Column, names [
 	return l.add(calc.Kind, c, []string{in.from}, nil, 0)
 }
 
-// columnsOf is the schema of a source, as its columns are written.
+// columnsOf returns the schema of a source as a string.
 func columnsOf(fields []query.Field) (string, error) {
 	var out []schema.Field
 	for _, f := range fields {

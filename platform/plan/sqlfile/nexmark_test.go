@@ -20,8 +20,8 @@ import (
 
 var million = flag.Bool("million", false, "ask Nexmark's queries over a million events instead of 100,000")
 
-// The queries of examples/06-nexmark against answers that programs apart from any engine computed.
-func TestNexmarkGivesTheRightAnswers(t *testing.T) {
+// The queries of examples/06-nexmark are compared with results that standalone programs computed.
+func TestNexmarkResultsAreCorrect(t *testing.T) {
 	for _, tasks := range []string{"1", "3"} {
 		t.Run(tasks, func(t *testing.T) { nexmark(t, tasks) })
 	}
@@ -48,7 +48,7 @@ func nexmark(t *testing.T, tasks string) {
 				t.Fatal(err)
 			}
 			sql := "SET 'parallelism.default' = '" + tasks + "';\n" + strings.NewReplacer("'100000'", "'"+events+"'", "'bids/'", "'"+t.TempDir()+"/'").Replace(string(text))
-			if name == "q12" { // all of it within one window of the clock
+			if name == "q12" { // all rows fall into one processing-time window
 				clock = func() time.Time { return time.Date(2026, 1, 1, 0, 0, 3, 0, time.UTC) }
 				defer func() { clock = time.Now }()
 			}
@@ -78,7 +78,7 @@ func nexmark(t *testing.T, tasks string) {
 	}
 }
 
-// plainText writes a row as the answers have it: times in milliseconds, \N for NULL.
+// plainText formats a row like the expected results: times in milliseconds, \N for NULL.
 func plainText(b *batch.Batch, row int) string {
 	var out []string
 	for i := range b.Columns {
@@ -94,7 +94,7 @@ func plainText(b *batch.Batch, row int) string {
 	return strings.Join(out, "|")
 }
 
-// From the text to the job graph.
+// Measures planning from the script to the job graph.
 func BenchmarkPlan(b *testing.B) {
 	files, err := filepath.Glob(filepath.Join("..", "..", "..", "examples", "06-nexmark", "q*.sql"))
 	if err != nil || len(files) == 0 {

@@ -14,16 +14,16 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
-// options are what SET says.
+// options contains the values of SET statements.
 type options struct {
 	observer Observer
 
 	version     planversion.Version
 	zone        string
 	once        bool
-	asks        bool  // it is a question: nothing is kept
+	asks        bool  // an ad hoc query, which stores nothing
 	ttl         int64 // milliseconds
-	dropsNull   bool  // rows without a value for a column that is NOT NULL are left out
+	dropsNull   bool  // rows with NULL in a NOT NULL column are dropped
 	name        string
 	parallelism pipelinespec.Range
 	checkpoint  pipelinespec.Checkpoint
@@ -38,7 +38,7 @@ type options struct {
 	appending bool // the primary key of an Iceberg table causes upserts only with the option upsertOption
 }
 
-// apply puts into the file what it has a place for.
+// apply copies the options that a pipeline has fields for.
 func (o *options) apply(f *pipelinespec.Pipeline) {
 	if o.name != "" {
 		f.Name = text(o.name)
@@ -51,7 +51,7 @@ func (o *options) apply(f *pipelinespec.Pipeline) {
 	f.Errors = cmp.Or(o.errors, f.Errors)
 }
 
-// settings are the options of SET, under the names that Flink gives them where it has them.
+// settings are the options of SET, with Flink's names where those exist.
 var settings = map[string]func(o *options, value string) (hint string){
 	planVersionOption: checkPlanVersion,
 	zoneOption: func(o *options, v string) string {

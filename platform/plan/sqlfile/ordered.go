@@ -51,7 +51,7 @@ func (l *lowering) rank(r *query.Relation, op *query.Rank) *place {
 	return &copied
 }
 
-// sorted puts all rows in order, however many there are.
+// sorted sorts all rows, without a limit.
 func (l *lowering) sorted(r *query.Relation, op *query.Rank, in *place) *place {
 	c := externalsort.Config{Order: l.orders(op.Order, in), First: op.First, Last: op.Last, LastWins: op.LastWins}
 	out := *in
@@ -64,7 +64,7 @@ func (l *lowering) sorted(r *query.Relation, op *query.Rank, in *place) *place {
 	return &out
 }
 
-// byTime tells whether rows are numbered as they come, so that no number changes.
+// byTime reports whether rows are numbered in order of arrival, so that no number changes.
 func (l *lowering) byTime(op *query.Rank) bool {
 	return op.Number != "" && op.First <= 1 && op.Last == 0 && !op.AtEnd && op.Close == "" && !op.In.Changes &&
 		len(op.Order) == 1 && !op.Order[0].Descending && op.In.OrderedByWatermark(op.Order[0].Column, l.version)

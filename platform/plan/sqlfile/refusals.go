@@ -9,8 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
-// elsewhere says for statements of Flink's that are not there how to do what they do. The
-// longest beginning that fits counts.
+// elsewhere contains the alternatives to unsupported Flink statements. The longest matching prefix applies.
 var elsewhere = []struct{ words, hint string }{
 	{"DROP CATALOG", "a catalog exists only for the duration of its script; remove the statement"},
 	{"DESCRIBE CATALOG", "SHOW TABLES lists the contents of the catalog"},
@@ -54,7 +53,7 @@ var elsewhere = []struct{ words, hint string }{
 	{"CLEAR", "press Ctrl-L at the weir sql prompt"},
 }
 
-// statements are the words that statements begin with.
+// statements are the first words of statements.
 var statements = []string{"SELECT", "INSERT", "CREATE", "SET", "WITH", "VALUES", "EXPLAIN", "DROP", "ALTER", "SHOW", "DESCRIBE", "USE"}
 
 func unknownStatement(s *syntax.Other) *syntax.Error {

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// What people bring from Flink and what is not there is refused by its name, with a way out.
-func TestStatementsOfFlinkAreRefusedByNameWithAWayOut(t *testing.T) {
+// Unsupported Flink statements are rejected by name, with a hint.
+func TestUnsupportedFlinkStatementsAreRejectedWithAHint(t *testing.T) {
 	for sql, want := range map[string]string{
 		"DROP CATALOG c": "DROP CATALOG is not supported; a catalog exists only for the duration of its script",
 		"USE shop":       "database shop not found; add CREATE DATABASE shop",
@@ -38,7 +38,7 @@ func TestStatementsOfFlinkAreRefusedByNameWithAWayOut(t *testing.T) {
 	}
 }
 
-func TestOptionsThatOnlyMakeFlinkFastAreWarnedOf(t *testing.T) {
+func TestFlinkTuningOptionsCauseAWarning(t *testing.T) {
 	s, problems := Parse("p", `SET 'table.exec.mini-batch.enabled' = 'true';
 		CREATE TABLE a (x INT) WITH ('connector' = 'datagen'); CREATE TABLE b (x INT) WITH ('connector' = 'blackhole'); INSERT INTO b SELECT x FROM a`, nil)
 	if len(problems) > 0 || len(s.File.Warnings) != 1 || !strings.Contains(s.File.Warnings[0].Message, "has no effect: rows are always processed in batches") {
@@ -46,8 +46,8 @@ func TestOptionsThatOnlyMakeFlinkFastAreWarnedOf(t *testing.T) {
 	}
 }
 
-// A table that is made of a query has its columns, those that the statement adds, and its rows.
-func TestATableIsMadeOfAQuery(t *testing.T) {
+// CREATE TABLE AS has the query's columns and rows, and the columns that the statement adds.
+func TestCreateTableAsSelect(t *testing.T) {
 	s, problems := Parse("p", `CREATE TABLE a (x INT NOT NULL, name STRING) WITH ('connector' = 'datagen');
 		CREATE TABLE b (PRIMARY KEY (x) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'b') AS SELECT x, UPPER(name) AS loud FROM a WHERE x > 3`, nil)
 	if len(problems) > 0 || len(s.File.Sinks) != 1 {

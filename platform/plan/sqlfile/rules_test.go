@@ -12,12 +12,11 @@ import (
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
-// What keeps results right where rows change or come late: each of these has another
-// answer, worked out by hand, than it would have without the rule. That changes come to a
-// sink by its key, and are never dealt out, is a matter of plans, and tested there.
-func TestRulesOfChangesAndTime(t *testing.T) {
+// These rules keep results correct for updates and late rows. Each expected result was calculated by hand, and would
+// differ without its rule. The planner's tests check that changes reach a sink by its key and are never rebalanced.
+func TestRulesForUpdatesAndLateRows(t *testing.T) {
 	const (
-		// Where people are: each moves once.
+		// The cities of people, each of whom moves once.
 		moves = `{"id":1,"city":"Oslo","points":9,"at":"2026-03-01T10:00:10Z"}
 {"id":2,"city":"Rome","points":5,"at":"2026-03-01T10:00:20Z"}
 {"id":1,"city":"Rome","points":1,"at":"2026-03-01T10:00:50Z"}
@@ -84,14 +83,14 @@ func TestRulesOfChangesAndTime(t *testing.T) {
 			pieces = 0
 		})
 	}
-	// So do pairs of a join: the first person has two calls, and no points to divide by.
+	// The same applies to the pairs of a join: the first person has two calls, and no points to divide by.
 	for _, join := range []string{"JOIN", "LEFT JOIN"} {
 		out, err := run(t, "SET 'execution.runtime-mode' = 'streaming';\n"+tables+"SELECT id, call FROM late "+join+" calls ON id = who AND 6 / points > who - 5")
 		if err != nil || !slices.Contains(out.rows, `2, "c"`) || len(out.dead) != 2 || len(out.rows) != map[string]int{"JOIN": 1, "LEFT JOIN": 3}[join] {
 			t.Errorf("%s: %v, %v", join, out, err)
 		}
 	}
-	// A condition by chance is asked once for each row: one that it lets in goes when its successor comes.
+	// A non-deterministic condition is evaluated once per row, so an accepted row is retracted when its successor arrives.
 	for i := range 20 {
 		mode := []string{"streaming", "batch"}[i%2]
 		out, err := run(t, "SET 'execution.runtime-mode' = '"+mode+"';\n"+tables+"SELECT id, points FROM (SELECT id, points FROM "+newest+" AS m LEFT JOIN calls ON id = who GROUP BY id, points) WHERE RAND() < 0.5")
@@ -101,8 +100,8 @@ func TestRulesOfChangesAndTime(t *testing.T) {
 	}
 }
 
-// A table with a key needs the newest row of each alone: the clock is asked last, of rows that are in order.
-func TestTheClockIsAskedOfTheRowsThatAreWritten(t *testing.T) {
+// A keyed table requires only the latest row per key, so the current time is read last, over ordered rows.
+func TestTheCurrentTimeIsComputedJustBeforeTheSink(t *testing.T) {
 	const tables = `CREATE TABLE people (id INT, name STRING) WITH ('connector' = 'topic', 'topic' = 'people', 'format' = 'json');
 CREATE TABLE seen (id INT, name STRING, n BIGINT, at TIMESTAMP_LTZ(3), PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'seen');
 `

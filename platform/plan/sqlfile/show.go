@@ -49,7 +49,7 @@ func (r *reader) look(s *syntax.Look) *syntax.Error {
 	return nil
 }
 
-// fits tells whether a name is of a pattern with % and _, in letters of either case.
+// fits reports whether a name matches a pattern with % and _, ignoring case.
 func fits(name, pattern string) bool {
 	p := strings.NewReplacer("%", ".*", "_", ".").Replace(regexp.QuoteMeta(pattern))
 	ok, err := regexp.MatchString("(?i)^"+p+"$", name)
@@ -169,8 +169,7 @@ func (r *reader) describe(s *syntax.Look) *syntax.Error {
 	return nil
 }
 
-// text is the statement that describes the table as it is known, to be kept. Secrets that
-// stand in the text are left out.
+// text returns the statement that defines the table, for storage. It omits literal secrets.
 func (t *table) text() string {
 	if t.definition != nil {
 		shown := *t.definition

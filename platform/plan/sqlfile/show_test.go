@@ -40,8 +40,8 @@ func TestTablesAreShownAndDescribed(t *testing.T) {
 	}
 }
 
-// What SHOW CREATE TABLE gives is read back as the same table.
-func TestTheStatementOfATableMakesItAgain(t *testing.T) {
+// The output of SHOW CREATE TABLE parses to the same table.
+func TestShowCreateTableRoundTrips(t *testing.T) {
 	text := answer(t, "SHOW CREATE TABLE orders").Rows[0][0]
 	again, problems := sqlfile.ParseOnce("test", text+"\nDESCRIBE orders", nil)
 	if len(problems) > 0 {
@@ -52,8 +52,8 @@ func TestTheStatementOfATableMakesItAgain(t *testing.T) {
 	}
 }
 
-// Several mistakes are told at once, each with its place, and the nearest name where there is one.
-func TestWhatIsWrongIsToldAtOnceAndWhere(t *testing.T) {
+// Several errors are reported together, each with its position and, if there is one, the nearest name.
+func TestAllErrorsAreReportedWithPositions(t *testing.T) {
 	_, problems := sqlfile.ParseOnce("test", orders+"INSERT INTO ordrs SELECT id FROM orders;\nSELECT prise FROM orders;\nDESCRIBE orders extra;\nSELECT /*+ STATE_TTL('o' = '1 d') */ id FROM orders", nil)
 	var got []string
 	for _, p := range problems {

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
-func TestATextSaysWhenItsPipelineSleeps(t *testing.T) {
+func TestAScriptSetsWhenItsPipelineSleeps(t *testing.T) {
 	const text = `CREATE TABLE a (n BIGINT) WITH ('connector' = 'topic', 'topic' = 'a', 'format' = 'json');
 CREATE TABLE b (n BIGINT) WITH ('connector' = 'topic', 'topic' = 'b', 'format' = 'json');
 INSERT INTO b SELECT n FROM a;`

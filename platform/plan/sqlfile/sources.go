@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// source makes the source of a table with some of its columns.
+// source returns the source that reads some columns of a table.
 func (t *table) source(fields []query.Field, once bool) (pipelinespec.Source, error) {
 	columns, err := columnsOf(fields)
 	if err != nil {
@@ -26,7 +26,7 @@ func (t *table) source(fields []query.Field, once bool) (pipelinespec.Source, er
 	s := pipelinespec.Source{Name: text(t.Name), Columns: text(columns), Bounded: t.Bounded && t.connector != nil && t.connector.Name == connectors.Topic}
 	if t.kept != "" {
 		s.Connector, s.Options = text(t.kept), raw(t.where)
-	} else if t.connector == nil { // a topic that nobody described
+	} else if t.connector == nil { // a topic without CREATE TABLE
 		s.Topic = text(t.options["topic"])
 		s.Format = text(t.options["format"])
 		if t.definition == nil { // a field with values of several types is inferred as a string
@@ -42,7 +42,7 @@ func (t *table) source(fields []query.Field, once bool) (pipelinespec.Source, er
 			t.warnOfIgnoredKey()
 		}
 		t.warnOfDefaultStart()
-		s.Alone = path.Ext(s.File.Value) != "" && !strings.ContainsAny(s.File.Value, "*?[") // a folder has none
+		s.Alone = path.Ext(s.File.Value) != "" && !strings.ContainsAny(s.File.Value, "*?[") // a directory has no extension
 	}
 	switch {
 	case once: // nothing is complete before the end, so nothing is late
@@ -54,7 +54,7 @@ func (t *table) source(fields []query.Field, once bool) (pipelinespec.Source, er
 	return s, nil
 }
 
-// tables notes which columns of which tables a relation reads.
+// tables records the tables and columns that a relation reads.
 func (l *lowering) tables(plan *query.Relation) {
 	var versioned []*query.Table
 	plan.Walk(func(r *query.Relation) {
@@ -83,7 +83,7 @@ func (s *source) want(f query.Field) {
 	}
 }
 
-// sources makes a source of every table that is read.
+// sources creates a source for every table that is read.
 func (r *reader) sources(l *lowering) *syntax.Error {
 	var all []*table
 	named := append(slices.Clone(r.gone), slices.Collect(maps.Values(r.tables))...)
@@ -104,7 +104,7 @@ func (r *reader) sources(l *lowering) *syntax.Error {
 			s.want(*t.field(name))
 		}
 		if !slices.ContainsFunc(s.columns, func(f query.Field) bool { return t.metadata[f.Name].of == "" }) {
-			s.want(t.read()[0]) // records are read by their values
+			s.want(t.read()[0]) // a source must read at least one column of the value
 		}
 		order := t.read()
 		slices.SortFunc(s.columns, func(a, b query.Field) int {
@@ -141,7 +141,7 @@ func (t *table) at() syntax.Node {
 	return syntax.Span{}
 }
 
-// values places rows that stand in the query.
+// values lowers a VALUES clause.
 func (l *lowering) values(r *query.Relation, op *query.Values) *place {
 	p := &place{names: map[string]string{}}
 	var fields []query.Field

@@ -27,16 +27,16 @@ const ResultSink = "result"
 
 // Topics provides the tables that require no CREATE TABLE.
 type Topics interface {
-	// Columns gives the columns of a topic's records; false if there is no such topic.
+	// Columns returns the columns of a topic's records, or false if the topic does not exist.
 	Columns(name string) ([]query.Field, bool, error)
 	Names() []string
 }
 
 // StateCatalog is a Topics that also exposes the state of pipelines.
 type StateCatalog interface {
-	// View gives the columns of a view, and its key if it has one; false if there is none.
+	// View returns the columns of a view and its key, if any, or false if the view does not exist.
 	View(name string) (columns []query.Field, key []string, found bool, err error)
-	// State gives the columns in which the state of an operator is read, if there is one.
+	// State returns the columns of an operator's state, if the operator exists.
 	State(pipeline, operator, at string) (columns []query.Field, err error)
 }
 
@@ -54,23 +54,23 @@ type Script struct {
 	File *pipelinespec.Pipeline
 	// Plans are the optimized logical plans of the statements that produce rows.
 	Plans []*query.Relation
-	// Result are the columns of the query whose rows are shown; nil: there is none.
+	// Result contains the columns of the query whose rows are shown, or is nil.
 	Result []query.Column
-	// Endless are the tables, topics aside, whose rows have no end.
+	// Endless lists the unbounded tables, other than topics.
 	Endless []pipelinespec.Text
-	// Explain: it is asked what the statement comes to.
+	// Explain is set if the script has an EXPLAIN statement.
 	Explain bool
 	// ResultPos is the position of the query whose columns are in Result.
 	ResultPos pipelinespec.Pos
 	// ExplainPos is the position of the last EXPLAIN.
 	ExplainPos pipelinespec.Pos
-	// Answer is what a statement about tables says; nil: there is none.
+	// Answer is the result of SHOW or DESCRIBE, or nil.
 	Answer *Answer
-	// Changes tells whether its rows may be taken back.
+	// Changes is set if the result can contain retractions.
 	Changes bool
-	// Once: results come once, at the end of the input.
+	// Once is set in batch mode, which emits results at the end of the input.
 	Once bool
-	// Views are the materialised views that the text makes.
+	// Views are the materialized views that the script creates.
 	Views []pipelinespec.Text
 	// Notes repeat the warnings that also concern the result of an ad hoc query.
 	Notes []string
@@ -115,17 +115,17 @@ func (r *reader) compile() {
 	}
 }
 
-// reader goes through the statements of a text.
+// reader processes the statements of a script.
 type reader struct {
 	text      string
 	topics    Topics
 	tables    map[string]*table
-	gone      []*table // that had a name before
+	gone      []*table // tables that no longer have a name
 	views     map[string]*syntax.CreateView
-	ahead     map[string][]syntax.Statement // that make tables and views, by name, as long as they were not come to
-	functions map[string]*query.Function    // by their names in capitals
+	ahead     map[string][]syntax.Statement // the unprocessed statements that create tables and views, by name
+	functions map[string]*query.Function    // by uppercase name
 	models    map[string]*query.Model
-	unclear   bool // what one of them gives is not known
+	unclear   bool // the result type of a function is unknown
 	options   options
 	script    *Script
 	outputs   []output
@@ -146,10 +146,10 @@ type reader struct {
 	currentDatabase string   // empty before USE
 }
 
-// output is a query and where its rows go.
+// output is a query and its destination.
 type output struct {
-	into *table // nil: they are shown
-	view string // not empty: they are kept under that name
+	into *table // nil if the rows are shown
+	view string // the name of the materialized view, if any
 	rows *query.Relation
 	at   syntax.Node
 }
@@ -158,7 +158,7 @@ func (r *reader) problem(e *syntax.Error) {
 	r.problems = append(r.problems, pipelinespec.Problem{Pos: r.pos(e.Span), Message: sqltype.InSQLTerms(e.Message), Hint: e.Hint})
 }
 
-// pos is where a piece of the text begins; columns count characters.
+// pos returns the position at which a span starts. Columns count characters.
 func (r *reader) pos(at syntax.Span) pipelinespec.Pos { return Position(r.text, at) }
 
 // Position returns the line and column at which a span of a script starts.
@@ -221,8 +221,8 @@ func (r *reader) statement(s syntax.Statement) {
 		r.statement(s.What)
 	case *syntax.Other:
 		switch s.Words {
-		case "BEGIN STATEMENT SET", "END": // all statements of a text run as one anyway
-		case "USE CATALOG DEFAULT_CATALOG", "USE DEFAULT_CATALOG": // there is no other
+		case "BEGIN STATEMENT SET", "END": // all statements of a script run together anyway
+		case "USE CATALOG DEFAULT_CATALOG", "USE DEFAULT_CATALOG": // there is no other catalog
 		default:
 			err = unknownStatement(s)
 		}
@@ -292,7 +292,7 @@ func (r *reader) insert(s *syntax.Insert) *syntax.Error {
 	return nil
 }
 
-// fit gives rows the columns of the table that they go to.
+// fit converts rows to the columns of their destination table.
 func (r *reader) fit(s *syntax.Insert, t *table, rows *query.Relation) (*query.Relation, *syntax.Error) {
 	values := map[string]*expr.Node{}
 	targets := t.taken()
@@ -360,7 +360,7 @@ func (r *reader) fit(s *syntax.Insert, t *table, rows *query.Relation) (*query.R
 	case 1:
 		out.Where = present[0]
 	default:
-		out.Where, _ = expr.Call("AND", "", present...) // conditions, all of them
+		out.Where, _ = expr.Call("AND", "", present...) // all arguments are boolean
 	}
 	rel := &query.Relation{Changes: rows.Changes, Bounded: rows.Bounded, Op: out}
 	for _, f := range t.written() {
@@ -393,7 +393,7 @@ func (r *reader) reportNoQuery() {
 	r.problems = append(r.problems, pipelinespec.Problem{Pos: pipelinespec.Pos{Line: 1, Column: 1}, Message: "the script contains no query", Hint: r.wayOn()})
 }
 
-// wayOn is what a text needs that asks for nothing.
+// wayOn returns the hint for a script without a query.
 func (r *reader) wayOn() string {
 	for _, t := range r.tables {
 		if t.definition != nil && len(r.databases)+len(r.catalogs) == 0 {
@@ -403,7 +403,7 @@ func (r *reader) wayOn() string {
 	return "add INSERT INTO … SELECT …, or a SELECT"
 }
 
-// finish makes the file of all that was asked for.
+// finish builds the pipeline from all outputs.
 func (r *reader) finish() {
 	if len(r.outputs) == 0 && r.script.Answer != nil {
 		return
@@ -448,14 +448,14 @@ func (r *reader) finish() {
 	}
 }
 
-// sink writes the rows of a query, under the names that people gave the columns.
+// sink writes the rows of a query with the columns' visible names.
 func (r *reader) sink(l *lowering, o *output) *syntax.Error {
 	columns := o.rows.Visible()
 	final := &query.Relation{Changes: o.rows.Changes, Bounded: o.rows.Bounded}
 	c := &query.Calc{In: o.rows}
 	for _, col := range columns {
 		value := expr.Column(col.ID, col.Type)
-		if col.Type.Kind.Interval() { // no column of a table has one: a person reads it as text
+		if col.Type.Kind.Interval() { // a table cannot store an interval, so it is shown as a string
 			if n, err := expr.Call("DURATION", "", value); err == nil {
 				value, col.Type = n, n.Type
 			}

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// asked notes of which state a text reads.
+// asked records which state a script reads.
 type asked struct{ pipeline, operator, at string }
 
 func (*asked) Columns(string) ([]query.Field, bool, error) { return nil, false, nil }

@@ -26,18 +26,18 @@ type table struct {
 	query.Table
 	definition *syntax.CreateTable
 	bound      bool
-	kept       string         // the connector of what stands in checkpoints; empty: it is none such
+	kept       string         // the connector that reads checkpointed data; empty for other tables
 	where      map[string]any // its options
 	options    map[string]string
 	time       *expr.Node // event time over the columns that are read
 	watermarks watermarkOptions
 
-	connector *connector.Connector // nil: a topic that nobody described
+	connector *connector.Connector // nil for a topic without CREATE TABLE
 	with      map[string]string    // its options, under its own names
 	metadata  map[string]metadata  // by column
-	folders   []string             // columns that stand in the names of folders
-	replaces  []string             // the key by which its rows replace each other; nil: they do not
-	needs     []string             // columns that its connector reads by
+	folders   []string             // the partition columns, which are stored in directory names
+	replaces  []string             // the upsert key, or nil
+	needs     []string             // the columns that its connector requires
 
 	ignoresKey bool // its connector is not given the primary key; see options.appending
 	readsToEnd bool // an ad hoc batch query reads it, so a stream is bounded by default
@@ -45,7 +45,7 @@ type table struct {
 	version planversion.Version
 	warn    func(at syntax.Node, message, hint string)
 
-	sinkParallelism int // 0: that of the pipeline
+	sinkParallelism int // 0: the pipeline's
 	// sinkDefinition is set for a table of a catalog, and catalogSink once INSERT INTO has used it.
 	sinkDefinition *syntax.CreateTable
 	catalogSink    *table
@@ -115,11 +115,11 @@ func (r *reader) ByClock(t *query.Table) *query.Table {
 		own := *old
 		now, err := expr.Call("PROCTIME", "")
 		if err == nil {
-			// What comes within the same millisecond is in time.
+			// Rows that arrive within the same millisecond are not late.
 			own.Watermark, err = expr.Call("-", "", now, expr.Literal(sqltype.Of(sqltype.Millis), expr.Constant{Int: 1000}))
 		}
 		if err != nil {
-			panic(err) // both functions are there
+			panic(err) // both functions exist
 		}
 		own.Name, own.Time, own.time = name, "", now
 		r.tables[name] = &own
@@ -197,7 +197,7 @@ func (r *reader) target(name syntax.Name) (*table, *syntax.Error) {
 	return r.tables[name.Text], nil
 }
 
-// bind gives the definition of a table its meaning, once.
+// bind resolves the definition of a table, once.
 func (r *reader) bind(t *table) error {
 	if t.bound {
 		return nil
@@ -235,7 +235,7 @@ func (r *reader) bind(t *table) error {
 		}
 		t.Columns[i].Value, t.Columns[i].Type = n, n.Type
 	}
-	for i, c := range d.Columns { // a computed column is of those that are read
+	for i, c := range d.Columns { // computed columns are expressions over the physical ones
 		if c.Value != nil {
 			scope[c.Name.Text] = t.Columns[i].Value
 		}
@@ -310,7 +310,7 @@ func (r *reader) watermark(t *table, b *scalar.Binder, scope tableScope, w *synt
 	return nil
 }
 
-// tableScope has the columns of a table while it is defined: computed ones are what they are computed of.
+// tableScope contains the columns of a table that is being defined. A computed column resolves to its expression.
 type tableScope map[string]*expr.Node
 
 func (s tableScope) names() []string {
@@ -331,13 +331,13 @@ func (s tableScope) Column(parts []syntax.Name) (*expr.Node, *syntax.Error) {
 	return new(scalar.Binder).Fields(n, parts[1:])
 }
 
-// metadata is what a column has of the records beside their values.
+// metadata describes a column that reads the metadata of records.
 type metadata struct {
 	of      string
-	virtual bool // it is only read
+	virtual bool // read-only
 }
 
-// read are the columns that are read, and not computed: those of the records' values first.
+// read returns the columns that are not computed, starting with those of the record value.
 func (t *table) read() []query.Field {
 	out := slices.DeleteFunc(slices.Clone(t.Columns), func(f query.Field) bool { return f.Value != nil })
 	slices.SortStableFunc(out, func(a, b query.Field) int {
@@ -346,10 +346,10 @@ func (t *table) read() []query.Field {
 	return out
 }
 
-// written are those of them that can be written.
+// written returns the writable columns among those of read.
 func (t *table) written() []query.Field { return t.writable(t.read()) }
 
-// taken are the same in the order in which INSERT INTO gives them.
+// taken is like written, but in the column order of INSERT INTO.
 func (t *table) taken() []query.Field { return t.writable(slices.Clone(t.Columns)) }
 
 func (t *table) writable(fields []query.Field) []query.Field {

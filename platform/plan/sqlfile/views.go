@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
-// materialize keeps a query's result with the pipeline. The text itself, and one that only
-// asks, read the view as the query that it is.
+// materialize stores a query's result in the pipeline. The script itself, like an ad hoc query, reads it as an ordinary
+// view.
 func (r *reader) materialize(s *syntax.CreateView) *syntax.Error {
 	name := s.Name[len(s.Name)-1]
 	switch {
@@ -52,7 +52,7 @@ func (r *reader) materialize(s *syntax.CreateView) *syntax.Error {
 	return nil
 }
 
-// keep ends a view's query in the operator that has its rows.
+// keep ends a view's query with the operator that stores its rows.
 func (l *lowering) keep(name string, rows *query.Relation, at *place) {
 	c := view.Config{Name: name}
 	if !l.once {
@@ -63,7 +63,7 @@ func (l *lowering) keep(name string, rows *query.Relation, at *place) {
 	}
 	id := l.add(view.Kind, c, []string{at.from}, nil, 0)
 	made := &l.file.Operators[len(l.file.Operators)-1]
-	made.Name.Value = name + strings.TrimPrefix(id, view.Kind) // people are told of its state by it
+	made.Name.Value = name + strings.TrimPrefix(id, view.Kind) // messages about its state use this name
 	if key := storableKey(rows); key != nil && l.version.Has(planversion.LogicalViewKeys) {
 		made.UniqueKey = at.all(key)
 	}

@@ -15,8 +15,8 @@ const sales = `CREATE TABLE sales (city STRING, amount DECIMAL(10, 2), sold_at T
 WITH ('connector' = 'topic', 'topic' = 'sales', 'format' = 'json');
 `
 
-// A view is kept by what tells its rows apart, if the query says that.
-func TestAViewIsKeptByItsKey(t *testing.T) {
+// A view is stored by its unique key, if the query has one.
+func TestAViewIsStoredByItsKey(t *testing.T) {
 	for _, c := range []struct{ query, key string }{
 		{"SELECT city, SUM(amount) AS total FROM sales GROUP BY city", "city"},
 		{"SELECT SUM(amount) AS total, UPPER(city) AS c, city AS town FROM sales GROUP BY city HAVING COUNT(*) > 1", "town"},
@@ -53,7 +53,7 @@ func TestAViewIsKeptByItsKey(t *testing.T) {
 	}
 }
 
-func TestViewsOfATextHaveTheirNames(t *testing.T) {
+func TestViewsOfAScriptHaveTheirNames(t *testing.T) {
 	const revenue = "CREATE MATERIALIZED VIEW revenue (town, total) AS SELECT city, SUM(amount) FROM sales GROUP BY city;"
 	for sql, want := range map[string]string{
 		revenue + "CREATE MATERIALIZED VIEW best AS SELECT town FROM revenue WHERE total > 100": "[revenue best]",
@@ -80,14 +80,14 @@ func TestViewsOfATextHaveTheirNames(t *testing.T) {
 			t.Errorf("%s: %s, want %s", sql, got, want)
 		}
 	}
-	// Who only asks keeps nothing, and reads a view as the query that it is.
+	// An ad hoc query stores nothing, and reads a materialized view as an ordinary one.
 	script, problems := sqlfile.ParseOnce("test", sales+revenue+"SELECT * FROM revenue", nil)
 	if len(problems) > 0 || len(script.Views) > 0 || len(script.Result) != 2 || script.Result[0].Name != "town" {
 		t.Errorf("%v, %+v", problems, script)
 	}
 }
 
-// revised is a world in which the pipeline runs already.
+// revised is a world in which the pipeline is already running.
 type revised struct {
 	world
 	before *jobgraph.Graph
@@ -95,8 +95,8 @@ type revised struct {
 
 func (r revised) Before() *jobgraph.Graph { return r.before }
 
-// An earlier version may have known less of the query: its state is gone on with all the same.
-func TestAViewThatRunsGoesOnByItsKey(t *testing.T) {
+// An earlier version may have derived less from the query. Its state is reused anyway.
+func TestARunningViewKeepsItsKey(t *testing.T) {
 	script, problems := sqlfile.Parse("test", sales+"CREATE MATERIALIZED VIEW v AS SELECT city, COUNT(*) AS n FROM sales GROUP BY city", nil)
 	if len(problems) > 0 {
 		t.Fatal(problems)

@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// bySlices plans a group of a window that can be made of slices of time, in which a
-// row is counted once however many windows it is in; nil: it is made row by row.
+// bySlices plans a window aggregation over time slices, so that a row is aggregated once however many windows contain
+// it. It returns nil if each row must be aggregated per window.
 func (l *lowering) bySlices(r *query.Relation, op *query.Group) *place {
 	if op.Close == "" || op.Emit.Updates() || op.In.Changes || !l.version.Has(planversion.StateIdentity) && l.file.State.Backend.Value == pipelinespec.Disk {
 		return nil
@@ -28,7 +28,7 @@ func (l *lowering) bySlices(r *query.Relation, op *query.Group) *place {
 		return nil
 	}
 	if w.Slide > 0 && w.Size%w.Slide != 0 {
-		return nil // windows that begin within slices
+		return nil // the windows start within slices
 	}
 	rows, parts := beforeWindows(in, c, w)
 	if _, byWindow := parts[op.Close]; !byWindow {
@@ -55,7 +55,7 @@ func (l *lowering) bySlices(r *query.Relation, op *query.Group) *place {
 	for _, k := range keys[config.Hidden:] {
 		out.names[k], taken[from.names[k]] = from.names[k], true
 	}
-	for _, k := range op.Keys { // one of them may be there twice, under two names
+	for _, k := range op.Keys { // a column can occur twice, under two names
 		if at, ofWindow := parts[k]; ofWindow {
 			if config.As[at] == "" {
 				config.As[at] = named([]query.Column{*r.Find(k)}, taken)[0]
@@ -75,9 +75,8 @@ func (l *lowering) bySlices(r *query.Relation, op *query.Group) *place {
 	return out
 }
 
-// beforeWindows is a calculation over windows made into one over what is put into
-// them; parts are its columns that tell the start, the end or the time of a window.
-// Nil: it computes something of these.
+// beforeWindows rewrites a calculation over windows to one over their input. parts are its columns with the start, end
+// or time of the window. It returns nil if the calculation computes a value from them.
 func beforeWindows(r *query.Relation, c *query.Calc, w *query.Windows) (rows *query.Relation, parts map[string]int) {
 	ofWindow := query.IDs(c.In.Columns[len(c.In.Columns)-3:])
 	reads := func(n *expr.Node) (found bool) {
@@ -106,14 +105,14 @@ func beforeWindows(r *query.Relation, c *query.Calc, w *query.Windows) (rows *qu
 	if !timed {
 		t := *w.In.Find(w.Time)
 		if rows.Find(t.ID) != nil {
-			return nil, nil // its name is that of something else
+			return nil, nil // another column has its name
 		}
 		rows.Columns, out.Values = append(rows.Columns, t), append(out.Values, expr.Column(t.ID, t.Type))
 	}
 	return rows, parts
 }
 
-// schemaOf is the columns of a relation under their names; nil: one has no type of its own.
+// schemaOf returns the schema of a lowered relation, or nil if a column has no schema type.
 func schemaOf(r *query.Relation, p *place) *schema.Schema {
 	var fields []schema.Field
 	for _, c := range r.Columns {

@@ -1,7 +1,6 @@
-// Package statefunfile makes a pipeline file of the module.yaml of a StateFun
-// application: several documents, each a kind and its spec. What has no
-// counterpart here is refused by name, never left out in silence. It must not
-// know which topics exist, nor who applies the result.
+// Package statefunfile converts the module.yaml of a StateFun application, which has a kind and a spec in each
+// document, to a pipeline file. Unsupported settings are rejected by name, never ignored silently. The package must not
+// depend on which topics exist or on who applies the result.
 package statefunfile
 
 import (
@@ -24,9 +23,9 @@ const (
 	MaxDocuments = 256
 )
 
-// The kinds that are known.
+// The supported kinds.
 const (
-	kindEndpoint0  = "io.statefun.endpoints/http" // what version 1 is called too
+	kindEndpoint0  = "io.statefun.endpoints/http" // an alias of version 1
 	kindEndpoint1  = "io.statefun.endpoints.v1/http"
 	kindEndpoint2  = "io.statefun.endpoints.v2/http"
 	kindPlayIn     = "io.statefun.playground.v1/ingress"
@@ -41,24 +40,23 @@ const (
 	kindStreamIn   = "io.statefun.kinesis.v1/ingress"
 	kindStreamOut0 = "io.statefun.kinesis/egress"
 	kindStreamOut  = "io.statefun.kinesis.v1/egress"
-	// As StateFun 2 called them.
+	// The names in StateFun 2.
 	oldKafkaPrefix   = "statefun.kafka.io/"
 	oldKinesisPrefix = "statefun.kinesis.io/"
 )
 
-// PlaygroundEgress is the egress by whose name StateFun's playground examples give
-// records, each with a topic of its own: topic t is the egress
-// io.statefun.playground/t here.
+// PlaygroundEgress is the egress to which StateFun's playground examples send records, each with its own topic. Topic t
+// becomes the egress io.statefun.playground/t.
 const PlaygroundEgress = "io.statefun.playground"
 
-// Converted is what a file comes to.
+// Converted is the result of a conversion.
 type Converted struct {
 	Text     string   // of a pipeline file
-	Topics   []string // that the playground makes by itself
+	Topics   []string // those that the playground creates implicitly
 	Warnings []pipelinespec.Problem
 }
 
-// Convert makes the file of a pipeline. Either there is a result or there are problems.
+// Convert converts a module.yaml to a pipeline file. It returns either a result or problems.
 func Convert(text []byte, pipeline string) (*Converted, []pipelinespec.Problem) {
 	c := &converter{out: &Converted{}, seen: map[string]pipelinespec.Pos{}}
 	if len(text) > MaxFileBytes {
@@ -80,7 +78,7 @@ func Convert(text []byte, pipeline string) (*Converted, []pipelinespec.Problem) 
 			c.problem(&doc, "split the application", "the file contains more than %d documents", MaxDocuments)
 			break
 		}
-		if len(doc.Content) > 0 && doc.Content[0].Tag != "!!null" { // nothing but comments, or behind the last ---
+		if len(doc.Content) > 0 && doc.Content[0].Tag != "!!null" { // skip a document that has only comments, or follows the last ---
 			c.document(doc.Content[0])
 		}
 	}
@@ -96,7 +94,7 @@ func Convert(text []byte, pipeline string) (*Converted, []pipelinespec.Problem) 
 		c.problem(nil, "", "cannot write the pipeline file: %v", err)
 		return nil, c.problems
 	}
-	// What is left is what only the whole file shows.
+	// The remaining problems show only in the complete file.
 	if _, problems := pipelinefile.Parse(b); len(problems) > 0 {
 		for _, p := range problems {
 			c.problem(nil, p.Hint, "the converted pipeline file is invalid: %s", p.Message)
@@ -107,7 +105,7 @@ func Convert(text []byte, pipeline string) (*Converted, []pipelinespec.Problem) 
 	return c.out, nil
 }
 
-// file is the part of a pipeline file that this writes.
+// file is the part of a pipeline file that this package writes.
 type file struct {
 	Pipeline  string `yaml:"pipeline"`
 	Functions struct {
@@ -160,7 +158,7 @@ type converter struct {
 	file     file
 	out      *Converted
 	problems []pipelinespec.Problem
-	seen     map[string]pipelinespec.Pos // what may stand once: patterns of functions, ids
+	seen     map[string]pipelinespec.Pos // values that must be unique: function patterns and IDs
 }
 
 func (c *converter) problem(n *yaml.Node, hint, format string, args ...any) {
@@ -196,7 +194,7 @@ func (c *converter) document(n *yaml.Node) {
 	c.component(kind, c.text(kind), resolve(spec))
 }
 
-// component reads what is of a kind.
+// component reads the spec of a kind.
 func (c *converter) component(kind *yaml.Node, name string, spec *yaml.Node) {
 	read := map[string]func(*yaml.Node){
 		kindEndpoint0: c.endpoint1, kindEndpoint1: c.endpoint1, kindEndpoint2: c.endpoint2,

@@ -116,13 +116,13 @@ functions:
 	if want := []string{"pool_ttl", "pool_size", "payload_max_bytes", "playground", "playground"}; !slices.Equal(warned, want) || len(got.Topics) != 1 {
 		t.Errorf("%v %v", got.Warnings, got.Topics)
 	}
-	// What comes out is a pipeline file, to whoever reads those.
+	// The result is a valid pipeline file.
 	if _, problems := pipelinefile.Parse([]byte(got.Text)); len(problems) > 0 {
 		t.Error(problems)
 	}
 }
 
-func TestWhatHasNoCounterpartIsRefusedByName(t *testing.T) {
+func TestUnsupportedSettingsAreRejectedByName(t *testing.T) {
 	endpoint := "kind: io.statefun.endpoints.v2/http\nspec: {functions: a/*, urlPathTemplate: 'http://x/'}\n---\n"
 	kafka := func(spec string) string {
 		return "kind: io.statefun.kafka.v1/ingress\nspec: {id: a/in, address: 'k:9092', topics: [{topic: names, valueType: a/Name, targets: [a/b]}], " + spec + "}\n"
@@ -194,7 +194,7 @@ func TestWhatHasNoCounterpartIsRefusedByName(t *testing.T) {
 	}
 }
 
-func TestWhatIsLeftOutIsSaid(t *testing.T) {
+func TestIgnoredFieldsCauseAWarning(t *testing.T) {
 	got, problems := Convert([]byte("kind: io.statefun.endpoints/http\nspec: &s {functions: a/*, urlPathTemplate: 'http://x/', maxRetries: 5, timeout: {}}\nmore: *s\n"), "p")
 	if len(problems) > 0 {
 		t.Fatal(problems)
@@ -267,7 +267,7 @@ module:
 	}
 }
 
-func TestKafkasTopicsAreIngressesAndEgresses(t *testing.T) {
+func TestKafkaTopicsBecomeIngressesAndEgresses(t *testing.T) {
 	const text = `kind: io.statefun.endpoints.v1/http
 spec: {functions: a/*, urlPathTemplate: 'http://x/'}
 ---

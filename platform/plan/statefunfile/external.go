@@ -15,18 +15,17 @@ import (
 	"github.com/weirstream/weir/platform/record/functions"
 )
 
-// What ingresses and egresses of other systems have in common: they become those of Weir's
-// connectors, whose options are checked here, so that a mistake stands in the user's own file.
+// Ingresses and egresses of external systems use Weir's connectors. Their options are checked here, so that an error
+// has a position in the user's own file.
 
-// known tells whether a connector has an option, for reading or for writing.
+// known reports whether a connector has an option, for reading or for writing.
 func (c *converter) known(kind, option string) bool {
 	source, err := connectors.SourceSpec(kind)
 	sink, err2 := connectors.SinkSpec(kind)
 	return err == nil && source.Has(option) || err2 == nil && sink.Has(option)
 }
 
-// routes makes an ingress of each topic or stream. Positions belong to the ingress, and so to both
-// names.
+// routes creates an ingress for each topic or stream. Offsets belong to the ingress, and therefore to both names.
 func (c *converter) routes(n, list *yaml.Node, unit, valueType, id, kind string, options func(name string) map[string]string) {
 	if id == "" || list == nil || list.Kind != yaml.SequenceNode || len(list.Content) == 0 {
 		c.problem(n, "", "a %s ingress requires an 'id' field and a list of %ss", kind, unit)
@@ -60,7 +59,7 @@ func (c *converter) routes(n, list *yaml.Node, unit, valueType, id, kind string,
 	}
 }
 
-// give makes an egress.
+// give creates an egress.
 func (c *converter) give(n *yaml.Node, id, kind, guarantee string, with map[string]string) {
 	sink, err := connectors.Sink(kind)
 	if err != nil {
@@ -78,7 +77,7 @@ func (c *converter) give(n *yaml.Node, id, kind, guarantee string, with map[stri
 	c.file.Functions.Egress = append(c.file.Functions.Egress, egress{ID: id, Connector: kind, Guarantee: guarantee, Options: c.options(n, sink.Spec, with, check)})
 }
 
-// options gives them the types that the connector has for them, and checks them.
+// options converts options to the connector's types and validates them.
 func (c *converter) options(n *yaml.Node, spec connector.Spec, with map[string]string, check func(connector.Values) error) map[string]any {
 	out := spec.Options(with)
 	text, err := json.Marshal(out)
@@ -94,7 +93,7 @@ func (c *converter) options(n *yaml.Node, spec connector.Spec, with map[string]s
 	return out
 }
 
-// parts are the errors that errors.Join has put together.
+// parts returns the errors that errors.Join has combined.
 func parts(err error) []error {
 	if all, ok := err.(interface{ Unwrap() []error }); ok { //nolint:errorlint // errors.Join's own
 		return all.Unwrap()
@@ -124,8 +123,8 @@ func (c *converter) egressID(v *yaml.Node) string {
 	return id
 }
 
-// partName makes a name of a part of a pipeline's file out of others that may have other signs, or
-// be longer. It is the same for ever.
+// partName derives a valid part name from names that can be too long or contain other characters. Its results must
+// never change.
 func partName(names ...string) string {
 	whole := strings.Join(names, "-")
 	name := strings.Map(func(r rune) rune {
@@ -134,7 +133,7 @@ func partName(names ...string) string {
 		}
 		return '-'
 	}, whole)
-	if !pipelinespec.ValidName(name) { // too long, or it begins with a digit
+	if !pipelinespec.ValidName(name) { // too long, or it starts with a digit
 		name = fmt.Sprintf("in-%.48s-%.4x", name, sha256.Sum256([]byte(whole)))
 	}
 	return name

@@ -13,9 +13,8 @@ import (
 
 const kafkaConnector = "kafka"
 
-// kafkaIn reads topics of Kafka, each as an ingress of its own. Where StateFun begins and what
-// it does with what is not there is kept, though its documentation says otherwise: it begins at
-// the latest record.
+// kafkaIn reads Kafka topics, each as a separate ingress. It keeps StateFun's start position and handling of missing
+// data. Contrary to its documentation, StateFun starts at the latest record.
 func (c *converter) kafkaIn(n *yaml.Node) {
 	with := map[string]string{"start_otherwise": "latest"}
 	start := begin{mode: "latest"}
@@ -42,7 +41,7 @@ func (c *converter) kafkaIn(n *yaml.Node) {
 		if start.mode != "specific-offsets" {
 			return own
 		}
-		if own["start_offsets"] = strings.Join(start.offsets[topic], ";"); own["start_offsets"] == "" { // as where the group has none
+		if own["start_offsets"] = strings.Join(start.offsets[topic], ";"); own["start_offsets"] == "" { // as if the group had no offset
 			delete(own, "start_offsets")
 			if own["start"] = "group"; own["group"] == "" {
 				own["start"] = own["start_otherwise"]
@@ -88,7 +87,7 @@ func (c *converter) begin(n *yaml.Node) begin {
 	return b
 }
 
-// layouts of dates: the one that StateFun reads, and that of its documentation.
+// layouts are the date format that StateFun parses and the one in its documentation.
 var layouts = []string{"2006-01-02 15:04:05.999999999 -0700", "2006-01-02 15:04:05.999999999 Z07:00", time.RFC3339Nano}
 
 func (c *converter) moment(n *yaml.Node) string {
@@ -119,15 +118,14 @@ func (c *converter) pairs(n *yaml.Node, hint string, visit func(key, value *yaml
 	}
 }
 
-// tuning begins the names of properties by which Kafka's client is faster or slower, and gives up
-// sooner or later: nothing is read or written otherwise without them.
+// tuning contains the prefixes of Kafka client properties that affect only performance and timeouts, not the data.
 var tuning = []string{
 	"client.id", "fetch.", "max.", "receive.buffer.", "send.buffer.", "request.timeout.", "session.timeout.", "heartbeat.", "reconnect.", "retry.", "retries", "metadata.",
 	"connections.", "batch.size", "linger.", "buffer.", "delivery.timeout.", "enable.auto.commit", "auto.commit.", "enable.idempotence", "acks", "socket.", "default.api.", "check.crcs",
 }
 
-// properties are those of Kafka's client. What changes which records are read, or who may read
-// them, is carried over or refused.
+// properties reads Kafka client properties. Those that affect which records are read, or authentication, are converted
+// or rejected.
 func (c *converter) properties(n *yaml.Node, with map[string]string) {
 	c.pairs(n, "use a list such as [isolation.level: read_committed]", func(key, value *yaml.Node) {
 		name, text := key.Value, c.text(value)
@@ -135,7 +133,7 @@ func (c *converter) properties(n *yaml.Node, with map[string]string) {
 		case name == "auto.offset.reset", name == "transaction.timeout.ms":
 			c.warn(key, "", "property %s has no effect in StateFun, which has a dedicated field for it", name)
 		case name == "ssl.endpoint.identification.algorithm" && text == "https", strings.HasSuffix(name, "store.type") && text == "PEM":
-			// as it is here
+			// it has an equivalent option
 		case name == "flink.partition-discovery.interval-millis":
 			with["discover_every"] = text + "ms"
 		case strings.HasSuffix(name, "deserializer") || strings.HasSuffix(name, "serializer"):
@@ -148,7 +146,7 @@ func (c *converter) properties(n *yaml.Node, with map[string]string) {
 				}
 			}
 			if option := "properties." + name; c.known(kafkaConnector, option) {
-				if with[option] = text; name == "bootstrap.servers" || name == "group.id" { // the fields count more
+				if with[option] = text; name == "bootstrap.servers" || name == "group.id" { // the fields take precedence
 					delete(with, option)
 					short := map[string]string{"bootstrap.servers": "brokers", "group.id": "group"}[name]
 					if with[short] == "" {
@@ -162,7 +160,7 @@ func (c *converter) properties(n *yaml.Node, with map[string]string) {
 	})
 }
 
-// kafkaInstead says what to write in place of a property that is known to be missing.
+// kafkaInstead returns the alternative to a known unsupported property.
 func kafkaInstead(name string) string {
 	switch {
 	case strings.HasPrefix(name, "ssl.") && strings.Contains(name, "store"):
@@ -188,7 +186,7 @@ func (c *converter) kafkaOut(n *yaml.Node) {
 					switch kind := c.text(v); kind {
 					case "exactly-once":
 						guarantee = "exactly_once"
-					case "at-least-once", "none": // nothing is lost on purpose
+					case "at-least-once", "none": // records are never dropped on purpose
 					default:
 						c.problem(v, nearest.Suggest(kind, []string{"none", "at-least-once", "exactly-once"}), "invalid deliverySemantic type %q", kind)
 					}

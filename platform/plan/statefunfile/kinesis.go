@@ -10,7 +10,7 @@ import (
 
 const kinesisConnector = "kinesis"
 
-// kinesisIn reads streams of Kinesis, each as an ingress of its own.
+// kinesisIn reads Kinesis streams, each as a separate ingress.
 func (c *converter) kinesisIn(n *yaml.Node) {
 	with := map[string]string{}
 	start := begin{mode: "latest"}
@@ -62,7 +62,7 @@ func (c *converter) oneOf(n *yaml.Node, all ...string) {
 	}
 }
 
-// kinesisOut is refused: each record names its stream, and the connector writes one.
+// kinesisOut rejects a Kinesis egress: each record names its stream, but the connector writes only one.
 func (c *converter) kinesisOut(n *yaml.Node) {
 	c.problem(n, "use kind: "+kindTopicOut+", spec: {id: "+orElse(child(n, "id"), "NAMESPACE/NAME")+", topics: [STREAM, …]} and list every target "+
 		"stream; then add a pipeline that copies each topic to the kinesis connector", "a Kinesis egress cannot be converted automatically, because each record specifies its own target stream")

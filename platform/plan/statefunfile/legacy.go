@@ -7,7 +7,7 @@ import (
 )
 
 // StateFun 3.0 has one document, in which each component has its kind and its id
-// beside its spec:
+// next to its spec:
 //
 //	version: "3.0"
 //	module:
@@ -20,7 +20,7 @@ import (
 // legacyVersion is the only one that later versions of StateFun still read.
 const legacyVersion = "3.0"
 
-// legacyKinds are what its kinds are called now; others have kept their names.
+// legacyKinds maps renamed kinds to their current names.
 var legacyKinds = map[string]string{
 	"http": kindEndpoint1,
 }
@@ -56,7 +56,7 @@ func (c *converter) legacy(n, version *yaml.Node) {
 	})
 }
 
-// legacyList reads components of which the kind is called by a field of their meta.
+// legacyList reads components whose kind is a field of their meta.
 func (c *converter) legacyList(n *yaml.Node, what, kindField string) {
 	if n.Kind != yaml.SequenceNode {
 		c.problem(n, "", "expected a list")

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
-// playIn is StateFun's server for messages over HTTP, which Weir has at its own port.
+// playIn reads StateFun's HTTP ingress, which Weir serves on its own port.
 func (c *converter) playIn(n *yaml.Node) {
 	c.fields(n, "a playground ingress", lenient, table{"port": func(*yaml.Node) {}})
 	c.warn(n, "send messages with: curl -X PUT SERVER/v1/functions/NAMESPACE/NAME/ID, using the same content type and body", "playground ingresses do not run their own HTTP server: send messages to Weir's port")
@@ -78,8 +78,7 @@ func (c *converter) topicOut(n *yaml.Node) {
 	}
 }
 
-// namedTopics reads the topics that records name: a list of those that are called
-// alike here, or a mapping to what they are called.
+// namedTopics reads the topics that records name: a list of names that are kept, or a mapping to Weir's names.
 func (c *converter) namedTopics(n *yaml.Node) (out []egress) {
 	const hint = "use a list of topic names, such as [greetings], or a mapping to Weir topic names, such as {greetings.v1: greetings}"
 	if n.Kind != yaml.MappingNode {
@@ -94,7 +93,7 @@ func (c *converter) namedTopics(n *yaml.Node) (out []egress) {
 	return out
 }
 
-// node is a field of a mapping, or nil.
+// node returns a field of a mapping, or nil.
 func node(n *yaml.Node, name string) *yaml.Node {
 	if n.Kind != yaml.MappingNode {
 		return nil
@@ -107,7 +106,7 @@ func node(n *yaml.Node, name string) *yaml.Node {
 	return nil
 }
 
-// child is the text of a field, or nothing.
+// child returns the text of a field, or an empty string.
 func child(n *yaml.Node, name string) string {
 	if v := node(n, name); v != nil && v.Kind == yaml.ScalarNode {
 		return v.Value

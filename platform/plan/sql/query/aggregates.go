@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// aggregateOf is the name of the aggregate that a call is; empty: it is none.
+// aggregateOf returns the name of the aggregate function that a call invokes, or an empty string.
 func aggregateOf(c *syntax.Call) string {
 	name := c.Name.Text
 	if to := aggfunc.Synonyms[name]; to != "" {
@@ -24,7 +24,7 @@ func aggregateOf(c *syntax.Call) string {
 	return ""
 }
 
-// aggregated tells whether an expression has an aggregate in it.
+// aggregated reports whether an expression contains an aggregate.
 func aggregated(e syntax.Expr) (found bool) {
 	if e == nil {
 		return false
@@ -109,7 +109,7 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 		}
 		return g.result(text, call, strings.ToLower(c.Fold.Name.Text), t.Null())
 	}
-	t, err := aggfunc.TypeOf(fn, arg, len(g.keys) > 0 && len(g.totals()) == 0 || fn == "LISTAGG" && !g.b.Options.Once) // a group that is there has a text
+	t, err := aggfunc.TypeOf(fn, arg, len(g.keys) > 0 && len(g.totals()) == 0 || fn == "LISTAGG" && !g.b.Options.Once) // a group always has a string
 	if err != nil {
 		fail(c, "add an explicit CAST", "%v", err)
 	}
@@ -161,7 +161,7 @@ func (g *groups) guardedByFilter(c *syntax.Call, fn string, argument *expr.Node)
 	return g.b.call(c, "CASE", filter, argument, expr.NullOf(argument.Type))
 }
 
-// result enters a call, which the text stands for from now on.
+// result registers a call, to which its text resolves from now on.
 func (g *groups) result(text string, call Call, name string, t sqltype.Type) *expr.Node {
 	call.ID = g.b.id(name)
 	g.calls = append(g.calls, call)

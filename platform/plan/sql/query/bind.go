@@ -18,10 +18,10 @@ import (
 // Options configures how queries are bound.
 type Options struct {
 	Zone string // of the session, such as Europe/Oslo; empty: UTC
-	// Once: results come once, when all input has ended. Else they come at once and are
-	// corrected as more comes in.
+	// Once selects batch mode, which emits results at the end of the input. Otherwise they are emitted immediately and
+	// updated.
 	Once bool
-	// Inner: the query stands in others, where its order means nothing.
+	// Inner is set for a nested query, whose order has no effect.
 	Inner bool
 	// Optimize applies the rules that determine the properties of a FROM and a WHERE clause.
 	Optimize func(*Relation) *Relation
@@ -29,7 +29,7 @@ type Options struct {
 	Warn func(at syntax.Node, message, hint string)
 	// WarnAboutValue reports an expression whose value can be inexact. Unlike Warn, it also applies to ad hoc queries.
 	WarnAboutValue func(at syntax.Node, message, hint string)
-	// Span reads a length of time as options have it.
+	// Span parses a duration in the syntax of options.
 	Span func(string) (time.Duration, bool)
 	// Emit configures early and late results of window aggregations.
 	Emit trigger.Emit
@@ -47,7 +47,7 @@ type Options struct {
 type Binder struct {
 	Catalog Catalog
 	Views   map[string]*syntax.CreateView
-	// Functions are those of modules, by their names in capitals.
+	// Functions contains the UDFs by uppercase name.
 	Functions map[string]*Function
 	Models    map[string]*Model
 	Options   Options
@@ -62,23 +62,23 @@ type Binder struct {
 	used     map[string]bool
 	numbered map[string]int // the highest number that a name was given
 	common   []commonTable  // of WITH, the innermost last
-	// selecting is the query whose FROM is bound.
+	// selecting is the query whose FROM clause is being bound.
 	selecting  *syntax.Select
-	depth      int                          // of queries in each other
-	read       map[*syntax.CommonTable]bool // those of WITH that a query reads
-	around     *Relation                    // the rows that a query in brackets may speak of
-	within     map[*syntax.CreateView]bool  // whose queries are being bound
-	sparse     *Group                       // that may lack a row where nothing is chosen
+	depth      int                          // the nesting depth of queries
+	read       map[*syntax.CommonTable]bool // the WITH tables that a query reads
+	around     *Relation                    // the rows that a subquery can reference
+	within     map[*syntax.CreateView]bool  // the views that are being bound
+	sparse     *Group                       // it can omit the row for an empty input
 	guards     []*expr.Node                 // of the subquery that is being decorrelated
 	outerTimes []string                     // see closingTime
 	probing    bool                         // see subqueryReadsRight
-	reads      int                          // of views and of tables of WITH
+	reads      int                          // of views and WITH tables
 }
 
 type commonTable struct {
 	name    string
 	query   *syntax.CommonTable
-	visible int // how many of those before it it may use
+	visible int // the number of preceding tables that it can use
 	// recursion is set instead of query while the table's own query is being bound.
 	recursion *recursion
 }
@@ -101,7 +101,7 @@ func (b *Binder) Query(q *syntax.Query) (r *Relation, err *syntax.Error) {
 	return b.query(q, nil), nil
 }
 
-// fail ends the binding of a query with a reason.
+// fail aborts the binding of a query with an error.
 func fail(at syntax.Node, hint, format string, args ...any) {
 	panic(&syntax.Error{Span: at.At(), Message: fmt.Sprintf(format, args...), Hint: hint})
 }
@@ -113,7 +113,7 @@ func must[T any](v T, err *syntax.Error) T {
 	return v
 }
 
-// id gives a name that no other column of the statement has.
+// id returns a name that is unique among the statement's columns.
 func (b *Binder) id(name string) string {
 	if b.used == nil {
 		b.used = map[string]bool{}
@@ -127,7 +127,7 @@ func (b *Binder) id(name string) string {
 		if b.numbered == nil {
 			b.numbered = map[string]int{}
 		}
-		i := max(b.numbered[name], 1) // all up to it are in use
+		i := max(b.numbered[name], 1) // all lower numbers are in use
 		for b.used[out] {
 			i++
 			out = name + "_" + strconv.Itoa(i)
@@ -161,7 +161,7 @@ func (b *Binder) zone() string {
 	return b.Options.Zone
 }
 
-// binder is that of expressions over a scope.
+// binder returns a binder for expressions over a scope.
 func (b *Binder) binder(s *scope) *scalar.Binder {
 	return &scalar.Binder{
 		Scope: s, Zone: b.zone(), Functions: b.value, PlanVersion: b.Options.PlanVersion, Warn: b.Options.WarnAboutValue, Meter: b.Options.Meter,
@@ -169,7 +169,7 @@ func (b *Binder) binder(s *scope) *scalar.Binder {
 	}
 }
 
-// value gives a function of a module that gives a value.
+// value returns the scalar UDF with a name.
 func (b *Binder) value(name string) *scalar.Function {
 	if f := b.Functions[name]; f != nil {
 		return f.Value
@@ -185,10 +185,10 @@ func (b *Binder) call(at syntax.Node, name string, args ...*expr.Node) *expr.Nod
 	return n
 }
 
-// calc computes columns over a relation. Columns that are passed on keep what is known of them.
+// calc computes columns over a relation. Columns that are passed through keep their properties.
 func (b *Binder) calc(in *Relation, where *expr.Node, columns []Column, values []*expr.Node) *Relation {
 	if in.Changes && (where != nil && !where.Pure() || slices.ContainsFunc(values, func(v *expr.Node) bool { return !v.Pure() })) {
-		in = b.settled(in, nil) // what is by chance is asked of rows that stay
+		in = b.settled(in, nil) // non-deterministic calls see only final rows
 	}
 	out := &Relation{Columns: columns, Changes: in.Changes, Bounded: in.Bounded, Op: &Calc{In: in, Where: where, Values: values}}
 	b.admit(out)
@@ -212,7 +212,7 @@ func (b *Binder) calc(in *Relation, where *expr.Node, columns []Column, values [
 	return b.sharedCall(out)
 }
 
-// extend adds computed columns that nobody sees.
+// extend adds hidden computed columns.
 func (b *Binder) extend(in *Relation, more []Column, values []*expr.Node) *Relation {
 	if len(more) == 0 {
 		return in
@@ -230,7 +230,7 @@ func (b *Binder) filter(in *Relation, where *expr.Node) *Relation {
 	if temporal, others := b.splitTemporal(Conjuncts(where), &in); len(temporal) > 0 {
 		return b.filterOverTime(in, temporal, others)
 	}
-	if w, ok := in.Op.(*Windows); ok { // rows are chosen before they are put into windows
+	if w, ok := in.Op.(*Windows); ok { // filter rows before windows are assigned
 		var before, after []*expr.Node
 		for _, c := range Conjuncts(where) {
 			if _, ofWindow := reads(c, w.In); ofWindow || !c.Pure() {
@@ -258,7 +258,7 @@ func (b *Binder) filter(in *Relation, where *expr.Node) *Relation {
 	return b.calc(in, where, columns, values)
 }
 
-// all is the condition that all parts are true; nil without any.
+// all returns the conjunction of the parts, or nil if there are none.
 func (b *Binder) all(at syntax.Node, parts []*expr.Node) *expr.Node {
 	switch len(parts) {
 	case 0:
@@ -269,7 +269,7 @@ func (b *Binder) all(at syntax.Node, parts []*expr.Node) *expr.Node {
 	return b.call(at, "AND", parts...)
 }
 
-// reads tells whether an expression reads a column of the relation, and of others.
+// reads reports whether an expression reads columns of the relation, and whether it reads other columns.
 func reads(n *expr.Node, r *Relation) (own, others bool) {
 	n.Columns(func(name string) {
 		if r.Find(name) != nil {
@@ -281,7 +281,7 @@ func reads(n *expr.Node, r *Relation) (own, others bool) {
 	return own, others
 }
 
-// nameOf is what an item of a SELECT without AS is called.
+// nameOf returns the name of a select item without an alias.
 func nameOf(e syntax.Expr, number int) string {
 	if c, ok := e.(*syntax.Column); ok {
 		return c.Parts[len(c.Parts)-1].Text

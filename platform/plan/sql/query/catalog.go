@@ -12,17 +12,17 @@ import (
 type Table struct {
 	Name    string
 	Columns []Field
-	// Time is the column that watermarks follow, and Watermark how.
+	// Time is the event-time column, and Watermark is its watermark expression.
 	Time      string
 	Watermark *expr.Node
 	Key       []string
 	Changes   bool
 	Bounded   bool
-	Asked     bool // its rows can be asked for by a key
+	Asked     bool // it supports lookups by key
 	// LookupByKey is set if lookups require the table's whole key. LookupKey is that key, if it is declared.
 	LookupByKey bool
 	LookupKey   []string
-	// Source is whatever the catalog knows of it.
+	// Source is the catalog's own data for the table.
 	Source any
 }
 
@@ -30,28 +30,28 @@ type Table struct {
 type Field struct {
 	Name  string
 	Type  sqltype.Type
-	Value *expr.Node // over the columns that are read, by their names; nil: it is read
+	Value *expr.Node // over the names of the physical columns; nil for a physical column
 }
 
 // Function is a user-defined table or scalar function.
 type Function struct {
-	Value                  *scalar.Function // nil: it takes tables
+	Value                  *scalar.Function // nil for a table function
 	Name, Module, Function string
 	At                     syntax.Node
 	Columns                []Field
-	Time                   string // the column that watermarks follow; empty: none
+	Time                   string // the event-time column, if any
 	Endpoints              []pipelinespec.Endpoint
 	Limits                 pipelinespec.FunctionLimits
-	NotDeterministic       bool // it is declared so
+	NotDeterministic       bool // as declared
 }
 
 // Catalog resolves table names.
 type Catalog interface {
-	// Table gives a table by its name, or nil; an error is the reason why it cannot be read.
+	// Table returns the table with a name, or nil. An error explains why the table cannot be read.
 	Table(name string) (*Table, error)
-	// With gives it with other options than it was made with.
+	// With returns a table with overridden options.
 	With(name syntax.Name, options []syntax.Option) (*Table, error)
-	// ByClock gives it with rows whose time is when they are read.
+	// ByClock returns a copy of a table that uses processing time.
 	ByClock(t *Table) *Table
 	Names() []string
 	// UnknownHint returns the hint for a name that is not a table, given the names in scope.

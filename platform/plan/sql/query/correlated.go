@@ -8,8 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
-// correlated takes the conditions out of a query that speak of the query around: they
-// become those of a join.
+// correlated extracts the conditions of a subquery that reference the outer query. They become join conditions.
 func (b *Binder) correlated(at syntax.Node, r *Relation) (*Relation, []*expr.Node) {
 	r, conditions := b.pull(at, r)
 	names := map[string]string{}
@@ -23,8 +22,7 @@ func (b *Binder) correlated(at syntax.Node, r *Relation) (*Relation, []*expr.Nod
 	return r, renameAll(conditions, names)
 }
 
-// pull takes conditions with columns of the query around up to the top of a relation,
-// with the columns of its own that they need.
+// pull moves correlated conditions to the top of a relation, together with the columns that they require.
 func (b *Binder) pull(at syntax.Node, r *Relation) (*Relation, []*expr.Node) {
 	switch op := r.Op.(type) {
 	case *Calc:
@@ -139,8 +137,7 @@ func (b *Binder) passOn(at syntax.Node, in *Relation, columns []Column, values, 
 	return columns, values, renameAll(conditions, ids)
 }
 
-// pullRank has the first rows of everything be the first of each key that the
-// conditions compare.
+// pullRank turns a global top-N into a top-N per key that the conditions compare.
 func (b *Binder) pullRank(at syntax.Node, r *Relation, op *Rank) (*Relation, []*expr.Node) {
 	in, conditions := b.pull(at, op.In)
 	if len(conditions) == 0 {
@@ -169,7 +166,7 @@ func (b *Binder) pullRank(at syntax.Node, r *Relation, op *Rank) (*Relation, []*
 	return &out, conditions
 }
 
-// pullUnion has the rows of all parts stand once for each of those around that any of them speaks of.
+// pullUnion repeats the rows of all inputs for each combination of the outer values that any input references.
 func (b *Binder) pullUnion(at syntax.Node, r *Relation, op *Union) (*Relation, []*expr.Node) {
 	own := Union{In: slices.Clone(op.In)}
 	found := make([][]*expr.Node, len(op.In))
@@ -200,11 +197,11 @@ func (b *Binder) pullUnion(at syntax.Node, r *Relation, op *Union) (*Relation, [
 	return &out, each.same
 }
 
-// each is what the query around has in the columns that some expressions speak of, every value once.
+// each contains the distinct values of the outer columns that some expressions reference.
 type each struct {
 	rows *Relation
-	ids  map[string]string // of a column around: its own
-	same []*expr.Node      // that a row around has these values
+	ids  map[string]string // maps outer columns to their copies
+	same []*expr.Node      // the conditions that match an outer row with these values
 }
 
 func (b *Binder) each(at syntax.Node, expressions []*expr.Node) *each {
@@ -234,7 +231,7 @@ func (b *Binder) each(at syntax.Node, expressions []*expr.Node) *each {
 				fail(at, "use CURRENT_TIMESTAMP instead", "this subquery cannot reference the processing-time attribute %s of the enclosing query", from.Name)
 			}
 			value, around := from.node(), expr.Column(name, from.Type)
-			if from.Type.Kind.Nested() { // it is found by its text
+			if from.Type.Kind.Nested() { // it is matched by its text
 				list, kept := Column{ID: b.id("list"), Type: from.Type}, Column{ID: b.id("each"), Type: from.Type}
 				columns, values = append(columns, list), append(values, value)
 				lists.calls = append(lists.calls, Call{Fn: "FIRST_VALUE", Column: list.ID, ID: kept.ID})
@@ -258,12 +255,12 @@ func (b *Binder) each(at syntax.Node, expressions []*expr.Node) *each {
 	return out
 }
 
-// of gives expressions that speak of the columns around over those that have their values.
+// of replaces the outer columns in expressions by their copies.
 func (e *each) of(expressions []*expr.Node) []*expr.Node { return renameAll(expressions, e.ids) }
 
-// ofEach has the rows that conditions choose stand once for each of those around that they
-// speak of, so that groups of them are of one. Where they compare columns by =, the columns
-// tell that; else rows are joined with the values around.
+// ofEach repeats the rows that conditions select for each referenced outer value, so that a group belongs to one such
+// value. If the conditions equate columns, those columns identify it. Otherwise the rows are joined with the outer
+// values.
 func (b *Binder) ofEach(at syntax.Node, in *Relation, conditions []*expr.Node) (*Relation, []*expr.Node) {
 	notAKey := func(c *expr.Node) bool { return !comparesColumn(c) || b.optimizes() && c.Args[0].Type.Kind.Nested() }
 	if !slices.ContainsFunc(conditions, notAKey) && !b.equatesTimes(in, conditions) {
@@ -314,8 +311,7 @@ func deterministic(r *Relation) bool {
 		!slices.ContainsFunc(r.Op.Inputs(), func(in *Relation) bool { return !deterministic(in) })
 }
 
-// evenOfNone is ofEach for aggregates without GROUP BY, which have a result also where no row is
-// chosen: a count of 0.
+// evenOfNone is ofEach for aggregates without GROUP BY, which have a result even for no rows, such as a count of 0.
 func (b *Binder) evenOfNone(at syntax.Node, in *Relation, conditions []*expr.Node, g *Group) (*Relation, []*expr.Node) {
 	each := b.each(at, conditions)
 	there := Column{ID: b.id("there"), Type: boolean}
@@ -329,7 +325,7 @@ func (b *Binder) evenOfNone(at syntax.Node, in *Relation, conditions []*expr.Nod
 	return b.joinOuterValues(at, Left, each, in, conditions)
 }
 
-// comparesColumn tells whether a condition is that a column equals something of the query around.
+// comparesColumn reports whether a condition equates a column with a value of the outer query.
 func comparesColumn(c *expr.Node) bool {
 	if c.Op != expr.OpCall || c.Name != "=" {
 		return false

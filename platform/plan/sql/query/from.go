@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
-// from binds what stands behind FROM.
+// from binds a FROM clause.
 func (b *Binder) from(t syntax.Table, outer *scope) (*Relation, *scope) {
 	switch t := t.(type) {
 	case nil:
@@ -28,7 +28,7 @@ func (b *Binder) from(t syntax.Table, outer *scope) (*Relation, *scope) {
 	case *syntax.TableQuery:
 		return b.renamed(t, b.query(t.Query, outer), t.As, t.Columns, "", outer)
 	case *syntax.TableCall:
-		if t.Name.Text == "UNNEST" { // of a list that stands there
+		if t.Name.Text == "UNNEST" { // without a left input
 			one, names := b.from(nil, outer)
 			return b.unnest(&syntax.Join{Kind: "CROSS"}, t, one, names, outer)
 		}
@@ -44,7 +44,7 @@ func (b *Binder) from(t syntax.Table, outer *scope) (*Relation, *scope) {
 	return nil, nil
 }
 
-// renamed gives a table the names of its alias.
+// renamed applies an alias and its column names to a table.
 func (b *Binder) renamed(at syntax.Node, r *Relation, as *syntax.Name, columns []syntax.Name, name string, outer *scope) (*Relation, *scope) {
 	if as != nil {
 		name = as.Text
@@ -56,7 +56,7 @@ func (b *Binder) renamed(at syntax.Node, r *Relation, as *syntax.Name, columns [
 		}
 		copied := *r
 		copied.Columns = slices.Clone(r.Columns)
-		if _, read := r.Op.(*Scan); read { // a table is read by its own names
+		if _, read := r.Op.(*Scan); read { // a scan keeps its own column names
 			values := make([]*expr.Node, len(r.Columns))
 			for i := range r.Columns {
 				values[i] = r.Columns[i].node()
@@ -93,7 +93,7 @@ func DistinctNames(columns []Column) []Column {
 	return columns
 }
 
-// named finds a table: of WITH, or of the catalog.
+// named resolves a WITH table or a catalog table.
 func (b *Binder) named(t *syntax.TableName) *Relation {
 	name := t.Parts[len(t.Parts)-1]
 	if len(t.Parts) == 1 {
@@ -171,7 +171,7 @@ func (b *Binder) commonTable(c *commonTable) *Relation {
 	return r
 }
 
-// scan reads a table; columns that it computes are computed behind it.
+// scan reads a table and then evaluates its computed columns.
 func (b *Binder) scan(t *Table) *Relation {
 	r := &Relation{Changes: t.Changes, Bounded: t.Bounded, Op: &Scan{Table: t}}
 	computed := false
@@ -249,7 +249,7 @@ func (b *Binder) tableCall(t *syntax.TableCall, outer *scope) *Relation {
 	return b.windowed(t, r, s, args, form)
 }
 
-// apply calls a function of a module.
+// apply binds a call of a table UDF.
 func (b *Binder) apply(t *syntax.TableCall, f *Function, outer *scope) *Relation {
 	if f.Value != nil {
 		fail(t.Name, "call the function in an expression, as in SELECT "+f.Name+"(…)", "%s is a scalar function, not a table function", f.Name)

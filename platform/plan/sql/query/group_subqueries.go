@@ -32,7 +32,7 @@ func (g *groups) subquery(e syntax.Expr, guards []*expr.Node) *expr.Node {
 	return g.queries[text][guard]
 }
 
-// asksAnew tells whether a query stands in an expression that is part of no key.
+// asksAnew reports whether an expression contains a subquery that is not part of a key.
 func (g *groups) asksAnew(e syntax.Expr) (found bool) {
 	walk(e, func(e syntax.Expr) bool {
 		found = found || isQuery(e) && g.queries[syntax.Text(e)] == nil

@@ -21,21 +21,21 @@ func isWindowPart(name string) bool {
 	return windowKinds[kind] != "" && windowParts["_"+part] != nil
 }
 
-// groups is what GROUP BY makes of a relation.
+// groups is the state of a GROUP BY clause that is being bound.
 type groups struct {
 	b      *Binder
 	inner  *scope // of the rows that are grouped
 	in     *Relation
 	keys   []key
-	sets   [][]int // of GROUPING SETS: numbers of keys; nil: one set of all
-	which  string  // the column that numbers them
+	sets   [][]int // the key numbers of each grouping set; nil: one set of all keys
+	which  string  // the column with the set number
 	setsAt int     // their offset in the script
 
 	window   *Window // of GROUP BY TUMBLE(…), whose columns are keys
-	of       string  // what that was written of
+	of       string  // the text of its arguments
 	byClock  bool    // the window is in processing time
 	columns  []Column
-	values   []*expr.Node // what is computed of the rows before they are grouped
+	values   []*expr.Node // the values that are computed before grouping
 	calls    []Call
 	results  []Column
 	computed map[string]string // value -> its column
@@ -74,7 +74,7 @@ func (b *Binder) groupBy(s *syntax.Select, in *Relation, names *scope) *groups {
 	return g
 }
 
-// key adds an expression of GROUP BY and gives its number.
+// key adds an expression of GROUP BY and returns its number.
 func (g *groups) key(e syntax.Expr) int {
 	refuseAggregates(e, "GROUP BY", "compute the aggregate in a subquery")
 	if l, ok := e.(*syntax.Literal); ok && l.Kind == "NUMBER" {
@@ -92,8 +92,7 @@ func (g *groups) key(e syntax.Expr) int {
 	return len(g.keys) - 1
 }
 
-// binder is that of expressions over the rows that are grouped. What queries in brackets give
-// is joined to these.
+// binder returns a binder for expressions over the ungrouped rows. Subqueries are joined to these rows.
 func (g *groups) binder() *scalar.Binder {
 	sb := g.b.binder(g.inner)
 	sb.Before = func(e syntax.Expr) (*expr.Node, *syntax.Error) {
@@ -105,7 +104,7 @@ func (g *groups) binder() *scalar.Binder {
 	return sb
 }
 
-// isQuery tells whether an expression is a query in brackets, or IN with one.
+// isQuery reports whether an expression is a subquery, or IN with a subquery.
 func isQuery(e syntax.Expr) bool {
 	if in, ok := e.(*syntax.In); ok {
 		return in.Query != nil
@@ -114,7 +113,7 @@ func isQuery(e syntax.Expr) bool {
 	return ok
 }
 
-// compute has a value computed before rows are grouped and gives its column.
+// compute adds a value that is computed before grouping, and returns its column.
 func (g *groups) compute(n *expr.Node) string {
 	text := n.String()
 	if id := g.computed[text]; id != "" {
@@ -131,7 +130,7 @@ func (g *groups) compute(n *expr.Node) string {
 	return c.ID
 }
 
-// apart computes what an aggregate reads: it is to see a key also where a grouping set leaves that out.
+// apart computes the argument of an aggregate, which must see a key even if a grouping set omits it.
 func (g *groups) apart(n *expr.Node) string {
 	if g.sets == nil || !slices.ContainsFunc(g.keys, func(k key) bool { return k.text == n.String() }) {
 		return g.compute(n)
@@ -145,7 +144,7 @@ func (g *groups) apart(n *expr.Node) string {
 	return g.computed[text]
 }
 
-// groupWindow is GROUP BY TUMBLE(time, size) and its kin: the older way to write windows.
+// groupWindow binds the legacy window syntax, such as GROUP BY TUMBLE(time, size).
 func (g *groups) groupWindow(c *syntax.Call) {
 	if g.window != nil {
 		fail(c, "", "GROUP BY supports only one window")
@@ -181,13 +180,13 @@ func (g *groups) groupWindow(c *syntax.Call) {
 	}
 }
 
-// parts of a group window, by the end of the function's name.
+// windowParts are the parts of a group window, by the suffix of the function's name.
 var windowParts = map[string]func(*Window) string{
 	"_START": func(w *Window) string { return w.Start }, "_END": func(w *Window) string { return w.End },
 	"_ROWTIME": func(w *Window) string { return w.Time }, "_PROCTIME": func(w *Window) string { return w.Time },
 }
 
-// before binds aggregates and keys. What is neither is made of them.
+// before binds aggregates and keys. All other expressions are composed of them.
 func (g *groups) before(e syntax.Expr) (*expr.Node, *syntax.Error) {
 	if c, ok := e.(*syntax.Call); ok {
 		if fn := aggregateOf(c); fn != "" {
@@ -231,19 +230,19 @@ func (g *groups) before(e syntax.Expr) (*expr.Node, *syntax.Error) {
 
 func (g *groups) keyNode(k key) *expr.Node {
 	t := k.column.Type
-	if g.sets != nil && !t.Nullable { // left out of a set it is NULL
+	if g.sets != nil && !t.Nullable { // it is NULL in a set that omits it
 		at := slices.IndexFunc(g.keys, func(o key) bool { return o.id == k.id })
 		t.Nullable = g.inSets(at) && slices.ContainsFunc(g.sets, func(set []int) bool { return !slices.Contains(set, at) })
 	}
 	return expr.Column(k.column.ID, t)
 }
 
-// inSets tells whether a key is in any of the sets; others are in each.
+// inSets reports whether any grouping set lists a key. The other keys belong to every set.
 func (g *groups) inSets(at int) bool {
 	return slices.ContainsFunc(g.sets, func(set []int) bool { return slices.Contains(set, at) })
 }
 
-// column is a column that * stands for, which has to be a key.
+// column binds a column of *, which must be a key.
 func (g *groups) column(at syntax.Node, n *expr.Node) *expr.Node {
 	for _, k := range g.keys {
 		if k.text == n.String() {
@@ -268,7 +267,7 @@ func (g *groups) windowPart(c *syntax.Call) *expr.Node {
 			}
 			n := g.in.Find(part(g.window)).node()
 			if suffix == "_ROWTIME" {
-				n.Type.Nullable = true // as it was declared when this was the only way
+				n.Type.Nullable = true // as declared when this was the only window syntax
 			}
 			return n
 		}
@@ -276,7 +275,7 @@ func (g *groups) windowPart(c *syntax.Call) *expr.Node {
 	return nil
 }
 
-// windowText is the time and the spans of a window, to compare.
+// windowText returns the time and the intervals of a window, for comparison.
 func (g *groups) windowText(c *syntax.Call) string {
 	kind, _, _ := strings.Cut(c.Name.Text, "_")
 	for _, a := range c.Args {
@@ -292,7 +291,7 @@ func first(args []syntax.Expr) syntax.Expr {
 	return args[0]
 }
 
-// build makes the relation of groups, once all aggregates are known.
+// build returns the grouped relation, once all aggregates are known.
 func (g *groups) build(*Relation) *Relation {
 	if len(g.queries) > 0 && !g.b.Options.Once {
 		g.in = g.b.optimize(g.in) // a subquery that becomes a window join preserves the window
@@ -301,7 +300,7 @@ func (g *groups) build(*Relation) *Relation {
 	if of := in.grouped; of != nil && g.sets == nil && g.bySession(of) {
 		in = of
 	}
-	if len(g.columns) == 0 { // COUNT(*) of everything
+	if len(g.columns) == 0 { // a global COUNT(*)
 		g.columns, g.values = []Column{{ID: g.b.id("one"), Type: boolean}}, []*expr.Node{expr.Literal(boolean, expr.Constant{Int: 1})}
 	}
 	if len(g.keys)+len(g.calls) == 0 { // a relation requires a column
@@ -361,8 +360,7 @@ func (b *Binder) grouped(in *Relation, keys []string, g *groups) *Relation {
 	return out
 }
 
-// groupedByParts groups by arrays, maps and rows: what is compared is their JSON, and the
-// value is that of the first row.
+// groupedByParts groups by arrays, maps and rows. It compares their JSON, and takes the value from the first row.
 func (b *Binder) groupedByParts(in *Relation, keys []string, g *groups) *Relation {
 	own := groups{b: b}
 	if g != nil {
@@ -402,7 +400,7 @@ func (b *Binder) groupedByParts(in *Relation, keys []string, g *groups) *Relatio
 	return b.calc(r, nil, columns, values)
 }
 
-// bySession tells whether the groups are the sessions themselves: of the same keys, each whole.
+// bySession reports whether each group is exactly one session, with the same keys.
 func (g *groups) bySession(r *Relation) bool {
 	w, of := r.Window, r.Op.(*Sessions).Keys
 	ends, others := 0, 0
@@ -428,7 +426,7 @@ func (g *groups) ofSessions(s *Sessions) *Relation {
 	out := &Relation{Bounded: s.In.Bounded, Op: op, Window: w}
 	var columns []Column
 	var values []*expr.Node
-	for i, c := range g.columns { // what is computed of the rows knows no session
+	for i, c := range g.columns { // values that are computed per row cannot read the session
 		if !inWindow(c.ID) {
 			columns, values = append(columns, c), append(values, g.values[i])
 		}

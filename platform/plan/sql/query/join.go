@@ -107,7 +107,7 @@ func (b *Binder) joinedTables(t *syntax.Join, kind string, l, r *Relation, parts
 	return out
 }
 
-// merged makes one column of each pair that USING names; it stands first, as * shows it.
+// merged combines each pair of USING columns into one column, which * lists first.
 func (b *Binder) merged(t *syntax.Join, out *Relation, ls, rs, both *scope, shared []syntax.Name) (*Relation, *scope) {
 	hidden := map[string]bool{}
 	var columns []Column
@@ -191,17 +191,17 @@ func (b *Binder) joined(at syntax.Node, kind string, l, r *Relation, parts []*ex
 	return j.Relation()
 }
 
-// foreign tells whether a part of a condition calls a function of a module, which a join does not know.
+// foreign reports whether a conjunct calls a UDF, which a join cannot evaluate.
 func (b *Binder) foreign(n *expr.Node, l, r *Relation) (found bool) {
 	n.Calls(func(*expr.Node) { found = true })
-	if found { // unless it is a key, which is computed before
+	if found { // unless it is a key, which is computed before the join
 		key, _, _ := Equality(n, l, r, b.zone())
 		found = key == nil
 	}
 	return found
 }
 
-// windowsOf tells whether rows meet only within one window.
+// windowsOf reports whether rows match only within one window.
 func windowsOf(l, r *Relation, keys [2][]*expr.Node) bool {
 	if l.Window == nil || r.Window == nil {
 		return false
@@ -264,12 +264,12 @@ func KeyIsExact(equality, key *expr.Node) bool {
 	return equality.Name != "=" || !key.Type.Kind.Approximate()
 }
 
-// keyAlike tells whether equal values of two types have equal keys.
+// keyAlike reports whether equal values of two types have equal keys.
 func keyAlike(a, b sqltype.Type) bool {
 	return a.Kind == b.Kind && a.Kind != sqltype.Char || a.Kind.Integer() && b.Kind.Integer() || a.Kind.Text() && b.Kind.Text() && a.Kind == b.Kind
 }
 
-// keyed gives expressions as columns.
+// keyed computes key expressions as columns.
 func (b *Binder) keyed(in *Relation, keys []*expr.Node) (*Relation, []string) {
 	var names []string
 	var more []Column

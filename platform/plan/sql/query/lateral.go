@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
-// lateral joins each row with what a query gives that speaks of the row.
+// lateral joins each row with the result of a correlated subquery.
 func (b *Binder) lateral(t *syntax.Join, right *syntax.TableQuery, l *Relation, ls, outer *scope) (*Relation, *scope) {
 	around := &scope{tables: ls.tables, outer: outer}
 	r := b.query(right.Query, around)
@@ -41,7 +41,7 @@ func (b *Binder) lateral(t *syntax.Join, right *syntax.TableQuery, l *Relation, 
 	return out, both
 }
 
-// topGroup is the group whose results a relation has; nil: there is none.
+// topGroup returns the aggregation that produces a relation's rows, or nil.
 func topGroup(r *Relation) *Group {
 	for {
 		switch op := r.Op.(type) {
@@ -66,7 +66,7 @@ func (s *scope) follow(r *Relation) {
 	}
 }
 
-// versions joins rows with what a table held at their time.
+// versions binds a temporal join.
 func (b *Binder) versions(t *syntax.Join, right *syntax.TableName, l *Relation, ls, outer *scope) (*Relation, *scope) {
 	at, err := b.binder(ls).Bind(right.AsOf)
 	if err != nil && b.isProcessingTimeOf(right, outer) {
@@ -115,11 +115,11 @@ func (b *Binder) versions(t *syntax.Join, right *syntax.TableName, l *Relation, 
 	return b.timed(t, op, l, r, ls, rs, outer, key)
 }
 
-// timed joins rows with what a table holds at a time, by a condition that names its whole key.
+// timed joins rows with a version of a table, by a condition that covers its whole key.
 func (b *Binder) timed(t *syntax.Join, op *Versions, l, r *Relation, ls, rs, outer *scope, key []string) (*Relation, *scope) {
 	both := &scope{tables: append(slices.Clone(ls.tables), rs.tables...), outer: outer}
 	var keys [2][]*expr.Node
-	var equalities, rest []*expr.Node // the conditions of keys, and the others
+	var equalities, rest []*expr.Node // the key conditions, and the others
 	var hint string                   // why an equality is not a key
 	if t.On == nil {
 		fail(t, "specify the join condition in an ON clause", "a join with FOR SYSTEM_TIME AS OF requires an ON clause")
@@ -175,14 +175,14 @@ func (b *Binder) timed(t *syntax.Join, op *Versions, l, r *Relation, ls, rs, out
 	return out, both
 }
 
-// unnest gives each row once for each element of one of its columns.
+// unnest emits each row once per element of one of its columns.
 func (b *Binder) unnest(t *syntax.Join, call *syntax.TableCall, l *Relation, ls, outer *scope) (*Relation, *scope) {
 	if len(call.Args) != 1 || call.Args[0].Value == nil || t.Kind != "CROSS" && t.Kind != "LEFT" && t.Kind != "INNER" {
 		fail(call, "use CROSS JOIN UNNEST(column) AS t (name), or LEFT JOIN … ON TRUE", "UNNEST takes one argument")
 	}
 	n := must(b.binder(ls).Bind(call.Args[0].Value))
 	in, columns := b.keyed(l, []*expr.Node{n})
-	if n.Op == expr.OpColumn && isOuter(n.Name) { // a list of the query around
+	if n.Op == expr.OpColumn && isOuter(n.Name) { // an array of the outer query
 		list := Column{ID: b.id("list"), Type: n.Type}
 		in, columns = b.extend(l, []Column{list}, []*expr.Node{n}), []string{list.ID}
 	}
@@ -231,7 +231,7 @@ func (b *Binder) unnest(t *syntax.Join, call *syntax.TableCall, l *Relation, ls,
 	return out, both
 }
 
-// scanOf gives the table that a relation reads as it is, but for columns; nil: it is no such.
+// scanOf returns the scan that a relation passes through apart from projections, or nil.
 func scanOf(r *Relation) *Scan {
 	scan, _ := r.Op.(*Scan)
 	if calc, ok := r.Op.(*Calc); ok {
@@ -240,7 +240,7 @@ func scanOf(r *Relation) *Scan {
 	return scan
 }
 
-// keyOfTable are the columns that are the key of a table that is read as it is; none: there is none.
+// keyOfTable returns the primary key columns of a table that a relation passes through, if any.
 func keyOfTable(r *Relation) []string {
 	scan := scanOf(r)
 	if scan == nil {
@@ -257,8 +257,8 @@ func keyOfTable(r *Relation) []string {
 	return out
 }
 
-// versionsOf takes the newest row of each key for what it was made of: every row is a
-// version of its key. Nil: the relation is no such thing.
+// versionsOf returns the input and the key of a relation that keeps the latest row per key, because each input row is a
+// version of its key. It returns nil for other relations.
 func (b *Binder) versionsOf(r *Relation) (rows *Relation, key []string) {
 	switch op := r.Op.(type) {
 	case *Rank:

@@ -9,7 +9,7 @@ import (
 // NoTTL is the TTL of a hint of 0, which disables the TTL of the script.
 const NoTTL = -1
 
-// living binds FROM, whose joins keep rows for as long as a hint of the query says.
+// living binds a FROM clause whose joins use the query's STATE_TTL hint.
 func (b *Binder) living(s *syntax.Select, outer *scope) (*Relation, *scope) {
 	before := b.selecting
 	defer func() { b.selecting = before }()
@@ -25,7 +25,7 @@ func (b *Binder) living(s *syntax.Select, outer *scope) (*Relation, *scope) {
 	return b.from(s.From, outer)
 }
 
-// lifetime is what the hint of a query says of a table, in milliseconds; 0: nothing.
+// lifetime returns the TTL that a query's hint sets for a table, in milliseconds, or 0.
 func (b *Binder) lifetime(s *syntax.Select, t syntax.Table) int64 {
 	if s == nil {
 		return 0
@@ -46,7 +46,7 @@ func (b *Binder) lifetime(s *syntax.Select, t syntax.Table) int64 {
 	return 0
 }
 
-// names tells whether a table, or one that is joined in it, has a name.
+// names reports whether a table, or any table in a join, has the given name.
 func names(t syntax.Table, name string) bool {
 	if j, ok := t.(*syntax.Join); ok {
 		return names(j.Left, name) || names(j.Right, name)

@@ -14,8 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// matcher binds the expressions of MATCH_RECOGNIZE: what they read of the rows of a
-// variable becomes a reference.
+// matcher binds the expressions of MATCH_RECOGNIZE. Each access to the rows of a variable becomes a reference.
 type matcher struct {
 	b         *Binder
 	rows      *scope
@@ -89,7 +88,7 @@ func isRowTime(e syntax.Expr) bool {
 	return ok && c.Name.Text == "MATCH_ROWTIME"
 }
 
-// pattern reads variables, their conditions, and where the next match may begin.
+// pattern binds the variables, their conditions and the AFTER MATCH strategy.
 func (m *matcher) pattern(t *syntax.Match, spec *match.Config) {
 	m.rejectGreedyEnd(t.Pattern)
 	m.sequence(t.Pattern)
@@ -118,7 +117,7 @@ func (m *matcher) pattern(t *syntax.Match, spec *match.Config) {
 			fail(t.Within, "", "the WITHIN interval must be positive")
 		}
 	}
-	spec.Skip = match.ToNextRow // as Flink does where nothing is said
+	spec.Skip = match.ToNextRow // Flink's default
 	if s := t.Skip; s != nil {
 		spec.Skip = map[string]string{"PAST LAST ROW": match.PastLastRow, "TO NEXT ROW": match.ToNextRow, "TO FIRST": match.ToFirst, "TO LAST": match.ToLast}[s.Where]
 		if s.Variable.Text != "" {
@@ -137,7 +136,7 @@ func (m *matcher) binder() *scalar.Binder {
 
 func (m *matcher) bind(e syntax.Expr) *expr.Node { return must(m.binder().Bind(e)) }
 
-// Column implements scalar.Scope: a column is that of the last row of its variable.
+// Column implements scalar.Scope. A column refers to the last row of its variable.
 func (m *matcher) Column(parts []syntax.Name) (*expr.Node, *syntax.Error) {
 	variable, parts := m.splitVariable(parts)
 	fields := parts[1:]
@@ -250,7 +249,7 @@ func (m *matcher) operand(e syntax.Expr) (variable int, column *expr.Node) {
 	return scope.variable, expr.Column(ids[0], n.Type)
 }
 
-// aggregate is over all rows of the one variable that the argument names.
+// aggregate binds an aggregate over all rows of the one variable that its argument names.
 func (m *matcher) aggregate(c *syntax.Call, fn string) *expr.Node {
 	if c.Filter != nil {
 		fail(c.Filter, "use CASE WHEN … THEN value END as the argument", "FILTER is not supported in MATCH_RECOGNIZE")

@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
-// placeFunctions are those of a row's place; ahead: they need the rows behind it too;
-// ranks: without an order they mean nothing.
+// placeFunctions depend on a row's position. ahead marks those that read later rows, and ranks those that require an
+// order.
 var placeFunctions = map[string]struct {
 	result sqltype.Kind
 	ahead  bool
@@ -24,7 +24,7 @@ var placeFunctions = map[string]struct {
 	"PERCENT_RANK": {sqltype.Double, true, true}, "CUME_DIST": {sqltype.Double, true, true}, "LAG": {sqltype.Null, false, false}, "LEAD": {sqltype.Null, true, false},
 }
 
-// over is a window function, bound over the rows that it will see.
+// over is a window function that is bound over its input rows.
 type over struct {
 	at        *syntax.Call
 	fn        string
@@ -44,7 +44,7 @@ type over struct {
 	constants Call // the separator or the fractions of an aggregate
 }
 
-// over notes a window function; its column is there once number has run.
+// over registers a window function. Its column exists after number has run.
 func (x *selection) over(c *syntax.Call) *expr.Node {
 	w := x.window(c.Over, nil)
 	o := over{at: c, fn: c.Name.Text, sorts: w.Order, rows: w.Rows, frame: Frame{Preceding: -1}}
@@ -66,7 +66,7 @@ func (x *selection) over(c *syntax.Call) *expr.Node {
 	x.frame(&o, w)
 	o.window += "|" + w.Frame
 	x.arguments(&o)
-	for _, known := range x.overs { // the same once more
+	for _, known := range x.overs { // a repeated call
 		if known.text() == o.text() {
 			return expr.Column(known.id, known.typ)
 		}
@@ -87,7 +87,7 @@ func direction(s syntax.Order) string {
 	return text
 }
 
-// window gives a window with what it has from the one that it names; above are those that name it.
+// window merges a window with the named window that it extends. above lists the windows that reference it.
 func (x *selection) window(w *syntax.Over, above []string) *syntax.Over {
 	if w.Name == nil {
 		return w
@@ -155,8 +155,8 @@ func (x *selection) frame(o *over, w *syntax.Over) {
 	}
 }
 
-// distance is how far an end of a frame lies from the row: rows, or what the values by
-// which these are ordered differ by. If the bound excludes the row, a part of a day between dates is rounded up.
+// distance returns the offset of a frame bound from the row, in rows or as a difference of sort values. If the bound
+// excludes the row, a part of a day between dates is rounded up.
 func (x *selection) distance(o *over, b *syntax.Bound, excludesRow bool) int64 {
 	if b.By == nil {
 		return 0
@@ -265,7 +265,7 @@ func (x *selection) arguments(o *over) {
 	}
 }
 
-// neighbour is LAG(x, distance, default) and LEAD.
+// neighbour binds LAG(x, distance, default) and LEAD.
 func (x *selection) neighbour(o *over, args []syntax.Expr) {
 	if len(args) < 1 || len(args) > 3 {
 		fail(o.at, "", "%s takes a value, an optional offset and an optional default", o.fn)
@@ -295,7 +295,7 @@ func (x *selection) neighbour(o *over, args []syntax.Expr) {
 	}
 }
 
-// number adds the columns that window functions give: one operator for all of a window.
+// number adds the results of window functions, with one operator per window.
 func (x *selection) number(in *Relation) *Relation {
 	done := map[string]bool{}
 	for i := range x.overs {
@@ -311,7 +311,7 @@ func (x *selection) number(in *Relation) *Relation {
 	return in
 }
 
-// ranked numbers rows as they change: a later row can move those before it.
+// ranked numbers rows with updates, because a later row can displace earlier ones.
 func (x *selection) ranked(in *Relation, o *over) *Relation {
 	op := &Rank{Number: o.id, AtEnd: x.Options.Once}
 	in, op.Keys = x.partitioned(in, o)
@@ -327,7 +327,7 @@ func (x *selection) ranked(in *Relation, o *over) *Relation {
 			c.Time = c.Time && (c.ID == w.Time || !x.optimizes())
 		}
 	}
-	// The last row of a key by time: one that comes later with the same time takes its place.
+	// Keep the last row per key by time. A later row with the same time replaces it.
 	op.LastWins = len(op.Order) == 1 && op.Order[0].Descending && in.Find(op.Order[0].Column).Time || x.latestFirst(in, op.Order)
 	x.rankByTime(out, op)
 	return out
@@ -350,7 +350,7 @@ func (x *selection) orderedBy(in *Relation, o *over) (*Relation, []Sort) {
 	return in, x.sorts(o.sorts, func(syntax.Expr) string { i++; return by[i] })
 }
 
-// windowed adds what all functions of one window give.
+// windowed adds the results of all functions over one window.
 func (x *selection) windowed(in *Relation, window string) *Relation {
 	var all []*over
 	for i := range x.overs {
@@ -364,7 +364,7 @@ func (x *selection) windowed(in *Relation, window string) *Relation {
 	in = x.settled(in, op.Keys)
 	in, op.Order = x.orderedBy(in, first)
 	if !x.Options.Once {
-		// In the order of their time rows have final results. All others are corrected.
+		// Rows that are ordered by time have final results. Other results are updated.
 		ahead := slices.ContainsFunc(all, func(o *over) bool { return placeFunctions[o.fn].ahead })
 		if !ahead {
 			in = x.inProcessingTime(in, op.Order)
@@ -399,7 +399,7 @@ func (x *selection) windowed(in *Relation, window string) *Relation {
 	return x.split(in, op, results)
 }
 
-// settled has rows that others may take back wait for the end of the input, if there is one.
+// settled holds back the rows of a changelog until the end of the input, in batch mode.
 func (b *Binder) settled(in *Relation, keys []string) *Relation {
 	if !in.Changes || !b.Options.Once {
 		return in
@@ -407,7 +407,7 @@ func (b *Binder) settled(in *Relation, keys []string) *Relation {
 	return &Relation{Columns: in.Columns, Bounded: in.Bounded, Window: in.Window, Op: &Rank{In: in, Keys: keys, First: 1, AtEnd: true}}
 }
 
-// split takes the functions of a place apart from aggregates, whose frame is another.
+// split separates position functions from aggregates, which have another frame.
 func (x *selection) split(in *Relation, op *Over, results []Column) *Relation {
 	of := func(in *Relation, o *Over, ids func(Column) bool) *Relation {
 		o.In = in
@@ -445,8 +445,7 @@ func (x *selection) split(in *Relation, op *Over, results []Column) *Relation {
 	return in
 }
 
-// pushRank takes bounds of a row number out of a condition, to have no more rows
-// ranked than are wanted.
+// pushRank extracts bounds on a row number from a condition, so that only the required rows are ranked.
 func (b *Binder) pushRank(in *Relation, where *expr.Node) *expr.Node {
 	var rest []*expr.Node
 	taken := false
@@ -471,7 +470,7 @@ func boundsRank(in *Relation, c *expr.Node) bool {
 	return r != nil && r.Restrict(Rename(c, map[string]string{c.Args[0].Name: r.Number}))
 }
 
-// rankOf finds the rank that numbers a column, through what only passes it on.
+// rankOf returns the rank that produces a column, looking through operations that only pass it on.
 func rankOf(r *Relation, id string) *Rank {
 	switch op := r.Op.(type) {
 	case *Rank:

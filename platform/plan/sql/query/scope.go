@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// scope is the tables whose columns an expression may name.
+// scope contains the tables whose columns an expression can reference.
 type scope struct {
 	tables []visible
 	outer  *scope
@@ -20,7 +20,7 @@ type scope struct {
 type visible struct {
 	name    string
 	columns []Column
-	// merged are columns that USING and NATURAL made one with another: a bare name means that one.
+	// merged contains the columns that USING or NATURAL has merged. An unqualified name means the merged column.
 	merged map[string]bool
 	// natural is set for the common columns of a NATURAL JOIN, whose unqualified names are ambiguous in Flink.
 	natural bool
@@ -34,7 +34,7 @@ func scopeOf(r *Relation, name string, outer *scope) *scope {
 	return &scope{tables: []visible{{name: name, columns: r.Visible()}}, outer: outer}
 }
 
-// outerPrefix marks columns of the query around.
+// outerPrefix marks columns of the outer query.
 const outerPrefix = "\x00outer."
 
 // Column implements scalar.Scope.

@@ -45,7 +45,7 @@ func (b *Binder) query(q *syntax.Query, outer *scope) *Relation {
 	return b.ordered(q, b.extend(r, more, values), order)
 }
 
-// position reads ORDER BY 2: the index of a column.
+// position returns the column index for an ordinal, as in ORDER BY 2.
 func position(at *syntax.Literal, n *expr.Node, columns int) int {
 	number, whole := integer(n)
 	if !whole || number < 1 || number > int64(columns) {
@@ -54,8 +54,8 @@ func position(at *syntax.Literal, n *expr.Node, columns int) int {
 	return int(number) - 1
 }
 
-// unread binds the queries of WITH that nobody asked for: what is wrong with one is said all the same.
-// It starts with the last one, which can read the others.
+// unread binds the unreferenced WITH queries to report their errors. It starts with the last one, which can read the
+// others.
 func (b *Binder) unread(q *syntax.Query, first int) {
 	for i := range slices.Backward(q.With) {
 		if !b.read[&q.With[i]] {
@@ -90,7 +90,7 @@ func (b *Binder) body(body syntax.Body, outer *scope) *Relation {
 	return nil
 }
 
-// values makes rows of constants, and of what a query around has.
+// values binds rows of constants and of outer columns.
 func (b *Binder) values(v *syntax.Values, outer *scope) *Relation {
 	r := &Relation{Bounded: true}
 	var rows [][]*expr.Node
@@ -135,7 +135,7 @@ func (b *Binder) values(v *syntax.Values, outer *scope) *Relation {
 	return r
 }
 
-// cast gives a value another type, where it has not that one already.
+// cast converts a value to a type, unless it already has that type.
 func (b *Binder) cast(at syntax.Node, n *expr.Node, to sqltype.Type) *expr.Node {
 	if n.Type.Same(to) {
 		return n
@@ -220,7 +220,7 @@ func (b *Binder) setOperation(o *syntax.SetOperation, outer *scope) *Relation {
 	return out
 }
 
-// counted gives the rows of INTERSECT and EXCEPT from how often they are on each side.
+// counted derives the rows of INTERSECT and EXCEPT from their counts on each side.
 func (b *Binder) counted(o *syntax.SetOperation, all *Relation, n int) *Relation {
 	g := &groups{b: b, computed: map[string]string{}, known: map[string]*expr.Node{}}
 	var keys []string
@@ -250,7 +250,7 @@ func (b *Binder) counted(o *syntax.SetOperation, all *Relation, n int) *Relation
 	return &Relation{Columns: r.Columns, Changes: r.Changes, Bounded: r.Bounded, Op: &Repeat{In: r, Times: id}}
 }
 
-// distinct has each row once.
+// distinct removes duplicate rows.
 func (b *Binder) distinct(in *Relation) *Relation {
 	var keys []string
 	for _, c := range in.Visible() {
@@ -264,7 +264,7 @@ func (b *Binder) distinct(in *Relation) *Relation {
 	return b.grouped(in, keys, nil)
 }
 
-// sorts are the columns of ORDER BY.
+// sorts returns the columns of ORDER BY.
 func (b *Binder) sorts(order []syntax.Order, bind func(syntax.Expr) string) []Sort {
 	var out []Sort
 	for _, o := range order {
@@ -280,7 +280,7 @@ func (b *Binder) sorts(order []syntax.Order, bind func(syntax.Expr) string) []So
 // ordered applies ORDER BY, LIMIT and OFFSET.
 func (b *Binder) ordered(q *syntax.Query, r *Relation, order []Sort) *Relation {
 	if q.Limit == nil && q.Skip == nil && (len(q.Order) == 0 || b.depth > 1) {
-		return r // the order of a query in brackets means nothing
+		return r // the order of a subquery has no effect
 	}
 	number := func(e syntax.Expr, what string) int64 {
 		if e == nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// selection is a SELECT while it is bound. All expressions are bound first, over what
-// aggregation and numbering will give; then the relations are built below them.
+// selection is a SELECT that is being bound. All expressions are bound first, over the future results of aggregates and
+// window functions. The relations below them are built afterward.
 type selection struct {
 	*Binder
 	names  *scope // of FROM
@@ -30,13 +30,12 @@ type selection struct {
 
 // item is a column of the result.
 type item struct {
-	value syntax.Expr // nil: it was * and is bound
+	value syntax.Expr // nil for a column of *, which is already bound
 	name  string
 	node  *expr.Node
 }
 
-// selection binds SELECT. Order is ORDER BY of the query around, which may name what
-// is not selected.
+// selection binds SELECT. order is the ORDER BY of the enclosing query, which can name columns that are not selected.
 func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order) (*Relation, []Sort) {
 	defer func(before *Relation) { b.around = before }(b.around)
 	if b.optimizes() && outer == nil {
@@ -118,7 +117,7 @@ func (x *selection) binder() *scalar.Binder {
 
 func (x *selection) bind(e syntax.Expr) *expr.Node { return must(x.binder().Bind(e)) }
 
-// before binds what scalar expressions do not know.
+// before binds the expressions that package scalar does not handle.
 func (x *selection) before(sb *scalar.Binder, e syntax.Expr) (*expr.Node, *syntax.Error) {
 	if c, ok := e.(*syntax.Call); ok && c.Over != nil {
 		x.overCalls++
@@ -170,7 +169,7 @@ func (x *selection) storable(s *syntax.Select, it *item) {
 	}
 }
 
-// items are the columns of SELECT, with those that * stands for.
+// items returns the select list with * expanded.
 func (x *selection) items(s *syntax.Select) []item {
 	var out []item
 	for i, it := range s.Items {
@@ -203,7 +202,7 @@ func (x *selection) items(s *syntax.Select) []item {
 	return numbered(out)
 }
 
-// numbered gives columns of * a number where one before them has their name.
+// numbered appends a number to each column of * whose name is already taken.
 func numbered(items []item) []item {
 	taken := map[string]bool{}
 	for _, it := range items {
@@ -222,7 +221,7 @@ func numbered(items []item) []item {
 	return items
 }
 
-// fields are those of a row, for row.*.
+// fields expands row.*.
 func (x *selection) fields(star *syntax.Star) []item {
 	if len(star.Table) == 0 {
 		fail(star, "", "* cannot be expanded because it does not match any table")
@@ -238,7 +237,7 @@ func (x *selection) fields(star *syntax.Star) []item {
 	return out
 }
 
-// orderNodes binds ORDER BY: names of the result first, then what it was made of.
+// orderNodes binds ORDER BY. Result columns take precedence over input columns.
 func (x *selection) orderNodes(s *syntax.Select, items []item, order []syntax.Order) []*expr.Node {
 	var out []*expr.Node
 	sb := x.binder()
@@ -262,7 +261,7 @@ func (x *selection) orderNodes(s *syntax.Select, items []item, order []syntax.Or
 	return out
 }
 
-// project computes the columns of the result, and those that only its order needs.
+// project computes the result columns, and those that only ORDER BY requires.
 func (x *selection) project(s *syntax.Select, in *Relation, items []item, order []syntax.Order, sorted []*expr.Node) (*Relation, []Sort) {
 	var columns []Column
 	var values []*expr.Node
@@ -270,7 +269,7 @@ func (x *selection) project(s *syntax.Select, in *Relation, items []item, order 
 	add := func(name string, n *expr.Node) string {
 		c := Column{Name: name, Type: n.Type}
 		if n.Op == expr.OpColumn && !taken[n.Name] && !isOuter(n.Name) {
-			c.ID = n.Name // it goes on as what it is
+			c.ID = n.Name // it is passed through
 		} else {
 			c.ID = x.id(name)
 		}
@@ -286,7 +285,7 @@ func (x *selection) project(s *syntax.Select, in *Relation, items []item, order 
 		at[it.node.String()] = add(it.name, it.node)
 	}
 	if w := in.Window; !s.Distinct || x.optimizes() && w != nil && taken[w.Start] && taken[w.End] {
-		for _, c := range in.Columns { // what tells the window of a row goes on unseen
+		for _, c := range in.Columns { // the window columns are passed on as hidden columns
 			if w != nil && (c.ID == w.Start || c.ID == w.End || c.ID == w.Time) && !taken[c.ID] {
 				add("", c.node())
 			}

@@ -12,7 +12,7 @@ import (
 // maxSets bounds the groupings of one query: CUBE doubles them with each column.
 const maxSets = 256
 
-// grouping reads GROUPING SETS, CUBE and ROLLUP. Keys beside them are in every set.
+// grouping binds GROUPING SETS, CUBE and ROLLUP. Keys outside them are in every set.
 func (g *groups) grouping(c *syntax.Call) {
 	sets := g.setsOf(c)
 	g.setsAt = c.At().From
@@ -23,7 +23,7 @@ func (g *groups) grouping(c *syntax.Call) {
 		g.sets = sets
 		return
 	}
-	var both [][]int // each set of one with each of the other
+	var both [][]int // the cross product of the sets
 	for _, a := range g.sets {
 		for _, b := range sets {
 			both = append(both, slices.Concat(a, b))
@@ -32,7 +32,7 @@ func (g *groups) grouping(c *syntax.Call) {
 	g.sets = both
 }
 
-// setsOf are the groupings that one of them stands for, as numbers of keys.
+// setsOf expands GROUPING SETS, CUBE or ROLLUP to lists of key numbers.
 func (g *groups) setsOf(c *syntax.Call) (out [][]int) {
 	var parts [][]int
 	for _, a := range c.Args {
@@ -83,7 +83,7 @@ func isGrouping(name string) bool {
 	return name == "GROUPING SETS" || name == "CUBE" || name == "ROLLUP"
 }
 
-// unionOfSets has each row once for every set, with NULL for the keys that the set leaves out.
+// unionOfSets repeats each row for every set, with NULL for the keys that the set omits.
 func (g *groups) unionOfSets(rows *Relation, ids []string) *Relation {
 	inSets := map[int]bool{}
 	for _, set := range g.sets {
@@ -177,7 +177,7 @@ func (g *groups) withTotals(sets *Relation, totals []int) *Relation {
 	return &Relation{Columns: columns, Changes: sets.Changes, Bounded: sets.Bounded, Op: u}
 }
 
-// setNumber is the column that tells which of GROUPING SETS a group is of.
+// setNumber returns the column that identifies the grouping set of a group.
 func (g *groups) setNumber() string {
 	if g.which == "" {
 		g.which = g.b.id("grouping")

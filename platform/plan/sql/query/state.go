@@ -7,11 +7,11 @@ import (
 
 // Stateful is a Catalog that exposes operator state as tables.
 type Stateful interface {
-	// State gives it as of the last checkpoint, or of the one or the savepoint that is named.
+	// State returns the state as of the last checkpoint, or of the named checkpoint or savepoint.
 	State(pipeline, operator, at string) (*Table, error)
 }
 
-// state reads STATE('pipeline', 'operator') and FOR SYSTEM_TIME AS OF behind it.
+// state binds STATE('pipeline', 'operator') and its FOR SYSTEM_TIME AS OF clause.
 func (b *Binder) state(t *syntax.TableCall) *Relation {
 	const form = "use STATE('pipeline', 'operator'), optionally followed by FOR SYSTEM_TIME AS OF with a checkpoint number, or a " +
 		"savepoint ID such as 's1'"

@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
-// where keeps the rows for which a condition is true. Queries in it become joins.
+// where keeps the rows for which a condition is true. Its subqueries become joins.
 func (b *Binder) where(in *Relation, names *scope, e syntax.Expr) *Relation {
 	conditions := parts(e)
 	if b.optimizes() && containsQuery(e) {
@@ -66,7 +66,7 @@ func containsQuery(e syntax.Expr) (found bool) {
 	return found
 }
 
-// parts are the parts of a condition as it was written.
+// parts returns the conjuncts of a condition as it was written.
 func parts(e syntax.Expr) []syntax.Expr { return appendParts(nil, e) }
 
 func appendParts(all []syntax.Expr, e syntax.Expr) []syntax.Expr {
@@ -80,7 +80,7 @@ func appendParts(all []syntax.Expr, e syntax.Expr) []syntax.Expr {
 	return all
 }
 
-// semi makes a join of EXISTS and IN with a query; false if the condition is neither.
+// semi converts EXISTS or IN with a subquery to a join. It returns false for other conditions.
 func (b *Binder) semi(in *Relation, names *scope, e syntax.Expr) (*Relation, bool) {
 	if b.optimizes() {
 		e = countAsExists(e)
@@ -116,7 +116,7 @@ func (b *Binder) semi(in *Relation, names *scope, e syntax.Expr) (*Relation, boo
 		in = left.computed(b, in, nil)
 		for _, equal := range compared {
 			if kind == "anti" && equal.Type.Nullable {
-				equal = b.call(e, "IS NOT FALSE", equal) // what may be equal is not out
+				equal = b.call(e, "IS NOT FALSE", equal) // an unknown comparison counts as a match
 			}
 			if _, readsOthers := reads(equal, r); b.Options.Maintained && !readsOthers && isTemporal(equal) {
 				r = b.filter(r, equal)
@@ -130,7 +130,7 @@ func (b *Binder) semi(in *Relation, names *scope, e syntax.Expr) (*Relation, boo
 	return in, false
 }
 
-// compared are the comparisons of IN with the columns of its query.
+// compared returns the comparisons of IN with the columns of its subquery.
 func (b *Binder) compared(e *syntax.In, r *Relation, bind func(syntax.Expr) *expr.Node) []*expr.Node {
 	values := []syntax.Expr{e.Value}
 	if items, ok := e.Value.(*syntax.Items); ok && items.Kind == "ROW" {
@@ -147,7 +147,7 @@ func (b *Binder) compared(e *syntax.In, r *Relation, bind func(syntax.Expr) *exp
 	for i, v := range values {
 		comparison := b.compare(v, by, bind(v), columns[i].node())
 		if all := complements[by]; e.Not && all != "" && b.optimizes() && comparison.Args[0].Type.Kind.Approximate() {
-			comparison = b.call(v, "NOT", b.call(v, all, comparison.Args...)) // no order holds for NaN
+			comparison = b.call(v, "NOT", b.call(v, all, comparison.Args...)) // NaN is unordered
 		}
 		out = append(out, comparison)
 	}
@@ -157,8 +157,7 @@ func (b *Binder) compared(e *syntax.In, r *Relation, bind func(syntax.Expr) *exp
 // complements are the opposites of the ordering comparisons. The parser reads x > ALL (…) as NOT x <= ANY (…).
 var complements = map[string]string{"<": ">=", "<=": ">", ">": "<=", ">=": "<"}
 
-// mark is EXISTS, or IN with a query, that stands among other conditions or values: a
-// column tells what it is for each row.
+// mark is an EXISTS or IN subquery within a larger expression. A column holds its result for each row.
 type mark struct {
 	at         syntax.Node
 	rows       *Relation
@@ -169,7 +168,7 @@ type mark struct {
 	node       *expr.Node
 }
 
-// mark binds such an expression; nil: it is none.
+// mark binds such an expression. It returns nil for any other.
 func (b *Binder) mark(names *scope, e syntax.Expr, guards []*expr.Node, bind func(syntax.Expr) *expr.Node) *mark {
 	m := &mark{at: e, guards: guards}
 	t, not := boolean, false
@@ -205,8 +204,7 @@ func (b *Binder) mark(names *scope, e syntax.Expr, guards []*expr.Node, bind fun
 	return m
 }
 
-// marked adds the column of a mark: rows that have a partner have TRUE, others FALSE, or
-// NULL where one may be equal and nobody knows.
+// marked adds the column of a mark: TRUE for a row with a match, NULL if a comparison is unknown, and otherwise FALSE.
 func (b *Binder) marked(in *Relation, m *mark) *Relation {
 	if m.rows == nil { // the result is a constant
 		return in
@@ -238,7 +236,7 @@ func (b *Binder) marked(in *Relation, m *mark) *Relation {
 	if !found.Type.Nullable {
 		part(rest, expr.Constant{})
 	} else {
-		// Equal, or perhaps: no comparison is FALSE.
+		// Equal or unknown: no comparison is FALSE.
 		perhaps := slices.Concat(guard, m.conditions)
 		test := "IS NOT FALSE"
 		if b.optimizes() && len(m.compared) == 1 {
@@ -257,7 +255,7 @@ func (b *Binder) marked(in *Relation, m *mark) *Relation {
 	return out
 }
 
-// single is a query that stands for one value, before it is joined.
+// single is a scalar subquery before it is joined.
 type single struct {
 	at         *syntax.Subquery
 	rows       *Relation // nil if node does not require a join
@@ -265,11 +263,11 @@ type single struct {
 	guards     []*expr.Node
 	column     string // in its rows; empty if node reads them directly
 	node       *expr.Node
-	counted    bool // without rows it is 0 and not NULL
+	counted    bool // it is 0 instead of NULL for an empty input
 	id         string
 }
 
-// single binds a query that stands for one value.
+// single binds a scalar subquery.
 func (b *Binder) single(names *scope, q *syntax.Subquery, guards []*expr.Node) single {
 	r := b.query(q.Query, names)
 	columns := r.Visible()
@@ -292,7 +290,7 @@ func (b *Binder) single(names *scope, q *syntax.Subquery, guards []*expr.Node) s
 		n.calls, n.results = []Call{{Fn: "SINGLE_VALUE", Column: value.ID, ID: result.ID}}, []Column{result}
 		r, value = b.grouped(r, nil, n), result
 	}
-	sparse, _ := resultOf(r, value.ID) // to lack the row is NULL, too
+	sparse, _ := resultOf(r, value.ID) // a missing row also yields NULL
 	if b.optimizes() && nullOnEmpty(r, value.ID) {
 		sparse = topGroup(r)
 	}
@@ -313,7 +311,7 @@ func (b *Binder) omitEmpty(g *Group) (done func()) {
 	return func() { b.sparse = before }
 }
 
-// withSingle joins the one value that a query gives.
+// withSingle joins the value of a scalar subquery.
 func (b *Binder) withSingle(in *Relation, s *single) *Relation {
 	if s.rows == nil {
 		return in
@@ -331,8 +329,7 @@ func (b *Binder) withSingle(in *Relation, s *single) *Relation {
 	return b.extend(out, []Column{{ID: s.id, Type: n.Type}}, []*expr.Node{n})
 }
 
-// resultOf gives the group of everything whose result a column is as it is, and its function;
-// nil: there is none.
+// resultOf returns the global aggregation whose unmodified result a column is, and its function, or else nil.
 func resultOf(r *Relation, id string) (*Group, string) {
 	switch op := r.Op.(type) {
 	case *Calc:
@@ -366,7 +363,7 @@ func nullOnEmpty(r *Relation, id string) bool {
 	return false
 }
 
-// alwaysOne tells whether a relation has one row whatever there is: aggregates of everything.
+// alwaysOne reports whether a relation always has exactly one row, as a global aggregation does.
 func alwaysOne(r *Relation) bool {
 	for {
 		calc, ok := r.Op.(*Calc)
@@ -380,7 +377,7 @@ func alwaysOne(r *Relation) bool {
 	}
 }
 
-// oneRow tells whether a relation has one row at most.
+// oneRow reports whether a relation has at most one row.
 func oneRow(r *Relation) bool {
 	g, ok := r.Op.(*Group)
 	return ok && len(g.Keys) == 0

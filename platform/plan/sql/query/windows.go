@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// windowKinds are the functions that give windows, and what they want.
+// windowKinds maps the window table functions to their usage.
 var windowKinds = map[string]string{
 	"TUMBLE":   "TUMBLE(TABLE t, DESCRIPTOR(time), INTERVAL '10' MINUTES)",
 	"HOP":      "HOP(TABLE t, DESCRIPTOR(time), INTERVAL '5' MINUTES, INTERVAL '10' MINUTES), with the slide before the size",
@@ -62,7 +62,7 @@ func (b *Binder) windowed(t *syntax.TableCall, r *Relation, s *scope, args []*sy
 	return b.windows(t, r, strings.ToLower(t.Name.Text), time, spans)
 }
 
-// timeOf refuses what is no time that watermarks follow.
+// timeOf rejects an expression that is not a time attribute.
 func (b *Binder) timeOf(at syntax.Node, r *Relation, time *expr.Node, what string) {
 	c := r.Find(time.Name)
 	if c == nil || !c.Type.Kind.Instant() {
@@ -91,7 +91,7 @@ func (b *Binder) byClock(at syntax.Node, in *Relation) {
 	}
 }
 
-// span is an interval in microseconds.
+// span returns an interval in microseconds.
 func (b *Binder) span(e syntax.Expr, s *scope) int64 {
 	n := must(b.binder(s).Bind(e))
 	if n.Op != expr.OpConstant || n.Type.Kind != sqltype.Millis || n.Value.Null {
@@ -136,7 +136,7 @@ func (b *Binder) windowColumns(r *Relation, time sqltype.Type) *Window {
 	return w
 }
 
-// sessions stands for sessions until what is asked of them is known: see group.
+// sessions returns a placeholder for session windows until their use is known. See group.
 func (b *Binder) sessions(at syntax.Node, in *Relation, time string, spans []int64, keys []string) *Relation {
 	if len(spans) > 1 {
 		b.rejectUnlessVersion1(at, "use "+windowKinds["SESSION"], "SESSION takes only one interval")
@@ -151,8 +151,7 @@ func (b *Binder) sessions(at syntax.Node, in *Relation, time string, spans []int
 	return out
 }
 
-// ofSessions are the rows of sessions, each with the window that is known once its session
-// has ended.
+// ofSessions returns the rows of sessions, each with its window, which is known when the session ends.
 func (b *Binder) ofSessions(r *Relation) *Relation {
 	s := r.Op.(*Sessions)
 	var columns []*expr.Node

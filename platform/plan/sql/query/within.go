@@ -7,8 +7,8 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// within finds bounds on the difference of two times in a condition, and gives the
-// parts that say something else. Nil: there are none, or on one side alone.
+// within returns the bounds that a condition places on the difference of two times, and its other conjuncts. The result
+// is nil unless both bounds exist.
 func within(parts []*expr.Node, l, r *Relation) (*Within, []*expr.Node) {
 	w := Within{From: math.MinInt64, To: math.MaxInt64}
 	var rest []*expr.Node
@@ -26,7 +26,7 @@ func within(parts []*expr.Node, l, r *Relation) (*Within, []*expr.Node) {
 	return &w, rest
 }
 
-// timeBound takes in left + x <= right + y and its kin.
+// timeBound records a comparison such as left + x <= right + y.
 func timeBound(p *expr.Node, l, r *Relation, w *Within) (left, right string, ok bool) {
 	if p.Op != expr.OpCall || len(p.Args) != 2 {
 		return "", "", false
@@ -37,7 +37,7 @@ func timeBound(p *expr.Node, l, r *Relation, w *Within) (left, right string, ok 
 	if !ok1 || !ok2 {
 		return "", "", false
 	}
-	if l.Find(a) == nil { // turn it round
+	if l.Find(a) == nil { // swap the operands
 		a, b, plusA, plusB = b, a, plusB, plusA
 		op = map[string]string{"<": ">", "<=": ">=", ">": "<", ">=": "<=", "=": "="}[op]
 	}
@@ -45,7 +45,7 @@ func timeBound(p *expr.Node, l, r *Relation, w *Within) (left, right string, ok 
 	if x == nil || y == nil || !x.Time || !y.Time || l.Find(b) != nil || w.Times[0] != "" && (w.Times[0] != a || w.Times[1] != b) {
 		return "", "", false
 	}
-	apart := plusA - plusB // left + plusA op right + plusB: so right - left is beyond this
+	apart := plusA - plusB // left + plusA op right + plusB, so this bounds right - left
 	switch op {
 	case "<":
 		w.From = max(w.From, apart+1)
@@ -63,7 +63,7 @@ func timeBound(p *expr.Node, l, r *Relation, w *Within) (left, right string, ok 
 	return a, b, true
 }
 
-// shifted reads a column of time, with a fixed interval added or not.
+// shifted matches a time column with an optional fixed interval added.
 func shifted(n *expr.Node) (column string, by int64, ok bool) {
 	for n.Op == expr.OpCall {
 		switch {

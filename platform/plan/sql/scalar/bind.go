@@ -29,10 +29,10 @@ type TimeAttributes interface {
 type Binder struct {
 	Scope Scope
 	Zone  string // of the session, such as Europe/Oslo
-	// Before sees every expression first, nil: nobody. It binds what only queries
-	// know, such as aggregates and sub-queries, or gives nil.
+	// Before receives every expression first, if it is set. It binds those that require a query, such as aggregates and
+	// subqueries, and returns nil for the others.
 	Before func(e syntax.Expr) (*expr.Node, *syntax.Error)
-	// Functions gives those of modules by their names in capitals; nil: there are none.
+	// Functions returns a UDF by its uppercase name. It can be nil.
 	Functions func(name string) *Function
 	// PlanVersion enables the corrections that would change the plans of version 1.
 	PlanVersion planversion.Version
@@ -63,7 +63,7 @@ type Function struct {
 	Takes  []sqltype.Type
 	Gives  sqltype.Type
 	Varies bool
-	// Aggregate: it takes an array of what a group's rows have.
+	// Aggregate is set if it takes an array of the values of a group's rows.
 	Aggregate bool
 }
 
@@ -81,7 +81,7 @@ func (b *Binder) bind(e syntax.Expr) (*expr.Node, *syntax.Error) {
 	switch e := e.(type) {
 	case *syntax.Column:
 		n, err := b.Scope.Column(e.Parts)
-		if err != nil && len(e.Parts) == 1 && strings.EqualFold(e.Parts[0].Text, "PI") { // the one function of numbers that needs no brackets
+		if err != nil && len(e.Parts) == 1 && strings.EqualFold(e.Parts[0].Text, "PI") { // the only numeric function that requires no parentheses
 			return b.call(&syntax.Call{Name: syntax.Name{Span: e.Parts[0].Span, Text: "PI"}})
 		}
 		return n, err
@@ -127,18 +127,19 @@ func refuse(at syntax.Node, hint, format string, args ...any) *syntax.Error {
 	return &syntax.Error{Span: at.At(), Message: fmt.Sprintf(format, args...), Hint: hint}
 }
 
-// synonyms are other names of functions.
+// synonyms are aliases of functions.
 var synonyms = map[string]string{
 	"CHARACTER_LENGTH": "CHAR_LENGTH", "LENGTH": "CHAR_LENGTH", "SUBSTR": "SUBSTRING", "CEILING": "CEIL", "POW": "POWER", "LCASE": "LOWER", "UCASE": "UPPER",
 	"NOW": "CURRENT_TIMESTAMP", "CURRENT_ROW_TIMESTAMP": "CURRENT_TIMESTAMP", "LOCALTIME": "CURRENT_TIME", "SHA": "SHA1", "REGEXP_LIKE": "REGEXP", "RLIKE": "REGEXP", "TO_TIMESTAMP_NTZ": "TO_TIMESTAMP",
 }
 
-// shorthands are functions for a part of a time.
+// shorthands are functions that extract a field of a time.
 var shorthands = map[string]string{
 	"YEAR": "YEAR", "QUARTER": "QUARTER", "MONTH": "MONTH", "WEEK": "WEEK", "DAYOFYEAR": "DOY", "DAYOFMONTH": "DAY", "DAYOFWEEK": "DOW", "HOUR": "HOUR", "MINUTE": "MINUTE", "SECOND": "SECOND",
 }
 
-// byParts asks part by part whether two rows that stand there are equal, so that a NULL in one leaves it open; nil: they are none.
+// byParts compares two row constructors field by field, so that a NULL field can make the result unknown. It returns
+// nil for other operands.
 func byParts(at syntax.Span, left, right syntax.Expr) syntax.Expr {
 	x, ok1 := left.(*syntax.Items)
 	y, ok2 := right.(*syntax.Items)
@@ -284,7 +285,7 @@ func (b *Binder) refusedCall(e *syntax.Call, err error) *syntax.Error {
 	return refuse(e.Name, hint, "unknown function %s", e.Name.Text)
 }
 
-// otherDialects are names that functions have elsewhere.
+// otherDialects contains the names of functions in other SQL dialects.
 var otherDialects = map[string]string{
 	"GROUP_CONCAT": "LISTAGG", "STRING_AGG": "LISTAGG", "NVL": "COALESCE", "ISNULL": "IFNULL", "DATEDIFF": "TIMESTAMPDIFF", "DATEADD": "TIMESTAMPADD", "DATE_ADD": "TIMESTAMPADD",
 	"TO_CHAR": "DATE_FORMAT", "STRPOS": "POSITION", "JSON_EXTRACT": "JSON_QUERY", "ARBITRARY": "FIRST_VALUE", "ANY_VALUE": "FIRST_VALUE",
@@ -359,7 +360,7 @@ func (b *Binder) caseOf(e *syntax.Case) (*expr.Node, *syntax.Error) {
 	return n, nil
 }
 
-// in makes a = x OR a = y of a IN (x, y).
+// in rewrites a IN (x, y) to a = x OR a = y.
 func (b *Binder) in(e *syntax.In) (*expr.Node, *syntax.Error) {
 	if e.Query != nil {
 		return nil, refuse(e, "rewrite the subquery as a join", "IN with a subquery is not supported here")
@@ -374,7 +375,7 @@ func (b *Binder) in(e *syntax.In) (*expr.Node, *syntax.Error) {
 		if err != nil {
 			return nil, err
 		}
-		if value.Type.Kind.Numeric() && n.Type.Kind.Text() && n.Op == expr.OpConstant { // a list takes its numbers as texts, too
+		if value.Type.Kind.Numeric() && n.Type.Kind.Text() && n.Op == expr.OpConstant { // the list can contain numbers as strings
 			if cast, err := expr.Cast(n, value.Type.Or(false), b.Zone); err == nil {
 				n = cast
 			}
@@ -418,7 +419,7 @@ func (b *Binder) made(at syntax.Node, name string, args ...*expr.Node) (*expr.No
 	return n, nil
 }
 
-// fold computes what has no columns in it, once and for all.
+// fold evaluates constant expressions at planning time.
 func fold(n *expr.Node) *expr.Node {
 	if folded, ok := expr.Fold(n); ok {
 		return folded

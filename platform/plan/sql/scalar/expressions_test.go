@@ -16,10 +16,10 @@ import (
 
 var expressions = flag.String("expressions", "testdata/expressions.tsv", "expressions with their types and values")
 
-// Each line of the file has an expression, its type and its value as text, as Flink 2.2 gave them.
-// In place of the type stands "refused" for what has no meaning, and "fails" before the type of
-// what has no value. Real numbers count to 14 digits.
-func TestExpressionsGiveTheAnswersOfFlink(t *testing.T) {
+// Each line of the file has an expression, its type and its value as a string, from Flink 2.2. "refused" replaces the
+// type of an invalid expression, and "fails" precedes the type of one that fails. Floating-point numbers are compared
+// to 14 digits.
+func TestExpressionsMatchFlink(t *testing.T) {
 	f, err := os.Open(*expressions)
 	if err != nil {
 		t.Fatal(err)
@@ -65,7 +65,7 @@ func answerOf(text string) string {
 	return n.Type.String() + " " + strings.NewReplacer("\\", `\\`, "\n", `\n`, "\t", `\t`).Replace(value)
 }
 
-// close tells whether two answers are the same real number but for its last digits.
+// close reports whether two floating-point results differ only in their last digits.
 func close(a, b string) bool {
 	typeA, a, _ := strings.Cut(a, " ")
 	typeB, b, _ := strings.Cut(b, " ")

@@ -45,20 +45,20 @@ func (b *Binder) literal(e *syntax.Literal) (*expr.Node, *syntax.Error) {
 	return nil, refuse(e, "use the form "+e.Kind+" '"+example+"'", "'%s' is not a valid %s", e.Text, e.Kind)
 }
 
-// dayExists tells whether the month has the day: a literal is no 30 February, though CAST takes one.
+// dayExists reports whether the day exists in its month. A literal cannot be February 30, although CAST accepts it.
 func dayExists(s string) bool {
 	day, _, _ := strings.Cut(strings.Replace(strings.TrimSpace(s), "T", " ", 1), " ")
 	_, err := time.Parse("2006-1-2", day)
 	return err == nil
 }
 
-// fraction counts the digits behind the second.
+// fraction counts the digits of the fractional seconds.
 func fraction(s string) int {
 	_, behind, _ := strings.Cut(s, ".")
 	return min(len(behind), maxTimePrecision)
 }
 
-// number: whole ones are INT, BIGINT or DECIMAL, as they fit; a point makes a DECIMAL, an exponent a DOUBLE.
+// number binds an integer as the first of INT, BIGINT and DECIMAL that fits. A point makes a DECIMAL, and an exponent a DOUBLE.
 func number(e *syntax.Literal) (*expr.Node, *syntax.Error) {
 	if strings.ContainsAny(e.Text, "eE") {
 		v, err := strconv.ParseFloat(e.Text, 64)
@@ -111,7 +111,7 @@ func interval(e *syntax.Literal) (*expr.Node, *syntax.Error) {
 	if !ok {
 		return nil, refuse(e, "use a form such as INTERVAL '5' MINUTE or INTERVAL '1 02:03:04' DAY TO SECOND", "'%s' is not a valid %s interval", e.Text, e.Unit)
 	}
-	t, v := sqltype.Of(sqltype.Millis), micros-micros%1000 // it has milliseconds at most
+	t, v := sqltype.Of(sqltype.Millis), micros-micros%1000 // its precision is milliseconds
 	if first == expr.Year || first == expr.Month || first == expr.Quarter {
 		t, v = sqltype.Of(sqltype.Months), months
 	}

@@ -32,7 +32,7 @@ const (
 type grammar struct {
 	symbols       []string       // the operators of more than one character, each before its prefixes
 	strengths     map[string]int // of the operators that follow a value
-	quote, quotes string         // the mark that quotes a name, and how messages call it
+	quote, quotes string         // the character that quotes a name, and its name in messages
 }
 
 var grammars = [...]grammar{

@@ -28,18 +28,18 @@ const (
 	hexText   // X'…'
 	parameter // PostgreSQL's $1
 	symbol
-	broken    // what no token begins with, or one without its end
+	broken    // an invalid character or an unterminated token
 	malformed // invalid in PostgreSQL wherever it occurs; the text is the error message
 )
 
 type token struct {
 	Span
 	kind  tokenKind
-	text  string // a name or text without its quotes; else as it stands
+	text  string // a name or string without its quotes; otherwise the source text
 	upper string // of a word
 }
 
-// lex cuts a text into tokens; the last one is the end.
+// lex splits a script into tokens. The last token marks the end.
 func lex(s string, d Dialect) []token {
 	l := lexer{s: s, dialect: d}
 	for {
@@ -83,7 +83,7 @@ func (l *lexer) blanks() {
 		case strings.HasPrefix(rest, "/*") && !strings.HasPrefix(rest, "/*+"):
 			end := strings.Index(rest[2:], "*/")
 			if end < 0 {
-				return // the tokens that follow say so
+				return // the following tokens report it
 			}
 			l.at += end + 4
 		default:
@@ -161,7 +161,7 @@ func (l *lexer) next() token {
 	return l.token(broken, from, rest[:size])
 }
 
-// quote reads up to the closing quote; two of them stand for one.
+// quote reads up to the closing quote. A doubled quote is an escape.
 func (l *lexer) quote(from int, mark byte, kind tokenKind) token {
 	l.at++
 	var b strings.Builder

@@ -90,13 +90,13 @@ type parser struct {
 	completed []Expr     // the expressions that are not yet part of a larger one, if the parser recovers
 	arguments []Argument // see Source.Parse
 
-	// aggregates are those of modules that the text has named so far, in capitals.
+	// aggregates contains the aggregate UDFs that the script has declared so far, by uppercase name.
 	aggregates map[string]*CreateFunction
 	databases  databases
 	catalogs   map[string]*Catalog
 }
 
-// one parses a statement. Productions panic with an *Error, which ends here.
+// one parses a statement. It recovers the *Error with which productions panic.
 func (p *parser) one(production func() Statement) (Statement, *Error) {
 	statement, err := guarded(p, production)
 	if err == nil && p.here().kind != atEnd && !p.is(";") {
@@ -119,7 +119,7 @@ func guarded[T any](p *parser, f func() T) (out T, err *Error) {
 	return f(), nil
 }
 
-// deeper bounds how far productions call each other.
+// deeper limits the recursion depth of productions.
 func (p *parser) deeper() func() {
 	if p.depth++; p.depth > MaxDepth {
 		panic(&Error{Span: p.here().Span, Message: fmt.Sprintf("the statement is nested more than %d levels deep", MaxDepth), Hint: "move part of the query into a WITH clause or a view", limit: true})
@@ -129,7 +129,7 @@ func (p *parser) deeper() func() {
 
 func (p *parser) here() *token { return &p.tokens[p.at] }
 
-// closing is the token that closes the bracket that one opens; the last one, if none does.
+// closing returns the token that closes a bracket, or the last token if there is none.
 func (p *parser) closing(at int) int {
 	if p.closes == nil {
 		p.closes = make([]int, len(p.tokens))
@@ -158,10 +158,10 @@ func (p *parser) advance() *token {
 	return t
 }
 
-// last is the span of the token before.
+// last returns the span of the previous token.
 func (p *parser) last() Span { return p.tokens[max(0, p.at-1)].Span }
 
-// since is the text from a place up to the token before.
+// since returns the text from an offset to the end of the previous token.
 func (p *parser) since(from int) string { return p.source[from:max(from, p.last().To)] }
 
 func (t *token) is(s string) bool {
@@ -170,7 +170,7 @@ func (t *token) is(s string) bool {
 
 func (p *parser) is(s string) bool { return p.here().is(s) }
 
-// eat takes words or symbols if all of them stand here.
+// eat consumes a sequence of words or symbols if all of them match.
 func (p *parser) eat(list ...string) bool {
 	for i, s := range list {
 		if !p.ahead(i).is(s) {
@@ -228,14 +228,14 @@ func clip(s string) string {
 	return strings.ToValidUTF8(s[:most], "") + "…"
 }
 
-// skip goes behind the next semicolon.
+// skip advances past the next semicolon.
 func (p *parser) skip() {
 	for p.here().kind != atEnd && !p.advance().is(";") {
 		continue
 	}
 }
 
-// name reads an identifier; what says of what it is the name.
+// name reads an identifier. what describes it in errors.
 func (p *parser) name(what string) Name {
 	t := p.here()
 	if !p.isName(t) && !p.isLabel() {
@@ -263,7 +263,7 @@ func (p *parser) isLabel() bool {
 	return p.dialect == PostgreSQL && p.here().kind == word && p.at > 0 && (p.tokens[p.at-1].is("AS") || p.tokens[p.at-1].is("."))
 }
 
-// path reads names with dots between them.
+// path reads a dot-separated name.
 func (p *parser) path(what string) []Name {
 	out := []Name{p.name(what)}
 	for p.eat(".") {
@@ -272,7 +272,7 @@ func (p *parser) path(what string) []Name {
 	return out
 }
 
-// names reads a list of names in brackets.
+// names reads a list of names in parentheses.
 func (p *parser) names(what string) []Name {
 	p.expect("(")
 	out := []Name{p.name(what)}
@@ -291,7 +291,7 @@ func (p *parser) exprs() []Expr {
 	return out
 }
 
-// reserved words end an expression or a table, so they are no names without quotes.
+// reserved words end an expression or a table, so they are names only if quoted.
 var reserved = func() map[string]bool {
 	out := map[string]bool{}
 	for w := range strings.FieldsSeq(`ALL AND ANY ARRAY AS ASOF BETWEEN BOTH BY CASE CAST CREATE CROSS DISTINCT DROP ELSE END EXCEPT EXISTS

@@ -1,6 +1,6 @@
 package syntax
 
-// alter reads what stands behind ALTER TABLE or ALTER VIEW.
+// alter reads the rest of ALTER TABLE or ALTER VIEW.
 func (p *parser) alter(from Span, view bool) Statement {
 	a := &Alter{View: view, IfPresent: p.eat("IF", "EXISTS"), Name: p.tablePath("a table")}
 	switch {
@@ -34,14 +34,14 @@ func (p *parser) alter(from Span, view bool) Statement {
 	return a
 }
 
-// column passes over the word COLUMN, which other dialects have before a column's name.
+// column skips the word COLUMN, which other dialects put before a column's name.
 func (p *parser) column() {
 	if next := p.ahead(1); p.is("COLUMN") && (next.kind == quoted || next.kind == word && p.ahead(2).kind == word) {
 		p.at++
 	}
 }
 
-// put reads one part of a definition, or several in brackets.
+// put reads one part of a definition, or several in parentheses.
 func (p *parser) put(instead bool) *Put {
 	c := &Put{Instead: instead}
 	part := func() {
@@ -77,7 +77,7 @@ func (p *parser) take() *Take {
 		return &Take{Key: true}
 	case p.is("CONSTRAINT") && p.ahead(1).kind != atEnd && !p.ahead(1).is(";"):
 		p.at++
-		p.name("a constraint") // a table has one
+		p.name("a constraint") // a table has only one
 		return &Take{Key: true}
 	case p.is("WATERMARK") && (p.ahead(1).kind == atEnd || p.ahead(1).is(";")):
 		p.at++

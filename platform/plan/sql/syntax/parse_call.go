@@ -10,7 +10,7 @@ func (p *parser) callFollows() bool {
 	return p.isName(p.here()) && p.ahead(1).is("(")
 }
 
-// call reads a function. Some have words between their arguments.
+// call reads a function call. Some functions have keywords between their arguments.
 func (p *parser) call() Expr {
 	start := p.expanded()
 	t := p.advance()
@@ -54,7 +54,7 @@ func (p *parser) call() Expr {
 		c.Args = append(c.Args, p.exprs()...)
 	default:
 		if c.Distinct = p.eat("DISTINCT"); !c.Distinct {
-			p.eat("ALL") // which goes without saying
+			p.eat("ALL") // the default
 		}
 		switch star := p.here(); {
 		case p.eat("*"):
@@ -117,8 +117,8 @@ func (p *parser) nullTreatment(c *Call) {
 	c.RespectNulls = p.eat("RESPECT", "NULLS") || c.RespectNulls
 }
 
-// over reads a call of an aggregate of a module as f(ARRAY_AGG(x)), of several arguments
-// as f(ARRAY_AGG(ROW(x, y))). As elsewhere, rows do not count where an argument is NULL.
+// over rewrites a call of an aggregate UDF to f(ARRAY_AGG(x)), or f(ARRAY_AGG(ROW(x, y))) for several arguments. As
+// with other aggregates, rows with a NULL argument are ignored.
 func (f *CreateFunction) over(c *Call) Expr {
 	if len(c.Args) != len(f.Takes) || len(c.Args) == 0 {
 		panic(&Error{Span: c.Span, Message: fmt.Sprintf("%s takes %d arguments, got %d", f.Name.Text, len(f.Takes), len(c.Args))})
@@ -127,7 +127,7 @@ func (f *CreateFunction) over(c *Call) Expr {
 	gathered.Name.Text = "ARRAY_AGG"
 	gathered.Args = nil
 	for i, a := range c.Args {
-		if c.Over == nil { // which goes with no FILTER
+		if c.Over == nil { // OVER does not support FILTER
 			there := Operator(a.At(), "IS NOT NULL", a)
 			if gathered.Filter != nil {
 				there = Operator(a.At(), "AND", gathered.Filter, there)
@@ -214,7 +214,7 @@ func (p *parser) over() Over {
 	return w
 }
 
-// bound reads an end of a frame.
+// bound reads a frame boundary.
 func (p *parser) bound() Bound {
 	var b Bound
 	switch {

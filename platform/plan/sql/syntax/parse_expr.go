@@ -20,7 +20,7 @@ func Operator(at Span, name string, args ...Expr) *Call {
 	return &Call{expression: expression{whole}, Name: Name{at, name}, Args: args, Operator: true}
 }
 
-// climb reads an expression of operators that bind at least so strongly.
+// climb reads an expression whose operators have at least the given precedence.
 func (p *parser) climb(least int) Expr {
 	defer p.deeper()()
 	defer func(siblings int) { p.height = max(p.height, siblings) }(p.height)
@@ -74,11 +74,11 @@ func (p *parser) binary(at *token, operator string, left Expr, strength int) Exp
 	return out
 }
 
-// denied are comparisons that hold where others do not.
+// denied maps each comparison to its negation.
 var denied = map[string]string{"=": "<>", "<>": "=", "<": ">=", ">=": "<", ">": "<=", "<=": ">"}
 
-// quantified reads ANY, SOME or ALL (query) behind a comparison; nil: none follows. What
-// holds for all is what does not fail for any.
+// quantified reads ANY, SOME or ALL (query) after a comparison, or returns nil. ALL becomes NOT ANY of the negated
+// comparison.
 func (p *parser) quantified(at *token, by string, left Expr) Expr {
 	all := p.is("ALL")
 	if denied[by] == "" || !all && !p.is("ANY") && !p.is("SOME") || !p.ahead(1).is("(") {
@@ -121,7 +121,7 @@ func signed(at Span, sign string, x Expr) Expr {
 	return Operator(at, "NEGATE", x)
 }
 
-// postfix reads what may stand behind a value: .field, [index] and ::type.
+// postfix reads the suffixes of a value: .field, [index] and ::type.
 func (p *parser) postfix(x Expr) Expr {
 	for ; ; p.raise() {
 		switch {
@@ -144,8 +144,8 @@ func (p *parser) postfix(x Expr) Expr {
 	}
 }
 
-// predicate reads what stands behind a value: IS …, [NOT] IN, BETWEEN, LIKE. NOT
-// belongs to one of these or to nothing here. start is the result of expanded before left.
+// predicate reads IS …, [NOT] IN, BETWEEN or LIKE after a value. It reads NOT only as part of these. start is the
+// result of expanded before left.
 func (p *parser) predicate(left Expr, start int) Expr {
 	t := p.here()
 	switch {
@@ -246,7 +246,7 @@ func (p *parser) primary() Expr {
 	case text:
 		p.at++
 		out := &Literal{expression: expression{t.Span}, Kind: "TEXT", Text: t.text}
-		for p.here().kind == text { // texts on lines of their own are one
+		for p.here().kind == text { // strings on separate lines are concatenated
 			out.Text += p.here().text
 			out.Span = out.to(p.advance().Span)
 		}
@@ -299,7 +299,7 @@ func (p *parser) bracket() Expr {
 	return &Items{expression: expression{t.Span.to(p.last())}, Kind: "ROW", List: list}
 }
 
-// apart reads the unit behind (a - b) DAY TO SECOND, what lies between two times.
+// apart reads the unit of (a - b) DAY TO SECOND, the interval between two times.
 func (p *parser) apart(x Expr) Expr {
 	c, ok := x.(*Call)
 	if !ok || !c.Operator || c.Name.Text != "-" || !intervalUnits[p.here().upper] {
@@ -316,7 +316,7 @@ func (p *parser) apart(x Expr) Expr {
 
 var intervalUnits = map[string]bool{"YEAR": true, "MONTH": true, "DAY": true, "HOUR": true, "MINUTE": true, "SECOND": true}
 
-// overlaps compares two periods, whose ends may stand either way round.
+// overlaps compares two periods, whose ends can be in either order.
 func (p *parser) overlaps(at *token, left Expr) Expr {
 	right := p.operand()
 	a, ok1 := left.(*Items)
@@ -335,7 +335,7 @@ func (p *parser) overlaps(at *token, left Expr) Expr {
 	return Operator(at.Span, "AND", Operator(at.Span, "<=", order("LEAST", a), order("GREATEST", b)), Operator(at.Span, "<=", order("LEAST", b), order("GREATEST", a)))
 }
 
-// keyword reads forms that begin with a word of their own; nil: it is a name.
+// keyword reads an expression that starts with a keyword. It returns nil for a name.
 func (p *parser) keyword() Expr {
 	t := p.here()
 	literal := func(kind, text string) Expr {
@@ -354,7 +354,7 @@ func (p *parser) keyword() Expr {
 		p.expect("(")
 		value := p.expr()
 		p.expect("AS")
-		if p.dialect == Flink && p.eat("INTERVAL") { // so many of a unit
+		if p.dialect == Flink && p.eat("INTERVAL") { // a count and a unit
 			one := &Literal{Kind: "INTERVAL", Text: "1", Unit: p.unit().(*Literal).Text}
 			p.precision()
 			p.expect(")")
@@ -407,7 +407,7 @@ func (p *parser) keyword() Expr {
 	return nil
 }
 
-// clocks are functions that are written without brackets.
+// clocks are functions that are written without parentheses.
 var clocks = map[string]bool{"CURRENT_TIMESTAMP": true, "CURRENT_DATE": true, "CURRENT_TIME": true, "LOCALTIMESTAMP": true, "LOCALTIME": true}
 
 func (p *parser) caseOf(from Span) Expr {
@@ -439,7 +439,7 @@ func (p *parser) caseOf(from Span) Expr {
 	return out
 }
 
-// unit reads DAY and its kind as a text.
+// unit reads a time unit, such as DAY, as a string.
 func (p *parser) unit() Expr {
 	t := p.here()
 	if t.kind != word {
@@ -479,7 +479,7 @@ func (p *parser) interval(from Span) Expr {
 	return &Literal{expression: expression{from.to(p.last())}, Kind: "INTERVAL", Text: sign + t.text, Unit: unit, hasPrecision: precision != nil}
 }
 
-// precision reads numbers in brackets, if there are any.
+// precision reads optional numbers in parentheses.
 func (p *parser) precision() []int {
 	var out []int
 	if !p.is("(") || p.ahead(1).kind != number {

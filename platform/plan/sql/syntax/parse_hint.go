@@ -1,6 +1,6 @@
 package syntax
 
-// joinHints say how to run a join, of which Weir knows one way. They change no result.
+// joinHints select a join strategy. Weir has only one, and they do not change results.
 var joinHints = map[string]bool{"BROADCAST": true, "SHUFFLE_HASH": true, "SHUFFLE_MERGE": true, "NEST_LOOP": true, "MULTI_JOIN": true, "LOOKUP": true}
 
 // hints reads the hints after SELECT, if there are any.

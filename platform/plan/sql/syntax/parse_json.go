@@ -2,8 +2,8 @@ package syntax
 
 import "strings"
 
-// JSON's functions have words between their arguments. The parser turns these into
-// an argument of their own, which a function reads: see the functions of documents in expr.
+// json reads a JSON function, which has keywords between its arguments. The parser encodes them in an additional
+// argument: see documents in package expr.
 
 func (p *parser) json(c *Call) Expr {
 	var out Expr = c
@@ -24,7 +24,7 @@ func words(at Span, s string) *Literal {
 	return &Literal{expression: expression{at}, Kind: "TEXT", Text: s}
 }
 
-// jsonPath reads json, path, RETURNING and what happens ON EMPTY and ON ERROR.
+// jsonPath reads json, path, and the RETURNING, ON EMPTY and ON ERROR clauses.
 func (p *parser) jsonPath(c *Call) Expr {
 	c.Args = append(c.Args, p.expr())
 	p.expect(",")
@@ -85,7 +85,7 @@ func (p *parser) wrapper() string {
 	return ""
 }
 
-// otherwise reads what a function gives where it finds nothing.
+// otherwise reads the behavior of a function that finds no value.
 func (p *parser) otherwise(function string) (string, Expr) {
 	switch {
 	case p.eat("ERROR"):
@@ -134,7 +134,7 @@ func (p *parser) jsonList(c *Call) {
 	c.Args = append([]Expr{words(c.Name.Span, nulls+modes)}, c.Args...)
 }
 
-// partMode is J for a value that is a part of a document as it stands, V for one that is to be written as JSON.
+// partMode returns J for a value that is already JSON, and V for one that must be encoded.
 func partMode(value Expr) string {
 	if c, ok := value.(*Call); ok && (c.Name.Text == "JSON_OBJECT" || c.Name.Text == "JSON_ARRAY" || c.Name.Text == "JSON") {
 		return "J"
@@ -142,7 +142,7 @@ func partMode(value Expr) string {
 	return "V"
 }
 
-// jsonKey reads [KEY] key VALUE, or a colon behind it.
+// jsonKey reads [KEY] key VALUE, or a key and a colon.
 func (p *parser) jsonKey() Expr {
 	if p.is("KEY") && !p.ahead(1).is("VALUE") {
 		p.at++
@@ -168,7 +168,7 @@ func (p *parser) onNull(mode *string) bool {
 	return true
 }
 
-// jsonAggregate makes LISTAGG of it, and the brackets around.
+// jsonAggregate rewrites a JSON aggregate to LISTAGG within brackets.
 func (p *parser) jsonAggregate(c *Call) Expr {
 	at := c.Name.Span
 	var part Expr
@@ -195,7 +195,7 @@ func (p *parser) jsonAggregate(c *Call) Expr {
 	return Operator(at, "JSON OF PARTS", words(at, bracket), list)
 }
 
-// isJSON reads what stands behind IS [NOT] JSON.
+// isJSON reads the rest of IS [NOT] JSON.
 func (p *parser) isJSON(left Expr, at *token, not string) Expr {
 	kind := "VALUE"
 	for _, k := range []string{"VALUE", "OBJECT", "ARRAY", "SCALAR"} {

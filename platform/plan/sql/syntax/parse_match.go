@@ -2,7 +2,7 @@ package syntax
 
 import "strconv"
 
-// match reads MATCH_RECOGNIZE ( … ) behind a table.
+// match reads MATCH_RECOGNIZE ( … ) after a table.
 func (p *parser) match(of Table) *Match {
 	m := &Match{Of: of}
 	p.expect("MATCH_RECOGNIZE", "(")

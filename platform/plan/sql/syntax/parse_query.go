@@ -182,11 +182,11 @@ func (p *parser) selection(from Span) Body {
 	return s
 }
 
-// grouping reads the columns of GROUP BY. GROUPING SETS and their kin are calls, whose arguments are lists.
+// grouping reads the columns of GROUP BY. GROUPING SETS, CUBE and ROLLUP become calls whose arguments are lists.
 func (p *parser) grouping() []Expr {
 	var out []Expr
 	for {
-		if p.is("(") && p.ahead(1).is(")") { // one group for all
+		if p.is("(") && p.ahead(1).is(")") { // the empty grouping set
 			p.at += 2
 		} else if c := p.sets(); c != nil {
 			out = append(out, c)
@@ -201,7 +201,7 @@ func (p *parser) grouping() []Expr {
 	}
 }
 
-// sets reads GROUPING SETS, which may have others among them, CUBE or ROLLUP; nil: here is none.
+// sets reads GROUPING SETS, which can be nested, CUBE or ROLLUP. It returns nil if none follows.
 func (p *parser) sets() *Call {
 	t := p.here()
 	if !p.eat("GROUPING", "SETS") && !p.eat("CUBE") && !p.eat("ROLLUP") {
@@ -264,7 +264,7 @@ func (p *parser) alias(what string) *Name {
 	return nil
 }
 
-// tables reads what stands behind FROM; a comma is a cross join.
+// tables reads a FROM clause. A comma is a cross join.
 func (p *parser) tables() Table {
 	left := p.joined()
 	for p.eat(",") {
@@ -277,7 +277,7 @@ func (p *parser) tables() Table {
 
 func (p *parser) joined() Table { return p.joins(p.recoveredTable()) }
 
-// joins reads what is joined to a table, until something else comes.
+// joins reads all joins that follow a table.
 func (p *parser) joins(left Table) Table {
 	defer p.deeper()()
 	for {
@@ -314,14 +314,14 @@ func (p *parser) joins(left Table) Table {
 	}
 }
 
-// queryFollows tells whether the bracket that opens here has a query in it, and not tables.
+// queryFollows reports whether the next parenthesis contains a query rather than tables.
 func (p *parser) queryFollows() bool {
 	for at := 1; ; at++ {
 		if t := p.ahead(at); !t.is("(") {
 			return t.is("SELECT") || t.is("WITH") || t.is("VALUES") || t.is("TABLE") && !p.ahead(at+1).is("(")
 		}
 		behind := p.closing(p.at+at) + 1 - p.at
-		if t := p.ahead(behind); !t.is(")") { // else it is the same one level deeper
+		if t := p.ahead(behind); !t.is(")") { // otherwise the parentheses are only doubled
 			return slices.ContainsFunc([]string{"UNION", "INTERSECT", "EXCEPT", "MINUS", "ORDER", "LIMIT", "OFFSET", "FETCH"}, t.is)
 		}
 	}
@@ -375,7 +375,7 @@ func (p *parser) table() Table {
 		return m
 	}
 	p.named(&t.relation, from)
-	if p.is("MATCH_RECOGNIZE") { // the table has a name of its own
+	if p.is("MATCH_RECOGNIZE") { // the table has an alias
 		m := p.match(t)
 		p.named(&m.relation, from)
 		return m

@@ -77,7 +77,7 @@ func (p *parser) statement() Statement {
 	return p.other(from)
 }
 
-// filter reads what is left of SHOW: whose, and which of them.
+// filter reads the rest of SHOW: the FROM or IN clause and the pattern.
 func (p *parser) filter(l *Look) {
 	if l.What != "COLUMNS" && (p.is("FROM") || p.is("IN")) {
 		panic(&Error{Span: p.here().Span, Message: "SHOW " + l.What + " supports only the current namespace", Hint: "select another namespace with weir sql --namespace NAME"})
@@ -91,10 +91,10 @@ func (p *parser) filter(l *Look) {
 	}
 }
 
-// listed are what SHOW lists.
+// listed contains the objects that SHOW can list.
 var listed = map[string]bool{"TABLES": true, "VIEWS": true, "FUNCTIONS": true, "CATALOGS": true, "DATABASES": true}
 
-// other takes a statement whose first words are known, so that it can be refused by its name.
+// other consumes a statement whose first words are known, so that it can be rejected by name.
 func (p *parser) other(from Span) Statement {
 	if p.here().kind != word {
 		panic(p.unexpected("a statement"))
@@ -231,7 +231,7 @@ func (p *parser) create(from Span) Statement {
 		p.aggregates[strings.ToUpper(f.Name.Text)] = f
 		return f
 	}
-	p.at = begin // it is refused by what it makes
+	p.at = begin // it is rejected by the kind of object that it creates
 	return p.other(from)
 }
 
@@ -314,7 +314,7 @@ func (p *parser) function(from Span, replace bool) *CreateFunction {
 	}
 }
 
-// comment reads COMMENT 'text', if it stands here.
+// comment reads an optional COMMENT 'text'.
 func (p *parser) comment() string {
 	if !p.eat("COMMENT") {
 		return ""

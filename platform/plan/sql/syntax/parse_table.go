@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// like reads the table behind LIKE, and what is left out of it.
+// like reads the LIKE clause and the features that it excludes.
 func (p *parser) like(t *CreateTable) {
 	t.Like, t.Without = p.tablePath("a table"), map[string]bool{}
 	if !p.eat("(") {

@@ -1,6 +1,6 @@
 package syntax
 
-// longNames are other ways to write a type.
+// longNames are aliases of types.
 var longNames = map[string]string{
 	"INTEGER": "INT", "DEC": "DECIMAL", "NUMERIC": "DECIMAL", "CHARACTER": "CHAR", "REAL": "FLOAT", "BOOL": "BOOLEAN", "TEXT": "STRING",
 	"INT2": "SMALLINT", "INT4": "INT", "INT8": "BIGINT", "FLOAT8": "DOUBLE", "FLOAT4": "FLOAT", "BYTEA": "BYTES", "TIMESTAMPTZ": "TIMESTAMP_LTZ",
@@ -78,7 +78,7 @@ func (p *parser) typeSuffixes(t Type, from Span) Type {
 
 func (p *parser) closeType() { p.expect(">") }
 
-// zone reads what may follow TIMESTAMP.
+// zone reads the optional time zone clause of TIMESTAMP.
 func (p *parser) zone(t *Type) {
 	if t.Name != "TIMESTAMP" && t.Name != "TIME" {
 		return

@@ -21,12 +21,12 @@ func (expression) expr() {}
 
 // The expressions.
 type (
-	// Column is a name of one part or more: a column, a table's column, a field of one.
+	// Column is a name with one or more parts: a column, a qualified column, or a field.
 	Column struct {
 		expression
 		Parts []Name
 	}
-	// Star is * or table.*; it stands in a list of columns and in COUNT(*).
+	// Star is * or table.*, in a select list or in COUNT(*).
 	Star struct {
 		expression
 		Table []Name
@@ -40,8 +40,7 @@ type (
 
 		hasPrecision bool // unexported, so that Text ignores it
 	}
-	// Call is a function, an operator or another form with arguments, under the
-	// name by which expressions know it.
+	// Call is a function, an operator or another form with arguments, under its name in package expr.
 	Call struct {
 		expression
 		Name     Name
@@ -50,7 +49,7 @@ type (
 		Filter   Expr  // FILTER (WHERE …)
 		Over     *Over // a window function
 		Operator bool  // it was not written as NAME(…)
-		// Fold is an aggregate of a module that keeps a state, where this gathers what it takes.
+		// Fold is the stateful aggregate UDF whose arguments this call collects, if any.
 		Fold *CreateFunction
 
 		RespectNulls, IgnoreNulls bool
@@ -80,22 +79,22 @@ type (
 		List  []Expr
 		Query *Query
 		Not   bool
-		By    string // how values are compared with those of the query: empty: by =
+		By    string // the comparison with the query's values; empty means =
 	}
-	// Subquery is a query as a value, or with EXISTS whether it has rows.
+	// Subquery is a scalar subquery or an EXISTS test.
 	Subquery struct {
 		expression
 		Query  *Query
 		Exists bool
 	}
-	// Field is part of a value: x.y behind a bracket, x[i].
+	// Field is a part of a value: (x).y or x[i].
 	Field struct {
 		expression
 		Of    Expr
 		Name  Name
 		Index Expr
 	}
-	// Items is ARRAY[…], MAP[…], ROW(…) or a list in brackets.
+	// Items is ARRAY[…], MAP[…], ROW(…) or a list in parentheses.
 	Items struct {
 		expression
 		Kind string
@@ -120,7 +119,7 @@ type Over struct {
 	Name      *Name // of WINDOW
 	Partition []Expr
 	Order     []Order
-	Frame     string // as it was written, in one form; empty: there is none
+	Frame     string // normalized text; empty if there is no frame
 	From, To  Bound
 	Rows      bool
 }
@@ -142,7 +141,7 @@ type Order struct {
 // Type is a type declaration.
 type Type struct {
 	Span
-	Name      string // in capitals, in its long form
+	Name      string // uppercase, in its long form
 	Precision []int
 	Of        []Type // of ARRAY, MAP and MULTISET
 	Fields    []ColumnDefinition

@@ -54,7 +54,7 @@ type (
 		Having    Expr
 		Qualify   Expr
 		Windows   []NamedWindow
-		Lifetimes []Option // of the hint STATE_TTL: by a table's name how long its state is kept
+		Lifetimes []Option // the STATE_TTL hint, by table name
 		// LookupRetry is the option of a LOOKUP hint that repeats a lookup without a result, or nil.
 		LookupRetry *Name
 	}
@@ -70,7 +70,7 @@ type (
 		All         bool
 		Left, Right Body
 	}
-	// Nested is a query in brackets.
+	// Nested is a query in parentheses.
 	Nested struct {
 		queryBody
 		Query *Query

@@ -22,7 +22,7 @@ type (
 		sentence
 		Into      []Name
 		Options   []Option   // of a hint
-		Partition []Assigned // columns that all rows have alike
+		Partition []Assigned // columns with the same value in all rows
 		Columns   []Name
 		Query     *Query
 	}
@@ -38,17 +38,17 @@ type (
 		Temporary bool
 		IfMissing bool
 		Replace   bool
-		Like      []Name          // a table whose definition it begins with
-		Without   map[string]bool // what it does not take over of that: ALL, GENERATED, OPTIONS, WATERMARKS, …
+		Like      []Name          // the table whose definition is copied
+		Without   map[string]bool // the excluded features: ALL, GENERATED, OPTIONS, WATERMARKS, …
 		Columns   []ColumnDefinition
 		Key       []Name
 		Watermark *Watermark
 		Folders   []Name // PARTITIONED BY
 		Options   []Option
 		Comment   string
-		Query     *Query // whose rows it is to have, and whose columns; nil: it has only its own
+		Query     *Query // the query of CREATE TABLE AS, or nil
 	}
-	// Drop forgets a table, a view or a function of the text.
+	// Drop removes a table, a view or a function from the script.
 	Drop struct {
 		sentence
 		What      string
@@ -56,7 +56,7 @@ type (
 		Name      []Name
 		IfPresent bool
 	}
-	// CreateView names a query. Materialized: its result is kept.
+	// CreateView names a query. The result of a materialized view is stored.
 	CreateView struct {
 		sentence
 		Name         []Name
@@ -75,14 +75,14 @@ type (
 		sentence
 		Name   Name
 		Takes  []ColumnDefinition // the arguments of a function that returns a value
-		Gives  *Type              // that value's; nil: it gives a table
-		Varies bool               // equal arguments may give other values
-		// Aggregate: its value is that of a group. Calls of it are read as calls with an array
-		// of all that the group's rows have for its arguments.
+		Gives  *Type              // the return type; nil for a table function
+		Varies bool               // non-deterministic
+		// Aggregate is set for an aggregate function. Its calls are parsed as calls with an array of the arguments of
+		// all rows in the group.
 		Aggregate bool
-		State     bool               // of an aggregate that keeps one itself, and so is given each value once
-		Columns   []ColumnDefinition // of the table that it gives
-		Time      *Name              // the column that watermarks follow; nil: none
+		State     bool               // the aggregate keeps its own state, so it receives each value once
+		Columns   []ColumnDefinition // of the returned table
+		Time      *Name              // the event-time column, or nil
 		Language  Name
 		As        Name // module#function, or the body of an inline function
 		Options   []Option
@@ -107,16 +107,16 @@ type (
 		IfPresent bool
 		Change    Change
 	}
-	// Look asks what there is: TABLES, FUNCTIONS, the COLUMNS of a table or how to CREATE it.
+	// Look is SHOW or DESCRIBE: it lists TABLES, FUNCTIONS or a table's COLUMNS, or its CREATE statement.
 	Look struct {
 		sentence
 		What string
 		Name []Name
-		Like string // a pattern that names have to fit; empty: all do
-		Not  bool   // or must not
+		Like string // a pattern that names must match; empty matches all
+		Not  bool   // NOT LIKE
 		View bool   // SHOW CREATE VIEW rather than SHOW CREATE TABLE
 	}
-	// Other is a statement that parses by its first words alone, to be refused by name.
+	// Other is a statement of which only the first words are parsed, so that it can be rejected by name.
 	Other struct {
 		sentence
 		Words string
@@ -128,28 +128,28 @@ type Change interface{ change() }
 
 // The changes.
 type (
-	// Rename gives a table another name, or one of its columns.
+	// Rename renames a table or one of its columns.
 	Rename struct {
 		Column *Name // nil: the table
 		To     Name
 	}
-	// Put adds parts of a definition, or takes them in place of those that there are.
+	// Put adds or replaces parts of a definition.
 	Put struct {
 		Instead bool // MODIFY
 		Parts   CreateTable
 		Places  []Place // of the columns
 	}
-	// Take takes columns, the key or the watermark away.
+	// Take drops columns, the key or the watermark.
 	Take struct {
 		Columns        []Name
 		Key, Watermark bool
 	}
-	// SetOptions sets options of a table, or takes them back.
+	// SetOptions sets or resets options of a table.
 	SetOptions struct {
 		Options []Option
 		Reset   []Option // by their keys
 	}
-	// Ask gives a view another query.
+	// Ask replaces the query of a view.
 	Ask struct {
 		Query *Query
 		Text  string
@@ -174,7 +174,7 @@ type ColumnDefinition struct {
 	Name     Name
 	Type     Type
 	Value    Expr   // a computed column
-	Metadata string // of which metadata column; "" if it is none
+	Metadata string // the metadata key; empty for other columns
 	Virtual  bool
 	Text     string // the source text after the name
 	Comment  string

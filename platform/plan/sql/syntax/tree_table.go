@@ -16,27 +16,27 @@ func (relation) table() {}
 
 // The tables.
 type (
-	// TableName is a table by its name.
+	// TableName references a table by name.
 	TableName struct {
 		relation
 		Parts   []Name
 		Written string   // the last part as it is written, if it can differ from Parts
-		Options []Option // of a hint, in place of those of CREATE TABLE
+		Options []Option // from a hint; they override those of CREATE TABLE
 		AsOf    Expr     // FOR SYSTEM_TIME AS OF
 	}
-	// TableQuery is a query in brackets.
+	// TableQuery is a subquery in FROM.
 	TableQuery struct {
 		relation
 		Query   *Query
 		Lateral bool
 	}
-	// TableCall is a function that gives rows: TUMBLE, HOP, UNNEST, ….
+	// TableCall is a call of a table function: TUMBLE, HOP, UNNEST, ….
 	TableCall struct {
 		relation
 		Name    Name
 		Args    []TableArgument
 		Lateral bool
-		Number  bool // WITH ORDINALITY: a last column tells the element's place
+		Number  bool // WITH ORDINALITY: the last column is the element's position
 	}
 	// Match is MATCH_RECOGNIZE over a table.
 	Match struct {
@@ -46,7 +46,7 @@ type (
 		Order     []Order
 		Measures  []Item
 		AllRows   bool
-		Skip      *SkipTo // nil: it says nothing
+		Skip      *SkipTo // nil without AFTER MATCH
 		Pattern   []PatternPart
 		Absent    *Name // the variable of a final [^B]
 		Timeouts  bool  // SHOW TIMEOUT MATCHES
