@@ -125,8 +125,8 @@ func integers(e *Eval, op byte, u *unit, a, b *Vector, sel []int32) {
 	}
 }
 
-// wides computes decimals. A result that has more digits than its type is NULL, as in Flink,
-// and an error where the type has no NULL.
+// wides computes decimals. A result with more digits than its type is NULL, as in Flink, or an error if the type is NOT
+// NULL.
 func wides(e *Eval, op byte, u *unit, a, b *Vector, sel []int32) {
 	scale := u.node.Type.Scale
 	s1, s2 := u.args[0].node.Type.Scale, u.args[1].node.Type.Scale
@@ -202,7 +202,7 @@ func within128Bits(op byte, a, b int128.Int, s1, s2, scale int) (v int128.Int, o
 	return v, ok
 }
 
-// ownValid makes the result's bitmap one that may be written to.
+// ownValid makes the result's bitmap writable.
 func (v *Vector) ownValid(n int) {
 	old := v.Valid
 	if old != nil && len(v.valid) > 0 && &old[0] == &v.valid[0] {
@@ -214,7 +214,7 @@ func (v *Vector) ownValid(n int) {
 	}
 }
 
-// narrow holds a result to the width of its type: integers wrap, FLOAT rounds.
+// narrow reduces a result to the width of its type: integers wrap, FLOAT rounds.
 func narrow(u *unit, sel []int32) {
 	switch u.node.Type.Kind {
 	case sqltype.TinyInt:
@@ -247,7 +247,7 @@ func wrap(v []int64, sel []int32, shift uint) {
 	}
 }
 
-// negate is the kernel of a minus in front.
+// negate is the kernel of unary minus.
 func negate(e *Eval, u *unit, sel []int32) {
 	a := e.value(u.args[0], sel)
 	u.out.Valid = a.Valid

@@ -32,7 +32,7 @@ func bindArray(b *binding) (sqltype.Type, error) {
 	return t, err
 }
 
-// bindElement binds functions that give one element: NULL if there is none, which a list that stands there has.
+// bindElement binds functions that return one element. The result is nullable only if the array or its elements are.
 func bindElement(b *binding) (sqltype.Type, error) {
 	if err := b.arrays(1); err != nil {
 		return integer, err
@@ -41,7 +41,7 @@ func bindElement(b *binding) (sqltype.Type, error) {
 	return a.Type.Elem.Or(a.Type.Nullable || a.Type.Elem.Nullable), nil
 }
 
-// bindExtremeElement: without elements there is no greatest one.
+// bindExtremeElement binds the least or greatest element, which is NULL for an empty array.
 func bindExtremeElement(b *binding) (sqltype.Type, error) {
 	t, err := bindElement(b)
 	if err == nil && t.Kind.Nested() {
@@ -68,7 +68,7 @@ func bindArrays(b *binding) (sqltype.Type, error) {
 	return t.Or(b.nullable()), err
 }
 
-// bindWithElement gives a value the type of an array's elements, which has to hold it.
+// bindWithElement casts a value to the element type of an array, which must be able to hold it.
 func bindWithElement(b *binding) (sqltype.Type, error) {
 	t := b.args[0].Type
 	if err := b.arrays(1); err != nil {
@@ -100,7 +100,7 @@ func bindGrown(b *binding) (sqltype.Type, error) {
 	return t, err
 }
 
-// grown adds an element before (at 1: the array comes second) or behind the others.
+// grown prepends an element (at is 1, and the array is the second argument) or appends it.
 func (u *unit) grown(e *Eval, i int32, a []*Vector, at int) {
 	if a[0].Null(i) {
 		u.null(e, i)
@@ -117,7 +117,7 @@ func holds(element *sqltype.Type, list []Constant, v *Constant) bool {
 	return slices.ContainsFunc(list, func(c Constant) bool { return sqlvalue.Equal(element, &c, v) })
 }
 
-// filter keeps some elements, each of them once if so wanted.
+// filter keeps some elements, and removes duplicates if once is set.
 func (u *unit) filter(e *Eval, i int32, from []Constant, keep func(*Constant) bool, once bool) {
 	out := e.parts(len(from))[:0]
 	for n := range from {

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// halver gives half of even numbers, nothing of 9, and fails for the other odd ones. It notes what it is asked for.
+// halver halves even numbers, returns NULL for 9, and fails for other odd numbers. It records its arguments.
 type halver struct {
 	takes *schema.Schema
 	asked []int64
@@ -63,7 +63,7 @@ func halfOf(t *testing.T, arg *Node) *Node {
 	return must(t, n, err)
 }
 
-func TestAFunctionFromOutsideIsAskedOnceForEachRowThatNeedsIt(t *testing.T) {
+func TestAUDFIsCalledOncePerRowThatRequiresIt(t *testing.T) {
 	n := Column("n", sqltype.Of(sqltype.BigInt).Null())
 	big := call(t, ">", n, Integer(4))
 	half := call(t, ">", halfOf(t, n), Integer(3))
@@ -83,7 +83,7 @@ func TestAFunctionFromOutsideIsAskedOnceForEachRowThatNeedsIt(t *testing.T) {
 	}
 	b := someNumbers(t, 1, 2, 6, 7, 8, 9, nil, 10)
 	defer b.Release()
-	for range 2 { // the next batch knows nothing of this one
+	for range 2 { // the next batch must not reuse results
 		h.asked = nil
 		p.Load(b, 0)
 		if got := p.Filter(at[0], make([]int32, 0, 8)); !slices.Equal(got, []int32{4, 7}) {
@@ -112,7 +112,7 @@ func TestAFunctionFromOutsideIsAskedOnceForEachRowThatNeedsIt(t *testing.T) {
 	}
 }
 
-func TestAFunctionFromOutsideTakesWhatWasComputed(t *testing.T) {
+func TestAUDFReceivesComputedArguments(t *testing.T) {
 	n := Column("n", sqltype.Of(sqltype.BigInt).Null())
 	twice := call(t, "*", n, Integer(2))
 	q := call(t, "/", Integer(100), n)
@@ -142,14 +142,14 @@ func TestAFunctionFromOutsideTakesWhatWasComputed(t *testing.T) {
 	}
 }
 
-func TestWithoutModulesAFunctionFromOutsideIsRefused(t *testing.T) {
+func TestAUDFIsRejectedWithoutModules(t *testing.T) {
 	_, err := NewProgram(schema.MustParse("n:int64?")).Add(halfOf(t, Column("n", sqltype.Of(sqltype.BigInt).Null())))
 	if err == nil || err.Error() != "function m#half cannot be called here; call it in a subquery" {
 		t.Error(err)
 	}
 }
 
-// adder gives the sum of an array.
+// adder returns the sum of an array.
 type adder struct{ takes *schema.Schema }
 
 func (a adder) Takes() *schema.Schema { return a.takes }
@@ -171,7 +171,7 @@ func (a adder) Call(columns []frame.Column, n int, rows []int32, answers *Answer
 	return nil
 }
 
-func TestAFunctionFromOutsideTakesArraysWithoutGaps(t *testing.T) {
+func TestAUDFReceivesArraysWithoutNulls(t *testing.T) {
 	n, bigint := Column("n", sqltype.Of(sqltype.BigInt).Null()), sqltype.Of(sqltype.BigInt).Null()
 	list := sqltype.Type{Kind: sqltype.Array, Elem: &bigint}
 	sum := func(array *Node) *Node {

@@ -121,10 +121,10 @@ func prepareCast(u *unit) error {
 	return nil
 }
 
-// digitsOfBigInt is how many digits hold every integer.
+// digitsOfBigInt is the precision that holds every integer.
 const digitsOfBigInt = 19
 
-// keeps tells whether the values of one type are those of another as they stand.
+// keeps reports whether the values of one type are valid for another without conversion.
 func keeps(from, to sqltype.Type) bool {
 	switch {
 	case from.Kind.Integer() && to.Kind.Integer():
@@ -149,7 +149,7 @@ func castRow(e *Eval, u *unit, i int32, args []*Vector) {
 	case u.node.Name == CheckedCast:
 		e.fail(i, "the value %s is out of range for type %s", clipped(string(appendValue(nil, from, a, i))), to.Plain())
 		u.null(e, i)
-	case u.node.Name == castName && (from.Kind.Text() || to.Kind != sqltype.Decimal || !to.Nullable): // a number that does not fit a DECIMAL is NULL, if it may be
+	case u.node.Name == castName && (from.Kind.Text() || to.Kind != sqltype.Decimal || !to.Nullable): // an overflow of a nullable DECIMAL is NULL
 		e.fail(i, "cannot cast %q to %s: invalid value", clipped(string(appendValue(nil, from, a, i))), to.Plain())
 		u.null(e, i)
 	default:
@@ -157,7 +157,7 @@ func castRow(e *Eval, u *unit, i int32, args []*Vector) {
 	}
 }
 
-// castValue casts one value to another type, or tells that it cannot be.
+// castValue casts one value to another type, and reports whether it succeeded.
 func (e *Eval) castValue(u *unit, from, to sqltype.Type, a, out *Vector, i int32) (ok bool) {
 	ok = true
 	switch storageOf(to) {
@@ -207,7 +207,7 @@ func clipped(s string) string {
 	return strings.ToValidUTF8(s[:most], "") + "…"
 }
 
-// fit cuts what was appended to the length of its type and fills CHAR and BINARY up.
+// fit truncates the appended bytes to the length of their type, and pads CHAR and BINARY.
 func fit(b []byte, start int, t sqltype.Type) []byte {
 	if t.Precision == sqltype.Unbounded {
 		return b

@@ -16,20 +16,20 @@ const (
 	microsPerDay    = sqlvalue.MicrosPerDay
 )
 
-// wallClock is the calendar's view of microseconds, whatever they are of.
+// wallClock returns the calendar fields of a time in microseconds, regardless of its zone.
 func wallClock(micros int64) time.Time { return time.UnixMicro(micros).UTC() }
 
-// offset is what a zone's clocks are ahead of UTC at an instant.
+// offset returns a zone's offset from UTC at an instant.
 func offset(zone *time.Location, micros int64) int64 {
 	_, seconds := time.UnixMicro(micros).In(zone).Zone()
 	return int64(seconds) * microsPerSecond
 }
 
-// toLocal gives the wall clock's time of an instant.
+// toLocal returns the local time of an instant.
 func toLocal(zone *time.Location, instant int64) int64 { return instant + offset(zone, instant) }
 
-// toInstant gives the instant of a wall clock's time. A time that a zone skips
-// moves on by the gap; of one that it has twice the first counts.
+// toInstant returns the instant of a local time. A skipped time moves forward by the gap, and an ambiguous time is the
+// earlier one.
 func toInstant(zone *time.Location, wall int64) int64 {
 	before, after := offset(zone, wall-microsPerDay), offset(zone, wall+microsPerDay)
 	if first := wall - before; offset(zone, first) == before {
@@ -70,7 +70,7 @@ func digitsOf(s string, most int) (int, bool) {
 	return n, err == nil
 }
 
-// parseDate reads 2024-02-29, and shorter forms that mean the first of what is missing.
+// parseDate reads 2024-02-29, and shorter forms in which missing fields are 1.
 func parseDate(s string) (int64, bool) {
 	year, month, day, ok := dateParts(s)
 	t := time.Date(year, time.Month(month), day, 0, 0, 0, 0, time.UTC)
@@ -80,7 +80,7 @@ func parseDate(s string) (int64, bool) {
 func dateParts(s string) (year, month, day int, ok bool) {
 	s = strings.TrimSpace(s)
 	if i := strings.IndexAny(s, " T"); i >= 0 {
-		if _, ok := parseClock(s[i+1:]); !ok && s[i] != ' ' { // what stands behind a blank does not matter
+		if _, ok := parseClock(s[i+1:]); !ok && s[i] != ' ' { // text after a space is ignored
 			return 0, 0, 0, false
 		}
 		s = s[:i]
@@ -100,7 +100,7 @@ func dateParts(s string) (year, month, day int, ok bool) {
 	return values[0], values[1], values[2], true
 }
 
-// parseClock reads 12, 12:34, 12:34:56 and decimals behind it.
+// parseClock reads 12, 12:34 or 12:34:56, with optional fractional seconds.
 func parseClock(s string) (int64, bool) {
 	clock, fraction, point := strings.Cut(strings.TrimSpace(s), ".")
 	parts := strings.Split(clock, ":")
@@ -161,7 +161,7 @@ func appendSpan(dst []byte, v int64, inMonths bool) []byte {
 	return appendClock(fmt.Appendf(dst, "%d ", v/microsPerDay), v%microsPerDay, 3)
 }
 
-// appendDuration writes an interval as ISO 8601 has it, in hours at most: P14M and PT26H3M4.567S.
+// appendDuration writes an interval in ISO 8601, with hours as the largest time unit: P14M and PT26H3M4.567S.
 func appendDuration(dst []byte, v int64, inMonths bool) []byte {
 	if inMonths {
 		return fmt.Appendf(dst, "P%dM", v)

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
-// collections are the functions of arrays, maps and rows.
+// collections returns the array, map and row functions.
 func collections() []Function {
 	array := func(name, args, doc, example, answer string, least, most int, run kernel) Function {
 		return Function{Name: name, Args: args, Doc: doc, Example: example, Answer: answer, least: least, most: most, bind: bindSameArray, run: run}
@@ -215,7 +215,7 @@ func bindRow(b *binding) (sqltype.Type, error) {
 	return t, nil
 }
 
-// together makes the arguments the parts of one value.
+// together combines the arguments into one nested value.
 func together(e *Eval, u *unit, i int32, a []*Vector) {
 	out := e.parts(len(a))
 	for n, v := range a {

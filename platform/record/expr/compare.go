@@ -6,11 +6,11 @@ import (
 	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
-// comparison is one of the six; those that turn the sides around share a kernel.
+// comparison is one of the six comparisons. Those that differ only in operand order share a kernel.
 type comparison struct {
 	swap   bool
 	negate bool
-	equal  bool // else: less
+	equal  bool // otherwise less than
 }
 
 var comparisons = map[string]comparison{
@@ -18,7 +18,7 @@ var comparisons = map[string]comparison{
 	"<": {}, ">": {swap: true}, ">=": {negate: true}, "<=": {swap: true, negate: true},
 }
 
-// holds tells what a row's comparison gives. NaN is equal to nothing, and no order holds with it.
+// holds returns the result of the comparison for an ordering. NaN is unordered and equals nothing.
 func (c comparison) holds(order int) bool {
 	if c.equal {
 		return (order == 0) != c.negate

@@ -2,10 +2,10 @@ package expr
 
 import "math"
 
-// Functions of package math are off by a digit at the end now and then, and Pow by more.
-// Here their results are made exact to half a digit by computing with twice the digits.
+// The functions of package math are sometimes off by one in the last digit, and Pow by more. This file computes with
+// twice the precision, so that the error is at most half a unit in the last place.
 
-// twice is a number with twice the digits: the sum of both, the second below the last digit of the first.
+// twice is a double-double number: the sum of both parts, where low is below the last digit of high.
 type twice struct{ high, low float64 }
 
 func sum(a, b float64) twice {
@@ -42,11 +42,11 @@ func (a twice) value() float64 { return a.high + a.low }
 var (
 	ln2      = twice{0x1.62e42fefa39efp-1, 0x1.abc9e3b39803fp-56}
 	perLn10  = twice{0x1.bcb7b1526e50ep-2, 0x1.95355baaafad3p-57}
-	quarters = [3]float64{0x1.921fb54442d18p+0, 0x1.1a62633145c07p-54, -0x1.f1976b7ed8fbcp-110} // of a turn: half of pi
+	quarters = [3]float64{0x1.921fb54442d18p+0, 0x1.1a62633145c07p-54, -0x1.f1976b7ed8fbcp-110} // a quarter turn, pi/2
 	series   = factorials()
 )
 
-// factorials gives 1/n!.
+// factorials returns the values 1/n!.
 func factorials() (out [24]twice) {
 	out[0] = twice{1, 0}
 	for n := 1; n < len(out); n++ {
@@ -55,7 +55,7 @@ func factorials() (out [24]twice) {
 	return out
 }
 
-// exponential is e to the power of x, and a power of two by which to multiply it.
+// exponential returns e^x, and a power of two by which to multiply it.
 func exponential(x twice) (twice, int) {
 	const halvings = 6
 	k := math.Round(x.high / math.Ln2)
@@ -65,14 +65,14 @@ func exponential(x twice) (twice, int) {
 	for n := 10; n > 0; n-- {
 		s = s.mul(r).add(series[n])
 	}
-	s = s.mul(r) // e to the power of r, less 1
+	s = s.mul(r) // e^r - 1
 	for range halvings {
 		s = s.add(s).add(s.mul(s))
 	}
 	return s.add(twice{1, 0}), int(k)
 }
 
-// logarithm is that of a positive number.
+// logarithm returns the logarithm of a positive number.
 func logarithm(x float64) twice {
 	near := nearLog(x)
 	back, k := exponential(twice{-near, 0})
@@ -92,7 +92,7 @@ func nearLog(x float64) float64 {
 	return math.Log(x)
 }
 
-// full tells whether a result has all its digits, so that it can be made exact.
+// full reports whether a result has full precision, so that it can be refined.
 func full(v float64) bool { return math.Abs(v) > 1e-290 && math.Abs(v) < 1e290 }
 
 func scaled(v twice, k int) float64 { return math.Ldexp(v.value(), k) }
@@ -128,7 +128,7 @@ func log10(x float64) float64 {
 	return logarithm(x).mul(perLn10).value()
 }
 
-// The hyperbolic functions go the way of Java's, of which the last digits depend.
+// The hyperbolic functions use Java's algorithms, on which the last digits depend.
 
 func sinh(x float64) float64 {
 	size := math.Abs(x)
@@ -171,7 +171,7 @@ func tanh(x float64) float64 {
 	return math.Copysign(-t/(t+2), x)
 }
 
-// circular gives the sine and cosine; false: x is too small or large for it.
+// circular returns the sine and cosine, or false if x is too small or too large.
 func circular(x float64) (sine, cosine twice, ok bool) {
 	if math.Abs(x) < 1e-5 || math.Abs(x) > 1e8 || math.IsNaN(x) {
 		return sine, cosine, false

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// The results are the doubles next to the true ones, which a whole power gives exactly.
-func TestPowersHaveAllTheirDigits(t *testing.T) {
+// The results are the doubles nearest to the true values, which are known exactly for integer powers.
+func TestPowersAreCorrectlyRounded(t *testing.T) {
 	for _, base := range []float64{1.05, 0.97, 3.7, 1234.5} {
 		exact := new(big.Float).SetPrec(2000).SetInt64(1)
 		for n := 1; n <= 60; n++ {
@@ -23,8 +23,8 @@ func TestPowersHaveAllTheirDigits(t *testing.T) {
 	}
 }
 
-// Values that java.lang.Math gives.
-func TestDigitsOfFunctions(t *testing.T) {
+// The expected values are those of java.lang.Math.
+func TestMathFunctionsMatchJava(t *testing.T) {
 	for name, c := range map[string][2]float64{
 		"exp": {exp(10.8), 49020.8011363817}, "log10": {log10(166), 2.22010808804005}, "sin": {sin(180), -0.80115263573383},
 		"cos": {cos(169), 0.798496186162556}, "tan": {tan(178), -1.83042214922404}, "sinh": {sinh(9.6), 7382.39074892427},

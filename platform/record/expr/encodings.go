@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// encodings are the functions that write texts in other forms, and read them.
+// encodings returns the functions that encode and decode strings.
 func encodings() []Function {
 	return []Function{
 		{Name: "TO_BASE64", Args: "text", Doc: "Encodes the string as Base64.", Example: "TO_BASE64('hello')", Answer: "aGVsbG8=", least: 1, most: 1, bind: bytesOrText(text),
@@ -93,7 +93,7 @@ func encodings() []Function {
 	}
 }
 
-// digest is a hash in hexadecimal digits.
+// digest defines a function that returns a hexadecimal hash.
 func digest(name, example, answer string, make func() hash.Hash) Function {
 	return Function{Name: name, Args: "text", Doc: "Returns the " + name + " hash as a lowercase hexadecimal string.", Example: example, Answer: answer, least: 1, most: 1,
 		bind: bytesOrText(sqltype.Type{Kind: sqltype.Char, Precision: 2 * make().Size()}),
@@ -107,7 +107,7 @@ func appendDigest(dst []byte, h hash.Hash, s string) []byte {
 	return hex.AppendEncode(dst, h.Sum(nil))
 }
 
-// sha2Hashes are the hashes of SHA2 by their bits.
+// sha2Hashes contains the SHA-2 hashes by their length in bits.
 var sha2Hashes = map[int64]func() hash.Hash{224: sha256.New224, 256: sha256.New, 384: sha512.New384, 512: sha512.New}
 
 func sha2(e *Eval, u *unit, i int32, a []*Vector) {

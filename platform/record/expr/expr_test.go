@@ -56,7 +56,7 @@ func texts4(t *testing.T, node *Node) ([4]string, []RowError) {
 		t.Fatal(err)
 	}
 	var out [4]string
-	for range 2 { // memory of the first batch is used again
+	for range 2 { // the memory of the first batch is reused
 		p.Load(b, 0)
 		v := p.Value(i)
 		for row := range int32(4) {
@@ -93,7 +93,7 @@ func TestExpressionsOverColumns(t *testing.T) {
 	}
 }
 
-func TestAnErrorCostsItsRowAndOnlyWhereItIsReached(t *testing.T) {
+func TestAnErrorFailsOnlyTheRowsThatReachIt(t *testing.T) {
 	quotient := call(t, "/", Integer(6), n)
 	got, failed := texts4(t, quotient)
 	if got[0] != "6" || got[1] != "3" || len(failed) != 1 || failed[0].Row != 3 || failed[0].Text != "division by zero" {
@@ -175,7 +175,7 @@ func BenchmarkKernels(b *testing.B) {
 	})
 }
 
-func TestNoSuchFunctionIsNamed(t *testing.T) {
+func TestAnInvalidCallNamesItsFunction(t *testing.T) {
 	if _, err := Call("FOO", "UTC"); err == nil || err.Error() != "unknown function FOO" {
 		t.Errorf("got %v", err)
 	}
@@ -184,8 +184,8 @@ func TestNoSuchFunctionIsNamed(t *testing.T) {
 	}
 }
 
-// What the processor's vectors compute is what single numbers give, whatever the number of rows.
-func TestLanesGiveWhatSingleNumbersDo(t *testing.T) {
+// The SIMD kernels return the same results as scalar arithmetic, for any number of rows.
+func TestSIMDKernelsMatchScalarArithmetic(t *testing.T) {
 	for rows := range 70 {
 		a, b := make([]float64, rows), make([]float64, rows)
 		for i := range a {

@@ -27,8 +27,8 @@ func (p *Program) JoinFilter(i int, out []int32, reject func(reason string, pair
 	return out, nil
 }
 
-// filter follows AND from condition to condition, so that later ones see fewer
-// rows; comparisons write the selection at once.
+// filter evaluates the operands of AND in turn, so that later ones see fewer rows. Comparisons write the selection
+// directly.
 func (e *Eval) filter(u *unit, sel, out []int32) []int32 {
 	if u.node.Op == OpCall && u.turn != e.turn {
 		if u.node.Name == "AND" {
@@ -109,8 +109,7 @@ func keepWides(c comparison, a, b []int128.Int, rows, out []int32) []int32 {
 	return out[:n]
 }
 
-// keep writes every row's number and moves on only for those that stay: without a
-// branch that the processor could guess wrongly.
+// keep writes every row number and advances only for matching rows, which avoids branch mispredictions.
 func keep[T cmp.Ordered](c comparison, a, b []T, sel, out []int32, rows int) []int32 {
 	n := 0
 	if sel == nil {

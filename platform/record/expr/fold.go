@@ -20,7 +20,7 @@ func Fold(n *Node) (*Node, bool) {
 	}
 	value, err := once(n, 0, maxFoldedBytes)
 	if err != nil || !isFinite(&value) {
-		return n, false // it fails when a row comes to it, if one does
+		return n, false // it fails at run time, if a row reaches it
 	}
 	return Literal(n.Type, value), true
 }

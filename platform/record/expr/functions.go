@@ -20,11 +20,11 @@ type Function struct {
 	Answer  string // the example's value as a string, or NULL
 	Impure  bool   // the function is non-deterministic
 
-	least, most int // arguments; most -1: any number
+	least, most int // the number of arguments; most is -1 for no limit
 	bind        func(b *binding) (sqltype.Type, error)
 	run         kernel
 	prepare     func(u *unit) error
-	lazy        bool // arguments behind the first are computed only where they are needed
+	lazy        bool // arguments after the first are evaluated only if required
 	// expand replaces bind for a function that is defined in terms of other expressions.
 	expand func(zone string, args []*Node) (*Node, error)
 }
@@ -109,7 +109,7 @@ func (f *Function) arity() string {
 	return fmt.Sprintf("%d to %d arguments", f.least, f.most)
 }
 
-// want casts an argument to a type, whose length and precision are the argument's if it is of that kind.
+// want casts an argument to a type. An argument of the same kind keeps its length and precision.
 func (b *binding) want(i int, t sqltype.Type) error {
 	if i >= len(b.args) {
 		return nil
@@ -155,7 +155,7 @@ func (b *binding) common(first, step int) (sqltype.Type, error) {
 	return t, nil
 }
 
-// literal lets a text literal stand for a date or time beside one.
+// literal treats a string literal as a date or time if the other operand is one.
 func (b *binding) literal(t sqltype.Type, i int) (sqltype.Type, bool) {
 	other := b.args[i].Type
 	switch {
@@ -170,12 +170,12 @@ func (b *binding) literal(t sqltype.Type, i int) (sqltype.Type, bool) {
 	return t, false
 }
 
-// nullable tells whether an argument may be NULL.
+// nullable reports whether any argument is nullable.
 func (b *binding) nullable() bool {
 	return slices.ContainsFunc(b.args, func(a *Node) bool { return a.Type.Nullable })
 }
 
-// gives binds a function with fixed types of arguments, the last of which stands for all that follow.
+// gives binds a function with fixed argument types, of which the last repeats.
 func gives(result sqltype.Type, args ...sqltype.Type) func(*binding) (sqltype.Type, error) {
 	return func(b *binding) (sqltype.Type, error) {
 		for i := range b.args {
@@ -187,7 +187,7 @@ func gives(result sqltype.Type, args ...sqltype.Type) func(*binding) (sqltype.Ty
 	}
 }
 
-// table is every operation by its name, made when the first is asked for.
+// table contains every operation by name. It is built on first use.
 var table struct {
 	once   sync.Once
 	byName map[string]*Function

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/record/int128"
 )
 
-// column binds a unit to the input. A column of 64 bits is used where it stands.
+// column binds a unit to the input. A 64-bit column is used without copying.
 func (p *Program) column(u *unit) error {
 	at := p.input.Index(u.node.Name)
 	if at < 0 {
@@ -109,8 +109,7 @@ func loadTexts(out *Vector, c *frame.Column) {
 	}
 }
 
-// fill repeats a constant, so that kernels need no form of their own for it. Its
-// memory is written once: nobody else writes to it.
+// fill repeats a constant, so that kernels require no special case for it. Its memory is written only once.
 func fill(e *Eval, u *unit, _ []int32) {
 	v := u.node.Value
 	if e.rows <= u.filled {

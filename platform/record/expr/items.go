@@ -10,12 +10,11 @@ import (
 	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
-// Nested values are trees of Constants: their parts lie in the program's memory
-// and hold until the next batch.
+// Nested values are trees of Constants. Their parts are in the program's memory, and are valid until the next batch.
 
-// parts gives room for the parts of a nested value.
+// parts allocates the parts of a nested value.
 func (e *Eval) parts(n int) []Constant {
-	if len(e.items)+n > cap(e.items) { // who holds parts of before keeps the old memory
+	if len(e.items)+n > cap(e.items) { // earlier parts keep the old memory
 		e.items = make([]Constant, 0, max(2*cap(e.items), n, 256))
 	}
 	from := len(e.items)
@@ -25,7 +24,7 @@ func (e *Eval) parts(n int) []Constant {
 	return out
 }
 
-// read takes one value out of a column.
+// read returns one value of a column.
 func (e *Eval) read(c *frame.Column, i int) Constant {
 	if c.Null(i) {
 		return Constant{Null: true}
@@ -68,7 +67,7 @@ func (e *Eval) read(c *frame.Column, i int) Constant {
 
 // itemColumn writes nested values as a column.
 func (v *Vector) itemColumn(t *schema.Type, rows int, sel []int32, keep *batch.Batch) frame.Column {
-	s := schema.Must(schema.New(schema.Field{Name: "v", Type: *t})) // a type that a schema has already
+	s := schema.Must(schema.New(schema.Field{Name: "v", Type: *t})) // the type is already part of a schema
 	b := frame.NewBuilder(s)
 	next := 0
 	put := func(row int32) {
@@ -132,11 +131,11 @@ func write(c *frame.ColumnBuilder, v *Constant) {
 			write(c.MapValue(), &v.Parts[i+1])
 		}
 	default:
-		c.AppendInt(v.Int) // of the column's width, as its type says
+		c.AppendInt(v.Int) // in the width of the column's type
 	}
 }
 
-// item is a row's value on its own.
+// item returns a row's value.
 func (v *Vector) item(s storage, row int32) Constant {
 	if v.Null(row) {
 		return Constant{Null: true}
@@ -156,7 +155,7 @@ func (v *Vector) item(s storage, row int32) Constant {
 	return Constant{Int: v.Ints[row]}
 }
 
-// put makes a value that is not NULL the row's.
+// put sets a row to a value that is not NULL.
 func (v *Vector) put(s storage, row int32, c *Constant) {
 	switch s {
 	case inBools:
@@ -174,7 +173,7 @@ func (v *Vector) put(s storage, row int32, c *Constant) {
 	}
 }
 
-// give makes a value, which may be NULL, the row's result.
+// give sets a row's result to a value, which can be NULL.
 func (u *unit) give(e *Eval, row int32, c *Constant) {
 	if c.Null {
 		u.null(e, row)
@@ -213,7 +212,7 @@ func appendItem(dst []byte, t sqltype.Type, v *Constant) []byte {
 	return append(dst, ends[1])
 }
 
-// keepsParts tells whether the parts of one nested type stand for those of another as they are.
+// keepsParts reports whether the parts of one nested type are valid for another without conversion.
 func keepsParts(from, to sqltype.Type) bool {
 	n := 2
 	if from.Kind == sqltype.Row {

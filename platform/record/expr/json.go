@@ -10,9 +10,8 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// documents are the functions of JSON texts. What stands between their arguments
-// in SQL, such as NULL ON ERROR, is an argument of its own here: words that the
-// syntax put together.
+// documents returns the JSON functions. The parser encodes the keywords between their arguments, such as NULL ON ERROR,
+// in an additional argument.
 func documents() []Function {
 	return []Function{
 		{Name: "JSON_VALUE", Args: "json, path [RETURNING type] [NULL|ERROR|DEFAULT value ON EMPTY] [… ON ERROR]", Doc: "Extracts the scalar at the given path from a JSON string and returns it as a string or as the given type.", Example: `JSON_VALUE('{"a":[7]}', '$.a[0]')`, Answer: "7",
@@ -90,7 +89,7 @@ func bindAtPath(result sqltype.Type) func(*binding) (sqltype.Type, error) {
 	}
 }
 
-// atPath is what a call needs to know of its constant arguments.
+// atPath contains the parsed constant arguments of a call.
 type atPath struct {
 	path             *path
 	wrapper          string
@@ -115,8 +114,8 @@ type outcome uint8
 
 const (
 	found outcome = iota
-	empty         // nothing there, or nothing of the wanted kind
-	wrong         // an error: a strict path that leads nowhere, a text that is no JSON
+	empty         // no value, or one of the wrong kind
+	wrong         // an error: a strict path without a match, or invalid JSON
 )
 
 // look finds the JSON text at the path of a call.
@@ -127,7 +126,7 @@ func (u *unit) look(doc string) (string, outcome) {
 		fault = wrong
 	}
 	if !json.Valid([]byte(doc)) {
-		var first json.RawMessage // what stands behind it is not read
+		var first json.RawMessage // trailing text is ignored
 		if err := json.NewDecoder(strings.NewReader(doc)).Decode(&first); err != nil {
 			return "", fault
 		}
@@ -141,7 +140,7 @@ func (u *unit) look(doc string) (string, outcome) {
 	return v, found
 }
 
-// otherwise gives what a call says of an empty result or an error.
+// otherwise applies the ON EMPTY or ON ERROR behavior of a call.
 func (u *unit) otherwise(e *Eval, i int32, a []*Vector, o outcome) {
 	at := u.memory.(*atPath)
 	mode, value := at.onEmpty, 3
@@ -187,7 +186,7 @@ func jsonValue(e *Eval, u *unit, i int32, a []*Vector) {
 	}
 }
 
-// plainNumber writes a number of JSON that has an exponent as Java does: 1e3 is 1E+3, 1e-3 is 0.001.
+// plainNumber formats a JSON number with an exponent as Java does: 1e3 is 1E+3, 1e-3 is 0.001.
 func plainNumber(v string) string {
 	if v == "-0" {
 		return "0"
@@ -286,8 +285,8 @@ func isJSON(_ *Eval, u *unit, i int32, a []*Vector) {
 	u.out.Bools[i] = ok
 }
 
-// The first argument of JSON_OBJECT and JSON_ARRAY has a letter for NULL, which
-// stays (N) or is left out (A), and one for each value: J if that is JSON already.
+// The first argument of JSON_OBJECT and JSON_ARRAY has a letter for NULL, which is kept (N) or omitted (A), and one for
+// each value: J if the value is already JSON.
 
 func jsonArray(e *Eval, u *unit, i int32, a []*Vector) {
 	modes := u.args[0].node.Value.Text
@@ -332,7 +331,7 @@ func jsonObject(e *Eval, u *unit, i int32, a []*Vector) {
 	u.out.Texts[i] = e.keepText(start)
 }
 
-// jsonElements gives the elements of a JSON array as texts.
+// jsonElements returns the elements of a JSON array as strings.
 func jsonElements(e *Eval, u *unit, i int32, a []*Vector) {
 	parts := partsOf(a[0].Texts[i])
 	out := e.texts(parts)
@@ -344,7 +343,7 @@ func jsonElements(e *Eval, u *unit, i int32, a []*Vector) {
 	u.out.Items[i] = out
 }
 
-// jsonPair writes a member for JSON_OBJECTAGG; NULL leaves it out. Its first argument is as that of JSON_OBJECT.
+// jsonPair writes a member for JSON_OBJECTAGG, or NULL to omit it. Its first argument is like that of JSON_OBJECT.
 func jsonPair(e *Eval, u *unit, i int32, a []*Vector) {
 	mode := u.args[0].node.Value.Text
 	if a[1].Null(i) || a[2].Null(i) && mode[0] == 'A' {

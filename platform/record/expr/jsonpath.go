@@ -10,12 +10,12 @@ import (
 	"github.com/theory/jsonpath/spec"
 )
 
-// path is a way into a JSON document. Its beginning, of names and numbers alone,
-// is walked in the text; only what wildcards and filters look at is decoded.
+// path is a JSON path. Its prefix of plain names and indexes is evaluated on the text. Only the values that wildcards
+// and filters read are decoded.
 type path struct {
 	strict bool
 	steps  []step
-	rest   []*spec.Segment // none: it leads to one value; else what it finds is a list
+	rest   []*spec.Segment // if empty, the path selects one value; otherwise a list
 }
 
 type step struct {
@@ -25,7 +25,7 @@ type step struct {
 }
 
 func parsePath(s string) (*path, error) {
-	p := &path{strict: true} // unless the path says lax
+	p := &path{strict: true} // unless the path specifies lax
 	s = strings.TrimSpace(s)
 	if mode, rest, ok := strings.Cut(s, " "); ok && (strings.EqualFold(mode, "lax") || strings.EqualFold(mode, "strict")) {
 		p.strict = strings.EqualFold(mode, "strict")
@@ -95,7 +95,7 @@ func definiteStep(s *spec.Segment) (step, bool) {
 	return step{}, false
 }
 
-// find gives the JSON text at the end of the path, in a document that is valid.
+// find returns the JSON text at the path in a valid document.
 func (p *path) find(doc string) (string, bool) {
 	at := strings.TrimLeft(doc, jsonBlank)
 	for _, s := range p.steps {
@@ -173,11 +173,11 @@ func appendFound(out []string, s *spec.Segment, v string, root func() any) []str
 
 func decoded(v string) any {
 	var out any
-	_ = json.Unmarshal([]byte(v), &out) // a part of a document that is valid
+	_ = json.Unmarshal([]byte(v), &out) // part of a valid document
 	return out
 }
 
-// partsOf are the elements of an array, or the values of an object's members.
+// partsOf returns the elements of an array, or the values of an object's members.
 func partsOf(v string) []string {
 	var out []string
 	for _, m := range membersOf(v) {
@@ -186,7 +186,7 @@ func partsOf(v string) []string {
 	return out
 }
 
-// membersOf are the members of an object, or the elements of an array, without keys.
+// membersOf returns the members of an object, or the elements of an array without keys.
 func membersOf(v string) []member {
 	if single(v) {
 		return nil
@@ -213,13 +213,13 @@ func membersOf(v string) []member {
 
 const jsonBlank = " \t\r\n"
 
-// into takes one step. Of members with one name the last counts.
+// into follows one step of a path. If a key is duplicated, the last member applies.
 func (s step) into(v string) (string, bool) {
 	if v == "" || s.named && v[0] != '{' || !s.named && v[0] != '[' {
 		return "", false
 	}
 	found, ok := "", false
-	var ends []string // of an array that is counted from its end
+	var ends []string // for an index that counts from the end
 	rest := strings.TrimLeft(v[1:], jsonBlank)
 	for n := 0; rest != "" && rest[0] != '}' && rest[0] != ']'; n++ {
 		matches := n == s.index
@@ -249,7 +249,7 @@ func (s step) into(v string) (string, bool) {
 	return found, ok
 }
 
-// jsonEnd is where the value that begins here ends.
+// jsonEnd returns the end offset of the value at the start of s.
 func jsonEnd(s string) int {
 	depth := 0
 	for i := 0; i < len(s); i++ {
@@ -267,7 +267,7 @@ func jsonEnd(s string) int {
 			depth++
 		case '}', ']':
 			if depth--; depth <= 0 {
-				return i + 1 + min(depth, 0) // a bracket that is not ours ends a number before it
+				return i + 1 + min(depth, 0) // an enclosing bracket ends a number
 			}
 		case ',', ':', ' ', '\t', '\r', '\n':
 			if depth == 0 {
@@ -278,7 +278,7 @@ func jsonEnd(s string) int {
 	return len(s)
 }
 
-// jsonText is what a text in quotes says.
+// jsonText returns the value of a quoted JSON string.
 func jsonText(quoted string) string {
 	if !strings.Contains(quoted, `\`) {
 		return quoted[1 : len(quoted)-1]

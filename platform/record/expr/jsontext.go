@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
-// appendTidy writes a JSON text without blanks and with the members by their keys.
+// appendTidy writes JSON without white space and with sorted keys.
 func appendTidy(dst []byte, s string) []byte {
 	switch s[0] {
 	case '{':
@@ -42,7 +42,7 @@ func appendTidy(dst []byte, s string) []byte {
 
 type member struct{ key, value string }
 
-// appendObject writes members by their keys; of equal ones the last counts.
+// appendObject writes members sorted by key. If a key is duplicated, the last member applies.
 func appendObject(dst []byte, members []member) []byte {
 	slices.SortStableFunc(members, func(a, b member) int { return strings.Compare(a.key, b.key) })
 	dst = append(dst, '{')
@@ -117,7 +117,7 @@ func appendJSON(dst []byte, t sqltype.Type, v *Constant) []byte {
 	return appendQuoted(dst, said)
 }
 
-// appendQuoted writes a text as JSON does, and no more of it as an escape than has to be.
+// appendQuoted writes a JSON string with only the required escapes.
 func appendQuoted(dst []byte, s string) []byte {
 	dst = append(dst, '"')
 	for i := range len(s) {
@@ -143,7 +143,7 @@ func appendQuoted(dst []byte, s string) []byte {
 	return append(dst, '"')
 }
 
-// appendASCII writes a text as JSON does, with every character beyond ASCII as an escape.
+// appendASCII writes a JSON string in which every non-ASCII character is escaped.
 func appendASCII(dst []byte, s string) []byte {
 	for _, r := range string(appendQuoted(nil, s)) {
 		switch {

@@ -2,7 +2,7 @@ package expr
 
 import "golang.org/x/sys/cpu"
 
-// The processor's vectors, in lanes_amd64.s. n is a multiple of 16, and above 0.
+// The SIMD kernels in lanes_amd64.s. n is a positive multiple of 16.
 
 //go:noescape
 func addReals(dst, a, b *float64, n int)
@@ -15,7 +15,7 @@ func multiplyReals(dst, a, b *float64, n int)
 
 const lanes = 16
 
-// byLanes computes as many rows as whole lanes hold, and gives their number.
+// byLanes computes the rows that fill whole lanes, and returns their number.
 func byLanes(op byte, dst, a, b []float64) int {
 	n := len(dst) &^ (lanes - 1)
 	if n == 0 || !cpu.X86.HasAVX {

@@ -2,5 +2,5 @@
 
 package expr
 
-// byLanes: there are no vectors of this processor's here.
+// byLanes computes no rows, because this architecture has no SIMD kernels.
 func byLanes(byte, []float64, []float64, []float64) int { return 0 }

@@ -1,6 +1,6 @@
 package expr
 
-// current is the unit that holds the result: another one's where both are the same expression.
+// current returns the unit that holds the result, which can be another unit with the same expression.
 func (u *unit) current() *unit {
 	if u.shared != nil && u.shared.turn >= u.turn && u.shared.turn > 0 {
 		return u.shared
@@ -8,8 +8,8 @@ func (u *unit) current() *unit {
 	return u
 }
 
-// conjunction is AND, disjunction OR: by SQL's three values, with the second side
-// computed only where the first does not decide.
+// conjunction is AND and disjunction is OR, in three-valued logic. The second operand is evaluated only if the first
+// does not decide.
 func conjunction(e *Eval, u *unit, sel []int32) { decide(e, u, sel, false) }
 func disjunction(e *Eval, u *unit, sel []int32) { decide(e, u, sel, true) }
 
@@ -57,7 +57,7 @@ func isNull(want bool) kernel {
 	}
 }
 
-// isTruth is IS TRUE, IS FALSE and what denies them, which are never NULL.
+// isTruth is IS TRUE, IS FALSE or their negation, which are never NULL.
 func isTruth(value, want bool) kernel {
 	return func(e *Eval, u *unit, sel []int32) {
 		a := e.value(u.args[0], sel)
@@ -66,8 +66,8 @@ func isTruth(value, want bool) kernel {
 	}
 }
 
-// branches is CASE: condition, value, condition, value, …, value. Each part is
-// computed only for the rows that come to it.
+// branches is CASE: condition, value, condition, value, …, value. Each part is evaluated only for the rows that reach
+// it.
 func branches(e *Eval, u *unit, sel []int32) {
 	valid := u.out.allValid(e.rows)
 	memory, _ := u.memory.(*[2][]int32)

@@ -91,7 +91,7 @@ func bindPaired(b *binding) (sqltype.Type, error) {
 	return sqltype.Type{Kind: sqltype.Map, Key: b.args[0].Type.Elem, Elem: b.args[1].Type.Elem, Nullable: b.nullable()}, nil
 }
 
-// mapOfText takes a text apart by regular expressions.
+// mapOfText splits a string into a map by regular expressions.
 func mapOfText(e *Eval, u *unit, i int32, a []*Vector) {
 	patterns := [2]string{",", "="}
 	for n := 1; n < len(a); n++ {
@@ -125,7 +125,7 @@ func mapOfText(e *Eval, u *unit, i int32, a []*Vector) {
 	u.out.Items[i] = Constant{Parts: out}
 }
 
-// splitBy gives what stands between the matches of an expression.
+// splitBy returns the substrings between the matches of an expression.
 func splitBy(re *compiled, s string) []string {
 	var out []string
 	for s != "" {

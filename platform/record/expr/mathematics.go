@@ -15,7 +15,7 @@ import (
 
 var double = sqltype.Of(sqltype.Double)
 
-// mathematics are the functions of numbers.
+// mathematics returns the numeric functions.
 func mathematics() []Function {
 	return []Function{
 		{Name: "ABS", Args: "number", Doc: "Returns the absolute value.", Example: "ABS(-3)", Answer: "3", least: 1, most: 1, bind: bindNumber, run: byRow(absolute)},
@@ -102,7 +102,7 @@ func always(v float64) kernel {
 	}
 }
 
-// chance is a source of numbers; with a seed always the same ones.
+// chance returns a random number generator, which is deterministic if it has a seed.
 func (u *unit) chance(seed []*Vector, i int32) *rand.Rand {
 	r, ok := u.memory.(*rand.Rand)
 	if !ok {
@@ -162,7 +162,7 @@ func sign(_ *Eval, u *unit, i int32, a []*Vector) {
 	}
 }
 
-// bindWhole binds CEIL and FLOOR: of a decimal they have no decimals.
+// bindWhole binds CEIL and FLOOR. Their result for a decimal has a scale of 0.
 func bindWhole(b *binding) (sqltype.Type, error) {
 	if b.args[0].Type.Kind.Temporal() {
 		return b.unitOfTime()
@@ -194,8 +194,8 @@ func whole(f func(float64) float64, direction int64) rowKernel {
 	}
 }
 
-// bindRound: of a decimal and a constant number of digits, those are the decimals of the result.
-// Where the number comes with the row, the result keeps its type.
+// bindRound binds a rounding function. For a decimal, a constant number of digits is the scale of the result. If the
+// number varies by row, the result keeps the type.
 func bindRound(b *binding) (sqltype.Type, error) {
 	t, err := bindNumber(b)
 	if err != nil {
@@ -238,7 +238,7 @@ func round(nearest bool) rowKernel {
 	}
 }
 
-// roundReal rounds the number as people write it, so that 2.675 becomes 2.68.
+// roundReal rounds the decimal form of a number, so that 2.675 becomes 2.68.
 func roundReal(v float64, digits int, nearest bool) float64 {
 	if math.IsNaN(v) || math.IsInf(v, 0) {
 		return v
@@ -250,12 +250,12 @@ func roundReal(v float64, digits int, nearest bool) float64 {
 	}
 	w, problem := sqlvalue.RoundFloat(v, sqltype.MaxPrecision, len(decimals))
 	if problem != "" {
-		return v // too long to be a matter of decimals
+		return v // too many digits for a decimal
 	}
 	return roundWide(w, len(decimals), digits, max(digits, 0), nearest).Float(max(digits, 0))
 }
 
-// roundWide rounds a value of one scale to digits behind the point, or before it, in another scale.
+// roundWide rounds a decimal to digits after or before the point, and converts it to another scale.
 func roundWide(v int128.Int, scale, digits, to int, nearest bool) int128.Int {
 	if drop := scale - digits; drop > 0 {
 		if drop > int128.MaxDigits {

@@ -8,9 +8,9 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// In SQL any part of an array or a row may be NULL. In a function's types some may not.
+// In SQL, any part of an array or a row can be NULL. A UDF's types can forbid that.
 
-// present leaves out of an array what is NULL, and rows in which something is; of nothing it is NULL.
+// present removes NULL elements, and rows with a NULL field, from an array. An empty result is NULL.
 func present(e *Eval, u *unit, i int32, a []*Vector) {
 	missing := func(p Constant) bool { return p.Null }
 	rows := u.node.Type.Elem != nil && u.node.Type.Elem.Kind == sqltype.Row
@@ -33,7 +33,7 @@ func Alike(a, b *schema.Type) bool {
 	return true
 }
 
-// loose is a type with NULL allowed at every depth.
+// loose returns a type that is nullable at every depth.
 func loose(t schema.Type) *schema.Type {
 	t.Nullable = true
 	if t.Elem != nil {
@@ -46,7 +46,7 @@ func loose(t schema.Type) *schema.Type {
 	return &t
 }
 
-// gaps tells whether any value below a column is NULL where its type has none.
+// gaps reports whether a column contains a nested NULL that its type does not allow.
 func gaps(c *frame.Column, t *schema.Type) bool {
 	for i := range c.Children {
 		child, of := &c.Children[i], t.Child(i)
@@ -57,7 +57,7 @@ func gaps(c *frame.Column, t *schema.Type) bool {
 	return false
 }
 
-// gap tells it of one value.
+// gap is like gaps for one value.
 func gap(c *frame.Column, t *schema.Type, at int) bool {
 	from, to := at, at+1
 	if t.Kind != schema.Struct && len(c.Children) > 0 {
@@ -74,7 +74,7 @@ func gap(c *frame.Column, t *schema.Type, at int) bool {
 	return false
 }
 
-// filled is a column as one of a type that has fewer NULLs, once rows with others are out.
+// filled converts a column to a type with fewer nullable parts, after the rows with invalid NULLs are removed.
 func filled(c frame.Column, t *schema.Type) frame.Column {
 	if !t.Nullable {
 		c.Validity = nil

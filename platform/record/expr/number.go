@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// javaDouble writes a DOUBLE as Flink does: with a point always, and an exponent
-// from 10^7 on and below 10^-3.
+// javaDouble formats a DOUBLE as Flink does: always with a point, and with an exponent from 10^7 on and below 10^-3.
 func javaDouble(v float64) string { return string(appendReal(nil, v, 64)) }
 
 func appendReal(dst []byte, v float64, bits int) []byte {
@@ -33,12 +32,11 @@ func appendReal(dst []byte, v float64, bits int) []byte {
 	if !strings.Contains(mantissa, ".") {
 		dst = append(dst, ".0"...)
 	}
-	n, _ := strconv.Atoi(exponent) // written two lines above
+	n, _ := strconv.Atoi(exponent) // formatted just above
 	return strconv.AppendInt(append(dst, 'E'), int64(n), 10)
 }
 
-// parseWhole reads an integer as CAST does: blanks around it and decimals behind
-// it do not matter, an exponent does.
+// parseWhole parses an integer as CAST does. It ignores surrounding spaces and a fraction, and rejects an exponent.
 func parseWhole(s string) (int64, bool) {
 	s = strings.TrimSpace(s)
 	whole, fraction, point := strings.Cut(s, ".")
@@ -64,9 +62,9 @@ func parseReal(s string, bits int) (float64, bool) {
 	}
 	hexadecimal := strings.Contains(strings.ToLower(s), "0x")
 	if !hexadecimal || strings.ContainsAny(s, "pP") {
-		s = strings.TrimRight(s, "fFdD") // as Java writes the type
+		s = strings.TrimRight(s, "fFdD") // Java's type suffix
 	}
-	if strings.ContainsAny(s, "nNiI_") || s == "" { // Go reads more
+	if strings.ContainsAny(s, "nNiI_") || s == "" { // Go accepts more forms
 		return 0, false
 	}
 	v, err := strconv.ParseFloat(s, bits)

@@ -8,7 +8,7 @@ import (
 
 var boolean = sqltype.Of(sqltype.Boolean)
 
-// operators have a syntax of their own, and so no documentation as functions.
+// operators returns the operations with their own syntax, which are not documented as functions.
 func operators() []Function {
 	return []Function{
 		{Name: "+", least: 2, most: 2, bind: bindArithmetic, run: arithmetic('+')},
@@ -66,7 +66,7 @@ func singleRow(e *Eval, u *unit, i int32, a []*Vector) {
 	}
 }
 
-// required refuses a row without a value for a column that is NOT NULL.
+// required fails a row that has NULL for a NOT NULL column.
 func required(e *Eval, u *unit, i int32, a []*Vector) {
 	if a[0].Null(i) {
 		e.fail(i, "NULL value in NOT NULL column %s", a[1].Texts[i])
@@ -80,7 +80,7 @@ func notByName(b *binding) (sqltype.Type, error) {
 	return sqltype.Type{}, fmt.Errorf("use the syntax %s(value AS type)", b.name)
 }
 
-// bare refuses a NULL that stands there without a type.
+// bare rejects an untyped NULL literal.
 func (b *binding) bare() error {
 	for i, a := range b.args {
 		if a.Type.Kind == sqltype.Null {
@@ -113,7 +113,7 @@ func bindArithmetic(b *binding) (sqltype.Type, error) {
 		return t, fmt.Errorf("cannot evaluate %s %s %s: both operands must be numeric", x.Plain(), b.name, y.Plain())
 	}
 	if b.name == "%" && t.Kind.Integer() {
-		return t, nil // the remainder has the type of the second, for which the first may be too large
+		return t, nil // the remainder has the type of the divisor, for which the dividend may be too large
 	}
 	for i, a := range b.args {
 		to := t
@@ -143,7 +143,7 @@ func bindComparison(b *binding) (sqltype.Type, error) {
 	if b.coercion.Lossless {
 		alignScales(b.args)
 	}
-	// An exact number beside an approximate one is compared as DOUBLE.
+	// An exact and an approximate number are compared as DOUBLE.
 	if _, err := b.common(0, 1); err != nil {
 		return boolean, fmt.Errorf("cannot compare %s %s %s; CAST one of the operands", x.Plain(), b.name, y.Plain())
 	}
@@ -165,7 +165,7 @@ func bindAnything(*binding) (sqltype.Type, error) { return boolean, nil }
 
 func bindTruth(b *binding) (sqltype.Type, error) { return boolean, b.want(0, boolean) }
 
-// conditionals choose among values.
+// conditionals returns the conditional functions.
 func conditionals() []Function {
 	return []Function{
 		{Name: "CASE", least: 3, most: -1, bind: bindCase, run: branches, lazy: true},
@@ -236,7 +236,7 @@ func bindCoalesce(b *binding) (sqltype.Type, error) {
 	return t.Or(nullable), err
 }
 
-// bindNullIf makes CASE WHEN a = b THEN NULL ELSE a END of it.
+// bindNullIf rewrites NULLIF to CASE WHEN a = b THEN NULL ELSE a END.
 func bindNullIf(b *binding) (sqltype.Type, error) {
 	equal, err := b.coercion.Call("=", b.args...)
 	if err != nil {

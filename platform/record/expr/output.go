@@ -65,8 +65,7 @@ func shrink[D int8 | int16 | int32 | float32, S int64 | float64](dst []D, src []
 	}
 }
 
-// textColumn copies the texts of the selection; all others are empty. The rows of
-// a selection may stand in any order.
+// textColumn copies the strings of the selected rows, which can be in any order. All other rows are empty.
 func (v *Vector) textColumn(out *frame.Column, rows int, sel []int32, keep *batch.Batch) {
 	ends := batch.NewBuffer((rows + 1) * 4)
 	keep.Keep(ends)

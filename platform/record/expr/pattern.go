@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
-// appendPattern writes a time by the letters of Java's DateTimeFormatter, which
+// appendPattern formats a time with the letters of Java's DateTimeFormatter, which
 // Flink's DATE_FORMAT takes. An unknown letter is an error. If zoned is set, offsets and zones are supported, and
 // letters have their meaning in SimpleDateFormat, which FROM_UNIXTIME uses.
 func appendPattern(dst []byte, t time.Time, pattern string, zoned bool) ([]byte, error) {
@@ -125,7 +125,7 @@ func appendField(dst []byte, t time.Time, c byte, n int) ([]byte, bool) {
 		return append(dst, t.Weekday().String()...), n == 4
 	case 'e': // counted from Sunday
 		value = int(t.Weekday()) + 1
-	case 'Y': // the year to which the week from Sunday on belongs
+	case 'Y': // the week-based year, with weeks that start on Sunday
 		if value = t.AddDate(0, 0, 6-int(t.Weekday())).Year(); n == 2 {
 			value %= 100
 		}
@@ -142,7 +142,7 @@ func appendField(dst []byte, t time.Time, c byte, n int) ([]byte, bool) {
 		value = t.Day()
 	case 'D':
 		value = t.YearDay()
-	case 'w': // from Sunday on; the first has 1 January
+	case 'w': // weeks start on Sunday, and the first contains January 1
 		value = (t.AddDate(0, 0, 6-int(t.Weekday())).YearDay()-1)/7 + 1
 	case 'W':
 		value = (t.Day()+5-int(t.Weekday()))/7 + 1
@@ -176,7 +176,7 @@ func appendField(dst []byte, t time.Time, c byte, n int) ([]byte, bool) {
 	return append(dst, digits...), n <= 4 || strings.IndexByte("yunA", c) >= 0 && n <= 19
 }
 
-// smartDate takes a day up to 31 that its month lacks as the month's last.
+// smartDate clamps a day of up to 31 to the last day of its month.
 func smartDate(year, month, day int) (int64, bool) {
 	if day < 1 || day > 31 {
 		return 0, false

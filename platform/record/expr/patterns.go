@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// patterns are the functions that look for a pattern in a text.
+// patterns returns the pattern matching functions.
 func patterns() []Function {
 	optional := func(result sqltype.Type) func(*binding) (sqltype.Type, error) {
 		return gives(result.Null(), text, text, integer)
@@ -55,7 +55,7 @@ func patterns() []Function {
 	}
 }
 
-// matching is a kernel of a text and a regular expression; one that is none gives NULL.
+// matching returns a kernel over a string and a regular expression. An invalid expression results in NULL.
 func matching(f func(e *Eval, u *unit, i int32, re *compiled, s string)) kernel {
 	return byPattern(func(e *Eval, u *unit, i int32, a []*Vector) {
 		if re := u.pattern(a[1].Texts[i], nil); re != nil {
@@ -87,11 +87,11 @@ func extractAll(e *Eval, u *unit, i int32, a []*Vector) {
 	u.out.Items[i] = Constant{Parts: parts}
 }
 
-// classNames are those of sets of characters, as in [[:ALPHA:]].
+// classNames matches the names of character classes, as in [[:ALPHA:]].
 var classNames = regexp.MustCompile(`\[:[A-Za-z]+:\]`)
 
-// similar turns a pattern of SIMILAR TO, which has to match the whole text, into a regular
-// expression. What stands behind the escape character means itself.
+// similar converts a SIMILAR TO pattern, which must match the whole string, to a regular expression. A character after
+// the escape character is literal.
 func similar(p, escape string) string {
 	var b strings.Builder
 	b.WriteString(`(?s)^(?:`)
@@ -159,7 +159,7 @@ func replacePattern(e *Eval, u *unit, i int32, a []*Vector) {
 	u.out.Texts[i] = e.keepText(start)
 }
 
-// prepareLike looks at a pattern that stands in the query: most are a plain part at an end or in between.
+// prepareLike optimizes a constant pattern. Most are a plain prefix, suffix or substring.
 func prepareLike(u *unit) error {
 	p := u.args[1].node
 	if p.Op != OpConstant || p.Value.Null || len(u.args) > 2 {
@@ -220,7 +220,7 @@ func like(e *Eval, u *unit, i int32, a []*Vector) {
 	u.out.Bools[i] = re != nil && re.matches(a[0].Texts[i])
 }
 
-// escapes tells whether an escape character stands only before what it can take the meaning of.
+// escapes reports whether the escape character precedes only characters that can be escaped.
 func escapes(p, escape string) bool {
 	for at := strings.Index(p, escape); at >= 0; at = strings.Index(p, escape) {
 		if p = p[at+len(escape):]; p == "" || p[0] != '%' && p[0] != '_' && !strings.HasPrefix(p, escape) {
@@ -232,8 +232,7 @@ func escapes(p, escape string) bool {
 	return true
 }
 
-// likePattern is a regular expression that matches what a LIKE pattern does.
-// Without ESCAPE a backslash takes the meaning of an underscore alone.
+// likePattern converts a LIKE pattern to a regular expression. Without ESCAPE, a backslash escapes only an underscore.
 func likePattern(p string, escape rune, given bool) string {
 	var b strings.Builder
 	b.WriteString(`(?s)^`)

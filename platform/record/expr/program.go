@@ -23,7 +23,7 @@ type Program struct {
 	roots []*unit
 	eval  Eval
 	input *schema.Schema
-	known map[int]*unit // what every row computes, by identity: equal parts are one unit
+	known map[int]*unit // the units that every row evaluates, by identity, so that equal parts are shared
 	nodes int
 
 	identities Identities
@@ -43,13 +43,13 @@ type Eval struct {
 
 	batch  *batch.Batch
 	rows   int     // physical
-	all    []int32 // the rows that the program was asked for; nil: every one
+	all    []int32 // the selected rows; nil selects all
 	turn   uint64  // counts batches
 	failed []RowError
-	bytes  []byte     // of texts that kernels make
+	bytes  []byte     // for the strings that kernels produce
 	items  []Constant // of the parts of nested values
 	size   allowance
-	broken error // of a function that is not in the table
+	broken error // the fatal error of a UDF
 }
 
 // RowError is the first error of a row.
@@ -65,12 +65,12 @@ type unit struct {
 	out     Vector
 	storage storage
 	run     kernel
-	turn    uint64 // the batch for whose rows, all of them, out holds
+	turn    uint64 // the batch for which out is valid in all rows
 	// shared is the unit of the same expression that every row computes anyway.
 	shared  *unit
 	memory  any       // what a kernel prepared: a compiled pattern, a zone
 	vectors []*Vector // of the arguments, kept for reuse
-	filled  int       // rows of a constant that are written
+	filled  int       // the rows of a constant that are already written
 	view    bool      // out is the batch's own memory
 	last    lastTime  // of DATE_FORMAT
 }
@@ -93,8 +93,7 @@ func (p *Program) Add(n *Node) (int, error) {
 	return len(p.roots) - 1, nil
 }
 
-// compile makes units. Lazy ones belong to a branch that only some rows reach, so
-// they have memory of their own.
+// compile creates units. Lazy ones belong to a branch that only some rows reach, so they have their own memory.
 func (p *Program) compile(n *Node, lazy bool) (*unit, error) {
 	if p.nodes++; p.nodes > MaxNodes {
 		return nil, fmt.Errorf("the expression exceeds the limit of %d operations; split the query into smaller queries that are connected by a view or a topic", MaxNodes)
@@ -189,7 +188,7 @@ func (p *Program) Failed() []RowError { return p.eval.failed }
 // Broken returns a fatal UDF error, after which no value is valid.
 func (p *Program) Broken() error { return p.eval.broken }
 
-// value runs a unit, unless its result is there.
+// value runs a unit, unless its result is already computed.
 func (e *Eval) value(u *unit, sel []int32) *Vector {
 	if u.shared != nil && u.shared.turn == e.turn {
 		return &u.shared.out
@@ -211,7 +210,7 @@ func same(a, b []int32) bool {
 	return len(a) == len(b) && (a == nil) == (b == nil) && (len(a) == 0 || &a[0] == &b[0])
 }
 
-// fail says that a row has no value. Only the first reason counts.
+// fail fails a row. Only the first reason is kept.
 func (e *Eval) fail(row int32, format string, args ...any) {
 	for i := range e.failed {
 		if e.failed[i].Row == row {
@@ -223,10 +222,10 @@ func (e *Eval) fail(row int32, format string, args ...any) {
 	}
 }
 
-// maxFailed is above the rows of every batch; it bounds the search in fail.
+// maxFailed exceeds the size of any batch, and bounds the search in fail.
 const maxFailed = 1 << 16
 
-// each calls f for every selected row. For kernels that take much longer than a call.
+// each calls f for every selected row. It is for kernels that cost much more than a call.
 func (e *Eval) each(sel []int32, f func(row int32)) {
 	if sel == nil {
 		for row := range int32(e.rows) {

@@ -7,16 +7,16 @@ import (
 	"unicode/utf8"
 )
 
-// sought finds the first match of a regular expression. Most have a text that stands in
-// every match, which is found much sooner than by trying the expression at each place.
+// sought finds the first match of a regular expression. Most expressions have a literal that occurs in every match,
+// which is much faster to search for than trying the expression at each position.
 type sought struct {
 	re     *regexp.Regexp
-	text   string // empty: there is none
-	before int    // most bytes of a match before it
+	text   string // empty if there is none
+	before int    // the maximum bytes of a match before the literal
 	inner  *regexp.Regexp
 }
 
-// seek looks for the text. The expression is in the syntax of Go.
+// seek finds the literal of an expression in Go's syntax.
 func seek(expression string, re *regexp.Regexp) *sought {
 	out := &sought{re: re}
 	tree, err := syntax.Parse(expression, syntax.Perl)
@@ -73,7 +73,7 @@ func (f *sought) find(s string) []int {
 	return found
 }
 
-// looksBack tells whether it depends on what stands before a place, but for the begin of the text.
+// looksBack reports whether an expression depends on the preceding text, other than through a start-of-text anchor.
 func looksBack(n *syntax.Regexp) bool {
 	switch n.Op {
 	case syntax.OpBeginLine, syntax.OpWordBoundary, syntax.OpNoWordBoundary:
@@ -87,7 +87,7 @@ func looksBack(n *syntax.Regexp) bool {
 	return false
 }
 
-// nowhere makes an expression for the rest of a text, in which that does not begin.
+// nowhere disables start-of-text anchors, so that an expression applies to the rest of a string.
 func nowhere(n *syntax.Regexp) {
 	if n.Op == syntax.OpBeginText {
 		n.Op = syntax.OpNoMatch
@@ -97,7 +97,7 @@ func nowhere(n *syntax.Regexp) {
 	}
 }
 
-// mostBytes is the length of the longest match; -1: it has no limit.
+// mostBytes returns the length of the longest match, or -1 if it is unbounded.
 func mostBytes(n *syntax.Regexp) int {
 	total := 0
 	switch n.Op {

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Whatever is sought is found where regexp finds it.
-func TestTheFirstMatchIsThatOfRegexp(t *testing.T) {
+// The prefilter finds the same match as package regexp.
+func TestThePrefilterAgreesWithRegexp(t *testing.T) {
 	rng := rand.New(rand.NewPCG(7, 7))
 	letters := []string{"a", "b", "&", "id=", "é", "ß", "=", "\n", "x", "1", "\x80"}
 	quick := 0

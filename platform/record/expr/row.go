@@ -6,7 +6,7 @@ import (
 	"unsafe"
 )
 
-// view looks at bytes as text. They must not change while it is in use.
+// view returns bytes as a string without copying. They must not change while it is in use.
 func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // runes returns the number of characters. It counts leading ASCII characters eight at a time.
@@ -19,11 +19,11 @@ func runes(s string) int {
 	return ascii + utf8.RuneCountInString(s[ascii:])
 }
 
-// rowKernel computes one row, of which no argument is NULL.
+// rowKernel computes one row whose arguments are not NULL.
 type rowKernel func(e *Eval, u *unit, i int32, args []*Vector)
 
-// byRow is the kernel of functions that take long enough for a call a row. The
-// result is NULL where an argument is.
+// byRow returns the kernel of a function that is slow enough for one call per row. The result is NULL if any argument
+// is.
 func byRow(f rowKernel) kernel { return byRowUnless(nil, f) }
 
 // byRowUnless is like byRow, but first lets whole compute all rows at once if no argument is NULL. whole reports whether it did.
@@ -39,7 +39,7 @@ func byRowUnless(whole func(e *Eval, u *unit, sel []int32, a []*Vector) bool, f 
 		if whole != nil && u.out.Valid == nil && whole(e, u, sel, args) {
 			return
 		}
-		// Bits of rows that are not asked for mean nothing, so they are not looked at.
+		// The bits of unselected rows are undefined, so they are ignored.
 		size := u.sizing()
 		e.each(sel, func(i int32) {
 			if !u.out.Null(i) {
@@ -58,13 +58,13 @@ func (u *unit) values(e *Eval, sel []int32) []*Vector {
 	return u.vectors
 }
 
-// null says that a row's result is NULL.
+// null sets a row's result to NULL.
 func (u *unit) null(e *Eval, i int32) {
 	u.out.ownValid(e.rows)
 	u.out.setNull(i)
 }
 
-// keepText makes what a kernel appended to e.bytes since start a text of its own.
+// keepText returns the bytes that a kernel appended to e.bytes since start, as a string.
 func (e *Eval) keepText(start int) string { return view(e.bytes[start:len(e.bytes):len(e.bytes)]) }
 
 // textOf is a byRow kernel whose result a function appends.
@@ -76,7 +76,7 @@ func textOf(f func(dst []byte, u *unit, i int32, a []*Vector) []byte) kernel {
 	})
 }
 
-// everyRow is the kernel of functions for which NULL is an argument like others.
+// everyRow returns the kernel of a function that also receives NULL arguments.
 func everyRow(f rowKernel) kernel {
 	return func(e *Eval, u *unit, sel []int32) {
 		args := u.values(e, sel)

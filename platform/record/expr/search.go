@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// located is where a part begins at or behind a character, both from 1; 0: nowhere.
-// Nothing begins at once, whatever the character.
+// located returns the position of a substring at or after a position, both 1-based, or 0 if there is none. An empty
+// substring is always at 1.
 func located(s, part string, from int64) int64 {
 	if part == "" {
 		return 1
@@ -20,8 +20,8 @@ func located(s, part string, from int64) int64 {
 	return from + int64(runes(rest[:at]))
 }
 
-// occurring is where a part begins for the nth time, searched from a character on, or
-// back from one that is counted from the end; 0: nowhere.
+// occurring returns the position of the nth occurrence of a substring, or 0. It searches forward from a position, or
+// backward from one that counts from the end.
 func occurring(s, part string, from, nth int64) int64 {
 	n := int64(runes(s))
 	if from == 0 || nth < 1 {
@@ -44,10 +44,10 @@ func occurring(s, part string, from, nth int64) int64 {
 	return 0
 }
 
-// urlPattern takes an address apart: scheme, authority, path, query and fragment, as they stand.
+// urlPattern splits a URL into its undecoded scheme, authority, path, query and fragment.
 var urlPattern = regexp.MustCompile(`(?s)^([a-zA-Z][a-zA-Z0-9+.-]*):(?://([^/?#]*))?([^?#]*)(?:\?([^#]*))?(?:#(.*))?$`)
 
-// urlPart gives a part of an address, without decoding it.
+// urlPart returns a part of a URL without decoding it.
 func urlPart(e *Eval, u *unit, i int32, a []*Vector) {
 	address := strings.TrimFunc(a[0].Texts[i], func(r rune) bool { return r <= ' ' })
 	parts := urlPattern.FindStringSubmatchIndex(address)

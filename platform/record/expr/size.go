@@ -167,7 +167,7 @@ func itemSize(c *Constant) int {
 // estimator returns about how much memory a function takes for a row.
 type estimator func(a []*Vector, i int32) int
 
-// sizing says how the results of a function are counted.
+// sizing specifies how the results of a function are counted.
 type sizing struct {
 	counted  bool
 	estimate estimator // counted before the call; can be nil

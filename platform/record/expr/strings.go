@@ -13,7 +13,7 @@ var (
 	integer = sqltype.Of(sqltype.Int)
 )
 
-// texts are the functions of texts.
+// texts returns the string functions.
 func texts() []Function {
 	return []Function{
 		{Name: "||", least: 2, most: -1, bind: bindJoin, run: textOf(join)},
@@ -148,7 +148,7 @@ func texts() []Function {
 		{Name: "SPLIT_INDEX", Args: "text, separator, index", Doc: "Splits the string and returns the part at a 0-based index, or NULL if the index is out of range.", Example: "SPLIT_INDEX('a,b,c', ',', 1)", Answer: "b",
 			least: 3, most: 3, bind: func(b *binding) (sqltype.Type, error) {
 				if sep := b.args[1]; sep.Type.Kind.Integer() && sep.Op == OpConstant && !sep.Value.Null {
-					b.args[1] = Text(string(rune(sep.Value.Int))) // a character by its number
+					b.args[1] = Text(string(rune(sep.Value.Int))) // a character code
 				}
 				return gives(text.Null(), text, text, integer)(b)
 			}, run: byRow(splitIndex)},
@@ -165,7 +165,7 @@ func texts() []Function {
 	}
 }
 
-// bindJoin binds ||, whose length is that of its parts together.
+// bindJoin binds ||, whose length is the sum of its operands' lengths.
 func bindJoin(b *binding) (sqltype.Type, error) {
 	if err := b.bare(); err != nil {
 		return text, err
@@ -185,7 +185,7 @@ func bindJoin(b *binding) (sqltype.Type, error) {
 	return t, nil
 }
 
-// bindSameText binds functions that never make a text longer.
+// bindSameText binds functions that never lengthen a string.
 func bindSameText(b *binding) (sqltype.Type, error) {
 	for i := range b.args {
 		if err := b.want(i, text); err != nil {
@@ -197,7 +197,7 @@ func bindSameText(b *binding) (sqltype.Type, error) {
 	return t.Or(b.nullable()), nil
 }
 
-// bindSubstring binds functions that cut out of a text, which may be NULL.
+// bindSubstring binds functions that extract a substring, which can be NULL.
 func bindSubstring(b *binding) (sqltype.Type, error) {
 	for _, n := range b.args[1:] {
 		if n.Type.Kind != sqltype.Null && !n.Type.Kind.Integer() {
@@ -212,13 +212,13 @@ func bindSubstring(b *binding) (sqltype.Type, error) {
 	return t.Null(), nil
 }
 
-// bindAsIs binds functions whose texts have the type of their argument.
+// bindAsIs binds functions whose result has the type of their argument.
 func bindAsIs(b *binding) (sqltype.Type, error) {
 	err := b.want(0, text)
 	return b.args[0].Type, err
 }
 
-// bindPad: a length below 0 and an empty filling give NULL.
+// bindPad binds padding functions, which return NULL for a negative length or empty padding.
 func bindPad(b *binding) (sqltype.Type, error) {
 	t, err := gives(text, text, integer, text)(b)
 	n, filling := b.args[1], b.args[2]
@@ -226,7 +226,7 @@ func bindPad(b *binding) (sqltype.Type, error) {
 	return t, err
 }
 
-// bindTest binds questions about how a text is made, which NULL is not. A number is asked about as text.
+// bindTest binds tests of a string's characters, which are FALSE for NULL. A number is tested as a string.
 func bindTest(b *binding) (sqltype.Type, error) {
 	if b.args[0].Type.Kind.Numeric() {
 		n, err := Cast(b.args[0], text, b.zone)
@@ -236,7 +236,7 @@ func bindTest(b *binding) (sqltype.Type, error) {
 	return boolean, b.want(0, text)
 }
 
-// bytesOrText binds functions that look at bytes, be they those of a text or not.
+// bytesOrText binds functions over the bytes of a string or a binary value.
 func bytesOrText(result sqltype.Type) func(*binding) (sqltype.Type, error) {
 	return func(b *binding) (sqltype.Type, error) {
 		for i, a := range b.args {
@@ -251,7 +251,7 @@ func bytesOrText(result sqltype.Type) func(*binding) (sqltype.Type, error) {
 	}
 }
 
-// bindFirstText binds functions that never make their first text longer.
+// bindFirstText binds functions that never lengthen their first argument.
 func bindFirstText(b *binding) (sqltype.Type, error) {
 	for i := range b.args {
 		if err := b.want(i, text); err != nil {
@@ -263,7 +263,7 @@ func bindFirstText(b *binding) (sqltype.Type, error) {
 	return t.Or(b.nullable()), nil
 }
 
-// test is a function that asks whether every character is of a kind; an empty text has none.
+// test defines a function that reports whether all characters are in a class. It is FALSE for an empty string.
 func test(name, doc, example, answer string, is func(rune) bool) Function {
 	return Function{Name: name, Args: "text", Doc: doc, Example: example, Answer: answer, least: 1, most: 1, bind: bindTest,
 		run: everyRow(func(_ *Eval, u *unit, i int32, a []*Vector) {

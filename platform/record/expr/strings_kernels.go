@@ -22,7 +22,7 @@ func join(dst []byte, _ *unit, i int32, a []*Vector) []byte {
 
 func upper(_ *Eval, u *unit, i int32, a []*Vector) {
 	s := strings.ToUpper(a[0].Texts[i])
-	u.out.Texts[i] = strings.ReplaceAll(s, "ß", "SS") // has no single capital
+	u.out.Texts[i] = strings.ReplaceAll(s, "ß", "SS") // its uppercase form has two letters
 }
 
 // trim takes (text), (characters, text) for both ends, or (side, characters, text).
@@ -43,7 +43,7 @@ func trim(_ *Eval, u *unit, i int32, a []*Vector) {
 	u.out.Texts[i] = s
 }
 
-// cut takes out characters, counted from 0, up to but without the last.
+// cut returns the characters in the 0-based range [from, to).
 func cut(s string, from, to int64) string {
 	if to <= from {
 		return ""
@@ -160,7 +160,7 @@ func (e *Eval) replaced(s, old, by string) string {
 	return e.keepText(start)
 }
 
-// partAt looks at each byte by itself: parts are mostly shorter than a search takes to begin.
+// partAt scans byte by byte, because most parts are too short to amortize the setup of a search.
 func partAt(s string, separator byte, n int64) (string, bool) {
 	from := 0
 	for at := 0; at < len(s) && n >= 0; at++ {
@@ -176,7 +176,7 @@ func partAt(s string, separator byte, n int64) (string, bool) {
 	return s[from:], n == 0
 }
 
-// characters are those to trim.
+// characters returns the characters to trim.
 func characters(a []*Vector, i int32) string {
 	if len(a) > 1 {
 		return a[1].Texts[i]
@@ -207,7 +207,7 @@ func capitals(dst []byte, _ *unit, i int32, a []*Vector) []byte {
 	within := false
 	for _, r := range a[0].Texts[i] {
 		switch {
-		case r >= 0x80: // a letter outside ASCII stays as it is, ends a word and begins none
+		case r >= 0x80: // a non-ASCII letter is unchanged, ends a word and does not start one
 		case within:
 			r = unicode.ToLower(r)
 		default:
@@ -219,7 +219,7 @@ func capitals(dst []byte, _ *unit, i int32, a []*Vector) []byte {
 	return dst
 }
 
-// translate replaces characters; without a list of them there are none.
+// translate replaces characters. A NULL list counts as empty.
 func translate(dst []byte, i int32, a []*Vector) []byte {
 	var from, to []rune
 	if !a[1].Null(i) {

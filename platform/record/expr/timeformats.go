@@ -11,10 +11,10 @@ import (
 	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
-// usual is how FROM_UNIXTIME and UNIX_TIMESTAMP write a time unless told otherwise.
+// usual is the default format of FROM_UNIXTIME and UNIX_TIMESTAMP.
 const usual = "yyyy-MM-dd HH:mm:ss"
 
-// timeTexts are the functions between times and texts.
+// timeTexts returns the functions that convert between times and strings.
 func timeTexts() []Function {
 	return []Function{
 		{Name: "DATE_FORMAT", Args: "time, pattern", Doc: "Formats a timestamp with a pattern such as yyyy-MM-dd HH:mm:ss.", Example: "DATE_FORMAT(TIMESTAMP '2024-02-29 07:05:00', 'dd.MM.yy HH:mm')", Answer: "29.02.24 07:05",
@@ -72,7 +72,7 @@ func givenPattern(a []*Vector, i int32) string {
 	return usual
 }
 
-// written makes a time by a pattern the row's result; a pattern that is none gives NULL.
+// written sets a row's result to a formatted time, or to NULL if the pattern is invalid.
 func (u *unit) written(e *Eval, i int32, micros int64, pattern string) {
 	u.formatted(e, i, wallClock(micros), pattern, false)
 }
@@ -88,7 +88,7 @@ func (u *unit) formatted(e *Eval, i int32, t time.Time, pattern string, zoned bo
 	u.out.Texts[i] = e.keepText(start)
 }
 
-// checkPattern refuses a pattern that stands there and is none.
+// checkPattern rejects an invalid constant pattern.
 func (b *binding) checkPattern(i int) error {
 	if i >= len(b.args) {
 		return nil
@@ -115,7 +115,7 @@ func bindFormat(b *binding) (sqltype.Type, error) {
 	return text.Null(), err
 }
 
-// formatTime takes a text too, if it has a date and a time of day.
+// formatTime also accepts a string that has a date and a time of day.
 func formatTime(e *Eval, u *unit, i int32, a []*Vector) {
 	if u.args[0].storage != inTexts {
 		at, last := u.local(0, a[0].Ints[i]), &u.last
@@ -165,15 +165,15 @@ func formatSameTimes(e *Eval, u *unit, sel []int32, a []*Vector) bool {
 	return true
 }
 
-// lastTime is the text of the time that was written last. Neighbours have mostly the same.
+// lastTime caches the last formatted time, because adjacent rows usually have the same text.
 type lastTime struct {
-	grain    int64 // for how long a text holds; 0: not known yet
+	grain    int64 // the duration for which a text is valid; 0 if not yet known
 	from, to int64
 	text     string
 	turn     uint64
 }
 
-// grainOf is how finely a pattern tells times apart, or finer.
+// grainOf returns the resolution of a pattern, or a finer one.
 func grainOf(pattern string) int64 {
 	grain := int64(microsPerDay)
 	for _, c := range pattern {
@@ -202,7 +202,7 @@ func bindParsed(result sqltype.Type) func(*binding) (sqltype.Type, error) {
 	}
 }
 
-// parsed reads a text in its usual form, or by a pattern that gives microseconds.
+// parsed returns a kernel that parses a string in the default format, or with a pattern to microseconds.
 func parsed(usually func(string) (int64, bool), of func(micros int64) int64) kernel {
 	return byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 		var v int64
@@ -241,7 +241,7 @@ func unixTime(e *Eval, u *unit, i int32, a []*Vector) {
 		zone, _ = u.memory.(*time.Location) // prepared
 	}
 	if u.out.Ints[i] = sqlvalue.FloorDiv(toLaterInstant(zone, v), microsPerSecond); !ok {
-		u.out.Ints[i] = math.MinInt64 // as Flink says it
+		u.out.Ints[i] = math.MinInt64 // as in Flink
 	}
 }
 

@@ -18,7 +18,7 @@ var (
 	date    = sqltype.Of(sqltype.Date)
 )
 
-// times are the functions of dates, times and intervals.
+// times returns the date, time and interval functions.
 func times() []Function {
 	return []Function{
 		{Name: "EXTRACT", Args: "unit FROM time", Doc: "Returns a field of a date or time. As in Flink, all fields of a TIMESTAMP_LTZ, including EPOCH, refer to the local time in the session time zone.", Example: "EXTRACT(YEAR FROM DATE '2024-02-29')", Answer: "2024", least: 2, most: 2, bind: bindExtract, run: byRow(extractPart), prepare: prepareZone},
@@ -29,7 +29,7 @@ func times() []Function {
 			least: 3, most: 3, bind: bindDifference, run: byRow(unitsBetween), prepare: prepareZone},
 		{Name: WideDifference, least: 3, most: 3, bind: notAlone, run: byRow(unitsBetween), prepare: prepareZone},
 		{Name: "ADD INTERVAL", least: 2, most: 2, bind: notAlone, run: addIntervals},
-		// What a person sees of an interval, as ISO 8601 writes it.
+		// The display form of an interval, in ISO 8601.
 		{Name: "DURATION", least: 1, most: 1, bind: bindText, run: textOf(func(dst []byte, u *unit, i int32, a []*Vector) []byte {
 			return appendDuration(dst, a[0].Ints[i], u.args[0].node.Type.Kind == sqltype.Months)
 		})},
@@ -85,7 +85,7 @@ func (b *binding) unit(i int) (Unit, error) {
 	return "", fmt.Errorf("%s requires a time unit such as DAY", b.name)
 }
 
-// moment checks that an argument is a date or time; a text that stands there is read as one.
+// moment checks that an argument is a date or time. It parses a string literal as one.
 func (b *binding) moment(i int) error {
 	if t := b.args[i].Type; t.Kind.Text() && b.args[i].Op == OpConstant {
 		return b.want(i, wall)
@@ -101,7 +101,7 @@ func notAlone(b *binding) (sqltype.Type, error) {
 	return sqltype.Type{}, fmt.Errorf("use + or - instead of %s", b.name)
 }
 
-// spans binds + - and * where a date, a time or an interval is on either side.
+// spans binds +, - and * if an operand is a date, a time or an interval.
 func (b *binding) spans() (sqltype.Type, error) {
 	x, y := b.args[0], b.args[1]
 	nullable := b.nullable()
@@ -130,8 +130,8 @@ func (b *binding) spans() (sqltype.Type, error) {
 	return x.Type, fmt.Errorf("operator is not supported: %s %s %s; use TIMESTAMPDIFF(unit, from, to) for the difference between two times", b.args[0].Type.Plain(), b.name, b.args[1].Type.Plain())
 }
 
-// An interval of months is their number, any other one its microseconds.
-// addIntervals adds a time of the day to a timestamp as numbers.
+// addIntervals adds a day-time interval to a timestamp as integers. Such an interval is in microseconds, and a
+// year-month interval is in months.
 func addIntervals(e *Eval, u *unit, sel []int32) {
 	if !u.args[0].node.Type.Kind.Instant() || u.args[1].node.Type.Kind == sqltype.Months {
 		byRow(addInterval)(e, u, sel)
@@ -149,7 +149,7 @@ func addInterval(_ *Eval, u *unit, i int32, a []*Vector) {
 
 func later(k sqltype.Kind, v, span int64, inMonths bool) int64 {
 	if k == sqltype.Date {
-		if !inMonths { // whole days alone count
+		if !inMonths { // only whole days count
 			return v + span/microsPerDay
 		}
 		v *= microsPerDay
@@ -168,7 +168,7 @@ func later(k sqltype.Kind, v, span int64, inMonths bool) int64 {
 	return v
 }
 
-// addMonths keeps the day, or the last of a shorter month.
+// addMonths keeps the day, or uses the last day of a shorter month.
 func addMonths(v, n int64) int64 {
 	t := wallClock(v)
 	first := time.Date(t.Year(), t.Month()+time.Month(n), 1, 0, 0, 0, 0, time.UTC)
@@ -189,7 +189,7 @@ func prepareZone(u *unit) error {
 	return nil
 }
 
-// local is an argument's wall clock in microseconds.
+// local returns an argument's local time in microseconds.
 func (u *unit) local(arg int, v int64) int64 {
 	switch u.args[arg].node.Type.Kind {
 	case sqltype.Date:
@@ -232,7 +232,7 @@ func bindExtract(b *binding) (sqltype.Type, error) {
 	return long.Or(b.nullable()), b.moment(1)
 }
 
-// partOfSpan is what an interval has of a unit beyond those that are longer.
+// partOfSpan returns the amount of a unit in an interval, after the longer units are removed.
 func partOfSpan(unit Unit, v int64) int64 {
 	switch unit {
 	case Year:
@@ -321,7 +321,7 @@ func bindAdd(b *binding) (sqltype.Type, error) {
 	if unit == Millisecond && t.Kind != sqltype.Date && t.Kind != sqltype.Time {
 		t.Precision = max(t.Precision, 3)
 	}
-	b.used = false // a unit more is the same on every clock but for a change of summer time, which Flink passes over
+	b.used = false // the result depends on the zone only through daylight saving time, which Flink ignores
 	return t.Or(b.nullable()), err
 }
 
@@ -371,7 +371,7 @@ func prepareFloor(u *unit) error {
 func floorTo(v int64, unit Unit) int64 {
 	t := wallClock(v)
 	switch unit {
-	case Millennium: // begins with the year 1
+	case Millennium: // starts with the year 1
 		return time.Date((t.Year()-1)/1000*1000+1, 1, 1, 0, 0, 0, 0, time.UTC).UnixMicro()
 	case Century:
 		return time.Date((t.Year()-1)/100*100+1, 1, 1, 0, 0, 0, 0, time.UTC).UnixMicro()
@@ -383,7 +383,7 @@ func floorTo(v int64, unit Unit) int64 {
 		return time.Date(t.Year(), (t.Month()-1)/3*3+1, 1, 0, 0, 0, 0, time.UTC).UnixMicro()
 	case Month:
 		return time.Date(t.Year(), t.Month(), 1, 0, 0, 0, 0, time.UTC).UnixMicro()
-	case Week: // begins on Sunday
+	case Week: // starts on Sunday
 		return (sqlvalue.FloorDiv(v, microsPerDay) - int64(t.Weekday())) * microsPerDay
 	}
 	return sqlvalue.FloorDiv(v, micros[unit]) * micros[unit]
@@ -395,7 +395,7 @@ func procTime() Function {
 	return f
 }
 
-// now is a function of the clock.
+// now defines a function of the current time.
 func now(name, doc string, t sqltype.Type, of func(micros int64) int64) Function {
 	return Function{Name: name, Doc: doc, Example: name + " IS NULL", Answer: "FALSE", Impure: true, prepare: prepareZone,
 		bind: func(b *binding) (sqltype.Type, error) {

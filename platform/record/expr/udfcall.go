@@ -10,25 +10,25 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
-// called is a function with its arguments. Wherever a program has it, it is asked for each row of a batch once:
-// a call costs more than a look at what is known.
+// called is a UDF with its arguments. It is called once per row of a batch, however often the program contains it,
+// because a call costs more than a lookup of its result.
 type called struct {
 	callee  Callee
 	takes   *schema.Schema
 	args    []*unit
-	own     []int // by argument: the column of the input that it is as it stands; -1: none
+	own     []int // by argument: the input column that it passes unchanged, or -1
 	loose   []*schema.Type
 	out     Vector
 	storage storage
 	nulls   bool
 	turn    uint64
-	asked   bool   // of some row of the batch
-	done    []bool // by row, once it was asked for some and not for all
+	asked   bool   // for any row of the batch
+	done    []bool // by row, if it was called for only some rows
 	rest    []int32
 	columns []frame.Column
 }
 
-// outside makes a unit of a call of a function that is not in the table.
+// outside compiles a UDF call into a unit.
 func (p *Program) outside(u *unit) error {
 	if p.Callees == nil {
 		return fmt.Errorf("function %s cannot be called here; call it in a subquery", u.node.Name)
@@ -86,14 +86,14 @@ func (c *called) run(e *Eval, u *unit, sel []int32) {
 	}
 }
 
-// missing are the rows of a selection that were not asked for yet.
+// missing returns the selected rows for which the function has not been called.
 func (c *called) missing(e *Eval, sel []int32) (rows []int32, any bool) {
 	if !c.asked && sel == nil {
 		c.asked, c.done = true, c.done[:0]
 		return nil, e.rows > 0
 	}
 	if c.asked && len(c.done) == 0 {
-		return nil, false // it was asked for all
+		return nil, false // it was called for all rows
 	}
 	if !c.asked {
 		c.asked, c.done = true, room(c.done, e.rows)
@@ -120,7 +120,7 @@ func (c *called) call(e *Eval, rows []int32) error {
 		}
 	}
 	answers := Answers{e, c}
-	if len(e.failed) > 0 { // an argument has no value, or something before it
+	if len(e.failed) > 0 { // an argument or an earlier expression has failed
 		failed := make(map[int32]bool, len(e.failed))
 		for _, f := range e.failed {
 			failed[f.Row] = true
@@ -157,7 +157,7 @@ func (c *called) call(e *Eval, rows []int32) error {
 	return c.callee.Call(c.columns, e.rows, rows, &answers)
 }
 
-// without takes rows out; nil are all of the batch.
+// without removes rows from a selection. Nil selects the whole batch.
 func (c *called) without(e *Eval, rows []int32, out func(row int32) bool) []int32 {
 	if rows == nil {
 		c.rest = c.rest[:0]

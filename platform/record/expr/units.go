@@ -5,9 +5,9 @@ import (
 	"unicode/utf16"
 )
 
-// These functions count characters as Java does: by units of 16 bits.
+// These functions count characters as Java does, in UTF-16 code units.
 
-// beyond counts the characters that are two in Java, since 16 bits do not hold them.
+// beyond counts the characters that require two UTF-16 code units.
 func beyond(s string) (n int64) {
 	for i := range len(s) {
 		if s[i] >= 0xf0 {
@@ -17,7 +17,7 @@ func beyond(s string) (n int64) {
 	return n
 }
 
-// units is the beginning of a text of so many characters as Java counts them. Half of one is a question mark.
+// units returns the first n UTF-16 code units of a string. Half of a surrogate pair becomes a question mark.
 func units(s string, n int64) string {
 	if beyond(s) == 0 {
 		return cut(s, 0, n)
@@ -33,7 +33,7 @@ func units(s string, n int64) string {
 	return s
 }
 
-// pad fills a text up to a length in characters, or cuts it.
+// pad pads or truncates a string to a length in characters.
 func pad(front bool) rowKernel {
 	return func(e *Eval, u *unit, i int32, a []*Vector) {
 		s, n, filling := a[0].Texts[i], a[1].Ints[i], a[2].Texts[i]
@@ -77,7 +77,7 @@ func overlay(e *Eval, u *unit, i int32, a []*Vector) {
 		e.bytes = append(e.bytes, cut(s, min(have, start-1+length), have)...)
 	} else {
 		rest := utf16.Encode([]rune(s))[min(have, start-1+length):]
-		if len(rest) > 0 && rest[0]>>10 == 0xdc00>>10 { // the second half of one
+		if len(rest) > 0 && rest[0]>>10 == 0xdc00>>10 { // a low surrogate
 			rest[0] = '?'
 		}
 		e.bytes = append(e.bytes, string(utf16.Decode(rest))...)

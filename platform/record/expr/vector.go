@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// storage says in which slice a type's values stand.
+// storage identifies the slice that holds a type's values.
 type storage uint8
 
 const (
@@ -47,7 +47,7 @@ type Vector struct {
 	// Valid has one bit per row, least significant first. It is nil if no value is NULL.
 	Valid []byte
 
-	valid []byte // memory behind Valid, kept for reuse
+	valid []byte // the buffer of Valid, kept for reuse
 }
 
 // Null reports whether a row's value is NULL.
@@ -85,7 +85,7 @@ func room[T any](s []T, n int) []T {
 
 func words(n int) int { return (n + 63) / 64 * 8 }
 
-// allValid gives a bitmap of n ones to take bits out of.
+// allValid returns a bitmap with n bits set, for the caller to clear.
 func (v *Vector) allValid(n int) []byte {
 	v.valid = room(v.valid, words(n))
 	for i := range v.valid {
@@ -97,7 +97,7 @@ func (v *Vector) allValid(n int) []byte {
 
 func (v *Vector) setNull(row int32) { v.Valid[row>>3] &^= 1 << (row & 7) }
 
-// both makes a result NULL where either side is: as a whole, a word at a time.
+// both makes a result NULL where either operand is, one word at a time.
 func (v *Vector) both(a, b []byte, n int) {
 	switch {
 	case a == nil:
@@ -113,7 +113,7 @@ func (v *Vector) both(a, b []byte, n int) {
 	v.Valid = a
 }
 
-// copyRow takes over one value.
+// copyRow copies one value.
 func (v *Vector) copyRow(s storage, from *Vector, row int32) {
 	switch s {
 	case inBools:
