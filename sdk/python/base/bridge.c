@@ -1,6 +1,6 @@
-/* Functions in Python: CPython on weir.h. One module serves every script. A script is an asset; when the host describes or
- * opens a function, the interpreter starts, _sandbox.py imports the script and tells what its functions are, and what is
- * warm then is what the host clones. Rows become instances of the script's own classes here, without Python code between. */
+/* Python functions: CPython on weir.h. One module serves every script. A script is an asset. When the host describes
+ * or opens a function, the interpreter starts, _sandbox.py imports the script and describes its functions, and the
+ * host clones the warm instance. Rows become instances of the script's own classes here, without running Python code. */
 #define PY_SSIZE_T_CLEAN
 #define WEIR_LATE
 #define WEIR_IMPLEMENTATION
@@ -9,7 +9,7 @@
 #include "internal/pycore_pystate.h"
 #include <wasi/api.h>
 
-/* ---- What a script declares ---- */
+/* ---- Script declarations ---- */
 
 enum argument_kind { GIVEN, ROW, STATE, FIRED, KIND }; /* as in _function.py */
 
@@ -17,14 +17,14 @@ typedef struct handler {
     PyObject *call;
     uint32_t count;
     struct argument { uint32_t kind, index; PyObject *given; } *arguments;
-    PyObject **stack; /* of a call; [0] is Python's own */
-    enum { NOTHING, ONE, MANY, WHETHER, COLUMNS } gives; /* WHETHER: the row itself goes on if it is true */
+    PyObject **stack; /* call arguments; Python reserves [0] */
+    enum { NOTHING, ONE, MANY, WHETHER, COLUMNS } gives; /* WHETHER: the row is emitted if the result is true */
 } handler;
 
 typedef struct state {
     shape of, key; /* key: of a map */
     bool hosted;
-    weir_buf begin;   /* what a new key has, which is not stored */
+    weir_buf begin;   /* the initial value of a key, which is not stored */
     PyObject *take_cleared; /* of _defaults.py, if the defaults can vary: begin then has no meaning */
     PyObject **slots; /* values of this call */
     uint32_t cap;
@@ -45,14 +45,14 @@ static PyObject *reason_of; /* of _sandbox.py */
 static PyObject *loading, *unseeded, *call_seed, *reseed; /* of _entropy.py */
 static char trouble[WEIR_MAX_TEXT_BYTES];
 
-/* The call in hand, for what a script calls. */
+/* The current call, for the functions that a script calls. */
 static weir_ctx *now;
 static function *here;
 static uint64_t calls;
 static uint32_t issued; /* requests of the current row or timer */
 
-/* Takes the exception, if there is one; its text lives until the next. The handler is named where no line of the script is
- * in the traceback, because it was its answer that would not do. */
+/* Takes the pending exception, if any. Its text is valid until the next one. If the traceback has no line of the
+ * script, the text names the handler, because its result was invalid. */
 static weir_bytes take_trouble(PyObject *call) {
     PyObject *type, *v, *trace, *text = NULL;
     PyErr_Fetch(&type, &v, &trace);
@@ -60,7 +60,7 @@ static weir_bytes take_trouble(PyObject *call) {
     PyErr_NormalizeException(&type, &v, &trace);
     if (trace) PyException_SetTraceback(v, trace);
     if (reason_of) text = PyObject_CallFunctionObjArgs(reason_of, v, call ? call : Py_None, NULL);
-    if (!text) { /* such as without memory for it */
+    if (!text) { /* for example, out of memory */
         PyErr_Clear();
         text = PyObject_Str(v);
     }
@@ -68,7 +68,7 @@ static weir_bytes take_trouble(PyObject *call) {
     const char *p = text ? PyUnicode_AsUTF8AndSize(text, &n) : NULL;
     if (!p) p = ((PyTypeObject *)type)->tp_name, n = (Py_ssize_t)strlen(p);
     if (n > (Py_ssize_t)sizeof trouble - 1) n = sizeof trouble - 1;
-    while (n && (p[n] & 0xc0) == 0x80) n--; /* no half characters */
+    while (n && (p[n] & 0xc0) == 0x80) n--; /* do not split a character */
     memcpy(trouble, p, (size_t)n);
     trouble[n] = 0;
     Py_XDECREF(text);
@@ -135,8 +135,8 @@ static bool emit_all(weir_ctx *c, function *f, PyObject *rows) {
     return !PyErr_Occurred();
 }
 
-/* Why a row could not be emitted. One that was begun cannot be taken back alone, so it fails what is handled, even if the
-   script catches this. */
+/* Why a row could not be emitted. A partly written row cannot be rolled back separately, so the current row or timer
+ * fails, even if the script catches the exception. */
 static PyObject *spoilt;
 
 static void spoil(void) {
@@ -224,7 +224,7 @@ static void run(weir_ctx *c, handler *h) {
     if (row) instance_release(&f->inputs[c->input], row);
     Py_XDECREF(fired);
     if (!done) weir_fail_bytes(c, take_trouble(h->call));
-    for (uint32_t i = 0; !done && i < f->state_count; i++) /* what the row has changed is undone for the next of its key, too */
+    for (uint32_t i = 0; !done && i < f->state_count; i++) /* undo the row's changes, also for the next row of its key */
         if (c->slot < f->states[i].cap) Py_CLEAR(f->states[i].slots[c->slot]);
     now = NULL;
 }
@@ -232,9 +232,10 @@ static void run(weir_ctx *c, handler *h) {
 static void on_row(weir_ctx *c) { run(c, &((function *)weir_user(c))->rows[c->input]); }
 static void on_fire(weir_ctx *c) { run(c, &((function *)weir_user(c))->fires[c->timer]); }
 
-/* ---- Whole columns ---- */
+/* ---- Vectorized functions ---- */
 
-/* Calls a handler with rows from..to, and writes what it gives. False: it raised, and fewer rows may do. */
+/* Calls a handler with rows from..to, and writes its result. Returns false if it raised, in which case fewer rows may
+ * succeed. */
 static bool columns_call(weir_ctx *c, function *f, uint32_t from, uint32_t to) {
     handler *h = f->rows;
     const shape *in = f->inputs, *out = f->outputs;
@@ -267,7 +268,7 @@ static bool columns_call(weir_ctx *c, function *f, uint32_t from, uint32_t to) {
     PyObject *type, *why, *trace;
     PyErr_Fetch(&type, &why, &trace);
     Py_XDECREF(answer);
-    for (uint32_t m = 0; sheet && m < in->count; m++) { /* views that a script has kept end with the call */
+    for (uint32_t m = 0; sheet && m < in->count; m++) { /* views that a script has kept expire with the call */
         PyObject *column = instance_get(in, sheet, m), *ended = column && PyMemoryView_Check(column) ? PyObject_CallMethod(column, "release", NULL) : NULL;
         Py_XDECREF(column);
         Py_XDECREF(ended);
@@ -280,7 +281,7 @@ static bool columns_call(weir_ctx *c, function *f, uint32_t from, uint32_t to) {
 
 static void on_columns(weir_ctx *c) {
     function *f = weir_user(c);
-    uint32_t bad = 0; /* one of the rows before this one is to blame for an exception */
+    uint32_t bad = 0; /* a row before this one caused an exception */
     c->time = WEIR_NO_TIME;
     for (uint32_t from = 0; from < c->causes;) {
         uint32_t to = from < bad ? from + (bad - from + 1) / 2 : c->causes;
@@ -291,7 +292,7 @@ static void on_columns(weir_ctx *c) {
         if (done && c->cause + 1 == to && !c->failed) {
             from = to;
         } else if (done) {
-            return; /* a value that would not do, or no more room: the host goes on behind it */
+            return; /* an invalid value, or a full frame: the host continues after it */
         } else if (to - from > 1) {
             PyErr_Clear();
             bad = to;
@@ -303,7 +304,7 @@ static void on_columns(weir_ctx *c) {
     }
 }
 
-/* ---- What a script calls: the module _weir, of which _host.py says the types ---- */
+/* ---- The module _weir, which scripts call; _host.py declares its types ---- */
 
 static bool in_call(void) {
     if (!now) PyErr_SetString(PyExc_RuntimeError, "this is available only in a row or timer handler");
@@ -368,7 +369,7 @@ static PyObject *hosted_value(const shape *s, weir_bytes value) {
     return weir_take_tag(&value, &id, &wire) && id == 1 ? state_get(s, wire, &value) : unreadable();
 }
 
-/* Writes a value as a row: a struct is one, anything else is the field 1 of one. */
+/* Writes a value as a row. A struct is a row itself, and any other value is field 1 of one. */
 static bool hosted_put(const shape *s, PyObject *v, weir_buf *to) {
     to->n = 0;
     if (s->kind == WEIR_STRUCT) return nested_put(s, v, to);
@@ -515,12 +516,12 @@ static const char *start_python(void) {
     PyConfig c;
     PyConfig_InitIsolatedConfig(&c);
     c.site_import = 0;
-    c.use_hash_seed = 1; /* 0: the same order of sets in every instance */
+    c.use_hash_seed = 1; /* 0: sets have the same order in every instance */
     c.install_signal_handlers = 0;
     c.pathconfig_warnings = 0;
     c.write_bytecode = 0;
     c.module_search_paths_set = 1;
-    c.buffered_stdio = 0; /* a line that is printed is in the log at once */
+    c.buffered_stdio = 0; /* a printed line is logged immediately */
     wchar_t *home = L"/";
     PyConfig_SetString(&c, &c.program_name, L"weir");
     PyConfig_SetString(&c, &c.executable, L"weir");
@@ -629,18 +630,18 @@ static bool function_read(weir_function *d, function *f, PyObject *t) {
 
 static PyObject *sandbox; /* the module */
 
-/* Starts the interpreter, and imports what scripts need as a rule. */
+/* Starts the interpreter, and imports the modules that most scripts use. */
 static const char *begin(void) {
     if (sandbox) return NULL;
     const char *wrong = start_python();
     if (wrong) return wrong;
-    PyGC_Disable(); /* nothing of all that is imported is garbage */
+    PyGC_Disable(); /* the imports create no garbage */
     PyDateTime_IMPORT;
     static const char *often[] = {"dataclasses", "datetime", "typing", "enum", "json", "re", "math", "gc", "weir._schema", "weir"};
     for (uint32_t i = 0; i < sizeof often / sizeof *often; i++) {
         PyObject *module = PyImport_ImportModule(often[i]);
         if (!module) return take_trouble(NULL).p;
-        Py_DECREF(module); /* which sys.modules has */
+        Py_DECREF(module); /* sys.modules holds it */
     }
     PyObject *schema = PyImport_ImportModule("weir._schema"), *own = PyDateTimeAPI ? PyImport_ImportModule("weir._sandbox") : NULL;
     PyObject *entropy = own ? PyImport_ImportModule("weir._entropy") : NULL;
@@ -656,11 +657,11 @@ static const char *begin(void) {
     return NULL;
 }
 
-/* The build calls this once, and what it leaves is the memory that every instance begins with: wasmhost/warm. */
+/* The build calls this once, and every instance starts with the resulting memory. See wasmhost/warm. */
 __attribute__((export_name("weir_warm"))) const char *weir_warm(void) { return begin(); }
 
-/* Where in the script the interpreter is, as in "everybody(clicks.py:12)"; the host asks it of an instance that it has stopped
- * anywhere, and throws away afterwards. So nothing is allocated or changed here. */
+/* Returns the interpreter's position in the script, as in "everybody(clicks.py:12)". The host calls it on an instance
+ * that it has stopped at an arbitrary point and will discard, so it must not allocate or modify anything. */
 __attribute__((export_name("weir_where"))) const char *weir_where(void) {
     static char where[256];
     PyThreadState *thread = _PyThreadState_GET();
@@ -696,7 +697,7 @@ const char *weir_load(const weir_open_info *o) {
         if (!function_read(&declared[i], &functions[i], PyTuple_GET_ITEM(all, i))) return take_trouble(NULL).p;
         declared[i].open = on_open;
     }
-    if (weirp_u16(o->weirp_container + 8) == WEIR_KIND_DESCRIBE) { /* the text is made for those who ask */
+    if (weirp_u16(o->weirp_container + 8) == WEIR_KIND_DESCRIBE) { /* the manifest is built on demand */
         PyObject *text = PyObject_CallMethod(sandbox, "manifest", NULL);
         Py_ssize_t n = 0;
         weir_manifest.p = text ? PyUnicode_AsUTF8AndSize(text, &n) : NULL;
@@ -706,7 +707,7 @@ const char *weir_load(const weir_open_info *o) {
     weir_functions = declared;
     loaded = true;
     PyObject *gc = PyImport_ImportModule("gc"), *frozen = gc ? PyObject_CallMethod(gc, "freeze", NULL) : NULL;
-    if (!frozen) return take_trouble(NULL).p; /* later collections pass over what is there, and its pages stay the image's */
+    if (!frozen) return take_trouble(NULL).p; /* later collections skip the existing objects, so their pages stay shared with the image */
     return NULL;
 }
 

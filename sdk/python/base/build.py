@@ -1,11 +1,11 @@
-"""Makes the interpreter that all functions in Python share: CPython for WASI, weir's own part of it, and the standard
-library's modules that work in a sandbox, in one WebAssembly module.
+"""Builds the interpreter that all Python functions share: one WebAssembly module with CPython for WASI, Weir's
+own part, and the standard library modules that work in a sandbox.
 
     python3.11 build.py OUT/python.wasm
 
-The source is Debian's of Python 3.11, which has today's security fixes, by `apt-get source`; or --source names an unpacked
-one from python.org. The compiler and wasi-libc come with PyPI's ziglang, and the time zones with its tzdata. Python 3.11
-itself is needed, because what is frozen in is its bytecode.
+The source is Debian's Python 3.11, which has current security fixes, from `apt-get source`. Alternatively,
+--source names an unpacked one from python.org. The compiler and wasi-libc come from PyPI's ziglang, and the time
+zones from tzdata. The build requires Python 3.11, because the frozen modules are its bytecode.
 """
 
 import argparse
@@ -25,7 +25,7 @@ from pathlib import Path
 HERE = Path(__file__).parent
 SDK_C = HERE.parent.parent / "c"
 
-# Modules in C: their files below Modules, and the functions that begin them where those are not called after the file.
+# C modules: their files under Modules, and their init functions if those are not named after the file.
 MODULES = {
     "atexit": "atexitmodule", "faulthandler": "faulthandler", "posix": "posixmodule", "_signal": "signalmodule",
     "_tracemalloc": "_tracemalloc", "_codecs": "_codecsmodule", "_collections": "_collectionsmodule", "errno": "errnomodule",
@@ -45,7 +45,7 @@ MODULES = {
 MPDEC = "basearith constants context convolute crt difradix2 fnt fourstep io mpalloc mpdecimal numbertheory sixstep transpose"
 ZLIB = "adler32 compress crc32 deflate inffast inflate inftrees trees uncompr zutil"
 CORE = "main gcmodule getbuildinfo getpath"
-# Of Python/ all but what belongs to other systems, and frozen.c, which is written here.
+# The files of Python/ to omit: those for other platforms, and frozen.c, which is generated here.
 NOT_IN_PYTHON = "dup2 strdup sigcheck frozen frozenmain emscripten_signal emscripten_syscalls"
 
 FLAGS = [
@@ -76,7 +76,7 @@ PER_FILE = {
     "Modules/timemodule.c": ["-Wno-int-conversion"],  # clocks are addresses in wasi-libc
 }
 
-# Modules in Python.
+# Python modules.
 PACKAGES = """encodings json re collections importlib importlib/resources importlib/metadata logging zoneinfo email email/mime html
 xml xml/dom xml/etree xml/parsers xml/sax tomllib unittest"""
 PLAIN = """abc codecs io _collections_abc _sitebuiltins genericpath posixpath os stat enum functools keyword operator reprlib types
@@ -87,9 +87,9 @@ urllib.parse ipaddress difflib pprint graphlib _py_abc array queue threading _th
 glob tempfile pathlib ntpath platform __future__ cmath quopri stringprep gettext optparse signal concurrent concurrent.futures
 gzip _compression zipfile tarfile shutil pkgutil configparser argparse getopt plistlib mimetypes _markupbase http http.cookies
 urllib.error urllib.response sre_compile sre_constants sre_parse uu concurrent.futures._base"""
-# What would need files or large modules is written anew.
+# Replacements for code that would require files or large modules.
 CHANGES = {
-    "dataclasses": [("import inspect\n", ""), ("str(inspect.signature(cls)).replace(' -> None', '')", "'(...)'")],  # a text of help
+    "dataclasses": [("import inspect\n", ""), ("str(inspect.signature(cls)).replace(' -> None', '')", "'(...)'")],  # only a help text
     "email.utils": [("import socket\n", ""), ("socket.getfqdn()", '__import__("socket").getfqdn()')],
     "logging": [("_startTime = time.time()", "_startTime = 0.0")],  # a memory image expires if an import reads the clock
     "random": [
@@ -121,7 +121,7 @@ BOOTSTRAP = {
 
 
 def debian_source(work: Path, package: str, at: Path) -> Path:
-    """Unpacks Debian's source with its patches. The list of sources is this program's own, so the system stays as it is."""
+    """Unpacks Debian's source with its patches. It uses its own sources list, so the system is not modified."""
     if at.exists():
         return at
     for name in ("lists/partial", "download"):
@@ -144,7 +144,7 @@ def debian_source(work: Path, package: str, at: Path) -> Path:
 
 
 def zones() -> dict[str, bytes]:
-    """All time zones by their names, the same wherever a function runs."""
+    """Returns all time zones by name, so that they are the same wherever a function runs."""
     found = find_spec("tzdata")
     if not found or not found.origin:
         sys.exit("the time zones are missing: pip install tzdata")
@@ -163,7 +163,7 @@ def patched(path: Path, changes: list[tuple[str, str]]) -> str:
 
 
 def freeze(source: Path, made: Path) -> None:
-    """Writes the bytecode of all modules into one file, and a table of them in C."""
+    """Writes the bytecode of all modules to one file, and generates their table in C."""
     found: list[tuple[str, bytes, bool]] = []
 
     def add(name: str, path: Path, shown: str = "") -> None:
@@ -214,7 +214,7 @@ def freeze(source: Path, made: Path) -> None:
 
 
 def config(made: Path) -> None:
-    """Writes the table of modules in C."""
+    """Generates the C table of modules."""
     builtin = {
         "marshal": "PyMarshal_Init",
         "_imp": "PyInit__imp",
@@ -273,7 +273,7 @@ def main() -> None:
     files += [Path(f"Modules/_decimal/libmpdec/{f}.c") for f in MPDEC.split()]
     files += [zlib / f"{f}.c" for f in ZLIB.split()]
 
-    # What was compiled with other flags, by another compiler or of another source is compiled anew.
+    # Objects are rebuilt if the flags, the compiler or the source change.
     same = repr((FLAGS, PER_FILE, cc, (HERE / "pyconfig.h").read_bytes(), str(source), version("ziglang")))
     objects_of_these = made / hashlib.sha256(same.encode()).hexdigest()[:16]
     objects_of_these.mkdir(exist_ok=True)

@@ -1,5 +1,5 @@
-/* What CPython 3.11's configure finds out about WASI with zig's wasi-libc; only what is defined. It stands here because
- * finding it out takes longer than the rest of the build. Dynamic loading is left out: there are no files to load from. */
+/* The definitions that CPython 3.11's configure generates for WASI with zig's wasi-libc. They are checked in because
+ * configure takes longer than the rest of the build. Dynamic loading is omitted, because there are no files to load. */
 #ifndef Py_PYCONFIG_H
 #define Py_PYCONFIG_H
 #define _GNU_SOURCE 1
@@ -237,5 +237,5 @@
 #define __BSD_VISIBLE 1
 #define WITH_PYMALLOC 1
 
-_Noreturn void pthread_exit(void *result); /* not in wasi-libc; bridge.c has it */
+_Noreturn void pthread_exit(void *result); /* not in wasi-libc; bridge.c defines it */
 #endif

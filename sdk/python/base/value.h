@@ -1,5 +1,5 @@
-/* Values between Python and the contract: columns of a frame, rows of state, keys of maps. What a value is like stands in
- * a shape, which is made once from the class that a script declares. */
+/* Converts values between Python and the ABI: frame columns, state rows and map keys. A shape describes the type of a
+ * value, and is built once from the class that a script declares. */
 #include <Python.h>
 #include <datetime.h>
 #include <structmember.h>
@@ -14,8 +14,8 @@ typedef struct shape {
     struct shape *kids;
     PyTypeObject *cls; /* of a struct */
     PyObject **names;
-    Py_ssize_t *slots; /* where an instance of cls holds each member; 0: it has no slot for it */
-    PyObject *fresh;   /* of state: called without arguments it gives what a new key begins with */
+    Py_ssize_t *slots; /* the offset of each member in an instance of cls; 0 if it has no slot */
+    PyObject *fresh;   /* of state: returns the initial value of a key when called without arguments */
     PyObject *after_input, *after_restore; /* of a struct, or NULL: see instance_finish */
     struct row_class *of_class; /* of a struct */
 } shape;
@@ -35,7 +35,7 @@ typedef struct row_class {
 static row_class *row_classes;
 static row_class *row_class_of(const shape *s, bool plain_init);
 
-/* Why something failed is a Python exception everywhere in here. */
+/* All functions in this file report failures as Python exceptions. */
 
 /* ---- Shapes ---- */
 
@@ -76,7 +76,7 @@ static bool shape_read(shape *s, PyObject *t) {
     return (s->of_class = row_class_of(s, plain_init)) != NULL;
 }
 
-/* An instance without its members: __init__ is for people. */
+/* Returns an instance without its members. It does not call __init__. */
 SCRIPT_INLINE PyObject *instance_new(const shape *s) {
     row_class *k = s->of_class;
     if (k->spare_count) return k->spare[--k->spare_count];
@@ -106,14 +106,14 @@ static void instance_release(const shape *s, PyObject *o) {
     else Py_DECREF(o);
 }
 
-/* Takes the reference to v; the member has none yet. */
+/* Steals the reference to v. The member must be unset. */
 static inline bool instance_set(const shape *s, PyObject *o, uint32_t i, PyObject *v) {
     if (!v) return false;
     if (s->slots[i]) {
         *(PyObject **)(void *)((char *)o + s->slots[i]) = v;
         return true;
     }
-    int failed = PyObject_GenericSetAttr(o, s->names[i], v); /* not the class's own, which a frozen one has */
+    int failed = PyObject_GenericSetAttr(o, s->names[i], v); /* bypasses the __setattr__ of a frozen class */
     Py_DECREF(v);
     return !failed;
 }
@@ -201,7 +201,7 @@ SCRIPT_INLINE PyObject *string_from(const unsigned char *p, uint32_t n) {
 #define DAY_US INT64_C(86400000000)
 enum { EPOCH_ORDINAL = 719468 }; /* days from 0000-03-01 to 1970-01-01 */
 
-/* Days since 1970 and back, in the proleptic Gregorian calendar whose year begins in March. */
+/* Converts days since 1970 to a date and back, in the proleptic Gregorian calendar with years that start in March. */
 static void civil(int64_t days, int *year, int *month, int *day) {
     int64_t z = days + EPOCH_ORDINAL, era = (z >= 0 ? z : z - 146096) / 146097;
     uint32_t doe = (uint32_t)(z - era * 146097), yoe = (doe - doe / 1460 + doe / 36524 - doe / 146096) / 365;
@@ -220,7 +220,7 @@ static int64_t days_of(int year, int month, int day) {
 static PyObject *date_from(int64_t days) {
     int y, m, d;
     civil(days, &y, &m, &d);
-    return PyDate_FromDate(y, m, d); /* refuses years that Python has not */
+    return PyDate_FromDate(y, m, d); /* rejects years outside Python's range */
 }
 
 static PyObject *time_from(int64_t us) {
@@ -320,7 +320,7 @@ static bool scalar_of(const shape *s, PyObject *v, scalar *to) {
     }
 }
 
-/* Says which member it was that would not do. */
+/* Adds the name of the invalid member to the exception. */
 static void blame(PyObject *name) {
     PyObject *type, *v, *trace;
     PyErr_Fetch(&type, &v, &trace);
@@ -350,7 +350,7 @@ SCRIPT_INLINE bool is_instance(const shape *s, PyObject *v) {
 
 /* ---- Columns ---- */
 
-/* Value i of a column. The host checks what it writes; offsets are looked at once more, because they are addresses. */
+/* Returns value i of a column. The host validates its frames, but offsets are checked again because they are addresses. */
 static PyObject *column_get(const weir_col *k, uint32_t i, const shape *s) {
     if (s->nullable && !weirp_valid(k, i)) return Py_NewRef(Py_None);
     const unsigned char *p = k->values + (size_t)i * k->width;
@@ -467,7 +467,7 @@ static bool place_put(weir_place to, const shape *s, PyObject *v) {
     return true;
 }
 
-/* Writes a value into column m of a new row, which has null wherever it may. */
+/* Writes a value into column m of a new row, whose nullable columns are initially null. */
 static inline bool cell_put(weir_row to, uint32_t m, const shape *k, PyObject *v) {
     scalar x;
     if (v == Py_None) return missing(k);
@@ -499,9 +499,9 @@ static bool row_put(weir_ctx *c, uint32_t output, const shape *s, PyObject *row,
     return true;
 }
 
-/* ---- Whole columns ---- */
+/* ---- Vectorized functions ---- */
 
-/* Numbers as a memoryview has them: what it says of them, and their bytes. */
+/* The memoryview format and the width in bytes of each numeric type. */
 static const struct { const char *format; uint8_t width; } numbers[16] = {
     [WEIR_INT8] = {"b", 1}, [WEIR_INT16] = {"h", 2}, [WEIR_INT32] = {"i", 4}, [WEIR_INT64] = {"q", 8}, [WEIR_FLOAT32] = {"f", 4}, [WEIR_FLOAT64] = {"d", 8}};
 
@@ -522,7 +522,7 @@ static PyObject *column_from(const weir_col *k, const shape *s, uint32_t from, u
     return list;
 }
 
-/* A column that a function gave: bytes where it has them as the frame does, else objects. */
+/* A column that a function returned: bytes if it has the frame's layout, and otherwise objects. */
 typedef struct given {
     Py_buffer buffer;
     PyObject *items;
@@ -550,7 +550,7 @@ static void given_close(given *g) {
     Py_XDECREF(g->items);
 }
 
-/* Writes value i of it into column m of a new row. */
+/* Writes value i of a returned column into column m of a new row. */
 static inline bool given_put(const given *g, weir_row to, uint32_t m, const shape *s, uint32_t i) {
     const void *p = g->buffer.buf;
     if (!p) return cell_put(to, m, s, PySequence_Fast_GET_ITEM(g->items, i));
@@ -565,7 +565,7 @@ static inline bool given_put(const given *g, weir_row to, uint32_t m, const shap
     return true;
 }
 
-/* ---- Rows of state: abi/README.md, section 4 ---- */
+/* ---- State rows: abi/README.md, section 4 ---- */
 
 static bool state_put(const shape *s, PyObject *v, weir_buf *to);
 
@@ -598,7 +598,7 @@ static bool element_put(const shape *s, PyObject *v, weir_buf *to) {
     return present ? state_put(s, v, to) : missing(s);
 }
 
-/* What has a length in front of it. */
+/* Writes a length-prefixed value. */
 static bool nested_put(const shape *s, PyObject *v, weir_buf *to) {
     if (s->kind == WEIR_STRUCT) {
         if (!is_instance(s, v)) return false;
@@ -673,7 +673,7 @@ static PyObject *unreadable(void) {
     return NULL;
 }
 
-/* The value of a wire at *at. Narrower integers and floats than the declared ones are read, too. */
+/* Reads the value with a wire type at *at. It also accepts integers and floats that are narrower than declared. */
 static PyObject *state_get(const shape *s, uint32_t wire, weir_bytes *at);
 
 /* An absent member is None, unless it is not nullable: it was then added later, and gets its default from `fresh`. */
@@ -689,7 +689,7 @@ static PyObject *struct_get(const shape *s, weir_bytes row) {
         weir_bytes before = row;
         bool tagged = row.n && weir_take_tag(&row, &id, &wire);
         if (row.n != before.n && !tagged) return Py_DECREF(o), unreadable();
-        if (tagged && id <= m) { /* cannot be: ids ascend */
+        if (tagged && id <= m) { /* impossible, because IDs ascend */
             Py_DECREF(o);
             return unreadable();
         }
@@ -774,7 +774,7 @@ static PyObject *state_get(const shape *s, uint32_t wire, weir_bytes *at) {
     return unreadable();
 }
 
-/* ---- Keys of maps: canonical bytes, section 3 ---- */
+/* ---- Map keys: canonical bytes, section 3 ---- */
 
 static bool mapkey_of(const shape *s, PyObject *v, weir_mapkey *k) {
     scalar x;
@@ -788,7 +788,7 @@ static bool mapkey_of(const shape *s, PyObject *v, weir_mapkey *k) {
 
 static PyObject *mapkey_from(const shape *s, weir_bytes b) {
     if (!b.n) return unreadable();
-    b.p++, b.n--; /* the mark of a value that is not null */
+    b.p++, b.n--; /* the marker of a non-null value */
     if (s->kind == WEIR_UTF8) return PyUnicode_FromStringAndSize(b.p, b.n);
     if (s->kind == WEIR_BINARY) return PyBytes_FromStringAndSize(b.p, b.n);
     if (s->kind == WEIR_BOOL) return PyBool_FromLong(b.n && *b.p);

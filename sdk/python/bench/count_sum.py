@@ -1,4 +1,4 @@
-"""The keyed counter of ../../c/bench/count_sum.c, to be measured beside it."""
+"""The keyed counter of ../../c/bench/count_sum.c, for comparison with it."""
 
 from dataclasses import dataclass
 

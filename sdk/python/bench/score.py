@@ -1,4 +1,4 @@
-"""The score of ../../typescript/bench/score.ts, by whole columns."""
+"""The score of ../../typescript/bench/score.ts, vectorized."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -127,7 +127,7 @@ def test_weeks_start_on_monday(con: Any) -> None:
         assert con.to_pyarrow(ibis.date(2026, 1, day).truncate("W")).as_py() == monday
 
 
-def test_a_dropped_table_takes_only_its_own_topic_with_it(con: Any, server: Server) -> None:
+def test_dropping_a_table_deletes_only_its_own_topic(con: Any, server: Server) -> None:
     def topics() -> set[str]:
         return {t["name"] for t in con.con.rpc("TopicService/ListTopics")["topics"]}
 

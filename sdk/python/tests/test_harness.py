@@ -1,4 +1,4 @@
-"""The harness, and with it what functions may declare."""
+"""The harness and function declarations."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ def test_inputs_share_state_and_timers_fire_in_event_time() -> None:
     h.send(Payment("bob", 10))
     h.advance(NINE + timedelta(days=30))
     assert h.rows()[2:] == [Balance("bob", 0), Balance("ann is late", -1000)]
-    assert h.state("total", "bob") is None  # as new is as none
+    assert h.state("total", "bob") is None  # default state counts as absent
     assert h.state("total", "ann") == Total(-1000)
 
 
@@ -88,7 +88,7 @@ def test_a_row_that_fails_changes_nothing() -> None:
     assert [str(why) for _, why in h.dead_letters] == ["a negative payment"]
 
 
-def test_what_is_kept_outside_of_state_is_told() -> None:
+def test_data_kept_outside_of_state_is_reported() -> None:
     seen: list[int] = []
 
     def count(payment: Payment) -> Balance:
@@ -139,7 +139,7 @@ def score(points: Points) -> Scores:
     return Scores(points.id, [len(name or "") / a for a, name in zip(points.a, points.name, strict=True)])
 
 
-def test_whole_columns() -> None:
+def test_vectorized_functions() -> None:
     h = Harness(score)
     h.send(Points([1, 2], [0.5, 2], ["ann", None]))
     assert h.rows() == [Scores([1, 2], [6, 0])]
@@ -180,7 +180,7 @@ def test_maps_lists_and_configuration() -> None:
         Harness(often, config='{"leest": 2}')
 
 
-def test_schemas_are_those_of_the_contract() -> None:
+def test_schemas_follow_the_abi() -> None:
     @dataclass
     class Stop:
         name: str
@@ -199,7 +199,7 @@ def test_schemas_are_those_of_the_contract() -> None:
     assert _schema.row(Trip).columns == ("id:int64,price:decimal(10,2)?,stops:list<struct<name:utf8,after:int32?>>,tags:map<utf8,float64>")
 
 
-def test_decimals_are_exact_or_refused() -> None:
+def test_decimals_are_exact_or_rejected() -> None:
     assert _schema.decimal_in(-12345678901234567890123456789012345678, 2) == Decimal("-123456789012345678901234567890123456.78")
     assert _schema.decimal_out(Decimal("1.5"), 10, 2) == 150
     assert _schema.decimal_out(Decimal("-2E3"), 10, 2) == -200000
@@ -239,7 +239,7 @@ def careless(payment: Payment, seen: weir.Map[int, int], prices: weir.Map[str, i
 def _(price: Price, prices: weir.Map[str, int]) -> None: ...
 
 
-def test_broadcast_rows_write_what_all_others_read() -> None:
+def test_broadcast_state_is_visible_to_all_keys() -> None:
     h = Harness(dear)
     h.send(Order("ann", 5, NINE), Price("ann", 5), Order("ann", 5, NINE), Order("ann", 6, NINE))
     assert h.rows() == [Order("ann", 5, NINE), Order("ann", 6, NINE)]
@@ -298,7 +298,7 @@ def rates(answer: weir.Response, bought: Bought, mail: weir.Mail) -> None:
     mail.cancel("forget")
 
 
-def test_functions_with_an_address() -> None:
+def test_stateful_functions() -> None:
     app = Application(cart)
     ann, me = cart.at("ann"), weir.Address("tests/me", "1")
     app.send(ann, Buy("tea"), caller=me)
@@ -345,7 +345,7 @@ class WeightedMean:
         return self.sum / self.weight
 
 
-def test_a_group_keeps_its_state_alone() -> None:
+def test_an_aggregate_keeps_state_per_group() -> None:
     f = next(f for f in declared if f.name == "weighted_mean")
     h = Harness(f)
     item = "list<struct<n:float64,weight:int64>>"
@@ -360,7 +360,7 @@ def test_a_group_keeps_its_state_alone() -> None:
     assert h.rows()[2].value == 7  # of 6, 6 and 9
 
 
-def test_what_cannot_be_is_refused_by_its_name() -> None:
+def test_invalid_declarations_are_rejected_by_name() -> None:
     def untyped(payment: Payment, total) -> None: ...  # type: ignore[no-untyped-def]
 
     def stateless(payment: Payment, total: Total) -> None: ...

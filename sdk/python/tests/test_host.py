@@ -1,4 +1,4 @@
-"""Scripts in the sandbox, by the program that runs pipelines. The harness, which runs them here, is what it is compared with."""
+"""Runs scripts in the sandbox with the weir binary, and compares the results with those of the harness."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ pytestmark = pytest.mark.skipif(
 
 
 def run(project: str, rows: list[dict[str, Any]], *outputs: str, work: Path) -> tuple[dict[str, list[dict[str, Any]]], str]:
-    """Runs a project over rows; what came out of each output, and what it said."""
+    """Runs a project over rows. Returns the rows of each output, and the log."""
     source = work / "input.jsonl"
     source.write_text("".join(json.dumps(row, default=str) + "\n" for row in rows))
     files = {name: work / f"{name}.jsonl" for name in (*outputs, "dead_letters")}
@@ -44,9 +44,9 @@ def run(project: str, rows: list[dict[str, Any]], *outputs: str, work: Path) -> 
 
 
 def plain(value: Any) -> Any:
-    """A value as it stands in JSON."""
+    """Returns the JSON form of a value."""
     if isinstance(value, datetime):
-        fraction = f"{value.microsecond:06}".rstrip("0")  # as many digits as it needs
+        fraction = f"{value.microsecond:06}".rstrip("0")  # without trailing zeros
         return value.strftime("%Y-%m-%dT%H:%M:%S") + ("." + fraction if fraction else "") + "Z"
     if isinstance(value, date):
         return value.isoformat()
@@ -61,7 +61,7 @@ def plain(value: Any) -> Any:
     return value
 
 
-def test_all_types_are_here_and_there_the_same(tmp_path: Path) -> None:
+def test_all_types_match_in_the_sandbox_and_the_harness(tmp_path: Path) -> None:
     sys.path.insert(0, str(PROJECTS / "types"))
     script = import_module("types_of_all")
 
@@ -78,13 +78,13 @@ def test_all_types_are_here_and_there_the_same(tmp_path: Path) -> None:
     h.send(*trips)
     got, said = run("types", [plain(t) for t in trips], "out", "known", work=tmp_path)
     assert got["dead_letters"] == [], said
-    assert '"price":-9999999999999999999999987.49,' in (tmp_path / "out.jsonl").read_text()  # a float has not so many digits
+    assert '"price":-9999999999999999999999987.49,' in (tmp_path / "out.jsonl").read_text()  # more digits than a float has
     for output in ("out", "known"):
         want = [json.loads(json.dumps(plain(row), default=float)) for row in h.rows(output)]
         assert sorted(got[output], key=str) == sorted(want, key=str)
 
 
-def test_a_row_that_does_harm_costs_itself_alone(tmp_path: Path) -> None:
+def test_a_harmful_row_fails_only_itself(tmp_path: Path) -> None:
     lines = (PROJECTS / "hostile" / "hostile.py").read_text().splitlines()
 
     def at(text: str) -> str:
@@ -111,21 +111,21 @@ def test_a_row_that_does_harm_costs_itself_alone(tmp_path: Path) -> None:
     rows = []
     for what in [*reasons, "print"]:
         rows += [{"what": "good"}, {"what": what}]
-    rows += [{"what": "first"}] * 3  # none of them counts, so each is the first
+    rows += [{"what": "first"}] * 3  # none of them is counted, so each is the first
     got, said = run("hostile", rows, "out", work=tmp_path)
     assert [row["rows"] for row in got["out"] if row["what"] == "good"] == list(range(1, len(reasons) + 2))
     assert [row for row in got["out"] if row["what"] != "good"] == [{"what": "print", "rows": 1}]
     firsts = [d for d in got["dead_letters"] if "the first row" in d["reason"]]
     assert len(firsts) == 3
     letters = {json.loads(base64.b64decode(d["value"]))["what"]: d["reason"] for d in got["dead_letters"] if d not in firsts}
-    letters["loop"] = letters["loop"].replace(at("    pass")[:-2], at("while seen.rows")[:-2])  # it is stopped in either line
+    letters["loop"] = letters["loop"].replace(at("    pass")[:-2], at("while seen.rows")[:-2])  # it can be stopped at either line
     assert letters.keys() == reasons.keys()
     for what, why in reasons.items():
         assert why in letters[what], what
     assert "and an error" in said
 
 
-def test_installed_packages_and_time_zones_come_along(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_installed_packages_and_time_zones_are_available(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     project, site = tmp_path / "project", tmp_path / "site"
     (site / "greetings").mkdir(parents=True)
     (site / "greetings" / "__init__.py").write_text("from .words import greet\n")
@@ -143,7 +143,7 @@ def test_installed_packages_and_time_zones_come_along(tmp_path: Path, monkeypatc
         'pipeline: greeter\nmodule: greeter.py\nsources: {visits: {topic: visits, format: json, columns: "at:timestamp"}}\n'
         "operators: {greet: {function: greet, input: visits}}\nsinks: {out: {topic: out, input: greet, format: json}}\n"
     )
-    hours = ["2026-01-05T08:00:00Z", "2026-07-05T20:00:00Z", "2026-07-05T21:00:00Z"]  # winter, summer, and an hour without a word
+    hours = ["2026-01-05T08:00:00Z", "2026-07-05T20:00:00Z", "2026-07-05T21:00:00Z"]  # winter, summer, and an hour without a greeting
     got, _ = run(str(project), [{"at": at} for at in hours], "out", work=tmp_path)
     assert [row["text"] for row in got["out"]] == ["morning", "evening"]
     assert [d["reason"] for d in got["dead_letters"]] == ["greeter.py:18: KeyError: 23"]

@@ -18,7 +18,7 @@ R = TypeVar("R")
 C = TypeVar("C", bound=type)
 F = TypeVar("F", bound=Callable[..., Any])
 
-# What an argument is, and what becomes of the answer: as in base/bridge.c.
+# The kinds of arguments and results, as in base/bridge.c.
 GIVEN, ROW, STATE, FIRED, KIND = range(5)
 NOTHING, ONE, MANY, WHETHER, COLUMNS = range(5)
 
@@ -134,9 +134,9 @@ declared: list[Function[..., Any]] = []
 class Function(Generic[P, R]):
     """A function that pipelines can run. Calling it directly calls the undecorated function."""
 
-    type = ""  # of a function with an address
+    type = ""  # of a stateful function
     workflow: dict[str, list[str]] | None = None  # its entry in the manifest
-    aggregate: dict[str, bool] | None = None  # of one that keeps a state for groups
+    aggregate: dict[str, bool] | None = None  # of an aggregate function that keeps state
 
     def __init__(self, call: Callable[P, R], key: tuple[str, ...], gives: int | None = None) -> None:
         self.call = call
@@ -180,7 +180,7 @@ class Function(Generic[P, R]):
         """Resolves all parameters. It runs after the script is loaded, because types may follow the functions."""
         if self.inputs:
             return
-        self.handlers.sort(key=lambda h: h.broadcast)  # such inputs stand last
+        self.handlers.sort(key=lambda h: h.broadcast)  # broadcast inputs come last
         for h in self.handlers:
             if h.broadcast:
                 self.shared.update(name for name, hint in _schema.hints(h.call).items() if typing.get_origin(_bare(hint)[0]) is Map)

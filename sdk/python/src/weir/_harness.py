@@ -91,7 +91,7 @@ class Harness:
 
             fill(made, config)
 
-    # ---- What a test does and looks at ----
+    # ---- Test API ----
 
     def send(self, *rows: Any, at: datetime | None = None, kind: Kind = Kind.INSERT) -> None:
         """Sends rows to the input that accepts their type."""
@@ -233,7 +233,7 @@ class Harness:
                 raise ValueError(f"{name}: got {len(values)} values for {rows.pop()} rows")
         self.emit(0, dataclasses.replace(answer, **out), None, Kind.INSERT)
 
-    # ---- What a function asks for: _host.Host ----
+    # ---- The implementation of _host.Host ----
 
     def emit(self, output: int, row: Any, at: datetime | None, kind: int, /) -> None:
         _schema.check(self.function.outputs[output].row, row)
@@ -248,7 +248,7 @@ class Harness:
             self._timers.pop((self._key, timer, at), None)
 
     def fact(self, what: int, /) -> Any:
-        return (self._now, self.watermark, self.clock, self._seed, 0, self._key)[what]  # by _host.TIME and on
+        return (self._now, self.watermark, self.clock, self._seed, 0, self._key)[what]  # indexed by _host.TIME and the following constants
 
     def map_get(self, state: int, key: Any, /) -> Any:
         return copy.deepcopy(self._state.get(self._place(state), {}).get(key))

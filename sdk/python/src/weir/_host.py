@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from datetime import datetime
 from typing import Any, Protocol
 
-# What fact() is asked for.
+# The arguments of fact().
 TIME, WATERMARK, CLOCK, SEED, ATTEMPT, KEY = range(6)
 
 DEBUG, INFO, WARNING, ERROR = range(4)
@@ -36,4 +36,4 @@ class _Nobody:
 
 current: Host = _Nobody()
 resumed: datetime | None = None  # the clock of a workflow's handler after its last sleep or signal
-assets: dict[str, bytes] | None = None  # None: files of the folder assets
+assets: dict[str, bytes] | None = None  # None: read files from the assets directory

@@ -16,12 +16,12 @@ if TYPE_CHECKING:
 
 # The script and its modules are assets below SOURCES, and MAIN names the script. PACKAGES has the modules of installed
 # packages and DATA their other files, each as a line "PATH SIZE" per file, an empty line, and the contents. The size of a
-# file that was left out is "-".
+# file that was omitted is "-".
 SOURCES = "python/"
 MAIN = SOURCES + "main"
 PACKAGES = SOURCES + "packages"
 DATA = SOURCES + "data"
-OMITTED = SOURCES + "omitted"  # the files of the project that were left out, in the same format
+OMITTED = SOURCES + "omitted"  # the omitted files of the project, in the same format
 
 PROJECT = _files.PROJECT
 SITE = _files.ROOT + "/site-packages"
@@ -100,7 +100,7 @@ def _unpack(packed: bytes) -> Iterator[tuple[str, memoryview | None]]:
 
 
 def install(assets: dict[str, bytes]) -> None:
-    """Makes the assets available as files, and their modules to import."""
+    """Makes the assets available as files, and their modules importable."""
     for name, data in assets.items():
         if name in (PACKAGES, DATA):
             for path, content in _unpack(data):

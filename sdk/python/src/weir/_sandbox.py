@@ -74,7 +74,7 @@ def _requires(f: Function[..., Any]) -> list[str]:
 
 
 def manifest() -> str:
-    """The text of abi/README.md, section 9."""
+    """Returns the manifest of abi/README.md, section 9."""
     import json
 
     from . import __version__
@@ -118,7 +118,7 @@ def _held(s: Held) -> dict[str, Any]:
         "ttl_on": "read_write" if s.options.on_read else "write",
     }
     if s.value.kind == _schema.STRUCT:
-        out["placed"] = list(range(1, 1 + len(s.value.names)))  # fields go by their names
+        out["placed"] = list(range(1, 1 + len(s.value.names)))  # fields are matched by name
     if s.kind == "value":
         out["max_bytes"] = s.options.max_bytes
     if s.key:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Union
 from . import _instances
 
 if TYPE_CHECKING:
-    from decimal import Decimal  # which takes time to import, and few need it
+    from decimal import Decimal  # slow to import, and rarely used
 
 # The kinds of weir.h.
 BOOL, INT8, INT16, INT32, INT64, FLOAT32, FLOAT64, DECIMAL, UTF8, BINARY, DATE32, TIMESTAMP, LIST, STRUCT, MAP = range(1, 16)
@@ -65,7 +65,7 @@ class Type:
     cls: type | None = None  # of a struct
     names: tuple[str, ...] = ()
     kids: tuple[Type, ...] = ()
-    whole: bool = False  # of a struct: each member has the values of a column
+    whole: bool = False  # of a struct: each member is a whole column
 
     def __str__(self) -> str:
         return self.text + "?" * self.nullable
@@ -86,7 +86,7 @@ class Type:
         return any(kid.kind >= LIST for kid in self.kids)
 
     def shape(self) -> tuple[Any, ...]:
-        """The same for base/value.h."""
+        """The type in the form that base/value.h reads."""
         return (
             self.kind,
             self.nullable,

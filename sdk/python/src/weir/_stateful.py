@@ -127,7 +127,7 @@ def decode(of: Any, value: bytes) -> Any:
 
 
 def check_message(of: Any) -> None:
-    """Raises TypeError unless a class can be that of a message."""
+    """Raises TypeError unless a class is a valid message type."""
     if of in (str, bytes):
         return
     if not isinstance(of, type) or not dataclasses.is_dataclass(of):

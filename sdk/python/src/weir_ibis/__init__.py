@@ -212,7 +212,7 @@ class Backend(SQLBackend, NoUrl, NoExampleLoader):
         return found[1] if found else None
 
     def _unused_topic(self, table: str) -> str | None:
-        """Is like _own_topic for a topic that is about to be deleted, and raises an error if a pipeline uses it."""
+        """Like _own_topic for a topic that is about to be deleted. Raises an error if a pipeline uses it."""
         topic = self._own_topic(table)
         info = self.con.rpc("TopicService/GetTopic", name=topic) if topic else {}
         if users := sorted({*info.get("readBy", ()), *info.get("writtenBy", ())}):

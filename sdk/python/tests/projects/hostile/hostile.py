@@ -1,4 +1,4 @@
-"""What a function should not do, each for the row that asks for it, and a counter that must not notice."""
+"""Misbehaves in the way that each row requests, and keeps a counter that must not be affected."""
 
 import contextlib
 import os

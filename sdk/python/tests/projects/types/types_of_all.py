@@ -1,4 +1,4 @@
-"""Every type there is comes in, lies in state, and goes out."""
+"""Every type is read from the input, stored in state, and written to the output."""
 
 import dataclasses
 from dataclasses import dataclass
@@ -56,7 +56,7 @@ class Seen:
 
 @weir.keyed(key="id")
 def again(trip: Trip, seen: Seen, days: weir.Map[date, float], names: weir.List[Stop], known: weir.Output[Known]) -> Trip:
-    """Adds each trip to what is known of its id, and gives that."""
+    """Adds each trip to the state of its ID, and returns the result."""
     seen.done |= trip.done
     seen.rank = trip.rank or seen.rank
     seen.rough += trip.rough
