@@ -1,6 +1,6 @@
-/* Functions in TypeScript and JavaScript: QuickJS on weir.h. One module serves every script. A script is an asset; when the
- * host describes or opens a function, the engine starts, sandbox.js runs the script and tells what its functions are, and
- * what is warm then is what the host clones. Rows become objects here, without JavaScript between. */
+/* TypeScript and JavaScript functions: QuickJS on weir.h. One module serves every script. A script is an asset. When
+ * the host describes or opens a function, the engine starts, sandbox.js runs the script and describes its functions,
+ * and the host clones the warm instance. Rows become objects here, without running JavaScript. */
 #define WEIR_LATE
 #define WEIR_IMPLEMENTATION
 #include "value.h"
@@ -46,14 +46,14 @@ static const struct { const char *name, *text; size_t n; } files[] = {
     {"weir/stateful.js", text_stateful, sizeof text_stateful - 1}, {"weir/typed.js", text_typed, sizeof text_typed - 1},
     {"weir/workflow.js", text_workflow, sizeof text_workflow - 1}};
 
-/* ---- What a script declares ---- */
+/* ---- Script declarations ---- */
 
 typedef struct state {
     shape of, key; /* key: of a map */
-    weir_buf begin; /* what a new key has, which is not stored */
+    weir_buf begin; /* the initial value of a key, which is not stored */
     JSValue *slots; /* values of this call */
     uint32_t cap;
-    bool touched; /* by the row in hand */
+    bool touched; /* by the current row */
 } state;
 
 typedef struct function {
@@ -63,7 +63,7 @@ typedef struct function {
     uint32_t input_count, output_count, state_count, timer_count;
     int32_t main; /* the state that handlers get; -1: none */
     bool awaits; /* it has endpoints or is a workflow, so its handlers can be async */
-    enum { ROW, WHETHER, COLUMNS } gives; /* as in function.js. WHETHER: the row itself goes on if it is true */
+    enum { ROW, WHETHER, COLUMNS } gives; /* as in function.js. WHETHER: the row is emitted if the result is true */
     bool keyed, emits;
     JSValue context, declared;
     weir_buf scratch;
@@ -75,16 +75,16 @@ static function *functions;
 static JSValue reason_of, end_round, explain, columns_of, configure, manifest, where; /* of sandbox.js */
 static char trouble[WEIR_MAX_TEXT_BYTES];
 
-/* The call in hand, for what a script calls. */
+/* The current call, for the functions that a script calls. */
 static weir_ctx *now;
 static function *here;
 static uint64_t calls;
 
-/* Takes the exception; its text lives until the next. `declared` names the line of a function whose answer would not do. */
+/* Takes the pending exception. Its text is valid until the next one. `declared` locates a function whose result was invalid. */
 static weir_bytes take_trouble(JSValueConst declared) {
     JSValue arguments[] = {JS_GetException(js), declared};
     JSValue text = JS_IsFunction(js, reason_of) ? JS_Call(js, reason_of, JS_UNDEFINED, 2, arguments) : JS_UNDEFINED;
-    if (!JS_IsString(text)) { /* such as without memory for it */
+    if (!JS_IsString(text)) { /* for example, out of memory */
         JS_FreeValue(js, text);
         JS_FreeValue(js, JS_GetException(js));
         text = JS_ToString(js, arguments[0]);
@@ -93,7 +93,7 @@ static weir_bytes take_trouble(JSValueConst declared) {
     size_t n = 0;
     const char *p = JS_IsException(text) ? NULL : JS_ToCStringLen(js, &n, text);
     if (n > sizeof trouble - 1) n = sizeof trouble - 1;
-    while (p && n && (p[n] & 0xc0) == 0x80) n--; /* no half characters */
+    while (p && n && (p[n] & 0xc0) == 0x80) n--; /* do not split a character */
     if (p) memcpy(trouble, p, n);
     else n = strlen(strcpy(trouble, "out of memory: raise the operator's memory_mib"));
     trouble[n] = 0;
@@ -103,7 +103,7 @@ static weir_bytes take_trouble(JSValueConst declared) {
     return weirp_span(trouble, (uint32_t)n);
 }
 
-/* Leaves an exception that says why a value could not be written, unless there is one. */
+/* Throws an exception that explains why a value could not be written, unless one is pending. */
 static JSValue refuse(const shape *s, JSValueConst v) {
     JSValue e = JS_GetException(js), arguments[] = {s->type, v};
     if (!JS_IsUninitialized(e) && !JS_IsNull(e)) return JS_Throw(js, e);
@@ -178,7 +178,7 @@ static JSValue call_handler(JSValueConst handler, int count, JSValueConst *argum
 
 /* ---- Running ---- */
 
-/* The object of the key in hand, which belongs to its slot. */
+/* Returns the state object of the current key. Its slot owns it. */
 static JSValue state_of(weir_ctx *c, function *f, uint32_t index) {
     state *s = &f->states[index];
     if (c->slot >= c->slots) return JS_ThrowTypeError(js, "broadcast rows have no key and cannot access keyed state");
@@ -250,9 +250,9 @@ static void run(weir_ctx *c, JSValueConst handler, bool fired) {
         if (done) done = state_keep(c, f, i);
     }
     if (!done) {
-        if (c->failed) JS_FreeValue(js, JS_GetException(js)); /* it has its reason */
+        if (c->failed) JS_FreeValue(js, JS_GetException(js)); /* the failure already has a reason */
         else weir_fail_bytes(c, take_trouble(f->declared));
-        for (uint32_t i = 0; i < f->state_count; i++) { /* what the row has changed is undone */
+        for (uint32_t i = 0; i < f->state_count; i++) { /* undo the row's changes */
             state *s = &f->states[i];
             if (c->slot >= s->cap) continue;
             JS_FreeValue(js, s->slots[c->slot]);
@@ -269,7 +269,7 @@ static void on_fire(weir_ctx *c) { run(c, ((function *)weir_user(c))->fires[c->t
 
 /* ---- Columns ---- */
 
-static void keep_bytes(JSRuntime *rt, void *opaque, void *p) { (void)rt, (void)opaque, (void)p; } /* they are the frame's */
+static void keep_bytes(JSRuntime *rt, void *opaque, void *p) { (void)rt, (void)opaque, (void)p; } /* the frame owns them */
 
 /* Rows from..to of a column: a view of the frame where JavaScript has an array of that type, else an array. */
 static JSValue column_from(const weir_col *k, const shape *s, uint32_t from, uint32_t to, JSValue *view) {
@@ -298,7 +298,7 @@ static JSValue column_from(const weir_col *k, const shape *s, uint32_t from, uin
     return array;
 }
 
-/* What a handler gave as a column; form is an index of ARRAYS in sandbox.js. */
+/* A column that a handler returned. form is an index of ARRAYS in sandbox.js. */
 typedef struct given {
     uint32_t form;
     JSValue array;
@@ -333,7 +333,7 @@ static bool columns_read(given *to, JSValueConst flat, uint32_t count) {
     return true;
 }
 
-/* Writes row i of what was given. */
+/* Writes row i of the returned columns. */
 static void given_put(weir_ctx *c, function *f, const given *all, uint32_t i) {
     const shape *out = f->outputs;
     weir_row to = weir_emit(c, 0);
@@ -350,12 +350,12 @@ static void given_put(weir_ctx *c, function *f, const given *all, uint32_t i) {
     }
 }
 
-/* Runs a handler of columns over rows from..to. If it throws, the halves are tried alone, down to the row that it will not have.
- * False: the frame of effects is full, and the host asks again for the rest. */
+/* Runs a vectorized handler over rows from..to. If it throws, the range is bisected down to the failing row. Returns
+ * false if the effects frame is full, in which case the host calls again for the rest. */
 static bool run_columns(weir_ctx *c, function *f, uint32_t from, uint32_t to) {
     const shape *in = f->inputs;
     JSValue columns = JS_NewObject(js), flat = JS_EXCEPTION;
-    given *all = js_mallocz(js, (f->outputs->count + 1) * sizeof *all); /* both not on the stack, for halves have theirs below */
+    given *all = js_mallocz(js, (f->outputs->count + 1) * sizeof *all); /* neither is on the stack, because bisection recurses */
     JSValue *views = js_mallocz(js, (in->count + 1) * sizeof *views);
     uint32_t m = 0, view_count = 0;
     bool done = all && views, room = true;
@@ -382,7 +382,7 @@ static bool run_columns(weir_ctx *c, function *f, uint32_t from, uint32_t to) {
     }
     JS_FreeValue(js, flat);
     JS_FreeValue(js, columns);
-    while (view_count) { /* what a script has kept of them is empty */
+    while (view_count) { /* views that a script has kept become empty */
         JS_DetachArrayBuffer(js, views[--view_count]);
         JS_FreeValue(js, views[view_count]);
     }
@@ -401,7 +401,7 @@ static void on_columns(weir_ctx *c) {
     now = NULL;
 }
 
-/* ---- What a script calls: Host of host.js, and more for sandbox.js ---- */
+/* ---- The functions that scripts call: Host of host.js, and more for sandbox.js ---- */
 
 static bool in_call(void) {
     if (!now) JS_ThrowTypeError(js, "this is available only in a row or timer handler");
@@ -441,7 +441,8 @@ static JSValue emit(JSContext *ctx, JSValueConst self, int argc, JSValueConst *a
     const shape *s = &here->outputs[output];
     JSValueConst row = argc ? argv[0] : JS_UNDEFINED;
     if (row_put(now, (uint32_t)output, s, row, timed ? &time : NULL, kind)) return JS_UNDEFINED;
-    /* A row that was begun cannot be taken back alone: it fails what is handled, even if the script catches this. */
+    /* A partly written row cannot be rolled back separately, so the current row or timer fails, even if the script
+     * catches this. */
     refuse(s, row);
     JSValue why = JS_GetException(js);
     JS_Throw(js, JS_DupValue(js, why));
@@ -498,7 +499,7 @@ HOST(do_timer) {
     return JS_UNDEFINED;
 }
 
-/* The state that a call is about; NULL with an exception. */
+/* Returns the state that a call refers to, or NULL with an exception. */
 static state *state_at(JSValueConst v, uint32_t *index) {
     int32_t i;
     if (!in_call() || JS_ToInt32(js, &i, v) || !place(i, here->state_count)) return NULL;
@@ -518,7 +519,7 @@ static JSValue hosted_value(const shape *s, weir_bytes value) {
     return weir_take_tag(&value, &id, &wire) && id == 1 ? state_get(s, wire, &value) : unreadable();
 }
 
-/* Writes a value as a row: a struct is one, anything else is the field 1 of one. */
+/* Writes a value as a row. A struct is a row itself, and any other value is field 1 of one. */
 static bool hosted_put(const shape *s, JSValueConst v, weir_buf *to) {
     to->n = 0;
     if (s->kind == WEIR_STRUCT) return nested_put(s, v, to);
@@ -698,7 +699,7 @@ static JSModuleDef *module_load(JSContext *ctx, const char *name, void *opaque) 
     return NULL;
 }
 
-/* Runs a module, and gives what it exports. */
+/* Runs a module and returns its exports. */
 static JSValue module_run(const char *name, const char *text, size_t n) {
     JSValue module = compile(name, text, n);
     if (JS_IsException(module)) return module;
@@ -718,7 +719,7 @@ HOST(do_run) {
     UNUSED;
     scalar x;
     if (!bytes_of(argv[0], &x)) return JS_EXCEPTION;
-    char *text = js_strndup(js, x.b.p, x.b.n); /* it has to end with a zero */
+    char *text = js_strndup(js, x.b.p, x.b.n); /* it must be null-terminated */
     JSValue exports = text ? module_run("javascript/code.js", text, x.b.n) : JS_EXCEPTION;
     js_free(js, text);
     return exports;
@@ -737,7 +738,7 @@ static bool start(void) {
     JSRuntime *rt = engine_new_runtime();
     js = rt ? JS_NewContext(rt) : NULL;
     if (!js) return false;
-    JS_SetMaxStackSize(rt, 128 << 10); /* before the host ends the call: its own stack grows faster */
+    JS_SetMaxStackSize(rt, 128 << 10); /* before the host aborts the call, because its own stack grows faster */
     JS_SetHostPromiseRejectionTracker(rt, track_rejection, NULL);
     JS_SetModuleLoaderFunc(rt, module_name, module_load, NULL);
     static const JSClassDef scans = {.class_name = "Scan", .finalizer = scan_free};
@@ -769,7 +770,7 @@ static JSValue assets_of(const weir_open_info *o) {
     return assets;
 }
 
-/* A member's text, which lives as long as the instance; NULL: there is none, or an empty one. */
+/* Returns a member's string, which lives as long as the instance, or NULL if it is missing or empty. */
 static const char *text_at(JSValueConst o, const char *name) {
     JSValue v = JS_GetPropertyStr(js, o, name);
     const char *text = JS_IsString(v) ? JS_ToCString(js, v) : NULL;
@@ -777,7 +778,7 @@ static const char *text_at(JSValueConst o, const char *name) {
     return text && *text ? text : NULL;
 }
 
-/* Begins a walk through a list: its length, and room for as many and an end. */
+/* Starts to read a list. Returns its length, and allocates that many items and a terminator. */
 static uint32_t list_at(JSValueConst o, const char *name, JSValue *list, size_t size, void *items) {
     *list = JS_GetPropertyStr(js, o, name);
     uint32_t n = (uint32_t)int_at(*list, "length");
@@ -792,7 +793,7 @@ static bool shape_at(shape *s, JSValueConst o, const char *name) {
     return read;
 }
 
-/* Reads what describe() of sandbox.js tells. */
+/* Reads the result of describe() in sandbox.js. */
 static bool function_read(weir_function *d, function *f, JSValueConst o) {
     JSValue list;
     weir_input *in;
@@ -879,13 +880,14 @@ static const char *on_open(weir_open_info *o) {
     return NULL;
 }
 
-/* Where in the script the engine is; the host asks it of an instance that it has stopped anywhere, and throws away afterwards. */
+/* Returns the engine's position in the script. The host calls it on an instance that it has stopped at an arbitrary
+ * point and will discard. */
 __attribute__((export_name("weir_where"))) const char *weir_where(void) {
     JSValue text = js ? JS_Call(js, where, JS_UNDEFINED, 0, NULL) : JS_UNDEFINED;
     return JS_IsString(text) ? JS_ToCString(js, text) : NULL;
 }
 
-/* The text is made for those who ask. */
+/* The manifest is built on demand. */
 static const char *describe(const weir_open_info *o) {
     if (weir_manifest.p || weirp_u16(o->weirp_container + 8) != WEIR_KIND_DESCRIBE) return NULL;
     JSValue text = JS_Call(js, manifest, JS_UNDEFINED, 0, NULL);
@@ -924,6 +926,6 @@ const char *weir_load(const weir_open_info *o) {
     JS_FreeValue(js, sandbox);
     weir_functions = declared;
     loaded = true;
-    JS_RunGC(JS_GetRuntime(js)); /* what the script leaves behind is no part of the image */
+    JS_RunGC(JS_GetRuntime(js)); /* keeps the script's garbage out of the image */
     return describe(o);
 }

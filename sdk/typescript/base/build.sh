@@ -1,9 +1,9 @@
 #!/bin/sh
-# Makes the engine that all functions in TypeScript and JavaScript share: QuickJS and weir's own part of it, in one
-# WebAssembly module: build.sh OUT/javascript.wasm [SOURCE].
+# Builds the engine that all TypeScript and JavaScript functions share: one WebAssembly module with QuickJS and Weir's
+# own part. Usage: build.sh OUT/javascript.wasm [SOURCE].
 #
-# SOURCE is an unpacked QuickJS; without it Debian's is taken, by apt-get source. The compiler is clang 19 with wasi-libc, as
-# for functions in C; CC names another one. What is made on the way stays in WORK, if that names a folder, for the next time.
+# SOURCE is an unpacked QuickJS. The default is Debian's, from apt-get source. The compiler is clang 19 with wasi-libc,
+# as for C functions, unless CC names another. If WORK names a directory, intermediate files are cached there.
 set -eu
 out=$1 source=${2:-} here=$(cd "$(dirname "$0")" && pwd) suite=trixie
 work=${WORK:-}
@@ -15,7 +15,7 @@ mkdir -p "$(dirname "$out")" "$work/lists/partial" "$work/download" "$work/heade
 
 if [ -z "$source" ]; then
     source=$work/source
-    if [ ! -e "$source/quickjs.h" ]; then # the list of sources is this program's own, so the system stays as it is
+    if [ ! -e "$source/quickjs.h" ]; then # uses its own sources list, so the system is not modified
         echo "deb-src http://deb.debian.org/debian $suite main" >"$work/sources.list"
         apt="apt-get -q -oDir::Etc::sourcelist=$work/sources.list -oDir::Etc::sourceparts=- -oDir::State::lists=$work/lists -oAPT::Sandbox::User=root"
         $apt update >/dev/null
@@ -30,8 +30,8 @@ cc() {
     if [ -n "${ZIG:-}" ]; then "$ZIG" cc -g0 "$@"; else "${CC:-clang-19}" --sysroot=/usr "$@"; fi
 }
 
-: >"$work/headers/setjmp.h" # which QuickJS asks for and does not use
-# Taking itself to be under Emscripten, QuickJS leaves out threads; engine.c brings the memory.
+: >"$work/headers/setjmp.h" # QuickJS includes it but does not use it
+# QuickJS omits threads if it detects Emscripten. engine.c provides the allocator.
 compile() {
     cc --target=wasm32-wasi -O3 -std=gnu2x -mbulk-memory -fwrapv -w -DNDEBUG -D_GNU_SOURCE \
         -DEMSCRIPTEN -DCONFIG_STACK_CHECK -DCONFIG_VERSION="\"$(cat "$source/VERSION")\"" \

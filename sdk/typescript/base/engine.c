@@ -15,7 +15,7 @@ static JSValue date_parse(JSContext *ctx, JSValueConst this_val, int argc, JSVal
 static int compare_elements(const void *a, const void *b, void *opaque);
 
 #include "patched.c"
-#undef malloc /* which QuickJS forbids itself to call */
+#undef malloc /* QuickJS forbids direct calls to it */
 #undef realloc
 #undef free
 
@@ -25,8 +25,8 @@ static int compare_elements(const void *a, const void *b, void *opaque);
 
 /* ---- Memory ---- */
 
-/* Objects are many, small and short-lived: pieces up to SMALL bytes come from lists, one for each size. In front of each
- * stands its size. */
+/* Objects are numerous, small and short-lived, so blocks of up to SMALL bytes come from a free list per size. Each
+ * block is preceded by its size. */
 enum { HEAD = 8, STEP = 16, SMALL = 512, CHUNK = 1 << 15 };
 static void *free_pieces[SMALL / STEP + 1];
 static char *chunk, *chunk_end;
@@ -56,7 +56,7 @@ static __attribute__((noinline)) void *piece_new(JSMallocState *s, size_t n) {
         chunk += size + HEAD;
     }
     s->malloc_count++;
-    s->malloc_size += *size_of(p); /* by which it is decided when to look for cycles */
+    s->malloc_size += *size_of(p); /* determines when cycles are collected */
     return p;
 }
 

@@ -1,8 +1,8 @@
-/* Values between JavaScript and the contract: columns of a frame, rows of state, keys of maps. What a value is like stands in
- * a shape, which is made once from the Type that a script declares.
+/* Converts values between JavaScript and the ABI: frame columns, state rows and map keys. A shape describes the type
+ * of a value, and is built once from the Type that a script declares.
  *
- * What reads gives JS_EXCEPTION if it fails. What writes gives false, and an exception only if JavaScript threw one: whoever
- * began asks explain() of sandbox.js what is wrong with the value. */
+ * Readers return JS_EXCEPTION if they fail. Writers return false, with an exception only if JavaScript threw one. The
+ * outermost caller then asks explain() of sandbox.js what is wrong with the value. */
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -72,7 +72,7 @@ static bool shape_read(shape *s, JSValueConst type) {
     return read && (s->kind != WEIR_STRUCT || model_make(s));
 }
 
-/* Takes v. */
+/* Takes ownership of v. */
 static inline bool member_set(JSValueConst o, JSAtom name, JSValue v) {
     return !JS_IsException(v) && JS_DefinePropertyValue(js, o, name, v, JS_PROP_C_W_E) >= 0;
 }
@@ -83,7 +83,7 @@ SCRIPT_INLINE const JSValue *members_of(const shape *s, JSValueConst v) { return
 
 static inline bool missing(JSValueConst v) { return JS_IsUndefined(v) || JS_IsNull(v); }
 
-/* Puts the name of a column before what is said of its value. */
+/* Prefixes the error about a value with the name of its column. */
 static JSValue blame(JSAtom name) {
     JSValue e = JS_GetException(js), said = JS_GetPropertyStr(js, e, "message");
     const char *column = JS_AtomToCString(js, name), *text = JS_ToCString(js, said);
@@ -110,7 +110,7 @@ SCRIPT_INLINE JSValue integer_from(const shape *s, int64_t v) {
     return JS_ThrowRangeError(js, "%lld exceeds the safe integer range; declare it as bigint", (long long)v);
 }
 
-/* Milliseconds, with microseconds behind the point. */
+/* Returns milliseconds, with microseconds in the fraction. */
 static JSValue time_from(int64_t us) { return us % 1000 ? JS_NewFloat64(js, (double)us / 1000) : JS_NewInt64(js, us / 1000); }
 
 static void free_bytes(JSRuntime *rt, void *opaque, void *p) {
@@ -118,7 +118,7 @@ static void free_bytes(JSRuntime *rt, void *opaque, void *p) {
     js_free_rt(rt, p);
 }
 
-/* A typed array over a buffer, which it takes. */
+/* Returns a typed array over a buffer, and takes ownership of the buffer. */
 static JSValue array_over(JSValue buffer, JSTypedArrayEnum type) {
     if (JS_IsException(buffer)) return buffer;
     JSValue arguments[] = {buffer, JS_UNDEFINED, JS_UNDEFINED}, array = JS_NewTypedArray(js, 3, arguments, type);
@@ -156,7 +156,7 @@ typedef struct scalar {
         weir_dec128 d;
     };
     weir_bytes b;
-    const char *text; /* to be freed: b is what it holds */
+    const char *text; /* must be freed; b points into it */
 } scalar;
 
 static inline void scalar_end(scalar *x) {
@@ -176,7 +176,7 @@ static bool integer_of(const shape *s, JSValueConst v, int64_t *to) {
     int tag = JS_VALUE_GET_TAG(v);
     if (s->exact) {
         if (!JS_IsBigInt(js, v) || JS_ToBigInt64(js, to, v)) return false;
-        JSValue back = JS_NewBigInt64(js, *to); /* more than 64 bits were cut */
+        JSValue back = JS_NewBigInt64(js, *to); /* detects a value that was truncated to 64 bits */
         bool same = JS_StrictEq(js, back, v);
         JS_FreeValue(js, back);
         return same;
@@ -210,7 +210,7 @@ static bool text_of(JSValueConst v, scalar *to) {
     size_t n;
     if (!JS_IsString(v) || !(to->text = JS_ToCStringLen(js, &n, v))) return false;
     to->b = weirp_span(to->text, (uint32_t)n);
-    /* Half a pair of UTF-16 has no form in UTF-8: it becomes a replacement character, as in all of JavaScript. */
+    /* An unpaired surrogate has no UTF-8 form, so it becomes a replacement character, as elsewhere in JavaScript. */
     for (char *p = (char *)(uintptr_t)to->text, *end = p + n; (p = memchr(p, 0xed, (size_t)(end - p))); p++)
         if (end - p >= 3 && (unsigned char)p[1] >= 0xa0) memcpy(p, "\xef\xbf\xbd", 3);
     return true;
@@ -221,7 +221,7 @@ static bool bytes_of(JSValueConst v, scalar *to) {
     if (!JS_IsObject(v)) return false;
     JSValue buffer = JS_GetTypedArrayBuffer(js, v, &at, &n, &each);
     uint8_t *p = JS_IsException(buffer) ? NULL : JS_GetArrayBuffer(js, &size, buffer);
-    JS_FreeValue(js, buffer); /* which v holds, too */
+    JS_FreeValue(js, buffer); /* v holds it too */
     if (!p) JS_FreeValue(js, JS_GetException(js));
     if (!p || each != 1) return false;
     to->b = weirp_span(p + at, (uint32_t)n);
@@ -241,7 +241,7 @@ static bool decimal_of(const shape *s, JSValueConst v, scalar *to) {
         }
         if (*p < '0' || *p > '9') return false;
         any = true;
-        if (point && places == s->scale) { /* zeros say nothing there */
+        if (point && places == s->scale) { /* trailing zeros are not significant */
             if (*p != '0') return false;
             continue;
         }
@@ -260,7 +260,7 @@ static bool decimal_of(const shape *s, JSValueConst v, scalar *to) {
     return true;
 }
 
-/* scalar_end follows, whatever the answer is. */
+/* The caller must call scalar_end, whatever the result is. */
 static bool scalar_of(const shape *s, JSValueConst v, scalar *to) {
     to->text = NULL;
     switch (s->kind) {
@@ -290,12 +290,12 @@ static JSValue map_of(JSValue flat) {
     return map;
 }
 
-/* Appends to an array, and takes v. */
+/* Appends to an array, and takes ownership of v. */
 static inline bool array_add(JSValueConst array, uint32_t i, JSValue v) {
     return !JS_IsException(v) && JS_DefinePropertyValueUint32(js, array, i, v, JS_PROP_C_W_E) >= 0;
 }
 
-/* Value i of a column. The host checks what it writes; offsets are looked at once more, because they are addresses. */
+/* Returns value i of a column. The host validates its frames, but offsets are checked again because they are addresses. */
 static JSValue column_get(const weir_col *k, uint32_t i, const shape *s) {
     if (s->nullable && !weirp_valid(k, i)) return JS_NULL;
     const unsigned char *p = k->values + (size_t)i * k->width;
@@ -358,7 +358,7 @@ static JSValue row_get(const weirp_table *t, uint32_t i, const shape *s) {
 
 static bool entries_begin(JSValueConst v, JSValue *flat, uint32_t *n) {
     *flat = JS_Call(js, entries_of, JS_UNDEFINED, 1, &v);
-    if (!JS_IsObject(*flat)) return false; /* v is no map */
+    if (!JS_IsObject(*flat)) return false; /* v is not a map */
     *n = (uint32_t)int_at(*flat, "length") / 2;
     return true;
 }
@@ -423,7 +423,7 @@ static bool place_put(weir_place to, const shape *s, JSValueConst v) {
     return put;
 }
 
-/* Writes a value into column m of a new row, which has null wherever it may. */
+/* Writes a value into column m of a new row, whose nullable columns are initially null. */
 static inline bool cell_put(weir_row to, uint32_t m, const shape *k, JSValueConst v) {
     if (missing(v)) return k->nullable;
     if (k->kind != WEIR_INT64 && k->kind != WEIR_TIMESTAMP && k->kind != WEIR_UTF8 && k->kind != WEIR_FLOAT64)
@@ -459,11 +459,11 @@ static bool row_put(weir_ctx *c, uint32_t output, const shape *s, JSValueConst r
     return put;
 }
 
-/* ---- Rows of state: abi/README.md, section 4 ---- */
+/* ---- State rows: abi/README.md, section 4 ---- */
 
 static bool state_put(const shape *s, JSValueConst v, weir_buf *to);
 
-static bool element_put(const shape *s, JSValue v, weir_buf *to) { /* takes v */
+static bool element_put(const shape *s, JSValue v, weir_buf *to) { /* takes ownership of v */
     unsigned char present = !missing(v);
     weir_put(to, &present, 1);
     bool put = present ? state_put(s, v, to) : s->nullable;
@@ -471,7 +471,7 @@ static bool element_put(const shape *s, JSValue v, weir_buf *to) { /* takes v */
     return put;
 }
 
-/* What has a length in front of it. */
+/* Writes a length-prefixed value. */
 static bool nested_put(const shape *s, JSValueConst v, weir_buf *to) {
     bool put = true;
     uint32_t n;
@@ -538,7 +538,7 @@ static bool state_put(const shape *s, JSValueConst v, weir_buf *to) {
 
 static JSValue unreadable(void) { return JS_ThrowTypeError(js, "the stored state has a different type; rename the field whose type changed"); }
 
-/* What a new key begins with, and a member that was not stored: zero() of schema.js. */
+/* Returns the initial value of a key, or of a member that was not stored, like zero() of schema.js. */
 static JSValue zero_of(const shape *s) {
     if (s->nullable) return JS_NULL;
     static const unsigned char zeros[16];
@@ -559,7 +559,7 @@ static JSValue zero_of(const shape *s) {
     }
 }
 
-/* The value of a wire at *at. Narrower integers and floats than the declared ones are read, too. */
+/* Reads the value with a wire type at *at. It also accepts integers and floats that are narrower than declared. */
 static JSValue state_get(const shape *s, uint32_t wire, weir_bytes *at);
 
 /* Reads member m of a struct, which has its initial value if the row lacks it. IDs ascend. */
@@ -647,7 +647,7 @@ static JSValue state_get(const shape *s, uint32_t wire, weir_bytes *at) {
     return unreadable();
 }
 
-/* ---- Keys of maps: canonical bytes, section 3 ---- */
+/* ---- Map keys: canonical bytes, section 3 ---- */
 
 static bool mapkey_of(const shape *s, JSValueConst v, weir_mapkey *k) {
     scalar x;
@@ -668,7 +668,7 @@ static bool mapkey_of(const shape *s, JSValueConst v, weir_mapkey *k) {
 
 static JSValue mapkey_from(const shape *s, weir_bytes b) {
     if (!b.n) return unreadable();
-    b.p++, b.n--; /* the mark of a value that is not null */
+    b.p++, b.n--; /* the marker of a non-null value */
     if (s->kind == WEIR_UTF8) return JS_NewStringLen(js, b.p, b.n);
     if (s->kind == WEIR_BOOL) return JS_NewBool(js, b.n && *b.p);
     if (b.n != 8) return unreadable();

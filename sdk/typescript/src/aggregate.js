@@ -1,5 +1,4 @@
-// Functions that give queries the value of a group of rows, and keep a state for it. A row of their calls is a group, as
-// abi/README.md has it in section 9.
+// Aggregate functions for SQL, with an accumulator per group. Each row of a call is a group; see section 9 of abi/README.md.
 import { Declared } from "./function.js"
 import { BINARY, FLOAT32, FLOAT64, INT64, LIST, MAP, STRUCT, typeOf, zero } from "./schema.js"
 
@@ -11,7 +10,7 @@ function synchronous(result) {
   if (result instanceof Promise) throw new TypeError("add, remove and merge must not be async")
 }
 
-/** A value as JSON can hold it. @param {Type} type @param {any} v @returns {any} */
+/** Converts a value to a form that JSON can hold. @param {Type} type @param {any} v @returns {any} */
 function plain(type, v) {
   const [first, second] = /** @type {[Type, Type]} */ (type.kids)
   if (v === null || v === undefined) return null
@@ -27,7 +26,7 @@ function plain(type, v) {
   return type.kind === INT64 && type.exact ? `${v}` : v
 }
 
-/** The value of it; what is missing is as in a new one. @param {Type} type @param {any} v @returns {any} */
+/** The inverse of plain. Missing members get their initial values. @param {Type} type @param {any} v @returns {any} */
 function whole(type, v) {
   const [first, second] = /** @type {[Type, Type]} */ (type.kids)
   if (v === null || v === undefined) return zero(type)

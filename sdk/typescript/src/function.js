@@ -1,4 +1,4 @@
-// Functions as a script declares them: what they take and give, and what their handlers are handed.
+// Function declarations: their inputs and outputs, and the arguments of their handlers.
 import { endpointOf } from "./endpoint.js"
 import { ATTEMPT, CLOCK, host, KEY, KIND, TIME, WATERMARK } from "./host.js"
 import { checkMapKey, STRUCT, typeOf, zero } from "./schema.js"
@@ -12,12 +12,12 @@ import { outcome, told } from "./typed.js"
 /** @typedef {{name: string, kind: "value" | "map" | "list", type: Type, key?: Type, keep: Keep, shared?: boolean}} State */
 /** @typedef {{name: string, event: boolean, handle?: Handler}} Timer */
 
-/** What becomes of a handler's answer, as in base/bridge.c. */
+/** The kinds of handler results, as in base/bridge.c. */
 export const ROW = 0,
   WHETHER = 1,
   COLUMNS = 2
 
-/** What a declaration names besides its rows: state, outputs, timers and so on. */
+/** A named part of a declaration, such as state, an output or a timer. */
 export class Named {
   /** @param {string} what @param {any} [of] @param {any} [more] */
   constructor(what, of, more) {
@@ -61,7 +61,7 @@ export class Declared {
   type
   /** @type {{signals: string[], read_only: string[]} | undefined} of a workflow */
   workflow
-  /** @type {{removes: boolean, merges: boolean} | undefined} of one that keeps a state for groups */
+  /** @type {{removes: boolean, merges: boolean} | undefined} of an aggregate function that keeps state */
   aggregate
 
   /**
@@ -70,7 +70,7 @@ export class Declared {
    * @param {Handler | undefined} handle
    */
   constructor(key, spec, handle, gives = ROW) {
-    this.where = new Error().stack ?? "" // names the line of the script, for failures that have none
+    this.where = new Error().stack ?? "" // locates the declaration, for failures without a line
     const { in: row, out, state, changelog, doc = "", ...named } = spec
     this.gives = gives
     this.doc = doc
@@ -80,11 +80,11 @@ export class Declared {
     this.keyed = this.inputs[0]?.key.length !== 0
     if (out) this.outputs.push({ name: "out", type: rowType(out) })
     this.emits = Boolean(out)
-    this.guesses = false // what goes out is what the handler gives for an empty row
+    this.guesses = false // the output columns are those that the handler returns for an empty row
     if (state) this.state("state", state instanceof Named ? state : new Named("value", state))
     this.named = named
     for (const [name, n] of Object.entries(named)) this.name(name, n)
-    this.inputs.sort((a, b) => Number(Boolean(a.broadcast)) - Number(Boolean(b.broadcast))) // what every task knows stands last
+    this.inputs.sort((a, b) => Number(Boolean(a.broadcast)) - Number(Boolean(b.broadcast))) // broadcast inputs come last
     this.states.sort((a, b) => Number(Boolean(a.shared)) - Number(Boolean(b.shared)))
     if (this.states.at(-1)?.shared && !this.inputs.at(-1)?.broadcast)
       throw new TypeError(`${this.states.at(-1)?.name} requires a broadcast input: declare one with broadcast({…})`)
@@ -133,7 +133,7 @@ export class Declared {
     return this
   }
 
-  /** Says what is missing, once the whole script has been read. */
+  /** Reports missing parts, after the whole script has been loaded. */
   finish() {
     const first = this.inputs[0]
     if (this.guesses && first?.handle) {
@@ -148,7 +148,7 @@ export class Declared {
     }
   }
 
-  /** Adds what only some functions hand to their handlers. @param {any} _context @param {Host} _run */
+  /** Adds the context members that only some functions have. @param {any} _context @param {Host} _run */
   extend(_context, _run) {}
 
   /** @returns {string[]} the capabilities that it needs */
@@ -162,7 +162,7 @@ export class Declared {
     ]
   }
 
-  /** Fills in the configuration that the pipeline gives. @param {string} text */
+  /** Applies the pipeline's configuration. @param {string} text */
   configure(text) {
     const given = text ? JSON.parse(text) : {}
     const known = Object.values(this.configs).flatMap((c) => Object.keys(c.defaults))
@@ -181,12 +181,11 @@ export class Declared {
   }
 }
 
-/** A copy of what JSON can hold. @param {any} value */
+/** Copies a value through JSON. @param {any} value */
 const structure = (value) => JSON.parse(JSON.stringify(value))
 
 /**
- * What handlers are handed as their last parameter. Its members are functions and facts that need no `this`, so that they can
- * be taken out of it by name.
+ * Returns the last argument of handlers. Its members do not use `this`, so they can be destructured.
  * @param {Declared | undefined} f
  * @param {Host} run
  * @returns {any}
@@ -246,7 +245,7 @@ const timer = (run, at) => ({
   delete: (time) => run.timer(at, time, false),
 })
 
-/** A map that stays with the host: each access asks for one entry. */
+/** A map that stays in the host. Each access reads one entry. */
 class StoredMap {
   /** @param {Host} run @param {number} at */
   constructor(run, at) {
@@ -297,7 +296,7 @@ class StoredMap {
   }
 }
 
-/** A list that stays with the host. */
+/** A list that stays in the host. */
 class StoredList {
   /** @param {Host} run @param {number} at */
   constructor(run, at) {
@@ -319,18 +318,18 @@ class StoredList {
   }
 }
 
-/** Lends a plain iterator the methods of all others. @param {Iterator<any>} from */
+/** Adds the standard iterator methods to a plain iterator. @param {Iterator<any>} from */
 function* steps(from) {
   for (let step = from.next(); !step.done; step = from.next()) yield step.value
 }
 
-/** Declares a row, so that a mistake in it is told where it stands. @param {any} columns */
+/** Declares a row, so that an error in it is reported at its declaration. @param {any} columns */
 export function row(columns) {
   rowType(columns)
   return columns
 }
 
-/** A function whose rows types tell. @param {any} key @param {Record<string, any>} rows @param {Handler} handle */
+/** Declares a function whose rows are derived from types. @param {any} key @param {Record<string, any>} rows @param {Handler} handle */
 function typed(key, rows, handle) {
   const f = new Declared(key, rows, handle)
   f.guesses = !rows.out

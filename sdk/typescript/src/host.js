@@ -1,7 +1,7 @@
-// Who runs the functions: base/bridge.c in the sandbox, a harness in a test.
+// The host interface, implemented by base/bridge.c in the sandbox and by a harness in a test.
 
 /**
- * Outputs, timers and states go by their places in the function's lists.
+ * Outputs, timers and states are identified by their indexes in the function's lists.
  * @typedef {object} Host
  * @property {(output: number) => (row: any, options?: any) => void} emit
  * @property {(what: number) => any} fact
@@ -20,7 +20,7 @@
  * @property {(name: string) => Uint8Array} asset
  */
 
-/** What fact() is asked for. */
+/** The arguments of fact(). */
 export const TIME = 0,
   WATERMARK = 1,
   CLOCK = 2,
@@ -43,7 +43,7 @@ export function host() {
   return current
 }
 
-/** @param {Host | undefined} next @returns {Host | undefined} the one before */
+/** @param {Host | undefined} next @returns {Host | undefined} the previous host */
 export function setHost(next) {
   const before = current
   current = next

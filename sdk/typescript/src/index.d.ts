@@ -96,7 +96,7 @@ export function pipeline(file: {
   readonly [field: string]: unknown
 }): Graph
 
-// ---- The rest ----
+// ---- Assets and metrics ----
 
 /** Returns a file from the assets directory next to the script. Read it at module level, once per instance. */
 export function asset(name: string): Uint8Array

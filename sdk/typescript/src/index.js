@@ -1,4 +1,4 @@
-// What a script imports from "weir". index.d.ts says the types.
+// The exports of "weir". index.d.ts declares their types.
 
 export { aggregate } from "./aggregate.js"
 export { EndpointError } from "./endpoint.js"

@@ -17,7 +17,7 @@ import { check, zero } from "./schema.js"
 export const BEGIN = Date.UTC(2026, 0, 1)
 const REPEATED = 0.25 // of all calls
 
-/** Numbers from 0 to 1, the same for the same seed. @param {number} seed */
+/** Returns a seeded generator of numbers from 0 to 1. @param {number} seed */
 export function dice(seed) {
   return () => {
     seed = (seed + 0x6d2b79f5) | 0
@@ -62,21 +62,21 @@ export async function runAsync(steps) {
 /** A failure of the function itself, not of a row. */
 export class Forgetful extends Error {}
 
-/** Runs calls of one function, and keeps what the host would keep. */
+/** Runs the calls of one function, and stores what the host would store. */
 export class Runner {
   logs = /** @type {string[]} */ ([])
   metrics = /** @type {Record<string, number>} */ ({})
   watermark = /** @type {number | null} */ (null)
   clock = BEGIN
-  state = /** @type {Map<string, any[]>} */ (new Map()) // by key, then by the state's place
+  state = /** @type {Map<string, any[]>} */ (new Map()) // by key, then by the state's index
   timers = /** @type {Due[]} */ ([])
   emitted = /** @type {Emitted[]} */ ([])
-  shared = /** @type {any[]} */ ([]) // by the state's place
-  broadcast = false // whether the row in hand is one that every task knows
+  shared = /** @type {any[]} */ ([]) // by the state's index
+  broadcast = false // whether the current row is a broadcast row
   seed = Number(process.env.WEIR_SEED || Math.floor(Math.random() * 2 ** 31))
   calls = 0
   calling = false
-  // of the call in hand
+  // of the current call
   at = /** @type {number | null} */ (null)
   key = /** @type {any} */ (undefined)
   held = /** @type {any[]} */ ([])
@@ -157,7 +157,7 @@ export class Runner {
     this.values.forEach((value, i) => {
       const type = /** @type {Type} */ (f.states[i]?.type)
       check(type, value)
-      this.held[i] = isDeepStrictEqual(value, zero(type)) ? undefined : value // as new is as none
+      this.held[i] = isDeepStrictEqual(value, zero(type)) ? undefined : value // default state counts as absent
     })
     return this.emitted
   }
@@ -206,7 +206,7 @@ export class Runner {
     this.emit(0)(Object.fromEntries(gives.names.map((name) => [name, answer[name]?.[0]])))
   }
 
-  // ---- What a function asks for: the Host of host.js ----
+  // ---- The implementation of Host in host.js ----
 
   /** @param {number} output @returns {(row: any, options?: any) => void} */
   emit(output) {
@@ -310,7 +310,7 @@ export class Runner {
     this.metrics[name] = value + (kind === COUNTER ? (this.metrics[name] ?? 0) : 0)
   }
 
-  /** Files of the folder assets beside the test. @param {string} name */
+  /** Reads a file from the assets directory next to the test. @param {string} name */
   asset(name) {
     return assetBeside(name)
   }
@@ -319,7 +319,7 @@ export class Runner {
 /** @param {string} name */
 function assetBeside(name) {
   const own = dirname(fileURLToPath(import.meta.url))
-  // Node.js names a file by its URL, or by its path if it knows where the code came from.
+  // Node.js names a file by its URL, or by its path if it knows the origin of the code.
   const lines = (new Error().stack ?? "").matchAll(/(?:\(|at |async )((?:file:\/\/|\/|[A-Za-z]:[\\/])[^()\n]*?):\d+:\d+/g)
   const files = [...lines].map(([, file = ""]) => (file.startsWith("file:") ? fileURLToPath(file) : file))
   const script = files.find((file) => dirname(file) !== own)

@@ -1,5 +1,5 @@
-// The side of base/bridge.c that is easier in JavaScript: running the script, telling what its functions are, and where
-// something failed. Only the interpreter has this file.
+// The JavaScript part of base/bridge.c: runs the script, describes its functions and locates failures. Only the
+// interpreter includes this file.
 import { deliver } from "./endpoint.js"
 import { contextOf, Declared, Graph } from "./function.js"
 import { DEBUG, ERROR, INFO, setHost, WARNING } from "./host.js"
@@ -8,14 +8,14 @@ import { check, typeOf } from "./schema.js"
 /** @typedef {import("./schema.js").Type} Type */
 /** @typedef {import("./function.js").Handler} Handler */
 /**
- * What base/bridge.c has besides.
+ * The additional functions of base/bridge.c.
  * @typedef {object} More
  * @property {(code: Uint8Array) => Record<string, unknown>} run
  * @property {(text: string) => Uint8Array} encode
  * @property {(bytes: Uint8Array) => string} decode
  */
 
-/** Assets of the script, which platform/access/modulefile makes; the file of the code is called as CODE in traces. */
+/** The script's assets, which platform/access/modulefile creates. CODE is the name of the code file in stack traces. */
 const FOLDER = "javascript/",
   MAIN = `${FOLDER}main`,
   CODE = `${FOLDER}code.js`,
@@ -105,7 +105,7 @@ function describe(name, f) {
   }
 }
 
-/** The text of abi/README.md, section 9. */
+/** Returns the manifest of abi/README.md, section 9. */
 export function manifest() {
   /** @param {import("./function.js").State} s */
   const stateOf = (s) => ({
@@ -118,7 +118,7 @@ export function manifest() {
     ttl_ms: s.keep.ttl ?? 0,
     ttl_on: s.keep.onRead ? "read_write" : "write",
     max_bytes: s.kind === "value" ? (s.keep.maxBytes ?? 0) : undefined,
-    placed: s.type.names.length ? s.type.names.map((_, i) => i + 1) : undefined, // fields go by their names
+    placed: s.type.names.length ? s.type.names.map((_, i) => i + 1) : undefined, // fields are matched by name
   })
   const functions = declared.map(([name, f]) => ({
     name,
@@ -141,7 +141,7 @@ export function manifest() {
 /** @param {number} index @param {string} text */
 export const configure = (index, text) => declared[index]?.[1].configure(text)
 
-/** Says what is wrong with a value that the bridge could not write. @param {Type} type @param {any} value */
+/** Explains what is wrong with a value that the bridge could not write. @param {Type} type @param {any} value */
 export function explain(type, value) {
   check(type, value)
   throw new TypeError(`invalid value for type ${type}`)
@@ -163,10 +163,10 @@ export function mapFrom(flat) {
 
 // ---- Columns ----
 
-/** How the bridge reads a column that a handler gives. */
+/** The array types in which the bridge reads a handler's columns. */
 const ARRAYS = [Array, Float64Array, Float32Array, Int32Array, Int16Array, Int8Array, BigInt64Array]
 
-/** The columns of an output in their order, each behind its form. @param {any} given @param {Type} type @param {number} rows */
+/** Returns the columns of an output in order, each preceded by its form. @param {any} given @param {Type} type @param {number} rows */
 export function columnsOf(given, type, rows) {
   if (typeof given !== "object" || !given) throw new TypeError(`expected an object with the columns ${type.names.join(", ")}, got ${given}`)
   return type.names.flatMap((name) => {
@@ -178,16 +178,16 @@ export function columnsOf(given, type, rows) {
   })
 }
 
-// ---- Where something failed ----
+// ---- Error locations ----
 
-/** What was thrown, with the line of the script that threw it, else that which declares the function. @param {any} e @param {Declared} [f] */
+/** Describes an exception with the script line that threw it, or else the declaring line. @param {any} e @param {Declared} [f] */
 export function reason(e, f) {
   const where = (e instanceof Error && lineOf(e.stack ?? "")) || lineOf(f?.where ?? "")
   const text = e instanceof Error ? `${e.name}: ${e.message}` : inspect(e)
   return where ? `${where}: ${text}` : text
 }
 
-/** The innermost line of the user's own in a trace; of a package, if there is no other. @param {string} stack */
+/** Returns the innermost line of user code in a stack trace, or of a package if there is none. @param {string} stack */
 function lineOf(stack) {
   let other = ""
   for (const [, line, column] of stack.matchAll(/javascript\/code\.js:(\d+)(?::(\d+))?/g)) {
@@ -198,7 +198,7 @@ function lineOf(stack) {
   return other
 }
 
-/** The function of the user's own that runs, with its line, such as `score(clicks.ts:12)`. */
+/** Returns the running user function and its line, such as `score(clicks.ts:12)`. */
 export function where() {
   for (const [, name, line, column] of (new Error().stack ?? "").matchAll(/at (\S+) \(javascript\/code\.js:(\d+)(?::(\d+))?/g)) {
     const place = original(Number(line), Number(column ?? 1))
@@ -207,12 +207,12 @@ export function where() {
   return ""
 }
 
-/** The line of a source that a place in the code was made of. @param {number} line @param {number} column */
+/** Maps a position in the bundled code to its source line. @param {number} line @param {number} column */
 function original(line, column) {
   const data = files[LINES],
     sources = files[SOURCES]
   if (!data || !sources) return `${CODE}:${line}`
-  const places = new Int32Array(data.buffer, data.byteOffset, data.byteLength / 4) // line, column, source, line there
+  const places = new Int32Array(data.buffer, data.byteOffset, data.byteLength / 4) // line, column, source, source line
   let at = 0
   for (let end = places.length / 4; end - at > 1; ) {
     const middle = (at + end) >> 1,
@@ -224,7 +224,7 @@ function original(line, column) {
   return `${JSON.parse(host.decode(sources))[places[4 * at + 2] ?? 0]}:${places[4 * at + 3]}`
 }
 
-// ---- What scripts and packages expect of any JavaScript ----
+// ---- Globals that scripts and packages expect ----
 
 /** @param {any} value @returns {string} */
 function inspect(value) {

@@ -1,4 +1,4 @@
-// Columns and state as a script declares them. The texts and kinds are those of abi/README.md.
+// Columns and state as a script declares them. Type names and kinds follow abi/README.md.
 
 /** The kinds of weir.h. @type {Record<string, number>} */
 const PLAIN = {
@@ -33,7 +33,7 @@ const MAP_KEYS = [BOOL, INT8, INT16, INT32, INT64, UTF8, DATE32, TIMESTAMP]
 const MAX_LEVELS = 16
 const DAY = 86_400_000
 
-/** What may be null besides a plain column, which says so by a question mark. */
+/** A nullable type. A plain column uses a question mark instead. */
 export class Nullable {
   /** @param {unknown} of */
   constructor(of) {
@@ -50,7 +50,7 @@ export class Dict {
   }
 }
 
-/** The type of a column, or of what stands in one. base/value.h reads it. */
+/** The type of a column or of a nested value. base/value.h reads it. */
 export class Type {
   nullable = false
   exact = false // an int64 that is a bigint here
@@ -77,7 +77,7 @@ export class Type {
     return this.names.map((name, i) => `${name}:${this.kids[i]}`).join()
   }
 
-  /** The same as a row of state. @returns {string} */
+  /** The members of a struct as a row of state. @returns {string} */
   get fields() {
     return this.kind === STRUCT ? this.names.map((name, i) => `${i + 1}:${name}:${this.kids[i]}`).join() : `1:value:${this}`
   }
@@ -89,7 +89,7 @@ export class Type {
 }
 
 /**
- * The type that a declaration tells: a text, a list of one, an object of columns.
+ * Returns the type of a declaration: a string, a list with one element, or an object of columns.
  * @param {unknown} of
  * @returns {Type}
  */
@@ -155,7 +155,7 @@ function prefixed(name, e) {
 }
 
 /**
- * What a new key's state begins with.
+ * Returns the initial state of a key.
  * @param {Type} type
  * @returns {any}
  */
@@ -185,7 +185,7 @@ export function zero(type) {
 const BITS = { [INT8]: 8, [INT16]: 16, [INT32]: 32 }
 
 /**
- * Throws what is wrong with a value. The sandbox asks here too, once it has found that something is.
+ * Throws if a value is invalid. The sandbox also calls it to explain a value that it has rejected.
  * @param {Type} type
  * @param {any} value
  * @returns {void}

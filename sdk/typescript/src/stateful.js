@@ -1,4 +1,4 @@
-// Functions with an address, which get messages and send them. Messages are rows, as abi/README.md has them in section 9.
+// Stateful functions, which have an address and exchange messages. Messages are rows; see section 9 of abi/README.md.
 import { plainCollections } from "./endpoint.js"
 import { Declared, Named } from "./function.js"
 
@@ -22,7 +22,7 @@ const REQUESTS = {
 const [SEND, DELAY, CANCEL] = [0, 1, 2]
 const ANSWER = "io.weir/answer"
 
-/** How values of one type travel, and the name by which receivers tell them apart. */
+/** The encoding of a message type, and the name by which receivers identify it. */
 export class MessageType {
   /** @param {string} name @param {(value: any) => Uint8Array} encode @param {(bytes: Uint8Array) => any} decode */
   constructor(name, encode, decode) {
@@ -62,7 +62,7 @@ export class Stateful extends Declared {
   answers = new Map()
   /** @type {Handler | undefined} */
   rest
-  /** @type {any} the message in hand */
+  /** @type {any} the current message */
   message
 
   /** @param {string} type @param {Record<string, any>} spec */
@@ -89,7 +89,7 @@ export class Stateful extends Declared {
     }
   }
 
-  /** @param {any} what a type of messages, or the name of requests @param {Handler} handle */
+  /** @param {any} what a message type, or the name of requests @param {Handler} handle */
   on(what, handle) {
     if (what instanceof MessageType) {
       if (this.handlers.has(what.name)) throw new TypeError(`messages of type "${what.name}" have two handlers`)

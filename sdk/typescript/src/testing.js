@@ -1,4 +1,4 @@
-// Runs functions in a test, as they are: in its own process, in virtual time. testing.d.ts says the types.
+// Runs unmodified functions in the test's process, in virtual time. testing.d.ts declares the types.
 import { isDeepStrictEqual } from "node:util"
 import { BEGIN, Forgetful, Runner, runAsync, runSync, textOf } from "./runner.js"
 import { check } from "./schema.js"
@@ -10,7 +10,7 @@ import { Instance, rowOf, STEP, WorkflowRunner } from "./workflowrunner.js"
 /** @typedef {import("./workflowrunner.js").Address} Address */
 /** @typedef {import("./workflowrunner.js").Message} Message */
 
-const OUTSIDE = "io.weir/outside" // who sends what a test delivers
+const OUTSIDE = "io.weir/outside" // the sender of a test's messages
 
 class Harness {
   /** @type {{row: any, error: unknown}[]} */
@@ -139,7 +139,7 @@ class Application {
   /** @type {Map<string | undefined, Runner>} */
   runners = new Map()
   /** @type {any[]} */
-  waiting = [] // messages of later
+  waiting = [] // delayed messages
   /** @type {any[]} */
   given = []
   /** @type {any[]} */

@@ -1,5 +1,5 @@
-// Rows that types tell: keyed<Visit, Total>("user", …). What platform/access/modulefile/typed.go reads of the types stands
-// before the other arguments, since they are gone when the script runs.
+// Rows that are derived from types: keyed<Visit, Total>("user", …). Types are erased when the script runs, so
+// platform/access/modulefile/typed.go passes them before the other arguments.
 import { Dict, Nullable } from "./schema.js"
 
 const TYPES = "$types"
@@ -16,13 +16,13 @@ function column(t) {
 /** @param {[string, any][]} members */
 const row = (members) => Object.fromEntries(members.map(([name, t]) => [name, column(t)]))
 
-/** The rows of a call whose types told them; undefined of any other. @param {any} first @returns {Record<string, any> | undefined} */
+/** Returns the rows that a call derives from types, if any. @param {any} first @returns {Record<string, any> | undefined} */
 export function told(first) {
   const types = first?.[TYPES]
   return types && Object.fromEntries(Object.entries(types).map(([name, members]) => [name, row(members)]))
 }
 
-/** What a value is as a column. @param {any} v @returns {any} */
+/** Infers the column type of a value. @param {any} v @returns {any} */
 function guess(v) {
   if (typeof v === "string") return "utf8"
   if (typeof v === "number") return "float64"
@@ -38,7 +38,7 @@ function guess(v) {
 const guessRow = (row) => Object.fromEntries(Object.entries(row ?? {}).map(([name, v]) => [name, guess(v)]))
 
 /**
- * The columns of what a handler gives for an empty row.
+ * Returns the columns that a handler emits for an empty row.
  * @param {(...args: any[]) => any} handle @param {any[]} rows
  */
 export function outcome(handle, rows) {
@@ -59,7 +59,7 @@ export function outcome(handle, rows) {
     const answer = handle(...rows, out)
     if (answer) given.push(answer)
   } catch {
-    // what came before may tell it
+    // rows that were emitted before the error may suffice
   }
   return guess(given[0])
 }

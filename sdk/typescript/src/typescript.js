@@ -1,19 +1,19 @@
-// Lets Node.js run scripts as weir does, which reads the columns that types tell, and takes the types off for versions before
-// 22.18: node --import weir/typescript
+// Lets Node.js run scripts as weir does: it derives columns from types, and strips types for versions before 22.18.
+// Usage: node --import weir/typescript
 import { spawnSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { register } from "node:module"
 import { fileURLToPath } from "node:url"
 import { isMainThread } from "node:worker_threads"
 
-// Node.js loads this file once more, in a thread of its own, to ask load().
+// Node.js loads this file again in a separate thread, where it calls load().
 if (isMainThread) {
   process.setSourceMapsEnabled(true)
   register(import.meta.url)
 }
 
 /**
- * What Node.js asks for each module.
+ * The hook that Node.js calls for each module.
  * @param {string} url @param {unknown} context @param {(url: string, context: unknown) => unknown} next
  */
 export function load(url, context, next) {

@@ -37,7 +37,7 @@ const Visit = row({ user: "utf8", page: "utf8", at: "timestamp" })
 const Total = row({ user: "utf8", visits: "int64" })
 const noon = Date.UTC(2026, 0, 5, 12)
 
-test("a counter counts each key alone", () => {
+test("a counter counts each key separately", () => {
   const counter = keyed("user", { in: Visit, state: { count: "int64" }, out: Total }, (visit, total, out) =>
     out.emit({ user: visit.user, visits: ++total.count }),
   )
@@ -52,7 +52,7 @@ test("a counter counts each key alone", () => {
   assert.equal(h.state("state", "eve"), undefined)
 })
 
-test("a function that keeps data outside of its state is told", () => {
+test("data that is kept outside of state is reported", () => {
   let rows = 0
   const f = map({ in: Visit, out: Total }, (visit) => ({ user: visit.user, visits: ++rows }))
   const h = harness(f)
@@ -68,7 +68,7 @@ test("a row that is handled twice is counted once", () => {
   assert.deepEqual(h.metrics, { visits: 200 })
 })
 
-test("rows that every task knows write what all others read", () => {
+test("broadcast state is visible to all keys", () => {
   const judge = keyed(
     "user",
     {
@@ -165,7 +165,7 @@ test("timers fire in virtual time, and several inputs share state", () => {
   assert.deepEqual(h.rows("late"), [{ user: "eve" }])
 })
 
-test("what does not fit its column says so", () => {
+test("a value that does not fit its column is reported", () => {
   const Row = row({ n: "int8", big: "bigint?", price: "decimal(6,2)?", day: "date32?", in: [{ tags: dict("utf8", "bool") }] })
   const f = filter({ in: Row }, () => true)
   const good: Of<typeof Row> = { n: 1, big: 1n, price: "12.50", day: Date.UTC(2026, 0, 5), in: [{ tags: new Map([["a", true]]) }] }
@@ -190,7 +190,7 @@ test("what does not fit its column says so", () => {
   }
 })
 
-test("a declaration that cannot be is refused where it stands", () => {
+test("an invalid declaration is rejected immediately", () => {
   const rows = () => undefined
   for (const [declare, why] of [
     [() => row({ user: "text" as never }), /user: unknown type "text"; available: bool, int8/],
@@ -205,7 +205,7 @@ test("a declaration that cannot be is refused where it stands", () => {
   }
 })
 
-test("a group keeps its state alone", () => {
+test("an aggregate keeps state per group", () => {
   const mean = aggregate({
     takes: { n: "float64", weight: "int64" },
     gives: "float64",
@@ -239,7 +239,7 @@ test("a group keeps its state alone", () => {
   assert.equal(send(first.state, [], [{ n: 3, weight: 1 }], [second.state]).value, 7 + 2) // of 6, 6 and 9
 })
 
-test("functions with addresses send messages, now and later, and call servers", () => {
+test("stateful functions send immediate and delayed messages, and call servers", () => {
   const ask = json<{ city: string }>(),
     rain = json<{ rain: boolean }>("test/rain"),
     later = text("test/later")
@@ -279,7 +279,7 @@ test("functions with addresses send messages, now and later, and call servers", 
   ])
 })
 
-test("files stand beside the script, whether Node.js names it by URL or by path", () => {
+test("assets are found next to the script, whether Node.js names it by URL or by path", () => {
   const dir = mkdtempSync(join(tmpdir(), "weir-"))
   mkdirSync(join(dir, "assets"))
   writeFileSync(join(dir, "assets", "a.txt"), "1")

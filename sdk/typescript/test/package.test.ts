@@ -7,7 +7,7 @@ import { test } from "node:test"
 const here = join(import.meta.dirname, "..")
 const manifest = (folder: string) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8"))
 
-test("what npm takes from git is this package", () => {
+test("npm installs this package from Git", () => {
   const own = manifest(here)
   const root = manifest(join(here, "../.."))
   for (const field of ["name", "version", "engines"]) assert.deepEqual(root[field], own[field])

@@ -27,7 +27,7 @@ const freePort = () =>
     })
   })
 
-test("the page holds what it promises", { skip, timeout: 600_000 }, async () => {
+test("the documented steps work", { skip, timeout: 600_000 }, async () => {
   const page = readFileSync(join(root, "docs/functions/typescript.md"), "utf8")
   const steps = [...page.matchAll(/^ {4}(\S.*?)(?: +#.*)?$/gm)].map(([, step]) => step ?? "")
   const port = await freePort()
@@ -35,10 +35,10 @@ test("the page holds what it promises", { skip, timeout: 600_000 }, async () => 
     ...process.env,
     PATH: [bin, process.env.PATH].join(delimiter),
     WEIR_SERVER: `http://127.0.0.1:${port}`,
-    npm_config_prefix: work, // where --global puts things
+    npm_config_prefix: work, // the destination of --global
     npm_config_offline: "true",
     WEIR_NO_DOWNLOAD: "1",
-    NODE_TEST_CONTEXT: undefined, // npm test is a run of its own
+    NODE_TEST_CONTEXT: undefined, // npm test is a separate run
   }
   let cwd = work
   const sh = (step: string) => {
@@ -48,7 +48,7 @@ test("the page holds what it promises", { skip, timeout: 600_000 }, async () => 
   }
   const next = () => steps.shift() ?? ""
 
-  assert.match(next(), /^CGO_ENABLED=0 go install /) // bin/weir is what that brings
+  assert.match(next(), /^CGO_ENABLED=0 go install /) // bin/weir stands in for its result
   sh("npm install --global DIR/sdk/typescript") // provides the runtime, so that the test does not build it
   assert.match(steps[0] ?? "", /^weir init /)
   sh(next())
@@ -78,14 +78,14 @@ test("the page holds what it promises", { skip, timeout: 600_000 }, async () => 
   assert.ok(script.includes(before))
   writeFileSync(join(cwd, "clicks.ts"), script.replace(before, instead))
   await shows("revision 2")
-  sh(publish) // maybe still by the old function
+  sh(publish) // the old function may still handle it
   sh(publish)
   await shows('counts {"user":"ann","clicks":1')
 
   writeFileSync(join(cwd, "clicks.ts"), script)
   assert.equal(steps[0], "npm test")
   assert.match(sh(next()), /pass 1/)
-  const old = "node --no-experimental-strip-types --import weir/typescript --test clicks.test.ts" // as Node.js 20 is
+  const old = "node --no-experimental-strip-types --import weir/typescript --test clicks.test.ts" // like Node.js 20
   assert.match(sh(old), /pass 1/)
   assert.deepEqual(steps, [])
 })

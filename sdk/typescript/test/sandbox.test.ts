@@ -15,7 +15,7 @@ const here = import.meta.dirname,
 const missing = !existsSync(join(bin, "weir")) || !existsSync(join(bin, "javascript.wasm"))
 const skip = missing && !process.env.CI && "no bin/weir or bin/javascript.wasm; make them by: go tool task build typescript"
 
-/** Runs a project over rows, or over those of each source; what came out of each output, and what it said. */
+/** Runs a project over rows, or over the rows of each source. Returns the rows of each output, and the log. */
 function run(project: string, rows: object[] | Record<string, object[]>, ...outputs: string[]) {
   const work = mkdtempSync(join(tmpdir(), "weir-"))
   try {
@@ -37,7 +37,7 @@ function run(project: string, rows: object[] | Record<string, object[]>, ...outp
   }
 }
 
-/** What JSON.stringify would refuse, or write in another way. */
+/** Converts the values that JSON.stringify would reject or write differently. */
 function plain(_: string, value: unknown): unknown {
   if (typeof value === "bigint") return Number(value)
   if (value instanceof Uint8Array) return Buffer.from(value).toString("base64")
@@ -46,11 +46,11 @@ function plain(_: string, value: unknown): unknown {
 
 const iso = (ms: number) => new Date(ms).toISOString().replace(/\.?0*Z$/, "Z")
 const day = (ms: number) => new Date(ms).toISOString().slice(0, 10)
-/** A trip as it stands in JSON. */
+/** Returns the JSON form of a trip. */
 const written = (t: Of<typeof Trip>) => ({ ...t, price: t.price, day: day(t.day), at: iso(t.at) })
 const sorted = (lines: string[]) => lines.map((line) => JSON.stringify(JSON.parse(line))).sort()
 
-test("types tell rows", { skip }, () => {
+test("rows are derived from types", { skip }, () => {
   const visits = [
     { user: "ann", page: "/", ms: 1500 },
     { user: "ann", page: null, ms: 2 },
@@ -60,7 +60,7 @@ test("types tell rows", { skip }, () => {
   assert.deepEqual(out.long, ['{"page":"/","seconds":1.5}'])
 })
 
-test("all types are here and there the same", { skip }, () => {
+test("all types match in the sandbox and the harness", { skip }, () => {
   const monday = Date.UTC(2026, 0, 5),
     first = { id: 1n, done: false, wheels: 4, rank: null, share: 0.25, rough: 0.5, price: "12.50", day: monday }
   const trips: Of<typeof Trip>[] = [
@@ -120,7 +120,7 @@ test("all types are here and there the same", { skip }, () => {
   assert.deepEqual(sorted(out.known ?? []), sorted(known))
 })
 
-test("a row that does harm costs itself alone", { skip }, () => {
+test("a harmful row fails only itself", { skip }, () => {
   const lineOf = (file: string, text: string) =>
     `${file}:${
       1 +
@@ -147,7 +147,7 @@ test("a row that does harm costs itself alone", { skip }, () => {
     state: `${answer}TypeError: rows: expected a number, got a string`,
   }
   const rows = [...Object.keys(reasons), "print", "half a character"].flatMap((what) => [{ what: "good" }, { what }])
-  const firsts = Array.from({ length: 3 }, () => ({ what: "first" })) // none of them counts, so each is the first
+  const firsts = Array.from({ length: 3 }, () => ({ what: "first" })) // none of them is counted, so each is the first
   const { out, said } = run("hostile", [...rows, ...firsts], "out")
   const good = (out.out ?? []).map((line) => JSON.parse(line) as { what: string; rows: number })
   assert.deepEqual(
@@ -166,7 +166,7 @@ test("a row that does harm costs itself alone", { skip }, () => {
   assert.match(said, /and an error/)
 })
 
-test("columns lose the bad rows alone", { skip }, () => {
+test("a vectorized function fails only the bad rows", { skip }, () => {
   const at = Date.UTC(2026, 0, 5, 9)
   const bad = [77, 78, 6000]
   const points = Array.from({ length: 9000 }, (_, i) => ({
@@ -186,7 +186,7 @@ test("columns lose the bad rows alone", { skip }, () => {
   assert.deepEqual(reasons.sort(), bad.map((id) => `columns.ts:10: RangeError: row ${id} is bad`).sort())
 })
 
-test("files, configuration, several inputs, kinds of rows and facts are there", { skip }, () => {
+test("files, configuration, several inputs, row kinds and context are available", { skip }, () => {
   const at = Date.UTC(2026, 0, 5, 9)
   const orders = ["NO", "DE", "NO"].map((country, i) => ({ id: "a", country, at: iso(at + i) }))
   const payments = [100, 101].map((cents) => ({ order: "b", cents }))

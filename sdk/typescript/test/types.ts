@@ -8,9 +8,9 @@ const Total = row({ user: "utf8", visits: "int64" })
 const visit: Of<typeof Visit> = { user: "ann", at: 0, tags: ["a"], place: null, price: "1.50" }
 // @ts-expect-error a decimal is a string
 visit.price = 1.5
-// @ts-expect-error a column may be null only if it says so
+// @ts-expect-error only a nullable column can be null
 visit.user = null
-// @ts-expect-error there is no such type of a column
+// @ts-expect-error unknown column type
 row({ user: "text" })
 
 const f = keyed(
@@ -29,13 +29,13 @@ const f = keyed(
     out.days.set(visit.at, true)
     out.quiet.set(visit.at)
     out.late.emit({ user: visit.user, visits: state.n })
-    // @ts-expect-error there is no such column
+    // @ts-expect-error unknown column
     visit.name
-    // @ts-expect-error nor such a member of the state
+    // @ts-expect-error unknown member of the state
     state.m = 1
     // @ts-expect-error a column is missing
     out.emit({ user: visit.user })
-    // @ts-expect-error the values of the map are true or false
+    // @ts-expect-error the values of the map are booleans
     out.days.set(visit.at, "yes")
     return { user: visit.user, visits: state.n }
   },
@@ -51,9 +51,9 @@ f.on("late", () => undefined)
 keyed("name", { in: Visit, out: Total }, () => null)
 // @ts-expect-error a row has all its columns
 map({ in: Visit, out: Total }, (visit) => ({ user: visit.user }))
-// @ts-expect-error a function answers at once
+// @ts-expect-error the handler must be synchronous
 map({ in: Visit, out: Total }, async (visit) => ({ user: visit.user, visits: 1 }))
-// @ts-expect-error a column of numbers holds no texts
+// @ts-expect-error a numeric column cannot hold strings
 columns({ in: Visit, out: Total }, ({ user }) => ({ user, visits: user }))
 
 const h = harness(f)

@@ -16,7 +16,7 @@ export const everybody = keyed("what", { in: Ask, state: { rows: "int64" }, out:
       if (seen.rows === 1) throw new Error("the first row")
       break
     case "throw a text":
-      throw "a text" // no error, so it has no line of its own
+      throw "a text" // not an Error, so it has no line
     case "in another file":
       return deep(undefined)
     case "recursion": {

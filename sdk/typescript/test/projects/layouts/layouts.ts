@@ -8,7 +8,7 @@ export const previous = keyed(
     const { n } = row,
       before = last.n
     last.n = n
-    Reflect.deleteProperty(row, "key") // the next row has it again
+    Reflect.deleteProperty(row, "key") // the next row must have it again
     const layouts = [
       { n, before },
       { before, n },

@@ -31,7 +31,7 @@ export const names = keyed(
   return { id: payment.order, what: payment.cents > out.limits.cents ? "much" : "little" }
 })
 
-/** Takes each row back that it gives. */
+/** Retracts each row that it emits. */
 export const undone = map({ in: Told, out: Told, changelog: true }, (told, out) => {
   out.emit(told)
   out.emit(told, { kind: "delete" })

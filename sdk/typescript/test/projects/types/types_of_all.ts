@@ -32,7 +32,7 @@ const Seen = row({
 
 const Known = row({ id: "bigint", days: ["date32"], names: ["utf8"], share: "float64" })
 
-/** Adds each trip to what is known of its id, and gives that. */
+/** Adds each trip to the state of its ID, and returns the result. */
 export const again = keyed(
   "id",
   { in: Trip, out: Trip, state: Seen, days: mapOf("date32", "float64"), names: listOf(Stop), known: output(Known) },
