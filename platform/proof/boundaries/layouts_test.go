@@ -106,9 +106,6 @@ func csvLayouts(read reader) func(*testing.T, sample.Generator) {
 			f.options["delimiter"] = f.delimiter
 		}
 		newline := sample.Pick(g, "\n", "\r\n", "\r")
-		if newline == "\r" && strings.Contains(strings.Join(lines, ""), `5"a`) {
-			newline = "\n" // a known fault: the detection of line endings takes an inch mark for an opening quote
-		}
 		content := strings.Join(lines, newline) + sample.Pick(g, "", newline, newline+"\x1a")
 		e, columns := directory(t, f.options, map[string][]byte{"rows": encoded(g, f.options, content)}), someColumns(g, tb, invalid > 0)
 		e.restarts = g.OneIn(2)

@@ -73,18 +73,24 @@ func (r *Reader) mayContinueFirstLine(head []byte) bool {
 	return first == len(head)-1 || first >= 0 && r.o.Format == "raw" && len(head) < r.limit
 }
 
-// ends reports whether the byte sign ends a line in text. In CSV it can also occur inside quoted fields.
+// ends reports whether the byte sign ends a line in text. In CSV it can also occur inside quoted fields. The delimiter is
+// not known yet, but a quote after a letter or a digit, as in 5", cannot open a field.
 func (r *Reader) ends(text []byte, sign byte) bool {
-	for quotes := 0; ; {
-		i := bytes.IndexByte(text, sign)
-		if i < 0 || r.o.Format != "csv" {
-			return i >= 0
-		}
-		if quotes += bytes.Count(text[:i], []byte{'"'}); quotes%2 == 0 {
-			return true
-		}
-		text = text[i+1:]
+	if r.o.Format != "csv" {
+		return bytes.IndexByte(text, sign) >= 0
 	}
+	quoted, inWord := false, false
+	for _, c := range text {
+		switch {
+		case c == sign && !quoted:
+			return true
+		case c == '"' && (quoted || !inWord):
+			quoted, inWord = !quoted, false
+		case c != '"':
+			inWord = c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'z'
+		}
+	}
+	return false
 }
 
 // peek returns the first record without consuming it, or io.EOF if there is none.
