@@ -130,8 +130,9 @@ func (t *Task) wireInputs() {
 		t.local[c] = t.open[in]
 		t.open[in]++
 	}
-	for _, channels := range t.open {
+	for input, channels := range t.open {
 		t.merger = append(t.merger, element.NewMerger(channels))
+		t.merger[input].Replicas = t.spec.Replicated[input]
 	}
 }
 

@@ -44,6 +44,7 @@ func (r *region) wire(g jobgraph.Region) error {
 	letters, final := sink.DeadLetterConfig(s.Graph), registry.SourcesOfFinalResults(s.Graph)
 	for _, i := range g.Stages {
 		stage := &s.Graph.Stages[i]
+		replicated := s.Graph.ReplicatedWatermarks(stage.ID)
 		for task := range stage.Parallelism {
 			if !s.here(task) {
 				continue
@@ -54,7 +55,7 @@ func (r *region) wire(g jobgraph.Region) error {
 			}
 			spec := runtime.TaskSpec{
 				Job:   runtime.Job{Pipeline: s.Pipeline, PipelineUID: s.UID, Born: s.Born, Attempt: s.Attempt, Doubt: s.Doubt, Trial: s.Trial, PreviousConfigs: s.PreviousConfigs, Ephemeral: s.Ephemeral, DeadLetters: letters, FeedsFinalResult: final},
-				Stage: stage, Index: task, Inbox: w.inboxes[i][task], Inputs: w.inputs[i][task], Edges: edges,
+				Stage: stage, Index: task, Inbox: w.inboxes[i][task], Inputs: w.inputs[i][task], Edges: edges, Replicated: replicated,
 			}
 			r.tasks = append(r.tasks, runtime.NewTask(spec, r.services(), r))
 			r.inboxes = append(r.inboxes, spec.Inbox)
