@@ -33,6 +33,8 @@ func (b *Binder) markTemporal(in *Relation, columns []Column, values []*expr.Nod
 		if marked := m.replace(inlined, nil, nullIsFalse(id)); m.uses > uses {
 			in, values[i] = extended, marked
 			delete(b.clockColumns, id)
+		} else {
+			b.ClockFilters.Unsupported++
 		}
 	}
 	if len(m.columns) == 0 {
