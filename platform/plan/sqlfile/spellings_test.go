@@ -19,6 +19,7 @@ import (
 
 // respelling is a catalog without topics that rewrites the query of a script into an equivalent one.
 type respelling struct {
+	script  string
 	rewrite func(*syntax.Query) bool
 	changed bool
 }
@@ -26,9 +27,17 @@ type respelling struct {
 func (*respelling) Columns(string) ([]query.Field, bool, error) { return nil, false, nil }
 func (*respelling) Names() []string                             { return nil }
 
-func (r *respelling) Rewrite(q *syntax.Query) (*syntax.Query, *syntax.Error) {
-	r.changed = r.rewrite(q)
-	return q, nil
+var _ sqlfile.AdHocCatalog = (*respelling)(nil)
+
+func (r *respelling) Parsed() *syntax.Parsed {
+	statements, _ := syntax.Parse(r.script) // the original has been planned
+	for _, s := range statements {
+		if show, ok := s.(*syntax.Show); ok {
+			r.changed = r.rewrite(show.Query)
+			return &syntax.Parsed{Statement: show}
+		}
+	}
+	return nil
 }
 
 // spellings modify a query without changing its meaning, and report whether they did.
@@ -55,8 +64,8 @@ func TestEquivalentSpellings(t *testing.T) {
 				continue // the case requires more than one job
 			}
 			for name, rewrite := range spellings {
-				dialect := &respelling{rewrite: rewrite}
-				graph, err := jobGraph(c.script(t, mode, 1), dialect)
+				dialect := &respelling{script: c.script(t, mode, 1), rewrite: rewrite}
+				graph, err := jobGraph(dialect.script, dialect)
 				if !dialect.changed {
 					continue
 				}

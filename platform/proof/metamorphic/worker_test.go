@@ -214,6 +214,9 @@ func (r *workerRun) replan() *failure {
 	if f != nil {
 		return f
 	}
+	if r.c.HasClockColumn() && strings.Contains(fmt.Sprint(p.Warnings), "evaluated only when a row arrives") {
+		return knownFault // a sink accepts such a query with a warning
+	}
 	next := p.Graph
 	if before != nil {
 		for _, o := range before.Operators() {

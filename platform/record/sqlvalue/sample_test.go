@@ -182,7 +182,7 @@ func (c *column) batchOf(t *testing.T, rows []model.Row) *batch.Batch {
 	for i := range rows[0] {
 		fields = append(fields, schema.Field{Name: string(rune('a' + i)), Type: sample.ColumnType(c.shape, true)})
 	}
-	b := sample.Batch(schema.Must(schema.New(fields...)), batch.Insert, rows)
+	b := sample.Batch(schema.Must(schema.New(fields...)), sample.Changes(batch.Insert, rows))
 	t.Cleanup(b.Release)
 	return b
 }

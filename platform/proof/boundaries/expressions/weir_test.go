@@ -87,7 +87,7 @@ func (tb *table) batch(rows []model.Row) (*schema.Schema, *batch.Batch) {
 		fields = append(fields, schema.Field{Name: c.name, Type: sample.ColumnType(c.typ, true)})
 	}
 	s := schema.Must(schema.New(fields...))
-	return s, sample.Batch(s, batch.Insert, rows)
+	return s, sample.Batch(s, sample.Changes(batch.Insert, rows))
 }
 
 // evaluate returns the value of an expression for each row. The value of a row that fails is an error.
