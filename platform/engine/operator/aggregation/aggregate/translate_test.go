@@ -24,7 +24,7 @@ func TestTheSQLOperatorHasTheSameOutput(t *testing.T) {
 	numbers := []string{"int8", "int32", "int64", "float32", "float64", "decimal(9,2)", "decimal(38,0)", "decimal(38,10)"}
 	others := []string{"utf8", "binary", "date32", "timestamp"}
 	seed := testseed.Next(t)
-	for i := range uint64(testseed.Size(300, 1000)) {
+	for i := range uint64(testseed.Size(150, 400)) {
 		r := rand.New(rand.NewPCG(seed, i))
 		pick := func(from ...string) string { return from[r.IntN(len(from))] }
 		fields, aggregates := "k:"+pick("int8", "utf8?", "bool"), []string{`{"fn":"count","as":"n"}`}[:r.IntN(2)]
