@@ -243,7 +243,7 @@ func acos(x float64) float64 {
 func atan(x float64) float64 { return atan2(x, 1) }
 
 func atan2(y, x float64) float64 {
-	near := math.Atan2(y, x)
+	near := math.Copysign(math.Atan2(y, x), y) // Atan2 loses the sign if y / x underflows
 	s, c, ok := circular(near)
 	size := math.Hypot(x, y)
 	if !ok || !full(size) {
