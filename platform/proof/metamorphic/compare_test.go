@@ -14,7 +14,7 @@ import (
 // failure is the result of a case that does not pass. Shrinking preserves the symptom.
 type failure struct{ symptom, details string }
 
-// knownFault is the result of a case in which a key exceeds its limit of 4,096 bytes, so that a valid row is missing.
+// knownFault is the result of a case that meets a fault which is not fixed yet, such as the limit of 4,096 bytes for a key.
 var knownFault = &failure{symptom: "known fault"}
 
 const keyLimitText = "but the limit is 4096"

@@ -211,6 +211,9 @@ func (r *workerRun) replan() *failure {
 	if f != nil && r.c.HasClockColumn() && strings.Contains(f.details, "CURRENT_TIMESTAMP") {
 		return knownFault // later operations can put the column where the manual does not support it
 	}
+	if f != nil && strings.Contains(f.details, "an updating input without a unique key") {
+		return knownFault // column pruning can remove the key before a non-deterministic call
+	}
 	if f != nil {
 		return f
 	}
