@@ -224,9 +224,10 @@ func checkWrittenChangelog(t *testing.T, g sample.Generator, name string) {
 			Data, Before, After json.RawMessage
 		}
 		noError(t, json.Unmarshal(line, &envelope))
-		if envelope.Op[0] == '-' {
+		switch envelope.Op[0] {
+		case '-':
 			envelope.Before = envelope.Data
-		} else if envelope.Op[0] == '+' {
+		case '+':
 			envelope.After = envelope.Data
 		}
 		parse := func(image json.RawMessage) model.Row {

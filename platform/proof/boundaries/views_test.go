@@ -79,7 +79,8 @@ func nearKeys(t *testing.T, g sample.Generator) {
 		tb, view := &table{weir: []model.Type{bigint, typ}, rows: []model.Row{{int64(0), g.Random(typ)}}}, uniqueName()
 		noError(t, runScript(t, view, inputTable(t, tb)+"CREATE MATERIALIZED VIEW "+view+" AS SELECT MAX(c0) AS c0, c1 FROM t GROUP BY c1;").err)
 		key := sample.Text(typ, tb.rows[0][1]) + map[bool]string{true: "1", false: ".1"}[typ.Is(model.Decimal)]
-		response := must(http.Get(weir.Shared(t).URL() + "/v1/views/" + view + "/rows?key=" + key))
+		response, err := http.Get(weir.Shared(t).URL() + "/v1/views/" + view + "/rows?key=" + key)
+		noError(t, err)
 		var found struct{ Rows []json.RawMessage }
 		noError(t, json.NewDecoder(response.Body).Decode(&found))
 		response.Body.Close()

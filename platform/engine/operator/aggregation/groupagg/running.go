@@ -108,7 +108,7 @@ func (o *Operator) updateGroups(b *batch.Batch) error {
 		next[i], head[g] = head[g], int32(i+1)
 	}
 	for g := range head {
-		time := int64(batch.NoTime)
+		time := batch.NoTime
 		o.pending = o.pending[:0]
 		for i := head[g] - 1; i >= 0; i = next[i] - 1 {
 			o.pending, time = append(o.pending, i), max(time, b.Time(int(o.rows.Rows[i])))
