@@ -33,6 +33,9 @@ const (
 	settleTime = 10 * time.Second
 )
 
+// scriptNames numbers the cases of all repetitions, whose tables share one database.
+var scriptNames atomic.Int64
+
 func TestEditedScriptsKeepTheirResultsRight(t *testing.T) {
 	api, first, deadline := startServer(t), testseed.Next(t), time.Now().Add(*searchTime)
 	model := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -48,7 +51,7 @@ func TestEditedScriptsKeepTheirResultsRight(t *testing.T) {
 				seed := first + uint64(n-1)
 				if !t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 					c := &scriptCase{generator: &generator{Rand: rand.New(rand.NewPCG(seed, 0))}, modelURL: model.URL, rows: map[int]row{}, created: map[string]bool{}}
-					c.testCase = testCase{clients: api, t: t, name: fmt.Sprintf("s%06d", n), dir: t.TempDir()}
+					c.testCase = testCase{clients: api, t: t, name: fmt.Sprintf("s%06d", scriptNames.Add(1)), dir: t.TempDir()}
 					c.run()
 				}) {
 					failures.Add(1)
