@@ -2,6 +2,7 @@ package pgwire
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/access/pgwire/dialect"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/query"
 )
 
@@ -98,13 +100,41 @@ func (c *session) understand(s *dialect.Statement, arguments []syntax.Argument) 
 	return c.query(s, arguments)
 }
 
-// query interprets a statement that the query service answers.
+// query interprets a statement that the query service answers. If the statement is invalid with PostgreSQL's precedence of
+// operators but valid with Flink's, as WHERE s ~~ 'a' || '%' is, Flink's applies.
 func (c *session) query(s *dialect.Statement, arguments []syntax.Argument) (*meaning, error) {
 	about := &about{session: c, statement: s}
 	parsed, bad := s.Resolve(about.world(), arguments)
 	if bad != nil {
 		return nil, refusalAt(syntaxError, bad, s.Offset)
 	}
+	m, err := c.resolved(about, parsed)
+	if !parsed.Ambiguous || err == nil && !c.invalid(m) {
+		return m, err
+	}
+	if parsed, bad = s.Flat().Resolve(about.world(), arguments); bad == nil {
+		if flat, failure := c.resolved(about, parsed); failure == nil && !c.invalid(flat) {
+			return flat, nil
+		}
+	}
+	return m, err
+}
+
+// invalid reports whether the planner finds an error in the text of a query. Other errors recur when the query runs.
+func (c *session) invalid(m *meaning) bool {
+	if m.query == nil {
+		return false
+	}
+	ctx, done := c.running()
+	defer done(nil)
+	c.reader.watch()
+	_, err := c.server.options.Queries.DescribeStatement(ctx, m.query)
+	return errors.As(err, new(*pipelines.ProblemsError))
+}
+
+// resolved interprets the result of dialect.Statement.Resolve.
+func (c *session) resolved(about *about, parsed *syntax.Parsed) (*meaning, error) {
+	s := about.statement
 	views, tables, err := about.catalog()
 	if err != nil {
 		return nil, err

@@ -57,10 +57,13 @@ var fixedCalls = map[string]constant{
 
 var readPrivilege = regexp.MustCompile(`(?i)select|usage|connect`)
 
+// niladic lists the session functions that are written without parentheses.
+var niladic = []string{"user", "current_user", "session_user", "current_role", "current_catalog", "current_schema"}
+
 // niladicName returns the lowercase name of a function that is written without parentheses, or an empty string for a column.
 func niladicName(c *syntax.Column) string {
 	name := strings.ToLower(c.Parts[0].Text)
-	if len(c.Parts) > 1 || quoted(&c.Parts[0]) || !slices.Contains([]string{"user", "current_user", "session_user", "current_role", "current_catalog", "current_schema"}, name) {
+	if len(c.Parts) > 1 || quoted(&c.Parts[0]) || !slices.Contains(niladic, name) {
 		return ""
 	}
 	return name

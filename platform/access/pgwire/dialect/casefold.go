@@ -47,9 +47,9 @@ func (s *Statement) foldAliases(tree syntax.Statement, session *SessionValues) {
 	for _, o := range all {
 		names[o.name.From] = true
 	}
-	for _, word := range s.BareWords() {
-		if !names[word.From] {
-			all = append(all, occurrence{name: &word})
+	for i, t := range s.tokens() {
+		if t.Keyword != "" && t.IsName && !s.token(i+1).Is("(") && !names[t.From] {
+			all = append(all, occurrence{name: &syntax.Name{Span: t.Span, Text: t.Text}})
 		}
 	}
 	for _, o := range all {

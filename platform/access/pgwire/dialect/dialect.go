@@ -17,6 +17,33 @@ type Statement struct {
 	analyzed bool
 	written  syntax.Statement // see tree
 	tables   []Table
+	listed   []syntax.Token // see token
+}
+
+// Flat returns the statement with Flink's precedence of operators; see syntax.Source.Flat.
+func (s *Statement) Flat() *Statement { return &Statement{Source: s.Source.Flat()} }
+
+// token returns the token with an index. Outside the statement, it returns one that is neither a name nor a symbol.
+func (s *Statement) token(i int) syntax.Token {
+	if i < 0 || i >= len(s.tokens()) {
+		return syntax.Token{}
+	}
+	return s.listed[i]
+}
+
+func (s *Statement) tokens() []syntax.Token {
+	if s.listed == nil {
+		s.listed = s.Tokens()
+	}
+	return s.listed
+}
+
+// tokenAt returns the index of the token that starts at a byte of the statement, or -1.
+func (s *Statement) tokenAt(at int) int {
+	if i, found := slices.BinarySearchFunc(s.tokens(), at, func(t syntax.Token, at int) int { return t.From - at }); found {
+		return i
+	}
+	return -1
 }
 
 // SessionValues provides the session values that a statement depends on.

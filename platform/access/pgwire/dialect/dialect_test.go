@@ -86,7 +86,7 @@ func TestColumnsHavePostgresLabels(t *testing.T) {
 		`SELECT total::text, count(*), 1+1, 'x', t.a, sum(n) AS "All", max(x) latest, CASE WHEN a THEN b END FROM t`: "total count ?column? ?column? a All latest case",
 		`WITH x AS (SELECT 1) SELECT DISTINCT x.a::int, '1'::bigint, NOT a, extract(epoch FROM b) FROM x`:            "a int8 ?column? extract",
 		`SELECT count(*)`: "count",
-		`(SELECT NULL, true, NULL::int, a ISNULL, t + interval '1' day, EXISTS (SELECT 1)) UNION SELECT 1`: "?column? ?column? int4 ?column? ?column? exists",
+		`SELECT EXISTS (SELECT 1), ARRAY[1] UNION SELECT 1, 2`: "exists array",
 	} {
 		statements, err := Parse(in)
 		if err != nil {
@@ -115,11 +115,11 @@ func TestParameterTypesAreInferredFromContext(t *testing.T) {
 }
 
 func TestParametersInUnsupportedSyntaxHaveTypes(t *testing.T) {
-	statements, err := Parse("SELECT f(a ORDER BY $1::int) FROM pg_index WHERE (n = $2 AND a @> b OR at > $3)")
+	statements, err := Parse("SELECT f(a ORDER BY $1::int), g(a) FILTER (WHERE $4) FROM pg_index WHERE (n = $2 AND a @> b OR at > $3)")
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []string{"INT", "BIGINT", "TIMESTAMP_LTZ(3)"}
+	want := []string{"INT", "BIGINT", "TIMESTAMP_LTZ(3)", "BOOLEAN"}
 	if got, _ := statements[0].ParameterTypes(world); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

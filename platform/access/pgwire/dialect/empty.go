@@ -85,6 +85,8 @@ func isEmptyTable(table syntax.Table) bool {
 	switch t := table.(type) {
 	case *syntax.TableName:
 		return EmptyCatalog(tableOf(t)) != nil
+	case *syntax.Invalid:
+		return t.Name != nil && EmptyCatalog(tableOf(&syntax.TableName{Parts: t.Name})) != nil
 	case *syntax.TableQuery:
 		return isEmpty(t.Query)
 	case *syntax.TableCall: // some catalogs are views of a function with the same name
@@ -96,10 +98,10 @@ func isEmptyTable(table syntax.Table) bool {
 }
 
 // emptyQuery returns a query without rows that has the column names of q.
-func emptyQuery(q *syntax.Query) *syntax.Query {
+func (s *Statement) emptyQuery(q *syntax.Query) *syntax.Query {
 	var items []syntax.Item
-	for _, it := range resultItems(q) {
-		items = append(items, namedItem(nullNumber.at(q), itemLabel(it)))
+	for _, it := range s.selectList(s.tokenAt(q.From)) {
+		items = append(items, namedItem(nullNumber.at(q), s.label(it)))
 	}
 	return constantQuery(q, no.at(q), items...)
 }

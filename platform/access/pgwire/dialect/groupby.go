@@ -37,18 +37,16 @@ func (r *resolver) groupBy(s *syntax.Select) {
 	repeated := map[int]int{}
 	for i, e := range s.Group {
 		item := -1
-		switch e := e.(type) {
-		case *syntax.Literal:
-			if n, err := strconv.Atoi(e.Text); e.Kind == "NUMBER" && err == nil && n >= 1 && n <= len(s.Items) {
+		if l, ok := e.(*syntax.Literal); ok && l.Kind == "NUMBER" {
+			if n, err := strconv.Atoi(l.Text); err == nil && n >= 1 && n <= len(s.Items) {
 				item = n - 1
 			}
-		case *syntax.Column:
+		} else if name := r.soleName(e); name != "" {
 			if aliases == nil {
 				aliases = aliasPositions(s)
 			}
-			name := e.Parts[0].Text
 			n, ok := aliases[name]
-			if !ok || len(e.Parts) > 1 || r.session.Type(name) != "" {
+			if !ok || r.session.Type(name) != "" {
 				continue
 			}
 			if inputs == nil && r.searches < maxAliasSearches {
@@ -64,6 +62,17 @@ func (r *resolver) groupBy(s *syntax.Select) {
 		}
 	}
 	r.countRepetitions(s, repeated)
+}
+
+// soleName returns the text of an expression that is one name or keyword, such as UNKNOWN, and otherwise an empty string.
+func (r *resolver) soleName(e syntax.Expr) string {
+	if c, ok := e.(*syntax.Column); ok && len(c.Parts) == 1 {
+		return c.Parts[0].Text
+	}
+	if t := r.token(r.tokenAt(e.At().From)); t.IsName && t.Span == e.At() {
+		return t.Text
+	}
+	return ""
 }
 
 func aliasPositions(s *syntax.Select) map[string]int {

@@ -17,40 +17,22 @@ const (
 	ColumnName
 )
 
-// NameAt returns the name that starts at a byte of the statement.
-func (s *Statement) NameAt(at int) (name string, role Role) {
-	function := func(n syntax.Name) {
-		if n.From == at {
-			name, role = n.Text, FunctionName
-		}
+// NameAt returns the name that starts at a byte of the statement. Its role determines the SQLSTATE of an error, which is a
+// released interface. A keyword or the type of a CAST therefore counts as a function or a column too.
+func (s *Statement) NameAt(at int) (string, Role) {
+	i := s.tokenAt(at)
+	switch t, before, next := s.token(i), s.token(i-1), s.token(i+1); {
+	case !t.IsName || t.Is("CAST", "CASE", "NOT", "NULL", "ARRAY", "INTERVAL", "TRUE", "FALSE") && !before.Is("AS") || before.Is("::"):
+		return "", NoName
+	case next.Is("(") && !before.Is("AS"):
+		return t.Text, FunctionName
+	case slices.ContainsFunc(s.Tables(), func(table Table) bool { return table.Name == t.Text }):
+		return t.Text, TableName
+	case next.Is(".") && !before.Is("AS"):
+		return "", NoName
+	default:
+		return t.Text, ColumnName
 	}
-	syntax.Visitor{
-		Expr: func(e *syntax.Expr) bool {
-			if c, ok := (*e).(*syntax.Call); ok && !c.Operator {
-				function(c.Name)
-			}
-			return true
-		},
-		Table: func(t *syntax.Table) bool {
-			if c, ok := (*t).(*syntax.TableCall); ok {
-				function(c.Name)
-			}
-			return true
-		},
-		Name: func(n, _ *syntax.Name, r syntax.Role) {
-			switch {
-			case n.From != at:
-			case slices.ContainsFunc(s.Tables(), func(t Table) bool { return t.Name == n.Text }):
-				name, role = n.Text, TableName
-			case r != syntax.Qualifier:
-				name, role = n.Text, ColumnName
-			}
-		},
-	}.Walk(s.tree())
-	if look, ok := s.tree().(*syntax.Look); ok && len(look.Name) > 0 && look.Name[len(look.Name)-1].From == at {
-		return lastName(look.Name), TableName
-	}
-	return name, role
 }
 
 // OnlyTable returns the name or OID of the only table whose columns a catalog query can return.

@@ -99,6 +99,7 @@ func (in *inference) operands(e syntax.Expr) {
 			in.operator(e.Name.Text, e.Args)
 		} else {
 			in.function(e.Name.Text, e.Args)
+			in.conditions(e.Filter)
 		}
 	}
 }

@@ -82,7 +82,7 @@ func (r *resolver) replacement(e syntax.Expr) syntax.Expr {
 		switch {
 		case e.Query == nil:
 		case isEmpty(e.Query):
-			e.Query = emptyQuery(e.Query)
+			e.Query = r.emptyQuery(e.Query)
 		case e.By == "" && r.readsSearchPath(e.Query):
 			e.List, e.Query = []syntax.Expr{literalAt(e.Query, "TEXT", publicSchema)}, nil
 		}
@@ -112,7 +112,7 @@ func (r *resolver) table(table *syntax.Table) bool {
 		t.Parts = withoutSystemSchemas(t.Parts)
 	case *syntax.TableQuery:
 		if isEmpty(t.Query) {
-			t.Query = emptyQuery(t.Query)
+			t.Query = r.emptyQuery(t.Query)
 		} else if enumeratesSearchPath(t.Query) {
 			t.Query = constantQuery(t, nil, namedItem(literalAt(t, "NUMBER", "1"), "r"), namedItem(literalAt(t, "TEXT", publicSchema), "nspname"))
 		}
@@ -157,7 +157,7 @@ func (r *resolver) readsSearchPath(q *syntax.Query) bool {
 // (SELECT s.r, (current_schemas(false))[s.r] AS nspname FROM generate_series(...) AS s(r)).
 func enumeratesSearchPath(q *syntax.Query) bool {
 	s := plainSelect(q)
-	if s == nil || len(s.Items) != 2 || itemLabel(s.Items[0]) != "r" || itemLabel(s.Items[1]) != "nspname" {
+	if s == nil || len(s.Items) != 2 || itemName(s.Items[0]) != "r" || itemName(s.Items[1]) != "nspname" {
 		return false
 	}
 	series, ok := s.From.(*syntax.TableCall)
@@ -178,6 +178,14 @@ func columnName(e syntax.Expr) string {
 		return lastName(c.Parts)
 	}
 	return ""
+}
+
+// itemName returns the alias of an item or the name of its column, and otherwise an empty string.
+func itemName(it syntax.Item) string {
+	if it.As != nil {
+		return it.As.Text
+	}
+	return columnName(it.Value)
 }
 
 func namedItem(value syntax.Expr, name string) syntax.Item {

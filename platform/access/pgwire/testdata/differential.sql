@@ -339,5 +339,5 @@ ts + interval '5m', ts - interval '1h30m', ts + '10s'::interval, ts + interval '
 
 -- IS binds more weakly than comparisons, and these more weakly than patterns and other operators.
 ok = s LIKE 'b%', ok = s ~ 'a', ok IS DISTINCT FROM n = 1, ok = n BETWEEN 1 AND 2, s ~~ 'b' || '%', n OPERATOR(pg_catalog./) 1 + 1
-CAST('{1}' AS int ARRAY), CAST('{1}' AS int[2]), ts + CAST('1 day' AS interval)
+CAST('{1}' AS int ARRAY), CAST('{1}' AS int[2]), CAST('{1}' AS int ARRAY[2]), ts + CAST('1 day' AS interval)
 SELECT n % 2 AS rows, count(*) FROM v GROUP BY rows ORDER BY 1

@@ -57,6 +57,15 @@ var grammars = [...]grammar{
 	},
 }
 
+// flatStrengths replace the strengths of PostgreSQL's dialect in Source.Flat.
+var flatStrengths = strengths(map[int][]string{
+	isStrength: {
+		"IS", "ISNULL", "NOTNULL", "=", "<>", "!=", "<", "<=", ">", ">=",
+		"IN", "BETWEEN", "LIKE", "ILIKE", "SIMILAR", "NOT", "OVERLAPS", "~~", "~~*", "!~~", "!~~*",
+	},
+	otherStrength: {"||", "~", "~*", "!~", "!~*"},
+})
+
 // strengths returns the strengths of a dialect's own operators and of those that the dialects share.
 func strengths(operators map[int][]string) map[string]int {
 	out := map[string]int{"OR": orStrength, "AND": andStrength, "+": sumStrength, "-": sumStrength, "*": productStrength, "/": productStrength, "%": productStrength}

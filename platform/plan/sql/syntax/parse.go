@@ -86,6 +86,8 @@ type parser struct {
 
 	repeated, height, joinCount int // see limits.go
 
+	flat, ambiguous bool // see Source.Flat and Parsed.Ambiguous
+
 	recovers  bool       // see recovery.go
 	completed []Expr     // the expressions that are not yet part of a larger one, if the parser recovers
 	arguments []Argument // see Source.Parse

@@ -241,6 +241,9 @@ func (p *parser) order() []Order {
 		} else {
 			p.eat("ASC")
 		}
+		if p.dialect == PostgreSQL && p.is("COLLATE") {
+			o.By = p.collate(o.By)
+		}
 		if p.eat("NULLS", "LAST") {
 			last := true
 			o.NullsLast = &last

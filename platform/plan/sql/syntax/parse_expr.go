@@ -37,6 +37,9 @@ func (p *parser) climb(least int) Expr {
 			key = t.upper
 		}
 		strength := grammars[p.dialect].strengths[key]
+		if p.dialect == PostgreSQL && strength != 0 {
+			strength = p.postgresStrength(key, least)
+		}
 		if t.kind != word && t.kind != symbol || strength == 0 || strength < least {
 			return left
 		}
@@ -67,7 +70,11 @@ func (p *parser) binary(at *token, operator string, left Expr, strength int) Exp
 	if quantified := p.quantified(at, operator, left); quantified != nil {
 		return quantified
 	}
-	out := Operator(at.Span, operator, left, p.climb(strength+1))
+	args := []Expr{left, p.climb(strength + 1)}
+	if isPattern(operator) && p.eat("ESCAPE") {
+		args = append(args, p.operand())
+	}
+	out := Operator(at.Span, operator, args...)
 	if spelling.negated {
 		return Operator(at.Span, "NOT", out)
 	}
@@ -226,6 +233,9 @@ func (p *parser) predicate(left Expr, start int) Expr {
 			args = append(args, p.operand())
 		}
 		return deny(Operator(t.Span, "SIMILAR TO", args...))
+	case not && p.dialect == PostgreSQL && p.here().kind == symbol && isPattern(p.here().text):
+		at := p.advance()
+		return deny(p.binary(at, at.text, left, patternStrength))
 	case not:
 		panic(p.unexpected("IN, BETWEEN or LIKE"))
 	}
@@ -362,6 +372,10 @@ func (p *parser) keyword() Expr {
 			return Operator(one.Span, "*", value, one)
 		}
 		typ := p.castType()
+		if p.dialect == PostgreSQL && t.upper == "CAST" && typ.Name != "INTERVAL" {
+			p.skipTypeAttributes()
+			typ.NotNull = false
+		}
 		p.expect(")")
 		return p.cast(t.Span.to(p.last()), value, typ, t.upper == "TRY_CAST")
 	case p.eat("EXISTS"):
@@ -471,6 +485,9 @@ func (p *parser) interval(from Span) Expr {
 		panic(p.unexpected("the unit of the interval, such as DAY"))
 	}
 	unit := p.unit().(*Literal).Text
+	if singular := strings.TrimSuffix(unit, "S"); p.dialect == PostgreSQL && (intervalUnits[singular] || singular == "WEEK") {
+		unit = singular
+	}
 	precision := p.precision()
 	if p.eat("TO") {
 		unit += " TO " + p.unit().(*Literal).Text

@@ -29,6 +29,27 @@ func (p *parser) postgresPrimary() Expr {
 	return nil
 }
 
+// postgresStrength returns the strength of the next operator, which follows an operand whose operators have at least the
+// given strength. It also records whether the operands can differ in a flat statement.
+func (p *parser) postgresStrength(operator string, least int) int {
+	strength, flat := grammars[PostgreSQL].strengths[operator], flatStrengths[operator]
+	if operator == "OPERATOR" && p.ahead(1).is("(") {
+		flat = flatStrengths[p.tokens[p.closing(p.at+1)-1].text]
+	}
+	if p.flat {
+		return flat
+	}
+	if flat != strength && (strength == otherStrength || isStrength < least && least <= strength) {
+		p.ambiguous = true
+	}
+	return strength
+}
+
+// isPattern reports whether an operator matches a string against a pattern.
+func isPattern(operator string) bool {
+	return operator == "LIKE" || operator == "ILIKE" || strings.Contains(operator, "~")
+}
+
 // groupingLabel reads a reserved word that is a whole item of PostgreSQL's GROUP BY, where it can name a result column. It
 // returns nil for any other item.
 func (p *parser) groupingLabel() Expr {
@@ -41,9 +62,12 @@ func (p *parser) groupingLabel() Expr {
 	return &Column{expression{t.Span}, []Name{{t.Span, t.text}}}
 }
 
-// skipSystemSchema skips the qualifier pg_catalog of a function.
+// skipSystemSchema skips the qualifier pg_catalog of a function or a typed literal.
 func (p *parser) skipSystemSchema() {
-	if t := p.here(); p.dialect == PostgreSQL && p.ahead(1).is(".") && p.ahead(3).is("(") && p.isName(t) && strings.EqualFold(t.text, "pg_catalog") {
+	if t := p.here(); p.dialect == Flink || !p.ahead(1).is(".") || !p.isName(t) || !strings.EqualFold(t.text, "pg_catalog") {
+		return
+	}
+	if name, next := p.ahead(2), p.ahead(3); next.is("(") || next.kind == text || clocks[name.upper] || name.is("TIMESTAMP") {
 		p.at += 2
 	}
 }

@@ -70,8 +70,8 @@ func (p *parser) copiedTable() Statement {
 	s := &Select{queryBody: queryBody{t.Span}, From: t, Items: []Item{{Value: &Star{expression: expression{t.Span}}}}}
 	if p.eat("(") {
 		s.Items = nil
-		for _, column := range p.exprs() {
-			s.Items = append(s.Items, Item{Value: column})
+		for more := true; more; more = p.eat(",") {
+			s.Items = append(s.Items, p.item())
 		}
 		p.expect(")")
 	}

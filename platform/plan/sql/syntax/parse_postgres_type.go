@@ -28,9 +28,7 @@ func (p *parser) castType() Type {
 	case t.Name == "CHAR" && (qualified || first.kind == quoted): // the catalog's type "char" is not padded
 		t.Name, t.Precision = "VARCHAR", []int{1}
 	}
-	if t.Name == "DOUBLE" {
-		p.eat("PRECISION")
-	} else if t.Precision == nil {
+	if p.eat("PRECISION"); t.Precision == nil {
 		t.Precision = p.precision()
 	}
 	if (t.Name == "TIMESTAMP" || t.Name == "TIME") && p.eat("WITH", "TIME", "ZONE") {
@@ -46,11 +44,26 @@ func (p *parser) castType() Type {
 	if p.is("[") {
 		t = Type{Name: "ARRAY", Of: []Type{t}}
 	}
-	for p.eat("[") { // PostgreSQL ignores the number and the sizes of the dimensions
+	p.skipDimensions()
+	if t = p.typeSuffixes(t, from); t.Name == "ARRAY" {
+		p.skipDimensions()
+	}
+	return t
+}
+
+// skipDimensions skips the dimensions of an array type, whose number and sizes PostgreSQL ignores.
+func (p *parser) skipDimensions() {
+	for p.eat("[") {
 		if p.here().kind == number {
 			p.at++
 		}
 		p.expect("]")
 	}
-	return p.typeSuffixes(t, from)
+}
+
+// skipTypeAttributes skips the names after the type in CAST, such as UNSIGNED or COLLATE "C". They have no effect.
+func (p *parser) skipTypeAttributes() {
+	for t := p.here(); t.kind == word || t.kind == quoted || t.is("."); t = p.here() {
+		p.at++
+	}
 }

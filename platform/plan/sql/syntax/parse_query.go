@@ -28,6 +28,15 @@ func (p *parser) query() *Query {
 		}
 	}
 	q.Body = p.union()
+	if rest := p.recovered(p.endsQuery, func() { p.orderAndLimit(q) }); rest != nil {
+		q.Order, q.Limit, q.Skip = []Order{{By: rest}}, nil, nil
+	}
+	q.Span = from.to(p.last())
+	return q
+}
+
+// orderAndLimit reads the clauses after the body of a query.
+func (p *parser) orderAndLimit(q *Query) {
 	if p.eat("ORDER", "BY") {
 		q.Order = p.order()
 	}
@@ -50,11 +59,6 @@ func (p *parser) query() *Query {
 		_ = p.eat("ROWS") || p.eat("ROW")
 		p.expect("ONLY")
 	}
-	if rest := p.recovered(p.endsQuery, func() {}); rest != nil {
-		q.Order = append(q.Order, Order{By: rest})
-	}
-	q.Span = from.to(p.last())
-	return q
 }
 
 func (p *parser) recursionKey() *RecursionKey {
@@ -154,13 +158,13 @@ func (p *parser) selection(from Span) Body {
 		s.From, p.joinCount = p.tables(), outer
 	}
 	if p.eat("WHERE") {
-		s.Where = p.recoveredExpr(p.endsItem)
+		s.Where = p.recoveredExpr(p.endsItem, p.expr)
 	}
 	if p.eat("GROUP", "BY") {
 		s.Group, s.Grouped = p.grouping(), true
 	}
 	if p.eat("HAVING") {
-		s.Having = p.recoveredExpr(p.endsItem)
+		s.Having = p.recoveredExpr(p.endsItem, p.expr)
 	}
 	if p.eat("QUALIFY") {
 		s.Qualify = p.expr()
@@ -169,7 +173,7 @@ func (p *parser) selection(from Span) Body {
 		for {
 			w := NamedWindow{Name: p.name("a window")}
 			p.expect("AS")
-			w.Over = p.over()
+			w.Over = p.recoveredWindow()
 			if s.Windows = append(s.Windows, w); !p.eat(",") {
 				break
 			}
@@ -188,17 +192,23 @@ func (p *parser) grouping() []Expr {
 	for {
 		if p.is("(") && p.ahead(1).is(")") { // the empty grouping set
 			p.at += 2
-		} else if c := p.sets(); c != nil {
-			out = append(out, c)
-		} else if c := p.groupingLabel(); c != nil {
-			out = append(out, c)
 		} else {
-			out = append(out, p.recoveredExpr(p.endsItem))
+			out = append(out, p.recoveredExpr(p.endsItem, p.groupingItem))
 		}
 		if !p.eat(",") {
 			return out
 		}
 	}
+}
+
+func (p *parser) groupingItem() Expr {
+	if c := p.sets(); c != nil {
+		return c
+	}
+	if c := p.groupingLabel(); c != nil {
+		return c
+	}
+	return p.expr()
 }
 
 // sets reads GROUPING SETS, which can be nested, CUBE or ROLLUP. It returns nil if none follows.
@@ -243,7 +253,6 @@ func (p *parser) item() Item {
 		return Item{Value: &Star{expression: expression{t.Span}}}
 	}
 	i := Item{Value: p.expr()}
-	i.keyword = p.is("AS")
 	i.As = p.alias("a column")
 	return i
 }
@@ -307,7 +316,7 @@ func (p *parser) joins(left Table) Table {
 			j.Using = p.names("a column")
 		default:
 			p.expect("ON")
-			j.On = p.recoveredExpr(p.endsTable)
+			j.On = p.recoveredExpr(p.endsTable, p.expr)
 		}
 		j.Span = left.At().to(p.last())
 		left = j

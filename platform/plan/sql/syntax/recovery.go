@@ -12,6 +12,7 @@ type Invalid struct {
 	expression
 	Err   *Error
 	Parts []Expr // the expressions in it that can be read
+	Name  []Name // the parts of the name with which a table starts, if any
 }
 
 func (*Invalid) table() {}
@@ -66,7 +67,7 @@ func (p *parser) recovered(ends func(at int) bool, production func()) *Invalid {
 		p.at = max(p.at, at+1)
 	}
 	from := p.tokens[start].From
-	out := &Invalid{expression{Span{from, max(from, p.last().To)}}, err, slices.Clone(p.completed[siblings:])}
+	out := &Invalid{expression: expression{Span{from, max(from, p.last().To)}}, Err: err, Parts: slices.Clone(p.completed[siblings:])}
 	p.completed = append(p.completed[:siblings], out)
 	return out
 }
@@ -86,18 +87,30 @@ func (p *parser) recoveredValue() (out Expr) {
 	return p.postfix(out)
 }
 
-func (p *parser) recoveredExpr(ends func(int) bool) (out Expr) {
-	if invalid := p.recovered(ends, func() { out = p.expr() }); invalid != nil {
+func (p *parser) recoveredExpr(ends func(int) bool, production func() Expr) (out Expr) {
+	if invalid := p.recovered(ends, func() { out = production() }); invalid != nil {
 		return invalid
 	}
 	return out
 }
 
-func (p *parser) recoveredTable() (out Table) {
-	if invalid := p.recovered(p.endsTable, func() { out = p.table() }); invalid != nil {
-		return invalid
+func (p *parser) recoveredWindow() (out Over) {
+	if invalid := p.recovered(p.endsItem, func() { out = p.over() }); invalid != nil {
+		return Over{Span: invalid.Span, Partition: []Expr{invalid}}
 	}
 	return out
+}
+
+func (p *parser) recoveredTable() (out Table) {
+	start := p.at
+	invalid := p.recovered(p.endsTable, func() { out = p.table() })
+	if invalid == nil {
+		return out
+	}
+	for at := start; at < p.at && p.isName(&p.tokens[at]) && (at == start || p.tokens[at-1].is(".")); at += 2 {
+		invalid.Name = append(invalid.Name, Name{p.tokens[at].Span, p.tokens[at].text})
+	}
+	return invalid
 }
 
 // recoveredItem reads an item of a select list. An invalid item keeps its alias.

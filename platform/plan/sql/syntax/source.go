@@ -26,6 +26,15 @@ type Source struct {
 	dialect Dialect
 	tokens  []token // the last one is the end
 	table   bool    // the tokens are the table and the columns of COPY
+	flat    bool    // see Flat
+}
+
+// Flat returns the statement of PostgreSQL's dialect with Flink's precedence: all comparisons and predicates, including ~~,
+// bind equally and from the left, and OPERATOR(x) binds like x.
+func (s *Source) Flat() *Source {
+	out := *s
+	out.flat = true
+	return &out
 }
 
 // Split returns the statements of an input. It reports only the errors that make the whole input unreadable, such as an
@@ -77,16 +86,6 @@ func (s *Source) part(begin, end int) *Source {
 	return out
 }
 
-// BareWords returns the keywords and the unquoted names that no parenthesis follows.
-func (s *Source) BareWords() (out []Name) {
-	for i, t := range s.tokens {
-		if t.kind == word && !s.tokens[i+1].is("(") {
-			out = append(out, Name{t.Span, t.text})
-		}
-	}
-	return out
-}
-
 // Argument is the value of a parameter. Without a type it is read like a string literal.
 type Argument struct {
 	Text string
@@ -107,6 +106,8 @@ type Parsed struct {
 	Statement Statement
 	// Bytes is the length of the statement, in which each parameter counts with the length of its argument.
 	Bytes int
+	// Ambiguous is set if the tree of Source.Flat can differ from this one.
+	Ambiguous bool
 
 	length, tokens int // of the source
 }
@@ -120,7 +121,11 @@ func (s *Source) Parse(arguments []Argument) (*Parsed, *Error) {
 		for i := range p.tokens {
 			if t := &p.tokens[i]; t.kind == parameter {
 				a := argument(arguments, t)
-				if out.Bytes += len(a.Text); !a.Null && a.Type.Name == "" {
+				switch out.Bytes += len(a.Text); {
+				case a.Type.Name != "":
+				case a.Null:
+					t.kind, t.text, t.upper = word, "NULL", "NULL"
+				default:
 					t.kind, t.text = text, a.Text
 				}
 			}
@@ -137,11 +142,12 @@ func (s *Source) Parse(arguments []Argument) (*Parsed, *Error) {
 	if out.Statement, err = p.one(production); err != nil {
 		return nil, err
 	}
+	out.Ambiguous = p.ambiguous
 	return out, nil
 }
 
 func (s *Source) parser() *parser {
-	return &parser{dialect: s.dialect, source: s.Text, tokens: s.tokens}
+	return &parser{dialect: s.dialect, source: s.Text, tokens: s.tokens, flat: s.flat}
 }
 
 // Script returns a Flink script for the steps of planning that work on text, such as adding the definitions of persistent

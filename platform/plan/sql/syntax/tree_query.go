@@ -81,12 +81,7 @@ type (
 type Item struct {
 	Value Expr
 	As    *Name
-
-	keyword bool
 }
-
-// HasKeyword reports whether the alias follows the keyword AS.
-func (i Item) HasKeyword() bool { return i.keyword }
 
 // NamedWindow is a window of a WINDOW clause.
 type NamedWindow struct {
