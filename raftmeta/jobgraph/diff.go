@@ -67,7 +67,7 @@ func diffOperator(old, o *Operator, existed bool) []Change {
 	newConfig, errNew := canonical(o.Config)
 	switch {
 	case old.Kind != o.Kind:
-		operator.Fate, operator.Why = Changed, fmt.Sprintf("kind changed from %s to %s", old.Kind, o.Kind)
+		operator.Fate, operator.Why = Changed, fmt.Sprintf("kind changed from %s to %s", old.Public().Kind, o.Public().Kind)
 	case errOld != nil || errNew != nil || string(oldConfig) != string(newConfig):
 		operator.Fate, operator.Why = Changed, "its configuration changed"
 	case !slices.Equal(old.Inputs, o.Inputs) || !slices.Equal(old.Outputs, o.Outputs):

@@ -121,6 +121,22 @@ type Operator struct {
 	// Incomplete marks a view or a sink that may differ from its query's result, because a change was applied
 	// without a backfill. Only graphs with a PlanVersion record it.
 	Incomplete bool `json:"incomplete,omitempty"`
+	// Declared is set if the operator of a pipeline file runs on an operator of another kind. It requires a FileVersion.
+	Declared *Declaration `json:"declared,omitempty"`
+}
+
+// Declaration is the kind and the configuration of an operator as clients see them.
+type Declaration struct {
+	Kind   string          `json:"kind"`
+	Config json.RawMessage `json:"config"`
+}
+
+// Public returns the kind and the configuration that APIs report. Kind and Config describe how the operator runs.
+func (o *Operator) Public() Declaration {
+	if o.Declared != nil {
+		return *o.Declared
+	}
+	return Declaration{o.Kind, o.Config}
 }
 
 // Title names the operator in messages: by its label and line if it has them, and otherwise by its ID.

@@ -70,7 +70,7 @@ func unlike(old, now *Operator, was, is int) string {
 	case was != is:
 		return fmt.Sprintf("parallelism changed from %d to %d", was, is)
 	case old.Kind != now.Kind:
-		return fmt.Sprintf("operator %s changed from kind %s to %s", now.ID, old.Kind, now.Kind)
+		return fmt.Sprintf("operator %s changed from kind %s to %s", now.ID, old.Public().Kind, now.Public().Kind)
 	case !bytes.Equal(old.Config, now.Config):
 		return "operator " + now.ID + " has a different configuration"
 	case !slices.Equal(old.Inputs, now.Inputs) || !slices.Equal(old.Outputs, now.Outputs):
@@ -92,7 +92,7 @@ func (g *Graph) common(free Leeway) *Graph {
 		s.Operators = slices.Clone(s.Operators)
 		for j := range s.Operators {
 			o := &s.Operators[j]
-			o.Label, o.Line, o.Incomplete = "", 0, false
+			o.Label, o.Line, o.Incomplete, o.Declared = "", 0, false, nil
 			may := free[o.Kind]
 			if may&Config != 0 {
 				o.Config = []byte("null")

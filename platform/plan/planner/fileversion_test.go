@@ -1,6 +1,7 @@
 package planner_test
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 
@@ -22,7 +23,7 @@ operators:
 sinks: {out: {topic: out, input: j, format: json}}
 `
 	released := []string{"project", "aggregate", "join"}
-	operators := 0
+	operators, configs := 0, map[string]string{}
 	for version, want := range map[planversion.Version][]string{planversion.V1: released, planversion.V2: released, planversion.V3: {"calc", "group", "equijoin"}} {
 		f, problems := frontend.ParseVersion([]byte(text), nil, version)
 		if len(problems) > 0 {
@@ -36,6 +37,13 @@ sinks: {out: {topic: out, input: j, format: json}}
 		for _, id := range []string{"p", "a", "j"} {
 			_, o, _ := p.Graph.Operator(id)
 			got = append(got, o.Kind)
+		}
+		for i, id := range []string{"p", "a", "j"} { // clients see what version 1 stores
+			_, o, _ := p.Graph.Operator(id)
+			public := o.Public()
+			if configs[id] = cmp.Or(configs[id], string(public.Config)); public.Kind != released[i] || string(public.Config) != configs[id] {
+				t.Errorf("version %d: operator %s is reported as %s %s, want %s %s", version, id, public.Kind, public.Config, released[i], configs[id])
+			}
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("version %d: got the kinds %q, want %q", version, got, want)

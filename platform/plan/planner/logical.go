@@ -20,6 +20,7 @@ import (
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/connector/viewsource"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // node is a node of the physical plan, with what the planner requires to resolve and place it.
@@ -49,7 +50,9 @@ type node struct {
 	replaced    bool     // others stand in for it
 	keeps       bool     // it handles the broadcast inputs of function, for one that reads what they write
 	derived     bool     // its outputs have their properties
-	done, busy  bool     // while outputs are resolved
+
+	declared   *jobgraph.Declaration // see jobgraph.Operator
+	done, busy bool                  // while outputs are resolved
 }
 
 // port is an output of a node.

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"encoding/json"
 	"errors"
 	"slices"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/operator/transform/project"
 	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // native resolves an operator of a kind that Weir itself has.
@@ -98,7 +100,11 @@ func (l *logical) native(n *node) {
 	}
 	translator, shared := p.Config.(native.Translator)
 	if shared = shared && l.file.Version().Has(planversion.SharedOperators); shared {
-		if name, config, err = translator.Translate(inputs, p.Output); err == nil {
+		n.declared = &jobgraph.Declaration{Kind: name}
+		if n.declared.Config, err = json.Marshal(p.Config); err == nil {
+			name, config, err = translator.Translate(inputs, p.Output)
+		}
+		if err == nil {
 			p, err = registry.Of(name).Plan(config, inputs, key)
 		}
 	}

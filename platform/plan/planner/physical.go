@@ -252,7 +252,7 @@ func (p *placer) edge(n *node, input int, from port, to place) {
 
 // operator describes a node as an operator of the job graph.
 func (p *placer) operator(n *node) (jobgraph.Operator, error) {
-	op := jobgraph.Operator{ID: n.id(), Key: n.Key}
+	op := jobgraph.Operator{ID: n.id(), Key: n.Key, Declared: n.declared}
 	for _, in := range n.inputs {
 		op.Inputs = append(op.Inputs, in.node.Outputs[in.output].Schema.String())
 	}

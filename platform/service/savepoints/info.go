@@ -86,7 +86,7 @@ func (c counter) Load(e state.Entry) error {
 func (s *Service) operator(ctx context.Context, m *snapshot.Manifest, o *snapshot.OperatorState, graph *jobgraph.Graph) (*weirv1.SavepointOperator, error) {
 	out := &weirv1.SavepointOperator{Operator: o.Operator, Tasks: uint32(len(o.Tasks)), Bytes: o.Bytes()}
 	if _, op, ok := graph.Operator(o.Operator); ok {
-		out.Kind = op.Kind
+		out.Kind = op.Public().Kind
 	}
 	counts := counter{}
 	if err := snapshot.Restore(ctx, s.options.Blobs, m, o.Operator, snapshot.AllGroups(), counts); err != nil {

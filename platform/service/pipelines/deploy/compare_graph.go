@@ -119,7 +119,7 @@ func describe(g *jobgraph.Graph, id string) string {
 	if planner.Label(o) != "" {
 		return "operator " + planner.Title(o)
 	}
-	return fmt.Sprintf("operator %s (%s)", id, o.Kind)
+	return fmt.Sprintf("operator %s (%s)", id, o.Public().Kind)
 }
 
 // wires lists the connections between operators, through a channel or within a stage.
