@@ -148,6 +148,29 @@ func (a *Account) SpillableLimit() int64 {
 	return max(a.used+available, 0)
 }
 
+// Capacity returns the most memory that the account could reserve if no other account held any.
+func (a *Account) Capacity() int64 {
+	if a == nil {
+		return unlimited
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.capacity()
+}
+
+func (a *Account) capacity() int64 {
+	bytes := int64(unlimited)
+	if a.parent != nil {
+		if bytes = a.parent.capacity(); a.scope != Operator {
+			bytes = requiredShare * bytes / (requiredShare + 1)
+		}
+	}
+	if limit := a.ownLimit(); limit > 0 {
+		return min(bytes, limit)
+	}
+	return bytes
+}
+
 // Charge records memory that is already allocated, even if that exceeds a limit.
 func (a *Account) Charge(bytes int64) {
 	if a == nil {

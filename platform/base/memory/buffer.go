@@ -21,6 +21,9 @@ func (b *Buffer) Grow(a *Account, size int64) error {
 	return nil
 }
 
+// Reserved returns the size of the reservation.
+func (b *Buffer) Reserved() int64 { return b.reserved }
+
 type contextKey struct{}
 
 // NewContext returns a context that carries an account.

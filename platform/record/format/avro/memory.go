@@ -27,8 +27,9 @@ func (r *rows) blockLimit() int {
 	return maxBlockBytes
 }
 
-// reserveRecord reserves memory for the next record if it is large. A record that exceeds the size of a batch becomes
-// a dead letter. A lack of memory fails the job instead, because it depends on the worker and on other jobs.
+// reserveRecord reserves memory for the next record if it is large. A record becomes a dead letter if it exceeds the size
+// of a batch, or would not fit next to its block even if nothing else used memory. Any other shortage can be temporary, so
+// it fails the job, which reads the record again.
 func (r *rows) reserveRecord() error {
 	begin := r.pos
 	if len(r.src)-begin <= largeRecordBytes {
@@ -46,6 +47,10 @@ func (r *rows) reserveRecord() error {
 	decoded := size + bytesPerValue*values
 	if decoded > maxBlockBytes {
 		r.fail(nil, fmt.Sprintf("the record can expand to %d MiB, but the limit is %d MiB", decoded>>20, maxBlockBytes>>20))
+		return nil
+	}
+	if room := r.memory.Capacity() - r.blockBuffer.Reserved() - r.clearBuffer.Reserved() - r.windowBuffer.Reserved(); decoded > room {
+		r.fail(nil, fmt.Sprintf("the record can expand to %d MiB, but the memory budget has room for at most %d MiB", decoded>>20, room>>20))
 		return nil
 	}
 	if err := r.recordBuffer.Grow(r.memory, decoded); err != nil {

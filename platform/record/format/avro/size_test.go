@@ -74,8 +74,16 @@ func TestARecordIsMeasuredBeforeItIsDecoded(t *testing.T) {
 	}
 	const array = `{"type":"array","items":"long"}`
 	file := oneBlock(t, array, "null", zeros(1), zeros(17<<20), zeros(1))
-	if batches, rejected, err := readWithBudget(t, file, "v:list<int64>", memory.NewRoot(128<<20)); !errors.As(err, new(*memory.LimitError)) || !slices.Equal(batches, []int{1}) || rejected != "" {
-		t.Errorf("136 MiB of columns in a budget of 128 MiB: read batches of %v rows, rejected %q, and ended with %v", batches, rejected, err)
+	// Release 9edf33cb also reads the small records and rejects the large one, which can expand to 17 * 17 = 289 MiB.
+	for name, budget := range map[string]*memory.Account{
+		"a small process":             memory.NewRoot(128 << 20),
+		"no room next to the block":   memory.NewRoot(300 << 20),
+		"a share of 8/9 of a process": memory.NewRoot(320<<20).Child(memory.Pipeline, "p", 0).Child(memory.Operator, "source", 0),
+		"a limit for the pipeline":    memory.NewRoot(4<<30).Child(memory.Pipeline, "p", 128<<20),
+	} {
+		if batches, rejected, err := readWithBudget(t, file, "v:list<int64>", budget); err != nil || !slices.Equal(batches, []int{2}) || !strings.Contains(rejected, "memory budget") {
+			t.Errorf("%s: read batches of %v rows, rejected %q, and ended with %v", name, batches, rejected, err)
+		}
 	}
 	for _, limit := range []int64{1 << 30, 4 << 30} { // the record requires more and less than a quarter
 		crowded := memory.NewRoot(limit)
