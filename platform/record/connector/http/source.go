@@ -24,7 +24,7 @@ var sourceSpec = messaging.SourceSpec{
 	Fields: append([]connector.Field{
 		{Name: "url", Type: connector.Text, Role: connector.RoleSelection, Required: true, Doc: "The URL to read, such as https://example.com/orders?after={after}."},
 		{Name: "every", Renamed: "poll_interval", Type: connector.Duration, Role: connector.RoleProgress, Doc: "The polling interval. If omitted, the source reads server-sent events (text/event-stream)."},
-		{Name: "after", Renamed: "cursor_field", Type: connector.Text, Role: connector.RoleProgress, Default: "id", Doc: "The field whose value replaces {after}. The value is empty until the first row is read."},
+		{Name: "after", Renamed: "cursor_field", Type: connector.Text, Role: connector.RoleSelection, Default: "id", Doc: "The field whose value replaces {after}. The value is empty until the first row is read."},
 		{Name: "items", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The field that contains the array of rows, if the response is an object. Use dots for nested fields."},
 		{Name: "token", Type: connector.Secret, Role: connector.RoleAccess, Doc: "A bearer token for the Authorization header."},
 		{Name: "headers.#", Type: connector.Text, Role: connector.RoleAccess, Doc: "A header to add to every request."},

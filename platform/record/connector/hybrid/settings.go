@@ -28,7 +28,6 @@ func normalize(candidates []connector.Connector, s connector.Settings, columns *
 	if live := findLive(candidates, cmp.Or(s.Text("live.connector"), topic.Name)); live != nil {
 		delegate(s, livePrefix, live.Spec, columns)
 	}
-	s.SetRole(connector.RoleProgress, livePrefix+"bounded") // a hybrid source never counts as bounded
 }
 
 func delegate(s connector.Settings, prefix string, spec connector.Spec, columns *schema.Schema) {

@@ -27,7 +27,7 @@ func (s *Service) decide(ctx context.Context, c *comparison, r *weirv1.ApplyPipe
 	if err != nil {
 		return nil, fmt.Errorf("apply pipeline: %w", err)
 	}
-	if err := c.checkSourceModes(); err != nil {
+	if err := c.checkSourceModes(ctx, s.Options.Blobs); err != nil {
 		return nil, err
 	}
 	if !r.GetBackfill() {

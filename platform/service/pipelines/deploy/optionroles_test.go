@@ -151,7 +151,7 @@ func stops(t *testing.T, kind, name string, r plannedScript, f *connector.Field)
 	old.Job.State = catalog.JobRunning
 	c := revise(t, running, script, planversion.Latest).compare(t, baseline{old: old, oldGraph: running}, planOptions{})
 	_, err = c.checkLosses(false, backfillChoice{})
-	return cmp.Or(c.checkSourceModes(), err) != nil
+	return cmp.Or(c.checkSourceModes(t.Context(), nil), err) != nil
 }
 
 // mustStop reports whether a change of an option has to be rejected for one of the valid tables.
