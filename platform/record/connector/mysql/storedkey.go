@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math"
+	"math/big"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +16,9 @@ import (
 // writtenKey returns the literal for a key that the sink has written. Unlike a lookup key, a string is converted as it was
 // on insert, even if only the server can parse it as a time.
 func (e *encoder) writtenKey(c *frame.Column, row int) []byte {
+	if e.column.kind == "year" && !c.Null(row) && isYear2000(e.value(nil, c, row)) {
+		return []byte("2000")
+	}
 	if c.Null(row) || c.Type.Kind != schema.Utf8 {
 		return e.key(nil, c, row)
 	}
@@ -25,6 +29,14 @@ func (e *encoder) writtenKey(c *frame.Column, row int) []byte {
 		return e.numericKey(nil, c.Type.Kind, bytes.TrimSpace(c.BytesAt(row)))
 	}
 	return e.key(nil, c, row)
+}
+
+// isYear2000 reports whether a literal is a string that rounds to zero. A YEAR column stores it as 2000, unless it has four
+// characters.
+func isYear2000(literal []byte) bool {
+	text, quoted := bytes.CutPrefix(bytes.TrimSuffix(literal, []byte("'")), []byte("'"))
+	value, err := strconv.ParseFloat(string(bytes.TrimSpace(text)), 64)
+	return quoted && err == nil && math.Abs(value) < 0.5 && len(text) != len("0000")
 }
 
 // storedString returns the form in which the column stores a string.
@@ -76,8 +88,10 @@ func (c *column) appendStored(dst, literal []byte) []byte {
 	switch {
 	case c.class == floats:
 		return appendFloat(dst, literal)
-	case c.class == numbers && c.kind != "double" && bytes.ContainsAny(literal, ".eE"):
-		return fmt.Appendf(dst, "ROUND(%s, %d)", literal, scale)
+	case (c.class == numbers && c.kind != "double" || c.class == truths) && bytes.ContainsAny(literal, ".eE"):
+		return appendRounded(dst, literal, scale)
+	case c.class == truths && literal[0] == '-': // BIT(64) stores the two's complement of an integer
+		return fmt.Appendf(dst, "CAST(%s AS UNSIGNED)", literal)
 	case c.class == dates:
 		return fmt.Appendf(dst, "CAST(%s AS DATE)", literal)
 	case c.class == moments:
@@ -88,6 +102,23 @@ func (c *column) appendStored(dst, literal []byte) []byte {
 		return fmt.Appendf(dst, "RPAD(CAST(%[1]s AS BINARY), GREATEST(%[2]d, LENGTH(%[1]s)), x'00')", literal, size)
 	}
 	return append(dst, literal...)
+}
+
+// maxDecimalDigits is the precision of the widest DECIMAL.
+const maxDecimalDigits = 65
+
+// appendRounded appends a number as an exact column stores it. The server's ROUND would treat a literal with an exponent as a
+// DOUBLE, whose digits can differ.
+func appendRounded(dst, literal []byte, scale int) []byte {
+	value, ok := new(big.Rat).SetString(string(literal))
+	if !ok {
+		return append(dst, literal...)
+	}
+	rounded := value.FloatString(scale)
+	if len(rounded) > len("-0.")+maxDecimalDigits { // no column holds it
+		return append(dst, null...)
+	}
+	return append(dst, rounded...)
 }
 
 // roundFloat rounds a number as a FLOAT(M,D) or DOUBLE(M,D) column does. The result can differ from that of ROUND.
