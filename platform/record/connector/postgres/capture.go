@@ -214,8 +214,8 @@ func (r *rowReader) tuple(first int) (columns, parameters string) {
 		if i > 0 {
 			columns, parameters = columns+", ", parameters+", "
 		}
-		columns += quote(r.Schema().Fields[at].Name)
-		parameters += "$" + strconv.Itoa(first+i) + "::text::" + r.kinds[at]
+		columns += r.kinds[at].operand(r.Schema().Fields[at].Name)
+		parameters += "$" + strconv.Itoa(first+i) + "::text::" + r.kinds[at].name
 	}
 	return columns, parameters
 }

@@ -273,7 +273,7 @@ func (r *tableReader) ask(ctx context.Context) error {
 	var values [][]byte
 	for i, at := range r.rows.Key {
 		arrays = append(arrays, fmt.Sprintf("$%d::text[]", i+1))
-		same = append(same, fmt.Sprintf("t.%s = r.c%d::%s", quote(r.cfg.Schema.Fields[at].Name), i+1, r.rows.kinds[at]))
+		same = append(same, fmt.Sprintf("t.%s = r.c%d::%s", r.rows.kinds[at].operand(r.cfg.Schema.Fields[at].Name), i+1, r.rows.kinds[at].name))
 		texts := []byte{'{'}
 		for j, miss := range c.lacking {
 			if j > 0 {

@@ -67,7 +67,7 @@ func (l *asked) plan(keys *schema.Schema) error {
 		}
 		l.keys, l.values, l.types = append(l.keys, newEncoder(&f.Type, c.kind)), append(l.values, nil), append(l.types, textsOID)
 		arrays = append(arrays, fmt.Sprintf("$%d::text[]", i+1))
-		same = append(same, fmt.Sprintf("t.%s = r.c%d::%s", quote(name), i+1, c.kind.name))
+		same = append(same, fmt.Sprintf("t.%s = r.c%d::%s", c.kind.operand(name), i+1, c.kind.name))
 	}
 	var columns []string
 	for _, name := range l.cfg.Schema.Names() {

@@ -10,7 +10,7 @@ import (
 // rowReader builds rows from values in text format.
 type rowReader struct {
 	*database.RowReader
-	kinds []string // the table's types of the columns
+	kinds []*kind // the table's types of the columns
 }
 
 // newRowReader plans how the columns of a schema are read from a table.
@@ -28,7 +28,7 @@ func newRowReader(t *table, rows *schema.Schema, key []string, exactFloats bool)
 			inner.round = c.anyScale && inner.typ.Kind == schema.Decimal && !slices.Contains(key, f.Name)
 			inner.exact = exactFloats && (inner.typ.Kind == schema.Float32 || inner.typ.Kind == schema.Float64 && (c.kind.oid == numericOID || c.kind.oid == int8OID))
 		}
-		r.Columns, r.kinds = append(r.Columns, d), append(r.kinds, c.kind.name)
+		r.Columns, r.kinds = append(r.Columns, d), append(r.kinds, c.kind)
 	}
 	return r, nil
 }

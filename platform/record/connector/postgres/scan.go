@@ -83,16 +83,17 @@ func (s *Scan) Close() error { return nil }
 
 type scanReader struct {
 	*Scan
-	split   int64
-	at      scanned
-	table   *table
-	rows    *rowReader
-	conn    *pgconn.PgConn
-	page    *pgconn.ResultReader // nil if no query is running
-	read    int
-	key     database.LastKey
-	after   string // the parameters that a row's key is compared with, if the rows are read in key order
-	failing time.Time
+	split int64
+	at    scanned
+	table *table
+	rows  *rowReader
+	conn  *pgconn.PgConn
+	page  *pgconn.ResultReader // nil if no query is running
+	read  int
+	key   database.LastKey
+	// order and after are the key columns and the parameters that they are compared with, if the rows are read in key order.
+	order, after string
+	failing      time.Time
 }
 
 // open connects and reads the table's current definition.
@@ -113,7 +114,7 @@ func (r *scanReader) open(ctx context.Context) error {
 		r.rows, err = newRowReader(r.table, r.cfg.Schema, key, r.cfg.ExactFloats)
 	}
 	if err == nil && !r.paged() {
-		r.after, err = r.keyParameters()
+		r.order, r.after, err = r.keyTuple()
 	}
 	if err != nil {
 		hangUp(c)
@@ -123,20 +124,21 @@ func (r *scanReader) open(ctx context.Context) error {
 	return nil
 }
 
-// keyParameters returns one parameter per key column, cast to the column's type.
-func (r *scanReader) keyParameters() (string, error) {
+// keyTuple returns the key columns, and a parameter of the same type for each.
+func (r *scanReader) keyTuple() (key, after string, err error) {
 	if len(r.cfg.Key) == 0 {
-		return "", database.Permanent(nil, "%s is not an ordinary table, so it must be read in key order; declare a key (PRIMARY KEY (…) NOT ENFORCED in SQL)", r.table.name)
+		return "", "", database.Permanent(nil, "%s is not an ordinary table, so it must be read in key order; declare a key (PRIMARY KEY (…) NOT ENFORCED in SQL)", r.table.name)
 	}
-	var parameters []string
+	var columns, parameters []string
 	for i, name := range r.cfg.Key {
 		at := slices.IndexFunc(r.table.columns, func(c column) bool { return c.name == name })
 		if at < 0 {
-			return "", database.NoColumn(r.table.name, name, r.table.names())
+			return "", "", database.NoColumn(r.table.name, name, r.table.names())
 		}
-		parameters = append(parameters, fmt.Sprintf("$%d::text::%s", i+1, r.table.columns[at].kind.name))
+		k := r.table.columns[at].kind
+		columns, parameters = append(columns, k.operand(name)), append(parameters, fmt.Sprintf("$%d::text::%s", i+1, k.name))
 	}
-	return strings.Join(parameters, ", "), nil
+	return strings.Join(columns, ", "), strings.Join(parameters, ", "), nil
 }
 
 // paged reports whether the rows have physical locations. The rows of views and of partitioned tables do not, so one split reads them by
@@ -235,7 +237,7 @@ func (r *scanReader) ask() bool {
 	case r.split > 0:
 		return false
 	default:
-		key := quoteAll(r.cfg.Key)
+		key := r.order
 		sql = "SELECT " + columns + ", NULL, " + key + " FROM " + r.table.name
 		if r.at.Key != nil {
 			where = append(where, "("+key+") > ("+r.after+")")

@@ -97,7 +97,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 		s.key = append(s.key, at)
 		arrays = append(arrays, fmt.Sprintf("$%d::text[]", i+1))
 		given := columns[name].withoutExcessSpaces(fmt.Sprintf("r.c%d", i+1))
-		same = append(same, fmt.Sprintf("t.%s = %s::%s", quote(name), given, columns[name].keyType()))
+		same = append(same, fmt.Sprintf("t.%s = %s::%s", columns[name].kind.operand(name), given, columns[name].keyType()))
 		// If a key changes only its case, the delete of the old spelling can arrive from another task after the upsert
 		// of the new one. The upsert therefore stores the spelling, and a delete matches it exactly.
 		if columns[name].looseEquality {

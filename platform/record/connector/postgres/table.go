@@ -47,6 +47,15 @@ const (
 	timestamptz  = 1184
 )
 
+// operand returns a column of this type for a comparison. A domain over an enum has no operators, so it is cast to the
+// enum, which keeps its indexes usable.
+func (k *kind) operand(column string) string {
+	if k.category == 'E' {
+		return quote(column) + "::" + k.name
+	}
+	return quote(column)
+}
+
 func (k *kind) json() bool { return k.oid == jsonOID || k.oid == jsonbOID }
 
 // fits reports whether values can be converted between the database type and a Weir type.
