@@ -174,5 +174,5 @@ func (f *File) explain(err error) error {
 // message returns SQLite's error message without the name of its code.
 func message(err error) string {
 	_, text, _ := strings.Cut(err.Error(), ": ")
-	return strings.TrimPrefix(text, "constraint failed: ")
+	return strings.TrimPrefix(strings.TrimPrefix(text, "constraint failed: "), "SQL logic error: ")
 }

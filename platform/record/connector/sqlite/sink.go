@@ -189,8 +189,9 @@ func (l *link) Run(ctx context.Context, sql string) error {
 // Refusal returns the reason why SQLite rejected a row, or nil if the error has another cause.
 func (l *link) Refusal(err error) error {
 	var code sqlite3.ErrorCode
-	if !errors.As(err, &code) || code != sqlite3.CONSTRAINT && code != sqlite3.MISMATCH && code != sqlite3.TOOBIG {
-		return nil //nolint:nilerr // other errors are not about a row
+	invalid := errors.As(err, &code) && (code == sqlite3.CONSTRAINT || code == sqlite3.MISMATCH || code == sqlite3.TOOBIG)
+	if !invalid && !errors.As(err, new(evaluationError)) {
+		return nil
 	}
 	var fault *database.Fault
 	if errors.As(err, &fault) {
@@ -198,6 +199,11 @@ func (l *link) Refusal(err error) error {
 	}
 	return errors.New("the database rejected the row: " + message(err))
 }
+
+// evaluationError is the failure of an expression for one row, in an index, a constraint, a generated column or a trigger.
+type evaluationError struct{ error }
+
+func (e evaluationError) Unwrap() error { return e.error }
 
 // statements write rows of one schema.
 type statements struct {
@@ -264,12 +270,27 @@ func (s *statements) write(b *batch.Batch, row int) error {
 				return err
 			}
 		}
-		return s.take.Exec()
+		return s.exec(s.take, s.remove)
 	}
 	for i, c := range s.columns {
 		if err := c.bind(s.add, i+1, &b.Columns[i], row); err != nil {
 			return err
 		}
 	}
-	return s.add.Exec()
+	return s.exec(s.add, s.insert)
+}
+
+// exec runs a statement for one row. SQLite has the same error code for a failed expression as for a statement that a schema
+// change has invalidated, but only the latter cannot be prepared again.
+func (s *statements) exec(prepared *sqlite3.Stmt, sql string) error {
+	err := prepared.Exec()
+	if !errors.Is(err, sqlite3.ERROR) {
+		return err
+	}
+	again, _, invalid := s.of.Prepare(sql)
+	if invalid != nil {
+		return invalid
+	}
+	_ = again.Close() // it has not run
+	return evaluationError{err}
 }
