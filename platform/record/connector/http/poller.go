@@ -7,7 +7,6 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -19,7 +18,6 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
 	"github.com/weirstream/weir/platform/record/format"
-	"github.com/weirstream/weir/platform/record/format/textfile"
 )
 
 const (
@@ -166,7 +164,11 @@ func (p *poller) split(body []byte) []json.RawMessage {
 	for _, name := range p.items {
 		var object map[string]json.RawMessage
 		if json.Unmarshal(body, &object) != nil {
-			break
+			value := invalidMember(body, name)
+			if value == nil {
+				break
+			}
+			object = map[string]json.RawMessage{name: value}
 		}
 		if body = object[name]; body == nil {
 			p.lacking = name
@@ -185,25 +187,6 @@ func (p *poller) split(body []byte) []json.RawMessage {
 	}
 	p.listed = true
 	return list
-}
-
-// splitInvalidArray returns the items of a complete array with an invalid item, such as an object that contains NaN. For
-// any other text, it returns nil.
-func splitInvalidArray(body []byte) (items []json.RawMessage) {
-	r, err := textfile.New(bytes.NewReader(body), textfile.Options{Format: "json"})
-	if err != nil || body[0] != '[' || body[len(body)-1] != ']' {
-		return nil
-	}
-	for {
-		item, err := r.Next()
-		if errors.Is(err, io.EOF) {
-			return items
-		}
-		if err != nil || item.Err != nil || !r.Listed() {
-			return nil
-		}
-		items = append(items, bytes.Clone(item.Value))
-	}
 }
 
 // member returns the value of a field as a string.

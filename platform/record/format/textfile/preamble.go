@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/platform/record/format/csv"
@@ -248,7 +247,7 @@ const shapeBytes = 1 << 20
 // sequence of objects that span several lines.
 func (r *Reader) beginValues() error {
 	head, err := r.signs(2)
-	if err != nil || !slices.Contains([]string{"[{", "[]", "{", "{\"", "{}"}, head) {
+	if err != nil || head != "[{" && head != "[]" && !strings.HasPrefix(head, "{") {
 		return err
 	}
 	listed := head[0] == '['
@@ -262,10 +261,13 @@ func (r *Reader) beginValues() error {
 	}
 	n, more, err := new(json.Cutter).Cut(line)
 	switch {
-	case err != nil && !more:
-		listed = listed && n > 1 // an invalid line or item affects only itself
-	case err == nil && !listed: // Amazon Data Firehose writes objects without a separator
-		listed = bytes.HasPrefix(bytes.TrimLeft(line[n:], " \t"), []byte("{"))
+	case err != nil && !more && listed:
+		listed = n > 1 // an invalid line or item affects only itself
+	case !listed && (err == nil || !more): // Amazon Data Firehose writes objects without a separator
+		if err != nil {
+			n = invalidObjectLength(line, n, 0, r.lineEnd)
+		}
+		listed = n > 0 && bytes.HasPrefix(bytes.TrimLeft(line[n:], " \t"), []byte("{"))
 	case err == nil:
 		// Lines can themselves be arrays. A file with only one such line is an array of records.
 		if r.o.Grows {
