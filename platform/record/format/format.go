@@ -51,6 +51,20 @@ type Encoder interface {
 	Append(dst []byte, cols []frame.Column, row int) []byte
 }
 
+// Checker is an Encoder that cannot encode every row.
+type Checker interface {
+	// Check returns the reason why a row cannot be encoded, or nil.
+	Check(cols []frame.Column, row int) error
+}
+
+// Check returns the reason why an encoder cannot encode a row, or nil. Sinks reject such a row instead of calling Append.
+func Check(e Encoder, cols []frame.Column, row int) error {
+	if c, ok := e.(Checker); ok {
+		return c.Check(cols, row)
+	}
+	return nil
+}
+
 // ChangeEncoder is an Encoder whose records say what a row does.
 type ChangeEncoder interface {
 	Encoder
@@ -181,6 +195,8 @@ type Options struct {
 	Schema string
 	// Message names one of the messages that the schema has.
 	Message string
+	// StrictPresence makes a Protobuf encoder reject a row if its message cannot express which values are NULL.
+	StrictPresence bool `json:",omitempty"`
 	// Schemas has the schemas that records name; SchemaID is the number of the one by which
 	// records are written.
 	Schemas  Schemas

@@ -78,6 +78,7 @@ func Of(v connector.Values) format.Options {
 		TimeUnit: format.Unit(v.Text("time_unit")), Encoding: v.Text("encoding"), Null: v.Text("null"), NullGiven: v.Has("null"),
 		Delimiter: v.Text("delimiter"), Decimal: v.Text("decimal"), Dates: v.Text("dates"), Spreadsheet: v.Flag("spreadsheet"),
 		EmptyText: v.Flag("empty_text"), FieldTypes: v.Text("field_types"), SkipTruncate: v.Text("on_truncate") == "skip",
+		StrictPresence: v.Flag(StrictPresenceField.Name),
 	}
 }
 

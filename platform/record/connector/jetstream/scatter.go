@@ -105,6 +105,12 @@ func (s *scatter) records(b *batch.Batch, to receiver) error {
 		if b.Kind(row) != batch.Insert && !upserts && s.changes == nil {
 			return fmt.Errorf("cannot write to topic %s: %w: this format does not support updates and deletes; set format to columns", s.cfg.Topic.Name, connector.ErrPermanent)
 		}
+		if !batch.TakesBack(b.Kind(row)) {
+			if err := format.Check(s.encoder, b.Columns, row); err != nil {
+				s.refuseRow(row, err)
+				continue
+			}
+		}
 		r, partition := s.makeRecord(b, row)
 		if upserts && r.key == nil {
 			s.refuseRow(row, errNoKey)
@@ -292,7 +298,9 @@ func (s *scatter) makeRecord(b *batch.Batch, row int) (record, int) {
 		s.value = s.changes.AppendChange(s.value[:0], own, row, kind)
 		r.value = s.value
 	case s.encoder != nil:
-		s.value = s.encoder.Append(s.value[:0], own, row)
+		if s.value = s.encoder.Append(s.value[:0], own, row); s.value == nil {
+			s.value = []byte{} // nil is a tombstone
+		}
 		r.value = s.value
 	default:
 		readRawRow(b.Columns, row, &r)

@@ -106,7 +106,7 @@ var sinkSpec = connector.Spec{
 		{Name: "transactional_id_prefix", Also: []string{"sink.transactional-id-prefix"}, Type: connector.Text, Role: connector.RoleTuning, Public: true, Default: "weir-", Doc: "The prefix of the sink's transactional IDs and of the consumer groups that are named after them."},
 		{Name: "transaction_timeout", Also: []string{"properties.transaction.timeout.ms"}, Type: connector.Duration, Role: connector.RoleTuning, Default: "1m",
 			Doc: "The time after which the brokers abort an unfinished transaction. Until then, the transaction can block read_committed consumers of the topic."},
-		subjectField, keySubjectField, autoRegisterField,
+		subjectField, keySubjectField, autoRegisterField, formatoptions.StrictPresenceField,
 	}, keyFields, registryFields, formatoptions.WriteFields),
 }
 

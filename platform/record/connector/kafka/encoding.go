@@ -41,7 +41,7 @@ func newEncoding(cfg SinkConfig, all *topics, own *traits) (*encoding, error) {
 		e.keys = cfg.NewKey()
 	}
 	if cfg.NewEncoder != nil {
-		e.encoder = cfg.NewEncoder()
+		e.encoder, e.valueText = cfg.NewEncoder(), []byte{} // an empty value must not be nil, which is a tombstone
 		e.changes, _ = e.encoder.(format.ChangeEncoder)
 	} else {
 		raw := schema.Raw()
@@ -97,6 +97,9 @@ func (e *encoding) make(b *batch.Batch, row int, now time.Time) (*kgo.Record, er
 		return r, nil // a tombstone: the key's row was deleted
 	}
 	if e.encoder != nil {
+		if err := format.Check(e.encoder, b.Columns, row); err != nil {
+			return r, err
+		}
 		e.valueText = e.encoder.Append(e.valueText[:0], b.Columns, row)
 		r.Value = e.valueText
 		return r, nil

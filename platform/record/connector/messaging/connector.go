@@ -66,7 +66,7 @@ func readMessages(k Kind) *connector.SourceKind {
 func writeMessages(k Kind) *connector.SinkKind {
 	spec := connector.Spec{Kind: k.Name + " sink", Doc: k.Sink.Doc, Normalize: k.Normalize, Fields: slices.Concat(k.Sink.Fields, []connector.Field{
 		{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The message format. The default is json, or raw if the declared columns match those of the raw format.", Choices: slices.Concat(formatoptions.WriteFormats, formatoptions.BareFormats)},
-		formatoptions.SchemaField, formatoptions.MessageField}, formatoptions.WriteFields)}
+		formatoptions.SchemaField, formatoptions.MessageField, formatoptions.StrictPresenceField}, formatoptions.WriteFields)}
 	column := func(v connector.Values, rows *schema.Schema) (int, error) {
 		name := v.Text(routeBy)
 		if name == "" || rows == nil {

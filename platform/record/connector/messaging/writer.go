@@ -109,6 +109,9 @@ func (w *writer) Write(b *batch.Batch) error {
 
 // encode adds a row to the pending messages unless it is invalid.
 func (w *writer) encode(b *batch.Batch, row int) error {
+	if err := format.Check(w.encoder, b.Columns, row); err != nil {
+		return err
+	}
 	m := message{from: len(w.values)}
 	if w.changes != nil {
 		w.values = w.changes.AppendChange(w.values, b.Columns, row, b.Kind(row))

@@ -93,7 +93,7 @@ var sinkSpec = connector.Spec{
 	Fields: append([]connector.Field{
 		{Name: "topic", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The name of a topic in the pipeline's namespace.", Required: true},
 		{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The record format. The default is json for a topic with the records layout, and columns otherwise.", Choices: slices.Concat([]connector.Choice{{Name: formatoptions.Columns, Doc: "typed frames"}}, formatoptions.WriteFormats, formatoptions.BareFormats)},
-		formatoptions.SchemaField, formatoptions.MessageField,
+		formatoptions.SchemaField, formatoptions.MessageField, formatoptions.StrictPresenceField,
 		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The key columns, separated by semicolons. Without a key, records are distributed " +
 			"round-robin. An updating stream is written as upserts, and each delete is written as a record without a value."},
 		formatoptions.KeyFormat,

@@ -20,7 +20,9 @@ type writing struct {
 	tag      uint64
 	wire     protowire.Type
 	presence bool // zero values are also written
+	oneof    protoreflect.OneofDescriptor
 	column   int
+	path     string    // of the column, for errors
 	parts    []writing // of a message; the key and the value of a map; the element of a list
 }
 
@@ -28,6 +30,7 @@ type writing struct {
 type Encoder struct {
 	fields []writing
 	frame  []byte
+	strict bool // see format.Options.StrictPresence
 }
 
 // NewEncoder returns an encoder for a schema's rows. Framed records carry the schema ID from the
@@ -37,7 +40,7 @@ func NewEncoder(s *schema.Schema, o format.Options, framed bool) (*Encoder, erro
 	if err != nil {
 		return nil, err
 	}
-	e := &Encoder{}
+	e := &Encoder{strict: o.StrictPresence}
 	if framed {
 		e.frame = stdbinary.BigEndian.AppendUint32([]byte{0}, uint32(o.SchemaID))
 		if path := pathOf(m); len(path) == 1 && path[0] == 0 {
@@ -84,7 +87,7 @@ func writeMessage(d protoreflect.MessageDescriptor, columns []schema.Field, pref
 
 func writeField(f protoreflect.FieldDescriptor, c *schema.Type, path string) (writing, error) {
 	wire := wireOf(f)
-	w := writing{wire: wire, tag: protowire.EncodeTag(f.Number(), wire), presence: f.HasPresence()}
+	w := writing{wire: wire, tag: protowire.EncodeTag(f.Number(), wire), presence: f.HasPresence(), oneof: f.ContainingOneof(), path: path}
 	if !f.IsList() && !f.IsMap() {
 		return writeValue(w, f, c, path)
 	}

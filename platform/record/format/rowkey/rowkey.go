@@ -2,6 +2,7 @@
 package rowkey
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/format"
@@ -170,6 +172,9 @@ func (d *Decoder) DecodeChanges(b *batch.Builder, rec *format.Record) ([]batch.K
 	}
 	defer d.key.Reset()
 	columns := d.key.Rows.Columns()
+	if rec.Value != nil && d.decodeEmpty(b, rec, columns) {
+		return replaced, nil
+	}
 	for i := range d.columns {
 		if at := slices.Index(d.index, i); at >= 0 {
 			b.Column(i).AppendFrom(&columns[at], 0)
@@ -178,6 +183,22 @@ func (d *Decoder) DecodeChanges(b *batch.Builder, rec *format.Record) ([]batch.K
 		}
 	}
 	return gone, nil
+}
+
+// decodeEmpty appends the row that a value of zero bytes encodes, such as a Protobuf message of defaults, if that row has
+// the record's key. It reports whether it did. Any other empty value is a tombstone.
+func (d *Decoder) decodeEmpty(b *batch.Builder, rec *format.Record, keys []frame.Column) bool {
+	row := b.Column(0).Len()
+	if d.Decoder == nil || d.Decode(b, rec) != nil {
+		return false
+	}
+	for i, at := range d.index {
+		if !bytes.Equal(key.AppendColumn(nil, &keys[i], 0, key.Inner), key.AppendColumn(nil, b.Rows.View(at), row, key.Inner)) {
+			b.Rows.Truncate(row)
+			return false
+		}
+	}
+	return true
 }
 
 const invalidTombstone = "invalid tombstone key: "

@@ -60,12 +60,24 @@ type valueEncoder struct {
 }
 
 func (e *valueEncoder) Append(dst []byte, columns []frame.Column, row int) []byte {
+	return e.values.Append(dst, e.project(columns), row)
+}
+
+// Check implements format.Checker.
+func (e *valueEncoder) Check(columns []frame.Column, row int) error {
+	if c, ok := e.values.(format.Checker); ok {
+		return c.Check(e.project(columns), row)
+	}
+	return nil
+}
+
+func (e *valueEncoder) project(columns []frame.Column) []frame.Column {
 	for i, at := range e.split.valueAt {
 		if at >= 0 {
 			e.columns[at] = columns[i]
 		}
 	}
-	return e.values.Append(dst, e.columns, row)
+	return e.columns
 }
 
 // Decoder combines the decoders of keys and values. values is nil if Value is. With upsert, the result is a format.Changes
@@ -143,6 +155,10 @@ type splitChanges struct{ *splitDecoder }
 
 // DecodeChanges implements format.Changes.
 func (d splitChanges) DecodeChanges(b *batch.Builder, rec *format.Record) ([]batch.Kind, error) {
+	// Some rows are encoded as zero bytes, such as a Protobuf message of defaults.
+	if rec.Value != nil && len(rec.Value) == 0 && d.values != nil && d.Decode(b, rec) == nil {
+		return replaced, nil
+	}
 	kinds, err := replaced, error(nil)
 	if len(rec.Value) == 0 {
 		kinds, err = gone, d.decode(b, rec, false)
