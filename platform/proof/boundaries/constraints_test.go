@@ -29,6 +29,8 @@ var commonConstraints = []constraint{
 var sqliteConstraints = append([]constraint{
 	{"$C text NOT NULL ON CONFLICT ROLLBACK)", nil}, {"$C text NOT NULL ON CONFLICT FAIL)", nil}, {"$C text CHECK (c1 <> 'x')) WITHOUT ROWID", "x"},
 	{"CREATE TABLE $T (c0 integer PRIMARY KEY, c1 int) STRICT", "x"},
+	{"$C text)|CREATE INDEX $T_index ON $T (json_extract(c1, '$'))", "{"}, {"$C text CHECK (abs(CAST(c1 AS int)) > 0))", "-9223372036854775808"},
+	{"$C text, c2 AS (json(c1)) STORED)", "{"}, {"$C text)|CREATE TRIGGER $T_check AFTER INSERT ON $T BEGIN SELECT json(NEW.c1); END", "{"},
 	{"$C text)|CREATE TRIGGER $T_check BEFORE INSERT ON $T WHEN NEW.c1 = 'x' BEGIN SELECT RAISE(ABORT, 'no'); END", "x"},
 }, commonConstraints...)
 
@@ -39,6 +41,12 @@ var mysqlConstraints = append([]constraint{
 	{"$C text) PARTITION BY RANGE (c0) (PARTITION p VALUES LESS THAN (100))", "1"},
 	{"$C text)|CREATE TRIGGER $T_check BEFORE INSERT ON $T FOR EACH ROW IF NEW.c1 = 'x' THEN SIGNAL SQLSTATE '45000'; END IF", "x"},
 }, commonConstraints...)
+
+// mysqlIndexes are the indexes on expressions, which MariaDB lacks.
+var mysqlIndexes = map[bool][]constraint{true: {
+	{"$C text, INDEX ((CAST(c1 AS UNSIGNED))))", "x"}, {"$C text, INDEX ((CAST(c1 AS CHAR(1)))))", "xx"},
+	{"$C json, INDEX ((CAST(c1 AS UNSIGNED ARRAY))))", `"x"`}, {"$C json, INDEX ((CAST(c1 AS UNSIGNED ARRAY))))", "-1"},
+}}[!isMariaDB]
 
 var postgresConstraints = append([]constraint{
 	{"$C char(1))", "xx"}, {"$C smallint)", "1e9"}, {"$C jsonb)", "{"}, {"$C text)|CREATE INDEX ON $T ((1 / c1::int))", "0"},
@@ -130,5 +138,19 @@ func widening(open newStore, alter string) func(*testing.T, sample.Generator) {
 			s.fill()
 			t.Run("", func(t *testing.T) { tb.check(t, source.read(t, columns, len(tb.rows))) }) // its end drops the replication slot
 		}
+	}
+}
+
+// manyFloats checks that exact_floats accepts every form in which a database prints the values of a FLOAT column. Few values
+// are printed in an unusual way.
+func manyFloats(open newStore) func(*testing.T, sample.Generator) {
+	return func(t *testing.T, g sample.Generator) {
+		tb := denseTable(g, "", 1, 0, model.Of(model.Float))
+		for len(tb.rows) < 3000 {
+			if v := g.Random(tb.sent[1]); !isNotFinite(double, v) {
+				tb.rows, tb.column = append(tb.rows, model.Row{int64(len(tb.rows)), v}), append(tb.column, 1)
+			}
+		}
+		tb.check(t, scan(withExactFloats(open))(t, g, tb))
 	}
 }

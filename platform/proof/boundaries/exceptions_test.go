@@ -39,7 +39,6 @@ var knownFaults = exceptions{
 	forValues(`^(read|write) (file/)?[^/]*(/inferred)? BIGINT>DOUBLE`, isLargeInteger, "integers above 2^53 are rounded to fit a DOUBLE"),
 	forValues(`^write (postgres|mysql)(/inferred)? (DECIMAL\(12, 4\)|DOUBLE)>`, hasFraction, "a destination with fewer decimal places receives rounded values"),
 	forValues(`^native (b\d+ /\* )?numeric($|\[| )`, exceedsScale, "a numeric without a precision is rounded to 18 places"),
-	forValues(`^delete bit\(`, func(t model.Type, v model.Value) bool { return strings.Contains(sample.Text(t, v), ".") }, "MySQL rounds a BIT key only when it stores it"),
 	forValues(`^write iceberg/partitioned`, isNearLeastInteger, "the truncate transform overflows"),
 }
 
@@ -55,7 +54,9 @@ var conversions = exceptions{
 	forValues(`^read sqlite BIGINT>TIMESTAMP`, isEpochSeconds, "integers are seconds since 1970"),
 	forValues(`^key file`, isEmpty, "as in Flink, an empty partition value is NULL"),
 	forValues(`^write raw`, isNull, "NULL is an empty record"),
-	forValues(` (mysql|sqlite|view)|postgres`, isNegativeZero, "the database, or its JSON type, has no negative zero"),
+	forValues(` (mysql|sqlite)`, isNegativeZero, "the database has no negative zero"),
+	forValues(` view`, isNegativeZero, "a view stores the values of its key in a form in which the two zeros are equal"),
+	forValues(`postgres.*(nullable|required)`, containsNegativeZero, "jsonb has no negative zero"),
 }
 
 // limits are the types and values that a boundary does not support. Weir may reject them, but must not change them.
@@ -66,7 +67,8 @@ var limits = exceptions{
 	forTypes(`protobuf`, func(t model.Type) bool { return t.Is(model.Decimal, model.Date, model.Time) }, "Protobuf has no such type"),
 	forTypes(`protobuf`, func(t model.Type) bool { return isMap(t) && t.Fields[0].Is(model.Bytes) }, "Protobuf has no such map key"),
 	forTypes(`protobuf`, func(t model.Type) bool { return isRepeated(t) && isRepeated(t.Fields[len(t.Fields)-1]) }, "Protobuf cannot repeat a repeated field"),
-	forTypes(`protobuf.* nullable`, isRepeated, "repeated fields and their elements cannot be NULL"),
+	forTypes(`protobuf.* nullable`, func(t model.Type) bool { return t.Is(model.Array) }, "the elements of a repeated field cannot be NULL"),
+	forTypes(`protobuf(-confluent)? nullable`, isMap, "a map and its values cannot be NULL; see protobufPresence"),
 	forTypes(`^read iceberg`, func(t model.Type) bool { return isRepeated(t) && sample.AnyType(t, isRow) }, "PyIceberg writes NULL as an empty list"),
 	forTypes(`iceberg/partitioned`, func(t model.Type) bool { return t.Is(model.Float, model.Double) }, "the sink rejects such partitions"),
 	forTypes(` view`, isVariant, "the JSON text of a result does not tell a VARIANT from a string"),
@@ -78,6 +80,8 @@ var limits = exceptions{
 	forValues(`^key elasticsearch`, isInvalidDocumentID, "a document ID is valid UTF-8 and not empty"),
 	forValues(`^(read|lookup) sqlite`, isNaN, "SQLite's REAL has no NaN"),
 }
+
+var isMariaDB = os.Getenv("WEIR_MYSQLD") == ""
 
 // exclude reports whether a type is excepted.
 func (all exceptions) exclude(table string, t model.Type) bool {
@@ -119,13 +123,16 @@ func containsNotFinite(t model.Type, v model.Value) bool {
 }
 
 func isRoundedInJSON(t model.Type, _ model.Value) bool {
-	isMariaDB := os.Getenv("WEIR_MYSQLD") == ""
 	return !isMariaDB && sample.IsNested(t) && sample.AnyType(t, func(part model.Type) bool { return part.Is(model.Double, model.Decimal) })
 }
 
 func isNegativeZero(_ model.Type, v model.Value) bool {
 	f, ok := v.(float64)
 	return ok && f == 0 && math.Signbit(f)
+}
+
+func containsNegativeZero(t model.Type, v model.Value) bool {
+	return isJSONB(t) && sample.AnyValue(t, v, isNegativeZero)
 }
 
 func isInFloatRange(_ model.Type, v model.Value) bool {

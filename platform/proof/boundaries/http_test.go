@@ -58,10 +58,10 @@ func httpPolling(t *testing.T, g sample.Generator) {
 	own, from, to := sample.New(g.Uint64()), 0, 0
 	e := serve(t, o, func(w http.ResponseWriter, r *http.Request) {
 		switch own.IntN(6) {
-		case 0:
-			w.WriteHeader(sample.Pick(own, http.StatusOK, http.StatusNoContent, http.StatusNotModified))
+		case 0, 1:
+			w.WriteHeader(sample.Pick(own, http.StatusOK, http.StatusOK, http.StatusNoContent, http.StatusNotModified))
 			return
-		case 1, 2, 3:
+		case 2, 3:
 			if to < len(items) {
 				from, to = to, min(to+1+own.IntN(3), len(items))
 			}
@@ -77,7 +77,7 @@ func httpPolling(t *testing.T, g sample.Generator) {
 // httpEvents reads server-sent events in all forms that the standard allows.
 func httpEvents(t *testing.T, g sample.Generator) {
 	tb := denseTable(g, "read json", 2, 5)
-	records, invalid := jsonRecords(g, tb, sample.Pick(g, "", " "), 0)
+	records, invalid := jsonRecords(g, tb, sample.Pick(g, "", " "))
 	tb.rows = append(tb.rows, model.Row{int64(-1), nil, nil})
 	noise := []string{"", "", ": ping\n", ": ping\n\n", "event: row\n", "id: 1\n", "retry: 10\n\n", "id\n", "database: x\n", "\n"}
 	stream := sample.Pick(g, "", "\ufeff")

@@ -125,3 +125,15 @@ func writeIcebergTable(t *testing.T, g sample.Generator, tb *table, partition st
 	}
 	return out
 }
+
+// promotions are the changes of a column's type that Iceberg allows.
+var promotions = [][2]model.Type{{model.Of(model.Int), bigint}, {model.Of(model.Float), double}, {decimalType(9, 2), decimalType(20, 2)}}
+
+// icebergPromotions reads a table from which another engine has deleted rows, before or after it promoted the partition column.
+func icebergPromotions(t *testing.T, g sample.Generator) {
+	types, dir := sample.Pick(g, promotions...), t.TempDir()
+	tb := denseTable(g, "write json", 1, 6, types[0])
+	tb.outside, tb.weir = append(tb.outside, types[1]), []model.Type{bigint, types[1]}
+	want := callLake(t, g, tb, "write_promoted_iceberg", dir, tb.rows)
+	endpoint{kind: "iceberg", options: options{"path": dir}}.read(t, tb.schema(), untilEnd).expect(t, fmt.Sprint(types, model.Text(tb.rows[0])), want, 0)
+}

@@ -159,8 +159,8 @@ func encoded(g sample.Generator, o options, content string) []byte {
 // invalidMembers make an object invalid, without changing where it ends.
 var invalidMembers = []string{`"x": NaN`, `"x": 1 "y": 2`, `"x": [1,]`, `"x": 'a'`, `x: 1`, `"x": "\q"`, `"x": 01`, `"x": tru`, `"x"`, `"c0": "x"`, `"c0": {"c0": 1}`, `"c0": 1e99`}
 
-// jsonRecords returns the rows of a table as JSON, with invalid records from an index on.
-func jsonRecords(g sample.Generator, tb *table, indent string, from int) (records []string, invalid int) {
+// jsonRecords returns the rows of a table as JSON, with some invalid records.
+func jsonRecords(g sample.Generator, tb *table, indent string) (records []string, invalid int) {
 	write := func(row model.Row, more string) string {
 		const marker = `"marker"`
 		record := jsonWriter{Generator: g}.object("c", tb.outside, row)
@@ -175,7 +175,7 @@ func jsonRecords(g sample.Generator, tb *table, indent string, from int) (record
 	}
 	records, invalid = mapSlice(tb.rows, func(_ int, row model.Row) string { return write(row, "") }), g.IntN(3)
 	for range invalid {
-		records = insertRandomly(g, records, from, write(tb.rows[0], sample.Pick(g, invalidMembers...)))
+		records = insertRandomly(g, records, 0, write(tb.rows[0], sample.Pick(g, invalidMembers...)))
 	}
 	return records, invalid
 }
@@ -189,8 +189,7 @@ func jsonLayouts(read reader) func(*testing.T, sample.Generator) {
 			space := sample.Pick(g, "", "\n", "\n  ")
 			first, separator, last = "["+space, ","+space, space+"]"
 		}
-		// If the first of several objects on a line is invalid, the whole line is one dead letter.
-		records, invalid := jsonRecords(g, tb, indent, map[bool]int{true: 1}[strings.Trim(separator, " ") == ""])
+		records, invalid := jsonRecords(g, tb, indent)
 		switch g.IntN(6) {
 		case 0:
 			records, last, invalid = append(records, `{"c0": 7, "x": [`[:1+g.IntN(16)]), "", invalid+1

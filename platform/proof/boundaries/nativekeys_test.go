@@ -67,7 +67,7 @@ func (n *nativeTable) checkPrimaryKeys(t *testing.T, g sample.Generator) {
 	}
 	for i, column := range columns {
 		c := n.columns[column]
-		texts := []model.Value{"1", " 2 ", "+3", "4.0", "5e0", "6 ", "7.25", "a", "B  ", "(", "2024-2-9", "2024-02-09 10:11:12.56"}
+		texts := []model.Value{"0", "0000", "1", " 2 ", "+3", "4.0", "5e0", "6 ", "7.25", "a", "B  ", "(", "2024-2-9", "2024-02-09 10:11:12.56"}
 		for _, value := range c.values[:min(len(c.values), 12)] {
 			if value[0] == '\'' {
 				texts = append(texts, strings.ReplaceAll(value[1:len(value)-1], "''", "'"))
@@ -77,7 +77,12 @@ func (n *nativeTable) checkPrimaryKeys(t *testing.T, g sample.Generator) {
 		if wider, ok := widerTypes[n.typeOf(column).Kind]; ok {
 			n.checkDeletes(t, c, wider, g.Values(wider, false))
 		}
-		if *nightlySeeds > 0 && i < 10 {
+		if kind := n.typeOf(column); *nightlySeeds > 0 && (kind.Exact() || strings.HasPrefix(c.ddl, "bit(") && n.kind == "mysql") {
+			for _, other := range []model.Type{bigint, double, decimalType(12, 2)} {
+				n.checkDeletes(t, c, other, g.Values(other, false))
+			}
+		}
+		if *nightlySeeds > 0 && i < 10 && !strings.Contains(c.values[0], toasted) { // an index has no room for such a value
 			n.checkPages(t, g, column)
 		}
 	}
@@ -92,7 +97,6 @@ var widerTypes = map[model.Kind]model.Type{
 // checkDeletes writes keys of another type. The database normalizes them or rejects them, and the same keys must delete the rows.
 func (n *nativeTable) checkDeletes(t *testing.T, c nativeColumn, typ model.Type, keys []model.Value) {
 	name, tb := uniqueName(), table{weir: []model.Type{bigint, typ}}
-	keys = slices.DeleteFunc(keys, func(key model.Value) bool { return knownFaults.cover("delete "+c.ddl, typ, key) })
 	rows := mapSlice(keys, func(id int, key model.Value) model.Row { return model.Row{int64(id), key} })
 	n.run("CREATE TABLE " + name + " (c0 bigint, c1 " + strings.TrimSuffix(c.ddl, " NULL") + " PRIMARY KEY)")
 	sink := n.with(options{"table": name, "key": "c1"})

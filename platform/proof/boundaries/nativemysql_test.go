@@ -60,7 +60,8 @@ func mysqlNumbers(g sample.Generator) (columns []nativeColumn) {
 	return append(columns,
 		nativeColumn{ddl: "boolean", values: literals("0|1|2|-1")},
 		nativeColumn{ddl: "float", values: mysqlValues(g, model.Of(model.Float)), output: "%s * 1e0"},
-		nativeColumn{ddl: fmt.Sprintf("float(%d, %d)", scale+4, scale), values: mysqlValues(g, double), output: "%s * 1e0"},
+		// With more digits, the greatest value would be stored as a power of ten, which is out of range.
+		nativeColumn{ddl: fmt.Sprintf("float(7, %d)", scale), values: mysqlValues(g, double), output: "%s * 1e0"},
 		nativeColumn{ddl: "double", values: mysqlValues(g, double)},
 		nativeColumn{ddl: fmt.Sprintf("double(%d, %d)", scale+8, scale), values: mysqlValues(g, double)})
 }

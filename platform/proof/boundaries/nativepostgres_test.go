@@ -74,7 +74,7 @@ func TestPostgresTypes(t *testing.T) {
 			EXCEPTION WHEN duplicate_object THEN NULL; END $$`)
 		columns := postgresColumns(g)
 		for _, c := range columns {
-			if g.OneIn(4) {
+			if g.OneIn(4) || c.ddl == "mood" { // a domain over an enum has no operators
 				domain := uniqueName()
 				db.run("CREATE DOMAIN " + domain + " AS " + c.ddl)
 				columns = append(columns, nativeColumn{ddl: domain + " /* " + c.ddl + " */", values: c.values, noLookup: c.noLookup})

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,6 +26,7 @@ type protoFile struct {
 	// These select versions with the same encoding: one whose fields have other names, and one whose maps are repeated
 	// entries, so that a key can repeat.
 	renamed, entries bool
+	implicit         bool // some nullable fields have no presence, or are members of a oneof
 	messages         []string
 }
 
@@ -43,15 +45,26 @@ func (f *protoFile) text(types []model.Type) string {
 func (f *protoFile) message(prefix string, types []model.Type) string {
 	index, body := len(f.messages), ""
 	f.messages = append(f.messages, "")
+	oneof := len(types) // the index of its first member
+	if f.implicit && len(types) > 2 && !slices.ContainsFunc(types[len(types)-2:], isRepeated) && f.OneIn(2) {
+		oneof -= 2
+	}
 	for i, t := range types {
 		name, option := fmt.Sprint(prefix, i), ""
+		if i == oneof {
+			body += "oneof choice { "
+		}
 		if f.renamed {
 			name = "former_" + name
 		}
 		if t.Is(model.Array) && f.OneIn(2) {
 			option = " [packed = false]"
 		}
-		body += fmt.Sprintf("%s %s = %d%s; ", f.field(t, prefix != "c" || i > 0), name, fieldNumber(i), option)
+		optional := (prefix != "c" || i > 0) && i < oneof && (!f.implicit || f.OneIn(2))
+		body += fmt.Sprintf("%s %s = %d%s; ", f.field(t, optional), name, fieldNumber(i), option)
+	}
+	if oneof < len(types) {
+		body += "} "
 	}
 	f.messages[index] = fmt.Sprintf("message M%d { %s}", index, body)
 	return fmt.Sprint("M", index)
@@ -98,7 +111,7 @@ func protobufCodec(name string) newCodec {
 	return func(g sample.Generator, tb *table, _ bool) codec {
 		seed := g.Uint64()
 		version := func(renamed, entries bool) string {
-			return (&protoFile{Generator: sample.New(seed), nullable: tb.nullable, renamed: renamed, entries: entries}).text(tb.outside)
+			return (&protoFile{Generator: sample.New(seed), nullable: tb.nullable, renamed: renamed, entries: entries, implicit: strings.Contains(tb.name, "/implicit")}).text(tb.outside)
 		}
 		c, header := codec{format: name, options: format.Options{Schema: version(false, false), Message: "M0"}}, ""
 		if formats.IsFramed(name) {

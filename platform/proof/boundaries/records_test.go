@@ -94,7 +94,11 @@ type recordLayout struct {
 	registry                    *registrytest.Server
 	keyType                     model.Type
 	upsert, exceptKey, inferred bool
+	widened                     bool // the key has gained a field with a default, which older records lack
 }
+
+// addedField is the index of the field that a key can gain.
+const addedField = 3
 
 // encode returns some columns in a format, and registers their schema if the format has one.
 func (l recordLayout) encode(format, subject string, row model.Row, columns ...int) []byte {
@@ -103,6 +107,8 @@ func (l recordLayout) encode(format, subject string, row model.Row, columns ...i
 		members = append(members, fmt.Sprintf(`"c%d":%s`, i, model.JSON(types[i], row[i])))
 		if s, ok := row[i].(string); ok {
 			fields, data = append(fields, object{"name": columnName(i), "type": "string"}), data+avroString(s)
+		} else if i == addedField {
+			fields, data = append(fields, object{"name": "added", "type": "long", "default": 0}), data+avroLong(row[i].(int64))
 		} else {
 			fields, data = append(fields, object{"name": columnName(i), "type": "long"}), data+avroLong(row[i].(int64))
 		}
@@ -127,6 +133,11 @@ func (l recordLayout) encode(format, subject string, row model.Row, columns ...i
 }
 
 func (l recordLayout) record(row model.Row) record {
+	if l.widened {
+		row = append(row[:addedField:addedField], int64(0))
+		key := sample.Pick(l.Generator, l.encode("avro-confluent", "earlier keys", row, 1), l.encode("avro-confluent", "keys", row, 1, addedField))
+		return record{Key: key, Value: l.encode("avro-confluent", "values", row, 2, 1, 0, addedField)}
+	}
 	columns := map[bool][]int{true: {2, 0}, false: {2, 1, 0}}[l.exceptKey]
 	return record{Key: l.encode(l.options["key_format"], "keys", row, 1), Value: l.encode(l.options["format"], "values", row, columns...)}
 }
@@ -135,8 +146,10 @@ func (l recordLayout) record(row model.Row) record {
 func (l recordLayout) invalidRecord(row, other model.Row) record {
 	r := l.record(row)
 	switch {
+	case l.widened: // no tombstone with such a key could delete the row
+		r.Key, r.Value = l.encode("avro-confluent", "earlier keys", row, 1), l.encode("avro-confluent", "values", append(row, int64(1)), 2, 1, 0, addedField)
 	case l.inferred && l.upsert && l.OneIn(2): // the key has gained a field
-		r.Key = l.encode("avro-confluent", "later keys", append(row[:3:3], int64(1)), 1, 3)
+		r.Key = l.encode("avro-confluent", "later keys", append(row, int64(1)), 1, addedField)
 	case l.inferred && l.upsert && !l.exceptKey && l.OneIn(2):
 		r.Key = l.record(other).Key
 	default:
@@ -154,6 +167,7 @@ func newRecordLayout(t *testing.T, g sample.Generator, isKafka bool) recordLayou
 	}
 	if l.inferred {
 		l.options = options{"format": "avro-confluent", "key_format": "avro-confluent", "subject": "values", "key_subject": "keys"}
+		l.widened = l.upsert && !l.exceptKey && g.OneIn(3)
 	}
 	if l.exceptKey {
 		l.options["value.fields-include"] = "EXCEPT_KEY"

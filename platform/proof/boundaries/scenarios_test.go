@@ -31,6 +31,11 @@ var scenarios = []scenario{
 	{"misnamed fields", nightly, 10, misnamedFields},
 	{"avro evolution", quick, 200, avroEvolution},
 	{"protobuf evolution", quick, 40, protobufEvolution},
+	{"protobuf presence in topics", quick, 10, protobufPresence(weirTopic)},
+	{"protobuf presence in nats", nightly, 5, protobufPresence(natsStream)},
+	{"protobuf presence in kafka", nightly, 5, protobufPresence(kafkaTopic)},
+	{"empty records in topics", quick, 10, emptyRecords(weirTopic)},
+	{"empty records in kafka", nightly, 10, emptyRecords(kafkaTopic)},
 	{"arrow types", nightly, 30, arrowTypes},
 	{"changelogs", quick, 200, changelogs(inMemory)},
 	{"http polling", nightly, 6, httpPolling},
@@ -39,11 +44,14 @@ var scenarios = []scenario{
 	{"sqlite constraints", nightly, 1, constraints(sqliteTable, sqliteConstraints)},
 	{"sqlite upserts", nightly, 5, upserts(sqliteTable)},
 	{"iceberg upserts", nightly, 5, upserts(icebergTable)},
+	{"iceberg promotions", nightly, 10, icebergPromotions},
 
 	{"postgres constraints", nightly, 1, constraints(postgresTable, postgresConstraints)},
 	{"postgres upserts", nightly, 5, upserts(postgresTable)},
 	{"postgres widening", nightly, 1, widening(postgresTable, "ALTER TABLE %s ALTER c1 TYPE %s")},
-	{"mysql constraints", nightly, 1, constraints(mysqlTable, mysqlConstraints)},
+	{"postgres floats", nightly, 1, manyFloats(postgresTable)},
+	{"mysql floats", nightly, 1, manyFloats(mysqlTable)},
+	{"mysql constraints", nightly, 1, constraints(mysqlTable, slices.Concat(mysqlConstraints, mysqlIndexes))},
 	{"mysql single-byte character sets", nightly, 1, mysqlSingleBytes},
 	{"mysql upserts", nightly, 5, upserts(mysqlTable)},
 	{"mysql widening", nightly, 1, widening(mysqlTable, "ALTER TABLE %s MODIFY c1 %s")},
@@ -52,6 +60,7 @@ var scenarios = []scenario{
 	{"sql json layouts", nightly, 5, jsonLayouts(readWithSQL)},
 	{"sql changelogs", nightly, 10, changelogs(inFiles)},
 	{"sql near keys", nightly, 2, nearKeys},
+	{"sql shell", nightly, 1, shellOutput},
 	{"sql created tables", nightly, 1, createdTables},
 	{"sql topic inference", nightly, 10, topicInference},
 	{"sql topic records", nightly, 10, recordLayouts(publishToTopic, false)},
@@ -130,6 +139,9 @@ func readDirectly(t *testing.T, e endpoint, tb *table, columns []int) outcome {
 // someColumns returns a random projection. A query only notices invalid values in the columns that it reads.
 func someColumns(g sample.Generator, tb *table, withFirst bool) []int {
 	columns := g.Perm(len(tb.weir))[:1+g.IntN(len(tb.weir))]
+	if texts := slices.DeleteFunc(slices.Clone(columns), func(i int) bool { return !sample.IsText(tb.weir[i]) }); len(texts) > 0 && g.OneIn(2) {
+		columns = texts // any field is valid in these
+	}
 	if withFirst && !slices.Contains(columns, 0) {
 		return append(columns, 0)
 	}

@@ -28,7 +28,7 @@ type transport struct {
 }
 
 func (e endpoint) using(c codec) endpoint {
-	return e.with(options{"format": c.format, "schema": c.options.Schema, "delimiter": c.options.Delimiter, "null": c.options.Null, "date_order": c.options.Dates})
+	return e.with(options{"format": c.format, "schema": c.options.Schema, "message": c.options.Message, "delimiter": c.options.Delimiter, "null": c.options.Null, "date_order": c.options.Dates})
 }
 
 // consume returns the transfer in which a source reads the records of a codec.

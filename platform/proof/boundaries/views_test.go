@@ -3,12 +3,16 @@ package boundaries
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+	"unicode"
 
+	"github.com/weirstream/weir/platform/access/cli"
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
 )
@@ -88,4 +92,28 @@ func nearKeys(t *testing.T, g sample.Generator) {
 			t.Errorf("the %s key %s finds the row %s", typ, key, model.Text(tb.rows[0]))
 		}
 	}
+}
+
+// shellOutput checks the numbers in the table that weir sql prints.
+func shellOutput(t *testing.T, g sample.Generator) {
+	tb := &table{nullable: true, sent: []model.Type{bigint, double, model.Of(model.Float), bigint, g.Type(model.Decimal)}}
+	tb.weir = tb.sent
+	tb.fill(g, boundary{})
+	tb.rows = slices.DeleteFunc(tb.rows, func(row model.Row) bool { return isNegativeZero(double, row[tb.column[row[0].(int64)]]) })
+	view := uniqueName()
+	out := runScript(t, view, inputTable(t, tb)+"CREATE MATERIALIZED VIEW "+view+" AS SELECT * FROM t;")
+	var printed strings.Builder
+	env := cli.Env{Stdin: strings.NewReader(""), Stdout: &printed, Stderr: io.Discard, Getenv: func(string) string { return "" }}
+	status := cli.Main(t.Context(), []string{"sql", "--server", weir.Shared(t).URL(), "-o", "table", "-e", "SELECT * FROM " + view}, env)
+	for line := range strings.Lines(printed.String()) {
+		if cells := strings.Fields(line); len(cells) == len(tb.weir) && unicode.IsDigit(rune(cells[0][0])) {
+			out.rows = append(out.rows, mapSlice(cells, func(i int, cell string) model.Value {
+				if cell == "NULL" {
+					return nil
+				}
+				return sample.Parse(tb.weir[i], cell)
+			}))
+		}
+	}
+	out.expect(t, fmt.Sprint("exit status ", status, "\n", printed.String()), tb.rows, 0)
 }

@@ -21,6 +21,7 @@ type column struct {
 type table struct {
 	columns []column
 	rows    []model.Row
+	notNull bool // the columns and their elements are declared NOT NULL
 }
 
 // textColumns are strings in a particular syntax, separated by ¦.

@@ -154,7 +154,7 @@ func (pg postgres) compare(ctx context.Context, e expression) error {
 
 // compareConstants evaluates an expression with the values of a row as constants, unless that changes its type.
 func (tb *table) compareConstants(e expression, row model.Row, resultType string, want model.Value) error {
-	n, err := scope{tb, row}.bind(e.sql)
+	n, err := scope{table: tb, constants: row}.bind(e.sql)
 	if err != nil || n.Type.Plain() != resultType {
 		return err
 	}

@@ -23,6 +23,7 @@ import (
 type scope struct {
 	*table
 	constants model.Row
+	functions func(name string) *scalar.Function
 }
 
 func (s scope) Column(parts []syntax.Name) (*expr.Node, *syntax.Error) {
@@ -30,7 +31,7 @@ func (s scope) Column(parts []syntax.Name) (*expr.Node, *syntax.Error) {
 	if i < 0 || len(parts) > 1 {
 		return nil, &syntax.Error{Span: parts[0].Span, Message: "unknown column"}
 	}
-	t, err := sqltype.FromColumn(sample.ColumnType(s.columns[i].typ, true))
+	t, err := sqltype.FromColumn(s.columnType(i))
 	if err != nil {
 		return nil, &syntax.Error{Span: parts[0].Span, Message: err.Error()}
 	}
@@ -69,7 +70,7 @@ func (s scope) bind(sql string) (*expr.Node, error) {
 	if problem != nil {
 		return nil, errors.New(problem.Message)
 	}
-	bound, problem := (&scalar.Binder{Scope: s, Zone: "UTC", PlanVersion: planversion.Latest}).Bind(parsed)
+	bound, problem := (&scalar.Binder{Scope: s, Zone: "UTC", Functions: s.functions, PlanVersion: planversion.Latest}).Bind(parsed)
 	if problem != nil {
 		return nil, errors.New(problem.Message)
 	}
@@ -81,10 +82,14 @@ func (s scope) bind(sql string) (*expr.Node, error) {
 	return n, json.Unmarshal(stored, n)
 }
 
+func (tb *table) columnType(i int) schema.Type {
+	return sample.ColumnType(tb.columns[i].typ, !tb.notNull)
+}
+
 func (tb *table) batch(rows []model.Row) (*schema.Schema, *batch.Batch) {
 	var fields []schema.Field
-	for _, c := range tb.columns {
-		fields = append(fields, schema.Field{Name: c.name, Type: sample.ColumnType(c.typ, true)})
+	for i, c := range tb.columns {
+		fields = append(fields, schema.Field{Name: c.name, Type: tb.columnType(i)})
 	}
 	s := schema.Must(schema.New(fields...))
 	return s, sample.Batch(s, sample.Changes(batch.Insert, rows))

@@ -18,12 +18,18 @@ import pyarrow.parquet as pq
 from pyiceberg.catalog.noop import NoopCatalog
 from pyiceberg.conversions import from_bytes
 from pyiceberg.io import load_file_io
-from pyiceberg.partitioning import UNPARTITIONED_PARTITION_SPEC
+from pyiceberg.manifest import (
+    DataFile, DataFileContent, FileFormat, ManifestContent, ManifestEntry, ManifestEntryStatus, ManifestWriterV2, write_manifest_list)
+from pyiceberg.partitioning import UNPARTITIONED_PARTITION_SPEC, PartitionField, PartitionSpec
+from pyiceberg.schema import Schema, assign_fresh_schema_ids
 from pyiceberg.serializers import ToOutputFile
 from pyiceberg.table import CommitTableResponse, StaticTable, Table
 from pyiceberg.table.metadata import new_table_metadata
+from pyiceberg.table.snapshots import Operation, Snapshot, Summary
 from pyiceberg.table.sorting import UNSORTED_SORT_ORDER
-from pyiceberg.table.update import update_table_metadata
+from pyiceberg.table.update import AddSchemaUpdate, AddSnapshotUpdate, SetCurrentSchemaUpdate, SetSnapshotRefUpdate, update_table_metadata
+from pyiceberg.transforms import IdentityTransform
+from pyiceberg.typedef import Record
 
 decimal.getcontext().prec = 100
 EPOCH = datetime.datetime(1970, 1, 1)
@@ -191,6 +197,64 @@ def write_iceberg(request):
     Table(("test", "rows"), metadata, "", load_file_io({}, request["path"]), catalog).append(rows)
 
 
+def append_files(metadata, io, content, files):
+    """Returns the metadata after a commit of data files or equality deletes, each given as a table with one row."""
+    number, schema, spec = metadata.last_sequence_number + 1, metadata.schema(), metadata.spec()
+    path = f"{metadata.location}/metadata/{number}"
+
+    class Writer(ManifestWriterV2):
+        def content(self):
+            return ManifestContent.DATA if content == DataFileContent.DATA else ManifestContent.DELETES
+
+        @property
+        def _meta(self):
+            return {**super()._meta, "content": self.content().name.lower()}
+
+    with Writer(spec, schema, io.new_output(f"{path}.avro"), number, "null") as manifest:
+        for i, row in enumerate(files):
+            pq.write_table(row.cast(schema.as_arrow()), f"{path}-{i}.parquet")
+            file = DataFile.from_args(
+                content=content, file_path=f"{path}-{i}.parquet", file_format=FileFormat.PARQUET, partition=Record(row["c1"][0].as_py()), record_count=1,
+                file_size_in_bytes=pathlib.Path(f"{path}-{i}.parquet").stat().st_size, equality_ids=None if content == DataFileContent.DATA else [1])
+            manifest.add(ManifestEntry.from_args(status=ManifestEntryStatus.ADDED, snapshot_id=number, data_file=file))
+    parent = metadata.current_snapshot()
+    with write_manifest_list(2, io.new_output(f"{path}-list.avro"), number, metadata.current_snapshot_id, number, "null") as manifests:
+        manifests.add_manifests([manifest.to_manifest_file()] + (parent.manifests(io) if parent else []))
+    snapshot = Snapshot(snapshot_id=number, parent_snapshot_id=metadata.current_snapshot_id, sequence_number=number, manifest_list=f"{path}-list.avro",
+                        summary=Summary(Operation.OVERWRITE), schema_id=schema.schema_id)
+    return update_table_metadata(metadata, (AddSnapshotUpdate(snapshot=snapshot), SetSnapshotRefUpdate(ref_name="main", type="branch", snapshot_id=number)))
+
+
+def write_promoted_iceberg(request):
+    """Inserts rows and deletes some, and returns the others. At some point, the partition column gets the third of the types."""
+    rng, wider = random.Random(request["seed"]), arrow_type(request["types"].pop(), True)
+    rows, catalog, io = arrow_table(request, False), DirectoryCatalog("directory"), load_file_io({}, request["path"])
+    schema = assign_fresh_schema_ids(catalog._convert_schema_if_needed(rows.schema))
+    spec = PartitionSpec(PartitionField(source_id=2, field_id=1000, transform=IdentityTransform(), name="c1"))
+    metadata = new_table_metadata(schema, spec, UNSORTED_SORT_ORDER, request["path"], {})
+    promoted = assign_fresh_schema_ids(catalog._convert_schema_if_needed(rows.schema.set(1, pa.field("c1", wider))))
+    steps = [(DataFileContent.DATA, range(len(rows))), (DataFileContent.EQUALITY_DELETES, [0]), (DataFileContent.EQUALITY_DELETES, [1, 2])]
+    steps.insert(rng.randrange(len(steps) + 1), None)
+    for step in steps:
+        if step is None:
+            update = AddSchemaUpdate(schema_=Schema(*promoted.fields, schema_id=1))
+            metadata = update_table_metadata(metadata, (update, SetCurrentSchemaUpdate(schema_id=-1)))
+        else:
+            metadata = append_files(metadata, io, step[0], [rows.slice(i, 1) for i in step[1]])
+    catalog.commit_table(Table(("test", "rows"), metadata, "", io, catalog), (), ())
+    return model_rows(rows.slice(3))
+
+
+def summary_error(table, manifest, file):
+    """Returns why a query for the partition of a file would skip its manifest, or None."""
+    for position, field in enumerate(table.spec().partition_type(table.schema()).fields):
+        value, summary = ordinal(file.partition[position]), manifest.partitions[position]
+        bounds = [None if b is None else ordinal(from_bytes(field.field_type, b)) for b in (summary.lower_bound, summary.upper_bound)]
+        if not (summary.contains_null if value is None else None not in bounds and bounds[0] <= value <= bounds[1]):
+            return f"the partition {value!r} is outside the bounds {bounds!r} of its manifest"
+    return None
+
+
 def pruning_error(table, file, field, value):
     """Returns why a query for a value would skip the file that contains it, or None."""
     for position, partition in enumerate(table.spec().fields):
@@ -206,12 +270,14 @@ def pruning_error(table, file, field, value):
 def read_iceberg(request):
     """Returns the rows of a table. A value that contradicts the metadata of its file is replaced by the reason."""
     table, rows = StaticTable.from_metadata(request["path"]), []
+    manifests = {entry.data_file.file_path: m for m in table.current_snapshot().manifests(table.io) for entry in m.fetch_manifest_entry(table.io)}
     for task in table.scan().plan_files():
+        skipped = summary_error(table, manifests[task.file.file_path], task.file)
         data = pq.ParquetFile(task.file.file_path.removeprefix("file://")).read()
         for values, row in zip(data.to_pylist(), model_rows(data)):
             for i, field in enumerate(table.schema().fields[1:], 1):
                 if row[i] is not None and field.field_type.is_primitive:
-                    row[i] = pruning_error(table, task.file, field, ordinal(values[field.name])) or row[i]
+                    row[i] = skipped or pruning_error(table, task.file, field, ordinal(values[field.name])) or row[i]
             rows.append(row)
     return rows
 
