@@ -23,6 +23,8 @@ type Status struct {
 	Pending int
 	// Unfinished delays the end of the operator's outputs after its inputs have ended.
 	Unfinished bool
+	// AwaitsTimers is like Unfinished for an operator that waits for the clock. It calls Context.Wake after its last timer.
+	AwaitsTimers bool
 	// Full applies backpressure: the task reads only feedback edges, and the input that precedes a requested barrier.
 	// The operator calls Context.Wake when it has room again.
 	Full bool

@@ -3,7 +3,10 @@ package runtime
 import "slices"
 
 // unfinished reports whether the operator still has output to produce without further input.
-func (n *node) unfinished() bool { return n.status().Unfinished }
+func (n *node) unfinished() bool {
+	s := n.status()
+	return s.Unfinished || s.AwaitsTimers
+}
 
 // wake lets operators handle the results of their external calls, and ends those that were waiting only for these.
 func (c *chain) wake() error {
@@ -34,7 +37,7 @@ func (t *Task) reportEnd() {
 // finish waits until no operator has an external call outstanding, so that a step's output does not depend on timing.
 func (d *Direct) finish() error {
 	t := d.task
-	for slices.ContainsFunc(t.chain.nodes, (*node).unfinished) {
+	for slices.ContainsFunc(t.chain.nodes, func(n *node) bool { return n.status().Unfinished }) {
 		select {
 		case <-t.wake:
 		case <-t.chain.ctx.Done():

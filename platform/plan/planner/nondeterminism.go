@@ -181,7 +181,7 @@ func (l *logical) remember(n *node) *node {
 // apart returns the columns that identify the rows of an operator, from the key of its input, and adds any that the
 // operator omits. A single row is identified by a constant.
 func (l *logical) apart(in port, c *calc.Config, more func(*expr.Node) string) (key []string, known bool) {
-	way, known := l.orderedKey(in, 0)
+	way, known := l.orderedKey(in, native.ThroughUDF)
 	if known && len(way) == 0 {
 		return []string{more(expr.Literal(sqltype.Of(sqltype.Boolean), expr.Constant{Int: 1}))}, true
 	}

@@ -31,6 +31,10 @@ const (
 	WindowRankTimes  // the window time is the only time attribute of a window top-N, even after column pruning
 	SharedOperators  // a pipeline file's aggregate, project and join run on the SQL operators
 
+	ClockColumns   // a condition on the current time is maintained in a subquery's column, and after a bounded input ends
+	IdleSubqueries // a subquery with time bounds or a window keeps its result if an input becomes idle
+	CallKeys       // column pruning keeps the key of a changelog for a non-deterministic call
+
 	featureCount
 )
 
@@ -61,6 +65,10 @@ var since = [featureCount]Version{
 	SharedOperators:  V3,
 	CorrectedValues:  V3,
 	WindowRankTimes:  V3,
+
+	ClockColumns:   V3,
+	IdleSubqueries: V3,
+	CallKeys:       V3,
 }
 
 // Has reports whether plans of version v have a feature.

@@ -59,7 +59,7 @@ func (l *lowering) group(r *query.Relation, op *query.Group) *place {
 	if op.Close == "" {
 		c.Closes, c.AtEnd = "", l.once
 	} else {
-		c.TTLMs, c.Emit, c.Delay = 0, op.Emit, op.Delay
+		c.TTLMs, c.Emit, c.Delay, c.Immediate = 0, op.Emit, op.Delay, op.Immediate && !op.Emit.Updates()
 	}
 	out.from = l.aggregation(c, op.In, in, in.all(keys), width)
 	if op.Emit.Updates() && l.version.Has(planversion.SinkKeys) {

@@ -45,7 +45,7 @@ func (l *lowering) join(r *query.Relation, op *query.Join) *place {
 	if w := op.Within; w != nil {
 		near := equijoin.IntervalConfig{Join: op.Kind, RightKey: c.RightKey, Times: [2]string{left.names[w.Times[0]], right.names[w.Times[1]]}, From: w.From, To: w.To, Delay: w.Delay, Condition: c.Condition}
 		if l.version.Has(planversion.Optimizer) {
-			near.NullsMatch = op.NullsMatch
+			near.NullsMatch, near.AwaitsIdle = op.NullsMatch, op.JoinsSubqueryResults()
 		}
 		out.from = l.add(equijoin.IntervalKind, near, []string{left.from, right.from}, left.all(keys[0]), width)
 		return out

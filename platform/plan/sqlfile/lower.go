@@ -56,6 +56,7 @@ type lowering struct {
 	equalValues map[string]string
 
 	orderedFilters []*query.TemporalFilter // see query.OrderedTemporalFilters
+	awaitedFilters []*query.TemporalFilter // see query.AwaitedTemporalFilters
 
 	functions map[string]*query.Function
 	unbounded bool // some source never ends

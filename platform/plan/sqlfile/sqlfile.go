@@ -430,6 +430,7 @@ func (r *reader) finish() {
 		r.warnAboutSeparateSnapshots(o.rows, o.at)
 		l.tables(o.rows)
 		l.orderedFilters = append(l.orderedFilters, query.OrderedTemporalFilters(o.rows, o.view == "")...)
+		l.awaitedFilters = append(l.awaitedFilters, query.AwaitedTemporalFilters(o.rows)...)
 	}
 	if err := r.sources(l); err != nil {
 		r.problem(err)

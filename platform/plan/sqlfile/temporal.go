@@ -65,18 +65,40 @@ func (r *reader) bindMaintained(q *syntax.Query) (*query.Relation, *clockObstacl
 	b := r.binder()
 	b.Options.Maintained = r.maintainsResults()
 	rows, err := b.Query(q)
+	frozen := b.Options.Maintained && err == nil && r.freezesCondition(b, rows)
+	if frozen && r.options.version.Has(planversion.ClockColumns) {
+		if marked := r.bindWithMarks(q); marked != nil {
+			return marked, nil, nil
+		}
+	}
 	var obstacle *clockObstacle
 	switch {
 	case !b.Options.Maintained:
 	case err != nil && b.ClockFilters.Maintained > 0: // a later operation may require append-only rows
 		obstacle = &clockObstacle{"with retractions, " + err.Message, "move the condition to an outer query"}
 		rows, err = r.query(q)
-	case b.ClockFilters.Unsupported > 0:
+	case frozen || b.ClockFilters.Unsupported > 0:
 		obstacle = &clockObstacle{"this form of condition is not supported as a temporal filter",
 			"compare the column directly with the current time, as in ts > NOW() - INTERVAL '1' HOUR; put this condition in the WHERE clause of the query that " +
 				"has the column's table in its FROM clause"}
 	}
 	return rows, obstacle, err
+}
+
+// freezesCondition reports whether a bound query evaluates a condition on the current time only when a row arrives.
+func (r *reader) freezesCondition(b *query.Binder, rows *query.Relation) bool {
+	return b.ClockFilters.Unsupported > 0 || query.HasFrozenCondition(rows) && query.HasFrozenCondition(r.optimizer().Optimize(rows)) // without unused columns
+}
+
+// bindWithMarks binds a query with query.Options.MarksSubqueries. It returns nil unless that maintains all conditions.
+func (r *reader) bindWithMarks(q *syntax.Query) *query.Relation {
+	b := r.binder()
+	b.Options.Maintained, b.Options.MarksSubqueries = true, true
+	rows, err := b.Query(q)
+	if err != nil || r.freezesCondition(b, rows) || query.MarksDisturbOrder(rows) {
+		return nil
+	}
+	return rows
 }
 
 // withoutReplacedRows applies query.LatestBeforeMarks to the rows of a keyed sink.
@@ -107,6 +129,7 @@ func (l *lowering) temporalFilter(r *query.Relation, op *query.TemporalFilter) *
 	marks := r.Columns[len(r.Columns)-len(op.Marks):]
 	out := in.with(marks)
 	c := temporalfilter.Config{Condition: in.rename(op.Condition)}
+	c.OutlastsInput = op.In.Bounded && l.unbounded && l.version.Has(planversion.ClockColumns) && !slices.Contains(l.awaitedFilters, op)
 	for i, condition := range op.Marks {
 		c.Marks = append(c.Marks, temporalfilter.Mark{Condition: in.rename(condition), As: out.names[marks[i].ID]})
 	}

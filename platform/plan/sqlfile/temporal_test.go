@@ -67,6 +67,7 @@ func TestTemporalFiltersFollowTheClock(t *testing.T) {
 		"SELECT n FROM (SELECT n, f AS g FROM (SELECT n, ts > NOW() - INTERVAL '10' SECOND AS f FROM events) AS x) AS y WHERE g":             recent,
 		from + "ts > (SELECT NOW() - INTERVAL '10' SECOND)":                                                                                  recent,
 		"WITH p AS (SELECT n AS m, NOW() - INTERVAL '10' SECOND AS cutoff FROM events) SELECT n FROM events JOIN p ON n = m AND ts > cutoff": recent,
+		"SELECT n FROM (SELECT n, ts > NOW() - INTERVAL '10' SECOND AS f FROM events ORDER BY n LIMIT 100) AS x WHERE f":                     recent,
 		// The condition is in an aggregation.
 		"SELECT n FROM events GROUP BY n HAVING COUNT(*) FILTER (WHERE ts > NOW() - INTERVAL '10' SECOND) = 1":         recent,
 		"SELECT n FROM (SELECT n, ts > NOW() - INTERVAL '10' SECOND AS f FROM events) AS x GROUP BY n, f HAVING NOT f": each(func(_, age int) bool { return age >= 10 }),

@@ -20,6 +20,7 @@ import (
 const keyedTables = `CREATE TABLE orders (id INT, customer INT, wide BIGINT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'o');
 CREATE TABLE customers (id INT, town STRING, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'c');
 CREATE TABLE log (id INT, customer INT) WITH ('connector' = 'topic', 'topic' = 'l');
+CREATE TABLE visits (id INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts) WITH ('connector' = 'topic', 'topic' = 'v');
 `
 
 // planView returns the job graph of a view, and a description of the view's key.
@@ -44,7 +45,12 @@ func planView(t *testing.T, query string, version planversion.Version, w planner
 
 func TestAViewHasTheKeyOfItsLogicalPlan(t *testing.T) {
 	const totals = "(SELECT customer, COUNT(*) AS n FROM log GROUP BY customer)"
+	const sessions = " FROM SESSION(TABLE visits PARTITION BY id, DESCRIPTOR(ts), INTERVAL '1' HOUR) GROUP BY id, window_start, window_end"
 	for query, want := range map[string]string{
+		"SELECT id, window_start, window_end, COUNT(*) AS n" + sessions:                        "id,window_start,window_end unordered",
+		"SELECT id, window_end" + sessions:                                                     "id,window_end unordered",
+		"SELECT id, window_start" + sessions:                                                   "",
+		"SELECT town, UUID() AS u FROM customers":                                              "",
 		"SELECT o.id, town FROM orders o JOIN customers c ON customer = c.id":                  "id unordered",
 		"SELECT o.id, town FROM orders o LEFT JOIN customers c ON customer = c.id":             "id unordered",
 		"SELECT o.id, town FROM customers c RIGHT JOIN orders o ON customer = c.id":            "id unordered",

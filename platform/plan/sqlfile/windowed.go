@@ -15,7 +15,7 @@ import (
 // bySlices plans a window aggregation over time slices, so that a row is aggregated once however many windows contain
 // it. It returns nil if each row must be aggregated per window.
 func (l *lowering) bySlices(r *query.Relation, op *query.Group) *place {
-	if op.Close == "" || op.Emit.Updates() || op.In.Changes || !l.version.Has(planversion.StateIdentity) && l.file.State.Backend.Value == pipelinespec.Disk {
+	if op.Close == "" || op.Immediate || op.Emit.Updates() || op.In.Changes || !l.version.Has(planversion.StateIdentity) && l.file.State.Backend.Value == pipelinespec.Disk {
 		return nil
 	}
 	in := l.merger.Merge(op.In)

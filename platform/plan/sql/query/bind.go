@@ -35,6 +35,9 @@ type Options struct {
 	Emit trigger.Emit
 	// Maintained is set if the result can be updated, so that conditions on the current time become temporal filters.
 	Maintained bool
+	// MarksSubqueries maintains a condition on the current time in the query that computes it as a column. Otherwise the
+	// queries that use the column inline it, which requires less state but passes only some operations.
+	MarksSubqueries bool
 	// PlanVersion is the plan version of the script. Version 1 must keep producing the released plans.
 	PlanVersion planversion.Version
 	// Sharing selects the non-deterministic calls whose subplans are shared.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -21,7 +22,7 @@ func (b *Binder) joinOuterValues(at syntax.Node, kind string, e *each, in *Relat
 		return join(e.rows), e.same
 	}
 	if w := g.In.Window; w.within(g.Keys) {
-		if out := b.optimize(join(closed(e.rows, w.Time))); out.Window != nil && !out.Changes {
+		if out := b.optimize(join(b.closedValues(e, w.Time))); out.Window != nil && !out.Changes {
 			return out, e.same
 		}
 	}
@@ -30,7 +31,7 @@ func (b *Binder) joinOuterValues(at syntax.Node, kind string, e *each, in *Relat
 		if c := g.In.Find(key); !c.Time || c.Now || kind == Left && g.In.Contains((*Relation).IsOuterJoin) {
 			continue
 		}
-		values := closed(e.rows, key)
+		values := b.closedValues(e, key)
 		values.Op.(*Group).Delay = trigger.Millisecond // an interval join also accepts a row whose time equals the watermark
 		if out := b.optimize(join(values)); out.Find(key).Time {
 			b.outerTimes = append(b.outerTimes, key)
@@ -38,6 +39,34 @@ func (b *Binder) joinOuterValues(at syntax.Node, kind string, e *each, in *Relat
 		}
 	}
 	return join(e.rows), e.same
+}
+
+// closedValues returns the distinct outer values, each stored until the watermark passes its time. A value that waited for the
+// watermark would miss its matches if the outer query became idle.
+func (b *Binder) closedValues(e *each, time string) *Relation {
+	values := closed(e.rows, time)
+	values.Op.(*Group).Immediate = b.Options.PlanVersion.Has(planversion.IdleSubqueries)
+	return values
+}
+
+// JoinsSubqueryResults reports whether an interval join matches rows with the results of their subquery, which are emitted
+// only when the watermark has passed.
+func (o *Join) JoinsSubqueryResults() bool {
+	for side, in := range o.Inputs() {
+		buffered := false
+		for r := range origins(in, o.Within.Times[side]) {
+			switch op := r.Op.(type) {
+			case *Rank:
+				buffered = true
+			case *Group:
+				if op.Immediate && buffered {
+					return true
+				}
+				buffered = true
+			}
+		}
+	}
+	return false
 }
 
 // withinMillisecond returns time bounds that equal times satisfy. They make the join with the outer query an interval join,

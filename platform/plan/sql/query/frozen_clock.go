@@ -1,10 +1,33 @@
 package query
 
-import "github.com/weirstream/weir/platform/record/expr"
+import (
+	"cmp"
+	"slices"
+
+	"github.com/weirstream/weir/platform/record/expr"
+)
 
 // FrozenClock returns the name of a function for the current time that a plan evaluates only once per row, or "" if there
 // is none. PROCTIME() and the computed columns of tables are exempt, because they denote the time of arrival.
-func FrozenClock(r *Relation) string {
+func FrozenClock(root *Relation) (name string) {
+	root.Walk(func(r *Relation) { name = cmp.Or(name, clockIn(queryExpressions(r))) })
+	return name
+}
+
+// HasFrozenCondition reports whether a plan evaluates a condition only once per row that a temporal filter could maintain.
+func HasFrozenCondition(root *Relation) bool {
+	return root.Contains(func(r *Relation) bool { return slices.ContainsFunc(queryExpressions(r), containsTemporal) })
+}
+
+func containsTemporal(n *expr.Node) bool {
+	if clockIn([]*expr.Node{n}) == "" {
+		return false
+	}
+	return n.Type.Kind == boolean.Kind && isTemporal(n) || slices.ContainsFunc(n.Args, containsTemporal)
+}
+
+// queryExpressions returns the expressions of a relation's own operation, with nil for the computed columns of a table.
+func queryExpressions(r *Relation) []*expr.Node {
 	expressions := r.Expressions()
 	if _, ok := r.Op.(*Calc); ok {
 		for i, c := range r.Columns {
@@ -13,15 +36,7 @@ func FrozenClock(r *Relation) string {
 			}
 		}
 	}
-	if name := clockIn(expressions); name != "" {
-		return name
-	}
-	for _, in := range r.Op.Inputs() {
-		if name := FrozenClock(in); name != "" {
-			return name
-		}
-	}
-	return ""
+	return expressions
 }
 
 func clockIn(expressions []*expr.Node) string {

@@ -422,7 +422,7 @@ func (g *groups) bySession(r *Relation) bool {
 func (g *groups) ofSessions(s *Sessions) *Relation {
 	w := g.in.Window
 	inWindow := func(id string) bool { return id == w.Start || id == w.End || id == w.Time }
-	op := &Sessions{Time: s.Time, Gap: s.Gap, Calls: g.calls}
+	op := &Sessions{Time: s.Time, Gap: s.Gap, Calls: g.calls, Ambiguous: w.Ambiguous}
 	out := &Relation{Bounded: s.In.Bounded, Op: op, Window: w}
 	var columns []Column
 	var values []*expr.Node

@@ -59,6 +59,10 @@ func (f *keyFinder) derive(r *Relation) [][]string {
 		}
 	case *Group:
 		return [][]string{op.Keys}
+	case *Sessions:
+		if f.all {
+			return sessionKeys(r, op)
+		}
 	case *Calc:
 		return f.ofCalc(r, op)
 	case *Join:
@@ -77,6 +81,18 @@ func (f *keyFinder) derive(r *Relation) [][]string {
 		}
 	}
 	return nil
+}
+
+// sessionKeys returns the keys of a session aggregation. The start alone is not one, because a row that is almost late can
+// extend a session to the start of one that has ended.
+func sessionKeys(r *Relation, op *Sessions) [][]string {
+	window := IDs(r.Columns[len(r.Columns)-3:])
+	start, end, time := window[0], window[1], window[2]
+	with := func(ids ...string) []string { return slices.Concat(op.Keys, ids) }
+	if op.Ambiguous {
+		return [][]string{with(time)}
+	}
+	return [][]string{with(start, end), with(end), with(time)}
 }
 
 func (f *keyFinder) ofCalc(r *Relation, op *Calc) (keys [][]string) {

@@ -11,7 +11,7 @@ type Calc struct {
 	In     *Relation
 	Where  *expr.Node   // nil keeps all rows
 	Values []*expr.Node // one per column
-	// RowKey lists the input columns that distinguish the rows of a changelog, if the calculation awaits an endpoint.
+	// RowKey lists the input columns that distinguish the rows of a changelog, if the calculation is non-deterministic.
 	RowKey []string
 }
 

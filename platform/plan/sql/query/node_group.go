@@ -12,6 +12,8 @@ type Group struct {
 	Delay int64 // how long a group stays open after the watermark has passed its time, in microseconds
 	Emit  trigger.Emit
 	TTL   int64 // milliseconds; 0 selects the TTL of the script
+	// Immediate emits a group with its first row, and leaves only its deletion to Close. Later rows must not change the result.
+	Immediate bool
 	// KeepEmpty is set if a global aggregate in streaming mode has a row even while its input is empty.
 	KeepEmpty bool
 	// OmitEmpty is set if the consumer of a global aggregate treats a missing row like the row for an empty input.

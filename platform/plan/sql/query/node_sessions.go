@@ -2,7 +2,8 @@ package query
 
 import "github.com/weirstream/weir/platform/engine/operator/window/trigger"
 
-// Sessions aggregates the rows of a key that are less than a gap apart.
+// Sessions aggregates the rows of a key that are less than a gap apart. The last three columns are the start, the end and
+// the time of the session.
 type Sessions struct {
 	In    *Relation
 	Time  string
@@ -10,6 +11,8 @@ type Sessions struct {
 	Keys  []string
 	Calls []Call
 	Emit  trigger.Emit
+	// Ambiguous is as in Window.
+	Ambiguous bool
 }
 
 // Inputs implements Op.

@@ -302,7 +302,7 @@ func (x *selection) project(s *syntax.Select, in *Relation, items []item, order 
 		}
 		return add("", sorted[i])
 	})
-	if x.depth == 1 || s.Distinct { // an outer query can turn a condition in any other column into a filter
+	if x.depth == 1 || s.Distinct || x.Options.MarksSubqueries { // an outer query can turn a condition in any other column into a filter
 		in = x.markTemporal(in, columns, values, func(string) bool { return false })
 	}
 	r := x.withFullWindow(x.calc(in, nil, columns, values))

@@ -52,6 +52,57 @@ func OrderedTemporalFilters(r *Relation, ordered bool) (filters []*TemporalFilte
 	return filters
 }
 
+// AwaitedTemporalFilters returns the temporal filters of a plan for whose end a lookup join or a sort waits.
+func AwaitedTemporalFilters(root *Relation) (filters []*TemporalFilter) {
+	collect := func(r *Relation) {
+		if op, ok := r.Op.(*TemporalFilter); ok {
+			filters = append(filters, op)
+		}
+	}
+	root.Walk(func(r *Relation) {
+		switch op := r.Op.(type) {
+		case *Versions:
+			op.Right.Walk(collect)
+		case *Rank:
+			if op.AtEnd && op.In.Changes {
+				op.In.Walk(collect)
+			}
+		}
+	})
+	return filters
+}
+
+// MarksDisturbOrder reports whether an operation that depends on the order of arrival reads marks. The change of a mark
+// inserts its row again.
+func MarksDisturbOrder(root *Relation) bool {
+	hasMarks := func(r *Relation) bool {
+		op, ok := r.Op.(*TemporalFilter)
+		return ok && len(op.Marks) > 0
+	}
+	return root.Contains(func(r *Relation) bool {
+		switch op := r.Op.(type) {
+		case *Group:
+			return slices.ContainsFunc(op.Calls, mayDependOnOrder) && op.In.Contains(hasMarks)
+		case *Rank:
+			return (op.LastWins || sortsByArrival(op.In, op.Order)) && op.In.Contains(hasMarks)
+		case *Over:
+			return sortsByArrival(op.In, op.Order) && op.In.Contains(hasMarks)
+		}
+		return false
+	})
+}
+
+func sortsByArrival(in *Relation, order []Sort) bool {
+	for _, by := range order {
+		for _, c := range origins(in, by.Column) {
+			if c.Now {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // LatestBeforeMarks prepares a query for a keyed sink, in which an appended row replaces the earlier row of its key. A
 // replaced row would be written again when one of its marks changes, so it is removed before the marks are computed. ok is
 // false if that is required, but impossible because the key is computed or rows are filtered after the marks.

@@ -20,7 +20,7 @@ func (g *groups) markTemporal(in *Relation) *Relation {
 // markTemporal replaces each condition on the current time in the values of a projection by a column that a temporal filter
 // updates, and returns the rows with these columns. nullIsFalse selects the columns that are only used as conditions.
 func (b *Binder) markTemporal(in *Relation, columns []Column, values []*expr.Node, nullIsFalse func(id string) bool) *Relation {
-	if !b.Options.Maintained || in.Window != nil {
+	if !b.Options.Maintained || in.Window != nil && !b.Options.MarksSubqueries {
 		return in
 	}
 	m := &temporalMarks{keys: temporalKeys{binder: b, ids: map[string]string{}}, known: map[string]*expr.Node{}}

@@ -3,6 +3,7 @@ package rules
 import (
 	"slices"
 
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -10,16 +11,40 @@ import (
 
 // identifyAwaitingRows sets the RowKey of each calculation that awaits an endpoint over a changelog. Its operator finds the
 // result of a retracted row by the row's content, so rows must remain distinct even if the query does not use their key.
+// The results of other non-deterministic calls are stored by the unique key of their input, so that key must remain too.
 func identifyAwaitingRows(o *Optimizer, root *query.Relation) *query.Relation {
 	return bottomUp(root, func(r *query.Relation) *query.Relation {
 		op, ok := r.Op.(*query.Calc)
-		if !ok || !op.In.Changes || o.Awaits == nil || !o.Awaits(op.Where) && !slices.ContainsFunc(op.Values, o.Awaits) {
+		if !ok || !op.In.Changes || !o.awaits(r) && !o.remembers(r, op) {
 			return r
 		}
 		c := *op
 		c.In, c.RowKey = o.withRowKey(op.In)
 		return r.With(&c)
 	})
+}
+
+func (o *Optimizer) awaits(r *query.Relation) bool {
+	return o.Awaits != nil && slices.ContainsFunc(r.Expressions(), o.Awaits)
+}
+
+// remembers reports whether a calculation is non-deterministic, and only calculations separate it from an operator that
+// emits the changes of each key in order.
+func (o *Optimizer) remembers(r *query.Relation, op *query.Calc) bool {
+	if !o.Version.Has(planversion.CallKeys) || !slices.ContainsFunc(r.Expressions(), func(n *expr.Node) bool { return !n.Pure() }) {
+		return false
+	}
+	for in := op.In; ; in = in.Op.Inputs()[0] {
+		switch from := in.Op.(type) {
+		case *query.Calc, *query.Shared:
+		case *query.Scan, *query.Group:
+			return true
+		case *query.Rank:
+			return from.Last == 1 && from.Ties == ""
+		default:
+			return false
+		}
+	}
 }
 
 // withRowKey returns columns such that rows which are equal in them are interchangeable in a retraction. The returned

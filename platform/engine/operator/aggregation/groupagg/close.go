@@ -16,8 +16,26 @@ func (o *Operator) arm(b *batch.Batch) {
 	}
 }
 
+// emitNewGroups emits the groups that a batch has created.
+func (o *Operator) emitNewGroups(b *batch.Batch) error {
+	for g, had := range o.had {
+		if had {
+			continue
+		}
+		if err := o.writeResult(b, uint32(g), o.rows.GroupMaps); err != nil {
+			return err
+		}
+		o.out.EndRow(batch.NoTime)
+	}
+	return o.emit()
+}
+
 // closeGroup emits the result of a group whose window or input has ended, and deletes the group.
 func (o *Operator) closeGroup(slot state.Slot) error {
+	if o.config.Immediate {
+		o.clearGroup(slot)
+		return nil
+	}
 	if o.config.AtEnd || o.config.Changes || o.set.Folds() {
 		acc, any := o.ctx.State.Get(slot, accumulators)
 		if !any && o.rows.Values != nil { // the slot belongs to a distinct value, not a group

@@ -154,10 +154,15 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 	if o.clock != nil {
 		o.arm(b)
 	}
-	if err := o.add(b, &o.rows); err != nil || o.clock != nil {
+	if err := o.add(b, &o.rows); err != nil {
 		return err
 	}
-	o.forget()
+	if o.config.Immediate {
+		return o.emitNewGroups(b)
+	}
+	if o.clock == nil {
+		o.forget()
+	}
 	return nil
 }
 

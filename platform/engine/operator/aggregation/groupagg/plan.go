@@ -27,6 +27,8 @@ type Config struct {
 	Closes string `json:"closes,omitempty" lineage:"column"`
 	// Delay holds back the watermark, in microseconds.
 	Delay int64 `json:"delay,omitempty"`
+	// Immediate emits the result of a window's group with its first rows instead. Later rows must not change the result.
+	Immediate bool `json:"immediate,omitempty"`
 	// Emit adds early and late results to a window.
 	Emit trigger.Emit `json:"emit,omitzero"`
 	// AtEnd emits one result per group, at the end of the input.

@@ -44,7 +44,8 @@ type Operator struct {
 
 	stopped *stoppedClock // nil unless Config.Until is set
 	applied int64         // the time up to which the timers have fired
-	ended   bool
+	ended   bool          // the result is final
+	lasting bool          // the input has ended, but timers remain
 
 	slots   []state.Slot
 	now     []int64 // by physical row
@@ -255,7 +256,15 @@ func (o *Operator) Timers(now int64) error {
 			return err
 		}
 	}
+	if o.lasting && !o.hasTimers() {
+		o.ctx.Wake()
+	}
 	return operator.Flush(o.ctx.Output, o.out)
+}
+
+func (o *Operator) hasTimers() bool {
+	_, ok := o.ctx.State.NextTimer(state.ProcessingTime)
+	return ok
 }
 
 func (o *Operator) fire(now int64) error {
@@ -333,11 +342,24 @@ func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 	return operator.Snapshot{Keyed: o.ctx.State.Freeze(), Items: []snapshot.Item{o.clockItem()}}, nil
 }
 
-// EndOfInput brings the result up to date for the last time.
+// EndOfInput brings the result up to date, for the last time unless Config.OutlastsInput is set.
 func (o *Operator) EndOfInput(int) error {
-	o.ended = true
-	return o.Timers(o.ctx.Clock())
+	err := o.Timers(o.ctx.Clock())
+	o.lasting = o.config.OutlastsInput && o.hasTimers()
+	o.ended = !o.lasting
+	return err
 }
+
+// Woken implements operator.Async. It ends the output after the last timer.
+func (o *Operator) Woken() error {
+	if o.lasting && !o.hasTimers() {
+		o.lasting, o.ended = false, true
+	}
+	return nil
+}
+
+// Status implements operator.Async.
+func (o *Operator) Status() operator.Status { return operator.Status{AwaitsTimers: o.lasting} }
 
 // Close does nothing.
 func (o *Operator) Close() error { return nil }

@@ -34,6 +34,8 @@ type IntervalConfig struct {
 	Condition   *expr.Node    `json:"condition,omitempty"`
 	// Delay holds back the output watermark by additional microseconds, for other time columns of the inputs.
 	Delay int64 `json:"delay,omitempty"`
+	// AwaitsIdle makes an idle input hold back the watermark, because earlier operators still buffer rows for it.
+	AwaitsIdle bool `json:"awaits_idle,omitempty" lineage:"tuning"`
 }
 
 func (c *IntervalConfig) schemas(l, r *schema.Schema) (pair, out *schema.Schema, err error) {
@@ -88,6 +90,7 @@ type Interval struct {
 	config IntervalConfig
 	times  [sides]int
 	marks  *trigger.Watermark
+	idle   [sides]bool // only with AwaitsIdle
 	out    *batch.Builder
 
 	slots   []state.Slot
@@ -295,7 +298,7 @@ const firingsAtOnce = 1024
 // Watermark removes the rows that can no longer match. The output watermark is delayed by the
 // length of the interval, because results can be that old.
 func (o *Interval) Watermark(input int, w element.Watermark) error {
-	merged, moved := o.marks.Update(input, w)
+	merged, moved := o.advance(input, w)
 	if !moved {
 		return nil
 	}
@@ -320,6 +323,18 @@ func (o *Interval) Watermark(input int, w element.Watermark) error {
 		merged.Time -= max(0, o.config.To, -o.config.From) + o.grace() + o.config.Delay
 	}
 	return o.ctx.Output.Watermark(merged)
+}
+
+// advance merges the watermark of an input. A join that awaits an idle input is idle itself.
+func (o *Interval) advance(input int, w element.Watermark) (merged element.Watermark, moved bool) {
+	before := o.idle
+	if o.idle[input] = o.config.AwaitsIdle && w.Status == element.Idle; o.idle[input] {
+		w.Status = element.Active
+	}
+	if merged, moved = o.marks.Update(input, w); o.idle != [sides]bool{} {
+		merged.Status = element.Idle
+	}
+	return merged, moved || o.idle != before
 }
 
 func (o *Interval) expire(number int, slot state.Slot) error {
