@@ -17,6 +17,9 @@ type failure struct{ symptom, details string }
 // knownFault is the result of a case that meets a fault which is not fixed yet, such as the limit of 4,096 bytes for a key.
 var knownFault = &failure{symptom: "known fault"}
 
+// unsupported is the result of a case whose script is rejected as the manual describes.
+var unsupported = &failure{symptom: "unsupported"}
+
 const keyLimitText = "but the limit is 4096"
 
 func failf(symptom, format string, args ...any) *failure {

@@ -8,9 +8,12 @@ import (
 	"sync"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -34,13 +37,14 @@ type edgeRows struct {
 	counts map[string]int
 	key    []int             // unique columns, or nil
 	keyOf  map[string]string // by row
+	// signedZero is set if a retraction must also repeat the sign of zero.
+	signedZero bool
 }
 
 // edgeChecker checks that watermarks do not go back within an attempt, and that at each committed barrier a retract
 // stream has no negative counts and no duplicate keys.
 type edgeChecker struct {
-	rows       map[edge]*edgeRows
-	signedZero bool // a retraction must also repeat the sign of zero
+	rows map[edge]*edgeRows
 
 	mu      sync.Mutex
 	sealed  map[uint64][]edgeChange // by checkpoint
@@ -54,7 +58,7 @@ func (c *edgeChecker) follow(g *jobgraph.Graph) {
 		for input, columns := range o.Inputs {
 			// Until the operator that remembers non-deterministic values, a retraction differs from its row.
 			if !carriesUpserts(g, stage.ID, o, input) && !strings.HasPrefix(o.ID, "remembered.") {
-				edges[edge{o.ID, columns, input}] = &edgeRows{counts: map[string]int{}, keyOf: map[string]string{}, key: uniqueKey(o)}
+				edges[edge{o.ID, columns, input}] = &edgeRows{counts: map[string]int{}, keyOf: map[string]string{}, key: uniqueKey(o), signedZero: keepsSignedZero(g, stage.ID, o, input)}
 			}
 		}
 	}
@@ -62,6 +66,14 @@ func (c *edgeChecker) follow(g *jobgraph.Graph) {
 		c.rows, c.sealed = edges, map[uint64][]edgeChange{}
 	}
 	maps.DeleteFunc(c.rows, func(e edge, _ *edgeRows) bool { return edges[e] == nil })
+}
+
+// keepsSignedZero reports whether an input has passed only operators that retract a row as they emitted it.
+func keepsSignedZero(g *jobgraph.Graph, stage jobgraph.StageID, o *jobgraph.Operator, input int) bool {
+	return !anyProducer(g, stage, o, input, func(stage jobgraph.StageID, from *jobgraph.Operator) bool {
+		passes := slices.Contains([]string{calc.Kind, changelognormalize.Kind, temporalfilter.Kind}, from.Kind)
+		return from.Kind != source.Kind && !(passes && keepsSignedZero(g, stage, from, 0))
+	})
 }
 
 // uniqueKey returns the columns that the planner has proved to be unique in the input of a view.
@@ -84,18 +96,23 @@ func carriesUpserts(g *jobgraph.Graph, stage jobgraph.StageID, o *jobgraph.Opera
 	if json.Unmarshal(o.Config, &config); o.Kind == sink.Kind && config.Mode == connector.Upsert {
 		return true
 	}
-	from := func(stage jobgraph.StageID, index int) bool {
-		o := &g.Stages[stage].Operators[index]
-		if json.Unmarshal(o.Config, &config); o.Kind == source.Kind {
+	return anyProducer(g, stage, o, input, func(stage jobgraph.StageID, from *jobgraph.Operator) bool {
+		if json.Unmarshal(from.Config, &config); from.Kind == source.Kind {
 			return config.Options.Key != ""
 		}
-		return len(o.State) == 0 && carriesUpserts(g, stage, o, 0)
-	}
+		return len(from.State) == 0 && carriesUpserts(g, stage, from, 0)
+	})
+}
+
+// anyProducer reports whether an operator that writes to an input satisfies a condition.
+func anyProducer(g *jobgraph.Graph, stage jobgraph.StageID, o *jobgraph.Operator, input int, wanted func(jobgraph.StageID, *jobgraph.Operator) bool) bool {
 	port := o.Upstream[input]
 	if port.Operator >= 0 {
-		return from(stage, port.Operator)
+		return wanted(stage, &g.Stages[stage].Operators[port.Operator])
 	}
-	return slices.ContainsFunc(g.Edges, func(e jobgraph.Edge) bool { return e.To == stage && e.Input == port.Output && from(e.From, e.Operator) })
+	return slices.ContainsFunc(g.Edges, func(e jobgraph.Edge) bool {
+		return e.To == stage && e.Input == port.Output && wanted(e.From, &g.Stages[e.From].Operators[e.Operator])
+	})
 }
 
 func (c *edgeChecker) newObserver(o *jobgraph.Operator) runtime.Observer {
@@ -127,7 +144,7 @@ func (c *edgeChecker) commit(checkpoint uint64, hasTTL bool) *failure {
 	for _, ch := range c.sealed[checkpoint] {
 		if rows := c.rows[ch.edge]; rows != nil && !hasTTL {
 			text := model.Key(ch.Row)
-			if c.signedZero {
+			if rows.signedZero {
 				text = model.Text(ch.Row)
 			}
 			if rows.counts[text]++; ch.Retracts {

@@ -24,6 +24,7 @@ var (
 	shrinkRuns  = flag.Int("shrink", 600, "the maximum number of runs that shrink a failure")
 	maxFailures = flag.Int("failures", 1, "stop after this many failures")
 	caseFiles   = flag.String("replay", "testdata/*.json", "the case files to run")
+	hangTime    = flag.Duration("hang", 3*time.Minute, "end the process if a case in virtual time runs for this long")
 	failureDir  = flag.String("save", os.TempDir(), "the directory for the case files of failures")
 )
 
@@ -60,8 +61,8 @@ func search(t *testing.T, target scenario.Target, cases, concurrency int, run ru
 			for seed, ok := next(); ok; seed, ok = next() {
 				c := scenario.Generate(seed, target, functions())
 				f := run(t, c, reach)
-				if describe(c, reach); f == knownFault {
-					reach("known fault")
+				if describe(c, reach); f == knownFault || f == unsupported {
+					reach(f.symptom)
 				} else if f != nil {
 					reach("failure")
 					report(t, target, c, f, run)
@@ -70,7 +71,8 @@ func search(t *testing.T, target scenario.Target, cases, concurrency int, run ru
 		})
 	}
 	runs.Wait()
-	t.Logf("%d cases, of which %d hit a known fault; %d of %d results are empty", reached["case"], reached["known fault"], reached["empty result"], reached["result"])
+	t.Logf("%d cases, of which %d hit a known fault and %d are unsupported; %d of %d results are empty",
+		reached["case"], reached[knownFault.symptom], reached[unsupported.symptom], reached["empty result"], reached["result"])
 	return reached
 }
 
@@ -113,15 +115,26 @@ func report(t *testing.T, target scenario.Target, c *scenario.Case, f *failure, 
 		f = again
 		return true
 	})
+	t.Error(save(target, c, f))
+}
+
+// save writes the case file of a failure, and returns its description.
+func save(target scenario.Target, c *scenario.Case, f *failure) string {
 	data, err := json.Marshal(c)
 	path := filepath.Join(*failureDir, fmt.Sprintf("%s-%d.json", targetNames[target], c.Seed))
 	if err == nil {
 		err = os.WriteFile(path, append(data, '\n'), 0o644)
 	}
 	if err != nil {
-		t.Error(err)
+		path = fmt.Sprintf("no file (%v)", err)
 	}
-	t.Errorf("seed %d, saved in %s: %s\n%s\n%s", c.Seed, path, f.symptom, f.details, summary(c))
+	return fmt.Sprintf("seed %d, saved in %s: %s\n%s\n%s", c.Seed, path, f.symptom, f.details, summary(c))
+}
+
+// reportHang ends the process. Virtual time does not advance while an operator loops, and nothing can stop that operator.
+func reportHang(c *scenario.Case) {
+	debug.SetTraceback("all")
+	panic(save(scenario.Worker, c, failf("hang", "the case has run for %v", *hangTime)))
 }
 
 var targetNames = map[scenario.Target]string{scenario.Worker: "worker", scenario.Server: "server", scenario.Reference: "reference"}
@@ -170,7 +183,7 @@ func TestCaseFiles(t *testing.T) {
 			if strings.HasPrefix(filepath.Base(path), targetNames[scenario.Server]) {
 				run = startServer(t).run
 			}
-			if f := run(t, &c, func(string) {}); f != nil {
+			if f := run(t, &c, func(string) {}); f != nil && f != unsupported {
 				t.Errorf("%s\n%s\n%s", f.symptom, f.details, summary(&c))
 			}
 		})

@@ -48,7 +48,7 @@ func (r *serverRun) compare(ev *model.Evaluator) *failure {
 		}
 		got, f := contents(q, changes)
 		if f == nil && q.Specified(ev) {
-			f = compareRows(r.names.Output(i), q.Relation.Types, got, ev.Rows(q.Relation))
+			f = compareRows(r.names.Output(i), q.Relation.Types, got, q.Rows(ev))
 		}
 		if f != nil {
 			return r.explain(f)

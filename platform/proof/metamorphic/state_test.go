@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/over"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
+	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
@@ -34,6 +35,45 @@ func (r *workerRun) checkViewKeys() *failure {
 	return nil
 }
 
+// checkRanksAreLimited requires that a top-N query without a window does not rank, and so store, all rows.
+func (r *workerRun) checkRanksAreLimited() *failure {
+	if r.c.Options.Mode != scenario.Streaming || slices.ContainsFunc(r.c.Queries, func(q scenario.Query) bool { return q.Relation.Has(model.Over) }) {
+		return nil
+	}
+	for _, o := range r.graph.Operators() {
+		var config struct {
+			Last   int64
+			Closes any
+		}
+		if json.Unmarshal(o.Config, &config); (o.Kind == over.Kind || o.Kind == rank.Kind) && config.Last == 0 && config.Closes == nil {
+			return failf("top-N without a limit", "%s", o.ID)
+		}
+	}
+	return nil
+}
+
+// dropState removes the state of all operators but sources and sinks from the last checkpoint.
+func (r *workerRun) dropState() {
+	for _, o := range r.graph.Operators() {
+		if len(o.State) > 0 && o.Kind != source.Kind && o.Kind != sink.Kind {
+			r.Last = r.Last.Without(o.ID)
+		}
+	}
+}
+
+// checkViewsExpire requires that a TTL applies to the rows of each view from which no temporal filter removes them.
+func (r *workerRun) checkViewsExpire() *failure {
+	return r.requireNoState("rows without a TTL", func(o *jobgraph.Operator) bool {
+		config := physical.As[view.Config](o)
+		for i, q := range r.c.Queries {
+			if config != nil && config.Name == names.Output(i) {
+				return r.c.Options.TTL != "" && q.KeepsRows()
+			}
+		}
+		return false
+	})
+}
+
 // checkStateIsBounded requires that operators which the watermark bounds have no state after their last window, and that
 // all state expires if the TTL applies to all of it.
 func (r *workerRun) checkStateIsBounded() *failure {
@@ -52,16 +92,21 @@ func (r *workerRun) checkStateIsBounded() *failure {
 	})
 }
 
-// deleteAllRows empties the updating table, and requires that the operators which read only that table have no state.
+// deleteAllRows empties the updating table, compares the results again, and requires that the operators which read only that
+// table have no state.
 func (r *workerRun) deleteAllRows() *failure {
 	if slices.ContainsFunc(r.c.Queries, func(q scenario.Query) bool { return q.Relation.Contains((*model.Relation).IsGlobal) }) {
 		return nil
 	}
 	for _, row := range slices.Clone(r.contents[scenario.UpdatingTable].Rows) {
-		r.publish([]model.Event{{Table: scenario.UpdatingTable, Row: row, Delete: true}})
+		r.deletions = append(r.deletions, model.Event{Table: scenario.UpdatingTable, Row: row, Delete: true})
 	}
+	r.publish(r.deletions)
 	tracer := lineage.New(r.graph, lineage.OfResults)
 	return r.settle(func() *failure {
+		if f := r.compare(); f != nil {
+			return f
+		}
 		return r.requireNoState("state remains without rows", func(o *jobgraph.Operator) bool {
 			return !slices.ContainsFunc(tracer.Upstream(o.ID), func(u *jobgraph.Operator) bool {
 				topic, _ := lineage.ConnectorOf(u).Options["topic"].(string)

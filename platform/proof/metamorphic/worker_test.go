@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"path"
-	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -45,12 +43,14 @@ type workerRun struct {
 	graph    *jobgraph.Graph
 	edges    edgeChecker
 	warnings string // of the plan
+	frozen   bool   // the plan warns that it does not maintain a condition on the current time
 
 	parallelism int
 	spelling    uint64
 	contents    []model.Contents
 	topics      map[string]*memoryTopic
 	bad         map[string]int // invalid records by topic
+	deletions   []model.Event  // that follow the steps
 
 	mu           sync.Mutex
 	destinations map[string]*memoryDestination // by topic
@@ -73,6 +73,7 @@ func runOnWorker(t *testing.T, c *scenario.Case, reached func(name string)) (f *
 		time.Sleep(maxLatency) // for the requests of the last attempt
 	}
 	if c.Options.Memory == "" {
+		defer time.AfterFunc(*hangTime, func() { reportHang(c) }).Stop()
 		synctest.Test(t, run)
 	} else { // Pebble shares channels between its users, which virtual time does not allow
 		t.Run("real time", run)
@@ -82,11 +83,6 @@ func runOnWorker(t *testing.T, c *scenario.Case, reached func(name string)) (f *
 
 func (r *workerRun) run() *failure {
 	r.createTopics()
-	r.edges.signedZero = r.c.Options.PlanVersion != 2 && !slices.ContainsFunc(r.c.Queries, func(q scenario.Query) bool {
-		return q.Relation.Contains(func(r *model.Relation) bool {
-			return r.Op != model.Scan && r.Op != model.Filter && r.Op != model.Project
-		})
-	})
 	if f := r.replan(); f != nil {
 		return f
 	}
@@ -204,36 +200,6 @@ func (r *workerRun) destination(topic string) *memoryDestination {
 	return r.destinations[topic]
 }
 
-// replan plans the queries as the next revision. Their meaning is unchanged, so all state must be kept.
-func (r *workerRun) replan() *failure {
-	before := r.graph
-	p, f := plan(r.c.Script(names, r.c.Queries, r.spelling), r.c.Options.Mode, r.parallelism, before)
-	if f != nil && r.c.HasClockColumn() && strings.Contains(f.details, "CURRENT_TIMESTAMP") {
-		return knownFault // later operations can put the column where the manual does not support it
-	}
-	if f != nil && strings.Contains(f.details, "an updating input without a unique key") {
-		return knownFault // column pruning can remove the key before a non-deterministic call
-	}
-	if f != nil {
-		return f
-	}
-	if r.c.HasClockColumn() && strings.Contains(fmt.Sprint(p.Warnings), "evaluated only when a row arrives") {
-		return knownFault // a sink accepts such a query with a warning
-	}
-	next := p.Graph
-	if before != nil {
-		for _, o := range before.Operators() {
-			if _, _, kept := next.Operator(o.ID); len(o.State) > 0 && !kept {
-				return failf("state dropped", "%s is missing after a change to\n%s", o.ID, r.c.Script(names, r.c.Queries, r.spelling))
-			}
-		}
-		r.SetGraph(next)
-	}
-	r.graph, r.warnings = next, fmt.Sprint(p.Warnings)
-	r.edges.follow(next)
-	return r.checkViewKeys()
-}
-
 func (r *workerRun) step(step scenario.Step) *failure {
 	switch step.Action {
 	case scenario.Publish:
@@ -270,6 +236,8 @@ func (r *workerRun) step(step scenario.Step) *failure {
 		r.pause(time.Duration(step.N) * time.Millisecond)
 	case scenario.Age:
 		r.pause(time.Duration(step.N) * time.Hour)
+	case scenario.Forget:
+		r.dropState()
 	}
 	if f != nil {
 		return f
@@ -288,6 +256,14 @@ func (r *workerRun) pause(d time.Duration) {
 	time.Sleep(d)
 }
 
+// timeout returns a limit in the time of the run. Real time also passes while other processes use the CPU.
+func (r *workerRun) timeout(virtual time.Duration) time.Duration {
+	if r.c.Options.Memory != "" {
+		return 4 * virtual
+	}
+	return virtual
+}
+
 func (r *workerRun) failed() *failure {
 	if failures := r.Heard().Failures; len(failures) > 0 {
 		return failf("job failed: "+generatedNames.ReplaceAllString(fmt.Sprintf("%.60v", failures[0].Err), "#"), "%v", failures[0].Err)
@@ -300,7 +276,7 @@ func (r *workerRun) await(what string, done func(workertest.Heard) bool) *failur
 		if f := r.failed(); f != nil {
 			return f
 		}
-		if time.Since(start) > stallTimeout {
+		if time.Since(start) > r.timeout(stallTimeout) {
 			return failf("stalled", "timed out waiting for %s", what)
 		}
 		time.Sleep(wait)
@@ -342,47 +318,4 @@ func (r *workerRun) drain() *failure {
 		}
 		before = written
 	}
-}
-
-// finish ends the input just after a tick, and compares the results.
-func (r *workerRun) finish() (f *failure) {
-	r.publish(r.c.SentinelEvents())
-	r.closeTopics(false)
-	if r.c.Options.Memory == "" {
-		time.Sleep(time.Until(scenario.Start.Add(3*scenario.Tick + time.Second)))
-	}
-	if r.c.Options.Sentinels {
-		if f = r.settle(r.compare); f != nil {
-			return f
-		}
-		return r.deleteAllRows()
-	}
-	r.closeTopics(true)
-	for start := time.Now(); r.c.Options.SinkRows > 0 && !r.Heard().Ended && time.Since(start) < stallTimeout; {
-		if f = r.drain(); f != nil {
-			return f
-		}
-	}
-	if f = r.await("the end of the input", func(h workertest.Heard) bool { return h.Ended }); f == nil && !r.Ephemeral {
-		f = r.checkpoint(true)
-	}
-	if f != nil {
-		return f
-	}
-	return r.compare()
-}
-
-// settle waits until a check passes twice in a row, which is required while the input has no end.
-func (r *workerRun) settle(check func() *failure) (f *failure) {
-	for start, matches := time.Now(), 0; matches < 2; r.pause(time.Second) {
-		if f = r.drain(); f != nil {
-			return f
-		}
-		if f = check(); f == nil {
-			matches++
-		} else if f == knownFault || matches > 0 || time.Since(start) > scenario.Tick/2 {
-			return f
-		}
-	}
-	return nil
 }

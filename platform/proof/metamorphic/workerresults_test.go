@@ -1,6 +1,7 @@
 package metamorphic
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -9,7 +10,9 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
+	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
 	"github.com/weirstream/weir/platform/proof/metamorphic/scenario"
@@ -24,6 +27,8 @@ func (r *workerRun) compare() *failure {
 		return f
 	}
 	ev := r.c.Evaluator(time.Now(), functions())
+	ev.Events = append(ev.Events, r.deletions...)
+	isFinished := !r.readsStream()
 	for i, q := range r.c.Queries {
 		name := names.Output(i)
 		changes := r.destination(name).written()
@@ -31,8 +36,8 @@ func (r *workerRun) compare() *failure {
 			changes = r.viewRows(name)
 		}
 		got, f := contents(q, changes)
-		if f == nil && q.Specified(ev) {
-			f = compareRows(name, q.Relation.Types, got, ev.Rows(q.Relation))
+		if isStale := q.ReadsClock() && (r.frozen || isFinished); f == nil && q.Specified(ev) && !isStale {
+			f = compareRows(name, q.Relation.Types, got, q.Rows(ev))
 		}
 		if f != nil && !(q.Approximate && strings.Contains(r.warnings, "TTL")) {
 			return f
@@ -41,7 +46,17 @@ func (r *workerRun) compare() *failure {
 			return failf("wrong order", "%.1000s", fmt.Sprint(got))
 		}
 	}
-	return r.checkStateIsBounded()
+	return cmp.Or(r.checkStateIsBounded(), r.checkViewsExpire())
+}
+
+// readsStream reports whether the job has an unbounded source. Otherwise it finishes, and its results no longer change.
+func (r *workerRun) readsStream() bool {
+	for _, o := range r.graph.Operators() {
+		if options := lineage.ConnectorOf(o).Options; o.Kind == source.Kind && options["topic"] != nil && options["bounded"] != true {
+			return true
+		}
+	}
+	return false
 }
 
 // checkDeadLetters requires one dead letter per source for each invalid record, and no others unless a row can fail.

@@ -185,7 +185,8 @@ func (p *Printer) unary(r *Relation, in source) string {
 	case TopN:
 		function := r.Kind + "() OVER (" + in.partitionBy(r.Keys) + d.order(r.Order, in.columns) + ")"
 		ranked := p.aliased("("+p.selectAll(in, function)+from+")", len(in.columns)+1)
-		return fmt.Sprintf("%s FROM %s WHERE %s <= %d", selectList(ranked.columns[:len(r.Types)]), ranked.sql, ranked.columns[len(in.columns)], r.Limit)
+		bound := fmt.Sprintf(RankBounds[r.Bound], ranked.columns[len(in.columns)], r.Limit)
+		return selectList(ranked.columns[:len(r.Types)]) + " FROM " + ranked.sql + " WHERE " + bound
 	case Sort:
 		if from += " " + d.order(r.Order, in.columns); r.Limit > 0 {
 			from += fmt.Sprintf(" LIMIT %d", r.Limit)

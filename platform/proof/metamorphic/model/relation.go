@@ -53,6 +53,8 @@ type Relation struct {
 	// 0 is unbounded.
 	Size int64 `json:",omitempty"`
 	Step int64 `json:",omitempty"` // milliseconds
+	// Bound is the index in RankBounds of the condition of a TopN.
+	Bound int `json:",omitempty"`
 }
 
 // The models of Predict, and the user-defined aggregate functions. The strict ones fail for one argument.
@@ -62,6 +64,9 @@ const (
 	Total        = "total"
 	StrictTotal  = "strict_total"
 )
+
+// RankBounds are the equivalent conditions that limit a rank. Their arguments are the rank and the limit.
+var RankBounds = []string{"%s <= %d", "%[2]d >= %[1]s", "%s < %d + 1", "%s BETWEEN 1 AND %d", "%s - 1 < %d", "CAST(%s AS INT) <= %d"}
 
 // SingleValue is the call of a Subquery that selects a column of at most one row.
 const SingleValue = "SINGLE_VALUE"
@@ -104,6 +109,11 @@ func (r *Relation) Walk(visit func(*Relation)) {
 // Contains reports whether the node or one below it satisfies a condition.
 func (r *Relation) Contains(wanted func(*Relation) bool) bool {
 	return wanted(r) || slices.ContainsFunc(r.Inputs, func(in *Relation) bool { return in.Contains(wanted) })
+}
+
+// Has reports whether the node or one below it is one of the operations.
+func (r *Relation) Has(ops ...Op) bool {
+	return r.Contains(func(r *Relation) bool { return slices.Contains(ops, r.Op) })
 }
 
 // IsGlobal reports whether the node can return an aggregate of no rows.

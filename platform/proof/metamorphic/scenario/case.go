@@ -45,6 +45,7 @@ type Options struct {
 	Sentinels bool `json:",omitempty"`
 	// Idleness selects the default policy for partitions without records, instead of waiting for them.
 	Idleness    bool   `json:",omitempty"`
+	Quiet       bool   `json:",omitempty"` // all tables become idle before the sentinels arrive
 	TTL         TTL    `json:",omitempty"`
 	Zone        string `json:",omitempty"` // the session time zone, which affects only windows
 	Lateness    bool   `json:",omitempty"`
@@ -81,6 +82,8 @@ type Query struct {
 	Relation *model.Relation
 	// Approximate is set if the TTL can make the result wrong, which the planner must then warn about.
 	Approximate bool `json:",omitempty"`
+	// Ordered is set if the rows reach an upsert sink in a defined order, so that the last row of a key replaces the others.
+	Ordered bool `json:",omitempty"`
 }
 
 // Action is what a step does.
@@ -96,6 +99,7 @@ const (
 	Sleep      Action = "sleep"      // until the next events
 	Respell    Action = "respell"    // applies the same queries with the spelling N
 	Age        Action = "age"        // stops the job for N thirds of LongTTL
+	Forget     Action = "forget"     // drops all state except that of sources and sinks, as an edit can
 	Edit       Action = "edit"       // applies Queries, with a backfill if one is required
 )
 
@@ -140,7 +144,33 @@ func (c *Case) LastQueries() []Query {
 
 // Specified reports whether exactly one result of the query is right.
 func (q Query) Specified(ev *model.Evaluator) bool {
-	return ev.Specified(q.Relation) && (q.Output != UpsertSink || isKey(ev.Rows(q.Relation), q.Key))
+	if !ev.Specified(q.Relation) || q.Output != UpsertSink {
+		return ev.Specified(q.Relation)
+	}
+	rows := ev.Rows(q.Relation)
+	if q.Ordered {
+		return isKey(q.Rows(ev), q.Key)
+	}
+	return isKey(lastRows(rows, model.Sequence(len(q.Relation.Types))), q.Key)
+}
+
+// Rows returns the contents of the query's destination.
+func (q Query) Rows(ev *model.Evaluator) []model.Row {
+	if q.Output == UpsertSink {
+		return lastRows(ev.Rows(q.Relation), q.Key)
+	}
+	return ev.Rows(q.Relation)
+}
+
+// lastRows returns the last row of each key.
+func lastRows(rows []model.Row, key []int) (last []model.Row) {
+	seen := map[string]bool{}
+	for _, row := range slices.Backward(rows) {
+		if id := model.Key(row.Pick(key)); !seen[id] {
+			seen[id], last = true, append(last, row)
+		}
+	}
+	return last
 }
 
 func isKey(rows []model.Row, columns []int) bool {
@@ -181,7 +211,7 @@ func (c *Case) ProvenKey(r *model.Relation) []int {
 			return t.Key
 		}
 	case model.Aggregate:
-		if !r.IsGlobal() && r.Inputs[0].Kind != "SESSION" { // two sessions can have the same bounds
+		if !r.IsGlobal() && (r.Inputs[0].Op != model.Window || c.Options.PlanVersion != 2) {
 			return model.Sequence(len(r.Keys))
 		}
 	case model.Filter:
@@ -189,7 +219,7 @@ func (c *Case) ProvenKey(r *model.Relation) []int {
 			return c.ProvenKey(r.Inputs[0])
 		}
 	case model.Project:
-		if c.Options.PlanVersion != 2 || !slices.ContainsFunc(r.Exprs, func(e *model.Expr) bool { return e.Contains(model.OpNow) }) {
+		if c.Options.PlanVersion != 2 || !hasClockColumn(r) {
 			return project(stream{Relation: r.Inputs[0], key: c.ProvenKey(r.Inputs[0])}, r.Exprs).key
 		}
 	case model.Join:

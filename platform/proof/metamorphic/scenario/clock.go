@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
@@ -13,41 +14,71 @@ var now = &model.Expr{Op: model.OpNow, Type: instant}
 func (g *generator) recent(due *model.Expr) *model.Expr {
 	seconds := model.Literal(bigint, g.Int64N(3)*int64(Tick.Seconds()))
 	end := model.Apply("plus seconds", instant, due, seconds)
+	age := model.Apply("seconds between", integer, due, now)
+	if g.oneIn(8) { // milliseconds, which wrap around in an INT
+		t := pick(g, integer, bigint)
+		milliseconds := model.Apply("*", t, model.Apply("cast", t, age), model.Literal(t, int64(1000)))
+		return model.Apply("<", boolean, milliseconds, model.Literal(t, seconds.Value[0].(int64)*1000))
+	}
 	return pick(g,
 		model.Apply(">", boolean, end, now),
 		model.Apply("not", boolean, model.Apply("<=", boolean, end, now)),
 		model.Apply(">=", boolean, due, model.Apply("minus seconds", instant, now, seconds)),
-		model.Apply("<", boolean, model.Apply("seconds between", integer, due, now), seconds),
+		model.Apply("<", boolean, age, seconds),
 		model.Apply("<=", boolean, model.Apply("minute", instant, now), due))
 }
 
-// temporalFilter compares a column with the current time, in a filter, a result column or an aggregate.
-func (g *generator) temporalFilter(depth int) stream {
-	s := g.stream(depth, nil)
-	due := slices.DeleteFunc(columnsOf(s.Types, instant.Equal), func(c int) bool {
-		// Other times could be between two ticks.
-		return slices.ContainsFunc(s.sample, func(row model.Row) bool {
+// dueColumns returns the times whose conditions change only at ticks.
+func dueColumns(s stream) []int {
+	return slices.DeleteFunc(columnsOf(s.Types, instant.Equal), func(c int) bool {
+		return !slices.ContainsFunc(s.sample, func(row model.Row) bool { return row[c] != nil }) || slices.ContainsFunc(s.sample, func(row model.Row) bool {
 			at, isSet := row[c].(int64)
 			return isSet && (at%Tick.Microseconds() != 0 || time.UnixMicro(at).Sub(Start).Abs() > 48*time.Hour)
 		})
 	})
-	// The result of a finished pipeline no longer changes.
-	isUnbounded := func(r *model.Relation) bool { return r.Op == model.Scan && g.c.Tables[r.Table].Form != model.Static }
-	if len(due) == 0 || !s.Contains(isUnbounded) {
-		return stream{}
+}
+
+// withClockCondition returns a stream and a condition on the current time, or a zero stream. ceases is set if no row satisfies
+// the condition permanently.
+func (g *generator) withClockCondition(depth int) (s stream, where *model.Expr, ceases bool) {
+	s = g.stream(depth, nil)
+	due, o := dueColumns(s), g.c.Options
+	isBounded := func(r *model.Relation) bool {
+		return r.Op == model.Values || r.Op == model.Scan && g.c.Tables[r.Table].Form == model.Static
+	}
+	// The condition can move to a bounded input. In plan version 2 it is not maintained there, and a TTL removes its matches.
+	if len(due) == 0 || s.Contains(isBounded) && (o.PlanVersion == 2 || o.TTL == ShortTTL) {
+		return stream{}, nil, false
 	}
 	c := s.column(pick(g, due...))
 	recent, started := g.recent(c), model.Apply("<=", boolean, c, now)
-	where := pick(g, recent, recent, recent, started, and(started, recent), model.Apply("or", boolean, g.predicate(s, 0), recent))
+	where = pick(g, recent, recent, recent, started, started, and(started, recent), model.Apply("or", boolean, g.predicate(s, 0), recent))
 	s.updating, s.time, s.window, s.ordered = true, -1, nil, false
-	switch keys := g.groupKeys(s); {
-	case g.oneIn(8):
-		return s.with(where)
-	case g.oneIn(8) && len(keys) > 0:
+	return s, where, where == recent
+}
+
+// temporalFilter compares a column with the current time, in a filter, a result column or an aggregate.
+func (g *generator) temporalFilter(depth int) stream {
+	if g.oneIn(8) {
+		return g.clockColumn(depth)
+	}
+	s, where, ceases := g.withClockCondition(depth)
+	if where == nil {
+		return s
+	}
+	if keys := g.groupKeys(s); g.oneIn(8) && len(keys) > 0 {
 		return grouped(s, keys, model.Call{Function: "COUNT", Column: -1, Filter: where})
 	}
-	s.transient = where == recent
+	s.transient = ceases
 	return s.then(model.Relation{Op: model.Filter, Where: where})
+}
+
+func (g *generator) clockColumn(depth int) stream {
+	s, where, _ := g.withClockCondition(depth)
+	if where == nil {
+		return s
+	}
+	return s.with(where)
 }
 
 // arrivalOrder keeps the first or the last row of each key by processing time.
@@ -72,11 +103,52 @@ func (g *generator) arrivalOrder(int) stream {
 	return s.then(model.Relation{Op: model.TopN, Kind: "ROW_NUMBER", Keys: keys, Order: order, Limit: 1}).retracting().only(columns)
 }
 
-// HasClockColumn reports whether a query computes a column from the current time.
-func (c *Case) HasClockColumn() bool {
-	return slices.ContainsFunc(c.Queries, func(q Query) bool {
-		return q.Relation.Contains(func(r *model.Relation) bool {
-			return slices.ContainsFunc(r.Exprs, func(e *model.Expr) bool { return e.Contains(model.OpNow) })
-		})
+func hasClockColumn(r *model.Relation) bool {
+	return slices.ContainsFunc(r.Exprs, func(e *model.Expr) bool { return e.Contains(model.OpNow) })
+}
+
+// conditions returns the expressions of a node that can read the current time.
+func conditions(r *model.Relation) []*model.Expr {
+	all := append(slices.Clone(r.Exprs), r.Where)
+	for _, c := range r.Calls {
+		all = append(all, c.Filter)
+	}
+	return slices.DeleteFunc(all, func(e *model.Expr) bool { return e == nil || !e.Contains(model.OpNow) })
+}
+
+func readsClock(r *model.Relation) bool { return len(conditions(r)) > 0 }
+
+// ReadsClock reports whether the result of a query can change as time passes.
+func (q Query) ReadsClock() bool { return q.Relation.Contains(readsClock) }
+
+// KeepsRows reports whether no condition on the current time removes rows, so that nothing exempts the result from the TTL.
+func (q Query) KeepsRows() bool {
+	return !q.Relation.Contains(func(r *model.Relation) bool {
+		return readsClock(r) && (r.Op != model.Filter || r.Where.Op != "<=" || r.Where.Args[1].Op != model.OpNow)
 	})
+}
+
+// MayFreezeClock reports whether the manual lists one of the case's conditions on the current time as unsupported. The
+// planner must then maintain the condition anyway, reject the script, or warn.
+func (c *Case) MayFreezeClock() bool {
+	unsupported := func(r *model.Relation) bool {
+		readsColumn := slices.ContainsFunc(r.Inputs, func(in *model.Relation) bool { return in.Contains(hasClockColumn) })
+		return slices.ContainsFunc(conditions(r), wraps) || slices.ContainsFunc(r.Exprs, testsClockForNull) ||
+			readsColumn && slices.ContainsFunc(r.Calls, dependsOnOrder) ||
+			c.Options.PlanVersion == 2 && (readsColumn || readsClock(r) && r.Op != model.Filter && r.Has(model.Window))
+	}
+	return slices.ContainsFunc(c.Queries, func(q Query) bool { return q.Relation.Contains(unsupported) })
+}
+
+func wraps(e *model.Expr) bool {
+	return e.Op == "*" && e.Type.Is(model.Int) && e.Contains(model.OpNow) || slices.ContainsFunc(e.Args, wraps)
+}
+
+// testsClockForNull reports whether an expression is the template of a function for the current time.
+func testsClockForNull(e *model.Expr) bool {
+	return e.Op == model.OpCall && !strings.Contains(e.Template, "$0") && strings.Contains(e.Template, " IS NULL")
+}
+
+func dependsOnOrder(c model.Call) bool {
+	return slices.Contains([]string{"ARRAY_AGG", "LISTAGG", model.SingleValue, model.Total, model.StrictTotal}, c.Function)
 }

@@ -27,7 +27,7 @@ func (g *generator) call(s stream) *model.Expr {
 	if g.calls++; t.Impure && s.updating {
 		return g.call(s)
 	}
-	g.isImpure = g.isImpure || t.Impure
+	g.isImpure, g.callsImpure = g.isImpure || t.Impure, g.callsImpure || t.Impure
 	argument := model.Apply("case", t.Argument, g.predicate(s, 0), model.Literal(t.Argument, t.Example), g.expr(s, t.Argument, 0))
 	return &model.Expr{Op: model.OpCall, Type: text, Template: t.SQL, Args: []*model.Expr{argument}}
 }

@@ -31,13 +31,15 @@ type generator struct {
 	c         *Case
 	ev        *model.Evaluator
 
+	focus         focus
 	scale         int // multiplies the number of rows and keys
 	hasBadRecords bool
 	hasHandoff    bool
 	hasLateRows   bool
-	hasLongValues bool // above the limit for keys
 	hasUDFs       bool
+	hasSessions   bool     // most windows are sessions
 	isImpure      bool     // some query calls a non-deterministic function
+	callsImpure   bool     // some query calls a built-in one, which a view can reject
 	calls         int      // of built-in functions
 	earlier       []stream // for reuse, so that queries share operators
 }
@@ -63,7 +65,7 @@ func Generate(seed uint64, target Target, functions *Functions) *Case {
 	if g.hasBadRecords, g.scale = g.oneIn(4), 1; target == Worker && g.oneIn(30) {
 		g.scale = 16 // enough for several batches, chunks and pages
 	}
-	g.c.Options, g.hasUDFs = g.options(), target != Reference && g.oneIn(4)
+	g.c.Options, g.hasUDFs = g.options(), target != Reference && g.scale == 1 && g.oneIn(4) // large changelogs make too many calls
 	events := g.tables()
 	if g.c.Options.TTL == LongTTL && !g.oneIn(4) {
 		g.c.Steps = append(g.steps(events[:len(events)/3]), Step{Action: Age, N: 4})
@@ -75,64 +77,20 @@ func Generate(seed uint64, target Target, functions *Functions) *Case {
 		return g.c
 	}
 	for len(g.c.Queries) == 0 || g.c.Options.Mode != AdHoc && len(g.c.Queries) < 3 && g.oneIn(3) {
-		s := g.root()
-		q := g.query(s)
-		if g.c.Options.TTL == ShortTTL && g.oneIn(12) {
-			q = g.approximate()
-		}
+		s, q := g.output()
 		if g.allows(s) && q.Specified(g.ev) && (g.c.Options.TTL != LongTTL || q.Output == View) {
 			g.c.Queries = append(g.c.Queries, q)
 		} else if len(g.c.Queries) == 0 {
-			g.isImpure, g.hasHandoff = false, false
+			g.isImpure, g.callsImpure, g.hasHandoff = false, false, false
 		}
 	}
 	g.c.Steps = append(g.c.Steps, g.steps(events)...)
 	return g.c
 }
 
-func (g *generator) options() Options {
-	o := Options{
-		Mode: pick(g, Streaming, Streaming, Streaming, Streaming, Streaming, Batch, AdHoc), Parallelism: pick(g, 1, 2, 2, 3),
-		Spelling: g.Uint64N(4), Wire: g.oneIn(2), FetchRows: pick(g, 0, 1, 3, 16), LoadSteps: pick(g, 0, 3, 6), Memory: pick(g, "disk", "tiny"),
-	}
-	o.LazyRestore, o.PlanVersion = g.oneIn(2), pick(g, 0, 0, 0, 2)
-	if !g.oneIn(8) {
-		o.Memory = ""
-	}
-	if g.target == Server {
-		o.Mode, o.Wire, o.FetchRows, o.Memory = Streaming, false, 0, ""
-	}
-	if o.Mode == Streaming && g.target != Reference {
-		// Without sentinels, a source could become idle while an operator buffers its rows, which then are late.
-		o.Sentinels = g.target == Server || g.oneIn(3)
-		o.Idleness = g.oneIn(2) && g.target == Worker && o.Sentinels
-		o.Lateness, o.EarlyFire = g.oneIn(10), g.oneIn(10)
-		o.TTL = pick(g, "", "", "", UnreachedTTL)
-	}
-	if g.target != Worker {
-		return o
-	}
-	if o.Mode != AdHoc && g.oneIn(5) {
-		o.SinkRows = pick(g, 4, 30) * g.scale
-	}
-	switch virtualTime := o.Mode == Streaming && o.Memory == ""; g.IntN(12) {
-	case 0:
-		o.Zone = pick(g, "Europe/Oslo", "America/St_Johns", "Australia/Lord_Howe")
-	case 1: // with several tasks, it is unspecified which rows are late
-		g.hasLateRows, o.Parallelism, o.Lateness = o.Mode == Streaming, 1, o.Mode == Streaming && g.oneIn(3)
-	case 5:
-		g.hasLongValues = true
-	case 2, 3, 4:
-		if virtualTime {
-			o.TTL = pick(g, ShortTTL, ShortTTL, LongTTL)
-		}
-	}
-	return o
-}
-
 // root returns a stream that may end with expressions that fail. Further down, the optimizer could remove them.
 func (g *generator) root() stream {
-	s := g.stream(pick(g, 1, 2, 2, 3, 3, 4), nil)
+	s := g.argumentStream(pick(g, 1, 2, 2, 3, 3, 4))
 	switch {
 	case g.c.Options.Mode == AdHoc && g.oneIn(4):
 		return g.measured(g.recursive(s))
@@ -140,7 +98,7 @@ func (g *generator) root() stream {
 		return g.measured(g.sort(s, 0))
 	case g.hasUDFs && !s.updating && g.oneIn(8):
 		return g.measured(g.predict(s, model.StrictModel))
-	case g.hasUDFs && g.oneIn(8):
+	case g.hasUDFs && g.oneIn(6):
 		return g.measured(g.strictAggregate(s))
 	case g.hasUDFs && g.oneIn(3):
 		return g.measured(s.with(g.udf(s, "strict ")))
@@ -158,34 +116,6 @@ func (g *generator) root() stream {
 		exprs = append(exprs, g.failing(s))
 	}
 	return g.measured(project(s, exprs))
-}
-
-func (g *generator) query(s stream) Query {
-	q := Query{Output: pick(g, View, View, ChangelogSink, UpsertSink), Relation: s.Relation}
-	if g.c.Options.TTL == LongTTL {
-		q.Output = View
-	}
-	switch {
-	case g.c.Options.Mode == AdHoc:
-		q.Output = Result
-	case g.c.Options.TTL == ShortTTL && q.Output == View && !s.transient:
-		q.Output = ChangelogSink
-	case !s.updating && g.oneIn(2) && g.target != Server: // an edit cannot correct an append-only sink
-		q.Output = AppendSink
-	case q.Output == View && (g.isImpure || g.hasLongValues || !slices.ContainsFunc(s.Types, model.Type.Comparable)):
-		q.Output = ChangelogSink
-	case q.Output == UpsertSink:
-		// The key only has to be unique in the final result.
-		for q.Key = s.key; q.Key == nil || g.oneIn(3); {
-			if q.Key = g.some(columnsOf(s.Types, model.Type.Comparable), 2); len(q.Key) == 0 {
-				return Query{Output: ChangelogSink, Relation: s.Relation}
-			}
-		}
-		if len(q.Key) == 0 || !isKey(s.sample, q.Key) {
-			q.Output, q.Key = ChangelogSink, nil
-		}
-	}
-	return q
 }
 
 // some returns between one and n of the items, in random order.
@@ -210,17 +140,23 @@ func (g *generator) operations() []func(depth int) stream {
 	if o.TTL == LongTTL {
 		return all
 	}
+	if g.focus == onDroppedState {
+		return []func(int) stream{g.filter, g.projection}
+	}
 	add(1, true, g.windowAggregate, g.windowAggregate, g.windowTopN, g.windowJoin, g.intervalJoin, g.timeOver, g.deduplicate, g.temporalJoin, g.lookupJoin, g.singleValue, g.windowOver)
 	add(1, g.target != Reference, g.match)
 	add(3, g.target == Server, g.handoff)
 	add(4, g.hasUDFs, g.userFunction, g.userFunction, g.nonDeterministic)
 	add(8, g.hasLateRows, g.lateRows)
 	add(8, o.Zone != "", g.windowAggregate, g.windowTopN)
-	add(8, g.hasLongValues, g.longAggregate)
-	if g.target != Server && o.Mode == Streaming && o.Memory == "" && o.Zone == "" {
+	add(8, g.hasSessions, g.windowAggregate, g.windowTopN, g.windowOver)
+	add(12, o.Quiet, g.intervalJoin, g.intervalJoin, g.windowJoin)
+	add(8, g.focus == onLongValues, g.longAggregate)
+	if g.target != Server && o.Mode == Streaming && o.Memory == "" && o.Zone == "" && !o.Quiet {
 		add(2, true, g.temporalFilter)
+		add(6, g.focus == onClock, g.temporalFilter, g.temporalFilter, g.temporalFilter, g.clockColumn, g.arrivalOrder)
 		add(1, g.target == Worker, g.arrivalOrder)
-		add(6, o.TTL == ShortTTL, g.temporalFilter, g.enrich)
+		add(6, o.TTL == ShortTTL, g.temporalFilter, g.enrich, g.mixedLifetimes)
 	}
 	return all
 }
@@ -250,6 +186,9 @@ func (g *generator) stream(depth int, wanted func(stream) bool) stream {
 		}
 		depth -= g.IntN(4) / 3
 	}
+	if g.focus == onDroppedState {
+		return g.measured(g.leaf())
+	}
 	return g.measured(g.source(0))
 }
 
@@ -262,6 +201,9 @@ func (g *generator) leaf() stream {
 	table := pick(g, 0, 0, 1, 2, 2, 2, 3, 4)
 	if g.c.Options.TTL == LongTTL {
 		return g.source(g.IntN(2))
+	}
+	if g.focus == onDroppedState {
+		return g.source(UpdatingTable)
 	}
 	if g.c.Tables[table].Form != model.External && !g.oneIn(20) {
 		return g.source(table)
@@ -277,7 +219,7 @@ func (g *generator) leaf() stream {
 func (g *generator) source(table int) stream {
 	s := g.scan(table)
 	switch {
-	case g.c.Tables[table].Late && g.oneIn(2):
+	case g.c.Tables[table].Late && !g.hasUDFs && g.oneIn(2): // CURRENT_WATERMARK cannot precede a call of an endpoint
 		return s.then(model.Relation{Op: model.OnTime, Kind: "WHERE"})
 	case g.c.Tables[table].Late || g.c.Options.TTL == LongTTL:
 		return s.only(slices.Delete(model.Sequence(len(s.Types)), model.EventTime, model.EventTime+1))

@@ -24,15 +24,21 @@ func (g *generator) tables() (events []model.Event) {
 	if g.target != Server && g.oneIn(2) {
 		forms[len(forms)-1] = model.External
 	}
+	if g.focus == onDroppedState { // the other forms require state to retract a row
+		forms[UpdatingTable] = model.Changelog
+	}
 	eventTime := model.Type{Kind: pick(g, model.Timestamp, model.TimestampLTZ), Precision: 3}
 	if g.c.Options.Zone != "" {
 		eventTime.Kind = model.TimestampLTZ
 	}
 	shared := []model.Type{g.columnType(2), g.columnType(2)} // so that tables can be joined on any type
+	if g.oneIn(8) || g.focus == onClock && g.oneIn(2) {      // state does not keep the sign of zero
+		shared[0] = double
+	}
 	for _, form := range forms {
 		t := model.Table{Form: form, Key: []int{model.ID}, Partitions: 1 + g.IntN(3), Types: []model.Type{bigint, eventTime, integer, instant}}
 		t.Types = append(t.Types, shared[0], pick(g, shared[1], g.columnType(2)), pick(g, text, text, model.Type{Kind: model.Array, Fields: []model.Type{integer}}, wide))
-		if g.hasLongValues {
+		if g.focus == onLongValues {
 			t.Types[len(t.Types)-1] = wide
 		}
 		if extra := t.Types[4]; form != model.AppendOnly && form != model.Versioned && extra.Comparable() && g.oneIn(3) {
@@ -42,6 +48,9 @@ func (g *generator) tables() (events []model.Event) {
 			t.DelayMs = pick(g, 1, 1000, 5000)
 		}
 		g.c.Tables = append(g.c.Tables, t)
+	}
+	if g.focus == onClock && g.oneIn(2) { // the order of arrival is then defined
+		g.c.Tables[0].Partitions = 1
 	}
 	if g.hasLateRows {
 		g.c.Tables[lateTable].Late, g.c.Tables[lateTable].Partitions = true, 1
@@ -105,6 +114,9 @@ func (g *generator) steps(events []model.Event) (steps []Step) {
 	actions := []Action{Checkpoint, Checkpoint, Checkpoint, Pause, Kill, Rescale, Sleep, Respell}
 	if g.target == Server {
 		actions = []Action{Checkpoint, Kill, Rescale, Sleep, Respell, Edit, Edit, Edit}
+	}
+	if g.focus == onDroppedState {
+		actions = append(actions, Forget, Forget, Forget, Forget)
 	}
 	queries := g.c.Queries
 	for portion := 1 + len(events)/pick(g, 2, 3, 6); len(events) > 0; {

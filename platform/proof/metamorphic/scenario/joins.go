@@ -141,18 +141,31 @@ func (g *generator) intervalJoin(depth int) stream {
 	upper := pick(g, model.Apply(pick(g, "<", "<="), boolean, r, shifted(l, 1)),
 		model.Apply(">", boolean, l, model.Apply("minus seconds", r.Type, r, seconds)),
 		model.Apply("<=", boolean, model.Apply("seconds between", integer, l, r), seconds))
+	if g.oneIn(5) {
+		yes, no := model.Literal(integer, int64(1)), model.Literal(integer, int64(0))
+		upper = model.Apply("=", boolean, model.Apply("case", integer, upper, yes, no), yes)
+	}
 	where, right := and(and(g.condition(p), model.Apply(pick(g, "<", "<="), boolean, l, shifted(r, 0))), upper), []*model.Relation{p.right.Relation}
 	switch n := g.IntN(8); {
 	case n < 2:
 		return combine(p.left, p.right).then(model.Relation{Op: model.Exists, Kind: pick(g, "EXISTS", "NOT EXISTS"), Inputs: right, Where: where})
-	case n == 2 && g.c.Options.Mode == Streaming:
-		return combine(p.left, p.right).then(model.Relation{Op: model.Subquery, Inputs: right, Where: where, Calls: []model.Call{{Function: "COUNT", Column: -1}}}, bigint)
+	case (n == 2 || n < 6 && g.c.Options.Quiet) && g.c.Options.Mode == Streaming:
+		return g.timedSubquery(p, where)
 	}
 	out := p.joined(g.joinKind(), g.failingCondition(p, where))
 	if out.window = nil; out.Kind == "RIGHT" || out.Kind == "FULL" {
 		out.time = -1
 	}
 	return out
+}
+
+// timedSubquery returns a scalar subquery whose condition lets the watermark complete its results.
+func (g *generator) timedSubquery(p pair, where *model.Expr) stream {
+	call := model.Call{Function: "COUNT", Column: -1}
+	if numbers := columnsOf(p.right.Types, bigint.Equal); len(numbers) > 0 && g.oneIn(2) {
+		call = model.Call{Function: pick(g, "MAX", "SUM"), Column: pick(g, numbers...)}
+	}
+	return combine(p.left, p.right).then(model.Relation{Op: model.Subquery, Inputs: []*model.Relation{p.right.Relation}, Where: where, Calls: []model.Call{call}}, bigint)
 }
 
 func (g *generator) windowJoin(depth int) stream {
@@ -165,6 +178,9 @@ func (g *generator) windowJoin(depth int) stream {
 	where := g.condition(p)
 	for i := range 2 {
 		where = and(where, model.Apply("=", boolean, p.column(p.left.window[i]), p.rightColumn(p.right.window[i])))
+	}
+	if !g.c.Options.Quiet && g.oneIn(5) { // the subquery can become a window aggregation, which buffers rows
+		return g.timedSubquery(p, where).retracting()
 	}
 	out := p.joined(g.joinKind(), where)
 	if out.Kind == "RIGHT" || out.Kind == "FULL" {

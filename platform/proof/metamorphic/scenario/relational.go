@@ -134,7 +134,7 @@ func (g *generator) topN(depth int) stream {
 
 func (g *generator) ranked(s stream, keys []int, order []model.SortKey) stream {
 	r := model.Relation{Op: model.TopN, Kind: pick(g, "ROW_NUMBER", "ROW_NUMBER", "RANK", "DENSE_RANK"), Keys: keys, Order: order, Limit: pick(g, 1, 2, 3, 10)}
-	if r.Kind != "ROW_NUMBER" {
+	if r.Bound = g.IntN(len(model.RankBounds)); r.Kind != "ROW_NUMBER" {
 		r.Order = order[:1]
 	}
 	if g.oneIn(2) {
@@ -163,7 +163,10 @@ func (g *generator) over(depth int) stream {
 
 func (g *generator) set(depth int) stream {
 	kind := pick(g, "UNION ALL", "UNION ALL", "UNION ALL", "UNION", "INTERSECT", "INTERSECT ALL", "EXCEPT", "EXCEPT ALL")
-	left, right := g.stream(depth, nil), g.stream(depth-g.IntN(2), nil)
+	return g.setOperation(kind, g.stream(depth, nil), g.stream(depth-g.IntN(2), nil))
+}
+
+func (g *generator) setOperation(kind string, left, right stream) stream {
 	if kind != "UNION ALL" {
 		columns := g.some(columnsOf(left.Types, model.Type.Comparable), 2)
 		if len(columns) == 0 {

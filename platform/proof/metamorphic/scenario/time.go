@@ -14,7 +14,7 @@ func isTimed(s stream) bool { return s.time >= 0 && !s.updating }
 func (g *generator) windowSpec(sessions bool) model.Relation {
 	r := model.Relation{Op: model.Window, Kind: pick(g, "TUMBLE", "TUMBLE", "HOP", "CUMULATE"), Size: pick[int64](g, 1, 4, 20, 60) * timeUnitMs}
 	switch {
-	case sessions && (g.oneIn(3) || g.c.Options.Zone != "" && g.oneIn(3)):
+	case sessions && (g.oneIn(3) || g.hasSessions && !g.oneIn(4)):
 		// No two rows are exactly one gap apart, because their sessions would merge only if the first had not fired.
 		r.Kind, r.Size = "SESSION", pick[int64](g, 2, 8)*timeUnitMs+timeUnitMs/2
 	case r.Kind != "TUMBLE":
@@ -84,7 +84,7 @@ func (g *generator) aggregateWindows(in stream, window model.Relation) stream {
 // perWindow applies an operation to the rows of each window, in a total order.
 func (g *generator) perWindow(depth int, apply func(s stream, keys []int, order []model.SortKey) stream) stream {
 	s := g.stream(depth, isTimed)
-	if s.window == nil && g.oneIn(2) {
+	if s.window == nil && (g.hasSessions || g.oneIn(2)) {
 		s = g.measured(g.aggregateWindows(s, g.windowSpec(true)))
 	} else if s.window == nil {
 		s = g.measured(windowed(s, g.windowSpec(false)))

@@ -19,8 +19,11 @@ const (
 	LongTTL TTL = "3 h"
 )
 
-// allows reports whether a stream has a specified result under the case's TTL.
+// allows reports whether a stream has a specified result under the case's TTL and idleness.
 func (g *generator) allows(s stream) bool {
+	if g.c.Options.Quiet && s.Contains(mergesBufferedRows) {
+		return false
+	}
 	switch g.c.Options.TTL {
 	case ShortTTL:
 		return !s.expires
@@ -28,6 +31,24 @@ func (g *generator) allows(s stream) bool {
 		return !s.Contains((*model.Relation).IsGlobal)
 	}
 	return true
+}
+
+// mergesBufferedRows reports whether an operation with several inputs reads rows that can wait for the watermark. Such rows
+// are late if their input is idle while another has advanced.
+func mergesBufferedRows(r *model.Relation) bool {
+	buffers := func(in *model.Relation) bool {
+		return in.Kind == "SESSION" || in.Has(model.Aggregate, model.Join, model.Exists, model.Subquery, model.AsOf, model.TopN, model.Over, model.Match)
+	}
+	return (len(r.Inputs) > 1 || r.Op == model.AsOf) && slices.ContainsFunc(r.Inputs, func(in *model.Relation) bool { return in.Contains(buffers) })
+}
+
+// mixedLifetimes returns the union of a changelog and an aggregation whose groups have one row each, so that their expiry does
+// not change the result.
+func (g *generator) mixedLifetimes(depth int) stream {
+	left := g.measured(g.scan(g.IntN(2)))
+	left = grouped(left, []int{model.ID, model.Group, model.Due}, model.Call{Function: "COUNT", Column: -1})
+	left.expires = false
+	return g.setOperation("UNION ALL", g.measured(left), g.stream(depth, func(s stream) bool { return s.updating }))
 }
 
 // approximate returns an aggregation of an updating table, whose rows outlive the state that they have contributed to.

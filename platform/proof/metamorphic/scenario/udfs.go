@@ -51,8 +51,16 @@ func (g *generator) udf(s stream, prefix string) *model.Expr {
 	return call
 }
 
+// argumentStream returns a stream. For functions, it is often a simple changelog, whose retractions must find their results.
+func (g *generator) argumentStream(depth int) stream {
+	if g.hasUDFs && g.oneIn(3) {
+		return g.stream(min(depth, g.IntN(2)), func(s stream) bool { return s.updating })
+	}
+	return g.stream(depth, nil)
+}
+
 func (g *generator) userFunction(depth int) stream {
-	s := g.stream(depth, nil)
+	s := g.argumentStream(depth)
 	switch call := g.udf(s, ""); {
 	case !s.updating && g.oneIn(3):
 		s = g.predict(s, model.LenientModel)
@@ -94,9 +102,9 @@ func grouped(s stream, keys []int, calls ...model.Call) stream {
 // nonDeterministic adds two columns with unique values, and uses them so that the result is right only if each call is
 // evaluated once per row.
 func (g *generator) nonDeterministic(depth int) stream {
-	s := g.stream(depth, nil)
+	s := g.argumentStream(depth)
 	n, function := len(s.Types), "ticket"
-	if (!s.updating || len(g.c.ProvenKey(s.Relation)) > 0) && g.oneIn(2) {
+	if (!s.updating || g.c.Options.PlanVersion != 2 && g.hasOrderedKey(s.Relation)) && g.oneIn(2) {
 		function = "uuid"
 	}
 	g.isImpure = true
@@ -112,4 +120,13 @@ func (g *generator) nonDeterministic(depth int) stream {
 	}
 	same := func(a, b int) *model.Expr { return model.Apply("=", boolean, s.column(a), s.column(b)) }
 	return project(s, append(s.only(model.Sequence(n)).Exprs, same(n, n), same(n, n+1)))
+}
+
+// hasOrderedKey reports whether a changelog has a key by which the results of a non-deterministic call can be stored, even
+// if a projection has removed that key.
+func (g *generator) hasOrderedKey(r *model.Relation) bool {
+	for (r.Op == model.Project || r.Op == model.Filter) && !r.Shared && !readsClock(r) {
+		r = r.Inputs[0]
+	}
+	return (r.Op == model.Scan || r.Op == model.Aggregate && r.Inputs[0].Op != model.Window) && len(g.c.ProvenKey(r)) > 0
 }

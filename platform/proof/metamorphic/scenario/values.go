@@ -64,7 +64,7 @@ func (g *generator) value(t model.Type) model.Value {
 
 func (g *generator) nonNull(t model.Type) model.Value {
 	if t.Opaque && t.Is(model.String) {
-		return strings.Repeat(pick(g, "w", "é"), pick(g, 1, 300, map[bool]int{false: 1500, true: 5000}[g.hasLongValues]))
+		return strings.Repeat(pick(g, "w", "é"), pick(g, 1, 300, map[bool]int{false: 1500, true: 5000}[g.focus == onLongValues]))
 	}
 	switch t.Kind {
 	case model.Boolean:
