@@ -206,7 +206,7 @@ func TestAViewRejectsACurrentTimeThatItCannotMaintain(t *testing.T) {
 		"SELECT city FROM sales WHERE sold_at > ALL (SELECT NOW())":                                        "this form of condition is not supported",
 		"SELECT COUNT(*) AS n" + recent + " GROUP BY TUMBLE(sold_at, INTERVAL '1' MINUTE)":                 "not a time attribute",
 		"SELECT city, TIMESTAMPDIFF(MINUTE, sold_at, NOW()) AS age FROM sales":                             "outside a supported condition",
-		"SELECT city, COUNT(CASE WHEN sold_at > NOW() THEN 1 END) OVER (ORDER BY sold_at) AS n FROM sales": "outside a supported condition",
+		"SELECT city, COUNT(CASE WHEN sold_at > NOW() THEN 1 END) OVER (ORDER BY sold_at) AS n FROM sales": "this form of condition is not supported",
 		"SELECT city FROM sales GROUP BY city, CURRENT_DATE":                                               "outside a supported condition",
 	} {
 		if _, problems := sqlfile.Parse("test", sales+"CREATE MATERIALIZED VIEW v AS "+query, nil); !strings.Contains(fmt.Sprint(problems), want) {
