@@ -31,7 +31,7 @@ const (
 	WindowRankTimes  // the window time is the only time attribute of a window top-N, even after column pruning
 	SharedOperators  // a pipeline file's aggregate, project and join run on the SQL operators
 
-	ClockColumns   // a condition on the current time is maintained in a subquery's column, and after a bounded input ends
+	ClockColumns   // a condition on the current time is maintained in a subquery's column, and delays the end of a job
 	IdleSubqueries // a subquery with time bounds or a window keeps its result if an input becomes idle
 	CallKeys       // column pruning keeps the key of a changelog for a non-deterministic call
 

@@ -60,6 +60,7 @@ type lowering struct {
 
 	functions map[string]*query.Function
 	unbounded bool // some source never ends
+	hasViews  bool
 	// inRecursion is set for the steps of a recursive term, which have no shuffle between them.
 	inRecursion bool
 }

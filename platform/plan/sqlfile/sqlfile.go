@@ -415,7 +415,7 @@ func (r *reader) finish() {
 	r.script.Once = r.options.once
 	l := &lowering{file: r.script.File, version: r.options.version, zone: r.options.zone, once: r.options.once, ttl: r.options.ttl, sources: map[*query.Table]*source{}, made: map[string]bool{}, leaves: map[query.Op]*place{}, problem: r.problem, pos: r.pos, functions: r.functions}
 	l.meter, l.merger, l.lowered = r.meter, rules.CalcMerger{}, map[*query.Relation]*place{}
-	l.observe = r.options.observer.Lowered
+	l.observe, l.hasViews = r.options.observer.Lowered, len(r.script.Views) > 0
 	l.written, l.variants = map[int]*writtenCall{}, map[string][][]int{}
 	if r.sharing.Active() {
 		l.equalValues = map[string]string{}

@@ -129,7 +129,7 @@ func (l *lowering) temporalFilter(r *query.Relation, op *query.TemporalFilter) *
 	marks := r.Columns[len(r.Columns)-len(op.Marks):]
 	out := in.with(marks)
 	c := temporalfilter.Config{Condition: in.rename(op.Condition)}
-	c.OutlastsInput = op.In.Bounded && l.unbounded && l.version.Has(planversion.ClockColumns) && !slices.Contains(l.awaitedFilters, op)
+	c.OutlastsInput = op.In.Bounded && (l.unbounded || l.hasViews) && l.version.Has(planversion.ClockColumns) && !slices.Contains(l.awaitedFilters, op)
 	for i, condition := range op.Marks {
 		c.Marks = append(c.Marks, temporalfilter.Mark{Condition: in.rename(condition), As: out.names[marks[i].ID]})
 	}

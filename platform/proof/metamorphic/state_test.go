@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/over"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
 	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
@@ -71,6 +72,18 @@ func (r *workerRun) checkViewsExpire() *failure {
 			}
 		}
 		return false
+	})
+}
+
+// checkViewsAreFinal requires that a job with a view does not finish while rows wait in a temporal filter.
+func (r *workerRun) checkViewsAreFinal() *failure {
+	hasView := slices.ContainsFunc(r.c.Queries, func(q scenario.Query) bool { return q.Output == scenario.View })
+	if !hasView || !r.Heard().Ended || r.readsStream() {
+		return nil
+	}
+	return r.requireNoState("finished with rows", func(o *jobgraph.Operator) bool {
+		config := physical.As[temporalfilter.Config](o)
+		return config != nil && !config.Changes
 	})
 }
 

@@ -28,7 +28,7 @@ func (r *workerRun) compare() *failure {
 	}
 	ev := r.c.Evaluator(time.Now(), functions())
 	ev.Events = append(ev.Events, r.deletions...)
-	isFinished := !r.readsStream()
+	isFinished := !r.readsStream() && !slices.ContainsFunc(r.c.Queries, func(q scenario.Query) bool { return q.Output == scenario.View })
 	for i, q := range r.c.Queries {
 		name := names.Output(i)
 		changes := r.destination(name).written()
@@ -46,10 +46,11 @@ func (r *workerRun) compare() *failure {
 			return failf("wrong order", "%.1000s", fmt.Sprint(got))
 		}
 	}
-	return cmp.Or(r.checkStateIsBounded(), r.checkViewsExpire())
+	return cmp.Or(r.checkStateIsBounded(), r.checkViewsExpire(), r.checkViewsAreFinal())
 }
 
-// readsStream reports whether the job has an unbounded source. Otherwise it finishes, and its results no longer change.
+// readsStream reports whether the job has an unbounded source. Without one or a view, it finishes, and its sinks no longer
+// change.
 func (r *workerRun) readsStream() bool {
 	for _, o := range r.graph.Operators() {
 		if options := lineage.ConnectorOf(o).Options; o.Kind == source.Kind && options["topic"] != nil && options["bounded"] != true {

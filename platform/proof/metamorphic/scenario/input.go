@@ -21,7 +21,7 @@ const (
 // tables generates two append-only tables and some others, and returns their events in the order of publication.
 func (g *generator) tables() (events []model.Event) {
 	forms := []model.Form{model.AppendOnly, model.AppendOnly, pick(g, model.Upserts, model.Debezium, model.Changelog), model.Versioned, model.Static}
-	if g.target != Server && g.oneIn(2) {
+	if g.target != Server && g.oneIn(2) && g.focus != onShortTTL {
 		forms[len(forms)-1] = model.External
 	}
 	if g.focus == onDroppedState { // the other forms require state to retract a row
@@ -45,7 +45,9 @@ func (g *generator) tables() (events []model.Event) {
 			t.Key = append(t.Key, 4)
 		}
 		if t.HasWatermark() {
-			t.DelayMs = pick(g, 1, 1000, 5000)
+			if t.DelayMs = pick(g, 1, 1000, 5000); g.hasSessions { // only rows that are out of order merge sessions
+				t.DelayMs = 5000
+			}
 		}
 		g.c.Tables = append(g.c.Tables, t)
 	}

@@ -72,8 +72,8 @@ func (g *generator) applyFocus(o *Options) {
 		g.hasSessions = true
 	case onLateRows: // with several tasks, it is unspecified which rows are late
 		g.hasLateRows, o.Parallelism, o.Lateness = o.Mode == Streaming, 1, o.Mode == Streaming && g.oneIn(3)
-	case onShortTTL:
-		o.TTL = ShortTTL
+	case onShortTTL: // rows would expire while they wait for the bounded table
+		o.TTL, o.LoadSteps = ShortTTL, 0
 	case onLongTTL:
 		o.TTL = LongTTL
 	case onClock:

@@ -17,17 +17,23 @@ func (o *Operator) openExpiry() {
 }
 
 // skipExpired returns the rows of the current batch without the retractions for expired groups.
-func (o *Operator) skipExpired() *aggfunc.Rows {
+func (o *Operator) skipExpired(b *batch.Batch) (*aggfunc.Rows, error) {
 	if !o.rows.Expiring {
-		return &o.rows
+		return &o.rows, nil
+	}
+	if err := o.set.RejectRetractions(&o.rows, b, o.ctx.Refuse); err != nil {
+		return nil, err
 	}
 	rows, emptied := o.set.SkipExpired(&o.rows)
-	if o.kept != nil {
-		for _, g := range emptied {
-			o.kept.Clear(g)
+	if o.kept == nil {
+		return rows, nil
+	}
+	for _, g := range emptied {
+		if err := o.set.ClearAggregates(o.kept, g); err != nil {
+			return nil, err
 		}
 	}
-	return rows
+	return rows, nil
 }
 
 // writeAfter writes the new results. The values that they are computed from then expire with their group.

@@ -184,7 +184,11 @@ func (o *Operator) update(b *batch.Batch) error {
 	if err := o.write(b, batch.UpdateBefore, o.rows.GroupMaps); err != nil {
 		return err
 	}
-	if err := o.add(b, o.skipExpired()); err != nil {
+	rows, err := o.skipExpired(b)
+	if err != nil {
+		return err
+	}
+	if err := o.add(b, rows); err != nil {
 		return err
 	}
 	if err := o.writeAfter(b); err != nil {

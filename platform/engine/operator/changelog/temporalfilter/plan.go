@@ -28,7 +28,7 @@ type Config struct {
 	Marks     []Mark     `json:"marks,omitempty"` // instead of Condition
 	// Changes is set if the input contains retractions. Rows in the result are then stored even if they never expire.
 	Changes bool `json:"changes,omitempty"`
-	// OutlastsInput keeps the result up to date after the input has ended, for a bounded input in an unbounded pipeline.
+	// OutlastsInput delays the end of the output until the last timer has fired, unless the job is ephemeral.
 	OutlastsInput bool `json:"outlasts_input,omitempty" lineage:"tuning"`
 	// Until stops the clock, in the order of key groups. It is set in a replay of another pipeline.
 	Until []Clock `json:"until,omitempty"`

@@ -345,7 +345,7 @@ func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 // EndOfInput brings the result up to date, for the last time unless Config.OutlastsInput is set.
 func (o *Operator) EndOfInput(int) error {
 	err := o.Timers(o.ctx.Clock())
-	o.lasting = o.config.OutlastsInput && o.hasTimers()
+	o.lasting = o.config.OutlastsInput && !o.ctx.Ephemeral && o.hasTimers()
 	o.ended = !o.lasting
 	return err
 }

@@ -3,6 +3,8 @@ package aggfunc
 import (
 	"crypto/sha256"
 	"encoding/binary"
+
+	"github.com/weirstream/weir/platform/record/batch"
 )
 
 // No aggregate contains a row that a UDF has rejected, so the retraction of that row must be rejected too. The group's map
@@ -22,6 +24,29 @@ func (s *Set) HasRejected(maps GroupMaps, group uint32) bool {
 	}
 	_, ok := maps.Get(group, s.rejectedPrefix())
 	return ok
+}
+
+// RejectRetractions removes the retractions of rows that were rejected in earlier batches. It must precede SkipExpired, which
+// would subtract them from their groups.
+func (s *Set) RejectRetractions(r *Rows, b *batch.Batch, refuse func(why string, b *batch.Batch, row int) error) error {
+	if !s.Folds() {
+		return nil
+	}
+	bad, err := s.retractRejected(r)
+	if err != nil || len(bad) == 0 {
+		return err
+	}
+	return s.reject(r, bad, b, refuse)
+}
+
+// ClearAggregates deletes the map of a group, except for the record of its rejected rows.
+func (s *Set) ClearAggregates(maps *StateMaps, group uint32) error {
+	rejected := Renewing{GroupMaps: maps}
+	if s.HasRejected(maps, group) {
+		rejected.Each(group, s.rejectedPrefix(), func(_, _ []byte) bool { return true })
+	}
+	maps.Clear(group)
+	return rejected.Renew()
 }
 
 func (s *Set) rejectedKey(r *Rows, i int) []byte {

@@ -340,32 +340,40 @@ func Choose(s *Set, r *Rows, b *batch.Batch, refuse func(why string, b *batch.Ba
 			return refused, err
 		}
 		refused = true
-		out := make(map[int32]bool, len(bad))
-		for _, one := range bad {
-			out[one.Row] = true
-			if err := refuse(one.Why, b, int(one.Row)); err != nil {
-				return true, err
-			}
-		}
-		kept := 0
-		for i, row := range r.Rows {
-			if out[row] {
-				if err := s.recordRejected(r, i); err != nil {
-					return true, err
-				}
-				continue
-			}
-			r.Rows[kept], r.Groups[kept] = row, r.Groups[i]
-			if r.Signs != nil {
-				r.Signs[kept] = r.Signs[i]
-			}
-			kept++
-		}
-		r.Rows, r.Groups = r.Rows[:kept], r.Groups[:kept]
-		if r.Signs != nil {
-			r.Signs = r.Signs[:kept]
+		if err := s.reject(r, bad, b, refuse); err != nil {
+			return true, err
 		}
 	}
+}
+
+// reject reports rows of r, records them in their groups, and removes them from r.
+func (s *Set) reject(r *Rows, bad []Refused, b *batch.Batch, refuse func(why string, b *batch.Batch, row int) error) error {
+	out := make(map[int32]bool, len(bad))
+	for _, one := range bad {
+		out[one.Row] = true
+		if err := refuse(one.Why, b, int(one.Row)); err != nil {
+			return err
+		}
+	}
+	kept := 0
+	for i, row := range r.Rows {
+		if out[row] {
+			if err := s.recordRejected(r, i); err != nil {
+				return err
+			}
+			continue
+		}
+		r.Rows[kept], r.Groups[kept] = row, r.Groups[i]
+		if r.Signs != nil {
+			r.Signs[kept] = r.Signs[i]
+		}
+		kept++
+	}
+	r.Rows, r.Groups = r.Rows[:kept], r.Groups[:kept]
+	if r.Signs != nil {
+		r.Signs = r.Signs[:kept]
+	}
+	return nil
 }
 
 // Prepare compiles the modules that an operator's aggregates need.
