@@ -58,6 +58,7 @@ type Tracer struct {
 	purpose Purpose
 	plan    *physical.Plan
 	known   map[physical.Port]*Stream
+	forIDs  bool
 }
 
 // New returns a tracer for a job graph.
@@ -68,6 +69,17 @@ func New(g *jobgraph.Graph, purpose Purpose) *Tracer {
 // Trace returns a tracer for a plan whose aggregations are not split into two phases.
 func Trace(p *physical.Plan, purpose Purpose) *Tracer {
 	return &Tracer{purpose: purpose, plan: p, known: map[physical.Port]*Stream{}}
+}
+
+// ForIDs returns a tracer whose lineage never changes between releases, because the IDs of new operators are derived from it.
+// That lineage describes a registry.Queued operator by its whole configuration, including the names and the order of its columns.
+func (t *Tracer) ForIDs() *Tracer {
+	if !slices.ContainsFunc(t.plan.Nodes, func(n *physical.Node) bool { return registry.Of(n.Kind).Lineage == registry.Queued }) {
+		return t
+	}
+	frozen := Trace(t.plan, t.purpose)
+	frozen.forIDs = true
+	return frozen
 }
 
 // producers returns the outputs that an operator reads, and none if the operator does not exist.
@@ -127,6 +139,8 @@ func (t *Tracer) trace(n *physical.Node, output int) *Stream {
 	switch p, projects := n.Projection(); {
 	case d.Lineage == registry.Projected && projects && output == 0 && !p.Flattens:
 		return t.projected(&p, inputs[0])
+	case d.Lineage == registry.Queued && projects && output == 0 && !t.forIDs:
+		return t.queued(n.Kind, &p, inputs[0])
 	case len(inputs) == 1 && (d.Lineage == registry.Unchanged || d.Lineage == registry.United):
 		return inputs[0]
 	case d.Lineage == registry.United:

@@ -32,6 +32,22 @@ func (t *Tracer) projected(p *native.Projection, in *Stream) *Stream {
 	return s
 }
 
+// queued returns the lineage of a projection whose results are stored. Each computed column can fail a row, so its rows depend
+// on all of them. New code applies to new rows only, so functions are identified by name.
+func (t *Tracer) queued(kind string, p *native.Projection, in *Stream) *Stream {
+	p.Functions = nil
+	s := t.projected(p, in)
+	var computed []string
+	for _, c := range p.Columns {
+		if native.PreservedColumn(c.Value) == "" {
+			computed = append(computed, s.Columns[c.Name])
+		}
+	}
+	slices.Sort(computed)
+	s.origin, s.filters = Fingerprint(kind, in.Rows(), s.Rows(), computed), nil
+	return s
+}
+
 func conjuncts(n *expr.Node) (all []*expr.Node) {
 	if n == nil {
 		return nil

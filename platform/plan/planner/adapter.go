@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
@@ -120,7 +121,7 @@ func (id *identity) adapt(n *node, now, old *described) *node {
 		}
 		holder.inputs, inputs = append(holder.inputs, from), append(inputs, *from.stream())
 	}
-	p, err := registry.Of(n.Kind).Plan(config, inputs, key)
+	p, err := planAgain(n.Kind, config, inputs, key)
 	if err != nil || encodingOf(p.State) != encodingOf(old.State) {
 		return nil
 	}
@@ -148,6 +149,14 @@ func (id *identity) adapt(n *node, now, old *described) *node {
 	}
 	n.name, n.adapts, id.nodes = "output."+old.Stored.ID, &holder, append(id.nodes, &holder)
 	return &holder
+}
+
+// planAgain plans an operator from a configuration that has been planned before.
+func planAgain(kind string, config any, inputs []native.Input, key []string) (native.Plan, error) {
+	if c, ok := config.(udf.AwaitCalcConfig); ok {
+		return planCalls(kind, udf.CalcConfig(c), inputs[0], key)
+	}
+	return registry.Of(kind).Plan(config, inputs, key)
 }
 
 // accumulatorWidth returns the size of an aggregation's accumulators, which its state descriptions do not contain.

@@ -77,18 +77,30 @@ func (l *logical) calls(n *node, in native.Input) {
 	for i := range c.Columns {
 		c.Columns[i].Value = converted(c.Columns[i].Value, callees)
 	}
-	p, err := c.Plan(in, func(*expr.Node) (expr.Callee, error) { return nil, nil })
+	out.Config = c
+	kind, key := udf.CalcKind, ""
+	if n.operator.Kind.Value == udf.AwaitCalcKind {
+		kind, key = udf.AwaitCalcKind, n.operator.Key[0].Value
+	}
+	p, err := planCalls(kind, out, in, []string{key})
 	if err != nil {
 		l.refused(n, err)
 		return
 	}
-	out.Config = p.Config.(calc.Config)
-	p.Config = out
-	kind := udf.CalcKind
-	if n.operator.Kind.Value == udf.AwaitCalcKind {
-		kind, p = udf.AwaitCalcKind, udf.PlanAwaitCalc(p, out, in, []string{n.operator.Key[0].Value})
-	}
 	n.adopt(kind, &p)
+}
+
+// planCalls plans a calc whose functions have been resolved. Only one that awaits has a key.
+func planCalls(kind string, c udf.CalcConfig, in native.Input, key []string) (native.Plan, error) {
+	p, err := c.Plan(in, func(*expr.Node) (expr.Callee, error) { return nil, nil })
+	if err != nil {
+		return p, err
+	}
+	c.Config = p.Config.(calc.Config)
+	if p.Config = c; kind == udf.AwaitCalcKind {
+		p = udf.PlanAwaitCalc(p, c, in, key)
+	}
+	return p, nil
 }
 
 func expressionsOf(c *calc.Config) []*expr.Node {

@@ -230,9 +230,10 @@ func (id *identity) matchOperators(plan *physical.Plan) {
 		id.matchAll(ready, operators, candidates, continued)
 		waiting = later
 	}
+	naming := is.ForIDs()
 	for _, n := range stateful {
 		if !continued[n] {
-			n.name = id.unused(id.freshName(n, operators[n]))
+			n.name = id.unused(id.freshName(n, describe(naming, operators[n].Node)))
 		}
 	}
 	// Remove the operators whose only readers now share another operator. Version 1 graphs can have other unread ones.

@@ -115,6 +115,7 @@ const (
 	Unchanged                // the rows are those of the input
 	United                   // the rows are those of all inputs, in any order
 	Function                 // user code, which can be replaced without losing state, computes the rows
+	Queued                   // like Projected, but the operator stores its input rows and their results
 )
 
 // External is a kind of system that an operator calls while it processes rows.

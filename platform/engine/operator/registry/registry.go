@@ -274,7 +274,7 @@ var descriptors = []Descriptor{
 		External: ExternalTable, Span: trace.Client,
 	},
 	{
-		Kind: udf.AwaitCalcKind, Description: "Filters rows and computes columns with scalar UDFs that await endpoints",
+		Kind: udf.AwaitCalcKind, Description: "Filters rows and computes columns with scalar UDFs that await endpoints", Lineage: Queued,
 		facts: fixed(Facts{Nondeterminism: []string{"a function that awaits endpoints"}, Requests: true}), awaits: udf.Awaits,
 		Origin: SQL, Plan: native.Typed(calc.Plan), Level: catalog.LevelWorkflows, ConfigLevel: decoded(awaitCalcLevel),
 		New:    func(d Deps) operator.Operator { return udf.NewAwaitCalc(d.Functions) },
