@@ -116,7 +116,7 @@ func (c *Core) advise(j *job) {
 		return
 	}
 	job := &j.p.Job
-	wanted := j.p.Desired == catalog.DesiredRunning
+	wanted := j.wanted()
 	switch job.State {
 	case catalog.JobCreated, catalog.JobStopped:
 		if wanted {
@@ -498,3 +498,7 @@ func (c *Core) all(j *job, said map[uint64]bool) bool {
 func (c *Core) missing(j *job, said map[uint64]bool) []uint64 {
 	return slices.DeleteFunc(slices.Clone(j.workers), func(epoch uint64) bool { return said[epoch] })
 }
+
+// wanted reports whether the job is to run. A request to resume a pipeline can be committed just after a backfill has replaced
+// it, and must not start a second writer of its sinks.
+func (j *job) wanted() bool { return j.p.Desired == catalog.DesiredRunning && !j.p.Succeeded }

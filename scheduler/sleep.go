@@ -150,7 +150,7 @@ func (c *Core) sound(j *job) bool {
 	if j.pending != 0 || len(j.savepoints) > 0 || c.now < j.retryAt {
 		return false
 	}
-	job, wanted := &j.p.Job, j.p.Desired == catalog.DesiredRunning
+	job, wanted := &j.p.Job, j.wanted()
 	switch job.State {
 	case catalog.JobDormant:
 		return wanted && job.Revision == j.p.Current.Number && j.rest.listens != 0 && !j.rest.news && !c.overdue(job.Last)

@@ -55,6 +55,9 @@ func (a *Agent) start(ctx context.Context, w *wish) {
 // spec reads the job graph of an attempt and the checkpoint that the attempt starts from.
 func (a *Agent) spec(ctx context.Context, w *wish) (worker.Start, error) {
 	p := w.Pipeline
+	if p.Succeeded && !p.Job.Unpublished() { // it was resumed during the cutover, and would repeat the output of its successor
+		return worker.Start{}, fmt.Errorf("start pipeline %s: a backfill has replaced it", p.Name)
+	}
 	s := worker.Start{Pipeline: catalog.Key(p.Namespace, p.Name), UID: p.UID, Born: p.Created, Attempt: p.Job.Attempt, Revision: p.Job.Revision, Regions: p.Job.Regions, Self: w.epoch, Woken: p.Job.Rests, Trial: p.OnTrial() && p.Succeeds == nil}
 	s.Storage, s.LastUsedID, s.PauseChanged = w.storage(), p.Job.LastUsedID(), a.leader.Wake
 	s.Requested = func(attempt uint64, r operator.CheckpointRequest) {

@@ -103,6 +103,9 @@ func (s *Service) desire(ctx context.Context, p *catalog.Pipeline, c *catalog.Se
 	}
 	state := s.Catalog()
 	now, ok := state.Pipeline(p.UID)
+	if ok && now.Succeeded && !p.Succeeded {
+		return nil, problem.Refuse(catalog.ErrConflict, "pipeline %s was replaced by its backfill during the request", p.Name)
+	}
 	if !ok {
 		return nil, problem.Refuse(catalog.ErrConflict, "pipeline %s was deleted concurrently", p.Name)
 	}
