@@ -42,6 +42,10 @@ func revise(t *testing.T, before *jobgraph.Graph, text string, version planversi
 	if len(problems) > 0 {
 		t.Fatalf("%v in\n%s", problems, text)
 	}
+	return editOf(before, p)
+}
+
+func editOf(before *jobgraph.Graph, p *planner.Plan) edit {
 	if before == nil {
 		return edit{Plan: p}
 	}
