@@ -140,7 +140,9 @@ tasks:
     env: {WEIR_TEST_SEED: '{{.SEED | default "random"}}'}
     cmds:
       - go test ./platform/server -count 1 -timeout 0 -run RandomEdits -args -edit-seeds {{.SEEDS | default 30}}
-      - go test ./platform/proof/optionedits -count 1 -timeout 0 -run EditedScripts -args -search {{.TIME | default "10m"}} {{.CLI_ARGS}}
+      - go test ./platform/service/pipelines/deploy -count 1 -timeout 0 -run GeneratedEdits -args -search 1m
+      - go test ./platform/proof/optionedits -count 1 -timeout 0 -run ModuleFiles -args -search 20s
+      - go test ./platform/proof/optionedits -count 1 -timeout 0 -run EditedScripts -args -concurrent 16 -search {{.TIME | default "10m"}} {{.CLI_ARGS}}
 
   test:pipelines:
     desc: 'Run generated pipelines on a worker and on a server, each for some time: task test:pipelines TIME=30m SEED=1'

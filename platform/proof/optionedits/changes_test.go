@@ -9,6 +9,7 @@ import (
 // generator draws pipelines and their changes.
 type generator struct {
 	*rand.Rand
+	theme        theme
 	destinations int // that it has named
 }
 
@@ -18,27 +19,38 @@ func pickKey[T any](g *generator, m map[string]T) string {
 	return pick(g, slices.Sorted(maps.Keys(m))...)
 }
 
+// pickFrom is like pick, but selects from the choices of a theme if there are any.
+func pickFrom(g *generator, themed []string, others ...string) string {
+	if len(themed) > 0 {
+		return pick(g, themed...)
+	}
+	return pick(g, others...)
+}
+
 func (g *generator) oneIn(n int) bool { return g.IntN(n) == 0 }
 
 // another replaces an index below n.
 func (g *generator) another(i *int, n int) { *i = (*i + 1 + g.IntN(n-1)) % n }
 
 func (g *generator) shape() string {
-	return pick(g, "copy", "group", pickKey(g, shapes), pickKey(g, shapes), pickKey(g, shapes))
+	return pickFrom(g, g.theme.shapes, "copy", "group", pickKey(g, shapes), pickKey(g, shapes), pickKey(g, shapes))
 }
 
 // addOutput adds a valid output. It chooses the sink first, so that all kinds are equally likely.
 func (g *generator) addOutput(p *pipeline, source int) {
 	g.destinations++
 	p.outputs = append(p.outputs, output{})
-	for sink, tries := pickKey(g, sinkKinds), 1; ; tries++ {
+	for sink, tries := "", 0; ; tries++ {
 		if tries%20 == 0 {
-			sink = pickKey(g, sinkKinds)
+			sink = pickFrom(g, g.theme.sinks, pickKey(g, sinkKinds))
 		}
 		p.outputs[len(p.outputs)-1] = output{
 			shape: g.shape(), sink: sink, a: source, b: g.IntN(len(p.tables)), destination: g.destinations,
 			filter: pick(g, 0, 0, g.IntN(len(filters))), value: g.IntN(2), key: g.IntN(len(keys)), size: g.IntN(len(sizes)),
-			extra: pick(g, 0, g.IntN(sinkKinds[sink].extras)), split: pick(g, 0, 0, 0, 0, 2),
+			extra: pick(g, 0, pick(g, sinkKinds[sink].extras...), pick(g, sinkKinds[sink].extras...)), split: pick(g, 0, 0, 0, 0, 2),
+		}
+		if g.theme.sharedSinks {
+			p.outputs[len(p.outputs)-1].split = 2
 		}
 		if p.isValid() {
 			return
@@ -48,13 +60,27 @@ func (g *generator) addOutput(p *pipeline, source int) {
 
 func (g *generator) newPipeline() pipeline {
 	p := pipeline{version: pick(g, 3, 3, 3, 3, 3, 3, 2, 1), parallelism: pick(g, 1, 1, 2)}
-	for i := range p.tables {
-		p.tables[i] = table{kind: pick(g, "topic", pickKey(g, sourceKinds), pickKey(g, sourceKinds)), wide: g.oneIn(2)}
-		if i > 0 && g.oneIn(3) { // such sources can share a connection
-			p.tables[i].kind = p.tables[0].kind
-		}
+	if len(g.theme.changes) > 0 { // version 1 is only upgraded
+		p.version = max(p.version, 2)
 	}
-	for g.addOutput(&p, 0); g.oneIn(2) && len(p.outputs) < 3; {
+	sources := g.theme.sources
+	if len(sources) == 0 && len(g.theme.shapes) > 0 && !slices.Contains(g.theme.shapes, "copy") {
+		sources = []string{"topic", "watched", "ordered", "files"} // the shapes require append-only input
+	}
+	for i := range p.tables {
+		t := &p.tables[i]
+		t.kind = pickFrom(g, sources, "topic", pickKey(g, sourceKinds), pickKey(g, sourceKinds))
+		if i > 0 && (g.oneIn(3) || t.kind == "cdc" && g.oneIn(2)) { // such sources can share a connection
+			t.kind = p.tables[0].kind
+		}
+		t.wide = g.oneIn(2) && !g.theme.largeValues || g.theme.inferred
+		t.inferred = t.kind == "cdc" && t.wide && (g.oneIn(2) || g.theme.inferred)
+	}
+	if g.addOutput(&p, 0); g.theme.hasView {
+		g.destinations++
+		p.outputs = append(p.outputs, output{shape: "group", sink: "view", destination: g.destinations})
+	}
+	for g.oneIn(3) && len(p.outputs) < 3 && !g.theme.hasView {
 		g.addOutput(&p, pick(g, 0, 0, 1))
 	}
 	return p
@@ -77,6 +103,7 @@ var changes = map[string]change{
 		p.tables[o.a].reordered = !p.tables[o.a].reordered
 		slices.Reverse(p.outputs)
 	}},
+	"select order":  {harmless: true, apply: func(_ *generator, _ *pipeline, o *output) { o.reordered = !o.reordered }},
 	"sink spelling": {apply: func(g *generator, _ *pipeline, o *output) { g.another(&o.spelling, 2) }},
 
 	"filter": {weight: 3, apply: func(g *generator, _ *pipeline, o *output) { g.another(&o.filter, len(filters)) }},
@@ -85,10 +112,13 @@ var changes = map[string]change{
 		g.another(&o.key, len(keys))
 		g.another(&o.size, len(sizes))
 	}},
-	"query":   {apply: func(g *generator, _ *pipeline, o *output) { o.shape = g.shape() }},
-	"union":   {weight: 2, apply: func(g *generator, p *pipeline, o *output) { o.shape, o.b = "union", g.IntN(len(p.tables)) }},
-	"source":  {apply: func(g *generator, p *pipeline, o *output) { g.another(&o.a, len(p.tables)) }},
-	"type":    {apply: func(_ *generator, p *pipeline, o *output) { p.tables[o.a].wide = true }},
+	"query":  {apply: func(g *generator, _ *pipeline, o *output) { o.shape = g.shape() }},
+	"union":  {weight: 2, apply: func(g *generator, p *pipeline, o *output) { o.shape, o.b = "union", g.IntN(len(p.tables)) }},
+	"source": {apply: func(g *generator, p *pipeline, o *output) { g.another(&o.a, len(p.tables)) }},
+	"type":   {apply: func(_ *generator, p *pipeline, o *output) { p.tables[o.a].wide = true }},
+	"path": {apply: func(_ *generator, p *pipeline, o *output) {
+		p.tables[o.a].pattern = sourceKinds[p.tables[o.a].kind].files
+	}},
 	"delay":   {apply: func(_ *generator, p *pipeline, o *output) { p.tables[o.a].longDelay = !p.tables[o.a].longDelay }},
 	"ttl":     {apply: func(_ *generator, p *pipeline, _ *output) { p.ttl = !p.ttl }},
 	"version": {apply: func(_ *generator, p *pipeline, _ *output) { p.version = 3 }},
@@ -107,28 +137,49 @@ var changes = map[string]change{
 		g.destinations++
 		o.destination = g.destinations
 	}},
-	"writers":     {weight: 2, apply: func(_ *generator, _ *pipeline, o *output) { o.split += o.split / 2 }},
-	"sink column": {weight: 2, ofSchema: true, apply: func(g *generator, _ *pipeline, o *output) { g.another(&o.extra, len(extraColumns)) }},
-	"sink key":    {ofSchema: true, apply: func(_ *generator, _ *pipeline, o *output) { o.longKey = !o.longKey }},
+	"writers": {weight: 2, apply: func(_ *generator, _ *pipeline, o *output) { o.split += o.split / 2 }},
+	"sink column": {weight: 2, ofSchema: true, apply: func(g *generator, _ *pipeline, o *output) {
+		if o.sink != "keyed iceberg" || o.extra == 0 { // the table keeps a required column
+			o.extra = pick(g, sinkKinds[o.sink].extras...)
+		}
+	}},
+	"nested field": {ofSchema: true, apply: func(_ *generator, _ *pipeline, o *output) {
+		if o.extra == narrowRow {
+			o.extra = wideRow
+		}
+	}},
+	"sink key": {ofSchema: true, apply: func(_ *generator, _ *pipeline, o *output) { o.longKey = !o.longKey }},
 }
 
 // revise returns the pipeline after one or two changes, and their names.
-func (g *generator) revise(before pipeline) (after pipeline, names []string) {
+func (g *generator) revise(before pipeline, excluded ...string) (after pipeline, names []string) {
 	var weighted []string
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
 		weighted = append(weighted, slices.Repeat([]string{name}, max(changes[name].weight, 1))...)
 	}
 	after = before
-	for wanted := pick(g, 1, 1, 2); len(names) < wanted; {
+	for wanted, tries := pick(g, 1, 1, 2), 0; len(names) < wanted; tries++ {
 		next, name := after, pick(g, weighted...)
-		if next.outputs = slices.Clone(after.outputs); before.version == 1 { // it detects fewer changes
+		next.outputs = slices.Clone(after.outputs)
+		if tries < 10 { // the changes of the theme may not apply
+			name = pickFrom(g, g.theme.changes, name)
+		}
+		if before.version == 1 { // it detects fewer changes
 			name, wanted = "version", 1
 		}
-		changes[name].apply(g, &next, &next.outputs[g.IntN(len(next.outputs))])
+		changed := g.IntN(len(next.outputs))
+		if g.theme.hasView {
+			changed = 0
+		}
+		changes[name].apply(g, &next, &next.outputs[changed])
 		// A sink cannot return in the revision that removes it.
-		if next.isValid() && (name == "nothing" || next.script() != after.script()) && (name != "former output" || len(names) == 0) {
+		if next.isValid() && (name == "nothing" || next.script() != after.script()) && (name != "former output" || len(names) == 0) && !slices.Contains(excluded, name) {
 			after, names = next, append(names, name)
 		}
+	}
+	if i := slices.IndexFunc(after.outputs, isView); g.theme.hasView && before.version > 1 && i >= 0 {
+		g.another(&after.outputs[i].value, len(values)) // so that the other changes are part of a backfill
+		names = append(names, "value")
 	}
 	for i := range after.outputs {
 		o := &after.outputs[i]

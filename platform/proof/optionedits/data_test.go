@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -24,8 +23,8 @@ type row struct {
 }
 
 const (
-	firstID    = 102 // all IDs have three digits, and id % 3 is the source
-	largeValue = 3_000_000_000
+	firstID    = 102           // all IDs have three digits, and id % 3 is the source
+	largeValue = 3_000_000_000 // plus the source
 	hour       = 3600
 )
 
@@ -34,20 +33,26 @@ func (r row) timestamp() string {
 }
 
 // feed adds a round of input to the unbounded sources.
-func (c *scriptCase) feed() {
+func (c *scriptCase) feed() { c.feedPadded(0) }
+
+// feedPadded is like feed, but adds rows that no query selects to the file of the first source.
+func (c *scriptCase) feedPadded(padding int) {
 	c.exec(filepath.Join(c.dir, "rounds.db"), fmt.Sprintf("CREATE TABLE IF NOT EXISTS rounds (side INTEGER PRIMARY KEY, turn INT); REPLACE INTO rounds VALUES (1, %d)", c.rounds))
-	for source, t := range c.current.tables {
+	for source, t := range slices.Backward(c.current.tables[:]) {
 		if c.rounds == 0 || !sourceKinds[t.kind].isBounded {
-			c.write(source, c.nextRows(source))
+			c.write(source, c.nextRows(source), map[int]int{0: padding}[source])
 		}
 	}
 	c.rounds++
 }
 
+// idOf returns the ID of a row in the next round.
+func (c *scriptCase) idOf(source, index int) int { return firstID + 3*(9*c.rounds+index) + source }
+
 // nextRows returns rows in the current hour, a row that closes their windows, and two rows in the next hour.
 func (c *scriptCase) nextRows(source int) (rows []row) {
-	for i, at := range []int{60, 85, 110, 135, 160, 185, hour / 2, hour + 5, hour + 30} {
-		r := row{id: firstID + 3*(9*c.rounds+i) + source, k: c.IntN(4), v: 1 + c.IntN(8), x: c.IntN(3), time: c.rounds*hour + at}
+	for i, at := range []int{60, 80, 100, 120, 140, 160, hour / 2, hour + 5, hour + 30} {
+		r := row{id: c.idOf(source, i), k: c.IntN(4), v: 1 + c.IntN(8), x: c.IntN(3), time: c.rounds*hour + at}
 		switch keyed := sourceKinds[c.current.tables[source].kind].keyed; {
 		case i == 0:
 			r.k, r.v = 0, 1 // it passes all filters
@@ -55,8 +60,8 @@ func (c *scriptCase) nextRows(source int) (rows []row) {
 			r.k = -1
 		case keyed && c.rounds > 0 && c.oneIn(2):
 			r.id, r.deleted = firstID+3*(1+c.IntN(9*c.rounds-1))+source, c.oneIn(3)
-		case !keyed && c.hasLargeValues && c.oneIn(6):
-			r.v = largeValue
+		case !keyed && c.hasLargeValues && (i == 1 || c.oneIn(8)):
+			r.v = largeValue + source
 		}
 		rows = append(rows, r)
 	}
@@ -68,7 +73,7 @@ func (c *scriptCase) nextRows(source int) (rows []row) {
 	return rows
 }
 
-func (c *scriptCase) write(source int, rows []row) {
+func (c *scriptCase) write(source int, rows []row, padding int) {
 	name, kind := c.expand(sourceName(source)), c.current.tables[source].kind
 	var lines, statements string
 	request := &weirv1.PublishRequest{Topic: name}
@@ -79,6 +84,9 @@ func (c *scriptCase) write(source int, rows []row) {
 			value, statement = "", fmt.Sprintf("DELETE FROM %s WHERE id = %d;", name, r.id)
 		}
 		lines, statements = lines+value+"\n", statements+statement
+		if r.k < 0 {
+			lines += strings.Repeat(fmt.Sprintf(`{"k":-1,"ts":%q}`+"\n", r.timestamp()), padding)
+		}
 		request.Records = append(request.Records, &weirv1.Record{Key: fmt.Append(nil, r.id), Value: []byte(value)})
 	}
 	switch {
@@ -100,38 +108,11 @@ func (c *scriptCase) ensureTopic(name string) {
 	c.created[name] = true
 }
 
-// changeHistory makes the first source differ from what the pipeline has read, so that reading it again gives other rows.
-func (c *scriptCase) changeHistory() {
-	name, t := c.expand(sourceName(0)), c.current.tables[0]
-	switch file := filepath.Join(c.dir, name, fmt.Sprint(firstID)); {
-	case t.kind == "cdc" && !t.wide: // the change becomes a dead letter, and a new snapshot lacks the row
-		invalid := c.rows[firstID]
-		invalid.v = largeValue
-		c.write(0, []row{invalid})
-		c.afterBackfill = func() { c.rows[firstID] = invalid }
-		c.await(func() (bool, string) {
-			letters, err := c.pipelines.ListDeadLetters(c.t.Context(), connect.NewRequest(&weirv1.ListDeadLettersRequest{Name: c.name}))
-			return err == nil && strings.Contains(letters.Msg.String(), fmt.Sprint(largeValue)), "the dead letter"
-		})
-	case sourceKinds[t.kind].files && !sourceKinds[t.kind].isBounded && c.oneIn(3):
-		c.check(os.Remove(file))
-	case sourceKinds[t.kind].files: // the size stays the same
-		text, err := os.ReadFile(file)
-		c.check(err)
-		c.addFile(name, filepath.Base(file), strings.Replace(string(text), fmt.Sprint(firstID), "999", 1))
-	case t.kind != "cdc" && c.fallsAsleep(): // it has read all records
-		for _, maxBytes := range []uint64{300, 0} {
-			_, err := c.topics.UpdateTopic(c.t.Context(), connect.NewRequest(&weirv1.UpdateTopicRequest{Name: name, MaxBytes: &maxBytes}))
-			c.check(err)
-		}
-	}
-}
-
 // expected returns the rows that SQLite computes for an output, in the format of read.
 func (c *scriptCase) expected(o output) []string {
 	sql := "CREATE TABLE input (id INT, k INT, v INT, x INT, ts INT);"
 	for _, r := range c.rows {
-		isOpen := shapes[o.shape].timed && r.time >= c.rounds*hour
+		isOpen := shapes[o.shape].timed && !sourceKinds[c.current.tables[o.a].kind].isBounded && r.time >= c.rounds*hour
 		if r.k >= 0 && !isOpen && (r.v <= math.MaxInt32 || c.current.tables[r.id%3].wide) {
 			sql += fmt.Sprintf("INSERT INTO input VALUES (%d, %d, %d, %d, %d);", r.id, r.k, r.v, r.x, r.time)
 		}

@@ -26,13 +26,10 @@ import (
 	"github.com/weirstream/weir/platform/server"
 )
 
-const (
-	timeout    = time.Minute
-	concurrent = 8
-)
+const timeout = time.Minute
 
 // capturing limits the cases that use replication slots, of which the database has few.
-var capturing = make(chan struct{}, 3)
+var capturing = make(chan struct{}, 4)
 
 func TestMain(m *testing.M) {
 	code := m.Run()
@@ -96,13 +93,13 @@ func TestAnEditedPipelineEqualsAFreshOne(t *testing.T) {
 	rand.New(rand.NewPCG(testseed.Next(t), 0)).Shuffle(len(cases), func(i, j int) { cases[i], cases[j] = cases[j], cases[i] })
 	api := startServer(t)
 	var running sync.WaitGroup
-	slots := make(chan struct{}, concurrent)
+	slots := make(chan struct{}, *concurrent)
 	for _, c := range cases[:testseed.Size(3, len(cases))] {
 		slots <- struct{}{}
 		running.Go(func() {
 			defer func() { <-slots }()
 			t.Run(c.connector+" "+c.kind+" "+c.option, func(t *testing.T) {
-				c.t, c.clients, c.dir = t, api, t.TempDir()
+				c.t, c.clients, c.search, c.dir = t, api, new(search), t.TempDir()
 				c.run()
 			})
 		})
@@ -111,13 +108,14 @@ func TestAnEditedPipelineEqualsAFreshOne(t *testing.T) {
 }
 
 type clients struct {
+	url       string
 	topics    weirv1connect.TopicServiceClient
 	pipelines weirv1connect.PipelineServiceClient
 	sql       weirv1connect.QueryServiceClient
 }
 
 func startServer(t *testing.T) clients {
-	s, err := server.Start(context.WithoutCancel(t.Context()), server.Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0", LogBytes: 2 << 30, LetterBytes: 1 << 20, Slots: 8 * concurrent, Log: slog.New(slog.DiscardHandler)})
+	s, err := server.Start(context.WithoutCancel(t.Context()), server.Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0", LogBytes: 2 << 30, LetterBytes: 1 << 20, Slots: 8 * *concurrent, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,6 +125,7 @@ func startServer(t *testing.T) clients {
 		t.Fatal(err)
 	}
 	return clients{
+		s.URL(),
 		weirv1connect.NewTopicServiceClient(http.DefaultClient, s.URL()),
 		weirv1connect.NewPipelineServiceClient(http.DefaultClient, s.URL()),
 		weirv1connect.NewQueryServiceClient(http.DefaultClient, s.URL()),
@@ -137,6 +136,7 @@ func startServer(t *testing.T) clients {
 type testCase struct {
 	clients
 	t         *testing.T
+	search    *search
 	name, dir string
 	db        *postgrestest.Server
 }
@@ -263,19 +263,6 @@ func (c *testCase) settled(run string) bool {
 	return p.GetAsleepSince() != nil || p.GetRunningRevision() == p.GetRevision() && (p.GetState() == "running" || p.GetState() == "finished")
 }
 
-func (c *testCase) await(condition func() (met bool, what string)) {
-	c.t.Helper()
-	for start := time.Now(); ; time.Sleep(100*time.Millisecond + time.Since(start)/10) {
-		met, what := condition()
-		if met {
-			return
-		}
-		if time.Since(start) > timeout {
-			c.t.Fatalf("timed out waiting for %s\n%v", what, c.pipelinesOf(c.name))
-		}
-	}
-}
-
 func (c *testCase) deletePipelines(prefix string) {
 	c.await(func() (bool, string) {
 		var err error
@@ -289,6 +276,7 @@ func (c *testCase) deletePipelines(prefix string) {
 }
 
 func (c *testCase) cleanUp() {
+	c.search = new(search) // it must complete even after a failure
 	c.deletePipelines(c.name)
 	list, err := c.topics.ListTopics(c.t.Context(), connect.NewRequest(&weirv1.ListTopicsRequest{}))
 	c.check(err)

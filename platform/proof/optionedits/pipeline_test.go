@@ -31,8 +31,8 @@ type sinkKind struct {
 	options        [2]string
 	keyed, appends bool
 	topic          bool
-	shared         bool // several sinks can write to it
-	extras         int  // how many of extraColumns it supports
+	shared         bool  // several sinks can write to it
+	extras         []int // the extraColumns that it supports
 }
 
 func both(options string) [2]string { return [2]string{options, options} }
@@ -40,19 +40,19 @@ func both(options string) [2]string { return [2]string{options, options} }
 var (
 	sqliteSink   = [2]string{"'connector' = 'sqlite', 'path' = '$DIR/$NAME.db', 'table' = 'o'", "'connector' = 'sqlite', 'path' = '$DIR/./$NAME.db', 'table' = 'O'"}
 	postgresSink = [2]string{"'connector' = 'postgres', 'create_table' = 'true', 'table' = '$NAME', " + postgresLogin, "'connector' = 'postgres', 'create_table' = 'true', 'table' = 'public.$NAME', " + postgresLogin}
-	icebergSink  = [2]string{"'connector' = 'iceberg', 'path' = '$DIR/$NAME'", "'connector' = 'iceberg', 'path' = '$DIR/$NAME/'"}
+	icebergSink  = [2]string{"'connector' = 'iceberg', 'add_columns' = 'true', 'commit_interval' = '0s', 'path' = '$DIR/$NAME'", "'connector' = 'iceberg', 'add_columns' = 'true', 'commit_interval' = '0s', 'path' = '$DIR/$NAME/'"}
 )
 
 var sinkKinds = map[string]sinkKind{
-	"view":            {extras: len(extraColumns)},
-	"keyed topic":     {options: both("'connector' = 'topic', 'topic' = '$NAME'"), keyed: true, topic: true, shared: true, extras: len(extraColumns)},
-	"changelog topic": {options: both("'connector' = 'topic', 'topic' = '$NAME', 'format' = 'changelog-json'"), topic: true, extras: len(extraColumns)},
-	"topic":           {options: both("'connector' = 'topic', 'topic' = '$NAME'"), appends: true, topic: true, extras: len(extraColumns)},
-	"changelog files": {options: both("'connector' = 'file', 'path' = '$DIR/$NAME/', 'format' = 'changelog-json', 'roll_interval' = '10 ms'"), extras: len(extraColumns)},
-	"keyed sqlite":    {options: sqliteSink, keyed: true, shared: true, extras: 1},
-	"sqlite":          {options: sqliteSink, appends: true, extras: 1},
-	"keyed postgres":  {options: postgresSink, keyed: true, shared: true, extras: 2},
-	"keyed iceberg":   {options: icebergSink, keyed: true, extras: 1},
+	"view":            {extras: allExtras},
+	"keyed topic":     {options: both("'connector' = 'topic', 'topic' = '$NAME'"), keyed: true, topic: true, shared: true, extras: allExtras},
+	"changelog topic": {options: both("'connector' = 'topic', 'topic' = '$NAME', 'format' = 'changelog-json'"), topic: true, extras: allExtras},
+	"topic":           {options: both("'connector' = 'topic', 'topic' = '$NAME'"), appends: true, topic: true, extras: allExtras},
+	"changelog files": {options: both("'connector' = 'file', 'path' = '$DIR/$NAME/', 'format' = 'changelog-json', 'roll_interval' = '10 ms'"), extras: allExtras},
+	"keyed sqlite":    {options: sqliteSink, keyed: true, shared: true, extras: []int{0}},
+	"sqlite":          {options: sqliteSink, appends: true, extras: []int{0}},
+	"keyed postgres":  {options: postgresSink, keyed: true, shared: true, extras: []int{0, 1}},
+	"keyed iceberg":   {options: icebergSink, keyed: true, extras: []int{0, narrowRow, narrowRow, wideRow}},
 }
 
 // extraColumns are the forms of a further column e, which repeats v.
@@ -62,7 +62,12 @@ var extraColumns = []struct{ sqlType, value, read string }{
 	{"STRING NOT NULL", "COALESCE(CAST(v AS STRING), '')", "CAST(e AS BIGINT)"},
 	{"ROW<a BIGINT> NOT NULL", "CAST(ROW(v) AS ROW<a BIGINT>)", "e.a"},
 	{"ROW<a BIGINT, b BIGINT>", "CAST(ROW(n, v) AS ROW<a BIGINT, b BIGINT>)", "e.b"},
+	{"ROW<a BIGINT, b BIGINT> NOT NULL", "CAST(ROW(n, v) AS ROW<a BIGINT, b BIGINT>)", "e.b"},
 }
+
+const narrowRow, wideRow = 3, 5 // in extraColumns
+
+var allExtras = []int{0, 1, 2, 3, 4, 5}
 
 // shape is a query of the inputs $A and $B.
 type shape struct {
@@ -100,8 +105,10 @@ var shapes = map[string]shape{
 		sql:       "SELECT l.id + 1000 * g.turn AS k, 1 AS n, $V AS v FROM $A AS l JOIN rounds FOR SYSTEM_TIME AS OF l.now AS g ON g.side = SIGN(l.id)",
 		reference: copyRows, insertsOnly: true,
 	},
-	"model": {sql: "SELECT id AS k, CAST(one AS INT) AS n, $V AS v FROM ML_PREDICT(TABLE $A, MODEL slow, DESCRIPTOR(s))", reference: copyRows, insertsOnly: true},
-	"clock": {sql: windowed("TUMBLE(TABLE $A, DESCRIPTOR(now), INTERVAL '1' SECOND)", "MIN(id)"), reference: copyRows, insertsOnly: true},
+	"model":        {sql: "SELECT id AS k, CAST(one AS INT) AS n, $V AS v FROM ML_PREDICT(TABLE $A, MODEL slow, DESCRIPTOR(s))", reference: copyRows, insertsOnly: true},
+	"awaited":      {sql: "SELECT id AS k, 1 AS n, awaited($V) AS v FROM $A", reference: copyRows},
+	"awaited rows": {sql: "SELECT id AS k, 1 AS n, $V AS v FROM awaited_rows(TABLE $A)", reference: copyRows, insertsOnly: true},
+	"clock":        {sql: windowed("TUMBLE(TABLE $A, DESCRIPTOR(now), INTERVAL '1' SECOND)", "MIN(id)"), reference: copyRows, insertsOnly: true},
 	"tumble": {
 		sql:       windowed("TUMBLE(TABLE $A, DESCRIPTOR(ts), "+interval+")", "HOUR(window_start) * 60 + MINUTE(window_start)"),
 		reference: "SELECT ts / $SIZE * $SIZE / 60 AS k, COUNT(*) AS n, SUM($V) AS v FROM $A GROUP BY 1", timed: true,
@@ -115,6 +122,12 @@ var shapes = map[string]shape{
 		reference: copyRows, timed: true,
 	},
 	"over": {sql: fmt.Sprintf(overRows, interval), reference: fmt.Sprintf(overRows, "$SIZE"), timed: true},
+}
+
+// functions are declared in the scripts that call them.
+var functions = []string{
+	"awaited(n BIGINT) RETURNS BIGINT LANGUAGE WASM AS 'functions#awaited'",
+	"awaited_rows RETURNS TABLE (id BIGINT, v BIGINT, x BIGINT) LANGUAGE WASM AS 'functions#awaited_rows'",
 }
 
 // The parts of a query. The last filter fails for some rows, for which it is NULL in SQLite.
@@ -131,6 +144,8 @@ type table struct {
 	renamed, reordered bool
 	wide               bool // v is a BIGINT. Otherwise, large values are dead letters
 	longDelay          bool
+	inferred           bool // the columns of a CDC table are not declared. It is then wide
+	pattern            bool // the path of its files ends with a wildcard
 }
 
 // output is a query and its destination. Its integers are indexes.
@@ -140,7 +155,7 @@ type output struct {
 	filter, value, key, size int
 	destination              int
 	spelling, extra          int
-	longKey                  bool
+	longKey, reordered       bool
 	split                    int  // if it is not 0, two sinks write the rows, divided by k modulo this number
 	unspecified              bool // it is append-only, and has received the rows of several queries or of a part of the input
 }
@@ -167,6 +182,7 @@ func (p *pipeline) reads(source int, by func(output) bool) bool {
 }
 
 func anyOutput(output) bool { return true }
+func isView(o output) bool  { return o.sink == "view" }
 func isTimed(o output) bool { return shapes[o.shape].timed }
 
 // isValid reports whether all queries suit their sources and sinks.
@@ -175,12 +191,13 @@ func (p *pipeline) isValid() bool {
 		query, sink := shapes[o.shape], sinkKinds[o.sink]
 		for _, i := range o.sources() {
 			source := sourceKinds[p.tables[i].kind]
-			if source.keyed && (query.insertsOnly || query.timed || sink.appends) || source.isBounded && (query.timed || o.shape == "clock") {
+			if source.keyed && (query.insertsOnly || query.timed || sink.appends) ||
+				source.isBounded && o.shape == "clock" || query.timed && source.isBounded != sourceKinds[p.tables[o.a].kind].isBounded {
 				return true
 			}
 		}
 		return query.updates && sink.appends || o.shape == "union" && o.a == o.b || o.shape == "random" && o.sink == "view" ||
-			o.shape == "clock" && (!sink.appends || p.reads(o.a, isTimed)) || o.extra >= sink.extras || o.split > 0 && !sink.shared ||
+			o.shape == "clock" && (!sink.appends || p.reads(o.a, isTimed)) || !slices.Contains(sink.extras, o.extra) || o.split > 0 && !sink.shared ||
 			p.version == 1 && (o.split > 0 || o.shape == "recent" || o.shape == "unmatched")
 	})
 }
@@ -224,6 +241,12 @@ func (p *pipeline) declare(source int) string {
 		columns = append(columns, "WATERMARK FOR ts AS ts - INTERVAL '"+map[bool]string{false: "1", true: "2"}[t.longDelay]+"' MINUTE")
 	}
 	options := strings.ReplaceAll(sourceKinds[t.kind].options, "$NAME", sourceName(source))
+	if t.pattern {
+		options = strings.Replace(options, "/'", "/*'", 1)
+	}
+	if t.inferred {
+		return fmt.Sprintf("CREATE TABLE %s WITH (%s);\n", p.tableName(source), options)
+	}
 	return fmt.Sprintf("CREATE TABLE %s (%s) WITH (%s);\n", p.tableName(source), strings.Join(columns, ", "), options)
 }
 
@@ -233,17 +256,21 @@ func (p *pipeline) script() string {
 	for _, o := range p.outputs {
 		add("CREATE VIEW a%d AS SELECT * FROM %s WHERE k >= 0 AND %s", o.destination, p.tableName(o.a), filters[o.filter])
 		b := fmt.Sprintf("(SELECT * FROM %s WHERE k >= 0)", p.tableName(o.b))
-		query := "SELECT CAST(k AS INT) AS k, CAST(n AS BIGINT) AS n, v"
+		names, selected := []string{"k", "n", "v"}, []string{"CAST(k AS INT) AS k", "CAST(n AS BIGINT) AS n", "v"}
 		if o.extra > 0 {
-			query += ", " + extraColumns[o.extra].value + " AS e"
+			names, selected = append(names, "e"), append(selected, extraColumns[o.extra].value+" AS e")
 		}
-		switch query += " FROM (" + o.query(shapes[o.shape].sql, fmt.Sprint("a", o.destination), b) + ")"; {
+		if o.reordered && (o.sink == "view" || o.split > 0) {
+			slices.Reverse(selected)
+		}
+		switch query := "SELECT " + strings.Join(selected, ", ") + " FROM (" + o.query(shapes[o.shape].sql, fmt.Sprint("a", o.destination), b) + ")"; {
 		case o.sink == "view":
 			add("CREATE MATERIALIZED VIEW %s AS %s", o.name(), query)
 		case o.split > 0:
 			add("CREATE VIEW q%d AS %s", o.destination, query)
 			for i, comparison := range []string{"=", "<>"} {
-				add("CREATE TABLE o%d_%d %s; INSERT INTO o%[1]d_%[2]d SELECT * FROM q%[1]d WHERE MOD(k, %[4]d) %[5]s 0", o.destination, i, o.definition(), o.split, comparison)
+				add("CREATE TABLE o%d_%d %s; INSERT INTO o%[1]d_%[2]d SELECT %[6]s FROM q%[1]d WHERE MOD(k, %[4]d) %[5]s 0",
+					o.destination, i, o.definition(), o.split, comparison, strings.Join(names, ", "))
 			}
 		default:
 			add("CREATE TABLE o%d %s; INSERT INTO o%[1]d %[3]s", o.destination, o.definition(), query)
@@ -256,6 +283,11 @@ func (p *pipeline) script() string {
 	}
 	for i := range p.tables {
 		sql += p.declare(i)
+	}
+	for _, f := range functions {
+		if name, _, _ := strings.Cut(f, "("); strings.Contains(statements.String(), strings.Fields(name)[0]+"(") {
+			sql += "CREATE FUNCTION " + f + " WITH ('endpoint.api.url' = '$MODEL');\n"
+		}
 	}
 	return sql + "CREATE TABLE rounds (side INT, turn INT) WITH ('connector' = 'sqlite', 'path' = '$DIR/rounds.db', 'table' = 'rounds');\n" +
 		"CREATE MODEL slow INPUT (s STRING) OUTPUT (one STRING) WITH ('provider' = 'openai', 'model' = 'm', 'endpoint' = '$MODEL/chat/completions');\n" +
