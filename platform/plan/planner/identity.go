@@ -144,7 +144,7 @@ func (id *identity) matchSources(g *jobgraph.Graph) {
 	}
 	renamed := func(n *node, old *jobgraph.Operator) bool {
 		was, is := lineage.ConnectorOf(old), sources[n]
-		return was.Location() == is.Location() && lineage.Fingerprint(was.Options["start"]) == lineage.Fingerprint(is.Options["start"]) &&
+		return was.Location() == is.Location() && was.Settings().Text("start") == is.Settings().Text("start") &&
 			(id.has(planversion.StateIdentity) || is.Kind == connectors.Values)
 	}
 	for _, matches := range []func(*node, *jobgraph.Operator) bool{sameName, renamed} {
