@@ -13,6 +13,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planversion"
@@ -53,11 +54,16 @@ func TestGeneratedEditsAreClassifiedByTheirMeaning(t *testing.T) {
 
 // misclassification describes how the comparison of two revisions contradicts the meaning of an edit, or returns "".
 func misclassification(before *jobgraph.Graph, e edit, dimension string, isChange bool, affects func(*result) bool) string {
-	if reason := changedSourceMode(before, e.Graph); reason != "" {
-		if isChange {
-			return ""
+	for _, now := range e.Graph.Operators() {
+		_, was, existed := before.Operator(now.ID)
+		if !existed || now.Kind != source.Kind {
+			continue
 		}
-		return reason
+		if reason := changedSourceMode(was, now, unknownProgress); reason != "" && isChange {
+			return ""
+		} else if reason != "" {
+			return reason
+		}
 	}
 	for _, c := range e.changes {
 		if !isChange && c.GetKind() != weirv1.StateChange_KIND_KEPT {
