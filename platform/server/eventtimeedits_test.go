@@ -65,18 +65,13 @@ func TestRandomEditsEmitEachEventTimeResultOnce(t *testing.T) {
 }
 
 func editEventTimeAtRandom(t *testing.T, seed int) {
-	const edits, longDelay, resumeTime = 4, 2, 150 * time.Millisecond
+	const edits, longDelay = 4, 2
 	e, r := startEditing(t, "events", "quiet", "rates"), rand.New(rand.NewPCG(uint64(seed), 3))
 	s := &timedScript{database: filepath.Join(e.dir, "timed.db"), delay: longDelay * (seed % 2), parallelism: 1 + seed%2, factor: 2}
 	start, events := time.Date(2020, 1, 1, 0, 30, 0, 0, time.UTC), 0
-	var written time.Time
 	write := func() {
 		e.publish("events", 0, `{"id":%d,"k":1,"ts":"%s"}`, events, start.Add(time.Duration(events)*time.Hour).Format(time.DateTime))
-		// The first event after an idle period is late if the watermark of the next one overtakes it in another task.
-		if time.Since(written) > resumeTime {
-			time.Sleep(resumeTime)
-		}
-		events, written = events+1, time.Now()
+		events++
 	}
 	writeOld := func() { e.publish("quiet", 0, `{"id":0,"k":2,"ts":"2020-01-01 00:00:00"}`) } // it changes no result
 	e.publish("rates", 1, `{"k":1,"rate":1,"ts":"2020-01-01 00:00:00"}`)

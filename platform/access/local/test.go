@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/fetch"
@@ -114,7 +115,7 @@ func (t *test) services() runtime.Services {
 		Log:   quiet(t.options.Log),
 		Clock: func() time.Time { return t.clock },
 		NewState: func(op *jobgraph.Operator, _ runtime.Groups) (state.Backend, error) {
-			d, err := runtime.Descriptors(op)
+			d, err := registry.States(op)
 			if err != nil {
 				return nil, err
 			}

@@ -130,9 +130,8 @@ func (t *Task) wireInputs() {
 		t.local[c] = t.open[in]
 		t.open[in]++
 	}
-	for input, channels := range t.open {
+	for _, channels := range t.open {
 		t.merger = append(t.merger, element.NewMerger(channels))
-		t.merger[input].Replicas = t.spec.Replicated[input]
 	}
 }
 
@@ -216,31 +215,6 @@ func takeFeedback(items []snapshot.Item) (own, feedback []snapshot.Item) {
 		}
 	}
 	return own, feedback
-}
-
-// Descriptors says what a backend has to keep for an operator.
-func Descriptors(op *jobgraph.Operator) ([]state.Descriptor, error) {
-	var out []state.Descriptor
-	for _, s := range op.State {
-		d := state.Descriptor{Name: s.Name, Form: state.Single, TTLMs: s.TTLMs}
-		switch s.Form {
-		case "hosted":
-			d.Form, d.Paged = state.Entries, pagedKinds[op.Kind]
-		case jobgraph.InPanes:
-			d.Form, d.Width = state.InPanes, s.Width
-		}
-		switch {
-		case s.TTLMs == 0:
-		case s.TTLOn == "read_write":
-			d.TTLOn = state.TTLOnReadWrite
-		case s.TTLOn == "write" || s.TTLOn == "":
-			d.TTLOn = state.TTLOnWrite
-		default:
-			return nil, fmt.Errorf("state %s: unknown ttl_on value %q", s.Name, s.TTLOn)
-		}
-		out = append(out, d)
-	}
-	return out, nil
 }
 
 // Keyed says whether an operator owns keyed state.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/engine/runtime/runtimetest"
 	"github.com/weirstream/weir/platform/engine/worker/workertest"
@@ -65,7 +66,7 @@ func direct(w *runtimetest.World, own func() operator.Operator) runtime.Services
 			return w.NewOperator(kind)
 		},
 		NewState: func(op *jobgraph.Operator, _ runtime.Groups) (state.Backend, error) {
-			d, err := runtime.Descriptors(op)
+			d, err := registry.States(op)
 			if err != nil {
 				return nil, err
 			}

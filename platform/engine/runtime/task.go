@@ -27,8 +27,6 @@ type TaskSpec struct {
 	Inbox  *local.Inbox // nil for a source
 	Inputs []int        // channel of the inbox -> input of the stage
 	Edges  []EdgeSpec
-	// Replicated is set, by input of the stage, if its channels carry the same watermarks. It can be nil.
-	Replicated map[int]bool
 }
 
 // EdgeSpec is an outgoing edge and the sending ends to its target tasks.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -239,7 +240,7 @@ func (w *Worker) loadPiece(ctx context.Context, a *ahead, p *aheadPart, op *jobg
 	}
 	a.expiry.Reset(aheadLimit) // the state can be large
 	if p.backend == nil {
-		descriptors, err := runtime.Descriptors(op)
+		descriptors, err := registry.States(op)
 		if err != nil {
 			return false, err
 		}

@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
-	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/local"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/remote"
@@ -23,7 +22,7 @@ import (
 // and to those of other workers.
 func newRegion(j *Job, s Start, g jobgraph.Region) (*region, error) {
 	r := &region{job: j, index: g.Index, start: s, lastCommit: s.RestoredFrom, published: map[uint64]int{}}
-	r.watermarks = source.NewTracker(s.Graph, g, s.peers(g))
+	r.watermarks = registry.NewWatermarkTracker(s.Graph, g, s.peers(g))
 	r.ctx, r.cancel = context.WithCancel(j.ctx)
 	if err := r.wire(g); err != nil {
 		r.cancel()
@@ -44,7 +43,6 @@ func (r *region) wire(g jobgraph.Region) error {
 	letters, final := sink.DeadLetterConfig(s.Graph), registry.SourcesOfFinalResults(s.Graph)
 	for _, i := range g.Stages {
 		stage := &s.Graph.Stages[i]
-		replicated := s.Graph.ReplicatedWatermarks(stage.ID)
 		for task := range stage.Parallelism {
 			if !s.here(task) {
 				continue
@@ -55,7 +53,7 @@ func (r *region) wire(g jobgraph.Region) error {
 			}
 			spec := runtime.TaskSpec{
 				Job:   runtime.Job{Pipeline: s.Pipeline, PipelineUID: s.UID, Born: s.Born, Attempt: s.Attempt, Doubt: s.Doubt, Trial: s.Trial, PreviousConfigs: s.PreviousConfigs, Ephemeral: s.Ephemeral, DeadLetters: letters, FeedsFinalResult: final},
-				Stage: stage, Index: task, Inbox: w.inboxes[i][task], Inputs: w.inputs[i][task], Edges: edges, Replicated: replicated,
+				Stage: stage, Index: task, Inbox: w.inboxes[i][task], Inputs: w.inputs[i][task], Edges: edges,
 			}
 			r.tasks = append(r.tasks, runtime.NewTask(spec, r.services(), r))
 			r.inboxes = append(r.inboxes, spec.Inbox)
@@ -270,7 +268,7 @@ func (r *region) services() runtime.Services {
 
 // newState opens an operator's backend, filled from the checkpoint.
 func (r *region) newState(op *jobgraph.Operator, groups runtime.Groups) (state.Backend, error) {
-	descriptors, err := runtime.Descriptors(op)
+	descriptors, err := registry.States(op)
 	if err != nil {
 		return nil, err
 	}

@@ -5,9 +5,6 @@ package element
 type Merger struct {
 	inputs []Watermark
 	out    Watermark
-	// Replicas is set if all inputs carry the same watermarks, each with its own delay. An idle input then still holds back
-	// the time, because it only lags behind an active one, and the rows that precede its next watermark are not late.
-	Replicas bool
 }
 
 // NewMerger merges n inputs, all active and without a watermark yet.
@@ -55,9 +52,7 @@ func (m *Merger) conclude() Watermark {
 			least = min(least, in.Time)
 		case Idle:
 			idle++
-			if most = max(most, in.Time); m.Replicas {
-				least = min(least, in.Time)
-			}
+			most = max(most, in.Time)
 		case Finished:
 			// A finished input promises nothing more to come and holds nothing back.
 		}
@@ -65,8 +60,6 @@ func (m *Merger) conclude() Watermark {
 	switch {
 	case active > 0:
 		return Watermark{Time: least, Status: Active}
-	case idle > 0 && m.Replicas:
-		return Watermark{Time: least, Status: Idle}
 	case idle > 0:
 		return Watermark{Time: most, Status: Idle}
 	default:

@@ -61,24 +61,3 @@ func TestAMergedWatermarkNeverRunsBackNorPassesAnActiveInputThatNeverSlept(t *te
 		}
 	}
 }
-
-// One task has resumed and become idle again, while its replica has not yet forwarded the rows before time 30.
-func TestAnIdleReplicaHoldsBackTheTimeUntilItCatchesUp(t *testing.T) {
-	m := NewMerger(2)
-	m.Replicas = true
-	for i, step := range []struct {
-		input    int
-		in, want Watermark
-	}{
-		{0, Watermark{Time: 10, Status: Idle}, Watermark{Time: MinTime}},
-		{1, Watermark{Time: 10, Status: Idle}, Watermark{Time: 10, Status: Idle}},
-		{1, Watermark{Time: 30}, Watermark{Time: 10}},
-		{1, Watermark{Time: 30, Status: Idle}, Watermark{Time: 10, Status: Idle}},
-		{0, Watermark{Time: 30}, Watermark{Time: 30}},
-		{0, Watermark{Time: 30, Status: Idle}, Watermark{Time: 30, Status: Idle}},
-	} {
-		if got, _ := m.Update(step.input, step.in); got != step.want {
-			t.Errorf("step %d: got %+v, want %+v", i, got, step.want)
-		}
-	}
-}

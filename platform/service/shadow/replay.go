@@ -107,7 +107,7 @@ func (p *replay) restores(o *jobgraph.Operator) bool {
 }
 
 func (p *replay) newState(o *jobgraph.Operator, groups runtime.Groups) (state.Backend, error) {
-	descriptors, err := runtime.Descriptors(o)
+	descriptors, err := registry.States(o)
 	if err != nil {
 		return nil, err
 	}

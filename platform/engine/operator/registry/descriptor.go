@@ -65,6 +65,11 @@ type Descriptor struct {
 	Messages MessageRole
 	// UserState is set if user code declares the operator's states, so that they can change with that code.
 	UserState bool
+	// EventTime is set if the operator assigns windows or waits for the watermark. Sources then do not become idle by default.
+	EventTime bool
+	// Paged is set if the operator holds only a bounded number of a key's entries at a time, or reserves memory for them.
+	// Its collections can therefore stay on disk; see state.Descriptor.Paged.
+	Paged bool
 	// Queryable is set if clients query the operator's state, which therefore exists before the first row.
 	Queryable bool
 	// facts returns the result of FactsOf. It is nil if the kind declares none.

@@ -93,7 +93,7 @@ func (s *simulation) start(parallelism, workers int) {
 		g.Stages[0].Operators = append(g.Stages[0].Operators, jobgraph.Operator{ID: fmt.Sprint(source), Kind: Kind, Config: json.RawMessage(s.config)})
 	}
 	for range workers {
-		s.trackers = append(s.trackers, NewTracker(g, g.Regions()[0], workers-1))
+		s.trackers = append(s.trackers, NewTracker(g, g.Regions()[0], workers-1, TimeUse{Native: true}))
 	}
 	s.merger = element.NewMerger(len(s.logs) * parallelism)
 	for source, partitions := range s.logs {

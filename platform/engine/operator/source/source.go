@@ -116,6 +116,7 @@ type Operator struct {
 	ahead    uint64 // rows that were too far ahead of the clock
 	growth   growth
 	idleness *idleness               // nil: splits become idle after a timeout
+	resume   resumeHold              // with such a timeout
 	tracker  *operator.SourceTracker // nil: the source's progress is not shared
 	compared int64                   // when the splits were compared last
 	inform   *informer               // nil: the source has nobody to tell
@@ -318,6 +319,7 @@ func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	if o.log != nil {
 		o.log.barrier(b)
 	}
+	o.resume.barrier(o, b.ID)
 	silence := int64(0)
 	if p := o.idleness; p != nil && p.merged() && len(o.splits) > 0 && !o.Done() {
 		silence, out.WakeAt = p.silence, p.wakeAt(o.ctx.Clock())

@@ -18,7 +18,7 @@ func (o *Operator) passWatermark() error {
 	} else if w.Status == element.Active && o.idleAtBounds() {
 		w.Status = element.Idle
 	}
-	if w == o.passed || w.Status == element.Finished {
+	if w = o.resume.limit(o, w); w == o.passed || w.Status == element.Finished {
 		return nil
 	}
 	o.passed = w
@@ -48,6 +48,9 @@ func (o *Operator) NextTimer(_, next int64) int64 {
 			return min(next, p.checked+adoptEvery)
 		}
 		return next
+	}
+	if o.resume.until != 0 {
+		next = min(next, o.resume.until)
 	}
 	for _, s := range o.splits {
 		if at, tires := o.idleAt(s); tires {
@@ -87,7 +90,7 @@ func (o *Operator) CanSleep() bool {
 	case element.Finished:
 		return true
 	case element.Idle:
-		return o.watched()
+		return o.passed.Status == element.Idle && o.watched() // the watermark may still be held
 	}
 	if len(o.splits) == 0 {
 		return true

@@ -33,7 +33,7 @@ type timedOperator struct {
 func timedOperators(g *jobgraph.Graph, counterpart func(id string) string) (all []timedOperator) {
 	hasEventTime := map[string]bool{}
 	for _, region := range g.Regions() {
-		for id := range source.NewTracker(g, region, 0).Sources {
+		for id := range registry.NewWatermarkTracker(g, region, 0).Sources {
 			hasEventTime[id] = true
 		}
 	}
