@@ -55,10 +55,11 @@ tasks:
       - sh .ci/precommit.sh {{.BASE}}
 
   test:
-    desc: Run the checks, install the test dependencies and run all tests
+    desc: Run the checks, install the test dependencies and run all tests at full size
     cmds:
       - task: checks
-      - task: test:all
+      - WEIR_TEST_SIZE=full go tool task test:all
+      - task: test:poison
 
   nightly:
     desc: Run the long suites with fresh seeds, the tests with third-party tools and the arm64 tests, and report coverage

@@ -28,5 +28,5 @@ for module in $(git ls-files go.mod '*/go.mod' | grep -v testdata | xargs -n 1 d
     # shellcheck disable=SC2086 # one word per package
     (cd "$module" && "$lint" run --allow-serial-runners --config "$root/.golangci.yml" --new-from-rev "$since" --timeout 60m "$@" $packages) || wrong=1
 done
-[ -n "${LINT_DIRECTORIES:-}" ] || go vet -tags light ./platform/cmd/weir || wrong=1 # the README's first command
+[ -n "${LINT_DIRECTORIES:-}" ] || go build -tags light -o /dev/null ./platform/cmd/weir || wrong=1 # the README's first command
 exit $wrong

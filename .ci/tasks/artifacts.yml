@@ -106,7 +106,7 @@ tasks:
     desc: 'Record the data, job graphs and public surface of a release in .ci/released: task compat:record COMMIT=…'
     requires: {vars: [COMMIT]}
     cmds:
-      - go test ./platform/proof/compat -count 1 -timeout 60m -run 'TestRecord(Data|Surface)' -args -record {{.COMMIT}}
+      - go test ./platform/proof/compat -count 1 -timeout 60m -run 'TestRecord(Data|Graphs|Surface)' -args -record {{.COMMIT}}
 
   compat:store:
     desc: Regenerate platform/proof/compat/testdata/stored with the released versions

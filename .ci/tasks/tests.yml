@@ -3,7 +3,7 @@ version: '3'
 
 tasks:
   test:all:
-    desc: Install the test dependencies and run all tests, without the checks
+    desc: Install the test dependencies and run the tests of CI, without the checks
     cmds:
       - task: test:dependencies
       - task: test:parallel
@@ -34,7 +34,6 @@ tasks:
   test:prebuild:
     internal: true
     cmds:
-      - nice -n 19 go build -tags weirpoison {{.POISONED_PACKAGES}}
       - CGO_ENABLED=1 nice -n 19 go list -race -deps -test -export {{.CONCURRENT_PACKAGES}} >/dev/null
 
   # Most of these steps use one CPU, so the two lists run concurrently.
@@ -46,7 +45,6 @@ tasks:
     internal: true
     cmds:
       - task: test:fuzz
-      - task: test:poison
       - task: test:race
       - task: test:sdk
       - task: test:release
@@ -63,10 +61,9 @@ tasks:
 
   test:go:
     desc: Run the Go tests of the platform
-    env: {WEIR_TEST_SIZE: full}
     cmds:
       # The tests mostly wait, so run one more package than there are CPUs, and start the slowest first.
-      # The check task runs go vet.
+      # The linter includes go vet.
       - go tool gotestsum --format-hide-empty-pkg -- -vet=off -p {{add numCPU 1}} -timeout 60m {{.CLI_ARGS}} ./platform/proof/... ./...
 
   test:sql:

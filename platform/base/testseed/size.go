@@ -1,6 +1,9 @@
 package testseed
 
-import "os"
+import (
+	"os"
+	"testing"
+)
 
 // SizeVariable is the environment variable that selects the size of randomized tests. The full suite sets it to "full".
 const SizeVariable = "WEIR_TEST_SIZE"
@@ -11,4 +14,12 @@ func Size(quick, full int) int {
 		return full
 	}
 	return quick
+}
+
+// SkipUnlessFull skips a long test outside the full suite.
+func SkipUnlessFull(t testing.TB) {
+	t.Helper()
+	if Size(0, 1) == 0 {
+		t.Skipf("the test is long, and runs only with %s=full", SizeVariable)
+	}
 }

@@ -92,16 +92,10 @@ func TestReleasedPipelinesKeepTheirJobGraphs(t *testing.T) {
 	eachCommit(t, releasedCommits(t), comparePipelineGraphs)
 }
 
-// readGraphs decodes the job graphs that a release planned, from its recording if there is one.
+// readGraphs decodes the job graphs that a release planned, from its recording.
 func readGraphs(t *testing.T, commit, name string, into any) {
 	t.Helper()
-	var text []byte
-	var err error
-	if slices.Contains(recordedReleases(t), commit) {
-		text, err = readCompressed(recording(commit, name+".zst"))
-	} else {
-		text, err = os.ReadFile(filepath.Join(released(t, commit).dir, name))
-	}
+	text, err := readCompressed(recording(commit, name+".zst"))
 	if err == nil {
 		err = json.Unmarshal(text, into)
 	}

@@ -43,17 +43,25 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func TestRecordData(t *testing.T) {
+func TestRecordGraphs(t *testing.T) {
 	commit := releaseToRecord(t)
-	if commit == firstRelease || commit == secondRelease {
-		t.Skip("this release is built in every run")
+	names := []string{"graphs.json"}
+	if commit != firstRelease {
+		names = append(names, "sqlgraphs.json")
 	}
-	r := released(t, commit)
-	for _, name := range []string{"graphs.json", "sqlgraphs.json"} {
-		text, err := os.ReadFile(filepath.Join(r.dir, name))
+	for _, name := range names {
+		text, err := os.ReadFile(filepath.Join(released(t, commit).dir, name))
 		must(t, err)
 		must(t, writeCompressed(recording(commit, name+".zst"), text))
 	}
+}
+
+func TestRecordData(t *testing.T) {
+	commit := releaseToRecord(t)
+	if commit == firstRelease || commit == secondRelease {
+		t.Skip("this release lacks the features that are recorded")
+	}
+	r := released(t, commit)
 	for _, store := range objectStores {
 		t.Run(store, func(t *testing.T) { recordServer(t, r, store, recording(commit, store+".tar.zst")) })
 	}

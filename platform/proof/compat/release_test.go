@@ -1,7 +1,7 @@
 // Package compat tests today's code against the released versions, whose commits are listed in .ci/released: the data
 // they stored, the job graphs they planned, the modules their SDKs built and their clients must keep working. Each
-// release is built from the repository's history. Data that releases wrote is also stored in testdata, so that it is
-// tested without building them.
+// release is built from the repository's history, but only in the full suite. Their job graphs and data that they wrote
+// are also stored in testdata, so that CI tests those without building them.
 package compat
 
 import (
@@ -18,6 +18,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/proof/e2e"
 	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
@@ -103,8 +104,8 @@ func eachSQLRelease(t *testing.T, test func(*testing.T, *release)) {
 // released returns a release and builds it on first use. If the clone lacks the commit, the test is skipped, or fails in CI.
 func released(t *testing.T, commit string) *release {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("-short: released versions are not built")
+	if !*allReleases && *record == "" && !*store {
+		testseed.SkipUnlessFull(t) // building a release takes minutes
 	}
 	root, err := e2e.Root()
 	if err != nil {
