@@ -32,7 +32,7 @@ const (
 // quadratic contains the dimensions in which each step lists the columns of all steps before it, or optimizes them again. They end
 // at a limit of a few hundred joins, operators or levels.
 var quadratic = map[string]bool{
-	"joins": true, "interval joins": true, "outer joins": true, "joins by commas": true, "scalar subqueries": true, "OVER functions": true,
+	"joins": true, "interval joins": true, "outer joins": true, "joins by commas": true, "scalar subqueries": true,
 	"nested IN subqueries": true, "nested scalar subqueries": true,
 }
 

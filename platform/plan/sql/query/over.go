@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -29,6 +30,7 @@ type over struct {
 	at        *syntax.Call
 	fn        string
 	window    string // equal for functions over one window
+	signature string // equal for equal calls
 	id        string
 	typ       sqltype.Type
 	partition []*expr.Node
@@ -66,8 +68,9 @@ func (x *selection) over(c *syntax.Call) *expr.Node {
 	x.frame(&o, w)
 	o.window += "|" + w.Frame
 	x.arguments(&o)
-	for _, known := range x.overs { // a repeated call
-		if known.text() == o.text() {
+	o.signature = o.text()
+	for i := range x.overs { // a repeated call
+		if known := &x.overs[i]; known.signature == o.signature {
 			return expr.Column(known.id, known.typ)
 		}
 	}
@@ -377,9 +380,10 @@ func (x *selection) windowed(in *Relation, window string) *Relation {
 		}
 	}
 	var results []Column
+	in, computed := x.withArguments(in, all)
 	column := func(n *expr.Node) string {
-		if n == nil {
-			return ""
+		if id, ok := computed[n]; ok || n == nil {
+			return id
 		}
 		var ids []string
 		in, ids = x.keyed(in, []*expr.Node{n})
@@ -397,6 +401,28 @@ func (x *selection) windowed(in *Relation, window string) *Relation {
 	}
 	op.In = in
 	return x.split(in, op, results)
+}
+
+// withArguments computes the arguments of window functions in one calculation, and returns their columns. Earlier plan
+// versions have a calculation for each argument instead.
+func (x *selection) withArguments(in *Relation, all []*over) (*Relation, map[*expr.Node]string) {
+	if !x.Options.PlanVersion.Has(planversion.BoundedRewrites) {
+		return in, nil
+	}
+	var values []*expr.Node
+	for _, o := range all {
+		for _, n := range []*expr.Node{o.arg, o.otherwise, o.filter} {
+			if n != nil && n.Op != expr.OpColumn {
+				values = append(values, n)
+			}
+		}
+	}
+	in, ids := x.keyed(in, values)
+	computed := map[*expr.Node]string{}
+	for i, n := range values {
+		computed[n] = ids[i]
+	}
+	return in, computed
 }
 
 // settled holds back the rows of a changelog until the end of the input, in batch mode.

@@ -130,7 +130,7 @@ func (c *Config) build(in *schema.Schema, key []string) (*schema.Schema, *aggfun
 	}
 	set, err := aggfunc.New(c.Calls, arguments, c.Changes)
 	if err != nil {
-		return nil, nil, native.Refuse("", "%v", err)
+		return nil, nil, err
 	}
 	keys, err := in.Project(key[c.Hidden:]...)
 	if len(key) == c.Hidden {

@@ -39,7 +39,7 @@ func PlanPartial(c PartialConfig, inputs []native.Input, key []string) (native.P
 	}
 	in := inputs[0].Schema
 	if _, err := aggfunc.New(c.Calls, in, false); err != nil {
-		return native.Plan{}, native.Refuse("", "%v", err)
+		return native.Plan{}, err
 	}
 	if _, err := batch.NewKeyer(in, c.Keys); err != nil {
 		return native.Plan{}, native.Refuse("", "%v", err)

@@ -130,7 +130,7 @@ func (c *Config) build(in *schema.Schema) (*schema.Schema, *aggfunc.Set, error) 
 	}
 	set, err := aggfunc.New(c.Calls, in, c.Preceding >= 0)
 	if err != nil {
-		return nil, nil, native.Refuse("", "%v", err)
+		return nil, nil, err
 	}
 	fields := append(slices.Clone(in.Fields), set.Results...)
 	for _, p := range c.Places {

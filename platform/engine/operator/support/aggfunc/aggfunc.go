@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/platform/store/state"
@@ -150,7 +151,7 @@ type call struct {
 // New returns the set for an input schema. If changes is true, rows can be retracted.
 func New(calls []Call, in *schema.Schema, changes bool) (*Set, error) {
 	if len(calls) > MaxCalls {
-		return nil, fmt.Errorf("too many aggregates: %d (the limit is %d); use a view to split the query", len(calls), MaxCalls)
+		return nil, native.Refuse("use a view to split the query", "too many aggregates: %d (the limit is %d)", len(calls), MaxCalls)
 	}
 	s := &Set{width: rowsBytes, changelog: changes}
 	for i, c := range calls {

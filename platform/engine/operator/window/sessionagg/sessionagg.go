@@ -113,7 +113,7 @@ func (c *Config) build(in *schema.Schema, groupKey []string) (*schema.Schema, *a
 	}
 	set, err := aggfunc.New(c.Calls, in, c.Changes)
 	if err != nil {
-		return nil, nil, native.Refuse("", "%v", err)
+		return nil, nil, err
 	}
 	var fields []schema.Field
 	for _, k := range groupKey[c.Hidden:] {

@@ -105,7 +105,7 @@ func (c *Config) build(in *schema.Schema, key []string) (out *schema.Schema, set
 		return nil, nil, 0, err
 	}
 	if set, err = aggfunc.New(c.Calls, in, false); err != nil {
-		return nil, nil, 0, native.Refuse("", "%v", err)
+		return nil, nil, 0, err
 	}
 	if set.Valued() || set.Folds() {
 		return nil, nil, 0, native.Refuse("", "this window operator does not support DISTINCT or user-defined aggregates")
