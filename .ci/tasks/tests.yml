@@ -7,6 +7,7 @@ tasks:
     cmds:
       - task: test:dependencies
       - task: test:parallel
+      - task: test:generated
       - task: test:toolchains
       - task: test:examples
       - task: test:console
@@ -65,6 +66,11 @@ tasks:
       # The tests mostly wait, so run one more package than there are CPUs, and start the slowest first.
       # The linter includes go vet.
       - go tool gotestsum --format-hide-empty-pkg -- -vet=off -p {{add numCPU 1}} -timeout 60m {{.CLI_ARGS}} ./platform/proof/... ./...
+
+  test:generated:
+    desc: Run the generated pipelines, boundary tests and edits at full size, with fixed seeds
+    cmds:
+      - WEIR_TEST_SIZE=full go test -vet=off -p 3 -timeout 60m ./platform/proof/metamorphic ./platform/proof/boundaries/... ./platform/proof/optionedits
 
   test:sql:
     desc: 'Run the SQL test cases, or those in other directories: task test:sql CASES="DIR…"'
