@@ -72,6 +72,12 @@ func natsStream(t *testing.T) transport {
 
 func weirTopic(t *testing.T) transport { return topicWithLayout(t, jetstream.Records) }
 
+func framedTopic(t *testing.T) transport {
+	framed := topicWithLayout(t, jetstream.Frames)
+	framed.batches = true
+	return framed
+}
+
 func topicWithLayout(t *testing.T, layout jetstream.Layout) transport {
 	_, conn := startNATS(t)
 	topic := jetstream.Topic{Name: "rows", Partitions: 1, Layout: layout}.Normalize()

@@ -34,7 +34,7 @@ func forValues(tables string, values func(model.Type, model.Value) bool, reason 
 
 // knownFaults are values that Weir changes although it should not. Delete an entry with its fix.
 var knownFaults = exceptions{
-	forValues(`^(write .*(json|elasticsearch)|key .*(json|elasticsearch))`, isNotFinite, "JSON output has null for NaN and the infinities"),
+	forValues(`^(write .*(json|elasticsearch)|key .*elasticsearch)`, isNotFinite, "JSON output has null for NaN and the infinities"),
 	forValues(`^write (postgres|mysql|sqlite|redis) `, containsNotFinite, "nested values are stored as JSON, which has null for NaN and the infinities"),
 	forValues(`^(read|write) (file/)?[^/]*(/inferred)? BIGINT>DOUBLE`, isLargeInteger, "integers above 2^53 are rounded to fit a DOUBLE"),
 	forValues(`^write (postgres|mysql)(/inferred)? (DECIMAL\(12, 4\)|DOUBLE)>`, hasFraction, "a destination with fewer decimal places receives rounded values"),

@@ -50,6 +50,7 @@ var boundaries = []boundary{
 	{"write topic/json", quick, wide, produce(weirTopic, jsonCodec)},
 	{"write topic/frames", quick, wide, throughFrames},
 	{"key topic", quick, keys, recordKeys(weirTopic, "raw", "json")},
+	{"key topic/frames", quick, keys, recordKeys(framedTopic, "raw")},
 	{"read nats/avro", full, wide, consume(natsStream, avroCodec("avro"))},
 	{"write nats/avro", full, wide, produce(natsStream, avroCodec("avro"))},
 	{"read mqtt/avro", full, wide, consume(mqttTopic, avroCodec("avro"))},

@@ -1,6 +1,7 @@
 package boundaries
 
 import (
+	"errors"
 	"bytes"
 	"io"
 	"io/fs"
@@ -25,6 +26,8 @@ type transport struct {
 	get func(n int) [][]byte
 	// subscribes is set if records are lost unless the source is open.
 	subscribes bool
+	// batches is set if the records of one write share a message, so that a record's encoding can depend on the others.
+	batches bool
 }
 
 func (e endpoint) using(c codec) endpoint {
@@ -64,11 +67,19 @@ func produce(open func(*testing.T) transport, create newCodec) transfer {
 // recordKeys returns the transfer in which rows are upserted and then deleted. The result has the keys of the tombstones.
 func recordKeys(open func(*testing.T) transport, keyFormats ...string) transfer {
 	return func(t *testing.T, g sample.Generator, tb *table) outcome {
-		e, s := open(t).with(options{"format": "avro", "key": "c1", "key_format": sample.Pick(g, keyFormats...)}), tb.schema()
+		via := open(t)
+		e, s := via.with(options{"format": "avro", "key": "c1", "key_format": sample.Pick(g, keyFormats...)}), tb.schema()
 		tb.name += " " + e.options["key_format"]
 		// A tombstone whose key has changed cannot be paired with its row.
 		tb.rows = slices.DeleteFunc(tb.rows, func(row model.Row) bool { return knownFaults.cover(tb.name, tb.sent[1], row[1]) })
-		out, deleted := e.write(t, s, batch.Insert, tb.rows), e.write(t, s, batch.Delete, tb.rows)
+		out, deleted, size := e.write(t, s, batch.Insert, tb.rows), outcome{}, max(len(tb.rows), 1)
+		if via.batches {
+			size = 1
+		}
+		for rows := range slices.Chunk(tb.rows, size) {
+			part := e.write(t, s, batch.Delete, rows)
+			deleted.rejected, deleted.err = append(deleted.rejected, part.rejected...), errors.Join(deleted.err, part.err)
+		}
 		st, err := e.open(t, s)
 		if out.err != nil || deleted.err != nil || err != nil {
 			t.Fatal(tb.name, tb.sent, out.err, deleted.err, err)

@@ -146,6 +146,17 @@ func appendNullable(c *frame.ColumnBuilder, v []byte) {
 	c.AppendBytes(v)
 }
 
+// nullableBytes is the inverse of appendNullable: it returns nil only for NULL, and not for an empty value.
+func nullableBytes(c *frame.Column, row int) []byte {
+	if c.Null(row) {
+		return nil
+	}
+	if v := c.BytesAt(row); v != nil {
+		return v
+	}
+	return []byte{}
+}
+
 // Partition is where a key's records stand, as NATS computes partition() of one token.
 func Partition(recordKey []byte, partitions int) int { return key.Partition(recordKey, partitions) }
 

@@ -176,9 +176,7 @@ func (d *decoding) convertRow(row int) (record, error) {
 	r := record{timeMicros: d.whole.Time(row)}
 	cols := d.stored.Columns
 	if d.mode == decodeRows {
-		if !cols[rawKey].Null(row) {
-			r.key = cols[rawKey].BytesAt(row)
-		}
+		r.key = nullableBytes(&cols[rawKey], row)
 		readRawRow(cols, row, &r)
 		if err := d.append(&r, d.delivery.stream, int32(row)); err != nil {
 			return cloneRecord(r), err

@@ -178,9 +178,7 @@ func (s *shower) message(m *nats.Msg, d delivery, partition int, each func(Found
 			r.timeMicros = f.Times[row]
 		}
 		if raw {
-			if !f.Columns[rawKey].Null(row) {
-				r.key = f.Columns[rawKey].BytesAt(row)
-			}
+			r.key = nullableBytes(&f.Columns[rawKey], row)
 			readRawRow(f.Columns, row, &r)
 		} else {
 			s.text = s.encoder.Append(s.text[:0], f.Columns, row)

@@ -260,14 +260,8 @@ func (s *scatter) keyOf(b *batch.Batch, row int) []byte {
 		return nil
 	}
 	c := &b.Columns[s.key]
-	if c.Null(row) {
-		return nil
-	}
-	if c.Type.Kind.VarLen() {
-		if v := c.BytesAt(row); v != nil {
-			return v
-		}
-		return []byte{}
+	if c.Null(row) || c.Type.Kind.VarLen() {
+		return nullableBytes(c, row)
 	}
 	s.keyText = scalar.AppendText(s.keyText[:0], c, row)
 	return s.keyText
@@ -317,12 +311,7 @@ func (s *scatter) makeRecord(b *batch.Batch, row int) (record, int) {
 
 // readRawRow fills value, time and headers from the columns of a plain byte stream.
 func readRawRow(cols []frame.Column, row int, r *record) {
-	if c := &cols[rawValue]; !c.Null(row) {
-		r.value = c.BytesAt(row)
-		if r.value == nil {
-			r.value = []byte{}
-		}
-	}
+	r.value = nullableBytes(&cols[rawValue], row)
 	if r.timeMicros == batch.NoTime {
 		r.timeMicros = cols[rawTime].IntAt(row)
 	}

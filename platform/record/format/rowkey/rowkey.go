@@ -74,7 +74,8 @@ func NewEncoder(rows *schema.Schema, columns []string, form Form) (*Encoder, err
 	if err != nil {
 		return nil, err
 	}
-	e := &Encoder{spec: s, values: make([]frame.Column, len(s.index)), object: json.NewEncoder(s.keys)}
+	// As null, NaN and the infinities would share one key.
+	e := &Encoder{spec: s, values: make([]frame.Column, len(s.index)), object: json.NewEncoder(s.keys).KeepNonFinite()}
 	if !s.json && form == Auto {
 		e.reader = &Decoder{spec: s}
 	}
