@@ -109,6 +109,9 @@ func relationDimensions() []dimension {
 		nesting("nested subqueries in FROM", 9, "$", "SELECT a + 1 AS a, b FROM ($)", "SELECT * FROM t"),
 		nesting("nested IN subqueries", 6, "$", "SELECT a FROM t WHERE b IN ($)", "SELECT a FROM t"),
 		nesting("nested scalar subqueries", 6, "$", "SELECT MAX(a) + ($) FROM t", "SELECT MAX(a) FROM t"),
+		{"nested correlated subqueries", 2, func(n int) string {
+			return "SELECT a FROM t t0 WHERE " + series(n, "a > (SELECT MAX(a) FROM t t# WHERE t#.b < t0.b AND t#.s < t@.s AND ", "") + "TRUE" + strings.Repeat(")", n)
+		}},
 		nesting("doubled columns", 2, "$", "SELECT *, * FROM ($)", "SELECT * FROM t"),
 		list("layers of views", 50, views, "CREATE VIEW v# AS SELECT a + 1 AS a, b FROM v@", "; "),
 		list("layers of views that filter", 50, views, "CREATE VIEW v# AS SELECT a, b FROM v@ WHERE b <> #", "; "),

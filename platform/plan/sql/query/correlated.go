@@ -11,6 +11,9 @@ import (
 // correlated extracts the conditions of a subquery that reference the outer query. They become join conditions.
 func (b *Binder) correlated(at syntax.Node, r *Relation) (*Relation, []*expr.Node) {
 	r, conditions := b.pull(at, r)
+	if len(conditions) > 0 {
+		b.checkDecorrelated(r)
+	}
 	names := map[string]string{}
 	for _, c := range conditions {
 		c.Columns(func(name string) {

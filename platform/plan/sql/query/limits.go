@@ -1,6 +1,7 @@
 package query
 
 import (
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
@@ -11,6 +12,9 @@ const (
 	// MaxExpandedRelations limits a plan in which a relation counts once for each path to it, and with it each walk of the
 	// plan. An IN or EXISTS subquery that is used as a value reads the preceding plan two or three times.
 	MaxExpandedRelations = 10_000_000
+	// MaxSubqueryRelations limits a decorrelated subquery. Each level of nesting that references several enclosing queries
+	// more than doubles it.
+	MaxSubqueryRelations = 10_000
 )
 
 // ColumnBytes estimates the memory of a relation per column, including the copy that a rule makes.
@@ -20,6 +24,18 @@ const ColumnBytes = 512
 func checkColumns(count int) {
 	if count > MaxColumns {
 		budget.Exceed("select only the required columns", "an intermediate result of the query exceeds the limit of %d columns", MaxColumns)
+	}
+}
+
+// checkDecorrelated enforces MaxSubqueryRelations. Released plan versions stop only at the memory budget.
+func (b *Binder) checkDecorrelated(subquery *Relation) {
+	if !b.Options.PlanVersion.Has(planversion.BoundedRewrites) {
+		return
+	}
+	count := 0
+	subquery.Walk(func(*Relation) { count++ })
+	if b.Options.Meter.Step(count); count > MaxSubqueryRelations {
+		budget.Exceed("rewrite some of the nested subqueries as joins", "a correlated subquery exceeds the limit of %d relational operations", MaxSubqueryRelations)
 	}
 }
 
