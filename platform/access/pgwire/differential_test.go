@@ -108,6 +108,23 @@ func TestResultsMatchPostgreSQL(t *testing.T) {
 			d.compare(t, parts[0], mayFail, parts[1:]...)
 		}
 	})
+	t.Run("comparisons that joins and subqueries imply", func(t *testing.T) {
+		const values = "(VALUES (1, 'NaN'::%[1]s), (2, 'Infinity'), (3, '-Infinity'), (4, 0), (5, '-0'), (6, 1.5), (7, NULL))"
+		for _, types := range [][2]string{{"float8", "float8"}, {"real", "float8"}, {"real", "real"}} {
+			a, b := fmt.Sprintf(values, types[0])+" a (i, x)", fmt.Sprintf(values, types[1])+" b (j, x)"
+			d.compare(t, "SELECT i, j FROM "+a+" JOIN "+b+" USING (x) ORDER BY i, j", false)
+			conditions := []string{"(1, a.x) IN (SELECT 1, x FROM $)", "a.x IN (SELECT x FROM $)", "a.x NOT IN (SELECT x FROM $)"}
+			for _, operator := range []string{"=", "<>", "<", "<=", ">", ">="} {
+				conditions = append(conditions, "a.x "+operator+" ANY (SELECT x FROM $)", "a.x "+operator+" ALL (SELECT x FROM $)")
+			}
+			for _, condition := range conditions {
+				condition = strings.Replace(condition, "$", b+" WHERE j = n", 1)
+				from := " FROM " + a + ", (VALUES (1), (2), (4), (7)) c (n)"
+				d.compare(t, "SELECT i, n, "+condition+from+" ORDER BY i, n", false)
+				d.compare(t, "SELECT i, n"+from+" WHERE "+condition+" ORDER BY i, n", false)
+			}
+		}
+	})
 	t.Run("an array parameter keeps its declared type", func(t *testing.T) {
 		for _, c := range []struct {
 			condition, value string

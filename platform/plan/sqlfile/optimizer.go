@@ -14,7 +14,6 @@ func (r *reader) optimizer() *rules.Optimizer {
 	o := &rules.Optimizer{Version: r.options.version, Batch: r.options.once, Zone: r.zone(), ByClock: r.ByClock, Meter: r.meter}
 	o.AfterRule = r.options.observer.AfterRule
 	o.Awaits = func(n *expr.Node) bool { return awaitingCall(r.functions, n) != nil }
-	_, o.NaNEqualsNaN = r.topics.(AdHocCatalog)
 	// Only local runs look at files. A server must authorize file access, and the job graph of a pipeline must not
 	// depend on when it was applied.
 	if r.options.asks && r.topics == nil {

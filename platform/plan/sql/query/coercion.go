@@ -12,13 +12,16 @@ import (
 // rewrite those conversions, so the binder applies PostgreSQL's rules where they differ: between FLOAT and other numbers,
 // between decimals of different scales, and for local times that are ambiguous.
 
+// followsPostgres reports whether PostgreSQL's rules apply. They do not apply in the definition of a view.
+func (b *Binder) followsPostgres() bool { return b.postgres && len(b.within) == 0 }
+
 // coerce converts a value that meets another type, with one of the coercion functions of package expr. Outside
 // PostgreSQL's dialect, and in the definition of a view, it returns the value.
 func (b *Binder) coerce(at syntax.Node, n *expr.Node, other sqltype.Type, function string) *expr.Node {
 	x, y := n.Type.Kind, other.Kind
 	differs := x.Numeric() && y.Numeric() && (x == sqltype.Float || y == sqltype.Float) || x.Instant() && y.Instant()
 	scales := function == expr.PostgresUnify && x.Numeric() && y.Numeric() && n.Type.Scale != other.Scale
-	if !b.postgres || len(b.within) > 0 || (x == y || !differs) && !scales {
+	if !b.followsPostgres() || (x == y || !differs) && !scales {
 		return n
 	}
 	return b.call(at, function, n, expr.NullOf(other))
@@ -44,9 +47,17 @@ func (b *Binder) unify(at syntax.Node, n *expr.Node, common sqltype.Type) *expr.
 	return n
 }
 
-// compare binds a comparison that the query implies.
+// compare binds a comparison that the query implies. In PostgreSQL, NaN equals itself and is greater than all numbers.
 func (b *Binder) compare(at syntax.Node, operator string, x, y *expr.Node) *expr.Node {
-	return b.call(at, operator, b.coerce(at, x, y.Type, expr.PostgresComparable), b.coerce(at, y, x.Type, expr.PostgresComparable))
+	n := b.call(at, operator, b.coerce(at, x, y.Type, expr.PostgresComparable), b.coerce(at, y, x.Type, expr.PostgresComparable))
+	if !b.followsPostgres() || len(n.Args) != 2 || !n.Args[0].Type.Kind.Approximate() {
+		return n
+	}
+	if operator == "=" { // it remains a join key
+		const key = expr.PostgresPrefix + "FLOAT KEY"
+		return b.call(at, operator, b.call(at, key, n.Args[0]), b.call(at, key, n.Args[1]))
+	}
+	return b.call(at, expr.PostgresPrefix+operator, n.Args...)
 }
 
 // isUntypedNull reports whether a column of a PostgreSQL query is a NULL literal. Such a column is a string by itself,

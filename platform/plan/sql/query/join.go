@@ -115,7 +115,7 @@ func (b *Binder) merged(t *syntax.Join, out *Relation, ls, rs, both *scope, shar
 	for _, name := range shared {
 		l, r := must(ls.Column([]syntax.Name{name})), must(rs.Column([]syntax.Name{name}))
 		l, r = out.Find(l.Name).node(), out.Find(r.Name).node()
-		if common, ok := b.commonType(name, l.Type, r.Type); ok && b.postgres && len(b.within) == 0 {
+		if common, ok := b.commonType(name, l.Type, r.Type); ok && b.followsPostgres() {
 			l, r = b.unify(name, l, common), b.unify(name, r, common)
 		}
 		v := l

@@ -146,7 +146,7 @@ func (b *Binder) compared(e *syntax.In, r *Relation, bind func(syntax.Expr) *exp
 	var out []*expr.Node
 	for i, v := range values {
 		comparison := b.compare(v, by, bind(v), columns[i].node())
-		if all := complements[by]; e.Not && all != "" && b.optimizes() && comparison.Args[0].Type.Kind.Approximate() {
+		if all := complements[by]; e.Not && all != "" && b.optimizes() && !b.followsPostgres() && comparison.Args[0].Type.Kind.Approximate() {
 			comparison = b.call(v, "NOT", b.call(v, all, comparison.Args...)) // NaN is unordered
 		}
 		out = append(out, comparison)

@@ -32,7 +32,7 @@ func extractJoinKeys(o *Optimizer, root *query.Relation) *query.Relation {
 				j.NullsMatch = append(j.NullsMatch, len(keys[0]))
 			}
 			keys[0], keys[1] = append(keys[0], guarded(left, rest, j.Left)), append(keys[1], guarded(right, rest, j.Right))
-			if !o.NaNEqualsNaN && !query.KeyIsExact(c, left) {
+			if !query.KeyIsExact(c, left) {
 				inexact = append(inexact, len(keys[0])-1)
 			}
 		}

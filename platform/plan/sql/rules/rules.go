@@ -81,8 +81,6 @@ type Optimizer struct {
 	Version planversion.Version
 	Batch   bool
 	Zone    string // the session time zone
-	// NaNEqualsNaN is set if = matches NaN with NaN in a join, as in PostgreSQL.
-	NaNEqualsNaN bool
 	// Rows estimates the number of rows of a bounded table. It returns 0 if the size is unknown. If Rows is nil,
 	// joins keep their written order.
 	Rows func(*query.Table) float64
