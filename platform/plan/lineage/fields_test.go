@@ -12,9 +12,9 @@ import (
 
 // releasedRoles lists the fields with each role, by their stored names. Operator IDs depend on them, so only add new fields.
 var releasedRoles = map[role]string{
-	tuning: "aggfunc.quick aggregate.per changelognormalize.forward_unchanged equijoin.stamps_rows equijoin.ttl_ms groupagg.per_row " +
-		"groupagg.ttl_ms join.ttl lookupjoin.cache_ms lookupjoin.cache_rows lookupjoin.options over.ttl_ms predict.options rank.forwards_deletes rank.ttl_ms " +
-		"sink.options tierank.ttl_ms udf.options unnest.discard view.ttl_ms",
+	tuning: "aggfunc.quick aggregate.per changelognormalize.forward_unchanged equijoin.awaits_idle equijoin.stamps_rows equijoin.ttl_ms " +
+		"groupagg.per_row groupagg.ttl_ms join.ttl lookupjoin.cache_ms lookupjoin.cache_rows lookupjoin.options over.ttl_ms predict.options rank.forwards_deletes rank.ttl_ms " +
+		"sink.options temporalfilter.outlasts_input tierank.ttl_ms udf.options unnest.discard view.ttl_ms",
 	implied: "over.changes",
 	code:    "aggfunc.module predict.model_parameters predict.system_prompt udf.module",
 	column: "aggfunc.column aggfunc.filter aggregate.column assigner.time customwindow.time equijoin.closes equijoin.times groupagg.closes " +

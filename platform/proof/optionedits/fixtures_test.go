@@ -158,6 +158,7 @@ func sinkFixtures() []*fixture {
 				{option: "time_unit", to: "s"}, {option: "null", to: "NA", from: csv}, {option: "delimiter", to: ";", from: csv},
 				{option: "spreadsheet", to: "true", from: csv, records: []string{`{"id":1,"s":"=1"}`}},
 				{option: "schema", to: strings.Replace(twoTypes, "id = 1", "id = 4", 1), from: proto, script: narrow}, {option: "message", to: "B", from: proto, script: narrow},
+				{option: "strict_presence", to: "true", from: proto, script: narrow, records: []string{`{"id":1,"s":"a"}`}},
 			},
 		},
 		{

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 )
@@ -91,6 +92,17 @@ func (b *Binder) pull(at syntax.Node, r *Relation) (*Relation, []*expr.Node) {
 		own, out := *op, *r
 		own.In, out.Changes = in, r.Changes || in.Changes
 		out.Op, out.Columns = &own, append(slices.Clone(in.Columns), r.Columns[len(op.In.Columns):]...)
+		return &out, conditions
+	case *TemporalFilter:
+		if !b.Options.PlanVersion.Has(planversion.ClockColumns) {
+			break
+		}
+		in, conditions := b.pull(at, op.In)
+		if len(conditions) == 0 {
+			return r, nil
+		}
+		out := *r
+		out.Op, out.Columns = op.withInputs([]*Relation{in}), append(slices.Clone(in.Columns), r.Columns[len(op.In.Columns):]...)
 		return &out, conditions
 	case *Repeat:
 		in, conditions := b.pull(at, op.In)

@@ -20,6 +20,8 @@ type Rank struct {
 	AtEnd       bool   // rows are emitted at the end of the input
 	// Final numbers all rows as the watermark passes them, so that none is ever retracted. It has no bounds.
 	Final bool
+	// Lasting exempts the state from the script's TTL, because the reader stores each row until it is retracted.
+	Lasting bool
 }
 
 // Sort is a sort column.

@@ -127,7 +127,7 @@ func LatestBeforeMarks(r *Relation, key []string) (result *Relation, ok bool) {
 		if key == nil || slices.ContainsFunc(key, func(id string) bool { return op.In.Find(id) == nil }) {
 			return r, false
 		}
-		latest := &Rank{In: op.In, Keys: key, First: 1, Last: 1, LastWins: true}
+		latest := &Rank{In: op.In, Keys: key, First: 1, Last: 1, LastWins: true, Lasting: true}
 		return r.WithInputs(&Relation{Columns: slices.Clone(r.Columns[:len(op.In.Columns)]), Changes: true, Bounded: r.Bounded, Op: latest}), true
 	}
 	return r, true

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
@@ -90,8 +91,10 @@ type Interval struct {
 	config IntervalConfig
 	times  [sides]int
 	marks  *trigger.Watermark
-	idle   [sides]bool // only with AwaitsIdle
 	out    *batch.Builder
+
+	received [sides]element.Watermark // only with AwaitsIdle
+	idle     bool
 
 	slots   []state.Slot
 	cursor  state.Cursor
@@ -325,13 +328,19 @@ func (o *Interval) Watermark(input int, w element.Watermark) error {
 	return o.ctx.Output.Watermark(merged)
 }
 
-// advance merges the watermark of an input. A join that awaits an idle input is idle itself.
+// advance merges the watermark of an input. A join that awaits an idle input is idle itself, but only once the other input has
+// caught up. Its time must not advance while it is idle, because downstream tasks do not wait for an idle one.
 func (o *Interval) advance(input int, w element.Watermark) (merged element.Watermark, moved bool) {
-	before := o.idle
-	if o.idle[input] = o.config.AwaitsIdle && w.Status == element.Idle; o.idle[input] {
+	if !o.config.AwaitsIdle {
+		return o.marks.Update(input, w)
+	}
+	if o.received[input] = w; w.Status == element.Idle {
 		w.Status = element.Active
 	}
-	if merged, moved = o.marks.Update(input, w); o.idle != [sides]bool{} {
+	merged, moved = o.marks.Update(input, w)
+	before := o.idle
+	o.idle = slices.ContainsFunc(o.received[:], func(in element.Watermark) bool { return in.Status == element.Idle && in.Time <= merged.Time })
+	if o.idle {
 		merged.Status = element.Idle
 	}
 	return merged, moved || o.idle != before
