@@ -2,6 +2,7 @@ package windowagg
 
 import (
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
@@ -83,6 +84,17 @@ func (f *frames) start(end int64) int64 {
 
 // needed returns the first slice that windows after this one require.
 func (f *frames) needed(end int64) int64 { return f.start(f.next(end)) }
+
+// firstOpen returns a time below which no slice belongs to a window that is open at a watermark.
+func (f *frames) firstOpen(watermark int64) int64 {
+	if watermark < -1<<62 || watermark > 1<<62 {
+		return math.MinInt64
+	}
+	if f.zone != nil {
+		watermark -= (24 * time.Hour).Microseconds() // more than any UTC offset
+	}
+	return f.start(f.firstEnd(onGrid(watermark+1, f.slice, f.offset)))
+}
 
 // due returns the watermark, as an instant, that closes the window with the given end.
 func (f *frames) due(end int64) int64 { return f.endInstant(end) - 1 }

@@ -275,6 +275,9 @@ func (o *Operator) close(before, now int64) error {
 		}
 		o.panes.Drop(from)
 	}
+	// A restore resumes from the lowest floor of all tasks. A task without rows must not hold it back, or later checkpoints
+	// would again contain the slices that the others have dropped.
+	o.panes.Drop(o.frames.firstOpen(now))
 	return o.flush()
 }
 
