@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -201,11 +202,14 @@ func (r *serverRun) await(what string, done func(*weirv1.Pipeline) bool) error {
 	}
 }
 
+// negativeZero matches a part of a record key. Equal keys must have equal bytes, or their changes are in different partitions.
+var negativeZero = regexp.MustCompile(`:-0(\.0)?([,}])`)
+
 func (r *serverRun) publish(events []model.Event) error {
 	records := map[int][]*weirv1.Record{}
 	for _, e := range events {
 		for _, record := range r.contents[e.Table].Apply(e) {
-			records[e.Table] = append(records[e.Table], &weirv1.Record{Key: record.Key, Value: record.Value})
+			records[e.Table] = append(records[e.Table], &weirv1.Record{Key: negativeZero.ReplaceAll(record.Key, []byte(":0$2")), Value: record.Value})
 		}
 	}
 	for table, records := range records {

@@ -131,6 +131,11 @@ func (o *Operator) reachFrom(at int, visit func(int, *Element) bool) (end bool) 
 	}
 	o.walk.visited[at] = o.walk.number
 	e := &o.config.Pattern[at]
+	if e.Reluctant && e.Least == 0 {
+		end = o.reachFrom(at+1, visit)
+		visit(at, e)
+		return end
+	}
 	if e.Variable != Branch {
 		return visit(at, e) && o.reachFrom(at+1, visit)
 	}
@@ -149,7 +154,7 @@ func (o *Operator) follow(b *batch.Batch, r *run) []run {
 		}
 		return results[variable]
 	}
-	var out []run
+	var out, reluctant []run
 	if r.element >= 0 {
 		e := &o.config.Pattern[r.element]
 		if (e.Most == 0 || r.count < e.Most) && fits(e.Variable) {
@@ -159,6 +164,9 @@ func (o *Operator) follow(b *batch.Batch, r *run) []run {
 		if r.count < e.Least || e.Greedy && fits(e.Variable) {
 			return out
 		}
+		if e.Reluctant {
+			out, reluctant = nil, out
+		}
 	}
 	o.reach(r.element+1, func(at int, e *Element) bool {
 		if fits(e.Variable) {
@@ -166,7 +174,7 @@ func (o *Operator) follow(b *batch.Batch, r *run) []run {
 		}
 		return e.Least == 0 && (!e.Greedy || !fits(e.Variable))
 	})
-	return out
+	return append(out, reluctant...)
 }
 
 // complete reports whether the pattern can end with the run's last row.

@@ -35,6 +35,8 @@ type Element struct {
 	Most     int `json:"most"` // 0 means unbounded
 	// Greedy makes the element consume every row that matches it.
 	Greedy bool `json:"greedy,omitempty"`
+	// Reluctant prefers the match with fewer rows of the element, if several end at the same row.
+	Reluctant bool `json:"reluctant,omitempty"`
 	// Next are the successors of a branch, in order of preference. The successor of a variable is the next element. The
 	// index after the last element is the end of the pattern.
 	Next []int `json:"next,omitempty"`

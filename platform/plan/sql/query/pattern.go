@@ -60,7 +60,8 @@ func (m *matcher) sequence(parts []syntax.PatternPart) {
 	for i := range parts {
 		p := &parts[i]
 		if p.Choices == nil {
-			m.add(p, match.Element{Variable: m.variable(p.Name), Least: p.Least, Most: p.Most, Greedy: m.isGreedy(p)})
+			reluctant := p.Reluctant && m.b.Options.PlanVersion.Has(planversion.GreedyStar)
+			m.add(p, match.Element{Variable: m.variable(p.Name), Least: p.Least, Most: p.Most, Greedy: m.isGreedy(p), Reluctant: reluctant})
 		} else {
 			m.repeat(p)
 		}

@@ -168,7 +168,8 @@ func (g *generator) pattern(s stream) stream {
 		}
 		if n > 1 && !g.oneIn(3) {
 			bounds := pick(g, [2]int{1, 0}, [2]int{1, 3}, [2]int{2, 0}, [2]int{0, 0}, [2]int{0, 1}, [2]int{0, 2})
-			v.Min, v.Max, v.Reluctant = bounds[0], bounds[1], g.oneIn(4)
+			// In plan version 2, a reluctant variable is not preferred to take fewer rows. That is a known fault.
+			v.Min, v.Max, v.Reluctant = bounds[0], bounds[1], g.oneIn(4) && (n == 2 || g.c.Options.PlanVersion != 2)
 			// With two variables that are not greedy, several matches can end at the same row.
 			if hasChoice && !v.Greedy() {
 				v.Max, v.Reluctant = 2, false
