@@ -33,11 +33,13 @@ tasks:
 
   test:fraud:
     desc: 'Run the fraud example while its processes are killed, and check its alerts: task test:fraud PAYMENTS=100000'
+    env: {WEIR_TEST_SIZE: full}
     cmds:
       - go test ./platform/proof/e2e -count 1 -timeout 0 -v -run FraudAlerts -args -payments {{.PAYMENTS | default 100000}}
 
   test:cdc:
     desc: 'Run the CDC tests with kills, pauses and random DDL at full size (requires PostgreSQL and MariaDB): task test:cdc SEED=1'
+    env: {WEIR_TEST_SIZE: full}
     cmds:
       - go test ./platform/proof/e2e -count 1 -timeout 0 -run 'WholeTransactions|RandomDDL|QuietSource' -args -cdc-full -cdc-seed {{.SEED | default 1}}
       - go test ./platform/record/connector/mysql -count 1 -timeout 0 -run GeneratedFailovers -args -histories 200
@@ -68,11 +70,13 @@ tasks:
 
   test:bootstrap:
     desc: 'Bootstrap the state of an aggregation and check every key: task test:bootstrap KEYS=10000000'
+    env: {WEIR_TEST_SIZE: full}
     cmds:
       - go test ./platform/proof/e2e -count 1 -v -run BootstrappedAggregates -args -bootstrap-keys {{.KEYS | default 10000000}}
 
   test:subscribers:
     desc: 'Check the subscribers of a view through kills, a rescale and a backfill: task test:subscribers SUBSCRIBERS=2000'
+    env: {WEIR_TEST_SIZE: full}
     cmds:
       - go test ./platform/proof/e2e -count 1 -v -run SubscribersAndReaders -args -subscribers {{.SUBSCRIBERS | default 2000}}
 

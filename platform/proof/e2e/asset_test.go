@@ -5,9 +5,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 func TestAModulesAssetsReachItsFunctionOnTheServerAndInARunWithoutOne(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	w := alone(t)
 	weir := func(args ...string) (string, error) { return w.setup.Weir(t.Context(), nil, args...) }
 	must := func(args ...string) string {

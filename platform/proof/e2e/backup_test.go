@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // backedPipeline counts by key between topics of its own.
@@ -120,6 +122,7 @@ func (r *restored) topics(done string) (n int) {
 // Record n of a key has the value n, so that a count of n has the sum n*(n+1)/2 and
 // whatever is lost, doubled or out of order shows.
 func TestAClusterMovesByItsBackupUnderTraffic(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	log := alone(t)
 	old := over(t, log)
 	if err := old.client.PushModule(t.Context(), "count", built.count); err != nil {

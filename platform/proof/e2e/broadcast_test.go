@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 const judgeFile = `
@@ -98,6 +99,7 @@ func (o *ruleOrder) follow() {
 }
 
 func TestRulesReachAllTasksInOneOrderThroughKillsAndRescaling(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	w := alone(t)
 	root, err := Root()
 	if err != nil {

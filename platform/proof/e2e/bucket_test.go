@@ -9,6 +9,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/control/storeowner"
 	"github.com/weirstream/weir/platform/store/blob/s3test"
 )
@@ -16,6 +17,7 @@ import (
 // The bucket outlives the processes, which die while a part is written, before
 // its commit and after it.
 func TestStateInABucketLosesAndDoublesNothingAndCostsOneDataObjectACheckpoint(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	bucket := s3test.New(t)
@@ -49,6 +51,7 @@ func TestStateInABucketLosesAndDoublesNothingAndCostsOneDataObjectACheckpoint(t 
 
 // Manifests are the leader's, which is another process with another cache.
 func TestAWorkerThatStartsAgainReadsNothingFromTheBucket(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	bucket := s3test.New(t)

@@ -15,6 +15,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // clicks is the guide's project. Its function counts in steps of one, or of a size that the test sets, so a count shows
@@ -113,6 +114,7 @@ func (c *clicks) steps() map[string][]int {
 // The process is killed while the canary's share grows, after the new code is opened and before the checkpoint of the
 // hot swap completes. Each click counts once, and each user switches from the old code to the new code once.
 func TestACanaryProcessesEachRecordOnceThroughAKill(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	c := newClicks(t, alone(t), 200, "1h")
 	c.edit("main.go", "*n++", fmt.Sprint("*n += ", bySteps))
 	revision := uint64(1)
@@ -187,6 +189,7 @@ func TestACanaryProcessesEachRecordOnceThroughAKill(t *testing.T) {
 // A canary that starts to fail after its first checkpoint is rolled back, and the old code continues with its state.
 // Records that failed before the last checkpoint are dead letters, and count exactly once after a replay.
 func TestACanaryThatFailsLaterIsRolledBackAndThePipelineContinues(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	c := newClicks(t, alone(t), 200, "100ms")
 	c.publish()
 	c.edit("main.go", "*n++", `if *n++; *n > 2 { panic("too many") }`)
@@ -238,6 +241,7 @@ func TestACanaryThatFailsLaterIsRolledBackAndThePipelineContinues(t *testing.T) 
 
 // A message between functions is processed by the code version of its recipient.
 func TestStatefulFunctionsHaveACanary(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	a := startFunctions(t, alone(t), "tried", 2)
 	r := rand.New(rand.NewPCG(43, 1))
 	for i, share := range []uint32{3000, 6000, 0} {

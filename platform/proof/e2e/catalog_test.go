@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 
@@ -53,6 +54,7 @@ func (w *world) deletePipeline(t *testing.T, name string) {
 }
 
 func TestFiftyTablesShareOneSlot(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	db := postgrestest.Shared(t)
 	var tables, selects []string
 	for range 51 {

@@ -31,6 +31,7 @@ func TestNothingIsLostDoubledOrReorderedWhenTheServerIsKilledAgainAndAgain(t *te
 }
 
 func TestAPipelineThatSleepsBetweenBurstsLosesNothingWhenTheServerIsKilled(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	o := ChaosOptions{
 		Seed: testseed.Next(t), Records: 20_000, Keys: 500, Partitions: 4, Parallelism: 2, Kills: 6, Interval: 200 * time.Millisecond, Sleeps: true,
 		Dir: t.TempDir(), Binary: built.binary, Module: built.guest, Out: t.Output(),
@@ -44,6 +45,7 @@ func TestAPipelineThatSleepsBetweenBurstsLosesNothingWhenTheServerIsKilled(t *te
 }
 
 func TestFunctionsCarryOutEveryCommandOnceWhenTheServerIsKilledAgainAndAgain(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	o := ChaosOptions{
 		Seed: testseed.Next(t), Partitions: 4, Parallelism: 2, Widths: []int{3, 1, 2}, Kills: 3, Interval: 200 * time.Millisecond,
 		Dir: t.TempDir(), Binary: built.binary, Out: t.Output(),

@@ -28,6 +28,7 @@ func TestNothingIsLostWhenProcessesOfAClusterFailOneAfterTheOther(t *testing.T) 
 }
 
 func TestNothingIsLostWhenConnectionsOfAClusterAreCut(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	clusterChaosTest(t, ClusterChaosOptions{
 		Records: 30_000, Away: 2 * time.Second, Network: onNetwork(t),
 		Plan: []string{"cut a worker from the leader", "cut the leading controller from the others", "the store of objects is out of reach"},

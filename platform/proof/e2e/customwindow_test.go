@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 const customWindowsFile = `
@@ -32,6 +33,7 @@ sinks:
 
 // The rows of the operator pairs pass through a stateful function first.
 func TestCustomWindowsSurviveKillsAndRescalingOnDisk(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	w := alone(t)
 	root, err := Root()
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
@@ -118,6 +119,7 @@ func (w *diskWorld) savepoint(t *testing.T, pipeline string) string {
 // Every row that comes out says how often its key was counted, so one topic shows
 // whether anything was lost or doubled on the way.
 func TestStateOnDiskSurvivesDeathsAndGoesOnInMemoryAndBack(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	w := openDiskWorld(t, "--eager-restore", "0")
 	w.mustWeir(t, fmt.Sprintf(diskPipeline, "cold", 2, "disk"), "pipeline", "apply", "-")
 	w.round(t)

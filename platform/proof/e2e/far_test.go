@@ -14,6 +14,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // blobsPath is where controllers hand out objects.
@@ -29,6 +30,7 @@ func hidden(t *testing.T, s Setup) {
 }
 
 func TestAWorkerWithoutTheFolderOfObjectsLosesAndDoublesNothingThroughDeaths(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	w := alone(t, "--role", "controller,gateway")
 	hidden(t, w.setup)
 	far := worker(t, w.setup, "far", "")

@@ -25,6 +25,7 @@ func TestFraudAlertsAreThoseOfTheModelThroughTheDeathOfTheServer(t *testing.T) {
 }
 
 func TestFraudAlertsAreThoseOfTheModelThroughTheDeathOfAnyProcess(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	w := alone(t, "--role", "controller,gateway")
 	c := newCards(t, w)
 	deaths := []func(){c.restart}
@@ -58,6 +59,7 @@ func (c *cards) judgeThrough(deaths ...func()) {
 }
 
 func TestALookupThatDiesWithItsCallerIsMadeAgainAndCountsOnce(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	asked, answers := make(chan string, 10), make(chan string)
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asked <- r.Header.Get("Idempotency-Key")
@@ -95,6 +97,7 @@ func TestALookupThatDiesWithItsCallerIsMadeAgainAndCountsOnce(t *testing.T) {
 }
 
 func TestAScorerThatIsDownLosesNothingAndRestartsNoJob(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	c := newCards(t, alone(t))
 	c.start("pipeline-remote.yaml", "{types: com.example/merchant-scorer,", "{types: com.example/merchant-scorer, call_timeout: 1s,")
 	confirmations, transactions, expected := c.traffic(300, 7)
@@ -131,6 +134,7 @@ func TestAScorerThatIsDownLosesNothingAndRestartsNoJob(t *testing.T) {
 }
 
 func TestTheScoreServiceMayFailTwiceAndAFunctionIsAddedWhenAllIsCounted(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	c := newCards(t, alone(t))
 	c.start("pipeline.yaml")
 	for times, want := range map[int]string{2: `{"score":83}`, 3: `status 503 Service Unavailable (after 3 attempts)"}`} {

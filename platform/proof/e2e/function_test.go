@@ -321,6 +321,7 @@ func (a *application) httpCall(t *testing.T) {
 }
 
 func TestMessagesInCyclesCountOnceThroughStopsRescalesAndRevisions(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	seed := testseed.Next(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	a := startFunctions(t, alone(t), "shop", 1)
@@ -441,6 +442,7 @@ func TestMessagesInCyclesCountOnceThroughKills(t *testing.T) {
 }
 
 func TestMessagesThatWaitForTheirTimeComeOnceThroughKills(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	seed := testseed.Next(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	a := startFunctions(t, alone(t), "shop", 2)
@@ -475,6 +477,7 @@ func TestMessagesThatWaitForTheirTimeComeOnceThroughKills(t *testing.T) {
 }
 
 func TestMessagesInCyclesCountOnceThroughTheDeathOfWorkers(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	seed := testseed.Next(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	w := alone(t, "--role", "controller,gateway")

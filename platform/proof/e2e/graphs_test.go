@@ -7,9 +7,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 func TestGraphExamplesAgreeWithNetworkX(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	const dir = "../../../examples/19-graphs"
 	byNode := func(csv string) map[string]float64 {
 		values := map[string]float64{}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/server"
 )
 
@@ -79,6 +80,7 @@ sinks:
 // The rule that nothing lives in a guest between two calls: an instance that is
 // replaced at any time changes nothing that shows.
 func TestInstancesReplacedAtRandomBetweenCallsGiveTheSameOutput(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	nats, err := freeAddress()
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // longestSilence is the maximum pause in the output during a graceful shutdown. The pause is usually below a second,
@@ -137,6 +139,7 @@ func (r *ruled) apply(text string) {
 }
 
 func TestAPipelineKeepsRunningWhileItsNewModuleIsCompiled(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	r := ruledCluster(t)
 	r.weir(0, "topic", "create", "in", "--partitions", "2", "--layout", "records")
 	r.weir(0, "topic", "create", "out", "--layout", "records")
@@ -237,6 +240,7 @@ sinks:
 }
 
 func TestAHungLeaderDoesNotBlockTheCluster(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	r := ruledCluster(t)
 	r.weir(0, "topic", "create", "before")
 	leader := r.leader()

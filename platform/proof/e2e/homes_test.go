@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // tally counts messages per address in the state "n", as a string, and records which endpoint was called.
@@ -95,6 +97,7 @@ func (c *tally) await(t *testing.T, address string, n int64) (place string) {
 // The savepoint is from an earlier release, whose file mapped the functions exp/* to one server. exp/c/9 has counted
 // four messages and exp/d/9 two. A message to exp/c/waits is still pending.
 func TestAFunctionTypeMovedToItsOwnServerKeepsReleasedStateAndMessages(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	c := &tally{seen: map[string]int64{}, where: map[string]string{}}
 	server := httptest.NewServer(c)
 	defer server.Close()

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
 )
 
@@ -26,6 +27,7 @@ INSERT INTO totals SELECT k, SUM(n) FROM numbers GROUP BY k HAVING MOD(SUM(n), 3
 
 // Each new topic sorts before the earlier ones, so that the index of every partition changes.
 func TestTopicsOfAPatternAreAggregatedIntoIcebergThroughKills(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	broker, w := kafkatest.Shared(t), alone(t)
 	prefix, table, file := fmt.Sprint("lake", time.Now().UnixNano()), filepath.Join(t.TempDir(), "totals"), filepath.Join(t.TempDir(), "totals.sql")
 	if err := os.WriteFile(file, fmt.Appendf(nil, icebergSQL, broker.Address, prefix, table), 0o600); err != nil {

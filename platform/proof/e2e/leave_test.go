@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // leavingPipeline emits rows immediately, so a restart from the last checkpoint would duplicate the rows after it.
@@ -19,6 +21,7 @@ sinks:
 `
 
 func TestWorkersThatAreReplacedOneByOneRepeatNothing(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	r := ruledCluster(t)
 	// The cluster has one worker of each kind, and a third with room for the tasks of either.
 	r.Workers[1].Args = append([]string{"server", "--role", "worker"}, r.Workers[1].Args[1:]...)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 const keptPipeline = `pipeline: kept
@@ -191,6 +192,7 @@ func TestAServerThatDiesWhileItLoadsItsStateGoesOnExactlyOnce(t *testing.T) {
 const pauseTime = 4 * time.Second
 
 func TestAServerThatStoodStillForLongerThanItsLeaseGoesOnExactlyOnce(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	w := alone(t)
 	if err := w.client.PushModule(t.Context(), "guest", built.guest); err != nil {
 		t.Fatal(err)

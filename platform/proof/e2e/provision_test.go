@@ -12,9 +12,11 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 func TestProvisionerStartsReplacesAndReleasesWorkers(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	w := alone(t, "--role", "controller,gateway")
 	dir := filepath.Join(t.TempDir(), "a; b $c") // arguments are not interpreted
 	workers := func() (pids []int) {

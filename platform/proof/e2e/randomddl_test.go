@@ -6,6 +6,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // rebalance changes the first and the last account of a table without changing the total.
@@ -18,6 +20,7 @@ type ddlDialect struct {
 }
 
 func TestRandomDDLWhileTheServerIsKilledAndPaused(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	t.Run("postgres", func(t *testing.T) {
 		postgresBank(t).runRandomDDL(t, ddlDialect{
 			addColumn: "ALTER TABLE @ ADD unused int DEFAULT 1",

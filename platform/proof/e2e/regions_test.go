@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // Two flows of one pipeline that have nothing to do with each other, the second of
@@ -25,6 +27,7 @@ sinks:
 `
 
 func TestTheDeathOfAWorkerRestartsOnlyTheRegionThatHadTasksThere(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	s, admin := gated(t)
 	token := s.as(t, admin, "", "token", "create", "--role", "worker")
 	members := map[string]*Member{}

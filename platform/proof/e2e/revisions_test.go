@@ -14,6 +14,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // pushGuest pushes a version of the guest with an asset.
@@ -105,6 +106,7 @@ func TestHotSwapIsExactlyOnceThroughAKill(t *testing.T) {
 // Functions that send messages in cycles are hot-swapped while messages are in flight, and their tasks keep running.
 // Each message counts once, on top of the existing count.
 func TestStatefulFunctionsAreHotSwapped(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	a := startFunctions(t, alone(t), "renewed", 2)
 	r := rand.New(rand.NewPCG(41, 1))
 	attempt := a.state(t, a.name, "running").Pipeline.Attempt

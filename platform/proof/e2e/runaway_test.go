@@ -7,11 +7,13 @@ import (
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // A message of 200 KiB that sends itself to two others: after some ten rounds 256
 // MiB wait. The pipeline beside it is called all the while.
 func TestALoopThatMakesMoreThanItTakesIsStoppedByNameAndItsNeighbourGoesOn(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	a := startFunctions(t, alone(t), "calm", 1)
 	if err := a.client.PushModule(t.Context(), "commands", built.commands); err != nil {
 		t.Fatal(err)

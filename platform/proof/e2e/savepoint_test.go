@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // savedPipeline counts by key; its name, parallelism and operator are open.
@@ -69,6 +71,7 @@ func (w *world) rowsOf(t *testing.T, stream string, count, sum int64) {
 }
 
 func TestASavepointGoesOnInAnotherPipelineAnotherParallelismAndAnotherCluster(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	a := alone(t)
 	if err := a.client.PushModule(t.Context(), "count", built.count); err != nil {
 		t.Fatal(err)

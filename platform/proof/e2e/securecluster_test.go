@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
 	"github.com/weirstream/weir/platform/base/auth/tlstest"
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // secure is a cluster that uses TLS, with its clients.
@@ -87,6 +88,7 @@ func (s *secure) metrics(w *Member, token string) (status int, text string) {
 }
 
 func TestAClusterOverTLSRunsAPipelineOnAllItsWorkersThroughAChangeOfLeader(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	s := secureCluster(t)
 	// The followers have reported their URLs to the leader.
 	type controller struct {

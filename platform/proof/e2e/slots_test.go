@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 
@@ -88,6 +89,7 @@ func TestReplicationSlotsFollowTheirSources(t *testing.T) {
 // The WAL of other tables and other databases simulates a quiet hour. CHECKPOINT simulates the record that the server
 // writes every 15 seconds, without which a slot cannot release WAL.
 func TestQuietSourceRetainsLittleWAL(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	const limit, writeMiB = 64 << 20, 80
 	db, w := postgrestest.Shared(t), alone(t)
 	quiet := db.Table(t, "id int PRIMARY KEY")

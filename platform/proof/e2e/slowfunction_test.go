@@ -8,11 +8,13 @@ import (
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // A whole batch would take the function more than a minute. The limits are 3 s between commits and 5 s for a stop, but the
 // test allows four times as much on a shared machine. Set WEIR_TEST_IDLE_MACHINE to check the exact limits.
 func TestASlowFunctionWithABacklogCommitsAndStopsPromptly(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	commitLimit, stopLimit := 12*time.Second, 20*time.Second
 	if os.Getenv("WEIR_TEST_IDLE_MACHINE") != "" {
 		commitLimit, stopLimit = 3*time.Second, 5*time.Second

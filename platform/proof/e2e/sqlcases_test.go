@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // sqlCaseSampling selects one case in this many, by a hash of its name.
@@ -61,6 +63,7 @@ func sampleSQLCases(t *testing.T) (sample []sqlCase) {
 // Each query runs as a materialized view on two worker processes with state on disk. The expected rows come from the
 // same query in one task, which the sqlfile package compares with Flink's results.
 func TestSQLCasesGiveTheSameResultOnTwoWorkersWithStateOnDisk(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	s, err := NewSetup(built.binary, t.TempDir())
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 var bootstrapKeys = flag.Int("bootstrap-keys", 3000, "number of keys in TestBootstrappedAggregatesEqualTheirHistory")
@@ -132,6 +133,7 @@ func TestFunctionStateCanBeSetAndDeleted(t *testing.T) {
 // results that differ from the closed forms over all three rows, and the result of the last key. It filters out the
 // retractions of the bootstrapped results.
 func TestBootstrappedAggregatesEqualTheirHistory(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	w, keys := alone(t), *bootstrapKeys
 	numbers := func(from, count int) string {
 		return fmt.Sprintf(`CREATE TEMPORARY TABLE numbers (n BIGINT) WITH ('connector' = 'datagen', 'rows-per-second' = '0',

@@ -16,6 +16,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 var subscriberCount = flag.Int("subscribers", 20, "number of subscribers in TestSubscribersAndReadersFollowAView")
@@ -79,6 +80,7 @@ func (f *folder) await(t *testing.T, want []string) {
 // Subscribers, and a pipeline that reads the view on a worker, agree with a model through kills, a rescale and a backfill.
 // A city has a row only while its count is odd, so keys disappear while the readers are disconnected.
 func TestSubscribersAndReadersFollowAView(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	must := func(err error) {
 		t.Helper()
 		if err != nil {

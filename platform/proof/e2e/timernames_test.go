@@ -18,6 +18,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/testseed"
 	weir "github.com/weirstream/weir/sdk/go"
 )
 
@@ -121,6 +122,7 @@ func (c *clicks) said(topic string, want ...string) {
 // Timers and state are matched by name, regardless of the order in which a new version declares them. This holds for a
 // hot swap, a canary, a restart of the tasks, and a restore from a savepoint.
 func TestTimersAndStateSurviveReorderedDeclarations(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	w := alone(t)
 	c := &clicks{world: w, t: t, dir: filepath.Join(t.TempDir(), "clicks"), users: 40}
 	c.weir("", "init", "--lang", "go", c.dir)

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // gated is a controller that asks for tokens, and runs no tasks itself.
@@ -104,6 +106,7 @@ func TestAWorkersMetricsAreForThoseWhoMayReadAControllers(t *testing.T) {
 }
 
 func TestAJobMovesFromAWorkerThatIsDrainedToOneThatComes(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	s, admin := gated(t)
 	token := s.as(t, admin, "", "token", "create", "--role", "worker")
 	first := worker(t, s, "first", token)
