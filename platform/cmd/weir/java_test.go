@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // java creates a project, or skips the test if the JDK or Maven is not installed.
@@ -36,6 +38,7 @@ func passes(t *testing.T, dir string, flags ...string) {
 
 // Following the page must result in a tested function. The other templates are compiled and tested as well.
 func TestTheJavaGuideWorks(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	dir := java(t, "keyed", "clicks")
 	others := []string{java(t, "map", "orders"), java(t, "timer", "sessions"), java(t, "function", "shop")}
 	for _, other := range others {
@@ -95,6 +98,7 @@ func TestTheJavaGuideWorks(t *testing.T) {
 }
 
 func TestAPoisonRowInJavaIsIsolated(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	dir := java(t, "scalar", "shop")
 	source, err := os.ReadFile("testdata/hostile.java")
 	if err == nil {

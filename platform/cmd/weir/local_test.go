@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/access/cli"
 	"github.com/weirstream/weir/platform/access/cli/scaffold"
 	"github.com/weirstream/weir/platform/access/modulefile"
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/program"
 )
 
@@ -44,6 +45,7 @@ func weir(t *testing.T, stdin string, args ...string) (stdout, stderr string, ex
 }
 
 func TestEveryTemplateBuildsAndTestsAtOnce(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	for _, lang := range scaffold.Languages {
 		for _, kind := range scaffold.Templates {
 			if kind == "keyed" {
