@@ -68,7 +68,7 @@ func (p *pattern) match(a attempt, repeats int, next func(attempt)) {
 			next(left)
 		}
 	}
-	if p.parts != nil && p.reluctant {
+	if p.reluctant {
 		leave()
 	} else {
 		defer leave()

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // remindsCode sets two timers per user. The test chooses the order of its declarations.
@@ -18,7 +20,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weirstream/weir/platform/base/testseed"
 	weir "github.com/weirstream/weir/sdk/go"
 )
 
