@@ -40,17 +40,14 @@ func (r *reader) viewQuery(q *syntax.Query) (*query.Relation, *syntax.Error) {
 // declaredQuery validates a query whose destination is not known yet, and which may be valid only with temporal filters. inner
 // is set if other queries will contain it.
 func (r *reader) declaredQuery(q *syntax.Query, inner bool) (*query.Relation, *syntax.Error) {
-	bind := func(maintained, marks bool) (*query.Relation, *syntax.Error) {
+	bind := func(maintained bool) (*query.Relation, *syntax.Error) {
 		b := r.binder()
-		b.Options.Inner, b.Options.Maintained, b.Options.MarksSubqueries = inner, maintained, marks
+		b.Options.Inner, b.Options.Maintained = inner, maintained
 		return b.Query(q)
 	}
-	rows, err := bind(false, false)
-	if err == nil || !r.maintainsResults() {
-		return rows, err
-	}
-	for _, marks := range []bool{false, r.options.version.Has(planversion.ClockColumns)} {
-		if filtered, stillInvalid := bind(true, marks); stillInvalid == nil {
+	rows, err := bind(false)
+	if err != nil && r.maintainsResults() {
+		if filtered, stillInvalid := bind(true); stillInvalid == nil {
 			return filtered, nil
 		}
 	}
@@ -69,7 +66,7 @@ func (r *reader) bindMaintained(q *syntax.Query) (*query.Relation, *clockObstacl
 	b.Options.Maintained = r.maintainsResults()
 	rows, err := b.Query(q)
 	frozen := b.Options.Maintained && err == nil && r.freezesCondition(b, rows)
-	if (frozen || err != nil && b.Options.Maintained) && r.options.version.Has(planversion.ClockColumns) {
+	if frozen && r.options.version.Has(planversion.ClockColumns) {
 		if marked := r.bindWithMarks(q); marked != nil {
 			return marked, nil, nil
 		}
