@@ -1,8 +1,8 @@
 package boundaries
 
 import (
-	"errors"
 	"bytes"
+	"errors"
 	"io"
 	"io/fs"
 	"net/http"
