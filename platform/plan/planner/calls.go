@@ -90,7 +90,7 @@ func (l *logical) calls(n *node, in native.Input) {
 	n.adopt(kind, &p)
 }
 
-// planCalls plans a calc whose functions have been resolved. Only one that awaits has a key.
+// planCalls plans a calc whose functions have been resolved. Only an awaiting calc has a key.
 func planCalls(kind string, c udf.CalcConfig, in native.Input, key []string) (native.Plan, error) {
 	p, err := c.Plan(in, func(*expr.Node) (expr.Callee, error) { return nil, nil })
 	if err != nil {

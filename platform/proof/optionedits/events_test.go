@@ -57,7 +57,7 @@ func (c *scriptCase) hasRejected(source int) bool {
 	return err == nil && strings.Contains(letters.Msg.String(), fmt.Sprint(largeValue+source))
 }
 
-// failBackfill starts a backfill that fails at an existing row or at one that arrives while it catches up. The original
+// failBackfill starts a backfill that fails at an existing row or at a row that arrives while it catches up. The original
 // pipeline must report that, and continue unharmed.
 func (c *scriptCase) failBackfill() bool {
 	if c.current.version == 1 {

@@ -23,7 +23,7 @@ type Statement struct {
 // Flat returns the statement with Flink's precedence of operators; see syntax.Source.Flat.
 func (s *Statement) Flat() *Statement { return &Statement{Source: s.Source.Flat()} }
 
-// token returns the token with an index. Outside the statement, it returns one that is neither a name nor a symbol.
+// token returns the token with an index. Outside the statement, it returns the zero Token.
 func (s *Statement) token(i int) syntax.Token {
 	if i < 0 || i >= len(s.tokens()) {
 		return syntax.Token{}

@@ -84,7 +84,7 @@ func (f *keyFinder) derive(r *Relation) [][]string {
 }
 
 // sessionKeys returns the keys of a session aggregation. The start alone is not one, because a row that is almost late can
-// extend a session to the start of one that has ended.
+// extend a session to the start of an ended session.
 func sessionKeys(r *Relation, op *Sessions) [][]string {
 	window := IDs(r.Columns[len(r.Columns)-3:])
 	start, end, time := window[0], window[1], window[2]
