@@ -87,7 +87,7 @@ func TestAnEditedPipelineEqualsAFreshOne(t *testing.T) {
 	var cases []*editCase
 	for _, f := range fixtures() {
 		for _, e := range f.edits {
-			cases = append(cases, &editCase{fixture: f, edit: e, testCase: testCase{name: fmt.Sprintf("c%03d", len(cases))}})
+			cases = append(cases, &editCase{fixture: f, edit: e, testCase: testCase{name: fmt.Sprintf("c%06d", caseNames.Add(1))}})
 		}
 	}
 	rand.New(rand.NewPCG(testseed.Next(t), 0)).Shuffle(len(cases), func(i, j int) { cases[i], cases[j] = cases[j], cases[i] })
