@@ -233,7 +233,7 @@ def write_promoted_iceberg(request):
     spec = PartitionSpec(PartitionField(source_id=2, field_id=1000, transform=IdentityTransform(), name="c1"))
     metadata = new_table_metadata(schema, spec, UNSORTED_SORT_ORDER, request["path"], {})
     promoted = assign_fresh_schema_ids(catalog._convert_schema_if_needed(rows.schema.set(1, pa.field("c1", wider))))
-    steps = [(DataFileContent.DATA, range(len(rows))), (DataFileContent.EQUALITY_DELETES, [0]), (DataFileContent.EQUALITY_DELETES, [1, 2])]
+    steps: list[tuple | None] = [(DataFileContent.DATA, range(len(rows))), (DataFileContent.EQUALITY_DELETES, [0]), (DataFileContent.EQUALITY_DELETES, [1, 2])]
     steps.insert(rng.randrange(len(steps) + 1), None)
     for step in steps:
         if step is None:
