@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/weirstream/weir/platform/engine/operator/aggregation/aggregate"
-	"github.com/weirstream/weir/platform/engine/operator/join"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
+	"github.com/weirstream/weir/platform/engine/operator/legacy/aggregate"
+	"github.com/weirstream/weir/platform/engine/operator/legacy/join"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
