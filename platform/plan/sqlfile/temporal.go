@@ -40,18 +40,21 @@ func (r *reader) viewQuery(q *syntax.Query) (*query.Relation, *syntax.Error) {
 // declaredQuery validates a query whose destination is not known yet, and which may be valid only with temporal filters. inner
 // is set if other queries will contain it.
 func (r *reader) declaredQuery(q *syntax.Query, inner bool) (*query.Relation, *syntax.Error) {
-	bind := func(maintained bool) (*query.Relation, *syntax.Error) {
-		b := r.binder()
-		b.Options.Inner, b.Options.Maintained = inner, maintained
-		return b.Query(q)
+	b := r.binder()
+	b.Options.Inner = inner
+	rows, err := b.Query(q)
+	if err == nil || !r.maintainsResults() {
+		return rows, err
 	}
-	rows, err := bind(false)
-	if err != nil && r.maintainsResults() {
-		if filtered, stillInvalid := bind(true); stillInvalid == nil {
-			return filtered, nil
-		}
+	b = r.binder()
+	b.Options.Inner, b.Options.Maintained = inner, true
+	if rows, _ = b.Query(q); b.ClockFilters.InJoin {
+		rows = r.bindWithMarks(q, inner)
 	}
-	return rows, err
+	if rows == nil {
+		return nil, err
+	}
+	return rows, nil
 }
 
 // clockObstacle is a reason why a condition on the current time is not a temporal filter.
@@ -66,8 +69,8 @@ func (r *reader) bindMaintained(q *syntax.Query) (*query.Relation, *clockObstacl
 	b.Options.Maintained = r.maintainsResults()
 	rows, err := b.Query(q)
 	frozen := b.Options.Maintained && err == nil && r.freezesCondition(b, rows)
-	if frozen && r.options.version.Has(planversion.ClockColumns) {
-		if marked := r.bindWithMarks(q); marked != nil {
+	if frozen || b.ClockFilters.InJoin {
+		if marked := r.bindWithMarks(q, false); marked != nil {
 			return marked, nil, nil
 		}
 	}
@@ -91,9 +94,12 @@ func (r *reader) freezesCondition(b *query.Binder, rows *query.Relation) bool {
 }
 
 // bindWithMarks binds a query with query.Options.MarksSubqueries. It returns nil unless that maintains all conditions.
-func (r *reader) bindWithMarks(q *syntax.Query) *query.Relation {
+func (r *reader) bindWithMarks(q *syntax.Query, inner bool) *query.Relation {
+	if !r.options.version.Has(planversion.ClockColumns) {
+		return nil
+	}
 	b := r.binder()
-	b.Options.Maintained, b.Options.MarksSubqueries = true, true
+	b.Options.Inner, b.Options.Maintained, b.Options.MarksSubqueries = inner, true, true
 	rows, err := b.Query(q)
 	if err != nil || r.freezesCondition(b, rows) || query.MarksDisturbOrder(rows) {
 		return nil

@@ -68,6 +68,8 @@ func TestTemporalFiltersFollowTheClock(t *testing.T) {
 		from + "ts > (SELECT NOW() - INTERVAL '10' SECOND)":                                                                                  recent,
 		"WITH p AS (SELECT n AS m, NOW() - INTERVAL '10' SECOND AS cutoff FROM events) SELECT n FROM events JOIN p ON n = m AND ts > cutoff": recent,
 		"SELECT n FROM (SELECT n, ts > NOW() - INTERVAL '10' SECOND AS f FROM events ORDER BY n LIMIT 100) AS x WHERE f":                     recent,
+		`SELECT a.n FROM (SELECT n, ts > NOW() - INTERVAL '10' SECOND AS f FROM events) AS a
+			LEFT JOIN (SELECT n, COUNT(*) AS c FROM events GROUP BY n) AS b ON a.n = b.n AND a.f WHERE COALESCE(c, 0) > 0`: recent,
 		// The condition is in an aggregation.
 		"SELECT n FROM events GROUP BY n HAVING COUNT(*) FILTER (WHERE ts > NOW() - INTERVAL '10' SECOND) = 1":         recent,
 		"SELECT n FROM (SELECT n, ts > NOW() - INTERVAL '10' SECOND AS f FROM events) AS x GROUP BY n, f HAVING NOT f": each(func(_, age int) bool { return age >= 10 }),
@@ -177,6 +179,8 @@ func TestWhichConditionsBecomeTemporalFilters(t *testing.T) {
 		{view + "SELECT DISTINCT city, sold_at > NOW() AS f FROM sales", true, ""},
 		{view + "SELECT city, CASE WHEN sold_at > NOW() THEN 'future' END AS f FROM sales", true, ""},
 		{"INSERT INTO keyed SELECT city FROM sales WHERE HOUR(sold_at) = HOUR(NOW())", false, "this form of condition is not supported"},
+		{`INSERT INTO changes SELECT CAST(TIMESTAMPDIFF(SECOND, window_end, NOW()) * 1000 < 9000 AS STRING)
+			FROM TABLE(SESSION(TABLE sales, DESCRIPTOR(sold_at), INTERVAL '1' MINUTE))`, false, "this form of condition is not supported"},
 		{view + "SELECT city, MAX(PROCTIME()) AS updated FROM sales GROUP BY city", false, ""},
 	} {
 		script, problems := sqlfile.Parse("test", sales+sinks+c.statement, nil)

@@ -14,16 +14,16 @@ func FrozenClock(root *Relation) (name string) {
 	return name
 }
 
-// HasFrozenCondition reports whether a plan evaluates a condition only once per row that a temporal filter could maintain.
+// HasFrozenCondition reports whether a plan evaluates a condition on the current time only once per row.
 func HasFrozenCondition(root *Relation) bool {
-	return root.Contains(func(r *Relation) bool { return slices.ContainsFunc(queryExpressions(r), containsTemporal) })
+	return root.Contains(func(r *Relation) bool { return slices.ContainsFunc(queryExpressions(r), containsClockCondition) })
 }
 
-func containsTemporal(n *expr.Node) bool {
+func containsClockCondition(n *expr.Node) bool {
 	if clockIn([]*expr.Node{n}) == "" {
 		return false
 	}
-	return n.Type.Kind == boolean.Kind && isTemporal(n) || slices.ContainsFunc(n.Args, containsTemporal)
+	return n.Type.Kind == boolean.Kind || slices.ContainsFunc(n.Args, containsClockCondition)
 }
 
 // queryExpressions returns the expressions of a relation's own operation, with nil for the computed columns of a table.

@@ -155,6 +155,7 @@ func (b *Binder) joined(at syntax.Node, kind string, l, r *Relation, parts []*ex
 	b.admit(l)
 	if (l.Changes || r.Changes) && slices.ContainsFunc(parts, func(p *expr.Node) bool { return !p.Pure() }) {
 		if !b.Options.Once {
+			b.ClockFilters.InJoin = slices.ContainsFunc(parts, (*expr.Node).ReadsClock)
 			fail(at, "use a subquery to compute the value as a column of one of the inputs", "a join of updating inputs cannot use a non-deterministic function in its condition, "+
 				"such as CURRENT_TIMESTAMP or a function that awaits an endpoint")
 		}

@@ -11,6 +11,8 @@ import (
 type ClockFilters struct {
 	Maintained  int // conditions that became temporal filters
 	Unsupported int // conditions that are evaluated only once per row, although the result is maintained
+	// InJoin is set if binding has failed because the condition of a join reads the current time.
+	InJoin bool
 }
 
 // splitTemporal separates the conditions that become a temporal filter from the others. It replaces an input if a
