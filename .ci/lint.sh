@@ -15,6 +15,7 @@ since=$(cat .ci/linted)
 git cat-file -e "$since^{commit}" || { echo "commit $since is missing from this clone; run git fetch --unshallow" >&2; exit 1; }
 # Cache entries contain the paths of their checkout, so each checkout requires its own cache.
 export GOLANGCI_LINT_CACHE="$root/bin/lint-cache"
+export GOGC="${GOGC:-300}" GOMEMLIMIT="${GOMEMLIMIT:-6GiB}" # trades memory for CPU time
 wrong=0
 for module in $(git ls-files go.mod '*/go.mod' | grep -v testdata | xargs -n 1 dirname); do
     packages=./...

@@ -3,6 +3,7 @@
 set -eu
 cd "$(dirname "$0")/.."
 export CGO_ENABLED=0 AWS_EC2_METADATA_DISABLED=true
+export GOGC="${GOGC:-300}" # the compiler then takes about 20% less CPU time
 unset CI # with CI set, a missing tool fails a test instead of skipping it
 
 # These packages start external servers or many processes, or need other toolchains.

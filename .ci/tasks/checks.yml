@@ -6,6 +6,7 @@ tasks:
     desc: Run the checks that need no tests, the quickest first
     cmds:
       - task: checks:quick
+      - task: types
       - task: check
       - task: lint
 

@@ -39,7 +39,7 @@ tasks:
 
   # Most of these steps use one CPU, so the two lists run concurrently.
   test:toolchains:
-    desc: Run the type checkers, the fuzz tests, and the tests of the SDKs and the release tool
+    desc: Run the fuzz tests, the race detector, and the tests of the SDKs and the release tool
     deps: ['test:toolchains:go', 'test:toolchains:others']
 
   test:toolchains:go:
@@ -53,7 +53,6 @@ tasks:
   test:toolchains:others:
     internal: true
     cmds:
-      - task: types
       - task: test:python
       - task: test:ibis
       - task: test:rust
