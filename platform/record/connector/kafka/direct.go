@@ -28,7 +28,7 @@ func (w *directWriter) keep(b []byte) []byte {
 	if b == nil {
 		return nil
 	}
-	if cap(w.room)-len(w.room) < len(b) {
+	if w.room == nil || cap(w.room)-len(w.room) < len(b) { // an empty key or value must not become nil
 		w.room = make([]byte, 0, max(roomBytes, len(b)))
 	}
 	at := len(w.room)
