@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -53,5 +54,23 @@ func emptyRecords(open func(*testing.T) transport) func(*testing.T, sample.Gener
 			t.Errorf("%v: the changes %v were read as %v", e.options, changes, out.changes)
 		}
 		out.materialize(key...).expect(t, fmt.Sprint(e.options, changes), tb.rows, 0)
+	}
+}
+
+// emptyDeletes reads an empty, non-null value of another producer. It is a delete unless empty_as_row is set.
+func emptyDeletes(open func(*testing.T) transport) func(*testing.T, sample.Generator) {
+	return func(t *testing.T, g sample.Generator) {
+		text := model.Of(model.String)
+		tr, tb := open(t), &table{weir: []model.Type{bigint, text}}
+		producer := tr.with(options{"format": "raw", "key": "key"})
+		producer.append(t, schema.MustParse("key:utf8,value:utf8"), []model.Row{{"0", ""}}).expect(t, producer.options, nil, 0)
+		for _, asRow := range []string{"", "true"} {
+			e := tr.with(options{"key": "c0", "bounded": "true", "empty_as_row": asRow, "value_fields": sample.Pick(g, "", "EXCEPT_KEY")})
+			e = e.with(options{"format": "protobuf", "schema": `syntax = "proto3"; message Row { int64 c0 = 1; string c1 = 2; }`})
+			out := must(e.open(t, tb.schema())).read(t, untilEnd)
+			if len(out.changes) != 1 || batch.TakesBack(out.changes[0].Kind) != (asRow == "") {
+				t.Errorf("%v: an empty value was read as %v, %q, %v", e.options, out.changes, out.rejected, out.err)
+			}
+		}
 	}
 }

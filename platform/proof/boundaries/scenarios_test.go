@@ -36,6 +36,8 @@ var scenarios = []scenario{
 	{"protobuf presence in kafka", nightly, 5, protobufPresence(kafkaTopic)},
 	{"empty records in topics", quick, 10, emptyRecords(weirTopic)},
 	{"empty records in kafka", nightly, 10, emptyRecords(kafkaTopic)},
+	{"empty deletes in topics", quick, 1, emptyDeletes(weirTopic)},
+	{"empty deletes in kafka", nightly, 4, emptyDeletes(kafkaTopic)},
 	{"arrow types", nightly, 30, arrowTypes},
 	{"changelogs", quick, 200, changelogs(inMemory)},
 	{"http polling", nightly, 6, httpPolling},

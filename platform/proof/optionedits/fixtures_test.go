@@ -73,6 +73,8 @@ func sourceFixtures() []*fixture {
 					from: with{"format": "avro", "schema": avroSchema(idField, `{"name":"x","type":"int"}`, sField)}},
 				edit{option: "schema", to: strings.Replace(twoTypes, "id = 1", "id = 3", 1), script: narrow, records: []string{"\x08\x01\x18\x02"}, last: "\x12\x04last",
 					from: with{"format": "protobuf", "schema": twoTypes, "message": "A"}},
+				edit{option: "empty_as_row", to: "true", script: counting("id INT, s STRING"+withKey, "id, s"), records: []string{"1\t\x08\x01", "0\t"}, last: "2\t\x08\x02\x12\x04last",
+					from: with{"format": "protobuf", "schema": twoTypes, "message": "A"}},
 				edit{option: "message", to: "B", script: narrow, records: []string{"\x08\x01\x18\x02"}, last: "\x12\x04last", from: with{"format": "protobuf", "schema": twoTypes, "message": "A"}},
 			),
 		},

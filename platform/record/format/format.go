@@ -184,6 +184,8 @@ type Options struct {
 	// stands for itself. Whoever decodes such records has a decoder that is a Changes.
 	Key     []string
 	KeyForm string
+	// EmptyAsRow makes an upsert stream decode an empty, non-null value as a row instead of a delete.
+	EmptyAsRow bool `json:",omitempty"`
 	// AnyText: a column of text takes any value of JSON, as it is written.
 	AnyText bool
 	// Lenient: in JSON and CSV a value that does not fit its column is null, if that may be.

@@ -27,6 +27,10 @@ var KeyFormat = connector.Field{Name: "key_format", Also: []string{"key.format"}
 var UpsertKey = connector.Field{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The key columns, separated by semicolons. If set, the topic is read as an upsert stream: a record replaces the previous " +
 	"record with the same key, and a record without a value deletes the key. In SQL, declare a PRIMARY KEY instead."}
 
+// EmptyAsRow is the option for producers that encode some rows as zero bytes.
+var EmptyAsRow = connector.Field{Name: "empty_as_row", Type: connector.Flag, Role: connector.RoleEncoding,
+	Doc: "In an upsert stream, reads an empty, non-null value as a row, such as a Protobuf message of defaults, instead of as a delete."}
+
 // SetReadMode sets the changelog mode and the key of a source.
 func SetReadMode(spec connector.Spec, v connector.Values, rows *schema.Schema, traits *connector.SourceTraits) error {
 	traits.Key = connector.KeyColumns(v.Text("key"), rows)
@@ -73,5 +77,6 @@ func WriteModes(spec connector.Spec, v connector.Values, rows *schema.Schema) ([
 func WithKey(v connector.Values, rows *schema.Schema) format.Options {
 	o := Of(v)
 	o.Key, o.KeyForm = connector.KeyColumns(v.Text("key"), rows), v.Text("key_format")
+	o.EmptyAsRow = v.Flag(EmptyAsRow.Name)
 	return o
 }

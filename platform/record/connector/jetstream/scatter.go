@@ -300,6 +300,9 @@ func (s *scatter) makeRecord(b *batch.Batch, row int) (record, int) {
 		readRawRow(b.Columns, row, &r)
 	}
 	s.wear(&r, b, row)
+	if len(r.value) == 0 && r.value != nil && r.key != nil && s.cfg.MarkEmpty {
+		r.setHeader(rowkey.EmptyHeader, []byte(rowkey.EmptyRow))
+	}
 	if s.rowKey != nil && s.rowKey.Ambiguous(r.key) {
 		r.setHeader(rowkey.FormHeader, []byte(rowkey.Raw))
 	}

@@ -35,6 +35,9 @@ type SinkConfig struct {
 	// NewEncoder makes the encoder of values; nil writes typed columns, which only
 	// topics of layout frames hold.
 	NewEncoder func() format.Encoder
+	// MarkEmpty adds rowkey.EmptyHeader to a keyed row that is encoded as zero bytes. Raw values are not marked, because
+	// their producer can mean a delete.
+	MarkEmpty bool
 	// Raw passes rows of the schema of a plain byte stream on as they are.
 	Raw   bool
 	Codec frame.Codec

@@ -102,6 +102,9 @@ func (e *encoding) make(b *batch.Batch, row int, now time.Time) (*kgo.Record, er
 		}
 		e.valueText = e.encoder.Append(e.valueText[:0], b.Columns, row)
 		r.Value = e.valueText
+		if len(r.Value) == 0 && r.Key != nil && e.cfg.MarkEmpty {
+			r.Headers = append(r.Headers, kgo.RecordHeader{Key: rowkey.EmptyHeader, Value: []byte(rowkey.EmptyRow)})
+		}
 		return r, nil
 	}
 	r.Value = bytesAt(&b.Columns[e.value], row)

@@ -87,6 +87,7 @@ func layoutOf(spec connector.Spec, v connector.Values, rows *schema.Schema) (l r
 		}
 	}
 	if l.split, err = rowkey.NewSplit(rows, l.columns, v.Text("key_prefix"), separate); err == nil {
+		l.split.EmptyAsRow = spec.Kind == sourceSpec.Kind && v.Flag(formatoptions.EmptyAsRow.Name)
 		if l.value = l.split.Value; spec.Kind == sourceSpec.Kind && !textKey(v) { // a source can read only some fields of a key
 			_, err = formats.NewDecoder(v.Text("key_format"), l.split.Key, l.keyOptions())
 		} else {

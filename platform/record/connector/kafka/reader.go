@@ -218,7 +218,7 @@ func (r *reader) decode(fetch *connector.Fetch, limit *fetchsize.Limit) error {
 		}
 		fetch.Bytes += len(rec.key) + len(rec.value)
 		r.record = format.Record{Key: rec.key, Value: rec.value, TimeMicros: rec.micros()}
-		if r.headers || len(rec.key) > 0 && rec.key[0] == '{' { // see rowkey.FormHeader
+		if r.headers || len(rec.value) == 0 || len(rec.key) > 0 && rec.key[0] == '{' { // see rowkey.EmptyHeader and FormHeader
 			r.record.Headers = rec.named()
 		}
 		if err := r.append(&r.record, uint64(rec.offset)); err != nil {

@@ -31,6 +31,9 @@ type SinkConfig struct {
 	// NewEncoder creates the value encoder. If it is nil, columns map to the parts of a record by name.
 	NewEncoder  func() format.Encoder
 	Compression string // none, gzip, snappy, lz4 or zstd
+	// MarkEmpty adds rowkey.EmptyHeader to a keyed row that is encoded as zero bytes. Raw values are not marked, because
+	// their producer can mean a delete.
+	MarkEmpty bool
 	// Prefix is the prefix of transactional IDs, and of the consumer groups that store commit markers.
 	Prefix string
 	// TransactionTimeout is the time after which brokers abort an open transaction.

@@ -84,7 +84,7 @@ var sourceSpec = connector.Spec{
 		{Name: "bounded", Type: connector.Flag, Role: connector.RoleEnd, Doc: "Stops after reading the records that existed at startup."},
 		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Doc: "What to do if unread records have been deleted.", Default: string(connector.FailOnLoss),
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "the job fails"}, {Name: string(connector.SkipLoss), Doc: "reading continues, and the pipeline status shows a warning"}}},
-	}, slices.Concat([]connector.Field{formatoptions.UpsertKey, formatoptions.KeyFormat}, formatoptions.ReadFields, []connector.Field{formatoptions.ReadMetadata})...),
+	}, slices.Concat([]connector.Field{formatoptions.UpsertKey, formatoptions.KeyFormat, formatoptions.EmptyAsRow}, formatoptions.ReadFields, []connector.Field{formatoptions.ReadMetadata})...),
 }
 
 var sinkSpec = connector.Spec{
@@ -194,6 +194,7 @@ func openSink(ctx context.Context, env connector.Env, v connector.Values, rows *
 		if _, err := formats.NewEncoder(name, own, formatoptions.Of(v)); err != nil {
 			return nil, connector.InvalidConfig(err)
 		}
+		cfg.MarkEmpty = name != "raw"
 		cfg.NewEncoder = func() format.Encoder {
 			e, err := formats.NewEncoder(name, own, formatoptions.Of(v))
 			if err != nil {

@@ -133,6 +133,8 @@ type Decoder struct {
 	members   json.Members
 	canonical *Encoder // of the rows of key
 	compared  [2][]byte
+
+	emptyAsRow bool
 }
 
 // NewDecoder wraps a value decoder.
@@ -140,7 +142,7 @@ func NewDecoder(values format.Decoder, rows *schema.Schema, columns []string, fo
 	return NewDecoderWith(values, rows, columns, form, format.Options{AnyText: true})
 }
 
-// NewDecoderWith is NewDecoder with the options by which JSON keys are decoded.
+// NewDecoderWith is NewDecoder with the options by which JSON keys and empty values are decoded.
 func NewDecoderWith(values format.Decoder, rows *schema.Schema, columns []string, form Form, o format.Options) (*Decoder, error) {
 	s, err := newSpec(rows, columns, form)
 	if err != nil {
@@ -151,7 +153,7 @@ func NewDecoderWith(values format.Decoder, rows *schema.Schema, columns []string
 		return nil, err
 	}
 	object, err := json.NewDecoder(s.keys, o)
-	return &Decoder{Decoder: values, spec: s, object: object, key: batch.NewBuilder(s.keys), form: form, canonical: canonical}, err
+	return &Decoder{Decoder: values, spec: s, object: object, key: batch.NewBuilder(s.keys), form: form, canonical: canonical, emptyAsRow: o.EmptyAsRow}, err
 }
 
 // The change kinds of an upsert record and of a tombstone.
@@ -173,7 +175,7 @@ func (d *Decoder) DecodeChanges(b *batch.Builder, rec *format.Record) ([]batch.K
 	}
 	defer d.key.Reset()
 	columns := d.key.Rows.Columns()
-	if rec.Value != nil && d.decodeEmpty(b, rec, columns) {
+	if isEmptyRow(rec, d.emptyAsRow) && d.decodeEmpty(b, rec, columns) {
 		return replaced, nil
 	}
 	for i := range d.columns {

@@ -16,6 +16,8 @@ import (
 type Split struct {
 	Key   *schema.Schema // with the names that the fields have in the key
 	Value *schema.Schema // nil if all columns are only in the key
+	// EmptyAsRow is format.Options.EmptyAsRow.
+	EmptyAsRow bool
 
 	keyAt, valueAt []int // by column of the row: its index in Key and in Value, or -1
 }
@@ -155,8 +157,7 @@ type splitChanges struct{ *splitDecoder }
 
 // DecodeChanges implements format.Changes.
 func (d splitChanges) DecodeChanges(b *batch.Builder, rec *format.Record) ([]batch.Kind, error) {
-	// Some rows are encoded as zero bytes, such as a Protobuf message of defaults.
-	if rec.Value != nil && len(rec.Value) == 0 && d.values != nil && d.Decode(b, rec) == nil {
+	if isEmptyRow(rec, d.split.EmptyAsRow) && d.values != nil && d.Decode(b, rec) == nil {
 		return replaced, nil
 	}
 	kinds, err := replaced, error(nil)
