@@ -112,8 +112,7 @@ func (n *nativeTable) checkPages(t *testing.T, g sample.Generator, column int) {
 	name, c, source := uniqueName(), columnName(column), n.options["table"]
 	n.run(fmt.Sprintf("CREATE TABLE %s (c0 bigint, c1 %s, PRIMARY KEY (c1, c0))", name, strings.TrimSuffix(n.columns[column].ddl, " NULL")))
 	n.run(fmt.Sprintf("INSERT INTO %s SELECT a.c0 * 10000 + b.c0, a.%s FROM (SELECT c0, %[2]s FROM %s WHERE %[2]s IS NOT NULL ORDER BY c0 LIMIT 15) a, %[3]s b WHERE b.c0 < 900", name, c, source))
-	// A view is read with the operator >, so its scan fails with an error for a key type that has none.
-	if g.OneIn(2) && !strings.Contains(n.columns[column].ddl, "hstore") {
+	if g.OneIn(2) {
 		n.run(fmt.Sprintf("CREATE VIEW %s_view AS SELECT * FROM %[1]s", name))
 		name += "_view"
 	}

@@ -91,7 +91,7 @@ type scanReader struct {
 	page  *pgconn.ResultReader // nil if no query is running
 	read  int
 	key   database.LastKey
-	// order and after are the key columns and the parameters that they are compared with, if the rows are read in key order.
+	// order and after are the results of keyTuple, if the rows are read in key order.
 	order, after string
 	failing      time.Time
 }
@@ -124,12 +124,12 @@ func (r *scanReader) open(ctx context.Context) error {
 	return nil
 }
 
-// keyTuple returns the key columns, and a parameter of the same type for each.
+// keyTuple returns the key columns, and the condition that they follow the key in the parameters.
 func (r *scanReader) keyTuple() (key, after string, err error) {
 	if len(r.cfg.Key) == 0 {
 		return "", "", database.Permanent(nil, "%s is not an ordinary table, so it must be read in key order; declare a key (PRIMARY KEY (…) NOT ENFORCED in SQL)", r.table.name)
 	}
-	var columns, parameters []string
+	var columns, compared, parameters []string
 	for i, name := range r.cfg.Key {
 		at := slices.IndexFunc(r.table.columns, func(c column) bool { return c.name == name })
 		if at < 0 {
@@ -137,8 +137,12 @@ func (r *scanReader) keyTuple() (key, after string, err error) {
 		}
 		k := r.table.columns[at].kind
 		columns, parameters = append(columns, k.operand(name)), append(parameters, fmt.Sprintf("$%d::text::%s", i+1, k.name))
+		compared = append(compared, columns[i])
+		if k.name == "hstore" || strings.HasSuffix(k.name, ".hstore") { // it has no operator >, but its arrays do, in the same order
+			compared[i], parameters[i] = "ARRAY["+columns[i]+"::"+k.name+"]", "ARRAY["+parameters[i]+"]"
+		}
 	}
-	return strings.Join(columns, ", "), strings.Join(parameters, ", "), nil
+	return strings.Join(columns, ", "), "(" + strings.Join(compared, ", ") + ") > (" + strings.Join(parameters, ", ") + ")", nil
 }
 
 // paged reports whether the rows have physical locations. The rows of views and of partitioned tables do not, so one split reads them by
@@ -240,7 +244,7 @@ func (r *scanReader) ask() bool {
 		key := r.order
 		sql = "SELECT " + columns + ", NULL, " + key + " FROM " + r.table.name
 		if r.at.Key != nil {
-			where = append(where, "("+key+") > ("+r.after+")")
+			where = append(where, r.after)
 			for _, k := range r.at.Key {
 				values = append(values, []byte(k))
 			}

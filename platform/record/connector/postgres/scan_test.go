@@ -18,8 +18,9 @@ func TestSourceConformance(t *testing.T) {
 	name := s.Table(t, "n bigint, s text")
 	s.Exec(t, "INSERT INTO "+name+" SELECT n, repeat('x', 100) FROM generate_series(1, 20000) AS n; DELETE FROM "+name+" WHERE n % 3 = 0; CREATE VIEW v_"+name+" AS SELECT * FROM "+name)
 	s.Exec(t, "CREATE VIEW w_"+name+" AS SELECT n % 7 AS unread, n, s FROM "+name)
+	s.Exec(t, "CREATE EXTENSION IF NOT EXISTS hstore; CREATE VIEW h_"+name+" AS SELECT hstore('k', (n % 12)::text) AS tags, n, s FROM "+name)
 	for _, cfg := range []ScanConfig{{Table: Name(name), Splits: 1}, {Table: Name("v_" + name), Splits: 2, Key: []string{"n"}},
-		{Table: Name("w_" + name), Splits: 1, Key: []string{"unread", "n"}}} {
+		{Table: Name("w_" + name), Splits: 1, Key: []string{"unread", "n"}}, {Table: Name("h_" + name), Splits: 1, Key: []string{"tags", "n"}}} {
 		cfg.Server, cfg.Schema = server(t), databasetest.Schema
 		connectortest.LimitedSource(t, func(*testing.T) connector.Source { return NewScan(cfg) })
 	}
