@@ -51,6 +51,8 @@ func TestQueriesOfTheLastReleaseKeepTheirResults(t *testing.T) {
 			"SELECT n IS DISTINCT FROM 1, abs(n) FROM v":                                           "EXPR$0 abs",
 			"SELECT indrelid, NULL, a.b::text FROM pg_index":                                       "indrelid NULL b",
 			"SELECT ts::timestamp with local time zone, ts::timestamp with time zone, v.n FROM v":  "?column? ts n",
+			"SELECT 1::dec, CAST(1 AS dec(3,1)), 1::decimal, n::dec FROM v":                        "text text numeric n",
+			"SELECT CAST('{1}' AS int[][]), CAST('{1}' AS int[1]), CAST('{1}' AS int[])":           "?column? ?column? int4",
 		} {
 			rows := conn.ExecParams(t.Context(), sql, nil, nil, nil, nil)
 			var labels []string
@@ -80,6 +82,11 @@ func TestQueriesOfTheLastReleaseKeepTheirResults(t *testing.T) {
 
 			"SELECT indkey FROM pg_index ORDER BY indkey[1:2] FETCH FIRST 1 ROW WITH TIES":               "",
 			"SELECT indkey FROM pg_index rows GROUP BY ROLLUP (a @> b) WINDOW w AS (GROUPS 1 PRECEDING)": "",
+			"SELECT indkey FROM pg_index JOIN v WHERE true":                                              "",
+			"SELECT indkey FROM pg_index JOIN v USING (v.k)":                                             "",
+			"SELECT indkey FROM pg_index LEFT SEMI JOIN v ON true":                                       "",
+			"SELECT indkey FROM pg_index NATURAL v":                                                      "",
+			"SELECT indkey FROM v JOIN v w USING (k) AS j JOIN pg_index ON true":                         "",
 			"SELECT (SELECT indkey FROM pg_index TABLESAMPLE system (1)) IS NULL":                        "t",
 		} {
 			if got := run(t.Context(), conn, sql).String(); got != want {
@@ -98,6 +105,7 @@ func TestQueriesOfTheLastReleaseKeepTheirResults(t *testing.T) {
 	t.Run("SQLSTATEs", func(t *testing.T) {
 		for sql, want := range map[string]string{
 			"SELECT missing FROM v": "42703", "SELECT * FROM missing": "42P01", "SELECT missing(n) FROM v": "42883", "SELECT n +": "42601",
+			"SELECT 1 FROM v JOIN v w": "42601", "SELECT 1 FROM v NATURAL v w": "42601", "SELECT 1 FROM v LEFT v w USING (k)": "42601",
 			"SELECT s::jsonb FROM v": "42601", "SELECT CAST(s AS jsonb) FROM v": "42703", "SELECT CAST(s AS varchar(0)) FROM v": "42703",
 			"SELECT current_time": "42703", "SELECT extract(day FROM 1)": "42883", "DESCRIBE missing": "42703", "SELECT k FROM v WHERE missing ~~ 'a' || 'b'": "42703",
 		} {

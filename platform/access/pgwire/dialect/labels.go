@@ -162,12 +162,15 @@ func (s *Statement) afterCallClauses(i int) int {
 
 // castLabel returns the label of an expression whose first :: or AS is at a token: that of the operand, or else the last type.
 func (s *Statement) castLabel(from, operator, to int) string {
-	kind, end := s.TypeAt(operator + 1)
+	last := operator + 1
+	kind, end := s.TypeAt(last)
 	for end > 0 && end < to && s.token(end).Is("::") {
-		kind, end = s.TypeAt(end + 1)
+		last = end + 1
+		kind, end = s.TypeAt(last)
 	}
 	ofFlink := func(t syntax.Token) bool { return t.Is("ARRAY", "MAP", "MULTISET", "NULL", "LOCAL") }
-	if end != to || slices.ContainsFunc(s.tokens()[operator:to], ofFlink) {
+	dimensions := s.token(to-1).Is("]") && (!s.token(to-2).Is("[") || s.token(to-3).Is("]")) // int[2] or int[][]
+	if end != to || dimensions || slices.ContainsFunc(s.tokens()[operator:to], ofFlink) {
 		return unnamed
 	}
 	if name := s.label(item{from: from, to: operator}); name != unnamed && name != "case" {
@@ -177,6 +180,9 @@ func (s *Statement) castLabel(from, operator, to int) string {
 		if t := s.token(i); t.IsSymbol() && !t.Is("(", ".") {
 			return unnamed // the cast applies to one operand
 		}
+	}
+	if s.token(last).Is("DEC") {
+		return "text"
 	}
 	return TypeOf(strings.TrimSuffix(typeName(kind), Array)).Internal
 }

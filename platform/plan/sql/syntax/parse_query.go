@@ -1,8 +1,10 @@
 package syntax
 
-import "strings"
-
-import "slices"
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
 
 // query reads WITH, a body, ORDER BY and LIMIT.
 func (p *parser) query() *Query {
@@ -291,6 +293,7 @@ func (p *parser) joins(left Table) Table {
 	defer p.deeper()()
 	for {
 		j := &Join{Left: left, Natural: p.eat("NATURAL")}
+		var invalid *Invalid
 		switch {
 		case p.eat("JOIN"), p.eat("INNER", "JOIN"):
 			j.Kind = "INNER"
@@ -299,9 +302,9 @@ func (p *parser) joins(left Table) Table {
 		case p.is("LEFT") || p.is("RIGHT") || p.is("FULL"):
 			j.Kind = p.advance().upper
 			p.eat("OUTER")
-			p.expect("JOIN")
+			invalid = p.recoveredKeyword("JOIN")
 		case j.Natural:
-			panic(p.unexpected("JOIN"))
+			j.Kind, invalid = "INNER", p.recoveredKeyword("JOIN")
 		default:
 			return left
 		}
@@ -313,10 +316,13 @@ func (p *parser) joins(left Table) Table {
 		switch {
 		case j.Kind == "CROSS" || j.Natural:
 		case p.eat("USING"):
-			j.Using = p.names("a column")
+			invalid = cmp.Or(invalid, p.recovered(p.endsTable, func() { j.Using = p.names("a column") }))
 		default:
-			p.expect("ON")
+			invalid = cmp.Or(invalid, p.recoveredKeyword("ON"))
 			j.On = p.recoveredExpr(p.endsTable, p.expr)
+		}
+		if invalid != nil {
+			j.On = invalid
 		}
 		j.Span = left.At().to(p.last())
 		left = j

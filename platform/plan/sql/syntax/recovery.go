@@ -94,6 +94,11 @@ func (p *parser) recoveredExpr(ends func(int) bool, production func() Expr) (out
 	return out
 }
 
+// recoveredKeyword reads a required keyword, and returns a node without tokens if it is missing.
+func (p *parser) recoveredKeyword(keyword string) *Invalid {
+	return p.recovered(func(int) bool { return true }, func() { p.expect(keyword) })
+}
+
 func (p *parser) recoveredWindow() (out Over) {
 	if invalid := p.recovered(p.endsItem, func() { out = p.over() }); invalid != nil {
 		return Over{Span: invalid.Span, Partition: []Expr{invalid}}
