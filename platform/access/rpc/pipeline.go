@@ -45,7 +45,7 @@ func (h *pipelineHandler) StopPipeline(ctx context.Context, r *connect.Request[w
 }
 
 func (h *pipelineHandler) ResumePipeline(ctx context.Context, r *connect.Request[weirv1.ResumePipelineRequest]) (*connect.Response[weirv1.ResumePipelineResponse], error) {
-	return unary(ctx, r, h.pipelines.Resume)
+	return unary(ctx, r, h.pipelines.Backfill.Resume)
 }
 
 func (h *pipelineHandler) RescalePipeline(ctx context.Context, r *connect.Request[weirv1.RescalePipelineRequest]) (*connect.Response[weirv1.RescalePipelineResponse], error) {

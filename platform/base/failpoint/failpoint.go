@@ -37,6 +37,8 @@ const (
 	NameTaken          = "name.taken"           // a successor has its name, the pipeline that had it is still there
 	DifferenceEmitted  = "difference.emitted"   // a sink has received the difference of a backfill, which is in no checkpoint yet
 	WayMade            = "way.made"             // a pipeline is to stand still for its successor
+	BackfillPaused     = "backfill.paused"      // a backfill has caught up and is to stop for the cutover
+	NameResolved       = "name.resolved"        // a stop or resume has found its pipeline, and has not changed it
 	ReplayNoted        = "replay.noted"         // dead letters are noted as replayed, none is visible yet
 	SleepDecided       = "sleep.decided"        // nothing is there behind the last checkpoint, the catalog does not know that the job sleeps
 )

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/base/logbook"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -20,26 +21,40 @@ const logLines = 500
 // Stop says that a pipeline is to stop. Its last checkpoint and the output that
 // belongs to it take their time: its state tells when it has.
 func (s *Service) Stop(ctx context.Context, r *weirv1.StopPipelineRequest) (*weirv1.StopPipelineResponse, error) {
-	p, err := s.Find("stop", r.GetNamespace(), r.GetName())
-	if err != nil {
-		return nil, err
-	}
-	now, err := s.desire(ctx, p, &catalog.SetDesired{Desired: catalog.DesiredStopped})
+	now, err := s.Control("stop", r.GetNamespace(), r.GetName(), func(p *catalog.Pipeline) (*weirv1.Pipeline, error) {
+		return s.desire(ctx, p, &catalog.SetDesired{Desired: catalog.DesiredStopped})
+	})
 	if err != nil {
 		return nil, err
 	}
 	if r.GetForce() {
-		s.Options.Interrupt(p.UID)
+		s.Options.Interrupt(now.GetUid())
 	}
 	return &weirv1.StopPipelineResponse{Pipeline: now}, nil
 }
 
-// Resume starts a pipeline that does not run, from its last checkpoint or an older one.
-func (s *Service) Resume(ctx context.Context, r *weirv1.ResumePipelineRequest) (*weirv1.ResumePipelineResponse, error) {
-	p, err := s.Find("resume", r.GetNamespace(), r.GetName())
+// Control calls change with the pipeline that has a name. If a backfill takes over the name meanwhile, Control calls change
+// again with that pipeline.
+func (s *Service) Control(what, namespace, name string, change func(*catalog.Pipeline) (*weirv1.Pipeline, error)) (*weirv1.Pipeline, error) {
+	before := s.Catalog()
+	p, err := s.Find(what, namespace, name)
 	if err != nil {
 		return nil, err
 	}
+	if err := failpoint.Hit(failpoint.NameResolved); err != nil {
+		return nil, err
+	}
+	out, err := change(p)
+	if next, ok := before.Successor(p); ok {
+		if now, ok := s.Catalog().Pipeline(next.UID); ok && now.Name == p.Name {
+			return change(now)
+		}
+	}
+	return out, err
+}
+
+// ResumePipeline starts a pipeline that does not run, from its last checkpoint or an older one.
+func (s *Service) ResumePipeline(ctx context.Context, p *catalog.Pipeline, r *weirv1.ResumePipelineRequest) (*weirv1.Pipeline, error) {
 	from := catalog.StartFrom{Checkpoint: r.GetFromCheckpoint(), AllowDuplicates: r.GetAllowDuplicates()}
 	if last := p.Job.Last; from.Checkpoint == 0 || last != nil && from.Checkpoint == last.ID {
 		from = catalog.StartFrom{} // where it starts anyway
@@ -65,10 +80,7 @@ func (s *Service) Resume(ctx context.Context, r *weirv1.ResumePipelineRequest) (
 	if from.Checkpoint != 0 && errors.Is(err, catalog.ErrNotFound) {
 		err = problem.Hint(err, "run weir checkpoint list %s to see the retained checkpoints", p.Name)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return &weirv1.ResumePipelineResponse{Pipeline: now}, nil
+	return now, err
 }
 
 // doubtOf reads what is decided about output in doubt, where there may be some.
@@ -103,9 +115,6 @@ func (s *Service) desire(ctx context.Context, p *catalog.Pipeline, c *catalog.Se
 	}
 	state := s.Catalog()
 	now, ok := state.Pipeline(p.UID)
-	if ok && now.Succeeded && !p.Succeeded {
-		return nil, problem.Refuse(catalog.ErrConflict, "pipeline %s was replaced by its backfill during the request", p.Name)
-	}
 	if !ok {
 		return nil, problem.Refuse(catalog.ErrConflict, "pipeline %s was deleted concurrently", p.Name)
 	}

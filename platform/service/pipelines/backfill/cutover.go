@@ -33,17 +33,13 @@ const (
 	haltLimit = 2 * time.Minute  // the longest pause of the original
 )
 
-// handOver takes one step of the cutover, and returns what it waits for. paused contains the UIDs of the backfills that it has
-// stopped, which the catalog does not record if a user has stopped the original.
-func (s *Service) handOver(ctx context.Context, p, old *catalog.Pipeline, paused map[string]bool) (waitsFor string, err error) {
+// handOver takes one step of the cutover, and returns what it waits for.
+func (s *Service) handOver(ctx context.Context, p, old *catalog.Pipeline) (waitsFor string, err error) {
 	halted := old.Desired == catalog.DesiredStopped
-	if p.Desired == catalog.DesiredRunning {
-		delete(paused, p.UID)
-	}
 	switch {
 	case halted && (!pipelines.AtRest(old) || old.Job.Unpublished()):
 		return fmt.Sprintf("waiting for pipeline %s to pause for the cutover", old.Name), nil
-	case !halted && p.Desired == catalog.DesiredStopped && (p.Succeeds.Halted != 0 || paused[p.UID]):
+	case !halted && p.Desired == catalog.DesiredStopped && p.Succeeds.Halted != 0:
 		// A user has resumed the original during the cutover, which therefore starts over.
 		if _, err := s.Options.Node.Propose(ctx, &catalog.SetDesired{At: s.Now(), UID: p.UID, Desired: catalog.DesiredRunning}); err != nil {
 			return "", err
@@ -96,8 +92,9 @@ func (s *Service) handOver(ctx context.Context, p, old *catalog.Pipeline, paused
 		return "", s.further(ctx, p, next)
 	case !pipelines.AtRest(p) || p.Job.Unpublished():
 		if p.Desired == catalog.DesiredRunning {
-			_, err = s.Options.Node.Propose(ctx, &catalog.SetDesired{At: s.Now(), UID: p.UID, Desired: catalog.DesiredStopped})
-			paused[p.UID] = true
+			if err = s.pause(ctx, p); err == nil {
+				err = failpoint.Hit(failpoint.BackfillPaused)
+			}
 		}
 		return "the backfill is pausing for the cutover", err
 	}

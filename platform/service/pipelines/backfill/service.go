@@ -16,6 +16,8 @@ type Service struct {
 
 	supersede func(context.Context, *catalog.Pipeline) error
 
+	pausing sync.Mutex // orders the pause of a backfill and the resume of its original
+
 	mu    sync.Mutex        // guards short
 	short map[string]string // what each backfill is waiting for, by pipeline UID
 }

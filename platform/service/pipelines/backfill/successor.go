@@ -49,7 +49,7 @@ func (s *Service) Run(ctx context.Context) {
 	tick := time.NewTicker(succeedEvery)
 	defer tick.Stop()
 	swept := time.Now()
-	known := &comparisons{ends: map[string]uint64{}, made: map[string]comparison{}, paused: map[string]bool{}}
+	known := &comparisons{ends: map[string]uint64{}, made: map[string]comparison{}}
 	for {
 		select {
 		case <-ctx.Done():
@@ -70,7 +70,6 @@ func (s *Service) Run(ctx context.Context) {
 		if len(short) == 0 {
 			clear(known.ends)
 			clear(known.made)
-			clear(known.paused)
 			tick.Reset(succeedEvery)
 		} else {
 			tick.Reset(stepEvery)
@@ -89,9 +88,8 @@ func (s *Service) Run(ctx context.Context) {
 
 // comparisons is what this node has learned about successors since it started checking them.
 type comparisons struct {
-	ends   map[string]uint64     // the end of each topic at the first check, by UID and topic
-	made   map[string]comparison // the last comparison, by UID
-	paused map[string]bool       // see handOver
+	ends map[string]uint64     // the end of each topic at the first check, by UID and topic
+	made map[string]comparison // the last comparison, by UID
 }
 
 // comparison is the result of comparing two checkpoints. It can change only if one of them does.
@@ -113,7 +111,7 @@ func (s *Service) succeed(ctx context.Context, state *catalog.State, p *catalog.
 		return "the original pipeline was deleted", nil
 	}
 	if !p.Succeeds.Graph.IsZero() {
-		return s.handOver(ctx, p, old, known.paused)
+		return s.handOver(ctx, p, old)
 	}
 	if p.Shown() != catalog.JobRunning || p.Job.Last == nil {
 		return "the backfill is not running or has no checkpoint yet", nil

@@ -19,8 +19,8 @@ type Components struct {
 	Deploy      *deploy.Service
 	Status      *status.Service
 	DeadLetters *deadletters.Service
+	Backfill    *backfill.Service
 
-	backfill  *backfill.Service
 	autoscale *autoscale.Service
 }
 
@@ -28,9 +28,9 @@ type Components struct {
 func New(o pipelines.Options) *Components {
 	base := pipelines.New(o)
 	c := &Components{Service: base, DeadLetters: deadletters.New(base)}
-	c.backfill = backfill.New(base, c.DeadLetters.Supersede)
-	c.Status = status.New(base, c.backfill, c.DeadLetters)
-	c.Deploy = deploy.New(base, c.backfill, c.Status, c.DeadLetters)
+	c.Backfill = backfill.New(base, c.DeadLetters.Supersede)
+	c.Status = status.New(base, c.Backfill, c.DeadLetters)
+	c.Deploy = deploy.New(base, c.Backfill, c.Status, c.DeadLetters)
 	c.autoscale = autoscale.New(base, c.Deploy, c.Status)
 	return c
 }
@@ -38,7 +38,7 @@ func New(o pipelines.Options) *Components {
 // Run runs the background work of all services until ctx is canceled.
 func (c *Components) Run(ctx context.Context) {
 	var loops sync.WaitGroup
-	for _, loop := range []func(context.Context){c.Status.Run, c.Status.Observe, c.backfill.Run, c.autoscale.Run} {
+	for _, loop := range []func(context.Context){c.Status.Run, c.Status.Observe, c.Backfill.Run, c.autoscale.Run} {
 		loops.Go(func() { loop(ctx) })
 	}
 	loops.Wait()
