@@ -142,7 +142,7 @@ func TestBatchesArePublishedAndReadBack(t *testing.T) {
 			t.Errorf("record %d is %s", i, got)
 		}
 	}
-	events := bufio.NewScanner(w.request(t, "GET /v1/topics/t/records?follow=true&from=start", "", "Accept", "text/event-stream", "Last-Event-ID", cursor).Body) //nolint:bodyclose // closed by request
+	events := bufio.NewScanner(w.request(t, "GET /v1/topics/t/records?follow=true&from=start&format=eventsource", "", "Last-Event-ID", cursor).Body) //nolint:bodyclose // closed by request
 	next := func() string {
 		for events.Scan() && events.Text() == "" {
 		}

@@ -18,6 +18,8 @@ const (
 	formatJSON   = "json"
 	formatNDJSON = "ndjson"
 	formatSSE    = "sse"
+	// formatEventSource is formatSSE with the statuses of KeepEventSources.
+	formatEventSource = "eventsource"
 
 	ndjsonContent = "application/x-ndjson"
 	sseContent    = "text/event-stream"
@@ -35,6 +37,9 @@ const (
 // format returns the response format that the format parameter or the Accept header selects. The first one is the default.
 func (c *call) format(supported ...string) (string, error) {
 	if name := c.query.Get("format"); name != "" {
+		if name == formatEventSource {
+			name = formatSSE
+		}
 		if !slices.Contains(supported, name) {
 			return "", problem.Refuse(catalog.ErrInvalid, "invalid format %.80q: expected one of %s", name, strings.Join(supported, ", "))
 		}

@@ -37,12 +37,10 @@ func KeepEventSources(next http.Handler) http.Handler {
 	})
 }
 
-// isEventSource reports whether a request has the headers that an EventSource sends, and is either a reconnection or from
-// a browser. Other clients can act on the status, so they keep receiving it.
+// isEventSource reports whether a request has opted in. Headers cannot tell, because clients that act on the status send
+// the same ones as an EventSource.
 func isEventSource(r *http.Request) bool {
-	h := r.Header
-	return r.Method == http.MethodGet && h.Get("Accept") == sseContent && h.Get("Cache-Control") == "no-cache" &&
-		(h.Get("Last-Event-ID") != "" || h.Get("Sec-Fetch-Mode") != "")
+	return r.URL.RawQuery != "" && r.URL.Query().Get("format") == formatEventSource
 }
 
 // eventSourceResponse replaces a transient status with 200 and holds back the body of that response.

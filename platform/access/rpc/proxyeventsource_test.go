@@ -15,19 +15,20 @@ func TestOnlyAnEventSourceReceivesTransientErrorsAsEvents(t *testing.T) {
 	const unavailable = `{"code":"unavailable","message":"no leader"}`
 	reconnect := http.Header{"Accept": {sseContent}, "Cache-Control": {"no-cache"}, "Last-Event-Id": {"c7"}}
 	for name, c := range map[string]struct {
+		format     string
 		header     http.Header
 		status     int
 		body       string
 		wantStatus int
 		want       string
 	}{
-		"reconnection":   {reconnect, 503, unavailable + "\n", 200, "id: c7\nevent: error\ndata: " + unavailable + "\n\n"},
-		"plain text":     {reconnect, 503, "no leader\n", 200, "id: c7\nevent: error\ndata: " + unavailable + "\n\n"},
-		"first request":  {http.Header{"Accept": {sseContent}, "Cache-Control": {"no-cache"}, "Sec-Fetch-Mode": {"cors"}}, 503, unavailable, 200, "id: \nevent: error\ndata: " + unavailable + "\n\n"},
-		"success":        {reconnect, 200, "data: 1\n\n", 200, "data: 1\n\n"},
-		"deleted view":   {reconnect, 404, "{}", 404, "{}"},
-		"revoked token":  {reconnect, 401, "{}", 401, "{}"},
-		"another client": {http.Header{"Accept": {sseContent}, "Last-Event-Id": {"c7"}}, 503, unavailable, 503, unavailable},
+		"reconnection":  {formatEventSource, reconnect, 503, unavailable + "\n", 200, "id: c7\nevent: error\ndata: " + unavailable + "\n\n"},
+		"plain text":    {formatEventSource, reconnect, 503, "no leader\n", 200, "id: c7\nevent: error\ndata: " + unavailable + "\n\n"},
+		"first request": {formatEventSource, http.Header{}, 503, unavailable, 200, "id: \nevent: error\ndata: " + unavailable + "\n\n"},
+		"success":       {formatEventSource, reconnect, 200, "data: 1\n\n", 200, "data: 1\n\n"},
+		"deleted view":  {formatEventSource, reconnect, 404, "{}", 404, "{}"},
+		"revoked token": {formatEventSource, reconnect, 401, "{}", 401, "{}"},
+		"by default":    {"", reconnect, 503, unavailable, 503, unavailable},
 	} {
 		t.Run(name, func(t *testing.T) {
 			leader := httptest.NewServer(KeepEventSources(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -37,7 +38,7 @@ func TestOnlyAnEventSourceReceivesTransientErrorsAsEvents(t *testing.T) {
 			defer leader.Close()
 			gateway := KeepEventSources(Proxy(&rpcretry.Transport{Next: http.DefaultTransport, Target: func() (string, error) { return leader.URL, nil }}))
 			for via, handler := range map[string]http.Handler{"leader": leader.Config.Handler, "gateway": gateway} {
-				request, response := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v1/views/v/changes", nil), httptest.NewRecorder()
+				request, response := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v1/views/v/changes?format="+c.format, nil), httptest.NewRecorder()
 				request.Header = c.header.Clone()
 				handler.ServeHTTP(response, request)
 				if response.Code != c.wantStatus || response.Body.String() != c.want {
@@ -56,7 +57,7 @@ func TestAnEventSourceSurvivesAProcessThatCannotReachTheLeader(t *testing.T) {
 	defer cancel()
 	gateway := KeepEventSources(Proxy(&rpcretry.Transport{Next: &http.Transport{}, Target: func() (string, error) { return "", rpcretry.ErrNowhere }}))
 	for from, want := range map[string]int{"": http.StatusOK, "1": http.StatusServiceUnavailable} {
-		request, response := httptest.NewRequestWithContext(ctx, http.MethodGet, "/v1/views/v/changes", nil), httptest.NewRecorder()
+		request, response := httptest.NewRequestWithContext(ctx, http.MethodGet, "/v1/views/v/changes?format=eventsource", nil), httptest.NewRecorder()
 		request.Header = http.Header{"Accept": {sseContent}, "Cache-Control": {"no-cache"}, "Last-Event-Id": {"c7"}, forwarded: {from}}
 		gateway.ServeHTTP(response, request)
 		if body := response.Body.String(); response.Code != want || !strings.Contains(body, "unavailable") || strings.HasPrefix(body, "id: c7\nevent: error\ndata: {") != (from == "") {
