@@ -33,16 +33,15 @@ func (e *editing) widths() map[string]uint32 {
 	return widths
 }
 
-func TestAnApplyKeepsARescaleOnRequestUnlessTheFileSetsTheParallelism(t *testing.T) {
+func TestAnApplyKeepsARescaleUnlessTheFileSetsTheParallelism(t *testing.T) {
 	t.Parallel()
 	e := startEditing(t, "in", "out")
 	const file = "pipeline: p\nsources: {in: {topic: in, format: json, columns: \"a:int64\"}}\nsinks:\n  a: {topic: out, input: in, format: json}\n" +
 		"  own: {topic: out, input: in, format: json, parallelism: 4}\n"
 	const added = file + "  b: {topic: out, input: in, format: json}\n"
-	keep := true
 	expect := func(text string, unchanged bool, want map[string]uint32) {
 		t.Helper()
-		if applied := e.mustApply(&weirv1.ApplyPipelineRequest{File: text, KeepRescale: keep}, nil); applied.GetUnchanged() != unchanged || !maps.Equal(e.widths(), want) {
+		if applied := e.mustApply(&weirv1.ApplyPipelineRequest{File: text}, nil); applied.GetUnchanged() != unchanged || !maps.Equal(e.widths(), want) {
 			t.Fatalf("unchanged: %v, parallelism: %v; expected %v and %v", applied.GetUnchanged(), e.widths(), unchanged, want)
 		}
 	}
@@ -54,9 +53,6 @@ func TestAnApplyKeepsARescaleOnRequestUnlessTheFileSetsTheParallelism(t *testing
 	expect(added, false, map[string]uint32{"in": 3, "sink.a": 3, "sink.b": 3, "sink.own": 4})
 	expect(added, true, map[string]uint32{"in": 3, "sink.a": 3, "sink.b": 3, "sink.own": 4})
 	expect(added+"parallelism: 2\n", false, map[string]uint32{"in": 2, "sink.a": 2, "sink.b": 2, "sink.own": 4})
-	expect(added, false, map[string]uint32{"in": 1, "sink.a": 1, "sink.b": 1, "sink.own": 4})
-	e.rescale("", 3)
-	keep = false // as in all releases
 	expect(added, false, map[string]uint32{"in": 1, "sink.a": 1, "sink.b": 1, "sink.own": 4})
 }
 
@@ -70,10 +66,10 @@ func TestABackfillKeepsARescale(t *testing.T) {
 	e.publish("events", 1, `{"k": 1, "n": 5}`)
 	e.until("SELECT * FROM v", []string{"[1,7]"})
 	e.rescale("", 3)
-	if applied := e.mustApply(&weirv1.ApplyPipelineRequest{File: script, KeepRescale: true}, nil); !applied.GetUnchanged() {
+	if applied := e.mustApply(&weirv1.ApplyPipelineRequest{File: script}, nil); !applied.GetUnchanged() {
 		t.Errorf("the same script changed the pipeline: %v", applied.GetDiff())
 	}
-	applied := e.mustApply(&weirv1.ApplyPipelineRequest{File: strings.Replace(script, "GROUP", "WHERE n > 2 GROUP", 1), Backfill: true, KeepRescale: true}, nil)
+	applied := e.mustApply(&weirv1.ApplyPipelineRequest{File: strings.Replace(script, "GROUP", "WHERE n > 2 GROUP", 1), Backfill: true}, nil)
 	e.until("SELECT * FROM v", []string{"[1,5]"})
 	if p := applied.GetPipeline(); p.GetReplaces() != "p" || p.GetFileParallelism() != 1 {
 		t.Errorf("the backfill is %v", p)

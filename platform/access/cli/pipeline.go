@@ -69,12 +69,11 @@ hint. The exit code is 4 if the file is invalid.`,
 
 func (a *app) pipelineDiff() *cobra.Command {
 	var (
-		o           outputFormat
-		from        savepointFlags
-		code        bool
-		replan      bool
-		keepRescale bool
-		canary      share
+		o      outputFormat
+		from   savepointFlags
+		code   bool
+		replan bool
+		canary share
 	)
 	cmd := &cobra.Command{
 		Use: "diff FILE", Short: "Preview the changes that applying a file would make",
@@ -98,7 +97,7 @@ revision. With --exit-code, the command exits with code 8 if there are changes.`
 			if err != nil {
 				return err
 			}
-			r, err := c.pipelines.DiffPipeline(cmd.Context(), connect.NewRequest(&weirv1.DiffPipelineRequest{Namespace: a.namespace, File: string(text), FromSavepoint: from.id, Canary: uint32(canary), LocalModules: local, Replan: replan, KeepRescale: keepRescale}))
+			r, err := c.pipelines.DiffPipeline(cmd.Context(), connect.NewRequest(&weirv1.DiffPipelineRequest{Namespace: a.namespace, File: string(text), FromSavepoint: from.id, Canary: uint32(canary), LocalModules: local, Replan: replan}))
 			if err != nil {
 				return a.refusedPipeline(cmd.Context(), c, args[0], text, fmt.Errorf("diff %s: %w", args[0], err))
 			}
@@ -114,7 +113,6 @@ revision. With --exit-code, the command exits with code 8 if there are changes.`
 		}),
 	}
 	cmd.Flags().BoolVar(&code, "exit-code", false, "exit with code 8 if there are changes")
-	cmd.Flags().BoolVar(&keepRescale, "keep-rescale", false, "preview an apply that keeps a rescaled parallelism")
 	cmd.Flags().BoolVar(&replan, "replan", false, "preview a move to the latest plan version")
 	cmd.Flags().Var(&canary, "canary", "preview a canary deployment to this percentage of keys, such as 5%")
 	a.savepointFlag(cmd, &from)
@@ -206,7 +204,6 @@ func (a *app) pipelineApply() *cobra.Command {
 		build          bool
 		backfill       bool
 		replan         bool
-		keepRescale    bool
 		noWait         bool
 		canary         share
 	)
@@ -278,7 +275,7 @@ prints a warning; --build rebuilds it.`,
 			}
 			p := a.startProgress(waiting("applying " + args[0]))
 			r, err := c.pipelines.ApplyPipeline(cmd.Context(), connect.NewRequest(&weirv1.ApplyPipelineRequest{
-				Namespace: a.namespace, File: string(text), AllowDroppedState: allow, Stopped: stopped, ModuleVersions: versions, KeepRescale: keepRescale,
+				Namespace: a.namespace, File: string(text), AllowDroppedState: allow, Stopped: stopped, ModuleVersions: versions,
 				FromSavepoint: from.id, Positions: from.positions, AllowDuplicates: duplicates, Backfill: backfill, Replan: replan, Canary: uint32(canary),
 			}))
 			p.end()
@@ -328,7 +325,6 @@ prints a warning; --build rebuilds it.`,
 	f := cmd.Flags()
 	f.BoolVar(&allow, "allow-dropped-state", false, "apply the change even if it drops state")
 	f.BoolVar(&backfill, "backfill", false, "rebuild views and sinks from their sources while the old ones remain readable")
-	f.BoolVar(&keepRescale, "keep-rescale", false, "keep a rescaled parallelism unless the file sets one")
 	f.BoolVar(&replan, "replan", false, "move a SQL pipeline to the latest plan version")
 	f.Var(&canary, "canary", "deploy new function code to this percentage of keys, such as 5%")
 	f.BoolVar(&build, "build", false, "build modules that are missing or whose source has changed")

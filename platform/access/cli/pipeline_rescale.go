@@ -33,8 +33,8 @@ The change applies to every operator that does not set its own parallelism in th
 pipeline file. With --operator, it applies to a single operator, source or sink, named
 as in weir pipeline status.
 
-The pipeline file is not modified, so a later apply restores the original parallelism
-unless you pass --keep-rescale. weir pipeline diff shows this change in advance.`,
+The pipeline file is not modified. A later apply keeps the new parallelism unless the
+file sets one. weir pipeline diff shows such a change in advance.`,
 		Example: `  weir pipeline rescale flights --parallelism 8
   weir pipeline rescale flights --parallelism 2 --operator sink.alerts
   weir pipeline rescale flights --parallelism 8 --no-wait`,

@@ -477,8 +477,7 @@ type DiffPipelineRequest struct {
 	FromSavepoint string                 `protobuf:"bytes,3,opt,name=from_savepoint,json=fromSavepoint,proto3" json:"from_savepoint,omitempty"` // A savepoint ID. Its state is compared instead of the pipeline's.
 	Canary        uint32                 `protobuf:"varint,4,opt,name=canary,proto3" json:"canary,omitempty"`                                   // See ApplyPipelineRequest.
 	LocalModules  []*LocalModule         `protobuf:"bytes,5,rep,name=local_modules,json=localModules,proto3" json:"local_modules,omitempty"`
-	Replan        bool                   `protobuf:"varint,6,opt,name=replan,proto3" json:"replan,omitempty"`                              // See ApplyPipelineRequest.
-	KeepRescale   bool                   `protobuf:"varint,7,opt,name=keep_rescale,json=keepRescale,proto3" json:"keep_rescale,omitempty"` // See ApplyPipelineRequest.
+	Replan        bool                   `protobuf:"varint,6,opt,name=replan,proto3" json:"replan,omitempty"` // See ApplyPipelineRequest.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -551,13 +550,6 @@ func (x *DiffPipelineRequest) GetLocalModules() []*LocalModule {
 func (x *DiffPipelineRequest) GetReplan() bool {
 	if x != nil {
 		return x.Replan
-	}
-	return false
-}
-
-func (x *DiffPipelineRequest) GetKeepRescale() bool {
-	if x != nil {
-		return x.KeepRescale
 	}
 	return false
 }
@@ -681,7 +673,6 @@ type ApplyPipelineRequest struct {
 	// The versions to use instead of the latest ones, as sha256:HEX by module name. A client that pushes modules sets
 	// this field, because another client can push a module with the same name before the pipeline is applied.
 	ModuleVersions map[string]string `protobuf:"bytes,11,rep,name=module_versions,json=moduleVersions,proto3" json:"module_versions,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	KeepRescale    bool              `protobuf:"varint,12,opt,name=keep_rescale,json=keepRescale,proto3" json:"keep_rescale,omitempty"` // Keep a rescaled parallelism, except where the file sets one.
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -791,13 +782,6 @@ func (x *ApplyPipelineRequest) GetModuleVersions() map[string]string {
 		return x.ModuleVersions
 	}
 	return nil
-}
-
-func (x *ApplyPipelineRequest) GetKeepRescale() bool {
-	if x != nil {
-		return x.KeepRescale
-	}
-	return false
 }
 
 type ApplyPipelineResponse struct {
@@ -4406,15 +4390,14 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\tKIND_KEPT\x10\x01\x12\f\n" +
 	"\bKIND_NEW\x10\x02\x12\x10\n" +
 	"\fKIND_DROPPED\x10\x03\x12\x15\n" +
-	"\x11KIND_INCOMPATIBLE\x10\x04\"\xfc\x01\n" +
+	"\x11KIND_INCOMPATIBLE\x10\x04\"\xd9\x01\n" +
 	"\x13DiffPipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\tR\x04file\x12%\n" +
 	"\x0efrom_savepoint\x18\x03 \x01(\tR\rfromSavepoint\x12\x16\n" +
 	"\x06canary\x18\x04 \x01(\rR\x06canary\x129\n" +
 	"\rlocal_modules\x18\x05 \x03(\v2\x14.weir.v1.LocalModuleR\flocalModules\x12\x16\n" +
-	"\x06replan\x18\x06 \x01(\bR\x06replan\x12!\n" +
-	"\fkeep_rescale\x18\a \x01(\bR\vkeepRescale\"\x84\x02\n" +
+	"\x06replan\x18\x06 \x01(\bR\x06replan\"\x84\x02\n" +
 	"\x14DiffPipelineResponse\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06exists\x18\x02 \x01(\bR\x06exists\x12*\n" +
@@ -4423,7 +4406,7 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\fbegins_empty\x18\x05 \x03(\tR\vbeginsEmpty\x12\x1a\n" +
 	"\btakeover\x18\x06 \x01(\tR\btakeover\x12\x1c\n" +
 	"\tbackfills\x18\a \x03(\tR\tbackfills\x12!\n" +
-	"\fstarts_empty\x18\b \x03(\tR\vstartsEmpty\"\x90\x04\n" +
+	"\fstarts_empty\x18\b \x03(\tR\vstartsEmpty\"\xed\x03\n" +
 	"\x14ApplyPipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\tR\x04file\x12.\n" +
@@ -4436,8 +4419,7 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\x06canary\x18\t \x01(\rR\x06canary\x12\x16\n" +
 	"\x06replan\x18\n" +
 	" \x01(\bR\x06replan\x12Z\n" +
-	"\x0fmodule_versions\x18\v \x03(\v21.weir.v1.ApplyPipelineRequest.ModuleVersionsEntryR\x0emoduleVersions\x12!\n" +
-	"\fkeep_rescale\x18\f \x01(\bR\vkeepRescale\x1aA\n" +
+	"\x0fmodule_versions\x18\v \x03(\v21.weir.v1.ApplyPipelineRequest.ModuleVersionsEntryR\x0emoduleVersions\x1aA\n" +
 	"\x13ModuleVersionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf3\x01\n" +

@@ -87,24 +87,20 @@ func (d definition) asItRan() *definition {
 	return &d
 }
 
-// resolveOptions are the flags of a request that affect its definition; see submission.
-type resolveOptions struct{ replan, keepRescale bool }
-
 // resolve returns the definition of a submitted text, which continues the pipeline with the same name. It reports errors
 // in the text as a *ProblemsError.
-func (s *Service) resolve(ctx context.Context, namespace, text string, o resolveOptions) (*definition, error) {
+func (s *Service) resolve(ctx context.Context, namespace, text string, replan bool) (*definition, error) {
 	in, err := s.complete(ctx, namespace, []byte(text))
 	if err != nil {
 		return nil, err
 	}
-	in.keepRescale = o.keepRescale
-	in.replan = o.replan && frontend.IsSQL(in.text) // the operators of a pipeline file could not keep their state
+	in.replan = replan && frontend.IsSQL(in.text) // the operators of a pipeline file could not keep their state
 	return s.define(ctx, in)
 }
 
 // resolveRequest is like resolve, but also applies the flags of a request.
 func (s *Service) resolveRequest(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*definition, error) {
-	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), resolveOptions{replan: r.GetReplan(), keepRescale: r.GetKeepRescale()})
+	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), r.GetReplan())
 	if err != nil {
 		return nil, fmt.Errorf("apply pipeline: %w", err)
 	}
@@ -156,9 +152,7 @@ func (s *Service) define(ctx context.Context, in submission) (_ *definition, err
 		return nil, err
 	}
 	d.compiled = s.kept(ctx, file, d.text, old.Current.Graph, old.Current.Spec).At(widthOf(old))
-	if in.keepRescale {
-		d.rescaling = s.rescalingOf(ctx, old, d.compiled)
-	}
+	d.rescaling = s.rescalingOf(ctx, old, d.compiled)
 	d.sameScript, err = s.hasOrigin(ctx, old, in.origin)
 	return d, err
 }

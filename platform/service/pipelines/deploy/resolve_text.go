@@ -25,7 +25,6 @@ type submission struct {
 	typed, withTables []byte
 
 	replan       bool // move to the latest plan version
-	keepRescale  bool // keep a rescaled parallelism that the text does not override
 	olderCluster bool // a process supports only plan version 1
 }
 
