@@ -23,8 +23,12 @@ type asked struct {
 	conn  *conn
 	rows  *database.RowReader
 	stmt  *sqlite3.Stmt
-	keys  []*binder
+	keys  []*lookupKey
 	texts *texts
+
+	refresh   string    // the refresh statements of all keys
+	version   string    // the file's data_version at the last refresh
+	refreshAt time.Time // the earliest time of the next refresh
 }
 
 // Open opens the file unless it is already open and has not been replaced.
@@ -38,17 +42,21 @@ func (l *asked) Open(ctx context.Context, keys *schema.Schema) (*database.RowRea
 		return nil, err
 	}
 	var where []string
-	l.keys = nil
+	l.keys, l.refresh, l.version, l.refreshAt = nil, "", "", time.Time{}
+	param := 1
 	for i, name := range l.cfg.Key {
 		if !has(t.columns, name) {
 			c.hangUp()
 			return nil, database.NoColumn(t.name, name, t.columns)
 		}
-		comparison := " = ?"
-		if isTimed(keys.Fields[i].Type.Kind) {
-			comparison = " IN (?" + strings.Repeat(", ?", len(timeLayouts)) + ")"
+		k, err := newLookupKey(c, t, name, &keys.Fields[i], param)
+		if err != nil {
+			c.hangUp()
+			return nil, l.cfg.File.explain(err)
 		}
-		l.keys, where = append(l.keys, newBinder(&keys.Fields[i].Type)), append(where, quote(name)+comparison)
+		l.keys, where = append(l.keys, k), append(where, k.condition)
+		l.refresh += k.refresh
+		param += k.params
 	}
 	if l.stmt, _, err = c.Prepare("SELECT " + database.QuoteAll(l.cfg.Schema.Names(), quote) + " FROM " + quote(t.name) + " WHERE " + strings.Join(where, " AND ")); err != nil {
 		c.hangUp()
@@ -61,17 +69,13 @@ func (l *asked) Open(ctx context.Context, keys *schema.Schema) (*database.RowRea
 // Find returns the rows of some keys.
 func (l *asked) Find(ctx context.Context, keys *batch.Batch, some []int32, give func(key int32, values [][]byte)) error {
 	defer l.conn.interrupt(ctx)()
+	if err := l.refreshSpellings(); err != nil {
+		return l.cfg.File.explain(err)
+	}
 	for _, key := range some {
-		var err error
-		param := 1
-		for i, b := range l.keys {
-			if c := &keys.Columns[i]; isTimed(c.Type.Kind) {
-				err = errors.Join(err, bindTimes(l.stmt, param, c, int(key)))
-				param += len(timeLayouts)
-			} else {
-				err = errors.Join(err, b.bind(l.stmt, param, c, int(key)))
-			}
-			param++
+		err := l.stmt.ClearBindings()
+		for i, k := range l.keys {
+			err = errors.Join(err, k.bindSpellings(l.stmt, &keys.Columns[i], int(key)))
 		}
 		for err == nil && l.stmt.Step() {
 			give(key, l.texts.read(l.stmt))
@@ -83,7 +87,34 @@ func (l *asked) Find(ctx context.Context, keys *batch.Batch, some []int32, give 
 	return nil
 }
 
-// timeLayouts are the spellings of a time that a lookup finds. SQLite has no time type, so programs choose their own.
+// A refresh that takes longer than slowRefresh is not repeated for refreshBackoff times its duration. Otherwise a large file
+// that keeps changing would be scanned, and locked, for every batch.
+const (
+	slowRefresh    = 50 * time.Millisecond
+	refreshBackoff = 20
+)
+
+// refreshSpellings reads the spellings of the keys again if the file has changed.
+func (l *asked) refreshSpellings() error {
+	if l.refresh == "" || time.Now().Before(l.refreshAt) {
+		return nil
+	}
+	version, err := l.conn.all("PRAGMA data_version")
+	if err != nil || version[0][0] == l.version {
+		return err
+	}
+	start := time.Now()
+	if err := l.conn.Exec(l.refresh); err != nil {
+		return err
+	}
+	l.version = version[0][0]
+	if took := time.Since(start); took > slowRefresh {
+		l.refreshAt = start.Add(refreshBackoff * took)
+	}
+	return nil
+}
+
+// timeLayouts are the usual spellings of a time. SQLite has no time type, so programs choose their own.
 var timeLayouts = func() []string {
 	layouts := []string{time.DateOnly}
 	for _, separator := range []string{" ", "T"} {
@@ -103,12 +134,12 @@ func bindTimes(s *sqlite3.Stmt, param int, c *frame.Column, row int) error {
 		at = time.Unix(0, 0).UTC().AddDate(0, 0, int(c.IntAt(row)))
 	}
 	err := s.BindNull(param)
-	if !c.Null(row) && at.Nanosecond() == 0 {
+	if at.Nanosecond() == 0 {
 		err = s.BindInt64(param, at.Unix())
 	}
 	for i, layout := range timeLayouts {
 		text := at.Format(layout)
-		if parsed, bad := time.Parse(layout, text); bad == nil && parsed.Equal(at) && !c.Null(row) {
+		if parsed, bad := time.Parse(layout, text); bad == nil && parsed.Equal(at) {
 			err = errors.Join(err, s.BindText(param+1+i, text))
 		} else {
 			err = errors.Join(err, s.BindNull(param+1+i))

@@ -90,6 +90,9 @@ func (l *link) Open(ctx context.Context) error {
 			l.table, err = c.describe(l.cfg.Table)
 		}
 	}
+	if err == nil {
+		err = c.Exec(createProbe)
+	}
 	if err != nil {
 		c.hangUp()
 		return l.cfg.File.explain(err)
@@ -130,7 +133,7 @@ func (l *link) Plan(_ context.Context, rows *schema.Schema) (database.Statements
 	var set []string
 	for i := range rows.Fields {
 		name := rows.Fields[i].Name
-		s.columns = append(s.columns, newBinder(&rows.Fields[i].Type))
+		s.columns = append(s.columns, &exactBinder{codec: newCodec(&rows.Fields[i]), name: name})
 		if !slices.Contains(l.cfg.Key, name) {
 			set = append(set, quote(name)+" = excluded."+quote(name))
 		}
@@ -186,8 +189,12 @@ func (l *link) Run(ctx context.Context, sql string) error {
 	})
 }
 
-// Refusal returns the reason why SQLite rejected a row, or nil if the error has another cause.
+// Refusal returns the reason why a row was rejected, or nil if the error has another cause.
 func (l *link) Refusal(err error) error {
+	var changed affinityError
+	if errors.As(err, &changed) {
+		return changed
+	}
 	var code sqlite3.ErrorCode
 	invalid := errors.As(err, &code) && (code == sqlite3.CONSTRAINT || code == sqlite3.MISMATCH || code == sqlite3.TOOBIG)
 	if !invalid && !errors.As(err, new(evaluationError)) {
@@ -209,7 +216,7 @@ func (e evaluationError) Unwrap() error { return e.error }
 type statements struct {
 	link           *link
 	insert, remove string
-	columns        []*binder
+	columns        []*exactBinder
 	key            []int // column indexes in the schema; nil means append-only
 
 	of        *conn // on which they are prepared
@@ -223,6 +230,9 @@ func (s *statements) prepare() (err error) {
 	}
 	if s.of == c {
 		return nil
+	}
+	for _, b := range s.columns {
+		b.affinity, b.store, b.load = s.link.table.affinity(b.name), nil, nil
 	}
 	if s.add, _, err = c.Prepare(s.insert); err == nil && s.remove != "" {
 		s.take, _, err = c.Prepare(s.remove)
@@ -266,14 +276,14 @@ func (s *statements) Write(ctx context.Context, b *batch.Batch, rows []int32) er
 func (s *statements) write(b *batch.Batch, row int) error {
 	if batch.TakesBack(b.Kind(row)) && s.key != nil {
 		for i, at := range s.key {
-			if err := s.columns[at].bind(s.take, i+1, &b.Columns[at], row); err != nil {
+			if err := s.columns[at].bindExact(s.take, i+1, &b.Columns[at], row); err != nil {
 				return err
 			}
 		}
 		return s.exec(s.take, s.remove)
 	}
 	for i, c := range s.columns {
-		if err := c.bind(s.add, i+1, &b.Columns[i], row); err != nil {
+		if err := c.bindExact(s.add, i+1, &b.Columns[i], row); err != nil {
 			return err
 		}
 	}

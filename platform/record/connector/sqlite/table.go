@@ -25,20 +25,23 @@ type table struct {
 	unique  [][]string // the columns of each unique key
 	rows    bool       // its rows have rowids
 	// rollsBack is set if a constraint is declared with ON CONFLICT ROLLBACK.
-	rollsBack bool
+	rollsBack  bool
+	affinities map[string]affinity // by lowercase column name
 }
+
+func (t *table) affinity(column string) affinity { return t.affinities[strings.ToLower(column)] }
 
 var rollbackClause = regexp.MustCompile(`(?i)\bON\s+CONFLICT\s+ROLLBACK\b`)
 
 // describe looks up a table. It returns nil if the table does not exist.
 func (c *conn) describe(name string) (*table, error) {
-	about, err := c.all("SELECT name, type, wr, (SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = t.name) FROM pragma_table_list AS t "+
+	about, err := c.all("SELECT name, type, wr, (SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = t.name), strict FROM pragma_table_list AS t "+
 		"WHERE schema = 'main' AND lower(name) = lower(?1)", name)
 	if err != nil || len(about) == 0 {
 		return nil, err
 	}
 	t := &table{name: about[0][0], rows: about[0][1] == "table" && about[0][2] == "0", rollsBack: rollbackClause.MatchString(about[0][3])}
-	columns, err := c.all(`SELECT name, pk, "notnull" AND dflt_value IS NULL AND (pk = 0 OR upper(type) <> 'INTEGER') FROM pragma_table_xinfo(?1) WHERE hidden <> 1 ORDER BY cid`, t.name)
+	columns, err := c.all(`SELECT name, pk, "notnull" AND dflt_value IS NULL AND (pk = 0 OR upper(type) <> 'INTEGER'), type FROM pragma_table_xinfo(?1) WHERE hidden <> 1 ORDER BY cid`, t.name)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +52,9 @@ func (c *conn) describe(name string) (*table, error) {
 			}
 		}
 	}
+	t.affinities = map[string]affinity{}
 	for _, row := range columns {
+		t.affinities[strings.ToLower(row[0])] = affinityOf(row[3], about[0][4] == "1")
 		if t.columns = append(t.columns, row[0]); row[2] == "1" {
 			t.needed = append(t.needed, row[0])
 		}

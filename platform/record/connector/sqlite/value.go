@@ -38,7 +38,7 @@ func (b *binder) bind(s *sqlite3.Stmt, param int, c *frame.Column, row int) erro
 		return s.BindBool(param, c.Bool(row))
 	case kind.Integer():
 		return s.BindInt64(param, c.IntAt(row))
-	case (kind == schema.Float32 || kind == schema.Float64) && !math.IsNaN(c.FloatAt(row)): // SQLite would store NaN as NULL
+	case isFloat(kind) && !math.IsNaN(c.FloatAt(row)): // SQLite would store NaN as NULL
 		return s.BindFloat(param, c.FloatAt(row))
 	case kind == schema.Binary:
 		if text := c.BytesAt(row); len(text) > 0 {
@@ -54,18 +54,20 @@ func (b *binder) bind(s *sqlite3.Stmt, param int, c *frame.Column, row int) erro
 // texts holds the values of a row as text. They are valid until the next row.
 type texts struct {
 	values [][]byte
-	room   []byte
+	room   []byte // never nil, because a nil value is NULL
 	timed  []bool // integers in these columns are seconds since 1970
 }
 
 // newTexts returns a texts for the columns of a schema and a number of additional columns.
 func newTexts(rows *schema.Schema, more int) *texts {
-	t := &texts{values: make([][]byte, len(rows.Fields)+more), timed: make([]bool, len(rows.Fields)+more)}
+	t := &texts{room: []byte{}, values: make([][]byte, len(rows.Fields)+more), timed: make([]bool, len(rows.Fields)+more)}
 	for i := range rows.Fields {
 		t.timed[i] = isTimed(rows.Fields[i].Type.Kind)
 	}
 	return t
 }
+
+func isFloat(kind schema.Kind) bool { return kind == schema.Float32 || kind == schema.Float64 }
 
 func isTimed(kind schema.Kind) bool {
 	return kind == schema.Timestamp || kind == schema.DateTime || kind == schema.Date32
@@ -81,30 +83,61 @@ func (t *texts) read(s *sqlite3.Stmt) [][]byte {
 	t.room = t.room[:0]
 	for i := range t.values {
 		from, kind := len(t.room), s.ColumnType(i)
-		switch {
-		case kind == sqlite3.NULL:
+		if kind == sqlite3.NULL {
 			t.values[i] = nil
 			continue
-		case kind == sqlite3.INTEGER && t.timed[i] && isEpochSeconds(s.ColumnInt64(i)):
-			t.room = scalar.AppendDateTime(t.room, s.ColumnInt64(i)*sqlvalue.MicrosPerSecond)
-		case kind == sqlite3.INTEGER:
-			t.room = strconv.AppendInt(t.room, s.ColumnInt64(i), 10)
-		case kind == sqlite3.FLOAT:
-			t.room = strconv.AppendFloat(t.room, s.ColumnFloat(i), 'g', -1, 64)
-		case kind == sqlite3.BLOB:
-			t.room = append(t.room, s.ColumnRawBlob(i)...)
-		default:
-			t.room = append(t.room, s.ColumnRawText(i)...)
 		}
+		t.room = appendStored(t.room, resultColumn{s, i}, kind, t.timed[i])
 		t.values[i] = t.room[from:len(t.room):len(t.room)]
 	}
 	return t.values
+}
+
+// storedValue is a function argument or a column of a result.
+type storedValue interface {
+	Int64() int64
+	Float() float64
+	RawBlob() []byte
+	RawText() []byte
+}
+
+// resultColumn saves the call into SQLite that Stmt.ColumnValue makes for each value.
+type resultColumn struct {
+	stmt  *sqlite3.Stmt
+	index int
+}
+
+func (c resultColumn) Int64() int64    { return c.stmt.ColumnInt64(c.index) }
+func (c resultColumn) Float() float64  { return c.stmt.ColumnFloat(c.index) }
+func (c resultColumn) RawBlob() []byte { return c.stmt.ColumnRawBlob(c.index) }
+func (c resultColumn) RawText() []byte { return c.stmt.ColumnRawText(c.index) }
+
+// appendStored appends the text of a value that is not NULL.
+func appendStored[V storedValue](dst []byte, v V, kind sqlite3.Datatype, timed bool) []byte {
+	switch {
+	case kind == sqlite3.INTEGER && timed && isEpochSeconds(v.Int64()):
+		return scalar.AppendDateTime(dst, v.Int64()*sqlvalue.MicrosPerSecond)
+	case kind == sqlite3.INTEGER:
+		return strconv.AppendInt(dst, v.Int64(), 10)
+	case kind == sqlite3.FLOAT:
+		return strconv.AppendFloat(dst, v.Float(), 'g', -1, 64)
+	case kind == sqlite3.BLOB:
+		return append(dst, v.RawBlob()...)
+	}
+	return append(dst, v.RawText()...)
 }
 
 // decoder parses values from text into a column.
 type decoder struct {
 	typ  *schema.Type
 	json *json.ValueDecoder // nil for scalar types
+}
+
+func newDecoder(t *schema.Type) *decoder {
+	if t.Kind.Nested() {
+		return &decoder{typ: t, json: json.NewValueDecoder(t)}
+	}
+	return &decoder{typ: t}
 }
 
 var errBytes = errors.New("the value is not valid UTF-8; declare the column as BYTES")
@@ -137,11 +170,7 @@ func (d *decoder) Append(to *frame.ColumnBuilder, text []byte) error {
 func newRowReader(t *table, rows *schema.Schema) *database.RowReader {
 	r := database.NewRowReader("sqlite:"+t.name, rows, nil)
 	for i := range rows.Fields {
-		d := &decoder{typ: &rows.Fields[i].Type}
-		if d.typ.Kind.Nested() {
-			d.json = json.NewValueDecoder(d.typ)
-		}
-		r.Columns = append(r.Columns, d)
+		r.Columns = append(r.Columns, newDecoder(&rows.Fields[i].Type))
 	}
 	return r
 }
