@@ -6,7 +6,10 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/plan/physical"
+	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
 // A format finds the fields of a ROW by name, so a nested column of a source has other values if a field is renamed, even
@@ -38,6 +41,19 @@ func shapeOf(t *schema.Type) string {
 		}
 	}
 	return Fingerprint(parts...)
+}
+
+// reshapes reports whether one of the casts around a column renames or converts the parts of a nested value.
+func reshapes(n *expr.Node) bool {
+	return n.Op == expr.OpCall && (n.Type.Kind.Nested() && !keepsParts(&n.Args[0].Type, &n.Type) || reshapes(n.Args[0]))
+}
+
+func keepsParts(from, to *sqltype.Type) bool {
+	if from == nil || to == nil {
+		return from == to
+	}
+	keepsField := func(a, b sqltype.Field) bool { return a.Name == b.Name && keepsParts(&a.Type, &b.Type) }
+	return native.Widens(*from, *to) && keepsParts(from.Elem, to.Elem) && keepsParts(from.Key, to.Key) && slices.EqualFunc(from.Fields, to.Fields, keepsField)
 }
 
 // splitShape undoes withShape. The shape includes the separator, and is empty for a value that has none.

@@ -17,14 +17,14 @@ func (t *Tracer) projected(p *native.Projection, in *Stream) *Stream {
 		functions = nil
 	}
 	for _, c := range p.Columns {
-		value := in.expression(c.Value, functions)
+		value := t.expression(in, c.Value, functions)
 		if c.Cast != "" && t.purpose == OfResults { // in SQL, it only adapts a column to a function
 			value = Fingerprint(value, c.Cast)
 		}
 		s.Columns[c.Name] = value
 	}
 	for _, condition := range conjuncts(p.Where) {
-		s.filters = append(s.filters, in.expression(condition, functions))
+		s.filters = append(s.filters, t.expression(in, condition, functions))
 	}
 	for _, c := range p.Comparisons {
 		s.filters = append(s.filters, Fingerprint(in.Columns[c.Column], c.Op, c.Value))
@@ -70,12 +70,12 @@ func (s *Stream) IsConstant(column string) bool {
 }
 
 // expression identifies the value of an expression over the columns of s.
-func (s *Stream) expression(n *expr.Node, functions map[string]string) string {
-	if column := native.PreservedColumn(n); column != "" {
+func (t *Tracer) expression(s *Stream, n *expr.Node, functions map[string]string) string {
+	if column := native.PreservedColumn(n); column != "" && (t.purpose == OfState || !reshapes(n)) {
 		return s.Columns[column]
 	}
 	if n.Op == expr.OpCall && n.Name == "REQUIRED" { // the check of a NOT NULL column
-		return s.expression(n.Args[0], functions)
+		return t.expression(s, n.Args[0], functions)
 	}
 	name := cmp.Or(functions[n.Name], n.Name)
 	parts, constant := []any{n.Op, name, n.Type.Plain(), n.Value, n.Zone}, n.Op == expr.OpConstant
@@ -83,7 +83,7 @@ func (s *Stream) expression(n *expr.Node, functions map[string]string) string {
 		parts = append(parts, "corrected")
 	}
 	for _, arg := range n.Args {
-		value := s.expression(arg, functions)
+		value := t.expression(s, arg, functions)
 		if n.Name == "FIELD" || n.Name == "CARDINALITY" { // the name and the type of a field are among the parts
 			value, _ = splitShape(value)
 		}

@@ -27,7 +27,7 @@ const editsPerScript = 8
 // A respelling must keep all state and results, and any other edit must not continue a result as if it were the same.
 func TestGeneratedEditsAreClassifiedByTheirMeaning(t *testing.T) {
 	first, deadline := testseed.Next(t), time.Now().Add(*searchTime)
-	for n := 0; n < testseed.Size(2, 8) || time.Now().Before(deadline); n++ {
+	for n := 0; n < testseed.Size(20, 80) || time.Now().Before(deadline); n++ {
 		seed := first + uint64(n)
 		random, script := rand.New(rand.NewPCG(seed, 0)), generatedScript{}
 		version := planversion.V2 + planversion.Version(random.IntN(int(planversion.Latest-planversion.V1)))

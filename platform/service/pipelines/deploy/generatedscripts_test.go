@@ -34,14 +34,18 @@ var dimensions = map[string]dimension{
 		"CREATE TABLE unread (a INT) WITH ('connector' = 'topic', 'topic' = 'unread');\n"),
 
 	// Both results read one SQL view.
-	"input":     spellings("CREATE TABLE <table> <source>);\nCREATE VIEW <shared> AS SELECT <selected> FROM <table> WHERE <filter>;\n"),
-	"table":     spellings("t", "renamed"),
-	"shared":    spellings("s", "common"),
-	"key":       spellings("id", "g"),
-	"alias":     spellings("v", "amount", "x"),
-	"selected":  spellings("id AS <key>, <value> AS <alias>", "<value> AS <alias>, id AS <key>", "id AS <key>, <value> AS <alias>, id + 1 AS unread"),
-	"value":     meanings("x", "x + y", "plain(x)", "awaiting(x)", "awaiting(y)", "awaiting(x) + awaiting(y)", "CASE WHEN y > 1 THEN awaiting(x) END"),
-	"filter":    {{"TRUE"}, {"x > 0 AND y > 0", "y > 0 AND x > 0"}, {"x > 1 AND y > 0"}, {"awaiting(id) > 0 AND x > 0"}},
+	"input":      meanings("<flat input>", "<nested input>"),
+	"flat input": spellings("CREATE TABLE <table> <source>);\nCREATE VIEW <shared> AS SELECT <selected> FROM <table> WHERE <filter>;\n"),
+	"table":      spellings("t", "renamed"),
+	"shared":     spellings("s", "common"),
+	"key":        spellings("id", "g"),
+	"alias":      spellings("v", "amount", "x"),
+	"selected":   spellings("id AS <key>, <value> AS <alias>", "<value> AS <alias>, id AS <key>", "id AS <key>, <value> AS <alias>, id + 1 AS unread"),
+	"value":      meanings("x", "x + y", "plain(x)", "awaiting(x)", "awaiting(y)", "awaiting(x) + awaiting(y)", "CASE WHEN y > 1 THEN awaiting(x) END"),
+	"filter":     {{"TRUE"}, {"x > 0 AND y > 0", "y > 0 AND x > 0"}, {"x > 1 AND y > 0"}, {"awaiting(id) > 0 AND x > 0"}},
+	"nested input": spellings("CREATE TABLE <table> (id INT, r ROW<a DOUBLE, b ARRAY<DOUBLE>, c DOUBLE>) WITH ('connector' = 'topic', 'topic' = 't');\n" +
+		"CREATE VIEW <shared> AS SELECT id AS <key>, CHAR_LENGTH(JSON_STRING(<cast>)) AS <alias> FROM <table>;\n"),
+	"cast":      meanings("r", "CAST(r AS ROW<c DOUBLE, b ARRAY<DOUBLE>, a DOUBLE>)", "CAST(r AS ROW<a INT, b ARRAY<DOUBLE>, c DOUBLE>)", "CAST(r AS ROW<a DOUBLE, b ARRAY<INT>, c DOUBLE>)"),
 	"columns":   spellings("id INT, x INT, y INT", "y INT, x INT, id INT", "id INT, x INT, y INT, note STRING"),
 	"view":      spellings("CREATE MATERIALIZED VIEW <view name> AS <view query>;\n"),
 	"view name": spellings("a", "b"),
@@ -137,6 +141,9 @@ func (s generatedScript) edit(random *rand.Rand) (name string, isChange bool) {
 	_, used := s.expand(random, "script")
 	for {
 		name = used[random.IntN(len(used))]
+		if name == "input" { // it would replace all other dimensions of the source
+			continue
+		}
 		was := s[name]
 		now := choice{meaning: was.meaning}
 		if random.IntN(2) == 0 {

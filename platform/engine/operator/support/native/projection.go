@@ -5,6 +5,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
 // Projector is the configuration of an operator that filters rows and computes each column from one input row.
@@ -95,10 +96,13 @@ func PreservedColumn(n *expr.Node) string {
 	case n.Op != expr.OpCall || len(n.Args) == 0:
 		return ""
 	}
-	from, to := n.Args[0].Type, n.Type
-	wider := from.Kind == to.Kind && from.Precision <= to.Precision && from.Scale == to.Scale || from.Kind.Integer() && to.Kind.Integer() && from.Kind < to.Kind
-	if n.Name == "REQUIRED" || n.Name == "CAST" && wider {
+	if n.Name == "REQUIRED" || n.Name == "CAST" && Widens(n.Args[0].Type, n.Type) {
 		return PreservedColumn(n.Args[0])
 	}
 	return ""
+}
+
+// Widens reports whether a cast keeps all values. It ignores the parts of a nested type, because operator IDs depend on its result.
+func Widens(from, to sqltype.Type) bool {
+	return from.Kind == to.Kind && from.Precision <= to.Precision && from.Scale == to.Scale || from.Kind.Integer() && to.Kind.Integer() && from.Kind < to.Kind
 }
