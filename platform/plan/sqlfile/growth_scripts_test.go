@@ -113,6 +113,7 @@ func relationDimensions() []dimension {
 			return "SELECT a FROM t t0 WHERE " + series(n, "a > (SELECT MAX(a) FROM t t# WHERE t#.b < t0.b AND t#.s < t@.s AND ", "") + "TRUE" + strings.Repeat(")", n)
 		}},
 		nesting("doubled columns", 2, "$", "SELECT *, * FROM ($)", "SELECT * FROM t"),
+		list("doubled fields", 3, "WITH v0 AS (SELECT a FROM t), $ TABLE v# UNION ALL TABLE v#", "v# AS (SELECT ROW(a, a) AS a FROM v@)", ", "),
 		list("layers of views", 50, views, "CREATE VIEW v# AS SELECT a + 1 AS a, b FROM v@", "; "),
 		list("layers of views that filter", 50, views, "CREATE VIEW v# AS SELECT a, b FROM v@ WHERE b <> #", "; "),
 		list("layers of views that read a column twice", 40, views, "CREATE VIEW v# AS SELECT a + a AS a, b FROM v@", "; "),

@@ -13,9 +13,9 @@ import (
 )
 
 // Fold evaluates a deterministic constant expression. It returns false if the expression is not
-// constant, or if its value cannot be stored in a plan.
+// constant, if it exceeds MaxSearchSteps, or if its value cannot be stored in a plan.
 func Fold(n *Node) (*Node, bool) {
-	if n.Op != OpCall || n.impureCall() || !constantArgs(n) {
+	if n.Op != OpCall || n.impureCall() || !constantArgs(n) || SearchSteps(n) > MaxSearchSteps {
 		return n, false
 	}
 	value, err := once(n, 0, maxFoldedBytes)

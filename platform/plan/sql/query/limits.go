@@ -3,6 +3,7 @@ package query
 import (
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
+	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
@@ -14,7 +15,10 @@ const (
 	MaxExpandedRelations = 10_000_000
 	// MaxSubqueryRelations limits a decorrelated subquery. Each level of nesting that references several enclosing queries
 	// more than doubles it.
-	MaxSubqueryRelations = 10_000
+	MaxSubqueryRelations = 1_000_000
+	// doublingRelations is the size from which a subquery is assumed to double in each enclosing query, so that it is rejected
+	// before that work is done.
+	doublingRelations = 10_000
 )
 
 // ColumnBytes estimates the memory of a relation per column, including the copy that a rule makes.
@@ -34,7 +38,7 @@ func (b *Binder) checkDecorrelated(subquery *Relation) {
 	}
 	count := 0
 	subquery.Walk(func(*Relation) { count++ })
-	if b.Options.Meter.Step(count); count > MaxSubqueryRelations {
+	if b.Options.Meter.Step(count); count > max(doublingRelations, MaxSubqueryRelations>>max(b.depth-1, 0)) {
 		budget.Exceed("rewrite some of the nested subqueries as joins", "a correlated subquery exceeds the limit of %d relational operations", MaxSubqueryRelations)
 	}
 }
@@ -53,6 +57,9 @@ func (b *Binder) admit(r *Relation) planSize {
 	}
 	checkColumns(len(r.Columns))
 	b.Options.Meter.Hold(1+len(r.Columns), ColumnBytes)
+	for i := range r.Columns {
+		scalar.AdmitType(b.Options.Meter, &r.Columns[i].Type)
+	}
 	size := planSize{of: r, expanded: 1}
 	for _, in := range r.Op.Inputs() {
 		below := b.admit(in)

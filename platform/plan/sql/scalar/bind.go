@@ -208,6 +208,9 @@ func (b *Binder) call(e *syntax.Call) (*expr.Node, *syntax.Error) {
 				"the argument of %s is not an event-time attribute", name)
 		}
 	}
+	if expr.SearchSteps(n) > expr.MaxSearchSteps {
+		return nil, refuse(e, "shorten the string, or reduce the repetition counts of the pattern", "searching this constant exceeds the limit of %d steps", expr.MaxSearchSteps)
+	}
 	return fold(n), nil
 }
 

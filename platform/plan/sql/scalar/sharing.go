@@ -37,6 +37,9 @@ func (b *Binder) Bind(e syntax.Expr) (*expr.Node, *syntax.Error) {
 		return nil, err
 	}
 	b.Meter.Hold(1, NodeBytes)
+	if _, constructs := e.(*syntax.Items); constructs && b.Meter != nil {
+		AdmitType(b.Meter, &n.Type)
+	}
 	if b.PlanVersion.Has(planversion.SharedOperands) {
 		n = expr.Share(n, &b.sizes)
 	}
