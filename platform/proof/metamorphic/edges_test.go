@@ -41,8 +41,8 @@ type edgeRows struct {
 	signedZero bool
 }
 
-// edgeChecker checks that watermarks do not go back within an attempt, and that at each committed barrier a retract
-// stream has no negative counts and no duplicate keys.
+// edgeChecker checks that no batch selects a row twice, that watermarks do not go back within an attempt, and that at each
+// committed barrier a retract stream has no negative counts and no duplicate keys.
 type edgeChecker struct {
 	rows map[edge]*edgeRows
 
@@ -123,6 +123,9 @@ func (c *edgeChecker) newObserver(o *jobgraph.Operator) runtime.Observer {
 		defer c.mu.Unlock()
 		switch e.Kind {
 		case element.KindBatch:
+			if sel := e.Batch.Sel; len(slices.Compact(slices.Sorted(slices.Values(sel)))) < len(sel) {
+				c.failure = failf("repeated row in a selection", "input %d of %s: %v", input, o.ID, sel)
+			}
 			for _, change := range changesOf(e.Batch) {
 				pending = append(pending, edgeChange{edge{o.ID, o.Inputs[input], input}, change})
 			}

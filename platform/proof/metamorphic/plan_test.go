@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 
+	"golang.org/x/text/encoding/unicode"
+
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/plantest"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
@@ -88,7 +90,8 @@ func evaluate(template, literal string) (model.Value, bool) {
 	}
 	answer, failed := expr.Answer(n)
 	if text, found := strings.CutPrefix(answer, "="); found {
-		return string([]rune(text)), failed == nil // a column contains only valid UTF-8
+		valid, _ := unicode.UTF8.NewDecoder().String(text) // as in Java, a truncated sequence becomes one U+FFFD
+		return valid, failed == nil
 	}
 	return nil, failed == nil
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
@@ -52,26 +53,38 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	return nil
 }
 
-// maxRows is the maximum number of rows in an output batch.
-const maxRows = 4096
+// An output batch ends when it reaches one of these limits.
+const (
+	maxRows          = 4096
+	maxRepeatedBytes = 1 << 20
+)
 
-// Process emits a selection that repeats each row.
+// Process repeats each row. It copies the rows if one is repeated, because a selection must not contain a row twice.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	defer b.Release()
 	var sel []int32
+	var encoder frame.Encoder
+	repeatedBytes := 0
 	emit := func() error {
 		if len(sel) == 0 {
 			return nil
 		}
 		v := b.Retain().View()
-		copy(v.Select(len(sel)), sel)
-		sel = sel[:0]
+		if copy(v.Select(len(sel)), sel); repeatedBytes > 0 {
+			defer v.Release()
+			v = v.Clone()
+		}
+		sel, repeatedBytes = sel[:0], 0
 		return o.ctx.Output.Emit(0, v)
 	}
 	for i := range b.Len() {
-		row := b.Row(i)
-		for range max(b.Columns[o.at].IntAt(row), 0) {
-			if sel = append(sel, int32(row)); len(sel) == maxRows {
+		row := int32(b.Row(i))
+		times, size := b.Columns[o.at].IntAt(int(row)), 0
+		if times > 1 {
+			size = encoder.Size(b.Schema, b.Columns, []int32{row}, 1)
+		}
+		for range times {
+			if sel, repeatedBytes = append(sel, row), repeatedBytes+size; len(sel) == maxRows || repeatedBytes >= maxRepeatedBytes {
 				if err := emit(); err != nil {
 					return err
 				}
