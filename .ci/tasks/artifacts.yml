@@ -4,7 +4,11 @@ version: '3'
 tasks:
   guests:
     desc: Build the Wasm modules of the examples and tests
-    deps: ['guests:flights', 'guests:durations', 'guests:fraud', 'guests:bench']
+    cmds: # concurrent builds would each compile the standard library
+      - task: guests:flights
+      - task: guests:durations
+      - task: guests:fraud
+      - task: guests:bench
 
   guests:flights:
     desc: Build the flights example's module
