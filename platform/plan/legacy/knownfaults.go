@@ -8,8 +8,10 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/match"
+	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
@@ -33,6 +35,7 @@ var knownFaults = []struct {
 	{planversion.GreedyStar, hasReluctantStar, "the pattern quantifier * is reluctant, like *?"},
 	{planversion.PositiveZeroKeys, groupsByFloat, "a floating-point group key can alternate between 0.0 and -0.0, which can leave outdated rows"},
 	{planversion.ViewDeadLetters, repeatsDeadLettersOfViews, "dead letters can be duplicated after a failure"},
+	{planversion.ExpiryOrder, selectsLastExpiringRow, "the last row of a key can be outdated after a temporal filter has retracted an equal row"},
 	{planversion.CorrectedValues, hasUncorrectedValues, "some functions and nested group keys are wrong for NaN and other unusual values"},
 }
 
@@ -105,4 +108,14 @@ func repeatsDeadLettersOfViews(g *jobgraph.Graph) bool {
 		repeats = repeats || c != nil && deadletter.IsSink(o.ID) && c.Guarantee == connector.AtLeastOnce
 	}
 	return hasView && repeats
+}
+
+func selectsLastExpiringRow(g *jobgraph.Graph) bool {
+	filters, selects := false, false
+	for _, o := range g.Operators() {
+		c := physical.As[rank.Config](o)
+		filters = filters || physical.Is[temporalfilter.Config](o)
+		selects = selects || c != nil && c.LastWins && c.Changes
+	}
+	return filters && selects
 }

@@ -34,6 +34,7 @@ const (
 	ClockColumns   // a condition on the current time is maintained in a subquery's column, and delays the end of a job
 	IdleSubqueries // a subquery with time bounds or a window keeps its result if an input becomes idle
 	CallKeys       // column pruning keeps the key of a changelog for a non-deterministic call
+	ExpiryOrder    // the first or last row of a key stays right if a temporal filter retracts an equal row
 
 	featureCount
 )
@@ -69,6 +70,7 @@ var since = [featureCount]Version{
 	ClockColumns:   V3,
 	IdleSubqueries: V3,
 	CallKeys:       V3,
+	ExpiryOrder:    V3,
 }
 
 // Has reports whether plans of version v have a feature.

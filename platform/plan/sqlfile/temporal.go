@@ -107,11 +107,14 @@ func (r *reader) bindWithMarks(q *syntax.Query, inner bool) *query.Relation {
 	return rows
 }
 
-// withoutReplacedRows applies query.LatestBeforeMarks to the rows of a keyed sink.
+// withoutReplacedRows applies query.LatestUnexpired and query.LatestBeforeMarks to the rows of a keyed sink.
 func (r *reader) withoutReplacedRows(at syntax.Node, t *table, rows *query.Relation) *query.Relation {
 	key := slices.DeleteFunc(rows.Visible(), func(c query.Column) bool { return !slices.Contains(t.Key, c.Name) })
 	if len(key) == 0 || len(key) < len(t.Key) {
 		return rows
+	}
+	if r.options.version.Has(planversion.ExpiryOrder) {
+		rows = query.LatestUnexpired(rows, query.IDs(key))
 	}
 	rows, ok := query.LatestBeforeMarks(rows, query.IDs(key))
 	if !ok {

@@ -138,7 +138,11 @@ func (p pruner) pruneOperation(r *query.Relation, w wanted) *query.Relation {
 			n.Number = ""
 		}
 		delete(in, op.Number)
-		n.In = p.trimmed(op.In, in)
+		var filterKeys []string
+		if p.version.Has(planversion.ExpiryOrder) {
+			n.In, filterKeys = op.InputWithFilterKeys()
+		}
+		n.In = p.trimmed(n.In, in.add(filterKeys...))
 		out.Columns = slices.Clone(n.In.Columns)
 		for i := range out.Columns { // a window top-N emits rows after the watermark has passed their other times
 			if c := &out.Columns[i]; op.Close != "" && c.ID != op.Close && p.version.Has(planversion.WindowRankTimes) {

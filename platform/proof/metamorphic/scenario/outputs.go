@@ -81,6 +81,10 @@ func (g *generator) repeatedKeys() (stream, Query) {
 			s = s.with(recent)
 		} else {
 			s = s.then(model.Relation{Op: model.Filter, Where: recent})
+			if g.c.Options.PlanVersion != 2 && g.oneIn(2) { // only their omitted times distinguish equal rows
+				flag := model.Apply("is null", boolean, s.column(g.IntN(len(s.Types))))
+				s, key = s.with(flag).only(append(key, len(s.Types))), model.Sequence(len(key))
+			}
 		}
 	}
 	return s, Query{Output: UpsertSink, Key: key, Ordered: true, Relation: s.Relation}
