@@ -24,6 +24,8 @@ jobs:
           fetch-depth: 0 # the linter and the compatibility tests read earlier commits
       - uses: ./.github/setup
       - run: .ci/run
+        env:
+          WEIR_CI_WORKSPACE: '' # the checkout always has the same path
 
   portable:
     name: Go tests on ${{ matrix.os }}
