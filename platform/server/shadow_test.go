@@ -161,7 +161,7 @@ func TestAShadowRunFindsTheBugOfTheExample(t *testing.T) {
 	r.expect(r.shadow(&weirv1.StartShadowRunRequest{File: deployed}, func() {}), weirv1.ShadowRun_STATE_INCONCLUSIVE)
 	r.until(copies+"SELECT COUNT(*) FROM copies", []string{"[40000]"})
 	r.until("SELECT SUM(total) FROM accounts", []string{fmt.Sprintf("[%d]", 4*10*999*1000/2)})
-	if r.savepoints() != 0 || runningQueries(r.server) != 1 { // the account of the pipeline
+	if r.savepoints() != 0 || runningQueries(r.server) > 1 { // the pipeline has an account unless it is asleep
 		t.Errorf("%d savepoints and %+v remain", r.savepoints(), r.server.memory.Usage())
 	}
 }
