@@ -7,7 +7,6 @@ tasks:
     cmds:
       - task: test:dependencies
       - task: test:parallel
-      - task: test:generated
       - task: test:toolchains
       - task: test:examples
       - task: test:console
@@ -60,11 +59,23 @@ tasks:
       - task: test:typescript
 
   test:go:
-    desc: Run the Go tests of the platform
+    desc: Run the Go tests of the platform. The quick size has a selection of those of test:processes
+    vars:
+      PACKAGES:
+        sh: go list ./platform/proof/... ./... | grep -vE '/platform/(proof/e2e|proof/sdktest|cmd/weir)$' | xargs
+      CORE_E2E: PowerCuts|ReadmeExample|TestGuide|TestTutorial|KilledAgainAndAgain|ClusterFailOneAfter|BackfillCutsOver|KafkaToKafka|CorrectThroughKills
     cmds:
       # The tests mostly wait, so run one more package than there are CPUs, and start the slowest first.
       # The linter includes go vet.
-      - go tool gotestsum --format-hide-empty-pkg -- -vet=off -p {{add numCPU 1}} -timeout 60m {{.CLI_ARGS}} ./platform/proof/... ./...
+      - go tool gotestsum --format-hide-empty-pkg -- -vet=off -p {{add numCPU 1}} -timeout 60m {{.CLI_ARGS}} {{.PACKAGES}}
+      - |
+        if [ "${WEIR_TEST_SIZE:-}" = full ]; then go tool task test:processes -- {{.CLI_ARGS}}
+        else go tool gotestsum -- -vet=off -timeout 30m -run '{{.CORE_E2E}}' {{.CLI_ARGS}} ./platform/proof/e2e; fi
+
+  test:processes:
+    desc: Run all end-to-end tests, and the tests of the command and of third-party StateFun SDKs
+    cmds:
+      - go tool gotestsum -- -vet=off -p 3 -timeout 90m {{.CLI_ARGS}} ./platform/proof/e2e ./platform/proof/sdktest ./platform/cmd/weir
 
   test:generated:
     desc: Run the generated pipelines, boundary tests and edits at full size, with fixed seeds
