@@ -93,7 +93,8 @@ func carriesUpserts(g *jobgraph.Graph, stage jobgraph.StageID, o *jobgraph.Opera
 		Mode    connector.Mode
 		Options struct{ Key string }
 	}
-	if json.Unmarshal(o.Config, &config); o.Kind == sink.Kind && config.Mode == connector.Upsert {
+	// The operator "last." only computes the non-deterministic columns of such a sink.
+	if json.Unmarshal(o.Config, &config); o.Kind == sink.Kind && config.Mode == connector.Upsert || strings.HasPrefix(o.ID, "last.") {
 		return true
 	}
 	return anyProducer(g, stage, o, input, func(stage jobgraph.StageID, from *jobgraph.Operator) bool {

@@ -55,9 +55,17 @@ func (o *Optimizer) simplifyBelow(r *query.Relation, conditions []*expr.Node, vi
 			inputs[side] = descend(in, below)
 		}
 		j.Left, j.Right = inputs[0], inputs[1]
-		return r.With(&j)
+		if out := r.With(&j); j.Within == nil || !changesWindow(r, out) || !o.Version.Has(planversion.StableWindows) {
+			return out
+		}
 	}
 	return mapInputs(r, visit)
+}
+
+// changesWindow reports whether a rewritten join has the window of its other input. In an interval join the two windows
+// differ, and the operations above it have been bound to the first.
+func changesWindow(before, after *query.Relation) bool {
+	return before.Window != nil && after.Window != nil && before.Window.Start != after.Window.Start
 }
 
 func remainingKind(j *query.Join, conditions []*expr.Node) string {
