@@ -34,7 +34,7 @@ func affinityOf(declared string, strict bool) affinity {
 		return textAffinity
 	case contains("BLOB"), declared == "", strict && declared == "ANY":
 		return noAffinity
-	case contains("REAL"), contains("FLOA"), contains("DOUB"):
+	case contains("REAL"), contains("FLOA"), contains("DOUB"): //nolint:misspell // SQLite matches this substring
 		return realAffinity
 	}
 	return numericAffinity
