@@ -37,6 +37,11 @@ const (
 	ExpiryOrder    // the first or last row of a key stays right if a temporal filter retracts an equal row
 	StableWindows  // simplifying an outer interval join does not replace its window with that of the other input
 
+	NetChanges        // a sink receives the net changes of each checkpoint
+	RetractableErrors // a retraction removes the error of its row
+	WideKeys          // keys, sort keys and aggregates accept any value
+	IsolatedColumns   // a value that cannot be decoded affects only the queries that read its column
+
 	featureCount
 )
 
@@ -73,6 +78,11 @@ var since = [featureCount]Version{
 	CallKeys:       V3,
 	StableWindows:  V3,
 	ExpiryOrder:    V3,
+
+	NetChanges:        V3,
+	RetractableErrors: V3,
+	WideKeys:          V3,
+	IsolatedColumns:   V3,
 }
 
 // Has reports whether plans of version v have a feature.
