@@ -1,6 +1,7 @@
 package key
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -41,7 +42,10 @@ func (k *Keys) Append(key []byte) {
 }
 
 // Encoder encodes the keys of batches. The zero value is ready; it has no state and may be shared.
-type Encoder struct{}
+type Encoder struct {
+	// Limit replaces MaxBytes unless it is 0.
+	Limit int
+}
 
 // Check tells whether columns of the schema may be a key.
 func Check(s *schema.Schema) error {
@@ -54,19 +58,20 @@ func Check(s *schema.Schema) error {
 }
 
 // Encode replaces dst by the keys of the selected rows, or of rows 0..n-1 if rows is nil. Nothing is allocated once dst
-// is large enough. The first key over MaxBytes is a *TooLongError; dst is then not to be used.
+// is large enough. The first key over the limit is a *TooLongError; dst is then not to be used.
 func (e Encoder) Encode(cols []frame.Column, rows []int32, n int, dst *Keys) error {
 	if rows != nil {
 		n = len(rows)
 	}
 	dst.Reset()
+	limit := cmp.Or(e.Limit, MaxBytes)
 	if len(cols) == 1 && cols[0].Validity == nil {
 		switch k := cols[0].Type.Kind; {
 		case k.Width() == 8 && k != schema.Float64:
 			encodeInt64(&cols[0], rows, n, dst)
 			return nil
 		case k.VarLen():
-			return encodeBytes(&cols[0], rows, n, dst)
+			return encodeBytes(&cols[0], rows, n, limit, dst)
 		}
 	}
 	dst.Offsets = slices.Grow(dst.Offsets, n)
@@ -77,8 +82,8 @@ func (e Encoder) Encode(cols []frame.Column, rows []int32, n int, dst *Keys) err
 		}
 		start := len(dst.Bytes)
 		dst.Bytes = AppendRow(dst.Bytes, cols, r)
-		if size := len(dst.Bytes) - start; size > MaxBytes {
-			return &TooLongError{Row: i, Bytes: size}
+		if size := len(dst.Bytes) - start; size > limit {
+			return &TooLongError{Row: i, Bytes: size, Limit: limit}
 		}
 		dst.Offsets = append(dst.Offsets, int32(len(dst.Bytes)))
 	}
@@ -138,7 +143,7 @@ func encodeInt64(c *frame.Column, rows []int32, n int, dst *Keys) {
 	}
 }
 
-func encodeBytes(c *frame.Column, rows []int32, n int, dst *Keys) error {
+func encodeBytes(c *frame.Column, rows []int32, n, limit int, dst *Keys) error {
 	if n == 0 {
 		return nil
 	}
@@ -150,8 +155,8 @@ func encodeBytes(c *frame.Column, rows []int32, n int, dst *Keys) error {
 			r = int(rows[i])
 		}
 		l := int(offsets[r+1] - offsets[r])
-		if l >= MaxBytes {
-			return &TooLongError{Row: i, Bytes: l + 1}
+		if l >= limit {
+			return &TooLongError{Row: i, Bytes: l + 1, Limit: limit}
 		}
 		size += l
 	}

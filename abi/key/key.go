@@ -14,8 +14,12 @@ import (
 	"github.com/weirstream/weir/abi"
 )
 
-// MaxBytes is the most bytes a key may have.
+// MaxBytes is the maximum size of a key that a Wasm function receives.
 const MaxBytes = abi.MaxKeyBytes
+
+// MaxWideBytes is the maximum size of a key of a built-in operator. It fits the largest row that state can contain, even if
+// every byte has to be escaped.
+const MaxWideBytes = 2<<20 + 64<<10
 
 // Groups is the number of key groups.
 const Groups = abi.KeyGroups
@@ -27,10 +31,11 @@ var ErrTooLong = errors.New("key too long")
 type TooLongError struct {
 	Row   int // index in the selection
 	Bytes int
+	Limit int
 }
 
 func (e *TooLongError) Error() string {
-	return fmt.Sprintf("the key of row %d has %d bytes, but the limit is %d; use a shorter key column or a hash of it", e.Row, e.Bytes, MaxBytes)
+	return fmt.Sprintf("the key of row %d has %d bytes, but the limit is %d; use a shorter key column or a hash of it", e.Row, e.Bytes, e.Limit)
 }
 
 // Unwrap makes errors.Is(err, ErrTooLong) true.

@@ -82,6 +82,10 @@ func (g *Graph) Lowest() int {
 	return lowest
 }
 
+// NarrowKeys reports whether keys and sorted values have the size limits of plan versions 1 and 2. A job cannot simply get
+// higher limits, because it must also reject the retraction of a row that it has rejected.
+func (g *Graph) NarrowKeys() bool { return max(g.PlanVersion, g.FileVersion) < 3 }
+
 // StageID numbers a stage within its graph; it is the stage's index.
 type StageID uint16
 
@@ -123,6 +127,10 @@ type Operator struct {
 	Incomplete bool `json:"incomplete,omitempty"`
 	// Declared is set if the operator of a pipeline file runs on an operator of another kind. It requires a FileVersion.
 	Declared *Declaration `json:"declared,omitempty"`
+	// NetChanges, if set, consolidates the operator's input. It requires plan version 3.
+	NetChanges *NetChanges `json:"net_changes,omitempty"`
+	// RetractableErrors makes a rejected row wait until the next barrier for its retraction. It requires plan version 3.
+	RetractableErrors bool `json:"retractable_errors,omitempty"`
 }
 
 // Declaration is the kind and the configuration of an operator as clients see them.

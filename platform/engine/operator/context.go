@@ -52,6 +52,10 @@ type Context struct {
 	PreviousConfig json.RawMessage
 	// Ephemeral reports that the job takes no checkpoints, so an operator can keep its data outside State.
 	Ephemeral bool
+	// NarrowKeys selects the size limits of plan versions 1 and 2; see jobgraph.Graph.NarrowKeys.
+	NarrowKeys bool
+	// RetractableErrors reports that Refuse cancels a rejected insert against the rejected retraction of an equal row.
+	RetractableErrors bool
 	// FeedsFinalResult reports that the operator is a source whose end of input makes a downstream result final.
 	FeedsFinalResult bool
 	// DeadLetters is the configuration of the sink of the job's dead letters; nil: it has none.
@@ -86,4 +90,12 @@ type Context struct {
 	Memory *memory.Account
 	// SpillDir is the directory of CreateSpillFile. If it is empty, the system's temporary directory is used.
 	SpillDir string
+}
+
+// MaxSortKeyBytes returns the limit of an entry key that the operator derives from a row.
+func (c *Context) MaxSortKeyBytes() int {
+	if c.NarrowKeys {
+		return state.NarrowKeyBytes
+	}
+	return state.MaxEntryKeyBytes
 }

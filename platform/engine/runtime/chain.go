@@ -11,6 +11,8 @@ import (
 	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/support/consolidate"
+	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/engine/operator/support/messagetap"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
@@ -53,6 +55,11 @@ type node struct {
 	ended    int // inputs that have ended
 	done     bool
 	observe  Observer // nil outside of tests
+
+	lastBarrier uint64               // or the restored checkpoint
+	changes     *consolidate.Changes // nil unless the input is consolidated
+	errors      *deadletter.Pending  // nil until the first retractable error
+	errorsSince int64                // the processing time of the first of errors
 
 	finishing bool // its inputs have ended, but it has not finished
 	sliceRows int  // see startSlowly; 0: batches are delivered whole
@@ -128,6 +135,9 @@ func (r *route) deliver(ctx context.Context, b *batch.Batch) error {
 	if r.round != nil {
 		return r.round.add(r.node, r.input, b)
 	}
+	if r.node.changes != nil {
+		return r.node.holdChanges(b)
+	}
 	if r.node.slices(b) {
 		return r.deliverSlices(b)
 	}
@@ -196,11 +206,9 @@ func (c *chain) barrier(b element.Barrier, clockMicros int64, task int, groups G
 	snaps := make([]snapshot.OperatorSnapshot, 0, len(c.nodes))
 	var ready []<-chan struct{}
 	for _, n := range c.nodes {
-		if n.observe != nil {
-			n.observe(0, element.Element{Kind: element.KindBarrier, Barrier: b})
-		}
-		s, err := n.op.Barrier(b)
+		s, err := n.barrier(b)
 		if err != nil {
+			releaseSnapshot(snaps)
 			return nil, nil, n.wrap(err)
 		}
 		if s.Ready != nil {
@@ -225,6 +233,25 @@ func (c *chain) barrier(b element.Barrier, clockMicros int64, task int, groups G
 		snaps = append(snaps, out)
 	}
 	return snaps, ready, nil
+}
+
+// barrier ends the epoch of one operator.
+func (n *node) barrier(b element.Barrier) (operator.Snapshot, error) {
+	if err := n.releaseChanges(); err != nil {
+		return operator.Snapshot{}, err
+	}
+	if n.observe != nil {
+		n.observe(0, element.Element{Kind: element.KindBarrier, Barrier: b})
+	}
+	s, err := n.op.Barrier(b)
+	if err != nil {
+		return s, err
+	}
+	n.lastBarrier = b.ID
+	if err = n.settleErrors(); err != nil && s.Keyed != nil {
+		s.Keyed.Release()
+	}
+	return s, err
 }
 
 // measure publishes what the operator's state takes.
@@ -267,6 +294,9 @@ func (c *chain) broadcast(e element.Element) error {
 // endInput ends one input of an operator, and what depends on it once all of
 // its inputs have ended.
 func (c *chain) endInput(n *node, input int) error {
+	if err := n.releaseChanges(); err != nil {
+		return n.wrap(err)
+	}
 	if err := n.op.Watermark(input, element.Watermark{Time: element.MaxTime, Status: element.Finished}); err != nil {
 		return n.wrap(err)
 	}
@@ -285,6 +315,9 @@ func (c *chain) endInput(n *node, input int) error {
 
 // endNode passes the end of an operator on.
 func (c *chain) endNode(n *node) error {
+	if err := n.settleErrors(); err != nil {
+		return n.wrap(err)
+	}
 	n.done = true
 	for _, routes := range n.routes {
 		for _, r := range routes {
@@ -354,6 +387,7 @@ func (c *chain) close() error {
 		if n.state != nil {
 			errs = append(errs, n.state.Close())
 		}
+		n.discardEpoch()
 		n.memory.Close()
 	}
 	return errors.Join(errs...)

@@ -59,6 +59,9 @@ func (d *Direct) settle(err error) error {
 			if err = d.task.chain.flush(); err == nil {
 				err = d.finish()
 			}
+			if err == nil {
+				err = d.task.chain.settleErrors(operator.NoTimer)
+			}
 			if err != nil || len(q.queue) == 0 {
 				break
 			}
@@ -81,6 +84,7 @@ func (d *Direct) settle(err error) error {
 func NewDirect(ctx context.Context, job Job, g *jobgraph.Graph, services Services) (*Direct, error) {
 	t := &Task{services: services, wake: make(chan struct{}, 1), failure: make(chan error, 1), events: noEvents{}}
 	t.spec.Job = job
+	t.spec.Job.NarrowKeys = g.NarrowKeys()
 	c := &chain{ctx: ctx}
 	t.chain = c
 	d := &Direct{task: t, sources: map[string]*node{}}

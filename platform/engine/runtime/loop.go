@@ -199,6 +199,11 @@ func (t *Task) fireTimers() error {
 		}
 	}
 	t.restoring = t.chain.restore()
+	if job := &t.spec.Job; job.Ephemeral && !job.Bounded {
+		if err := t.chain.settleErrors(t.clock - errorDelayMicros); err != nil {
+			return err
+		}
+	}
 	if err := t.chain.sendDueWatermarks(); err != nil {
 		return err
 	}

@@ -29,6 +29,9 @@ func (t *Task) prepare(ctx context.Context) error {
 			return err
 		}
 		edge.heavy = t.heavy[i]
+		if edge.keyer != nil && t.spec.Job.NarrowKeys {
+			edge.keyer.Narrow()
+		}
 		// The watermarks of a source or of a single task decide exactly which rows are late, so they are not delayed.
 		if len(t.spec.Inputs) > 0 && stage.Parallelism >= len(e.Targets) && !e.Edge.Feedback {
 			edge.pacer.interval = watermarkInterval(e.Targets, cap(yielding))
@@ -64,7 +67,11 @@ func (t *Task) prepare(ctx context.Context) error {
 		slices.Reverse(order)
 	}
 	for _, n := range order {
-		if err := t.openNode(ctx, n); err != nil {
+		err := t.openNode(ctx, n)
+		if err == nil && !t.spec.Job.Ephemeral {
+			err = n.openNetChanges()
+		}
+		if err != nil {
 			return n.wrap(err)
 		}
 	}
@@ -177,7 +184,7 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 		State: n.state, Shapes: n.spec.State, Restored: items, RestoredFrom: checkpoint, Doubt: t.spec.Job.Doubt, Trial: t.spec.Job.Trial, DeadLetters: t.spec.Job.DeadLetters,
 		PreviousConfig: t.spec.Job.PreviousConfigs[n.spec.ID], FeedsFinalResult: t.spec.Job.FeedsFinalResult[n.spec.ID],
 
-		Output: n, Refuse: n.refused.refuse,
+		Output: n, Refuse: n.refuse, RetractableErrors: n.spec.RetractableErrors, NarrowKeys: t.spec.Job.NarrowKeys,
 		Log:    t.services.Log.With("operator", n.spec.ID, "task", t.id.Index),
 		Clock:  func() int64 { return max(t.clock, sinceMicros(t.services.Clock())) },
 		Wake:   t.signal,
@@ -198,7 +205,7 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 		SpillDir:    t.services.SpillDir,
 		Ephemeral:   t.spec.Job.Ephemeral,
 	}
-	n.about, n.hooks = about, hooksOf(n.op)
+	n.about, n.hooks, n.lastBarrier = about, hooksOf(n.op), checkpoint
 	if n.flusher != nil {
 		n.chain.flushers = append(n.chain.flushers, n)
 	}

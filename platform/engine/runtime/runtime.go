@@ -49,6 +49,8 @@ type Job struct {
 	Doubt       connector.Doubt // about output of the checkpoint that it starts from
 	Trial       bool            // see operator.Context
 	Ephemeral   bool            // likewise
+	NarrowKeys  bool            // likewise
+	Bounded     bool            // an ephemeral job reads all of its input to the end
 	DeadLetters json.RawMessage // configuration of the sink of dead letters; nil: there is none
 	// FeedsFinalResult is set by source ID; see operator.Context.
 	FeedsFinalResult map[string]bool

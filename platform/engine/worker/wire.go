@@ -55,6 +55,7 @@ func (r *region) wire(g jobgraph.Region) error {
 				Job:   runtime.Job{Pipeline: s.Pipeline, PipelineUID: s.UID, Born: s.Born, Attempt: s.Attempt, Doubt: s.Doubt, Trial: s.Trial, PreviousConfigs: s.PreviousConfigs, Ephemeral: s.Ephemeral, DeadLetters: letters, FeedsFinalResult: final},
 				Stage: stage, Index: task, Inbox: w.inboxes[i][task], Inputs: w.inputs[i][task], Edges: edges,
 			}
+			spec.Job.NarrowKeys, spec.Job.Bounded = s.Graph.NarrowKeys(), s.Bounded
 			r.tasks = append(r.tasks, runtime.NewTask(spec, r.services(), r))
 			r.inboxes = append(r.inboxes, spec.Inbox)
 		}

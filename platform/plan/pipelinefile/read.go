@@ -67,6 +67,7 @@ func parse(text []byte) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
 		"module":       func(n *yaml.Node) { f.Module = r.text(n) },
 		"parallelism":  func(n *yaml.Node) { r.parallelism(n, f) },
 		"errors":       func(n *yaml.Node) { f.Errors = r.policy(n) },
+		"sink_changes": func(n *yaml.Node) { f.AllChanges = r.choice(n, "net", "all").Value == "all" },
 		"dead_letters": func(n *yaml.Node) { f.DeadLetters = r.text(n) },
 		"checkpoint":   func(n *yaml.Node) { r.checkpoint(n, &f.Checkpoint) },
 		"state":        func(n *yaml.Node) { r.state(n, &f.State) },

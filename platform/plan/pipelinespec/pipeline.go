@@ -44,6 +44,8 @@ type Pipeline struct {
 	Operators   []Operator    `json:"Operators"`
 	Sinks       []Sink        `json:"Sinks"`
 	Functions   *Functions    `json:"Functions"` // nil: the pipeline has none
+	// AllChanges makes sinks receive intermediate rows too, instead of the net changes of each checkpoint.
+	AllChanges bool `json:"AllChanges,omitempty"`
 	// Endpoints are the HTTP APIs that functions can await.
 	Endpoints []Endpoint `json:"Endpoints,omitempty"`
 	// Warnings are those of the SQL script from which the file was compiled.

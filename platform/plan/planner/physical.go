@@ -213,7 +213,7 @@ func (p *placer) stage(name string, parallelism int, operators ...jobgraph.Opera
 
 // chainable says whether a node can run in its upstream's task: rows stay where they are.
 func (p *placer) chainable(n *node) (place, bool) {
-	if len(n.inputs) != 1 || len(n.Key) > 0 || n.sink != nil && n.scattered() || n.inputs[0].node.egress != nil {
+	if len(n.inputs) != 1 || len(n.Key)+len(n.partitionBy) > 0 || n.sink != nil && n.scattered() || n.inputs[0].node.egress != nil {
 		return place{}, false
 	}
 	up := p.places[n.inputs[0].node]
@@ -230,9 +230,11 @@ func (p *placer) edge(n *node, input int, from port, to place) {
 	case from.node.keeps:
 		e.Partitioning = jobgraph.Broadcast
 	case len(n.Key) > 0:
-		// A row whose key is longer than key.MaxBytes becomes a dead letter of the
+		// A row whose key exceeds the limit becomes a dead letter of the
 		// nearest operator before the edge that has those; without one it fails the job.
 		e.Partitioning, e.Key = jobgraph.Hash, n.Key[input]
+	case len(n.partitionBy) > 0:
+		e.Partitioning, e.Key = jobgraph.Hash, n.partitionBy
 	case p.plan.Graph.Stages[up.stage].Parallelism == n.parallelism && !(n.sink != nil && n.scattered()):
 		e.Partitioning = jobgraph.Forward
 	case n.sink != nil && len(n.chosen.Key) > 0:
@@ -263,12 +265,15 @@ func (p *placer) operator(n *node) (jobgraph.Operator, error) {
 	if n.letters {
 		op.Outputs = append(op.Outputs, deadletter.Schema.String())
 	}
+	n.deriveFlow()
+	op.RetractableErrors = p.retractsErrors(n)
 	var config any
 	switch {
 	case n.source != nil:
 		op.Kind, config = kindSource, p.sourceConfig(n)
 	case n.sink != nil:
-		op.Kind, config = kindSink, p.sinkConfig(n)
+		c := p.sinkConfig(n)
+		op.Kind, op.NetChanges, config = kindSink, p.netChanges(n, &c), c
 	case n.function != nil:
 		op.Kind, op.State = udf.Kind, append(statesOf(n.function.State), udf.AwaitStates(n.function)...)
 		if n.keeps {
@@ -281,6 +286,9 @@ func (p *placer) operator(n *node) (jobgraph.Operator, error) {
 	default:
 		op.Kind, op.State, config = n.Kind, n.State, n.Config
 		p.uses(n.modules...)
+	}
+	if op.NetChanges != nil || op.RetractableErrors {
+		n.partitionRetractions()
 	}
 	b, err := json.Marshal(config)
 	op.Config = b

@@ -71,7 +71,9 @@ func (l *logical) gather(n *node, from port) port {
 	if slices.ContainsFunc(l.orderedKeys(from, native.Alternate), func(own native.Key) bool { return subset(own.Columns, key) }) {
 		return from
 	}
-	return l.beside(keyPrefix+n.name, rank.Kind, l.lastRowConfig(from), key, from, n.pos, "")
+	ordered := l.beside(keyPrefix+n.name, rank.Kind, l.lastRowConfig(from), key, from, n.pos, "")
+	ordered.node.ordersUpserts = true
+	return ordered
 }
 
 func subset(some, of []string) bool {

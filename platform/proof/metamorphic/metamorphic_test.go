@@ -73,6 +73,7 @@ func search(t *testing.T, target scenario.Target, cases, concurrency int, run ru
 	runs.Wait()
 	t.Logf("%d cases, of which %d hit a known fault and %d are unsupported; %d of %d results are empty",
 		reached["case"], reached[knownFault.symptom], reached[unsupported.symptom], reached["empty result"], reached["result"])
+	t.Logf("%d results were compared at a checkpoint, and %d skipped", reached["compared checkpoint"], reached["skipped checkpoint"])
 	return reached
 }
 

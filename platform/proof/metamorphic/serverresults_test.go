@@ -61,7 +61,7 @@ func (r *serverRun) compare(ev *model.Evaluator) *failure {
 func (r *serverRun) explain(f *failure) *failure {
 	for _, name := range []string{r.names.Pipeline(), r.names.Handoff()} {
 		letters, err := r.pipelines.ListDeadLetters(r.ctx, connect.NewRequest(&weirv1.ListDeadLettersRequest{Name: name}))
-		if err == nil && strings.Contains(letters.Msg.String(), keyLimitText) {
+		if err == nil && strings.Contains(letters.Msg.String(), keyLimitText) && r.c.Options.PlanVersion == 2 {
 			return knownFault
 		}
 	}

@@ -51,6 +51,10 @@ type workerRun struct {
 	topics      map[string]*memoryTopic
 	bad         map[string]int // invalid records by topic
 	deletions   []model.Event  // that follow the steps
+	stored      []storedEvent
+	compared    map[string]int // the changes of each sink at the last published checkpoint
+	unpublished bool           // a checkpoint was committed since then
+	reached     func(feature string)
 
 	mu           sync.Mutex
 	destinations map[string]*memoryDestination // by topic
@@ -62,7 +66,7 @@ func runOnWorker(t *testing.T, c *scenario.Case, reached func(name string)) (f *
 	c.Endpoint = memoryEndpoint
 	run := func(t *testing.T) {
 		r := &workerRun{
-			t: t, c: c, parallelism: c.Options.Parallelism, spelling: c.Options.Spelling,
+			t: t, c: c, parallelism: c.Options.Parallelism, spelling: c.Options.Spelling, reached: reached, compared: map[string]int{},
 			topics: map[string]*memoryTopic{}, bad: map[string]int{}, destinations: map[string]*memoryDestination{},
 		}
 		if f = r.run(); r.graph != nil {
@@ -155,8 +159,10 @@ func (r *workerRun) closeTopics(all bool) {
 func (r *workerRun) publish(events []model.Event) {
 	for _, e := range events {
 		topic, id := r.topics[names.Input(e.Table)], int(e.Row[model.ID].(int64))
-		partition := &topic.partitions[max(id, -id)%len(topic.partitions)]
-		topic.update(func() { *partition = append(*partition, r.contents[e.Table].Apply(e)...) })
+		at := split{topic.name, max(id, -id) % len(topic.partitions)}
+		partition, records := &topic.partitions[at.partition], r.contents[e.Table].Apply(e)
+		r.stored = append(r.stored, storedEvent{e, at, len(*partition), len(*partition) + len(records)})
+		topic.update(func() { *partition = append(*partition, records...) })
 		if e.Bad {
 			r.bad[topic.name]++
 		}
@@ -298,7 +304,11 @@ func (r *workerRun) checkpoint(publish bool) *failure {
 			return f
 		}
 		r.LastSeen = true
+		if f := r.compareCheckpoint(!r.unpublished); f != nil {
+			return f
+		}
 	}
+	r.unpublished = !publish
 	return r.edges.commit(id, r.c.Options.TTL == scenario.ShortTTL || r.c.Options.TTL == scenario.LongTTL)
 }
 

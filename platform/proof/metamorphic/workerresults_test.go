@@ -66,15 +66,26 @@ func (r *workerRun) checkDeadLetters() *failure {
 		return q.Relation.CanFail() || q.Output == scenario.UpsertSink // an intermediate key can be NULL
 	})
 	field := func(row model.Row, name string) model.Value { return row[deadletter.Schema.Index(name)] }
-	undecodable := map[[2]string]int{}
+	undecodable, open := map[[2]string]int{}, 0
 	for _, letter := range r.destination(planner.DeadLetterTopic(names.Pipeline())).written() {
+		key, _ := field(letter.Row, "key").(model.Binary)
+		if id, closes := deadletter.ErrorID([]byte(key), field(letter.Row, "decoded") == true); closes {
+			open--
+		} else if id != "" {
+			open++
+		}
 		if field(letter.Row, "decoded") == false {
 			undecodable[[2]string{field(letter.Row, "operator").(string), field(letter.Row, "topic").(string)}]++
-		} else if reason := field(letter.Row, "reason").(string); strings.Contains(reason, keyLimitText) {
+		} else if reason := field(letter.Row, "reason").(string); strings.Contains(reason, keyLimitText) && r.c.Options.PlanVersion == 2 {
 			return knownFault
 		} else if !canFail {
 			return failf("dead letter: "+generatedNames.ReplaceAllString(reason, "#"), "%s: %s", field(letter.Row, "operator"), reason)
 		}
+	}
+	// An edit can split an operator that two queries share, or move a condition, and expired state loses changes.
+	edited := slices.ContainsFunc(r.c.Steps, func(s scenario.Step) bool { return s.Action == scenario.Respell || s.Action == scenario.Forget })
+	if open < 0 && !edited && r.c.Options.TTL == "" {
+		return failf("unmatched retraction of an error", "%d more errors were closed than opened", -open)
 	}
 	// In plan version 2, a pipeline without a sink writes dead letters at least once. That is a known fault.
 	exactlyOnce := r.c.Options.PlanVersion != 2 || slices.ContainsFunc(r.c.Queries, func(q scenario.Query) bool { return q.Output != scenario.View })

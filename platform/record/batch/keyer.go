@@ -21,7 +21,7 @@ type Keyer struct {
 
 // NewKeyer makes a Keyer for the named key columns.
 func NewKeyer(s *schema.Schema, columns []string) (*Keyer, error) {
-	k := &Keyer{}
+	k := &Keyer{enc: key.Encoder{Limit: key.MaxWideBytes}}
 	for _, name := range columns {
 		i := s.Index(name)
 		if i < 0 {
@@ -35,6 +35,9 @@ func NewKeyer(s *schema.Schema, columns []string) (*Keyer, error) {
 	k.cols = make([]frame.Column, len(k.index))
 	return k, nil
 }
+
+// Narrow lowers the limit of a key from key.MaxWideBytes to key.MaxBytes.
+func (k *Keyer) Narrow() { k.enc.Limit = key.MaxBytes }
 
 // Columns gives the key columns of the last batch.
 func (k *Keyer) Columns() []frame.Column { return k.cols }

@@ -20,11 +20,11 @@ func (k *Keyer) EncodeFitting(b *Batch, refuse func(reason string, b *Batch, row
 	var room []byte
 	for i := range b.Len() {
 		row := b.Row(i)
-		if room = key.AppendRow(room[:0], k.cols, row); len(room) <= key.MaxBytes {
+		if room = key.AppendRow(room[:0], k.cols, row); len(room) <= k.enc.Limit {
 			sel = append(sel, int32(row))
 			continue
 		}
-		reason := fmt.Sprintf("its key has %d bytes, but the limit is %d; use a shorter key column or a hash of it", len(room), key.MaxBytes)
+		reason := fmt.Sprintf("its key has %d bytes, but the limit is %d; use a shorter key column or a hash of it", len(room), k.enc.Limit)
 		if err := refuse(reason, b, row); err != nil {
 			return released(v, err)
 		}

@@ -21,6 +21,7 @@ func TestOnlyRowsWithLongKeysAreRejectedAndTheOthersAreHashed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	keyer.Narrow()
 	var refused []int
 	got, err := keyer.EncodeFitting(b.Finish("", 0), func(reason string, _ *Batch, row int) error {
 		if !strings.Contains(reason, "4096") {

@@ -24,6 +24,7 @@ func NewKeyer(s *schema.Schema, typeColumn, idColumn string) (*Keyer, error) {
 	if err != nil {
 		return nil, err
 	}
+	both.Narrow()
 	id, err := batch.NewKeyer(s, []string{idColumn})
 	return &Keyer{both: both, id: id}, err
 }

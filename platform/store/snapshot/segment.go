@@ -44,7 +44,7 @@ const (
 	blockHead      = 9
 
 	blockBytes    = 32 << 10 // a block is closed when it is this long
-	maxEntryBytes = state.MaxValueBytes + state.MaxEntryKeyBytes + 1<<20
+	maxEntryBytes = state.MaxValueBytes + state.MaxKeyBytes + state.MaxEntryKeyBytes + 1<<20
 	maxBlockBytes = blockBytes + maxEntryBytes
 )
 

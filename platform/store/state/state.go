@@ -81,9 +81,11 @@ const (
 // refuses values and entry keys.
 const (
 	MaxStates        = 64
-	MaxKeyBytes      = 4096
-	MaxEntryKeyBytes = 4096
 	MaxValueBytes    = 1 << 20
+	MaxKeyBytes      = 2*MaxValueBytes + 64<<10 // a zero byte takes two bytes in a key
+	MaxEntryKeyBytes = MaxKeyBytes
+	// NarrowKeyBytes is the limit of both kinds of keys for Wasm functions, and in plan versions 1 and 2.
+	NarrowKeyBytes = 4096
 )
 
 // Errors of this package that callers branch on.

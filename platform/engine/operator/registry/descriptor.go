@@ -70,6 +70,11 @@ type Descriptor struct {
 	// Paged is set if the operator holds only a bounded number of a key's entries at a time, or reserves memory for them.
 	// Its collections can therefore stay on disk; see state.Descriptor.Paged.
 	Paged bool
+	// CombinesRows is set if an output row depends on several input rows, and ExpandsRows if the operator can
+	// emit several rows for one. They determine whether a plan can produce intermediate rows.
+	CombinesRows, ExpandsRows bool
+	// RejectsByValue is set if the operator rejects the retraction of a row exactly if it rejects the row.
+	RejectsByValue bool
 	// Queryable is set if clients query the operator's state, which therefore exists before the first row.
 	Queryable bool
 	// facts returns the result of FactsOf. It is nil if the kind declares none.

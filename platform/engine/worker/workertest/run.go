@@ -105,7 +105,7 @@ func (r *Run) Restart(regions ...int) error {
 	r.mu.Lock()
 	r.seen = Heard{Acks: map[uint64]worker.Ack{}}
 	r.mu.Unlock()
-	s := worker.Start{Pipeline: "test", UID: UID, Attempt: r.Attempt, Revision: r.Revision, Regions: slices.Clone(r.Regions), Graph: r.graph, Manifest: r.Last, Published: r.LastSeen, Ephemeral: r.Ephemeral}
+	s := worker.Start{Pipeline: "test", UID: UID, Attempt: r.Attempt, Revision: r.Revision, Regions: slices.Clone(r.Regions), Graph: r.graph, Manifest: r.Last, Published: r.LastSeen, Ephemeral: r.Ephemeral, Bounded: r.Ephemeral}
 	if r.Last != nil {
 		s.RestoredFrom = r.Last.Meta.Checkpoint
 	}

@@ -89,8 +89,8 @@ func keyBytes(s *schema.Schema, text string) ([]byte, error) {
 		}
 	}
 	encoded := key.AppendRow(nil, b.Rows.Columns(), 0)
-	if len(encoded) > key.MaxBytes {
-		return nil, fmt.Errorf("the encoded key is %d bytes long, but the limit is %d", len(encoded), key.MaxBytes)
+	if len(encoded) > key.MaxWideBytes {
+		return nil, fmt.Errorf("the encoded key is %d bytes long, but the limit is %d", len(encoded), key.MaxWideBytes)
 	}
 	return encoded, nil
 }

@@ -141,6 +141,7 @@ func stageSource(o *jobgraph.Operator, original string) error {
 func stageSink(o *jobgraph.Operator, topic string) error {
 	return physical.Edit(o, func(c *sink.Config) error {
 		if topic == "" {
+			o.NetChanges = nil
 			*c = sink.Config{Connector: blackhole.Connector.Name, Guarantee: connector.AtLeastOnce, Mode: connector.Retract}
 			return nil
 		}

@@ -123,13 +123,17 @@ func (s *Service) dropMessages(ctx context.Context, p *catalog.Pipeline, t *cata
 	return err
 }
 
-// rowsOf counts the dead letters in a message, and reports whether all of them belong to the pipeline.
+// rowsOf counts the dead letters in a message, and reports whether all of them belong to the pipeline and can be
+// removed. Removing the record of a retraction would reopen its error.
 func rowsOf(data []byte, pipeline string) (rows int, own bool) {
 	stored, _, err := frame.DecodeStored(data, nil)
 	if err != nil || !stored.Schema.Equal(deadletter.Schema) {
 		return 1, false
 	}
 	for row := range stored.Rows {
+		if _, closes := deadletter.ErrorID(column(stored.Columns, "key").BytesAt(row), column(stored.Columns, "decoded").Bool(row)); closes {
+			return stored.Rows, false
+		}
 		if writer := column(stored.Columns, "pipeline").StringAt(row); writer != pipeline && writer != pipeline+backfill.Suffix {
 			return stored.Rows, false
 		}

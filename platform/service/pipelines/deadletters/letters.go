@@ -134,15 +134,36 @@ func (s *Service) letterTopic(ctx context.Context, p *catalog.Pipeline) (*catalo
 	return t, nil
 }
 
-// scan passes a pipeline's dead letters to give, starting at a sequence. They include those that it wrote as a backfill.
+// scan passes a pipeline's dead letters to give, starting at a sequence. It omits the errors whose rows were retracted.
 func (s *Service) scan(ctx context.Context, p *catalog.Pipeline, from uint64, give func(*letter) error) error {
+	var closed *retractions // read when the first retractable error is found
+	_, err := s.scanStored(ctx, p, from, func(l *letter) (err error) {
+		if id, _ := l.errorID(); id == "" {
+			return give(l)
+		}
+		if closed == nil {
+			closed = newRetractions()
+			closed.partial, err = s.scanStored(ctx, p, 0, closed.add)
+		}
+		if err != nil || closed.hides(l) {
+			return err
+		}
+		return give(l)
+	})
+	return err
+}
+
+// scanStored passes all records that a pipeline has written to its dead-letter topic to give, including those that it wrote
+// as a backfill. It reports whether it has skipped any sequence of the stream.
+func (s *Service) scanStored(ctx context.Context, p *catalog.Pipeline, from uint64, give func(*letter) error) (gaps bool, err error) {
 	t, err := s.letterTopic(ctx, p)
 	if err != nil || t == nil {
-		return err
+		return false, err
 	}
-	own := catalog.Key(p.Namespace, p.Name)
+	own, next := catalog.Key(p.Namespace, p.Name), uint64(1)
 	start, end := backfillPeriod(s.Catalog(), p)
-	return s.Options.Topics.Scan(ctx, topics.Convert(t), topics.Range{From: from, UntilEnd: true}, func(m topics.Message) error {
+	err = s.Options.Topics.Scan(ctx, topics.Convert(t), topics.Range{From: from, UntilEnd: true}, func(m topics.Message) error {
+		gaps, next = gaps || m.Sequence != next, m.Sequence+1
 		return letters(m, []string{own, own + backfill.Suffix}, func(l *letter) error {
 			if l.pipeline != own && (l.time < start || l.time >= end) {
 				return nil
@@ -150,6 +171,7 @@ func (s *Service) scan(ctx context.Context, p *catalog.Pipeline, from uint64, gi
 			return give(l)
 		})
 	})
+	return gaps, err
 }
 
 // lettersEnd is where the topic of a pipeline's dead letters ends, if it has limits.

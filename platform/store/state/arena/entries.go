@@ -13,7 +13,7 @@ import (
 
 // A cell of an entry, little-endian:
 //
-//	| generation 4 | value length 4 | change 4 | key length 2 | flags 2 |
+//	| generation 4 | value length 4 | change 4 | key length 3 | flags 1 |
 //	| expiry 8, if the state has a time to live | key | value |
 //
 // change is its place in generation.entries, valid in its own generation.
@@ -67,19 +67,21 @@ func (b *Backend) itemKey(r ref) []byte {
 	return entryKey(b.mem.cell(r))
 }
 
-func entryFlags(c []byte) uint16 { return binary.LittleEndian.Uint16(c[14:]) }
+func entryFlags(c []byte) uint8 { return c[15] }
+
+func entryKeyLength(c []byte) int { return int(binary.LittleEndian.Uint32(c[12:]) & 0xffffff) }
 
 func entryKey(c []byte) []byte {
 	at := entryHead
 	if entryFlags(c)&entryTTL != 0 {
 		at += expiryBytes
 	}
-	end := at + int(binary.LittleEndian.Uint16(c[12:]))
+	end := at + entryKeyLength(c)
 	return c[at:end:end]
 }
 
 func entryValue(c []byte) []byte {
-	at := entryHead + int(binary.LittleEndian.Uint16(c[12:]))
+	at := entryHead + entryKeyLength(c)
 	if entryFlags(c)&entryTTL != 0 {
 		at += expiryBytes
 	}
@@ -187,7 +189,7 @@ func (b *Backend) entriesHead(s uint32, id state.ID) []byte {
 	return b.mem.cell(*p)[:entriesHeadBytes]
 }
 
-func (b *Backend) newEntry(d *stateOf, key, value []byte, flags uint16) ref {
+func (b *Backend) newEntry(d *stateOf, key, value []byte, flags uint8) ref {
 	need := d.headBytes + len(key) + len(value)
 	r := b.mem.take(need)
 	c := b.mem.cell(r)
@@ -197,8 +199,7 @@ func (b *Backend) newEntry(d *stateOf, key, value []byte, flags uint16) ref {
 		setExpiry(c, entryHead, b.clock+d.ttlMicros)
 	}
 	binary.LittleEndian.PutUint32(c[8:], 0)
-	binary.LittleEndian.PutUint16(c[12:], uint16(len(key)))
-	binary.LittleEndian.PutUint16(c[14:], flags)
+	binary.LittleEndian.PutUint32(c[12:], uint32(len(key))|uint32(flags)<<24)
 	copy(c[d.headBytes:], key)
 	copy(c[d.headBytes+len(key):], value)
 	return r
@@ -228,7 +229,7 @@ func (b *Backend) replaceEntry(s uint32, id state.ID, item entryItem, value []by
 		}
 		return item.cell, 0
 	}
-	var flags uint16
+	var flags uint8
 	if present {
 		flags = entryFlags(c) & entryBorn
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"math"
 	"strings"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/tidwall/btree"
@@ -45,7 +46,7 @@ type version struct {
 func (v version) live(clock int64) bool { return v.exists && (v.expires == 0 || v.expires > clock) }
 
 // afterAllKeys is the floor of an empty collection.
-var afterAllKeys = strings.Repeat("\xff", state.MaxEntryKeyBytes+1)
+var afterAllKeys = sync.OnceValue(func() string { return strings.Repeat("\xff", state.MaxEntryKeyBytes+1) })
 
 // rowsFrom returns an iterator over the collection's rows in the LSM from a key on.
 func (c *collection) rowsFrom(key string) *pebble.Iterator {
@@ -94,7 +95,7 @@ func isIndex(key []byte) bool { return len(key) == 8 && binary.BigEndian.Uint64(
 // access any collection.
 func (c *collection) each(from string, visit func(key []byte, v version) bool) {
 	fromFirst := from <= c.floor
-	if from = max(from, c.floor); from == afterAllKeys {
+	if from = max(from, c.floor); from == afterAllKeys() {
 		return
 	}
 	var changes btree.MapIter[string, version]
@@ -138,13 +139,13 @@ func (c *collection) each(from string, visit func(key []byte, v version) bool) {
 		}
 	}
 	if fromFirst {
-		c.floor = afterAllKeys
+		c.floor = afterAllKeys()
 	}
 }
 
 func (c *collection) empty() bool {
 	c.each("", func([]byte, version) bool { return false })
-	return c.floor == afterAllKeys
+	return c.floor == afterAllKeys()
 }
 
 func (c *collection) Get(key []byte) ([]byte, bool) {
@@ -229,7 +230,7 @@ func (c *collection) Clear() {
 	})
 	c.markChanged()
 	c.changes.Clear()
-	c.cleared, c.shrunk, c.floor, c.next, c.nextKnown = true, true, afterAllKeys, 0, true
+	c.cleared, c.shrunk, c.floor, c.next, c.nextKnown = true, true, afterAllKeys(), 0, true
 }
 
 func (c *collection) markChanged() {

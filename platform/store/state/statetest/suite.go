@@ -81,11 +81,11 @@ func tooLarge(t *testing.T, open Open) {
 	s := resolve(b, fullHash, "k")[0]
 	big := make([]byte, state.MaxValueBytes)
 	must(t, b.Put(s, plain, big))
-	must(t, b.PutEntry(s, table, big[:state.MaxEntryKeyBytes], big))
+	must(t, b.PutEntry(s, table, make([]byte, state.MaxEntryKeyBytes), big))
 	for _, err := range []error{
 		b.Put(s, plain, append(big, 0)),
 		b.PutEntry(s, table, nil, append(big, 0)),
-		b.PutEntry(s, table, big[:state.MaxEntryKeyBytes+1], nil),
+		b.PutEntry(s, table, make([]byte, state.MaxEntryKeyBytes+1), nil),
 	} {
 		if !errors.Is(err, state.ErrTooLarge) || !strings.Contains(err.Error(), " of ") {
 			t.Errorf("over the limit: %v", err)

@@ -208,7 +208,7 @@ func (o *Operator) fitting(b *batch.Batch) (*batch.Batch, error) {
 	}
 	refused := 0
 	for i := range b.Len() {
-		if why := o.set.Refuses(b.Columns, b.Row(i)); why != "" {
+		if why := o.set.Refuses(b.Columns, b.Row(i), o.ctx.NarrowKeys); why != "" {
 			refused++
 		}
 	}
@@ -219,7 +219,7 @@ func (o *Operator) fitting(b *batch.Batch) (*batch.Batch, error) {
 	kept := make([]int32, 0, b.Len()-refused)
 	for i := range b.Len() {
 		row := b.Row(i)
-		if why := o.set.Refuses(b.Columns, row); why == "" {
+		if why := o.set.Refuses(b.Columns, row, o.ctx.NarrowKeys); why == "" {
 			kept = append(kept, int32(row))
 		} else if err := o.ctx.Refuse(why, b, row); err != nil {
 			v.Release()

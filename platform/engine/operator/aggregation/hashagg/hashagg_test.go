@@ -203,7 +203,7 @@ func TestPartialAggregationRejectsOversizedKeys(t *testing.T) {
 	spec.DeadLetters = true
 	r := rand.New(rand.NewPCG(1, 1))
 	rows := randomRows(r, 2, 1)
-	rows[0].Values[2] = strings.Repeat("x", key.MaxBytes+1)
+	rows[0].Values[2] = strings.Repeat("x", key.MaxWideBytes+1)
 	if run := aggregate(t, r, spec, rows); len(run.Rows) != 1 || len(run.Refused) != 1 {
 		t.Errorf("got %d groups and dead letters %q, want one of each", len(run.Rows), run.Refused)
 	}

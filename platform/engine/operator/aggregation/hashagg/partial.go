@@ -98,6 +98,9 @@ func (o *Partial) Open(ctx *operator.Context) (err error) {
 	if o.keyer, err = batch.NewKeyer(in, o.config.Keys); err != nil {
 		return err
 	}
+	if ctx.NarrowKeys {
+		o.keyer.Narrow()
+	}
 	o.key, o.table = hashkey.New(in, o.config.Keys), hashkey.NewTable(in, o.config.Keys[o.config.Hidden:])
 	o.out = batch.NewBuilder(ctx.Outputs[0])
 	o.accumulators, err = newAccumulators(o.config.Calls, in)

@@ -141,8 +141,8 @@ func (o *Operator) keepRow(slot state.Slot, b *batch.Batch, row int) error {
 		}
 		return nil
 	}
-	why := o.set.Refuses(b.Columns, row)
-	if len(place)+ordering.NumberBytes > state.MaxEntryKeyBytes || len(l.row) > state.MaxValueBytes {
+	why := o.set.Refuses(b.Columns, row, o.ctx.NarrowKeys)
+	if len(place)+ordering.NumberBytes > o.ctx.MaxSortKeyBytes() || len(l.row) > state.MaxValueBytes {
 		why = "the row is too large to store: select fewer columns, or use shorter columns in ORDER BY"
 	}
 	if why != "" {

@@ -54,7 +54,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	}
 	options := eventtimebuffer.Options{
 		Time: o.config.Time, Then: o.config.Then, Order: o.config.Order, Rows: rowsWaiting, Next: nextNumber,
-		Refuses: func(b *batch.Batch, row int) string { return o.set.Refuses(b.Columns, row) },
+		Refuses: func(b *batch.Batch, row int) string { return o.set.Refuses(b.Columns, row, o.ctx.NarrowKeys) },
 		Closed: func(slot state.Slot) {
 			ctx.State.Clear(slot, inFrame)
 			o.clearAccumulators(slot)

@@ -53,7 +53,9 @@ func (r *runner) bindInput(i int, have *schema.Schema) (input, error) {
 		in.keyCols = append(in.keyCols, want.Index(name))
 	}
 	var err error
-	in.keyer, err = batch.NewKeyer(have, f.Inputs[i].Key)
+	if in.keyer, err = batch.NewKeyer(have, f.Inputs[i].Key); err == nil {
+		in.keyer.Narrow()
+	}
 	return in, err
 }
 

@@ -133,7 +133,7 @@ func (o *Operator) flushPairs() error {
 	if o.condition != nil {
 		v := b.View()
 		var err error
-		if v.Sel, err = o.chosen(b, v.Select(b.Physical())[:0]); err != nil {
+		if v.Sel, err = o.chosen(b, v.Select(b.Physical())[:0], o.refuse); err != nil {
 			v.Release()
 			return err
 		}

@@ -30,6 +30,10 @@ type Operator struct {
 	appended appended
 	buffered *windowBuffer // nil unless it is an append-only window join
 	ordered  [sides]orderedSide
+
+	// The change whose partners are being searched. The sign is 0 if it changes no pairs.
+	changedInput int
+	changeSign   int64
 }
 
 // New returns the operator.
@@ -50,6 +54,9 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	}
 	if o.pairing, err = newPairing(ctx, pair, o.config.Condition, o.config.NullsMatch); err != nil {
 		return err
+	}
+	if ctx.RetractableErrors && o.config.Closes[0] == "" {
+		o.weight = o.changedPairs
 	}
 	o.out, o.merger = batch.NewBuilder(out), element.NewMerger(sides)
 	o.appends = len(ctx.Shapes) > 0 && ctx.Shapes[0].Codec == inOrder
@@ -168,6 +175,7 @@ func (o *Operator) keep(own *side, slot state.Slot, sign, matches int64) error {
 // match joins the current row with the rows of the other side, and returns the number of matches.
 func (o *Operator) match(input int, slot state.Slot, sign int64, expired bool) (int64, error) {
 	other := 1 - input
+	o.changedInput, o.changeSign = input, sign
 	matches := int64(0)
 	turns := o.config.counts(other) // the other side's results depend on whether a row has any partner
 	err := o.eachPartner(input, slot, o.sides[input].row, func(e *stored) error {

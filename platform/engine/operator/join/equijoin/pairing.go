@@ -20,6 +20,9 @@ type pairing struct {
 	refuse    func(reason string, b *batch.Batch, row int) error
 	tried     *batch.Builder
 	sel       []int32
+
+	// weight, if set, returns how many pairs the current change inserts or retracts with a partner.
+	weight func(partner *stored) int64
 }
 
 func newPairing(ctx *operator.Context, pair *schema.Schema, condition *expr.Node, nullsMatch []int) (pairing, error) {
@@ -72,7 +75,7 @@ func (p *pairing) holding(input int, row []byte, found []stored) ([]stored, erro
 	}
 	kept := make([]stored, 0, len(found))
 	for rest := found; len(rest) > 0; {
-		for _, e := range rest {
+		for i, e := range rest {
 			l, r := row, e.row
 			if input == 1 {
 				l, r = r, l
@@ -80,13 +83,23 @@ func (p *pairing) holding(input int, row []byte, found []stored) ([]stored, erro
 			if err := p.pair(p.tried, l, r); err != nil {
 				return nil, err
 			}
-			if p.tried.EndRow(batch.NoTime); p.tried.Full() {
+			kind := batch.Insert
+			if p.weightOf(&rest[i]) < 0 {
+				kind = batch.Delete
+			}
+			if p.tried.EndChange(batch.NoTime, kind); p.tried.Full() {
 				break
 			}
 		}
 		b := p.tried.Finish("", 0)
 		var err error
-		p.sel, err = p.chosen(b, p.sel[:0])
+		p.sel, err = p.chosen(b, p.sel[:0], func(reason string, b *batch.Batch, pair int) (err error) {
+			weight := p.weightOf(&rest[pair])
+			for n := max(weight, -weight); n > 0 && err == nil; n-- {
+				err = p.refuse(reason, b, pair)
+			}
+			return err
+		})
 		tried := b.Len()
 		if b.Release(); err != nil {
 			return nil, err
@@ -99,16 +112,23 @@ func (p *pairing) holding(input int, row []byte, found []stored) ([]stored, erro
 	return kept, nil
 }
 
+func (p *pairing) weightOf(partner *stored) int64 {
+	if p.weight == nil {
+		return 1
+	}
+	return p.weight(partner)
+}
+
 // chosen selects the pairs of a batch that satisfy the condition. A pair for which the condition fails to evaluate
 // becomes a dead letter.
-func (p *pairing) chosen(b *batch.Batch, sel []int32) ([]int32, error) {
+func (p *pairing) chosen(b *batch.Batch, sel []int32, refuse func(reason string, b *batch.Batch, row int) error) ([]int32, error) {
 	select {
 	case <-p.ending: // a join that matches nothing does not emit, so it would not notice otherwise
 		return nil, context.Canceled
 	default:
 	}
 	p.condition.Load(b, p.clock())
-	return p.condition.JoinFilter(p.holds, sel, p.refuse)
+	return p.condition.JoinFilter(p.holds, sel, refuse)
 }
 
 // appendResult appends the columns of a result: the left row for a semi or anti join, otherwise the pair.

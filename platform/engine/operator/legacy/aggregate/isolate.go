@@ -55,9 +55,9 @@ func (o *Operator) fit() error {
 				continue
 			}
 			n, most := len(col.BytesAt(int(r))), state.MaxValueBytes-valuesBytes
-			if e.retracting && n > state.MaxEntryKeyBytes/4 { // the canonical form may be too long, because zeros are escaped
+			if e.retracting && n > state.NarrowKeyBytes/4 { // the canonical form may be too long, because zeros are escaped
 				e.sub = key.AppendColumn(e.sub[:0], col, int(r), key.Inner)
-				n, most = len(e.sub), state.MaxEntryKeyBytes
+				n, most = len(e.sub), state.NarrowKeyBytes
 			}
 			if n > most {
 				return &native.RowError{Text: fmt.Sprintf("%s: a value of column %s has %d bytes, but %s supports at most %d; shorten the value upstream", e.aggregate.As, e.aggregate.Column, n, e.aggregate.Fn, most)}

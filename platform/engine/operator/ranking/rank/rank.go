@@ -227,8 +227,8 @@ func (o *Operator) group(b *batch.Batch, slot state.Slot, wanted []int32) error 
 	for _, row := range wanted {
 		number++
 		o.key = ordering.Numbered(o.order.Append(o.key[:0], b.Columns, int(row)), number, o.config.LastWins)
-		if len(o.key) > state.MaxEntryKeyBytes {
-			if err := o.ctx.Refuse(fmt.Sprintf("the sort key exceeds %d bytes: order by fewer or shorter columns", state.MaxEntryKeyBytes), b, int(row)); err != nil {
+		if len(o.key) > o.ctx.MaxSortKeyBytes() {
+			if err := o.ctx.Refuse(fmt.Sprintf("the sort key exceeds %d bytes: order by fewer or shorter columns", o.ctx.MaxSortKeyBytes()), b, int(row)); err != nil {
 				return err
 			}
 			continue
@@ -237,6 +237,12 @@ func (o *Operator) group(b *batch.Batch, slot state.Slot, wanted []int32) error 
 			continue // it can never be selected
 		}
 		o.row = o.format.Append(o.row[:0], b.Columns, int(row))
+		if len(o.row) > state.MaxValueBytes {
+			if err := o.ctx.Refuse(fmt.Sprintf("the row is %d bytes long, but the limit for a top-N is %d: select fewer columns", len(o.row), state.MaxValueBytes), b, int(row)); err != nil {
+				return err
+			}
+			continue
+		}
 		if batch.TakesBack(b.Kind(int(row))) {
 			o.retract(slot)
 			continue

@@ -146,7 +146,7 @@ func (o *Operator) apply(slot state.Slot, before *ranking, b *batch.Batch, row i
 		return nil
 	}
 	o.entry = o.format.Append(binary.LittleEndian.AppendUint64(o.entry[:0], 0), b.Columns, row)
-	if len(o.key)+digestBytes > state.MaxEntryKeyBytes || len(o.entry) > state.MaxValueBytes {
+	if len(o.key)+digestBytes > o.ctx.MaxSortKeyBytes() || len(o.entry) > state.MaxValueBytes {
 		if delta < 0 {
 			return nil
 		}

@@ -21,8 +21,11 @@ import (
 // the call's index.
 const MaxCalls = 100
 
-// MaxValueBytes is the maximum size of a distinct value in GroupMaps.
+// MaxValueBytes is the maximum size of a distinct value in GroupMaps in plan versions 1 and 2.
 const MaxValueBytes = 4000
+
+// maxWideBytes is the maximum size of any value in later versions. The rest of a state value is for a count and a length.
+const maxWideBytes = state.MaxValueBytes - 16
 
 // maxUnkeyedBytes is the maximum size of a value that is not part of a key in GroupMaps.
 const maxUnkeyedBytes = 1_000_000
@@ -226,7 +229,7 @@ type textLimit struct {
 func maxTextBytes(f function, distinct, changes, strict bool) int {
 	switch {
 	case strict && changes: // the limits of a pipeline file
-		return state.MaxEntryKeyBytes - len("\x00\x00\x00") // the call's index and the end of the string
+		return state.NarrowKeyBytes - len("\x00\x00\x00") // the call's index and the end of the string
 	case strict:
 		return state.MaxValueBytes
 	}
@@ -280,8 +283,8 @@ func AddWords(into, from []byte, sign int64) {
 // Count returns the number of rows in a group.
 func Count(acc []byte) int64 { return load(acc) }
 
-// Refuses returns the reason why a row cannot be added, or an empty string.
-func (s *Set) Refuses(columns []frame.Column, row int) string {
+// Refuses returns the reason why a row cannot be added, or an empty string. narrow is operator.Context.NarrowKeys.
+func (s *Set) Refuses(columns []frame.Column, row int, narrow bool) string {
 	for _, limit := range s.texts {
 		if columns[limit.column].Null(row) {
 			continue
@@ -290,7 +293,13 @@ func (s *Set) Refuses(columns []frame.Column, row int) string {
 		if 2*len(text) <= limit.bytes {
 			continue
 		}
-		if n := len(text) + bytes.Count(text, zero); n > limit.bytes { // a zero takes two bytes in a key
+		n := len(text)
+		if narrow {
+			n += bytes.Count(text, zero) // a zero takes two bytes in a key
+		} else {
+			limit.bytes = max(limit.bytes, maxWideBytes)
+		}
+		if n > limit.bytes {
 			return fmt.Sprintf("%s: a string of %d bytes exceeds the limit of %d; shorten it with LEFT", limit.result, n, limit.bytes)
 		}
 	}

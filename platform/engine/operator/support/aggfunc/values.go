@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/packed"
 )
 
@@ -258,6 +259,8 @@ func (l *list) write(acc []byte, s GroupMaps, g uint32, out *frame.ColumnBuilder
 		return err
 	case n == 0:
 		out.AppendNull()
+	case l.fn == "SINGLE_VALUE" && n > 1 && !l.changes: // a restart would find the same rows
+		return &native.RowError{Permanent: true, Text: fmt.Sprintf("a scalar subquery returned %d rows", n)}
 	case l.fn == "SINGLE_VALUE" && n > 1:
 		return fmt.Errorf("a scalar subquery returned %d rows", n)
 	case l.fn == "LISTAGG":

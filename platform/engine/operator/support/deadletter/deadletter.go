@@ -146,7 +146,13 @@ func Shorten(b *batch.Batch, row int) *batch.Batch {
 		switch to := short.Column(i); i {
 		case colReason:
 			to.AppendString(fmt.Sprintf("%s (the record is omitted from this dead letter because it is too large: %d bytes)", b.Columns[i].StringAt(row), size))
-		case colKey, colValue:
+		case colKey:
+			if id, _ := ErrorID(b.Columns[i].BytesAt(row), b.Columns[colDecoded].Bool(row)); id != "" {
+				to.AppendFrom(&b.Columns[i], row)
+			} else {
+				to.AppendNull()
+			}
+		case colValue:
 			to.AppendNull()
 		case colDecoded:
 			to.AppendBool(true)

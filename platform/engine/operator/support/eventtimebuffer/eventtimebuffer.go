@@ -124,7 +124,7 @@ func (q *Queue) Put(b *batch.Batch) error {
 }
 
 func (q *Queue) refuses(b *batch.Batch, row int) string {
-	if len(q.key) > state.MaxEntryKeyBytes || len(q.row) > state.MaxValueBytes {
+	if len(q.key) > q.ctx.MaxSortKeyBytes() || len(q.row) > state.MaxValueBytes {
 		return "the row is too large to store: select fewer columns, or use shorter columns in ORDER BY"
 	}
 	if q.options.Refuses != nil {

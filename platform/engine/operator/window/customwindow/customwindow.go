@@ -89,6 +89,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if o.keyer, err = batch.NewKeyer(in, ctx.Key[0]); err != nil {
 		return err
 	}
+	o.keyer.Narrow() // functions receive the key
 	if o.watermark, err = trigger.NewWatermark(1, ctx.Restored); err != nil {
 		return err
 	}

@@ -271,7 +271,7 @@ func (o *Operator) group(b *batch.Batch, slot state.Slot, rows []int32) error {
 			}
 			continue
 		}
-		if why := o.set.Refuses(b.Columns, int(row)); why != "" {
+		if why := o.set.Refuses(b.Columns, int(row), o.ctx.NarrowKeys); why != "" {
 			if err := o.ctx.Refuse(why, b, int(row)); err != nil {
 				return err
 			}

@@ -90,7 +90,7 @@ func (w *perWindow) addKey(o *Operator, b *batch.Batch, slot state.Slot, rows []
 	r.Columns, r.Rows, r.Groups, r.Accs, r.GroupMaps = b.Columns, r.Rows[:0], r.Groups[:0], r.Accs[:0], &w.groupMaps
 	w.groupMaps.Slots, w.groupMaps.Prefix = w.groupMaps.Slots[:0], w.groupMaps.Prefix[:0]
 	for _, row := range rows {
-		if why := o.set.Refuses(b.Columns, int(row)); why != "" {
+		if why := o.set.Refuses(b.Columns, int(row), o.ctx.NarrowKeys); why != "" {
 			if err := o.ctx.Refuse(why, b, int(row)); err != nil {
 				return err
 			}
