@@ -92,7 +92,7 @@ func (s *process) serve() error {
 
 // internal is what other processes of the cluster ask beside the API.
 func (s *process) internal() map[string]http.Handler {
-	out := map[string]http.Handler{}
+	out := map[string]http.Handler{"POST " + writersPath: http.HandlerFunc(s.serveTopicWriters)}
 	if s.nats != nil {
 		out["GET "+natsPath] = http.HandlerFunc(s.tunnelNATS)
 	}

@@ -37,7 +37,8 @@ const handOverLimit = 3 * time.Second
 
 // lead brings up what a controller does: deciding, keeping house, the services.
 func (s *process) lead(ctx, running context.Context) error {
-	ring := wakeup.Options{Conn: s.conn, Blobs: s.blobs, Topic: s.findTopic, ExternalSource: s.outside, Graph: s.graphHere, Log: s.log()}
+	s.topicProgress = s.newTopicProgress()
+	ring := wakeup.Options{Conn: s.conn, Blobs: s.blobs, Topic: s.findTopic, ExternalSource: s.outside, Graph: s.graphHere, Due: s.topicProgress.Due, Log: s.log()}
 	if s.nats != nil {
 		ring.Streams = s.nats.Streams
 	}

@@ -41,6 +41,7 @@ import (
 	"github.com/weirstream/weir/platform/service/shadow"
 	"github.com/weirstream/weir/platform/service/statereader"
 	"github.com/weirstream/weir/platform/service/tables"
+	"github.com/weirstream/weir/platform/service/topicprogress"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/service/usage"
 	"github.com/weirstream/weir/platform/service/views"
@@ -99,6 +100,7 @@ type process struct {
 	hub             *remote.Hub            // of a worker: where records of other workers arrive
 	topics          *topics.Service
 	pipelines       *components.Components
+	topicProgress   *topicprogress.Service
 	savepoints      *savepoints.Service
 	backup          *backup.Service
 	state           *statereader.Service

@@ -26,7 +26,8 @@ import (
 func (s *process) services() error {
 	s.topics = topics.New(s.topicOptions())
 	s.pipelines = components.New(pipelines.Options{
-		Node: s.node, Blobs: s.blobs, Modules: s.modules, Topics: s.topics, Logs: s.logs, Jobs: s.controller, Tasks: s,
+		HoldingWriter: s.topicProgress.Holder,
+		Node:          s.node, Blobs: s.blobs, Modules: s.modules, Topics: s.topics, Logs: s.logs, Jobs: s.controller, Tasks: s,
 		ReadScript: modulefile.FromSource, ManifestName: controller.ManifestName, TotalBytes: controller.TotalBytes,
 		Report: func(uid string) (pipelines.Report, bool) {
 			r, ok := s.controller.Report(uid)

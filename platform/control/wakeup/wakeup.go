@@ -47,7 +47,9 @@ type Options struct {
 	Graph func(uid string, digest catalog.Digest) *jobgraph.Graph
 	// Streams returns all streams of the embedded JetStream in one call. If it is nil, each stream is queried individually.
 	Streams func() (map[string]embednats.Stream, error)
-	Log     *slog.Logger
+	// Due reports whether a pipeline must run although it has no new records. It can be nil.
+	Due func(ctx context.Context, uid string) (bool, error)
+	Log *slog.Logger
 }
 
 // Watcher notifies its owner when a sleeping pipeline has new input.
@@ -297,6 +299,9 @@ func (b *Watcher) Run(ctx context.Context) {
 	defer tick.Stop()
 	defer b.looks.Wait()
 	defer b.Clear()
+	if b.options.Due != nil {
+		b.looks.Go(func() { b.watchProgress(ctx) })
+	}
 	for {
 		select {
 		case m := <-b.heard:

@@ -15,6 +15,9 @@ const (
 
 // eventTime reports the partition or source that holds back the watermark.
 func (f *Facts) eventTime() (Cause, bool) {
+	if c, ok := f.heldByWriter(); ok {
+		return c, true
+	}
 	if !f.ByEventTime {
 		return Cause{}, false
 	}

@@ -112,6 +112,9 @@ type Operator struct {
 
 	Lag    uint64 // the backlog of a source
 	Splits Splits
+
+	Watermark time.Time // that it has emitted
+	Writer    Writer
 }
 
 // Kind is the category of an operator.

@@ -38,6 +38,14 @@ func Connection(o *jobgraph.Operator) (kind string, at Location) {
 	return c.Kind, at
 }
 
+// OwnTopic returns the topic of this cluster that an operator reads or writes, as namespace/name, or an empty string.
+func OwnTopic(o *jobgraph.Operator) string {
+	if kind, at := Connection(o); kind == connectors.Topic {
+		return at.Topic
+	}
+	return ""
+}
+
 func AnyOperator(g *jobgraph.Graph, is func(*jobgraph.Operator) bool) bool {
 	for i := range g.Stages {
 		for j := range g.Stages[i].Operators {

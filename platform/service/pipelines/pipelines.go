@@ -23,6 +23,7 @@ import (
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/service/diagnose"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/modules"
@@ -119,6 +120,9 @@ type Options struct {
 	Letters *catalog.Retention
 	Clock   func() time.Time
 	Log     *slog.Logger // nil: nothing is said
+
+	// HoldingWriter returns the pipeline that keeps the watermark of a source below a time. It can be nil.
+	HoldingWriter func(ctx context.Context, p *catalog.Pipeline, source string, below int64) (diagnose.Writer, error)
 }
 
 // Service serves pipelines.

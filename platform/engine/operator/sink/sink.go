@@ -79,6 +79,7 @@ type Operator struct {
 	direct     connector.Writer    // writes deferred rows; the committer owns it
 	committer  *committer
 	letters    letters
+	progress   *progress         // can be nil
 	newest     *batch.LastPerKey // nil: every row is written
 	asked      int64             // when the writer was last asked what is ripe
 	answer     *operator.Wait    // for what is written to; the lock guards it
@@ -161,6 +162,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 		o.pusher, _ = o.writer.(connector.Pusher)
 	}
 	o.letters = letters{deps: o.deps, ctx: ctx, guarantee: o.config.Guarantee}
+	o.progress = newProgress(ctx, &o.config)
 	o.declareInterval()
 	o.restoreTableID()
 	if o.lastBarrier = ctx.RestoredFrom; ctx.OutputStore != nil {
@@ -265,7 +267,7 @@ func (o *Operator) settle(b *batch.Batch, err error) error {
 func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	if o.config.Guarantee == connector.AtLeastOnce {
 		o.committer.prepared(b.ID, nil, nil)
-		return operator.Snapshot{Ready: o.mark()}, nil
+		return operator.Snapshot{Items: o.progress.items(o.ctx.Task), Ready: o.mark()}, nil
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -299,7 +301,7 @@ func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	}
 	o.beginEpoch(b.ID)
 	items, err := makeItems(prepared[0].Writer, carried, o.writer.State(), o.canSpill())
-	return operator.Snapshot{Items: slices.Concat(items, o.checkTableID(), marks), Ready: ready}, err
+	return operator.Snapshot{Items: slices.Concat(items, o.checkTableID(), marks, o.progress.items(o.ctx.Task)), Ready: ready}, err
 }
 
 // Committed publishes the output of a checkpoint as soon as the checkpoint is in the catalog.
@@ -311,9 +313,6 @@ func (o *Operator) Committed(c operator.Commit) {
 
 // Publishes implements operator.CommitListener.
 func (o *Operator) Publishes() bool { return true }
-
-// Watermark is of no use here.
-func (o *Operator) Watermark(int, element.Watermark) error { return nil }
 
 // ripeEvery is how often a writer is asked whether a checkpoint is worth taking, in microseconds.
 const ripeEvery = 1_000_000

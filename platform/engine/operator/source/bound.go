@@ -52,6 +52,10 @@ type Progress struct {
 	Hold connector.HoldState
 	// Loss is a report that the source has skipped records or may have missed changes. An empty string means no loss.
 	Loss string
+	// UnreadSince is the time from which an external system has unread records, or 0 if it has none.
+	UnreadSince int64
+	// Mixed is set if a topic has records of both pipelines and other producers.
+	Mixed bool
 }
 
 // ProgressOf reads the split items of a source.
@@ -75,6 +79,12 @@ func ProgressOf(items []snapshot.Item) (Progress, error) {
 		}
 		if p.Adopted != nil {
 			p.Watermark = max(p.Watermark, *p.Adopted)
+		}
+		if p.Granted != nil && !p.Ended {
+			p.Watermark = *p.Granted
+		}
+		if out.Mixed = out.Mixed || p.Mixed; p.UnreadSince != 0 {
+			out.UnreadSince = min(cmp.Or(out.UnreadSince, p.UnreadSince), p.UnreadSince)
 		}
 		if out.Watermark = max(out.Watermark, p.Watermark); !p.Idle && !p.Ended {
 			active = append(active, p.Watermark)

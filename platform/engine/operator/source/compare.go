@@ -37,8 +37,9 @@ func (o *Operator) compare(now int64) {
 	}
 	o.warnOfOpenTransaction(now)
 	if p := o.idleness; p != nil && s.Reads > 0 { // a source that has finished is not idle
-		s.Idle, s.Blocking = p.idle && p.behind(), p.silence >= emptyAdoptAfter && p.blocking()
-		if p.idle {
+		idle := p.idle && o.passed.Status == element.Idle // a writer can keep it active
+		s.Idle, s.Blocking = idle && p.behind(), p.silence >= emptyAdoptAfter && p.blocking()
+		if idle {
 			s.Slow = ""
 		}
 	}

@@ -75,7 +75,11 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 			return err
 		}
 	}
-	return o.openSplits(background)
+	if err := o.openSplits(background); err != nil {
+		return err
+	}
+	o.writers = newWriterHold(o)
+	return nil
 }
 
 // warningListener returns a function that shows a warning in the pipeline's status, and logs the first one.

@@ -81,6 +81,8 @@ type Config struct {
 type Deps struct {
 	// Open makes the connector's source, which gives rows of that schema.
 	Open func(ctx context.Context, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error)
+	// Writers returns the progress of a topic's writers, or errors.ErrUnsupported. If it is nil, no writer holds the watermark.
+	Writers func(context.Context, WritersRequest) (Writers, error)
 	// LagEvery overrides DefaultLagEvery.
 	LagEvery time.Duration
 	// Replayed means that the splits are read by Replay instead of Poll, and that no position is ever committed.
@@ -118,6 +120,7 @@ type Operator struct {
 	idleness *idleness               // nil: splits become idle after a timeout
 	resume   resumeHold              // with such a timeout
 	tracker  *operator.SourceTracker // nil: the source's progress is not shared
+	writers  *writerHold             // can be nil
 	compared int64                   // when the splits were compared last
 	inform   *informer               // nil: the source has nobody to tell
 	picker   *trace.Picker           // nil: nobody follows records
@@ -147,6 +150,7 @@ func (o *Operator) Poll() (bool, error) {
 		return o.log.poll(now)
 	}
 	o.grow()
+	o.writers.poll(o, now)
 	if err := o.markIdle(now); err != nil {
 		return false, err
 	}
@@ -186,6 +190,7 @@ func (o *Operator) handle(i int, f fetched, now int64) error {
 	case f.err != nil:
 		return fmt.Errorf("cannot read split %q: %w", s.id, f.err)
 	}
+	o.noteBacklog(s, &f, now)
 	s.Position, s.unordered = f.After, f.Unordered
 	// Which rows are late must not depend on the size of the parts, so the watermark advances after the last one. A
 	// declared watermark applies to each row.
@@ -324,8 +329,12 @@ func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	if p := o.idleness; p != nil && p.merged() && len(o.splits) > 0 && !o.Done() {
 		silence, out.WakeAt = p.silence, p.wakeAt(o.ctx.Clock())
 	}
+	if o.writers.holds(o) {
+		out.WakeAt = o.ctx.Clock() + heldSleep
+	}
 	for _, s := range slices.Concat(o.splits, o.excluded) {
-		s.SilenceMs = silence / 1000
+		s.SilenceMs, s.UnreadSince = silence/1000, o.unreadSince(s)
+		o.writers.record(o, s)
 		item, err := s.item()
 		if err != nil {
 			return out, err
@@ -376,6 +385,7 @@ func (o *Operator) Close() error {
 	}
 	errs := []error{o.growth.close(), o.log.close()}
 	o.inform.close()
+	o.writers.close()
 	for _, s := range o.splits {
 		errs = append(errs, s.close())
 	}

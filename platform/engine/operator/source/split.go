@@ -38,6 +38,13 @@ type progress struct {
 	// Loss is the first report that the source has skipped records, has lost a file or, for CDC, may have missed changes.
 	Loss string `json:"loss,omitempty"`
 
+	// Granted is the watermark of the task if writers of its topic determine that, and Mixed is set if the topic also has
+	// other producers; see writerHold.
+	Granted *int64 `json:"granted,omitempty"`
+	Mixed   bool   `json:"mixed,omitempty"`
+	// UnreadSince is the time from which an external system has unread records, or 0 if it has none; see backlog.
+	UnreadSince int64 `json:"unread_since,omitempty"`
+
 	// Stale is used only with a Debezium format.
 	Stale staleKeys `json:"stale,omitzero"`
 
@@ -67,6 +74,7 @@ type split struct {
 	partial                bool // the last fetch was cut short by the limit, so its watermark is deferred
 	// blockedSince is when an open transaction began to hide all new records; 0 if none does.
 	blockedSince int64
+	backlog      backlog
 
 	rejections []rejection // not yet in Stale, because earlier rows have not been emitted
 

@@ -18,7 +18,7 @@ func (o *Operator) passWatermark() error {
 	} else if w.Status == element.Active && o.idleAtBounds() {
 		w.Status = element.Idle
 	}
-	if w = o.resume.limit(o, w); w == o.passed || w.Status == element.Finished {
+	if w = o.resume.limit(o, o.writers.limit(o, w)); w == o.passed || w.Status == element.Finished {
 		return nil
 	}
 	o.passed = w
@@ -85,6 +85,9 @@ func (o *Operator) markIdle(now int64) error {
 func (o *Operator) CanSleep() bool {
 	if o.declared != nil && o.declared.clock && !o.Done() {
 		return false // processing-time windows end even without records
+	}
+	if !o.writers.resting(o) && !o.Done() {
+		return false
 	}
 	switch o.merger.Current().Status {
 	case element.Finished:

@@ -17,6 +17,7 @@ type reader struct {
 	cfg       SourceConfig
 	nc        *nats.Conn
 	partition int
+	prefix    int // see Topic.prefixLength
 
 	feed    *feed
 	pos     position
@@ -53,7 +54,7 @@ func openReader(ctx context.Context, s *Source, partition int, after connector.P
 		return nil, err
 	}
 	r := &reader{cfg: s.cfg, nc: s.nc, tally: s.tally, source: s, partition: partition, decode: newDecoding(s.cfg, partition, connector.CallerOf(ctx).Follows), hold: s.holdOf(partition)}
-	r.cfg.Start = start
+	r.cfg.Start, r.prefix = start, s.cfg.Topic.prefixLength(partition)
 	from, end, err := r.begin(ctx, after)
 	if err == nil {
 		if missing := s.missing.Swap(nil); missing != nil {
@@ -203,6 +204,7 @@ func (r *reader) take(ctx context.Context, wait time.Duration) (*nats.Msg, deliv
 		}
 		return nil, d, err
 	}
+	r.cfg.producers.note(m.Subject, r.prefix)
 	return m, d, nil
 }
 

@@ -62,10 +62,12 @@ type SourceConfig struct {
 	// that is believed.
 	Patience time.Duration
 	Log      *slog.Logger
+
+	producers *producers // shared by the shards and the backfilled prefix
 }
 
 func (c SourceConfig) normalize() SourceConfig {
-	c.Topic = c.Topic.Normalize()
+	c.Topic, c.producers = c.Topic.Normalize(), &producers{}
 	if c.Schema == nil {
 		c.Schema = schema.Raw()
 	}

@@ -135,6 +135,7 @@ func StreamName(namespace, topic string) string { return "WEIR_" + namespace + "
 //
 //	weir.t.<namespace>.<topic>.<partition>.k.<key>     by plain clients
 //	weir.t.<namespace>.<topic>.<partition>.r           by our client
+//	weir.t.<namespace>.<topic>.<partition>.a           by an at-least-once sink
 //	weir.t.<namespace>.<topic>.<partition>.w.<writer>  by an exactly-once sink
 const internalRoot = "weir.t."
 
@@ -150,6 +151,9 @@ func (t Topic) PartitionFilter(partition int) string {
 
 // recordSubject is where our client publishes.
 func (t Topic) recordSubject(partition int) string { return t.root() + strconv.Itoa(partition) + ".r" }
+
+// sinkSubject is where at-least-once sinks publish.
+func (t Topic) sinkSubject(partition int) string { return t.root() + strconv.Itoa(partition) + ".a" }
 
 // writerSubject belongs to one writer of an exactly-once sink alone.
 func (t Topic) writerSubject(partition int, writer string) string {

@@ -157,7 +157,7 @@ func (w *writer) chunk(partition int, c []byte) error {
 	}
 	pad(h)
 	// The connection copies the message, so the arena's memory is free again.
-	if err := w.flight.send(context.Background(), w.sink.cfg.Topic.recordSubject(partition), h, data); err != nil {
+	if err := w.flight.send(context.Background(), w.sink.cfg.Topic.sinkSubject(partition), h, data); err != nil {
 		return fmt.Errorf("cannot write to topic %s: %w", w.sink.cfg.Topic.Name, err)
 	}
 	w.sent += uint64(len(data))

@@ -105,6 +105,7 @@ func (s *Service) facts(ctx context.Context, p *catalog.Pipeline) *diagnose.Fact
 	}
 	if g, err := s.Graph(ctx, p); err == nil {
 		s.running(p, g, f)
+		s.addWriters(ctx, p, f)
 	} else {
 		f.Store = firstLine(err)
 	}
@@ -185,6 +186,7 @@ func (s *Service) running(p *catalog.Pipeline, g *jobgraph.Graph, f *diagnose.Fa
 				o.Kind, o.Topic = kindOf(m.Kind), connected(p, &g.Stages[t.Stage].Operators[k])
 			}
 			if m.Splits != nil {
+				o.Watermark = moment(m.WatermarkMicros)
 				o.Splits = diagnose.Splits{Reads: m.Splits.Reads, Slow: m.Splits.Slow, SlowAt: moment(m.Splits.SlowAt), Ahead: moment(m.Splits.Ahead),
 					Drained: moment(m.Splits.Drained), Behind: m.Splits.Behind, BehindLag: m.Splits.BehindLag, Idle: m.Splits.Idle, Blocking: m.Splits.Blocking}
 			}
