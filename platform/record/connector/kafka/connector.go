@@ -193,7 +193,8 @@ func openSource(ctx context.Context, env connector.Env, v connector.Values, rows
 			cfg.Tombstones = layout.value.Fields[i].Type.Nullable
 		}
 	}
-	cfg.Tombstones = cfg.Tombstones || len(options.Key) > 0
+	cfg.Keyed = len(options.Key) > 0
+	cfg.Tombstones = cfg.Tombstones || cfg.Keyed
 	if formats.TellsChanges(name) && len(options.Key) == 0 {
 		cfg.WarnIfCompacted = options.Warn
 	}

@@ -14,6 +14,8 @@ type position struct {
 	Offset int64  `json:"offset"` // of the next record
 	// Last is the last record that was read. A broker that was restored from older data reuses its offset.
 	Last recordStamp `json:"last,omitzero"`
+	// Current is the time, in milliseconds, up to which a table with a key has been read; see deleteWatch.
+	Current int64 `json:"current,omitempty"`
 }
 
 // recordStamp identifies a record.

@@ -42,6 +42,7 @@ type reader struct {
 	held    bool          // the reader pauses at last instead of ending
 	empty   bool          // no records were pending when it was opened
 	drained bool
+	deletes deleteWatch
 	// uncommitted is set if an open transaction hides records, and reportedUncommitted if the latest fetch said so.
 	uncommitted, reportedUncommitted bool
 	skipped                          *connector.DataLost // until a fetch reports it
@@ -162,8 +163,12 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 			}
 		}
 		var fetch connector.Fetch
+		from := r.pos
 		if err := r.decode(&fetch, fetchsize.From(ctx)); err != nil {
 			return connector.Fetch{}, err
+		}
+		if r.cfg.Keyed && !r.held { // a replay has its own check of the history
+			r.checkDeletes(ctx, from, &fetch)
 		}
 		if fetch.Batch != nil || fetch.Rejected != nil || r.skipped != nil || r.pos.Offset >= r.end && (!r.drained || r.uncommitted != r.reportedUncommitted) {
 			return r.finish(fetch), nil //nolint:nilerr // the fetch reports the skipped loss

@@ -55,6 +55,8 @@ type SourceConfig struct {
 	Project func(columns *schema.Schema) (format.Decoder, error)
 	// Tombstones is set if the decoder accepts records without a value. Otherwise they are skipped.
 	Tombstones bool
+	// Keyed is set if a tombstone deletes a row.
+	Keyed bool
 	// WarnIfCompacted is set if compaction of the topic would make results wrong.
 	WarnIfCompacted func(warning string)
 	Start           Start
