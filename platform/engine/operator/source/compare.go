@@ -21,6 +21,7 @@ func (o *Operator) compare(now int64) {
 		if one.Ended {
 			continue
 		}
+		o.warnOfPendingUpdates(one, now)
 		s.Reads++
 		s.Ahead = max(s.Ahead, one.effective())
 		if lag := one.lag(); lag > s.BehindLag {

@@ -99,7 +99,7 @@ func (o *Operator) grow() {
 	for _, s := range o.growth.take() {
 		i := o.merger.Add()
 		s.Watermark, s.lastRecord = max(o.merger.Current().Time, o.passed.Time), o.ctx.Clock()
-		s.updates = newUpdatePairs(o.versionKey, o.upserts)
+		o.startPairing(s)
 		o.splits = append(o.splits, s)
 		o.merger.Update(i, element.Watermark{Time: s.Watermark, Status: s.status()})
 	}

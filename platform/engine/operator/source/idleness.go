@@ -46,6 +46,7 @@ type idleness struct {
 	records   uint64 // the source's record count at that time
 	silence   int64  // running time since any task read a record; checkpoints carry it over
 	resumed   bool   // the silence began in an earlier attempt
+	idleAt    int64  // the restored result of wakeAt
 	holdUntil int64  // the watermark does not advance before this time
 	idle      bool
 }
@@ -64,10 +65,10 @@ func newIdleness(o *Operator, restored map[string]progress) *idleness {
 	if s, ok := o.source.(pollingSource); ok {
 		discovery = s.PollInterval().Microseconds()
 	}
-	silence := silenceLimit + discovery
+	silence, idleAt := silenceLimit+discovery, int64(0)
 	for _, p := range restored {
 		source.Advance(p.Watermark, p.Stored, now)
-		silence = min(silence, p.SilenceMs*1000)
+		silence, idleAt = min(silence, p.SilenceMs*1000), max(idleAt, p.IdleAt)
 	}
 	o.tracker = source // also with an explicit timeout: other sources compare their progress with it
 	if o.config.IdleMs != 0 {
@@ -82,7 +83,7 @@ func newIdleness(o *Operator, restored map[string]progress) *idleness {
 			s.lastRecord = min(s.Stored, now)
 		}
 	}
-	return &idleness{region: region, source: source, discovery: discovery, ticked: now, silence: silence, resumed: len(restored) > 0}
+	return &idleness{region: region, source: source, discovery: discovery, ticked: now, silence: silence, idleAt: idleAt, resumed: len(restored) > 0}
 }
 
 // merged reports whether the watermark of the source may be merged with that of another source.
@@ -148,6 +149,9 @@ func (p *idleness) update(o *Operator, now int64) {
 			s.Adopted = &w
 		}
 	}
+	if quiet && p.idleAt != 0 && now >= p.idleAt && p.region.Records() == 0 { // nothing has arrived during the sleep
+		p.silence = p.maxSilence()
+	}
 	limit, ok := p.limit()
 	p.idle = ok && quiet && p.silence >= limit
 }
@@ -193,8 +197,8 @@ func (p *idleness) behind() bool {
 // blocking reports whether the source holds back results that its becoming idle will release.
 func (p *idleness) blocking() bool { return p.silence < p.maxSilence() && p.behind() }
 
-// resting reports whether the pipeline may sleep. Sleep does not count as silence, so a pipeline
-// that sleeps while the source is blocking is woken later (see wakeAt) and waits out the rest.
+// resting reports whether the pipeline may sleep. A pipeline that sleeps while the source is
+// blocking is woken later (see wakeAt). The sleep counts as silence only if no source has new records.
 func (p *idleness) resting(o *Operator) bool {
 	return !p.pending(o) && (!p.resumed || p.region.Records() > 0 || !p.blocking())
 }

@@ -358,7 +358,7 @@ func TestNothingIsAdoptedWhileTheSourceIsUnreachable(t *testing.T) {
 	s.expectWatermark("after the outage", 199)
 }
 
-func TestASilentSourceBecomesIdleAfterOneMinuteOfRunningTime(t *testing.T) {
+func TestASilentSourceBecomesIdleAfterOneMinuteEvenIfThePipelineSleeps(t *testing.T) {
 	s := newSimulation(t, 1, 2, 2)
 	s.latency = 0
 	s.start(2, 2)
@@ -373,13 +373,13 @@ func TestASilentSourceBecomesIdleAfterOneMinuteOfRunningTime(t *testing.T) {
 	}
 	s.now += 60 * second
 	s.start(1, 1)
-	s.run(39 * second)
-	s.expectWatermark("after 59 s of running time", element.MinTime)
+	s.run(second)
+	s.expectWatermark("before the readers have confirmed the silence", element.MinTime)
 	if s.resting() {
 		t.Error("the job may sleep again before the source is idle")
 	}
 	s.run(2 * second)
-	s.expectWatermark("after 61 s of running time", 99)
+	s.expectWatermark("after the sleep", 99)
 	if got := s.tasks[1].op.ctx.Meter.Splits.Load(); !got.Idle || got.Blocking {
 		t.Errorf("the silent source reports %+v", got)
 	}

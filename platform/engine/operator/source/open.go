@@ -128,10 +128,14 @@ func (o *Operator) openSplits(ctx context.Context) error {
 			continue
 		}
 		own := &split{id: s.ID, meter: o.ctx.Meter, lagEvery: cmp.Or(o.deps.LagEvery, DefaultLagEvery), progress: progress{Watermark: element.MinTime}}
-		own.updates = newUpdatePairs(o.versionKey, o.upserts)
 		if p, ok := restored[s.ID]; ok {
 			own.progress = p
 			own.Idle = p.Idle && !o.config.StartActive
+		}
+		if o.startPairing(own); own.Updates != nil {
+			if err := own.pending.restore(own.Updates); err != nil {
+				return fmt.Errorf("restore the waiting update-before rows of split %s: %w", s.ID, err)
+			}
 		}
 		own.Loss = cmp.Or(own.Loss, deleted)
 		o.resetArrival(own)

@@ -70,6 +70,8 @@ type Config struct {
 	Ranges []valuerange.Range `json:"ranges,omitempty"`
 	// VersionKey is the primary key of a changelog that a temporal join reads; see updatePairs.
 	VersionKey []string `json:"version_key,omitempty"`
+	// AwaitUpdates selects pendingUpdates instead of updatePairs. It requires VersionKey.
+	AwaitUpdates bool `json:"await_updates,omitempty"`
 	// Until bounds the source by the positions of another pipeline. It can be nil.
 	Until *Until `json:"until,omitempty"`
 	// SharedLog names the database log that the source reads together with the other sources of its stage. It replaces
@@ -177,6 +179,9 @@ func (o *Operator) Poll() (bool, error) {
 // handle emits what a reader gave.
 func (o *Operator) handle(i int, f fetched, now int64) error {
 	s := o.splits[i]
+	if err := o.pairUpdates(i, &f, now); err != nil {
+		return err
+	}
 	switch {
 	case f.ended:
 		s.Ended, s.Idle = true, false
@@ -214,7 +219,7 @@ func (o *Operator) handle(i int, f fetched, now int64) error {
 		}
 		return err
 	}
-	if f.Skipped != nil {
+	if f.Skipped != nil && f.Warning == "" {
 		o.ctx.Meter.Problem.Store(&operator.Problem{Text: "the source skipped records that are no longer available, as its configuration allows: " + f.Skipped.Error(), Micros: now})
 	}
 	o.noteLoss(s, &f)
@@ -236,7 +241,7 @@ func (o *Operator) handle(i int, f fetched, now int64) error {
 	}
 	if f.Drained {
 		s.drainedAt, s.confirmed = max(now, 1), now
-	} else if f.Batch != nil || len(f.Rejected) > 0 {
+	} else if f.Batch != nil || f.records() > 0 {
 		s.drainedAt, s.Idle = 0, false
 	}
 	if f.Batch != nil {
@@ -325,16 +330,19 @@ func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 		o.log.barrier(b)
 	}
 	o.resume.barrier(o, b.ID)
-	silence := int64(0)
+	var silence, idleAt int64
 	if p := o.idleness; p != nil && p.merged() && len(o.splits) > 0 && !o.Done() {
-		silence, out.WakeAt = p.silence, p.wakeAt(o.ctx.Clock())
+		silence, idleAt = p.silence, p.wakeAt(o.ctx.Clock())
 	}
-	if o.writers.holds(o) {
+	if out.WakeAt = idleAt; o.writers.holds(o) {
 		out.WakeAt = o.ctx.Clock() + heldSleep
 	}
 	for _, s := range slices.Concat(o.splits, o.excluded) {
-		s.SilenceMs, s.UnreadSince = silence/1000, o.unreadSince(s)
+		s.SilenceMs, s.IdleAt, s.UnreadSince = silence/1000, idleAt, o.unreadSince(s)
 		o.writers.record(o, s)
+		if s.pending != nil {
+			s.Updates = s.pending.stored()
+		}
 		item, err := s.item()
 		if err != nil {
 			return out, err

@@ -45,6 +45,9 @@ type progress struct {
 	// UnreadSince is the time from which an external system has unread records, or 0 if it has none; see backlog.
 	UnreadSince int64 `json:"unread_since,omitempty"`
 
+	// Updates are the update-before rows that wait; see pendingUpdates.
+	Updates *storedUpdates `json:"updates,omitempty"`
+
 	// Stale is used only with a Debezium format.
 	Stale staleKeys `json:"stale,omitzero"`
 
@@ -52,6 +55,7 @@ type progress struct {
 	Adopted   *int64 `json:"adopted,omitempty"`    // the watermark taken from other splits since the last record
 	Stored    int64  `json:"stored,omitempty"`     // when the last record was stored; 0 if unknown
 	SilenceMs int64  `json:"silence_ms,omitempty"` // running time since the source last had a record
+	IdleAt    int64  `json:"idle_at,omitempty"`    // see idleness.wakeAt
 }
 
 // storedProgress is progress as JSON; positions are JSON themselves.
@@ -84,7 +88,8 @@ type split struct {
 	earliest int64
 	held     int64 // for how long head was held back, in microseconds
 
-	updates *updatePairs // nil unless the table is versioned
+	updates *updatePairs    // nil unless the table is versioned
+	pending *pendingUpdates // replaces updates with Config.AwaitUpdates
 
 	reader connector.Reader
 	queue  chan fetched
