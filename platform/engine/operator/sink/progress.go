@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
-	"github.com/weirstream/weir/platform/record/connector/topic"
+	topicconnector "github.com/weirstream/weir/platform/record/connector/topic"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/snapshot"
 )
@@ -26,7 +26,7 @@ type progress struct {
 
 // newProgress returns nil unless a sink writes rows with event time to a topic.
 func newProgress(ctx *operator.Context, c *Config) *progress {
-	if c.Connector != topic.Name || ctx.Watermarks == nil || len(ctx.Watermarks.Sources) == 0 || ctx.Inputs[0].Equal(deadletter.Schema) {
+	if c.Connector != topicconnector.Name || ctx.Watermarks == nil || len(ctx.Watermarks.Sources) == 0 || ctx.Inputs[0].Equal(deadletter.Schema) {
 		return nil
 	}
 	return &progress{inputs: element.NewMerger(len(ctx.Inputs)), stored: WatermarkOf(ctx.Restored).Time}
