@@ -32,6 +32,11 @@ func (s *process) newOperator(kind string) (operator.Operator, error) {
 	})
 }
 
+// newIsolatedOperator creates an operator that reports no metrics and has no access to external systems.
+func (s *process) newIsolatedOperator(kind string) (operator.Operator, error) {
+	return registry.New(kind, registry.Deps{Functions: udf.Deps{Modules: s.modules, Quotas: &s.quotas}})
+}
+
 func (s *process) endpoints(ctx context.Context) endpoint.Env {
 	env := s.environment().Endpoints(ctx)
 	env.Intercept = s.answers.Record(connector.CallerOf(ctx).PipelineUID)

@@ -58,6 +58,16 @@ func (s *process) queryHandler() http.HandlerFunc {
 
 // dispatchQuery runs a query on a random worker that is not a controller.
 func (s *process) dispatchQuery(ctx context.Context, job *query.Job, send query.Send) error {
+	return s.onAnyWorker(ctx, func(ctx context.Context, client *http.Client, address string) error {
+		return query.Post(ctx, client, address+queryPath, s.exchangeKey(), job, send)
+	})
+}
+
+// workerCall sends a job to a worker. It returns query.ErrNotStarted if another worker can be tried.
+type workerCall func(ctx context.Context, client *http.Client, address string) error
+
+// onAnyWorker calls a random worker that is not a controller.
+func (s *process) onAnyWorker(ctx context.Context, call workerCall) error {
 	view := s.node.View()
 	controllers := map[string]bool{s.advertised(): true}
 	for n := range view.Nodes() {
@@ -72,7 +82,7 @@ func (s *process) dispatchQuery(ctx context.Context, job *query.Job, send query.
 	}
 	rand.Shuffle(len(workers), func(i, j int) { workers[i], workers[j] = workers[j], workers[i] })
 	for _, w := range workers[:min(len(workers), maxQueryWorkers)] {
-		if err := s.queryWorker(ctx, w, job, send); !errors.Is(err, query.ErrNotStarted) {
+		if err := s.queryWorker(ctx, w, call); !errors.Is(err, query.ErrNotStarted) {
 			return err
 		}
 	}
@@ -81,7 +91,7 @@ func (s *process) dispatchQuery(ctx context.Context, job *query.Job, send query.
 
 // queryWorker runs a query on a worker. It gives up when the worker loses its lease, because a connection to a frozen or
 // partitioned machine stays open.
-func (s *process) queryWorker(ctx context.Context, w *catalog.Worker, job *query.Job, send query.Send) error {
+func (s *process) queryWorker(ctx context.Context, w *catalog.Worker, call workerCall) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() {
@@ -100,5 +110,5 @@ func (s *process) queryWorker(ctx context.Context, w *catalog.Worker, job *query
 	}()
 	client := s.toWorkers()
 	defer client.CloseIdleConnections()
-	return query.Post(ctx, client, w.Address+queryPath, s.exchangeKey(), job, send)
+	return call(ctx, client, w.Address)
 }

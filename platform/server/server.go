@@ -44,6 +44,7 @@ import (
 	"github.com/weirstream/weir/platform/service/topicprogress"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/service/usage"
+	"github.com/weirstream/weir/platform/service/verify"
 	"github.com/weirstream/weir/platform/service/views"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/bucket"
@@ -70,6 +71,7 @@ type process struct {
 	hidden          *secrets.Redactor
 	reaches         reaches
 	answers         answerlog.Log
+	verifier        *verify.Service   // of a controller
 	shadows         *shadow.Service   // of a controller
 	gated           bool              // whether the API asks for tokens
 	nats            *embednats.Server // nil with an existing NATS

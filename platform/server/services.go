@@ -47,6 +47,7 @@ func (s *process) services() error {
 		Version:  s.options.Version, Clock: s.options.Clock,
 	})
 	s.shadows = s.newShadowService()
+	s.verifier = s.newVerifyService()
 	s.backup = backup.New(backup.Options{
 		Node: s.node, Topics: s.topics, Modules: s.modules, Pipelines: s.pipelines.Service, Savepoints: s.savepoints, Secrets: s.ring,
 		Make: s.makeSavepoint, Version: s.options.Version, Clock: s.options.Clock,

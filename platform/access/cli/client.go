@@ -47,6 +47,7 @@ type clients struct {
 	queries    weirv1connect.QueryServiceClient
 	usage      weirv1connect.UsageServiceClient
 	connectors weirv1connect.ConnectorServiceClient
+	verifier   weirv1connect.VerifyServiceClient
 	shadows    weirv1connect.ShadowServiceClient
 }
 
@@ -97,6 +98,7 @@ func (a *app) connect() (*clients, error) {
 		queries:    weirv1connect.NewQueryServiceClient(httpc, base, opts...),
 		usage:      weirv1connect.NewUsageServiceClient(httpc, base, opts...),
 		connectors: weirv1connect.NewConnectorServiceClient(httpc, base, opts...),
+		verifier:   weirv1connect.NewVerifyServiceClient(httpc, base, opts...),
 		shadows:    weirv1connect.NewShadowServiceClient(httpc, base, opts...),
 	}, nil
 }

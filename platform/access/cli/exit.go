@@ -4,16 +4,17 @@ import "github.com/spf13/cobra"
 
 // Exit codes. Scripts branch on them, so a number never changes its meaning.
 const (
-	ExitOK          = 0
-	ExitFailure     = 1
-	ExitUsage       = 2
-	ExitNotFound    = 3
-	ExitRefused     = 4
-	ExitConflict    = 5
-	ExitUnreachable = 6
-	ExitDenied      = 7
-	ExitDiffers     = 8
-	ExitInterrupted = 130
+	ExitOK           = 0
+	ExitFailure      = 1
+	ExitUsage        = 2
+	ExitNotFound     = 3
+	ExitRefused      = 4
+	ExitConflict     = 5
+	ExitUnreachable  = 6
+	ExitDenied       = 7
+	ExitDiffers      = 8
+	ExitInconclusive = 9
+	ExitInterrupted  = 130
 )
 
 func exitCodesTopic() *cobra.Command {
@@ -33,8 +34,10 @@ func exitCodesTopic() *cobra.Command {
     6   unreachable: cannot connect to the server
     7   denied: the token is missing or lacks permission, or a certificate is not
         trusted
-    8   differs: weir pipeline diff --exit-code or weir pipeline shadow found
-        differences
+    8   differs: weir pipeline diff --exit-code, weir pipeline shadow or
+        weir pipeline verify found differences
+    9   inconclusive: weir pipeline verify could not prove a result equal or
+        different
   130   interrupted: canceled with Ctrl-C or at a confirmation prompt`,
 	}
 }

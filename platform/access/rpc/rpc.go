@@ -29,6 +29,7 @@ import (
 	"github.com/weirstream/weir/platform/service/tables"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/service/usage"
+	"github.com/weirstream/weir/platform/service/verify"
 	"github.com/weirstream/weir/platform/service/views"
 	"github.com/weirstream/weir/platform/store/modules"
 	"github.com/weirstream/weir/raftmeta"
@@ -56,6 +57,7 @@ type Deps struct {
 	Views      *views.Service    // with Queries
 	Trials     *conntest.Service // nil: connectors cannot be tried
 	Shadows    *shadow.Service   // nil: shadow runs are not available
+	Verifier   *verify.Service   // nil: verification is not available
 	Functions  *gateway.Gateway  // nil: nothing answers for functions
 	Usage      *usage.Service    // nil: nobody knows what pipelines use
 	Modules    *modules.Store
@@ -129,6 +131,10 @@ func New(d Deps) http.Handler {
 	if d.Trials != nil {
 		names = append(slices.Clip(names), weirv1connect.ConnectorServiceName)
 		mux.Handle(weirv1connect.NewConnectorServiceHandler(&connectorHandler{d.Trials}, small...))
+	}
+	if d.Verifier != nil {
+		names = append(slices.Clip(names), weirv1connect.VerifyServiceName)
+		mux.Handle(weirv1connect.NewVerifyServiceHandler(&verifyHandler{d.Verifier}, small...))
 	}
 	if d.Shadows != nil {
 		names = append(slices.Clip(names), weirv1connect.ShadowServiceName)

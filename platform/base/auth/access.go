@@ -123,6 +123,10 @@ var methods = map[string]map[string]Access{
 	"weir.v1.ConnectorService": {
 		"TryConnectors": {deploys, InNamespace},
 	},
+	"weir.v1.VerifyService": {
+		"VerifyPipeline": {deploys, InNamespace},
+		"RepairPipeline": {deploys, InNamespace},
+	},
 	"weir.v1.ShadowService": {
 		"StartShadowRun":  {deploys, InNamespace},
 		"GetShadowRun":    {readers, InNamespace},

@@ -96,6 +96,7 @@ type Controller struct {
 	folder     folder
 	stuck      stuck
 	savepoints savepoints
+	observers  manifestObservers
 	outbox     *outbox
 	// term counts the changes of leadership that this node has seen. What was
 	// begun under another is not gone on with: who led between may have swept it.

@@ -167,6 +167,7 @@ func (c *Controller) buildManifest(ctx context.Context, a scheduler.WriteManifes
 		}
 	}
 	m = m.Without(gone...)
+	c.observers.notify(m)
 	c.history.note(a.UID, a.ID, func(r *Report) { r.SizeBytes, r.TotalBytes = added, TotalBytes(m) })
 	return m, added, nil
 }

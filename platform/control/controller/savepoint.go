@@ -18,6 +18,8 @@ const savepointTries = 4
 
 // savepoints are the requests that wait for an answer of the core.
 type savepoints struct {
+	holders sync.Map // by token; see HeldSavepoint
+
 	mu      sync.Mutex // guards what follows
 	last    uint64
 	waiting map[uint64]chan scheduler.SavepointDone
@@ -28,16 +30,16 @@ var errResigned = errors.New("cannot confirm that the savepoint was created, bec
 
 // Savepoint makes a savepoint of a pipeline and waits for it. Only the leader can.
 func (c *Controller) Savepoint(ctx context.Context, uid, label string) (id string, err error) {
-	return c.savepoint(ctx, scheduler.SavepointRequested{UID: uid, Label: label})
+	return c.savepoint(ctx, scheduler.SavepointRequested{UID: uid, Label: label}, nil)
 }
 
 // ScheduledSavepoint creates a savepoint that expires, and waits for it.
 func (c *Controller) ScheduledSavepoint(ctx context.Context, uid string) error {
-	_, err := c.savepoint(ctx, scheduler.SavepointRequested{UID: uid, Label: "scheduled", Scheduled: true})
+	_, err := c.savepoint(ctx, scheduler.SavepointRequested{UID: uid, Label: "scheduled", Scheduled: true}, nil)
 	return err
 }
 
-func (c *Controller) savepoint(ctx context.Context, request scheduler.SavepointRequested) (id string, err error) {
+func (c *Controller) savepoint(ctx context.Context, request scheduler.SavepointRequested, held func(*snapshot.Manifest, snapshot.Digest)) (id string, err error) {
 	if !c.options.Node.Leads() {
 		_, address := c.options.Node.Leader()
 		return "", fmt.Errorf("cannot create the savepoint: %w (the current leader is %s)", raftmeta.ErrNotLeader, address)
@@ -57,6 +59,10 @@ func (c *Controller) savepoint(ctx context.Context, request scheduler.SavepointR
 		defer w.mu.Unlock()
 		delete(w.waiting, token)
 	}()
+	if held != nil {
+		w.holders.Store(token, held)
+		defer w.holders.Delete(token)
+	}
 	request.Token = token
 	c.Tell(request)
 	select {
@@ -108,6 +114,7 @@ func (c *Controller) writeSavepoint(ctx context.Context, a scheduler.WriteSavepo
 			var digest snapshot.Digest
 			if digest, err = snapshot.WriteSavepoint(ctx, c.options.Blobs, m.ForSavepoint()); err == nil {
 				copy(out.Digest[:], digest[:])
+				c.savepoints.hold(a.Token, m, digest)
 				return out
 			}
 		}

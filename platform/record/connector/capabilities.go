@@ -55,6 +55,8 @@ type SinkCapabilities struct {
 	TypedKeys bool
 	// ChecksColumns is set if opening the sink checks the columns of the destination, without writing to it.
 	ChecksColumns bool
+	// SQLTable is set if the sink implements database.Verifiable, so that its table can be verified and repaired.
+	SQLTable bool
 	// RecreatesTable is set if the sink replaces a missing table with an empty one, so that a backfill must write all rows.
 	RecreatesTable bool
 	// Discards is set if the sink stores nothing.

@@ -12,6 +12,9 @@ import (
 // shadowLabel starts the label of a savepoint that is deleted when its shadow run ends. The ID of the run follows.
 const shadowLabel = "temporary, for shadow run "
 
+// VerificationLabel is the label of a savepoint that is deleted when the verification of its pipeline ends.
+const VerificationLabel = "temporary, for weir pipeline verify"
+
 // ShadowRun returns the ID of the shadow run that owns the savepoint with a label.
 func ShadowRun(label string) (id string, ok bool) { return strings.CutPrefix(label, shadowLabel) }
 
@@ -22,6 +25,9 @@ func (s *Service) CreateForShadowRun(ctx context.Context, p *catalog.Pipeline, i
 
 // checkLabel rejects a user's label that would get the savepoint deleted.
 func checkLabel(label string) error {
+	if label == VerificationLabel {
+		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "the label %q is reserved", label), "choose another label")
+	}
 	if _, reserved := ShadowRun(label); reserved {
 		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "labels that start with %q are reserved", shadowLabel), "choose another label")
 	}

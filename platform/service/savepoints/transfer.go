@@ -115,6 +115,8 @@ func (s *Service) take(ctx context.Context, uid string, first *weirv1.ImportSave
 	}
 	if id, temporary := ShadowRun(staged.contents.header.Label); temporary {
 		staged.contents.header.Label = "copy from shadow run " + id // the user owns the copy
+	} else if staged.contents.header.Label == VerificationLabel {
+		staged.contents.header.Label = "copy from a verification"
 	}
 	sp, err := s.enter(ctx, staged, topics.Namespace(first.GetNamespace()), first.GetLabel())
 	return sp, staged.size, err

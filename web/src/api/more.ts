@@ -4,6 +4,7 @@ import { QueryService } from './gen/weir/v1/query_pb'
 import { SavepointService } from './gen/weir/v1/savepoint_pb'
 import { SecretService } from './gen/weir/v1/secret_pb'
 import { ShadowService } from './gen/weir/v1/shadow_pb'
+import { VerifyService } from './gen/weir/v1/verify_pb'
 import { StateService } from './gen/weir/v1/state_pb'
 import { TokenService } from './gen/weir/v1/token_pb'
 import { WorkerService } from './gen/weir/v1/worker_pb'
@@ -13,6 +14,7 @@ export const audit = createClient(AuditService, transport)
 export const query = createClient(QueryService, transport)
 export const savepoints = createClient(SavepointService, transport)
 export const secrets = createClient(SecretService, transport)
+export const verifier = createClient(VerifyService, transport)
 export const shadows = createClient(ShadowService, transport)
 export const state = createClient(StateService, transport)
 export const tokens = createClient(TokenService, transport)

@@ -22,12 +22,13 @@ const DeadLetters = later(() => import('./DeadLetters'))
 const Happened = later(() => import('./Happened'))
 const Revisions = later(() => import('./Revisions'))
 const ShadowRuns = later(() => import('./ShadowRuns'))
+const Verification = later(() => import('./Verification'))
 const Checkpoints = later(() => import('./Checkpoints'))
 const StateBrowser = later(() => import('./StateBrowser'))
 const Logs = later(() => import('./Logs'))
 const Definition = later(() => import('./Definition'))
 
-const parts = ['overview', 'results', 'dead letters', 'history', 'revisions', 'shadow runs', 'checkpoints', 'state', 'logs', 'definition'] as const
+const parts = ['overview', 'results', 'dead letters', 'history', 'revisions', 'shadow runs', 'verification', 'checkpoints', 'state', 'logs', 'definition'] as const
 
 export default function PipelinePage() {
   const namespace = useNamespace()
@@ -76,6 +77,7 @@ function Pipeline({ namespace, name, live }: { namespace: string; name: string; 
       {part === 'dead letters' && <DeadLetters namespace={namespace} name={name} graph={whole.data?.graph ?? []} file={whole.data?.file ?? ''} />}
       {part === 'history' && <Happened namespace={namespace} name={name} />}
       {part === 'revisions' && <Revisions namespace={namespace} name={name} />}
+      {part === 'verification' && <Verification key={`${namespace}/${name}`} namespace={namespace} name={name} />}
       {part === 'shadow runs' && <ShadowRuns namespace={namespace} name={name} />}
       {part === 'checkpoints' && <Checkpoints namespace={namespace} name={name} />}
       {part === 'state' && <Show view={viewOf(whole)}>{(w) => <StateBrowser namespace={namespace} name={name} graph={w.graph} />}</Show>}

@@ -6,6 +6,7 @@ import { ago, count, duration, moment } from '../format/format'
 import { Act } from '../ui/Act'
 import { Table } from '../ui/Table'
 import { Show, viewOf } from '../ui/view'
+import { Rows } from './DifferingRows'
 
 const tones: Partial<Record<ShadowRun_State, string>> = {
   [ShadowRun_State.IDENTICAL]: 'good',
@@ -116,9 +117,4 @@ function Output({ output }: { output: ShadowOutput }) {
       )}
     </>
   )
-}
-
-function Rows({ rows }: { rows: string[] }) {
-  if (rows.length === 0) return <span className="dim">no such row</span>
-  return <code style={{ whiteSpace: 'pre-wrap', overflowWrap: 'anywhere' }}>{rows.join('\n')}</code>
 }

@@ -64,7 +64,7 @@ func (t Tables[S, W]) LookupKind() *connector.LookupKind {
 // SinkKind returns the sink.
 func (t Tables[S, W]) SinkKind() *connector.SinkKind {
 	return &connector.SinkKind{
-		Capabilities: connector.SinkCapabilities{Upserts: true, TypedKeys: true, ChecksColumns: t.ChecksColumns},
+		Capabilities: connector.SinkCapabilities{Upserts: true, TypedKeys: true, SQLTable: true, ChecksColumns: t.ChecksColumns},
 		Spec:         t.Sink,
 		About: func(v connector.Values, rows *schema.Schema) (connector.SinkTraits, error) {
 			traits := Traits(v)

@@ -45,7 +45,7 @@ func (s *Service) LastProgress(ctx context.Context, p *catalog.Pipeline) (*Progr
 	if out.Sources, err = sourcebound.ProgressIn(ctx, s.Options.Blobs, g, m); err != nil {
 		return nil, err
 	}
-	if out.watermarks, err = watermarksIn(ctx, s.Options.Blobs, m); err != nil {
+	if out.watermarks, err = WatermarksIn(ctx, s.Options.Blobs, m); err != nil {
 		return nil, err
 	}
 	out.clocks, err = clocksIn(ctx, s.Options.Blobs, m)

@@ -153,9 +153,9 @@ func limitWatermarks(staging, original *jobgraph.Graph, added []timedOperator, k
 	return nil
 }
 
-// watermarksIn returns the watermarks that the operators of a manifest have reached, by operator ID. It omits the
+// WatermarksIn returns the watermarks that the operators of a manifest have reached, by operator ID. It omits the
 // operators whose input has ended.
-func watermarksIn(ctx context.Context, blobs blob.Store, m *snapshot.Manifest) (map[string]int64, error) {
+func WatermarksIn(ctx context.Context, blobs blob.Store, m *snapshot.Manifest) (map[string]int64, error) {
 	out := map[string]int64{}
 	for _, o := range m.Operators {
 		items, err := sourcebound.OpenItems(ctx, blobs, m.Items(o.Operator, trigger.ItemWatermark))

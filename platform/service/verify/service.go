@@ -1,0 +1,174 @@
+// Package verify compares the views and database tables of a pipeline with results that are recomputed from its input.
+//
+// The leader takes a savepoint, and delays the next checkpoint until a worker has opened a snapshot of each table. The
+// worker then recomputes each result up to the savepoint's positions, and compares it by key. A difference is proven only
+// if every correct execution has the same result. See ADR 145, and ADR 146 for repairs.
+package verify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/plan/physical"
+	"github.com/weirstream/weir/platform/plan/twophase"
+	"github.com/weirstream/weir/platform/service/pipelines/deploy"
+	"github.com/weirstream/weir/platform/service/savepoints"
+	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// Limits of verifications.
+const (
+	// MaxRunning and MaxRunningTotal limit the runs per namespace and in total. A pipeline can have one.
+	MaxRunning      = 2
+	MaxRunningTotal = 8
+	// MaxDuration limits a run.
+	MaxDuration = 6 * time.Hour
+	// MaxSnapshotHold and MaxRepairHold limit the delay of a checkpoint while snapshots are opened, and while a sink is repaired.
+	MaxSnapshotHold = 10 * time.Second
+	MaxRepairHold   = 30 * time.Second
+
+	maxCheckpointWait = 5 * time.Minute
+	sweepEvery        = 10 * time.Second
+)
+
+// The verdicts, in the order of their precedence.
+const (
+	equal        = weirv1.Verification_VERDICT_EQUAL
+	inconclusive = weirv1.Verification_VERDICT_INCONCLUSIVE
+	different    = weirv1.Verification_VERDICT_DIFFERENT
+)
+
+// Checkpoints is the leader's checkpoint coordinator.
+type Checkpoints interface {
+	HeldSavepoint(ctx context.Context, uid, label string, held func(*snapshot.Manifest, snapshot.Digest)) (id string, err error)
+	ObserveManifests(uid string, observe func(*snapshot.Manifest)) (stop func())
+}
+
+// Service runs verifications on the leader.
+type Service struct {
+	Pipelines   *deploy.Service
+	Savepoints  *savepoints.Service
+	Checkpoints Checkpoints
+	// Dispatch calls Worker.Execute on a worker.
+	Dispatch func(ctx context.Context, job *Job, release func()) ([]*Outcome, error)
+	Log      *slog.Logger
+
+	mu      sync.Mutex
+	running []*catalog.Pipeline
+}
+
+// Verify compares the results of a pipeline.
+func (s *Service) Verify(ctx context.Context, r *weirv1.VerifyPipelineRequest) (*weirv1.VerifyPipelineResponse, error) {
+	report, err := s.execute(ctx, r.GetNamespace(), r.GetName(), r.GetResults(), false)
+	return &weirv1.VerifyPipelineResponse{Verification: report}, err
+}
+
+// Repair compares the results of a pipeline, and rewrites the missing and altered rows of its sinks.
+func (s *Service) Repair(ctx context.Context, r *weirv1.RepairPipelineRequest) (*weirv1.RepairPipelineResponse, error) {
+	report, err := s.execute(ctx, r.GetNamespace(), r.GetName(), r.GetResults(), true)
+	return &weirv1.RepairPipelineResponse{Verification: report}, err
+}
+
+func (s *Service) execute(ctx context.Context, namespace, name string, results []string, repairs bool) (*weirv1.Verification, error) {
+	p, err := s.Pipelines.Find("verify", topics.Namespace(namespace), name)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.admit(p); err != nil {
+		return nil, err
+	}
+	defer s.leave(context.WithoutCancel(ctx), p)
+	ctx, cancel := context.WithTimeoutCause(ctx, MaxDuration, fmt.Errorf("the verification exceeded the time limit of %s", MaxDuration))
+	defer cancel()
+	g, err := s.Pipelines.StoredGraph(ctx, p.Current.Graph)
+	if err != nil {
+		return nil, err
+	}
+	report := &weirv1.Verification{Revision: p.Current.Number}
+	r := &run{Service: s, pipeline: p, plan: physical.LoadPlan(twophase.Merge(g)), repairs: repairs, report: report}
+	targets, err := r.selectTargets(ctx, results)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(targets) > 0:
+		if err := r.verify(ctx, targets); err != nil {
+			report.Verdict, report.Reason = inconclusive, cmp.Or(context.Cause(ctx), err).Error()
+		}
+	case len(report.Results) == 0:
+		report.Verdict, report.Reason = inconclusive, "the pipeline has no materialized view and no SQL database sink"
+	}
+	slices.SortFunc(report.Results, func(a, b *weirv1.VerifiedResult) int { return strings.Compare(a.Name, b.Name) })
+	for _, result := range report.Results {
+		report.Verdict = max(report.Verdict, result.Verdict)
+	}
+	return report, nil
+}
+
+func (s *Service) admit(p *catalog.Pipeline) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	inNamespace := 0
+	for _, other := range s.running {
+		if other.UID == p.UID {
+			return problem.Hint(problem.Refuse(catalog.ErrConflict, "pipeline %s is already being verified", p.Name), "retry when that verification has finished")
+		}
+		if other.Namespace == p.Namespace {
+			inNamespace++
+		}
+	}
+	if inNamespace >= MaxRunning || len(s.running) >= MaxRunningTotal {
+		return problem.Hint(problem.Refuse(catalog.ErrLimit, "too many verifications are running (the limits are %d per namespace and %d in total)", MaxRunning, MaxRunningTotal),
+			"retry when another verification has finished")
+	}
+	s.running = append(s.running, p)
+	return nil
+}
+
+func (s *Service) leave(ctx context.Context, p *catalog.Pipeline) {
+	s.mu.Lock()
+	s.running = slices.DeleteFunc(s.running, func(other *catalog.Pipeline) bool { return other == p })
+	s.mu.Unlock()
+	s.deleteSavepoints(ctx)
+}
+
+func (s *Service) isRunning(uid string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(s.running, func(p *catalog.Pipeline) bool { return p.UID == uid })
+}
+
+// deleteSavepoints deletes the savepoints of the runs that have ended.
+func (s *Service) deleteSavepoints(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, sweepEvery)
+	defer cancel()
+	for sp := range s.Pipelines.Catalog().Savepoints() {
+		if sp.Label != savepoints.VerificationLabel || s.isRunning(sp.UID) {
+			continue
+		}
+		_, err := s.Savepoints.Delete(ctx, &weirv1.DeleteSavepointRequest{Namespace: sp.Namespace, Id: sp.ID})
+		if err != nil && !errors.Is(err, catalog.ErrNotFound) && ctx.Err() == nil {
+			s.Log.Warn("failed to delete the savepoint of a verification; retrying", "savepoint", sp.ID, "error", err)
+		}
+	}
+}
+
+// Run deletes the savepoints that interrupted runs have left, until ctx is canceled.
+func (s *Service) Run(ctx context.Context) {
+	for backoff.Sleep(ctx, sweepEvery) {
+		if s.Pipelines.Options.Node.Leads() {
+			s.deleteSavepoints(ctx)
+		}
+	}
+}

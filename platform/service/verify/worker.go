@@ -1,0 +1,257 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/weirstream/weir/abi/schema"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/base/panics"
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/physical"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/service/pipelines/backfill"
+	"github.com/weirstream/weir/platform/service/pipelines/deploy"
+	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
+	"github.com/weirstream/weir/platform/store/blob"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/platform/store/state"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// Job is the part of a run that a worker executes: a comparison, or the repair of one sink.
+type Job struct {
+	Namespace, Name, UID string
+	Born                 int64
+	Limits               catalog.MemoryLimits // of the namespace
+	Graph                *jobgraph.Graph
+	Checkpoint           uint64
+	Savepoint            snapshot.Digest
+	Targets              []*Target
+	// WantsCorrections makes a comparison return the rows for a repair.
+	WantsCorrections bool
+	// Corrections makes the job a repair of its only target.
+	Corrections []Correction
+}
+
+// Correction is the expected row of a differing key. Both are packed.
+type Correction struct {
+	Key, Row []byte
+	Missing  bool
+}
+
+// Outcome is the result of a job for one target.
+type Outcome struct {
+	Report      *weirv1.VerifiedResult
+	Corrections []Correction
+}
+
+func (o *Outcome) note(format string, args ...any) {
+	o.Report.Notes = append(o.Report.Notes, fmt.Sprintf(format, args...))
+}
+
+// Worker executes jobs in this process.
+type Worker struct {
+	Blobs       blob.Store
+	OpenSource  func(ctx context.Context, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error)
+	OpenSink    func(ctx context.Context, kind string, options json.RawMessage, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error)
+	NewOperator func(kind string) (operator.Operator, error)
+	NewState    func(jobgraph.Backend, state.Options) (state.Backend, error)
+	// Memory is the account of the process, and MemoryLimit is the limit of each job.
+	Memory      *memory.Account
+	MemoryLimit int64
+	SpillDir    string
+	// Redact removes secrets from an error message.
+	Redact func(string) string
+}
+
+// execution is a running job.
+type execution struct {
+	*Worker
+	job        *Job
+	ctx        context.Context
+	cancel     context.CancelCauseFunc
+	memory     *memory.Account
+	plan       *physical.Plan
+	manifest   *snapshot.Manifest
+	progress   map[string]source.Progress
+	watermarks map[string]int64
+}
+
+// Execute returns an outcome for each target of a job. It calls release when the pipeline can publish again.
+func (w *Worker) Execute(ctx context.Context, job *Job, release func()) (outcomes []*Outcome, err error) {
+	e := &execution{Worker: w, job: job}
+	e.ctx, e.cancel = context.WithCancelCause(connector.For(ctx, connector.Caller{PipelineUID: job.UID}))
+	defer e.cancel(nil)
+	namespace := w.Memory.Namespace(job.Namespace)
+	namespace.SetLimits(memory.Limits(job.Limits))
+	e.memory = namespace.Child(memory.Query, "verification of "+job.Name, w.MemoryLimit)
+	defer e.memory.Close()
+	e.memory.OnAbort(e.cancel)
+	if err := panics.Catch(func() (err error) {
+		if e.plan = physical.LoadPlan(job.Graph); len(job.Corrections) > 0 {
+			outcomes, err = e.repair()
+		} else {
+			outcomes, err = e.compareAll(release)
+		}
+		return err
+	}); err != nil {
+		return nil, errors.New(e.explain(err))
+	}
+	return outcomes, nil
+}
+
+func (e *execution) explain(err error) string {
+	return strings.ToValidUTF8(e.Redact(cmp.Or(context.Cause(e.ctx), err).Error()), "")
+}
+
+// spillContext returns the resources of a spool.
+func (e *execution) spillContext() *operator.Context {
+	return &operator.Context{Memory: e.memory.Child(memory.Operator, "comparison", 0), SpillDir: e.SpillDir, Ending: e.ctx.Done()}
+}
+
+func (e *execution) compareAll(release func()) (outcomes []*Outcome, err error) {
+	targets := e.job.Targets
+	comparisons, failures := make([]*comparison, len(targets)), make([]error, len(targets))
+	for i, t := range targets {
+		comparisons[i] = e.newComparison(t)
+		defer comparisons[i].spool.records.Close()
+	}
+	// Tables are copied first, so that the databases need not keep their snapshots during the recomputation.
+	var opening, copying sync.WaitGroup
+	for i, t := range targets {
+		if e.plan.Node(t.Operator).Kind == sink.Kind {
+			opening.Add(1)
+			copying.Go(func() {
+				opened := sync.OnceFunc(opening.Done)
+				defer opened()
+				failures[i] = panics.Catch(func() error { return e.copyTable(t, comparisons[i], opened) })
+			})
+		}
+	}
+	opening.Wait()
+	release()
+	copying.Wait()
+	if err := e.readCheckpoint(); err != nil {
+		return nil, fmt.Errorf("cannot read checkpoint %d: %w", e.job.Checkpoint, err)
+	}
+	for i, c := range comparisons {
+		if failures[i] == nil {
+			failures[i] = e.compare(targets[i], c)
+		}
+		if c.spool.records.Close(); failures[i] != nil {
+			c.Outcome = &Outcome{Report: &weirv1.VerifiedResult{Name: c.Report.Name, Verdict: inconclusive, Reason: e.explain(failures[i])}}
+		}
+		outcomes = append(outcomes, c.Outcome)
+	}
+	return outcomes, nil
+}
+
+func (e *execution) readCheckpoint() (err error) {
+	j := e.job
+	if e.manifest, err = snapshot.ReadManifest(e.ctx, e.Blobs, snapshot.SavepointName(j.UID, j.Checkpoint, j.Savepoint), j.Savepoint); err != nil {
+		return err
+	}
+	if e.progress, err = sourcebound.ProgressIn(e.ctx, e.Blobs, j.Graph, e.manifest); err != nil {
+		return err
+	}
+	e.watermarks, err = backfill.WatermarksIn(e.ctx, e.Blobs, e.manifest)
+	return err
+}
+
+func (e *execution) newComparison(t *Target) *comparison {
+	n := e.plan.Node(t.Operator)
+	rows, key := inputOf(n), sinkKey(n)
+	upserts := len(key) > 0
+	c := &comparison{
+		Outcome: &Outcome{Report: &weirv1.VerifiedResult{Name: deploy.ResultName(n.Stored), Verdict: inconclusive}},
+		rounded: t.Rounded, repairs: e.job.WantsCorrections && upserts,
+	}
+	if v := physical.As[view.Config](n.Stored); v != nil && !v.Counted {
+		key, upserts = n.Key[0], !v.Unordered
+	}
+	keyless := len(key) == 0
+	for _, f := range rows.Fields {
+		c.storage = append(c.storage, database.Storage{Converts: containsMap(&f.Type)}) // the order of entries is undefined
+		switch rounded := t.Rounded && isFloat(f); {
+		case keyless && !rounded:
+			key = append(key, f.Name)
+		case rounded && slices.Contains(key, f.Name):
+			t.doubt(dependsOn(registry.Rounding))
+		}
+	}
+	c.spool = newSpool(e.spillContext(), rows, key, upserts)
+	return c
+}
+
+func containsMap(t *schema.Type) bool {
+	for i := range t.Children() {
+		if containsMap(t.Child(i)) {
+			return true
+		}
+	}
+	return t.Kind == schema.Map
+}
+
+func (e *execution) compare(t *Target, c *comparison) error {
+	rejected, err := e.recompute(t, c.spool)
+	if err != nil {
+		return err
+	}
+	if rejected > 0 {
+		c.note("rows that cannot be decoded or computed are not part of the expected result (rows: %d)", rejected)
+	}
+	if n := e.plan.Node(t.Operator); n.Kind == view.Kind {
+		if err := e.copyView(n, c.spool); err != nil {
+			return fmt.Errorf("cannot read the view: %w", err)
+		}
+	}
+	c.doubt = t.Doubt
+	if err := c.spool.each(c.add); err != nil {
+		return err
+	}
+	if c.conclude(); c.Report.Verdict == different && e.job.WantsCorrections && !c.repairs {
+		c.note("only sinks with a primary key can be repaired; to rebuild a view, apply the pipeline with --backfill")
+	}
+	return nil
+}
+
+func (e *execution) copyView(n *physical.Node, into *spool) error {
+	rows, err := view.NewReader(physical.As[view.Config](n.Stored), inputOf(n), n.Key[0], inputOf(n), e.manifest.Meta.TakenMicros, func(b *batch.Batch) error {
+		return into.add(b, actual, 0)
+	})
+	if err != nil {
+		return err
+	}
+	if err := e.readState(n, func(entry state.Entry) error { return rows.Add(&entry) }); err != nil {
+		return err
+	}
+	return rows.Flush()
+}
+
+// readState visits the keyed state of a node in the checkpoint.
+func (e *execution) readState(n *physical.Node, visit func(state.Entry) error) error {
+	if e.manifest.Operator(n.Stored.ID) == nil {
+		return nil
+	}
+	reader, err := snapshot.OpenReader(e.ctx, e.Blobs, e.manifest, n.Stored.ID, snapshot.AllGroups())
+	if err != nil {
+		return err
+	}
+	return reader.Range(e.ctx, 0, math.MaxUint64, visit)
+}
