@@ -18,7 +18,7 @@ func (s *process) servePostgres() error {
 		return nil
 	}
 	o := pgwire.Options{
-		Queries: s.queries.Strict(), Version: s.options.Version, Log: s.log().With("part", "postgres"),
+		Queries: s.queries.KeepNonFinite(), Version: s.options.Version, Log: s.log().With("part", "postgres"),
 		Namespace: func(name string) bool { _, ok := s.node.View().Namespace(name); return ok },
 	}
 	if gate := s.gate(); gate != nil {

@@ -106,7 +106,7 @@ func literalOf(value any) string {
 
 // runQuery runs a query strictly, and reports its first mistake with the hint in a field of its own.
 func (h *httpAPI) runQuery(ctx context.Context, r *weirv1.RunQueryRequest, send func(*weirv1.RunQueryResponse) error) error {
-	err := h.Queries.Strict().Run(ctx, r, send)
+	err := h.Queries.KeepNonFinite().Run(ctx, r, send)
 	if invalid := (*pipelines.ProblemsError)(nil); errors.As(err, &invalid) && len(invalid.Problems) > 0 {
 		p := invalid.Problems[0]
 		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "invalid query: %s: %s", p.Pos, p.Message), "%s", p.Hint)

@@ -54,6 +54,9 @@ func (t *tables) Columns(name string) ([]query.Field, bool, error) {
 	if err != nil {
 		return nil, true, fmt.Errorf("topic %s: %w", name, err)
 	}
+	if s.typed.Schema == nil {
+		t.inferred = append(t.inferred, name)
+	}
 	var said []string
 	for _, f := range fields {
 		said = append(said, f.Name+" "+f.Type.Plain())
@@ -116,6 +119,10 @@ func (s *sample) see(name string, raw json.RawMessage) {
 		known = sqltype.Varchar
 	}
 	s.kinds[name] = known
+}
+
+func isJSONObject(value []byte) bool {
+	return bytes.HasPrefix(bytes.TrimSpace(value), []byte("{")) && json.Valid(value)
 }
 
 func kindOf(raw json.RawMessage) sqltype.Kind {

@@ -59,14 +59,6 @@ func StatementOffset(at problem.Pos) (int, bool) { return at.Column - 1, at.Line
 // Parsed implements sqlfile.AdHocCatalog.
 func (t *tables) Parsed() *syntax.Parsed { return t.parsed }
 
-// Strict returns a service that shares the limits of s and behaves like a database: a row that cannot be computed fails the
-// query with an EvaluationError, and NaN and the infinities are returned as strings rather than NULL.
-func (s *Service) Strict() *Service {
-	out := s.KeepNonFinite()
-	out.strict = true
-	return out
-}
-
 // KeepNonFinite returns a service that shares the limits of s, and returns NaN and the infinities as strings rather than NULL.
 func (s *Service) KeepNonFinite() *Service {
 	out := *s

@@ -30,7 +30,8 @@ type Job struct {
 	UID       string               `json:"uid"`
 	Namespace string               `json:"namespace"`
 	Graph     *jobgraph.Graph      `json:"graph"`
-	Strict    bool                 `json:"strict,omitempty"`     // see Service.Strict
+	Bounded   bool                 `json:"bounded,omitempty"`
+	Inferred  []string             `json:"inferred,omitempty"`   // the topics whose column types were guessed
 	NonFinite bool                 `json:"non_finite,omitempty"` // see Service.KeepNonFinite
 	Progress  bool                 `json:"progress,omitempty"`
 	Limits    catalog.MemoryLimits `json:"limits,omitzero"` // of the namespace
@@ -41,7 +42,7 @@ type Send = func(*weirv1.RunQueryResponse) error
 
 func (s *Service) newJob(prefix, namespace string, g *jobgraph.Graph) *Job {
 	uid := fmt.Sprintf("%s%d.%s", prefix, s.number.Add(1), namespace)
-	return &Job{UID: uid, Namespace: namespace, Graph: g, Strict: s.strict, NonFinite: s.nonFinite, Limits: s.options.Limits(namespace)}
+	return &Job{UID: uid, Namespace: namespace, Graph: g, NonFinite: s.nonFinite, Limits: s.options.Limits(namespace)}
 }
 
 // withTimeout applies the time limit.
@@ -73,10 +74,7 @@ func (s *Service) execute(ctx context.Context, job *Job, sources source.Deps, se
 	defer account.Close()
 	account.OnAbort(cancel)
 	out := newAnswers(ctx, account)
-	out.nonFinite = job.NonFinite || job.Strict
-	if job.Strict {
-		out.fail, out.sources = cancel, sourcesOf(job.Graph)
-	}
+	out.nonFinite, out.fail, out.sources, out.inferred = job.NonFinite, cancel, sourcesOf(job.Graph), job.Inferred
 	end := &ending{ended: make(chan struct{}), cancel: cancel}
 	w := worker.New(worker.Options{
 		ID: job.UID, Log: s.options.Log, Blobs: memblob.New(memblob.Options{}), Clock: s.options.Clock, Reporter: end, NewState: s.options.NewState,
@@ -91,7 +89,7 @@ func (s *Service) execute(ctx context.Context, job *Job, sources source.Deps, se
 			return s.options.NewOperator(kind)
 		},
 	})
-	if err := w.Start(worker.Start{Pipeline: job.UID, UID: job.UID, Attempt: 1, Graph: job.Graph, Ephemeral: true}); err != nil {
+	if err := w.Start(worker.Start{Pipeline: job.UID, UID: job.UID, Attempt: 1, Graph: job.Graph, Ephemeral: true, Bounded: job.Bounded}); err != nil {
 		return err
 	}
 	// The job stops and frees its memory even while send waits for a client that does not read.

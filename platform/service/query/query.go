@@ -85,7 +85,6 @@ type Service struct {
 	options   Options
 	running   *admission
 	number    *atomic.Uint64
-	strict    bool // see Strict
 	nonFinite bool // see KeepNonFinite
 }
 
@@ -143,6 +142,7 @@ func (s *Service) answer(ctx context.Context, r *weirv1.RunQueryRequest, out *be
 		}
 	}
 	job := s.newJob(prefix, tables.namespace, plan.Graph)
+	job.Bounded, job.Inferred = script.Once, tables.inferred
 	job.Progress = r.GetProgress() && script.Once && len(tables.views.held) == 0
 	if err := s.run(ctx, job, tables, out.put); err != nil {
 		return err
@@ -225,8 +225,10 @@ func (s *Service) planMetered(meter *budget.Meter, r *weirv1.RunQueryRequest, ta
 	if len(script.Views) > 0 {
 		return nil, nil, refused([]pipelinespec.Problem{{Pos: script.Views[0].Pos, Message: "an ad hoc query cannot create a materialized view", Hint: "create the view in a pipeline: weir pipeline apply FILE.sql"}})
 	}
-	if !script.Once && !script.Explain && tables.followViews(script.File) {
-		return s.planMetered(meter, r, tables)
+	if !script.Once && !script.Explain && len(tables.views.held) > 0 {
+		if plan, followed, err := s.planFollowingViews(meter, r, tables, script.File); plan != nil || err != nil {
+			return plan, followed, err
+		}
 	}
 	tables.narrow(script.File)
 	script.File.Namespace.Value = tables.namespace
@@ -267,6 +269,7 @@ type tables struct {
 	pipelines   Pipelines
 	views       *queryViews
 	namespace   string
+	inferred    []string // see Job.Inferred
 	notes       []string
 	parsed      *syntax.Parsed // nil for an ordinary script
 	supplied    map[string]*Supplied
@@ -299,7 +302,7 @@ func (t *tables) Names() []string {
 	return names
 }
 
-// Renewed returns true, so that invalid rows are counted instead of failing the query.
+// Renewed returns true, so that invalid rows become dead letters, which the query classifies.
 func (*tables) Renewed() bool { return true }
 
 var errNothing = errors.New("cannot infer a schema because the topic has no records yet; define the schema with CREATE TABLE")

@@ -2,6 +2,8 @@ package query
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"sync"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
@@ -33,10 +35,10 @@ type answers struct {
 	ctx      context.Context
 	account  *memory.Account
 	portions chan portion
-	// fail ends the query when a row cannot be computed. If it is nil, such rows are counted,
-	// as the records that the sources cannot decode always are.
+	// fail ends the query when a row cannot be computed. Malformed records are only counted.
 	fail      context.CancelCauseFunc
 	sources   map[string]bool // by operator ID
+	inferred  []string        // see Job.Inferred
 	nonFinite bool            // see Service.KeepNonFinite
 
 	mu      sync.Mutex // guards what follows
@@ -97,9 +99,9 @@ func (a *answer) Open(ctx *operator.Context) error {
 func (a *answer) Process(_ int, b *batch.Batch) error {
 	defer b.Release()
 	if a.letters {
-		for i := 0; a.fail != nil && i < b.Len(); i++ {
-			if row := b.Row(i); !a.sources[string(b.Columns[operatorColumn].BytesAt(row))] {
-				a.fail(&EvaluationError{Reason: string(b.Columns[reasonColumn].BytesAt(row))})
+		for i := range b.Len() {
+			if err := a.failureOf(b, b.Row(i)); err != nil {
+				a.fail(err)
 				break
 			}
 		}
@@ -131,10 +133,25 @@ func (a *answer) Process(_ int, b *batch.Batch) error {
 	return a.put(m, bytes)
 }
 
+// failureOf returns an error unless a dead letter is a malformed record, which a query skips.
+func (a *answers) failureOf(letters *batch.Batch, row int) error {
+	field := func(column int) []byte { return letters.Columns[column].BytesAt(row) }
+	switch topic := string(field(topicColumn)); {
+	case !a.sources[string(field(operatorColumn))]:
+		return &EvaluationError{Reason: string(field(reasonColumn))}
+	case slices.Contains(a.inferred, topic) && isJSONObject(field(valueColumn)):
+		return &EvaluationError{Reason: fmt.Sprintf("a record of topic %s does not fit the schema that was inferred from its first records: %s; define the schema with CREATE TABLE",
+			topic, field(reasonColumn))}
+	}
+	return nil
+}
+
 // Columns of deadletter.Schema.
 const (
 	operatorColumn = 1
 	reasonColumn   = 3
+	topicColumn    = 5
+	valueColumn    = 10
 )
 
 // Watermark implements operator.Operator.

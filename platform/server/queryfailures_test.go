@@ -1,0 +1,71 @@
+package server
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"connectrpc.com/connect"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+)
+
+func TestAQueryFailsInsteadOfOmittingValidRows(t *testing.T) {
+	t.Parallel()
+	r := startShadowRig(t, Options{}, "events", "changes")
+	r.send("events", 2000, func(i int) string { return fmt.Sprintf(`{"id":%d,"flag":true}`, i) })
+	r.publish("events", 1, `{"id":0,"flag":"unknown"}`)
+	r.publish("events", 1, `not JSON`)
+	for _, change := range []string{`0},"op":"+I"`, `0},"op":"-D"`, `4},"op":"+I"`} {
+		r.publish("changes", 1, `{"data":{"v":%s}`, change)
+	}
+	const declared = "CREATE TABLE e (flag BOOLEAN) WITH ('connector' = 'topic', 'topic' = 'events', 'format' = 'json');"
+	const changes = "CREATE TABLE c (v INT) WITH ('connector' = 'topic', 'topic' = 'changes', 'format' = 'changelog-json');"
+	for sql, want := range map[string]string{
+		"SELECT COUNT(id) FROM events":         "[[2001]] <nil>",
+		"SELECT MIN(1 / id) FROM events":       "by zero",
+		"SELECT COUNT(flag) FROM events":       "does not fit the schema that was inferred",
+		declared + "SELECT COUNT(flag) FROM e": "[[2000]] <nil>",
+		changes + "SELECT SUM(8 / v) FROM c":   "[[2]] <nil>",
+	} {
+		answer, err := weirv1connect.NewQueryServiceClient(http.DefaultClient, r.server.URL()).Run(r.ctx, connect.NewRequest(&weirv1.RunQueryRequest{Sql: sql}))
+		r.must(answer, err)
+		var rows []string
+		for answer.Receive() {
+			rows = append(rows, answer.Msg().GetRows()...)
+		}
+		if got := fmt.Sprint(rows, answer.Err()); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", sql, got, want)
+		}
+		answer.Close()
+	}
+}
+
+func TestAStreamingJoinFollowsAView(t *testing.T) {
+	t.Parallel()
+	r := startShadowRig(t, Options{}, "events", "orders")
+	r.mustApply(&weirv1.ApplyPipelineRequest{File: verifiedTables + "CREATE MATERIALIZED VIEW totals AS SELECT k, SUM(v) AS total FROM events GROUP BY k;"}, nil)
+	r.publish("events", 1, `{"k":1,"v":2,"s":1}`)
+	r.publish("orders", 1, `{"k":1}`)
+	r.until("SELECT total FROM totals", []string{"[2]"})
+	follow := func(view string) (await func(row string)) {
+		sql := "CREATE TABLE o (k INT, pt AS PROCTIME()) WITH ('connector' = 'topic', 'topic' = 'orders', 'format' = 'json'); SELECT total FROM o JOIN " + view + " AS t ON o.k = t.k"
+		answer, err := weirv1connect.NewQueryServiceClient(http.DefaultClient, r.server.URL()).Run(r.ctx, connect.NewRequest(&weirv1.RunQueryRequest{Sql: sql, Follow: true}))
+		r.must(answer, err)
+		return func(row string) {
+			for answer.Receive() {
+				if slices.Contains(answer.Msg().GetRows(), row) {
+					return
+				}
+			}
+			t.Fatalf("%s: row %s is missing: %v", view, row, answer.Err())
+		}
+	}
+	follow("totals FOR SYSTEM_TIME AS OF o.pt")("[2]")
+	await := follow("totals")
+	await("[2]")
+	r.publish("events", 1, `{"k":1,"v":3,"s":1}`)
+	await("[5]")
+}
