@@ -1,110 +1,26 @@
 package match
 
-import (
-	"fmt"
-	"slices"
+import "slices"
 
-	"github.com/weirstream/weir/platform/engine/operator/support/native"
-	"github.com/weirstream/weir/platform/record/batch"
-)
-
-// step advances all runs by one row, and starts a new run with it. Runs stay ordered by their start, and then by preference.
-func (o *Operator) step(b *batch.Batch, row int, live []run) ([]run, error) {
-	live, err := o.expire(b, o.timeAt(b, row)-1, live)
-	if err != nil {
-		return nil, err
-	}
-	var next, done []run
-	o.failure = ""
-	for _, r := range append(live, run{start: row, element: -1}) {
-		switch {
-		case len(r.taken) >= MaxRows:
-		case o.waiting(&r):
-			if !o.fits(b, &r, *o.config.Absent) {
-				next = append(next, r.with(skipped, r.element, 0))
-			}
-		default:
-			for _, n := range o.follow(b, &r) {
-				switch {
-				case !o.complete(&n):
-					next = append(next, n)
-				case o.config.Absent == nil:
-					done = append(done, n)
-				default:
-					n.element, n.count = len(o.config.Pattern), 0
-					next = append(next, n)
-				}
-			}
-		}
-	}
-	if o.failure != "" {
-		if err := o.ctx.Refuse("DEFINE condition: "+o.failure, b, row); err != nil {
-			return nil, err
-		}
-	}
-	if o.memoryless {
-		next = o.merged(next)
-	}
-	if len(next) > MaxRuns {
-		return nil, &native.RowError{Permanent: true, Text: fmt.Sprintf("MATCH_RECOGNIZE has more than %d partial matches for one key; make the conditions "+
-			"of the variables mutually exclusive, or add WITHIN", MaxRuns)}
-	}
-	return o.finish(b, next, done)
+// run is the state of a partial match: everything on which its future depends.
+type run struct {
+	element int       // the pattern element of its last row, or -1 before its first row
+	count   int       // rows of that element
+	digests []*digest // by tracked reference
 }
 
-// merged keeps only the preferred one of the runs that have the same start and state. If a match rules out all other runs and
-// no run can time out, the start does not matter, because the earliest run completes whenever a later one would.
-func (o *Operator) merged(runs []run) []run {
-	earliestWins := o.config.Skip == PastLastRow && o.config.Within == 0
-	seen := map[[3]int]bool{}
-	return without(runs, func(r run) bool {
-		if !o.waiting(&r) && o.config.Pattern[r.element].Most == 0 {
-			r.count = min(r.count, o.config.Pattern[r.element].Least)
-		}
-		key := [3]int{r.start, r.element, r.count}
-		if earliestWins {
-			key[0] = 0
-		}
-		duplicate := seen[key]
-		seen[key] = true
-		return duplicate
-	})
+// move is a way in which a run takes the current row.
+type move struct {
+	run          // afterward, but without its digests
+	from     int // the index of the run in its cohort
+	variable int
 }
 
-func (o *Operator) timeAt(b *batch.Batch, row int) int64 { return b.Columns[o.time].IntAt(row) }
+// skipped is the variable of the rows that follow a complete match while it waits for the end of Within.
+const skipped = 0xff
 
 // waiting reports whether a run has completed the pattern, and only requires that no row matches the absent variable.
 func (o *Operator) waiting(r *run) bool { return r.element == len(o.config.Pattern) }
-
-// deadline is the last time at which a row can join a run.
-func (o *Operator) deadline(b *batch.Batch, r *run) int64 {
-	return o.timeAt(b, r.start) + o.config.Within - 1
-}
-
-// expire ends the runs whose deadline is at or before a time. Of the runs with the same start, it emits the preferred one
-// that is waiting, or else, with Timeouts, the preferred partial match.
-func (o *Operator) expire(b *batch.Batch, passed int64, live []run) ([]run, error) {
-	for o.config.Within > 0 && len(live) > 0 && o.deadline(b, &live[0]) <= passed {
-		n := 1
-		for n < len(live) && live[n].start == live[0].start {
-			n++
-		}
-		complete := slices.IndexFunc(live[:n], func(r run) bool { return o.waiting(&r) })
-		result := live[max(complete, 0)]
-		result.taken, result.expired = result.withoutSkipped(), true
-		live = live[n:]
-		var err error
-		if complete >= 0 {
-			live, err = o.finish(b, live, []run{result})
-		} else if o.config.Timeouts {
-			err = o.emit(b, &result)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return live, nil
-}
 
 // walk is a traversal of the elements that can be reached without taking a row.
 type walk struct {
@@ -145,103 +61,46 @@ func (o *Operator) reachFrom(at int, visit func(int, *Element) bool) (end bool) 
 	return end
 }
 
-// follow returns the ways in which a run can take the next row.
-func (o *Operator) follow(b *batch.Batch, r *run) []run {
+// follow appends the moves of a run, in order of preference.
+func (o *Operator) follow(moves []move, r *run, from int) []move {
 	var known, results [MaxVariables]bool
 	fits := func(variable int) bool {
 		if !known[variable] {
-			known[variable], results[variable] = true, o.fits(b, r, variable)
+			known[variable], results[variable] = true, o.fits(r, variable)
 		}
 		return results[variable]
 	}
-	var out, reluctant []run
+	if o.waiting(r) {
+		if fits(*o.config.Absent) {
+			return moves
+		}
+		return append(moves, move{run{element: r.element}, from, skipped})
+	}
+	var reluctant []move
 	if r.element >= 0 {
-		e := &o.config.Pattern[r.element]
+		e, before := &o.config.Pattern[r.element], len(moves)
 		if (e.Most == 0 || r.count < e.Most) && fits(e.Variable) {
-			out = append(out, r.with(e.Variable, r.element, r.count+1))
+			count := min(r.count+1, max(e.Least, e.Most, 1)) // higher counts are equivalent
+			moves = append(moves, move{run{element: r.element, count: count}, from, e.Variable})
 		}
 		// As in Flink, a row that matches a greedy variable never starts the next element, even if the variable is full.
 		if r.count < e.Least || e.Greedy && fits(e.Variable) {
-			return out
+			return moves
 		}
 		if e.Reluctant {
-			out, reluctant = nil, out
+			moves, reluctant = moves[:before], slices.Clone(moves[before:])
 		}
 	}
 	o.reach(r.element+1, func(at int, e *Element) bool {
 		if fits(e.Variable) {
-			out = append(out, r.with(e.Variable, at, 1))
+			moves = append(moves, move{run{element: at, count: 1}, from, e.Variable})
 		}
 		return e.Least == 0 && (!e.Greedy || !fits(e.Variable))
 	})
-	return append(out, reluctant...)
+	return append(moves, reluctant...)
 }
 
 // complete reports whether the pattern can end with the run's last row.
 func (o *Operator) complete(r *run) bool {
-	return r.count >= o.config.Pattern[r.element].Least && o.reach(r.element+1, func(_ int, e *Element) bool { return e.Least == 0 })
-}
-
-// finish emits complete matches, starting with the earliest, and drops the runs that they rule out.
-func (o *Operator) finish(b *batch.Batch, live, done []run) ([]run, error) {
-	for len(done) > 0 {
-		first := 0
-		for i := range done {
-			if done[i].start < done[first].start {
-				first = i
-			}
-		}
-		m := done[first]
-		if err := o.emit(b, &m); err != nil {
-			return nil, err
-		}
-		from, only := o.skip(&m)
-		if from == m.start && !only {
-			return nil, errSkip{}
-		}
-		out := func(r run) bool { return r.start < from && !only || only && r.start == m.start }
-		live, done = without(live, out), without(done, out)
-	}
-	return live, nil
-}
-
-// errSkip is an error in the query's AFTER MATCH SKIP clause.
-type errSkip struct{}
-
-func (errSkip) Error() string {
-	return "AFTER MATCH SKIP TO refers to the first row of the match, which would cause an infinite loop"
-}
-
-// UserFault marks the error as caused by the user, so that the job is not restarted.
-func (errSkip) UserFault() bool { return true }
-
-// skip returns the row at which the next match can start. If only is true, just the start of this match is excluded.
-func (o *Operator) skip(m *run) (from int, only bool) {
-	switch o.config.Skip {
-	case PastLastRow:
-		return m.end(), false
-	case ToFirst:
-		for i, v := range m.taken {
-			if int(v) == o.config.SkipTo {
-				return m.start + i, false
-			}
-		}
-	case ToLast:
-		for i := len(m.taken) - 1; i >= 0; i-- {
-			if int(m.taken[i]) == o.config.SkipTo {
-				return m.start + i, false
-			}
-		}
-	}
-	return 0, true
-}
-
-func without(list []run, out func(run) bool) []run {
-	kept := list[:0]
-	for _, r := range list {
-		if !out(r) {
-			kept = append(kept, r)
-		}
-	}
-	return kept
+	return !o.waiting(r) && r.count >= o.config.Pattern[r.element].Least && o.reach(r.element+1, func(_ int, e *Element) bool { return e.Least == 0 })
 }

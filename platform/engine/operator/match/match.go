@@ -25,22 +25,38 @@ const (
 // Operator matches a pattern in one input.
 type Operator struct {
 	*compiled
-	ctx      *operator.Context
-	config   Config
-	queue    *eventtimebuffer.Queue
-	read     *batch.Builder // rows of the input
-	refs     *batch.Builder
-	out      *batch.Builder
-	time     int
-	keys     []int
-	columns  []int // by reference
-	sets     []*aggfunc.Set
-	reader   *eventtimebuffer.Reader
-	selected []int32
-	walk     walk
-	failure  string // the error of a condition for the current row
-	// memoryless is set if runs in the same state can be merged.
-	memoryless bool
+	ctx     *operator.Context
+	config  Config
+	queue   *eventtimebuffer.Queue
+	refs    *batch.Builder
+	out     *batch.Builder
+	keys    []int
+	columns []int // by reference
+
+	conditions []condition       // by variable
+	tracked    []*reference      // those that conditions read from earlier rows
+	neverNull  []bool            // by tracked reference
+	live       map[string][]bool // see appendState
+	initial    []run             // the runs of a start before its first row
+
+	measured            []*reference
+	measureSources      []int // by reference: an index of measured, or unused
+	lastRow, skipTarget int   // indexes of measured
+
+	cache     cache
+	partition *partition // the one whose rows are being processed
+	growth    int64      // the memory that is reserved for it outside the cache
+	rows      rowReader
+	row       int       // the number of the current row
+	ofRow     []*digest // its digests, by tracked reference
+	failure   string    // the error of a condition for the current row
+
+	stepper    stepper
+	walk       walk
+	serial     int
+	selected   [8]int32
+	aggregated aggfunc.Rows
+	encoded    []byte
 }
 
 // New returns the operator.
@@ -53,7 +69,6 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	var err error
-	o.reader = eventtimebuffer.NewReader(ctx)
 	if o.queue, err = eventtimebuffer.New(ctx, eventtimebuffer.Options{Time: o.config.Time, Then: o.config.Order, Rows: rowsWaiting, Next: nextNumber}); err != nil {
 		return err
 	}
@@ -65,21 +80,21 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	if o.compiled, err = o.config.compile(refs); err != nil {
 		return err
 	}
-	o.memoryless = o.config.memoryless()
-	o.read, o.refs, o.out, o.time = batch.NewBuilder(in), batch.NewBuilder(refs), batch.NewBuilder(out), in.Index(o.config.Time)
+	o.refs, o.out = batch.NewBuilder(refs), batch.NewBuilder(out)
+	o.rows = rowReader{backend: ctx.State, format: o.queue.Format, builder: batch.NewBuilder(in), memory: eventtimebuffer.NewReader(ctx), time: in.Index(o.config.Time)}
+	o.cache = cache{account: ctx.Memory, partitions: map[string]*partition{}}
+	o.stepper = stepper{states: map[string]int{}, cohorts: map[string]int{}}
 	for _, k := range ctx.Key[0][o.config.Hidden:] {
 		o.keys = append(o.keys, in.Index(k))
 	}
 	for _, r := range o.config.References {
-		var set *aggfunc.Set
-		if r.Kind == Aggregate {
-			if set, err = aggfunc.New([]aggfunc.Call{*r.Call}, in, false); err != nil {
-				return err
-			}
-		}
-		o.columns, o.sets = append(o.columns, in.Index(r.Column)), append(o.sets, set)
+		o.columns = append(o.columns, in.Index(r.Column))
 	}
-	return nil
+	if err := o.bindConditions(in); err != nil {
+		return err
+	}
+	o.bindLiveness(in)
+	return o.bindMeasures(in)
 }
 
 // Process buffers rows until the watermark passes them.
@@ -87,78 +102,86 @@ func (o *Operator) Process(_ int, b *batch.Batch) error { return o.queue.Put(b) 
 
 // release advances the pattern over the due rows of a key.
 func (o *Operator) release(slot state.Slot) error {
-	defer o.reader.Release()
-	fresh := o.queue.Take(o.reader, slot)
-	s := o.ctx.State
+	defer o.rows.close()
+	s, fresh := o.ctx.State, o.queue.Take(o.rows.memory, slot)
 	if len(fresh) == 0 && !o.config.timesOut() {
 		if o.config.Within > 0 && o.queue.Expire(slot, rows, o.config.Within) {
+			key, _ := s.Key(slot)
+			o.cache.remove(key)
 			s.Clear(slot, runs)
 		}
 		return nil
 	}
-	stored, _ := s.Get(slot, runs)
-	live, err := readRuns(stored)
-	if err != nil {
+	if err := o.load(slot, fresh); err != nil || len(o.partition.keys)+len(fresh) == 0 {
 		return err
 	}
-	old := o.reader.Read(slot, rows, nil)
-	if len(old)+len(fresh) == 0 {
-		return nil
-	}
-	for _, list := range [][]eventtimebuffer.Entry{old, fresh} {
-		for i := range list {
-			if err := o.queue.Format.Read(list[i].Row, o.read.Rows, 0); err != nil {
-				return fmt.Errorf("cannot read a MATCH_RECOGNIZE row: %w", err)
-			}
-			o.read.EndRow(batch.NoTime)
-		}
-	}
-	b := o.read.Finish("", 0)
-	defer b.Release()
-	for i := len(old); i < b.Physical(); i++ {
-		if live, err = o.step(b, i, live); err != nil {
+	p := o.partition
+	for i := range fresh {
+		if err := o.process(p.end() + i); err != nil {
 			return err
 		}
 	}
 	if o.config.timesOut() {
-		if live, err = o.expire(b, o.queue.Passed(), live); err != nil {
+		if err := o.expire(o.queue.Passed()); err != nil {
 			return err
 		}
-		if len(live) > 0 { // the runs are ordered by their start
-			s.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: o.deadline(b, &live[0])})
+		if first := p.oldest(); first != nil {
+			s.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: o.deadline(first)})
 		}
-	} else if o.config.Within > 0 && len(live) > 0 {
+	} else if o.config.Within > 0 && p.oldest() != nil {
 		o.queue.ScheduleExpiry(slot, &fresh[len(fresh)-1], o.config.Within)
 	}
-	return o.keep(slot, old, fresh, live)
+	return o.keep(slot, fresh)
 }
 
-// keep stores the runs and their rows.
-func (o *Operator) keep(slot state.Slot, old, fresh []eventtimebuffer.Entry, live []run) error {
-	first := len(old) + len(fresh)
-	for _, r := range live {
-		first = min(first, r.start)
+// load makes the partition of a key the current one.
+func (o *Operator) load(slot state.Slot, fresh []eventtimebuffer.Entry) error {
+	key, _ := o.ctx.State.Key(slot)
+	if o.partition = o.cache.partitions[string(key)]; o.partition != nil {
+		o.rows.open(slot, o.partition, nil, fresh)
+		return nil
 	}
-	s := o.ctx.State
-	for _, e := range old[:min(first, len(old))] {
-		s.DeleteEntry(slot, rows, e.Key)
+	stored := o.rows.memory.Read(slot, rows, nil)
+	o.partition = &partition{}
+	for _, e := range stored {
+		o.partition.keys = append(o.partition.keys, e.Key)
 	}
-	for _, e := range fresh[max(first-len(old), 0):] {
+	o.rows.open(slot, o.partition, stored, fresh)
+	encoded, _ := o.ctx.State.Get(slot, runs)
+	return o.loadRuns(encoded)
+}
+
+// keep stores the rows of the current partition's runs, and stores or caches the runs.
+func (o *Operator) keep(slot state.Slot, fresh []eventtimebuffer.Entry) error {
+	s, p := o.ctx.State, o.partition
+	first := p.end() + len(fresh)
+	if oldest := p.oldest(); oldest != nil {
+		first = oldest.row
+	}
+	obsolete := min(first, p.end()) - p.first
+	for _, key := range p.keys[:obsolete] {
+		s.DeleteEntry(slot, rows, key)
+	}
+	fresh = fresh[max(first-p.end(), 0):]
+	p.first, p.keys = first, p.keys[obsolete:]
+	for _, e := range fresh {
 		if err := s.PutEntry(slot, rows, e.Key, e.Row); err != nil {
 			return fmt.Errorf("cannot store a MATCH_RECOGNIZE row: %w", err)
 		}
+		p.keys = append(p.keys, e.Key)
 	}
-	for i := range live {
-		live[i].start -= first
+	if o.partition = nil; o.growth > 0 {
+		o.ctx.Memory.Release(o.growth)
+		o.growth = 0
 	}
-	if len(live) == 0 {
-		s.Clear(slot, runs)
-		o.queue.Forget(slot)
+	if key, hash := s.Key(slot); o.cache.put(key, hash, p) {
 		return nil
 	}
-	if err := s.Put(slot, runs, appendRuns(nil, live)); err != nil {
-		return fmt.Errorf("cannot store %d partial matches: %w", len(live), err)
+	if len(p.keys) > 0 {
+		return o.storeRuns(slot, p)
 	}
+	s.Clear(slot, runs)
+	o.queue.Forget(slot)
 	return nil
 }
 
@@ -176,6 +199,9 @@ func (o *Operator) Timers(int64) error { return nil }
 
 // Barrier snapshots the buffered rows and the partial matches.
 func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
+	if err := o.writeCache(); err != nil {
+		return operator.Snapshot{}, err
+	}
 	return o.queue.Snapshot(), nil
 }
 

@@ -16,12 +16,12 @@ import (
 // Kind identifies the operator in job graphs.
 const Kind = "match"
 
-// Limits of a pattern. A partial match that exceeds MaxRows is dropped.
+// Limits of a pattern. A partial match that exceeds MaxRows is a row error.
 const (
 	MaxVariables = 100
 	MaxRows      = 100_000
 	MaxElements  = 10_000
-	// MaxRuns is the maximum number of partial matches of one key. More of them fail the job.
+	// MaxRuns is the maximum number of partial matches of one key that are advanced separately. More of them fail the job.
 	MaxRuns = 100_000
 )
 
@@ -102,23 +102,6 @@ func (c *Config) timesOut() bool { return c.Absent != nil || c.Timeouts }
 // Extended reports whether the pattern is more than a sequence of variables, which is all that older workers support.
 func (c *Config) Extended() bool {
 	return c.timesOut() || slices.ContainsFunc(c.Pattern, func(e Element) bool { return e.Variable == Branch })
-}
-
-// memoryless reports whether the conditions read only the current row. Partial matches in the same state then have the same
-// future.
-func (c *Config) memoryless() bool {
-	memoryless := true
-	for variable, condition := range c.Defines {
-		if condition == nil {
-			continue
-		}
-		condition.Columns(func(name string) {
-			memoryless = memoryless && slices.ContainsFunc(c.References, func(r Reference) bool {
-				return r.Name == name && r.Kind == Last && r.Offset == 0 && (r.Variable < 0 || r.Variable == variable)
-			})
-		})
-	}
-	return memoryless
 }
 
 // Plan validates a configuration against the input and infers the output: the key, then the

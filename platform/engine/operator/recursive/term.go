@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/join/hashjoin"
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/engine/operator/support/spill"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
@@ -76,6 +77,7 @@ func newTerm(ctx *operator.Context, c *Config, result func(*batch.Batch) error) 
 		out := &stream{}
 		s := &step{kind: stepKinds[config.Kind], ctx: *ctx, prebuilt: noInput}
 		s.ctx.Config, s.ctx.Inputs, s.ctx.Outputs, s.ctx.Key, s.ctx.Output = planned[i].Config, planned[i].Inputs, planned[i].Outputs, planned[i].Key, out
+		s.ctx.Refuse = failRecursion
 		for input, number := range config.Inputs {
 			t.streams[number].readers = append(t.streams[number].readers, reader{s, input})
 			if number > 0 && number < len(ctx.Inputs) && config.Kind == hashjoin.Kind && hashjoin.CanPrebuild(s.ctx.Config, input) {
@@ -86,6 +88,11 @@ func newTerm(ctx *operator.Context, c *Config, result func(*batch.Batch) error) 
 	}
 	t.streams[len(t.streams)-1].result = result
 	return t, nil
+}
+
+// failRecursion fails the query for a row error, because all rows that follow from the row would be missing too.
+func failRecursion(reason string, _ *batch.Batch, _ int) error {
+	return &native.RowError{Permanent: true, Text: "cannot compute a row of the recursive query: " + reason}
 }
 
 // run evaluates the term once. inputs contains the rows of the previous iteration, followed by the other inputs.
