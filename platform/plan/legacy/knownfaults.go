@@ -8,13 +8,18 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/engine/operator/function/predict"
+	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
 	"github.com/weirstream/weir/platform/engine/operator/match"
 	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
+	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
+	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -37,6 +42,9 @@ var knownFaults = []struct {
 	{planversion.ViewDeadLetters, repeatsDeadLettersOfViews, "dead letters can be duplicated after a failure"},
 	{planversion.ExpiryOrder, selectsLastExpiringRow, "the last row of a key can be outdated after a temporal filter has retracted an equal row"},
 	{planversion.CorrectedValues, hasUncorrectedValues, "some functions and nested group keys are wrong for NaN and other unusual values"},
+	{planversion.StableWindows, joinsWindowsByInterval, "a filter on an outer interval join can make later operators use the window of the wrong input"},
+	{planversion.TableBoundedState, expiresRowsOfTable, "the state TTL applies to the rows of an upsert or CDC table, so their updates can leave wrong results"},
+	{planversion.ModelLimits, limitsTokens, "a completion that reaches its token limit is truncated without an error"},
 }
 
 // compiledID matches the IDs that the SQL compiler assigns.
@@ -118,4 +126,51 @@ func selectsLastExpiringRow(g *jobgraph.Graph) bool {
 		selects = selects || c != nil && c.LastWins && c.Changes
 	}
 	return filters && selects
+}
+
+// joinsWindowsByInterval reports whether both inputs of an interval join have passed a window. The graph does not show whether
+// the join was written as an outer join.
+func joinsWindowsByInterval(g *jobgraph.Graph) bool {
+	windowed := downstreamOf(g, assigner.Kind, windowagg.Kind)
+	for n := range windowed {
+		if n.Kind == equijoin.IntervalKind && windowed[n.Producers[0].Node] && windowed[n.Producers[1].Node] {
+			return true
+		}
+	}
+	return false
+}
+
+// expiresRowsOfTable reports whether state after an upsert or CDC table has a TTL. A view alone only loses its old rows.
+func expiresRowsOfTable(g *jobgraph.Graph) bool {
+	for n := range downstreamOf(g, changelognormalize.Kind, view.MirrorKind) {
+		if n.Kind != view.Kind && slices.ContainsFunc(n.State, func(s jobgraph.State) bool { return s.TTLMs > 0 }) {
+			return true
+		}
+	}
+	return false
+}
+
+// downstreamOf returns the operators of some kinds, and all that their rows reach.
+func downstreamOf(g *jobgraph.Graph, kinds ...string) map[*physical.Node]bool {
+	nodes, reached := physical.LoadPlan(g).Nodes, map[*physical.Node]bool{}
+	for before := -1; before < len(reached); {
+		before = len(reached)
+		for _, n := range nodes {
+			for _, from := range n.Producers {
+				if reached[from.Node] || slices.Contains(kinds, n.Kind) {
+					reached[n] = true
+				}
+			}
+		}
+	}
+	return reached
+}
+
+func limitsTokens(g *jobgraph.Graph) bool {
+	for _, c := range physical.Nodes[predict.Config](g) {
+		if c.Parameters["max_tokens"] != nil || c.Parameters["max_completion_tokens"] != nil {
+			return true
+		}
+	}
+	return false
 }

@@ -39,6 +39,8 @@ func graphOf(t *testing.T, text string, version planversion.Version) *jobgraph.G
 func TestKnownFaultsAreThoseThatAffectThePipeline(t *testing.T) {
 	const tables = `SET 'pipeline.name' = 'p';
 CREATE TABLE t (n INT, x DOUBLE, ts TIMESTAMP(3), WATERMARK FOR ts AS ts) WITH ('connector' = 'topic', 'topic' = 't');
+CREATE TABLE u (n INT, PRIMARY KEY (n) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'u');
+CREATE VIEW w AS SELECT * FROM TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' HOUR);
 CREATE TABLE counts (n BIGINT) WITH ('connector' = 'topic', 'topic' = 'c', 'format' = 'changelog-json');
 `
 	const pattern = "INSERT INTO counts SELECT * FROM t MATCH_RECOGNIZE (ORDER BY ts MEASURES C.n AS n PATTERN (A B+ C) DEFINE B AS n > 1)"
@@ -52,6 +54,10 @@ CREATE TABLE counts (n BIGINT) WITH ('connector' = 'topic', 'topic' = 'c', 'form
 		"INSERT INTO counts SELECT COUNT(n) FROM t GROUP BY ARRAY[LEAST(n, 1)]": "",
 		"CREATE MATERIALIZED VIEW v AS SELECT n FROM t":                         "in plan version 2, dead letters can be duplicated",
 		"CREATE MATERIALIZED VIEW v AS SELECT n FROM t;" + pattern:              "",
+
+		"SET 'table.exec.state.ttl' = '1 h'; INSERT INTO counts SELECT COUNT(*) FROM u":                                                       "in plan version 2, the state TTL",
+		"SET 'table.exec.state.ttl' = '1 h'; INSERT INTO counts SELECT COUNT(*) FROM t":                                                       "",
+		"INSERT INTO counts SELECT a.n FROM w a RIGHT JOIN w b ON a.n = b.n AND a.ts BETWEEN b.ts AND b.ts + INTERVAL '1' HOUR WHERE a.x > 0": "in plan version 2, a filter on an outer",
 	} {
 		if got := legacy.KnownFaults(graphOf(t, tables+query, planversion.V2)); !strings.HasPrefix(got, want) || want == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", query, got, want)

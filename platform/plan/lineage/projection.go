@@ -82,6 +82,9 @@ func (t *Tracer) expression(s *Stream, n *expr.Node, functions map[string]string
 	if n.Corrected && !n.IsCast() { // ADR 136
 		parts = append(parts, "corrected")
 	}
+	if n.Strict {
+		parts = append(parts, "strict")
+	}
 	for _, arg := range n.Args {
 		value := t.expression(s, arg, functions)
 		if n.Name == "FIELD" || n.Name == "CARDINALITY" { // the name and the type of a field are among the parts

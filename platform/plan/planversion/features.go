@@ -37,6 +37,14 @@ const (
 	ExpiryOrder    // the first or last row of a key stays right if a temporal filter retracts an equal row
 	StableWindows  // simplifying an outer interval join does not replace its window with that of the other input
 
+	TableBoundedState // the script's TTL does not apply to state that the current rows of tables bound
+	QueryTTL          // each query or view can have its own state TTL
+	GroupingKeys      // a parenthesized list in GROUP BY is a list of keys, and a grouping set can omit an outer column
+	UpdatingLookups   // the left input of a lookup or temporal join can be a changelog
+	RowKinds          // TO_CHANGELOG and FROM_CHANGELOG
+	ModelLimits       // LIMIT applies before a model is called, and a truncated completion is a row error
+	StrictMode        // overflows and invalid dates can be row errors
+
 	NetChanges        // a sink receives the net changes of each checkpoint
 	RetractableErrors // a retraction removes the error of its row
 	WideKeys          // keys, sort keys and aggregates accept any value
@@ -78,6 +86,14 @@ var since = [featureCount]Version{
 	CallKeys:       V3,
 	StableWindows:  V3,
 	ExpiryOrder:    V3,
+
+	TableBoundedState: V3,
+	QueryTTL:          V3,
+	GroupingKeys:      V3,
+	UpdatingLookups:   V3,
+	RowKinds:          V3,
+	ModelLimits:       V3,
+	StrictMode:        V3,
 
 	NetChanges:        V3,
 	RetractableErrors: V3,

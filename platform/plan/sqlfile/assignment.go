@@ -39,7 +39,7 @@ func (r *reader) assign(s *syntax.Insert, t *table, given query.Column, f query.
 	if err != nil {
 		return nil, refuse(s.Query, "", "column %s of table %s: %v", f.Name, t.Name, err)
 	}
-	n = expr.Coercion{Corrected: r.options.version.Has(planversion.CorrectedValues)}.Correct(n)
+	n = expr.Coercion{Strict: r.options.strict, Corrected: r.options.version.Has(planversion.CorrectedValues)}.Correct(n)
 	column := "column " + f.Name + " of table " + t.Name
 	r.warnAboutAssignment(s, column, from, to)
 	for a, b := range expr.NestedPairs(from, to) {

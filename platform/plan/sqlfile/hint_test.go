@@ -9,7 +9,7 @@ import (
 
 // A hint sets the state TTL of individual tables. The others use the setting.
 func TestHintsSetTheStateTTL(t *testing.T) {
-	const setting = "SET 'table.exec.state.ttl' = '1 h';\n"
+	const setting = "SET 'pipeline.plan-version' = '2'; SET 'table.exec.state.ttl' = '1 h';\n"
 	for _, c := range []struct{ query, want string }{
 		{"SELECT /*+ STATE_TTL('a' = '1 d') */ a.id FROM orders AS a JOIN orders AS b ON a.id = b.id", `"ttl_ms":[86400000,3600000]`},
 		{"SELECT /*+ STATE_TTL('orders' = '5 min'), BROADCAST(orders) */ price, COUNT(*) AS n FROM orders GROUP BY price", `"ttl_ms":300000`},

@@ -114,7 +114,7 @@ func TestSettingsApplyToTheWholeScript(t *testing.T) {
 	const tokyo, first, second = "SET 'table.local-time-zone' = 'Asia/Tokyo';", "CREATE MATERIALIZED VIEW v AS SELECT city FROM sales;", "SELECT city FROM sales;"
 	const ttl = "SET 'table.exec.state.ttl' = '1 h';"
 	for script, rejected := range map[string]bool{
-		first + tokyo + second: true, first + tokyo: true, first + ttl + second: true, first + inBatchMode + second: true,
+		first + tokyo + second: true, first + tokyo: true, first + ttl + second: false, first + inBatchMode + second: true,
 		tokyo + first + tokyo + second: false, first + second + ttl: false,
 	} {
 		if _, problems := sqlfile.Parse("test", sales+script, nil); strings.Contains(fmt.Sprint(problems), "whole script") != rejected {

@@ -1,6 +1,7 @@
 package sqlfile
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/weirstream/weir/platform/engine/operator/join/boundedtable"
@@ -118,7 +119,12 @@ func (l *lowering) asks(op *query.Versions) *place {
 	if err := t.asked(fields, &c); err != nil {
 		panic(refuse(t.at(), "", "table %s: %v", t.Name, err))
 	}
-	out.from = l.add(lookupjoin.Kind, c, []string{left.from}, nil, 0)
+	var key []string
+	if op.Left.Changes {
+		c.Changes, c.TTLMs = true, l.stateTTL(0, op.Left)
+		key = slices.Compact(slices.Sorted(slices.Values(c.Key)))
+	}
+	out.from = l.add(lookupjoin.Kind, c, []string{left.from}, key, 0)
 	return out
 }
 
@@ -140,6 +146,9 @@ func (l *lowering) versions(op *query.Versions) *place {
 		return out
 	}
 	c := temporal.Config{RightKey: right.all(op.Keys[1]), Times: [2]string{left.names[op.Times[0]], right.names[op.Times[1]]}, Keep: op.Keep, Condition: out.rename(op.Condition)}
+	if op.Left.Changes {
+		c.Changes, c.TTLMs = true, l.stateTTL(0, op.Left)
+	}
 	out.from = l.add(temporal.Kind, c, []string{left.from, right.from}, left.all(op.Keys[0]), 0)
 	return out
 }

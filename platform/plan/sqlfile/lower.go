@@ -238,6 +238,10 @@ func (l *lowering) operation(r *query.Relation) *place {
 		return &out
 	case *query.TemporalFilter:
 		return l.temporalFilter(r, op)
+	case *query.ToChangelog:
+		return l.toChangelog(r, op)
+	case *query.FromChangelog:
+		return l.fromChangelog(op)
 	case *query.Over:
 		return l.over(r, op)
 	case *query.Match:

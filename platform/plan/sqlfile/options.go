@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
@@ -24,6 +25,7 @@ type options struct {
 	asks        bool  // an ad hoc query, which stores nothing
 	ttl         int64 // milliseconds
 	dropsNull   bool  // rows with NULL in a NOT NULL column are dropped
+	strict      bool  // overflows and invalid dates are row errors
 	name        string
 	parallelism pipelinespec.Range
 	checkpoint  pipelinespec.Checkpoint
@@ -87,6 +89,13 @@ var settings = map[string]func(o *options, value string) (hint string){
 		d, ok := span(v)
 		o.ttl = d.Milliseconds()
 		return wrongSpan(ok)
+	},
+	strictOption: func(o *options, v string) string { // Weir's own
+		hint := setFlag(&o.strict, v)
+		if o.strict && !o.version.Has(planversion.StrictMode) {
+			return "strict mode requires plan version 3; " + query.ReplanHint
+		}
+		return hint
 	},
 	"table.exec.emit.allow-lateness": func(o *options, v string) string {
 		d, ok := span(v)

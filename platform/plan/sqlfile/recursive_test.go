@@ -119,3 +119,9 @@ func TestInvalidRecursionKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestARowErrorFailsARecursion(t *testing.T) {
+	requireOutcomes(t, "", map[string]string{
+		"WITH RECURSIVE r (n) AS (VALUES (3) UNION ALL SELECT n - n / n FROM r) SELECT n FROM r": "!recursive query: division by zero",
+	}, "batch")
+}

@@ -7,12 +7,13 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
-// The time zone, the runtime mode and the state TTL apply to a whole pipeline. In Flink, each query has its own.
+// The time zone, the runtime mode and strict mode apply to a whole pipeline. Before plan version 3, so does the state TTL.
 
 const (
-	zoneOption = "table.local-time-zone"
-	modeOption = "execution.runtime-mode"
-	ttlOption  = "table.exec.state.ttl"
+	zoneOption   = "table.local-time-zone"
+	modeOption   = "execution.runtime-mode"
+	ttlOption    = "table.exec.state.ttl"
+	strictOption = "pipeline.strict"
 )
 
 // checkScriptSettings rejects a script whose queries would require different values of these settings.
@@ -22,10 +23,10 @@ func (r *reader) checkScriptSettings(statements []syntax.Statement) {
 	ttlDiffers := false
 	for _, s := range statements {
 		if set, ok := s.(*syntax.Set); ok {
-			if key := cmp.Or(renamedSettings[set.Option.Key], set.Option.Key); key == zoneOption || key == modeOption || key == ttlOption {
+			if key := cmp.Or(renamedSettings[set.Option.Key], set.Option.Key); key == zoneOption || key == modeOption || key == ttlOption || key == strictOption {
 				before := current
 				settings[key](&current, set.Option.Value) // an invalid value is reported later
-				if first != nil && changes[key] == nil && (before.timeZone() != current.timeZone() || before.once != current.once || before.ttl != current.ttl) {
+				if first != nil && changes[key] == nil && (before.timeZone() != current.timeZone() || before.once != current.once || before.ttl != current.ttl || before.strict != current.strict) {
 					changes[key] = set
 				}
 			}
@@ -35,10 +36,12 @@ func (r *reader) checkScriptSettings(statements []syntax.Statement) {
 		}
 	}
 	r.batchScript = current.once && (first == nil || first.once)
-	if !ttlDiffers { // a TTL after the last query applies to all
+	r.options.strict = current.strict // also for the computed columns of earlier tables
+	r.ttlPerQuery = ttlDiffers && r.options.version.Has(planversion.QueryTTL)
+	if !ttlDiffers || r.ttlPerQuery { // a TTL after the last query applies to all
 		delete(changes, ttlOption)
 	}
-	for _, key := range []string{zoneOption, modeOption, ttlOption} {
+	for _, key := range []string{zoneOption, modeOption, ttlOption, strictOption} {
 		hint := "set it once, before the first query, or use a separate pipeline"
 		if key == ttlOption {
 			hint += "; the STATE_TTL hint sets the TTL of one join or aggregation"

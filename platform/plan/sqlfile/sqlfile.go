@@ -104,6 +104,7 @@ func (r *reader) compile() {
 	if adHoc, ok := r.topics.(AdHocCatalog); ok && adHoc.Parsed() != nil {
 		adHoc.Parsed().Substitute(statements, r.meter)
 	}
+	r.checkQualifiers()
 	r.options.choosePlanVersion(statements, r.topics)
 	r.checkScriptSettings(statements)
 	r.foresee(statements)
@@ -139,6 +140,7 @@ type reader struct {
 	declared   declaredViews
 	boundViews map[*syntax.CreateView]bool
 
+	ttlPerQuery bool // the state TTL changes between queries
 	batchScript bool // its queries run in batch mode, even if a SET after the current statement decides that
 
 	catalogs        catalogs
@@ -152,6 +154,9 @@ type output struct {
 	view string // the name of the materialized view, if any
 	rows *query.Relation
 	at   syntax.Node
+
+	ttl     int64 // the setting at the statement, in milliseconds
+	viewTTL int64 // the view's own TTL, query.NoTTL, or 0 if it has none
 }
 
 func (r *reader) problem(e *syntax.Error) {
@@ -238,14 +243,14 @@ func (r *reader) query(q *syntax.Query) (*query.Relation, *syntax.Error) { retur
 
 func (r *reader) binder() *query.Binder {
 	return &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Models: r.models, BoundViews: r.boundViews, Options: query.Options{
-		Zone: r.options.zone, Once: r.options.once, Span: span, PlanVersion: r.options.version,
+		Zone: r.options.zone, Once: r.options.once, Span: span, Strict: r.options.strict, PlanVersion: r.options.version,
 		Optimize: r.optimizer().OptimizeClause, Warn: r.warnOnce, WarnAboutValue: r.warnWithNote, Emit: r.options.windowEmit(), Sharing: r.sharing, Meter: r.meter,
 	}}
 }
 
 // scalarBinder returns a binder for expressions outside queries.
 func (r *reader) scalarBinder(scope scalar.Scope) *scalar.Binder {
-	return &scalar.Binder{Scope: scope, Zone: r.zone(), PlanVersion: r.options.version, Warn: r.warnWithNote, Meter: r.meter}
+	return &scalar.Binder{Scope: scope, Zone: r.zone(), Strict: r.options.strict, PlanVersion: r.options.version, Warn: r.warnWithNote, Meter: r.meter}
 }
 
 func (r *reader) show(s *syntax.Show) *syntax.Error {
@@ -257,7 +262,7 @@ func (r *reader) show(s *syntax.Show) *syntax.Error {
 		return refuse(s, "run the queries separately, or use INSERT INTO", "only one query in a script can return rows")
 	}
 	r.script.Result, r.script.ResultPos = query.DistinctNames(rows.Visible()), r.pos(s.At())
-	r.outputs = append(r.outputs, output{rows: rows, at: s})
+	r.outputs = append(r.outputs, output{rows: rows, at: s, ttl: r.options.ttl})
 	return nil
 }
 
@@ -280,6 +285,9 @@ func (r *reader) insert(s *syntax.Insert) *syntax.Error {
 	rows = r.withoutReplacedRows(s, t, rows)
 	for i := range r.outputs {
 		if o := &r.outputs[i]; o.into == t { // one sink writes the rows of both
+			if r.ttlPerQuery && o.ttl != r.options.ttl {
+				return refuse(s, "use STATE_TTL hints instead", "all INSERT statements for table %s must have the same %s", t.Name, ttlOption)
+			}
 			both := &query.Relation{Columns: slices.Clone(rows.Columns), Changes: rows.Changes || o.rows.Changes, Bounded: rows.Bounded && o.rows.Bounded, Op: &query.Union{In: []*query.Relation{o.rows, rows}}}
 			for j := range both.Columns {
 				both.Columns[j].Type.Nullable = both.Columns[j].Type.Nullable || o.rows.Columns[j].Type.Nullable
@@ -288,7 +296,7 @@ func (r *reader) insert(s *syntax.Insert) *syntax.Error {
 			return nil
 		}
 	}
-	r.outputs = append(r.outputs, output{into: t, rows: rows, at: s})
+	r.outputs = append(r.outputs, output{into: t, rows: rows, at: s, ttl: r.options.ttl})
 	return nil
 }
 
@@ -305,7 +313,7 @@ func (r *reader) fit(s *syntax.Insert, t *table, rows *query.Relation) (*query.R
 			return nil, err
 		}
 		f := t.field(a.Name.Text)
-		v, why := expr.Cast(n, f.Type.Or(n.Type.Nullable), r.zone())
+		v, why := expr.Coercion{Zone: r.zone(), Strict: r.options.strict}.Cast(n, f.Type.Or(n.Type.Nullable))
 		if why != nil {
 			return nil, refuse(a.Value, "", "column %s: %v", f.Name, why)
 		}
@@ -422,10 +430,11 @@ func (r *reader) finish() {
 	}
 	r.options.apply(r.script.File)
 	l.declareEndpoints()
+	r.resolveTTLs()
 	r.script.Plans = r.optimizedPlans()
 	for i := range r.outputs {
 		o := &r.outputs[i]
-		o.rows = r.script.Plans[i]
+		o.rows, r.options.ttl = r.script.Plans[i], o.ttl
 		o.rows.Walk(func(plan *query.Relation) { r.warnAboutJoins(plan, o.at) })
 		r.warnAboutSeparateSnapshots(o.rows, o.at)
 		l.tables(o.rows)
@@ -438,7 +447,7 @@ func (r *reader) finish() {
 	}
 	r.restrictSources()
 	for i := range r.outputs {
-		r.current = r.outputs[i].at.At()
+		r.current, l.ttl = r.outputs[i].at.At(), r.outputs[i].ttl
 		if err := r.sink(l, &r.outputs[i]); err != nil {
 			r.problem(err)
 		}
@@ -466,7 +475,7 @@ func (r *reader) sink(l *lowering, o *output) *syntax.Error {
 	final.Op = c
 	at := l.relation(final)
 	if o.view != "" {
-		l.keep(o.view, final, at)
+		l.keep(o.view, o.viewTTL, final, at)
 		return nil
 	}
 	s := pipelinespec.Sink{Name: text(ResultSink), Input: text(at.from), Pos: r.pos(o.at.At())}

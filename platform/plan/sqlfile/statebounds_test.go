@@ -226,7 +226,7 @@ func TestTimeConditionsThatDoNotBoundAJoinCauseAWarning(t *testing.T) {
 }
 
 func TestATTLThatCanLeaveWrongResultsCausesAWarning(t *testing.T) {
-	const ddl = `SET 'table.exec.state.ttl' = '1 h';
+	const ddl = `SET 'pipeline.plan-version' = '2'; SET 'table.exec.state.ttl' = '1 h';
 CREATE TABLE events (id INT, k INT) WITH ('connector' = 'topic', 'topic' = 'e');
 CREATE TABLE users (id INT, k INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'u');`
 	for sql, warns := range map[string]bool{

@@ -2,11 +2,15 @@ package sqlfile_test
 
 import (
 	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
 	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 func TestUnchangedUpsertsAreForwardedIfStateExpires(t *testing.T) {
@@ -17,7 +21,8 @@ func TestUnchangedUpsertsAreForwardedIfStateExpires(t *testing.T) {
 	)
 	for script, want := range map[string]bool{
 		view:       false,
-		ttl + view: true,
+		ttl + view: false,
+		"SET 'pipeline.plan-version' = '2';" + ttl + view:                    true,
 		"SET 'pipeline.plan-version' = '1';" + ttl + view:                    false,
 		"SELECT /*+ STATE_TTL('t' = '1 h') */ v, COUNT(*) FROM t GROUP BY v": true,
 	} {
@@ -61,7 +66,7 @@ func TestTheRowsOfASinkKeyExpireWithTheStateBeforeThem(t *testing.T) {
 		"SELECT id, x FROM u JOIN (VALUES (1), (2)) AS c(x) ON v = x":                0,
 		"SELECT id / 2, v FROM u":                                                    0,
 	} {
-		c := operatorConfig[rank.Config](t, ttlTables+"INSERT INTO o "+query, rank.Kind)
+		c := operatorConfig[rank.Config](t, "SET 'pipeline.plan-version' = '2';"+ttlTables+"INSERT INTO o "+query, rank.Kind)
 		if c.TTLMs != want || !c.ForwardsDeletes {
 			t.Errorf("%s: got %+v, want a TTL of %d ms", query, c, want)
 		}
@@ -74,10 +79,55 @@ func TestTheBoundedInputOfAStreamingJoinDoesNotExpire(t *testing.T) {
 		"SELECT" + join: {1000, 0},
 		"SELECT /*+ STATE_TTL('c' = '5 s') */" + join:      {1000, 5000},
 		"SET 'pipeline.plan-version' = '1'; SELECT" + join: {1000, 1000},
-		"SELECT e.v FROM e JOIN u ON e.id = u.id":          {1000, 1000},
+		"SELECT e.v FROM e JOIN u ON e.id = u.id":          {1000, 0},
 	} {
 		if got := operatorConfig[equijoin.Config](t, ttlTables+query, equijoin.Kind).TTLMs; got != want {
 			t.Errorf("%s: got the TTLs %v, want %v", query, got, want)
+		}
+	}
+}
+
+// expiringOperators lists the kinds of the operators whose state expires, with their TTLs in seconds.
+func expiringOperators(t *testing.T, script string) string {
+	t.Helper()
+	var found []string
+	for _, o := range graphOf(t, script, 1).Operators() {
+		if at := slices.IndexFunc(o.State, func(s jobgraph.State) bool { return s.TTLMs > 0 }); at >= 0 {
+			found = append(found, fmt.Sprint(o.Kind, ":", o.State[at].TTLMs/1000))
+		}
+	}
+	slices.Sort(found)
+	return strings.Join(found, " ")
+}
+
+func TestStateThatTablesBoundDoesNotExpire(t *testing.T) {
+	const view = "CREATE MATERIALIZED VIEW m AS "
+	for query, want := range map[string]string{
+		view + "SELECT v, SUM(id) AS s FROM u WHERE id > 0 GROUP BY ROLLUP (v)":                         "",
+		view + "SELECT COUNT(*) AS n FROM u a FULL JOIN u b ON a.v = b.id WHERE a.v < UNIX_TIMESTAMP()": "",
+		view + "SELECT id, SUM(v) OVER (ORDER BY id) AS s FROM (SELECT * FROM u ORDER BY v LIMIT 3)":    "",
+		view + "SELECT v FROM u UNION SELECT v FROM o WHERE id NOT IN (SELECT v FROM u)":                "",
+		"INSERT INTO o SELECT v / 2, MAX(id) FROM u GROUP BY v":                                         "",
+		view + "SELECT v FROM u UNION SELECT v FROM e":                                                  "group:1 view:1",
+		view + "SELECT DISTINCT v FROM TO_CHANGELOG(TABLE u)":                                           "group:1 view:1",
+		view + "SELECT /*+ STATE_TTL('u' = '5 s') */ v FROM u GROUP BY v":                               "group:5 view:1",
+	} {
+		if got := expiringOperators(t, ttlTables+query); got != want {
+			t.Errorf("%s: the state of %q expires, want %q", query, got, want)
+		}
+	}
+}
+
+func TestEachViewHasItsOwnTTL(t *testing.T) {
+	const counts = " AS SELECT v, COUNT(*) AS n FROM e GROUP BY v;"
+	for second, want := range map[string]string{
+		"CREATE MATERIALIZED VIEW b WITH ('state.ttl' = '5 s')" + counts:                    "group:1 group:5 view:1 view:5",
+		"SET 'table.exec.state.ttl' = '5 s'; CREATE MATERIALIZED VIEW b" + counts:           "group:1 group:5 view:1 view:5",
+		"CREATE MATERIALIZED VIEW b WITH ('state.ttl' = '0')" + counts:                      "group:1 view:1",
+		"CREATE MATERIALIZED VIEW b WITH ('state.ttl' = '5 s') AS SELECT DISTINCT v FROM u": "group:1 view:1 view:5",
+	} {
+		if got := expiringOperators(t, ttlTables+"CREATE MATERIALIZED VIEW a"+counts+second); got != want {
+			t.Errorf("%s: the state of %q expires, want %q", second, got, want)
 		}
 	}
 }

@@ -51,7 +51,7 @@ func (r *reader) inputTTLs(plan *query.Relation) (ttls []int64) {
 		}
 	}
 	for i, hint := range ttls {
-		ttls[i] = effectiveTTL(hint, r.options.ttl, plan.Op.Inputs()[i])
+		ttls[i] = effectiveTTL(hint, r.options.ttl, plan.Op.Inputs()[i], r.options.version)
 	}
 	return ttls
 }
@@ -74,7 +74,7 @@ func (r *reader) expiresUpdates(plan *query.Relation) bool {
 
 func readsUpdatingTable(r *query.Relation) bool {
 	switch r.Op.(type) {
-	case *query.Scan, *query.TemporalFilter: // neither expires its rows with the TTL
+	case *query.Scan, *query.FromChangelog, *query.TemporalFilter: // none expires its rows with the TTL
 		return r.Changes
 	}
 	return slices.ContainsFunc(r.Op.Inputs(), readsUpdatingTable)

@@ -142,3 +142,15 @@ SELECT * FROM t MATCH_RECOGNIZE (ORDER BY ts MEASURES C.n AS ends AFTER MATCH SK
 		t.Errorf("a pattern that ends with a star: %v", problems)
 	}
 }
+
+func TestJSONFiltersCompareLargeIntegersExactly(t *testing.T) {
+	filter := func(condition string) string {
+		return `SELECT JSON_QUERY('[{"id":9007199254740992,"n":1},{"id":9007199254740993,"n":2},{"id":-9007199254740993,"n":3},{"id":1e17,"n":4},` +
+			`{"id":"9007199254740993","n":5}]', '$[?(` + condition + `)].n')`
+	}
+	requireOutcomes(t, "", map[string]string{
+		filter("@.id == 9007199254740993"): "[2]", filter("@.id > $[0].id"): "[2,4]", filter("@.id < -9007199254740992"): "[3]",
+		filter("@.id == 100000000000000000"): "[4]", filter(`@.id == "9007199254740993"`): "[5]",
+		"SET 'pipeline.plan-version' = '2';" + filter("@.id == 9007199254740993"): "[1,2]",
+	}, "batch")
+}

@@ -22,6 +22,10 @@ func (r *reader) materialize(s *syntax.CreateView) *syntax.Error {
 		return refuse(name, "choose a different name for the view", "a table or view named %s already exists", name.Text)
 	}
 	r.views[name.Text] = s
+	ttl, err := r.viewTTL(s)
+	if err != nil {
+		return err
+	}
 	rows, err := r.viewQuery(s.Query)
 	if err != nil {
 		return err
@@ -47,16 +51,16 @@ func (r *reader) materialize(s *syntax.CreateView) *syntax.Error {
 			c.Name = names[c.ID]
 		}
 	}
-	r.outputs = append(r.outputs, output{view: name.Text, rows: &named, at: s})
+	r.outputs = append(r.outputs, output{view: name.Text, rows: &named, at: s, ttl: r.options.ttl, viewTTL: ttl})
 	r.script.Views = append(r.script.Views, pipelinespec.Text{Value: name.Text, Pos: r.pos(name.Span)})
 	return nil
 }
 
 // keep ends a view's query with the operator that stores its rows.
-func (l *lowering) keep(name string, rows *query.Relation, at *place) {
+func (l *lowering) keep(name string, ttl int64, rows *query.Relation, at *place) {
 	c := view.Config{Name: name}
 	if !l.once {
-		c.TTLMs = l.stateTTL(0, rows)
+		c.TTLMs = l.stateTTL(ttl, rows)
 	}
 	for _, column := range rows.Columns {
 		c.Columns = append(c.Columns, view.Column{Name: at.names[column.ID], Type: column.Type})

@@ -146,7 +146,7 @@ func castRow(e *Eval, u *unit, i int32, args []*Vector) {
 	ok := e.castValue(u, from, to, a, &u.out, i)
 	switch {
 	case ok:
-	case u.node.Name == CheckedCast:
+	case u.node.Name == CheckedCast, u.node.Strict && u.node.Name == castName && from.Kind.Numeric():
 		e.fail(i, "the value %s is out of range for type %s", clipped(string(appendValue(nil, from, a, i))), to.Plain())
 		u.null(e, i)
 	case u.node.Name == castName && (from.Kind.Text() || to.Kind != sqltype.Decimal || !to.Nullable): // an overflow of a nullable DECIMAL is NULL
@@ -194,7 +194,7 @@ func (e *Eval) castValue(u *unit, from, to sqltype.Type, a, out *Vector, i int32
 		out.Items[i], ok = e.castItem(u, from, to, a.Items[i])
 	default:
 		out.Ints[i], ok = toInt(u, from, to, a, i)
-		ok = ok && (u.node.Name != CheckedCast || fitsInteger(from, to, a, i))
+		ok = ok && (u.node.Name != CheckedCast && !u.node.Strict || fitsInteger(from, to, a, i))
 	}
 	return ok
 }
@@ -345,6 +345,7 @@ func textToInt(u *unit, to sqltype.Type, s string) (int64, bool) {
 		return sqlvalue.FloorTime(v, to.Precision), ok
 	case sqltype.Timestamp, sqltype.TimestampLTZ:
 		v, ok := parseTimestamp(s)
+		ok = ok && !(u.node.Strict && hasInvalidDay(s))
 		if zone, has := u.memory.(*time.Location); ok && has {
 			v = toInstant(zone, v)
 		}

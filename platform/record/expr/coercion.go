@@ -15,6 +15,8 @@ type Coercion struct {
 	Lossless bool
 	// Corrected applies the corrections of plan version 3. See Correct.
 	Corrected bool
+	// Strict sets Node.Strict where it has an effect.
+	Strict bool
 	// Warn, if set, is called for each implicit cast that can change a value, and for patterns that cannot work as written.
 	Warn func(message, hint string)
 }

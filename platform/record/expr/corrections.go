@@ -12,8 +12,13 @@ import (
 // Some calls return wrong results for unusual arguments in plan versions 1 and 2. Those results must not change, because a
 // retraction is computed again and has to equal the row in the state. Later versions set Node.Corrected for such a call.
 
-// Correct returns n with Corrected set, if the plan version has the corrections and one of them affects n.
+// Correct returns n with Corrected set, if the plan version has the corrections and one of them affects n. It sets Strict
+// likewise.
 func (c Coercion) Correct(n *Node) *Node {
+	if c.Strict && !n.Strict && n.hasStrictForm() {
+		strict := *n
+		strict.Strict, n = true, &strict
+	}
 	if !c.Corrected || n.Corrected || !n.HasCorrection() {
 		return n
 	}
@@ -37,6 +42,8 @@ func (n *Node) HasCorrection() bool {
 		return n.Type.Key.Contains(sqltype.Kind.HasEntries)
 	case "ITEM":
 		return n.Args[1].Type.Contains(sqltype.Kind.HasEntries)
+	case "JSON_VALUE", "JSON_QUERY", "JSON_EXISTS": // a filter compared large integers as DOUBLE
+		return n.Args[1].Op == OpConstant && pathFilter.MatchString(n.Args[1].Value.Text)
 	case "ARRAY_SLICE": // an end before the array selected the first element
 		return len(n.Args) == 3 && (n.Args[2].Op != OpConstant || n.Args[2].Value.Int < -1)
 	case castName, tryCastName, CheckedCast:

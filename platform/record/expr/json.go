@@ -101,6 +101,9 @@ func preparePath(u *unit) error {
 	if err != nil {
 		return err
 	}
+	if u.node.Corrected {
+		p.exactText = u.args[1].node.Value.Text
+	}
 	at := &atPath{path: p, onEmpty: "NULL", onError: "NULL"}
 	if len(u.args) > 2 {
 		modes := strings.Split(u.args[2].node.Value.Text, ",")

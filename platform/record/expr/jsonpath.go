@@ -16,6 +16,8 @@ type path struct {
 	strict bool
 	steps  []step
 	rest   []*spec.Segment // if empty, the path selects one value; otherwise a list
+	// exactText is the path as it is written, if its filters compare large numbers exactly.
+	exactText string
 }
 
 type step struct {
@@ -77,7 +79,7 @@ func quoteNames(path string) string {
 
 // warnIfInexact warns about a constant path whose filter cannot distinguish neighboring integers.
 func (c Coercion) warnIfInexact(path *Node) {
-	if c.Warn != nil && path.Op == OpConstant && longInteger.MatchString(path.Value.Text) {
+	if c.Warn != nil && !c.Corrected && path.Op == OpConstant && longInteger.MatchString(path.Value.Text) {
 		c.Warn("a JSON path filter compares numbers as DOUBLE, so it can confuse integers with 16 or more digits", "extract the value, and compare it in SQL")
 	}
 }
@@ -110,12 +112,13 @@ func (p *path) find(doc string) (string, bool) {
 	}
 	found := []string{at}
 	root := any(nil)
-	for _, segment := range p.rest {
+	segments, decode := p.comparable(doc)
+	for _, segment := range segments {
 		var next []string
 		for _, v := range found {
-			next = appendFound(next, segment, v, func() any {
+			next = appendFound(next, segment, v, decode, func() any {
 				if root == nil {
-					root = decoded(doc)
+					root = decode(doc)
 				}
 				return root
 			})
@@ -126,7 +129,7 @@ func (p *path) find(doc string) (string, bool) {
 }
 
 // appendFound adds what a segment of a path finds in a value, in the document's order.
-func appendFound(out []string, s *spec.Segment, v string, root func() any) []string {
+func appendFound(out []string, s *spec.Segment, v string, decode func(string) any, root func() any) []string {
 	parts := partsOf(v)
 	for _, selector := range s.Selectors() {
 		switch at := selector.(type) {
@@ -157,7 +160,7 @@ func appendFound(out []string, s *spec.Segment, v string, root func() any) []str
 				candidates = []string{v}
 			}
 			for _, part := range candidates {
-				if at.Eval(decoded(part), root()) {
+				if at.Eval(decode(part), root()) {
 					out = append(out, part)
 				}
 			}
@@ -165,7 +168,7 @@ func appendFound(out []string, s *spec.Segment, v string, root func() any) []str
 	}
 	if s.IsDescendant() {
 		for _, part := range parts {
-			out = appendFound(out, s, part, root)
+			out = appendFound(out, s, part, decode, root)
 		}
 	}
 	return out

@@ -39,6 +39,8 @@ type Node struct {
 	CopyOf int `json:"copy_of,omitempty"`
 	// Corrected is set for a call whose result was wrong for some arguments before plan version 3. See corrections.go.
 	Corrected bool `json:"corrected,omitempty"`
+	// Strict is set for a call that fails its row on an overflow or an invalid date. See strict.go.
+	Strict bool `json:"strict,omitempty"`
 }
 
 // Constant is one value of the node's type.
@@ -130,6 +132,9 @@ func (n *Node) format(text *strings.Builder, writeArg func(*Node)) {
 	case OpConstant:
 		text.WriteString(n.constant())
 		return
+	}
+	if n.Strict {
+		text.WriteString("STRICT ")
 	}
 	text.WriteString(n.Name + "(")
 	for i, a := range n.Args {

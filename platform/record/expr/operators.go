@@ -40,6 +40,7 @@ func operators() []Function {
 		{Name: "PRESENT", least: 1, most: 1, run: byRow(present), bind: func(b *binding) (sqltype.Type, error) { return b.args[0].Type.Null(), nil }},
 		{Name: "REQUIRED", least: 2, most: 2, run: everyRow(required), bind: func(b *binding) (sqltype.Type, error) { return b.args[0].Type.Or(false), nil }},
 		{Name: SingleRow, least: 2, most: 2, run: everyRow(singleRow), bind: func(b *binding) (sqltype.Type, error) { return b.args[0].Type.Null(), nil }},
+		{Name: CheckedTotal, least: 3, most: 3, run: everyRow(checkedTotal), bind: func(b *binding) (sqltype.Type, error) { return b.args[0].Type, nil }},
 
 		{Name: Rescale, least: 1, most: 1, bind: notByName, run: byRow(rescale)},
 		{Name: CheckedCast, least: 1, most: 1, bind: notByName, prepare: prepareCast},
@@ -142,6 +143,17 @@ func bindComparison(b *binding) (sqltype.Type, error) {
 	x, y := b.args[0].Type, b.args[1].Type
 	if b.coercion.Lossless {
 		alignScales(b.args)
+	}
+	for i, a := range b.args { // as in Flink, a string is converted to the date or time that it is compared with
+		if to := b.args[1-i].Type; a.Type.Kind.Text() && a.Op != OpConstant && to.Kind.Temporal() {
+			if to.Kind != sqltype.Date {
+				to.Precision = microsPrecision
+			}
+			var err error
+			if b.args[i], err = b.coercion.Cast(a, to.Or(a.Type.Nullable)); err != nil {
+				return boolean, err
+			}
+		}
 	}
 	// An exact and an approximate number are compared as DOUBLE.
 	if _, err := b.common(0, 1); err != nil {

@@ -153,7 +153,9 @@ func (p *Program) call(u *unit, lazy bool) error {
 	if f.Name == CurrentWatermark {
 		return p.prepareWatermark(u)
 	}
-	u.run = f.run
+	if u.run = f.run; u.node.Strict && !u.node.IsCast() {
+		u.run = strictKernel(u.node, f.run)
+	}
 	if f.prepare != nil {
 		return f.prepare(u)
 	}

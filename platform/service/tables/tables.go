@@ -13,6 +13,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/raftmeta"
@@ -107,6 +108,9 @@ func (d *drafts) say(format string, args ...any) {
 // read processes all statements. It reports errors in them as a *pipelines.ProblemsError.
 func (d *drafts) read() error {
 	statements, errs := syntax.Parse(d.sql)
+	if err := syntax.CheckQualifiers(d.sql, sqlfile.NamespacesOf(d.view, d.namespace)); err != nil {
+		errs = append(errs, err)
+	}
 	for _, s := range statements {
 		if len(errs) > 0 {
 			break

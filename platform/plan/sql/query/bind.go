@@ -40,6 +40,8 @@ type Options struct {
 	MarksSubqueries bool
 	// PlanVersion is the plan version of the script. Version 1 must keep producing the released plans.
 	PlanVersion planversion.Version
+	// Strict makes overflows and invalid dates row errors.
+	Strict bool
 	// Sharing selects the non-deterministic calls whose subplans are shared.
 	Sharing *Sharing
 	// Meter, if set, is charged for the plan.
@@ -81,7 +83,8 @@ type Binder struct {
 type commonTable struct {
 	name    string
 	query   *syntax.CommonTable
-	visible int // the number of preceding tables that it can use
+	visible int    // the number of preceding tables that it can use
+	outer   *scope // the columns of enclosing queries that it can read
 	// recursion is set instead of query while the table's own query is being bound.
 	recursion *recursion
 }
@@ -144,9 +147,12 @@ func (b *Binder) id(name string) string {
 // optimizes reports whether rules choose the keys and the kinds of joins. In plan version 1 the binder does.
 func (b *Binder) optimizes() bool { return b.Options.PlanVersion.Has(planversion.Optimizer) }
 
+// ReplanHint explains how to obtain the features of the latest plan version.
+const ReplanHint = "upgrade the pipeline to the latest plan version by running weir pipeline apply --replan"
+
 // warnOfVersion1 reports an incorrect result that plan version 1 keeps, because a correction would discard state.
 func (b *Binder) warnOfVersion1(at syntax.Node, what string) {
-	b.Options.Warn(at, "in plan version 1, "+what, "upgrade the pipeline to the latest plan version by running weir pipeline apply --replan")
+	b.Options.Warn(at, "in plan version 1, "+what, ReplanHint)
 }
 
 // rejectUnlessVersion1 rejects a query whose result would be incorrect. Plan version 1 accepts it with a warning.
@@ -167,7 +173,7 @@ func (b *Binder) zone() string {
 // binder returns a binder for expressions over a scope.
 func (b *Binder) binder(s *scope) *scalar.Binder {
 	return &scalar.Binder{
-		Scope: s, Zone: b.zone(), Functions: b.value, PlanVersion: b.Options.PlanVersion, Warn: b.Options.WarnAboutValue, Meter: b.Options.Meter,
+		Scope: s, Zone: b.zone(), Functions: b.value, Strict: b.Options.Strict, PlanVersion: b.Options.PlanVersion, Warn: b.Options.WarnAboutValue, Meter: b.Options.Meter,
 		Ignored: func(e *syntax.Error) { b.rejectUnlessVersion1(e.Span, e.Hint, e.Message) },
 	}
 }

@@ -30,7 +30,7 @@ var fallibleFunctions = []string{"+", "-", "*", "/", "%", "MOD", "CAST", "LIKE",
 // CanFail reports whether evaluating an expression can turn a row into a dead letter. It assumes so for any
 // function that it does not know.
 func CanFail(n *expr.Node) bool {
-	return n.Op == expr.OpCall && (callCanFail(n) || slices.ContainsFunc(n.Operands(), CanFail))
+	return n.Op == expr.OpCall && (n.Strict && n.Name != "TRY_CAST" || callCanFail(n) || slices.ContainsFunc(n.Operands(), CanFail))
 }
 
 func callCanFail(n *expr.Node) bool {

@@ -23,7 +23,7 @@ func (b *Binder) from(t syntax.Table, outer *scope) (*Relation, *scope) {
 		if t.AsOf != nil {
 			fail(t.AsOf, "use this clause only on the right side of a JOIN", "FOR SYSTEM_TIME AS OF is only supported in a temporal or lookup join")
 		}
-		r := b.named(t)
+		r := b.named(t, outer)
 		return b.renamed(t, r, t.As, t.Columns, t.ShortName(), outer)
 	case *syntax.TableQuery:
 		return b.renamed(t, b.query(t.Query, outer), t.As, t.Columns, "", outer)
@@ -94,7 +94,7 @@ func DistinctNames(columns []Column) []Column {
 }
 
 // named resolves a WITH table or a catalog table.
-func (b *Binder) named(t *syntax.TableName) *Relation {
+func (b *Binder) named(t *syntax.TableName, outer *scope) *Relation {
 	name := t.Parts[len(t.Parts)-1]
 	if len(t.Parts) == 1 {
 		for i := len(b.common) - 1; i >= 0; i-- {
@@ -105,7 +105,7 @@ func (b *Binder) named(t *syntax.TableName) *Relation {
 				if c.recursion != nil {
 					return b.previousIteration(name, c.recursion)
 				}
-				return b.commonTable(&c)
+				return b.commonTable(&c, outer)
 			}
 		}
 	}
@@ -120,7 +120,7 @@ func (b *Binder) named(t *syntax.TableName) *Relation {
 			b.BoundViews[v] = true
 		}
 		defer delete(b.within, v)
-		return b.commonTable(&commonTable{query: &syntax.CommonTable{Name: name, Columns: v.Columns, Query: v.Query}})
+		return b.commonTable(&commonTable{query: &syntax.CommonTable{Name: name, Columns: v.Columns, Query: v.Query}}, nil)
 	}
 	table, err := b.Catalog.Table(name.Text)
 	if len(t.Options) > 0 && table != nil && err == nil {
@@ -149,7 +149,7 @@ func (b *Binder) named(t *syntax.TableName) *Relation {
 // expanded, so nested views would otherwise grow exponentially.
 const MaxReads = 1000
 
-func (b *Binder) commonTable(c *commonTable) *Relation {
+func (b *Binder) commonTable(c *commonTable, outer *scope) *Relation {
 	if b.reads++; b.reads > MaxReads {
 		fail(c.query.Name, "store an intermediate result with CREATE MATERIALIZED VIEW", "the query contains more than %d references to views and WITH queries, including nested references", MaxReads)
 	}
@@ -161,7 +161,7 @@ func (b *Binder) commonTable(c *commonTable) *Relation {
 	if c.query.Recursive {
 		b.common = append(slices.Clip(b.common), commonTable{name: c.query.Name.Text, recursion: self})
 	}
-	r := b.shared(b.query(c.query.Query, nil), atReference, c.query.Query.At().From)
+	r := b.shared(b.query(c.query.Query, c.scopeAt(outer)), atReference, c.query.Query.At().From)
 	if c.query.Key != nil && self.previous == nil {
 		fail(c.query.Key, "remove USING KEY", "USING KEY requires that table %s references itself", c.query.Name.Text)
 	}
@@ -169,6 +169,20 @@ func (b *Binder) commonTable(c *commonTable) *Relation {
 		r, _ = b.renamed(c.query.Name, r, nil, c.query.Columns, "", nil)
 	}
 	return r
+}
+
+// scopeAt returns the outer scope of a WITH query for a reference with the given outer scope. An empty scope stands for each
+// subquery between the definition and the reference, whose columns the query cannot see.
+func (c *commonTable) scopeAt(reference *scope) *scope {
+	if c.outer == nil || c.query.Recursive || reference.depth() < c.outer.depth() {
+		return nil
+	}
+	s := &scope{tables: c.outer.tables, outer: c.outer.outer}
+	for range reference.depth() - c.outer.depth() {
+		s = &scope{outer: s}
+	}
+	s.ofCommonTable = true
+	return s
 }
 
 // scan reads a table and then evaluates its computed columns.
@@ -232,6 +246,12 @@ func (b *Binder) tableCall(t *syntax.TableCall, outer *scope) *Relation {
 	}
 	if t.Name.Text == "ML_PREDICT" {
 		return b.predict(t, outer)
+	}
+	if t.Name.Text == "TO_CHANGELOG" {
+		return b.toChangelog(t, outer)
+	}
+	if t.Name.Text == "FROM_CHANGELOG" {
+		return b.fromChangelog(t, outer)
 	}
 	form := windowKinds[t.Name.Text]
 	if form == "" {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -57,7 +58,7 @@ type key struct {
 func (b *Binder) groupBy(s *syntax.Select, in *Relation, names *scope) *groups {
 	g := &groups{b: b, inner: names, in: in, computed: map[string]string{}, known: map[string]*expr.Node{}, queries: map[string]map[string]*expr.Node{}}
 	var plain []int
-	for _, e := range s.Group {
+	for _, e := range b.groupingList(s.Group) {
 		c, ok := e.(*syntax.Call)
 		switch {
 		case ok && c.Operator && isGrouping(c.Name.Text):
@@ -72,6 +73,25 @@ func (b *Binder) groupBy(s *syntax.Select, in *Relation, names *scope) *groups {
 		g.includeInAllSets(plain)
 	}
 	return g
+}
+
+// groupingList replaces each parenthesized list of grouping expressions by its elements.
+func (b *Binder) groupingList(list []syntax.Expr) (flat []syntax.Expr) {
+	isLiteral := func(e syntax.Expr) bool { _, ok := e.(*syntax.Literal); return ok }
+	for _, e := range list {
+		row, ok := e.(*syntax.Items)
+		if ok && row.Kind == "ROW" && b.Options.PlanVersion.Has(planversion.GroupingKeys) && !slices.ContainsFunc(row.List, isLiteral) {
+			flat = append(flat, b.groupingList(row.List)...)
+		} else {
+			flat = append(flat, e)
+		}
+	}
+	return flat
+}
+
+// isVisible reports whether a column of the ungrouped rows has a value for a group.
+func (g *groups) isVisible(column *expr.Node) bool {
+	return isOuter(column.Name) || slices.ContainsFunc(g.keys, func(k key) bool { return k.text == column.String() })
 }
 
 // key adds an expression of GROUP BY and returns its number.
@@ -120,7 +140,7 @@ func (g *groups) compute(n *expr.Node) string {
 		return id
 	}
 	c := Column{Type: n.Type}
-	if n.Op == expr.OpColumn {
+	if n.Op == expr.OpColumn && !(isOuter(n.Name) && g.b.Options.PlanVersion.Has(planversion.GroupingKeys)) {
 		c.ID = n.Name
 	} else {
 		c.ID = g.b.id("value")
@@ -213,7 +233,8 @@ func (g *groups) before(e syntax.Expr) (*expr.Node, *syntax.Error) {
 	if err != nil {
 		return nil, err
 	}
-	if n.Op == expr.OpColumn && isOuter(n.Name) {
+	ofOuterQuery := n.Op == expr.OpColumn && isOuter(n.Name)
+	if ofOuterQuery && !g.b.Options.PlanVersion.Has(planversion.GroupingKeys) {
 		return n, nil
 	}
 	id := g.identities.Of(n)
@@ -221,6 +242,9 @@ func (g *groups) before(e syntax.Expr) (*expr.Node, *syntax.Error) {
 		if k.id == id {
 			return g.keyNode(k), nil
 		}
+	}
+	if ofOuterQuery {
+		return n, nil
 	}
 	if c, ok := e.(*syntax.Column); ok {
 		fail(c, "add the column to GROUP BY, or use an aggregate function such as MAX", "column %s must appear in GROUP BY or be used in an aggregate function", c.Parts[len(c.Parts)-1].Text)

@@ -59,6 +59,10 @@ func (f *keyFinder) derive(r *Relation) [][]string {
 		}
 	case *Group:
 		return [][]string{op.Keys}
+	case *FromChangelog:
+		if op.UpsertKey != nil {
+			return [][]string{op.UpsertKey}
+		}
 	case *Sessions:
 		if f.all {
 			return sessionKeys(r, op)

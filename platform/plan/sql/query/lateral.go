@@ -3,7 +3,9 @@ package query
 import (
 	"cmp"
 	"slices"
+	"strings"
 
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -75,13 +77,14 @@ func (b *Binder) versions(t *syntax.Join, right *syntax.TableName, l *Relation, 
 	at = must(at, err)
 	now := at.Op == expr.OpCall && at.Name == "PROCTIME" || at.Op == expr.OpColumn && l.Find(at.Name).Now
 	switch {
-	case l.Changes:
-		fail(right.AsOf, "the left input is a changelog; use a regular join instead", "FOR SYSTEM_TIME AS OF requires a time attribute of an append-only input")
+	case l.Changes && !b.Options.PlanVersion.Has(planversion.UpdatingLookups):
+		fail(right.AsOf, "the left input is a changelog; use a regular join instead, or "+ReplanHint, "FOR SYSTEM_TIME AS OF requires a time attribute of an append-only input")
 	case t.Kind != "INNER" && t.Kind != "LEFT":
 		fail(right.AsOf, "use JOIN or LEFT JOIN", "FOR SYSTEM_TIME AS OF is not supported in a %s JOIN", t.Kind)
 	case !now && (at.Op != expr.OpColumn || !l.Find(at.Name).Time):
-		fail(right.AsOf, "use the column that has the WATERMARK, or a PROCTIME() column", "FOR SYSTEM_TIME AS OF requires a time attribute of an append-only input")
+		fail(right.AsOf, "use the column that has the WATERMARK, or a PROCTIME() column", "FOR SYSTEM_TIME AS OF requires a time attribute of the left input")
 	}
+	l = b.settled(l, nil)
 	plain := *right
 	plain.AsOf = nil
 	r, rs := b.from(&plain, outer)
@@ -91,6 +94,12 @@ func (b *Binder) versions(t *syntax.Join, right *syntax.TableName, l *Relation, 
 		}
 		if !r.Bounded && !b.Options.Once {
 			fail(right, "set 'scan.bounded.mode' = 'latest-offset' for the table, or use an event-time attribute instead of PROCTIME()", "a lookup join requires a bounded table, but %s is unbounded", right.Parts[len(right.Parts)-1].Text)
+		}
+		if l.Changes && t.On != nil { // the table stops changing, so a regular join has the same result
+			both := &scope{tables: slices.Concat(ls.tables, rs.tables), outer: outer}
+			out := b.joinedTables(t, strings.ToLower(t.Kind), l, r, Conjuncts(must(b.binder(both).Condition(t.On, "ON"))))
+			both.follow(out)
+			return out, both
 		}
 		return b.timed(t, &Versions{Keep: t.Kind == "LEFT"}, l, r, ls, rs, outer, nil)
 	}
@@ -163,7 +172,10 @@ func (b *Binder) timed(t *syntax.Join, op *Versions, l, r *Relation, ls, rs, out
 	op.Left, op.Keys[0] = b.keyed(l, keys[0])
 	op.Right, op.Keys[1] = b.keyed(r, keys[1])
 	op.Condition = b.all(t, rest)
-	out := &Relation{Bounded: l.Bounded && r.Bounded, Op: op, Columns: slices.Clone(op.Left.Columns)}
+	if l.Changes && op.Condition != nil && !op.Condition.Pure() {
+		fail(t.On, "move the condition to WHERE", "the ON clause of a lookup or temporal join must be deterministic if the left input is a changelog")
+	}
+	out := &Relation{Changes: l.Changes, Bounded: l.Bounded && r.Bounded, Op: op, Columns: slices.Clone(op.Left.Columns)}
 	if b.finalizes(l) {
 		out.Window = op.Left.Window
 	}

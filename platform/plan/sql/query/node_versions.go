@@ -14,7 +14,11 @@ type Versions struct {
 	Condition   *expr.Node
 	// ExtraKeys is set if Keys contains more than the primary key, which only plan version 1 allows.
 	ExtraKeys bool
+	// RowKey lists the columns that distinguish the rows of the left input, if it is a changelog.
+	RowKey []string
 }
+
+func (o *Versions) derive(r *Relation) { r.Changes = o.Left.Changes }
 
 // Inputs implements Op.
 func (o *Versions) Inputs() []*Relation {

@@ -48,7 +48,7 @@ func (b *Binder) predict(t *syntax.TableCall, outer *scope) *Relation {
 	}
 	var settings []syntax.Option
 	if len(args) == 4 {
-		settings = predictSettings(args[3])
+		settings = literalMap(args[3], "the configuration of ML_PREDICT")
 	}
 	op := &Predict{In: in, Column: column.Name, Model: model, Config: must(model.Configure(settings)), Site: t.Name.From + 1}
 	output := model.Output.Name
@@ -59,16 +59,17 @@ func (b *Binder) predict(t *syntax.TableCall, outer *scope) *Relation {
 	return b.sharedCall(&Relation{Columns: columns, Bounded: in.Bounded, Window: in.Window, Op: op})
 }
 
-func predictSettings(a *syntax.TableArgument) (settings []syntax.Option) {
+// literalMap returns the entries of an argument that is a map of string literals.
+func literalMap(a *syntax.TableArgument, what string) (settings []syntax.Option) {
 	const hint = "use MAP['name', 'value', ...]"
 	items, ok := a.Value.(*syntax.Items)
 	if !ok || items.Kind != "MAP" || len(items.List)%2 != 0 {
-		fail(a, hint, "the configuration of ML_PREDICT must be a map")
+		fail(a, hint, "%s must be a map", what)
 	}
 	text := func(e syntax.Expr) string {
 		literal, ok := e.(*syntax.Literal)
 		if !ok || literal.Kind != "TEXT" {
-			fail(e, hint, "the configuration of ML_PREDICT must consist of string literals")
+			fail(e, hint, "%s must consist of string literals", what)
 		}
 		return literal.Text
 	}

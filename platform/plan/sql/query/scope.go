@@ -14,6 +14,16 @@ import (
 type scope struct {
 	tables []visible
 	outer  *scope
+	// ofCommonTable is set for the outer scope of a WITH query.
+	ofCommonTable bool
+}
+
+// depth returns the number of nested scopes, which is 0 for nil.
+func (s *scope) depth() (n int) {
+	for ; s != nil; s = s.outer {
+		n++
+	}
+	return n
 }
 
 // visible is a table under the name that it has in a query.

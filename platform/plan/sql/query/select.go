@@ -16,9 +16,9 @@ func (b *Binder) query(q *syntax.Query, outer *scope) *Relation {
 	defer func() { b.common, b.depth = before, b.depth-1 }()
 	b.common = slices.Clip(b.common)
 	for i := range q.With {
-		b.common = append(b.common, commonTable{name: q.With[i].Name.Text, query: &q.With[i], visible: len(b.common)})
+		b.common = append(b.common, commonTable{name: q.With[i].Name.Text, query: &q.With[i], visible: len(b.common), outer: outer})
 	}
-	defer b.unread(q, len(before))
+	defer b.unread(q, len(before), outer)
 	if s, ok := q.Body.(*syntax.Select); ok {
 		r, order := b.selection(s, outer, q.Order)
 		return b.ordered(q, r, order)
@@ -56,11 +56,11 @@ func position(at *syntax.Literal, n *expr.Node, columns int) int {
 
 // unread binds the unreferenced WITH queries to report their errors. It starts with the last one, which can read the
 // others.
-func (b *Binder) unread(q *syntax.Query, first int) {
+func (b *Binder) unread(q *syntax.Query, first int, outer *scope) {
 	for i := range slices.Backward(q.With) {
 		if !b.read[&q.With[i]] {
 			discard := b.Options.Meter.Scope()
-			b.scratch().commonTable(&commonTable{query: &q.With[i], visible: first + i})
+			b.scratch().commonTable(&commonTable{query: &q.With[i], visible: first + i, outer: outer}, outer)
 			discard()
 		}
 	}

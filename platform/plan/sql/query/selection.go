@@ -26,6 +26,8 @@ type selection struct {
 	// afterOvers are the subqueries that are compared with the result of an OVER function.
 	afterOvers []*mark
 	overCalls  int
+	// aliases are the select items, once the clauses that can reference them are being bound.
+	aliases []item
 }
 
 // item is a column of the result.
@@ -38,7 +40,7 @@ type item struct {
 // selection binds SELECT. order is the ORDER BY of the enclosing query, which can name columns that are not selected.
 func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order) (*Relation, []Sort) {
 	defer func(before *Relation) { b.around = before }(b.around)
-	if b.optimizes() && outer == nil {
+	if b.optimizes() && (outer == nil || outer.ofCommonTable) {
 		s = withTemporalKeysInOn(s)
 	}
 	in, names := b.living(s, outer)
@@ -76,6 +78,7 @@ func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order)
 	if s.Having != nil {
 		having = must(x.binder().Condition(s.Having, "HAVING"))
 	}
+	x.aliases = items
 	var qualify *expr.Node
 	if s.Qualify != nil {
 		qualify = must(x.binder().Condition(s.Qualify, "QUALIFY"))
@@ -131,10 +134,37 @@ func (x *selection) before(sb *scalar.Binder, e syntax.Expr) (*expr.Node, *synta
 	if isQuery(e) {
 		return x.subquery(e, x.guardsOf(sb)), nil
 	}
-	if x.groups != nil {
-		return x.groups.before(e)
+	if n := x.alias(e); n != nil || x.groups == nil {
+		return n, nil
 	}
-	return nil, nil
+	n, err := x.groups.before(e)
+	if err != nil && new(search).contains(e, x.followsGrouping) { // it is not a key, but its parts can be
+		return nil, nil
+	}
+	return n, err
+}
+
+// alias returns the value of the select item that an expression names, or nil. A column of FROM takes precedence.
+func (x *selection) alias(e syntax.Expr) *expr.Node {
+	c, ok := e.(*syntax.Column)
+	if !ok || len(c.Parts) > 1 {
+		return nil
+	}
+	named := func(it item) bool { return it.name == c.Parts[0].Text }
+	at := slices.IndexFunc(x.aliases, named)
+	if at < 0 || slices.ContainsFunc(x.aliases[at+1:], named) {
+		return nil
+	}
+	if n, err := x.names.Column(c.Parts); err == nil && (x.groups == nil || x.groups.isVisible(n)) {
+		return nil
+	}
+	return x.aliases[at].node
+}
+
+// followsGrouping reports whether an expression is a window function or an alias, which ungrouped rows do not have.
+func (x *selection) followsGrouping(e syntax.Expr) bool {
+	c, ok := e.(*syntax.Call)
+	return ok && c.Over != nil || x.alias(e) != nil
 }
 
 // subquery binds a subquery, which is joined after the aggregation.

@@ -48,7 +48,10 @@ func (g *groups) setsOf(c *syntax.Call) (out [][]int) {
 		}
 		set := []int{}
 		for _, e := range list {
-			set = append(set, g.key(e))
+			at := g.key(e)
+			if set = append(set, at); isOuter(g.keys[at].column.ID) {
+				g.b.Options.WarnAboutValue(e, "before plan version 3, a grouping set that omits a column of the outer query returns wrong rows", ReplanHint)
+			}
 		}
 		parts = append(parts, set)
 	}

@@ -24,8 +24,14 @@ func (b *Binder) where(in *Relation, names *scope, e syntax.Expr) *Relation {
 			continue
 		}
 		sb := b.binder(names)
+		operand := func(v syntax.Expr) *expr.Node {
+			if containsQuery(v) {
+				return must(sb.Bind(v))
+			}
+			return must(b.binder(names).Bind(v))
+		}
 		sb.Before = func(e syntax.Expr) (*expr.Node, *syntax.Error) {
-			if m := b.mark(names, e, b.guardsOf(sb), func(v syntax.Expr) *expr.Node { return must(b.binder(names).Bind(v)) }); m != nil {
+			if m := b.mark(names, e, b.guardsOf(sb), operand); m != nil {
 				in = b.marked(in, m)
 				return m.node, nil
 			}
@@ -104,7 +110,7 @@ func (b *Binder) semi(in *Relation, names *scope, e syntax.Expr) (*Relation, boo
 		}
 		return b.joined(e, kind, in, r, outer), true
 	case *syntax.In:
-		if e.Query == nil {
+		if e.Query == nil || containsQuery(e.Value) {
 			return in, false
 		}
 		if e.Not {

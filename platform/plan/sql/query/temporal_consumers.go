@@ -41,6 +41,8 @@ func OrderedTemporalFilters(r *Relation, ordered bool) (filters []*TemporalFilte
 		ordered = slices.ContainsFunc(op.Calls, mayDependOnOrder)
 	case *Rank, *Over: // the order of arrival breaks ties
 		ordered = true
+	case *ToChangelog:
+		ordered = true
 	case *TemporalFilter:
 		if ordered {
 			filters = append(filters, op)

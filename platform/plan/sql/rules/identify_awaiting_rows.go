@@ -12,8 +12,14 @@ import (
 // identifyAwaitingRows sets the RowKey of each calculation that awaits an endpoint over a changelog. Its operator finds the
 // result of a retracted row by the row's content, so rows must remain distinct even if the query does not use their key.
 // The results of other non-deterministic calls are stored by the unique key of their input, so that key must remain too.
+// A lookup or temporal join stores its matches by content as well.
 func identifyAwaitingRows(o *Optimizer, root *query.Relation) *query.Relation {
 	return bottomUp(root, func(r *query.Relation) *query.Relation {
+		if join, ok := r.Op.(*query.Versions); ok && join.Left.Changes {
+			c := *join
+			c.Left, c.RowKey = o.withRowKey(join.Left)
+			return r.With(&c)
+		}
 		op, ok := r.Op.(*query.Calc)
 		if !ok || !op.In.Changes || !o.awaits(r) && !o.remembers(r, op) {
 			return r
@@ -37,7 +43,7 @@ func (o *Optimizer) remembers(r *query.Relation, op *query.Calc) bool {
 	for in := op.In; ; in = in.Op.Inputs()[0] {
 		switch from := in.Op.(type) {
 		case *query.Calc, *query.Shared:
-		case *query.Scan, *query.Group:
+		case *query.Scan, *query.FromChangelog, *query.Group:
 			return true
 		case *query.Rank:
 			return from.Last == 1 && from.Ties == ""
@@ -57,7 +63,7 @@ func (o *Optimizer) withRowKey(r *query.Relation) (*query.Relation, []string) {
 		return r, keys[0]
 	}
 	switch op := r.Op.(type) {
-	case *query.Scan: // without a primary key, a retraction can differ from its row in other columns, such as metadata
+	case *query.Scan, *query.FromChangelog: // without a primary key, a retraction can differ from its row in other columns, such as metadata
 		return r, nil
 	case *query.Calc:
 		return o.calcWithRowKey(r, *op)

@@ -164,6 +164,14 @@ func (p pruner) pruneOperation(r *query.Relation, w wanted) *query.Relation {
 		n := *op
 		n.In = p.trimmed(op.In, w.copy().add(op.Times))
 		out.Columns, out.Op = n.In.Columns, &n
+	case *query.ToChangelog: // an update of any column is a change
+		out.Op = &query.ToChangelog{In: p.trimmed(op.In, wanted{}.add(query.IDs(r.Columns)...))}
+	case *query.FromChangelog:
+		n := *op
+		if out.Columns = w.copy().add(op.UpsertKey...).of(r.Columns); len(out.Columns) == 0 {
+			out.Columns = r.Columns[:1]
+		}
+		n.In, out.Op = p.trimmed(op.In, wanted{}.add(query.IDs(out.Columns)...).add(op.Spec.Column)), &n
 	case *query.Shared:
 		n := *op
 		n.In = p.trimmed(op.In, wanted{}.add(op.Use(w)...))
@@ -187,9 +195,14 @@ func (p pruner) pruneOperation(r *query.Relation, w wanted) *query.Relation {
 	case *query.Versions:
 		n := *op
 		both := w.copy().read(op.Condition)
-		n.Left = p.trimmed(op.Left, both.copy().add(op.Keys[0]...).add(op.Times[0]))
+		n.Left = p.trimmed(op.Left, both.copy().add(op.Keys[0]...).add(op.Times[0]).add(op.RowKey...))
 		n.Right = p.trimmed(op.Right, both.copy().add(op.Keys[1]...).add(op.Times[1]))
 		out.Columns = slices.DeleteFunc(slices.Clone(r.Columns), func(c query.Column) bool { return n.Left.Find(c.ID) == nil && n.Right.Find(c.ID) == nil })
+		for _, c := range n.Left.Columns {
+			if c.Name = ""; slices.Contains(op.RowKey, c.ID) && r.Find(c.ID) == nil {
+				out.Columns = append(out.Columns, c)
+			}
+		}
 		out.Op = &n
 	case *query.Unnest:
 		n := *op

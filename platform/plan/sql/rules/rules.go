@@ -63,6 +63,7 @@ var version2 = slices.Concat(clauseRules, []Rule{
 	{"transitive-filters", transitiveFilters},
 	{"push-temporal-filters", pushTemporalFilters},
 	{"limit-ranked-rows", limitRankedRows},
+	{"limit-predictions", limitPredictions},
 	{"remove-empty-inputs", removeEmptyInputs},
 	{"order-joins-by-size", orderJoinsBySize},
 	{"null-aware-anti-joins", nullAwareAntiJoins},

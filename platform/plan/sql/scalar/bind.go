@@ -40,6 +40,8 @@ type Binder struct {
 	Ignored func(*syntax.Error)
 	// Lossless avoids implicit casts that change a value. Plan version 2 implies it.
 	Lossless bool
+	// Strict makes overflows and invalid dates row errors.
+	Strict bool
 	// Warn, if set, receives warnings about implicit casts.
 	Warn func(at syntax.Node, message, hint string)
 	// Meter, if set, is charged for the expressions.
@@ -74,7 +76,11 @@ func (b *Binder) bind(e syntax.Expr) (*expr.Node, *syntax.Error) {
 		}
 	}
 	if b.Before != nil {
-		if n, err := b.Before(e); n != nil || err != nil {
+		n, err := b.Before(e)
+		if c, ok := e.(*syntax.Call); ok && n != nil && b.Strict {
+			return b.strictTotal(c, n)
+		}
+		if n != nil || err != nil {
 			return n, err
 		}
 	}
@@ -244,7 +250,24 @@ func (b *Binder) part(e *syntax.Field) (*expr.Node, *syntax.Error) {
 	if err != nil {
 		return nil, err
 	}
+	if of.Type.Kind == sqltype.Row {
+		return b.indexedField(e, of, index)
+	}
 	return folded(b.made(e, "ITEM", of, index))
+}
+
+// indexedField binds row['name'] and row[position].
+func (b *Binder) indexedField(e *syntax.Field, row, index *expr.Node) (*expr.Node, *syntax.Error) {
+	name, fields := syntax.Name{Span: e.Index.At()}, row.Type.Fields
+	switch isConstant := index.Op == expr.OpConstant && !index.IsNull(); {
+	case isConstant && index.Type.Kind.Text():
+		name.Text = index.Value.Text
+	case isConstant && index.Type.Kind.Integer() && index.Value.Int >= 1 && index.Value.Int <= int64(len(fields)):
+		name.Text = fields[index.Value.Int-1].Name
+	default:
+		return nil, refuse(e.Index, "", "the subscript of a ROW must be a constant field name, or a position from 1 to %d", len(fields))
+	}
+	return b.Fields(row, []syntax.Name{name})
 }
 
 // Fields accesses the nested fields of a row by name.

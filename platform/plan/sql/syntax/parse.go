@@ -44,12 +44,15 @@ func ParseMetered(s string, meter *budget.Meter) ([]Statement, []*Error) {
 	}
 	p := &parser{source: s, tokens: lex(s, Flink)}
 	meter.Hold(len(p.tokens), tokenBytes)
-	var out []Statement
-	var errs []*Error
+	return p.script()
+}
+
+func (p *parser) script() (out []Statement, errs []*Error) {
 	for p.here().kind != atEnd {
 		if p.eat(";") {
 			continue
 		}
+		p.qualifiers.startStatement()
 		statement, err := p.one(p.statement)
 		if err != nil {
 			errs = append(errs, err)
@@ -96,6 +99,7 @@ type parser struct {
 	aggregates map[string]*CreateFunction
 	databases  databases
 	catalogs   map[string]*Catalog
+	qualifiers *qualifierCheck // nil outside CheckQualifiers
 }
 
 // one parses a statement. It recovers the *Error with which productions panic.

@@ -97,13 +97,18 @@ func (p *parser) useDatabase(from Span) Statement {
 	return &Database{sentence: sentence{from.to(p.last())}, Action: "USE", Name: name}
 }
 
-// tablePath reads the name of a table or a view. In a script that creates no database, qualifiers are ignored.
-func (p *parser) tablePath(what string) []Name {
+// tablePath reads the name of a table or a view. In a script that creates no database, qualifiers select nothing; see
+// CheckQualifiers.
+func (p *parser) tablePath(what string) []Name { return p.targetPath(what, referenced) }
+
+// targetPath is tablePath for any use of the table.
+func (p *parser) targetPath(what string, use tableUse) []Name {
 	path := p.path(what)
 	if c := p.catalogs[path[0].Text]; c != nil && len(path) > 1 {
 		return c.catalogPath(path)
 	}
 	if p.databases.declared == nil {
+		p.qualifiers.add(path, use)
 		return path
 	}
 	database := p.currentDatabase()

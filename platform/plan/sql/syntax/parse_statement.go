@@ -112,7 +112,7 @@ func (p *parser) other(from Span) Statement {
 }
 
 func (p *parser) insert(from Span) Statement {
-	s := &Insert{Into: p.tablePath("a table")}
+	s := &Insert{Into: p.targetPath("a table", written)}
 	s.Options = p.hint()
 	if p.eat("PARTITION") {
 		p.expect("(")
@@ -173,11 +173,13 @@ func (p *parser) create(from Span) Statement {
 	switch {
 	case p.eat("VIEW"):
 		v := &CreateView{Temporary: temporary, Materialized: materialized, Replace: replace, IfMissing: p.eat("IF", "NOT", "EXISTS")}
-		v.Name = p.tablePath("a view")
+		v.Name = p.targetPath("a view", created)
 		if p.is("(") {
 			v.Columns = p.names("a column")
 		}
-		v.Comment = p.comment()
+		if v.Comment = p.comment(); materialized && p.eat("WITH") {
+			v.Options = p.options()
+		}
 		p.expect("AS")
 		begin := p.here().From
 		v.Query = p.query()
@@ -185,7 +187,7 @@ func (p *parser) create(from Span) Statement {
 		return v
 	case p.eat("TABLE"):
 		t := &CreateTable{Temporary: temporary, Replace: replace, IfMissing: p.eat("IF", "NOT", "EXISTS")}
-		t.Name = p.tablePath("a table")
+		t.Name = p.targetPath("a table", created)
 		if !p.is("LIKE") && !p.is("WITH") && !p.is("AS") && !p.is("COMMENT") {
 			p.expect("(")
 			for {

@@ -66,6 +66,7 @@ type (
 		Replace      bool
 		Columns      []Name
 		Comment      string
+		Options      []Option // of a materialized view
 		Query        *Query
 		Text         string // the query as it was written
 	}

@@ -51,7 +51,15 @@ func (v *CreateView) String() string {
 	if v.Materialized {
 		kind = "MATERIALIZED VIEW"
 	}
-	return fmt.Sprintf("CREATE %s %s%s%s AS\n%s", kind, quotedName(v.Name[len(v.Name)-1]), columns, commented(v.Comment), v.Text)
+	var options []string
+	for _, o := range v.Options {
+		options = append(options, quotedText(o.Key)+" = "+quotedText(o.Value))
+	}
+	clauses := commented(v.Comment)
+	if len(options) > 0 {
+		clauses += " WITH (" + strings.Join(options, ", ") + ")"
+	}
+	return fmt.Sprintf("CREATE %s %s%s%s AS\n%s", kind, quotedName(v.Name[len(v.Name)-1]), columns, clauses, v.Text)
 }
 
 func quotedName(n Name) string { return "`" + strings.ReplaceAll(n.Text, "`", "``") + "`" }

@@ -136,6 +136,8 @@ func (p *Printer) Query(r *Relation) string {
 	case Predict:
 		return fmt.Sprintf("%s, prediction AS c%d FROM ML_PREDICT(TABLE %s, MODEL `%s`, DESCRIPTOR(c%d))",
 			"SELECT "+list(r.Inputs[0].Types, func(i int, _ Type) string { return columnName(i) }), len(r.Types)-1, p.view(r.Inputs[0]), r.Kind, r.Keys[0])
+	case RoundTrip:
+		return "SELECT * FROM FROM_CHANGELOG(TABLE (SELECT * FROM TO_CHANGELOG(input => TABLE " + p.view(r.Inputs[0]) + ")))"
 	case Handoff:
 		if p.HandoffName == nil {
 			return p.Query(r.Inputs[0])

@@ -7,26 +7,27 @@ type Op string
 
 // The operations, with the columns that they return.
 const (
-	Scan      Op = "scan"      // the columns of Table
-	Values    Op = "values"    // Rows
-	Filter    Op = "filter"    // the input
-	Project   Op = "project"   // Exprs
-	Aggregate Op = "aggregate" // Keys, then Calls. Kind is empty, ROLLUP or CUBE
-	Join      Op = "join"      // both inputs. Kind is INNER, LEFT, RIGHT or FULL
-	Exists    Op = "exists"    // the first input. Kind is EXISTS or NOT EXISTS, or IN or NOT IN of the columns in Keys
-	Subquery  Op = "subquery"  // the first input, and Calls[0] over the matching rows of the second
-	AsOf      Op = "as of"     // the input and Table, at the time in column Time, or at processing time if Time is -1
-	Set       Op = "set"       // Kind is UNION, INTERSECT or EXCEPT, optionally with ALL
-	Unnest    Op = "unnest"    // the input, and an element of column Keys[0]. Kind is INNER or LEFT
-	TopN      Op = "top-n"     // the input, and the rank if there is one more type. Kind is the ranking function
-	Sort      Op = "sort"      // the input, and only Limit rows unless that is 0
-	Over      Op = "over"      // the input, then Calls. Kind is ROWS or RANGE
-	Window    Op = "window"    // the input, window_start, window_end and window_time. Kind is the window function
-	Match     Op = "match"     // Keys, then three measures for each of Pattern. Kind is the AFTER MATCH strategy
-	Recursive Op = "recursive" // the input, which is one integer, and its repeated halves
-	Predict   Op = "predict"   // the input, and a model's prediction for column Keys[0]. Kind is the name of the model
-	OnTime    Op = "on time"   // the rows of a Scan that are not late. Kind is WHERE, or empty if the next operator drops the others
-	Handoff   Op = "handoff"   // the input, after it has passed from one pipeline to another. Kind is topic or view
+	Scan      Op = "scan"       // the columns of Table
+	Values    Op = "values"     // Rows
+	Filter    Op = "filter"     // the input
+	Project   Op = "project"    // Exprs
+	Aggregate Op = "aggregate"  // Keys, then Calls. Kind is empty, ROLLUP or CUBE
+	Join      Op = "join"       // both inputs. Kind is INNER, LEFT, RIGHT or FULL
+	Exists    Op = "exists"     // the first input. Kind is EXISTS or NOT EXISTS, or IN or NOT IN of the columns in Keys
+	Subquery  Op = "subquery"   // the first input, and Calls[0] over the matching rows of the second
+	AsOf      Op = "as of"      // the input and Table, at the time in column Time, or at processing time if Time is -1
+	Set       Op = "set"        // Kind is UNION, INTERSECT or EXCEPT, optionally with ALL
+	Unnest    Op = "unnest"     // the input, and an element of column Keys[0]. Kind is INNER or LEFT
+	TopN      Op = "top-n"      // the input, and the rank if there is one more type. Kind is the ranking function
+	Sort      Op = "sort"       // the input, and only Limit rows unless that is 0
+	Over      Op = "over"       // the input, then Calls. Kind is ROWS or RANGE
+	Window    Op = "window"     // the input, window_start, window_end and window_time. Kind is the window function
+	Match     Op = "match"      // Keys, then three measures for each of Pattern. Kind is the AFTER MATCH strategy
+	Recursive Op = "recursive"  // the input, which is one integer, and its repeated halves
+	Predict   Op = "predict"    // the input, and a model's prediction for column Keys[0]. Kind is the name of the model
+	OnTime    Op = "on time"    // the rows of a Scan that are not late. Kind is WHERE, or empty if the next operator drops the others
+	RoundTrip Op = "round trip" // the input, after TO_CHANGELOG and FROM_CHANGELOG
+	Handoff   Op = "handoff"    // the input, after it has passed from one pipeline to another. Kind is topic or view
 )
 
 // Relation is a node of a query. Each operation uses only some of the fields.

@@ -69,7 +69,7 @@ func (g *generator) temporalFilter(depth int) stream {
 	if keys := g.groupKeys(s); g.oneIn(8) && len(keys) > 0 {
 		return grouped(s, keys, model.Call{Function: "COUNT", Column: -1, Filter: where})
 	}
-	s.transient = ceases
+	s.transient = ceases || s.transient && g.c.Options.PlanVersion != 2
 	return s.then(model.Relation{Op: model.Filter, Where: where})
 }
 
@@ -124,10 +124,12 @@ func readsClock(r *model.Relation) bool { return len(conditions(r)) > 0 }
 // ReadsClock reports whether the result of a query can change as time passes.
 func (q Query) ReadsClock() bool { return q.Relation.Contains(readsClock) }
 
-// KeepsRows reports whether no condition on the current time removes rows, so that nothing exempts the result from the TTL.
+// KeepsRows reports whether no condition on the current time and no updating table removes rows, so that nothing exempts the
+// result from the TTL.
 func (q Query) KeepsRows() bool {
 	return !q.Relation.Contains(func(r *model.Relation) bool {
-		return readsClock(r) && (r.Op != model.Filter || r.Where.Op != "<=" || r.Where.Args[1].Op != model.OpNow)
+		isUpdating := r.Op == model.RoundTrip || r.Op == model.Scan && (r.Table == UpdatingTable || r.Table == versionedTable)
+		return isUpdating || readsClock(r) && (r.Op != model.Filter || r.Where.Op != "<=" || r.Where.Args[1].Op != model.OpNow)
 	})
 }
 

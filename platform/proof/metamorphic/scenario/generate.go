@@ -55,7 +55,7 @@ type stream struct {
 	window   []int // window_start and window_end, or nil
 	ordered  bool  // the order of arrival is defined
 	expires  bool  // a state TTL can change the result
-	// transient is set if a temporal filter retracts every row eventually, which exempts later operators from the TTL.
+	// transient is set if a temporal filter or an updating table bounds the rows, which exempts later operators from the TTL.
 	transient bool
 }
 
@@ -96,7 +96,7 @@ func (g *generator) root() stream {
 		return g.measured(g.recursive(s))
 	case g.c.Options.Mode == AdHoc && g.oneIn(3):
 		return g.measured(g.sort(s, 0))
-	case g.hasUDFs && !s.updating && g.oneIn(8):
+	case g.hasUDFs && !s.updating && g.oneIn(3):
 		return g.measured(g.predict(s, model.StrictModel))
 	case g.hasUDFs && g.oneIn(6):
 		return g.measured(g.strictAggregate(s))
@@ -145,6 +145,7 @@ func (g *generator) operations() []func(depth int) stream {
 	}
 	add(1, true, g.windowAggregate, g.windowAggregate, g.windowTopN, g.windowJoin, g.intervalJoin, g.timeOver, g.deduplicate, g.temporalJoin, g.lookupJoin, g.singleValue, g.windowOver)
 	add(1, g.target != Reference, g.match)
+	add(1, g.target == Worker && o.PlanVersion != 2, g.roundTrip)
 	add(3, g.target == Server, g.handoff)
 	add(4, g.hasUDFs, g.userFunction, g.userFunction, g.nonDeterministic)
 	add(8, g.hasLateRows, g.lateRows)
@@ -235,7 +236,7 @@ func (g *generator) scan(table int) stream {
 		s.time, s.ordered = model.EventTime, t.Partitions == 1 && g.c.Options.Mode == Streaming && g.target == Worker
 	case model.Static:
 	default:
-		s.updating = true
+		s.updating, s.transient = true, g.c.Options.PlanVersion != 2
 	}
 	return s
 }

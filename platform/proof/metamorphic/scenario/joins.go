@@ -189,17 +189,25 @@ func (g *generator) windowJoin(depth int) stream {
 	return out
 }
 
+// versionedTable is the right input of temporal joins.
+const versionedTable = 3
+
 func (g *generator) temporalJoin(depth int) stream {
 	s := g.stream(depth, isTimed)
-	const versioned = 3
-	if !s.Types[s.time].Equal(g.c.Tables[versioned].Types[model.EventTime]) {
+	if !s.Types[s.time].Equal(g.c.Tables[versionedTable].Types[model.EventTime]) {
 		return stream{}
 	}
-	return g.asOf(s, versioned, s.time)
+	time := s.time
+	if keys := g.groupKeys(s); g.c.Options.PlanVersion != 2 && g.oneIn(3) && s.hasUniqueTimes(keys) { // a changelog with a time attribute
+		s.key = append([]int{}, keys...)
+		latest := model.Relation{Op: model.TopN, Kind: "ROW_NUMBER", Keys: keys, Order: []model.SortKey{{Column: time, Descending: true}}, Limit: 1}
+		s = g.measured(s.then(latest).retracting())
+	}
+	return g.asOf(s, versionedTable, time)
 }
 
 func (g *generator) lookupJoin(depth int) stream {
-	return g.asOf(g.stream(depth, func(s stream) bool { return !s.updating }), len(g.c.Tables)-1, -1)
+	return g.asOf(g.stream(depth, func(s stream) bool { return !s.updating || g.c.Options.PlanVersion != 2 }), len(g.c.Tables)-1, -1)
 }
 
 func (g *generator) asOf(s stream, table, time int) stream {
@@ -212,6 +220,8 @@ func (g *generator) asOf(s stream, table, time int) stream {
 	if g.oneIn(3) {
 		where = and(where, g.predicate(p.stream, 1))
 	}
-	s.ordered = false
+	if s.ordered = false; s.updating {
+		s = s.retracting()
+	}
 	return s.then(model.Relation{Op: model.AsOf, Kind: pick(g, "INNER", "LEFT"), Table: table, Time: time, Where: g.failingCondition(p, where)}, p.right.Types...)
 }

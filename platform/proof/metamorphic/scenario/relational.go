@@ -226,3 +226,8 @@ func (g *generator) handoff(depth int) stream {
 	}
 	return s.then(model.Relation{Op: model.Handoff, Kind: pick(g, "topic", "view")}).retracting()
 }
+
+// roundTrip converts a stream to rows with operation codes, and back.
+func (g *generator) roundTrip(depth int) stream {
+	return g.stream(depth, nil).then(model.Relation{Op: model.RoundTrip}).retracting()
+}

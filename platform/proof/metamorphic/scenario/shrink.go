@@ -104,7 +104,7 @@ func simplifyQuery(q *Query, add func(func())) {
 		}
 	}
 	root.Walk(func(r *model.Relation) {
-		if r.Op == model.Filter || r.Op == model.Exists || r.Op == model.Set || r.Op == model.Handoff {
+		if r.Op == model.Filter || r.Op == model.Exists || r.Op == model.Set || r.Op == model.Handoff || r.Op == model.RoundTrip {
 			add(func() { *r = *r.Inputs[0] })
 		}
 		if r.Op != model.AsOf {

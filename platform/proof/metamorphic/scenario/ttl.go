@@ -51,7 +51,8 @@ func (g *generator) mixedLifetimes(depth int) stream {
 	return g.setOperation("UNION ALL", g.measured(left), g.stream(depth, func(s stream) bool { return s.updating }))
 }
 
-// approximate returns an aggregation of an updating table, whose rows outlive the state that they have contributed to.
+// approximate returns an aggregation of an updating table. It is approximate if the table's rows outlive state that they
+// have contributed to: in plan version 2, or after a join with an append-only stream.
 func (g *generator) approximate() Query {
 	s := g.measured(g.scan(UpdatingTable))
 	if g.oneIn(2) {
@@ -59,7 +60,7 @@ func (g *generator) approximate() Query {
 		s = p.joined(g.joinKind(), model.Apply("=", boolean, p.column(model.Group), p.rightColumn(model.Group)))
 	}
 	s = grouped(s, []int{model.Group}, model.Call{Function: "SUM", Column: model.ID}, model.Call{Function: "COUNT", Column: -1})
-	return Query{Output: ChangelogSink, Relation: s.Relation, Approximate: true}
+	return Query{Output: ChangelogSink, Relation: s.Relation, Approximate: s.expires}
 }
 
 // enrich joins a stream with a table whose rows are exempt from the TTL.

@@ -39,6 +39,9 @@ func (s *Service) complete(ctx context.Context, namespace string, text []byte) (
 	}
 	if in.withTables = in.typed; frontend.IsSQL(in.typed) {
 		in.withTables = frontend.WithDefinitions(in.typed, tablesOf(known.state, known.namespace))
+		if problems := frontend.QualifierProblems(in.withTables, known.state, known.namespace); problems != nil {
+			return in, &pipelines.ProblemsError{Pipeline: frontend.ScriptName(text), Problems: frontend.AttributeProblems(in.typed, in.withTables, problems)}
+		}
 	}
 	inferred, err := s.Infer(ctx, known.namespace, in.withTables)
 	in.attributeProblems(err)

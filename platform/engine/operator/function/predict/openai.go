@@ -67,7 +67,7 @@ func (c *Config) prediction(r endpoint.Response) ([]byte, error) {
 		err = statusError(r)
 	default:
 		var value []byte
-		if value, err = decodeResponse(c.Task, r.Body); err == nil {
+		if value, err = decodeResponse(c.Task, r.Body, c.RejectTruncated); err == nil {
 			err = cmp.Or(c.checkDimension(value), checkUnaltered(r, value))
 		}
 		if err == nil {
@@ -110,7 +110,7 @@ var normalFinishReasons = append([]string{"", "stop", "stop_sequence", "end_turn
 
 var truncatedFinishReasons = []string{"length", "max_tokens", "model_length"}
 
-func decodeResponse(task Task, body []byte) ([]byte, error) {
+func decodeResponse(task Task, body []byte, rejectTruncated bool) ([]byte, error) {
 	var r struct {
 		Choices []struct {
 			Message struct {
@@ -139,6 +139,8 @@ func decodeResponse(task Task, body []byte) ([]byte, error) {
 			return nil, fmt.Errorf("the completion did not finish normally: its finish_reason is %.*q", maxQuotedBytes, c.FinishReason)
 		case slices.Contains(truncatedFinishReasons, strings.ToLower(c.FinishReason)) && (c.Message.Content == nil || *c.Message.Content == ""):
 			return nil, errors.New("the model reached its token limit before it produced any output, for example while reasoning")
+		case rejectTruncated && slices.Contains(truncatedFinishReasons, strings.ToLower(c.FinishReason)):
+			return nil, errors.New("the completion is truncated, because the model reached its token limit; raise 'max-tokens', or set 'allow-truncation' = 'true'")
 		case c.Message.Content != nil:
 			return []byte(*c.Message.Content), nil
 		}

@@ -16,9 +16,18 @@ func TestOnlyFinishedCompletionsArePredictions(t *testing.T) {
 		`"message":{"content":""},"finish_reason":"length"`:                                "before it produced any output",
 		`"message":{"content":5}`:                                                          "invalid response",
 	} {
-		got, err := decodeResponse(Completion, []byte(`{"choices":[{`+choice+`}]}`))
+		got, err := decodeResponse(Completion, []byte(`{"choices":[{`+choice+`}]}`), false)
 		if err == nil && string(got) != want || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %q, %v; want %s", choice, got, err, want)
+		}
+	}
+}
+
+func TestATruncatedCompletionCanBeAnError(t *testing.T) {
+	for reason, fails := range map[string]bool{"length": true, "MAX_TOKENS": true, "stop": false} {
+		_, err := decodeResponse(Completion, []byte(`{"choices":[{"message":{"content":"cut"},"finish_reason":"`+reason+`"}]}`), true)
+		if (err != nil) != fails {
+			t.Errorf("%s: got the error %v", reason, err)
 		}
 	}
 }

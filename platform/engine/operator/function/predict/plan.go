@@ -31,6 +31,8 @@ type Config struct {
 	Column       string `json:"column" lineage:"column"`
 	As           string `json:"as" lineage:"result"`
 	SystemPrompt string `json:"system_prompt,omitempty" lineage:"code"`
+	// RejectTruncated makes a completion that reaches its token limit a row error.
+	RejectTruncated bool `json:"reject_truncated,omitempty" lineage:"tuning"`
 	// Parameters are the fields of each request's body, apart from the input.
 	Parameters map[string]json.RawMessage `json:"model_parameters" lineage:"code"`
 	// Endpoint is stored as "options", because lineage ignores that field: a new key or limit keeps the state.

@@ -156,8 +156,8 @@ func TestAnEmbeddingMustHaveTheRequestedDimension(t *testing.T) {
 func FuzzDecodeResponse(f *testing.F) {
 	f.Add([]byte(`{"choices":[{"message":{"content":"a"}}],"data":[{"embedding":[0.5,1e3]}]}`))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		_, _ = decodeResponse(Completion, body)
-		if value, err := decodeResponse(Embedding, body); err == nil && (len(value) == 0 || len(value)%4 != 0) {
+		_, _ = decodeResponse(Completion, body, true)
+		if value, err := decodeResponse(Embedding, body, false); err == nil && (len(value) == 0 || len(value)%4 != 0) {
 			t.Fatalf("an embedding of %d bytes", len(value))
 		}
 	})

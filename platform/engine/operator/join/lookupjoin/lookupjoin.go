@@ -1,5 +1,5 @@
 // Package lookupjoin is the native operator that enriches rows with lookups in an external system
-// at processing time. Its output is append-only.
+// at processing time. Its output is append-only unless its input is a changelog.
 package lookupjoin
 
 import (
@@ -10,12 +10,14 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/join/matchstack"
 	"github.com/weirstream/weir/platform/engine/operator/support/answerlog"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/packed"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // Kind identifies the operator in job graphs.
@@ -36,6 +38,9 @@ type Config struct {
 	// The cache holds up to CacheRows results, each for CacheMs. Zero disables caching.
 	CacheRows int64 `json:"cache_rows,omitempty" lineage:"tuning"`
 	CacheMs   int64 `json:"cache_ms,omitempty" lineage:"tuning"`
+	// Changes is set if the input is a changelog. The operator is then keyed, and stores the answer of each row for TTLMs.
+	Changes bool  `json:"changes,omitempty"`
+	TTLMs   int64 `json:"ttl_ms,omitempty" lineage:"tuning"`
 }
 
 // output returns the schema of the requested columns, and the output: the input columns followed by the renamed requested ones.
@@ -59,14 +64,14 @@ func (c *Config) output(rows *schema.Schema) (wanted, out *schema.Schema, err er
 }
 
 // Plan validates a configuration against the input and infers the output: the columns of both.
-func Plan(c Config, in []native.Input, _ []string) (native.Plan, error) {
-	if len(in) != 1 || len(c.Key) == 0 || len(c.Key) != len(c.RightKey) || in[0].Changelog {
-		return native.Plan{}, native.Refuse("", "a lookup join requires an equality condition and an append-only input")
+func Plan(c Config, in []native.Input, key []string) (native.Plan, error) {
+	if len(in) != 1 || len(c.Key) == 0 || len(c.Key) != len(c.RightKey) || in[0].Changelog && !c.Changes || c.Changes && len(key) == 0 {
+		return native.Plan{}, native.Refuse("", "a lookup join requires an equality condition, and a key if its input is a changelog")
 	}
 	if _, err := batch.NewKeyer(in[0].Schema, c.Key); err != nil {
 		return native.Plan{}, native.Refuse("", "%v", err)
 	}
-	_, out, err := c.output(in[0].Schema)
+	wanted, out, err := c.output(in[0].Schema)
 	if err != nil {
 		return native.Plan{}, native.Refuse("", "%v", err)
 	}
@@ -75,7 +80,11 @@ func Plan(c Config, in []native.Input, _ []string) (native.Plan, error) {
 			return native.Plan{}, native.Refuse("", "%v", err)
 		}
 	}
-	return native.Plan{Config: c, Output: out}, nil
+	p := native.Plan{Config: c, Output: out}
+	if c.Changes {
+		p.Key, p.State = [][]string{key}, []jobgraph.State{matchstack.State(in[0].Schema, wanted, c.TTLMs)}
+	}
+	return p, nil
 }
 
 // Deps holds the operator's dependencies.
@@ -105,6 +114,7 @@ type Operator struct {
 	pair      *batch.Builder // a row with an answer, for the condition
 	condition *expr.Program
 	holds     int
+	stored    *storedAnswers // nil for append-only input
 
 	answers  []*answer // of the rows of a batch
 	asked    []*answer // of the keys of a request
@@ -136,6 +146,11 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return err
 	}
 	o.keys, o.format, o.out, o.pair = batch.NewBuilder(keys), packed.New(wanted), batch.NewBuilder(out), batch.NewBuilder(out)
+	if o.config.Changes {
+		if o.stored, err = newStoredAnswers(ctx); err != nil {
+			return err
+		}
+	}
 	o.cache = newCache(o.config.CacheRows, o.config.CacheMs*1000)
 	if o.config.Condition != nil {
 		o.condition = expr.NewProgram(out)
@@ -160,7 +175,9 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 	if err := o.answer(b); err != nil {
 		return err
 	}
-	o.record()
+	if o.record(); o.stored != nil {
+		return o.joinChanges(b)
+	}
 	for i, a := range o.answers {
 		if err := o.join(b, b.Row(i), a); err != nil {
 			return err
@@ -169,7 +186,8 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 	return operator.Flush(o.Output, o.out)
 }
 
-// answer finds the lookup result for each row. The result is nil for a key that contains NULL, which matches nothing.
+// answer finds the lookup result for each row. The result is nil for a key that contains NULL, which matches nothing,
+// and for a retraction.
 func (o *Operator) answer(b *batch.Batch) error {
 	now := o.ctx.Clock()
 	o.answers, o.asked = o.answers[:0], o.asked[:0]
@@ -181,7 +199,7 @@ func (o *Operator) answer(b *batch.Batch) error {
 		for c := range columns {
 			null = null || columns[c].Null(row)
 		}
-		if null {
+		if null || batch.TakesBack(b.Kind(row)) {
 			o.answers = append(o.answers, nil)
 			continue
 		}
@@ -264,7 +282,11 @@ func (o *Operator) append(to *batch.Builder, b *batch.Batch, row int, held []byt
 	} else if err := o.format.Read(held, to.Rows, n); err != nil {
 		return fmt.Errorf("cannot read a lookup result: %w", err)
 	}
-	to.EndRow(b.Time(row))
+	if o.stored != nil {
+		to.EndChange(b.Time(row), matchstack.OutputKind(b.Kind(row)))
+	} else {
+		to.EndRow(b.Time(row))
+	}
 	if to == o.out && to.Full() {
 		return operator.Flush(o.Output, to)
 	}

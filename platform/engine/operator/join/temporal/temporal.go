@@ -1,6 +1,6 @@
 // Package temporal is the native operator that joins each row with the version of a table at the
 // row's event time. It buffers a row until both watermarks have passed its time, so results are
-// final.
+// final unless the left input retracts its row.
 package temporal
 
 import (
@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/join/matchstack"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -38,6 +39,9 @@ type Config struct {
 	Keep     bool           `json:"keep,omitempty"`         // keep rows without a valid version, padded with NULL
 	// Condition refers to the left columns followed by the right columns. It can be nil.
 	Condition *expr.Node `json:"condition,omitempty"`
+	// Changes is set if the left input is a changelog. The match of each row is then stored for TTLMs; see changelog.go.
+	Changes bool  `json:"changes,omitempty"`
+	TTLMs   int64 `json:"ttl_ms,omitempty" lineage:"tuning"`
 }
 
 // The state IDs. Left rows are keyed by their time and a sequence number. Versions of the right input are keyed by
@@ -46,11 +50,13 @@ const (
 	rows state.ID = iota
 	versions
 	next
+	matches // this state and the next exist only with Config.Changes
+	history
 )
 
 // Plan validates a configuration against the inputs and infers the output: the columns of both.
 func Plan(c Config, in []native.Input, key []string) (native.Plan, error) {
-	if len(in) != inputs || len(key) == 0 || len(key) != len(c.RightKey) || in[left].Changelog {
+	if len(in) != inputs || len(key) == 0 || len(key) != len(c.RightKey) || in[left].Changelog && !c.Changes {
 		return native.Plan{}, native.Refuse("", "a temporal join requires equality keys and an append-only left input")
 	}
 	out, err := native.JoinSchema(in[left].Schema, in[right].Schema, c.Keep)
@@ -62,16 +68,22 @@ func Plan(c Config, in []native.Input, key []string) (native.Plan, error) {
 			return native.Plan{}, native.Refuse("", "%v", err)
 		}
 	}
-	return native.Plan{Config: c, Output: out, Key: [][]string{key, c.RightKey}, State: []jobgraph.State{
+	p := native.Plan{Config: c, Output: out, Key: [][]string{key, c.RightKey}, State: []jobgraph.State{
 		{Name: "rows", Kind: "map", Form: "hosted", Codec: "sql rows", Value: in[left].Schema.String()},
 		{Name: "versions", Kind: "map", Form: "hosted", Codec: "sql versions", Value: in[right].Schema.String()},
 		{Name: "next", Kind: "value", Form: "framed", Codec: "number"},
-	}}, nil
+	}}
+	if c.Changes {
+		earlier := p.State[versions]
+		earlier.Name = "history"
+		p.State = append(p.State, matchstack.State(in[left].Schema, in[right].Schema, c.TTLMs), earlier)
+	}
+	return p, nil
 }
 
 // Derive implements native.Deriver.
-func (Config) Derive(o *native.Operator, out *native.Stream) {
-	out.Changelog, out.Times = false, o.Input(left).Times
+func (c Config) Derive(o *native.Operator, out *native.Stream) {
+	out.Changelog, out.Times, out.RetractionMs = c.Changes, o.Input(left).Times, c.TTLMs
 }
 
 // Operator joins rows with versions.
@@ -86,6 +98,8 @@ type Operator struct {
 	out       *batch.Builder
 	condition *expr.Program
 	holds     int
+
+	waiting, joined matchstack.Stack // the rows of a changelog
 
 	slots    []state.Slot
 	key      []byte
@@ -111,6 +125,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return err
 	}
 	o.out = batch.NewBuilder(out)
+	o.waiting, o.joined = matchstack.Stack{Backend: ctx.State, ID: rows}, matchstack.Stack{Backend: ctx.State, ID: matches}
 	for i, in := range ctx.Inputs {
 		if o.keyers[i], err = batch.NewKeyer(in, ctx.Key[i]); err != nil {
 			return err
@@ -132,7 +147,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 
 // Process buffers rows and stores versions.
 func (o *Operator) Process(input int, b *batch.Batch) error {
-	if input == left {
+	if input == left && !o.config.Changes {
 		var late int
 		b, late = o.clock.Open(left, b)
 		o.ctx.Meter.LateRecords.Add(uint64(late))
@@ -160,7 +175,10 @@ func (o *Operator) Process(input int, b *batch.Batch) error {
 			}
 		}
 		id := versions
-		if input == left {
+		isChange := input == left && o.config.Changes
+		if isChange {
+			o.row = o.formats[left].Append(o.row[:0], b.Columns, row)
+		} else if input == left {
 			id = rows
 			number := s.Mutable(slot, next, 8)
 			n := binary.LittleEndian.Uint64(number) + 1
@@ -181,6 +199,12 @@ func (o *Operator) Process(input int, b *batch.Batch) error {
 			}
 			continue
 		}
+		if isChange {
+			if err := o.change(slot, b, row); err != nil {
+				return err
+			}
+			continue
+		}
 		if input == right {
 			if err := o.reviseLaterVersions(slot, b.Kind(row)); err != nil {
 				return err
@@ -190,7 +214,7 @@ func (o *Operator) Process(input int, b *batch.Batch) error {
 			return fmt.Errorf("cannot store a temporal join row: %w", err)
 		}
 	}
-	return nil
+	return o.flush()
 }
 
 func timeKey(dst []byte, micros int64) []byte {
@@ -209,15 +233,27 @@ func (o *Operator) release(slot state.Slot) error {
 		return out
 	}
 	known, at := read(versions), -1
+	for i := 0; o.config.Changes && i < len(known)-1; i++ {
+		if err := o.ctx.State.PutEntry(slot, history, historyKey(known[i].key), known[i].row); err != nil {
+			return fmt.Errorf("cannot store a temporal join row: %w", err)
+		}
+	}
 	for _, r := range read(rows) {
 		for at+1 < len(known) && bytes.Compare(known[at+1].key, r.key[:8]) <= 0 {
 			at++
 		}
 		var version []byte
-		if at >= 0 && known[at].row[0] != deleted {
-			version = known[at].row[1:]
+		if o.config.Changes && (at < 0 || at < len(known)-1) {
+			version = o.earlierVersion(slot, r.key[:8])
+		} else if at >= 0 {
+			version = known[at].row
 		}
-		if err := o.join(r.row, version); err != nil {
+		if o.config.Changes {
+			if err := o.remember(slot, r.row, version); err != nil {
+				return err
+			}
+		}
+		if err := o.join(r.row, version, batch.Insert); err != nil {
 			return err
 		}
 		o.ctx.State.DeleteEntry(slot, rows, r.key)
@@ -228,10 +264,14 @@ func (o *Operator) release(slot state.Slot) error {
 	return nil
 }
 
-// join joins a row with the version that was valid at its time, which is nil if there was none.
-func (o *Operator) join(row, version []byte) error {
+// join joins a row with the stored version that was valid at its time, which is nil if there was none.
+func (o *Operator) join(row, stored []byte, kind batch.Kind) error {
+	var version []byte
+	if len(stored) > 0 && stored[0] != deleted {
+		version = stored[1:]
+	}
 	if version != nil && o.condition != nil {
-		fits, err := o.fits(row, version)
+		fits, err := o.fits(row, version, kind)
 		if err != nil {
 			return err
 		}
@@ -245,7 +285,7 @@ func (o *Operator) join(row, version []byte) error {
 	if err := o.append(row, version); err != nil {
 		return err
 	}
-	o.out.EndRow(batch.NoTime)
+	o.endRow(kind)
 	return nil
 }
 
@@ -263,14 +303,14 @@ func (o *Operator) append(row, version []byte) error {
 	return o.formats[right].Read(version, o.out.Rows, n)
 }
 
-func (o *Operator) fits(row, version []byte) (bool, error) {
+func (o *Operator) fits(row, version []byte, kind batch.Kind) (bool, error) {
 	before := o.out
 	o.out = batch.NewBuilder(before.Schema())
 	defer func() { o.out = before }()
 	if err := o.append(row, version); err != nil {
 		return false, err
 	}
-	o.out.EndRow(batch.NoTime)
+	o.endRow(kind)
 	b := o.out.Finish("", 0)
 	defer b.Release()
 	o.condition.Load(b, o.ctx.Clock())

@@ -1,0 +1,111 @@
+package syntax
+
+import (
+	"cmp"
+	"strings"
+)
+
+// Namespaces describes where a script runs. The zero value is for a run without a server.
+type Namespaces struct {
+	Current string
+	Exists  func(name string) bool
+}
+
+// CheckQualifiers returns an error for the first table name whose qualifier cannot be ignored, because it names another
+// namespace or distinguishes two tables. Other qualifiers are accepted, so that scripts written for Flink's catalogs work.
+// Syntax errors are left to Parse.
+func CheckQualifiers(script string, namespaces Namespaces) *Error {
+	if len(script) > MaxTextBytes || !strings.Contains(script, ".") {
+		return nil
+	}
+	c := &qualifierCheck{Namespaces: namespaces, qualified: map[string][]Name{}, definitions: map[string][]Name{}}
+	(&parser{source: script, tokens: lex(script, Flink), qualifiers: c}).script()
+	return c.err
+}
+
+// tableUse is what a statement does with a table.
+type tableUse uint8
+
+const (
+	referenced tableUse = iota
+	created
+	written
+)
+
+// qualifierCheck receives the table names of a script. Its methods do nothing if it is nil.
+type qualifierCheck struct {
+	Namespaces
+	qualified   map[string][]Name // the longest qualified name of each table
+	definitions map[string][]Name // the name with which each table was created
+	target      []Name            // the table that the current statement writes
+	err         *Error
+}
+
+func (c *qualifierCheck) startStatement() {
+	if c != nil {
+		c.target = nil
+	}
+}
+
+func (c *qualifierCheck) add(path []Name, use tableUse) {
+	if c == nil || c.err != nil {
+		return
+	}
+	table := path[len(path)-1].Text
+	for _, q := range path[:len(path)-1] {
+		if c.canonical(q) != "" && c.Exists != nil && (c.Exists(q.Text) || c.Exists(c.canonical(q))) {
+			c.err = &Error{Span: q.Span, Message: "cannot access " + dotted(path) + " from namespace " + c.Current + ": cross-namespace references are not supported",
+				Hint: "select the namespace with --namespace " + q.Text + ", or remove the qualifier to use the table in " + c.Current}
+			return
+		}
+	}
+	if len(path) > 1 {
+		if c.requireSame(c.qualified[table], path); len(path) > len(c.qualified[table]) {
+			c.qualified[table] = path
+		}
+	}
+	// An unqualified name can abbreviate any qualified one, unless the script treats them as two tables.
+	switch {
+	case use == created:
+		c.requireSame(c.definitions[table], path)
+		c.definitions[table] = path
+	case use == written:
+		c.target = path
+	case c.target != nil && c.target[len(c.target)-1].Text == table:
+		c.requireSame(c.target, path)
+	}
+}
+
+// requireSame records an error if two names of a table have different databases or catalogs. earlier can be nil.
+func (c *qualifierCheck) requireSame(earlier, path []Name) {
+	const withCatalog = 3
+	if earlier == nil || c.database(earlier) == c.database(path) && (min(len(earlier), len(path)) < withCatalog || c.canonical(earlier[0]) == c.canonical(path[0])) {
+		return
+	}
+	c.err = &Error{Span: path[0].to(path[len(path)-1].Span), Message: dotted(earlier) + " and " + dotted(path) + " would be the same table, because the script does not create their databases",
+		Hint: "declare each database with CREATE DATABASE, rename one of the tables, or use the same qualifier for both"}
+}
+
+func (c *qualifierCheck) database(path []Name) string {
+	if len(path) == 1 {
+		return ""
+	}
+	return c.canonical(path[len(path)-2])
+}
+
+// canonical returns a qualifier in lowercase, or an empty string if it stands for the current namespace.
+func (c *qualifierCheck) canonical(qualifier Name) string {
+	name := strings.ToLower(qualifier.Text)
+	if name == DefaultDatabase || name == "default_catalog" || name == "public" || strings.EqualFold(name, cmp.Or(c.Current, "default")) {
+		return ""
+	}
+	return name
+}
+
+func dotted(path []Name) string {
+	parts := make([]string, len(path))
+	for i, part := range path {
+		parts[i] = part.Text
+	}
+	return strings.Join(parts, ".")
+}

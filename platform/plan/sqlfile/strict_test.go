@@ -1,0 +1,44 @@
+package sqlfile_test
+
+import "testing"
+
+const strictValues = `SET 'pipeline.strict' = 'true';
+CREATE VIEW t AS SELECT k, i, CAST(i AS BIGINT) * 4294967296 AS b, CAST('90000000000000000000000000000000000000' AS DECIMAL(38, 0)) * SIGN(i) AS d,
+  CAST(s AS STRING) AS s FROM (VALUES (1, 2147483647, '2025-02-30'), (2, 2147483647, '2025-02-28'), (3, -2147483647, 'not a date')) AS v (k, i, s);`
+
+func TestStrictMode(t *testing.T) {
+	const overflow, outOfRange, date = "!numeric overflow", "!out of range", "!invalid"
+	outcomes := map[string]string{
+		"SELECT CAST(SUM(i) AS STRING), SUM(b) = MAX(b), SUM(d) = MAX(d), AVG(k), SUM(d) FILTER (WHERE k > 3) FROM t": "2147483647, true, true, 2, null",
+		"SELECT SUM(i) FROM t WHERE k < 3":                                                           outOfRange,
+		"SELECT SUM(b) FROM t GROUP BY i":                                                            outOfRange,
+		"SELECT SUM(d) FROM t GROUP BY i":                                                            overflow,
+		"SELECT AVG(d) FROM t GROUP BY i":                                                            overflow,
+		"SELECT VAR_POP(i) FROM t":                                                                   outOfRange,
+		"SELECT SUM(i) OVER (ORDER BY k) FROM t":                                                     outOfRange,
+		"SELECT SUM(d) OVER (ORDER BY k) FROM t":                                                     overflow,
+		"SELECT SUM(DISTINCT k), VAR_SAMP(CAST(k AS BIGINT)) FROM t GROUP BY i":                      "3, 0; 3, null",
+		"SELECT k FROM t WHERE k = 3 AND i + 1 < 0":                                                  "3",
+		"SELECT CASE WHEN i < 0 THEN SIGN(i + k) ELSE k * k END FROM t":                              "-1; 1; 4",
+		"SELECT TO_DATE(s) FROM t WHERE k = 3":                                                       date,
+		"SELECT UNIX_TIMESTAMP(s) FROM t WHERE k = 3":                                                date,
+		"SELECT DAYOFMONTH(TO_TIMESTAMP(s, 'yyyy-MM-dd')), TO_DATE(NULLIF(s, s)) FROM t WHERE k = 2": "28, null",
+		"CREATE TABLE o (d DECIMAL(5, 2)) WITH ('connector' = 'blackhole'); INSERT INTO o SELECT NULLIF(i, 0) FROM t": outOfRange,
+	}
+	for value, want := range map[string]string{
+		"i + 1": overflow, "-i - 2": overflow, "b * 2": overflow, "-(-i - 1)": overflow, "ABS(-i - 1)": overflow, "(-i - 1) / -1": overflow,
+		"ROUND(i, -1)": overflow, "NULLIF(d, 0) + d": overflow, "2147483647 + 1": overflow, "i / (k - 1)": "!division by zero",
+		"CAST(b AS INT)": outOfRange, "CAST(1e30 AS BIGINT)": outOfRange, "CAST(NULLIF(i, 0) AS DECIMAL(5, 0))": outOfRange, "REPEAT('x', b)": outOfRange,
+		"CAST(ARRAY[b] AS ARRAY<INT>)": "!ARRAY", "TRY_CAST(b AS INT)": "null", "NULLIF(i, i) + 1": "null", "ROUND(k + 14, -1) - 7 / -k": "27",
+		"TO_DATE(s)": date, "TO_DATE(s, 'yyyy-MM-dd')": date, "TO_TIMESTAMP(s)": date, "TO_TIMESTAMP(s, 'yyyy-MM-dd')": date, "CAST(s AS TIMESTAMP)": date,
+		"TO_TIMESTAMP_LTZ(b, 3)": date, "UNIX_TIMESTAMP(s || ' 00:00:00')": date, "DATE_FORMAT(s || ' 00:00:00', 'yy')": date, "TRY_CAST(s AS TIMESTAMP)": "null",
+	} {
+		outcomes["SELECT "+value+" FROM t WHERE k = 1"] = want
+	}
+	requireOutcomes(t, strictValues, outcomes, "batch")
+	requireOutcomes(t, "", map[string]string{
+		"SELECT SIGN(2147483647 + 1), TO_DATE('x')":                      "-1, null",
+		"SET 'pipeline.plan-version' = '2';" + strictValues + "SELECT 1": "!requires plan version 3",
+		"SELECT 1; SET 'pipeline.strict' = 'true'":                       "!cannot change",
+	})
+}
