@@ -121,7 +121,7 @@ func (ev *Evaluator) scan(table int) []Row {
 // versions returns the contents of a table at the time of a row. Versions are ordered by event time, then by arrival.
 func (ev *Evaluator) versions(r *Relation, at Row) []Row {
 	if r.Time < 0 {
-		return ev.Tables[r.Table].Rows
+		return ev.scan(r.Table)
 	}
 	var earlier []Row
 	for _, e := range ev.Events {
