@@ -231,6 +231,9 @@ func TestVerifyUsesTheCheckpointedRowsOfCDC(t *testing.T) {
 	db.Exec(t, "UPDATE "+tables["sums"]+" SET v = NULL WHERE k = 1")
 	r.expectResults(r.repair(nil, nil), "EQUAL", `DIFFERENT {"k":1} repaired=1`)
 	r.untilRows(db, sums, "6", "3")
+	r.mustApply(&weirv1.ApplyPipelineRequest{File: script + "INSERT INTO mirror SELECT * FROM i;", AllowDroppedState: true}, nil)
+	eventually(t, "the mirror is verified on its own", func() bool { return len(r.verify().GetResults()) > 0 })
+	r.expectResults(r.verify(), "EQUAL")
 }
 
 // A recomputation with another constant stands in for a view whose state is wrong.
@@ -263,4 +266,39 @@ func TestVerifyDoesNotReplaceAKeyWithAnotherSpelling(t *testing.T) {
 	db.Exec(t, "UPDATE "+table+" SET k = 'A', v = 2")
 	r.expectResults(r.repair(nil, nil), "DIFFERENT.*repaired=0 .*collation")
 	r.untilRows(db, "SELECT v FROM "+table, "2")
+}
+
+// The table is three times as large as the worker's limit for a query.
+func TestVerifyRunsOnAWorkerWithinItsLimit(t *testing.T) {
+	t.Parallel()
+	r := startShadowRig(t, Options{Roles: []Role{RoleController, RoleGateway}}, "events")
+	launchForTest(t, Options{Roles: []Role{RoleWorker}, Join: []string{r.server.URL()}, WorkerID: "w1", QueryBytes: 8 << 20})
+	r.mustApply(&weirv1.ApplyPipelineRequest{File: editingSettings + `
+CREATE TABLE events (k INT, v STRING, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'events', 'format' = 'json');
+CREATE MATERIALIZED VIEW copied AS SELECT * FROM events;
+CREATE MATERIALIZED VIEW total AS SELECT SUM(CHAR_LENGTH(v)) AS n FROM events;`}, nil)
+	for part := range 24 {
+		r.send("events", 1000, func(i int) string { return fmt.Sprintf(`{"k":%d,"v":"%01000d"}`, 1000*part+i, i) })
+	}
+	r.until("SELECT * FROM total", []string{"[24000000]"})
+	r.expectResults(r.verify(), "EQUAL", "EQUAL")
+}
+
+func TestVerifyRepairsTheSinkOfAPipelineFile(t *testing.T) {
+	t.Parallel()
+	db, r := postgrestest.Shared(t), startShadowRig(t, Options{}, "events")
+	table := db.Table(t, "k BIGINT PRIMARY KEY, n BIGINT")
+	password := regexp.MustCompile(`\$\{.*?}`).FindString(r.databaseOptions("postgres", db.URL(), postgrestest.Admin, postgrestest.Password, table))
+	r.mustApply(&weirv1.ApplyPipelineRequest{File: fmt.Sprintf(`pipeline: p
+sources:
+  events: {topic: events, format: json, columns: "k:int64"}
+operators:
+  counts: {kind: aggregate, input: events, key: [k], config: {emit: changelog, aggregates: [{fn: count, as: n}]}}
+sinks:
+  o: {connector: postgres, input: counts, options: {url: %q, username: %q, password: %q, table: %q, key: k}}
+`, db.URL(), postgrestest.Admin, password, table)}, nil)
+	r.send("events", 6, func(i int) string { return fmt.Sprintf(`{"k":%d}`, i%2) })
+	r.untilRows(db, "SELECT n FROM "+table, "3", "3")
+	db.Exec(t, "DELETE FROM "+table+" WHERE k = 1")
+	r.expectResults(r.repair(nil, nil), `DIFFERENT {"k":1} repaired=1`)
 }

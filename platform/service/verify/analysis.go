@@ -155,6 +155,8 @@ func (t *Target) addSource(n *physical.Node) error {
 		return nil
 	case sourcebound.IsCDC(n.Stored):
 		return fmt.Errorf("the pipeline forwards the changes of CDC source %s without storing its rows in checkpoints", n.Stored.ID)
+	case len(c.VersionKey) > 0:
+		t.doubt(fmt.Sprintf("source %s may have held back an update-before row at the checkpoint", n.Stored.ID))
 	case mayBeCompacted(n):
 		t.doubt(fmt.Sprintf("compaction may have removed records of source %s", n.Stored.ID))
 	}
