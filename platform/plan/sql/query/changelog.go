@@ -48,6 +48,9 @@ func (b *Binder) conversion(t *syntax.TableCall, outer *scope, option string) *c
 		c.keys = append(c.keys, c.others[at])
 		c.others = slices.Delete(c.others, at, at+1)
 	}
+	if len(args[0].Order) > 0 && !c.in.Changes {
+		c.in = b.sortedByTime(c.in, names, IDs(c.keys), args[0].Order)
+	}
 	if a := args[1]; a != nil {
 		if len(a.Descriptor) != 1 {
 			fail(a, "use op => DESCRIPTOR(column)", "argument op of %s requires one column name", name)
@@ -62,6 +65,22 @@ func (b *Binder) conversion(t *syntax.TableCall, outer *scope, option string) *c
 		c.option = must(b.binder(&scope{}).Bind(a.Value))
 	}
 	return c
+}
+
+// sortedByTime emits the rows of each key in the order of a time attribute and of further columns, as an OVER window does.
+func (b *Binder) sortedByTime(in *Relation, names *scope, keys []string, order []syntax.Expr) *Relation {
+	op := &Over{In: in, Keys: keys, Rows: true, Frame: Frame{Preceding: -1}}
+	for i, e := range order {
+		by := must(b.binder(names).Bind(e))
+		if by.Op != expr.OpColumn || in.Find(by.Name) == nil || i == 0 && !b.Options.Once && !in.OrderedByWatermark(by.Name, b.Options.PlanVersion) {
+			fail(e, "start with the column that has the WATERMARK", "ORDER BY in a table argument requires a time attribute, optionally followed by other columns")
+		}
+		op.Order = append(op.Order, Sort{Column: by.Name})
+	}
+	if !b.Options.Once {
+		op.Time, op.Then, op.Order = op.Order[0].Column, op.Order[1:], nil
+	}
+	return &Relation{Columns: in.Columns, Bounded: in.Bounded, Op: op}
 }
 
 // operationMapping reads the argument op_mapping, which can be nil.
@@ -106,14 +125,20 @@ func (b *Binder) toChangelog(t *syntax.TableCall, outer *scope) *Relation {
 	if slices.ContainsFunc(c.in.Columns, c.isOp) {
 		fail(c.op, "choose another name with op => DESCRIPTOR(name)", "the input of TO_CHANGELOG already has a column named %s", c.op.Text)
 	}
-	rows := Project(c.in, slices.Concat(c.keys, c.others))
+	// Processing time is read after the conversion. Before it, each row would be stored for its retraction.
+	columns := slices.Concat(c.keys, c.others)
+	rows := Project(c.in, slices.DeleteFunc(slices.Clone(columns), func(c Column) bool { return c.Now && c.ID != columns[0].ID }))
 	symbol := Column{ID: b.id("kind"), Type: sqltype.String()}
 	changes := &Relation{Columns: append(slices.Clone(rows.Columns), symbol), Bounded: rows.Bounded, Op: &ToChangelog{In: rows}}
 	var values, branches []*expr.Node
 	for i := range rows.Columns {
 		column := &changes.Columns[i]
 		column.Time = column.Time && !rows.Changes // a retraction has the time of its row, which the watermark can have passed
-		values = append(values, column.node())
+	}
+	for i := range columns {
+		if values = append(values, columns[i].node()); rows.Find(columns[i].ID) == nil {
+			values[i] = b.call(t, "PROCTIME")
+		}
 	}
 	unmapped := slices.Clone(rowKindSymbols)
 	for _, entry := range c.mapping {
@@ -126,7 +151,7 @@ func (b *Binder) toChangelog(t *syntax.TableCall, outer *scope) *Relation {
 		conditions = append(conditions, b.call(t, "<>", symbol.node(), expr.Text(kind)))
 	}
 	code := b.call(t, "CASE", append(branches, symbol.node())...)
-	columns := slices.Insert(changes.Visible(), len(c.keys), Column{ID: b.id(c.op.Text), Name: c.op.Text, Type: code.Type})
+	columns = slices.Insert(columns, len(c.keys), Column{ID: b.id(c.op.Text), Name: c.op.Text, Type: code.Type})
 	return b.calc(changes, And(conditions...), columns, slices.Insert(values, len(c.keys), code))
 }
 

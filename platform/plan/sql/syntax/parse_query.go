@@ -415,7 +415,12 @@ func (p *parser) tableCall(lateral bool) *TableCall {
 	c := &TableCall{Name: Name{t.Span, strings.ToUpper(t.text)}, Lateral: lateral}
 	p.expect("(")
 	for !p.is(")") {
-		c.Args = append(c.Args, p.tableArgument())
+		a := p.tableArgument()
+		if a.Table != nil && c.Name.Text == "FROM_CHANGELOG" && p.eat("ORDER", "BY") {
+			a.Order = p.argumentColumns()
+			p.eat("ASC")
+		}
+		c.Args = append(c.Args, a)
 		if !p.eat(",") {
 			break
 		}
@@ -424,6 +429,16 @@ func (p *parser) tableCall(lateral bool) *TableCall {
 	c.Number = c.Name.Text == "UNNEST" && p.eat("WITH", "ORDINALITY")
 	c.Span = t.Span.to(p.last())
 	return c
+}
+
+// argumentColumns reads one expression, or a list in parentheses.
+func (p *parser) argumentColumns() []Expr {
+	if !p.eat("(") {
+		return []Expr{p.expr()}
+	}
+	list := p.exprs()
+	p.expect(")")
+	return list
 }
 
 func (p *parser) tableArgument() TableArgument {
@@ -437,12 +452,7 @@ func (p *parser) tableArgument() TableArgument {
 	case p.eat("TABLE"):
 		a.Table = p.table()
 		if p.eat("PARTITION", "BY") {
-			if p.eat("(") {
-				a.Partition = p.exprs()
-				p.expect(")")
-			} else {
-				a.Partition = []Expr{p.expr()}
-			}
+			a.Partition = p.argumentColumns()
 		}
 	case p.is("MODEL") && (p.ahead(1).kind == word || p.ahead(1).kind == quoted):
 		p.at++

@@ -94,6 +94,7 @@ type TableArgument struct {
 	Name       *Name // name => value
 	Table      Table
 	Partition  []Expr
+	Order      []Expr // only in FROM_CHANGELOG
 	Descriptor []Name
 	Model      *Name
 	Value      Expr

@@ -116,6 +116,7 @@ func (v *Visitor) table(t *Table) {
 			a := &t.Args[i]
 			v.table(&a.Table)
 			v.exprs(a.Partition)
+			v.exprs(a.Order)
 			v.names(a.Descriptor, ColumnName)
 			v.expr(&a.Value)
 		}
