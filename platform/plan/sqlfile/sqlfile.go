@@ -102,9 +102,10 @@ func (r *reader) compile() {
 		r.problem(e)
 	}
 	if adHoc, ok := r.topics.(AdHocCatalog); ok && adHoc.Parsed() != nil {
-		adHoc.Parsed().Substitute(statements, r.meter)
+		adHoc.Parsed().Substitute(statements, r.meter) // its dialect checks the qualifiers
+	} else {
+		r.checkQualifiers()
 	}
-	r.checkQualifiers()
 	r.options.choosePlanVersion(statements, r.topics)
 	r.checkScriptSettings(statements)
 	r.foresee(statements)
