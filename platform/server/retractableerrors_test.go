@@ -2,8 +2,11 @@ package server
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+
+	"connectrpc.com/connect"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 )
@@ -73,4 +76,39 @@ CREATE MATERIALIZED VIEW lowest AS SELECT s FROM notes ORDER BY s LIMIT 1;`}, ni
 		e.until("SELECT RIGHT(s, 1) FROM lowest", []string{`["b"]`})
 		e.until("SELECT RIGHT(s, 1), COUNT(*) FROM bag GROUP BY s", []string{`["b",3]`, `["c",1]`})
 	}
+}
+
+func TestAResumedPipelineReadsTheCorrectionBeforeItFailsAgain(t *testing.T) {
+	t.Parallel()
+	e := startEditing(t, "parts")
+	e.mustApply(&weirv1.ApplyPipelineRequest{File: "SET 'pipeline.name' = 'p'; SET 'pipeline.errors' = 'fail';" + partsTable +
+		"CREATE MATERIALIZED VIEW shares AS SELECT id, 60 / n AS share FROM parts;"}, nil)
+	e.putPart(1, 1, 0)
+	e.untilStatus("p", func(p *weirv1.Pipeline) bool { return p.GetState() == "failed" })
+	backlog := slices.Repeat([]*weirv1.Record{{Key: []byte("1"), Value: []byte(`{"id":1,"k":1,"n":0}`)}}, 5000)
+	for range 20 {
+		if _, err := e.topics.Publish(e.ctx, connect.NewRequest(&weirv1.PublishRequest{Topic: "parts", Records: backlog})); err != nil {
+			t.Fatal(err)
+		}
+	}
+	e.putPart(1, 1, 4)
+	if err := e.setDesired("p", "running"); err != nil {
+		t.Fatal(err)
+	}
+	e.until("SELECT * FROM shares", []string{"[1,15]"})
+}
+
+func TestAScalarSubqueryWithSeveralRowsCostsOnlyItsOwnRows(t *testing.T) {
+	t.Parallel()
+	e := startEditing(t, "parts")
+	e.mustApply(&weirv1.ApplyPipelineRequest{File: editingSettings + "SET 'parallelism.default' = '3';" + partsTable +
+		"CREATE MATERIALIZED VIEW v AS SELECT id, (SELECT b.n FROM parts b WHERE b.k = a.k) AS n FROM parts a;"}, nil)
+	e.putPart(1, 1, 10)
+	e.putPart(2, 1, 20)
+	e.putPart(3, 3, 30)
+	e.until("SELECT * FROM v", []string{"[3,30]"})
+	e.untilDeadLetters(2)
+	e.putPart(2, 2, 20)
+	e.until("SELECT * FROM v", []string{"[1,10]", "[2,20]", "[3,30]"})
+	e.untilDeadLetters(0)
 }

@@ -140,6 +140,8 @@ type Job struct {
 	Doubt    Doubt        `json:"doubt,omitempty"`     // decided about Last's output while it is not published
 	// LossAccepted makes sinks ignore the marks in Last, until the next checkpoint is committed.
 	LossAccepted bool `json:"lost,omitempty" level:"34"`
+	// Resumed is set from the resume of a job that a user error has failed until the next checkpoint is committed.
+	Resumed bool `json:"resumed,omitempty" level:"37"`
 }
 
 // Doubt is what a user has decided about the last checkpoint's output where

@@ -339,6 +339,9 @@ func (c *SetDesired) apply(tx *txn) error {
 		}
 	}
 	again := c.Desired == DesiredRunning && next.Job.again(c.At)
+	if again && p.Job.Error != nil && p.Job.Error.Class == ErrorUser && tx.Settings.Level >= LevelPlanVersion3 {
+		next.Job.Resumed = true
+	}
 	if p.Desired == c.Desired && c.From == (StartFrom{}) && c.Doubt == "" && !c.AcceptLoss && !again {
 		return nil
 	}

@@ -56,6 +56,9 @@ type Context struct {
 	NarrowKeys bool
 	// RetractableErrors reports that Refuse cancels a rejected insert against the rejected retraction of an equal row.
 	RetractableErrors bool
+	// CatchesUp makes a source delay the first barrier until it has read its stored backlog, which may retract the error
+	// that has failed the job.
+	CatchesUp bool
 	// FeedsFinalResult reports that the operator is a source whose end of input makes a downstream result final.
 	FeedsFinalResult bool
 	// DeadLetters is the configuration of the sink of the job's dead letters; nil: it has none.

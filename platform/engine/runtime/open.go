@@ -203,6 +203,7 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 		OutputStore: t.services.OutputStore,
 		Memory:      n.memory,
 		SpillDir:    t.services.SpillDir,
+		CatchesUp:   t.spec.Job.CatchesUp,
 		Ephemeral:   t.spec.Job.Ephemeral,
 	}
 	n.about, n.hooks, n.lastBarrier = about, hooksOf(n.op), checkpoint

@@ -2,11 +2,13 @@ package runtime
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // maxQuotedRunes is how much of a row an error message contains.
@@ -58,4 +60,14 @@ func (c *chain) settleErrors(sinceMicros int64) error {
 		}
 	}
 	return nil
+}
+
+// FailsAtBarriers reports whether a retractable error can fail a job.
+func FailsAtBarriers(g *jobgraph.Graph) bool {
+	for _, o := range g.Operators() {
+		if o.RetractableErrors && !slices.Contains(o.Outputs, deadletter.Schema.String()) {
+			return true
+		}
+	}
+	return false
 }

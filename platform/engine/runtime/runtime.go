@@ -50,6 +50,7 @@ type Job struct {
 	Trial       bool            // see operator.Context
 	Ephemeral   bool            // likewise
 	NarrowKeys  bool            // likewise
+	CatchesUp   bool            // likewise
 	Bounded     bool            // an ephemeral job reads all of its input to the end
 	DeadLetters json.RawMessage // configuration of the sink of dead letters; nil: there is none
 	// FeedsFinalResult is set by source ID; see operator.Context.

@@ -40,6 +40,7 @@ func (r *region) wire(g jobgraph.Region) error {
 	for _, i := range g.Stages {
 		w.stage(&s.Graph.Stages[i])
 	}
+	catchesUp := s.Resumed && runtime.FailsAtBarriers(s.Graph)
 	letters, final := sink.DeadLetterConfig(s.Graph), registry.SourcesOfFinalResults(s.Graph)
 	for _, i := range g.Stages {
 		stage := &s.Graph.Stages[i]
@@ -55,7 +56,7 @@ func (r *region) wire(g jobgraph.Region) error {
 				Job:   runtime.Job{Pipeline: s.Pipeline, PipelineUID: s.UID, Born: s.Born, Attempt: s.Attempt, Doubt: s.Doubt, Trial: s.Trial, PreviousConfigs: s.PreviousConfigs, Ephemeral: s.Ephemeral, DeadLetters: letters, FeedsFinalResult: final},
 				Stage: stage, Index: task, Inbox: w.inboxes[i][task], Inputs: w.inputs[i][task], Edges: edges,
 			}
-			spec.Job.NarrowKeys, spec.Job.Bounded = s.Graph.NarrowKeys(), s.Bounded
+			spec.Job.NarrowKeys, spec.Job.Bounded, spec.Job.CatchesUp = s.Graph.NarrowKeys(), s.Bounded, catchesUp
 			r.tasks = append(r.tasks, runtime.NewTask(spec, r.services(), r))
 			r.inboxes = append(r.inboxes, spec.Inbox)
 		}

@@ -153,6 +153,8 @@ type Start struct {
 	PreviousConfigs map[string]json.RawMessage
 	// Ephemeral promises that no checkpoint is ever triggered; see operator.Context.
 	Ephemeral bool
+	// Resumed is set from the resume of a failed job until its next checkpoint.
+	Resumed bool
 	// Bounded promises that an ephemeral job reaches the end of its input, so retractable errors can wait for it.
 	Bounded bool
 	// Slots says who holds each slot: slot i is the i-th task of every stage that

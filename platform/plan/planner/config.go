@@ -40,6 +40,7 @@ func (p *placer) sourceConfig(n *node) source.Config {
 	c.LatenessMs, c.IdleMs = s.EventTime.Lateness.Milliseconds(), s.EventTime.Idle.Milliseconds()
 	c.MaxDriftMs, c.MaxAheadMs = s.EventTime.MaxDrift.Milliseconds(), p.maxAhead(s).Milliseconds()
 	c.DeadLetters, c.Ranges, c.VersionKey, c.SharedLog = n.letters, s.Ranges, s.VersionKey, p.logs[n]
+	c.AwaitUpdates = len(s.VersionKey) > 0 && p.has(planversion.NetChanges)
 	var options map[string]any
 	c.Connector, options = p.sourceOptions(s)
 	if s.Topic.Value != "" {
@@ -156,10 +157,10 @@ func (p *placer) sinkConfig(n *node) sink.Config {
 
 func (p port) isChangelog() bool { return p.node.Outputs[p.output].Changelog }
 
-// defersUpserts reports whether an at-least-once upsert sink writes only committed rows, and warns if it does not. A
-// fixed checkpoint interval would delay the rows for too long, and the job graphs of plan version 1 must not change.
+// defersUpserts reports whether an at-least-once upsert sink writes only committed rows, and warns if it does not.
+// Plan version 2 does so only without a fixed checkpoint interval.
 func (p *placer) defersUpserts(n *node) bool {
-	if p.has(planversion.DeferredUpserts) && p.file.Checkpoint.Interval == 0 {
+	if p.file.Version().Has(planversion.NetChanges) || p.has(planversion.DeferredUpserts) && p.file.Checkpoint.Interval == 0 {
 		return true
 	}
 	hint := "use exactly-once delivery"

@@ -31,6 +31,7 @@ type options struct {
 	checkpoint  pipelinespec.Checkpoint
 	backend     string
 	errors      pipelinespec.Policy
+	allChanges  bool
 	sleep       time.Duration // as in pipelinespec.Pipeline
 	lateness    time.Duration // the allowed lateness of windows
 	lateFire    *bool         // nil: late results are enabled by setting lateness
@@ -50,7 +51,7 @@ func (o *options) apply(f *pipelinespec.Pipeline) {
 	f.Checkpoint = o.checkpoint
 	f.State.Backend = text(o.backend)
 	f.SleepAfter = o.sleep
-	f.Errors = cmp.Or(o.errors, f.Errors)
+	f.Errors, f.AllChanges = cmp.Or(o.errors, f.Errors), o.allChanges
 }
 
 // settings are the options of SET, with Flink's names where those exist.
@@ -160,6 +161,12 @@ var settings = map[string]func(o *options, value string) (hint string){
 	"pipeline.errors": func(o *options, v string) string { // Weir's own
 		if o.errors = pipelinespec.Policy(strings.ToLower(v)); o.errors != pipelinespec.Fail && o.errors != pipelinespec.DeadLetter {
 			return "use dead_letter or fail"
+		}
+		return ""
+	},
+	"pipeline.sink-changes": func(o *options, v string) string { // Weir's own
+		if o.allChanges = strings.EqualFold(v, "all"); !o.allChanges && !strings.EqualFold(v, "net") {
+			return "use net or all"
 		}
 		return ""
 	},

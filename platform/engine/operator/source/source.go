@@ -129,7 +129,8 @@ type Operator struct {
 	traced   []connector.Traced      // of the batch at hand
 	blocked  *operator.Problem       // the current warning about an open transaction, or nil
 
-	fetchRows atomic.Int64 // see LimitFetches
+	catchUpSince int64        // when the source opened, for as long as barriers wait for its backlog
+	fetchRows    atomic.Int64 // see LimitFetches
 }
 
 var (
@@ -196,6 +197,7 @@ func (o *Operator) handle(i int, f fetched, now int64) error {
 		return fmt.Errorf("cannot read split %q: %w", s.id, f.err)
 	}
 	o.noteBacklog(s, &f, now)
+	o.noteCatchUp(s, &f)
 	s.Position, s.unordered = f.After, f.Unordered
 	// Which rows are late must not depend on the size of the parts, so the watermark advances after the last one. A
 	// declared watermark applies to each row.

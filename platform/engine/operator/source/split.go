@@ -79,6 +79,7 @@ type split struct {
 	// blockedSince is when an open transaction began to hide all new records; 0 if none does.
 	blockedSince int64
 	backlog      backlog
+	backlogRead  bool // see noteCatchUp
 
 	rejections []rejection // not yet in Stale, because earlier rows have not been emitted
 

@@ -118,6 +118,15 @@ func (f *keyFinder) ofCalc(r *Relation, op *Calc) (keys [][]string) {
 			keys = append(keys, renamed)
 		}
 	}
+	// A later projection can keep any copy of a key column.
+	for i := 0; f.all && i < len(op.Values); i++ {
+		first, id := passed[native.PreservedColumn(op.Values[i])], r.Columns[i].ID
+		for _, key := range keys {
+			if at := slices.Index(key, first); at >= 0 && first != id && len(keys) < maxKeys {
+				keys = append(keys, slices.Replace(slices.Clone(key), at, at+1, id))
+			}
+		}
+	}
 	return keys
 }
 

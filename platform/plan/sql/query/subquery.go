@@ -3,6 +3,7 @@ package query
 import (
 	"slices"
 
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 )
@@ -287,7 +288,9 @@ func (b *Binder) single(names *scope, q *syntax.Subquery, guards []*expr.Node) s
 		return out
 	}
 	if calc, ok := r.Op.(*Calc); (!ok || !oneRow(calc.In)) && !b.isConstantRow(r, value) {
-		if len(guards) > 0 && !r.UniqueOn() {
+		// In a stream, a second row can be retracted, and must not fail the job. Even one row can be two during an update.
+		streams := !b.Options.Once && b.Options.PlanVersion.Has(planversion.RetractableErrors)
+		if (streams || len(guards) > 0) && !r.UniqueOn() || streams && r.Changes {
 			b.checkedOnUse(&out, r, value)
 			return out
 		}

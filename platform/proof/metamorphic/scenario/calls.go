@@ -96,6 +96,9 @@ func (g *generator) withWindowFunctions(s stream, r model.Relation, lookAhead bo
 	var types []model.Type
 	for range 1 + g.IntN(3) {
 		c, t := g.aggregateCall(s, r.Kind == "ROWS", false)
+		if (g.scale > 1 || g.hasWideKeys()) && slices.Contains([]string{"ARRAY_AGG", "COLLECT", "LISTAGG"}, c.Function) { // their changelog has cubic size
+			c, t = model.Call{Function: "COUNT", Column: -1}, bigint
+		}
 		if r.Size == 0 && g.oneIn(3) {
 			choices := []string{"RANK", "DENSE_RANK"}
 			if r.Kind == "ROWS" {

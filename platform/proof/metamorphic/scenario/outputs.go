@@ -35,7 +35,7 @@ func (g *generator) query(s stream) Query {
 		q.Output = ChangelogSink
 	case !s.updating && g.oneIn(2) && g.target != Server: // an edit cannot correct an append-only sink
 		q.Output = AppendSink
-	case q.Output == View && (g.callsImpure || g.focus == onLongValues || !slices.ContainsFunc(s.Types, model.Type.Comparable)):
+	case q.Output == View && (g.callsImpure || g.focus == onLongValues && !g.hasWideKeys() || !slices.ContainsFunc(s.Types, model.Type.Comparable)):
 		q.Output = ChangelogSink
 	case q.Output == UpsertSink:
 		// The key only has to be unique in the final result.

@@ -16,7 +16,7 @@ var (
 	double  = model.Of(model.Double)
 	text    = model.Of(model.String)
 	instant = model.Type{Kind: model.TimestampLTZ, Precision: 3}
-	// wide strings are only passed on, because keys have a limit.
+	// wide strings are only passed on, because keys have a low limit in plan version 2.
 	wide = model.Type{Kind: model.String, Opaque: true}
 )
 
@@ -86,6 +86,9 @@ func (g *generator) nonNull(t model.Type) model.Value {
 	case model.Varchar:
 		return pick(g, "", "a", "abc", "日本語")
 	case model.String:
+		if g.hasWideKeys() && g.oneIn(3) {
+			return strings.Repeat("k", 4200) + pick(g, "", "a", "b")
+		}
 		return pick(g, "", "a", "a", "b", "a ", "A", "ab", "7", "-12", "é", "a😀", "it's \"q\"\\", "a,b\nc", "null")
 	case model.Bytes:
 		return pick[model.Binary](g, "", "\x00", "\x00\x00", "a", "\xff\xfe")
@@ -101,6 +104,11 @@ func (g *generator) nonNull(t model.Type) model.Value {
 		return pick(g, `1`, `{"a":[1,2]}`, `[true]`)
 	}
 	return g.nested(t)
+}
+
+// hasWideKeys reports whether any string can exceed the key size of plan version 2.
+func (g *generator) hasWideKeys() bool {
+	return g.focus == onLongValues && g.c.Options.PlanVersion != 2 && g.scale == 1
 }
 
 func (g *generator) float(t model.Type) float64 {
