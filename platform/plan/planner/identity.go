@@ -256,6 +256,11 @@ func (id *identity) matchAll(nodes []*node, operators map[*node]*described, cand
 	var holders []*node
 	for _, match := range []matcher{
 		when(func(now, old *described) bool { return now.Stored.ID == old.Stored.ID }),
+		when(func(now, old *described) bool { // of two operators that differ only in their TTL, the unchanged one
+			is, was := now.Stored, old.Stored
+			return id.has(planversion.QueryTTL) && is.Label == was.Label && slices.Equal(is.Inputs, was.Inputs) && slices.Equal(is.Outputs, was.Outputs) &&
+				slices.EqualFunc(now.State, old.State, func(a, b jobgraph.State) bool { return a.TTLMs == b.TTLMs })
+		}),
 		when(func(now, old *described) bool {
 			is, was := now.Stored, old.Stored
 			return is.Label == was.Label && slices.Equal(is.Inputs, was.Inputs) && slices.Equal(is.Outputs, was.Outputs)

@@ -56,6 +56,8 @@ func (l *lowering) join(r *query.Relation, op *query.Join) *place {
 	} else {
 		c.DistinctPartners = l.version.Has(planversion.Optimizer) && (op.Kind == equijoin.Semi || op.Kind == equijoin.Anti)
 		c.TTLMs = [2]int64{l.stateTTL(joinTTLHint(op, 0, l.version), op.Left), l.stateTTL(joinTTLHint(op, 1, l.version), op.Right)}
+		c.JoinsTable = l.version.Has(planversion.TableBoundedState) && c.TTLMs != [2]int64{} &&
+			(c.TTLMs[0] == 0 && op.Left.Changes || c.TTLMs[1] == 0 && op.Right.Changes)
 		c.StampsRows = l.version.Has(planversion.TTLRenewal) && op.Kind != equijoin.Inner && c.TTLMs != [2]int64{}
 	}
 	out.from = l.add(equijoin.Kind, c, []string{left.from, right.from}, left.all(keys[0]), width)

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
 	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -66,7 +67,7 @@ func TestTheRowsOfASinkKeyExpireWithTheStateBeforeThem(t *testing.T) {
 		"SELECT id, x FROM u JOIN (VALUES (1), (2)) AS c(x) ON v = x":                0,
 		"SELECT id / 2, v FROM u":                                                    0,
 	} {
-		c := operatorConfig[rank.Config](t, "SET 'pipeline.plan-version' = '2';"+ttlTables+"INSERT INTO o "+query, rank.Kind)
+		c := operatorConfig[rank.Config](t, ttlTables+"INSERT INTO o "+query, rank.Kind)
 		if c.TTLMs != want || !c.ForwardsDeletes {
 			t.Errorf("%s: got %+v, want a TTL of %d ms", query, c, want)
 		}
@@ -128,6 +129,19 @@ func TestEachViewHasItsOwnTTL(t *testing.T) {
 	} {
 		if got := expiringOperators(t, ttlTables+"CREATE MATERIALIZED VIEW a"+counts+second); got != want {
 			t.Errorf("%s: the state of %q expires, want %q", second, got, want)
+		}
+	}
+}
+
+func TestAViewKeepsItsStateIfOneWithAnotherTTLIsAdded(t *testing.T) {
+	const counts = " AS SELECT id, COUNT(*) AS n FROM log GROUP BY id"
+	kept := "CREATE MATERIALIZED VIEW a" + counts
+	added := "CREATE MATERIALIZED VIEW b WITH ('state.ttl' = '5 s')" + counts
+	was, _ := planView(t, "SELECT * FROM orders;"+kept, planversion.V3, revised{})
+	now, _ := planView(t, "SELECT * FROM orders;"+added+";"+kept, planversion.V3, revised{before: was})
+	for _, o := range was.Operators() {
+		if _, same, found := now.Operator(o.ID); len(o.State) > 0 && (!found || same.State[0].TTLMs != 0) {
+			t.Errorf("operator %s has become %+v", o.ID, same)
 		}
 	}
 }

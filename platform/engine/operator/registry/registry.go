@@ -39,6 +39,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/operator/transform/project"
 	"github.com/weirstream/weir/platform/engine/operator/transform/repeat"
+	"github.com/weirstream/weir/platform/engine/operator/transform/rowkind"
 	"github.com/weirstream/weir/platform/engine/operator/transform/union"
 	"github.com/weirstream/weir/platform/engine/operator/transform/unnest"
 	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
@@ -152,6 +153,12 @@ var descriptors = []Descriptor{
 		facts:       deterministic,
 		Origin:      SQL, Plan: native.Typed(repeat.Plan), New: plain(repeat.New), Level: catalog.LevelRelations, HotSwap: jobgraph.Name,
 		Config: reflect.TypeFor[repeat.Config](), label: template("row repetition"),
+	},
+	{
+		Kind: rowkind.Kind, Description: "Converts between a changelog and rows with an operation code",
+		facts:  fixed(Facts{Nondeterminism: []string{ArrivalOrder}}),
+		Origin: SQL, Plan: native.Typed(rowkind.Plan), New: plain(rowkind.New), Level: catalog.LevelPlanVersion3, HotSwap: jobgraph.Name,
+		Config: reflect.TypeFor[rowkind.Config](), label: template("changelog conversion"),
 	},
 	{
 		Kind: changelognormalize.Kind, Description: "Stores the latest row per key, to turn upserts into retractions", ReplacesByKey: true,
@@ -271,9 +278,10 @@ var descriptors = []Descriptor{
 	},
 	{
 		Kind: temporal.Kind, Description: "Event-time temporal join", Final: anyInput, EventTime: true,
+		CombinesRows: true, RejectsByValue: true,
 		facts:  derived(temporalJoinFacts),
 		Origin: SQL, Plan: native.Typed(temporal.Plan), New: plain(temporal.New), Level: catalog.LevelRelations,
-		Config: reflect.TypeFor[temporal.Config](), label: template("temporal join{on}"), bound: always(ByKeys),
+		Config: reflect.TypeFor[temporal.Config](), label: template("temporal join{on}"), bound: configured(temporalJoinBound),
 	},
 	{
 		Kind: boundedtable.Kind, Description: "Joins a stream with a bounded table", Final: secondInput,
@@ -284,12 +292,12 @@ var descriptors = []Descriptor{
 	},
 	{
 		Kind: lookupjoin.Kind, Description: "Lookup join with an external table",
-		ExpandsRows: true,
-		facts:       derived(lookupFacts),
-		Origin:      SQL, Plan: native.Typed(lookupjoin.Plan), Level: catalog.LevelRelations,
+		CombinesRows: true, ExpandsRows: true, RejectsByValue: true,
+		facts:  derived(lookupFacts),
+		Origin: SQL, Plan: native.Typed(lookupjoin.Plan), Level: catalog.LevelRelations,
 		New:      func(d Deps) operator.Operator { return lookupjoin.New(d.Lookup) },
 		Config:   reflect.TypeFor[lookupjoin.Config](),
-		External: ExternalTable, Span: trace.Client,
+		External: ExternalTable, Span: trace.Client, bound: always(ByInput),
 	},
 	{
 		Kind: udf.AwaitCalcKind, Description: "Filters rows and computes columns with scalar UDFs that await endpoints", Lineage: Queued,

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/over"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
+	"github.com/weirstream/weir/platform/engine/operator/join/temporal"
 	"github.com/weirstream/weir/platform/engine/operator/match"
 	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
 	"github.com/weirstream/weir/platform/engine/operator/ranking/tierank"
@@ -91,6 +92,13 @@ func joinBound(c *equijoin.Config) StateBound {
 		return ByWatermark
 	}
 	return storedRows((c.Changes[0] || c.TTLMs[0] > 0) && (c.Changes[1] || c.TTLMs[1] > 0))
+}
+
+func temporalJoinBound(c *temporal.Config) StateBound {
+	if c.Changes { // all versions are kept
+		return Unbounded
+	}
+	return ByKeys
 }
 
 func groupBound(c *groupagg.Config) StateBound {

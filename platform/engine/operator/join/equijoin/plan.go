@@ -45,6 +45,8 @@ type Config struct {
 	DistinctPartners bool `json:"distinct_partners,omitempty"`
 	// StampsRows makes a row expire by its own age, even if the updates of its number of matches renew its state entry.
 	StampsRows bool `json:"stamps_rows,omitempty" lineage:"tuning"`
+	// JoinsTable is set if only one input has a TTL, which then limits how long a result can be retracted.
+	JoinsTable bool `json:"joins_table,omitempty" lineage:"tuning"`
 	// Ordered selects the inner join of a pipeline file, which has no condition. Pairs follow the order in which their rows
 	// have arrived, and keep event times and row kinds. The right key is not part of the output.
 	Ordered bool `json:"ordered,omitempty"`
@@ -83,12 +85,17 @@ func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 }
 
 // Derive implements native.Deriver.
-func (c Config) Derive(_ *native.Operator, out *native.Stream) {
+func (c Config) Derive(o *native.Operator, out *native.Stream) {
 	out.Changelog = c.changes()
 	if c.Closes[0] != "" {
 		out.Times = []string{c.Closes[0], c.RightPrefix + c.Closes[1]}
 	}
-	if min(c.TTLMs[0], c.TTLMs[1]) > 0 && !c.retractsExpiredRows() {
+	limited := min(c.TTLMs[0], c.TTLMs[1]) > 0
+	for side, ttl := range c.TTLMs { // a retraction of the expiring input always finds its match in the other
+		in := o.Input(side)
+		limited = limited || c.JoinsTable && ttl > 0 && (!in.Changelog || in.RetractionMs > 0 && in.RetractionMs <= ttl)
+	}
+	if limited && !c.retractsExpiredRows() {
 		out.RetractionMs = max(c.TTLMs[0], c.TTLMs[1])
 	}
 }
