@@ -163,12 +163,17 @@ type Options struct {
 	Delimiter string
 	// DelimiterFound: it was the file that said Delimiter.
 	DelimiterFound bool
-	// Decimal stands before the fraction of CSV's numbers: "." or ",". What else
+	// Decimal stands before the fraction of numbers in CSV and in JSON strings: "." or ",". What else
 	// stands between digits is for thousands. Empty: a point, and nothing for thousands.
 	Decimal string
-	// Dates is the order of CSV's dates whose year stands last: dmy or mdy. Empty: they
-	// are refused, because many could be either.
+	// Dates is the order of dates that end with the year: dmy or mdy. If it is empty, ambiguous dates are rejected.
 	Dates string
+	// FlexibleDates makes a changelog format without a key accept the same dates as other text formats. See ADR 149.
+	FlexibleDates bool `json:",omitempty"`
+	// DecimalComma makes the CSV encoder write numbers with a decimal comma.
+	DecimalComma bool `json:",omitempty"`
+	// NonFinite makes JSON encoders write NaN and the infinities as strings instead of null.
+	NonFinite bool `json:",omitempty"`
 	// Spreadsheet: CSV is written to be opened in one, which takes texts for formulas
 	// and other encodings for granted.
 	Spreadsheet bool

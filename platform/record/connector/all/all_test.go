@@ -188,7 +188,7 @@ func TestAWrongConnectorOrOptionIsRefusedWithTheNearestName(t *testing.T) {
 		{"topic", `{"topic":"nowhere"}`, "look up topic nowhere"},
 		{"topic", `{"topic":"f","format":"columns"}`, `"columns" is not one of`},
 		{"file", `{}`, `"path": this option is required`},
-		{"file", `{"path":"x","decimal":","}`, "decimal"},
+		{"file", `{"path":"x","delimiter":","}`, "delimiter"},
 	} {
 		if _, err := OpenSource(t.Context(), env, c.kind, json.RawMessage(c.options), rows); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s %s: %v, want %q", c.kind, c.options, err, c.want)

@@ -14,6 +14,13 @@ import (
 // Columns is the format that writes typed columns.
 const Columns = "columns"
 
+// The options whose defaults depend on the plan version. See ADR 149.
+const (
+	FlexibleDates = "flexible_dates"
+	DecimalComma  = "decimal_comma"
+	NonFinite     = "non_finite_strings"
+)
+
 // TextFormats are the formats without a schema.
 var TextFormats = []connector.Choice{{Name: "json", Doc: "a JSON object"}, {Name: "csv", Doc: "comma-separated values"}, {Name: "raw", Doc: "unmodified bytes"}}
 
@@ -35,14 +42,17 @@ var ReadFields = append(slices.Clone(formatFields),
 	connector.Field{Name: "ignore_bad_values", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "In JSON and CSV, reads an invalid value as NULL if its column is nullable. Otherwise the record becomes a dead letter."},
 	connector.Field{Name: "on_truncate", Type: connector.Text, Role: connector.RoleTuning, Doc: "How CDC formats handle a truncate event, which does not identify the deleted rows. The default is fail.",
 		Choices: []connector.Choice{{Name: "fail", Doc: "the job fails"}, {Name: "skip", Doc: "the event is ignored, and the deleted rows remain in results"}}},
-	connector.Field{Name: "decimal", Renamed: "decimal_separator", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The decimal separator of numbers in CSV. If set, numbers may also contain thousands separators.", Choices: []connector.Choice{{Name: "."}, {Name: ","}}},
-	connector.Field{Name: "dates", Renamed: "date_order", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The order of day and month in CSV dates that end with the year, such as 31/12/2006.", Choices: []connector.Choice{{Name: "dmy", Doc: "day first"}, {Name: "mdy", Doc: "month first"}}},
+	connector.Field{Name: "decimal", Renamed: "decimal_separator", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The decimal separator of numbers in CSV fields and JSON strings. If set, numbers may also contain thousands separators.", Choices: []connector.Choice{{Name: "."}, {Name: ","}}},
+	connector.Field{Name: "dates", Renamed: "date_order", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The order of day and month in dates that end with the year, such as 01/02/2006.", Choices: []connector.Choice{{Name: "dmy", Doc: "day first"}, {Name: "mdy", Doc: "month first"}}},
+	connector.Field{Name: FlexibleDates, Type: connector.Flag, Role: connector.RoleTuning, Doc: "Makes a JSON changelog format without a key accept dates such as 2 Jan 2006, as the other text formats do."},
 )
 
 // WriteFields are the format options of sinks.
 var WriteFields = append(asTuning(formatFields, "time_unit"), // no encoder uses it
 	connector.Field{Name: "spreadsheet", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "Writes CSV for spreadsheets: adds a byte-order mark, and prefixes strings that look " +
 		"like formulas with a single quote (')."},
+	connector.Field{Name: DecimalComma, Type: connector.Flag, Role: connector.RoleEncoding, Doc: "Writes CSV numbers with a decimal comma."},
+	connector.Field{Name: NonFinite, Type: connector.Flag, Role: connector.RoleTuning, Doc: "In JSON, writes NaN and the infinities as strings instead of null."},
 )
 
 // asTuning returns a copy of fields in which one has no effect on results.
@@ -78,7 +88,7 @@ func Of(v connector.Values) format.Options {
 		TimeUnit: format.Unit(v.Text("time_unit")), Encoding: v.Text("encoding"), Null: v.Text("null"), NullGiven: v.Has("null"),
 		Delimiter: v.Text("delimiter"), Decimal: v.Text("decimal"), Dates: v.Text("dates"), Spreadsheet: v.Flag("spreadsheet"),
 		EmptyText: v.Flag("empty_text"), FieldTypes: v.Text("field_types"), SkipTruncate: v.Text("on_truncate") == "skip",
-		StrictPresence: v.Flag(StrictPresenceField.Name),
+		StrictPresence: v.Flag(StrictPresenceField.Name), FlexibleDates: v.Flag(FlexibleDates), DecimalComma: v.Flag(DecimalComma), NonFinite: v.Flag(NonFinite),
 	}
 }
 

@@ -41,7 +41,9 @@ const (
 var formats = []entry{
 	{"json", 0,
 		func(s *schema.Schema, o format.Options) (format.Decoder, error) { return json.NewDecoder(s, o) },
-		func(s *schema.Schema, o format.Options) (format.Encoder, error) { return json.NewEncoder(s), nil }},
+		func(s *schema.Schema, o format.Options) (format.Encoder, error) {
+			return json.NewEncoder(s).With(o), nil
+		}},
 	{"csv", 0,
 		func(s *schema.Schema, o format.Options) (format.Decoder, error) { return csv.NewDecoder(s, o) },
 		func(s *schema.Schema, o format.Options) (format.Encoder, error) { return csv.NewEncoder(s, o) }},
@@ -73,8 +75,12 @@ func changes(name string) entry {
 		func(s *schema.Schema, o format.Options) (format.Decoder, error) {
 			return changejson.NewDecoder(name, s, o)
 		},
-		func(s *schema.Schema, _ format.Options) (format.Encoder, error) {
-			return changejson.NewEncoder(name, s)
+		func(s *schema.Schema, o format.Options) (format.Encoder, error) {
+			e, err := changejson.NewEncoder(name, s)
+			if err != nil {
+				return nil, err
+			}
+			return e.With(o), nil
 		}}
 }
 
@@ -175,7 +181,7 @@ func NewDecoder(name string, s *schema.Schema, o format.Options) (format.Decoder
 	}
 	d, err := f.decoder(s, o)
 	if err == nil && len(o.Key) > 0 && f.is&tellsChanges == 0 {
-		d, err = rowkey.NewDecoderWith(d, s, o.Key, rowkey.Form(o.KeyForm), format.Options{AnyText: true, EmptyAsRow: o.EmptyAsRow})
+		d, err = rowkey.NewDecoderWith(d, s, o.Key, rowkey.Form(o.KeyForm), format.Options{AnyText: true, EmptyAsRow: o.EmptyAsRow, Dates: o.Dates})
 	}
 	if err != nil || o.Encoding == "" {
 		return d, err

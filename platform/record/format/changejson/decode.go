@@ -66,9 +66,12 @@ func NewDecoder(name string, rows *schema.Schema, o format.Options) (*Decoder, e
 	if err != nil {
 		return nil, err
 	}
+	if len(o.Key) == 0 && o.Dates == "" && !o.FlexibleDates {
+		values.RequireISODates() // a retraction must be decoded as an earlier release decoded its row
+	}
 	d := &Decoder{style: s, rows: values, logical: newLogical(rows), toastable: changerow.Toastable(rows), skipTruncate: o.SkipTruncate}
 	if len(o.Key) > 0 {
-		d.key, err = rowkey.NewDecoderWith(values, rows, o.Key, rowkey.JSON, format.Options{AnyText: true, TimeUnit: o.TimeUnit})
+		d.key, err = rowkey.NewDecoderWith(values, rows, o.Key, rowkey.JSON, format.Options{AnyText: true, TimeUnit: o.TimeUnit, Dates: o.Dates, Decimal: o.Decimal})
 	}
 	return d, err
 }

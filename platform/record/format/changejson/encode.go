@@ -6,6 +6,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/json"
 )
 
@@ -34,6 +35,12 @@ func NewEncoder(name string, rows *schema.Schema) (*Encoder, error) {
 		return nil, fmt.Errorf("format %s is read-only: use debezium-json or changelog-json for sinks", name)
 	}
 	return &Encoder{rows: json.NewEncoder(rows), around: f}, nil
+}
+
+// With applies the format options, and returns e.
+func (e *Encoder) With(o format.Options) *Encoder {
+	e.rows.With(o)
+	return e
 }
 
 // Append implements format.Encoder.

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/format"
+	"github.com/weirstream/weir/platform/record/format/scalar"
 )
 
 // HeaderField is the header of a record in a topic that has the row of names of
@@ -35,9 +36,9 @@ type Decoder struct {
 	said   *said  // what header says
 	known  map[string]*said
 
-	number []byte
-	date   []byte
-	binary []byte
+	numbers scalar.Numbers
+	dates   scalar.Dates
+	binary  []byte
 }
 
 // said is what the header of a record says.
@@ -68,7 +69,7 @@ func NewDecoder(s *schema.Schema, o format.Options) (*Decoder, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Decoder{schema: s, options: o}
+	d := &Decoder{schema: s, options: o, numbers: scalar.Numbers{Separator: o.Decimal}, dates: scalar.Dates{Order: o.Dates}}
 	d.layout = &d.own
 	if o.TimeUnit != format.NoUnit {
 		if d.unit, d.units = o.TimeUnit.Scale(); !d.units {
@@ -93,11 +94,8 @@ func check(s *schema.Schema, o format.Options) (delimiter byte, err error) {
 			return 0, fmt.Errorf("column %q has type %s, which CSV does not support; use format json", s.Fields[i].Name, s.Fields[i].Type)
 		}
 	}
-	if o.Decimal != "" && o.Decimal != "." && o.Decimal != "," {
-		return 0, fmt.Errorf("invalid decimal separator %q: expected a period or a comma", o.Decimal)
-	}
-	if o.Dates != "" && o.Dates != dayFirst && o.Dates != monthFirst {
-		return 0, fmt.Errorf("invalid date order %q: expected %s or %s", o.Dates, dayFirst, monthFirst)
+	if err := o.CheckNotation(); err != nil {
+		return 0, err
 	}
 	return CheckDelimiter(o.Delimiter)
 }

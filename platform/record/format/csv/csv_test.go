@@ -83,7 +83,7 @@ func TestRefusalsNameColumnAndWhatWasFound(t *testing.T) {
 		{"an empty field in quotes where a number belongs", "a:int8?", `""`, `column "a": "" is not a number; to read it as NULL, set the null option to "" (byte 0)`, format.Options{}},
 		{"a number that may be a thousand", "a:float64,b:int8", `1.234;5`, `column "a": "1.234" is ambiguous in a semicolon-separated file, because its separator could be a decimal or a thousands separator: set decimal_separator to "." or "," (byte 0)`, format.Options{Delimiter: ";", DelimiterFound: true}},
 		{"a decimal comma that nobody announced", "a:float64,b:int8", `1,5;5`, `column "a": expected float64, got "1,5"; if it uses another decimal separator, set decimal_separator to "," or "." (byte 0)`, format.Options{Delimiter: ";"}},
-		{"a date of which it is not known what comes first", "a:date32", "05/01/2024", `column "a": "05/01/2024" is not a date such as 2006-01-02; if the day comes first, set date_order to dmy; if the month comes first, set it to mdy (byte 0)`, format.Options{}},
+		{"a date of which it is not known what comes first", "a:date32", "05/01/2024", `column "a": "05/01/2024" is ambiguous; if the day comes first, set date_order to dmy; if the month comes first, set it to mdy (byte 0)`, format.Options{}},
 		{"a date that is none in its order", "a:date32", "12/31/2024", `column "a": "12/31/2024" is not a date such as 2006-01-02 (byte 0)`, format.Options{Dates: "dmy"}},
 		{"too few fields", "a:int8,b:int8", "1", `has only 1 of 2 fields (byte 1)`, format.Options{}},
 		{"a fraction with the other separator", "a:float64", "0.123", `column "a": "0.123" is not a number with the decimal separator "," (byte 0)`, format.Options{Decimal: ","}},

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/weirstream/weir/platform/record/format"
+	"github.com/weirstream/weir/platform/record/format/scalar"
 )
 
 // fields reads the fields of a row one after the other.
@@ -42,7 +43,7 @@ func (f *fields) field(src []byte, pos int) (field []byte, quoted bool, next int
 // isInchMark reports whether a quote that follows this text in an unquoted field is data, as in 5" nail. Other quotes
 // usually indicate a wrong delimiter or a damaged quoted field, which would shift values into the wrong columns.
 func isInchMark(before []byte) bool {
-	return len(before) > 0 && allDigits(before[len(before)-1:])
+	return len(before) > 0 && scalar.AllDigits(before[len(before)-1:])
 }
 
 func (f *fields) quoted(src []byte, start int) (field []byte, next int, err *format.Error) {

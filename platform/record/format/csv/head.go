@@ -3,6 +3,7 @@ package csv
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -35,6 +36,8 @@ func ReadHead(row []byte, s *schema.Schema, o format.Options) (Head, error) {
 	delimiters := o.Delimiter
 	if delimiters == "" {
 		delimiters = Delimiters
+	} else if c, err := CheckDelimiter(delimiters); err == nil {
+		delimiters = string([]byte{c}) // a tab can be given by name
 	}
 	var best Head
 	var failed error
@@ -172,6 +175,12 @@ func (h *Head) Fits(s *schema.Schema) bool { return h.Check(s) == nil }
 // missing.
 func (h *Head) IsHeader(s *schema.Schema) bool { return 2*h.named(s) > len(h.Names) }
 
+// Evidence returns the number of columns that a row names, and whether that is too many for a title or a row of data.
+func (h *Head) Evidence(s *schema.Schema) (named int, convincing bool) {
+	named = h.named(s)
+	return named, 2*named > h.declaredOr(s).Len() || named > 1 && h.IsHeader(s)
+}
+
 // inOrder reports whether the fields can be matched to the declared columns by position: their numbers are equal, and no
 // field has the name of another column.
 func (h *Head) inOrder(s *schema.Schema) bool {
@@ -223,7 +232,23 @@ func (h *Head) match(s *schema.Schema) ([]int, error) {
 		}
 		columns[i], field[c] = c, i+1
 	}
+	for i, name := range h.Names[:min(len(h.Names), s.Len())] {
+		if columns[i] < 0 && field[i] == 0 && NamesPeriodOf(name, s.Fields[i].Name) {
+			columns[i] = i
+		}
+	}
 	return columns, nil
+}
+
+// period matches a year, a month or a day.
+var period = regexp.MustCompile(`^(19|20)\d\d(-?\d\d){0,2}$`)
+
+// IsPeriod reports whether a field looks like a heading of a pivot table, such as 2023 or 2023-01.
+func IsPeriod(field string) bool { return period.MatchString(field) }
+
+// NamesPeriodOf reports whether a field such as 2023 is the heading of a column such as sales_2023.
+func NamesPeriodOf(field, column string) bool {
+	return IsPeriod(field) && strings.Contains(Fold(column), Fold(field))
 }
 
 // Fold normalizes a name, so that "First  Name " and first_name are equal.

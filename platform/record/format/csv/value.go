@@ -66,27 +66,15 @@ func (d *Decoder) value(b *batch.Builder, i int, t []byte, quoted bool) (reason 
 			}
 			col.AppendBool(v)
 		}
-	case schema.Date32:
-		v, p := scalar.ParseDate(d.dateOf(t))
-		if p != "" && d.options.Lenient { // Flink accepts 2006-1-2
-			v, p = scalar.ParseUnpaddedDate(t, '-')
+	case schema.Date32, schema.Timestamp, schema.DateTime, schema.Time:
+		switch v, p := d.time(t, f.Type.Kind); {
+		case p != "":
+			return fmt.Sprintf("%q %s", t, p)
+		case f.Type.Kind == schema.Date32:
+			col.AppendInt32(int32(v))
+		default:
+			col.AppendInt64(v)
 		}
-		if p != "" {
-			return fmt.Sprintf("%q %s%s", t, p, d.otherOrder(t))
-		}
-		col.AppendInt32(v)
-	case schema.Timestamp:
-		v, p := d.time(d.dateOf(t))
-		if p != "" {
-			return fmt.Sprintf("%q %s%s", t, p, d.otherOrder(t))
-		}
-		col.AppendInt64(v)
-	case schema.DateTime, schema.Time:
-		v, p := scalar.ParseLocal(d.dateOf(t), f.Type.Kind)
-		if p != "" {
-			return fmt.Sprintf("%q %s%s", t, p, d.otherOrder(t))
-		}
-		col.AppendInt64(v)
 	default:
 		return d.numeric(col, &f.Type, t)
 	}
@@ -125,19 +113,19 @@ func (d *Decoder) numeric(col *frame.ColumnBuilder, typ *schema.Type, t []byte) 
 			return fmt.Sprintf("%s is out of range for %s", t, format.TypeName(typ))
 		}
 		if err != nil || bytes.IndexByte(n, '_') >= 0 { // Go also accepts 1_000
-			return fmt.Sprintf("expected %s, got %q%s", format.TypeName(typ), t, d.otherPoint(t))
+			return fmt.Sprintf("expected %s, got %q%s", format.TypeName(typ), t, d.numbers.Hint(t))
 		}
 		sqlvalue.AppendFloat(col, v)
 	case schema.Decimal:
 		v, p := sqlvalue.RoundDecimal(n, typ.Precision, typ.Scale)
 		if p != "" {
-			return fmt.Sprintf("%q %s (the column type is %s)%s", t, p, format.TypeName(typ), d.otherPoint(t))
+			return fmt.Sprintf("%q %s (the column type is %s)%s", t, p, format.TypeName(typ), d.numbers.Hint(t))
 		}
 		col.AppendDecimal(v.Hi, v.Lo)
 	default:
 		v, p := sqlvalue.ParseInt(n)
 		if p != "" {
-			return fmt.Sprintf("%q %s%s", t, p, d.otherPoint(t))
+			return fmt.Sprintf("%q %s%s", t, p, d.numbers.Hint(t))
 		}
 		if !col.AppendInt(v) {
 			return fmt.Sprintf("%s is out of range for %s", t, format.TypeName(typ))
@@ -146,11 +134,11 @@ func (d *Decoder) numeric(col *frame.ColumnBuilder, typ *schema.Type, t []byte) 
 	return ""
 }
 
-func (d *Decoder) time(t []byte) (int64, scalar.Problem) {
-	if d.units {
+func (d *Decoder) time(t []byte, kind schema.Kind) (int64, scalar.Problem) {
+	if d.units && kind == schema.Timestamp {
 		if v, p := sqlvalue.ParseMicros(t, d.unit); p != sqlvalue.NotANumber {
 			return v, p
 		}
 	}
-	return scalar.ParseTime(t)
+	return d.dates.Parse(t, kind)
 }

@@ -33,8 +33,9 @@ func (d *Decoder) coerce(n *node) bool {
 		}
 		return ok
 	case kind.Integer(), kind == schema.Decimal, kind == schema.Float32, kind == schema.Float64:
+		t, reason := d.numbers.Plain(t)
 		_, p := sqlvalue.FloorDecimal(t, int128.MaxDigits, 0) // excludes spellings that only Go accepts, such as inf
-		return p != sqlvalue.NotANumber && d.numberText(n, d.pos, t) == nil
+		return reason == "" && p != sqlvalue.NotANumber && d.numberText(n, d.pos, t) == nil
 	}
 	return false
 }

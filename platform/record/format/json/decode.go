@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/format"
+	"github.com/weirstream/weir/platform/record/format/scalar"
 )
 
 // Decoder reads records that are one JSON object.
@@ -20,6 +21,8 @@ type Decoder struct {
 	null    []byte         // the string that is null where no text belongs, in its quotes; nil: none
 	anyText bool           // texts may be any value
 	lenient bool           // a value that does not fit is null
+	dates   scalar.Dates
+	numbers scalar.Numbers // for numbers in strings
 
 	// careful: a name was found twice in one object. Records with that are read
 	// in two passes, in which the last of equal names wins.
@@ -36,10 +39,14 @@ type Decoder struct {
 
 // NewDecoder makes a decoder of a schema's columns.
 func NewDecoder(s *schema.Schema, o format.Options) (*Decoder, error) {
-	if o.Delimiter != "" || o.Decimal != "" || o.Dates != "" || o.Header != "" {
-		return nil, errors.New("format json does not support the CSV options delimiter, decimal_separator, date_order and header")
+	if o.Delimiter != "" || o.Header != "" {
+		return nil, errors.New("format json does not support the CSV options delimiter and header")
+	}
+	if err := o.CheckNotation(); err != nil {
+		return nil, err
 	}
 	d := &Decoder{root: newObject(s.Fields, ""), anyText: o.AnyText, lenient: o.Lenient, warn: o.Warn}
+	d.dates.Order, d.numbers.Separator = o.Dates, o.Decimal
 	if o.NullGiven {
 		d.null = AppendString(nil, []byte(o.Null))
 	}
@@ -50,6 +57,9 @@ func NewDecoder(s *schema.Schema, o format.Options) (*Decoder, error) {
 	}
 	return d, nil
 }
+
+// RequireISODates makes d reject the other spellings of dates and times.
+func (d *Decoder) RequireISODates() { d.dates.ISOOnly = true }
 
 // errRepeated asks for a second, careful reading.
 var errRepeated = errors.New("duplicate field name")

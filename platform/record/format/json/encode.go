@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/scalar"
 )
 
@@ -33,6 +34,14 @@ type written struct {
 func NewEncoder(s *schema.Schema) *Encoder {
 	w := prepare(s.Fields)
 	return &Encoder{w.names, w.types}
+}
+
+// With applies the format options, and returns e.
+func (e *Encoder) With(o format.Options) *Encoder {
+	if o.NonFinite {
+		e.KeepNonFinite()
+	}
+	return e
 }
 
 // KeepFractions makes e write integral floating-point values as 1.0 rather than 1, for readers that infer types from

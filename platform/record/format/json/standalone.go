@@ -3,6 +3,7 @@ package json
 import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/format/scalar"
 )
 
 // ValueDecoder decodes standalone JSON values, such as those in a database's JSON column. It is not
@@ -15,7 +16,7 @@ type ValueDecoder struct {
 // NewValueDecoder returns a decoder for values of a type.
 func NewValueDecoder(t *schema.Type) *ValueDecoder {
 	// A partially appended value cannot be rolled back here, so duplicate names are checked on the first pass.
-	return &ValueDecoder{decoder: Decoder{anyText: true, careful: true}, node: newNode(t, "")}
+	return &ValueDecoder{decoder: Decoder{anyText: true, careful: true, dates: scalar.Dates{ISOOnly: true}}, node: newNode(t, "")}
 }
 
 // Append decodes a value into a column. After an error, the caller must discard the row.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/format"
-	"github.com/weirstream/weir/platform/record/format/scalar"
 	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
@@ -81,7 +80,7 @@ func (d *Decoder) value(n *node, depth int) error {
 		if c != '"' {
 			return d.fromNumber(n, c)
 		}
-		t, _, err := d.text()
+		t, err := d.numberString(n)
 		if err != nil {
 			return err
 		}
@@ -90,7 +89,7 @@ func (d *Decoder) value(n *node, depth int) error {
 		if c != '"' {
 			return d.fromNumber(n, c)
 		}
-		t, _, err := d.text()
+		t, err := d.numberString(n)
 		if err != nil {
 			return err
 		}
@@ -188,6 +187,20 @@ func (d *Decoder) fromNumber(n *node, c byte) error {
 	return d.numberText(n, at, t)
 }
 
+// numberString reads a string that contains a number, and applies the decimal separator.
+func (d *Decoder) numberString(n *node) ([]byte, error) {
+	at := d.pos
+	t, _, err := d.text()
+	if err != nil {
+		return nil, err
+	}
+	t, reason := d.numbers.Plain(t)
+	if reason != "" {
+		return nil, d.refuse(n, at, reason)
+	}
+	return t, nil
+}
+
 // quotedNumber appends a number that stands in quotes, as protobuf and JavaScript
 // write those that a float would round, and those that JSON has not.
 func (d *Decoder) quotedNumber(n *node, at int, t []byte) error {
@@ -273,7 +286,7 @@ func (d *Decoder) numberText(n *node, at int, t []byte) error {
 func (d *Decoder) decimal(n *node, at int, t []byte) error {
 	v, p := sqlvalue.RoundDecimal(t, n.typ.Precision, n.typ.Scale)
 	if p != "" {
-		return d.refuse(n, at, fmt.Sprintf("%s %s (the column type is %s)", clip(t), p, format.TypeName(n.typ)))
+		return d.refuse(n, at, fmt.Sprintf("%s %s (the column type is %s)%s", clip(t), p, format.TypeName(n.typ), d.numbers.Hint(t)))
 	}
 	n.col.AppendDecimal(v.Hi, v.Lo)
 	return nil
@@ -298,11 +311,11 @@ func (d *Decoder) fromText(n *node, at int, t []byte, ascii bool) error {
 		}
 		n.col.AppendBytes(d.binary[:got])
 	case schema.Date32:
-		v, p := scalar.ParseDate(t)
+		v, p := d.dates.Parse(t, schema.Date32)
 		if p != "" {
 			return d.refuse(n, at, fmt.Sprintf("%q %s", clip(t), p))
 		}
-		n.col.AppendInt32(v)
+		n.col.AppendInt32(int32(v))
 	case schema.Timestamp:
 		if d.units {
 			if v, p := sqlvalue.ParseMicros(t, d.unit); p == "" {
@@ -310,13 +323,13 @@ func (d *Decoder) fromText(n *node, at int, t []byte, ascii bool) error {
 				return nil
 			}
 		}
-		v, p := scalar.ParseTime(t)
+		v, p := d.dates.Parse(t, schema.Timestamp)
 		if p != "" {
 			return d.refuse(n, at, fmt.Sprintf("%q %s", clip(t), p))
 		}
 		n.col.AppendInt64(v)
 	case schema.DateTime, schema.Time:
-		v, p := scalar.ParseLocal(t, n.typ.Kind)
+		v, p := d.dates.Parse(t, n.typ.Kind)
 		if p != "" {
 			return d.refuse(n, at, fmt.Sprintf("%q %s", clip(t), p))
 		}

@@ -46,8 +46,8 @@ func TestEmptyRowsAboveAHeaderAreSkipped(t *testing.T) {
 	}
 }
 
-func TestATitleIsDetectedWhateverTheSizeOfEachRead(t *testing.T) {
-	r, err := New(iotest.OneByteReader(strings.NewReader("1,,\nname,id,size\na,1,2\n")), Options{Format: "csv", Schema: people, Header: HeaderUnlessData, Stored: true})
+func TestARowAboveTheHeaderIsDetectedWhateverTheSizeOfEachRead(t *testing.T) {
+	r, err := New(iotest.OneByteReader(strings.NewReader("1,b,3\nname,id,size\na,1,2\n")), Options{Format: "csv", Schema: people, Header: HeaderUnlessData, Stored: true})
 	if err == nil {
 		err = r.Begin()
 	}

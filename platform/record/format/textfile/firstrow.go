@@ -15,8 +15,11 @@ type rowRole int
 const (
 	headerRow rowRole = iota
 	dataRow
+	completeRow // data that is unlike a title: no field is empty, and not all are strings
 	ambiguousRow
 )
+
+func (r rowRole) isData() bool { return r == dataRow || r == completeRow }
 
 var ambiguityHints = map[Header]string{
 	HeaderUnlessData: "set header to yes or no",
@@ -47,9 +50,12 @@ func (r *Reader) roleOf(line []byte) rowRole {
 	if err != nil || len(h.Names) != len(names) {
 		return headerRow
 	}
-	named, typed := 0, false
+	named, headings, typed := 0, 0, false
 	for i, field := range h.Names {
-		if slices.ContainsFunc(names, func(name string) bool { return csv.Fold(name) == csv.Fold(field) }) {
+		if csv.IsPeriod(field) || csv.Fold(field) == csv.Fold(names[i]) {
+			headings++
+		}
+		if csv.NamesPeriodOf(field, names[i]) || slices.ContainsFunc(names, func(name string) bool { return csv.Fold(name) == csv.Fold(field) }) {
 			named++
 		}
 		at := s.Index(names[i])
@@ -59,8 +65,10 @@ func (r *Reader) roleOf(line []byte) rowRole {
 	switch {
 	case 2*named > len(names) || err != nil || d.Decode(batch.NewBuilder(s), &format.Record{Value: line}) != nil:
 		return headerRow
-	case named > 0 && !typed:
+	case named > 0 && (!typed || headings == len(names)): // as in region,2023,2024
 		return ambiguousRow
+	case typed && !slices.Contains(h.Names, ""):
+		return completeRow
 	}
 	return dataRow
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/format/csv"
 	"github.com/weirstream/weir/platform/record/format/json"
+	"github.com/weirstream/weir/platform/record/format/scalar"
 )
 
 // Begin reads the part of the file before the first record, if it has not been read yet.
@@ -135,7 +136,7 @@ func (r *Reader) beginRows() error {
 			return err
 		}
 		text := r.value(row)
-		if by, ok := separator(text); ok {
+		if by, ok := separator(text); ok && !r.o.Generated {
 			if said.Delimiter == "" {
 				said.Delimiter, said.DelimiterFound = by, true
 			}
@@ -146,11 +147,11 @@ func (r *Reader) beginRows() error {
 			r.blankRows = r.hasOneNullableColumn()
 			return nil
 		}
-		if len(bytes.TrimSpace(text)) == 0 {
+		if len(bytes.TrimSpace(text)) == 0 && !r.o.Generated {
 			r.move(len(row))
 			continue
 		}
-		if isEmptyRow(text) {
+		if isEmptyRow(text) && !r.o.Generated {
 			skipped, err := r.skipEmptyRows()
 			if err != nil {
 				return err
@@ -158,8 +159,17 @@ func (r *Reader) beginRows() error {
 			if skipped {
 				continue
 			}
-			row = r.buf[r.start : r.start+len(row)] // the buffer may have moved
 		}
+		title, err := r.titleLength(len(row))
+		if err != nil {
+			return err
+		}
+		if title > 0 {
+			r.move(title)
+			r.notes = append(r.notes, fmt.Sprintf("the header is on line %d", r.number+1))
+			continue
+		}
+		row = r.buf[r.start : r.start+len(row)] // the buffer may have moved
 		return r.header(row, r.value(row))
 	}
 }
@@ -189,7 +199,7 @@ func (r *Reader) header(row, text []byte) error {
 	default:
 		err = r.title(h, text, len(row))
 	}
-	if err != nil {
+	if err != nil && !r.o.Generated {
 		if n := r.laterHeader(len(row)); n > 0 {
 			return fmt.Errorf("line %d (%q) is not a header; the header is on line %d, so delete the lines above it", r.number+1, clip(text), n)
 		}
@@ -201,10 +211,10 @@ func (r *Reader) header(row, text []byte) error {
 	if role == ambiguousRow {
 		return fmt.Errorf("cannot determine whether line %d (%q) is a header or a row, because only some of its fields are column names; %s", r.number+1, clip(text), ambiguityHints[r.o.Header])
 	}
-	if said := r.o.Said; role == dataRow && said.Decimal == "," && said.Delimiter == "" && bytes.IndexByte(text, ';') >= 0 {
+	if said := r.o.Said; role.isData() && said.Decimal == "," && said.Delimiter == "" && bytes.IndexByte(text, ';') >= 0 {
 		return fmt.Errorf("cannot determine whether commas or semicolons separate the fields of line %d (%q); set delimiter", r.number+1, clip(text))
 	}
-	if err != nil && r.o.Header == HeaderIfNamed && !h.IsHeader(r.o.Schema) || role == dataRow {
+	if err != nil && r.o.Header == HeaderIfNamed && !h.IsHeader(r.o.Schema) || role.isData() {
 		r.blankRows = r.hasOneNullableColumn()
 		return nil
 	}
@@ -219,6 +229,7 @@ func (r *Reader) header(row, text []byte) error {
 	if len(h.Names) > 1 && !r.o.Said.NullGiven {
 		r.padding = string([]byte{h.Delimiter, ' '})
 	}
+	r.skipsHeaders = len(h.Names) > 1 && !r.o.Generated
 	if h.Found && h.Delimiter != ',' {
 		r.notes = append(r.notes, fmt.Sprintf("the delimiter is %q", h.Delimiter))
 	}
@@ -226,6 +237,7 @@ func (r *Reader) header(row, text []byte) error {
 		declared := csv.Declared(r.o.Schema, r.o.Said)
 		columns, err := h.Columns(declared)
 		r.blankRows = err == nil && columns[0] >= 0 && declared.Fields[columns[0]].Type.Nullable
+		r.skipsHeaders = err == nil && columns[0] >= 0 && !declared.Fields[columns[0]].Type.Kind.VarLen() && !scalar.AllDigits(text)
 	}
 	r.move(len(row))
 	return nil

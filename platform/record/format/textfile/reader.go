@@ -45,6 +45,9 @@ type Options struct {
 	Grows bool
 	// Stored is set if reading ahead does not wait for a writer, as it would with a pipe.
 	Stored bool
+	// Generated is set if a file sink wrote the file. It then has no titles, repeated headers or padding, so lines that
+	// resemble them are rows.
+	Generated bool
 }
 
 // Record is a record's text.
@@ -83,6 +86,8 @@ type Reader struct {
 	notes     []string
 	head      *csv.Head
 
+	skipsHeaders bool // a line that equals the header is not a row
+
 	limit int    // the maximum record size in bytes
 	long  []byte // the start of an oversized record whose end has not been found yet
 }
@@ -112,7 +117,7 @@ func (r *Reader) Head() *csv.Head { return r.head }
 
 // RepeatsHeader reports whether a record equals the header, as in concatenated CSV files.
 func (r *Reader) RepeatsHeader(record []byte) bool {
-	return r.head != nil && string(bytes.TrimPrefix(record, []byte("\ufeff"))) == r.o.Said.Header
+	return r.head != nil && !r.o.Generated && string(bytes.TrimPrefix(record, []byte("\ufeff"))) == r.o.Said.Header
 }
 
 // Notes returns log messages about the options that were detected.
@@ -176,6 +181,12 @@ func (r *Reader) value(text []byte) []byte {
 func (r *Reader) blank(value []byte) bool {
 	if r.o.Format == "raw" {
 		return len(value) == 0 && !r.o.Empty
+	}
+	if r.o.Generated {
+		return len(value) == 0 && !r.blankRows
+	}
+	if r.skipsHeaders && r.RepeatsHeader(value) {
+		return true
 	}
 	return !r.blankRows && len(bytes.TrimSpace(bytes.TrimLeft(value, r.padding))) == 0
 }

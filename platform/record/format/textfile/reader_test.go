@@ -173,8 +173,6 @@ func TestReadErrorsNameTheirCause(t *testing.T) {
 	for _, c := range []struct {
 		name, kind, text, want string
 	}{
-		{"a title above the header", "csv", "People of 1843\n\nid,name,size\n1,Ada,5\n", `line 1 ("People of 1843") is not a header; the header is on line 3, so delete the lines above it`},
-		{"group names above the header", "csv", "who,,how\nid;name;size\n", `line 1 ("who,,how") is not a header; the header is on line 2, so delete the lines above it`},
 		{"a header without a column that is needed", "csv", "name,size\nAda,5\n", `line 1: column "id" is not nullable, but it is missing from the header; the header's fields are name, size; if the file has no header, set the header option to 'no'`},
 		{"UTF-32", "json", "\xff\xfe\x00\x00{\x00\x00\x00", "the encoding is UTF-32; save the file as UTF-8"},
 		{"a workbook", "csv", "PK\x03\x04\x14", "this is an Excel workbook or a ZIP archive; save the sheet as CSV UTF-8"},

@@ -11,6 +11,9 @@ import (
 // titleRows is the maximum number of rows that are searched for a later header.
 const titleRows = 30
 
+// maxTitleRows is the maximum number of rows that are skipped above a header.
+const maxTitleRows = 100
+
 // below yields the buffered rows after the offset from, with their line numbers. It reads no further, because a pipe may have
 // no more input yet.
 func (r *Reader) below(from int, c csv.Cutter, yield func(line int64, row []byte) bool) {
@@ -29,6 +32,60 @@ func (r *Reader) below(from int, c csv.Cutter, yield func(line int64, row []byte
 		}
 		from += n
 	}
+}
+
+// titleLength returns the number of bytes above the header, given the length of the first row. The header is the first row
+// in the first headBytes that names most of the columns.
+func (r *Reader) titleLength(first int) (int, error) {
+	if r.o.Schema == nil || r.o.Generated {
+		return 0, nil
+	}
+	line := r.value(r.buf[r.start : r.start+first])
+	fits := false
+	if h, err := csv.ReadHead(line, r.o.Schema, r.o.Said); err == nil {
+		if _, convincing := h.Evidence(r.o.Schema); convincing {
+			return 0, nil
+		}
+		fits = h.Fits(r.o.Schema)
+	}
+	role := headerRow
+	if r.o.Header != WithHeader {
+		role = r.roleOf(line)
+	}
+	if role == completeRow {
+		return 0, nil
+	}
+	waits := !fits && role == headerRow && r.o.Header != HeaderIfNamed // the alternative is an error
+	cut := csv.Cutter{End: r.lineEnd}
+	for from, rows := first, 0; from < headBytes && rows < maxTitleRows; {
+		rest, n := r.buf[r.start+from:r.end], 0
+		if len(rest) > 0 {
+			n = cut.Cut(rest, r.ended)
+		}
+		switch {
+		case n > 0 && r.isHeader(r.value(rest[:n]), fits):
+			return from, nil
+		case n > 0:
+			from, rows = from+n, rows+1
+		case !waits || r.ended || len(rest) >= headBytes:
+			return 0, nil
+		default:
+			if err := r.fill(); err != nil {
+				return 0, err
+			}
+		}
+	}
+	return 0, nil
+}
+
+// isHeader reports whether a row names most of the columns. To replace a first row that is a valid header, it must name all.
+func (r *Reader) isHeader(row []byte, replaces bool) bool {
+	h, err := csv.ReadHead(row, r.o.Schema, r.o.Said)
+	if err != nil {
+		return false
+	}
+	named, convincing := h.Evidence(r.o.Schema)
+	return convincing && (!replaces || named == csv.Declared(r.o.Schema, r.o.Said).Len()) && r.roleOf(row) == headerRow
 }
 
 // laterHeader returns the line number of a later row that names the columns, or 0 if there is none.
