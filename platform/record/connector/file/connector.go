@@ -117,7 +117,7 @@ func partitionOf(v connector.Values, rows *schema.Schema) (own *schema.Schema, p
 	if rows == nil || v.Text("partition") == "" {
 		return rows, nil, nil
 	}
-	for _, name := range connector.KeyColumns(v.Text("partition"), rows) {
+	for _, name := range partitionNames(v.Text("partition"), rows) {
 		by, column, span := ParseSpan(name)
 		if span && rows.Index(name) < 0 {
 			name = column
@@ -148,6 +148,20 @@ func partitionOf(v connector.Values, rows *schema.Schema) (own *schema.Schema, p
 	}
 	own, err = schema.New(fields...)
 	return own, partition, err
+}
+
+// partitionNames splits the partition option at the semicolons that are not part of a column name.
+func partitionNames(option string, rows *schema.Schema) (names []string) {
+	for rest := option + ";"; rest != ""; {
+		name, _, _ := strings.Cut(rest, ";")
+		for _, f := range rows.Fields {
+			if len(f.Name) > len(name) && strings.HasPrefix(rest, f.Name+";") {
+				name = f.Name
+			}
+		}
+		names, rest = append(names, name), rest[len(name)+1:]
+	}
+	return names
 }
 
 var sourceSpec = connector.Spec{
@@ -252,7 +266,7 @@ func ReadSourceConfig(ctx context.Context, env connector.Env, v connector.Values
 	}
 	cfg = SourceConfig{
 		Files: env.Files, Bucket: place, Shared: env.Alone || place != nil, Watch: v.Duration("watch"), Settle: v.Duration("settle"), Lanes: int(v.Number("splits")), InOrder: v.Flag("in_order"),
-		Path: path, Keyed: len(options.Key) > 0, Schema: all, Records: rows, Metadata: metadata, Stdin: env.Stdin, Log: env.Log, Memory: env.Memory,
+		Path: path, Keyed: len(options.Key) > 0, Schema: all, Records: rows, Metadata: metadata, Partitions: partitionColumns(v), Stdin: env.Stdin, Log: env.Log, Memory: env.Memory,
 		Text:       textfile.Options{Format: name, Header: SourceHeader(v), Said: options, Encoding: options.Encoding},
 		NewDecoder: func(o format.Options) (format.Decoder, error) { return formats.NewDecoder(name, rows, o) },
 	}

@@ -47,7 +47,7 @@ func (l lookout) left(ctx context.Context, left *connector.IdleSource) (*IdleSou
 		return nil, err
 	}
 	known, err := NewIdleSource(ctx, SourceConfig{
-		Files: l.env.Files, Bucket: place, Path: path, Log: l.env.Log,
+		Files: l.env.Files, Bucket: place, Path: path, Partitions: partitionColumns(v), Log: l.env.Log,
 		Watch: v.Duration("watch"), Settle: v.Duration("settle"), Lanes: int(v.Number("splits")), InOrder: v.Flag("in_order"),
 	}, left.At)
 	left.Known = known

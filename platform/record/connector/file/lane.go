@@ -48,6 +48,8 @@ type lanePosition struct {
 	Files []byte `json:"files,omitempty"`
 	// Version is that of the files that were read completely.
 	Version *version `json:"version,omitempty"`
+	// Recent are the files that are checked for changes.
+	Recent []recentFile `json:"recent,omitempty"`
 	// Redistributed is set if the number of lanes has changed. Only the sum of Version over all lanes is then meaningful.
 	Redistributed bool       `json:"redistributed,omitempty"`
 	After         string     `json:"after,omitempty"` // with InOrder: all up to this one were read
@@ -139,7 +141,7 @@ func (s *Source) openLane(ctx context.Context, id string, after connector.Positi
 		return nil, err
 	}
 	l.open, l.after, l.behind, l.read = p.Open, p.After, p.After, p.Files
-	l.version, l.redistributed = p.Version, p.Redistributed
+	l.version, l.redistributed, l.recent = p.Version, p.Redistributed, p.Recent
 	for i := 0; i < len(l.read); i += nameBytes {
 		l.names[digestAt(l.read, i)] = struct{}{}
 	}
@@ -175,6 +177,9 @@ func (l *lane) Next(ctx context.Context) (connector.Fetch, error) {
 			continue
 		}
 		if len(l.found) == 0 {
+			if f, ok := l.reportChange(); ok {
+				return f, nil
+			}
 			if err := l.look(ctx); err != nil {
 				if err = l.away(ctx, "list new files", err); err != nil {
 					return connector.Fetch{}, err
@@ -226,7 +231,6 @@ func (l *lane) look(ctx context.Context) error {
 		l.skippedLink = found.link
 		l.warning = cmp.Or(l.warning, found.link+" is a symbolic link to a directory, which the source does not follow; read that directory with another table")
 	}
-	l.checkGrowth()
 	l.back(ctx)
 	switch {
 	case l.source.cfg.InOrder:
@@ -331,7 +335,7 @@ func sleep(ctx context.Context, d time.Duration) error {
 // done records the current file as read, and releases it.
 func (l *lane) done() error {
 	name := l.open[0].Name
-	l.rememberSize(name)
+	l.rememberFile(l.open[0])
 	l.finished, l.version = true, l.version.plus(l.open[0].Version)
 	if l.source.cfg.InOrder {
 		l.after = max(l.after, name)
@@ -361,7 +365,7 @@ func (l *lane) leave() error {
 
 // Position implements connector.Reader. It returns the compact form of the position.
 func (l *lane) Position() connector.Position {
-	return lanePosition{Read: len(l.read) / nameBytes, After: l.after, Version: l.version, Redistributed: l.redistributed, Open: l.open}.encode()
+	return lanePosition{Read: len(l.read) / nameBytes, After: l.after, Version: l.version, Redistributed: l.redistributed, Open: l.open, Recent: l.recent}.encode()
 }
 
 // Keep implements connector.PositionSnapshotter.

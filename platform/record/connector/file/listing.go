@@ -49,25 +49,25 @@ func glob(files connector.Files, pattern string) ([]string, error) {
 func hasWildcards(path string) bool { return strings.ContainsAny(path, patternSigns+`\`) }
 
 // expand replaces each directory by the files below it, except hidden ones.
-func expand(files connector.Files, names []string) ([]string, error) {
+func expand(files connector.Files, names []string, partitions ...string) ([]string, error) {
 	var found []string
 	for _, name := range names {
 		if info, err := files.Stat(name); err != nil || !info.IsDir() {
 			found = append(found, name) // an error is reported when the file is opened
 			continue
 		}
-		for dirs := []string{name}; len(dirs) > 0; dirs = dirs[1:] {
-			entries, err := files.ReadDir(dirs[0])
+		for dirs := []string{""}; len(dirs) > 0; dirs = dirs[1:] {
+			entries, err := files.ReadDir(filepath.Join(name, dirs[0]))
 			if err != nil {
 				return nil, err
 			}
 			for _, e := range entries {
 				switch path := filepath.Join(dirs[0], e.Name()); {
-				case hidden(e.Name()):
+				case unlisted(e.Name(), e.IsDir()):
 				case e.IsDir():
 					dirs = append(dirs, path)
-				default:
-					found = append(found, path)
+				case isVisible(filepath.ToSlash(path), partitions):
+					found = append(found, filepath.Join(name, path))
 				}
 			}
 		}

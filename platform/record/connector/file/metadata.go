@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/url"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -94,21 +95,19 @@ func (s *Source) about(ctx context.Context, name string) ([]frame.Column, error)
 // folderValue appends the value of a column from the names of a file's parent directories.
 func folderValue(b *batch.Builder, i int, name string) error {
 	f := &b.Schema().Fields[i]
-	for _, folder := range strings.Split(filepath.ToSlash(filepath.Dir(name)), "/") {
-		of, text, ok := strings.Cut(folder, "=")
-		if !ok || of != f.Name {
+	for _, folder := range slices.Backward(strings.Split(filepath.ToSlash(filepath.Dir(name)), "/")) { // the table's own path comes last
+		text, ok := partitionValue(folder, f.Name)
+		if !ok {
 			continue
 		}
-		if clear, err := url.PathUnescape(text); err == nil {
-			text = clear
-		}
 		if noPartition[text] {
-			if !f.Type.Nullable {
+			if !f.Type.Nullable && !f.Type.Kind.VarLen() { // an empty string has the same name
 				return fmt.Errorf("directory %s does not specify a value for column %s, which is not nullable", folder, f.Name)
 			}
 			b.Column(i).AppendNull()
 			return nil
 		}
+		text = unescape(text)
 		if f.Type.Kind == schema.Binary { // CSV would expect Base64
 			b.Column(i).AppendString(text)
 			return nil
@@ -129,6 +128,20 @@ func folderValue(b *batch.Builder, i int, name string) error {
 		return nil
 	}
 	return fmt.Errorf("%s is not in a partition directory of the form %s=…", name, f.Name)
+}
+
+// partitionValue returns the escaped value in the name of a directory, if it is a partition of a column.
+func partitionValue(dir, column string) (string, bool) {
+	name, value, ok := strings.Cut(dir, "=")
+	return value, ok && (name == column || unescape(name) == column)
+}
+
+// unescape reverses appendEscaped. Other writers may not escape percent signs.
+func unescape(text string) string {
+	if plain, err := url.PathUnescape(text); err == nil {
+		return plain
+	}
+	return text
 }
 
 // describe appends the metadata of a file to the rows that were read from it.

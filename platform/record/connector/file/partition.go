@@ -134,6 +134,8 @@ func (p *partitioned) appendName(dst []byte, b *batch.Batch, row int) []byte {
 			dst = append(dst, "__DEFAULT_PARTITION__"...)
 		} else if text := dst[from:]; slices.ContainsFunc(text, special) || !utf8.Valid(text) {
 			dst = appendEscaped(dst[:from], slices.Clone(text))
+		} else if text[0] == '_' && noPartition[string(text)] {
+			dst = slices.Replace(dst, from, from+1, []byte("%5F")...) // it would be read as NULL
 		}
 		dst = append(dst, '/')
 	}

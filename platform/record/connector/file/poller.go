@@ -22,7 +22,7 @@ type IdleSource struct {
 // select files.
 func NewIdleSource(ctx context.Context, cfg SourceConfig, at map[string]connector.Position) (*IdleSource, error) {
 	cfg.Lanes = max(cfg.Lanes, 1)
-	out := &IdleSource{source: &Source{cfg: cfg, want: selectionOf(cfg.Path, true)}}
+	out := &IdleSource{source: &Source{cfg: cfg, want: selectionOf(cfg.Path, true, cfg.Partitions...)}}
 	at = out.source.Settle(ctx, at)
 	for i := range cfg.Lanes {
 		id := laneID(i, cfg.Lanes)
@@ -43,7 +43,7 @@ func (l *IdleSource) News(ctx context.Context) (bool, error) {
 	}
 	l.next = time.Now().Add(l.source.cfg.Watch)
 	for _, lane := range l.lanes {
-		if len(lane.open) > 0 {
+		if len(lane.open) > 0 || lane.changedFile() >= 0 {
 			return true, nil
 		}
 		found, err := l.source.find(ctx, lane.behind, lane.isNew, 1)

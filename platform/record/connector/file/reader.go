@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -107,6 +108,9 @@ func (r *reader) start(from position) error {
 	}
 	o := r.cfg.Text
 	o.Schema, o.Stored = r.cfg.Records, r.file != nil
+	if o.Generated = sinkFile.MatchString(r.name) && !strings.Contains(filepath.Base(r.name), ".raw"); o.Generated {
+		o.Encoding = "" // sinks write UTF-8
+	}
 	var err error
 	if r.text, err = textfile.New(in, o); err != nil {
 		return fmt.Errorf("%w: %w", connector.ErrPermanent, err)
@@ -131,7 +135,7 @@ func (r *reader) unpack() (io.Reader, error) {
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return nil, err
 	}
-	if of := tables[string(head[:n])]; of != "" {
+	if of := tables[string(head[:n])]; of != "" && (!sinkFile.MatchString(r.name) || strings.HasSuffix(r.name, of)) {
 		return nil, fmt.Errorf("%w: this is not a text file; set format to %s", connector.ErrPermanent, of)
 	}
 	in := io.MultiReader(bytes.NewReader(head[:n]), r.file)

@@ -9,36 +9,33 @@ import (
 type selection struct {
 	prefix  string // of all names
 	pattern string // empty: there is none
+
+	partitions []string // see isVisible
 }
 
 const patternSigns = "*?["
 
 // selectionOf parses a path. If folder is set, the path cannot be a single file.
-func selectionOf(text string, folder bool) selection {
+func selectionOf(text string, folder bool, partitions ...string) selection {
 	if i := strings.IndexAny(text, patternSigns); i >= 0 {
-		return selection{text[:i], strings.TrimSuffix(text, "/")}
+		return selection{text[:i], strings.TrimSuffix(text, "/"), partitions}
 	}
 	if folder && text != "" && !strings.HasSuffix(text, "/") {
 		text += "/"
 	}
-	return selection{prefix: text}
+	return selection{prefix: text, partitions: partitions}
 }
 
 // folder returns the directory that contains all names. It is empty or ends in a slash.
 func (s selection) folder() string { return s.prefix[:strings.LastIndexByte(s.prefix, '/')+1] }
 
-// has reports whether a name is selected. Path elements that start with a dot or an underscore belong to incomplete files or to metadata.
+// has reports whether a name is selected.
 func (s selection) has(name string) bool {
 	if name == s.prefix && s.pattern == "" {
 		return true
 	}
-	if !strings.HasPrefix(name, s.prefix) {
+	if !strings.HasPrefix(name, s.prefix) || !isVisible(name[len(s.folder()):], s.partitions) {
 		return false
-	}
-	for part := range strings.SplitSeq(name[len(s.folder()):], "/") {
-		if part == "" || hidden(part) {
-			return false
-		}
 	}
 	if s.pattern == "" {
 		return s.prefix == "" || strings.HasSuffix(s.prefix, "/") || name[len(s.prefix)] == '/'
@@ -57,5 +54,3 @@ func (s selection) mayContain(dir string) bool {
 	matched, _ := path.Match(strings.Join(parts[:min(len(parts), strings.Count(dir, "/")+1)], "/"), dir)
 	return matched || s.has(dir)
 }
-
-func hidden(part string) bool { return part[0] == '.' || part[0] == '_' }

@@ -44,6 +44,8 @@ type SourceConfig struct {
 	// Metadata is what the last columns have; Records are the others.
 	Metadata []Metadata
 	Records  *schema.Schema // nil: all
+	// Partitions are the columns that are read from directory names.
+	Partitions []string
 	// Text says what is known of the files; their columns are Schema's.
 	Text textfile.Options
 	// NewDecoder makes a decoder, by Text's options and what a file's beginning adds.
@@ -102,7 +104,7 @@ func NewSource(cfg SourceConfig) (*Source, error) {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
 	cfg.Lanes = max(cfg.Lanes, 1)
-	return &Source{cfg: cfg, want: selectionOf(cfg.Path, cfg.Watch > 0)}, nil
+	return &Source{cfg: cfg, want: selectionOf(cfg.Path, cfg.Watch > 0, cfg.Partitions...)}, nil
 }
 
 // Splits lists the files by name.
@@ -134,7 +136,7 @@ func (s *Source) Splits(ctx context.Context) ([]connector.Split, error) {
 		}
 		names = []string{s.cfg.Path}
 	}
-	if names, err = expand(s.cfg.Files, names); err != nil {
+	if names, err = expand(s.cfg.Files, names, s.cfg.Partitions...); err != nil {
 		return nil, fmt.Errorf("file source %s: %w", s.cfg.Path, lasting(err))
 	}
 	slices.Sort(names)

@@ -99,7 +99,7 @@ func eachEntry(ctx context.Context, files connector.Files, folder string, visit 
 	for ctx.Err() == nil {
 		entries, err := d.ReadDir(entriesAtOne)
 		for _, e := range entries {
-			if hidden(e.Name()) {
+			if unlisted(e.Name(), e.IsDir()) {
 				continue
 			}
 			if err := visit(folder+e.Name(), e.Type()); err != nil {
@@ -155,6 +155,11 @@ func (s *Source) Settle(_ context.Context, at map[string]connector.Position) map
 		for i := 0; i+nameBytes <= len(p.Files); i += nameBytes {
 			to := &lanes[digestAt(p.Files, i)%uint64(len(lanes))]
 			to.Files = append(to.Files, p.Files[i:i+nameBytes]...)
+		}
+		for _, f := range p.Recent {
+			if to := &lanes[digestOf(unescapeName(f.Name))%uint64(len(lanes))]; len(to.Recent) < maxRecentFiles {
+				to.Recent = append(to.Recent, f)
+			}
 		}
 		for _, f := range p.Open {
 			to := &lanes[digestOf(f.Name)%uint64(len(lanes))]
