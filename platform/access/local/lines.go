@@ -39,6 +39,8 @@ type decoder struct {
 	clock   func() int64
 	latest  int64
 	lines   int64 // that a test has given
+
+	rejected uint64
 }
 
 // next numbers the lines of a test.
@@ -133,6 +135,7 @@ func (d *decoder) add(r textfile.Record, headers map[string][]byte) error {
 	if d.dead == nil || errors.Is(err, errLine) || format.Fatal(err) {
 		return fmt.Errorf("line %d of source %s: %w", r.Number, d.source, err)
 	}
+	d.rejected++
 	return d.dead.Raw(err.Error(), deadletter.Record{Topic: d.source, Sequence: uint64(r.Number), Value: r.Value, TimeMicros: batch.NoTime})
 }
 
@@ -173,12 +176,15 @@ type lineSource struct {
 	begun   bool
 	atEOF   bool
 	done    bool
+
+	declared *element.Watermark // by the last @watermark line
+	emitted  int64              // the last watermark
 }
 
 var _ operator.Source = (*lineSource)(nil)
 
 func (s *lineSource) Open(ctx *operator.Context) (err error) {
-	s.ctx = ctx
+	s.ctx, s.emitted = ctx, element.MinTime
 	if s.decoder, err = newDecoder(ctx); err != nil {
 		return err
 	}
@@ -218,7 +224,7 @@ func (s *lineSource) Poll() (bool, error) {
 	if err := s.ctx.Output.Emit(source.Rows, b); err != nil {
 		return false, err
 	}
-	return true, s.ctx.Output.Watermark(s.decoder.watermark())
+	return true, s.advance()
 }
 
 func (*lineSource) InTransaction() bool { return false }
@@ -233,11 +239,22 @@ func (s *lineSource) readBatch() (*batch.Batch, error) {
 		if err != nil {
 			return nil, fmt.Errorf("cannot read source %s: %w", s.ctx.Operator, err)
 		}
+		if s.directive(&r) {
+			if s.decoder.builder.Len() > 0 {
+				break // Poll emits the watermark after these rows
+			}
+			if err := s.advance(); err != nil {
+				return nil, err
+			}
+			continue
+		}
 		s.read.Add(1)
 		if err := s.decoder.add(r, nil); err != nil {
 			return nil, err
 		}
 	}
+	s.ctx.Meter.RecordsIn.Add(uint64(s.decoder.builder.Len()))
+	s.ctx.Meter.DeadLetters.Store(s.decoder.rejected)
 	return s.decoder.finish(), nil
 }
 
@@ -275,6 +292,7 @@ type lineSink struct {
 	mu      *sync.Mutex // one writer at a time over all tasks
 	written *atomic.Uint64
 	begun   map[string]bool // sinks whose header is written, guarded by mu; nil: no headers
+	errors  *openErrors     // of all tasks, guarded by mu
 	ctx     *operator.Context
 	encoder format.Encoder
 	changes format.ChangeEncoder // the encoder, where its records say what a row does; else nil
@@ -338,8 +356,12 @@ func (s *lineSink) Process(_ int, b *batch.Batch) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	letters := deadletter.IsSink(s.ctx.Operator)
 	for i := range b.Len() {
 		row := b.Row(i)
+		if letters && s.errors.closedBy(b, row) {
+			continue
+		}
 		switch kind := b.Kind(row); {
 		case s.changes != nil:
 			s.line = s.changes.AppendChange(s.line[:0], b.Columns, row, kind)

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/statefun/remote"
 	"github.com/weirstream/weir/platform/engine/worker"
 	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/custombackend"
@@ -85,6 +86,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	var writing sync.Mutex
 	begun := map[string]bool{}
 	var left left
+	var unclosed openErrors
 	r := &reporter{ended: make(chan struct{}), failed: make(chan error, 1)}
 	budget := memory.NewRoot(memory.Budget(memory.DefaultLimit()))
 	defer memory.Watch(memory.DefaultLimit(), budget)()
@@ -103,7 +105,7 @@ func Run(ctx context.Context, o Options) (err error) {
 			case source.Kind:
 				return &eitherSource{lines: &lineSource{read: &in, open: func(name string) (io.ReadCloser, error) { return inputs[name]() }}, given: inputs, identity: identity}, nil
 			case sink.Kind:
-				lines := lineSink{mu: &writing, written: &out, begun: begun, write: func(id string, line []byte) error { return o.Write(sinkName(id), line) }}
+				lines := lineSink{mu: &writing, written: &out, begun: begun, errors: &unclosed, write: func(id string, line []byte) error { return o.Write(sinkName(id), line) }}
 				return &eitherSink{Operator: new(lines), deadLetters: new(lines), writesFiles: o.WriteFiles && p.isSQL}, nil
 			case remote.Kind:
 				return remote.New(udf.Deps{Modules: p.modules}), nil
@@ -116,17 +118,33 @@ func Run(ctx context.Context, o Options) (err error) {
 		left.tell(quiet(o.Log), true)
 		err = errors.Join(err, kept.close())
 	}()
-	if err := w.Start(worker.Start{Pipeline: p.file.Name.Value, UID: localUID, Attempt: 1, Graph: plan.Graph, Ephemeral: true}); err != nil {
+	if err := w.Start(worker.Start{Pipeline: p.file.Name.Value, UID: localUID, Attempt: 1, Graph: plan.Graph, Ephemeral: true, Bounded: isBounded(plan.Graph, inputs)}); err != nil {
 		return err
 	}
 	tasks := w.Job(localUID).Tasks()
 	retries := retryLog{log: quiet(o.Log), tasks: tasks, logged: map[*operator.Meter]bool{}}
-	return r.wait(ctx, newSettling(tasks), func() {
+	err = r.wait(ctx, newSettling(tasks), func() {
 		retries.update()
 		if o.Progress != nil {
 			o.Progress(in.Load(), out.Load())
 		}
 	})
+	if err != nil {
+		return err
+	}
+	return checkRejections(tasks)
+}
+
+// isBounded reports whether every source of a run ends.
+func isBounded(g *jobgraph.Graph, inputs map[string]Input) bool {
+	for _, stage := range g.Stages {
+		for i := range stage.Operators {
+			if op := &stage.Operators[i]; op.Kind == source.Kind && inputs[op.ID] == nil && !sourcebound.IsBounded(op) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 const localUID = "local"

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/fetch"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/remote"
+	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -108,6 +109,7 @@ type test struct {
 	end      time.Time // the clock goes no further; zero: until nothing is left
 	left     left
 	stubs    responseStubs
+	errors   openErrors
 }
 
 func (t *test) services() runtime.Services {
@@ -290,6 +292,9 @@ func (s *rowSink) Process(_ int, b *batch.Batch) error {
 		return nil
 	}
 	for i := range b.Len() {
+		if deadletter.IsSink(s.ctx.Operator) && s.test.errors.closedBy(b, b.Row(i)) {
+			continue
+		}
 		s.line = s.encoder.Append(s.line[:0], b.Columns, b.Row(i))
 		s.row.Line, s.row.Retracts = s.line, batch.TakesBack(b.Kind(b.Row(i)))
 		s.test.options.Emit(s.row)
