@@ -39,7 +39,6 @@ var knownFaults = exceptions{
 	forValues(`^(read|write) (file/)?[^/]*(/inferred)? BIGINT>DOUBLE`, isLargeInteger, "integers above 2^53 are rounded to fit a DOUBLE"),
 	forValues(`^write (postgres|mysql)(/inferred)? (DECIMAL\(12, 4\)|DOUBLE)>`, hasFraction, "a destination with fewer decimal places receives rounded values"),
 	forValues(`^native (b\d+ /\* )?numeric($|\[| )`, exceedsScale, "a numeric without a precision is rounded to 18 places"),
-	forValues(`^write iceberg/partitioned`, isNearLeastInteger, "the truncate transform overflows"),
 }
 
 // conversions are changes that follow from the declared types, or from what the other system can represent.
@@ -71,6 +70,7 @@ var limits = exceptions{
 	forTypes(`protobuf(-confluent)? nullable`, isMap, "a map and its values cannot be NULL; see protobufPresence"),
 	forTypes(`^read iceberg`, func(t model.Type) bool { return isRepeated(t) && sample.AnyType(t, isRow) }, "PyIceberg writes NULL as an empty list"),
 	forTypes(`iceberg/partitioned`, func(t model.Type) bool { return t.Is(model.Float, model.Double) }, "the sink rejects such partitions"),
+	forValues(`^write iceberg/partitioned`, isNearLeastInteger, "the truncate transform overflows"),
 	forTypes(` view`, isVariant, "the JSON text of a result does not tell a VARIANT from a string"),
 	forValues(`^key file`, isLong, "a directory name has at most 255 bytes"),
 	forTypes(`mysql`, func(t model.Type) bool { return t.Scale > 30 }, "MySQL has at most 30 decimal places"),

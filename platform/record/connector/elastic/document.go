@@ -15,6 +15,7 @@ import (
 // document is a document as the server returns it.
 type document struct {
 	ID     string                     `json:"_id"`
+	Index  string                     `json:"_index"`
 	Found  bool                       `json:"found"`
 	Source map[string]json.RawMessage `json:"_source"`
 	Sort   []json.RawMessage          `json:"sort"`

@@ -3,12 +3,14 @@ package elastic
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/elastic/elastictest"
 )
@@ -89,5 +91,31 @@ func TestScanRejectsKeysOfDifferentTypes(t *testing.T) {
 	}
 	if _, err := scan(t, "mixed-*", "n"); !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), "(keyword, long)") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestAScanResumesBetweenDocumentsWithEqualKeys(t *testing.T) {
+	server := elastictest.Shared(t)
+	for i, key := range "aabcccdd" {
+		server.Ask(t, http.MethodPut, fmt.Sprint("/ties/_doc/", 9-i), fmt.Sprintf(`{"n":%d,"s":"<%c","k":1}`, i, key))
+	}
+	server.Ask(t, http.MethodPost, "/ties/_refresh", "")
+	link := sourceOf(t, server.URL(), `"index":"ties","key":"s;k"`, schema.MustParse("n:int64,s:utf8,k:int64")).(*database.Scan).Link()
+	link.Interrupt(t.Context())
+	_, _, err := link.Open(t.Context())
+	var last database.LastKey
+	got := ""
+	for err == nil && len(got) < 20 { // the scan restarts after every document
+		var values, key [][]byte
+		if err = link.Ask(t.Context(), last.Texts(), 0, 1); err == nil {
+			values, key, err = link.Next()
+		}
+		if err == nil {
+			got += string(values[0])
+			last.Note(key, nil)
+		}
+	}
+	if want := "10254376"; got != want || !connector.AtEnd(err) {
+		t.Errorf("got %s (%v), want %s", got, err, want)
 	}
 }

@@ -46,6 +46,7 @@ type ordered struct {
 	page  []document
 	ended bool // the current page is the last
 	key   [][]byte
+	tie   *tie // at which the scan resumed, or nil
 }
 
 // Open counts the documents and checks that all of them can be sorted by the key.
@@ -112,7 +113,11 @@ func sortTogether(types []string) bool {
 
 // Ask positions the scan after a key.
 func (o *ordered) Ask(_ context.Context, after []string, _, _ int) error {
-	o.after, o.page, o.ended = nil, nil, false
+	o.after, o.page, o.ended, o.tie = nil, nil, false, nil
+	if len(after) > 0 && strings.HasPrefix(after[0], "{") && json.Unmarshal([]byte(after[0]), &o.tie) == nil {
+		o.after = o.tie.After
+		return nil
+	}
 	for _, text := range after {
 		if !json.Valid([]byte(text)) {
 			return database.Permanent(nil, "invalid position %q in index %s", text, o.cfg.Index)
@@ -127,23 +132,30 @@ func (o *ordered) Ask(_ context.Context, after []string, _, _ int) error {
 
 // Next returns the next document.
 func (o *ordered) Next() (values, key [][]byte, err error) {
-	if len(o.page) == 0 {
-		if o.ended {
-			return nil, nil, io.EOF
+	var d *document
+	tied := false
+	for d == nil || o.tie.covers(d) {
+		for len(o.page) == 0 {
+			if o.ended {
+				return nil, nil, io.EOF
+			}
+			if err := o.turn(); err != nil {
+				return nil, nil, err
+			}
 		}
-		if err := o.turn(); err != nil {
-			return nil, nil, err
-		}
-		if len(o.page) == 0 {
-			return nil, nil, io.EOF
+		d, o.page = &o.page[0], o.page[1:]
+		if tied = len(o.page) > 0 && sameKey(d.Sort, o.page[0].Sort); !tied {
+			o.after = d.Sort
 		}
 	}
-	d := &o.page[0]
-	o.page, o.after, o.key = o.page[1:], d.Sort, o.key[:0]
+	o.key = o.key[:0]
 	for _, at := range d.Sort {
 		o.key = append(o.key, at)
 	}
-	return o.rows.of(d), o.key, nil
+	if tied {
+		o.key[0], err = (&tie{o.after, d.Sort, d.name()}).encode()
+	}
+	return o.rows.of(d), o.key, err
 }
 
 // turn fetches the next page.
@@ -175,6 +187,7 @@ func (o *ordered) turn() error {
 		return err
 	}
 	o.page, o.ended = a.Hits.Hits, len(a.Hits.Hits) < pageRows
+	sortTies(o.page)
 	if o.ended {
 		return nil
 	}

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -80,7 +79,7 @@ func (p *poller) poll(ctx context.Context) error {
 	follows := strings.Contains(p.url, placeholder)
 	at := p.url
 	if follows {
-		at = strings.ReplaceAll(at, placeholder, url.QueryEscape(p.place))
+		at = withCursor(at, p.place)
 	}
 	answer, err := p.ask(ctx, at, "Accept", "application/json", "If-None-Match", p.tag)
 	if err != nil {

@@ -96,6 +96,17 @@ func TestARowIsRejectedIfItsTruncatedDecimalOverflows(t *testing.T) {
 	}
 }
 
+func TestARowIsRejectedIfItsTruncatedIntegerOverflows(t *testing.T) {
+	const columns = "a:int32,b:int64"
+	s := sinkOf(t, Config{Location: "file://" + t.TempDir()}, columns, "truncate(10,a);truncate(10,b)")
+	b := rowsFrom(t, columns, `{"a":-2147483640,"b":-9223372036854775800}`, `{"a":-2147483641,"b":0}`, `{"a":0,"b":-9223372036854775801}`)
+	defer b.Release()
+	var refused *connector.Refused
+	if err := openWriter(t, s).Write(b); !errors.As(err, &refused) || len(refused.Rows) != 2 || refused.Rows[0].Row != 1 {
+		t.Errorf("got %v, want the last two rows to be rejected", err)
+	}
+}
+
 func TestAPartitionKeepsItsIdentityAfterATypePromotion(t *testing.T) {
 	spec := apache.NewPartitionSpec(apache.PartitionField{SourceIDs: []int{1}, FieldID: 1000, Name: "a", Transform: apache.IdentityTransform{}})
 	key := func(value any) string {

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/rowbuffer"
 	"github.com/weirstream/weir/platform/record/format/parquet"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 // plan describes how rows are converted to the files of a table.
@@ -127,7 +128,7 @@ func (p *plan) key(dst []byte, cols []frame.Column, row int) []byte {
 
 // invalidRows returns the rows with a value that does not fit a uuid or fixed column, or a partition field.
 func (p *plan) invalidRows(b *batch.Batch) (invalid []connector.RefusedRow) {
-	if !slices.ContainsFunc(p.ids, parquet.ID.HasFixed) && !slices.ContainsFunc(p.parts, part.truncatesDecimal) {
+	if !slices.ContainsFunc(p.ids, parquet.ID.HasFixed) && !slices.ContainsFunc(p.parts, part.truncatesNumber) {
 		return nil
 	}
 	for i := range b.Len() {
@@ -149,20 +150,27 @@ func (p *plan) checkRow(cols []frame.Column, row int) error {
 		}
 	}
 	for _, by := range p.parts {
-		if !by.truncatesDecimal() || cols[by.at].Null(row) {
-			continue
-		}
-		// Truncation rounds down. A manifest has room for the column's digits and a sign bit, in whole bytes.
-		size := int(math.Ceil((float64(by.source.Precision)*math.Log2(10) + 1) / 8))
-		if p.room = by.appendValue(p.room[:0], by.source, &cols[by.at], row); len(p.room) > size {
+		if by.truncatesNumber() && !cols[by.at].Null(row) && p.overflows(by, &cols[by.at], row) {
 			return fmt.Errorf("column %q: the result of the partition transform %s overflows %s", p.rows.Fields[by.at].Name, by.transform, by.source)
 		}
 	}
 	return nil
 }
 
-func (p part) truncatesDecimal() bool {
-	return p.at >= 0 && p.name == truncate && p.source.Name == decimalType
+// overflows reports whether truncating a number, which rounds down, leaves the range of its partition field.
+func (p *plan) overflows(by part, c *frame.Column, row int) bool {
+	if by.source.Name != decimalType {
+		v, least := c.IntAt(row), int64(-1)<<(8*by.source.width()-1)
+		return v < least+sqlvalue.FloorMod(v, by.width)
+	}
+	// A manifest has room for the column's digits and a sign bit, in whole bytes.
+	size := int(math.Ceil((float64(by.source.Precision)*math.Log2(10) + 1) / 8))
+	p.room = by.appendValue(p.room[:0], by.source, c, row)
+	return len(p.room) > size
+}
+
+func (p part) truncatesNumber() bool {
+	return p.at >= 0 && p.name == truncate && (p.source.Name == decimalType || p.source.width() > 0)
 }
 
 // maxPartitions bounds the files of a commit.

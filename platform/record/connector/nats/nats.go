@@ -47,11 +47,11 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 		Open: openSource,
 	},
 	Sink: &messaging.SinkSpec{
-		Doc: "Publishes rows to a subject. With wait_for_ack, each row is resent until a JetStream stream acknowledges it (at least once). Without wait_for_ack, only the current subscribers receive the row. A row that has an invalid subject or exceeds the size limit becomes a dead letter.",
+		Doc: "Publishes rows to a subject. If a JetStream stream stores the subject, each row is resent until the stream acknowledges it (at least once). Otherwise, only the current subscribers receive the row (at most once). A row that has an invalid subject or exceeds the size limit becomes a dead letter.",
 		Fields: slices.Concat(serverFields, []connector.Field{
 			{Name: "subject", Type: connector.Text, Role: connector.RoleLocation, Public: true, Required: true, Doc: "The subject to publish to."},
 			{Name: "route_by", Type: connector.Text, Role: connector.RoleSelection, Public: true, Doc: "A column whose value is appended to the subject after a dot."},
-			{Name: "stored", Renamed: "wait_for_ack", Type: connector.Flag, Role: connector.RoleTuning, Doc: "Wait until a stream has stored each message. The job fails if no stream is configured to store the subject."}}),
+			{Name: "stored", Renamed: "wait_for_ack", Type: connector.Flag, Role: connector.RoleTuning, Doc: "Whether to wait until a stream has stored each message. If true, the job fails if no stream stores the subject. By default, the sink waits for the streams that it can list when it connects."}}),
 		Open: openSink,
 	},
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,13 +27,24 @@ const (
 func openSink(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context) (messaging.Outbox, error), error) {
 	s, err := serverOf(spec, env, v)
 	subject := v.Text("subject")
-	return "nats:" + subject, func(ctx context.Context) (messaging.Outbox, error) {
+	pattern := subject
+	if v.Has("route_by") {
+		pattern += ".>"
+	}
+	var stored storedSubjects
+	return "nats:" + subject, func(ctx context.Context) (_ messaging.Outbox, err error) {
+		var detected []string
+		if !slices.Contains(v.Given(), "stored") {
+			if detected, err = stored.detect(ctx, &s, pattern); err != nil {
+				return nil, err
+			}
+		}
 		nc, err := s.connect()
 		if err != nil {
 			return nil, err
 		}
-		o := &outbox{server: &s, nc: nc, subject: subject, routed: v.Has("route_by")}
-		if !v.Flag("stored") {
+		o := &outbox{server: &s, nc: nc, subject: subject, routed: v.Has("route_by"), detected: detected}
+		if !v.Flag("stored") && detected == nil {
 			return o, nil
 		}
 		o.closed = nc.StatusChanged(nats.CLOSED)
@@ -56,8 +68,10 @@ type outbox struct {
 	js      jetstream.JetStream // nil unless messages must be stored
 	closed  <-chan nats.Status
 	subject string
-	routed  bool // subjects depend on rows
-	sent    []jetstream.PubAckFuture
+	routed  bool                     // subjects depend on rows
+	sent    []jetstream.PubAckFuture // nil for a message that no stream stores
+
+	detected []string // see storedSubjects
 }
 
 func (o *outbox) subjectOf(key string) string {
@@ -88,11 +102,16 @@ func (o *outbox) Validate(key string, _ []byte) error {
 
 // Send publishes a message.
 func (o *outbox) Send(_ context.Context, key string, value []byte) error {
+	subject := o.subjectOf(key)
 	if o.js == nil {
-		return o.explain(o.nc.Publish(o.subjectOf(key), value))
+		return o.explain(o.nc.Publish(subject, value))
+	}
+	if !o.expectsAck(subject) {
+		o.sent = append(o.sent, nil)
+		return o.explain(o.nc.Publish(subject, value))
 	}
 	// The client's own retries would reorder messages.
-	ack, err := o.js.PublishAsync(o.subjectOf(key), value, jetstream.WithRetryAttempts(0))
+	ack, err := o.js.PublishAsync(subject, value, jetstream.WithRetryAttempts(0))
 	if err == nil {
 		o.sent = append(o.sent, ack)
 	}
@@ -101,22 +120,30 @@ func (o *outbox) Send(_ context.Context, key string, value []byte) error {
 
 // Confirm waits until the server has received, or a stream has stored, all messages.
 func (o *outbox) Confirm(ctx context.Context) error {
-	if o.js == nil {
+	if o.js == nil || slices.Contains(o.sent, nil) {
 		ctx, cancel := context.WithTimeout(ctx, connectFor)
 		defer cancel()
 		err := o.nc.FlushWithContext(ctx)
 		if err == nil {
 			err = o.nc.LastError()
 		}
-		return o.explain(err)
+		if err != nil {
+			return o.explain(err)
+		}
 	}
 	sent := o.sent
 	o.sent = nil
 	rejected := messaging.Rejections{}
 	for i, ack := range sent {
+		if ack == nil {
+			continue
+		}
 		select {
 		case <-ack.Ok():
 		case err := <-ack.Err():
+			if o.detected != nil && errors.Is(err, jetstream.ErrInvalidJSAck) {
+				continue // a subscriber replied before the stream did
+			}
 			if err = o.classify(ctx, ack.Msg().Subject, err); !errors.Is(err, messaging.ErrBadMessage) {
 				return err
 			}
@@ -146,7 +173,7 @@ func (o *outbox) classify(ctx context.Context, subject string, err error) error 
 		return fmt.Errorf("%w: %s", messaging.ErrBadMessage, api.Description)
 	case !errors.Is(err, jetstream.ErrNoStreamResponse) && !errors.Is(err, nats.ErrNoResponders):
 		return o.explain(err)
-	case !o.uncaptured(ctx, subject): // a stream does not respond while it elects a leader
+	case o.detected != nil, !o.uncaptured(ctx, subject): // a stream does not respond while it elects a leader
 		return &database.Fault{Text: fmt.Sprintf("no stream at %s responded for subject %s", o.url, subject), Err: err}
 	case !o.routed:
 		return o.noStream(subject)

@@ -112,10 +112,11 @@ func (f *follower) TakeGap() *connector.DataLost {
 }
 
 // checkGap fails if messages between the previous one and next were removed from the head of the stream, or if the
-// stream was recreated. Gaps that a subject filter or the deletion of individual messages leaves are not a loss.
-func (f *follower) checkGap(ctx context.Context, m *jetstream.MsgMetadata) error {
+// stream was recreated. Gaps that a subject filter or the deletion of individual messages leaves are not a loss. With a
+// filter, a gap is examined only if the number of pending messages has dropped by more than this message.
+func (f *follower) checkGap(ctx context.Context, m *jetstream.MsgMetadata, wasPending uint64) error {
 	next := m.Sequence.Stream
-	adjacent := next == f.last+1 || f.filtered && next > f.last
+	adjacent := next == f.last+1 || f.filtered && next > f.last && m.NumPending+1 >= wasPending
 	if !f.started || adjacent && m.Sequence.Consumer > 1 { // the client replaces a consumer that was deleted with its stream
 		return nil
 	}
@@ -139,10 +140,11 @@ func (f *follower) Receive(ctx context.Context) (messaging.Message, error) {
 	if err != nil {
 		return messaging.Message{}, err
 	}
+	wasPending := f.pending
 	if f.pending = about.NumPending; about.Sequence.Stream == f.last && about.Timestamp.UnixNano() == f.stored {
 		return messaging.Message{}, messaging.ErrAdvanced
 	}
-	if err := f.checkGap(ctx, about); err != nil {
+	if err := f.checkGap(ctx, about, wasPending); err != nil {
 		return messaging.Message{}, err
 	}
 	f.last, f.stored, f.started = about.Sequence.Stream, about.Timestamp.UnixNano(), true

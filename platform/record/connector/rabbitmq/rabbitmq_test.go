@@ -2,6 +2,8 @@ package rabbitmq
 
 import (
 	"errors"
+	"log/slog"
+	"net"
 	"os"
 	"slices"
 	"strings"
@@ -146,5 +148,33 @@ func TestAServerWithTLSRequiresACertificate(t *testing.T) {
 	messagetest.Write(t, w, 0, 1)
 	if err := w.Close(); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestAnAdHocQueryDoesNotCompeteWithAnotherConsumer(t *testing.T) {
+	s := rabbitmqtest.Shared(t)
+	s.Do(t, func(c *amqp091.Channel) error {
+		_, err := c.QueueDeclare("busy", true, false, false, false, nil)
+		return err
+	})
+	kind := Kind.Connector().Source
+	v, err := kind.Spec.Read([]byte(`{"password":"guest","url":"` + s.URL() + `","queue":"busy"}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	env := connector.Env{Log: slog.New(slog.DiscardHandler), Dial: new(net.Dialer).DialContext}
+	for i, caller := range []connector.Caller{{AdHoc: true}, {}, {Once: true}, {AdHoc: true}} {
+		ctx := connector.For(t.Context(), caller)
+		source, err := kind.Open(ctx, env, v, databasetest.Schema)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := source.Open(ctx, connector.Split{ID: "messages"}, nil)
+		if err == nil {
+			defer r.Close()
+		}
+		if rejected := i == 3; (err != nil) != rejected || errors.Is(err, connector.ErrPermanent) != rejected {
+			t.Errorf("consumer %d: got %v", i, err)
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
 	"github.com/weirstream/weir/platform/record/format"
 )
@@ -20,8 +21,8 @@ func openSource(spec connector.Spec, env connector.Env, v connector.Values) (str
 	if err == nil && (most < 1 || most > 1<<16-1) {
 		err = spec.Fault("unacknowledged", "must be between 1 and %d", 1<<16-1)
 	}
-	return "rabbitmq:" + queue, func(ctx context.Context, _ messaging.StartPosition) (messaging.Inbox, error) {
-		return s.consume(ctx, queue, int(most))
+	return "rabbitmq:" + queue, func(ctx context.Context, from messaging.StartPosition) (messaging.Inbox, error) {
+		return s.consume(ctx, queue, int(most), from.Temporary && !connector.CallerOf(ctx).Once)
 	}, err
 }
 
@@ -44,13 +45,18 @@ type inbox struct {
 	acked uint64
 }
 
-func (s *server) consume(ctx context.Context, queue string, most int) (messaging.Inbox, error) {
+func (s *server) consume(ctx context.Context, queue string, most int, adHoc bool) (messaging.Inbox, error) {
 	l, err := s.connect(ctx)
 	if err != nil {
 		return nil, err
 	}
+	var state amqp091.Queue
 	if err = l.channel.Qos(most, 0, false); err == nil {
-		_, err = l.channel.QueueDeclarePassive(queue, false, false, false, false, nil)
+		state, err = l.channel.QueueDeclarePassive(queue, false, false, false, false, nil)
+	}
+	if adHoc && state.Consumers > 0 {
+		l.Close()
+		return nil, database.Permanent(nil, "an ad hoc query cannot read queue %q, because it would withhold messages from the queue's other consumers; bind another queue to the exchange, and query that one", queue)
 	}
 	in := &inbox{link: l}
 	if err == nil {
