@@ -36,7 +36,7 @@ func (s *process) checks() []rpc.Check {
 		s.checkNATSPermissions(),
 		rpc.CheckDurability(func() []string { return s.durability(catalog.ExactlyOnce) }, hint, guarantee),
 		s.checkTopics(),
-		s.withKnownFaults(rpc.CheckPipelines(s.node, s.stuckText, s.pipelines.Status.CheckpointProblem, s.pipelines.Status.WaitsFor, s.pipelines.Status.Outage)),
+		s.withIncompleteResults(s.withKnownFaults(rpc.CheckPipelines(s.node, s.stuckText, s.pipelines.Status.CheckpointProblem, s.pipelines.Status.WaitsFor, s.pipelines.Status.Outage))),
 		s.checkWAL(),
 		rpc.CheckCheckpoints(s.node, s.uncachedBlobs(), controller.ManifestName, controller.TotalBytes),
 	}

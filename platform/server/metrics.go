@@ -37,8 +37,9 @@ func (s *process) snapshot() metrics.Snapshot {
 		n := s.functions.Numbers()
 		out.Functions = &metrics.Functions{Sent: n.Sent, Calls: n.Calls, Answers: n.Answers, Timeouts: n.Timeouts, Waiting: n.Waiting}
 	}
+	var incomplete map[string][]metrics.IncompleteResult
 	if leads {
-		out.Cluster = s.clusterNumbers()
+		out.Cluster, incomplete = s.clusterNumbers(), s.incompleteMetrics(ctx)
 	}
 	for p := range s.node.View().Pipelines("") {
 		if !leads {
@@ -50,7 +51,7 @@ func (s *process) snapshot() metrics.Snapshot {
 		m := metrics.Pipeline{
 			Namespace: p.Namespace, Name: p.Name, State: string(p.Shown()), Asleep: p.Job.State == catalog.JobDormant, Restarts: p.Job.Restarts, User: s.users.of(p.UID),
 		}
-		m.RetainedWAL = s.walOf(p.UID)
+		m.RetainedWAL, m.Incomplete = s.walOf(p.UID), incomplete[p.UID]
 		t := s.controller.Tally(p.UID)
 		m.Checkpoint = metrics.Checkpoint{Stuck: s.stuckText(p.UID) != "", Committed: t.Committed, Failed: t.Failed, Seconds: t.Seconds, Within: map[float64]uint64{}}
 		for i, most := range controller.TallyBounds {

@@ -31,7 +31,7 @@ func (s *process) services() error {
 		ReadScript: modulefile.FromSource, ManifestName: controller.ManifestName, TotalBytes: controller.TotalBytes,
 		Report: func(uid string) (pipelines.Report, bool) {
 			r, ok := s.controller.Report(uid)
-			return pipelines.Report{ID: r.ID, Took: r.Took, SizeBytes: r.SizeBytes, TotalBytes: r.TotalBytes}, ok
+			return pipelines.Report{ID: r.ID, Took: r.Took, SizeBytes: r.SizeBytes, TotalBytes: r.TotalBytes, NoOmissions: r.NoOmissions}, ok
 		},
 		Memory: s.memory, QueryBytes: s.options.QueryBytes,
 		CheckDestination: s.checkDestination,
@@ -55,7 +55,7 @@ func (s *process) services() error {
 	s.state = statereader.New(statereader.Options{
 		Node: s.node, Blobs: s.blobs, Modules: s.modules, ManifestName: controller.ManifestName, Look: s.look,
 	})
-	s.views = views.New(views.Options{Node: s.node, Blobs: s.blobs, List: s.pipelines.Views, ManifestName: controller.ManifestName, Clock: s.options.Clock})
+	s.views = views.New(views.Options{Node: s.node, Blobs: s.blobs, List: s.pipelines.Views, Incomplete: s.pipelines.Completeness.View, ManifestName: controller.ManifestName, Clock: s.options.Clock})
 	s.queries = s.answerQueries()
 	s.tables = tables.New(tables.Options{Node: s.node, Check: s.queries.Check, Views: s.pipelines.Views, Typing: s.pipelines.Typing(), Clock: s.options.Clock})
 	s.topics.SetUsers(s.pipelines.Users)

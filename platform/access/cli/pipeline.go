@@ -19,7 +19,7 @@ func (a *app) pipelineCommand() *cobra.Command {
 		`A pipeline is a continuously running job that reads sources, processes the records and
 writes to sinks. It is defined by a YAML file or a SQL script. Applying the file
 creates the pipeline, or updates it while preserving its state.`,
-		a.pipelineValidate(), a.pipelinePlan(), a.pipelineDiff(), a.pipelineShadow(), a.pipelineVerify(), a.pipelineApply(), a.pipelineList(), a.pipelineStatus(),
+		a.pipelineValidate(), a.pipelinePlan(), a.pipelineDiff(), a.pipelineShadow(), a.pipelineVerify(), a.pipelineAcknowledge(), a.pipelineApply(), a.pipelineList(), a.pipelineStatus(),
 		a.pipelineStop(), a.pipelineResume(), a.pipelineRescale(), a.pipelineRevisions(), a.pipelineRollback(), a.pipelineRestore(), a.pipelineDelete(), a.pipelineLogs())
 }
 
@@ -389,14 +389,23 @@ func (a *app) printPipelines(list []*weirv1.Pipeline) error {
 	if asleep > 0 {
 		heads = append(heads, "ASLEEP SINCE", "WAKES ON")
 	}
-	t := newTable(append(heads, "ERROR")...) // the longest one, which would push all others off the screen
+	heads = append(heads, "ERROR") // the longest one, which would push all others off the screen
+	incomplete := anyIncomplete(list)
+	if incomplete {
+		heads = append(heads, "INCOMPLETE")
+	}
+	t := newTable(heads...)
 	for _, l := range list {
 		cells := []string{l.GetName(), p.state(displayState(l)), fmt.Sprint(l.GetRevision()), fmt.Sprint(l.GetParallelism()),
 			count(l.GetRestarts()), moment(l.GetUpdated())}
 		if asleep > 0 {
 			cells = append(cells, moment(l.GetAsleepSince()), dash(wakes(l)))
 		}
-		t.row(append(cells, dash(firstLine(trouble(l))))...)
+		cells = append(cells, dash(firstLine(trouble(l))))
+		if incomplete {
+			cells = append(cells, dash(incompleteNames(l)))
+		}
+		t.row(cells...)
 	}
 	if err := t.print(a.env.Stdout, p); err != nil || asleep == 0 {
 		return err

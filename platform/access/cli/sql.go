@@ -215,6 +215,7 @@ func (p *sqlPrinter) portion(m *weirv1.RunQueryResponse) error {
 	for _, note := range m.GetNotes() {
 		p.app.confirm("%s", note)
 	}
+	p.app.warnIncomplete(m.GetIncomplete())
 	if m.GetRefused() > 0 {
 		fmt.Fprintf(p.app.env.Stderr, "skipped %s; first error: %s\n", many(m.GetRefused(), "row"), m.GetReason())
 	}

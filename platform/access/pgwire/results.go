@@ -120,6 +120,9 @@ func (c *session) told(r *weirv1.RunQueryResponse) {
 			c.notice("NOTICE", "00000", note)
 		}
 	}
+	for _, view := range r.GetIncomplete() {
+		c.notice("WARNING", warning, view.GetMessage()+"; run weir why "+view.GetPipeline())
+	}
 	if n := r.GetRefused(); n > 0 {
 		c.notice("WARNING", warning, fmt.Sprintf("%d input records were skipped; first error: %s", n, r.GetReason()))
 	}

@@ -120,9 +120,14 @@ type sqlSummary struct {
 	// Skipped counts the input records that could not be decoded.
 	Skipped uint64 `json:"skipped,omitempty"`
 	Reason  string `json:"reason,omitempty"`
+
+	Incomplete []jsonIncomplete `json:"incomplete,omitempty"`
 }
 
 func (s *sqlSummary) add(m *weirv1.RunQueryResponse) {
+	for _, r := range m.GetIncomplete() {
+		s.Incomplete = append(s.Incomplete, incompleteOf(r))
+	}
 	if s.Notes = append(s.Notes, m.GetNotes()...); m.GetRefused() > 0 {
 		s.Skipped, s.Reason = m.GetRefused(), m.GetReason()
 	}
@@ -184,7 +189,11 @@ func (h *httpAPI) streamSQL(ctx context.Context, s *eventStream, r *weirv1.RunQu
 	var event []byte
 	err := h.runQuery(ctx, r, func(m *weirv1.RunQueryResponse) error {
 		if summary.add(m); len(m.GetColumns()) > 0 {
-			if err := s.queue("", mustMarshal(map[string]any{"columns": columnsOf(m.GetColumns())})); err != nil {
+			head := map[string]any{"columns": columnsOf(m.GetColumns())}
+			if m.GetFollows() && len(summary.Incomplete) > 0 { // the final event may never be sent
+				head["incomplete"] = summary.Incomplete
+			}
+			if err := s.queue("", mustMarshal(head)); err != nil {
 				return err
 			}
 		}

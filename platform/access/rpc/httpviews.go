@@ -56,6 +56,7 @@ func (h *httpAPI) lookupView(w http.ResponseWriter, c *call) error {
 	}
 	body := appendArray(append(make([]byte, 0, 256), `{"rows":`...), found.GetRows())
 	body = strconv.AppendUint(append(body, `,"checkpoint":`...), found.GetCheckpoint(), 10)
+	body = appendIncomplete(body, found.GetIncomplete())
 	writeJSON(w, append(body, "}\n"...))
 	return nil
 }
@@ -91,7 +92,8 @@ func changesJSON(m *weirv1.SubscribeViewResponse) []byte {
 		out = appendChange(out, m.GetKinds()[i], row)
 	}
 	out = append(append(out, `],"cursor":"`...), m.GetCursor()...)
-	return append(strconv.AppendBool(append(out, `","consistent":`...), m.GetConsistent()), '}')
+	out = strconv.AppendBool(append(out, `","consistent":`...), m.GetConsistent())
+	return append(appendIncomplete(out, m.GetIncomplete()), '}')
 }
 
 func appendChange(dst []byte, kind batch.Kind, row string) []byte {

@@ -25,7 +25,7 @@ func (h *pipelineHandler) ApplyPipeline(ctx context.Context, r *connect.Request[
 }
 
 func (h *pipelineHandler) ListPipelines(ctx context.Context, r *connect.Request[weirv1.ListPipelinesRequest]) (*connect.Response[weirv1.ListPipelinesResponse], error) {
-	return unary(ctx, r, h.pipelines.List)
+	return unary(ctx, r, h.pipelines.Status.List)
 }
 
 func (h *pipelineHandler) GetPipeline(ctx context.Context, r *connect.Request[weirv1.GetPipelineRequest]) (*connect.Response[weirv1.GetPipelineResponse], error) {
@@ -81,9 +81,13 @@ func (h *pipelineHandler) ListDeadLetters(ctx context.Context, r *connect.Reques
 }
 
 func (h *pipelineHandler) ReplayDeadLetters(ctx context.Context, r *connect.Request[weirv1.ReplayDeadLettersRequest]) (*connect.Response[weirv1.ReplayDeadLettersResponse], error) {
-	return unary(ctx, r, h.pipelines.DeadLetters.Replay)
+	return unary(ctx, r, h.pipelines.Completeness.Replay)
 }
 
 func (h *pipelineHandler) DeleteDeadLetters(ctx context.Context, r *connect.Request[weirv1.DeleteDeadLettersRequest]) (*connect.Response[weirv1.DeleteDeadLettersResponse], error) {
 	return unary(ctx, r, h.pipelines.DeadLetters.DeleteLetters)
+}
+
+func (h *pipelineHandler) AcknowledgeIncomplete(ctx context.Context, r *connect.Request[weirv1.AcknowledgeIncompleteRequest]) (*connect.Response[weirv1.AcknowledgeIncompleteResponse], error) {
+	return unary(ctx, r, h.pipelines.Completeness.Acknowledge)
 }

@@ -81,6 +81,8 @@ var methods = map[string]map[string]Access{
 		"ListDeadLetters":   {readers, InNamespace},
 		"ReplayDeadLetters": {deploys, InNamespace},
 		"DeleteDeadLetters": {deploys, InNamespace},
+
+		"AcknowledgeIncomplete": {deploys, InNamespace},
 	},
 	"weir.v1.ObserveService": {
 		"ListStandings": {readers, InNamespace},

@@ -110,6 +110,12 @@ type Images struct {
 	Taken, Used, Bytes uint64
 }
 
+// IncompleteResult counts the input that is missing from a view or a sink.
+type IncompleteResult struct {
+	Kind, Name string
+	Causes     map[string]uint64
+}
+
 // Pipeline is one pipeline's numbers.
 type Pipeline struct {
 	Namespace, Name string
@@ -119,6 +125,7 @@ type Pipeline struct {
 	Operators       []Operator
 	Checkpoint      Checkpoint
 	LettersDropped  uint64
+	Incomplete      []IncompleteResult
 	RetainedWAL     *int64 // bytes; nil if it is unknown or the pipeline has no replication slot
 	User            []UserMetric
 }
@@ -396,6 +403,11 @@ func (c *collector) job(out chan<- prometheus.Metric, p *Pipeline) {
 	}
 	gauge(checkpointStuck, stuck, p.Namespace, p.Name)
 	gauge(lettersDropped, float64(p.LettersDropped), p.Namespace, p.Name)
+	for _, r := range p.Incomplete {
+		for cause, n := range r.Causes {
+			gauge(resultIncomplete, float64(n), p.Namespace, p.Name, r.Kind, r.Name, cause)
+		}
+	}
 	if p.RetainedWAL != nil {
 		gauge(retainedWAL, float64(*p.RetainedWAL), p.Namespace, p.Name)
 	}

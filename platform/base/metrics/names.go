@@ -102,6 +102,9 @@ var (
 	checkpointAlign = desc("weir_checkpoint_align_seconds", "Longest barrier alignment time of any task in the last checkpoint.", pipelineLabels)
 	checkpointStop  = desc("weir_checkpoint_freeze_seconds", "Longest synchronous snapshot pause of any task in the last checkpoint.", pipelineLabels)
 	lettersDropped  = desc("weir_pipeline_dead_letters_dropped", "Dead-letter messages removed by topic retention before they were viewed.", pipelineLabels)
+
+	resultIncomplete = desc("weir_result_incomplete", "Input that is missing from a view or a sink, by cause.", []string{"namespace", "pipeline", "kind", "result", "cause"})
+
 	retainedWAL     = desc("weir_pipeline_retained_wal_bytes", "Largest amount of WAL retained by any of the pipeline's PostgreSQL replication slots.", pipelineLabels)
 	checkpointStuck = desc("weir_checkpoint_stuck", "1 while a checkpoint cannot be written.", pipelineLabels)
 	userCounter     = desc("weir_user_counter_total", "Counters reported by Wasm functions.", userLabels)

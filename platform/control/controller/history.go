@@ -18,6 +18,8 @@ type Report struct {
 	Freeze     time.Duration
 
 	attempt uint64
+	// NoOmissions is set if the manifest is known to contain no counts of missing rows.
+	NoOmissions bool
 }
 
 // history keeps one report a pipeline. It is lost with the leader, like all that

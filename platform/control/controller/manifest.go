@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/engine/operator/support/omissions"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -168,7 +169,7 @@ func (c *Controller) buildManifest(ctx context.Context, a scheduler.WriteManifes
 	}
 	m = m.Without(gone...)
 	c.observers.notify(m)
-	c.history.note(a.UID, a.ID, func(r *Report) { r.SizeBytes, r.TotalBytes = added, TotalBytes(m) })
+	c.history.note(a.UID, a.ID, func(r *Report) { r.SizeBytes, r.TotalBytes, r.NoOmissions = added, TotalBytes(m), !omissions.Any(m) })
 	return m, added, nil
 }
 

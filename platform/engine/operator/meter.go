@@ -46,6 +46,7 @@ type Meter struct {
 	BytesIn, BytesOut       atomic.Uint64
 	LateRecords             atomic.Uint64
 	DeadLetters             atomic.Uint64
+	InputGaps               atomic.Uint64 // how often a source has skipped unavailable input
 	LagRecords              atomic.Uint64
 	LagKnown                atomic.Bool  // the source is open
 	LagSince                atomic.Int64 // microseconds: since when the oldest of those has waited, about; 0: none waits
@@ -87,5 +88,5 @@ const expiredStep = 1024
 
 // Moved changes whenever something has that a checkpoint would keep.
 func (m *Meter) Moved() uint64 {
-	return m.RecordsIn.Load() + m.RecordsOut.Load() + m.GuestCalls.Load() + m.DeadLetters.Load() + m.RequestsEnded.Load() + m.Ripe.Load() + m.StateExpired.Load()/expiredStep
+	return m.RecordsIn.Load() + m.RecordsOut.Load() + m.GuestCalls.Load() + m.DeadLetters.Load() + m.InputGaps.Load() + m.RequestsEnded.Load() + m.Ripe.Load() + m.StateExpired.Load()/expiredStep
 }

@@ -60,6 +60,7 @@ type node struct {
 	changes     *consolidate.Changes // nil unless the input is consolidated
 	errors      *deadletter.Pending  // nil until the first retractable error
 	errorsSince int64                // the processing time of the first of errors
+	omitted     omissionCounter
 
 	finishing bool // its inputs have ended, but it has not finished
 	sliceRows int  // see startSlowly; 0: batches are delivered whole
@@ -214,7 +215,7 @@ func (c *chain) barrier(b element.Barrier, clockMicros int64, task int, groups G
 		if s.Ready != nil {
 			ready = append(ready, s.Ready)
 		}
-		out := snapshot.OperatorSnapshot{Operator: n.spec.ID, Task: task, Keyed: s.Keyed, Items: s.Items}
+		out := snapshot.OperatorSnapshot{Operator: n.spec.ID, Task: task, Keyed: s.Keyed, Items: n.appendOmissions(s.Items, task)}
 		if n.state != nil {
 			out.Groups = snapshot.Groups{First: uint16(groups.First), Last: uint16(groups.Last)}
 			floors, err := n.floors()

@@ -133,6 +133,7 @@ func (n *node) rename(to *jobgraph.Operator) {
 	if n.spec.ID == to.ID {
 		return
 	}
+	n.sealOmissions()
 	n.spec, n.about.Operator = to, to.ID
 	*n.refused = *n.chain.lettersOf(n, n.about.Identity)
 }

@@ -171,6 +171,9 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 	if err := n.restoreFloors(items); err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
+	if err := t.restoreOmissions(n); err != nil {
+		return fmt.Errorf("restore: %w", err)
+	}
 	items, n.feedback = takeFeedback(items)
 	id := operator.Identity{
 		Pipeline: t.spec.Job.Pipeline, PipelineUID: t.spec.Job.PipelineUID, Born: t.spec.Job.Born,

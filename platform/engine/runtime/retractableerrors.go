@@ -39,7 +39,9 @@ func (n *node) settleErrors() error {
 			return &native.RowError{Text: fmt.Sprintf("cannot process the row %.*s: %s; correct the input, or set `errors: dead_letter` to skip such rows",
 				maxQuotedRunes, e.Row, e.Reason)}
 		}
-		if !e.Closes {
+		if e.Closes {
+			n.omitted.retracted++
+		} else {
 			n.meter.DeadLetters.Add(1)
 		}
 		return n.refused.writer.Net(e)

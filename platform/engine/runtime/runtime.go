@@ -96,6 +96,8 @@ type Services struct {
 	// Items gives the operator's items of the checkpoint that fall to a task,
 	// and the id of that checkpoint.
 	Items func(op *jobgraph.Operator, task, parallelism int) ([]snapshot.Item, uint64, error)
+	// Omissions returns the counts of missing rows that a task continues. If it is nil, checkpoints contain none.
+	Omissions func(operator string, task int) (Omissions, error)
 	// Tracer follows single records; nil: nobody does. Spans are the kinds of operators that are told of.
 	Tracer *trace.Tracer
 	Spans  map[string]trace.Kind

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/support/omissions"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/local"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/remote"
@@ -257,6 +258,7 @@ func (r *region) services() runtime.Services {
 		NewOperator: r.job.options.NewOperator,
 		NewState:    r.newState,
 		Items:       r.items,
+		Omissions:   r.omissions,
 		Tracer:      r.job.options.Tracer,
 		Spans:       r.job.options.Spans,
 		Watermarks:  r.watermarks,
@@ -306,7 +308,7 @@ func (r *region) items(op *jobgraph.Operator, task, parallelism int) ([]snapshot
 	dealt := 0
 	for _, ref := range r.start.itemsFor(op) {
 		switch ref.Kind {
-		case snapshot.KindCompaction:
+		case snapshot.KindCompaction, omissions.ItemKind:
 			continue
 		case snapshot.KindSpill:
 			out = append(out, snapshot.Item{Kind: ref.Kind, Key: ref.Key, Stored: ref.Chunks})

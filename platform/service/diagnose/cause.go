@@ -55,6 +55,8 @@ const (
 
 	NearMemoryLimit Reason = "memory"
 	StateOnDisk     Reason = "state_on_disk"
+	SkippedInput    Reason = "skipped_input"
+	IsIncomplete    Reason = "incomplete"
 )
 
 // codes holds the current names of the reasons whose released name is unclear.

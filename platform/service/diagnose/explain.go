@@ -17,7 +17,7 @@ func Explain(f *Facts) []Cause {
 		if canary, ok := f.canary(); ok {
 			out = append(out, canary)
 		}
-		return slices.Concat(out, f.lateRows(), f.deadLetters(f.LettersBeforeSleep))
+		return slices.Concat(out, f.Omissions())
 	}
 	holds := f.holding()
 	if len(holds) == 0 {
@@ -361,27 +361,9 @@ func (f *Facts) notes() (out []Cause) {
 			Text: sentence("Revision %d failed %s and was rolled back: %s", b.Revision, when, b.Reason)})
 	}
 	out = append(append(out, f.lateRows()...), f.idleSources()...)
-	letters := f.LettersBeforeSleep
-	for s := range f.Stages {
-		for t := range f.Stages[s].Tasks {
-			letters += f.Stages[s].Tasks[t].Letters
-		}
-	}
 	if f.Failures > 1 {
 		out = append(out, Cause{Kind: Restarts, Since: f.Since, Do: "weir pipeline logs " + f.Name,
 			Text: sentence("The pipeline has restarted after %d consecutive failures. The last error was: %s", f.Failures, f.Error)})
 	}
-	return append(out, f.deadLetters(letters)...)
-}
-
-// deadLetters returns the cause for a number of rejected records, if there are any.
-func (f *Facts) deadLetters(n uint64) []Cause {
-	if n == 0 {
-		return nil
-	}
-	rejected := count(n) + " records were rejected as dead letters"
-	if n == 1 {
-		rejected = "1 record was rejected as a dead letter"
-	}
-	return []Cause{{Kind: Refuses, Do: "weir deadletter list " + f.Name, Text: sentence("%s since the tasks started", rejected)}}
+	return append(out, f.missingInput()...)
 }

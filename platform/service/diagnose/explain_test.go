@@ -249,7 +249,7 @@ func TestACauseIsReportedOnce(t *testing.T) {
 		f.Checkpoint = Checkpoint{ID: 2, Began: ago(time.Minute)}
 		f.Stages[2].Tasks[0].Owes = true
 		f.Stages[2].Tasks[0].Operators[0].ExternalProblem = ExternalProblem{"refused", now, ago(time.Minute)}
-		f.Stages[1].Tasks[0].Waited, f.Stages[1].Tasks[0].Letters, f.Failures, f.Error = 1, 5, 2, "it broke"
+		f.Stages[1].Tasks[0].Waited, f.DeadLetters, f.Failures, f.Error = 1, 5, 2, "it broke"
 	}))
 	var kinds []Reason
 	for _, c := range got {

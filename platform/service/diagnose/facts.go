@@ -41,9 +41,10 @@ type Facts struct {
 	Behind      time.Time // since when there has been a continuous backlog
 	ByEventTime bool      // the pipeline has event-time windows, joins or timers
 	LateRows    []LateRows
-	// LettersBeforeSleep counts the dead letters of the tasks that ran before the pipeline last slept.
-	LettersBeforeSleep uint64
-	Memory             Memory
+	InputGaps   []InputGaps
+	DeadLetters uint64   // that were neither repaired nor acknowledged
+	Incomplete  []string // describes each view and sink that lacks rows
+	Memory      Memory
 }
 
 // State is the job's state in the catalog.
@@ -88,7 +89,6 @@ type Task struct {
 	Busy, Waited float64 // the share of time that the task is busy, and backpressured
 	Records      float64 // input records per second
 	Owes         bool    // the current checkpoint is waiting for this task
-	Letters      uint64  // dead letters since the task started
 	Operators    []Operator
 }
 

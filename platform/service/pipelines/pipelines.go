@@ -69,6 +69,8 @@ type Report struct {
 	Took       time.Duration
 	SizeBytes  int64 // what it added
 	TotalBytes int64 // what its manifest names
+	// NoOmissions is set if the manifest is known to contain no counts of missing rows.
+	NoOmissions bool
 }
 
 // Options is what a service needs. The functions from Report on may be nil.

@@ -141,6 +141,9 @@ func (s *Service) lookup(ctx context.Context, l lookup) (*weirv1.RunQueryRespons
 	}
 	now := s.now()
 	out := &weirv1.RunQueryResponse{Columns: columns, Notes: []string{checkpointNote(&v.View, &v.Checkpoint, now)}}
+	if r := s.options.Views.Incomplete(ctx, &v.View); r != nil {
+		out.Incomplete = append(out.Incomplete, r)
+	}
 	row, size := make([]byte, 0, 128), 0
 	for _, by := range keys {
 		value, err := v.Get(ctx, by, v.Clock(now.UnixMicro()))

@@ -136,6 +136,7 @@ func (s *Service) answer(ctx context.Context, r *weirv1.RunQueryRequest, out *be
 		return err
 	}
 	first := &weirv1.RunQueryResponse{Notes: append(tables.notes, script.Notes...), Columns: columnsOf(script), Follows: !script.Once, Changes: !script.Once && script.Changes}
+	first.Incomplete = tables.views.incomplete(ctx)
 	if out.first = first; !script.Once || len(tables.views.held) == 0 { // the query is never restarted
 		if err := out.end(); err != nil {
 			return err

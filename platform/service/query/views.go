@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
@@ -29,6 +30,8 @@ type queryViews struct {
 	columnsOnly bool
 	followed    bool  // the query reads their changes rather than a checkpoint
 	failure     error // from reading a checkpoint; it is not an error in the query's text
+
+	used []int // the indexes in known of the views that the query reads or follows
 }
 
 // held is a view at a checkpoint.
@@ -64,6 +67,9 @@ func (t *tables) View(name string) ([]query.Field, []string, bool, error) {
 	if at < 0 {
 		return nil, nil, false, nil
 	}
+	if !slices.Contains(t.views.used, at) {
+		t.views.used = append(t.views.used, at)
+	}
 	h := &held{View: t.views.known[at]}
 	if !t.views.columnsOnly && !t.views.followed {
 		if err := t.hold(h); err != nil {
@@ -82,6 +88,16 @@ func (t *tables) View(name string) ([]query.Field, []string, bool, error) {
 		return fields, nil, true, nil
 	}
 	return fields, h.Key, true, nil
+}
+
+// incomplete returns the views of the query that lack rows.
+func (v *queryViews) incomplete(ctx context.Context) (out []*weirv1.IncompleteResult) {
+	for _, at := range v.used {
+		if r := v.service.options.Views.IncompleteAt(ctx, &v.known[at]); r != nil {
+			out = append(out, r)
+		}
+	}
+	return out
 }
 
 // hold finds the newest committed checkpoint of a view's pipeline, and adds a note that identifies it. The result contains no

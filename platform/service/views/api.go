@@ -51,7 +51,7 @@ func (s *Service) Lookup(ctx context.Context, r *weirv1.LookupViewRequest) (out 
 		if err != nil {
 			return err
 		}
-		out = &weirv1.LookupViewResponse{Checkpoint: v.Checkpoint.Checkpoint}
+		out = &weirv1.LookupViewResponse{Checkpoint: v.Checkpoint.Checkpoint, Incomplete: s.Incomplete(ctx, &v.View)}
 		clock, size := v.Clock(s.now()), 0
 		for _, by := range keys {
 			value, err := v.Get(ctx, by, clock)
@@ -96,6 +96,9 @@ func (s *Service) Subscribe(ctx context.Context, r *weirv1.SubscribeViewRequest,
 			}
 		}
 		m.Cursor, m.Consistent = e.cursor, e.cursor != SnapshotCursor
+		if m.Consistent {
+			m.Incomplete = s.Incomplete(ctx, &e.view.View)
+		}
 		return send(m)
 	})
 }

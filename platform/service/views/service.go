@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -43,6 +44,8 @@ type Options struct {
 	List         func(ctx context.Context, namespace string) ([]pipelines.View, error)
 	ManifestName func(uid string, cp catalog.Checkpoint) string
 	Clock        func() time.Time
+	// Incomplete returns what a view lacks at the last checkpoint of p, or nil. The function can be nil.
+	Incomplete func(ctx context.Context, p *catalog.Pipeline, view string) *weirv1.IncompleteResult
 }
 
 // Service reads views. It is safe for concurrent use.

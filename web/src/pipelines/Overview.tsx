@@ -5,6 +5,7 @@ import { useFilter } from '../app/place'
 import { ago, bytes, duration } from '../format/format'
 import { Facts } from '../ui/Facts'
 import { Canary, shareOf } from './Canary'
+import { Incomplete } from './Incomplete'
 import type { Live } from './live'
 import { Operators } from './Operators'
 import { Tasks } from './Tasks'
@@ -33,6 +34,7 @@ export function Overview({ namespace, name, live, graph, file }: { namespace: st
           ['Restarts', p && p.restarts > 0n && String(p.restarts)],
         ]}
       />
+      <Incomplete namespace={namespace} name={name} results={p?.incomplete ?? []} />
       <Suspense fallback={<div className="plots" style={{ marginTop: 56 }} />}>
         <Metrics namespace={namespace} name={name} />
       </Suspense>

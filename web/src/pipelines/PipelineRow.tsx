@@ -14,18 +14,22 @@ interface Props {
   numbers: number // columns behind the state: one that has none to show says its problem there
 }
 
+function problemOf(s: Standing): string {
+  return s.error || s.waiting || s.incomplete.map((r) => r.message).join('; ')
+}
+
 /** same tells whether a row would look as it does. */
 function same(a: Standing, b: Standing): boolean {
   return (
     a === b ||
     (a.state === b.state && a.asleep === b.asleep && a.readRate === b.readRate && a.lagRecords === b.lagRecords && a.deadLetters === b.deadLetters &&
-      a.error === b.error && a.waiting === b.waiting && a.recent.length === b.recent.length && a.recent.every((v, i) => v === b.recent[i]))
+      a.error === b.error && a.waiting === b.waiting && problemOf(a) === problemOf(b) && a.recent.length === b.recent.length && a.recent.every((v, i) => v === b.recent[i]))
   )
 }
 
 export const PipelineRow = memo(
   function PipelineRow({ namespace, standing: s, checkpoint, numbers }: Props) {
-    const problem = s.error || s.waiting
+    const problem = problemOf(s)
     return (
       <tr>
         <td>
@@ -36,7 +40,7 @@ export const PipelineRow = memo(
         <td className="state-column">
           <State name={s.state} asleep={s.asleep} held={s.waiting !== ''} />
         </td>
-        {rests(s) || (problem && numbers === 2) ? (
+        {rests(s) || ((s.error || s.waiting) && numbers === 2) ? (
           <td colSpan={numbers} title={problem} className={s.error ? 'bad' : 'hot'}>
             {brief(problem)}
           </td>

@@ -38,7 +38,7 @@ const numbers: Partial<Record<Order, (s: Standing) => number>> = {
 /** urgency says who comes first: what is broken, then what lacks something, then what refused records. */
 function urgency(s: Standing): number {
   const group = groups.indexOf(groupOf(s))
-  return group > 3 && s.deadLetters > 0n ? 3.5 : group
+  return group > 3 && (s.deadLetters > 0n || s.incomplete.length > 0) ? 3.5 : group
 }
 
 /** choose narrows a list down and sorts it. */

@@ -70,6 +70,11 @@ export function ResultTable({ answer, label }: { answer: Answer; label: string }
           </table>
         </div>
       )}
+      {answer.incomplete.map((r, i) => (
+        <p key={i} className="hot small">
+          Warning: {r.message}
+        </p>
+      ))}
       {answer.notes.map((n) => (
         <p key={n} className="dim small">
           {n}

@@ -1,5 +1,5 @@
 import { query } from '../api/more'
-import type { GraphOperator } from '../api/gen/weir/v1/pipeline_pb'
+import type { GraphOperator, IncompleteResult } from '../api/gen/weir/v1/pipeline_pb'
 import type { QueryColumn } from '../api/gen/weir/v1/query_pb'
 
 /** Answer is what a query has given so far. */
@@ -7,6 +7,7 @@ export interface Answer {
   columns: QueryColumn[]
   rows: string[] // each a JSON array
   notes: string[]
+  incomplete: IncompleteResult[]
   refused: bigint
   reason: string
   graph: GraphOperator[]
@@ -20,7 +21,7 @@ export interface Answer {
 const newestRows = 1000 // kept of a continuous query
 const firstRows = 100_000 // kept of a bounded query, for export
 
-const nothing: Answer = { columns: [], rows: [], notes: [], refused: 0n, reason: '', graph: [], changes: false, follows: false, total: 0 }
+const nothing: Answer = { columns: [], rows: [], notes: [], incomplete: [], refused: 0n, reason: '', graph: [], changes: false, follows: false, total: 0 }
 
 // What a row does, as the API numbers it.
 const takesBack = new Set([1, 3])
@@ -52,6 +53,7 @@ export async function run(namespace: string, sql: string, follow: boolean, signa
       columns: a.columns.length > 0 ? a.columns : so.columns,
       rows: follow ? apply(so.rows, a.rows, a.kinds) : append(so.rows, a.rows),
       notes: [...so.notes, ...a.notes],
+      incomplete: [...so.incomplete, ...a.incomplete],
       refused: a.refused > 0n ? a.refused : so.refused,
       reason: a.reason || so.reason,
       graph: a.graph.length > 0 ? a.graph : so.graph,

@@ -189,8 +189,9 @@ type Standing struct {
 	DeadLetters    uint64                 `protobuf:"varint,10,opt,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"`         // The count for the last 24 hours.
 	LastCheckpoint *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=last_checkpoint,json=lastCheckpoint,proto3" json:"last_checkpoint,omitempty"` // Unset if there is no checkpoint.
 	// Records read per second during the last hour, in steps of 2 minutes; empty if none were read.
-	Recent        []float32 `protobuf:"fixed32,12,rep,packed,name=recent,proto3" json:"recent,omitempty"`
-	Waiting       string    `protobuf:"bytes,13,opt,name=waiting,proto3" json:"waiting,omitempty"` // The reason why the pipeline cannot start or cannot write its output.
+	Recent        []float32           `protobuf:"fixed32,12,rep,packed,name=recent,proto3" json:"recent,omitempty"`
+	Waiting       string              `protobuf:"bytes,13,opt,name=waiting,proto3" json:"waiting,omitempty"` // The reason why the pipeline cannot start or cannot write its output.
+	Incomplete    []*IncompleteResult `protobuf:"bytes,14,rep,name=incomplete,proto3" json:"incomplete,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -314,6 +315,13 @@ func (x *Standing) GetWaiting() string {
 		return x.Waiting
 	}
 	return ""
+}
+
+func (x *Standing) GetIncomplete() []*IncompleteResult {
+	if x != nil {
+		return x.Incomplete
+	}
+	return nil
 }
 
 type GetHistoryRequest struct {
@@ -814,7 +822,7 @@ const file_weir_v1_observe_proto_rawDesc = "" +
 	"\x14ListStandingsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\"H\n" +
 	"\x15ListStandingsResponse\x12/\n" +
-	"\tstandings\x18\x01 \x03(\v2\x11.weir.v1.StandingR\tstandings\"\xb1\x03\n" +
+	"\tstandings\x18\x01 \x03(\v2\x11.weir.v1.StandingR\tstandings\"\xec\x03\n" +
 	"\bStanding\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x120\n" +
@@ -830,7 +838,10 @@ const file_weir_v1_observe_proto_rawDesc = "" +
 	" \x01(\x04R\vdeadLetters\x12C\n" +
 	"\x0flast_checkpoint\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\x0elastCheckpoint\x12\x16\n" +
 	"\x06recent\x18\f \x03(\x02R\x06recent\x12\x18\n" +
-	"\awaiting\x18\r \x01(\tR\awaiting\"_\n" +
+	"\awaiting\x18\r \x01(\tR\awaiting\x129\n" +
+	"\n" +
+	"incomplete\x18\x0e \x03(\v2\x19.weir.v1.IncompleteResultR\n" +
+	"incomplete\"_\n" +
 	"\x11GetHistoryRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -917,31 +928,33 @@ var file_weir_v1_observe_proto_goTypes = []any{
 	(*ListTasksResponse)(nil),     // 8: weir.v1.ListTasksResponse
 	(*TaskStatus)(nil),            // 9: weir.v1.TaskStatus
 	(*timestamppb.Timestamp)(nil), // 10: google.protobuf.Timestamp
-	(*Checkpoint)(nil),            // 11: weir.v1.Checkpoint
-	(*OperatorStatus)(nil),        // 12: weir.v1.OperatorStatus
+	(*IncompleteResult)(nil),      // 11: weir.v1.IncompleteResult
+	(*Checkpoint)(nil),            // 12: weir.v1.Checkpoint
+	(*OperatorStatus)(nil),        // 13: weir.v1.OperatorStatus
 }
 var file_weir_v1_observe_proto_depIdxs = []int32{
 	3,  // 0: weir.v1.ListStandingsResponse.standings:type_name -> weir.v1.Standing
 	10, // 1: weir.v1.Standing.since:type_name -> google.protobuf.Timestamp
 	10, // 2: weir.v1.Standing.last_checkpoint:type_name -> google.protobuf.Timestamp
-	10, // 3: weir.v1.GetHistoryResponse.begin:type_name -> google.protobuf.Timestamp
-	6,  // 4: weir.v1.GetHistoryResponse.events:type_name -> weir.v1.HistoryEvent
-	11, // 5: weir.v1.GetHistoryResponse.checkpoints:type_name -> weir.v1.Checkpoint
-	0,  // 6: weir.v1.HistoryEvent.kind:type_name -> weir.v1.HistoryEvent.Kind
-	10, // 7: weir.v1.HistoryEvent.time:type_name -> google.protobuf.Timestamp
-	9,  // 8: weir.v1.ListTasksResponse.tasks:type_name -> weir.v1.TaskStatus
-	12, // 9: weir.v1.TaskStatus.numbers:type_name -> weir.v1.OperatorStatus
-	1,  // 10: weir.v1.ObserveService.ListStandings:input_type -> weir.v1.ListStandingsRequest
-	4,  // 11: weir.v1.ObserveService.GetHistory:input_type -> weir.v1.GetHistoryRequest
-	7,  // 12: weir.v1.ObserveService.ListTasks:input_type -> weir.v1.ListTasksRequest
-	2,  // 13: weir.v1.ObserveService.ListStandings:output_type -> weir.v1.ListStandingsResponse
-	5,  // 14: weir.v1.ObserveService.GetHistory:output_type -> weir.v1.GetHistoryResponse
-	8,  // 15: weir.v1.ObserveService.ListTasks:output_type -> weir.v1.ListTasksResponse
-	13, // [13:16] is the sub-list for method output_type
-	10, // [10:13] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	11, // 3: weir.v1.Standing.incomplete:type_name -> weir.v1.IncompleteResult
+	10, // 4: weir.v1.GetHistoryResponse.begin:type_name -> google.protobuf.Timestamp
+	6,  // 5: weir.v1.GetHistoryResponse.events:type_name -> weir.v1.HistoryEvent
+	12, // 6: weir.v1.GetHistoryResponse.checkpoints:type_name -> weir.v1.Checkpoint
+	0,  // 7: weir.v1.HistoryEvent.kind:type_name -> weir.v1.HistoryEvent.Kind
+	10, // 8: weir.v1.HistoryEvent.time:type_name -> google.protobuf.Timestamp
+	9,  // 9: weir.v1.ListTasksResponse.tasks:type_name -> weir.v1.TaskStatus
+	13, // 10: weir.v1.TaskStatus.numbers:type_name -> weir.v1.OperatorStatus
+	1,  // 11: weir.v1.ObserveService.ListStandings:input_type -> weir.v1.ListStandingsRequest
+	4,  // 12: weir.v1.ObserveService.GetHistory:input_type -> weir.v1.GetHistoryRequest
+	7,  // 13: weir.v1.ObserveService.ListTasks:input_type -> weir.v1.ListTasksRequest
+	2,  // 14: weir.v1.ObserveService.ListStandings:output_type -> weir.v1.ListStandingsResponse
+	5,  // 15: weir.v1.ObserveService.GetHistory:output_type -> weir.v1.GetHistoryResponse
+	8,  // 16: weir.v1.ObserveService.ListTasks:output_type -> weir.v1.ListTasksResponse
+	14, // [14:17] is the sub-list for method output_type
+	11, // [11:14] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_observe_proto_init() }

@@ -888,6 +888,7 @@ type Pipeline struct {
 	Canary        *Canary                `protobuf:"bytes,23,opt,name=canary,proto3" json:"canary,omitempty"`                  // Set if some keys run different code than the others.
 	Replaces      string                 `protobuf:"bytes,24,opt,name=replaces,proto3" json:"replaces,omitempty"`              // The pipeline that this one replaces once it has caught up; empty if there is none.
 	Autoscaling   *FollowedLoad          `protobuf:"bytes,25,opt,name=autoscaling,proto3" json:"autoscaling,omitempty"`        // Unset if the file fixes the parallelism.
+	Incomplete    []*IncompleteResult    `protobuf:"bytes,26,rep,name=incomplete,proto3" json:"incomplete,omitempty"`          // Set in lists and in the status.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1093,6 +1094,13 @@ func (x *Pipeline) GetReplaces() string {
 func (x *Pipeline) GetAutoscaling() *FollowedLoad {
 	if x != nil {
 		return x.Autoscaling
+	}
+	return nil
+}
+
+func (x *Pipeline) GetIncomplete() []*IncompleteResult {
+	if x != nil {
+		return x.Incomplete
 	}
 	return nil
 }
@@ -4355,6 +4363,211 @@ func (x *DeleteDeadLettersResponse) GetLetters() uint64 {
 	return 0
 }
 
+// IncompleteResult counts the input that is missing from a view or a sink, and was neither repaired nor acknowledged.
+type IncompleteResult struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pipeline      string                 `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
+	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"` // view or sink.
+	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	DeadLetters   uint64                 `protobuf:"varint,4,opt,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"` // Including those that retention has removed.
+	LateRows      uint64                 `protobuf:"varint,5,opt,name=late_rows,json=lateRows,proto3" json:"late_rows,omitempty"`
+	InputGaps     uint64                 `protobuf:"varint,6,opt,name=input_gaps,json=inputGaps,proto3" json:"input_gaps,omitempty"`             // How often a source skipped input that was no longer available.
+	NotBackfilled bool                   `protobuf:"varint,7,opt,name=not_backfilled,json=notBackfilled,proto3" json:"not_backfilled,omitempty"` // A change was applied without a backfill.
+	Unknown       bool                   `protobuf:"varint,8,opt,name=unknown,proto3" json:"unknown,omitempty"`                                  // The counts could not be read from the object store.
+	Message       string                 `protobuf:"bytes,9,opt,name=message,proto3" json:"message,omitempty"`                                   // A description for users.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IncompleteResult) Reset() {
+	*x = IncompleteResult{}
+	mi := &file_weir_v1_pipeline_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IncompleteResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IncompleteResult) ProtoMessage() {}
+
+func (x *IncompleteResult) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_pipeline_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IncompleteResult.ProtoReflect.Descriptor instead.
+func (*IncompleteResult) Descriptor() ([]byte, []int) {
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *IncompleteResult) GetPipeline() string {
+	if x != nil {
+		return x.Pipeline
+	}
+	return ""
+}
+
+func (x *IncompleteResult) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *IncompleteResult) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *IncompleteResult) GetDeadLetters() uint64 {
+	if x != nil {
+		return x.DeadLetters
+	}
+	return 0
+}
+
+func (x *IncompleteResult) GetLateRows() uint64 {
+	if x != nil {
+		return x.LateRows
+	}
+	return 0
+}
+
+func (x *IncompleteResult) GetInputGaps() uint64 {
+	if x != nil {
+		return x.InputGaps
+	}
+	return 0
+}
+
+func (x *IncompleteResult) GetNotBackfilled() bool {
+	if x != nil {
+		return x.NotBackfilled
+	}
+	return false
+}
+
+func (x *IncompleteResult) GetUnknown() bool {
+	if x != nil {
+		return x.Unknown
+	}
+	return false
+}
+
+func (x *IncompleteResult) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+type AcknowledgeIncompleteRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcknowledgeIncompleteRequest) Reset() {
+	*x = AcknowledgeIncompleteRequest{}
+	mi := &file_weir_v1_pipeline_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcknowledgeIncompleteRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcknowledgeIncompleteRequest) ProtoMessage() {}
+
+func (x *AcknowledgeIncompleteRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_pipeline_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcknowledgeIncompleteRequest.ProtoReflect.Descriptor instead.
+func (*AcknowledgeIncompleteRequest) Descriptor() ([]byte, []int) {
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *AcknowledgeIncompleteRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *AcknowledgeIncompleteRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type AcknowledgeIncompleteResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Remaining     []*IncompleteResult    `protobuf:"bytes,1,rep,name=remaining,proto3" json:"remaining,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcknowledgeIncompleteResponse) Reset() {
+	*x = AcknowledgeIncompleteResponse{}
+	mi := &file_weir_v1_pipeline_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcknowledgeIncompleteResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcknowledgeIncompleteResponse) ProtoMessage() {}
+
+func (x *AcknowledgeIncompleteResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_pipeline_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcknowledgeIncompleteResponse.ProtoReflect.Descriptor instead.
+func (*AcknowledgeIncompleteResponse) Descriptor() ([]byte, []int) {
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *AcknowledgeIncompleteResponse) GetRemaining() []*IncompleteResult {
+	if x != nil {
+		return x.Remaining
+	}
+	return nil
+}
+
 var File_weir_v1_pipeline_proto protoreflect.FileDescriptor
 
 const file_weir_v1_pipeline_proto_rawDesc = "" +
@@ -4428,7 +4641,7 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\tunchanged\x18\x02 \x01(\bR\tunchanged\x121\n" +
 	"\x04diff\x18\x03 \x01(\v2\x1d.weir.v1.DiffPipelineResponseR\x04diff\x12,\n" +
 	"\bwarnings\x18\x04 \x03(\v2\x10.weir.v1.ProblemR\bwarnings\x12,\n" +
-	"\x05graph\x18\x05 \x03(\v2\x16.weir.v1.GraphOperatorR\x05graph\"\x90\a\n" +
+	"\x05graph\x18\x05 \x03(\v2\x16.weir.v1.GraphOperatorR\x05graph\"\xcb\a\n" +
 	"\bPipeline\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
@@ -4456,7 +4669,10 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\afollows\x18\x16 \x01(\v2\x15.weir.v1.FollowedLoadR\afollows\x12'\n" +
 	"\x06canary\x18\x17 \x01(\v2\x0f.weir.v1.CanaryR\x06canary\x12\x1a\n" +
 	"\breplaces\x18\x18 \x01(\tR\breplaces\x127\n" +
-	"\vautoscaling\x18\x19 \x01(\v2\x15.weir.v1.FollowedLoadR\vautoscaling\"h\n" +
+	"\vautoscaling\x18\x19 \x01(\v2\x15.weir.v1.FollowedLoadR\vautoscaling\x129\n" +
+	"\n" +
+	"incomplete\x18\x1a \x03(\v2\x19.weir.v1.IncompleteResultR\n" +
+	"incomplete\"h\n" +
 	"\x06Canary\x12\x14\n" +
 	"\x05share\x18\x01 \x01(\rR\x05share\x120\n" +
 	"\x05since\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x16\n" +
@@ -4738,7 +4954,23 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\breplayed\x18\x05 \x01(\bR\breplayed\x12\x13\n" +
 	"\x05up_to\x18\x06 \x01(\x04R\x04upTo\"5\n" +
 	"\x19DeleteDeadLettersResponse\x12\x18\n" +
-	"\aletters\x18\x01 \x01(\x04R\aletters2\xf4\v\n" +
+	"\aletters\x18\x01 \x01(\x04R\aletters\"\x90\x02\n" +
+	"\x10IncompleteResult\x12\x1a\n" +
+	"\bpipeline\x18\x01 \x01(\tR\bpipeline\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12!\n" +
+	"\fdead_letters\x18\x04 \x01(\x04R\vdeadLetters\x12\x1b\n" +
+	"\tlate_rows\x18\x05 \x01(\x04R\blateRows\x12\x1d\n" +
+	"\n" +
+	"input_gaps\x18\x06 \x01(\x04R\tinputGaps\x12%\n" +
+	"\x0enot_backfilled\x18\a \x01(\bR\rnotBackfilled\x12\x18\n" +
+	"\aunknown\x18\b \x01(\bR\aunknown\x12\x18\n" +
+	"\amessage\x18\t \x01(\tR\amessage\"P\n" +
+	"\x1cAcknowledgeIncompleteRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"X\n" +
+	"\x1dAcknowledgeIncompleteResponse\x127\n" +
+	"\tremaining\x18\x01 \x03(\v2\x19.weir.v1.IncompleteResultR\tremaining2\xdc\f\n" +
 	"\x0fPipelineService\x12W\n" +
 	"\x10ValidatePipeline\x12 .weir.v1.ValidatePipelineRequest\x1a!.weir.v1.ValidatePipelineResponse\x12K\n" +
 	"\fDiffPipeline\x12\x1c.weir.v1.DiffPipelineRequest\x1a\x1d.weir.v1.DiffPipelineResponse\x12N\n" +
@@ -4757,7 +4989,8 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\x0fListCheckpoints\x12\x1f.weir.v1.ListCheckpointsRequest\x1a .weir.v1.ListCheckpointsResponse\"\x03\x90\x02\x01\x12Y\n" +
 	"\x0fListDeadLetters\x12\x1f.weir.v1.ListDeadLettersRequest\x1a .weir.v1.ListDeadLettersResponse\"\x03\x90\x02\x01\x12Z\n" +
 	"\x11ReplayDeadLetters\x12!.weir.v1.ReplayDeadLettersRequest\x1a\".weir.v1.ReplayDeadLettersResponse\x12Z\n" +
-	"\x11DeleteDeadLetters\x12!.weir.v1.DeleteDeadLettersRequest\x1a\".weir.v1.DeleteDeadLettersResponseB8Z6github.com/weirstream/weir/platform/api/weir/v1;weirv1b\x06proto3"
+	"\x11DeleteDeadLetters\x12!.weir.v1.DeleteDeadLettersRequest\x1a\".weir.v1.DeleteDeadLettersResponse\x12f\n" +
+	"\x15AcknowledgeIncomplete\x12%.weir.v1.AcknowledgeIncompleteRequest\x1a&.weir.v1.AcknowledgeIncompleteResponseB8Z6github.com/weirstream/weir/platform/api/weir/v1;weirv1b\x06proto3"
 
 var (
 	file_weir_v1_pipeline_proto_rawDescOnce sync.Once
@@ -4772,66 +5005,69 @@ func file_weir_v1_pipeline_proto_rawDescGZIP() []byte {
 }
 
 var file_weir_v1_pipeline_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_weir_v1_pipeline_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
+var file_weir_v1_pipeline_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
 var file_weir_v1_pipeline_proto_goTypes = []any{
-	(StateChange_Kind)(0),             // 0: weir.v1.StateChange.Kind
-	(ResumePipelineRequest_Doubt)(0),  // 1: weir.v1.ResumePipelineRequest.Doubt
-	(*Problem)(nil),                   // 2: weir.v1.Problem
-	(*LocalModule)(nil),               // 3: weir.v1.LocalModule
-	(*ValidatePipelineRequest)(nil),   // 4: weir.v1.ValidatePipelineRequest
-	(*ValidatePipelineResponse)(nil),  // 5: weir.v1.ValidatePipelineResponse
-	(*StateChange)(nil),               // 6: weir.v1.StateChange
-	(*DiffPipelineRequest)(nil),       // 7: weir.v1.DiffPipelineRequest
-	(*DiffPipelineResponse)(nil),      // 8: weir.v1.DiffPipelineResponse
-	(*ApplyPipelineRequest)(nil),      // 9: weir.v1.ApplyPipelineRequest
-	(*ApplyPipelineResponse)(nil),     // 10: weir.v1.ApplyPipelineResponse
-	(*Pipeline)(nil),                  // 11: weir.v1.Pipeline
-	(*Canary)(nil),                    // 12: weir.v1.Canary
-	(*CodeNumbers)(nil),               // 13: weir.v1.CodeNumbers
-	(*FollowedLoad)(nil),              // 14: weir.v1.FollowedLoad
-	(*OperatorStatus)(nil),            // 15: weir.v1.OperatorStatus
-	(*FunctionsStatus)(nil),           // 16: weir.v1.FunctionsStatus
-	(*Checkpoint)(nil),                // 17: weir.v1.Checkpoint
-	(*PipelineStatus)(nil),            // 18: weir.v1.PipelineStatus
-	(*ListPipelinesRequest)(nil),      // 19: weir.v1.ListPipelinesRequest
-	(*ListPipelinesResponse)(nil),     // 20: weir.v1.ListPipelinesResponse
-	(*GetPipelineRequest)(nil),        // 21: weir.v1.GetPipelineRequest
-	(*GetPipelineResponse)(nil),       // 22: weir.v1.GetPipelineResponse
-	(*GraphOperator)(nil),             // 23: weir.v1.GraphOperator
-	(*GraphInput)(nil),                // 24: weir.v1.GraphInput
-	(*ExplainPipelineRequest)(nil),    // 25: weir.v1.ExplainPipelineRequest
-	(*ExplainPipelineResponse)(nil),   // 26: weir.v1.ExplainPipelineResponse
-	(*Cause)(nil),                     // 27: weir.v1.Cause
-	(*WatchPipelineRequest)(nil),      // 28: weir.v1.WatchPipelineRequest
-	(*WatchPipelineResponse)(nil),     // 29: weir.v1.WatchPipelineResponse
-	(*StopPipelineRequest)(nil),       // 30: weir.v1.StopPipelineRequest
-	(*StopPipelineResponse)(nil),      // 31: weir.v1.StopPipelineResponse
-	(*ResumePipelineRequest)(nil),     // 32: weir.v1.ResumePipelineRequest
-	(*ResumePipelineResponse)(nil),    // 33: weir.v1.ResumePipelineResponse
-	(*RescalePipelineRequest)(nil),    // 34: weir.v1.RescalePipelineRequest
-	(*RescalePipelineResponse)(nil),   // 35: weir.v1.RescalePipelineResponse
-	(*ListRevisionsRequest)(nil),      // 36: weir.v1.ListRevisionsRequest
-	(*ListRevisionsResponse)(nil),     // 37: weir.v1.ListRevisionsResponse
-	(*PipelineRevision)(nil),          // 38: weir.v1.PipelineRevision
-	(*RollbackPipelineRequest)(nil),   // 39: weir.v1.RollbackPipelineRequest
-	(*RollbackPipelineResponse)(nil),  // 40: weir.v1.RollbackPipelineResponse
-	(*DeletePipelineRequest)(nil),     // 41: weir.v1.DeletePipelineRequest
-	(*DeletePipelineResponse)(nil),    // 42: weir.v1.DeletePipelineResponse
-	(*LogsRequest)(nil),               // 43: weir.v1.LogsRequest
-	(*LogLine)(nil),                   // 44: weir.v1.LogLine
-	(*LogsResponse)(nil),              // 45: weir.v1.LogsResponse
-	(*ListCheckpointsRequest)(nil),    // 46: weir.v1.ListCheckpointsRequest
-	(*ListCheckpointsResponse)(nil),   // 47: weir.v1.ListCheckpointsResponse
-	(*DeadLetter)(nil),                // 48: weir.v1.DeadLetter
-	(*ListDeadLettersRequest)(nil),    // 49: weir.v1.ListDeadLettersRequest
-	(*ListDeadLettersResponse)(nil),   // 50: weir.v1.ListDeadLettersResponse
-	(*DeadLetterReason)(nil),          // 51: weir.v1.DeadLetterReason
-	(*ReplayDeadLettersRequest)(nil),  // 52: weir.v1.ReplayDeadLettersRequest
-	(*ReplayDeadLettersResponse)(nil), // 53: weir.v1.ReplayDeadLettersResponse
-	(*DeleteDeadLettersRequest)(nil),  // 54: weir.v1.DeleteDeadLettersRequest
-	(*DeleteDeadLettersResponse)(nil), // 55: weir.v1.DeleteDeadLettersResponse
-	nil,                               // 56: weir.v1.ApplyPipelineRequest.ModuleVersionsEntry
-	(*timestamppb.Timestamp)(nil),     // 57: google.protobuf.Timestamp
+	(StateChange_Kind)(0),                 // 0: weir.v1.StateChange.Kind
+	(ResumePipelineRequest_Doubt)(0),      // 1: weir.v1.ResumePipelineRequest.Doubt
+	(*Problem)(nil),                       // 2: weir.v1.Problem
+	(*LocalModule)(nil),                   // 3: weir.v1.LocalModule
+	(*ValidatePipelineRequest)(nil),       // 4: weir.v1.ValidatePipelineRequest
+	(*ValidatePipelineResponse)(nil),      // 5: weir.v1.ValidatePipelineResponse
+	(*StateChange)(nil),                   // 6: weir.v1.StateChange
+	(*DiffPipelineRequest)(nil),           // 7: weir.v1.DiffPipelineRequest
+	(*DiffPipelineResponse)(nil),          // 8: weir.v1.DiffPipelineResponse
+	(*ApplyPipelineRequest)(nil),          // 9: weir.v1.ApplyPipelineRequest
+	(*ApplyPipelineResponse)(nil),         // 10: weir.v1.ApplyPipelineResponse
+	(*Pipeline)(nil),                      // 11: weir.v1.Pipeline
+	(*Canary)(nil),                        // 12: weir.v1.Canary
+	(*CodeNumbers)(nil),                   // 13: weir.v1.CodeNumbers
+	(*FollowedLoad)(nil),                  // 14: weir.v1.FollowedLoad
+	(*OperatorStatus)(nil),                // 15: weir.v1.OperatorStatus
+	(*FunctionsStatus)(nil),               // 16: weir.v1.FunctionsStatus
+	(*Checkpoint)(nil),                    // 17: weir.v1.Checkpoint
+	(*PipelineStatus)(nil),                // 18: weir.v1.PipelineStatus
+	(*ListPipelinesRequest)(nil),          // 19: weir.v1.ListPipelinesRequest
+	(*ListPipelinesResponse)(nil),         // 20: weir.v1.ListPipelinesResponse
+	(*GetPipelineRequest)(nil),            // 21: weir.v1.GetPipelineRequest
+	(*GetPipelineResponse)(nil),           // 22: weir.v1.GetPipelineResponse
+	(*GraphOperator)(nil),                 // 23: weir.v1.GraphOperator
+	(*GraphInput)(nil),                    // 24: weir.v1.GraphInput
+	(*ExplainPipelineRequest)(nil),        // 25: weir.v1.ExplainPipelineRequest
+	(*ExplainPipelineResponse)(nil),       // 26: weir.v1.ExplainPipelineResponse
+	(*Cause)(nil),                         // 27: weir.v1.Cause
+	(*WatchPipelineRequest)(nil),          // 28: weir.v1.WatchPipelineRequest
+	(*WatchPipelineResponse)(nil),         // 29: weir.v1.WatchPipelineResponse
+	(*StopPipelineRequest)(nil),           // 30: weir.v1.StopPipelineRequest
+	(*StopPipelineResponse)(nil),          // 31: weir.v1.StopPipelineResponse
+	(*ResumePipelineRequest)(nil),         // 32: weir.v1.ResumePipelineRequest
+	(*ResumePipelineResponse)(nil),        // 33: weir.v1.ResumePipelineResponse
+	(*RescalePipelineRequest)(nil),        // 34: weir.v1.RescalePipelineRequest
+	(*RescalePipelineResponse)(nil),       // 35: weir.v1.RescalePipelineResponse
+	(*ListRevisionsRequest)(nil),          // 36: weir.v1.ListRevisionsRequest
+	(*ListRevisionsResponse)(nil),         // 37: weir.v1.ListRevisionsResponse
+	(*PipelineRevision)(nil),              // 38: weir.v1.PipelineRevision
+	(*RollbackPipelineRequest)(nil),       // 39: weir.v1.RollbackPipelineRequest
+	(*RollbackPipelineResponse)(nil),      // 40: weir.v1.RollbackPipelineResponse
+	(*DeletePipelineRequest)(nil),         // 41: weir.v1.DeletePipelineRequest
+	(*DeletePipelineResponse)(nil),        // 42: weir.v1.DeletePipelineResponse
+	(*LogsRequest)(nil),                   // 43: weir.v1.LogsRequest
+	(*LogLine)(nil),                       // 44: weir.v1.LogLine
+	(*LogsResponse)(nil),                  // 45: weir.v1.LogsResponse
+	(*ListCheckpointsRequest)(nil),        // 46: weir.v1.ListCheckpointsRequest
+	(*ListCheckpointsResponse)(nil),       // 47: weir.v1.ListCheckpointsResponse
+	(*DeadLetter)(nil),                    // 48: weir.v1.DeadLetter
+	(*ListDeadLettersRequest)(nil),        // 49: weir.v1.ListDeadLettersRequest
+	(*ListDeadLettersResponse)(nil),       // 50: weir.v1.ListDeadLettersResponse
+	(*DeadLetterReason)(nil),              // 51: weir.v1.DeadLetterReason
+	(*ReplayDeadLettersRequest)(nil),      // 52: weir.v1.ReplayDeadLettersRequest
+	(*ReplayDeadLettersResponse)(nil),     // 53: weir.v1.ReplayDeadLettersResponse
+	(*DeleteDeadLettersRequest)(nil),      // 54: weir.v1.DeleteDeadLettersRequest
+	(*DeleteDeadLettersResponse)(nil),     // 55: weir.v1.DeleteDeadLettersResponse
+	(*IncompleteResult)(nil),              // 56: weir.v1.IncompleteResult
+	(*AcknowledgeIncompleteRequest)(nil),  // 57: weir.v1.AcknowledgeIncompleteRequest
+	(*AcknowledgeIncompleteResponse)(nil), // 58: weir.v1.AcknowledgeIncompleteResponse
+	nil,                                   // 59: weir.v1.ApplyPipelineRequest.ModuleVersionsEntry
+	(*timestamppb.Timestamp)(nil),         // 60: google.protobuf.Timestamp
 }
 var file_weir_v1_pipeline_proto_depIdxs = []int32{
 	3,  // 0: weir.v1.ValidatePipelineRequest.local_modules:type_name -> weir.v1.LocalModule
@@ -4841,95 +5077,99 @@ var file_weir_v1_pipeline_proto_depIdxs = []int32{
 	0,  // 4: weir.v1.StateChange.kind:type_name -> weir.v1.StateChange.Kind
 	3,  // 5: weir.v1.DiffPipelineRequest.local_modules:type_name -> weir.v1.LocalModule
 	6,  // 6: weir.v1.DiffPipelineResponse.state:type_name -> weir.v1.StateChange
-	56, // 7: weir.v1.ApplyPipelineRequest.module_versions:type_name -> weir.v1.ApplyPipelineRequest.ModuleVersionsEntry
+	59, // 7: weir.v1.ApplyPipelineRequest.module_versions:type_name -> weir.v1.ApplyPipelineRequest.ModuleVersionsEntry
 	11, // 8: weir.v1.ApplyPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
 	8,  // 9: weir.v1.ApplyPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
 	2,  // 10: weir.v1.ApplyPipelineResponse.warnings:type_name -> weir.v1.Problem
 	23, // 11: weir.v1.ApplyPipelineResponse.graph:type_name -> weir.v1.GraphOperator
-	57, // 12: weir.v1.Pipeline.created:type_name -> google.protobuf.Timestamp
-	57, // 13: weir.v1.Pipeline.updated:type_name -> google.protobuf.Timestamp
-	57, // 14: weir.v1.Pipeline.asleep_since:type_name -> google.protobuf.Timestamp
-	57, // 15: weir.v1.Pipeline.wakes_at:type_name -> google.protobuf.Timestamp
+	60, // 12: weir.v1.Pipeline.created:type_name -> google.protobuf.Timestamp
+	60, // 13: weir.v1.Pipeline.updated:type_name -> google.protobuf.Timestamp
+	60, // 14: weir.v1.Pipeline.asleep_since:type_name -> google.protobuf.Timestamp
+	60, // 15: weir.v1.Pipeline.wakes_at:type_name -> google.protobuf.Timestamp
 	14, // 16: weir.v1.Pipeline.follows:type_name -> weir.v1.FollowedLoad
 	12, // 17: weir.v1.Pipeline.canary:type_name -> weir.v1.Canary
 	14, // 18: weir.v1.Pipeline.autoscaling:type_name -> weir.v1.FollowedLoad
-	57, // 19: weir.v1.Canary.since:type_name -> google.protobuf.Timestamp
-	57, // 20: weir.v1.FollowedLoad.since:type_name -> google.protobuf.Timestamp
-	57, // 21: weir.v1.OperatorStatus.watermark:type_name -> google.protobuf.Timestamp
-	13, // 22: weir.v1.OperatorStatus.canary:type_name -> weir.v1.CodeNumbers
-	13, // 23: weir.v1.OperatorStatus.others:type_name -> weir.v1.CodeNumbers
-	57, // 24: weir.v1.FunctionsStatus.problem_time:type_name -> google.protobuf.Timestamp
-	57, // 25: weir.v1.Checkpoint.committed:type_name -> google.protobuf.Timestamp
-	11, // 26: weir.v1.PipelineStatus.pipeline:type_name -> weir.v1.Pipeline
-	15, // 27: weir.v1.PipelineStatus.operators:type_name -> weir.v1.OperatorStatus
-	17, // 28: weir.v1.PipelineStatus.last_checkpoint:type_name -> weir.v1.Checkpoint
-	16, // 29: weir.v1.PipelineStatus.functions:type_name -> weir.v1.FunctionsStatus
-	11, // 30: weir.v1.ListPipelinesResponse.pipelines:type_name -> weir.v1.Pipeline
-	18, // 31: weir.v1.GetPipelineResponse.status:type_name -> weir.v1.PipelineStatus
-	23, // 32: weir.v1.GetPipelineResponse.graph:type_name -> weir.v1.GraphOperator
-	24, // 33: weir.v1.GraphOperator.inputs:type_name -> weir.v1.GraphInput
-	27, // 34: weir.v1.ExplainPipelineResponse.causes:type_name -> weir.v1.Cause
-	57, // 35: weir.v1.Cause.since:type_name -> google.protobuf.Timestamp
-	18, // 36: weir.v1.WatchPipelineResponse.status:type_name -> weir.v1.PipelineStatus
-	11, // 37: weir.v1.StopPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	1,  // 38: weir.v1.ResumePipelineRequest.doubt:type_name -> weir.v1.ResumePipelineRequest.Doubt
-	11, // 39: weir.v1.ResumePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	11, // 40: weir.v1.RescalePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	2,  // 41: weir.v1.RescalePipelineResponse.warnings:type_name -> weir.v1.Problem
-	38, // 42: weir.v1.ListRevisionsResponse.revisions:type_name -> weir.v1.PipelineRevision
-	57, // 43: weir.v1.PipelineRevision.applied:type_name -> google.protobuf.Timestamp
-	57, // 44: weir.v1.PipelineRevision.failed_at:type_name -> google.protobuf.Timestamp
-	11, // 45: weir.v1.RollbackPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	8,  // 46: weir.v1.RollbackPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
-	2,  // 47: weir.v1.RollbackPipelineResponse.warnings:type_name -> weir.v1.Problem
-	57, // 48: weir.v1.LogLine.time:type_name -> google.protobuf.Timestamp
-	44, // 49: weir.v1.LogsResponse.lines:type_name -> weir.v1.LogLine
-	17, // 50: weir.v1.ListCheckpointsResponse.checkpoints:type_name -> weir.v1.Checkpoint
-	57, // 51: weir.v1.DeadLetter.time:type_name -> google.protobuf.Timestamp
-	48, // 52: weir.v1.ListDeadLettersResponse.letters:type_name -> weir.v1.DeadLetter
-	51, // 53: weir.v1.ListDeadLettersResponse.reasons:type_name -> weir.v1.DeadLetterReason
-	57, // 54: weir.v1.DeadLetterReason.newest:type_name -> google.protobuf.Timestamp
-	4,  // 55: weir.v1.PipelineService.ValidatePipeline:input_type -> weir.v1.ValidatePipelineRequest
-	7,  // 56: weir.v1.PipelineService.DiffPipeline:input_type -> weir.v1.DiffPipelineRequest
-	9,  // 57: weir.v1.PipelineService.ApplyPipeline:input_type -> weir.v1.ApplyPipelineRequest
-	19, // 58: weir.v1.PipelineService.ListPipelines:input_type -> weir.v1.ListPipelinesRequest
-	21, // 59: weir.v1.PipelineService.GetPipeline:input_type -> weir.v1.GetPipelineRequest
-	25, // 60: weir.v1.PipelineService.ExplainPipeline:input_type -> weir.v1.ExplainPipelineRequest
-	28, // 61: weir.v1.PipelineService.WatchPipeline:input_type -> weir.v1.WatchPipelineRequest
-	30, // 62: weir.v1.PipelineService.StopPipeline:input_type -> weir.v1.StopPipelineRequest
-	32, // 63: weir.v1.PipelineService.ResumePipeline:input_type -> weir.v1.ResumePipelineRequest
-	34, // 64: weir.v1.PipelineService.RescalePipeline:input_type -> weir.v1.RescalePipelineRequest
-	36, // 65: weir.v1.PipelineService.ListRevisions:input_type -> weir.v1.ListRevisionsRequest
-	39, // 66: weir.v1.PipelineService.RollbackPipeline:input_type -> weir.v1.RollbackPipelineRequest
-	41, // 67: weir.v1.PipelineService.DeletePipeline:input_type -> weir.v1.DeletePipelineRequest
-	43, // 68: weir.v1.PipelineService.Logs:input_type -> weir.v1.LogsRequest
-	46, // 69: weir.v1.PipelineService.ListCheckpoints:input_type -> weir.v1.ListCheckpointsRequest
-	49, // 70: weir.v1.PipelineService.ListDeadLetters:input_type -> weir.v1.ListDeadLettersRequest
-	52, // 71: weir.v1.PipelineService.ReplayDeadLetters:input_type -> weir.v1.ReplayDeadLettersRequest
-	54, // 72: weir.v1.PipelineService.DeleteDeadLetters:input_type -> weir.v1.DeleteDeadLettersRequest
-	5,  // 73: weir.v1.PipelineService.ValidatePipeline:output_type -> weir.v1.ValidatePipelineResponse
-	8,  // 74: weir.v1.PipelineService.DiffPipeline:output_type -> weir.v1.DiffPipelineResponse
-	10, // 75: weir.v1.PipelineService.ApplyPipeline:output_type -> weir.v1.ApplyPipelineResponse
-	20, // 76: weir.v1.PipelineService.ListPipelines:output_type -> weir.v1.ListPipelinesResponse
-	22, // 77: weir.v1.PipelineService.GetPipeline:output_type -> weir.v1.GetPipelineResponse
-	26, // 78: weir.v1.PipelineService.ExplainPipeline:output_type -> weir.v1.ExplainPipelineResponse
-	29, // 79: weir.v1.PipelineService.WatchPipeline:output_type -> weir.v1.WatchPipelineResponse
-	31, // 80: weir.v1.PipelineService.StopPipeline:output_type -> weir.v1.StopPipelineResponse
-	33, // 81: weir.v1.PipelineService.ResumePipeline:output_type -> weir.v1.ResumePipelineResponse
-	35, // 82: weir.v1.PipelineService.RescalePipeline:output_type -> weir.v1.RescalePipelineResponse
-	37, // 83: weir.v1.PipelineService.ListRevisions:output_type -> weir.v1.ListRevisionsResponse
-	40, // 84: weir.v1.PipelineService.RollbackPipeline:output_type -> weir.v1.RollbackPipelineResponse
-	42, // 85: weir.v1.PipelineService.DeletePipeline:output_type -> weir.v1.DeletePipelineResponse
-	45, // 86: weir.v1.PipelineService.Logs:output_type -> weir.v1.LogsResponse
-	47, // 87: weir.v1.PipelineService.ListCheckpoints:output_type -> weir.v1.ListCheckpointsResponse
-	50, // 88: weir.v1.PipelineService.ListDeadLetters:output_type -> weir.v1.ListDeadLettersResponse
-	53, // 89: weir.v1.PipelineService.ReplayDeadLetters:output_type -> weir.v1.ReplayDeadLettersResponse
-	55, // 90: weir.v1.PipelineService.DeleteDeadLetters:output_type -> weir.v1.DeleteDeadLettersResponse
-	73, // [73:91] is the sub-list for method output_type
-	55, // [55:73] is the sub-list for method input_type
-	55, // [55:55] is the sub-list for extension type_name
-	55, // [55:55] is the sub-list for extension extendee
-	0,  // [0:55] is the sub-list for field type_name
+	56, // 19: weir.v1.Pipeline.incomplete:type_name -> weir.v1.IncompleteResult
+	60, // 20: weir.v1.Canary.since:type_name -> google.protobuf.Timestamp
+	60, // 21: weir.v1.FollowedLoad.since:type_name -> google.protobuf.Timestamp
+	60, // 22: weir.v1.OperatorStatus.watermark:type_name -> google.protobuf.Timestamp
+	13, // 23: weir.v1.OperatorStatus.canary:type_name -> weir.v1.CodeNumbers
+	13, // 24: weir.v1.OperatorStatus.others:type_name -> weir.v1.CodeNumbers
+	60, // 25: weir.v1.FunctionsStatus.problem_time:type_name -> google.protobuf.Timestamp
+	60, // 26: weir.v1.Checkpoint.committed:type_name -> google.protobuf.Timestamp
+	11, // 27: weir.v1.PipelineStatus.pipeline:type_name -> weir.v1.Pipeline
+	15, // 28: weir.v1.PipelineStatus.operators:type_name -> weir.v1.OperatorStatus
+	17, // 29: weir.v1.PipelineStatus.last_checkpoint:type_name -> weir.v1.Checkpoint
+	16, // 30: weir.v1.PipelineStatus.functions:type_name -> weir.v1.FunctionsStatus
+	11, // 31: weir.v1.ListPipelinesResponse.pipelines:type_name -> weir.v1.Pipeline
+	18, // 32: weir.v1.GetPipelineResponse.status:type_name -> weir.v1.PipelineStatus
+	23, // 33: weir.v1.GetPipelineResponse.graph:type_name -> weir.v1.GraphOperator
+	24, // 34: weir.v1.GraphOperator.inputs:type_name -> weir.v1.GraphInput
+	27, // 35: weir.v1.ExplainPipelineResponse.causes:type_name -> weir.v1.Cause
+	60, // 36: weir.v1.Cause.since:type_name -> google.protobuf.Timestamp
+	18, // 37: weir.v1.WatchPipelineResponse.status:type_name -> weir.v1.PipelineStatus
+	11, // 38: weir.v1.StopPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	1,  // 39: weir.v1.ResumePipelineRequest.doubt:type_name -> weir.v1.ResumePipelineRequest.Doubt
+	11, // 40: weir.v1.ResumePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	11, // 41: weir.v1.RescalePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	2,  // 42: weir.v1.RescalePipelineResponse.warnings:type_name -> weir.v1.Problem
+	38, // 43: weir.v1.ListRevisionsResponse.revisions:type_name -> weir.v1.PipelineRevision
+	60, // 44: weir.v1.PipelineRevision.applied:type_name -> google.protobuf.Timestamp
+	60, // 45: weir.v1.PipelineRevision.failed_at:type_name -> google.protobuf.Timestamp
+	11, // 46: weir.v1.RollbackPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	8,  // 47: weir.v1.RollbackPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
+	2,  // 48: weir.v1.RollbackPipelineResponse.warnings:type_name -> weir.v1.Problem
+	60, // 49: weir.v1.LogLine.time:type_name -> google.protobuf.Timestamp
+	44, // 50: weir.v1.LogsResponse.lines:type_name -> weir.v1.LogLine
+	17, // 51: weir.v1.ListCheckpointsResponse.checkpoints:type_name -> weir.v1.Checkpoint
+	60, // 52: weir.v1.DeadLetter.time:type_name -> google.protobuf.Timestamp
+	48, // 53: weir.v1.ListDeadLettersResponse.letters:type_name -> weir.v1.DeadLetter
+	51, // 54: weir.v1.ListDeadLettersResponse.reasons:type_name -> weir.v1.DeadLetterReason
+	60, // 55: weir.v1.DeadLetterReason.newest:type_name -> google.protobuf.Timestamp
+	56, // 56: weir.v1.AcknowledgeIncompleteResponse.remaining:type_name -> weir.v1.IncompleteResult
+	4,  // 57: weir.v1.PipelineService.ValidatePipeline:input_type -> weir.v1.ValidatePipelineRequest
+	7,  // 58: weir.v1.PipelineService.DiffPipeline:input_type -> weir.v1.DiffPipelineRequest
+	9,  // 59: weir.v1.PipelineService.ApplyPipeline:input_type -> weir.v1.ApplyPipelineRequest
+	19, // 60: weir.v1.PipelineService.ListPipelines:input_type -> weir.v1.ListPipelinesRequest
+	21, // 61: weir.v1.PipelineService.GetPipeline:input_type -> weir.v1.GetPipelineRequest
+	25, // 62: weir.v1.PipelineService.ExplainPipeline:input_type -> weir.v1.ExplainPipelineRequest
+	28, // 63: weir.v1.PipelineService.WatchPipeline:input_type -> weir.v1.WatchPipelineRequest
+	30, // 64: weir.v1.PipelineService.StopPipeline:input_type -> weir.v1.StopPipelineRequest
+	32, // 65: weir.v1.PipelineService.ResumePipeline:input_type -> weir.v1.ResumePipelineRequest
+	34, // 66: weir.v1.PipelineService.RescalePipeline:input_type -> weir.v1.RescalePipelineRequest
+	36, // 67: weir.v1.PipelineService.ListRevisions:input_type -> weir.v1.ListRevisionsRequest
+	39, // 68: weir.v1.PipelineService.RollbackPipeline:input_type -> weir.v1.RollbackPipelineRequest
+	41, // 69: weir.v1.PipelineService.DeletePipeline:input_type -> weir.v1.DeletePipelineRequest
+	43, // 70: weir.v1.PipelineService.Logs:input_type -> weir.v1.LogsRequest
+	46, // 71: weir.v1.PipelineService.ListCheckpoints:input_type -> weir.v1.ListCheckpointsRequest
+	49, // 72: weir.v1.PipelineService.ListDeadLetters:input_type -> weir.v1.ListDeadLettersRequest
+	52, // 73: weir.v1.PipelineService.ReplayDeadLetters:input_type -> weir.v1.ReplayDeadLettersRequest
+	54, // 74: weir.v1.PipelineService.DeleteDeadLetters:input_type -> weir.v1.DeleteDeadLettersRequest
+	57, // 75: weir.v1.PipelineService.AcknowledgeIncomplete:input_type -> weir.v1.AcknowledgeIncompleteRequest
+	5,  // 76: weir.v1.PipelineService.ValidatePipeline:output_type -> weir.v1.ValidatePipelineResponse
+	8,  // 77: weir.v1.PipelineService.DiffPipeline:output_type -> weir.v1.DiffPipelineResponse
+	10, // 78: weir.v1.PipelineService.ApplyPipeline:output_type -> weir.v1.ApplyPipelineResponse
+	20, // 79: weir.v1.PipelineService.ListPipelines:output_type -> weir.v1.ListPipelinesResponse
+	22, // 80: weir.v1.PipelineService.GetPipeline:output_type -> weir.v1.GetPipelineResponse
+	26, // 81: weir.v1.PipelineService.ExplainPipeline:output_type -> weir.v1.ExplainPipelineResponse
+	29, // 82: weir.v1.PipelineService.WatchPipeline:output_type -> weir.v1.WatchPipelineResponse
+	31, // 83: weir.v1.PipelineService.StopPipeline:output_type -> weir.v1.StopPipelineResponse
+	33, // 84: weir.v1.PipelineService.ResumePipeline:output_type -> weir.v1.ResumePipelineResponse
+	35, // 85: weir.v1.PipelineService.RescalePipeline:output_type -> weir.v1.RescalePipelineResponse
+	37, // 86: weir.v1.PipelineService.ListRevisions:output_type -> weir.v1.ListRevisionsResponse
+	40, // 87: weir.v1.PipelineService.RollbackPipeline:output_type -> weir.v1.RollbackPipelineResponse
+	42, // 88: weir.v1.PipelineService.DeletePipeline:output_type -> weir.v1.DeletePipelineResponse
+	45, // 89: weir.v1.PipelineService.Logs:output_type -> weir.v1.LogsResponse
+	47, // 90: weir.v1.PipelineService.ListCheckpoints:output_type -> weir.v1.ListCheckpointsResponse
+	50, // 91: weir.v1.PipelineService.ListDeadLetters:output_type -> weir.v1.ListDeadLettersResponse
+	53, // 92: weir.v1.PipelineService.ReplayDeadLetters:output_type -> weir.v1.ReplayDeadLettersResponse
+	55, // 93: weir.v1.PipelineService.DeleteDeadLetters:output_type -> weir.v1.DeleteDeadLettersResponse
+	58, // 94: weir.v1.PipelineService.AcknowledgeIncomplete:output_type -> weir.v1.AcknowledgeIncompleteResponse
+	76, // [76:95] is the sub-list for method output_type
+	57, // [57:76] is the sub-list for method input_type
+	57, // [57:57] is the sub-list for extension type_name
+	57, // [57:57] is the sub-list for extension extendee
+	0,  // [0:57] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_pipeline_proto_init() }
@@ -4945,7 +5185,7 @@ func file_weir_v1_pipeline_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_pipeline_proto_rawDesc), len(file_weir_v1_pipeline_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   55,
+			NumMessages:   58,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -257,12 +257,13 @@ type RunQueryResponse struct {
 	// The change kind of each row: 0 insert, 1 update before, 2 update after, 3 delete. Empty if all rows are inserts.
 	Kinds []byte `protobuf:"bytes,6,opt,name=kinds,proto3" json:"kinds,omitempty"`
 	// Sent with the columns: the result is unbounded and may contain retractions.
-	Follows       bool             `protobuf:"varint,7,opt,name=follows,proto3" json:"follows,omitempty"`
-	Changes       bool             `protobuf:"varint,8,opt,name=changes,proto3" json:"changes,omitempty"`
-	Graph         []*GraphOperator `protobuf:"bytes,9,rep,name=graph,proto3" json:"graph,omitempty"`                                     // The query's operators, for EXPLAIN.
-	Read          uint64           `protobuf:"varint,10,opt,name=read,proto3" json:"read,omitempty"`                                     // With progress, the number of records read so far.
-	Left          uint64           `protobuf:"varint,11,opt,name=left,proto3" json:"left,omitempty"`                                     // With progress, the number of records known to remain.
-	RejectedRows  uint64           `protobuf:"varint,12,opt,name=rejected_rows,json=rejectedRows,proto3" json:"rejected_rows,omitempty"` // The number of rows so far that could not be decoded or computed.
+	Follows       bool                `protobuf:"varint,7,opt,name=follows,proto3" json:"follows,omitempty"`
+	Changes       bool                `protobuf:"varint,8,opt,name=changes,proto3" json:"changes,omitempty"`
+	Graph         []*GraphOperator    `protobuf:"bytes,9,rep,name=graph,proto3" json:"graph,omitempty"`                                     // The query's operators, for EXPLAIN.
+	Read          uint64              `protobuf:"varint,10,opt,name=read,proto3" json:"read,omitempty"`                                     // With progress, the number of records read so far.
+	Left          uint64              `protobuf:"varint,11,opt,name=left,proto3" json:"left,omitempty"`                                     // With progress, the number of records known to remain.
+	RejectedRows  uint64              `protobuf:"varint,12,opt,name=rejected_rows,json=rejectedRows,proto3" json:"rejected_rows,omitempty"` // The number of rows so far that could not be decoded or computed.
+	Incomplete    []*IncompleteResult `protobuf:"bytes,13,rep,name=incomplete,proto3" json:"incomplete,omitempty"`                          // Sent with the columns: the views of the query that lack rows.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -379,6 +380,13 @@ func (x *RunQueryResponse) GetRejectedRows() uint64 {
 		return x.RejectedRows
 	}
 	return 0
+}
+
+func (x *RunQueryResponse) GetIncomplete() []*IncompleteResult {
+	if x != nil {
+		return x.Incomplete
+	}
+	return nil
 }
 
 type MaterializedView struct {
@@ -672,6 +680,7 @@ type LookupViewResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Rows          []string               `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`              // JSON objects, in the order of the keys. A key without a row is skipped.
 	Checkpoint    uint64                 `protobuf:"varint,2,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // 0 if the pipeline has no checkpoint yet.
+	Incomplete    *IncompleteResult      `protobuf:"bytes,3,opt,name=incomplete,proto3" json:"incomplete,omitempty"`  // Set if the view lacks rows.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -718,6 +727,13 @@ func (x *LookupViewResponse) GetCheckpoint() uint64 {
 		return x.Checkpoint
 	}
 	return 0
+}
+
+func (x *LookupViewResponse) GetIncomplete() *IncompleteResult {
+	if x != nil {
+		return x.Incomplete
+	}
+	return nil
 }
 
 type SubscribeViewRequest struct {
@@ -797,6 +813,7 @@ type SubscribeViewResponse struct {
 	Kinds         []byte            `protobuf:"bytes,3,opt,name=kinds,proto3" json:"kinds,omitempty"`            // The change kind of each row: 0 insert, 1 update before, 2 update after, 3 delete.
 	Cursor        string            `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`          // Resumes the subscription after this response.
 	Consistent    bool              `protobuf:"varint,5,opt,name=consistent,proto3" json:"consistent,omitempty"` // After this response, the rows equal the view at a committed checkpoint.
+	Incomplete    *IncompleteResult `protobuf:"bytes,6,opt,name=incomplete,proto3" json:"incomplete,omitempty"`  // Set in a consistent response if the view lacks rows.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -866,6 +883,13 @@ func (x *SubscribeViewResponse) GetConsistent() bool {
 	return false
 }
 
+func (x *SubscribeViewResponse) GetIncomplete() *IncompleteResult {
+	if x != nil {
+		return x.Incomplete
+	}
+	return nil
+}
+
 var File_weir_v1_query_proto protoreflect.FileDescriptor
 
 const file_weir_v1_query_proto_rawDesc = "" +
@@ -884,7 +908,7 @@ const file_weir_v1_query_proto_rawDesc = "" +
 	"\bprogress\x18\x04 \x01(\bR\bprogress\"5\n" +
 	"\vQueryColumn\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
-	"\x04type\x18\x02 \x01(\tR\x04type\"\xe3\x02\n" +
+	"\x04type\x18\x02 \x01(\tR\x04type\"\x9e\x03\n" +
 	"\x10RunQueryResponse\x12.\n" +
 	"\acolumns\x18\x01 \x03(\v2\x14.weir.v1.QueryColumnR\acolumns\x12\x12\n" +
 	"\x04rows\x18\x02 \x03(\tR\x04rows\x12\x14\n" +
@@ -898,7 +922,10 @@ const file_weir_v1_query_proto_rawDesc = "" +
 	"\x04read\x18\n" +
 	" \x01(\x04R\x04read\x12\x12\n" +
 	"\x04left\x18\v \x01(\x04R\x04left\x12#\n" +
-	"\rrejected_rows\x18\f \x01(\x04R\frejectedRows\"\xab\x01\n" +
+	"\rrejected_rows\x18\f \x01(\x04R\frejectedRows\x129\n" +
+	"\n" +
+	"incomplete\x18\r \x03(\v2\x19.weir.v1.IncompleteResultR\n" +
+	"incomplete\"\xab\x01\n" +
 	"\x10MaterializedView\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bpipeline\x18\x02 \x01(\tR\bpipeline\x12.\n" +
@@ -916,17 +943,20 @@ const file_weir_v1_query_proto_rawDesc = "" +
 	"\x11LookupViewRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04view\x18\x02 \x01(\tR\x04view\x12\x12\n" +
-	"\x04keys\x18\x03 \x03(\tR\x04keys\"H\n" +
+	"\x04keys\x18\x03 \x03(\tR\x04keys\"\x83\x01\n" +
 	"\x12LookupViewResponse\x12\x12\n" +
 	"\x04rows\x18\x01 \x03(\tR\x04rows\x12\x1e\n" +
 	"\n" +
 	"checkpoint\x18\x02 \x01(\x04R\n" +
-	"checkpoint\"t\n" +
+	"checkpoint\x129\n" +
+	"\n" +
+	"incomplete\x18\x03 \x01(\v2\x19.weir.v1.IncompleteResultR\n" +
+	"incomplete\"t\n" +
 	"\x14SubscribeViewRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04view\x18\x02 \x01(\tR\x04view\x12\x12\n" +
 	"\x04keys\x18\x03 \x03(\tR\x04keys\x12\x16\n" +
-	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"\xb0\x01\n" +
+	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"\xeb\x01\n" +
 	"\x15SubscribeViewResponse\x125\n" +
 	"\bsnapshot\x18\x01 \x01(\v2\x19.weir.v1.MaterializedViewR\bsnapshot\x12\x12\n" +
 	"\x04rows\x18\x02 \x03(\tR\x04rows\x12\x14\n" +
@@ -934,7 +964,10 @@ const file_weir_v1_query_proto_rawDesc = "" +
 	"\x06cursor\x18\x04 \x01(\tR\x06cursor\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x05 \x01(\bR\n" +
-	"consistent2\x80\x03\n" +
+	"consistent\x129\n" +
+	"\n" +
+	"incomplete\x18\x06 \x01(\v2\x19.weir.v1.IncompleteResultR\n" +
+	"incomplete2\x80\x03\n" +
 	"\fQueryService\x12<\n" +
 	"\x03Run\x12\x18.weir.v1.RunQueryRequest\x1a\x19.weir.v1.RunQueryResponse0\x01\x12K\n" +
 	"\fDefineTables\x12\x1c.weir.v1.DefineTablesRequest\x1a\x1d.weir.v1.DefineTablesResponse\x12G\n" +
@@ -971,29 +1004,33 @@ var file_weir_v1_query_proto_goTypes = []any{
 	(*SubscribeViewRequest)(nil),  // 11: weir.v1.SubscribeViewRequest
 	(*SubscribeViewResponse)(nil), // 12: weir.v1.SubscribeViewResponse
 	(*GraphOperator)(nil),         // 13: weir.v1.GraphOperator
+	(*IncompleteResult)(nil),      // 14: weir.v1.IncompleteResult
 }
 var file_weir_v1_query_proto_depIdxs = []int32{
 	3,  // 0: weir.v1.RunQueryResponse.columns:type_name -> weir.v1.QueryColumn
 	13, // 1: weir.v1.RunQueryResponse.graph:type_name -> weir.v1.GraphOperator
-	3,  // 2: weir.v1.MaterializedView.columns:type_name -> weir.v1.QueryColumn
-	6,  // 3: weir.v1.MaterializedView.size:type_name -> weir.v1.ViewSize
-	5,  // 4: weir.v1.ListViewsResponse.views:type_name -> weir.v1.MaterializedView
-	5,  // 5: weir.v1.SubscribeViewResponse.snapshot:type_name -> weir.v1.MaterializedView
-	2,  // 6: weir.v1.QueryService.Run:input_type -> weir.v1.RunQueryRequest
-	0,  // 7: weir.v1.QueryService.DefineTables:input_type -> weir.v1.DefineTablesRequest
-	7,  // 8: weir.v1.QueryService.ListViews:input_type -> weir.v1.ListViewsRequest
-	9,  // 9: weir.v1.QueryService.LookupView:input_type -> weir.v1.LookupViewRequest
-	11, // 10: weir.v1.QueryService.SubscribeView:input_type -> weir.v1.SubscribeViewRequest
-	4,  // 11: weir.v1.QueryService.Run:output_type -> weir.v1.RunQueryResponse
-	1,  // 12: weir.v1.QueryService.DefineTables:output_type -> weir.v1.DefineTablesResponse
-	8,  // 13: weir.v1.QueryService.ListViews:output_type -> weir.v1.ListViewsResponse
-	10, // 14: weir.v1.QueryService.LookupView:output_type -> weir.v1.LookupViewResponse
-	12, // 15: weir.v1.QueryService.SubscribeView:output_type -> weir.v1.SubscribeViewResponse
-	11, // [11:16] is the sub-list for method output_type
-	6,  // [6:11] is the sub-list for method input_type
-	6,  // [6:6] is the sub-list for extension type_name
-	6,  // [6:6] is the sub-list for extension extendee
-	0,  // [0:6] is the sub-list for field type_name
+	14, // 2: weir.v1.RunQueryResponse.incomplete:type_name -> weir.v1.IncompleteResult
+	3,  // 3: weir.v1.MaterializedView.columns:type_name -> weir.v1.QueryColumn
+	6,  // 4: weir.v1.MaterializedView.size:type_name -> weir.v1.ViewSize
+	5,  // 5: weir.v1.ListViewsResponse.views:type_name -> weir.v1.MaterializedView
+	14, // 6: weir.v1.LookupViewResponse.incomplete:type_name -> weir.v1.IncompleteResult
+	5,  // 7: weir.v1.SubscribeViewResponse.snapshot:type_name -> weir.v1.MaterializedView
+	14, // 8: weir.v1.SubscribeViewResponse.incomplete:type_name -> weir.v1.IncompleteResult
+	2,  // 9: weir.v1.QueryService.Run:input_type -> weir.v1.RunQueryRequest
+	0,  // 10: weir.v1.QueryService.DefineTables:input_type -> weir.v1.DefineTablesRequest
+	7,  // 11: weir.v1.QueryService.ListViews:input_type -> weir.v1.ListViewsRequest
+	9,  // 12: weir.v1.QueryService.LookupView:input_type -> weir.v1.LookupViewRequest
+	11, // 13: weir.v1.QueryService.SubscribeView:input_type -> weir.v1.SubscribeViewRequest
+	4,  // 14: weir.v1.QueryService.Run:output_type -> weir.v1.RunQueryResponse
+	1,  // 15: weir.v1.QueryService.DefineTables:output_type -> weir.v1.DefineTablesResponse
+	8,  // 16: weir.v1.QueryService.ListViews:output_type -> weir.v1.ListViewsResponse
+	10, // 17: weir.v1.QueryService.LookupView:output_type -> weir.v1.LookupViewResponse
+	12, // 18: weir.v1.QueryService.SubscribeView:output_type -> weir.v1.SubscribeViewResponse
+	14, // [14:19] is the sub-list for method output_type
+	9,  // [9:14] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_query_proto_init() }

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/autoscale"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
+	"github.com/weirstream/weir/platform/service/pipelines/completeness"
 	"github.com/weirstream/weir/platform/service/pipelines/deadletters"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/service/pipelines/status"
@@ -16,10 +17,11 @@ import (
 // Components contains all pipeline services.
 type Components struct {
 	*pipelines.Service
-	Deploy      *deploy.Service
-	Status      *status.Service
-	DeadLetters *deadletters.Service
-	Backfill    *backfill.Service
+	Deploy       *deploy.Service
+	Status       *status.Service
+	DeadLetters  *deadletters.Service
+	Backfill     *backfill.Service
+	Completeness *completeness.Service
 
 	autoscale *autoscale.Service
 }
@@ -28,8 +30,9 @@ type Components struct {
 func New(o pipelines.Options) *Components {
 	base := pipelines.New(o)
 	c := &Components{Service: base, DeadLetters: deadletters.New(base)}
-	c.Backfill = backfill.New(base, c.DeadLetters.Supersede)
-	c.Status = status.New(base, c.Backfill, c.DeadLetters)
+	c.Completeness = completeness.New(base, c.DeadLetters)
+	c.Backfill = backfill.New(base, c.Completeness.Supersede)
+	c.Status = status.New(base, c.Backfill, c.DeadLetters, c.Completeness)
 	c.Deploy = deploy.New(base, c.Backfill, c.Status, c.DeadLetters)
 	c.autoscale = autoscale.New(base, c.Deploy, c.Status)
 	return c
@@ -38,7 +41,7 @@ func New(o pipelines.Options) *Components {
 // Run runs the background work of all services until ctx is canceled.
 func (c *Components) Run(ctx context.Context) {
 	var loops sync.WaitGroup
-	for _, loop := range []func(context.Context){c.Status.Run, c.Status.Observe, c.Backfill.Run, c.autoscale.Run} {
+	for _, loop := range []func(context.Context){c.Status.Run, c.Status.Observe, c.Backfill.Run, c.Completeness.Run, c.autoscale.Run} {
 		loops.Go(func() { loop(ctx) })
 	}
 	loops.Wait()

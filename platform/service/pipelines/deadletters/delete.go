@@ -67,8 +67,12 @@ func (s *Service) DeleteLetters(ctx context.Context, r *weirv1.DeleteDeadLetters
 		}
 		err = b.append(ctx, &note{Done: b.done, Gone: b.gone})
 	}
+	expired := len(ids) == 0 && r.GetReason() == "" && !r.GetReplayed()
 	if err == nil {
-		err = s.markHandled(ctx, p, t, len(ids) == 0 && r.GetReason() == "" && !r.GetReplayed())
+		err = s.markHandled(ctx, p, t, expired)
+	}
+	if err == nil && s.OnDelete != nil {
+		err = s.OnDelete(ctx, p, expired)
 	}
 	if err == nil && out.Letters > 0 {
 		err = s.dropMessages(ctx, p, t, b.gone)

@@ -2,14 +2,19 @@
 package deadletters
 
 import (
+	"context"
 	"sync"
 
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 // Service serves dead letters.
 type Service struct {
 	*pipelines.Service
+	// OnDelete, if set, is called when dead letters were deleted, before their messages are removed. If expired is set, the
+	// deletion includes the dead letters that retention has removed.
+	OnDelete func(ctx context.Context, p *catalog.Pipeline, expired bool) error
 
 	mu     sync.Mutex        // guards unseen
 	unseen map[string]unseen // by pipeline UID

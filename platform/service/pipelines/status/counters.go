@@ -92,15 +92,3 @@ func (l *live) before(p *catalog.Pipeline) (counts, []cluster.TaskNumbers) {
 	}
 	return h.counted, nil
 }
-
-// lettersBeforeSleep counts the dead letters of a pipeline, except those of the tasks that are running.
-func (s *Service) lettersBeforeSleep(p *catalog.Pipeline) (n uint64) {
-	counted, tasks := s.live.before(p)
-	if !p.Job.State.HasTasks() {
-		counted = counted.with(tasks)
-	}
-	for _, c := range counted {
-		n += c.deadLetters
-	}
-	return n
-}

@@ -86,7 +86,6 @@ func (s *Service) facts(ctx context.Context, p *catalog.Pipeline) *diagnose.Fact
 			f.WakesAt = at.AsTime()
 		}
 	}
-	f.LateRows, f.LettersBeforeSleep = s.lateRows(p), s.lettersBeforeSleep(p)
 	status, _ := s.Options.Jobs.Status(p.UID)
 	if status.Suspension != nil {
 		f.Suspension, f.LacksSince = status.Suspension.Error(), moment(status.Lacks)
@@ -109,6 +108,7 @@ func (s *Service) facts(ctx context.Context, p *catalog.Pipeline) *diagnose.Fact
 	} else {
 		f.Store = firstLine(err)
 	}
+	addOmissions(f, s.completeness.Check(ctx, p))
 	return f
 }
 
@@ -190,7 +190,6 @@ func (s *Service) running(p *catalog.Pipeline, g *jobgraph.Graph, f *diagnose.Fa
 				o.Splits = diagnose.Splits{Reads: m.Splits.Reads, Slow: m.Splits.Slow, SlowAt: moment(m.Splits.SlowAt), Ahead: moment(m.Splits.Ahead),
 					Drained: moment(m.Splits.Drained), Behind: m.Splits.Behind, BehindLag: m.Splits.BehindLag, Idle: m.Splits.Idle, Blocking: m.Splits.Blocking}
 			}
-			out.Letters += m.DeadLetters
 			if c := m.Codes; c != nil {
 				f.Canary.New.Records += c.Canary.Records
 				f.Canary.New.Letters += c.Canary.DeadLetters

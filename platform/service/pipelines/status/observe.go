@@ -20,13 +20,17 @@ import (
 const MaxHistoryMinutes = 24 * 60
 
 // Standings returns a summary of each pipeline in a namespace.
-func (s *Service) Standings(_ context.Context, r *weirv1.ListStandingsRequest) (*weirv1.ListStandingsResponse, error) {
+func (s *Service) Standings(ctx context.Context, r *weirv1.ListStandingsRequest) (*weirv1.ListStandingsResponse, error) {
 	out, state, now := &weirv1.ListStandingsResponse{}, s.Catalog(), s.Options.Clock()
-	for p := range state.Pipelines(topics.Namespace(r.GetNamespace())) {
+	list := slices.Collect(state.Pipelines(topics.Namespace(r.GetNamespace())))
+	for _, p := range list {
 		if len(out.Standings) == pipelines.MaxListed {
 			return nil, problem.Refuse(catalog.ErrTooLarge, "cannot list pipelines: namespace %s exceeds the listing limit of %d pipelines; use several namespaces", topics.Namespace(r.GetNamespace()), pipelines.MaxListed)
 		}
 		out.Standings = append(out.Standings, s.standingOf(p, now))
+	}
+	for i, report := range s.completeness.All(ctx, list) {
+		out.Standings[i].Incomplete = report.Results
 	}
 	return out, nil
 }

@@ -5,14 +5,16 @@ import (
 	"github.com/weirstream/weir/platform/service/history"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
+	"github.com/weirstream/weir/platform/service/pipelines/completeness"
 	"github.com/weirstream/weir/platform/service/pipelines/deadletters"
 )
 
 // Service reports on pipelines.
 type Service struct {
 	*pipelines.Service
-	backfill    *backfill.Service
-	deadletters *deadletters.Service
+	backfill     *backfill.Service
+	deadletters  *deadletters.Service
+	completeness *completeness.Service
 
 	live    live
 	history *history.Store
@@ -20,9 +22,9 @@ type Service struct {
 }
 
 // New returns a service for the pipelines of base.
-func New(base *pipelines.Service, backfills *backfill.Service, letters *deadletters.Service) *Service {
+func New(base *pipelines.Service, backfills *backfill.Service, letters *deadletters.Service, reports *completeness.Service) *Service {
 	return &Service{
-		Service: base, backfill: backfills, deadletters: letters,
+		Service: base, backfill: backfills, deadletters: letters, completeness: reports,
 		live: live{jobs: map[string]*lately{}}, history: history.New(), meters: meters{began: base.Options.Clock(), jobs: map[string]*meter{}},
 	}
 }

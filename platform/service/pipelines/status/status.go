@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/legacy"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/completeness"
 	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta"
@@ -81,12 +82,15 @@ func (s *Service) Watch(ctx context.Context, r *weirv1.WatchPipelineRequest, sen
 	defer func() { cancel(); <-watching }()
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
+	var reported *completeness.Report
 	for moved := true; ; {
 		p, ok := s.Catalog().Pipeline(uid)
 		if !ok {
 			return problem.Refuse(catalog.ErrNotFound, "cannot watch pipeline %s: the pipeline was deleted", name)
 		}
-		if moved || p.Job.State.HasTasks() {
+		// An acknowledgement changes the status, but not the catalog.
+		if report := s.completeness.Of(ctx, p); moved || p.Job.State.HasTasks() || report != reported && len(report.Results)+len(reported.Results) > 0 {
+			reported = report
 			if err := send(&weirv1.WatchPipelineResponse{Status: s.status(ctx, p)}); err != nil {
 				return err
 			}
@@ -181,6 +185,7 @@ func (s *Service) status(ctx context.Context, p *catalog.Pipeline) *weirv1.Pipel
 			"list %s shows the remaining ones and clears this warning; weir topic set raises the limits", n, p.Name))
 	}
 	s.numbers(ctx, p, out)
+	s.addIncomplete(ctx, p, out)
 	s.addStalledLag(ctx, p, out)
 	if ctx.Err() != nil {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("sizes, lag and operator names may be missing, because the object store or NATS did not answer within %s; run weir doctor", pipelines.DetailTimeout))
@@ -280,9 +285,7 @@ func (s *Service) numbers(ctx context.Context, p *catalog.Pipeline, out *weirv1.
 	if f := out.Functions; f.GetQuarantined() > 0 {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("calls to %d functions are failing, and their messages are on hold; see weir function quarantine list. Latest error: %s", f.Quarantined, f.Problem))
 	}
-	refused := uint64(0)
 	for _, o := range out.Operators {
-		refused += o.DeadLetters
 		o.BusyRatio /= float64(o.Tasks)
 		o.BackpressuredRatio /= float64(o.Tasks)
 		if w, ok := watermarks[o.Operator]; ok {
@@ -304,10 +307,7 @@ func (s *Service) numbers(ctx context.Context, p *catalog.Pipeline, out *weirv1.
 		addMemory(out, tasks)
 	}
 	s.addLabels(ctx, p, out)
-	out.Warnings = append(out.Warnings, eventTimeWarnings(out.Operators, tasks)...)
-	if refused > 0 {
-		out.Warnings = append(out.Warnings, fmt.Sprintf("%d of %d records were rejected as dead letters; weir deadletter list %s shows the reasons", refused, max(out.RecordsIn, refused), p.Name))
-	}
+	out.Warnings = append(out.Warnings, idleWarnings(tasks)...)
 }
 
 // tell adds the counters and gauges of one more task to an operator's status.

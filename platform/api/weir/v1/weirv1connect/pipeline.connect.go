@@ -86,6 +86,9 @@ const (
 	// PipelineServiceDeleteDeadLettersProcedure is the fully-qualified name of the PipelineService's
 	// DeleteDeadLetters RPC.
 	PipelineServiceDeleteDeadLettersProcedure = "/weir.v1.PipelineService/DeleteDeadLetters"
+	// PipelineServiceAcknowledgeIncompleteProcedure is the fully-qualified name of the
+	// PipelineService's AcknowledgeIncomplete RPC.
+	PipelineServiceAcknowledgeIncompleteProcedure = "/weir.v1.PipelineService/AcknowledgeIncomplete"
 )
 
 // PipelineServiceClient is a client for the weir.v1.PipelineService service.
@@ -119,6 +122,9 @@ type PipelineServiceClient interface {
 	ReplayDeadLetters(context.Context, *connect.Request[v1.ReplayDeadLettersRequest]) (*connect.Response[v1.ReplayDeadLettersResponse], error)
 	// DeleteDeadLetters permanently deletes dead letters.
 	DeleteDeadLetters(context.Context, *connect.Request[v1.DeleteDeadLettersRequest]) (*connect.Response[v1.DeleteDeadLettersResponse], error)
+	// AcknowledgeIncomplete accepts the rows that a pipeline's results lack so far, except for the dead letters that are
+	// still stored.
+	AcknowledgeIncomplete(context.Context, *connect.Request[v1.AcknowledgeIncompleteRequest]) (*connect.Response[v1.AcknowledgeIncompleteResponse], error)
 }
 
 // NewPipelineServiceClient constructs a client for the weir.v1.PipelineService service. By default,
@@ -246,29 +252,36 @@ func NewPipelineServiceClient(httpClient connect.HTTPClient, baseURL string, opt
 			connect.WithSchema(pipelineServiceMethods.ByName("DeleteDeadLetters")),
 			connect.WithClientOptions(opts...),
 		),
+		acknowledgeIncomplete: connect.NewClient[v1.AcknowledgeIncompleteRequest, v1.AcknowledgeIncompleteResponse](
+			httpClient,
+			baseURL+PipelineServiceAcknowledgeIncompleteProcedure,
+			connect.WithSchema(pipelineServiceMethods.ByName("AcknowledgeIncomplete")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
 // pipelineServiceClient implements PipelineServiceClient.
 type pipelineServiceClient struct {
-	validatePipeline  *connect.Client[v1.ValidatePipelineRequest, v1.ValidatePipelineResponse]
-	diffPipeline      *connect.Client[v1.DiffPipelineRequest, v1.DiffPipelineResponse]
-	applyPipeline     *connect.Client[v1.ApplyPipelineRequest, v1.ApplyPipelineResponse]
-	listPipelines     *connect.Client[v1.ListPipelinesRequest, v1.ListPipelinesResponse]
-	getPipeline       *connect.Client[v1.GetPipelineRequest, v1.GetPipelineResponse]
-	explainPipeline   *connect.Client[v1.ExplainPipelineRequest, v1.ExplainPipelineResponse]
-	watchPipeline     *connect.Client[v1.WatchPipelineRequest, v1.WatchPipelineResponse]
-	stopPipeline      *connect.Client[v1.StopPipelineRequest, v1.StopPipelineResponse]
-	resumePipeline    *connect.Client[v1.ResumePipelineRequest, v1.ResumePipelineResponse]
-	rescalePipeline   *connect.Client[v1.RescalePipelineRequest, v1.RescalePipelineResponse]
-	listRevisions     *connect.Client[v1.ListRevisionsRequest, v1.ListRevisionsResponse]
-	rollbackPipeline  *connect.Client[v1.RollbackPipelineRequest, v1.RollbackPipelineResponse]
-	deletePipeline    *connect.Client[v1.DeletePipelineRequest, v1.DeletePipelineResponse]
-	logs              *connect.Client[v1.LogsRequest, v1.LogsResponse]
-	listCheckpoints   *connect.Client[v1.ListCheckpointsRequest, v1.ListCheckpointsResponse]
-	listDeadLetters   *connect.Client[v1.ListDeadLettersRequest, v1.ListDeadLettersResponse]
-	replayDeadLetters *connect.Client[v1.ReplayDeadLettersRequest, v1.ReplayDeadLettersResponse]
-	deleteDeadLetters *connect.Client[v1.DeleteDeadLettersRequest, v1.DeleteDeadLettersResponse]
+	validatePipeline      *connect.Client[v1.ValidatePipelineRequest, v1.ValidatePipelineResponse]
+	diffPipeline          *connect.Client[v1.DiffPipelineRequest, v1.DiffPipelineResponse]
+	applyPipeline         *connect.Client[v1.ApplyPipelineRequest, v1.ApplyPipelineResponse]
+	listPipelines         *connect.Client[v1.ListPipelinesRequest, v1.ListPipelinesResponse]
+	getPipeline           *connect.Client[v1.GetPipelineRequest, v1.GetPipelineResponse]
+	explainPipeline       *connect.Client[v1.ExplainPipelineRequest, v1.ExplainPipelineResponse]
+	watchPipeline         *connect.Client[v1.WatchPipelineRequest, v1.WatchPipelineResponse]
+	stopPipeline          *connect.Client[v1.StopPipelineRequest, v1.StopPipelineResponse]
+	resumePipeline        *connect.Client[v1.ResumePipelineRequest, v1.ResumePipelineResponse]
+	rescalePipeline       *connect.Client[v1.RescalePipelineRequest, v1.RescalePipelineResponse]
+	listRevisions         *connect.Client[v1.ListRevisionsRequest, v1.ListRevisionsResponse]
+	rollbackPipeline      *connect.Client[v1.RollbackPipelineRequest, v1.RollbackPipelineResponse]
+	deletePipeline        *connect.Client[v1.DeletePipelineRequest, v1.DeletePipelineResponse]
+	logs                  *connect.Client[v1.LogsRequest, v1.LogsResponse]
+	listCheckpoints       *connect.Client[v1.ListCheckpointsRequest, v1.ListCheckpointsResponse]
+	listDeadLetters       *connect.Client[v1.ListDeadLettersRequest, v1.ListDeadLettersResponse]
+	replayDeadLetters     *connect.Client[v1.ReplayDeadLettersRequest, v1.ReplayDeadLettersResponse]
+	deleteDeadLetters     *connect.Client[v1.DeleteDeadLettersRequest, v1.DeleteDeadLettersResponse]
+	acknowledgeIncomplete *connect.Client[v1.AcknowledgeIncompleteRequest, v1.AcknowledgeIncompleteResponse]
 }
 
 // ValidatePipeline calls weir.v1.PipelineService.ValidatePipeline.
@@ -361,6 +374,11 @@ func (c *pipelineServiceClient) DeleteDeadLetters(ctx context.Context, req *conn
 	return c.deleteDeadLetters.CallUnary(ctx, req)
 }
 
+// AcknowledgeIncomplete calls weir.v1.PipelineService.AcknowledgeIncomplete.
+func (c *pipelineServiceClient) AcknowledgeIncomplete(ctx context.Context, req *connect.Request[v1.AcknowledgeIncompleteRequest]) (*connect.Response[v1.AcknowledgeIncompleteResponse], error) {
+	return c.acknowledgeIncomplete.CallUnary(ctx, req)
+}
+
 // PipelineServiceHandler is an implementation of the weir.v1.PipelineService service.
 type PipelineServiceHandler interface {
 	// ValidatePipeline checks a file against the existing modules and topics.
@@ -392,6 +410,9 @@ type PipelineServiceHandler interface {
 	ReplayDeadLetters(context.Context, *connect.Request[v1.ReplayDeadLettersRequest]) (*connect.Response[v1.ReplayDeadLettersResponse], error)
 	// DeleteDeadLetters permanently deletes dead letters.
 	DeleteDeadLetters(context.Context, *connect.Request[v1.DeleteDeadLettersRequest]) (*connect.Response[v1.DeleteDeadLettersResponse], error)
+	// AcknowledgeIncomplete accepts the rows that a pipeline's results lack so far, except for the dead letters that are
+	// still stored.
+	AcknowledgeIncomplete(context.Context, *connect.Request[v1.AcknowledgeIncompleteRequest]) (*connect.Response[v1.AcknowledgeIncompleteResponse], error)
 }
 
 // NewPipelineServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -515,6 +536,12 @@ func NewPipelineServiceHandler(svc PipelineServiceHandler, opts ...connect.Handl
 		connect.WithSchema(pipelineServiceMethods.ByName("DeleteDeadLetters")),
 		connect.WithHandlerOptions(opts...),
 	)
+	pipelineServiceAcknowledgeIncompleteHandler := connect.NewUnaryHandler(
+		PipelineServiceAcknowledgeIncompleteProcedure,
+		svc.AcknowledgeIncomplete,
+		connect.WithSchema(pipelineServiceMethods.ByName("AcknowledgeIncomplete")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/weir.v1.PipelineService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case PipelineServiceValidatePipelineProcedure:
@@ -553,6 +580,8 @@ func NewPipelineServiceHandler(svc PipelineServiceHandler, opts ...connect.Handl
 			pipelineServiceReplayDeadLettersHandler.ServeHTTP(w, r)
 		case PipelineServiceDeleteDeadLettersProcedure:
 			pipelineServiceDeleteDeadLettersHandler.ServeHTTP(w, r)
+		case PipelineServiceAcknowledgeIncompleteProcedure:
+			pipelineServiceAcknowledgeIncompleteHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -632,4 +661,8 @@ func (UnimplementedPipelineServiceHandler) ReplayDeadLetters(context.Context, *c
 
 func (UnimplementedPipelineServiceHandler) DeleteDeadLetters(context.Context, *connect.Request[v1.DeleteDeadLettersRequest]) (*connect.Response[v1.DeleteDeadLettersResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.PipelineService.DeleteDeadLetters is not implemented"))
+}
+
+func (UnimplementedPipelineServiceHandler) AcknowledgeIncomplete(context.Context, *connect.Request[v1.AcknowledgeIncompleteRequest]) (*connect.Response[v1.AcknowledgeIncompleteResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.PipelineService.AcknowledgeIncomplete is not implemented"))
 }

@@ -1,0 +1,62 @@
+package deadletters
+
+import (
+	"context"
+	"strings"
+
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// Handled identifies the dead letters that had been replayed or deleted at the time of a census.
+type Handled struct {
+	Incarnation uint64 `json:"incarnation"` // of the topic
+	Replayed    idRuns `json:"replayed,omitempty"`
+	Deleted     idRuns `json:"deleted,omitempty"`
+}
+
+func (h *Handled) has(id uint64) bool { return h.Replayed.has(id) || h.Deleted.has(id) }
+
+// Counted is a dead letter in a census. Unless it is open, it was replayed or deleted since the previous census.
+type Counted struct {
+	Operator string
+	Time     int64
+	Open     bool
+}
+
+// Census visits the stored dead letters that affect a pipeline's results. If a backfill has created the pipeline, cutover
+// is the time at which it took over, and otherwise 0.
+func (s *Service) Census(ctx context.Context, p *catalog.Pipeline, cutover int64, previous Handled, visit func(Counted)) (Handled, error) {
+	t, err := s.letterTopic(ctx, p)
+	if err != nil || t == nil {
+		return previous, err
+	}
+	n, err := s.lettersNote(ctx, p)
+	if err != nil {
+		return previous, err
+	}
+	if previous.Incarnation != t.Incarnation {
+		previous = Handled{}
+	}
+	now, own := Handled{t.Incarnation, n.Done, n.Gone}, catalog.Key(p.Namespace, p.Name)
+	return now, s.scan(ctx, p, 0, func(l *letter) error {
+		inherited, open := l.time < p.Created || l.pipeline == own && l.time < cutover, !now.has(l.id)
+		unrepaired := open && cutover != 0 && strings.HasPrefix(l.operator, planner.SinkID("")) // see Supersede
+		if !previous.has(l.id) && (!inherited || unrepaired) {
+			visit(Counted{l.operator, l.time, open})
+		}
+		return nil
+	})
+}
+
+// TopicEnd returns a number that changes whenever a dead letter of the pipeline is written, replayed or deleted. It is 0
+// if the topic has never contained one.
+func (s *Service) TopicEnd(ctx context.Context, p *catalog.Pipeline) (uint64, error) {
+	t, err := s.letterTopic(ctx, p)
+	if err != nil || t == nil {
+		return 0, err
+	}
+	return jetstream.End(ctx, s.Options.Topics.Conn(), topics.Convert(t))
+}
