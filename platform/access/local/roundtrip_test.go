@@ -17,14 +17,14 @@ func TestAFileTableReadsBackWhatItWrote(t *testing.T) {
 	texts := []string{"_city", ".city", "a=b", "a/b", "100%", "%41", "a b", " ", "ø", "a;b", "a:b", "[a]*", "..", `a\b`, `"`, "a+b", "a\nb", "sep=;",
 		"__DEFAULT_PARTITION__", "__HIVE_DEFAULT_PARTITION__", "_SUCCESS", "p", "a,b", "\ufeffa", "\x1a", "PAR1"}
 	values := map[string][]string{
-		"INT": {"-1", "0"}, "DECIMAL(9, 3)": {"1.234", "-0.5"}, "DOUBLE": {"1.234", "1e-30"}, "BOOLEAN": {"true"}, "DATE": {"0001-02-03"},
+		"INT": {"-1", "0"}, "DECIMAL(9, 3)": {"1.234", "-0.5"}, "DOUBLE": {"1.234", "1e-30", "NaN", "-Infinity"}, "BOOLEAN": {"true"}, "DATE": {"0001-02-03"},
 		"TIMESTAMP(3)": {"2026-03-04 09:30:00.125"}, "TIME": {"09:30:00"}, "BYTES": texts, "STRING": append([]string{"a", "b", "a", "b"}, texts...),
 	}
 	for range testseed.Size(40, 400) {
 		format := pick("csv", "csv", "csv", "csv", "json", "avro", "changelog-json")
 		options := "'format' = '" + format + "'"
 		if format != "avro" {
-			options += pick("", "", ", 'compression' = 'gzip'", ", 'encoding' = 'windows-1252'", ", 'date_order' = 'dmy'")
+			options += pick("", "", ", 'compression' = 'gzip'", ", 'encoding' = 'windows-1252'", ", 'date_order' = 'dmy'", ", 'decimal_separator' = ','")
 		}
 		null, scheme := "''", pick("", "file://")
 		if format == "csv" {

@@ -41,6 +41,8 @@ func TestFilesAreReadAsPeopleSaveThem(t *testing.T) {
 		{orders, "'format' = 'json'", `{"id":1,"due":"March 4th, 2026"}`, row, ""},
 		{orders, "'format' = 'debezium-json', 'date_order' = 'dmy'", `{"op":"c","after":{"id":1,"due":"4.3.2026"}}`, row, ""},
 		{"a DECIMAL(9, 1), b DOUBLE, c DOUBLE", "'format' = 'json', 'decimal_separator' = ','", `{"a":"1.234,5","b":"1.234","c":1.234}`, `{"a":1234.5,"b":1234,"c":1.234}`, ""},
+		{orders, "'format' = 'debezium-json'", `{"op":"c","after":{"id":1,"due":"4 Mar 2026"}}`, row, ""},
+		{"d DOUBLE", csv, "d\nNaN\n", `{"d":"NaN"}`, ""},
 		{orders, csv, "id,due\n", "", ""},
 		{orders, csv, "id,due\n1,03/04/2026\n", "", "every record of source o was rejected"},
 		{"s STRING, n AS CAST(s AS INT)", csv, "s\nx\ny\n", "", "every input row was rejected"},

@@ -43,6 +43,9 @@ func (p *placer) sourceConfig(n *node) source.Config {
 	c.AwaitUpdates = len(s.VersionKey) > 0 && p.has(planversion.NetChanges)
 	var options map[string]any
 	c.Connector, options = p.sourceOptions(s)
+	if len(n.Outputs) > 0 {
+		p.setSourceDefaults(c.Connector, options, n.Output(source.Rows).Schema)
+	}
 	if s.Topic.Value != "" {
 		p.plan.Reads = append(p.plan.Reads, s.Topic.Value)
 	}
@@ -148,6 +151,9 @@ func (p *placer) sinkConfig(n *node) sink.Config {
 	}
 	var options map[string]any
 	c.Connector, options = p.sinkOptions(s)
+	if len(n.inputs) > 0 { // the sinks of stateful functions have none
+		p.setSinkDefaults(c.Connector, options, n.inputs[0].stream().Schema)
+	}
 	if s.Topic.Value != "" {
 		p.plan.Writes = append(p.plan.Writes, s.Topic.Value)
 	}

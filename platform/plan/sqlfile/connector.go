@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/datagen"
+	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
@@ -165,6 +166,9 @@ func (t *table) given(spec connector.Spec, fields []query.Field) map[string]any 
 		if _, hasLiteral := with["null"]; !hasLiteral && with["empty_text"] == "" && spec.Has("empty_text") {
 			with["empty_text"] = "true"
 		}
+		if comma := formatoptions.DecimalComma; t.version.Has(planversion.CorrectedValues) && with["decimal"] == "," && spec.Has(comma) {
+			with[comma] = cmp.Or(with[comma], "true")
+		}
 		if isURI && with["header"] == "" && spec.Has("roll_bytes") { // Flink writes no header
 			with["header"] = "no"
 		}
@@ -278,6 +282,11 @@ func (t *table) about() error {
 			if traits, err = src.About(v, columns); err == nil {
 				t.Bounded, t.Changes = traits.Bounded, traits.Mode != connector.Append
 				t.replaces, t.needs, t.Asked = traits.Key, traits.Needs, t.connector.Lookup != nil
+				for _, name := range t.folders { // otherwise, the source would skip their directories as hidden
+					if t.version.Has(planversion.CorrectedValues) && strings.IndexAny(name, "_.") == 0 {
+						t.needs = append(t.needs, name)
+					}
+				}
 				t.findLookupKey(columns)
 				return t.take(traits.Columns)
 			}
