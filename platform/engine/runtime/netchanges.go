@@ -10,10 +10,11 @@ import (
 const urgentChangeBytes = 64 << 20
 
 // openNetChanges makes the node receive only the net changes of each epoch, if its job graph asks for that.
-func (n *node) openNetChanges() (err error) {
+func (n *node) openNetChanges(fromSavepoint bool) (err error) {
 	if n.spec.NetChanges != nil {
-		input := route{node: n}
-		n.changes, err = consolidate.NewChanges(n.about, *n.spec.NetChanges, input.process)
+		input, config := route{node: n}, *n.spec.NetChanges
+		config.Inexact = config.Inexact || config.Upsert && fromSavepoint // the destination can have rows that the state lacks
+		n.changes, err = consolidate.NewChanges(n.about, config, input.process)
 	}
 	return err
 }

@@ -46,6 +46,17 @@ func (o *Operator) forwardDelete(b *batch.Batch, slot state.Slot, listed []int32
 		return err
 	}
 	o.row = o.format.Append(o.row[:0], b.Columns, last)
+	retractions := 0
+	for _, row := range listed {
+		if batch.TakesBack(b.Kind(int(row))) {
+			retractions++
+		}
+	}
+	if 2*retractions <= len(listed) && o.config.TTLMs == 0 { // the row came and went, and a delete alone would claim that it existed before
+		if err := o.emit(o.row, 1, batch.Insert); err != nil {
+			return err
+		}
+	}
 	return o.emit(o.row, 1, batch.Delete)
 }
 

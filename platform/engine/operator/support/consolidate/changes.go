@@ -88,11 +88,9 @@ func BySign(e *Entry) Phase {
 }
 
 func (c *Changes) keyedPhase(e *Entry) Phase {
-	after := e.Row
-	if e.Retracted {
-		after = nil
-	}
-	if !c.config.Inexact && bytes.Equal(e.Before, after) {
+	cameAndWent := e.Retracted && len(e.Before) == 0 && !c.config.Inexact
+	unchanged := !e.Retracted && bytes.Equal(e.Before, e.Row) && !c.config.Upsert // an upsert also restores a missing row
+	if cameAndWent || unchanged {
 		return Skip
 	}
 	return First

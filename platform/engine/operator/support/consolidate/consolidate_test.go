@@ -63,7 +63,7 @@ func TestNetChanges(t *testing.T) {
 	for want, config := range map[string]jobgraph.NetChanges{
 		"-Da1 -Dd1 +Ie1 +Ia3":      {},
 		"+Ie1 -Dd1 -Ua1 +Ua3":      {Keyed: true, Key: key},
-		"+Ie1 -Dd1 +Ua3":           {Keyed: true, Key: key, Upsert: true},
+		"+Ie1 +Uc1 -Dd1 +Ua3":      {Keyed: true, Key: key, Upsert: true},
 		"+Ie1 -Db1 +Uc1 -Dd1 +Ua3": {Keyed: true, Key: key, Upsert: true, Inexact: true},
 	} {
 		var got []string
