@@ -76,6 +76,8 @@ type chain struct {
 	heads  [][]route       // stage input -> operators
 	edges  []*outEdge
 
+	restrictor restrictor
+
 	flushers  []*node
 	listeners []listener
 	witness   *messagetap.Tap // of messages of functions; nil in a Direct
@@ -91,6 +93,9 @@ func (n *node) Emit(output int, b *batch.Batch) error {
 	if err := n.chain.ctx.Err(); err != nil || b.Len() == 0 {
 		b.Release()
 		return err
+	}
+	if b.Restriction != nil {
+		return n.emitRestricted(output, b)
 	}
 	if t := n.chain.trace; t.On() {
 		b = b.View() // others may read what it is made of

@@ -85,7 +85,7 @@ func NewDirect(ctx context.Context, job Job, g *jobgraph.Graph, services Service
 	t := &Task{services: services, wake: make(chan struct{}, 1), failure: make(chan error, 1), events: noEvents{}}
 	t.spec.Job = job
 	t.spec.Job.NarrowKeys = g.NarrowKeys()
-	c := &chain{ctx: ctx}
+	c := &chain{ctx: ctx, restrictor: restrictor{graph: g}}
 	t.chain = c
 	d := &Direct{task: t, sources: map[string]*node{}}
 	placed := map[TaskID]*node{} // stage and index of the operator

@@ -22,7 +22,7 @@ import (
 func (t *Task) prepare(ctx context.Context) error {
 	stage := t.spec.Stage
 	c := &chain{ctx: ctx, witness: messagetap.New(t.services.Clock), tracer: t.services.Tracer, spans: t.services.Spans}
-	t.chain = c
+	t.chain, c.restrictor.graph = c, t.spec.Job.Graph
 	for i, e := range t.spec.Edges {
 		edge, err := newOutEdge(e.Edge, e.Targets)
 		if err != nil {

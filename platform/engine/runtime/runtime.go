@@ -55,6 +55,7 @@ type Job struct {
 	DeadLetters json.RawMessage // configuration of the sink of dead letters; nil: there is none
 	// FromSavepoint is set if the attempt has restored a savepoint.
 	FromSavepoint bool
+	Graph         *jobgraph.Graph // required only to route batches with a restriction
 	// FeedsFinalResult is set by source ID; see operator.Context.
 	FeedsFinalResult map[string]bool
 	// PreviousConfigs contains operator.Context.PreviousConfig by operator ID.

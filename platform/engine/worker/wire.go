@@ -54,7 +54,7 @@ func (r *region) wire(g jobgraph.Region) error {
 				return err
 			}
 			spec := runtime.TaskSpec{
-				Job:   runtime.Job{Pipeline: s.Pipeline, PipelineUID: s.UID, Born: s.Born, Attempt: s.Attempt, Doubt: s.Doubt, Trial: s.Trial, PreviousConfigs: s.PreviousConfigs, Ephemeral: s.Ephemeral, DeadLetters: letters, FeedsFinalResult: final},
+				Job:   runtime.Job{Pipeline: s.Pipeline, PipelineUID: s.UID, Born: s.Born, Attempt: s.Attempt, Doubt: s.Doubt, Trial: s.Trial, PreviousConfigs: s.PreviousConfigs, Ephemeral: s.Ephemeral, DeadLetters: letters, FeedsFinalResult: final, Graph: s.Graph},
 				Stage: stage, Index: task, Inbox: w.inboxes[i][task], Inputs: w.inputs[i][task], Edges: edges,
 			}
 			spec.Job.NarrowKeys, spec.Job.Bounded, spec.Job.CatchesUp = s.Graph.NarrowKeys(), s.Bounded, catchesUp

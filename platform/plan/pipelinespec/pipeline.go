@@ -54,6 +54,8 @@ type Pipeline struct {
 	PlanVersion int `json:"PlanVersion,omitempty"`
 	// FileVersion is the plan version of a pipeline file, as the job graph records it.
 	FileVersion int `json:"FileVersion,omitempty"`
+	// WithoutBackfill names the views that start from the current positions when they are added.
+	WithoutBackfill []string `json:"WithoutBackfill,omitempty"`
 }
 
 // Version returns the plan version of a script or a pipeline file.
@@ -119,6 +121,8 @@ type Source struct {
 	Alone bool `json:"Alone"`
 	// VersionKey is the primary key of a changelog that a temporal join reads.
 	VersionKey []string `json:"VersionKey,omitempty"`
+	// Projections are the proper subsets of the columns that queries read; see source.Config.
+	Projections [][]string `json:"Projections,omitempty"`
 	// Ranges are the values that the filters of an ad hoc query or a local run accept.
 	Ranges []valuerange.Range `json:"Ranges,omitempty"`
 	Pos    Pos                `json:"Pos"`

@@ -41,6 +41,9 @@ func (p *placer) sourceConfig(n *node) source.Config {
 	c.MaxDriftMs, c.MaxAheadMs = s.EventTime.MaxDrift.Milliseconds(), p.maxAhead(s).Milliseconds()
 	c.DeadLetters, c.Ranges, c.VersionKey, c.SharedLog = n.letters, s.Ranges, s.VersionKey, p.logs[n]
 	c.AwaitUpdates = len(s.VersionKey) > 0 && p.has(planversion.NetChanges)
+	if n.letters {
+		c.Projections = s.Projections
+	}
 	var options map[string]any
 	c.Connector, options = p.sourceOptions(s)
 	if len(n.Outputs) > 0 {

@@ -69,6 +69,7 @@ type lowering struct {
 type source struct {
 	name    string
 	columns []query.Field
+	scans   [][]string // the columns of each scan
 	// versioned is set if an event-time temporal join reads the table.
 	versioned bool
 }

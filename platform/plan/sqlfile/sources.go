@@ -63,9 +63,12 @@ func (l *lowering) tables(plan *query.Relation) {
 			if l.sources[op.Table] == nil {
 				l.sources[op.Table] = &source{name: op.Table.Name}
 			}
+			var names []string
 			for _, c := range r.Columns {
+				names = append(names, c.Name)
 				l.sources[op.Table].want(query.Field{Name: c.Name, Type: c.Type})
 			}
+			l.sources[op.Table].scans = append(l.sources[op.Table].scans, names)
 		case *query.Versions:
 			if t := op.VersionedTable(); t != nil {
 				versioned = append(versioned, t)
@@ -95,12 +98,7 @@ func (r *reader) sources(l *lowering) *syntax.Error {
 	slices.SortFunc(all, func(a, b *table) int { return strings.Compare(a.Name, b.Name) })
 	for _, t := range all {
 		s := l.sources[&t.Table]
-		for _, n := range []*expr.Node{t.time, t.Watermark} {
-			if n != nil {
-				n.Columns(func(name string) { s.want(*t.field(name)) })
-			}
-		}
-		for _, name := range slices.Concat(t.replaces, t.needs) {
+		for _, name := range t.requiredColumns() {
 			s.want(*t.field(name))
 		}
 		if !slices.ContainsFunc(s.columns, func(f query.Field) bool { return t.metadata[f.Name].of == "" }) {
@@ -123,6 +121,9 @@ func (r *reader) sources(l *lowering) *syntax.Error {
 		if s.versioned && !t.version.Has(planversion.TimeSemantics) && t.connector != nil && (t.isChangelogFile() || t.with["format"] == "changelog-json") {
 			r.warnOnce(t.at(), "in plan version 1, a temporal join can mishandle updates of table "+t.Name+", especially updates that change its key",
 				"upgrade the pipeline to the latest plan version by running weir pipeline apply --replan")
+		}
+		if !r.options.asks && t.isolatesColumns() {
+			made.Projections = s.projections(t)
 		}
 		t.watermarks.apply(&made.EventTime, r.options.idle)
 		r.script.File.Sources = append(r.script.File.Sources, made)

@@ -23,6 +23,9 @@ func (r *reader) materialize(s *syntax.CreateView) *syntax.Error {
 	}
 	r.views[name.Text] = s
 	ttl, err := r.viewTTL(s)
+	if err == nil {
+		err = r.viewBackfill(s)
+	}
 	if err != nil {
 		return err
 	}
@@ -53,6 +56,29 @@ func (r *reader) materialize(s *syntax.CreateView) *syntax.Error {
 	}
 	r.outputs = append(r.outputs, output{view: name.Text, rows: &named, at: s, ttl: r.options.ttl, viewTTL: ttl})
 	r.script.Views = append(r.script.Views, pipelinespec.Text{Value: name.Text, Pos: r.pos(name.Span)})
+	return nil
+}
+
+const viewBackfillOption = "backfill"
+
+// viewBackfill records whether a view starts from the current positions when it is added to a pipeline.
+func (r *reader) viewBackfill(s *syntax.CreateView) *syntax.Error {
+	seen := false
+	for _, o := range s.Options {
+		switch value := strings.ToLower(o.Value); {
+		case o.Key != viewBackfillOption:
+			continue
+		case seen:
+			return refuse(o, "remove the duplicate option", "option '%s' is specified more than once", o.Key)
+		case value != "true" && value != "false":
+			return refuse(o, "use 'true' or 'false'", "invalid value '%s' for %s", o.Value, o.Key)
+		case !r.options.version.Has(planversion.StateIdentity):
+			return refuse(o, query.ReplanHint, "option '%s' requires plan version 2", o.Key)
+		case value == "false":
+			r.script.File.WithoutBackfill = append(r.script.File.WithoutBackfill, last(s.Name))
+		}
+		seen = true
+	}
 	return nil
 }
 

@@ -42,6 +42,12 @@ type Origin struct {
 	Rows      []int32  // per physical row: index within its message
 }
 
+// Restriction selects the queries that receive the rows of a source.
+type Restriction struct {
+	Missing []string // the columns that have no valid value, so that their readers do not receive the rows
+	Skip    []string // the IDs of the operators that have already processed the rows
+}
+
 // Batch is rows as columns. Columns, Times, Kinds and Hashes are indexed by
 // physical row; Sel, if not nil, names the physical rows that are meant, in
 // order. Whoever holds a Batch holds one reference and ends with Release or by
@@ -56,6 +62,8 @@ type Batch struct {
 	Origin  *Origin
 	// Trace is within which span the rows are, if they are one record's, or what became of it, and somebody follows it.
 	Trace trace.Context
+	// Restriction is set only by a source, for rows that some queries must not receive. A view does not inherit it.
+	Restriction *Restriction
 
 	rows   int // physical
 	refs   atomic.Int32
@@ -155,7 +163,7 @@ func (b *Batch) Release() {
 	clear(b.Columns)
 	b.Columns, b.owned = b.Columns[:0], b.owned[:0]
 	b.Schema, b.Sel, b.Times, b.Kinds, b.Hashes, b.Origin, b.parent = nil, nil, nil, nil, nil, nil, nil
-	b.rows, b.foreign, b.Trace = 0, Origin{}, trace.Context{}
+	b.rows, b.foreign, b.Trace, b.Restriction = 0, Origin{}, trace.Context{}, nil
 	if poison {
 		poisonInts(b.sel, b.times, b.hashes)
 	}

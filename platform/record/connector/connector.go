@@ -29,6 +29,10 @@ type Rejected struct {
 	Position string // for people: topic, partition, sequence, row; or file and line
 	// Fatal is set if skipping the record would corrupt results, so it must not become a dead letter.
 	Fatal bool
+	// Opaque is set if the record was rejected before it reached the decoder, so that a Projection cannot read it.
+	Opaque bool
+	// Missing is set by the source operator if only the queries that read these columns lose the record.
+	Missing []string
 }
 
 // Raw is a record as it stands outside.
@@ -72,6 +76,8 @@ type Fetch struct {
 	Hold HoldState
 	// Traced are rows of Batch whose records came with a trace, in their order, where Who.Follows asks for them.
 	Traced []Traced
+	// Copies identifies the rows and the rejected records that are replayed dead letters.
+	Copies []Copy
 }
 
 // Traced is a physical row, and the span of whoever has sent it.

@@ -36,6 +36,8 @@ type Until struct {
 	OtherTime bool `json:"other_time,omitempty"`
 	// Idle makes a task of a held source idle when all its splits have arrived; see package watermarklimit.
 	Idle bool `json:"idle,omitempty"`
+	// Guard is set if the source must not reject a record that the original has accepted.
+	Guard *Guard `json:"guard,omitempty"`
 }
 
 // Bound is how far a split is read.

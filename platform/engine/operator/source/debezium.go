@@ -169,6 +169,9 @@ func (s *split) applyRejections() {
 
 // rejectRow turns a decoded row into a dead letter.
 func (o *Operator) rejectRow(reason string, b *batch.Batch, row int) error {
+	if err := o.guard.checkRow(reason); err != nil {
+		return err
+	}
 	if g := o.placeholders; g != nil {
 		g.split.rejections = append(g.split.rejections, g.rejectionOf(b, row))
 	}

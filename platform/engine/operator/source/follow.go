@@ -17,6 +17,9 @@ func (o *Operator) give(b *batch.Batch) error {
 	if err != nil {
 		return err
 	}
+	if len(o.restricted) > 0 {
+		return o.emitRestricted(b)
+	}
 	if o.picker == nil {
 		return o.ctx.Output.Emit(Rows, b)
 	}
@@ -69,10 +72,7 @@ func (o *Operator) part(b *batch.Batch, from, to int, t trace.Context) error {
 	if from == to {
 		return nil
 	}
-	v := b.Retain().View()
-	for i, rows := 0, v.Select(to-from); i < len(rows); i++ {
-		rows[i] = int32(b.Row(from + i))
-	}
+	v := rowRange(b, from, to)
 	v.Trace = t
 	return o.ctx.Output.Emit(Rows, v)
 }

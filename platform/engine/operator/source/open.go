@@ -64,6 +64,9 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if o.placeholders, err = o.newPlaceholderGuard(); err != nil {
 		return err
 	}
+	if o.guard, err = o.newRowGuard(); err != nil {
+		return err
+	}
 	if s, ok := o.source.(valuerange.Restricter); ok && len(o.config.Ranges) > 0 {
 		s.Restrict(o.config.Ranges)
 	}
@@ -205,6 +208,7 @@ func (o *Operator) openReaders(ctx context.Context) error {
 		if s.Position == nil {
 			s.Position = r.Position()
 		}
+		s.filter = o.newFilter(s, r)
 		if o.deps.Replayed {
 			s.reader = r
 			continue

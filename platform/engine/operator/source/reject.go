@@ -22,6 +22,9 @@ func (o *Operator) reject(s *split, rejected []connector.Rejected) error {
 		if r.Fatal {
 			return &RecordError{fmt.Sprintf("cannot continue past the record at %s: %s", r.Position, r.Reason)}
 		}
+		if err := o.guard.checkRecord(&r); err != nil {
+			return err
+		}
 		if o.dead == nil && o.held() && o.isCDC() { // the replay has turned off dead letters, so the hint below would not help
 			return &RecordError{fmt.Sprintf("cannot decode the replayed record at %s: %s", r.Position, r.Reason)}
 		}
@@ -30,8 +33,8 @@ func (o *Operator) reject(s *split, rejected []connector.Rejected) error {
 		}
 		o.ctx.Meter.DeadLetters.Add(1)
 		raw := r.Record
-		err := o.dead.Raw(r.Reason, deadletter.Record{Topic: raw.Topic, Partition: raw.Partition, Sequence: raw.Sequence,
-			Row: raw.Row, Key: raw.Key, Value: raw.Value, TimeMicros: raw.TimeMicros})
+		err := o.dead.Partial(r.Reason, deadletter.Record{Topic: raw.Topic, Partition: raw.Partition, Sequence: raw.Sequence,
+			Row: raw.Row, Key: raw.Key, Value: raw.Value, TimeMicros: raw.TimeMicros}, r.Missing)
 		if err != nil {
 			return err
 		}

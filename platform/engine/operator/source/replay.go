@@ -95,6 +95,8 @@ type cursor struct {
 	after   connector.Position
 	last    *fetched // reports the split's arrival at its bound; nil until the reader has got there
 	done    bool
+
+	restricted restrictions // of rows
 }
 
 // time returns the time of the next record. A split that has only its arrival left is the earliest.
@@ -137,7 +139,7 @@ func (c *cursor) fill() error {
 		case f.last:
 			c.last = &fetched{Fetch: connector.Fetch{After: f.After, Hold: f.Hold, Drained: f.Drained}}
 		}
-		c.rows, c.after = f.Batch, f.After
+		c.rows, c.after, c.restricted = f.Batch, f.After, f.restricted
 		if err := c.o.reject(s, f.Rejected); err != nil {
 			return err
 		}
@@ -146,15 +148,15 @@ func (c *cursor) fill() error {
 
 // read waits for the next fetch of the split.
 func (c *cursor) read() (fetched, bool) {
-	f, err := c.o.splits[c.split].reader.Next(c.o.life)
-	out := newFetched(f, err)
-	out.last = out.last || f.Drained && c.o.config.Hold != ""
+	out := c.o.splits[c.split].next(c.o.life)
+	out.last = out.last || out.Drained && c.o.config.Hold != ""
 	return out, true
 }
 
 // emit emits the next records as one batch, up to the first one that is later than limit.
 func (c *cursor) emit(limit int64) error {
 	var origin batch.Origin
+	var restricted restrictions
 	changelog := false
 	for c.rows != nil && c.time() <= limit && c.builder.Len() < replayRows && !c.builder.Full() {
 		b, row := c.rows, c.rows.Row(c.next)
@@ -164,6 +166,9 @@ func (c *cursor) emit(limit int64) error {
 		} else {
 			origin.Topic, origin.Partition = o.Topic, o.Partition
 			c.builder.EndReadChange(b.Time(row), o.Sequences[row], o.Rows[row], b.Kind(row))
+		}
+		if r := c.restricted.of(b, row); r != nil {
+			restricted.set(offsetOf(b, row), r)
 		}
 		changelog = changelog || b.Kinds != nil
 		c.next++
@@ -175,7 +180,7 @@ func (c *cursor) emit(limit int64) error {
 	if !changelog {
 		b.Kinds = nil
 	}
-	if err := c.o.handle(c.split, fetched{Fetch: connector.Fetch{Batch: b, After: c.after}}, c.o.ctx.Clock()); err != nil {
+	if err := c.o.handle(c.split, fetched{Fetch: connector.Fetch{Batch: b, After: c.after}, restricted: restricted}, c.o.ctx.Clock()); err != nil {
 		return err
 	}
 	return c.o.passWatermark()

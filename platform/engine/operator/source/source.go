@@ -72,6 +72,9 @@ type Config struct {
 	VersionKey []string `json:"version_key,omitempty"`
 	// AwaitUpdates selects pendingUpdates instead of updatePairs. It requires VersionKey.
 	AwaitUpdates bool `json:"await_updates,omitempty"`
+	// Projections are the sets of columns that the queries read, except for the set of all columns. An invalid record still
+	// reaches the queries whose set is valid. The source must be append-only.
+	Projections [][]string `json:"projections,omitempty"`
 	// Until bounds the source by the positions of another pipeline. It can be nil.
 	Until *Until `json:"until,omitempty"`
 	// SharedLog names the database log that the source reads together with the other sources of its stage. It replaces
@@ -101,7 +104,9 @@ type Operator struct {
 
 	upserts      bool // rows replace each other by key
 	placeholders *placeholderGuard
-	versionKey   []int // columns
+	versionKey   []int        // columns
+	guard        *rowGuard    // can be nil
+	restricted   restrictions // of the current batch
 
 	declared *declared // nil: the configuration has none
 
@@ -180,6 +185,9 @@ func (o *Operator) Poll() (bool, error) {
 // handle emits what a reader gave.
 func (o *Operator) handle(i int, f fetched, now int64) error {
 	s := o.splits[i]
+	if o.restricted = f.restricted; f.periods != nil {
+		s.Periods = f.periods
+	}
 	if err := o.pairUpdates(i, &f, now); err != nil {
 		return err
 	}

@@ -48,6 +48,9 @@ type progress struct {
 	// Updates are the update-before rows that wait; see pendingUpdates.
 	Updates *storedUpdates `json:"updates,omitempty"`
 
+	// Periods records when the records of a topic were read.
+	Periods []period `json:"periods,omitempty"`
+
 	// Stale is used only with a Debezium format.
 	Stale staleKeys `json:"stale,omitzero"`
 
@@ -93,6 +96,7 @@ type split struct {
 	pending *pendingUpdates // replaces updates with Config.AwaitUpdates
 
 	reader connector.Reader
+	filter *filter // can be nil
 	queue  chan fetched
 	done   chan struct{} // closed when the goroutine has ended
 
@@ -143,6 +147,9 @@ type fetched struct {
 	partial bool // see fetchsize.Limit.Partial
 	omitted int  // the number of rows that were removed from the batch
 	err     error
+
+	restricted restrictions
+	periods    []period // nil if they have not changed
 }
 
 func newFetched(f connector.Fetch, err error) fetched {
@@ -185,18 +192,20 @@ func (s *split) read(ctx context.Context, fetchRows *atomic.Int64, wake func()) 
 	ctx, limit := newFetchLimit(ctx, fetchRows)
 	for s.awaitRoom(ctx, limit) {
 		limit.next()
-		var fetch connector.Fetch
-		err := panics.Catch(func() (err error) { // decoders run here
-			fetch, err = s.reader.Next(ctx)
-			return err
+		var f fetched
+		err := panics.Catch(func() error { // decoders run here
+			f = s.next(ctx)
+			return nil
 		})
 		if ctx.Err() != nil {
-			if fetch.Batch != nil {
-				fetch.Batch.Release()
+			if f.Batch != nil {
+				f.Batch.Release()
 			}
 			return
 		}
-		f := newFetched(fetch, err)
+		if err != nil {
+			f = newFetched(connector.Fetch{}, err)
+		}
 		f.partial = limit.Partial() && !f.Drained
 		s.mu.Lock()
 		s.bytes += f.Bytes

@@ -29,6 +29,7 @@ type decoding struct {
 	raw       bool               // the declared columns are those of a plain byte stream
 	follows   bool               // somebody wants to know with which traces records come
 	traced    []connector.Traced // of the rows that append gathered
+	copies    []connector.Copy   // of the records that append has seen
 	trace     trace.Context      // of the frame at hand
 
 	decoder format.Decoder
@@ -73,16 +74,20 @@ func micros(d delivery) int64 { return d.timeNanos / 1000 }
 // record decodes a message that is one record.
 func (d *decoding) record(m *nats.Msg, at delivery, fetch *connector.Fetch) {
 	r, err := readRecord(m, micros(at))
+	opaque := err != nil
 	if err == nil {
 		err = d.append(&r, at.stream, 0)
 	}
 	if err != nil {
-		fetch.Rejected = append(fetch.Rejected, d.reject(r, at.stream, 0, err))
+		fetch.Rejected = append(fetch.Rejected, d.reject(r, at.stream, 0, err, opaque))
 	}
 }
 
 // append decodes a record into the batch at hand.
 func (d *decoding) append(r *record, sequence uint64, row int32) error {
+	if len(r.headers) > 0 {
+		d.noteCopy(r, sequence, row)
+	}
 	switch {
 	case d.raw && d.decoder == nil:
 		appendRaw(d.builder, r)
@@ -127,14 +132,14 @@ func appendRaw(b *batch.Builder, r *record) {
 	}
 }
 
-func (d *decoding) reject(r record, sequence uint64, row int32, err error) connector.Rejected {
+func (d *decoding) reject(r record, sequence uint64, row int32, err error, opaque bool) connector.Rejected {
 	topic := d.cfg.Topic.Name
 	return connector.Rejected{
 		Record: connector.Raw{
 			Key: r.key, Value: r.value, TimeMicros: r.timeMicros, Headers: r.headers,
 			Topic: topic, Partition: int32(d.partition), Sequence: sequence, Row: row,
 		},
-		Reason: err.Error(), Fatal: format.Fatal(err),
+		Reason: err.Error(), Fatal: format.Fatal(err), Opaque: opaque,
 		Position: topic + " partition " + strconv.Itoa(d.partition) + " sequence " + strconv.FormatUint(sequence, 10) +
 			" row " + strconv.Itoa(int(row)),
 	}
@@ -142,6 +147,7 @@ func (d *decoding) reject(r record, sequence uint64, row int32, err error) conne
 
 // finish puts what append gathered into a fetch, if there is anything.
 func (d *decoding) finish(fetch *connector.Fetch) {
+	fetch.Copies, d.copies = d.copies, nil
 	if d.builder.Len() > 0 {
 		fetch.Batch = d.builder.Finish(d.cfg.Topic.Name, int32(d.partition))
 		fetch.Traced, d.traced = d.traced, nil
@@ -209,7 +215,7 @@ func (d *decoding) next(limit *fetchsize.Limit) connector.Fetch {
 	}
 	if d.bad != nil {
 		d.row = d.rows
-		fetch.Rejected = append(fetch.Rejected, d.reject(record{value: d.data, timeMicros: micros(d.delivery)}, d.delivery.stream, 0, d.bad))
+		fetch.Rejected = append(fetch.Rejected, d.reject(record{value: d.data, timeMicros: micros(d.delivery)}, d.delivery.stream, 0, d.bad, true))
 		return fetch
 	}
 	n := limit.Take(min(d.rows-d.row, maxBatchRows))

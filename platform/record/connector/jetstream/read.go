@@ -87,21 +87,12 @@ func Read(ctx context.Context, nc *nats.Conn, t Topic, o ReadOptions, each func(
 
 // At gives the records of one message of a partition: none if it is not there any more.
 func At(ctx context.Context, nc *nats.Conn, t Topic, partition int, sequence uint64, each func(Found) error) error {
-	t = t.Normalize()
-	if partition < 0 || partition >= t.Partitions {
-		return nil
-	}
-	cfg := SourceConfig{Topic: t, Start: Start{Kind: AtSequence, Sequence: sequence}, Bound: connector.UntilEnd, OnDataLost: connector.SkipLoss}.normalize()
-	err := readPartition(ctx, nc, cfg, partition, func(f Found) error {
+	return Scan(ctx, nc, t, partition, sequence, func(f Found) error {
 		if f.Sequence != sequence || f.Reason != "" {
 			return io.EOF
 		}
 		return each(f)
 	})
-	if errors.Is(err, io.EOF) {
-		return nil
-	}
-	return err
 }
 
 // readPartition steps through a partition as a source's reader does, but takes

@@ -47,6 +47,7 @@ type reader struct {
 	// undelivered is the number of messages that the tally counted when the reader failed. A position omits them, because
 	// a checkpoint can store it before the error is returned, and the next reader must detect the loss again.
 	undelivered uint64
+	keyChanges  keyChanges
 }
 
 func openReader(ctx context.Context, s *Source, partition int, after connector.Position, start Start) (*reader, error) {

@@ -268,6 +268,9 @@ func (s *scatter) keyOf(b *batch.Batch, row int) []byte {
 }
 
 func (s *scatter) partitionOf(b *batch.Batch, row int) int {
+	if s.cfg.Partition != nil {
+		return s.cfg.Partition(row)
+	}
 	key := s.keyOf(b, row)
 	if key == nil {
 		return s.rotation
@@ -279,7 +282,9 @@ func (s *scatter) partitionOf(b *batch.Batch, row int) int {
 func (s *scatter) makeRecord(b *batch.Batch, row int) (record, int) {
 	r := record{key: s.keyOf(b, row), timeMicros: b.Time(row)}
 	partition := s.rotation
-	if r.key != nil {
+	if s.cfg.Partition != nil {
+		partition = s.cfg.Partition(row)
+	} else if r.key != nil {
 		partition = Partition(r.key, len(s.partitions))
 	} else if s.way != nil {
 		partition = Partition(s.way.of(b.Columns, row), len(s.partitions))

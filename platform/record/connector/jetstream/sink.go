@@ -38,6 +38,8 @@ type SinkConfig struct {
 	// MarkEmpty adds rowkey.EmptyHeader to a keyed row that is encoded as zero bytes. Raw values are not marked, because
 	// their producer can mean a delete.
 	MarkEmpty bool
+	// Partition, if set, chooses the partition of a physical row instead of its key.
+	Partition func(row int) int
 	// Raw passes rows of the schema of a plain byte stream on as they are.
 	Raw   bool
 	Codec frame.Codec

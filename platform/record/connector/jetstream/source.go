@@ -62,6 +62,10 @@ type SourceConfig struct {
 	// that is believed.
 	Patience time.Duration
 	Log      *slog.Logger
+	// Projector implements Source.Project. It can be nil.
+	Projector connector.Projector
+	// NewKeys is set if a record can replace an earlier one.
+	NewKeys func() RecordKeys
 
 	producers *producers // shared by the shards and the backfilled prefix
 }
@@ -161,6 +165,14 @@ func NewSource(nc *nats.Conn, cfg SourceConfig) (*Source, error) {
 
 // Schema is the schema of the rows that come.
 func (s *Source) Schema() *schema.Schema { return s.cfg.Schema }
+
+// Project implements connector.Projector.
+func (s *Source) Project(columns *schema.Schema) connector.Projection {
+	if s.cfg.Projector == nil {
+		return nil
+	}
+	return s.cfg.Projector.Project(columns)
+}
 
 // Splits lists the partitions by their numbers.
 func (s *Source) Splits(context.Context) ([]connector.Split, error) {

@@ -15,7 +15,7 @@ var sourceCapabilities = connector.SourceCapabilities{
 	Replay:      connector.ReplayLog,
 	CheckReplay: connector.RejectStarts(string(Latest), "latest-offset", string(AtGroup), "group-offsets"),
 	Overlaps:    overlaps,
-	DetectsLoss: true,
+	DetectsLoss: true, Projects: true,
 }
 
 func normalizeSource(s connector.Settings, _ *schema.Schema) {

@@ -51,6 +51,8 @@ type SourceConfig struct {
 	// Metadata describes the last columns of the schema. The other columns are decoded from the records.
 	Metadata   []recordmeta.Column
 	NewDecoder func() format.Decoder
+	// Projector implements Source.Project. It can be nil.
+	Projector connector.Projector
 	// Project implements Source.NewDecoder.
 	Project func(columns *schema.Schema) (format.Decoder, error)
 	// Tombstones is set if the decoder accepts records without a value. Otherwise they are skipped.

@@ -35,7 +35,7 @@ var Connector = connector.Connector{
 	Name: Name,
 	Doc:  "Reads and writes topics in this cluster.",
 	Source: &connector.SourceKind{
-		Capabilities: connector.SourceCapabilities{Replay: connector.ReplayLog, CheckReplay: connector.RejectStarts("latest", "end"), DetectsLoss: true},
+		Capabilities: connector.SourceCapabilities{Replay: connector.ReplayLog, CheckReplay: connector.RejectStarts("latest", "end"), DetectsLoss: true, Projects: true},
 		Spec:         sourceSpec,
 		About:        aboutSource,
 		Open:         openSource,
@@ -127,6 +127,8 @@ func openSource(ctx context.Context, env connector.Env, v connector.Values, rows
 	if name != "" && !(plain && name == "raw") {
 		options := formatoptions.WithKey(v, own)
 		options.Warn = connector.WarningListener(ctx)
+		layout := layoutOf(v, rows, own, metadata)
+		cfg.Projector, cfg.NewKeys = layout, keyReaders(layout)
 		if cfg.NewDecoder, err = formatoptions.Decoders(name, own, options); err != nil {
 			return nil, connector.InvalidConfig(err)
 		}

@@ -42,6 +42,8 @@ type Plan struct {
 	Complete bool
 	// Lossless lists the original's sources for which the backfill is to fail if they report missed changes before the cutover.
 	Lossless []string
+	// Guards contains the guards of sources, by ID.
+	Guards map[string]*source.Guard
 }
 
 // StagingGraph is the job graph that a backfill runs until the cutover.
@@ -97,6 +99,7 @@ func stage(g, original *jobgraph.Graph, plan *Plan, progress *Progress) (*Stagin
 		}
 		if err := physical.Edit(o, func(c *source.Config) error {
 			c.Until.Complete, c.Until.OtherTime = plan.Complete, plan.Sources[o.ID] != sameTime[o.ID]
+			c.Until.Guard = plan.Guards[o.ID]
 			c.Until.Lossless = slices.Contains(plan.Lossless, c.Until.Source)
 			if _, isCopy := originalOf(o.ID); isCopy && plan.Complete && sourcebound.IsCDC(o) {
 				c.DeadLetters = false // the sink can contain an earlier version of such a row, which nothing would delete

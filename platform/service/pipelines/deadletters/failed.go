@@ -17,10 +17,24 @@ import (
 // pipeline was created or backfilled.
 type Failures struct {
 	Operators []string // the IDs of the operators that have such dead letters
+	// Columns has an entry for each source whose dead letters affect only the readers of some columns.
+	Columns map[string][]string
 	// Expired is set if retention may have removed such dead letters, whose operators are unknown.
 	Expired bool
 
 	handled uint64 // the sequence up to which the topic contains none
+}
+
+func (f *Failures) add(l *letter) {
+	first := !slices.Contains(f.Operators, l.operator)
+	if first {
+		f.Operators, f.handled = append(f.Operators, l.operator), min(f.handled, l.id/letterRows-1)
+	}
+	if known := f.Columns[l.operator]; l.missing == nil {
+		delete(f.Columns, l.operator)
+	} else if first || known != nil {
+		f.Columns[l.operator] = slices.Compact(slices.Sorted(slices.Values(append(known, l.missing...))))
+	}
 }
 
 // handledMarker names the read marker up to which no dead letter of a pipeline was lost to retention.
@@ -45,10 +59,10 @@ func (s *Service) Failures(ctx context.Context, p *catalog.Pipeline) (f Failures
 		return f, err
 	}
 	state := stream.CachedInfo().State
-	f.handled = state.LastSeq
+	f.handled, f.Columns = state.LastSeq, map[string][]string{}
 	err = s.scan(ctx, p, 0, func(l *letter) error {
-		if l.time >= p.Created && !note.Gone.has(l.id) && !note.Done.has(l.id) && !slices.Contains(f.Operators, l.operator) {
-			f.Operators, f.handled = append(f.Operators, l.operator), min(f.handled, l.id/letterRows-1)
+		if l.time >= p.Created && !note.Gone.has(l.id) && !note.Done.has(l.id) {
+			f.add(l)
 		}
 		return nil
 	})

@@ -20,31 +20,6 @@ type sourceMessage struct {
 	records   map[int]jetstream.Record
 }
 
-// maxRemembered bounds the source records that a replay remembers. The dead letters of one record are close together.
-const maxRemembered = 100_000
-
-// sourcePosition identifies a record in a topic.
-type sourcePosition struct {
-	topic          string
-	partition, row int32
-	sequence       int64
-}
-
-// repeats reports whether this replay already contains the original record of a dead letter, and remembers that record.
-// One record can cause several dead letters, for example in two queries.
-func (b *replay) repeats(l *letter) bool {
-	if !l.original {
-		return false
-	}
-	if b.originals == nil || len(b.originals) >= maxRemembered {
-		b.originals = map[sourcePosition]bool{}
-	}
-	at := sourcePosition{l.topic, l.partition, l.sourceRow, l.sequence}
-	repeated := b.originals[at]
-	b.originals[at] = true
-	return repeated
-}
-
 // restoreOriginal replaces the row of a dead letter with the record that it came from, if that is still in the topic.
 // The row is the input of the operator that failed, so earlier operators may have changed or dropped its columns. A dead
 // letter does not store headers.

@@ -33,11 +33,10 @@ import (
 // errNoOrigin says that a letter's record came from no topic.
 var errNoOrigin = errors.New("the original record was not read from a topic")
 
-// Replay publishes the original records of dead letters to their source topics. If retention has removed a record, it
-// publishes the copy in the dead letter, which is JSON for a decoded row. Messages that stateful functions rejected are sent
-// to their addresses. Each dead letter is replayed once, except that dead letters selected by ID are always replayed. If the
-// outcome of an interrupted replay is unknown, the caller must select its dead letters by ID.
-// A record with several dead letters is published once per call.
+// Replay appends a copy of each dead letter's record to its partition, addressed to the queries that rejected it. If retention
+// has removed a record, it uses the value in the dead letter, which is JSON for a decoded row. Messages that stateful functions
+// rejected are sent to their addresses. If the outcome of an interrupted replay is unknown, the caller must select its dead
+// letters by ID. See ADR 150.
 func (s *Service) Replay(ctx context.Context, r *weirv1.ReplayDeadLettersRequest) (*weirv1.ReplayDeadLettersResponse, error) {
 	p, err := s.Find("replay dead letters of", r.GetNamespace(), r.GetName())
 	if err != nil {
@@ -65,6 +64,9 @@ func (s *Service) Replay(ctx context.Context, r *weirv1.ReplayDeadLettersRequest
 		doubt = connector.AssumePublished
 	}
 	b, err := s.openReplay(ctx, p, t, doubt)
+	if err == nil {
+		err = b.index(ctx, ids)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
@@ -77,8 +79,10 @@ func (s *Service) Replay(ctx context.Context, r *weirv1.ReplayDeadLettersRequest
 			b.done = b.done.since(l.id) // what was before is past its time
 		}
 		_, named := slices.BinarySearch(ids, l.id)
-		wanted := l.id > r.GetAfter() && (named || len(ids) == 0 && asked(r.GetReason(), reasonOf(l.reason))) && !b.gone.has(l.id)
-		if wanted && (named || !b.done.has(l.id)) {
+		named = named || b.followed[l.position()]
+		retractable, _ := l.errorID()
+		wanted := l.id > r.GetAfter() && l.id <= b.newest && (named || len(ids) == 0 && asked(r.GetReason(), reasonOf(l.reason))) && !b.gone.has(l.id)
+		if wanted && retractable == "" && (named || !b.done.has(l.id)) {
 			out.Last = l.id
 			if err := b.add(ctx, l); err != nil {
 				return err
@@ -124,20 +128,25 @@ type replay struct {
 	entry     jetstream.JournalEntry
 	done      idRuns // letters that are replayed, those of the portion at hand included
 	gone      idRuns // that were deleted
-	noted     bool   // the last entry has records, all of them published
+	noted     bool   // the last entry has records, all of them published, or lacks some of done
 
-	source    sourceMessage // the last message that restoreOriginal read
-	originals map[sourcePosition]bool
-	rows      map[string]*batch.Builder // of the portion, by topic
-	count     int
-	size      int
-	records   uint64 // that were published
+	source   sourceMessage // the last message that restoreOriginal read
+	rejected map[partitionID]*rejectedPartition
+	followed map[sourcePosition]bool // the copies whose dead letters replace those that were selected by ID
+	router   *router
+	newest   uint64                    // the last ID that index has seen
+	targets  map[string][]int          // the partition of each row, by topic
+	rows     map[string]*batch.Builder // of the portion, by topic
+	count    int
+	size     int
+	records  uint64 // that were published
 }
 
 // openReplay finishes what the last replay has left.
 func (s *Service) openReplay(ctx context.Context, p *catalog.Pipeline, letters *catalog.Topic, doubt connector.Doubt) (*replay, error) {
 	b := &replay{
 		service: s, namespace: p.Namespace, messages: s.messagesTopic(p), sinks: map[string]*jetstream.Sink{}, journal: s.journal(p, letters), rows: map[string]*batch.Builder{},
+		router: newRouter(s, p), targets: map[string][]int{},
 		// No operator has such an id. Entries are numbered by the stream of letters, so its incarnation is part of the name.
 		writer: connector.WriterID{Pipeline: p.Name, Sink: fmt.Sprintf("replay:%s:%d", letters.Name, letters.Incarnation)},
 	}
@@ -165,28 +174,30 @@ func (b *replay) add(ctx context.Context, l *letter) error {
 	}
 	if system, object, external := strings.Cut(topic, ":"); external { // such as postgres:public.orders
 		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "dead letter %d: %w; the record came from %s in %s, and replaying an old row could overwrite a newer one", l.id, errNoOrigin, object, system),
-			"correct the row in %s so that a CDC source picks up the change; then remove this dead letter with weir deadletter delete, or skip it with --all --after %d", system, l.id)
+			"correct the row in %s so that a CDC source picks up the change, or apply the pipeline with --backfill; then remove this dead letter with weir deadletter delete, or skip it with --all --after %d", system, l.id)
 	}
 	if message == nil && filepath.IsAbs(topic) {
 		return problem.Hint(problem.Refuse(catalog.ErrNotFound, "dead letter %d: %w; the record came from file %s", l.id, errNoOrigin, topic),
-			"write the corrected rows to a new file; then remove this dead letter with weir deadletter delete, or skip it with --all --after %d", l.id)
+			"write the corrected rows to a new file, or apply the pipeline with --backfill; then remove this dead letter with weir deadletter delete, or skip it with --all --after %d", l.id)
 	}
 	if topic == "" || topic == b.messages && message == nil {
-		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "dead letter %d: %w, or its position was lost in a stateful operator such as an aggregation or upsert normalization", l.id, errNoOrigin),
-			"publish it manually with weir deadletter show ... -o value, then continue with --all --after %d", l.id)
+		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "dead letter %d: %w, or its position was lost in a sink or a stateful operator such as an aggregation or upsert normalization", l.id, errNoOrigin),
+			backfillHint, l.id)
 	}
 	if l.decoded && l.value == nil {
 		return problem.Hint(problem.Refuse(catalog.ErrTooLarge, "dead letter %d does not contain its record because the record was too large", l.id),
 			"publish the record manually from the position in the dead letter, then continue with --all --after %d", l.id)
 	}
-	if message == nil && (l.key == nil || !l.decoded) {
-		if err := b.restoreOriginal(ctx, l); err != nil {
+	settled := []*letter{l}
+	if message == nil {
+		letters, publishes, err := b.address(ctx, l)
+		if err != nil {
 			return fmt.Errorf("dead letter %d: %w", l.id, err)
 		}
-	}
-	if b.repeats(l) {
-		b.done = b.done.add(l.id)
-		return nil
+		if settled = letters; !publishes {
+			b.settle(settled)
+			return nil
+		}
 	}
 	size := len(l.key) + len(l.value) + rowBytes
 	for name, value := range l.headers {
@@ -211,12 +222,20 @@ func (b *replay) add(ctx context.Context, l *letter) error {
 		message.appendTo(rows)
 	} else {
 		b.appendRecord(rows, l)
+		b.targets[topic] = append(b.targets[topic], max(int(l.partition), 0))
 	}
 	rows.EndRow(batch.NoTime)
 	b.count++
 	b.size += size
-	b.done = b.done.add(l.id)
+	b.settle(settled)
 	return nil
+}
+
+// settle marks dead letters as replayed in the next journal entry.
+func (b *replay) settle(letters []*letter) {
+	for _, l := range letters {
+		b.done, b.noted = b.done.add(l.id), true
+	}
 }
 
 // appendRecord writes a letter's record as it was published.
@@ -262,6 +281,7 @@ func (b *replay) flush(ctx context.Context) error {
 		n.Parts = append(n.Parts, newNotePart(name, t))
 	}
 	clear(b.rows)
+	clear(b.targets)
 	if err := b.append(ctx, n); err != nil {
 		return err
 	}
@@ -354,7 +374,11 @@ func (b *replay) sink(topic string) (*jetstream.Sink, error) {
 	if !ok {
 		return nil, problem.Refuse(catalog.ErrNotFound, "source topic %s was deleted; create it again", topic)
 	}
-	s, err := jetstream.NewSink(b.service.Options.Topics.Conn(), jetstream.SinkConfig{Topic: t, Schema: b.schemaOf(topic), Raw: topic != b.messages, Guarantee: connector.ExactlyOnce})
+	cfg := jetstream.SinkConfig{Topic: t, Schema: b.schemaOf(topic), Raw: topic != b.messages, Guarantee: connector.ExactlyOnce}
+	if partitions := t.Normalize().Partitions; cfg.Raw {
+		cfg.Partition = func(row int) int { return b.targets[topic][row] % partitions } // a recreated topic can have fewer
+	}
+	s, err := jetstream.NewSink(b.service.Options.Topics.Conn(), cfg)
 	if err == nil {
 		b.sinks[topic] = s
 	}

@@ -78,7 +78,8 @@ func compareWith(p *plan, failed failures) (_ *comparison, err error) {
 	for i := range c.outcomes {
 		o := &c.outcomes[i]
 		o.stale = o.stale && p.continuesState() && !p.resetsPositions() && (p.savepoint != nil || !p.sameDefinition())
-		o.incomplete = p.leavesIncomplete(*o)
+		p.skipHistory(o)
+		o.incomplete = o.fromNow || p.leavesIncomplete(*o)
 		_, stored, _ := final.Operator(o.ID)
 		stored.Incomplete = o.incomplete
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/engine/runtime/audience"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/service/pipelines/deadletters"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -31,8 +32,17 @@ func (f failures) mayNowSucceed(from, to *jobgraph.Graph, o outcome) bool {
 		return !ok
 	})
 	return slices.ContainsFunc(relaxedOperators(from, to, o), func(u *jobgraph.Operator) bool {
-		return f.Expired || slices.Contains(f.Operators, u.ID) || ofEarlierRevision && u.Kind != source.Kind
+		return f.Expired || f.affects(from, u, o.previous) || ofEarlierRevision && u.Kind != source.Kind
 	})
+}
+
+// affects reports whether a result lacks records that an operator upstream of it has rejected.
+func (f failures) affects(g *jobgraph.Graph, u *jobgraph.Operator, r *result) bool {
+	if f.Columns[u.ID] == nil {
+		return slices.Contains(f.Operators, u.ID)
+	}
+	flow := audience.New(g)
+	return flow.Consumers.Closure(flow.Readers(u.ID, f.Columns[u.ID])...)[r.ID]
 }
 
 // relaxedOperators returns the operators of a result's previous revision that can fail in a way that the new ones cannot.

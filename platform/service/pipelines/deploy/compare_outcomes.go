@@ -26,6 +26,8 @@ type outcome struct {
 	leftovers bool
 	// incomplete: the graph is to record that it does not equal its query, because a later backfill changes it.
 	incomplete bool
+	// fromNow: it is an added view that omits the earlier input on request.
+	fromNow bool
 	// cause explains the fate if the query itself is unchanged.
 	cause string
 	// removedWriters names the removed sinks that wrote to the same destination, other than previous.

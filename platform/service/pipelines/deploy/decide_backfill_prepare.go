@@ -137,6 +137,9 @@ func (s *Service) prepare(ctx context.Context, b *rebuild) (err error) {
 			}
 		}
 	}
+	if err := s.guardSources(ctx, b); err != nil {
+		return err
+	}
 	b.unsealSources()
 	before := resultsOf(b.oldGraph)
 	for _, o := range b.outcomes {

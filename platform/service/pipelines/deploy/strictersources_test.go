@@ -13,7 +13,7 @@ CREATE TABLE sales (id INT, city STRING, amount INT, ts TIMESTAMP(3)) WITH ('con
 CREATE MATERIALIZED VIEW counts AS SELECT id, COUNT(*) AS n FROM sales GROUP BY id; -- end`
 	was := revise(t, nil, text, planversion.Latest).Graph
 	for _, e := range []revision{
-		{"-- end", "CREATE MATERIALIZED VIEW v AS SELECT SUM(amount) AS a FROM sales;", "column amount"},
+		{"-- end", "CREATE MATERIALIZED VIEW v AS SELECT SUM(amount) AS a FROM sales;", ""},
 		{"-- end", "CREATE MATERIALIZED VIEW v AS SELECT MAX(city) AS a FROM sales;", ""},
 		{"id INT", "id INT NOT NULL", "column id"},
 		{"(3)", "(3), WATERMARK FOR ts AS ts", "column ts, the event time"},

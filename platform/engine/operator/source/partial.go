@@ -1,0 +1,119 @@
+package source
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/projection"
+)
+
+// partialDecoder decodes a rejected record once for each of Config.Projections. See ADR 151.
+type partialDecoder struct {
+	source  connector.Projector
+	schema  *schema.Schema
+	columns [][]string
+
+	// These are created for the first rejected record.
+	projections []connector.Projection
+	rows        *batch.Builder
+}
+
+func (o *Operator) newPartialDecoder() *partialDecoder {
+	source, ok := o.source.(connector.Projector)
+	if !ok || len(o.config.Projections) == 0 {
+		return nil
+	}
+	return &partialDecoder{source: source, schema: o.ctx.Outputs[Rows], columns: o.config.Projections}
+}
+
+func (d *partialDecoder) open() {
+	d.rows = batch.NewBuilder(d.schema)
+	for _, names := range d.columns {
+		if columns := projection.Columns(d.schema, names); columns != nil {
+			if p := d.source.Project(columns); p != nil {
+				d.projections = append(d.projections, p)
+			}
+		}
+	}
+}
+
+// apply inserts the valid parts of the rejected records of a fetch into its batch, in the order of the split.
+func (d *partialDecoder) apply(f *fetched) {
+	if d == nil || !slices.ContainsFunc(f.Rejected, func(r connector.Rejected) bool { return !r.Opaque }) {
+		return
+	}
+	if d.rows == nil {
+		d.open()
+	}
+	valid, next := f.Batch, 0
+	copyValid := func(before *connector.Raw) {
+		for ; valid != nil && next < valid.Len(); next++ {
+			row := valid.Row(next)
+			at := offsetOf(valid, row)
+			if before != nil && at.Compare(before.Offset()) > 0 {
+				return
+			}
+			d.rows.Rows.AppendRow(valid.Columns, row)
+			d.rows.EndRead(valid.Time(row), at.Sequence, at.Row)
+		}
+	}
+	for i := range f.Rejected {
+		r := &f.Rejected[i]
+		if r.Opaque || r.Fatal {
+			continue
+		}
+		if r.Missing = d.append(&r.Record, copyValid); r.Missing == nil {
+			continue
+		}
+		if at := r.Record.Offset(); f.restricted[at] == nil {
+			f.restricted.set(at, &batch.Restriction{Missing: r.Missing})
+		} else {
+			f.restricted[at].Missing = r.Missing
+		}
+	}
+	if d.rows.Len() == 0 {
+		return
+	}
+	if copyValid(nil); valid != nil {
+		valid.Release()
+	}
+	from := &f.Rejected[0].Record
+	f.Batch, f.Traced = d.rows.Finish(from.Topic, from.Partition), nil
+}
+
+// append returns the columns that no projection of a record has decoded. Unless it returns nil, it has called precede and
+// then appended a row with the other columns.
+func (d *partialDecoder) append(r *connector.Raw, precede func(*connector.Raw)) (missing []string) {
+	values := make([]*frame.Column, d.schema.Len())
+	for _, project := range d.projections {
+		b := project(r)
+		if b == nil {
+			continue
+		}
+		defer b.Release()
+		for i, f := range b.Schema.Fields {
+			values[d.schema.Index(f.Name)] = &b.Columns[i]
+		}
+	}
+	for i, c := range values {
+		if c == nil {
+			missing = append(missing, d.schema.Fields[i].Name)
+		}
+	}
+	if len(missing) == 0 || len(missing) == len(values) {
+		return nil
+	}
+	precede(r)
+	for i, c := range values {
+		if c == nil {
+			d.rows.Column(i).AppendNull()
+		} else {
+			d.rows.Column(i).AppendFrom(c, 0)
+		}
+	}
+	d.rows.EndRead(r.TimeMicros, r.Sequence, r.Row)
+	return missing
+}

@@ -1,0 +1,42 @@
+package kafka
+
+import (
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/projection"
+	"github.com/weirstream/weir/platform/record/format"
+)
+
+func newProjector(env connector.Env, v connector.Values, cfg *SourceConfig, all *recordLayout, name string, o format.Options) connector.Projector {
+	return &projection.Layout{
+		Rows: cfg.Schema, Metadata: cfg.Metadata, Value: all.value, Format: name, Options: o, OriginPrefix: "kafka:",
+		NewDecoder: func(name string, columns *schema.Schema, o format.Options) (format.Decoder, error) {
+			layout, err := layoutOf(sourceSpec, v, columns)
+			if err != nil {
+				return nil, err
+			}
+			newDecoder, err := layout.decoders(env, name, o)
+			if err != nil {
+				return nil, err
+			}
+			return newDecoder(), nil
+		},
+	}
+}
+
+// Project implements connector.Projector.
+func (s *Source) Project(columns *schema.Schema) connector.Projection {
+	return s.cfg.projection(columns)
+}
+
+// Project implements connector.Projector.
+func (s *patternSource) Project(columns *schema.Schema) connector.Projection {
+	return s.cfg.projection(columns)
+}
+
+func (c *SourceConfig) projection(columns *schema.Schema) connector.Projection {
+	if c.Projector == nil {
+		return nil
+	}
+	return c.Projector.Project(columns)
+}

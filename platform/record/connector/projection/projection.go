@@ -1,0 +1,100 @@
+// Package projection decodes single records of a source with a subset of its columns.
+package projection
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/recordmeta"
+	"github.com/weirstream/weir/platform/record/format"
+	formats "github.com/weirstream/weir/platform/record/format/all"
+	"github.com/weirstream/weir/platform/record/format/csv"
+)
+
+// Layout describes the records of a source. It implements connector.Projector.
+type Layout struct {
+	Rows     *schema.Schema      // all columns
+	Metadata []recordmeta.Column // the last columns of Rows
+	Value    *schema.Schema      // the columns that are stored in the value; can be nil
+	Format   string
+	Options  format.Options
+	// OriginPrefix precedes the name of the topic in connector.Raw.Topic.
+	OriginPrefix string
+	NewDecoder   func(name string, columns *schema.Schema, o format.Options) (format.Decoder, error)
+}
+
+// Project implements connector.Projector. The columns must be in the order of Rows.
+func (l *Layout) Project(columns *schema.Schema) connector.Projection {
+	var metadata []recordmeta.Column
+	for _, f := range columns.Fields {
+		if at := l.Rows.Index(f.Name) - (l.Rows.Len() - len(l.Metadata)); at >= 0 {
+			metadata = append(metadata, l.Metadata[at])
+		}
+	}
+	first := columns.Len() - len(metadata)
+	decoder := l.decoder(columns.Fields[:first])
+	if decoder == nil {
+		return nil
+	}
+	rows := batch.NewBuilder(columns)
+	return func(r *connector.Raw) *batch.Batch {
+		record, kinds := format.Record{Key: r.Key, Value: r.Value, TimeMicros: r.TimeMicros, Headers: r.Headers}, []batch.Kind{batch.Insert}
+		var err error
+		if changes, ok := decoder.(format.Changes); ok {
+			kinds, err = changes.DecodeChanges(rows, &record)
+		} else {
+			err = decoder.Decode(rows, &record)
+		}
+		if err != nil {
+			return nil
+		}
+		for i, m := range metadata {
+			m.Append(rows.Column(first+i), &recordmeta.Record{Key: r.Key, TimeMicros: r.TimeMicros, Headers: r.Headers,
+				Topic: strings.TrimPrefix(r.Topic, l.OriginPrefix), Partition: r.Partition, Offset: int64(r.Sequence)}, len(kinds))
+		}
+		for _, kind := range kinds {
+			rows.EndChange(r.TimeMicros, kind)
+		}
+		return rows.Finish("", 0)
+	}
+}
+
+// decoder returns nil if the fields cannot be decoded on their own.
+func (l *Layout) decoder(fields []schema.Field) format.Decoder {
+	o := l.Options
+	o.Warn = nil
+	if l.Format == "csv" && o.Fields == "" && l.Value != nil {
+		o.Fields, o.Header = strings.Join(l.Value.Names(), ";"), csvHeader(l.Value.Names(), o.Delimiter)
+	}
+	// Otherwise the columns define the encoding.
+	byName := o.Fields != "" || o.Schema != "" || strings.Contains(l.Format, "json") || formats.IsFramed(l.Format)
+	columns, err := schema.New(fields...)
+	if err != nil || !byName && len(fields)+len(l.Metadata) < l.Rows.Len() {
+		return nil
+	}
+	if d, err := l.NewDecoder(l.Format, columns, o); err == nil {
+		return d
+	}
+	return nil
+}
+
+func csvHeader(names []string, delimiter string) string {
+	separator, _ := csv.CheckDelimiter(delimiter) // the source has validated it
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
+	}
+	return strings.Join(quoted, string([]byte{separator}))
+}
+
+// Columns returns the named columns in the order of rows, or nil if there are none.
+func Columns(rows *schema.Schema, names []string) *schema.Schema {
+	fields := slices.DeleteFunc(slices.Clone(rows.Fields), func(f schema.Field) bool { return !slices.Contains(names, f.Name) })
+	if columns, err := schema.New(fields...); err == nil && len(fields) > 0 {
+		return columns
+	}
+	return nil
+}
