@@ -252,6 +252,24 @@ func TestCountsOutliveTheirOperatorUntilABackfill(t *testing.T) {
 	r.expect("")
 }
 
+func TestOnlyTheReadersOfAnInvalidColumnAreIncomplete(t *testing.T) {
+	t.Parallel()
+	r := startIncompleteRig(t)
+	r.mustApply(&weirv1.ApplyPipelineRequest{File: quotientsScript + "CREATE MATERIALIZED VIEW k AS SELECT SUM(k) AS n FROM events;"}, nil)
+	r.publish("events", 0, `{"k":7,"v":"many"}`)
+	r.until("SELECT n FROM k", []string{"[7]"})
+	r.expect("v=1/0/0")
+	r.untilDeadLetters(1)
+	r.cli("deadletter", "delete", "p", "--up-to", "999999999")
+	r.expect("")
+	r.restart()
+	r.publish("events", 0, "{")
+	r.publish("events", 0, `{"k":1,"v":"many"}`)
+	r.until("SELECT n FROM k", []string{"[8]"})
+	r.cli("why", "p")
+	r.expect("k=1/0/0 v=2/0/0")
+}
+
 func TestARetractionRepairsAResult(t *testing.T) {
 	t.Parallel()
 	r := startIncompleteRig(t)

@@ -102,6 +102,9 @@ func (n *node) Emit(output int, b *batch.Batch) error {
 		b.Trace = t
 	}
 	n.meter.RecordsOut.Add(uint64(b.Len()))
+	if output > 0 && n.inputs == 0 && b.Schema == deadletter.Schema {
+		n.countPartial(b)
+	}
 	routes := n.routes[output]
 	if len(routes) == 0 {
 		b.Release()

@@ -1,17 +1,21 @@
 package runtime
 
 import (
+	"bytes"
 	"maps"
 
-	"github.com/weirstream/weir/platform/engine/operator/support/omissions"
+	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
+	"github.com/weirstream/weir/platform/engine/runtime/omissions"
+	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/store/snapshot"
 )
 
 // Omissions is the starting point of a task's counts for one operator.
 type Omissions struct {
 	Restored omissions.Tally
-	// Results returns the IDs of the views and sinks that depend on the operator.
-	Results func() []string
+	// Results returns the IDs of the views and sinks that depend on the operator, or on the columns that follow its ID in a
+	// dead letter.
+	Results func(columns string) []string
 }
 
 // omissionCounter derives the checkpointed counts of a node from its meter, so that rows cost nothing extra.
@@ -19,7 +23,26 @@ type omissionCounter struct {
 	Omissions
 	opened    int64
 	retracted uint64
-	renamed   omissions.Counts // the part of the meter that Restored contains under previous IDs
+	renamed   omissions.Counts  // the part of the meter that Restored contains under previous IDs
+	partial   map[string]uint64 // the dead letters that affect only some columns, by those columns
+}
+
+// maxColumnSets bounds omissionCounter.partial. Further dead letters count for all queries of their source.
+const maxColumnSets = 256
+
+// countPartial notes the columns of the dead letters that a source emits.
+func (n *node) countPartial(letters *batch.Batch) {
+	o, operators := &n.omitted, &letters.Columns[deadletter.Schema.Index("operator")]
+	for i := range letters.Len() {
+		columns, own := bytes.CutPrefix(operators.BytesAt(letters.Row(i)), []byte(n.spec.ID))
+		if !own || !bytes.HasPrefix(columns, []byte("[")) || len(o.partial) == maxColumnSets && o.partial[string(columns)] == 0 {
+			continue
+		}
+		if o.partial == nil {
+			o.partial = map[string]uint64{}
+		}
+		o.partial[string(columns)]++
+	}
 }
 
 // gapCounter is implemented by sources that record skipped input in their state.
@@ -49,7 +72,11 @@ func (n *node) tally(c omissions.Counts) omissions.Tally {
 	c.Gaps -= o.renamed.Gaps
 	sum := omissions.Tally{}
 	maps.Copy(sum, o.Restored)
-	sum.Add(n.spec.ID, omissions.Entry{Counts: c, Kind: n.spec.Kind, Since: o.opened, Results: o.Results()})
+	for columns, letters := range o.partial {
+		c.Rejected -= letters
+		sum.Add(n.spec.ID+columns, omissions.Entry{Counts: omissions.Counts{Rejected: letters}, Kind: n.spec.Kind, Since: o.opened, Results: o.Results(columns)})
+	}
+	sum.Add(n.spec.ID, omissions.Entry{Counts: c, Kind: n.spec.Kind, Since: o.opened, Results: o.Results("")})
 	return sum
 }
 
@@ -57,7 +84,7 @@ func (n *node) tally(c omissions.Counts) omissions.Tally {
 func (n *node) sealOmissions() {
 	c := n.meteredOmissions()
 	n.omitted.Restored = n.tally(c)
-	n.omitted.renamed = c
+	n.omitted.renamed, n.omitted.partial = c, nil
 }
 
 // appendOmissions adds the node's counts, if it has any, to the items of its snapshot.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
-	"github.com/weirstream/weir/platform/engine/operator/support/omissions"
 	"github.com/weirstream/weir/platform/engine/runtime"
+	"github.com/weirstream/weir/platform/engine/runtime/omissions"
 )
 
 // omissions implements runtime.Services.Omissions. Each stored count goes to exactly one task: the first task of its
@@ -14,7 +14,7 @@ import (
 func (r *region) omissions(operator string, task int) (out runtime.Omissions, err error) {
 	g := r.start.Graph
 	flow := sync.OnceValue(func() *omissions.Flow { return omissions.NewFlow(g, view.Kind, sink.Kind) })
-	out.Results = sync.OnceValue(func() []string { return flow().Results(operator) })
+	out.Results = func(columns string) []string { return flow().Results(operator + columns) }
 	if task != 0 {
 		return out, nil
 	}

@@ -9,7 +9,7 @@ import (
 	"path"
 	"strconv"
 
-	"github.com/weirstream/weir/platform/engine/operator/support/omissions"
+	"github.com/weirstream/weir/platform/engine/runtime/omissions"
 	"github.com/weirstream/weir/platform/service/pipelines/deadletters"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/raftmeta/catalog"

@@ -11,7 +11,8 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
-	"github.com/weirstream/weir/platform/engine/operator/support/omissions"
+	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
+	"github.com/weirstream/weir/platform/engine/runtime/omissions"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
@@ -119,11 +120,14 @@ func newReport(in inputs) *Report {
 
 // affected returns the results that lack an operator's omissions. If nothing is known about it, that can be any result.
 func (in *inputs) affected(operator string, downstream func(string) []string) []string {
+	// An edit can make a result stop reading an invalid column, which does not restore its rows.
+	if e, ok := in.tally[operator]; ok {
+		if _, columns := deadletter.SplitOperator(operator); columns != nil || !in.layout.Has(operator) {
+			return e.Results
+		}
+	}
 	if in.layout.Has(operator) {
 		return downstream(operator)
-	}
-	if e, ok := in.tally[operator]; ok {
-		return e.Results
 	}
 	return slices.Collect(maps.Keys(in.layout.names))
 }

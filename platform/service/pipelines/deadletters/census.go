@@ -2,6 +2,7 @@ package deadletters
 
 import (
 	"context"
+	"encoding/json"
 	"strings"
 
 	"github.com/weirstream/weir/platform/plan/planner"
@@ -21,7 +22,7 @@ func (h *Handled) has(id uint64) bool { return h.Replayed.has(id) || h.Deleted.h
 
 // Counted is a dead letter in a census. Unless it is open, it was replayed or deleted since the previous census.
 type Counted struct {
-	Operator string
+	Operator string // see deadletter.SplitOperator
 	Time     int64
 	Open     bool
 }
@@ -45,10 +46,18 @@ func (s *Service) Census(ctx context.Context, p *catalog.Pipeline, cutover int64
 		inherited, open := l.time < p.Created || l.pipeline == own && l.time < cutover, !now.has(l.id)
 		unrepaired := open && cutover != 0 && strings.HasPrefix(l.operator, planner.SinkID("")) // see Supersede
 		if !previous.has(l.id) && (!inherited || unrepaired) {
-			visit(Counted{l.operator, l.time, open})
+			visit(Counted{l.storedOperator(), l.time, open})
 		}
 		return nil
 	})
+}
+
+func (l *letter) storedOperator() string {
+	if len(l.missing) == 0 {
+		return l.operator
+	}
+	columns, _ := json.Marshal(l.missing) // plain data
+	return l.operator + string(columns)
 }
 
 // TopicEnd returns a number that changes whenever a dead letter of the pipeline is written, replayed or deleted. It is 0

@@ -43,7 +43,8 @@ type Entry struct {
 	Results []string `json:"results,omitempty"`
 }
 
-// Tally contains entries by operator ID.
+// Tally contains entries by operator ID. As in a dead letter, the invalid columns follow the ID if a source has decoded the
+// others.
 type Tally map[string]Entry
 
 // Add adds e to the entry of an operator.
