@@ -287,7 +287,7 @@ func TestSkippedInputIsReportedUntilItIsAcknowledged(t *testing.T) {
 	r.mustApply(&weirv1.ApplyPipelineRequest{File: strings.Replace(quotientsScript, "'events')", "'events', 'on_data_lost' = 'skip')", 1)}, nil)
 	r.publish("events", 0, `{"k":1,"v":10}`)
 	r.until("SELECT q FROM v", []string{"[1]"})
-	for gap := range 1 {
+	for gap := range 2 {
 		r.stop("p")
 		r.publish("events", 0, `{"k":1,"v":1}`)
 		r.cli("topic", "set", "events", "--max-age", "1s")

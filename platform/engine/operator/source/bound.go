@@ -125,6 +125,9 @@ func CheckHistory(ctx context.Context, s connector.Source, bounds map[string]Bou
 
 // noteLoss records that reading the split again may not reproduce the rows that it has emitted.
 func (o *Operator) noteLoss(s *split, f *fetched) {
+	if f.Skipped != nil {
+		o.ctx.Meter.InputGaps.Add(1)
+	}
 	switch {
 	case s.Loss != "":
 	case f.Skipped != nil && !o.held(): // the user has accepted the loss of a held source
