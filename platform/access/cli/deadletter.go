@@ -162,14 +162,13 @@ func (a *app) deadLetterReplay() *cobra.Command {
 		after uint64
 	)
 	cmd := &cobra.Command{
-		Use: "replay PIPELINE [ID...]", Short: "Republish dead letters to their source topics",
-		Long: `Republish dead letters to their source topics, either by ID or with --all. A replayed
-record is appended to the end of the topic. A message that a stateful function
-rejected is sent to the same address again.
+		Use: "replay PIPELINE [ID...]", Short: "Deliver dead letters to the queries that rejected them",
+		Long: `Deliver dead letters to the queries that rejected them, either by ID or with --all. A
+message that a stateful function rejected is sent to the same address again.
 
 Replayed dead letters remain in the list. The --all flag skips dead letters that were
-already replayed, so you can safely rerun an interrupted command. Dead letters that
-you specify by ID are replayed every time.`,
+already replayed, so you can safely rerun an interrupted command. A record that you
+specify by ID is delivered again only if its last replay has failed.`,
 		Example:           "  weir deadletter replay flights 17 18\n  weir deadletter replay flights --all\n  weir deadletter replay flights --all --after 1800000",
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: a.completeName(pipelineNames),
@@ -198,10 +197,8 @@ you specify by ID are replayed every time.`,
 				return fmt.Errorf("cannot replay the dead letters of pipeline %q: %w", args[0], err)
 			}
 			a.confirm("replayed %s", many(r.Msg.GetRecords(), "record"))
-			if r.Msg.GetRecords() > 0 {
-				a.confirm("every reader of the source topic receives replayed records; in an upsert topic, they overwrite later changes")
-			} else if all {
-				a.confirm("--all skips dead letters that were already replayed; specify their IDs to replay them again")
+			if r.Msg.GetRecords() == 0 {
+				a.confirm("a replay skips records that were already replayed or superseded, and errors in updating streams")
 			}
 			return nil
 		}),

@@ -81,7 +81,7 @@ function Letters({ namespace, name, reason, list, graph, file, older, newest, al
       <div className="controls">
         <span className="dim">{count(list.total)} total</span>
         {all}
-        <Act label={`Replay ${which}`} tone="primary" disabled={list.total === 0n} sure="The records are published to their source topics again." act={() => pipelines.replayDeadLetters({ namespace, name, ids, reason: some ? '' : reason })} done={() => choose(new Set())} />
+        <Act label={`Replay ${which}`} tone="primary" disabled={list.total === 0n} sure="The records are delivered to the queries that rejected them." act={() => pipelines.replayDeadLetters({ namespace, name, ids, reason: some ? '' : reason })} done={() => choose(new Set())} />
         <Act label={`Delete ${which}`} tone="danger" disabled={list.total === 0n} sure="The records are deleted permanently." act={() => pipelines.deleteDeadLetters({ namespace, name, ids, reason: some ? '' : reason, upTo: some ? 0n : last })} done={() => choose(new Set())} />
       </div>
       {list.letters.length === 0 ? (
