@@ -102,14 +102,10 @@ func TestALocaleMethodWithAComputedNameFails(t *testing.T) {
 	s := launchForTest(t, Options{})
 	const sql = "CREATE FUNCTION f(s STRING) RETURNS STRING LANGUAGE JAVASCRIPT AS $$ try { return 1234[s]('de-DE') } catch { return '' } $$;" +
 		"SELECT f('toLocaleString')"
-	var reason string
 	ctx := auth.With(t.Context(), auth.Principal{ID: "id", Role: catalog.RoleDeploy, Namespace: "default"})
-	err := s.queries.Run(ctx, &weirv1.RunQueryRequest{Sql: sql}, func(r *weirv1.RunQueryResponse) error {
-		reason += r.GetReason()
-		return nil
-	})
-	if err != nil || !strings.Contains(reason, "toLocaleString is available in the sandbox only if") {
-		t.Errorf("got the reason %q and the error %v", reason, err)
+	err := s.queries.Run(ctx, &weirv1.RunQueryRequest{Sql: sql}, func(*weirv1.RunQueryResponse) error { return nil })
+	if err == nil || !strings.Contains(err.Error(), "toLocaleString is available in the sandbox only if") {
+		t.Errorf("got the error %v", err)
 	}
 }
 

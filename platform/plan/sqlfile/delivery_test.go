@@ -25,7 +25,8 @@ func TestAtLeastOnceUpsertsAreDeferredOrCauseAWarning(t *testing.T) {
 	}{
 		{sums, true, false},
 		{"INSERT INTO o SELECT k, v FROM s;", false, false},
-		{"SET 'execution.checkpointing.interval' = '1 min';" + sums, false, true},
+		{"SET 'execution.checkpointing.interval' = '1 min';" + sums, true, false},
+		{"SET 'pipeline.plan-version' = '2'; SET 'execution.checkpointing.interval' = '1 min';" + sums, false, true},
 		{"SET 'pipeline.plan-version' = '1';" + sums, false, true},
 	} {
 		script, problems := sqlfile.Parse("test", tables+c.statements, nil)

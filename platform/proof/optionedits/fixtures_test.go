@@ -61,7 +61,7 @@ func sourceFixtures() []*fixture {
 	return []*fixture{
 		{
 			connector: "topic", kind: "source", script: counting(columns+withT, "id, s, d, t"), options: with{"topic": "$CASE", "format": "json", "time_unit": "s"},
-			prepare: prepareInputTopics, feed: feedTopics, read: readView, notRun: []string{"key", "metadata.#"}, // SQL derives them from the columns
+			prepare: prepareInputTopics, feed: feedTopics, read: readView, notRun: []string{"key", "metadata.#", "flexible_dates"}, // SQL derives them from the columns
 			edits: append(decodingEdits(),
 				edit{option: "topic", to: "$CASE" + other},
 				edit{option: "start", to: "2"},
@@ -81,7 +81,7 @@ func sourceFixtures() []*fixture {
 		{
 			connector: "file", kind: "source", script: counting(columns+withT, "id, s, d, t"),
 			options: with{"path": "$DIR/in/", "format": "json", "time_unit": "s", "watch": "100 ms", "settle": "0 s"},
-			prepare: func(*editCase) {}, feed: feedFiles, read: readView, notRun: []string{"key", "metadata.#", "field_types", "schema", "endpoint"},
+			prepare: func(*editCase) {}, feed: feedFiles, read: readView, notRun: []string{"key", "metadata.#", "flexible_dates", "field_types", "schema", "endpoint"},
 			edits: append(decodingEdits(),
 				edit{option: "path", to: "$DIR/in" + other + "/"},
 				edit{option: "header", to: "yes", from: with{"format": "csv", "header": "no"}, records: []string{"id,s,d,t", "1,one,,"}, last: "id,s,d,t\n9,last,,"},
@@ -154,10 +154,11 @@ func sinkFixtures() []*fixture {
 					c.createTopics(run, run+other)
 				}
 			},
-			feed: feedTopics, read: readTopic, notRun: []string{"key", "metadata.#"},
+			feed: feedTopics, read: readTopic, notRun: []string{"key", "metadata.#", "non_finite_strings"},
 			edits: []edit{
 				{option: "topic", to: "$RUN" + other}, {option: "format", to: "csv"}, {option: "key_format", to: "json"}, {option: "codec", to: "zstd"},
 				{option: "time_unit", to: "s"}, {option: "null", to: "NA", from: csv}, {option: "delimiter", to: ";", from: csv},
+				{option: "decimal_comma", to: "true", from: csv},
 				{option: "spreadsheet", to: "true", from: csv, records: []string{`{"id":1,"s":"=1"}`}},
 				{option: "schema", to: strings.Replace(twoTypes, "id = 1", "id = 4", 1), from: proto, script: narrow}, {option: "message", to: "B", from: proto, script: narrow},
 				{option: "strict_presence", to: "true", from: proto, script: narrow, records: []string{`{"id":1,"s":"a"}`}},
@@ -165,11 +166,12 @@ func sinkFixtures() []*fixture {
 		},
 		{
 			connector: "file", kind: "sink", script: writing(columns+withT, "id, s, d, t"), options: with{"path": "$DIR/$RUN/", "format": "changelog-json", "roll_interval": "10 ms"},
-			prepare: prepareInputTopics, feed: feedTopics, read: readFiles, notRun: []string{"schema", "endpoint"},
+			prepare: prepareInputTopics, feed: feedTopics, read: readFiles, notRun: []string{"non_finite_strings", "schema", "endpoint"},
 			edits: []edit{
 				{option: "path", to: "$DIR/$RUN" + other + "/"}, {option: "format", to: "json"}, {option: "header", to: "no"}, {option: "partition", to: "id"},
 				{option: "roll_bytes", to: "1 kb"}, {option: "roll_interval", to: "20 ms"}, {option: "compression", to: "gzip"}, {option: "success_after", to: "10 ms"},
 				{option: "time_unit", to: "s"}, {option: "null", to: "NA"}, {option: "delimiter", to: ";"}, {option: "spreadsheet", to: "true"},
+				{option: "decimal_comma", to: "true"},
 			},
 		},
 		{
