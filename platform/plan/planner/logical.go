@@ -51,9 +51,10 @@ type node struct {
 	keeps       bool     // it handles the broadcast inputs of function, for one that reads what they write
 	derived     bool     // its outputs have their properties
 
-	flow          flow
-	ordersUpserts bool     // it selects the last row of each key of a sink
-	partitionBy   []string // the columns by which the input of a node without a key is hashed
+	encodesChanges bool // its rows come from TO_CHANGELOG, so their order matters although they are inserts
+	flow           flow
+	ordersUpserts  bool     // it selects the last row of each key of a sink
+	partitionBy    []string // the columns by which the input of a node without a key is hashed
 
 	declared   *jobgraph.Declaration // see jobgraph.Operator
 	done, busy bool                  // while outputs are resolved

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/proof/metamorphic/scenario"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 func TestOnlyPlansWithIntermediateRowsAreConsolidated(t *testing.T) {
@@ -31,6 +32,21 @@ CREATE TABLE audit (k INT, n INT) WITH ('connector' = 'topic', 'topic' = 'audit'
 		}
 		if got := outputNode(p.Physical, "audit").Stored.NetChanges != nil; got != c.want {
 			t.Errorf("%s %s: consolidated is %t, want %t", c.settings, c.query, got, c.want)
+		}
+	}
+}
+
+func TestConvertedChangesAreNotRebalanced(t *testing.T) {
+	p, f := plan(`CREATE TABLE events (n INT) WITH ('connector' = 'topic', 'topic' = 'events');
+CREATE TABLE audit (op STRING, n INT) WITH ('connector' = 'topic', 'topic' = 'audit');
+CREATE VIEW total AS SELECT SUM(n) AS n FROM events;
+INSERT INTO audit SELECT * FROM TO_CHANGELOG(TABLE total)`, scenario.Streaming, 2, nil)
+	if f != nil {
+		t.Fatal(f.details)
+	}
+	for _, e := range p.Graph.Edges {
+		if to := p.Graph.Stages[e.To]; e.Partitioning == jobgraph.Rebalance && to.Parallelism > 1 {
+			t.Errorf("the input of %s loses its order", to.Name)
 		}
 	}
 }

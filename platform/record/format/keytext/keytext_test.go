@@ -49,7 +49,7 @@ func TestAKeyOfAnotherTypeIsRejectedWithTheExpectedType(t *testing.T) {
 		{"user:utf8,id:int32", `["ann"]`, "got 1 values, expected 2"},
 		{"user:utf8", "[ann", "not a valid JSON array"},
 		{"user:utf8", strings.Repeat("x", MaxBytes+1), "the limit is 65536"},
-		{"user:utf8", strings.Repeat("x", 3<<20), "the limit is 2162688"},
+		{"user:utf8", strings.Repeat("x", 1<<17), "the limit is 65536"},
 		{"at:timestamp", "yesterday", "at"},
 	} {
 		_, err := Parse(schema.MustParse(c.columns), c.text)
