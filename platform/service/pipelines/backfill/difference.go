@@ -216,7 +216,7 @@ func (d *Difference) Insert(g *jobgraph.Graph) error {
 	}
 	to, emitter := from, d.operator(false, d.schema)
 	emitter.NetChanges, writer.NetChanges = writer.NetChanges, nil // the difference has no retractions to cancel later rows against
-	if sink.CommitGroupOf(writer.Config) != "" { // the group's only task has all keys
+	if sink.CommitGroupOf(writer.Config) != "" {                   // the group's only task has all keys
 		emitter.Upstream = []jobgraph.Port{{Operator: at}}
 		g.Stages[to].Operators = append(g.Stages[to].Operators, emitter)
 	} else {
