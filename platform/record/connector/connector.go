@@ -59,6 +59,8 @@ type Fetch struct {
 	// Drained: nothing waits in the split. Given once with the last rows, and
 	// alone when a reader opens on an empty split.
 	Drained bool
+	// More is set by the reader of a log if its next fetch waits for neither a producer nor a checkpoint.
+	More bool
 	// Uncommitted accompanies Drained if an open transaction or an incomplete file hides further records. The reader
 	// reports when that ends.
 	Uncommitted bool

@@ -25,8 +25,12 @@ func newFetchLimit(ctx context.Context, largest *atomic.Int64) (context.Context,
 }
 
 // next prepares the next fetch. Every second one is twice as large, so that the task can distinguish the cost per row from
-// the cost per batch.
-func (l *fetchLimit) next() {
+// the cost per batch. If missing is positive, the fetch only completes an update that lacks that many rows.
+func (l *fetchLimit) next(missing int) {
+	if missing > 0 {
+		l.Begin(missing)
+		return
+	}
 	rows := int(l.Ceiling.Load())
 	if !l.doubled {
 		rows /= 2

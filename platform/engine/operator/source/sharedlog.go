@@ -85,14 +85,14 @@ func (o *Operator) Link(all []operator.Operator) (err error) {
 
 // InTransaction reports whether only a part of a transaction has been emitted, so that a barrier has to wait.
 func (o *Operator) InTransaction() bool {
-	return o.log != nil && o.log.progress.InTransaction || o.catchingUp()
+	return o.log != nil && o.log.progress.InTransaction || o.midUpdate || o.catchingUp()
 }
 
 func (l *sharedLog) read(ctx context.Context, fetchRows *atomic.Int64, wake func()) {
 	defer close(l.done)
 	ctx, limit := newFetchLimit(ctx, fetchRows)
 	for {
-		limit.next()
+		limit.next(0)
 		var f connector.LogFetch
 		err := panics.Catch(func() (err error) {
 			f, err = l.reader.Next(ctx)

@@ -134,6 +134,7 @@ type Operator struct {
 	traced   []connector.Traced      // of the batch at hand
 	blocked  *operator.Problem       // the current warning about an open transaction, or nil
 
+	midUpdate    bool         // the split at index next has emitted half of an update; see updateBoundary
 	catchUpSince int64        // when the source opened, for as long as barriers wait for its backlog
 	fetchRows    atomic.Int64 // see LimitFetches
 }
@@ -166,7 +167,10 @@ func (o *Operator) Poll() (bool, error) {
 	for n := range o.splits {
 		i := (o.next + n) % len(o.splits)
 		s := o.splits[i]
-		if s.Ended || o.drift.holds(o, s) {
+		if o.midUpdate && n > 0 {
+			break
+		}
+		if s.Ended || !o.midUpdate && o.drift.holds(o, s) {
 			continue
 		}
 		f, ok := s.take()
@@ -174,6 +178,9 @@ func (o *Operator) Poll() (bool, error) {
 			continue
 		}
 		o.next = (i + 1) % len(o.splits)
+		if o.midUpdate = f.midUpdate && s.updates == nil; o.midUpdate { // updatePairs can withhold the next fetch
+			o.next = i
+		}
 		if err := o.handle(i, f, now); err != nil {
 			return false, err
 		}

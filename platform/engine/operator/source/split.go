@@ -148,6 +148,7 @@ type fetched struct {
 	omitted int  // the number of rows that were removed from the batch
 	err     error
 
+	midUpdate  bool // the next fetch has been read, and must be emitted before a barrier
 	restricted restrictions
 	periods    []period // nil if they have not changed
 }
@@ -190,23 +191,33 @@ func (s *split) start(ctx context.Context, r connector.Reader, fetchRows *atomic
 func (s *split) read(ctx context.Context, fetchRows *atomic.Int64, wake func()) {
 	defer close(s.done)
 	ctx, limit := newFetchLimit(ctx, fetchRows)
+	var update updateBoundary
+	defer func() { releaseFetches(update.fetches...) }()
 	for s.awaitRoom(ctx, limit) {
-		limit.next()
+		limit.next(update.missing)
 		var f fetched
 		err := panics.Catch(func() error { // decoders run here
 			f = s.next(ctx)
 			return nil
 		})
 		if ctx.Err() != nil {
-			if f.Batch != nil {
-				f.Batch.Release()
-			}
+			releaseFetches(f)
 			return
 		}
 		if err != nil {
 			f = newFetched(connector.Fetch{}, err)
 		}
 		f.partial = limit.Partial() && !f.Drained
+		if !s.enqueue(ctx, update.add(f), wake) || f.last {
+			return
+		}
+	}
+}
+
+// enqueue passes fetches to the task. It returns false if the task stops first.
+func (s *split) enqueue(ctx context.Context, fetches []fetched, wake func()) bool {
+	defer clear(fetches)
+	for i, f := range fetches {
 		s.mu.Lock()
 		s.bytes += f.Bytes
 		s.mu.Unlock()
@@ -217,16 +228,12 @@ func (s *split) read(ctx context.Context, fetchRows *atomic.Int64, wake func()) 
 			s.meter.LagSince.CompareAndSwap(0, f.Stored)
 		}
 		if !s.put(ctx, f) {
-			if f.Batch != nil {
-				f.Batch.Release()
-			}
-			return
+			releaseFetches(fetches[i:]...)
+			return false
 		}
 		wake()
-		if f.last {
-			return
-		}
 	}
+	return true
 }
 
 // put waits until the queue has a place; false: the task ends.

@@ -319,7 +319,7 @@ func (r *reader) finish(fetch connector.Fetch, d delivery) connector.Fetch {
 	}
 	fetch.Lag, fetch.Stored = r.density.of(waits)+r.decode.left(), d.timeNanos/1000
 	r.drained = d.pending == 0 && r.pos.Row == 0 && r.held == nil
-	fetch.Drained = r.drained
+	fetch.Drained, fetch.More = r.drained, !r.drained
 	return r.tell(fetch)
 }
 

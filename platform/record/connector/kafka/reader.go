@@ -297,7 +297,7 @@ func (r *reader) reject(rec *entry, err error) connector.Rejected {
 func (r *reader) finish(fetch connector.Fetch) connector.Fetch {
 	fetch.After = r.Position()
 	fetch.Lag = uint64(max(r.end-r.pos.Offset, 0))
-	r.drained = fetch.Lag == 0
+	r.drained, fetch.More = fetch.Lag == 0, fetch.Lag > 0
 	r.reportedUncommitted = r.drained && r.uncommitted
 	fetch.Drained, fetch.Uncommitted = r.drained, r.reportedUncommitted
 	fetch.Skipped, r.skipped = r.skipped, nil
