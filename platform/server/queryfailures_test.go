@@ -3,7 +3,6 @@ package server
 import (
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 
@@ -41,31 +40,4 @@ func TestAQueryFailsInsteadOfOmittingValidRows(t *testing.T) {
 		}
 		answer.Close()
 	}
-}
-
-func TestAStreamingJoinFollowsAView(t *testing.T) {
-	t.Parallel()
-	r := startShadowRig(t, Options{}, "events", "orders")
-	r.mustApply(&weirv1.ApplyPipelineRequest{File: verifiedTables + "CREATE MATERIALIZED VIEW totals AS SELECT k, SUM(v) AS total FROM events GROUP BY k;"}, nil)
-	r.publish("events", 1, `{"k":1,"v":2,"s":1}`)
-	r.publish("orders", 1, `{"k":1}`)
-	r.until("SELECT total FROM totals", []string{"[2]"})
-	follow := func(view string) (await func(row string)) {
-		sql := "CREATE TABLE o (k INT, pt AS PROCTIME()) WITH ('connector' = 'topic', 'topic' = 'orders', 'format' = 'json'); SELECT total FROM o JOIN " + view + " AS t ON o.k = t.k"
-		answer, err := weirv1connect.NewQueryServiceClient(http.DefaultClient, r.server.URL()).Run(r.ctx, connect.NewRequest(&weirv1.RunQueryRequest{Sql: sql, Follow: true}))
-		r.must(answer, err)
-		return func(row string) {
-			for answer.Receive() {
-				if slices.Contains(answer.Msg().GetRows(), row) {
-					return
-				}
-			}
-			t.Fatalf("%s: row %s is missing: %v", view, row, answer.Err())
-		}
-	}
-	follow("totals FOR SYSTEM_TIME AS OF o.pt")("[2]")
-	await := follow("totals")
-	await("[2]")
-	r.publish("events", 1, `{"k":1,"v":3,"s":1}`)
-	await("[5]")
 }

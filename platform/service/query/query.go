@@ -226,10 +226,8 @@ func (s *Service) planMetered(meter *budget.Meter, r *weirv1.RunQueryRequest, ta
 	if len(script.Views) > 0 {
 		return nil, nil, refused([]pipelinespec.Problem{{Pos: script.Views[0].Pos, Message: "an ad hoc query cannot create a materialized view", Hint: "create the view in a pipeline: weir pipeline apply FILE.sql"}})
 	}
-	if !script.Once && !script.Explain && len(tables.views.held) > 0 {
-		if plan, followed, err := s.planFollowingViews(meter, r, tables, script.File); plan != nil || err != nil {
-			return plan, followed, err
-		}
+	if !script.Once && !script.Explain && tables.followViews(script.File) {
+		return s.planMetered(meter, r, tables)
 	}
 	tables.narrow(script.File)
 	script.File.Namespace.Value = tables.namespace

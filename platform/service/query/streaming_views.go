@@ -1,37 +1,30 @@
 package query
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
-	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/sql/budget"
-	"github.com/weirstream/weir/platform/plan/sqlfile"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/service/pipelines"
 )
 
-// planFollowingViews plans a streaming query again, so that it follows the changes of the views that it names. It returns
-// no plan if the query joins other tables with the views in a way that requires snapshots, and adds a note for each view.
-func (s *Service) planFollowingViews(meter *budget.Meter, r *weirv1.RunQueryRequest, t *tables, file *pipelinespec.Pipeline) (*planner.Plan, *sqlfile.Script, error) {
-	snapshots, notes := t.views.held, t.notes
+// followViews decides how a streaming query reads the views that it names. A query of nothing but views follows their
+// changes, and has to be planned again. Any other query reads them once, as lookup tables, and gets a note for each.
+func (t *tables) followViews(file *pipelinespec.Pipeline) (replan bool) {
+	names := slices.Sorted(maps.Keys(t.views.held))
 	others := slices.ContainsFunc(file.Sources, func(s pipelinespec.Source) bool {
-		return snapshots[s.Name.Value] == nil && s.Connector.Value != connectors.Values
+		return t.views.held[s.Name.Value] == nil && s.Connector.Value != connectors.Values
 	})
-	t.views.followed, t.views.held, t.notes = true, map[string]*held{}, nil
-	plan, script, err := s.planMetered(meter, r, t)
-	if !others || !errors.As(err, new(*pipelines.ProblemsError)) {
-		return plan, script, err
+	if len(names) > 0 && !others {
+		t.views.followed, t.notes = true, nil
+		clear(t.views.held)
+		return true
 	}
-	t.views.followed, t.views.held, t.notes = false, snapshots, notes
-	for _, name := range slices.Sorted(maps.Keys(snapshots)) {
-		t.notes = append(t.notes, fmt.Sprintf("view %s is read once, because the query cannot process its changes; to follow them, use a regular join", name))
+	for _, name := range names {
+		t.notes = append(t.notes, fmt.Sprintf("view %s is read once; to follow its changes, declare a table with 'connector' = 'view'", name))
 	}
-	return nil, nil, nil
+	return false
 }
 
 // FollowsViews implements sqlfile.Follower.
