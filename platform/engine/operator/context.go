@@ -56,6 +56,8 @@ type Context struct {
 	NarrowKeys bool
 	// RetractableErrors reports that Refuse cancels a rejected insert against the rejected retraction of an equal row.
 	RetractableErrors bool
+	// RefusePermanently is Refuse for an error that no other change cancels. It is set if RetractableErrors is.
+	RefusePermanently func(reason string, b *batch.Batch, row int) error
 	// CatchesUp makes a source delay the first barrier until it has read its stored backlog, which may retract the error
 	// that has failed the job.
 	CatchesUp bool

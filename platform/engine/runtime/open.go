@@ -187,7 +187,8 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 		State: n.state, Shapes: n.spec.State, Restored: items, RestoredFrom: checkpoint, Doubt: t.spec.Job.Doubt, Trial: t.spec.Job.Trial, DeadLetters: t.spec.Job.DeadLetters,
 		PreviousConfig: t.spec.Job.PreviousConfigs[n.spec.ID], FeedsFinalResult: t.spec.Job.FeedsFinalResult[n.spec.ID],
 
-		Output: n, Refuse: n.refuse, RetractableErrors: n.spec.RetractableErrors, NarrowKeys: t.spec.Job.NarrowKeys,
+		Output: n, Refuse: n.refuse, RefusePermanently: n.refusePermanently,
+		RetractableErrors: n.spec.RetractableErrors, NarrowKeys: t.spec.Job.NarrowKeys,
 		Log:    t.services.Log.With("operator", n.spec.ID, "task", t.id.Index),
 		Clock:  func() int64 { return max(t.clock, sinceMicros(t.services.Clock())) },
 		Wake:   t.signal,

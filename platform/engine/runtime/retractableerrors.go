@@ -17,7 +17,7 @@ const maxQuotedRunes = 300
 // refuse implements operator.Context.Refuse.
 func (n *node) refuse(reason string, b *batch.Batch, row int) error {
 	if !n.spec.RetractableErrors {
-		return n.refused.refuse(reason, b, row)
+		return n.refusePermanently(reason, b, row)
 	}
 	if n.errors == nil {
 		n.errors = deadletter.NewPending(n.about)
@@ -27,6 +27,10 @@ func (n *node) refuse(reason string, b *batch.Batch, row int) error {
 	}
 	n.about.Checkpoints.Request(operator.CheckpointRequest{After: n.lastBarrier})
 	return n.errors.Count(reason, b, row)
+}
+
+func (n *node) refusePermanently(reason string, b *batch.Batch, row int) error {
+	return n.refused.refuse(reason, b, row)
 }
 
 // settleErrors turns the errors that no retraction has canceled into dead letters, or fails if there is no output for them.

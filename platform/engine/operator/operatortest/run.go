@@ -33,7 +33,9 @@ type Spec struct {
 	Key    []string
 	// DeadLetters: a row that cannot be taken goes to Run.Refused; without them it fails the job.
 	DeadLetters bool
-	Restored    []snapshot.Item // what it starts from beside its state
+	// RetractableErrors is passed to the operator. A permanent error then has the prefix "permanent: ".
+	RetractableErrors bool
+	Restored          []snapshot.Item // what it starts from beside its state
 	// Ephemeral and Memory are passed to the operator; see operator.Context.
 	Ephemeral bool
 	Memory    *memory.Account
@@ -134,7 +136,8 @@ func Open(t testing.TB, spec Spec, keep Retention, segments ...[]state.Entry) *R
 		State: r.State, Shapes: plan.State, Output: (*output)(r), Refuse: r.refuse, Log: slog.New(slog.DiscardHandler),
 		Clock: func() int64 { return r.Clock }, Wake: func() {}, Fail: func(err error) { t.Error(err) },
 		Restored: spec.Restored, Published: func(uint64) {}, Crowded: func() bool { return false }, Meter: &operator.Meter{},
-		Ephemeral: spec.Ephemeral, Memory: spec.Memory,
+		Ephemeral: spec.Ephemeral, Memory: spec.Memory, RetractableErrors: spec.RetractableErrors,
+		RefusePermanently: func(reason string, b *batch.Batch, row int) error { return r.refuse("permanent: "+reason, b, row) },
 	})
 	if err != nil {
 		t.Fatalf("open: %v", err)

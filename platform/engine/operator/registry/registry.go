@@ -168,9 +168,9 @@ var descriptors = []Descriptor{
 	},
 	{
 		Kind: groupagg.Kind, Description: "Group aggregation", Final: ifWindowedOrBatch, Paged: true,
-		CombinesRows: true,
-		facts:        derived(groupFacts),
-		Origin:       SQL, Plan: native.Typed(groupagg.Plan), Level: catalog.LevelRelations, ConfigLevel: decoded(groupLevel),
+		CombinesRows: true, RejectsByValue: true,
+		facts:  derived(groupFacts),
+		Origin: SQL, Plan: native.Typed(groupagg.Plan), Level: catalog.LevelRelations, ConfigLevel: decoded(groupLevel),
 		New:    func(d Deps) operator.Operator { return groupagg.With(udf.NewFolders(d.Functions)) },
 		Config: reflect.TypeFor[groupagg.Config](),
 		label:  template("aggregation{by}{calls}"), bound: configured(groupBound),
@@ -316,8 +316,9 @@ var descriptors = []Descriptor{
 	},
 	{
 		Kind: temporalfilter.Kind, Description: "Inserts and retracts rows as the current time passes their bounds",
-		facts:  fixed(Facts{FollowsClock: true}), // deterministic, because a replay can stop its clock
-		Origin: SQL, Plan: native.Typed(temporalfilter.Plan), New: plain(temporalfilter.New), Level: catalog.LevelPlanVersion2,
+		RejectsByValue: true,
+		facts:          fixed(Facts{FollowsClock: true}), // deterministic, because a replay can stop its clock
+		Origin:         SQL, Plan: native.Typed(temporalfilter.Plan), New: plain(temporalfilter.New), Level: catalog.LevelPlanVersion2,
 		Config: reflect.TypeFor[temporalfilter.Config](), label: template("temporal filter"), bound: always(ByInput),
 	},
 	{

@@ -172,7 +172,7 @@ func (o *Operator) add(b *batch.Batch, rows *aggfunc.Rows) (err error) {
 		return o.mergePartial(rows)
 	}
 	if o.set.Folds() {
-		if o.refused, err = aggfunc.Choose(o.set, rows, b, o.ctx.Refuse); err != nil {
+		if o.refused, err = aggfunc.Choose(o.set, rows, b, o.ctx); err != nil {
 			return err
 		}
 	}

@@ -148,23 +148,20 @@ func (o *Operator) apply(slot state.Slot, b *batch.Batch, row int) error {
 	}
 	st, stored := o.status(slot)
 	if !stored {
-		if delta < 0 {
-			return nil // the row has expired
-		}
 		for _, s := range o.schedules {
 			if reason, failed := s.failed[row]; failed {
-				return o.ctx.Refuse(reason, b, row)
+				return o.reject(reason, b, row)
 			}
+		}
+		if delta < 0 {
+			return nil // the row has expired
 		}
 		st.truth, st.due = o.evaluated(row)
 	}
 	if o.requiresState(&st) {
 		o.entry = o.format.Append(append(o.entry[:0], make([]byte, countBytes)...), b.Columns, row)
 		if len(o.entry) > state.MaxValueBytes {
-			if delta < 0 {
-				return nil
-			}
-			return o.ctx.Refuse("the row is too large for a temporal filter: select fewer columns", b, row)
+			return o.reject("the row is too large for a temporal filter: select fewer columns", b, row)
 		}
 		if applied, err := o.count(slot, &st, delta); err != nil || !applied {
 			return err
@@ -185,6 +182,14 @@ func (o *Operator) apply(slot state.Slot, b *batch.Batch, row int) error {
 	}
 	o.endRow(st.truth, kind)
 	return nil
+}
+
+// reject reports a row error. A retraction is reported only if that cancels the error of its row.
+func (o *Operator) reject(reason string, b *batch.Batch, row int) error {
+	if batch.TakesBack(b.Kind(row)) && !o.ctx.RetractableErrors {
+		return nil
+	}
+	return o.ctx.Refuse(reason, b, row)
 }
 
 func (o *Operator) requiresState(st *status) bool {

@@ -124,6 +124,23 @@ func TestOnlyTheRowThatCrashesAnAggregateIsRejected(t *testing.T) {
 	}
 }
 
+func TestAFailedRemoveIsAPermanentError(t *testing.T) {
+	r := operatortest.Open(t, operatortest.Spec{
+		Plan: groupagg.Plan, New: func() operator.Operator { return groupagg.With(NewFolders(Deps{Modules: &shared})) },
+		Config: jsonOf(t, groupagg.Config{Changes: true, Calls: []aggfunc.Call{outside(goModule, "mean", "x", double)}}),
+		Inputs: []native.Input{{Schema: schema.MustParse("x:float64,k:int64"), Changelog: true}}, Key: []string{"k"},
+		DeadLetters: true, RetractableErrors: true,
+	}, operatortest.KeepRows)
+	defer r.Close()
+	valid, failing := operatortest.Of(batch.NoTime, 20., int64(1)), operatortest.Of(batch.NoTime, 7., int64(1))
+	r.Process(0, valid, valid, failing)
+	r.Process(0, failing.As(batch.Delete)) // cancels the error without a call
+	r.Process(0, failing.As(batch.Delete))
+	if at := slices.IndexFunc(r.Refused, func(s string) bool { return strings.Contains(s, "permanent: ") }); at != 2 {
+		t.Errorf("got the errors %q, want only the third to be permanent", r.Refused)
+	}
+}
+
 // Sessions that a late row joins are merged by the functions, in Go and in C.
 func TestPartsOfASessionAreMergedByTheModule(t *testing.T) {
 	r := operatortest.Open(t, operatortest.Spec{

@@ -330,11 +330,19 @@ func (fault) UserFault() bool { return true }
 var errDistinct = errors.New("user-defined aggregates do not support DISTINCT")
 
 // Choose removes the rows for which a UDF fails, and reports whether there were any.
-func Choose(s *Set, r *Rows, b *batch.Batch, refuse func(why string, b *batch.Batch, row int) error) (refused bool, err error) {
+func Choose(s *Set, r *Rows, b *batch.Batch, ctx *operator.Context) (refused bool, err error) {
+	failedCall := func(why string, b *batch.Batch, row int) error {
+		if ctx.RetractableErrors && batch.TakesBack(b.Kind(row)) { // the group keeps the row
+			return ctx.RefusePermanently(why, b, row)
+		}
+		return ctx.Refuse(why, b, row)
+	}
 	for {
+		refuse := ctx.Refuse
 		bad, err := s.retractRejected(r)
 		if err == nil && len(bad) == 0 {
 			bad, err = s.Try(r)
+			refuse = failedCall
 		}
 		if err != nil || len(bad) == 0 {
 			return refused, err

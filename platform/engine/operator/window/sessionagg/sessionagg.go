@@ -369,7 +369,7 @@ func (o *Operator) add(b *batch.Batch, slot state.Slot) error {
 		r.Groups = append(r.Groups, s.now().group)
 	}
 	if o.set.Folds() {
-		if _, err := aggfunc.Choose(o.set, r, b, o.ctx.Refuse); err != nil {
+		if _, err := aggfunc.Choose(o.set, r, b, o.ctx); err != nil {
 			return err
 		}
 	}
