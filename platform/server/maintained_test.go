@@ -107,6 +107,6 @@ func TestAcceptedStaleResultsAreReported(t *testing.T) {
 
 func TestViewRowsExpireWhileThePipelineIsIdle(t *testing.T) {
 	t.Parallel()
-	ctx, url, _ := runAccounts(t, accountsScript+"CREATE MATERIALIZED VIEW recent WITH ('state.ttl' = '2 s') AS SELECT id FROM accounts;")
+	ctx, url, _ := runAccounts(t, "SET 'table.exec.state.ttl' = '2 s';"+accountsScript+"CREATE MATERIALIZED VIEW recent AS SELECT id FROM accounts;")
 	until(ctx, t, url, "SELECT COUNT(*) FROM recent", []string{"[0]"})
 }

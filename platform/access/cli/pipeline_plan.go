@@ -115,7 +115,7 @@ func (a *app) confirmStateBounds(graph []*weirv1.GraphOperator) {
 	}
 	if unbounded {
 		a.confirm("%s unbounded state grows with the input; SET 'table.exec.state.ttl' = '1 d' limits it, but applies to the whole pipeline, "+
-			"so a total that is not updated for a day also restarts from zero", a.errs().bold("hint: "))
+			"so a total that is not updated for a day also restarts from zero; for one view, use WITH ('state.ttl' = '1 d')", a.errs().bold("hint: "))
 	}
 }
 

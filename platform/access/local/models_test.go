@@ -154,3 +154,19 @@ func TestInvalidModels(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyARequestedTruncationIsReturned(t *testing.T) {
+	t.Setenv("WEIR_SECRET_MODEL_KEY", "sk-0123456789")
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = fmt.Fprint(w, `{"choices":[{"finish_reason":"length","message":{"role":"assistant","content":"O"}}]}`)
+	}))
+	defer server.Close()
+	const limit = "'max-tokens' = '9',"
+	script := modelScript(server.URL, "SELECT content FROM ML_PREDICT(TABLE reviews, MODEL shout, DESCRIPTOR(text)) WHERE id IN (2, 4)")
+	for options, want := range map[string]int{limit: 0, "": 1, "'allow-truncation' = 'true',": 0, "'allow-truncation' = 'false'," + limit: 1} {
+		got, err := run(t, strings.Replace(script, limit, options, 1), map[string]string{"": reviews})
+		if err != nil || len(got[""]) != want || len(got["result"]) != 2-want {
+			t.Errorf("%s got %q, %v; want %d dead letters", options, got, err, want)
+		}
+	}
+}

@@ -11,7 +11,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
-	"github.com/weirstream/weir/platform/engine/operator/function/predict"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
 	"github.com/weirstream/weir/platform/engine/operator/match"
 	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
@@ -44,7 +43,6 @@ var knownFaults = []struct {
 	{planversion.CorrectedValues, hasUncorrectedValues, "some functions and nested group keys are wrong for NaN and other unusual values"},
 	{planversion.StableWindows, joinsWindowsByInterval, "a filter on an outer interval join can make later operators use the window of the wrong input"},
 	{planversion.TableBoundedState, expiresRowsOfTable, "the state TTL applies to the rows of an upsert or CDC table, so their updates can leave wrong results"},
-	{planversion.ModelLimits, limitsTokens, "a completion that reaches its token limit is truncated without an error"},
 }
 
 // compiledID matches the IDs that the SQL compiler assigns.
@@ -164,13 +162,4 @@ func downstreamOf(g *jobgraph.Graph, kinds ...string) map[*physical.Node]bool {
 		}
 	}
 	return reached
-}
-
-func limitsTokens(g *jobgraph.Graph) bool {
-	for _, c := range physical.Nodes[predict.Config](g) {
-		if c.Parameters["max_tokens"] != nil || c.Parameters["max_completion_tokens"] != nil {
-			return true
-		}
-	}
-	return false
 }

@@ -47,7 +47,6 @@ const (
 
 	NetChanges        // a sink receives the net changes of each checkpoint
 	RetractableErrors // a retraction removes the error of its row
-	WideKeys          // keys, sort keys and aggregates accept any value
 	IsolatedColumns   // a value that cannot be decoded affects only the queries that read its column
 
 	featureCount
@@ -97,7 +96,6 @@ var since = [featureCount]Version{
 
 	NetChanges:        V3,
 	RetractableErrors: V3,
-	WideKeys:          V3,
 	IsolatedColumns:   V3,
 }
 

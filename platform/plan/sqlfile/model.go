@@ -152,8 +152,14 @@ func (r *reader) createModel(s *syntax.CreateModel) *syntax.Error {
 	if err := applyModelOptions(&c, modelOptions, s.Options); err != nil {
 		return err
 	}
+	has := func(keys ...string) bool {
+		return slices.ContainsFunc(s.Options, func(o syntax.Option) bool { return slices.Contains(keys, o.Key) })
+	}
+	if has("max-tokens", "max-completion-tokens") && !has("allow-truncation") { // the script requests the truncation
+		c.RejectTruncated = false
+	}
 	for _, required := range []string{"provider", "endpoint", "model"} {
-		if !slices.ContainsFunc(s.Options, func(o syntax.Option) bool { return o.Key == required }) {
+		if !has(required) {
 			return refuse(s.Name, "", "model %s is missing the '%s' option", name, required)
 		}
 	}

@@ -22,7 +22,7 @@ func TestUnchangedUpsertsAreForwardedIfStateExpires(t *testing.T) {
 	)
 	for script, want := range map[string]bool{
 		view:       false,
-		ttl + view: false,
+		ttl + view: true,
 		"SET 'pipeline.plan-version' = '2';" + ttl + view:                    true,
 		"SET 'pipeline.plan-version' = '1';" + ttl + view:                    false,
 		"SELECT /*+ STATE_TTL('t' = '1 h') */ v, COUNT(*) FROM t GROUP BY v": true,
@@ -104,10 +104,10 @@ func expiringOperators(t *testing.T, script string) string {
 func TestStateThatTablesBoundDoesNotExpire(t *testing.T) {
 	const view = "CREATE MATERIALIZED VIEW m AS "
 	for query, want := range map[string]string{
-		view + "SELECT v, SUM(id) AS s FROM u WHERE id > 0 GROUP BY ROLLUP (v)":                         "",
-		view + "SELECT COUNT(*) AS n FROM u a FULL JOIN u b ON a.v = b.id WHERE a.v < UNIX_TIMESTAMP()": "",
-		view + "SELECT id, SUM(v) OVER (ORDER BY id) AS s FROM (SELECT * FROM u ORDER BY v LIMIT 3)":    "",
-		view + "SELECT v FROM u UNION SELECT v FROM o WHERE id NOT IN (SELECT v FROM u)":                "",
+		view + "SELECT v, SUM(id) AS s FROM u WHERE id > 0 GROUP BY ROLLUP (v)":                         "view:1",
+		view + "SELECT COUNT(*) AS n FROM u a FULL JOIN u b ON a.v = b.id WHERE a.v < UNIX_TIMESTAMP()": "view:1",
+		view + "SELECT id, SUM(v) OVER (ORDER BY id) AS s FROM (SELECT * FROM u ORDER BY v LIMIT 3)":    "view:1",
+		view + "SELECT v FROM u UNION SELECT v FROM o WHERE id NOT IN (SELECT v FROM u)":                "view:1",
 		"INSERT INTO o SELECT v / 2, MAX(id) FROM u GROUP BY v":                                         "",
 		view + "SELECT v FROM u UNION SELECT v FROM e":                                                  "group:1 view:1",
 		view + "SELECT DISTINCT v FROM TO_CHANGELOG(TABLE u)":                                           "group:1 view:1",

@@ -86,6 +86,9 @@ func (r *reader) viewBackfill(s *syntax.CreateView) *syntax.Error {
 func (l *lowering) keep(name string, ttl int64, rows *query.Relation, at *place) {
 	c := view.Config{Name: name}
 	if !l.once {
+		if ttl == 0 && !temporallyFiltered(rows) { // scripts use their TTL to hide the inactive rows of a table
+			ttl = l.ttl
+		}
 		c.TTLMs = l.stateTTL(ttl, rows)
 	}
 	for _, column := range rows.Columns {

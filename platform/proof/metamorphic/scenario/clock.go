@@ -124,12 +124,10 @@ func readsClock(r *model.Relation) bool { return len(conditions(r)) > 0 }
 // ReadsClock reports whether the result of a query can change as time passes.
 func (q Query) ReadsClock() bool { return q.Relation.Contains(readsClock) }
 
-// KeepsRows reports whether no condition on the current time and no updating table removes rows, so that nothing exempts the
-// result from the TTL.
+// KeepsRows reports whether no condition on the current time removes rows, so that nothing exempts the result from the TTL.
 func (q Query) KeepsRows() bool {
 	return !q.Relation.Contains(func(r *model.Relation) bool {
-		isUpdating := r.Op == model.RoundTrip || r.Op == model.Scan && (r.Table == UpdatingTable || r.Table == versionedTable)
-		return isUpdating || readsClock(r) && (r.Op != model.Filter || r.Where.Op != "<=" || r.Where.Args[1].Op != model.OpNow)
+		return readsClock(r) && (r.Op != model.Filter || r.Where.Op != "<=" || r.Where.Args[1].Op != model.OpNow)
 	})
 }
 

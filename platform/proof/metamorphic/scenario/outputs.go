@@ -31,7 +31,7 @@ func (g *generator) query(s stream) Query {
 	switch {
 	case g.c.Options.Mode == AdHoc:
 		q.Output = Result
-	case g.c.Options.TTL == ShortTTL && q.Output == View && !s.transient:
+	case g.c.Options.TTL == ShortTTL && q.Output == View && (!s.transient || g.c.Options.PlanVersion != 2 && s.Contains(readsUpdatingTable)):
 		q.Output = ChangelogSink
 	case !s.updating && g.oneIn(2) && g.target != Server: // an edit cannot correct an append-only sink
 		q.Output = AppendSink

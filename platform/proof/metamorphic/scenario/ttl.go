@@ -92,3 +92,7 @@ func (g *generator) generations(events []model.Event) {
 		g.c.Steps = append(g.c.Steps, Step{Action: Publish, Events: generation}, Step{Action: Age, N: 2})
 	}
 }
+
+func readsUpdatingTable(r *model.Relation) bool {
+	return r.Op == model.RoundTrip || r.Op == model.Scan && (r.Table == UpdatingTable || r.Table == versionedTable)
+}
