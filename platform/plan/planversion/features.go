@@ -44,6 +44,7 @@ const (
 	RowKinds          // TO_CHANGELOG and FROM_CHANGELOG
 	ModelLimits       // LIMIT applies before a model is called, and a truncated completion is a row error
 	StrictMode        // overflows and invalid dates can be row errors
+	AddedColumns      // a view or an aggregation can add columns to its state without a backfill
 
 	NetChanges        // a sink receives the net changes of each checkpoint
 	RetractableErrors // a retraction removes the error of its row
@@ -93,6 +94,7 @@ var since = [featureCount]Version{
 	RowKinds:          V3,
 	ModelLimits:       V3,
 	StrictMode:        V3,
+	AddedColumns:      V3,
 
 	NetChanges:        V3,
 	RetractableErrors: V3,
