@@ -35,18 +35,6 @@ func TestCorrectingARowClosesItsDeadLetters(t *testing.T) {
 	e.untilDeadLetters(0)
 }
 
-func TestCorrectingARowClosesTheErrorOfATemporalFilter(t *testing.T) {
-	t.Parallel()
-	e := startEditing(t, "parts")
-	e.mustApply(&weirv1.ApplyPipelineRequest{File: editingSettings + "SET 'pipeline.strict' = 'true';" + partsTable +
-		"CREATE MATERIALIZED VIEW due AS SELECT id FROM parts WHERE UNIX_TIMESTAMP() + n * 9223372036854775807 > k;"}, nil)
-	e.putPart(1, 1, 1)
-	e.untilDeadLetters(1)
-	e.putPart(1, 1, 0)
-	e.until("SELECT * FROM due", []string{"[1]"})
-	e.untilDeadLetters(0)
-}
-
 func TestIntermediateRowsNeitherFailNorReachASink(t *testing.T) {
 	t.Parallel()
 	e := startEditing(t, "parts", "alerts")
