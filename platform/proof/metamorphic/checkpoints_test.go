@@ -1,67 +1,181 @@
 package metamorphic
 
 import (
+	"maps"
 	"path"
 	"slices"
-	"strconv"
+	"strings"
+	"testing"
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
-	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
-	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
 	"github.com/weirstream/weir/platform/proof/metamorphic/scenario"
-	"github.com/weirstream/weir/platform/store/snapshot"
 )
 
-// split is a partition of a topic.
-type split struct {
-	topic     string
-	partition int
-}
+// outcome is how a result was compared at a checkpoint, or why it was not.
+type outcome string
 
-// storedEvent is an event with the range of its records.
-type storedEvent struct {
-	model.Event
-	split
-	from, to int
-}
+// The classes of outcomes.
+const (
+	compared outcome = "compared: "
+	outside  outcome = "outside the contract: "
+	excluded outcome = "not compared: "
+)
 
-// compareCheckpoint compares each view and sink with its query over the input up to the positions of the last checkpoint.
-// single reports that the sinks have published only this checkpoint since the last call.
-func (r *workerRun) compareCheckpoint(single bool) *failure {
-	o := r.c.Options
-	forgets := slices.ContainsFunc(r.c.Steps, func(s scenario.Step) bool { return s.Action == scenario.Forget })
-	if o.PlanVersion == 2 || o.TTL == scenario.ShortTTL || o.TTL == scenario.LongTTL || forgets {
-		return nil
+const (
+	atPositions  = compared + "at the positions"
+	atWatermarks = compared + "at the watermarks, which hold back nothing"
+	heldBack     = compared + "at the watermarks, which hold back rows"
+	beforeEnd    = compared + "with no rows, before the end of a batch job's input"
+	upperBound   = compared + "only with an upper bound, in an unfinished batch job"
+
+	oldVersion   = outside + "plan version 2"
+	expiring     = outside + "TTL"
+	readsClock   = outside + "current time"
+	droppedState = outside + "dropped state"
+	unpublished  = outside + "sink before publication"
+	pendingCalls = outside + "rows wait for an endpoint"
+
+	unfinishedBatch = excluded + "updating result of an unfinished batch job"
+	unreadValues    = excluded + "VALUES has not been read"
+	unevenSources   = excluded + "two sources of a topic have different positions"
+	unevenTasks     = excluded + "the tasks of an operator have different watermarks"
+	tooManyResults  = excluded + "too many legal results"
+)
+
+// maxLegalResults limits the search for the legal result that an output has.
+const maxLegalResults = 256
+
+// logCheckpoints logs the number of results with each outcome.
+func logCheckpoints(t *testing.T, reached map[string]int) {
+	totals := map[outcome]int{}
+	for _, class := range []outcome{compared, excluded, outside} {
+		for _, name := range slices.Sorted(maps.Keys(reached)) {
+			if strings.HasPrefix(name, string(class)) {
+				totals[class] += reached[name]
+				t.Logf("%7d %s", reached[name], name)
+			}
+		}
 	}
-	plan := physical.LoadPlan(r.graph)
+	inside := totals[compared] + totals[excluded]
+	percent := func(of int) float64 { return 100 * float64(totals[compared]) / float64(max(of, 1)) }
+	t.Logf("%d results were compared at checkpoints: %.1f%% of those inside the contract, and %.1f%% of all",
+		totals[compared], percent(inside), percent(inside+totals[outside]))
+}
+
+// compareCheckpoint compares each view and sink with its query at the positions and watermarks of the last checkpoint.
+func (r *workerRun) compareCheckpoint(published bool) *failure {
+	o := r.c.Options
 	for i, q := range r.c.Queries {
-		name := names.Output(i)
-		changes := r.destination(name).written()
-		fresh := changes[r.compared[name]:]
-		r.compared[name] = len(changes)
-		ev := r.evaluatorAt(outputNode(plan, name))
-		if ev == nil || q.ReadsClock() || q.Relation.Has(model.OnTime) || !q.Specified(ev) {
-			r.reached("skipped checkpoint")
-			continue
-		}
-		if r.reached("compared checkpoint"); q.Output == scenario.View {
-			changes = r.viewRows(name)
-		}
-		got, f := contents(q, changes)
-		if f == nil {
-			f = compareRows(name, q.Relation.Types, got, q.Rows(ev))
-		}
-		if f == nil && single && o.TTL == "" {
-			f = checkNetChanges(q, fresh, got)
+		var how outcome
+		var f *failure
+		switch {
+		case o.PlanVersion == 2:
+			how = oldVersion
+		case o.TTL == scenario.ShortTTL || o.TTL == scenario.LongTTL:
+			how = expiring
+		case q.ReadsClock():
+			how = readsClock
+		case slices.ContainsFunc(r.c.Steps, func(s scenario.Step) bool { return s.Action == scenario.Forget }):
+			how = droppedState
+		case !published && q.Output != scenario.View:
+			how = unpublished
+		default:
+			how, f = r.compareOutput(names.Output(i), q)
 		}
 		if f != nil {
-			return failf(f.symptom+" at a checkpoint", "after %d of %d events: %s", len(ev.Events), len(r.stored), f.details)
+			return failf(f.symptom+" at a checkpoint", "%s", f.details)
 		}
+		r.reached(string(how))
+	}
+	return nil
+}
+
+func (r *workerRun) compareOutput(name string, q scenario.Query) (outcome, *failure) {
+	changes := r.destination(name).written()
+	fresh := changes[r.compared[name]:]
+	if r.compared[name] = len(changes); q.Output == scenario.View {
+		changes = r.viewRows(name)
+	}
+	got, f := contents(q, changes)
+	if f != nil {
+		return "", f
+	}
+	output := outputNode(physical.LoadPlan(r.graph), name)
+	at, obstacle := r.progressOf(output)
+	if obstacle == unfinishedBatch && r.awaitsEnd(output) {
+		return beforeEnd, compareRows(name, q.Relation.Types, got, nil)
+	}
+	if obstacle == unfinishedBatch && !output.Inputs[0].Changelog {
+		return upperBound, checkSubset(name, q.Relation.Types, got, r.c.Evaluator(time.Now(), functions()).Rows(q.Relation))
+	}
+	if obstacle != "" {
+		return obstacle, nil
+	}
+	how, f := r.compareAt(at, name, q, got)
+	if f == nil && !r.unpublished && r.c.Options.TTL == "" {
+		f = checkNetChanges(q, fresh, got)
+	}
+	return how, f
+}
+
+// compareAt requires that an output has one of the legal results. A failure describes the first of them.
+func (r *workerRun) compareAt(at progress, name string, q scenario.Query, got []model.Row) (outcome, *failure) {
+	ev, tried := r.evaluatorAt(at.positions), 0
+	differences := func(want []model.Row) *failure {
+		return compareRows(name, q.Relation.Types, got, storedRows(q, want, got))
+	}
+	var first *failure
+	for want := range ev.ResultsAt(q.Relation, at.Progress) {
+		switch f := differences(want); {
+		case f == nil && len(at.Waits) == 0:
+			return atPositions, nil
+		case f == nil && differences(ev.Rows(q.Relation)) == nil:
+			return atWatermarks, nil
+		case f == nil:
+			return heldBack, nil
+		case first == nil:
+			first = f
+		}
+		if tried++; tried == maxLegalResults {
+			return tooManyResults, nil
+		}
+	}
+	return "", failf(first.symptom, "after %d of %d events, at %+v, with %d legal results: %s", len(ev.Events), len(r.stored), at, tried, first.details)
+}
+
+// storedRows returns what a destination keeps of a result. An upsert sink rejects NULL keys, and keeps one row per key. Unless
+// their order is defined, that can be any row, so the one in got is preferred.
+func storedRows(q scenario.Query, result, got []model.Row) []model.Row {
+	if q.Output != scenario.UpsertSink {
+		return result
+	}
+	actual, kept := map[string]model.Row{}, map[string]model.Row{}
+	for _, row := range got {
+		actual[model.Key(row.Pick(q.Key))] = row
+	}
+	for _, row := range result {
+		key := row.Pick(q.Key)
+		if id := model.Key(key); !slices.Contains(key, nil) && (q.Ordered || actual[id] == nil || kept[id] == nil || isClose(q.Relation.Types, actual[id], row)) {
+			kept[id] = row
+		}
+	}
+	return slices.Collect(maps.Values(kept))
+}
+
+// checkSubset requires that each row of an append-only output is in the final result.
+func checkSubset(name string, types []model.Type, got, final []model.Row) *failure {
+	final = slices.Clone(final)
+	for _, row := range got {
+		i := slices.IndexFunc(final, func(other model.Row) bool { return isClose(types, row, other) })
+		if i < 0 {
+			return failf("wrong rows", "%s has the surplus row %.400s", name, model.Key(row))
+		}
+		final = slices.Delete(final, i, i+1)
 	}
 	return nil
 }
@@ -94,74 +208,4 @@ func outputNode(p *physical.Plan, name string) *physical.Node {
 		c, _ := n.Config.(view.Config)
 		return c.Name == name || n.Kind == sink.Kind && topicOf(n) == name
 	})]
-}
-
-// evaluatorAt returns an evaluator of the input that has reached an output. It returns nil if the positions do not
-// determine the result, because rows wait for something else, or because two sources read one topic at different speeds.
-func (r *workerRun) evaluatorAt(output *physical.Node) *model.Evaluator {
-	read, seen := map[split]int{}, map[*physical.Node]bool{}
-	for queue := []*physical.Node{output}; len(queue) > 0; queue = queue[1:] {
-		n := queue[0]
-		if buffersRows(n) || n.Kind == source.Kind && !r.addPositions(n, read) {
-			return nil
-		}
-		for _, from := range n.Producers {
-			if !seen[from.Node] {
-				queue, seen[from.Node] = append(queue, from.Node), true
-			}
-		}
-	}
-	ev := r.c.Evaluator(time.Now(), functions())
-	ev.Events, ev.Tables = nil, slices.Clone(ev.Tables)
-	for i := range ev.Tables {
-		ev.Tables[i].Rows = nil // they are among the stored events
-	}
-	for _, e := range r.stored {
-		switch at := read[e.split]; {
-		case e.from < at && at < e.to:
-			return nil // between the two records of an update
-		case e.to <= at && e.Row[model.ID].(int64) >= 0: // queries omit the sentinels
-			ev.Events = append(ev.Events, e.Event)
-		}
-	}
-	return ev
-}
-
-// buffersRows reports whether rows can wait in an operator for a watermark, the end of an input, or an external system.
-func buffersRows(n *physical.Node) bool {
-	d := registry.Of(n.Kind)
-	return d.External != registry.NoExternal || d.Final != nil && (d.Final(n.Stored.Config, 0) || d.Final(n.Stored.Config, 1))
-}
-
-// addPositions adds the positions of a source, and reports whether they agree with those of the other sources.
-func (r *workerRun) addPositions(n *physical.Node, read map[split]int) bool {
-	var items []snapshot.Item
-	for _, ref := range r.Last.Items(n.Stored.ID, snapshot.KindSplit) {
-		item, err := snapshot.OpenItem(r.t.Context(), r.Blobs, ref)
-		if err != nil {
-			r.t.Fatal(err)
-		}
-		items = append(items, item)
-	}
-	unfinished, err := source.SplitPositions(items)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	topic := r.topics[topicOf(n)]
-	if topic == nil { // VALUES
-		return len(items) > 0 && len(unfinished) == 0
-	}
-	for partition, records := range topic.partitions {
-		id, s := strconv.Itoa(partition), split{topic.name, partition}
-		position, open := unfinished[id]
-		at, _ := strconv.Atoi(string(position))
-		if !open && slices.ContainsFunc(items, func(item snapshot.Item) bool { return item.Key == id }) {
-			at = len(records)
-		}
-		if other, known := read[s]; known && other != at {
-			return false
-		}
-		read[s] = at
-	}
-	return true
 }

@@ -1,11 +1,13 @@
 package metamorphic
 
 import (
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/worker/workertest"
 	"github.com/weirstream/weir/platform/plan/physical"
+	"github.com/weirstream/weir/platform/proof/metamorphic/model"
 	"github.com/weirstream/weir/platform/proof/metamorphic/scenario"
 )
 
@@ -16,6 +18,12 @@ const idleTime = 80 * time.Second
 func (r *workerRun) finish() (f *failure) {
 	if r.closeTopics(false); r.c.Options.Quiet {
 		time.Sleep(idleTime)
+	}
+	// A source that a full sink has paused for a minute holds its watermark when it resumes, so that fewer rows are late.
+	if o := r.c.Options; o.Idleness && o.SinkRows > 0 && slices.ContainsFunc(r.c.Tables, func(t model.Table) bool { return t.Late }) {
+		if f = r.drain(); f != nil {
+			return f
+		}
 	}
 	r.publish(r.c.SentinelEvents())
 	if r.c.Options.Memory == "" {

@@ -73,7 +73,6 @@ func search(t *testing.T, target scenario.Target, cases, concurrency int, run ru
 	runs.Wait()
 	t.Logf("%d cases, of which %d hit a known fault and %d are unsupported; %d of %d results are empty",
 		reached["case"], reached[knownFault.symptom], reached[unsupported.symptom], reached["empty result"], reached["result"])
-	t.Logf("%d results were compared at a checkpoint, and %d skipped", reached["compared checkpoint"], reached["skipped checkpoint"])
 	return reached
 }
 
@@ -160,7 +159,7 @@ func summary(c *scenario.Case) string {
 
 func TestPipelinesOnAWorker(t *testing.T) {
 	reached := search(t, scenario.Worker, testseed.Size(260, 450), 2, runOnWorker)
-	if !t.Failed() && *caseCount == 0 {
+	if logCheckpoints(t, reached); !t.Failed() && *caseCount == 0 {
 		checkCoverage(t, reached)
 	}
 }

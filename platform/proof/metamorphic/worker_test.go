@@ -54,6 +54,7 @@ type workerRun struct {
 	stored      []storedEvent
 	compared    map[string]int // the changes of each sink at the last published checkpoint
 	unpublished bool           // a checkpoint was committed since then
+	ended       bool           // the job had ended before the last checkpoint
 	reached     func(feature string)
 
 	mu           sync.Mutex
@@ -294,6 +295,7 @@ func (r *workerRun) checkpoint(publish bool) *failure {
 	if f := r.await("the tasks to start", func(h workertest.Heard) bool { return h.Running }); f != nil {
 		return f
 	}
+	r.ended = r.Heard().Ended
 	id := r.Trigger()
 	if f := r.await("a checkpoint", func(workertest.Heard) bool { return r.Commit(id) }); f != nil {
 		return f
@@ -304,9 +306,9 @@ func (r *workerRun) checkpoint(publish bool) *failure {
 			return f
 		}
 		r.LastSeen = true
-		if f := r.compareCheckpoint(!r.unpublished); f != nil {
-			return f
-		}
+	}
+	if f := r.compareCheckpoint(publish); f != nil {
+		return f
 	}
 	r.unpublished = !publish
 	return r.edges.commit(id, r.c.Options.TTL == scenario.ShortTTL || r.c.Options.TTL == scenario.LongTTL)

@@ -47,6 +47,11 @@ func (ev *Evaluator) compute(r *Relation) []Row {
 	if len(r.Inputs) > 0 {
 		in, second = ev.Rows(r.Inputs[0]), ev.Rows(r.Inputs[len(r.Inputs)-1])
 	}
+	return ev.apply(r, in, second)
+}
+
+// apply returns the result of a node for the rows of its inputs.
+func (ev *Evaluator) apply(r *Relation, in, second []Row) []Row {
 	switch r.Op {
 	case Scan:
 		return ev.scan(r.Table)
@@ -59,7 +64,7 @@ func (ev *Evaluator) compute(r *Relation) []Row {
 	case Aggregate:
 		return ev.aggregate(r, in)
 	case Join:
-		return ev.join(r, in, second)
+		return ev.join(r, in, second, neverWaits)
 	case Exists:
 		return ev.exists(r, in, second)
 	case Subquery:
@@ -67,7 +72,7 @@ func (ev *Evaluator) compute(r *Relation) []Row {
 			return []Row{extend(row, ev.call(r.Calls[0], r.Types[len(row)], ev.matches(r.Where, row, second)))}
 		})
 	case AsOf:
-		return each(in, func(row Row) []Row { return ev.join(r, []Row{row}, ev.versions(r, row)) })
+		return each(in, func(row Row) []Row { return ev.join(r, []Row{row}, ev.versions(r, row), neverWaits) })
 	case Set:
 		return setOperation(r.Kind, in, second)
 	case Unnest:
@@ -154,7 +159,10 @@ func (ev *Evaluator) project(exprs []*Expr, in []Row) []Row {
 	})
 }
 
-func (ev *Evaluator) join(r *Relation, left, right []Row) (out []Row) {
+func neverWaits(int, Row) bool { return false }
+
+// join omits the unmatched rows that still wait for a partner.
+func (ev *Evaluator) join(r *Relation, left, right []Row, waits func(side int, row Row) bool) (out []Row) {
 	width := len(r.Inputs[0].Types)
 	matched := make([]bool, len(right))
 	for _, l := range left {
@@ -169,12 +177,12 @@ func (ev *Evaluator) join(r *Relation, left, right []Row) (out []Row) {
 				out, matched[i] = append(out, both), true
 			}
 		}
-		if len(out) == before && (r.Kind == "LEFT" || r.Kind == "FULL") {
+		if len(out) == before && (r.Kind == "LEFT" || r.Kind == "FULL") && !waits(0, l) {
 			out = append(out, extend(l, make(Row, len(r.Types)-width)...))
 		}
 	}
 	for i := range right {
-		if !matched[i] && (r.Kind == "RIGHT" || r.Kind == "FULL") {
+		if !matched[i] && (r.Kind == "RIGHT" || r.Kind == "FULL") && !waits(1, right[i]) {
 			out = append(out, extend(make(Row, width), right[i]...))
 		}
 	}
