@@ -153,10 +153,9 @@ func (o *Operator) apply(slot state.Slot, b *batch.Batch, row int) error {
 				return o.reject(reason, b, row)
 			}
 		}
-		if delta < 0 {
+		if st.truth, st.due = o.evaluated(row); delta < 0 && !o.requiresState(&st) {
 			return nil // the row has expired
 		}
-		st.truth, st.due = o.evaluated(row)
 	}
 	if o.requiresState(&st) {
 		o.entry = o.format.Append(append(o.entry[:0], make([]byte, countBytes)...), b.Columns, row)

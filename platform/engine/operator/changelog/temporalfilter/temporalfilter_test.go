@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -40,6 +41,7 @@ func openWith(t *testing.T, op, columns string) *operatortest.Run {
 	in := schema.MustParse(columns)
 	run := operatortest.Open(t, operatortest.Spec{
 		Plan: Plan, New: func() operator.Operator { return New() }, Config: string(config), Inputs: []native.Input{{Schema: in, Changelog: true}}, Key: []string{"ts"},
+		DeadLetters: true, RetractableErrors: true,
 	}, operatortest.KeepRows)
 	t.Cleanup(run.Close)
 	return run
@@ -102,4 +104,13 @@ func TestAnExpiredRowIsRetractedWithTheSignOfZeroThatWasEmitted(t *testing.T) {
 		t.Fatalf("got %v, want an insert and a delete", run.Rows)
 	}
 	operatortest.Equal(t, "the retraction", run.Rows[1:], []operatortest.Row{run.Rows[0].As(batch.Delete)})
+}
+
+func TestTheRetractionOfARejectedRowIsRejectedToo(t *testing.T) {
+	run := open(t, ">")
+	large := row(strings.Repeat("x", state.MaxValueBytes), int64(hour))
+	run.Process(0, large, large.As(batch.Delete))
+	if len(run.Refused) != 2 {
+		t.Errorf("%d changes were rejected, want 2", len(run.Refused))
+	}
 }
