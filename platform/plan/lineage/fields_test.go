@@ -19,7 +19,7 @@ var releasedRoles = map[role]string{
 	code:    "aggfunc.module predict.model_parameters predict.system_prompt udf.module",
 	column: "aggfunc.column aggfunc.filter aggregate.column assigner.time customwindow.time equijoin.closes equijoin.times groupagg.closes " +
 		"lookupjoin.key match.column match.time ordering.column over.closes over.column over.default over.time predict.column " +
-		"project.column rank.closes repeat.times rowkind.column sessionagg.time sink.key temporal.times windowagg.time",
+		"project.column rank.closes repeat.times rowkind.column rowkind.key sessionagg.time sink.key temporal.times windowagg.time",
 	collection: "unnest.column",
 	result: "aggfunc.as aggregate.as assigner.as externalsort.number lookupjoin.as match.name over.as predict.as project.as rank.number " +
 		"rowkind.as sessionagg.as temporalfilter.as tierank.number unnest.as unnest.number windowagg.as",

@@ -26,10 +26,11 @@ func TestChangelogConversions(t *testing.T) {
 		"SELECT * FROM TO_CHANGELOG(TABLE t, DESCRIPTOR(n))":                        "!already has a column",
 	})
 	requireOutcomes(t, operationCodes, map[string]string{
-		"SELECT * FROM TO_CHANGELOG(TABLE t)":                                                                                  "DELETE, 2, 20; INSERT, 1, 10; INSERT, 2, 20; UPDATE_AFTER, 1, 11; UPDATE_BEFORE, 1, 10",
-		"SELECT op FROM TO_CHANGELOG(TABLE (SELECT *, PROCTIME() AS p FROM t)) WHERE n = 11":                                   "UPDATE_AFTER",
-		"SELECT COUNT(*) FROM TO_CHANGELOG(TABLE t)":                                                                           "5",
-		"SELECT * FROM TO_CHANGELOG(TABLE t PARTITION BY id, op_mapping => MAP['INSERT, UPDATE_AFTER', 'put', 'DELETE', 'x'])": "1, put, 10; 1, put, 11; 2, put, 20; 2, x, 20",
+		"SELECT * FROM TO_CHANGELOG(TABLE t)":                                                                                               "DELETE, 2, 20; INSERT, 1, 10; INSERT, 2, 20; UPDATE_AFTER, 1, 11; UPDATE_BEFORE, 1, 10",
+		"SELECT op FROM TO_CHANGELOG(TABLE (SELECT *, PROCTIME() AS p FROM t)) WHERE n = 11":                                                "UPDATE_AFTER",
+		"SELECT * FROM TO_CHANGELOG(TABLE (SELECT * FROM t WHERE n = 10), op_mapping => MAP['INSERT, UPDATE_AFTER', 'put', 'DELETE', 'x'])": "put, 1, 10; x, 1, 10",
+		"SELECT COUNT(*) FROM TO_CHANGELOG(TABLE t)":                                                                                        "5",
+		"SELECT * FROM TO_CHANGELOG(TABLE t PARTITION BY id, op_mapping => MAP['INSERT, UPDATE_AFTER', 'put', 'DELETE', 'x'])":              "1, put, 10; 1, put, 11; 2, put, 20; 2, x, 20",
 	}, "streaming")
 	requireOutcomes(t, operationCodes, map[string]string{"SELECT * FROM TO_CHANGELOG(TABLE t)": "INSERT, 1, 11"}, "batch")
 }

@@ -129,7 +129,8 @@ func (b *Binder) toChangelog(t *syntax.TableCall, outer *scope) *Relation {
 	columns := slices.Concat(c.keys, c.others)
 	rows := Project(c.in, slices.DeleteFunc(slices.Clone(columns), func(c Column) bool { return c.Now && c.ID != columns[0].ID }))
 	symbol := Column{ID: b.id("kind"), Type: sqltype.String()}
-	changes := &Relation{Columns: append(slices.Clone(rows.Columns), symbol), Bounded: rows.Bounded, Op: &ToChangelog{In: rows}}
+	op := &ToChangelog{In: rows, Partition: IDs(c.keys)}
+	changes := &Relation{Columns: append(slices.Clone(rows.Columns), symbol), Bounded: rows.Bounded, Op: op}
 	var values, branches []*expr.Node
 	for i := range rows.Columns {
 		column := &changes.Columns[i]
@@ -146,6 +147,7 @@ func (b *Binder) toChangelog(t *syntax.TableCall, outer *scope) *Relation {
 		unmapped = slices.DeleteFunc(unmapped, func(other string) bool { return other == kind })
 		branches = append(branches, b.call(t, "=", symbol.node(), expr.Text(kind)), expr.As(expr.Text(entry.Value), symbol.Type))
 	}
+	op.Upserts = rows.Changes && slices.Contains(unmapped, rowKindSymbols[batch.UpdateBefore])
 	var conditions []*expr.Node
 	for _, kind := range unmapped {
 		conditions = append(conditions, b.call(t, "<>", symbol.node(), expr.Text(kind)))

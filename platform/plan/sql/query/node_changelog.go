@@ -3,12 +3,21 @@ package query
 import "github.com/weirstream/weir/platform/engine/operator/transform/rowkind"
 
 // ToChangelog emits each change of its input as an inserted row. The last column is +I, -U, +U or -D.
-type ToChangelog struct{ In *Relation }
+type ToChangelog struct {
+	In *Relation
+	// Upserts is set if the reader drops -U rows, so that a row which no +U replaces must be deleted.
+	Upserts   bool
+	Partition []string
+}
 
 // Inputs implements Op.
 func (o *ToChangelog) Inputs() []*Relation { return []*Relation{o.In} }
 
-func (*ToChangelog) withInputs(in []*Relation) Op { return &ToChangelog{In: in[0]} }
+func (o *ToChangelog) withInputs(in []*Relation) Op {
+	c := *o
+	c.In = in[0]
+	return &c
+}
 
 func (*ToChangelog) String() string { return "ToChangelog" }
 

@@ -165,7 +165,8 @@ func (p pruner) pruneOperation(r *query.Relation, w wanted) *query.Relation {
 		n.In = p.trimmed(op.In, w.copy().add(op.Times))
 		out.Columns, out.Op = n.In.Columns, &n
 	case *query.ToChangelog: // an update of any column is a change
-		out.Op = &query.ToChangelog{In: p.trimmed(op.In, wanted{}.add(query.IDs(r.Columns)...))}
+		n := *op
+		n.In, out.Op = p.trimmed(op.In, wanted{}.add(query.IDs(r.Columns)...)), &n
 	case *query.FromChangelog:
 		n := *op
 		if out.Columns = w.copy().add(op.UpsertKey...).of(r.Columns); len(out.Columns) == 0 {

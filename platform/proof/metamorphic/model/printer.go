@@ -137,6 +137,10 @@ func (p *Printer) Query(r *Relation) string {
 		return fmt.Sprintf("%s, prediction AS c%d FROM ML_PREDICT(TABLE %s, MODEL `%s`, DESCRIPTOR(c%d))",
 			"SELECT "+list(r.Inputs[0].Types, func(i int, _ Type) string { return columnName(i) }), len(r.Types)-1, p.view(r.Inputs[0]), r.Kind, r.Keys[0])
 	case RoundTrip:
+		if len(r.Keys) > 0 {
+			const upserts = "PARTITION BY c0, op_mapping => MAP['INSERT', 'INSERT', 'UPDATE_AFTER', 'UPDATE_AFTER', 'DELETE', 'DELETE']"
+			return fmt.Sprintf("SELECT * FROM FROM_CHANGELOG(TABLE (SELECT * FROM TO_CHANGELOG(TABLE %s %s)) %[2]s)", p.view(r.Inputs[0]), upserts)
+		}
 		return "SELECT * FROM FROM_CHANGELOG(TABLE (SELECT * FROM TO_CHANGELOG(input => TABLE " + p.view(r.Inputs[0]) + ")))"
 	case Handoff:
 		if p.HandoffName == nil {

@@ -26,7 +26,7 @@ const (
 	Recursive Op = "recursive"  // the input, which is one integer, and its repeated halves
 	Predict   Op = "predict"    // the input, and a model's prediction for column Keys[0]. Kind is the name of the model
 	OnTime    Op = "on time"    // the rows of a Scan that are not late. Kind is WHERE, or empty if the next operator drops the others
-	RoundTrip Op = "round trip" // the input, after TO_CHANGELOG and FROM_CHANGELOG
+	RoundTrip Op = "round trip" // the input, after TO_CHANGELOG and FROM_CHANGELOG. With Keys, as upserts by the first column
 	Handoff   Op = "handoff"    // the input, after it has passed from one pipeline to another. Kind is topic or view
 )
 

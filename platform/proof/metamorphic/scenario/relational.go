@@ -229,5 +229,9 @@ func (g *generator) handoff(depth int) stream {
 
 // roundTrip converts a stream to rows with operation codes, and back.
 func (g *generator) roundTrip(depth int) stream {
-	return g.stream(depth, nil).then(model.Relation{Op: model.RoundTrip}).retracting()
+	s, trip := g.stream(depth, nil), model.Relation{Op: model.RoundTrip}
+	if s.updating && slices.Equal(s.key, []int{0}) && s.Types[0].Is(model.Int, model.BigInt) {
+		trip.Keys = s.key
+	}
+	return s.then(trip).retracting()
 }

@@ -23,6 +23,9 @@ const Kind = "row_kind"
 type Config struct {
 	// As names an additional last column with +I, -U, +U or -D. The output is then append-only.
 	As string `json:"as,omitempty" lineage:"result"`
+	// Upserts turns a -U into a -D, unless the next row is a +U with the same values in Key.
+	Upserts bool     `json:"upserts,omitempty"`
+	Key     []string `json:"key,omitempty" lineage:"column"`
 	// Column is the string column whose code selects the kind of each row from Kinds. The output omits it.
 	Column string                `json:"column,omitempty" lineage:"column"`
 	Kinds  map[string]batch.Kind `json:"kinds,omitempty"`
@@ -70,6 +73,7 @@ type Operator struct {
 	config  Config
 	code    int // the index of Config.Column
 	columns []frame.Column
+	upserts *upserts // can be nil
 }
 
 // New returns the operator.
@@ -81,11 +85,17 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	o.ctx, o.Output, o.code = ctx, ctx.Output, ctx.Inputs[0].Index(o.config.Column)
+	if o.config.Upserts {
+		o.upserts = newUpserts(ctx.Inputs[0], o.config.Key)
+	}
 	return nil
 }
 
 // Process emits a view of the batch with one column more or less.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
+	if o.upserts != nil {
+		b = o.upserts.deleteUnreplaced(b)
+	}
 	v := b.View() // takes over the reference
 	v.Schema, v.Hashes, v.Kinds = o.ctx.Outputs[0], nil, nil
 	o.columns = append(o.columns[:0], b.Columns...)
