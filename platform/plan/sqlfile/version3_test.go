@@ -46,7 +46,10 @@ func planView(t *testing.T, query string, version planversion.Version, w planner
 func TestAViewHasTheKeyOfItsLogicalPlan(t *testing.T) {
 	const totals = "(SELECT customer, COUNT(*) AS n FROM log GROUP BY customer)"
 	const sessions = " FROM SESSION(TABLE visits PARTITION BY id, DESCRIPTOR(ts), INTERVAL '1' HOUR) GROUP BY id, window_start, window_end"
+	const hours = " FROM TUMBLE(TABLE visits, DESCRIPTOR(ts), INTERVAL '1' HOUR) GROUP BY id, window_start, window_end"
 	for query, want := range map[string]string{
+		"SELECT id, window_start, window_end, COUNT(*) AS n" + hours:                           "id,window_start,window_end unordered",
+		"SELECT window_start, window_end, COUNT(*) AS n" + hours:                               "",
 		"SELECT id, window_start, window_end, COUNT(*) AS n" + sessions:                        "id,window_start,window_end unordered",
 		"SELECT id, window_end" + sessions:                                                     "id,window_end unordered",
 		"SELECT id, window_start" + sessions:                                                   "",

@@ -58,7 +58,7 @@ func (f *keyFinder) derive(r *Relation) [][]string {
 			return [][]string{{}}
 		}
 	case *Group:
-		return [][]string{op.Keys}
+		return f.ofGroup(op)
 	case *FromChangelog:
 		if op.UpsertKey != nil {
 			return [][]string{op.UpsertKey}
@@ -85,6 +85,16 @@ func (f *keyFinder) derive(r *Relation) [][]string {
 		}
 	}
 	return nil
+}
+
+// ofGroup returns the keys of an aggregation. The binder adds the window time to a GROUP BY of a window's bounds, which determine
+// that time unless they are ambiguous.
+func (f *keyFinder) ofGroup(op *Group) [][]string {
+	w, ambiguous := op.In.Window, func(r *Relation) bool { return r.Window != nil && r.Window.Ambiguous }
+	if !f.all || !w.within(op.Keys) || op.Close != w.Time || op.In.Contains(ambiguous) {
+		return [][]string{op.Keys}
+	}
+	return [][]string{op.Keys, slices.DeleteFunc(slices.Clone(op.Keys), func(id string) bool { return id == w.Time })}
 }
 
 // sessionKeys returns the keys of a session aggregation. The start alone is not one, because a row that is almost late can
