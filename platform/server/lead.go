@@ -71,6 +71,7 @@ func (s *process) lead(ctx, running context.Context) error {
 	s.tasks.Go(func() { s.watchWAL(running) })
 	s.tasks.Go(func() { s.savepoints.RunSchedule(running) })
 	s.tasks.Go(func() { s.pipelines.Run(running) })
+	s.tasks.Go(func() { s.runFirstStarts(running) })
 	s.tasks.Go(func() { s.shadows.Run(running) })
 	s.tasks.Go(func() { s.verifier.Run(running) })
 	s.tasks.Go(func() { s.announce(running) })

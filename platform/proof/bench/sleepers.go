@@ -185,12 +185,14 @@ func (s *sleepers) create(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(list.Msg.GetPipelines(), func(p *weirv1.Pipeline) bool { return p.GetAsleepSince() == nil }) {
+		awake := slices.DeleteFunc(list.Msg.GetPipelines(), func(p *weirv1.Pipeline) bool { return p.GetAsleepSince() != nil })
+		const firstStarts = 4 // the leader starts one new pipeline per second, which sleeps again after 1 s
+		if len(awake) <= firstStarts {
 			break
 		}
 		rest(ctx, time.Second)
 	}
-	fmt.Printf("created        %d topics in %.1f s, %d pipelines in %.1f s%s; all asleep after %.1f s, on %d slots\n",
+	fmt.Printf("created        %d topics in %.1f s, %d pipelines in %.1f s%s; settled after %.1f s, on %d slots\n",
 		s.topics+sleepersTopic, topics.Seconds(), s.topics*sleepersTopic, applied.Seconds(), used, time.Since(begin).Seconds(), sleepersSlots)
 	return nil
 }
