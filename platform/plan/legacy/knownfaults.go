@@ -43,6 +43,15 @@ var knownFaults = []struct {
 	{planversion.CorrectedValues, hasUncorrectedValues, "some functions and nested group keys are wrong for NaN and other unusual values"},
 	{planversion.StableWindows, joinsWindowsByInterval, "a filter on an outer interval join can make later operators use the window of the wrong input"},
 	{planversion.TableBoundedState, expiresRowsOfTable, "the state TTL applies to the rows of an upsert or CDC table, so their updates can leave wrong results"},
+	{planversion.NetChanges, writesIntermediateRows, "a sink can receive intermediate rows that were never part of the result"},
+	{planversion.NetChanges, writesUncommittedUpserts, "an at-least-once sink can keep outdated rows after a failure"},
+	{planversion.NetChanges, pairsUpdatesByTime, "a temporal join treats an update as a delete if its two records are far apart"},
+	{planversion.RetractableErrors, aggregates(isScalarSubquery), "a scalar subquery fails the job if it has two rows, even during an update"},
+	{planversion.ExactTypes, aggregates(isImprecise), "AVG of BIGINT and sums of wide decimals can wrap around, and variances can be inaccurate"},
+	{planversion.TimeSemantics, hasUndelayedWatermark, "rows with equal event times can be dropped as late"},
+	{planversion.TimeSemantics, hasTemporalJoin, "a temporal join can match outdated versions"},
+	{planversion.TimeSemantics, hasFullWindowJoin, "operators after a FULL window join drop the rows without a left match as late"},
+	{planversion.Optimizer, hasLagDefault, "LAG and LEAD also substitute their default for a NULL value"},
 }
 
 // compiledID matches the IDs that the SQL compiler assigns.
@@ -150,12 +159,17 @@ func expiresRowsOfTable(g *jobgraph.Graph) bool {
 
 // downstreamOf returns the operators of some kinds, and all that their rows reach.
 func downstreamOf(g *jobgraph.Graph, kinds ...string) map[*physical.Node]bool {
+	return downstreamWhere(g, func(n *physical.Node) bool { return slices.Contains(kinds, n.Kind) })
+}
+
+// downstreamWhere is like downstreamOf for the operators that match.
+func downstreamWhere(g *jobgraph.Graph, matches func(*physical.Node) bool) map[*physical.Node]bool {
 	nodes, reached := physical.LoadPlan(g).Nodes, map[*physical.Node]bool{}
 	for before := -1; before < len(reached); {
 		before = len(reached)
 		for _, n := range nodes {
 			for _, from := range n.Producers {
-				if reached[from.Node] || slices.Contains(kinds, n.Kind) {
+				if reached[from.Node] || matches(n) {
 					reached[n] = true
 				}
 			}

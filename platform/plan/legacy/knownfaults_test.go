@@ -69,6 +69,31 @@ CREATE TABLE counts (n BIGINT) WITH ('connector' = 'topic', 'topic' = 'c', 'form
 			t.Errorf("%s in the latest version: %q", query, got)
 		}
 	}
+	const versioned = `CREATE TABLE r (n INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts, PRIMARY KEY (n) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'r', 'format' = 'changelog-json');
+INSERT INTO counts SELECT r.n FROM t JOIN r FOR SYSTEM_TIME AS OF t.ts ON t.n = r.n`
+	const insert = "INSERT INTO counts SELECT "
+	for _, c := range []struct {
+		last         planversion.Version
+		fault, query string
+	}{
+		{planversion.V1, "wrap around", insert + "AVG(CAST(n AS BIGINT)) FROM t"},
+		{planversion.V1, "equal event times", insert + "COUNT(*) OVER (ORDER BY ts) FROM t"},
+		{planversion.V1, "LAG and LEAD", insert + "LAG(n, 1, 7) OVER (ORDER BY ts) FROM t"},
+		{planversion.V1, "FULL window join", insert + "a.n FROM w a FULL JOIN w b ON a.n = b.n AND a.window_start = b.window_start AND a.window_end = b.window_end"},
+		{planversion.V1, "outdated versions", versioned},
+		{planversion.V2, "far apart", versioned},
+		{planversion.V2, "intermediate rows", insert + "COUNT(*) FROM u"},
+		{planversion.V2, "scalar subquery", insert + "(SELECT n FROM u) FROM t"},
+		{planversion.V2, "at-least-once sink", "SET 'execution.checkpointing.interval' = '1 s'; CREATE TABLE o (n INT, PRIMARY KEY (n) NOT ENFORCED) " +
+			"WITH ('connector' = 'sqlite', 'path' = 'o.db', 'table' = 'o', 'delivery' = 'at-least-once'); INSERT INTO o SELECT MAX(n) FROM t"},
+	} {
+		reports := func(query string, v planversion.Version) bool {
+			return strings.Contains(legacy.KnownFaults(graphOf(t, tables+query, v)), c.fault)
+		}
+		if !reports(c.query, c.last) || reports(c.query, c.last+1) || reports(insert+"COUNT(*) FROM t", c.last) {
+			t.Errorf("%q must be reported up to version %d, and only for %s", c.fault, c.last, c.query)
+		}
+	}
 	const file = "pipeline: p\nsources:\n  in: {topic: t, format: json, key: k, columns: \"k:int32\"}\nsinks:\n  out: {topic: o, input: in, format: changelog-json}\n"
 	if got := legacy.KnownFaults(graphOf(t, file, planversion.V1)); got != "" {
 		t.Errorf("a pipeline file: %q", got)
