@@ -38,9 +38,9 @@ tasks:
       - go test ./platform/proof/e2e -count 1 -timeout 0 -v -run FraudAlerts -args -payments {{.PAYMENTS | default 100000}}
 
   test:verify:
-    desc: 'Verify and repair a PostgreSQL table with a million rows, through 20 kills: task test:verify ROWS=100000'
+    desc: 'Verify and repair a PostgreSQL table with a million rows, through 20 kills: task test:verify ROWS=100000 KILLS=5'
     cmds:
-      - go test ./platform/proof/e2e -count 1 -timeout 0 -v -run VerifyRepairs -args -verify-rows {{.ROWS | default 1000000}} -verify-kills 20
+      - go test ./platform/proof/e2e -count 1 -timeout 0 -v -run VerifyRepairs -args -verify-rows {{.ROWS | default 1000000}} -verify-kills {{.KILLS | default 20}}
 
   test:cdc:
     desc: 'Run the CDC tests with kills, pauses and random DDL at full size (requires PostgreSQL and MariaDB): task test:cdc SEED=1'

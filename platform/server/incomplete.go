@@ -44,7 +44,13 @@ func (s *process) withIncompleteResults(check rpc.Check) rpc.Check {
 func (s *process) incompleteMetrics(ctx context.Context) map[string][]metrics.IncompleteResult {
 	out := map[string][]metrics.IncompleteResult{}
 	for p, r := range s.incompleteResults(ctx) {
-		causes := map[string]uint64{"dead_letters": r.GetDeadLetters(), "late_rows": r.GetLateRows(), "input_gaps": r.GetInputGaps(), "not_backfilled": 0}
+		causes := map[string]uint64{
+			"dead_letters": r.GetDeadLetters(), "late_rows": r.GetLateRows(), "input_gaps": r.GetInputGaps(), "skipped_messages": r.GetSkippedMessages(),
+			"not_backfilled": 0, "diverged": 0,
+		}
+		if r.GetDiverged() {
+			causes["diverged"] = 1
+		}
 		if r.GetNotBackfilled() {
 			causes["not_backfilled"] = 1
 		}

@@ -72,7 +72,8 @@ func (r *incompleteRig) http(method, path, body string) string {
 	return string(text)
 }
 
-// marks formats the incomplete results as name=dead letters/late rows/gaps, followed by ! if a backfill is missing.
+// marks formats the incomplete results as name=dead letters/late rows/gaps, followed by ! if a backfill is missing, and
+// by ? if a sink has diverged.
 func (r *incompleteRig) marks() string {
 	list, err := r.pipelines.ListPipelines(context.WithoutCancel(r.ctx), connect.NewRequest(&weirv1.ListPipelinesRequest{}))
 	r.check(list, err)
@@ -84,6 +85,9 @@ func (r *incompleteRig) marks() string {
 		text := fmt.Sprintf("%s=%d/%d/%d", m.GetName(), m.GetDeadLetters(), m.GetLateRows(), m.GetInputGaps())
 		if m.GetNotBackfilled() {
 			text += "!"
+		}
+		if m.GetDiverged() {
+			text += "?"
 		}
 		out = append(out, text)
 	}
@@ -300,6 +304,9 @@ func TestSkippedInputIsReportedUntilItIsAcknowledged(t *testing.T) {
 		r.until("SELECT q FROM v", []string{fmt.Sprintf("[%d]", 2+gap)})
 		r.restart()
 		r.expect("v=0/0/1")
+		if got := r.describe("p").GetIncomplete()[0]; got.GetSkippedMessages() != 1 {
+			t.Errorf("want 1 skipped message, got %v", got)
+		}
 		r.cli("pipeline", "acknowledge", "p")
 		r.expect("")
 	}

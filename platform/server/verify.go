@@ -14,7 +14,10 @@ import (
 const verifyPath = auth.InternalPath + "verify"
 
 func (s *process) newVerifyService() *verify.Service {
-	return &verify.Service{Pipelines: s.pipelines.Deploy, Savepoints: s.savepoints, Checkpoints: s.controller, Dispatch: s.dispatchVerification, Log: s.log()}
+	return &verify.Service{
+		Pipelines: s.pipelines.Deploy, Savepoints: s.savepoints, Checkpoints: s.controller, Completeness: s.pipelines.Completeness,
+		Dispatch: s.dispatchVerification, Log: s.log(),
+	}
 }
 
 func (s *process) verifyWorker() *verify.Worker {

@@ -38,6 +38,11 @@ func (r *shadowRig) verify(results ...string) *weirv1.Verification {
 // they are selected. Both can be nil, and the pipeline can publish during the calls.
 func (r *shadowRig) repair(delayWrite, afterComparison func()) *weirv1.Verification {
 	r.t.Helper()
+	return r.repairWith(&weirv1.RepairPipelineRequest{Name: "p"}, delayWrite, afterComparison)
+}
+
+func (r *shadowRig) repairWith(request *weirv1.RepairPipelineRequest, delayWrite, afterComparison func()) *weirv1.Verification {
+	r.t.Helper()
 	worker := httptest.NewServer(r.server.verifyWorker())
 	defer worker.Close()
 	service := r.server.verifier
@@ -52,7 +57,7 @@ func (r *shadowRig) repair(delayWrite, afterComparison func()) *weirv1.Verificat
 		return verify.Post(ctx, worker.Client(), worker.URL, "", job, release)
 	}
 	defer func() { service.Dispatch = r.server.dispatchVerification }()
-	response, err := service.Repair(r.ctx, &weirv1.RepairPipelineRequest{Name: "p"})
+	response, err := service.Repair(r.ctx, request)
 	r.must(response, err)
 	return response.GetVerification()
 }
@@ -177,6 +182,13 @@ func TestVerifyRepairsOnlyUnchangedKeys(t *testing.T) {
 			add(1, 2)
 			until("107", "206", "305", "510")
 		}, nil), "repaired=0 .*already contains")
+
+		// An extra row stays if the pipeline writes its key after the comparison.
+		exec("INSERT INTO @ VALUES (8, 0), (9, NULL)")
+		r.expectResults(r.repairWith(&weirv1.RepairPipelineRequest{Name: "p", DeleteExtra: true}, nil, func() {
+			add(8, 1)
+			r.untilRows(db, "SELECT v FROM "+table+" WHERE k = 8", "1")
+		}), "repaired=1 superseded=1")
 		r.expectResults(r.verify(), "EQUAL")
 	})
 }
@@ -266,6 +278,15 @@ func TestVerifyDoesNotReplaceAKeyWithAnotherSpelling(t *testing.T) {
 	db.Exec(t, "UPDATE "+table+" SET k = 'A', v = 2")
 	r.expectResults(r.repair(nil, nil), "DIFFERENT.*repaired=0 .*collation")
 	r.untilRows(db, "SELECT v FROM "+table, "2")
+	deletes := &weirv1.RepairPipelineRequest{Name: "p", DeleteExtra: true}
+	r.expectResults(r.repairWith(deletes, nil, func() {
+		r.publish("events", 1, `{"v":3,"s":1}`)
+		r.untilRows(db, "SELECT v FROM "+table, "3")
+	}), "repaired=0 .*stop the pipeline")
+	r.stop("p")
+	db.Exec(t, "UPDATE "+table+" SET k = 'A'")
+	r.expectResults(r.repairWith(deletes, nil, nil), "repaired=2")
+	r.untilRows(db, "SELECT CONCAT(k, v) FROM "+table, "a3")
 }
 
 // The table is three times as large as the worker's limit for a query.

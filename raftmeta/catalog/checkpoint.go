@@ -210,6 +210,7 @@ func (p *Pipeline) startFrom(tx *txn, what string, from StartFrom) error {
 		return refuse(ErrConflict, "%s from a point before checkpoint %d: the pipeline's exactly-once sinks would write duplicates; use --allow-duplicates to proceed anyway", what, job.Last.ID)
 	}
 	job.LossAccepted = false
+	p.divergeIf(tx, job.Newest > 0)
 	at := slices.IndexFunc(job.Retained, func(c Checkpoint) bool { return c.ID == from.Checkpoint })
 	switch {
 	case from.Checkpoint != 0 && at < 0:
@@ -227,12 +228,20 @@ func (p *Pipeline) startFrom(tx *txn, what string, from StartFrom) error {
 			return refuse(ErrNotFound, "%s: savepoint %s not found; run weir savepoint list to see the existing savepoints", what, from.Savepoint)
 		}
 		job.Base = &Base{Savepoint: sp.ID, UID: sp.UID, Checkpoint: sp.Checkpoint, Manifest: sp.Manifest, Positions: from.Positions}
+		p.Restored = tx.Settings.Level >= LevelPlanVersion3
 	default:
 		job.Base = nil
 	}
 	tx.result.Dropped = append(tx.result.Dropped, job.kept()...)
 	job.Last, job.Retained, job.Doubt = nil, nil, ""
 	return nil
+}
+
+// divergeIf counts a divergence, if the catalog's level can store it.
+func (p *Pipeline) divergeIf(tx *txn, diverges bool) {
+	if diverges && tx.Settings.Level >= LevelPlanVersion3 {
+		p.Divergences++
+	}
 }
 
 // decide keeps what the user decided about output in doubt for the next start,

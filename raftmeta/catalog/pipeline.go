@@ -54,6 +54,10 @@ type Pipeline struct {
 	Succeeds *Succession `json:"succeeds,omitempty" level:"12"`
 	// Succeeded: another has its name now, and it goes once it has stopped.
 	Succeeded bool `json:"succeeded,omitempty" level:"12"`
+	// Divergences counts the events after which the destinations of sinks may not match the state. See ADR 156.
+	Divergences uint64 `json:"div,omitempty" level:"37"`
+	// Restored is set if the pipeline has ever started from a savepoint.
+	Restored bool `json:"restored,omitempty" level:"37"`
 }
 
 // Revision is one version of a pipeline's definition.
@@ -146,6 +150,8 @@ type ApplyPipeline struct {
 	Alike bool `json:"alike,omitempty" level:"16"`
 	// Asleep: a new pipeline, which may sleep, has nothing to do before a record comes. So it does not start until then.
 	Asleep bool `json:"asleep,omitempty" level:"19"`
+	// Diverges increments Pipeline.Divergences. A From that discards checkpoints does so by itself.
+	Diverges bool `json:"diverges,omitempty" level:"37"`
 }
 
 func (c *ApplyPipeline) apply(tx *txn) error {
@@ -189,6 +195,7 @@ func (c *ApplyPipeline) apply(tx *txn) error {
 	if err := next.startFrom(tx, what, c.From); err != nil {
 		return err
 	}
+	next.divergeIf(tx, c.Diverges)
 	if revised && !c.ByLoad && next.Desired == DesiredRunning {
 		next.Job.again(c.At)
 	}
@@ -226,6 +233,7 @@ func (c *ApplyPipeline) create(tx *txn, what string) error {
 	if err := p.startFrom(tx, what, c.From); err != nil {
 		return err
 	}
+	p.divergeIf(tx, c.Diverges)
 	p.Current.Alike, p.Current.Before = 0, 0
 	if c.Asleep && p.Desired == DesiredRunning && p.Current.SleepMs > 0 && p.Succeeds == nil && p.Job.Base == nil {
 		p.Job = Job{State: JobDormant, Since: c.At, Revision: 1, Rests: true}

@@ -14,9 +14,9 @@ import (
 func (a *app) pipelineAcknowledge() *cobra.Command {
 	return &cobra.Command{
 		Use: "acknowledge NAME", Aliases: []string{"ack"}, Short: "Accept the rows that are missing from views and sinks",
-		Long: `Stop reporting the late rows, input gaps, expired dead letters and changes without a
-backfill that a pipeline has had so far. The results do not change, and later omissions
-are reported again.
+		Long: `Stop reporting the late rows, input gaps, expired dead letters, diverged sinks and
+changes without a backfill that a pipeline has had so far. The results do not change, and
+later omissions are reported again.
 
 Dead letters that are still stored are reported until you replay or delete them.`,
 		Example:           "  weir pipeline acknowledge flights",
@@ -48,7 +48,7 @@ func anyIncomplete(list []*weirv1.Pipeline) bool {
 func incompleteNames(p *weirv1.Pipeline) string {
 	var out []string
 	for _, r := range p.GetIncomplete() {
-		switch n := r.GetDeadLetters() + r.GetLateRows() + r.GetInputGaps(); {
+		switch n := r.GetDeadLetters() + r.GetLateRows() + max(r.GetInputGaps(), r.GetSkippedMessages()); {
 		case r.GetUnknown():
 			out = append(out, "(unknown)")
 		case n > 0:

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -15,7 +16,7 @@ const shownVerifiedKeys = 20
 
 func (a *app) pipelineVerify() *cobra.Command {
 	var (
-		results []string
+		request weirv1.RepairPipelineRequest
 		repair  bool
 		o       outputFormat
 	)
@@ -25,7 +26,8 @@ func (a *app) pipelineVerify() *cobra.Command {
 to a checkpoint, and list the keys that differ. The pipeline keeps running.
 
 With --repair, missing and altered rows of sinks with a primary key are rewritten,
-unless the pipeline has written their keys since the checkpoint. No row is deleted.
+unless the pipeline has written their keys since the checkpoint. With --delete-extra,
+rows whose keys the query does not produce are deleted too, whoever wrote them.
 
 The exit code is 0 if all results are equal or were repaired, 8 if a difference
 remains, and 9 if a result is inconclusive.`,
@@ -34,7 +36,11 @@ remains, and 9 if a result is inconclusive.`,
   weir pipeline verify revenue -o json`,
 		Args: names("NAME"), ValidArgsFunction: a.completeName(pipelineNames),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
-			report, err := a.requestVerification(cmd.Context(), c, args[0], results, repair)
+			if request.GetDeleteExtra() && !repair {
+				return usageError(errors.New("--delete-extra requires --repair"), "add --repair")
+			}
+			request.Namespace, request.Name = a.namespace, args[0]
+			report, err := a.requestVerification(cmd.Context(), c, &request, repair)
 			if err != nil {
 				return fmt.Errorf("cannot verify pipeline %q: %w", args[0], err)
 			}
@@ -49,22 +55,23 @@ remains, and 9 if a result is inconclusive.`,
 			return nil
 		}),
 	}
-	cmd.Flags().StringArrayVar(&results, "result", nil, "verify only the view or sink with this `name` (repeatable)")
+	cmd.Flags().StringArrayVar(&request.Results, "result", nil, "verify only the view or sink with this `name` (repeatable)")
 	cmd.Flags().BoolVar(&repair, "repair", false, "rewrite the missing and altered rows of database tables")
+	cmd.Flags().BoolVar(&request.DeleteExtra, "delete-extra", false, "with --repair, delete the rows whose keys the query does not produce")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
 
-func (a *app) requestVerification(ctx context.Context, c *clients, name string, results []string, repair bool) (*weirv1.Verification, error) {
-	defer a.startProgress(waiting("recomputing the results of " + name)).end()
+func (a *app) requestVerification(ctx context.Context, c *clients, request *weirv1.RepairPipelineRequest, repair bool) (*weirv1.Verification, error) {
+	defer a.startProgress(waiting("recomputing the results of " + request.GetName())).end()
 	if repair {
-		r, err := c.verifier.RepairPipeline(ctx, connect.NewRequest(&weirv1.RepairPipelineRequest{Namespace: a.namespace, Name: name, Results: results}))
+		r, err := c.verifier.RepairPipeline(ctx, connect.NewRequest(request))
 		if err != nil {
 			return nil, err
 		}
 		return r.Msg.GetVerification(), nil
 	}
-	r, err := c.verifier.VerifyPipeline(ctx, connect.NewRequest(&weirv1.VerifyPipelineRequest{Namespace: a.namespace, Name: name, Results: results}))
+	r, err := c.verifier.VerifyPipeline(ctx, connect.NewRequest(&weirv1.VerifyPipelineRequest{Namespace: a.namespace, Name: request.GetName(), Results: request.GetResults()}))
 	if err != nil {
 		return nil, err
 	}

@@ -8,13 +8,14 @@ type jsonIncomplete struct {
 	DeadLetters   uint64 `json:"dead_letters"`
 	LateRows      uint64 `json:"late_rows"`
 	InputGaps     uint64 `json:"input_gaps"`
+	Skipped       uint64 `json:"skipped_messages,omitempty"`
 	NotBackfilled bool   `json:"not_backfilled,omitempty"`
 	Unknown       bool   `json:"unknown,omitempty"`
 	Message       string `json:"message"`
 }
 
 func incompleteOf(r *weirv1.IncompleteResult) jsonIncomplete {
-	return jsonIncomplete{r.GetName(), r.GetPipeline(), r.GetDeadLetters(), r.GetLateRows(), r.GetInputGaps(), r.GetNotBackfilled(), r.GetUnknown(), r.GetMessage()}
+	return jsonIncomplete{r.GetName(), r.GetPipeline(), r.GetDeadLetters(), r.GetLateRows(), r.GetInputGaps(), r.GetSkippedMessages(), r.GetNotBackfilled(), r.GetUnknown(), r.GetMessage()}
 }
 
 // appendIncomplete adds a field to an unfinished JSON object, unless r is nil.

@@ -82,7 +82,7 @@ func (a *Agent) spec(ctx context.Context, w *wish) (worker.Start, error) {
 			a.options.Log.Warn("cannot read the previous revision, so all functions are treated as changed", "pipeline", s.Pipeline, "error", err)
 		}
 	}
-	s.Resumed = p.Job.Resumed
+	s.Resumed, s.InexactSinks = p.Job.Resumed, p.Restored || p.Divergences > 0
 	if last := p.Job.Last; last != nil {
 		s.RestoredFrom, s.Published, s.Doubt = last.ID, !p.Job.Unpublished(), doubtOf(p.Job.Doubt)
 		s.LossAccepted = p.Job.LossAccepted

@@ -47,6 +47,7 @@ type Meter struct {
 	LateRecords             atomic.Uint64
 	DeadLetters             atomic.Uint64
 	InputGaps               atomic.Uint64 // how often a source has skipped unavailable input
+	SkippedMessages         atomic.Uint64 // in those gaps, as far as the source reports them
 	LagRecords              atomic.Uint64
 	LagKnown                atomic.Bool  // the source is open
 	LagSince                atomic.Int64 // microseconds: since when the oldest of those has waited, about; 0: none waits

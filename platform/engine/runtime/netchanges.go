@@ -10,10 +10,10 @@ import (
 const urgentChangeBytes = 64 << 20
 
 // openNetChanges makes the node receive only the net changes of each epoch, if its job graph asks for that.
-func (n *node) openNetChanges(fromSavepoint bool) (err error) {
+func (n *node) openNetChanges(inexactSinks bool) (err error) {
 	if n.spec.NetChanges != nil {
 		input, config := route{node: n}, *n.spec.NetChanges
-		config.Inexact = config.Inexact || config.Upsert && fromSavepoint // the destination can have rows that the state lacks
+		config.Inexact = config.Inexact || config.Upsert && inexactSinks
 		n.changes, err = consolidate.NewChanges(n.about, config, input.process)
 	}
 	return err

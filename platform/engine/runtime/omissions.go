@@ -57,7 +57,10 @@ func (t *Task) restoreOmissions(n *node) (err error) {
 }
 
 func (n *node) meteredOmissions() omissions.Counts {
-	return omissions.Counts{Rejected: n.meter.DeadLetters.Load(), Retracted: n.omitted.retracted, Late: n.meter.LateRecords.Load(), Gaps: n.meter.InputGaps.Load()}
+	return omissions.Counts{
+		Rejected: n.meter.DeadLetters.Load(), Retracted: n.omitted.retracted, Late: n.meter.LateRecords.Load(),
+		Gaps: n.meter.InputGaps.Load(), Skipped: n.meter.SkippedMessages.Load(),
+	}
 }
 
 // tally returns the restored counts plus c, which is a reading of the meter.
@@ -70,6 +73,7 @@ func (n *node) tally(c omissions.Counts) omissions.Tally {
 	c.Retracted -= o.renamed.Retracted
 	c.Late -= o.renamed.Late
 	c.Gaps -= o.renamed.Gaps
+	c.Skipped -= o.renamed.Skipped
 	sum := omissions.Tally{}
 	maps.Copy(sum, o.Restored)
 	for columns, letters := range o.partial {

@@ -69,7 +69,7 @@ func (t *Task) prepare(ctx context.Context) error {
 	for _, n := range order {
 		err := t.openNode(ctx, n)
 		if err == nil && !t.spec.Job.Ephemeral {
-			err = n.openNetChanges(t.spec.Job.FromSavepoint)
+			err = n.openNetChanges(t.spec.Job.InexactSinks)
 		}
 		if err != nil {
 			return n.wrap(err)

@@ -53,9 +53,9 @@ type Job struct {
 	CatchesUp   bool            // likewise
 	Bounded     bool            // an ephemeral job reads all of its input to the end
 	DeadLetters json.RawMessage // configuration of the sink of dead letters; nil: there is none
-	// FromSavepoint is set if the attempt has restored a savepoint.
-	FromSavepoint bool
-	Graph         *jobgraph.Graph // required only to route batches with a restriction
+	// InexactSinks is set if destinations can contain rows that the state lacks.
+	InexactSinks bool
+	Graph        *jobgraph.Graph // required only to route batches with a restriction
 	// FeedsFinalResult is set by source ID; see operator.Context.
 	FeedsFinalResult map[string]bool
 	// PreviousConfigs contains operator.Context.PreviousConfig by operator ID.

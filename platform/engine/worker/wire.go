@@ -58,7 +58,7 @@ func (r *region) wire(g jobgraph.Region) error {
 				Stage: stage, Index: task, Inbox: w.inboxes[i][task], Inputs: w.inputs[i][task], Edges: edges,
 			}
 			spec.Job.NarrowKeys, spec.Job.Bounded, spec.Job.CatchesUp = s.Graph.NarrowKeys(), s.Bounded, catchesUp
-			spec.Job.FromSavepoint = s.Foreign
+			spec.Job.InexactSinks = s.InexactSinks
 			r.tasks = append(r.tasks, runtime.NewTask(spec, r.services(), r))
 			r.inboxes = append(r.inboxes, spec.Inbox)
 		}

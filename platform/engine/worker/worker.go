@@ -138,6 +138,8 @@ type Start struct {
 	// Foreign: the manifest is of another's state, a savepoint's. All that is loaded
 	// counts as changed, so that the first checkpoint holds it and names no file of the other.
 	Foreign bool
+	// InexactSinks sets runtime.Job.InexactSinks.
+	InexactSinks bool
 	// Woken: the job slept until something came, which is probably little.
 	Woken bool
 	// Published: that checkpoint's output is visible already, so its

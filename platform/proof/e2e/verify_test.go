@@ -72,15 +72,15 @@ func TestVerifyRepairsATableAndStaysEqualThroughKills(t *testing.T) {
 	must(weir("", "topic", "create", "events", "--partitions", "2"))
 	must(weir("", "pipeline", "apply", file))
 	must(publish(rows, func(i int) int { return i }))
-	for ctx := within(t, 10*time.Minute); db.Rows(t, "SELECT count(*) FROM "+table)[0] != strconv.Itoa(rows); {
-		backoff.Sleep(ctx, 500*time.Millisecond)
+	for ctx := within(t, time.Hour); db.Rows(t, "SELECT count(*) FROM "+table)[0] != strconv.Itoa(rows); {
+		backoff.Sleep(ctx, 200*time.Millisecond+time.Duration(rows)*2*time.Microsecond)
 		must(nil, ctx.Err())
 	}
 	db.Exec(t, "UPDATE "+table+" SET total = total + 1 WHERE k < 7; DELETE FROM "+table+" WHERE k IN (7, 8, 9)")
 	correct := "SELECT count(*) FROM " + table + " WHERE k < 10 AND total = k"
 
 	// The sink is idle, so only the repair reaches this failpoint, between its writes and its commit.
-	expect(false, "exit status 8")
+	must(weir("", "savepoint", "create", "totals")) // waits until the publication is recorded
 	restart(failpoint.EnvVar + "=" + failpoint.SinkChunkPublished + ":1:kill")
 	if out, err := weir("", "pipeline", "verify", "totals", "--repair"); err == nil || db.Rows(t, correct)[0] != "0" {
 		t.Fatalf("a repair that was killed has changed the table: %s", out)
@@ -91,11 +91,15 @@ func TestVerifyRepairsATableAndStaysEqualThroughKills(t *testing.T) {
 	t.Cleanup(writer.Wait)
 	random := rand.New(rand.NewPCG(testseed.Next(t), 0))
 	writer.Go(func() {
-		for backoff.Sleep(t.Context(), 200*time.Millisecond) {
+		// Each write starts a process, so the long verifications of a large table get fewer of them.
+		for backoff.Sleep(t.Context(), 200*time.Millisecond+time.Duration(rows)*time.Microsecond) {
 			publish(100, func(int) int { return 10 + random.IntN(rows-10) }) // fails while the server is down
 		}
 	})
 	out := expect(false, "different in 10 keys")
+	if !strings.Contains(out, "exit status 8") {
+		t.Fatalf("want exit code 8, got %s", out)
+	}
 	for k := range 10 {
 		if !strings.Contains(out, fmt.Sprintf(`expected  {"k":%d,"total":%[1]d}`, k)) {
 			t.Fatalf("key %d is not listed: %s", k, out)
@@ -108,7 +112,7 @@ func TestVerifyRepairsATableAndStaysEqualThroughKills(t *testing.T) {
 		restart(failpoint.EnvVar + "=" + places[kill%len(places)] + ":2:kill")
 		select {
 		case <-w.process.Ended():
-		case <-within(t, 2*time.Minute).Done():
+		case <-within(t, 10*time.Minute).Done():
 			t.Fatal("the failpoint was not reached")
 		}
 		restart()

@@ -191,6 +191,7 @@ type PositionSnapshotter interface {
 type DataLost struct {
 	Split    string
 	From, To uint64 // first and last sequence that is missing; To 0: unknown
+	Messages uint64 // the number of unread messages; 0 if it is unknown
 	Reason   string
 }
 

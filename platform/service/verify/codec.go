@@ -57,6 +57,15 @@ func (c *codec) unpack(row []byte, to *batch.Builder) error {
 	return nil
 }
 
+// unpackDelete appends the delete of a packed row to a batch.
+func (c *codec) unpackDelete(row []byte, to *batch.Builder) error {
+	if err := c.format.Read(row, to.Rows, 0); err != nil {
+		return err
+	}
+	to.EndChange(batch.NoTime, batch.Delete)
+	return nil
+}
+
 // values returns each value of a packed row as JSON.
 func (c *codec) values(row string) ([]string, error) {
 	c.decoded.Reset()

@@ -32,17 +32,18 @@ var tolerances = map[schema.Kind]float64{schema.Float64: 1e-9, schema.Float32: 1
 // comparison classifies the keys of one result.
 type comparison struct {
 	*Outcome
-	spool   *spool
-	storage []database.Storage // by column
-	rounded bool               // tolerances apply
-	repairs bool
+	spool        *spool
+	storage      []database.Storage // by column
+	rounded      bool               // tolerances apply
+	repairs      bool
+	deletesExtra bool
 	// doubt is why no difference of the result is proven, or empty.
 	doubt string
 	// extraDoubt is why a row without an expected row may be the stored form of another key, or empty.
 	extraDoubt string
 
 	extraKeys               uint64
-	repairBytes             int
+	writes, deletes         corrections
 	proven, unproven, extra []*weirv1.KeyDifference
 }
 
@@ -157,12 +158,13 @@ func (c *comparison) addDifference(g *group, only [2][]surplus) error {
 	case len(only[expected]) == 0:
 		c.extraKeys++
 		list = &c.extra
+		if c.repairs && c.deletesExtra && len(only[actual]) > 0 && !g.isExpected() {
+			c.deletes.add(Correction{Key: []byte(g.key), Row: []byte(only[actual][0].packed), Extra: true, Loose: c.hasLooseKey()})
+		}
 	default:
 		c.Report.DifferingKeys++
-		row := only[expected][0].packed
-		if size := c.repairBytes + len(g.key) + len(row); c.repairs && len(c.Corrections) < MaxRepairRows && size <= MaxRepairBytes {
-			c.repairBytes = size
-			c.Corrections = append(c.Corrections, Correction{Key: []byte(g.key), Row: []byte(row), Missing: len(only[actual]) == 0 && g.unreadable == 0})
+		if c.repairs {
+			c.writes.add(Correction{Key: []byte(g.key), Row: []byte(only[expected][0].packed), Missing: len(only[actual]) == 0 && g.unreadable == 0})
 		}
 	}
 	if len(*list) == MaxDifferences {
@@ -193,11 +195,8 @@ func (c *comparison) conclude() {
 		r.UnprovenKeys, c.unproven = r.UnprovenKeys+c.extraKeys, append(c.unproven, c.extra...)
 		c.extraKeys, c.extra = 0, nil
 	}
-	if c.repairs && r.DifferingKeys > uint64(len(c.Corrections)) {
-		c.note("one run repairs at most %d rows or %d MiB; run it again, or use a backfill", MaxRepairRows, MaxRepairBytes>>20)
-	}
-	if c.repairs && c.extraKeys > 0 {
-		c.note("rows whose keys the query does not produce are not deleted, because another writer may own them (keys: %d)", c.extraKeys)
+	if c.repairs {
+		c.selectCorrections()
 	}
 	r.DifferingKeys += c.extraKeys
 	for _, d := range c.unproven {

@@ -3,6 +3,7 @@ package verify
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"hash/maphash"
 	"slices"
@@ -21,6 +22,8 @@ const (
 	// MaxJournalEntries bounds the keys and transactions in a journal, each of which takes about 20 bytes.
 	MaxJournalEntries = 4 << 20
 )
+
+var errLooseKey = errors.New("the table can treat different keys as equal, so the pipeline may have just written an extra row; stop the pipeline to delete such rows")
 
 // journal records the keys that sinks write after the verified checkpoint, from the transactions in later checkpoints.
 //
@@ -145,6 +148,10 @@ func (j *journal) unchanged(ctx context.Context, t *Target, corrections []Correc
 			_, written := s.keys[maphash.Bytes(j.seed, c.Key)]
 			return written
 		})
+		if len(s.keys) > 0 && slices.ContainsFunc(kept, func(c Correction) bool { return c.Loose }) {
+			done <- errLooseKey
+			return
+		}
 		done <- cmp.Or(s.failure, s.checkCovered(t.Marks))
 	}
 	for queue := j.queue; ; queue = nil {

@@ -24,7 +24,7 @@ type run struct {
 	*Service
 	pipeline *catalog.Pipeline
 	plan     *physical.Plan
-	repairs  bool
+	mode     Mode
 	report   *weirv1.Verification
 }
 
@@ -60,7 +60,7 @@ func (r *run) selectTargets(ctx context.Context, names []string) (targets []*Tar
 // called or the limit has passed. Correctness does not depend on that, because workers check the marks in the database.
 func (r *run) hold(ctx context.Context, limit time.Duration, targets []*Target) (job *Job, release func(), err error) {
 	p := r.pipeline
-	job = &Job{Namespace: p.Namespace, Name: p.Name, UID: p.UID, Born: p.Created, Graph: r.plan.Graph, Targets: targets, WantsCorrections: r.repairs}
+	job = &Job{Namespace: p.Namespace, Name: p.Name, UID: p.UID, Born: p.Created, Graph: r.plan.Graph, Targets: targets, Mode: r.mode}
 	if namespace, ok := r.Pipelines.Catalog().Namespace(p.Namespace); ok {
 		job.Limits = namespace.Limits.Memory
 	}
@@ -113,7 +113,7 @@ func (r *run) verify(ctx context.Context, targets []*Target) error {
 	}
 	r.report.Checkpoint = job.Checkpoint
 	var written *journal
-	if r.repairs {
+	if r.mode.Repairs {
 		written = newJournal(ctx, r.Pipelines.Options.Blobs, r.plan, targets)
 		defer r.Checkpoints.ObserveManifests(job.UID, func(m *snapshot.Manifest) {
 			if m.Meta.Revision == r.pipeline.Current.Number {
@@ -126,11 +126,15 @@ func (r *run) verify(ctx context.Context, targets []*Target) error {
 		return err
 	}
 	for i, o := range outcomes {
-		if r.report.Results = append(r.report.Results, o.Report); len(o.Corrections) == 0 {
+		if r.report.Results = append(r.report.Results, o.Report); !r.mode.Repairs {
 			continue
 		}
 		if err := r.repair(ctx, targets[i], o, written); err != nil {
 			o.note("the repair failed: %v", err)
+		} else if v := o.Report; v.Reason == "" && v.DifferingKeys == v.RepairedKeys+v.SupersededKeys {
+			if err := r.Completeness.RecordRepair(ctx, r.pipeline, targets[i].Operator); err != nil {
+				o.note("the sink is still reported as incomplete: %v", err)
+			}
 		}
 	}
 	return nil
@@ -138,6 +142,9 @@ func (r *run) verify(ctx context.Context, targets []*Target) error {
 
 // repair writes the corrections of a sink between two of its transactions.
 func (r *run) repair(ctx context.Context, t *Target, o *Outcome, written *journal) error {
+	if len(o.Corrections) == 0 {
+		return nil
+	}
 	job, release, err := r.hold(ctx, MaxRepairHold, []*Target{t})
 	if err != nil {
 		return err

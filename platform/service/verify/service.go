@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/twophase"
+	"github.com/weirstream/weir/platform/service/pipelines/completeness"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/service/savepoints"
 	"github.com/weirstream/weir/platform/service/topics"
@@ -58,9 +59,10 @@ type Checkpoints interface {
 
 // Service runs verifications on the leader.
 type Service struct {
-	Pipelines   *deploy.Service
-	Savepoints  *savepoints.Service
-	Checkpoints Checkpoints
+	Pipelines    *deploy.Service
+	Savepoints   *savepoints.Service
+	Checkpoints  Checkpoints
+	Completeness *completeness.Service
 	// Dispatch calls Worker.Execute on a worker.
 	Dispatch func(ctx context.Context, job *Job, release func()) ([]*Outcome, error)
 	Log      *slog.Logger
@@ -71,17 +73,17 @@ type Service struct {
 
 // Verify compares the results of a pipeline.
 func (s *Service) Verify(ctx context.Context, r *weirv1.VerifyPipelineRequest) (*weirv1.VerifyPipelineResponse, error) {
-	report, err := s.execute(ctx, r.GetNamespace(), r.GetName(), r.GetResults(), false)
+	report, err := s.execute(ctx, r.GetNamespace(), r.GetName(), r.GetResults(), Mode{})
 	return &weirv1.VerifyPipelineResponse{Verification: report}, err
 }
 
 // Repair compares the results of a pipeline, and rewrites the missing and altered rows of its sinks.
 func (s *Service) Repair(ctx context.Context, r *weirv1.RepairPipelineRequest) (*weirv1.RepairPipelineResponse, error) {
-	report, err := s.execute(ctx, r.GetNamespace(), r.GetName(), r.GetResults(), true)
+	report, err := s.execute(ctx, r.GetNamespace(), r.GetName(), r.GetResults(), Mode{Repairs: true, DeletesExtra: r.GetDeleteExtra()})
 	return &weirv1.RepairPipelineResponse{Verification: report}, err
 }
 
-func (s *Service) execute(ctx context.Context, namespace, name string, results []string, repairs bool) (*weirv1.Verification, error) {
+func (s *Service) execute(ctx context.Context, namespace, name string, results []string, mode Mode) (*weirv1.Verification, error) {
 	p, err := s.Pipelines.Find("verify", topics.Namespace(namespace), name)
 	if err != nil {
 		return nil, err
@@ -97,7 +99,7 @@ func (s *Service) execute(ctx context.Context, namespace, name string, results [
 		return nil, err
 	}
 	report := &weirv1.Verification{Revision: p.Current.Number}
-	r := &run{Service: s, pipeline: p, plan: physical.LoadPlan(twophase.Merge(g)), repairs: repairs, report: report}
+	r := &run{Service: s, pipeline: p, plan: physical.LoadPlan(twophase.Merge(g)), mode: mode, report: report}
 	targets, err := r.selectTargets(ctx, results)
 	switch {
 	case err != nil:

@@ -73,21 +73,26 @@ func (e *execution) repair() ([]*Outcome, error) {
 	t := e.job.Targets[0]
 	columns := inputOf(e.plan.Node(t.Operator))
 	rows, altered, missing := newCodec(columns, columns.Names()), batch.NewBuilder(columns), batch.NewBuilder(columns)
+	extra := batch.NewBuilder(rows.schema) // an actual row can have NULL in any column
 	for _, c := range e.job.Corrections {
-		to := altered
+		to, unpack := altered, rows.unpack
 		if c.Missing {
 			to = missing
+		} else if c.Extra {
+			to, unpack = extra, rows.unpackDelete
 		}
-		if err := rows.unpack(c.Row, to); err != nil {
+		if err := unpack(c.Row, to); err != nil {
 			return nil, err
 		}
 	}
 	stage, _, _ := e.job.Graph.Operator(t.Operator)
 	repair := database.Repair{
-		Altered: altered.Finish("", 0), Missing: missing.Finish("", 0), Writers: e.writers(t), Active: e.writers(t)[:e.job.Graph.Stages[stage].Parallelism],
+		Altered: altered.Finish("", 0), Missing: missing.Finish("", 0), Extra: extra.Finish("", 0),
+		Writers: e.writers(t), Active: e.writers(t)[:e.job.Graph.Stages[stage].Parallelism],
 		CheckMarks: func(found map[string]uint64) error { return e.checkMarks(t, found) },
 	}
 	defer repair.Altered.Release()
+	defer repair.Extra.Release()
 	defer repair.Missing.Release()
 	out := &Outcome{Report: &weirv1.VerifiedResult{}}
 	return []*Outcome{out}, e.withTable(t, func(table database.Verifiable) error {

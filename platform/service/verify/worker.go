@@ -43,16 +43,25 @@ type Job struct {
 	Checkpoint           uint64
 	Savepoint            snapshot.Digest
 	Targets              []*Target
-	// WantsCorrections makes a comparison return the rows for a repair.
-	WantsCorrections bool
+	Mode                 Mode
 	// Corrections makes the job a repair of its only target.
 	Corrections []Correction
+}
+
+// Mode selects the corrections that a comparison returns.
+type Mode struct {
+	Repairs      bool // for missing and altered rows
+	DeletesExtra bool // also for the keys that the query does not produce
 }
 
 // Correction is the expected row of a differing key. Both are packed.
 type Correction struct {
 	Key, Row []byte
 	Missing  bool
+	// Extra is set if Row is an actual row, which is to be deleted.
+	Extra bool
+	// Loose is set if the pipeline can write that row with another spelling of its key.
+	Loose bool
 }
 
 // Outcome is the result of a job for one target.
@@ -180,7 +189,7 @@ func (e *execution) newComparison(t *Target) *comparison {
 	upserts := len(key) > 0
 	c := &comparison{
 		Outcome: &Outcome{Report: &weirv1.VerifiedResult{Name: deploy.ResultName(n.Stored), Verdict: inconclusive}},
-		rounded: t.Rounded, repairs: e.job.WantsCorrections && upserts,
+		rounded: t.Rounded, repairs: e.job.Mode.Repairs && upserts, deletesExtra: e.job.Mode.DeletesExtra,
 	}
 	if v := physical.As[view.Config](n.Stored); v != nil && !v.Counted {
 		key, upserts = n.Key[0], !v.Unordered
@@ -225,7 +234,7 @@ func (e *execution) compare(t *Target, c *comparison) error {
 	if err := c.spool.each(c.add); err != nil {
 		return err
 	}
-	if c.conclude(); c.Report.Verdict == different && e.job.WantsCorrections && !c.repairs {
+	if c.conclude(); c.Report.Verdict == different && e.job.Mode.Repairs && !c.repairs {
 		c.note("only sinks with a primary key can be repaired; to rebuild a view, apply the pipeline with --backfill")
 	}
 	return nil

@@ -4365,18 +4365,20 @@ func (x *DeleteDeadLettersResponse) GetLetters() uint64 {
 
 // IncompleteResult counts the input that is missing from a view or a sink, and was neither repaired nor acknowledged.
 type IncompleteResult struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Pipeline      string                 `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
-	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"` // view or sink.
-	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	DeadLetters   uint64                 `protobuf:"varint,4,opt,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"` // Including those that retention has removed.
-	LateRows      uint64                 `protobuf:"varint,5,opt,name=late_rows,json=lateRows,proto3" json:"late_rows,omitempty"`
-	InputGaps     uint64                 `protobuf:"varint,6,opt,name=input_gaps,json=inputGaps,proto3" json:"input_gaps,omitempty"`             // How often a source skipped input that was no longer available.
-	NotBackfilled bool                   `protobuf:"varint,7,opt,name=not_backfilled,json=notBackfilled,proto3" json:"not_backfilled,omitempty"` // A change was applied without a backfill.
-	Unknown       bool                   `protobuf:"varint,8,opt,name=unknown,proto3" json:"unknown,omitempty"`                                  // The counts could not be read from the object store.
-	Message       string                 `protobuf:"bytes,9,opt,name=message,proto3" json:"message,omitempty"`                                   // A description for users.
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Pipeline        string                 `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
+	Kind            string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"` // view or sink.
+	Name            string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	DeadLetters     uint64                 `protobuf:"varint,4,opt,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"` // Including those that retention has removed.
+	LateRows        uint64                 `protobuf:"varint,5,opt,name=late_rows,json=lateRows,proto3" json:"late_rows,omitempty"`
+	InputGaps       uint64                 `protobuf:"varint,6,opt,name=input_gaps,json=inputGaps,proto3" json:"input_gaps,omitempty"`                    // How often a source skipped input that was no longer available.
+	NotBackfilled   bool                   `protobuf:"varint,7,opt,name=not_backfilled,json=notBackfilled,proto3" json:"not_backfilled,omitempty"`        // A change was applied without a backfill.
+	Unknown         bool                   `protobuf:"varint,8,opt,name=unknown,proto3" json:"unknown,omitempty"`                                         // The counts could not be read from the object store.
+	Message         string                 `protobuf:"bytes,9,opt,name=message,proto3" json:"message,omitempty"`                                          // A description for users.
+	Diverged        bool                   `protobuf:"varint,10,opt,name=diverged,proto3" json:"diverged,omitempty"`                                      // The destination of a sink may have stale or missing rows, for example after a restore.
+	SkippedMessages uint64                 `protobuf:"varint,11,opt,name=skipped_messages,json=skippedMessages,proto3" json:"skipped_messages,omitempty"` // The size of those input gaps whose source reports one.
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *IncompleteResult) Reset() {
@@ -4470,6 +4472,20 @@ func (x *IncompleteResult) GetMessage() string {
 		return x.Message
 	}
 	return ""
+}
+
+func (x *IncompleteResult) GetDiverged() bool {
+	if x != nil {
+		return x.Diverged
+	}
+	return false
+}
+
+func (x *IncompleteResult) GetSkippedMessages() uint64 {
+	if x != nil {
+		return x.SkippedMessages
+	}
+	return 0
 }
 
 type AcknowledgeIncompleteRequest struct {
@@ -4954,7 +4970,7 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\breplayed\x18\x05 \x01(\bR\breplayed\x12\x13\n" +
 	"\x05up_to\x18\x06 \x01(\x04R\x04upTo\"5\n" +
 	"\x19DeleteDeadLettersResponse\x12\x18\n" +
-	"\aletters\x18\x01 \x01(\x04R\aletters\"\x90\x02\n" +
+	"\aletters\x18\x01 \x01(\x04R\aletters\"\xd7\x02\n" +
 	"\x10IncompleteResult\x12\x1a\n" +
 	"\bpipeline\x18\x01 \x01(\tR\bpipeline\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
@@ -4965,7 +4981,10 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"input_gaps\x18\x06 \x01(\x04R\tinputGaps\x12%\n" +
 	"\x0enot_backfilled\x18\a \x01(\bR\rnotBackfilled\x12\x18\n" +
 	"\aunknown\x18\b \x01(\bR\aunknown\x12\x18\n" +
-	"\amessage\x18\t \x01(\tR\amessage\"P\n" +
+	"\amessage\x18\t \x01(\tR\amessage\x12\x1a\n" +
+	"\bdiverged\x18\n" +
+	" \x01(\bR\bdiverged\x12)\n" +
+	"\x10skipped_messages\x18\v \x01(\x04R\x0fskippedMessages\"P\n" +
 	"\x1cAcknowledgeIncompleteRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"X\n" +

@@ -181,7 +181,8 @@ type RepairPipelineRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Results       []string               `protobuf:"bytes,3,rep,name=results,proto3" json:"results,omitempty"` // As in VerifyPipelineRequest.
+	Results       []string               `protobuf:"bytes,3,rep,name=results,proto3" json:"results,omitempty"`                             // As in VerifyPipelineRequest.
+	DeleteExtra   bool                   `protobuf:"varint,4,opt,name=delete_extra,json=deleteExtra,proto3" json:"delete_extra,omitempty"` // Also delete the rows whose keys the query does not produce, whoever wrote them.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -235,6 +236,13 @@ func (x *RepairPipelineRequest) GetResults() []string {
 		return x.Results
 	}
 	return nil
+}
+
+func (x *RepairPipelineRequest) GetDeleteExtra() bool {
+	if x != nil {
+		return x.DeleteExtra
+	}
+	return false
 }
 
 type RepairPipelineResponse struct {
@@ -569,11 +577,12 @@ const file_weir_v1_verify_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
 	"\aresults\x18\x03 \x03(\tR\aresults\"S\n" +
 	"\x16VerifyPipelineResponse\x129\n" +
-	"\fverification\x18\x01 \x01(\v2\x15.weir.v1.VerificationR\fverification\"c\n" +
+	"\fverification\x18\x01 \x01(\v2\x15.weir.v1.VerificationR\fverification\"\x86\x01\n" +
 	"\x15RepairPipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
-	"\aresults\x18\x03 \x03(\tR\aresults\"S\n" +
+	"\aresults\x18\x03 \x03(\tR\aresults\x12!\n" +
+	"\fdelete_extra\x18\x04 \x01(\bR\vdeleteExtra\"S\n" +
 	"\x16RepairPipelineResponse\x129\n" +
 	"\fverification\x18\x01 \x01(\v2\x15.weir.v1.VerificationR\fverification\"\xdb\x02\n" +
 	"\fVerification\x127\n" +

@@ -127,6 +127,7 @@ func CheckHistory(ctx context.Context, s connector.Source, bounds map[string]Bou
 func (o *Operator) noteLoss(s *split, f *fetched) {
 	if f.Skipped != nil {
 		o.ctx.Meter.InputGaps.Add(1)
+		o.ctx.Meter.SkippedMessages.Add(f.Skipped.Messages)
 	}
 	switch {
 	case s.Loss != "":

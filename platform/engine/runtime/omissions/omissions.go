@@ -29,6 +29,7 @@ type Counts struct {
 	Retracted uint64 `json:"retracted,omitempty"` // dead letters that a retraction has closed
 	Late      uint64 `json:"late,omitempty"`
 	Gaps      uint64 `json:"gaps,omitempty"`
+	Skipped   uint64 `json:"skipped,omitempty"` // messages in the gaps of known size
 	// SplitsWithGaps is a lower bound of Gaps from the state of a source, which can be older than the counts.
 	SplitsWithGaps uint64 `json:"splits_with_gaps,omitempty"`
 }
@@ -54,6 +55,7 @@ func (t Tally) Add(operator string, e Entry) {
 		e.Retracted += old.Retracted
 		e.Late += old.Late
 		e.Gaps += old.Gaps
+		e.Skipped += old.Skipped
 		e.SplitsWithGaps += old.SplitsWithGaps
 		e.Since = min(e.Since, old.Since)
 		e.Results = slices.Concat(e.Results, old.Results)

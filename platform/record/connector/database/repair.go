@@ -11,14 +11,15 @@ import (
 
 // Repair is a set of rows that are correct for as long as their sink publishes nothing else.
 type Repair struct {
-	Altered, Missing *batch.Batch // with distinct keys; the caller releases them
+	// The rows have distinct keys, and Extra contains deletes. The caller releases them.
+	Altered, Missing, Extra *batch.Batch
 	// Active are the sink's current writers, which wait for the repair. Writers are all those that it can have.
 	Active, Writers []string
 	// CheckMarks returns an error if the marks of Writers show that the rows may be outdated.
 	CheckMarks func(map[string]uint64) error
 }
 
-// Repair upserts rows in one transaction, which is serialized with the transactions of the sink's writers. It returns the
+// Repair writes rows in one transaction, which is serialized with the transactions of the sink's writers. It returns the
 // reason for each row that the database rejects.
 func (s *Sink) Repair(ctx context.Context, r Repair) (rejected []error, err error) {
 	link, err := s.snapshotReader()
@@ -38,6 +39,10 @@ func (s *Sink) Repair(ctx context.Context, r Repair) (rejected []error, err erro
 			return nil, err
 		}
 	}
+	notDeleted, err := s.writeCounted(ctx, link, r.Extra, -1, "the keys to delete do not identify exactly one row each")
+	if err != nil {
+		return nil, err
+	}
 	if rejected, err = s.upsert(ctx, r.Altered); err != nil {
 		return nil, err
 	}
@@ -55,7 +60,7 @@ func (s *Sink) Repair(ctx context.Context, r Repair) (rejected []error, err erro
 	if err := failpoint.Hit(failpoint.SinkChunkPublished); err != nil {
 		return nil, err
 	}
-	return append(rejected, notInserted...), s.to.Run(ctx, commit)
+	return slices.Concat(notDeleted, rejected, notInserted), s.to.Run(ctx, commit)
 }
 
 // upsert writes rows in the open transaction, except those that the database rejects.
@@ -78,6 +83,14 @@ func (s *Sink) insertMissing(ctx context.Context, link SnapshotReader, b *batch.
 	if !slices.ContainsFunc(s.cfg.Key, func(name string) bool { return storage[s.cfg.Schema.Index(name)].LooseEquality }) {
 		return s.upsert(ctx, b)
 	}
+	return s.writeCounted(ctx, link, b, 1, "a missing row could replace another row, because the table's collation treats different keys as equal")
+}
+
+// writeCounted is like upsert, but fails with a reason unless each written row changes the table's row count by delta.
+func (s *Sink) writeCounted(ctx context.Context, link SnapshotReader, b *batch.Batch, delta int, reason string) ([]error, error) {
+	if b.Len() == 0 {
+		return nil, nil
+	}
 	before, err := link.CountRows(ctx)
 	if err != nil {
 		return nil, err
@@ -87,8 +100,8 @@ func (s *Sink) insertMissing(ctx context.Context, link SnapshotReader, b *batch.
 		return nil, err
 	}
 	after, err := link.CountRows(ctx)
-	if err == nil && after-before != int64(b.Len()-len(rejected)) {
-		err = Permanent(nil, "a missing row could replace another row of %s, because the table's collation treats different keys as equal", s.cfg.Table)
+	if err == nil && after-before != int64(delta*(b.Len()-len(rejected))) {
+		err = Permanent(nil, "%s: %s", s.cfg.Table, reason)
 	}
 	return rejected, err
 }

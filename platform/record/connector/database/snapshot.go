@@ -13,6 +13,8 @@ import (
 // SnapshotReader is a Link that can read its table and its checkpoint table in one snapshot.
 type SnapshotReader interface {
 	MarkReader
+	// ForbidCreation makes Open fail if the table or its database is missing, instead of creating it.
+	ForbidCreation()
 	// BeginSnapshot starts a transaction whose reads all see the database as its first read does.
 	BeginSnapshot(ctx context.Context) error
 	// Columns returns a reader for the values of ReadRows, and describes how the table stores each column.
@@ -73,6 +75,7 @@ type Snapshot struct {
 
 func (s *Sink) snapshotReader() (SnapshotReader, error) {
 	if link, ok := s.to.Link.(SnapshotReader); ok {
+		link.ForbidCreation()
 		return link, nil
 	}
 	return nil, Permanent(nil, "%s cannot be read in a snapshot", s.cfg.Table)

@@ -170,8 +170,10 @@ const (
 
 // unread returns the error for messages that were dropped before they were read.
 func (t Topic) unread(partition int, from, to, messages uint64, why string) *connector.DataLost {
-	return t.lost(partition, from, to, fmt.Sprintf("%d messages in this range were removed from stream %s before they were read: %s",
+	lost := t.lost(partition, from, to, fmt.Sprintf("%d messages in this range were removed from stream %s before they were read: %s",
 		messages, t.Stream, why))
+	lost.Messages = messages
+	return lost
 }
 
 func (t Topic) lost(partition int, from, to uint64, why string) *connector.DataLost {

@@ -118,7 +118,11 @@ func (r *reader) lost(from, to uint64, why string) *connector.DataLost {
 }
 
 func (r *reader) overtaken(from, to uint64, s state, why string) *connector.DataLost {
-	return r.lost(from, to, fmt.Sprintf("stream %s starts at sequence %d: %s", r.cfg.Topic.Stream, s.first, why))
+	lost := r.lost(from, to, fmt.Sprintf("stream %s starts at sequence %d: %s", r.cfg.Topic.Stream, s.first, why))
+	if r.cfg.Topic.width() == 1 && from <= to { // otherwise the range includes other partitions
+		lost.Messages = to - from + 1
+	}
+	return lost
 }
 
 func (r *reader) recreated(s state) *connector.DataLost {

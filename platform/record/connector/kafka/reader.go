@@ -114,7 +114,8 @@ func (r *reader) verify(now standing) error {
 	case topic != "" && now.topic != "" && topic != now.topic:
 		return r.lose(connector.DataLost{From: at, Reason: "the topic was deleted and recreated"}, start)
 	case r.pos.Offset < start:
-		return r.lose(connector.DataLost{From: at, To: uint64(start) - 1, Reason: "the records were deleted before they were read, by the topic's retention policy or manually"}, start)
+		return r.lose(connector.DataLost{From: at, To: uint64(start) - 1, Messages: uint64(start) - at,
+			Reason: "the records were deleted before they were read, by the topic's retention policy or manually"}, start)
 	case r.pos.Offset > end:
 		return r.lose(connector.DataLost{From: uint64(end), To: at - 1, Reason: "the partition was truncated and now ends before the position that was already read"}, end)
 	}

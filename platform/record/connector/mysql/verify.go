@@ -10,6 +10,9 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
+// ForbidCreation implements database.SnapshotReader.
+func (l *link) ForbidCreation() { l.cfg.CreateTable = false }
+
 // BeginSnapshot implements database.SnapshotReader.
 func (l *link) BeginSnapshot(ctx context.Context) error {
 	if err := l.Run(ctx, readIsolation); err != nil {

@@ -100,6 +100,9 @@ func (f *follower) lost(about *jetstream.StreamInfo) error {
 	if f.onLoss != connector.SkipLoss {
 		return database.Unrecoverable(lost)
 	}
+	if !f.filtered && state.FirstSeq > lost.From {
+		lost.Messages = state.FirstSeq - lost.From
+	}
 	f.gap = lost
 	return nil
 }

@@ -29,6 +29,9 @@ func createdType(t *schema.Type) string {
 	return "jsonb"
 }
 
+// ForbidCreation implements database.SnapshotReader.
+func (l *link) ForbidCreation() { l.cfg.CreateTable = false }
+
 // describe looks up the sink's table, after creating it if the options ask for that.
 func (l *link) describe(ctx context.Context, c *pgconn.PgConn) (*table, error) {
 	if l.cfg.CreateTable {

@@ -73,6 +73,8 @@ type link struct {
 	cfg   *SinkConfig
 	conn  *conn
 	table *table
+	// mustExist prevents the creation of the file and the table.
+	mustExist bool
 }
 
 // Open opens the file and looks up the table, unless that was already done. It creates both if they do not exist.
@@ -80,12 +82,16 @@ func (l *link) Open(ctx context.Context) error {
 	if l.conn != nil {
 		return nil
 	}
-	c, err := l.cfg.File.open(ctx, true)
+	c, err := l.cfg.File.open(ctx, !l.mustExist)
 	if err != nil {
 		return err
 	}
 	defer c.interrupt(ctx)()
 	if l.table, err = c.describe(l.cfg.Table); err == nil && l.table == nil {
+		if l.mustExist {
+			c.hangUp()
+			return database.Permanent(nil, "table %s does not exist in %s", l.cfg.Table, l.cfg.File.Path)
+		}
 		if err = c.Exec(creation(l.cfg.Table, l.cfg.Schema, l.cfg.Key)); err == nil {
 			l.table, err = c.describe(l.cfg.Table)
 		}

@@ -8,6 +8,9 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
+// ForbidCreation implements database.SnapshotReader.
+func (l *link) ForbidCreation() { l.mustExist = true }
+
 // BeginSnapshot implements database.SnapshotReader.
 func (l *link) BeginSnapshot(ctx context.Context) error { return l.Run(ctx, "BEGIN") }
 

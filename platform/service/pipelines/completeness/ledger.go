@@ -26,8 +26,12 @@ type ledger struct {
 	Handled deadletters.Handled `json:"handled"`
 	// Cutover is the time at which the pipeline replaced another one as its backfill.
 	Cutover int64 `json:"cutover,omitempty"`
+	// Repaired contains the value of catalog.Pipeline.Divergences at which a sink was repaired, by operator ID.
+	Repaired map[string]uint64 `json:"repaired,omitempty"`
 	// AcceptedSpec is the pipeline file whose lack of a backfill was acknowledged.
 	AcceptedSpec catalog.Digest `json:"accepted_spec,omitzero"`
+	// AcceptedDivergences is the acknowledged value of catalog.Pipeline.Divergences.
+	AcceptedDivergences uint64 `json:"accepted_divergences,omitempty"`
 
 	number uint64 // 0 if none is stored
 }
@@ -37,6 +41,7 @@ type settled struct {
 	Letters uint64 `json:"letters,omitempty"`
 	Late    uint64 `json:"late,omitempty"`
 	Gaps    uint64 `json:"gaps,omitempty"`
+	Skipped uint64 `json:"skipped,omitempty"`
 	// Since is not before the start of the counts. Counts that start later belong to a restart without that state.
 	Since int64 `json:"since"`
 }

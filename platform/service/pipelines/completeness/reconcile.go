@@ -26,7 +26,8 @@ type census struct {
 // change is what a reconciliation adds to the ledger besides replayed and deleted dead letters.
 type change struct {
 	acceptsExpired bool // the dead letters that are no longer stored
-	acceptsOthers  bool // late rows, gaps and missing backfills
+	acceptsOthers  bool // late rows, gaps, missing backfills and divergences
+	repaired       repair
 	cutover        int64
 }
 
@@ -97,7 +98,8 @@ func (s *Service) reconcile(ctx context.Context, uid string, c change) error {
 		}
 	}
 	a.apply(c)
-	if !maps.Equal(a.Operators, old.Operators) || a.Cutover != old.Cutover || a.AcceptedSpec != old.AcceptedSpec {
+	if !maps.Equal(a.Operators, old.Operators) || a.Cutover != old.Cutover || a.AcceptedSpec != old.AcceptedSpec ||
+		a.AcceptedDivergences != old.AcceptedDivergences || !maps.Equal(a.Repaired, old.Repaired) {
 		if !s.base.Options.Node.Leads() {
 			return fmt.Errorf("this controller is not the leader: %w", catalog.ErrStale)
 		}
@@ -121,7 +123,8 @@ type account struct {
 
 func newAccount(p *catalog.Pipeline, old *ledger, tally omissions.Tally) *account {
 	a := &account{ledger: *old, pipeline: p, tally: tally, open: map[string]uint64{}, committed: map[string]uint64{}}
-	a.Operators = map[string]settled{}
+	a.Operators, a.Repaired = map[string]settled{}, map[string]uint64{}
+	maps.Copy(a.Repaired, old.Repaired)
 	maps.Copy(a.Operators, old.Operators)
 	return a
 }
@@ -154,14 +157,17 @@ func (a *account) apply(c change) {
 			s.Letters = max(s.Letters, minus(unretracted, a.committed[id]))
 		}
 		if c.acceptsOthers {
-			s.Late, s.Gaps = e.Late, e.Gaps
+			s.Late, s.Gaps, s.Skipped = e.Late, e.Gaps, e.Skipped
 		}
 		if s != a.of(id, e) {
 			a.Operators[id] = s
 		}
 	}
 	if c.acceptsOthers {
-		a.AcceptedSpec = a.pipeline.Current.Spec
+		a.AcceptedSpec, a.AcceptedDivergences, a.Repaired = a.pipeline.Current.Spec, a.pipeline.Divergences, nil
+	}
+	if r := c.repaired; r.sink != "" {
+		a.Repaired[r.sink] = r.divergences
 	}
 }
 

@@ -13,8 +13,10 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/engine/runtime/omissions"
+	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -35,8 +37,8 @@ type Report struct {
 
 // Operator counts the omissions of an operator that were neither repaired nor acknowledged.
 type Operator struct {
-	ID                      string
-	DeadLetters, Late, Gaps uint64
+	ID                               string
+	DeadLetters, Late, Gaps, Skipped uint64
 }
 
 // inputs determine a report. The ledger and the census are nil until they have been read.
@@ -51,10 +53,11 @@ type inputs struct {
 type version struct {
 	name                  string
 	graph, spec, manifest catalog.Digest
+	divergences           uint64
 }
 
 func versionOf(p *catalog.Pipeline) version {
-	return version{p.Name, p.Current.Graph, p.Current.Spec, p.Job.Restore()}
+	return version{p.Name, p.Current.Graph, p.Current.Spec, p.Job.Restore(), p.Divergences}
 }
 
 // layout is the part of a job graph that reports require.
@@ -62,6 +65,7 @@ type layout struct {
 	*omissions.Flow
 	names         map[string]resultName // by operator ID
 	notBackfilled []string
+	maintained    []string // keyed and changelog sinks
 }
 
 type resultName struct{ kind, name string }
@@ -73,6 +77,9 @@ func layoutOf(g *jobgraph.Graph) *layout {
 			l.names[o.ID] = resultName{kindView, c.Name}
 		} else if o.Kind == sink.Kind && !planner.IsDeadLetters(o.ID) {
 			l.names[o.ID] = resultName{kindSink, strings.TrimPrefix(o.ID, planner.SinkID(""))}
+			if pipelines.IsMaintainedSink(o) && !lineage.ConnectorOf(o).SinkCapabilities().Discards {
+				l.maintained = append(l.maintained, o.ID)
+			}
 		}
 		if o.Incomplete {
 			l.notBackfilled = append(l.notBackfilled, o.ID)
@@ -100,11 +107,17 @@ func newReport(in inputs) *Report {
 		mark(in.affected(o.ID, in.layout.Results), func(m *weirv1.IncompleteResult) {
 			m.DeadLetters += o.DeadLetters
 			m.InputGaps += o.Gaps
+			m.SkippedMessages += o.Skipped
 		})
 		mark(in.affected(o.ID, in.layout.MainResults), func(m *weirv1.IncompleteResult) { m.LateRows += o.Late })
 	}
 	if in.ledger == nil || in.ledger.AcceptedSpec != in.version.spec {
 		mark(in.layout.notBackfilled, func(m *weirv1.IncompleteResult) { m.NotBackfilled = true })
+	}
+	for _, id := range in.layout.maintained {
+		if in.version.divergences > in.ledger.settledDivergences(id) {
+			mark([]string{id}, func(m *weirv1.IncompleteResult) { m.Diverged = true })
+		}
 	}
 	for _, m := range results {
 		if causes := causesOf(m); causes != "" {
@@ -140,7 +153,7 @@ func (in *inputs) operators() (out []Operator) {
 		e := in.tally[id]
 		s := in.ledger.of(id, e)
 		atLeast := minus(stored.open[id], minus(e.Retracted, stored.tally[id].Retracted))
-		o := Operator{ID: id, DeadLetters: max(atLeast, minus(e.Rejected, e.Retracted+s.Letters)), Gaps: minus(e.Gaps, s.Gaps)}
+		o := Operator{ID: id, DeadLetters: max(atLeast, minus(e.Rejected, e.Retracted+s.Letters)), Gaps: minus(e.Gaps, s.Gaps), Skipped: minus(e.Skipped, s.Skipped)}
 		if !registry.Of(e.Kind).KeepsLateRows {
 			o.Late = minus(e.Late, s.Late)
 		}
@@ -164,8 +177,12 @@ func causesOf(m *weirv1.IncompleteResult) string {
 	add(m.GetDeadLetters(), "dead letter")
 	add(m.GetLateRows(), "late row")
 	add(m.GetInputGaps(), "input gap")
+	add(m.GetSkippedMessages(), "skipped message")
 	if m.GetNotBackfilled() {
 		causes = append(causes, "changed without a backfill")
+	}
+	if m.GetDiverged() {
+		causes = append(causes, "may have stale or missing rows after a restore or an update (run weir pipeline verify)")
 	}
 	return strings.Join(causes, ", ")
 }

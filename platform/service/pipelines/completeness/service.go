@@ -161,7 +161,7 @@ func (s *Service) read(ctx context.Context, t *tracker, p *catalog.Pipeline) (*R
 			return nil, err
 		}
 	}
-	if t.ledger.Load() == nil && (len(in.tally) > 0 || len(in.layout.notBackfilled) > 0) {
+	if t.ledger.Load() == nil && (len(in.tally) > 0 || len(in.layout.notBackfilled) > 0 || p.Divergences > 0) {
 		l, err := readLedger(ctx, s.base.Options.Blobs, p.UID, nil)
 		if err != nil {
 			return nil, err

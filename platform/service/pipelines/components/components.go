@@ -33,7 +33,7 @@ func New(o pipelines.Options) *Components {
 	c.Completeness = completeness.New(base, c.DeadLetters)
 	c.Backfill = backfill.New(base, c.Completeness.Supersede)
 	c.Status = status.New(base, c.Backfill, c.DeadLetters, c.Completeness)
-	c.Deploy = deploy.New(base, c.Backfill, c.Status, c.DeadLetters)
+	c.Deploy = deploy.New(base, c.Backfill, c.Status, c.DeadLetters, c.Completeness)
 	c.autoscale = autoscale.New(base, c.Deploy, c.Status)
 	return c
 }

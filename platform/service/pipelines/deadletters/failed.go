@@ -7,6 +7,7 @@ import (
 
 	nats_js "github.com/nats-io/nats.go/jetstream"
 
+	"github.com/weirstream/weir/platform/plan/legacy"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/jsdomain"
@@ -21,6 +22,10 @@ type Failures struct {
 	Columns map[string][]string
 	// Expired is set if retention may have removed such dead letters, whose operators are unknown.
 	Expired bool
+	// Oversized is set if a stored dead letter, even a handled one, exceeded the size limit of a key.
+	Oversized bool
+	// Removed is set if any dead letter, even a handled one, may no longer be stored.
+	Removed bool
 
 	handled uint64 // the sequence up to which the topic contains none
 }
@@ -61,6 +66,7 @@ func (s *Service) Failures(ctx context.Context, p *catalog.Pipeline) (f Failures
 	state := stream.CachedInfo().State
 	f.handled, f.Columns = state.LastSeq, map[string][]string{}
 	err = s.scan(ctx, p, 0, func(l *letter) error {
+		f.Oversized = f.Oversized || l.time >= p.Created && legacy.IsKeyLimit(l.reason)
 		if l.time >= p.Created && !note.Gone.has(l.id) && !note.Done.has(l.id) {
 			f.add(l)
 		}
@@ -74,7 +80,7 @@ func (s *Service) Failures(ctx context.Context, p *catalog.Pipeline) (f Failures
 		return f, err
 	}
 	removed, err := jetstream.Unseen(ctx, s.Options.Topics.Conn(), topic, handledMarker(p))
-	f.Expired = removed > 0
+	f.Expired, f.Removed = removed > 0, state.Msgs < state.LastSeq
 	return f, err
 }
 

@@ -45,6 +45,7 @@ func (s *Service) commit(ctx context.Context, d *decision, c *catalog.ApplyPipel
 	if d.old != nil {
 		c.Expect = d.old.Current.Number
 	}
+	c.Diverges = s.diverges(ctx, d)
 	result, err := s.enter(ctx, d.plan, d.final, nil, c)
 	return result, s.moved(d.old, err)
 }
@@ -60,7 +61,7 @@ func (s *Service) commitBackfill(ctx context.Context, d *decision) (_ catalog.Re
 		}
 		succeeds.Graph, succeeds.SleepMs = final.digest, d.sleep.Milliseconds()
 	}
-	return s.enter(ctx, d.plan, final, staging, &catalog.ApplyPipeline{Name: d.name() + backfill.Suffix, Succeeds: succeeds})
+	return s.enter(ctx, d.plan, final, staging, &catalog.ApplyPipeline{Name: d.name() + backfill.Suffix, Succeeds: succeeds, Diverges: s.diverges(ctx, d)})
 }
 
 // stage creates the topics that replace the beginnings of the rebuilt ones, and returns both job graphs of a backfill.

@@ -56,7 +56,7 @@ func (s *Service) planAndCompare(ctx context.Context, d *definition, o planOptio
 func (s *Service) compare(ctx context.Context, p *plan) (*comparison, error) {
 	c, err := compareWith(p, failures{})
 	if err != nil || p.retained != nil || p.old == nil || !holdsState(p.old) || p.sameDefinition() || !slices.ContainsFunc(c.outcomes, func(o outcome) bool {
-		return o.maintained && o.fate < changed && len(relaxedOperators(p.oldGraph, p.Graph, o)) > 0
+		return o.maintained && o.fate < changed && (len(relaxedOperators(p.oldGraph, p.Graph, o)) > 0 || liftsKeyLimit(p.oldGraph, p.Graph, o.previous, true))
 	}) {
 		return c, err
 	}

@@ -11,8 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/record/connector"
-	formats "github.com/weirstream/weir/platform/record/format/all"
+	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -80,8 +79,7 @@ func (r *result) describeSink() {
 	key, _ := to.Options["key"].(string)
 	r.destination, r.storedAs = to.Location(), to.StoredLocations()
 	format, _ := to.Options["format"].(string)
-	r.maintained = to.Options["path"] != "-" &&
-		(c.Mode != connector.Append || formats.TellsChanges(format) || key != "" && to.SinkCapabilities().Upserts)
+	r.maintained = pipelines.IsMaintainedSink(r.Operator)
 	if key != "" {
 		r.key, r.keyEncoding = lineage.Fingerprint(key), keyEncodingOf(r.Operator)
 	}

@@ -43,6 +43,7 @@ func (s *Service) checkPendingWork(ctx context.Context, b *rebuild, o outcome) e
 			case err != nil:
 				return err
 			case work.requests:
+				b.keepsStaleRows = b.keepsStaleRows || o.continuesDestination()
 				return b.requireConsent(o.name + " could miss or repeat rows: the cutover does not wait for the requests of " + planner.Title(u))
 			case work.timers:
 				timers = "the timers of " + planner.Title(u)

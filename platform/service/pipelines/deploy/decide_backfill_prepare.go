@@ -35,6 +35,8 @@ type rebuild struct {
 	renewed  map[string]*catalog.Topic // topics whose contents are replaced, by key
 	unsealed []string                  // IDs of sources; see unsealSources
 	warnings warnings
+	// keepsStaleRows is set if a keyed or changelog sink can keep rows that its query does not produce.
+	keepsStaleRows bool
 }
 
 // obstacle is a reason why a pipeline cannot be backfilled.
@@ -115,6 +117,7 @@ func (s *Service) prepare(ctx context.Context, b *rebuild) (err error) {
 		if err := b.requireConsent("the pipeline's last checkpoint is lost, so its input is processed again from the start: append-only sinks receive their rows again, and keyed sinks keep rows that are no longer produced"); err != nil {
 			return err
 		}
+		b.keepsStaleRows = true
 		b.progress, err = s.backfill.InitialProgress(ctx, b.old)
 	}
 	if err != nil {

@@ -82,9 +82,11 @@ func (s *Service) prepareSink(ctx context.Context, b *rebuild, o outcome) error 
 		b.Differences = append(b.Differences, *d)
 	}
 	if maintained && differs && len(o.removedWriters) > 0 && b.Topics[o.ID] == "" {
+		b.keepsStaleRows = true
 		b.warnings.add("", "%s keeps the rows that the removed %s wrote to the same destination, unless its query overwrites them", o.name, enumerate(o.removedWriters))
 	}
 	if stale {
+		b.keepsStaleRows = true
 		return b.requireConsent(o.name + " could keep stale rows: " + past.doubt)
 	}
 	return nil
@@ -103,6 +105,8 @@ func (b *rebuild) historyOf(previous *result) (h sinkHistory) {
 	}
 	switch found := previous.dependencies(); {
 	case h.doubt != "":
+	case b.failed.Oversized && liftsKeyLimit(b.oldGraph, b.Graph, previous, false), b.failed.mayRetractOversized(b.oldGraph, b.Graph, previous):
+		h.doubt = "it " + oversizedReason // the previous query would run without that limit
 	case previous.Incomplete:
 		h.doubt = "it was " + incompleteReason
 	case len(found) > 0:
@@ -208,6 +212,7 @@ func (s *Service) prepareLeftovers(ctx context.Context, b *rebuild, o outcome) (
 	if !b.acceptsLoss {
 		return false, &obstacle{o.String(), emptyDestinationHint}
 	}
+	b.keepsStaleRows = true
 	b.warnings.add("", "%s", o)
 	return false, nil
 }

@@ -15,6 +15,7 @@ package deploy
 import (
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
+	"github.com/weirstream/weir/platform/service/pipelines/completeness"
 	"github.com/weirstream/weir/platform/service/pipelines/deadletters"
 	"github.com/weirstream/weir/platform/service/pipelines/status"
 )
@@ -22,12 +23,13 @@ import (
 // Service deploys pipelines.
 type Service struct {
 	*pipelines.Service
-	backfill *backfill.Service
-	status   *status.Service
-	letters  *deadletters.Service
+	backfill     *backfill.Service
+	status       *status.Service
+	letters      *deadletters.Service
+	completeness *completeness.Service
 }
 
 // New returns a service for the pipelines of base.
-func New(base *pipelines.Service, backfills *backfill.Service, reports *status.Service, letters *deadletters.Service) *Service {
-	return &Service{Service: base, backfill: backfills, status: reports, letters: letters}
+func New(base *pipelines.Service, backfills *backfill.Service, reports *status.Service, letters *deadletters.Service, marks *completeness.Service) *Service {
+	return &Service{Service: base, backfill: backfills, status: reports, letters: letters, completeness: marks}
 }
