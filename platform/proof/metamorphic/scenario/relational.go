@@ -230,8 +230,9 @@ func (g *generator) handoff(depth int) stream {
 // roundTrip converts a stream to rows with operation codes, and back.
 func (g *generator) roundTrip(depth int) stream {
 	s, trip := g.stream(depth, nil), model.Relation{Op: model.RoundTrip}
-	if s.updating && slices.Equal(s.key, []int{0}) && s.Types[0].Is(model.Int, model.BigInt) {
-		trip.Keys = s.key
+	if s.updating && len(s.key) == 1 && s.Types[s.key[0]].Is(model.Int, model.BigInt) {
+		s = s.only(slices.Concat(s.key, slices.Delete(model.Sequence(len(s.Types)), s.key[0], s.key[0]+1)))
+		s, trip.Keys = s.then(model.Relation{Op: model.Filter, Where: g.predicate(s, 2)}), s.key
 	}
 	return s.then(trip).retracting()
 }
