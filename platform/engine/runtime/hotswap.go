@@ -18,6 +18,7 @@ type heir struct {
 
 // heirs holds the operators that a task switches to after the next barrier with Swap set.
 type heirs struct {
+	graph *jobgraph.Graph
 	stage *jobgraph.Stage
 	list  []heir
 }
@@ -35,8 +36,9 @@ func (h *heirs) close() (err error) {
 // Renew opens the changed operators of a stage with the same shape while the old ones keep running.
 // They take over after the next barrier with Swap set. Any goroutine can call it once the task has
 // opened. After an error, the task is unchanged.
-func (t *Task) Renew(stage *jobgraph.Stage, trial bool) error {
-	next, now := &heirs{stage: stage}, t.Stage()
+func (t *Task) Renew(g *jobgraph.Graph, trial bool) error {
+	stage := &g.Stages[t.id.Stage]
+	next, now := &heirs{graph: g, stage: stage}, t.Stage()
 	if len(stage.Operators) != len(now.Operators) || stage.Parallelism != now.Parallelism {
 		return fmt.Errorf("task %s: the structure of its stage has changed", t.id)
 	}
@@ -117,7 +119,8 @@ func (t *Task) goOver(barrier uint64) error {
 		n.rename(&next.stage.Operators[i])
 	}
 	t.mu.Unlock()
-	t.capacity.reset() // the new code can be slower
+	t.chain.restrictor = restrictor{graph: next.graph} // the IDs of stateless operators can differ
+	t.capacity.reset()                                 // the new code can be slower
 	t.snapshots.Go(func() {
 		for _, op := range gone {
 			if err := op.Close(); err != nil { // it has done its work

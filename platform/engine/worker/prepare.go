@@ -41,7 +41,7 @@ func (w *Worker) Renew(uid string, attempt uint64, g *jobgraph.Graph, trial bool
 		if stage >= len(g.Stages) {
 			return fmt.Errorf("cannot hot swap task %s: its stage no longer exists", t.ID())
 		}
-		if err := t.Renew(&g.Stages[stage], trial); err != nil {
+		if err := t.Renew(g, trial); err != nil {
 			return fmt.Errorf("cannot hot swap task %s: %w", t.ID(), err)
 		}
 	}
