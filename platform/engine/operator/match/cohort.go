@@ -23,6 +23,8 @@ type cohort struct {
 	tail    *node    // the present
 	last    *node    // the only node that points to tail, if its spans can still grow
 	bytes   int      // the estimated size of the history
+	steady  int      // the number of recent rows that have only extended its single run
+	parked  *parked  // nil unless it is in a band
 }
 
 // node is a point between two rows. It has an edge for each run at the next node.
@@ -43,6 +45,7 @@ type span struct {
 	variable     int
 	left, right  *span
 	digests      []*digest // by measured reference, once they are computed
+	tracked      []*digest // likewise by tracked reference, in the history of a band
 }
 
 // edgeBytes is the approximate memory of an edge with its span and its node.
@@ -102,6 +105,7 @@ func merge(a, b *cohort) *cohort {
 		}
 	}
 	a.live, a.bytes, a.last = a.live+b.live, a.bytes+b.bytes, nil
+	a.steady = min(a.steady, b.steady)
 	if len(a.members) > 2*a.live {
 		a.members = slices.DeleteFunc(a.members, func(s *start) bool { return s.cohort == nil })
 	}
@@ -125,6 +129,9 @@ func (s *start) history(run int) *span {
 		}
 		n.next, n.edges = n.next.next, edges
 	}
+	if p := s.cohort.parked; p != nil && p.since.node.next != nil {
+		return join(s.node.edges[run].span, p.since.history(0))
+	}
 	return s.node.edges[run].span
 }
 
@@ -132,7 +139,9 @@ func (s *start) history(run int) *span {
 func (s *start) end() {
 	if c := s.cohort; c != nil {
 		c.bytes -= c.bytes / c.live
-		c.live--
+		if c.live--; c.live == 0 && c.parked != nil {
+			c.parked.remove()
+		}
 		s.cohort, s.node = nil, nil
 	}
 }

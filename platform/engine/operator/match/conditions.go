@@ -1,6 +1,7 @@
 package match
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -108,7 +109,14 @@ func (o *Operator) fits(r *run, variable int) bool {
 	if c.known {
 		return c.holds
 	}
-	for index, source := range c.sources {
+	holds, failure := o.evaluate(o.program, o.defines[variable], r.digests, variable)
+	c.known, c.holds, o.failure = !c.tracks, holds, cmp.Or(failure, o.failure)
+	return holds
+}
+
+// evaluate computes a compiled form of a variable's condition for the current row, after the rows with the given digests.
+func (o *Operator) evaluate(program *expr.Program, compiled int, digests []*digest, variable int) (holds bool, failure string) {
+	for index, source := range o.conditions[variable].sources {
 		switch source {
 		case unused:
 			o.refs.Column(index + 1).AppendNull()
@@ -116,22 +124,23 @@ func (o *Operator) fits(r *run, variable int) bool {
 			b, at := o.rows.get(o.row)
 			o.refs.Column(index+1).AppendFrom(&b.Columns[o.columns[index]], at)
 		default:
-			o.write(o.tracked[source], o.extended(source, r.digests[source], variable))
+			o.write(o.tracked[source], o.extended(source, digests[source], variable))
 		}
 	}
-	defer o.loadReferences().Release()
-	c.known, c.holds = !c.tracks, len(o.program.Filter(o.defines[variable], o.selected[:0])) > 0
-	if failed := o.program.Failed(); len(failed) > 0 {
-		o.failure, c.holds = failed[0].Text, false
+	one := o.finishReferences()
+	defer one.Release()
+	program.Load(one, o.ctx.Clock())
+	holds = len(program.Filter(compiled, o.selected[:0])) > 0
+	if failed := program.Failed(); len(failed) > 0 {
+		return false, failed[0].Text
 	}
-	return c.holds
+	return holds, ""
 }
 
-// loadReferences completes the row in o.refs, and makes it the input of the program.
-func (o *Operator) loadReferences() *batch.Batch {
+// finishReferences completes and returns the row in o.refs.
+func (o *Operator) finishReferences() *batch.Batch {
+	o.steps++
 	o.refs.Column(0).AppendBool(true)
 	o.refs.EndRow(batch.NoTime)
-	one := o.refs.Finish("", 0)
-	o.program.Load(one, o.ctx.Clock())
-	return one
+	return o.refs.Finish("", 0)
 }

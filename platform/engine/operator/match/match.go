@@ -38,6 +38,7 @@ type Operator struct {
 	neverNull  []bool            // by tracked reference
 	live       map[string][]bool // see appendState
 	initial    []run             // the runs of a start before its first row
+	loops      []*loop           // by element, or nil
 
 	measured            []*reference
 	measureSources      []int // by reference: an index of measured, or unused
@@ -54,6 +55,7 @@ type Operator struct {
 	stepper    stepper
 	walk       walk
 	serial     int
+	steps      int
 	selected   [8]int32
 	aggregated aggfunc.Rows
 	encoded    []byte
@@ -61,6 +63,9 @@ type Operator struct {
 
 // New returns the operator.
 func New() *Operator { return &Operator{} }
+
+// Steps returns a measure of the work so far that does not depend on the machine.
+func (o *Operator) Steps() int { return o.steps }
 
 // Open binds the configuration to the input.
 func (o *Operator) Open(ctx *operator.Context) error {
@@ -94,6 +99,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return err
 	}
 	o.bindLiveness(in)
+	o.bindLoops(refs)
 	return o.bindMeasures(in)
 }
 

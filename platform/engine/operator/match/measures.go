@@ -33,18 +33,25 @@ func (o *Operator) bindMeasures(in *schema.Schema) error {
 
 // measure returns the digests of a span for the measured references.
 func (o *Operator) measure(s *span) []*digest {
-	if s.digests != nil {
-		return s.digests
+	return o.digestsOf(s, o.measured, func(s *span) *[]*digest { return &s.digests })
+}
+
+// digestsOf returns the digests of a span for some references. cache selects the field that stores them.
+func (o *Operator) digestsOf(s *span, references []*reference, cache func(*span) *[]*digest) []*digest {
+	if known := *cache(s); known != nil {
+		return known
 	}
-	s.digests = make([]*digest, len(o.measured))
-	for at, r := range o.measured {
+	digests := make([]*digest, len(references))
+	for at, r := range references {
 		if s.left != nil {
-			s.digests[at] = o.concat(r, o.measure(s.left)[at], o.measure(s.right)[at])
+			digests[at] = o.concat(r, o.digestsOf(s.left, references, cache)[at], o.digestsOf(s.right, references, cache)[at])
 		} else if r.includes(s.variable) {
-			s.digests[at] = o.digestOf(r, s.first, s.count)
+			digests[at] = o.digestOf(r, s.first, s.count)
 		}
 	}
-	return s.digests
+	*cache(s) = digests
+	o.steps++
+	return digests
 }
 
 // rowOf returns the row that a measured reference selects in a span.
@@ -68,8 +75,9 @@ func (o *Operator) emit(m result) error {
 			o.write(o.measured[source], digests[source])
 		}
 	}
-	one := o.loadReferences()
+	one := o.finishReferences()
 	defer one.Release()
+	o.program.Load(one, o.ctx.Clock())
 	for i, c := range o.keys {
 		b, at := o.rows.get(m.start.row)
 		o.out.Column(i).AppendFrom(&b.Columns[c], at)

@@ -26,10 +26,11 @@ const (
 
 // partition contains the partial matches of a key.
 type partition struct {
-	first   int      // the number of the first stored row
-	keys    [][]byte // of the stored rows
-	starts  []*start // in order; can include ended starts
-	cohorts []*cohort
+	first   int       // the number of the first stored row
+	keys    [][]byte  // of the stored rows
+	starts  []*start  // in order; can include ended starts
+	cohorts []*cohort // except those in bands
+	bands   []*band
 
 	hash     uint64 // of the key
 	reserved int64  // bytes; 0 unless it is cached
@@ -53,6 +54,9 @@ func (p *partition) size() (runs int, bytes int64) {
 	total := len(p.keys)*keyBytes + len(p.starts)*startBytes
 	for _, c := range p.cohorts {
 		runs, total = runs+len(c.runs), total+c.bytes+len(c.runs)*(1+len(c.runs[0].digests))*runBytes
+	}
+	for _, b := range p.bands { // it records a row only once, and no longer than the row is stored
+		runs, total = runs+b.heaps[0].Len(), total+b.bytes+min(b.rows, len(p.keys)+b.heaps[0].Len())*edgeBytes
 	}
 	return runs, int64(total)
 }

@@ -44,7 +44,9 @@ func (o *Operator) process(row int) error {
 // step advances all cohorts by one row, and emits the matches that it completes.
 func (o *Operator) step(row int, canStart bool) error {
 	p, t := o.partition, &o.stepper
-	o.beginRow(row)
+	if o.beginRow(row); len(p.bands) > 0 {
+		o.advanceBands()
+	}
 	clear(t.states)
 	clear(t.cohorts)
 	before := p.cohorts
@@ -76,6 +78,7 @@ func (o *Operator) step(row int, canStart bool) error {
 	}
 	clear(t.done)
 	t.done = t.done[:0]
+	o.parkSteadyCohorts()
 	return o.checkSize()
 }
 
@@ -97,6 +100,10 @@ func (o *Operator) advance(c *cohort) {
 			return
 		}
 	}
+	o.steps++
+	if c.steady++; len(c.runs) != 1 || len(t.moves) != 1 || t.moves[0].element != c.runs[0].element || t.moves[0].count != c.runs[0].count {
+		c.steady = 0
+	}
 	if c.runs = o.distinctRuns(c); len(c.runs) == 0 {
 		for _, s := range c.members {
 			s.end()
@@ -114,7 +121,7 @@ func (o *Operator) advance(c *cohort) {
 // distinctRuns keeps only the preferred move to each state, and returns the new runs. If a match rules out all other runs and
 // no run can time out, a state also belongs to only the earliest start, which completes whenever a later one would.
 func (o *Operator) distinctRuns(c *cohort) (runs []run) {
-	t, earliestWins := &o.stepper, o.config.Skip == PastLastRow && o.config.Within == 0
+	t, earliestWins := &o.stepper, o.config.earliestWins()
 	moves := t.moves
 	t.moves, t.ofCohort = t.moves[:0], t.ofCohort[:0]
 	for _, m := range moves {
