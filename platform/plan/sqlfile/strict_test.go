@@ -6,6 +6,12 @@ const strictValues = `SET 'pipeline.strict' = 'true';
 CREATE VIEW t AS SELECT k, i, CAST(i AS BIGINT) * 4294967296 AS b, CAST('90000000000000000000000000000000000000' AS DECIMAL(38, 0)) * SIGN(i) AS d,
   CAST(s AS STRING) AS s FROM (VALUES (1, 2147483647, '2025-02-30'), (2, 2147483647, '2025-02-28'), (3, -2147483647, 'not a date')) AS v (k, i, s);`
 
+func TestAComparisonOfAnAgeDoesNotWrapAround(t *testing.T) {
+	requireOutcomes(t, "CREATE VIEW t AS SELECT * FROM (VALUES (TIMESTAMP '1969-01-01 00:00:00')) AS v (ts);", map[string]string{
+		"SELECT TIMESTAMPDIFF(SECOND, ts, NOW()) * 1000 + 1 > 2147483647, 9000000000 < TIMESTAMPDIFF(DAY, ts, NOW()) * 86400000 FROM t": "true, true",
+	})
+}
+
 func TestStrictMode(t *testing.T) {
 	const overflow, outOfRange, date = "!numeric overflow", "!out of range", "!invalid"
 	outcomes := map[string]string{
@@ -30,6 +36,10 @@ func TestStrictMode(t *testing.T) {
 		"ROUND(i, -1)": overflow, "NULLIF(d, 0) + d": overflow, "2147483647 + 1": overflow, "i / (k - 1)": "!division by zero",
 		"CAST(b AS INT)": outOfRange, "CAST(1e30 AS BIGINT)": outOfRange, "CAST(NULLIF(i, 0) AS DECIMAL(5, 0))": outOfRange, "REPEAT('x', b)": outOfRange,
 		"CAST(ARRAY[b] AS ARRAY<INT>)": "!ARRAY", "TRY_CAST(b AS INT)": "null", "NULLIF(i, i) + 1": "null", "ROUND(k + 14, -1) - 7 / -k": "27",
+		"CAST(i * INTERVAL '1' DAY AS STRING)": overflow, "CAST(b * INTERVAL '1' YEAR AS STRING)": overflow, "TIMESTAMPADD(DAY, i, DATE '2025-01-01')": outOfRange,
+		"TIMESTAMPADD(SECOND, b, TIMESTAMP '2025-01-01 00:00:00')": outOfRange, "DATE '2025-01-01' - i * INTERVAL '1' MONTH": outOfRange,
+		"TIMESTAMPADD(YEAR, 999999, DATE '2025-01-01')": outOfRange, "DAYOFMONTH(DATE '2025-01-31' + k * INTERVAL '1' MONTH)": "28",
+		"YEAR(TIMESTAMPADD(SECOND, i, TIMESTAMP '1970-01-01 00:00:00') - k * INTERVAL '30' DAY)": "2037",
 		"TO_DATE(s)": date, "TO_DATE(s, 'yyyy-MM-dd')": date, "TO_TIMESTAMP(s)": date, "TO_TIMESTAMP(s, 'yyyy-MM-dd')": date, "CAST(s AS TIMESTAMP)": date,
 		"TO_TIMESTAMP_LTZ(b, 3)": date, "UNIX_TIMESTAMP(s || ' 00:00:00')": date, "DATE_FORMAT(s || ' 00:00:00', 'yy')": date, "TRY_CAST(s AS TIMESTAMP)": "null",
 	} {

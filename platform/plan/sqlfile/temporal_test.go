@@ -175,11 +175,12 @@ func TestWhichConditionsBecomeTemporalFilters(t *testing.T) {
 		{view + "SELECT city FROM sales WHERE NOW() < ANY (SELECT sold_at FROM sales AS s WHERE s.city = sales.city)", true, ""},
 		{view + "SELECT city FROM sales WHERE NOW() > ALL (SELECT sold_at FROM sales AS s WHERE s.city = sales.city)", true, ""},
 		{view + "SELECT city FROM sales WHERE TIMESTAMPDIFF(HOUR, sold_at, NOW()) * 3600 < 7200", true, ""},
+		{view + "SELECT city FROM sales WHERE TIMESTAMPDIFF(SECOND, sold_at, NOW()) * 1000 < 9000", true, ""},
 		{view + "SELECT city FROM sales WHERE CAST(TIMESTAMPDIFF(SECOND, sold_at, NOW()) AS BIGINT) * 1000 < 9000", true, ""},
 		{view + "SELECT DISTINCT city, sold_at > NOW() AS f FROM sales", true, ""},
 		{view + "SELECT city, CASE WHEN sold_at > NOW() THEN 'future' END AS f FROM sales", true, ""},
 		{"INSERT INTO keyed SELECT city FROM sales WHERE HOUR(sold_at) = HOUR(NOW())", false, "this form of condition is not supported"},
-		{`INSERT INTO changes SELECT CAST(TIMESTAMPDIFF(SECOND, window_end, NOW()) * 1000 < 9000 AS STRING)
+		{`INSERT INTO changes SELECT CAST(CAST(TIMESTAMPDIFF(SECOND, window_end, NOW()) AS SMALLINT) < 9 AS STRING)
 			FROM TABLE(SESSION(TABLE sales, DESCRIPTOR(sold_at), INTERVAL '1' MINUTE))`, false, "this form of condition is not supported"},
 		{view + "SELECT city, MAX(PROCTIME()) AS updated FROM sales GROUP BY city", false, ""},
 	} {
@@ -205,7 +206,7 @@ func TestAViewRejectsACurrentTimeThatItCannotMaintain(t *testing.T) {
 		"SELECT city FROM sales WHERE sold_at > (SELECT MAX(NOW()) FROM sales)":                            "this form of condition is not supported",
 		"SELECT COUNT(*) FILTER (WHERE HOUR(NOW()) < 12) AS n FROM sales":                                  "this form of condition is not supported",
 		"SELECT LAST_VALUE(city) AS c, COUNT(*) FILTER (WHERE sold_at > NOW()) AS n FROM sales":            "this form of condition is not supported",
-		"SELECT city FROM sales WHERE TIMESTAMPDIFF(SECOND, sold_at, NOW()) * 1000 < 9000":                 "this form of condition is not supported",
+		"SELECT city FROM sales WHERE CAST(UNIX_TIMESTAMP() * 1000 AS INT) < CHAR_LENGTH(city)":            "this form of condition is not supported",
 		"SELECT city FROM sales WHERE CAST(UNIX_TIMESTAMP() * 1000 AS INT) < 9000":                         "this form of condition is not supported",
 		"SELECT city FROM sales WHERE sold_at > ALL (SELECT NOW())":                                        "this form of condition is not supported",
 		"SELECT COUNT(*) AS n" + recent + " GROUP BY TUMBLE(sold_at, INTERVAL '1' MINUTE)":                 "not a time attribute",

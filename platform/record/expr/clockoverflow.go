@@ -64,3 +64,27 @@ func magnitude(n *Node) float64 {
 	v, _ := rational(n.Type, n.Value).Float64()
 	return math.Abs(v)
 }
+
+// widenedComparison returns a comparison whose integer arithmetic is done in BIGINT if it would wrap around with the current time.
+func (n *Node) widenedComparison() *Node {
+	if n.Op != OpCall || !slices.Contains([]string{"=", "<>", "<", "<=", ">", ">="}, n.Name) || !n.Args[0].Type.Kind.Integer() || !n.Args[1].Type.Kind.Integer() || !n.WrapsWithClock() {
+		return n
+	}
+	return n.withBigIntArguments(n.Type)
+}
+
+func (n *Node) withBigIntArguments(result sqltype.Type) *Node {
+	out := As(n, result)
+	out.Args = slices.Clone(n.Args)
+	for i, a := range n.Args {
+		if a.Op == OpCall && a.Name == castName && a.Type.Kind == sqltype.BigInt && a.Args[0].Type.Kind.Integer() {
+			a = a.Args[0]
+		}
+		if wide := long.Or(a.Type.Nullable); a.ReadsClock() && slices.Contains([]string{"+", "-", "*", "/", "NEGATE"}, a.Name) {
+			out.Args[i] = a.withBigIntArguments(wide)
+		} else if cast, err := Cast(a, wide, ""); err == nil {
+			out.Args[i] = cast
+		}
+	}
+	return out
+}

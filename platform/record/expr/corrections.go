@@ -15,6 +15,9 @@ import (
 // Correct returns n with Corrected set, if the plan version has the corrections and one of them affects n. It sets Strict
 // likewise.
 func (c Coercion) Correct(n *Node) *Node {
+	if c.Corrected {
+		n = n.widenedComparison()
+	}
 	if c.Strict && !n.Strict && n.hasStrictForm() {
 		strict := *n
 		strict.Strict, n = true, &strict

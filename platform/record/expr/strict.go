@@ -35,12 +35,14 @@ func (n *Node) hasStrictForm() bool {
 	lenient := false
 	switch n.Name {
 	case "+", "-", "*", "ROUND":
-		lenient = n.Type.Kind.Exact()
+		lenient = n.Type.Kind.Exact() || n.Type.Kind.Interval()
 	case "/":
 		divisor := n.Args[1].Value
 		lenient = n.Type.Kind == sqltype.Decimal || n.Type.Kind.Integer() && (divisor == nil || divisor.Int == -1)
 	case "NEGATE", "ABS":
-		lenient = n.Type.Kind.Integer()
+		lenient = n.Type.Kind.Integer() || n.Type.Kind.Interval()
+	case "ADD INTERVAL", "TIMESTAMPADD":
+		lenient = n.shiftCanOverflow()
 	case "TO_DATE", "TO_TIMESTAMP", "TO_TIMESTAMP_LTZ", "CONVERT_TZ", "UNIX_TIMESTAMP":
 		lenient = len(n.Args) > 0
 	case "DATE_FORMAT":
@@ -61,7 +63,10 @@ func isLenientCast(from, to sqltype.Type) bool {
 // strictKernel adds the checks of a strict call to its kernel. Casts have their own checks.
 func strictKernel(n *Node, lenient kernel) kernel {
 	check := checkNumber
-	if !n.Type.Kind.Exact() || n.Args[0].Type.Kind.Text() {
+	switch {
+	case n.Name == "ADD INTERVAL", n.Name == "TIMESTAMPADD":
+		check = checkShift
+	case !n.Type.Kind.Exact() && !n.Type.Kind.Interval(), n.Args[0].Type.Kind.Text():
 		check = checkDate
 	}
 	var computed []*unit
