@@ -76,6 +76,8 @@ func comparisonDifference(plan *query.Relation, c query.Comparison, native strin
 	case native == "bpchar", fixed && slices.ContainsFunc(c.Operands, paddedDifferently):
 		return "its trailing spaces are significant", "apply RTRIM to the column"
 	case native == "", fixed:
+	case strings.Contains(native, " COLLATE "):
+		return "its collation is ignored", "apply LOWER to the compared values if their case can differ"
 	case native == "citext":
 		return "the comparison is case-sensitive", "apply LOWER to the compared values"
 	case native == "enum" && c.Ordered:

@@ -12,8 +12,8 @@ import (
 
 func TestComparingANativeTypeAsAStringCausesAWarning(t *testing.T) {
 	describe := func(string, json.RawMessage) (connector.Description, error) {
-		columns, err := schema.Parse("code:utf8?,mail:utf8?,size:utf8?,price:utf8?,body:utf8?,stars:int16?")
-		return connector.Description{Columns: columns, NativeTypes: map[string]string{"code": "char(3)", "mail": "citext", "size": "enum", "price": "money"}}, err
+		columns, err := schema.Parse("code:utf8?,mail:utf8?,size:utf8?,price:utf8?,body:utf8?,stars:int16?,city:utf8?")
+		return connector.Description{Columns: columns, NativeTypes: map[string]string{"code": "char(3)", "mail": "citext", "size": "enum", "price": "money", "city": "varchar COLLATE utf8mb4_general_ci"}}, err
 	}
 	const catalog = "CREATE CATALOG shop WITH ('type' = 'postgres', 'url' = 'postgres://me@db/shop'); CREATE TEMPORARY VIEW t AS SELECT * FROM shop.public.items;"
 	for sql, want := range map[string]string{
@@ -33,6 +33,8 @@ func TestComparingANativeTypeAsAStringCausesAWarning(t *testing.T) {
 		"SELECT SUM(stars) FROM t":                             "wraps around",
 		"SELECT AVG(stars) FROM t":                             "truncated",
 		"SELECT SUM(CAST(stars AS BIGINT)) FROM t":             "",
+		"SELECT city FROM t GROUP BY city":                     "utf8mb4_general_ci",
+		"SELECT a.body FROM t a, t b WHERE a.city = b.body":    "utf8mb4_general_ci",
 		"SELECT MAX(price) FROM t":                             "type money",
 	} {
 		inferred, problems := sqlfile.Infer(catalog+sql, describe)

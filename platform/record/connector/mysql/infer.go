@@ -58,6 +58,8 @@ func (s *Server) infer(ctx context.Context, name Name) (d connector.Description,
 		fields[i].Type.Nullable = !slices.Contains(d.Key, column.name)
 		if fields[i].Type.Kind == schema.Utf8 && (column.kind == "enum" || column.kind == "decimal") {
 			d.NativeTypes[column.name] = column.kind
+		} else if fields[i].Type.Kind == schema.Utf8 && column.collation != "" && !strings.HasSuffix(column.collation, "_bin") {
+			d.NativeTypes[column.name] = column.kind + " COLLATE " + column.collation
 		}
 	}
 	d.Columns, err = schema.New(fields...)

@@ -55,6 +55,8 @@ var classes = map[string]class{
 
 // column is a column of a table.
 type column struct {
+	collation string // of a string
+
 	name    string
 	kind    string // int, varchar, …
 	full    string // int(10) unsigned, enum('a','b'), …
@@ -168,13 +170,13 @@ func (t *table) where() string {
 }
 
 func (t *table) readColumns(ctx context.Context, c *conn) (columns []column, _ error) {
-	rows, err := c.all(ctx, "SELECT COLUMN_NAME, LOWER(DATA_TYPE), COLUMN_TYPE, IS_NULLABLE, COLUMN_DEFAULT IS NULL AND EXTRA NOT LIKE '%auto_increment%', COALESCE(GENERATION_EXPRESSION, ''), COALESCE(CHARACTER_SET_NAME, ''), EXTRA LIKE '%VIRTUAL%', EXTRA LIKE '%auto_increment%' "+
+	rows, err := c.all(ctx, "SELECT COLUMN_NAME, LOWER(DATA_TYPE), COLUMN_TYPE, IS_NULLABLE, COLUMN_DEFAULT IS NULL AND EXTRA NOT LIKE '%auto_increment%', COALESCE(GENERATION_EXPRESSION, ''), COALESCE(CHARACTER_SET_NAME, ''), EXTRA LIKE '%VIRTUAL%', EXTRA LIKE '%auto_increment%', COALESCE(COLLATION_NAME, '') "+
 		"FROM information_schema.COLUMNS"+t.where()+" ORDER BY ORDINAL_POSITION")
 	if err != nil {
 		return nil, err
 	}
 	for _, v := range rows {
-		c := column{name: string(v[0]), kind: string(v[1]), full: string(v[2]), null: string(v[3]) == "YES", made: len(v[5]) > 0, formula: string(v[5]), chars: string(v[6]), virtual: string(v[7]) == "1", auto: string(v[8]) == "1"}
+		c := column{name: string(v[0]), kind: string(v[1]), full: string(v[2]), null: string(v[3]) == "YES", made: len(v[5]) > 0, formula: string(v[5]), chars: string(v[6]), virtual: string(v[7]) == "1", auto: string(v[8]) == "1", collation: string(v[9])}
 		c.class, c.needed = classes[c.kind], !c.null && !c.made && string(v[4]) == "1"
 		columns = append(columns, c)
 	}

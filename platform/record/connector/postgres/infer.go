@@ -101,6 +101,8 @@ func nativeType(c *column) string {
 		return fmt.Sprintf("char(%d)", c.modifier-4)
 	case slices.Contains([]string{"bpchar", "citext", "interval", "money", "numeric", "oid", "inet", "cidr", "time with time zone", "pg_lsn"}, k.name):
 		return k.name
+	case c.looseEquality:
+		return "text COLLATE (nondeterministic)"
 	}
 	return ""
 }
