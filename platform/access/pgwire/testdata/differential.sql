@@ -179,6 +179,8 @@ WITH a AS (SELECT n > 1 AS c FROM v GROUP BY c), b AS (SELECT n > 2 AS c FROM v 
 SELECT 1_000
 SELECT 0x10
 ? TIMESTAMP '2026-01-01 00:00:00' + interval '-1 2:00:00' day to second
+WITH r AS (SELECT k, random() AS x FROM v) SELECT count(*) FROM r a JOIN r b ON a.x = b.x WHERE a.k > 'a'
+WITH r AS (SELECT random() AS x) SELECT (SELECT x FROM r) = (SELECT max(x) FROM r)
 WITH totals AS (SELECT g, sum(n) FROM v GROUP BY g) SELECT max(sum) FROM totals
 ? SELECT DISTINCT ON (g) g, k FROM v ORDER BY g, k
 ? SELECT s FROM v ORDER BY s COLLATE "en-x-icu"
