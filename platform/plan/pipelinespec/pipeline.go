@@ -54,8 +54,10 @@ type Pipeline struct {
 	PlanVersion int `json:"PlanVersion,omitempty"`
 	// FileVersion is the plan version of a pipeline file, as the job graph records it.
 	FileVersion int `json:"FileVersion,omitempty"`
-	// WithoutBackfill names the views that start from the current positions when they are added.
+	// WithoutBackfill names the views that start from the current positions when they are added, as do their added columns.
 	WithoutBackfill []string `json:"WithoutBackfill,omitempty"`
+	// NoBackfill applies the same to all views and sinks.
+	NoBackfill bool `json:"NoBackfill,omitempty"`
 }
 
 // Version returns the plan version of a script or a pipeline file.

@@ -113,7 +113,9 @@ func (id *identity) adapt(n *node, now, old *described) *node {
 		if ok && n.Kind == view.Kind {
 			key, ok = renameForView(supplied, len(results), old)
 		}
-		if ok {
+		if ok && n.Kind == view.Kind && IsExtended(old.Config) {
+			config, from, ok = extendedViewInput(now, old, from, supplied)
+		} else if ok {
 			from, ok = projection(from, supplied)
 		}
 		if !ok {

@@ -44,6 +44,9 @@ type identity struct {
 	taken   map[string]bool // IDs in the new revision
 	reused  map[*node]bool
 
+	extensible  map[*node]bool   // they may add columns to their state; see extension.go
+	notExtended map[*node]string // why they cannot
+
 	resetsOffsets bool
 }
 
@@ -124,6 +127,10 @@ func (l *logical) identify(first *Plan, before *jobgraph.Graph) (*Plan, []pipeli
 	}
 	for n, name := range written {
 		plan.IDs[name] = cmp.Or(n.adapts, n).id()
+	}
+	plan.NotExtended = map[string]string{}
+	for n, reason := range id.notExtended {
+		plan.NotExtended[n.id()] = reason
 	}
 	for n := range id.reused {
 		plan.Reused[n.id()] = n.source == nil && n.function == nil
@@ -215,7 +222,8 @@ func (id *identity) matchOperators(plan *physical.Plan) {
 			}
 		}
 	}
-	continued, wasNeeded := map[*node]bool{}, id.needed()
+	continued, wasNeeded := map[*node]bool{}, id.feeding(isResult)
+	id.extensible, id.notExtended = id.feeding(id.declinesBackfill), map[*node]string{}
 	for waiting := stateful; len(waiting) > 0; {
 		var ready, later []*node
 		for _, n := range waiting {
@@ -237,7 +245,7 @@ func (id *identity) matchOperators(plan *physical.Plan) {
 		}
 	}
 	// Remove the operators whose only readers now share another operator. Version 1 graphs can have other unread ones.
-	needed := id.needed()
+	needed := id.feeding(isResult)
 	id.nodes = slices.DeleteFunc(id.nodes, func(n *node) bool { return wasNeeded[n] && !needed[n] })
 }
 
@@ -247,7 +255,7 @@ func (id *identity) matchAll(nodes []*node, operators map[*node]*described, cand
 	type matcher func(n *node, now, old *described) (holder *node)
 	when := func(condition func(now, old *described) bool) matcher {
 		return func(n *node, now, old *described) *node {
-			if condition(now, old) && sameLayout(now, old) {
+			if condition(now, old) && !IsExtended(old.Config) && sameLayout(now, old) {
 				return n
 			}
 			return nil
@@ -267,6 +275,7 @@ func (id *identity) matchAll(nodes []*node, operators map[*node]*described, cand
 		}),
 		when(func(_, _ *described) bool { return true }),
 		id.adapt,
+		id.extend,
 	} {
 		for _, n := range nodes {
 			for _, old := range candidates[operators[n].meaning()] {
@@ -315,8 +324,10 @@ func (id *identity) freshName(n *node, d *described) string {
 	return n.name[:cut+1] + d.layout()[:idHashLength]
 }
 
-// needed returns the nodes from which rows reach a view or a sink.
-func (id *identity) needed() map[*node]bool {
+func isResult(n *node) bool { return n.sink != nil || n.Kind == view.Kind }
+
+// feeding returns the selected nodes, and those from which rows reach them.
+func (id *identity) feeding(selected func(*node) bool) map[*node]bool {
 	needed := map[*node]bool{}
 	var visit func(n *node)
 	visit = func(n *node) {
@@ -328,7 +339,7 @@ func (id *identity) needed() map[*node]bool {
 		}
 	}
 	for _, n := range id.nodes {
-		if n.sink != nil || n.Kind == view.Kind {
+		if selected(n) {
 			visit(n)
 		}
 	}

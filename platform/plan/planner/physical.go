@@ -46,6 +46,8 @@ type Plan struct {
 	// Reused is true for the IDs of SQL operators that can read the state of the previous revision, even if the
 	// descriptions of their states differ.
 	Reused map[string]bool
+	// NotExtended explains, by ID, why an operator starts empty instead of adding columns to its state, as the script requests.
+	NotExtended map[string]string
 }
 
 // Scale is a parallelism by operator id, in place of what the file says.

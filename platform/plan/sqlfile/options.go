@@ -32,6 +32,7 @@ type options struct {
 	backend     string
 	errors      pipelinespec.Policy
 	allChanges  bool
+	noBackfill  bool
 	sleep       time.Duration // as in pipelinespec.Pipeline
 	lateness    time.Duration // the allowed lateness of windows
 	lateFire    *bool         // nil: late results are enabled by setting lateness
@@ -50,7 +51,7 @@ func (o *options) apply(f *pipelinespec.Pipeline) {
 	f.Follow(o.parallelism)
 	f.Checkpoint = o.checkpoint
 	f.State.Backend = text(o.backend)
-	f.SleepAfter = o.sleep
+	f.SleepAfter, f.NoBackfill = o.sleep, o.noBackfill
 	f.Errors, f.AllChanges = cmp.Or(o.errors, f.Errors), o.allChanges
 }
 
@@ -169,6 +170,14 @@ var settings = map[string]func(o *options, value string) (hint string){
 			return "use net or all"
 		}
 		return ""
+	},
+	"pipeline.backfill": func(o *options, v string) string { // Weir's own
+		var backfill bool
+		hint := setFlag(&backfill, v)
+		if o.noBackfill = !backfill; !backfill && !o.version.Has(planversion.AddedColumns) {
+			return "this setting requires plan version 3; " + query.ReplanHint
+		}
+		return hint
 	},
 	"pipeline.sleep": func(o *options, v string) string { // Weir's own
 		if strings.EqualFold(v, "never") {

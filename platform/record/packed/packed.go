@@ -25,6 +25,7 @@ var ErrRow = errors.New("corrupt packed row")
 type Format struct {
 	fields     []schema.Field
 	bitmap     int
+	added      int // the number of columns after fields
 	signedZero bool
 }
 
@@ -41,8 +42,15 @@ func NewWithSignedZero(s *schema.Schema) *Format {
 	return f
 }
 
+// NewExtended returns a format that also reads the rows that were packed before the last columns of s were added. These must be
+// nullable. Each follows the row as a 0, or as a 1 and its value, and trailing nulls are omitted.
+func NewExtended(s *schema.Schema, added int) *Format {
+	original := len(s.Fields) - added
+	return &Format{fields: s.Fields[:original], bitmap: (original + 7) / 8, added: added}
+}
+
 // Len returns the number of columns.
-func (f *Format) Len() int { return len(f.fields) }
+func (f *Format) Len() int { return len(f.fields) + f.added }
 
 // Append packs a row.
 func (f *Format) Append(dst []byte, columns []frame.Column, row int) []byte {
@@ -59,7 +67,13 @@ func (f *Format) Append(dst []byte, columns []frame.Column, row int) []byte {
 		dst[at+i>>3] |= 1 << (i & 7)
 		dst = f.appendValue(dst, c, row)
 	}
-	return dst
+	end := len(dst)
+	for i := len(f.fields); i < f.Len(); i++ {
+		if dst = f.appendMember(dst, &columns[i], row); !columns[i].Null(row) {
+			end = len(dst)
+		}
+	}
+	return dst[:end]
 }
 
 func (f *Format) appendValue(dst []byte, c *frame.Column, row int) []byte {
@@ -121,6 +135,13 @@ func (f *Format) Read(b []byte, out *frame.Builder, first int) error {
 			continue
 		}
 		r.value(c)
+	}
+	for i := len(f.fields); i < f.Len(); i++ {
+		if c := out.Column(first + i); len(r.b) == 0 {
+			c.AppendNull()
+		} else {
+			r.member(c)
+		}
 	}
 	if r.short || len(r.b) > 0 {
 		return fmt.Errorf("%w: unexpected length", ErrRow)

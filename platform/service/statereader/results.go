@@ -36,7 +36,7 @@ func resultsOf(op *jobgraph.Operator) (*results, error) {
 }
 
 func (r *results) text(accumulators []byte) (string, error) {
-	if len(accumulators) < r.set.Width() {
+	if accumulators = r.set.Extend(accumulators); len(accumulators) < r.set.Width() {
 		return "", fmt.Errorf("the stored accumulators are %d bytes long, but at least %d bytes were expected", len(accumulators), r.set.Width())
 	}
 	b := batch.NewBuilder(r.out)

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/physical"
@@ -48,6 +49,8 @@ type shapes struct {
 
 type shape struct {
 	jobgraph.State
+	addedColumns int // see view.Config.Added
+
 	row     *row.Schema    // nil: the host does not know what is in a value
 	results *results       // of GROUP BY
 	entry   *schema.Schema // of a map: its keys
@@ -125,6 +128,9 @@ func (s *Service) shapesOf(ctx context.Context, g *jobgraph.Graph, t *target) (*
 		}
 		if st.Kind == "aggregating" { // beside it there may be distinct values
 			sh.results = results
+		}
+		if c := physical.As[view.Config](op); c != nil {
+			sh.addedColumns = c.Added
 		}
 		out.states[st.Name] = sh
 		if states = append(states, st.Name); out.key == nil && out.broadcast {
@@ -307,7 +313,7 @@ func (s *shape) valueText(b []byte) (string, error) {
 	case s.results != nil:
 		return s.results.text(b)
 	case s.packed != nil:
-		return packedText(s.packed, b)
+		return packedText(s.packed, s.addedColumns, b)
 	case s.row == nil:
 		return "", nil
 	}
@@ -328,12 +334,12 @@ func (s *shape) valueText(b []byte) (string, error) {
 }
 
 // packedText is a row of SQL as a JSON object.
-func packedText(s *schema.Schema, b []byte) (string, error) {
+func packedText(s *schema.Schema, added int, b []byte) (string, error) {
 	if s.Len() == 0 {
 		return "{}", nil
 	}
 	row := frame.NewBuilder(s)
-	if err := packed.New(s).Read(b, row, 0); err != nil {
+	if err := packed.NewExtended(s, added).Read(b, row, 0); err != nil {
 		return "", err
 	}
 	return string(jsonformat.NewEncoder(s).Append(nil, row.Columns(), 0)), nil

@@ -71,7 +71,7 @@ func (d *definition) WithColumns(by, rest []byte, use func([]frame.Column)) erro
 	decoder, _ := d.decoders.Get().(*view.Decoder)
 	if decoder == nil {
 		var err error
-		if decoder, err = view.NewDecoder(d.Input, d.Key); err != nil {
+		if decoder, err = view.NewDecoder(&d.Config, d.Input, d.Key); err != nil {
 			return err
 		}
 	}

@@ -104,6 +104,8 @@ func stateChanges(from, to *jobgraph.Graph, reused map[string]bool) []*weirv1.St
 			if why := incompatible(o, n); why != "" && !reused[n.operator] {
 				c.Kind, c.Now = weirv1.StateChange_KIND_INCOMPATIBLE, c.Now+": "+why
 			}
+		} else if reused[n.operator] { // only an added aggregate uses it
+			continue
 		}
 		out = append(out, c)
 	}

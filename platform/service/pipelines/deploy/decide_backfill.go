@@ -173,7 +173,7 @@ func (c *comparison) backfillsAutomatically() (names []string) {
 // endangered returns an *obstacle if a backfill could change an existing result in a way that the edit does not ask for.
 func (c *comparison) endangered() error {
 	for _, o := range c.outcomes {
-		if c.declinesBackfill(o) {
+		if c.declinesBackfill(o) && o.fate == added && o.maintained {
 			return &obstacle{reason: o.name + " has 'backfill' = 'false'"}
 		}
 		if o.previous == nil {

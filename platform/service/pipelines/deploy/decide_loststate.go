@@ -23,6 +23,9 @@ func (c *comparison) checkLosses(drop bool, choice backfillChoice) (warnings, er
 		return nil, nil
 	}
 	name := c.name()
+	if at := slices.IndexFunc(c.outcomes, c.cannotAddColumns); at >= 0 && !drop {
+		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "cannot apply pipeline %s: %s", name, c.outcomes[at]), "%s", c.rebuildHint(choice))
+	}
 	var lost []string
 	for _, change := range c.states {
 		switch {
@@ -104,7 +107,7 @@ func (s *Service) discardState(ctx context.Context, c *comparison) (*comparison,
 	return s.planAndCompare(ctx, c.definition, options)
 }
 
-const incompleteReason = "updated earlier with --allow-dropped-state or --positions"
+const incompleteReason = "updated earlier with --allow-dropped-state or --positions, or without a backfill"
 
 // ttlWarnings returns one warning for all operators whose state is kept with another TTL.
 func (p *plan) ttlWarnings() (found warnings) {

@@ -20,6 +20,8 @@ func (c *comparison) checkResults(accepted bool, choice backfillChoice) (found w
 			found = append(found, c.skippedDeleteWarnings(o)...)
 		}
 		switch {
+		case o.fromNow && len(c.onlyAddedColumns(&o)) > 0:
+			found.add("to add the earlier input, apply the file with --backfill", "%s is incomplete, because the input that the pipeline has already read is missing from %s", o.name, enumerate(c.onlyAddedColumns(&o)))
 		case o.fromNow:
 			found.add("to add the earlier input, apply the file with --backfill", "%s is incomplete, because it starts without the input that the pipeline has already read", o.name)
 		case o.stale:

@@ -88,7 +88,7 @@ func (b *Backend) loadPane(e *state.Entry, name string) error {
 		return fmt.Errorf("cannot load state %s: it was stored as window state; give the new state a different name", name)
 	case e.Tombstone:
 		return nil // pane tombstones are never written
-	case len(e.Value) < p.width:
+	case len(e.Value) < p.width && (len(e.Value) == 0 || len(e.Value)%8 != 0):
 		return fmt.Errorf("cannot load state %s: a stored value is %d bytes long, but the operator now expects %d bytes; give the new state a different name", name, len(e.Value), p.width)
 	}
 	start, err := state.ParsePaneSub(e.Sub)
@@ -99,8 +99,9 @@ func (b *Backend) loadPane(e *state.Entry, name string) error {
 	if b.recording() {
 		p.change(r)
 	}
-	copy(p.memory.Value(r), e.Value)
-	p.setFramed(r, e.Value[p.width:])
+	fixed := copy(p.memory.Value(r), e.Value)
+	clear(p.memory.Value(r)[fixed:]) // the words of aggregates that were added later
+	p.setFramed(r, e.Value[fixed:])
 	return nil
 }
 

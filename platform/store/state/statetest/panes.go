@@ -300,7 +300,7 @@ func paneRefusals(t *testing.T, open Open) {
 		"panes where a single value is kept now": {State: state.PaneState("beside"), Sub: sub, Value: value},
 		"entries where panes are kept now":       {State: "w", Sub: sub, Value: value},
 		"a value where panes are kept now":       {State: "w", Value: value},
-		"values that are too short":              {State: state.PaneState("w"), Sub: sub, Value: value[:8]},
+		"values that end within a word":          {State: state.PaneState("w"), Sub: sub, Value: value[:7]},
 		"a pane that is none":                    {State: state.PaneState("w"), Sub: sub[:3], Value: value},
 	} {
 		e.Key, e.Hash = []byte("k"), fullHash("k")

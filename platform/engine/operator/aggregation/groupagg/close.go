@@ -67,6 +67,9 @@ func (o *Operator) writeGroup(slot state.Slot) error {
 	for i := range columns {
 		o.out.Column(i).AppendFrom(&columns[i], 0)
 	}
+	if o.set.Extended() {
+		o.extend(slot)
+	}
 	acc := o.ctx.State.Mutable(slot, accumulators, o.set.Width())
 	if o.kept != nil {
 		o.kept.Slots = []state.Slot{slot}

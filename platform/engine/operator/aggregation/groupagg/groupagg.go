@@ -261,6 +261,9 @@ func (o *Operator) begin(b *batch.Batch) {
 			_, stored := s.Get(slot, accumulators)
 			isNew = !stored
 		}
+		if o.set.Extended() {
+			o.extend(slot)
+		}
 		acc := s.Mutable(slot, accumulators, o.set.Width())
 		r.Accs, o.had = append(r.Accs, acc), append(o.had, !isNew && o.hasResult(acc))
 	}
@@ -283,6 +286,14 @@ func (o *Operator) begin(b *batch.Batch) {
 	}
 	if r.Values != nil {
 		r.Values.Groups = o.table.Slots
+	}
+}
+
+// extend widens accumulators that were stored before calls were added, because Mutable would discard them.
+func (o *Operator) extend(slot state.Slot) {
+	if stored, ok := o.ctx.State.Get(slot, accumulators); ok && len(stored) < o.set.Width() {
+		extended := o.set.Extend(stored)
+		copy(o.ctx.State.Mutable(slot, accumulators, len(extended)), extended)
 	}
 }
 

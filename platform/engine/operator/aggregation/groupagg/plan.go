@@ -61,7 +61,7 @@ func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 		case "MIN", "MAX":
 			call.Quick = inputs[0].Schema.Fields[at].Type.Kind.VarLen()
 		case "COUNT", "SUM", "AVG": // these do not depend on the order of the values
-			call.Quick = call.Distinct && c.Closes == "" && c.TTLMs == 0
+			call.Quick = call.Distinct && c.Closes == "" && c.TTLMs == 0 && !call.Added // quick calls share their values
 		}
 	}
 	out, set, err := c.build(inputs[0].Schema, key)

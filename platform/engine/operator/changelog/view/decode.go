@@ -19,13 +19,13 @@ type Decoder struct {
 	columns   []frame.Column
 }
 
-// NewDecoder returns a decoder for an operator with the given input and key.
-func NewDecoder(in *schema.Schema, by []string) (*Decoder, error) {
+// NewDecoder returns a decoder for an operator with the given configuration, input and key.
+func NewDecoder(c *Config, in *schema.Schema, by []string) (*Decoder, error) {
 	l, err := newLayout(in, by)
 	if err != nil {
 		return nil, err
 	}
-	d := &Decoder{format: packed.New(l.rest), keys: frame.NewBuilder(l.key), rest: frame.NewBuilder(l.rest), columns: make([]frame.Column, in.Len())}
+	d := &Decoder{format: packed.NewExtended(l.rest, c.Added), keys: frame.NewBuilder(l.key), rest: frame.NewBuilder(l.rest), columns: make([]frame.Column, in.Len())}
 	for _, name := range by {
 		d.positions = append(d.positions, in.Index(name))
 	}

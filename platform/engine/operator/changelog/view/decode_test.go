@@ -29,7 +29,7 @@ func TestDiffOfCountedRowsIgnoresNegativeCounts(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) {
-	d, err := NewDecoder(schema.MustParse("name:utf8?,id:int64"), []string{"id"})
+	d, err := NewDecoder(&Config{}, schema.MustParse("name:utf8?,id:int64"), []string{"id"})
 	if err != nil {
 		f.Fatal(err)
 	}

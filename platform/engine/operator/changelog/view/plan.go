@@ -27,6 +27,9 @@ type Config struct {
 	Counted bool `json:"counted,omitempty"`
 	// Unordered is set if the changes of a key can arrive from several tasks, as after a join on other columns.
 	Unordered bool `json:"unordered,omitempty"`
+	// Added is the number of trailing input columns that were added without a backfill. They are NULL in earlier rows, and not
+	// part of the key.
+	Added int `json:"added,omitempty"`
 	// TTLMs is how long a row is retained after it arrives. 0 means indefinitely.
 	TTLMs int64 `json:"ttl_ms,omitempty" lineage:"tuning"`
 }
@@ -42,7 +45,7 @@ func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	in := inputs[0].Schema
 	if c.Counted = len(key) == 0; c.Counted {
 		c.Unordered = false
-		for i := range in.Fields {
+		for i := range in.Len() - c.Added {
 			if in.Fields[i].Type.Kind.Keyable() {
 				key = append(key, in.Fields[i].Name)
 			}

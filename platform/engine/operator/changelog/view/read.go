@@ -45,7 +45,7 @@ func NewReader(c *Config, in *schema.Schema, by []string, wanted *schema.Schema,
 			return nil, fmt.Errorf("view %s has no column %s:%s", c.Name, f.Name, f.Type)
 		}
 	}
-	r := &Reader{give: give, counted: c.Counted, clock: clock, format: packed.New(l.rest), keys: batch.NewBuilder(l.key), wanted: wanted}
+	r := &Reader{give: give, counted: c.Counted, clock: clock, format: packed.NewExtended(l.rest, c.Added), keys: batch.NewBuilder(l.key), wanted: wanted}
 	if l.rest.Len() > 0 {
 		r.rest = batch.NewBuilder(l.rest)
 	}

@@ -52,7 +52,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return err
 	}
 	o.keyer, err = batch.NewKeyer(ctx.Inputs[0], ctx.Key[0])
-	o.format, o.rest = packed.New(o.layout.rest), make([]frame.Column, o.layout.rest.Len())
+	o.format, o.rest = packed.NewExtended(o.layout.rest, o.config.Added), make([]frame.Column, o.layout.rest.Len())
 	return err
 }
 
@@ -107,6 +107,10 @@ func (o *Operator) count(b *batch.Batch) error {
 		change := int64(1)
 		if batch.TakesBack(b.Kind(row)) {
 			change = -1
+		}
+		if change < 0 && o.config.Added > 0 { // such a view has only one row, which may lack the added values
+			o.ctx.State.Clear(slot, held)
+			continue
 		}
 		o.packed = o.format.Append(o.packed[:0], o.rest, row)
 		was, _ := o.ctx.State.Get(slot, held)

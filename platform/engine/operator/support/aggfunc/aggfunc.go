@@ -50,6 +50,8 @@ type Call struct {
 	Strict bool `json:"strict,omitempty"`
 	// Corrected makes PERCENTILE sort NaN last, and ignore a neighbor that has no weight. Plan versions 1 and 2 lack it.
 	Corrected bool `json:"corrected,omitempty"`
+	// Added is set if the call was appended without a backfill. Stored accumulators can then end before its part.
+	Added bool `json:"added,omitempty" lineage:"code"`
 	// Module and Function identify the UDF if Fn names a function in a module, such as "fees.wasm#typical".
 	Module   string `json:"module,omitempty" lineage:"code"`
 	Function string `json:"function,omitempty"`
@@ -127,6 +129,7 @@ type Set struct {
 
 	changelog bool // rows can be retracted
 	explicit  bool // some function requires more than the row count
+	extended  bool // some calls are Added
 	apart     bool // not all functions are additive
 
 	groups, values trimmer
@@ -207,7 +210,7 @@ func New(calls []Call, in *schema.Schema, changes bool) (*Set, error) {
 		if _, adds := f.(additive); !adds || out.once {
 			s.apart = true
 		}
-		s.explicit = s.explicit || !out.implied
+		s.explicit, s.extended = s.explicit || !out.implied, s.extended || c.Added
 		s.calls = append(s.calls, out)
 		t, err := c.Type.Columns()
 		if err != nil {
@@ -249,6 +252,17 @@ type usesMaps interface{ needsMap() bool }
 
 // Width returns the size of a group's accumulator.
 func (s *Set) Width() int { return s.width }
+
+// Extended reports whether stored accumulators can be shorter than Width, because calls were added.
+func (s *Set) Extended() bool { return s.extended }
+
+// Extend returns a stored accumulator, or a copy in which the calls that were added since then have no rows.
+func (s *Set) Extend(stored []byte) []byte {
+	if !s.extended || len(stored) >= s.width {
+		return stored
+	}
+	return slices.Concat(stored, make([]byte, s.width-len(stored)))
+}
 
 // UsesMaps reports whether the functions require GroupMaps.
 func (s *Set) UsesMaps() bool { return s.usesMaps }

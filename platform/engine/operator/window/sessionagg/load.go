@@ -38,7 +38,7 @@ func (o *Operator) loadWhile(slot state.Slot, from int64, wanted func(start, end
 		s := o.another()
 		s.start, s.stored, s.kept, s.end, s.number = start, start, true, end, binary.LittleEndian.Uint64(v[8:])
 		s.storedEnd, s.emitted, s.number = end, s.number&emittedBit != 0, s.number&^emittedBit
-		s.acc = append(s.acc, v[headBytes:]...)
+		s.acc = append(s.acc, o.set.Extend(v[headBytes:])...)
 	}
 	return noSession
 }
