@@ -16,7 +16,7 @@ var releasedRoles = map[role]string{
 		"groupagg.per_row groupagg.ttl_ms join.ttl lookupjoin.cache_ms lookupjoin.cache_rows lookupjoin.options lookupjoin.ttl_ms over.ttl_ms predict.options predict.reject_truncated rank.forwards_deletes rank.ttl_ms " +
 		"sink.options temporal.ttl_ms temporalfilter.outlasts_input tierank.ttl_ms udf.options unnest.discard view.ttl_ms",
 	implied: "over.changes",
-	code:    "aggfunc.module predict.model_parameters predict.system_prompt udf.module",
+	code:    "aggfunc.added aggfunc.module predict.model_parameters predict.system_prompt udf.module",
 	column: "aggfunc.column aggfunc.filter aggregate.column assigner.time customwindow.time equijoin.closes equijoin.times groupagg.closes " +
 		"lookupjoin.key match.column match.time ordering.column over.closes over.column over.default over.time predict.column " +
 		"project.column rank.closes repeat.times rowkind.column rowkind.key sessionagg.time sink.key temporal.times windowagg.time",
