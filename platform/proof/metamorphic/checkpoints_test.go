@@ -117,7 +117,9 @@ func (r *workerRun) compareOutput(name string, q scenario.Query) (outcome, *fail
 		return obstacle, nil
 	}
 	how, f := r.compareAt(at, name, q, got)
-	if f == nil && !r.unpublished && r.c.Options.TTL == "" {
+	// A non-deterministic call, which is in a shared node, can prevent consolidation.
+	isPure := !q.Relation.Contains(func(r *model.Relation) bool { return r.Shared })
+	if f == nil && !r.unpublished && r.c.Options.TTL == "" && (at.hasEquijoin && isPure || output.Stored.NetChanges != nil) {
 		f = checkNetChanges(q, fresh, got)
 	}
 	return how, f

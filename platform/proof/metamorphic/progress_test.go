@@ -41,7 +41,8 @@ type storedEvent struct {
 // progress is what a checkpoint has stored about the operators upstream of an output.
 type progress struct {
 	model.Progress
-	positions map[split]int
+	positions   map[split]int
+	hasEquijoin bool // unlike an interval join or a batch join, it can emit intermediate rows
 }
 
 // waitKinds contains the operators that can store a watermark.
@@ -53,9 +54,10 @@ var waitKinds = map[string]model.WaitKind{
 
 // progressOf returns the progress of an output in the last checkpoint, or the reason why that does not determine its rows.
 func (r *workerRun) progressOf(output *physical.Node) (at progress, obstacle outcome) {
-	at = progress{model.Progress{Waits: map[model.WaitKind][]model.Wait{}, EarlyFire: r.c.Options.EarlyFire}, map[split]int{}}
+	at = progress{Progress: model.Progress{Waits: map[model.WaitKind][]model.Wait{}, EarlyFire: r.c.Options.EarlyFire}, positions: map[split]int{}}
 	seen := map[*physical.Node]bool{}
 	for queue := []*physical.Node{output}; len(queue) > 0; queue = queue[1:] {
+		at.hasEquijoin = at.hasEquijoin || queue[0].Kind == equijoin.Kind
 		obstacle = cmp.Or(obstacle, r.addProgress(queue[0], at))
 		for _, from := range queue[0].Producers {
 			if !seen[from.Node] {
