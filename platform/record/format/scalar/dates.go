@@ -41,6 +41,8 @@ func (d *Dates) Parse(text []byte, kind schema.Kind) (int64, Problem) {
 		}
 		if len(text) > 0 {
 			d.scratch = append(d.scratch, 'T')
+		} else if kind == schema.DateTime { // spreadsheets omit midnight
+			d.scratch = append(d.scratch, "T00:00"...)
 		}
 		text = bytes.TrimPrefix(bytes.TrimLeft(text, " ,T:"), []byte("at "))
 	}

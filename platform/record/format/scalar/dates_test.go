@@ -12,7 +12,7 @@ func TestDatesAreReadIfTheyHaveOneMeaning(t *testing.T) {
 		"2006/01/02": "", "2006-1-2": "", "2006.01.02": "", "2 Jan 2006": "", "02-Jan-2006": "", "02Jan2006": "", "January 2, 2006": "",
 		"Mon, 02 Jan 2006": "", "Monday, Jan. 2 2006": "", "2006-Jan-02": "", "02/01/2006": DayFirst, "2.1.2006": DayFirst, "1/2/2006": MonthFirst,
 	}
-	clocks := map[string]schema.Kind{"": schema.Date32, " 15:04": schema.DateTime, ", 3:04:05 PM": schema.DateTime, " at 3:04pm": schema.DateTime,
+	clocks := map[string]schema.Kind{"": schema.Date32, " ": schema.DateTime, " 15:04": schema.DateTime, ", 3:04:05 PM": schema.DateTime, " at 3:04pm": schema.DateTime,
 		"T15:04:05.000Z": schema.Timestamp, ":15:04:05 -0700": schema.Timestamp, " 3:04 PM MST": schema.Timestamp}
 	for at := time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC); at.Year() == 2024; at = at.Add(23*time.Hour + time.Minute) {
 		for layout, order := range orders {
@@ -20,6 +20,8 @@ func TestDatesAreReadIfTheyHaveOneMeaning(t *testing.T) {
 				text, want := []byte(at.Format(layout+clock)), at.UnixMicro()
 				if kind == schema.Date32 {
 					want = at.Unix() / secondsPerDay
+				} else if clock == " " {
+					want = at.Truncate(24 * time.Hour).UnixMicro()
 				}
 				if got, p := (&Dates{Order: order}).Parse(text, kind); got != want || p != "" {
 					t.Fatalf("%s in order %q: got %d %s, want %d", text, order, got, p, want)
