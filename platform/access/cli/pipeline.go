@@ -313,6 +313,7 @@ prints a warning; --build rebuilds it.`,
 					return err
 				}
 			}
+			a.confirmDependencies(r.Msg.GetGraph())
 			a.confirmStateBounds(r.Msg.GetGraph())
 			if c := got.GetCanary(); c != nil {
 				a.confirm("applied pipeline %s: revision %d for %s of the keys, %s; the other keys stay on revision %d", got.GetName(), got.GetRevision(), shareOf(c.GetShare()), got.GetDesired(), c.GetOthers())

@@ -119,6 +119,15 @@ func (a *app) confirmStateBounds(graph []*weirv1.GraphOperator) {
 	}
 }
 
+// confirmDependencies names the operators whose output does not follow from the input records alone.
+func (a *app) confirmDependencies(graph []*weirv1.GraphOperator) {
+	for _, op := range graph {
+		if causes := op.GetDependsOn(); len(causes) > 0 {
+			a.confirm("%s: results depend on %s", cmp.Or(op.GetLabel(), op.GetOperator()), strings.Join(causes, " and "))
+		}
+	}
+}
+
 // labeled is an operator in a plan or a status.
 type labeled interface {
 	GetLabel() string

@@ -21,6 +21,7 @@ func Operators(g *jobgraph.Graph) []*weirv1.GraphOperator {
 			node := &weirv1.GraphOperator{
 				Operator: op.ID, Kind: op.Public().Kind, Stage: uint32(stage.ID), Parallelism: uint32(stage.Parallelism), Topic: TopicOf(op),
 				Config: string(op.Public().Config), Label: planner.Label(op), Line: uint32(op.Line), StateBound: string(registry.StateBoundIn(g, stage, op)),
+				DependsOn: registry.ExternalDependencies(op),
 			}
 			if len(op.Outputs) > 0 {
 				node.Columns = op.Outputs[0]

@@ -34,6 +34,11 @@ CREATE MATERIALIZED VIEW revenue AS SELECT city, SUM(price) AS total FROM orders
 CREATE MATERIALIZED VIEW overall AS SELECT COUNT(*) AS n FROM orders;
 CREATE MATERIALIZED VIEW cities AS SELECT city FROM orders`)
 	contains(got, "applied pipeline sql-01-sales", "view overall: state bounded by number of keys", "view cities: state is unbounded", "table.exec.state.ttl")
+	if strings.Contains(got, "results depend on") {
+		t.Errorf("deterministic views have dependencies: %s", got)
+	}
+	contains(u.apply("sample.sql", orders+"; CREATE MATERIALIZED VIEW sampled WITH ('state.ttl' = '1 h') AS SELECT city FROM orders WHERE RAND() < 0.5"),
+		"results depend on a non-deterministic function", "view sampled: results depend on a state TTL")
 
 	const top = "CREATE MATERIALIZED VIEW best AS SELECT MAX(total) AS total FROM revenue"
 	got = u.apply("best.sql", top)

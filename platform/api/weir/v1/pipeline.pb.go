@@ -2083,7 +2083,9 @@ type GraphOperator struct {
 	Label       string                 `protobuf:"bytes,11,opt,name=label,proto3" json:"label,omitempty"`     // Describes an operator of a SQL pipeline, for example "aggregation by city: SUM(amount)".
 	Line        uint32                 `protobuf:"varint,12,opt,name=line,proto3" json:"line,omitempty"`      // The line of its SQL statement; 0 if unknown.
 	// What limits the keyed state: "watermark", "TTL", "number of keys", "input size" or "nothing". Empty without state.
-	StateBound    string `protobuf:"bytes,13,opt,name=state_bound,json=stateBound,proto3" json:"state_bound,omitempty"`
+	StateBound string `protobuf:"bytes,13,opt,name=state_bound,json=stateBound,proto3" json:"state_bound,omitempty"`
+	// What the output depends on other than the input records, such as a state TTL, processing time or a lookup join.
+	DependsOn     []string `protobuf:"bytes,14,rep,name=depends_on,json=dependsOn,proto3" json:"depends_on,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2207,6 +2209,13 @@ func (x *GraphOperator) GetStateBound() string {
 		return x.StateBound
 	}
 	return ""
+}
+
+func (x *GraphOperator) GetDependsOn() []string {
+	if x != nil {
+		return x.DependsOn
+	}
+	return nil
 }
 
 type GraphInput struct {
@@ -4785,7 +4794,7 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\x13GetPipelineResponse\x12/\n" +
 	"\x06status\x18\x01 \x01(\v2\x17.weir.v1.PipelineStatusR\x06status\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\tR\x04file\x12,\n" +
-	"\x05graph\x18\x03 \x03(\v2\x16.weir.v1.GraphOperatorR\x05graph\"\xe7\x02\n" +
+	"\x05graph\x18\x03 \x03(\v2\x16.weir.v1.GraphOperatorR\x05graph\"\x86\x03\n" +
 	"\rGraphOperator\x12\x1a\n" +
 	"\boperator\x18\x01 \x01(\tR\boperator\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x14\n" +
@@ -4801,7 +4810,9 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\x05label\x18\v \x01(\tR\x05label\x12\x12\n" +
 	"\x04line\x18\f \x01(\rR\x04line\x12\x1f\n" +
 	"\vstate_bound\x18\r \x01(\tR\n" +
-	"stateBound\"z\n" +
+	"stateBound\x12\x1d\n" +
+	"\n" +
+	"depends_on\x18\x0e \x03(\tR\tdependsOn\"z\n" +
 	"\n" +
 	"GraphInput\x12\x1a\n" +
 	"\boperator\x18\x01 \x01(\tR\boperator\x12\"\n" +

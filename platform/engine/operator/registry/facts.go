@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -108,6 +109,19 @@ func FactsOf(o *jobgraph.Operator) (f Facts) {
 	f.UsesWatermark = f.UsesWatermark || len(o.State) > 0 && !f.ignoresWatermark
 	f.dependsOn(StateTTL, hasTTL(o))
 	return f
+}
+
+// ExternalDependencies names what an operator's output depends on, other than its input rows and their order.
+func ExternalDependencies(o *jobgraph.Operator) []string {
+	f := FactsOf(o)
+	if Of(o.Kind).UserState { // whether a function is deterministic is unknown
+		f.Nondeterminism = nil
+		f.dependsOn(StateTTL, hasTTL(o))
+	}
+	f.dependsOn(ProcessingTime, f.FollowsClock || o.Kind == source.Kind && source.UsesProcessingTime(o.Config))
+	return slices.DeleteFunc(slices.Clone(f.Nondeterminism), func(cause string) bool {
+		return cause == ArrivalOrder || cause == LastRowOfKey || cause == LateRows || cause == Rounding
+	})
 }
 
 // Awaits reports whether an operator stores rows or handlers that wait for a response.
