@@ -151,7 +151,7 @@ func TestAServerWithTLSRequiresACertificate(t *testing.T) {
 	}
 }
 
-func TestAnAdHocQueryDoesNotCompeteWithAnotherConsumer(t *testing.T) {
+func TestAnAdHocQueryReturnsItsMessagesToAnotherConsumer(t *testing.T) {
 	s := rabbitmqtest.Shared(t)
 	s.Do(t, func(c *amqp091.Channel) error {
 		_, err := c.QueueDeclare("busy", true, false, false, false, nil)
@@ -163,18 +163,29 @@ func TestAnAdHocQueryDoesNotCompeteWithAnotherConsumer(t *testing.T) {
 		t.Fatal(err)
 	}
 	env := connector.Env{Log: slog.New(slog.DiscardHandler), Dial: new(net.Dialer).DialContext}
-	for i, caller := range []connector.Caller{{AdHoc: true}, {}, {Once: true}, {AdHoc: true}} {
-		ctx := connector.For(t.Context(), caller)
-		source, err := kind.Open(ctx, env, v, databasetest.Schema)
-		if err != nil {
+	_, connect, err := openSource(kind.Spec, env, v)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var consumers [2]messaging.Inbox
+	for i := range consumers {
+		if consumers[i], err = connect(t.Context(), messaging.StartPosition{Temporary: i == 1}); err != nil {
 			t.Fatal(err)
 		}
-		r, err := source.Open(ctx, connector.Split{ID: "messages"}, nil)
-		if err == nil {
-			defer r.Close()
-		}
-		if rejected := i == 3; (err != nil) != rejected || errors.Is(err, connector.ErrPermanent) != rejected {
-			t.Errorf("consumer %d: got %v", i, err)
+		defer consumers[i].Close()
+	}
+	pipeline, query := consumers[0], consumers[1].(*inbox)
+	query.withholding.limit = time.Millisecond
+	w, err := writerOf(t, `"url":"`+s.URL()+`","queue":"busy"`, -1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	messagetest.Write(t, w, 0, 2) // the broker delivers one to each
+	for _, in := range []messaging.Inbox{query, pipeline, pipeline} {
+		if _, err := in.Receive(t.Context()); err != nil {
+			t.Fatal(err)
 		}
 	}
+	_, err = query.Receive(t.Context())
+	databasetest.Permanent(t, err, "has withheld messages")
 }

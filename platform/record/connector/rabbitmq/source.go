@@ -10,7 +10,6 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
 	"github.com/weirstream/weir/platform/record/format"
 )
@@ -22,7 +21,7 @@ func openSource(spec connector.Spec, env connector.Env, v connector.Values) (str
 		err = spec.Fault("unacknowledged", "must be between 1 and %d", 1<<16-1)
 	}
 	return "rabbitmq:" + queue, func(ctx context.Context, from messaging.StartPosition) (messaging.Inbox, error) {
-		return s.consume(ctx, queue, int(most), from.Temporary && !connector.CallerOf(ctx).Once)
+		return s.consume(ctx, queue, int(most), from.Temporary)
 	}, err
 }
 
@@ -38,8 +37,9 @@ func subscriptionOf(v connector.Values) connector.Subscription {
 // inbox takes messages from a queue.
 type inbox struct {
 	*link
-	deliveries <-chan amqp091.Delivery
-	ahead      *amqp091.Delivery // received early to check whether a message is available
+	deliveries  <-chan amqp091.Delivery
+	ahead       *amqp091.Delivery // received early to check whether a message is available
+	withholding *withholding      // nil unless the reader never acknowledges
 
 	mu    sync.Mutex // Ack is called from another goroutine
 	acked uint64
@@ -50,15 +50,13 @@ func (s *server) consume(ctx context.Context, queue string, most int, adHoc bool
 	if err != nil {
 		return nil, err
 	}
-	var state amqp091.Queue
 	if err = l.channel.Qos(most, 0, false); err == nil {
-		state, err = l.channel.QueueDeclarePassive(queue, false, false, false, false, nil)
-	}
-	if adHoc && state.Consumers > 0 {
-		l.Close()
-		return nil, database.Permanent(nil, "an ad hoc query cannot read queue %q, because it would withhold messages from the queue's other consumers; bind another queue to the exchange, and query that one", queue)
+		_, err = l.channel.QueueDeclarePassive(queue, false, false, false, false, nil)
 	}
 	in := &inbox{link: l}
+	if adHoc {
+		in.withholding = &withholding{link: l, queue: queue, limit: maxWithheld}
+	}
 	if err == nil {
 		in.deliveries, err = l.channel.Consume(queue, "", false, false, false, false, nil)
 	}
@@ -83,6 +81,9 @@ func (in *inbox) Receive(ctx context.Context) (messaging.Message, error) {
 		select {
 		case got, ok := <-in.deliveries:
 			if !ok {
+				if err := in.withholding.failure(); err != nil {
+					return messaging.Message{}, err
+				}
 				return messaging.Message{}, in.why()
 			}
 			d = &got
@@ -90,6 +91,7 @@ func (in *inbox) Receive(ctx context.Context) (messaging.Message, error) {
 			return messaging.Message{}, ctx.Err()
 		}
 	}
+	in.withholding.start(d)
 	m := messaging.Message{Record: format.Record{Key: []byte(d.RoutingKey), Value: d.Body, TimeMicros: time.Now().UnixMicro()}, Sequence: d.DeliveryTag}
 	if !d.Timestamp.IsZero() {
 		m.TimeMicros = d.Timestamp.UnixMicro()
