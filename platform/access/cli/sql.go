@@ -146,9 +146,7 @@ func (a *app) runSQL(cmd *cobra.Command, c *clients, r *weirv1.RunQueryRequest, 
 	})
 	defer working.end()
 	request := connect.NewRequest(r)
-	if o == formatTable { // scripts that read JSON or CSV expect a number or null
-		request.Header().Set("Weir-Non-Finite", "strings")
-	}
+	request.Header().Set("Weir-Non-Finite", "strings") // earlier servers return null without it
 	s, err := c.queries.Run(cmd.Context(), request)
 	if err != nil {
 		return a.refusedFile(a.sqlSource(), []byte(text), fmt.Errorf("cannot run the query: %w", err))

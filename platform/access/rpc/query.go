@@ -11,9 +11,6 @@ import (
 	"github.com/weirstream/weir/platform/service/views"
 )
 
-// headerNonFinite requests NaN and the infinities as strings instead of null.
-const headerNonFinite = "Weir-Non-Finite"
-
 // queryHandler implements QueryService.
 type queryHandler struct {
 	query  *query.Service
@@ -22,10 +19,7 @@ type queryHandler struct {
 }
 
 func (h *queryHandler) Run(ctx context.Context, r *connect.Request[weirv1.RunQueryRequest], s *connect.ServerStream[weirv1.RunQueryResponse]) error {
-	if r.Header().Get(headerNonFinite) == "strings" {
-		return h.query.KeepNonFinite().Run(ctx, r.Msg, s.Send)
-	}
-	return h.query.Run(ctx, r.Msg, s.Send)
+	return h.query.KeepNonFinite().Run(ctx, r.Msg, s.Send)
 }
 
 func (h *queryHandler) DefineTables(ctx context.Context, r *connect.Request[weirv1.DefineTablesRequest]) (*connect.Response[weirv1.DefineTablesResponse], error) {
