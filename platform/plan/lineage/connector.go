@@ -51,18 +51,19 @@ func (c Connector) SettingsFor(columns *schema.Schema) connector.Settings {
 	if c.Kind == "" {
 		return connector.Settings{}
 	}
-	return c.spec().Settings(c.Options, columns)
+	return c.Spec().Settings(c.Options, columns)
 }
 
 // OptionName returns the documented name of a stored option.
 func (c Connector) OptionName(stored string) string {
-	if f, _ := c.spec().Field(stored); f != nil && f.Renamed != "" {
+	if f, _ := c.Spec().Field(stored); f != nil && f.Renamed != "" {
 		return f.Renamed
 	}
 	return stored
 }
 
-func (c Connector) spec() connector.Spec {
+// Spec returns the declaration of the options.
+func (c Connector) Spec() connector.Spec {
 	specOf := connectors.SourceSpec
 	if c.IsSink {
 		specOf = connectors.SinkSpec

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -47,7 +48,7 @@ func (p *placer) sourceConfig(n *node) source.Config {
 	var options map[string]any
 	c.Connector, options = p.sourceOptions(s)
 	if len(n.Outputs) > 0 {
-		p.setSourceDefaults(c.Connector, options, n.Output(source.Rows).Schema)
+		p.setDefaults(n, lineage.Connector{Kind: c.Connector, Options: options}, n.Output(source.Rows).Schema)
 	}
 	if s.Topic.Value != "" {
 		p.plan.Reads = append(p.plan.Reads, s.Topic.Value)
@@ -155,7 +156,7 @@ func (p *placer) sinkConfig(n *node) sink.Config {
 	var options map[string]any
 	c.Connector, options = p.sinkOptions(s)
 	if len(n.inputs) > 0 { // the sinks of stateful functions have none
-		p.setSinkDefaults(c.Connector, options, n.inputs[0].stream().Schema)
+		p.setDefaults(n, lineage.Connector{Kind: c.Connector, Options: options, IsSink: true}, n.inputs[0].stream().Schema)
 	}
 	if s.Topic.Value != "" {
 		p.plan.Writes = append(p.plan.Writes, s.Topic.Value)

@@ -1,47 +1,59 @@
 package planner
 
 import (
-	"slices"
-	"strings"
+	"cmp"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/planversion"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/record/connector/formatoptions"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// setSourceDefaults enables the format options that released plan versions lack. See ADR 149.
-func (p *placer) setSourceDefaults(kind string, options map[string]any, rows *schema.Schema) {
-	spec, _ := connectors.SourceSpec(kind)
-	format, _ := options["format"].(string)
-	if spec.Has(formatoptions.FlexibleDates) && strings.HasSuffix(format, "-json") &&
-		containsKind(rows.Fields, schema.Date32, schema.Time, schema.DateTime, schema.Timestamp) {
-		p.enable(options, formatoptions.FlexibleDates)
+// setDefaults enables the flags that released plan versions lack: those that the connector declares as automatic, and
+// those that SQL requests with a null value. A source or sink that has run without a flag continues without it, because
+// its stored rows would otherwise differ from their retractions. See ADR 158.
+func (p *placer) setDefaults(n *node, c lineage.Connector, rows *schema.Schema) {
+	if !p.has(planversion.CorrectedValues) {
+		return
 	}
-}
-
-// setSinkDefaults is setSourceDefaults for a sink.
-func (p *placer) setSinkDefaults(kind string, options map[string]any, rows *schema.Schema) {
-	spec, _ := connectors.SinkSpec(kind)
-	format, _ := options["format"].(string)
-	if spec.Has(formatoptions.NonFinite) && (format == "" || strings.HasSuffix(format, "json")) && containsKind(rows.Fields, schema.Float32, schema.Float64) {
-		p.enable(options, formatoptions.NonFinite)
-	}
-}
-
-func (p *placer) enable(options map[string]any, name string) {
-	if _, given := options[name]; !given && p.has(planversion.CorrectedValues) {
-		options[name] = true
-	}
-}
-
-// containsKind reports whether fields have a value of one of the kinds at any depth.
-func containsKind(fields []schema.Field, kinds ...schema.Kind) bool {
-	return slices.ContainsFunc(fields, func(f schema.Field) bool {
-		t := &f.Type
-		for t.Elem != nil {
-			t = t.Elem
+	was, wasRows := p.previousConnector(n, c)
+	for _, f := range c.Spec().Fields {
+		value, requested := c.Options[f.Name]
+		if value != nil || f.Type != connector.Flag {
+			continue
 		}
-		return slices.Contains(kinds, t.Kind) || containsKind(t.Fields, kinds...)
-	})
+		delete(c.Options, f.Name)
+		lacks := func(c lineage.Connector, rows *schema.Schema) bool {
+			_, given := c.Options[f.Name]
+			return !given && f.Affects(rows) && (requested || f.Automatic != nil && f.Automatic(c.Settings()))
+		}
+		if lacks(c, rows) && (wasRows == nil || !lacks(was, wasRows)) {
+			c.Options[f.Name] = true
+		}
+	}
+}
+
+// previousConnector returns the source or sink that a node replaces at the same location. Its columns are nil if there is none.
+func (p *placer) previousConnector(n *node, c lineage.Connector) (was lineage.Connector, rows *schema.Schema) {
+	previous, _ := p.sharesConnections() // also known in a backfill
+	if w, ok := p.world.(Revised); ok {
+		previous = cmp.Or(w.Before(), previous)
+	}
+	kind := kindSource
+	if c.IsSink {
+		kind = kindSink
+	}
+	old := predecessor(cmp.Or(previous, &jobgraph.Graph{}), kind, n.id(), c)
+	if old == nil {
+		return was, nil
+	}
+	if was = lineage.ConnectorOf(old); was.Location() != c.Location() {
+		return was, nil
+	}
+	if c.IsSink {
+		rows, _ = schema.Parse(old.Inputs[0]) // the planner has written it
+		return was, rows
+	}
+	return was, lineage.OutputSchema(old, 0)
 }

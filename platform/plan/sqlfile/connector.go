@@ -153,6 +153,7 @@ func (t *table) connect(d *syntax.CreateTable) error {
 // given returns the connector's options for some of the table's columns. Only the PRIMARY KEY becomes its upsert key.
 func (t *table) given(spec connector.Spec, fields []query.Field) map[string]any {
 	with := maps.Clone(t.with)
+	t.setStrictFlags(spec, with)
 	if f, _ := spec.Field("key"); f != nil && len(t.Key) > 0 && !t.ignoresKey && (!t.isFile() || t.isChangelogFile() && t.version.Has(planversion.TableDeclarations)) {
 		with["key"] = strings.Join(t.Key, ";")
 	}
@@ -344,6 +345,7 @@ func raw(options map[string]any) json.RawMessage {
 // place converts the options of a source or sink to the fields of a pipeline file.
 func (t *table) place(spec connector.Spec, fields []query.Field) (kind, topic, path, format, key pipelinespec.Text, options json.RawMessage) {
 	all := t.given(spec, fields)
+	t.requestDefaults(spec, all)
 	out := func(name string) pipelinespec.Text {
 		s, _ := all[name].(string)
 		delete(all, name)

@@ -102,6 +102,8 @@ func TestFlinkOptionsAreImplementedIgnoredOrRejected(t *testing.T) {
 		{"SET 'pipeline.errors' = 'fail'", "", "errors fail"},
 		{"SET 'pipeline.errors' = 'skip'", "", "pipeline.errors"},
 		{"", "'connector' = 'jdbc', 'url' = 'jdbc:mysql://db/shop?serverTimezone=GMT%2B8', 'username' = 'u', 'table-name' = 't'", "warning the server time zone GMT+8 is ignored"},
+		{"SET 'pipeline.strict' = 'true'", "'connector' = 'jdbc', 'url' = 'jdbc:mysql://db/shop?serverTimezone=GMT%2B8', 'username' = 'u', 'table-name' = 't'", "not supported in strict mode"},
+		{"SET 'pipeline.strict' = 'true'", "'connector' = 'rabbitmq', 'url' = 'amqp://broker', 'queue' = 'q'", `"mandatory":true`},
 		{"SET state.backend = rocksdb", "", "backend disk"},
 		{"SET 'pipeline.name' = 'Daily report'", "", "name Daily-report"},
 		{"SET 'pipeline.auto-watermark-interval' = '200 ms'", "", "warning 'pipeline.auto-watermark-interval' has no effect"},

@@ -164,6 +164,8 @@ func (in *inference) elements(t *syntax.CreateTable) (list, with string, _ *synt
 			column += " COMMENT '" + nativeTypeComment + native + "'"
 		} else if typ.Kind == sqltype.Decimal {
 			column += " COMMENT '" + inferredDecimalComment + "'"
+		} else if spec, _ := connectors.SourceSpec(kind); spec.Has("format") && typ.Contains(sqltype.Kind.Approximate) {
+			column += " COMMENT '" + inferredFloatComment + "'"
 		}
 		elements = append(elements, column)
 	}

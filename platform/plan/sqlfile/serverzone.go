@@ -9,10 +9,10 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
-// warnOfServerZone warns if a MySQL table names a time zone other than UTC. Sessions use UTC regardless, because local times
-// repeat when daylight saving time ends, so they cannot serve as keys or scan positions. This is not an error, because
+// checkServerZone warns if a MySQL table names a time zone other than UTC. Sessions use UTC regardless, because local times
+// repeat when daylight saving time ends, so they cannot serve as keys or scan positions. This is an error only in strict mode, because
 // released pipelines have the option, and the shifts cancel out in a copy from MySQL to MySQL.
-func (t *table) warnOfServerZone() {
+func (t *table) checkServerZone() error {
 	for _, o := range t.definition.Options {
 		zone := ""
 		switch o.Key {
@@ -23,11 +23,16 @@ func (t *table) warnOfServerZone() {
 				zone = at.Query().Get("serverTimezone")
 			}
 		}
-		if !timezone.IsUTC(zone) {
-			t.warn(o, "the server time zone "+zone+" is ignored: a MySQL TIMESTAMP column that is declared as TIMESTAMP or STRING is read and written in UTC",
-				"declare MySQL TIMESTAMP columns as TIMESTAMP_LTZ and DATETIME columns as TIMESTAMP, set 'table.local-time-zone', and remove the server time zone")
+		const hint = "declare MySQL TIMESTAMP columns as TIMESTAMP_LTZ and DATETIME columns as TIMESTAMP, set 'table.local-time-zone', and remove the server time zone"
+		switch {
+		case timezone.IsUTC(zone):
+		case t.strict:
+			return refuse(o, hint, "the server time zone %s is not supported in strict mode, because values are read and written in UTC", zone)
+		default:
+			t.warn(o, "the server time zone "+zone+" is ignored: a MySQL TIMESTAMP column that is declared as TIMESTAMP or STRING is read and written in UTC", hint)
 		}
 	}
+	return nil
 }
 
 // warnOfLocalTimestamps warns if a script with a local time zone declares a TIMESTAMP column of a database table. If that

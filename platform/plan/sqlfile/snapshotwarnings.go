@@ -16,7 +16,7 @@ func (r *reader) warnAboutSeparateSnapshots(plan *query.Relation, at syntax.Node
 		}
 		visited[next], pending = true, append(pending, next.Op.Inputs()...)
 		t := scannedDatabaseTable(next)
-		if t == nil {
+		if _, adHoc := r.topics.(StateCatalog); t == nil || adHoc && t.connector.Catalog.SharesSnapshots {
 			continue
 		}
 		database := [4]string{t.with["url"], t.with["hostname"], t.with["port"], t.with["database"]}

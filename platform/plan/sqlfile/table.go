@@ -43,6 +43,7 @@ type table struct {
 	readsToEnd bool // an ad hoc batch query reads it, so a stream is bounded by default
 
 	version planversion.Version
+	strict  bool
 	warn    func(at syntax.Node, message, hint string)
 
 	sinkParallelism int // 0: the pipeline's
@@ -262,13 +263,15 @@ func (r *reader) bind(t *table) error {
 	for _, o := range d.Options {
 		t.options[o.Key] = o.Value
 	}
-	t.bound, t.version, t.warn = true, r.options.version, r.warnOnce
+	t.bound, t.version, t.strict, t.warn = true, r.options.version, r.options.strict, r.warnOnce
 	if t.ignoresKey = r.options.appending && connectors.SinkCapabilities(t.options["connector"]).IgnoredKeys && len(t.Key) > 0 && t.options[upsertOption] == ""; t.ignoresKey {
 		t.warn(d, "this pipeline keeps appending to table "+t.Name+", although the table has a primary key", "to replace rows by key, set '"+upsertOption+"' = 'true'")
 	}
 	_, adHoc := r.topics.(StateCatalog)
 	t.readsToEnd = adHoc && r.batchScript
-	t.warnOfServerZone()
+	if err := t.checkServerZone(); err != nil {
+		return err
+	}
 	if err := t.connect(d); err != nil {
 		return err
 	}

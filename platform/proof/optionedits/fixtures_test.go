@@ -46,6 +46,8 @@ func decodingEdits() []edit {
 		{option: "any_text", to: "false", records: []string{`{"id":1,"s":"one"}`, `{"id":2,"s":{"a":1}}`}},
 		{option: "ignore_bad_values", to: "true", records: []string{`{"id":1,"s":"one"}`, `{"id":2,"d":"bad"}`}},
 		{option: "on_truncate", to: "skip", from: with{"format": "debezium-json"}, records: []string{`{"op":"c","after":{"id":1}}`}, last: `{"op":"c","after":{"s":"last"}}`},
+		{option: "flexible_dates", to: "false", from: with{"format": "debezium-json"}, last: `{"op":"c","after":{"s":"last"}}`,
+			records: []string{`{"op":"c","after":{"id":1}}`, `{"op":"c","after":{"id":2,"t":"4 Mar 2026 09:30:15 +0100"}}`}},
 		csv("null", "NA", with{}, "1,NA,NA,NA", "9,last,NA,NA"),
 		csv("delimiter", ";", with{"delimiter": ","}, "1;one;;", "9;last;;"),
 		csv("fields", "d;s;id;t", with{"fields": "id;s;d;t"}, "1,one,2,", last),
@@ -61,7 +63,7 @@ func sourceFixtures() []*fixture {
 	return []*fixture{
 		{
 			connector: "topic", kind: "source", script: counting(columns+withT, "id, s, d, t"), options: with{"topic": "$CASE", "format": "json", "time_unit": "s"},
-			prepare: prepareInputTopics, feed: feedTopics, read: readView, notRun: []string{"key", "metadata.#", "flexible_dates"}, // SQL derives them from the columns
+			prepare: prepareInputTopics, feed: feedTopics, read: readView, notRun: []string{"key", "metadata.#"}, // SQL derives them from the columns
 			edits: append(decodingEdits(),
 				edit{option: "topic", to: "$CASE" + other},
 				edit{option: "start", to: "2"},
@@ -81,7 +83,7 @@ func sourceFixtures() []*fixture {
 		{
 			connector: "file", kind: "source", script: counting(columns+withT, "id, s, d, t"),
 			options: with{"path": "$DIR/in/", "format": "json", "time_unit": "s", "watch": "100 ms", "settle": "0 s"},
-			prepare: func(*editCase) {}, feed: feedFiles, read: readView, notRun: []string{"key", "metadata.#", "flexible_dates", "field_types", "schema", "endpoint"},
+			prepare: func(*editCase) {}, feed: feedFiles, read: readView, notRun: []string{"key", "metadata.#", "field_types", "schema", "endpoint"},
 			edits: append(decodingEdits(),
 				edit{option: "path", to: "$DIR/in" + other + "/"},
 				edit{option: "header", to: "yes", from: with{"format": "csv", "header": "no"}, records: []string{"id,s,d,t", "1,one,,"}, last: "id,s,d,t\n9,last,,"},
@@ -90,6 +92,8 @@ func sourceFixtures() []*fixture {
 				edit{option: "settle", to: "10 ms"},
 				edit{option: "in_order", to: "true"},
 				edit{option: "splits", to: "3"},
+				edit{option: "exact_strings", to: "true"},
+				edit{option: "exact_numbers", to: "true"},
 			),
 		},
 		{
@@ -137,12 +141,14 @@ func postgresEdits() []edit {
 		{option: "table", to: "public.$CASE"},
 		{option: "sslmode", to: "disable"},
 		{option: "exact_floats", to: "true"},
+		{option: "exact_numbers", to: "true"},
 	}
 }
 
 func sinkFixtures() []*fixture {
 	databaseEdits := []edit{{option: "delivery", to: "at-least-once"}, {option: "marks", to: "$RUN_marks"}}
 	csv := with{"format": "csv"}
+	nonFinite := edit{option: "non_finite_strings", to: "false", records: []string{`{"id":1,"d":"NaN"}`}}
 	narrow := writing("id INT, s STRING"+withKey, "id, s")
 	proto := with{"format": "protobuf", "schema": twoTypes, "message": "A"}
 	return []*fixture{
@@ -154,11 +160,11 @@ func sinkFixtures() []*fixture {
 					c.createTopics(run, run+other)
 				}
 			},
-			feed: feedTopics, read: readTopic, notRun: []string{"key", "metadata.#", "non_finite_strings"},
+			feed: feedTopics, read: readTopic, notRun: []string{"key", "metadata.#"},
 			edits: []edit{
 				{option: "topic", to: "$RUN" + other}, {option: "format", to: "csv"}, {option: "key_format", to: "json"}, {option: "codec", to: "zstd"},
 				{option: "time_unit", to: "s"}, {option: "null", to: "NA", from: csv}, {option: "delimiter", to: ";", from: csv},
-				{option: "decimal_comma", to: "true", from: csv},
+				{option: "decimal_comma", to: "true", from: csv}, nonFinite,
 				{option: "spreadsheet", to: "true", from: csv, records: []string{`{"id":1,"s":"=1"}`}},
 				{option: "schema", to: strings.Replace(twoTypes, "id = 1", "id = 4", 1), from: proto, script: narrow}, {option: "message", to: "B", from: proto, script: narrow},
 				{option: "strict_presence", to: "true", from: proto, script: narrow, records: []string{`{"id":1,"s":"a"}`}},
@@ -166,12 +172,12 @@ func sinkFixtures() []*fixture {
 		},
 		{
 			connector: "file", kind: "sink", script: writing(columns+withT, "id, s, d, t"), options: with{"path": "$DIR/$RUN/", "format": "changelog-json", "roll_interval": "10 ms"},
-			prepare: prepareInputTopics, feed: feedTopics, read: readFiles, notRun: []string{"non_finite_strings", "schema", "endpoint"},
+			prepare: prepareInputTopics, feed: feedTopics, read: readFiles, notRun: []string{"schema", "endpoint"},
 			edits: []edit{
 				{option: "path", to: "$DIR/$RUN" + other + "/"}, {option: "format", to: "json"}, {option: "header", to: "no"}, {option: "partition", to: "id"},
 				{option: "roll_bytes", to: "1 kb"}, {option: "roll_interval", to: "20 ms"}, {option: "compression", to: "gzip"}, {option: "success_after", to: "10 ms"},
 				{option: "time_unit", to: "s"}, {option: "null", to: "NA"}, {option: "delimiter", to: ";"}, {option: "spreadsheet", to: "true"},
-				{option: "decimal_comma", to: "true"},
+				{option: "decimal_comma", to: "true"}, nonFinite, {option: "exact_strings", to: "true"},
 			},
 		},
 		{
@@ -184,7 +190,7 @@ func sinkFixtures() []*fixture {
 			prepare: preparePostgresOutputs, feed: feedTopics, read: readPostgres, notRun: []string{"key"},
 			edits: append([]edit{
 				{option: "url", to: "postgres://localhost:$PORT/shop"}, {option: "table", to: "$RUN" + other}, {option: "table", to: "public.$RUN"},
-				{option: "create_table", to: "true"}, {option: "driver", to: "org.postgresql.Driver"},
+				{option: "create_table", to: "true"}, {option: "exact_numbers", to: "true"}, {option: "driver", to: "org.postgresql.Driver"},
 			}, databaseEdits...),
 		},
 	}

@@ -9,6 +9,8 @@ type Caller struct {
 	Once                   bool // failures are reported immediately instead of being retried
 	// AdHoc is set when an ad hoc query opens a source, which must not take records away from pipelines.
 	AdHoc bool
+	// Query accompanies AdHoc. It can be nil.
+	Query *QueryScope
 	// Former is set when a source of an earlier revision or of a savepoint is released. Resources that its
 	// options name explicitly may belong to another source by now.
 	Former bool

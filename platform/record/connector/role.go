@@ -67,9 +67,19 @@ func (s Spec) Settings(options map[string]any, columns *schema.Schema) Settings 
 	}
 	maps.DeleteFunc(out, func(name string, setting Setting) bool {
 		f, _ := s.Field(name)
-		return f != nil && f.isDefault(setting.Value)
+		return f != nil && (f.isDefault(setting.Value) || !f.Affects(columns))
 	})
 	return out
+}
+
+// Affects reports whether the option can affect one of the columns. Nil stands for any columns.
+func (f *Field) Affects(columns *schema.Schema) bool {
+	return f.Kinds == nil || columns == nil || f.affectsType(&schema.Type{Kind: schema.Struct, Fields: columns.Fields})
+}
+
+func (f *Field) affectsType(t *schema.Type) bool {
+	return t != nil && (slices.Contains(f.Kinds, t.Kind) || f.affectsType(t.Key) || f.affectsType(t.Elem) ||
+		slices.ContainsFunc(t.Fields, func(member schema.Field) bool { return f.affectsType(&member.Type) }))
 }
 
 func (f *Field) isDefault(value string) bool {

@@ -62,6 +62,12 @@ type Field struct {
 	Role Role
 	// Exclusive is set if the option names an external resource that only one pipeline can use. A backfill omits it.
 	Exclusive bool
+	// Kinds are the kinds of values that the option affects, at any depth. Nil means all.
+	Kinds []schema.Kind
+	// Automatic reports whether SQL enables a flag from plan version 3 on, given the other options. It can be nil. See ADR 158.
+	Automatic func(Settings) bool
+	// Strict is set for a flag that strict mode enables. See ADR 159.
+	Strict bool
 }
 
 // Names returns all names of a field, starting with the documented one.

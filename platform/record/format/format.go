@@ -202,6 +202,8 @@ type Options struct {
 	Schema string
 	// Message names one of the messages that the schema has.
 	Message string
+	// ExactNumbers makes the Avro and Parquet decoders reject an integer that a floating-point column would round.
+	ExactNumbers bool `json:",omitempty"`
 	// StrictPresence makes a Protobuf encoder reject a row if its message cannot express which values are NULL.
 	StrictPresence bool `json:",omitempty"`
 	// Schemas has the schemas that records name; SchemaID is the number of the one by which

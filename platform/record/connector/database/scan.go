@@ -16,7 +16,7 @@ const MaxSplits = 64
 
 // SplitsField is the option for the number of splits.
 var SplitsField = connector.Field{Name: "splits", Also: []string{"scan.partition.num"}, Type: connector.Number, Role: connector.RoleProgress, Default: "1",
-	Doc: "The number of splits that tasks can read in parallel. Each split uses its own connection and snapshot, so a row that is updated during the scan " +
+	Doc: "The number of splits that tasks can read in parallel. Each split uses its own connection. Except in an ad hoc query of PostgreSQL, it also has its own snapshot, so a row that is updated during the scan " +
 		"may be read twice or missed. A single split reads one consistent snapshot."}
 
 // Ordered is a connection that reads a table in key order. Its errors have passed through Explain.

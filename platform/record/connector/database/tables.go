@@ -37,14 +37,24 @@ func (t Tables[S, W]) SourceKind() *connector.SourceKind {
 			_, err := t.Read(v, rows)
 			return connector.SourceTraits{Bounded: true}, err
 		},
-		Open: func(_ context.Context, env connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {
+		Open: func(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {
 			of, err := t.Read(v, rows)
 			if err != nil {
 				return nil, fmt.Errorf("%w: %w", connector.ErrPermanent, err)
 			}
-			return t.Scan(of, env), nil
+			source := t.Scan(of, env)
+			if s, ok := source.(SnapshotSharer); ok && connector.CallerOf(ctx).Query != nil {
+				s.ShareSnapshot(connector.CallerOf(ctx).Query)
+			}
+			return source, nil
 		},
 	}
+}
+
+// SnapshotSharer is a scan that can read the same snapshot as the other scans of a query.
+type SnapshotSharer interface {
+	// ShareSnapshot is called before any split is opened.
+	ShareSnapshot(*connector.QueryScope)
 }
 
 // LookupKind returns the lookup.

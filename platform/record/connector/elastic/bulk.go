@@ -41,6 +41,9 @@ type waiting struct{ row, from, to int }
 
 // Write writes rows with distinct keys.
 func (s *statements) Write(ctx context.Context, b *batch.Batch, rows []int32) error {
+	if err := s.checkSingleIndex(ctx); err != nil {
+		return err
+	}
 	s.text, s.waiting, s.refused = s.text[:0], s.waiting[:0], nil
 	for _, row := range rows {
 		from := len(s.text)
@@ -99,7 +102,11 @@ func (s *statements) append(b *batch.Batch, row int) error {
 	}
 	s.text = append(bytes.TrimSuffix(s.text, []byte{','}), "}}\n"...)
 	if !gone {
+		from := len(s.text)
 		s.text = append(s.encoder.Append(s.text, b.Columns, row), '\n')
+		if s.link.cfg.RejectNonFinite && bytes.Contains(s.text[from:], []byte("null")) {
+			return checkFinite(b, row)
+		}
 	}
 	return nil
 }

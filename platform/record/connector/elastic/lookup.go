@@ -68,29 +68,6 @@ func (l *asked) Open(ctx context.Context, _ *schema.Schema) (*database.RowReader
 	return rows.RowReader, nil
 }
 
-// rejectFilteredAlias fails for an alias with a filter, because the server ignores the filter when it fetches by ID.
-func (l *asked) rejectFilteredAlias(ctx context.Context) error {
-	answer, err := l.cfg.Server.ask(ctx, http.MethodGet, "/_alias/"+url.PathEscape(l.cfg.Index), nil)
-	if code := codeOf(err); code == http.StatusNotFound || code == http.StatusForbidden {
-		return nil // it is not an alias, or the user may only read documents
-	}
-	if err != nil {
-		return err
-	}
-	var indexes map[string]struct {
-		Aliases map[string]struct{ Filter json.RawMessage }
-	}
-	if err := json.Unmarshal(answer, &indexes); err != nil {
-		return l.cfg.Server.unexpected(err, answer)
-	}
-	for name, index := range indexes {
-		if index.Aliases[l.cfg.Index].Filter != nil {
-			return database.Permanent(nil, "alias %s has a filter, which lookups by document ID would ignore; read index %s, and add the filter to the ON clause", l.cfg.Index, name)
-		}
-	}
-	return nil
-}
-
 // Find fetches the documents of some keys.
 func (l *asked) Find(ctx context.Context, keys *batch.Batch, some []int32, give func(key int32, values [][]byte)) error {
 	for len(some) > 0 {

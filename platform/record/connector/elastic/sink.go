@@ -25,6 +25,9 @@ type SinkConfig struct {
 	Between   string   // the key delimiter
 	BatchSize int      // the request size in bytes
 	Guarantee connector.Guarantee
+
+	RejectNonFinite bool // see finiteField
+	SingleIndex     bool // see singleIndexField
 }
 
 // Sink writes documents.

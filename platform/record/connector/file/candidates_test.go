@@ -45,7 +45,7 @@ func TestOrderedNamesStartWithTheLowestOfALargeBacklog(t *testing.T) {
 		write(t, filepath.Join(dir, fmt.Sprintf("%02d.json", i*7%40)), jsonLines(0, 1))
 	}
 	s := sourceOf(t, "json", SourceConfig{Path: dir, Watch: time.Millisecond, InOrder: true})
-	found, err := s.find(t.Context(), "", func(string) bool { return true }, 2)
+	found, err := s.find(t.Context(), "", anyName, 2)
 	if want := []string{filepath.Join(dir, "00.json"), filepath.Join(dir, "01.json")}; err != nil || !slices.Equal(found.names, want) {
 		t.Errorf("found %q, %v; want %q", found.names, err, want)
 	}

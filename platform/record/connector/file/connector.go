@@ -186,7 +186,7 @@ var sourceSpec = connector.Spec{
 		{Name: "in_order", Renamed: "ordered_names", Type: connector.Flag, Role: connector.RoleProgress, Doc: "Set this option for a watched directory if the names of new files always sort after the existing names, for " +
 			"example because they start with a timestamp. Weir then stores only the last name instead of 8 bytes per file, and lists a bucket starting from that name."},
 		{Name: "splits", Type: connector.Number, Role: connector.RoleTuning, Default: "1", Doc: "The number of tasks that can read a watched directory in parallel. If set to 1, files are read in name order."},
-	}, bucketoptions.Fields, formatoptions.ReadFields, []connector.Field{metadataField}),
+	}, bucketoptions.Fields, formatoptions.ReadFields, []connector.Field{readExactStrings, formatoptions.ExactNumbersField, metadataField}),
 }
 
 var sinkSpec = connector.Spec{
@@ -208,7 +208,7 @@ var sinkSpec = connector.Spec{
 		{Name: "compression", Type: connector.Text, Role: connector.RoleTuning, Doc: "The compression codec for text files that are written to a directory. By default, files are not compressed.", Choices: []connector.Choice{{Name: string(Gzip)}, {Name: string(Zstd)}}},
 		{Name: "success_after", Renamed: "success_file_delay", Also: []string{"sink.partition-commit.delay"}, Type: connector.Duration, Role: connector.RoleTuning,
 			Doc: "How long the sink waits after the last row for a directory before it writes an empty _SUCCESS file to that directory. When the input ends, the sink writes this file to every directory. If this option is set, the sink runs as a single task. By default, no _SUCCESS files are written."},
-	}, bucketoptions.Fields, formatoptions.WriteFields),
+	}, bucketoptions.Fields, formatoptions.WriteFields, []connector.Field{writeExactStrings}),
 }
 
 // checkTable rejects the options that do not apply to formats with an embedded schema.
@@ -266,7 +266,7 @@ func ReadSourceConfig(ctx context.Context, env connector.Env, v connector.Values
 	}
 	cfg = SourceConfig{
 		Files: env.Files, Bucket: place, Shared: env.Alone || place != nil, Watch: v.Duration("watch"), Settle: v.Duration("settle"), Lanes: int(v.Number("splits")), InOrder: v.Flag("in_order"),
-		Path: path, Keyed: len(options.Key) > 0, Schema: all, Records: rows, Metadata: metadata, Partitions: partitionColumns(v), Stdin: env.Stdin, Log: env.Log, Memory: env.Memory,
+		Path: path, Keyed: len(options.Key) > 0, Schema: all, Records: rows, Metadata: metadata, Partitions: partitionColumns(v), ExactStrings: v.Flag(formatoptions.ExactStrings), Stdin: env.Stdin, Log: env.Log, Memory: env.Memory,
 		Text:       textfile.Options{Format: name, Header: SourceHeader(v), Said: options, Encoding: options.Encoding},
 		NewDecoder: func(o format.Options) (format.Decoder, error) { return formats.NewDecoder(name, rows, o) },
 	}
@@ -293,8 +293,11 @@ func openSink(_ context.Context, env connector.Env, v connector.Values, rows *sc
 	cfg := SinkConfig{
 		Files: env.Files, Bucket: place, Compression: Compression(v.Text("compression")), SuccessAfter: v.Duration("success_after"),
 		Path: path, Schema: rows, Rows: all, Partition: partition, Guarantee: plan.Guarantee, Stdout: env.Stdout, Log: env.Log, Suffix: "." + name, Quoted: name == "csv",
-		RollBytes: int(v.Number("roll_bytes")), RollAfter: v.Duration("roll_interval"),
+		RollBytes: int(v.Number("roll_bytes")), RollAfter: v.Duration("roll_interval"), ExactStrings: v.Flag(formatoptions.ExactStrings),
 		NewEncoder: func() (format.Encoder, error) { return formats.NewEncoder(name, rows, options) },
+	}
+	if name == "csv" && cfg.ExactStrings && !options.NullGiven && hasNullableString(rows) {
+		cfg.Suffix = nullsSuffix
 	}
 	if name == "json" || formats.TellsChanges(name) {
 		cfg.Suffix = ".jsonl"

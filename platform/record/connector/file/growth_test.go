@@ -1,6 +1,7 @@
 package file
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/store/blob/bucket"
 )
 
 func TestAFileThatChangesWhileTheSourceSleepsIsReportedOnce(t *testing.T) {
@@ -36,5 +38,35 @@ func TestAFileThatChangesWhileTheSourceSleepsIsReportedOnce(t *testing.T) {
 				t.Errorf("%q: wakes: %t, skipped: %v, error: %v; want %t", contents, wakes, f.Last.Skipped, err, want)
 			}
 		}
+	}
+}
+
+func TestLateAndReplacedFilesAreReportedOnce(t *testing.T) {
+	for name, p := range places(t) {
+		cfg := SourceConfig{Watch: time.Millisecond, InOrder: true}
+		var at connector.Position
+		restart := func(after string, want int) {
+			f, gaps := databasetest.Follow(t, p.source(cfg), at), 0
+			for !f.Last.Drained {
+				if f.Changes(); f.Last.Skipped != nil {
+					gaps++
+				}
+			}
+			if at = f.Position(); gaps != want {
+				t.Errorf("%s, after %s: got %d gaps, want %d", name, after, gaps, want)
+			}
+		}
+		for i := range maxRecentFiles + 5 {
+			p.put(fmt.Sprintf("%02d.json", i), jsonLines(i, i+1))
+		}
+		restart("ordered files", 0)
+		p.put("20a.json", jsonLines(0, 1))
+		restart("a late file", 1)
+		if files, ok := p.source(cfg).cfg.Bucket.(*bucket.Files); ok {
+			removeFiles(t, files, "in/30.json")
+		}
+		p.put("30.json", jsonLines(0, 2))
+		restart("a replacement", 1)
+		restart("no change", 0)
 	}
 }

@@ -147,7 +147,7 @@ func (c *historyCheck) checkLanes(ctx context.Context, read map[string]connector
 	lister := &Source{cfg: c.cfg, want: c.want, replay: replay{active: true}}
 	lister.cfg.Settle = 0
 	files := 0
-	found, err := lister.find(ctx, "", func(name string) bool {
+	found, err := lister.find(ctx, "", func(name string, _ func() uint64) bool {
 		digest := digestOf(name)
 		if missing[digest] == 0 && name > after {
 			return false

@@ -50,6 +50,8 @@ type lanePosition struct {
 	Version *version `json:"version,omitempty"`
 	// Recent are the files that are checked for changes.
 	Recent []recentFile `json:"recent,omitempty"`
+	// Floor is set with InOrder. Recent contains all files with higher names that were read. See escapeName.
+	Floor string `json:"floor,omitempty"`
 	// Redistributed is set if the number of lanes has changed. Only the sum of Version over all lanes is then meaningful.
 	Redistributed bool       `json:"redistributed,omitempty"`
 	After         string     `json:"after,omitempty"` // with InOrder: all up to this one were read
@@ -109,6 +111,8 @@ type lane struct {
 
 	overtaking overtaking
 	recent     []recentFile
+	floor      string // see lanePosition
+	missed     string // a file that a listing has found replaced or late, and that has not been reported
 
 	retry *backoff.Backoff // nil while files are accessible
 
@@ -142,6 +146,9 @@ func (s *Source) openLane(ctx context.Context, id string, after connector.Positi
 	}
 	l.open, l.after, l.behind, l.read = p.Open, p.After, p.After, p.Files
 	l.version, l.redistributed, l.recent = p.Version, p.Redistributed, p.Recent
+	if l.floor = unescapeName(p.Floor); len(l.recent) == 0 { // as in the positions of earlier releases
+		l.floor = l.after
+	}
 	for i := 0; i < len(l.read); i += nameBytes {
 		l.names[digestAt(l.read, i)] = struct{}{}
 	}
@@ -187,6 +194,9 @@ func (l *lane) Next(ctx context.Context) (connector.Fetch, error) {
 				continue
 			}
 		}
+		if l.missed != "" {
+			return l.reportMissed(), nil
+		}
 		if len(l.found) > 0 {
 			v, _ := l.source.versionOf(l.found[0], l.stamps[l.found[0]])
 			l.open, l.found, l.rested = []openFile{{Name: l.found[0], Version: v}}, l.found[1:], false
@@ -217,7 +227,7 @@ func (l *lane) Next(ctx context.Context) (connector.Fetch, error) {
 
 // look finds new files.
 func (l *lane) look(ctx context.Context) error {
-	found, err := l.source.find(ctx, l.behind, l.isNew, maxFound)
+	found, err := l.list(ctx, maxFound)
 	if err != nil {
 		return err
 	}
@@ -365,7 +375,7 @@ func (l *lane) leave() error {
 
 // Position implements connector.Reader. It returns the compact form of the position.
 func (l *lane) Position() connector.Position {
-	return lanePosition{Read: len(l.read) / nameBytes, After: l.after, Version: l.version, Redistributed: l.redistributed, Open: l.open, Recent: l.recent}.encode()
+	return lanePosition{Read: len(l.read) / nameBytes, After: l.after, Version: l.version, Redistributed: l.redistributed, Open: l.open, Recent: l.recent, Floor: escapeName(l.floor)}.encode()
 }
 
 // Keep implements connector.PositionSnapshotter.

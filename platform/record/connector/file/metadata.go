@@ -107,6 +107,9 @@ func folderValue(b *batch.Builder, i int, name string) error {
 			b.Column(i).AppendNull()
 			return nil
 		}
+		if text == emptyPartition {
+			text = ""
+		}
 		text = unescape(text)
 		if f.Type.Kind == schema.Binary { // CSV would expect Base64
 			b.Column(i).AppendString(text)

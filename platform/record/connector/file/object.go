@@ -133,7 +133,7 @@ func (s *Source) onDisk(ctx context.Context, name string) (*os.File, error) {
 
 // objects lists the files of a bucket.
 func (s *Source) objects(ctx context.Context) ([]connector.Split, error) {
-	found, err := s.inBucket(ctx, "", func(string) bool { return true }, maxFiles+1)
+	found, err := s.inBucket(ctx, "", anyName, maxFiles+1)
 	if err == nil && len(found.names) == 0 {
 		err = fmt.Errorf("%w: the path does not exist or matches no files", connector.ErrPermanent)
 	}

@@ -130,12 +130,15 @@ func (p *partitioned) appendName(dst []byte, b *batch.Batch, row int) []byte {
 		} else if !c.Null(row) {
 			dst = part.By.append(dst, c, row)
 		}
-		if len(dst) == from {
+		switch text := dst[from:]; {
+		case len(text) == 0 && p.sink.cfg.ExactStrings && !c.Null(row):
+			dst = append(dst, emptyPartition...)
+		case len(text) == 0:
 			dst = append(dst, "__DEFAULT_PARTITION__"...)
-		} else if text := dst[from:]; slices.ContainsFunc(text, special) || !utf8.Valid(text) {
+		case slices.ContainsFunc(text, special) || !utf8.Valid(text):
 			dst = appendEscaped(dst[:from], slices.Clone(text))
-		} else if text[0] == '_' && noPartition[string(text)] {
-			dst = slices.Replace(dst, from, from+1, []byte("%5F")...) // it would be read as NULL
+		case text[0] == '_' && (noPartition[string(text)] || string(text) == emptyPartition):
+			dst = slices.Replace(dst, from, from+1, []byte("%5F")...) // it would be read as NULL or empty
 		}
 		dst = append(dst, '/')
 	}

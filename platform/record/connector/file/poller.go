@@ -46,8 +46,8 @@ func (l *IdleSource) News(ctx context.Context) (bool, error) {
 		if len(lane.open) > 0 || lane.changedFile() >= 0 {
 			return true, nil
 		}
-		found, err := l.source.find(ctx, lane.behind, lane.isNew, 1)
-		if news := len(found.names) > 0 || found.withheld; err != nil || news {
+		found, err := lane.list(ctx, 1)
+		if news := len(found.names) > 0 || found.withheld || lane.missed != ""; err != nil || news {
 			return news, err
 		}
 	}

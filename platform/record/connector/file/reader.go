@@ -110,6 +110,9 @@ func (r *reader) start(from position) error {
 	o.Schema, o.Stored = r.cfg.Records, r.file != nil
 	if o.Generated = sinkFile.MatchString(r.name) && !strings.Contains(filepath.Base(r.name), ".raw"); o.Generated {
 		o.Encoding = "" // sinks write UTF-8
+		if r.cfg.ExactStrings && strings.Contains(filepath.Base(r.name), nullsSuffix) {
+			o.Said.EmptyText = false
+		}
 	}
 	var err error
 	if r.text, err = textfile.New(in, o); err != nil {

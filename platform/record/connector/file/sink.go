@@ -33,6 +33,8 @@ type SinkConfig struct {
 	// Partition names folders by columns of Rows, which come.
 	Partition []Part
 	Rows      *schema.Schema
+	// ExactStrings gives an empty partition value another directory than NULL.
+	ExactStrings bool
 	// Bucket takes the files, and Path is what their keys begin with; nil: they are on this machine.
 	Bucket Remote
 	// Compression is of files of lines in a folder.

@@ -71,6 +71,8 @@ type SourceConfig struct {
 	Keyed bool
 	// Memory is the account from which decoders reserve their buffers. Nil means unlimited.
 	Memory *memory.Account
+	// ExactStrings makes an empty field NULL in a file with nullsSuffix.
+	ExactStrings bool
 }
 
 // Source reads files: each is a split, and each ends. A folder that is watched has lanes instead.

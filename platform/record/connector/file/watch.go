@@ -32,7 +32,7 @@ func parseLane(id string) (number, of int, ok bool) {
 
 // lanes lists the lanes, after checking that the directory is accessible.
 func (s *Source) lanes(ctx context.Context) ([]connector.Split, error) {
-	_, err := s.find(ctx, "", func(string) bool { return true }, 1)
+	_, err := s.find(ctx, "", anyName, 1)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("file source: the watched directory %s does not exist", s.want.folder())
@@ -48,8 +48,14 @@ func (s *Source) lanes(ctx context.Context) ([]connector.Split, error) {
 	return splits, nil
 }
 
+// nameFilter selects the files of a listing. The stamp function (see version) is nil for a local file, whose listing has
+// only names.
+type nameFilter func(name string, stamp func() uint64) bool
+
+func anyName(string, func() uint64) bool { return true }
+
 // find lists the new, complete files. In a bucket, it lists only the names that follow after.
-func (s *Source) find(ctx context.Context, after string, isNew func(string) bool, most int) (candidates, error) {
+func (s *Source) find(ctx context.Context, after string, isNew nameFilter, most int) (candidates, error) {
 	if s.cfg.Bucket != nil {
 		return s.inBucket(ctx, after, isNew, most)
 	}
@@ -66,7 +72,7 @@ func (s *Source) find(ctx context.Context, after string, isNew func(string) bool
 			if mode&fs.ModeSymlink != 0 && found.link == "" && s.want.mayContain(name) && s.leavesDirectory(name) {
 				found.link = name
 			}
-			if found.full() || !s.want.has(name) || !isNew(name) {
+			if found.full() || !s.want.has(name) || !isNew(name, nil) {
 				return nil
 			}
 			switch info, err := s.cfg.Files.Stat(name); {
@@ -117,13 +123,13 @@ func eachEntry(ctx context.Context, files connector.Files, folder string, visit 
 }
 
 // inBucket is find for a bucket or HDFS. Unlike a bucket, HDFS also lists files that are being written.
-func (s *Source) inBucket(ctx context.Context, after string, isNew func(string) bool, most int) (candidates, error) {
+func (s *Source) inBucket(ctx context.Context, after string, isNew nameFilter, most int) (candidates, error) {
 	root, found := s.cfg.Bucket.Root(), candidates{cfg: &s.cfg, limit: most, replay: s.replay.active}
 	for f, err := range s.cfg.Bucket.List(ctx, s.want.prefix, strings.TrimPrefix(after, root)) {
 		switch {
 		case err != nil:
 			return candidates{}, err
-		case strings.HasSuffix(f.Key, "/") || !s.want.has(f.Key) || !isNew(root+f.Key):
+		case strings.HasSuffix(f.Key, "/") || !s.want.has(f.Key) || !isNew(root+f.Key, func() uint64 { return stampOf(root+f.Key, f.SizeBytes, f.Modified) }):
 		case s.cfg.Watch > 0 && inHDFS(root):
 			found.addIfComplete(root+f.Key, f.SizeBytes, f.Modified)
 		default:

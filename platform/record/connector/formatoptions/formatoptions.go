@@ -14,12 +14,28 @@ import (
 // Columns is the format that writes typed columns.
 const Columns = "columns"
 
-// The options whose defaults depend on the plan version. See ADR 149.
+// The options whose defaults depend on the plan version. See ADR 158.
 const (
 	FlexibleDates = "flexible_dates"
 	DecimalComma  = "decimal_comma"
 	NonFinite     = "non_finite_strings"
+	ExactStrings  = "exact_strings"
+	ExactNumbers  = "exact_numbers"
 )
+
+// Floats are the floating-point kinds.
+var Floats = []schema.Kind{schema.Float32, schema.Float64}
+
+// NonFiniteField is the option of the sinks that write JSON.
+var NonFiniteField = connector.Field{Name: NonFinite, Type: connector.Flag, Role: connector.RoleEncoding, Kinds: Floats,
+	Automatic: func(s connector.Settings) bool {
+		return !s.Has("format") || strings.HasSuffix(s.Text("format"), "json")
+	},
+	Doc: "In JSON, writes NaN and the infinities as strings instead of null."}
+
+// ExactNumbersField is the option of the sources that infer columns from Avro or Parquet.
+var ExactNumbersField = connector.Field{Name: ExactNumbers, Type: connector.Flag, Role: connector.RoleEncoding, Kinds: Floats, Strict: true,
+	Doc: "In Avro and Parquet, an integer that a FLOAT or DOUBLE column would round becomes a dead letter. Enabled automatically for inferred columns."}
 
 // TextFormats are the formats without a schema.
 var TextFormats = []connector.Choice{{Name: "json", Doc: "a JSON object"}, {Name: "csv", Doc: "comma-separated values"}, {Name: "raw", Doc: "unmodified bytes"}}
@@ -44,7 +60,9 @@ var ReadFields = append(slices.Clone(formatFields),
 		Choices: []connector.Choice{{Name: "fail", Doc: "the job fails"}, {Name: "skip", Doc: "the event is ignored, and the deleted rows remain in results"}}},
 	connector.Field{Name: "decimal", Renamed: "decimal_separator", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The decimal separator of numbers in CSV fields and JSON strings. If set, numbers may also contain thousands separators.", Choices: []connector.Choice{{Name: "."}, {Name: ","}}},
 	connector.Field{Name: "dates", Renamed: "date_order", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The order of day and month in dates that end with the year, such as 01/02/2006.", Choices: []connector.Choice{{Name: "dmy", Doc: "day first"}, {Name: "mdy", Doc: "month first"}}},
-	connector.Field{Name: FlexibleDates, Type: connector.Flag, Role: connector.RoleTuning, Doc: "Makes a JSON changelog format without a key accept dates such as 2 Jan 2006, as the other text formats do."},
+	connector.Field{Name: FlexibleDates, Type: connector.Flag, Role: connector.RoleEncoding, Kinds: []schema.Kind{schema.Date32, schema.Time, schema.DateTime, schema.Timestamp},
+		Automatic: func(s connector.Settings) bool { return strings.HasSuffix(s.Text("format"), "-json") },
+		Doc:       "Makes a JSON changelog format without a key accept dates such as 2 Jan 2006, as the other text formats do."},
 )
 
 // WriteFields are the format options of sinks.
@@ -52,7 +70,7 @@ var WriteFields = append(asTuning(formatFields, "time_unit"), // no encoder uses
 	connector.Field{Name: "spreadsheet", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "Writes CSV for spreadsheets: adds a byte-order mark, and prefixes strings that look " +
 		"like formulas with a single quote (')."},
 	connector.Field{Name: DecimalComma, Type: connector.Flag, Role: connector.RoleEncoding, Doc: "Writes CSV numbers with a decimal comma."},
-	connector.Field{Name: NonFinite, Type: connector.Flag, Role: connector.RoleTuning, Doc: "In JSON, writes NaN and the infinities as strings instead of null."},
+	NonFiniteField,
 )
 
 // asTuning returns a copy of fields in which one has no effect on results.
@@ -87,7 +105,7 @@ func Of(v connector.Values) format.Options {
 		Header: headerOf(v), Fields: v.Text("fields"), Schema: v.Text("schema"), Message: v.Text("message"), AnyText: v.Flag("any_text"), Lenient: v.Flag("ignore_bad_values"),
 		TimeUnit: format.Unit(v.Text("time_unit")), Encoding: v.Text("encoding"), Null: v.Text("null"), NullGiven: v.Has("null"),
 		Delimiter: v.Text("delimiter"), Decimal: v.Text("decimal"), Dates: v.Text("dates"), Spreadsheet: v.Flag("spreadsheet"),
-		EmptyText: v.Flag("empty_text"), FieldTypes: v.Text("field_types"), SkipTruncate: v.Text("on_truncate") == "skip",
+		EmptyText: v.Flag("empty_text"), FieldTypes: v.Text("field_types"), ExactNumbers: v.Flag(ExactNumbers), SkipTruncate: v.Text("on_truncate") == "skip",
 		StrictPresence: v.Flag(StrictPresenceField.Name), FlexibleDates: v.Flag(FlexibleDates), DecimalComma: v.Flag(DecimalComma), NonFinite: v.Flag(NonFinite),
 	}
 }

@@ -23,7 +23,7 @@ var SchemaField = connector.Field{Name: "schema", Type: connector.Text, Role: co
 var MessageField = connector.Field{Name: "message", Also: []string{"protobuf.message-class-name"}, Type: connector.Text, Role: connector.RoleEncoding, Doc: "The Protobuf message type. Required if the schema defines more than one."}
 
 // StrictPresenceField is the option that keeps a sink from writing NULL as a Protobuf default.
-var StrictPresenceField = connector.Field{Name: "strict_presence", Type: connector.Flag, Role: connector.RoleTuning,
+var StrictPresenceField = connector.Field{Name: "strict_presence", Type: connector.Flag, Role: connector.RoleTuning, Strict: true,
 	Doc: "In Protobuf, a row becomes a dead letter if a NULL would be read as zero or empty, or if it sets several members of a oneof."}
 
 // CheckRead checks that the format can decode the columns, if its schema is known.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
 )
 
@@ -55,6 +56,7 @@ var spec = connector.Spec{
 		{Name: "batch_size", Type: connector.Size, Role: connector.RoleTuning, Default: "1MiB", Doc: "The maximum size of a request. A larger row is sent in a separate request."},
 		{Name: "timeout", Type: connector.Duration, Role: connector.RoleTuning, Default: "10s", Doc: "The response timeout."},
 		{Name: "retry_for", Renamed: "retry_timeout", Type: connector.Duration, Role: connector.RoleTuning, Default: "30s", Doc: "How long to retry a request. After this time, the job restarts and keeps retrying."},
+		formatoptions.NonFiniteField,
 	}, SecurityFields...),
 }
 
@@ -99,7 +101,7 @@ func open(_ context.Context, env connector.Env, v connector.Values, rows *schema
 	}
 	s := &sink{
 		rows: rows, method: v.Text("method"), url: u.String(), host: u.Scheme + "://" + u.Host, body: v.Text("body"), header: http.Header{},
-		batchRows: int(v.Number("batch_rows")), batchSize: int(v.Number("batch_size")), retryFor: v.Duration("retry_for"),
+		batchRows: int(v.Number("batch_rows")), batchSize: int(v.Number("batch_size")), retryFor: v.Duration("retry_for"), nonFinite: v.Flag(formatoptions.NonFinite),
 	}
 	if s.body == row {
 		s.batchRows = 1
@@ -123,6 +125,7 @@ func open(_ context.Context, env connector.Env, v connector.Values, rows *schema
 type sink struct {
 	connector.DirectSink
 	rows      *schema.Schema
+	nonFinite bool // see format.Options
 	client    client
 	method    string
 	url       string

@@ -35,7 +35,11 @@ type waiting struct {
 
 // Open starts a writer.
 func (s *sink) Open(ctx context.Context, _ connector.WriterID) (connector.Writer, error) {
-	return &writer{sink: s, ctx: ctx, encoder: jsonformat.NewEncoder(s.rows), run: rand.Text()}, nil
+	encoder := jsonformat.NewEncoder(s.rows)
+	if s.nonFinite {
+		encoder.KeepNonFinite()
+	}
+	return &writer{sink: s, ctx: ctx, encoder: encoder, run: rand.Text()}, nil
 }
 
 // Write buffers rows and sends them when a request is full.

@@ -38,6 +38,8 @@ type CaptureConfig struct {
 	TruncateLosesData bool
 	// ExactFloats is the value of database.ExactFloatsField.
 	ExactFloats bool
+	// ExactNumbers is the value of readExactNumbers.
+	ExactNumbers bool
 	// Passing is set for a preview. The slot is temporary, and Forget drops the publication if one had to be created.
 	Passing bool
 	// Warn receives the warnings that do not concern the output. If it is nil, they are logged.

@@ -34,7 +34,7 @@ SELECT c.name, k.page FROM clicks AS k LEFT JOIN customers FOR SYSTEM_TIME AS OF
 	Sink:   tables.SinkKind(),
 	Lookup: tables.LookupKind(),
 
-	Catalog:     &connector.Catalog{Types: []string{"postgres", "postgresql"}, CDC: CDC.Name},
+	Catalog:     &connector.Catalog{SharesSnapshots: true, Types: []string{"postgres", "postgresql"}, CDC: CDC.Name},
 	InstantType: instantType,
 }
 
@@ -68,7 +68,7 @@ var scanSpec = connector.Spec{
 	Fields: slices.Concat(address.Fields(), []connector.Field{
 		tableField,
 		{Name: "key", Type: connector.Text, Role: connector.RoleProgress, Public: true, Doc: "The key columns of a view, separated by semicolons. In SQL, declare a PRIMARY KEY instead."},
-		database.SplitsField, database.ExactFloatsField,
+		database.SplitsField, database.ExactFloatsField, readExactNumbers,
 	}, connector.LookupFields, []connector.Field{database.DriverField}),
 }
 
@@ -78,6 +78,7 @@ func scanConfig(v connector.Values, rows *schema.Schema) (cfg ScanConfig, err er
 	}
 	cfg.Schema, cfg.Table, cfg.Key, cfg.Splits = rows, Name(v.Text("table")), connector.KeyColumns(v.Text("key"), rows), int(v.Number("splits"))
 	cfg.ExactFloats = v.Flag(database.ExactFloatsField.Name)
+	cfg.ExactNumbers = v.Flag(readExactNumbers.Name)
 	switch {
 	case cfg.Table.Check() != nil:
 		return cfg, scanSpec.Fault("table", "%v", cfg.Table.Check())
@@ -101,7 +102,7 @@ var sinkSpec = connector.Spec{
 		tableField,
 		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The upsert key columns, separated by semicolons. The table must have a primary key or unique index on exactly these " +
 			"columns. In SQL, declare a PRIMARY KEY instead."},
-		database.CreateTableField, database.DeliveryField, database.MarksField, database.DriverField,
+		writeExactNumbers, database.CreateTableField, database.DeliveryField, database.MarksField, database.DriverField,
 	}),
 }
 
@@ -110,6 +111,7 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 		return cfg, err
 	}
 	cfg.Schema, cfg.Table, cfg.Marks, cfg.Key = rows, Name(v.Text("table")), Name(v.Text("marks")), connector.KeyColumns(v.Text("key"), rows)
+	cfg.ExactNumbers = v.Flag(writeExactNumbers.Name)
 	cfg.CreateTable = v.Flag(database.CreateTableField.Name)
 	if err := cfg.Table.Check(); err != nil {
 		return cfg, sinkSpec.Fault("table", "%v", err)
@@ -160,7 +162,7 @@ var captureSpec = connector.Spec{
 			{Name: string(Initial), Doc: "take an initial snapshot, then read changes"}, {Name: string(Latest), Doc: "read only new changes"}, {Name: string(AtSlot), Doc: "read from the position of an existing replication slot"}}},
 		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Doc: "What to do if the source cannot read some of the table's changes. Changes are lost if the replication slot or publication is replaced. They are also lost if a partition is removed, because the WAL does not identify the deleted rows. If you set this option explicitly, even to fail, truncating or replacing the table also counts as data loss.", Default: string(connector.FailOnLoss),
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot or skip the statement, and show a warning in the pipeline status; rows whose deletion was missed can remain in the results"}}},
-		database.ExactFloatsField,
+		database.ExactFloatsField, readExactNumbers,
 		{Name: "plugin", Also: []string{"decoding.plugin.name"}, Type: connector.Text, Role: connector.RoleTuning, Default: "pgoutput", Doc: "The logical decoding output plugin.", Choices: []connector.Choice{{Name: "pgoutput", Doc: "PostgreSQL's built-in plugin"}}},
 	}),
 }
@@ -189,6 +191,7 @@ func captureConfig(v connector.Values, rows *schema.Schema) (cfg CaptureConfig, 
 	cfg.Start, cfg.OnDataLost = Start(v.Text("start")), connector.LostPolicy(v.Text("on_data_lost"))
 	cfg.TruncateLosesData = slices.Contains(v.Given(), "on_data_lost")
 	cfg.ExactFloats = v.Flag(database.ExactFloatsField.Name)
+	cfg.ExactNumbers = v.Flag(readExactNumbers.Name)
 	switch {
 	case cfg.Table.Check() != nil:
 		return cfg, captureSpec.Fault("table", "%v", cfg.Table.Check())

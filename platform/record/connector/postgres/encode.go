@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/hex"
 
@@ -12,14 +13,15 @@ import (
 
 // encoder writes values as text that PostgreSQL converts to the column's type.
 type encoder struct {
-	bytes bool // the type is bytea
+	bytes  bool        // the type is bytea
+	stored schema.Kind // of the column or its elements, if it is one of inferredKinds
 	// delimiter separates the elements of an array. It is 0 for other types.
 	delimiter byte
 	json      *json.ValueEncoder // nil unless the value is encoded as JSON, for a JSON column or as a nested value in a text column
 }
 
 func newEncoder(t *schema.Type, k *kind) *encoder {
-	e := &encoder{bytes: k.oid == byteaOID || k.elem != nil && k.elem.oid == byteaOID}
+	e := &encoder{bytes: k.oid == byteaOID || k.elem != nil && k.elem.oid == byteaOID, stored: inferredKinds[cmp.Or(k.elem, k).oid]}
 	switch {
 	case t.Kind == schema.List && k.elem != nil:
 		e.delimiter = k.elem.delimiter

@@ -42,7 +42,7 @@ func (l *asked) Open(ctx context.Context, keys *schema.Schema) (*database.RowRea
 		return nil, err
 	}
 	if l.table, err = server.describe(ctx, c, l.cfg.Table); err == nil {
-		l.rows, err = newRowReader(l.table, l.cfg.Schema, nil, l.cfg.ExactFloats)
+		l.rows, err = newRowReader(l.table, l.cfg.Schema, nil, l.cfg.ExactFloats, l.cfg.ExactNumbers)
 	}
 	if err == nil {
 		err = l.plan(keys)

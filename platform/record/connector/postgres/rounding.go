@@ -2,9 +2,54 @@ package postgres
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
 
+	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/formatoptions"
+	"github.com/weirstream/weir/platform/record/format/typed"
 )
+
+var readExactNumbers = connector.Field{Name: formatoptions.ExactNumbers, Type: connector.Flag, Role: connector.RoleEncoding, Kinds: []schema.Kind{schema.Decimal}, Strict: true,
+	Doc: "A value of a numeric without a precision becomes a dead letter if its DECIMAL column would round it."}
+
+var writeExactNumbers = connector.Field{Name: formatoptions.ExactNumbers, Type: connector.Flag, Role: connector.RoleEncoding, Strict: true,
+	Kinds: []schema.Kind{schema.Int32, schema.Int64},
+	Doc:   "A row becomes a dead letter if a real or double precision column would round one of its integers."}
+
+var errRounded = errors.New("would be rounded by the column's floating-point type")
+
+// checkIntegers returns errRounded if a floating-point column cannot store an integer of the rows.
+func (s *statements) checkIntegers(b *batch.Batch, rows []int32) error {
+	for i, e := range s.columns {
+		if e.stored != schema.Float32 && e.stored != schema.Float64 {
+			continue
+		}
+		for _, row := range rows {
+			if v, ok := roundedInteger(&b.Columns[i], int(row), e.stored); ok {
+				return fmt.Errorf("column %s: %d %w", s.schema.Fields[i].Name, v, errRounded)
+			}
+		}
+	}
+	return nil
+}
+
+// roundedInteger returns an integer in a value or an array that a floating-point kind cannot represent.
+func roundedInteger(c *frame.Column, row int, kind schema.Kind) (v int64, found bool) {
+	switch {
+	case c.Null(row):
+	case c.Type.Kind.Integer():
+		return c.IntAt(row), !typed.FitsFloat(c.IntAt(row), kind)
+	case c.Type.Kind == schema.List:
+		for at, end := c.Span(row); at < end && !found; at++ {
+			v, found = roundedInteger(&c.Children[0], at, kind)
+		}
+	}
+	return v, found
+}
 
 // roundNumeric appends the text of a numeric, rounded half away from zero to the given scale as a
 // cast in PostgreSQL rounds it. NaN and infinity are appended unchanged.
@@ -62,7 +107,7 @@ func (r *tableReader) markExact(now *catalogState) {
 
 // planRows returns a row reader that does not start to round a column because its type was widened.
 func (r *tableReader) planRows(t *table) (*rowReader, error) {
-	rows, err := newRowReader(t, r.cfg.Schema, r.cfg.Key, r.cfg.ExactFloats)
+	rows, err := newRowReader(t, r.cfg.Schema, r.cfg.Key, r.cfg.ExactFloats, r.cfg.ExactNumbers)
 	if err != nil {
 		return nil, err
 	}

@@ -30,6 +30,8 @@ type ScanConfig struct {
 	Ranges []valuerange.Range // the values that the query accepts
 	// ExactFloats is the value of database.ExactFloatsField.
 	ExactFloats bool
+	// ExactNumbers is the value of readExactNumbers.
+	ExactNumbers bool
 }
 
 // stripePages is the number of consecutive table pages that each split reads in turn. A split's stripes depend only on its number, so all
@@ -37,10 +39,13 @@ type ScanConfig struct {
 const stripePages = 1024
 
 // Scan reads a table once.
-type Scan struct{ cfg ScanConfig }
+type Scan struct {
+	cfg    ScanConfig
+	shared *sharedSnapshot // nil if each reader has its own
+}
 
 // NewScan returns a source that connects when a split is opened.
-func NewScan(cfg ScanConfig) *Scan { return &Scan{cfg} }
+func NewScan(cfg ScanConfig) *Scan { return &Scan{cfg: cfg} }
 
 // Splits distributes the table's pages among the splits.
 func (s *Scan) Splits(context.Context) ([]connector.Split, error) {
@@ -103,7 +108,7 @@ func (r *scanReader) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err = run(ctx, c, beginRead("")); err == nil {
+	if err = r.shared.begin(ctx, c); err == nil {
 		r.table, err = server.describe(ctx, c, r.cfg.Table)
 	}
 	if err == nil {
@@ -111,13 +116,13 @@ func (r *scanReader) open(ctx context.Context) error {
 		if slices.ContainsFunc(key, func(name string) bool { return r.cfg.Schema.Index(name) < 0 }) {
 			key = nil // the rows do not contain the whole key
 		}
-		r.rows, err = newRowReader(r.table, r.cfg.Schema, key, r.cfg.ExactFloats)
+		r.rows, err = newRowReader(r.table, r.cfg.Schema, key, r.cfg.ExactFloats, r.cfg.ExactNumbers)
 	}
 	if err == nil && !r.paged() {
 		r.order, r.after, err = r.keyTuple()
 	}
 	if err != nil {
-		hangUp(c)
+		r.shared.release(c)
 		return server.explain(err)
 	}
 	r.conn, r.page = c, nil
@@ -302,7 +307,7 @@ func tid(text []byte) (page, row int64) {
 
 // Close closes the reader's connection.
 func (r *scanReader) Close() error {
-	hangUp(r.conn)
+	r.shared.release(r.conn)
 	r.conn, r.page = nil, nil
 	return nil
 }

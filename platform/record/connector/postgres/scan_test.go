@@ -76,3 +76,29 @@ func TestAViewWithoutAKeyIsRejected(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
+
+func TestTheScansOfAQueryShareASnapshot(t *testing.T) {
+	s := postgrestest.Shared(t)
+	name, scope := s.Table(t, "n bigint, s text"), new(connector.QueryScope)
+	s.Exec(t, "INSERT INTO "+name+" VALUES (0, 'a')")
+	read := func(want int, warns bool) *databasetest.Follower {
+		scan := NewScan(ScanConfig{Server: server(t), Table: Name(name), Schema: databasetest.Schema, Splits: 1})
+		scan.ShareSnapshot(scope)
+		f := databasetest.Follow(t, scan, nil)
+		databasetest.Same(t, f.Take(1), []string{fmt.Sprintf(`+{"n":%d,"s":"a"}`, want)})
+		if got := scope.TakeWarnings(); (got != nil) != warns {
+			t.Errorf("got the warning %q", got)
+		}
+		s.Exec(t, "UPDATE "+name+" SET n = n + 1")
+		return f
+	}
+	first := read(0, false)
+	read(0, false)
+	pid := first.Reader.(*scanReader).conn.PID()
+	if err := first.Close(); err != nil {
+		t.Fatal(err)
+	}
+	scope.Close()
+	s.Await(t, fmt.Sprint("SELECT count(*) FROM pg_stat_activity WHERE pid = ", pid), "0")
+	read(2, true)
+}

@@ -20,6 +20,8 @@ type SinkConfig struct {
 	Guarantee   connector.Guarantee
 	Grouped     bool // see connector.SinkPlan
 	CreateTable bool
+	// ExactNumbers is the value of writeExactNumbers.
+	ExactNumbers bool
 	// Marks is the table in which each writer records its last published checkpoint, in the same transaction as the rows.
 	Marks Name
 }

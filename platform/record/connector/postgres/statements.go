@@ -143,6 +143,11 @@ func (s *statements) Write(ctx context.Context, b *batch.Batch, rows []int32) er
 		}
 	}
 	s.kept, s.gone = database.SplitDeletes(b, rows, s.kept[:0], s.gone[:0])
+	if s.link.cfg.ExactNumbers {
+		if err := s.checkIntegers(b, s.kept); err != nil {
+			return err
+		}
+	}
 	if len(s.gone) > 0 {
 		if err := s.deleteRows(ctx, b, s.gone); err != nil {
 			return err
@@ -199,7 +204,7 @@ func isUnknownObject(pg *pgconn.PgError) bool {
 
 // refusal returns the reason why the database rejected a row, or nil if the error has another cause.
 func refusal(err error) error {
-	if errors.Is(err, errDeleteNotPermitted) {
+	if errors.Is(err, errDeleteNotPermitted) || errors.Is(err, errRounded) {
 		return err
 	}
 	var pg *pgconn.PgError

@@ -18,7 +18,7 @@ func (l *link) BeginSnapshot(ctx context.Context) error {
 
 // Columns implements database.SnapshotReader.
 func (l *link) Columns(rows *schema.Schema) (*database.RowReader, []database.Storage, error) {
-	reader, err := newRowReader(l.table, rows, rows.Names(), false) // key columns are never rounded
+	reader, err := newRowReader(l.table, rows, rows.Names(), false, true) // key columns are never rounded
 	if err != nil {
 		return nil, nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 )
@@ -28,6 +29,7 @@ var spec = connector.Spec{
 		{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The output format.", Default: "json",
 			Choices: []connector.Choice{{Name: "json", Doc: "a JSON object"}, {Name: "csv", Doc: "comma-separated fields"}}},
 		{Name: "prefix", Also: []string{"print-identifier"}, Type: connector.Text, Role: connector.RoleTuning, Doc: "A prefix for every line."},
+		formatoptions.NonFiniteField,
 	},
 }
 
@@ -42,7 +44,7 @@ func about(v connector.Values, rows *schema.Schema) (connector.SinkTraits, error
 
 func open(_ context.Context, env connector.Env, v connector.Values, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error) {
 	s := &sink{out: env.Stdout, changes: plan.Mode == connector.Retract, prefix: v.Text("prefix"), newEncoder: func() (format.Encoder, error) {
-		return formats.NewEncoder(v.Text("format"), rows, format.Options{})
+		return formats.NewEncoder(v.Text("format"), rows, format.Options{NonFinite: v.Flag(formatoptions.NonFinite)})
 	}}
 	if s.out == nil {
 		s.out = os.Stdout

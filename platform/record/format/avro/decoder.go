@@ -15,6 +15,7 @@ type Decoder struct {
 	reading
 	columns *schema.Schema
 	unit    format.Unit
+	exact   bool // see format.Options.ExactNumbers
 	warn    func(string)
 	key     bool  // see format.Options.RecordKey
 	reader  *Type // nil: columns are found by their names alone
@@ -34,7 +35,7 @@ type planned struct {
 // NewDecoder returns a decoder for a schema's columns. Unframed records use the schema from the
 // options, or the one derived from the columns. Framed records identify their own schema.
 func NewDecoder(s *schema.Schema, o format.Options, framed bool) (*Decoder, error) {
-	d := &Decoder{columns: s, unit: o.TimeUnit, warn: o.Warn, key: o.RecordKey, registry: o.Schemas}
+	d := &Decoder{columns: s, unit: o.TimeUnit, exact: o.ExactNumbers, warn: o.Warn, key: o.RecordKey, registry: o.Schemas}
 	text := o.Schema
 	if text == "" && !framed {
 		var err error
@@ -51,7 +52,7 @@ func NewDecoder(s *schema.Schema, o format.Options, framed bool) (*Decoder, erro
 			t = t.asKey(s)
 			t.keepUnknownSymbols()
 		}
-		if d.plan, err = newPlan(t, nil, s, o.TimeUnit, o.Warn); err != nil { // also if framed: the columns must fit the reader schema
+		if d.plan, err = newPlan(t, nil, s, o.TimeUnit, o.ExactNumbers, o.Warn); err != nil { // also if framed: the columns must fit the reader schema
 			return nil, err
 		}
 		d.reader = t
@@ -152,7 +153,7 @@ func (d *Decoder) planOf(s format.Schema) (*plan, error) {
 	if d.key {
 		t = t.asKey(d.columns)
 	}
-	p, err := newPlan(t, d.reader, d.columns, d.unit, d.warn)
+	p, err := newPlan(t, d.reader, d.columns, d.unit, d.exact, d.warn)
 	if err != nil {
 		return nil, &format.Error{Reason: fmt.Sprintf("schema %d does not match the columns: %v", s.ID, err)}
 	}

@@ -67,14 +67,14 @@ type plan struct {
 }
 
 // newPlan resolves a writer schema against columns. The reader schema, which may be nil, supplies field aliases and defaults.
-func newPlan(writer, reader *Type, columns *schema.Schema, unit format.Unit, warn func(string)) (*plan, error) {
+func newPlan(writer, reader *Type, columns *schema.Schema, unit format.Unit, exact bool, warn func(string)) (*plan, error) {
 	if writer.Kind != Record {
 		return nil, fmt.Errorf("the top-level Avro type is %s, expected a record", writer)
 	}
 	if reader != nil && reader.Kind != Record {
 		return nil, fmt.Errorf("the top-level type of the reader schema is %s, expected a record", reader)
 	}
-	c := &planner{unit: unit, warn: warn}
+	c := &planner{unit: unit, exact: exact, warn: warn}
 	p := &plan{typ: writer, root: node{do: record, typ: writer}}
 	var err error
 	p.root.parts, err = c.fields(writer, reader, columns.Fields, "")
@@ -83,6 +83,7 @@ func newPlan(writer, reader *Type, columns *schema.Schema, unit format.Unit, war
 
 type planner struct {
 	unit  format.Unit
+	exact bool
 	warn  func(string)
 	steps int
 }
@@ -177,6 +178,7 @@ func (c *planner) value(w, r *Type, column *schema.Type, path string) (node, err
 		if n.ints, ok = typed.IntsFor(meanings[w.Logical], column, c.unit); !ok {
 			return no()
 		}
+		n.ints.Exact = c.exact
 		if n.do = integer; kind == schema.Int64 {
 			n.do = long
 		}

@@ -66,6 +66,7 @@ type node struct {
 type planner struct {
 	file   *pqformat.FileMetaData
 	unit   format.Unit
+	exact  bool                  // see format.Options.ExactNumbers
 	ids    map[*schema.Field]int // nil: fields are matched by name
 	index  *rangeIndex
 	warn   func(string)
@@ -293,6 +294,7 @@ func (p *planner) leaf(n node, of *pq.Column, no func(string) (node, error)) (no
 			break
 		}
 		n.ints, ok = typed.IntsFor(meaning, n.column, p.unit)
+		n.ints.Exact = p.exact
 	case pq.Int96:
 		n.do, ok = int96s, kind == schema.Timestamp || kind == schema.DateTime
 	case pq.Float:

@@ -211,7 +211,7 @@ func (r *Reader) header(row, text []byte) error {
 	if role == ambiguousRow {
 		return fmt.Errorf("cannot determine whether line %d (%q) is a header or a row, because only some of its fields are column names; %s", r.number+1, clip(text), ambiguityHints[r.o.Header])
 	}
-	if said := r.o.Said; role.isData() && said.Decimal == "," && said.Delimiter == "" && bytes.IndexByte(text, ';') >= 0 {
+	if said := r.o.Said; role.isData() && !r.o.Generated && said.Decimal == "," && said.Delimiter == "" && bytes.IndexByte(text, ';') >= 0 {
 		return fmt.Errorf("cannot determine whether commas or semicolons separate the fields of line %d (%q); set delimiter", r.number+1, clip(text))
 	}
 	if err != nil && r.o.Header == HeaderIfNamed && !h.IsHeader(r.o.Schema) || role.isData() {

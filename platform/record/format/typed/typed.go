@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
+	"math/bits"
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
@@ -45,6 +46,7 @@ var units = map[format.Unit]LogicalType{format.Millis: Millis, format.Micros: Mi
 const (
 	TooLarge = "is out of range for"
 	Inexact  = "has more fractional digits than"
+	Rounded  = "would be rounded in"
 )
 
 type conversion uint8
@@ -64,6 +66,8 @@ type Ints struct {
 	to conversion
 	by int64
 	Decimals
+	// Exact rejects an integer that a floating-point column would round.
+	Exact bool
 }
 
 // IntsFor returns the conversion from a logical type to a column, or false if there is none.
@@ -123,13 +127,31 @@ func (i *Ints) Append(c *frame.ColumnBuilder, v int64) (why string) {
 	case divided: // fractions of a microsecond are dropped
 		c.AppendInt64(sqlvalue.FloorDiv(v, i.by))
 	case toDouble:
+		if i.Exact && !FitsFloat(v, schema.Float64) {
+			return Rounded
+		}
 		c.AppendFloat64(float64(v))
 	case toFloat:
+		if i.Exact && !FitsFloat(v, schema.Float32) {
+			return Rounded
+		}
 		c.AppendFloat32(float32(v))
 	case toDecimal:
 		return i.Decimals.Append(c, int128.Of(v))
 	}
 	return ""
+}
+
+// FitsFloat reports whether a floating-point kind represents an integer exactly.
+func FitsFloat[T int64 | uint64](v T, kind schema.Kind) bool {
+	magnitude, significand := uint64(v), 53
+	if v < 0 {
+		magnitude = -magnitude
+	}
+	if kind == schema.Float32 {
+		significand = 24
+	}
+	return bits.Len64(magnitude)-bits.TrailingZeros64(magnitude) <= significand
 }
 
 // Unscaled reports whether the column stores the integers as they are, provided that they fit.
@@ -142,6 +164,8 @@ func (i *Ints) AppendUnsigned(c *frame.ColumnBuilder, v uint64) (why string) {
 	switch {
 	case v <= math.MaxInt64:
 		return i.Append(c, int64(v))
+	case i.Exact && (i.to == toDouble && !FitsFloat(v, schema.Float64) || i.to == toFloat && !FitsFloat(v, schema.Float32)):
+		return Rounded
 	case i.to == toDouble:
 		c.AppendFloat64(float64(v))
 	case i.to == toFloat:

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 
 // encoding describes what a reader must know to decode the records of a sink, apart from the name of the format.
 type encoding struct {
+	sink    lineage.Connector
 	layout  string
 	columns []schema.Field
 	// retracts is set for a changelog format, in which a retraction must repeat the values of its row.
@@ -19,17 +21,14 @@ type encoding struct {
 }
 
 func encodingOf(sink *jobgraph.Operator) (e encoding) {
-	settings := lineage.ConnectorOf(sink).Settings()
+	e.sink = lineage.ConnectorOf(sink)
+	settings := e.sink.Settings()
 	columns, err := schema.Parse(sink.Inputs[0])
 	if err != nil {
 		return e
 	}
 	e.columns = columns.Fields
-	options := settings.With(significantRoles...)
-	for _, name := range []string{"format", "schema", "message"} { // their effect depends on the format
-		delete(options, name)
-	}
-	parts := []any{options}
+	var parts []any
 	switch format := settings.Text("format"); {
 	case formats.TellsChanges(format):
 		e.retracts = true
@@ -47,14 +46,27 @@ func encodingOf(sink *jobgraph.Operator) (e encoding) {
 
 // continues reports whether records in this encoding can follow those in an earlier one.
 func (e encoding) continues(old encoding) bool {
+	var common []schema.Field
 	for i := range old.columns {
 		was := &old.columns[i]
 		at := slices.IndexFunc(e.columns, func(f schema.Field) bool { return f.Name == was.Name })
 		if at < 0 && old.retracts || at >= 0 && changesValues(&was.Type, &e.columns[at].Type, old.retracts) {
 			return false
 		}
+		if at >= 0 && was.Type.Kind == e.columns[at].Type.Kind {
+			common = append(common, *was)
+		}
 	}
-	return e.layout == old.layout
+	return e.layout == old.layout && maps.Equal(e.optionsFor(common), old.optionsFor(common))
+}
+
+// optionsFor returns the options that determine the encoding of some columns, apart from those in the layout.
+func (e encoding) optionsFor(columns []schema.Field) map[string]string {
+	options := e.sink.SettingsFor(&schema.Schema{Fields: columns}).With(significantRoles...)
+	for _, name := range []string{"format", "schema", "message"} { // their effect depends on the format
+		delete(options, name)
+	}
+	return options
 }
 
 // changesValues reports whether a new column type renames nested fields or, if exact is set, can encode a value differently.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
@@ -158,6 +159,8 @@ func stops(t *testing.T, kind, name string, r plannedScript, f *connector.Field)
 func mustStop(kind, name string, spec connector.Spec, f *connector.Field) bool {
 	switch {
 	case f.Role == connector.RoleAddress, f.Role == connector.RoleAccess, f.Role == connector.RoleTuning:
+		return false
+	case !f.Affects(schema.MustParse("id:int64,f:float32" + map[string]string{"history": ",ts:timestamp"}[name])): // the columns of scriptWith
 		return false
 	case kind == lookupjoin.Kind: // it has no positions
 		return f.Role != connector.RoleProgress && f.Role != connector.RoleEnd

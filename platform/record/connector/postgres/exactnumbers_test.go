@@ -1,0 +1,32 @@
+package postgres
+
+import (
+	"testing"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+)
+
+func TestExactNumbersRejectsOnlyRoundedValues(t *testing.T) {
+	s := postgrestest.Shared(t)
+	name, columns := s.Table(t, "r real, d float8"), schema.MustParse("r:int64?,d:int64?")
+	refused := databasetest.Put(t, sinkOf(t, SinkConfig{Table: Name(name), Schema: columns, ExactNumbers: true}), 1, databasetest.Made(t, columns,
+		`{"r":16777217}`, `{"r":16777218}`, `{"d":16777217}`, `{"d":-9007199254740993}`, `{"d":-9223372036854775808}`))
+	databasetest.Same(t, s.Rows(t, "SELECT coalesce(r::int8, d::int8) FROM "+name+" ORDER BY 1"), []string{"-9223372036854775808", "16777217", "16777218"})
+	if len(refused) != 2 {
+		t.Errorf("got the dead letters %q, want 2", refused)
+	}
+
+	name = s.Table(t, "n numeric")
+	s.Exec(t, "INSERT INTO "+name+" VALUES (1.2500), (1.251)")
+	r, err := NewScan(ScanConfig{Server: server(t), Table: Name(name), Schema: schema.MustParse("n:decimal(5,2)"), Splits: 1, ExactNumbers: true}).Open(t.Context(), connector.Split{ID: "0/1"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	if f, err := r.Next(t.Context()); err != nil || len(f.Rejected) != 1 || f.Batch.Len() != 1 {
+		t.Errorf("got %+v and %v, want one row and one dead letter", f, err)
+	}
+}
