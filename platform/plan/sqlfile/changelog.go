@@ -15,7 +15,8 @@ func (l *lowering) toChangelog(r *query.Relation, op *query.ToChangelog) *place 
 	c, from := rowkind.Config{As: out.names[kind[0].ID], Upserts: op.Upserts}, in.from
 	if op.Upserts {
 		key := upsertKey(op)
-		if c.Key = in.all(key); len(key) > 0 && op.In.UniqueOn(key...) && !orderedByKey(op.In) {
+		isKeyed := len(op.Partition) > 0 || storableKey(op.In) != nil
+		if c.Key = in.all(key); len(key) > 0 && isKeyed && (!op.In.UniqueOn(key...) || !orderedByKey(op.In)) {
 			from = l.add(rank.Kind, rank.Config{First: 1, Last: 1, LastWins: true, ForwardsDeletes: true, TTLMs: l.stateTTL(0, op.In)}, []string{from}, c.Key, 0)
 		}
 	}

@@ -230,8 +230,12 @@ func (g *generator) handoff(depth int) stream {
 // roundTrip converts a stream to rows with operation codes, and back.
 func (g *generator) roundTrip(depth int) stream {
 	s, trip := g.stream(depth, nil), model.Relation{Op: model.RoundTrip}
-	if s.updating && len(s.key) == 1 && s.Types[s.key[0]].Is(model.Int, model.BigInt) {
-		s = s.only(slices.Concat(s.key, slices.Delete(model.Sequence(len(s.Types)), s.key[0], s.key[0]+1)))
+	// If the planner cannot prove the key, it adds that of a top-N to the key of the upserts.
+	hasOtherKey := s.Has(model.TopN) && (s.Has(model.AsOf) || s.Contains(readsClock) || s.Contains(func(r *model.Relation) bool {
+		return r.Op == model.RoundTrip || r.Op == model.Scan && g.c.ProvenKey(r) == nil
+	}))
+	if s.updating && !hasOtherKey && len(s.key) == 1 && s.Types[s.key[0]].Is(model.Int, model.BigInt) {
+		s = g.measured(s.only(slices.Concat(s.key, slices.Delete(model.Sequence(len(s.Types)), s.key[0], s.key[0]+1))))
 		s, trip.Keys = s.then(model.Relation{Op: model.Filter, Where: g.predicate(s, 2)}), s.key
 	}
 	return s.then(trip).retracting()
