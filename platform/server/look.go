@@ -13,6 +13,8 @@ import (
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/service/statereader"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/scheduler"
 )
 
 // lookPath is where a worker tells the leader what a task holds.
@@ -20,8 +22,8 @@ const lookPath = auth.InternalPath + "look"
 
 // Limits of what the two say to each other.
 const (
-	maxQuestionBytes = 64 << 10
-	maxLookBytes     = 8 << 20 // as JSON: the bytes are in base 64, and one value may be alone over runtime.MaxLookBytes
+	maxQuestionBytes = 16 << 20 // it can contain replayed dead letters
+	maxLookBytes     = 8 << 20  // as JSON: the bytes are in base 64, and one value may be alone over runtime.MaxLookBytes
 )
 
 // look asks the worker that has a task, which may be this process.
@@ -36,6 +38,17 @@ func (s *process) look(ctx context.Context, q statereader.Question) (runtime.Loo
 	}
 	err = s.askWorker(ctx, q.Worker, http.MethodPost, lookPath, bytes.NewReader(body), &seen)
 	return seen, err
+}
+
+// connectReplays lets the dead-letter service reach the tasks of pipelines.
+func (s *process) connectReplays() {
+	letters := s.pipelines.DeadLetters
+	letters.Ask = func(ctx context.Context, p *catalog.Pipeline, task int, q runtime.Question) (runtime.Look, error) {
+		return s.look(ctx, statereader.Question{Worker: p.Job.Slots.Worker(task), UID: p.UID, Attempt: p.Job.Attempt, Task: task, Question: q})
+	}
+	letters.Wake = func(p *catalog.Pipeline) {
+		s.controller.Tell(scheduler.Called{UID: p.UID, Attempt: p.Job.Attempt, News: true})
+	}
 }
 
 // askWorker asks another process, which answers in JSON.

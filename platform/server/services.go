@@ -39,6 +39,7 @@ func (s *process) services() error {
 		OpenSource:       s.openSource, Describe: s.describeSource, Connects: s.options.has(RoleWorker), CheckpointLog: s.tier != nil,
 		Stuck: s.stuckText, LogTrouble: s.natsTrouble, Release: s.release, Deleted: s.forget, Warnings: s.warnings, Interval: s.checkpointInterval(), Letters: s.options.letters(), Patience: s.options.patience, Clock: s.options.Clock, Log: s.log(),
 	})
+	s.connectReplays()
 	s.savepoints = savepoints.New(savepoints.Options{
 		Node: s.node, Blobs: s.blobs, Topics: s.topics, Make: s.makeSavepoint, Deleted: s.releaseSavepoint,
 		MakeScheduled: s.controller.ScheduledSavepoint, OpenSource: s.openSource, Log: s.log(),

@@ -40,6 +40,7 @@ const (
 	BackfillPaused     = "backfill.paused"      // a backfill has caught up and is to stop for the cutover
 	NameResolved       = "name.resolved"        // a stop or resume has found its pipeline, and has not changed it
 	ReplayNoted        = "replay.noted"         // dead letters are noted as replayed, none is visible yet
+	ReplayDelivered    = "replay.delivered"     // a task has processed dead letters, which are in no checkpoint yet
 	SleepDecided       = "sleep.decided"        // nothing is there behind the last checkpoint, the catalog does not know that the job sleeps
 )
 

@@ -216,6 +216,7 @@ func (c *chain) barrier(b element.Barrier, clockMicros int64, task int, groups G
 	var ready []<-chan struct{}
 	for _, n := range c.nodes {
 		s, err := n.barrier(b)
+		n.extendPeriod()
 		if err != nil {
 			releaseSnapshot(snaps)
 			return nil, nil, n.wrap(err)

@@ -37,6 +37,8 @@ type Question struct {
 	Record *operator.Recording
 	// Watch asks for the messages of an address, in place of what it holds.
 	Watch *messagetap.Request
+	// Replay passes dead letters to the operator instead.
+	Replay []Replay `json:",omitempty"`
 }
 
 // Look is what an operator holds at one moment.
@@ -51,6 +53,8 @@ type Look struct {
 	Recorded *operator.Recorded
 	// Seen are messages.
 	Seen *messagetap.Response
+	// Replayed corresponds to Question.Replay.
+	Replayed []Outcome `json:",omitempty"`
 }
 
 // Unseen is what an answer did not show of a key.
@@ -89,8 +93,17 @@ func (t *Task) Look(ctx context.Context, q Question) (Look, error) {
 	}
 }
 
-// onLook answers. It brings a key's state in, if that is still in files or on disk.
-func (t *Task) onLook(l look) {
+// onLook answers a question. An error fails the task.
+func (t *Task) onLook(l look) error {
+	if l.Replay != nil {
+		return t.onReplay(l)
+	}
+	t.inspect(l)
+	return nil
+}
+
+// inspect answers. It brings a key's state in, if that is still in files or on disk.
+func (t *Task) inspect(l look) {
 	if l.Record != nil {
 		l.answer <- t.recorded(l.Question)
 		return

@@ -40,7 +40,9 @@ func (t *Task) runSource(ctx context.Context) error {
 			}
 			continue
 		case l := <-t.looks:
-			t.onLook(l)
+			if err := t.onLook(l); err != nil {
+				return err
+			}
 			continue
 		case err := <-t.failure:
 			return err
@@ -78,7 +80,9 @@ func (t *Task) runSource(ctx context.Context) error {
 			start = t.atWork()
 		case l := <-t.looks:
 			start = t.atWork()
-			t.onLook(l)
+			if err := t.onLook(l); err != nil {
+				return err
+			}
 		case <-timer.C:
 			start = t.atWork()
 			if err := t.fireTimers(); err != nil {
@@ -113,7 +117,7 @@ func (t *Task) runInputs(ctx context.Context) error {
 		case <-t.wake:
 			err = t.onWake()
 		case l := <-t.looks:
-			t.onLook(l)
+			err = t.onLook(l)
 		case err = <-t.failure:
 		default:
 		}
@@ -142,7 +146,7 @@ func (t *Task) runInputs(ctx context.Context) error {
 				err = t.onWake()
 			case l := <-t.looks:
 				start = t.atWork()
-				t.onLook(l)
+				err = t.onLook(l)
 			case <-timer.C:
 				start, fired = t.atWork(), time.Time{} // due now, however recent the last firing was
 			case err = <-t.failure:

@@ -25,6 +25,10 @@ type omissionCounter struct {
 	retracted uint64
 	renamed   omissions.Counts  // the part of the meter that Restored contains under previous IDs
 	partial   map[string]uint64 // the dead letters that affect only some columns, by those columns
+
+	period omissions.Period // its end is 0 until it contains a dead letter
+	// rejectsOutput is set if a dead letter contains an output row. It must not be replayed as input, so the period has ended.
+	rejectsOutput bool
 }
 
 // maxColumnSets bounds omissionCounter.partial. Further dead letters count for all queries of their source.
@@ -49,6 +53,7 @@ func (n *node) countPartial(letters *batch.Batch) {
 type gapCounter interface{ SplitsWithGaps() uint64 }
 
 func (t *Task) restoreOmissions(n *node) (err error) {
+	n.omitted.period = omissions.Period{From: deadletter.Now(), Parallelism: t.spec.Stage.Parallelism}
 	if t.services.Omissions != nil {
 		n.omitted.opened = sinceMicros(t.services.Clock())
 		n.omitted.Omissions, err = t.services.Omissions(n.spec.ID, t.id.Index)
@@ -80,14 +85,16 @@ func (n *node) tally(c omissions.Counts) omissions.Tally {
 		c.Rejected -= letters
 		sum.Add(n.spec.ID+columns, omissions.Entry{Counts: omissions.Counts{Rejected: letters}, Kind: n.spec.Kind, Since: o.opened, Results: o.Results(columns)})
 	}
-	sum.Add(n.spec.ID, omissions.Entry{Counts: c, Kind: n.spec.Kind, Since: o.opened, Results: o.Results("")})
+	sum.Add(n.spec.ID, omissions.Entry{Counts: c, Kind: n.spec.Kind, Since: o.opened, Results: o.Results(""), Tasks: n.history()})
 	return sum
 }
 
 // sealOmissions keeps the counts so far under the node's current ID, which its dead letters contain.
 func (n *node) sealOmissions() {
+	n.extendPeriod()
 	c := n.meteredOmissions()
 	n.omitted.Restored = n.tally(c)
+	n.omitted.period.From, n.omitted.period.To = deadletter.Now(), 0
 	n.omitted.renamed, n.omitted.partial = c, nil
 }
 

@@ -79,7 +79,7 @@ func (t *Task) prepare(ctx context.Context) error {
 		return err
 	}
 	for _, e := range c.edges {
-		e.refuse = c.nodes[e.spec.Operator].refused.refuse
+		e.refuse = c.nodes[e.spec.Operator].rejectOutput
 	}
 	t.advanceClock()
 	t.restoring = t.chain.restore()

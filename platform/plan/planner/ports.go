@@ -45,7 +45,7 @@ func (l *logical) output(t pipelinespec.Text) (port, bool) {
 	if len(n.Outputs) == 0 {
 		return port{}, false // its problem has been reported
 	}
-	if side == "" {
+	if side == "" || side == pipelinespec.UpsertsOutput && l.readsUpserts(n) {
 		return port{node: n}, true
 	}
 	var names []string

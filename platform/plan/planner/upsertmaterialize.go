@@ -39,8 +39,17 @@ func text(s string) pipelinespec.Text { return pipelinespec.Text{Value: s} }
 // tablePrefix starts the ID of the operator that normalizes the upserts of a source.
 const tablePrefix = "table."
 
+func (l *logical) readsUpserts(source *node) bool {
+	return slices.ContainsFunc(l.file.Operators, func(o pipelinespec.Operator) bool {
+		return o.Relational && len(o.Inputs) == 1 && o.Inputs[0].From.Value == source.name+"."+pipelinespec.UpsertsOutput
+	})
+}
+
 // table converts the upserts of a source to a full changelog, which retracts each replaced row.
 func (l *logical) table(n *node, key []string) {
+	if l.readsUpserts(n) {
+		return
+	}
 	config := l.normalizeConfig()
 	// As in Flink, an update in a file reaches the query even if it changes none of the selected columns.
 	config.ForwardUnchanged = config.ForwardUnchanged || n.source.File.Value != "" || l.feedsAwaitingCalc(n.name)

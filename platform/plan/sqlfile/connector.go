@@ -92,6 +92,11 @@ func (t *table) connect(d *syntax.CreateTable) error {
 		case name == "scan.startup.mode" && starts[o.Value] != "":
 			t.with["start"] = starts[o.Value]
 			continue
+		case name == isolateOption:
+			if err := t.setIsolated(o); err != nil {
+				return err
+			}
+			continue
 		case strings.HasPrefix(name, watermarkPrefix):
 			if err := t.watermarks.set(o); err != nil {
 				return err

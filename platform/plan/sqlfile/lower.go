@@ -273,7 +273,7 @@ func (p *place) with(columns []query.Column) *place {
 }
 
 func (l *lowering) scan(r *query.Relation, op *query.Scan) *place {
-	s := l.sources[op.Table]
+	s := l.scanInput(r, op)
 	p := &place{from: s.name, names: map[string]string{}}
 	var c calc.Config
 	t, _ := op.Table.Source.(*table)

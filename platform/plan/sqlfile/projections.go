@@ -2,10 +2,27 @@ package sqlfile
 
 import (
 	"slices"
+	"strconv"
 
+	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
+	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 )
+
+// isolateOption makes a table with a primary key store its rows once per set of columns that queries read. See ADR 155.
+const isolateOption = "scan.isolate-columns"
+
+func (t *table) setIsolated(o syntax.Option) *syntax.Error {
+	var err error
+	if t.isolated, err = strconv.ParseBool(o.Value); err != nil {
+		return refuse(o, "use 'true' or 'false'", "invalid value '%s' for option '%s'", o.Value, o.Key)
+	}
+	return nil
+}
 
 // requiredColumns returns the columns that the table's source reads for any query.
 func (t *table) requiredColumns() (names []string) {
@@ -17,28 +34,63 @@ func (t *table) requiredColumns() (names []string) {
 	return slices.Concat(names, t.replaces, t.needs)
 }
 
-// isolatesColumns reports whether a record can reach only some of the table's queries. The queries of an updating table
-// share its stored rows.
+// isolatesColumns reports whether a record can reach only some of the table's queries. The queries of a table with a primary key
+// share its stored rows, unless it has the isolateOption.
 func (t *table) isolatesColumns() bool {
 	if t.kept != "" {
 		return false
 	}
 	projects := t.connector == nil || t.connector.Source.Capabilities.Projects
-	return projects && !t.Changes && len(t.replaces) == 0 && t.version.Has(planversion.IsolatedColumns)
+	return projects && (len(t.replaces) == 0 || t.isolated) && t.version.Has(planversion.IsolatedColumns)
 }
 
 // projections returns the columns that the source would decode for each scan alone, unless those are all of its columns.
 func (s *source) projections(t *table) (sets [][]string) {
 	for _, scanned := range s.scans {
-		names := append(t.requiredColumns(), scanned...)
-		if !slices.ContainsFunc(names, func(name string) bool { return t.metadata[name].of == "" }) {
-			names = append(names, s.columns[0].Name)
-		}
-		slices.Sort(names)
-		if names = slices.Compact(names); len(names) < len(s.columns) {
+		if names := s.projection(t, scanned); len(names) < len(s.columns) {
 			sets = append(sets, names)
 		}
 	}
 	slices.SortFunc(sets, slices.Compare)
 	return slices.CompactFunc(sets, slices.Equal)
+}
+
+// projection returns the sorted columns that the source would decode for one scan.
+func (s *source) projection(t *table, scanned []string) []string {
+	names := append(t.requiredColumns(), scanned...)
+	if !slices.ContainsFunc(names, func(name string) bool { return t.metadata[name].of == "" }) {
+		names = append(names, s.columns[0].Name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// scanInput returns the source that a scan reads or, with the isolateOption, the rows that are stored for its columns.
+func (l *lowering) scanInput(r *query.Relation, op *query.Scan) *source {
+	s := l.sources[op.Table]
+	t, _ := op.Table.Source.(*table)
+	if t == nil || !t.isolated {
+		return s
+	}
+	if !t.isolatesColumns() || s.versioned && t.Changes {
+		l.problem(refuse(t.at(), "it requires plan version 3 and a connector that decodes a format, and is not supported for the versioned table of a temporal join",
+			"table %s cannot use option '%s'", t.Name, isolateOption))
+	}
+	if !t.Changes || len(t.replaces) == 0 {
+		return s
+	}
+	var names []string
+	for _, c := range r.Columns {
+		names = append(names, c.Name)
+	}
+	names = s.projection(t, names)
+	stored := &source{columns: slices.DeleteFunc(slices.Clone(s.columns), func(f query.Field) bool { return !slices.Contains(names, f.Name) })}
+	var c calc.Config
+	for _, f := range stored.columns {
+		c.Columns = append(c.Columns, calc.Column{Name: f.Name, Value: expr.Column(f.Name, f.Type)})
+	}
+	upserts := l.add(calc.Kind, c, []string{s.name + "." + pipelinespec.UpsertsOutput}, nil, 0)
+	// As with shared rows, a change of another column reaches the query.
+	stored.name = l.add(changelognormalize.Kind, changelognormalize.Config{ForwardUnchanged: true}, []string{upserts}, t.replaces, 0)
+	return stored
 }

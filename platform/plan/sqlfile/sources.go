@@ -122,7 +122,7 @@ func (r *reader) sources(l *lowering) *syntax.Error {
 			r.warnOnce(t.at(), "in plan version 1, a temporal join can mishandle updates of table "+t.Name+", especially updates that change its key",
 				"upgrade the pipeline to the latest plan version by running weir pipeline apply --replan")
 		}
-		if !r.options.asks && t.isolatesColumns() {
+		if !r.options.asks && t.isolatesColumns() && made.VersionKey == nil {
 			made.Projections = s.projections(t)
 		}
 		t.watermarks.apply(&made.EventTime, r.options.idle)

@@ -64,6 +64,14 @@ func (n *LastPerKey) Of(b *Batch, refuse func(reason string, b *Batch, row int) 
 	return v, nil
 }
 
+// AppendHashes appends the key hashes of the rows that Of has last returned, in any order.
+func (n *LastPerKey) AppendHashes(to []uint64) []uint64 {
+	for _, at := range n.last {
+		to = append(to, n.hashes[at])
+	}
+	return to
+}
+
 func (n *LastPerKey) same(keys *key.Keys, a, b int) bool {
 	return n.hashes[a] == n.hashes[b] && bytes.Equal(keys.Key(a), keys.Key(b))
 }

@@ -33,6 +33,8 @@ type Rejected struct {
 	Opaque bool
 	// Missing is set by the source operator if only the queries that read these columns lose the record.
 	Missing []string
+	// Time is set by the source operator if the dead letter must have that time.
+	Time int64
 }
 
 // Raw is a record as it stands outside.
@@ -45,6 +47,10 @@ type Raw struct {
 	Partition int32
 	Sequence  uint64
 	Row       int32
+
+	// File decodes the record if that depends on the file that contains it. For an opaque record, it is valid only until
+	// the next call of the reader.
+	File Projector
 }
 
 // Fetch is what a reader gives in one go. The caller owns Batch.

@@ -18,6 +18,13 @@ type Projector interface {
 	Project(columns *schema.Schema) Projection
 }
 
+// Recoverer is a Projector that can decode the record in a dead letter, which has neither headers nor a File.
+type Recoverer interface {
+	Projector
+	// Recover prepares such a record for a Projection, or returns the reason why it cannot be decoded.
+	Recover(ctx context.Context, r *Raw) error
+}
+
 // Offset addresses a record in its split.
 type Offset struct {
 	Sequence uint64 `json:"sequence"`

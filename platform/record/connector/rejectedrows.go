@@ -8,7 +8,12 @@ import (
 
 // Refused lists the rows that a writer can never store, for example because they are too large. The
 // other rows are written. A caller without dead letters treats it as a permanent error.
-type Refused struct{ Rows []RefusedRow }
+type Refused struct {
+	Rows []RefusedRow
+	// NewestIn, unless it is 0, is the last of the transactions that are being published. Rows then contains all their
+	// rejected rows, and each is the newest of its key in them.
+	NewestIn uint64
+}
 
 // RefusedRow is one rejected row.
 type RefusedRow struct {

@@ -3,6 +3,7 @@ package sink
 import (
 	"context"
 	"errors"
+	"math"
 
 	"github.com/weirstream/weir/platform/record/connector"
 )
@@ -63,6 +64,7 @@ func (o *Operator) sent() (stored func(context.Context) error, onDisk func(conte
 	if o.failed != nil { // no later mark covers the rows that could not be sent
 		return nil, nil, o.failed
 	}
+	defer o.keys.prepare(0, math.MaxUint64)
 	onDisk, o.stored = o.stored, o.deps.OnDisk()
 	if m, ok := o.writer.(connector.Marker); ok {
 		stored, err = m.Mark(o.background)

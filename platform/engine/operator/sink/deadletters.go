@@ -1,10 +1,14 @@
 package sink
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 
@@ -13,6 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/record/packed"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -40,6 +45,11 @@ type letters struct {
 	guarantee connector.Guarantee
 	writer    connector.Writer // nil until the first dead letter
 	dead      *deadletter.Writer
+	keys      *rejectedKeys
+
+	// late counts the rows of transaction lateIn that are dead letters already. Only the committer uses them.
+	late   map[[sha256.Size]byte]int
+	lateIn uint64
 
 	mu   sync.Mutex // guards sink: the committer publishes concurrently with the task
 	sink connector.Sink
@@ -86,12 +96,10 @@ func (l *letters) take(ctx context.Context, b *batch.Batch, refused *connector.R
 		}
 		l.dead = deadletter.NewWriter(l.ctx.Identity, 0, letterbox{l.writer})
 	}
-	for _, r := range refused.Rows {
-		of := b
-		if r.Of != nil {
-			of = r.Of
-		}
-		if err := l.dead.Row(r.Why.Error(), of, r.Row); err != nil {
+	setBatch(refused, b)
+	times := l.keys.reject(refused, b)
+	for i, r := range refused.Rows {
+		if err := l.dead.At(times[i]).Row(r.Why.Error(), r.Of, r.Row); err != nil {
 			return err
 		}
 	}
@@ -109,8 +117,29 @@ func (l *letters) takeLate(ctx context.Context, b *batch.Batch, refused *connect
 	if l.ctx.DeadLetters == nil {
 		return refused
 	}
-	late := letters{deps: l.deps, ctx: l.ctx, guarantee: connector.AtLeastOnce}
-	return errors.Join(late.take(ctx, b, refused), late.close())
+	if setBatch(refused, b); refused.NewestIn == 0 || refused.NewestIn != l.lateIn {
+		l.late, l.lateIn = map[[sha256.Size]byte]int{}, refused.NewestIn
+	}
+	// A retry rejects the rows again, and a replay of both dead letters would append them twice.
+	counts, fresh := map[[sha256.Size]byte]int{}, *refused
+	fresh.Rows = slices.DeleteFunc(slices.Clone(refused.Rows), func(r connector.RefusedRow) bool {
+		id := sha256.Sum256(packed.New(r.Of.Schema).Append(nil, r.Of.Columns, r.Row))
+		counts[id]++
+		return counts[id] <= l.late[id]
+	})
+	late := letters{deps: l.deps, ctx: l.ctx, guarantee: connector.AtLeastOnce, keys: l.keys}
+	err := late.take(ctx, nil, &fresh)
+	if err == nil {
+		maps.Copy(l.late, counts)
+	}
+	return errors.Join(err, late.close())
+}
+
+// setBatch sets the batch of the rejections that do not specify one.
+func setBatch(refused *connector.Refused, b *batch.Batch) {
+	for i := range refused.Rows {
+		refused.Rows[i].Of = cmp.Or(refused.Rows[i].Of, b)
+	}
 }
 
 // prepare ends the epoch. Without dead letters, there is no transaction.

@@ -79,6 +79,7 @@ type Operator struct {
 	direct     connector.Writer    // writes deferred rows; the committer owns it
 	committer  *committer
 	letters    letters
+	keys       rejectedKeys
 	progress   *progress         // can be nil
 	newest     *batch.LastPerKey // nil: every row is written
 	asked      int64             // when the writer was last asked what is ripe
@@ -161,7 +162,10 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if o.config.Guarantee == connector.AtLeastOnce {
 		o.pusher, _ = o.writer.(connector.Pusher)
 	}
-	o.letters = letters{deps: o.deps, ctx: ctx, guarantee: o.config.Guarantee}
+	o.letters = letters{deps: o.deps, ctx: ctx, guarantee: o.config.Guarantee, keys: &o.keys}
+	if err := o.trackRejectedKeys(restored); err != nil {
+		return err
+	}
 	o.progress = newProgress(ctx, &o.config)
 	o.declareInterval()
 	o.restoreTableID()
@@ -214,6 +218,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 		if b, err = o.newest.Of(b, o.refuse); err != nil {
 			return err
 		}
+		o.keys.write(o.newest)
 	}
 	defer b.Release()
 	if o.failed != nil {
@@ -267,7 +272,7 @@ func (o *Operator) settle(b *batch.Batch, err error) error {
 func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	if o.config.Guarantee == connector.AtLeastOnce {
 		o.committer.prepared(b.ID, nil, nil)
-		return operator.Snapshot{Items: o.progress.items(o.ctx.Task), Ready: o.mark()}, nil
+		return operator.Snapshot{Items: append(o.keys.items(), o.progress.items(o.ctx.Task)...), Ready: o.mark()}, nil
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -301,7 +306,7 @@ func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	}
 	o.beginEpoch(b.ID)
 	items, err := makeItems(prepared[0].Writer, carried, o.writer.State(), o.canSpill())
-	return operator.Snapshot{Items: slices.Concat(items, o.checkTableID(), marks, o.progress.items(o.ctx.Task)), Ready: ready}, err
+	return operator.Snapshot{Items: slices.Concat(items, o.checkTableID(), marks, o.keys.items(), o.progress.items(o.ctx.Task)), Ready: ready}, err
 }
 
 // Committed publishes the output of a checkpoint as soon as the checkpoint is in the catalog.

@@ -48,6 +48,7 @@ func (o *Operator) prepare(id uint64) ([]connector.Transaction, error) {
 	if err := o.settle(nil, err); err != nil {
 		return nil, err
 	}
+	o.keys.prepare(id, o.oldestUnpublished(id))
 	more, err := o.letters.prepare(o.background, id)
 	return append([]connector.Transaction{t}, more...), err
 }

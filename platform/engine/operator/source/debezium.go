@@ -204,7 +204,7 @@ func (o *Operator) withoutStalePlaceholders(b *batch.Batch) (*batch.Batch, error
 			unavailable[row] = g.toastable[c]
 		case large && g.exceedsState(b, row):
 			s.Stale.add(r.hash)
-		case stale:
+		case stale && o.restricted.of(b, row) == nil: // otherwise some queries keep an outdated row
 			s.Stale.Hashes = slices.Delete(s.Stale.Hashes, at, at+1)
 		}
 	}

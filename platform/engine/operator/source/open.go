@@ -64,6 +64,9 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if o.placeholders, err = o.newPlaceholderGuard(); err != nil {
 		return err
 	}
+	if o.redelivery, err = o.newRedelivery(); err != nil {
+		return err
+	}
 	if o.guard, err = o.newRowGuard(); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/weirstream/weir/abi/frame"
@@ -19,6 +20,7 @@ type partialDecoder struct {
 	// These are created for the first rejected record.
 	projections []connector.Projection
 	rows        *batch.Builder
+	updating    bool
 }
 
 func (o *Operator) newPartialDecoder() *partialDecoder {
@@ -40,9 +42,11 @@ func (d *partialDecoder) open() {
 	}
 }
 
+func isProjectable(r connector.Rejected) bool { return !r.Fatal && (!r.Opaque || r.Record.File != nil) }
+
 // apply inserts the valid parts of the rejected records of a fetch into its batch, in the order of the split.
 func (d *partialDecoder) apply(f *fetched) {
-	if d == nil || !slices.ContainsFunc(f.Rejected, func(r connector.Rejected) bool { return !r.Opaque }) {
+	if d == nil || !slices.ContainsFunc(f.Rejected, isProjectable) {
 		return
 	}
 	if d.rows == nil {
@@ -57,12 +61,12 @@ func (d *partialDecoder) apply(f *fetched) {
 				return
 			}
 			d.rows.Rows.AppendRow(valid.Columns, row)
-			d.rows.EndRead(valid.Time(row), at.Sequence, at.Row)
+			d.endRow(valid, row, at)
 		}
 	}
 	for i := range f.Rejected {
 		r := &f.Rejected[i]
-		if r.Opaque || r.Fatal {
+		if !isProjectable(*r) {
 			continue
 		}
 		if r.Missing = d.append(&r.Record, copyValid); r.Missing == nil {
@@ -82,18 +86,25 @@ func (d *partialDecoder) apply(f *fetched) {
 	}
 	from := &f.Rejected[0].Record
 	f.Batch, f.Traced = d.rows.Finish(from.Topic, from.Partition), nil
+	if !d.updating {
+		f.Batch.Kinds = nil
+	}
 }
 
 // append returns the columns that no projection of a record has decoded. Unless it returns nil, it has called precede and
-// then appended a row with the other columns.
+// then appended its rows with the other columns.
 func (d *partialDecoder) append(r *connector.Raw, precede func(*connector.Raw)) (missing []string) {
 	values := make([]*frame.Column, d.schema.Len())
+	var first *batch.Batch
 	for _, project := range d.projections {
 		b := project(r)
 		if b == nil {
 			continue
 		}
 		defer b.Release()
+		if first = cmp.Or(first, b); !slices.Equal(first.Kinds, b.Kinds) {
+			continue
+		}
 		for i, f := range b.Schema.Fields {
 			values[d.schema.Index(f.Name)] = &b.Columns[i]
 		}
@@ -107,13 +118,20 @@ func (d *partialDecoder) append(r *connector.Raw, precede func(*connector.Raw)) 
 		return nil
 	}
 	precede(r)
-	for i, c := range values {
-		if c == nil {
-			d.rows.Column(i).AppendNull()
-		} else {
-			d.rows.Column(i).AppendFrom(c, 0)
+	for row := range first.Len() {
+		for i, c := range values {
+			if c == nil {
+				d.rows.Column(i).AppendNull()
+			} else {
+				d.rows.Column(i).AppendFrom(c, row)
+			}
 		}
+		d.endRow(first, row, r.Offset())
 	}
-	d.rows.EndRead(r.TimeMicros, r.Sequence, r.Row)
 	return missing
+}
+
+func (d *partialDecoder) endRow(like *batch.Batch, row int, at connector.Offset) {
+	d.updating = d.updating || like.Kinds != nil
+	d.rows.EndReadChange(like.Time(row), at.Sequence, at.Row, like.Kind(row))
 }

@@ -33,7 +33,7 @@ func (o *Operator) reject(s *split, rejected []connector.Rejected) error {
 		}
 		o.ctx.Meter.DeadLetters.Add(1)
 		raw := r.Record
-		err := o.dead.Partial(r.Reason, deadletter.Record{Topic: raw.Topic, Partition: raw.Partition, Sequence: raw.Sequence,
+		err := o.dead.At(r.Time).Partial(r.Reason, deadletter.Record{Topic: raw.Topic, Partition: raw.Partition, Sequence: raw.Sequence,
 			Row: raw.Row, Key: raw.Key, Value: raw.Value, TimeMicros: raw.TimeMicros}, r.Missing)
 		if err != nil {
 			return err

@@ -73,7 +73,7 @@ type Config struct {
 	// AwaitUpdates selects pendingUpdates instead of updatePairs. It requires VersionKey.
 	AwaitUpdates bool `json:"await_updates,omitempty"`
 	// Projections are the sets of columns that the queries read, except for the set of all columns. An invalid record still
-	// reaches the queries whose set is valid. The source must be append-only.
+	// reaches the queries whose set is valid.
 	Projections [][]string `json:"projections,omitempty"`
 	// Until bounds the source by the positions of another pipeline. It can be nil.
 	Until *Until `json:"until,omitempty"`
@@ -106,6 +106,7 @@ type Operator struct {
 	placeholders *placeholderGuard
 	versionKey   []int        // columns
 	guard        *rowGuard    // can be nil
+	redelivery   *redelivery  // can be nil
 	restricted   restrictions // of the current batch
 
 	declared *declared // nil: the configuration has none
@@ -192,6 +193,7 @@ func (o *Operator) Poll() (bool, error) {
 // handle emits what a reader gave.
 func (o *Operator) handle(i int, f fetched, now int64) error {
 	s := o.splits[i]
+	o.redelivery.observe(&f.Fetch)
 	if o.restricted = f.restricted; f.periods != nil {
 		s.Periods = f.periods
 	}
@@ -342,7 +344,7 @@ func (o *Operator) Done() bool {
 
 // Barrier gives where each split stands in what was emitted.
 func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
-	var out operator.Snapshot
+	out := operator.Snapshot{Items: o.redelivery.items()}
 	if o.log != nil {
 		o.log.barrier(b)
 	}

@@ -34,6 +34,7 @@ func (l Links) ClosureWithout(excluded Set, ids ...string) Set {
 
 // Graph is the data flow of a job graph, without its dead letters.
 type Graph struct {
+	Job                  *jobgraph.Graph
 	Operators            map[string]*jobgraph.Operator
 	Consumers, Producers Links
 
@@ -48,7 +49,7 @@ type stageInput struct {
 
 // New returns the data flow of g.
 func New(g *jobgraph.Graph) *Graph {
-	flow := &Graph{map[string]*jobgraph.Operator{}, Links{}, Links{}, map[string]jobgraph.StageID{}, map[stageInput][]string{}}
+	flow := &Graph{g, map[string]*jobgraph.Operator{}, Links{}, Links{}, map[string]jobgraph.StageID{}, map[stageInput][]string{}}
 	letters := deadletter.Schema.String()
 	link := func(from *jobgraph.Operator, output int, to string) {
 		if output == 0 || from.Outputs[output] != letters {

@@ -26,7 +26,7 @@ const overflowID = "(replaced operators)"
 // Counts are cumulative over the life of the pipeline's state.
 type Counts struct {
 	Rejected  uint64 `json:"rejected,omitempty"`  // dead letters
-	Retracted uint64 `json:"retracted,omitempty"` // dead letters that a retraction has closed
+	Retracted uint64 `json:"retracted,omitempty"` // dead letters that a retraction or a direct replay has closed
 	Late      uint64 `json:"late,omitempty"`
 	Gaps      uint64 `json:"gaps,omitempty"`
 	Skipped   uint64 `json:"skipped,omitempty"` // messages in the gaps of known size
@@ -42,6 +42,8 @@ type Entry struct {
 	Since int64 `json:"since"`
 	// Results are the IDs of the views and sinks downstream. They remain affected if an edit removes the operator.
 	Results []string `json:"results,omitempty"`
+	// Tasks is indexed by TaskName. It is stored under the ID without columns.
+	Tasks map[string]History `json:"tasks,omitempty"`
 }
 
 // Tally contains entries by operator ID. As in a dead letter, the invalid columns follow the ID if a source has decoded the
@@ -57,6 +59,7 @@ func (t Tally) Add(operator string, e Entry) {
 		e.Gaps += old.Gaps
 		e.Skipped += old.Skipped
 		e.SplitsWithGaps += old.SplitsWithGaps
+		e.Tasks = mergeHistories(old.Tasks, e.Tasks)
 		e.Since = min(e.Since, old.Since)
 		e.Results = slices.Concat(e.Results, old.Results)
 		slices.Sort(e.Results)
@@ -112,7 +115,7 @@ func (t Tally) Trim() {
 	for _, id := range slices.SortedFunc(maps.Keys(t), func(a, b string) int { return cmp.Compare(t[a].Since, t[b].Since) }) {
 		if e := t[id]; len(t) > MaxOperators && id != overflowID {
 			delete(t, id)
-			e.Kind = ""
+			e.Kind, e.Tasks = "", nil
 			t.Add(overflowID, e)
 		}
 	}

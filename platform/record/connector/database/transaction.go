@@ -166,7 +166,11 @@ func finish(ctx context.Context, parts []*part) error {
 	}
 	for _, p := range parts {
 		if rows := p.rejected(); len(rows) > 0 {
-			if err := p.reject(&connector.Refused{Rows: rows}); err != nil {
+			refused := &connector.Refused{Rows: rows}
+			if all := p.unpublished.transactions; len(all) > 0 && !p.gaveUp {
+				refused.NewestIn = all[len(all)-1].Checkpoint
+			}
+			if err := p.reject(refused); err != nil {
 				return err
 			}
 		}

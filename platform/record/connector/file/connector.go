@@ -36,7 +36,7 @@ CREATE TABLE cities (city STRING, amount INT) PARTITIONED BY (city) WITH (
 );
 INSERT INTO cities SELECT city, amount FROM landed;`,
 	Source: &connector.SourceKind{
-		Capabilities: connector.SourceCapabilities{Replay: connector.ReplayLog, CheckReplay: checkReplay, Overlaps: overlaps},
+		Capabilities: connector.SourceCapabilities{Replay: connector.ReplayLog, CheckReplay: checkReplay, Overlaps: overlaps, Projects: true},
 		Spec:         sourceSpec,
 		About: func(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
 			v = withLocalPath(v, false)

@@ -296,7 +296,7 @@ func (l *lane) step(ctx context.Context) (_ connector.Fetch, ok bool, err error)
 	}
 	if lost := (*connector.DataLost)(nil); errors.Is(err, connector.ErrPermanent) && !bucket.Refused(err) || errors.As(err, &lost) {
 		// Only the rest of this file is skipped.
-		f = connector.Fetch{Rejected: []connector.Rejected{{Record: connector.Raw{TimeMicros: batch.NoTime, Topic: name}, Reason: connector.Plain(err) + "; a corrected file is read only if it has a new name", Position: name}}}
+		f = connector.Fetch{Rejected: []connector.Rejected{{Record: connector.Raw{TimeMicros: batch.NoTime, Topic: name}, Reason: connector.Plain(err) + "; a corrected file is read only if it has a new name", Position: name, Opaque: true}}}
 		err = l.done()
 		f.After = l.Position()
 		return f, err == nil, err

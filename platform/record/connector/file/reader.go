@@ -64,6 +64,7 @@ type reader struct {
 	record   format.Record  // at hand
 	broken   error          // what ended the last fetch early
 	about    []frame.Column // metadata
+	layout   *textLayout    // nil until a record is rejected
 	emitted  bool           // a batch has been returned
 }
 
@@ -313,12 +314,17 @@ func (r *reader) ending(err error) error {
 }
 
 func (r *reader) reject(rec textfile.Record, err error) connector.Rejected {
-	return connector.Rejected{
+	rejected := connector.Rejected{
 		Record:   connector.Raw{Value: bytes.Clone(rec.Value), TimeMicros: batch.NoTime, Topic: r.name, Sequence: uint64(rec.Number)},
 		Reason:   err.Error(),
 		Fatal:    format.Fatal(err),
 		Position: r.name + ":" + strconv.FormatInt(rec.Number, 10),
+		Opaque:   rec.Err != nil,
 	}
+	if !rejected.Opaque {
+		rejected.Record.File = r.textLayout()
+	}
+	return rejected
 }
 
 // Position is where the reader stands.

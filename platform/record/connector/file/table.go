@@ -33,6 +33,9 @@ type tableReader struct {
 	broken  error // what ended the last fetch early
 	about   []frame.Column
 	emitted bool // a batch has been returned
+
+	start   format.Place // of the current fetch
+	cursors []*columnCursor
 }
 
 // tableOpener returns a SourceConfig.Rows that reads the given columns of files in a format.
@@ -106,6 +109,7 @@ func (r *tableReader) Next(ctx context.Context) (connector.Fetch, error) {
 		return connector.Fetch{}, err
 	}
 	var fetch connector.Fetch
+	r.start = r.rows.Place()
 	limit := fetchsize.From(ctx)
 	for r.broken == nil && r.builder.Len() < maxBatchRows && fetch.Bytes < maxBatchBytes && len(fetch.Rejected) < stepRows && !limit.Reached(r.builder.Len()) {
 		before := r.builder.Len()
@@ -133,7 +137,8 @@ func (r *tableReader) Next(ctx context.Context) (connector.Fetch, error) {
 
 func (r *tableReader) reject(bad format.BadRow) connector.Rejected {
 	return connector.Rejected{
-		Record:   connector.Raw{Value: bytes.Clone(bad.Value), TimeMicros: batch.NoTime, Topic: r.name, Sequence: uint64(bad.Number)},
+		Record:   connector.Raw{Value: bytes.Clone(bad.Value), TimeMicros: batch.NoTime, Topic: r.name, Sequence: uint64(bad.Number), File: r},
+		Opaque:   true,
 		Reason:   bad.Why.Error(),
 		Position: r.name + ":" + strconv.FormatInt(bad.Number, 10),
 	}
@@ -150,6 +155,9 @@ func (r *tableReader) Position() connector.Position {
 
 // Close closes the file.
 func (r *tableReader) Close() error {
+	for _, c := range r.cursors {
+		c.close()
+	}
 	r.memory.Close()
 	return r.file.Close()
 }

@@ -52,7 +52,7 @@ type SourceConfig struct {
 	Metadata   []recordmeta.Column
 	NewDecoder func() format.Decoder
 	// Projector implements Source.Project. It can be nil.
-	Projector connector.Projector
+	Projector connector.Recoverer
 	// Project implements Source.NewDecoder.
 	Project func(columns *schema.Schema) (format.Decoder, error)
 	// Tombstones is set if the decoder accepts records without a value. Otherwise they are skipped.

@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
+	"github.com/weirstream/weir/platform/record/connector/projection"
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 )
@@ -26,12 +27,20 @@ func (k Kind) Connector() connector.Connector {
 	return c
 }
 
+// projectingSource is a Source that can decode its rejected messages again.
+type projectingSource struct {
+	*Source
+	connector.Recoverer
+}
+
 func readMessages(k Kind) *connector.SourceKind {
 	spec := connector.Spec{Kind: k.Name + " source", Doc: k.Source.Doc, Normalize: k.Normalize, Fields: slices.Concat(k.Source.Fields, []connector.Field{
 		{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The message format. The default is json, or raw if the declared columns match those of the raw format.", Choices: slices.Concat(formatoptions.ReadFormats, formatoptions.BareFormats)},
 		formatoptions.SchemaField, formatoptions.MessageField}, formatoptions.ReadFields)}
+	capabilities := k.Source.Capabilities
+	capabilities.Projects = true
 	return &connector.SourceKind{
-		Capabilities: k.Source.Capabilities,
+		Capabilities: capabilities,
 		Spec:         spec,
 		About: func(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
 			traits := connector.SourceTraits{Bounded: v.Flag("bounded")}
@@ -58,7 +67,9 @@ func readMessages(k Kind) *connector.SourceKind {
 			if cfg.NewDecoder, err = formatoptions.Decoders(formatoptions.MessageFormat(v, rows), rows, options); err != nil {
 				return nil, connector.InvalidConfig(err)
 			}
-			return NewSource(cfg), nil
+			return projectingSource{NewSource(cfg), &projection.Layout{
+				Rows: rows, Value: rows, Format: formatoptions.MessageFormat(v, rows), Options: options, NewDecoder: formats.NewDecoder,
+			}}, nil
 		},
 	}
 }

@@ -2,6 +2,9 @@
 package projection
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -14,7 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/record/format/csv"
 )
 
-// Layout describes the records of a source. It implements connector.Projector.
+// Layout describes the records of a source. It implements connector.Recoverer.
 type Layout struct {
 	Rows     *schema.Schema      // all columns
 	Metadata []recordmeta.Column // the last columns of Rows
@@ -43,7 +46,8 @@ func (l *Layout) Project(columns *schema.Schema) connector.Projection {
 	return func(r *connector.Raw) *batch.Batch {
 		record, kinds := format.Record{Key: r.Key, Value: r.Value, TimeMicros: r.TimeMicros, Headers: r.Headers}, []batch.Kind{batch.Insert}
 		var err error
-		if changes, ok := decoder.(format.Changes); ok {
+		changes, updating := decoder.(format.Changes)
+		if updating {
 			kinds, err = changes.DecodeChanges(rows, &record)
 		} else {
 			err = decoder.Decode(rows, &record)
@@ -56,10 +60,22 @@ func (l *Layout) Project(columns *schema.Schema) connector.Projection {
 				Topic: strings.TrimPrefix(r.Topic, l.OriginPrefix), Partition: r.Partition, Offset: int64(r.Sequence)}, len(kinds))
 		}
 		for _, kind := range kinds {
-			rows.EndChange(r.TimeMicros, kind)
+			if updating {
+				rows.EndChange(r.TimeMicros, kind)
+			} else {
+				rows.EndRow(r.TimeMicros)
+			}
 		}
 		return rows.Finish("", 0)
 	}
+}
+
+// Recover implements connector.Recoverer.
+func (l *Layout) Recover(context.Context, *connector.Raw) error {
+	if slices.Contains(l.Metadata, recordmeta.Headers) || l.Format == "raw" && l.Rows.Index("headers") >= 0 {
+		return errors.New("the table reads the record's headers, which a dead letter does not contain")
+	}
+	return nil
 }
 
 // decoder returns nil if the fields cannot be decoded on their own.
@@ -67,7 +83,7 @@ func (l *Layout) decoder(fields []schema.Field) format.Decoder {
 	o := l.Options
 	o.Warn = nil
 	if l.Format == "csv" && o.Fields == "" && l.Value != nil {
-		o.Fields, o.Header = strings.Join(l.Value.Names(), ";"), csvHeader(l.Value.Names(), o.Delimiter)
+		o.Fields, o.Header = strings.Join(l.Value.Names(), ";"), cmp.Or(o.Header, csvHeader(l.Value.Names(), o.Delimiter))
 	}
 	// Otherwise the columns define the encoding.
 	byName := o.Fields != "" || o.Schema != "" || strings.Contains(l.Format, "json") || formats.IsFramed(l.Format)

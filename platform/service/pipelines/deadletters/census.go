@@ -45,7 +45,8 @@ func (s *Service) Census(ctx context.Context, p *catalog.Pipeline, cutover int64
 	return now, s.scan(ctx, p, 0, func(l *letter) error {
 		inherited, open := l.time < p.Created || l.pipeline == own && l.time < cutover, !now.has(l.id)
 		unrepaired := open && cutover != 0 && strings.HasPrefix(l.operator, planner.SinkID("")) // see Supersede
-		if !previous.has(l.id) && (!inherited || unrepaired) {
+		closedByTask := now.Replayed.has(l.id) && l.isDirect()                                  // the checkpoints count it
+		if !previous.has(l.id) && !closedByTask && (!inherited || unrepaired) {
 			visit(Counted{l.storedOperator(), l.time, open})
 		}
 		return nil

@@ -44,6 +44,7 @@ type letter struct {
 	eventTime int64  // batch.NoTime: none
 	pipeline  string // namespace/name, when the letter was written
 	operator  string
+	task      int
 	missing   []string // see deadletter.Writer.Partial
 	reason    string
 	topic     string // empty: unknown
@@ -86,7 +87,7 @@ func letters(m topics.Message, pipelines []string, give func(*letter) error) err
 		}
 		l := &letter{
 			id: m.Sequence*letterRows + uint64(row), row: row, time: column(c, "time").Int64s()[row], eventTime: batch.NoTime, pipeline: pipelines[writer],
-			operator: column(c, "operator").StringAt(row), reason: column(c, "reason").StringAt(row), decoded: column(c, "decoded").Bool(row),
+			task: int(column(c, "task").Int32s()[row]), operator: column(c, "operator").StringAt(row), reason: column(c, "reason").StringAt(row), decoded: column(c, "decoded").Bool(row),
 		}
 		l.operator, l.missing = deadletter.SplitOperator(l.operator)
 		if row < len(stored.Times) {

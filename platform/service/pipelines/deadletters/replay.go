@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
@@ -30,13 +28,10 @@ import (
 // their writer's own subject, the journal by its last entry, so two replays at a
 // time do no harm either: one of them is told.
 
-// errNoOrigin says that a letter's record came from no topic.
-var errNoOrigin = errors.New("the original record was not read from a topic")
-
 // Replay appends a copy of each dead letter's record to its partition, addressed to the queries that rejected it. If retention
 // has removed a record, it uses the value in the dead letter, which is JSON for a decoded row. Messages that stateful functions
 // rejected are sent to their addresses. If the outcome of an interrupted replay is unknown, the caller must select its dead
-// letters by ID. See ADR 150.
+// letters by ID. Records without a topic go directly to their operators. See ADRs 150 and 154.
 func (s *Service) Replay(ctx context.Context, r *weirv1.ReplayDeadLettersRequest) (*weirv1.ReplayDeadLettersResponse, error) {
 	p, err := s.Find("replay dead letters of", r.GetNamespace(), r.GetName())
 	if err != nil {
@@ -82,20 +77,28 @@ func (s *Service) Replay(ctx context.Context, r *weirv1.ReplayDeadLettersRequest
 		named = named || b.followed[l.position()]
 		retractable, _ := l.errorID()
 		wanted := l.id > r.GetAfter() && l.id <= b.newest && (named || len(ids) == 0 && asked(r.GetReason(), reasonOf(l.reason))) && !b.gone.has(l.id)
-		if wanted && retractable == "" && (named || !b.done.has(l.id)) {
-			out.Last = l.id
-			if err := b.add(ctx, l); err != nil {
-				return err
-			}
+		var err error
+		switch covered := b.direct.next(l); {
+		case !wanted || retractable != "":
+		case l.isDirect():
+			out.Last, err = l.id, b.addDirect(ctx, l, covered, before)
+		case named || !b.done.has(l.id):
+			out.Last, err = l.id, b.add(ctx, l)
 		}
 		b.done = b.done.join(before, l.id)
-		return nil
+		return err
 	})
+	if err == nil {
+		err = b.flushDirect(ctx)
+	}
 	if err == nil {
 		err = b.finish(ctx)
 	}
 	if err == nil {
 		err = s.markHandled(ctx, p, t, false)
+	}
+	if err == nil {
+		err = b.direct.err()
 	}
 	if err == nil && len(ids) == 0 && r.GetReason() == "" {
 		var seen uint64 // its own entries included
@@ -134,6 +137,7 @@ type replay struct {
 	rejected map[partitionID]*rejectedPartition
 	followed map[sourcePosition]bool // the copies whose dead letters replace those that were selected by ID
 	router   *router
+	direct   directReplay
 	newest   uint64                    // the last ID that index has seen
 	targets  map[string][]int          // the partition of each row, by topic
 	rows     map[string]*batch.Builder // of the portion, by topic
@@ -150,6 +154,7 @@ func (s *Service) openReplay(ctx context.Context, p *catalog.Pipeline, letters *
 		// No operator has such an id. Entries are numbered by the stream of letters, so its incarnation is part of the name.
 		writer: connector.WriterID{Pipeline: p.Name, Sink: fmt.Sprintf("replay:%s:%d", letters.Name, letters.Incarnation)},
 	}
+	b.direct = directReplay{router: b.router, topic: letters.Incarnation, previous: map[[2]string]uint64{}}
 	var err error
 	if b.entry, err = b.journal.Last(ctx); err != nil || b.entry.Data == nil {
 		return b, err
@@ -172,17 +177,8 @@ func (b *replay) add(ctx context.Context, l *letter) error {
 	if message != nil {
 		topic = b.messages
 	}
-	if system, object, external := strings.Cut(topic, ":"); external { // such as postgres:public.orders
-		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "dead letter %d: %w; the record came from %s in %s, and replaying an old row could overwrite a newer one", l.id, errNoOrigin, object, system),
-			"correct the row in %s so that a CDC source picks up the change, or apply the pipeline with --backfill; then remove this dead letter with weir deadletter delete, or skip it with --all --after %d", system, l.id)
-	}
-	if message == nil && filepath.IsAbs(topic) {
-		return problem.Hint(problem.Refuse(catalog.ErrNotFound, "dead letter %d: %w; the record came from file %s", l.id, errNoOrigin, topic),
-			"write the corrected rows to a new file, or apply the pipeline with --backfill; then remove this dead letter with weir deadletter delete, or skip it with --all --after %d", l.id)
-	}
-	if topic == "" || topic == b.messages && message == nil {
-		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "dead letter %d: %w, or its position was lost in a sink or a stateful operator such as an aggregation or upsert normalization", l.id, errNoOrigin),
-			backfillHint, l.id)
+	if topic == b.messages && message == nil {
+		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "dead letter %d is not a valid message to a function", l.id), backfillHint, l.id)
 	}
 	if l.decoded && l.value == nil {
 		return problem.Hint(problem.Refuse(catalog.ErrTooLarge, "dead letter %d does not contain its record because the record was too large", l.id),
@@ -269,9 +265,6 @@ func (b *replay) flush(ctx context.Context) error {
 	if b.count == 0 {
 		return nil
 	}
-	if runs := len(b.done) + len(b.gone); runs > maxIDRuns {
-		return problem.Hint(problem.Refuse(catalog.ErrTooLarge, "cannot track the replayed and deleted dead letters: their IDs would form %d separate ranges, but the limit is %d", runs, maxIDRuns), "to reduce the number of ranges, replay the remaining dead letters with --all, or delete them")
-	}
 	n := &note{Done: b.done, Gone: b.gone}
 	for _, name := range slices.Sorted(maps.Keys(b.rows)) {
 		t, err := b.prepare(ctx, name, b.rows[name].Finish("", 0))
@@ -306,6 +299,9 @@ func (b *replay) finish(ctx context.Context) error {
 }
 
 func (b *replay) append(ctx context.Context, n *note) error {
+	if runs := len(b.done) + len(b.gone); runs > maxIDRuns {
+		return problem.Hint(problem.Refuse(catalog.ErrTooLarge, "cannot track the replayed and deleted dead letters: their IDs would form %d separate ranges, but the limit is %d", runs, maxIDRuns), "to reduce the number of ranges, replay the remaining dead letters with --all, or delete them")
+	}
 	data, err := n.encode()
 	if err != nil {
 		return err
@@ -315,7 +311,7 @@ func (b *replay) append(ctx context.Context, n *note) error {
 	}
 	sequence, err := b.journal.Append(ctx, b.entry.Sequence, data)
 	if errors.Is(err, jetstream.ErrOvertaken) {
-		return problem.Hint(problem.Refuse(catalog.ErrConflict, "the dead letters of this pipeline are already being replayed"), "retry; dead letters that were already replayed are skipped")
+		return problem.Hint(problem.Refuse(catalog.ErrConflict, "the dead letters of this pipeline are already being replayed"), retryHint)
 	}
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -22,6 +23,7 @@ const (
 	// clockSkew is how far the clock of a source's worker can be ahead of that of the worker that rejects its record.
 	clockSkew = 2 * time.Second
 
+	retryHint    = "retry; dead letters that were already replayed are skipped"
 	backfillHint = "apply the pipeline with --backfill to process the record again, or skip it with --all --after %d"
 )
 
@@ -134,10 +136,7 @@ func (b *replay) inspect(ctx context.Context, id partitionID, keyed []*keyedTabl
 	})
 }
 
-// undeliverable is a reason why a record cannot reach exactly the queries that rejected it.
-type undeliverable string
-
-func (u undeliverable) Error() string { return string(u) }
+type undeliverable = deadletter.UndeliverableError
 
 // address turns a dead letter into the copy of its record, if one is required. It returns the dead letters that this settles.
 func (b *replay) address(ctx context.Context, l *letter) (settled []*letter, publishes bool, err error) {

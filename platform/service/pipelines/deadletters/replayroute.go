@@ -26,6 +26,7 @@ type router struct {
 	flows     map[catalog.Digest]*audience.Graph
 	keyed     map[string][]*keyedTable // by topic
 	routes    map[string]route
+	targets   map[string]target
 }
 
 // route describes where the copy of a record goes.
@@ -35,7 +36,7 @@ type route struct {
 }
 
 func newRouter(s *Service, p *catalog.Pipeline) *router {
-	r := &router{service: s, pipeline: p, flows: map[catalog.Digest]*audience.Graph{}, keyed: map[string][]*keyedTable{}, routes: map[string]route{}}
+	r := &router{service: s, pipeline: p, flows: map[catalog.Digest]*audience.Graph{}, keyed: map[string][]*keyedTable{}, routes: map[string]route{}, targets: map[string]target{}}
 	for past := range s.Catalog().PastRevisions(p.UID) {
 		r.revisions = append(r.revisions, &past.Revision)
 	}
@@ -76,9 +77,12 @@ func (r *router) flowOf(ctx context.Context, l *letter) (found *audience.Graph, 
 	return found, nil
 }
 
+// sourcePrefix and the ID of a source replace the name of a topic in a direct replay.
+const sourcePrefix = "source "
+
 func (r *router) sources(g *audience.Graph, name string) (ids []string) {
 	for id, o := range g.Operators {
-		if o.Kind == source.Kind && pipelines.OwnTopic(o) == catalog.Key(r.pipeline.Namespace, name) {
+		if name == sourcePrefix+id || o.Kind == source.Kind && pipelines.OwnTopic(o) == catalog.Key(r.pipeline.Namespace, name) {
 			ids = append(ids, id)
 		}
 	}
@@ -110,7 +114,7 @@ func (r *router) route(ctx context.Context, name string, letters []*letter, excl
 		return found, err
 	}
 	if needed := now.Needed(found.skip); !slices.ContainsFunc(sources, func(id string) bool { return needed[id] }) {
-		return found, undeliverable("no query that rejected the record still reads topic " + name)
+		return found, undeliverable("no query that rejected the record still reads " + name)
 	}
 	found.skip = slices.Compact(slices.Sorted(slices.Values(append(found.skip, excluded...))))
 	needed := now.Needed(found.skip)

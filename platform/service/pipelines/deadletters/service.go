@@ -5,6 +5,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -15,6 +16,9 @@ type Service struct {
 	// OnDelete, if set, is called when dead letters were deleted, before their messages are removed. If expired is set, the
 	// deletion includes the dead letters that retention has removed.
 	OnDelete func(ctx context.Context, p *catalog.Pipeline, expired bool) error
+	// Ask passes a question to a task of the pipeline's current attempt, and Wake starts a sleeping pipeline.
+	Ask  func(ctx context.Context, p *catalog.Pipeline, task int, q runtime.Question) (runtime.Look, error)
+	Wake func(*catalog.Pipeline)
 
 	mu     sync.Mutex        // guards unseen
 	unseen map[string]unseen // by pipeline UID

@@ -96,7 +96,11 @@ func (s *Service) discardState(ctx context.Context, c *comparison) (*comparison,
 		case change.GetKind() == weirv1.StateChange_KIND_INCOMPATIBLE && change.GetState() != positions:
 			options.discarded = append(options.discarded, change.GetOperator())
 		case planned && change.GetKind() == weirv1.StateChange_KIND_NEW && registry.FactsOf(o).StoresTable && !c.resetsPositions():
-			if from := traced.Upstream(o.ID)[1]; from.Kind == source.Kind {
+			upstream := traced.Upstream(o.ID)[1:]
+			if registry.FactsOf(upstream[0]).Projection && len(upstream) == 2 { // the table stores only some columns
+				upstream = upstream[1:]
+			}
+			if from := upstream[0]; from.Kind == source.Kind {
 				options.discarded = append(options.discarded, from.ID)
 			}
 		}

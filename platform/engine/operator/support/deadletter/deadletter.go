@@ -5,9 +5,9 @@
 package deadletter
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
@@ -57,6 +57,7 @@ type Writer struct {
 	encoder *json.Encoder
 	of      *schema.Schema // what encoder was made for
 	text    []byte
+	time    int64 // of the next dead letter; 0 means now
 }
 
 // NewWriter writes to an output of the operator.
@@ -64,10 +65,16 @@ func NewWriter(id operator.Identity, output int, out operator.Output) *Writer {
 	return &Writer{id: id, output: output, out: out, builder: batch.NewBuilder(Schema)}
 }
 
+// At sets the time of the next dead letter, unless it is 0. It returns w.
+func (w *Writer) At(time int64) *Writer {
+	w.time = time
+	return w
+}
+
 // Row emits a decoded row that was refused.
 func (w *Writer) Row(reason string, b *batch.Batch, row int) error {
 	if w.of != b.Schema {
-		w.encoder, w.of = json.NewEncoder(b.Schema), b.Schema
+		w.encoder, w.of = json.NewEncoder(b.Schema).KeepNonFinite(), b.Schema
 	}
 	w.text = w.encoder.Append(w.text[:0], b.Columns, row)
 	w.begin(reason)
@@ -116,7 +123,8 @@ func (w *Writer) begin(reason string) {
 	w.builder.Column(colOperator).AppendString(w.id.Operator)
 	w.builder.Column(colTask).AppendInt32(int32(w.id.Task))
 	w.builder.Column(colReason).AppendString(Cut(reason))
-	w.builder.Column(colTime).AppendInt64(time.Now().UnixMicro())
+	w.builder.Column(colTime).AppendInt64(cmp.Or(w.time, Now()))
+	w.time = 0
 }
 
 func (w *Writer) place(topic string, partition int32, sequence uint64, row int32) {
