@@ -296,9 +296,6 @@ func openSink(_ context.Context, env connector.Env, v connector.Values, rows *sc
 		RollBytes: int(v.Number("roll_bytes")), RollAfter: v.Duration("roll_interval"), ExactStrings: v.Flag(formatoptions.ExactStrings),
 		NewEncoder: func() (format.Encoder, error) { return formats.NewEncoder(name, rows, options) },
 	}
-	if name == "csv" && cfg.ExactStrings && !options.NullGiven && hasNullableString(rows) {
-		cfg.Suffix = nullsSuffix
-	}
 	if name == "json" || formats.TellsChanges(name) {
 		cfg.Suffix = ".jsonl"
 		cfg.Whole = func(line []byte) bool { return json.Check(line) == nil }

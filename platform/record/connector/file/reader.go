@@ -110,8 +110,8 @@ func (r *reader) start(from position) error {
 	o := r.cfg.Text
 	o.Schema, o.Stored = r.cfg.Records, r.file != nil
 	if o.Generated = sinkFile.MatchString(r.name) && !strings.Contains(filepath.Base(r.name), ".raw"); o.Generated {
-		o.Encoding = "" // sinks write UTF-8
-		if r.cfg.ExactStrings && strings.Contains(filepath.Base(r.name), nullsSuffix) {
+		o.Encoding = ""         // sinks write UTF-8
+		if r.cfg.ExactStrings { // sinks quote an empty string
 			o.Said.EmptyText = false
 		}
 	}

@@ -71,7 +71,7 @@ type SourceConfig struct {
 	Keyed bool
 	// Memory is the account from which decoders reserve their buffers. Nil means unlimited.
 	Memory *memory.Account
-	// ExactStrings makes an empty field NULL in a file with nullsSuffix.
+	// ExactStrings makes an empty field NULL in a CSV file that a sink has written.
 	ExactStrings bool
 }
 
