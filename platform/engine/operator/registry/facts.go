@@ -28,6 +28,8 @@ type Facts struct {
 	// Nondeterminism names what can change the output if the same records are replayed, with another interleaving of
 	// partitions and sources. It omits the causes that lie in a source's connector.
 	Nondeterminism []string
+	// DecodesChanges is set if the operator turns append-only rows into updates or deletes.
+	DecodesChanges bool
 	// KeyOrigin traces some output columns to the input. It is nil if they cannot be traced.
 	KeyOrigin func(columns []string) KeyOrigin
 	// EmitsAtEnd is set if the operator emits a row at the end of its input even if it has received none.

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/support/ordering"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/operator/transform/project"
+	"github.com/weirstream/weir/platform/engine/operator/transform/rowkind"
 	"github.com/weirstream/weir/platform/engine/operator/transform/unnest"
 	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
@@ -241,4 +242,8 @@ func lookupFacts(_ *jobgraph.Operator, c *lookupjoin.Config) Facts {
 
 func dispatchFacts(_ *jobgraph.Operator, c *dispatch.Config) Facts {
 	return Facts{Nondeterminism: []string{ArrivalOrder}, FunctionTypes: c.Types}
+}
+
+func rowKindFacts(_ *jobgraph.Operator, c *rowkind.Config) Facts {
+	return Facts{Nondeterminism: []string{ArrivalOrder}, DecodesChanges: c.Changes()}
 }

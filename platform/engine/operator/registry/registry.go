@@ -156,7 +156,7 @@ var descriptors = []Descriptor{
 	},
 	{
 		Kind: rowkind.Kind, Description: "Converts between a changelog and rows with an operation code",
-		facts:  fixed(Facts{Nondeterminism: []string{ArrivalOrder}}),
+		facts:  derived(rowKindFacts),
 		Origin: SQL, Plan: native.Typed(rowkind.Plan), New: plain(rowkind.New), Level: catalog.LevelPlanVersion3, HotSwap: jobgraph.Name,
 		Config: reflect.TypeFor[rowkind.Config](), label: template("changelog conversion"),
 	},

@@ -118,6 +118,11 @@ func (r *router) route(ctx context.Context, name string, letters []*letter, excl
 	}
 	found.skip = slices.Compact(slices.Sorted(slices.Values(append(found.skip, excluded...))))
 	needed := now.Needed(found.skip)
+	for id := range now.Consumers.Closure(sources...) {
+		if needed[id] && registry.FactsOf(now.Operators[id]).DecodesChanges {
+			return found, undeliverable("FROM_CHANGELOG would apply the record after the later changes of its row")
+		}
+	}
 	for _, id := range sources {
 		if !needed[id] {
 			continue
@@ -193,5 +198,5 @@ func acceptors(then, now *audience.Graph, sources []string, rejecting audience.S
 			skip = append(skip, id)
 		}
 	}
-	return skip, nil
+	return append(skip, renamedSinks(then, now, skip)...), nil
 }
