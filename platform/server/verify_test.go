@@ -248,7 +248,7 @@ func TestVerifyUsesTheCheckpointedRowsOfCDC(t *testing.T) {
 	r.expectResults(r.verify(), "EQUAL")
 }
 
-// A recomputation with another constant stands in for a view whose state is wrong.
+// A recomputation with another constant simulates a view whose state is wrong.
 func TestVerifyListsTheKeysOfAWrongView(t *testing.T) {
 	t.Parallel()
 	r := startShadowRig(t, Options{}, "events")

@@ -1,4 +1,4 @@
-// Package topicprogress carries event time from the pipelines that write to a topic to those that read it (ADR 147).
+// Package topicprogress carries event time from the pipelines that write to a topic to its readers (ADR 147).
 //
 // It derives the progress of writers from the catalog and their published checkpoints, and stores nothing itself. Work is
 // done on request, in rounds. A round uses one state of the catalog, and reads the ends of topics after that state, so the

@@ -31,7 +31,7 @@ type Target struct {
 	Timed bool
 	// Rounded is set if the result contains floating-point aggregates.
 	Rounded bool
-	// Marks are those that the checkpoint leaves in the database of a sink.
+	// Marks are left by the checkpoint in the database of a sink.
 	Marks map[string]uint64
 }
 

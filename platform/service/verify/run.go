@@ -28,7 +28,7 @@ type run struct {
 	report   *weirv1.Verification
 }
 
-// selectTargets adds the named results to the report, and returns those that can be recomputed.
+// selectTargets adds the named results to the report, and returns the results that can be recomputed.
 func (r *run) selectTargets(ctx context.Context, names []string) (targets []*Target, err error) {
 	var known []string
 	for _, n := range r.plan.Nodes {

@@ -72,7 +72,7 @@ func (o *Operator) appendState(dst []byte, r *run) []byte {
 	return dst
 }
 
-// liveReferences reports which tracked references a run can still read. present is 1 for those that will never be NULL again.
+// liveReferences reports which tracked references a run can still read. present is 1 for the references that will never be NULL again.
 func (o *Operator) liveReferences(r *run, present []byte) []bool {
 	live := make([]bool, len(o.tracked))
 	mark := func(variable int) {

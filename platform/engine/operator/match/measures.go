@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
-// bindMeasures binds the references of the measures, and adds those that AFTER MATCH SKIP requires.
+// bindMeasures binds the references of the measures, and adds the references that AFTER MATCH SKIP requires.
 func (o *Operator) bindMeasures(in *schema.Schema) error {
 	var values []*expr.Node
 	for _, m := range o.config.Measures {

@@ -13,7 +13,7 @@ import (
 type Repair struct {
 	// The rows have distinct keys, and Extra contains deletes. The caller releases them.
 	Altered, Missing, Extra *batch.Batch
-	// Active are the sink's current writers, which wait for the repair. Writers are all those that it can have.
+	// Active are the sink's current writers, which wait for the repair. Writers are all of its possible writers.
 	Active, Writers []string
 	// CheckMarks returns an error if the marks of Writers show that the rows may be outdated.
 	CheckMarks func(map[string]uint64) error
@@ -63,7 +63,7 @@ func (s *Sink) Repair(ctx context.Context, r Repair) (rejected []error, err erro
 	return slices.Concat(notDeleted, rejected, notInserted), s.to.Run(ctx, commit)
 }
 
-// upsert writes rows in the open transaction, except those that the database rejects.
+// upsert writes rows in the open transaction, except the rows that the database rejects.
 func (s *Sink) upsert(ctx context.Context, b *batch.Batch) (reasons []error, err error) {
 	p := &part{sink: s, to: &s.to, statements: s.to.own, isolating: true}
 	var rejected []connector.RefusedRow

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// producers records who has written the messages that the readers of a source have received.
+// producers records the writers of the messages that the readers of a source have received.
 type producers struct {
 	pipelines, others atomic.Bool
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// census counts the open dead letters in the topic. It is a lower bound that includes those that no checkpoint has counted,
+// census counts the open dead letters in the topic. It is a lower bound that includes the ones that no checkpoint has counted,
 // such as the dead letters of earlier releases.
 type census struct {
 	open  map[string]uint64 // by operator

@@ -1,5 +1,5 @@
 // Package completeness reports the input that is missing from views and sinks. Checkpoints count all omissions, a ledger
-// counts those that were repaired or acknowledged, and a report is their difference. See ADR 152.
+// counts the omissions that were repaired or acknowledged, and a report is their difference. See ADR 152.
 package completeness
 
 import (
