@@ -1,10 +1,10 @@
 package server
 
 import (
-	"net/http"
 	"cmp"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -289,7 +289,9 @@ func TestARestoreReopensOnlyTheDeadLettersOfItsSavepoint(t *testing.T) {
 		t.Fatal(err)
 	}
 	e.untilValue("SELECT * FROM vals", 1)
-	e.untilStatus("p", func(p *weirv1.Pipeline) bool { return len(p.GetIncomplete()) == 1 && p.GetIncomplete()[0].GetDeadLetters() == 1 })
+	e.untilStatus("p", func(p *weirv1.Pipeline) bool {
+		return len(p.GetIncomplete()) == 1 && p.GetIncomplete()[0].GetDeadLetters() == 1
+	})
 	e.mustReplay(1)
 	e.untilValue("SELECT * FROM vals", 2)
 }
