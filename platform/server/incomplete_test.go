@@ -226,6 +226,7 @@ func TestExpiredDeadLettersCountUnlessTheyWereHandled(t *testing.T) {
 	r.untilDeadLetters(1)
 	r.cli("deadletter", "replay", "p", "--all") // the record fails again
 	r.untilDeadLetters(2)
+	r.await("v=1/0/0")
 	r.cli("topic", "set", "p-dead-letters", "--max-age", "1s")
 	r.untilDeadLetters(0)
 	r.restart()

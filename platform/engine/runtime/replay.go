@@ -96,7 +96,7 @@ func (n *node) taskName() string { return omissions.TaskName(n.about.Pipeline, n
 // extendPeriod adds the dead letters so far to the node's history.
 func (n *node) extendPeriod() {
 	o := &n.omitted
-	if n.meter.DeadLetters.Load() == 0 || o.rejectsOutput || n.spec.RetractableErrors {
+	if n.meter.DeadLetters.Load()+o.retracted == 0 || o.rejectsOutput && !n.spec.RetractableErrors { // the latter are never replayed
 		return
 	}
 	o.period.To = deadletter.Now()

@@ -71,3 +71,11 @@ func mergeHistories(a, b map[string]History) map[string]History {
 	}
 	return sum
 }
+
+// Excludes reports whether a dead letter is known not to belong to the checkpoint's history.
+func (t Tally) Excludes(operator, task string, time int64) bool {
+	h := t[operator].Tasks[task]
+	_, recorded := h.PeriodAt(time)
+	_, trimmed := t[overflowID]
+	return !recorded && !trimmed && (len(h.Periods) < MaxPeriods || time > h.Periods[0].From)
+}

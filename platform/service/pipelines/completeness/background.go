@@ -22,7 +22,8 @@ const (
 	evictionInterval = time.Minute
 )
 
-// publicationWait limits how long an acknowledgement waits for dead letters that are committed, but not yet in their topic.
+// publicationWait limits how long an acknowledgement waits for dead letters that are committed, but not yet in their topic,
+// and how long a replay waits for the checkpoint of its records.
 var publicationWait = backoff.Policy{Initial: 10 * time.Millisecond, Max: 250 * time.Millisecond, Timeout: 2 * time.Second}
 
 // Run reconciles the pipelines whose reports were read, until ctx is canceled.
@@ -92,4 +93,15 @@ func (s *Service) awaitPublication(ctx context.Context, p *catalog.Pipeline) err
 		}
 	}
 	return ctx.Err()
+}
+
+// awaitCopies reconciles a pipeline until it has committed its replayed records. After a timeout, a later census notices that.
+func (s *Service) awaitCopies(ctx context.Context, uid string) {
+	for retry := publicationWait.Start(); ; {
+		s.refresh(ctx, uid)
+		p, exists := s.base.Catalog().Pipeline(uid)
+		if c := s.tracker(uid).census.Load(); !exists || p.Desired != catalog.DesiredRunning || c == nil || !c.pending || !retry.Wait(ctx) {
+			return
+		}
+	}
 }

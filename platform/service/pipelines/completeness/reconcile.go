@@ -21,6 +21,9 @@ type census struct {
 	tally omissions.Tally   // before the topic was read
 	end   uint64            // see deadletters.Service.TopicEnd
 	took  time.Duration
+
+	divergences uint64 // a restore changes which errors are open
+	pending     bool   // see deadletters.Copies
 }
 
 // change is what a reconciliation adds to the ledger besides replayed and deleted dead letters.
@@ -47,7 +50,7 @@ func (s *Service) Acknowledge(ctx context.Context, r *weirv1.AcknowledgeIncomple
 func (s *Service) Replay(ctx context.Context, r *weirv1.ReplayDeadLettersRequest) (*weirv1.ReplayDeadLettersResponse, error) {
 	out, err := s.letters.Replay(ctx, r)
 	if p, missing := s.base.Find("replay", r.GetNamespace(), r.GetName()); missing == nil {
-		s.refresh(ctx, p.UID)
+		s.awaitCopies(ctx, p.UID)
 	}
 	return out, err
 }
@@ -84,7 +87,10 @@ func (s *Service) reconcile(ctx context.Context, uid string, c change) error {
 	}
 	t.ledger.Store(old)
 	end, err := s.letters.TopicEnd(ctx, p)
-	if last := t.census.Load(); err != nil || c == (change{}) && last != nil && last.end == end {
+	if err == nil {
+		err = s.letters.CheckCopies(ctx, p, &t.copies)
+	}
+	if err != nil || c == (change{}) && t.hasCensusOf(p, end) {
 		return err
 	}
 	if replaced, ok := state.PipelineNamed(p.Namespace, p.Name+backfill.Suffix); ok && replaced.Succeeded {
@@ -93,7 +99,7 @@ func (s *Service) reconcile(ctx context.Context, uid string, c change) error {
 	a, start := newAccount(p, old, report.tally), time.Now()
 	if end != 0 {
 		a.Cutover = cmp.Or(a.Cutover, c.cutover)
-		if a.Handled, err = s.letters.Census(ctx, p, a.Cutover, old.Handled, a.count); err != nil {
+		if a.Handled, err = s.letters.Census(ctx, p, a.Cutover, old.Handled, &t.copies, a.count); err != nil {
 			return err
 		}
 	}
@@ -108,8 +114,14 @@ func (s *Service) reconcile(ctx context.Context, uid string, c change) error {
 		}
 		t.ledger.Store(&a.ledger)
 	}
-	t.census.Store(&census{open: a.open, tally: report.tally, end: end, took: time.Since(start)})
+	t.census.Store(&census{open: a.open, tally: report.tally, end: end, took: time.Since(start), divergences: p.Divergences, pending: t.copies.Pending()})
 	return nil
+}
+
+// hasCensusOf reports whether another census would equal the last one.
+func (t *tracker) hasCensusOf(p *catalog.Pipeline, end uint64) bool {
+	last := t.census.Load()
+	return last != nil && last.end == end && last.divergences == p.Divergences && last.pending == t.copies.Pending()
 }
 
 // account builds the next version of a ledger.

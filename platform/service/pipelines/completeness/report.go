@@ -46,6 +46,7 @@ type inputs struct {
 	version version
 	layout  *layout
 	tally   omissions.Tally
+	renames renames
 	ledger  *ledger
 	census  *census
 }
@@ -63,6 +64,8 @@ func versionOf(p *catalog.Pipeline) version {
 // layout is the part of a job graph that reports require.
 type layout struct {
 	*omissions.Flow
+	graph         *jobgraph.Graph
+	sinks         []string
 	names         map[string]resultName // by operator ID
 	notBackfilled []string
 	maintained    []string // keyed and changelog sinks
@@ -71,12 +74,13 @@ type layout struct {
 type resultName struct{ kind, name string }
 
 func layoutOf(g *jobgraph.Graph) *layout {
-	l := &layout{Flow: omissions.NewFlow(g, view.Kind, sink.Kind), names: map[string]resultName{}}
+	l := &layout{Flow: omissions.NewFlow(g, view.Kind, sink.Kind), graph: g, names: map[string]resultName{}}
 	for _, o := range g.Operators() {
 		if c := physical.As[view.Config](o); c != nil {
 			l.names[o.ID] = resultName{kindView, c.Name}
 		} else if o.Kind == sink.Kind && !planner.IsDeadLetters(o.ID) {
 			l.names[o.ID] = resultName{kindSink, strings.TrimPrefix(o.ID, planner.SinkID(""))}
+			l.sinks = append(l.sinks, o.ID)
 			if pipelines.IsMaintainedSink(o) && !lineage.ConnectorOf(o).SinkCapabilities().Discards {
 				l.maintained = append(l.maintained, o.ID)
 			}
@@ -136,7 +140,7 @@ func (in *inputs) affected(operator string, downstream func(string) []string) []
 	// An edit can make a result stop reading an invalid column, which does not restore its rows.
 	if e, ok := in.tally[operator]; ok {
 		if _, columns := deadletter.SplitOperator(operator); columns != nil || !in.layout.Has(operator) {
-			return e.Results
+			return in.renames.apply(e.Results)
 		}
 	}
 	if in.layout.Has(operator) {

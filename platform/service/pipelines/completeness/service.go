@@ -51,6 +51,7 @@ type tracker struct {
 	due         atomic.Int64 // Unix nanoseconds from which a read requests a reconciliation
 	reading     lock
 	reconciling lock
+	copies      deadletters.Copies // guarded by reconciling
 }
 
 // lock is a mutex that can be awaited with a context.
@@ -153,13 +154,16 @@ func (s *Service) read(ctx context.Context, t *tracker, p *catalog.Pipeline) (*R
 		if err != nil {
 			return nil, err
 		}
-		in.layout = layoutOf(g)
+		in.layout, in.renames = layoutOf(g), nil
 	}
+	var err error
 	if in.version.manifest != now.manifest {
-		var err error
 		if in.tally, err = s.readTally(ctx, p); err != nil {
 			return nil, err
 		}
+	}
+	if in.renames, err = s.readRenames(ctx, p, &in); err != nil {
+		return nil, err
 	}
 	if t.ledger.Load() == nil && (len(in.tally) > 0 || len(in.layout.notBackfilled) > 0 || p.Divergences > 0) {
 		l, err := readLedger(ctx, s.base.Options.Blobs, p.UID, nil)
@@ -175,13 +179,8 @@ func (s *Service) read(ctx context.Context, t *tracker, p *catalog.Pipeline) (*R
 }
 
 func (s *Service) readTally(ctx context.Context, p *catalog.Pipeline) (omissions.Tally, error) {
-	o := &s.base.Options
-	if r, ok := o.Report(p.UID); ok && r.NoOmissions && p.Job.Last != nil && r.ID == p.Job.Last.ID {
+	if r, ok := s.base.Options.Report(p.UID); ok && r.NoOmissions && p.Job.Last != nil && r.ID == p.Job.Last.ID {
 		return nil, nil
 	}
-	m, err := pipelines.ReadViewManifest(ctx, o.Blobs, p, o.ManifestName)
-	if err != nil {
-		return nil, err
-	}
-	return omissions.Read(ctx, o.Blobs, m, func(string) bool { return true })
+	return s.letters.ReadTally(ctx, p)
 }

@@ -3,10 +3,14 @@ package deadletters
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"strings"
+	"sync"
 
+	"github.com/weirstream/weir/platform/engine/runtime/omissions"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -28,8 +32,8 @@ type Counted struct {
 }
 
 // Census visits the stored dead letters that affect a pipeline's results. If a backfill has created the pipeline, cutover
-// is the time at which it took over, and otherwise 0.
-func (s *Service) Census(ctx context.Context, p *catalog.Pipeline, cutover int64, previous Handled, visit func(Counted)) (Handled, error) {
+// is the time at which it took over, and otherwise 0. A replayed dead letter stays open while its copy is pending.
+func (s *Service) Census(ctx context.Context, p *catalog.Pipeline, cutover int64, previous Handled, copies *Copies, visit func(Counted)) (Handled, error) {
 	t, err := s.letterTopic(ctx, p)
 	if err != nil || t == nil {
 		return previous, err
@@ -42,8 +46,15 @@ func (s *Service) Census(ctx context.Context, p *catalog.Pipeline, cutover int64
 		previous = Handled{}
 	}
 	now, own := Handled{t.Incarnation, n.Done, n.Gone}, catalog.Key(p.Namespace, p.Name)
-	return now, s.scan(ctx, p, 0, func(l *letter) error {
+	track := sync.OnceValue(func() error { return s.trackCopies(ctx, p, n, copies) })
+	err = s.scan(ctx, p, 0, func(l *letter) error {
 		inherited, open := l.time < p.Created || l.pipeline == own && l.time < cutover, !now.has(l.id)
+		if !open && !inherited && !previous.has(l.id) && !now.Deleted.has(l.id) && !l.isDirect() {
+			if err := track(); err != nil {
+				return err
+			}
+			open = copies.pending
+		}
 		unrepaired := open && cutover != 0 && strings.HasPrefix(l.operator, planner.SinkID("")) // see Supersede
 		closedByTask := now.Replayed.has(l.id) && l.isDirect()                                  // the checkpoints count it
 		if !previous.has(l.id) && !closedByTask && (!inherited || unrepaired) {
@@ -51,6 +62,10 @@ func (s *Service) Census(ctx context.Context, p *catalog.Pipeline, cutover int64
 		}
 		return nil
 	})
+	if copies.pending {
+		now.Replayed = previous.Replayed
+	}
+	return now, err
 }
 
 func (l *letter) storedOperator() string {
@@ -69,4 +84,13 @@ func (s *Service) TopicEnd(ctx context.Context, p *catalog.Pipeline) (uint64, er
 		return 0, err
 	}
 	return jetstream.End(ctx, s.Options.Topics.Conn(), topics.Convert(t))
+}
+
+// ReadTally returns the counts of missing rows in a pipeline's last checkpoint.
+func (s *Service) ReadTally(ctx context.Context, p *catalog.Pipeline) (omissions.Tally, error) {
+	m, err := pipelines.ReadViewManifest(ctx, s.Options.Blobs, p, s.Options.ManifestName)
+	if err != nil {
+		return nil, fmt.Errorf("read the last checkpoint: %w", err)
+	}
+	return omissions.Read(ctx, s.Options.Blobs, m, func(string) bool { return true })
 }

@@ -165,17 +165,12 @@ func (b *replay) concludes(one *delivery) bool {
 	return true
 }
 
-func (d *directReplay) readTally(ctx context.Context, p *catalog.Pipeline) error {
+func (d *directReplay) readTally(ctx context.Context, p *catalog.Pipeline) (err error) {
 	if d.tally != nil && d.checkpoint == p.Job.Restore() {
 		return nil
 	}
-	o := &d.router.service.Options
-	m, err := pipelines.ReadViewManifest(ctx, o.Blobs, p, o.ManifestName)
-	if err != nil {
-		return fmt.Errorf("read the last checkpoint: %w", err)
-	}
 	d.checkpoint = p.Job.Restore()
-	d.tally, err = omissions.Read(ctx, o.Blobs, m, func(string) bool { return true })
+	d.tally, err = d.router.service.ReadTally(ctx, p)
 	return err
 }
 

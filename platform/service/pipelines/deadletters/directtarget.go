@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/runtime/audience"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/physical"
+	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -70,11 +71,9 @@ func (r *router) findTarget(ctx context.Context, l *letter, then *audience.Graph
 	case n.Kind == source.Kind && l.decoded:
 		return undeliverable("the source rejected the row after decoding it, so the dead letter does not contain the original record")
 	case n.Kind == source.Kind:
-		if l.missing != nil {
-			found, err := r.route(ctx, sourcePrefix+l.operator, []*letter{l}, nil)
-			if to.skip = found.skip; err != nil {
-				return err
-			}
+		found, err := r.route(ctx, sourcePrefix+l.operator, []*letter{l}, nil)
+		if to.skip = found.skip; err != nil {
+			return err
 		}
 		if to.keyed = n.Output(source.Rows).Changelog; to.keyed {
 			return nil
@@ -114,6 +113,9 @@ func successor(then, now *audience.Graph, id string) string {
 	old := then.Operators[id]
 	if o := now.Operators[id]; o != nil && o.Kind == old.Kind {
 		return id
+	}
+	if renamed := pipelines.RenamedSink(then.Job, now.Job, id); len(renamed) == 1 {
+		return renamed[0]
 	}
 	if !registry.FactsOf(old).Projection {
 		return ""

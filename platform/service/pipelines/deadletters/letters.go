@@ -145,8 +145,7 @@ func (s *Service) scan(ctx context.Context, p *catalog.Pipeline, from uint64, gi
 			return give(l)
 		}
 		if closed == nil {
-			closed = newRetractions()
-			closed.partial, err = s.scanStored(ctx, p, 0, closed.add)
+			closed, err = s.readRetractions(ctx, p)
 		}
 		if err != nil || closed.hides(l) {
 			return err

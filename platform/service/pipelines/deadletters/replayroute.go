@@ -107,6 +107,7 @@ func (r *router) route(ctx context.Context, name string, letters []*letter, excl
 	switch {
 	case then != nil:
 		found.skip, err = acceptors(then, now, r.sources(then, name), rejectors(then, letters))
+		found.skip = append(found.skip, addedResults(then, now, sources)...)
 	case branches(now, sources):
 		err = undeliverable("the revision that rejected the record is no longer stored, so the queries that have accepted it are unknown")
 	}
