@@ -69,7 +69,7 @@ func (r *reader) bindMaintained(q *syntax.Query) (*query.Relation, *clockObstacl
 	b.Options.Maintained = r.maintainsResults()
 	rows, err := b.Query(q)
 	frozen := b.Options.Maintained && err == nil && r.freezesCondition(b, rows)
-	if frozen || b.ClockFilters.InJoin {
+	if policy := r.sharing.Marks(rows); frozen && policy != query.MarksNever || b.Options.Maintained && policy == query.MarksAlways || b.ClockFilters.InJoin {
 		if marked := r.bindWithMarks(q, false); marked != nil {
 			return marked, nil, nil
 		}

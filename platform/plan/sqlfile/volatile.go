@@ -19,7 +19,7 @@ import (
 // Copies within one operator share their value at run time. If several operators have a copy, the script is compiled again
 // with the call's subplan marked as query.Shared. If that does not help either, the script is rejected.
 
-// maxCompilations limits how often a script is compiled: once, and once for each level of query.Sharing.
+// maxCompilations limits how often a script is compiled before alignMarks: once, and once for each level of query.Sharing.
 const maxCompilations = 4
 
 // writtenCall is a non-deterministic call in a script.
@@ -51,6 +51,7 @@ func compileSharingCalls(compile func(*query.Sharing) *reader) *reader {
 		}
 		r = next
 	}
+	r = alignMarks(r, sharing, compile)
 	for _, call := range r.repeated {
 		at := syntax.Span{From: call.site - 1, To: call.site}
 		switch {
@@ -61,6 +62,24 @@ func compileSharingCalls(compile func(*query.Sharing) *reader) *reader {
 		default:
 			r.problem(refuse(at, "compute the value as a column of a subquery in FROM, or insert it into a topic and query that topic",
 				"this query would evaluate the non-deterministic function %s more than once per row", call.function))
+		}
+	}
+	return r
+}
+
+// alignMarks compiles a script again if calls are still repeated, which happens if only some readers of a shared subplan
+// maintain its conditions on the current time. It returns r if that is not the cause.
+func alignMarks(r *reader, sharing *query.Sharing, compile func(*query.Sharing) *reader) *reader {
+	repeats := func(r *reader) bool {
+		return slices.ContainsFunc(r.repeated, func(c *writtenCall) bool { return !c.clock })
+	}
+	if !repeats(r) || !r.options.version.Has(planversion.ClockColumns) {
+		return r
+	}
+	for _, policy := range []query.MarkPolicy{query.MarksAlways, query.MarksNever} {
+		sharing.SetMarks(policy)
+		if next := compile(sharing); len(next.problems) == 0 && !repeats(next) {
+			return next
 		}
 	}
 	return r

@@ -63,6 +63,7 @@ type sharedColumn struct {
 
 // Sharing selects the calls of a script whose subplans are Shared. Calls are identified by expr.Node.Site.
 type Sharing struct {
+	marks  MarkPolicy
 	levels map[int]sharingLevel
 	used   map[sharedColumn]bool
 }
@@ -78,6 +79,31 @@ func (s *Sharing) Raise(site int) bool {
 	s.levels[site]++
 	s.used = map[sharedColumn]bool{}
 	return true
+}
+
+// MarkPolicy decides Options.MarksSubqueries for the readers of shared subplans. Their copies are equal only if they agree.
+type MarkPolicy int
+
+// The policies.
+const (
+	MarksIfRequired MarkPolicy = iota
+	MarksAlways
+	MarksNever
+)
+
+// SetMarks changes the policy. The script must then be bound again.
+func (s *Sharing) SetMarks(p MarkPolicy) { s.marks, s.used = p, map[sharedColumn]bool{} }
+
+// Marks returns the policy for a query. The receiver can be nil.
+func (s *Sharing) Marks(r *Relation) MarkPolicy {
+	isShared := func(r *Relation) bool {
+		_, ok := r.Op.(*Shared)
+		return ok
+	}
+	if !s.Active() || r == nil || !r.Contains(isShared) {
+		return MarksIfRequired
+	}
+	return s.marks
 }
 
 // Active reports whether any call is shared. The receiver can be nil.
