@@ -34,6 +34,10 @@ func (p *partial) isWaiting(r *Relation, side int, w Wait) func(Row) bool {
 	times := r.comparedTimes(side)
 	at, reach := timeIn(times[p.choose(len(times))]), [2]int64{w.To, -w.From}[side]
 	emitted := map[string]bool{} // by the result of nullOperands
+	aggregated := w.Watermark    // the aggregation of a subquery can be ahead of the join, if an input is idle
+	for _, group := range p.Waits[GroupWait] {
+		aggregated = max(aggregated, group.Watermark)
+	}
 	return func(row Row) bool {
 		if at(row)+reach+(w.To-w.From)/2 <= w.Watermark {
 			return false
@@ -47,7 +51,7 @@ func (p *partial) isWaiting(r *Relation, side int, w Wait) func(Row) bool {
 			}
 		}
 		// Neither does a row that arrives after all of its partners, or whose subquery has a result.
-		isComplete := reach <= 0 && at(row)+reach <= w.Watermark || r.Op == Subquery && at(row) <= w.Watermark
+		isComplete := reach <= 0 && at(row)+reach <= w.Watermark || r.Op == Subquery && at(row) <= aggregated
 		return !isComplete || p.either()
 	}
 }
