@@ -117,6 +117,9 @@ func (r *reader) withoutReplacedRows(at syntax.Node, t *table, rows *query.Relat
 		rows = query.LatestUnexpired(rows, query.IDs(key))
 	}
 	rows, ok := query.LatestBeforeMarks(rows, query.IDs(key))
+	if r.options.version.Has(planversion.ClockColumns) && query.HasTemporalFilter(rows) {
+		rows = query.RejectBeforeLatest(rows)
+	}
 	if !ok {
 		r.warnOnce(at, "a row is written again when its condition on the current time changes, and then overwrites any newer row with the same key in table "+t.Name,
 			"if keys can repeat, compute the key and apply all filters in a subquery, and add the column with the condition in the outer query")
