@@ -27,6 +27,7 @@ type blockStream struct {
 	first, last uint64
 	at, to      int    // blocks to come
 	stored      []byte // what is read of them already, as it lies in the file
+	buffer      []byte // for stored
 	cached      bool
 
 	entries blockEntries
@@ -93,7 +94,7 @@ func (s *blockStream) read() (err error) {
 	for i := s.at + 1; i < s.to && length+int64(blocks[i].length) <= maxReadBytes; i++ {
 		length += int64(blocks[i].length)
 	}
-	if s.stored, err = readExtent(s.ctx, s.reader.store, s.segment.Extent, blocks[s.at].offset, length); err == nil {
+	if s.stored, err = readExtentInto(s.ctx, s.reader.store, s.segment.Extent, blocks[s.at].offset, length, &s.buffer); err == nil {
 		return nil
 	}
 	if errors.Is(err, errShort) || endsBefore(s.ctx, s.reader.store, s.segment.SegmentRef, blocks[s.at].offset+length) {

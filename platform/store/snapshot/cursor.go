@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 
 	"github.com/weirstream/weir/platform/store/blob"
@@ -36,6 +37,11 @@ func readIndex(ctx context.Context, store blob.Store, operator string, s Segment
 // readExtent reads a range within an extent. An object that ends too early is
 // damaged, not absent.
 func readExtent(ctx context.Context, store blob.Store, x Extent, offset, length int64) ([]byte, error) {
+	return readExtentInto(ctx, store, x, offset, length, new([]byte))
+}
+
+// readExtentInto is like readExtent, but reuses a buffer, which it grows as necessary.
+func readExtentInto(ctx context.Context, store blob.Store, x Extent, offset, length int64, buffer *[]byte) ([]byte, error) {
 	if x.Inline != nil {
 		if offset+length > int64(len(x.Inline)) {
 			return nil, errShort
@@ -45,7 +51,8 @@ func readExtent(ctx context.Context, store blob.Store, x Extent, offset, length 
 	name, at := x.place()
 	r := openVolumes(ctx, store, name, at+offset, length)
 	defer r.Close()
-	b := make([]byte, length)
+	*buffer = slices.Grow((*buffer)[:0], int(length))
+	b := (*buffer)[:length:length]
 	if _, err := io.ReadFull(r, b); err != nil {
 		return nil, fmt.Errorf("read %d bytes at offset %d of %s: %w", length, at+offset, name, err)
 	}

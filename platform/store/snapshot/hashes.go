@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sort"
+	"sync"
 
 	"github.com/weirstream/weir/platform/store/state"
 )
@@ -23,9 +24,15 @@ func (r *Reader) Hashes(ctx context.Context, hashes []uint64, visit func(state.E
 		}
 		open := make([]*hashStream, len(u.live))
 		for i, s := range u.live {
-			open[i] = &hashStream{blockStream: blockStream{ctx: ctx, reader: r, segment: s}, hashes: hashes[begin:end]}
+			h := hashStreams.Get().(*hashStream)
+			h.ctx, h.reader, h.segment, h.hashes, open[i] = ctx, r, s, hashes[begin:end], h
 		}
-		if err := mergeLive(r, open, visit); err != nil {
+		err := mergeLive(r, open, visit)
+		for _, h := range open {
+			*h = hashStream{blockStream: blockStream{buffer: h.buffer}, raw: h.raw}
+			hashStreams.Put(h)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -38,6 +45,9 @@ type hashStream struct {
 	hashes      []uint64 // not passed yet
 	raw         []byte
 }
+
+// hashStreams keeps the buffers of finished streams, because allocating a block costs more than reading it.
+var hashStreams = sync.Pool{New: func() any { return new(hashStream) }}
 
 func (s *hashStream) next() bool {
 	for {
