@@ -49,6 +49,8 @@ type Look struct {
 	// Next is where a walk goes on. If that is where it stood, the backend is not
 	// ready for one: its state is still being restored or merged.
 	Next state.Place
+	// LeftBytes is the state that must be restored before the walk can continue.
+	LeftBytes int64 `json:",omitempty"`
 	// Recorded are calls.
 	Recorded *operator.Recorded
 	// Seen are messages.
@@ -158,6 +160,9 @@ func (v *view) walk() {
 		v.show(s, state.Mark{})
 		return len(v.More) == 0 && !v.full() && time.Since(begin) < lookTime
 	})
+	if r, ok := v.backend.(state.Restoring); ok {
+		v.LeftBytes = r.LeftBytes()
+	}
 }
 
 // show adds what is behind a mark of a key.

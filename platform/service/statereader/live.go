@@ -131,6 +131,7 @@ func (l *live) show(entries []state.Entry, out *pager) error {
 // are shown once.
 func (l *live) walk(ctx context.Context, task int, out *pager) error {
 	var at state.Place
+	var left int64
 	for moved := time.Now(); !at.End; {
 		seen, err := l.ask(ctx, task, runtime.Question{Walk: &at})
 		if err != nil {
@@ -147,6 +148,9 @@ func (l *live) walk(ctx context.Context, task int, out *pager) error {
 		if seen.Next != at {
 			at, moved = seen.Next, time.Now()
 			continue
+		}
+		if seen.LeftBytes != left {
+			left, moved = seen.LeftBytes, time.Now()
 		}
 		if time.Since(moved) > LookLimit {
 			return problem.Hint(fmt.Errorf("cannot read the live state of operator %s in pipeline %s: task %d was not ready within %s, because its state is still being "+
