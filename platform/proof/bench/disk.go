@@ -225,7 +225,7 @@ func (r *diskRig) restarts(ctx context.Context, c *config, backend string) error
 		}); err != nil {
 			return err
 		}
-		fmt.Printf("  first output after %.2f s with %d MiB resident; state fully loaded after %.0f s, peak %d MiB resident\n", took[len(took)-1], memory[len(memory)-1], time.Since(begin).Seconds(), r.most>>20)
+		fmt.Printf("  first output after %.2f s with %d MiB resident; background loading ended after %.0f s, peak %d MiB resident\n", took[len(took)-1], memory[len(memory)-1], time.Since(begin).Seconds(), r.most>>20)
 	}
 	fmt.Printf("%-7s restart with %d keys, %d MiB of files: %.2f s from the start of the worker to the first new output after SIGKILL (median of %d)\n", backend, r.keys, total>>20, median(took), len(took))
 	return nil

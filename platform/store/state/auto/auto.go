@@ -44,7 +44,8 @@ func Open(o state.Options, where Options) (state.Backend, error) {
 	}
 	b := newKeyed(c)
 	// Restored state is larger in memory than in its compressed files.
-	if b.movable && (where.OnDisk || o.RestoredBytes > b.account.SpillableLimit()/2) {
+	b.oversized = b.movable && o.RestoredBytes > b.account.SpillableLimit()/2
+	if b.oversized || b.movable && where.OnDisk {
 		if err := guard(b.move); err != nil {
 			_ = b.Close() // it is empty
 			return nil, err

@@ -14,9 +14,10 @@ import (
 type keyed struct {
 	core
 	// active is the arena or the disk backend. It serves the methods that the disk backend does not leave to its tier.
-	active  state.LateLoader
-	disk    *pebble.Backend // nil: the state is in memory
-	movable bool            // false if the operator also has panes
+	active    state.LateLoader
+	disk      *pebble.Backend // nil: the state is in memory
+	movable   bool            // false if the operator also has panes
+	oversized bool
 	// slotsHeld is true if the operator may be using slots, which a move would invalidate.
 	slotsHeld bool
 	walked    bool       // a walk over the arena was left unfinished
@@ -41,6 +42,9 @@ func (b *keyed) CountIO(steps *atomic.Uint64) {
 	b.ioSteps = steps
 	state.CountIO(b.active, steps)
 }
+
+// Oversized implements state.Oversizer.
+func (b *keyed) Oversized() bool { return b.oversized }
 
 // move replaces the arena with the disk backend.
 func (b *keyed) move() {

@@ -22,6 +22,13 @@ func (b *Backend) need(hashes []uint64) {
 	}
 	slices.Sort(b.missing)
 	b.missing = slices.Compact(b.missing)
+	if len(b.missing) == 0 {
+		return
+	}
+	if b.inPlace && !b.hurries {
+		b.readInPlace()
+		return
+	}
 	b.wanted = b.wanted[:0]
 	for _, h := range b.missing {
 		b.wanted = append(b.wanted, b.number(h))
@@ -39,6 +46,11 @@ func (b *Backend) need(hashes []uint64) {
 		}
 		b.missing = slices.DeleteFunc(b.missing, b.has)
 	}
+	b.fetchMissing()
+}
+
+// fetchMissing loads the hashes in b.missing without the rest of their pieces.
+func (b *Backend) fetchMissing() {
 	b.singles += len(b.missing)
 	var parts []selection
 	for chunk := range slices.Chunk(slices.Clone(b.missing), hashesPerRead) { // the readers can outlive a failed task

@@ -7,6 +7,7 @@
 // If a batch has keys in many pieces, only the hashes of those keys are loaded,
 // which takes a fraction of the time. These hashes are remembered until their
 // piece is loaded, and are skipped then, because their state may have changed.
+// State that exceeds memory is read only in this way until many keys have been used.
 //
 // What is not loaded has not changed. So the next checkpoint holds nothing of
 // it, and its segments are carried from manifest to manifest; and every manifest
@@ -99,6 +100,9 @@ type Backend struct {
 	hurried chan struct{} // closed: everything is read ahead
 	hurries bool
 
+	inPlace bool          // see staysInPlace
+	waited  time.Duration // for reads in place
+
 	awaited map[state.ID][]int64 // panes that are in files, by state; see panes.Starts
 }
 
@@ -138,7 +142,7 @@ func open(ctx context.Context, inner state.LateLoader, o Options, pieces int) (*
 		b.loaded = make([]atomic.Bool, b.number(b.last)+1)
 		b.left = len(b.loaded)
 		b.queueTimers()
-		if !o.Patient {
+		if b.inPlace = staysInPlace(inner, o.States); !o.Patient && !b.inPlace {
 			b.hurry()
 		}
 		b.running.Go(b.readAhead)

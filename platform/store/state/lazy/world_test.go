@@ -268,7 +268,8 @@ func (w *world) check() {
 }
 
 func TestRestartsInTheMiddleOfLoadingLoseNothingAndBringNothingBack(t *testing.T) {
-	for name, in := range map[string]inner{"arena": inArena, "arena again": inArena, "disk": onDisk(t, pebble.MinMemoryBytes)} {
+	for name, in := range map[string]inner{"arena": inArena, "arena again": inArena, "disk": onDisk(t, pebble.MinMemoryBytes),
+		"in place": exceedingMemory(onDisk(t, pebble.MinMemoryBytes))} {
 		seed := testseed.Next(t)
 		t.Run(fmt.Sprint(name, " seed ", seed), func(t *testing.T) { restarts(t, in, seed) })
 	}
