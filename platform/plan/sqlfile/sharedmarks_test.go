@@ -26,3 +26,13 @@ INSERT INTO b SELECT x, f FROM w;`, nil)
 		}
 	}
 }
+
+func TestARepeatedCallNamesWhatPreventsSharingIt(t *testing.T) {
+	_, problems := Parse("p", `CREATE TABLE t (s STRING, ts TIMESTAMP_LTZ(3)) WITH ('connector' = 'topic', 'topic' = 't', 'format' = 'json');
+CREATE TEMPORARY VIEW w AS SELECT s, ts > NOW() AS f, UUID() AS id FROM t;
+CREATE MATERIALIZED VIEW v AS SELECT f, LISTAGG(s) AS l
+FROM (SELECT a.f, a.s, COUNT(*) AS n FROM w a JOIN w b ON a.id = b.id GROUP BY a.f, a.s) GROUP BY f;`, nil)
+	if text := fmt.Sprint(problems); !strings.Contains(text, "UUID more than once") || !strings.Contains(text, "cannot keep the current time") {
+		t.Errorf("the problems are %s", text)
+	}
+}

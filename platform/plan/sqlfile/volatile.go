@@ -33,7 +33,7 @@ type writtenCall struct {
 // compileSharingCalls compiles a script until no call is repeated, and reports the calls for which that fails.
 func compileSharingCalls(compile func(*query.Sharing) *reader) *reader {
 	sharing := &query.Sharing{}
-	r := compile(sharing)
+	r, obstacle := compile(sharing), ""
 	for range maxCompilations - 1 {
 		raised := false
 		for _, call := range r.repeated {
@@ -47,6 +47,7 @@ func compileSharingCalls(compile func(*query.Sharing) *reader) *reader {
 		}
 		next := compile(sharing)
 		if len(next.problems) > 0 {
+			obstacle = "; with a single evaluation, " + next.problems[0].Message
 			break
 		}
 		r = next
@@ -61,7 +62,7 @@ func compileSharingCalls(compile func(*query.Sharing) *reader) *reader {
 				"upgrade the pipeline to the latest plan version by running weir pipeline apply --replan")
 		default:
 			r.problem(refuse(at, "compute the value as a column of a subquery in FROM, or insert it into a topic and query that topic",
-				"this query would evaluate the non-deterministic function %s more than once per row", call.function))
+				"this query would evaluate the non-deterministic function %s more than once per row%s", call.function, obstacle))
 		}
 	}
 	return r
