@@ -8,7 +8,7 @@ import (
 )
 
 // RejectBeforeLatest moves the computed values below the selection of LatestBeforeMarks, so that a rejected row does
-// not replace the earlier row of its key. Non-deterministic values and those that depend on a mark stay where they are.
+// not replace the earlier row of its key. A value is not moved if it is non-deterministic or depends on a mark.
 func RejectBeforeLatest(r *Relation) *Relation {
 	op, ok := r.Op.(*Calc)
 	if !ok || op.Where != nil {

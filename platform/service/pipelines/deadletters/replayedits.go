@@ -17,7 +17,7 @@ func renamedSinks(then, now *audience.Graph, skip []string) (ids []string) {
 }
 
 // addedResults returns the views and sinks that have started after a rejection. It returns none if one of them may replace
-// a removed result, and omits those that share state with an older query, whose changes they must receive.
+// a removed result, and omits any result that shares state with an older query, whose changes it must receive.
 func addedResults(then, now *audience.Graph, sources []string) (ids []string) {
 	var renamed []string
 	for id := range then.Operators {
