@@ -178,7 +178,7 @@ func (g *generator) pattern(s stream) stream {
 			if hasChoice = hasChoice || !v.Greedy(); len(r.Pattern) == 0 || v.Max == 0 && !v.Reluctant && g.c.Options.PlanVersion == 2 {
 				v.Min = max(v.Min, 1)
 			}
-			v.Reluctant = v.Reluctant && v.Min != v.Max
+			v.Reluctant = v.Reluctant && (v.Min != v.Max || v.Max == 0)
 		}
 		r.Pattern, r.Types = append(r.Pattern, v), append(r.Types, bigint, bigint, bigint)
 	}
