@@ -111,7 +111,7 @@ func (d *directReplay) err() error {
 	if d.open == 0 {
 		return nil
 	}
-	return problem.Hint(problem.Refuse(pipelines.ErrRefused, "%v (dead letters that stay open: %d)", d.cause, d.open),
+	return problem.Hint(problem.Refuse(catalog.ErrInvalid, "%v (dead letters that stay open: %d)", d.cause, d.open),
 		"correct the input or apply the pipeline with --backfill, and then remove the dead letters with weir deadletter delete")
 }
 
