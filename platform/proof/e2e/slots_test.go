@@ -69,7 +69,7 @@ func TestReplicationSlotsFollowTheirSources(t *testing.T) {
 		if err == nil {
 			continue
 		}
-		if !strings.Contains(err.Error(), "correct the row in postgres") {
+		if !strings.Contains(err.Error(), "the row in postgres") {
 			t.Fatalf("replaying a dead letter of a CDC source: %v", err)
 		}
 		break

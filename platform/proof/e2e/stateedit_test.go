@@ -91,7 +91,7 @@ func TestStateToolsExample(t *testing.T) {
 		fmt.Sprintf(values, "('ann', 0, 1, 1)"):                   "delete the key instead",
 		fmt.Sprintf(values, "('ann', 1, 1.5, 1)"):                 "1.5",
 		"SELECT 'ann' AS customer, 1 AS total":                    "SUM(amount) AS `sum`",
-		"SELECT 'ann' AS customer, 1 AS `count`, CAST(s AS INT) AS `sum`, 1 AS `max` FROM (VALUES ('x'), ('1')) AS v (s)": "the query skipped",
+		"SELECT 'ann' AS customer, 1 AS `count`, CAST(s AS INT) AS `sum`, 1 AS `max` FROM (VALUES ('x'), ('1')) AS v (s)": `cannot cast "x" to INT`,
 		"SELECT X'61' AS customer, 1 AS `count`, 1 AS `sum`, 1 AS `max`":                                                  "must be converted with CAST",
 		"SELECT 1 AS id": "does not return column customer",
 	} {
