@@ -75,11 +75,19 @@ func AwaitedTemporalFilters(root *Relation) (filters []*TemporalFilter) {
 }
 
 // MarksDisturbOrder reports whether an operation that depends on the order of arrival reads marks. The change of a mark
-// inserts its row again.
+// inserts its row again. The marks of an aggregation's own conditions only update its groups, as any input does.
 func MarksDisturbOrder(root *Relation) bool {
+	aggregated := map[*Relation]bool{}
+	root.Walk(func(r *Relation) {
+		if group, ok := r.Op.(*Group); ok && !slices.ContainsFunc(group.Calls, mayDependOnOrder) {
+			if arguments, ok := group.In.Op.(*Calc); ok {
+				aggregated[arguments.In] = true
+			}
+		}
+	})
 	hasMarks := func(r *Relation) bool {
 		op, ok := r.Op.(*TemporalFilter)
-		return ok && len(op.Marks) > 0
+		return ok && len(op.Marks) > 0 && !aggregated[r]
 	}
 	return root.Contains(func(r *Relation) bool {
 		switch op := r.Op.(type) {
