@@ -194,8 +194,16 @@ test('a script is tested with sample input and deployed', { skip: !Object.values
   assert.doesNotMatch(run('module', 'list'), /inline-/)
   await accessible('the script editor')
 
+  // A topic list that arrives late must not replace the entered source.
+  let release
+  const entered = new Promise((resolve) => (release = resolve))
+  await page.route('**/ListTopics*', (route) => entered.then(() => route.continue()))
   await page.reload() // the draft is kept
   await page.getByLabel('Source topic').fill('events')
+  release()
+  await page.locator('#source-topics option').first().waitFor({ state: 'attached' })
+  await page.unrouteAll({ behavior: 'wait' })
+  assert.equal(await page.getByLabel('Source topic').inputValue(), 'events')
   await page.getByRole('button', { name: 'Review pipeline' }).click()
   await page.getByRole('button', { name: 'Create missing topic: events-shout' }).click()
   await page.getByRole('button', { name: 'Create events-shout' }).click()

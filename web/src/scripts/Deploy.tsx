@@ -18,8 +18,8 @@ export function Deploy({ namespace, script }: { namespace: string; script: Scrip
   const names = list.data?.topics.filter((t) => t.system === '').map((t) => t.name) ?? []
   const [enteredSource, setSource] = useState<string>()
   const [enteredSink, setSink] = useState<string>()
-  const source = enteredSource ?? names[0] ?? 'events'
-  const sink = enteredSink ?? `${source}-${script.name}`
+  const source = enteredSource ?? names[0] ?? (list.isPending ? '' : 'events')
+  const sink = enteredSink ?? (source && `${source}-${script.name}`)
   const open = useMutation({
     // A topic that is missing or empty has no known columns. The function's parameters are then its columns.
     mutationFn: async () => hand(pipelineOf(script, source, await columnsOf(namespace, source).catch(() => []), sink)),
