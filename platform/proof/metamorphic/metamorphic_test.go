@@ -30,6 +30,7 @@ var (
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(400) // the heap is small, and planning allocates much
+	go watchMemory()
 	os.Exit(m.Run())
 }
 
@@ -60,6 +61,7 @@ func search(t *testing.T, target scenario.Target, cases, concurrency int, run ru
 		runs.Go(func() {
 			for seed, ok := next(); ok; seed, ok = next() {
 				c := scenario.Generate(seed, target, functions())
+				runningCases.Store(c, target)
 				f := run(t, c, reach)
 				if describe(c, reach); f == knownFault || f == unsupported {
 					reach(f.symptom)
@@ -67,6 +69,7 @@ func search(t *testing.T, target scenario.Target, cases, concurrency int, run ru
 					reach("failure")
 					report(t, target, c, f, run)
 				}
+				runningCases.Delete(c)
 			}
 		})
 	}

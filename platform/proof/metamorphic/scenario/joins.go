@@ -20,8 +20,20 @@ func (g *generator) pair(left, right stream) pair {
 	return p
 }
 
-// isTooLarge reports whether the model's nested loops would take too long.
-func (p pair) isTooLarge() bool { return len(p.left.sample)*len(p.right.sample) > maxRows*maxRows }
+// isTooLarge reports whether the model's nested loops would take too long, or the changelog would not fit in memory.
+func (p pair) isTooLarge() bool {
+	limit := maxRows * maxRows
+	if p.left.multipliesChanges() || p.right.multipliesChanges() {
+		limit /= 16 // the changelog has cubic size
+	}
+	return len(p.left.sample)*len(p.right.sample) > limit
+}
+
+// multipliesChanges reports whether one input record can update many rows of the stream.
+func (s stream) multipliesChanges() (joined bool) {
+	s.Walk(func(r *model.Relation) { joined = joined || r.Op == model.Join || r.Op == model.Subquery })
+	return joined && s.updating
+}
 
 func (p pair) rightColumn(i int) *model.Expr { return p.column(len(p.left.Types) + i) }
 
