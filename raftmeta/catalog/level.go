@@ -87,6 +87,8 @@ const (
 	LevelAccessOptions
 	// LevelPlanVersion3 is for graphs of SQL plan version 3, including the operators and options that only they use.
 	LevelPlanVersion3
+	// LevelSegmentFilters is for checkpoint segments of version 3.
+	LevelSegmentFilters
 
 	afterHighest
 )
@@ -140,6 +142,7 @@ var brings = [afterHighest]string{
 	LevelTopicQuotas:    "quotas for topic storage, and limits on the requests of read tokens",
 	LevelAccessOptions:  "OAuth, TLS options of the http connector, and encryption options of buckets",
 	LevelPlanVersion3:   "SQL pipelines with plan version 3",
+	LevelSegmentFilters: "Bloom filters in checkpoint segments",
 }
 
 // LevelFeatures describes the features that a level enables.

@@ -59,7 +59,7 @@ func (a *Agent) spec(ctx context.Context, w *wish) (worker.Start, error) {
 		return worker.Start{}, fmt.Errorf("start pipeline %s: a backfill has replaced it", p.Name)
 	}
 	s := worker.Start{Pipeline: catalog.Key(p.Namespace, p.Name), UID: p.UID, Born: p.Created, Attempt: p.Job.Attempt, Revision: p.Job.Revision, Regions: p.Job.Regions, Self: w.epoch, Woken: p.Job.Rests, Trial: p.OnTrial() && p.Succeeds == nil}
-	s.Storage, s.LastUsedID, s.PauseChanged = w.storage(), p.Job.LastUsedID(), a.leader.Wake
+	s.Storage, s.Filters, s.LastUsedID, s.PauseChanged = w.storage(), w.filters(), p.Job.LastUsedID(), a.leader.Wake
 	s.Requested = func(attempt uint64, r operator.CheckpointRequest) {
 		a.leader.Tell(needed(a.leader.Epoch(), p.UID, attempt, r))
 	}

@@ -28,7 +28,7 @@ func (r *region) restore(backend state.Backend, operator string, states []state.
 		b, err = lazy.Open(r.ctx, late, lazy.Options{
 			Store: r.job.options.Blobs, Manifest: m, Operator: operator, Groups: g,
 			States: states, ClockMicros: clock, Newest: r.newest(), Patient: r.start.Woken, Reads: &r.job.restoreReads,
-			Log: r.job.options.Log.With("pipeline", r.start.Pipeline),
+			Memory: r.job.memory, Log: r.job.options.Log.With("pipeline", r.start.Pipeline),
 		})
 		if err == nil {
 			return b, nil

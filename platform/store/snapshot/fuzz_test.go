@@ -30,6 +30,9 @@ func readAll(b []byte, tailBytes int) (entries int) {
 		return 0
 	}
 	for _, r := range x.blocks {
+		if f, err := openFilter(b[r.offset : r.offset+int64(r.length)]); err == nil {
+			f.mayContain(r.last)
+		}
 		if raw, err := openBlock(b[r.offset:r.offset+int64(r.length)], nil); err == nil {
 			entries += readRaw(raw, x.states)
 		}
@@ -48,7 +51,7 @@ func readRaw(raw []byte, states []string) (entries int) {
 
 func FuzzSegment(f *testing.F) {
 	var b bytes.Buffer
-	s, _ := newSegmentWriter(&b)
+	s, _ := newSegmentWriter(&b, segmentVersion)
 	for _, e := range values(30, 10) {
 		_ = s.add(&e)
 	}
@@ -58,7 +61,7 @@ func FuzzSegment(f *testing.F) {
 }
 
 func FuzzBlock(f *testing.F) {
-	w, _ := newSegmentWriter(&bytes.Buffer{})
+	w, _ := newSegmentWriter(&bytes.Buffer{}, segmentVersion)
 	w.encode(&state.Entry{State: "v", Key: []byte("k"), Sub: []byte{}, Value: []byte("v"), Expires: 1})
 	f.Add(w.raw.b)
 	f.Fuzz(func(t *testing.T, raw []byte) {

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sort"
 	"sync"
@@ -25,11 +26,15 @@ func (r *Reader) Hashes(ctx context.Context, hashes []uint64, visit func(state.E
 		open := make([]*hashStream, len(u.live))
 		for i, s := range u.live {
 			h := hashStreams.Get().(*hashStream)
-			h.ctx, h.reader, h.segment, h.hashes, open[i] = ctx, r, s, hashes[begin:end], h
+			var err error
+			if h.candidates, err = r.appendCandidates(ctx, h.candidates[:0], s, hashes[begin:end]); err != nil {
+				return fmt.Errorf("cannot read operator %s from checkpoint %d: %w", r.operator, r.checkpoint, err)
+			}
+			h.ctx, h.reader, h.segment, h.hashes, open[i] = ctx, r, s, h.candidates, h
 		}
 		err := mergeLive(r, open, visit)
 		for _, h := range open {
-			*h = hashStream{blockStream: blockStream{buffer: h.buffer}, raw: h.raw}
+			*h = hashStream{blockStream: blockStream{buffer: h.buffer}, raw: h.raw, candidates: h.candidates}
 			hashStreams.Put(h)
 		}
 		if err != nil {
@@ -43,6 +48,7 @@ func (r *Reader) Hashes(ctx context.Context, hashes []uint64, visit func(state.E
 type hashStream struct {
 	blockStream          // its stored bytes are the blocks from at to to
 	hashes      []uint64 // not passed yet
+	candidates  []uint64 // the buffer of hashes
 	raw         []byte
 }
 

@@ -70,6 +70,8 @@ func (c *LookupCache) remove(k lookupKey) {
 // lookupBlock is a block without prefix compression, so that it can be searched. Entry i is data[ends[i-1]:ends[i]]:
 //
 //	| tombstone 1 | expiry, a varint | key length, a uvarint | key | value |
+//
+// A filter block has no entries, and data is the filter.
 type lookupBlock struct {
 	key    lookupKey
 	hashes []uint64

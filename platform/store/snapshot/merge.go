@@ -169,7 +169,11 @@ func slim(m Merge) Merge {
 }
 
 func (w *objectWriter) merge(ctx context.Context, id PartID, m Merge) ([]SegmentRef, error) {
-	sw, err := w.segment()
+	var entries int64
+	for _, s := range m.Inputs {
+		entries += s.Entries
+	}
+	sw, err := w.segment(id, entries)
 	if err != nil {
 		return nil, err
 	}

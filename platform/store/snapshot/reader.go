@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/state"
@@ -38,7 +39,8 @@ type readerUnit struct {
 
 type openSegment struct {
 	SegmentRef
-	index *segmentIndex
+	index   *segmentIndex
+	filters []atomic.Pointer[filter] // parallel to index.filters, or nil; see UseFilters
 }
 
 // OpenReader opens an operator's segments in a range of key groups. An operator

@@ -35,6 +35,7 @@ func (w *world) checkReader() {
 		first, last := Groups{uint16(hash >> 56), uint16(hash >> 56)}.Hashes()
 		ranges[[2]uint64{first, last}] = true
 	}
+	r.UseFilters(func(int64) bool { return true })
 	w.checkHashes(r)
 	for at := range ranges {
 		want, next := map[string]string{}, NextTimers{NoTimer, NoTimer}
@@ -293,7 +294,7 @@ func TestTimersOfVersionOneAreTakenFromTheTask(t *testing.T) {
 func FuzzIndex(f *testing.F) {
 	for _, seg := range []fixed{values(30, 10), {{State: state.TimerState, Key: []byte("k"), Sub: state.AppendTimerSub(nil, state.Timer{Kind: 1, Time: 9})}}} {
 		var b bytes.Buffer
-		s, _ := newSegmentWriter(&b)
+		s, _ := newSegmentWriter(&b, segmentVersion)
 		for _, e := range seg {
 			if err := s.add(&e); err != nil {
 				f.Fatal(err)

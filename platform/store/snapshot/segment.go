@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// A segment, version 2. It lies somewhere in an object; offsets count from its
+// A segment, version 3. It lies somewhere in an object; offsets count from its
 // own begin. Numbers of fixed width are little-endian, uv is an unsigned varint,
 // sv a signed one.
 //
@@ -35,10 +35,14 @@ import (
 //
 // Entries of one hash may span blocks. Version 1 has no timers in its index; it
 // stays readable for ever.
+//
+// Version 3 adds filter blocks, which have codec 2, no entries, and the last hash of the preceding block as their hash
+// range. A filter contains every hash whose first entry is between that filter and the previous one.
 const (
 	segmentMagic   = "WSEG"
 	footerMagic    = "GESW"
-	segmentVersion = 2
+	segmentVersion = 3
+	plainVersion   = 2 // without filters
 	headerBytes    = 8
 	footerBytes    = 36
 	blockHead      = 9
@@ -49,8 +53,9 @@ const (
 )
 
 const (
-	codecNone = 0
-	codecS2   = 1
+	codecNone   = 0
+	codecS2     = 1
+	codecFilter = 2
 )
 
 const (
@@ -79,6 +84,9 @@ type segmentWriter struct {
 	raw    encoder
 	stored []byte
 
+	version uint16
+	hashes  []uint64 // for the next filter
+
 	states  map[string]uint64
 	names   []string
 	number  uint64 // of the last entry's state
@@ -93,11 +101,11 @@ type segmentWriter struct {
 	uncompressed int // how many more blocks are stored without trying to compress them
 }
 
-func newSegmentWriter(w io.Writer) (*segmentWriter, error) {
-	s := &segmentWriter{w: w, states: map[string]uint64{}, lastSub: []byte{}, begun: time.Now()}
+func newSegmentWriter(w io.Writer, version uint16) (*segmentWriter, error) {
+	s := &segmentWriter{w: w, version: version, states: map[string]uint64{}, lastSub: []byte{}, begun: time.Now()}
 	var h encoder
 	h.b = append(h.b, segmentMagic...)
-	h.u16(segmentVersion)
+	h.u16(version)
 	h.u16(0)
 	return s, s.write(h.b)
 }
@@ -122,6 +130,9 @@ func (s *segmentWriter) add(e *state.Entry) error {
 		if err := s.timers.add(e.Sub); err != nil {
 			return fmt.Errorf("cannot write key %x to the segment: %w", e.Key, err)
 		}
+	}
+	if s.version > plainVersion && (e.Hash != s.last.Hash || s.info.entries == 0) {
+		s.hashes = append(s.hashes, e.Hash)
 	}
 	s.encode(e)
 	s.count++
@@ -246,8 +257,15 @@ func (s *segmentWriter) closeBlock() error {
 		codec = codecNone
 		body = s.stored[blockHead : blockHead+copy(s.stored[blockHead:], raw)]
 	}
-	block := s.stored[:blockHead+len(body)]
-	binary.LittleEndian.PutUint32(block[4:], uint32(len(raw)))
+	if err := s.writeBlock(s.stored[:blockHead+len(body)], len(raw), codec); err != nil || len(s.hashes) < filterHashes {
+		return err
+	}
+	return s.writeFilter()
+}
+
+// writeBlock fills in the header of a block, adds the block to the index and writes it.
+func (s *segmentWriter) writeBlock(block []byte, rawBytes int, codec byte) error {
+	binary.LittleEndian.PutUint32(block[4:], uint32(rawBytes))
 	block[8] = codec
 	binary.LittleEndian.PutUint32(block, checksum(block[4:]))
 	s.blocks.u64(s.first)
@@ -256,7 +274,7 @@ func (s *segmentWriter) closeBlock() error {
 	s.blocks.uvarint(uint64(s.count))
 	s.timers.encodeTo(&s.blocks)
 	s.info.blockCount++
-	s.raw.b, s.count = raw[:0], 0
+	s.raw.b, s.count = s.raw.b[:0], 0
 	s.letOthersRun()
 	return s.write(block)
 }
@@ -264,6 +282,11 @@ func (s *segmentWriter) closeBlock() error {
 func (s *segmentWriter) close() (segmentInfo, error) {
 	if s.count > 0 {
 		if err := s.closeBlock(); err != nil {
+			return s.info, err
+		}
+	}
+	if len(s.hashes) > 0 {
+		if err := s.writeFilter(); err != nil {
 			return s.info, err
 		}
 	}
@@ -280,7 +303,7 @@ func (s *segmentWriter) close() (segmentInfo, error) {
 	footer.u32(uint32(len(index.b)))
 	footer.u32(checksum(index.b))
 	footer.u64(uint64(s.info.entries))
-	footer.u16(segmentVersion)
+	footer.u16(s.version)
 	footer.u16(0)
 	footer.u32(checksum(footer.b))
 	footer.b = append(footer.b, footerMagic...)
@@ -292,6 +315,7 @@ func (s *segmentWriter) close() (segmentInfo, error) {
 type segmentIndex struct {
 	states  []string
 	blocks  []blockRef
+	filters []int // the numbers of the filter blocks
 	entries uint64
 }
 
@@ -350,6 +374,9 @@ func parseIndex(b []byte, end int64, version uint16) (*segmentIndex, error) {
 		if r.first > r.last || i > 0 && r.first < x.blocks[i-1].last || r.length < blockHead {
 			d.fail(fmt.Errorf("block %d is out of order", i))
 		}
+		if version > plainVersion && r.entries == 0 {
+			x.filters = append(x.filters, i)
+		}
 		at += int64(r.length)
 		x.blocks[i] = r
 	}
@@ -375,6 +402,8 @@ func openBlock(block, buf []byte) ([]byte, error) {
 		return nil, fmt.Errorf("the block is %d bytes long, but the limit is %d", length, maxBlockBytes)
 	}
 	switch block[8] {
+	case codecFilter:
+		return buf[:0], nil
 	case codecNone:
 		if int(length) != len(body) {
 			return nil, errors.New("the actual length of the block does not match its declared length")

@@ -88,20 +88,38 @@ func (t *Table) segmentsAt(group uint16) (live []*openSegment, last uint16) {
 // Get returns the entry of a key. The caller must not modify its slices.
 func (t *Table) Get(ctx context.Context, hash uint64, key []byte) (e state.Entry, found bool, err error) {
 	live, _ := t.segmentsAt(uint16(hash >> (64 - GroupBits)))
-	for _, s := range slices.Backward(live) {
-		begin, end := s.index.span(hash, hash)
-		for number := begin; number < end; number++ {
-			b, err := t.block(ctx, s, number)
-			if err != nil {
-				return e, false, fmt.Errorf("cannot read operator %s from checkpoint %d: %w", t.operator, t.checkpoint, err)
-			}
-			if e, found = b.find(hash, key); found {
-				e.State = t.state
-				return e, !e.Tombstone, nil
-			}
+	for i, s := range slices.Backward(live) {
+		// Most keys that reach the oldest segment are in it, so its filters would only displace other cached blocks.
+		if e, found, err = t.find(ctx, s, hash, key, i > 0); err != nil {
+			return e, false, fmt.Errorf("cannot read operator %s from checkpoint %d: %w", t.operator, t.checkpoint, err)
+		}
+		if found {
+			e.State = t.state
+			return e, !e.Tombstone, nil
 		}
 	}
 	return e, false, nil
+}
+
+// find returns the entry or tombstone of a key in one segment.
+func (t *Table) find(ctx context.Context, s *openSegment, hash uint64, key []byte, useFilter bool) (e state.Entry, found bool, err error) {
+	if useFilter {
+		if absent, err := t.excludes(ctx, s, hash); absent || err != nil {
+			return e, false, err
+		}
+	}
+	begin, end := s.index.span(hash, hash)
+	for number := begin; number < end && !found; number++ {
+		if s.index.blocks[number].entries == 0 {
+			continue // a filter
+		}
+		b, err := t.block(ctx, s, number)
+		if err != nil {
+			return e, false, err
+		}
+		e, found = b.find(hash, key)
+	}
+	return e, found, nil
 }
 
 func (t *Table) block(ctx context.Context, s *openSegment, number int) (*lookupBlock, error) {

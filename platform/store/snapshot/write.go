@@ -69,7 +69,7 @@ func (w *objectWriter) operator(id PartID, s OperatorSnapshot) (PartOperator, er
 		return o, fmt.Errorf("the key group range %s is invalid; it must be within %s", s.Groups, AllGroups())
 	}
 	if s.Keyed != nil && s.Keyed.Len() > 0 {
-		sw, err := w.segment()
+		sw, err := w.segment(id, int64(s.Keyed.Len()))
 		if err != nil {
 			return o, err
 		}
@@ -153,7 +153,13 @@ func (w *objectWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-func (w *objectWriter) segment() (*segmentWriter, error) { return newSegmentWriter(w) }
+// segment starts a segment of about the given number of entries.
+func (w *objectWriter) segment(id PartID, entries int64) (*segmentWriter, error) {
+	if id.Filters && entries >= minFilteredEntries {
+		return newSegmentWriter(w, segmentVersion)
+	}
+	return newSegmentWriter(w, plainVersion)
+}
 
 // closeSegment gives the segment just written, none if it has no entries.
 func (w *objectWriter) closeSegment(sw *segmentWriter, g Groups, checkpoint uint64) ([]SegmentRef, error) {

@@ -72,6 +72,11 @@ func (s *Service) sign(ctx context.Context, p *plan, c *catalog.ApplyPipeline) e
 			}
 		}
 	}
+	if s.Catalog().Settings.Level >= catalog.LevelPlanVersion3 { // no release can open the catalog any more
+		if err := s.Options.Node.Raise(ctx, catalog.LevelSegmentFilters); err != nil && !errors.Is(err, catalog.ErrOlder) {
+			return err
+		}
+	}
 	c.By = auth.From(ctx).ID
 	c.Alike = p.old != nil && p.savepoint == nil && jobgraph.Alike(p.oldGraph, p.Graph, registry.HotSwap())
 	return nil

@@ -30,6 +30,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
@@ -62,7 +63,9 @@ type Options struct {
 	Patient bool
 	// Reads, if set, counts the reads that have been loaded. One batch can require gigabytes of them.
 	Reads *atomic.Uint64
-	Log   *slog.Logger
+	// Memory is charged for segment filters. It can be nil.
+	Memory *memory.Account
+	Log    *slog.Logger
 }
 
 // Backend is a state.Backend that is filled while it is used. What concerns
@@ -75,6 +78,8 @@ type Backend struct {
 	running sync.WaitGroup
 	reader  atomic.Pointer[snapshot.Reader]
 	reopens sync.Mutex // one at a time
+
+	filterBytes atomic.Int64 // reserved from options.Memory
 
 	// Pieces are hashes with the same bits above shift; piece 0 holds the first.
 	first, last uint64
@@ -142,6 +147,7 @@ func open(ctx context.Context, inner state.LateLoader, o Options, pieces int) (*
 		b.loaded = make([]atomic.Bool, b.number(b.last)+1)
 		b.left = len(b.loaded)
 		b.queueTimers()
+		b.reserveFilters(reader)
 		if b.inPlace = staysInPlace(inner, o.States); !o.Patient && !b.inPlace {
 			b.hurry()
 		}
@@ -273,6 +279,7 @@ func (b *Backend) take(p piece) {
 	if b.left--; b.left == 0 {
 		b.cancel() // nothing is read any more
 		b.reader.Store(nil)
+		b.releaseFilters()
 		b.due = [2]dueQueue{}
 	}
 }
@@ -309,6 +316,7 @@ func (b *Backend) checkLoad(err error) {
 func (b *Backend) Close() error {
 	b.cancel()
 	b.running.Wait()
+	b.releaseFilters()
 	return b.LateLoader.Close()
 }
 
