@@ -31,7 +31,7 @@ func (l *lowering) rank(r *query.Relation, op *query.Rank) *place {
 	c := rank.Config{First: op.First, Last: op.Last, LastWins: op.LastWins, AtEnd: op.AtEnd}
 	if op.Close != "" {
 		c.Closes = in.names[op.Close]
-	} else if !op.AtEnd && !(op.Lasting && l.version.Has(planversion.ClockColumns)) {
+	} else if !op.AtEnd && !exemptFromTTL(op, l.version) {
 		c.TTLMs = l.stateTTL(0, op.In)
 	}
 	c.Order = l.orders(op.Order, in)

@@ -252,6 +252,21 @@ CREATE TABLE users (id INT, k INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connect
 	}
 }
 
+func TestAClockColumnInAKeyedSinkWarnsAboutTheTTLOnlyInVersion2(t *testing.T) {
+	for version, warns := range map[string]bool{"2": true, "3": false} {
+		script, problems := sqlfile.Parse("test", "SET 'pipeline.plan-version' = '"+version+`'; SET 'table.exec.state.ttl' = '1 h';
+CREATE TABLE events (id INT, due BIGINT) WITH ('connector' = 'topic', 'topic' = 'e');
+CREATE TABLE flags (id INT, pending BOOLEAN, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'f');
+INSERT INTO flags SELECT id, due > UNIX_TIMESTAMP() FROM events`, nil)
+		if len(problems) > 0 {
+			t.Fatal(problems)
+		}
+		if got := fmt.Sprint(script.File.Warnings); strings.Contains(got, "has a state TTL") != warns {
+			t.Errorf("version %s: warnings %s", version, got)
+		}
+	}
+}
+
 func TestAnOffsetOfARowNumberStillLimitsATopN(t *testing.T) {
 	ddl, _ := timedTables(t)
 	for _, condition := range []string{"n - 1 = 0", "CAST(n AS INT) = 1", "3 > CAST(n AS INT)", "n + 2 < 5", "10 + n - 1 BETWEEN 11 AND 12"} {

@@ -26,6 +26,11 @@ func effectiveTTL(hint, script int64, in *query.Relation, version planversion.Ve
 	return cmp.Or(hint, script)
 }
 
+// exemptFromTTL reports whether the script's TTL does not apply to a rank that the planner has added.
+func exemptFromTTL(op *query.Rank, version planversion.Version) bool {
+	return op.Lasting && version.Has(planversion.ClockColumns)
+}
+
 // rowBound is what limits the number of rows in a relation. An operation has the greatest bound of its inputs.
 type rowBound uint8
 

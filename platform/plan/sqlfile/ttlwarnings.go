@@ -45,7 +45,11 @@ func (r *reader) inputTTLs(plan *query.Relation) (ttls []int64) {
 		if op.Regular() {
 			ttls = []int64{joinTTLHint(op, 0, r.options.version), joinTTLHint(op, 1, r.options.version)}
 		}
-	case *query.Rank, *query.Over:
+	case *query.Rank:
+		if plan.Changes && !exemptFromTTL(op, r.options.version) {
+			ttls = []int64{0}
+		}
+	case *query.Over:
 		if plan.Changes {
 			ttls = []int64{0}
 		}
