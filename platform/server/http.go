@@ -35,6 +35,7 @@ func (s *process) serve() error {
 	s.probes(mux)
 	if s.hub != nil || s.node != nil {
 		mux.HandleFunc("GET "+selfCheckPath, s.answerSelfCheck)
+		mux.HandleFunc("GET "+peerProfilePath+"{name...}", s.servePeerProfile)
 	}
 	if s.hub != nil {
 		mux.HandleFunc("GET "+remote.Path, s.exchange)
@@ -53,7 +54,7 @@ func (s *process) serve() error {
 		api := rpc.New(rpc.Deps{
 			Node: s.node, Topics: s.topics, Pipelines: s.pipelines, Savepoints: s.savepoints, State: s.state, Queries: s.queries, Views: s.views, Usage: usage.New(s.conn, s.options.Clock), Tables: s.tables, Trials: s.trials(), Shadows: s.shadows, Verifier: s.verifier, Functions: s.functions, Modules: s.modules, Version: s.options.Version,
 			Checks: s.checks(), Metrics: metrics.Handler(s.snapshot), Closing: s.closing, Gate: s.gate(), Secrets: s.ring, Backup: s.backup, Store: s, Audit: s.audit, Cluster: s.clusterDeps(), Internal: s.internal(),
-			Console: console.Handler(web.Files()), SignIn: signIn,
+			Console: console.Handler(web.Files()), SignIn: signIn, Profiles: http.HandlerFunc(s.serveProfile),
 		})
 		mux.Handle("/", s.toLeader(api))
 	case s.options.has(RoleGateway):

@@ -27,14 +27,14 @@ type Replayed struct {
 }
 
 func (a *app) debugCommand() *cobra.Command {
-	return group("debug", "Record function calls and replay them locally",
+	return group("debug", "Record and replay function calls, and profile servers",
 		`A function call is deterministic: its rows, state, clock and random seed are all
 passed in as inputs. You can therefore record calls in production and replay them on
 your own machine, either in the sandbox with weir debug replay or natively under a
 debugger with weirtest.Replay from the Go SDK.
 
 A recording contains the records and the state of every key in each recorded call.`,
-		a.debugRecord(), a.debugReplay())
+		a.debugRecord(), a.debugReplay(), a.debugProfile())
 }
 
 func (a *app) debugRecord() *cobra.Command {

@@ -29,7 +29,7 @@ func Local(path string) bool {
 	if path == "/" {
 		return true
 	}
-	for _, p := range []string{"/metrics", "/healthz", "/" + healthv1connect.HealthName + "/", "/" + weirv1connect.ClusterServiceName + "/", "/" + weirv1connect.AuditServiceName + "/", auth.InternalPath, auth.ConsolePath, "/grpc.reflection."} {
+	for _, p := range []string{"/metrics", "/healthz", "/" + healthv1connect.HealthName + "/", "/" + weirv1connect.ClusterServiceName + "/", "/" + weirv1connect.AuditServiceName + "/", auth.InternalPath, auth.ConsolePath, auth.ProfilePath, "/grpc.reflection."} {
 		if strings.HasPrefix(path, p) {
 			return true
 		}

@@ -69,6 +69,8 @@ type Deps struct {
 	Checks     []Check      // of the doctor
 	Metrics    http.Handler // nil: no /metrics
 	Cluster    *Cluster     // what the processes of a cluster ask
+	// Profiles serves auth.ProfilePath, followed by the path value "name". It can be nil.
+	Profiles http.Handler
 	// Internal are handlers below auth.InternalPath, by path.
 	Internal map[string]http.Handler
 	Console  http.Handler // nil: no web console
@@ -154,6 +156,9 @@ func New(d Deps) http.Handler {
 	mux.Handle(grpcreflect.NewHandlerV1Alpha(reflector, small[0]))
 	for path, h := range d.Internal {
 		mux.Handle(path, h)
+	}
+	if d.Profiles != nil {
+		mux.Handle("GET "+auth.ProfilePath+"{name...}", d.Profiles)
 	}
 	if d.Console != nil {
 		mux.Handle("GET /{$}", d.Console)

@@ -219,6 +219,9 @@ const MetricsAccessPath = "/metrics/access"
 // other beside the API: the log's tunnel, exchange, objects.
 const InternalPath = "/weir.internal/"
 
+// ProfilePath is the prefix of Go's runtime profiles, which require the admin role.
+const ProfilePath = "/debug/pprof/"
+
 // FunctionsPath begins the paths of messages to functions over plain HTTP.
 const FunctionsPath = "/v1/functions/"
 

@@ -1,0 +1,87 @@
+package server
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httputil"
+	"net/http/pprof"
+	"net/url"
+	"strconv"
+
+	"github.com/weirstream/weir/platform/base/auth"
+)
+
+const (
+	// peerProfilePath is where a process serves its profiles to controllers.
+	peerProfilePath = auth.InternalPath + "pprof/"
+	// maxProfileSeconds limits how long one request occupies the CPU profiler or the tracer.
+	maxProfileSeconds = 600
+)
+
+// serveProfile serves a profile of this controller, or of the process that the request names.
+func (s *process) serveProfile(w http.ResponseWriter, r *http.Request) {
+	id := r.URL.Query().Get("process")
+	if id == "" {
+		writeProfile(w, r)
+		return
+	}
+	target, err := url.Parse(s.processURL(id))
+	if err != nil || target.Host == "" {
+		http.Error(w, fmt.Sprintf("controller or worker %q not found", id), http.StatusNotFound)
+		return
+	}
+	client := s.toWorkers()
+	defer client.CloseIdleConnections()
+	proxy := httputil.ReverseProxy{
+		Transport: client.Transport,
+		Rewrite: func(p *httputil.ProxyRequest) {
+			p.Out.URL.Path, p.Out.URL.RawPath = peerProfilePath+url.PathEscape(r.PathValue("name")), ""
+			p.SetURL(target)
+			p.Out.Header = http.Header{"Authorization": {s.exchangeKey()}}
+		},
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
+			http.Error(w, fmt.Sprintf("cannot reach %s: %v", id, err), http.StatusBadGateway)
+		},
+	}
+	proxy.ServeHTTP(w, r)
+}
+
+// processURL returns the address of a worker or controller, or "" if the ID is unknown.
+func (s *process) processURL(id string) string {
+	view := s.node.View()
+	if worker, ok := view.WorkerNamed(id); ok {
+		return worker.Address
+	}
+	if node, ok := view.Node(id); ok {
+		return node.HTTPAddress
+	}
+	return ""
+}
+
+func (s *process) servePeerProfile(w http.ResponseWriter, r *http.Request) {
+	if s.exchangeKey() == "" {
+		http.Error(w, "this process has not joined a cluster", http.StatusServiceUnavailable)
+	} else if s.ofCluster(w, r) {
+		writeProfile(w, r)
+	}
+}
+
+// writeProfile serves the handlers of net/http/pprof, except for the command line, which can contain credentials.
+func writeProfile(w http.ResponseWriter, r *http.Request) {
+	if text := r.FormValue("seconds"); text != "" {
+		if seconds, err := strconv.Atoi(text); err != nil || seconds < 1 || seconds > maxProfileSeconds {
+			http.Error(w, fmt.Sprintf("invalid duration %q: expected 1 to %d seconds", text, maxProfileSeconds), http.StatusBadRequest)
+			return
+		}
+	}
+	switch name := r.PathValue("name"); name {
+	case "":
+		pprof.Index(w, r)
+	case "profile":
+		pprof.Profile(w, r)
+	case "trace":
+		pprof.Trace(w, r)
+	default:
+		pprof.Handler(name).ServeHTTP(w, r)
+	}
+}
