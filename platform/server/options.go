@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"time"
 
@@ -53,9 +54,6 @@ const (
 
 // Roles lists them all.
 var Roles = []Role{RoleController, RoleGateway, RoleWorker}
-
-// DefaultSlots is how many tasks of a stage a worker takes if nobody says.
-const DefaultSlots = 64
 
 // DefaultEagerBytes is about a second's work of loading, which doing it by pieces
 // only spreads and makes dearer.
@@ -211,9 +209,6 @@ func (o Options) normalize() (Options, error) {
 	if o.NodeID == "" {
 		o.NodeID = "node-1"
 	}
-	if o.Slots == 0 {
-		o.Slots = DefaultSlots
-	}
 	if len(o.Roles) == 0 {
 		o.Roles = Roles
 	}
@@ -241,6 +236,9 @@ func (o Options) normalize() (Options, error) {
 	}
 	if o.MemoryBytes < memory.MinLimit {
 		return o, fmt.Errorf("invalid --memory-limit %s: the minimum is %s", memory.FormatBytes(o.MemoryBytes), memory.FormatBytes(memory.MinLimit))
+	}
+	if o.Slots == 0 {
+		o.Slots = defaultSlots(o.MemoryBytes, runtime.GOMAXPROCS(0))
 	}
 	if o.QueryBytes == 0 {
 		o.QueryBytes = memory.Budget(o.MemoryBytes) / 2

@@ -134,7 +134,7 @@ port has no authentication. The Raft port requires a client certificate if
 	f.BoolVar(&o.AwaitJoin, "await-join", false, "start as a new controller and wait to be added with weir controller add")
 	f.StringSliceVar(&o.RaftPeers, "peers", nil, "comma-separated Raft addresses (HOST:PORT or ID=HOST:PORT) of all three or five controllers, including "+
 		"this one; use the same list on every controller")
-	f.IntVar(&o.Slots, "slots", 0, "number of task slots on this server (0: 64)")
+	f.IntVar(&o.Slots, "slots", 0, "number of task slots on this server (0: derived from the memory limit and the CPUs, at least 64)")
 	f.IntVar(&o.EagerMiB, "eager-restore", DefaultEagerMiB, "maximum size in MiB of operator state that is restored before a task starts; larger state is loaded on demand (0: always on demand)")
 	f.DurationVar(&o.Memory.QueryTimeout, "query-timeout", defaultQueryTimeout, "time limit of each ad hoc query, except streaming queries (0: none)")
 	memoryFlags(cmd, &o.Memory)

@@ -130,7 +130,7 @@ func together(t *testing.T) *world {
 			shared.err = err
 			return
 		}
-		w, err := open(context.Background(), dir)
+		w, err := open(context.Background(), dir, "--slots", "64")
 		if err == nil {
 			err = w.client.PushModule(context.Background(), "guest", built.guest)
 		}
