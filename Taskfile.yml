@@ -11,6 +11,7 @@ vars:
   CONCURRENT_PACKAGES: >-
     ./platform/engine/runtime/barrier ./platform/engine/runtime/exchange/... ./platform/engine/operator/source
     ./platform/control/cluster ./platform/control/storeowner ./platform/store/checkpointlog ./raftmeta
+    ./platform/store/blob/fileblob
 
 env:
   CGO_ENABLED: '0'

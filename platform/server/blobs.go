@@ -40,6 +40,7 @@ func (s *process) openBlobs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	s.acquireBlobWAL(store)
 	s.store = meterblob.New(store)
 	s.blobs = s.store
 	s.bucket, _ = store.(*bucket.Store)

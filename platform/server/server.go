@@ -51,6 +51,7 @@ import (
 	"github.com/weirstream/weir/platform/store/blob/cacheblob"
 	"github.com/weirstream/weir/platform/store/blob/meterblob"
 	"github.com/weirstream/weir/platform/store/blob/tierblob"
+	"github.com/weirstream/weir/platform/store/blob/wal"
 	"github.com/weirstream/weir/platform/store/embednats"
 	"github.com/weirstream/weir/platform/store/modules"
 	"github.com/weirstream/weir/platform/store/state/backends"
@@ -80,6 +81,7 @@ type process struct {
 	logDisk         *embednats.Disk
 	served          *meterblob.Store   // of a controller: the store as others use it through its port; nil: they need not
 	store           *meterblob.Store   // where objects are
+	blobWAL         *wal.Log           // nil unless this process writes it
 	bucket          *bucket.Store      // the same; nil: it is none
 	cache           *cacheblob.Store   // before a store that is far away; nil: none
 	tier            *tierblob.Store    // the bucket and the checkpoint log; nil without a bucket
@@ -433,6 +435,7 @@ func (s *process) Close() error {
 			s.log().Warn("cannot save the latest pipeline resource usage statistics", "error", err)
 		}
 	}
+	s.sweepBlobWAL()
 	s.tracer.Close()
 	if s.disk != nil {
 		errs = append(errs, s.disk.Close()) // of tasks, which have ended

@@ -89,6 +89,8 @@ const (
 	LevelPlanVersion3
 	// LevelSegmentFilters is for checkpoint segments of version 3.
 	LevelSegmentFilters
+	// LevelBlobWAL is for manifests in the write-ahead log of a blob directory.
+	LevelBlobWAL
 
 	afterHighest
 )
@@ -143,6 +145,7 @@ var brings = [afterHighest]string{
 	LevelAccessOptions:  "OAuth, TLS options of the http connector, and encryption options of buckets",
 	LevelPlanVersion3:   "SQL pipelines with plan version 3",
 	LevelSegmentFilters: "Bloom filters in checkpoint segments",
+	LevelBlobWAL:        "the write-ahead log for checkpoints in the data directory",
 }
 
 // LevelFeatures describes the features that a level enables.

@@ -73,6 +73,9 @@ func (c *Controller) storeManifest(ctx context.Context, a scheduler.WriteManifes
 		c.folder.add(a.UID, added+size)
 	}
 	if !out.Logged {
+		if a.Frequent && c.options.Node.View().Settings.Level >= catalog.LevelBlobWAL {
+			ctx = blob.ShortLived(ctx)
+		}
 		if digest, err = c.writeFolded(ctx, m, nil); err != nil {
 			return out, err
 		}

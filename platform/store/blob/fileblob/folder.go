@@ -89,8 +89,8 @@ func (s *Store) removeEmpty(folder string) {
 	}
 }
 
-// List walks the folders that can hold names under the prefix.
-func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[blob.Info, error] {
+// listFiles walks the folders that can hold names under the prefix.
+func (s *Store) listFiles(ctx context.Context, prefix string) iter.Seq2[blob.Info, error] {
 	return func(yield func(blob.Info, error) bool) {
 		folder := ""
 		if i := strings.LastIndexByte(prefix, '/'); i >= 0 {

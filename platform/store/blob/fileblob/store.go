@@ -2,6 +2,7 @@
 //
 //	<dir>/<name>                 an object
 //	<dir>/.tmp/<random>/<random> an object on its way, under its process's lock
+//	<dir>/.wal/                  short-lived objects; see package wal
 //
 // An object is written aside and linked into place, so it is whole or absent.
 // What a dead process left under way is removed when the folder is next opened;
@@ -24,6 +25,7 @@ import (
 	"github.com/weirstream/weir/platform/base/durable"
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/store/blob"
+	"github.com/weirstream/weir/platform/store/blob/wal"
 )
 
 // Store is a blob.Store in a directory. An object is durable when Put returns.
@@ -32,6 +34,7 @@ type Store struct {
 	aside string // this process's folder of objects under way
 	lock  *os.File
 	next  atomic.Uint64
+	wal   *wal.Log
 
 	// Tests replace these functions.
 	write   func(name string, r io.Reader) (int64, error)
@@ -55,11 +58,10 @@ func Open(dir string) (*Store, error) {
 	if err != nil {
 		return nil, describe("open blob directory", dir, root, err)
 	}
-	return &Store{root: root, aside: aside, lock: lock, write: writeFile, link: os.Link, syncDir: durable.SyncDir}, nil
+	return &Store{root: root, aside: aside, lock: lock, wal: wal.New(filepath.Join(root, walDir)), write: writeFile, link: os.Link, syncDir: durable.SyncDir}, nil
 }
 
-// Put writes an object aside and links it into place. A link, unlike a rename,
-// refuses to replace: names are never reused.
+// Put writes an object.
 func (s *Store) Put(ctx context.Context, name string, r io.Reader) (blob.Info, error) {
 	if err := blob.CheckName(name); err != nil {
 		return blob.Info{}, err
@@ -67,6 +69,14 @@ func (s *Store) Put(ctx context.Context, name string, r io.Reader) (blob.Info, e
 	if err := ctx.Err(); err != nil {
 		return blob.Info{}, fmt.Errorf("put object %s: %w", name, err)
 	}
+	if blob.IsShortLived(ctx) {
+		return s.putShortLived(ctx, name, r)
+	}
+	return s.putFile(ctx, name, r)
+}
+
+// putFile writes a temporary file and links it into place. Unlike a rename, a link cannot replace an object.
+func (s *Store) putFile(ctx context.Context, name string, r io.Reader) (blob.Info, error) {
 	temp := filepath.Join(s.aside, strconv.FormatUint(s.next.Add(1), 36))
 	defer func() { _ = os.Remove(temp) }() // gone already if all went well; else the next open takes it
 	size, err := s.write(temp, &contextReader{ctx: ctx, r: r})
@@ -101,8 +111,7 @@ func writeFile(name string, r io.Reader) (size int64, err error) {
 	return size, errors.Join(err, f.Close())
 }
 
-// Get opens a range of an object.
-func (s *Store) Get(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
+func (s *Store) getFile(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
 	if err := blob.CheckName(name); err != nil {
 		return nil, err
 	}
@@ -117,20 +126,28 @@ func (s *Store) Get(ctx context.Context, name string, offset, length int64) (io.
 	if err == nil && info.IsDir() {
 		err = fs.ErrNotExist
 	}
-	if err == nil && offset > info.Size() {
-		err = fmt.Errorf("offset %d exceeds the object's size of %d bytes", offset, info.Size())
+	var r io.Reader
+	if err == nil {
+		r, err = section(ctx, f, info.Size(), offset, length)
 	}
 	if err != nil {
 		return nil, errors.Join(describe("get object", name, s.root, err), f.Close())
 	}
-	if length < 0 {
-		length = info.Size() - offset
-	}
-	return &rangeReader{Reader: contextReader{ctx: ctx, r: io.NewSectionReader(f, offset, length)}, f: f}, nil
+	return &rangeReader{Reader: r, f: f}, nil
 }
 
-// Stat describes an object.
-func (s *Store) Stat(ctx context.Context, name string) (blob.Info, error) {
+// section returns a range of an object of the given size.
+func section(ctx context.Context, object io.ReaderAt, size, offset, length int64) (io.Reader, error) {
+	if offset > size {
+		return nil, fmt.Errorf("offset %d exceeds the object's size of %d bytes", offset, size)
+	}
+	if length < 0 {
+		length = size - offset
+	}
+	return contextReader{ctx: ctx, r: io.NewSectionReader(object, offset, length)}, nil
+}
+
+func (s *Store) statFile(ctx context.Context, name string) (blob.Info, error) {
 	if err := blob.CheckName(name); err != nil {
 		return blob.Info{}, err
 	}
@@ -152,6 +169,7 @@ func (s *Store) Delete(ctx context.Context, name string) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("delete object %s: %w", name, err)
 	}
+	s.wal.Delete(name) // first, because the object can be moved to its file until then
 	path := s.path(name)
 	if info, err := os.Lstat(path); err == nil && info.IsDir() {
 		return nil
@@ -168,7 +186,7 @@ func (s *Store) Delete(ctx context.Context, name string) error {
 
 // Close gives up the process's folder of objects under way.
 func (s *Store) Close() error {
-	return errors.Join(os.RemoveAll(s.aside), s.lock.Close(), os.RemoveAll(s.aside+lockSuffix))
+	return errors.Join(s.wal.Close(), os.RemoveAll(s.aside), s.lock.Close(), os.RemoveAll(s.aside+lockSuffix))
 }
 
 func (s *Store) path(name string) string { return filepath.Join(s.root, filepath.FromSlash(name)) }

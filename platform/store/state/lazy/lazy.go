@@ -98,7 +98,7 @@ type Backend struct {
 	missing []uint64         // scratch space of need
 	partial map[int][]uint64 // the loaded hashes of pieces that are not loaded, sorted
 	singles int              // hashes that were loaded individually
-	// piecesPerHash is the cost of loading one hash, which requires a block of every segment.
+	// piecesPerHash is the cost of loading one hash, which can require a block of every segment.
 	piecesPerHash int
 
 	asked   int           // pieces that keys or timers needed, while reading ahead waits for more of them
