@@ -35,6 +35,7 @@ const (
 	IdleSubqueries // a subquery with time bounds or a window keeps its result if an input becomes idle
 	CallKeys       // column pruning keeps the key of a changelog for a non-deterministic call
 	ExpiryOrder    // the first or last row of a key stays right if a temporal filter retracts an equal row
+	PeerOrder      // updating window functions with the same ORDER BY see tied rows in the same order
 	StableWindows  // simplifying an outer interval join does not replace its window with that of the other input
 
 	TableBoundedState // the script's TTL does not apply to state that the current rows of tables bound
@@ -84,6 +85,7 @@ var since = [featureCount]Version{
 	ClockColumns:   V3,
 	IdleSubqueries: V3,
 	CallKeys:       V3,
+	PeerOrder:      V3,
 	StableWindows:  V3,
 	ExpiryOrder:    V3,
 

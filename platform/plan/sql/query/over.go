@@ -30,6 +30,7 @@ type over struct {
 	at        *syntax.Call
 	fn        string
 	window    string // equal for functions over one window
+	ordering  string // the same without the frame
 	signature string // equal for equal calls
 	id        string
 	typ       sqltype.Type
@@ -66,7 +67,7 @@ func (x *selection) over(c *syntax.Call) *expr.Node {
 		o.window += "|" + o.order[len(o.order)-1].String() + direction(s)
 	}
 	x.frame(&o, w)
-	o.window += "|" + w.Frame
+	o.ordering, o.window = o.window, o.window+"|"+w.Frame
 	x.arguments(&o)
 	o.signature = o.text()
 	for i := range x.overs { // a repeated call
@@ -300,9 +301,12 @@ func (x *selection) neighbour(o *over, args []syntax.Expr) {
 
 // number adds the results of window functions, with one operator per window.
 func (x *selection) number(in *Relation) *Relation {
-	done := map[string]bool{}
+	done, ordered := map[string]bool{}, map[string]bool{}
 	for i := range x.overs {
 		o := &x.overs[i]
+		if !ordered[o.ordering] {
+			in, ordered[o.ordering] = x.breakTies(in, o), true
+		}
 		switch {
 		case o.fn == "ROW_NUMBER":
 			in = x.ranked(in, o)
@@ -330,8 +334,7 @@ func (x *selection) ranked(in *Relation, o *over) *Relation {
 			c.Time = c.Time && (c.ID == w.Time || !x.optimizes())
 		}
 	}
-	// Keep the last row per key by time. A later row with the same time replaces it.
-	op.LastWins = len(op.Order) == 1 && op.Order[0].Descending && in.Find(op.Order[0].Column).Time || x.latestFirst(in, op.Order)
+	op.LastWins = x.lastWins(in, op.Order)
 	x.rankByTime(out, op)
 	return out
 }
