@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
+	"github.com/weirstream/weir/platform/engine/operator/transform/rowkind"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -92,6 +93,8 @@ func carriesUpserts(g *jobgraph.Graph, stage jobgraph.StageID, o *jobgraph.Opera
 	var config struct {
 		Mode    connector.Mode
 		Options struct{ Key string }
+
+		ForwardsDeletes bool `json:"forwards_deletes"`
 	}
 	// The operator "last." only computes the non-deterministic columns of such a sink.
 	if json.Unmarshal(o.Config, &config); o.Kind == sink.Kind && config.Mode == connector.Upsert || strings.HasPrefix(o.ID, "last.") {
@@ -100,6 +103,10 @@ func carriesUpserts(g *jobgraph.Graph, stage jobgraph.StageID, o *jobgraph.Opera
 	return anyProducer(g, stage, o, input, func(stage jobgraph.StageID, from *jobgraph.Operator) bool {
 		if json.Unmarshal(from.Config, &config); from.Kind == source.Kind {
 			return config.Options.Key != ""
+		}
+		// The upserts of TO_CHANGELOG and FROM_CHANGELOG can delete a key that is absent.
+		if o.Kind == rowkind.Kind && config.ForwardsDeletes || from.Kind == rowkind.Kind && o.Kind == changelognormalize.Kind {
+			return true
 		}
 		return len(from.State) == 0 && carriesUpserts(g, stage, from, 0)
 	})
