@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/over"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
@@ -42,6 +43,7 @@ var knownFaults = []struct {
 	{planversion.ExpiryOrder, selectsLastExpiringRow, "the last row of a key can be outdated after a temporal filter has retracted an equal row"},
 	{planversion.CorrectedValues, hasUncorrectedValues, "some functions and nested group keys are wrong for NaN and other unusual values"},
 	{planversion.StableWindows, joinsWindowsByInterval, "a filter on an outer interval join can make later operators use the window of the wrong input"},
+	{planversion.WindowRankTimes, joinsAfterWindowedOver, "a join on the event time can lose rows that an OVER window has held back until the end of their window"},
 	{planversion.TableBoundedState, expiresRowsOfTable, "the state TTL applies to the rows of an upsert or CDC table, so their updates can leave wrong results"},
 	{planversion.NetChanges, writesIntermediateRows, "a sink can receive intermediate rows that were never part of the result"},
 	{planversion.NetChanges, writesUncommittedUpserts, "an at-least-once sink can keep outdated rows after a failure"},
@@ -141,6 +143,20 @@ func joinsWindowsByInterval(g *jobgraph.Graph) bool {
 	windowed := downstreamOf(g, assigner.Kind, windowagg.Kind)
 	for n := range windowed {
 		if n.Kind == equijoin.IntervalKind && windowed[n.Producers[0].Node] && windowed[n.Producers[1].Node] {
+			return true
+		}
+	}
+	return false
+}
+
+// joinsAfterWindowedOver reports whether rows pass a window, an OVER window and then an interval join.
+func joinsAfterWindowedOver(g *jobgraph.Graph) bool {
+	windowed := map[string]bool{} // by ID, because each search loads its own nodes
+	for n := range downstreamOf(g, assigner.Kind) {
+		windowed[n.Stored.ID] = true
+	}
+	for n := range downstreamWhere(g, func(n *physical.Node) bool { return n.Kind == over.Kind && windowed[n.Stored.ID] }) {
+		if n.Kind == equijoin.IntervalKind {
 			return true
 		}
 	}

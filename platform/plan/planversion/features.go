@@ -28,7 +28,7 @@ const (
 	SharedOperands   // a large operand that CASE, IN, BETWEEN or NULLIF repeats is stored once
 	BoundedRewrites  // filters keep shared subplans shared, and do not move through long chains of projections
 	CorrectedValues  // NaN, signed zeros, casts and nested keys follow package sqlvalue
-	WindowRankTimes  // the window time is the only time attribute of a window top-N, even after column pruning
+	WindowRankTimes  // the window time is the only time attribute of a window top-N or OVER, even after column pruning
 	SharedOperators  // a pipeline file's aggregate, project and join run on the SQL operators
 
 	ClockColumns   // a condition on the current time is maintained in a subquery's column, and delays the end of a job

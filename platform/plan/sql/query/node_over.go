@@ -53,6 +53,12 @@ func (o *Over) String() string {
 	return describe("Over", "by", list(o.Keys), "order", cmp.Or(o.Time, formatOrder(o.Order)), "window", o.Close, "calls", formatCalls(calls))
 }
 
+// delays reports whether rows wait for the end of their window, by which time the watermark has passed a column.
+func (o *Over) delays(id string) bool {
+	awaited := cmp.Or(o.Time, o.Close)
+	return awaited != "" && id != awaited && (awaited == o.Close || o.In.Window != nil && awaited == o.In.Window.Time)
+}
+
 // AsRank returns an equivalent Rank without bounds if the only function is an updating RANK or DENSE_RANK, or else nil.
 func (o *Over) AsRank() *Rank {
 	if !o.Live || len(o.Calls) > 0 || len(o.Places) != 1 || o.Places[0].Fn != "RANK" && o.Places[0].Fn != "DENSE_RANK" {

@@ -444,6 +444,9 @@ func (x *selection) split(in *Relation, op *Over, results []Column) *Relation {
 		for i := range out.Columns {
 			c := &out.Columns[i]
 			c.Time = c.Time && !o.Live && (o.Close == "" || o.Time != "" || c.ID == o.Close)
+			if o.delays(c.ID) && x.Options.PlanVersion.Has(planversion.WindowRankTimes) {
+				c.Time = false
+			}
 		}
 		for _, c := range results {
 			if ids(c) {

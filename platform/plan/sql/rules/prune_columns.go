@@ -255,8 +255,13 @@ func (p pruner) pruneOver(out *query.Relation, op *query.Over, w wanted) *query.
 		in.add(place.Column, place.Default)
 	}
 	n.In = p.trimmed(op.In, in)
-	out.Columns = append(slices.Clone(n.In.Columns), w.of(results)...)
-	out.Op = &n
+	columns := slices.Clone(n.In.Columns)
+	for i, c := range columns {
+		if before := out.Find(c.ID); before != nil && p.version.Has(planversion.WindowRankTimes) {
+			columns[i].Time = c.Time && before.Time
+		}
+	}
+	out.Columns, out.Op = append(columns, w.of(results)...), &n
 	return out
 }
 

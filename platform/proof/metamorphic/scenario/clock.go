@@ -50,6 +50,10 @@ func (g *generator) withClockCondition(depth int) (s stream, where *model.Expr, 
 	if len(due) == 0 || s.Contains(isBounded) && (o.PlanVersion == 2 || o.TTL == ShortTTL) {
 		return stream{}, nil, false
 	}
+	// If it moves to a joined updating table, plan version 2 applies the TTL to that table's rows.
+	if o.PlanVersion == 2 && o.TTL == ShortTTL && s.Has(model.Join) && s.Contains(readsUpdatingTable) {
+		return stream{}, nil, false
+	}
 	c := s.column(pick(g, due...))
 	recent, started := g.recent(c), model.Apply("<=", boolean, c, now)
 	where = pick(g, recent, recent, recent, started, started, and(started, recent), model.Apply("or", boolean, g.predicate(s, 0), recent))

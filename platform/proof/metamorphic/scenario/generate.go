@@ -78,7 +78,7 @@ func Generate(seed uint64, target Target, functions *Functions) *Case {
 	}
 	for len(g.c.Queries) == 0 || g.c.Options.Mode != AdHoc && len(g.c.Queries) < 3 && g.oneIn(3) {
 		s, q := g.output()
-		if g.allows(s) && q.Specified(g.ev) && !g.expiresLatestRows(q) && (g.c.Options.TTL != LongTTL || q.Output == View) {
+		if g.allows(s) && q.Specified(g.ev) && !g.hasVersion2Fault(q) && (g.c.Options.TTL != LongTTL || q.Output == View) {
 			g.c.Queries = append(g.c.Queries, q)
 		} else if len(g.c.Queries) == 0 {
 			g.isImpure, g.callsImpure, g.hasHandoff = false, false, false

@@ -33,14 +33,6 @@ func (g *generator) allows(s stream) bool {
 	return true
 }
 
-// expiresLatestRows reports whether a query has a known fault of plan version 2: the TTL applies to the latest row of each
-// key of a sink that has a column with a condition on the current time.
-func (g *generator) expiresLatestRows(q Query) bool {
-	return g.c.Options.PlanVersion == 2 && g.c.Options.TTL == ShortTTL && q.Output == UpsertSink && q.Relation.Contains(func(r *model.Relation) bool {
-		return slices.ContainsFunc(r.Exprs, func(e *model.Expr) bool { return e.Contains(model.OpNow) })
-	})
-}
-
 // mergesBufferedRows reports whether an operation with several inputs reads rows that can wait for the watermark. Such rows
 // are late if their input is idle while another has advanced.
 func mergesBufferedRows(r *model.Relation) bool {
