@@ -107,7 +107,10 @@ func readPartition(ctx context.Context, nc *nats.Conn, cfg SourceConfig, partiti
 	defer r.Close()
 	r.drained = r.empty
 	var show shower
-	for !r.finished() {
+	for {
+		if finished, err := r.finished(ctx); finished || err != nil {
+			return err
+		}
 		m, d, err := r.take(ctx, time.Second)
 		if errors.Is(err, errQuiet) {
 			if err = nil; time.Now().After(r.check) {
@@ -133,7 +136,6 @@ func readPartition(ctx context.Context, nc *nats.Conn, cfg SourceConfig, partiti
 		r.pos = position{Incarnation: r.pos.Incarnation, Sequence: d.stream, TimeNanos: d.timeNanos}
 		r.drained = d.pending == 0
 	}
-	return nil
 }
 
 // shower takes messages apart for people.

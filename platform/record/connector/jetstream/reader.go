@@ -20,6 +20,7 @@ type reader struct {
 	prefix    int // see Topic.prefixLength
 
 	feed    *feed
+	start   startAt // of the first consumer
 	pos     position
 	decode  *decoding
 	held    *nats.Msg // a message that was taken and not yet read
@@ -94,7 +95,7 @@ func openReader(ctx context.Context, s *Source, partition int, after connector.P
 			}
 		}
 	}
-	r.there = end
+	r.start, r.there = from, end
 	r.tally.all(end) // what is missing from now on was there
 	s.tell(partition)
 	return r, nil
@@ -141,7 +142,11 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 		return connector.Fetch{After: r.Position(), Drained: true}, nil
 	}
 	for {
-		if r.finished() {
+		finished, err := r.finished(ctx)
+		if err != nil {
+			return connector.Fetch{}, err
+		}
+		if finished {
 			return connector.Fetch{}, r.end(ctx)
 		}
 		if r.stopsIn() {
@@ -244,11 +249,6 @@ func (p position) skip(sequence uint64) int32 {
 		return p.Row
 	}
 	return 0
-}
-
-// finished tells whether a bounded split has nothing more to give.
-func (r *reader) finished() bool {
-	return r.cfg.Bound == connector.UntilEnd && (r.drained || r.pos.Sequence >= r.last && r.pos.Row == 0)
 }
 
 // finishedBy tells whether a message stands behind a bounded split's end.
