@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
@@ -59,7 +60,7 @@ func (c *edgeChecker) follow(g *jobgraph.Graph) {
 		for input, columns := range o.Inputs {
 			// Until the operator that remembers non-deterministic values, a retraction differs from its row.
 			if !carriesUpserts(g, stage.ID, o, input) && !strings.HasPrefix(o.ID, "remembered.") {
-				edges[edge{o.ID, columns, input}] = &edgeRows{counts: map[string]int{}, keyOf: map[string]string{}, key: uniqueKey(o), signedZero: keepsSignedZero(g, stage.ID, o, input)}
+				edges[edge{o.ID, columns, input}] = &edgeRows{counts: map[string]int{}, keyOf: map[string]string{}, key: uniqueKey(g, stage.ID, o), signedZero: keepsSignedZero(g, stage.ID, o, input)}
 			}
 		}
 	}
@@ -78,14 +79,27 @@ func keepsSignedZero(g *jobgraph.Graph, stage jobgraph.StageID, o *jobgraph.Oper
 }
 
 // uniqueKey returns the columns that the planner has proved to be unique in the input of a view.
-func uniqueKey(o *jobgraph.Operator) (key []int) {
+//
+// A barrier overtakes rows that wait for an endpoint. If a key's changes come from several tasks, its new row can then be
+// committed before the retraction of the old one. The view itself keeps only the new row.
+func uniqueKey(g *jobgraph.Graph, stage jobgraph.StageID, o *jobgraph.Operator) (key []int) {
 	var config view.Config
-	if o.Kind == view.Kind && json.Unmarshal(o.Config, &config) == nil && !config.Counted {
+	if o.Kind == view.Kind && json.Unmarshal(o.Config, &config) == nil && !config.Counted && (!config.Unordered || !awaitsEndpoint(g, stage, o)) {
 		for _, name := range o.Key[0] {
 			key = append(key, schema.MustParse(o.Inputs[0]).Index(name))
 		}
 	}
 	return key
+}
+
+// awaitsEndpoint reports whether an operator or one upstream of it calls an endpoint.
+func awaitsEndpoint(g *jobgraph.Graph, stage jobgraph.StageID, o *jobgraph.Operator) bool {
+	for input := range o.Upstream {
+		if anyProducer(g, stage, o, input, func(stage jobgraph.StageID, from *jobgraph.Operator) bool { return awaitsEndpoint(g, stage, from) }) {
+			return true
+		}
+	}
+	return registry.Of(o.Kind).External == registry.Endpoint
 }
 
 // carriesUpserts reports whether rows on an input replace each other without retractions.

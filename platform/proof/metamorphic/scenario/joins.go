@@ -232,9 +232,6 @@ func (g *generator) asOf(s stream, table, time int) stream {
 	if g.oneIn(3) {
 		where = and(where, g.predicate(p.stream, 1))
 	}
-	if g.c.Options.Zone != "" { // after this join, two sessions in a repeated hour are no longer separate partitions
-		s.window = nil
-	}
 	if s.ordered = false; s.updating {
 		s = s.retracting()
 	}

@@ -92,6 +92,10 @@ func (g *generator) perWindow(depth int, apply func(s stream, keys []int, order 
 	if s.key == nil || s.updating || s.time == 0 {
 		return stream{}
 	}
+	// After a join, two sessions in a repeated hour can be one partition, because their bounds are equal.
+	if g.c.Options.Zone != "" && s.Has(model.AsOf, model.Exists, model.Join) && s.Contains(func(r *model.Relation) bool { return r.Kind == "SESSION" }) {
+		return stream{}
+	}
 	s, order := g.totalOrder(s)
 	s = apply(s, slices.Concat(s.window, g.groupKeys(s)), order)
 	s.Time = s.time
