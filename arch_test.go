@@ -36,9 +36,9 @@ var rules = map[string][]string{
 var layers = []string{
 	"platform/api",
 
-	"platform/base/testseed", "platform/base/testport", "platform/base/backoff", "platform/base/durable", "platform/base/dirorigin", "platform/base/testparallel", "platform/base/duration", "platform/base/panics", "platform/base/otlp", "platform/base/trace", "platform/base/metrics", "platform/base/rpcretry", "platform/base/logbook", "platform/base/auth", "platform/base/failpoint", "platform/base/nearest", "platform/base/chunkstream", "platform/base/problem", "platform/base/stopwatch", "platform/base/upgrade", "platform/base/procstats", "platform/base/memory",
+	"platform/base/testseed", "platform/base/testport", "platform/base/backoff", "platform/base/durable", "platform/base/diskspace", "platform/base/dirorigin", "platform/base/testparallel", "platform/base/duration", "platform/base/panics", "platform/base/otlp", "platform/base/trace", "platform/base/metrics", "platform/base/rpcretry", "platform/base/logbook", "platform/base/auth", "platform/base/failpoint", "platform/base/nearest", "platform/base/chunkstream", "platform/base/problem", "platform/base/stopwatch", "platform/base/upgrade", "platform/base/procstats", "platform/base/memory",
 
-	"platform/store/blob", "platform/store/objects", "platform/store/natslimits", "platform/store/jsdomain", "platform/store/state", "platform/store/snapshot", "platform/store/state/lazy", "platform/store/modules", "platform/store/embednats", "platform/store/checkpointlog",
+	"platform/store/blob", "platform/store/objects", "platform/store/natslimits", "platform/store/jsdomain", "platform/store/state", "platform/store/snapshot", "platform/store/lsm", "platform/store/state/disk", "platform/store/state/auto", "platform/store/state/backends", "platform/store/state/lazy", "platform/store/modules", "platform/store/embednats", "platform/store/checkpointlog",
 
 	"platform/record/int128", "platform/record/exactsum", "platform/record/sqltype", "platform/record/sqlvalue", "platform/record/packed", "platform/record/valuerange", "platform/record/batch", "platform/record/javaregexp", "platform/record/expr", "platform/record/element", "platform/record/functions", "platform/record/format", "platform/record/connector", "platform/record/statefun",
 
@@ -72,7 +72,6 @@ var owners = map[string]string{
 	"github.com/spf13/cobra":              "platform/access/cli",
 	"go.yaml.in/yaml/v3":                  "platform/plan/pipelinefile",
 	"github.com/prometheus/client_golang": "platform/base/metrics",
-	"github.com/cockroachdb/pebble/v2":    "platform/store/state/pebble",
 	"github.com/aws/aws-sdk-go-v2":        "platform/store/blob/awsconfig",
 	"github.com/Azure/azure-sdk-for-go":   "platform/store/blob/bucket",
 	"github.com/colinmarc/hdfs/v2":        "platform/store/blob/hdfs",

@@ -37,7 +37,7 @@ func (p Program) runServer(ctx context.Context, o cli.ServerOptions) error {
 		NodeID: o.NodeID, RaftListen: o.RaftListen, RaftPeers: peers, AwaitJoin: o.AwaitJoin, Slots: o.Slots, Version: p.Build().Version, Revision: p.Build().Revision, Log: log,
 		OwnsProcess: true, StateBackend: p.StateBackend, MemoryBytes: signed(o.Memory.ProcessBytes), QueryBytes: signed(o.Memory.QueryBytes),
 		QueryTimeout: o.Memory.QueryTimeout,
-		EagerBytes:   orNone(o.EagerMiB), StateBytes: int64(o.StateMiB) << 20, CacheBytes: orNone(o.CacheMiB),
+		EagerBytes:   orNone(o.EagerMiB), StateBytes: int64(o.StateMiB) << 20, CacheBytes: orNone(o.CacheMiB), CachePercent: o.CachePercent,
 		MetricsTo: o.MetricsTo, MetricsEvery: o.MetricsEvery, MetricsHeaders: o.MetricsHeaders, TracesTo: o.TracesTo, TracesShare: o.TracesShare,
 		SavepointInterval: o.SavepointInterval, SavepointRetention: o.SavepointRetention,
 		LetterAge: cmp.Or(o.LetterAge, -1), LetterBytes: cmp.Or(signed(o.LetterBytes), -1),

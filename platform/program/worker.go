@@ -33,7 +33,7 @@ func (p Program) runWorker(ctx context.Context, o cli.WorkerOptions) error {
 	}
 	options := server.Options{
 		OwnsProcess: true, StateBackend: p.StateBackend, MemoryBytes: signed(o.Memory.ProcessBytes), QueryBytes: signed(o.Memory.QueryBytes),
-		EagerBytes: orNone(o.EagerMiB), StateBytes: int64(o.StateMiB) << 20, CacheBytes: orNone(o.CacheMiB),
+		EagerBytes: orNone(o.EagerMiB), StateBytes: int64(o.StateMiB) << 20, CacheBytes: orNone(o.CacheMiB), CachePercent: o.CachePercent,
 		MetricsTo: o.MetricsTo, MetricsEvery: o.MetricsEvery, MetricsHeaders: o.MetricsHeaders, TracesTo: o.TracesTo, TracesShare: o.TracesShare,
 		Roles: []server.Role{server.RoleWorker}, Join: o.Join, DataDir: o.DataDir, Listen: o.Listen, Advertise: o.Advertise,
 		Auth: o.Auth, PlainHTTP: o.PlainHTTP, TLS: o.TLS, Trust: o.Trust, Token: o.Token, NATSURL: o.NATSURL, NATSLogin: natsLogin(o.NATSLogin), Slots: o.Slots, WorkerID: o.ID, Version: p.Build().Version, Revision: p.Build().Revision, Log: log,

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -55,11 +56,14 @@ func (s *process) openBlobs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	cache, err := cacheblob.Open(far, dir, cacheblob.Options{MaxBytes: s.options.CacheBytes, Log: s.options.Log.With("part", "cache")})
+	elastic := s.options.has(RoleWorker) && s.options.CachePercent > 0
+	cache, err := cacheblob.Open(far, dir, cacheblob.Options{Elastic: elastic, MaxBytes: s.options.CacheBytes, Log: s.options.Log.With("part", "cache")})
 	if err != nil {
 		return err // Close closes the store
 	}
-	s.cache, s.blobs = cache, cache
+	if s.cache, s.blobs = cache, cache; elastic {
+		s.fitCache(math.MaxInt64)
+	}
 	return nil
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/backends"
-	"github.com/weirstream/weir/platform/store/state/pebble"
+	"github.com/weirstream/weir/platform/store/state/disk"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 	"github.com/weirstream/weir/wasmhost"
 )
@@ -57,8 +57,8 @@ func (s *process) openDisk(running context.Context) error {
 		}
 	})
 	var err error
-	s.disk, err = backends.OpenDisk(pebble.StoreOptions{
-		Dir: dir, MemoryBytes: s.options.StateBytes, Account: s.memory, Limit: pebble.DiskLimit{Dir: s.options.DataDir, Bytes: s.options.DiskBytes}, Log: s.log(),
+	s.disk, err = backends.OpenDisk(disk.StoreOptions{
+		Dir: dir, MemoryBytes: s.options.StateBytes, Account: s.memory, Limit: s.manageDiskSpace(running), Log: s.log(),
 	})
 	return err
 }

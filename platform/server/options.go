@@ -23,7 +23,7 @@ import (
 	"github.com/weirstream/weir/platform/store/embednats"
 	"github.com/weirstream/weir/platform/store/jsdomain"
 	"github.com/weirstream/weir/platform/store/state/custombackend"
-	"github.com/weirstream/weir/platform/store/state/pebble"
+	"github.com/weirstream/weir/platform/store/state/disk"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/scheduler"
@@ -121,6 +121,8 @@ type Options struct {
 	// CacheBytes is how much of the disk objects of a store that is far away may take.
 	// 0: cacheblob.DefaultMaxBytes, below 0: none are kept.
 	CacheBytes int64
+	// CachePercent lets the cache of a worker grow beyond CacheBytes, to this share of the space that other files leave.
+	CachePercent int
 	// DiskBytes limits the size of DataDir by failing the tasks with the most state on disk. 0: no limit.
 	DiskBytes int64
 	// Join are URLs of controllers, for a process that is none.
@@ -246,8 +248,8 @@ func (o Options) normalize() (Options, error) {
 	if o.StateBytes == 0 {
 		o.StateBytes = min(memory.Budget(o.MemoryBytes)/2, maxDefaultStateBytes)
 	}
-	if o.StateBytes < pebble.MinMemoryBytes {
-		return o, fmt.Errorf("invalid --state-memory %d: the minimum is %d MiB", o.StateBytes>>20, pebble.MinMemoryBytes>>20)
+	if o.StateBytes < disk.MinMemoryBytes {
+		return o, fmt.Errorf("invalid --state-memory %d: the minimum is %d MiB", o.StateBytes>>20, disk.MinMemoryBytes>>20)
 	}
 	for _, address := range o.MetricsTo {
 		if err := push.Check(address); err != nil {

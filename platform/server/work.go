@@ -93,7 +93,7 @@ func (s *process) engage() {
 	o := agent.Options{WorkerID: s.options.WorkerID, Blobs: s.blobs, Log: s.log(), Quotas: &s.quotas, Memory: s.memory, Reachable: s.conn.FlushWithContext}
 	if s.cache != nil {
 		o.Damaged = s.cache.Forget // the store may have it whole
-		o.Warm, o.CacheBytes = s.cache.Warm, s.cache.MaxBytes()
+		o.Warm, o.CacheBytes = s.cache.Warm, s.cache.MaxBytes
 	}
 	s.agent = agent.New(o)
 	s.session = cluster.NewSession(cluster.SessionOptions{

@@ -91,6 +91,8 @@ const (
 	LevelSegmentFilters
 	// LevelBlobWAL is for manifests in the write-ahead log of a blob directory.
 	LevelBlobWAL
+	// LevelPagedSegments is for checkpoint segments of version 4.
+	LevelPagedSegments
 
 	afterHighest
 )
@@ -146,6 +148,7 @@ var brings = [afterHighest]string{
 	LevelPlanVersion3:   "SQL pipelines with plan version 3",
 	LevelSegmentFilters: "Bloom filters in checkpoint segments",
 	LevelBlobWAL:        "the write-ahead log for checkpoints in the data directory",
+	LevelPagedSegments:  "checkpoint segments with pages",
 }
 
 // LevelFeatures describes the features that a level enables.

@@ -102,6 +102,7 @@ type ServerOptions struct {
 	Memory          MemoryLimits
 	StateMiB        int // memory of all state on disk
 	CacheMiB        int // disk for objects of a store that is far away
+	CachePercent    int
 	// SavepointInterval and SavepointRetention are the defaults of scheduled savepoints.
 	SavepointInterval, SavepointRetention time.Duration
 	// LetterAge and LetterBytes are how much a new topic of dead letters keeps; 0: all.
@@ -137,24 +138,25 @@ type Pushing struct {
 
 // WorkerOptions are the flags of `weir worker`.
 type WorkerOptions struct {
-	Join      []string // URLs of controllers
-	ID        string   // who it is across restarts; empty: made from the machine's name
-	DataDir   string   // caches only; empty: a folder of the user's caches
-	Listen    string
-	Advertise string // host:port where other processes reach Listen; empty: Listen itself
-	Auth      auth.Mode
-	PlainHTTP bool
-	TLS       tlsfiles.Files // of its own port
-	Trust     string         // PEM file of the authorities of other processes' certificates
-	Token     string         // of the role worker
-	NATSURL   string         // the log, if it is not where the controllers say
-	NATSLogin NATSLogin
-	Slots     int
-	EagerMiB  int
-	Memory    MemoryLimits
-	StateMiB  int
-	CacheMiB  int
-	DiskBytes uint64 // the size limit of DataDir; 0: none
+	Join         []string // URLs of controllers
+	ID           string   // who it is across restarts; empty: made from the machine's name
+	DataDir      string   // caches only; empty: a folder of the user's caches
+	Listen       string
+	Advertise    string // host:port where other processes reach Listen; empty: Listen itself
+	Auth         auth.Mode
+	PlainHTTP    bool
+	TLS          tlsfiles.Files // of its own port
+	Trust        string         // PEM file of the authorities of other processes' certificates
+	Token        string         // of the role worker
+	NATSURL      string         // the log, if it is not where the controllers say
+	NATSLogin    NATSLogin
+	Slots        int
+	EagerMiB     int
+	Memory       MemoryLimits
+	StateMiB     int
+	CacheMiB     int
+	CachePercent int
+	DiskBytes    uint64 // the size limit of DataDir; 0: none
 	Pushing
 	LogLevel  string
 	LogFormat string

@@ -61,6 +61,9 @@ port has no authentication. The Raft port requires a client certificate if
 			if a.env.Local.RunServer == nil {
 				return errNotBuiltIn(cmd)
 			}
+			if err := settleCachePercent(cmd, &o.CachePercent); err != nil {
+				return err
+			}
 			switch o.Durability = Durability(durability); o.Durability {
 			case Interval, Strict:
 			default:
@@ -139,7 +142,7 @@ port has no authentication. The Raft port requires a client certificate if
 	f.DurationVar(&o.Memory.QueryTimeout, "query-timeout", defaultQueryTimeout, "time limit of each ad hoc query, except streaming queries (0: none)")
 	memoryFlags(cmd, &o.Memory)
 	f.IntVar(&o.StateMiB, "state-memory", 0, stateMemoryUsage)
-	f.IntVar(&o.CacheMiB, "blob-cache", DefaultCacheMiB, "size in MiB of the local disk cache for a remote object store (0: disabled)")
+	blobCacheFlags(cmd, &o.CacheMiB, &o.CachePercent)
 	patienceFlag(cmd, &o.Leaving)
 	signInFlags(cmd, &o.SignIn, &oidcSecret)
 	a.pushFlags(cmd, &o.Pushing)

@@ -47,6 +47,9 @@ other workers from their latest checkpoints.`,
 			if a.env.Local.RunWorker == nil {
 				return errNotBuiltIn(cmd)
 			}
+			if err := settleCachePercent(cmd, &o.CachePercent); err != nil {
+				return err
+			}
 			if o.Slots < 0 {
 				return usageError(fmt.Errorf("invalid --slots %d", o.Slots), "use a positive number")
 			}
@@ -83,7 +86,7 @@ other workers from their latest checkpoints.`,
 	f.IntVar(&o.EagerMiB, "eager-restore", DefaultEagerMiB, "maximum size in MiB of operator state that is restored before a task starts; larger state is loaded on demand (0: always on demand)")
 	memoryFlags(cmd, &o.Memory)
 	f.IntVar(&o.StateMiB, "state-memory", 0, stateMemoryUsage)
-	f.IntVar(&o.CacheMiB, "blob-cache", DefaultCacheMiB, "size in MiB of the local disk cache for a remote object store (0: disabled)")
+	blobCacheFlags(cmd, &o.CacheMiB, &o.CachePercent)
 	f.Var((*sizeFlag)(&o.DiskBytes), "disk-limit", "size limit of the data directory, such as 20GiB; near the limit, the task with the most state on disk fails (0: none)")
 	a.pushFlags(cmd, &o.Pushing)
 	f.StringVar(&o.LogLevel, "log-level", "info", "log level: debug, info, warn or error")

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/backends"
-	"github.com/weirstream/weir/platform/store/state/pebble"
+	diskstate "github.com/weirstream/weir/platform/store/state/disk"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -64,7 +64,7 @@ func (d *disk) openStore() (backends.Disk, error) {
 		if d.dir, err = os.MkdirTemp("", fmt.Sprintf("%s%d-", runFolder, os.Getpid())); err != nil {
 			return nil, fmt.Errorf("cannot create the directory for disk state: %w", err)
 		}
-		if d.store, err = backends.OpenDisk(pebble.StoreOptions{Dir: d.dir, MemoryBytes: min(diskMemory, memory.Budget(memory.DefaultLimit())/2), Account: d.account, Log: d.log}); err != nil {
+		if d.store, err = backends.OpenDisk(diskstate.StoreOptions{Dir: d.dir, MemoryBytes: min(diskMemory, memory.Budget(memory.DefaultLimit())/2), Account: d.account, Log: d.log}); err != nil {
 			return nil, err
 		}
 	}

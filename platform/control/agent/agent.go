@@ -33,8 +33,8 @@ type Options struct {
 	Damaged func(object string)
 	// Warm brings a piece of an object to the cache; nil: there is none.
 	Warm func(ctx context.Context, object string, offset, length int64) error
-	// CacheBytes is the capacity of the cache that Warm fills.
-	CacheBytes int64
+	// CacheBytes returns the capacity of the cache that Warm fills.
+	CacheBytes func() int64
 	// Reachable says whether what tasks read and write answers; nil: it always does.
 	Reachable func(context.Context) error
 }

@@ -49,8 +49,8 @@ func (a *Agent) Abort(_ uint64, ab scheduler.Abort) {
 // storage reports whether the catalog level lets workers spill output, compact state and split objects.
 func (w *wish) storage() bool { return w.Level >= catalog.LevelWorkerStorage }
 
-// filters reports whether the catalog level lets workers write segments with filters.
-func (w *wish) filters() bool { return w.Level >= catalog.LevelSegmentFilters }
+// paged reports whether the catalog level lets workers write segments of version 4.
+func (w *wish) paged() bool { return w.Level >= catalog.LevelPagedSegments }
 
 func needed(epoch uint64, uid string, attempt uint64, r operator.CheckpointRequest) scheduler.Event {
 	return scheduler.CheckpointNeeded{Worker: epoch, UID: uid, Attempt: attempt, After: r.After, Urgent: r.Urgent}
@@ -72,7 +72,7 @@ func (a *Agent) compact(w *wish, attempt uint64) {
 		return
 	}
 	j.EnableStorage()
-	j.UseFilters(w.filters())
+	j.UsePages(w.paged())
 	last := p.Job.Last
 	if last == nil {
 		return

@@ -86,7 +86,7 @@ func (a *Agent) warm(ctx context.Context, m, before *snapshot.Manifest, parts []
 	for _, p := range parts {
 		total += m.StateBytes(p.operator, p.groups)
 	}
-	if total > a.options.CacheBytes {
+	if total > a.options.CacheBytes() {
 		return nil
 	}
 	for _, p := range parts {

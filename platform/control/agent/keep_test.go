@@ -16,7 +16,7 @@ func TestStateThatExceedsTheCacheIsNotPrefetched(t *testing.T) {
 	half := []statePart{{"count", snapshot.Groups{Last: 127}}}
 	// The store is empty, so any attempt to fetch the segment fails.
 	for capacity, want := range map[int64]error{999: nil, 1000: blob.ErrNotFound} {
-		a := &Agent{options: Options{Blobs: memblob.New(memblob.Options{}), CacheBytes: capacity}}
+		a := &Agent{options: Options{Blobs: memblob.New(memblob.Options{}), CacheBytes: func() int64 { return capacity }}}
 		if err := a.warm(t.Context(), m, nil, half); !errors.Is(err, want) {
 			t.Errorf("with a cache of %d bytes: got %v, want %v", capacity, err, want)
 		}

@@ -59,7 +59,7 @@ func (a *Agent) spec(ctx context.Context, w *wish) (worker.Start, error) {
 		return worker.Start{}, fmt.Errorf("start pipeline %s: a backfill has replaced it", p.Name)
 	}
 	s := worker.Start{Pipeline: catalog.Key(p.Namespace, p.Name), UID: p.UID, Born: p.Created, Attempt: p.Job.Attempt, Revision: p.Job.Revision, Regions: p.Job.Regions, Self: w.epoch, Woken: p.Job.Rests, Trial: p.OnTrial() && p.Succeeds == nil}
-	s.Storage, s.Filters, s.LastUsedID, s.PauseChanged = w.storage(), w.filters(), p.Job.LastUsedID(), a.leader.Wake
+	s.Storage, s.Paged, s.LastUsedID, s.PauseChanged = w.storage(), w.paged(), p.Job.LastUsedID(), a.leader.Wake
 	s.Requested = func(attempt uint64, r operator.CheckpointRequest) {
 		a.leader.Tell(needed(a.leader.Epoch(), p.UID, attempt, r))
 	}
@@ -83,15 +83,15 @@ func (a *Agent) spec(ctx context.Context, w *wish) (worker.Start, error) {
 		}
 	}
 	s.Resumed, s.InexactSinks = p.Job.Resumed, p.Restored || p.Divergences > 0
+	s.Newest = func(ctx context.Context, region int, attempt uint64) (*snapshot.Manifest, error) {
+		return a.newest(ctx, p.UID, region, attempt)
+	}
 	if last := p.Job.Last; last != nil {
 		s.RestoredFrom, s.Published, s.Doubt = last.ID, !p.Job.Unpublished(), doubtOf(p.Job.Doubt)
 		s.LossAccepted = p.Job.LossAccepted
 		s.Manifest, err = snapshot.ReadManifest(ctx, a.options.Blobs, controller.ManifestName(p.UID, *last), snapshot.Digest(last.Manifest))
 		if err != nil {
 			return s, fmt.Errorf("cannot read checkpoint %d: %w", last.ID, err)
-		}
-		s.Newest = func(ctx context.Context, region int, attempt uint64) (*snapshot.Manifest, error) {
-			return a.newest(ctx, p.UID, region, attempt)
 		}
 		return s, nil
 	}

@@ -275,3 +275,6 @@ func (g guarded) Delete(ctx context.Context, name string) error {
 	}
 	return g.Store.Delete(ctx, name)
 }
+
+// OpenRandom implements blob.RandomOpener.
+func (g guarded) OpenRandom(name string) blob.RandomReader { return blob.OpenRandom(g.Store, name) }

@@ -76,6 +76,7 @@ func (j *Job) write(p *pending, attempt uint64) {
 		j.options.Reporter.Stuck(j.uid, attempt, p.barrier.ID, "")
 	}
 	ack.left, ack.MinInterval = standingOf(&ack, ops), j.minInterval(ack.Part)
+	j.registerFollowers(p.got, id)
 	release() // before the acknowledgement, after which the next barrier can freeze the state again
 	j.mu.Lock()
 	if j.lastTransaction > ack.Checkpoint {

@@ -125,12 +125,12 @@ func (c *compactor) planAll() {
 			continue
 		}
 		retry.Reset()
-		c.plan(from, m, c.job.Tasks())
+		c.plan(from, m, c.job.Tasks(), c.job.notifyFollowers(m))
 	}
 }
 
 // plan starts the merges that are due in a manifest.
-func (c *compactor) plan(from *Compaction, m *snapshot.Manifest, tasks []*runtime.Task) {
+func (c *compactor) plan(from *Compaction, m *snapshot.Manifest, tasks []*runtime.Task, liveBytes map[statePart]int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.next == from {
@@ -151,7 +151,7 @@ func (c *compactor) plan(from *Compaction, m *snapshot.Manifest, tasks []*runtim
 		groups := snapshot.Groups{First: uint16(own.First), Last: uint16(own.Last)}
 		for i := range stage.Operators {
 			if op := &stage.Operators[i]; runtime.Keyed(op) {
-				live, merges := m.LiveSegmentsOf(op.ID, groups), m.PlanMerge(op.ID, groups, running)
+				live, merges := m.LiveSegmentsOf(op.ID, groups), c.planMerges(m, statePart{op.ID, groups}, running, liveBytes)
 				c.live, due = max(c.live, live), append(due, merges...)
 				t.Meters()[i].LiveSegments.Store(int64(live))
 				t.Meters()[i].CompactionDebt.Store(inputBytes(merges, op.ID, groups) + inputBytes(running, op.ID, groups))

@@ -30,7 +30,7 @@ type Job struct {
 	control   *operator.CheckpointControl
 	compactor *compactor
 	storage   atomic.Bool // see Start.Storage
-	filters   atomic.Bool // see Start.Filters
+	paged     atomic.Bool // see Start.Paged
 	logging   atomic.Bool // see UseLog
 
 	mu          sync.Mutex // guards what follows, and what regions say of it
@@ -106,7 +106,7 @@ func (j *Job) begin(s Start) ([]*region, error) {
 		return nil, err
 	}
 	j.storage.Store(s.Storage)
-	j.filters.Store(s.Filters)
+	j.paged.Store(s.Paged)
 	j.compactor.reset(&s)
 	var begun []*region
 	for _, g := range s.Graph.Regions() {

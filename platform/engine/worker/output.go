@@ -49,8 +49,8 @@ func (j *Job) Checkpoints() *operator.CheckpointControl { return j.control }
 // EnableStorage is called once Start.Storage becomes true for a running job.
 func (j *Job) EnableStorage() { j.storage.Store(true) }
 
-// UseFilters updates Start.Filters for a running job.
-func (j *Job) UseFilters(use bool) { j.filters.Store(use) }
+// UsePages updates Start.Paged for a running job.
+func (j *Job) UsePages(use bool) { j.paged.Store(use) }
 
 // UseLog sets whether the job's parts and compactions are written to the checkpoint log.
 func (j *Job) UseLog(use bool) { j.logging.Store(use) }
@@ -76,7 +76,7 @@ func (j *Job) minInterval(part *snapshot.Part) time.Duration {
 
 // partID names objects that this worker writes.
 func (j *Job) partID(id, attempt uint64) snapshot.PartID {
-	p := snapshot.PartID{Pipeline: j.uid, Checkpoint: id, Attempt: attempt, Worker: j.options.ID, Filters: j.filters.Load()}
+	p := snapshot.PartID{Pipeline: j.uid, Checkpoint: id, Attempt: attempt, Worker: j.options.ID, Paged: j.paged.Load()}
 	if j.storage.Load() {
 		if p.VolumeBits = j.options.VolumeBits; p.VolumeBits == 0 {
 			p.VolumeBits = snapshot.DefaultVolumeBits

@@ -47,17 +47,17 @@ type ahead struct {
 	over     atomic.Bool // loading has stopped
 
 	mu    sync.Mutex // guards parts
-	parts map[aheadOf]*aheadPart
+	parts map[statePart]*aheadPart
 }
 
-type aheadOf struct {
+type statePart struct {
 	operator string
 	groups   snapshot.Groups
 }
 
 // aheadPart is the part of an operator's state that one task will own.
 type aheadPart struct {
-	aheadOf
+	statePart
 	mu      ioLock // held while a piece is loaded; guards what follows
 	backend state.Backend
 	spans   []aheadSpan // in order, without a gap from the first key group
@@ -88,7 +88,7 @@ func (w *Worker) LoadAhead(ctx context.Context, n Next) error {
 				continue
 			}
 			own := runtime.GroupsOf(task, stage.Parallelism)
-			of := aheadOf{groups: snapshot.Groups{First: uint16(own.First), Last: uint16(own.Last)}}
+			of := statePart{groups: snapshot.Groups{First: uint16(own.First), Last: uint16(own.Last)}}
 			for o := range stage.Operators {
 				if of.operator = stage.Operators[o].ID; !loadsAhead(&stage.Operators[o]) {
 					continue
@@ -117,7 +117,7 @@ func (w *Worker) aheadFor(n Next) *ahead {
 	a := w.ahead[n.UID]
 	old := a
 	if a == nil || a.revision != n.Revision {
-		a = &ahead{revision: n.Revision, parts: map[aheadOf]*aheadPart{}, memory: w.options.openAccount(n.Pipeline)}
+		a = &ahead{revision: n.Revision, parts: map[statePart]*aheadPart{}, memory: w.options.openAccount(n.Pipeline)}
 		a.expiry = time.AfterFunc(aheadLimit, func() { w.dropAhead(n.UID, a) })
 		w.ahead[n.UID] = a
 	} else {
@@ -187,7 +187,7 @@ func (p *aheadPart) drop() {
 }
 
 // part finds or creates a part.
-func (a *ahead) part(of aheadOf) *aheadPart {
+func (a *ahead) part(of statePart) *aheadPart {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.parts == nil {
@@ -195,13 +195,13 @@ func (a *ahead) part(of aheadOf) *aheadPart {
 	}
 	p := a.parts[of]
 	if p == nil {
-		p = &aheadPart{aheadOf: of, mu: make(ioLock, 1)}
+		p = &aheadPart{statePart: of, mu: make(ioLock, 1)}
 		a.parts[of] = p
 	}
 	return p
 }
 
-func (w *Worker) loadPart(ctx context.Context, a *ahead, n *Next, op *jobgraph.Operator, of aheadOf) error {
+func (w *Worker) loadPart(ctx context.Context, a *ahead, n *Next, op *jobgraph.Operator, of statePart) error {
 	m, err := n.Newest(ctx)
 	if err != nil {
 		return err
@@ -244,8 +244,13 @@ func (w *Worker) loadPiece(ctx context.Context, a *ahead, p *aheadPart, op *jobg
 		if err != nil {
 			return false, err
 		}
-		if p.backend, err = w.options.NewState(op.Backend, state.Options{Descriptors: descriptors, Memory: a.memory}); err != nil {
+		options := state.Options{Descriptors: descriptors, Memory: a.memory, RestoredBytes: m.StateBytes(p.operator, p.groups)}
+		if p.backend, err = w.options.NewState(op.Backend, options); err != nil {
 			return false, err
+		}
+		if inPlaceRestorer(p.backend) != nil { // there is nothing to load
+			p.drop()
+			return true, nil
 		}
 		p.backend.Advance(w.options.Clock().UnixMicro())
 	}
@@ -300,7 +305,7 @@ func (r *region) loadedAhead(op *jobgraph.Operator, groups snapshot.Groups) stat
 	if a == nil || r.start.Manifest == nil || r.start.Foreign {
 		return nil
 	}
-	of := aheadOf{op.ID, groups}
+	of := statePart{op.ID, groups}
 	a.mu.Lock()
 	p := a.parts[of]
 	delete(a.parts, of)
@@ -310,6 +315,9 @@ func (r *region) loadedAhead(op *jobgraph.Operator, groups snapshot.Groups) stat
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.backend == nil {
+		return nil
+	}
 	err := errors.New("the state is still being preloaded")
 	if p.whole() {
 		err = p.reach(r.ctx, r.job.options.Blobs, r.start.Manifest)

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/remote"
+	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -35,6 +36,7 @@ type region struct {
 	published  map[uint64]int // checkpoint -> committers that have shown it
 	shown      uint64         // the newest checkpoint whose output is visible
 	failure    error
+	followers  map[statePart]snapshot.Follower // of the last part
 }
 
 type dropper interface{ Drop() }

@@ -12,9 +12,8 @@ import (
 // wokenEagerBytes is what a job that was woken loads at once: some milliseconds' work.
 const wokenEagerBytes = 256 << 10
 
-// restore fills a backend from the checkpoint: while it is used, if the
-// backend takes entries in late and there is much of it, and else at once. A job that starts from
-// another's state loads it at once too, since its first checkpoint holds all.
+// restore restores a backend from the checkpoint. Large state is read in place if it is on disk, and otherwise loaded while
+// it is used. Small state is loaded immediately. So is the state of a savepoint, because the first checkpoint must contain it.
 func (r *region) restore(backend state.Backend, operator string, states []state.Descriptor, g snapshot.Groups) (state.Backend, error) {
 	m, clock := r.start.Manifest, r.job.options.Clock().UnixMicro()
 	backend.Advance(clock) // a state that gains a time to live begins it now
@@ -23,12 +22,17 @@ func (r *region) restore(backend state.Backend, operator string, states []state.
 	if r.start.Woken {
 		eager = min(eager, wokenEagerBytes)
 	}
-	if late, can := backend.(state.LateLoader); can && !r.start.Foreign && m.StateBytes(operator, g) > eager {
+	large := !r.start.Foreign && m.StateBytes(operator, g) > max(eager, 0)
+	if restorer := inPlaceRestorer(backend); restorer != nil && large {
+		if err = restorer.RestoreInPlace(r.origin(operator, g), m); err == nil {
+			return backend, nil
+		}
+	} else if late, can := backend.(state.LateLoader); can && large {
 		var b *lazy.Backend
 		b, err = lazy.Open(r.ctx, late, lazy.Options{
 			Store: r.job.options.Blobs, Manifest: m, Operator: operator, Groups: g,
 			States: states, ClockMicros: clock, Newest: r.newest(), Patient: r.start.Woken, Reads: &r.job.restoreReads,
-			Memory: r.job.memory, Log: r.job.options.Log.With("pipeline", r.start.Pipeline),
+			Log: r.job.options.Log.With("pipeline", r.start.Pipeline),
 		})
 		if err == nil {
 			return b, nil

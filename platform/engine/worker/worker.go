@@ -165,8 +165,8 @@ type Start struct {
 	Self  uint64 // this worker among them
 	// Storage means that the cluster supports spilled output, compaction on workers and objects in volumes.
 	Storage bool
-	// Filters means that the cluster can read segments with filters.
-	Filters bool
+	// Paged means that the cluster can read segments of version 4.
+	Paged bool
 	// LastUsedID is at least the ID of every committed checkpoint and transaction, and below that of the next checkpoint.
 	LastUsedID uint64
 	// Requested and PauseChanged receive the events of the job's operator.CheckpointControl. They can be nil.

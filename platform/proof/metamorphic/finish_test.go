@@ -26,9 +26,7 @@ func (r *workerRun) finish() (f *failure) {
 		}
 	}
 	r.publish(r.c.SentinelEvents())
-	if r.c.Options.Memory == "" {
-		time.Sleep(time.Until(r.lastTick().Add(time.Second)))
-	}
+	time.Sleep(time.Until(r.lastTick().Add(time.Second)))
 	if r.c.Options.Sentinels {
 		if f = r.settle(r.compare); f != nil {
 			return f
@@ -36,7 +34,7 @@ func (r *workerRun) finish() (f *failure) {
 		return r.deleteAllRows()
 	}
 	r.closeTopics(true)
-	for start := time.Now(); r.c.Options.SinkRows > 0 && !r.Heard().Ended && time.Since(start) < r.timeout(stallTimeout); {
+	for start := time.Now(); r.c.Options.SinkRows > 0 && !r.Heard().Ended && time.Since(start) < stallTimeout; {
 		if f = r.drain(); f != nil {
 			return f
 		}
@@ -62,7 +60,7 @@ func (r *workerRun) lastTick() time.Time {
 
 // settle waits until a check passes twice in a row, which is required while the input has no end.
 func (r *workerRun) settle(check func() *failure) (f *failure) {
-	for start, matches := time.Now(), 0; matches < 2; r.pause(time.Second) {
+	for start, matches := time.Now(), 0; matches < 2; time.Sleep(time.Second) {
 		if f = r.drain(); f != nil {
 			return f
 		}

@@ -25,7 +25,7 @@ import (
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/auto"
-	"github.com/weirstream/weir/platform/store/state/pebble"
+	"github.com/weirstream/weir/platform/store/state/disk"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -77,12 +77,8 @@ func runOnWorker(t *testing.T, c *scenario.Case, reached func(name string)) (f *
 		}
 		time.Sleep(maxLatency) // for the requests of the last attempt
 	}
-	if c.Options.Memory == "" {
-		defer time.AfterFunc(*hangTime, func() { reportHang(c) }).Stop()
-		synctest.Test(t, run)
-	} else { // Pebble shares channels between its users, which virtual time does not allow
-		t.Run("real time", run)
-	}
+	defer time.AfterFunc(*hangTime, func() { reportHang(c) }).Stop()
+	synctest.Test(t, run)
 	return f
 }
 
@@ -102,6 +98,7 @@ func (r *workerRun) run() *failure {
 	})
 	defer closeState()
 	defer r.Worker.Close()
+	r.Storage = r.c.Seed%4 > 0 && r.c.Options.Mode != scenario.AdHoc
 	r.WireEncoding, r.Ephemeral = r.c.Options.Wire, r.c.Options.Mode == scenario.AdHoc
 	r.Start()
 	for i, step := range r.c.Steps {
@@ -118,12 +115,12 @@ func (r *workerRun) run() *failure {
 // limitMemory puts state on disk, and returns the function that deletes it.
 func (r *workerRun) limitMemory(o *worker.Options) func() {
 	o.SpillDir = r.t.TempDir()
-	store, err := pebble.OpenStore(pebble.StoreOptions{Dir: r.t.TempDir(), Log: slog.New(slog.DiscardHandler)})
+	store, err := disk.OpenStore(disk.StoreOptions{Dir: r.t.TempDir(), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		r.t.Fatal(err)
 	}
 	o.NewState = func(_ jobgraph.Backend, so state.Options) (state.Backend, error) {
-		return auto.Open(so, auto.Options{Store: func() (*pebble.Store, error) { return store, nil }, OnDisk: r.c.Options.Memory == "disk", MinSpillBytes: 1, PartitionBytes: 1 << 10})
+		return auto.Open(so, auto.Options{Store: func() (*disk.Store, error) { return store, nil }, OnDisk: r.c.Options.Memory == "disk", MinSpillBytes: 1, PartitionBytes: 1 << 10})
 	}
 	if r.c.Options.Memory == "tiny" {
 		const limit = 256 << 20
@@ -213,10 +210,10 @@ func (r *workerRun) step(step scenario.Step) *failure {
 		r.publish(step.Events)
 		return nil
 	case scenario.Pause:
-		r.pause(time.Duration(step.N) * time.Millisecond)
+		time.Sleep(time.Duration(step.N) * time.Millisecond)
 		return nil
 	case scenario.Kill:
-		r.pause(time.Millisecond)
+		time.Sleep(time.Millisecond)
 	case scenario.Age:
 		if f := r.drain(); f != nil {
 			return f
@@ -240,9 +237,9 @@ func (r *workerRun) step(step scenario.Step) *failure {
 		r.spelling = uint64(step.N)
 		f = r.replan()
 	case scenario.Sleep:
-		r.pause(time.Duration(step.N) * time.Millisecond)
+		time.Sleep(time.Duration(step.N) * time.Millisecond)
 	case scenario.Age:
-		r.pause(time.Duration(step.N) * time.Hour)
+		time.Sleep(time.Duration(step.N) * time.Hour)
 	case scenario.Forget:
 		r.dropState()
 	}
@@ -254,21 +251,6 @@ func (r *workerRun) step(step scenario.Step) *failure {
 		return failf("cannot restart", "%v", err)
 	}
 	return nil
-}
-
-func (r *workerRun) pause(d time.Duration) {
-	if r.c.Options.Memory != "" {
-		d = min(d, 5*time.Millisecond)
-	}
-	time.Sleep(d)
-}
-
-// timeout returns a limit in the time of the run. Real time also passes while other processes use the CPU.
-func (r *workerRun) timeout(virtual time.Duration) time.Duration {
-	if r.c.Options.Memory != "" {
-		return 4 * virtual
-	}
-	return virtual
 }
 
 func (r *workerRun) failed() *failure {
@@ -283,7 +265,7 @@ func (r *workerRun) await(what string, done func(workertest.Heard) bool) *failur
 		if f := r.failed(); f != nil {
 			return f
 		}
-		if time.Since(start) > r.timeout(stallTimeout) {
+		if time.Since(start) > stallTimeout {
 			return failf("stalled", "timed out waiting for %s", what)
 		}
 		time.Sleep(wait)
@@ -317,7 +299,7 @@ func (r *workerRun) checkpoint(publish bool) *failure {
 // drain takes checkpoints until one has no output, because a sink with a full buffer pauses the sources until the next one.
 func (r *workerRun) drain() *failure {
 	for before := -1; ; {
-		r.pause(10 * time.Millisecond)
+		time.Sleep(10 * time.Millisecond)
 		if f := r.checkpoint(true); f != nil {
 			return f
 		}

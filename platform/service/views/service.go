@@ -51,7 +51,7 @@ type Options struct {
 // Service reads views. It is safe for concurrent use.
 type Service struct {
 	options Options
-	cache   *snapshot.LookupCache
+	cache   *snapshot.Cache
 	ctx     context.Context //nolint:containedctx // ends with Close
 	cancel  context.CancelCauseFunc
 	tasks   sync.WaitGroup
@@ -75,7 +75,7 @@ func New(o Options) *Service {
 	if o.Clock == nil {
 		o.Clock = time.Now
 	}
-	s := &Service{options: o, cache: snapshot.NewLookupCache(cacheBytes), handles: map[name]*handle{}, feeds: map[name]*feed{}}
+	s := &Service{options: o, cache: snapshot.NewCache(cacheBytes), handles: map[name]*handle{}, feeds: map[name]*feed{}}
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	return s
 }

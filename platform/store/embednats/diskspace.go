@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+
+	"github.com/weirstream/weir/platform/base/diskspace"
 )
 
 // The disk space that streams leave free unless a storage limit is configured. The catalog and checkpoints are written
@@ -16,7 +18,7 @@ const (
 // room returns the storage limit of the streams: their current size plus the free space, minus the reserve. It returns 0 if
 // that is unknown, which leaves the limit to JetStream.
 func room(storeDir string) int64 {
-	total, free := disk(storeDir)
+	total, free := diskspace.Of(storeDir)
 	if total == 0 {
 		return 0
 	}

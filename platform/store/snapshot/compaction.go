@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"math"
 	"slices"
 	"strconv"
 )
@@ -8,6 +9,53 @@ import (
 // PlanMerge returns the merges that are due in a range of an operator's key groups. Segments up to the newest input of
 // a running merge are left out, so that a long merge does not keep newer segments from being merged.
 func (m *Manifest) PlanMerge(operator string, g Groups, running []Merge) []Merge {
+	return m.planMerge(operator, g, running, chooseRun)
+}
+
+// Limits of PlanInPlaceMerge.
+const (
+	// Large segments are merged when there are mergeInPlaceAt of them. Newer small ones are merged among themselves.
+	mergeInPlaceAt    = 12
+	largeSegmentBytes = 2 << 20
+	// maxSpaceAmplification is the stored size, relative to the live entries, at which PlanMerge takes over.
+	maxSpaceAmplification = 2
+)
+
+// PlanInPlaceMerge is PlanMerge for state that is read in place. No restore loads such state, and filters skip most
+// segments, so it keeps twice as many segments and rewrites less than half as much. liveBytes is Follower.LiveBytes.
+func (m *Manifest) PlanInPlaceMerge(operator string, g Groups, running []Merge, liveBytes int64) []Merge {
+	if m.StateBytes(operator, g) > maxSpaceAmplification*liveBytes {
+		return m.PlanMerge(operator, g, running)
+	}
+	return m.planMerge(operator, g, running, chooseInPlace)
+}
+
+// chooseInPlace returns how many of the newest segments to merge. It minimizes their size divided by the cube of the
+// number of segments that disappear. With lower powers, the same few segments are merged repeatedly as the state grows.
+func chooseInPlace(live []SegmentRef, g Groups) (best int) {
+	large := len(live)
+	for large > 0 && live[large-1].bytesIn(g) < largeSegmentBytes {
+		large--
+	}
+	if large < mergeInPlaceAt {
+		return chooseRun(live[large:], g)
+	}
+	sum, lowest := 0.0, math.Inf(1)
+	for i, s := range slices.Backward(live) {
+		sum += float64(s.bytesIn(g))
+		if cost := sum / math.Pow(float64(large-i-1), 3); large-i >= mergeFrom && cost < lowest {
+			best, lowest = len(live)-i, cost
+		}
+	}
+	return best
+}
+
+// bytesIn estimates the size of a segment within some of its key groups.
+func (s *SegmentRef) bytesIn(g Groups) int64 {
+	return s.Length * int64(g.Last-g.First+1) / int64(s.Groups.Last-s.Groups.First+1)
+}
+
+func (m *Manifest) planMerge(operator string, g Groups, running []Merge, choose func([]SegmentRef, Groups) int) []Merge {
 	o := m.Operator(operator)
 	if o == nil {
 		return nil
@@ -20,7 +68,7 @@ func (m *Manifest) PlanMerge(operator string, g Groups, running []Merge) []Merge
 				free = u.live[i+1:]
 			}
 		}
-		if n := chooseRun(free, u.groups); n > 0 {
+		if n := choose(free, u.groups); n > 0 {
 			out = append(out, Merge{Operator: operator, Groups: u.groups, Inputs: free[len(free)-n:], Bottom: n == len(u.live), floors: o.paneFloors()})
 		}
 	}
@@ -36,7 +84,7 @@ func (m *Merge) reads(operator string, g Groups, s SegmentRef) bool {
 // InputBytes estimates how much the merge reads.
 func (m *Merge) InputBytes() (total int64) {
 	for _, s := range m.Inputs {
-		total += s.Length * int64(m.Groups.Last-m.Groups.First+1) / int64(s.Groups.Last-s.Groups.First+1)
+		total += s.bytesIn(m.Groups)
 	}
 	return total
 }

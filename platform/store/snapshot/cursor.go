@@ -14,7 +14,7 @@ import (
 )
 
 // blocksAhead is how many blocks of a segment are read before they are wanted.
-const blocksAhead = 4
+const blocksAhead = 2
 
 // readIndex reads a segment's tail.
 func readIndex(ctx context.Context, store blob.Store, operator string, s SegmentRef) (*segmentIndex, error) {
@@ -80,22 +80,44 @@ type cursor struct {
 	first, last uint64 // hashes
 	from, to    int    // blocks
 
-	cancel context.CancelFunc
-	blocks chan rawBlock
-	spare  chan []byte
-	reader sync.WaitGroup
+	cancel      context.CancelFunc
+	blocks      chan *rawBlock
+	spare       chan *rawBlock
+	reader      sync.WaitGroup
+	interrupted error // set before blocks is closed early
 
 	entries blockEntries
-	raw     []byte
+	raw     *rawBlock
+	pages   [][]byte // the unread ones of raw
 	block   int
 	err     error
 	done    bool
 }
 
+// rawBlock is a block whose pages have been verified and decompressed.
 type rawBlock struct {
 	number int
-	raw    []byte
+	pages  [][]byte
 	err    error
+
+	stored  []byte
+	buffers [][]byte // by page
+}
+
+// decode fills in the pages from the stored bytes.
+func (b *rawBlock) decode(x *segmentIndex) error {
+	ref := &x.blocks[b.number]
+	dir, err := x.openDirectory(b.number, b.stored[:ref.directoryBytes])
+	b.pages = b.pages[:0]
+	for i := 0; err == nil && i < dir.count(); i++ {
+		if i == len(b.buffers) {
+			b.buffers = append(b.buffers, nil)
+		}
+		var raw []byte
+		raw, err = openPage(b.stored[ref.directoryBytes:][dir.begin(i):dir.begin(i+1)], &b.buffers[i])
+		b.pages = append(b.pages, raw)
+	}
+	return err
 }
 
 func openCursor(ctx context.Context, store blob.Store, operator string, s SegmentRef, g Groups) (*cursor, error) {
@@ -104,13 +126,9 @@ func openCursor(ctx context.Context, store blob.Store, operator string, s Segmen
 		return nil, err
 	}
 	c := &cursor{operator: operator, ref: s, index: index,
-		blocks: make(chan rawBlock, blocksAhead), spare: make(chan []byte, blocksAhead+2)}
+		blocks: make(chan *rawBlock, blocksAhead), spare: make(chan *rawBlock, blocksAhead+2)}
 	c.first, c.last = g.Hashes()
-	for c.from < len(index.blocks) && index.blocks[c.from].last < c.first {
-		c.from++
-	}
-	for c.to = c.from; c.to < len(index.blocks) && index.blocks[c.to].first <= c.last; c.to++ {
-	}
+	c.from, c.to = index.span(c.first, c.last)
 	ctx, c.cancel = context.WithCancel(ctx)
 	c.reader.Go(func() { c.read(ctx, store) })
 	return c, nil
@@ -133,45 +151,47 @@ func (c *cursor) read(ctx context.Context, store blob.Store) {
 		defer body.Close()
 		r = body
 	}
-	var stored []byte
 	for i := c.from; i < c.to; i++ {
-		b := c.readBlock(ctx, store, r, i, &stored)
-		if !c.send(ctx, b) || b.err != nil {
+		var b *rawBlock
+		select {
+		case b = <-c.spare:
+		default:
+			b = new(rawBlock)
+		}
+		b.number = i
+		err := c.readBlock(ctx, store, r, b)
+		if b.err = err; !c.send(ctx, b) || err != nil {
 			return
 		}
 	}
 }
 
-func (c *cursor) readBlock(ctx context.Context, store blob.Store, r io.Reader, i int, stored *[]byte) rawBlock {
-	length := c.index.blocks[i].length
-	if cap(*stored) < length {
-		*stored = make([]byte, length)
+func (c *cursor) readBlock(ctx context.Context, store blob.Store, r io.Reader, b *rawBlock) error {
+	ref := c.index.blocks[b.number]
+	b.stored = slices.Grow(b.stored[:0], ref.length)[:ref.length]
+	_, err := io.ReadFull(r, b.stored)
+	if next := b.number + 1; err == nil && next < c.to && !c.index.paged { // skip a filter of version 3
+		_, err = io.CopyN(io.Discard, r, c.index.blocks[next].offset-ref.offset-int64(ref.length))
 	}
-	block := (*stored)[:length]
-	if _, err := io.ReadFull(r, block); err != nil {
-		ended := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
-		if ended && endsBefore(ctx, store, c.ref, c.index.blocks[i].offset+int64(length)) {
-			return rawBlock{i, nil, c.damage(i, "the object is truncated")}
-		}
-		return rawBlock{i, nil, fmt.Errorf("cannot read a segment of operator %s: %w", c.operator, err)}
-	}
-	var buf []byte
-	select {
-	case buf = <-c.spare:
-	default:
-	}
-	raw, err := openBlock(block, buf)
 	if err != nil {
-		return rawBlock{i, nil, c.damage(i, err.Error())}
+		ended := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+		if ended && endsBefore(ctx, store, c.ref, ref.offset+int64(ref.length)) {
+			return c.damage(b.number, "the object is truncated")
+		}
+		return fmt.Errorf("cannot read a segment of operator %s: %w", c.operator, err)
 	}
-	return rawBlock{i, raw, nil}
+	if err := b.decode(c.index); err != nil {
+		return c.damage(b.number, err.Error())
+	}
+	return nil
 }
 
-func (c *cursor) send(ctx context.Context, b rawBlock) bool {
+func (c *cursor) send(ctx context.Context, b *rawBlock) bool {
 	select {
 	case c.blocks <- b:
 		return true
 	case <-ctx.Done():
+		c.interrupted = ctx.Err()
 		return false
 	}
 }
@@ -205,24 +225,33 @@ func (c *cursor) next() bool {
 			c.err = c.damage(c.block, err.Error())
 			break
 		}
-		b, more := <-c.blocks
-		if !more || b.err != nil {
-			c.err = b.err
+		if len(c.pages) == 0 && !c.nextBlock() {
 			break
 		}
-		if c.raw != nil {
-			select {
-			case c.spare <- c.raw:
-			default:
-			}
-		}
-		c.raw, c.block = b.raw, b.number
-		c.entries.reset(b.raw, c.index.states)
+		c.entries.reset(c.pages[0], c.index.states)
+		c.pages = c.pages[1:]
 	}
 	c.done = true
 	return false
 }
 
+func (c *cursor) nextBlock() bool {
+	b := <-c.blocks
+	if b == nil {
+		c.err = c.interrupted
+		return false
+	}
+	if c.raw != nil {
+		select {
+		case c.spare <- c.raw:
+		default:
+		}
+	}
+	c.raw, c.block, c.pages, c.err = b, b.number, b.pages, b.err
+	return c.err == nil
+}
+
+func (c *cursor) skip() bool          { return c.next() }
 func (c *cursor) entry() *state.Entry { return &c.entries.entry }
 func (c *cursor) failure() error      { return c.err }
 

@@ -29,12 +29,11 @@ func readAll(b []byte, tailBytes int) (entries int) {
 	if err != nil {
 		return 0
 	}
-	for _, r := range x.blocks {
-		if f, err := openFilter(b[r.offset : r.offset+int64(r.length)]); err == nil {
-			f.mayContain(r.last)
-		}
-		if raw, err := openBlock(b[r.offset:r.offset+int64(r.length)], nil); err == nil {
-			entries += readRaw(raw, x.states)
+	for i, r := range x.blocks {
+		if block := (rawBlock{number: i, stored: b[r.offset:][:r.length]}); block.decode(x) == nil {
+			for _, raw := range block.pages {
+				entries += readRaw(raw, x.states)
+			}
 		}
 	}
 	return entries

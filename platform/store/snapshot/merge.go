@@ -115,21 +115,26 @@ func (m *Manifest) LiveSegments() (n int) {
 // every few checkpoints, as it would be under a fixed factor in a state that is large
 // beside its changes.
 func chooseRun(live []SegmentRef, g Groups) int {
-	if len(live) < mergeAt {
-		return 0
-	}
-	size := func(i int) float64 {
+	return ChooseMerge(len(live), mergeAt, func(i int) float64 {
 		s := live[len(live)-1-i]
 		return float64(s.Entries) * float64(g.Last-g.First+1) / float64(s.Groups.Last-s.Groups.First+1)
+	})
+}
+
+// ChooseMerge returns how many of the newest segments to merge to keep their count below a limit, which is at least 3.
+// size(0) is the size of the newest segment.
+func ChooseMerge(count, limit int, size func(int) float64) int {
+	if count < limit {
+		return 0
 	}
 	all := 0.0
-	for i := range live {
+	for i := range count {
 		all += size(i)
 	}
 	change := max(min(size(0), size(1), size(2)), 1)
-	factor := max(math.Pow(all/change, 1.0/mergeAt), leastFactor)
+	factor := max(math.Pow(all/change, 1/float64(limit)), leastFactor)
 	run, sum := 1, size(0)
-	for run < len(live) && (run < mergeFrom || size(run) <= factor*sum) {
+	for run < count && (run < mergeFrom || size(run) <= factor*sum) {
 		sum += size(run)
 		run++
 	}
@@ -169,11 +174,7 @@ func slim(m Merge) Merge {
 }
 
 func (w *objectWriter) merge(ctx context.Context, id PartID, m Merge) ([]SegmentRef, error) {
-	var entries int64
-	for _, s := range m.Inputs {
-		entries += s.Entries
-	}
-	sw, err := w.segment(id, entries)
+	sw, err := w.segment(id)
 	if err != nil {
 		return nil, err
 	}

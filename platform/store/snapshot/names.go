@@ -20,8 +20,8 @@ type PartID struct {
 	VolumeBits int
 	// Logged stores the part's object in the checkpoint log if it fits there. It is not encoded either.
 	Logged bool
-	// Filters allows segment version 3. It is not encoded either.
-	Filters bool
+	// Paged allows segment version 4. It is not encoded either.
+	Paged bool
 }
 
 // MergeWorker takes the place of the worker in the names of compacted objects.

@@ -1,10 +1,9 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"slices"
-	"sync/atomic"
 
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/state"
@@ -14,93 +13,97 @@ const (
 	// maxReadBytes is how much of a segment one access to the store asks for.
 	maxReadBytes = 1 << 20
 	// openAtOnce is how many segments' tails are read beside each other.
-	openAtOnce = 8
+	openAtOnce = 16
+	// cacheBytes is the cache of OpenReader. Adjacent ranges share the pages at their ends.
+	cacheBytes = 8 << 20
 )
 
-// Reader finds single hashes and ranges of hashes in an operator's segments. It
-// reads the tail of each segment once and keeps about 50 bytes a block of it, so
-// 0.2 % of a segment, and up to 300 where timers differ much. Blocks are read
-// when they are asked for, and a few stay in a cache. Many goroutines may use it.
+// Reader finds hashes and ranges of hashes in an operator's segments. It keeps the index of each segment, which takes about
+// 64 bytes per block, or up to 300 with timers. Pages are read on demand. A Reader is safe for concurrent use.
 type Reader struct {
-	store      blob.Store
 	operator   string
 	checkpoint uint64
-	groups     Groups
-	units      []readerUnit
+	stack      Stack
+	segments   []*Segment
 	tasks      []TaskState // their groups and timers
 	floors     paneFloors
-	cache      blockCache
 }
 
-type readerUnit struct {
-	groups Groups
-	live   []*openSegment // oldest first
+// ReaderOptions configures NewReader.
+type ReaderOptions struct {
+	Store    blob.Store
+	Operator string
+	Groups   Groups
+	Cache    *Cache
+	// Previous is a reader with the same options, or nil. The indexes of its segments are not read again.
+	Previous *Reader
+	// Copy, if set, prepares for frequent point reads. The segments then have to be closed, and are shared with Previous.
+	// It stores a segment of the checkpoint log on this machine, because the log serves only whole objects.
+	Copy func([]byte) (blob.RandomReader, error)
 }
 
-type openSegment struct {
-	SegmentRef
-	index   *segmentIndex
-	filters []atomic.Pointer[filter] // parallel to index.filters, or nil; see UseFilters
-}
-
-// OpenReader opens an operator's segments in a range of key groups. An operator
-// that the checkpoint does not know has no entries: no error.
+// OpenReader opens an operator's segments in a range of key groups, with a small cache of their own.
 func OpenReader(ctx context.Context, store blob.Store, m *Manifest, operator string, g Groups) (*Reader, error) {
-	return openReader(ctx, store, m, operator, g, nil)
+	return NewReader(ctx, m, ReaderOptions{Store: store, Operator: operator, Groups: g, Cache: NewCache(cacheBytes)})
 }
 
-// openReader is OpenReader, but it does not read the indexes that are known.
-func openReader(ctx context.Context, store blob.Store, m *Manifest, operator string, g Groups, known map[segmentID]*segmentIndex) (*Reader, error) {
-	r := &Reader{store: store, operator: operator, checkpoint: m.Meta.Checkpoint, groups: g}
-	o := m.Operator(operator)
-	if o == nil {
-		return r, nil
-	}
-	r.tasks, r.floors = o.Tasks, o.paneFloors()
-	var all []*openSegment
-	for _, u := range o.units(g) {
-		if len(u.live) == 0 {
-			continue
-		}
-		unit := readerUnit{groups: u.groups}
+// NewReader opens an operator's segments. The reader is empty if the checkpoint does not contain the operator.
+func NewReader(ctx context.Context, m *Manifest, o ReaderOptions) (*Reader, error) {
+	op := cmp.Or(m.Operator(o.Operator), &OperatorState{})
+	r := &Reader{operator: o.Operator, checkpoint: m.Meta.Checkpoint, tasks: op.Tasks, floors: op.paneFloors()}
+	known, used := o.Previous.byID(), map[segmentID]*Segment{}
+	var created []*Segment
+	for _, u := range op.units(o.Groups) {
+		var live []*Segment
 		for _, ref := range u.live {
-			i := slices.IndexFunc(all, func(s *openSegment) bool { return s.same(ref.Extent) })
-			if i < 0 {
-				i = len(all)
-				all = append(all, &openSegment{SegmentRef: ref, index: known[ref.id()]})
+			s := used[ref.id()]
+			if s == nil {
+				if s = o.segment(ref, known[ref.id()]); s != known[ref.id()] {
+					created = append(created, s)
+				}
+				used[ref.id()], r.segments = s, append(r.segments, s)
 			}
-			unit.live = append(unit.live, all[i])
+			live = append(live, s)
 		}
-		r.units = append(r.units, unit)
+		r.stack.units = append(r.stack.units, stackUnit{u.groups, live})
 	}
-	if err := r.readTails(ctx, slices.DeleteFunc(all, func(s *openSegment) bool { return s.index != nil })); err != nil {
-		return nil, fmt.Errorf("cannot open operator %s, key groups %s, in checkpoint %d: %w", operator, g, m.Meta.Checkpoint, err)
+	if err := o.openAll(ctx, created); err != nil {
+		return nil, fmt.Errorf("cannot open operator %s, key groups %s, in checkpoint %d: %w", o.Operator, o.Groups, m.Meta.Checkpoint, err)
 	}
+	r.stack = r.stack.With(nil)
 	return r, nil
 }
 
-func (r *Reader) readTails(ctx context.Context, all []*openSegment) error {
-	for batch := range slices.Chunk(all, openAtOnce) {
-		results := make(chan error, len(batch))
-		for _, s := range batch {
-			go func() {
-				var err error
-				s.index, err = readIndex(ctx, r.store, r.operator, s.SegmentRef)
-				results <- err
-			}()
-		}
-		var failed error
-		for range batch {
-			if err := <-results; err != nil && failed == nil {
-				failed = err
-			}
-		}
-		if failed != nil {
-			return failed
-		}
+// segment returns the segment for a reference. known is the same segment in the previous reader, or nil.
+func (o *ReaderOptions) segment(ref SegmentRef, known *Segment) *Segment {
+	if known != nil && o.Copy != nil && (known.Held == ref.Held || known.store == nil) {
+		return known
 	}
-	return nil
+	s := &Segment{SegmentRef: ref, operator: o.Operator, store: o.Store, cache: o.Cache}
+	if known != nil {
+		s.index = known.index
+	}
+	return s
 }
+
+func (r *Reader) byID() map[segmentID]*Segment {
+	out := map[segmentID]*Segment{}
+	for _, s := range r.Segments() {
+		out[s.id()] = s
+	}
+	return out
+}
+
+// Segments returns each segment once. The reader can be nil.
+func (r *Reader) Segments() []*Segment {
+	if r == nil {
+		return nil
+	}
+	return r.segments
+}
+
+// Stack returns the segments for an Iterator, which does not omit dropped panes.
+func (r *Reader) Stack() Stack { return r.stack }
 
 // Checkpoint is whose segments these are.
 func (r *Reader) Checkpoint() uint64 { return r.checkpoint }
@@ -120,73 +123,63 @@ func (r *Reader) Group(ctx context.Context, group uint16, visit func(state.Entry
 // Range visits what is valid from a hash to another, both inclusive, as Restore
 // would load it.
 func (r *Reader) Range(ctx context.Context, first, last uint64, visit func(state.Entry) error) error {
-	for _, u := range r.units {
-		from, to := u.clip(first, last)
-		if from > to {
+	it := pooledIterator(ctx, r.stack, IteratorOptions{ReadAhead: maxReadBytes, CachePages: true})
+	defer iterators.Put(it)
+	return r.visitRange(it, first, last, visit)
+}
+
+// Hashes is like Hash for several hashes, which must be sorted. It does not cache pages.
+func (r *Reader) Hashes(ctx context.Context, hashes []uint64, visit func(state.Entry) error) error {
+	it := pooledIterator(ctx, r.stack, IteratorOptions{ReadAhead: maxReadBytes})
+	defer iterators.Put(it)
+	for i, hash := range hashes {
+		if i > 0 && hash == hashes[i-1] {
 			continue
 		}
-		var open []*blockStream
-		for _, s := range u.live {
-			if begin, end := s.index.span(from, to); begin < end {
-				open = append(open, &blockStream{ctx: ctx, reader: r, segment: s, first: from, last: to, at: begin, to: end, cached: end-begin <= cachedRun})
-			}
-		}
-		if err := mergeLive(r, open, visit); err != nil {
+		if err := r.visitRange(it, hash, hash, visit); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// mergeLive merges streams, and visits the entries that have been neither deleted nor dropped with their pane.
-func mergeLive[S stream](r *Reader, oldestFirst []S, visit func(state.Entry) error) error {
-	err := mergeStreams(oldestFirst, func(e *state.Entry) error {
-		if e.Tombstone || r.floors.gone(e) {
-			return nil
+func (r *Reader) visitRange(it *Iterator, first, last uint64, visit func(state.Entry) error) error {
+	for e := it.SeekGE(&state.Entry{Hash: first}, last); e != nil; e = it.Next() {
+		if r.floors.gone(e) {
+			continue
 		}
-		return visit(*e)
-	})
+		if err := visit(*e); err != nil {
+			return r.wrap(err)
+		}
+	}
+	return r.wrap(it.Err())
+}
+
+func (r *Reader) wrap(err error) error {
 	if err != nil {
 		return fmt.Errorf("cannot read operator %s from checkpoint %d: %w", r.operator, r.checkpoint, err)
 	}
 	return nil
 }
 
-func (u *readerUnit) clip(first, last uint64) (from, to uint64) {
-	from, to = u.groups.Hashes()
-	return max(from, first), min(to, last)
-}
-
-// span is the blocks that may hold hashes of a range.
-func (x *segmentIndex) span(first, last uint64) (begin, end int) {
-	begin, _ = slices.BinarySearchFunc(x.blocks, first, func(b blockRef, hash uint64) int {
-		if b.last < hash {
-			return -1
-		}
-		return 1
-	})
-	for end = begin; end < len(x.blocks) && x.blocks[end].first <= last; end++ {
-	}
-	return begin, end
-}
-
-// Blocks is how many blocks all segments have in the range: what it costs to
-// read. A block is about 32 KiB of entries.
+// Blocks returns the raw size of the blocks that overlap a range of hashes, in units of BlockBytes.
 func (r *Reader) Blocks(first, last uint64) (n int) {
-	for _, u := range r.units {
+	for _, u := range r.stack.units {
 		from, to := u.clip(first, last)
 		if from > to {
 			continue
 		}
 		for _, s := range u.live {
 			begin, end := s.index.span(from, to)
-			n += end - begin
+			for _, b := range s.index.blocks[begin:end] {
+				n += max(int(b.rawBytes)/BlockBytes, 1)
+			}
 		}
 	}
 	return n
 }
 
-// BlockBytes is about how many bytes of entries a block has.
+// BlockBytes is the unit of Reader.Blocks.
 const BlockBytes = blockBytes
 
 // NextTimers says when a timer in a range of hashes may be due next. It is never
@@ -194,7 +187,7 @@ const BlockBytes = blockBytes
 // took back. Of what was due before the checkpoint it knows that it is gone.
 func (r *Reader) NextTimers(first, last uint64) NextTimers {
 	next := NextTimers{NoTimer, NoTimer}
-	for _, u := range r.units {
+	for _, u := range r.stack.units {
 		from, to := u.clip(first, last)
 		if from > to {
 			continue

@@ -35,7 +35,6 @@ func (w *world) checkReader() {
 		first, last := Groups{uint16(hash >> 56), uint16(hash >> 56)}.Hashes()
 		ranges[[2]uint64{first, last}] = true
 	}
-	r.UseFilters(func(int64) bool { return true })
 	w.checkHashes(r)
 	for at := range ranges {
 		want, next := map[string]string{}, NextTimers{NoTimer, NoTimer}
@@ -116,8 +115,8 @@ func TestAHashIsFoundWithoutReadingMoreThanItsBlock(t *testing.T) {
 		if n := r.Blocks(all[i].Hash, all[i].Hash); n > 2 {
 			t.Errorf("a hash lies in %d blocks", n)
 		}
-		if r.cache.bytes > cacheBytes {
-			t.Errorf("the cache holds %d bytes", r.cache.bytes)
+		if r.segments[0].cache.bytes > cacheBytes {
+			t.Errorf("the cache holds %d bytes", r.segments[0].cache.bytes)
 		}
 	}
 	// Whoever owns other key groups opens nothing.
@@ -196,11 +195,11 @@ func TestAReaderNamesDamageAndWhatIsMissing(t *testing.T) {
 	if _, err := blob.PutBytes(t.Context(), cut, ref.Object, good[:ref.Offset+index.blocks[2].offset+5]); err != nil {
 		t.Fatal(err)
 	}
-	r.store = cut
+	r.segments[0].store = cut
 	if err := r.Hash(t.Context(), index.blocks[2].last, func(state.Entry) error { return nil }); !errors.As(err, &d) || d.Block != 2 {
 		t.Errorf("an object that was cut: %v", err)
 	}
-	r.store = blobfault.New(store, blobfault.Plan{From: 1, Count: 1, Kind: blobfault.Cut})
+	r.segments[0].store = blobfault.New(store, blobfault.Plan{From: 1, Count: 1, Kind: blobfault.Cut})
 	if err := r.Hash(t.Context(), index.blocks[2].last, func(state.Entry) error { return nil }); errors.As(err, &d) || !errors.Is(err, blobfault.ErrInjected) {
 		t.Errorf("a connection that was cut: %v", err)
 	}

@@ -66,118 +66,16 @@ func mergeSegments(ctx context.Context, store blob.Store, operator string, oldes
 		}
 		open = append(open, c)
 	}
-	return mergeStreams(open, visit)
-}
-
-// stream is the entries of one segment in a range, in order.
-type stream interface {
-	// next goes to the next entry; false at the end or at a failure.
-	next() bool
-	entry() *state.Entry
-	failure() error
-}
-
-// aged is a stream that stands at an entry.
-type aged struct {
-	stream
-	age  int // higher is newer
-	at   *state.Entry
-	hash uint64 // of at: it alone decides nearly always
-}
-
-// mergeStreams is mergeSegments of what is open already.
-func mergeStreams[S stream](oldestFirst []S, visit func(*state.Entry) error) error {
-	k := merger{}
-	for age, s := range oldestFirst {
-		if s.next() {
-			k.live = append(k.live, aged{s, age, s.entry(), s.entry().Hash})
-		} else if err := s.failure(); err != nil {
+	var m merger
+	for age, c := range open {
+		m.add(c, age, c.next())
+	}
+	for e := m.next(); e != nil; e = m.next() {
+		if err := visit(e); err != nil {
 			return err
 		}
 	}
-	return k.run(visit)
-}
-
-type merger struct {
-	live []aged // oldest first
-
-	ended    state.Entry // the last tombstone without sub
-	endedAge int
-}
-
-func (k *merger) run(visit func(*state.Entry) error) error {
-	for len(k.live) > 0 {
-		// Few cursors: going through them beats a heap.
-		best, alone := 0, true
-		for i := 1; i < len(k.live); i++ {
-			switch c, b := &k.live[i], &k.live[best]; {
-			case c.hash > b.hash:
-			case c.hash < b.hash:
-				best, alone = i, true
-			default:
-				alone = false
-				if compareEntries(c.at, b.at) <= 0 {
-					best = i // the newest of the smallest
-				}
-			}
-		}
-		e, age := k.live[best].at, k.live[best].age
-		if !k.isEnded(e, age) {
-			if e.Tombstone && e.Sub == nil {
-				k.end(e, age)
-			}
-			if err := visit(e); err != nil {
-				return err
-			}
-		}
-		if !alone {
-			var err error
-			if best, err = k.advance(best); err != nil {
-				return err
-			}
-		}
-		if _, err := k.step(best); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (k *merger) isEnded(e *state.Entry, age int) bool {
-	return e.Hash == k.ended.Hash && age < k.endedAge && e.State == k.ended.State && bytes.Equal(e.Key, k.ended.Key)
-}
-
-func (k *merger) end(e *state.Entry, age int) {
-	k.ended = state.Entry{Hash: e.Hash, State: e.State, Key: append(k.ended.Key[:0], e.Key...)}
-	k.endedAge = age
-}
-
-// advance moves on every cursor that stands at the same thing as the winner, and
-// gives the winner's new place. It is moved last: the others are held against its entry.
-func (k *merger) advance(winner int) (int, error) {
-	for i := winner - 1; i >= 0; i-- {
-		if k.live[i].hash == k.live[winner].hash && compareEntries(k.live[i].at, k.live[winner].at) == 0 {
-			gone, err := k.step(i)
-			if err != nil {
-				return winner, err
-			}
-			if gone {
-				winner--
-			}
-		}
-	}
-	return winner, nil
-}
-
-func (k *merger) step(i int) (gone bool, err error) {
-	c := &k.live[i]
-	if c.next() {
-		c.hash = c.at.Hash
-		return false, nil
-	}
-	err = c.failure()
-	k.live = append(k.live[:i], k.live[i+1:]...)
-	return true, err
+	return m.err
 }
 
 // OpenChunk reads a chunk of an item and checks it.
@@ -237,7 +135,7 @@ func verifySegment(ctx context.Context, store blob.Store, operator string, s Seg
 	var count int64
 	for c.next() {
 		e := c.entry()
-		if count > 0 && compareEntries(&last, e) >= 0 {
+		if count > 0 && Compare(&last, e) >= 0 {
 			return c.damage(c.block, "entries are out of order")
 		}
 		last = state.Entry{Hash: e.Hash, State: e.State, Key: bytes.Clone(e.Key)}

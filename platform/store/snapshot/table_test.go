@@ -12,7 +12,7 @@ import (
 func TestTablesFollowCheckpoints(t *testing.T) {
 	for seed := range uint64(2) {
 		w := newWorld(t, seed)
-		cache := NewLookupCache(1 << 20)
+		cache := NewCache(1 << 20)
 		var old *Table
 		var before map[string]string
 		for range 50 {
@@ -68,7 +68,7 @@ func TestChangedKeysReadsOnlyNewSegments(t *testing.T) {
 		for was := w.committed; w.committed == was; {
 			w.checkpoint()
 		}
-		table, err := OpenTable(t.Context(), w.committed, TableOptions{Store: w.inner, Cache: NewLookupCache(1 << 20), Operator: "op", State: "value", Previous: previous})
+		table, err := OpenTable(t.Context(), w.committed, TableOptions{Store: w.inner, Cache: NewCache(1 << 20), Operator: "op", State: "value", Previous: previous})
 		w.must(err)
 		return table
 	}

@@ -158,3 +158,36 @@ func (r *volumeReader) Close() error {
 	r.body = nil
 	return body.Close()
 }
+
+// randomVolumes is a blob.RandomReader for the volumes of an extent. Its offsets count from the start of the extent.
+type randomVolumes struct {
+	volumes      []blob.RandomReader
+	offset, size int64 // the start of the extent in the first volume, and the size of a volume
+}
+
+func openRandomVolumes(store blob.Store, x Extent) *randomVolumes {
+	name, at := x.place()
+	r := &randomVolumes{offset: at % volumeBytes(name), size: volumeBytes(name)}
+	for v := range volumeRanges(name, at, x.Length) {
+		r.volumes = append(r.volumes, blob.OpenRandom(store, v.object))
+	}
+	return r
+}
+
+func (r *randomVolumes) Fill(ctx context.Context, b []byte, offset int64, wait bool) error {
+	for offset += r.offset; len(b) > 0; {
+		n := min(int64(len(b)), r.size-offset%r.size)
+		if err := r.volumes[offset/r.size].Fill(ctx, b[:n], offset%r.size, wait); err != nil {
+			return err
+		}
+		b, offset = b[n:], offset+n
+	}
+	return nil
+}
+
+func (r *randomVolumes) Close() (err error) {
+	for _, v := range r.volumes {
+		err = errors.Join(err, v.Close())
+	}
+	return err
+}

@@ -69,7 +69,7 @@ func (w *objectWriter) operator(id PartID, s OperatorSnapshot) (PartOperator, er
 		return o, fmt.Errorf("the key group range %s is invalid; it must be within %s", s.Groups, AllGroups())
 	}
 	if s.Keyed != nil && s.Keyed.Len() > 0 {
-		sw, err := w.segment(id, int64(s.Keyed.Len()))
+		sw, err := w.segment(id)
 		if err != nil {
 			return o, err
 		}
@@ -153,9 +153,9 @@ func (w *objectWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// segment starts a segment of about the given number of entries.
-func (w *objectWriter) segment(id PartID, entries int64) (*segmentWriter, error) {
-	if id.Filters && entries >= minFilteredEntries {
+// segment starts a segment.
+func (w *objectWriter) segment(id PartID) (*segmentWriter, error) {
+	if id.Paged {
 		return newSegmentWriter(w, segmentVersion)
 	}
 	return newSegmentWriter(w, plainVersion)

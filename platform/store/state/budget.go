@@ -15,12 +15,6 @@ type Reaccounter interface {
 	Reaccount(job *memory.Account)
 }
 
-// Oversizer is an optional interface for backends that can store more than their memory budget.
-type Oversizer interface {
-	// Oversized reports whether Options.RestoredBytes exceeds the budget, so that a restore would rewrite the state to disk.
-	Oversized() bool
-}
-
 // MakeRoom calls the backend's MakeRoom, if it has one. Call it between the steps of a loop that can touch any number
 // of keys.
 func MakeRoom(b Backend) {

@@ -1,6 +1,6 @@
 // Package state is the contract of keyed state: what an operator may do with
 // the state of the keys it owns, and how that state becomes files. A backend
-// (arena in memory, pebble on disk) serves one operator of one task and is used
+// (arena or disk) serves one operator of one task and is used
 // by that task's goroutine alone, except where a method says otherwise. Every
 // backend writes and reads the same segments. It must not know operators,
 // tasks, barriers' alignment or where files are kept.

@@ -4,6 +4,7 @@
 package workertest
 
 import (
+	"context"
 	"log/slog"
 	"slices"
 	"sync"
@@ -31,6 +32,8 @@ type Run struct {
 	WireEncoding bool
 	// Ephemeral runs the job without checkpoints, like an ad hoc query. Set it before Start.
 	Ephemeral bool
+	// Storage lets the worker compact segments and read them in place. Set it before Start.
+	Storage bool
 
 	Worker *worker.Worker
 	Blobs  blob.Store
@@ -106,6 +109,9 @@ func (r *Run) Restart(regions ...int) error {
 	r.seen = Heard{Acks: map[uint64]worker.Ack{}}
 	r.mu.Unlock()
 	s := worker.Start{Pipeline: "test", UID: UID, Attempt: r.Attempt, Revision: r.Revision, Regions: slices.Clone(r.Regions), Graph: r.graph, Manifest: r.Last, Published: r.LastSeen, Ephemeral: r.Ephemeral, Bounded: r.Ephemeral}
+	if r.Storage {
+		s.Storage, s.Paged, s.LastUsedID = true, true, r.next
+	}
 	if r.Last != nil {
 		s.RestoredFrom = r.Last.Meta.Checkpoint
 	}
@@ -155,7 +161,7 @@ func (r *Run) Commit(id uint64) bool {
 	if r.Last, err = snapshot.ReadManifest(r.t.Context(), r.Blobs, name, digest); err != nil {
 		r.t.Fatal(err)
 	}
-	r.LastSeen = false
+	r.LastSeen, r.next = false, max(r.next, ack.LastTransaction)
 	return true
 }
 
@@ -163,6 +169,9 @@ func (r *Run) Commit(id uint64) bool {
 func (r *Run) Notice() {
 	r.Worker.Committed(UID, r.Attempt, r.Last.Meta.Checkpoint)
 	r.Worker.Durable(UID, r.Attempt, r.Last.Meta.Checkpoint)
+	if j, m := r.Worker.Job(UID), r.Last; j != nil {
+		j.Compact(worker.Compaction{Attempt: r.Attempt, ReadManifest: func(context.Context) (*snapshot.Manifest, error) { return m, nil }})
+	}
 }
 
 // Heard gives what was reported so far.

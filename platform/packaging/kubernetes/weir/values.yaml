@@ -27,7 +27,7 @@ workers:
   replicas: 2
   maxReplicas: 0  # if greater than replicas, workers are autoscaled to the slots that running pipelines require
   slots: 8
-  cache: 20Gi  # disk space for state on disk and spill files; cached objects take 20% of it, at most 4 GiB
+  cache: 20Gi  # disk space for cached objects, which include state on disk, and for temporary files
   # The storage class of a volume that is created for each worker. By default, workers use an emptyDir. Near its size
   # limit, the task with the most state fails, so that Kubernetes does not evict the worker.
   storageClass: ''

@@ -59,7 +59,7 @@ type Options struct {
 	LazyRestore bool `json:",omitempty"`
 	// LoadSteps is the number of steps before the bounded table ends.
 	LoadSteps int `json:",omitempty"`
-	// Memory is "disk" for the disk backend, or "tiny" for a budget that makes operators spill. Both run in real time.
+	// Memory is "disk" for the disk backend, or "tiny" for a budget that makes operators spill.
 	Memory string `json:",omitempty"`
 }
 

@@ -153,7 +153,7 @@ func (g *generator) operations() []func(depth int) stream {
 	add(8, g.hasSessions, g.windowAggregate, g.windowTopN, g.windowOver)
 	add(12, o.Quiet, g.intervalJoin, g.intervalJoin, g.windowJoin)
 	add(8, g.focus == onLongValues, g.longAggregate)
-	if g.target != Server && o.Mode == Streaming && o.Memory == "" && o.Zone == "" && !o.Quiet {
+	if g.target != Server && o.Mode == Streaming && o.Zone == "" && !o.Quiet {
 		add(2, true, g.temporalFilter)
 		add(6, g.focus == onClock, g.temporalFilter, g.temporalFilter, g.temporalFilter, g.clockColumn, g.arrivalOrder)
 		add(1, g.target == Worker, g.arrivalOrder)

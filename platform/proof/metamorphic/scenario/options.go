@@ -43,8 +43,9 @@ func (g *generator) options() Options {
 	}
 	o.LazyRestore, o.PlanVersion = g.oneIn(2), pick(g, 0, 0, 0, 2)
 	if g.focus = g.chooseFocus(); g.focus >= onShortTTL {
-		o.Mode, o.Memory = Streaming, ""
-	} else if !g.oneIn(7) {
+		o.Mode = Streaming
+	}
+	if !g.oneIn(7) {
 		o.Memory = ""
 	}
 	if g.target == Server {

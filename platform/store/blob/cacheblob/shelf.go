@@ -75,10 +75,14 @@ func openShelf(dir string, limit int64) (*shelf, error) {
 	for _, e := range found {
 		s.enter(e)
 	}
+	return s, nil
+}
+
+func (s *shelf) resize(limit int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.max = limit
 	s.makeRoom(0)
-	return s, nil
 }
 
 // path spreads files over 256 folders.
@@ -100,6 +104,16 @@ func placeOf(file string) (at place, ok bool) {
 
 // read gives a chunk that is here, and notes that it was used.
 func (s *shelf) read(at place, into *chunk) error {
+	f, err := s.open(at)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return into.open(at, f)
+}
+
+// open opens the file of a chunk, and records that the chunk was used.
+func (s *shelf) open(at place) (*os.File, error) {
 	s.mu.Lock()
 	at1, known := s.objects[at.object][at.number]
 	stale := false
@@ -112,22 +126,21 @@ func (s *shelf) read(at place, into *chunk) error {
 	}
 	s.mu.Unlock()
 	if !known {
-		return errAbsent
+		return nil, errAbsent
 	}
 	f, err := os.Open(s.path(at))
 	if errors.Is(err, fs.ErrNotExist) {
 		s.drop(at) // evicted since, or by somebody's hand
-		return errAbsent
+		return nil, errAbsent
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer f.Close()
 	if stale {
 		now := time.Now()
 		_ = os.Chtimes(f.Name(), now, now) // it only helps to choose who goes first
 	}
-	return into.open(at, f)
+	return f, nil
 }
 
 // draft writes a chunk beside its place; keep puts it there, or discard takes it away.

@@ -26,7 +26,9 @@ const MinMaxBytes = 4 * chunkBytes
 // Options of a cache.
 type Options struct {
 	MaxBytes int64 // of all its files; 0: DefaultMaxBytes
-	Log      *slog.Logger
+	// Elastic keeps all files of an earlier process, even beyond MaxBytes, until Resize is called.
+	Elastic bool
+	Log     *slog.Logger
 }
 
 // Numbers are what the cache has done since it was opened, and what it holds.
@@ -43,9 +45,10 @@ type Numbers struct {
 // An object that somebody else has deleted from the store may still be read here
 // for a while. It is what it was.
 type Store struct {
-	inner blob.Store
-	shelf *shelf
-	log   *slog.Logger
+	inner   blob.Store
+	shelf   *shelf
+	log     *slog.Logger
+	fetches chan struct{} // see maxRandomFetches
 
 	hits, misses, damaged atomic.Uint64
 	refusing              atomic.Bool // the folder takes nothing, and that was said
@@ -69,11 +72,21 @@ func Open(inner blob.Store, dir string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot open the object cache: %w", err)
 	}
-	return &Store{inner: inner, shelf: shelf, log: o.Log}, nil
+	if !o.Elastic {
+		shelf.resize(o.MaxBytes)
+	}
+	return &Store{inner: inner, shelf: shelf, log: o.Log, fetches: make(chan struct{}, maxRandomFetches)}, nil
 }
 
 // MaxBytes returns the capacity of the cache.
-func (s *Store) MaxBytes() int64 { return s.shelf.max }
+func (s *Store) MaxBytes() int64 {
+	s.shelf.mu.Lock()
+	defer s.shelf.mu.Unlock()
+	return s.shelf.max
+}
+
+// Resize sets the capacity, and evicts the chunks that exceed it.
+func (s *Store) Resize(maxBytes int64) { s.shelf.resize(max(maxBytes, MinMaxBytes)) }
 
 // Numbers tells how the cache does.
 func (s *Store) Numbers() Numbers {

@@ -95,7 +95,7 @@ func (s *Store) putFile(ctx context.Context, name string, r io.Reader) (blob.Inf
 // copyBuffers are what objects pass through on their way to a file: most are far smaller.
 var copyBuffers = sync.Pool{New: func() any { return new([copyBytes]byte) }}
 
-const copyBytes = 32 << 10
+const copyBytes = 256 << 10
 
 func writeFile(name string, r io.Reader) (size int64, err error) {
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
@@ -134,6 +134,16 @@ func (s *Store) getFile(ctx context.Context, name string, offset, length int64) 
 		return nil, errors.Join(describe("get object", name, s.root, err), f.Close())
 	}
 	return &rangeReader{Reader: r, f: f}, nil
+}
+
+// OpenRandom implements blob.RandomOpener.
+func (s *Store) OpenRandom(name string) blob.RandomReader {
+	if blob.CheckName(name) == nil {
+		if f, err := os.Open(s.path(name)); err == nil {
+			return blob.RandomFile(f)
+		}
+	}
+	return blob.RangeRequests{Store: s, Name: name}
 }
 
 // section returns a range of an object of the given size.

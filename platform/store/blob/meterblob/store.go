@@ -100,6 +100,14 @@ func (s *Store) Put(ctx context.Context, name string, r io.Reader) (blob.Info, e
 	return info, err
 }
 
+// OpenRandom implements blob.RandomOpener. Reads of local files are not requests, and are not counted.
+func (s *Store) OpenRandom(name string) blob.RandomReader {
+	if local, ok := s.inner.(blob.RandomOpener); ok {
+		return local.OpenRandom(name)
+	}
+	return blob.RangeRequests{Store: s, Name: name}
+}
+
 // Get implements blob.Store.
 func (s *Store) Get(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
 	m, begin := &s.meters[get], time.Now()

@@ -129,6 +129,14 @@ func (s *Store) Get(ctx context.Context, name string, offset, length int64) (io.
 	return io.NopCloser(io.NewSectionReader(bytes.NewReader(data), offset, length)), nil
 }
 
+// OpenRandom implements blob.RandomOpener.
+func (s *Store) OpenRandom(name string) blob.RandomReader {
+	if blob.InLog(name) {
+		return blob.RangeRequests{Store: s, Name: name}
+	}
+	return blob.OpenRandom(s.Store, name)
+}
+
 // Stat implements blob.Store.
 func (s *Store) Stat(ctx context.Context, name string) (blob.Info, error) {
 	if !blob.InLog(name) {

@@ -15,13 +15,13 @@ import (
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/arena"
-	"github.com/weirstream/weir/platform/store/state/pebble"
+	"github.com/weirstream/weir/platform/store/state/disk"
 )
 
 // Options configures where state goes.
 type Options struct {
 	// Store returns the store for state on disk. It is not called while state fits in memory.
-	Store func() (*pebble.Store, error)
+	Store func() (*disk.Store, error)
 	// OnDisk keeps no more in memory than the state's share of the store's memory, regardless of the budget.
 	OnDisk bool
 	// MinSpillBytes and PartitionBytes replace minSpillBytes and partitionBytes in tests.
@@ -44,8 +44,7 @@ func Open(o state.Options, where Options) (state.Backend, error) {
 	}
 	b := newKeyed(c)
 	// Restored state is larger in memory than in its compressed files.
-	b.oversized = b.movable && o.RestoredBytes > b.account.SpillableLimit()/2
-	if b.oversized || b.movable && where.OnDisk {
+	if b.movable && (where.OnDisk || o.RestoredBytes > b.account.SpillableLimit()/2) {
 		if err := guard(b.move); err != nil {
 			_ = b.Close() // it is empty
 			return nil, err
@@ -111,13 +110,13 @@ func (c *core) load(e state.Entry, load func(state.Entry) error, makeRoom func()
 	return guard(makeRoom)
 }
 
-func (c *core) openDisk(o state.Options) *pebble.Backend {
+func (c *core) openDisk(o state.Options) *disk.Backend {
 	store, err := c.where.Store()
 	must(err)
-	disk, err := store.Open(o)
+	opened, err := store.Open(o)
 	must(err)
-	disk.CountIO(c.ioSteps)
-	return disk
+	opened.CountIO(c.ioSteps)
+	return opened
 }
 
 // must fails the task.

@@ -11,15 +11,15 @@ import (
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/arena"
-	"github.com/weirstream/weir/platform/store/state/pebble"
+	"github.com/weirstream/weir/platform/store/state/disk"
 	"github.com/weirstream/weir/platform/store/state/statetest"
 )
 
 const mib = 1 << 20
 
-func testStore(t testing.TB) func() (*pebble.Store, error) {
+func testStore(t testing.TB) func() (*disk.Store, error) {
 	t.Helper()
-	s, err := pebble.OpenStore(pebble.StoreOptions{Dir: t.TempDir()})
+	s, err := disk.OpenStore(disk.StoreOptions{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,7 +28,7 @@ func testStore(t testing.TB) func() (*pebble.Store, error) {
 			t.Error(err)
 		}
 	})
-	return func() (*pebble.Store, error) { return s, nil }
+	return func() (*disk.Store, error) { return s, nil }
 }
 
 func job(limit int64) *memory.Account { return memory.NewRoot(0).Child(memory.Query, "q", limit) }

@@ -1,23 +1,25 @@
 package auto
 
 import (
+	"cmp"
 	"errors"
 	"iter"
 	"slices"
 	"sync/atomic"
 
+	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
-	"github.com/weirstream/weir/platform/store/state/pebble"
+	"github.com/weirstream/weir/platform/store/state/disk"
 )
 
 // keyed is the backend for values, entries and timers.
 type keyed struct {
 	core
 	// active is the arena or the disk backend. It serves the methods that the disk backend does not leave to its tier.
-	active    state.LateLoader
-	disk      *pebble.Backend // nil: the state is in memory
-	movable   bool            // false if the operator also has panes
-	oversized bool
+	active     state.LateLoader
+	disk       *disk.Backend // nil: the state is in memory
+	movable    bool          // false if the operator also has panes
+	firstClock int64         // at which the TTL of restored entries has started
 	// slotsHeld is true if the operator may be using slots, which a move would invalidate.
 	slotsHeld bool
 	walked    bool       // a walk over the arena was left unfinished
@@ -43,8 +45,13 @@ func (b *keyed) CountIO(steps *atomic.Uint64) {
 	state.CountIO(b.active, steps)
 }
 
-// Oversized implements state.Oversizer.
-func (b *keyed) Oversized() bool { return b.oversized }
+// RestoresInPlace implements snapshot.InPlaceRestorer.
+func (b *keyed) RestoresInPlace() bool { return b.disk != nil && b.disk.RestoresInPlace() }
+
+// RestoreInPlace implements snapshot.InPlaceRestorer.
+func (b *keyed) RestoreInPlace(o snapshot.Origin, m *snapshot.Manifest) error {
+	return b.disk.RestoreInPlace(o, m)
+}
 
 // move replaces the arena with the disk backend.
 func (b *keyed) move() {
@@ -52,20 +59,21 @@ func (b *keyed) move() {
 	if inUse {
 		o.Loading = state.LoadUnchanged
 	}
-	disk := b.openDisk(o)
-	b.disk, b.active, b.Backend, b.expired = disk, disk, disk.Arena(), old.Stats().Expired
+	opened := b.openDisk(o)
+	b.disk, b.active, b.Backend, b.expired = opened, opened, opened.Arena(), old.Stats().Expired
 	defer func() { _ = old.Close() }() // an arena closes without error
-	disk.Advance(b.clock)
+	opened.Advance(b.firstClock)
+	opened.Advance(b.clock)
 	if inUse {
 		changes := old.FreezeLast()
 		defer changes.Release()
-		disk.Adopt(changes)
+		opened.Adopt(changes)
 	}
 	for e := range old.All() {
-		must(disk.Load(e))
+		must(opened.Load(e))
 	}
 	if b.walked {
-		b.order = newSlotOrder(old, disk.Dir())
+		b.order = newSlotOrder(old, opened.Dir())
 	}
 	b.OnGrow(b.onGrow)
 	b.charge()
@@ -81,6 +89,7 @@ func (b *keyed) balance() {
 // Advance sets the clock, and moves the state to disk if it exceeds its share of the budget.
 func (b *keyed) Advance(clockMicros int64) {
 	b.clock, b.slotsHeld = max(b.clock, clockMicros), false
+	b.firstClock = cmp.Or(b.firstClock, b.clock)
 	if b.disk != nil {
 		// The rest is for free cells, and for what a batch adds before the tier is trimmed.
 		b.disk.LimitMemory(b.account.SpillableLimit() / 2)

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/weirstream/weir/platform/store/state"
-	"github.com/weirstream/weir/platform/store/state/pebble"
+	"github.com/weirstream/weir/platform/store/state/disk"
 )
 
 // paned is the backend of an operator whose states are all panes. A spill writes every row of the arena to disk and
@@ -27,7 +27,7 @@ type paned struct {
 	core
 	states []*panes
 	// changes holds the changes since the last barrier that have left the arena; nil before the first spill.
-	changes *pebble.Backend
+	changes *disk.Backend
 	lsms    []*paneLSM
 	started bool // the time for Load is over
 	// low and high are the bounds of the hash prefixes of all spilled rows.
@@ -44,7 +44,7 @@ const (
 func prefixOf(hash uint64) uint64 { return hash >> (64 - prefixBits) }
 
 type paneLSM struct {
-	*pebble.Backend
+	*disk.Backend
 	added, live int // panes
 	wanted      []uint64
 	starts      []int64 // by pane number
@@ -124,7 +124,7 @@ func (b *paned) CountIO(steps *atomic.Uint64) {
 }
 
 // openLSM opens a disk backend that stores each pane state as entries, under its name in segments.
-func (b *paned) openLSM() *pebble.Backend {
+func (b *paned) openLSM() *disk.Backend {
 	var o state.Options
 	for _, p := range b.states {
 		o.Descriptors = append(o.Descriptors, state.Descriptor{Name: p.name, Form: state.Entries})

@@ -9,7 +9,7 @@ import (
 
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/arena"
-	"github.com/weirstream/weir/platform/store/state/pebble"
+	"github.com/weirstream/weir/platform/store/state/disk"
 )
 
 // slotOrder lists the keys of an arena that has moved to disk, so that a walk that started in the order of its slots
@@ -57,7 +57,7 @@ func newSlotOrder(a *arena.Backend, dir string) *slotOrder {
 }
 
 // walk visits the keys of one block, starting at the slot from.At.
-func (o *slotOrder) walk(disk *pebble.Backend, from state.Place, visit func(state.Slot) bool) state.Place {
+func (o *slotOrder) walk(moved *disk.Backend, from state.Place, visit func(state.Slot) bool) state.Place {
 	i, _ := slices.BinarySearchFunc(o.blocks, from.At, func(b slotBlock, at uint64) int { return int(b.lastSlot) - int(at) })
 	if i == len(o.blocks) {
 		return state.Place{At: from.At, End: true}
@@ -77,8 +77,8 @@ func (o *slotOrder) walk(disk *pebble.Backend, from state.Place, visit func(stat
 		}
 		data = data[end:]
 	}
-	for n, s := range disk.Resolve(keys, hashes, nil) {
-		if disk.IsLive(s) && !visit(s) {
+	for n, s := range moved.Resolve(keys, hashes, nil) {
+		if moved.IsLive(s) && !visit(s) {
 			return state.Place{At: former[n] + 1}
 		}
 	}

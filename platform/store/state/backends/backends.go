@@ -1,12 +1,12 @@
 // Package backends opens keyed state in memory or on disk without exposing the backends' types. Go recompiles the generic
-// trees of arena, pebble and Pebble itself in every package that can see their types, even through a pointer.
+// trees of arena and disk in every package that can see their types, even through a pointer.
 package backends
 
 import (
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/arena"
 	"github.com/weirstream/weir/platform/store/state/auto"
-	"github.com/weirstream/weir/platform/store/state/pebble"
+	"github.com/weirstream/weir/platform/store/state/disk"
 )
 
 // Memory opens an empty backend in memory.
@@ -18,12 +18,12 @@ func Memory(o state.Options) (state.Backend, error) { return arena.Open(o) }
 //
 //go:noinline
 func Auto(o state.Options, onDisk bool, open func() (Disk, error)) (state.Backend, error) {
-	return auto.Open(o, auto.Options{OnDisk: onDisk, Store: func() (*pebble.Store, error) {
+	return auto.Open(o, auto.Options{OnDisk: onDisk, Store: func() (*disk.Store, error) {
 		d, err := open()
 		if err != nil {
 			return nil, err
 		}
-		return d.(disk).Store, nil
+		return d.(store).Store, nil
 	}})
 }
 
@@ -33,12 +33,12 @@ type Disk interface {
 }
 
 // OpenDisk creates an empty state directory and deletes any files that a previous process left there.
-func OpenDisk(o pebble.StoreOptions) (Disk, error) {
-	s, err := pebble.OpenStore(o)
+func OpenDisk(o disk.StoreOptions) (Disk, error) {
+	s, err := disk.OpenStore(o)
 	if err != nil {
 		return nil, err
 	}
-	return disk{s}, nil
+	return store{s}, nil
 }
 
-type disk struct{ *pebble.Store }
+type store struct{ *disk.Store }

@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/store/blob/fileblob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
-	"github.com/weirstream/weir/platform/store/state/pebble"
+	"github.com/weirstream/weir/platform/store/state/disk"
 )
 
 // many is n keys of 16 bytes with values of 100 that do not compress, made as
@@ -59,7 +59,7 @@ func (m many) Entries() iter.Seq[state.Entry] {
 var (
 	restartKeys = flag.Int("restart.keys", 2_000_000, "keys of BenchmarkRestart; docs/internals/benchmarks.md has 35 million on disk")
 	restartOnly = flag.String("restart.only", "", "arena or disk; empty: both")
-	restartMiB  = flag.Int64("restart.memory", pebble.DefaultMemoryBytes>>20, "MiB of memory for state on disk")
+	restartMiB  = flag.Int64("restart.memory", disk.DefaultMemoryBytes>>20, "MiB of memory for state on disk")
 )
 
 // BenchmarkRestart is a restart with a base segment and three of a tenth: how

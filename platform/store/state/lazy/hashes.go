@@ -25,10 +25,6 @@ func (b *Backend) need(hashes []uint64) {
 	if len(b.missing) == 0 {
 		return
 	}
-	if b.inPlace && !b.hurries {
-		b.readInPlace()
-		return
-	}
 	b.wanted = b.wanted[:0]
 	for _, h := range b.missing {
 		b.wanted = append(b.wanted, b.number(h))

@@ -7,7 +7,6 @@
 // If a batch has keys in many pieces, only the hashes of those keys are loaded,
 // which takes a fraction of the time. These hashes are remembered until their
 // piece is loaded, and are skipped then, because their state may have changed.
-// State that exceeds memory is read only in this way until many keys have been used.
 //
 // What is not loaded has not changed. So the next checkpoint holds nothing of
 // it, and its segments are carried from manifest to manifest; and every manifest
@@ -30,7 +29,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/failpoint"
-	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
@@ -63,9 +61,7 @@ type Options struct {
 	Patient bool
 	// Reads, if set, counts the reads that have been loaded. One batch can require gigabytes of them.
 	Reads *atomic.Uint64
-	// Memory is charged for segment filters. It can be nil.
-	Memory *memory.Account
-	Log    *slog.Logger
+	Log   *slog.Logger
 }
 
 // Backend is a state.Backend that is filled while it is used. What concerns
@@ -78,8 +74,6 @@ type Backend struct {
 	running sync.WaitGroup
 	reader  atomic.Pointer[snapshot.Reader]
 	reopens sync.Mutex // one at a time
-
-	filterBytes atomic.Int64 // reserved from options.Memory
 
 	// Pieces are hashes with the same bits above shift; piece 0 holds the first.
 	first, last uint64
@@ -104,9 +98,6 @@ type Backend struct {
 	asked   int           // pieces that keys or timers needed, while reading ahead waits for more of them
 	hurried chan struct{} // closed: everything is read ahead
 	hurries bool
-
-	inPlace bool          // see staysInPlace
-	waited  time.Duration // for reads in place
 
 	awaited map[state.ID][]int64 // panes that are in files, by state; see panes.Starts
 }
@@ -147,8 +138,7 @@ func open(ctx context.Context, inner state.LateLoader, o Options, pieces int) (*
 		b.loaded = make([]atomic.Bool, b.number(b.last)+1)
 		b.left = len(b.loaded)
 		b.queueTimers()
-		b.reserveFilters(reader)
-		if b.inPlace = staysInPlace(inner, o.States); !o.Patient && !b.inPlace {
+		if !o.Patient {
 			b.hurry()
 		}
 		b.running.Go(b.readAhead)
@@ -279,7 +269,6 @@ func (b *Backend) take(p piece) {
 	if b.left--; b.left == 0 {
 		b.cancel() // nothing is read any more
 		b.reader.Store(nil)
-		b.releaseFilters()
 		b.due = [2]dueQueue{}
 	}
 }
@@ -312,11 +301,23 @@ func (b *Backend) checkLoad(err error) {
 	}
 }
 
+// Freeze hides snapshot.Follower during the restore. The backend would otherwise see keys before they are loaded.
+func (b *Backend) Freeze() state.Frozen {
+	type fallible interface {
+		state.Frozen
+		state.Failing
+	}
+	changes := b.LateLoader.Freeze()
+	if f, ok := changes.(fallible); ok && b.left > 0 {
+		return struct{ fallible }{f}
+	}
+	return changes
+}
+
 // Close ends the reading and closes the backend behind.
 func (b *Backend) Close() error {
 	b.cancel()
 	b.running.Wait()
-	b.releaseFilters()
 	return b.LateLoader.Close()
 }
 

@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/arena"
-	"github.com/weirstream/weir/platform/store/state/pebble"
+	"github.com/weirstream/weir/platform/store/state/disk"
 	"github.com/weirstream/weir/platform/store/state/statetest"
 )
 
@@ -168,7 +168,7 @@ func inArena(t testing.TB, opts state.Options) state.LateLoader {
 
 // onDisk opens backends that have as little memory as can be. They close with the test.
 func onDisk(t testing.TB, memory int64) inner {
-	s, err := pebble.OpenStore(pebble.StoreOptions{Dir: filepath.Join(t.TempDir(), "state"), MemoryBytes: memory})
+	s, err := disk.OpenStore(disk.StoreOptions{Dir: filepath.Join(t.TempDir(), "state"), MemoryBytes: memory})
 	must(t, err)
 	t.Cleanup(func() { must(t, s.Close()) })
 	return func(t testing.TB, opts state.Options) state.LateLoader {

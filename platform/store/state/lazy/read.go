@@ -227,7 +227,6 @@ func (b *Backend) reopen(was *snapshot.Reader, missing error) error {
 	}
 	switch {
 	case err == nil:
-		b.transferFilters(reader)
 		b.reader.CompareAndSwap(was, reader)
 	case errors.Is(err, state.ErrDamaged):
 		return err

@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
-	"github.com/weirstream/weir/platform/store/state/pebble"
+	"github.com/weirstream/weir/platform/store/state/disk"
 )
 
 // world is a pipeline that is restarted in the middle of loading, again and
@@ -26,6 +26,7 @@ import (
 type world struct {
 	t       *testing.T
 	in      inner
+	inPlace bool // two of three attempts do not load the state
 	r       *rand.Rand
 	noise   *rand.ChaCha8
 	store   *memblob.Store
@@ -73,6 +74,9 @@ func (w *world) restart() {
 		task := &worldTask{groups: snapshot.Groups{First: uint16(i * 256 / n), Last: uint16((i+1)*256/n - 1)}}
 		if w.committed == nil {
 			task.Backend = w.in(w.t, state.Options{Descriptors: worldStates})
+		} else if w.inPlace && w.attempt%3 > 0 {
+			task.Backend = w.in(w.t, state.Options{Descriptors: worldStates})
+			must(w.t, task.Backend.(snapshot.InPlaceRestorer).RestoreInPlace(w.origin(task.groups), w.committed))
 		} else {
 			task.Backend = openedIn(w.t, w.in, state.Options{Descriptors: worldStates}, Options{Store: w.store, Manifest: w.committed, Groups: task.groups, Patient: w.attempt%2 == 0,
 				Newest: func(context.Context) (*snapshot.Manifest, error) {
@@ -82,6 +86,11 @@ func (w *world) restart() {
 		}
 		w.tasks = append(w.tasks, task)
 	}
+}
+
+func (w *world) origin(g snapshot.Groups) snapshot.Origin {
+	return snapshot.Origin{Context: w.t.Context(), Store: w.store, Operator: "op", Groups: g,
+		Newest: func(context.Context) (*snapshot.Manifest, error) { return w.committed, nil }}
 }
 
 func (w *world) of(key string) (*worldTask, state.Slot) {
@@ -185,7 +194,7 @@ func (w *world) checkpoint() {
 		defer frozen.Release()
 		snaps = append(snaps, snapshot.OperatorSnapshot{Operator: "op", Task: i, Groups: task.groups, Keyed: frozen, Timers: &timers})
 	}
-	p, err := snapshot.WritePart(w.t.Context(), w.store, snapshot.PartID{Pipeline: "p", Checkpoint: w.ids, Attempt: w.attempt, Worker: "w", Filters: true}, snaps)
+	p, err := snapshot.WritePart(w.t.Context(), w.store, snapshot.PartID{Pipeline: "p", Checkpoint: w.ids, Attempt: w.attempt, Worker: "w", Paged: true}, snaps)
 	must(w.t, err)
 	if w.lost = append(w.lost, p); w.r.IntN(5) == 0 {
 		return // the commit fails: the part goes into the next manifest
@@ -200,6 +209,12 @@ func (w *world) checkpoint() {
 	must(w.t, err)
 	w.committed, w.barrier, w.lost, w.merged = m, w.now.clone(), nil, nil
 	w.counts["commits"]++
+	for _, s := range snaps {
+		if f, follows := s.Keyed.(snapshot.Follower); follows {
+			f.Written(w.origin(s.Groups), p.ID)
+			f.Committed(m)
+		}
+	}
 }
 
 func (w *world) merge() {
@@ -210,7 +225,7 @@ func (w *world) merge() {
 		w.ids++
 		var err error
 		w.mergeID = w.ids
-		w.merged, err = snapshot.RunMerge(w.t.Context(), w.store, snapshot.PartID{Pipeline: "p", Checkpoint: w.ids, Attempt: w.attempt, Worker: "w", Filters: true}, merges)
+		w.merged, err = snapshot.RunMerge(w.t.Context(), w.store, snapshot.PartID{Pipeline: "p", Checkpoint: w.ids, Attempt: w.attempt, Worker: "w", Paged: true}, merges)
 		must(w.t, err)
 		w.counts["merges"]++
 	}
@@ -268,15 +283,15 @@ func (w *world) check() {
 }
 
 func TestRestartsInTheMiddleOfLoadingLoseNothingAndBringNothingBack(t *testing.T) {
-	for name, in := range map[string]inner{"arena": inArena, "arena again": inArena, "disk": onDisk(t, pebble.MinMemoryBytes),
-		"in place": exceedingMemory(onDisk(t, pebble.MinMemoryBytes))} {
+	for name, in := range map[string]inner{"arena": inArena, "arena again": inArena, "disk": onDisk(t, disk.MinMemoryBytes),
+		"in place": onDisk(t, disk.MinMemoryBytes)} {
 		seed := testseed.Next(t)
-		t.Run(fmt.Sprint(name, " seed ", seed), func(t *testing.T) { restarts(t, in, seed) })
+		t.Run(fmt.Sprint(name, " seed ", seed), func(t *testing.T) { restarts(t, in, seed, name == "in place") })
 	}
 }
 
-func restarts(t *testing.T, in inner, seed uint64) {
-	w := &world{t: t, in: in, r: rand.New(rand.NewPCG(seed, 9)), noise: rand.NewChaCha8([32]byte{}), store: memblob.New(memblob.Options{}), counts: map[string]int{},
+func restarts(t *testing.T, in inner, seed uint64, inPlace bool) {
+	w := &world{t: t, inPlace: inPlace, in: in, r: rand.New(rand.NewPCG(seed, 9)), noise: rand.NewChaCha8([32]byte{}), store: memblob.New(memblob.Options{}), counts: map[string]int{},
 		barrier: model{map[string]string{}, map[string]int64{}}}
 	w.restart()
 	for range 4 * worldKeys {
@@ -318,7 +333,7 @@ func restarts(t *testing.T, in inner, seed uint64) {
 	w.counts["reopened"] = int(w.reopened.Load())
 	t.Log(w.counts)
 	for _, what := range []string{"killed while loading", "partly loaded pieces", "merges", "swept", "commits"} {
-		if w.counts[what] == 0 {
+		if w.counts[what] == 0 && !inPlace {
 			t.Errorf("none %s", what)
 		}
 	}

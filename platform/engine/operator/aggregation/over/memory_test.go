@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/auto"
-	"github.com/weirstream/weir/platform/store/state/pebble"
+	"github.com/weirstream/weir/platform/store/state/disk"
 )
 
 // numberAtEnd numbers the rows of each key when the input ends.
@@ -21,7 +21,7 @@ var numberAtEnd = Config{
 
 func TestTheEndOfInputReleasesAllKeysOnDisk(t *testing.T) {
 	const keys, batchRows = 10_000, 500
-	store, err := pebble.OpenStore(pebble.StoreOptions{Dir: t.TempDir(), MemoryBytes: pebble.MinMemoryBytes})
+	store, err := disk.OpenStore(disk.StoreOptions{Dir: t.TempDir(), MemoryBytes: disk.MinMemoryBytes})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +29,7 @@ func TestTheEndOfInputReleasesAllKeysOnDisk(t *testing.T) {
 	s := spec(t, numberAtEnd)
 	s.NewState = func(o state.Options) (state.Backend, error) {
 		o.Memory = memory.NewRoot(4 << 20)
-		return auto.Open(o, auto.Options{OnDisk: true, Store: func() (*pebble.Store, error) { return store, nil }})
+		return auto.Open(o, auto.Options{OnDisk: true, Store: func() (*disk.Store, error) { return store, nil }})
 	}
 	r := operatortest.Open(t, s, operatortest.KeepRows)
 	defer r.Close()

@@ -10,12 +10,12 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/store/state"
-	"github.com/weirstream/weir/platform/store/state/pebble"
+	"github.com/weirstream/weir/platform/store/state/disk"
 )
 
 func TestTheEndOfInputEmitsGroupsThatAreOnDisk(t *testing.T) {
 	const groups = 2000
-	store, err := pebble.OpenStore(pebble.StoreOptions{Dir: t.TempDir()})
+	store, err := disk.OpenStore(disk.StoreOptions{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/state"
-	"github.com/weirstream/weir/platform/store/state/pebble"
+	"github.com/weirstream/weir/platform/store/state/disk"
 )
 
 var (
@@ -130,7 +130,7 @@ func generate(r *rand.Rand) (events []operatortest.Event) {
 }
 
 func TestWindowsMatchTheModel(t *testing.T) {
-	disk, err := pebble.OpenStore(pebble.StoreOptions{Dir: t.TempDir()})
+	disk, err := disk.OpenStore(disk.StoreOptions{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}

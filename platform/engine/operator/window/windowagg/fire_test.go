@@ -8,11 +8,11 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/auto"
-	"github.com/weirstream/weir/platform/store/state/pebble"
+	"github.com/weirstream/weir/platform/store/state/disk"
 )
 
 func TestSpilledWindowsMatchTheModel(t *testing.T) {
-	store, err := pebble.OpenStore(pebble.StoreOptions{Dir: t.TempDir()})
+	store, err := disk.OpenStore(disk.StoreOptions{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -20,7 +20,7 @@ func TestSpilledWindowsMatchTheModel(t *testing.T) {
 	crowded := memory.NewRoot(1000<<20).Child(memory.Pipeline, "p", 0)
 	crowded.Charge(810 << 20) // above the share of spillable memory
 	spills := 0
-	where := auto.Options{MinSpillBytes: 1, PartitionBytes: 200, Store: func() (*pebble.Store, error) {
+	where := auto.Options{MinSpillBytes: 1, PartitionBytes: 200, Store: func() (*disk.Store, error) {
 		spills++
 		return store, nil
 	}}

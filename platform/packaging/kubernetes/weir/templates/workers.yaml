@@ -44,6 +44,7 @@ spec:
             - --slots={{ .Values.workers.slots }}
             - --drain-timeout={{ .Values.workers.drainSeconds }}s
             - --blob-cache={{ include "weir.blobCache" . }}
+            - --blob-cache-percent=80
             {{- if not .Values.workers.storageClass }}
             - --disk-limit={{ include "weir.cacheMiB" . }}MiB
             {{- end }}

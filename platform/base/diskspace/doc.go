@@ -1,0 +1,2 @@
+// Package diskspace reports the capacity of file systems.
+package diskspace

@@ -1,0 +1,68 @@
+package worker
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/platform/engine/runtime"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// inPlaceRestorer returns nil unless an empty backend can read a checkpoint in place.
+func inPlaceRestorer(b state.Backend) snapshot.InPlaceRestorer {
+	if r, ok := b.(snapshot.InPlaceRestorer); ok && r.RestoresInPlace() {
+		return r
+	}
+	return nil
+}
+
+func (r *region) origin(operator string, g snapshot.Groups) snapshot.Origin {
+	return snapshot.Origin{Context: r.ctx, Store: r.job.options.Blobs, Operator: operator, Groups: g, Newest: r.newest()}
+}
+
+// registerFollowers reports a written part to the backends that follow checkpoints.
+func (j *Job) registerFollowers(snapshots []runtime.TaskSnapshot, id snapshot.PartID) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, r := range j.regions {
+		for _, s := range snapshots {
+			for _, op := range s.Operators {
+				f, follows := op.Keyed.(snapshot.Follower)
+				if follows && r.start.Attempt <= id.Attempt && slices.ContainsFunc(r.tasks, func(t *runtime.Task) bool { return t.ID() == s.Task }) {
+					f.Written(r.origin(op.Operator, op.Groups), id)
+					if r.followers == nil {
+						r.followers = map[statePart]snapshot.Follower{}
+					}
+					r.followers[statePart{op.Operator, op.Groups}] = f
+				}
+			}
+		}
+	}
+}
+
+// notifyFollowers offers them a committed manifest, and returns the live sizes of their state.
+func (j *Job) notifyFollowers(m *snapshot.Manifest) map[statePart]int64 {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	liveBytes := map[statePart]int64{}
+	for _, r := range j.regions {
+		for part, f := range r.followers {
+			if liveBytes[part] = f.LiveBytes(); m.Meta.Attempt == j.attempt {
+				f.Committed(m)
+			}
+		}
+	}
+	return liveBytes
+}
+
+// planMerges returns the merges that are due for a task's state of an operator. The lock is held.
+func (c *compactor) planMerges(m *snapshot.Manifest, part statePart, running []snapshot.Merge, liveBytes map[statePart]int64) []snapshot.Merge {
+	size, inPlace := liveBytes[part]
+	if m.Meta.Attempt != c.attempt { // until the first checkpoint, assume the policy that merges less
+		size, inPlace = m.StateBytes(part.operator, part.groups), true
+	}
+	if inPlace && c.job.paged.Load() {
+		return m.PlanInPlaceMerge(part.operator, part.groups, running, size)
+	}
+	return m.PlanMerge(part.operator, part.groups, running)
+}

@@ -1,0 +1,66 @@
+package cacheblob
+
+import (
+	"context"
+	"errors"
+
+	"github.com/weirstream/weir/platform/store/blob"
+)
+
+// maxRandomFetches is how many random reads can fetch whole chunks at a time. Further misses request only their own bytes,
+// so a burst of them is not limited by bandwidth, and frequently read chunks are the most likely to be cached.
+const maxRandomFetches = 4
+
+// OpenRandom implements blob.RandomOpener.
+func (s *Store) OpenRandom(name string) blob.RandomReader {
+	return &randomReader{s, name, objectOf(name)}
+}
+
+type randomReader struct {
+	store  *Store
+	name   string
+	object object
+}
+
+func (r *randomReader) Fill(ctx context.Context, b []byte, offset int64, wait bool) error {
+	for len(b) > 0 {
+		n := min(int64(len(b)), chunkBytes-offset%chunkBytes)
+		switch err := r.fillFromChunk(ctx, b[:n], offset, wait); {
+		case err == nil:
+			r.store.hits.Add(1)
+			b, offset = b[n:], offset+n
+		case wait:
+			return r.fetch(ctx, b, offset)
+		case errors.Is(err, blob.ErrPrefetching):
+			return err
+		default:
+			return blob.ErrNotCached
+		}
+	}
+	return nil
+}
+
+func (r *randomReader) fillFromChunk(ctx context.Context, b []byte, offset int64, wait bool) error {
+	f, err := r.store.shelf.open(place{r.object, uint32(offset / chunkBytes)})
+	if err != nil {
+		return err
+	}
+	file := blob.RandomFile(f)
+	defer file.Close()
+	return file.Fill(ctx, b, headBytes+offset%chunkBytes, wait)
+}
+
+func (r *randomReader) fetch(ctx context.Context, b []byte, offset int64) error {
+	s := r.store
+	from := blob.RangeRequests{Store: s, Name: r.name}
+	select {
+	case s.fetches <- struct{}{}:
+		defer func() { <-s.fetches }()
+	default:
+		s.misses.Add(1)
+		from.Store = s.inner
+	}
+	return from.Fill(ctx, b, offset, true)
+}
+
+func (*randomReader) Close() error { return nil }

@@ -1,0 +1,7 @@
+//go:build !linux
+
+package blob
+
+func disableReadAhead(uintptr) {}
+
+func readOrPrefetch(uintptr, []byte, int64) (supported bool, err error) { return false, nil }

@@ -1,0 +1,133 @@
+package lsm
+
+import (
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// Iterator is a snapshot.Iterator over a tree that retries failed reads of the base. SeekGE and Get read everything that was
+// added before them. Next may or may not return later changes.
+type Iterator struct {
+	snapshot.Iterator
+	tree    *Tree
+	version *version
+	at      snapshot.Position // of the last entry, from which a retry continues
+	last    uint64
+	err     error
+}
+
+// NewIterator returns an iterator that must be released after its last use.
+func (t *Tree) NewIterator(o snapshot.IteratorOptions) *Iterator {
+	return &Iterator{Iterator: snapshot.Iterator{IteratorOptions: o}, tree: t}
+}
+
+// Stale reports whether the tree has changed since the last search, or the iterator was released.
+func (it *Iterator) Stale() bool { return it.version != it.tree.current.Load() }
+
+// Release lets the tree delete obsolete files. The iterator can be used for another search.
+func (it *Iterator) Release() {
+	if t := it.tree; it.version != nil {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.unpin(it.version)
+		it.version = nil
+		it.Reset(t.ctx, snapshot.Stack{})
+	}
+}
+
+func (it *Iterator) refresh() {
+	if t := it.tree; it.Stale() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.unpin(it.version)
+		it.version = t.pin()
+		it.Reset(t.ctx, it.version.stack)
+	}
+}
+
+// Err returns the failure since the last SeekGE or Get.
+func (it *Iterator) Err() error { return it.err }
+
+// retry reports whether a read that has returned no entry should be repeated.
+func (it *Iterator) retry(try int) bool {
+	if it.err = it.Iterator.Err(); it.err == nil || snapshot.WouldBlock(it.err) {
+		return false
+	}
+	it.err = it.tree.awaitRetry(it.version, it.err, try)
+	return it.err == nil
+}
+
+// search repeats a read until it succeeds or finally fails.
+func (it *Iterator) search(read func() *state.Entry) *state.Entry {
+	it.err = nil
+	for try := 1; ; try++ {
+		it.refresh()
+		if e := read(); e != nil {
+			it.at.Set(e)
+			return e
+		}
+		if !it.retry(try) {
+			return nil
+		}
+	}
+}
+
+// Prefilter is snapshot.Iterator.Prefilter.
+func (it *Iterator) Prefilter(hashes []uint64) uint64 {
+	it.refresh()
+	return it.Iterator.Prefilter(hashes)
+}
+
+// Get is snapshot.Iterator.Get.
+func (it *Iterator) Get(at *state.Entry) *state.Entry {
+	return it.search(func() *state.Entry { return it.Iterator.Get(at) })
+}
+
+// SeekGE is snapshot.Iterator.SeekGE.
+func (it *Iterator) SeekGE(at *state.Entry, last uint64) *state.Entry {
+	it.last = last
+	return it.search(func() *state.Entry { return it.Iterator.SeekGE(at, last) })
+}
+
+// Next is snapshot.Iterator.Next.
+func (it *Iterator) Next() *state.Entry {
+	if e := it.Iterator.Next(); e != nil {
+		it.at.Set(e)
+		return e
+	}
+	if !it.retry(1) {
+		return nil
+	}
+	return it.Resume()
+}
+
+// Resume is like Next, but continues in the current version of the tree. It can follow Release.
+func (it *Iterator) Resume() *state.Entry {
+	return it.search(func() *state.Entry {
+		e := it.Iterator.SeekGE(&it.at.Entry, it.last)
+		if e != nil && snapshot.Compare(e, &it.at.Entry) == 0 {
+			return it.Iterator.Next()
+		}
+		return e
+	})
+}
+
+// NextCollection is like Next, but skips the other entries of the current key and state.
+func (it *Iterator) NextCollection() *state.Entry {
+	const stepsPerSeek = 32
+	for range stepsPerSeek {
+		e := it.Iterator.Next()
+		if e == nil {
+			if !it.retry(1) {
+				return nil
+			}
+			break
+		}
+		if !snapshot.SameCollection(e, &it.at.Entry) {
+			it.at.Set(e)
+			return e
+		}
+	}
+	it.at.SetAfter(&it.at.Entry)
+	return it.SeekGE(&it.at.Entry, it.last)
+}

@@ -1,0 +1,123 @@
+package snapshot
+
+import "bytes"
+
+// maxGrowingReadAhead limits the read-ahead of an iterator that has none configured.
+const maxGrowingReadAhead = 64 << 10
+
+// pageReader reads the directories and pages of a segment for an iterator. After a failure, its methods return nil.
+type pageReader struct {
+	of      *Iterator
+	segment *Segment
+	last    uint64 // the highest hash that is required
+	ahead   int64  // bytes
+	err     error
+
+	stored      []byte // the result of the last read of pages
+	storedAt    int64
+	buffer, raw []byte
+}
+
+// modes returns how to read a range at first, and again if it is damaged.
+func (r *pageReader) modes() [2]readMode {
+	if r.of.NoWait {
+		return [2]readMode{readNoWait, readVerified}
+	}
+	return [2]readMode{readWait, readVerified}
+}
+
+// buffered returns a range if it has been read ahead, or else nil.
+func (r *pageReader) buffered(begin, end int64) []byte {
+	if begin < r.storedAt || end > r.storedAt+int64(len(r.stored)) {
+		return nil
+	}
+	return r.stored[begin-r.storedAt : end-r.storedAt]
+}
+
+// directory returns the directory of a block. Scans do not keep theirs, which would displace those of point reads.
+func (r *pageReader) directory(block int, keep bool) *directory {
+	x := r.segment.index
+	if item := x.directories[block].Load().touch(); item != nil {
+		return &item.directory
+	}
+	item, ref := new(cacheItem), &x.blocks[block]
+	var err error
+	for _, mode := range r.modes() {
+		stored := bytes.Clone(r.buffered(ref.offset, ref.offset+int64(ref.directoryBytes)))
+		if x.paged && (stored == nil || mode == readVerified) {
+			if stored, err = r.segment.read(r.of.ctx, block, ref.offset, int64(ref.directoryBytes), mode, &stored); err != nil {
+				r.err = err
+				return nil
+			}
+		}
+		if r.segment.Inline != nil {
+			stored = bytes.Clone(stored) // the cache must not retain a manifest
+		}
+		if item.directory, err = x.openDirectory(block, stored); err == nil {
+			if keep && (x.paged || r.of.CachePages) {
+				r.segment.cache.put(x, cacheKey{cachedDirectory, int32(block), 0}, item)
+			}
+			return &item.directory
+		}
+	}
+	r.err = r.segment.damage(block, err)
+	return nil
+}
+
+// readPage returns a raw page, which is valid until the next one is read.
+func (r *pageReader) readPage(block int, dir *directory, page int) (raw []byte) {
+	ref := &r.segment.index.blocks[block]
+	first := ref.offset + int64(ref.directoryBytes)
+	begin, end := first+dir.begin(page), first+dir.begin(page+1)
+	var err error
+	for _, mode := range r.modes() {
+		if r.buffered(begin, end) == nil || mode == readVerified {
+			until := end
+			if ahead := max(r.ahead, r.of.ReadAhead); begin+ahead > end {
+				until = max(end, min(begin+ahead, r.requiredEnd(ref, dir)))
+			}
+			r.storedAt = begin
+			if r.stored, err = r.segment.read(r.of.ctx, block, begin, until-begin, mode, &r.buffer); err != nil {
+				r.err = err
+				return nil
+			}
+		}
+		if raw, err = openPage(r.buffered(begin, end), &r.raw); err == nil {
+			return raw
+		}
+	}
+	r.err = r.segment.damage(block, err)
+	return nil
+}
+
+// requiredEnd returns an offset after which no entry is required, given the current block.
+func (r *pageReader) requiredEnd(ref *blockRef, dir *directory) int64 {
+	if ref.last > r.last {
+		return ref.offset + int64(ref.directoryBytes) + dir.begin(dir.pageOf(r.last+1)+1)
+	}
+	_, end := r.segment.index.span(ref.last, r.last)
+	last := &r.segment.index.blocks[end-1]
+	return last.offset + int64(last.length)
+}
+
+// cachedPage returns a page or its fence through the cache.
+func (r *pageReader) cachedPage(kind cacheKind, block, page int) *cacheItem {
+	s, key := r.segment, cacheKey{kind, int32(block), int32(page)}
+	if item := s.cache.get(s.index, key); item != nil || r.err != nil {
+		return item
+	}
+	var raw []byte
+	if dir := r.directory(block, true); dir != nil {
+		raw = r.readPage(block, dir, page)
+	}
+	if r.err != nil {
+		return nil
+	}
+	item, err := indexPage(kind, raw, s.index.states)
+	if err != nil {
+		r.err = s.damage(block, err)
+		return nil
+	}
+	s.cache.put(s.index, key, item)
+	return item
+}

@@ -1,0 +1,273 @@
+package snapshot
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"runtime"
+	"slices"
+	"time"
+
+	"github.com/klauspost/compress/s2"
+
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// segmentInfo is what a writer knows of its segment at the end.
+type segmentInfo struct {
+	length     int64
+	tailBytes  int64 // index and footer
+	entries    int64
+	firstHash  uint64
+	lastHash   uint64
+	blockCount int
+}
+
+// segmentWriter writes one segment.
+type segmentWriter struct {
+	w      io.Writer
+	info   segmentInfo
+	raw    encoder
+	stored []byte // the closed pages of the open block
+
+	version uint16
+	// temporary segments are neither compressed nor restored, so their index omits the timers.
+	temporary bool
+	directory directoryWriter
+	rawBytes  int // of the closed pages
+
+	states map[string]uint64
+	names  []string
+	number uint64 // of the last entry's state
+	blocks encoder
+	timers blockTimers // of the open block
+	count  int         // its entries
+	first  uint64      // their first hash
+	last   Position
+	begun  time.Time
+
+	uncompressed int // how many more pages are stored without trying to compress them
+}
+
+func newSegmentWriter(w io.Writer, version uint16) (*segmentWriter, error) {
+	s := &segmentWriter{w: w, version: version, states: map[string]uint64{}, begun: time.Now()}
+	var h encoder
+	h.b = append(h.b, segmentMagic...)
+	h.u16(version)
+	h.u16(0)
+	return s, s.write(h.b)
+}
+
+func (s *segmentWriter) write(b []byte) error {
+	n, err := s.w.Write(b)
+	s.info.length += int64(n)
+	return err
+}
+
+// add takes the next entry; it copies what it keeps.
+func (s *segmentWriter) add(e *state.Entry) error {
+	if s.info.entries == 0 {
+		s.info.firstHash = e.Hash
+	} else if e.Hash <= s.last.Hash && Compare(&s.last.Entry, e) >= 0 {
+		return fmt.Errorf("cannot write the segment: the entry for state %s and key %x is out of order", e.State, e.Key)
+	}
+	if s.count == 0 {
+		s.first = e.Hash
+	}
+	if e.State == state.TimerState && !e.Tombstone && !s.temporary {
+		if err := s.timers.add(e.Sub); err != nil {
+			return fmt.Errorf("cannot write key %x to the segment: %w", e.Key, err)
+		}
+	}
+	if s.version == segmentVersion {
+		s.directory.addEntry(e.Hash, len(s.raw.b) == 0)
+	}
+	s.encode(e)
+	s.count++
+	s.info.entries++
+	s.info.lastHash = e.Hash
+	s.last.Set(e)
+	if len(s.raw.b) < pageBytes || s.version == plainVersion && len(s.raw.b) < blockBytes {
+		return nil
+	}
+	if s.closePage(); s.version == plainVersion || s.rawBytes >= pagedBlockBytes || len(s.directory.hashes) >= maxBlockHashes {
+		return s.closeBlock()
+	}
+	return nil
+}
+
+func (s *segmentWriter) encode(e *state.Entry) {
+	var flags uint8
+	if e.Tombstone {
+		flags |= entryTombstone
+	}
+	if e.Expires != 0 && !e.Tombstone {
+		flags |= entryExpires
+	}
+	if e.Sub != nil {
+		flags |= entryHasSub
+	}
+	var key, sub []byte
+	if len(s.raw.b) > 0 {
+		key, sub = s.last.Key, s.last.Sub
+		if e.Hash == s.last.Hash {
+			flags |= entrySameHash
+			if bytes.Equal(key, e.Key) {
+				flags |= entrySameKey
+			}
+		}
+	}
+	if s.info.entries == 0 || e.State != s.last.State {
+		number, known := s.states[e.State]
+		if !known {
+			number = uint64(len(s.names))
+			s.states[e.State] = number
+			s.names = append(s.names, e.State)
+		}
+		s.number = number
+	}
+	s.raw.u8(flags)
+	s.raw.uvarint(s.number)
+	if flags&entrySameHash == 0 {
+		s.raw.u64(e.Hash)
+	}
+	if flags&entrySameKey == 0 {
+		s.raw.shared(key, e.Key)
+	}
+	if flags&entryHasSub != 0 {
+		s.raw.shared(sub, e.Sub)
+	}
+	if flags&entryExpires != 0 {
+		s.raw.u64(uint64(e.Expires))
+	}
+	if !e.Tombstone {
+		s.raw.bytes(e.Value)
+	}
+}
+
+// shared writes b as what it has in common with last, and the rest.
+func (e *encoder) shared(last, b []byte) {
+	n, most := 0, min(len(last), len(b))
+	for n+8 <= most && binary.LittleEndian.Uint64(last[n:]) == binary.LittleEndian.Uint64(b[n:]) {
+		n += 8
+	}
+	for n < most && last[n] == b[n] {
+		n++
+	}
+	e.uvarint(uint64(n))
+	e.bytes(b[n:])
+}
+
+// patience is how long a segment lets others go first.
+const patience = time.Second
+
+// letOthersRun is called now and then, since segments are written beside the tasks: one
+// that waits for a processor goes first. Where tasks never rest that takes tens of
+// milliseconds each time, and a large segment would hardly come to its end.
+func (s *segmentWriter) letOthersRun() {
+	if time.Since(s.begun) < patience {
+		runtime.Gosched()
+	}
+}
+
+// If compression saves less than one part in minSavingDivisor of a page, it is not tried for the next skippedPages pages.
+const (
+	minSavingDivisor = 6
+	skippedPages     = 15
+)
+
+// compress returns the compressed page in dst, or raw if compression is skipped.
+func (s *segmentWriter) compress(dst, raw []byte) []byte {
+	if s.uncompressed > 0 || s.temporary {
+		s.uncompressed--
+		return raw
+	}
+	body := s2.Encode(dst, raw)
+	if len(body) > len(raw)-len(raw)/minSavingDivisor {
+		s.uncompressed = skippedPages
+	}
+	return body
+}
+
+func (s *segmentWriter) closePage() {
+	raw, begin := s.raw.b, len(s.stored)
+	if need := blockHead + s2.MaxEncodedLen(len(raw)); begin+need > cap(s.stored) {
+		s.stored = slices.Grow(s.stored, max(need, begin))
+	}
+	room := s.stored[begin+blockHead : cap(s.stored)]
+	codec, length := byte(codecS2), len(s.compress(room, raw))
+	if length >= len(raw) {
+		codec, length = codecNone, copy(room, raw)
+	}
+	s.stored = s.stored[:begin+blockHead+length]
+	sealPage(s.stored[begin:], len(raw), codec)
+	if s.version == segmentVersion {
+		s.directory.addPage(s.info.lastHash, len(s.stored))
+	}
+	s.rawBytes, s.raw.b = s.rawBytes+len(raw), raw[:0]
+}
+
+// sealPage fills in the header of a page.
+func sealPage(page []byte, rawBytes int, codec byte) {
+	binary.LittleEndian.PutUint32(page[4:], uint32(rawBytes))
+	page[8] = codec
+	binary.LittleEndian.PutUint32(page, checksum(page[4:]))
+}
+
+// closeBlock adds the closed pages to the index as one block, and writes it.
+func (s *segmentWriter) closeBlock() error {
+	var head []byte
+	if s.version == segmentVersion {
+		head = s.directory.finish()
+	}
+	pages := s.stored
+	s.blocks.u64(s.first)
+	s.blocks.u64(s.info.lastHash)
+	s.blocks.uvarint(uint64(len(head) + len(pages)))
+	s.blocks.uvarint(uint64(s.count))
+	s.timers.encodeTo(&s.blocks)
+	if head != nil {
+		s.blocks.uvarint(uint64(len(head)))
+		s.blocks.uvarint(uint64(s.rawBytes))
+		if err := s.write(head); err != nil {
+			return err
+		}
+	}
+	s.info.blockCount++
+	s.stored, s.rawBytes, s.count = pages[:0], 0, 0
+	if !s.temporary { // a task can be waiting for a temporary segment
+		s.letOthersRun()
+	}
+	return s.write(pages)
+}
+
+func (s *segmentWriter) close() (segmentInfo, error) {
+	if len(s.raw.b) > 0 {
+		s.closePage()
+	}
+	if s.count > 0 {
+		if err := s.closeBlock(); err != nil {
+			return s.info, err
+		}
+	}
+	var index encoder
+	index.uvarint(uint64(len(s.names)))
+	for _, name := range s.names {
+		index.str(name)
+	}
+	index.uvarint(uint64(s.info.blockCount))
+	index.b = append(index.b, s.blocks.b...)
+
+	var footer encoder
+	footer.u64(uint64(s.info.length))
+	footer.u32(uint32(len(index.b)))
+	footer.u32(checksum(index.b))
+	footer.u64(uint64(s.info.entries))
+	footer.u16(s.version)
+	footer.u16(0)
+	footer.u32(checksum(footer.b))
+	footer.b = append(footer.b, footerMagic...)
+	s.info.tailBytes = int64(len(index.b) + len(footer.b))
+	return s.info, s.write(append(index.b, footer.b...))
+}

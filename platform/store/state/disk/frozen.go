@@ -1,0 +1,138 @@
+package disk
+
+import (
+	"context"
+	"iter"
+	"math"
+	"sync/atomic"
+
+	"github.com/weirstream/weir/platform/store/lsm"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// run is changes that have left memory before their checkpoint.
+type run struct {
+	written  chan struct{}       // closed when the other fields are set
+	segments []*snapshot.Segment // retained, oldest first
+	err      error
+}
+
+// addRun returns a new part of the next barrier's changes.
+func (b *Backend) addRun() *run {
+	r := &run{written: make(chan struct{})}
+	b.runs = append(b.runs, r)
+	return r
+}
+
+func (b *Backend) releaseRuns(runs []*run) {
+	for _, r := range runs {
+		<-r.written
+		b.tree.Release(r.segments)
+	}
+}
+
+// frozen is the changes between two barriers: either one generation in memory, or runs.
+type frozen struct {
+	b        *Backend
+	epoch    uint64
+	memory   *generation
+	runs     []*run // oldest first
+	length   int
+	obsolete func(state.Entry) bool // can be nil
+	released atomic.Bool
+	err      atomic.Pointer[error]
+}
+
+var (
+	_ state.Failing     = (*frozen)(nil)
+	_ snapshot.Follower = follower{}
+)
+
+// follower is changes that the tree also contains.
+type follower struct {
+	*frozen
+	liveBytes int64
+}
+
+func (f follower) LiveBytes() int64                              { return f.liveBytes }
+func (f follower) Written(o snapshot.Origin, id snapshot.PartID) { f.b.tree.Written(o, id, f.epoch) }
+func (f follower) Committed(m *snapshot.Manifest)                { f.b.tree.Committed(m) }
+
+// Freeze ends an epoch. Its changes stay in memory until the checkpoint is written only if they leave enough room.
+func (b *Backend) Freeze() state.Frozen {
+	b.checkDisk()
+	b.endLoad()
+	b.spillCollections()
+	var inMemory *generation
+	if len(b.runs) > 0 || b.dirtyBytes() > b.limit()/spillShare {
+		b.spill()
+	} else {
+		inMemory = b.freeze(2, nil)
+	}
+	const entryOverhead = 16 // bytes in a segment
+	stats := b.Stats()
+	return follower{b.endEpoch(inMemory), stats.StateBytes + entryOverhead*int64(stats.Keys+stats.Timers)}
+}
+
+func (b *Backend) endEpoch(inMemory *generation) *frozen {
+	f := &frozen{b: b, epoch: b.epoch, memory: inMemory, runs: b.runs, length: b.changes}
+	b.epoch, b.runs, b.changes = b.epoch+1, nil, 0
+	b.holds.Add(1)
+	return f
+}
+
+func (f *frozen) Release() {
+	if f.released.Swap(true) {
+		return
+	}
+	if f.memory != nil {
+		f.memory.letGo()
+	}
+	f.b.releaseRuns(f.runs)
+	f.memory, f.runs = nil, nil
+	f.b.letGo()
+}
+
+// Len counts an entry once for each run in which it has changed.
+func (f *frozen) Len() int { return f.length }
+
+// Err returns why the last iteration ended early.
+func (f *frozen) Err() error {
+	if err := f.err.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+func (f *frozen) Entries() iter.Seq[state.Entry] {
+	if f.memory != nil {
+		return f.memory.Entries()
+	}
+	return func(yield func(state.Entry) bool) {
+		err := f.mergeRuns(yield)
+		if f.err.Store(&err); err != nil {
+			f.b.files.Fail(err) // retrying the checkpoint cannot help
+		}
+	}
+}
+
+func (f *frozen) mergeRuns(yield func(state.Entry) bool) error {
+	const bufferBytes = 4 << 20 // of all runs
+	var segments []*snapshot.Segment
+	for _, r := range f.runs {
+		if <-r.written; r.err != nil {
+			return r.err
+		}
+		segments = append(segments, r.segments...)
+	}
+	var it snapshot.Iterator
+	it.ReadAhead, it.Tombstones = min(lsm.ScanBytes, bufferBytes/int64(len(segments)+1)), true
+	it.Reset(context.Background(), snapshot.Stack{}.With(segments))
+	for e := it.SeekGE(&state.Entry{}, math.MaxUint64); e != nil; e = it.Next() {
+		if (f.obsolete == nil || !f.obsolete(*e)) && !yield(*e) {
+			break
+		}
+	}
+	return it.Err()
+}

@@ -1,0 +1,180 @@
+package disk
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"math/bits"
+	"runtime"
+	"slices"
+	"sync"
+
+	"github.com/weirstream/weir/platform/store/blob"
+	"github.com/weirstream/weir/platform/store/lsm"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// The misses of a batch are read in two passes. The first never waits: it finds what is in the page cache, and starts to load
+// the rest. A disk and an object store reach their rates only with many requests in flight.
+const (
+	// The first pass has up to cachedReaders goroutines, each with at least readerMisses misses.
+	cachedReaders = 4
+	readerMisses  = 256
+	// The second pass has diskReaders, or storeReaders if it requires the object store.
+	diskReaders  = 8
+	storeReaders = 64
+)
+
+// miss is a hash whose entries are required.
+type miss struct {
+	hash uint64
+	slot state.Slot
+	// key is set if only that key's value in reader.only is required.
+	key []byte
+}
+
+// reader reads some of a batch's misses.
+type reader struct {
+	*lsm.Iterator
+	schema     *schema
+	only       *stateInfo // see Backend.onlyState
+	pagedBytes int        // see Backend.pagedBytes
+
+	found   []found
+	bytes   []byte // of found
+	pending []miss // would have blocked
+	remote  bool   // a pending miss is not on this machine
+	err     error
+}
+
+// found is an entry. Its key, sub and value are consecutive in reader.bytes.
+type found struct {
+	hash                 uint64
+	state                *stateInfo
+	expires              int64
+	slot                 state.Slot // of the miss
+	paged                bool       // it represents a collection that stays on disk
+	key, sub, value, end int
+}
+
+func (r *reader) entry(f *found) state.Entry {
+	e := state.Entry{Hash: f.hash, State: f.state.name, Key: r.bytes[f.key:f.sub], Value: r.bytes[f.value:f.end], Expires: f.expires}
+	if f.state.form != state.Single {
+		e.Sub = r.bytes[f.sub:f.value]
+	}
+	return e
+}
+
+func (r *reader) add(m *miss, s *stateInfo, e *state.Entry) {
+	f := found{hash: m.hash, state: s, expires: s.expiry(e, r.schema.restoredAt), slot: m.slot, key: len(r.bytes)}
+	r.bytes = append(append(append(r.bytes, e.Key...), e.Sub...), e.Value...)
+	f.sub, f.value, f.end = f.key+len(e.Key), len(r.bytes)-len(e.Value), len(r.bytes)
+	r.found = append(r.found, f)
+}
+
+func (r *reader) read(misses []miss) {
+	defer r.Release()
+	var hashes [snapshot.PrefilterHashes]uint64
+	for chunk := range slices.Chunk(misses, len(hashes)) {
+		for i := range chunk {
+			hashes[i] = chunk[i].hash
+		}
+		for left := r.Prefilter(hashes[:len(chunk)]); left != 0 && r.err == nil; left &= left - 1 {
+			m, entries, size := &chunk[bits.TrailingZeros64(left)], len(r.found), len(r.bytes)
+			if err := r.find(m); err != nil && snapshot.WouldBlock(err) {
+				r.found, r.bytes, r.pending = r.found[:entries], r.bytes[:size], append(r.pending, *m)
+				r.remote = r.remote || errors.Is(err, blob.ErrNotCached)
+			} else {
+				r.err = err
+			}
+		}
+	}
+}
+
+func (r *reader) find(m *miss) error {
+	if m.key != nil {
+		if e := r.Get(&state.Entry{Hash: m.hash, State: r.only.name, Key: m.key}); e != nil {
+			r.add(m, r.only, e)
+		}
+		return r.Err()
+	}
+	first := len(r.found) // of the collection that is being read
+	for e := r.SeekGE(&state.Entry{Hash: m.hash}, m.hash); e != nil; {
+		s := r.schema.stateNamed(e.State)
+		if s == nil {
+			e = r.NextCollection()
+			continue
+		}
+		if err := s.validate(e); err != nil {
+			return err
+		}
+		r.add(m, s, e)
+		if f := &r.found[first]; f.state != s || !bytes.Equal(r.bytes[f.key:f.sub], e.Key) {
+			first = len(r.found) - 1
+		}
+		if f := &r.found[first]; s.paged && len(r.bytes)-f.key > r.pagedBytes {
+			f.paged, f.value, f.end = true, f.sub, f.sub
+			r.found, r.bytes, e = r.found[:first+1], r.bytes[:f.end], r.NextCollection()
+		} else {
+			e = r.Next()
+		}
+	}
+	return r.Err()
+}
+
+// onlyState returns the state of all stored entries if that is a value, or else nil. A lookup can then stop at the newest
+// segment that has the key.
+func (b *Backend) onlyState() *stateInfo {
+	if names := b.tree.States(); len(names) == 1 {
+		if s := b.stateNamed(names[0]); s != nil && s.form == state.Single {
+			return s
+		}
+	}
+	return nil
+}
+
+// lookUp visits the entries of misses, which it reorders. The entries of each hash are in order.
+func (b *Backend) lookUp(misses []miss, only *stateInfo, visit func(*found, state.Entry)) {
+	slices.SortFunc(misses, func(x, y miss) int { return cmp.Compare(x.hash, y.hash) })
+	misses = slices.CompactFunc(misses, func(x, y miss) bool { return x.hash == y.hash && x.key == nil && y.key == nil })
+	b.tree.CountLookups(len(misses))
+	readers, pagedBytes := min(cachedReaders, runtime.GOMAXPROCS(0), 1+len(misses)/readerMisses), b.pagedBytes(len(misses))
+	for noWait := true; len(misses) > 0; noWait = false {
+		for len(b.readers) < readers {
+			b.readers = append(b.readers, &reader{Iterator: b.tree.NewIterator(snapshot.IteratorOptions{}), schema: &b.schema, bytes: []byte{}})
+		}
+		active := b.readers[:min(readers, len(misses))]
+		for _, r := range active {
+			r.NoWait, r.only, r.pagedBytes, r.remote = noWait, only, pagedBytes, false
+			r.found, r.bytes, r.pending = r.found[:0], r.bytes[:0], r.pending[:0]
+		}
+		readConcurrently(active, misses)
+		misses, readers = misses[:0], diskReaders
+		for _, r := range active {
+			b.check(r.err)
+			for i := range r.found {
+				visit(&r.found[i], r.entry(&r.found[i]))
+			}
+			if misses = append(misses, r.pending...); r.remote {
+				readers = storeReaders
+			}
+		}
+		if !noWait {
+			b.files.CountStep()
+		}
+	}
+	b.readers = slices.Delete(b.readers, min(diskReaders, len(b.readers)), len(b.readers))
+}
+
+func readConcurrently(readers []*reader, misses []miss) {
+	var others sync.WaitGroup
+	for i, r := range slices.Backward(readers) {
+		if part := misses[len(misses)*i/len(readers) : len(misses)*(i+1)/len(readers)]; i > 0 {
+			others.Go(func() { r.read(part) })
+		} else {
+			r.read(part)
+		}
+	}
+	others.Wait()
+}

@@ -1,0 +1,55 @@
+package disk
+
+import (
+	"encoding/binary"
+	"testing"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// A generation is held until its checkpoint is written. Were the memory of what is
+// evicted held as well, the tier would stay full and spill every few keys.
+func TestWhatComesWhileACheckpointIsWrittenIsSpilledInLargeRuns(t *testing.T) {
+	const (
+		tierBytes = 4 << 20
+		valued    = 1000
+		keys      = 40_000
+	)
+	b := open(t, testStore(t, tierBytes), state.Options{Descriptors: []state.Descriptor{{Name: "v", Form: state.Single}}})
+	defer func() {
+		if err := b.Close(); err != nil {
+			t.Error(err)
+		}
+	}()
+	next := uint64(0)
+	put := func(n int) {
+		const rows = 100
+		var slots []state.Slot
+		for range n / rows {
+			batch := state.Keys{Offsets: []int32{0}}
+			var hashes []uint64
+			for range rows {
+				batch.Bytes = binary.BigEndian.AppendUint64(batch.Bytes, next)
+				batch.Offsets = append(batch.Offsets, int32(len(batch.Bytes)))
+				hashes = append(hashes, xxhash.Sum64(batch.Bytes[len(batch.Bytes)-8:]))
+				next++
+			}
+			b.Advance(1)
+			slots = b.Resolve(batch, hashes, slots[:0])
+			for _, s := range slots {
+				if err := b.Put(s, 0, make([]byte, valued)); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+	}
+	put(3000) // less than the tier holds: nothing is spilled yet
+	f := b.Freeze()
+	put(keys)
+	if least := keys * valued / (tierBytes / spillShare) / 2; len(b.runs) < least || len(b.runs) > 4*least {
+		t.Errorf("%d keys of %d bytes were spilled in %d runs, want some %d", keys, valued, len(b.runs), 2*least)
+	}
+	f.Release()
+}

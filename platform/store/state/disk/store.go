@@ -1,0 +1,164 @@
+// Package disk is the state backend for state that exceeds memory. The keys in use are in a tier of the arena. The rest is
+// in an lsm.Tree, most of which consists of the segments of the last checkpoint.
+//
+// Reading. Resolve reads each missing key into the tier with all of its entries and timers. From then on, the arena serves
+// every method. A large collection of a state that is declared as Paged stays in the tree; see collection.
+//
+// Writing. A barrier freezes the tier's generation, which a goroutine adds to the tree as a run. Changed keys stay in the
+// tier until then, and the others can be evicted. A generation that grows too large is spilled before its barrier, and the
+// checkpoint is then merged from the runs.
+package disk
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+
+	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/store/lsm"
+	"github.com/weirstream/weir/platform/store/snapshot"
+)
+
+// StoreOptions are the settings of a process.
+type StoreOptions struct {
+	// Dir is a folder of our own. What is in it is deleted.
+	Dir string
+	// MemoryBytes is shared by all backends: their tiers, and the blocks of files
+	// that are kept in memory. 0 is DefaultMemoryBytes.
+	MemoryBytes int64
+	// Account is charged for the caches while any backend is open. It can be nil.
+	Account *memory.Account
+	// Limit restricts the size of a directory that contains Dir.
+	Limit Limit
+	Log   *slog.Logger
+}
+
+// Memory of a process for state on disk.
+const (
+	DefaultMemoryBytes = 256 << 20
+	MinMemoryBytes     = 16 << 20
+	// One part in cacheShare is for the directories and pages of segments. They are on the heap, which can grow to twice
+	// its live size.
+	cacheShare  = 5
+	heapPerByte = 2
+	// MinBackendBytes is the memory of one backend at least, with its share of
+	// blocks. One more than there is memory for is refused.
+	MinBackendBytes = 1 << 20
+	// minTierBytes is what its tier has of that.
+	minTierBytes = MinBackendBytes - heapPerByte*(MinBackendBytes/cacheShare)
+)
+
+// Store is what the backends of a process share: a folder and its memory.
+type Store struct {
+	dir        string
+	log        *slog.Logger
+	most       int64 // backends
+	tiers      int64 // bytes
+	least      int64 // bytes of a tier
+	minPaged   int64 // minPagedBytes
+	cache      *snapshot.Cache
+	wrapWriter func(io.Writer) io.Writer // see lsm.Dir
+	open       atomic.Int64
+	account    *memory.Account
+	caches     int64 // bytes
+
+	limiter  *diskLimiter
+	removing sync.WaitGroup // directories of closed backends, and retired files
+
+	mu sync.Mutex
+}
+
+// OpenStore creates an empty store, and deletes the files of a previous process in the background.
+func OpenStore(o StoreOptions) (*Store, error) {
+	if o.MemoryBytes == 0 {
+		o.MemoryBytes = DefaultMemoryBytes
+	}
+	if o.MemoryBytes < MinMemoryBytes {
+		return nil, fmt.Errorf("the state memory size (%d bytes) is too small: at least %d MiB is required", o.MemoryBytes, MinMemoryBytes>>20)
+	}
+	if o.Log == nil {
+		o.Log = slog.New(slog.DiscardHandler)
+	}
+	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
+		return nil, fmt.Errorf("cannot create the state cache: %w", err)
+	}
+	leftovers, err := os.ReadDir(o.Dir)
+	if err != nil {
+		return nil, fmt.Errorf("cannot clear the state cache: %w", err)
+	}
+	cacheBytes := o.MemoryBytes / cacheShare
+	s := &Store{
+		dir: o.Dir, log: o.Log, most: o.MemoryBytes / MinBackendBytes, tiers: o.MemoryBytes - heapPerByte*cacheBytes, least: minTierBytes,
+		cache: snapshot.NewCache(int(cacheBytes)), minPaged: minPagedBytes, account: o.Account, caches: heapPerByte * cacheBytes,
+	}
+	s.limiter = startDiskLimiter(o.Limit, o.Dir)
+	for _, entry := range leftovers {
+		s.remove(filepath.Join(o.Dir, entry.Name()))
+	}
+	return s, nil
+}
+
+// admit counts a backend in, unless there is no memory for it.
+func (s *Store) admit() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if n := s.open.Load() + 1; n > s.most {
+		return fmt.Errorf("cannot open the on-disk state: all state memory is in use by %d operator instances, each of which requires %d MiB; start the "+
+			"worker with --state-memory %d or more, or add workers",
+			s.most, MinBackendBytes>>20, n*MinBackendBytes>>20)
+	}
+	if s.open.Add(1) == 1 {
+		s.account.Charge(s.caches)
+	}
+	return nil
+}
+
+// leave undoes admit.
+func (s *Store) leave() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.open.Add(-1) == 0 {
+		s.account.Release(s.caches)
+	}
+}
+
+// newDir creates the directory of a backend.
+func (s *Store) newDir() (*lsm.Dir, error) {
+	path, err := os.MkdirTemp(s.dir, "")
+	if err != nil {
+		return nil, err
+	}
+	files := &lsm.Dir{Path: path, Cache: s.cache, Log: s.log, Removing: &s.removing, WrapWriter: s.wrapWriter}
+	s.limiter.add(path, files)
+	return files, nil
+}
+
+// Share returns the memory of one tier.
+func (s *Store) Share() int64 {
+	return max(s.least, s.tiers/max(1, s.open.Load()))
+}
+
+// remove deletes a folder beside the work: gigabytes take seconds, for which a task
+// that begins anew is not to wait.
+func (s *Store) remove(dir string) {
+	s.limiter.remove(dir)
+	s.removing.Go(func() {
+		if err := os.RemoveAll(dir); err != nil {
+			s.log.Error("failed to remove the on-disk state of a previous attempt", "err", err)
+		}
+	})
+}
+
+// Close comes after all backends are closed.
+func (s *Store) Close() error {
+	s.limiter.close()
+	s.removing.Wait()
+	if err := os.RemoveAll(s.dir); err != nil {
+		return fmt.Errorf("cannot remove the state cache: %w", err)
+	}
+	return nil
+}
