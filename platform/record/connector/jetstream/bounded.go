@@ -19,11 +19,29 @@ func (r *reader) finished(ctx context.Context) (bool, error) {
 	case !r.drained || r.held != nil:
 		return false, nil
 	}
-	next := max(r.start.sequence, r.feed.last+1, r.pos.next())
-	m, found, err := r.cfg.Topic.shardOf(r.partition).message(ctx, r.nc, messageQuery{Sequence: next, Next: r.cfg.Topic.PartitionFilter(r.partition)})
+	unread, err := r.storedFrom(ctx, max(r.start.sequence, r.feed.last+1, r.pos.next()))
 	if err != nil {
 		return false, err
 	}
-	r.drained = !found || m.Sequence > r.last || m.Time.Before(r.start.time)
+	r.drained = !unread
 	return r.drained, nil
+}
+
+// storedFrom reports whether the leader has a message from a sequence to the reader's end that does not precede its start time.
+// It tries the first message, and then searches for the last one.
+func (r *reader) storedFrom(ctx context.Context, first uint64) (bool, error) {
+	for probe, last := first, r.last; first <= last; probe = first + (last-first)/2 {
+		m, found, err := r.cfg.Topic.shardOf(r.partition).message(ctx, r.nc, messageQuery{Sequence: probe, Next: r.cfg.Topic.PartitionFilter(r.partition)})
+		switch {
+		case err != nil:
+			return false, err
+		case !found || m.Sequence > last:
+			last = probe - 1
+		case m.Time.Before(r.start.time):
+			first = m.Sequence + 1
+		default:
+			return true, nil
+		}
+	}
+	return false, nil
 }
