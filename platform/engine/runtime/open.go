@@ -160,7 +160,7 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 			return fmt.Errorf("restore state: %w", err)
 		}
 		n.budgeted, _ = n.state.(state.Budgeted)
-		state.CountIO(n.state, &n.meter.StateIO)
+		state.CountIO(n.state, &state.IOMonitor{Steps: &n.meter.StateIO, Wait: operator.NewWait(n.meter, "the object store or the disk is not responding to a read of state")})
 		n.startSlowly()
 	}
 	items, checkpoint, err := t.services.Items(n.spec, t.id.Index, parallelism)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
@@ -15,10 +16,10 @@ import (
 const (
 	// maxUncommitted limits the checkpoints whose epochs are remembered. Forgetting one only keeps its runs longer.
 	maxUncommitted = 64
-	// A failed read of the base is retried for about a minute.
+	// Limits for retrying a failed read of the base.
 	firstRetry = 50 * time.Millisecond
 	maxRetry   = 2 * time.Second
-	maxTries   = 35
+	retryFor   = time.Minute
 )
 
 // checkpoints is the part of a tree that follows the checkpoints of its pipeline.
@@ -133,19 +134,25 @@ func (t *Tree) rebase(m *snapshot.Manifest) error {
 	return nil
 }
 
+// retries is the state of a read that has failed. The first retry is immediate.
+type retries struct {
+	since time.Time
+	delay time.Duration
+}
+
 // awaitRetry prepares another try of a read that has failed in a version, or returns the final error.
-func (t *Tree) awaitRetry(v *version, failure error, try int) error {
+func (t *Tree) awaitRetry(v *version, failure error, r *retries) error {
 	switch {
 	case !v.readsBase() || t.ctx.Err() != nil || errors.Is(failure, state.ErrDamaged) || errors.Is(failure, snapshot.ErrTemporary):
 		return failure
-	case try >= maxTries:
-		return fmt.Errorf("failed after %d attempts: %w", try, failure)
-	case try > 1:
-		select {
-		case <-time.After(min(firstRetry<<(try-2), maxRetry)):
-		case <-t.ctx.Done():
-			return failure
-		}
+	case r.since.IsZero():
+		r.since, r.delay = time.Now(), firstRetry
+	case time.Since(r.since) > retryFor:
+		return fmt.Errorf("failed for more than %s: %w", retryFor, failure)
+	case !backoff.Sleep(t.ctx, r.delay):
+		return failure
+	default:
+		r.delay = min(2*r.delay, maxRetry)
 	}
 	// The segment may have been compacted and deleted. If this fails too, the next try repeats it.
 	if errors.Is(failure, blob.ErrNotFound) && t.origin.Newest != nil && t.current.Load().base == v.base {

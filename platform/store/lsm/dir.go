@@ -38,7 +38,7 @@ type Dir struct {
 	WrapWriter func(io.Writer) io.Writer
 
 	failure     atomic.Pointer[error]
-	steps       atomic.Pointer[atomic.Uint64]
+	monitor     atomic.Pointer[state.IOMonitor]
 	memoryBytes atomic.Int64
 }
 
@@ -59,13 +59,23 @@ func (d *Dir) Err() error {
 }
 
 // CountIO implements state.IOCounter.
-func (d *Dir) CountIO(steps *atomic.Uint64) { d.steps.Store(steps) }
+func (d *Dir) CountIO(monitor *state.IOMonitor) { d.monitor.Store(monitor) }
 
 // CountStep records that a file operation has advanced.
 func (d *Dir) CountStep() {
-	if steps := d.steps.Load(); steps != nil {
-		steps.Add(1)
+	if m := d.monitor.Load(); m != nil {
+		m.Steps.Add(1)
 	}
+}
+
+// Await runs reads that block the task, and reports them. Only the task may call it.
+func (d *Dir) Await(read func()) {
+	if m := d.monitor.Load(); m != nil {
+		m.Wait.Begin()
+		defer m.Wait.End()
+	}
+	read()
+	d.CountStep()
 }
 
 // store writes a whole file.

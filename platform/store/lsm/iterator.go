@@ -49,24 +49,25 @@ func (it *Iterator) refresh() {
 func (it *Iterator) Err() error { return it.err }
 
 // retry reports whether a read that has returned no entry should be repeated.
-func (it *Iterator) retry(try int) bool {
+func (it *Iterator) retry(r *retries) bool {
 	if it.err = it.Iterator.Err(); it.err == nil || snapshot.WouldBlock(it.err) {
 		return false
 	}
-	it.err = it.tree.awaitRetry(it.version, it.err, try)
+	it.err = it.tree.awaitRetry(it.version, it.err, r)
 	return it.err == nil
 }
 
 // search repeats a read until it succeeds or finally fails.
 func (it *Iterator) search(read func() *state.Entry) *state.Entry {
 	it.err = nil
-	for try := 1; ; try++ {
+	var r retries
+	for {
 		it.refresh()
 		if e := read(); e != nil {
 			it.at.Set(e)
 			return e
 		}
-		if !it.retry(try) {
+		if !it.retry(&r) {
 			return nil
 		}
 	}
@@ -95,7 +96,7 @@ func (it *Iterator) Next() *state.Entry {
 		it.at.Set(e)
 		return e
 	}
-	if !it.retry(1) {
+	if !it.retry(&retries{}) {
 		return nil
 	}
 	return it.Resume()
@@ -118,7 +119,7 @@ func (it *Iterator) NextCollection() *state.Entry {
 	for range stepsPerSeek {
 		e := it.Iterator.Next()
 		if e == nil {
-			if !it.retry(1) {
+			if !it.retry(&retries{}) {
 				return nil
 			}
 			break

@@ -247,7 +247,7 @@ func (w *world) scan(key, sub, last int) {
 }
 
 func (w *world) read() {
-	w.iter.CachePages, w.iter.ReadAhead = w.r.IntN(2) == 0, w.r.Int64N(2)*20_000
+	w.iter.CachePages, w.iter.Concurrent, w.iter.ReadAhead = w.r.IntN(2) == 0, w.r.IntN(4) == 0, w.r.Int64N(2)*20_000
 	for range 20 {
 		key := []int{w.r.IntN(worldKeys), hotKey}[w.r.IntN(5)/4]
 		first, end := subsOf(key)

@@ -18,6 +18,10 @@ const blocksAhead = 2
 
 // readIndex reads a segment's tail.
 func readIndex(ctx context.Context, store blob.Store, operator string, s SegmentRef) (*segmentIndex, error) {
+	return readTwice(ctx, func(ctx context.Context) (*segmentIndex, error) { return readIndexOnce(ctx, store, operator, s) })
+}
+
+func readIndexOnce(ctx context.Context, store blob.Store, operator string, s SegmentRef) (*segmentIndex, error) {
 	tail, err := readExtent(ctx, store, s.Extent, s.Length-s.TailBytes, s.TailBytes)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read a segment of operator %s: %w", operator, err)
@@ -180,6 +184,13 @@ func (c *cursor) readBlock(ctx context.Context, store blob.Store, r io.Reader, b
 		}
 		return fmt.Errorf("cannot read a segment of operator %s: %w", c.operator, err)
 	}
+	if b.decode(c.index) == nil {
+		return nil
+	}
+	if _, err := readExtentInto(blob.Refetch(ctx), store, c.ref.Extent, ref.offset, int64(ref.length), &b.stored); err != nil {
+		return fmt.Errorf("cannot read a segment of operator %s: %w", c.operator, err)
+	}
+	b.stored = b.stored[:ref.length]
 	if err := b.decode(c.index); err != nil {
 		return c.damage(b.number, err.Error())
 	}

@@ -1,8 +1,11 @@
 package snapshot
 
 import (
+	"context"
+	"errors"
 	"fmt"
 
+	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/state"
 )
 
@@ -29,3 +32,12 @@ func (e *DamageError) Error() string {
 
 // Unwrap makes it a state.ErrDamaged.
 func (e *DamageError) Unwrap() error { return state.ErrDamaged }
+
+// readTwice repeats a read that reports damage, without caches. Damage fails a pipeline, so it must be that of the object.
+func readTwice[T any](ctx context.Context, read func(context.Context) (T, error)) (T, error) {
+	result, err := read(ctx)
+	if errors.Is(err, state.ErrDamaged) {
+		return read(blob.Refetch(ctx))
+	}
+	return result, err
+}

@@ -51,6 +51,8 @@ type IteratorOptions struct {
 	CachePages bool
 	// Tombstones includes deletions.
 	Tombstones bool
+	// Concurrent searches all segments at the same time, which pays off if they can be remote.
+	Concurrent bool
 	// NoWait stops a read that requires the disk or the network; see WouldBlock.
 	NoWait bool
 }
@@ -160,11 +162,29 @@ func (it *Iterator) position(at *state.Entry) {
 		it.merger.cleared.Set(at)
 	}
 	_, last := it.unit.clip(at.Hash, it.last)
+	if it.Concurrent {
+		it.seekConcurrently(at, last)
+		return
+	}
 	for age := range it.segments {
 		if it.merger.err == nil || it.NoWait { // the pages of all segments are prefetched together
 			s := &it.segments[age]
 			it.merger.add(s, age, s.seek(at, last, false))
 		}
+	}
+}
+
+func (it *Iterator) seekConcurrently(at *state.Entry, last uint64) {
+	var own Position // a copy, so that the positions of other searches stay off the heap
+	own.Set(at)
+	valid := make([]bool, len(it.segments))
+	var seeks sync.WaitGroup
+	for age := range valid {
+		seeks.Go(func() { valid[age] = it.segments[age].seek(&own.Entry, last, false) })
+	}
+	seeks.Wait()
+	for age := range valid {
+		it.merger.add(&it.segments[age], age, valid[age])
 	}
 }
 

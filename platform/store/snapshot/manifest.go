@@ -178,6 +178,10 @@ func (m *Manifest) hold(name string) {
 
 // ReadManifest reads a manifest and holds it against the catalog's digest.
 func ReadManifest(ctx context.Context, store blob.Store, name string, want Digest) (*Manifest, error) {
+	return readTwice(ctx, func(ctx context.Context) (*Manifest, error) { return readManifestOnce(ctx, store, name, want) })
+}
+
+func readManifestOnce(ctx context.Context, store blob.Store, name string, want Digest) (*Manifest, error) {
 	b, err := blob.ReadRange(ctx, store, name, 0, -1)
 	if err != nil {
 		return nil, fmt.Errorf("read manifest: %w", err)

@@ -51,35 +51,36 @@ func (o *ReaderOptions) openAll(ctx context.Context, segments []*Segment) error 
 
 func (o *ReaderOptions) open(ctx context.Context, s *Segment) (err error) {
 	// A small segment can be part of a manifest, which need not have a file of its own.
-	whole := o.Copy != nil && (s.Length <= InlineBytes || s.logged())
-	if whole {
-		if s.Inline, err = readExtent(ctx, s.store, s.Extent, 0, s.Length); err != nil {
-			return fmt.Errorf("cannot read a segment of operator %s: %w", s.operator, err)
+	if o.Copy != nil && (s.Length <= InlineBytes || s.logged()) {
+		whole, err := readTwice(ctx, s.readWhole)
+		if s.store, s.Inline = nil, nil; err == nil {
+			s.random, err = o.Copy(whole)
 		}
+		return err
 	}
-	switch s.index, err = readIndex(ctx, s.store, s.operator, s.SegmentRef); {
-	case err != nil:
-	case whole:
-		if err = s.verify(); err == nil {
-			s.random, err = o.Copy(s.Inline)
-		}
-		s.store, s.Inline = nil, nil
-	case o.Copy != nil:
+	if s.index, err = readIndex(ctx, s.store, s.operator, s.SegmentRef); err == nil && o.Copy != nil {
 		s.random = openRandomVolumes(s.store, s.Extent)
 	}
 	return err
 }
 
-// verify checks an inline segment, so that damage in a checkpoint is not blamed on its copy.
-func (s *Segment) verify() error {
+// readWhole sets the index, and returns all bytes. It verifies them, so that damage in a checkpoint is not blamed on a copy.
+func (s *Segment) readWhole(ctx context.Context) (_ []byte, err error) {
+	whole := s.SegmentRef
+	if whole.Inline, err = readExtent(ctx, s.store, s.Extent, 0, s.Length); err != nil {
+		return nil, fmt.Errorf("cannot read a segment of operator %s: %w", s.operator, err)
+	}
+	if s.index, err = readIndexOnce(ctx, s.store, s.operator, whole); err != nil {
+		return nil, err
+	}
 	var b rawBlock
 	for i, ref := range s.index.blocks {
-		b.number, b.stored = i, s.Inline[ref.offset:][:ref.length]
+		b.number, b.stored = i, whole.Inline[ref.offset:][:ref.length]
 		if err := b.decode(s.index); err != nil {
-			return s.damage(i, err)
+			return nil, s.damage(i, err)
 		}
 	}
-	return nil
+	return whole.Inline, nil
 }
 
 // Paged reports whether the segment has small pages and filters. Without them, a point read costs about ten times as much.
@@ -112,6 +113,9 @@ func WouldBlock(err error) bool {
 
 // read returns a range of the segment that starts in a block. It can use and grow the buffer.
 func (s *Segment) read(ctx context.Context, block int, offset, length int64, mode readMode, buffer *[]byte) (b []byte, err error) {
+	if mode == readVerified {
+		ctx = blob.Refetch(ctx)
+	}
 	if s.random == nil || mode == readVerified && s.store != nil {
 		b, err = readExtentInto(ctx, s.store, s.Extent, offset, length, buffer)
 	} else {

@@ -80,6 +80,10 @@ func mergeSegments(ctx context.Context, store blob.Store, operator string, oldes
 
 // OpenChunk reads a chunk of an item and checks it.
 func OpenChunk(ctx context.Context, store blob.Store, c Chunk) ([]byte, error) {
+	return readTwice(ctx, func(ctx context.Context) ([]byte, error) { return readChunkOnce(ctx, store, c) })
+}
+
+func readChunkOnce(ctx context.Context, store blob.Store, c Chunk) ([]byte, error) {
 	b, err := readExtent(ctx, store, c.Extent, 0, c.Length)
 	if err != nil {
 		return nil, fmt.Errorf("read chunk: %w", err)

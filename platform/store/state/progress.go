@@ -2,16 +2,26 @@ package state
 
 import "sync/atomic"
 
+// IOMonitor observes the file operations of a backend.
+type IOMonitor struct {
+	// Steps is incremented as they advance, from any goroutine. It distinguishes a slow disk from a stuck task.
+	Steps *atomic.Uint64
+	// Wait encloses the reads for which the task waits, on its goroutine.
+	Wait interface {
+		Begin()
+		End()
+	}
+}
+
 // IOCounter is an optional interface for backends whose task can wait for the disk.
 type IOCounter interface {
-	// CountIO makes the backend increment a counter as its file operations advance, from any goroutine. The counter
-	// distinguishes a task that waits for a slow disk from a stuck task.
-	CountIO(steps *atomic.Uint64)
+	// CountIO makes the backend report its file operations.
+	CountIO(monitor *IOMonitor)
 }
 
 // CountIO calls the backend's CountIO, if it has one.
-func CountIO(b Backend, steps *atomic.Uint64) {
+func CountIO(b Backend, monitor *IOMonitor) {
 	if counter, ok := b.(IOCounter); ok {
-		counter.CountIO(steps)
+		counter.CountIO(monitor)
 	}
 }

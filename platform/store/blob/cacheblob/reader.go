@@ -84,7 +84,7 @@ func (r *reader) advance() error {
 		}
 	}
 	if r.far == nil {
-		if r.store.find(at, r.chunk) {
+		if !blob.IsRefetch(r.ctx) && r.store.find(at, r.chunk) {
 			r.turn()
 			return nil
 		}

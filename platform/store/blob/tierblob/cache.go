@@ -37,8 +37,8 @@ func (c *cache) get(name string) ([]byte, bool) {
 func (c *cache) put(name string, data []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.entries[name] != nil {
-		return
+	if old := c.entries[name]; old != nil {
+		c.bytes -= c.recent.Remove(old).(entry).size()
 	}
 	if c.entries == nil {
 		c.entries = map[string]*list.Element{}

@@ -147,7 +147,7 @@ func (s *Store) Stat(ctx context.Context, name string) (blob.Info, error) {
 }
 
 func (s *Store) read(ctx context.Context, name string) ([]byte, error) {
-	if data, ok := s.cache.get(name); ok {
+	if data, ok := s.cache.get(name); ok && !blob.IsRefetch(ctx) {
 		return data, nil
 	}
 	data, err := s.log.Read(ctx, name)

@@ -10,7 +10,6 @@ package auto
 import (
 	"cmp"
 	"slices"
-	"sync/atomic"
 
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/store/state"
@@ -61,7 +60,7 @@ type core struct {
 	options state.Options
 	where   Options
 	account *memory.Account
-	ioSteps *atomic.Uint64 // can be nil
+	monitor *state.IOMonitor // can be nil
 	charged int64
 	clock   int64
 	grown   bool // since the last check of the budget
@@ -115,7 +114,7 @@ func (c *core) openDisk(o state.Options) *disk.Backend {
 	must(err)
 	opened, err := store.Open(o)
 	must(err)
-	opened.CountIO(c.ioSteps)
+	opened.CountIO(c.monitor)
 	return opened
 }
 

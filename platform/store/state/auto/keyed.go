@@ -5,7 +5,6 @@ import (
 	"errors"
 	"iter"
 	"slices"
-	"sync/atomic"
 
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
@@ -40,9 +39,9 @@ func newKeyed(c core) *keyed {
 }
 
 // CountIO implements state.IOCounter.
-func (b *keyed) CountIO(steps *atomic.Uint64) {
-	b.ioSteps = steps
-	state.CountIO(b.active, steps)
+func (b *keyed) CountIO(monitor *state.IOMonitor) {
+	b.monitor = monitor
+	state.CountIO(b.active, monitor)
 }
 
 // RestoresInPlace implements snapshot.InPlaceRestorer.

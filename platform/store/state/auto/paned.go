@@ -8,7 +8,6 @@ import (
 	"iter"
 	"math"
 	"slices"
-	"sync/atomic"
 
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/disk"
@@ -113,13 +112,13 @@ func (b *paned) Load(e state.Entry) error { return b.load(e, b.Backend.Load, b.b
 func (b *paned) LoadLate(e state.Entry) error { return b.load(e, b.Backend.LoadLate, b.balance) }
 
 // CountIO implements state.IOCounter.
-func (b *paned) CountIO(steps *atomic.Uint64) {
-	b.ioSteps = steps
+func (b *paned) CountIO(monitor *state.IOMonitor) {
+	b.monitor = monitor
 	if b.changes != nil {
-		b.changes.CountIO(steps)
+		b.changes.CountIO(monitor)
 	}
 	for _, lsm := range b.lsms {
-		lsm.CountIO(steps)
+		lsm.CountIO(monitor)
 	}
 }
 

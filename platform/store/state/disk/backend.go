@@ -113,7 +113,7 @@ func (b *Backend) Arena() *arena.Backend { return b.hot.Backend }
 func (b *Backend) Dir() string { return b.files.Path }
 
 // CountIO implements state.IOCounter.
-func (b *Backend) CountIO(steps *atomic.Uint64) { b.files.CountIO(steps) }
+func (b *Backend) CountIO(monitor *state.IOMonitor) { b.files.CountIO(monitor) }
 
 // Advance sets the clock, and does a bounded share of the work that waits.
 func (b *Backend) Advance(clockMicros int64) {

@@ -62,3 +62,16 @@ func TestStateThatOutgrowsTheDiskLimitFailsOnlyItsTask(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestTheCacheIsOfferedWhatOtherFilesLeave(t *testing.T) {
+	dir, offered := t.TempDir(), int64(0)
+	l := startDiskLimiter(Limit{Dir: dir, CacheDir: filepath.Join(dir, "cache"), FitCache: func(room int64) int64 { offered = room; return 7 }}, filepath.Join(dir, "state"))
+	l.Bytes = 1000
+	for file, size := range map[string]int{"cache/1": 800, "state/a/1": 300, "spill/1": 100} {
+		path := filepath.Join(dir, file)
+		check(errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, make([]byte, size), 0o600)))
+	}
+	if _, other := l.measure(); offered != 500 || other != 107 {
+		t.Errorf("the cache was offered %d bytes, want 500; other files take %d, want 107", offered, other)
+	}
+}

@@ -149,7 +149,11 @@ func (b *Backend) lookUp(misses []miss, only *stateInfo, visit func(*found, stat
 			r.NoWait, r.only, r.pagedBytes, r.remote = noWait, only, pagedBytes, false
 			r.found, r.bytes, r.pending = r.found[:0], r.bytes[:0], r.pending[:0]
 		}
-		readConcurrently(active, misses)
+		if noWait {
+			readConcurrently(active, misses)
+		} else {
+			b.files.Await(func() { readConcurrently(active, misses) })
+		}
 		misses, readers = misses[:0], diskReaders
 		for _, r := range active {
 			b.check(r.err)
@@ -159,9 +163,6 @@ func (b *Backend) lookUp(misses []miss, only *stateInfo, visit func(*found, stat
 			if misses = append(misses, r.pending...); r.remote {
 				readers = storeReaders
 			}
-		}
-		if !noWait {
-			b.files.CountStep()
 		}
 	}
 	b.readers = slices.Delete(b.readers, min(diskReaders, len(b.readers)), len(b.readers))

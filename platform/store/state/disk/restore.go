@@ -51,7 +51,7 @@ func (b *Backend) RestoreInPlace(o snapshot.Origin, m *snapshot.Manifest) error 
 
 // estimateSizes extrapolates from the lowest hashes, which are a random sample of the keys.
 func (b *Backend) estimateSizes(first, last uint64) error {
-	it := b.tree.NewIterator(snapshot.IteratorOptions{ReadAhead: sampleBytes / 4})
+	it := b.tree.NewIterator(snapshot.IteratorOptions{ReadAhead: sampleBytes / 4, Concurrent: true})
 	defer it.Release()
 	var g group
 	var collection snapshot.Position
@@ -123,9 +123,8 @@ func (b *Backend) indexTimers(kind state.TimerKind, upTo int64) {
 		for i, r := range batch {
 			scans.Go(func() { timers[i], failures[i] = b.firstTimers(kind, r) })
 		}
-		scans.Wait()
+		b.files.Await(scans.Wait)
 		b.check(cmp.Or(failures[:]...))
-		b.files.CountStep()
 		for _, t := range slices.Concat(timers[:]...) {
 			if !b.hot.Has([]byte(t.key), t.hash) { // a key in the tier is indexed when it is evicted
 				b.timersOf(kind).add(t)
@@ -150,7 +149,7 @@ func joinRanges(ranges []timerRange) []timerRange {
 
 // firstTimers returns the earliest stored timer of each key in a range. It is safe for concurrent use.
 func (b *Backend) firstTimers(kind state.TimerKind, r timerRange) (out []coldTimer, err error) {
-	it := b.tree.NewIterator(snapshot.IteratorOptions{ReadAhead: 2 * lsm.ScanBytes})
+	it := b.tree.NewIterator(snapshot.IteratorOptions{ReadAhead: 2 * lsm.ScanBytes, Concurrent: true})
 	defer it.Release()
 	for e := it.SeekGE(&state.Entry{Hash: r.first}, r.last); e != nil; {
 		if e.State == state.TimerState {

@@ -30,6 +30,8 @@ type StoreOptions struct {
 	// MemoryBytes is shared by all backends: their tiers, and the blocks of files
 	// that are kept in memory. 0 is DefaultMemoryBytes.
 	MemoryBytes int64
+	// TierBytes, unless it is 0, is the memory of each tier. Tests use it to evict small state.
+	TierBytes int64
 	// Account is charged for the caches while any backend is open. It can be nil.
 	Account *memory.Account
 	// Limit restricts the size of a directory that contains Dir.
@@ -94,6 +96,9 @@ func OpenStore(o StoreOptions) (*Store, error) {
 	s := &Store{
 		dir: o.Dir, log: o.Log, most: o.MemoryBytes / MinBackendBytes, tiers: o.MemoryBytes - heapPerByte*cacheBytes, least: minTierBytes,
 		cache: snapshot.NewCache(int(cacheBytes)), minPaged: minPagedBytes, account: o.Account, caches: heapPerByte * cacheBytes,
+	}
+	if o.TierBytes > 0 {
+		s.tiers, s.least, s.minPaged = o.TierBytes, o.TierBytes, 0
 	}
 	s.limiter = startDiskLimiter(o.Limit, o.Dir)
 	for _, entry := range leftovers {

@@ -331,7 +331,7 @@ func (b *Backend) Advance(clockMicros int64) {
 func (b *Backend) MakeRoom() { state.MakeRoom(b.LateLoader) }
 
 // CountIO implements state.IOCounter.
-func (b *Backend) CountIO(steps *atomic.Uint64) { state.CountIO(b.LateLoader, steps) }
+func (b *Backend) CountIO(monitor *state.IOMonitor) { state.CountIO(b.LateLoader, monitor) }
 
 // Behind says that there is more to clean.
 func (b *Backend) Behind() bool { return state.Behind(b.LateLoader) }

@@ -1,0 +1,56 @@
+package cacheblob
+
+import (
+	"bytes"
+	"errors"
+	"math/rand/v2"
+	"sync"
+	"testing"
+
+	"github.com/weirstream/weir/platform/base/testseed"
+	"github.com/weirstream/weir/platform/store/blob"
+	"github.com/weirstream/weir/platform/store/blob/memblob"
+)
+
+func TestRandomReadsReturnTheObjectWhileTheCacheIsResized(t *testing.T) {
+	seed, inner, dir := testseed.Next(t), memblob.New(memblob.Options{}), t.TempDir()
+	object := make([]byte, 12*chunkBytes+7)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(object)
+	_, putErr := blob.PutBytes(t.Context(), inner, "o", object)
+	s, err := Open(inner, dir, Options{MaxBytes: MinMaxBytes})
+	if err = errors.Join(putErr, err); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.OpenRandom("o").Fill(t.Context(), make([]byte, 1), 0, false); !errors.Is(err, blob.ErrNotCached) {
+		t.Errorf("a read that must not wait, from an empty cache: %v", err)
+	}
+	var readers sync.WaitGroup
+	for i := range uint64(3 * maxRandomFetches) {
+		readers.Go(func() {
+			r := rand.New(rand.NewPCG(seed, i))
+			for range 30 {
+				b := make([]byte, 1+r.IntN(2*chunkBytes))
+				at := r.IntN(len(object) - len(b) + 1)
+				if err := s.OpenRandom("o").Fill(t.Context(), b, int64(at), true); err != nil || !bytes.Equal(b, object[at:][:len(b)]) {
+					t.Errorf("%d bytes at %d are wrong: %v", len(b), at, err)
+				}
+				s.Resize(r.Int64N(int64(len(object))))
+			}
+		})
+	}
+	readers.Wait()
+
+	s.Resize(DefaultMaxBytes)
+	warmErr := s.Warm(t.Context(), "o", 0, int64(len(object)))
+	s, err = Open(memblob.New(memblob.Options{}), dir, Options{MaxBytes: MinMaxBytes, Elastic: true})
+	if err = errors.Join(warmErr, err); err != nil {
+		t.Fatal(err)
+	}
+	b := make([]byte, len(object))
+	if err := s.OpenRandom("o").Fill(t.Context(), b, 0, true); err != nil || !bytes.Equal(b, object) {
+		t.Errorf("a cache that had grown lost chunks at a restart: %v", err)
+	}
+	if s.Resize(MinMaxBytes); s.Numbers().Bytes > MinMaxBytes {
+		t.Errorf("%d bytes remain after shrinking to %d", s.Numbers().Bytes, MinMaxBytes)
+	}
+}
