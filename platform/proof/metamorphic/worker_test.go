@@ -115,7 +115,7 @@ func (r *workerRun) run() *failure {
 // limitMemory puts state on disk, and returns the function that deletes it.
 func (r *workerRun) limitMemory(o *worker.Options) func() {
 	o.SpillDir = r.t.TempDir()
-	store, err := disk.OpenStore(disk.StoreOptions{Dir: r.t.TempDir(), Log: slog.New(slog.DiscardHandler)})
+	store, err := disk.OpenStore(disk.StoreOptions{Dir: r.t.TempDir(), TierBytes: []int64{0, 1, 4 << 10}[r.c.Seed%3], Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		r.t.Fatal(err)
 	}

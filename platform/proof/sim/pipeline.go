@@ -110,7 +110,7 @@ func (c *Cluster) reviseFor(ctx context.Context, i, parallelism int, code string
 		return err
 	}
 	interval := []int64{0, 0, 20, 100, 500}[c.plan.intn(5)] // 0: on demand
-	if c.variant.checkpointLog && c.plan.chance(0.7) {
+	if c.plan.chance(0.6) {
 		interval = 0
 	}
 	after := []int64{0, 50, 300}[c.plan.intn(3)] // without anything to do; 0: it never sleeps

@@ -11,11 +11,8 @@ import (
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/control/controller"
 	"github.com/weirstream/weir/platform/engine/worker"
-	"github.com/weirstream/weir/platform/store/state"
-	"github.com/weirstream/weir/platform/store/state/arena"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
-	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // raftTimeout is a voter's; virtual time has no stalls, and fewer heartbeats run faster.
@@ -153,7 +150,7 @@ func (w *workerProcess) start(context.Context) {
 	})
 	a.Connect(worker.New(worker.Options{
 		ID: w.id, Log: log, Blobs: blobs, Clock: time.Now, NewOperator: w.c.world.NewOperator, Reporter: a, VolumeBits: w.c.variant.volumeBits,
-		NewState:       func(_ jobgraph.Backend, o state.Options) (state.Backend, error) { return arena.Open(o) },
+		NewState:       w.c.newState,
 		BucketInterval: interval, Exchange: &exchange{f: w.c.fabric, self: w.id, parts: &w.c.parts},
 	}), s)
 	life, cancel := context.WithCancel(context.Background())

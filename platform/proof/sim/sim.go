@@ -21,7 +21,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/runtime/runtimetest"
 	"github.com/weirstream/weir/platform/store/blob"
-	"github.com/weirstream/weir/platform/store/blob/memblob"
+	"github.com/weirstream/weir/platform/store/state/backends"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/memnet"
 )
@@ -44,6 +44,7 @@ type Options struct {
 // Coverage counts the checkpoints that leaders have observed, by their relation to the checkpoint log.
 type Coverage struct {
 	Logged, Folded atomic.Int64
+	InWAL          atomic.Int64 // objects in the write-ahead log of a directory
 }
 
 // Defaults are a run of middling size.
@@ -68,6 +69,7 @@ type Cluster struct {
 	raft    *memnet.Net
 	fabric  *fabric
 	blobs   blob.Store // the truth behind the processes' faulty views
+	disk    backends.Disk
 	log     *logContents
 	world   *runtimetest.World
 	voters  []*controllerProcess
@@ -114,7 +116,7 @@ func (r *random) between(least, most time.Duration) time.Duration {
 // Run does a whole run, within a bubble. An error says what did not hold, and
 // what had gone wrong before.
 func Run(ctx context.Context, o Options) error {
-	c := &Cluster{o: o, widths: map[int]int{}, code: map[int]string{}, rng: &random{rng: rand.New(rand.NewPCG(o.Seed, 7))}, plan: &random{rng: rand.New(rand.NewPCG(o.Seed, 8))}, blobs: memblob.New(memblob.Options{}), world: runtimetest.NewWorld(splits, o.Rows)}
+	c := &Cluster{o: o, widths: map[int]int{}, code: map[int]string{}, rng: &random{rng: rand.New(rand.NewPCG(o.Seed, 7))}, plan: &random{rng: rand.New(rand.NewPCG(o.Seed, 8))}, world: runtimetest.NewWorld(splits, o.Rows)}
 	c.variant = newVariant(c.plan)
 	c.world.BufferRows = c.variant.bufferRows
 	c.log, c.bucketWrite = &logContents{objects: map[string][]byte{}}, make(chan struct{})
@@ -123,7 +125,12 @@ func Run(ctx context.Context, o Options) error {
 	c.net, c.raft = newNetwork(c.rng), memnet.New()
 	c.fabric = newFabric(c.net)
 	ctx, cancel := context.WithCancel(ctx)
-	err := c.run(ctx)
+	defer cancel()
+	closeStores, err := c.openStores(ctx)
+	if err != nil {
+		return err
+	}
+	err = c.run(ctx)
 	for _, w := range c.workers {
 		w.kill()
 	}
@@ -132,7 +139,7 @@ func Run(ctx context.Context, o Options) error {
 	}
 	cancel()
 	c.parts.Wait()
-	if err != nil {
+	if err = errors.Join(err, closeStores()); err != nil {
 		return fmt.Errorf("seed %d: %w\nvariant: %+v\nfaults: %v", o.Seed, err, c.variant, c.faults)
 	}
 	return nil

@@ -39,8 +39,8 @@ func TestNothingIsLostDoubledOrReorderedWhateverGoesWrong(t *testing.T) {
 	}
 	logged, folded := coverage.Logged.Load(), coverage.Folded.Load()
 	t.Logf("observed %d logged and %d folded checkpoints", logged, folded)
-	if (count >= inCI || *seed == 0 && *seeds == 0) && !t.Failed() && min(logged, folded) == 0 {
-		t.Error("the seeds do not exercise the checkpoint log")
+	if (count >= inCI || *seed == 0 && *seeds == 0) && !t.Failed() && min(logged, folded, coverage.InWAL.Load()) == 0 {
+		t.Error("the seeds do not exercise the checkpoint log and the write-ahead log")
 	}
 }
 

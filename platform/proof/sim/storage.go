@@ -21,13 +21,17 @@ type variant struct {
 	raiseBefore int // the fault before which the catalog is raised to its highest level
 	// checkpointLog treats the object store as a bucket, with a checkpoint log next to it.
 	checkpointLog bool
+	directory     bool // the object store is a real directory with a write-ahead log
+	stateOnDisk   bool
 }
 
 func newVariant(plan *random) variant {
-	return variant{
+	v := variant{
 		realSink: plan.chance(0.7), bufferRows: []int{0, 2, 5}[plan.intn(3)],
 		volumeBits: []int{0, 7}[plan.intn(2)], raiseBefore: []int{0, 0, 5, -1}[plan.intn(4)], checkpointLog: plan.chance(0.6),
 	}
+	v.directory, v.stateOnDisk = !v.checkpointLog, plan.chance(0.5)
+	return v
 }
 
 func (c *Cluster) raiseLevel(ctx context.Context) error {
