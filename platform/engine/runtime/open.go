@@ -160,7 +160,6 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 			return fmt.Errorf("restore state: %w", err)
 		}
 		n.budgeted, _ = n.state.(state.Budgeted)
-		state.CountIO(n.state, &state.IOMonitor{Steps: &n.meter.StateIO, Wait: operator.NewWait(n.meter, "the object store or the disk is not responding to a read of state")})
 		n.startSlowly()
 	}
 	items, checkpoint, err := t.services.Items(n.spec, t.id.Index, parallelism)
@@ -211,6 +210,9 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 		Ephemeral:   t.spec.Job.Ephemeral,
 	}
 	n.about, n.hooks, n.lastBarrier = about, hooksOf(n.op), checkpoint
+	if n.state != nil {
+		state.CountIO(n.state, n.stateMonitor(about))
+	}
 	if n.flusher != nil {
 		n.chain.flushers = append(n.chain.flushers, n)
 	}

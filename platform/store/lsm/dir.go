@@ -61,6 +61,9 @@ func (d *Dir) Err() error {
 // CountIO implements state.IOCounter.
 func (d *Dir) CountIO(monitor *state.IOMonitor) { d.monitor.Store(monitor) }
 
+// Monitor returns the argument of CountIO, or nil.
+func (d *Dir) Monitor() *state.IOMonitor { return d.monitor.Load() }
+
 // CountStep records that a file operation has advanced.
 func (d *Dir) CountStep() {
 	if m := d.monitor.Load(); m != nil {
@@ -70,7 +73,7 @@ func (d *Dir) CountStep() {
 
 // Await runs reads that block the task, and reports them. Only the task may call it.
 func (d *Dir) Await(read func()) {
-	if m := d.monitor.Load(); m != nil {
+	if m := d.monitor.Load(); m != nil && m.Wait != nil {
 		m.Wait.Begin()
 		defer m.Wait.End()
 	}

@@ -184,7 +184,7 @@ func TestDiskWritesCountAsProgress(t *testing.T) {
 	for name, restored := range map[string]int64{"moved to disk": 0, "restored on disk": 90 * mib} {
 		b := mustOpen(t, state.Options{Descriptors: values, Memory: job(12 * mib), RestoredBytes: restored}, Options{Store: testStore(t)})
 		var steps atomic.Uint64
-		state.CountIO(b, &state.IOMonitor{Steps: &steps, Wait: ignoredWait{}})
+		state.CountIO(b, &state.IOMonitor{Steps: &steps})
 		write(b, 20_000, 2500, func() { b.Advance(1) })
 		if steps.Load() == 0 {
 			t.Errorf("state that was %s reports no progress", name)
@@ -209,8 +209,3 @@ func BenchmarkUpdate(b *testing.B) {
 		})
 	}
 }
-
-type ignoredWait struct{}
-
-func (ignoredWait) Begin() {}
-func (ignoredWait) End()   {}

@@ -53,9 +53,10 @@ type Backend struct {
 	merged   chan uint32 // generations
 	below    uint32      // the last generation that is known to be merged
 
-	epoch   uint64 // the number of barriers so far
-	runs    []*run // spilled in this epoch
-	changes int    // written in this epoch
+	epoch   uint64       // the number of barriers so far
+	runs    []*run       // spilled in this epoch
+	changes int          // written in this epoch
+	spilled atomic.Int64 // see Store.spilled
 }
 
 var (

@@ -16,6 +16,7 @@ import (
 // The thresholds leave room for what is written between two measurements.
 const (
 	diskCheckInterval = 500 * time.Millisecond
+	spilledPercent    = 20 // see Store.maxSpilled
 	softLimitPercent  = 90 // of the files that are not about to be deleted; the largest backend fails
 	hardLimitPercent  = 97 // of all files; every backend that grows fails
 )

@@ -116,7 +116,8 @@ func (b *Backend) write(f flush) {
 	}
 	if f.run != nil {
 		b.tree.Retain(s)
-		f.run.segments = []*snapshot.Segment{s}
+		f.run.segments, f.run.bytes = []*snapshot.Segment{s}, s.Length
+		b.countSpilled(s.Length)
 	}
 	if !f.hidden {
 		b.tree.Add(s, f.epoch)

@@ -16,12 +16,19 @@ type run struct {
 	written  chan struct{}       // closed when the other fields are set
 	segments []*snapshot.Segment // retained, oldest first
 	err      error
+	bytes    int64  // counted in Store.spilled
+	resume   func() // set by the task if the sources pause until the run is in a checkpoint
 }
 
-// addRun returns a new part of the next barrier's changes.
+// addRun returns a new part of the next barrier's changes. If runs take too much disk space, and this backend has its
+// share of them, it also ends the epoch early.
 func (b *Backend) addRun() *run {
 	r := &run{written: make(chan struct{})}
 	b.runs = append(b.runs, r)
+	s, m := b.store, b.files.Monitor()
+	if m != nil && m.Checkpoint != nil && s.spilled.Load() > s.maxSpilled && b.spilled.Load()*s.open.Load() > s.maxSpilled {
+		r.resume = m.Checkpoint()
+	}
 	return r
 }
 
@@ -29,7 +36,15 @@ func (b *Backend) releaseRuns(runs []*run) {
 	for _, r := range runs {
 		<-r.written
 		b.tree.Release(r.segments)
+		if b.countSpilled(-r.bytes); r.resume != nil {
+			r.resume()
+		}
 	}
+}
+
+func (b *Backend) countSpilled(bytes int64) {
+	b.spilled.Add(bytes)
+	b.store.spilled.Add(bytes)
 }
 
 // frozen is the changes between two barriers: either one generation in memory, or runs.

@@ -2,6 +2,7 @@ package disk
 
 import (
 	"encoding/binary"
+	"sync/atomic"
 	"testing"
 
 	"github.com/cespare/xxhash/v2"
@@ -52,4 +53,28 @@ func TestWhatComesWhileACheckpointIsWrittenIsSpilledInLargeRuns(t *testing.T) {
 		t.Errorf("%d keys of %d bytes were spilled in %d runs, want some %d", keys, valued, len(b.runs), 2*least)
 	}
 	f.Release()
+}
+
+func TestSpilledChangesPauseTheSourcesUntilACheckpointIsWritten(t *testing.T) {
+	const limit, valueBytes = 1 << 20, 1000
+	s, pauses := testStore(t, 64<<10), 0
+	s.maxSpilled = limit
+	b := open(t, s, state.Options{Descriptors: []state.Descriptor{{Name: "v", Form: state.Single}}})
+	b.CountIO(&state.IOMonitor{Steps: new(atomic.Uint64), Checkpoint: func() func() {
+		pauses++
+		return func() { pauses-- }
+	}})
+	for _, end := range []func(){func() { b.Freeze().Release() }, func() { check(b.Close()) }} {
+		n := 0
+		for ; pauses == 0 && n*valueBytes < 2*limit; n++ {
+			check(b.Put(slotOf(b, n), 0, make([]byte, valueBytes)))
+			b.Advance(1)
+		}
+		if written := n * valueBytes; written < limit*9/10 || written > limit*3/2 {
+			t.Errorf("the sources ran for %d bytes, want about %d", written, limit)
+		}
+		if end(); pauses != 0 || s.spilled.Load() != 0 {
+			t.Errorf("%d pauses and %d bytes remain", pauses, s.spilled.Load())
+		}
+	}
 }

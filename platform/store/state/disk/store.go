@@ -10,14 +10,17 @@
 package disk
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
 
+	"github.com/weirstream/weir/platform/base/diskspace"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/store/lsm"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -68,6 +71,10 @@ type Store struct {
 	account    *memory.Account
 	caches     int64 // bytes
 
+	// spilled is the size of the runs that wait for a checkpoint. Above maxSpilled, they cause one.
+	spilled    atomic.Int64
+	maxSpilled int64
+
 	limiter  *diskLimiter
 	removing sync.WaitGroup // directories of closed backends, and retired files
 
@@ -100,6 +107,8 @@ func OpenStore(o StoreOptions) (*Store, error) {
 	if o.TierBytes > 0 {
 		s.tiers, s.least, s.minPaged = o.TierBytes, o.TierBytes, 0
 	}
+	_, free := diskspace.Of(o.Dir)
+	s.maxSpilled = cmp.Or(o.Limit.Bytes, free, math.MaxInt64) / 100 * spilledPercent
 	s.limiter = startDiskLimiter(o.Limit, o.Dir)
 	for _, entry := range leftovers {
 		s.remove(filepath.Join(o.Dir, entry.Name()))
