@@ -31,7 +31,7 @@ const (
 	Starts       Reason = "starting"
 	Sleeps       Reason = "asleep"
 	LogRefuses   Reason = "log"
-	CannotStore  Reason = "store"      // a checkpoint cannot be written
+	CannotStore  Reason = "store"      // a checkpoint cannot be written or read
 	SourceAway   Reason = "source"     // a source's external system is unavailable
 	SinkAway     Reason = "sink"       // a sink's external system does not accept its output
 	ServerAway   Reason = "server"     // the server of remote functions, function requests or lookups is unavailable

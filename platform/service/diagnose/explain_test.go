@@ -128,6 +128,9 @@ func TestEachCauseIsFoundAtTheEndOfItsChain(t *testing.T) {
 		{"the same sink, while nothing waits to be read", running(func(f *Facts) {
 			f.Stages[2].Tasks[0].Operators[0].ExternalProblem = ExternalProblem{"503", ago(time.Second), ago(time.Minute)}
 		}), SinkAway, []string{"out cannot write to results: 503."}, "", nil},
+		{"a read of state that hangs", running(func(f *Facts) {
+			f.Stages[1].Tasks[0].Operators[0].ExternalProblem = ExternalProblem{"the object store is not responding", ago(time.Second), ago(time.Minute)}
+		}), CannotStore, []string{"is blocked: the object store is not responding."}, "weir doctor", nil},
 		{"a source whose server is away", running(func(f *Facts) {
 			f.Stages[0].Tasks[0].Operators[0].ExternalProblem = ExternalProblem{"no broker is reached at b:9092", ago(time.Second), ago(time.Minute)}
 		}), SourceAway, []string{"flights cannot read from flights: no broker is reached at b:9092.", "resumes from its last position"}, "is reachable and accepts",
