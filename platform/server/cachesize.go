@@ -20,7 +20,7 @@ const cacheSizeInterval = time.Second
 func (s *process) fitCache(room int64) int64 {
 	_, free := diskspace.Of(s.options.DataDir)
 	share := min(room, free+s.cache.Numbers().Bytes) / 100 * int64(s.options.CachePercent)
-	s.cache.Resize(max(share, cmp.Or(s.options.CacheBytes, cacheblob.DefaultMaxBytes)))
+	s.cache.Resize(max(share, min(cmp.Or(s.options.CacheBytes, cacheblob.DefaultMaxBytes), room/2)))
 	return s.cache.Numbers().Bytes
 }
 

@@ -11,6 +11,10 @@ import (
 // so a burst of them is not limited by bandwidth, and frequently read chunks are the most likely to be cached.
 const maxRandomFetches = 4
 
+// admitEvery is the number of misses per fetched chunk once the cache is full. A thrashing cache then downloads only about
+// twice as much as no cache.
+const admitEvery = 64
+
 // OpenRandom implements blob.RandomOpener.
 func (s *Store) OpenRandom(name string) blob.RandomReader {
 	return &randomReader{s, name, objectOf(name)}
@@ -52,15 +56,16 @@ func (r *randomReader) fillFromChunk(ctx context.Context, b []byte, offset int64
 
 func (r *randomReader) fetch(ctx context.Context, b []byte, offset int64) error {
 	s := r.store
-	from := blob.RangeRequests{Store: s, Name: r.name}
-	select {
-	case s.fetches <- struct{}{}:
-		defer func() { <-s.fetches }()
-	default:
-		s.misses.Add(1)
-		from.Store = s.inner
+	if size, _ := s.shelf.numbers(); size+2*chunkBytes <= s.MaxBytes() || s.fullMisses.Add(1)%admitEvery == 0 {
+		select {
+		case s.fetches <- struct{}{}:
+			defer func() { <-s.fetches }()
+			return blob.RangeRequests{Store: s, Name: r.name}.Fill(ctx, b, offset, true)
+		default:
+		}
 	}
-	return from.Fill(ctx, b, offset, true)
+	s.misses.Add(1)
+	return blob.RangeRequests{Store: s.inner, Name: r.name}.Fill(ctx, b, offset, true)
 }
 
 func (*randomReader) Close() error { return nil }

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
+	"github.com/weirstream/weir/platform/store/blob/meterblob"
 )
 
 func TestRandomReadsReturnTheObjectWhileTheCacheIsResized(t *testing.T) {
@@ -52,5 +53,18 @@ func TestRandomReadsReturnTheObjectWhileTheCacheIsResized(t *testing.T) {
 	}
 	if s.Resize(MinMaxBytes); s.Numbers().Bytes > MinMaxBytes {
 		t.Errorf("%d bytes remain after shrinking to %d", s.Numbers().Bytes, MinMaxBytes)
+	}
+}
+
+func TestAThrashingCacheDownloadsLittleMoreThanIsRead(t *testing.T) {
+	const size, reads, page = 100 * chunkBytes, 2000, 4 << 10
+	inner, r := meterblob.New(memblob.New(memblob.Options{})), rand.New(rand.NewPCG(1, 0))
+	_, putErr := blob.PutBytes(t.Context(), inner, "o", make([]byte, size))
+	s, err := Open(inner, t.TempDir(), Options{MaxBytes: MinMaxBytes})
+	for i := 0; i < reads && err == nil; i++ {
+		err = s.OpenRandom("o").Fill(t.Context(), make([]byte, page), r.Int64N(size-page), true)
+	}
+	if gets := inner.Numbers()[1]; errors.Join(putErr, err) != nil || gets.Bytes > 3*reads*page {
+		t.Errorf("reading %d bytes caused %+v, %v", reads*page, gets, errors.Join(putErr, err))
 	}
 }

@@ -51,7 +51,8 @@ type Store struct {
 	fetches chan struct{} // see maxRandomFetches
 
 	hits, misses, damaged atomic.Uint64
-	refusing              atomic.Bool // the folder takes nothing, and that was said
+	fullMisses            atomic.Uint64 // see admitEvery
+	refusing              atomic.Bool   // the folder takes nothing, and that was said
 }
 
 var _ blob.Store = (*Store)(nil)

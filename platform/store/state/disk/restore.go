@@ -18,10 +18,6 @@ const (
 	// Up to scanRanges adjacent ranges are read together, by each of timerScanners goroutines.
 	scanRanges    = 8
 	timerScanners = 8
-	// The sizes of restored state are extrapolated from sampleEntries entries or sampleBytes, whichever comes first.
-	sampleEntries           = 32 << 10
-	sampleBytes             = 4 << 20
-	sampleCollectionEntries = 1024 // so that one hot key cannot fill the sample
 )
 
 // timerRange is a range of hashes whose restored timers of one kind are not in the timerIndex yet.
@@ -47,50 +43,6 @@ func (b *Backend) RestoreInPlace(o snapshot.Origin, m *snapshot.Manifest) error 
 		b.listTimerRanges(base, first, last)
 	}
 	return b.estimateSizes(first, last)
-}
-
-// estimateSizes extrapolates from the lowest hashes, which are a random sample of the keys.
-func (b *Backend) estimateSizes(first, last uint64) error {
-	it := b.tree.NewIterator(snapshot.IteratorOptions{ReadAhead: sampleBytes / 4, Concurrent: true})
-	defer it.Release()
-	var g group
-	var collection snapshot.Position
-	n, run := 0, 0
-	next := func(e *state.Entry) *state.Entry {
-		if run++; !snapshot.SameCollection(e, &collection.Entry) {
-			collection.Set(e)
-			run = 1
-		}
-		if run < sampleCollectionEntries {
-			return it.Next()
-		}
-		b.estimated = true
-		return it.NextCollection()
-	}
-	e := it.SeekGE(&state.Entry{Hash: first}, last)
-	for ; e != nil && n < sampleEntries && b.cold.bytes < sampleBytes; n, e = n+1, next(e) {
-		s := b.stateNamed(e.State)
-		if s == nil {
-			continue
-		}
-		if err := s.validate(e); err != nil {
-			return err
-		}
-		if e.Hash != g.hash {
-			g.hash, g.keys = e.Hash, g.keys[:0]
-		}
-		if k := g.keyOf(e.Key); !k.present[afterLoad] {
-			k.present[afterLoad] = true
-			b.cold.keys, b.cold.bytes = b.cold.keys+1, b.cold.bytes+int64(len(e.Key))
-		}
-		b.cold.add(e, 1)
-	}
-	if e != nil {
-		scale := min((float64(last-first)+1)/(float64(e.Hash-first)+1), float64(b.tree.Bytes()))
-		b.estimated = true
-		b.cold = sizes{int(float64(b.cold.keys) * scale), int(float64(b.cold.timers) * scale), int64(float64(b.cold.bytes) * scale)}
-	}
-	return it.Err()
 }
 
 func (b *Backend) listTimerRanges(base *snapshot.Reader, first, last uint64) {
