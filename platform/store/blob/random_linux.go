@@ -2,6 +2,7 @@ package blob
 
 import (
 	"errors"
+	"io"
 
 	"golang.org/x/sys/unix"
 )
@@ -19,4 +20,24 @@ func readOrPrefetch(file uintptr, b []byte, offset int64) (supported bool, err e
 		return true, ErrPrefetching
 	}
 	return false, nil
+}
+
+// FillFromPath is RandomReader.Fill for a file that is not kept open. It avoids os.Open, whose additional system calls cost
+// more than the read.
+func FillFromPath(path string, b []byte, offset int64, wait bool) error {
+	file, err := unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = unix.Close(file) }() // it was only read
+	if !wait {
+		if supported, err := readOrPrefetch(uintptr(file), b, offset); supported {
+			return err
+		}
+	}
+	n, err := unix.Pread(file, b, offset)
+	if err == nil && n < len(b) {
+		return io.ErrUnexpectedEOF
+	}
+	return err
 }

@@ -16,37 +16,34 @@ import (
 type Cache struct {
 	limit int
 
-	mu    sync.Mutex // guards the fields below, and segmentIndex.cached
-	queue list.List  // of *cacheItem
-	bytes int
+	mu                 sync.Mutex // guards the fields below, and segmentIndex.cached
+	directories, pages list.List  // of *cacheItem
+	bytes, pageBytes   int
 }
+
+// A directory serves many more keys than a page, so pages are evicted first, down to one part in minPageShare of the cache.
+const minPageShare = 4
 
 // NewCache returns a cache of at most limit bytes.
 func NewCache(limit int) *Cache { return &Cache{limit: limit} }
 
-type cacheKind int32
+type cacheKey struct{ block, page int32 }
 
-const (
-	cachedDirectory cacheKind = iota
-	cachedPage
-	cachedFence // only the first restart point of a page
-)
+const directoryPage = -1
 
-type cacheKey struct {
-	kind        cacheKind
-	block, page int32
-}
-
-// cacheItem is immutable, except for used.
+// cacheItem is a directory with its fences, or a raw page with its restart points.
 type cacheItem struct {
 	used atomic.Bool
 	directory
+	fences   atomic.Pointer[fences]
 	raw      []byte
 	restarts []restart
 
+	// These fields are guarded by Cache.mu.
+	bytes   int
 	key     cacheKey
 	index   *segmentIndex
-	element *list.Element
+	element *list.Element // nil unless the item is cached
 }
 
 // restart lets a search continue after an entry in the middle of a page.
@@ -78,8 +75,8 @@ func (i *cacheItem) touch() *cacheItem {
 	return i
 }
 
-// indexPage returns the item of a raw page or of its fence.
-func indexPage(kind cacheKind, raw []byte, states []string) (*cacheItem, error) {
+// indexPage returns the item of a raw page.
+func indexPage(raw []byte, states []string) (*cacheItem, error) {
 	item := &cacheItem{}
 	var in blockEntries
 	in.reset(raw, states)
@@ -88,9 +85,6 @@ func indexPage(kind cacheKind, raw []byte, states []string) (*cacheItem, error) 
 			r := restart{end: len(raw) - len(in.d.b)}
 			r.Set(&in.entry)
 			item.restarts = append(item.restarts, r)
-		}
-		if kind == cachedFence {
-			return item, nil
 		}
 	}
 	if len(item.restarts) == 0 {
@@ -123,21 +117,49 @@ func (c *Cache) put(x *segmentIndex, key cacheKey, item *cacheItem) {
 	if x.cached[key] != nil || size > c.limit/2 {
 		return
 	}
-	for chances := c.queue.Len(); c.bytes+size > c.limit; chances-- {
-		if oldest := c.queue.Front().Value.(*cacheItem); oldest.used.Swap(false) && chances > 0 {
-			c.queue.MoveToBack(oldest.element)
+	c.shrink(c.limit - size)
+	if x.cached == nil {
+		x.cached = map[cacheKey]*cacheItem{}
+	}
+	item.key, item.index, item.element = key, x, c.queueOf(key).PushBack(item)
+	x.cached[key], item.bytes, c.bytes = item, size, c.bytes+size
+	if key.page == directoryPage {
+		x.directories[key.block].Store(item)
+	} else {
+		c.pageBytes += size
+	}
+}
+
+// grow accounts for memory that was added to an item.
+func (c *Cache) grow(item *cacheItem, bytes int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if item.element != nil {
+		item.bytes, c.bytes = item.bytes+bytes, c.bytes+bytes
+		c.shrink(c.limit)
+	}
+}
+
+// shrink evicts items until their size is within a limit.
+func (c *Cache) shrink(limit int) {
+	for chances := c.directories.Len() + c.pages.Len(); c.bytes > limit; chances-- {
+		queue := &c.pages
+		if c.pageBytes <= c.limit/minPageShare && c.directories.Len() > 0 {
+			queue = &c.directories
+		}
+		if oldest := queue.Front().Value.(*cacheItem); oldest.used.Swap(false) && chances > 0 {
+			queue.MoveToBack(oldest.element)
 		} else {
 			c.remove(oldest)
 		}
 	}
-	if x.cached == nil {
-		x.cached = map[cacheKey]*cacheItem{}
+}
+
+func (c *Cache) queueOf(key cacheKey) *list.List {
+	if key.page == directoryPage {
+		return &c.directories
 	}
-	item.key, item.index, item.element = key, x, c.queue.PushBack(item)
-	x.cached[key], c.bytes = item, c.bytes+size
-	if key.kind == cachedDirectory {
-		x.directories[key.block].Store(item)
-	}
+	return &c.pages
 }
 
 // evict removes all items of a segment.
@@ -150,10 +172,12 @@ func (c *Cache) evict(x *segmentIndex) {
 }
 
 func (c *Cache) remove(item *cacheItem) {
-	c.queue.Remove(item.element)
-	c.bytes -= item.size()
+	c.queueOf(item.key).Remove(item.element)
+	c.bytes, item.element = c.bytes-item.bytes, nil
 	delete(item.index.cached, item.key)
-	if item.key.kind == cachedDirectory {
+	if item.key.page == directoryPage {
 		item.index.directories[item.key.block].Store(nil)
+	} else {
+		c.pageBytes -= item.bytes
 	}
 }

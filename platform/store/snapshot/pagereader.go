@@ -35,10 +35,10 @@ func (r *pageReader) buffered(begin, end int64) []byte {
 }
 
 // directory returns the directory of a block. Scans do not keep theirs, which would displace those of point reads.
-func (r *pageReader) directory(block int, keep bool) *directory {
+func (r *pageReader) directory(block int, keep bool) *cacheItem {
 	x := r.segment.index
 	if item := x.directories[block].Load().touch(); item != nil {
-		return &item.directory
+		return item
 	}
 	item, ref := new(cacheItem), &x.blocks[block]
 	var err error
@@ -55,9 +55,9 @@ func (r *pageReader) directory(block int, keep bool) *directory {
 		}
 		if item.directory, err = x.openDirectory(block, stored); err == nil {
 			if keep && (x.paged || r.of.CachePages) {
-				r.segment.cache.put(x, cacheKey{cachedDirectory, int32(block), 0}, item)
+				r.segment.cache.put(x, cacheKey{int32(block), directoryPage}, item)
 			}
-			return &item.directory
+			return item
 		}
 	}
 	r.err = r.segment.damage(block, err)
@@ -65,7 +65,7 @@ func (r *pageReader) directory(block int, keep bool) *directory {
 }
 
 // readPage returns a raw page, which is valid until the next one is read.
-func (r *pageReader) readPage(block int, dir *directory, page int) (raw []byte) {
+func (r *pageReader) readPage(block int, dir *cacheItem, page int) (raw []byte) {
 	ref := &r.segment.index.blocks[block]
 	first := ref.offset + int64(ref.directoryBytes)
 	begin, end := first+dir.begin(page), first+dir.begin(page+1)
@@ -91,7 +91,7 @@ func (r *pageReader) readPage(block int, dir *directory, page int) (raw []byte) 
 }
 
 // requiredEnd returns an offset after which no entry is required, given the current block.
-func (r *pageReader) requiredEnd(ref *blockRef, dir *directory) int64 {
+func (r *pageReader) requiredEnd(ref *blockRef, dir *cacheItem) int64 {
 	if ref.last > r.last {
 		return ref.offset + int64(ref.directoryBytes) + dir.begin(dir.pageOf(r.last+1)+1)
 	}
@@ -100,20 +100,17 @@ func (r *pageReader) requiredEnd(ref *blockRef, dir *directory) int64 {
 	return last.offset + int64(last.length)
 }
 
-// cachedPage returns a page or its fence through the cache.
-func (r *pageReader) cachedPage(kind cacheKind, block, page int) *cacheItem {
-	s, key := r.segment, cacheKey{kind, int32(block), int32(page)}
-	if item := s.cache.get(s.index, key); item != nil || r.err != nil {
+// cachedPage returns a page through the cache.
+func (r *pageReader) cachedPage(block int, dir *cacheItem, page int) *cacheItem {
+	s, key := r.segment, cacheKey{int32(block), int32(page)}
+	if item := s.cache.get(s.index, key); item != nil {
 		return item
 	}
-	var raw []byte
-	if dir := r.directory(block, true); dir != nil {
-		raw = r.readPage(block, dir, page)
-	}
+	raw := r.readPage(block, dir, page)
 	if r.err != nil {
 		return nil
 	}
-	item, err := indexPage(kind, raw, s.index.states)
+	item, err := indexPage(raw, s.index.states)
 	if err != nil {
 		r.err = s.damage(block, err)
 		return nil

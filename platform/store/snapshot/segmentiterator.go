@@ -1,15 +1,11 @@
 package snapshot
 
-import (
-	"sort"
-
-	"github.com/weirstream/weir/platform/store/state"
-)
+import "github.com/weirstream/weir/platform/store/state"
 
 // segmentIterator is a stream that can seek.
 type segmentIterator struct {
 	pageReader
-	dir         *directory // of block
+	dir         *cacheItem // of block
 	block, page int
 	entries     blockEntries
 	valid       bool // entries is at an entry
@@ -65,33 +61,12 @@ func (s *segmentIterator) seek(at *state.Entry, last uint64, exact bool) bool {
 	return s.entry().Hash <= last
 }
 
-// searchWithinHash returns the last page that starts at or before a position, given the first page of its hash. Indexes
-// contain only hashes, so it compares the first entries of pages, which are cached.
-func (s *segmentIterator) searchWithinHash(at *state.Entry, block int, dir *directory, page int) (int, *directory, int) {
-	later := s.segment.index.blocks[block+1:]
-	if len(later) > 0 && later[0].first == at.Hash {
-		if n := sort.Search(len(later), func(i int) bool { return later[i].first > at.Hash || s.startsAfter(at, block+1+i, 0) }); n > 0 {
-			block, dir, page = block+n, s.directory(block+n, true), 0
-		}
-	}
-	if s.err == nil && dir.continues(page, at.Hash) {
-		page += sort.Search(dir.count()-1-page, func(i int) bool { return !dir.continues(page+i, at.Hash) || s.startsAfter(at, block, page+1+i) })
-	}
-	return block, dir, page
-}
-
-func (s *segmentIterator) startsAfter(at *state.Entry, block, page int) bool {
-	s.valid = false // the buffers can be overwritten
-	fence := s.cachedPage(cachedFence, block, page)
-	return fence == nil || Compare(&fence.restarts[0].Entry, at) > 0
-}
-
 // open opens the current page, before any entry that is not below a position.
 func (s *segmentIterator) open(at *state.Entry) bool {
 	s.valid = false
 	if !s.of.CachePages {
 		s.entries.reset(s.readPage(s.block, s.dir, s.page), s.segment.index.states)
-	} else if page := s.cachedPage(cachedPage, s.block, s.page); page != nil {
+	} else if page := s.cachedPage(s.block, s.dir, s.page); page != nil {
 		s.entries.reset(page.raw, s.segment.index.states)
 		s.entries.restartBefore(page, at)
 	}

@@ -3,6 +3,7 @@ package cacheblob
 import (
 	"context"
 	"errors"
+	"io/fs"
 
 	"github.com/weirstream/weir/platform/store/blob"
 )
@@ -29,7 +30,7 @@ type randomReader struct {
 func (r *randomReader) Fill(ctx context.Context, b []byte, offset int64, wait bool) error {
 	for len(b) > 0 {
 		n := min(int64(len(b)), chunkBytes-offset%chunkBytes)
-		switch err := r.fillFromChunk(ctx, b[:n], offset, wait); {
+		switch err := r.fillFromChunk(b[:n], offset, wait); {
 		case err == nil:
 			r.store.hits.Add(1)
 			b, offset = b[n:], offset+n
@@ -44,14 +45,16 @@ func (r *randomReader) Fill(ctx context.Context, b []byte, offset int64, wait bo
 	return nil
 }
 
-func (r *randomReader) fillFromChunk(ctx context.Context, b []byte, offset int64, wait bool) error {
-	f, err := r.store.shelf.open(place{r.object, uint32(offset / chunkBytes)})
-	if err != nil {
-		return err
+func (r *randomReader) fillFromChunk(b []byte, offset int64, wait bool) error {
+	shelf, at := r.store.shelf, place{r.object, uint32(offset / chunkBytes)}
+	if !shelf.use(at) {
+		return errAbsent
 	}
-	file := blob.RandomFile(f)
-	defer file.Close()
-	return file.Fill(ctx, b, headBytes+offset%chunkBytes, wait)
+	err := blob.FillFromPath(shelf.path(at), b, headBytes+offset%chunkBytes, wait)
+	if err != nil && errors.Is(err, fs.ErrNotExist) {
+		shelf.drop(at)
+	}
+	return err
 }
 
 func (r *randomReader) fetch(ctx context.Context, b []byte, offset int64) error {

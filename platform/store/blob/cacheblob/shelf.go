@@ -88,7 +88,7 @@ func (s *shelf) resize(limit int64) {
 // path spreads files over 256 folders.
 func (s *shelf) path(at place) string {
 	id := hex.EncodeToString(at.object[:])
-	return filepath.Join(s.dir, id[:2], id+"-"+strconv.FormatUint(uint64(at.number), 16))
+	return s.dir + string(filepath.Separator) + id[:2] + string(filepath.Separator) + id + "-" + strconv.FormatUint(uint64(at.number), 16)
 }
 
 func placeOf(file string) (at place, ok bool) {
@@ -104,7 +104,14 @@ func placeOf(file string) (at place, ok bool) {
 
 // read gives a chunk that is here, and notes that it was used.
 func (s *shelf) read(at place, into *chunk) error {
-	f, err := s.open(at)
+	if !s.use(at) {
+		return errAbsent
+	}
+	f, err := os.Open(s.path(at))
+	if errors.Is(err, fs.ErrNotExist) {
+		s.drop(at) // evicted since, or by somebody's hand
+		return errAbsent
+	}
 	if err != nil {
 		return err
 	}
@@ -112,8 +119,8 @@ func (s *shelf) read(at place, into *chunk) error {
 	return into.open(at, f)
 }
 
-// open opens the file of a chunk, and records that the chunk was used.
-func (s *shelf) open(at place) (*os.File, error) {
+// use records a use of a chunk, and reports whether the chunk is cached.
+func (s *shelf) use(at place) bool {
 	s.mu.Lock()
 	at1, known := s.objects[at.object][at.number]
 	stale := false
@@ -125,22 +132,11 @@ func (s *shelf) open(at place) (*os.File, error) {
 		}
 	}
 	s.mu.Unlock()
-	if !known {
-		return nil, errAbsent
-	}
-	f, err := os.Open(s.path(at))
-	if errors.Is(err, fs.ErrNotExist) {
-		s.drop(at) // evicted since, or by somebody's hand
-		return nil, errAbsent
-	}
-	if err != nil {
-		return nil, err
-	}
 	if stale {
 		now := time.Now()
-		_ = os.Chtimes(f.Name(), now, now) // it only helps to choose who goes first
+		_ = os.Chtimes(s.path(at), now, now) // it only helps to choose who goes first
 	}
-	return f, nil
+	return known
 }
 
 // draft writes a chunk beside its place; keep puts it there, or discard takes it away.
