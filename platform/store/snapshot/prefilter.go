@@ -1,6 +1,9 @@
 package snapshot
 
-import "sort"
+import (
+	"encoding/binary"
+	"sort"
+)
 
 // PrefilterHashes is the most hashes that Prefilter accepts.
 const PrefilterHashes = 64
@@ -31,18 +34,22 @@ func (x *segmentIndex) prefilter(hashes []uint64) (possible uint64) {
 		}
 		items[i] = x.directories[block].Load()
 	}
-	var filters [PrefilterHashes]filter
+	var anyWord [wordBytes]byte
+	var words [PrefilterHashes]*[wordBytes]byte
+	var masks [PrefilterHashes]uint64 // the empty mask matches any word
 	for i, item := range items[:len(hashes)] {
-		if item != nil {
-			filters[i] = item.touch().filter
+		if words[i] = &anyWord; item != nil && item.touch().filter != nil {
+			word, mask := item.filter.probe(hashes[i])
+			words[i], masks[i] = (*[wordBytes]byte)(word), mask
 		}
 	}
-	for i, hash := range hashes {
-		var bit uint64
-		if filters[i] == nil || filters[i].mayContain(hash) {
-			bit = 1
+	for i, word := range words[:len(hashes)] { // the shorter this loop, the more loads are in flight
+		masks[i] &^= binary.LittleEndian.Uint64(word[:])
+	}
+	for i, missing := range masks[:len(hashes)] {
+		if missing == 0 {
+			possible |= 1 << i
 		}
-		possible |= bit << i
 	}
 	return possible
 }
