@@ -29,7 +29,7 @@ func (s *process) fitCache(room int64) int64 {
 func (s *process) manageDiskSpace(running context.Context) disk.Limit {
 	limit := disk.Limit{Dir: s.options.DataDir, Bytes: s.options.DiskBytes}
 	switch {
-	case s.cache == nil:
+	case s.cache == nil || !s.options.has(RoleWorker):
 	case limit.Bytes > 0:
 		limit.CacheDir, limit.FitCache = filepath.Join(limit.Dir, "cache", "blobs"), s.fitCache
 	case s.options.CachePercent > 0:
