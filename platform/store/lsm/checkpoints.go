@@ -136,8 +136,8 @@ func (t *Tree) rebase(m *snapshot.Manifest) error {
 
 // retries is the state of a read that has failed. The first retry is immediate.
 type retries struct {
-	since time.Time
-	delay time.Duration
+	started bool
+	backoff.Backoff
 }
 
 // awaitRetry prepares another try of a read that has failed in a version, or returns the final error.
@@ -145,14 +145,12 @@ func (t *Tree) awaitRetry(v *version, failure error, r *retries) error {
 	switch {
 	case !v.readsBase() || t.ctx.Err() != nil || errors.Is(failure, state.ErrDamaged) || errors.Is(failure, snapshot.ErrTemporary):
 		return failure
-	case r.since.IsZero():
-		r.since, r.delay = time.Now(), firstRetry
-	case time.Since(r.since) > retryFor:
+	case !r.started:
+		*r = retries{true, backoff.Policy{Initial: firstRetry, Max: maxRetry, Timeout: retryFor}.Start()}
+	case r.Expired():
 		return fmt.Errorf("failed for more than %s: %w", retryFor, failure)
-	case !backoff.Sleep(t.ctx, r.delay):
+	case !r.Wait(t.ctx):
 		return failure
-	default:
-		r.delay = min(2*r.delay, maxRetry)
 	}
 	// The segment may have been compacted and deleted. If this fails too, the next try repeats it.
 	if errors.Is(failure, blob.ErrNotFound) && t.origin.Newest != nil && t.current.Load().base == v.base {

@@ -167,7 +167,7 @@ func (c runChanges) Entries() iter.Seq[state.Entry] {
 	}
 }
 
-// checkpoint writes a part, or commits the one that is pending.
+// checkpoint writes a part, or commits the pending part.
 func (w *world) checkpoint(notify bool) {
 	if w.pending == nil {
 		w.id++

@@ -190,7 +190,7 @@ func (c *cursor) readBlock(ctx context.Context, store blob.Store, r io.Reader, b
 	if _, err := readExtentInto(blob.Refetch(ctx), store, c.ref.Extent, ref.offset, int64(ref.length), &b.stored); err != nil {
 		return fmt.Errorf("cannot read a segment of operator %s: %w", c.operator, err)
 	}
-	b.stored = b.stored[:ref.length]
+	b.stored = b.stored[:ref.length] // the read has reset its length
 	if err := b.decode(c.index); err != nil {
 		return c.damage(b.number, err.Error())
 	}

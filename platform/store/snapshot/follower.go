@@ -21,7 +21,7 @@ type Origin struct {
 type InPlaceRestorer interface {
 	// RestoresInPlace reports whether RestoreInPlace can be used.
 	RestoresInPlace() bool
-	// RestoreInPlace replaces all calls of Load. The manifest must be the one that the next checkpoint builds on.
+	// RestoreInPlace replaces all calls of Load. The next checkpoint must build on the manifest.
 	RestoreInPlace(o Origin, m *Manifest) error
 }
 

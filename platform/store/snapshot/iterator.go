@@ -68,7 +68,7 @@ type Iterator struct {
 	merger   merger
 	last     uint64 // the highest hash to return
 
-	// collection is the last one that clearedAge has examined, and cleared is the result.
+	// collection and cleared cache the last argument and result of clearedAge.
 	collection Position
 	cleared    int
 }
@@ -138,7 +138,7 @@ func (it *Iterator) find(at *state.Entry, oldest int) (*state.Entry, int) {
 	return nil, 0
 }
 
-// Get returns the live entry at a position. It reads no segment below the newest one that has it.
+// Get returns the live entry at a position. It stops at the newest segment with that entry.
 func (it *Iterator) Get(at *state.Entry) *state.Entry {
 	it.enter(at.Hash)
 	it.last = at.Hash
@@ -188,7 +188,7 @@ func (it *Iterator) seekConcurrently(at *state.Entry, last uint64) {
 	}
 }
 
-// Next returns the entry after the one that SeekGE or Next has returned.
+// Next returns the next entry. It requires a preceding SeekGE.
 func (it *Iterator) Next() *state.Entry {
 	for {
 		if e := it.merger.next(); e != nil {

@@ -83,7 +83,7 @@ func (s *Segment) readWhole(ctx context.Context) (_ []byte, err error) {
 	return whole.Inline, nil
 }
 
-// Paged reports whether the segment has small pages and filters. Without them, a point read costs about ten times as much.
+// Paged reports whether the segment has small pages and filters.
 func (s *Segment) Paged() bool { return s.index.paged }
 
 // States returns the names of the states that have entries or tombstones.

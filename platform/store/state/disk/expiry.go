@@ -8,8 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// expiryWalk goes round the rows on disk for ever, so that what nobody reads
-// goes away too when it has expired.
+// expiryWalk scans the stored entries repeatedly, so that expired entries are deleted even if they are never read.
 type expiryWalk struct {
 	iter *lsm.Iterator
 	pace state.Pace

@@ -46,7 +46,7 @@ func (l *loader) count(e *state.Entry) {
 	}
 }
 
-// countStored counts the hash's stored entries up to one that is being replaced, or all of them for nil.
+// countStored counts the hash's stored entries up to and including a position, or all of them for nil.
 func (l *loader) countStored(upTo *state.Entry) {
 	for g := &l.group; l.stored != nil && l.stored.Hash == g.hash; l.stored = l.iter.Next() {
 		order := -1
@@ -63,7 +63,7 @@ func (l *loader) countStored(upTo *state.Entry) {
 	}
 }
 
-// countEntry subtracts an entry that exists before the load, or adds one that exists after it.
+// countEntry subtracts an entry from the sizes for beforeLoad, and adds it for afterLoad.
 func (l *loader) countEntry(when int, e *state.Entry) {
 	k := l.group.keyOf(e.Key)
 	k.present[when] = true

@@ -56,7 +56,7 @@ type timerIndex struct {
 	files  *lsm.Dir
 	window *btree.BTreeG[coldTimer] // the timers before end
 	end    coldTimer
-	whole  bool // there is no end
+	whole  bool // the window contains all timers
 
 	tree        *lsm.Tree
 	buffer      []timerChange
@@ -156,7 +156,7 @@ func (x *timerIndex) refill() error {
 	return it.Err()
 }
 
-// Due reads the keys into the tier whose timers can be among those that it returns.
+// Due returns due timers, after reading their keys into the tier.
 func (b *Backend) Due(kind state.TimerKind, upTo int64, limit int, out []state.Firing) []state.Firing {
 	b.endLoad()
 	b.indexTimers(kind, upTo)
