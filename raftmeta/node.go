@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,7 +23,7 @@ type Node struct {
 	options   Options
 	raft      *raft.Raft
 	machine   *machine
-	store     *store
+	store     *logStore
 	transport raft.Transport
 	contact   contact
 	met       atomic.Bool // whether Ready has found a leader
@@ -55,12 +54,13 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	if err := os.MkdirAll(o.DataDir, 0o700); err != nil {
 		return nil, fmt.Errorf("cannot open node %s: %w", o.NodeID, err)
 	}
-	logs, err := openStore(filepath.Join(o.DataDir, "raft.db"))
+	m := newMachine()
+	logs, err := openLogStore(o.DataDir, func() bool { return m.view.Load().Settings.Level >= catalog.LevelJournals })
 	if err != nil {
 		return nil, err
 	}
 	n := &Node{
-		options: o, machine: newMachine(), store: logs, contact: contact{silent: map[raft.ServerID]time.Time{}},
+		options: o, machine: m, store: logs, contact: contact{silent: map[raft.ServerID]time.Time{}},
 		proposals: make(chan *proposal, maxGroup), leading: make(chan bool, 1), down: make(chan struct{}), closing: make(chan struct{}), ended: make(chan struct{}),
 	}
 	if err := n.start(); err != nil {
@@ -79,7 +79,7 @@ func (n *Node) start() error {
 	if err != nil {
 		return err
 	}
-	if err := restore(images, n.machine, n.store); err != nil {
+	if err := restore(images, n.machine, n.store.store); err != nil {
 		return err
 	}
 	transport, self, err := n.openTransport()

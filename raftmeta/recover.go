@@ -76,11 +76,11 @@ func openFolder(dir string) (*folder, error) {
 	if _, err := os.Stat(path); err != nil {
 		return nil, fmt.Errorf("cannot open the controller's data directory: %w", err) // opening it would create it
 	}
-	log, err := openStore(path)
+	log, err := openLogStore(dir, func() bool { return false })
 	if err != nil {
 		return nil, err
 	}
-	f := &folder{log: log, logger: newLogger(slog.New(slog.DiscardHandler))}
+	f := &folder{log: log.store, logger: newLogger(slog.New(slog.DiscardHandler))}
 	if err := f.look(dir); err != nil {
 		return nil, errors.Join(err, log.Close())
 	}

@@ -56,6 +56,7 @@ import (
 	"github.com/weirstream/weir/platform/store/modules"
 	"github.com/weirstream/weir/platform/store/state/backends"
 	"github.com/weirstream/weir/raftmeta"
+	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/wasmhost"
 )
 
@@ -245,7 +246,9 @@ func (s *process) engines(ctx context.Context) error {
 	}
 	var wait sync.WaitGroup
 	errs := make([]error, 4)
-	wait.Go(func() { errs[0] = s.openNATS(ctx) })
+	var opened atomic.Bool // s.node can be read
+	useJournal := func() bool { return opened.Load() && s.node.View().Settings.Level >= catalog.LevelJournals }
+	wait.Go(func() { errs[0] = s.openNATS(ctx, useJournal) })
 	if s.options.has(RoleController) {
 		wait.Go(func() { errs[1] = s.openNode(ctx) })
 	}
@@ -265,6 +268,7 @@ func (s *process) engines(ctx context.Context) error {
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
+	opened.Store(true)
 	s.cluster = s.clusterID()
 	if err := s.openOrigin(); err != nil {
 		return err
@@ -290,7 +294,7 @@ func (k *keeper) Add(pipeline string, l logbook.Line) {
 	}
 }
 
-func (s *process) openNATS(ctx context.Context) (err error) {
+func (s *process) openNATS(ctx context.Context, useJournal func() bool) (err error) {
 	if s.options.NATSURL != "" {
 		s.conn, err = s.connectNATS(s.options.NATSURL, "weir")
 		return err
@@ -300,7 +304,7 @@ func (s *process) openNATS(ctx context.Context) (err error) {
 		return err
 	}
 	s.nats, err = embednats.Start(ctx, embednats.Options{
-		DataDir: filepath.Join(s.options.DataDir, "nats"), Name: s.options.NodeID,
+		DataDir: filepath.Join(s.options.DataDir, "nats"), Name: s.options.NodeID, UseJournal: useJournal,
 		Strict: s.options.Durability == Strict, Listen: s.options.NATSListen, MaxStoreBytes: s.options.LogBytes, Log: s.options.Log.With("part", "nats"),
 	})
 	if err != nil {

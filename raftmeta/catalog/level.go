@@ -93,6 +93,8 @@ const (
 	LevelBlobWAL
 	// LevelPagedSegments is for checkpoint segments of version 4.
 	LevelPagedSegments
+	// LevelJournals is for the journals of the Raft log and of embedded NATS.
+	LevelJournals
 
 	afterHighest
 )
@@ -149,6 +151,7 @@ var brings = [afterHighest]string{
 	LevelSegmentFilters: "Bloom filters in checkpoint segments",
 	LevelBlobWAL:        "the write-ahead log for checkpoints in the data directory",
 	LevelPagedSegments:  "checkpoint segments with pages",
+	LevelJournals:       "journals for the Raft log and for topics",
 }
 
 // LevelFeatures describes the features that a level enables.

@@ -47,6 +47,8 @@ type Options struct {
 	// Strict syncs before every acknowledgement: nothing acknowledged is lost
 	// in a power cut.
 	Strict bool
+	// UseJournal reports whether the catalog level allows the stream journal. It can be nil.
+	UseJournal func() bool
 	// Listen is host:port for clients outside; empty: no port at all.
 	Listen string
 	// MaxStoreBytes bounds the streams on disk; 0: what the disk has, but for a reserve.
@@ -116,6 +118,9 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := replayJournal(opts.StoreDir, log.log); err != nil {
+		return nil, fmt.Errorf("cannot replay the stream journal in %s: %w", o.DataDir, err)
+	}
 	s.Start()
 	out := &Server{server: s, mappings: mapped}
 	if err := awaitReady(ctx, s, log); err != nil {
@@ -124,7 +129,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	}
 	if !o.Strict {
 		syncing, stop := context.WithCancel(context.Background())
-		out.stopSyncer, out.syncer = stop, startSyncer(syncing, opts.StoreDir, cmp.Or(o.SyncInterval, DefaultSyncInterval), log.unsynced)
+		out.stopSyncer, out.syncer = stop, startSyncer(syncing, opts.StoreDir, cmp.Or(o.SyncInterval, DefaultSyncInterval), o.UseJournal, log.unsynced)
 	}
 	watching, stop := context.WithCancel(context.Background())
 	out.stop, out.recovery = stop, startRecovery(watching, s, opts, o.MaxStoreBytes > 0, log)

@@ -309,7 +309,7 @@ func TestAStreamThatRestsIsSyncedAsSoonAsItIsWritten(t *testing.T) {
 		}
 		for range 3 {
 			for one := range s.busy {
-				one.moved = time.Time{}
+				one.pollUntil = time.Time{}
 			}
 			s.unsynced()
 		}

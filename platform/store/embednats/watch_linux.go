@@ -2,22 +2,26 @@ package embednats
 
 import (
 	"encoding/binary"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// watch receives inotify events for the directories that are written to. Each directory reports one event, and then costs
-// nothing until it is added again.
+// watch receives inotify events for the directories of streams.
 type watch struct {
 	fd      int // of inotify; 0 until it is opened
 	streams map[int32]*stream
+	written map[*stream]int // the number of events in this round
 	buffer  [1 << 16]byte
 }
 
 // changes are the events that modify a directory or a file in it. The removal of the directory is reported too.
-const changes = unix.IN_MODIFY | unix.IN_CREATE | unix.IN_DELETE | unix.IN_MOVE | unix.IN_MOVE_SELF | unix.IN_ONESHOT | unix.IN_ONLYDIR
+const changes = unix.IN_MODIFY | unix.IN_CREATE | unix.IN_DELETE | unix.IN_MOVE | unix.IN_MOVE_SELF | unix.IN_ONLYDIR
 
-// add watches a stream's directories for the next change. It returns false if the stream must be polled instead, which is
+// maxEvents is the number of events per round above which a stream is polled, so that it does not fill the kernel's queue.
+const maxEvents = 256
+
+// add watches a stream's directories. It returns false if the stream must be polled instead, which is
 // always the case if the kernel allows no more watches (fs.inotify.max_user_watches) or none at all.
 func (w *watch) add(one *stream) bool {
 	if w.fd == 0 {
@@ -25,7 +29,7 @@ func (w *watch) add(one *stream) bool {
 		if err != nil {
 			return false
 		}
-		w.fd, w.streams = fd, map[int32]*stream{}
+		w.fd, w.streams, w.written = fd, map[int32]*stream{}, map[*stream]int{}
 	}
 	for _, path := range []string{one.path, one.blocks.path} {
 		id, err := unix.InotifyAddWatch(w.fd, path, changes)
@@ -37,27 +41,47 @@ func (w *watch) add(one *stream) bool {
 	return true
 }
 
-// heard calls changed for each stream that has changed since it was added. all reports that events may have been lost.
-func (w *watch) heard(changed func(*stream)) (all bool) {
+// events returns the streams whose files have been written to since the last call, and passes those with other changes to
+// poll. overflow reports that events have been lost.
+func (w *watch) events(poll func(*stream)) (written map[*stream]int, overflow bool) {
+	clear(w.written)
 	for w.fd != 0 {
 		n, err := unix.Read(w.fd, w.buffer[:])
 		if err == unix.EINTR {
 			continue
 		}
 		if err != nil || n <= 0 {
-			return all // no more events
+			break // no more events
 		}
 		for event := w.buffer[:n]; len(event) >= unix.SizeofInotifyEvent; {
 			id, mask := int32(binary.NativeEndian.Uint32(event)), binary.NativeEndian.Uint32(event[4:])
-			all = all || mask&unix.IN_Q_OVERFLOW != 0
-			if one := w.streams[id]; one != nil {
-				delete(w.streams, id)
-				changed(one)
+			overflow = overflow || mask&unix.IN_Q_OVERFLOW != 0
+			if one := w.streams[id]; one != nil && !w.count(id, mask, one) {
+				poll(one)
 			}
 			event = event[unix.SizeofInotifyEvent+binary.NativeEndian.Uint32(event[12:]):]
 		}
+		if n < len(w.buffer)/2 {
+			break // the queue was empty, and later events belong to the next round
+		}
 	}
-	return all
+	return w.written, overflow
+}
+
+// count handles an event. It returns false if the stream must be polled.
+func (w *watch) count(id int32, mask uint32, one *stream) bool {
+	if mask&unix.IN_IGNORED != 0 {
+		delete(w.streams, id)
+	}
+	if mask != unix.IN_MODIFY {
+		return false
+	}
+	if w.written[one]++; w.written[one] != maxEvents {
+		return true
+	}
+	_, _ = unix.InotifyRmWatch(w.fd, uint32(id)) // fails only if the directory is gone
+	one.pollUntil = time.Now().Add(pollFor)
+	return false
 }
 
 func (w *watch) close() {

@@ -7,6 +7,6 @@ type watch struct{}
 
 func (*watch) add(*stream) bool { return false }
 
-func (*watch) heard(func(*stream)) bool { return false }
+func (*watch) events(func(*stream)) (written map[*stream]int, overflow bool) { return nil, false }
 
 func (*watch) close() {}

@@ -73,7 +73,7 @@ func (s *Service) sign(ctx context.Context, p *plan, c *catalog.ApplyPipeline) e
 		}
 	}
 	if s.Catalog().Settings.Level >= catalog.LevelPlanVersion3 { // no release can open the catalog any more
-		if err := s.Options.Node.Raise(ctx, catalog.LevelPagedSegments); err != nil && !errors.Is(err, catalog.ErrOlder) {
+		if err := s.Options.Node.Raise(ctx, catalog.HighestLevel); err != nil && !errors.Is(err, catalog.ErrOlder) {
 			return err
 		}
 	}

@@ -1,0 +1,243 @@
+package embednats
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// folder caches the entries of a directory.
+type folder struct {
+	path    string
+	changed time.Time
+	sure    bool // any further change alters the modification time
+	names   []string
+}
+
+// stream is the directory with a stream's configuration, and the directory with its message blocks. JetStream appends only
+// to the newest block.
+type stream struct {
+	folder
+	blocks    folder
+	last      uint64            // the number of the newest block
+	newest    string            // its path
+	size      int64             // its durable bytes, or -1 if it must be synced
+	anchor    [anchorBytes]byte // the last of those bytes
+	pollUntil time.Time
+}
+
+// unsynced lists files with new messages, changed configurations, and directories with new files. It adds small appends
+// to the journal instead.
+func (s *syncer) unsynced() (paths []string) {
+	paths = s.changed(paths, &s.accounts)
+	for _, account := range s.accounts.names {
+		in := s.streamsOf[account]
+		if in == nil {
+			in = &folder{path: filepath.Join(s.accounts.path, account, "streams")}
+			s.streamsOf[account] = in
+			paths = append(paths, filepath.Dir(in.path))
+		}
+		if !in.read() {
+			continue
+		}
+		if !in.changed.Before(s.since) {
+			paths = append(paths, in.path)
+		}
+		s.enter(in)
+	}
+	written, overflow := s.watch.events(s.poll)
+	if overflow {
+		for _, one := range s.streams {
+			s.poll(one)
+		}
+	}
+	for one := range written {
+		if !s.busy[one] && s.streams[one.path] == one {
+			paths = s.newMessages(paths, one)
+		}
+	}
+	now := time.Now()
+	for one := range s.busy {
+		// The watch starts before the stream is polled for the last time, so no write is missed.
+		if one.sure && one.blocks.sure && now.After(one.pollUntil) {
+			if s.watch.add(one) {
+				delete(s.busy, one)
+			} else {
+				one.pollUntil = now.Add(pollFor)
+			}
+		}
+		if paths = s.unsyncedOf(paths, one); !one.blocks.sure && one.last != 0 {
+			s.busy[one] = true
+		}
+	}
+	s.since = time.Time{}
+	return paths
+}
+
+// poll makes the rounds examine a stream's directories, unless it has been deleted.
+func (s *syncer) poll(one *stream) {
+	if s.streams[one.path] == one {
+		s.busy[one] = true
+	}
+}
+
+// enter updates the streams of an account.
+func (s *syncer) enter(in *folder) {
+	there := make(map[string]bool, len(in.names))
+	for _, name := range in.names {
+		if strings.HasPrefix(name, ".") {
+			continue // it is being deleted
+		}
+		path := filepath.Join(in.path, name)
+		there[path] = true
+		if s.streams[path] == nil {
+			one := &stream{folder: folder{path: path}, blocks: folder{path: filepath.Join(path, "msgs")}}
+			s.streams[path], s.busy[one] = one, true
+		}
+	}
+	for path, one := range s.streams {
+		if filepath.Dir(path) == in.path && !there[path] {
+			delete(s.streams, path)
+			delete(s.busy, one)
+		}
+	}
+}
+
+// changed adds a directory whose entries have changed since the last round.
+func (s *syncer) changed(paths []string, f *folder) []string {
+	if f.read() && !f.changed.Before(s.since) {
+		paths = append(paths, f.path)
+	}
+	return paths
+}
+
+func (s *syncer) unsyncedOf(paths []string, one *stream) []string {
+	before := len(paths)
+	if paths = s.changed(paths, &one.folder); len(paths) > before {
+		for _, name := range one.names { // a configuration is replaced by renaming a new file
+			if strings.HasPrefix(name, "meta.") {
+				paths = append(paths, filepath.Join(one.path, name))
+			}
+		}
+	}
+	if one.blocks.read() {
+		paths = s.newBlocks(paths, one)
+	}
+	return s.newMessages(paths, one)
+}
+
+// newMessages adds a stream's newest block if it has changed, unless the journal accepts the change.
+func (s *syncer) newMessages(paths []string, one *stream) []string {
+	if one.last == 0 {
+		return paths
+	}
+	durable, err := s.readAppend(one)
+	if err != nil {
+		one.size = -1
+	}
+	if durable || errors.Is(err, fs.ErrNotExist) {
+		return paths
+	}
+	return append(paths, one.newest)
+}
+
+// readAppend advances a stream's size and anchor, and reports whether its newest block requires no sync. It avoids os.File,
+// which doubles the number of system calls.
+func (s *syncer) readAppend(one *stream) (durable bool, err error) {
+	fd, err := unix.Open(one.newest, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = unix.Close(fd) }()
+	var info unix.Stat_t
+	if err := unix.Fstat(fd, &info); err != nil {
+		return false, err
+	}
+	added, from := info.Size-one.size, max(info.Size-anchorBytes, 0)
+	// The directory entry of a block that was just replaced may not be durable yet.
+	small := one.size >= anchorBytes && added > 0 && one.blocks.sure && s.journal.accepts(added)
+	if small {
+		from = one.size - anchorBytes
+	}
+	s.buffer = slices.Grow(s.buffer[:0], int(info.Size-from))
+	data := s.buffer[:info.Size-from]
+	if n, err := unix.Pread(fd, data, from); n != len(data) {
+		return false, errors.Join(err, io.ErrUnexpectedEOF)
+	}
+	continues := bytes.HasPrefix(data, one.anchor[:min(len(data), anchorBytes)])
+	if small && continues {
+		s.journal.add(one.newest, from, data)
+	}
+	one.size = info.Size
+	copy(one.anchor[:], data[max(len(data)-anchorBytes, 0):])
+	return continues && (small || added == 0) || time.Unix(info.Mtim.Unix()).Before(s.since), nil
+}
+
+// newBlocks finds the newest block, and adds those that were filled since the last round.
+func (s *syncer) newBlocks(paths []string, one *stream) []string {
+	before := one.last
+	one.last = 0
+	for _, name := range one.blocks.names {
+		if n, ok := blockNumber(name); ok {
+			one.last = max(one.last, n)
+		}
+	}
+	one.size, one.newest = -1, one.block(one.last) // a block with the same number can have been replaced
+	if !one.blocks.changed.Before(s.since) {
+		paths = append(paths, one.blocks.path)
+	}
+	for _, name := range one.blocks.names {
+		n, ok := blockNumber(name)
+		if !ok || n < before || n == one.last {
+			continue
+		}
+		if info, err := os.Stat(one.block(n)); err == nil && !info.ModTime().Before(s.since) {
+			paths = append(paths, one.block(n))
+		}
+	}
+	return paths
+}
+
+func (s *stream) block(n uint64) string {
+	return filepath.Join(s.blocks.path, strconv.FormatUint(n, 10)+".blk")
+}
+
+func blockNumber(name string) (n uint64, ok bool) {
+	number, ok := strings.CutSuffix(name, ".blk")
+	n, err := strconv.ParseUint(number, 10, 64)
+	return n, ok && err == nil
+}
+
+// read lists the directory if it may have changed, and reports whether it has.
+func (f *folder) read() bool {
+	info, err := os.Stat(f.path)
+	if err != nil {
+		again := len(f.names) > 0
+		*f = folder{path: f.path}
+		return again
+	}
+	if f.sure && info.ModTime().Equal(f.changed) {
+		return false
+	}
+	entries, err := os.ReadDir(f.path)
+	if err != nil {
+		return false
+	}
+	names := make([]string, len(entries))
+	for i, e := range entries {
+		names[i] = e.Name()
+	}
+	sure := time.Since(info.ModTime()) > fresh
+	again := sure || !info.ModTime().Equal(f.changed) || !slices.Equal(names, f.names)
+	f.changed, f.sure, f.names = info.ModTime(), sure, names
+	return again
+}
