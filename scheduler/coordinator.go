@@ -170,11 +170,14 @@ func (c *Core) attend(j *job) {
 	if cp.phase != waiting {
 		return
 	}
-	if j.p.Job.Unpublished() {
-		if !c.onDemand(j) || !j.visible() {
-			return
-		}
+	switch {
+	case !j.p.Job.Unpublished():
+	case c.onDemand(j) && j.visible():
 		cp.commit.Published = j.p.Job.Last.ID
+	case c.overtakes(j, cp):
+		cp.commit.Overtakes = true
+	default:
+		return
 	}
 	cp.phase = committing
 	c.commits = append(c.commits, cp.commit)

@@ -26,6 +26,8 @@ const (
 	busyFor = 2 * second
 	// publishDelay is how long a publication waits for the next commit, whose Raft entry it can share.
 	publishDelay = 100 * millisecond
+	// overtakeAfter is the interval between commits while a sink is unavailable.
+	overtakeAfter = second
 	// preciseBelow is the interval below which waiting for the next tick would be noticeable.
 	preciseBelow = 250 * millisecond
 	// From groupFrom busy jobs on, commits are proposed at most once per groupInterval.
@@ -176,6 +178,13 @@ func (j *job) visible() bool {
 		}
 	}
 	return true
+}
+
+// overtakes reports whether a checkpoint stops waiting for the publication of the last one. That is safe, because a sink's
+// snapshot contains all of its unpublished output. Restored output must come first, because other tasks may publish it.
+func (c *Core) overtakes(j *job, cp *checkpoint) bool {
+	return c.view.Settings.Level >= catalog.LevelRetainedOutput && cp.kind == Periodic && cp.commit.Prepared &&
+		j.p.Job.Last.Attempt == cp.attempt && !j.visible() && c.now-j.coordinator.ended >= overtakeAfter
 }
 
 // sharesEntry reports whether the publication of the last checkpoint waits for the commit of the next one.

@@ -228,7 +228,7 @@ func (w *world) propose(c catalog.Command) (catalog.Result, error) {
 			if old.Job.Last != nil && last.ID <= old.Job.Last.ID {
 				w.fail("%s: checkpoint %d was committed after %d", uid, last.ID, old.Job.Last.ID)
 			}
-			if old.Job.Unpublished() {
+			if old.Job.Unpublished() && (old.Job.Last.Attempt != last.Attempt || !p.Job.Unpublished()) { // otherwise it contains that output
 				w.fail("%s: checkpoint %d was committed before %d was published", uid, last.ID, old.Job.Last.ID)
 			}
 			if w.aborted[uid][last.ID] {

@@ -25,7 +25,7 @@ import (
 func (s *process) newOperator(kind string) (operator.Operator, error) {
 	return registry.New(kind, registry.Deps{
 		Source:        source.Deps{Open: s.openSource, Writers: s.topicWriters},
-		Sink:          sink.Deps{Open: s.openSink, OnDisk: s.logDisk.Begin, TopicThrottle: s.topicThrottle, AwaitedID: planner.CommittedID},
+		Sink:          sink.Deps{Open: s.openSink, OnDisk: s.logDisk.Begin, TopicThrottle: s.topicThrottle, DurableTopics: s.options.NATSURL == "", AwaitedID: planner.CommittedID},
 		Lookup:        lookupjoin.Deps{Open: s.openLookup, Answers: &s.answers},
 		Functions:     udf.Deps{Modules: s.modules, Metrics: s.users, Quotas: &s.quotas, Trials: &s.rollbacks, BeforeCall: s.resetInstances(), Endpoints: s.endpoints},
 		AuthorizeFile: s.authorizeFile,

@@ -83,6 +83,9 @@ type Commit struct {
 	LastTransaction uint64 `json:"last_transaction,omitempty" level:"23"`
 	// Logged becomes Checkpoint.Logged.
 	Logged bool `json:"logged,omitempty" level:"28"`
+	// Overtakes allows the commit although an earlier checkpoint of the attempt is not published, whose remaining output
+	// this one then contains.
+	Overtakes bool `json:"overtakes,omitempty" level:"42"`
 }
 
 // LastUsedID returns an ID that is at least that of every committed checkpoint and transaction, and below that of every
@@ -114,7 +117,7 @@ func (tx *txn) commit(at int64, c *Commit) error {
 		return refuse(ErrStale, "%s: checkpoint %d is not newer than the committed checkpoint %d", what, c.ID, job.Newest)
 	case !job.Reserved.Contains(c.ID):
 		return refuse(ErrStale, "%s: checkpoint %d is outside the reserved ID range (%d to %d); another leader made the reservation", what, c.ID, job.Reserved.First, job.Reserved.Last)
-	case job.Unpublished() && c.Published != job.Last.ID:
+	case job.Unpublished() && c.Published != job.Last.ID && (!c.Overtakes || job.Last.Attempt != c.Attempt):
 		return refuse(ErrUnpublished, "%s: checkpoint %d must wait until the output of checkpoint %d is published", what, c.ID, job.Last.ID)
 	case c.Manifest.IsZero():
 		return refuse(ErrInvalid, "%s: checkpoint %d has no manifest", what, c.ID)
@@ -123,7 +126,7 @@ func (tx *txn) commit(at int64, c *Commit) error {
 	}
 	next := p.clone()
 	done := &next.Job
-	if job.Unpublished() {
+	if job.Unpublished() && c.Published == job.Last.ID {
 		done.Publish, done.Doubt = c.Published, ""
 	}
 	if c.LastTransaction > c.ID {

@@ -95,6 +95,8 @@ const (
 	LevelPagedSegments
 	// LevelJournals is for the journals of the Raft log and of embedded NATS.
 	LevelJournals
+	// LevelRetainedOutput is for checkpoints that contain the output of earlier ones.
+	LevelRetainedOutput
 
 	afterHighest
 )
@@ -152,6 +154,7 @@ var brings = [afterHighest]string{
 	LevelBlobWAL:        "the write-ahead log for checkpoints in the data directory",
 	LevelPagedSegments:  "checkpoint segments with pages",
 	LevelJournals:       "journals for the Raft log and for topics",
+	LevelRetainedOutput: "sink output that is kept in later checkpoints",
 }
 
 // LevelFeatures describes the features that a level enables.

@@ -118,3 +118,7 @@ type OutputStore interface {
 	Write(ctx context.Context, transaction uint64, pieces iter.Seq[[]byte]) ([]snapshot.Chunk, error)
 	Read(ctx context.Context, piece snapshot.Chunk) ([]byte, error)
 }
+
+// RetainedOutput returns a sink's items of the kind snapshot.KindRetained in the last committed checkpoint. Their data is
+// in Item.Stored.
+type RetainedOutput func(ctx context.Context, operator string) ([]snapshot.Item, error)

@@ -90,6 +90,9 @@ type Context struct {
 	Checkpoints *CheckpointControl
 	// OutputStore is where exactly-once sinks spill. If it is nil, they cannot.
 	OutputStore OutputStore
+	// RetainedOutput is nil if sinks cannot retain output. Revision is the one with which the attempt has started.
+	RetainedOutput RetainedOutput
+	Revision       uint64
 	// Memory is the operator's account, from which it reserves its buffers. The task closes it after the operator.
 	// It can be nil, which grants everything.
 	Memory *memory.Account

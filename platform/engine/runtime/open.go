@@ -203,11 +203,11 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 
 		Watermarks:  t.services.Watermarks,
 		Checkpoints: t.services.Checkpoints,
-		OutputStore: t.services.OutputStore,
-		Memory:      n.memory,
-		SpillDir:    t.services.SpillDir,
-		CatchesUp:   t.spec.Job.CatchesUp,
-		Ephemeral:   t.spec.Job.Ephemeral,
+		OutputStore: t.services.OutputStore, RetainedOutput: t.services.RetainedOutput, Revision: t.services.Revision,
+		Memory:    n.memory,
+		SpillDir:  t.services.SpillDir,
+		CatchesUp: t.spec.Job.CatchesUp,
+		Ephemeral: t.spec.Job.Ephemeral,
 	}
 	n.about, n.hooks, n.lastBarrier = about, hooksOf(n.op), checkpoint
 	if n.state != nil {

@@ -107,4 +107,20 @@ func (s outputStore) Read(ctx context.Context, piece snapshot.Chunk) ([]byte, er
 	return snapshot.OpenChunk(ctx, s.region.job.options.Blobs, piece)
 }
 
+func (r *region) retainedOutput() operator.RetainedOutput {
+	if !r.start.Retain {
+		return nil
+	}
+	return func(ctx context.Context, sink string) (items []snapshot.Item, err error) {
+		m, err := r.newest()(ctx)
+		if err != nil {
+			return nil, err
+		}
+		for _, ref := range m.Items(sink, snapshot.KindRetained) {
+			items = append(items, snapshot.Item{Kind: ref.Kind, Key: ref.Key, Stored: ref.Chunks})
+		}
+		return items, nil
+	}
+}
+
 func (s *Start) lastUsedID() uint64 { return max(s.LastUsedID, s.RestoredFrom) }

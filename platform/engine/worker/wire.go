@@ -264,7 +264,7 @@ func (r *region) services() runtime.Services {
 		Spans:       r.job.options.Spans,
 		Watermarks:  r.watermarks,
 		Checkpoints: r.job.control,
-		OutputStore: outputStore{r},
+		OutputStore: outputStore{r}, RetainedOutput: r.retainedOutput(), Revision: r.start.Revision,
 		Memory:      r.job.memory,
 		SpillDir:    r.job.options.SpillDir,
 		NewObserver: r.job.options.NewObserver,
@@ -311,7 +311,7 @@ func (r *region) items(op *jobgraph.Operator, task, parallelism int) ([]snapshot
 		switch ref.Kind {
 		case snapshot.KindCompaction, omissions.ItemKind:
 			continue
-		case snapshot.KindSpill:
+		case snapshot.KindSpill, snapshot.KindRetained:
 			out = append(out, snapshot.Item{Kind: ref.Kind, Key: ref.Key, Stored: ref.Chunks})
 			continue
 		case snapshot.KindMarks, snapshot.KindPendingMarks:

@@ -167,6 +167,8 @@ type Start struct {
 	Storage bool
 	// Paged means that the cluster can read segments of version 4.
 	Paged bool
+	// Retain means that the cluster supports retained output. It requires Newest.
+	Retain bool
 	// LastUsedID is at least the ID of every committed checkpoint and transaction, and below that of the next checkpoint.
 	LastUsedID uint64
 	// Requested and PauseChanged receive the events of the job's operator.CheckpointControl. They can be nil.

@@ -37,6 +37,7 @@ var ways = []struct {
 	{5, (*Cluster).disturb},
 	{1, (*Cluster).killEverybody},
 	{4, (*Cluster).killDuringOutput},
+	{3, (*Cluster).interruptSink},
 	{5, (*Cluster).disturbStorage},
 	{5, (*Cluster).killDuringFold},
 }

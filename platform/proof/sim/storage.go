@@ -56,6 +56,21 @@ func (c *Cluster) killDuringOutput(ctx context.Context) (string, error) {
 	return "during output, " + text, err
 }
 
+// interruptSink makes the destination unavailable for several checkpoints, and sometimes kills a process before it returns.
+func (c *Cluster) interruptSink(ctx context.Context) (string, error) {
+	c.world.Outages.Add(1)
+	defer c.world.Outages.Add(-1)
+	for range 2 + c.plan.intn(4) {
+		c.world.Allow(c.world.Allowed() + 1 + int64(c.plan.intn(2)))
+		sleep(ctx, c.plan.between(500*time.Millisecond, 1200*time.Millisecond))
+	}
+	if c.plan.chance(0.3) {
+		return "the sink was unavailable", nil
+	}
+	text, err := c.killDuringOutput(ctx)
+	return "the sink was unavailable; " + text, err
+}
+
 // sweepWhileLeading collects garbage after commits, as a server does: by a view of the catalog that is outdated when the
 // objects are listed.
 func (c *Cluster) sweepWhileLeading(ctx context.Context, node *raftmeta.Node, control *controller.Controller) {

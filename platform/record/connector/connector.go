@@ -238,6 +238,8 @@ type Transaction struct {
 	// Previous are the writer's marks that the destination must contain already, ordered by part. The caller of Publish
 	// sets them, and they must not be modified.
 	Previous []Mark
+	// Republished is set if the transaction was published before the destination was rolled back; see Republisher.
+	Republished bool
 }
 
 // Serial is higher than that of each earlier transaction of the pipeline, and of pipelines that were deleted

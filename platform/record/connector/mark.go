@@ -43,6 +43,10 @@ type RollbackDetector interface {
 	ReadMarks(ctx context.Context, w WriterID) ([]Mark, error)
 }
 
+// Republisher is a RollbackDetector whose destination loses a mark only together with the output that it describes, and whose
+// transactions contain all of their output. Publishing them again therefore repairs a rollback exactly.
+type Republisher interface{ Republishes() }
+
 // OutputLost reports that a destination no longer contains output that was published to it. It wraps ErrPermanent.
 type OutputLost struct {
 	Destination string // for people, such as "table orders"

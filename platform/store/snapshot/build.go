@@ -54,6 +54,9 @@ func BuildManifest(prev *Manifest, meta Meta, parts []*Part) (*Manifest, error) 
 	for _, name := range slices.Sorted(maps.Keys(operators)) {
 		m.Operators = append(m.Operators, *operators[name])
 	}
+	if err := m.carryRetained(prev); err != nil {
+		return nil, fmt.Errorf("cannot build the manifest for checkpoint %d: %w", meta.Checkpoint, err)
+	}
 	return m, nil
 }
 

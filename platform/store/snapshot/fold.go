@@ -19,7 +19,7 @@ func (x Extent) logged() bool {
 // Fold returns an equivalent manifest that does not refer to the checkpoint log. It copies the extents that are in the
 // log into a single object, or into the manifest if they are small. Extents keep their identity.
 //
-// base is nil or an earlier result of Fold. Segments that it contains are not copied again, so its objects must be kept
+// base is nil or an earlier result of Fold. Segments and retained output in it are not copied again, so its objects must be kept
 // until the result has been recorded.
 func Fold(ctx context.Context, store blob.Store, m, base *Manifest, volumeBits int) (*Manifest, error) {
 	moved := map[segmentID]Extent{}
@@ -27,6 +27,13 @@ func Fold(ctx context.Context, store blob.Store, m, base *Manifest, volumeBits i
 		for _, o := range base.Operators {
 			for _, s := range o.Segments {
 				moved[s.id()] = s.carried()
+			}
+		}
+	}
+	for _, item := range base.retained() {
+		for _, c := range item.Chunks {
+			if c.Length > smallChunkBytes { // a smaller chunk is inline, and shares its offset with the next one
+				moved[segmentID{c.Object, c.Offset}] = c.carried()
 			}
 		}
 	}

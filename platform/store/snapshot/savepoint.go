@@ -20,7 +20,7 @@ func SavepointName(pipeline string, checkpoint uint64, digest Digest) string {
 // ForSavepoint is a published checkpoint's manifest as that of a savepoint: without
 // its transactions, which are visible all, and with the inline bytes in it that it has.
 func (m *Manifest) ForSavepoint() *Manifest {
-	s := m.WithoutItems(KindTransaction, KindSpill, KindCompaction, KindMarks, KindPendingMarks)
+	s := m.WithoutItems(KindTransaction, KindSpill, KindRetained, KindCompaction, KindMarks, KindPendingMarks)
 	s.Meta.Kind = Savepoint
 	return s
 }

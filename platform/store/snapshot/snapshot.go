@@ -88,6 +88,8 @@ const (
 	KindTransaction = "transaction"
 	// KindSpill holds the output of one transaction in Item.Stored. It is read only when it is published.
 	KindSpill = "spill"
+	// KindRetained holds a sink's output of earlier checkpoints. An item without data keeps that of the previous manifest.
+	KindRetained = "retained"
 	// KindMarks holds the marks that a sink's destination contains, and KindPendingMarks those that the checkpoint's
 	// transactions add when they are published.
 	KindMarks        = "marks"

@@ -21,10 +21,26 @@ const (
 	pipeBytes       = 256 << 10
 )
 
-// WritePart writes what a worker's tasks hold at a barrier: one object, or none
-// if it is small. On an error nothing counts; the caller may call again with the
+// WritePart writes what a worker's tasks hold at a barrier: one object, none if it is small, or two; see
+// separateOutputAt. On an error nothing counts; the caller may call again with the
 // same snapshots, as long as their generations are not released.
 func WritePart(ctx context.Context, store blob.Store, id PartID, snaps []OperatorSnapshot) (*Part, error) {
+	if !separatesOutput(snaps) {
+		return writePart(ctx, store, id, snaps)
+	}
+	p, err := writePart(ctx, store, id, slices.DeleteFunc(slices.Clone(snaps), func(s OperatorSnapshot) bool { return s.addsRetained() }))
+	if err != nil {
+		return nil, err
+	}
+	output, err := writePart(ctx, store, id, slices.DeleteFunc(slices.Clone(snaps), func(s OperatorSnapshot) bool { return !s.addsRetained() }))
+	if err != nil {
+		return nil, err
+	}
+	p.Operators, p.ObjectBytes, p.Overflowed = append(p.Operators, output.Operators...), p.ObjectBytes+output.ObjectBytes, p.Overflowed || output.Overflowed
+	return p, nil
+}
+
+func writePart(ctx context.Context, store blob.Store, id PartID, snaps []OperatorSnapshot) (*Part, error) {
 	w := newObjectWriter(ctx, store, id)
 	p := &Part{ID: id}
 	for _, s := range snaps {
@@ -85,10 +101,11 @@ func (w *objectWriter) operator(id PartID, s OperatorSnapshot) (PartOperator, er
 			return o, err
 		}
 	}
+	written := map[*byte]Chunk{} // retained output shares its memory with the transaction
 	for _, item := range s.Items {
 		ref := ItemRef{Kind: item.Kind, Key: item.Key}
 		for _, data := range item.Data {
-			c, err := w.chunk(data)
+			c, err := w.sharedChunk(data, written)
 			if err != nil {
 				return o, err
 			}
@@ -188,6 +205,18 @@ func (w *objectWriter) chunk(data []byte) (Chunk, error) {
 		return c, nil
 	}
 	_, err := w.Write(data)
+	return c, err
+}
+
+// sharedChunk is like chunk, but writes the same memory only once.
+func (w *objectWriter) sharedChunk(data []byte, written map[*byte]Chunk) (c Chunk, err error) {
+	if len(data) <= smallChunkBytes {
+		return w.chunk(data)
+	}
+	if c = written[&data[0]]; c.Length != int64(len(data)) {
+		c, err = w.chunk(data)
+		written[&data[0]] = c
+	}
 	return c, err
 }
 

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -16,8 +18,9 @@ import (
 // its own position in the destination, so a later revision can group them differently. See ADR 95.
 type commitGroup struct {
 	members   []*Operator
-	publisher connector.GroupPublisher
-	joined    bool // check has called PublishGroup
+	publisher connector.GroupPublisher // nil for a sink without Config.CommitGroup
+	turn      sync.Mutex               // held while output is published, so that a repair is not overtaken
+	joined    bool                     // check has called PublishGroup
 }
 
 // CommitGroupOf returns the commit group in a sink's configuration, or an empty string.
@@ -44,15 +47,26 @@ func (o *Operator) Link(all []operator.Operator) error {
 		if m, ok := other.(*Operator); ok && m.config.CommitGroup == o.config.CommitGroup {
 			g.members = append(g.members, m)
 			m.committer.signal, m.committer.done, m.destination = o.committer.signal, done, o.destination
+			m.group = g
 			context.AfterFunc(m.background, stop) // closing any member waits for the goroutine
 		}
 	}
-	o.committer.watch = func(ctx context.Context) error { return o.watchDestination(ctx, g.check) }
 	go func() {
 		defer stop()
-		o.committer.run(ctx, g.publish)
+		g.run(ctx)
 	}()
 	return nil
+}
+
+// run publishes and watches the destination until ctx ends or the task fails.
+func (g *commitGroup) run(ctx context.Context) {
+	first := g.members[0]
+	first.committer.watch = func(ctx context.Context) error { return first.watchDestination(ctx, g.checkOrRepair) }
+	first.committer.run(ctx, g.publishOrRepair)
+}
+
+func (o *Operator) groupMember(ctx context.Context, rows []connector.Transaction) connector.GroupMember {
+	return connector.GroupMember{Sink: o.sink, Transactions: rows, Reject: func(r *connector.Refused) error { return o.letters.takeLate(ctx, nil, r) }}
 }
 
 // publish publishes the epochs whose commit all members have been told of, and reports whether there were any.
@@ -64,11 +78,8 @@ func (g *commitGroup) publish(ctx context.Context) (progress bool, err error) {
 	epochs, parts := make([][]*epoch, len(g.members)), make([]connector.GroupMember, len(g.members))
 	for i, m := range g.members {
 		epochs[i] = m.committer.committedUpTo(upTo)
-		parts[i] = connector.GroupMember{Sink: m.sink, Reject: func(r *connector.Refused) error { return m.letters.takeLate(ctx, nil, r) }}
-		for _, e := range epochs[i] {
-			rows, _ := splitLetters(e.transactions)
-			parts[i].Transactions = append(parts[i].Transactions, rows...)
-		}
+		rows, _ := splitLetters(transactionsOf(epochs[i]))
+		parts[i] = m.groupMember(ctx, rows)
 	}
 	// Problems are reported as those of the first sink that has output.
 	if first := slices.IndexFunc(parts, func(p connector.GroupMember) bool { return len(p.Transactions) > 0 }); first >= 0 {
@@ -111,7 +122,7 @@ func (g *commitGroup) publishParts(ctx context.Context, parts []connector.GroupM
 
 // check compares the marks of all members with the destination.
 func (g *commitGroup) check(ctx context.Context) error {
-	if !g.joined && slices.ContainsFunc(g.members, (*Operator).hasMarksToCheck) { // lets the members share a connection
+	if g.publisher != nil && !g.joined && slices.ContainsFunc(g.members, (*Operator).hasMarksToCheck) { // lets the members share a connection
 		parts := make([]connector.GroupMember, len(g.members))
 		for i, m := range g.members {
 			parts[i].Sink = m.sink
@@ -126,6 +137,9 @@ func (g *commitGroup) check(ctx context.Context) error {
 	for _, m := range g.members {
 		if err := m.checkDestination(ctx); err != nil {
 			return err
+		}
+		if m.retention != nil {
+			m.retention.checked.Store(time.Now().Unix())
 		}
 	}
 	return nil

@@ -2,7 +2,6 @@ package sink
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"slices"
 	"sync"
@@ -27,10 +26,8 @@ const (
 
 // committer publishes committed transactions in the order of their checkpoints.
 //
-// An epoch that is committed and not published holds the next snapshot back, so
-// at most one is pending. An epoch that is not committed when the next barrier
-// comes may have been given up; its transaction is carried in the next snapshot
-// and published with it, so no output is lost with a checkpoint that failed.
+// A committed epoch holds the next snapshot back until it is published, unless the snapshot refers to it; see backlogOf.
+// An epoch that is not committed at the next barrier may have been aborted, so the next snapshot carries its output.
 type committer struct {
 	show  func(context.Context, connector.Transaction) error
 	watch func(context.Context) error // runs concurrently with publishing, and its error fails the task; can be nil
@@ -59,6 +56,8 @@ type epoch struct {
 	carriedBy    uint64                  // the last checkpoint whose snapshot holds them
 	report       bool                    // the catalog waits for Published
 	committed    bool
+	retained     bool // later snapshots can refer to its output
+	bytes        int64
 	published    chan struct{} // closed when all are visible, and on the disk
 }
 
@@ -69,12 +68,6 @@ func newCommitter(show func(context.Context, connector.Transaction) error, ctx *
 		c.account(c.epochs[0], 1)
 	}
 	return c
-}
-
-func (c *committer) start(ctx context.Context) {
-	c.done = make(chan struct{})
-	c.wake()
-	go c.run(ctx, c.publishOldest)
 }
 
 func (c *committer) wait() {
@@ -90,45 +83,37 @@ func (c *committer) wake() {
 	}
 }
 
-// barrier notes prepared transactions. carried are those that the snapshot must
-// hold; ready, if not nil, is closed when the committed ones are published and the snapshot may be acknowledged.
-func (c *committer) barrier(checkpoint uint64, ts []connector.Transaction) (carried []connector.Transaction, ready <-chan struct{}, err error) {
-	waiting := 0
-	c.mu.Lock()
-	for _, e := range c.epochs {
-		if e.committed {
-			ready = e.published // the last one of these is published last
-			c.marks.promise(marksOf(e.transactions))
-			continue
-		}
-		e.carriedBy = checkpoint
-		carried = append(carried, e.transactions...)
-		if len(e.transactions) > 0 {
-			waiting++
+func newEpoch(checkpoint uint64, prepared []connector.Transaction) *epoch {
+	e := &epoch{checkpoint: checkpoint, carriedBy: checkpoint, report: true, published: make(chan struct{})}
+	for _, t := range prepared {
+		if len(t.Chunks) > 0 || t.Spilled != nil {
+			e.transactions, e.bytes = append(e.transactions, t), e.bytes+sizeOf(t)
 		}
 	}
-	c.mu.Unlock()
-	if waiting >= maxCarried {
-		return nil, nil, fmt.Errorf("%d consecutive checkpoints were prepared but not committed; check why checkpoints do not complete", waiting)
-	}
-	c.prepared(checkpoint, ts, &carried)
-	return carried, ready, nil
+	return e
 }
 
-func (c *committer) prepared(checkpoint uint64, ts []connector.Transaction, carried *[]connector.Transaction) {
-	e := &epoch{checkpoint: checkpoint, carriedBy: checkpoint, report: true, published: make(chan struct{})}
-	for _, t := range ts {
-		if len(t.Chunks) > 0 || t.Spilled != nil {
-			e.transactions = append(e.transactions, t)
+func transactionsOf(epochs []*epoch) (all []connector.Transaction) {
+	for _, e := range epochs {
+		all = append(all, e.transactions...)
+	}
+	return all
+}
+
+// add queues the epoch of a barrier. It returns the earlier epochs that are not published, and the last committed checkpoint.
+func (c *committer) add(next *epoch) (committed, open []*epoch, latest uint64) {
+	c.account(next, 1)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, e := range c.epochs {
+		if e.committed {
+			committed = append(committed, e)
+		} else {
+			e.carriedBy, open = next.checkpoint, append(open, e)
 		}
 	}
-	c.account(e, 1)
-	if carried != nil {
-		*carried = append(*carried, e.transactions...)
-	}
-	c.mu.Lock()
-	c.epochs = append(c.epochs, e)
-	c.mu.Unlock()
+	c.epochs = append(c.epochs, next)
+	return committed, open, c.latest
 }
 
 // inFlight reports whether the checkpoint of the last barrier is not committed yet.

@@ -183,7 +183,7 @@ func TestReleasedWorkersDoNotMistakeDeadLettersForOutput(t *testing.T) {
 		return connector.Transaction{Writer: connector.WriterID{Pipeline: "p", Sink: sink, Task: 2}, Checkpoint: 7, Chunks: [][]byte{[]byte(sink)}}
 	}
 	txns := []connector.Transaction{txn("out"), txn("out" + lettersSuffix)}
-	items, err := makeItems(txns[0].Writer, txns, nil, false)
+	items, err := makeItems(txns[0].Writer, encodeAll(txns, false), nil)
 	if err != nil || len(items) != 2 {
 		t.Fatalf("%d items, %v", len(items), err)
 	}
@@ -315,9 +315,7 @@ func TestAStoppingJobDoesNotRetryPublishingIndefinitely(t *testing.T) {
 		ctx := &operator.Context{Log: slog.New(slog.DiscardHandler), Meter: &operator.Meter{}, Fail: func(err error) { failed <- err }}
 		c := newCommitter(func(context.Context, connector.Transaction) error { return away }, ctx, onDisk, func() {}, nil)
 		c.start(t.Context())
-		if _, _, err := c.barrier(1, []connector.Transaction{{Checkpoint: 1, Chunks: [][]byte{{1}}}}); err != nil {
-			t.Fatal(err)
-		}
+		c.add(newEpoch(1, []connector.Transaction{{Checkpoint: 1, Chunks: [][]byte{{1}}}}))
 		c.committed(1)
 		select {
 		case err := <-failed:

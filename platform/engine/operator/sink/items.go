@@ -27,6 +27,8 @@ type txnHeader struct {
 	Packed int `json:"packed,omitempty"`
 	// Spilled means that the packed chunks are in the item that spillKey names.
 	Spilled bool `json:"spilled,omitempty"`
+	// Backlog is set if the header stands for transactions in the retained output.
+	Backlog *backlogRef `json:"backlog,omitempty"`
 }
 
 // A transaction is packed if it has more than maxUnpacked chunks, and they are below smallChunkBytes on average.
@@ -93,30 +95,49 @@ type letterHeaders struct {
 	Letters []txnHeader `json:"letters"`
 }
 
+// encoded is a transaction in the form that items contain.
+type encoded struct {
+	header  txnHeader
+	parts   [][]byte
+	spilled []snapshot.Chunk
+	marks   []connector.Mark
+}
+
+func encodeAll(txns []connector.Transaction, canPack bool) []encoded {
+	all := make([]encoded, len(txns))
+	for i, t := range txns {
+		e := encoded{header: txnHeader{Writer: t.Writer, Checkpoint: t.Checkpoint, Meta: t.Meta, Chunks: len(t.Chunks)}, marks: t.Marks}
+		e.header.Backlog, _ = t.Spilled.(*backlogRef)
+		switch s, spilled := t.Spilled.(*spilledOutput); {
+		case spilled:
+			e.header.Chunks, e.header.Spilled, e.spilled = s.chunks, true, s.pieces
+		case canPack && len(t.Chunks) > maxUnpacked && sizeOf(t)/int64(len(t.Chunks)) < smallChunkBytes:
+			for piece := range pack(t.Chunks) {
+				e.parts = append(e.parts, bytes.Clone(piece))
+			}
+			e.header.Packed = len(e.parts)
+		default:
+			e.parts, e.header.Pieces = cut(t.Chunks)
+		}
+		all[i] = e
+	}
+	return all
+}
+
 // makeItems gives a writer's part of a checkpoint: one item with all of its
 // transactions, because whoever is dealt it after a restore must publish them in
 // their order, one with those of its dead letters, and one with its state. Each spilled
 // transaction has another item, which refers to its output.
-func makeItems(w connector.WriterID, txns []connector.Transaction, state []byte, canPack bool) ([]snapshot.Item, error) {
+func makeItems(w connector.WriterID, txns []encoded, state []byte) ([]snapshot.Item, error) {
 	var items []snapshot.Item
 	var own, letters []txnHeader
 	ownData, lettersData := [][]byte{nil}, [][]byte{nil}
 	for _, t := range txns {
-		var parts [][]byte
-		h := txnHeader{Writer: t.Writer, Checkpoint: t.Checkpoint, Meta: t.Meta, Chunks: len(t.Chunks)}
-		switch s, spilled := t.Spilled.(*spilledOutput); {
-		case spilled:
-			h.Chunks, h.Spilled = s.chunks, true
-			items = append(items, snapshot.Item{Kind: snapshot.KindSpill, Key: spillKey(t.Writer, t.Checkpoint), Stored: s.pieces})
-		case canPack && len(t.Chunks) > maxUnpacked && sizeOf(t)/int64(len(t.Chunks)) < smallChunkBytes:
-			for piece := range pack(t.Chunks) {
-				parts = append(parts, bytes.Clone(piece))
-			}
-			h.Packed = len(parts)
-		default:
-			parts, h.Pieces = cut(t.Chunks)
+		h, parts := t.header, t.parts
+		if h.Spilled {
+			items = append(items, snapshot.Item{Kind: snapshot.KindSpill, Key: spillKey(h.Writer, h.Checkpoint), Stored: t.spilled})
 		}
-		if holdsLetters(t) {
+		if writesLetters(h.Writer) {
 			letters, lettersData = append(letters, h), append(lettersData, parts...)
 		} else {
 			own, ownData = append(own, h), append(ownData, parts...)
@@ -211,6 +232,10 @@ func readTransactions(it snapshot.Item, spills map[string]*spilledOutput) ([]con
 	txns := make([]connector.Transaction, len(headers))
 	for i, h := range headers {
 		txns[i] = connector.Transaction{Writer: h.Writer, Checkpoint: h.Checkpoint, Meta: h.Meta}
+		if h.Backlog != nil {
+			txns[i].Spilled = h.Backlog
+			continue
+		}
 		if h.Spilled {
 			s := spills[spillKey(h.Writer, h.Checkpoint)]
 			if s == nil {

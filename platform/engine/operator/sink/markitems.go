@@ -27,6 +27,22 @@ type storedMark struct {
 	Detail     json.RawMessage `json:"d,omitempty"`
 }
 
+func storeMarks(marks []connector.Mark) []storedMark {
+	stored := make([]storedMark, len(marks))
+	for i, m := range marks {
+		stored[i] = storedMark{Part: m.Part, Checkpoint: m.Checkpoint, Unix: max(m.Time.Unix(), 0), Detail: m.Detail}
+	}
+	return stored
+}
+
+func loadMarks(w connector.WriterID, stored []storedMark) []connector.Mark {
+	marks := make([]connector.Mark, len(stored))
+	for i, s := range stored {
+		marks[i] = connector.Mark{Writer: w, Part: s.Part, Checkpoint: s.Checkpoint, Time: time.Unix(s.Unix, 0), Detail: s.Detail}
+	}
+	return marks
+}
+
 // restore reads the marks of the restored checkpoint, and sets those of its transactions. It reports whether the
 // checkpoint has no record of the task's marks, which are then adopted from the destination.
 func (m *markTracker) restore(config *Config, restored []connector.Transaction) (adopt bool, err error) {
@@ -62,10 +78,7 @@ func (m *markTracker) restoreItem(item snapshot.Item, restored []connector.Trans
 		if !m.owns(w.Writer) && !slices.ContainsFunc(restored, func(t connector.Transaction) bool { return t.Writer == w.Writer }) {
 			continue
 		}
-		marks := make([]connector.Mark, len(w.Marks))
-		for i, s := range w.Marks {
-			marks[i] = connector.Mark{Writer: w.Writer, Part: s.Part, Checkpoint: s.Checkpoint, Time: time.Unix(s.Unix, 0), Detail: s.Detail}
-		}
+		marks := loadMarks(w.Writer, w.Marks)
 		if item.Kind == snapshot.KindMarks {
 			m.published.add(marks)
 			if w.Options != m.options {
@@ -78,24 +91,32 @@ func (m *markTracker) restoreItem(item snapshot.Item, restored []connector.Trans
 		}
 		for _, mark := range marks {
 			if i := slices.IndexFunc(restored, func(t connector.Transaction) bool { return t.Writer == mark.Writer && t.Checkpoint == mark.Checkpoint }); i >= 0 {
-				restored[i].Marks = append(restored[i].Marks, mark)
+				restored[i].Marks = newestMarks(restored[i].Marks, []connector.Mark{mark})
 			}
 		}
 	}
 	return nil
 }
 
-// items returns the task's marks for a snapshot. carried are the transactions that the snapshot contains.
-// If always is set, there is an item even without marks, which spares the next attempt the adoption.
-func (m *markTracker) items(carried []connector.Transaction, always bool) ([]snapshot.Item, error) {
+// before returns the marks that the destination contains when the current snapshot is ready.
+func (m *markTracker) before() markSet {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	before, pending := maps.Clone(m.published), markSet{}
+	before := maps.Clone(m.published)
 	before.add(m.inherited)
 	for _, marks := range m.promised {
 		before.add(marks)
 	}
-	clear(m.promised)           // the next barrier finds them again, or they are published by then
+	clear(m.promised) // the next barrier finds them again, or they are published by then
+	return before
+}
+
+// items returns the task's marks for a snapshot. carried are the transactions that the snapshot contains.
+// If always is set, there is an item even without marks, which spares the next attempt the adoption.
+func (m *markTracker) items(before markSet, carried []connector.Transaction, always bool) ([]snapshot.Item, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	pending := markSet{}
 	for _, t := range carried { // each transaction keeps its marks, because it can be published separately
 		if len(t.Marks) > 0 {
 			pending[t.Writer] = append(pending[t.Writer], t.Marks...)
@@ -119,12 +140,9 @@ func (m *markTracker) encode(set markSet, unconfirmed map[connector.WriterID]uin
 		if !m.owns(id) {
 			continue
 		}
-		w := writerMarks{Writer: id, Options: m.options, Marks: make([]storedMark, len(set[id]))}
+		w := writerMarks{Writer: id, Options: m.options, Marks: storeMarks(set[id])}
 		if options, ok := unconfirmed[id]; ok {
 			w.Options = options
-		}
-		for i, mark := range set[id] {
-			w.Marks[i] = storedMark{Part: mark.Part, Checkpoint: mark.Checkpoint, Unix: max(mark.Time.Unix(), 0), Detail: mark.Detail}
 		}
 		writers = append(writers, w)
 	}

@@ -121,6 +121,19 @@ func (m *markTracker) all() (rows, letters []connector.Mark) {
 	return rows, letters
 }
 
+// newest returns the last published transaction of each writer.
+func (m *markTracker) newest() map[connector.WriterID]uint64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	newest := map[connector.WriterID]uint64{}
+	for w, marks := range m.published {
+		for _, mark := range marks {
+			newest[w] = max(newest[w], mark.Checkpoint)
+		}
+	}
+	return newest
+}
+
 // excuse reports whether err is about a mark that is missing because the configuration now names another destination.
 // If so, it forgets the writer's marks.
 func (m *markTracker) excuse(err error) bool {

@@ -14,12 +14,10 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/element"
 )
 
 // Kind is the operator's name in job graphs.
@@ -55,6 +53,8 @@ type Deps struct {
 	BufferBytes int
 	// TopicThrottle paces transactions to topics. It is nil unless NATS runs in this process.
 	TopicThrottle *Throttle
+	// DurableTopics means that NATS confirms its syncs to OnDisk, so that topic sinks retain no output.
+	DurableTopics bool
 	// AwaitedID is the operator ID of the sink whose output callers wait for. It never delays a checkpoint.
 	AwaitedID string
 }
@@ -78,6 +78,8 @@ type Operator struct {
 	guarantee  connector.Guarantee // of the connector. With Config.Deferred, config.Guarantee is exactly-once instead
 	direct     connector.Writer    // writes deferred rows; the committer owns it
 	committer  *committer
+	group      *commitGroup // a sink without Config.CommitGroup is its only member
+	retention  *retention   // can be nil
 	letters    letters
 	keys       rejectedKeys
 	progress   *progress         // can be nil
@@ -151,6 +153,9 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 		return err
 	}
 	restored, states, err := readItems(ctx.Restored, ctx.Task, ctx.Parallelism, ctx.OutputStore)
+	if err == nil {
+		restored, err = o.resolveBacklog(restored)
+	}
 	if err != nil {
 		return err
 	}
@@ -192,10 +197,10 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 		return err
 	}
 	o.adopt = o.adopt && o.detectsRollbacks()
+	o.retention, o.group = o.openRetention(), &commitGroup{members: []*Operator{o}}
 	if o.config.CommitGroup == "" { // otherwise Link starts publishing
-		o.committer.watch = func(ctx context.Context) error { return o.watchDestination(ctx, o.checkDestination) }
-		o.committer.together = o.publishSpilled
-		o.committer.start(o.background)
+		o.committer.together, o.committer.done = o.publishSpilled, make(chan struct{})
+		go o.group.run(o.background)
 	}
 	return nil
 }
@@ -267,48 +272,6 @@ func (o *Operator) settle(b *batch.Batch, err error) error {
 	return o.letters.take(o.background, b, refused)
 }
 
-// Barrier ends the epoch. With exactly once its output goes into the snapshot;
-// with at least once it is made sure to be stored.
-func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
-	if o.config.Guarantee == connector.AtLeastOnce {
-		o.committer.prepared(b.ID, nil, nil)
-		return operator.Snapshot{Items: append(o.keys.items(), o.progress.items(o.ctx.Task)...), Ready: o.mark()}, nil
-	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.failed != nil {
-		return operator.Snapshot{}, o.failed
-	}
-	if b.Actions&element.Drain != 0 {
-		// The job stops: nothing more comes, and what is held open would be seen
-		// only when it goes on. What the writer restores then begins anew.
-		o.finish()
-		o.committer.end()
-	}
-	if b.Actions&element.Savepoint != 0 { // buffered rows would be written again by every restore
-		o.finish()
-	}
-	o.recycle(o.committer.takePublished())
-	prepared, err := o.prepare(max(b.ID, o.lastID+1))
-	if err != nil {
-		return operator.Snapshot{}, err
-	}
-	if err := failpoint.Hit(failpoint.SinkPrepared); err != nil {
-		return operator.Snapshot{}, err
-	}
-	carried, ready, err := o.committer.barrier(b.ID, append(o.spilled, prepared...))
-	if err != nil {
-		return operator.Snapshot{}, err
-	}
-	marks, err := o.committer.marks.items(carried, o.detectsRollbacks())
-	if err != nil {
-		return operator.Snapshot{}, err
-	}
-	o.beginEpoch(b.ID)
-	items, err := makeItems(prepared[0].Writer, carried, o.writer.State(), o.canSpill())
-	return operator.Snapshot{Items: slices.Concat(items, o.checkTableID(), marks, o.keys.items(), o.progress.items(o.ctx.Task)), Ready: ready}, err
-}
-
 // Committed publishes the output of a checkpoint as soon as the checkpoint is in the catalog.
 func (o *Operator) Committed(c operator.Commit) {
 	if !c.Durable {
@@ -325,13 +288,13 @@ const ripeEvery = 1_000_000
 // Timers lets a checkpoint come when output waits for nothing else, though no more rows do.
 func (o *Operator) Timers(clockMicros int64) error {
 	w, ok := o.writer.(connector.CommitRequester)
-	if !ok || clockMicros-o.asked < ripeEvery {
+	if !ok && o.retention == nil || clockMicros-o.asked < ripeEvery {
 		return nil
 	}
 	o.asked = clockMicros
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if w.Ripe() {
+	if ok && w.Ripe() || o.retention.allExpired() {
 		o.ctx.Meter.Ripe.Add(1)
 	}
 	return nil

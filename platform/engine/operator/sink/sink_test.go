@@ -416,15 +416,11 @@ func TestPublishedIsReportedWhenTheLogHasItOnItsDisk(t *testing.T) {
 	c := newCommitter(show, ctx, onDisk, func() {}, nil)
 	stop, cancel := context.WithCancel(t.Context())
 	c.start(stop)
-	if _, _, err := c.barrier(1, []connector.Transaction{output(t, r, 1)}); err != nil {
-		t.Fatal(err)
-	}
+	c.add(newEpoch(1, []connector.Transaction{output(t, r, 1)}))
 	c.committed(1)
 	<-shown
-	_, ready, err := c.barrier(2, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	committed, _, _ := c.add(newEpoch(2, nil))
+	ready := committed[0].published
 	disk <- true // its machine was started anew
 	<-shown      // so the output is published again, where it is not there
 	select {
@@ -482,9 +478,7 @@ func TestMemoryOfPublishedOutputIsFreeOnceNoSnapshotReadsIt(t *testing.T) {
 	stop, cancel := context.WithCancel(t.Context())
 	c.start(stop)
 	for id := range uint64(2) {
-		if _, _, err := c.barrier(id+1, []connector.Transaction{output(t, r, id+1)}); err != nil {
-			t.Fatal(err)
-		}
+		c.add(newEpoch(id+1, []connector.Transaction{output(t, r, id+1)}))
 	}
 	c.committed(1) // the snapshot of checkpoint 2 holds its output too, and is still being written
 	if ids := <-freed; len(ids) > 0 {
@@ -616,7 +610,7 @@ func TestDamagedTransactionItemsAreRefused(t *testing.T) {
 func TestAWritersStateFallsToOneTaskWhateverTheParallelism(t *testing.T) {
 	var items []snapshot.Item
 	for task := range 3 {
-		some, err := makeItems(connector.WriterID{Pipeline: "p", Sink: "s", Task: task}, nil, []byte{byte(task)}, false)
+		some, err := makeItems(connector.WriterID{Pipeline: "p", Sink: "s", Task: task}, nil, []byte{byte(task)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -654,4 +648,10 @@ func FuzzTransactionItems(f *testing.F) {
 			t.Errorf("%d chunks of one", n)
 		}
 	})
+}
+
+// start runs a committer without an operator.
+func (c *committer) start(ctx context.Context) {
+	c.done = make(chan struct{})
+	go c.run(ctx, c.publishOldest)
 }

@@ -26,19 +26,27 @@ func (s *spilledOutput) size() (total int64) {
 
 // Load implements connector.ChunkLoader.
 func (s *spilledOutput) Load(ctx context.Context) ([][]byte, error) {
-	stream := make([]byte, 0, s.size())
-	for _, p := range s.pieces {
-		b, err := s.store.Read(ctx, p)
-		if err != nil {
-			return nil, fmt.Errorf("cannot read the spilled output: %w", err)
-		}
-		stream = append(stream, b...)
+	stream, err := readPieces(ctx, s.store, s.pieces)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the spilled output: %w", err)
 	}
 	chunks, err := unpack(stream, s.chunks)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the spilled output: %w: %w", connector.ErrPermanent, err)
 	}
 	return chunks, nil
+}
+
+func readPieces(ctx context.Context, store operator.OutputStore, pieces []snapshot.Chunk) ([]byte, error) {
+	stream := make([]byte, 0, (&spilledOutput{pieces: pieces}).size())
+	for _, p := range pieces {
+		b, err := store.Read(ctx, p)
+		if err != nil {
+			return nil, err
+		}
+		stream = append(stream, b...)
+	}
+	return stream, nil
 }
 
 // prepare ends the open transactions of the sink's writer and of its dead letters. The lock is held.

@@ -173,7 +173,7 @@ func TestManySmallChunksArePacked(t *testing.T) {
 	for i := range 2000 {
 		txn.Chunks = append(txn.Chunks, bytes.Repeat([]byte{byte(i)}, 1+i%17))
 	}
-	items, err := makeItems(id, []connector.Transaction{txn}, nil, true)
+	items, err := makeItems(id, encodeAll([]connector.Transaction{txn}, true), nil)
 	if err != nil || len(items) != 1 || len(items[0].Data) != 3 {
 		t.Fatalf("want a header and two pieces; %d items, %v", len(items), err)
 	}

@@ -38,7 +38,7 @@ func StoredMarks(ctx context.Context, blobs blob.Store, m *snapshot.Manifest, id
 	return newest, nil
 }
 
-// StoredTransactions returns a sink's transactions in a checkpoint, without those of dead letters. They can be spilled.
+// StoredTransactions returns a sink's transactions in a checkpoint, without dead letters and retained output. They can be spilled.
 func StoredTransactions(ctx context.Context, blobs blob.Store, m *snapshot.Manifest, id string) ([]connector.Transaction, error) {
 	var items []snapshot.Item
 	for _, ref := range m.Items(id, snapshot.KindSpill) {
@@ -52,7 +52,7 @@ func StoredTransactions(ctx context.Context, blobs blob.Store, m *snapshot.Manif
 		items = append(items, item)
 	}
 	transactions, _, err := readItems(items, 0, 1, outputReader{blobs: blobs})
-	return slices.DeleteFunc(transactions, holdsLetters), err
+	return slices.DeleteFunc(transactions, func(t connector.Transaction) bool { return holdsLetters(t) || isBacklog(t) }), err
 }
 
 // outputReader is an operator.OutputStore that supports only Read.

@@ -16,6 +16,6 @@ func (o *Operator) publishSpilled(ctx context.Context, checkpoint uint64, all []
 		return all, nil
 	}
 	alone := commitGroup{members: []*Operator{o}, publisher: publisher}
-	parts := []connector.GroupMember{{Sink: o.sink, Transactions: rows, Reject: func(r *connector.Refused) error { return o.letters.takeLate(ctx, nil, r) }}}
+	parts := []connector.GroupMember{o.groupMember(ctx, rows)}
 	return letters, o.committer.retry(ctx, checkpoint, func(ctx context.Context) error { return alone.publishParts(ctx, parts) })
 }

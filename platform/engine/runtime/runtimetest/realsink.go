@@ -3,6 +3,7 @@ package runtimetest
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -37,9 +38,15 @@ func (s worldSink) Publish(ctx context.Context, t connector.Transaction) error {
 	if !backoff.Sleep(ctx, publishTakes) {
 		return ctx.Err()
 	}
+	if s.world.Outages.Load() > 0 {
+		return errors.New("the destination is unavailable")
+	}
 	s.world.show(t.Writer.Sink, t.Writer.Task, t.Checkpoint, decodeRows(t.Chunks))
 	return nil
 }
+
+// Republishes makes checkpoints retain the output, so that folds and garbage collection have to preserve it.
+func (worldSink) Republishes() {}
 
 func (worldSink) Close() error { return nil }
 

@@ -8,6 +8,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
@@ -57,6 +58,8 @@ type World struct {
 	Compile func(context.Context) error
 	// Informed, if set, is called when a source would acknowledge a checkpoint to an external system.
 	Informed func(uid string, checkpoint uint64)
+	// Outages makes the destination of a RealSink unavailable while it is positive.
+	Outages atomic.Int32
 
 	schema *schema.Schema
 

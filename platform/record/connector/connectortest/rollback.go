@@ -28,13 +28,14 @@ const (
 
 // markedWriter plays the part of the sink operator for one writer.
 type markedWriter struct {
-	t      *testing.T
-	c      *RollbackCase
-	id     connector.WriterID
-	sink   connector.Sink
-	writer connector.Writer
-	last   uint64
-	marks  map[int]connector.Mark // published, by part
+	t       *testing.T
+	c       *RollbackCase
+	id      connector.WriterID
+	sink    connector.Sink
+	writer  connector.Writer
+	last    uint64
+	marks   map[int]connector.Mark  // published, by part
+	history []connector.Transaction // published
 }
 
 func newMarkedWriter(t *testing.T, c *RollbackCase, task int) *markedWriter {
@@ -88,6 +89,7 @@ func (w *markedWriter) publish(txn connector.Transaction) error {
 	err := w.persist(func() error { return w.sink.Publish(w.t.Context(), txn) })
 	if err == nil {
 		w.keep(txn.Marks)
+		w.history = append(w.history, txn)
 	}
 	return err
 }
@@ -171,4 +173,24 @@ func SinkRollback(t *testing.T, c RollbackCase) {
 	unacknowledged.succeeds("repeated publication", unacknowledged.publish(repeated))
 	busy.succeeds("publication after the loss was accepted", errors.Join(busy.adopt(), busy.check(busy.published()), busy.publish(next), busy.check(busy.published())))
 	once(t, "at the end", c.Visible(t), visible+3*rollbackRows)
+	if _, ok := idle.sink.(connector.Republisher); !ok {
+		return
+	}
+
+	idle.reportsLoss("republication after a gap", idle.republish(idle.history[2:]), 10, 20)
+	for _, w := range []*markedWriter{idle, restarted, young} {
+		w.succeeds("republication", errors.Join(w.republish(w.history), w.check(w.published()), w.republish(w.history)))
+	}
+	restarted.succeeds("publication after the repair", errors.Join(restarted.publish(restored), idle.publish(idle.prepare())))
+	once(t, "after the repair", c.Visible(t), visible+11*rollbackRows)
+}
+
+func (w *markedWriter) republish(transactions []connector.Transaction) error {
+	for _, txn := range transactions {
+		txn.Republished = true
+		if err := w.persist(func() error { return w.sink.Publish(w.t.Context(), txn) }); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -43,7 +43,7 @@ func (r *run) settled() settled {
 func (r *run) begin(ctx context.Context) error {
 	last := r.knownEnd()
 	r.expect = last.sequence
-	if last.checkpoint == 0 || last.checkpoint >= r.txn.Checkpoint || r.ledger != nil && r.ledger.entry.Checkpoint >= r.txn.Checkpoint {
+	if last.checkpoint == 0 || r.txn.Republished || last.checkpoint >= r.txn.Checkpoint || r.ledger != nil && r.ledger.entry.Checkpoint >= r.txn.Checkpoint {
 		if err := r.look(ctx); err != nil {
 			return err
 		}
@@ -107,7 +107,7 @@ func (r *run) do(ctx context.Context, most int) error {
 func (r *run) remember() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.known[r.subject].sequence < r.expect {
+	if r.known[r.subject].sequence < r.expect || r.txn.Republished {
 		r.known[r.subject] = knownEnd{r.expect, max(r.txn.Checkpoint, r.later)}
 	}
 }
@@ -210,7 +210,7 @@ func (r *run) lookAtEmpty(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	same := s.incarnation == r.meta.Incarnation && r.topic.Stream == r.meta.Stream && s.last >= r.meta.Last
+	same := s.incarnation == r.meta.Incarnation && r.topic.Stream == r.meta.Stream && (s.last >= r.meta.Last || r.txn.Republished)
 	if same && r.ledger != nil && r.going && !r.unsure && s.last >= r.expect {
 		if err := r.ledger.mine(ctx); err != nil {
 			return err
@@ -218,7 +218,7 @@ func (r *run) lookAtEmpty(ctx context.Context) error {
 		r.expect = 0 // the chunks up to next were there, and the topic's limits have removed them
 		return nil
 	}
-	if same && r.ledger != nil && !r.going {
+	if same && r.ledger != nil && !r.going && !r.txn.Republished { // the ledger is in another stream, and can be ahead or behind
 		if done, ok := r.ledger.of(r); ok && s.first > done.Last {
 			r.next, r.expect = done.Chunks, 0
 			return nil

@@ -1,0 +1,148 @@
+package embednats
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/weirstream/weir/platform/base/testseed"
+)
+
+// readFiles returns the matching files by their path within dir.
+func readFiles(dir, pattern string) map[string][]byte {
+	files := map[string][]byte{}
+	paths, _ := filepath.Glob(filepath.Join(dir, pattern))
+	for _, path := range paths {
+		files[strings.TrimPrefix(path, dir)], _ = os.ReadFile(path)
+	}
+	return files
+}
+
+const blockPattern = "jetstream/*/streams/[^.]*/msgs/*.blk"
+
+// replayed returns the blocks after a restart with the journal of dir.
+func replayed(t *testing.T, dir string, blocks map[string][]byte) map[string][]byte {
+	files, restarted := readFiles(dir, journalPrefix+"*"), t.TempDir()
+	maps.Copy(files, blocks)
+	for name, data := range files {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(restarted+name), 0o700), os.WriteFile(restarted+name, data, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := replayJournal(restarted, slog.Default()); err != nil || len(readFiles(restarted, journalPrefix+"*")) > 0 {
+		t.Fatalf("the journal remains: %v", err)
+	}
+	return readFiles(restarted, blockPattern)
+}
+
+// changeStream applies a random operation to a stream.
+func changeStream(t *testing.T, r *rand.Rand, js jetstream.JetStream, name string) error {
+	ctx := t.Context()
+	stream, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: name, Subjects: []string{name}})
+	if err != nil {
+		return err
+	}
+	switch state := stream.CachedInfo().State; r.IntN(30) {
+	case 0:
+		return js.DeleteStream(ctx, name)
+	case 1:
+		return stream.Purge(ctx)
+	case 2:
+		return stream.Purge(ctx, jetstream.WithPurgeKeep(1))
+	case 3:
+		_ = stream.SecureDeleteMsg(ctx, state.LastSeq) // it may not exist
+		return nil
+	}
+	_, err = js.Publish(ctx, name, bytes.Repeat([]byte{byte(r.IntN(3))}, r.IntN(1<<r.IntN(18))))
+	return err
+}
+
+func TestTheJournalRestoresUnsyncedMessagesAndChangesNoOthers(t *testing.T) {
+	r, server := rand.New(rand.NewPCG(testseed.Next(t), 0)), start(t, Options{})
+	js, err := jetstream.New(connect(t, server))
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, disk, restored := server.recovery.config.StoreDir, sync.Map{}, 0
+	s := newSyncer(dir, func(err error) { t.Error(err) })
+	defer s.watch.close()
+	s.sync = func(path string) error {
+		data, _ := os.ReadFile(path)
+		disk.Store(strings.TrimPrefix(path, dir), data)
+		return nil
+	}
+	s.journal.sync, s.journal.enabled = s.sync, func() bool { return true }
+	for step := range 150 {
+		for range 1 + r.IntN(3) {
+			if err := changeStream(t, r, js, fmt.Sprint("S", r.IntN(3))); err != nil {
+				t.Fatal(err)
+			}
+		}
+		ageDirectories(dir)
+		blocks, durable := readFiles(dir, blockPattern), map[string][]byte{}
+		if !maps.EqualFunc(replayed(t, dir, blocks), blocks, bytes.Equal) {
+			t.Fatalf("step %d: a restart without a power failure has changed a block", step)
+		}
+		if f := s.journal.current; f != nil && r.IntN(20) == 0 {
+			f.rotateAt = time.Time{}
+		} else if f != nil && r.IntN(30) == 0 {
+			f.Close() // as if the disk were full
+		}
+		if s.round(); s.journal.flushed != nil {
+			s.report(s.journal.awaitFlush())
+		}
+		for name, current := range blocks {
+			data, _ := disk.Load(name)
+			durable[name], _ = data.([]byte)
+			if missing := len(current) - len(durable[name]); missing > 0 {
+				restored++
+				durable[name] = append(bytes.Clone(durable[name]), make([]byte, missing*r.IntN(2))...)
+			}
+		}
+		if !maps.EqualFunc(replayed(t, dir, durable), blocks, bytes.Equal) {
+			t.Fatalf("step %d: a power failure has changed a block", step)
+		}
+	}
+	if err := s.journal.close(nil); err != nil || restored == 0 || len(readFiles(dir, journalPrefix+"*")) > 0 {
+		t.Errorf("%d blocks were restored, or the journal remains: %v", restored, err)
+	}
+}
+
+// ageDirectories backdates the changes of stream directories, after which the syncer watches and journals their streams.
+func ageDirectories(dir string) {
+	all, _ := filepath.Glob(filepath.Join(dir, filepath.Dir(blockPattern)))
+	for _, blocks := range all {
+		for _, path := range []string{blocks, filepath.Dir(blocks)} {
+			if info, err := os.Stat(path); err == nil && time.Since(info.ModTime()) < time.Minute {
+				past := time.Now().Add(-time.Minute)
+				_ = os.Chtimes(path, past, past)
+			}
+		}
+	}
+}
+
+func FuzzJournalEntries(f *testing.F) {
+	j := streamJournal{dir: "/nats"}
+	j.add("/nats/1.blk", 40, []byte("checksum and data"))
+	f.Add(j.record)
+	f.Fuzz(func(t *testing.T, record []byte) {
+		appends := map[string][]blockAppend{}
+		collectAppends(appends, record)
+		for name, list := range appends {
+			if !filepath.IsLocal(name) || list[0].completes(nil) {
+				t.Errorf("the entry for %q could write to another file", name)
+			}
+		}
+	})
+}
