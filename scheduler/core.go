@@ -41,28 +41,31 @@ const (
 // Core is the scheduler of a leader. It is not safe for concurrent use: one
 // goroutine steps it. While it does not lead it only follows the catalog.
 type Core struct {
-	interval   int64 // of checkpoints, unless a revision has its own
-	cpus       int64 // see OnDemand; 0: there are no on-demand checkpoints
-	busy       int64 // jobs that request them
-	dueAt      int64 // see Due
-	leading    bool
-	ledSince   int64 // by the clock of the catalog
-	suspension error // see Suspend
-	seed       uint64
-	now        int64
-	ahead      int64 // by how much people's clock is ahead of now
-	view       *catalog.State
-	jobs       map[string]*job
-	order      []string // uids of jobs, sorted: maps have no order
-	awake      []string // those of order that time may change: all but what sleeps soundly, and
-	waiting    []string // those that only wait for slots, in the order in which they began to
-	turns      uint64   // given to them
-	roomAt     int64    // when it was looked last for jobs that can make room
-	workers    map[uint64]*worker
-	used       map[uint64]int // slots that jobs hold or have been promised, by worker
-	usedBy     map[string]int // and by namespace
-	alarms     alarms         // timers of jobs that sleep
-	actions    []Action
+	interval    int64 // of checkpoints, unless a revision has its own
+	cpus        int64 // see OnDemand; 0: there are no on-demand checkpoints
+	busy        int64 // jobs that request them
+	dueAt       int64 // see Due
+	leading     bool
+	sharedSyncs bool  // see ShareSyncs
+	inRound     bool  // this step starts a round; see inRounds
+	roundAt     int64 // the earliest time of the next one
+	ledSince    int64 // by the clock of the catalog
+	suspension  error // see Suspend
+	seed        uint64
+	now         int64
+	ahead       int64 // by how much people's clock is ahead of now
+	view        *catalog.State
+	jobs        map[string]*job
+	order       []string // uids of jobs, sorted: maps have no order
+	awake       []string // those of order that time may change: all but what sleeps soundly, and
+	waiting     []string // those that only wait for slots, in the order in which they began to
+	turns       uint64   // given to them
+	roomAt      int64    // when it was looked last for jobs that can make room
+	workers     map[uint64]*worker
+	used        map[uint64]int // slots that jobs hold or have been promised, by worker
+	usedBy      map[string]int // and by namespace
+	alarms      alarms         // timers of jobs that sleep
+	actions     []Action
 
 	token                  uint64
 	underway               map[uint64]underway // proposals by token
@@ -250,6 +253,12 @@ func (c *Core) follow(e CatalogChanged) {
 	c.seat()
 }
 
+// Knows reports whether a view would tell the core nothing new about a pipeline.
+func (c *Core) Knows(view *catalog.State, uid string) bool {
+	p, _ := view.Pipeline(uid)
+	return c.jobs[uid] != nil && c.jobs[uid].p == p
+}
+
 // refresh loads a pipeline from the view and lets its job act on it.
 func (c *Core) refresh(uid string) {
 	p, ok := c.view.Pipeline(uid)
@@ -282,9 +291,14 @@ func (c *Core) refresh(uid string) {
 }
 
 func (c *Core) tick() {
-	c.countBusy()
 	c.expire()
 	c.ring()
+	if c.dueAt = 0; c.inRounds() && !c.startRound() {
+		return
+	}
+	c.inRound = true
+	defer func() { c.inRound = false }()
+	c.countBusy()
 	for _, uid := range slices.Clone(c.awake) {
 		if j := c.jobs[uid]; j != nil {
 			c.reconcile(j)

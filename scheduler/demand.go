@@ -12,6 +12,13 @@ const (
 	MinOnDemandInterval = 10 * millisecond
 	// fixedCost is the CPU time of a checkpoint without state: barriers, reports, the manifest, Raft and the publication.
 	fixedCost = 2500
+	// With shared syncs, roundFrom or more busy jobs take their checkpoints together at ticks. Each then costs roundCost, and
+	// all of them get roundPercent of the CPUs.
+	roundFrom    = 8
+	roundCost    = 500
+	roundPercent = 40
+	// maxRoundInterval limits the time between two rounds, which grows by roundCost per busy job.
+	maxRoundInterval = 100 * millisecond
 	// costFactor scales the time that workers report, to include the compaction of what they wrote.
 	costFactor = 2
 	// jobPercent is the share of the CPUs for the checkpoints of one job, and for those of all jobs from manyJobs on. A few
@@ -57,6 +64,23 @@ type demand struct {
 // share they may use. It can be called between any two steps, with 0 while checkpoints are expensive to store.
 func (c *Core) OnDemand(cpus int) { c.cpus = int64(min(cpus, maxPacedCPUs)) }
 
+// ShareSyncs declares that concurrent checkpoints share the sync of their manifests. It is called before the first step.
+func (c *Core) ShareSyncs(shared bool) { c.sharedSyncs = shared }
+
+// inRounds reports whether on-demand checkpoints start only at ticks, so that they share their syncs and Raft entries.
+func (c *Core) inRounds() bool {
+	return c.sharedSyncs && c.busy >= roundFrom && c.view.Settings.Level >= catalog.LevelJournals
+}
+
+// startRound reports whether a tick starts a round.
+func (c *Core) startRound() bool {
+	if c.now < c.roundAt {
+		return false
+	}
+	c.roundAt = c.now + min(c.busy*roundCost, maxRoundInterval) - tickSlack
+	return true
+}
+
 func (c *Core) need(j *job, e CheckpointNeeded) {
 	if e.Urgent {
 		j.urgent = max(j.urgent, e.After+1)
@@ -86,13 +110,20 @@ func (c *Core) onDemand(j *job) bool {
 // so a job that has stopped or sleeps does not depend on the checkpoint log.
 func (c *Core) frequent(j *job, cp *checkpoint) bool {
 	last := j.p.Job.Last
-	return c.paced(j) && cp.kind != FinalStop && cp.kind != FinalDrain && j.minInterval < c.interval &&
-		last != nil && (last.Logged || j.open(j.requested))
+	if !c.paced(j) || cp.kind == FinalStop || cp.kind == FinalDrain || last == nil {
+		return false
+	}
+	// An overloaded node would fall further behind if the checkpoints of lagging jobs stopped sharing their syncs.
+	return c.inRounds() || j.minInterval < c.interval && (last.Logged || j.open(j.requested))
 }
 
 // pacedInterval returns the shortest interval between a job's on-demand checkpoints. Each busy job gets an equal part
 // of the CPU share, and of the checkpoints in flight.
 func (c *Core) pacedInterval(j *job) int64 {
+	if c.inRounds() {
+		paced := c.busy * (roundCost + costFactor*slices.Min(j.costs[:])) * 100 / roundPercent / c.cpus
+		return max(min(paced, c.interval), 2*slices.Min(j.durations[:]), j.minInterval, MinOnDemandInterval)
+	}
 	cpuTime := fixedCost + costFactor*slices.Min(j.costs[:])
 	busy := max(c.busy, 1)
 	percent := min(busy*jobPercent, 2*jobPercent-jobPercent*min(busy, manyJobs)/manyJobs)
@@ -120,7 +151,7 @@ func (j *job) minPause() int64 {
 // groupPause returns the time between two groups of commits. The jobs of a group share the syncs of the Raft log and of
 // their output. With many busy jobs, the pause is short compared with their interval.
 func (c *Core) groupPause() int64 {
-	if c.busy < groupFrom {
+	if c.busy < groupFrom || c.inRounds() {
 		return 0
 	}
 	return groupInterval
@@ -137,6 +168,9 @@ func (c *Core) demanded(j *job) bool {
 	case j.open(j.requested) && c.onDemand(j):
 		interval = c.pacedInterval(j)
 		at = max(j.triggered+interval, j.coordinator.ended+j.minPause())
+		if c.inRounds() {
+			return c.inRound && at <= c.now
+		}
 	default:
 		return false
 	}
@@ -151,7 +185,7 @@ func (c *Core) Due() (us int64, soon bool) { return max(c.dueAt-c.now, 0), c.due
 
 // countBusy counts the jobs that share the CPU time for checkpoints.
 func (c *Core) countBusy() {
-	c.busy, c.dueAt = 0, 0
+	c.busy = 0
 	for _, uid := range c.awake {
 		if j := c.jobs[uid]; j.requestedAt != 0 && c.now-j.requestedAt < busyFor && c.onDemand(j) {
 			c.busy++

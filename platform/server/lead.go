@@ -43,7 +43,7 @@ func (s *process) lead(ctx, running context.Context) error {
 		ring.Streams = s.nats.Streams
 	}
 	sleepers := wakeup.New(ring)
-	s.controller = controller.New(controller.Options{Bell: sleepers, Node: s.node, Blobs: s.blobs, Log: s.log(), Interval: s.checkpointInterval(), OnDemandCPUs: runtime.GOMAXPROCS(0), Tier: s.tier, SyncInput: s.syncNATS, Ownership: storeOwnership{s}, Clock: s.options.Clock})
+	s.controller = controller.New(controller.Options{Bell: sleepers, Node: s.node, Blobs: s.blobs, Log: s.log(), Interval: s.checkpointInterval(), OnDemandCPUs: runtime.GOMAXPROCS(0), Tier: s.tier, SyncTopics: s.nats.StartSync, SharedSyncs: s.blobWAL != nil, Ownership: storeOwnership{s}, Clock: s.options.Clock})
 	s.desk = cluster.NewDesk(cluster.DeskOptions{Node: s.node, Scheduler: s.controller, About: s.aboutCluster, Lines: s.takeLines, Closing: s.closing, Clock: s.options.Clock})
 	s.controller.SetWorkers(s.desk)
 	if err := s.services(); err != nil {

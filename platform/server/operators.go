@@ -25,7 +25,7 @@ import (
 func (s *process) newOperator(kind string) (operator.Operator, error) {
 	return registry.New(kind, registry.Deps{
 		Source:        source.Deps{Open: s.openSource, Writers: s.topicWriters},
-		Sink:          sink.Deps{Open: s.openSink, OnDisk: s.logDisk.Begin, TopicThrottle: s.topicThrottle, DurableTopics: s.options.NATSURL == "", AwaitedID: planner.CommittedID},
+		Sink:          sink.Deps{Open: s.openSink, OnDisk: s.outputSync(), TopicThrottle: s.topicThrottle, DurableTopics: s.options.NATSURL == "", AwaitedID: planner.CommittedID},
 		Lookup:        lookupjoin.Deps{Open: s.openLookup, Answers: &s.answers},
 		Functions:     udf.Deps{Modules: s.modules, Metrics: s.users, Quotas: &s.quotas, Trials: &s.rollbacks, BeforeCall: s.resetInstances(), Endpoints: s.endpoints},
 		AuthorizeFile: s.authorizeFile,
@@ -59,6 +59,7 @@ func (s *process) openDisk(running context.Context) error {
 	var err error
 	s.disk, err = backends.OpenDisk(disk.StoreOptions{
 		Dir: dir, MemoryBytes: s.options.StateBytes, Account: s.memory, Limit: s.manageDiskSpace(running), Log: s.log(),
+		LocalCopy: s.remoteBlobs && (s.cache == nil || s.options.CachePercent < 0),
 	})
 	return err
 }
@@ -82,4 +83,12 @@ func (s *process) resetInstances() func(*wasmhost.Instance) error {
 		}
 		return nil
 	}
+}
+
+// outputSync returns sink.Deps.OnDisk. A sole controller syncs its embedded NATS server before it commits.
+func (s *process) outputSync() func() func(context.Context) (bool, error) {
+	if s.nats != nil && s.options.RaftListen == "" {
+		return nil
+	}
+	return s.logDisk.Begin
 }

@@ -21,12 +21,15 @@ const (
 	// checkpoint is not late by it, and far below the lease.
 	heartbeat     = 50 * time.Millisecond
 	idleHeartbeat = time.Second // without jobs
-	numbersEvery  = time.Second
-	reportLimit   = silence // for one report
-	joinLimit     = 10 * time.Second
-	firstRetry    = 20 * time.Millisecond
-	mostRetry     = time.Second
-	sayAfter      = 2 * time.Second // of a join that does not succeed
+	// With many jobs, the interval grows by heartbeatPerJob for each. Checkpoint requests are sent immediately anyway.
+	heartbeatPerJob = time.Millisecond
+	maxHeartbeat    = 500 * time.Millisecond
+	numbersEvery    = time.Second
+	reportLimit     = silence // for one report
+	joinLimit       = 10 * time.Second
+	firstRetry      = 20 * time.Millisecond
+	mostRetry       = time.Second
+	sayAfter        = 2 * time.Second // of a join that does not succeed
 	// MaxQueued is how many events may wait for a leader, and MaxLines how many log lines.
 	MaxQueued = 4096
 	MaxLines  = 1024
@@ -242,6 +245,7 @@ func (s *Session) report(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	var numbered, progressed time.Time
+	interval := heartbeat
 	for {
 		select {
 		case <-s.wake:
@@ -249,14 +253,15 @@ func (s *Session) report(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		now, next := time.Now(), heartbeat
+		now, next := time.Now(), interval
 		var progress []scheduler.Progress
-		examine := s.woken.Swap(false) || now.Sub(progressed) >= heartbeat
+		examine := s.woken.Swap(false) || now.Sub(progressed) >= interval
 		if examine {
 			s.examineSources()
 			if progress, progressed = s.options.Host.Progress(), now; len(progress) == 0 {
 				next = idleHeartbeat
 			}
+			interval = min(max(time.Duration(len(progress))*heartbeatPerJob, heartbeat), maxHeartbeat)
 		}
 		r := s.collect(progress)
 		if now.Sub(numbered) >= numbersEvery {

@@ -71,8 +71,11 @@ type Options struct {
 	OnDemandCPUs int
 	// Tier is set if Blobs is a bucket with a checkpoint log, and is then the same store. Interval must be set too.
 	Tier *tierblob.Store
-	// SyncInput waits until all input that tasks have read so far is durable. It can be nil.
-	SyncInput func(context.Context) error
+	// SyncTopics starts to make all records that topics have stored so far durable. Each commit and each record of a
+	// publication waits for it, so sinks in this process do not have to. It can be nil.
+	SyncTopics func() (wait func(context.Context) error)
+	// SharedSyncs means that the manifests of all pipelines go to one write-ahead log.
+	SharedSyncs bool
 	// Ownership can be nil if no other cluster can use Blobs.
 	Ownership Ownership
 	// VolumeBits overrides snapshot.DefaultVolumeBits for folds.
@@ -109,6 +112,9 @@ func New(o Options) *Controller {
 	if o.Clock == nil {
 		o.Clock = time.Now
 	}
+	if o.SyncTopics == nil {
+		o.SyncTopics = func() func(context.Context) error { return func(context.Context) error { return nil } }
+	}
 	now := time.Now()
 	return &Controller{
 		options: o, events: make(chan scheduler.Event, maxEvents), requests: make(chan func(*scheduler.Core)),
@@ -142,6 +148,7 @@ func (c *Controller) Status(uid string) (status scheduler.Status, ok bool) {
 func (c *Controller) Run(ctx context.Context) {
 	defer close(c.done)
 	core := scheduler.New()
+	core.ShareSyncs(c.options.SharedSyncs)
 	if c.options.Interval > 0 {
 		core.Every(c.options.Interval.Microseconds())
 	}
@@ -254,7 +261,11 @@ func (c *Controller) catchUp(ctx context.Context, core *scheduler.Core, event sc
 	default:
 		return // an answer to what the core asked
 	}
-	moved := scheduler.CatalogChanged{State: c.options.Node.View(), Changes: []catalog.Change{{Kind: catalog.KindPipeline, Key: uid}}}
+	view := c.options.Node.View()
+	if core.Knows(view, uid) {
+		return
+	}
+	moved := scheduler.CatalogChanged{State: view, Changes: []catalog.Change{{Kind: catalog.KindPipeline, Key: uid}}}
 	for _, a := range core.Step(c.now(), moved) {
 		c.act(ctx, a)
 	}
@@ -340,6 +351,12 @@ func (c *Controller) propose(parent context.Context, a scheduler.Propose, lost *
 	defer cancel()
 	if _, ok := a.Command.(*catalog.PutToSleep); ok {
 		_ = failpoint.Hit(failpoint.SleepDecided) // it kills
+	}
+	if _, ok := a.Command.(*catalog.PublishCheckpoints); ok {
+		if err := c.options.SyncTopics()(ctx); err != nil {
+			c.Tell(scheduler.Proposed{Token: a.Token, Err: err})
+			return
+		}
 	}
 	result, err := c.options.Node.Propose(ctx, a.Command)
 	if _, ok := a.Command.(*catalog.PublishCheckpoints); ok && err == nil {

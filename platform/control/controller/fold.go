@@ -19,7 +19,8 @@ import (
 const (
 	foldCheckEvery = 500 * time.Millisecond
 	// foldAtBytes is how much a pipeline can add to the log before it is folded ahead of the interval.
-	foldAtBytes = 64 << 20
+	foldAtBytes      = 64 << 20
+	useFoldedTimeout = 250 * time.Millisecond
 	// maxFoldDelay is how many intervals a pipeline can use the log without a successful fold. The limit keeps one
 	// pipeline from filling the log for all.
 	maxFoldDelay = 6
@@ -35,8 +36,9 @@ type folder struct {
 }
 
 type backlog struct {
-	since   time.Time // no logged checkpoint that is older than this is waiting
-	bytes   int64     // added to the log since the last fold started
+	used    catalog.Digest // the last durable checkpoint that useFolded has read
+	since   time.Time      // no logged checkpoint that is older than this is waiting
+	bytes   int64          // added to the log since the last fold started
 	retryAt time.Time
 	running bool
 }
@@ -227,6 +229,30 @@ func (c *Controller) writeFolded(ctx context.Context, m, base *snapshot.Manifest
 			return digest, err
 		}
 	}
-	_, digest, err = snapshot.WriteManifest(ctx, c.options.Blobs, m)
-	return digest, err
+	return snapshot.PutManifest(ctx, c.options.Blobs, m)
+}
+
+// useFolded moves the retained output of a new manifest out of the log, once per fold. It can wait for the next fold, so
+// a slow bucket delays the checkpoint by at most useFoldedTimeout.
+func (c *Controller) useFolded(ctx context.Context, m *snapshot.Manifest) {
+	p, ok := c.options.Node.View().Pipeline(m.Meta.Pipeline)
+	if !ok || c.options.Tier == nil || !m.RetainsLogged() {
+		return
+	}
+	durable := p.Job.Durable()
+	c.folder.mu.Lock()
+	b := c.folder.backlog[p.UID]
+	due := b != nil && b.used != durable.Manifest
+	if due {
+		b.used = durable.Manifest
+	}
+	c.folder.mu.Unlock()
+	if !due {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, useFoldedTimeout)
+	defer cancel()
+	if folded, err := c.readManifest(ctx, p.UID, durable); err == nil {
+		m.UseFolded(folded)
+	}
 }

@@ -57,7 +57,9 @@ func (c *Controller) writeManifest(ctx context.Context, a scheduler.WriteManifes
 // storeManifest writes the manifest to the checkpoint log if it can, and otherwise to the object store.
 func (c *Controller) storeManifest(ctx context.Context, a scheduler.WriteManifest) (scheduler.ManifestWritten, error) {
 	out := scheduler.ManifestWritten{UID: a.UID, Attempt: a.Attempt, ID: a.ID}
-	inputSynced := c.syncInput(ctx)
+	// After a power failure, a checkpoint must neither contain input that no longer exists, nor lack earlier output that
+	// the topics have lost.
+	synced := c.options.SyncTopics()
 	m, added, err := c.buildManifest(ctx, a)
 	if err != nil {
 		return out, &finalError{err}
@@ -80,7 +82,7 @@ func (c *Controller) storeManifest(ctx context.Context, a scheduler.WriteManifes
 			return out, err
 		}
 	}
-	if err := <-inputSynced; err != nil {
+	if err := synced(ctx); err != nil {
 		return out, fmt.Errorf("the input of the checkpoint is not durable: %w", err)
 	}
 	out.Digest = catalog.Digest(digest)
@@ -88,18 +90,6 @@ func (c *Controller) storeManifest(ctx context.Context, a scheduler.WriteManifes
 		out.NextTimer = next
 	}
 	return out, failpoint.Hit(failpoint.CheckpointWritten)
-}
-
-// syncInput makes the input of a checkpoint durable while its manifest is written. A checkpoint that was committed before
-// its input would, after a power failure, contain records that no longer exist, at offsets that are then used again.
-func (c *Controller) syncInput(ctx context.Context) <-chan error {
-	synced := make(chan error, 1)
-	if c.options.SyncInput == nil {
-		synced <- nil
-	} else {
-		c.jobs.Go(func() { synced <- c.options.SyncInput(ctx) })
-	}
-	return synced
 }
 
 func (c *Controller) lastIsLogged(uid string) bool {
@@ -171,6 +161,7 @@ func (c *Controller) buildManifest(ctx context.Context, a scheduler.WriteManifes
 		}
 	}
 	m = m.Without(gone...)
+	c.useFolded(ctx, m)
 	c.observers.notify(m)
 	c.history.note(a.UID, a.ID, func(r *Report) { r.SizeBytes, r.TotalBytes, r.NoOmissions = added, TotalBytes(m), !omissions.Any(m) })
 	return m, added, nil

@@ -67,6 +67,10 @@ func (t *Task) complete(b element.Barrier) error {
 // acknowledge hands the snapshot over once every operator allows it. finish, if
 // not nil, makes it whole beside the task.
 func (t *Task) acknowledge(s TaskSnapshot, ready []<-chan struct{}, finish func(*TaskSnapshot) error) {
+	if finish == nil && len(ready) == 0 {
+		t.events.Snapshot(s)
+		return
+	}
 	t.snapshots.Go(func() {
 		if finish != nil {
 			if err := finish(&s); err != nil {

@@ -40,8 +40,7 @@ func (j *Job) write(p *pending, attempt uint64) {
 		ack.FreezeTook = max(ack.FreezeTook, s.FreezeTook)
 		ack.Moved += s.Moved
 	}
-	changed := slices.ContainsFunc(ops, func(o snapshot.OperatorSnapshot) bool { return o.Keyed != nil && o.Keyed.Len() > 0 })
-	merged, inFlight, compactions := j.compactor.take(p.barrier.ID, changed)
+	merged, inFlight, compactions := j.compactor.take(p.barrier.ID, ops)
 	if len(inFlight) > 0 {
 		ops[0].Items = slices.Concat(ops[0].Items, inFlight)
 	}

@@ -24,6 +24,9 @@ const (
 	// largeCompactionBytes is the input size at which merges are not batched further, and wait for one of the worker's
 	// compaction slots. Smaller ones start immediately, because they keep the number of segments low.
 	largeCompactionBytes = 64 << 20
+	// Checkpoints with up to tinyEntries changes are compacted in batches of tinySegments. Their segments are in the manifest.
+	tinyEntries  = 4
+	tinySegments = 6
 )
 
 // Compaction identifies a committed checkpoint from which compactions are planned.
@@ -57,6 +60,8 @@ type compactor struct {
 	changes []uint64
 	stale   bool // a manifest that was not read yet has different segments
 	paused  bool
+	// urgent means that a checkpoint after that manifest has more than a few changes, or state that is read in place.
+	urgent bool
 }
 
 // round is a batch of merges that write one object. It exists until a manifest with its result has been read, so that
@@ -74,13 +79,18 @@ func (j *Job) Compact(from Compaction) {
 	c := j.compactor
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !j.storage.Load() || from.Attempt != c.attempt || !c.stale || j.ctx.Err() != nil {
+	if !j.storage.Load() || from.Attempt != c.attempt || !c.stale || c.postponed() || j.ctx.Err() != nil {
 		return
 	}
 	if c.next = &from; !c.planning {
 		c.planning = true
 		c.work.Go(c.planAll)
 	}
+}
+
+// postponed reports whether planning waits for more tiny segments. The lock is held.
+func (c *compactor) postponed() bool {
+	return !c.urgent && len(c.rounds) == 0 && len(c.changes) < tinySegments
 }
 
 // Compactions counts the finished compactions. Each requires a checkpoint, like a processed record.
@@ -94,7 +104,7 @@ func (c *compactor) reset(s *Start) {
 		r.cancel()
 	}
 	c.attempt, c.acked, c.next, c.rounds = s.Attempt, s.lastUsedID(), nil, nil
-	c.live, c.changes, c.stale = 0, nil, true
+	c.live, c.changes, c.stale, c.urgent = 0, nil, true, true
 	c.throttle()
 }
 
@@ -176,6 +186,7 @@ func (c *compactor) retire(m *snapshot.Manifest) {
 	read := m.Meta.Checkpoint
 	c.changes = slices.DeleteFunc(c.changes, func(id uint64) bool { return id <= read })
 	c.stale = len(c.changes) > 0
+	c.urgent = c.urgent && c.stale
 	c.rounds = slices.DeleteFunc(c.rounds, func(r *round) bool {
 		obsolete := slices.ContainsFunc(r.merges, func(merge snapshot.Merge) bool { return !m.HasInputs(merge) })
 		if r.carriedBy > read {
@@ -251,11 +262,19 @@ func (c *compactor) finish(ctx context.Context, r *round, part *snapshot.Part) {
 }
 
 // take returns the results for a checkpoint's acknowledgement, the items that protect unfinished compactions, and the
-// count that Job.Compactions has at this point. changed reports whether the checkpoint adds segments.
-func (c *compactor) take(checkpoint uint64, changed bool) (merged []snapshot.Merged, inFlight []snapshot.Item, finished uint64) {
+// count that Job.Compactions has at this point.
+func (c *compactor) take(checkpoint uint64, ops []snapshot.OperatorSnapshot) (merged []snapshot.Merged, inFlight []snapshot.Item, finished uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.acked = checkpoint
+	entries := 0
+	for _, o := range ops {
+		if _, inPlace := o.Keyed.(snapshot.Follower); o.Keyed != nil {
+			entries += o.Keyed.Len()
+			c.urgent = c.urgent || inPlace || entries > tinyEntries
+		}
+	}
+	changed := entries > 0
 	var ids []uint64
 	for _, r := range c.rounds {
 		switch {

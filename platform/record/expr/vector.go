@@ -78,7 +78,7 @@ func room[T any](s []T, n int) []T {
 		if n == 1 {
 			return make([]T, 1)
 		}
-		return make([]T, n, max(n, 1024))
+		return make([]T, n, max(n, min(4*n, 1024)))
 	}
 	return s[:n]
 }

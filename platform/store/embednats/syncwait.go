@@ -14,21 +14,27 @@ func (d *Disk) Synced(ctx context.Context, begun time.Time) (bool, error) {
 }
 
 // Sync waits until every message that the server has stored so far is on the disk.
-func (s *Server) Sync(ctx context.Context) error {
-	if s.syncer == nil {
-		return nil
+func (s *Server) Sync(ctx context.Context) error { return s.StartSync()(ctx) }
+
+// StartSync is like Sync, but returns a function that waits for the result. s can be nil.
+func (s *Server) StartSync() (wait func(context.Context) error) {
+	if s == nil || s.syncer == nil {
+		return func(context.Context) error { return nil }
 	}
 	done := make(chan struct{})
-	if !s.syncer.await(func() { close(done) }) {
-		return fmt.Errorf("cannot sync the embedded NATS server: %d requests are already waiting for the disk", maxWaiting)
-	}
-	select {
-	case <-done:
-		return nil
-	case <-s.syncer.broken:
-		return s.syncer.failure
-	case <-ctx.Done():
-		return fmt.Errorf("cannot sync the embedded NATS server: %w", context.Cause(ctx))
+	accepted := s.syncer.await(func() { close(done) })
+	return func(ctx context.Context) error {
+		if !accepted {
+			return fmt.Errorf("cannot sync the embedded NATS server: %d requests are already waiting for the disk", maxWaiting)
+		}
+		select {
+		case <-done:
+			return nil
+		case <-s.syncer.broken:
+			return s.syncer.failure
+		case <-ctx.Done():
+			return fmt.Errorf("cannot sync the embedded NATS server: %w", context.Cause(ctx))
+		}
 	}
 }
 

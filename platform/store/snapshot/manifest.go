@@ -72,7 +72,8 @@ const (
 // Encode gives the bytes and their digest. Equal manifests give equal bytes.
 func (m *Manifest) Encode() ([]byte, Digest) {
 	var t objectTable
-	var body encoder
+	body := bodies.Get().(*encoder)
+	defer body.release()
 	body.str(m.Meta.Pipeline)
 	body.uvarint(m.Meta.Checkpoint)
 	body.uvarint(m.Meta.Attempt)
@@ -92,7 +93,7 @@ func (m *Manifest) Encode() ([]byte, Digest) {
 			body.items(&t, task.Items)
 		}
 	}
-	var e encoder
+	e := encoder{b: make([]byte, 0, t.messageBytes(body))}
 	e.b = append(e.b, manifestMagic...)
 	e.u16(manifestVersion)
 	t.encodeTo(&e)
@@ -149,12 +150,21 @@ func (m *Manifest) Name(digest Digest) string {
 // WriteManifest puts a manifest into the store, and notes in it where its inline
 // bytes now stand, so that the next one can refer to them.
 func WriteManifest(ctx context.Context, store blob.Store, m *Manifest) (name string, digest Digest, err error) {
-	b, digest := m.Encode()
-	name = m.Name(digest)
-	if err := blob.PutContent(ctx, store, name, b); err != nil {
-		return "", digest, fmt.Errorf("cannot write the manifest for checkpoint %d: %w", m.Meta.Checkpoint, err)
+	if digest, err = PutManifest(ctx, store, m); err != nil {
+		return "", digest, err
 	}
+	b, _ := m.Encode()
+	name = m.Name(digest)
 	return name, digest, m.noteHeld(name, b)
+}
+
+// PutManifest is WriteManifest for a manifest that is read again before the next one is built.
+func PutManifest(ctx context.Context, store blob.Store, m *Manifest) (Digest, error) {
+	b, digest := m.Encode()
+	if err := blob.PutContent(ctx, store, m.Name(digest), b); err != nil {
+		return digest, fmt.Errorf("cannot write the manifest for checkpoint %d: %w", m.Meta.Checkpoint, err)
+	}
+	return digest, nil
 }
 
 func (m *Manifest) noteHeld(name string, encoded []byte) error {

@@ -45,7 +45,8 @@ const (
 // Marshal encodes a part.
 func (p *Part) Marshal() []byte {
 	var t objectTable
-	var body encoder
+	body := bodies.Get().(*encoder)
+	defer body.release()
 	body.str(p.ID.Pipeline)
 	body.uvarint(p.ID.Checkpoint)
 	body.uvarint(p.ID.Attempt)
@@ -73,7 +74,7 @@ func (p *Part) Marshal() []byte {
 	}
 	body.uvarint(uint64(p.ObjectBytes))
 
-	var e encoder
+	e := encoder{b: make([]byte, 0, t.messageBytes(body))}
 	e.b = append(e.b, partMagic...)
 	e.u16(partVersion)
 	t.encodeTo(&e)

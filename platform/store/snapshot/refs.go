@@ -3,6 +3,7 @@ package snapshot
 import (
 	"errors"
 	"fmt"
+	"sync"
 )
 
 // Extent is a run of bytes: in an object, or inline. Object and Offset name it
@@ -87,6 +88,23 @@ func (t *objectTable) number(name string) uint64 {
 		t.names = append(t.names, name)
 	}
 	return n
+}
+
+// bodies contains the buffers in which messages are encoded before their table of names is known.
+var bodies = sync.Pool{New: func() any { return new(encoder) }}
+
+func (e *encoder) release() {
+	e.b = e.b[:0]
+	bodies.Put(e)
+}
+
+// messageBytes returns the capacity for a message, including its magic number and checksum.
+func (t *objectTable) messageBytes(body *encoder) int {
+	size := 64 + len(body.b)
+	for _, name := range t.names {
+		size += 2 + len(name)
+	}
+	return size
 }
 
 // A message has a table of names before its body.

@@ -12,7 +12,7 @@ import (
 // for each result is not delayed.
 const (
 	trickleRows  = 100 // in all tasks together
-	trickleDelay = 50 * time.Millisecond
+	trickleDelay = 12 * time.Millisecond
 )
 
 // trickle is the output of the open epoch, for which a checkpoint request may be delayed.

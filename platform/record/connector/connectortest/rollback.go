@@ -18,6 +18,8 @@ type RollbackCase struct {
 	Snapshot func(t *testing.T) (restore func())
 	// IgnoresMissingMarks is set if the sink cannot distinguish a writer's missing mark from one that has expired.
 	IgnoresMissingMarks bool
+	// MarksAreOutput is set if a mark cannot be deleted without its output.
+	MarksAreOutput bool
 }
 
 const (
@@ -178,11 +180,17 @@ func SinkRollback(t *testing.T, c RollbackCase) {
 	}
 
 	idle.reportsLoss("republication after a gap", idle.republish(idle.history[2:]), 10, 20)
-	for _, w := range []*markedWriter{idle, restarted, young} {
+	for _, w := range []*markedWriter{idle, restarted} {
 		w.succeeds("republication", errors.Join(w.republish(w.history), w.check(w.published()), w.republish(w.history)))
 	}
 	restarted.succeeds("publication after the repair", errors.Join(restarted.publish(restored), idle.publish(idle.prepare())))
-	once(t, "after the repair", c.Visible(t), visible+11*rollbackRows)
+	if c.MarksAreOutput {
+		young.succeeds("republication of all output", young.republish(young.history))
+		visible += 2 * rollbackRows
+	} else if !c.IgnoresMissingMarks {
+		young.reportsLoss("republication without a mark", young.republish(young.history), 0, 10)
+	}
+	once(t, "after the repair", c.Visible(t), visible+9*rollbackRows)
 }
 
 func (w *markedWriter) republish(transactions []connector.Transaction) error {

@@ -76,6 +76,9 @@ func checkPrevious(ctx context.Context, parts []*part) error {
 	var expected []expectedMark
 	for _, p := range parts {
 		for i, t := range p.transactions {
+			if t.Republished && len(t.Previous) == 0 {
+				t.Previous = t.Marks // a missing row may have been deleted without the output, which would then be duplicated
+			}
 			for _, m := range t.Previous {
 				writesMark := func(earlier connector.Transaction) bool { return earlier.Writer.String() == m.Writer.String() }
 				if !slices.ContainsFunc(p.transactions[:i], writesMark) {

@@ -76,7 +76,7 @@ func TestARolledBackStreamIsDetected(t *testing.T) {
 			t.Cleanup(nc.Close)
 			topic, next := create(t, nc, c.topic), 0
 			connectortest.SinkRollback(t, connectortest.RollbackCase{
-				SinkCase: connectortest.SinkCase{
+				MarksAreOutput: true, SinkCase: connectortest.SinkCase{
 					Open: func(t *testing.T) connector.Sink { return sinkOf(t, nc, SinkConfig{Topic: topic, Key: "key"}) },
 					Rows: func(n int) *batch.Batch {
 						next += n

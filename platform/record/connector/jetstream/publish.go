@@ -27,6 +27,7 @@ type publisher struct {
 	nc      *nats.Conn
 	topic   Topic
 	batches batchLimits
+	end     *endCache
 
 	mu    sync.Mutex
 	known map[string]knownEnd // of subjects that were published to from here
@@ -36,7 +37,7 @@ type publisher struct {
 }
 
 func newPublisher(nc *nats.Conn, t Topic) *publisher {
-	return &publisher{nc: nc, topic: t, known: make(map[string]knownEnd), verified: make(map[string]knownEnd), ledgers: make(map[string]*ledger)}
+	return &publisher{nc: nc, topic: t, end: acquireEndCache(questioned{nc, t.Stream}), known: make(map[string]knownEnd), verified: make(map[string]knownEnd), ledgers: make(map[string]*ledger)}
 }
 
 // knownEnd is a subject's last message, as far as this process knows: it saves
@@ -186,6 +187,9 @@ func (p *publisher) forgetLedger(w connector.WriterID) {
 
 // each does something for all partitions, some at a time.
 func each(runs []*run, do func(*run) error) error {
+	if len(runs) == 1 {
+		return do(runs[0])
+	}
 	var wg sync.WaitGroup
 	slots := make(chan struct{}, parallelPartitions)
 	errs := make([]error, len(runs))

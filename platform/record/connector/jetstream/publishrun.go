@@ -72,7 +72,7 @@ func (r *run) do(ctx context.Context, most int) error {
 		}
 		sent := time.Now()
 		sequence, err := r.send(ctx, n)
-		if err == nil {
+		if r.end.published(n, sequence, err); err == nil {
 			r.batches.timed(n, time.Since(sent))
 			connector.ReportProgress(ctx)
 			r.next, r.expect, r.unsure, attempts = r.next+n, sequence, false, 0

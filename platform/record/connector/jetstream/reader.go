@@ -41,6 +41,7 @@ type reader struct {
 	replicated bool
 	skipped    *connector.DataLost // the last loss that was skipped, until a fetch tells of it
 	looked     time.Time
+	flow       flow
 	check      time.Time // when to look again
 	recounted  time.Time // when it was last counted what waits
 	hold       *place    // where it waits, see hold.go; nil: nowhere

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 
 	"github.com/nats-io/nats.go"
+
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -84,6 +86,7 @@ type Sink struct {
 	pubs []*publisher // by shard
 
 	reconnects atomic.Uint64 // of the connection, when Publish last checked all marks
+	closed     sync.Once
 }
 
 // NewSink makes a sink of a topic on a connection, which it does not close.
@@ -156,7 +159,14 @@ func (s *Sink) Publish(ctx context.Context, t connector.Transaction) error {
 }
 
 // Close ends the sink; its connection stays.
-func (s *Sink) Close() error { return nil }
+func (s *Sink) Close() error {
+	s.closed.Do(func() {
+		for _, p := range s.pubs {
+			p.end.release()
+		}
+	})
+	return nil
+}
 
 // errClosed is what a writer says after Close.
 var errClosed = errors.New("writer is closed")

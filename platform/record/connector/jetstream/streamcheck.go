@@ -13,7 +13,11 @@ import (
 // drained partition keeps up with the stream that it shares with others, so that dropping their old messages is not
 // mistaken for its own loss.
 func (r *reader) look(ctx context.Context) (moved bool, err error) {
-	r.looked = time.Now()
+	if r.flowing() {
+		r.check = time.Now().Add(r.cfg.CheckInterval)
+		return false, nil
+	}
+	r.looked, r.flow = time.Now(), flow{}
 	r.check = r.looked.Add(r.cfg.CheckInterval)
 	s, err := r.standing(ctx)
 	if errors.Is(err, ErrNoTopic) {
@@ -25,6 +29,9 @@ func (r *reader) look(ctx context.Context) (moved bool, err error) {
 			err = r.weigh(ctx, s)
 		}
 		r.source.tell(r.partition)
+		if err == nil && s.replicas == 1 && r.cfg.Topic.width() == 1 && !r.feed.shared() {
+			r.flow = flow{r.feed.consumer.name, r.seen, r.feed.expect}
+		}
 	}
 	if err == nil || decides(err) || ctx.Err() != nil {
 		return moved, err
@@ -32,6 +39,24 @@ func (r *reader) look(ctx context.Context) (moved bool, err error) {
 	// The server does not respond, so nothing is known to be lost. Reading continues or waits.
 	r.cfg.Log.Warn("timed out while checking the JetStream stream that stores the partition", "topic", r.cfg.Topic.Name, "partition", r.partition, "error", err)
 	return false, nil
+}
+
+// maxSkippedChecks limits how many consecutive checks flowing can replace.
+const maxSkippedChecks = 9
+
+// flow is the progress of the only partition of an unreplicated stream, at the last check.
+type flow struct {
+	consumer        string
+	seen, delivered uint64
+}
+
+// flowing reports whether the same consumer has delivered every sequence since the last check, up to the stream's end.
+// A request would then reveal nothing.
+func (r *reader) flowing() bool {
+	before := r.flow
+	r.flow.seen, r.flow.delivered = r.seen, r.feed.expect
+	return before.consumer == r.feed.consumer.name && r.drained && r.backlog.left == 0 && r.seen > before.seen &&
+		r.seen-before.seen == r.feed.expect-before.delivered && time.Since(r.looked) < (maxSkippedChecks+1)*r.cfg.CheckInterval
 }
 
 // quickLook is how often a reader checks a stream that drops messages and has several partitions. Messages that were

@@ -29,9 +29,17 @@ func (e *streamEnd) ask(s *Sink) {
 		return
 	}
 	e.asked = true
+	if e.answer == nil {
+		e.answer = make(chan endAnswer, 1)
+	}
+	if states, ok := s.cachedStates(); ok {
+		e.answer <- endAnswer{states: states}
+		e.cancel = func() {}
+		return
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), endLimit)
-	answer := make(chan endAnswer, 1)
-	e.answer, e.cancel = answer, cancel
+	answer := e.answer
+	e.cancel = cancel
 	go func() {
 		defer cancel()
 		st, err := s.streamStates(ctx)
@@ -50,6 +58,7 @@ func (e *streamEnd) get(ctx context.Context, s *Sink) ([]state, error) {
 				return a.states, nil
 			}
 		case <-ctx.Done():
+			e.answer = nil // the response is still to come
 			return nil, ctx.Err()
 		}
 	}
@@ -57,7 +66,19 @@ func (e *streamEnd) get(ctx context.Context, s *Sink) ([]state, error) {
 }
 
 func (s *Sink) streamStates(ctx context.Context) ([]state, error) {
-	return s.cfg.Topic.states(func(shard Topic) (state, error) { return shard.streamInfo(ctx, s.nc) })
+	states, err := s.cfg.Topic.states(func(shard Topic) (state, error) { return shard.streamInfo(ctx, s.nc) })
+	for i := 0; err == nil && i < len(states); i++ {
+		s.pubs[i].end.observe(states[i])
+	}
+	return states, err
+}
+
+func (s *Sink) cachedStates() (states []state, ok bool) {
+	states, ok = make([]state, len(s.pubs)), s.nc.IsConnected() && s.nc.Stats().Reconnects == s.reconnects.Load()
+	for i := 0; ok && i < len(states); i++ {
+		states[i], ok = s.pubs[i].end.get()
+	}
+	return states, ok
 }
 
 // close gives an open question up and waits for its end.

@@ -13,13 +13,10 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
-	"github.com/weirstream/weir/platform/plan/frontend"
-	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/platform/service/topics"
-	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -115,26 +112,6 @@ func (l *letter) message() *weirv1.DeadLetter {
 		Id: l.id, Row: uint32(l.row), Time: timestamppb.New(time.UnixMicro(l.time)), Operator: l.operator, Reason: l.reason, Topic: l.topic,
 		Partition: uint32(l.partition), Sequence: uint64(l.sequence), SourceRow: uint32(l.sourceRow), Key: l.key, Value: l.value, Replayed: l.replayed,
 	}
-}
-
-// letterTopic is the topic of a pipeline's dead letters; none if it was never made.
-func (s *Service) letterTopic(ctx context.Context, p *catalog.Pipeline) (*catalog.Topic, error) {
-	text, err := s.ReadObject(ctx, objects.File(p.Current.Spec), p.Current.Spec)
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the pipeline file: %w", err)
-	}
-	name := planner.DeadLetterTopic(p.Name)
-	if p.Succeeds != nil { // a backfill writes to the topic of the pipeline that it replaces
-		name = planner.DeadLetterTopic(strings.TrimSuffix(p.Name, backfill.Suffix))
-	}
-	if f, _ := frontend.Parse(text, nil); f != nil && f.DeadLetters.Value != "" {
-		name = f.DeadLetters.Value
-	}
-	t, ok := s.Catalog().Topic(p.Namespace, name)
-	if !ok {
-		return nil, nil
-	}
-	return t, nil
 }
 
 // scan passes a pipeline's dead letters to give, starting at a sequence. It omits the errors whose rows were retracted.

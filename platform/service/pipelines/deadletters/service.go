@@ -20,8 +20,9 @@ type Service struct {
 	Ask  func(ctx context.Context, p *catalog.Pipeline, task int, q runtime.Question) (runtime.Look, error)
 	Wake func(*catalog.Pipeline)
 
-	mu     sync.Mutex        // guards unseen
-	unseen map[string]unseen // by pipeline UID
+	mu       sync.Mutex        // guards unseen
+	unseen   map[string]unseen // by pipeline UID
+	declared declaredTopics
 }
 
 // New returns a service for the pipelines of base.

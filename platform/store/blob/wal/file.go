@@ -8,8 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/weirstream/weir/platform/base/durable"
 )
@@ -53,6 +55,7 @@ func (f *file) syncTo(end int64) error {
 	if f.synced >= end {
 		return nil
 	}
+	runtime.Gosched() // appends that are ready to run share this sync
 	size := f.size.Load()
 	if f.failure == nil {
 		f.failure = f.out.Sync()
@@ -78,7 +81,7 @@ func (f *file) adopt() error {
 
 // read returns up to length bytes from an offset.
 func (f *file) read(offset, length int64) ([]byte, error) {
-	in, err := os.Open(f.path)
+	in, err := os.OpenFile(f.path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // the flag saves four calls of fcntl
 	if err != nil {
 		return nil, err
 	}
