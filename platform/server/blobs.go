@@ -43,7 +43,7 @@ func (s *process) openBlobs(ctx context.Context) error {
 	}
 	s.acquireBlobWAL(store)
 	s.store = meterblob.New(store)
-	s.blobs = s.store
+	s.blobs, s.remoteBlobs = s.store, distant
 	s.bucket, _ = store.(*bucket.Store)
 	if !distant || s.options.CacheBytes < 0 {
 		return nil

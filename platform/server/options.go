@@ -122,6 +122,7 @@ type Options struct {
 	// 0: cacheblob.DefaultMaxBytes, below 0: none are kept.
 	CacheBytes int64
 	// CachePercent lets the cache of a worker grow beyond CacheBytes, to this share of the space that other files leave.
+	// If it is negative, state on disk has a local copy outside the cache instead.
 	CachePercent int
 	// DiskBytes limits the size of DataDir by failing the tasks with the most state on disk. 0: no limit.
 	DiskBytes int64

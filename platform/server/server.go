@@ -80,8 +80,9 @@ type process struct {
 	conn            *nats.Conn
 	topicThrottle   *sink.Throttle // nil without an embedded NATS
 	logDisk         *embednats.Disk
-	served          *meterblob.Store   // of a controller: the store as others use it through its port; nil: they need not
-	store           *meterblob.Store   // where objects are
+	served          *meterblob.Store // of a controller: the store as others use it through its port; nil: they need not
+	store           *meterblob.Store // where objects are
+	remoteBlobs     bool
 	blobWAL         *wal.Log           // nil unless this process writes it
 	bucket          *bucket.Store      // the same; nil: it is none
 	cache           *cacheblob.Store   // before a store that is far away; nil: none

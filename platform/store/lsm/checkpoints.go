@@ -32,9 +32,10 @@ type checkpoints struct {
 	// covered is the number of epochs that the base contains.
 	covered   uint64
 	baseBytes int64
-	// unpaged is true if the base has large segments of an older version. It then replaces no runs; see CountLookups.
-	unpaged bool
-	lookups int64
+	// slowBase is true if the base has large segments of an older version, or with Dir.LocalCopy any large segments. It then
+	// replaces no runs; see CountLookups.
+	slowBase bool
+	lookups  int64
 
 	offered   *snapshot.Manifest // waits to become the base
 	following bool               // a goroutine takes offered
@@ -45,7 +46,7 @@ type writtenEpoch struct{ checkpoint, epoch uint64 }
 // replaces reports whether the base makes the oldest run unnecessary. Checkpoints omit keys outside the task's key groups.
 func (c *checkpoints) replaces(r run) bool {
 	first, last := c.origin.Groups.Hashes()
-	return r.epoch < c.covered && !c.unpaged && (r.Entries == 0 || r.FirstHash >= first && r.LastHash <= last)
+	return r.epoch < c.covered && !c.slowBase && (r.Entries == 0 || r.FirstHash >= first && r.LastHash <= last)
 }
 
 // attach records the origin at the first checkpoint that can become the base. The lock is held.
@@ -129,7 +130,9 @@ func (t *Tree) rebase(m *snapshot.Manifest) error {
 		t.covered = t.written[0].epoch + 1
 	}
 	t.oldest, t.baseBytes = checkpoint, max(m.StateBytes(o.Operator, o.Groups), int64(len(base.Segments())))
-	t.unpaged = slices.ContainsFunc(base.Segments(), func(s *snapshot.Segment) bool { return !s.Paged() && s.Length > snapshot.InlineBytes })
+	t.slowBase = slices.ContainsFunc(base.Segments(), func(s *snapshot.Segment) bool {
+		return (t.dir.LocalCopy || !s.Paged()) && s.Length > snapshot.InlineBytes
+	})
 	t.update(base, t.current.Load().runs)
 	return nil
 }

@@ -34,6 +34,8 @@ type Dir struct {
 	Log   *slog.Logger
 	// Removing counts the goroutines that delete files, which takes seconds per gigabyte on some file systems.
 	Removing *sync.WaitGroup
+	// LocalCopy makes busy trees keep all state in runs, because the object store is remote and its cache cannot grow.
+	LocalCopy bool
 	// WrapWriter can be nil. Tests use it to inject faults.
 	WrapWriter func(io.Writer) io.Writer
 

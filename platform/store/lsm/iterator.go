@@ -9,11 +9,13 @@ import (
 // added before them. Next may or may not return later changes.
 type Iterator struct {
 	snapshot.Iterator
-	tree    *Tree
-	version *version
-	at      snapshot.Position // of the last entry, from which a retry continues
-	last    uint64
-	err     error
+	// BlocksTask reports searches as waits of the task; see Dir.Await.
+	BlocksTask bool
+	tree       *Tree
+	version    *version
+	at         snapshot.Position // of the last entry, from which a retry continues
+	last       uint64
+	err        error
 }
 
 // NewIterator returns an iterator that must be released after its last use.
@@ -59,6 +61,10 @@ func (it *Iterator) retry(r *retries) bool {
 
 // search repeats a read until it succeeds or finally fails.
 func (it *Iterator) search(read func() *state.Entry) *state.Entry {
+	if m := it.tree.dir.Monitor(); it.BlocksTask && m != nil && m.Wait != nil {
+		m.Wait.Begin()
+		defer m.Wait.End()
+	}
 	it.err = nil
 	var r retries
 	for {

@@ -20,6 +20,7 @@ const (
 	ScanBytes = 256 << 10
 	// copyBytesPerLookup is about how many bytes can be copied at the cost of one lookup in unpaged segments.
 	copyBytesPerLookup = 16 << 10
+	remoteLookupCost   = 64   // in such lookups
 	checkEntries       = 1024 // between two checks for cancellation
 )
 
@@ -49,12 +50,12 @@ func (t *Tree) planMerge() {
 	v, first, limit := t.current.Load(), 0, mergeAt
 	for _, m := range t.merges {
 		_, end := m.span(v.runs)
-		if m.withBase && !t.unpaged || !m.withBase && end == 0 {
+		if m.withBase && !t.slowBase || !m.withBase && end == 0 {
 			m.cancel()
 		}
 		first = max(first, end)
 	}
-	if v.readsBase() && !t.unpaged {
+	if v.readsBase() && !t.slowBase {
 		limit = mergeFollowingAt
 	}
 	free := v.runs[first:]
@@ -64,11 +65,14 @@ func (t *Tree) planMerge() {
 	}
 }
 
-// CountLookups copies an unpaged base to a run once point reads have cost about as much as that.
+// CountLookups copies a slow base to a run once point reads have cost about as much as that.
 func (t *Tree) CountLookups(n int) {
+	if t.dir.LocalCopy {
+		n *= remoteLookupCost
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if v := t.current.Load(); t.unpaged && v.readsBase() {
+	if v := t.current.Load(); t.slowBase && v.readsBase() {
 		if t.lookups += int64(n); t.lookups > t.baseBytes/copyBytesPerLookup && len(t.merges) == 0 {
 			t.start(&merge{inputs: v.runs, complete: true, withBase: true})
 		}

@@ -278,12 +278,13 @@ func newWorld(t *testing.T, seed uint64, paged bool) *world {
 func TestATreeMatchesAMap(t *testing.T) {
 	const steps = 300
 	for name, c := range map[string]struct{ checkpointPercent, pagedFrom int }{
-		"no checkpoints": {0, 0}, "rare checkpoints": {4, 0}, "frequent checkpoints": {35, 0}, "upgrade": {25, steps / 2},
+		"no checkpoints": {0, 0}, "rare checkpoints": {4, 0}, "frequent checkpoints": {35, 0}, "upgrade": {25, steps / 2}, "local copy": {25, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			seed := testseed.Next(t)
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, seed, false)
+				w.dir.LocalCopy = name == "local copy"
 				defer w.close()
 				for step := range steps {
 					w.paged = step >= c.pagedFrom
@@ -337,6 +338,28 @@ func TestOnlyABusyTaskCopiesUnpagedSegments(t *testing.T) {
 			if w.scan(0, -1, worldKeys-1); (w.store.reads.Load() > before) != (lookups == 1) {
 				t.Errorf("after %d lookups, a scan read the store %d times", lookups, w.store.reads.Load()-before)
 			}
+		}
+	})
+}
+
+func TestALocalCopyIsKeptAcrossCheckpoints(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1, true)
+		defer w.close()
+		w.dir.LocalCopy = true
+		w.write(1)
+		w.checkpoint(true)
+		w.checkpoint(true)
+		w.restart()
+		w.tree.CountLookups(10)
+		for range 3 {
+			time.Sleep(time.Minute)
+			before := w.store.reads.Load()
+			if w.scan(0, -1, worldKeys-1); w.store.reads.Load() > before {
+				t.Fatal("a scan has read the store")
+			}
+			w.write(0.5)
+			w.checkpoint(true)
 		}
 	})
 }

@@ -102,6 +102,7 @@ func (s *Store) Open(o state.Options) (*Backend, error) {
 		timers: [2]*timerIndex{newTimerIndex(files), newTimerIndex(files)},
 	}
 	b.expiry.iter, b.paged.iter = b.tree.NewIterator(snapshot.IteratorOptions{}), b.tree.NewIterator(snapshot.IteratorOptions{CachePages: true})
+	b.expiry.iter.BlocksTask, b.paged.iter.BlocksTask = true, true
 	b.holds.Store(1)
 	b.flushing.Go(b.flushAll)
 	return b, nil

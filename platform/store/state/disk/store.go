@@ -37,6 +37,8 @@ type StoreOptions struct {
 	TierBytes int64
 	// Account is charged for the caches while any backend is open. It can be nil.
 	Account *memory.Account
+	// LocalCopy is lsm.Dir.LocalCopy.
+	LocalCopy bool
 	// Limit restricts the size of a directory that contains Dir.
 	Limit Limit
 	Log   *slog.Logger
@@ -67,6 +69,7 @@ type Store struct {
 	minPaged   int64 // minPagedBytes
 	cache      *snapshot.Cache
 	wrapWriter func(io.Writer) io.Writer // see lsm.Dir
+	localCopy  bool
 	open       atomic.Int64
 	account    *memory.Account
 	caches     int64 // bytes
@@ -101,7 +104,7 @@ func OpenStore(o StoreOptions) (*Store, error) {
 	}
 	cacheBytes := o.MemoryBytes / cacheShare
 	s := &Store{
-		dir: o.Dir, log: o.Log, most: o.MemoryBytes / MinBackendBytes, tiers: o.MemoryBytes - heapPerByte*cacheBytes, least: minTierBytes,
+		localCopy: o.LocalCopy, dir: o.Dir, log: o.Log, most: o.MemoryBytes / MinBackendBytes, tiers: o.MemoryBytes - heapPerByte*cacheBytes, least: minTierBytes,
 		cache: snapshot.NewCache(int(cacheBytes)), minPaged: minPagedBytes, account: o.Account, caches: heapPerByte * cacheBytes,
 	}
 	if o.TierBytes > 0 {
@@ -146,7 +149,7 @@ func (s *Store) newDir() (*lsm.Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	files := &lsm.Dir{Path: path, Cache: s.cache, Log: s.log, Removing: &s.removing, WrapWriter: s.wrapWriter}
+	files := &lsm.Dir{Path: path, Cache: s.cache, Log: s.log, Removing: &s.removing, LocalCopy: s.localCopy, WrapWriter: s.wrapWriter}
 	s.limiter.add(path, files)
 	return files, nil
 }
