@@ -149,14 +149,17 @@ func (r *powerCutRun) deploy() {
 	for _, topic := range []string{"events", "copies", "limited --max-age 24h", "plain --layout records"} {
 		r.mustWeir(r.t, "", append([]string{"topic", "create", "--partitions", "2"}, strings.Fields(topic)...)...)
 	}
-	var tables string
+	var tables, backend string
+	if r.random.IntN(2) == 0 {
+		backend = "SET 'state.backend.type' = 'disk'; "
+	}
 	for _, name := range []string{"events", "copies", "limited", "plain"} {
 		tables += fmt.Sprintf("CREATE TABLE %s (k STRING, id BIGINT) WITH ('connector' = 'topic', 'topic' = '%[1]s', 'format' = 'json');", name)
 	}
 	for _, p := range [][2]string{
 		{"copy", "INSERT INTO copies SELECT * FROM events; INSERT INTO plain SELECT * FROM events;"},
 		{"chain", "INSERT INTO limited SELECT * FROM copies;"},
-		{"totals", "SET 'parallelism.default' = '2'; CREATE MATERIALIZED VIEW totals AS SELECT k, COUNT(*) AS n, SUM(id) AS total FROM events GROUP BY k;"},
+		{"totals", "SET 'parallelism.default' = '2'; " + backend + "CREATE MATERIALIZED VIEW totals AS SELECT k, COUNT(*) AS n, SUM(id) AS total FROM events GROUP BY k;"},
 	} {
 		r.apply(r.t, "SET 'pipeline.name' = '%s'; %s %s", p[0], tables, p[1])
 	}

@@ -77,6 +77,7 @@ func (s *Sink) cachedStates() (states []state, ok bool) {
 	states, ok = make([]state, len(s.pubs)), s.nc.IsConnected() && s.nc.Stats().Reconnects == s.reconnects.Load()
 	for i := 0; ok && i < len(states); i++ {
 		states[i], ok = s.pubs[i].end.get()
+		ok = ok && states[i].incarnation == s.pubs[i].topic.Incarnation
 	}
 	return states, ok
 }

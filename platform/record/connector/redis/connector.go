@@ -128,7 +128,7 @@ var sinkSpec = connector.Spec{
 	Doc: "Appends rows to a stream, or maintains one hash per key: an upsert replaces the entire hash, and a retraction deletes it. Columns become " +
 		"fields, NULL values are omitted, and structs, lists and maps are encoded as JSON. Different keys, such as ('a:b', 'c') and ('a', 'b:c'), can map to the same hash. A row becomes a dead letter if its hash is already in use by another key. With exactly_once, each task writes the rows of a checkpoint in one " +
 		"transaction (MULTI) that also records the checkpoint in a marker key, so the transaction is never applied twice. This guarantee holds only " +
-		"if the server does not lose acknowledged writes (see the Redis appendonly setting). If the marker key is rolled back or flushed, " +
+		"if the server does not lose acknowledged writes (see the Redis appendonly setting). If the marker key is flushed, or rolled back beyond the retained output, " +
 		"the job fails with data_lost. The server is blocked while it executes a transaction. In Redis Cluster, " +
 		"a transaction is limited to one hash slot, so to write hashes you must use either at_least_once or a prefix with a hash tag, such as {customer}:.",
 	Fields: slices.Concat(serverFields, []connector.Field{

@@ -89,7 +89,7 @@ var sourceSpec = connector.Spec{
 
 var sinkSpec = connector.Spec{
 	Kind: "topic sink",
-	Doc:  "Writes to a topic, using the topic's layout. With exactly_once, the job fails with data_lost if NATS loses records that the sink has published.",
+	Doc:  "Writes to a topic, using the topic's layout. With exactly_once, the job fails with data_lost if NATS loses published records that the sink no longer retains.",
 	Fields: append([]connector.Field{
 		{Name: "topic", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The name of a topic in the pipeline's namespace.", Required: true},
 		{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The record format. The default is json for a topic with the records layout, and columns otherwise.", Choices: slices.Concat([]connector.Choice{{Name: formatoptions.Columns, Doc: "typed frames"}}, formatoptions.WriteFormats, formatoptions.BareFormats)},
