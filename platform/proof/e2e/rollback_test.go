@@ -117,7 +117,13 @@ func TestARolledBackDestinationStopsTheJobUntilTheLossIsAccepted(t *testing.T) {
 		}
 		c.before()
 		attempt := w.state(t, "rollback", "running", "stopped").Pipeline.Attempt
-		w.offline(c.end, func(stream string) error { return errors.Join(os.RemoveAll(stream), os.Rename(saved, stream)) })
+		w.offline(c.end, func(stream string) error {
+			journals, err := filepath.Glob(filepath.Join(w.setup.DataDir(), "nats", "journal-*"))
+			for _, journal := range journals { // they would restore the stream
+				err = errors.Join(err, os.Remove(journal))
+			}
+			return errors.Join(err, os.RemoveAll(stream), os.Rename(saved, stream))
+		})
 		if c.stopped {
 			w.weir("pipeline", "resume", "rollback")
 		}

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"time"
+
+	"github.com/weirstream/weir/platform/record/batch"
 )
 
 // Mark describes the evidence that a published transaction leaves in its destination, such as a row that contains the
@@ -46,6 +48,12 @@ type RollbackDetector interface {
 // Republisher is a RollbackDetector whose destination loses a mark only together with the output that it describes, and whose
 // transactions contain all of their output. Publishing them again therefore repairs a rollback exactly.
 type Republisher interface{ Republishes() }
+
+// RowOmitter is a Republisher whose destination can reject single rows of a committed transaction.
+type RowOmitter interface {
+	// OmitRows returns the chunks of a transaction without some of its rows.
+	OmitRows(chunks [][]byte, omit func(b *batch.Batch, row int) bool) ([][]byte, error)
+}
 
 // OutputLost reports that a destination no longer contains output that was published to it. It wraps ErrPermanent.
 type OutputLost struct {

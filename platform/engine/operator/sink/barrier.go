@@ -76,11 +76,13 @@ func (o *Operator) snapshot(b element.Barrier, e *epoch, w connector.WriterID) (
 	for _, t := range carried {
 		unpublished = min(unpublished, t.Checkpoint)
 	}
-	o.retention.trim(o.oldestUnpublished(unpublished))
+	unpublished = o.oldestUnpublished(unpublished)
+	o.retention.trim(unpublished)
 	if earlier := len(carried) - len(e.transactions); e.retained && earlier < len(carried) {
 		before.add(marksOf(carried[:earlier]))
 		err = o.retention.add(b.ID, output[earlier:], before)
 	}
 	s.Items = append(s.Items, o.retention.items(latest)...)
+	s.Items = append(s.Items, o.retention.omissionItems(b.ID, latest, unpublished)...)
 	return s, err
 }

@@ -66,7 +66,7 @@ func (g *commitGroup) run(ctx context.Context) {
 }
 
 func (o *Operator) groupMember(ctx context.Context, rows []connector.Transaction) connector.GroupMember {
-	return connector.GroupMember{Sink: o.sink, Transactions: rows, Reject: func(r *connector.Refused) error { return o.letters.takeLate(ctx, nil, r) }}
+	return connector.GroupMember{Sink: o.sink, Transactions: rows, Reject: func(r *connector.Refused) error { return o.rejectCommitted(ctx, r, rows...) }}
 }
 
 // publish publishes the epochs whose commit all members have been told of, and reports whether there were any.

@@ -3,7 +3,6 @@ package sink
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,7 +16,6 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/element"
-	"github.com/weirstream/weir/platform/record/packed"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -48,7 +46,7 @@ type letters struct {
 	keys      *rejectedKeys
 
 	// late counts the rows of transaction lateIn that are dead letters already. Only the committer uses them.
-	late   map[[sha256.Size]byte]int
+	late   map[rowID]int
 	lateIn uint64
 
 	mu   sync.Mutex // guards sink: the committer publishes concurrently with the task
@@ -112,27 +110,27 @@ func (l *letters) take(ctx context.Context, b *batch.Batch, refused *connector.R
 
 // takeLate writes rows that were rejected only after their checkpoint was committed. That checkpoint's dead letters are
 // already published, and those of the next one may never be. These dead letters are therefore visible immediately, and
-// are repeated if the worker fails before the other rows are published.
-func (l *letters) takeLate(ctx context.Context, b *batch.Batch, refused *connector.Refused) error {
+// are repeated if the worker fails before the other rows are published. It returns the rows that became dead letters.
+func (l *letters) takeLate(ctx context.Context, b *batch.Batch, refused *connector.Refused) ([]connector.RefusedRow, error) {
 	if l.ctx.DeadLetters == nil {
-		return refused
+		return nil, refused
 	}
 	if setBatch(refused, b); refused.NewestIn == 0 || refused.NewestIn != l.lateIn {
-		l.late, l.lateIn = map[[sha256.Size]byte]int{}, refused.NewestIn
+		l.late, l.lateIn = map[rowID]int{}, refused.NewestIn
 	}
 	// A retry rejects the rows again, and a replay of both dead letters would append them twice.
-	counts, fresh := map[[sha256.Size]byte]int{}, *refused
+	counts, fresh := map[rowID]int{}, *refused
 	fresh.Rows = slices.DeleteFunc(slices.Clone(refused.Rows), func(r connector.RefusedRow) bool {
-		id := sha256.Sum256(packed.New(r.Of.Schema).Append(nil, r.Of.Columns, r.Row))
+		id := idOfRow(r.Of, r.Row)
 		counts[id]++
 		return counts[id] <= l.late[id]
 	})
 	late := letters{deps: l.deps, ctx: l.ctx, guarantee: connector.AtLeastOnce, keys: l.keys}
-	err := late.take(ctx, nil, &fresh)
-	if err == nil {
-		maps.Copy(l.late, counts)
+	if err := late.take(ctx, nil, &fresh); err != nil {
+		return nil, errors.Join(err, late.close())
 	}
-	return errors.Join(err, late.close())
+	maps.Copy(l.late, counts)
+	return fresh.Rows, late.close()
 }
 
 // setBatch sets the batch of the rejections that do not specify one.

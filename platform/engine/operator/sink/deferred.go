@@ -107,7 +107,7 @@ func (o *Operator) writeChunk(ctx context.Context, chunk []byte) error {
 // settleLate is like settle for rows whose checkpoint is already committed.
 func (o *Operator) settleLate(ctx context.Context, b *batch.Batch, err error) error {
 	if refused := (*connector.Refused)(nil); errors.As(err, &refused) {
-		return o.letters.takeLate(ctx, b, refused)
+		_, err = o.letters.takeLate(ctx, b, refused)
 	}
 	return err
 }

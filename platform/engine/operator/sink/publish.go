@@ -75,7 +75,7 @@ func (o *Operator) publish(ctx context.Context, t connector.Transaction) error {
 	if !errors.As(err, &refused) {
 		return err
 	}
-	if err := o.letters.takeLate(ctx, nil, refused); err != nil {
+	if err := o.rejectCommitted(ctx, refused, t); err != nil {
 		return err
 	}
 	t.Doubt = connector.AssumePublished

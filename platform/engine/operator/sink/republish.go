@@ -86,6 +86,10 @@ func (o *Operator) publishedAfter(ctx context.Context, after uint64, letters boo
 	if err != nil {
 		return nil, err
 	}
+	omitted, err := o.allOmissions(ctx, items)
+	if err != nil {
+		return nil, err
+	}
 	items = slices.DeleteFunc(items, func(item snapshot.Item) bool {
 		k, _ := bundleKeyOf(&item)
 		return k.scope != o.retention.scope
@@ -95,6 +99,9 @@ func (o *Operator) publishedAfter(ctx context.Context, after uint64, letters boo
 			continue
 		}
 		retained, err := readRetained(ctx, o.ctx.OutputStore, items, w, after+1, last)
+		if omitter, ok := o.sink.(connector.RowOmitter); ok && err == nil && !letters {
+			retained, err = omitRejected(omitter, retained, omitted)
+		}
 		if err != nil {
 			return nil, err
 		}

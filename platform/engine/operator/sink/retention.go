@@ -26,6 +26,7 @@ type retention struct {
 	task        int
 	republishes bool
 	bundles     []*bundle // oldest first
+	omissions   omissions
 	// checked is when the destination last contained all output, in Unix seconds. Output does not expire during an outage.
 	checked atomic.Int64
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -27,6 +28,21 @@ import (
 type loggedTable struct {
 	*markedTable
 	log []connector.Transaction
+	// If rejected is not nil, the table rejects some rows, but only once, as if a constraint were then dropped.
+	rejected map[string]bool
+}
+
+func keyBatch(key string) *batch.Batch {
+	b := batch.NewBuilder(rowSchema)
+	b.Column(0).AppendString(key)
+	b.Column(1).AppendInt64(1)
+	b.EndRow(0)
+	return b.Finish("", 0)
+}
+
+func (*loggedTable) OmitRows(chunks [][]byte, omit func(*batch.Batch, int) bool) ([][]byte, error) {
+	rows := slices.DeleteFunc(strings.Fields(string(slices.Concat(chunks...))), func(row string) bool { return omit(keyBatch(row), 0) })
+	return [][]byte{[]byte(strings.Join(rows, " "))}, nil
 }
 
 func (*loggedTable) Republishes() {}
@@ -36,7 +52,7 @@ func (*loggedTable) Open(_ context.Context, id connector.WriterID) (connector.Wr
 }
 
 func (d *loggedTable) Publish(ctx context.Context, t connector.Transaction) error {
-	return d.PublishGroup(ctx, []connector.GroupMember{{Transactions: []connector.Transaction{t}}})
+	return d.PublishGroup(ctx, []connector.GroupMember{{Transactions: []connector.Transaction{t}, Reject: func(r *connector.Refused) error { return r }}})
 }
 
 // PublishGroup checks only the first transaction of each writer, like the database connectors.
@@ -51,12 +67,25 @@ func (d *loggedTable) PublishGroup(ctx context.Context, members []connector.Grou
 		if err := errors.Join(err, d.CheckMarks(ctx, t.Previous)); err != nil {
 			return err
 		}
+		var refused connector.Refused
 		d.edit(func() {
 			if t.Checkpoint > d.marks[t.Writer] {
-				t.Chunks = [][]byte{slices.Concat(t.Chunks...)}
+				t.Chunks, _ = d.OmitRows(t.Chunks, func(b *batch.Batch, _ int) bool {
+					row := b.Columns[0].StringAt(0)
+					if d.rejected == nil || d.rejected[row] || !strings.HasSuffix(row, "7") {
+						return false
+					}
+					d.rejected[row], refused.Rows = true, append(refused.Rows, connector.RefusedRow{Of: b, Why: errors.New("invalid")})
+					return true
+				})
 				d.marks[t.Writer], d.log = t.Checkpoint, append(d.log, t)
 			}
 		})
+		if len(refused.Rows) > 0 {
+			if err := members[0].Reject(&refused); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
@@ -80,10 +109,15 @@ type keyWriter struct {
 }
 
 func (w *keyWriter) Write(b *batch.Batch) error {
+	if !b.Schema.Equal(rowSchema) { // dead letters
+		return nil
+	}
 	key := slices.Clone(b.Columns[0].BytesAt(0))
 	w.chunks, w.bytes = append(w.chunks, key), w.bytes+len(key)
 	return nil
 }
+
+func (*keyWriter) Flush(context.Context) error { return nil }
 
 func (w *keyWriter) Buffered() int { return w.bytes }
 
@@ -176,7 +210,7 @@ func (j *retainingJob) restart(parallelism int) {
 			Identity: operator.Identity{PipelineUID: "p1", Operator: "out", Task: task, Parallelism: parallelism},
 			Config:   json.RawMessage(j.config), Inputs: []*schema.Schema{rowSchema}, Restored: restored, RestoredFrom: j.manifest.Load().Meta.Checkpoint,
 			Log: slog.New(slog.DiscardHandler), Meter: &operator.Meter{}, Published: func(uint64) {}, Fail: func(err error) { j.failed.Store(&err) },
-			OutputStore: j.store, RetainedOutput: func(context.Context, string) ([]snapshot.Item, error) { return j.items(snapshot.KindRetained), nil },
+			DeadLetters: json.RawMessage("{}"), OutputStore: j.store, RetainedOutput: func(context.Context, string) ([]snapshot.Item, error) { return j.items(snapshot.KindRetained), nil },
 		}))
 		j.must(o.Link([]operator.Operator{o}))
 		j.tasks = append(j.tasks, o)
@@ -194,11 +228,7 @@ func (j *retainingJob) notify() {
 func (j *retainingJob) write(task, size int) {
 	j.serial++
 	row := fmt.Sprintf("%06d", j.serial)
-	b := batch.NewBuilder(rowSchema)
-	b.Column(0).AppendString(row + strings.Repeat(" ", size))
-	b.Column(1).AppendInt64(1)
-	b.EndRow(0)
-	j.must(j.tasks[task].Process(0, b.Finish("", 0)))
+	j.must(j.tasks[task].Process(0, keyBatch(row+strings.Repeat(" ", size))))
 	j.open = append(j.open, row)
 }
 
@@ -242,7 +272,8 @@ func (j *retainingJob) commit(size int) bool {
 
 func (j *retainingJob) setDown(down bool) { j.table.edit(func() { j.table.down = down }) }
 
-// settle returns the job's failure. Without one, the table must contain each committed row once, in the order of its writer.
+// settle returns the job's failure. Without one, the table must contain each committed row that it has not rejected
+// once, in the order of its writer.
 func (j *retainingJob) settle() error {
 	j.t.Helper()
 	j.setDown(false)
@@ -252,7 +283,12 @@ func (j *retainingJob) settle() error {
 	if err := j.failed.Load(); err != nil {
 		return *err
 	}
-	var all []string
+	for _, o := range j.tasks {
+		if p := o.ctx.Meter.Away.Load(); p != nil {
+			j.t.Fatalf("the status still reports %q", p.Text)
+		}
+	}
+	all := slices.Collect(maps.Keys(j.table.rejected))
 	byWriter := map[connector.WriterID][]string{}
 	for _, t := range j.table.log {
 		rows := strings.Fields(string(t.Chunks[0]))
@@ -274,6 +310,9 @@ func TestOutagesAndRollbacksLoseNoOutput(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r, mayFail := rand.New(rand.NewPCG(seed, run)), false
 			j := newRetainingJob(t, []string{"{}", `{"commit_group":"g"}`}[run%2], 1+r.IntN(3))
+			if run%3 == 0 {
+				j.table.rejected = map[string]bool{}
+			}
 			for range 6 {
 				for range r.IntN(12) {
 					for range []int{0, 1, 2, 3, 70}[r.IntN(5)] {
@@ -285,7 +324,9 @@ func TestOutagesAndRollbacksLoseNoOutput(t *testing.T) {
 						j.write(0, retainingBuffer)
 						mayFail = true
 					}
-					if !j.checkpoint() {
+					if committed := j.checkpoint(); !committed && j.table.rejected != nil {
+						return
+					} else if !committed {
 						j.restart(len(j.tasks))
 						mayFail = true // output can have expired
 						break
@@ -297,7 +338,9 @@ func TestOutagesAndRollbacksLoseNoOutput(t *testing.T) {
 						j.setDown(r.IntN(2) == 0)
 					}
 				}
-				synctest.Wait()
+				if synctest.Wait(); j.table.rejected != nil && !j.checkpoint() { // a crash before it repeats rejections
+					return
+				}
 				if j.table.lose(r.IntN(3) * r.IntN(8)); r.IntN(3) == 0 {
 					j.restart(len(j.tasks))
 				} else if run%4 > 1 && r.IntN(4) == 0 {

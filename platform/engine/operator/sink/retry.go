@@ -72,13 +72,21 @@ func (c *committer) attempt(ctx context.Context, publish func(context.Context) e
 	answer := operator.NewWait(c.ctx.Meter, silent)
 	answer.Begin()
 	defer answer.End()
-	return publish(connector.WithProgressListener(ctx, func() {
+	err := publish(connector.WithProgressListener(ctx, func() {
 		c.ctx.Meter.PublishSteps.Add(1)
 		mu.Lock()
 		defer mu.Unlock()
 		answer.End()
 		answer.Begin()
 	}))
+	if err != nil && !isFinal(err) && ctx.Err() == nil {
+		c.ctx.Meter.Hear(err.Error()) // before the wait ends, so that the outage keeps its start time
+	}
+	return err
+}
+
+func isFinal(err error) bool {
+	return errors.As(err, new(*snapshot.DamageError)) || errors.Is(err, connector.ErrInDoubt) || errors.Is(err, connector.ErrPermanent)
 }
 
 // retry calls publish until it succeeds or fails permanently.
@@ -90,25 +98,23 @@ func (c *committer) retry(ctx context.Context, checkpoint uint64, publish func(c
 	retry := backoff.Policy{Initial: firstRetry, Max: longestWait}.Start()
 	for retried := false; ; retried = true {
 		err := c.attempt(ctx, publish)
+		if retried && (err == nil || isFinal(err)) {
+			c.ctx.Meter.Hear("")
+		}
 		if err == nil {
-			if retried {
-				c.ctx.Meter.Hear("")
-			}
 			c.ctx.Meter.CommittedTransactions.Add(1)
 			return failpoint.Hit(failpoint.SinkPublished)
 		}
 		if lost := (*connector.OutputLost)(nil); errors.As(err, &lost) {
 			return lost // without a prefix, so that the catalog's short text contains the range
 		}
-		var damage *snapshot.DamageError
-		if errors.As(err, &damage) || errors.Is(err, connector.ErrInDoubt) || errors.Is(err, connector.ErrPermanent) || ctx.Err() != nil {
+		if isFinal(err) || ctx.Err() != nil {
 			return err
 		}
 		if c.late(failing) {
 			return fmt.Errorf("the job is stopping, but its output could not be published within %s: %w", lastTries, err)
 		}
 		wait := retry.Next()
-		c.ctx.Meter.Hear(err.Error())
 		c.ctx.Log.Warn("failed to publish committed output; retrying", "checkpoint", checkpoint, "in", wait, "error", err)
 		if !backoff.Sleep(ctx, wait) {
 			return context.Cause(ctx)

@@ -135,7 +135,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if o.config.LingerMs > 0 {
 		o.linger = time.Duration(o.config.LingerMs) * time.Millisecond
 	}
-	o.background, o.stop = ctx.Life(connector.WithRetryListener(connector.For(context.Background(), connector.Caller{PipelineUID: ctx.PipelineUID}), ctx.Meter.Hear))
+	o.background, o.stop = ctx.Life(connector.WithRetryListener(connector.For(context.Background(), connector.Caller{PipelineUID: ctx.PipelineUID, Restored: ctx.RestoredFrom > 0}), ctx.Meter.Hear))
 	o.background = connector.WithProgressListener(o.background, func() { ctx.Meter.PublishSteps.Add(1) }) // for at-least-once writers
 	defer func() { err = operator.UnlessCanceled(o.background, err) }()
 	o.answer = operator.NewWait(ctx.Meter, silent)
@@ -198,6 +198,9 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	}
 	o.adopt = o.adopt && o.detectsRollbacks()
 	o.retention, o.group = o.openRetention(), &commitGroup{members: []*Operator{o}}
+	if err := o.restoreOmissions(); err != nil {
+		return err
+	}
 	if o.config.CommitGroup == "" { // otherwise Link starts publishing
 		o.committer.together, o.committer.done = o.publishSpilled, make(chan struct{})
 		go o.group.run(o.background)

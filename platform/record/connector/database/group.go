@@ -24,12 +24,15 @@ type Joiner interface {
 func (s *Sink) PublishGroup(ctx context.Context, members []connector.GroupMember) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if err := s.connectIfPostponed(ctx); err != nil {
+		return err
+	}
 	parts := make([]*part, len(members))
 	for i, m := range members {
 		member := s
 		if s.cfg.Grouped || len(members) > 1 {
 			var err error
-			if member, err = s.join(m.Sink); err != nil {
+			if member, err = s.join(ctx, m.Sink); err != nil {
 				return err
 			}
 		}
@@ -95,7 +98,7 @@ func checkForeignKeys(ctx context.Context, parts []*part) error {
 var errCannotJoin = errors.New("the sink cannot share a transaction with other sinks")
 
 // join makes a member of the sink's group use its connection.
-func (s *Sink) join(other connector.Sink) (*Sink, error) {
+func (s *Sink) join(ctx context.Context, other connector.Sink) (*Sink, error) {
 	member, ok := other.(*Sink)
 	if !ok {
 		return nil, connector.InvalidConfig(errCannotJoin)
@@ -106,6 +109,9 @@ func (s *Sink) join(other connector.Sink) (*Sink, error) {
 	}
 	if member.joined {
 		return member, nil
+	}
+	if err := member.connectIfPostponed(ctx); err != nil {
+		return nil, err
 	}
 	if member != s {
 		link.Join(s.to.Link)

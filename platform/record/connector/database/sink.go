@@ -76,8 +76,9 @@ type Sink struct {
 	kept    []*batch.Batch // the batches of the rows that Publish rejected last
 	settled published      // the last transaction that a Repeatable wrote
 
-	joined   bool // to a group
-	relation Relation
+	postponed bool // the database was unavailable when the writer was opened
+	joined    bool // to a group
+	relation  Relation
 }
 
 // target is a link with the statements that write the sink's own rows.
@@ -119,9 +120,11 @@ func (s *Sink) Open(ctx context.Context, id connector.WriterID) (connector.Write
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := Persist(ctx, s.cfg.Log, "open "+s.cfg.Table, func() error {
-		err := s.to.open(ctx)
-		if err == nil && s.cfg.Guarantee == connector.ExactlyOnce {
-			err = s.to.MakeMarks(ctx)
+		err := s.connect(ctx)
+		s.postponed = err != nil && ctx.Err() == nil && connector.ClassOf(err) == connector.Transient &&
+			s.cfg.Guarantee == connector.ExactlyOnce && connector.CallerOf(ctx).Restored
+		if s.postponed {
+			return nil
 		}
 		return err
 	}); err != nil {
@@ -137,6 +140,26 @@ func (s *Sink) Open(ctx context.Context, id connector.WriterID) (connector.Write
 	return &directWriter{writer: w, to: s.target(), life: ctx}, nil
 }
 
+// connect describes the table and creates the checkpoint table.
+func (s *Sink) connect(ctx context.Context) error {
+	err := s.to.open(ctx)
+	if err == nil && s.cfg.Guarantee == connector.ExactlyOnce {
+		err = s.to.MakeMarks(ctx)
+	}
+	return err
+}
+
+func (s *Sink) connectIfPostponed(ctx context.Context) error {
+	if !s.postponed {
+		return nil
+	}
+	err := s.connect(ctx)
+	if s.postponed = err != nil; s.postponed {
+		s.to.Close()
+	}
+	return err
+}
+
 // Publish writes a committed transaction as one database transaction, unless it is visible already. If the database
 // rejects rows, Publish writes nothing and returns *connector.Refused. Calling it again with connector.AssumePublished
 // writes the other rows.
@@ -147,7 +170,10 @@ func (s *Sink) Publish(ctx context.Context, t connector.Transaction) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.forget()
-	var err error
+	err := s.connectIfPostponed(ctx)
+	if err != nil {
+		return err
+	}
 	if l, ok := s.to.Link.(Repeatable); ok {
 		err = s.repeat(ctx, l, &t)
 	} else {

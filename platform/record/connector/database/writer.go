@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -80,12 +81,7 @@ func (w *writer) gather(b *batch.Batch) (invalid []connector.RefusedRow) {
 		}
 		w.chosen = append(w.chosen, int32(row))
 	}
-	for i := range b.Columns {
-		w.rows.Column(i).AppendRows(&b.Columns[i], w.chosen)
-	}
-	for _, row := range w.chosen {
-		w.rows.EndChange(b.Time(int(row)), b.Kind(int(row)))
-	}
+	appendChanges(w.rows, b, w.chosen)
 	return invalid
 }
 
@@ -175,4 +171,34 @@ func (w *writer) Close() error {
 	w.release()
 	w.rows.Reset()
 	return nil
+}
+
+// OmitRows implements connector.RowOmitter.
+func (*Sink) OmitRows(chunks [][]byte, omit func(*batch.Batch, int) bool) (kept [][]byte, _ error) {
+	var frames frame.StoredEncoder
+	for _, chunk := range chunks {
+		b, err := rowbuffer.DecodeChanges(chunk)
+		if err != nil {
+			return nil, err
+		}
+		rows := batch.NewBuilder(b.Schema)
+		appendChanges(rows, b, slices.DeleteFunc(Every(b), func(row int32) bool { return omit(b, int(row)) }))
+		b.Release()
+		b = rows.Finish("", 0)
+		chunk, err = rowbuffer.EncodeChanges(&frames, b) // even an empty chunk advances the mark
+		if b.Release(); err != nil {
+			return nil, err
+		}
+		kept = append(kept, chunk)
+	}
+	return kept, nil
+}
+
+func appendChanges(to *batch.Builder, b *batch.Batch, rows []int32) {
+	for i := range b.Columns {
+		to.Column(i).AppendRows(&b.Columns[i], rows)
+	}
+	for _, row := range rows {
+		to.EndChange(b.Time(int(row)), b.Kind(int(row)))
+	}
 }

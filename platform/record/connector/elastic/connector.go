@@ -108,7 +108,7 @@ var sinkSpec = connector.Spec{
 		"the key, so an upsert replaces the document and a retraction deletes it. With exactly_once, a document is written after its checkpoint is " +
 		"committed. IDs and external versions are derived from the checkpoint, so repeated or delayed writes have no effect. No other application " +
 		"should write to the same documents. A document that the server rejects, such as one that does not match the mapping, becomes a dead letter. " +
-		"If the server is unavailable or overloaded, or the index is closed or blocked, the sink retries for one minute. The job then restarts and " +
+		"If the server is unavailable or overloaded, or the index is closed or blocked, the sink " +
 		"keeps retrying. Writing to a data stream works like writing to an index without a key. A data stream requires a column named `@timestamp`. " +
 		"The sink cannot detect that the index has lost documents, for example after a restore from a snapshot.",
 	Fields: slices.Concat(serverFields, []connector.Field{

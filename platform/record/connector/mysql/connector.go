@@ -106,8 +106,8 @@ var sinkSpec = connector.Spec{
 	Doc: "Writes to a table. With exactly_once, the sink commits the rows of a checkpoint in one transaction and records the " +
 		"checkpoint in a separate table, so that no transaction is repeated. This requires a transactional storage engine such " +
 		"as InnoDB. With a key, the sink upserts with INSERT … ON DUPLICATE KEY UPDATE and removes retracted rows with DELETE. " +
-		"A row that the database rejects becomes a dead letter. If the database is unavailable, the sink retries for one minute. " +
-		"The job then restarts and keeps retrying. Strings can be written to columns of any type. Lists, structs and maps are written as JSON.",
+		"A row that the database rejects becomes a dead letter. If the database is unavailable, the sink keeps retrying. " +
+		"Strings can be written to columns of any type. Lists, structs and maps are written as JSON.",
 	Fields: slices.Concat(address.Fields(), []connector.Field{
 		tableField,
 		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The upsert key columns, separated by semicolons. The table must have a primary key or unique index on exactly these " +

@@ -96,7 +96,7 @@ var sinkSpec = connector.Spec{
 	Doc: "Writes to a table. With exactly_once, the sink commits the rows of a checkpoint in one transaction and records the " +
 		"checkpoint in a separate table, so that no transaction is repeated. With a key, the sink upserts with INSERT … ON " +
 		"CONFLICT DO UPDATE and removes retracted rows with DELETE. A row that the database rejects becomes a dead letter. If " +
-		"the database is unavailable, the sink retries for one minute. The job then restarts and keeps retrying. Strings can be " +
+		"the database is unavailable, the sink keeps retrying. Strings can be " +
 		"written to columns of any type, such as uuid, jsonb or enums. Lists are written to arrays, and structs and maps to jsonb.",
 	Fields: slices.Concat(address.Fields(), []connector.Field{
 		tableField,

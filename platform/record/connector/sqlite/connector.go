@@ -95,7 +95,7 @@ var sinkSpec = connector.Spec{
 	Doc: "Writes to a table from a single task, creating the file and the table if necessary. With exactly_once, the rows of each checkpoint are written " +
 		"in one transaction, which is recorded in a separate table so that it is never repeated. With a key, rows are upserted with INSERT … ON " +
 		"CONFLICT DO UPDATE and removed with DELETE. A row that the database rejects becomes a dead letter. If another program has locked the file, " +
-		"the sink waits up to a minute. If the file is still locked, the job restarts and keeps retrying. Decimals, dates and times are stored as text, and structs, lists " +
+		"the sink keeps retrying. Decimals, dates and times are stored as text, and structs, lists " +
 		"and maps as JSON.",
 	Fields: slices.Concat(fileFields, []connector.Field{
 		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The upsert key columns, separated by semicolons. An existing table requires a primary key or unique index on exactly " +
