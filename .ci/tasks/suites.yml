@@ -9,7 +9,7 @@ tasks:
       - sh .ci/ibis.sh suite {{.CLI_ARGS}}
 
   test:libraries:
-    desc: Compare 25 popular packages per language inside and outside the sandbox (downloads them from PyPI and npm)
+    desc: Compare 27 popular packages per language inside and outside the sandbox (downloads them from PyPI and npm)
     cmds:
       - task: test:python
       - task: test:typescript

@@ -26,8 +26,8 @@ const (
 	dataAsset     = sourcesFolder + "data"     // the other files
 )
 
-// maxPackageDataBytes bounds the data files of all packages, which occupy the memory of every instance. The data of a
-// package that does not fit is left out, and reading it fails.
+// maxPackageDataBytes bounds the uncompressed data files of all packages, which occupy the memory of every instance. The
+// data of a package that does not fit is left out, and reading it fails unless largeData adds it.
 const maxPackageDataBytes = 4 << 20
 
 var (
@@ -56,7 +56,8 @@ zipfile zipimport zlib zoneinfo weir`)
 // collector reads the packages that a script imports from the directories of its Python.
 type collector struct {
 	folders   func() []string
-	seen      map[string]bool // top-level names
+	seen      map[string]bool  // top-level names
+	sites     map[string]fs.FS // where each of them is installed
 	texts     map[string][]byte
 	data      map[string][]byte // nil for a file that is left out
 	dataBytes int64
@@ -68,6 +69,7 @@ type collector struct {
 // installedPackages returns the packages with the given top-level names, and all that they import.
 func installedPackages(script string, names []string) (assets []frame.Asset, err error) {
 	c := collector{folders: sync.OnceValue(func() []string { return packageFolders(script) }), seen: map[string]bool{}, texts: map[string][]byte{}, data: map[string][]byte{}}
+	c.sites = map[string]fs.FS{}
 	for _, name := range library {
 		c.seen[name] = true
 	}
@@ -81,7 +83,11 @@ func installedPackages(script string, names []string) (assets []frame.Asset, err
 	if len(c.data) > 0 {
 		assets = append(assets, frame.Asset{Name: dataAsset, Data: packed(c.data)})
 	}
-	return assets, nil
+	large, err := c.largeData(script, names)
+	if len(large) > 0 {
+		assets = append(assets, frame.Asset{Name: largeDataAsset, Data: packed(large)})
+	}
+	return assets, err
 }
 
 func packed(files map[string][]byte) []byte {
@@ -117,6 +123,7 @@ func (c *collector) take(modules []string) error {
 				return fmt.Errorf("cannot read package %s in %s: %w", name, folder, err)
 			}
 			if len(files) > 0 {
+				c.sites[name] = os.DirFS(folder)
 				break
 			}
 		}

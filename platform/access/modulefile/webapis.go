@@ -24,6 +24,8 @@ var webAPIs = []struct {
 	mentions *regexp.Regexp
 }{
 	{"encoding.ts", regexp.MustCompile(`\b(atob|btoa|TextEncoder|TextDecoder)\b`)},
+	{"self.ts", regexp.MustCompile(`[^.\w]self\b`)},
+	{"buffer.ts", regexp.MustCompile(`\bBuffer\b`)},
 	{"exception.ts", regexp.MustCompile(`\bDOMException\b`)},
 	{"bigint.ts", regexp.MustCompile(`\basUintN\b`)},
 	{"clone.ts", regexp.MustCompile(`\bstructuredClone\b`)},

@@ -540,7 +540,10 @@ static PyObject *assets_of(const weir_open_info *o) {
         uint64_t n = weirp_u32(s.p), at = weirp_align8(4 + n);
         if (at > s.n) continue;
         PyObject *name = PyUnicode_FromStringAndSize((const char *)s.p + 4, (Py_ssize_t)n);
-        PyObject *data = PyBytes_FromStringAndSize((const char *)s.p + at, (Py_ssize_t)(s.n - at));
+        bool borrowed = name && !PyUnicode_CompareWithASCIIString(name, "python/large-data");
+        if (borrowed) weirp_argument = (weir_buf){0}; /* a copy would double its memory, so later calls get another buffer */
+        PyObject *data = borrowed ? PyMemoryView_FromMemory((char *)s.p + at, (Py_ssize_t)(s.n - at), PyBUF_READ)
+                                  : PyBytes_FromStringAndSize((const char *)s.p + at, (Py_ssize_t)(s.n - at));
         if (!name || !data || PyDict_SetItem(assets, name, data)) Py_CLEAR(assets);
         Py_XDECREF(name);
         Py_XDECREF(data);

@@ -16,6 +16,7 @@ PROJECT = BIN / "python-packages"
 USES = {
     "arrow": "import arrow; result = arrow.get('2026-07-01T00:30:00Z').to('America/New_York').format('YYYY-MM-DD HH:mm ZZ')",
     "attrs": "import attrs; result = attrs.asdict(attrs.make_class('A', ['x'])(1))",
+    "babel": "from babel.numbers import format_currency; result = format_currency(1099.5, 'EUR', locale='de_DE')",
     "beautifulsoup4": "import bs4; result = bs4.BeautifulSoup('<p>a<b>&eacute;</b>', 'html.parser').b.text",
     "cachetools": "import cachetools; result = cachetools.cached(cachetools.LRUCache(2))(abs)(-2)",
     "defusedxml": "from defusedxml import ElementTree; result = ElementTree.fromstring('<a>b</a>').text",
@@ -30,6 +31,7 @@ USES = {
     "msgpack": "import msgpack; result = msgpack.unpackb(msgpack.packb({'a': [1, 2.5]}))",
     "packaging": "from packaging.version import Version; result = Version('1.10') > Version('1.9')",
     "protobuf": "from google.protobuf import duration_pb2; result = duration_pb2.Duration(seconds=300).SerializeToString()",
+    "pycountry": "import pycountry; result = pycountry.countries.get(alpha_2='NO').official_name",
     "pydantic<2": "import pydantic; result = pydantic.create_model('A', n=(int, ...))(n='7').dict()",
     "pyparsing": "import pyparsing as p; result = p.Word(p.nums)[...].parse_string('1 22').as_list()",
     "python-dateutil": "from dateutil import parser, tz; result = parser.parse('2026-07-01 0:30Z').astimezone(tz.gettz('Asia/Tokyo')).hour",

@@ -14,6 +14,7 @@ const USES = {
   ajv: "new m.Ajv().validate({ type: 'integer' }, 1.5)",
   "big.js": "m.default('0.1').plus('0.2').toString()",
   "change-case": "m.camelCase('Hello wörld')",
+  "csv-parse/sync": "m.parse('a,b\\n1,\"é,c\"', { columns: true })",
   "currency.js": "m.default(1234.5).multiply(1.1).format()",
   "date-fns": "m.format(m.addMonths(new Date('2026-01-31T12:00Z'), 1), 'PPP')",
   "date-fns-tz": "m.formatInTimeZone(new Date('2026-07-01T00:30Z'), 'America/New_York', 'yyyy-MM-dd HH:mm XXX zzz')",
@@ -22,6 +23,7 @@ const USES = {
   fflate: "m.strFromU8(m.gunzipSync(m.gzipSync(m.strToU8('é'))))",
   "fast-xml-parser": "new m.XMLParser().parse('<a><b>1</b></a>')",
   immer: "m.produce({ a: [1] }, (d) => void d.a.push(2))",
+  joi: "['a@b.com', 'a'].map((s) => m.default.string().email({ tlds: false }).validate(s).error?.message)",
   "js-base64": "m.decode(m.encode('é😀'))",
   "js-yaml": "m.load('a: [1, 2026-01-02]')",
   "lodash-es": "m.groupBy([1.2, 1.7, 2], Math.floor)",
@@ -39,7 +41,7 @@ const USES = {
 
 const options = { cwd: project, encoding: "utf8", env: { ...process.env, TZ: "UTC" } } as const
 mkdirSync(project, { recursive: true })
-const packages = Object.keys(USES).map((path) => path.replace(/\/\w+\.js$/, ""))
+const packages = Object.keys(USES).map((path) => path.replace(/\/(sync|\w+\.js)$/, ""))
 execFileSync("npm", ["install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", project, ...packages])
 copyFileSync(join(import.meta.dirname, "projects/web/pipeline.yaml"), join(project, "pipeline.yaml"))
 writeFileSync(join(project, "input.jsonl"), '{"name":""}\n')

@@ -31,7 +31,7 @@ function btoa(input: unknown) {
   return groups.join("")
 }
 
-function fromCodeUnits(units: number[]) {
+export function fromCodeUnits(units: number[]) {
   const parts: string[] = []
   for (let i = 0; i < units.length; i += 8192) parts.push(String.fromCharCode(...units.slice(i, i + 8192)))
   return parts.join("")

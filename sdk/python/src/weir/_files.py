@@ -16,9 +16,11 @@ from typing import Any
 
 ROOT = "/weir"
 PROJECT = ROOT + "/project"
+_TOO_LARGE = "the data files of its package exceed the limit of 4 MiB, or of 24 MiB compressed if your own code imports the package"
 
 # The contents by absolute path. None is a file that exists in the project's environment but was not uploaded.
 files: dict[str, bytes | memoryview | None] = {}
+compressed: dict[str, memoryview] = {}  # with gzip; their entries in files are None
 directories: dict[str, set[str]] = {}
 
 
@@ -45,14 +47,22 @@ def _not_uploaded(file: str) -> RuntimeError:
     return RuntimeError(f"{file} was not uploaded to the sandbox; {fix}")
 
 
+def _size(path: str) -> int:
+    return int.from_bytes(compressed[path][-4:], "little") if path in compressed else len(files.get(path) or b"")
+
+
 def read(path: str) -> bytes:
     if path not in files:
         raise _error(errno.EISDIR, path) if path in directories else _missing(path)
+    if path in compressed:
+        import zlib
+
+        return zlib.decompress(compressed[path], 16 + zlib.MAX_WBITS, _size(path))
     data = files[path]
     if data is None:  # not an OSError, which libraries take for an optional file
         if path.startswith(PROJECT + "/"):
             raise _not_uploaded(path.removeprefix(PROJECT + "/"))
-        cause = "it is native code" if path.endswith((".so", ".pyd")) else "the data files of its package exceed the limit of 4 MiB"
+        cause = "it is native code" if path.endswith((".so", ".pyd")) else _TOO_LARGE
         raise RuntimeError(f"{path} is not available in the sandbox, because {cause}; use a remote function")
     return bytes(data)
 
@@ -72,7 +82,7 @@ def _stat(path: str, **_: Any) -> os.stat_result:
     if path not in files and path not in directories:
         raise _missing(path)
     mode = stat.S_IFDIR | 0o555 if path in directories else stat.S_IFREG | 0o444
-    return os.stat_result((mode, hash(path), 0, 1, 0, 0, len(files.get(path) or b""), 0, 0, 0))
+    return os.stat_result((mode, hash(path), 0, 1, 0, 0, _size(path), 0, 0, 0))
 
 
 def _access(path: str, mode: int, **_: Any) -> bool:

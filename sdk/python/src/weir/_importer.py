@@ -21,6 +21,7 @@ SOURCES = "python/"
 MAIN = SOURCES + "main"
 PACKAGES = SOURCES + "packages"
 DATA = SOURCES + "data"
+LARGE_DATA = SOURCES + "large-data"  # files that DATA omits, in the same format, each compressed with gzip
 OMITTED = SOURCES + "omitted"  # the omitted files of the project, in the same format
 
 PROJECT = _files.PROJECT
@@ -89,9 +90,12 @@ class _Directory:
                 yield prefix + name.removesuffix(".py"), package
 
 
-def _unpack(packed: bytes) -> Iterator[tuple[str, memoryview | None]]:
-    at = packed.index(b"\n\n") + 2
-    for line in packed[: at - 2].decode().split("\n"):
+def _unpack(packed: bytes | memoryview) -> Iterator[tuple[str, memoryview | None]]:
+    head = b""
+    while b"\n\n" not in head and len(head) < len(packed):  # a memoryview cannot be searched
+        head = bytes(packed[: 2 * len(head) + 4096])
+    at = head.index(b"\n\n") + 2
+    for line in head[: at - 2].decode().split("\n"):
         path, _, size = line.rpartition(" ")
         if size == "-":
             yield path, None
@@ -108,6 +112,8 @@ def install(assets: dict[str, bytes]) -> None:
                 if path.endswith((".so", ".pyd")):
                     directory, slash, file = path.rpartition("/")
                     native.add((directory + slash + file.partition(".")[0]).replace("/", "."))
+        elif name == LARGE_DATA:
+            _files.compressed.update((f"{SITE}/{path}", content) for path, content in _unpack(data) if content)
         elif not name.startswith(SOURCES):
             _files.add(f"{PROJECT}/assets/{name}", data)
         elif name not in (MAIN, OMITTED):

@@ -1,5 +1,6 @@
 // Uses of web APIs whose results in the sandbox are compared with those in Node.js.
 import { map } from "weir"
+import { bufferCalls } from "./buffers.ts"
 import { DATE_STRINGS } from "./dates.ts"
 
 function attempt(f: () => unknown) {
@@ -31,6 +32,7 @@ const FORMATS: [string, Intl.DateTimeFormatOptions][] = [
 ]
 
 export const groups: Record<string, () => unknown[]> = {
+  ...Object.fromEntries(Array.from({ length: 10 }, (_, i) => [`buffers${i}`, () => bufferCalls(i + 1, attempt)])),
   parsedDates: () => DATE_STRINGS.map((text) => `${text}: ${Date.parse(text)} ${new Date(text).getTime()}`),
   parsedJSON: () =>
     String.raw`"\d" "\x41" "\u{41}" 1. 1.e2 -01 "\ 1e-01 -0.5 "\\d" ["\"1.","\u0041\/"]`
@@ -96,6 +98,10 @@ export const groups: Record<string, () => unknown[]> = {
       ),
     ),
   bigint: () => [8, 31, 32, 33, 64, 128].flatMap((bits) => [-1n, 5n, 2n ** 127n, -(2n ** 70n)].map((n) => `${BigInt.asUintN(bits, n)}`)),
+  mixedComparisons: () => {
+    const numbers = [0, 0.5, 1, 3, 128, 2 ** 31, 2 ** 47, 2 ** 64].flatMap((n) => [n, -n])
+    return numbers.map((n) => BigInt(Math.trunc(n))).map((big) => numbers.map((n) => `${big < n} ${n < big} ${big >= n}`))
+  },
   regexp: () => [
     ...[/[\W_]+/giu, /[^\W\d]/giu, /\W/giu, /\b/giu, /\p{Lu}/giu, /\P{L}/giu, /[\W]/gi].map((r) => "Task-list ſ\u212a é1".replace(r, "#")),
     ...[/^(?:(\d+)|([a-z]+)|-)+$/, /(?:(\d)|(-)|(a)){2,}?b/, /(?:(1)|(2)){2}/, /(?<=(?:(-)|(2))+)a/, /((\d)?(-)?)*/].map((r) =>

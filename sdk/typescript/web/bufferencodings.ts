@@ -1,0 +1,58 @@
+// The text encodings of Buffer.
+import { fromCodeUnits, TextDecoder, TextEncoder } from "./encoding.ts"
+
+export interface Encoding {
+  encode(text: string): Uint8Array
+  decode(bytes: Uint8Array): string
+}
+
+const codeUnits = (text: string) => Uint16Array.from({ length: text.length }, (_, i) => text.charCodeAt(i))
+
+export const utf8: Encoding = {
+  encode: (text) => new TextEncoder().encode(text),
+  decode: (bytes) => decoder.decode(bytes),
+}
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true })
+
+export const utf16le: Encoding = {
+  encode: (text) => new Uint8Array(codeUnits(text).buffer),
+  decode: (bytes) => fromCodeUnits([...new Uint16Array(new Uint8Array(bytes).buffer, 0, bytes.length >> 1)]),
+}
+
+const latin1: Encoding = { encode: (text) => new Uint8Array(codeUnits(text)), decode: (bytes) => fromCodeUnits([...bytes]) }
+
+const hex: Encoding = {
+  encode: (text) => Uint8Array.from(text.match(/[0-9a-f]{2}/giy) ?? [], (pair) => Number.parseInt(pair, 16)),
+  decode: (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(""),
+}
+
+const base64: Encoding = {
+  encode(text) {
+    const digits = text.replace(/=.*|[^\w+/-]/gs, "").replace(/[-_]/g, (digit) => (digit === "-" ? "+" : "/"))
+    return latin1.encode(atob(digits.length % 4 === 1 ? digits.slice(0, -1) : digits))
+  },
+  decode: (bytes) => btoa(latin1.decode(bytes)),
+}
+
+export const ENCODINGS = new Map(
+  Object.entries<Encoding>({
+    utf8,
+    "utf-8": utf8,
+    utf16le,
+    "utf-16le": utf16le,
+    ucs2: utf16le,
+    "ucs-2": utf16le,
+    latin1,
+    binary: latin1,
+    ascii: { ...latin1, decode: (bytes) => latin1.decode(bytes.map((byte) => byte & 127)) },
+    hex,
+    base64,
+    base64url: { ...base64, decode: (bytes) => base64.decode(bytes).replaceAll("=", "").replaceAll("+", "-").replaceAll("/", "_") },
+  }),
+)
+
+export function encodingOf(name: unknown) {
+  const encoding = name ? ENCODINGS.get(`${name}`.toLowerCase()) : utf8
+  if (!encoding) throw new TypeError(`Unknown encoding: ${name}`)
+  return encoding
+}

@@ -1,0 +1,3 @@
+import { define } from "./unsupported.ts"
+
+define(globalThis, { self: globalThis })
