@@ -15,9 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/oauth"
 )
 
 const (
@@ -46,22 +44,14 @@ type Interceptor func(ctx context.Context, url string, r *Request, send func() (
 
 // Client sends the requests of one task to one endpoint. It is safe for concurrent use.
 type Client struct {
+	rotation
 	name    string
-	config  Config // with the values of its secrets
-	base    *url.URL
-	http    *http.Client
+	config  Config // with references to its secrets
+	env     Env
 	limiter *limiter
-	sign    Signer        // nil without AWS signing
-	tokens  *oauth.Source // nil without OAuth
-	secrets []secret
-	stub    func(*Request) (Response, bool, error)
 	report  func(reason string)
 	unready error // why only a stub can answer
 
-	intercept   Interceptor
-	declaredURL string
-
-	warn       func(warning string)
 	redactions atomic.Int64 // successful responses that contained a credential
 	warnedAt   atomic.Pointer[time.Time]
 }
@@ -71,10 +61,12 @@ type Client struct {
 func Open(name string, config Config, tasks int, env Env, report func(reason string)) (*Client, error) {
 	shares := max(tasks, 1) * max(config.Operators, 1)
 	c := &Client{
-		name: name, warn: env.Warn, stub: env.Stub, report: report, intercept: env.Intercept, declaredURL: config.URL,
+		name: name, config: config, env: env, report: report,
 		limiter: newLimiter(max(cmp.Or(config.Concurrency, DefaultConcurrency)/shares, 1), config.RateLimit/float64(shares)),
 	}
-	if err := c.connect(config, env); err != nil {
+	c.readAt = time.Now()
+	c.current.Store(&connection{})
+	if err := c.current.Load().open(config, env, cap(c.limiter.slots)); err != nil {
 		c.unready = fmt.Errorf("endpoint %s: %w", name, err)
 		if env.Stub == nil {
 			return nil, c.unready
@@ -83,92 +75,51 @@ func Open(name string, config Config, tasks int, env Env, report func(reason str
 	return c, nil
 }
 
-func (c *Client) connect(config Config, env Env) (err error) {
-	declared, values := config, map[string]string{}
-	secret := func(namespace, name string) (string, error) {
-		value, err := env.Secret(namespace, name)
-		values[name] = strings.TrimSpace(value)
-		return value, err
-	}
-	config.URL = "" // its secrets are encoded
-	if c.config, err = config.MapStrings(func(text string) (string, error) { return secrets.Expand(text, secret) }); err != nil {
-		return err
-	}
-	if c.config.URL, err = expandURL(c.declaredURL, secret); err != nil {
-		return err
-	}
-	c.secrets = secretsOf(declared, values)
-	if err := c.config.Validate(); err != nil {
-		return fmt.Errorf("%w: %w", err, connector.ErrPermanent)
-	}
-	if c.base, err = url.Parse(c.config.URL); err != nil {
-		return fmt.Errorf("the URL is invalid: %w", connector.ErrPermanent)
-	}
-	tlsConfig, err := c.config.tls()
-	if err != nil {
-		return err
-	}
-	if c.config.AWS != (AWS{}) {
-		if env.Signer == nil {
-			return errors.New("AWS signing is not available in this execution mode")
-		}
-		if c.sign, err = env.Signer(c.config.AWS); err != nil {
-			return fmt.Errorf("%w: %w", err, connector.ErrPermanent)
-		}
-	}
-	transport := &http.Transport{
-		DialContext: env.Dial, Proxy: env.Proxy, TLSClientConfig: tlsConfig, ForceAttemptHTTP2: true,
-		MaxIdleConnsPerHost: cap(c.limiter.slots), IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: 64 << 10,
-		// Requests share an HTTP/2 connection, so their timeouts do not close one whose peer has disappeared.
-		HTTP2: &http.HTTP2Config{SendPingTimeout: 15 * time.Second},
-	}
-	c.http = WithoutRedirects(transport)
-	if c.config.OAuth != (OAuth{}) {
-		c.tokens, err = c.config.tokenSource(env)
-		c.http.Transport = &oauth.Transport{Source: c.tokens, Base: transport}
-	}
-	return err
-}
-
 // Backlog returns how many outstanding requests keep the endpoint busy and still complete within a few seconds.
 func (c *Client) Backlog() int { return c.limiter.backlog() }
 
 // Close closes idle connections.
 func (c *Client) Close() {
-	if c.http != nil {
-		c.http.CloseIdleConnections()
+	if conn := c.current.Load(); conn.http != nil {
+		conn.http.CloseIdleConnections()
 	}
 }
 
 // Do sends a request and retries it. A request that fails has a Response with an Error. Do returns an error only if ctx
 // is done or if no request can succeed until the configuration changes.
 func (c *Client) Do(ctx context.Context, r *Request, idempotencyKey string) (Response, error) {
-	if c.intercept == nil {
-		return c.send(ctx, r, idempotencyKey)
-	}
-	return c.intercept(ctx, c.declaredURL, r, func() (Response, error) { return c.send(ctx, r, idempotencyKey) })
+	return c.DoUntil(ctx, nil, r, idempotencyKey)
 }
 
-func (c *Client) send(ctx context.Context, r *Request, idempotencyKey string) (Response, error) {
-	if c.stub != nil {
-		if response, ok, err := c.stub(r); ok || err != nil {
+// DoUntil is like Do, but can also return ErrStopped. stop can be nil.
+func (c *Client) DoUntil(ctx context.Context, stop *Stop, r *Request, idempotencyKey string) (Response, error) {
+	if c.env.Intercept == nil {
+		return c.send(ctx, stop, r, idempotencyKey)
+	}
+	return c.env.Intercept(ctx, c.config.URL, r, func() (Response, error) { return c.send(ctx, stop, r, idempotencyKey) })
+}
+
+func (c *Client) send(ctx context.Context, stop *Stop, r *Request, idempotencyKey string) (Response, error) {
+	if c.env.Stub != nil {
+		if response, ok, err := c.env.Stub(r); ok || err != nil {
 			return response, err
 		}
 	}
 	if c.unready != nil {
 		return Response{}, c.unready
 	}
-	u, err := r.resolve(c.base)
-	if err != nil {
+	if _, err := r.resolve(c.current.Load().base); err != nil {
 		return Response{Error: fmt.Sprintf("%s: %v", r, err)}, nil
 	}
-	return c.retry(ctx, r, u, idempotencyKey)
+	return c.retry(ctx, stop, r, idempotencyKey)
 }
 
 // retry sends a valid request until it has a final response, or reaches a limit of the endpoint.
-func (c *Client) retry(ctx context.Context, r *Request, u *url.URL, idempotencyKey string) (Response, error) {
-	if !c.limiter.acquire(ctx) { // the wait for the first attempt does not count toward the timeout
-		return Response{}, ctx.Err()
+func (c *Client) retry(ctx context.Context, stop *Stop, r *Request, idempotencyKey string) (Response, error) {
+	waiting, release := stop.waiting(ctx)
+	defer release()
+	if !c.limiter.acquire(waiting) { // the wait for the first attempt does not count toward the timeout
+		return Response{}, cmp.Or(ctx.Err(), ErrStopped)
 	}
 	policy := RetryPolicy{
 		FirstBackoff: firstBackoff, MaxBackoff: maxBackoff,
@@ -177,12 +128,20 @@ func (c *Client) retry(ctx context.Context, r *Request, u *url.URL, idempotencyK
 	var response Response
 	var reason string // why the last attempt failed
 	var unanswered Unanswered
-	attempts, err := policy.Run(ctx, func(a Attempt) (_ Verdict, err error) {
-		if a.Number > 1 && !c.limiter.acquire(ctx) {
-			return Verdict{}, ctx.Err()
+	attempts, err := policy.Run(waiting, func(a Attempt) (_ Verdict, err error) {
+		if a.Number > 1 && !c.limiter.acquire(waiting) {
+			return Verdict{}, waiting.Err()
 		}
-		response, err = c.attempt(ctx, r, u, idempotencyKey)
+		if !stop.begin() {
+			c.limiter.release()
+			return Verdict{}, ErrStopped
+		}
+		conn := c.connection()
+		response, err = c.attempt(ctx, conn, r, idempotencyKey)
 		c.limiter.release()
+		if c.outdated(conn, response.Status, err) && (err != nil || a.Number < policy.Attempts) {
+			err = errRotated
+		}
 		left := policy.Timeout - time.Since(a.Started)
 		if unanswered.InProgress(response.Status, left-maxBackoff) && idempotencyKey != "" && a.Number < policy.Attempts {
 			err = errInProgress
@@ -194,7 +153,7 @@ func (c *Client) retry(ctx context.Context, r *Request, u *url.URL, idempotencyK
 		if ctx.Err() != nil {
 			return Verdict{}, ctx.Err()
 		}
-		if reason = c.redact(fmt.Sprintf("%s: %v", r, err)); isPermanent(err) {
+		if reason = conn.redact(fmt.Sprintf("%s: %v", r, err)); isPermanent(err) {
 			return Verdict{}, &permanentError{reason, err}
 		}
 		c.report(reason)
@@ -204,6 +163,10 @@ func (c *Client) retry(ctx context.Context, r *Request, u *url.URL, idempotencyK
 		}
 		return Verdict{Retry: !errors.Is(err, errTooLarge), RetryAfter: requested}, nil
 	})
+	if err != nil && ctx.Err() == nil && waiting.Err() != nil {
+		c.report("") // no further attempt would clear the problem
+		err = ErrStopped
+	}
 	if err != nil {
 		return Response{}, err
 	}
@@ -212,6 +175,8 @@ func (c *Client) retry(ctx context.Context, r *Request, u *url.URL, idempotencyK
 	}
 	return response, nil
 }
+
+var errRotated = errors.New("the previous value of a secret was rejected")
 
 var errInProgress = errors.New("status 409 Conflict: the server may still be processing an earlier attempt")
 
@@ -222,7 +187,11 @@ type timeoutError time.Duration
 func (e timeoutError) Error() string { return "no response within " + time.Duration(e).String() }
 
 // attempt sends a request once. It returns an error, along with the response, for a status that should be retried.
-func (c *Client) attempt(ctx context.Context, r *Request, u *url.URL, idempotencyKey string) (Response, error) {
+func (c *Client) attempt(ctx context.Context, conn *connection, r *Request, idempotencyKey string) (Response, error) {
+	u, err := r.resolve(conn.base)
+	if err != nil {
+		return Response{}, err
+	}
 	timeout := duration(c.config.TimeoutMs, DefaultTimeout)
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, timeoutError(timeout))
 	defer cancel()
@@ -235,13 +204,13 @@ func (c *Client) attempt(ctx context.Context, r *Request, u *url.URL, idempotenc
 		request.Header.Set("Idempotency-Key", idempotencyKey)
 	}
 	setHeaders(request, r.Headers)
-	if err := c.authorize(request, r.Body); err != nil {
+	if err := conn.authorize(request, r.Body); err != nil {
 		return Response{}, err
 	}
 	if c.config.Attempts > 0 && r.Method != http.MethodGet && r.Method != http.MethodHead {
 		preventResending(request.Header)
 	}
-	received, err := c.http.Do(request)
+	received, err := conn.http.Do(request)
 	if err != nil {
 		return Response{}, withoutURL(err)
 	}
@@ -253,7 +222,7 @@ func (c *Client) attempt(ctx context.Context, r *Request, u *url.URL, idempotenc
 	if len(body) > MaxResponseBytes {
 		return Response{}, errTooLarge
 	}
-	response := c.response(request, received, body)
+	response := c.response(conn, request, received, body)
 	if s := response.Status; Retryable(s) {
 		return response, fmt.Errorf("status %d %s", s, http.StatusText(s))
 	}
@@ -278,7 +247,7 @@ func setHeaders(r *http.Request, headers map[string]string) {
 }
 
 // authorize adds the endpoint's headers to a request, and signs it.
-func (c *Client) authorize(r *http.Request, body []byte) error {
+func (c *connection) authorize(r *http.Request, body []byte) error {
 	setHeaders(r, c.config.Headers)
 	r.Header.Del("Accept-Encoding") // the transport negotiates it, and redaction requires the decoded body
 	if c.sign == nil {

@@ -77,7 +77,7 @@ func TestRetries(t *testing.T) {
 				c.config.URL = "http://api.test"
 				client, start := openClient(t, c.config, 1, nil), time.Now()
 				var starts []time.Duration
-				client.http.Transport = inProcess(func(w http.ResponseWriter, r *http.Request) {
+				client.current.Load().http.Transport = inProcess(func(w http.ResponseWriter, r *http.Request) {
 					status := c.statuses[min(len(starts), len(c.statuses)-1)]
 					starts = append(starts, time.Since(start))
 					if key := r.Header.Get("Idempotency-Key"); key != "key" {
@@ -111,7 +111,7 @@ func TestTasksShareTheLimits(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c.config.URL = "http://api.test"
 			client, start := openClient(t, c.config, 2, nil), time.Now()
-			client.http.Transport = inProcess(func(http.ResponseWriter, *http.Request) { time.Sleep(time.Second) })
+			client.current.Load().http.Transport = inProcess(func(http.ResponseWriter, *http.Request) { time.Sleep(time.Second) })
 			var requests sync.WaitGroup
 			for range 20 {
 				requests.Go(func() {
@@ -155,7 +155,7 @@ func TestSecretsReachOnlyTheServer(t *testing.T) {
 	}
 
 	client.Close()
-	client.http.Transport = &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("connection refused") }}
+	client.current.Load().http.Transport = &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("connection refused") }}
 	if response, _ = client.Do(t.Context(), request, ""); response.Error != "POST /a b/c%2Fd on endpoint api: connection refused" {
 		t.Errorf("error: %s", response.Error)
 	}
@@ -176,7 +176,7 @@ func TestHostLimitsFailTheJob(t *testing.T) {
 
 func TestInvalidRequestsAreNotSent(t *testing.T) {
 	client := openClient(t, Config{URL: "http://api.test/v1"}, 1, nil)
-	client.http.Transport = inProcess(func(_ http.ResponseWriter, r *http.Request) { t.Errorf("sent %s", r.URL) })
+	client.current.Load().http.Transport = inProcess(func(_ http.ResponseWriter, r *http.Request) { t.Errorf("sent %s", r.URL) })
 	for _, r := range []*Request{
 		get("../admin"), get("/a/%2e%2e/%2E%2E/admin"), get("https://other.test/"), get("/100%"), get("/a#b"), get("/?q=a b"),
 		{Method: "CONNECT"}, {Method: http.MethodGet, Headers: map[string]string{"a": "b\r\nc: d"}},
@@ -247,7 +247,7 @@ func TestSecretsInAURLAreEncodedForTheirPosition(t *testing.T) {
 func TestRetryAfterDelaysOtherRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, start := openClient(t, Config{URL: "http://api.test", Attempts: 1}, 1, nil), time.Now()
-		client.http.Transport = inProcess(func(w http.ResponseWriter, _ *http.Request) {
+		client.current.Load().http.Transport = inProcess(func(w http.ResponseWriter, _ *http.Request) {
 			if time.Since(start) < 3*time.Second {
 				w.Header().Set("Retry-After", "3")
 				w.WriteHeader(http.StatusTooManyRequests)

@@ -43,7 +43,7 @@ func secretsOf(declared Config, values map[string]string) (all []secret) {
 }
 
 // redact removes all secrets and access tokens, which servers often quote in their error messages.
-func (c *Client) redact(text string) string {
+func (c *connection) redact(text string) string {
 	text = c.tokens.Redact(text)
 	for _, s := range c.secrets {
 		text = s.pattern.ReplaceAllLiteralString(text, secrets.Redacted)
@@ -52,7 +52,7 @@ func (c *Client) redact(text string) string {
 }
 
 // redactBody also removes the session token of a signed request, which AWS quotes if it rejects the signature.
-func (c *Client) redactBody(r *http.Request, status int, body []byte) string {
+func (c *connection) redactBody(r *http.Request, status int, body []byte) string {
 	text := c.redact(string(body))
 	if token := r.Header.Get("X-Amz-Security-Token"); token != "" && status >= http.StatusBadRequest {
 		text = secrets.Pattern(token).ReplaceAllLiteralString(text, secrets.Redacted)
@@ -61,7 +61,7 @@ func (c *Client) redactBody(r *http.Request, status int, body []byte) string {
 }
 
 // redactCredentials removes the credentials from a text, and adds the names of those that it found to a list.
-func (c *Client) redactCredentials(text string, found *[]string) string {
+func (c *connection) redactCredentials(text string, found *[]string) string {
 	if clean := c.tokens.Redact(text); clean != text {
 		text, *found = clean, append(*found, tokenName)
 	}
@@ -75,15 +75,15 @@ func (c *Client) redactCredentials(text string, found *[]string) string {
 
 // response converts what the server has sent. A successful response is changed only if it contains a credential, and a
 // header and a warning then report the change.
-func (c *Client) response(sent *http.Request, received *http.Response, body []byte) Response {
+func (c *Client) response(conn *connection, sent *http.Request, received *http.Response, body []byte) Response {
 	response := Response{Status: received.StatusCode, Headers: map[string]string{}}
 	var found []string
-	redact := c.redact
+	redact := conn.redact
 	if response.Status/100 == 2 {
-		redact = func(text string) string { return c.redactCredentials(text, &found) }
+		redact = func(text string) string { return conn.redactCredentials(text, &found) }
 		response.Body = []byte(redact(string(body)))
 	} else {
-		response.Body = []byte(c.redactBody(sent, response.Status, body))
+		response.Body = []byte(conn.redactBody(sent, response.Status, body))
 	}
 	for name, values := range received.Header {
 		response.Headers[strings.ToLower(name)] = redact(strings.Join(values, ", "))
@@ -98,12 +98,12 @@ func (c *Client) response(sent *http.Request, received *http.Response, body []by
 
 func (c *Client) warnRedacted(names []string) {
 	count, now, last := c.redactions.Add(1), time.Now(), c.warnedAt.Load()
-	if c.warn == nil || last != nil && now.Sub(*last) < warnInterval || !c.warnedAt.CompareAndSwap(last, &now) {
+	if c.env.Warn == nil || last != nil && now.Sub(*last) < warnInterval || !c.warnedAt.CompareAndSwap(last, &now) {
 		return
 	}
 	warning := fmt.Sprintf("endpoint %s: replaced %s with %s in a successful response (%d so far)", c.name, strings.Join(names, ", "), secrets.Redacted, count)
 	if !slices.Equal(names, []string{tokenName}) {
 		warning += "; if a secret is not a credential, list it in unredacted_secrets (unredacted-secrets in SQL)"
 	}
-	c.warn(warning)
+	c.env.Warn(warning)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func TestEscapedSecretsAreRedacted(t *testing.T) {
-	c := &Client{secrets: secretsOf(Config{}, map[string]string{"key": "sk-A/b+c é\n1"})}
+	c := &connection{secrets: secretsOf(Config{}, map[string]string{"key": "sk-A/b+c é\n1"})}
 	for text, want := range map[string]string{
 		"<sk-A/b+c é\n1>":                  "<[redacted]>",
 		`<sk-A\/b+c \u00e9\n1>`:            "<[redacted]>",
@@ -73,7 +73,7 @@ func TestOnlyCredentialsAreRemovedFromSuccessfulResponses(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		client.http.Transport = inProcess(func(w http.ResponseWriter, r *http.Request) {
+		client.current.Load().http.Transport = inProcess(func(w http.ResponseWriter, r *http.Request) {
 			if w.Header().Set("Link", c.value); r.Method == http.MethodDelete {
 				w.WriteHeader(http.StatusNotFound)
 			}

@@ -15,27 +15,31 @@ const maxErrorBytes = 64 << 10
 // RoundTrip implements http.RoundTripper for a caller that has its own timeouts and retries. The path and query of the
 // request are appended to the endpoint's URL. Secrets are removed from errors and from unsuccessful responses.
 func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) {
-	request, err := c.relocate(r)
+	conn := c.connection()
+	request, err := c.relocate(conn, r)
 	if err != nil {
 		return nil, err
 	}
-	response, err := c.http.Transport.RoundTrip(request)
+	response, err := conn.http.Transport.RoundTrip(request)
 	if err != nil {
 		c.limiter.release()
-		return nil, errors.New(c.redact(err.Error()))
+		return nil, errors.New(conn.redact(err.Error()))
 	}
 	response.Body = limitedBody{response.Body, sync.OnceFunc(c.limiter.release)}
 	if response.StatusCode/100 != 2 {
 		body, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorBytes)) // it only explains the status
 		_ = response.Body.Close()
-		response.Body = io.NopCloser(strings.NewReader(c.redactBody(request, response.StatusCode, body)))
-		response.Header.Set("Location", c.redact(response.Header.Get("Location")))
+		response.Body = io.NopCloser(strings.NewReader(conn.redactBody(request, response.StatusCode, body)))
+		response.Header.Set("Location", conn.redact(response.Header.Get("Location")))
+		if c.outdated(conn, response.StatusCode, nil) {
+			return nil, errRotated
+		}
 	}
 	return response, nil
 }
 
 // relocate returns the signed request to the endpoint. Unless it fails, it acquires a slot of the limiter.
-func (c *Client) relocate(r *http.Request) (*http.Request, error) {
+func (c *Client) relocate(conn *connection, r *http.Request) (*http.Request, error) {
 	body, err := io.ReadAll(r.Body)
 	if err = errors.Join(err, r.Body.Close(), c.unready); err != nil {
 		return nil, err
@@ -45,7 +49,7 @@ func (c *Client) relocate(r *http.Request) (*http.Request, error) {
 		path += "?" + r.URL.RawQuery
 	}
 	request := r.Clone(r.Context())
-	if request.URL, err = (&Request{Method: r.Method, Path: path}).resolve(c.base); err != nil {
+	if request.URL, err = (&Request{Method: r.Method, Path: path}).resolve(conn.base); err != nil {
 		return nil, err
 	}
 	request.Host, request.Body = request.URL.Host, io.NopCloser(bytes.NewReader(body))
@@ -53,7 +57,7 @@ func (c *Client) relocate(r *http.Request) (*http.Request, error) {
 	if !c.limiter.acquire(r.Context()) {
 		return nil, r.Context().Err()
 	}
-	if err := c.authorize(request, body); err != nil {
+	if err := conn.authorize(request, body); err != nil {
 		c.limiter.release()
 		return nil, err
 	}
