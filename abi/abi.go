@@ -9,7 +9,7 @@ import "math"
 // sections, capabilities and constants.
 const (
 	Major = 1
-	Minor = 5
+	Minor = 6
 	// AssetsMinor is the first one whose guests are given their assets when they describe themselves, too.
 	AssetsMinor = 2
 	// PlainMinor is what a module declares that uses nothing of a later minor.
@@ -20,8 +20,10 @@ const (
 	AggregateMinor = 3
 	// AwaitMinor is the version that a module declares if one of its functions has endpoints.
 	AwaitMinor = 4
-	// WorkflowMinor is the version that a module declares if one of its functions is a workflow.
+	// WorkflowMinor is the lowest version that a module can declare if one of its functions is a workflow.
 	WorkflowMinor = 5
+	// RecoveryMinor is the version from which workflows pause on failures, and a cancellation reaches all of their steps.
+	RecoveryMinor = 6
 )
 
 // Magics, read as little-endian u32.

@@ -168,6 +168,12 @@ func (in *Instance) initialize(ctx context.Context, deadline time.Time) error {
 // SetClock changes the clock for the rest of the current call. Only an import of that call may use it.
 func (in *Instance) SetClock(micros int64) { in.clockMicros = micros }
 
+// ExtendDeadline gives the current call at least d more CPU time, up to a total. Only an import of that call may use it.
+func (in *Instance) ExtendDeadline(d, total time.Duration) {
+	m := &in.meter
+	m.deadline = max(m.deadline, min(m.spent(now())+d, m.began+total))
+}
+
 // begin sets up clock, seed, limits and logs of a call.
 func (in *Instance) begin(ctx context.Context, options CallOptions, fallback time.Duration) {
 	in.clockMicros, in.clockReads, in.random = options.ClockMicros, 0, options.Seed

@@ -32,6 +32,7 @@ var table = []group{
 		n(abi.AggregateMinor, "AggregateMinor", "WEIR_AGGREGATE_MINOR"),
 		n(abi.AwaitMinor, "AwaitMinor", "WEIR_AWAIT_MINOR"),
 		n(abi.WorkflowMinor, "WorkflowMinor", "WEIR_WORKFLOW_MINOR"),
+		n(abi.RecoveryMinor, "RecoveryMinor", "WEIR_RECOVERY_MINOR"),
 	}},
 	{"NoTime means \"no time\".", []constant{
 		n(abi.NoTime, "NoTime", ""), // WEIR_NO_TIME is INT64_MIN: an enum has no room for it

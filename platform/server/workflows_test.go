@@ -87,6 +87,8 @@ func TestWorkflowsSleepAndSurviveADeployment(t *testing.T) {
 	if first.GetTypename() != "io.weir/text" || first.GetUntil().AsTime().Sub(first.GetStarted().AsTime()) < 72*time.Hour {
 		t.Errorf("%v", first)
 	}
+	send("c", "io.weir/text", "bank charge;bug")
+	awaiting("c", "a retry")
 	for asleep := false; !asleep; time.Sleep(20 * time.Millisecond) {
 		r, err := pipelines.ListPipelines(ctx, connect.NewRequest(&weirv1.ListPipelinesRequest{}))
 		must(r, err)
@@ -103,6 +105,16 @@ func TestWorkflowsSleepAndSurviveADeployment(t *testing.T) {
 	if a, b := awaiting("a", "sleep for 1h0m0s"), awaiting("b", "signal test/signal"); a.GetModuleDigest() != first.GetModuleDigest() || b.GetModuleDigest() == a.GetModuleDigest() {
 		t.Errorf("%v and %v", a, b)
 	}
+	_, err = weirv1connect.NewModuleServiceClient(http.DefaultClient, s.URL()).DeleteModule(ctx, connect.NewRequest(&weirv1.DeleteModuleRequest{Name: "script@" + first.GetModuleDigest()}))
+	if err == nil || !strings.Contains(err.Error(), "is suspended on version") {
+		t.Errorf("deleting a version that is in use: %v", err)
+	}
+	paused, err := functions.ListWorkflows(ctx, connect.NewRequest(&weirv1.ListWorkflowsRequest{Failure: "a bug"}))
+	if must(nil, err); len(paused.Msg.GetWorkflows()) != 1 || paused.Msg.GetWorkflows()[0].GetId() != "c" {
+		t.Errorf("the paused workflows are %v", paused.Msg)
+	}
+	must(functions.RetryWorkflow(ctx, connect.NewRequest(&weirv1.RetryWorkflowRequest{Type: "test/script", Id: "c", LatestCode: true})))
+	awaiting("c", "")
 	must(functions.CancelWorkflow(ctx, connect.NewRequest(&weirv1.CancelWorkflowRequest{Type: "test/script", Id: "a"})))
 	awaiting("a", "sleep for 2h0m0s")
 	must(functions.CancelWorkflow(ctx, connect.NewRequest(&weirv1.CancelWorkflowRequest{Type: "test/script", Id: "a", Force: true})))

@@ -97,6 +97,8 @@ const (
 	LevelJournals
 	// LevelRetainedOutput is for checkpoints that contain the output of earlier ones.
 	LevelRetainedOutput
+	// LevelWorkflowRecovery is for workflows of ABI 1.6.
+	LevelWorkflowRecovery
 
 	afterHighest
 )
@@ -145,16 +147,17 @@ var brings = [afterHighest]string{
 	LevelWorkflows:     "workflows",
 	LevelBucketCopies:  "recovery of idle and stopped pipelines without the checkpoint log",
 
-	LevelStoreOwnership: "claims on the object store",
-	LevelAcceptedLoss:   "resuming pipelines with --accept-data-loss",
-	LevelTopicQuotas:    "quotas for topic storage, and limits on the requests of read tokens",
-	LevelAccessOptions:  "OAuth, TLS options of the http connector, and encryption options of buckets",
-	LevelPlanVersion3:   "SQL pipelines with plan version 3",
-	LevelSegmentFilters: "Bloom filters in checkpoint segments",
-	LevelBlobWAL:        "the write-ahead log for checkpoints in the data directory",
-	LevelPagedSegments:  "checkpoint segments with pages",
-	LevelJournals:       "journals for the Raft log and for topics",
-	LevelRetainedOutput: "sink output that is kept in later checkpoints",
+	LevelStoreOwnership:   "claims on the object store",
+	LevelAcceptedLoss:     "resuming pipelines with --accept-data-loss",
+	LevelTopicQuotas:      "quotas for topic storage, and limits on the requests of read tokens",
+	LevelAccessOptions:    "OAuth, TLS options of the http connector, and encryption options of buckets",
+	LevelPlanVersion3:     "SQL pipelines with plan version 3",
+	LevelSegmentFilters:   "Bloom filters in checkpoint segments",
+	LevelBlobWAL:          "the write-ahead log for checkpoints in the data directory",
+	LevelPagedSegments:    "checkpoint segments with pages",
+	LevelJournals:         "journals for the Raft log and for topics",
+	LevelRetainedOutput:   "sink output that is kept in later checkpoints",
+	LevelWorkflowRecovery: "workflows that pause when they fail",
 }
 
 // LevelFeatures describes the features that a level enables.

@@ -37,6 +37,7 @@ enum {
     WEIR_AGGREGATE_MINOR = 3,
     WEIR_AWAIT_MINOR = 4,
     WEIR_WORKFLOW_MINOR = 5,
+    WEIR_RECOVERY_MINOR = 6,
 
     WEIR_CONTAINER_MAGIC = 0x31435257, /* "WRC1" */
     WEIR_CONTAINER_HEADER_SIZE = 16,
@@ -872,6 +873,7 @@ typedef struct weir_result {
     weir_bytes typename_; /* of a reply or signal */
     int64_t status;       /* of a response; a status such as 404 is not a failure */
     weir_bytes headers;   /* of a response: a JSON object with lowercase names, for weir_json_str */
+    weir_bytes effect;    /* of a canceled call or request: not_sent, completed or unknown */
 } weir_result;
 
 typedef struct weir_header {
@@ -882,10 +884,12 @@ typedef struct weir_header {
 
 /* Starts a request to one of the function's endpoints. `headers` is NULL, or an array that ends with an empty name. */
 weir_step weir_start_request(weir_ctx *c, const char *endpoint, const char *method, weir_bytes path, const weir_header *headers, weir_bytes body);
-/* These steps require a workflow. A sleep or a signal cannot be concurrent with another step, and advances c->clock. */
+/* These steps require a workflow, in which each step advances c->clock. A sleep or a signal cannot be concurrent with another step. */
 weir_step weir_start_call(weir_ctx *c, weir_bytes type, weir_bytes id, weir_bytes typename_, weir_bytes value, int64_t timeout_ms);
 weir_step weir_start_signal(weir_ctx *c, weir_bytes typename_, int64_t timeout_ms);
 weir_step weir_start_sleep(weir_ctx *c, int64_t ms);
+/* Makes the signal of the previous step a dead letter, and awaits another one within the same timeout. */
+weir_step weir_reject_signal(weir_ctx *c, weir_bytes typename_, const char *reason);
 __attribute__((warn_unused_result)) bool weir_await(weir_ctx *c, weir_step step, weir_result *result);
 
 /* These functions read a top-level member of a JSON object. If it is missing or has another type, the first returns
@@ -3864,7 +3868,7 @@ static void weirp_list_member(weir_buf *b, const char *opening, const char *list
 
 /* Returns the lowest minor version of the ABI that has what a function uses. */
 static int64_t weirp_minor(const weir_function *fn) {
-    if (fn->workflow) return WEIR_WORKFLOW_MINOR;
+    if (fn->workflow) return WEIR_RECOVERY_MINOR;
     if (fn->endpoints) return WEIR_AWAIT_MINOR;
     if (fn->aggregate) return WEIR_AGGREGATE_MINOR;
     return weirp_implies(fn, 1) ? WEIR_BROADCAST_MINOR : WEIR_ABI_MINOR;
@@ -4130,6 +4134,13 @@ weir_step weir_start_signal(weir_ctx *c, weir_bytes typename_, int64_t timeout_m
     return weirp_issue(c, &b, timeout_ms, weir_lit(""));
 }
 
+weir_step weir_reject_signal(weir_ctx *c, weir_bytes typename_, const char *reason) {
+    weir_buf b = {NULL, 0, 0, false};
+    weirp_bytes_member(&b, "{\"step\":\"signal\",\"typename\":", typename_);
+    weirp_member(&b, "invalid", reason && *reason ? reason : "rejected by the handler");
+    return weirp_issue(c, &b, WEIR_NO_TIMEOUT, weir_lit(""));
+}
+
 weir_step weir_start_sleep(weir_ctx *c, int64_t ms) {
     weir_buf b = {NULL, 0, 0, false};
     weir_put_text(&b, "{\"step\":\"sleep\"");
@@ -4151,7 +4162,8 @@ bool weir_await(weir_ctx *c, weir_step step, weir_result *result) {
     result->typename_ = weir_json_str(c, head, "typename");
     weir_json_int(head, "status", &result->status);
     if (!weirp_json_member(head, "headers", &result->headers)) result->headers = weir_lit("{}");
-    if (weir_json_int(head, "time", &time) && time) c->clock = time;
+    if (weir_json_int(head, "time", &time) && time && time > c->clock) c->clock = time;
+    result->effect = weir_json_str(c, head, "effect");
     weir_bytes code = weir_json_str(c, head, "code");
     if (weir_eq(code, weir_lit("timeout"))) result->outcome = WEIR_TIMED_OUT;
     else if (weir_eq(code, weir_lit("canceled"))) result->outcome = WEIR_STEP_CANCELED;

@@ -79,7 +79,7 @@ func (e *Endpoint) Post(ctx *Context, path string, value any) (*Response, error)
 	return e.Do(ctx, EndpointRequest{Method: "POST", Path: path, Headers: map[string]string{"content-type": "application/json"}, Body: body})
 }
 
-// Do sends a request and waits for its response. The error is ErrSuspended or an *EndpointError.
+// Do sends a request and waits for its response. For the errors, see Pending.Wait.
 func (e *Endpoint) Do(ctx *Context, r EndpointRequest) (*Response, error) {
 	return e.Start(ctx, r).Wait()
 }
@@ -114,30 +114,49 @@ func issue(ctx *Context, head any, body []byte) Pending {
 	return Pending{call: c, number: c.Issue(append(append(line, '\n'), body...))}
 }
 
-// response decodes the head of the response and returns its body.
-func (p Pending) response(head any) ([]byte, error) {
+// responseHead is the head of the response to any step.
+type responseHead struct {
+	Status   int               `json:"status"`
+	Headers  map[string]string `json:"headers"`
+	Typename string            `json:"typename"`
+	Time     int64             `json:"time"`
+	Clock    bool              `json:"clock"`
+	Code     string            `json:"code"`
+	Error    string            `json:"error"`
+	Effect   Effect            `json:"effect"`
+}
+
+// response returns the response to a step, and advances the clock if the step does.
+func (p Pending) response() (head responseHead, body []byte, err error) {
 	if p.err != nil {
-		return nil, p.err
+		return head, nil, p.err
 	}
 	encoded, ok := p.call.Response(p.number)
 	if !ok {
-		return nil, ErrSuspended
+		return head, nil, ErrSuspended
 	}
 	line, body, _ := bytes.Cut(encoded, []byte{'\n'})
-	if err := json.Unmarshal(line, head); err != nil {
-		return nil, errors.New("read a response: " + err.Error())
+	if err := json.Unmarshal(line, &head); err != nil {
+		return head, nil, errors.New("read a response: " + err.Error())
 	}
-	return body, nil
+	if head.Time > p.call.Clock {
+		if p.call.Clock = head.Time; head.Clock {
+			p.call.Issue(strconv.AppendInt([]byte("{\"step\":\"clock\"}\n"), head.Time, 10))
+		}
+	}
+	if head.Code == "" {
+		return head, body, nil
+	}
+	failed := &StepError{Message: head.Error, Effect: head.Effect, cause: map[string]error{"timeout": ErrTimeout, "canceled": ErrCanceled}[head.Code]}
+	if head.Effect == EffectCompleted {
+		failed.Response = &Response{head.Status, head.Headers, body}
+	}
+	return head, nil, failed
 }
 
-// Wait returns the response. The error is ErrSuspended or an *EndpointError.
+// Wait returns the response. The error is ErrSuspended, an *EndpointError or, if a workflow is canceled, a *StepError.
 func (p Pending) Wait() (*Response, error) {
-	var head struct {
-		Status  int               `json:"status"`
-		Headers map[string]string `json:"headers"`
-		Error   string            `json:"error"`
-	}
-	body, err := p.response(&head)
+	head, body, err := p.response()
 	if err != nil {
 		return nil, err
 	}

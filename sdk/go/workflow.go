@@ -45,10 +45,22 @@ var (
 	ErrCanceled = errors.New("the workflow was canceled")
 )
 
-// StepError reports a call, sleep or signal that timed out, was canceled or, for a call, was rejected.
+// Effect is what is known about a canceled call or request.
+type Effect string
+
+// The effects of canceled steps.
+const (
+	EffectNotSent   Effect = "not_sent"
+	EffectCompleted Effect = "completed"
+	EffectUnknown   Effect = "unknown"
+)
+
+// StepError reports a step that was canceled, a call or signal that timed out, or a call that was rejected.
 type StepError struct {
-	Message string
-	cause   error
+	Message  string
+	Effect   Effect    // of a canceled call or request
+	Response *Response // of a canceled request that has completed
+	cause    error
 }
 
 func (e *StepError) Error() string { return e.Message }
@@ -86,10 +98,22 @@ func SignalOf[T any](f *Function, t *Type[T]) *Signal[T] {
 	return &Signal[T]{f.fn, t}
 }
 
-// Wait returns the address's next signal of this type. The error is ErrSuspended or a *StepError.
+// Wait returns the address's next signal of this type. A signal that cannot be decoded becomes a dead letter. The error is
+// ErrSuspended or a *StepError.
 func (s *Signal[T]) Wait(ctx *Context, timeout time.Duration) (T, error) {
 	check(ctx, s.fn)
-	return PendingCall[T]{issue(ctx, step{Step: "signal", Typename: s.t.name, Ms: millis(timeout)}, nil), s.t}.Wait()
+	head := step{Step: "signal", Typename: s.t.name, Ms: millis(timeout)}
+	for {
+		var value T
+		_, body, err := issue(ctx, head, nil).outcome()
+		if err != nil {
+			return value, err
+		}
+		if err = s.t.unmarshal(body, &value); err == nil {
+			return value, nil
+		}
+		head.Invalid = "read a message of type " + s.t.name + ": " + err.Error()
+	}
 }
 
 // Sleep waits for a duration. The error is ErrSuspended, or a *StepError if the workflow was canceled.
@@ -140,6 +164,7 @@ type step struct {
 	ID       string `json:"id,omitempty"`
 	Typename string `json:"typename,omitempty"`
 	Ms       *int64 `json:"ms,omitempty"`
+	Invalid  string `json:"invalid,omitempty"`
 }
 
 func millis(timeout time.Duration) *int64 {
@@ -150,20 +175,8 @@ func millis(timeout time.Duration) *int64 {
 	return &ms
 }
 
-// outcome returns the result of a workflow's step, and advances the context's clock if the step does.
+// outcome returns the result of a call, a sleep or a signal.
 func (p Pending) outcome() (typename string, body []byte, err error) {
-	var head struct {
-		Typename string `json:"typename"`
-		Time     int64  `json:"time"`
-		Code     string `json:"code"`
-		Error    string `json:"error"`
-	}
-	if body, err = p.response(&head); err != nil {
-		return "", nil, err
-	}
-	p.call.Clock = max(p.call.Clock, head.Time)
-	if head.Code != "" {
-		return "", nil, &StepError{head.Error, map[string]error{"timeout": ErrTimeout, "canceled": ErrCanceled}[head.Code]}
-	}
-	return head.Typename, body, nil
+	head, body, err := p.response()
+	return head.Typename, body, err
 }

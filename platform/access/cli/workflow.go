@@ -11,14 +11,15 @@ import (
 )
 
 func (a *app) workflowCommand() *cobra.Command {
-	return group("workflow", "List and cancel suspended workflows",
+	return group("workflow", "List, retry and cancel suspended workflows",
 		`A workflow's handler is suspended while it awaits a call, a request, a sleep or a
 signal. To send a signal, use weir function send with the signal's type name.`,
-		a.workflowList(), a.workflowCancel())
+		a.workflowList(), a.workflowRetry(), a.workflowCancel())
 }
 
 func (a *app) workflowList() *cobra.Command {
 	var o outputFormat
+	var filter workflowFilter
 	cmd := &cobra.Command{
 		Use: "list [TYPE | ADDRESS]", Aliases: []string{"ls"}, Short: "List suspended workflows",
 		Long:              "List up to 1,000 suspended handlers as of the latest checkpoint, for one address, one\nfunction type or the whole namespace.",
@@ -26,14 +27,7 @@ func (a *app) workflowList() *cobra.Command {
 		Args:              atMostOne,
 		ValidArgsFunction: a.completeName(functionTypes),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
-			r := &weirv1.ListWorkflowsRequest{Namespace: a.namespace}
-			if len(args) > 0 {
-				r.Type = args[0]
-				if address, err := functions.ParseAddress(args[0]); err == nil {
-					r.Type, r.Id = address.Type, address.ID
-				}
-			}
-			m, err := c.functions.ListWorkflows(cmd.Context(), connect.NewRequest(r))
+			m, err := c.functions.ListWorkflows(cmd.Context(), filter.request(a.namespace, args))
 			if err != nil {
 				return fmt.Errorf("list workflows: %w", err)
 			}
@@ -49,21 +43,28 @@ func (a *app) workflowList() *cobra.Command {
 			}
 			t := newTable("ADDRESS", "STARTED", "AWAITING", "UNTIL", "QUEUED", "MODULE")
 			for _, w := range m.Msg.GetWorkflows() {
-				t.row(w.GetType()+"/"+w.GetId(), moment(w.GetStarted()), cut(w.GetAwaiting()), moment(w.GetUntil()), count(w.GetMessages()), fmt.Sprintf("%.12s", w.GetModuleDigest()))
+				awaiting := w.GetAwaiting()
+				if w.GetFailure() != "" {
+					awaiting = fmt.Sprintf("paused at step %d: %s", w.GetSteps(), w.GetFailure())
+				}
+				t.row(w.GetType()+"/"+w.GetId(), moment(w.GetStarted()), cut(awaiting), moment(w.GetUntil()), count(w.GetMessages()), fmt.Sprintf("%.12s", w.GetModuleDigest()))
 			}
 			return t.print(a.env.Stdout, a.out())
 		}),
 	}
+	filter.flags(cmd)
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
 
 func (a *app) workflowCancel() *cobra.Command {
 	var force bool
+	var filter workflowFilter
 	cmd := &cobra.Command{
 		Use: "cancel ADDRESS", Short: "Cancel a suspended workflow",
-		Long: `Cancel the suspended handler of an address. Its current or next sleep, signal or call
-fails with an error that the handler can catch in order to compensate.
+		Long: `Cancel the suspended handler of an address. Its current steps fail with an error that
+the handler can catch in order to compensate. With --paused or --failure, the argument
+can be a function type.
 
 The request is stored durably and is processed in order with other messages. It has no
 effect if no handler is suspended by then.`,
@@ -71,18 +72,98 @@ effect if no handler is suspended by then.`,
 		Args:              names("ADDRESS"),
 		ValidArgsFunction: a.completeAddress,
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
-			address, err := functions.ParseAddress(args[0])
-			if err != nil {
-				return usageError(err, "run weir function workflow list to see the addresses")
-			}
-			r := &weirv1.CancelWorkflowRequest{Namespace: a.namespace, Type: address.Type, Id: address.ID, Force: force}
-			if _, err := c.functions.CancelWorkflow(cmd.Context(), connect.NewRequest(r)); err != nil {
-				return fmt.Errorf("cancel %s: %w", args[0], err)
-			}
-			a.confirm("requested the cancellation of %s", args[0])
-			return nil
+			return a.eachWorkflow(cmd, c, filter, args, "cancellation", func(address functions.Address) error {
+				r := &weirv1.CancelWorkflowRequest{Namespace: a.namespace, Type: address.Type, Id: address.ID, Force: force}
+				_, err := c.functions.CancelWorkflow(cmd.Context(), connect.NewRequest(r))
+				return err
+			})
 		}),
 	}
+	filter.flags(cmd)
 	cmd.Flags().BoolVar(&force, "force", false, "discard the handler without running it again; its message becomes a dead letter")
 	return cmd
+}
+
+func (a *app) workflowRetry() *cobra.Command {
+	var filter workflowFilter
+	var latestCode bool
+	var fromStep uint32
+	cmd := &cobra.Command{
+		Use: "retry ADDRESS", Short: "Continue a paused workflow",
+		Long: `Continue a handler that has paused because it failed. Its last failed calls and requests
+run again with the same idempotency keys, and its completed steps do not. With --paused
+or --failure, the argument can be a function type.`,
+		Example:           "  weir function workflow retry shop/order/o-17 --latest-code\n  weir function workflow retry shop/order --failure 'status 503'",
+		Args:              names("ADDRESS"),
+		ValidArgsFunction: a.completeAddress,
+		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
+			return a.eachWorkflow(cmd, c, filter, args, "retry", func(address functions.Address) error {
+				r := &weirv1.RetryWorkflowRequest{Namespace: a.namespace, Type: address.Type, Id: address.ID, LatestCode: latestCode, FromStep: fromStep}
+				_, err := c.functions.RetryWorkflow(cmd.Context(), connect.NewRequest(r))
+				return err
+			})
+		}),
+	}
+	filter.flags(cmd)
+	cmd.Flags().BoolVar(&latestCode, "latest-code", false, "continue on the module and configuration of the current revision")
+	cmd.Flags().Uint32Var(&fromStep, "from-step", 0, "run this step and all later ones again, with new idempotency keys; the first step is 1")
+	return cmd
+}
+
+// workflowFilter selects paused handlers.
+type workflowFilter struct {
+	paused  bool
+	failure string
+}
+
+func (f *workflowFilter) flags(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&f.paused, "paused", false, "select the paused handlers")
+	cmd.Flags().StringVar(&f.failure, "failure", "", "select the paused handlers whose failure contains this text")
+}
+
+func (f *workflowFilter) request(namespace string, args []string) *connect.Request[weirv1.ListWorkflowsRequest] {
+	r := &weirv1.ListWorkflowsRequest{Namespace: namespace, Paused: f.paused, Failure: f.failure}
+	if len(args) > 0 {
+		r.Type = args[0]
+		if address, err := functions.ParseAddress(args[0]); err == nil {
+			r.Type, r.Id = address.Type, address.ID
+		}
+	}
+	return connect.NewRequest(r)
+}
+
+// eachWorkflow sends a command to an address, or to the handlers that a filter selects.
+func (a *app) eachWorkflow(cmd *cobra.Command, c *clients, filter workflowFilter, args []string, command string, send func(functions.Address) error) error {
+	var selected []functions.Address
+	var incomplete error
+	if filter == (workflowFilter{}) {
+		address, err := functions.ParseAddress(args[0])
+		if err != nil {
+			return usageError(err, "run weir function workflow list to see the addresses, or add --paused for a whole type")
+		}
+		selected = append(selected, address)
+	} else {
+		m, err := c.functions.ListWorkflows(cmd.Context(), filter.request(a.namespace, args))
+		if err != nil {
+			return fmt.Errorf("list workflows: %w", err)
+		}
+		for _, w := range m.Msg.GetWorkflows() {
+			if w.GetFailure() != "" { // an older server ignores the filter
+				selected = append(selected, functions.Address{Type: w.GetType(), ID: w.GetId()})
+			}
+		}
+		if m.Msg.GetMore() && len(selected) > 0 {
+			incomplete = fmt.Errorf("more than %d workflows match; run the command again for the others", len(selected))
+		}
+	}
+	if len(selected) == 0 {
+		a.confirm("no paused workflows match")
+	}
+	for _, address := range selected {
+		if err := send(address); err != nil {
+			return fmt.Errorf("request the %s of %s: %w", command, address, err)
+		}
+		a.confirm("requested the %s of %s", command, address)
+	}
+	return incomplete
 }

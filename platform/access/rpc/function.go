@@ -209,3 +209,7 @@ func (h *functionPages) call(w http.ResponseWriter, r *http.Request, namespace s
 	_, _ = w.Write(a.GetValue()) // the caller is gone if it fails
 	return nil
 }
+
+func (h *functionHandler) RetryWorkflow(ctx context.Context, r *connect.Request[weirv1.RetryWorkflowRequest]) (*connect.Response[weirv1.RetryWorkflowResponse], error) {
+	return unary(ctx, r, h.gateway.RetryWorkflow)
+}

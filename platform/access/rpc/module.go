@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/access/modulefile"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/service/gateway"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/modules"
 	"github.com/weirstream/weir/raftmeta"
@@ -27,8 +28,9 @@ const maxModules = 10000
 
 // moduleHandler answers ModuleService.
 type moduleHandler struct {
-	node  *raftmeta.Node
-	store *modules.Store
+	node      *raftmeta.Node
+	store     *modules.Store
+	functions *gateway.Gateway // can be nil
 }
 
 func (h *moduleHandler) PushModule(ctx context.Context, r *connect.Request[weirv1.PushModuleRequest]) (*connect.Response[weirv1.PushModuleResponse], error) {
@@ -174,6 +176,9 @@ func (h *moduleHandler) delete(ctx context.Context, r *weirv1.DeleteModuleReques
 	if strings.Contains(r.GetName(), "@") {
 		c.Digest = v.Digest
 	}
+	if err := h.checkWorkflows(ctx, m, c.Digest); err != nil {
+		return nil, err
+	}
 	if _, err := h.node.Propose(ctx, c); err != nil {
 		if errors.Is(err, catalog.ErrInUse) {
 			err = problem.Hint(err, "%s", h.usersHint(m, c.Digest))
@@ -181,6 +186,31 @@ func (h *moduleHandler) delete(ctx context.Context, r *weirv1.DeleteModuleReques
 		return nil, err
 	}
 	return &weirv1.DeleteModuleResponse{}, nil
+}
+
+// checkWorkflows rejects the deletion of a version that a suspended handler requires, because backups would then omit it.
+// A zero version means all.
+func (h *moduleHandler) checkWorkflows(ctx context.Context, m *catalog.Module, version catalog.Digest) error {
+	all := slices.Collect(h.node.View().Modules(m.Namespace))
+	var digests []string
+	for _, v := range m.Versions {
+		if (version.IsZero() || v.Digest == version) && !slices.ContainsFunc(all, func(other *catalog.Module) bool {
+			_, has := other.Version(v.Digest)
+			return has && other.Name != m.Name
+		}) {
+			digests = append(digests, v.Digest.String())
+		}
+	}
+	if h.functions == nil || len(digests) == 0 {
+		return nil
+	}
+	users, err := h.functions.WorkflowsOn(ctx, m.Namespace, digests)
+	if len(users) == 0 {
+		return err
+	}
+	w := users[0]
+	return problem.Hint(problem.Refuse(catalog.ErrInUse, "delete module %s: workflow %s/%s is suspended on version %.12s", m.Name, w.GetType(), w.GetId(), w.GetModuleDigest()),
+		"wait until it has finished, or cancel it; see weir function workflow list")
 }
 
 // maxUsersShown bounds the pipelines that a hint names.

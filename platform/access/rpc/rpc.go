@@ -103,7 +103,7 @@ func New(d Deps) http.Handler {
 	for _, r := range d.routes() {
 		mux.Handle(r.pattern, r.handler)
 	}
-	mux.Handle(weirv1connect.NewModuleServiceHandler(&moduleHandler{node: d.Node, store: d.Modules}, large...))
+	mux.Handle(weirv1connect.NewModuleServiceHandler(&moduleHandler{node: d.Node, store: d.Modules, functions: d.Functions}, large...))
 	mux.Handle(weirv1connect.NewPipelineServiceHandler(&pipelineHandler{d.Pipelines}, small...))
 	mux.Handle(weirv1connect.NewObserveServiceHandler(&observeHandler{d.Pipelines}, small...))
 	mux.Handle(weirv1connect.NewSavepointServiceHandler(&savepointHandler{d.Savepoints}, small...))

@@ -155,6 +155,7 @@ var methods = map[string]map[string]Access{
 		"ListQuarantine":    {readers, InNamespace},
 		"ControlQuarantine": {deploys, InNamespace},
 		"ListWorkflows":     {readers, InNamespace},
+		"RetryWorkflow":     {deploys, InNamespace},
 		"CancelWorkflow":    {deploys, InNamespace},
 	},
 	"weir.v1.TokenService": {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/weirstream/weir/abi"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
@@ -221,11 +222,20 @@ func (b *stageBuilder) function(t *statefulType, from jobgraph.Port) {
 	if b.app.letters {
 		op.Outputs = append(op.Outputs, deadletter.Schema.String())
 	}
-	at := b.add(op, udf.Config{
+	config := udf.Config{
 		Module: t.module.Digest, Function: t.function.Name, Config: t.config, Address: t.name, DeadLetters: b.app.letters,
 		CallTimeoutMs: b.app.CallTimeout.Milliseconds(), MemoryPages: uint32(b.app.MemoryMiB) * pagesPerMiB,
 		Endpoints: t.endpoints, Workflow: t.function.Workflow != nil,
-	})
+	}
+	if t.recoverable() {
+		config.DiscardFailed = b.app.letters && b.app.Errors != ""
+		for _, other := range b.app.types {
+			if other.recoverable() {
+				config.Workflows = append(config.Workflows, other.name)
+			}
+		}
+	}
+	at := b.add(op, config)
 	for i, s := range sent {
 		if s == functions.Request {
 			b.asks = append(b.asks, jobgraph.Port{Operator: at, Output: i})
@@ -374,4 +384,9 @@ func (b *stageBuilder) letter(at place, output int) {
 
 func sinkOf(kind string, g connector.Guarantee, options map[string]any) sink.Config {
 	return sink.Config{Connector: kind, Guarantee: g, Options: encode(options)}
+}
+
+// recoverable reports whether the type is a workflow of ABI 1.6 or later.
+func (t statefulType) recoverable() bool {
+	return t.function.Workflow != nil && t.module.Manifest.ABI.Minor >= abi.RecoveryMinor
 }

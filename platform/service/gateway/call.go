@@ -55,7 +55,7 @@ func (g *Gateway) Call(ctx context.Context, r *weirv1.CallRequest) (out *weirv1.
 	}
 	g.answers.Add(1)
 	if reply.Typename == functions.RefusalTypename {
-		return nil, problem.Hint(fmt.Errorf("%s: %w: %s", what, ErrRefused, reply.Value), "the message was stored as a dead letter; see: weir deadletter list %s", p.Name)
+		return nil, problem.Hint(fmt.Errorf("%s: %w: %s", what, ErrRefused, reply.Value), "unless a workflow has paused, the message was stored as a dead letter; see: weir deadletter list %s", p.Name)
 	}
 	if reply.TooLarge > 0 {
 		return nil, problem.Refuse(catalog.ErrTooLarge, "%s: the reply is %d bytes long, which exceeds the NATS message size limit", what, reply.TooLarge)
@@ -96,7 +96,13 @@ func (g *Gateway) exchange(ctx context.Context, p *catalog.Pipeline, r *weirv1.C
 		return functions.Reply{}, err
 	}
 	defer g.give(name, w)
-	if r.GetCommitted() {
+	follows := r.GetCommitted()
+	if key != "" && !follows { // the handler of an earlier call can still be suspended, and replies to that call's gateway
+		if follows, err = g.isWorkflow(ctx, p, r.GetMessage().GetType()); err != nil {
+			return functions.Reply{}, err
+		}
+	}
+	if follows {
 		// From before the message is stored, so that its answer cannot be missed.
 		release, err := g.follow(ctx, p)
 		if err != nil {

@@ -9,6 +9,7 @@ pub const BROADCAST_MINOR: u32 = 2;
 pub const AGGREGATE_MINOR: u32 = 3;
 pub const AWAIT_MINOR: u32 = 4;
 pub const WORKFLOW_MINOR: u32 = 5;
+pub const RECOVERY_MINOR: u32 = 6;
 
 // NoTime means "no time".
 pub const NO_TIME: i64 = -9223372036854775808;

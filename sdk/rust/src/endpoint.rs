@@ -7,6 +7,7 @@ use crate::call::Now;
 use crate::function::{Function, Live, Options, Param, Role};
 use crate::json::{self, Json};
 use crate::step;
+use crate::workflow::StepEffect;
 
 /// An HTTP API that the pipeline file declares under `endpoints`, with the name of the parameter: `risk:
 /// &weir::Endpoint`. The handler must be an `async fn`.
@@ -46,13 +47,20 @@ impl EndpointResponse {
     }
 }
 
-/// A request that was invalid or failed in all of its attempts.
+/// A request that was invalid, failed in all of its attempts, or was canceled with its workflow.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EndpointError {
     /// Why it failed.
     pub message: String,
     /// The response to the last attempt. Its status is 0 if there was none.
     pub response: EndpointResponse,
+}
+
+impl EndpointError {
+    /// Returns the request's effect if the workflow was canceled.
+    pub fn canceled(&self) -> Option<StepEffect> {
+        StepEffect::of(&self.message)
+    }
 }
 
 impl fmt::Display for EndpointError {
@@ -76,6 +84,7 @@ pub struct ResponseHead {
     pub status: i32,
     pub headers: BTreeMap<String, String>,
     pub error: String,
+    pub time: Option<i64>,
 }
 
 impl Endpoint {
@@ -97,8 +106,9 @@ impl Endpoint {
         let method = if method.is_empty() { "GET".to_owned() } else { method };
         let head = RequestHead { endpoint: self.name.to_owned(), method, path, headers };
         let (head, body) = step::issue(&json::text_of(&head), &body).await;
-        let ResponseHead { status, headers, error } =
+        let ResponseHead { status, headers, error, time } =
             json::parse(&head).map_err(|message| EndpointError { message, ..EndpointError::default() })?;
+        step::advance_clock(time.unwrap_or(0));
         let response = EndpointResponse { status, headers, body };
         if error.is_empty() { Ok(response) } else { Err(EndpointError { message: error, response }) }
     }

@@ -106,7 +106,7 @@ pub use weir_macros::{
     Json, Row, State, aggregate, answer, broadcast, columns, function, input, message, pipeline, read_only, scalar,
     stateful, timer, workflow,
 };
-pub use workflow::{Signal, StepError};
+pub use workflow::{Signal, StepEffect, StepError};
 
 #[doc(hidden)]
 pub use log::{Level as __Level, log as __log};

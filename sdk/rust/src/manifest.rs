@@ -121,7 +121,7 @@ pub fn describe() -> String {
         w.object(|w| {
             w.number("major", abi::ABI_MAJOR.into());
             let minors = functions.iter().map(|f| match f.aggregate {
-                _ if f.workflow.is_some() => abi::WORKFLOW_MINOR,
+                _ if f.workflow.is_some() => abi::RECOVERY_MINOR,
                 _ if f.awaits() => abi::AWAIT_MINOR,
                 Some(_) => abi::AGGREGATE_MINOR,
                 None if f.requires.contains("broadcast") => abi::BROADCAST_MINOR,

@@ -12,12 +12,42 @@ use crate::{json, step};
 /// Why a call, a sleep or a signal failed. Each variant contains a description.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StepError {
-    /// The callee rejected the message, or the reply or signal cannot be read.
+    /// The callee rejected the message, or the reply cannot be read.
     Failed(String),
     /// The timeout expired.
     TimedOut(String),
     /// The workflow was canceled.
     Canceled(String),
+}
+
+/// What is known about a canceled call or request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepEffect {
+    /// It has had no effect.
+    NotSent,
+    /// The server has responded.
+    Completed,
+    /// It may have had an effect.
+    Unknown,
+}
+
+impl StepEffect {
+    /// Reads the end of an error's text, which the ABI specifies. A new field would break programs that construct errors.
+    pub(crate) fn of(error: &str) -> Option<Self> {
+        match error.rsplit_once("the workflow was canceled (effect: ")?.1 {
+            "not_sent)" => Some(Self::NotSent),
+            "completed)" => Some(Self::Completed),
+            "unknown)" => Some(Self::Unknown),
+            _ => None,
+        }
+    }
+}
+
+impl StepError {
+    /// Returns the effect of a canceled call.
+    pub fn effect(&self) -> Option<StepEffect> {
+        if let Self::Canceled(text) = self { StepEffect::of(text) } else { None }
+    }
 }
 
 impl fmt::Display for StepError {
@@ -37,6 +67,7 @@ pub struct StepHead {
     pub id: String,
     pub typename: String,
     pub ms: Option<i64>,
+    pub invalid: String,
 }
 
 #[derive(Default, crate::Json)]
@@ -106,9 +137,15 @@ fn encode<M: Message>(message: &M) -> (&'static str, Vec<u8>) {
 pub struct Signal<M>(PhantomData<fn() -> M>);
 
 impl<M: Message> Signal<M> {
-    /// Returns the address's next signal of this type.
+    /// Returns the address's next signal of this type. A signal that cannot be read becomes a dead letter.
     pub async fn wait(&self, timeout: Option<Duration>) -> Result<M, StepError> {
-        StepHead::new("signal", M::TYPENAME, timeout).message(&[]).await
+        let mut head = StepHead::new("signal", M::TYPENAME, timeout);
+        loop {
+            match M::read_message(&head.run(&[]).await?.1) {
+                Ok(signal) => return Ok(signal),
+                Err(why) => head.invalid = format!("read a message of type {}: {why}", M::TYPENAME),
+            }
+        }
     }
 }
 

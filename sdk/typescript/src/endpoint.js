@@ -124,6 +124,7 @@ export function endpointOf(run, endpoint) {
     const head = { endpoint, method: method.toUpperCase(), path: withQuery(path, options.params ?? {}), headers }
     return issue(run, head, body).then(([outcome, received]) => {
       const response = new EndpointResponse(outcome.status, outcome.headers, received)
+      if (outcome.time) run.applyOutcome?.(outcome, response)
       if (outcome.error) throw new EndpointError(outcome.error, response)
       return response
     })

@@ -15,6 +15,7 @@
  * @property {(state: number) => Iterator<any>} scan
  * @property {(encoded: Uint8Array) => Uint8Array | undefined} request returns the response, if it has arrived
  * @property {((() => void) | undefined)[]} round delivers each response of the current round; undefined if one is missing
+ * @property {(outcome: any, response?: object) => void} [applyOutcome] of a workflow's step: advances the clock, or throws
  * @property {(level: number, text: string) => void} log
  * @property {(kind: number, name: string, value: number) => void} metric
  * @property {(name: string) => Uint8Array} asset

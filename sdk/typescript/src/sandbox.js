@@ -134,7 +134,7 @@ export function manifest() {
     state: f.states.filter((s) => !s.shared).map(stateOf),
     broadcast_state: f.states.filter((s) => s.shared).map(stateOf),
   }))
-  const minor = Math.max(...declared.map(([, f]) => (f.workflow ? 5 : f.endpoints.length ? 4 : f.aggregate ? 3 : 2)))
+  const minor = Math.max(...declared.map(([, f]) => (f.workflow ? 6 : f.endpoints.length ? 4 : f.aggregate ? 3 : 2)))
   return JSON.stringify({ abi: { major: 1, minor }, sdk: "javascript/0.1.0", functions, graph: graph?.file })
 }
 

@@ -1,5 +1,5 @@
 // Workflows: stateful functions whose handlers await calls, signals, sleeps and endpoints.
-import { issue } from "./endpoint.js"
+import { encodeMessage, issue } from "./endpoint.js"
 import { Named } from "./function.js"
 import { CLOCK } from "./host.js"
 import { Stateful } from "./stateful.js"
@@ -28,8 +28,23 @@ function milliseconds(duration) {
   return duration && Math.trunc(duration)
 }
 
+/** Awaits a signal that can be decoded. Others become dead letters. @param {Host} run @param {MessageType} type @param {number} [ms] */
+async function nextSignal(run, type, ms) {
+  /** @type {string | undefined} */
+  let invalid
+  for (;;) {
+    const [outcome, value] = await issue(run, { step: "signal", typename: type.name, ms, invalid }, "")
+    run.applyOutcome?.(outcome)
+    try {
+      return type.decode(value)
+    } catch (e) {
+      invalid = `${e}`
+    }
+  }
+}
+
 class Workflow extends Stateful {
-  /** @type {number | undefined} the handler's clock after its last sleep or signal */
+  /** @type {number | undefined} the handler's clock after its last step */
   resumed
 
   /** @param {string} type @param {Record<string, any>} spec */
@@ -60,11 +75,20 @@ class Workflow extends Stateful {
   /** @param {any} context @param {Host} run */
   extend(context, run) {
     super.extend(context, run)
+    run.applyOutcome = (outcome, response) => {
+      const time = Math.floor(outcome.time / 1000)
+      if (time > (this.resumed ?? 0)) {
+        this.resumed = time
+        if (outcome.clock) run.request(encodeMessage({ step: "clock" }, `${outcome.time}`))
+      }
+      if (!outcome.code) return
+      const { error, code, effect } = outcome
+      throw Object.assign(new StepError(error, code), effect && { effect }, effect === "completed" && { response })
+    }
     /** Awaits a step, and returns its value. @param {object} head @param {MessageType} [type] @param {Uint8Array} [body] */
     const step = async (head, type, body) => {
       const [outcome, value] = await issue(run, head, body ?? "")
-      if (outcome.time) this.resumed = Math.floor(outcome.time / 1000)
-      if (outcome.code) throw new StepError(outcome.error, outcome.code)
+      run.applyOutcome?.(outcome)
       if (type && outcome.typename !== type.name) throw new TypeError(`received a reply of type ${outcome.typename}, expected ${type.name}`)
       return type?.decode(value)
     }
@@ -78,7 +102,7 @@ class Workflow extends Stateful {
     for (const [name, { of }] of this.signals) {
       if (name in context) throw new TypeError(`${name} is a reserved name; choose another`)
       /** @param {number} [timeout] */
-      const wait = (timeout) => step({ step: "signal", typename: of.name, ms: milliseconds(timeout) }, of)
+      const wait = (timeout) => nextSignal(run, of, milliseconds(timeout))
       context[name] = { wait }
     }
   }

@@ -1730,8 +1730,10 @@ func (*ControlQuarantineResponse) Descriptor() ([]byte, []int) {
 type ListWorkflowsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	Type          string                 `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"` // Empty: all types.
-	Id            string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`     // Together with type, selects one address.
+	Type          string                 `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`       // Empty: all types.
+	Id            string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`           // Together with type, selects one address.
+	Paused        bool                   `protobuf:"varint,4,opt,name=paused,proto3" json:"paused,omitempty"`  // Only paused handlers.
+	Failure       string                 `protobuf:"bytes,5,opt,name=failure,proto3" json:"failure,omitempty"` // Only paused handlers whose failure contains this text.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1783,6 +1785,20 @@ func (x *ListWorkflowsRequest) GetType() string {
 func (x *ListWorkflowsRequest) GetId() string {
 	if x != nil {
 		return x.Id
+	}
+	return ""
+}
+
+func (x *ListWorkflowsRequest) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
+}
+
+func (x *ListWorkflowsRequest) GetFailure() string {
+	if x != nil {
+		return x.Failure
 	}
 	return ""
 }
@@ -1851,6 +1867,8 @@ type SuspendedWorkflow struct {
 	Until         *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=until,proto3" json:"until,omitempty"`                                   // When a sleep ends or a timeout expires; absent if there is neither.
 	Messages      uint64                 `protobuf:"varint,8,opt,name=messages,proto3" json:"messages,omitempty"`                            // The number of messages waiting for the address.
 	ModuleDigest  string                 `protobuf:"bytes,9,opt,name=module_digest,json=moduleDigest,proto3" json:"module_digest,omitempty"` // The module that started the handler, and on which it continues.
+	Failure       string                 `protobuf:"bytes,10,opt,name=failure,proto3" json:"failure,omitempty"`                              // Why the handler is paused; empty if it is not.
+	Steps         uint32                 `protobuf:"varint,11,opt,name=steps,proto3" json:"steps,omitempty"`                                 // The number of steps in the journal of a paused handler.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1946,6 +1964,20 @@ func (x *SuspendedWorkflow) GetModuleDigest() string {
 		return x.ModuleDigest
 	}
 	return ""
+}
+
+func (x *SuspendedWorkflow) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
+func (x *SuspendedWorkflow) GetSteps() uint32 {
+	if x != nil {
+		return x.Steps
+	}
+	return 0
 }
 
 type CancelWorkflowRequest struct {
@@ -2051,6 +2083,120 @@ func (x *CancelWorkflowResponse) ProtoReflect() protoreflect.Message {
 // Deprecated: Use CancelWorkflowResponse.ProtoReflect.Descriptor instead.
 func (*CancelWorkflowResponse) Descriptor() ([]byte, []int) {
 	return file_weir_v1_function_proto_rawDescGZIP(), []int{27}
+}
+
+type RetryWorkflowRequest struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Namespace  string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Type       string                 `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
+	Id         string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	LatestCode bool                   `protobuf:"varint,4,opt,name=latest_code,json=latestCode,proto3" json:"latest_code,omitempty"` // Continue on the module and configuration of the current revision.
+	// Run this step and all later ones again, with new idempotency keys. The first step is 1. By default, only the last
+	// failed calls and requests run again.
+	FromStep      uint32 `protobuf:"varint,5,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RetryWorkflowRequest) Reset() {
+	*x = RetryWorkflowRequest{}
+	mi := &file_weir_v1_function_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RetryWorkflowRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RetryWorkflowRequest) ProtoMessage() {}
+
+func (x *RetryWorkflowRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_function_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RetryWorkflowRequest.ProtoReflect.Descriptor instead.
+func (*RetryWorkflowRequest) Descriptor() ([]byte, []int) {
+	return file_weir_v1_function_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *RetryWorkflowRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *RetryWorkflowRequest) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *RetryWorkflowRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *RetryWorkflowRequest) GetLatestCode() bool {
+	if x != nil {
+		return x.LatestCode
+	}
+	return false
+}
+
+func (x *RetryWorkflowRequest) GetFromStep() uint32 {
+	if x != nil {
+		return x.FromStep
+	}
+	return 0
+}
+
+type RetryWorkflowResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RetryWorkflowResponse) Reset() {
+	*x = RetryWorkflowResponse{}
+	mi := &file_weir_v1_function_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RetryWorkflowResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RetryWorkflowResponse) ProtoMessage() {}
+
+func (x *RetryWorkflowResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_function_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RetryWorkflowResponse.ProtoReflect.Descriptor instead.
+func (*RetryWorkflowResponse) Descriptor() ([]byte, []int) {
+	return file_weir_v1_function_proto_rawDescGZIP(), []int{29}
 }
 
 var File_weir_v1_function_proto protoreflect.FileDescriptor
@@ -2191,14 +2337,16 @@ const file_weir_v1_function_proto_rawDesc = "" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\tR\x02id\x121\n" +
 	"\x06action\x18\x04 \x01(\x0e2\x19.weir.v1.QuarantineActionR\x06action\"\x1b\n" +
-	"\x19ControlQuarantineResponse\"X\n" +
+	"\x19ControlQuarantineResponse\"\x8a\x01\n" +
 	"\x14ListWorkflowsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x0e\n" +
-	"\x02id\x18\x03 \x01(\tR\x02id\"e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12\x16\n" +
+	"\x06paused\x18\x04 \x01(\bR\x06paused\x12\x18\n" +
+	"\afailure\x18\x05 \x01(\tR\afailure\"e\n" +
 	"\x15ListWorkflowsResponse\x128\n" +
 	"\tworkflows\x18\x01 \x03(\v2\x1a.weir.v1.SuspendedWorkflowR\tworkflows\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xb4\x02\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xe4\x02\n" +
 	"\x11SuspendedWorkflow\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x1a\n" +
@@ -2208,17 +2356,28 @@ const file_weir_v1_function_proto_rawDesc = "" +
 	"\bawaiting\x18\x06 \x01(\tR\bawaiting\x120\n" +
 	"\x05until\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12\x1a\n" +
 	"\bmessages\x18\b \x01(\x04R\bmessages\x12#\n" +
-	"\rmodule_digest\x18\t \x01(\tR\fmoduleDigest\"o\n" +
+	"\rmodule_digest\x18\t \x01(\tR\fmoduleDigest\x12\x18\n" +
+	"\afailure\x18\n" +
+	" \x01(\tR\afailure\x12\x14\n" +
+	"\x05steps\x18\v \x01(\rR\x05steps\"o\n" +
 	"\x15CancelWorkflowRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\tR\x02id\x12\x14\n" +
 	"\x05force\x18\x04 \x01(\bR\x05force\"\x18\n" +
-	"\x16CancelWorkflowResponse*p\n" +
+	"\x16CancelWorkflowResponse\"\x96\x01\n" +
+	"\x14RetryWorkflowRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
+	"\x04type\x18\x02 \x01(\tR\x04type\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12\x1f\n" +
+	"\vlatest_code\x18\x04 \x01(\bR\n" +
+	"latestCode\x12\x1b\n" +
+	"\tfrom_step\x18\x05 \x01(\rR\bfromStep\"\x17\n" +
+	"\x15RetryWorkflowResponse*p\n" +
 	"\x10QuarantineAction\x12!\n" +
 	"\x1dQUARANTINE_ACTION_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19QUARANTINE_ACTION_RELEASE\x10\x01\x12\x1a\n" +
-	"\x16QUARANTINE_ACTION_DROP\x10\x022\x90\x06\n" +
+	"\x16QUARANTINE_ACTION_DROP\x10\x022\xe0\x06\n" +
 	"\x0fFunctionService\x123\n" +
 	"\x04Send\x12\x14.weir.v1.SendRequest\x1a\x15.weir.v1.SendResponse\x123\n" +
 	"\x04Call\x12\x14.weir.v1.CallRequest\x1a\x15.weir.v1.CallResponse\x12W\n" +
@@ -2229,7 +2388,8 @@ const file_weir_v1_function_proto_rawDesc = "" +
 	"\x0eListQuarantine\x12\x1e.weir.v1.ListQuarantineRequest\x1a\x1f.weir.v1.ListQuarantineResponse\x12Z\n" +
 	"\x11ControlQuarantine\x12!.weir.v1.ControlQuarantineRequest\x1a\".weir.v1.ControlQuarantineResponse\x12N\n" +
 	"\rListWorkflows\x12\x1d.weir.v1.ListWorkflowsRequest\x1a\x1e.weir.v1.ListWorkflowsResponse\x12Q\n" +
-	"\x0eCancelWorkflow\x12\x1e.weir.v1.CancelWorkflowRequest\x1a\x1f.weir.v1.CancelWorkflowResponseB8Z6github.com/weirstream/weir/platform/api/weir/v1;weirv1b\x06proto3"
+	"\x0eCancelWorkflow\x12\x1e.weir.v1.CancelWorkflowRequest\x1a\x1f.weir.v1.CancelWorkflowResponse\x12N\n" +
+	"\rRetryWorkflow\x12\x1d.weir.v1.RetryWorkflowRequest\x1a\x1e.weir.v1.RetryWorkflowResponseB8Z6github.com/weirstream/weir/platform/api/weir/v1;weirv1b\x06proto3"
 
 var (
 	file_weir_v1_function_proto_rawDescOnce sync.Once
@@ -2244,7 +2404,7 @@ func file_weir_v1_function_proto_rawDescGZIP() []byte {
 }
 
 var file_weir_v1_function_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_weir_v1_function_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_weir_v1_function_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_weir_v1_function_proto_goTypes = []any{
 	(QuarantineAction)(0),             // 0: weir.v1.QuarantineAction
 	(FunctionEvent_Kind)(0),           // 1: weir.v1.FunctionEvent.Kind
@@ -2276,32 +2436,34 @@ var file_weir_v1_function_proto_goTypes = []any{
 	(*SuspendedWorkflow)(nil),         // 27: weir.v1.SuspendedWorkflow
 	(*CancelWorkflowRequest)(nil),     // 28: weir.v1.CancelWorkflowRequest
 	(*CancelWorkflowResponse)(nil),    // 29: weir.v1.CancelWorkflowResponse
-	(*StateOrigin)(nil),               // 30: weir.v1.StateOrigin
-	(*StateEntry)(nil),                // 31: weir.v1.StateEntry
-	(*timestamppb.Timestamp)(nil),     // 32: google.protobuf.Timestamp
+	(*RetryWorkflowRequest)(nil),      // 30: weir.v1.RetryWorkflowRequest
+	(*RetryWorkflowResponse)(nil),     // 31: weir.v1.RetryWorkflowResponse
+	(*StateOrigin)(nil),               // 32: weir.v1.StateOrigin
+	(*StateEntry)(nil),                // 33: weir.v1.StateEntry
+	(*timestamppb.Timestamp)(nil),     // 34: google.protobuf.Timestamp
 }
 var file_weir_v1_function_proto_depIdxs = []int32{
 	2,  // 0: weir.v1.SendRequest.messages:type_name -> weir.v1.FunctionMessage
 	2,  // 1: weir.v1.CallRequest.message:type_name -> weir.v1.FunctionMessage
-	30, // 2: weir.v1.GetFunctionStateResponse.origin:type_name -> weir.v1.StateOrigin
-	31, // 3: weir.v1.GetFunctionStateResponse.entries:type_name -> weir.v1.StateEntry
+	32, // 2: weir.v1.GetFunctionStateResponse.origin:type_name -> weir.v1.StateOrigin
+	33, // 3: weir.v1.GetFunctionStateResponse.entries:type_name -> weir.v1.StateEntry
 	11, // 4: weir.v1.GetFunctionStateResponse.mailbox:type_name -> weir.v1.FunctionEvent
 	11, // 5: weir.v1.WatchFunctionResponse.events:type_name -> weir.v1.FunctionEvent
-	32, // 6: weir.v1.WatchFunctionResponse.since:type_name -> google.protobuf.Timestamp
-	32, // 7: weir.v1.FunctionEvent.time:type_name -> google.protobuf.Timestamp
+	34, // 6: weir.v1.WatchFunctionResponse.since:type_name -> google.protobuf.Timestamp
+	34, // 7: weir.v1.FunctionEvent.time:type_name -> google.protobuf.Timestamp
 	1,  // 8: weir.v1.FunctionEvent.kind:type_name -> weir.v1.FunctionEvent.Kind
 	14, // 9: weir.v1.ListFunctionsResponse.functions:type_name -> weir.v1.FunctionType
 	14, // 10: weir.v1.GetFunctionResponse.function:type_name -> weir.v1.FunctionType
 	17, // 11: weir.v1.GetFunctionResponse.states:type_name -> weir.v1.FunctionState
 	18, // 12: weir.v1.GetFunctionResponse.ingress:type_name -> weir.v1.FunctionIngress
 	19, // 13: weir.v1.GetFunctionResponse.egress:type_name -> weir.v1.FunctionEgress
-	32, // 14: weir.v1.GetFunctionResponse.last_checkpoint:type_name -> google.protobuf.Timestamp
+	34, // 14: weir.v1.GetFunctionResponse.last_checkpoint:type_name -> google.protobuf.Timestamp
 	22, // 15: weir.v1.ListQuarantineResponse.functions:type_name -> weir.v1.QuarantinedFunction
-	32, // 16: weir.v1.QuarantinedFunction.since:type_name -> google.protobuf.Timestamp
+	34, // 16: weir.v1.QuarantinedFunction.since:type_name -> google.protobuf.Timestamp
 	0,  // 17: weir.v1.ControlQuarantineRequest.action:type_name -> weir.v1.QuarantineAction
 	27, // 18: weir.v1.ListWorkflowsResponse.workflows:type_name -> weir.v1.SuspendedWorkflow
-	32, // 19: weir.v1.SuspendedWorkflow.started:type_name -> google.protobuf.Timestamp
-	32, // 20: weir.v1.SuspendedWorkflow.until:type_name -> google.protobuf.Timestamp
+	34, // 19: weir.v1.SuspendedWorkflow.started:type_name -> google.protobuf.Timestamp
+	34, // 20: weir.v1.SuspendedWorkflow.until:type_name -> google.protobuf.Timestamp
 	3,  // 21: weir.v1.FunctionService.Send:input_type -> weir.v1.SendRequest
 	5,  // 22: weir.v1.FunctionService.Call:input_type -> weir.v1.CallRequest
 	7,  // 23: weir.v1.FunctionService.GetFunctionState:input_type -> weir.v1.GetFunctionStateRequest
@@ -2312,18 +2474,20 @@ var file_weir_v1_function_proto_depIdxs = []int32{
 	23, // 28: weir.v1.FunctionService.ControlQuarantine:input_type -> weir.v1.ControlQuarantineRequest
 	25, // 29: weir.v1.FunctionService.ListWorkflows:input_type -> weir.v1.ListWorkflowsRequest
 	28, // 30: weir.v1.FunctionService.CancelWorkflow:input_type -> weir.v1.CancelWorkflowRequest
-	4,  // 31: weir.v1.FunctionService.Send:output_type -> weir.v1.SendResponse
-	6,  // 32: weir.v1.FunctionService.Call:output_type -> weir.v1.CallResponse
-	8,  // 33: weir.v1.FunctionService.GetFunctionState:output_type -> weir.v1.GetFunctionStateResponse
-	10, // 34: weir.v1.FunctionService.WatchFunction:output_type -> weir.v1.WatchFunctionResponse
-	13, // 35: weir.v1.FunctionService.ListFunctions:output_type -> weir.v1.ListFunctionsResponse
-	16, // 36: weir.v1.FunctionService.GetFunction:output_type -> weir.v1.GetFunctionResponse
-	21, // 37: weir.v1.FunctionService.ListQuarantine:output_type -> weir.v1.ListQuarantineResponse
-	24, // 38: weir.v1.FunctionService.ControlQuarantine:output_type -> weir.v1.ControlQuarantineResponse
-	26, // 39: weir.v1.FunctionService.ListWorkflows:output_type -> weir.v1.ListWorkflowsResponse
-	29, // 40: weir.v1.FunctionService.CancelWorkflow:output_type -> weir.v1.CancelWorkflowResponse
-	31, // [31:41] is the sub-list for method output_type
-	21, // [21:31] is the sub-list for method input_type
+	30, // 31: weir.v1.FunctionService.RetryWorkflow:input_type -> weir.v1.RetryWorkflowRequest
+	4,  // 32: weir.v1.FunctionService.Send:output_type -> weir.v1.SendResponse
+	6,  // 33: weir.v1.FunctionService.Call:output_type -> weir.v1.CallResponse
+	8,  // 34: weir.v1.FunctionService.GetFunctionState:output_type -> weir.v1.GetFunctionStateResponse
+	10, // 35: weir.v1.FunctionService.WatchFunction:output_type -> weir.v1.WatchFunctionResponse
+	13, // 36: weir.v1.FunctionService.ListFunctions:output_type -> weir.v1.ListFunctionsResponse
+	16, // 37: weir.v1.FunctionService.GetFunction:output_type -> weir.v1.GetFunctionResponse
+	21, // 38: weir.v1.FunctionService.ListQuarantine:output_type -> weir.v1.ListQuarantineResponse
+	24, // 39: weir.v1.FunctionService.ControlQuarantine:output_type -> weir.v1.ControlQuarantineResponse
+	26, // 40: weir.v1.FunctionService.ListWorkflows:output_type -> weir.v1.ListWorkflowsResponse
+	29, // 41: weir.v1.FunctionService.CancelWorkflow:output_type -> weir.v1.CancelWorkflowResponse
+	31, // 42: weir.v1.FunctionService.RetryWorkflow:output_type -> weir.v1.RetryWorkflowResponse
+	32, // [32:43] is the sub-list for method output_type
+	21, // [21:32] is the sub-list for method input_type
 	21, // [21:21] is the sub-list for extension type_name
 	21, // [21:21] is the sub-list for extension extendee
 	0,  // [0:21] is the sub-list for field type_name
@@ -2344,7 +2508,7 @@ func file_weir_v1_function_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_function_proto_rawDesc), len(file_weir_v1_function_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   28,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -88,7 +88,7 @@ func sinkLevel(c *connectorConfig) int {
 
 func functionLevel(c *udf.Config) int {
 	return max(levelIf(c.Canary != nil, catalog.LevelCanary), levelIf(len(c.Endpoints) > 0, catalog.LevelEndpoints), levelIf(c.Workflow, catalog.LevelWorkflows),
-		levelIf(c.UsesAccessOptions(), catalog.LevelAccessOptions))
+		levelIf(len(c.Workflows) > 0, catalog.LevelWorkflowRecovery), levelIf(c.UsesAccessOptions(), catalog.LevelAccessOptions))
 }
 
 func awaitCalcLevel(c *udf.AwaitCalcConfig) (level int) {

@@ -80,6 +80,7 @@ func (s *Service) Replay(ctx context.Context, r *weirv1.ReplayDeadLettersRequest
 		var err error
 		switch covered := b.direct.next(l); {
 		case !wanted || retractable != "":
+		case !named && functions.EndedOnPurpose(l.reason) && messageOf(l) != nil: // its steps would be repeated
 		case l.isDirect():
 			out.Last, err = l.id, b.addDirect(ctx, l, covered, before)
 		case named || !b.done.has(l.id):

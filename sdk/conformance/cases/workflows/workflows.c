@@ -65,6 +65,9 @@ static void workflows_order(weir_ctx *c) {
         return;
     }
     if (!weir_await(c, weir_start_signal(c, weir_lit("conformance/approval"), 72 * WORKFLOWS_HOUR_MS), &approval)) return;
+    while (approval.outcome == WEIR_COMPLETED && !weir_json_str(c, approval.value, "by").n) {
+        if (!weir_await(c, weir_reject_signal(c, weir_lit("conformance/approval"), "it has no approver"), &approval)) return;
+    }
     if (approval.outcome != WEIR_COMPLETED) {
         if (weir_await(c, workflows_charge(c, -amount), &result)) workflows_report(c, weir_lit("expired"), workflows_amount(result.value));
         return;

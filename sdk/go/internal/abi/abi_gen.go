@@ -11,6 +11,7 @@ const (
 	AggregateMinor = 3
 	AwaitMinor     = 4
 	WorkflowMinor  = 5
+	RecoveryMinor  = 6
 )
 
 // NoTime means "no time".

@@ -92,7 +92,7 @@ func (m *Module) Describe(data []byte) []byte {
 // minor is the lowest minor version of the contract that has what the module uses.
 func (m *Module) minor() int64 {
 	if slices.ContainsFunc(m.Functions, func(f *Function) bool { return f.Workflow != nil }) {
-		return abi.WorkflowMinor
+		return abi.RecoveryMinor
 	}
 	if slices.ContainsFunc(m.Functions, (*Function).Awaits) {
 		return abi.AwaitMinor

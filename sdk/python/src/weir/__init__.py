@@ -10,10 +10,11 @@ from ._assets import asset
 from ._endpoint import Endpoint, EndpointError, EndpointResponse, gather
 from ._function import Function, clear, columns, config, filter, flat_map, keep, keyed, map, pipeline, process, state
 from ._handles import Context, EventTimer, Kind, List, Map, Output, ProcessingTimer
+from ._outcome import Canceled, StepError, TimedOut
 from ._scalar import scalar
 from ._schema import decimal, float32, int8, int16, int32
 from ._stateful import Address, Egress, Http, Mail, Response, stateful, typename
-from ._workflow import Canceled, Signal, StepError, TimedOut, Workflow, workflow
+from ._workflow import Signal, Workflow, workflow
 
 __version__ = "0.1.0"
 

@@ -18,6 +18,7 @@ from typing import Any, TypedDict, Unpack
 
 from . import _host
 from ._coroutines import NeverAwaited
+from ._outcome import apply_outcome
 
 _SUSPEND = object()
 _abandoning = False
@@ -130,7 +131,9 @@ async def step(head: str, body: bytes) -> tuple[Any, bytes]:
     """Awaits a workflow's step, and returns the head and the body of its response."""
     encoded = issue(head, body)
     await _end_round()
-    return _split(encoded)
+    outcome, value = _split(encoded)
+    apply_outcome(outcome)
+    return outcome, value
 
 
 def _split(encoded: bytes) -> tuple[Any, bytes]:
@@ -153,6 +156,8 @@ class Pending:
             yield _SUSPEND
         head, body = _split(self._encoded)
         response = EndpointResponse(head["status"], body, _Headers(head["headers"] or ()))
+        if "code" in head:
+            apply_outcome(head, response)
         if head["error"]:
             raise EndpointError(head["error"], response)
         return response

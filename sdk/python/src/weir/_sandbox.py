@@ -99,7 +99,7 @@ def manifest() -> str:
         | ({"workflow": f.workflow} if f.workflow else {})
         for f in declared
     ]
-    minor = max(5 if f.workflow else 4 if f.endpoints else 3 if f.aggregate else 2 for f in declared)
+    minor = max(6 if f.workflow else 4 if f.endpoints else 3 if f.aggregate else 2 for f in declared)
     whole: dict[str, Any] = {"abi": {"major": 1, "minor": minor}, "sdk": "python/" + __version__, "functions": functions}
     if graphs:
         whole["graph"] = graphs[-1]

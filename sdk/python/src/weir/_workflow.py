@@ -6,7 +6,7 @@ import functools
 import json
 import typing
 from collections.abc import Callable, Coroutine
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from typing import Any, Generic, ParamSpec, TypeVar
 
 from . import _endpoint, _host
@@ -17,20 +17,6 @@ P = ParamSpec("P")
 R = TypeVar("R")
 T = TypeVar("T")
 
-EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
-
-
-class StepError(Exception):
-    """Raised for a call that was rejected. It is also the base class of TimedOut and Canceled."""
-
-
-class TimedOut(StepError):
-    """Raised when the timeout of a call or a signal expires."""
-
-
-class Canceled(StepError):
-    """Raised by the current or next call, sleep or signal after the workflow is canceled."""
-
 
 async def _step(head: dict[str, Any], duration: timedelta | None, body: bytes = b"") -> tuple[str, bytes]:
     """Awaits a step, and returns the type name and the value of its result."""
@@ -39,10 +25,6 @@ async def _step(head: dict[str, Any], duration: timedelta | None, body: bytes = 
             raise TypeError(f"a duration must be a timedelta, got {type(duration).__name__}")
         head["ms"] = duration // timedelta(milliseconds=1)
     outcome, value = await _endpoint.step(json.dumps(head), body)
-    if outcome["time"]:
-        _host.resumed = EPOCH + timedelta(microseconds=outcome["time"])
-    if outcome["code"]:
-        raise {"timeout": TimedOut, "canceled": Canceled}.get(outcome["code"], StepError)(outcome["error"])
     return outcome["typename"], value
 
 
@@ -93,9 +75,14 @@ class Signal(Generic[T]):
 
     @_must_be_awaited
     async def wait(self, timeout: timedelta | None = None) -> T:
-        """Returns the address's next signal of this type."""
-        _, value = await _step({"step": "signal", "typename": name_of(self._of)}, timeout)
-        return typing.cast(T, decode(self._of, value))
+        """Returns the address's next signal of this type. A signal that cannot be decoded becomes a dead letter."""
+        head = {"step": "signal", "typename": name_of(self._of)}
+        while True:
+            _, value = await _step(head, timeout)
+            try:
+                return typing.cast(T, decode(self._of, value))
+            except Exception as e:
+                head["invalid"] = f"{type(e).__name__}: {e}"
 
 
 class WorkflowFunction(Stateful[P, R]):

@@ -11,8 +11,8 @@ from typing import Any
 
 from . import _host
 from ._harness import Failed, Harness
+from ._outcome import EPOCH
 from ._stateful import Address, Received
-from ._workflow import EPOCH
 
 CALL = "io.weir/call"  # the type of the caller that the callee of a workflow sees
 

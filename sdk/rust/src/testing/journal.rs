@@ -46,7 +46,8 @@ impl Journal {
                 Err(error) => (EndpointResponse::default(), error),
             };
             let headers = response.headers.into_iter().map(|(name, value)| (name.to_lowercase(), value)).collect();
-            step::encode(&json::text_of(&ResponseHead { status: response.status, headers, error }), &response.body)
+            let head = ResponseHead { status: response.status, headers, error, time: None };
+            step::encode(&json::text_of(&head), &response.body)
         });
         self.issued.push(Exchange { request: request.to_vec(), response });
     }

@@ -1,7 +1,7 @@
 // Stateful functions and workflows, which have an address and exchange messages.
 
 import type { Columns } from "./columns.js"
-import type { Context, Declared, Handle, Own, StateOf, ValueState } from "./functions.js"
+import type { Context, Declared, EndpointResponse, Handle, Own, StateOf, ValueState } from "./functions.js"
 
 // ---- Stateful functions ----
 
@@ -100,8 +100,12 @@ export function signal<T>(type: MessageType<T>): Signal<T>
 /** A call was rejected, a timeout expired, or the workflow was canceled. */
 export class StepError extends Error {
   readonly code: "failed" | "timeout" | "canceled"
+  /** What is known about a canceled call or request. */
+  readonly effect?: "not_sent" | "completed" | "unknown"
+  /** The response to a canceled request that has completed. */
+  readonly response?: EndpointResponse
 }
-/** The last argument of a workflow's handler. Its `now` advances with each sleep and signal. */
+/** The last argument of a workflow's handler. Its `now` advances with each step. */
 export type Flow<S> = Mail<S> & {
   /** Sends a message to any stateful function and returns its first reply. The timeout is in milliseconds. */
   call<T, R>(to: Address, type: MessageType<T>, value: T, reply: MessageType<R>, timeout?: number): Promise<R>

@@ -61,6 +61,9 @@ const (
 	// FunctionServiceCancelWorkflowProcedure is the fully-qualified name of the FunctionService's
 	// CancelWorkflow RPC.
 	FunctionServiceCancelWorkflowProcedure = "/weir.v1.FunctionService/CancelWorkflow"
+	// FunctionServiceRetryWorkflowProcedure is the fully-qualified name of the FunctionService's
+	// RetryWorkflow RPC.
+	FunctionServiceRetryWorkflowProcedure = "/weir.v1.FunctionService/RetryWorkflow"
 )
 
 // FunctionServiceClient is a client for the weir.v1.FunctionService service.
@@ -90,6 +93,8 @@ type FunctionServiceClient interface {
 	// CancelWorkflow cancels the suspended handler of an address. The request is stored before the response, and is
 	// processed in order with the messages of Send. It has no effect if no handler is suspended by then.
 	CancelWorkflow(context.Context, *connect.Request[v1.CancelWorkflowRequest]) (*connect.Response[v1.CancelWorkflowResponse], error)
+	// RetryWorkflow continues the paused handler of an address. It is stored and processed like CancelWorkflow.
+	RetryWorkflow(context.Context, *connect.Request[v1.RetryWorkflowRequest]) (*connect.Response[v1.RetryWorkflowResponse], error)
 }
 
 // NewFunctionServiceClient constructs a client for the weir.v1.FunctionService service. By default,
@@ -163,6 +168,12 @@ func NewFunctionServiceClient(httpClient connect.HTTPClient, baseURL string, opt
 			connect.WithSchema(functionServiceMethods.ByName("CancelWorkflow")),
 			connect.WithClientOptions(opts...),
 		),
+		retryWorkflow: connect.NewClient[v1.RetryWorkflowRequest, v1.RetryWorkflowResponse](
+			httpClient,
+			baseURL+FunctionServiceRetryWorkflowProcedure,
+			connect.WithSchema(functionServiceMethods.ByName("RetryWorkflow")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
@@ -178,6 +189,7 @@ type functionServiceClient struct {
 	controlQuarantine *connect.Client[v1.ControlQuarantineRequest, v1.ControlQuarantineResponse]
 	listWorkflows     *connect.Client[v1.ListWorkflowsRequest, v1.ListWorkflowsResponse]
 	cancelWorkflow    *connect.Client[v1.CancelWorkflowRequest, v1.CancelWorkflowResponse]
+	retryWorkflow     *connect.Client[v1.RetryWorkflowRequest, v1.RetryWorkflowResponse]
 }
 
 // Send calls weir.v1.FunctionService.Send.
@@ -230,6 +242,11 @@ func (c *functionServiceClient) CancelWorkflow(ctx context.Context, req *connect
 	return c.cancelWorkflow.CallUnary(ctx, req)
 }
 
+// RetryWorkflow calls weir.v1.FunctionService.RetryWorkflow.
+func (c *functionServiceClient) RetryWorkflow(ctx context.Context, req *connect.Request[v1.RetryWorkflowRequest]) (*connect.Response[v1.RetryWorkflowResponse], error) {
+	return c.retryWorkflow.CallUnary(ctx, req)
+}
+
 // FunctionServiceHandler is an implementation of the weir.v1.FunctionService service.
 type FunctionServiceHandler interface {
 	// Send stores messages before it responds. They are delivered exactly once and in order per address, even if the
@@ -257,6 +274,8 @@ type FunctionServiceHandler interface {
 	// CancelWorkflow cancels the suspended handler of an address. The request is stored before the response, and is
 	// processed in order with the messages of Send. It has no effect if no handler is suspended by then.
 	CancelWorkflow(context.Context, *connect.Request[v1.CancelWorkflowRequest]) (*connect.Response[v1.CancelWorkflowResponse], error)
+	// RetryWorkflow continues the paused handler of an address. It is stored and processed like CancelWorkflow.
+	RetryWorkflow(context.Context, *connect.Request[v1.RetryWorkflowRequest]) (*connect.Response[v1.RetryWorkflowResponse], error)
 }
 
 // NewFunctionServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -326,6 +345,12 @@ func NewFunctionServiceHandler(svc FunctionServiceHandler, opts ...connect.Handl
 		connect.WithSchema(functionServiceMethods.ByName("CancelWorkflow")),
 		connect.WithHandlerOptions(opts...),
 	)
+	functionServiceRetryWorkflowHandler := connect.NewUnaryHandler(
+		FunctionServiceRetryWorkflowProcedure,
+		svc.RetryWorkflow,
+		connect.WithSchema(functionServiceMethods.ByName("RetryWorkflow")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/weir.v1.FunctionService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case FunctionServiceSendProcedure:
@@ -348,6 +373,8 @@ func NewFunctionServiceHandler(svc FunctionServiceHandler, opts ...connect.Handl
 			functionServiceListWorkflowsHandler.ServeHTTP(w, r)
 		case FunctionServiceCancelWorkflowProcedure:
 			functionServiceCancelWorkflowHandler.ServeHTTP(w, r)
+		case FunctionServiceRetryWorkflowProcedure:
+			functionServiceRetryWorkflowHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -395,4 +422,8 @@ func (UnimplementedFunctionServiceHandler) ListWorkflows(context.Context, *conne
 
 func (UnimplementedFunctionServiceHandler) CancelWorkflow(context.Context, *connect.Request[v1.CancelWorkflowRequest]) (*connect.Response[v1.CancelWorkflowResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.FunctionService.CancelWorkflow is not implemented"))
+}
+
+func (UnimplementedFunctionServiceHandler) RetryWorkflow(context.Context, *connect.Request[v1.RetryWorkflowRequest]) (*connect.Response[v1.RetryWorkflowResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.FunctionService.RetryWorkflow is not implemented"))
 }

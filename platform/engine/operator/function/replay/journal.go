@@ -46,6 +46,14 @@ type Step struct {
 	Pending bool     `json:"pending,omitempty"` // it has started and has no response yet
 	Resumed int64    `json:"resumed,omitempty"` // the handler's clock after a sleep or a signal
 
+	// Only workflows of ABI 1.6 set the remaining fields.
+	Callee    string `json:"callee,omitempty"`    // of a pending call
+	Failed    bool   `json:"failed,omitempty"`    // a retry of the handler can run it again
+	Canceling bool   `json:"canceling,omitempty"` // a request whose current attempt is its last
+	Sent      int    `json:"sent,omitempty"`      // the length of Journal.Sent when it started
+	Restarts  int    `json:"restarts,omitempty"`  // of the handler from a step, before this one started
+
+	repeated bool              // the current call has issued it; not stored
 	issuedAs [sha256.Size]byte // the hash of the request as the guest encoded it; not stored
 }
 
@@ -72,6 +80,8 @@ type Request struct {
 	ID       string   `json:"id,omitempty"`
 	Typename string   `json:"typename,omitempty"` // of the call's message or of the signal
 	Ms       *int64   `json:"ms,omitempty"`       // the duration of a sleep, or a timeout
+	// Invalid is why the handler cannot read the signal of its previous step, and therefore awaits another.
+	Invalid string `json:"invalid,omitempty"`
 }
 
 // maxWait is the longest sleep or timeout.
@@ -169,7 +179,11 @@ func EncodeResponse(r endpoint.Response) []byte {
 
 // StepKey returns the idempotency key of a step.
 func (j *Journal) StepKey(number int) string {
-	key := sha256.Sum256(fmt.Appendf(nil, "%x %d %x", j.ID, number, j.Steps[number].Digest))
+	basis := fmt.Appendf(nil, "%x %d %x", j.ID, number, j.Steps[number].Digest)
+	if restarts := j.Steps[number].Restarts; restarts > 0 {
+		basis = fmt.Appendf(basis, " %d", restarts)
+	}
+	key := sha256.Sum256(basis)
 	return hex.EncodeToString(key[:16])
 }
 

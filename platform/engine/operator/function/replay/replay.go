@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -23,8 +24,9 @@ import (
 
 // Limits for a single handler that awaits steps.
 const (
-	MaxSteps        = 256
-	MaxJournalBytes = 16 << 20
+	MaxSteps         = 256
+	MaxWorkflowSteps = 25_000
+	MaxJournalBytes  = 16 << 20
 	// MaxSentMessages bounds the messages and egress records that a workflow's handler sends before its last await.
 	MaxSentMessages = 10_000
 
@@ -41,6 +43,8 @@ type Replay struct {
 	readOnly bool
 
 	issued    []IssuedStep // in the handler's order
+	steps     int          // in issued, without those that only set the clock
+	next      int          // the first step of the journal that the call has not repeated
 	reads     map[string][]byte
 	cursor    cursor
 	unsent    [][]int32
@@ -72,13 +76,13 @@ func (r *Replay) Suspended() bool { return r.suspended }
 // Unsent returns, by output, the rows of the last call that no earlier call has emitted. Nil means all rows.
 func (r *Replay) Unsent() [][]int32 { return r.unsent }
 
-func (r *Replay) repeated(s *Step) bool {
-	return slices.ContainsFunc(r.issued, func(i IssuedStep) bool { return i.Step == s })
-}
-
 // BeginCall starts the record of a call and returns its random seed.
 func (r *Replay) BeginCall() uint64 {
 	r.issued, r.reports, r.unsent, r.active = r.issued[:0], r.reports[:0], nil, true
+	r.steps, r.next = 0, 0
+	for _, s := range r.journal.Steps {
+		s.repeated = false
+	}
 	return r.journal.Seed
 }
 
@@ -87,7 +91,7 @@ func (r *Replay) BeginCall() uint64 {
 func (r *Replay) Issue(encoded []byte) error {
 	issuedAs := sha256.Sum256(encoded)
 	if s := r.answered(issuedAs); s != nil {
-		r.issued = append(r.issued, IssuedStep{Step: s})
+		r.add(IssuedStep{Step: s})
 		return nil
 	}
 	request, err := DecodeRequest(encoded)
@@ -97,20 +101,45 @@ func (r *Replay) Issue(encoded []byte) error {
 	if err != nil {
 		return err
 	}
-	digest := sha256.Sum256(EncodeMessage(request, request.Body))
+	identity := *request
+	identity.Invalid = "" // its wording can change with the code
+	digest := sha256.Sum256(EncodeMessage(&identity, request.Body))
 	step := r.unrepeated(digest[:16])
 	if step == nil {
 		step = &Step{Digest: digest[:16], Summary: fmt.Sprintf("%.*s", maxSummaryBytes, request), Kind: request.Kind}
 	}
 	step.issuedAs = issuedAs
-	r.issued = append(r.issued, IssuedStep{request, step})
+	r.add(IssuedStep{request, step})
 	return nil
+}
+
+func (r *Replay) add(issued IssuedStep) {
+	r.issued, r.steps, issued.Step.repeated = append(r.issued, issued), r.steps+1, true
+	for r.next < len(r.journal.Steps) && r.journal.Steps[r.next].repeated {
+		r.next++
+	}
+}
+
+// clockPrefix starts the request by which a workflow sets the sandbox's clock. It has a number, but is not in the journal.
+const clockPrefix = "{\"step\":\"clock\"}\n"
+
+var clockStep = &Step{Response: []byte("{}\n")}
+
+// IssueClock returns the time of a request that sets the clock, or false for any other request.
+func (r *Replay) IssueClock(encoded []byte) (micros int64, ok bool) {
+	body, ok := bytes.CutPrefix(encoded, []byte(clockPrefix))
+	if !ok || !r.active || len(r.issued) >= 2*r.steps {
+		return 0, false
+	}
+	micros, err := strconv.ParseInt(string(body), 10, 64)
+	r.issued = append(r.issued, IssuedStep{Step: clockStep})
+	return micros, err == nil
 }
 
 // unrepeated returns the journal's first step with a digest that the current call has not issued, or nil.
 func (r *Replay) unrepeated(digest []byte) *Step {
-	for _, s := range r.journal.Steps {
-		if bytes.Equal(s.Digest, digest) && !r.repeated(s) {
+	for _, s := range r.journal.Steps[r.next:] {
+		if !s.repeated && bytes.Equal(s.Digest, digest) {
 			return s
 		}
 	}
@@ -119,11 +148,8 @@ func (r *Replay) unrepeated(digest []byte) *Step {
 
 // answered finds a step that has a response without decoding its request. It returns nil if that is not possible.
 func (r *Replay) answered(issuedAs [sha256.Size]byte) *Step {
-	if !r.active {
-		return nil
-	}
-	if i := slices.IndexFunc(r.journal.Steps, func(s *Step) bool { return s.issuedAs == issuedAs }); i >= 0 {
-		if s := r.unrepeated(r.journal.Steps[i].Digest); s != nil && s.Response != nil {
+	if r.active && r.next < len(r.journal.Steps) {
+		if s := r.journal.Steps[r.next]; s.issuedAs == issuedAs && s.Response != nil {
 			return s
 		}
 	}
@@ -143,8 +169,8 @@ func (r *Replay) checkStep(request *Request) error {
 		return fmt.Errorf("function %s is not a workflow, so it can await only endpoint calls", f.Name)
 	case request.Kind == StepSignal && !slices.Contains(f.Workflow.Signals, request.Typename):
 		return fmt.Errorf("function %s does not declare the signal %q", f.Name, request.Typename)
-	case len(r.issued) == MaxSteps:
-		return fmt.Errorf("the handler exceeded the limit of %d steps (requests, calls, sleeps and signals)", MaxSteps)
+	case r.steps == MaxWorkflowSteps || r.steps == MaxSteps && f.Workflow == nil:
+		return fmt.Errorf("the handler exceeded the limit of %d steps (requests, calls, sleeps and signals)", r.steps)
 	}
 	return nil
 }
@@ -179,7 +205,7 @@ func (r *Replay) FinishCall(e *frame.Effects) (rejection string) {
 		return "" // the handler's own error explains any missing steps
 	}
 	for _, s := range j.Steps {
-		if !r.repeated(s) {
+		if !s.repeated {
 			return r.divergence("its step " + s.Summary + ", which may have taken effect")
 		}
 	}

@@ -9,10 +9,14 @@ import (
 
 // refuse removes a row from the stream: it becomes a dead letter of the same epoch, or the job fails.
 func (r *runner) refuse(b *batch.Batch, row int, why *refusal) error {
+	r.logCrash(b, row, why)
+	return r.hooks.discard(b, row, why.reason)
+}
+
+func (r *runner) logCrash(b *batch.Batch, row int, why *refusal) {
 	if why.report != "" {
 		r.ctx.Log.Error("a function crashed while processing a record", "function", r.config.Function, "record", r.describeRow(b, row), "report", why.report)
 	}
-	return r.hooks.discard(b, row, why.reason)
 }
 
 // refuseKey refuses a row whose key is too large.

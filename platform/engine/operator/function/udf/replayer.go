@@ -2,12 +2,16 @@ package udf
 
 import (
 	"bytes"
+	"time"
 
 	"github.com/weirstream/weir/abi"
 	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/wasmhost"
 )
+
+// MaxReplayTime limits one call of a workflow's handler, in which each step has the call timeout. A checkpoint waits for it.
+const MaxReplayTime = 30 * time.Second
 
 // replayer is a runner whose handlers can await. Each call has one cause, and runs against that cause's journal.
 type replayer struct {
@@ -72,10 +76,18 @@ type journalImports struct {
 var _ wasmhost.MemoryBudget = journalImports{}
 
 func (j journalImports) StateAppend(at wasmhost.Access, number, slot uint32, value []byte) error {
-	if number == abi.JournalState {
-		return j.handler.Issue(value)
+	if number != abi.JournalState {
+		return j.overlay.StateAppend(at, number, slot, value)
 	}
-	return j.overlay.StateAppend(at, number, slot, value)
+	g := &j.r.guest
+	if micros, ok := j.handler.IssueClock(value); ok {
+		g.instance.SetClock(micros)
+		return nil
+	}
+	if j.r.config.Workflow && g.instance != nil {
+		g.instance.ExtendDeadline(g.timeout, MaxReplayTime)
+	}
+	return j.handler.Issue(value)
 }
 
 func (j journalImports) StateGet(at wasmhost.Access, number, slot uint32, key, dst []byte) (int64, error) {

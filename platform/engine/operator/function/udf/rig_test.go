@@ -33,6 +33,7 @@ import (
 const (
 	goModule         = "go"      // testdata/guest, built here
 	goModuleVersion2 = "go2"     // the same with another version of its workflow
+	goModuleABI5     = "go-abi5" // the same, declaring ABI 1.5
 	cModule          = "c"       // the C SDK's count_sum
 	hostileModule    = "hostile" // testdata/hostile.c
 )
@@ -71,6 +72,15 @@ func (m *modules) Assets(_ context.Context, digest string) ([]frame.Asset, error
 
 // Module implements Modules.
 func (m *modules) Module(ctx context.Context, digest string) (*wasmhost.Module, *manifest.Manifest, error) {
+	if digest == goModuleABI5 {
+		module, current, err := m.Module(ctx, goModule)
+		if err != nil {
+			return nil, nil, err
+		}
+		older := *current
+		older.ABI.Minor = abi.WorkflowMinor
+		return module, &older, nil
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if c, ok := m.got[digest]; ok {

@@ -184,7 +184,7 @@ func (c *rowCauses) most() int {
 	return max(1, min(c.r.rowsPerCall, aimBytesPerCall/perRow, c.r.hosted.most()))
 }
 
-func (c *rowCauses) refuse(i int, why *refusal) error { return c.r.refuseRow(c.b, c.b.Row(i), why) }
+func (c *rowCauses) refuse(i int, why *refusal) error { return c.r.hooks.fail(c.b, c.b.Row(i), why) }
 
 // fetchStates lends the call the framed state of its keys, by reference.
 func (r *runner) fetchStates(slots []state.Slot, causes int) {

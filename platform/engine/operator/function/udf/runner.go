@@ -109,6 +109,8 @@ type hooks struct {
 	}
 	// observe receives the outcome of each call that has made progress. An error fails the job.
 	observe func(result) error
+	// fail handles a row on which the function has failed.
+	fail func(b *batch.Batch, row int, why *refusal) error
 	// discard disposes of a rejected row.
 	discard func(b *batch.Batch, row int, reason string) error
 	// publish updates the metrics of the guest's usage.
@@ -140,7 +142,7 @@ func newPartRunner(s setup, p part) (*runner, error) {
 	}
 	r.hooks = hooks{
 		calls: directCalls{r}, imports: &r.hosted, storage: &keyedStorage{r: r}, values: ctx.State, timers: ctx.State,
-		observe: func(result) error { return nil }, discard: r.failJob, publish: func() { r.guest.usage().store(ctx.Meter) },
+		observe: func(result) error { return nil }, fail: r.refuseRow, discard: r.failJob, publish: func() { r.guest.usage().store(ctx.Meter) },
 	}
 	if s.config.DeadLetters {
 		r.dead, r.hooks.discard = deadletter.NewWriter(ctx.Identity, p.deadLetters, ctx.Output), r.writeDeadLetter

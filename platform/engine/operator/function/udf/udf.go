@@ -63,6 +63,9 @@ type Config struct {
 	SeparateCalls bool `json:"separate_calls,omitempty"`
 	// Workflow is set if the function is a workflow.
 	Workflow bool `json:"workflow,omitempty"`
+	// Workflows and DiscardFailed are set only for a workflow of ABI 1.6; see workflow.Options.
+	Workflows     []string `json:"workflows,omitempty" lineage:"tuning"`
+	DiscardFailed bool     `json:"discard_failed,omitempty" lineage:"tuning"`
 }
 
 func (c *Config) text() json.RawMessage {

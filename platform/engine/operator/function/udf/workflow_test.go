@@ -1,8 +1,8 @@
 package udf
 
 import (
-	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,7 +10,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/function/workflow"
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
 	"github.com/weirstream/weir/platform/record/functions"
-	"github.com/weirstream/weir/platform/store/state"
 )
 
 func TestWorkflowSurvivesAKillAtEveryStep(t *testing.T) {
@@ -35,7 +34,7 @@ func TestWorkflowSurvivesAKillAtEveryStep(t *testing.T) {
 		"a: signal approved",
 		"a: sleep", "a: elapsed 2m0s 2m0s", "a: count 2 in version 1", "a: count 3 in version 1", "a: both first #2 second #3",
 		"b: signal signal test/signal: timed out", "b: say x", "b: say x",
-		"script rejected: signal test/signal: the workflow was canceled",
+		"script rejected: the handler was canceled: signal test/signal: the workflow was canceled",
 		"a: query 3",
 	}
 	s := newStage(t, inputs...)
@@ -56,13 +55,7 @@ func TestWorkflowSurvivesAKillAtEveryStep(t *testing.T) {
 				if len(s.requests) != 1 { // its body is random, so a request that was sent before its checkpoint differs
 					t.Errorf("the endpoint received %v", s.requests)
 				}
-				for slot := range s.backends[0].Keys() {
-					for e := range s.backends[0].View(slot, state.Mark{}) {
-						if e.State != "count" {
-							t.Errorf("state %s of key %q remains", e.State, e.Key)
-						}
-					}
-				}
+				s.expectNoHandlers()
 			})
 		}
 	}
@@ -141,11 +134,18 @@ func TestWorkflowSteps(t *testing.T) {
 				"on its input, the state, the context and earlier responses, not on global variables or other sources of randomness"},
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			s := newStage(t)
-			s.run(c.inputs...)
-			s.expect(c.want...)
-		})
+		for _, module := range []string{goModule, goModuleABI5} {
+			t.Run(name+"/"+module, func(t *testing.T) {
+				s := newStage(t)
+				s.module = module
+				s.restart()
+				s.run(c.inputs...)
+				if failure := s.status().Failure; module == goModule && failure != "" {
+					s.reports = append(s.reports, "script rejected: "+failure)
+				}
+				s.expect(c.want...)
+			})
+		}
 	}
 }
 
@@ -159,8 +159,10 @@ func TestASignalInABacklogCountsByItsTime(t *testing.T) {
 	s.expect("a: signal early", "b: signal signal test/signal: timed out", "b: signal late")
 }
 
-func TestCancellationWaitsForARequest(t *testing.T) {
+func TestCancellationWaitsForARequestInABI5(t *testing.T) {
 	s := newStage(t, commands("a", "post;bank charge;bank refund"))
+	s.module = goModuleABI5
+	s.restart()
 	s.step()
 	s.must(s.deliver(control("a", functions.CancelCommand).row()))
 	s.run()
@@ -180,26 +182,35 @@ func TestCancellationDoesNotFailTheJob(t *testing.T) {
 	}
 }
 
-func TestFullMailboxDoesNotBlockASignal(t *testing.T) {
+func TestALargeMailboxDoesNotBlockASignal(t *testing.T) {
 	s := newStage(t, commands("a", "must"))
 	s.run()
-	rows := make([]operatortest.Row, workflow.MaxMailboxBytes/functions.MaxValueBytes)
+	rows := make([]operatortest.Row, 12_000)
 	for i := range rows {
-		rows[i] = commands("a", "sleep "+strings.Repeat(" ", functions.MaxValueBytes-6)).row()
+		rows[i] = commands("a", fmt.Sprint("say ", i)).row()
 	}
 	s.must(s.deliver(rows...))
-	var status functions.WorkflowStatus
-	var stored []byte
-	for slot := range s.backends[0].Keys() {
-		stored, _ = s.backends[0].Get(slot, state.ID(len(s.script.function.State))) // the first of workflow.States
-	}
-	if s.must(json.Unmarshal(stored, &status)); status.Queued != len(rows)-1 || status.Awaiting != "signal test/signal" {
+	if status := s.status(); status.Queued != len(rows) || status.Awaiting != "signal test/signal" {
 		t.Errorf("the status is %+v", status)
 	}
 	s.must(s.deliver(signal("a", "").row()))
-	if len(s.reports) < 2 || s.reports[0] != "script rejected: the address has reached the limit of 10000 waiting messages or 16 MiB" || s.reports[1] != "a: must" {
-		t.Errorf("got %q", s.reports)
+	if len(s.reports) > len(rows) {
+		t.Error("the mailbox was emptied without a chance for a checkpoint")
 	}
+	s.checkpoint()
+	s.restart()
+	s.run()
+	want := []string{"a: must"}
+	for i := range rows {
+		want = append(want, fmt.Sprint("a: say ", i))
+	}
+	s.expect(want...)
+}
+
+func TestAFullInboxRejectsOnlyTheNewMessage(t *testing.T) {
+	s := newStage(t, slices.Repeat([]stageInput{signal("a", "x")}, workflow.MaxBufferedSignals+1)...)
+	s.run(commands("a", "signal"))
+	s.expect("script rejected: the address has reached the limit of 1000 buffered signals or 16 MiB", "a: signal x")
 }
 
 func TestSuspendedHandlerContinuesOnItsOwnVersion(t *testing.T) {

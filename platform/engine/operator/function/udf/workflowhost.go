@@ -1,6 +1,7 @@
 package udf
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/weirstream/weir/platform/engine/operator"
@@ -18,13 +19,13 @@ type workflowHost struct {
 	engine    *workflow.Engine
 	versions  codeVersions
 	endpoints *async.Endpoints
-	canceled  bool // the running handler was canceled
+	failure   string // of the last call
 }
 
 var _ workflow.Guest = (*workflowHost)(nil)
 
 func (w *workflowHost) open(s setup) (err error) {
-	if err := w.versions.open(s, w.tolerateCancellation); err != nil {
+	if err := w.versions.open(s, w.captureFailures); err != nil {
 		return err
 	}
 	if err := w.start(w.versions.current.runner); err != nil {
@@ -33,24 +34,20 @@ func (w *workflowHost) open(s setup) (err error) {
 	if w.endpoints, err = s.openEndpoints(s.ctx.Parallelism); err != nil {
 		return err
 	}
-	w.engine = workflow.New(s.ctx, s.function, w, w.endpoints, s.config.Endpoints)
+	w.engine = workflow.New(s.ctx, s.function, w, w.endpoints, workflow.Options{Endpoints: s.config.Endpoints, Workflows: s.config.Workflows, DiscardFailed: s.config.DiscardFailed})
 	return w.engine.Restore()
 }
 
-// tolerateCancellation keeps the failure of a canceled handler from failing a job that has no dead letters.
-func (w *workflowHost) tolerateCancellation(r *runner) {
-	discard := r.hooks.discard
-	r.hooks.discard = func(b *batch.Batch, row int, reason string) error {
-		if r.config.DeadLetters || !w.canceled {
-			return discard(b, row, reason)
-		}
-		r.ctx.Log.Warn("a workflow stopped because it was canceled", "address", r.addressOf(b, row), "reason", reason)
+// captureFailures leaves the handling of failures to the engine.
+func (w *workflowHost) captureFailures(r *runner) {
+	r.hooks.fail = func(b *batch.Batch, row int, why *refusal) error {
+		r.logCrash(b, row, why)
+		w.failure = cmp.Or(why.reason, "the handler has failed")
 		return nil
 	}
 }
 
 func (w *workflowHost) Process(in int, b *batch.Batch) error {
-	w.canceled = false
 	b, err := w.versions.current.encodeKeys(in, b)
 	if err != nil {
 		return err
@@ -60,7 +57,9 @@ func (w *workflowHost) Process(in int, b *batch.Batch) error {
 }
 
 func (w *workflowHost) Barrier(b element.Barrier) (operator.Snapshot, error) {
-	w.engine.Barrier(b.ID)
+	if err := w.engine.Barrier(b.ID); err != nil {
+		return operator.Snapshot{}, err
+	}
 	return w.driver.Barrier(b)
 }
 
@@ -80,30 +79,34 @@ func (w *workflowHost) Committed(c operator.Commit)       { w.engine.Committed(c
 
 // The remaining methods implement workflow.Guest.
 
-func (w *workflowHost) NewHandler() (*replay.Journal, replay.CodeVersion) {
-	return w.versions.current.newJournal(), w.versions.version
+func (w *workflowHost) NewHandler() (_ *replay.Journal, _ replay.CodeVersion, minor int) {
+	return w.versions.current.newJournal(), w.versions.version, w.versions.current.manifest.ABI.Minor
 }
 
 // Run replays a handler on the code that started it.
-func (w *workflowHost) Run(call workflow.Invocation) ([]replay.IssuedStep, error) {
+func (w *workflowHost) Run(call workflow.Invocation) (_ []replay.IssuedStep, failure string, _ error) {
 	code, obstacle, err := w.versions.of(call.Journal.Module, call.Code)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	if obstacle != "" {
-		return nil, w.Reject(call.Message, "the suspended handler cannot continue: "+obstacle, call.Canceled)
+		return nil, "the suspended handler cannot continue: " + obstacle, nil
 	}
-	w.canceled = call.Canceled
+	w.failure = ""
 	code.use(call.Journal, call.ReadOnly)
 	if err := code.handleRow(&code.inputs[0], call.Message, call.Slot); err != nil || !code.handler.Suspended() {
-		return nil, err
+		return nil, w.failure, err
 	}
-	return code.handler.Pending(), nil
+	return code.handler.Pending(), "", nil
 }
 
-func (w *workflowHost) Reject(message *batch.Batch, reason string, canceled bool) error {
-	w.canceled = canceled
-	return w.versions.current.refuseRow(message, 0, &refusal{reason: reason})
+func (w *workflowHost) Reject(message *batch.Batch, reason string, tolerated bool) error {
+	r := w.versions.current
+	if r.config.DeadLetters || !tolerated {
+		return r.refuseRow(message, 0, &refusal{reason: reason})
+	}
+	r.ctx.Log.Warn("a message to a workflow was discarded", "address", r.addressOf(message, 0), "reason", reason)
+	return r.answerRefusal(reason, message, 0)
 }
 
 func (w *workflowHost) AnswerWithError(message *batch.Batch, reason string) error {

@@ -60,7 +60,8 @@ type stage struct {
 	backends  [3]state.Backend
 	head      operator.Operator // precedes test/script; can be nil
 
-	sendUncommitted bool // the endpoint has wait_for_checkpoint: false
+	server          string // the endpoint's URL; empty: a stub responds
+	sendUncommitted bool   // the endpoint has wait_for_checkpoint: false
 
 	mu       sync.Mutex
 	requests map[string]bool // the distinct requests that the endpoint has received
@@ -129,6 +130,9 @@ func (s *stage) openFunction(i int, name string) *Operator {
 		states = append(states, jobgraph.State{Name: own.Name, Form: string(own.Form), Value: own.Value})
 	}
 	o := New(Deps{Modules: &shared, Endpoints: func(context.Context) endpoint.Env {
+		if s.server != "" {
+			return endpoint.Env{}
+		}
 		return endpoint.Env{Stub: func(r *endpoint.Request) (endpoint.Response, bool, error) {
 			s.mu.Lock()
 			s.requests[fmt.Sprint(r.Path, " ", string(r.Body))] = true
@@ -139,7 +143,8 @@ func (s *stage) openFunction(i int, name string) *Operator {
 	}})
 	config := Config{
 		Module: module, Function: f.Name, Address: f.Type, DeadLetters: !s.failing, Workflow: f.Workflow != nil, CallTimeoutMs: time.Minute.Milliseconds(),
-		Endpoints: map[string]endpoint.Config{"api": {URL: "http://127.0.0.1:1", SendUncommitted: s.sendUncommitted}},
+		Endpoints: map[string]endpoint.Config{"api": {URL: cmp.Or(s.server, "http://127.0.0.1:1"), Attempts: 1, SendUncommitted: s.sendUncommitted}},
+		Workflows: []string{"test/script"},
 	}
 	outputs := []*schema.Schema{functions.Sent, functions.Egress}[:len(f.Outputs)]
 	s.open(i, o, append(states, AwaitStates(f)...), config, []*schema.Schema{functions.Message}, outputs, func(port int, b *batch.Batch) error {
@@ -218,6 +223,9 @@ func (s *stage) step() bool {
 		row := s.feedback[0]
 		s.feedback = s.feedback[1:]
 		s.must(s.deliver(row))
+	case flying > 0 && s.server != "":
+		time.Sleep(100 * time.Microsecond)
+		s.must(s.script.Woken())
 	case flying > 0:
 		s.answers <- struct{}{}
 		for s.flying() == flying {
@@ -232,14 +240,39 @@ func (s *stage) step() bool {
 	case due >= 0:
 		s.must(s.operators[due].Timers(s.now))
 	case len(s.inputs) > 0:
-		in := s.inputs[0]
-		if s.inputs, s.now = s.inputs[1:], s.now+in.wait.Microseconds(); in.id != "" {
-			s.must(s.deliver(in.row()))
-		}
+		s.input()
 	default:
 		return false
 	}
 	return true
+}
+
+func (s *stage) input() {
+	in := s.inputs[0]
+	if s.inputs, s.now = s.inputs[1:], s.now+in.wait.Microseconds(); in.id != "" {
+		s.must(s.deliver(in.row()))
+	}
+}
+
+// status returns the status of the only suspended handler.
+func (s *stage) status() (status functions.WorkflowStatus) {
+	for slot := range s.backends[0].Keys() {
+		if stored, ok := s.backends[0].Get(slot, state.ID(len(s.script.function.State))); ok { // the first of workflow.States
+			s.must(json.Unmarshal(stored, &status))
+		}
+	}
+	return status
+}
+
+func (s *stage) expectNoHandlers() {
+	s.t.Helper()
+	for slot := range s.backends[0].Keys() {
+		for e := range s.backends[0].View(slot, state.Mark{}) {
+			if e.State != "count" {
+				s.t.Errorf("state %s of key %q remains", e.State, e.Key)
+			}
+		}
+	}
 }
 
 // run processes the remaining inputs and further ones, and returns the number of steps.

@@ -8,6 +8,7 @@
 //	           suspended address: mailbox   |                                              ^
 //	                                        +-> completed: apply the effects --------------+
 //	                                        \-> suspended: send its new messages, start its steps
+//	                                         -> failed: pause until an operator retries or ends it
 //	reply, signal, timer, response, cancellation -> complete a step; after the last one, replay the handler
 package workflow
 
@@ -25,13 +26,14 @@ import (
 
 // Guest runs the handlers of a workflow, and emits their output.
 type Guest interface {
-	// NewHandler returns the journal and the code of a handler that starts now.
-	NewHandler() (*replay.Journal, replay.CodeVersion)
-	// Run calls a handler until it is suspended, and returns the steps that it awaits. Without steps, the handler has
-	// completed and its effects are applied, or it has failed and its message is rejected.
-	Run(Invocation) ([]replay.IssuedStep, error)
-	// Reject makes a message a dead letter, and reports the reason to its caller.
-	Reject(message *batch.Batch, reason string, canceled bool) error
+	// NewHandler returns the journal, the code and the minor ABI version of a handler that starts now.
+	NewHandler() (_ *replay.Journal, _ replay.CodeVersion, minor int)
+	// Run calls a handler until it is suspended, and returns the steps that it awaits. Without steps or a failure, the
+	// handler has completed and its effects are applied.
+	Run(Invocation) (_ []replay.IssuedStep, failure string, _ error)
+	// Reject makes a message a dead letter, and reports the reason to its caller. In a job without dead letters, it fails
+	// the job unless the rejection is tolerated.
+	Reject(message *batch.Batch, reason string, tolerated bool) error
 	// AnswerWithError only reports the reason to the caller.
 	AnswerWithError(message *batch.Batch, reason string) error
 	// Send emits a message on behalf of a handler.
@@ -48,8 +50,15 @@ type Invocation struct {
 	Code    *replay.CodeVersion // on which the handler has started
 	// ReadOnly forbids steps and discards state changes.
 	ReadOnly bool
-	// Canceled keeps a failure of the handler from failing the job.
-	Canceled bool
+}
+
+// Options configure an engine.
+type Options struct {
+	Endpoints map[string]endpoint.Config
+	// Workflows are the function types whose handlers are canceled together with their callers.
+	Workflows []string
+	// DiscardFailed rejects the message of a failed handler instead of pausing the handler.
+	DiscardFailed bool
 }
 
 // Engine runs the addresses of one workflow in one task. Its methods correspond to those of an operator.
@@ -58,7 +67,8 @@ type Engine struct {
 	function  *manifest.Function
 	guest     Guest
 	endpoints *async.Endpoints
-	configs   map[string]endpoint.Config
+	options   Options
+	cache     handlerCache
 	requests  requests
 	incoming  *batch.Builder
 	due       []state.Firing
@@ -66,17 +76,21 @@ type Engine struct {
 }
 
 // New returns an engine, which the caller must close before its endpoints.
-func New(ctx *operator.Context, f *manifest.Function, guest Guest, endpoints *async.Endpoints, configs map[string]endpoint.Config) *Engine {
-	w := &Engine{ctx: ctx, function: f, guest: guest, endpoints: endpoints, configs: configs, incoming: batch.NewBuilder(functions.Message)}
-	if len(ctx.Upstream) > 0 && !ctx.Ephemeral && ctx.Checkpoints != nil {
+func New(ctx *operator.Context, f *manifest.Function, guest Guest, endpoints *async.Endpoints, o Options) *Engine {
+	w := &Engine{ctx: ctx, function: f, guest: guest, endpoints: endpoints, options: o, incoming: batch.NewBuilder(functions.Message)}
+	if len(ctx.Upstream) > 0 && w.durable() {
 		w.head, _ = ctx.Upstream[0].(*dispatch.Operator)
 	}
 	r := &w.requests
 	r.w, r.lastBarrier = w, ctx.RestoredFrom
-	r.backlog = async.Backlog{Checkpoints: ctx.Checkpoints, Wake: ctx.Wake}
-	r.calls = async.New[requestResult](max(endpoints.Backlog(), 1), ctx.Wake)
+	r.backlog = async.Backlog{Checkpoints: ctx.Checkpoints, Wake: ctx.Wake, MaxRows: MaxPendingRequests}
+	r.calls = async.New[requestResult](0, ctx.Wake) // each queue has its own limit
+	r.pending, w.cache.handlers = map[string]*pendingRequest{}, map[string]*handler{}
 	return w
 }
+
+// durable reports whether the job takes checkpoints.
+func (w *Engine) durable() bool { return !w.ctx.Ephemeral && w.ctx.Checkpoints != nil }
 
 // Restore schedules the requests that were pending at the checkpoint.
 func (w *Engine) Restore() error { return w.requests.restore() }
@@ -87,8 +101,11 @@ func (w *Engine) Woken() error { return w.requests.advance() }
 // Status counts only requests, so a pipeline can sleep while handlers await other steps.
 func (w *Engine) Status() operator.Status { return w.requests.backlog.Status() }
 
-// Barrier starts a new epoch of requests. Handlers are always in keyed state, so nothing needs to be written.
-func (w *Engine) Barrier(id uint64) { w.requests.lastBarrier = id }
+// Barrier starts a new epoch of requests, and stores the cached handlers.
+func (w *Engine) Barrier(id uint64) error {
+	w.requests.lastBarrier = id
+	return w.flush()
+}
 
 // Committed releases the requests that a checkpoint has stored. It is safe for concurrent use.
 func (w *Engine) Committed(c operator.Commit) {

@@ -12,8 +12,8 @@ import (
 
 // Limits of one address of a workflow. Signals have their own limits, so a full mailbox never blocks one.
 const (
-	MaxMailboxMessages = 10_000
-	MaxMailboxBytes    = 16 << 20
+	MaxMailboxMessages = 10_000_000
+	MaxMailboxBytes    = 1 << 30
 	MaxBufferedSignals = 1000
 	MaxSignalBytes     = 16 << 20
 	// SignalRetention is how long signals stay buffered at an address without a suspended handler or further signals.

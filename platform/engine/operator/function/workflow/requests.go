@@ -2,6 +2,7 @@ package workflow
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -13,6 +14,10 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
+// MaxPendingRequests is the number of requests per task at which the sources pause. Their contents are in keyed state, and
+// each takes about 200 bytes of memory.
+const MaxPendingRequests = 500_000
+
 // requests sends the requests of workflows to endpoints. A request that can have a side effect is sent only after
 // a checkpoint has stored it, so a repetition after a failure is identical and has the same idempotency key.
 type requests struct {
@@ -20,22 +25,33 @@ type requests struct {
 	calls   *async.Calls[requestResult]
 	backlog async.Backlog
 
-	uncommitted []pendingRequest // in the order of their barriers
-	ready       []pendingRequest
+	pending     map[string]*pendingRequest // by key. The lists can also contain requests that were dropped
+	uncommitted []*pendingRequest          // in the order of their barriers
+	queues      []*endpointQueue
 	lastBarrier uint64
 	committed   atomic.Uint64
 }
 
-// pendingRequest refers to a pending step. Its handler can be terminated while the request waits.
+// endpointQueue keeps an unavailable endpoint from delaying the requests to others.
+type endpointQueue struct {
+	name   string
+	client *endpoint.Client // nil if the current revision lacks the endpoint
+	ready  []*pendingRequest
+	flying int
+}
+
+// pendingRequest refers to a pending step.
 type pendingRequest struct {
 	id, key string // of the address, and the idempotency key
 	step    int
 	after   uint64 // the last barrier before it was issued
-	size    int
+	queue   *endpointQueue
+	repeats bool           // it may have been sent before a restart or a retry
+	stop    *endpoint.Stop // set once the client has it
 }
 
 type requestResult struct {
-	pendingRequest
+	*pendingRequest
 	response endpoint.Response
 	err      error
 }
@@ -54,105 +70,153 @@ func (r *requests) restore() error {
 		}
 		backend.SetTimer(d.Slot, replay.PendingMarker)
 		for number, s := range h.Journal.Steps {
-			if s.Pending && s.Kind == replay.StepEndpoint {
-				r.ready = append(r.ready, r.admit(a, h.Journal, number, 0))
+			if !s.Pending || s.Kind != replay.StepEndpoint {
+				continue
 			}
+			request, err := a.loadRequest(number)
+			if err != nil {
+				return err
+			}
+			p := r.admit(a, h.Journal, number, request.Endpoint)
+			p.repeats, p.queue.ready = true, append(p.queue.ready, p)
 		}
 	}
-	if len(r.ready) > 0 {
+	if len(r.pending) > 0 {
 		r.w.ctx.Wake()
 	}
 	return nil
 }
 
-func (r *requests) admit(a address, j *replay.Journal, number, size int) pendingRequest {
-	r.backlog.Add(1, size)
-	return pendingRequest{id: strings.Clone(a.id), key: j.StepKey(number), step: number, after: r.lastBarrier, size: size}
+func (a address) loadRequest(number int) (*replay.Request, error) {
+	request, err := replay.DecodeRequest(a.getRecord(stateJournal, requestRecord(number)))
+	return request, a.corrupt(err)
+}
+
+func (r *requests) admit(a address, j *replay.Journal, number int, name string) *pendingRequest {
+	i := slices.IndexFunc(r.queues, func(q *endpointQueue) bool { return q.name == name })
+	if i < 0 {
+		i, r.queues = len(r.queues), append(r.queues, &endpointQueue{name: name, client: r.w.endpoints.Client(name)})
+	}
+	p := &pendingRequest{id: strings.Clone(a.id), key: j.StepKey(number), step: number, after: r.lastBarrier, queue: r.queues[i], repeats: j.Steps[number].Failed}
+	r.pending[p.key] = p
+	r.backlog.Add(1, 0)
+	return p
+}
+
+// drop forgets a request, of which no further attempt starts.
+func (r *requests) drop(key string) {
+	if p := r.pending[key]; p != nil {
+		p.stop.Stop()
+		delete(r.pending, key)
+		r.backlog.Add(-1, 0)
+	}
 }
 
 func (a address) startRequest(j *replay.Journal, number int, request *replay.Request) error {
 	r, ctx := &a.w.requests, a.w.ctx
-	encoded := replay.EncodeMessage(request, request.Body)
-	pending := r.admit(a, j, number, len(encoded))
+	p := r.admit(a, j, number, request.Endpoint)
 	safe := request.Method == http.MethodGet || request.Method == http.MethodHead
-	if safe || a.w.configs[request.Endpoint].SendUncommitted || ctx.Ephemeral || ctx.Checkpoints == nil {
-		r.ready = append(r.ready, pending)
+	if safe || a.w.options.Endpoints[request.Endpoint].SendUncommitted || !a.w.durable() {
+		p.queue.ready = append(p.queue.ready, p)
 	} else {
-		r.uncommitted = append(r.uncommitted, pending)
-		ctx.Checkpoints.Request(operator.CheckpointRequest{After: r.lastBarrier})
+		r.uncommitted = append(r.uncommitted, p)
+		ctx.Checkpoints.Request(operator.CheckpointRequest{After: r.lastBarrier, Urgent: len(r.uncommitted) >= async.MaxBacklogRows})
 	}
-	return a.putRecord(stateJournal, requestRecord(number), encoded)
+	return a.putRecord(stateJournal, requestRecord(number), replay.EncodeMessage(request, request.Body))
 }
 
 // advance delivers the responses that have arrived, sends the requests that can be sent, and updates the backpressure.
 func (r *requests) advance() error {
 	for _, result := range r.calls.Take() {
-		if result.err != nil {
-			return result.err
-		}
-		if err := r.deliver(result.pendingRequest, result.response); err != nil {
+		result.queue.flying--
+		if err := r.deliver(result); err != nil {
 			return err
 		}
 	}
-	for committed := r.committed.Load(); len(r.uncommitted) > 0 && r.uncommitted[0].after < committed; {
-		r.ready, r.uncommitted = append(r.ready, r.uncommitted[0]), r.uncommitted[1:]
+	for committed := r.committed.Load(); len(r.uncommitted) > 0 && r.uncommitted[0].after < committed; r.uncommitted = r.uncommitted[1:] {
+		p := r.uncommitted[0]
+		p.queue.ready = append(p.queue.ready, p)
 	}
-	for len(r.ready) > 0 && r.calls.Room() {
-		pending := r.ready[0]
-		r.ready = r.ready[1:]
-		if err := r.send(pending); err != nil {
+	for p := r.next(); p != nil; p = r.next() {
+		if err := r.send(p); err != nil {
 			return err
 		}
 	}
 	r.backlog.Throttle()
-	if r.backlog.Full() && slices.ContainsFunc(r.uncommitted, func(p pendingRequest) bool { return p.after == r.lastBarrier }) {
-		r.w.ctx.Checkpoints.Request(operator.CheckpointRequest{After: r.lastBarrier, Urgent: true})
-	}
 	r.w.guest.PublishUsage()
 	r.w.ctx.Meter.RequestsInFlight.Store(int64(r.calls.Flying()))
 	return nil
 }
 
-// lookup returns the handler of a request, or nil if that handler was terminated.
-func (r *requests) lookup(pending pendingRequest) (a address, h *handler, err error) {
-	a = r.w.addressOf(pending.id)
-	if h, err = a.loadHandler(); err == nil && h != nil && pending.step < len(h.Journal.Steps) && h.Journal.StepKey(pending.step) == pending.key {
-		return a, h, nil
+// next removes and returns a request whose endpoint has room for it, or nil.
+func (r *requests) next() (p *pendingRequest) {
+	for _, q := range r.queues {
+		if len(q.ready) > 0 && (q.flying == 0 || q.flying < q.client.Backlog()) {
+			p, q.ready = q.ready[0], q.ready[1:]
+			return p
+		}
 	}
-	r.backlog.Add(-1, -pending.size)
-	return a, nil, err
+	return nil
 }
 
-func (r *requests) send(pending pendingRequest) error {
-	a, h, err := r.lookup(pending)
-	if h == nil {
+// lookup returns the handler of a request, or nil if the request was dropped.
+func (r *requests) lookup(p *pendingRequest) (a address, h *handler, err error) {
+	if r.pending[p.key] == p {
+		a = r.w.addressOf(p.id)
+		h, err = a.loadHandler()
+	}
+	return a, h, err
+}
+
+func (r *requests) send(p *pendingRequest) error {
+	a, h, err := r.lookup(p)
+	if h == nil || err != nil {
 		return err
 	}
-	request, err := replay.DecodeRequest(a.getRecord(stateJournal, requestRecord(pending.step)))
-	if err != nil {
-		return a.corrupt(err)
+	request, err := a.loadRequest(p.step)
+	switch {
+	case err != nil:
+		return err
+	case h.Journal.Steps[p.step].Canceling:
+		return r.deliver(requestResult{pendingRequest: p, err: endpoint.ErrStopped})
+	case p.queue.client == nil:
+		return r.deliver(requestResult{pendingRequest: p, response: endpoint.Response{Error: request.String() + ": the current revision no longer has this endpoint"}})
 	}
-	client := r.w.endpoints.Client(request.Endpoint)
-	if client == nil {
-		return r.deliver(pending, endpoint.Response{Error: request.String() + ": the current revision no longer has this endpoint"})
-	}
+	p.stop = endpoint.NewStop()
+	p.queue.flying++
 	r.calls.Start(func(ctx context.Context) requestResult {
-		response, err := client.Do(ctx, &request.Request, pending.key)
-		return requestResult{pending, response, err}
+		response, err := p.queue.client.DoUntil(ctx, p.stop, &request.Request, p.key)
+		return requestResult{p, response, err}
 	})
 	return nil
 }
 
-func (r *requests) deliver(pending pendingRequest, response endpoint.Response) error {
-	a, h, err := r.lookup(pending)
-	if h == nil {
+func (r *requests) deliver(result requestResult) error {
+	a, h, err := r.lookup(result.pendingRequest)
+	switch {
+	case h == nil || err != nil:
 		return err
+	case result.err != nil && !errors.Is(result.err, endpoint.ErrStopped):
+		return result.err
 	}
-	r.backlog.Add(-1, -pending.size)
-	name := requestRecord(pending.step)
-	a.deleteRecord(stateJournal, name, len(a.getRecord(stateJournal, name)))
-	if err := a.storeResponse(h.Journal, pending.step, replay.EncodeResponse(response)); err != nil {
+	o := outcome{Response: &result.response, Error: result.response.Error}
+	if s := h.Journal.Steps[result.step]; s.Canceling {
+		o = canceled(s, result.effect())
+		o.Response = &result.response
+	}
+	if err := a.complete(h, result.step, o, result.response.Body); err != nil {
 		return err
 	}
 	return a.resume(h)
+}
+
+// effect returns what is known about a request that was stopped.
+func (r *requestResult) effect() string {
+	switch {
+	case r.err == nil && r.response.Error == "":
+		return effectCompleted
+	case r.repeats || r.stop.Attempted():
+		return effectUnknown
+	}
+	return effectNotSent
 }

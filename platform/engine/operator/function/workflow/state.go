@@ -87,12 +87,24 @@ func (a address) corrupt(err error) error {
 
 // loadHandler returns the suspended handler without its message and responses, or nil.
 func (a address) loadHandler() (h *handler, err error) {
-	if status, ok := a.backend().Get(a.slot, a.stateID(stateStatus)); ok {
-		h = &handler{Journal: &replay.Journal{}, stored: true}
-		err = json.Unmarshal(status, &h.status)
-		err = errors.Join(err, h.decode(a.getRecord(stateJournal, handlerRecord)))
+	if h = a.w.cache.handlers[a.id]; h != nil {
+		return h, nil
 	}
-	return h, a.corrupt(err)
+	status, ok := a.backend().Get(a.slot, a.stateID(stateStatus))
+	if !ok {
+		return nil, nil
+	}
+	h = &handler{Journal: &replay.Journal{}, stored: true}
+	if err := errors.Join(json.Unmarshal(status, &h.status), h.decode(a.getRecord(stateJournal, handlerRecord))); err != nil {
+		return nil, a.corrupt(err)
+	}
+	for _, s := range h.Journal.Steps {
+		if s.Pending {
+			h.pending++
+		}
+	}
+	a.w.cache.add(a.id, h)
+	return h, nil
 }
 
 // loadInputs loads the message and the responses of a handler.
@@ -102,6 +114,10 @@ func (a address) loadInputs(h *handler) (err error) {
 			s.Response = a.getRecord(stateJournal, responseRecord(number))
 		}
 	}
+	return a.loadMessage(h)
+}
+
+func (a address) loadMessage(h *handler) (err error) {
 	if h.message == nil {
 		h.message, err = a.decodeStoredMessage(a.getRecord(stateJournal, messageRecord))
 	}
@@ -113,10 +129,8 @@ func (a address) decodeStoredMessage(stored []byte) (m *message, err error) {
 	return m, a.corrupt(m.decode(stored))
 }
 
-func (a address) storeResponse(j *replay.Journal, number int, response []byte) error {
-	s := j.Steps[number]
-	s.Response, s.Pending, s.Due, s.Signal = response, false, 0, ""
-	return a.putRecord(stateJournal, responseRecord(number), response)
+func (a address) deleteStepRecord(name string) {
+	a.deleteRecord(stateJournal, name, len(a.getRecord(stateJournal, name)))
 }
 
 // storeHandler stores a suspended handler, and updates its status and timers.
@@ -130,8 +144,15 @@ func (a address) storeHandler(h *handler) error {
 			until = min(cmp.Or(until, s.Due), cmp.Or(s.Due, until))
 		}
 	}
-	if h.status.Awaiting = pending[0].Summary; len(pending) > 1 {
-		h.status.Awaiting += fmt.Sprintf(" and %d more", len(pending)-1)
+	switch {
+	case h.status.Failure != "":
+		h.status.Awaiting = "a retry"
+	case len(pending) == 0:
+		h.status.Awaiting, until = "its turn", a.w.ctx.Clock()
+	case len(pending) == 1:
+		h.status.Awaiting = pending[0].Summary
+	default:
+		h.status.Awaiting = fmt.Sprintf("%s and %d more", pending[0].Summary, len(pending)-1)
 	}
 	a.moveTimer(timerSteps, &h.status.Until, until)
 	if slices.ContainsFunc(pending, func(s *replay.Step) bool { return s.Kind == replay.StepEndpoint }) {
@@ -144,6 +165,10 @@ func (a address) storeHandler(h *handler) error {
 			return err
 		}
 	}
+	if h.cached {
+		h.dirty, h.message = true, nil
+		return a.storeStatus(h)
+	}
 	return errors.Join(a.putRecord(stateJournal, handlerRecord, h.encode()), a.storeStatus(h))
 }
 
@@ -152,8 +177,14 @@ func (a address) storeStatus(h *handler) error {
 }
 
 func (a address) deleteHandler(h *handler) {
-	if len(h.Journal.Steps) == 0 {
+	if len(h.Journal.Steps) == 0 && !h.stored {
 		return
+	}
+	delete(a.w.cache.handlers, a.id)
+	for number, s := range h.Journal.Steps {
+		if s.Pending && s.Kind == replay.StepEndpoint {
+			a.w.requests.drop(h.Journal.StepKey(number))
+		}
 	}
 	a.moveTimer(timerSteps, &h.status.Until, 0)
 	a.backend().DeleteTimer(a.slot, replay.PendingMarker)

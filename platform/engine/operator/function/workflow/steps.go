@@ -1,22 +1,28 @@
 package workflow
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
+	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// outcome is the head of the response to a call, a sleep or a signal.
+// outcome is the head of the response to a step.
 type outcome struct {
-	Typename string `json:"typename"`
-	Time     int64  `json:"time"` // the handler's clock from now on, or 0
-	Code     string `json:"code"` // empty on success
-	Error    string `json:"error"`
+	*endpoint.Response        // only of a request
+	Typename           string `json:"typename"`
+	Time               int64  `json:"time"` // the handler's clock from now on, or 0
+	Code               string `json:"code"` // empty on success
+	Error              string `json:"error"`
+	Effect             string `json:"effect,omitempty"` // of a canceled call or request
+	// Clock asks the guest to set the clock of the sandbox. Only the guest knows when a concurrent step is delivered.
+	Clock bool `json:"clock,omitempty"`
 }
 
 // The codes of failed steps.
@@ -35,64 +41,89 @@ const (
 // startSteps adds steps to a handler's journal and starts them. Some can complete immediately.
 func (a address) startSteps(h *handler, steps []replay.IssuedStep) error {
 	j := h.Journal
+	if h.calls = nil; !slices.ContainsFunc(steps, func(i replay.IssuedStep) bool { return i.Step.Failed }) {
+		h.Round = len(j.Steps)
+	}
 	for _, issued := range steps {
-		s, r, number := issued.Step, issued.Request, len(j.Steps)
-		j.Steps, s.Pending = append(j.Steps, s), true
-		if r.Ms != nil {
-			s.Due = a.w.ctx.Clock() + r.Duration().Microseconds()
+		s, number := issued.Step, len(j.Steps)
+		if s.Failed { // a retry runs it again
+			number = h.Round + slices.Index(j.Steps[h.Round:], s)
+		} else {
+			j.Steps, s.Sent, s.Restarts = append(j.Steps, s), len(j.Sent), h.Restarts
 		}
-		var err error
-		switch {
-		case s.Kind == replay.StepEndpoint:
-			err = a.startRequest(j, number, r)
-		case h.Interrupt:
-		case s.Kind == replay.StepCall:
-			err = a.startCall(h, number, r)
-		case s.Kind == replay.StepSignal:
-			var m *message
-			s.Signal = r.Typename
-			if m, _, err = a.dequeue(signals, s.Signal); m != nil {
-				err = a.complete(h, number, outcome{Typename: m.Typename}, m.value)
-			}
-		}
-		if err != nil {
+		s.Pending = true
+		h.pending++
+		if err := a.startStep(h, number, issued.Request); err != nil {
 			return err
 		}
 	}
+	h.Interrupt = h.Interrupt && !h.Recoverable
 	return a.interrupt(h)
 }
 
-// interrupt delivers a cancellation to the pending steps. It spares requests, whose outcome the handler needs in order to
-// compensate for them.
-func (a address) interrupt(h *handler) error {
-	if !h.Interrupt {
-		return nil
+func (a address) startStep(h *handler, number int, r *replay.Request) error {
+	s := h.Journal.Steps[number]
+	if r.Ms != nil {
+		s.Due = a.w.ctx.Clock() + r.Duration().Microseconds()
 	}
-	for number, s := range h.Journal.Steps {
-		if s.Pending && s.Kind != replay.StepEndpoint {
-			h.Interrupt = false
-			if err := a.complete(h, number, outcome{Code: codeCanceled, Error: s.Summary + ": the workflow was canceled"}, nil); err != nil {
-				return err
-			}
+	if s.Kind == replay.StepSignal && r.Invalid != "" {
+		if err := a.rejectSignal(h, number, r); err != nil {
+			return err
 		}
 	}
-	return nil
+	switch {
+	case h.Interrupt && h.Recoverable:
+		return a.complete(h, number, canceled(s, effectNotSent), nil)
+	case s.Kind == replay.StepEndpoint:
+		return a.startRequest(h.Journal, number, r)
+	case h.Interrupt || s.Kind == replay.StepSleep:
+		return nil
+	case s.Kind == replay.StepCall:
+		return a.startCall(h, number, r)
+	}
+	s.Signal = r.Typename
+	m, _, err := a.dequeue(signals, s.Signal)
+	if m == nil {
+		return err
+	}
+	return a.complete(h, number, outcome{Typename: m.Typename}, m.value)
 }
 
-// complete records the outcome of a call, a sleep or a signal.
+// complete records the outcome of a step.
 func (a address) complete(h *handler, number int, result outcome, value []byte) error {
-	s := h.Journal.Steps[number]
+	s, now := h.Journal.Steps[number], max(a.w.ctx.Clock(), h.Journal.Clock)
 	if s.Kind.AdvancesClock() {
-		s.Resumed = max(a.w.ctx.Clock(), h.Journal.Clock)
-		result.Time = s.Resumed
+		s.Resumed, result.Time = now, now
+	} else if h.Recoverable {
+		result.Time, result.Clock = now, true
 	}
-	return a.storeResponse(h.Journal, number, replay.EncodeMessage(result, value))
+	if s.Pending {
+		h.pending--
+	}
+	s.Failed = h.Recoverable && result.Error != "" && result.Code != codeCanceled && result.Code != codeTimeout
+	s.Response, s.Pending, s.Signal, s.Callee = nil, false, "", ""
+	var head any = &result
+	if s.Kind == replay.StepEndpoint {
+		a.w.requests.drop(h.Journal.StepKey(number))
+		a.deleteStepRecord(requestRecord(number))
+		if result.Response = cmp.Or(result.Response, &endpoint.Response{}); result.Headers == nil {
+			result.Headers = map[string]string{}
+		}
+		if !h.Recoverable {
+			head = result.Response
+		}
+	}
+	return a.putRecord(stateJournal, responseRecord(number), replay.EncodeMessage(head, value))
 }
 
 func callToken(j *replay.Journal, number int) string { return j.StepKey(number)[:callTokenBytes] }
 
+func (a address) callOf(h *handler, number int) functions.WorkflowCall {
+	return functions.WorkflowCall{Chain: append(h.message.chain(), callToken(h.Journal, number)), Caller: a.name()}
+}
+
 func (a address) startCall(h *handler, number int, r *replay.Request) error {
-	call := functions.WorkflowCall{Chain: append(h.message.chain(), callToken(h.Journal, number)), Caller: a.name()}
+	call := a.callOf(h, number)
 	err := r.Callee().Check()
 	switch {
 	case err != nil:
@@ -103,17 +134,26 @@ func (a address) startCall(h *handler, number int, r *replay.Request) error {
 	case len(r.Body) > functions.MaxValueBytes:
 		err = fmt.Errorf("the value is %d bytes long, but the limit is %d", len(r.Body), functions.MaxValueBytes)
 	default:
-		return a.w.guest.Send(functions.Address{Type: functions.CallType, ID: call.String()}, r.Callee(), r.Typename, r.Body, h.message.Time)
+		if slices.Contains(a.w.options.Workflows, r.Type) {
+			h.Journal.Steps[number].Callee = r.Callee().String()
+		}
+		return a.w.guest.Send(call.Address(), r.Callee(), r.Typename, r.Body, h.message.Time)
 	}
 	return a.complete(h, number, outcome{Code: codeFailed, Error: fmt.Sprintf("%s: %v", h.Journal.Steps[number].Summary, err)}, nil)
 }
 
 // awaitingCall returns the number of the pending call with a token, or -1.
 func (h *handler) awaitingCall(token string) int {
-	for number, s := range h.Journal.Steps {
-		if s.Pending && s.Kind == replay.StepCall && callToken(h.Journal, number) == token {
-			return number
+	if h.calls == nil {
+		h.calls = map[string]int{}
+		for number, s := range h.Journal.Steps {
+			if s.Pending && s.Kind == replay.StepCall {
+				h.calls[callToken(h.Journal, number)] = number
+			}
 		}
+	}
+	if number, ok := h.calls[token]; ok && number < len(h.Journal.Steps) && h.Journal.Steps[number].Pending {
+		return number
 	}
 	return -1
 }
@@ -237,6 +277,9 @@ func (a address) expireSteps(h *handler, now int64) error {
 		if err := a.complete(h, number, result, nil); err != nil {
 			return err
 		}
+	}
+	if h.pending > 0 {
+		return a.storeHandler(h) // sets the next timer
 	}
 	return a.resume(h)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/abi"
 	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/functions"
@@ -36,10 +37,18 @@ type handler struct {
 	// Canceled is set by a cancellation. Interrupt stays set until a step has failed because of it.
 	Canceled  bool `json:"canceled,omitempty"`
 	Interrupt bool `json:"interrupt,omitempty"`
+	// Recoverable is set if the handler has started on a module of ABI 1.6 or later.
+	Recoverable bool `json:"recoverable,omitempty"`
+	Round       int  `json:"round,omitempty"`    // the first step of the last suspension
+	Restarts    int  `json:"restarts,omitempty"` // from a step
 
 	message *message // nil until it is needed
 	status  functions.WorkflowStatus
 	stored  bool
+	pending int            // steps
+	calls   map[string]int // the pending calls by their tokens; nil until it is needed
+	// cached is set while the handlerCache has it, and dirty if its record is then outdated.
+	cached, dirty bool
 }
 
 func (w *Engine) addressAt(slot state.Slot) address {
@@ -80,8 +89,11 @@ func (w *Engine) Process(b *batch.Batch) error {
 func (a address) receive(m *message) error {
 	declared := a.w.function.Workflow
 	if slices.Contains(declared.ReadOnly, m.Typename) {
-		_, err := a.call(a.newHandler(m), true)
-		return err
+		_, failure, err := a.call(a.newHandler(m), true)
+		if err != nil || failure == "" {
+			return err
+		}
+		return a.reject(m, failure, false)
 	}
 	h, err := a.loadHandler()
 	switch {
@@ -90,7 +102,9 @@ func (a address) receive(m *message) error {
 	case m.Typename == functions.WorkflowReplyTypename:
 		return a.receiveReply(h, m)
 	case m.Typename == functions.ControlTypename:
-		return a.cancel(h, string(m.value) == functions.TerminateCommand)
+		return a.control(h, m.value)
+	case m.Typename == functions.CancelCallTypename && m.chain() != nil:
+		return a.cancelCall(h, m)
 	case slices.Contains(declared.Signals, m.Typename) || h.awaitingSignal(m.Typename) >= 0:
 		return a.receiveSignal(h, m)
 	case h == nil:
@@ -100,12 +114,7 @@ func (a address) receive(m *message) error {
 		defer b.Release()
 		return a.w.guest.AnswerWithError(b, fmt.Sprintf("call cycle: %s is suspended until the call that led to this one returns", a.name()))
 	}
-	queued, err := a.enqueue(mailbox, "", m)
-	if err != nil || queued == 0 {
-		return err
-	}
-	h.status.Queued = queued
-	return a.storeStatus(h)
+	return a.wait(h, m)
 }
 
 // chain returns the tokens of the calls that await the reply to a message.
@@ -118,46 +127,72 @@ func (m *message) chain() []string {
 }
 
 func (a address) newHandler(m *message) *handler {
-	j, code := a.w.guest.NewHandler()
-	return &handler{Journal: j, Code: code, message: m, status: functions.WorkflowStatus{Typename: m.Typename, Started: j.Clock, Module: j.Module}}
+	j, code, minor := a.w.guest.NewHandler()
+	return &handler{
+		Journal: j, Code: code, Recoverable: minor >= abi.RecoveryMinor, message: m,
+		status: functions.WorkflowStatus{Typename: m.Typename, Started: j.Clock, Module: j.Module},
+	}
 }
+
+// After this many messages or bytes of a mailbox, the task attends to barriers and other addresses.
+const (
+	messagesPerTurn = 10_000
+	bytesPerTurn    = 32 << 20
+)
 
 // resume runs a handler if none of its steps is pending, and then the handlers of the mailbox, until one is suspended.
 func (a address) resume(h *handler) error {
-	for h != nil {
-		if slices.ContainsFunc(h.Journal.Steps, func(s *replay.Step) bool { return s.Pending }) {
+	if h != nil && h.cached && h.pending > 0 {
+		h.dirty = true // its timer can only have become too early
+		return nil
+	}
+	for messages, bytes := 0, 0; h != nil; {
+		if h.pending > 0 || h.status.Failure != "" || messages > messagesPerTurn || bytes > bytesPerTurn {
 			return a.storeHandler(h)
 		}
-		steps, err := a.call(h, false)
-		if err == nil && len(steps) == 0 {
-			h, err = a.finish(h)
-		} else if err == nil {
-			if h.Journal.ID == nil {
-				h.Journal.ID = []byte(rand.Text())
-			}
-			err = a.startSteps(h, steps)
-		}
+		next, err := a.run(h)
 		if err != nil {
 			return err
+		}
+		if next != h {
+			h, messages, bytes = next, messages+1, bytes+len(h.message.value)
 		}
 	}
 	return nil
 }
 
-// call runs a handler once. It returns the steps at which the handler is suspended.
-func (a address) call(h *handler, readOnly bool) ([]replay.IssuedStep, error) {
-	if err := a.loadInputs(h); err != nil {
+// run calls a handler once, and returns the handler to continue with, or nil.
+func (a address) run(h *handler) (*handler, error) {
+	sent := len(h.Journal.Sent)
+	steps, failure, err := a.call(h, false)
+	switch {
+	case err != nil:
 		return nil, err
+	case failure != "":
+		h.Journal.Sent = h.Journal.Sent[:sent] // the call has emitted nothing
+		return a.fail(h, failure)
+	case len(steps) == 0:
+		return a.finish(h)
+	case h.Journal.ID == nil:
+		h.Journal.ID = []byte(rand.Text())
+	}
+	return h, a.startSteps(h, steps)
+}
+
+// call returns the steps at which a handler is suspended, or its failure.
+func (a address) call(h *handler, readOnly bool) (_ []replay.IssuedStep, failure string, _ error) {
+	if err := a.loadInputs(h); err != nil {
+		return nil, "", err
 	}
 	b := a.batchOf(h.message)
 	defer b.Release()
-	return a.w.guest.Run(Invocation{Message: b, Slot: a.slot, Journal: h.Journal, Code: &h.Code, ReadOnly: readOnly, Canceled: h.Canceled})
+	return a.w.guest.Run(Invocation{Message: b, Slot: a.slot, Journal: h.Journal, Code: &h.Code, ReadOnly: readOnly})
 }
 
 // finish deletes a handler, and returns that of the next message in the mailbox, or nil.
 func (a address) finish(h *handler) (*handler, error) {
 	a.deleteHandler(h)
-	m, remaining, err := a.dequeue(mailbox, "")
+	m, remaining, err := a.nextMessage()
 	if err != nil || m == nil {
 		return nil, cmp.Or(err, a.renewSignals())
 	}
@@ -166,36 +201,11 @@ func (a address) finish(h *handler) (*handler, error) {
 	return next, nil
 }
 
-// cancel interrupts the handler's current or next sleep, signal or call. With force, it discards the handler.
-func (a address) cancel(h *handler, force bool) error {
-	if h == nil {
-		return nil
-	}
-	if force {
-		err := a.loadInputs(h)
-		if err == nil {
-			err = a.reject(h.message, "the handler was terminated while it awaited "+h.status.Awaiting, true)
-		}
-		if err == nil {
-			h, err = a.finish(h)
-		}
-		if err != nil {
-			return err
-		}
-		return a.resume(h)
-	}
-	h.Canceled, h.Interrupt = true, true
-	if err := a.interrupt(h); err != nil {
-		return err
-	}
-	return a.resume(h)
-}
-
 // reject makes a message a dead letter, and reports the reason to its caller.
-func (a address) reject(m *message, reason string, canceled bool) error {
+func (a address) reject(m *message, reason string, tolerated bool) error {
 	b := a.batchOf(m)
 	defer b.Release()
-	return a.w.guest.Reject(b, reason, canceled)
+	return a.w.guest.Reject(b, reason, tolerated)
 }
 
 func (a address) batchOf(m *message) *batch.Batch {

@@ -1,6 +1,10 @@
 package async
 
-import "github.com/weirstream/weir/platform/engine/operator"
+import (
+	"cmp"
+
+	"github.com/weirstream/weir/platform/engine/operator"
+)
 
 // The limits of the rows that wait for external calls in one task.
 const (
@@ -14,6 +18,7 @@ const (
 type Backlog struct {
 	Checkpoints *operator.CheckpointControl
 	Wake        func()
+	MaxRows     int // 0 means MaxBacklogRows
 
 	rows, bytes   int
 	full, pausing bool
@@ -38,10 +43,10 @@ func (b *Backlog) Status() operator.Status {
 
 // Throttle updates the backpressure after the counts have changed.
 func (b *Backlog) Throttle() {
-	switch {
-	case b.rows >= MaxBacklogRows || b.bytes >= MaxBacklogBytes:
+	switch limit := cmp.Or(b.MaxRows, MaxBacklogRows); {
+	case b.rows >= limit || b.bytes >= MaxBacklogBytes:
 		b.full = true
-	case b.full && b.rows <= MaxBacklogRows/2 && b.bytes <= MaxBacklogBytes/2:
+	case b.full && b.rows <= limit/2 && b.bytes <= MaxBacklogBytes/2:
 		b.full = false
 		b.Wake()
 	}

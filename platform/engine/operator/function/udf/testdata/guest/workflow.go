@@ -19,6 +19,7 @@ var (
 	flowReport = weir.To(flow, "test/reports", weir.AsText)
 	flowServer = weir.EndpointOf(flow, "api")
 	flowSignal = weir.SignalOf(flow, weir.AsNamedText("test/signal"))
+	flowNumber = weir.SignalOf(flow, weir.AsJSON[int64]("test/number"))
 	flowRuns   int
 
 	bank = weir.Stateful("test/bank")
@@ -44,6 +45,19 @@ func init() {
 				result = fmt.Sprint(ctx.Now().Sub(started), " ", time.Now().Round(0).Sub(started))
 			case "must":
 				if _, err := runCommand(ctx, "signal", ""); err != nil {
+					return err
+				}
+			case "need": // fails with its command
+				name, argument, _ = strings.Cut(argument, " ")
+				if result, err = runCommand(ctx, name, argument); err != nil {
+					return err
+				}
+			case "bug":
+				if version == "1" {
+					return errors.New("a bug")
+				}
+			case "saga":
+				if err := saga(ctx, argument); err != nil {
 					return err
 				}
 			default:
@@ -103,6 +117,15 @@ func runCommand(ctx *weir.Context, name, argument string) (string, error) {
 	case "post":
 		_, err := flowServer.Post(ctx, "/"+ctx.Self().ID, ctx.Rand().Uint64())
 		return "", err
+	case "number":
+		n, err := flowNumber.Wait(ctx, timeout)
+		return fmt.Sprint(n), err
+	case "fan":
+		calls := make([]weir.PendingCall[string], len(argument))
+		for i := range calls {
+			calls[i] = call("test/bank", "fan", "x")
+		}
+		return calls[len(calls)-1].Wait()
 	case "race":
 		call("test/bank", "racer", "ignore")
 		return "", weir.Sleep(ctx, time.Second)
@@ -111,4 +134,33 @@ func runCommand(ctx *weir.Context, name, argument string) (string, error) {
 		return fmt.Sprint(flowRuns), nil
 	}
 	return argument, nil
+}
+
+// saga runs a step for each letter: p posts, s awaits a signal, and z sleeps. If it is canceled, it undoes the posts that
+// may have had an effect.
+func saga(ctx *weir.Context, steps string) (err error) {
+	post := func(action string, step int) error {
+		_, err := flowServer.Post(ctx, fmt.Sprintf("/%s/%s/%d", ctx.Self().ID, action, step), ctx.Rand().Uint64())
+		return err
+	}
+	var posted []int
+	for i := 0; i < len(steps) && err == nil; i++ {
+		switch steps[i] {
+		case 'p':
+			var failed *weir.StepError
+			if err = post("do", i); !errors.As(err, &failed) || failed.Effect != weir.EffectNotSent {
+				posted = append(posted, i)
+			}
+		case 's':
+			_, err = flowNumber.Wait(ctx, weir.NoTimeout)
+		case 'z':
+			err = weir.Sleep(ctx, time.Minute)
+		}
+	}
+	for i := 0; i < len(posted) && errors.Is(err, weir.ErrCanceled); i++ {
+		if err := post("undo", posted[i]); err != nil {
+			return err
+		}
+	}
+	return err
 }

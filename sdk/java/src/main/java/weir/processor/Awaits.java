@@ -11,7 +11,7 @@ import weir.Name;
 /** What the handlers of a function can await. The methods for parameters return the expression that a handler receives. */
 final class Awaits {
     private static final int AWAIT_MINOR = 4;
-    private static final int WORKFLOW_MINOR = 5;
+    private static final int WORKFLOW_MINOR = 6;
 
     private final TreeSet<String> endpoints = new TreeSet<>();
     private final TreeSet<String> signals = new TreeSet<>();

@@ -13,6 +13,7 @@ final class Abi {
     static final int AGGREGATE_MINOR = 3;
     static final int AWAIT_MINOR = 4;
     static final int WORKFLOW_MINOR = 5;
+    static final int RECOVERY_MINOR = 6;
 
     // NoTime means "no time".
     static final long NO_TIME = -9223372036854775808L;

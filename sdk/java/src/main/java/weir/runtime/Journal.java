@@ -58,13 +58,26 @@ public final class Journal implements Steps {
 
     private Exchange outcome(int number) {
         Exchange e = response(number);
-        frame.clock = Math.max(frame.clock, e.number("time"));
+        long time = e.number("time");
+        if (time != 0 && time > frame.clock) {
+            frame.clock = time;
+            if (e.flag("clock")) {
+                issue(new Exchange(Long.toString(time).getBytes(StandardCharsets.UTF_8), "step", "clock"));
+            }
+        }
         String code = e.text("code");
         if (code.isEmpty()) {
             return e;
         }
         StepException.Reason failed = code.equals("canceled") ? StepException.Reason.CANCELED : StepException.Reason.FAILED;
-        throw new StepException(code.equals("timeout") ? StepException.Reason.TIMED_OUT : failed, e.text("error"));
+        StepException.Effect effect = switch (e.text("effect")) {
+            case "not_sent" -> StepException.Effect.NOT_SENT;
+            case "completed" -> StepException.Effect.COMPLETED;
+            case "unknown" -> StepException.Effect.UNKNOWN;
+            default -> null;
+        };
+        throw new StepException(code.equals("timeout") ? StepException.Reason.TIMED_OUT : failed, e.text("error"), effect,
+                effect == StepException.Effect.COMPLETED ? new Received(e) : null);
     }
 
     private <M> M message(int number, Class<M> type) {
@@ -99,7 +112,18 @@ public final class Journal implements Steps {
 
     /** Returns the signal for a message class. */
     public <M> Signal<M> signal(Class<M> type) {
-        return timeout -> message(issue(new Exchange(EMPTY, "step", "signal", "typename", Post.typenameOf(project, type), "ms", millis(timeout))), type);
+        return timeout -> {
+            String typename = Post.typenameOf(project, type);
+            String invalid = null;
+            while (true) {
+                Exchange e = outcome(issue(new Exchange(EMPTY, "step", "signal", "typename", typename, "ms", millis(timeout), "invalid", invalid)));
+                try {
+                    return Post.decode(project, type, e.body);
+                } catch (RuntimeException failure) {
+                    invalid = "read a message of type " + typename + ": " + failure.getMessage();
+                }
+            }
+        };
     }
 
     /** Returns the endpoint with a name. */
@@ -120,7 +144,7 @@ public final class Journal implements Steps {
             public Pending<EndpointResponse> start(String method, String path, Map<String, String> headers, byte[] body) {
                 int number = issue(new Exchange(body, "endpoint", name, "method", method, "path", path, "headers", headers));
                 return () -> {
-                    Exchange e = response(number);
+                    Exchange e = outcome(number);
                     if (!e.text("error").isEmpty()) {
                         throw new EndpointException(e.text("error"), new Received(e));
                     }
