@@ -49,7 +49,7 @@ type Core struct {
 	sharedSyncs bool  // see ShareSyncs
 	inRound     bool  // this step starts a round; see inRounds
 	roundAt     int64 // the earliest time of the next one
-	ledSince    int64 // by the clock of the catalog
+	ledSince    int64 // in catalog time
 	suspension  error // see Suspend
 	seed        uint64
 	now         int64
@@ -58,7 +58,7 @@ type Core struct {
 	jobs        map[string]*job
 	order       []string // uids of jobs, sorted: maps have no order
 	awake       []string // those of order that time may change: all but what sleeps soundly, and
-	waiting     []string // those that only wait for slots, in the order in which they began to
+	waiting     []string // the pipelines that wait only for slots, oldest first
 	turns       uint64   // given to them
 	roomAt      int64    // when it was looked last for jobs that can make room
 	workers     map[uint64]*worker

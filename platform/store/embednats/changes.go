@@ -182,7 +182,7 @@ func (s *syncer) readAppend(one *stream) (durable bool, err error) {
 	return continues && (small || added == 0) || time.Unix(info.Mtim.Unix()).Before(s.since), nil
 }
 
-// newBlocks finds the newest block, and adds those that were filled since the last round.
+// newBlocks finds the newest block, and adds the blocks that were filled since the last round.
 func (s *syncer) newBlocks(paths []string, one *stream) []string {
 	before := one.last
 	one.last = 0

@@ -172,7 +172,7 @@ func (s *syncer) round() (synced, whole bool) {
 	return synced, true
 }
 
-// syncFiles syncs files and directories, and leaves those that cannot be opened to the next round.
+// syncFiles syncs files and directories, and leaves any that cannot be opened to the next round.
 func (s *syncer) syncFiles(paths []string) {
 	if len(paths) == 0 {
 		return

@@ -105,7 +105,7 @@ func (r *retention) allExpired() bool {
 	return r != nil && r.republishes && len(r.bundles) > 0 && r.expired(r.bundles[len(r.bundles)-1])
 }
 
-// items returns the bundles for a snapshot, without the data of those that a committed checkpoint contains.
+// items returns the bundles for a snapshot, without the data that a committed checkpoint contains.
 func (r *retention) items(committed uint64) []snapshot.Item {
 	items, size := make([]snapshot.Item, len(r.bundles)), 0
 	for i, b := range slices.Backward(r.bundles) {

@@ -43,7 +43,7 @@ type Replay struct {
 	readOnly bool
 
 	issued    []IssuedStep // in the handler's order
-	steps     int          // in issued, without those that only set the clock
+	steps     int          // in issued, without clock requests
 	next      int          // the first step of the journal that the call has not repeated
 	reads     map[string][]byte
 	cursor    cursor

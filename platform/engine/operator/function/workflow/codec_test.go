@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/hashicorp/go-msgpack/v2/codec"
+
 	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/record/functions"
 )
@@ -23,10 +25,26 @@ func sampleHandler() *handler {
 }
 
 func TestStoredHandlersStayReadable(t *testing.T) {
-	const golden = "9499010203a0c401049198c40106a173c0a67369676e616ca17407c30881a172c40081a16c929192c40109c4010ac3910593a166a16381a161a162c3c2"
+	const golden = "9799010203a0c40104919dc40106a173c0a67369676e616ca17407c308a0c2c2000081a172c40081a16c929192c40109c4010ac3910593a166a16381a161a162c3c2c20000"
+	const released = "9499010203a0c401049198c40106a173c0a67369676e616ca17407c30881a172c40081a16c929192c40109c4010ac3910593a166a16381a161a162c3c2"
 	want := sampleHandler()
 	if got := hex.EncodeToString(want.encode()); got != golden {
 		t.Errorf("the format has changed: %s", got)
+	}
+	stored, _ := hex.DecodeString(released)
+	if got := (&handler{status: want.status}); got.decode(stored) != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("a handler of release 9edf33cb is read as %s", replay.EncodeJSON(got))
+	}
+	var older struct { // a downgrade relies on the decoder's skipping of added fields
+		Journal struct {
+			Clock, Seed, Attempt int
+			Module, ID           string
+			Steps                []struct{ Digest, Summary string }
+		}
+		Code replay.CodeVersion
+	}
+	if err := codec.NewDecoderBytes(want.encode(), compactFormat).Decode(&older); err != nil || !older.Code.Equal(&want.Code) {
+		t.Errorf("with fewer fields, the handler is read as %+v, %v", older, err)
 	}
 	want.Journal.Reads["absent"] = nil
 	for _, stored := range [][]byte{want.encode(), replay.EncodeJSON(want)} {
