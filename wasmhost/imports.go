@@ -7,6 +7,7 @@ import (
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
 
+	"github.com/weirstream/weir/abi"
 	"github.com/weirstream/weir/wasmhost/rewrite"
 )
 
@@ -134,7 +135,11 @@ var weirImports = []hostImport{
 		c.result(uint64(n))
 	}},
 	{"state_put", types{i32, i32, i32, i32, i32, i32}, nil, func(c *guestCall) {
-		value := c.limited(c.u32(4), c.u32(5), maxValueBytes, "state value")
+		limit, what := uint32(maxValueBytes), "state value"
+		if c.u32(0) == abi.JournalState {
+			limit, what = abi.DefaultEffectsBytes+abi.EffectsSlackBytes, "output"
+		}
+		value := c.limited(c.u32(4), c.u32(5), limit, what)
 		c.must(c.state().StatePut(c.access(), c.u32(0), c.u32(1), c.key(2), value))
 	}},
 	{"state_delete", types{i32, i32, i32, i32}, nil, func(c *guestCall) {

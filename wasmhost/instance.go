@@ -59,6 +59,8 @@ type Instance struct {
 	handle uint32     // of the function being called
 	at     uint32     // address of its progress word, 0: none
 	dead   bool
+
+	coroutine *coroutine // of a resumable call that has not ended
 }
 
 // observed records which non-deterministic inputs a call has read.
@@ -238,6 +240,10 @@ func (in *Instance) Dead() bool { return in.dead }
 
 // Close frees the instance. Views that its calls returned must not be used any more.
 func (in *Instance) Close(ctx context.Context) error {
+	if c := in.coroutine; c != nil {
+		c.stop()
+		in.coroutine = nil
+	}
 	in.dead = true
 	if in.mod == nil {
 		in.memory.Free()
