@@ -22,7 +22,7 @@ const (
 	AwaitMinor = 4
 	// WorkflowMinor is the lowest version that a module can declare if one of its functions is a workflow.
 	WorkflowMinor = 5
-	// RecoveryMinor is the version from which workflows pause on failures, and a cancellation reaches all of their steps.
+	// RecoveryMinor is the version from which workflows pause on failures, and receive completions one at a time.
 	RecoveryMinor = 6
 )
 

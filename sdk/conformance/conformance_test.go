@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/access/local"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 )
 
 // behaviours are the directories of cases, as docs/functions/language-support.md lists them.
@@ -42,6 +43,7 @@ var behaviours = []struct{ folder, title string }{
 	{"endpoints", "Awaiting endpoints"},
 	{"enrich", "Awaiting without a key, with a broadcast input"},
 	{"workflows", "Workflows"},
+	{"races", "Races, progress and continue-as-new"},
 	{"settings", "Configuration"},
 	{"files", "Assets"},
 	{"logs", "Logging"},
@@ -59,14 +61,17 @@ func TestAllLanguagesBehaveTheSame(t *testing.T) {
 				if !l.has(b.folder) {
 					continue
 				}
-				t.Run(b.folder, func(t *testing.T) { run(t, l, b.folder, module) })
+				t.Run(b.folder, func(t *testing.T) { run(t, l, b.folder, module, udf.ResidentNever) })
+				if b.folder == "workflows" || b.folder == "races" {
+					t.Run(b.folder+" resident", func(t *testing.T) { run(t, l, b.folder, module, udf.ResidentAlways) })
+				}
 			}
 		})
 	}
 }
 
 // run compares the output of one function with the expected output.
-func run(t *testing.T, l language, name, module string) {
+func run(t *testing.T, l language, name, module string, residency udf.Residency) {
 	c := &testCase{language: l, folder: filepath.Join("cases", name), outputs: map[string]bool{}}
 	for _, line := range lines(t, filepath.Join(c.folder, "expected.jsonl")) {
 		output, text := canonical(t, line)
@@ -88,7 +93,7 @@ func run(t *testing.T, l language, name, module string) {
 		}
 	} else {
 		err := local.Test(t.Context(), local.TestOptions{
-			Pipeline: pipeline, Steps: steps(t, filepath.Join(c.folder, "input.jsonl")), Log: log,
+			Pipeline: pipeline, Steps: steps(t, filepath.Join(c.folder, "input.jsonl")), Log: log, Residency: residency,
 			Emit: func(r local.Row) { c.take(t, r.Sink, r.Output, r.Line) },
 		})
 		if err != nil {

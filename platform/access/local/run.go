@@ -110,7 +110,7 @@ func Run(ctx context.Context, o Options) (err error) {
 			case remote.Kind:
 				return remote.New(udf.Deps{Modules: p.modules}), nil
 			}
-			return p.newOperator(kind, quiet(o.Log), nil)
+			return p.newOperator(kind, quiet(o.Log), nil, udf.ResidentIfLong)
 		},
 	})
 	defer func() {

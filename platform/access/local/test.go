@@ -56,6 +56,8 @@ type TestOptions struct {
 	Steps    []Step
 	Emit     func(Row)
 	Log      *slog.Logger
+	// Residency lets the tests of an SDK keep or evict all suspended handlers.
+	Residency udf.Residency
 }
 
 // epoch is where a test's clock stands until a step moves it.
@@ -134,7 +136,7 @@ func (t *test) services() runtime.Services {
 			case fetch.Kind:
 				return &outside{}, nil
 			}
-			return t.newOperator(kind, quiet(t.options.Log), &t.stubs)
+			return t.newOperator(kind, quiet(t.options.Log), &t.stubs, t.options.Residency)
 		},
 	}
 }

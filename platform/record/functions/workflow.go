@@ -56,7 +56,7 @@ type WorkflowStatus struct {
 	Awaiting string `json:"awaiting"`
 	Until    int64  `json:"until,omitempty"`  // when a sleep ends or a timeout expires
 	Queued   int    `json:"queued,omitempty"` // messages that wait for the handler to complete
-	// Failure is set while the handler is paused, and Steps is then the length of its journal.
+	// Failure is set while the handler is paused.
 	Failure string `json:"failure,omitempty"`
 	Steps   int    `json:"steps,omitempty"`
 }

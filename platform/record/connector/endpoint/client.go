@@ -157,6 +157,7 @@ func (c *Client) retry(ctx context.Context, stop *Stop, r *Request, idempotencyK
 			return Verdict{}, &permanentError{reason, err}
 		}
 		c.report(reason)
+		stop.recordError(reason)
 		requested := RetryAfter(response.Headers["retry-after"])
 		if response.Status == http.StatusTooManyRequests { // the limit applies to the other requests as well
 			c.limiter.pause(min(requested, maxBackoff))

@@ -13,7 +13,8 @@ var ErrStopped = errors.New("the request was stopped")
 type Stop struct {
 	stopped   context.Context //nolint:containedctx // only a signal
 	cancel    context.CancelFunc
-	attempted atomic.Bool
+	attempts  atomic.Int64
+	lastError atomic.Value // string
 }
 
 // NewStop returns a Stop for one call of DoUntil.
@@ -31,7 +32,19 @@ func (s *Stop) Stop() {
 }
 
 // Attempted reports whether any attempt has started. s can be nil.
-func (s *Stop) Attempted() bool { return s != nil && s.attempted.Load() }
+func (s *Stop) Attempted() bool { return s != nil && s.attempts.Load() > 0 }
+
+// Attempts returns the number of attempts that have started, and the latest error of any of them.
+func (s *Stop) Attempts() (n int, lastError string) {
+	lastError, _ = s.lastError.Load().(string)
+	return int(s.attempts.Load()), lastError
+}
+
+func (s *Stop) recordError(reason string) {
+	if s != nil {
+		s.lastError.Store(reason)
+	}
+}
 
 // waiting returns the context for the waits between attempts, whose cause can be ErrStopped.
 func (s *Stop) waiting(ctx context.Context) (_ context.Context, release func()) {
@@ -54,6 +67,6 @@ func (s *Stop) begin() bool {
 	if s.stopped.Err() != nil {
 		return false
 	}
-	s.attempted.Store(true)
+	s.attempts.Add(1)
 	return true
 }

@@ -9,11 +9,9 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator/support/async"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
-	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/store/state"
 )
 
@@ -31,6 +29,14 @@ type Journal struct {
 	Scans map[string]*PinnedScan `json:"scans,omitempty"`
 	// Sent has a digest of each output row that a workflow has emitted.
 	Sent []uint64 `json:"sent,omitempty"`
+
+	// Releases before ABI 1.6 ignore the remaining fields.
+	Completed int   `json:"completed,omitempty"` // the order of the last completion
+	Delivered int   `json:"delivered,omitempty"` // that of the last one before the handler's suspension
+	Latest    int64 `json:"latest,omitempty"`    // the time of the last completion
+	Pinned    int   `json:"-" codec:"pinned"`    // the size of Reads and Scans in bytes
+
+	completions []completion
 }
 
 // Step is one step that a handler awaits.
@@ -44,86 +50,26 @@ type Step struct {
 	Signal  string   `json:"signal,omitempty"`  // the type name that a signal step awaits
 	Due     int64    `json:"due,omitempty"`     // the end of a sleep or a timeout
 	Pending bool     `json:"pending,omitempty"` // it has started and has no response yet
-	Resumed int64    `json:"resumed,omitempty"` // the handler's clock after a sleep or a signal
+	Resumed int64    `json:"resumed,omitempty"` // the handler's clock after it, or 0 if it leaves the clock
 
-	// Only workflows of ABI 1.6 set the remaining fields.
+	// Releases before ABI 1.6 ignore the remaining fields.
 	Callee    string `json:"callee,omitempty"`    // of a pending call
 	Failed    bool   `json:"failed,omitempty"`    // a retry of the handler can run it again
 	Canceling bool   `json:"canceling,omitempty"` // a request whose current attempt is its last
 	Sent      int    `json:"sent,omitempty"`      // the length of Journal.Sent when it started
 	Restarts  int    `json:"restarts,omitempty"`  // of the handler from a step, before this one started
+	Order     int    `json:"order,omitempty"`     // of its completion, from 1
+	Handled   bool   `json:"handled,omitempty"`   // the handler has reacted to its failure
+	Retrying  bool   `json:"retrying,omitempty"`  // its failure is withheld from the handler, so that it starts again
+	Started   int64  `json:"started,omitempty"`
+	Attempts  int    `json:"attempts,omitempty"`
+	LastError string `json:"last_error,omitempty"` // of an attempt
 
+	Number   int               `json:"-" codec:"-"` // in the journal of a workflow
+	index    int               // in the current Execution
+	dropped  bool              // the current Execution has withdrawn it
 	repeated bool              // the current call has issued it; not stored
 	issuedAs [sha256.Size]byte // the hash of the request as the guest encoded it; not stored
-}
-
-// StepKind is the field step of a request in the ABI.
-type StepKind string
-
-// The kinds of steps.
-const (
-	StepEndpoint StepKind = ""
-	StepCall     StepKind = "call"
-	StepSleep    StepKind = "sleep"
-	StepSignal   StepKind = "signal"
-)
-
-// AdvancesClock reports whether the handler's clock moves to the completion of the step. Such a step is never concurrent
-// with another, so every replay sees the same clock at the same point.
-func (k StepKind) AdvancesClock() bool { return k == StepSleep || k == StepSignal }
-
-// Request is a step as a handler issues it.
-type Request struct {
-	endpoint.Request
-	Kind     StepKind `json:"step,omitempty"`
-	Type     string   `json:"type,omitempty"` // of the callee
-	ID       string   `json:"id,omitempty"`
-	Typename string   `json:"typename,omitempty"` // of the call's message or of the signal
-	Ms       *int64   `json:"ms,omitempty"`       // the duration of a sleep, or a timeout
-	// Invalid is why the handler cannot read the signal of its previous step, and therefore awaits another.
-	Invalid string `json:"invalid,omitempty"`
-}
-
-// maxWait is the longest sleep or timeout.
-const maxWait = 10 * 366 * 24 * time.Hour
-
-// Callee returns the address of a call.
-func (r *Request) Callee() functions.Address { return functions.Address{Type: r.Type, ID: r.ID} }
-
-func (r *Request) String() string {
-	switch r.Kind {
-	case StepCall:
-		return "call to " + r.Callee().String()
-	case StepSleep:
-		return "sleep for " + r.Duration().String()
-	case StepSignal:
-		return "signal " + r.Typename
-	case StepEndpoint:
-	}
-	return r.Request.String()
-}
-
-// Duration returns the length of a sleep or a timeout. Ms must be set.
-func (r *Request) Duration() time.Duration {
-	return time.Duration(max(*r.Ms, 0)) * time.Millisecond
-}
-
-// DecodeRequest parses and validates a step in the ABI's encoding.
-func DecodeRequest(encoded []byte) (*Request, error) {
-	r := &Request{}
-	body, err := DecodeMessage(encoded, r)
-	r.Body = bytes.Clone(body)
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("invalid request: %w", err)
-	case r.Kind != StepEndpoint && r.Kind != StepCall && !r.Kind.AdvancesClock():
-		return nil, fmt.Errorf("unknown step %q: upgrade Weir", r.Kind)
-	case r.Kind == StepSleep && r.Ms == nil:
-		return nil, errors.New("a sleep operation requires a duration")
-	case r.Ms != nil && *r.Ms > maxWait.Milliseconds():
-		return nil, fmt.Errorf("the sleep or timeout duration (%d ms) exceeds the limit of ten years", *r.Ms)
-	}
-	return r, nil
 }
 
 // Size returns the approximate size of the journal, which can be nil, in bytes.

@@ -30,7 +30,7 @@ func (r *Replay) Pin(name string, entry, value []byte, ok bool) ([]byte, bool) {
 	if r.reads == nil {
 		r.reads = map[string][]byte{}
 	}
-	r.reads[name] = nil
+	r.reads[name], r.pinned = nil, r.pinned+len(name)+len(value)
 	if ok {
 		r.reads[name] = append([]byte{}, value...)
 	}
@@ -43,6 +43,7 @@ type cursor struct {
 	pinned  *PinnedScan
 	next    int // in pinned.Entries
 	after   []byte
+	bytes   *int // Replay.pinned
 }
 
 // Entries iterates over the entries of a state in the order of their keys.
@@ -68,7 +69,7 @@ func (r *Replay) Scan(name string, after []byte, stored func(after []byte) Entri
 	if len(entries) > 0 {
 		after = nonNil(entries[len(entries)-1].Key)
 	}
-	c.backend = stored(after)
+	c.backend, c.bytes = stored(after), &r.pinned
 	return c
 }
 
@@ -93,6 +94,7 @@ func (c *cursor) Next() (key, value []byte, ok bool) {
 				break
 			}
 			s.Entries = append(s.Entries, PinnedEntry{bytes.Clone(key), bytes.Clone(value)})
+			*c.bytes += len(key) + len(value)
 		}
 		e := s.Entries[c.next]
 		if c.next++; c.wants(e.Key) {

@@ -12,9 +12,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
-
-	"github.com/cespare/xxhash/v2"
 
 	"github.com/weirstream/weir/abi"
 	"github.com/weirstream/weir/abi/frame"
@@ -38,14 +35,16 @@ const (
 // Replay runs one handler at a time against its journal, and records what the handler does.
 type Replay struct {
 	function *manifest.Function
+	outputs  []*schema.Schema
 	module   string
 	journal  *Journal
 	readOnly bool
 
 	issued    []IssuedStep // in the handler's order
-	steps     int          // in issued, without clock requests
+	steps     int          // that the call has issued
 	next      int          // the first step of the journal that the call has not repeated
 	reads     map[string][]byte
+	pinned    int // bytes of reads and of the journal's scans
 	cursor    cursor
 	unsent    [][]int32
 	reports   []func() // log lines and metrics, which are dropped if the call is replayed
@@ -54,7 +53,9 @@ type Replay struct {
 }
 
 // New returns a Replay for a function of the module with the given digest.
-func New(f *manifest.Function, module string) *Replay { return &Replay{function: f, module: module} }
+func New(f *manifest.Function, module string) *Replay {
+	return &Replay{function: f, outputs: f.Signature().Outputs, module: module}
+}
 
 // IssuedStep is a step of the last call.
 type IssuedStep struct {
@@ -65,6 +66,7 @@ type IssuedStep struct {
 // Use selects the handler of the next calls. A read-only handler cannot await.
 func (r *Replay) Use(j *Journal, readOnly bool) {
 	r.journal, r.readOnly, r.suspended, r.reads = j, readOnly, false, maps.Clone(j.Reads)
+	r.pinned = j.Pinned
 }
 
 // ReadOnly reports whether the handler's state changes must be discarded.
@@ -101,12 +103,10 @@ func (r *Replay) Issue(encoded []byte) error {
 	if err != nil {
 		return err
 	}
-	identity := *request
-	identity.Invalid = "" // its wording can change with the code
-	digest := sha256.Sum256(EncodeMessage(&identity, request.Body))
-	step := r.unrepeated(digest[:16])
+	digest := request.digest()
+	step := r.unrepeated(digest)
 	if step == nil {
-		step = &Step{Digest: digest[:16], Summary: fmt.Sprintf("%.*s", maxSummaryBytes, request), Kind: request.Kind}
+		step = newStep(request, digest)
 	}
 	step.issuedAs = issuedAs
 	r.add(IssuedStep{request, step})
@@ -118,22 +118,6 @@ func (r *Replay) add(issued IssuedStep) {
 	for r.next < len(r.journal.Steps) && r.journal.Steps[r.next].repeated {
 		r.next++
 	}
-}
-
-// clockPrefix starts the request by which a workflow sets the sandbox's clock. It has a number, but is not in the journal.
-const clockPrefix = "{\"step\":\"clock\"}\n"
-
-var clockStep = &Step{Response: []byte("{}\n")}
-
-// IssueClock returns the time of a request that sets the clock, or false for any other request.
-func (r *Replay) IssueClock(encoded []byte) (micros int64, ok bool) {
-	body, ok := bytes.CutPrefix(encoded, []byte(clockPrefix))
-	if !ok || !r.active || len(r.issued) >= 2*r.steps {
-		return 0, false
-	}
-	micros, err := strconv.ParseInt(string(body), 10, 64)
-	r.issued = append(r.issued, IssuedStep{Step: clockStep})
-	return micros, err == nil
 }
 
 // unrepeated returns the journal's first step with a digest that the current call has not issued, or nil.
@@ -156,11 +140,15 @@ func (r *Replay) answered(issuedAs [sha256.Size]byte) *Step {
 	return nil
 }
 
+var errNoHandler = errors.New("only a handler can issue requests")
+
 func (r *Replay) checkStep(request *Request) error {
 	f := r.function
 	switch {
 	case !r.active:
-		return errors.New("only a handler can issue requests")
+		return errNoHandler
+	case !request.Kind.isStep():
+		return request.Kind.unknown()
 	case r.readOnly:
 		return errors.New("a read-only handler cannot await operations")
 	case request.Kind == StepEndpoint && !slices.Contains(f.Endpoints, request.Endpoint):
@@ -215,7 +203,7 @@ func (r *Replay) FinishCall(e *frame.Effects) (rejection string) {
 	if len(pending) == 0 {
 		return ""
 	}
-	wait := slices.IndexFunc(pending, func(i IssuedStep) bool { return i.Step.Kind.AdvancesClock() })
+	wait := slices.IndexFunc(pending, func(i IssuedStep) bool { return i.Step.Kind.IsWait() })
 	switch size := j.Size(); {
 	case size > MaxJournalBytes:
 		return fmt.Sprintf("the responses and the recorded state reads of the handler take %d bytes, which exceeds the limit of %d MiB", size, MaxJournalBytes>>20)
@@ -224,47 +212,17 @@ func (r *Replay) FinishCall(e *frame.Effects) (rejection string) {
 	case wait >= 0 && len(pending) > 1:
 		return fmt.Sprintf("the handler awaits %s concurrently with another step: await sleeps and signals one at a time, and use a timeout instead of a race", pending[wait].Step.Summary)
 	}
-	r.suspended, j.Reads = true, r.reads
+	r.suspended, j.Reads, j.Pinned = true, r.reads, r.pinned
 	return ""
 }
 
 // matchOutputs finds the output rows that no earlier call has emitted, and adds them to the journal. It reports whether
 // the call has repeated all earlier rows.
 func (r *Replay) matchOutputs(outputs []frame.Output) bool {
-	j, schemas := r.journal, r.function.Signature().Outputs
-	earlier, missing := map[uint64]int{}, len(j.Sent)
-	for _, digest := range j.Sent {
-		earlier[digest]++
-	}
-	r.unsent = make([][]int32, len(outputs))
-	var encoded []byte
-	for i := range outputs {
-		for row := range outputs[i].Rows {
-			encoded = appendRow(append(encoded[:0], byte(i)), schemas[i], outputs[i].Columns, row)
-			if digest := xxhash.Sum64(encoded); earlier[digest] > 0 {
-				earlier[digest]--
-				missing--
-			} else {
-				r.unsent[i], j.Sent = append(r.unsent[i], int32(row)), append(j.Sent, digest)
-			}
-		}
-	}
-	return missing == 0
-}
-
-// appendRow appends an unambiguous encoding of a stateful function's output row.
-func appendRow(dst []byte, s *schema.Schema, columns []frame.Column, row int) []byte {
-	for i := range columns {
-		switch c, kind := &columns[i], s.Fields[i].Type.Kind; {
-		case c.Null(row):
-			dst = append(dst, 0)
-		case kind == schema.Utf8 || kind == schema.Binary:
-			dst = append(binary.AppendUvarint(dst, uint64(len(c.BytesAt(row)))+1), c.BytesAt(row)...)
-		default:
-			dst = binary.AppendVarint(append(dst, 1), c.IntAt(row))
-		}
-	}
-	return dst
+	earlier := sentRowsOf(r.journal)
+	unsent, digests := earlier.match(r.outputs, outputs)
+	r.unsent, r.journal.Sent = unsent, append(r.journal.Sent, digests...)
+	return earlier.missing == 0
 }
 
 // EndCall publishes the log lines and metrics of a call, unless the call will be replayed.

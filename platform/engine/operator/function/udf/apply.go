@@ -75,7 +75,7 @@ func (r *runner) emitOutputs(c eventTimes, selections [][]int32) error {
 			rows = len(selection)
 		}
 		if rows > 0 {
-			if err := r.emit(i, out, selection, c); err != nil {
+			if err := r.ctx.Output.Emit(i, r.outputBatch(i, out, selection, c)); err != nil {
 				return err
 			}
 		}
@@ -112,8 +112,8 @@ func (r *runner) applyTimers(t *frame.TimerChanges) {
 	}
 }
 
-// emit copies an output out of the guest's memory and passes it on. A nil selection means all rows.
-func (r *runner) emit(i int, out *frame.Output, selection []int32, c eventTimes) error {
+// outputBatch copies an output out of the guest's memory. A nil selection means all rows.
+func (r *runner) outputBatch(i int, out *frame.Output, selection []int32, c eventTimes) *batch.Batch {
 	s := r.sig.Outputs[i]
 	enc := &r.encoders[i]
 	buf := batch.NewBuffer(enc.Size(s, out.Columns, nil, out.Rows))
@@ -144,5 +144,5 @@ func (r *runner) emit(i int, out *frame.Output, selection []int32, c eventTimes)
 	if selection != nil {
 		copy(b.Select(len(selection)), selection)
 	}
-	return r.ctx.Output.Emit(i, b)
+	return b
 }

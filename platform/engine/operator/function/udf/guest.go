@@ -14,11 +14,12 @@ import (
 
 // guest is the current instance of a function, with its limits and its usage.
 type guest struct {
-	ctx      *operator.Context
-	opening  *wasmhost.Opening
-	instance *wasmhost.Instance
-	handle   uint32
-	fresh    bool // the instance has not been called
+	ctx       *operator.Context
+	opening   *wasmhost.Opening
+	instance  *wasmhost.Instance
+	handle    uint32
+	fresh     bool // no call of the instance has ended
+	resumable bool // its imports can park a call
 
 	timeout  time.Duration
 	quota    *quota.Account // nil: no limits
@@ -83,12 +84,17 @@ func (g *guest) call(c *frame.Call, size int) (out []byte, took time.Duration, e
 		return nil, 0, err
 	}
 	defer func() { turn.End(took) }() // also after a panic, so that other calls do not wait for this one
-	g.fresh = false
 	started := time.Now()
 	options := wasmhost.CallOptions{
 		Deadline: started.Add(g.timeout), ClockMicros: c.Clock, Seed: c.Seed, MaxOutputBytes: c.MaxOutput + abi.EffectsSlackBytes,
 	}
-	if turn.Apart() {
+	if g.resumable {
+		out, err = g.callResumable(size, options)
+		took = time.Since(started)
+		g.processor.like(took)
+		return out, took, err
+	}
+	if g.fresh = false; turn.Apart() {
 		options.Deadline = started.Add(quota.Stretch * g.timeout)
 		return g.callApart(turn, size, options)
 	}
@@ -96,6 +102,21 @@ func (g *guest) call(c *frame.Call, size int) (out []byte, took time.Duration, e
 		return g.instance.Call(context.Background(), g.handle, size, g.write, options)
 	})
 }
+
+func (g *guest) parked() bool { return g.resumable && g.instance != nil && g.instance.Parked() }
+
+func (g *guest) callResumable(size int, options wasmhost.CallOptions) (out []byte, err error) {
+	if g.parked() {
+		out, err = g.instance.Resume(context.Background(), options.Deadline)
+	} else {
+		out, err = g.instance.CallResumable(context.Background(), g.handle, size, g.write, options)
+	}
+	g.fresh = g.fresh && g.parked()
+	return out, err
+}
+
+// hasRoomForCache reports whether the namespace's memory limit allows a further instance that is only a cache.
+func (g *guest) hasRoomForCache() bool { return g.quota == nil || g.quota.HasRoomForCache(g.reserved) }
 
 // callApart makes a call for a namespace that is at its limit. Unlike other calls, it allocates.
 func (g *guest) callApart(turn quota.Turn, size int, options wasmhost.CallOptions) (out []byte, took time.Duration, err error) {

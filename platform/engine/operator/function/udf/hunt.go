@@ -31,6 +31,8 @@ type hunt struct {
 	reach   int // how many causes the next call takes at most; 0: any number
 }
 
+func newHunt() hunt { return hunt{culprit: -1} }
+
 // next is how many of n causes the next call takes.
 func (h *hunt) next(from, n int) int {
 	if h.reach > 0 {

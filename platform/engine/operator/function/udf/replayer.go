@@ -16,15 +16,19 @@ const MaxReplayTime = 30 * time.Second
 // replayer is a runner whose handlers can await. Each call has one cause, and runs against that cause's journal.
 type replayer struct {
 	*runner
-	handler *replay.Replay
+	handler  *replay.Replay
+	executor *executor // only for a workflow of ABI 1.6
 }
 
 // withReplay adapts a runner that has not started.
 func withReplay(r *runner) *replayer {
-	p := &replayer{r, replay.New(r.function, r.config.Module)}
+	p := &replayer{runner: r, handler: replay.New(r.function, r.config.Module)}
 	r.hooks.calls, r.hooks.imports = p, journalImports{&r.hosted, p.handler}
 	pinned := pinnedStorage{r.hooks.storage, p}
 	r.hooks.storage, r.hooks.values = pinned, pinned
+	if r.function.Workflow != nil && r.manifest.ABI.Minor >= abi.RecoveryMinor {
+		p.executor = newExecutor(p)
+	}
 	return p
 }
 
@@ -80,10 +84,6 @@ func (j journalImports) StateAppend(at wasmhost.Access, number, slot uint32, val
 		return j.overlay.StateAppend(at, number, slot, value)
 	}
 	g := &j.r.guest
-	if micros, ok := j.handler.IssueClock(value); ok {
-		g.instance.SetClock(micros)
-		return nil
-	}
 	if j.r.config.Workflow && g.instance != nil {
 		g.instance.ExtendDeadline(g.timeout, MaxReplayTime)
 	}

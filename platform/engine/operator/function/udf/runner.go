@@ -88,6 +88,7 @@ type runner struct {
 	sizer
 	rng      *rand.Rand
 	recorder *recorder // nil unless calls are recorded
+	hunt     hunt
 	broken   broken
 	trial    trial
 }

@@ -63,9 +63,11 @@ type Config struct {
 	SeparateCalls bool `json:"separate_calls,omitempty"`
 	// Workflow is set if the function is a workflow.
 	Workflow bool `json:"workflow,omitempty"`
-	// Workflows and DiscardFailed are set only for a workflow of ABI 1.6; see workflow.Options.
+	// The remaining fields are set only for a workflow of ABI 1.6; see workflow.Options.
 	Workflows     []string `json:"workflows,omitempty" lineage:"tuning"`
 	DiscardFailed bool     `json:"discard_failed,omitempty" lineage:"tuning"`
+	RetentionMs   int64    `json:"retention_ms,omitempty" lineage:"tuning"`
+	Signals       []string `json:"signals,omitempty" lineage:"tuning"` // lets the API reject others
 }
 
 func (c *Config) text() json.RawMessage {
@@ -99,6 +101,7 @@ type Deps struct {
 	// BeforeCall, if set, may look at the instance before every call or close it,
 	// as tests do: the host may replace an instance between any two calls.
 	BeforeCall func(*wasmhost.Instance) error
+	Residency  Residency
 }
 
 // UserError is a failure that only the user can mend: it fails the job.

@@ -52,7 +52,10 @@ type trapped struct {
 // work handles all causes, in as many calls as it takes. After a trap, it repeats the causes before the suspected one on a
 // fresh instance, and then calls that one alone.
 func (r *runner) work(c causes, total int) error {
-	h := hunt{culprit: -1}
+	h := &r.hunt
+	if !r.guest.parked() {
+		*h = newHunt()
+	}
 	for from := 0; from < total; {
 		n := h.next(from, min(total-from, c.most()))
 		if h.culprit == from && !r.guest.fresh {
@@ -134,10 +137,10 @@ func (r *runner) share(took time.Duration) {
 	}
 }
 
-// invoke makes the call that r.call describes, and lets the call handler apply its effects.
+// invoke makes or resumes the call that r.call describes, and lets the call handler apply its effects.
 func (r *runner) invoke(c causes) (result, error) {
 	g := &r.guest
-	if hook := r.deps.BeforeCall; hook != nil {
+	if hook := r.deps.BeforeCall; hook != nil && !g.parked() {
 		if err := hook(g.instance); err != nil {
 			return result{}, err
 		}
@@ -154,8 +157,10 @@ func (r *runner) invoke(c causes) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	r.hosted.begin()
-	r.hooks.calls.begin()
+	if !g.parked() {
+		r.hosted.begin()
+		r.hooks.calls.begin()
+	}
 	defer r.hooks.calls.end()
 	r.record(size)
 	fresh := g.fresh
@@ -169,6 +174,8 @@ func (r *runner) invoke(c causes) (result, error) {
 	}
 	var res result
 	switch e := &r.effects; {
+	case g.parked():
+		res.suspended, err = true, nil
 	case err != nil:
 		res.trapped, err = died(err)
 	case e.Status == abi.StatusFailed && e.Consumed == 0 && strings.HasPrefix(string(e.Text), outOfMemory):

@@ -3,6 +3,7 @@ package udf
 import (
 	"cmp"
 	"errors"
+	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/function/replay"
@@ -18,6 +19,7 @@ type workflowHost struct {
 	driver
 	engine    *workflow.Engine
 	versions  codeVersions
+	residents residents
 	endpoints *async.Endpoints
 	failure   string // of the last call
 }
@@ -31,10 +33,15 @@ func (w *workflowHost) open(s setup) (err error) {
 	if err := w.start(w.versions.current.runner); err != nil {
 		return err
 	}
+	w.versions.current.hooks.publish = w.PublishUsage
+	w.residents.memory, w.residents.byJournal = s.ctx.Memory, map[*replay.Journal]*resident{}
 	if w.endpoints, err = s.openEndpoints(s.ctx.Parallelism); err != nil {
 		return err
 	}
-	w.engine = workflow.New(s.ctx, s.function, w, w.endpoints, workflow.Options{Endpoints: s.config.Endpoints, Workflows: s.config.Workflows, DiscardFailed: s.config.DiscardFailed})
+	w.engine = workflow.New(s.ctx, s.function, w, w.endpoints, workflow.Options{
+		Endpoints: s.config.Endpoints, Workflows: s.config.Workflows, DiscardFailed: s.config.DiscardFailed,
+		Retention: time.Duration(s.config.RetentionMs) * time.Millisecond,
+	})
 	return w.engine.Restore()
 }
 
@@ -57,7 +64,7 @@ func (w *workflowHost) Process(in int, b *batch.Batch) error {
 }
 
 func (w *workflowHost) Barrier(b element.Barrier) (operator.Snapshot, error) {
-	if err := w.engine.Barrier(b.ID); err != nil {
+	if err := cmp.Or(w.engine.Barrier(b.ID), w.residents.shrink()); err != nil {
 		return operator.Snapshot{}, err
 	}
 	return w.driver.Barrier(b)
@@ -68,7 +75,7 @@ func (w *workflowHost) Close() error {
 		w.engine.Close()
 	}
 	w.endpoints.Close()
-	return errors.Join(w.driver.Close(), w.versions.closeEarlier())
+	return errors.Join(w.residents.close(), w.driver.Close(), w.versions.closeEarlier())
 }
 
 func (w *workflowHost) Timers(clockMicros int64) error    { return w.engine.Timers(clockMicros) }
@@ -83,21 +90,63 @@ func (w *workflowHost) NewHandler() (_ *replay.Journal, _ replay.CodeVersion, mi
 	return w.versions.current.newJournal(), w.versions.version, w.versions.current.manifest.ABI.Minor
 }
 
-// Run replays a handler on the code that started it.
-func (w *workflowHost) Run(call workflow.Invocation) (_ []replay.IssuedStep, failure string, _ error) {
+// Run continues a resident handler, and replays any other on the code that started it.
+func (w *workflowHost) Run(call workflow.Invocation) (workflow.Outcome, error) {
+	if w.failure = ""; w.Resident(call.Journal) {
+		return w.runResident(w.residents.byJournal[call.Journal], call)
+	}
 	code, obstacle, err := w.versions.of(call.Journal.Module, call.Code)
-	if err != nil {
-		return nil, "", err
+	if err != nil || obstacle != "" {
+		return workflow.Outcome{Failure: "the suspended handler cannot continue: " + obstacle}, err
 	}
-	if obstacle != "" {
-		return nil, "the suspended handler cannot continue: " + obstacle, nil
+	if code.executor == nil {
+		return w.runRound(code, call)
 	}
-	w.failure = ""
+	if residency := code.deps.Residency; (call.Long || residency == ResidentAlways) && !call.ReadOnly {
+		r, err := w.residents.acquire(code, call.Journal, residency != ResidentNever)
+		if err != nil {
+			return workflow.Outcome{}, err
+		}
+		if r != nil {
+			r.message = call.Message.Retain()
+			return w.runResident(r, call)
+		}
+	}
+	if err := code.executor.run(call, call.Message); err != nil {
+		return workflow.Outcome{}, err
+	}
+	return code.executor.outcome(w.failure)
+}
+
+func (w *workflowHost) runResident(r *resident, call workflow.Invocation) (workflow.Outcome, error) {
+	r.call.Watermark = r.of.call.Watermark
+	if err := w.residents.measure(r, func() error { return r.executor.run(call, r.message) }); err != nil {
+		return workflow.Outcome{}, err
+	}
+	outcome, err := r.executor.outcome(w.failure)
+	return outcome, cmp.Or(err, w.residents.settle(r))
+}
+
+// runRound replays a handler of ABI 1.5, all of whose steps have completed.
+func (w *workflowHost) runRound(code *replayer, call workflow.Invocation) (workflow.Outcome, error) {
+	for number, s := range call.Journal.Steps {
+		s.Response = call.Records.Response(number)
+	}
+	defer func() {
+		for _, s := range call.Journal.Steps {
+			s.Response = nil // it has its own record
+		}
+	}()
 	code.use(call.Journal, call.ReadOnly)
 	if err := code.handleRow(&code.inputs[0], call.Message, call.Slot); err != nil || !code.handler.Suspended() {
-		return nil, w.failure, err
+		return workflow.Outcome{Failure: w.failure, Completed: w.failure == ""}, err
 	}
-	return code.handler.Pending(), "", nil
+	return workflow.Outcome{Turn: replay.Turn{Steps: code.handler.Pending()}}, nil
+}
+
+func (w *workflowHost) Resident(j *replay.Journal) bool { return w.residents.byJournal[j] != nil }
+func (w *workflowHost) Evict(j *replay.Journal) error {
+	return w.residents.release(w.residents.byJournal[j])
 }
 
 func (w *workflowHost) Reject(message *batch.Batch, reason string, tolerated bool) error {
@@ -117,4 +166,8 @@ func (w *workflowHost) Send(from, to functions.Address, typename string, value [
 	return w.versions.current.send(from, to, typename, value, time)
 }
 
-func (w *workflowHost) PublishUsage() { w.publish() }
+func (w *workflowHost) PublishUsage() {
+	total := w.usage()
+	total.add(w.residents.usage)
+	total.store(w.ctx.Meter)
+}

@@ -35,7 +35,7 @@ func (a address) repeats(h *handler, m *message) (bool, error) {
 	if _, ok := m.apiCall(); !ok || name == "" {
 		return false, nil
 	}
-	err := a.loadMessage(h)
+	err := a.loadHeader(h)
 	return err == nil && (h.message.callRecord() == name || a.getRecord(stateInbox, name) != nil), err
 }
 
@@ -70,7 +70,7 @@ func (a address) nextMessage() (m *message, remaining int, err error) {
 			return m, remaining, err
 		}
 		withdrawn := string(a.getRecord(stateInbox, m.callRecord())) == callWithdrawn
-		if a.deleteRecord(stateInbox, m.callRecord(), 0); !withdrawn {
+		if a.deleteRecord(stateInbox, m.callRecord()); !withdrawn {
 			return m, remaining, err
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator/function/replay"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/functions"
 )
 
@@ -23,76 +22,63 @@ const canceledText = "the workflow was canceled"
 // canceled returns the outcome of a canceled step. Only calls and requests have an effect.
 func canceled(s *replay.Step, effect string) outcome {
 	o := outcome{Code: codeCanceled, Error: s.Summary + ": " + canceledText}
-	if effect != "" && !s.Kind.AdvancesClock() {
+	if effect != "" && !s.Kind.IsWait() {
 		o.Effect, o.Error = effect, o.Error+" (effect: "+effect+")"
 	}
 	return o
 }
 
 // control handles a command of an operator. h can be nil.
-func (a address) control(h *handler, command []byte) error {
-	retry, isRetry := functions.RetryOf(command)
-	switch {
-	case h == nil:
-		return nil
-	case isRetry:
-		return a.retry(h, retry)
-	case string(command) == functions.TerminateCommand:
-		return a.terminate(h)
+func (a address) control(h *handler, m *message) error {
+	if isJSONRecord(m.value) {
+		return a.command(h, m)
 	}
-	return a.cancel(h)
+	if retry, ok := functions.RetryOf(m.value); ok {
+		return a.retry(h, retry)
+	}
+	state, stop := functions.WorkflowCanceled, a.cancel
+	if string(m.value) == functions.TerminateCommand {
+		state, stop = functions.WorkflowTerminated, a.terminate
+	}
+	if err := a.stopRun(h, state); err != nil || h == nil {
+		return err
+	}
+	return stop(h)
 }
 
 // terminate discards a handler.
 func (a address) terminate(h *handler) error {
-	err := a.loadMessage(h)
-	if err == nil {
-		err = a.reject(h.message, functions.TerminatedReason+" while it awaited "+h.status.Awaiting, true)
-	}
-	if err == nil {
-		h, err = a.finish(h)
-	}
+	next, err := a.discard(h, functions.WorkflowTerminated, functions.TerminatedReason+" while it awaited "+h.status.Awaiting, true)
 	if err != nil {
 		return err
 	}
-	return a.resume(h)
+	return a.resume(next)
 }
 
-// cancel interrupts the handler's current steps, or else its next ones.
+// cancel interrupts the handler's current steps, or else its next ones. A paused handler issues its failed steps again,
+// which are then canceled.
 func (a address) cancel(h *handler) error {
 	if h.Recoverable && h.Canceled {
 		return nil // its compensation must not be interrupted
 	}
-	h.Canceled, h.Interrupt = true, true
-	if h.status.Failure != "" {
-		for _, number := range h.failedSteps() {
-			h.Interrupt, h.status.Failure = false, ""
-			if err := a.complete(h, number, canceled(h.Journal.Steps[number], effectUnknown), nil); err != nil {
-				return err
-			}
-		}
-	}
-	if err := a.interrupt(h); err != nil {
-		return err
+	if h.Canceled, h.Interrupt = true, true; h.status.Failure != "" && h.retryFailedSteps() {
+		h.status.Failure, h.Rerun = "", true
 	}
 	return a.resume(h)
 }
 
 // interrupt delivers a cancellation to the pending steps. Before ABI 1.6, it spares requests.
 func (a address) interrupt(h *handler) (err error) {
-	if !h.Interrupt {
-		return nil
-	}
-	for number, s := range h.Journal.Steps {
+	for _, s := range h.Journal.Steps {
 		switch {
 		case !s.Pending || !h.Recoverable && s.Kind == replay.StepEndpoint:
 			continue
 		case !h.Recoverable:
-			err = a.complete(h, number, canceled(s, ""), nil)
+			err = a.complete(h, s, canceled(s, ""), nil)
 		case s.Kind == replay.StepEndpoint:
-			err = a.cancelRequest(h, number)
+			err = a.cancelRequest(h, s)
 		default:
-			err = a.cancelWait(h, number)
+			err = a.cancelWait(h, s)
 		}
 		if h.Interrupt = false; err != nil {
 			return err
@@ -102,29 +88,32 @@ func (a address) interrupt(h *handler) (err error) {
 }
 
 // cancelRequest lets an attempt that has started finish, so that a compensation does not overtake it.
-func (a address) cancelRequest(h *handler, number int) error {
-	s, p := h.Journal.Steps[number], a.w.requests.pending[h.Journal.StepKey(number)]
-	if p.stop != nil {
-		s.Canceling = true
+func (a address) cancelRequest(h *handler, s *replay.Step) error {
+	switch p := a.w.requests.pending[h.Journal.StepKey(s.Number)]; {
+	case p != nil && p.stop != nil:
+		h.update(s, func() { s.Canceling = true })
 		p.stop.Stop()
 		return nil
+	case s.Failed || p != nil && p.repeats:
+		return a.complete(h, s, canceled(s, effectUnknown), nil)
 	}
-	result := requestResult{pendingRequest: p, err: endpoint.ErrStopped}
-	return a.complete(h, number, canceled(s, result.effect()), nil)
+	return a.complete(h, s, canceled(s, effectNotSent), nil)
 }
 
 // cancelWait cancels a sleep, a signal or a call. If the callee is a workflow, it is canceled too.
-func (a address) cancelWait(h *handler, number int) error {
-	s := h.Journal.Steps[number]
+func (a address) cancelWait(h *handler, s *replay.Step) error {
 	if callee, err := functions.ParseAddress(s.Callee); err == nil && slices.Contains(a.w.options.Workflows, callee.Type) {
-		if err := a.loadMessage(h); err != nil {
+		if err := a.loadHeader(h); err != nil {
 			return err
 		}
-		if err := a.w.guest.Send(a.callOf(h, number).Address(), callee, functions.CancelCallTypename, nil, h.message.Time); err != nil {
+		if err := a.w.guest.Send(a.callOf(h, s).Address(), callee, functions.CancelCallTypename, nil, h.message.Time); err != nil {
 			return err
 		}
 	}
-	return a.complete(h, number, canceled(s, effectUnknown), nil)
+	if s.Attempts == 0 {
+		return a.complete(h, s, canceled(s, effectNotSent), nil)
+	}
+	return a.complete(h, s, canceled(s, effectUnknown), nil)
 }
 
 // cancelCall cancels the handler that a workflow's call has started, or else that call in the mailbox. h can be nil.
@@ -132,7 +121,7 @@ func (a address) cancelCall(h *handler, m *message) error {
 	if h == nil {
 		return nil
 	}
-	if err := a.loadMessage(h); err != nil {
+	if err := a.loadHeader(h); err != nil {
 		return err
 	}
 	if h.message.Caller == m.Caller && h.Recoverable {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
 
@@ -27,12 +28,67 @@ func encodeCompact(v any) (encoded []byte) {
 	return encoded
 }
 
+func decodeCompact(stored []byte, v any) error {
+	return codec.NewDecoderBytes(stored, compactFormat).Decode(v)
+}
+
+// The journal of a recoverable handler is stored in pages, so that a step rewrites only its own. The first page is part of
+// the handler's record.
+const (
+	stepsPerPage   = 16
+	digestsPerPage = 64
+)
+
+type journalPage struct {
+	Steps []*replay.Step
+	Sent  []uint64
+}
+
+func pageOf[T any](all []T, page, size int) []T {
+	return all[min(page*size, len(all)):min((page+1)*size, len(all))]
+}
+
+func (h *handler) page(page int) *journalPage {
+	return &journalPage{pageOf(h.Journal.Steps, page, stepsPerPage), pageOf(h.Journal.Sent, page, digestsPerPage)}
+}
+
+// touch marks a page as changed.
+func (h *handler) touch(page int) {
+	if h.Recoverable && page > 0 {
+		put(&h.dirtyPages, page, true)
+		h.Pages = max(h.Pages, page)
+	}
+}
+
+// decodeHandler returns a handler without its message. record reads its records in stateJournal.
+func decodeHandler(status []byte, record func(name string) []byte) (*handler, error) {
+	h := &handler{Journal: &replay.Journal{}, stored: true}
+	if err := errors.Join(json.Unmarshal(status, &h.status), h.decode(record(handlerRecord))); err != nil {
+		return nil, err
+	}
+	for number := 1; number <= h.Pages; number++ {
+		var page journalPage
+		if err := decodeCompact(record(pageRecord(number)), &page); err != nil {
+			return nil, fmt.Errorf("page %d of the journal: %w", number, err)
+		}
+		h.Journal.Steps, h.Journal.Sent = append(h.Journal.Steps, page.Steps...), append(h.Journal.Sent, page.Sent...)
+	}
+	if slices.Contains(h.Journal.Steps, nil) {
+		return nil, errors.New("the journal has an empty step")
+	}
+	h.index()
+	return h, nil
+}
+
 func isJSONRecord(stored []byte) bool { return bytes.HasPrefix(stored, []byte("{")) }
 
 // encode omits the module, which the status contains.
 func (h *handler) encode() []byte {
 	stored, j := *h, *h.Journal
 	stored.Journal, j.Module = &j, ""
+	if first := h.page(0); h.Recoverable {
+		j.Steps, j.Sent = first.Steps, first.Sent
+	}
 	return encodeCompact(&stored)
 }
 
@@ -41,7 +97,7 @@ func (h *handler) decode(stored []byte) error {
 	if isJSONRecord(stored) {
 		return json.Unmarshal(stored, h)
 	}
-	if err := codec.NewDecoderBytes(stored, compactFormat).Decode(h); err != nil {
+	if err := decodeCompact(stored, h); err != nil {
 		return err
 	}
 	if h.Journal == nil {

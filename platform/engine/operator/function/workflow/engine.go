@@ -2,17 +2,20 @@
 // user code only through the interface Guest.
 //
 // A workflow is a stateful function whose handlers await by replay. Unlike the handlers of a keyed function, they can stay
-// suspended for days, so a suspended handler exists only in the keyed state of its address.
+// suspended for days, so a suspended handler is stored in the keyed state of its address. Memory is only a cache.
 //
 //	message -> idle address: start its handler <------------------------------ next message of the mailbox
 //	           suspended address: mailbox   |                                              ^
 //	                                        +-> completed: apply the effects --------------+
 //	                                        \-> suspended: send its new messages, start its steps
 //	                                         -> failed: pause until an operator retries or ends it
-//	reply, signal, timer, response, cancellation -> complete a step; after the last one, replay the handler
+//	reply, signal, timer, response, cancellation -> complete a step; resume or replay the handler
 package workflow
 
 import (
+	"cmp"
+	"time"
+
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/function/replay"
@@ -28,9 +31,11 @@ import (
 type Guest interface {
 	// NewHandler returns the journal, the code and the minor ABI version of a handler that starts now.
 	NewHandler() (_ *replay.Journal, _ replay.CodeVersion, minor int)
-	// Run calls a handler until it is suspended, and returns the steps that it awaits. Without steps or a failure, the
-	// handler has completed and its effects are applied.
-	Run(Invocation) (_ []replay.IssuedStep, failure string, _ error)
+	// Run calls a handler until it is suspended, ends or yields.
+	Run(Invocation) (Outcome, error)
+	// Resident reports whether a handler continues without a replay, and Evict ends that.
+	Resident(*replay.Journal) bool
+	Evict(*replay.Journal) error
 	// Reject makes a message a dead letter, and reports the reason to its caller. In a job without dead letters, it fails
 	// the job unless the rejection is tolerated.
 	Reject(message *batch.Batch, reason string, tolerated bool) error
@@ -44,12 +49,28 @@ type Guest interface {
 
 // Invocation is one call of a handler.
 type Invocation struct {
-	Message *batch.Batch // one row: the message that started the handler
+	Message *batch.Batch // one row: the message that started the handler; nil if it is resident
 	Slot    state.Slot   // of the address
 	Journal *replay.Journal
 	Code    *replay.CodeVersion // on which the handler has started
 	// ReadOnly forbids steps and discards state changes.
 	ReadOnly bool
+	Records  replay.Records
+	// Long asks to keep the handler resident. Its replay is then interrupted when Yield returns true.
+	Long  bool
+	Yield func() bool
+	// ResultCall is the ID of a caller whose reply becomes Outcome.Result instead of a message.
+	ResultCall string
+}
+
+// Outcome is the result of an Invocation. The messages of its turn have been emitted.
+type Outcome struct {
+	replay.Turn
+	Result    *functions.Reply
+	Completed bool // its state changes have been applied
+	Yielded   bool
+	Failure   string
+	Diverged  bool // the failure is a divergence from the journal
 }
 
 // Options configure an engine.
@@ -59,6 +80,8 @@ type Options struct {
 	Workflows []string
 	// DiscardFailed rejects the message of a failed handler instead of pausing the handler.
 	DiscardFailed bool
+	// Retention replaces DefaultRetention unless it is 0.
+	Retention time.Duration
 }
 
 // Engine runs the addresses of one workflow in one task. Its methods correspond to those of an operator.
@@ -70,6 +93,9 @@ type Engine struct {
 	options   Options
 	cache     handlerCache
 	requests  requests
+	replays   replayQueue
+	sliceEnds time.Time
+	yield     func() bool // sliceEnded, so that a call allocates no closure
 	incoming  *batch.Builder
 	due       []state.Firing
 	head      *dispatch.Operator // nil if timers ignore backlogs
@@ -86,6 +112,7 @@ func New(ctx *operator.Context, f *manifest.Function, guest Guest, endpoints *as
 	r.backlog = async.Backlog{Checkpoints: ctx.Checkpoints, Wake: ctx.Wake, MaxRows: MaxPendingRequests}
 	r.calls = async.New[requestResult](0, ctx.Wake) // each queue has its own limit
 	r.pending, w.cache.handlers = map[string]*pendingRequest{}, map[string]*handler{}
+	w.cache.dirty, w.yield = map[string]*handler{}, w.sliceEnded
 	return w
 }
 
@@ -95,16 +122,38 @@ func (w *Engine) durable() bool { return !w.ctx.Ephemeral && w.ctx.Checkpoints !
 // Restore schedules the requests that were pending at the checkpoint.
 func (w *Engine) Restore() error { return w.requests.restore() }
 
-// Woken delivers responses and sends further requests.
-func (w *Engine) Woken() error { return w.requests.advance() }
+// Woken continues replays, delivers responses and sends further requests.
+func (w *Engine) Woken() error {
+	w.beginSlice()
+	if err := w.runQueued(); err != nil {
+		return err
+	}
+	return w.advance()
+}
 
-// Status counts only requests, so a pipeline can sleep while handlers await other steps.
-func (w *Engine) Status() operator.Status { return w.requests.backlog.Status() }
+// advance ends each event of the task.
+func (w *Engine) advance() error {
+	if err := w.requests.advance(); err != nil {
+		return err
+	}
+	if len(w.replays.queued) > 0 {
+		w.ctx.Wake()
+	}
+	return w.shrink()
+}
+
+// Status counts only requests and replays, so a pipeline can sleep while handlers await other steps.
+func (w *Engine) Status() operator.Status {
+	s := w.requests.backlog.Status()
+	s.Pending += len(w.replays.queued)
+	s.Unfinished = s.Pending > 0
+	return s
+}
 
 // Barrier starts a new epoch of requests, and stores the cached handlers.
 func (w *Engine) Barrier(id uint64) error {
 	w.requests.lastBarrier = id
-	return w.flush()
+	return cmp.Or(w.requests.recordRetries(), w.flush())
 }
 
 // Committed releases the requests that a checkpoint has stored. It is safe for concurrent use.

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator/function/replay"
@@ -14,8 +13,8 @@ import (
 const (
 	MaxMailboxMessages = 10_000_000
 	MaxMailboxBytes    = 1 << 30
-	MaxBufferedSignals = 1000
-	MaxSignalBytes     = 16 << 20
+	MaxBufferedSignals = 100_000
+	MaxSignalBytes     = 256 << 20
 	// SignalRetention is how long signals stay buffered at an address without a suspended handler or further signals.
 	SignalRetention = 7 * 24 * time.Hour
 )
@@ -56,7 +55,7 @@ func (a address) storeSize(q inbox, size inboxSize) error {
 		return a.putRecord(stateInbox, q.name, replay.EncodeJSON(size))
 	}
 	a.moveTimer(timerSignals, &size.Expires, 0)
-	a.deleteRecord(stateInbox, q.name, 0)
+	a.deleteRecord(stateInbox, q.name)
 	return nil
 }
 
@@ -83,12 +82,8 @@ func (a address) enqueue(q inbox, group string, m *message) (int, error) {
 // dequeue removes the oldest message of a group, and returns it with the new length of the inbox. It returns nil if the
 // group is empty.
 func (a address) dequeue(q inbox, group string) (m *message, remaining int, err error) {
-	prefix, name := q.prefix(group), ""
-	for key := range a.backend().Scan(a.slot, a.stateID(stateInbox), prefix) {
-		name = string(key[:len(key)-1])
-		break
-	}
-	if !strings.HasPrefix(name, string(prefix)) {
+	name := a.firstRecord(q.prefix(group))
+	if name == "" {
 		return nil, 0, nil
 	}
 	size, err := a.loadSize(q)
@@ -99,26 +94,8 @@ func (a address) dequeue(q inbox, group string) (m *message, remaining int, err 
 	if m, err = a.decodeStoredMessage(encoded); err != nil {
 		return nil, 0, err
 	}
-	a.deleteRecord(stateInbox, name, len(encoded))
+	a.deleteRecord(stateInbox, name)
 	size.Messages--
 	size.Bytes -= len(encoded)
 	return m, size.Messages, a.storeSize(q, size)
-}
-
-// renewSignals restarts the retention of the buffered signals.
-func (a address) renewSignals() error {
-	size, err := a.loadSize(signals)
-	if err != nil || size.Messages == 0 {
-		return err
-	}
-	a.moveTimer(timerSignals, &size.Expires, a.w.ctx.Clock()+SignalRetention.Microseconds())
-	return a.storeSize(signals, size)
-}
-
-// expireSignals discards the signals of an address without a suspended handler, whose mailbox is therefore empty.
-func (a address) expireSignals() error {
-	size, err := a.loadSize(signals)
-	a.w.ctx.Log.Warn("discarding signals that were never consumed by a handler", "address", a.name().String(), "signals", size.Messages)
-	a.backend().Clear(a.slot, a.stateID(stateInbox))
-	return err
 }

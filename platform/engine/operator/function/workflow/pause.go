@@ -1,36 +1,44 @@
 package workflow
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/record/functions"
 )
 
 // pauses reports whether a failure keeps the handler. A handler without steps has no progress to keep.
 func (a address) pauses(h *handler) bool {
-	return h.Recoverable && h.Journal.ID != nil && !a.w.options.DiscardFailed && a.w.durable()
+	return h.Recoverable && (h.Journal.ID != nil || h.Continued) && !a.w.options.DiscardFailed && a.w.durable()
 }
 
 // fail handles the failure of a handler, and returns the handler to continue with.
 func (a address) fail(h *handler, failure string) (*handler, error) {
 	switch {
 	case h.Recoverable && h.endsCanceled(failure):
-		failure = functions.CanceledReason + ": " + failure
+		return a.discard(h, functions.WorkflowCanceled, functions.CanceledReason+": "+failure, true)
 	case a.pauses(h):
-		return h, a.pause(h, failure)
+		return h, cmp.Or(a.w.guest.Evict(h.Journal), a.pause(h, failure))
 	}
-	if err := a.reject(h.message, failure, h.Canceled); err != nil {
+	return a.discard(h, functions.WorkflowFailed, failure, h.Canceled)
+}
+
+// discard makes a handler's message a dead letter, and returns the handler to continue with.
+func (a address) discard(h *handler, state, reason string, tolerated bool) (*handler, error) {
+	if err := a.loadMessage(h); err != nil {
 		return nil, err
 	}
-	return a.finish(h)
+	if err := a.reject(h.message, reason, tolerated); err != nil {
+		return nil, err
+	}
+	return a.finish(h, state, reason)
 }
 
 // pause reports the failure to a caller that cannot ask for the reply again. Other callers keep waiting.
 func (a address) pause(h *handler, failure string) error {
-	h.status.Failure, h.status.Steps = deadletter.Cut(failure), len(h.Journal.Steps)
+	h.status.Failure = deadletter.Cut(failure)
 	ctx, text := a.w.ctx, fmt.Sprintf("workflow %s is paused: %s", a.name(), h.status.Failure)
 	ctx.Log.Error("a workflow has failed and is paused", "address", a.name().String(), "error", h.status.Failure)
 	ctx.Meter.Problem.Store(&operator.Problem{Text: text + "; see weir function workflow list --paused", Micros: ctx.Clock()})
@@ -42,19 +50,32 @@ func (a address) pause(h *handler, failure string) error {
 	return a.w.guest.AnswerWithError(b, text)
 }
 
-// failedSteps returns the failed calls and requests on whose outcome no later step or message can depend.
-func (h *handler) failedSteps() (numbers []int) {
-	for number := h.Round; number < len(h.Journal.Steps); number++ {
-		if h.Journal.Steps[number].Failed {
-			numbers = append(numbers, number)
+// retryFailedSteps withholds the latest failures to which the handler has not reacted, and reports whether it has any. If
+// the replay still repeats the journal, no step or message depends on them.
+func (h *handler) retryFailedSteps() (found bool) {
+	for _, s := range h.Journal.Steps {
+		if s.Failed && !s.Pending && !s.Handled && (s.Number >= h.Round || s.Order > h.Reacted) {
+			h.update(s, func() { s.Retrying = true })
+			found = true
 		}
 	}
-	return numbers
+	return found
 }
 
-// retry continues a paused handler. Its last failed steps run again, with their idempotency keys.
+// narrowRetry restores the withheld failures that precede a step or a message, and reports whether there were any.
+func (h *handler) narrowRetry() (found bool) {
+	for _, s := range h.Journal.Steps {
+		if s.Retrying && s.Order <= h.Reacted {
+			h.update(s, func() { s.Retrying = false })
+			found = true
+		}
+	}
+	return found
+}
+
+// retry continues a paused handler. Its last failed steps run again, with their idempotency keys. h can be nil.
 func (a address) retry(h *handler, r functions.WorkflowRetry) error {
-	if h.status.Failure == "" || r.FromStep > len(h.Journal.Steps) {
+	if h == nil || h.status.Failure == "" || r.FromStep > len(h.Journal.Steps) {
 		return nil
 	}
 	if r.LatestCode {
@@ -68,10 +89,8 @@ func (a address) retry(h *handler, r functions.WorkflowRetry) error {
 	if r.FromStep > 0 {
 		a.truncate(h, r.FromStep-1)
 	}
-	for _, number := range h.failedSteps() {
-		a.deleteStepRecord(responseRecord(number))
-	}
-	h.status.Failure = ""
+	h.retryFailedSteps()
+	h.status.Failure, h.Rerun = "", true
 	return a.resume(h)
 }
 
@@ -79,24 +98,16 @@ func (a address) retry(h *handler, r functions.WorkflowRetry) error {
 // idempotency keys, because a server would otherwise repeat its earlier response.
 func (a address) truncate(h *handler, from int) {
 	j := h.Journal
+	a.dropRequests(h, from)
 	for number := from; number < len(j.Steps); number++ {
-		a.deleteStepRecord(responseRecord(number))
+		for _, name := range []string{requestRecord(number), inputRecord(number), responseRecord(number)} {
+			a.deleteRecord(stateJournal, name)
+		}
 	}
 	j.Sent, j.Steps, h.Round = j.Sent[:j.Steps[from].Sent], j.Steps[:from], from
 	h.Restarts++
-}
-
-// rejectSignal makes the signal of the previous step a dead letter. The step that awaits another one keeps its timeout.
-func (a address) rejectSignal(h *handler, number int, r *replay.Request) error {
-	steps := h.Journal.Steps
-	if number == 0 || steps[number-1].Kind != replay.StepSignal {
-		return nil
+	for page := range h.Pages + 1 {
+		h.touch(page)
 	}
-	var received outcome
-	value, err := replay.DecodeMessage(a.getRecord(stateJournal, responseRecord(number-1)), &received)
-	if err != nil || received.Code != "" {
-		return a.corrupt(err)
-	}
-	steps[number].Due = steps[number-1].Due
-	return a.reject(&message{Typename: received.Typename, Time: received.Time, value: value}, "invalid signal: "+r.Invalid, true)
+	h.index()
 }

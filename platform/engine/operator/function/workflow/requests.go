@@ -1,12 +1,11 @@
 package workflow
 
 import (
-	"context"
-	"errors"
 	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/function/replay"
@@ -14,9 +13,22 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
-// MaxPendingRequests is the number of requests per task at which the sources pause. Their contents are in keyed state, and
-// each takes about 200 bytes of memory.
-const MaxPendingRequests = 500_000
+// The contents of requests are in keyed state, and each takes about 200 bytes of memory while it is in a queue.
+const (
+	// MaxQueuedRequests is the length of an endpoint's queue in one task. Further requests are spilled: they exist only in
+	// keyed state, with a timer at which they try to enter the queue.
+	MaxQueuedRequests = 20_000
+	// MaxPendingRequests is the number of requests per task at which the sources pause. Only handlers of ABI 1.5 reach it,
+	// because earlier releases cannot read a spilled request.
+	MaxPendingRequests = 500_000
+)
+
+// The timers of spilled requests are spaced out, so an outage of any size costs a bounded share of the task's time.
+const (
+	spillDelay        = 200 * time.Millisecond
+	firstSpillSpacing = 50 * time.Microsecond
+	laterSpillSpacing = 500 * time.Microsecond
+)
 
 // requests sends the requests of workflows to endpoints. A request that can have a side effect is sent only after
 // a checkpoint has stored it, so a repetition after a failure is identical and has the same idempotency key.
@@ -26,7 +38,8 @@ type requests struct {
 	backlog async.Backlog
 
 	pending     map[string]*pendingRequest // by key. The lists can also contain requests that were dropped
-	uncommitted []*pendingRequest          // in the order of their barriers
+	flying      map[*pendingRequest]bool
+	uncommitted []*pendingRequest // in the order of their barriers
 	queues      []*endpointQueue
 	lastBarrier uint64
 	committed   atomic.Uint64
@@ -34,20 +47,23 @@ type requests struct {
 
 // endpointQueue keeps an unavailable endpoint from delaying the requests to others.
 type endpointQueue struct {
-	name   string
-	client *endpoint.Client // nil if the current revision lacks the endpoint
-	ready  []*pendingRequest
-	flying int
+	name      string
+	client    *endpoint.Client // nil if the current revision lacks the endpoint
+	ready     []*pendingRequest
+	flying    int
+	length    int   // of its pending requests
+	lastSpill int64 // the time of its latest timer
 }
 
 // pendingRequest refers to a pending step.
 type pendingRequest struct {
-	id, key string // of the address, and the idempotency key
-	step    int
-	after   uint64 // the last barrier before it was issued
-	queue   *endpointQueue
-	repeats bool           // it may have been sent before a restart or a retry
-	stop    *endpoint.Stop // set once the client has it
+	id, key  string // of the address, and the idempotency key
+	step     int
+	after    uint64 // the last barrier before it was issued
+	queue    *endpointQueue
+	repeats  bool           // it may have been sent before a restart or a retry
+	stop     *endpoint.Stop // set once the client has it
+	attempts int            // that its step includes
 }
 
 type requestResult struct {
@@ -56,7 +72,7 @@ type requestResult struct {
 	err      error
 }
 
-// restore finds the pending requests of the checkpoint by their marker.
+// restore finds the pending requests and replays of the checkpoint by their marker.
 func (r *requests) restore() error {
 	backend := r.w.ctx.State
 	for _, d := range async.TakeMarkers(backend) {
@@ -69,19 +85,23 @@ func (r *requests) restore() error {
 			continue // an earlier revision dropped the state
 		}
 		backend.SetTimer(d.Slot, replay.PendingMarker)
+		if h.behind() {
+			r.w.replays.pushBack(a.id)
+		}
+		r.w.cache.remove(h)
 		for number, s := range h.Journal.Steps {
-			if !s.Pending || s.Kind != replay.StepEndpoint {
+			if !s.Pending || s.Kind != replay.StepEndpoint || s.Due != 0 {
 				continue
 			}
 			request, err := a.loadRequest(number)
 			if err != nil {
 				return err
 			}
-			p := r.admit(a, h.Journal, number, request.Endpoint)
+			p := r.admit(a, h.Journal, s, r.queueOf(request.Endpoint))
 			p.repeats, p.queue.ready = true, append(p.queue.ready, p)
 		}
 	}
-	if len(r.pending) > 0 {
+	if r.w.Status().Pending > 0 {
 		r.w.ctx.Wake()
 	}
 	return nil
@@ -92,12 +112,17 @@ func (a address) loadRequest(number int) (*replay.Request, error) {
 	return request, a.corrupt(err)
 }
 
-func (r *requests) admit(a address, j *replay.Journal, number int, name string) *pendingRequest {
+func (r *requests) queueOf(name string) *endpointQueue {
 	i := slices.IndexFunc(r.queues, func(q *endpointQueue) bool { return q.name == name })
 	if i < 0 {
 		i, r.queues = len(r.queues), append(r.queues, &endpointQueue{name: name, client: r.w.endpoints.Client(name)})
 	}
-	p := &pendingRequest{id: strings.Clone(a.id), key: j.StepKey(number), step: number, after: r.lastBarrier, queue: r.queues[i], repeats: j.Steps[number].Failed}
+	return r.queues[i]
+}
+
+func (r *requests) admit(a address, j *replay.Journal, s *replay.Step, q *endpointQueue) *pendingRequest {
+	p := &pendingRequest{id: strings.Clone(a.id), key: j.StepKey(s.Number), step: s.Number, after: r.lastBarrier, queue: q, repeats: s.Failed}
+	q.length++
 	r.pending[p.key] = p
 	r.backlog.Add(1, 0)
 	return p
@@ -107,14 +132,41 @@ func (r *requests) admit(a address, j *replay.Journal, number int, name string) 
 func (r *requests) drop(key string) {
 	if p := r.pending[key]; p != nil {
 		p.stop.Stop()
+		p.queue.length--
 		delete(r.pending, key)
 		r.backlog.Add(-1, 0)
 	}
 }
 
-func (a address) startRequest(j *replay.Journal, number int, request *replay.Request) error {
+// dropRequests drops those of a handler's steps from a number on.
+func (a address) dropRequests(h *handler, from int) {
+	for _, s := range h.Journal.Steps[from:] {
+		if s.Pending && s.Kind == replay.StepEndpoint {
+			a.w.requests.drop(h.Journal.StepKey(s.Number))
+		}
+	}
+}
+
+func (a address) startRequest(h *handler, s *replay.Step, request *replay.Request) error {
+	a.queueRequest(h, s, request)
+	return a.putRecord(stateJournal, requestRecord(s.Number), replay.EncodeMessage(request, request.Body))
+}
+
+// queueRequest adds a request to the queue of its endpoint, or spills it.
+func (a address) queueRequest(h *handler, s *replay.Step, request *replay.Request) {
 	r, ctx := &a.w.requests, a.w.ctx
-	p := r.admit(a, j, number, request.Endpoint)
+	q := r.queueOf(request.Endpoint)
+	if h.Recoverable && q.length >= min(MaxQueuedRequests, MaxPendingRequests/(len(a.w.function.Endpoints)+1)) {
+		spacing := laterSpillSpacing
+		if s.Due == 0 {
+			spacing = firstSpillSpacing
+		}
+		q.lastSpill = max(q.lastSpill, ctx.Clock()+spillDelay.Microseconds()) + spacing.Microseconds()
+		h.update(s, func() { s.Due = q.lastSpill })
+		return
+	}
+	h.update(s, func() { s.Due = 0 })
+	p := r.admit(a, h.Journal, s, q)
 	safe := request.Method == http.MethodGet || request.Method == http.MethodHead
 	if safe || a.w.options.Endpoints[request.Endpoint].SendUncommitted || !a.w.durable() {
 		p.queue.ready = append(p.queue.ready, p)
@@ -122,101 +174,4 @@ func (a address) startRequest(j *replay.Journal, number int, request *replay.Req
 		r.uncommitted = append(r.uncommitted, p)
 		ctx.Checkpoints.Request(operator.CheckpointRequest{After: r.lastBarrier, Urgent: len(r.uncommitted) >= async.MaxBacklogRows})
 	}
-	return a.putRecord(stateJournal, requestRecord(number), replay.EncodeMessage(request, request.Body))
-}
-
-// advance delivers the responses that have arrived, sends the requests that can be sent, and updates the backpressure.
-func (r *requests) advance() error {
-	for _, result := range r.calls.Take() {
-		result.queue.flying--
-		if err := r.deliver(result); err != nil {
-			return err
-		}
-	}
-	for committed := r.committed.Load(); len(r.uncommitted) > 0 && r.uncommitted[0].after < committed; r.uncommitted = r.uncommitted[1:] {
-		p := r.uncommitted[0]
-		p.queue.ready = append(p.queue.ready, p)
-	}
-	for p := r.next(); p != nil; p = r.next() {
-		if err := r.send(p); err != nil {
-			return err
-		}
-	}
-	r.backlog.Throttle()
-	r.w.guest.PublishUsage()
-	r.w.ctx.Meter.RequestsInFlight.Store(int64(r.calls.Flying()))
-	return nil
-}
-
-// next removes and returns a request whose endpoint has room for it, or nil.
-func (r *requests) next() (p *pendingRequest) {
-	for _, q := range r.queues {
-		if len(q.ready) > 0 && (q.flying == 0 || q.flying < q.client.Backlog()) {
-			p, q.ready = q.ready[0], q.ready[1:]
-			return p
-		}
-	}
-	return nil
-}
-
-// lookup returns the handler of a request, or nil if the request was dropped.
-func (r *requests) lookup(p *pendingRequest) (a address, h *handler, err error) {
-	if r.pending[p.key] == p {
-		a = r.w.addressOf(p.id)
-		h, err = a.loadHandler()
-	}
-	return a, h, err
-}
-
-func (r *requests) send(p *pendingRequest) error {
-	a, h, err := r.lookup(p)
-	if h == nil || err != nil {
-		return err
-	}
-	request, err := a.loadRequest(p.step)
-	switch {
-	case err != nil:
-		return err
-	case h.Journal.Steps[p.step].Canceling:
-		return r.deliver(requestResult{pendingRequest: p, err: endpoint.ErrStopped})
-	case p.queue.client == nil:
-		return r.deliver(requestResult{pendingRequest: p, response: endpoint.Response{Error: request.String() + ": the current revision no longer has this endpoint"}})
-	}
-	p.stop = endpoint.NewStop()
-	p.queue.flying++
-	r.calls.Start(func(ctx context.Context) requestResult {
-		response, err := p.queue.client.DoUntil(ctx, p.stop, &request.Request, p.key)
-		return requestResult{p, response, err}
-	})
-	return nil
-}
-
-func (r *requests) deliver(result requestResult) error {
-	a, h, err := r.lookup(result.pendingRequest)
-	switch {
-	case h == nil || err != nil:
-		return err
-	case result.err != nil && !errors.Is(result.err, endpoint.ErrStopped):
-		return result.err
-	}
-	o := outcome{Response: &result.response, Error: result.response.Error}
-	if s := h.Journal.Steps[result.step]; s.Canceling {
-		o = canceled(s, result.effect())
-		o.Response = &result.response
-	}
-	if err := a.complete(h, result.step, o, result.response.Body); err != nil {
-		return err
-	}
-	return a.resume(h)
-}
-
-// effect returns what is known about a request that was stopped.
-func (r *requestResult) effect() string {
-	switch {
-	case r.err == nil && r.response.Error == "":
-		return effectCompleted
-	case r.repeats || r.stop.Attempted():
-		return effectUnknown
-	}
-	return effectNotSent
 }

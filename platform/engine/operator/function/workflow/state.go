@@ -1,11 +1,8 @@
 package workflow
 
 import (
-	"cmp"
-	"encoding/json"
-	"errors"
+	"bytes"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/weirstream/weir/platform/engine/operator/function/replay"
@@ -21,29 +18,31 @@ const (
 	stateInbox
 )
 
+const (
+	journalStateName = "workflow.journal"
+	inboxStateName   = "workflow.inbox"
+)
+
 // States returns the states that follow those of the function.
 func States() []jobgraph.State {
 	return []jobgraph.State{
 		{Name: functions.WorkflowStatusState, Kind: "value", Form: "framed", Codec: "json", Version: 1},
-		{Name: "workflow.journal", Kind: "map", Form: "hosted", Codec: "bytes", Version: 1},
-		{Name: "workflow.inbox", Kind: "map", Form: "hosted", Codec: "bytes", Version: 1},
+		{Name: journalStateName, Kind: "map", Form: "hosted", Codec: "bytes", Version: 1},
+		{Name: inboxStateName, Kind: "map", Form: "hosted", Codec: "bytes", Version: 1},
 	}
 }
 
 // The records of stateJournal. Large values have their own records, so that a step does not rewrite them.
 const (
-	handlerRecord = "h" // a handler
-	messageRecord = "m" // the message that started it
+	handlerRecord  = "h" // a handler
+	messageRecord  = "m" // the message that started it
+	progressRecord = "p"
 )
 
+func pageRecord(page int) string     { return "j" + strconv.Itoa(page) }
+func inputRecord(step int) string    { return "i" + strconv.Itoa(step) }
 func requestRecord(step int) string  { return "q" + strconv.Itoa(step) }
 func responseRecord(step int) string { return "r" + strconv.Itoa(step) }
-
-// The names of an address's processing-time timers. A workflow has no timers of its own.
-const (
-	timerSteps   = iota // the earliest Due of the pending steps
-	timerSignals        // buffered signals expire
-)
 
 func (a address) backend() state.Backend { return a.w.ctx.State }
 
@@ -72,11 +71,33 @@ func (a address) getRecord(n int, name string) (value []byte) {
 	return value
 }
 
-func (a address) deleteRecord(n int, name string, size int) {
-	for part := range size/recordPartBytes + 1 {
-		a.backend().DeleteEntry(a.slot, a.stateID(n), append([]byte(name), byte(part)))
+func (a address) deleteRecord(n int, name string) {
+	for key := append([]byte(name), 0); ; key[len(name)]++ {
+		if _, ok := a.backend().GetEntry(a.slot, a.stateID(n), key); !ok {
+			return
+		}
+		a.backend().DeleteEntry(a.slot, a.stateID(n), key)
 	}
 }
+
+// firstRecord returns the name of the first record in stateInbox that has a prefix, or "".
+func (a address) firstRecord(prefix []byte) (name string) {
+	for key := range a.backend().Scan(a.slot, a.stateID(stateInbox), prefix) {
+		if bytes.HasPrefix(key, prefix) {
+			name = string(key[:len(key)-1])
+		}
+		break
+	}
+	return name
+}
+
+// Response implements replay.Records.
+func (a address) Response(number int) []byte {
+	return a.getRecord(stateJournal, responseRecord(number))
+}
+
+// Progress implements replay.Records.
+func (a address) Progress() []byte { return a.getRecord(stateJournal, progressRecord) }
 
 func (a address) corrupt(err error) error {
 	if err == nil {
@@ -94,31 +115,24 @@ func (a address) loadHandler() (h *handler, err error) {
 	if !ok {
 		return nil, nil
 	}
-	h = &handler{Journal: &replay.Journal{}, stored: true}
-	if err := errors.Join(json.Unmarshal(status, &h.status), h.decode(a.getRecord(stateJournal, handlerRecord))); err != nil {
+	if h, err = decodeHandler(status, func(name string) []byte { return a.getRecord(stateJournal, name) }); err != nil {
 		return nil, a.corrupt(err)
 	}
-	for _, s := range h.Journal.Steps {
-		if s.Pending {
-			h.pending++
-		}
-	}
-	a.w.cache.add(a.id, h)
+	a.w.cache.use(a.id, h)
 	return h, nil
 }
 
-// loadInputs loads the message and the responses of a handler.
-func (a address) loadInputs(h *handler) (err error) {
-	for number, s := range h.Journal.Steps {
-		if s.Response == nil && !s.Pending {
-			s.Response = a.getRecord(stateJournal, responseRecord(number))
-		}
+// loadHeader is like loadMessage, but the message can lack its value.
+func (a address) loadHeader(h *handler) (err error) {
+	if h.message == nil {
+		err = a.loadMessage(h)
+		h.message.detach()
 	}
-	return a.loadMessage(h)
+	return err
 }
 
 func (a address) loadMessage(h *handler) (err error) {
-	if h.message == nil {
+	if h.message == nil || h.message.headerOnly {
 		h.message, err = a.decodeStoredMessage(a.getRecord(stateJournal, messageRecord))
 	}
 	return err
@@ -129,33 +143,24 @@ func (a address) decodeStoredMessage(stored []byte) (m *message, err error) {
 	return m, a.corrupt(m.decode(stored))
 }
 
-func (a address) deleteStepRecord(name string) {
-	a.deleteRecord(stateJournal, name, len(a.getRecord(stateJournal, name)))
-}
-
-// storeHandler stores a suspended handler, and updates its status and timers.
+// storeHandler updates the status and the timers of a suspended handler. Its journal is stored by the next barrier.
 func (a address) storeHandler(h *handler) error {
-	var pending []*replay.Step
 	var until int64
-	for _, s := range h.Journal.Steps {
-		s.Response = nil // it has its own record
-		if s.Pending {
-			pending = append(pending, s)
-			until = min(cmp.Or(until, s.Due), cmp.Or(s.Due, until))
-		}
-	}
+	queued := a.w.replays.queued[a.id]
 	switch {
 	case h.status.Failure != "":
 		h.status.Awaiting = "a retry"
-	case len(pending) == 0:
-		h.status.Awaiting, until = "its turn", a.w.ctx.Clock()
-	case len(pending) == 1:
-		h.status.Awaiting = pending[0].Summary
+	case h.blocked() || !h.behind():
+		if h.status.Awaiting = h.awaiting(); h.waiting() && h.nextDue() != nil {
+			until = h.nextDue().Due
+		}
+	case queued:
+		h.status.Awaiting = "its turn"
 	default:
-		h.status.Awaiting = fmt.Sprintf("%s and %d more", pending[0].Summary, len(pending)-1)
+		h.status.Awaiting, until = "its turn", a.w.ctx.Clock()
 	}
 	a.moveTimer(timerSteps, &h.status.Until, until)
-	if slices.ContainsFunc(pending, func(s *replay.Step) bool { return s.Kind == replay.StepEndpoint }) {
+	if queued || h.pending.requests > h.pending.spilled {
 		a.backend().SetTimer(a.slot, replay.PendingMarker)
 	} else {
 		a.backend().DeleteTimer(a.slot, replay.PendingMarker)
@@ -165,39 +170,37 @@ func (a address) storeHandler(h *handler) error {
 			return err
 		}
 	}
-	if h.cached {
-		h.dirty, h.message = true, nil
-		return a.storeStatus(h)
+	if h.stored = true; h.message != nil && !h.message.detached {
+		h.message.detach()
 	}
-	return errors.Join(a.putRecord(stateJournal, handlerRecord, h.encode()), a.storeStatus(h))
+	a.w.cache.use(a.id, h)
+	a.w.cache.dirty[h.id], h.status.Steps = h, len(h.Journal.Steps)
+	return a.storeStatus(h)
+}
+
+func (a address) storeJournal(h *handler) error {
+	for page := range h.dirtyPages {
+		if err := a.putRecord(stateJournal, pageRecord(page), encodeCompact(h.page(page))); err != nil {
+			return err
+		}
+	}
+	h.dirtyPages = nil
+	return a.putRecord(stateJournal, handlerRecord, h.encode())
 }
 
 func (a address) storeStatus(h *handler) error {
 	return a.backend().Put(a.slot, a.stateID(stateStatus), replay.EncodeJSON(h.status))
 }
 
-func (a address) deleteHandler(h *handler) {
-	if len(h.Journal.Steps) == 0 && !h.stored {
-		return
-	}
-	delete(a.w.cache.handlers, a.id)
-	for number, s := range h.Journal.Steps {
-		if s.Pending && s.Kind == replay.StepEndpoint {
-			a.w.requests.drop(h.Journal.StepKey(number))
-		}
+func (a address) deleteHandler(h *handler) error {
+	a.w.cache.remove(h)
+	a.dropRequests(h, 0)
+	if !h.stored && len(h.Journal.Steps) == 0 && a.Progress() == nil {
+		return a.w.guest.Evict(h.Journal)
 	}
 	a.moveTimer(timerSteps, &h.status.Until, 0)
 	a.backend().DeleteTimer(a.slot, replay.PendingMarker)
 	a.backend().Clear(a.slot, a.stateID(stateStatus))
 	a.backend().Clear(a.slot, a.stateID(stateJournal))
-}
-
-// moveTimer replaces the timer at *at with one at to. A time of 0 means no timer.
-func (a address) moveTimer(name uint16, at *int64, to int64) {
-	if *at != 0 && *at != to {
-		a.backend().DeleteTimer(a.slot, state.Timer{Kind: state.ProcessingTime, Name: name, Time: *at})
-	}
-	if *at = to; to != 0 {
-		a.backend().SetTimer(a.slot, state.Timer{Kind: state.ProcessingTime, Name: name, Time: to})
-	}
+	return a.w.guest.Evict(h.Journal)
 }

@@ -256,6 +256,13 @@ func (a *Account) Reserve(bytes int64) error {
 	return nil
 }
 
+// HasRoomForCache reports whether half of the memory would remain free after a reservation.
+func (a *Account) HasRoomForCache(bytes int64) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.memory == 0 || a.reserved+bytes <= a.memory/2
+}
+
 // Release gives memory back.
 func (a *Account) Release(bytes int64) {
 	a.mu.Lock()
