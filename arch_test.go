@@ -36,7 +36,7 @@ var rules = map[string][]string{
 var layers = []string{
 	"platform/api",
 
-	"platform/base/testseed", "platform/base/testport", "platform/base/backoff", "platform/base/durable", "platform/base/diskspace", "platform/base/dirorigin", "platform/base/testparallel", "platform/base/duration", "platform/base/panics", "platform/base/otlp", "platform/base/trace", "platform/base/metrics", "platform/base/rpcretry", "platform/base/logbook", "platform/base/auth", "platform/base/failpoint", "platform/base/nearest", "platform/base/chunkstream", "platform/base/problem", "platform/base/stopwatch", "platform/base/upgrade", "platform/base/procstats", "platform/base/memory",
+	"platform/base/testseed", "platform/base/testport", "platform/base/backoff", "platform/base/cron", "platform/base/durable", "platform/base/diskspace", "platform/base/dirorigin", "platform/base/testparallel", "platform/base/duration", "platform/base/panics", "platform/base/otlp", "platform/base/trace", "platform/base/metrics", "platform/base/rpcretry", "platform/base/logbook", "platform/base/auth", "platform/base/failpoint", "platform/base/nearest", "platform/base/chunkstream", "platform/base/problem", "platform/base/stopwatch", "platform/base/upgrade", "platform/base/procstats", "platform/base/memory",
 
 	"platform/store/blob", "platform/store/objects", "platform/store/natslimits", "platform/store/jsdomain", "platform/store/state", "platform/store/snapshot", "platform/store/lsm", "platform/store/state/disk", "platform/store/state/auto", "platform/store/state/backends", "platform/store/state/lazy", "platform/store/modules", "platform/store/embednats", "platform/store/checkpointlog",
 
@@ -48,7 +48,7 @@ var layers = []string{
 
 	"platform/plan/planversion", "platform/plan/pipelinespec", "platform/plan/physical", "platform/plan/twophase", "platform/plan/lineage", "platform/plan/sql", "platform/plan/legacy", "platform/plan/sql/rules", "platform/plan/planner", "platform/plan/sqlfile", "platform/plan/plantest", "platform/plan/pipelinefile", "platform/plan/statefunfile", "platform/plan/frontend",
 
-	"platform/service/diagnose", "platform/service/usage", "platform/service/topics", "platform/service/history", "platform/service/pipelines", "platform/service/topicprogress", "platform/service/conntest", "platform/service/views", "platform/service/query", "platform/service/tables", "platform/service/savepoints", "platform/service/shadow", "platform/service/verify", "platform/service/stateedit", "platform/service/backup", "platform/service/statereader", "platform/service/gateway",
+	"platform/service/diagnose", "platform/service/usage", "platform/service/topics", "platform/service/history", "platform/service/pipelines", "platform/service/topicprogress", "platform/service/conntest", "platform/service/views", "platform/service/query", "platform/service/tables", "platform/service/savepoints", "platform/service/shadow", "platform/service/verify", "platform/service/stateedit", "platform/service/backup", "platform/service/statereader", "platform/service/workflows", "platform/service/gateway",
 
 	"platform/access/console", "platform/access/runtimes", "platform/access/modulefile", "platform/access/signin", "platform/access/provision", "platform/access/kubernetes", "platform/access/rpc", "platform/access/pgwire", "platform/access/cli", "platform/access/local",
 

@@ -37,6 +37,8 @@ func (s *process) snapshot() metrics.Snapshot {
 		n := s.functions.Numbers()
 		out.Functions = &metrics.Functions{Sent: n.Sent, Calls: n.Calls, Answers: n.Answers, Timeouts: n.Timeouts, Waiting: n.Waiting}
 	}
+	counting, stopCounting := context.WithTimeout(ctx, lettersLimit/2)
+	defer stopCounting()
 	var incomplete map[string][]metrics.IncompleteResult
 	if leads {
 		out.Cluster, incomplete = s.clusterNumbers(), s.incompleteMetrics(ctx)
@@ -61,6 +63,8 @@ func (s *process) snapshot() metrics.Snapshot {
 			m.Checkpoint = s.checkpointNumbers(p.UID, last, m.Checkpoint)
 		}
 		m.Operators, m.LettersDropped = s.tasksHere(p.UID), s.pipelines.DeadLetters.LettersDropped(ctx, p)
+		census := s.census.Of(counting, p)
+		m.SuspendedWorkflows, m.PausedWorkflows = census.Suspended, census.Paused
 		out.Pipelines = append(out.Pipelines, m)
 	}
 	return out

@@ -46,6 +46,7 @@ import (
 	"github.com/weirstream/weir/platform/service/usage"
 	"github.com/weirstream/weir/platform/service/verify"
 	"github.com/weirstream/weir/platform/service/views"
+	"github.com/weirstream/weir/platform/service/workflows"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/bucket"
 	"github.com/weirstream/weir/platform/store/blob/cacheblob"
@@ -114,6 +115,7 @@ type process struct {
 	queries         *query.Service
 	tables          *tables.Service
 	functions       *gateway.Gateway
+	census          workflows.Census
 	logs            *logbook.Book // of pipelines
 	journal         *logbook.Book // of this process
 	users           *userMetrics
@@ -451,6 +453,7 @@ func (s *process) Close() error {
 	if s.views != nil {
 		s.views.Close()
 	}
+	s.census.Close()
 	if s.functions != nil {
 		errs = append(errs, s.functions.Close())
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/platform/service/tables"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/service/views"
+	"github.com/weirstream/weir/platform/service/workflows"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/scheduler"
 )
@@ -37,7 +38,8 @@ func (s *process) services() error {
 		CheckDestination: s.checkDestination,
 		Interrupt:        func(uid string) { s.controller.Tell(scheduler.InterruptRequested{UID: uid}) },
 		OpenSource:       s.openSource, Describe: s.describeSource, Connects: s.options.has(RoleWorker), CheckpointLog: s.tier != nil,
-		Stuck: s.stuckText, LogTrouble: s.natsTrouble, Release: s.release, Deleted: s.forget, Warnings: s.warnings, Interval: s.checkpointInterval(), Letters: s.options.letters(), Patience: s.options.patience, Clock: s.options.Clock, Log: s.log(),
+		Workflows: s.census.Of,
+		Stuck:     s.stuckText, LogTrouble: s.natsTrouble, Release: s.release, Deleted: s.forget, Warnings: s.warnings, Interval: s.checkpointInterval(), Letters: s.options.letters(), Patience: s.options.patience, Clock: s.options.Clock, Log: s.log(),
 	})
 	s.connectReplays()
 	s.savepoints = savepoints.New(savepoints.Options{
@@ -56,6 +58,7 @@ func (s *process) services() error {
 	s.state = statereader.New(statereader.Options{
 		Node: s.node, Blobs: s.blobs, Modules: s.modules, ManifestName: controller.ManifestName, Look: s.look,
 	})
+	s.census.Reader = &workflows.Reader{Pipelines: s.pipelines.Service, State: s.state}
 	s.views = views.New(views.Options{Node: s.node, Blobs: s.blobs, List: s.pipelines.Views, Incomplete: s.pipelines.Completeness.View, ManifestName: controller.ManifestName, Clock: s.options.Clock})
 	s.queries = s.answerQueries()
 	s.tables = tables.New(tables.Options{Node: s.node, Check: s.queries.Check, Views: s.pipelines.Views, Typing: s.pipelines.Typing(), Clock: s.options.Clock})
@@ -71,6 +74,7 @@ func (s *process) services() error {
 func (s *process) answerQueries() *query.Service {
 	o := s.queryOptions()
 	o.Topics, o.Views, o.Pipelines, o.Blobs, o.ManifestName, o.DumpState = s.topics, s.views, s.pipelines.Deploy, s.blobs, controller.ManifestName, s.state.Dump
+	o.SystemTable = s.census.Reader.Table
 	return query.New(o)
 }
 

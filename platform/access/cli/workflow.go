@@ -11,10 +11,10 @@ import (
 )
 
 func (a *app) workflowCommand() *cobra.Command {
-	return group("workflow", "List, retry and cancel suspended workflows",
+	return group("workflow", "Start, inspect, retry and cancel workflows",
 		`A workflow's handler is suspended while it awaits a call, a request, a sleep or a
-signal. To send a signal, use weir function send with the signal's type name.`,
-		a.workflowList(), a.workflowRetry(), a.workflowCancel())
+signal. It is paused if it has failed.`,
+		a.workflowStart(), a.workflowSignal(), a.workflowResult(), a.workflowList(), a.workflowDescribe(), a.workflowRetry(), a.workflowCancel())
 }
 
 func (a *app) workflowList() *cobra.Command {
@@ -32,7 +32,7 @@ func (a *app) workflowList() *cobra.Command {
 				return fmt.Errorf("list workflows: %w", err)
 			}
 			if m.Msg.GetMore() {
-				defer a.confirm("the list is truncated; to see all handlers, run: weir state dump PIPELINE TYPE --state %s", functions.WorkflowStatusState)
+				defer a.confirm("the list is truncated; to see all handlers, query the table weir_workflows with weir sql")
 			}
 			if o == formatJSON {
 				return printJSONList(a.env.Stdout, m.Msg.GetWorkflows())
@@ -66,8 +66,8 @@ func (a *app) workflowCancel() *cobra.Command {
 the handler can catch in order to compensate. With --paused or --failure, the argument
 can be a function type.
 
-The request is stored durably and is processed in order with other messages. It has no
-effect if no handler is suspended by then.`,
+The request is stored durably and is processed in order with other messages. It also
+removes the address's delayed start or cron schedule.`,
 		Example:           "  weir function workflow cancel shop/order/o-17",
 		Args:              names("ADDRESS"),
 		ValidArgsFunction: a.completeAddress,

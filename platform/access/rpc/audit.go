@@ -111,7 +111,9 @@ func about(request any) (namespace, target string) {
 		if len(m.GetMessages()) == 1 {
 			target = m.GetMessages()[0].GetType()
 		}
-	case *weirv1.CallRequest:
+	case interface {
+		GetMessage() *weirv1.FunctionMessage
+	}:
 		target = m.GetMessage().GetType()
 	case interface{ GetOnlyNamespace() string }:
 		target = m.GetOnlyNamespace()

@@ -54,6 +54,7 @@ func (d *Deps) routes() []route {
 	}
 	if d.Functions != nil {
 		routes = append(routes, (&functionPages{d.Functions, d.Audit}).routes()...)
+		routes = append(routes, h.workflowRoutes()...)
 	}
 	return routes
 }

@@ -155,6 +155,9 @@ var methods = map[string]map[string]Access{
 		"ListQuarantine":    {readers, InNamespace},
 		"ControlQuarantine": {deploys, InNamespace},
 		"ListWorkflows":     {readers, InNamespace},
+		"GetWorkflow":       {readers, InNamespace},
+		"StartWorkflow":     {deploys, InNamespace},
+		"SignalWorkflow":    {deploys, InNamespace},
 		"RetryWorkflow":     {deploys, InNamespace},
 		"CancelWorkflow":    {deploys, InNamespace},
 	},
@@ -234,6 +237,8 @@ const (
 	OpenAPIPath = "/v1/openapi.json"
 	SQLPath     = "/v1/sql"
 	ViewsPath   = "/v1/views"
+	// WorkflowsPath starts routes that each check the role of their procedure.
+	WorkflowsPath = "/v1/workflows/"
 	// RecordsSuffix follows TopicsPath and a topic name in the path that reads the topic.
 	RecordsSuffix = "/records"
 )
@@ -263,7 +268,7 @@ func AccessTo(path string) Access {
 	if strings.HasPrefix(path, InternalPath) {
 		return Access{workers, Everywhere}
 	}
-	if readsData(path) {
+	if readsData(path) || strings.HasPrefix(path, WorkflowsPath) {
 		return Access{readers, InNamespace}
 	}
 	if strings.HasPrefix(path, FunctionsPath) || strings.HasPrefix(path, TopicsPath) {

@@ -17,7 +17,8 @@ var reads = map[string]bool{"/weir.v1.TokenService/ListTokens": true, "/weir.v1.
 
 // gathered are methods that come by thousands.
 var gathered = map[string]bool{"/weir.v1.TopicService/Publish": true, "/weir.v1.TopicService/PublishFrames": true,
-	"/weir.v1.FunctionService/Send": true, "/weir.v1.FunctionService/Call": true}
+	"/weir.v1.FunctionService/Send": true, "/weir.v1.FunctionService/Call": true,
+	"/weir.v1.FunctionService/StartWorkflow": true, "/weir.v1.FunctionService/SignalWorkflow": true}
 
 // TraceOf says how calls of a procedure are written down: what needs more than
 // looking changes something.

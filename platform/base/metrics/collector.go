@@ -128,6 +128,8 @@ type Pipeline struct {
 	Incomplete      []IncompleteResult
 	RetainedWAL     *int64 // bytes; nil if it is unknown or the pipeline has no replication slot
 	User            []UserMetric
+
+	SuspendedWorkflows, PausedWorkflows map[string]int64 // by function type
 }
 
 // Code is what one of two codes of a function has done.
@@ -407,6 +409,10 @@ func (c *collector) job(out chan<- prometheus.Metric, p *Pipeline) {
 		for cause, n := range r.Causes {
 			gauge(resultIncomplete, float64(n), p.Namespace, p.Name, r.Kind, r.Name, cause)
 		}
+	}
+	for typ, n := range p.SuspendedWorkflows {
+		gauge(workflowsSuspended, float64(n), p.Namespace, p.Name, typ)
+		gauge(workflowsPaused, float64(p.PausedWorkflows[typ]), p.Namespace, p.Name, typ)
 	}
 	if p.RetainedWAL != nil {
 		gauge(retainedWAL, float64(*p.RetainedWAL), p.Namespace, p.Name)

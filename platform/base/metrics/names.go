@@ -15,6 +15,7 @@ var (
 	buildLabels     = []string{"version", "revision", "go"}
 	namespaceLabels = []string{"namespace"}
 	quotaLabels     = []string{"namespace", "limit"}
+	workflowLabels  = []string{"namespace", "pipeline", "type"}
 	userLabels      = []string{"namespace", "pipeline", "operator", "name"}
 )
 
@@ -102,6 +103,9 @@ var (
 	checkpointAlign = desc("weir_checkpoint_align_seconds", "Longest barrier alignment time of any task in the last checkpoint.", pipelineLabels)
 	checkpointStop  = desc("weir_checkpoint_freeze_seconds", "Longest synchronous snapshot pause of any task in the last checkpoint.", pipelineLabels)
 	lettersDropped  = desc("weir_pipeline_dead_letters_dropped", "Dead-letter messages removed by topic retention before they were viewed.", pipelineLabels)
+
+	workflowsSuspended = desc("weir_workflows_suspended", "Workflow handlers that await a step.", workflowLabels)
+	workflowsPaused    = desc("weir_workflows_paused", "Workflow handlers that have failed and await a retry.", workflowLabels)
 
 	resultIncomplete = desc("weir_result_incomplete", "Input that is missing from a view or a sink, by cause.", []string{"namespace", "pipeline", "kind", "result", "cause"})
 

@@ -12,13 +12,14 @@ import (
 func (r *reader) functions(n *yaml.Node) *pipelinespec.Functions {
 	f := &pipelinespec.Functions{Pos: posOf(n)}
 	r.fields(n, "functions", table{
-		"modules":      func(n *yaml.Node) { f.Modules = r.texts(n) },
-		"types":        func(n *yaml.Node) { f.Types = r.texts(n) },
-		"parallelism":  func(n *yaml.Node) { f.Parallelism = r.count(n, 1, 256) },
-		"errors":       func(n *yaml.Node) { f.Errors = r.policy(n) },
-		"call_timeout": func(n *yaml.Node) { f.CallTimeout = r.duration(n) },
-		"memory_mib":   func(n *yaml.Node) { f.MemoryMiB = r.count(n, 1, 1024) },
-		"config":       func(n *yaml.Node) { f.Config = r.typeConfigs(n) },
+		"modules":            func(n *yaml.Node) { f.Modules = r.texts(n) },
+		"types":              func(n *yaml.Node) { f.Types = r.texts(n) },
+		"parallelism":        func(n *yaml.Node) { f.Parallelism = r.count(n, 1, 256) },
+		"errors":             func(n *yaml.Node) { f.Errors = r.policy(n) },
+		"call_timeout":       func(n *yaml.Node) { f.CallTimeout = r.duration(n) },
+		"workflow_retention": func(n *yaml.Node) { f.WorkflowRetention = r.duration(n) },
+		"memory_mib":         func(n *yaml.Node) { f.MemoryMiB = r.count(n, 1, 1024) },
+		"config":             func(n *yaml.Node) { f.Config = r.typeConfigs(n) },
 		"ingress": func(n *yaml.Node) {
 			r.list(n, "ingress", func(n *yaml.Node) { f.Ingress = append(f.Ingress, r.ingress(n)) })
 		},

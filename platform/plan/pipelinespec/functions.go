@@ -20,6 +20,8 @@ type Functions struct {
 	HTTP        HTTP          `json:"HTTP"`
 	Remote      []Remote      `json:"Remote"`
 	Pos         Pos           `json:"Pos"`
+
+	WorkflowRetention time.Duration `json:"WorkflowRetention,omitempty"` // of results and idempotency keys; 0: the default
 }
 
 // Remote configures functions that use the StateFun protocol and run on an HTTP server or in a module.

@@ -229,6 +229,7 @@ func (b *stageBuilder) function(t *statefulType, from jobgraph.Port) {
 	}
 	if t.recoverable() {
 		config.DiscardFailed = b.app.letters && b.app.Errors != ""
+		config.RetentionMs, config.Signals = b.app.WorkflowRetention.Milliseconds(), t.function.Workflow.Signals
 		for _, other := range b.app.types {
 			if other.recoverable() {
 				config.Workflows = append(config.Workflows, other.name)

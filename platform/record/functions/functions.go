@@ -97,6 +97,8 @@ const (
 	// JSONTypename and BytesTypename are the type names of values that have no other.
 	JSONTypename  = Namespace + "/json"
 	BytesTypename = Namespace + "/bytes"
+	// TextTypename is the type name of strings.
+	TextTypename = Namespace + "/text"
 )
 
 // Internal says whether a type name is one that only the platform gives to messages.

@@ -57,6 +57,10 @@ const (
 	StateOnDisk     Reason = "state_on_disk"
 	SkippedInput    Reason = "skipped_input"
 	IsIncomplete    Reason = "incomplete"
+
+	WorkflowPaused   Reason = "workflow_paused"
+	WorkflowDeadlock Reason = "workflow_deadlock"
+	CallUnanswered   Reason = "call_unanswered"
 )
 
 // codes holds the current names of the reasons whose released name is unclear.

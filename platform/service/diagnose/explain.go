@@ -17,13 +17,13 @@ func Explain(f *Facts) []Cause {
 		if canary, ok := f.canary(); ok {
 			out = append(out, canary)
 		}
-		return slices.Concat(out, f.Omissions())
+		return slices.Concat(out, f.workflows(), f.Omissions())
 	}
 	holds := f.holding()
 	if len(holds) == 0 {
 		holds = []Cause{f.calm()}
 	}
-	return append(append(holds, f.memory()...), f.notes()...)
+	return slices.Concat(holds, f.workflows(), f.memory(), f.notes())
 }
 
 // standing diagnoses a job that has no tasks, or not all of them yet.

@@ -6,6 +6,8 @@ import "time"
 
 // Facts is a snapshot of a pipeline. Unknown values are zero.
 type Facts struct {
+	Workflows Workflows
+
 	Name, Namespace string
 	Now             time.Time
 	Wanted          bool // the desired state is running

@@ -98,7 +98,7 @@ func (g *Gateway) exchange(ctx context.Context, p *catalog.Pipeline, r *weirv1.C
 	defer g.give(name, w)
 	follows := r.GetCommitted()
 	if key != "" && !follows { // the handler of an earlier call can still be suspended, and replies to that call's gateway
-		if follows, err = g.isWorkflow(ctx, p, r.GetMessage().GetType()); err != nil {
+		if _, follows, err = g.workflowType(ctx, p, r.GetMessage().GetType()); err != nil {
 			return functions.Reply{}, err
 		}
 	}

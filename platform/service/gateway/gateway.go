@@ -24,6 +24,7 @@ import (
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/statereader"
 	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/service/workflows"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -82,6 +83,8 @@ type Gateway struct {
 	id      string // hexadecimal, of this process
 	replies *nats.Subscription
 
+	workflows *workflows.Reader
+
 	sent, calls, answers, timeouts atomic.Uint64
 
 	mu        sync.Mutex           // guards what follows
@@ -108,6 +111,7 @@ func New(o Options) (*Gateway, error) {
 		o.Clock = time.Now
 	}
 	g := &Gateway{options: o, id: token(), waiting: map[string][]*waiter{}, followers: map[string]*follower{}, storers: map[string]*storer{}}
+	g.workflows = &workflows.Reader{Pipelines: o.Pipelines, State: o.State}
 	g.ending, g.end = context.WithCancel(context.Background())
 	var err error
 	g.replies, err = o.Topics.Conn().Subscribe(functions.ReplySubject(g.id), func(m *nats.Msg) {

@@ -2,36 +2,28 @@ package gateway
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
-
-	"google.golang.org/protobuf/types/known/timestamppb"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/record/functions"
+	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/service/workflows"
 	"github.com/weirstream/weir/raftmeta/catalog"
-	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // maxListedWorkflows is the number of suspended handlers in one response.
 const maxListedWorkflows = 1000
 
-// maxListAttempts limits the reads of checkpoints that are deleted meanwhile.
-const maxListAttempts = 3
-
-func (g *Gateway) isWorkflow(ctx context.Context, p *catalog.Pipeline, typ string) (bool, error) {
-	graph, err := g.options.Pipelines.Graph(ctx, p)
-	if err != nil {
-		return false, err
+func (g *Gateway) workflowType(ctx context.Context, p *catalog.Pipeline, name string) (_ workflows.Type, ok bool, _ error) {
+	types, err := g.workflows.Types(ctx, p)
+	if i := slices.IndexFunc(types, func(t workflows.Type) bool { return t.Name == name }); i >= 0 {
+		return types[i], true, nil
 	}
-	_, o, ok := graph.Operator(typ)
-	return ok && slices.ContainsFunc(o.State, func(s jobgraph.State) bool { return s.Name == functions.WorkflowStatusState }), nil
+	return workflows.Type{}, false, err
 }
 
 // ListWorkflows lists the suspended handlers as of the latest checkpoints.
@@ -57,71 +49,26 @@ func (g *Gateway) listWorkflows(ctx context.Context, r *weirv1.ListWorkflowsRequ
 			return nil, err
 		}
 	}
-	types, err := g.options.Pipelines.Types(ctx, namespace)
-	if err != nil {
+	out := &weirv1.ListWorkflowsResponse{}
+	err := g.workflows.EachIn(ctx, namespace, workflows.Selection{Type: r.GetType(), ID: r.GetId()}, func(w workflows.Workflow) error {
+		s := w.Handler
+		if s == nil || !matches(s) {
+			return nil
+		}
+		if out.More = len(out.GetWorkflows()) == maxListedWorkflows; out.GetMore() {
+			return errEnough
+		}
+		out.Workflows = append(out.Workflows, &weirv1.SuspendedWorkflow{
+			Type: w.Address.Type, Id: w.Address.ID, Pipeline: w.Pipeline, Typename: s.Typename, Started: pipelines.Timestamp(s.Started), Until: pipelines.Timestamp(s.Until),
+			Awaiting: s.Awaiting, Messages: uint64(s.Queued), ModuleDigest: s.Module, Failure: s.Failure, Steps: uint32(w.StepCount),
+		})
+		return nil
+	})
+	if err != nil && !out.GetMore() {
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
-	out := &weirv1.ListWorkflowsResponse{}
-	for _, t := range types {
-		if r.GetType() != "" && r.GetType() != t.Name {
-			continue
-		}
-		ok, err := g.isWorkflow(ctx, t.Pipeline, t.Name)
-		for attempt, before := 1, len(out.GetWorkflows()); ok; attempt++ {
-			out.Workflows = out.Workflows[:before]
-			err = g.addWorkflows(ctx, t.Pipeline, t.Name, r.GetId(), matches, out)
-			ok = errors.Is(err, catalog.ErrStale) && attempt < maxListAttempts
-		}
-		switch {
-		case errors.Is(err, errEnough):
-			out.More = true
-			return out, nil
-		case err != nil && !errors.Is(err, catalog.ErrNotFound): // there is no checkpoint yet, or the address has no state
-			return nil, fmt.Errorf("%s of type %s: %w", what, t.Name, err)
-		}
-	}
+	slices.SortStableFunc(out.GetWorkflows(), func(a, b *weirv1.SuspendedWorkflow) int { return strings.Compare(a.GetType(), b.GetType()) })
 	return out, nil
-}
-
-// addWorkflows adds the suspended handlers of one type, or of one address if id is set.
-func (g *Gateway) addWorkflows(ctx context.Context, p *catalog.Pipeline, typ, id string, matches workflowFilter, out *weirv1.ListWorkflowsResponse) error {
-	add := func(entries []*weirv1.StateEntry) error {
-		for _, e := range entries {
-			var key string
-			var s functions.WorkflowStatus
-			if err := errors.Join(json.Unmarshal([]byte(e.GetKey()), &key), json.Unmarshal([]byte(e.GetValue()), &s)); err != nil {
-				return fmt.Errorf("cannot read the status of %s: %w", e.GetKey(), err)
-			}
-			if !matches(&s) {
-				continue
-			}
-			if len(out.GetWorkflows()) == maxListedWorkflows {
-				return errEnough
-			}
-			w := &weirv1.SuspendedWorkflow{
-				Type: typ, Id: key, Pipeline: p.Name, Typename: s.Typename, Started: timestamppb.New(time.UnixMicro(s.Started)),
-				Awaiting: s.Awaiting, Messages: uint64(s.Queued), ModuleDigest: s.Module,
-			}
-			if s.Failure != "" {
-				w.Failure, w.Steps = s.Failure, uint32(s.Steps)
-			}
-			if s.Until != 0 {
-				w.Until = timestamppb.New(time.UnixMicro(s.Until))
-			}
-			out.Workflows = append(out.Workflows, w)
-		}
-		return nil
-	}
-	if id == "" {
-		return g.options.State.Dump(ctx, &weirv1.DumpStateRequest{Namespace: p.Namespace, Pipeline: p.Name, Operator: typ, State: functions.WorkflowStatusState},
-			func(page *weirv1.DumpStateResponse) error { return add(page.GetEntries()) })
-	}
-	key, err := json.Marshal([]string{id})
-	if err != nil {
-		return err
-	}
-	return g.options.State.Get(ctx, &weirv1.GetStateRequest{Namespace: p.Namespace, Pipeline: p.Name, Operator: typ, Key: string(key), State: functions.WorkflowStatusState},
-		func(page *weirv1.GetStateResponse) error { return add(page.GetEntries()) })
 }
 
 // CancelWorkflow stores a command that cancels the suspended handler of an address.
@@ -151,23 +98,44 @@ func (g *Gateway) RetryWorkflow(ctx context.Context, r *weirv1.RetryWorkflowRequ
 }
 
 func (g *Gateway) controlWorkflow(ctx context.Context, verb, namespace string, address functions.Address, command []byte) error {
-	what := verb + " workflow " + address.String()
-	if err := address.Check(); err != nil {
-		return problem.Refuse(catalog.ErrInvalid, "%s: %w", what, err)
-	}
-	p, err := g.pipelineOf(ctx, what, topics.Namespace(namespace), address.Type)
+	t, err := g.workflowAt(ctx, verb, namespace, address)
 	if err != nil {
 		return err
 	}
-	switch ok, err := g.isWorkflow(ctx, p, address.Type); {
-	case err != nil:
-		return fmt.Errorf("%s: %w", what, err)
-	case !ok:
-		return problem.Refuse(catalog.ErrInvalid, "%s: the function %s is not a workflow", what, address.Type)
+	return g.command(ctx, t, command, functions.CallID{})
+}
+
+// workflowTarget is the address of a request to a workflow.
+type workflowTarget struct {
+	workflows.Type
+	address  functions.Address
+	pipeline *catalog.Pipeline
+	what     string // the request, for errors
+}
+
+func (g *Gateway) workflowAt(ctx context.Context, verb, namespace string, address functions.Address) (*workflowTarget, error) {
+	what := verb + " workflow " + address.String()
+	if err := checkMessage(what, &weirv1.FunctionMessage{Type: address.Type, Id: address.ID}); err != nil {
+		return nil, err
 	}
-	m := &weirv1.FunctionMessage{Type: address.Type, Id: address.ID, Typename: functions.ControlTypename, Value: command}
-	if _, err := g.put(ctx, p, []*weirv1.FunctionMessage{m}, functions.CallID{}, ""); err != nil {
-		return fmt.Errorf("%s: %w", what, err)
+	p, err := g.pipelineOf(ctx, what, topics.Namespace(namespace), address.Type)
+	if err != nil {
+		return nil, err
+	}
+	t, ok, err := g.workflowType(ctx, p, address.Type)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%s: %w", what, err)
+	case !ok:
+		return nil, problem.Refuse(catalog.ErrInvalid, "%s: the function %s is not a workflow", what, address.Type)
+	}
+	return &workflowTarget{t, address, p, what}, nil
+}
+
+func (g *Gateway) command(ctx context.Context, t *workflowTarget, command []byte, caller functions.CallID) error {
+	m := &weirv1.FunctionMessage{Type: t.Name, Id: t.address.ID, Typename: functions.ControlTypename, Value: command}
+	if _, err := g.put(ctx, t.pipeline, []*weirv1.FunctionMessage{m}, caller, ""); err != nil {
+		return fmt.Errorf("%s: %w", t.what, err)
 	}
 	return nil
 }

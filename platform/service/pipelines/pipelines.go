@@ -92,6 +92,8 @@ type Options struct {
 	ManifestName func(uid string, cp catalog.Checkpoint) string
 	TotalBytes   func(*snapshot.Manifest) int64
 	Report       func(uid string) (Report, bool)
+	// Workflows describes the suspended handlers of a pipeline. It can be nil.
+	Workflows func(context.Context, *catalog.Pipeline) diagnose.Workflows
 	// Stuck says why a pipeline's checkpoint cannot be written; empty if it can.
 	Stuck func(uid string) string
 	// LogTrouble says why the log refuses messages; empty if it does not.

@@ -58,6 +58,8 @@ type Options struct {
 	Blobs  blob.Store // contains the checkpoints from which views are read
 	// ManifestName returns the name under which a manifest is stored.
 	ManifestName func(uid string, cp catalog.Checkpoint) string
+	// SystemTable returns a table of a namespace that the server provides, or nil. It can be nil.
+	SystemTable func(namespace, name string) *Supplied
 	// DumpState returns the state of an operator.
 	DumpState   func(ctx context.Context, r *weirv1.DumpStateRequest, send func(*weirv1.DumpStateResponse) error) error
 	OpenSource  func(ctx context.Context, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error)

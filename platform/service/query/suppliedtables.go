@@ -18,6 +18,8 @@ import (
 type Supplied struct {
 	Fields []query.Field
 	Rows   [][]any
+	// Stream, if it is set, produces the rows instead.
+	Stream func(ctx context.Context, emit func(row []any) error) error
 }
 
 // suppliedSource reads the wanted columns of a supplied table.
@@ -39,7 +41,7 @@ func (s *suppliedSource) Open(ctx context.Context, _ connector.Split, _ connecto
 // Close implements connector.Source.
 func (*suppliedSource) Close() error { return nil }
 
-func (s *suppliedSource) read(_ context.Context, give func(connector.Fetch) error) error {
+func (s *suppliedSource) read(ctx context.Context, give func(connector.Fetch) error) error {
 	columns := make([]int, len(s.wanted.Fields))
 	for i := range columns {
 		name := s.wanted.Fields[i].Name
@@ -47,19 +49,52 @@ func (s *suppliedSource) read(_ context.Context, give func(connector.Fetch) erro
 			return fmt.Errorf("%w: column %s not found in the supplied table", connector.ErrPermanent, name)
 		}
 	}
-	for rows := range slices.Chunk(s.Rows, portionRows) {
-		b := batch.NewBuilder(s.wanted)
-		for _, row := range rows {
-			for i, column := range columns {
-				if !appendValue(b.Column(i), reflect.ValueOf(row[column])) {
-					return fmt.Errorf("%w: invalid value %v for column %s", connector.ErrPermanent, row[column], s.Fields[column].Name)
-				}
+	b, size := batch.NewBuilder(s.wanted), 0
+	flush := func() error {
+		size = 0
+		return give(connector.Fetch{Batch: b.Finish("", 0), Bytes: 1})
+	}
+	err := s.each(ctx, func(row []any) error {
+		for i, column := range columns {
+			if !appendValue(b.Column(i), reflect.ValueOf(row[column])) {
+				return fmt.Errorf("%w: invalid value %v for column %s", connector.ErrPermanent, row[column], s.Fields[column].Name)
 			}
-			b.EndRow(0)
+			text, _ := row[column].(string)
+			size += len(text)
 		}
-		if err := give(connector.Fetch{Batch: b.Finish("", 0), Bytes: 1}); err != nil {
+		if b.EndRow(0); b.Len() < portionRows && size < suppliedBatchBytes {
+			return nil
+		}
+		return flush()
+	})
+	if err != nil || b.Len() == 0 {
+		return err
+	}
+	return flush()
+}
+
+const suppliedBatchBytes = 1 << 20
+
+func (s *Supplied) each(ctx context.Context, emit func([]any) error) error {
+	if s.Stream != nil {
+		return s.Stream(ctx, emit)
+	}
+	for _, row := range s.Rows {
+		if err := emit(row); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// suppliedTable returns a table of the request, or a system table whose name no object of the namespace has, or nil.
+func (t *tables) suppliedTable(name string) *Supplied {
+	system := t.views.service.options.SystemTable
+	if table := t.supplied[name]; table != nil || system == nil || t.views.followed {
+		return table
+	}
+	if table := system(t.namespace, name); table != nil && !slices.Contains(t.Names(), name) {
+		return table
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ func (t *tables) viewNames() []string {
 
 // View implements sqlfile.StateCatalog.
 func (t *tables) View(name string) ([]query.Field, []string, bool, error) {
-	if table := t.supplied[name]; table != nil {
+	if table := t.suppliedTable(name); table != nil {
 		return table.Fields, nil, true, nil
 	}
 	at := slices.IndexFunc(t.list(), func(v pipelines.View) bool { return v.Name == name })
@@ -165,7 +165,7 @@ func (t *tables) open(ctx context.Context, kind string, options json.RawMessage,
 	if err := json.Unmarshal(options, &o); err != nil {
 		return nil, fmt.Errorf("read options: %w", err)
 	}
-	if table := t.supplied[o.View]; table != nil {
+	if table := t.suppliedTable(o.View); table != nil {
 		return &suppliedSource{Supplied: table, wanted: rows}, nil
 	}
 	h := t.views.held[o.View]

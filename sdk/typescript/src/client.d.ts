@@ -80,6 +80,46 @@ export class WeirError extends Error {
   readonly hint: string
 }
 
+export interface StartOptions extends PublishOptions {
+  typename?: string
+  /** In milliseconds. */
+  delay?: number
+  at?: Date
+  cron?: string
+  timeZone?: string
+  /** Starts again if the previous workflow with this ID has ended. */
+  reuse?: boolean
+}
+
+/** A workflow as of the latest checkpoint. Values that are neither JSON nor text are a Uint8Array. */
+export interface WorkflowStatus<R = Value> {
+  state: "scheduled" | "running" | "paused" | "completed" | "failed" | "canceled" | "terminated"
+  ended: boolean
+  awaiting?: string
+  error?: string
+  progress?: Value | Uint8Array
+  result?: R
+  nextStart?: Date
+}
+
+/** The result of a workflow that has failed, or was canceled or terminated. */
+export class WorkflowError extends WeirError {
+  readonly status: WorkflowStatus
+}
+
+/** One workflow ID. Values are sent as JSON, except that a Uint8Array is sent unchanged. */
+export interface WorkflowHandle<R = Value> {
+  /** Starts the workflow. Returns false if its ID already exists. */
+  start(value: unknown, options?: StartOptions): Promise<boolean>
+  /** Stores a signal, which is buffered until the workflow awaits it. */
+  signal(typename: string, value: unknown, options?: PublishOptions): Promise<void>
+  /** Requests the cancellation. With `force`, the workflow cannot compensate. */
+  cancel(options?: CallOptions & { force?: boolean }): Promise<void>
+  status(options?: CallOptions): Promise<WorkflowStatus<R>>
+  /** Waits for the workflow, even while it is paused, and returns its reply. */
+  result(options?: CallOptions): Promise<R>
+}
+
 export class Client {
   constructor(options?: ClientOptions)
   /** Stores one record, or up to 10,000. Records with the same key stay in order. */
@@ -96,4 +136,6 @@ export class Client {
   lookupMany<R = Row>(view: string, keys: readonly Key[], options?: CallOptions): Promise<R[]>
   /** Yields a snapshot of a view, or of some of its keys, and then the committed changes. It reconnects by itself. */
   subscribe<R = Row>(view: string, options?: CallOptions & { keys?: readonly Key[]; cursor?: string }): AsyncGenerator<ViewEvent<R>>
+  /** Returns the handle of a workflow, which need not exist yet. */
+  workflow<R = Value>(type: string, id: string): WorkflowHandle<R>
 }

@@ -1,11 +1,14 @@
 // The client of Weir's plain HTTP API. It needs only fetch. client.d.ts documents it.
 import { parse, stringify } from "./exactjson.js"
 
-/** @import { CallOptions, ClientOptions, Key, NewRecord, PublishOptions } from "./client.d.ts" */
+/** @import { CallOptions, ClientOptions, Key, NewRecord, PublishOptions, StartOptions, WorkflowStatus } from "./client.d.ts" */
 /** @typedef {[string, string][]} Query */
+/** @typedef {PublishOptions & { body?: unknown, typename?: string }} Request */
 
 // The server writes to a stream at least every 15 seconds.
 const STREAM_TIMEOUT = 45_000
+const RESULT_WAIT = "25s" // below the idle timeouts of common proxies
+const COMMAND_RETRY = 60_000
 const FIRST_BACKOFF = 100
 const MAX_BACKOFF = 5000
 const RETRIED_CODES = ["unavailable", "internal", "unknown"]
@@ -17,6 +20,15 @@ export class WeirError extends Error {
     this.name = "WeirError"
     this.code = code
     this.hint = hint
+  }
+}
+
+export class WorkflowError extends WeirError {
+  /** @param {WorkflowStatus} status */
+  constructor(status) {
+    super({ code: "aborted", message: status.error ?? `the workflow was ${status.state}` })
+    this.name = "WorkflowError"
+    this.status = status
   }
 }
 
@@ -72,15 +84,66 @@ export class Client {
     return this.#stream(`views/${encodeURIComponent(view)}/changes`, encodeKeys(keys ?? []), ["cursor", cursor], true, signal)
   }
 
-  /** @param {string} path @param {Query} query @param {PublishOptions & { body?: unknown }} options */
-  async #send(path, query, { body, idempotencyKey, signal }) {
+  /** @param {string} type @param {string} id */
+  workflow(type, id) {
+    const path = `workflows/${[...type.split("/"), id].map(encodeURIComponent).join("/")}`
+    /** @param {string} action @param {Query} query @param {unknown} body @param {Request} options */
+    const post = (action, query, body, { typename, idempotencyKey, signal }) => {
+      typename ??= body instanceof Uint8Array ? "io.weir/bytes" : "io.weir/json"
+      idempotencyKey ||= toBase64(crypto.getRandomValues(new Uint8Array(16)))
+      return this.#retried(`${path}/${action}`, query, { body: body ?? null, typename, idempotencyKey, signal }, COMMAND_RETRY)
+    }
+    return {
+      /** @param {unknown} value @param {StartOptions} [options] */
+      start: async (value, options = {}) => (await post("start", startQuery(options), value, options)).created,
+      /** @param {string} typename @param {unknown} value @param {PublishOptions} [options] */
+      signal: async (typename, value, options) => {
+        await post("signal", [], value, { ...options, typename })
+      },
+      /** @param {CallOptions & { force?: boolean }} [options] */
+      cancel: async ({ force = false, signal } = {}) => {
+        await this.#call(`${path}/cancel`, [["force", String(force)]], { body: {}, signal })
+      },
+      /** @param {CallOptions} [options] */
+      status: async (options = {}) => decodeStatus(await this.#call(path, [], options)),
+      /** @param {CallOptions} [options] */
+      result: async (options = {}) => {
+        for (;;) {
+          const status = decodeStatus(await this.#retried(path, [["wait", RESULT_WAIT]], options, this.#options.reconnectFor ?? 300_000))
+          if (status.state === "completed") return status.result
+          if (status.ended) throw new WorkflowError(status)
+        }
+      },
+    }
+  }
+
+  /**
+   * Repeats an idempotent call while the server is unavailable.
+   * @param {string} path @param {Query} query @param {Request} options @param {number} limit
+   */
+  async #retried(path, query, options, limit) {
+    const deadline = Date.now() + limit
+    for (let backoff = FIRST_BACKOFF; ; backoff = Math.min(2 * backoff, MAX_BACKOFF)) {
+      try {
+        return await this.#call(path, query, options)
+      } catch (e) {
+        const transient = e instanceof WeirError ? [...RETRIED_CODES, "deadline_exceeded"].includes(e.code) : e instanceof TypeError
+        if (!transient || options.signal?.aborted || Date.now() >= deadline) throw e
+      }
+      await new Promise((resolve) => setTimeout(resolve, (backoff * (1 + Math.random())) / 2))
+    }
+  }
+
+  /** @param {string} path @param {Query} query @param {Request} options */
+  async #send(path, query, { body, typename, idempotencyKey, signal }) {
     const { url = "http://127.0.0.1:7070", token, namespace } = this.#options
     const parameters = new URLSearchParams(query)
     const headers = new Headers({ "Content-Type": "application/json" })
     if (namespace) parameters.set("namespace", namespace)
     if (token) headers.set("Authorization", `Bearer ${token}`)
     if (idempotencyKey) headers.set("Idempotency-Key", idempotencyKey)
-    const request = body === undefined ? { headers, signal } : { headers, signal, method: "POST", body: stringify(body) }
+    if (typename) headers.set("Weir-Typename", typename)
+    const request = body === undefined ? { headers, signal } : { headers, signal, method: "POST", body: encodeBody(body, typename) }
     const response = await fetch(`${url.replace(/\/+$/, "")}/v1/${path}?${parameters}`, request)
     if (response.ok) return response
     const text = await response.text()
@@ -90,7 +153,7 @@ export class Client {
     throw new WeirError({ code, message: `HTTP ${response.status}: ${text.slice(0, 200)}` })
   }
 
-  /** @param {string} path @param {Query} query @param {PublishOptions & { body?: unknown }} options */
+  /** @param {string} path @param {Query} query @param {Request} options */
   async #call(path, query, options) {
     return parse(await (await this.#send(path, query, options)).text())
   }
@@ -185,4 +248,23 @@ function checkFields(record) {
   const unknown = Object.keys(record).find((name) => !recordFields.has(name))
   if (unknown !== undefined) throw new TypeError(`unknown record field ${JSON.stringify(unknown)}; publish an event as { value: event }`)
   return record
+}
+
+/** @param {unknown} body @param {string} [typename] */
+function encodeBody(body, typename) {
+  return body instanceof Uint8Array ? new Uint8Array(body) : typename === "io.weir/text" ? String(body) : stringify(body)
+}
+
+/** @param {StartOptions} options @returns {Query} */
+function startQuery({ delay, at, cron, timeZone, reuse }) {
+  const all = { delay: delay === undefined ? undefined : `${delay}ms`, at: at?.toISOString(), cron, time_zone: timeZone, reuse }
+  return Object.entries(all).flatMap(([name, value]) => (value === undefined ? [] : [[name, String(value)]]))
+}
+
+/** @param {any} status @returns {WorkflowStatus} */
+function decodeStatus({ progress_base64, result_base64, result_typename: _, next_start, ...status }) {
+  if (progress_base64 !== undefined) status.progress = fromBase64(progress_base64)
+  if (result_base64 !== undefined) status.result = fromBase64(result_base64)
+  if (next_start) status.nextStart = new Date(next_start)
+  return status
 }

@@ -8,11 +8,12 @@ import { StateTable } from '../ui/StateTable'
 import { ProblemBox, Show, viewOf } from '../ui/view'
 import { Mailbox } from './Mailbox'
 import { Timeline } from './Timeline'
+import { WorkflowTimeline } from './WorkflowTimeline'
 
 const utf8 = new TextEncoder()
 
 /** Address shows what one function holds and what waits for it, and lets one talk to it. */
-export function Address({ namespace, type, id, typenames }: { namespace: string; type: string; id: string; typenames: string[] }) {
+export function Address({ namespace, type, id, typenames, workflow }: { namespace: string; type: string; id: string; typenames: string[]; workflow: boolean }) {
   const [live, setLive] = useState(false)
   const held = useQuery({
     queryKey: ['function state', namespace, type, id, live],
@@ -40,6 +41,7 @@ export function Address({ namespace, type, id, typenames }: { namespace: string;
           <input type="checkbox" checked={live} onChange={(e) => setLive(e.target.checked)} /> Read live (uncommitted) state
         </label>
       </div>
+      {workflow && <WorkflowTimeline namespace={namespace} type={type} id={id} />}
       <Show view={viewOf(held, (of) => of.entries.length === 0)} empty={live ? 'This address has no state.' : 'The latest checkpoint has no state for this address.'}>
         {(of) => <StateTable entries={of.entries} />}
       </Show>

@@ -10,6 +10,7 @@ import { Show, viewOf } from '../ui/view'
 import { Address } from './Address'
 import { Addresses } from './Addresses'
 import { Quarantine } from './Quarantine'
+import { Workflows } from './Workflows'
 
 export default function FunctionPage() {
   const namespace = useNamespace()
@@ -19,6 +20,7 @@ export default function FunctionPage() {
   useTitle(type, 'Functions')
   const [id, setID] = useFilter('id', '', true)
   const found = useQuery({ queryKey: ['function', namespace, type], queryFn: () => functions.getFunction({ namespace, type }), refetchInterval: 15_000 })
+  const workflow = found.data?.states.some((s) => s.name === 'workflow.status') ?? false
   return (
     <>
       <div className="head">
@@ -44,9 +46,10 @@ export default function FunctionPage() {
                 ['Last checkpoint', ago(f.lastCheckpoint)],
               ]}
             />
+            {workflow && <Workflows namespace={namespace} type={type} choose={setID} />}
             <h2>Addresses</h2>
             <Addresses namespace={namespace} pipeline={f.function?.pipeline ?? ''} type={type} id={id} choose={setID} />
-            {id && <Address key={id} namespace={namespace} type={type} id={id} typenames={f.ingress.map((i) => i.typename).filter(Boolean)} />}
+            {id && <Address key={id} namespace={namespace} type={type} id={id} workflow={workflow} typenames={f.ingress.map((i) => i.typename).filter(Boolean)} />}
           </>
         )}
       </Show>

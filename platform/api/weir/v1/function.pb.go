@@ -1868,7 +1868,7 @@ type SuspendedWorkflow struct {
 	Messages      uint64                 `protobuf:"varint,8,opt,name=messages,proto3" json:"messages,omitempty"`                            // The number of messages waiting for the address.
 	ModuleDigest  string                 `protobuf:"bytes,9,opt,name=module_digest,json=moduleDigest,proto3" json:"module_digest,omitempty"` // The module that started the handler, and on which it continues.
 	Failure       string                 `protobuf:"bytes,10,opt,name=failure,proto3" json:"failure,omitempty"`                              // Why the handler is paused; empty if it is not.
-	Steps         uint32                 `protobuf:"varint,11,opt,name=steps,proto3" json:"steps,omitempty"`                                 // The number of steps in the journal of a paused handler.
+	Steps         uint32                 `protobuf:"varint,11,opt,name=steps,proto3" json:"steps,omitempty"`                                 // The number of steps in the journal.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2199,6 +2199,781 @@ func (*RetryWorkflowResponse) Descriptor() ([]byte, []int) {
 	return file_weir_v1_function_proto_rawDescGZIP(), []int{29}
 }
 
+type StartWorkflowRequest struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Namespace      string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Message        *FunctionMessage       `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	IdempotencyKey string                 `protobuf:"bytes,3,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"` // A repeated request reports created again, and does not reuse the ID.
+	WaitMs         uint32                 `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`                        // Wait this long, at most five minutes, for the workflow to end.
+	DelayMs        uint64                 `protobuf:"varint,5,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
+	At             *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=at,proto3" json:"at,omitempty"`                             // Instead of delay_ms.
+	Cron           string                 `protobuf:"bytes,7,opt,name=cron,proto3" json:"cron,omitempty"`                         // Start at each time of this expression, after any delay.
+	TimeZone       string                 `protobuf:"bytes,8,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"` // Of cron; defaults to UTC.
+	Reuse          bool                   `protobuf:"varint,9,opt,name=reuse,proto3" json:"reuse,omitempty"`                      // Start again if the previous workflow with this ID has ended.
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *StartWorkflowRequest) Reset() {
+	*x = StartWorkflowRequest{}
+	mi := &file_weir_v1_function_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StartWorkflowRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StartWorkflowRequest) ProtoMessage() {}
+
+func (x *StartWorkflowRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_function_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StartWorkflowRequest.ProtoReflect.Descriptor instead.
+func (*StartWorkflowRequest) Descriptor() ([]byte, []int) {
+	return file_weir_v1_function_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *StartWorkflowRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *StartWorkflowRequest) GetMessage() *FunctionMessage {
+	if x != nil {
+		return x.Message
+	}
+	return nil
+}
+
+func (x *StartWorkflowRequest) GetIdempotencyKey() string {
+	if x != nil {
+		return x.IdempotencyKey
+	}
+	return ""
+}
+
+func (x *StartWorkflowRequest) GetWaitMs() uint32 {
+	if x != nil {
+		return x.WaitMs
+	}
+	return 0
+}
+
+func (x *StartWorkflowRequest) GetDelayMs() uint64 {
+	if x != nil {
+		return x.DelayMs
+	}
+	return 0
+}
+
+func (x *StartWorkflowRequest) GetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
+func (x *StartWorkflowRequest) GetCron() string {
+	if x != nil {
+		return x.Cron
+	}
+	return ""
+}
+
+func (x *StartWorkflowRequest) GetTimeZone() string {
+	if x != nil {
+		return x.TimeZone
+	}
+	return ""
+}
+
+func (x *StartWorkflowRequest) GetReuse() bool {
+	if x != nil {
+		return x.Reuse
+	}
+	return false
+}
+
+type StartWorkflowResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Created       bool                   `protobuf:"varint,1,opt,name=created,proto3" json:"created,omitempty"`  // False if the workflow already existed.
+	Workflow      *Workflow              `protobuf:"bytes,2,opt,name=workflow,proto3" json:"workflow,omitempty"` // Only its state, times, schedule and outcome.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StartWorkflowResponse) Reset() {
+	*x = StartWorkflowResponse{}
+	mi := &file_weir_v1_function_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StartWorkflowResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StartWorkflowResponse) ProtoMessage() {}
+
+func (x *StartWorkflowResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_function_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StartWorkflowResponse.ProtoReflect.Descriptor instead.
+func (*StartWorkflowResponse) Descriptor() ([]byte, []int) {
+	return file_weir_v1_function_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *StartWorkflowResponse) GetCreated() bool {
+	if x != nil {
+		return x.Created
+	}
+	return false
+}
+
+func (x *StartWorkflowResponse) GetWorkflow() *Workflow {
+	if x != nil {
+		return x.Workflow
+	}
+	return nil
+}
+
+type SignalWorkflowRequest struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Namespace      string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Message        *FunctionMessage       `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	IdempotencyKey string                 `protobuf:"bytes,3,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"` // Retained per address and signal, for a day by default.
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *SignalWorkflowRequest) Reset() {
+	*x = SignalWorkflowRequest{}
+	mi := &file_weir_v1_function_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SignalWorkflowRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SignalWorkflowRequest) ProtoMessage() {}
+
+func (x *SignalWorkflowRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_function_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SignalWorkflowRequest.ProtoReflect.Descriptor instead.
+func (*SignalWorkflowRequest) Descriptor() ([]byte, []int) {
+	return file_weir_v1_function_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *SignalWorkflowRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *SignalWorkflowRequest) GetMessage() *FunctionMessage {
+	if x != nil {
+		return x.Message
+	}
+	return nil
+}
+
+func (x *SignalWorkflowRequest) GetIdempotencyKey() string {
+	if x != nil {
+		return x.IdempotencyKey
+	}
+	return ""
+}
+
+type SignalWorkflowResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SignalWorkflowResponse) Reset() {
+	*x = SignalWorkflowResponse{}
+	mi := &file_weir_v1_function_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SignalWorkflowResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SignalWorkflowResponse) ProtoMessage() {}
+
+func (x *SignalWorkflowResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_function_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SignalWorkflowResponse.ProtoReflect.Descriptor instead.
+func (*SignalWorkflowResponse) Descriptor() ([]byte, []int) {
+	return file_weir_v1_function_proto_rawDescGZIP(), []int{33}
+}
+
+type GetWorkflowRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Type          string                 `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
+	Id            string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	WaitMs        uint32                 `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"` // Wait this long, at most five minutes, for the workflow to end.
+	Steps         uint32                 `protobuf:"varint,5,opt,name=steps,proto3" json:"steps,omitempty"`                 // The number of last steps to return, at most 250.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetWorkflowRequest) Reset() {
+	*x = GetWorkflowRequest{}
+	mi := &file_weir_v1_function_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetWorkflowRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetWorkflowRequest) ProtoMessage() {}
+
+func (x *GetWorkflowRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_function_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetWorkflowRequest.ProtoReflect.Descriptor instead.
+func (*GetWorkflowRequest) Descriptor() ([]byte, []int) {
+	return file_weir_v1_function_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *GetWorkflowRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *GetWorkflowRequest) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *GetWorkflowRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *GetWorkflowRequest) GetWaitMs() uint32 {
+	if x != nil {
+		return x.WaitMs
+	}
+	return 0
+}
+
+func (x *GetWorkflowRequest) GetSteps() uint32 {
+	if x != nil {
+		return x.Steps
+	}
+	return 0
+}
+
+type GetWorkflowResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Workflow      *Workflow              `protobuf:"bytes,1,opt,name=workflow,proto3" json:"workflow,omitempty"`
+	Other         *Workflow              `protobuf:"bytes,2,opt,name=other,proto3" json:"other,omitempty"` // A handler that a message has started at the address of a workflow of StartWorkflow.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetWorkflowResponse) Reset() {
+	*x = GetWorkflowResponse{}
+	mi := &file_weir_v1_function_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetWorkflowResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetWorkflowResponse) ProtoMessage() {}
+
+func (x *GetWorkflowResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_function_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetWorkflowResponse.ProtoReflect.Descriptor instead.
+func (*GetWorkflowResponse) Descriptor() ([]byte, []int) {
+	return file_weir_v1_function_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *GetWorkflowResponse) GetWorkflow() *Workflow {
+	if x != nil {
+		return x.Workflow
+	}
+	return nil
+}
+
+func (x *GetWorkflowResponse) GetOther() *Workflow {
+	if x != nil {
+		return x.Other
+	}
+	return nil
+}
+
+// Workflow is a suspended handler, or a workflow of StartWorkflow.
+type Workflow struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Type          string                 `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
+	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	Pipeline      string                 `protobuf:"bytes,3,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
+	State         string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`  // scheduled, running, paused, completed, failed, canceled or terminated.
+	Ended         bool                   `protobuf:"varint,5,opt,name=ended,proto3" json:"ended,omitempty"` // The state is one of the last four.
+	Created       *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=created,proto3" json:"created,omitempty"`
+	Finished      *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=finished,proto3" json:"finished,omitempty"`
+	NextStart     *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=next_start,json=nextStart,proto3" json:"next_start,omitempty"`
+	Cron          string                 `protobuf:"bytes,9,opt,name=cron,proto3" json:"cron,omitempty"`
+	TimeZone      string                 `protobuf:"bytes,10,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
+	Starts        uint32                 `protobuf:"varint,11,opt,name=starts,proto3" json:"starts,omitempty"` // The number of handlers that its schedule has started.
+	Awaiting      string                 `protobuf:"bytes,12,opt,name=awaiting,proto3" json:"awaiting,omitempty"`
+	Error         string                 `protobuf:"bytes,13,opt,name=error,proto3" json:"error,omitempty"`
+	Messages      uint64                 `protobuf:"varint,14,opt,name=messages,proto3" json:"messages,omitempty"` // The number of messages waiting for the address.
+	ModuleDigest  string                 `protobuf:"bytes,15,opt,name=module_digest,json=moduleDigest,proto3" json:"module_digest,omitempty"`
+	Input         *WorkflowValue         `protobuf:"bytes,16,opt,name=input,proto3" json:"input,omitempty"`
+	Progress      *WorkflowValue         `protobuf:"bytes,17,opt,name=progress,proto3" json:"progress,omitempty"`
+	Result        *WorkflowValue         `protobuf:"bytes,18,opt,name=result,proto3" json:"result,omitempty"` // Its first reply.
+	StepCount     uint32                 `protobuf:"varint,19,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
+	Steps         []*WorkflowStep        `protobuf:"bytes,20,rep,name=steps,proto3" json:"steps,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Workflow) Reset() {
+	*x = Workflow{}
+	mi := &file_weir_v1_function_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Workflow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Workflow) ProtoMessage() {}
+
+func (x *Workflow) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_function_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Workflow.ProtoReflect.Descriptor instead.
+func (*Workflow) Descriptor() ([]byte, []int) {
+	return file_weir_v1_function_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *Workflow) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *Workflow) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Workflow) GetPipeline() string {
+	if x != nil {
+		return x.Pipeline
+	}
+	return ""
+}
+
+func (x *Workflow) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *Workflow) GetEnded() bool {
+	if x != nil {
+		return x.Ended
+	}
+	return false
+}
+
+func (x *Workflow) GetCreated() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Created
+	}
+	return nil
+}
+
+func (x *Workflow) GetFinished() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Finished
+	}
+	return nil
+}
+
+func (x *Workflow) GetNextStart() *timestamppb.Timestamp {
+	if x != nil {
+		return x.NextStart
+	}
+	return nil
+}
+
+func (x *Workflow) GetCron() string {
+	if x != nil {
+		return x.Cron
+	}
+	return ""
+}
+
+func (x *Workflow) GetTimeZone() string {
+	if x != nil {
+		return x.TimeZone
+	}
+	return ""
+}
+
+func (x *Workflow) GetStarts() uint32 {
+	if x != nil {
+		return x.Starts
+	}
+	return 0
+}
+
+func (x *Workflow) GetAwaiting() string {
+	if x != nil {
+		return x.Awaiting
+	}
+	return ""
+}
+
+func (x *Workflow) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *Workflow) GetMessages() uint64 {
+	if x != nil {
+		return x.Messages
+	}
+	return 0
+}
+
+func (x *Workflow) GetModuleDigest() string {
+	if x != nil {
+		return x.ModuleDigest
+	}
+	return ""
+}
+
+func (x *Workflow) GetInput() *WorkflowValue {
+	if x != nil {
+		return x.Input
+	}
+	return nil
+}
+
+func (x *Workflow) GetProgress() *WorkflowValue {
+	if x != nil {
+		return x.Progress
+	}
+	return nil
+}
+
+func (x *Workflow) GetResult() *WorkflowValue {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *Workflow) GetStepCount() uint32 {
+	if x != nil {
+		return x.StepCount
+	}
+	return 0
+}
+
+func (x *Workflow) GetSteps() []*WorkflowStep {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
+// WorkflowValue is a value. Inputs, and the results of steps, are truncated to 4 KiB.
+type WorkflowValue struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Typename      string                 `protobuf:"bytes,1,opt,name=typename,proto3" json:"typename,omitempty"`
+	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	Size          uint32                 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"` // Of the whole value.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkflowValue) Reset() {
+	*x = WorkflowValue{}
+	mi := &file_weir_v1_function_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkflowValue) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkflowValue) ProtoMessage() {}
+
+func (x *WorkflowValue) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_function_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkflowValue.ProtoReflect.Descriptor instead.
+func (*WorkflowValue) Descriptor() ([]byte, []int) {
+	return file_weir_v1_function_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *WorkflowValue) GetTypename() string {
+	if x != nil {
+		return x.Typename
+	}
+	return ""
+}
+
+func (x *WorkflowValue) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *WorkflowValue) GetSize() uint32 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+// WorkflowStep is an entry of a timeline.
+type WorkflowStep struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        uint32                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // The first step is 1.
+	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`      // request, call, sleep or signal.
+	Summary       string                 `protobuf:"bytes,3,opt,name=summary,proto3" json:"summary,omitempty"`
+	State         string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"` // pending, completed, failed, timeout, canceled or abandoned.
+	Started       *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=started,proto3" json:"started,omitempty"`
+	Finished      *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=finished,proto3" json:"finished,omitempty"`
+	Due           *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=due,proto3" json:"due,omitempty"`
+	Attempts      uint32                 `protobuf:"varint,8,opt,name=attempts,proto3" json:"attempts,omitempty"`
+	HttpStatus    uint32                 `protobuf:"varint,9,opt,name=http_status,json=httpStatus,proto3" json:"http_status,omitempty"`
+	Error         string                 `protobuf:"bytes,10,opt,name=error,proto3" json:"error,omitempty"` // Of the step, or else of its last failed attempt.
+	Input         *WorkflowValue         `protobuf:"bytes,11,opt,name=input,proto3" json:"input,omitempty"`
+	Result        *WorkflowValue         `protobuf:"bytes,12,opt,name=result,proto3" json:"result,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkflowStep) Reset() {
+	*x = WorkflowStep{}
+	mi := &file_weir_v1_function_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkflowStep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkflowStep) ProtoMessage() {}
+
+func (x *WorkflowStep) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_function_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkflowStep.ProtoReflect.Descriptor instead.
+func (*WorkflowStep) Descriptor() ([]byte, []int) {
+	return file_weir_v1_function_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *WorkflowStep) GetNumber() uint32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *WorkflowStep) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *WorkflowStep) GetSummary() string {
+	if x != nil {
+		return x.Summary
+	}
+	return ""
+}
+
+func (x *WorkflowStep) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *WorkflowStep) GetStarted() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Started
+	}
+	return nil
+}
+
+func (x *WorkflowStep) GetFinished() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Finished
+	}
+	return nil
+}
+
+func (x *WorkflowStep) GetDue() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Due
+	}
+	return nil
+}
+
+func (x *WorkflowStep) GetAttempts() uint32 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
+}
+
+func (x *WorkflowStep) GetHttpStatus() uint32 {
+	if x != nil {
+		return x.HttpStatus
+	}
+	return 0
+}
+
+func (x *WorkflowStep) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *WorkflowStep) GetInput() *WorkflowValue {
+	if x != nil {
+		return x.Input
+	}
+	return nil
+}
+
+func (x *WorkflowStep) GetResult() *WorkflowValue {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
 var File_weir_v1_function_proto protoreflect.FileDescriptor
 
 const file_weir_v1_function_proto_rawDesc = "" +
@@ -2373,11 +3148,81 @@ const file_weir_v1_function_proto_rawDesc = "" +
 	"\vlatest_code\x18\x04 \x01(\bR\n" +
 	"latestCode\x12\x1b\n" +
 	"\tfrom_step\x18\x05 \x01(\rR\bfromStep\"\x17\n" +
-	"\x15RetryWorkflowResponse*p\n" +
+	"\x15RetryWorkflowResponse\"\xb8\x02\n" +
+	"\x14StartWorkflowRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x122\n" +
+	"\amessage\x18\x02 \x01(\v2\x18.weir.v1.FunctionMessageR\amessage\x12'\n" +
+	"\x0fidempotency_key\x18\x03 \x01(\tR\x0eidempotencyKey\x12\x17\n" +
+	"\await_ms\x18\x04 \x01(\rR\x06waitMs\x12\x19\n" +
+	"\bdelay_ms\x18\x05 \x01(\x04R\adelayMs\x12*\n" +
+	"\x02at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x12\n" +
+	"\x04cron\x18\a \x01(\tR\x04cron\x12\x1b\n" +
+	"\ttime_zone\x18\b \x01(\tR\btimeZone\x12\x14\n" +
+	"\x05reuse\x18\t \x01(\bR\x05reuse\"`\n" +
+	"\x15StartWorkflowResponse\x12\x18\n" +
+	"\acreated\x18\x01 \x01(\bR\acreated\x12-\n" +
+	"\bworkflow\x18\x02 \x01(\v2\x11.weir.v1.WorkflowR\bworkflow\"\x92\x01\n" +
+	"\x15SignalWorkflowRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x122\n" +
+	"\amessage\x18\x02 \x01(\v2\x18.weir.v1.FunctionMessageR\amessage\x12'\n" +
+	"\x0fidempotency_key\x18\x03 \x01(\tR\x0eidempotencyKey\"\x18\n" +
+	"\x16SignalWorkflowResponse\"\x85\x01\n" +
+	"\x12GetWorkflowRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
+	"\x04type\x18\x02 \x01(\tR\x04type\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12\x17\n" +
+	"\await_ms\x18\x04 \x01(\rR\x06waitMs\x12\x14\n" +
+	"\x05steps\x18\x05 \x01(\rR\x05steps\"m\n" +
+	"\x13GetWorkflowResponse\x12-\n" +
+	"\bworkflow\x18\x01 \x01(\v2\x11.weir.v1.WorkflowR\bworkflow\x12'\n" +
+	"\x05other\x18\x02 \x01(\v2\x11.weir.v1.WorkflowR\x05other\"\xb9\x05\n" +
+	"\bWorkflow\x12\x12\n" +
+	"\x04type\x18\x01 \x01(\tR\x04type\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x1a\n" +
+	"\bpipeline\x18\x03 \x01(\tR\bpipeline\x12\x14\n" +
+	"\x05state\x18\x04 \x01(\tR\x05state\x12\x14\n" +
+	"\x05ended\x18\x05 \x01(\bR\x05ended\x124\n" +
+	"\acreated\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\acreated\x126\n" +
+	"\bfinished\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\bfinished\x129\n" +
+	"\n" +
+	"next_start\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\tnextStart\x12\x12\n" +
+	"\x04cron\x18\t \x01(\tR\x04cron\x12\x1b\n" +
+	"\ttime_zone\x18\n" +
+	" \x01(\tR\btimeZone\x12\x16\n" +
+	"\x06starts\x18\v \x01(\rR\x06starts\x12\x1a\n" +
+	"\bawaiting\x18\f \x01(\tR\bawaiting\x12\x14\n" +
+	"\x05error\x18\r \x01(\tR\x05error\x12\x1a\n" +
+	"\bmessages\x18\x0e \x01(\x04R\bmessages\x12#\n" +
+	"\rmodule_digest\x18\x0f \x01(\tR\fmoduleDigest\x12,\n" +
+	"\x05input\x18\x10 \x01(\v2\x16.weir.v1.WorkflowValueR\x05input\x122\n" +
+	"\bprogress\x18\x11 \x01(\v2\x16.weir.v1.WorkflowValueR\bprogress\x12.\n" +
+	"\x06result\x18\x12 \x01(\v2\x16.weir.v1.WorkflowValueR\x06result\x12\x1d\n" +
+	"\n" +
+	"step_count\x18\x13 \x01(\rR\tstepCount\x12+\n" +
+	"\x05steps\x18\x14 \x03(\v2\x15.weir.v1.WorkflowStepR\x05steps\"U\n" +
+	"\rWorkflowValue\x12\x1a\n" +
+	"\btypename\x18\x01 \x01(\tR\btypename\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\x12\x12\n" +
+	"\x04size\x18\x03 \x01(\rR\x04size\"\xb7\x03\n" +
+	"\fWorkflowStep\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\rR\x06number\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x18\n" +
+	"\asummary\x18\x03 \x01(\tR\asummary\x12\x14\n" +
+	"\x05state\x18\x04 \x01(\tR\x05state\x124\n" +
+	"\astarted\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\astarted\x126\n" +
+	"\bfinished\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\bfinished\x12,\n" +
+	"\x03due\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x03due\x12\x1a\n" +
+	"\battempts\x18\b \x01(\rR\battempts\x12\x1f\n" +
+	"\vhttp_status\x18\t \x01(\rR\n" +
+	"httpStatus\x12\x14\n" +
+	"\x05error\x18\n" +
+	" \x01(\tR\x05error\x12,\n" +
+	"\x05input\x18\v \x01(\v2\x16.weir.v1.WorkflowValueR\x05input\x12.\n" +
+	"\x06result\x18\f \x01(\v2\x16.weir.v1.WorkflowValueR\x06result*p\n" +
 	"\x10QuarantineAction\x12!\n" +
 	"\x1dQUARANTINE_ACTION_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19QUARANTINE_ACTION_RELEASE\x10\x01\x12\x1a\n" +
-	"\x16QUARANTINE_ACTION_DROP\x10\x022\xe0\x06\n" +
+	"\x16QUARANTINE_ACTION_DROP\x10\x022\xcd\b\n" +
 	"\x0fFunctionService\x123\n" +
 	"\x04Send\x12\x14.weir.v1.SendRequest\x1a\x15.weir.v1.SendResponse\x123\n" +
 	"\x04Call\x12\x14.weir.v1.CallRequest\x1a\x15.weir.v1.CallResponse\x12W\n" +
@@ -2389,7 +3234,10 @@ const file_weir_v1_function_proto_rawDesc = "" +
 	"\x11ControlQuarantine\x12!.weir.v1.ControlQuarantineRequest\x1a\".weir.v1.ControlQuarantineResponse\x12N\n" +
 	"\rListWorkflows\x12\x1d.weir.v1.ListWorkflowsRequest\x1a\x1e.weir.v1.ListWorkflowsResponse\x12Q\n" +
 	"\x0eCancelWorkflow\x12\x1e.weir.v1.CancelWorkflowRequest\x1a\x1f.weir.v1.CancelWorkflowResponse\x12N\n" +
-	"\rRetryWorkflow\x12\x1d.weir.v1.RetryWorkflowRequest\x1a\x1e.weir.v1.RetryWorkflowResponseB8Z6github.com/weirstream/weir/platform/api/weir/v1;weirv1b\x06proto3"
+	"\rRetryWorkflow\x12\x1d.weir.v1.RetryWorkflowRequest\x1a\x1e.weir.v1.RetryWorkflowResponse\x12N\n" +
+	"\rStartWorkflow\x12\x1d.weir.v1.StartWorkflowRequest\x1a\x1e.weir.v1.StartWorkflowResponse\x12Q\n" +
+	"\x0eSignalWorkflow\x12\x1e.weir.v1.SignalWorkflowRequest\x1a\x1f.weir.v1.SignalWorkflowResponse\x12H\n" +
+	"\vGetWorkflow\x12\x1b.weir.v1.GetWorkflowRequest\x1a\x1c.weir.v1.GetWorkflowResponseB8Z6github.com/weirstream/weir/platform/api/weir/v1;weirv1b\x06proto3"
 
 var (
 	file_weir_v1_function_proto_rawDescOnce sync.Once
@@ -2404,7 +3252,7 @@ func file_weir_v1_function_proto_rawDescGZIP() []byte {
 }
 
 var file_weir_v1_function_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_weir_v1_function_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_weir_v1_function_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_weir_v1_function_proto_goTypes = []any{
 	(QuarantineAction)(0),             // 0: weir.v1.QuarantineAction
 	(FunctionEvent_Kind)(0),           // 1: weir.v1.FunctionEvent.Kind
@@ -2438,59 +3286,92 @@ var file_weir_v1_function_proto_goTypes = []any{
 	(*CancelWorkflowResponse)(nil),    // 29: weir.v1.CancelWorkflowResponse
 	(*RetryWorkflowRequest)(nil),      // 30: weir.v1.RetryWorkflowRequest
 	(*RetryWorkflowResponse)(nil),     // 31: weir.v1.RetryWorkflowResponse
-	(*StateOrigin)(nil),               // 32: weir.v1.StateOrigin
-	(*StateEntry)(nil),                // 33: weir.v1.StateEntry
-	(*timestamppb.Timestamp)(nil),     // 34: google.protobuf.Timestamp
+	(*StartWorkflowRequest)(nil),      // 32: weir.v1.StartWorkflowRequest
+	(*StartWorkflowResponse)(nil),     // 33: weir.v1.StartWorkflowResponse
+	(*SignalWorkflowRequest)(nil),     // 34: weir.v1.SignalWorkflowRequest
+	(*SignalWorkflowResponse)(nil),    // 35: weir.v1.SignalWorkflowResponse
+	(*GetWorkflowRequest)(nil),        // 36: weir.v1.GetWorkflowRequest
+	(*GetWorkflowResponse)(nil),       // 37: weir.v1.GetWorkflowResponse
+	(*Workflow)(nil),                  // 38: weir.v1.Workflow
+	(*WorkflowValue)(nil),             // 39: weir.v1.WorkflowValue
+	(*WorkflowStep)(nil),              // 40: weir.v1.WorkflowStep
+	(*StateOrigin)(nil),               // 41: weir.v1.StateOrigin
+	(*StateEntry)(nil),                // 42: weir.v1.StateEntry
+	(*timestamppb.Timestamp)(nil),     // 43: google.protobuf.Timestamp
 }
 var file_weir_v1_function_proto_depIdxs = []int32{
 	2,  // 0: weir.v1.SendRequest.messages:type_name -> weir.v1.FunctionMessage
 	2,  // 1: weir.v1.CallRequest.message:type_name -> weir.v1.FunctionMessage
-	32, // 2: weir.v1.GetFunctionStateResponse.origin:type_name -> weir.v1.StateOrigin
-	33, // 3: weir.v1.GetFunctionStateResponse.entries:type_name -> weir.v1.StateEntry
+	41, // 2: weir.v1.GetFunctionStateResponse.origin:type_name -> weir.v1.StateOrigin
+	42, // 3: weir.v1.GetFunctionStateResponse.entries:type_name -> weir.v1.StateEntry
 	11, // 4: weir.v1.GetFunctionStateResponse.mailbox:type_name -> weir.v1.FunctionEvent
 	11, // 5: weir.v1.WatchFunctionResponse.events:type_name -> weir.v1.FunctionEvent
-	34, // 6: weir.v1.WatchFunctionResponse.since:type_name -> google.protobuf.Timestamp
-	34, // 7: weir.v1.FunctionEvent.time:type_name -> google.protobuf.Timestamp
+	43, // 6: weir.v1.WatchFunctionResponse.since:type_name -> google.protobuf.Timestamp
+	43, // 7: weir.v1.FunctionEvent.time:type_name -> google.protobuf.Timestamp
 	1,  // 8: weir.v1.FunctionEvent.kind:type_name -> weir.v1.FunctionEvent.Kind
 	14, // 9: weir.v1.ListFunctionsResponse.functions:type_name -> weir.v1.FunctionType
 	14, // 10: weir.v1.GetFunctionResponse.function:type_name -> weir.v1.FunctionType
 	17, // 11: weir.v1.GetFunctionResponse.states:type_name -> weir.v1.FunctionState
 	18, // 12: weir.v1.GetFunctionResponse.ingress:type_name -> weir.v1.FunctionIngress
 	19, // 13: weir.v1.GetFunctionResponse.egress:type_name -> weir.v1.FunctionEgress
-	34, // 14: weir.v1.GetFunctionResponse.last_checkpoint:type_name -> google.protobuf.Timestamp
+	43, // 14: weir.v1.GetFunctionResponse.last_checkpoint:type_name -> google.protobuf.Timestamp
 	22, // 15: weir.v1.ListQuarantineResponse.functions:type_name -> weir.v1.QuarantinedFunction
-	34, // 16: weir.v1.QuarantinedFunction.since:type_name -> google.protobuf.Timestamp
+	43, // 16: weir.v1.QuarantinedFunction.since:type_name -> google.protobuf.Timestamp
 	0,  // 17: weir.v1.ControlQuarantineRequest.action:type_name -> weir.v1.QuarantineAction
 	27, // 18: weir.v1.ListWorkflowsResponse.workflows:type_name -> weir.v1.SuspendedWorkflow
-	34, // 19: weir.v1.SuspendedWorkflow.started:type_name -> google.protobuf.Timestamp
-	34, // 20: weir.v1.SuspendedWorkflow.until:type_name -> google.protobuf.Timestamp
-	3,  // 21: weir.v1.FunctionService.Send:input_type -> weir.v1.SendRequest
-	5,  // 22: weir.v1.FunctionService.Call:input_type -> weir.v1.CallRequest
-	7,  // 23: weir.v1.FunctionService.GetFunctionState:input_type -> weir.v1.GetFunctionStateRequest
-	9,  // 24: weir.v1.FunctionService.WatchFunction:input_type -> weir.v1.WatchFunctionRequest
-	12, // 25: weir.v1.FunctionService.ListFunctions:input_type -> weir.v1.ListFunctionsRequest
-	15, // 26: weir.v1.FunctionService.GetFunction:input_type -> weir.v1.GetFunctionRequest
-	20, // 27: weir.v1.FunctionService.ListQuarantine:input_type -> weir.v1.ListQuarantineRequest
-	23, // 28: weir.v1.FunctionService.ControlQuarantine:input_type -> weir.v1.ControlQuarantineRequest
-	25, // 29: weir.v1.FunctionService.ListWorkflows:input_type -> weir.v1.ListWorkflowsRequest
-	28, // 30: weir.v1.FunctionService.CancelWorkflow:input_type -> weir.v1.CancelWorkflowRequest
-	30, // 31: weir.v1.FunctionService.RetryWorkflow:input_type -> weir.v1.RetryWorkflowRequest
-	4,  // 32: weir.v1.FunctionService.Send:output_type -> weir.v1.SendResponse
-	6,  // 33: weir.v1.FunctionService.Call:output_type -> weir.v1.CallResponse
-	8,  // 34: weir.v1.FunctionService.GetFunctionState:output_type -> weir.v1.GetFunctionStateResponse
-	10, // 35: weir.v1.FunctionService.WatchFunction:output_type -> weir.v1.WatchFunctionResponse
-	13, // 36: weir.v1.FunctionService.ListFunctions:output_type -> weir.v1.ListFunctionsResponse
-	16, // 37: weir.v1.FunctionService.GetFunction:output_type -> weir.v1.GetFunctionResponse
-	21, // 38: weir.v1.FunctionService.ListQuarantine:output_type -> weir.v1.ListQuarantineResponse
-	24, // 39: weir.v1.FunctionService.ControlQuarantine:output_type -> weir.v1.ControlQuarantineResponse
-	26, // 40: weir.v1.FunctionService.ListWorkflows:output_type -> weir.v1.ListWorkflowsResponse
-	29, // 41: weir.v1.FunctionService.CancelWorkflow:output_type -> weir.v1.CancelWorkflowResponse
-	31, // 42: weir.v1.FunctionService.RetryWorkflow:output_type -> weir.v1.RetryWorkflowResponse
-	32, // [32:43] is the sub-list for method output_type
-	21, // [21:32] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	43, // 19: weir.v1.SuspendedWorkflow.started:type_name -> google.protobuf.Timestamp
+	43, // 20: weir.v1.SuspendedWorkflow.until:type_name -> google.protobuf.Timestamp
+	2,  // 21: weir.v1.StartWorkflowRequest.message:type_name -> weir.v1.FunctionMessage
+	43, // 22: weir.v1.StartWorkflowRequest.at:type_name -> google.protobuf.Timestamp
+	38, // 23: weir.v1.StartWorkflowResponse.workflow:type_name -> weir.v1.Workflow
+	2,  // 24: weir.v1.SignalWorkflowRequest.message:type_name -> weir.v1.FunctionMessage
+	38, // 25: weir.v1.GetWorkflowResponse.workflow:type_name -> weir.v1.Workflow
+	38, // 26: weir.v1.GetWorkflowResponse.other:type_name -> weir.v1.Workflow
+	43, // 27: weir.v1.Workflow.created:type_name -> google.protobuf.Timestamp
+	43, // 28: weir.v1.Workflow.finished:type_name -> google.protobuf.Timestamp
+	43, // 29: weir.v1.Workflow.next_start:type_name -> google.protobuf.Timestamp
+	39, // 30: weir.v1.Workflow.input:type_name -> weir.v1.WorkflowValue
+	39, // 31: weir.v1.Workflow.progress:type_name -> weir.v1.WorkflowValue
+	39, // 32: weir.v1.Workflow.result:type_name -> weir.v1.WorkflowValue
+	40, // 33: weir.v1.Workflow.steps:type_name -> weir.v1.WorkflowStep
+	43, // 34: weir.v1.WorkflowStep.started:type_name -> google.protobuf.Timestamp
+	43, // 35: weir.v1.WorkflowStep.finished:type_name -> google.protobuf.Timestamp
+	43, // 36: weir.v1.WorkflowStep.due:type_name -> google.protobuf.Timestamp
+	39, // 37: weir.v1.WorkflowStep.input:type_name -> weir.v1.WorkflowValue
+	39, // 38: weir.v1.WorkflowStep.result:type_name -> weir.v1.WorkflowValue
+	3,  // 39: weir.v1.FunctionService.Send:input_type -> weir.v1.SendRequest
+	5,  // 40: weir.v1.FunctionService.Call:input_type -> weir.v1.CallRequest
+	7,  // 41: weir.v1.FunctionService.GetFunctionState:input_type -> weir.v1.GetFunctionStateRequest
+	9,  // 42: weir.v1.FunctionService.WatchFunction:input_type -> weir.v1.WatchFunctionRequest
+	12, // 43: weir.v1.FunctionService.ListFunctions:input_type -> weir.v1.ListFunctionsRequest
+	15, // 44: weir.v1.FunctionService.GetFunction:input_type -> weir.v1.GetFunctionRequest
+	20, // 45: weir.v1.FunctionService.ListQuarantine:input_type -> weir.v1.ListQuarantineRequest
+	23, // 46: weir.v1.FunctionService.ControlQuarantine:input_type -> weir.v1.ControlQuarantineRequest
+	25, // 47: weir.v1.FunctionService.ListWorkflows:input_type -> weir.v1.ListWorkflowsRequest
+	28, // 48: weir.v1.FunctionService.CancelWorkflow:input_type -> weir.v1.CancelWorkflowRequest
+	30, // 49: weir.v1.FunctionService.RetryWorkflow:input_type -> weir.v1.RetryWorkflowRequest
+	32, // 50: weir.v1.FunctionService.StartWorkflow:input_type -> weir.v1.StartWorkflowRequest
+	34, // 51: weir.v1.FunctionService.SignalWorkflow:input_type -> weir.v1.SignalWorkflowRequest
+	36, // 52: weir.v1.FunctionService.GetWorkflow:input_type -> weir.v1.GetWorkflowRequest
+	4,  // 53: weir.v1.FunctionService.Send:output_type -> weir.v1.SendResponse
+	6,  // 54: weir.v1.FunctionService.Call:output_type -> weir.v1.CallResponse
+	8,  // 55: weir.v1.FunctionService.GetFunctionState:output_type -> weir.v1.GetFunctionStateResponse
+	10, // 56: weir.v1.FunctionService.WatchFunction:output_type -> weir.v1.WatchFunctionResponse
+	13, // 57: weir.v1.FunctionService.ListFunctions:output_type -> weir.v1.ListFunctionsResponse
+	16, // 58: weir.v1.FunctionService.GetFunction:output_type -> weir.v1.GetFunctionResponse
+	21, // 59: weir.v1.FunctionService.ListQuarantine:output_type -> weir.v1.ListQuarantineResponse
+	24, // 60: weir.v1.FunctionService.ControlQuarantine:output_type -> weir.v1.ControlQuarantineResponse
+	26, // 61: weir.v1.FunctionService.ListWorkflows:output_type -> weir.v1.ListWorkflowsResponse
+	29, // 62: weir.v1.FunctionService.CancelWorkflow:output_type -> weir.v1.CancelWorkflowResponse
+	31, // 63: weir.v1.FunctionService.RetryWorkflow:output_type -> weir.v1.RetryWorkflowResponse
+	33, // 64: weir.v1.FunctionService.StartWorkflow:output_type -> weir.v1.StartWorkflowResponse
+	35, // 65: weir.v1.FunctionService.SignalWorkflow:output_type -> weir.v1.SignalWorkflowResponse
+	37, // 66: weir.v1.FunctionService.GetWorkflow:output_type -> weir.v1.GetWorkflowResponse
+	53, // [53:67] is the sub-list for method output_type
+	39, // [39:53] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_function_proto_init() }
@@ -2508,7 +3389,7 @@ func file_weir_v1_function_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_function_proto_rawDesc), len(file_weir_v1_function_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   30,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -34,7 +34,11 @@ func (s *Service) Explain(ctx context.Context, r *weirv1.ExplainPipelineRequest)
 	ctx, cancel := context.WithTimeout(ctx, pipelines.DetailTimeout)
 	defer cancel()
 	out := &weirv1.ExplainPipelineResponse{}
-	for _, c := range diagnose.Explain(s.facts(ctx, p)) {
+	facts := s.facts(ctx, p)
+	if s.Options.Workflows != nil {
+		facts.Workflows = s.Options.Workflows(ctx, p)
+	}
+	for _, c := range diagnose.Explain(facts) {
 		m := &weirv1.Cause{Code: c.Kind.Code(), Reason: string(c.Kind), Text: c.Text, Hint: c.Do, Operator: c.Operator, Partition: c.Partition, Key: c.Key}
 		if !c.Since.IsZero() {
 			m.Since = pipelines.Timestamp(c.Since.UnixMicro())

@@ -1,4 +1,4 @@
-"""A client for applications: publish and read records, run SQL, and look up or follow materialized views.
+"""A client for applications: publish and read records, run SQL, look up or follow materialized views, and run workflows.
 
 It uses Weir's plain HTTP API and only the standard library. Numbers keep all their digits: those with a fraction are
 returned as Decimal.
@@ -18,17 +18,18 @@ import time
 from collections.abc import Generator, Iterable, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field
-from datetime import UTC, date, datetime
+from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from typing import Any, Literal
 from urllib.parse import quote, urlencode, urlsplit
-from uuid import UUID
+from uuid import UUID, uuid4
 
 Row = dict[str, Any]
 Op = Literal["insert", "update_before", "update_after", "delete"]
 
 # The server writes to a stream at least every 15 seconds.
 _STREAM_TIMEOUT = 45.0
+_RESULT_WAIT = 25.0  # below the idle timeouts of common proxies
 _FIRST_BACKOFF, _MAX_BACKOFF = 0.1, 5.0
 _RETRIED_CODES = ("unavailable", "internal", "unknown")
 
@@ -175,6 +176,10 @@ class Client:
             snapshot = _decode_view(e["snapshot"]) if "snapshot" in e else None
             yield Event(snapshot, [Change(c["op"], c["row"]) for c in e["changes"]], e["cursor"], e["consistent"])
 
+    def workflow(self, type: str, id: str) -> WorkflowHandle:
+        """Returns the handle of a workflow, which need not exist yet."""
+        return WorkflowHandle(self, f"workflows/{quote(type)}/{_segment(id).replace('.', '%2E')}")
+
     def close(self) -> None:
         """Closes the calling thread's connection."""
         if connection := self._local.__dict__.pop("connection", None):
@@ -190,7 +195,8 @@ class Client:
     ) -> http.client.HTTPResponse:
         query = query | ({"namespace": self._namespace} if self._namespace else {})
         target = f"{self._url.path.rstrip('/')}/v1/{path}?{urlencode(query, doseq=True)}"
-        connection.request("GET" if body is None else "POST", target, None if body is None else _dumps(body), self._headers | headers)
+        content = body if body is None or isinstance(body, bytes) else _dumps(body)
+        connection.request("GET" if body is None else "POST", target, content, self._headers | headers)
         response = connection.getresponse()
         if response.status == 200:
             return response
@@ -211,6 +217,18 @@ class Client:
         except BaseException:
             self.close()
             raise
+
+    def _retried(self, path: str, query: dict[str, Any], body: Any, headers: dict[str, str], limit: float | None = None) -> Any:
+        """Repeats an idempotent call while the server is unavailable."""
+        deadline, backoff = time.monotonic() + (self._timeout if limit is None else limit), _FIRST_BACKOFF
+        while True:
+            try:
+                return self._call(path, query, body, headers)
+            except (OSError, http.client.HTTPException, WeirError) as e:
+                if (isinstance(e, WeirError) and e.code not in (*_RETRIED_CODES, "deadline_exceeded")) or time.monotonic() >= deadline:
+                    raise
+            time.sleep(backoff * random.uniform(0.5, 1))
+            backoff = min(2 * backoff, _MAX_BACKOFF)
 
     def _stream(self, path: str, query: dict[str, Any], parameter: str, cursor: str, endless: bool) -> Generator[Any, None, None]:
         """Yields the events of a stream, and resumes after the last one if the connection fails."""
@@ -236,6 +254,96 @@ class Client:
                 deadline = time.monotonic() + self._reconnect_for
             time.sleep(backoff * random.uniform(0.5, 1))
             backoff = min(2 * backoff, _MAX_BACKOFF)
+
+
+@dataclass(frozen=True)
+class WorkflowStatus:
+    """A workflow as of the latest checkpoint. Values that are neither JSON nor text are bytes."""
+
+    state: Literal["scheduled", "running", "paused", "completed", "failed", "canceled", "terminated"]
+    ended: bool
+    awaiting: str
+    error: str
+    progress: Any
+    result: Any
+    next_start: datetime | None
+
+
+class WorkflowError(WeirError):
+    """Raised for the result of a workflow that has failed, or was canceled or terminated."""
+
+    def __init__(self, status: WorkflowStatus) -> None:
+        super().__init__("aborted", status.error or f"the workflow was {status.state}")
+        self.status = status
+
+
+class WorkflowHandle:
+    """One workflow ID. Values are sent as JSON, except that bytes are sent unchanged."""
+
+    def __init__(self, client: Client, path: str) -> None:
+        self._client, self._path = client, path
+
+    def start(
+        self,
+        value: Any,
+        *,
+        typename: str | None = None,
+        delay: timedelta | None = None,
+        at: datetime | None = None,
+        cron: str | None = None,
+        time_zone: str | None = None,
+        reuse: bool = False,
+        idempotency_key: str | None = None,
+    ) -> bool:
+        """Starts the workflow. Returns False if its ID exists; with reuse, only if that workflow has not ended."""
+        query = {
+            "delay": None if delay is None else f"{delay.total_seconds():f}s",
+            "at": at and at.astimezone(UTC).isoformat(),
+            "cron": cron,
+            "time_zone": time_zone,
+            "reuse": reuse,
+        }
+        return bool(self._post("start", {k: v for k, v in query.items() if v is not None}, typename, value, idempotency_key)["created"])
+
+    def signal(self, typename: str, value: Any, *, idempotency_key: str | None = None) -> None:
+        """Stores a signal, which is buffered until the workflow awaits it."""
+        self._post("signal", {}, typename, value, idempotency_key)
+
+    def cancel(self, *, force: bool = False) -> None:
+        """Requests the cancellation. With force, the workflow cannot compensate."""
+        self._client._call(f"{self._path}/cancel", {"force": force}, b"")
+
+    def status(self) -> WorkflowStatus:
+        """Returns the status without waiting."""
+        return _decode_status(self._client._call(self._path))
+
+    def result(self, timeout: float = float("inf")) -> Any:
+        """Waits for the workflow, even while it is paused, and returns its reply. Raises TimeoutError after timeout seconds."""
+        client, deadline = self._client, time.monotonic() + timeout
+        while True:
+            left = max(deadline - time.monotonic(), 0.001)
+            wait = f"{min(left, client._timeout / 2, _RESULT_WAIT):f}s"
+            status = _decode_status(client._retried(self._path, {"wait": wait}, None, {}, min(left, client._reconnect_for)))
+            if status.state == "completed":
+                return status.result
+            if status.ended:
+                raise WorkflowError(status)
+            if time.monotonic() >= deadline:
+                raise TimeoutError(f"the workflow is still {status.state}")
+
+    def _post(self, action: str, query: dict[str, Any], typename: str | None, value: Any, key: str | None) -> Any:
+        if isinstance(value, bytes):
+            typename = typename or "io.weir/bytes"
+        else:
+            value = (value if typename == "io.weir/text" else _dumps(value)).encode()
+        headers = {"Idempotency-Key": key or str(uuid4()), "Weir-Typename": typename or "io.weir/json"}
+        return self._client._retried(f"{self._path}/{action}", query, value, headers)
+
+
+def _decode_status(w: dict[str, Any]) -> WorkflowStatus:
+    progress, result = (base64.b64decode(w[f"{name}_base64"]) if f"{name}_base64" in w else w.get(name) for name in ("progress", "result"))
+    next_start = datetime.fromisoformat(w["next_start"]) if "next_start" in w else None
+    return WorkflowStatus(w["state"], w["ended"], w.get("awaiting", ""), w.get("error", ""), progress, result, next_start)
 
 
 def _dropped(connection: http.client.HTTPConnection) -> bool:

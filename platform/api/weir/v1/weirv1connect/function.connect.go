@@ -64,6 +64,15 @@ const (
 	// FunctionServiceRetryWorkflowProcedure is the fully-qualified name of the FunctionService's
 	// RetryWorkflow RPC.
 	FunctionServiceRetryWorkflowProcedure = "/weir.v1.FunctionService/RetryWorkflow"
+	// FunctionServiceStartWorkflowProcedure is the fully-qualified name of the FunctionService's
+	// StartWorkflow RPC.
+	FunctionServiceStartWorkflowProcedure = "/weir.v1.FunctionService/StartWorkflow"
+	// FunctionServiceSignalWorkflowProcedure is the fully-qualified name of the FunctionService's
+	// SignalWorkflow RPC.
+	FunctionServiceSignalWorkflowProcedure = "/weir.v1.FunctionService/SignalWorkflow"
+	// FunctionServiceGetWorkflowProcedure is the fully-qualified name of the FunctionService's
+	// GetWorkflow RPC.
+	FunctionServiceGetWorkflowProcedure = "/weir.v1.FunctionService/GetWorkflow"
 )
 
 // FunctionServiceClient is a client for the weir.v1.FunctionService service.
@@ -90,11 +99,18 @@ type FunctionServiceClient interface {
 	ControlQuarantine(context.Context, *connect.Request[v1.ControlQuarantineRequest]) (*connect.Response[v1.ControlQuarantineResponse], error)
 	// ListWorkflows lists the addresses whose handlers are suspended, as of the latest checkpoint.
 	ListWorkflows(context.Context, *connect.Request[v1.ListWorkflowsRequest]) (*connect.Response[v1.ListWorkflowsResponse], error)
-	// CancelWorkflow cancels the suspended handler of an address. The request is stored before the response, and is
-	// processed in order with the messages of Send. It has no effect if no handler is suspended by then.
+	// CancelWorkflow cancels the suspended handler and the scheduled starts of an address. The request is stored before
+	// the response, and is processed in order with the messages of Send. It has no effect if there are none by then.
 	CancelWorkflow(context.Context, *connect.Request[v1.CancelWorkflowRequest]) (*connect.Response[v1.CancelWorkflowResponse], error)
 	// RetryWorkflow continues the paused handler of an address. It is stored and processed like CancelWorkflow.
 	RetryWorkflow(context.Context, *connect.Request[v1.RetryWorkflowRequest]) (*connect.Response[v1.RetryWorkflowResponse], error)
+	// StartWorkflow starts a workflow, unless one with its ID is scheduled, running or retained. It responds after a
+	// checkpoint has stored the workflow.
+	StartWorkflow(context.Context, *connect.Request[v1.StartWorkflowRequest]) (*connect.Response[v1.StartWorkflowResponse], error)
+	// SignalWorkflow stores a signal, which is buffered until the workflow awaits it.
+	SignalWorkflow(context.Context, *connect.Request[v1.SignalWorkflowRequest]) (*connect.Response[v1.SignalWorkflowResponse], error)
+	// GetWorkflow describes a workflow as of the latest checkpoint, and can wait for its result.
+	GetWorkflow(context.Context, *connect.Request[v1.GetWorkflowRequest]) (*connect.Response[v1.GetWorkflowResponse], error)
 }
 
 // NewFunctionServiceClient constructs a client for the weir.v1.FunctionService service. By default,
@@ -174,6 +190,24 @@ func NewFunctionServiceClient(httpClient connect.HTTPClient, baseURL string, opt
 			connect.WithSchema(functionServiceMethods.ByName("RetryWorkflow")),
 			connect.WithClientOptions(opts...),
 		),
+		startWorkflow: connect.NewClient[v1.StartWorkflowRequest, v1.StartWorkflowResponse](
+			httpClient,
+			baseURL+FunctionServiceStartWorkflowProcedure,
+			connect.WithSchema(functionServiceMethods.ByName("StartWorkflow")),
+			connect.WithClientOptions(opts...),
+		),
+		signalWorkflow: connect.NewClient[v1.SignalWorkflowRequest, v1.SignalWorkflowResponse](
+			httpClient,
+			baseURL+FunctionServiceSignalWorkflowProcedure,
+			connect.WithSchema(functionServiceMethods.ByName("SignalWorkflow")),
+			connect.WithClientOptions(opts...),
+		),
+		getWorkflow: connect.NewClient[v1.GetWorkflowRequest, v1.GetWorkflowResponse](
+			httpClient,
+			baseURL+FunctionServiceGetWorkflowProcedure,
+			connect.WithSchema(functionServiceMethods.ByName("GetWorkflow")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
@@ -190,6 +224,9 @@ type functionServiceClient struct {
 	listWorkflows     *connect.Client[v1.ListWorkflowsRequest, v1.ListWorkflowsResponse]
 	cancelWorkflow    *connect.Client[v1.CancelWorkflowRequest, v1.CancelWorkflowResponse]
 	retryWorkflow     *connect.Client[v1.RetryWorkflowRequest, v1.RetryWorkflowResponse]
+	startWorkflow     *connect.Client[v1.StartWorkflowRequest, v1.StartWorkflowResponse]
+	signalWorkflow    *connect.Client[v1.SignalWorkflowRequest, v1.SignalWorkflowResponse]
+	getWorkflow       *connect.Client[v1.GetWorkflowRequest, v1.GetWorkflowResponse]
 }
 
 // Send calls weir.v1.FunctionService.Send.
@@ -247,6 +284,21 @@ func (c *functionServiceClient) RetryWorkflow(ctx context.Context, req *connect.
 	return c.retryWorkflow.CallUnary(ctx, req)
 }
 
+// StartWorkflow calls weir.v1.FunctionService.StartWorkflow.
+func (c *functionServiceClient) StartWorkflow(ctx context.Context, req *connect.Request[v1.StartWorkflowRequest]) (*connect.Response[v1.StartWorkflowResponse], error) {
+	return c.startWorkflow.CallUnary(ctx, req)
+}
+
+// SignalWorkflow calls weir.v1.FunctionService.SignalWorkflow.
+func (c *functionServiceClient) SignalWorkflow(ctx context.Context, req *connect.Request[v1.SignalWorkflowRequest]) (*connect.Response[v1.SignalWorkflowResponse], error) {
+	return c.signalWorkflow.CallUnary(ctx, req)
+}
+
+// GetWorkflow calls weir.v1.FunctionService.GetWorkflow.
+func (c *functionServiceClient) GetWorkflow(ctx context.Context, req *connect.Request[v1.GetWorkflowRequest]) (*connect.Response[v1.GetWorkflowResponse], error) {
+	return c.getWorkflow.CallUnary(ctx, req)
+}
+
 // FunctionServiceHandler is an implementation of the weir.v1.FunctionService service.
 type FunctionServiceHandler interface {
 	// Send stores messages before it responds. They are delivered exactly once and in order per address, even if the
@@ -271,11 +323,18 @@ type FunctionServiceHandler interface {
 	ControlQuarantine(context.Context, *connect.Request[v1.ControlQuarantineRequest]) (*connect.Response[v1.ControlQuarantineResponse], error)
 	// ListWorkflows lists the addresses whose handlers are suspended, as of the latest checkpoint.
 	ListWorkflows(context.Context, *connect.Request[v1.ListWorkflowsRequest]) (*connect.Response[v1.ListWorkflowsResponse], error)
-	// CancelWorkflow cancels the suspended handler of an address. The request is stored before the response, and is
-	// processed in order with the messages of Send. It has no effect if no handler is suspended by then.
+	// CancelWorkflow cancels the suspended handler and the scheduled starts of an address. The request is stored before
+	// the response, and is processed in order with the messages of Send. It has no effect if there are none by then.
 	CancelWorkflow(context.Context, *connect.Request[v1.CancelWorkflowRequest]) (*connect.Response[v1.CancelWorkflowResponse], error)
 	// RetryWorkflow continues the paused handler of an address. It is stored and processed like CancelWorkflow.
 	RetryWorkflow(context.Context, *connect.Request[v1.RetryWorkflowRequest]) (*connect.Response[v1.RetryWorkflowResponse], error)
+	// StartWorkflow starts a workflow, unless one with its ID is scheduled, running or retained. It responds after a
+	// checkpoint has stored the workflow.
+	StartWorkflow(context.Context, *connect.Request[v1.StartWorkflowRequest]) (*connect.Response[v1.StartWorkflowResponse], error)
+	// SignalWorkflow stores a signal, which is buffered until the workflow awaits it.
+	SignalWorkflow(context.Context, *connect.Request[v1.SignalWorkflowRequest]) (*connect.Response[v1.SignalWorkflowResponse], error)
+	// GetWorkflow describes a workflow as of the latest checkpoint, and can wait for its result.
+	GetWorkflow(context.Context, *connect.Request[v1.GetWorkflowRequest]) (*connect.Response[v1.GetWorkflowResponse], error)
 }
 
 // NewFunctionServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -351,6 +410,24 @@ func NewFunctionServiceHandler(svc FunctionServiceHandler, opts ...connect.Handl
 		connect.WithSchema(functionServiceMethods.ByName("RetryWorkflow")),
 		connect.WithHandlerOptions(opts...),
 	)
+	functionServiceStartWorkflowHandler := connect.NewUnaryHandler(
+		FunctionServiceStartWorkflowProcedure,
+		svc.StartWorkflow,
+		connect.WithSchema(functionServiceMethods.ByName("StartWorkflow")),
+		connect.WithHandlerOptions(opts...),
+	)
+	functionServiceSignalWorkflowHandler := connect.NewUnaryHandler(
+		FunctionServiceSignalWorkflowProcedure,
+		svc.SignalWorkflow,
+		connect.WithSchema(functionServiceMethods.ByName("SignalWorkflow")),
+		connect.WithHandlerOptions(opts...),
+	)
+	functionServiceGetWorkflowHandler := connect.NewUnaryHandler(
+		FunctionServiceGetWorkflowProcedure,
+		svc.GetWorkflow,
+		connect.WithSchema(functionServiceMethods.ByName("GetWorkflow")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/weir.v1.FunctionService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case FunctionServiceSendProcedure:
@@ -375,6 +452,12 @@ func NewFunctionServiceHandler(svc FunctionServiceHandler, opts ...connect.Handl
 			functionServiceCancelWorkflowHandler.ServeHTTP(w, r)
 		case FunctionServiceRetryWorkflowProcedure:
 			functionServiceRetryWorkflowHandler.ServeHTTP(w, r)
+		case FunctionServiceStartWorkflowProcedure:
+			functionServiceStartWorkflowHandler.ServeHTTP(w, r)
+		case FunctionServiceSignalWorkflowProcedure:
+			functionServiceSignalWorkflowHandler.ServeHTTP(w, r)
+		case FunctionServiceGetWorkflowProcedure:
+			functionServiceGetWorkflowHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -426,4 +509,16 @@ func (UnimplementedFunctionServiceHandler) CancelWorkflow(context.Context, *conn
 
 func (UnimplementedFunctionServiceHandler) RetryWorkflow(context.Context, *connect.Request[v1.RetryWorkflowRequest]) (*connect.Response[v1.RetryWorkflowResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.FunctionService.RetryWorkflow is not implemented"))
+}
+
+func (UnimplementedFunctionServiceHandler) StartWorkflow(context.Context, *connect.Request[v1.StartWorkflowRequest]) (*connect.Response[v1.StartWorkflowResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.FunctionService.StartWorkflow is not implemented"))
+}
+
+func (UnimplementedFunctionServiceHandler) SignalWorkflow(context.Context, *connect.Request[v1.SignalWorkflowRequest]) (*connect.Response[v1.SignalWorkflowResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.FunctionService.SignalWorkflow is not implemented"))
+}
+
+func (UnimplementedFunctionServiceHandler) GetWorkflow(context.Context, *connect.Request[v1.GetWorkflowRequest]) (*connect.Response[v1.GetWorkflowResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.FunctionService.GetWorkflow is not implemented"))
 }

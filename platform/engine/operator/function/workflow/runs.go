@@ -31,9 +31,9 @@ func (w *Engine) retention() int64 {
 }
 
 // callerOf returns the caller that the latest handler of a run sees. Its reply is the result.
-func (a address) callerOf(r *functions.Run) functions.Address {
+func callerOf(name functions.Address, r *functions.Run) functions.Address {
 	token := runTokenPrefix + strconv.FormatInt(r.Created, 36) + "-" + strconv.Itoa(r.Starts)
-	return functions.WorkflowCall{Chain: []string{token}, Caller: a.name()}.Address()
+	return functions.WorkflowCall{Chain: []string{token}, Caller: name}.Address()
 }
 
 func isRunChain(chain []string) bool {
@@ -144,7 +144,7 @@ func (a address) fireRun() error {
 
 func (a address) startRun(r *functions.Run, m *message) error {
 	r.State, r.Starts, r.Finished, r.Error, r.ResultTypename, r.Replied = functions.WorkflowRunning, r.Starts+1, 0, "", "", false
-	m.Caller = a.callerOf(r)
+	m.Caller = callerOf(a.name(), r)
 	h, err := a.loadHandler()
 	switch err = cmp.Or(err, a.storeRun(r)); {
 	case err != nil:
@@ -162,7 +162,7 @@ func (a address) startRun(r *functions.Run, m *message) error {
 // storeResult keeps the first reply to the caller of the current run.
 func (a address) storeResult(caller string, reply *functions.Reply) error {
 	r, err := a.loadRun()
-	if err != nil || r == nil || r.Replied || a.callerOf(r).ID != caller {
+	if err != nil || r == nil || r.Replied || callerOf(a.name(), r).ID != caller {
 		return err
 	}
 	if r.Replied = true; len(reply.Value) > functions.MaxResultBytes || len(reply.Typename) > functions.MaxTypenameBytes {
@@ -179,7 +179,7 @@ func (a address) finishRun(h *handler, state, failure string) error {
 		return nil
 	}
 	r, err := a.loadRun()
-	if err != nil || r == nil || r.Ended() || a.callerOf(r) != h.message.Caller {
+	if err != nil || r == nil || r.Ended() || callerOf(a.name(), r) != h.message.Caller {
 		return err
 	}
 	if r.Error = cmp.Or(deadletter.Cut(failure), r.Error); r.Error != "" && state == functions.WorkflowCompleted {
@@ -219,9 +219,9 @@ func (a address) stopRun(h *handler, state string) error {
 		return err
 	}
 	if a.moveTimer(timerRun, &r.Due, 0); h != nil {
-		if err := a.loadHeader(h); err != nil || h.message.Caller == a.callerOf(r) {
+		if err := a.loadHeader(h); err != nil || h.message.Caller == callerOf(a.name(), r) {
 			return cmp.Or(err, a.storeRun(r))
 		}
 	}
-	return cmp.Or(a.withdraw(&message{Caller: a.callerOf(r)}), a.endRun(r, state))
+	return cmp.Or(a.withdraw(&message{Caller: callerOf(a.name(), r)}), a.endRun(r, state))
 }

@@ -37,12 +37,17 @@ const (
 	handlerRecord  = "h" // a handler
 	messageRecord  = "m" // the message that started it
 	progressRecord = "p"
+
+	// The number of a step follows these.
+	requestPrefix  = "q" // a pending request
+	inputPrefix    = "i" // a Preview of its body or value
+	responsePrefix = "r"
 )
 
 func pageRecord(page int) string     { return "j" + strconv.Itoa(page) }
-func inputRecord(step int) string    { return "i" + strconv.Itoa(step) }
-func requestRecord(step int) string  { return "q" + strconv.Itoa(step) }
-func responseRecord(step int) string { return "r" + strconv.Itoa(step) }
+func inputRecord(step int) string    { return inputPrefix + strconv.Itoa(step) }
+func requestRecord(step int) string  { return requestPrefix + strconv.Itoa(step) }
+func responseRecord(step int) string { return responsePrefix + strconv.Itoa(step) }
 
 func (a address) backend() state.Backend { return a.w.ctx.State }
 
