@@ -15,12 +15,13 @@ import (
 
 // Context describes the current row or timer. It is valid until the handler returns.
 type Context struct {
-	call     guest.Call
-	message  *received // of a stateful function
-	stateful *stateful
-	scratch  []byte // of the value being written; an output copies it
-	pcg      rand.PCG
-	rand     *rand.Rand
+	call      guest.Call
+	message   *received // of a stateful function
+	stateful  *stateful
+	scheduler *guest.Scheduler // of a workflow
+	scratch   []byte           // of the value being written; an output copies it
+	pcg       rand.PCG
+	rand      *rand.Rand
 }
 
 // Time returns the event time of the row or the time of the timer, or the zero time if it is
@@ -31,7 +32,7 @@ func (ctx *Context) Time() time.Time { return timeOf(ctx.call.Time) }
 func (ctx *Context) Watermark() time.Time { return timeOf(ctx.call.Watermark) }
 
 // Now returns the processing time of the call. time.Now returns the same value in a module, but not
-// in a native test. In a workflow, the time advances with each sleep and signal.
+// in a native test. In a workflow, the time advances with each completed step.
 func (ctx *Context) Now() time.Time { return timeOf(ctx.call.Clock) }
 
 // Attempt returns the attempt number of the task's failover region.

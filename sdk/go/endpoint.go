@@ -1,7 +1,6 @@
 package weir
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"strconv"
@@ -60,9 +59,9 @@ func (e *EndpointError) Error() string { return e.Message }
 
 // Pending is a request that has been issued. It is valid until the handler returns.
 type Pending struct {
-	call   *guest.Call
-	number uint32
-	err    error
+	stepHandle             // in a workflow
+	call       *guest.Call // in any other function
+	number     uint32
 }
 
 // Get sends a GET request and waits for its response, like Do.
@@ -90,79 +89,37 @@ func (e *Endpoint) Start(ctx *Context, r EndpointRequest) Pending {
 	if r.Method == "" {
 		r.Method = "GET"
 	}
-	return issue(ctx, struct {
+	head := struct {
 		Endpoint string            `json:"endpoint"`
 		Method   string            `json:"method"`
 		Path     string            `json:"path"`
 		Headers  map[string]string `json:"headers,omitempty"`
-	}{e.name, r.Method, r.Path, r.Headers}, r.Body)
+	}{e.name, r.Method, r.Path, r.Headers}
+	if c := &ctx.call; ctx.scheduler == nil && !c.Suspended {
+		return Pending{call: c, number: c.Issue(encodeRequest(head, r.Body))}
+	}
+	return Pending{stepHandle: startStep(ctx, head, r.Body)}
 }
 
-// issue passes a request or another step to the host.
-func issue(ctx *Context, head any, body []byte) Pending {
-	c := &ctx.call
-	if c.Suspended { // error handling and deferred functions must not mistake the suspension for a failure
-		return Pending{err: ErrSuspended}
+func (p Pending) response() (*guest.Response, error) {
+	if p.call == nil {
+		return await(p)
 	}
-	line, err := json.Marshal(head)
-	if err == nil && !c.Fn.Awaits() {
-		err = errors.New("function " + c.Fn.Name + " cannot await, because it is not declared with weir.Workflow")
+	if r := p.call.Response(p.number); r != nil {
+		return r, nil
 	}
-	if err != nil {
-		return Pending{err: err}
-	}
-	return Pending{call: c, number: c.Issue(append(append(line, '\n'), body...))}
-}
-
-// responseHead is the head of the response to any step.
-type responseHead struct {
-	Status   int               `json:"status"`
-	Headers  map[string]string `json:"headers"`
-	Typename string            `json:"typename"`
-	Time     int64             `json:"time"`
-	Clock    bool              `json:"clock"`
-	Code     string            `json:"code"`
-	Error    string            `json:"error"`
-	Effect   Effect            `json:"effect"`
-}
-
-// response returns the response to a step, and advances the clock if the step does.
-func (p Pending) response() (head responseHead, body []byte, err error) {
-	if p.err != nil {
-		return head, nil, p.err
-	}
-	encoded, ok := p.call.Response(p.number)
-	if !ok {
-		return head, nil, ErrSuspended
-	}
-	line, body, _ := bytes.Cut(encoded, []byte{'\n'})
-	if err := json.Unmarshal(line, &head); err != nil {
-		return head, nil, errors.New("read a response: " + err.Error())
-	}
-	if head.Time > p.call.Clock {
-		if p.call.Clock = head.Time; head.Clock {
-			p.call.Issue(strconv.AppendInt([]byte("{\"step\":\"clock\"}\n"), head.Time, 10))
-		}
-	}
-	if head.Code == "" {
-		return head, body, nil
-	}
-	failed := &StepError{Message: head.Error, Effect: head.Effect, cause: map[string]error{"timeout": ErrTimeout, "canceled": ErrCanceled}[head.Code]}
-	if head.Effect == EffectCompleted {
-		failed.Response = &Response{head.Status, head.Headers, body}
-	}
-	return head, nil, failed
+	return nil, ErrSuspended
 }
 
 // Wait returns the response. The error is ErrSuspended, an *EndpointError or, if a workflow is canceled, a *StepError.
 func (p Pending) Wait() (*Response, error) {
-	head, body, err := p.response()
+	r, err := p.response()
 	if err != nil {
 		return nil, err
 	}
-	response := Response{head.Status, head.Headers, body}
-	if head.Error != "" {
-		return nil, &EndpointError{head.Error, response}
+	response := Response{r.Status, r.Headers, r.Body}
+	if r.Error != "" {
+		return nil, &EndpointError{r.Error, response}
 	}
 	return &response, nil
 }

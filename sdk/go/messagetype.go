@@ -2,6 +2,7 @@ package weir
 
 import (
 	"encoding/json"
+	"errors"
 )
 
 // Type defines the type name and the encoding of a Go type in messages.
@@ -27,6 +28,13 @@ func (t *Type[T]) write(ctx *Context, value *T) (err error) {
 	}
 	ctx.scratch, err = t.marshal(ctx.scratch[:0], value)
 	return err
+}
+
+func (t *Type[T]) decode(src []byte) (value T, err error) {
+	if err := t.unmarshal(src, &value); err != nil {
+		return value, errors.New("read a message of type " + t.name + ": " + err.Error())
+	}
+	return value, nil
 }
 
 // NewType returns a type with a custom encoding. marshal appends to dst. The result of unmarshal may

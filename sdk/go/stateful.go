@@ -48,10 +48,10 @@ func Stateful(typ string, opts ...FunctionOption) *Function {
 	f.stateful, f.ctx.stateful = s, s
 	in := In[received](f, "messages")
 	in.On(func(ctx *Context, m *received) error {
-		if err := s.receive(ctx, m); !ctx.call.Suspended {
-			return err
+		if f.fn.Workflow != nil {
+			return s.runWorkflow(ctx, m)
 		}
-		return nil // a failure would discard the messages that precede the suspension
+		return s.receive(ctx, m)
 	})
 	s.sent = output[sentRow](f, "messages")
 	return f

@@ -2,10 +2,9 @@ package weir
 
 import (
 	"errors"
-	"math"
-	"slices"
 	"time"
 
+	"github.com/weirstream/weir/sdk/go/internal/abi"
 	"github.com/weirstream/weir/sdk/go/internal/guest"
 )
 
@@ -27,7 +26,7 @@ import (
 //		})
 //	}
 //
-// A step that has not completed returns ErrSuspended, which the handler must return. Weir runs the handler again from its
+// A step that has not completed can return ErrSuspended, which the handler must return. Weir runs the handler again from its
 // start when the step completes, so the handler must be deterministic. Each message is sent once, when the handler is next
 // suspended or returns. State changes apply when it returns.
 func Workflow(typ string, opts ...FunctionOption) *Function {
@@ -36,37 +35,19 @@ func Workflow(typ string, opts ...FunctionOption) *Function {
 	return f
 }
 
-// NoTimeout is the timeout of a step that can wait indefinitely.
-const NoTimeout time.Duration = math.MaxInt64
-
-// Errors of a workflow's steps. Test for them with errors.Is.
-var (
-	ErrTimeout  = errors.New("timed out")
-	ErrCanceled = errors.New("the workflow was canceled")
-)
-
-// Effect is what is known about a canceled call or request.
-type Effect string
-
-// The effects of canceled steps.
-const (
-	EffectNotSent   Effect = "not_sent"
-	EffectCompleted Effect = "completed"
-	EffectUnknown   Effect = "unknown"
-)
-
-// StepError reports a step that was canceled, a call or signal that timed out, or a call that was rejected.
-type StepError struct {
-	Message  string
-	Effect   Effect    // of a canceled call or request
-	Response *Response // of a canceled request that has completed
-	cause    error
+// runWorkflow handles a message of a workflow.
+func (s *stateful) runWorkflow(ctx *Context, m *received) error {
+	ctx.scheduler = guest.NewScheduler(&ctx.call)
+	defer ctx.scheduler.Close()
+	err := s.receive(ctx, m)
+	if err != nil && !errors.Is(err, ErrCanceled) { // the branches of a canceled handler may still be compensating
+		return err
+	}
+	if unread := ctx.scheduler.Join(); unread != nil {
+		return unread
+	}
+	return err
 }
-
-func (e *StepError) Error() string { return e.Message }
-
-// Unwrap returns ErrTimeout, ErrCanceled or nil.
-func (e *StepError) Unwrap() error { return e.cause }
 
 func (f *Function) mustBeWorkflow(what string) bool {
 	if f.fn.Workflow == nil {
@@ -84,42 +65,28 @@ func OnReadOnly[T any](f *Function, t *Type[T], handle func(ctx *Context, value 
 	}
 }
 
-// Signal is a message type that has no handler of its own. Its messages are buffered until a handler awaits them.
-type Signal[T any] struct {
-	fn *guest.Function
-	t  *Type[T]
-}
-
-// SignalOf declares that the messages of a type are signals to a workflow.
-func SignalOf[T any](f *Function, t *Type[T]) *Signal[T] {
-	if f.mustBeWorkflow("weir.SignalOf") && !slices.Contains(f.fn.Workflow.Signals, t.name) {
-		f.fn.Workflow.Signals = append(f.fn.Workflow.Signals, t.name)
-	}
-	return &Signal[T]{f.fn, t}
-}
-
-// Wait returns the address's next signal of this type. A signal that cannot be decoded becomes a dead letter. The error is
-// ErrSuspended or a *StepError.
-func (s *Signal[T]) Wait(ctx *Context, timeout time.Duration) (T, error) {
-	check(ctx, s.fn)
-	head := step{Step: "signal", Typename: s.t.name, Ms: millis(timeout)}
-	for {
-		var value T
-		_, body, err := issue(ctx, head, nil).outcome()
-		if err != nil {
-			return value, err
-		}
-		if err = s.t.unmarshal(body, &value); err == nil {
-			return value, nil
-		}
-		head.Invalid = "read a message of type " + s.t.name + ": " + err.Error()
-	}
-}
-
 // Sleep waits for a duration. The error is ErrSuspended, or a *StepError if the workflow was canceled.
-func Sleep(ctx *Context, d time.Duration) error {
-	ms := d.Milliseconds()
-	_, _, err := issue(ctx, step{Step: "sleep", Ms: &ms}, nil).outcome()
+func Sleep(ctx *Context, d time.Duration) error { return StartSleep(ctx, d).Wait() }
+
+// SleepUntil is like Sleep, but waits until a time, which can be in the past.
+func SleepUntil(ctx *Context, t time.Time) error { return StartSleepUntil(ctx, t).Wait() }
+
+// PendingSleep is a sleep that has been started. It is valid until the handler returns.
+type PendingSleep struct{ stepHandle }
+
+// StartSleep is Sleep without waiting.
+func StartSleep(ctx *Context, d time.Duration) PendingSleep {
+	return PendingSleep{startStep(ctx, stepHead{Step: "sleep", Ms: new(d.Milliseconds())}, nil)}
+}
+
+// StartSleepUntil is SleepUntil without waiting.
+func StartSleepUntil(ctx *Context, t time.Time) PendingSleep {
+	return PendingSleep{startStep(ctx, stepHead{Step: "sleep", Until: new(t.UnixMicro())}, nil)}
+}
+
+// Wait waits for the end of the sleep. The error is ErrSuspended, or a *StepError if the workflow was canceled.
+func (p PendingSleep) Wait() error {
+	_, err := await(p)
 	return err
 }
 
@@ -130,53 +97,67 @@ func Call[T, R any](ctx *Context, to Address, t *Type[T], value T, reply *Type[R
 
 // PendingCall is a call that has been started. It is valid until the handler returns.
 type PendingCall[R any] struct {
-	step  Pending
+	stepHandle
 	reply *Type[R]
 }
 
-// StartCall is Call without waiting. Calls and requests that are started before the next Wait run concurrently.
+// StartCall is Call without waiting. Started steps run concurrently.
 func StartCall[T, R any](ctx *Context, to Address, t *Type[T], value T, reply *Type[R], timeout time.Duration) PendingCall[R] {
 	if err := t.write(ctx, &value); err != nil {
-		return PendingCall[R]{Pending{err: errors.New("write a message of type " + t.name + " to " + to.String() + ": " + err.Error())}, reply}
+		return PendingCall[R]{stepHandle{err: errors.New("write a message of type " + t.name + " to " + to.String() + ": " + err.Error())}, reply}
 	}
-	return PendingCall[R]{issue(ctx, step{Step: "call", Type: to.Type, ID: to.ID, Typename: t.name, Ms: millis(timeout)}, ctx.scratch), reply}
+	return PendingCall[R]{startStep(ctx, stepHead{Step: "call", Type: to.Type, ID: to.ID, Typename: t.name, Ms: millis(timeout)}, ctx.scratch), reply}
 }
 
 // Wait returns the reply. The error is ErrSuspended or a *StepError.
 func (p PendingCall[R]) Wait() (value R, err error) {
-	typename, body, err := p.step.outcome()
+	r, err := await(p)
 	if err != nil {
 		return value, err
 	}
-	if typename != p.reply.name {
-		return value, errors.New("received a reply of type " + typename + ", expected " + p.reply.name)
+	if r.Typename != p.reply.name {
+		return value, errors.New("received a reply of type " + r.Typename + ", expected " + p.reply.name)
 	}
-	if err := p.reply.unmarshal(body, &value); err != nil {
-		return value, errors.New("read a message of type " + typename + ": " + err.Error())
-	}
-	return value, nil
+	return p.reply.decode(r.Body)
 }
 
-// step is the head of a workflow's request.
-type step struct {
-	Step     string `json:"step"`
-	Type     string `json:"type,omitempty"`
-	ID       string `json:"id,omitempty"`
-	Typename string `json:"typename,omitempty"`
-	Ms       *int64 `json:"ms,omitempty"`
-	Invalid  string `json:"invalid,omitempty"`
+// ContinueAsNew makes the address handle a message next, with the same caller and an empty journal. Return its result from
+// the handler.
+func ContinueAsNew[T any](ctx *Context, t *Type[T], value T) error {
+	return issueValue(ctx, "continue", t, &value)
 }
 
-func millis(timeout time.Duration) *int64 {
-	if timeout == NoTimeout {
-		return nil
+// Publish replaces the handler's progress, which read-only handlers get from Progress. The limit is 64 KiB.
+func Publish[T any](ctx *Context, t *Type[T], value T) {
+	if err := issueValue(ctx, "publish", t, &value); err != nil && !ctx.call.Suspended {
+		ctx.call.Fault(abi.CodeUser, err)
 	}
-	ms := timeout.Milliseconds()
-	return &ms
 }
 
-// outcome returns the result of a call, a sleep or a signal.
-func (p Pending) outcome() (typename string, body []byte, err error) {
-	head, body, err := p.response()
-	return head.Typename, body, err
+func issueValue[T any](ctx *Context, request string, t *Type[T], value *T) error {
+	if err := ctx.checkWorkflow(request); err != nil {
+		return err
+	}
+	if err := t.write(ctx, value); err != nil {
+		return errors.New("write a value of type " + t.name + ": " + err.Error())
+	}
+	ctx.call.Issue(encodeRequest(stepHead{Step: request, Typename: t.name}, ctx.scratch))
+	return nil
+}
+
+// Progress returns the value that the address's suspended handler last published, and reports whether there is one. Only a
+// read-only handler can call it. A value of another type is an error.
+func Progress[T any](ctx *Context, t *Type[T]) (value T, ok bool, err error) {
+	if err := ctx.checkWorkflow("read progress"); err != nil {
+		return value, false, err
+	}
+	r := ctx.call.Response(ctx.call.Issue(encodeRequest(stepHead{Step: "progress"}, nil)))
+	if r == nil || r.Typename == "" {
+		return value, false, nil
+	}
+	if r.Typename != t.name {
+		return value, false, errors.New("the progress has the type " + r.Typename + ", expected " + t.name)
+	}
+	value, err = t.decode(r.Body)
+	return value, err == nil, err
 }

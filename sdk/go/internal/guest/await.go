@@ -1,12 +1,13 @@
 package guest
 
 import (
+	"bytes"
+	"encoding/json"
 	"slices"
+	"strconv"
 
 	"github.com/weirstream/weir/sdk/go/internal/abi"
 )
-
-const responseRoom = 1024
 
 // AddEndpoint declares an endpoint.
 func (f *Function) AddEndpoint(name string) {
@@ -29,17 +30,58 @@ func (c *Call) Issue(request []byte) uint32 {
 	return c.issued - 1
 }
 
-// Response returns the response to a request. If it has not arrived, the call is suspended.
-func (c *Call) Response(number uint32) ([]byte, bool) {
-	key, buf := le.AppendUint32(nil, number), make([]byte, responseRoom)
-	n := StateGet(abi.JournalState, c.Slot, key, buf)
+// Response is the response to a request, or a completion.
+type Response struct {
+	Index    int               `json:"index"`
+	Status   int               `json:"status"`
+	Headers  map[string]string `json:"headers"`
+	Typename string            `json:"typename"`
+	Time     int64             `json:"time"`
+	Code     string            `json:"code"`
+	Error    string            `json:"error"`
+	Effect   string            `json:"effect"`
+	Body     []byte            `json:"-"`
+}
+
+// Response returns the response to a request. If it has not arrived, the result is nil and the call is suspended.
+func (c *Call) Response(number uint32) *Response {
+	key := le.AppendUint32(nil, number)
+	n := StateGet(abi.JournalState, c.Slot, key, nil)
 	if n < 0 {
 		c.Suspended = true
-		return nil, false
+		return nil
 	}
-	if n > len(buf) {
-		buf = make([]byte, n)
-		StateGet(abi.JournalState, c.Slot, key, buf)
+	encoded := make([]byte, n)
+	StateGet(abi.JournalState, c.Slot, key, encoded)
+	head, body, _ := bytes.Cut(encoded, []byte{'\n'})
+	r := &Response{Body: body}
+	if err := json.Unmarshal(head, r); err != nil {
+		Fatal("read a response: " + err.Error())
 	}
-	return buf[:n], true
+	return r
+}
+
+var nextRequest = []byte("{\"step\":\"next\"}\n")
+
+// nextCompletion waits for a step of a workflow. It returns nil if the handler is suspended or has a fault.
+func (c *Call) nextCompletion() *Response {
+	if c.Bytes > c.max {
+		c.Fault(abi.CodeUser, c.outputTooLarge())
+	}
+	if c.fault != nil {
+		c.Suspended = true
+		return nil
+	}
+	c.flushOutputs()
+	flushMetrics()
+	c.Arena.Release()
+	r := c.Response(c.Issue(nextRequest))
+	if r != nil {
+		c.Clock = max(c.Clock, r.Time)
+	}
+	return r
+}
+
+func (c *Call) withdraw(index int) {
+	c.Issue([]byte(`{"step":"withdraw","index":` + strconv.Itoa(index) + "}\n"))
 }

@@ -198,7 +198,7 @@ func (c *Call) full() bool {
 			c.consumed, c.status = c.Cause, abi.StatusMore
 			return false
 		}
-		c.Fault(abi.CodeUser, errors.New("the output of one row or timer has about "+strconv.Itoa(c.Bytes)+" bytes; the limit per call is "+strconv.Itoa(c.max)+": emit less data per row"))
+		c.Fault(abi.CodeUser, c.outputTooLarge())
 		c.fail(nil)
 		return false
 	}
@@ -207,6 +207,10 @@ func (c *Call) full() bool {
 		return false
 	}
 	return true
+}
+
+func (c *Call) outputTooLarge() error {
+	return errors.New("the output of one row or timer has about " + strconv.Itoa(c.Bytes) + " bytes; the limit per call is " + strconv.Itoa(c.max) + ": emit less data per row")
 }
 
 // Fault notes an error that a handler could not see; it fails the cause.

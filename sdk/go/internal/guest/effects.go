@@ -1,6 +1,8 @@
 package guest
 
 import (
+	"slices"
+
 	"github.com/weirstream/weir/sdk/go/internal/abi"
 )
 
@@ -8,6 +10,20 @@ const defaultMaxOutput = 8 << 20
 
 // effects writes the answer.
 func (c *Call) effects() []byte {
+	c.beginEffects()
+	for i, s := range c.Fn.States {
+		if s.Framed != nil {
+			s.writes(c, i, c.consumed)
+		}
+	}
+	if len(c.timers) > 0 {
+		c.timerOps()
+	}
+	return c.out.Finish()
+}
+
+// beginEffects writes the result and the outputs.
+func (c *Call) beginEffects() {
 	c.out.Reset(abi.KindEffects, 3+4*len(c.Fn.Outputs)+len(c.Fn.States))
 	var result [abi.ResultSize]byte
 	le.PutUint32(result[:], c.consumed)
@@ -24,15 +40,25 @@ func (c *Call) effects() []byte {
 			c.output(uint32(i), o)
 		}
 	}
-	for i, s := range c.Fn.States {
-		if s.Framed != nil {
-			s.writes(c, i, c.consumed)
-		}
+}
+
+// flushOutputs passes the rows of a workflow's handler to the host before the call ends.
+func (c *Call) flushOutputs() {
+	if !slices.ContainsFunc(c.Fn.Outputs, func(o *Output) bool { return len(o.Causes) > 0 }) {
+		return
 	}
-	if len(c.timers) > 0 {
-		c.timerOps()
+	c.beginEffects()
+	StatePut(abi.JournalState, c.Slot, nil, c.out.Finish())
+	c.resetOutputs()
+}
+
+func (c *Call) resetOutputs() {
+	// The room the tables of the frame itself take is not the user's.
+	c.Bytes = 512 + 256*(len(c.Fn.Outputs)+len(c.Fn.States))
+	for _, out := range c.Fn.Outputs {
+		out.Causes, out.Times, out.Timed, out.Kinds = out.Causes[:0], out.Times[:0], false, out.Kinds[:0]
+		out.Rows.Truncate(0)
 	}
-	return c.out.Finish()
 }
 
 func (c *Call) output(index uint32, o *Output) {

@@ -11,6 +11,9 @@ import (
 // panicked formats a panic as a failure reason, with the line of user code in which it happened. The function that
 // recovers the panic must call it.
 func panicked(why any) string {
+	if text, ok := why.(branchPanic); ok {
+		return string(text)
+	}
 	callers := make([]uintptr, 64)
 	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers)])
 	place, begun := "", false

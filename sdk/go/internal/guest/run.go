@@ -30,9 +30,7 @@ func (c *Call) begin(o *opened, data []byte) error {
 	if c.max == 0 {
 		c.max = defaultMaxOutput
 	}
-	// The room the tables of the frame itself take is not the user's.
 	c.soft, c.quiet = c.max/2, c.max/2
-	c.Bytes = 512 + 256*(len(c.Fn.Outputs)+len(c.Fn.States))
 	c.Config, c.Assets = o.config, o.assets
 	c.fault, c.code, c.text = nil, 0, ""
 	c.consumed, c.status = c.Causes, abi.StatusDone
@@ -40,10 +38,7 @@ func (c *Call) begin(o *opened, data []byte) error {
 	c.Randomized, c.issued, c.Suspended = 0, 0, false
 	c.timers = c.timers[:0]
 	c.Arena.Reset()
-	for _, out := range c.Fn.Outputs {
-		out.Causes, out.Times, out.Timed, out.Kinds = out.Causes[:0], out.Times[:0], false, out.Kinds[:0]
-		out.Rows.Truncate(0)
-	}
+	c.resetOutputs()
 	if err := c.beginRows(); err != nil {
 		return err
 	}

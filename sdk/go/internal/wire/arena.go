@@ -17,6 +17,14 @@ func (a *Arena) Reset() {
 	a.used = 0
 }
 
+// Release keeps the arena small during a long call. The bytes that it has handed out stay valid, and the garbage
+// collector frees them.
+func (a *Arena) Release() {
+	if a.used > arenaChunk {
+		*a = Arena{}
+	}
+}
+
 // Bytes returns n bytes of any content.
 func (a *Arena) Bytes(n int) []byte {
 	if cap(a.buf)-len(a.buf) < n {
