@@ -37,3 +37,6 @@ func (s *Step) started() bool { return s.Pending || s.Order > 0 && !s.Retrying }
 
 // Dropped reports whether the latest call has withdrawn the step.
 func (s *Step) Dropped() bool { return s.dropped }
+
+// Repeated reports whether the latest call has issued the step.
+func (s *Step) Repeated() bool { return s.repeated }

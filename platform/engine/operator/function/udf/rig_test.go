@@ -33,7 +33,7 @@ import (
 const (
 	goModule         = "go"      // testdata/guest, built here
 	goModuleVersion2 = "go2"     // the same with another version of its workflow
-	goModuleABI5     = "go-abi5" // the same, declaring ABI 1.5
+	goModuleABI5     = "go-abi5" // its workflow, built with the SDK of ABI 1.5
 	cModule          = "c"       // the C SDK's count_sum
 	hostileModule    = "hostile" // testdata/hostile.c
 )
@@ -72,15 +72,6 @@ func (m *modules) Assets(_ context.Context, digest string) ([]frame.Asset, error
 
 // Module implements Modules.
 func (m *modules) Module(ctx context.Context, digest string) (*wasmhost.Module, *manifest.Manifest, error) {
-	if digest == goModuleABI5 {
-		module, current, err := m.Module(ctx, goModule)
-		if err != nil {
-			return nil, nil, err
-		}
-		older := *current
-		older.ABI.Minor = abi.WorkflowMinor
-		return module, &older, nil
-	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if c, ok := m.got[digest]; ok {
@@ -130,7 +121,14 @@ func wasmOf(name string) ([]byte, error) {
 	if name == goModuleVersion2 {
 		cmd.Args = slices.Insert(cmd.Args, 2, "-ldflags=-X main.version=2")
 	}
-	cmd.Dir = "testdata/guest"
+	if cmd.Dir = "testdata/guest"; name == goModuleABI5 {
+		cmd.Dir = filepath.Join(dir, "sdk/go/guest")
+		const script = `git -C ../../../../.. archive 9edf33cb sdk/go | tar -x -C "$0" && mkdir "$1" &&
+			{ cat testdata/guest/workflow.go; echo 'func main() {}'; } >"$1/main.go"`
+		if text, err := exec.Command("sh", "-c", script, dir, cmd.Dir).CombinedOutput(); err != nil {
+			return nil, errors.New("the released SDK requires the full Git history: " + string(text))
+		}
+	}
 	cmd.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "GOWORK=off", "GOFLAGS=")
 	if text, err := cmd.CombinedOutput(); err != nil {
 		return nil, errors.New(string(text))

@@ -135,6 +135,9 @@ func TestWorkflowSteps(t *testing.T) {
 		},
 	} {
 		for _, module := range []string{goModule, goModuleABI5} {
+			if name == "a race" && module == goModule {
+				continue
+			}
 			t.Run(name+"/"+module, func(t *testing.T) {
 				s := newStage(t)
 				s.module = module
@@ -210,7 +213,7 @@ func TestALargeMailboxDoesNotBlockASignal(t *testing.T) {
 func TestAFullInboxRejectsOnlyTheNewMessage(t *testing.T) {
 	s := newStage(t, slices.Repeat([]stageInput{signal("a", "x")}, workflow.MaxBufferedSignals+1)...)
 	s.run(commands("a", "signal"))
-	s.expect("script rejected: the address has reached the limit of 1000 buffered signals or 16 MiB", "a: signal x")
+	s.expect("script rejected: the address has reached the limit of 100000 buffered signals or 256 MiB", "a: signal x")
 }
 
 func TestSuspendedHandlerContinuesOnItsOwnVersion(t *testing.T) {

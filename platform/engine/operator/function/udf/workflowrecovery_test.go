@@ -83,6 +83,7 @@ func TestRandomSagasCompleteOrAreUndone(t *testing.T) {
 			}
 			r.Shuffle(len(events), func(i, k int) { events[i], events[k] = events[k], events[i] })
 			s := newStage(t, slices.Concat(starts, events)...)
+			s.residency = Residency(run % 3)
 			server := s.servePayments()
 			for len(s.inputs) > 0 {
 				switch n := r.IntN(40); {
@@ -94,6 +95,8 @@ func TestRandomSagasCompleteOrAreUndone(t *testing.T) {
 					s.checkpoint()
 				case n < 16:
 					s.input()
+				case run%4 == 3:
+					s.stepWithKills()
 				default:
 					s.step()
 				}

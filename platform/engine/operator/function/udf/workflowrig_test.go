@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/outbox"
@@ -54,6 +55,9 @@ type stage struct {
 	t         testing.TB
 	module    string
 	failing   bool
+	residency Residency
+	memory    *memory.Account
+	timeout   time.Duration // of a call; 0: a minute
 	committed stageCheckpoint
 	script    *Operator
 	operators [3]operator.Operator
@@ -111,6 +115,9 @@ func (s *stage) restart() {
 			for i := 0; port == 1 && i < b.Len(); i++ {
 				s.reports = append(s.reports, b.Columns[0].StringAt(i)+": "+b.Columns[1].StringAt(i))
 			}
+			for i := 0; port == 2 && i < b.Len(); i++ {
+				s.reportReply(b, b.Row(i))
+			}
 			if port == 0 {
 				s.feedback = append(s.feedback, operatortest.RowsOf(b)...)
 			}
@@ -129,7 +136,7 @@ func (s *stage) openFunction(i int, name string) *Operator {
 	for _, own := range f.State {
 		states = append(states, jobgraph.State{Name: own.Name, Form: string(own.Form), Value: own.Value})
 	}
-	o := New(Deps{Modules: &shared, Endpoints: func(context.Context) endpoint.Env {
+	o := New(Deps{Modules: &shared, Residency: s.residency, Endpoints: func(context.Context) endpoint.Env {
 		if s.server != "" {
 			return endpoint.Env{}
 		}
@@ -142,7 +149,7 @@ func (s *stage) openFunction(i int, name string) *Operator {
 		}}
 	}})
 	config := Config{
-		Module: module, Function: f.Name, Address: f.Type, DeadLetters: !s.failing, Workflow: f.Workflow != nil, CallTimeoutMs: time.Minute.Milliseconds(),
+		Module: module, Function: f.Name, Address: f.Type, DeadLetters: !s.failing, Workflow: f.Workflow != nil, CallTimeoutMs: cmp.Or(s.timeout, time.Minute).Milliseconds(),
 		Endpoints: map[string]endpoint.Config{"api": {URL: cmp.Or(s.server, "http://127.0.0.1:1"), Attempts: 1, SendUncommitted: s.sendUncommitted}},
 		Workflows: []string{"test/script"},
 	}
@@ -177,7 +184,7 @@ func (s *stage) open(i int, o operator.Operator, states []jobgraph.State, config
 	}
 	s.must(o.Open(&operator.Context{
 		Identity: operator.Identity{Pipeline: "test", Parallelism: 1, LastGroup: 255}, Config: encoded, Inputs: inputs, Outputs: outputs, Upstream: upstream,
-		State: backend, Shapes: states, RestoredFrom: s.id, Output: emit, Log: slog.New(slog.DiscardHandler), Meter: &operator.Meter{},
+		State: backend, Memory: s.memory, Shapes: states, RestoredFrom: s.id, Output: emit, Log: slog.New(slog.DiscardHandler), Meter: &operator.Meter{},
 		Clock: func() int64 { return s.now }, Wake: func() {}, Crowded: func() bool { return false },
 		Checkpoints: &operator.CheckpointControl{Requested: func(operator.CheckpointRequest) {}, PauseChanged: func() {}},
 	}))

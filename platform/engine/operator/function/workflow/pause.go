@@ -3,6 +3,7 @@ package workflow
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
@@ -50,11 +51,11 @@ func (a address) pause(h *handler, failure string) error {
 	return a.w.guest.AnswerWithError(b, text)
 }
 
-// retryFailedSteps withholds the latest failures to which the handler has not reacted, and reports whether it has any. If
-// the replay still repeats the journal, no step or message depends on them.
+// retryFailedSteps withholds the unhandled failures that are recent or that the handler's error names, and reports whether
+// it has any. If the replay still repeats the journal, no step or message depends on them.
 func (h *handler) retryFailedSteps() (found bool) {
 	for _, s := range h.Journal.Steps {
-		if s.Failed && !s.Pending && !s.Handled && (s.Number >= h.Round || s.Order > h.Reacted) {
+		if s.Failed && !s.Pending && !s.Handled && (s.Number >= h.Round || s.Order > h.Reacted || strings.Contains(h.status.Failure, s.Summary+":")) {
 			h.update(s, func() { s.Retrying = true })
 			found = true
 		}
@@ -62,10 +63,10 @@ func (h *handler) retryFailedSteps() (found bool) {
 	return found
 }
 
-// narrowRetry restores the withheld failures that precede a step or a message, and reports whether there were any.
+// narrowRetry restores the withheld failures that can have stopped the last replay, and reports whether there were any.
 func (h *handler) narrowRetry() (found bool) {
 	for _, s := range h.Journal.Steps {
-		if s.Retrying && s.Order <= h.Reacted {
+		if s.Retrying && s.Repeated() && s.Order <= h.Reacted {
 			h.update(s, func() { s.Retrying = false })
 			found = true
 		}

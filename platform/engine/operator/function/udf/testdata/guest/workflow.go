@@ -25,6 +25,9 @@ var (
 	bank = weir.Stateful("test/bank")
 )
 
+// laterCommands require ABI 1.6. This file is also built alone, with the SDK of ABI 1.5.
+var laterCommands = map[string]func(*weir.Context, string) error{}
+
 func init() {
 	if version == "2" {
 		weir.ValueOf[string](flow, "added")
@@ -56,11 +59,13 @@ func init() {
 				if version == "1" {
 					return errors.New("a bug")
 				}
-			case "saga":
-				if err := saga(ctx, argument); err != nil {
-					return err
-				}
 			default:
+				if run := laterCommands[name]; run != nil {
+					if err := run(ctx, argument); err != nil {
+						return err
+					}
+					break
+				}
 				result, err = runCommand(ctx, name, argument)
 			}
 			if err != nil { // reporting ErrSuspended must be harmless
@@ -134,33 +139,4 @@ func runCommand(ctx *weir.Context, name, argument string) (string, error) {
 		return fmt.Sprint(flowRuns), nil
 	}
 	return argument, nil
-}
-
-// saga runs a step for each letter: p posts, s awaits a signal, and z sleeps. If it is canceled, it undoes the posts that
-// may have had an effect.
-func saga(ctx *weir.Context, steps string) (err error) {
-	post := func(action string, step int) error {
-		_, err := flowServer.Post(ctx, fmt.Sprintf("/%s/%s/%d", ctx.Self().ID, action, step), ctx.Rand().Uint64())
-		return err
-	}
-	var posted []int
-	for i := 0; i < len(steps) && err == nil; i++ {
-		switch steps[i] {
-		case 'p':
-			var failed *weir.StepError
-			if err = post("do", i); !errors.As(err, &failed) || failed.Effect != weir.EffectNotSent {
-				posted = append(posted, i)
-			}
-		case 's':
-			_, err = flowNumber.Wait(ctx, weir.NoTimeout)
-		case 'z':
-			err = weir.Sleep(ctx, time.Minute)
-		}
-	}
-	for i := 0; i < len(posted) && errors.Is(err, weir.ErrCanceled); i++ {
-		if err := post("undo", posted[i]); err != nil {
-			return err
-		}
-	}
-	return err
 }
