@@ -21,6 +21,20 @@ tasks:
       - npm install --prefix platform/proof/bench/restate --ignore-scripts --no-package-lock --no-audit --no-progress
       - go run ./platform/proof/bench -only restate {{.CLI_ARGS}}
 
+  bench:saga:
+    desc: Compare the CPU cost of a three-step saga with Restate and Temporal (requires Linux, Node.js and micromamba)
+    deps: [build, typescript]
+    cmds:
+      - test -x bin/temporal/bin/temporal || micromamba create --yes --quiet --prefix ./bin/temporal --channel conda-forge temporalio-cli
+      - npm install --prefix platform/proof/bench/workflows --ignore-scripts --no-package-lock --no-audit --no-progress
+      - node platform/proof/bench/workflows/saga.mjs {{.CLI_ARGS}}
+
+  bench:steps:
+    desc: Measure long workflows, an agent and a fan-out in Python, TypeScript and Go (requires Linux and Node.js)
+    deps: [build, python, typescript]
+    cmds:
+      - node platform/proof/bench/workflows/steps.mjs {{.CLI_ARGS}}
+
   bench:flink:
     desc: 'Run the Nexmark queries on Weir and Flink alternately: QUERIES="q5 q9" task bench:flink (requires Java 17 and Maven)'
     deps: [build]
