@@ -122,4 +122,5 @@ func TestWorkflowsSleepAndSurviveADeployment(t *testing.T) {
 	if remaining := awaiting("", "signal test/signal"); remaining.GetId() != "b" || requests.Load() != 1 {
 		t.Errorf("%v remains after %d requests", remaining, requests.Load())
 	}
+	checkWorkflowsByID(ctx, t, s.URL())
 }

@@ -7,7 +7,7 @@ import socket
 import subprocess
 import time
 from collections.abc import Iterator
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
@@ -15,7 +15,7 @@ from uuid import UUID
 
 import pytest
 
-from weir.client import Client, Event, Record, WeirError
+from weir.client import Client, Event, Record, WeirError, WorkflowError
 
 WEIR = Path(__file__).parents[3] / "bin" / "weir"
 PIPELINE = """SET 'pipeline.name' = 'sales'; SET 'execution.checkpointing.interval' = '50 ms';
@@ -117,3 +117,25 @@ def test_a_subscription_survives_a_crash(server: Server) -> None:
     assert client.sql("SELECT $1 AS t", at).rows == [{"t": "2026-01-05T07:00:00.123456Z"}]
     assert client.sql("SELECT city FROM revenue WHERE total = $1 AND city <> $2", large, "'").rows == [{"city": "[it's]"}]
     assert [(v.name, v.key) for v in client.views()] == [("revenue", ["city"])]
+
+
+def test_a_workflow_is_driven_by_its_id(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("WEIR_PYTHON", str(WEIR.with_name("python.wasm")))
+    server.run("pipeline", "apply", Path(__file__).parent / "projects" / "adder" / "pipeline.yaml")
+    adder = server.client.workflow("test/adder", "a/../é ?")
+    assert adder.start({"n": 1})
+    assert not adder.start({"n": 100})
+    with pytest.raises(TimeoutError):
+        adder.result(0.05)
+    assert adder.status().progress == {"n": 1}
+    for n, key in ((2, "first"), (2, "first"), (4, None)):
+        adder.signal("test/term", {"n": n}, idempotency_key=key)
+    server.kill()
+    server.start()
+    assert adder.result() == {"n": 7}
+
+    assert adder.start({"n": 1}, reuse=True, delay=timedelta(days=1), cron="0 9 * * *", time_zone="Asia/Kolkata")
+    assert f"{adder.status().next_start:%H:%M}" == "03:30"
+    adder.cancel()
+    with pytest.raises(WorkflowError, match="canceled"):
+        adder.result()

@@ -49,6 +49,24 @@ suite("client", { skip, timeout: 600_000 }, () => {
     rmSync(directory, { recursive: true })
   })
 
+  test("a workflow is driven by its ID", async () => {
+    process.env.WEIR_JAVASCRIPT = join(weir, "../javascript.wasm")
+    run("pipeline", "apply", join(import.meta.dirname, "projects/adder/pipeline.yaml"))
+    const adder = client.workflow<number>("test/adder", "a/../é ?")
+    assert.deepEqual([await adder.start(1), await adder.start(100), (await adder.status()).state], [true, false, "running"])
+    const result = adder.result()
+    await adder.signal("test/term", 2, { idempotencyKey: "first" })
+    await kill()
+    await Promise.all([adder.signal("test/term", 2, { idempotencyKey: "first" }), start()])
+    await adder.signal("test/term", 4)
+    assert.equal(await result, 7)
+
+    assert.ok(await adder.start(1, { reuse: true, delay: 86_400_000, cron: "0 9 * * *", timeZone: "Asia/Kolkata" }))
+    assert.equal((await adder.status()).nextStart?.toISOString().slice(11, 16), "03:30")
+    await adder.cancel()
+    await assert.rejects(adder.result(), { name: "WorkflowError", message: /canceled/ })
+  })
+
   test("records are read as they were published", async () => {
     run("topic", "create", "raw", "--partitions", "1")
     const time = new Date("2026-01-02T03:04:05.006Z")

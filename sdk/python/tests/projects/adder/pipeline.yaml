@@ -1,0 +1,3 @@
+pipeline: adder
+module: ./adder.py
+functions: {types: [test/adder]}

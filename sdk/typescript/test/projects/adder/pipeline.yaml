@@ -1,0 +1,3 @@
+pipeline: adder
+module: ./adder.ts
+functions: {types: [test/adder]}
