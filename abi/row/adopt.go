@@ -16,8 +16,8 @@ const goneMark = "$"
 // already stored. The result has every current field, matched by name, and marks the other stored
 // fields as removed. The IDs in placed are only struct positions, which change with every edit, so
 // such a field keeps its stored ID if its name is known and otherwise gets an unused ID. Any other
-// ID is explicit, and is rejected if it conflicts with the stored names. The error is a
-// *DriftError.
+// ID is explicit, and is rejected if it conflicts with the stored names. A removed field that is added
+// again gets an unused ID, and therefore starts without values. The error is a *DriftError.
 func Adopt(stored, now *Schema, placed []int) (*Schema, error) {
 	out := &Schema{}
 	next := 1
@@ -28,16 +28,18 @@ func Adopt(stored, now *Schema, placed []int) (*Schema, error) {
 	}
 	for i := range now.Fields {
 		f := now.Fields[i]
-		byName := slices.Contains(placed, f.ID)
 		known, drift := stored.find(&f, now, placed)
+		if known != nil {
+			f.Type, drift = adoptType(&known.Type, &f.Type, tagged)
+		}
 		switch {
 		case drift != nil:
 			drift.Old, drift.New = stored.String(), now.String()
 			drift.Reason = "field " + schema.QuoteName(f.Name) + " " + drift.Reason
 			return nil, drift
 		case known != nil:
-			f.ID, f.Type = known.ID, union(&known.Type, &f.Type)
-		case byName:
+			f.ID = known.ID
+		case slices.Contains(placed, f.ID) || stored.removed(&f):
 			f.ID = next
 			next++
 		}
@@ -45,8 +47,8 @@ func Adopt(stored, now *Schema, placed []int) (*Schema, error) {
 	}
 	for _, f := range stored.Fields {
 		if out.Field(f.ID) == nil {
-			if !f.gone() && len(f.Name) < schema.MaxNameBytes {
-				f.Name += goneMark
+			if !f.gone() {
+				f.Name = goneName(&f, stored, out)
 			}
 			out.Fields = append(out.Fields, f)
 		}
@@ -60,21 +62,17 @@ func Adopt(stored, now *Schema, placed []int) (*Schema, error) {
 }
 
 // find returns the stored field that corresponds to f, or nil if f is new. It returns an error if the match is
-// ambiguous or f cannot read the stored values.
+// ambiguous.
 func (s *Schema) find(f *Field, now *Schema, placed []int) (*Field, *DriftError) {
 	byName := slices.Contains(placed, f.ID)
 	known, there := s.Named(f.Name), s.Field(f.ID)
-	if known == nil {
-		known = s.Named(f.Name + goneMark)
-	}
 	unused := s.Fields[len(s.Fields)-1].ID + 1
 	switch {
+	case s.removed(f), byName && s.Named(f.Name+goneMark) != nil: // added again, in this version or an earlier one
+		return known, nil
 	case known != nil && !byName && known.ID != f.ID:
 		return nil, &DriftError{Reason: fmt.Sprintf("has ID %d, but is stored under ID %d", f.ID, known.ID), Hint: "restore the field's original ID"}
 	case known != nil:
-		if reason := readable(&known.Type, &f.Type, tagged); reason != "" {
-			return nil, &DriftError{Reason: "changes its type: " + reason, Hint: "keep the original type, or store the new value in a field with a different name"}
-		}
 		return known, nil
 	case byName:
 		old := s.renameCandidate(f, now, placed)
@@ -87,8 +85,8 @@ func (s *Schema) find(f *Field, now *Schema, placed []int) (*Field, *DriftError)
 				was, old.Name, f.Name, unused)}
 	case there == nil:
 		return nil, nil
-	case there.gone() || now.Named(there.Name) != nil || readable(&there.Type, &f.Type, tagged) != "":
-		was := schema.QuoteName(strings.TrimSuffix(there.Name, goneMark))
+	case there.gone() || now.Named(there.Name) != nil || s.Named(there.Name+goneMark) != nil || !adoptable(there, f):
+		was := schema.QuoteName(strings.TrimRight(there.Name, goneMark))
 		return nil, &DriftError{Reason: fmt.Sprintf("has ID %d, which is already used by the stored field %s", f.ID, was), Hint: fmt.Sprintf("assign an unused ID, such as %d", unused)}
 	}
 	return there, nil // renamed: the explicit ID identifies the field
@@ -101,7 +99,7 @@ func (s *Schema) renameCandidate(f *Field, now *Schema, placed []int) *Field {
 	for i := range s.Fields {
 		old := &s.Fields[i]
 		claimed := now.Field(old.ID) != nil && !slices.Contains(placed, old.ID) // by an explicit ID
-		if old.gone() || claimed || now.Named(old.Name) != nil || readable(&old.Type, &f.Type, tagged) != "" {
+		if old.gone() || claimed || now.Named(old.Name) != nil || !adoptable(old, f) {
 			continue
 		}
 		if found == nil || old.ID == f.ID {
@@ -113,6 +111,22 @@ func (s *Schema) renameCandidate(f *Field, now *Schema, placed []int) *Field {
 
 func (f *Field) gone() bool { return strings.HasSuffix(f.Name, goneMark) }
 
+// removed reports whether a field with the ID and the name of f has been removed.
+func (s *Schema) removed(f *Field) bool {
+	old := s.Field(f.ID)
+	return old != nil && old.gone() && strings.TrimRight(old.Name, goneMark) == f.Name
+}
+
+// goneName returns a name for a removed field that neither schema uses. Several removed fields can have had the same name.
+func goneName(f *Field, a, b *Schema) string {
+	for name := f.Name + goneMark; len(name) <= schema.MaxNameBytes; name += goneMark {
+		if a.Named(name) == nil && b.Named(name) == nil {
+			return name
+		}
+	}
+	return fmt.Sprintf("_%d%s", f.ID, goneMark)
+}
+
 // Named returns the field with that name, or nil.
 func (s *Schema) Named(name string) *Field {
 	for i := range s.Fields {
@@ -123,7 +137,7 @@ func (s *Schema) Named(name string) *Field {
 	return nil
 }
 
-// Live returns the schema without removed fields.
+// Live returns the schema without removed fields. Removed members of structs remain, because positions are their IDs.
 func (s *Schema) Live() *Schema {
 	return &Schema{Fields: slices.DeleteFunc(slices.Clone(s.Fields), func(f Field) bool { return f.gone() })}
 }
@@ -134,25 +148,9 @@ func Shown(text string) string {
 	if err != nil {
 		return text
 	}
-	return s.Live().String()
-}
-
-// union returns the newer type plus the struct members that only the older type has, whose positions stay reserved.
-func union(old, now *schema.Type) schema.Type {
-	out := *now
-	switch now.Kind {
-	case schema.List, schema.Map:
-		elem := union(old.Elem, now.Elem)
-		out.Elem = &elem
-	case schema.Struct:
-		out.Fields = slices.Clone(now.Fields)
-		for i := range old.Fields {
-			if i < len(out.Fields) {
-				out.Fields[i].Type = union(&old.Fields[i].Type, &now.Fields[i].Type)
-			} else {
-				out.Fields = append(out.Fields, old.Fields[i])
-			}
-		}
+	s = s.Live()
+	for i := range s.Fields {
+		hideRemoved(&s.Fields[i].Type)
 	}
-	return out
+	return s.String()
 }

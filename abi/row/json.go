@@ -50,9 +50,11 @@ type member struct {
 }
 
 func membersOf(t *schema.Type) []member {
-	out := make([]member, len(t.Fields))
+	out := make([]member, 0, len(t.Fields))
 	for i := range t.Fields {
-		out[i] = member{i + 1, t.Fields[i].Name, &t.Fields[i].Type}
+		if !goneMember(t.Fields[i]) {
+			out = append(out, member{i + 1, t.Fields[i].Name, &t.Fields[i].Type})
+		}
 	}
 	return out
 }

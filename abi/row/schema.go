@@ -158,7 +158,7 @@ func readable(o, n *schema.Type, at place) string {
 	case schema.Struct:
 		// Members have no ids of their own: their place is their id, and the name guards against reordering.
 		for i := range min(len(o.Fields), len(n.Fields)) {
-			if o.Fields[i].Name != n.Fields[i].Name {
+			if o.Fields[i].Name != n.Fields[i].Name && !goneMember(n.Fields[i]) {
 				return fmt.Sprintf("struct member %d changes from %s to %s: append new members at the end", i+1, o.Fields[i].Name, n.Fields[i].Name)
 			}
 			if reason := readable(&o.Fields[i].Type, &n.Fields[i].Type, tagged); reason != "" {

@@ -29,8 +29,10 @@ const (
 	PlanVersioned = 6
 	// PlanVersion3: the PlanVersion or FileVersion can be 3, which a process that reads only version 6 would ignore.
 	PlanVersion3 = 7
+	// RenumberedMembers: like Renumbered, for the members of nested structs.
+	RenumberedMembers = 8
 
-	newestVersion = PlanVersion3
+	newestVersion = RenumberedMembers
 )
 
 // Limits of one graph. A graph past one of them is refused by Validate.
@@ -58,7 +60,8 @@ type Graph struct {
 	FormerDestinations []string `json:"former_destinations,omitempty"`
 }
 
-// Lowest is the lowest version that expresses the graph, but for Renumbered and NamedTimers, which do not show.
+// Lowest is the lowest version that expresses the graph, except for Renumbered, NamedTimers and RenumberedMembers, which
+// depend on the modules.
 func (g *Graph) Lowest() int {
 	if max(g.PlanVersion, g.FileVersion) >= 3 {
 		return PlanVersion3

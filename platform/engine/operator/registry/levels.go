@@ -26,6 +26,7 @@ var planVersionLevels = map[int]int{2: catalog.LevelPlanVersion2, 3: catalog.Lev
 // ignore one of its operators or options.
 func RequiredLevel(g *jobgraph.Graph) int {
 	level := max(planVersionLevels[max(g.PlanVersion, g.FileVersion)], levelIf(g.EditedState, catalog.LevelPlanVersion2))
+	level = max(level, levelIf(g.Version >= jobgraph.RenumberedMembers, catalog.LevelWorkflowRecovery))
 	for i := range g.Stages {
 		for j := range g.Stages[i].Operators {
 			o := &g.Stages[i].Operators[j]

@@ -48,20 +48,19 @@ func (s *Service) adoptFunctionState(ctx context.Context, p *plan) error {
 			if o.State[k].Value = own.Value; old == nil || own.Row() == nil {
 				continue
 			}
-			moved, err := adoptState(old, &o.State[k], own)
+			version, err := adoptState(old, &o.State[k], own)
 			if err != nil {
 				p.unreadable[namedState{o.ID, own.Name}] = drifted(err)
 			}
-			if moved {
-				p.Graph.Version = max(p.Graph.Version, jobgraph.Renumbered)
-			}
+			p.Graph.Version = max(p.Graph.Version, version)
 		}
 	}
 	return nil
 }
 
-// adoptState adopts the schema of the stored state with the same name. moved reports that the function numbers its fields differently.
-func adoptState(old *jobgraph.Operator, now *jobgraph.State, own *manifest.State) (moved bool, err error) {
+// adoptState adopts the schema of the stored state with the same name. It returns the graph version that the
+// translation of field IDs requires, or 0.
+func adoptState(old *jobgraph.Operator, now *jobgraph.State, own *manifest.State) (version int, err error) {
 	for i := range old.State {
 		was := &old.State[i]
 		if was.Name != now.Name || was.Codec != now.Codec || was.Kind != now.Kind || was.Value == now.Value {
@@ -69,17 +68,22 @@ func adoptState(old *jobgraph.Operator, now *jobgraph.State, own *manifest.State
 		}
 		stored, err := row.Parse(was.Value)
 		if err != nil {
-			return false, fmt.Errorf("cannot read the stored schema of state %s: %w", was.Name, err)
+			return 0, fmt.Errorf("cannot read the stored schema of state %s: %w", was.Name, err)
 		}
 		shape, err := row.Adopt(stored, own.Row(), own.Placed)
 		if err != nil {
-			return false, err
+			return 0, err
 		}
 		now.Value = shape.String()
-		toStored, _ := row.Renumber(own.Row(), shape)
-		return toStored != nil, nil
+		switch toStored, _ := row.Renumber(own.Row(), shape); {
+		case toStored == nil:
+			return 0, nil
+		case toStored.Nested():
+			return jobgraph.RenumberedMembers, nil
+		}
+		return jobgraph.Renumbered, nil
 	}
-	return false, nil
+	return 0, nil
 }
 
 // drifted explains why one schema cannot be read as another, for a message that shows both.
