@@ -61,6 +61,9 @@ type Context struct {
 	// CatchesUp makes a source delay the first barrier until it has read its stored backlog, which may retract the error
 	// that has failed the job.
 	CatchesUp bool
+	// LoadsBroadcast reports that the operator takes part in the first read of a function's broadcast inputs. Their sources
+	// delay the first barrier as for CatchesUp, and the function's rows wait for that barrier or the end of those inputs.
+	LoadsBroadcast bool
 	// FeedsFinalResult reports that the operator is a source whose end of input makes a downstream result final.
 	FeedsFinalResult bool
 	// DeadLetters is the configuration of the sink of the job's dead letters; nil: it has none.

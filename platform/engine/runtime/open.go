@@ -206,7 +206,7 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 		OutputStore: t.services.OutputStore, RetainedOutput: t.services.RetainedOutput, Revision: t.services.Revision,
 		Memory:    n.memory,
 		SpillDir:  t.services.SpillDir,
-		CatchesUp: t.spec.Job.CatchesUp,
+		CatchesUp: t.spec.Job.CatchesUp, LoadsBroadcast: t.spec.Job.LoadsBroadcast[n.spec.ID],
 		Ephemeral: t.spec.Job.Ephemeral,
 	}
 	n.about, n.hooks, n.lastBarrier = about, hooksOf(n.op), checkpoint

@@ -42,6 +42,7 @@ func (r *region) wire(g jobgraph.Region) error {
 		w.stage(&s.Graph.Stages[i])
 	}
 	catchesUp := s.Resumed && runtime.FailsAtBarriers(s.Graph)
+	loaders := s.broadcastLoaders()
 	letters, final := sink.DeadLetterConfig(s.Graph), registry.SourcesOfFinalResults(s.Graph)
 	for _, i := range g.Stages {
 		stage := &s.Graph.Stages[i]
@@ -58,7 +59,7 @@ func (r *region) wire(g jobgraph.Region) error {
 				Stage: stage, Index: task, Inbox: w.inboxes[i][task], Inputs: w.inputs[i][task], Edges: edges,
 			}
 			spec.Job.NarrowKeys, spec.Job.Bounded, spec.Job.CatchesUp = s.Graph.NarrowKeys(), s.Bounded, catchesUp
-			spec.Job.InexactSinks = s.InexactSinks
+			spec.Job.InexactSinks, spec.Job.LoadsBroadcast = s.InexactSinks, loaders
 			r.tasks = append(r.tasks, runtime.NewTask(spec, r.services(), r))
 			r.inboxes = append(r.inboxes, spec.Inbox)
 		}
@@ -77,6 +78,13 @@ func (r *region) wire(g jobgraph.Region) error {
 		r.unexchange = exchange.Open(r.exchanged(), w.inlets, r.exchangeFailed)
 	}
 	return nil
+}
+
+func (s *Start) broadcastLoaders() map[string]bool {
+	if s.Ephemeral && !s.Bounded {
+		return nil // neither a barrier nor the end of the input would end the wait
+	}
+	return registry.BroadcastLoaders(s.Graph, func(id string) bool { return s.Manifest != nil && len(itemsOf(s.Manifest, id)) > 0 })
 }
 
 // orphaned refuses a graph without a sink whose output of the checkpoint is

@@ -12,7 +12,7 @@ const MaxCatchUp = 15 * time.Minute
 
 // noteCatchUp records when a split has delivered everything that was stored before the source opened.
 func (o *Operator) noteCatchUp(s *split, f *fetched) {
-	s.backlogRead = s.backlogRead || f.Drained || f.Hold != connector.BeforeHold || f.Stored > o.catchUpSince
+	s.backlogRead = s.backlogRead || f.Drained || f.Hold != connector.BeforeHold || !f.Unordered && f.Stored > o.catchUpSince
 }
 
 // catchingUp reports whether barriers must wait for the stored backlog.
@@ -20,7 +20,7 @@ func (o *Operator) catchingUp() bool {
 	if o.catchUpSince == 0 {
 		return false
 	}
-	isBehind := func(s *split) bool { return !s.backlogRead && !s.Ended }
+	isBehind := func(s *split) bool { return !s.backlogRead && !o.skips(s) }
 	if !slices.ContainsFunc(o.splits, isBehind) || o.ctx.Clock()-o.catchUpSince > MaxCatchUp.Microseconds() {
 		o.catchUpSince = 0
 	}

@@ -22,12 +22,12 @@ import (
 
 // Open opens a reader for every split of the task and starts to read.
 func (o *Operator) Open(ctx *operator.Context) (err error) {
-	if ctx.CatchesUp {
-		o.catchUpSince = ctx.Clock()
-	}
 	o.ctx, o.column, o.picker = ctx, -1, ctx.Tracer.Picker()
 	if err := json.Unmarshal(ctx.Config, &o.config); err != nil {
 		return fmt.Errorf("read configuration: %w", err)
+	}
+	if ctx.CatchesUp || ctx.LoadsBroadcast && o.replay() != connector.ReplayGenerated { // a generator may never be drained
+		o.catchUpSince = ctx.Clock()
 	}
 	o.upserts = hasKey(o.config.Options)
 	rows := ctx.Outputs[Rows]

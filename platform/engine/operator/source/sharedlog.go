@@ -85,7 +85,7 @@ func (o *Operator) Link(all []operator.Operator) (err error) {
 
 // InTransaction reports whether only a part of a transaction has been emitted, so that a barrier has to wait.
 func (o *Operator) InTransaction() bool {
-	return o.log != nil && o.log.progress.InTransaction || o.midUpdate || o.catchingUp()
+	return o.midUpdate || o.catchingUp() || o.log != nil && (o.log.progress.InTransaction || slices.ContainsFunc(o.log.members, (*Operator).catchingUp))
 }
 
 func (l *sharedLog) read(ctx context.Context, fetchRows *atomic.Int64, wake func()) {

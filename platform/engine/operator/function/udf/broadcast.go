@@ -22,8 +22,8 @@ import (
 // them in memory and receives them again at each restart.
 const MaxBroadcastBytes = 64 << 20
 
-// HeadStart is the maximum time for which a function's rows wait for the first read of its
-// broadcast inputs.
+// HeadStart is how long a function's rows wait for the first read of its broadcast inputs if the end of their backlog
+// is not marked by a barrier. Otherwise it is the time after which that barrier is requested.
 const HeadStart = time.Second
 
 // ChangeSchema is the schema of the broadcast state changes that are sent to the replicas. A change

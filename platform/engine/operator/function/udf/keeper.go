@@ -25,7 +25,7 @@ type keeper struct {
 // initialLoad tracks the first read of the broadcast inputs, for which the function's rows wait.
 type initialLoad struct {
 	whole bool  // the copies have received the complete initial state
-	until int64 // the processing time by which they receive it at the latest
+	until int64 // the end of HeadStart in processing time
 	ended int   // the number of inputs that have ended
 }
 
@@ -70,13 +70,17 @@ func (k *keeper) sendRestored() error {
 }
 
 func (k *keeper) Timers(clockMicros int64) error {
-	if clockMicros >= k.until {
+	switch {
+	case k.whole || clockMicros < k.until:
+	case k.ctx.LoadsBroadcast:
+		k.ctx.Checkpoints.Request(operator.CheckpointRequest{After: k.ctx.RestoredFrom, Urgent: true})
+	default:
 		return k.release()
 	}
 	return nil
 }
 
-// Barrier ends the initial load, because the barrier can be queued after rows that wait for it.
+// Barrier ends the initial load. The barrier follows the backlog, and can be queued after rows that wait for it.
 func (k *keeper) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	if err := k.r.endTrial(); err != nil {
 		return operator.Snapshot{}, err
