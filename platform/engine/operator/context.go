@@ -64,6 +64,9 @@ type Context struct {
 	// LoadsBroadcast reports that the operator takes part in the first read of a function's broadcast inputs. Their sources
 	// delay the first barrier as for CatchesUp, and the function's rows wait for that barrier or the end of those inputs.
 	LoadsBroadcast bool
+	// RepeatableInput reports that, after a restart, the operator receives the same rows of each source partition in the
+	// same order. It is set only for operators that await endpoints.
+	RepeatableInput bool
 	// FeedsFinalResult reports that the operator is a source whose end of input makes a downstream result final.
 	FeedsFinalResult bool
 	// DeadLetters is the configuration of the sink of the job's dead letters; nil: it has none.

@@ -207,7 +207,7 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 		Memory:    n.memory,
 		SpillDir:  t.services.SpillDir,
 		CatchesUp: t.spec.Job.CatchesUp, LoadsBroadcast: t.spec.Job.LoadsBroadcast[n.spec.ID],
-		Ephemeral: t.spec.Job.Ephemeral,
+		Ephemeral: t.spec.Job.Ephemeral, RepeatableInput: t.spec.Job.RepeatableInput[n.spec.ID],
 	}
 	n.about, n.hooks, n.lastBarrier = about, hooksOf(n.op), checkpoint
 	if n.state != nil {

@@ -58,8 +58,8 @@ type Job struct {
 	Graph        *jobgraph.Graph // required only to route batches with a restriction
 	// FeedsFinalResult is set by source ID; see operator.Context.
 	FeedsFinalResult map[string]bool
-	// LoadsBroadcast is set by operator ID; see operator.Context.
-	LoadsBroadcast map[string]bool
+	// LoadsBroadcast and RepeatableInput are set by operator ID; see operator.Context.
+	LoadsBroadcast, RepeatableInput map[string]bool
 	// PreviousConfigs contains operator.Context.PreviousConfig by operator ID.
 	PreviousConfigs map[string]json.RawMessage
 }

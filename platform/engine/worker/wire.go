@@ -42,7 +42,7 @@ func (r *region) wire(g jobgraph.Region) error {
 		w.stage(&s.Graph.Stages[i])
 	}
 	catchesUp := s.Resumed && runtime.FailsAtBarriers(s.Graph)
-	loaders := s.broadcastLoaders()
+	loaders, repeatable := s.broadcastLoaders(), registry.RepeatableInputs(s.Graph)
 	letters, final := sink.DeadLetterConfig(s.Graph), registry.SourcesOfFinalResults(s.Graph)
 	for _, i := range g.Stages {
 		stage := &s.Graph.Stages[i]
@@ -59,7 +59,7 @@ func (r *region) wire(g jobgraph.Region) error {
 				Stage: stage, Index: task, Inbox: w.inboxes[i][task], Inputs: w.inputs[i][task], Edges: edges,
 			}
 			spec.Job.NarrowKeys, spec.Job.Bounded, spec.Job.CatchesUp = s.Graph.NarrowKeys(), s.Bounded, catchesUp
-			spec.Job.InexactSinks, spec.Job.LoadsBroadcast = s.InexactSinks, loaders
+			spec.Job.InexactSinks, spec.Job.LoadsBroadcast, spec.Job.RepeatableInput = s.InexactSinks, loaders, repeatable
 			r.tasks = append(r.tasks, runtime.NewTask(spec, r.services(), r))
 			r.inboxes = append(r.inboxes, spec.Inbox)
 		}

@@ -40,6 +40,12 @@ var endpointOptions = withAccessOptions(map[string]func(c *endpoint.Config, valu
 		}
 		return ""
 	},
+	"wait-for-checkpoint": func(c *endpoint.Config, v string) string {
+		if c.SendUncommitted = strings.EqualFold(v, "false"); !c.SendUncommitted && !strings.EqualFold(v, "true") {
+			return "'true' or 'false'"
+		}
+		return ""
+	},
 	"rate-limit": func(c *endpoint.Config, v string) string {
 		var ok bool
 		if c.RateLimit, ok = pipelinespec.ParseRateLimit(v); !ok {

@@ -24,6 +24,8 @@ const (
 // changelog mode depend on the options, and are in SourceTraits.
 type SourceCapabilities struct {
 	Replay Replay
+	// PartitionedLog is set if each partition that batch.Origin names repeats its rows and their times in the same order.
+	PartitionedLog bool
 	// CheckReplay returns an error if options prevent the replay. Its text continues "source NAME". It can be nil.
 	CheckReplay func(Settings) error
 	// Overlaps reports whether sources at different locations can read some of the same records. It can be nil.

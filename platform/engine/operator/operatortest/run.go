@@ -36,9 +36,10 @@ type Spec struct {
 	// RetractableErrors is passed to the operator. A permanent error then has the prefix "permanent: ".
 	RetractableErrors bool
 	Restored          []snapshot.Item // what it starts from beside its state
-	// Ephemeral and Memory are passed to the operator; see operator.Context.
-	Ephemeral bool
-	Memory    *memory.Account
+	// Checkpoints, Ephemeral and Memory are passed to the operator; see operator.Context.
+	Checkpoints *operator.CheckpointControl
+	Ephemeral   bool
+	Memory      *memory.Account
 	// NewState opens the backend; nil means an arena.
 	NewState func(state.Options) (state.Backend, error)
 }
@@ -136,7 +137,7 @@ func Open(t testing.TB, spec Spec, keep Retention, segments ...[]state.Entry) *R
 		State: r.State, Shapes: plan.State, Output: (*output)(r), Refuse: r.refuse, Log: slog.New(slog.DiscardHandler),
 		Clock: func() int64 { return r.Clock }, Wake: func() {}, Fail: func(err error) { t.Error(err) },
 		Restored: spec.Restored, Published: func(uint64) {}, Crowded: func() bool { return false }, Meter: &operator.Meter{},
-		Ephemeral: spec.Ephemeral, Memory: spec.Memory, RetractableErrors: spec.RetractableErrors,
+		Checkpoints: spec.Checkpoints, Ephemeral: spec.Ephemeral, Memory: spec.Memory, RetractableErrors: spec.RetractableErrors,
 		RefusePermanently: func(reason string, b *batch.Batch, row int) error { return r.refuse("permanent: "+reason, b, row) },
 	})
 	if err != nil {

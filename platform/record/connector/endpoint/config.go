@@ -48,7 +48,7 @@ type Config struct {
 	OAuth          OAuth `json:"oauth,omitzero"`
 	// UnredactedSecrets names the secrets that successful responses can contain although they look like credentials.
 	UnredactedSecrets []string `json:"unredacted_secrets,omitempty"`
-	// SendUncommitted lets a workflow send any request before a checkpoint has stored it.
+	// SendUncommitted lets a function send any request before a checkpoint has stored it.
 	SendUncommitted bool `json:"send_uncommitted,omitempty"`
 	// Operators is the number of operators that share Concurrency and RateLimit.
 	Operators int `json:"operators,omitempty"`

@@ -12,10 +12,11 @@ import (
 const upsertAlias = "upsert-kafka"
 
 var sourceCapabilities = connector.SourceCapabilities{
-	Replay:      connector.ReplayLog,
-	CheckReplay: connector.RejectStarts(string(Latest), "latest-offset", string(AtGroup), "group-offsets"),
-	Overlaps:    overlaps,
-	DetectsLoss: true, Projects: true,
+	Replay:         connector.ReplayLog,
+	PartitionedLog: true,
+	CheckReplay:    connector.RejectStarts(string(Latest), "latest-offset", string(AtGroup), "group-offsets"),
+	Overlaps:       overlaps,
+	DetectsLoss:    true, Projects: true,
 }
 
 func normalizeSource(s connector.Settings, _ *schema.Schema) {

@@ -35,7 +35,7 @@ var Connector = connector.Connector{
 	Name: Name,
 	Doc:  "Reads and writes topics in this cluster.",
 	Source: &connector.SourceKind{
-		Capabilities: connector.SourceCapabilities{Replay: connector.ReplayLog, CheckReplay: connector.RejectStarts("latest", "end"), DetectsLoss: true, Projects: true},
+		Capabilities: connector.SourceCapabilities{Replay: connector.ReplayLog, PartitionedLog: true, CheckReplay: connector.RejectStarts("latest", "end"), DetectsLoss: true, Projects: true},
 		Spec:         sourceSpec,
 		About:        aboutSource,
 		Open:         openSource,

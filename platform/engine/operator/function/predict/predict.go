@@ -47,7 +47,7 @@ func (m *model) Open(ctx *operator.Context) (backlog int, err error) {
 
 func (m *model) Begin(id []byte) rowqueue.Step {
 	var prediction []byte
-	return func(row *batch.Batch) ([]byte, rowqueue.Wait, error) {
+	return func(row *batch.Batch) ([]byte, *rowqueue.Wait, error) {
 		text := &row.Columns[m.column]
 		switch {
 		case prediction != nil:
@@ -56,14 +56,14 @@ func (m *model) Begin(id []byte) rowqueue.Step {
 			return []byte{tagNull}, nil, nil
 		}
 		request, err := m.config.request(text.StringAt(0))
-		return nil, func(ctx context.Context) error {
+		return nil, &rowqueue.Wait{Call: func(ctx context.Context) error {
 			key := sha256.Sum256(slices.Concat(id, request.Body))
 			response, err := m.clients.Client(m.config.Model).Do(ctx, request, hex.EncodeToString(key[:16]))
 			if err == nil {
 				prediction, err = m.config.prediction(response)
 			}
 			return err
-		}, err
+		}}, err
 	}
 }
 

@@ -3,6 +3,7 @@ package udf
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/abi/manifest"
@@ -23,7 +24,8 @@ import (
 //	                                      ^   \--> suspended: send the requests
 //	                                      \------- all responses are in the journal
 //
-// Queues and journals live in memory, and each barrier writes the changed ones to keyed state.
+// Queues and journals live in memory, and each barrier writes the changed ones to keyed state. Requests with side effects
+// wait at the gate until the ID of their cause cannot change.
 
 // Timeouts for the suspended handlers of a task during a planned restart.
 const (
@@ -41,11 +43,13 @@ type awaiter struct {
 	versions  codeVersions
 	endpoints *async.Endpoints
 	calls     *async.Calls[completion]
+	gate      async.CommitGate[*keyQueue]
 	arrived   chan struct{} // signaled along with Context.Wake
 
 	queues   map[string]*keyQueue // by canonical key
 	ready    []*keyQueue          // queues whose next cause has not started
 	answered []*keyQueue          // queues whose suspended handler has all of its responses
+	released []*keyQueue          // queues whose unsent requests have passed the gate
 	changed  map[string]*keyQueue // since the last barrier
 	layouts  []*layout            // of the inputs, followed by those of restored rows
 	holds    watermarkHolds
@@ -57,7 +61,7 @@ type awaiter struct {
 	slots      [1]state.Slot // a buffer
 	backlog    async.Backlog
 	restored   bool  // the task started with waiting causes
-	suspended  int   // at most endpoints.Backlog()
+	suspended  int   // handlers that have sent their requests; at most endpoints.Backlog()
 	startAfter int64 // the processing time before which no handler starts, because the attempt is about to end
 }
 
@@ -74,6 +78,7 @@ func (a *awaiter) open(s setup) (err error) {
 	a.function, a.arrived, a.input, a.output = f, make(chan struct{}, 1), start, start
 	a.queues, a.changed = map[string]*keyQueue{}, map[string]*keyQueue{}
 	a.backlog = async.Backlog{Checkpoints: ctx.Checkpoints, Wake: ctx.Wake}
+	a.gate.Open(ctx, slices.ContainsFunc(f.Endpoints, func(name string) bool { return !s.config.Endpoints[name].SendUncommitted }))
 	if !f.Keyed() {
 		ordered := *ctx
 		a.order = &rowOrder{Output: ctx.Output, a: a}
@@ -126,8 +131,11 @@ func (a *awaiter) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	if err := a.storeQueues(b); err != nil {
 		return operator.Snapshot{}, err
 	}
+	a.gate.Barrier(b.ID)
 	return a.driver.Barrier(b)
 }
+
+func (a *awaiter) Committed(c operator.Commit) { a.gate.Committed(c) }
 
 func (a *awaiter) Status() operator.Status { return a.backlog.Status() }
 
@@ -160,6 +168,7 @@ func (a *awaiter) Close() error {
 		a.calls.Close()
 	}
 	a.endpoints.Close()
+	a.gate.Close()
 	a.backlog.Close()
 	if a.order != nil {
 		a.order.close()
@@ -204,12 +213,13 @@ const maxStartedBytes = 2 * async.MaxBacklogBytes
 // hasRoom reports whether another handler can start.
 func (a *awaiter) hasRoom() bool {
 	_, bytes := a.backlog.Size()
-	return a.suspended == 0 || a.suspended < a.endpoints.Backlog() && bytes < maxStartedBytes
+	return a.suspended+a.gate.Len()+len(a.released) == 0 || a.suspended < a.endpoints.Backlog() && bytes < maxStartedBytes
 }
 
 // advance runs some of the handlers that can run, and then updates the backpressure and the output watermark.
 func (a *awaiter) advance() error {
 	for calls := 0; ; calls++ {
+		a.sendReleased()
 		list := a.runnable()
 		if list == nil {
 			break
@@ -230,7 +240,9 @@ func (a *awaiter) advance() error {
 	a.publish()
 	a.ctx.Meter.MessagesWaiting.Store(int64(a.Status().Pending))
 	a.ctx.Meter.RequestsInFlight.Store(int64(a.calls.Flying()))
-	a.backlog.Throttle()
+	if a.backlog.Throttle(); a.backlog.Full() {
+		a.gate.Expedite()
+	}
 	w := a.input
 	if hold, ok := a.holds.lowest(); ok {
 		w = element.Watermark{Time: min(hold, w.Time)}

@@ -57,7 +57,7 @@ func openAwaiting(t *testing.T, p plan) *awaitRig {
 		}
 	}))
 	t.Cleanup(server.Close)
-	p.endpoints = map[string]endpoint.Config{"api": {URL: server.URL, TimeoutMs: time.Hour.Milliseconds()}}
+	p.endpoints = map[string]endpoint.Config{"api": {URL: server.URL, TimeoutMs: time.Hour.Milliseconds(), SendUncommitted: p.sendUncommitted}}
 	p.deps.Endpoints = func(context.Context) endpoint.Env { return endpoint.Env{Dial: new(net.Dialer).DialContext} }
 	r.rig = open(t, p)
 	r.awaiter = r.innerMode().(*awaiter)

@@ -81,7 +81,7 @@ type evaluation struct {
 	id       []byte
 	clock    int64
 	journals map[string]*replay.Journal // by call and arguments
-	wait     rowqueue.Wait              // set if a function is suspended
+	wait     *rowqueue.Wait             // set if a function is suspended
 	result   []byte
 }
 
@@ -129,7 +129,7 @@ func (a *awaitCalc) callee(call *expr.Node, v *value) (_ expr.Callee, err error)
 
 func (a *awaitCalc) Begin(id []byte) rowqueue.Step {
 	e := &evaluation{id: id, clock: a.outer.Clock(), journals: map[string]*replay.Journal{}}
-	return func(row *batch.Batch) ([]byte, rowqueue.Wait, error) {
+	return func(row *batch.Batch) ([]byte, *rowqueue.Wait, error) {
 		a.current, e.wait, e.result = e, nil, []byte{tagFiltered}
 		row.Retain()
 		if err := a.calc.Process(0, row); err != nil || e.wait != nil {
@@ -218,7 +218,8 @@ func (v *awaitingCall) callOne(columns []frame.Column, n int, row int32, answers
 		j.Steps = append(j.Steps, issued.Step)
 		keys[i] = j.StepKey(len(j.Steps) - 1)
 	}
-	e.wait = func(ctx context.Context) error {
+	e.wait = &rowqueue.Wait{SideEffects: v.config.waitsForCheckpoint(pending)}
+	e.wait.Call = func(ctx context.Context) error {
 		var requests sync.WaitGroup
 		errs := make([]error, len(pending))
 		for i, issued := range pending {

@@ -60,15 +60,19 @@ func doublingCalc(url string, separateCalls bool, columns ...calc.Column) CalcCo
 }
 
 func openCalc(t *testing.T, c CalcConfig, changelog bool, env endpoint.Env, segments ...[]state.Entry) *operatortest.Run {
+	return operatortest.Open(t, calcSpec(c, changelog, env), operatortest.KeepRows, segments...)
+}
+
+func calcSpec(c CalcConfig, changelog bool, env endpoint.Env) operatortest.Spec {
 	deps := Deps{Modules: &shared, Endpoints: func(context.Context) endpoint.Env { return env }}
-	return operatortest.Open(t, operatortest.Spec{
+	return operatortest.Spec{
 		Plan: func(_ json.RawMessage, in []native.Input, key []string) (native.Plan, error) {
 			p, err := c.Plan(in[0], func(*expr.Node) (expr.Callee, error) { return nil, nil })
 			return PlanAwaitCalc(p, c, in[0], key), err
 		},
 		New: func() operator.Operator { return NewAwaitCalc(deps) }, Key: []string{"all"}, DeadLetters: true,
 		Inputs: []native.Input{{Schema: schema.MustParse("n:int64,all:bool"), Changelog: changelog}},
-	}, operatortest.KeepRows, segments...)
+	}
 }
 
 func waitForRows(t *testing.T, r *operatortest.Run, n int) {

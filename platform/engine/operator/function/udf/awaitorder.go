@@ -53,6 +53,9 @@ func (r *rowOrder) identify(c *cause, origin *batch.Origin) (err error) {
 	ctx := r.a.ctx
 	state.MakeRoom(ctx.State)
 	c.ID, err = rowqueue.NextRowID(ctx, ownKey(ctx.State, nil)[0], r.a.stateID(stateCounter), origin, c.Time, c.Block)
+	if !rowqueue.HasRepeatableID(ctx, origin) {
+		c.epoch = r.a.gate.Epoch()
+	}
 	return err
 }
 

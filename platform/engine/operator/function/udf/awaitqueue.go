@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/function/replay"
+	"github.com/weirstream/weir/platform/engine/operator/support/async"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/state"
@@ -23,9 +24,10 @@ type keyQueue struct {
 
 	key         string
 	hash        uint64
-	outstanding int // requests of Running
-	parts       int // of the copy in keyed state
-	chained     int // consecutive timers that did not advance time
+	outstanding int                 // requests of Running
+	unsent      []replay.IssuedStep // its requests that the gate has held
+	parts       int                 // of the copy in keyed state
+	chained     int                 // consecutive timers that did not advance time
 	lastFired   int64
 
 	// Only a rowOrder uses the remaining fields.
@@ -39,7 +41,7 @@ type cause struct {
 	Block  []byte     `json:"block,omitempty"`  // a column block with the row; nil for a timer
 	Kind   batch.Kind `json:"kind,omitempty"`
 	Origin *position  `json:"origin,omitempty"`
-	ID     []byte     `json:"id,omitempty"` // of a row without a key, unless an earlier release stored it
+	ID     []byte     `json:"id,omitempty"` // see awaiter.identify
 	// Time is the event time of a row or the time of a timer.
 	Time       int64  `json:"time"`
 	Timer      uint16 `json:"timer,omitempty"` // the stored number
@@ -52,7 +54,8 @@ type cause struct {
 	Journal *replay.Journal     `json:"journal,omitempty"`
 	Code    *replay.CodeVersion `json:"code,omitempty"` // on which the handler has started
 
-	size int
+	size  int
+	epoch async.Epoch // from which ID cannot change
 }
 
 // causeOverhead approximates the memory of a cause without its row and journal.
@@ -170,6 +173,10 @@ func (a *awaiter) addRows(in int, b *batch.Batch) error {
 			q = a.order.add()
 		} else {
 			q = a.queueOf(keyer.Keys.Bytes[keyer.Keys.Offsets[i]:keyer.Keys.Offsets[i+1]], keyer.Hashes[i])
+			state.MakeRoom(a.ctx.State)
+			if err := a.identifyQueued(q, c); err != nil {
+				return err
+			}
 		}
 		c.Watermark = a.watermarkOf(q)
 		q.Rows = append(q.Rows, c)
@@ -189,7 +196,10 @@ func (a *awaiter) addTimers(kind state.TimerKind, upTo, hold int64) error {
 		for _, d := range due {
 			key, hash := backend.Key(d.Slot)
 			if d.Timer != replay.PendingMarker {
-				a.addTimer(a.queueOf(key, hash), d.Timer, hold)
+				q := a.queueOf(key, hash)
+				if err := a.identifyQueued(q, a.addTimer(q, d.Timer, hold)); err != nil {
+					return err
+				}
 			} else if q := a.queues[string(key)]; q != nil {
 				a.changed[q.key] = q // the next barrier sets the marker again
 			}
@@ -198,14 +208,15 @@ func (a *awaiter) addTimers(kind state.TimerKind, upTo, hold int64) error {
 	}
 }
 
-func (a *awaiter) addTimer(q *keyQueue, t state.Timer, hold int64) {
+func (a *awaiter) addTimer(q *keyQueue, t state.Timer, hold int64) *cause {
 	i, exists := q.findTimer(t)
 	if exists {
-		return
+		return q.Timers[i]
 	}
 	c := &cause{Time: t.Time, Timer: t.Name, Processing: t.Kind == state.ProcessingTime, Watermark: a.watermarkOf(q), Arrived: a.ctx.Clock(), Hold: hold}
 	q.Timers = slices.Insert(q.Timers, i, c)
 	a.admit(q, c)
+	return c
 }
 
 // SetTimer is the runner's hook for the timers of the running handler.

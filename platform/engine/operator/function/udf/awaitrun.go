@@ -127,15 +127,52 @@ func (a *awaiter) handleTimer(code *replayer, q *keyQueue, slot state.Slot) erro
 	return code.fire()
 }
 
-// suspend adds the new steps of the last call to the journal, and sends the requests that have no response.
+// suspend sends the requests of the last call that have no response, or holds all of them at the gate.
 func (a *awaiter) suspend(q *keyQueue, slot state.Slot, pending []replay.IssuedStep) error {
-	j := q.Running.Journal
-	if j.ID == nil {
-		var err error
-		if j.ID, err = a.identify(q, slot); err != nil {
+	c := q.Running
+	if c.Journal.ID == nil {
+		legacy := c.ID == nil && c.Block != nil // rows that were stored without an ID would each require their own checkpoint
+		if err := a.identify(q, c, slot); err != nil {
 			return err
 		}
+		if c.Journal.ID = c.ID; legacy {
+			c.epoch = 0
+		}
 	}
+	if a.current.config.waitsForCheckpoint(pending) && a.gate.Hold(q, c.epoch) {
+		q.unsent = slices.Clone(pending)
+		a.resize(q, c, bodyBytes(pending))
+	} else {
+		a.send(q, pending)
+	}
+	return nil
+}
+
+func bodyBytes(steps []replay.IssuedStep) (n int) {
+	for _, s := range steps {
+		n += len(s.Request.Body)
+	}
+	return n
+}
+
+// sendReleased sends the requests that have passed the gate, as far as the endpoints have room.
+func (a *awaiter) sendReleased() {
+	a.released = a.gate.Release(a.released)
+	for len(a.released) > 0 && a.suspended < a.endpoints.Backlog() && a.ctx.Clock() >= a.startAfter {
+		q := a.released[0]
+		a.released[0], a.released = nil, a.released[1:]
+		size := q.Running.Journal.Size() + bodyBytes(q.unsent)
+		a.send(q, q.unsent)
+		q.unsent = nil
+		a.resize(q, q.Running, q.Running.Journal.Size()-size)
+		a.ctx.Meter.Ripe.Add(1) // the journal has changed without a call
+	}
+}
+
+// send adds the new steps to the journal and starts their requests. A held step is not in the journal, so the code of the
+// next revision does not have to repeat it.
+func (a *awaiter) send(q *keyQueue, pending []replay.IssuedStep) {
+	j := q.Running.Journal
 	for _, issued := range pending {
 		s := issued.Step
 		number := slices.Index(j.Steps, s)
@@ -150,5 +187,4 @@ func (a *awaiter) suspend(q *keyQueue, slot state.Slot, pending []replay.IssuedS
 		})
 	}
 	a.suspended++
-	return nil
 }

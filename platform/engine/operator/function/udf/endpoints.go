@@ -3,8 +3,10 @@ package udf
 import (
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 
+	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/engine/operator/support/async"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
@@ -28,4 +30,11 @@ func (s *setup) openEndpoints(tasks int) (*async.Endpoints, error) {
 // UsesAccessOptions reports whether an endpoint has options that older workers would ignore.
 func (c *Config) UsesAccessOptions() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(c.Endpoints)), endpoint.Config.UsesAccessOptions)
+}
+
+// waitsForCheckpoint reports whether one of the requests requires an idempotency key that cannot change.
+func (c *Config) waitsForCheckpoint(steps []replay.IssuedStep) bool {
+	return slices.ContainsFunc(steps, func(s replay.IssuedStep) bool {
+		return s.Request.Method != http.MethodGet && s.Request.Method != http.MethodHead && !c.Endpoints[s.Request.Endpoint].SendUncommitted
+	})
 }

@@ -9,14 +9,14 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// identify returns the basis of a cause's idempotency keys. It is the same if the cause is processed again after a crash,
-// because it depends only on the cause and on its sequence number. The counters expire, so the event time, or else the
-// current period of their TTL, separates equal rows that are far apart.
-func (a *awaiter) identify(q *keyQueue, slot state.Slot) ([]byte, error) {
-	ctx, c := a.ctx, q.Running
+// identify sets the basis of a cause's idempotency keys, unless it has one. It is the same if the causes of a key are
+// processed again in the same order, because it depends only on the cause and on its sequence number. The counters
+// expire, so the event time, or else the current period of their TTL, separates equal rows that are far apart.
+func (a *awaiter) identify(q *keyQueue, c *cause, slot state.Slot) error {
 	if c.ID != nil {
-		return c.ID, nil
+		return nil
 	}
+	ctx := a.ctx
 	sequence, at := uint64(0), c.Time
 	if a.order == nil { // otherwise the key is a unique sequence number
 		var counters causeCounters
@@ -24,14 +24,24 @@ func (a *awaiter) identify(q *keyQueue, slot state.Slot) ([]byte, error) {
 		copy(counters[:], stored)
 		sequence = counters.next(c)
 		if err := ctx.State.Put(slot, a.stateID(stateCounter), counters[:]); err != nil {
-			return nil, fmt.Errorf("cannot write state %s: %w", counterState, err)
+			return fmt.Errorf("cannot write state %s: %w", counterState, err)
 		}
 		if at == batch.NoTime {
-			at = c.Journal.Clock / counterTTL.Microseconds()
+			at = c.Arrived / counterTTL.Microseconds()
 		}
 	}
 	id := sha256.Sum256(fmt.Appendf(nil, "%q %d %q %q %d %d %d %x", ctx.PipelineUID, ctx.Born, ctx.Operator, q.key, sequence, at, c.Timer, c.Block))
-	return id[:16], nil
+	c.ID, c.epoch = id[:16], a.gate.Epoch()
+	return nil
+}
+
+// identifyQueued identifies a keyed cause before its handler starts, if its requests may have to wait. One checkpoint
+// then covers the whole queue of a key.
+func (a *awaiter) identifyQueued(q *keyQueue, c *cause) error {
+	if !a.gate.Enabled() {
+		return nil
+	}
+	return a.identify(q, c, a.slot(q))
 }
 
 // causeCounters tells apart the equal causes of one key. Rows and timers are counted separately, because their relative

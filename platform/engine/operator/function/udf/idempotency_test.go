@@ -7,11 +7,17 @@ import (
 	"net/http/httptest"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
+	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/platform/store/state"
 )
 
@@ -113,5 +119,109 @@ func TestATimerThatFiresAgainGetsANewSequenceNumber(t *testing.T) {
 			t.Errorf("time and sequence number %v occur twice", id)
 		}
 		seen[id] = true
+	}
+}
+
+func ignoredRequests() *operator.CheckpointControl {
+	return &operator.CheckpointControl{Requested: func(operator.CheckpointRequest) {}}
+}
+
+// The first attempt is killed before its commit, and the second after the server has processed all requests. Each
+// attempt starts in a later hour, and receives the rows in another order.
+func TestEachRequestHasOneIdempotencyKeyAcrossKills(t *testing.T) {
+	for function, requestsPerRow := range map[string]int{"sessions": 2, "doubled": 1} {
+		keys, requests := map[string]bool{}, 0
+		var segments [][]state.Entry
+		for attempt, rows := range [][]int64{{1, 7, 7}, {7, 7, 1}, nil} {
+			r := openAwaiting(t, plan{function: function, segments: segments, checkpoints: ignoredRequests()})
+			r.now += int64(attempt) * 2 * time.Hour.Microseconds()
+			for _, n := range rows {
+				if function == "sessions" {
+					r.send(0, operatortest.Of(100, "a", n))
+				} else if err := r.Process(0, partitionRow{0, n}.batch(r.inputs[0])); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if segment := r.barrier(); attempt == 1 {
+				segments = append(segments, segment)
+				r.Committed(operator.Commit{Checkpoint: 1})
+			}
+			r.wake()
+			r.respondToAll()
+			for _, held := range r.received {
+				keys[held.idempotencyKey] = true
+				requests++
+			}
+			r.close()
+		}
+		if want := 3 * requestsPerRow; len(keys) != want || requests != 2*want {
+			t.Errorf("%s: %d requests with %d keys, want %d with %d", function, requests, len(keys), 2*want, want)
+		}
+	}
+}
+
+func TestRequestsWaitOnlyIfTheirKeysCanChange(t *testing.T) {
+	for name, c := range map[string]struct {
+		plan      plan
+		partition int32
+		sent      int
+	}{"repeatable": {plan{repeatableInput: true}, 0, 1}, "no origin": {plan{repeatableInput: true}, -1, 0}, "disabled": {plan{sendUncommitted: true}, -1, 1}} {
+		c.plan.function, c.plan.checkpoints = "doubled", ignoredRequests()
+		r := openAwaiting(t, c.plan)
+		if err := r.Process(0, partitionRow{c.partition, 1}.batch(r.inputs[0])); err != nil {
+			t.Fatal(err)
+		}
+		r.respondToAll()
+		// A held request neither delays a planned restart nor starts during it.
+		s, err := r.Barrier(element.Barrier{ID: 1, Actions: element.Checkpoint | element.Final})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.Keyed.Release()
+		r.Committed(operator.Commit{Checkpoint: 1})
+		r.wake()
+		if r.respondToAll(); len(r.received) != c.sent {
+			t.Errorf("%s: %d requests, want %d", name, len(r.received), c.sent)
+		}
+		r.close()
+	}
+}
+
+func TestEachSQLRequestHasOneIdempotencyKeyAcrossKills(t *testing.T) {
+	received := make(chan string, 9)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		received <- r.Header.Get("Idempotency-Key")
+		_, _ = fmt.Fprint(w, 2)
+	}))
+	result := calc.Column{Name: "result", Value: doubled(expr.Column("n", sqltype.Of(sqltype.BigInt)))}
+	spec := calcSpec(doublingCalc(server.URL, false, result), false, endpoint.Env{Dial: new(net.Dialer).DialContext})
+	var segments [][]state.Entry
+	for attempt, rows := range [][]int64{{1, 7, 7}, {7, 7, 1}, nil} {
+		urgent := make(chan bool, 2)
+		spec.Checkpoints = &operator.CheckpointControl{Requested: func(r operator.CheckpointRequest) { urgent <- r.Urgent }}
+		r := operatortest.Open(t, spec, operatortest.KeepRows, segments...)
+		for _, n := range rows {
+			if err := r.Operator.Process(0, partitionRow{0, n}.batch(spec.Inputs[0].Schema)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if attempt == 1 {
+			segments = append(segments, r.Barrier())
+			r.Operator.(operator.CommitListener).Committed(operator.Commit{Checkpoint: 1})
+		}
+		if attempt > 0 {
+			finishRows(t, r)
+		} else if first, second := <-urgent, <-urgent; first || !second {
+			t.Error("expected a regular checkpoint request, and then an urgent one")
+		}
+		r.Close()
+	}
+	server.Close()
+	requests, keys := len(received), map[string]bool{}
+	for range requests {
+		keys[<-received] = true
+	}
+	if requests != 6 || len(keys) != 3 {
+		t.Errorf("%d requests with %d keys, want 6 with 3", requests, len(keys))
 	}
 }

@@ -157,20 +157,22 @@ func describe(ctx context.Context, m *wasmhost.Module) (*manifest.Manifest, erro
 
 // plan is how a test wants the operator.
 type plan struct {
-	module, function string
-	inputs           []string // schemas, where they are not what the function declares
-	failing          bool     // refused records fail the job
-	timeoutMs        int64
-	pages            uint32 // of the guest's memory
-	deps             Deps
-	segments         [][]state.Entry // what it starts from
-	shapes           []jobgraph.State
-	pipeline         string // "test" without
-	ending           chan struct{}
-	trial            bool
-	previous         func(*Config) // derives the previous revision's configuration from the current one
-	canary           *canaryPlan
-	endpoints        map[string]endpoint.Config
+	module, function                 string
+	inputs                           []string // schemas, where they are not what the function declares
+	failing                          bool     // refused records fail the job
+	timeoutMs                        int64
+	pages                            uint32 // of the guest's memory
+	deps                             Deps
+	segments                         [][]state.Entry // what it starts from
+	shapes                           []jobgraph.State
+	pipeline                         string // "test" without
+	ending                           chan struct{}
+	trial                            bool
+	checkpoints                      *operator.CheckpointControl
+	repeatableInput, sendUncommitted bool
+	previous                         func(*Config) // derives the previous revision's configuration from the current one
+	canary                           *canaryPlan
+	endpoints                        map[string]endpoint.Config
 }
 
 // canaryPlan gives a share of the keys another configuration.
@@ -254,7 +256,7 @@ func tryOpen(t testing.TB, p plan) (*rig, error) {
 		Config:   config.text(), Inputs: r.inputs, Outputs: f.Signature().Outputs, State: r.state, Shapes: p.shapes, Output: (*collector)(r),
 		Log:   slog.New(slog.NewTextHandler(&r.log, nil)),
 		Clock: func() int64 { return r.now }, Wake: func() {}, Ending: p.ending, Fail: func(err error) { t.Error(err) },
-		Published: func(uint64) {}, Meter: &r.meter, Trial: p.trial, PreviousConfig: previous,
+		Published: func(uint64) {}, Meter: &r.meter, Trial: p.trial, PreviousConfig: previous, Checkpoints: p.checkpoints, RepeatableInput: p.repeatableInput,
 	})
 }
 

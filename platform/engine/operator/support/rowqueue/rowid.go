@@ -42,3 +42,8 @@ func NextRowID(ctx *operator.Context, slot state.Slot, counters state.ID, origin
 	id := sha256.Sum256(fmt.Appendf(nil, "%q %d %q %d/%d %x", ctx.PipelineUID, ctx.Born, ctx.Operator, counter, count, digest))
 	return id[:idBytes], nil
 }
+
+// HasRepeatableID reports whether a row gets the same ID after a crash even if no checkpoint has stored it.
+func HasRepeatableID(ctx *operator.Context, origin *batch.Origin) bool {
+	return ctx.RepeatableInput && origin != nil
+}

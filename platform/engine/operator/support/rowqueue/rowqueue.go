@@ -20,7 +20,7 @@ import (
 type Worker interface {
 	// Open returns the number of waiting rows that keeps the worker's endpoints busy.
 	Open(ctx *operator.Context) (backlog int, err error)
-	// Begin starts the computation of one row. The ID is unique, and is the same if the row is computed again after a restart.
+	// Begin starts the computation of one row. The ID is unique; see NextRowID and Wait.SideEffects.
 	Begin(id []byte) Step
 	// Append adds the columns of an output row, given a packed input row and its result, unless it returns false.
 	Append(out *batch.Builder, row, result []byte) (bool, error)
@@ -28,10 +28,15 @@ type Worker interface {
 }
 
 // Step continues the computation of a row on the task's goroutine. It returns the result, or what the next step awaits.
-type Step func(row *batch.Batch) (result []byte, wait Wait, err error)
+type Step func(row *batch.Batch) (result []byte, wait *Wait, err error)
 
-// Wait makes external calls on another goroutine. An error fails the job.
-type Wait func(context.Context) error
+// Wait describes the external calls of a step.
+type Wait struct {
+	// Call makes them on another goroutine. An error fails the job.
+	Call func(context.Context) error
+	// SideEffects delays them until the row's ID cannot change.
+	SideEffects bool
+}
 
 // TagFailed starts the result of a row that becomes a dead letter.
 const TagFailed = 2
@@ -47,6 +52,7 @@ type Operator struct {
 	worker    Worker
 	ctx       *operator.Context
 	calls     *async.Calls[completion]
+	gate      async.CommitGate[func(context.Context) completion]
 	window    int // bounds the results that wait behind a slow request
 	format    *packed.Format
 	refused   *schema.Schema // of dead letters: the input without its last column, which is the constant key
@@ -60,12 +66,16 @@ type Operator struct {
 	stored        storage
 }
 
-var _ operator.Async = (*Operator)(nil)
+var (
+	_ operator.Async          = (*Operator)(nil)
+	_ operator.CommitListener = (*Operator)(nil)
+)
 
 // entry is a row that waits for its own result or for those of earlier rows.
 type entry struct {
 	sequence  uint64
 	id        [idBytes]byte // stored, so that it remains the same in a pipeline that starts from a savepoint
+	epoch     async.Epoch   // from which id cannot change
 	kind      batch.Kind
 	time      int64
 	watermark int64  // of the input when the row arrived
@@ -106,6 +116,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	o.out, o.one = batch.NewBuilder(ctx.Outputs[0]), batch.NewBuilder(in)
 	o.input.Time, o.output.Time = element.MinTime, element.MinTime
 	o.backlog = async.Backlog{Checkpoints: ctx.Checkpoints, Wake: ctx.Wake}
+	o.gate.Open(ctx, true)
 	return o.restore()
 }
 
@@ -128,7 +139,9 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 		if err != nil {
 			return err
 		}
-		e.id = [idBytes]byte(id)
+		if e.id = [idBytes]byte(id); !HasRepeatableID(o.ctx, b.Origin) {
+			e.epoch = o.gate.Epoch()
+		}
 		o.add(e)
 	}
 	return o.advance()
@@ -147,6 +160,9 @@ func (o *Operator) Watermark(_ int, w element.Watermark) error {
 
 // Woken implements operator.Async.
 func (o *Operator) Woken() error {
+	for _, call := range o.gate.Release(nil) {
+		o.calls.Start(call)
+	}
 	for _, c := range o.calls.Take() {
 		if c.err != nil {
 			return c.err
@@ -172,7 +188,7 @@ func (o *Operator) emitHead(e *entry) (emitted bool, err error) {
 }
 
 func (o *Operator) canStart() bool {
-	return o.started < min(len(o.queue.Rows), o.window) && o.calls.Room()
+	return o.started < min(len(o.queue.Rows), o.window) && o.calls.Room() && o.gate.Len() == 0
 }
 
 // advance starts further rows and emits completed ones.
@@ -193,7 +209,9 @@ func (o *Operator) advance() error {
 	if o.canStart() { // rows have completed without a call
 		o.ctx.Wake()
 	}
-	o.backlog.Throttle()
+	if o.backlog.Throttle(); o.backlog.Full() {
+		o.gate.Expedite()
+	}
 	o.ctx.Meter.MessagesWaiting.Store(int64(len(o.queue.Rows)))
 	o.ctx.Meter.RequestsInFlight.Store(int64(o.calls.Flying()))
 	if err := o.flush(); err != nil {
@@ -250,7 +268,10 @@ func (o *Operator) step(e *entry) error {
 	case err != nil:
 		return err
 	case wait != nil:
-		o.calls.Start(func(ctx context.Context) completion { return completion{e, wait(ctx)} })
+		call := func(ctx context.Context) completion { return completion{e, wait.Call(ctx)} }
+		if !wait.SideEffects || !o.gate.Hold(call, e.epoch) {
+			o.calls.Start(call)
+		}
 	default:
 		o.setResult(e, result)
 	}
@@ -310,6 +331,12 @@ func (o *Operator) emit(e *entry) (err error) {
 // Status implements operator.Async.
 func (o *Operator) Status() operator.Status { return o.backlog.Status() }
 
+// Committed implements operator.CommitListener.
+func (o *Operator) Committed(c operator.Commit) { o.gate.Committed(c) }
+
+// Publishes implements operator.CommitListener.
+func (o *Operator) Publishes() bool { return false }
+
 // Timers does nothing, because the operator has no timers that fire.
 func (o *Operator) Timers(int64) error { return nil }
 
@@ -320,6 +347,7 @@ func (o *Operator) EndOfInput(int) error { return nil }
 func (o *Operator) Close() error {
 	if o.calls != nil {
 		o.calls.Close()
+		o.gate.Close()
 		o.backlog.Close()
 	}
 	return o.worker.Close()

@@ -71,7 +71,8 @@ func (o *Operator) rememberKey(b *batch.Batch) error {
 }
 
 // Barrier writes the changes of the queue to keyed state.
-func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
+func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
+	o.gate.Barrier(b.ID)
 	if o.stored.from < o.queue.Next {
 		if err := o.store(); err != nil {
 			return operator.Snapshot{}, fmt.Errorf("cannot store the queue: %w", err)
