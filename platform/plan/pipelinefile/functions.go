@@ -43,18 +43,19 @@ func (r *reader) functions(n *yaml.Node) *pipelinespec.Functions {
 func (r *reader) remote(n *yaml.Node) pipelinespec.Remote {
 	out := pipelinespec.Remote{Pos: posOf(n)}
 	r.fields(n, "a remote entry", table{
-		"types":           func(n *yaml.Node) { out.Types = r.texts(n) },
-		"url":             func(n *yaml.Node) { out.URL = r.text(n) },
-		"endpoint":        func(n *yaml.Node) { out.Endpoint = r.text(n) },
-		"path":            func(n *yaml.Node) { out.Path = r.text(n) },
-		"module":          func(n *yaml.Node) { out.Module = r.text(n) },
-		"max_batch":       func(n *yaml.Node) { out.MaxBatch = r.count(n, 1, 100_000) },
-		"max_in_flight":   func(n *yaml.Node) { out.MaxInFlight = r.count(n, 1, 4096) },
-		"call_timeout":    func(n *yaml.Node) { out.CallTimeout = r.duration(n) },
-		"connect_timeout": func(n *yaml.Node) { out.ConnectTimeout = r.duration(n) },
-		"write_timeout":   func(n *yaml.Node) { out.WriteTimeout = r.duration(n) },
-		"read_timeout":    func(n *yaml.Node) { out.ReadTimeout = r.duration(n) },
-		"h2c":             func(n *yaml.Node) { out.H2C = r.flag(n) },
+		"types":               func(n *yaml.Node) { out.Types = r.texts(n) },
+		"url":                 func(n *yaml.Node) { out.URL = r.text(n) },
+		"endpoint":            func(n *yaml.Node) { out.Endpoint = r.text(n) },
+		"path":                func(n *yaml.Node) { out.Path = r.text(n) },
+		"module":              func(n *yaml.Node) { out.Module = r.text(n) },
+		"wait_for_checkpoint": func(n *yaml.Node) { out.WaitForCheckpoint = r.flag(n) },
+		"max_batch":           func(n *yaml.Node) { out.MaxBatch = r.count(n, 1, 100_000) },
+		"max_in_flight":       func(n *yaml.Node) { out.MaxInFlight = r.count(n, 1, 4096) },
+		"call_timeout":        func(n *yaml.Node) { out.CallTimeout = r.duration(n) },
+		"connect_timeout":     func(n *yaml.Node) { out.ConnectTimeout = r.duration(n) },
+		"write_timeout":       func(n *yaml.Node) { out.WriteTimeout = r.duration(n) },
+		"read_timeout":        func(n *yaml.Node) { out.ReadTimeout = r.duration(n) },
+		"h2c":                 func(n *yaml.Node) { out.H2C = r.flag(n) },
 		"tls": func(n *yaml.Node) {
 			r.fields(n, "tls", table{
 				"ca_file":     func(n *yaml.Node) { out.TLS.CAFile = r.text(n) },

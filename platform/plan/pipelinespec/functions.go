@@ -42,6 +42,8 @@ type Remote struct {
 	// Endpoint names an endpoint of the pipeline, which replaces URL and TLS. Path is appended to its URL.
 	Endpoint Text `json:"Endpoint,omitzero"`
 	Path     Text `json:"Path,omitzero"`
+	// WaitForCheckpoint delays each HTTP request until a checkpoint has stored its batch.
+	WaitForCheckpoint bool `json:"WaitForCheckpoint,omitzero"`
 }
 
 // ClientTLS holds the TLS settings of a client, including the paths of its certificate files.

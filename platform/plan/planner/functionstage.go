@@ -153,6 +153,7 @@ func (b *stageBuilder) remoteConfig(h *home) remote.Config {
 	if i, ok := h.alone(); ok {
 		p := b.placeOf(&b.app.Remote[i])
 		config.Endpoint, config.Module, config.MaxBatch, config.MaxInFlight = p.Endpoint, p.Module, p.MaxBatch, p.MaxInFlight
+		config.WaitForCheckpoint = p.WaitForCheckpoint
 		return config
 	}
 	at := map[int]int{} // by remote
@@ -169,7 +170,7 @@ func (b *stageBuilder) remoteConfig(h *home) remote.Config {
 
 func (b *stageBuilder) placeOf(r *pipelinespec.Remote) remote.Place {
 	if r.Module.Value == "" {
-		return remote.Place{Endpoint: b.app.endpointOf(r), MaxBatch: r.MaxBatch, MaxInFlight: r.MaxInFlight}
+		return remote.Place{Endpoint: b.app.endpointOf(r), MaxBatch: r.MaxBatch, MaxInFlight: r.MaxInFlight, WaitForCheckpoint: r.WaitForCheckpoint}
 	}
 	m, _ := b.world.Module(ModuleName(r.Module.Value)) // it was there when the file was checked
 	b.uses(m)

@@ -104,7 +104,8 @@ func predictLevel(c *predict.Config) int {
 }
 
 func remoteLevel(c *remote.Config) int {
-	return max(levelIf(c.UsesNamedEndpoint(), catalog.LevelWorkflows), levelIf(c.UsesAccessOptions(), catalog.LevelAccessOptions))
+	return max(levelIf(c.UsesNamedEndpoint(), catalog.LevelWorkflows), levelIf(c.UsesAccessOptions(), catalog.LevelAccessOptions),
+		levelIf(c.WaitsForCheckpoints(), catalog.LevelWorkflowRecovery))
 }
 
 func aggregateCallsLevel(calls []aggfunc.Call) int {

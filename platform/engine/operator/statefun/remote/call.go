@@ -25,6 +25,9 @@ func (o *Operator) start() error {
 			return err
 		}
 	}
+	if o.bytes > MaxMailBytes {
+		o.gate.Expedite()
+	}
 	return nil
 }
 
@@ -48,7 +51,7 @@ func (o *Operator) begin(p *place) error {
 		p.ready[0] = nil
 		p.ready = p.ready[1:]
 		a.queued = false
-		if a.quarantined || a.mail == 0 {
+		if a.quarantined || a.mail == 0 || o.holdUnsealed(a) {
 			continue
 		}
 		if err := o.invoke(a); err != nil {
@@ -73,7 +76,7 @@ func (o *Operator) invoke(a *address) error {
 	}
 	var m mail
 	for sub, value := range o.ctx.State.Scan(slot, stateMail, nil) {
-		if r.count == p.config.MaxBatch || r.count > 0 && o.request.Size()+len(value) > MaxRequestBytes {
+		if m.endsBatch || r.count == p.config.MaxBatch || r.count > 0 && o.request.Size()+len(value) > MaxRequestBytes {
 			break
 		}
 		if err := m.read(value); err != nil || len(sub) != 8 {
@@ -244,6 +247,7 @@ func (o *Operator) take(r result, slot state.Slot) {
 		o.ctx.State.DeleteEntry(slot, stateMail, sub[:])
 	}
 	a.mail -= r.count
+	a.sealed = max(a.sealed-r.count, 0)
 	a.size -= r.size
 	o.book(a, -r.count, -r.size)
 	if a.mail == 0 {

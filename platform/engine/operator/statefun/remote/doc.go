@@ -30,6 +30,8 @@ type Config struct {
 	MaxBatch int `json:"max_batch,omitempty"`
 	// MaxInFlight is how many requests a task has under way; 0: DefaultInFlight.
 	MaxInFlight int `json:"max_in_flight,omitempty"`
+	// WaitForCheckpoint delays each request until a checkpoint has stored its batch.
+	WaitForCheckpoint bool `json:"wait_for_checkpoint,omitempty"`
 	// DeadLetters: what is dropped from quarantine, or finds no room there, goes to output 2.
 	DeadLetters bool `json:"dead_letters,omitempty"`
 	// Places, if there are any, stand for the fields above but the last: the state of the
@@ -48,6 +50,8 @@ type Place struct {
 	Module      udf.Config      `json:"module,omitzero"`
 	MaxBatch    int             `json:"max_batch,omitempty"`
 	MaxInFlight int             `json:"max_in_flight,omitempty"`
+
+	WaitForCheckpoint bool `json:"wait_for_checkpoint,omitempty"`
 }
 
 // places are those of the configuration, however it is written.
@@ -55,12 +59,17 @@ func (c *Config) places() []Place {
 	if len(c.Places) > 0 {
 		return c.Places
 	}
-	return []Place{{Endpoint: c.Endpoint, Module: c.Module, MaxBatch: c.MaxBatch, MaxInFlight: c.MaxInFlight}}
+	return []Place{{Endpoint: c.Endpoint, Module: c.Module, MaxBatch: c.MaxBatch, MaxInFlight: c.MaxInFlight, WaitForCheckpoint: c.WaitForCheckpoint}}
 }
 
 // UsesNamedEndpoint reports whether a function is called through a named endpoint of the pipeline.
 func (c *Config) UsesNamedEndpoint() bool {
 	return slices.ContainsFunc(c.places(), func(p Place) bool { return p.Endpoint.Named != nil })
+}
+
+// WaitsForCheckpoints reports whether any requests wait for checkpoints.
+func (c *Config) WaitsForCheckpoints() bool {
+	return slices.ContainsFunc(c.places(), func(p Place) bool { return p.WaitForCheckpoint })
 }
 
 // UsesAccessOptions reports whether an endpoint has options that older workers would ignore.

@@ -35,8 +35,11 @@ func number(sub []byte) uint64         { return binary.BigEndian.Uint64(sub) }
 func numberBytes(n uint64) (b [8]byte) { binary.BigEndian.PutUint64(b[:], n); return b }
 
 // mail is a message as it stands in state: caller type, caller id, type name, then
-// the value. Each begins with 0 if it is absent, or 1 + its length.
-type mail struct{ callerType, callerID, typename, value []byte }
+// the value. Each begins with 0 if it is absent, or 1 + its length. A further byte sets endsBatch.
+type mail struct {
+	callerType, callerID, typename, value []byte
+	endsBatch                             bool
+}
 
 func appendMail(dst []byte, b *batch.Batch, row int) []byte {
 	for _, col := range [...]int{functions.MessageCallerType, functions.MessageCallerID, functions.MessageTypename, functions.MessageValue} {
@@ -64,6 +67,7 @@ func (m *mail) read(b []byte) error {
 		}
 		*f, b = b[used:used+int(n)-1:used+int(n)-1], b[used+int(n)-1:]
 	}
+	m.endsBatch = len(b) > 0
 	return nil
 }
 

@@ -44,6 +44,9 @@ type Operator struct {
 	bytes     int64               // of mail that can go
 	waiting   int64               // messages
 
+	gate     async.CommitGate[*address]
+	unsealed []*address // held at the gate since the last barrier
+
 	quarantined      map[*address]bool
 	quarantinedBytes int64
 
@@ -59,8 +62,9 @@ type Operator struct {
 }
 
 var (
-	_ operator.Async    = (*Operator)(nil)
-	_ operator.Preparer = (*Operator)(nil)
+	_ operator.Async          = (*Operator)(nil)
+	_ operator.CommitListener = (*Operator)(nil)
+	_ operator.Preparer       = (*Operator)(nil)
 )
 
 // address is one with mail.
@@ -71,8 +75,9 @@ type address struct {
 	hash        uint64
 	mail        int   // messages
 	size        int64 // their bytes
+	sealed      int   // of the first messages; see seal.go
 	busy        bool  // a request is under way
-	queued      bool  // it stands in ready
+	queued      bool  // it is in ready, or held at the gate
 	quarantined bool
 	probe       time.Duration // the pause before the next try by itself
 	next        int64         // when that is, by its timer; 0: there is none
@@ -112,6 +117,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if err := json.Unmarshal(ctx.Config, &o.config); err != nil {
 		return fmt.Errorf("read configuration: %w", err)
 	}
+	o.gate.Open(ctx, o.config.WaitsForCheckpoints())
 	if err := o.openPlaces(); err != nil {
 		return err
 	}
@@ -148,6 +154,9 @@ func (o *Operator) restoreMail() error {
 		for _, value := range o.ctx.State.Scan(f.Slot, stateMail, nil) {
 			a.mail++
 			a.size += int64(len(value))
+			if m := (mail{}); m.read(value) == nil && m.endsBatch {
+				a.sealed = a.mail
+			}
 		}
 		if b, ok := o.ctx.State.Get(f.Slot, stateQuarantine); ok && a.place != nil {
 			if err := o.remain(a, f.Slot, bytes.Clone(b)); err != nil {
@@ -244,6 +253,10 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 // Woken applies replies and makes the next requests.
 func (o *Operator) Woken() error {
 	was := o.Status().Full
+	for _, a := range o.gate.Release(nil) {
+		a.queued = false
+		o.enqueue(a)
+	}
 	for _, p := range o.places {
 		for _, r := range p.calls.Take() {
 			if err := o.finishTraced(r); err != nil {
@@ -294,6 +307,7 @@ func (o *Operator) emit(t trace.Context) error {
 
 // Status implements operator.Async. Quarantined messages cause backpressure only if they cannot become dead letters.
 func (o *Operator) Status() (s operator.Status) {
+	s.Pending = o.gate.Len()
 	for _, p := range o.places {
 		s.Pending += p.calls.Flying()
 	}
@@ -303,7 +317,11 @@ func (o *Operator) Status() (s operator.Status) {
 
 // Barrier freezes what waits; requests go on beside it, and what they bring
 // belongs to the epoch in which it is applied.
-func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
+func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
+	if err := o.seal(); err != nil {
+		return operator.Snapshot{}, fmt.Errorf("seal the queued messages: %w", err)
+	}
+	o.gate.Barrier(b.ID)
 	return operator.Snapshot{Keyed: o.ctx.State.Freeze(), Items: o.specItems()}, nil
 }
 
@@ -312,6 +330,7 @@ func (o *Operator) Watermark(_ int, w element.Watermark) error { return o.ctx.Ou
 
 // Close gives requests up: they are made again from the checkpoint.
 func (o *Operator) Close() error {
+	o.gate.Close()
 	var errs []error
 	for _, p := range o.places {
 		errs = append(errs, p.close())

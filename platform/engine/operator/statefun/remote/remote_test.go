@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/trace"
+	"github.com/weirstream/weir/platform/engine/operator"
 )
 
 // counter counts its calls in a state "n", with one letter per call. The state expires after ttl.
@@ -214,5 +215,37 @@ func TestATracePropagatesToTheCallAndItsOutgoingMessages(t *testing.T) {
 	}
 	if want := []trace.Context{followed, {}}; !slices.Equal(r.sent, want) {
 		t.Errorf("what it sends has the traces %v, want %v", r.sent, want)
+	}
+}
+
+func TestARecoveryRepeatsSealedBatchesWithTheirKeys(t *testing.T) {
+	var seen []int
+	var keys []string
+	config := serve(t, func(w http.ResponseWriter, c call) {
+		if _, declared := c.states["n"]; declared {
+			keys = append(keys, c.key)
+		}
+		counter(0, &seen)(w, c)
+	})
+	config.WaitForCheckpoint = true
+	r := newRig(t, config)
+	commit := func() {
+		r.checkpoint()
+		r.op.Committed(operator.Commit{Checkpoint: r.barriers})
+		if err := r.op.Woken(); err != nil {
+			t.Fatal(err)
+		}
+		r.settle()
+	}
+	r.send("a/b", "x")
+	r.send("a/b", "x")
+	r.checkpoint()
+	r.send("a/b", "x")
+	commit() // the checkpoint contains all three messages, but not the reply to the first two
+	r.restart(config)
+	r.send("a/b", "x")
+	commit()
+	if !slices.Equal(seen, []int{2, 2, 4}) || keys[0] != keys[1] || keys[1] == keys[2] || r.op.bytes != 0 {
+		t.Errorf("the function counted %v with the keys %q, and %d bytes are queued", seen, keys, r.op.bytes)
 	}
 }

@@ -35,11 +35,12 @@ type rig struct {
 	trace trace.Context   // of the messages that send delivers
 	sent  []trace.Context // of the emitted batches
 
-	op      *Operator
-	backend state.Backend
-	wake    chan struct{}
-	saved   []state.Entry // of all checkpoints, oldest first
-	items   []snapshot.Item
+	op       *Operator
+	backend  state.Backend
+	wake     chan struct{}
+	saved    []state.Entry // of all checkpoints, oldest first
+	items    []snapshot.Item
+	barriers uint64
 }
 
 // served is held by the tests' functions, so that their recorded data can be read after settle.
@@ -95,7 +96,7 @@ func (r *rig) open(c Config) {
 			default:
 			}
 		},
-		Meter: &r.meter,
+		Meter: &r.meter, RestoredFrom: r.barriers, Checkpoints: &operator.CheckpointControl{Requested: func(operator.CheckpointRequest) {}},
 	}); err != nil {
 		r.t.Fatal(err)
 	}
@@ -113,7 +114,8 @@ func (r *rig) close() {
 // checkpoint saves the operator's state.
 func (r *rig) checkpoint() {
 	r.t.Helper()
-	s, err := r.op.Barrier(element.Barrier{})
+	r.barriers++
+	s, err := r.op.Barrier(element.Barrier{ID: r.barriers})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -154,7 +156,7 @@ func (r *rig) send(typ, id string) {
 // settle waits until no call is in flight.
 func (r *rig) settle() {
 	r.t.Helper()
-	for r.op.Status().Pending > 0 {
+	for r.op.Status().Pending > r.op.gate.Len() {
 		select {
 		case <-r.wake:
 		case <-time.After(time.Minute):
@@ -192,6 +194,7 @@ type call struct {
 	states map[string]*string // nil for a state that is declared but empty
 	count  int                // of messages
 	trace  string             // its header
+	key    string             // the Idempotency-Key
 }
 
 func readCall(t *testing.T, b []byte) call {
@@ -275,7 +278,7 @@ func serve(t *testing.T, function func(w http.ResponseWriter, c call)) Config {
 		served.Lock()
 		defer served.Unlock()
 		c := readCall(t, b)
-		c.trace = r.Header.Get(trace.Header)
+		c.trace, c.key = r.Header.Get(trace.Header), r.Header.Get("Idempotency-Key")
 		function(w, c)
 	}))
 	t.Cleanup(s.Close)
