@@ -97,7 +97,7 @@ const (
 	LevelJournals
 	// LevelRetainedOutput is for checkpoints that contain the output of earlier ones.
 	LevelRetainedOutput
-	// LevelWorkflowRecovery is for workflows of ABI 1.6.
+	// LevelWorkflowRecovery is for workflows of ABI 1.6, jobgraph.RenumberedMembers and the options of ADR 171.
 	LevelWorkflowRecovery
 
 	afterHighest
@@ -157,7 +157,7 @@ var brings = [afterHighest]string{
 	LevelPagedSegments:    "checkpoint segments with pages",
 	LevelJournals:         "journals for the Raft log and for topics",
 	LevelRetainedOutput:   "sink output that is kept in later checkpoints",
-	LevelWorkflowRecovery: "workflows that pause when they fail",
+	LevelWorkflowRecovery: "workflows that pause when they fail, moved struct members in state, and wait_for_checkpoint on sinks and remote functions",
 }
 
 // LevelFeatures describes the features that a level enables.

@@ -134,7 +134,7 @@ func (l *logical) checkOptions(at optionsAt, err error, options map[string]any) 
 
 func (p *placer) sinkConfig(n *node) sink.Config {
 	s := n.sink
-	c := sink.Config{Mode: n.chosen.Mode, Guarantee: connector.Guarantee(s.Guarantee.Value)}
+	c := sink.Config{Mode: n.chosen.Mode, Guarantee: connector.Guarantee(s.Guarantee.Value), Deferred: n.deferred}
 	if c.Mode != connector.Append { // who only appends has the key among the options, as ever
 		c.Key = n.chosen.Key
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	formats "github.com/weirstream/weir/platform/record/format/all"
@@ -130,6 +131,7 @@ func (l *logical) choose(n *node, kind string, options map[string]any, rows *sch
 		return // topics and directories use the file's setting; wholeFiles handles the others
 	}
 	n.chosen.Guarantee = traits.Guarantees[0]
+	n.deferred = traits.WaitsForCheckpoint || traits.MayWaitForCheckpoint && l.file.Version().Has(planversion.DeferredRequests) && l.file.Checkpoint.Interval == 0
 	if traits.CommitKey != "" {
 		n.commitKey = kind + " " + traits.CommitKey
 	}

@@ -33,6 +33,7 @@ type node struct {
 	operator    *pipelinespec.Operator
 	sink        *pipelinespec.Sink
 	egress      *pipelinespec.Egress // whose records it decodes
+	deferred    bool                 // of a sink that waits for checkpoints
 	chosen      connector.SinkPlan   // of a sink; an empty guarantee is as the file says
 	commitKey   string               // of a sink; see connector.SinkTraits
 	parallelism int

@@ -50,6 +50,7 @@ const (
 	NetChanges        // a sink receives the net changes of each checkpoint
 	RetractableErrors // a retraction removes the error of its row
 	IsolatedColumns   // a value that cannot be decoded affects only the queries that read its column
+	DeferredRequests  // an HTTP sink sends only committed rows, unless the checkpoint interval is fixed
 
 	featureCount
 )
@@ -101,6 +102,7 @@ var since = [featureCount]Version{
 	NetChanges:        V3,
 	RetractableErrors: V3,
 	IsolatedColumns:   V3,
+	DeferredRequests:  V3,
 }
 
 // Has reports whether plans of version v have a feature.

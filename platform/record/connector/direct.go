@@ -35,3 +35,13 @@ func (DirectWriter) Recycle(Transaction) {}
 
 // Close does nothing.
 func (DirectWriter) Close() error { return nil }
+
+// WaitForCheckpoint is the boolean option of a sink whose writer is a DeferredWriter.
+const WaitForCheckpoint = "wait_for_checkpoint"
+
+// DeferredWriter is an at-least-once Writer that lets its destination detect the repetition of committed output.
+type DeferredWriter interface {
+	// BeginDeferred precedes the rows of a committed transaction, which end with Flush. A repetition has the same
+	// arguments and batches.
+	BeginDeferred(writer WriterID, transaction uint64)
+}

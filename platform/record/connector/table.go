@@ -159,6 +159,8 @@ type SinkTraits struct {
 	// CommitKey is equal for sinks of one connector that can share a transaction; see GroupPublisher. It can contain
 	// credentials. If it is empty, the sink commits alone.
 	CommitKey string
+	// WaitsForCheckpoint is the option WaitForCheckpoint. MayWaitForCheckpoint is set if the sink has it, but it is omitted.
+	WaitsForCheckpoint, MayWaitForCheckpoint bool
 }
 
 // SinkPlan is the planner's choice among a sink's traits.

@@ -84,7 +84,8 @@ func sourceLevel(c *connectorConfig) int {
 func sinkLevel(c *connectorConfig) int {
 	changelog := c.Mode == connector.Upsert || c.Mode == connector.Retract && !connectors.Later(c.Connector)
 	kafkaChangelog := connectors.WritesKafkaChangelog(c.Connector, c.Options)
-	return max(c.level(false), levelIf(changelog, catalog.LevelChanges), levelIf(kafkaChangelog, catalog.LevelPlanVersion2))
+	return max(c.level(false), levelIf(changelog, catalog.LevelChanges), levelIf(kafkaChangelog, catalog.LevelPlanVersion2),
+		levelIf(c.Options[connector.WaitForCheckpoint] != nil, catalog.LevelWorkflowRecovery))
 }
 
 func functionLevel(c *udf.Config) int {

@@ -161,7 +161,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	}
 	// Restored rows must be written before newer ones, so they also make a sink deferred until it restarts.
 	o.guarantee = o.config.Guarantee
-	if o.guarantee == connector.AtLeastOnce && (o.config.Deferred || slices.ContainsFunc(restored, isDeferred)) {
+	if o.guarantee == connector.AtLeastOnce && (o.config.Deferred && !ctx.Ephemeral || slices.ContainsFunc(restored, isDeferred)) {
 		o.direct, o.writer, o.config.Guarantee = o.writer, &deferredWriter{id: o.writerID()}, connector.ExactlyOnce
 	}
 	if o.config.Guarantee == connector.AtLeastOnce {

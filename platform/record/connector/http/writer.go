@@ -3,7 +3,9 @@ package http
 import (
 	"context"
 	"crypto/rand"
-	"strconv"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
 
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -14,11 +16,11 @@ import (
 type writer struct {
 	connector.DirectWriter
 	*sink
-	ctx      context.Context // ends with the task
-	encoder  *jsonformat.Encoder
-	run      string // the prefix of the requests' idempotency keys
-	requests uint64
-	bytes    uint64 // of all bodies
+	ctx     context.Context // ends with the task
+	encoder *jsonformat.Encoder
+	run     string // identifies the writer, or the committed transaction that it repeats
+	written uint64 // rows of the run
+	bytes   uint64 // of all bodies
 
 	batches []*batch.Batch // the batches that rows refers to
 	rows    []waiting
@@ -30,7 +32,8 @@ type writer struct {
 type waiting struct {
 	of       *batch.Batch
 	row      int
-	from, to int // its text
+	from, to int    // its text
+	number   uint64 // in the run
 }
 
 // Open starts a writer.
@@ -40,6 +43,11 @@ func (s *sink) Open(ctx context.Context, _ connector.WriterID) (connector.Writer
 		encoder.KeepNonFinite()
 	}
 	return &writer{sink: s, ctx: ctx, encoder: encoder, run: rand.Text()}, nil
+}
+
+// BeginDeferred implements connector.DeferredWriter.
+func (w *writer) BeginDeferred(id connector.WriterID, transaction uint64) {
+	w.run, w.written = fmt.Sprintf("%q %d %q %d %d", id.Pipeline, id.Born, id.Sink, id.Task, transaction), 0
 }
 
 // Write buffers rows and sends them when a request is full.
@@ -53,7 +61,8 @@ func (w *writer) Write(b *batch.Batch) error {
 	for i := range kept.Len() {
 		from := len(w.text)
 		w.text = w.encoder.Append(w.text, kept.Columns, i)
-		w.rows = append(w.rows, waiting{kept, i, from, len(w.text)})
+		w.rows = append(w.rows, waiting{kept, i, from, len(w.text), w.written})
+		w.written++
 	}
 	if len(w.rows) >= w.batchRows || len(w.text) >= w.batchSize {
 		return w.send(w.ctx)
@@ -116,10 +125,11 @@ func (r waiting) size() int { return r.to - r.from + 1 }
 
 // post sends rows in one request. If the server rejects it, post bisects the rows to find the invalid ones.
 func (w *writer) post(ctx context.Context, rows []waiting, refused *connector.Refused) error {
-	w.requests++
 	body := w.encode(rows)
 	w.bytes += uint64(len(body))
-	why, err := w.request(ctx, body, w.run+"-"+strconv.FormatUint(w.requests, 10))
+	// The body is included because a new revision can divide the same rows differently.
+	key := sha256.Sum256(fmt.Appendf(nil, "%s %d %x", w.run, rows[0].number, sha256.Sum256(body)))
+	why, err := w.request(ctx, body, hex.EncodeToString(key[:16]))
 	switch {
 	case err != nil || why == nil:
 		return err
