@@ -101,17 +101,7 @@ func (o *ruleOrder) follow() {
 func TestRulesReachAllTasksInOneOrderThroughKillsAndRescaling(t *testing.T) {
 	testseed.SkipUnlessFull(t)
 	w := alone(t)
-	root, err := Root()
-	if err != nil {
-		t.Fatal(err)
-	}
-	module, err := buildModule(t.Context(), root, t.TempDir(), "ruleguest")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := w.client.PushModule(t.Context(), "rules", module); err != nil {
-		t.Fatal(err)
-	}
+	module := w.pushRuleGuest(t)
 	streams := map[string]string{"rules": w.topic(t, "rules", makers), "steps": w.topic(t, "steps", 8), "known": w.topic(t, "known", 8)}
 	w.apply(t, "%s", judgeFile)
 	w.state(t, "chaos", "running")
@@ -226,5 +216,44 @@ func TestRulesReachAllTasksInOneOrderThroughKillsAndRescaling(t *testing.T) {
 	}
 	if got := len(r.Msg.GetLetters()); got != bad {
 		t.Errorf("%d dead letters for %d bad rules", got, bad)
+	}
+}
+
+func (w *world) pushRuleGuest(t *testing.T) (module string) {
+	root, err := Root()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if module, err = buildModule(t.Context(), root, t.TempDir(), "ruleguest"); err != nil {
+		t.Fatal(err)
+	}
+	if err := w.client.PushModule(t.Context(), "rules", module); err != nil {
+		t.Fatal(err)
+	}
+	return module
+}
+
+func TestTheFirstRowSeesTheWholeBacklogOfRules(t *testing.T) {
+	w := alone(t)
+	w.pushRuleGuest(t)
+	w.topic(t, "rules", 1)
+	steps, known := w.topic(t, "steps", 1), w.topic(t, "known", 1)
+	const rules = 100_000
+	var records []*weirv1.Record
+	for n := range rules {
+		if records = append(records, &weirv1.Record{Value: fmt.Appendf(nil, `{"maker":0,"n":%d}`, n+1)}); len(records) == 1000 {
+			w.publish(t, "rules", records)
+			records = nil
+		}
+	}
+	w.feedAll(t, steps, "steps", NewWorkload(29, 10, 2, 1))
+	w.apply(t, "%s", judgeFile)
+	seen := int64(-1)
+	w.follow(t, known, func(m Message) error {
+		seen = m.Frame.Columns[5].IntAt(0)
+		return nil
+	}, func() bool { return seen >= 0 })
+	if seen != rules {
+		t.Errorf("the first row saw %d rules, want %d", seen, rules)
 	}
 }

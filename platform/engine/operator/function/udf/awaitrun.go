@@ -140,7 +140,7 @@ func (a *awaiter) suspend(q *keyQueue, slot state.Slot, pending []replay.IssuedS
 		}
 	}
 	if a.current.config.waitsForCheckpoint(pending) && a.gate.Hold(q, c.epoch) {
-		q.unsent = slices.Clone(pending)
+		q.unsent = pending
 		a.resize(q, c, bodyBytes(pending))
 	} else {
 		a.send(q, pending)

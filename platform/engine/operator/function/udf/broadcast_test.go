@@ -270,3 +270,18 @@ func TestGuestAccessToBroadcastStateIsRestricted(t *testing.T) {
 		}
 	}
 }
+
+func TestTheFirstRowsWaitForTheBarrierThatFollowsTheBacklog(t *testing.T) {
+	r := openRuled(t, 1, nil, false)
+	k := r.keeper
+	k.ctx.LoadsBroadcast, k.ctx.Checkpoints = true, ignoredRequests()
+	if err := k.Timers(k.now + 100*HeadStart.Microseconds()); err != nil {
+		t.Fatal(err)
+	}
+	if r.tasks[0].Status().BlockedInputs != 1 || len(k.ctx.Checkpoints.Requests()) != 1 {
+		t.Error("expected waiting rows and a checkpoint request")
+	}
+	if k.barrier(); r.tasks[0].Status().BlockedInputs > 0 {
+		t.Error("rows still wait")
+	}
+}
