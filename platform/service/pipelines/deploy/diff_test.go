@@ -121,15 +121,15 @@ func TestStateIsTakenOverByTheNamesOfItsFields(t *testing.T) {
 	} {
 		old := &jobgraph.Operator{State: []jobgraph.State{{Name: "s", Kind: "value", Codec: "row", Value: c.was}}}
 		now := jobgraph.State{Name: "s", Kind: "value", Codec: "row", Value: own.Value}
-		moved, err := adoptState(old, &now, own)
+		version, err := adoptState(old, &now, own)
 		if c.now == "" {
 			if err == nil {
 				t.Errorf("%s: it is taken for %s", name, now.Value)
 			}
 			continue
 		}
-		if err != nil || moved != c.moved || now.Value != c.now {
-			t.Errorf("%s: %s, moved %v, %v; want %s, %v", name, now.Value, moved, err, c.now, c.moved)
+		if err != nil || (version > 0) != c.moved || now.Value != c.now {
+			t.Errorf("%s: %s, moved %v, %v; want %s, %v", name, now.Value, version > 0, err, c.now, c.moved)
 		}
 	}
 }
