@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/worker/workertest"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
@@ -34,7 +35,7 @@ func (r *workerRun) finish() (f *failure) {
 		return r.deleteAllRows()
 	}
 	r.closeTopics(true)
-	for start := time.Now(); r.c.Options.SinkRows > 0 && !r.Heard().Ended && time.Since(start) < stallTimeout; {
+	for start := time.Now(); r.endRequiresCheckpoints() && !r.Heard().Ended && time.Since(start) < stallTimeout; {
 		if f = r.drain(); f != nil {
 			return f
 		}
@@ -46,6 +47,16 @@ func (r *workerRun) finish() (f *failure) {
 		return f
 	}
 	return r.compare()
+}
+
+// endRequiresCheckpoints reports whether a full sink or a request to an endpoint can wait for a checkpoint.
+func (r *workerRun) endRequiresCheckpoints() bool {
+	for _, o := range r.graph.Operators() {
+		if registry.Awaits(o) && !r.Ephemeral {
+			return true
+		}
+	}
+	return r.c.Options.SinkRows > 0
 }
 
 // lastTick returns when the input ends. If a temporal filter outlasts its input, the job can end only after its last timer.
