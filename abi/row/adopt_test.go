@@ -18,7 +18,7 @@ func TestAFieldKeepsItsStoredID(t *testing.T) {
 		"two change places":                   {"1:first:utf8,2:last:utf8", "1:last:utf8,2:first:utf8", all, "1:first:utf8,2:last:utf8"},
 		"one goes":                            {"1:a:int64,2:b:int64,3:c:int64", "1:a:int64,2:c:int64", all, "1:a:int64,2:b$:int64,3:c:int64"},
 		"one comes after another went":        {"1:a:int64,2:b$:int64", "1:a:int64,2:c:int64", all, "1:a:int64,2:b$:int64,3:c:int64"},
-		"one that went comes back":            {"1:a:int64,2:b$:int64,3:c:int64", "1:a:int64,2:c:int64,3:b:int64", all, "1:a:int64,2:b$:int64,3:c:int64,4:b:int64"},
+		"a removed one is added again":        {"1:a:int64,2:b$:int64,3:c:int64", "1:a:int64,2:c:int64,3:b:int64", all, "1:a:int64,2:b$:int64,3:c:int64,4:b:int64"},
 		"added again with its explicit ID":    {"1:a:int64,2:b$:int64", "1:a:int64,2:b:int64", nil, "1:a:int64,2:b$:int64,3:b:int64"},
 		"its new ID is given to another":      {"1:a:int64,2:b$:int64,3:b:int64", "1:a:int64,3:c:int64", nil, ""},
 		"removed a second time":               {"1:a:int64,2:b$:int64,3:b:int64", "1:a:int64", all, "1:a:int64,2:b$:int64,3:b$$:int64"},

@@ -7,8 +7,8 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// BroadcastLoaders returns the IDs of the operators for which operator.Context.LoadsBroadcast is set: those that keep a
-// function's broadcast state and are not restored, and those of the stages that feed them.
+// BroadcastLoaders returns the IDs of the operators for which operator.Context.LoadsBroadcast is set. They keep a
+// function's broadcast state and are not restored, or belong to a stage that feeds such an operator.
 //
 // A stage that also feeds the waiting inputs of a function would be stopped by their backpressure before it has read its
 // backlog. Broadcast state that depends on such a stage is therefore omitted.
