@@ -297,9 +297,11 @@ func (r *workerRun) checkpoint(publish bool) *failure {
 }
 
 // drain takes checkpoints until one has no output, because a sink with a full buffer pauses the sources until the next one.
+// Requests to endpoints can also wait for a checkpoint.
 func (r *workerRun) drain() *failure {
-	for before := -1; ; {
+	for before, start := -1, time.Now(); time.Since(start) < stallTimeout; {
 		time.Sleep(10 * time.Millisecond)
+		waiting := r.hasWaitingRows()
 		if f := r.checkpoint(true); f != nil {
 			return f
 		}
@@ -307,9 +309,23 @@ func (r *workerRun) drain() *failure {
 		for i := range r.c.Queries {
 			written += len(r.destination(names.Output(i)).written())
 		}
-		if written == before || r.c.Options.SinkRows == 0 {
+		if !waiting && (written == before || r.c.Options.SinkRows == 0) {
 			return nil
 		}
 		before = written
 	}
+	return failf("stalled", "timed out draining the job")
+}
+
+func (r *workerRun) hasWaitingRows() bool {
+	if job := r.Worker.Job(workertest.UID); job != nil {
+		for _, task := range job.Tasks() {
+			for i, meter := range task.Meters() {
+				if registry.Awaits(&task.Stage().Operators[i]) && meter.MessagesWaiting.Load() > 0 {
+					return true
+				}
+			}
+		}
+	}
+	return false
 }
