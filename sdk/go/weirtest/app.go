@@ -33,6 +33,7 @@ type App struct {
 
 	workflows map[weir.Address]*workflowAddress
 	steps     map[string]*step // that are pending, by ID
+	held      map[string]bool  // the endpoints that do not respond
 }
 
 // Given is a value that a function sent to an egress.
@@ -119,6 +120,7 @@ const maxDeliveries = 10_000_000
 func NewApp(t testing.TB, opts ...Option) *App {
 	t.Helper()
 	a := &App{t: t, functions: map[string]*Harness{}, egress: map[string][]Given{}, workflows: map[weir.Address]*workflowAddress{}, steps: map[string]*step{}}
+	a.held = map[string]bool{}
 	for _, f := range guest.Default.Functions {
 		if f.Type == "" {
 			continue

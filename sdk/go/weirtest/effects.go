@@ -36,6 +36,11 @@ func (h *Harness) take(b *batch, o *overlay, answer []byte) (consumed int, faile
 	default:
 		return 0, "", fmt.Errorf("status %d with %d of %d causes consumed", status, consumed, b.len())
 	}
+	if failed == "" {
+		if err := h.takeFlushed(b, o); err != nil {
+			return 0, "", err
+		}
+	}
 	for _, s := range sections {
 		switch s.id {
 		case 3:
@@ -53,6 +58,16 @@ func (h *Harness) take(b *batch, o *overlay, answer []byte) (consumed int, faile
 	}
 	h.apply(o, uint32(consumed))
 	return consumed, failed, nil
+}
+
+// takeFlushed takes the rows that a workflow has passed before its waits.
+func (h *Harness) takeFlushed(b *batch, o *overlay) error {
+	for _, effects := range o.flushed {
+		if _, _, err := h.take(b, &overlay{}, effects); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (h *Harness) takeOutput(b *batch, sections []section, s section, consumed int) error {

@@ -2,7 +2,6 @@ package weirtest
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,42 +23,51 @@ type exchange struct{ request, response []byte }
 
 // issue records a request of the current call. A repeated call receives the responses of the first.
 func (h *Harness) issue(request []byte) {
+	if h.execution != nil {
+		h.execution.issue(decodeRequest(request))
+		return
+	}
 	o := h.overlay
 	if n := len(o.exchanges); n < len(h.journal) && bytes.Equal(h.journal[n].request, request) {
 		o.exchanges = append(o.exchanges, h.journal[n])
 		return
 	}
-	line, body, _ := bytes.Cut(bytes.Clone(request), []byte{'\n'})
-	var r struct {
-		weir.EndpointRequest
-		Endpoint, Step string
+	o.exchanges = append(o.exchanges, exchange{bytes.Clone(request), h.answer(decodeRequest(request))})
+}
+
+// answer returns the immediate response to a request. A workflow without an App can await only endpoints.
+func (h *Harness) answer(r *request) []byte {
+	o := h.overlay
+	switch {
+	case h.fn.Workflow == nil:
+		return h.respond(r).encode()
+	case r.Step == "":
+		result := h.respond(r)
+		result.Index = len(o.completions)
+		o.completions = append(o.completions, result.encode())
+		return nil
+	case r.Step == "next":
+		o.delivered++
+		return o.completions[o.delivered-1]
 	}
-	if err := json.Unmarshal(line, &r); err != nil {
-		panic(err)
-	}
-	if r.Step != "" { // the App completes it later
-		o.exchanges = append(o.exchanges, exchange{request: bytes.Clone(request)})
-		return
-	}
+	panic("the step " + r.Step + " requires weirtest.NewApp")
+}
+
+func (h *Harness) respond(r *request) outcome {
 	respond := h.endpoints[r.Endpoint]
 	if respond == nil {
 		panic(fmt.Sprintf("the test does not answer endpoint %s: pass weirtest.Endpoint(%[1]q, ...) to New", r.Endpoint))
 	}
-	r.Body = body
 	response, failure := respond(r.EndpointRequest)
 	headers := map[string]string{}
 	for name, value := range response.Headers {
 		headers[strings.ToLower(name)] = value
 	}
-	head := map[string]any{"status": response.Status, "headers": headers}
+	result := outcome{Status: response.Status, Headers: headers, Body: response.Body}
 	if failure != nil {
-		head["error"] = failure.Error()
+		result.Error = failure.Error()
 	}
-	encoded, err := json.Marshal(head)
-	if err != nil {
-		panic(err)
-	}
-	o.exchanges = append(o.exchanges, exchange{bytes.Clone(request), slices.Concat(encoded, []byte{'\n'}, response.Body)})
+	return result
 }
 
 func sameRequests(a, b []exchange) bool {

@@ -41,6 +41,7 @@ type Harness struct {
 
 	endpoints map[string]Responder
 	journal   []exchange // of the call that is being repeated
+	execution *execution // of the running call, if an App runs a workflow
 
 	calls    int
 	instance *guest.Instance

@@ -32,11 +32,13 @@ func (h imports) Metric(kind uint32, name string, value float64) {
 func (h imports) StateGet(state, slot uint32, key, buf []byte) int {
 	var v []byte
 	var ok bool
-	if state == abi.JournalState {
-		v = h.overlay.exchanges[le.Uint32(key)].response
-		ok = v != nil
-	} else {
+	switch {
+	case state != abi.JournalState:
 		v, ok = h.hosted(state, slot)[string(key)]
+	case h.execution != nil:
+		v, ok = h.execution.response, !h.execution.abandoned
+	default:
+		v, ok = h.overlay.exchanges[le.Uint32(key)].response, true
 	}
 	if !ok {
 		return -1
@@ -49,6 +51,10 @@ func (h imports) StateGet(state, slot uint32, key, buf []byte) int {
 
 // StatePut implements guest.Host.
 func (h imports) StatePut(state, slot uint32, key, value []byte) {
+	if state == abi.JournalState {
+		h.overlay.flushed = append(h.overlay.flushed, bytes.Clone(value))
+		return
+	}
 	h.book(hostedOp{state: state, slot: slot, key: string(key), value: bytes.Clone(value)})
 }
 

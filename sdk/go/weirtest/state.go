@@ -220,8 +220,11 @@ type overlay struct {
 	lines  []string
 	sums   []metric
 
-	exchanges []exchange
-	discard   bool // its writes of framed state do not apply
+	exchanges   []exchange
+	completions [][]byte // of a workflow without an App
+	delivered   int
+	flushed     [][]byte // the effects containers that precede the result
+	discard     bool     // its writes of framed state do not apply
 }
 
 type hostedOp struct {
