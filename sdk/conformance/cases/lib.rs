@@ -38,6 +38,8 @@ mod messages;
 mod nested;
 #[path = "processing_timer/processing_timer.rs"]
 mod processing_timer;
+#[path = "races/races.rs"]
+mod races;
 #[path = "refusals/refusals.rs"]
 mod refusals;
 #[path = "rows/rows.rs"]

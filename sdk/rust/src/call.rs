@@ -89,6 +89,7 @@ pub struct Failure {
 struct Shared {
     cause: Cell<u32>, // the progress word
     attention: Cell<bool>,
+    reserved: Cell<usize>,
     used: Cell<usize>,
     soft: Cell<usize>,
     max: Cell<usize>,
@@ -99,7 +100,8 @@ thread_local! {
         Shared {
             cause: Cell::new(abi::NO_PROGRESS),
             attention: Cell::new(false),
-            used: Cell::new(0),
+            reserved: Cell::new(0),
+used: Cell::new(0),
             soft: Cell::new(0),
             max: Cell::new(0),
         }
@@ -128,11 +130,21 @@ pub fn attention() -> bool {
 pub fn begin(taken: usize, max: usize) {
     SHARED.with(|s| {
         s.attention.set(false);
+        s.reserved.set(taken);
         s.used.set(taken);
         s.soft.set(max / 2); // so that the cause that exceeds it need not be undone
         s.max.set(max);
     });
     FAILURE.take();
+}
+
+/// Restores the capacity for effects before they are flushed. Returns false if the cause has failed or exceeded it.
+pub fn renew() -> bool {
+    let healthy = !is_over() && FAILURE.with_borrow(Option::is_none);
+    if healthy {
+        SHARED.with(|s| begin(s.reserved.get(), s.max.get()));
+    }
+    healthy
 }
 
 /// Charges bytes of effects to the current cause.

@@ -50,9 +50,9 @@ impl Context {
     }
 
     /// The processing time of the call. `SystemTime::now` is not available in the sandbox. In a workflow, the time
-    /// advances with each sleep and signal.
+    /// advances with each completed step.
     pub fn now(&self) -> Timestamp {
-        Timestamp::from_micros(crate::step::clock(self.frame().clock))
+        Timestamp::from_micros(crate::step::clock())
     }
 
     /// The attempt number of the task's failover region.

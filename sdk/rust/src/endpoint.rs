@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::call::Now;
+use crate::completions::Kind;
 use crate::function::{Function, Live, Options, Param, Role};
 use crate::json::{self, Json};
 use crate::step;
@@ -84,7 +85,6 @@ pub struct ResponseHead {
     pub status: i32,
     pub headers: BTreeMap<String, String>,
     pub error: String,
-    pub time: Option<i64>,
 }
 
 impl Endpoint {
@@ -100,15 +100,14 @@ impl Endpoint {
         self.request(EndpointRequest { method: "POST".to_owned(), path: path.to_owned(), headers, body }).await
     }
 
-    /// Sends a request. Use [`crate::join`] for concurrent requests.
+    /// Sends a request. Use [`crate::join()`] for concurrent requests.
     pub async fn request(&self, request: EndpointRequest) -> Result<EndpointResponse, EndpointError> {
         let EndpointRequest { method, path, headers, body } = request;
         let method = if method.is_empty() { "GET".to_owned() } else { method };
         let head = RequestHead { endpoint: self.name.to_owned(), method, path, headers };
-        let (head, body) = step::issue(&json::text_of(&head), &body).await;
-        let ResponseHead { status, headers, error, time } =
+        let (head, body) = step::issue(Kind::Request, json::text_of(&head), body).await;
+        let ResponseHead { status, headers, error } =
             json::parse(&head).map_err(|message| EndpointError { message, ..EndpointError::default() })?;
-        step::advance_clock(time.unwrap_or(0));
         let response = EndpointResponse { status, headers, body };
         if error.is_empty() { Ok(response) } else { Err(EndpointError { message: error, response }) }
     }

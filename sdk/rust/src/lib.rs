@@ -48,6 +48,7 @@ mod call;
 mod column;
 #[allow(missing_docs)]
 mod columns;
+mod completions;
 #[allow(missing_docs)]
 mod container;
 mod context;
@@ -64,12 +65,15 @@ mod given;
 mod host;
 mod hosted;
 mod http;
+mod join;
 mod json;
 mod log;
 mod manifest;
 mod message;
 mod output;
 mod pipeline;
+mod race;
+mod rounds;
 mod row;
 #[allow(missing_docs)]
 mod run;
@@ -92,14 +96,15 @@ pub use function::Param;
 pub use given::{Asset, Config, FromAsset};
 pub use hosted::{List, Map, MapKey, Shared};
 pub use http::{Http, Request, Response};
+pub use join::{join, join_all};
 pub use json::Json;
 pub use log::{count, gauge};
 pub use message::{Address, Bytes, Egress, Mail, Message, Text};
 pub use output::{Answer, Kind, Output};
 pub use pipeline::{Pipeline, Sink, Source, Stream};
+pub use race::{Either, Started, race, race_all, start};
 pub use row::Row;
 pub use state::State;
-pub use step::{join, join_all};
 pub use time::{Date, NoTime, Timestamp};
 pub use timer::{EventTimer, ProcessingTimer};
 pub use weir_macros::{

@@ -4,7 +4,6 @@ use std::cell::RefCell;
 use std::marker::PhantomData;
 use std::time::Duration;
 
-use crate::abi;
 use crate::buffer::Buffer;
 use crate::call::{self, Now};
 use crate::frame::Frame;
@@ -12,6 +11,7 @@ use crate::function::{Function, Live, Opening, Options, Param, Role, Workflow};
 use crate::json::{self, Json};
 use crate::output::Port;
 use crate::row::Row;
+use crate::{abi, container, host, run};
 
 /// A message value. Every [`Json`] type is one. [`Text`] and [`Bytes`] are sent without encoding.
 #[diagnostic::on_unimplemented(
@@ -167,6 +167,26 @@ pub fn post_request(now: Now, row: Asked<'_>) {
     with_post(|p| p.asked.push_of(now, row));
 }
 
+/// Passes a workflow's messages to the host before it waits. Returns false if the handler has failed.
+pub fn flush() -> bool {
+    if !call::renew() {
+        return false;
+    }
+    POST.with_borrow_mut(|p| {
+        let outputs = [p.sent.is_empty(), p.given.is_empty(), p.asked.is_empty()].iter().filter(|&&e| !e).count();
+        if outputs > 0 {
+            let mut effects = Buffer::default();
+            container::begin(&mut effects, abi::KIND_EFFECTS, 1 + 2 * outputs);
+            run::result(&mut effects, 1, abi::STATUS_DONE, 0);
+            p.sent.flush(&mut effects);
+            p.given.flush(&mut effects);
+            p.asked.flush(&mut effects);
+            host::ask(|host| host.state_put(abi::JOURNAL_STATE, 0, &[], effects.as_slice()));
+        }
+    });
+    true
+}
+
 impl Post {
     fn ports(&mut self) -> [&mut dyn Live; 3] {
         [&mut self.sent, &mut self.given, &mut self.asked]
@@ -258,29 +278,29 @@ impl Mail {
     }
 
     /// Sends a message.
-    pub fn send<M: Message>(&mut self, to: &Address, m: &M) {
+    pub fn send<M: Message>(&self, to: &Address, m: &M) {
         self.post(to, m, SEND, Duration::ZERO, None);
     }
 
     /// Sends a message to the sender of the current one. It does nothing if there is no sender.
-    pub fn reply<M: Message>(&mut self, m: &M) {
+    pub fn reply<M: Message>(&self, m: &M) {
         if let Some(to) = self.caller() {
             self.send(&to, m);
         }
     }
 
     /// Sends a message after a delay. The pending message is part of the sender's state, so it survives crashes.
-    pub fn send_after<M: Message>(&mut self, delay: Duration, to: &Address, m: &M) {
+    pub fn send_after<M: Message>(&self, delay: Duration, to: &Address, m: &M) {
         self.post(to, m, SEND_AFTER, delay, None);
     }
 
     /// Sends a message after a delay. The sender can cancel it with the token, or replace it by reusing the token.
-    pub fn send_after_with<M: Message>(&mut self, token: &str, delay: Duration, to: &Address, m: &M) {
+    pub fn send_after_with<M: Message>(&self, token: &str, delay: Duration, to: &Address, m: &M) {
         self.post(to, m, SEND_AFTER, delay, Some(token));
     }
 
     /// Cancels the pending message that this address sent with the token.
-    pub fn cancel(&mut self, token: &str) {
+    pub fn cancel(&self, token: &str) {
         let row = Sent { kind: "", id: "", typename: "", value: None, op: CANCEL, delay_ms: 0, token: Some(token) };
         with_post(|p| p.sent.push_of(self.now, row));
     }
@@ -345,7 +365,7 @@ pub struct Egress<M> {
 
 impl<M: Message> Egress<M> {
     /// Sends a value to the egress. The key selects the partition; with an empty key, any partition is used.
-    pub fn send(&mut self, key: &str, m: &M) {
+    pub fn send(&self, key: &str, m: &M) {
         with_post(|p| {
             p.scratch.clear();
             m.write_message(&mut p.scratch);

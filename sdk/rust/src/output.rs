@@ -60,6 +60,29 @@ impl<B: Members> Port<B> {
         Ok(Box::new(Self { number, ..Self::default() }))
     }
 
+    pub fn is_empty(&self) -> bool {
+        self.causes.is_empty()
+    }
+
+    /// Moves the rows to two sections of a container. They must not have times or kinds of their own.
+    pub fn flush(&mut self, to: &mut Buffer) {
+        if !self.is_empty() {
+            self.write_rows(to);
+            self.columns.cut(0);
+            self.causes.clear();
+        }
+    }
+
+    fn write_rows(&self, to: &mut Buffer) {
+        let n = self.causes.len();
+        container::section(to, abi::EFFECTS_OUTPUT, self.number, true, |to| {
+            let mut b = BlockWriter::begin(to, n, B::NODES);
+            self.columns.store(n, &mut b);
+            b.finish();
+        });
+        container::section(to, abi::EFFECTS_CAUSES, self.number, true, |to| to.put(bytes_of(&self.causes)));
+    }
+
     /// Appends a row of a cause.
     pub fn push_of<R: Row<Build = B>>(&mut self, now: Now, row: R) {
         self.cause = now.cause;
@@ -107,12 +130,7 @@ impl<B: Members> Live for Port<B> {
         if n == 0 {
             return;
         }
-        container::section(to, abi::EFFECTS_OUTPUT, self.number, true, |to| {
-            let mut b = BlockWriter::begin(to, n, B::NODES);
-            self.columns.store(n, &mut b);
-            b.finish();
-        });
-        container::section(to, abi::EFFECTS_CAUSES, self.number, true, |to| to.put(bytes_of(&self.causes)));
+        self.write_rows(to);
         if !self.times.is_empty() {
             let mut times: Vec<i64> = self.causes.iter().map(|&c| frame.cause(c as usize).time).collect();
             self.times.iter().for_each(|&(i, at)| times[i] = at);

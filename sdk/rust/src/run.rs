@@ -233,7 +233,7 @@ fn refuse(answer: &mut Buffer) {
     text(answer, &f.text);
 }
 
-fn result(answer: &mut Buffer, consumed: usize, status: u32, code: u32) {
+pub fn result(answer: &mut Buffer, consumed: usize, status: u32, code: u32) {
     container::section(answer, abi::EFFECTS_RESULT, 0, true, |to| {
         for v in [consumed as u32, status, code, 0] {
             to.put(&v.to_le_bytes());
@@ -260,6 +260,7 @@ impl Opened {
             }
         };
         timer::begin();
+        crate::step::begin(self.function.workflow.is_some(), frame.clock);
         call::begin(self.tables, frame.max_output);
         for part in self.parts.iter_mut().flatten() {
             if let Err(why) = part.begin(&frame) {

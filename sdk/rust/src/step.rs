@@ -1,93 +1,116 @@
-//! Runs async handlers. A handler that awaits a missing response is dropped. The host then calls it again from its
-//! start, when the response has arrived. A handler runs in rounds: it receives the responses to the requests of a round
-//! only when all of its branches are waiting. Concurrent branches therefore interleave in the same way in every replay.
+//! Runs async handlers and passes their requests to the host. A suspended handler is dropped. The host calls it again
+//! from its start when it can continue.
 
-use std::cell::{Cell, RefCell};
-use std::future::{Future, poll_fn};
-use std::pin::{Pin, pin};
-use std::task::{Context, Poll, Waker};
+use std::cell::Cell;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Context, Poll, Wake, Waker};
 
-use crate::{abi, call, host};
+use crate::completions::{self, Kind, Step};
+use crate::{abi, call, host, race, rounds};
 
-/// The state of the running handler.
-#[derive(Clone, Copy)]
-struct Progress {
-    issued: u32,
-    delivered: u32,  // the steps of earlier rounds
-    missing: bool,   // one of its steps has no response
-    abandoned: bool, // its future is being dropped
-    clock: i64,      // after its last sleep or signal
-}
-
-const START: Progress = Progress { issued: 0, delivered: 0, missing: false, abandoned: false, clock: i64::MIN };
+/// The head and the body of a response.
+pub type Response = (String, Vec<u8>);
 
 thread_local! {
-    static PROGRESS: Cell<Progress> = const { Cell::new(START) };
-    static WAITING: RefCell<Vec<Waker>> = const { RefCell::new(Vec::new()) };
+    static WORKFLOW: Cell<bool> = const { Cell::new(false) };
+    static REQUESTS: Cell<u32> = const { Cell::new(0) };
+    static ABANDONED: Cell<bool> = const { Cell::new(false) };
+    static CLOCK: Cell<i64> = const { Cell::new(0) };
+}
+
+/// Starts a call.
+pub fn begin(workflow: bool, clock: i64) {
+    WORKFLOW.set(workflow);
+    REQUESTS.set(0);
+    ABANDONED.set(false);
+    CLOCK.set(clock);
+}
+
+#[derive(Default)]
+struct HandlerWaker(AtomicBool);
+
+impl Wake for HandlerWaker {
+    fn wake(self: Arc<Self>) {
+        self.0.store(true, Ordering::Relaxed);
+    }
 }
 
 /// Runs a handler until it completes or is suspended.
 pub fn drive<F: Future>(handler: F) -> Option<F::Output> {
-    PROGRESS.set(START);
-    let result = {
+    rounds::reset();
+    completions::reset();
+    race::reset();
+    let advance = if WORKFLOW.get() { completions::advance } else { rounds::advance };
+    let woken = Arc::new(HandlerWaker::default());
+    let waker = Waker::from(Arc::clone(&woken));
+    {
         let mut handler = pin!(handler);
-        let result = loop {
-            let result = handler.as_mut().poll(&mut Context::from_waker(Waker::noop()));
-            let (progress, waiting) = (PROGRESS.get(), WAITING.take());
-            if result.is_ready() || progress.missing || progress.delivered == progress.issued {
-                break result;
+        loop {
+            woken.0.store(false, Ordering::Relaxed);
+            if let Poll::Ready(answer) = handler.as_mut().poll(&mut Context::from_waker(&waker)) {
+                return Some(answer);
             }
-            PROGRESS.set(Progress { delivered: progress.issued, ..progress });
-            waiting.into_iter().for_each(Waker::wake);
-        };
-        PROGRESS.set(Progress { abandoned: true, ..PROGRESS.get() });
-        result
-    };
-    match (result, PROGRESS.replace(START).missing) {
-        (Poll::Ready(answer), _) => return Some(answer),
-        (Poll::Pending, true) => {}
-        (Poll::Pending, false) => {
-            call::fail(abi::CODE_USER, "a handler can await only endpoints and workflow steps".to_owned());
+            if !woken.0.load(Ordering::Relaxed) && !advance() {
+                break;
+            }
         }
+        ABANDONED.set(true);
     }
+    ABANDONED.set(false);
     None
+}
+
+/// Fails a handler that waits without a pending step.
+pub fn fail_stalled() {
+    call::fail(abi::CODE_USER, "a handler can await only endpoints and workflow steps".to_owned());
 }
 
 /// Reports whether the running code is a destructor of a suspended handler, whose messages must not be sent.
 pub fn is_abandoned() -> bool {
-    PROGRESS.get().abandoned
+    ABANDONED.get()
 }
 
-/// Returns the running handler's clock, given that of its call.
-pub fn clock(of_call: i64) -> i64 {
-    PROGRESS.get().clock.max(of_call)
+pub fn is_workflow() -> bool {
+    WORKFLOW.get()
+}
+
+/// Returns the running handler's clock.
+pub fn clock() -> i64 {
+    CLOCK.get()
 }
 
 pub fn advance_clock(to: i64) {
-    PROGRESS.set(Progress { clock: clock(to), ..PROGRESS.get() });
+    CLOCK.set(clock().max(to));
 }
 
-/// Issues a request or another step, and returns the head and the body of its response.
-pub async fn issue(head: &str, body: &[u8]) -> (String, Vec<u8>) {
-    let mut progress = PROGRESS.get();
-    let number = progress.issued.to_le_bytes();
-    let response = host::ask(|host| {
-        host.state_append(abi::JOURNAL_STATE, 0, &encode(head, body));
-        let mut response = vec![0; host.state_get(abi::JOURNAL_STATE, 0, &number, &mut [])?];
-        host.state_get(abi::JOURNAL_STATE, 0, &number, &mut response);
-        Some(response)
-    });
-    progress.issued += 1;
-    progress.missing |= response.is_none();
-    PROGRESS.set(progress);
-    poll_fn(|cx| match &response {
-        Some(encoded) if PROGRESS.get().delivered >= progress.issued => Poll::Ready(decode(encoded)),
-        _ => {
-            WAITING.with_borrow_mut(|waiting| waiting.push(cx.waker().clone()));
-            Poll::Pending
-        }
+/// Passes a request to the host, and returns its number.
+pub fn request(head: &str, body: &[u8]) -> u32 {
+    if !is_abandoned() {
+        host::ask(|host| host.state_append(abi::JOURNAL_STATE, 0, &encode(head, body)));
+    }
+    REQUESTS.replace(REQUESTS.get() + 1)
+}
+
+/// Returns the response to the latest request, if it has arrived.
+pub fn response(number: u32) -> Option<Response> {
+    let key = number.to_le_bytes();
+    host::ask(|host| {
+        let mut response = vec![0; host.state_get(abi::JOURNAL_STATE, 0, &key, &mut [])?];
+        host.state_get(abi::JOURNAL_STATE, 0, &key, &mut response);
+        Some(decode(&response))
     })
-    .await
+}
+
+/// Runs any step except a signal wait.
+pub async fn issue(kind: Kind, head: String, body: Vec<u8>) -> Response {
+    if !is_workflow() {
+        return rounds::issue(&head, &body).await;
+    }
+    let step = Step::start(kind, &head, &body);
+    drop((head, body)); // a fan-out must not keep all of its requests in memory
+    step.await.expect("a race withdraws only signal steps")
 }
 
 /// Encodes a request or a response: a line of JSON, followed by the body.
@@ -95,39 +118,8 @@ pub fn encode(head: &str, body: &[u8]) -> Vec<u8> {
     [head.as_bytes(), b"\n", body].concat()
 }
 
-pub fn decode(encoded: &[u8]) -> (String, Vec<u8>) {
+pub fn decode(encoded: &[u8]) -> Response {
     let mut parts = encoded.splitn(2, |&b| b == b'\n');
     let head = String::from_utf8_lossy(parts.next().unwrap_or_default()).into_owned();
     (head, parts.next().unwrap_or_default().to_vec())
-}
-
-/// Polls a future, unless it has completed. Returns whether it has.
-fn advance<F: Future>(future: Pin<&mut F>, output: &mut Option<F::Output>, cx: &mut Context<'_>) -> bool {
-    if output.is_none() {
-        if let Poll::Ready(value) = future.poll(cx) {
-            *output = Some(value);
-        }
-    }
-    output.is_some()
-}
-
-/// Awaits two requests or calls concurrently.
-pub async fn join<A: Future, B: Future>(a: A, b: B) -> (A::Output, B::Output) {
-    let (mut a, mut b, mut first, mut second) = (pin!(a), pin!(b), None, None);
-    poll_fn(|cx| {
-        let done = advance(a.as_mut(), &mut first, cx) & advance(b.as_mut(), &mut second, cx);
-        if done { first.take().zip(second.take()).map_or(Poll::Pending, Poll::Ready) } else { Poll::Pending }
-    })
-    .await
-}
-
-/// Awaits any number of requests or calls concurrently, and returns their results in order.
-pub async fn join_all<F: Future>(futures: impl IntoIterator<Item = F>) -> Vec<F::Output> {
-    let mut all: Vec<_> = futures.into_iter().map(|future| (Box::pin(future), None)).collect();
-    poll_fn(|cx| {
-        let done = all.iter_mut().map(|(future, output)| advance(future.as_mut(), output, cx)).filter(|&d| d).count();
-        if done == all.len() { Poll::Ready(()) } else { Poll::Pending }
-    })
-    .await;
-    all.into_iter().filter_map(|(_, output)| output).collect()
 }

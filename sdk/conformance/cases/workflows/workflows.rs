@@ -47,7 +47,7 @@ async fn order(
 ) -> weir::Result {
     let (id, started) = (mail.own().id, ctx.now());
     let account = Address::new("conformance/bank", &id);
-    let mut report = |event: &str, n| {
+    let report = |event: &str, n| {
         events.send(
             &id,
             &Event {

@@ -1,6 +1,6 @@
 //! A test harness that runs all stateful functions of a crate together.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -11,8 +11,9 @@ use crate::json;
 use crate::message::{self, Address, Message, Received, Sent};
 
 use super::Harness;
+use super::steps::{STEP, Step};
 use super::value::Value;
-use super::workflows::{Instance, STEP, Step};
+use super::workflows::Instance;
 
 /// Runs all stateful functions together. It delivers their messages, holds delayed messages until [`App::advance`],
 /// and collects their output. Messages from different senders arrive in any order.
@@ -33,13 +34,15 @@ use super::workflows::{Instance, STEP, Step};
 /// assert_eq!(app.received::<Text>(&me), [Text("hello Ann, visit 1".into())]);
 /// ```
 pub struct App {
-    functions: BTreeMap<&'static str, Harness>,
+    pub(super) functions: BTreeMap<&'static str, Harness>,
     pub(super) waiting: Vec<Post>,
     pub(super) delayed: Vec<Delayed>,
     pub(super) now: Duration,
     pub(super) number: u64,
     pub(super) instances: BTreeMap<Address, Instance>,
     pub(super) steps: Vec<Step>,
+    /// The endpoints that do not respond.
+    pub(super) held: BTreeSet<String>,
     given: Vec<(String, String, String, Vec<u8>)>, // egress, key, type name, value
     outside: Vec<Post>,
     asked: Vec<Asked>,
@@ -102,8 +105,8 @@ impl App {
         let all = function::all().iter().filter(|f| !f.address.is_empty());
         let functions: BTreeMap<_, _> = all.map(|f| (f.address, Harness::new(f.name))).collect();
         assert!(!functions.is_empty(), "the crate has no stateful function: #[weir::stateful(\"namespace/name\")]");
-        let (waiting, delayed, now, number, instances, steps, given, outside, asked) = Default::default();
-        Self { functions, waiting, delayed, now, number, instances, steps, given, outside, asked }
+        let (waiting, delayed, now, number, instances, steps, held, given, outside, asked) = Default::default();
+        Self { functions, waiting, delayed, now, number, instances, steps, held, given, outside, asked }
     }
 
     /// Answers the requests of workflows to an endpoint, like [`Harness::endpoint`].

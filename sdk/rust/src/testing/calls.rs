@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::sync::Once;
 
 use super::desk::{Desk, Done, Seen};
-use super::journal::{Exchange, Journal};
+use super::journal::Journal;
 use super::value::{self, Value, types};
 use super::{Batch, Failure, Given, Harness, Key, MOST_ROUNDS, MOST_ROWS, Sent};
 use crate::abi;
@@ -130,7 +130,8 @@ impl Harness {
                 self.instance = None;
             }
             let (frame, slots) = self.encode(&batch);
-            let (answer, seen) = match self.call(&frame, &slots, Vec::new()) {
+            let journal = Journal { responders: Some(self.responders.clone()), ..Journal::default() };
+            let (answer, seen) = match self.call(&frame, &slots, journal) {
                 Ok(done) => done,
                 Err(why) => {
                     // Like a host, use a fresh instance for the causes before the suspect, and then for the suspect
@@ -152,9 +153,9 @@ impl Harness {
             self.calls += 1;
             if !self.settled && (awaits || self.calls == 2 || self.draw(3) == 0) {
                 self.instance = None;
-                let again = self.call(&frame, &slots, seen.journal.issued.clone());
+                let again = self.call(&frame, &slots, seen.journal.clone());
                 assert!(
-                    again.is_ok_and(|(again, seen)| again == answer && seen.journal.omitted.is_empty()),
+                    again.is_ok_and(|(again, seen)| again == answer && seen.journal.is_repeated()),
                     "{} returned a different result when it was called again: it keeps data outside of its state, such \
                      as in a static, or uses randomness other than Context::random, such as the order of a HashMap",
                     self.function.name
@@ -201,7 +202,7 @@ impl Harness {
         &mut self,
         frame: &Buffer,
         slots: &[Vec<Value>],
-        earlier: Vec<Exchange>,
+        mut journal: Journal,
     ) -> Result<(Vec<u8>, Seen), String> {
         let mut instance = self.instance.take().unwrap_or_else(|| self.open());
         let mut states = BTreeMap::new();
@@ -214,10 +215,9 @@ impl Harness {
         for (i, _) in self.function.shared.iter().enumerate() {
             states.insert((i as u32, abi::BROADCAST_SLOT), self.shared.get(&i).cloned().unwrap_or_default());
         }
-        let desk = Rc::new(Desk::new(
-            states,
-            Journal { responders: self.responders.clone(), omitted: earlier, issued: Vec::new() },
-        ));
+        journal.workflow = self.function.workflow.is_some();
+        journal.begin();
+        let desk = Rc::new(Desk::new(states, journal));
         let answer = host::serve(Rc::clone(&desk) as Rc<dyn host::Host>, || {
             watch(|| instance.call(0, frame.as_slice()).to_vec())
         })?;
@@ -341,6 +341,9 @@ impl Harness {
         assert!(answer.len() <= self.max_output as usize, "an answer of {} bytes", answer.len());
         let result = c.find(abi::EFFECTS_RESULT, 0).expect("a result");
         let (consumed, status) = (crate::block::u32_at(result, 0), crate::block::u32_at(result, 4));
+        for effects in seen.journal.call.flushed.iter().filter(|_| status != abi::STATUS_FAILED) {
+            self.take(batch, effects, slots, Seen::default());
+        }
         for (i, t) in self.outputs.iter().enumerate() {
             let Some(block) = c.find(abi::EFFECTS_OUTPUT, i) else { continue };
             let causes = c.find(abi::EFFECTS_CAUSES, i).expect("causes of an output");

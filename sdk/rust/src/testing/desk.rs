@@ -71,7 +71,7 @@ impl Host for Desk {
 
     fn state_get(&self, state: u32, slot: u32, key: &[u8], to: &mut [u8]) -> Option<usize> {
         let value = if state == JOURNAL_STATE {
-            self.0.borrow().journal.issued[crate::block::u32_at(key, 0) as usize].response.clone()?
+            self.0.borrow().journal.call.response.clone()?
         } else {
             self.change(state, slot, |(all, _)| all.get(key).cloned())?
         };
@@ -82,6 +82,9 @@ impl Host for Desk {
     }
 
     fn state_put(&self, state: u32, slot: u32, key: &[u8], value: &[u8]) {
+        if state == JOURNAL_STATE {
+            return self.0.borrow_mut().journal.call.flushed.push(value.to_vec());
+        }
         self.change(state, slot, |(all, _)| all.insert(key.to_vec(), value.to_vec()));
         self.note(Done::Put { state, slot, key: key.to_vec(), value: value.to_vec() });
     }

@@ -8,6 +8,7 @@ mod app;
 mod calls;
 mod desk;
 mod journal;
+mod steps;
 #[cfg(test)]
 mod tests;
 mod value;

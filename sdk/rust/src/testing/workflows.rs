@@ -1,80 +1,98 @@
 //! The part of [`App`] that suspends and resumes the handlers of workflows.
 
 use std::collections::VecDeque;
-use std::time::Duration;
 
-use super::app::{App, Delayed, Post};
-use super::journal::Handler;
+use super::app::{App, Post};
+use super::journal::{Handler, Status};
+use super::steps::{Step, failure};
 use crate::message::Address;
-use crate::workflow::{Outcome, StepHead};
-use crate::{json, step};
 
-/// The type of the addresses at which steps receive their outcomes. A callee sees one as its caller.
-pub const STEP: &str = "io.weir/call";
+/// The type of the message with which a canceled call cancels a child workflow.
+const CANCEL_CALL: &str = "io.weir/cancel-call";
 
 /// One address of a workflow.
 #[derive(Default)]
 pub struct Instance {
-    running: Option<(Post, Handler)>,
+    pub(super) running: Option<(Post, Handler)>,
     mailbox: VecDeque<Post>,
-    signals: Vec<Post>,
-}
-
-/// A call, a sleep or a signal that has not completed.
-pub struct Step {
-    own: Address,
-    owner: Address,
-    number: usize, // among the steps of its handler
-    head: StepHead,
-}
-
-impl Step {
-    fn describe(&self) -> String {
-        match self.head.step.as_str() {
-            "call" => format!("call to {}/{}", self.head.kind, self.head.id),
-            "signal" => format!("signal {}", self.head.typename),
-            other => other.to_owned(),
-        }
-    }
-}
-
-fn failure(code: &str, error: &str) -> Outcome {
-    Outcome { code: code.to_owned(), error: error.to_owned(), ..Outcome::default() }
+    pub(super) signals: Vec<Post>,
 }
 
 impl App {
-    /// Describes the steps that an address's suspended handler awaits: "sleep", "signal TYPENAME" or "call to ADDRESS".
+    /// Describes the pending steps of an address's suspended handler: "sleep", "signal TYPENAME", "call to ADDRESS" or
+    /// "request to ENDPOINT".
     pub fn awaiting(&self, of: &Address) -> Vec<String> {
         self.steps.iter().filter(|s| s.owner == *of).map(Step::describe).collect()
     }
 
-    /// Cancels the suspended handler of an address, like `weir function workflow cancel`.
-    pub fn cancel(&mut self, of: &Address) {
-        let steps: Vec<_> = self.steps.iter().filter(|s| s.owner == *of).map(|s| s.own.clone()).collect();
-        for own in &steps {
-            self.complete(own, failure("canceled", "the workflow was canceled"), &[]);
+    /// Leaves the requests to an endpoint unanswered, so that they can lose a race or be canceled.
+    pub fn hold_requests(&mut self, endpoint: &str) {
+        self.held.insert(endpoint.to_owned());
+    }
+
+    /// Answers the pending and all later requests to an endpoint.
+    pub fn release_requests(&mut self, endpoint: &str) {
+        self.held.remove(endpoint);
+        for step in self.steps.clone() {
+            if self.offer(&step.owner) {
+                self.resume(&step.owner);
+            }
         }
         self.settle();
     }
 
-    fn instance(&mut self, at: &Address) -> &mut Instance {
+    /// Cancels the suspended handler of an address and its child workflows, like `weir function workflow cancel`. A
+    /// handler is canceled at most once. The effect of its pending calls and requests is unknown.
+    pub fn cancel(&mut self, of: &Address) {
+        self.interrupt(of);
+        self.settle();
+    }
+
+    fn interrupt(&mut self, at: &Address) {
+        match &mut self.instance(at).running {
+            Some((_, handler)) if !handler.canceled && handler.journal.call.abandoned => handler.canceled = true,
+            _ => return,
+        }
+        for step in self.steps_of(at) {
+            if self.functions.get(step.head.kind.as_str()).is_some_and(|h| h.function.workflow.is_some()) {
+                self.waiting.push(step.to_callee(CANCEL_CALL, Vec::new()));
+            }
+            let effect = if matches!(step.head.step.as_str(), "" | "call") { " (effect: unknown)" } else { "" };
+            self.complete(&step, failure("canceled", &format!("the workflow was canceled{effect}")), Vec::new());
+        }
+        self.resume(at);
+    }
+
+    pub(super) fn instance(&mut self, at: &Address) -> &mut Instance {
         self.instances.entry(at.clone()).or_default()
     }
 
     pub(super) fn deliver_to_workflow(&mut self, post: Post) {
         let at = post.to.clone();
         let declared = self.function(&at.kind).function.workflow.as_ref().expect("a workflow");
-        if declared.read_only.contains(post.typename.as_str()) {
+        if post.typename == CANCEL_CALL {
+            self.instance(&at).mailbox.retain(|p| p.from != post.from);
+            if self.instance(&at).running.as_ref().is_some_and(|(p, _)| p.from == post.from) {
+                self.interrupt(&at);
+            }
+        } else if declared.read_only.contains(post.typename.as_str()) {
             let mut handler = self.function(&at.kind).start(post.row());
-            assert!(!self.replay(&post, &mut handler, true), "a read-only handler of {} awaits", at.kind);
+            handler.journal.read_only = true;
+            handler.journal.progress =
+                self.instance(&at).running.as_ref().and_then(|(_, h)| h.journal.progress.clone());
+            self.replay(&post, &mut handler);
         } else if declared.signals.contains(post.typename.as_str()) {
             self.instance(&at).signals.push(post);
-            self.deliver_signal(&at);
+            if self.offer(&at) {
+                self.resume(&at);
+            }
         } else if self.is_awaited_by(&at, &post) {
             self.reject(&post, format!("call cycle: {}/{} is suspended until this call returns", at.kind, at.id));
         } else {
             self.instance(&at).mailbox.push_back(post);
-            self.resume(&at);
+            if self.instance(&at).running.is_none() {
+                self.resume(&at);
+            }
         }
     }
 
@@ -85,54 +103,9 @@ impl App {
         })
     }
 
-    /// Fails the call that has sent a message, if there is one.
-    pub(super) fn reject(&mut self, post: &Post, reason: String) {
-        if let Some(to) = post.from.clone().filter(|from| self.steps.iter().any(|s| s.own == *from)) {
-            self.waiting.push(Post { from: None, to, typename: String::new(), value: Some(reason.into_bytes()) });
-        }
-    }
-
-    /// Completes a step with a reply. A message without a sender is a rejection, and one from the step itself marks the
-    /// end of its time.
-    pub(super) fn deliver_to_step(&mut self, post: Post) {
-        let value = post.value.unwrap_or_default();
-        let outcome = match &post.from {
-            None => failure("failed", &String::from_utf8_lossy(&value)),
-            Some(from) if *from != post.to => Outcome { typename: post.typename, ..Outcome::default() },
-            Some(_) if post.typename == "sleep" => Outcome::default(),
-            Some(_) => failure("timeout", "timed out"),
-        };
-        self.complete(&post.to, outcome, &value);
-    }
-
-    fn deliver_signal(&mut self, at: &Address) {
-        let Some(step) = self.steps.iter().find(|s| s.owner == *at && s.head.step == "signal") else { return };
-        let (own, typename) = (step.own.clone(), step.head.typename.clone());
-        let signals = &mut self.instance(at).signals;
-        if let Some(i) = signals.iter().position(|p| p.typename == typename) {
-            let value = signals.remove(i).value.unwrap_or_default();
-            self.complete(&own, Outcome { typename, ..Outcome::default() }, &value);
-        }
-    }
-
-    fn complete(&mut self, own: &Address, mut outcome: Outcome, value: &[u8]) {
-        let Some(i) = self.steps.iter().position(|s| s.own == *own) else { return };
-        let step = self.steps.remove(i);
-        self.delayed.retain(|d| d.post.to != *own);
-        if step.head.step != "call" {
-            outcome.time = self.function(&step.owner.kind).clock;
-        }
-        if !outcome.error.is_empty() {
-            outcome.error = format!("{}: {}", step.describe(), outcome.error);
-        }
-        let (_, handler) = self.instance(&step.owner).running.as_mut().expect("a suspended handler");
-        handler.steps[step.number].response = Some(step::encode(&json::text_of(&outcome), value));
-        self.resume(&step.owner);
-    }
-
     /// Runs the handlers of an address until one is suspended or the mailbox is empty.
-    fn resume(&mut self, at: &Address) {
-        while !self.steps.iter().any(|s| s.owner == *at) {
+    pub(super) fn resume(&mut self, at: &Address) {
+        loop {
             let (post, mut handler) = match self.instance(at).running.take() {
                 Some(running) => running,
                 None => {
@@ -141,42 +114,36 @@ impl App {
                     (post, handler)
                 }
             };
-            if self.replay(&post, &mut handler, false) {
-                self.start_steps(at, &handler);
+            let status = self.replay(&post, &mut handler);
+            for step in self.steps_of(at) {
+                let ends_with_return = !handler.journal.call.abandoned && step.endpoint.is_empty();
+                if status == Status::Failed || ends_with_return || handler.journal.steps[step.number].withdrawn {
+                    self.end_step(&step);
+                }
+            }
+            if status == Status::Suspended {
                 self.instance(at).running = Some((post, handler));
-                return self.deliver_signal(at);
+                if !self.offer(at) {
+                    return;
+                }
+            } else if let (Status::Completed, Some((typename, value))) = (status, handler.journal.successor) {
+                let post = Post { typename, value: Some(value), ..post };
+                let mut successor = self.function(&at.kind).start(post.row());
+                successor.journal.progress = handler.journal.progress;
+                self.instance(at).running = Some((post, successor));
             }
         }
     }
 
-    fn replay(&mut self, post: &Post, handler: &mut Handler, read_only: bool) -> bool {
+    /// Runs a handler once, and starts its new steps.
+    fn replay(&mut self, post: &Post, handler: &mut Handler) -> Status {
         let harness = self.function(&post.to.kind);
-        let failures = harness.failures.len();
-        let suspended = harness.replay(handler, read_only);
+        let (failures, started) = (harness.failures.len(), handler.journal.steps.len());
+        let status = harness.replay(handler);
         self.collect(post, failures);
-        suspended
-    }
-
-    fn start_steps(&mut self, at: &Address, handler: &Handler) {
-        let pending: Vec<_> = handler.steps.iter().enumerate().filter(|(_, e)| e.response.is_none()).collect();
-        for &(number, exchange) in &pending {
-            let (head, body) = step::decode(&exchange.request);
-            let head: StepHead = json::parse(&head).expect("a step");
-            self.number += 1;
-            let own = Address::new(STEP, format!("w/{}", self.number));
-            let from = Some(own.clone());
-            if head.step == "call" {
-                let (to, typename) = (Address::new(&head.kind, &head.id), head.typename.clone());
-                self.waiting.push(Post { from: from.clone(), to, typename, value: Some(body) });
-            } else {
-                assert!(pending.len() == 1, "{} awaits a {} concurrently with another step", at.kind, head.step);
-            }
-            if let Some(ms) = head.ms {
-                let post = Post { from, to: own.clone(), typename: head.step.clone(), value: None };
-                let due = (self.now + Duration::from_millis(ms.unsigned_abs()), self.number);
-                self.delayed.push(Delayed { due, token: None, post });
-            }
-            self.steps.push(Step { own, owner: at.clone(), number, head });
+        for number in started..handler.journal.steps.len() {
+            self.start_step(&post.to, &mut handler.journal, number);
         }
+        status
     }
 }

@@ -3,6 +3,7 @@
 mod functions;
 mod garbage;
 mod messages;
+mod races;
 mod vectors;
 mod workflows;
 
