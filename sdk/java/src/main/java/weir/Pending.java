@@ -1,11 +1,11 @@
 package weir;
 
 /**
- * A request or call that has been started. Those that start before the next {@link #await} run concurrently.
+ * A request, call, sleep or signal wait that has been started. Started steps run concurrently.
  *
  * @param <T> the result
  */
 public interface Pending<T> {
-    /** Returns the result. It throws {@link Suspended} if the result has not arrived. */
+    /** Returns the result. It can throw {@link Suspended} if the result has not arrived. */
     T await();
 }

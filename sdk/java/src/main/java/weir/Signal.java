@@ -10,4 +10,9 @@ import java.time.Duration;
 public interface Signal<M> {
     /** Returns the address's next signal. A null timeout means none. It throws {@link StepException} or {@link Suspended}. */
     M await(Duration timeout);
+
+    /** Starts a wait that consumes the next signal, unless it loses a race before that signal arrives. A test double can omit it. */
+    default Pending<M> start(Duration timeout) {
+        throw new UnsupportedOperationException("start");
+    }
 }

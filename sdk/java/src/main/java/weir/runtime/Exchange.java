@@ -50,10 +50,6 @@ public final class Exchange {
         return head.get(name) instanceof String s ? s : "";
     }
 
-    boolean flag(String name) {
-        return Boolean.TRUE.equals(head.get(name));
-    }
-
     /** Returns an integer member, or 0. */
     public long number(String name) {
         return head.get(name) instanceof Long n ? n : 0;

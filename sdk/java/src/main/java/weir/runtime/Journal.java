@@ -2,7 +2,10 @@ package weir.runtime;
 
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import weir.Address;
 import weir.Endpoint;
 import weir.EndpointException;
@@ -11,63 +14,34 @@ import weir.Pending;
 import weir.Signal;
 import weir.StepException;
 import weir.Steps;
-import weir.Suspended;
 
 /** Issues the requests and other steps of the running handler, and reads their responses. */
 public final class Journal implements Steps {
     private static final byte[] EMPTY = {};
 
-    private final Host host;
+    private final Completions completions;
     private final Project project;
-    private final Frame frame;
-    private int issued;
-    /** Whether the handler has waited for a missing response. It cannot send anything from then on. */
-    boolean suspended;
 
-    Journal(Host host, Project project, Frame frame) {
-        this.host = host;
+    Journal(Completions completions, Project project) {
+        this.completions = completions;
         this.project = project;
-        this.frame = frame;
     }
 
-    void begin() {
-        issued = 0;
-        suspended = false;
-    }
-
-    private int issue(Exchange request) {
-        if (suspended) {
-            throw new Suspended();
-        }
-        Buffer encoded = new Buffer();
-        encoded.fill(request.encode());
-        host.append(Exchange.JOURNAL, 0, encoded);
-        return issued++;
-    }
-
-    private Exchange response(int number) {
-        Buffer key = new Buffer();
-        Buffer encoded = new Buffer();
-        key.put32(number);
-        if (!host.get(Exchange.JOURNAL, 0, key, encoded)) {
-            suspended = true;
-            throw new Suspended();
-        }
-        return Exchange.decode(encoded.copy());
-    }
-
-    private Exchange outcome(int number) {
-        Exchange e = response(number);
-        long time = e.number("time");
-        if (time != 0 && time > frame.clock) {
-            frame.clock = time;
-            if (e.flag("clock")) {
-                issue(new Exchange(Long.toString(time).getBytes(StandardCharsets.UTF_8), "step", "clock"));
+    private <T> Pending<T> startStep(Exchange request, Function<Exchange, T> decode) {
+        return completions.start(request, new Completions.Step<T>(completions) {
+            @Override
+            T result(Exchange completion) {
+                check(completion);
+                return decode.apply(completion);
             }
-        }
+        });
+    }
+
+    /** Throws the failure of a step, if it has one. */
+    void check(Exchange e) {
         String code = e.text("code");
         if (code.isEmpty()) {
-            return e;
+            return;
         }
         StepException.Reason failed = code.equals("canceled") ? StepException.Reason.CANCELED : StepException.Reason.FAILED;
         StepException.Effect effect = switch (e.text("effect")) {
@@ -80,11 +54,10 @@ public final class Journal implements Steps {
                 effect == StepException.Effect.COMPLETED ? new Received(e) : null);
     }
 
-    private <M> M message(int number, Class<M> type) {
-        Exchange e = outcome(number);
+    private <M> M message(String what, Exchange e, Class<M> type) {
         String expected = Post.typenameOf(project, type);
         if (!e.text("typename").equals(expected)) {
-            throw new IllegalStateException("received a reply of type " + e.text("typename") + ", expected " + expected);
+            throw new IllegalStateException("received " + what + " of type " + e.text("typename") + ", expected " + expected);
         }
         return Post.decode(project, type, e.body);
     }
@@ -100,28 +73,63 @@ public final class Journal implements Steps {
 
     @Override
     public <R> Pending<R> startCall(Address to, Object message, Class<R> reply, Duration timeout) {
-        int number = issue(new Exchange(Post.encode(project, message), "step", "call", "type", to.type(), "id", to.id(),
-                "typename", Post.typename(project, message), "ms", millis(timeout)));
-        return () -> message(number, reply);
+        return startStep(new Exchange(Post.encode(project, message), "step", "call", "type", to.type(), "id", to.id(),
+                "typename", Post.typename(project, message), "ms", millis(timeout)), e -> message("a reply", e, reply));
     }
 
     @Override
     public void sleep(Duration duration) {
-        outcome(issue(new Exchange(EMPTY, "step", "sleep", "ms", duration.toMillis())));
+        startSleep(duration).await();
+    }
+
+    @Override
+    public Pending<Void> startSleep(Duration duration) {
+        return startStep(new Exchange(EMPTY, "step", "sleep", "ms", duration.toMillis()), e -> null);
+    }
+
+    @Override
+    public Pending<Void> startSleepUntil(Instant time) {
+        return startStep(new Exchange(EMPTY, "step", "sleep", "until", Times.micros(time)), e -> null);
+    }
+
+    @Override
+    public int race(List<? extends Pending<?>> steps) {
+        return completions.race(steps);
+    }
+
+    @Override
+    public void continueAsNew(Object message) {
+        issueValue("continue", message);
+    }
+
+    @Override
+    public void publish(Object progress) {
+        issueValue("publish", progress);
+    }
+
+    private void issueValue(String request, Object value) {
+        completions.issue(new Exchange(Post.encode(project, value), "step", request, "typename", Post.typename(project, value)).encode());
+    }
+
+    @Override
+    public <P> P progress(Class<P> type) {
+        Exchange e = completions.response(completions.issue(new Exchange(EMPTY, "step", "progress").encode()));
+        return e.text("typename").isEmpty() ? null : message("progress", e, type);
     }
 
     /** Returns the signal for a message class. */
     public <M> Signal<M> signal(Class<M> type) {
-        return timeout -> {
-            String typename = Post.typenameOf(project, type);
-            String invalid = null;
-            while (true) {
-                Exchange e = outcome(issue(new Exchange(EMPTY, "step", "signal", "typename", typename, "ms", millis(timeout), "invalid", invalid)));
-                try {
-                    return Post.decode(project, type, e.body);
-                } catch (RuntimeException failure) {
-                    invalid = "read a message of type " + typename + ": " + failure.getMessage();
-                }
+        return new Signal<>() {
+            @Override
+            public M await(Duration timeout) {
+                return start(timeout).await();
+            }
+
+            @Override
+            public Pending<M> start(Duration timeout) {
+                SignalStep<M> step = new SignalStep<>(completions, Journal.this, project, type, timeout);
+                step.activate();
+                return step;
             }
         };
     }
@@ -142,14 +150,12 @@ public final class Journal implements Steps {
 
             @Override
             public Pending<EndpointResponse> start(String method, String path, Map<String, String> headers, byte[] body) {
-                int number = issue(new Exchange(body, "endpoint", name, "method", method, "path", path, "headers", headers));
-                return () -> {
-                    Exchange e = outcome(number);
+                return startStep(new Exchange(body, "endpoint", name, "method", method, "path", path, "headers", headers), e -> {
                     if (!e.text("error").isEmpty()) {
                         throw new EndpointException(e.text("error"), new Received(e));
                     }
                     return new Received(e);
-                };
+                });
             }
         };
     }

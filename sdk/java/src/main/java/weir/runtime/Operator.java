@@ -19,7 +19,8 @@ public abstract class Operator {
     private final int[] nodes; // of each input
     private final Frame frame = new Frame();
     private final Now now;
-    final Journal journal;
+    final Completions completions;
+    private final Journal journal;
     private final Columns timers = new Columns(TIMERS);
     private Port<?>[] ports = {};
     private Kept<?>[] kept = {};
@@ -38,7 +39,8 @@ public abstract class Operator {
             nodes[i] = f.inputs[i] == null ? 0 : new Schema(f.inputs[i].columns).nodes.size();
         }
         now = new Now(this, frame, f.key);
-        journal = new Journal(opening.host, opening.project, frame);
+        completions = new Completions(this, opening, frame);
+        journal = new Journal(completions, opening.project);
     }
 
     /** Processes the row at an index of the block. */
@@ -186,7 +188,7 @@ public abstract class Operator {
         }
         timers.cut(0);
         now.begin();
-        journal.begin();
+        completions.begin();
         most = frame.maxOutput - tables;
         if (takesColumns()) {
             handleColumns(to);
@@ -287,7 +289,7 @@ public abstract class Operator {
                 default -> {} // the end of the input
             }
         } catch (Suspended e) {
-            // The cause does not fail, because that would discard the messages that precede the suspension.
+            // The host ignores the result of a suspended call.
         }
     }
 
@@ -327,6 +329,26 @@ public abstract class Operator {
             timers.store(to);
             to.end();
         }
+    }
+
+    /** Passes a workflow's output rows to the host before it waits. */
+    final void flush(Buffer scratch) {
+        int sections = 0;
+        for (Port<?> p : ports) {
+            sections += p.sections();
+        }
+        if (sections == 0) {
+            return;
+        }
+        full();
+        scratch.clear();
+        scratch.container(Abi.KIND_EFFECTS, 1 + sections);
+        result(scratch, 1, Abi.STATUS_DONE, 0, null);
+        for (Port<?> p : ports) {
+            p.write(scratch);
+            p.cut(0);
+        }
+        opening.host.put(Exchange.JOURNAL, 0, new Buffer(), scratch);
     }
 
     private static void result(Buffer to, int done, int status, int code, String why) {

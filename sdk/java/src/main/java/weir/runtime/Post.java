@@ -113,7 +113,7 @@ public final class Post implements Mail {
 
     /** Emits a row, unless it comes from a finally block of a suspended handler. */
     private <T> void emit(Port<T> to, T row) {
-        if (!of.journal.suspended) {
+        if (!of.completions.suspended) {
             to.emit(row);
         }
     }

@@ -328,6 +328,11 @@ public final class Trial {
         } finally {
             Host.serve(null);
         }
+        return decode(bytes, frame);
+    }
+
+    /** Decodes an effects container of a call. */
+    public Answer decode(byte[] bytes, byte[] frame) {
         Container c = new Container();
         c.open(bytes, 0, bytes.length, Abi.KIND_EFFECTS, -1);
         int result = c.find(Abi.EFFECTS_RESULT, 0);

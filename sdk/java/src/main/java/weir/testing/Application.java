@@ -127,15 +127,33 @@ public final class Application {
         deliver(new Parcel(first.by(), Trial.answer(first.by(), first.request(), status, body, "")));
     }
 
-    /** Describes the steps that an address's suspended handler awaits: "sleep", "signal TYPENAME" or "call to ADDRESS". */
+    /** Describes the pending steps of an address: "sleep", "signal TYPENAME", "call to ADDRESS" or "request to ENDPOINT". */
     public List<String> awaiting(Address of) {
         return workflows.awaiting(of);
     }
 
-    /** Cancels the suspended handler of an address, like {@code weir function workflow cancel}. */
+    /** Leaves the requests to an endpoint unanswered, so that they can lose a race or be canceled. */
+    public void holdRequests(String endpoint) {
+        workflows.hold(endpoint);
+    }
+
+    /** Answers the pending and all later requests to an endpoint. */
+    public void releaseRequests(String endpoint) {
+        workflows.release(endpoint);
+        settle();
+    }
+
+    /**
+     * Cancels the suspended handler of an address and its child workflows, like {@code weir function workflow cancel}. A
+     * handler is canceled at most once. The effect of its pending calls and requests is unknown.
+     */
     public void cancel(Address of) {
         workflows.cancel(of);
         settle();
+    }
+
+    boolean isWorkflow(String type) {
+        return functions.containsKey(type) && functions.get(type).isWorkflow();
     }
 
     private void deliver(Parcel first) {
@@ -182,7 +200,7 @@ public final class Application {
         }
         Address to = new Address(s.type(), s.id());
         if (s.op() == AFTER) {
-            postAfter(s.delayMs(), to, sender, s.typename(), s.value(), s.token());
+            postAt(clock + s.delayMs() * 1000, to, sender, s.typename(), s.value(), s.token());
         } else if (s.op() != CANCEL) {
             post(to, sender, s.typename(), s.value());
         }
@@ -192,8 +210,8 @@ public final class Application {
         queue.add(parcel(to, sender, typename, value));
     }
 
-    void postAfter(long delayMs, Address to, Address sender, String typename, byte[] value, String token) {
-        waiting.add(new Waiting(clock + delayMs * 1000, sender, token, parcel(to, sender, typename, value)));
+    void postAt(long time, Address to, Address sender, String typename, byte[] value, String token) {
+        waiting.add(new Waiting(time, sender, token, parcel(to, sender, typename, value)));
     }
 
     private static Parcel parcel(Address to, Address sender, String typename, byte[] value) {

@@ -95,7 +95,7 @@ final class Desk extends Host {
     public boolean get(int state, int slot, Buffer key, Buffer to) {
         byte[] v;
         if (state == Exchange.JOURNAL) {
-            Exchange response = replay.issued.get(ByteBuffer.wrap(key.copy()).order(ByteOrder.LITTLE_ENDIAN).getInt()).response;
+            Exchange response = replay.response(ByteBuffer.wrap(key.copy()).order(ByteOrder.LITTLE_ENDIAN).getInt());
             v = response == null ? null : response.encode();
         } else {
             v = entries(state, slot).get(key.copy());
@@ -108,6 +108,10 @@ final class Desk extends Host {
 
     @Override
     public void put(int state, int slot, Buffer key, Buffer value) {
+        if (state == Exchange.JOURNAL) {
+            replay.flushed.add(value.copy());
+            return;
+        }
         put(state, slot, key.copy(), value.copy());
     }
 

@@ -266,19 +266,23 @@ public final class Harness {
         clock = at;
         send(message);
         List<Cause> cause = List.of(waiting.remove());
-        return new Handler(message, encode(cause), slotsOf(cause), new Replay(endpoints), new ArrayList<>());
+        return new Handler(message, encode(cause), slotsOf(cause), new Replay(endpoints, false), new ArrayList<>());
     }
 
-    /** Runs a handler on a fresh instance, keeps its new output, and returns the steps at which it is suspended. */
-    List<Replay.Step> replay(long at, Handler handler, boolean readOnly) {
+    void rejectSignal(String reason) {
+        failures.add("invalid signal: " + reason);
+        reported = failures.size();
+    }
+
+    /** Runs a handler on a fresh instance and keeps its new output. It returns false if the handler has failed. */
+    boolean replay(long at, Handler handler) {
         clock = at;
         Answer answer = call(handler.frame(), handler.slots(), true, handler.replay());
-        if (answer.failure() != null) {
+        if (answer.failure() != null && !handler.replay().abandoned) {
             failures.add(answer.failure());
-            return List.of();
+            return false;
         }
-        List<Replay.Step> pending = handler.replay().pending();
-        if (pending.isEmpty() && !readOnly) {
+        if (!handler.replay().isSuspended() && !handler.replay().readOnly) {
             take(answer, handler.slots());
         }
         emitted.clear();
@@ -293,7 +297,7 @@ public final class Harness {
         if (!omitted.isEmpty() || !handler.replay().omitted.isEmpty()) {
             throw new AssertionError(name + " diverged on replay: it did not repeat its earlier steps and messages" + again());
         }
-        return pending;
+        return true;
     }
 
     /** Returns the state of a key, or null: {@code h.state("seen", Seen.class, "ann")}. */
@@ -400,7 +404,7 @@ public final class Harness {
             List<Cause> causes = awaits ? left.subList(0, 1) : left; // a call that can await has one cause
             List<List<Object>> slots = slotsOf(causes);
             byte[] frame = encode(causes);
-            Replay replay = new Replay(endpoints);
+            Replay replay = new Replay(endpoints, true);
             Answer answer = call(frame, slots, !settled && random.nextInt(4) == 0, replay);
             if (!settled && (awaits || random.nextInt(3) == 0)
                     && !(Arrays.equals(answer.bytes(), call(frame, slots, true, replay).bytes()) && replay.omitted.isEmpty())) {
@@ -432,7 +436,11 @@ public final class Harness {
             instance = trial.open(config, assets);
         }
         desk.begin((state, slot) -> (slot < 0 ? store.broadcast : store.get(slots.get(slot))).hosted(state), clock, broadcasting, replay);
-        return trial.call(instance, frame);
+        Answer answer = trial.call(instance, frame);
+        if (answer.failure() == null || replay.abandoned) {
+            answer.rows().addAll(0, replay.flushed.stream().flatMap(effects -> trial.decode(effects, frame).rows().stream()).toList());
+        }
+        return answer;
     }
 
     private void take(Answer answer, List<List<Object>> slots) {
