@@ -570,7 +570,10 @@ struct weir_ctx {
     weir_buf *kept; /* chunks of weir_keep */
     uint32_t kept_count, kept_cap, kept_used;
     uint64_t random;
-    uint32_t issued; /* steps of the current cause */
+    uint32_t issued; /* requests of the current cause */
+    weir_buf steps;  /* of a workflow: a weirp_step for each index */
+    uint32_t completions;
+    uint32_t last_signal; /* the signal step that weir_await has returned last */
 };
 
 /* A row being emitted. */
@@ -857,7 +860,8 @@ static inline void weir_cancel(weir_ctx *c, weir_bytes token) {
 /*
  * A handler starts one or more steps and then calls weir_await for each. If that returns false, the handler must return
  * immediately. The host discards its state changes, and calls it again from its start when the steps have completed. The
- * handler must then start the same steps. All arguments are copied.
+ * handler must then start the same steps. All arguments are copied. In a workflow, waiting sends the emitted rows, so
+ * set their columns first.
  */
 typedef struct weir_step {
     uint32_t number;
@@ -865,7 +869,7 @@ typedef struct weir_step {
 
 typedef enum weir_outcome { WEIR_COMPLETED, WEIR_STEP_FAILED, WEIR_TIMED_OUT, WEIR_STEP_CANCELED } weir_outcome;
 
-/* The result of a step. It is valid until the call ends. */
+/* The result of a step. It is valid until the call ends or the step is released. */
 typedef struct weir_result {
     weir_outcome outcome;
     weir_bytes error;     /* why the step did not complete */
@@ -884,13 +888,30 @@ typedef struct weir_header {
 
 /* Starts a request to one of the function's endpoints. `headers` is NULL, or an array that ends with an empty name. */
 weir_step weir_start_request(weir_ctx *c, const char *endpoint, const char *method, weir_bytes path, const weir_header *headers, weir_bytes body);
-/* These steps require a workflow, in which each step advances c->clock. A sleep or a signal cannot be concurrent with another step. */
+/* These steps require a workflow, in which each completion advances c->clock. Any steps can be concurrent. */
 weir_step weir_start_call(weir_ctx *c, weir_bytes type, weir_bytes id, weir_bytes typename_, weir_bytes value, int64_t timeout_ms);
 weir_step weir_start_signal(weir_ctx *c, weir_bytes typename_, int64_t timeout_ms);
 weir_step weir_start_sleep(weir_ctx *c, int64_t ms);
-/* Makes the signal of the previous step a dead letter, and awaits another one within the same timeout. */
+weir_step weir_start_sleep_until(weir_ctx *c, int64_t time); /* in microseconds, like c->clock */
+/* Makes the signal that weir_await has returned last a dead letter, and awaits another one within the same timeout. */
 weir_step weir_reject_signal(weir_ctx *c, weir_bytes typename_, const char *reason);
 __attribute__((warn_unused_result)) bool weir_await(weir_ctx *c, weir_step step, weir_result *result);
+
+/*
+ * Waits for the first of a workflow's steps to complete or fail, and stores its position in `winner`. weir_await then returns
+ * its result without waiting. If weir_race returns false, the handler must return immediately. The other steps keep running,
+ * except for signal waits. Those are withdrawn, and restart with the rest of their timeout if they are awaited or raced again.
+ */
+__attribute__((warn_unused_result)) bool weir_race(weir_ctx *c, const weir_step *steps, uint32_t count, uint32_t *winner);
+/* Frees the result of a workflow's step, which cannot be awaited again. An incomplete sleep or signal wait is withdrawn. */
+void weir_release(weir_ctx *c, weir_step step);
+
+/* When the handler returns, the address handles this message next, with the same caller and an empty journal. */
+void weir_continue_as_new(weir_ctx *c, weir_bytes typename_, weir_bytes value);
+/* Replaces the handler's progress, which can be up to 64 KiB long. */
+void weir_publish(weir_ctx *c, weir_bytes typename_, weir_bytes value);
+/* Reads the suspended handler's progress in a read-only handler. Returns false if it has none. Another type name fails the cause. */
+bool weir_get_progress(weir_ctx *c, weir_bytes typename_, weir_bytes *value);
 
 /* These functions read a top-level member of a JSON object. If it is missing or has another type, the first returns
  * false and the second returns an empty string. The string is valid until the call ends. */
@@ -969,6 +990,14 @@ static inline __attribute__((always_inline)) void *weirp_edit(weir_ctx *c, uint3
 void weir_clear(weir_ctx *c, uint32_t state);
 /* Returns a copy that is valid until the call ends. */
 weir_bytes weir_keep(weir_ctx *c, weir_bytes b);
+
+/* For long loops: weir_keep_rewind frees what weir_keep, weir_json_str, weir_map_get and weir_await have returned since a
+ * mark, so state must not refer to it. In a workflow, the values and headers of results remain until weir_release. */
+typedef struct weir_mark {
+    uint32_t chunk, size;
+} weir_mark;
+weir_mark weir_keep_mark(const weir_ctx *c);
+void weir_keep_rewind(weir_ctx *c, weir_mark mark);
 
 void weir_timer_set(weir_ctx *c, uint32_t timer, int64_t time);
 void weir_timer_delete(weir_ctx *c, uint32_t timer, int64_t time);
@@ -2565,6 +2594,16 @@ out:
     return none;
 }
 
+weir_mark weir_keep_mark(const weir_ctx *c) {
+    weir_mark mark = {c->kept_used, c->kept_used < c->kept_count ? c->kept[c->kept_used].n : 0};
+    return mark;
+}
+
+void weir_keep_rewind(weir_ctx *c, weir_mark mark) {
+    for (uint32_t i = mark.chunk; i <= c->kept_used && i < c->kept_count; i++) c->kept[i].n = i == mark.chunk ? mark.size : 0;
+    c->kept_used = mark.chunk;
+}
+
 /* ---- Timers ---- */
 
 static void weirp_timer(weir_ctx *c, uint32_t timer, int64_t time, int8_t op) {
@@ -3093,18 +3132,14 @@ static WEIRP_APART void weirp_refuse(const weir_ctx *c, uint32_t code, const cha
     weirp_section_end(s);
 }
 
-static void weirp_effects(weir_ctx *c) {
-    uint32_t sections = 1 + (c->status == WEIR_STATUS_FAILED) + (c->timer_count > 0);
+static uint32_t weirp_output_sections(const weir_ctx *c) {
+    uint32_t sections = 0;
     for (uint32_t i = 0; i < c->outputs; i++)
         if (c->outs[i].rows) sections += 2u + c->outs[i].has_times + c->outs[i].has_kinds;
-    for (uint32_t i = 0; i < c->states; i++) sections += weirp_fold(&c->held[i]) > 0;
-    if (sections > WEIR_MAX_SECTIONS) {
-        weirp_refuse(c, WEIR_CODE_USER, "the effects of this call need more than 256 sections: use fewer outputs in one call", "");
-        return;
-    }
-    weirp_begin(WEIR_KIND_EFFECTS, sections);
-    weirp_put_result(c, c->consumed, c->status, c->code);
-    if (c->status == WEIR_STATUS_FAILED) weirp_section_put(WEIR_EFFECTS_TEXT, 0, c->text, c->text_n);
+    return sections;
+}
+
+static void weirp_put_outputs(weir_ctx *c) {
     for (uint32_t i = 0; i < c->outputs; i++) {
         weirp_out *o = &c->outs[i];
         if (!o->rows) continue;
@@ -3115,6 +3150,19 @@ static void weirp_effects(weir_ctx *c) {
         if (o->has_times) weirp_section_put(WEIR_EFFECTS_TIMES, i, o->times, o->rows * 8);
         if (o->has_kinds) weirp_section_put(WEIR_EFFECTS_KINDS, i, o->kinds, o->rows);
     }
+}
+
+static void weirp_effects(weir_ctx *c) {
+    uint32_t sections = 1 + (c->status == WEIR_STATUS_FAILED) + (c->timer_count > 0) + weirp_output_sections(c);
+    for (uint32_t i = 0; i < c->states; i++) sections += weirp_fold(&c->held[i]) > 0;
+    if (sections > WEIR_MAX_SECTIONS) {
+        weirp_refuse(c, WEIR_CODE_USER, "the effects of this call need more than 256 sections: use fewer outputs in one call", "");
+        return;
+    }
+    weirp_begin(WEIR_KIND_EFFECTS, sections);
+    weirp_put_result(c, c->consumed, c->status, c->code);
+    if (c->status == WEIR_STATUS_FAILED) weirp_section_put(WEIR_EFFECTS_TEXT, 0, c->text, c->text_n);
+    weirp_put_outputs(c);
     for (uint32_t i = 0; i < c->states; i++) {
         if (!c->held[i].touches) continue;
         uint32_t s = weirp_section_begin(WEIR_EFFECTS_STATE, i);
@@ -3134,7 +3182,10 @@ static void weirp_effects(weir_ctx *c) {
 
 /* ---- A call ---- */
 
+static void weirp_free_steps(weir_ctx *c);
+
 static void weirp_reset(weir_ctx *c) {
+    if (c->steps.n) weirp_free_steps(c);
     while (c->fn->outputs && c->fn->outputs[c->outputs].name) c->outputs++; /* rows that are broadcast had none */
     c->keyed = c->keys.columns > 0;
     c->cause_list = NULL;
@@ -4094,15 +4145,92 @@ static void weirp_bytes_member(weir_buf *b, const char *opening, weir_bytes valu
     weirp_json(b, value);
 }
 
-/* Completes the head of a step, passes the step to the host, and frees the buffer. */
-static weir_step weirp_issue(weir_ctx *c, weir_buf *head, int64_t ms, weir_bytes body) {
-    if (ms != WEIR_NO_TIMEOUT) weirp_number_member(head, "ms", ms < 0 ? 0 : ms);
+#define WEIRP_NEXT "{\"step\":\"next\"}\n"
+
+/* Passes a workflow's output rows to the host, and removes them. Returns false if the cause has failed. */
+static bool weirp_flush(weir_ctx *c) {
+    if (c->failed || c->overflow) return false;
+    uint32_t sections = weirp_output_sections(c);
+    if (!sections) return true;
+    weirp_begin(WEIR_KIND_EFFECTS, 1 + sections);
+    weirp_put_result(c, c->causes, WEIR_STATUS_DONE, 0);
+    weirp_put_outputs(c);
+    if (weirp_answer.failed) {
+        weir_fail(c, weirp_no_memory);
+        return false;
+    }
+    weirp_import_put(WEIRP_JOURNAL, c->slot, "", 0, weirp_answer.p, weirp_answer.n);
+    for (uint32_t i = 0; i < c->outputs; i++) {
+        weirp_out *o = &c->outs[i];
+        c->used -= o->rows * o->row_size;
+        for (uint32_t n = 0; n < o->vars; n++) c->used -= o->cols[o->var_cols[n]].bytes.n; /* messages have no nested columns */
+        weirp_out_cut(o, 0);
+    }
+    return true;
+}
+
+/* Passes an encoded request to the host, and returns its number. */
+static uint32_t weirp_request(weir_ctx *c, weir_bytes encoded) {
+    if (!c->failed) weirp_import_append(WEIRP_JOURNAL, c->slot, encoded.p, encoded.n);
+    return c->issued++;
+}
+
+/* Completes the head of a request, passes the request to the host, and frees the buffer. */
+static uint32_t weirp_submit(weir_ctx *c, weir_buf *head, weir_bytes body) {
     weir_put_text(head, "}\n");
-    if (body.n) weir_put(head, body.p, body.n);
-    if (head->failed) weir_fail(c, "out of memory");
-    if (!c->failed) weirp_import_append(WEIRP_JOURNAL, c->slot, head->p, head->n);
+    weir_put(head, body.p, body.n);
+    if (head->failed) weir_fail(c, weirp_no_memory);
+    uint32_t number = weirp_request(c, weir_buf_bytes(head));
     weir_buf_free(head);
-    weir_step step = {c->issued++};
+    return number;
+}
+
+/* Reads a response into an empty buffer. Returns false if it is missing or the cause has failed. */
+static bool weirp_response(weir_ctx *c, uint32_t number, weir_buf *b) {
+    int64_t size = c->failed ? -1 : weirp_import_get(WEIRP_JOURNAL, c->slot, &number, sizeof number, b, 0);
+    if (size < 0) return false;
+    if (weirp_reserve(b, (uint64_t)size)) b->n = (uint32_t)weirp_import_get(WEIRP_JOURNAL, c->slot, &number, sizeof number, b->p, b->cap);
+    else weir_fail(c, weirp_no_memory);
+    return !c->failed;
+}
+
+static weir_bytes weirp_response_head(weir_bytes response) {
+    weir_bytes head = {response.p, 0};
+    while (head.n < response.n && response.p[head.n] != '\n') head.n++;
+    return head;
+}
+
+/* A step of a workflow. A signal wait that restarts gets another index, whose entry only refers to the first. */
+typedef struct weirp_step {
+    weir_buf data;    /* the completion; before that, the type name of a signal */
+    int64_t deadline; /* or WEIR_NO_TIMEOUT */
+    uint32_t first, latest; /* indexes */
+    uint32_t order;         /* of the completion, from 1 */
+    bool signal, withdrawn, racing, released;
+} weirp_step;
+
+static uint32_t weirp_step_count(const weir_ctx *c) { return c->steps.n / (uint32_t)sizeof(weirp_step); }
+
+/* The pointer is valid until the next step starts. */
+static weirp_step *weirp_step_at(weir_ctx *c, uint32_t index) { return (weirp_step *)(void *)c->steps.p + index; }
+
+static WEIRP_APART void weirp_free_steps(weir_ctx *c) {
+    for (uint32_t i = 0; i < weirp_step_count(c); i++) weir_buf_free(&weirp_step_at(c, i)->data);
+    c->steps.n = c->completions = c->last_signal = 0;
+}
+
+/* Starts a step, and frees the buffer. */
+static weir_step weirp_issue(weir_ctx *c, weir_buf *head, int64_t ms, weir_bytes body) {
+    if (ms < 0) ms = 0;
+    if (ms != WEIR_NO_TIMEOUT) weirp_number_member(head, "ms", ms);
+    weir_step step = {weirp_submit(c, head, body)};
+    if (!c->fn->workflow) return step;
+    step.number = weirp_step_count(c);
+    if (weirp_put_zero(&c->steps, sizeof(weirp_step)) == UINT32_MAX) weir_fail(c, weirp_no_memory);
+    if (c->failed) return step;
+    weirp_step *s = weirp_step_at(c, step.number);
+    s->first = s->latest = step.number;
+    s->deadline = ms > INT64_MAX / 2000 ? WEIR_NO_TIMEOUT : c->clock + ms * 1000;
     return step;
 }
 
@@ -4128,17 +4256,36 @@ weir_step weir_start_call(weir_ctx *c, weir_bytes type, weir_bytes id, weir_byte
     return weirp_issue(c, &b, timeout_ms, value);
 }
 
+static weir_step weirp_issue_signal(weir_ctx *c, weir_buf *head, weir_bytes typename_, int64_t timeout_ms) {
+    weirp_bytes_member(head, ",\"typename\":", typename_);
+    weir_step step = weirp_issue(c, head, timeout_ms, weir_lit(""));
+    if (c->failed || !c->fn->workflow) return step;
+    weirp_step *s = weirp_step_at(c, step.number);
+    s->signal = true;
+    weir_put(&s->data, typename_.p, typename_.n);
+    if (s->data.failed) weir_fail(c, weirp_no_memory);
+    return step;
+}
+
 weir_step weir_start_signal(weir_ctx *c, weir_bytes typename_, int64_t timeout_ms) {
     weir_buf b = {NULL, 0, 0, false};
-    weirp_bytes_member(&b, "{\"step\":\"signal\",\"typename\":", typename_);
-    return weirp_issue(c, &b, timeout_ms, weir_lit(""));
+    weir_put_text(&b, "{\"step\":\"signal\"");
+    return weirp_issue_signal(c, &b, typename_, timeout_ms);
 }
 
 weir_step weir_reject_signal(weir_ctx *c, weir_bytes typename_, const char *reason) {
+    weir_step step = {0};
+    if (!c->completions || !weirp_step_at(c, c->last_signal)->signal) {
+        weir_fail(c, "weir_reject_signal requires a signal that weir_await has returned");
+        return step;
+    }
     weir_buf b = {NULL, 0, 0, false};
-    weirp_bytes_member(&b, "{\"step\":\"signal\",\"typename\":", typename_);
+    weir_put_text(&b, "{\"step\":\"signal\"");
     weirp_member(&b, "invalid", reason && *reason ? reason : "rejected by the handler");
-    return weirp_issue(c, &b, WEIR_NO_TIMEOUT, weir_lit(""));
+    weirp_number_member(&b, "index", weirp_step_at(c, c->last_signal)->latest);
+    step = weirp_issue_signal(c, &b, typename_, WEIR_NO_TIMEOUT);
+    if (!c->failed) weirp_step_at(c, step.number)->deadline = weirp_step_at(c, c->last_signal)->deadline;
+    return step;
 }
 
 weir_step weir_start_sleep(weir_ctx *c, int64_t ms) {
@@ -4147,13 +4294,94 @@ weir_step weir_start_sleep(weir_ctx *c, int64_t ms) {
     return weirp_issue(c, &b, ms, weir_lit(""));
 }
 
-bool weir_await(weir_ctx *c, weir_step step, weir_result *result) {
+weir_step weir_start_sleep_until(weir_ctx *c, int64_t time) {
     weir_buf b = {NULL, 0, 0, false};
-    int64_t size = c->failed ? -1 : weirp_import_get(WEIRP_JOURNAL, c->slot, &step.number, sizeof step.number, &b, 0), time = 0;
-    if (size < 0) return false;
-    if (weirp_reserve(&b, (uint64_t)size)) b.n = (uint32_t)weirp_import_get(WEIRP_JOURNAL, c->slot, &step.number, sizeof step.number, b.p, b.cap);
-    weir_bytes all = weirp_keep_buf(c, &b), head = {all.p, 0};
-    while (head.n < all.n && all.p[head.n] != '\n') head.n++;
+    weir_put_text(&b, "{\"step\":\"sleep\"");
+    weirp_number_member(&b, "until", time);
+    return weirp_issue(c, &b, WEIR_NO_TIMEOUT, weir_lit(""));
+}
+
+static void weirp_withdraw(weir_ctx *c, weirp_step *s) {
+    if (s->order || s->withdrawn) return;
+    weir_buf b = {NULL, 0, 0, false};
+    weir_put_text(&b, "{\"step\":\"withdraw\"");
+    weirp_number_member(&b, "index", s->latest);
+    weirp_submit(c, &b, weir_lit(""));
+    s->withdrawn = true;
+}
+
+/* Returns a step that is about to be awaited, and restarts it if it was withdrawn. Returns NULL if the cause has failed. */
+static weirp_step *weirp_activate(weir_ctx *c, weir_step step) {
+    if (step.number >= weirp_step_count(c) || weirp_step_at(c, step.number)->released)
+        weirp_misuse(c, "awaits step", step.number, ", which was released or never started");
+    if (c->failed) return NULL;
+    weirp_step *s = weirp_step_at(c, step.number);
+    if (!s->withdrawn) return s;
+    int64_t rest_ms = s->deadline == WEIR_NO_TIMEOUT ? WEIR_NO_TIMEOUT : (s->deadline - c->clock + 999) / 1000;
+    uint32_t index = weir_start_signal(c, weir_buf_bytes(&s->data), rest_ms).number;
+    if (c->failed) return NULL;
+    weirp_step_at(c, index)->first = step.number;
+    s = weirp_step_at(c, step.number);
+    s->latest = index;
+    s->withdrawn = false;
+    return s;
+}
+
+/* Receives the next completion, and returns its step. Returns NULL if the handler must return. */
+static weirp_step *weirp_next_completion(weir_ctx *c) {
+    weir_buf b = {NULL, 0, 0, false};
+    if (!weirp_flush(c) || !weirp_response(c, weirp_request(c, weir_lit(WEIRP_NEXT)), &b)) return NULL;
+    weir_bytes head = weirp_response_head(weir_buf_bytes(&b));
+    int64_t index, time;
+    if (!weir_json_int(head, "index", &index) || index < 0 || index >= weirp_step_count(c)) {
+        weir_buf_free(&b);
+        weir_fail(c, "the response to a step is invalid");
+        return NULL;
+    }
+    if (weir_json_int(head, "time", &time) && time > c->clock) c->clock = time;
+    weirp_step *s = weirp_step_at(c, weirp_step_at(c, (uint32_t)index)->first);
+    weir_buf_free(&s->data);
+    if (s->released) weir_buf_free(&b);
+    s->data = b;
+    s->order = ++c->completions;
+    return s;
+}
+
+bool weir_race(weir_ctx *c, const weir_step *steps, uint32_t count, uint32_t *winner) {
+    if (!c->fn->workflow || !count) weir_fail(c, "weir_race requires a workflow and at least one step");
+    bool decided = false;
+    for (uint32_t i = 0; i < count; i++) {
+        weirp_step *s = weirp_activate(c, steps[i]);
+        if (!s) return false;
+        s->racing = true;
+        decided = decided || s->order;
+    }
+    while (!decided) {
+        weirp_step *s = weirp_next_completion(c);
+        if (!s) return false;
+        decided = s->racing;
+    }
+    for (uint32_t i = 0, earliest = UINT32_MAX; i < count; i++) {
+        weirp_step *s = weirp_step_at(c, steps[i].number);
+        s->racing = false;
+        if (s->signal) weirp_withdraw(c, s);
+        if (!s->order || s->order >= earliest) continue;
+        earliest = s->order;
+        *winner = i;
+    }
+    return !c->failed;
+}
+
+void weir_release(weir_ctx *c, weir_step step) {
+    if (step.number >= weirp_step_count(c)) return;
+    weirp_step *s = weirp_step_at(c, step.number);
+    weirp_withdraw(c, s); /* the host ignores this for a call or a request */
+    weir_buf_free(&s->data);
+    s->released = true;
+}
+
+static bool weirp_read_result(weir_ctx *c, weir_bytes all, weir_result *result) {
+    weir_bytes head = weirp_response_head(all);
     if (head.n == all.n) weir_fail(c, "the response to a step is invalid");
     if (c->failed) return false;
     __builtin_memset(result, 0, sizeof *result);
@@ -4162,13 +4390,51 @@ bool weir_await(weir_ctx *c, weir_step step, weir_result *result) {
     result->typename_ = weir_json_str(c, head, "typename");
     weir_json_int(head, "status", &result->status);
     if (!weirp_json_member(head, "headers", &result->headers)) result->headers = weir_lit("{}");
-    if (weir_json_int(head, "time", &time) && time && time > c->clock) c->clock = time;
     result->effect = weir_json_str(c, head, "effect");
     weir_bytes code = weir_json_str(c, head, "code");
     if (weir_eq(code, weir_lit("timeout"))) result->outcome = WEIR_TIMED_OUT;
     else if (weir_eq(code, weir_lit("canceled"))) result->outcome = WEIR_STEP_CANCELED;
     else if (result->error.n) result->outcome = WEIR_STEP_FAILED;
     return !c->failed;
+}
+
+bool weir_await(weir_ctx *c, weir_step step, weir_result *result) {
+    if (!c->fn->workflow) {
+        weir_buf b = {NULL, 0, 0, false};
+        return weirp_response(c, step.number, &b) && weirp_read_result(c, weirp_keep_buf(c, &b), result);
+    }
+    uint32_t winner;
+    if (!weir_race(c, &step, 1, &winner)) return false;
+    weirp_step *s = weirp_step_at(c, step.number);
+    if (s->signal) c->last_signal = step.number;
+    return weirp_read_result(c, weir_buf_bytes(&s->data), result);
+}
+
+void weir_continue_as_new(weir_ctx *c, weir_bytes typename_, weir_bytes value) {
+    weir_buf b = {NULL, 0, 0, false};
+    weirp_bytes_member(&b, "{\"step\":\"continue\",\"typename\":", typename_);
+    weirp_submit(c, &b, value);
+}
+
+void weir_publish(weir_ctx *c, weir_bytes typename_, weir_bytes value) {
+    weir_buf b = {NULL, 0, 0, false};
+    weirp_bytes_member(&b, "{\"step\":\"publish\",\"typename\":", typename_);
+    weirp_submit(c, &b, value);
+}
+
+bool weir_get_progress(weir_ctx *c, weir_bytes typename_, weir_bytes *value) {
+    weir_buf b = {NULL, 0, 0, false};
+    weir_result progress;
+    if (!weirp_response(c, weirp_request(c, weir_lit("{\"step\":\"progress\"}\n")), &b)) return false;
+    if (!weirp_read_result(c, weirp_keep_buf(c, &b), &progress) || !progress.typename_.n) return false;
+    if (weir_eq(progress.typename_, typename_)) {
+        *value = progress.value;
+        return true;
+    }
+    weirp_bytes_member(&b, "the progress has type ", progress.typename_);
+    weirp_bytes_member(&b, ", expected ", typename_);
+    weir_fail_bytes(c, weirp_keep_buf(c, &b));
+    return false;
 }
 
 /* ---- Exports ---- */

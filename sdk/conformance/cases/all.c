@@ -30,6 +30,7 @@
 #include "traps/traps.c"
 #include "windows/windows.c"
 #include "workflows/workflows.c"
+#include "races/races.c" /* uses functions of workflows.c */
 
 WEIR_MODULE(VALUE, BROADCAST, CHANGELOG, COLUMNS, ENDLESS, ENTRIES, EVENT_TIMER, FEE, FILES, GRAPH, INPUTS, ITEMS, KEYS, LOGS, MEAN, MESSAGES, NESTED, PROCESSING_TIMER,
-            REFUSALS, ROWS, SETTINGS, SIDE, SPAN, TRAPS, ENDPOINTS, ENRICH, WINDOWS, WORKFLOWS);
+            REFUSALS, ROWS, SETTINGS, SIDE, SPAN, TRAPS, ENDPOINTS, ENRICH, WINDOWS, WORKFLOWS, RACES);
