@@ -64,3 +64,17 @@ SCRIPT_INLINE void state_row_store(weir_ctx *c, uint32_t index, weir_bytes row, 
     if (same_row(row, initial)) weir_clear(c, index);
     else *weir_edit(weir_bytes, c, index) = weir_keep(c, row);
 }
+
+/* Passes a script's request to the host, and first the output rows if it requests the next completion. Returns the size of the
+ * response, or -1 if the handler must be abandoned because it is suspended or has failed. */
+static int64_t request_issue(weir_ctx *c, weir_bytes request) {
+    if (c->failed || (weir_eq(request, weir_lit(WEIRP_NEXT)) && !weirp_flush(c))) return -1;
+    uint32_t number = weirp_request(c, request);
+    return weirp_import_get(WEIRP_JOURNAL, c->slot, &number, sizeof number, &number, 0);
+}
+
+/* Copies the response to the latest request. */
+static void response_read(weir_ctx *c, void *to, uint32_t size) {
+    uint32_t number = c->issued - 1;
+    weirp_import_get(WEIRP_JOURNAL, c->slot, &number, sizeof number, to, size);
+}

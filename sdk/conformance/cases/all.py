@@ -19,6 +19,7 @@ import mean.mean
 import messages.messages
 import nested.nested
 import processing_timer.processing_timer
+import races.races
 import refusals.refusals
 import rows.rows
 import settings.settings

@@ -49,7 +49,6 @@ static char trouble[WEIR_MAX_TEXT_BYTES];
 static weir_ctx *now;
 static function *here;
 static uint64_t calls;
-static uint32_t issued; /* requests of the current row or timer */
 
 /* Takes the pending exception, if any. Its text is valid until the next one. If the traceback has no line of the
  * script, the text names the handler, because its result was invalid. */
@@ -187,7 +186,6 @@ static void run(weir_ctx *c, handler *h) {
     }
     now = c;
     here = f;
-    issued = 0;
     PyObject *row = NULL, *fired = NULL, *answer = NULL, **args = h->stack + 1;
     bool done = c->cause || seed_generators();
     for (uint32_t i = 0; done && i < h->count; i++) {
@@ -384,8 +382,10 @@ static PyObject *do_map_get(PyObject *self, PyObject *args) {
     weir_bytes value;
     (void)self;
     if (!in_call() || !PyArg_ParseTuple(args, "iO", &index, &key) || !mapkey_of(&here->states[index].key, key, &k)) return NULL;
-    if (!weir_map_get(now, (uint32_t)index, &k, &value)) return Py_NewRef(Py_None);
-    return hosted_value(&here->states[index].of, value);
+    weir_mark mark = weir_keep_mark(now); /* a workflow can read any number of values in one call */
+    PyObject *v = weir_map_get(now, (uint32_t)index, &k, &value) ? hosted_value(&here->states[index].of, value) : Py_NewRef(Py_None);
+    weir_keep_rewind(now, mark);
+    return v;
 }
 
 static PyObject *do_map_put(PyObject *self, PyObject *args) {
@@ -458,20 +458,16 @@ static PyObject *do_scan(PyObject *self, PyObject *index) {
     return (PyObject *)s;
 }
 
-#define JOURNAL_STATE UINT32_MAX
-
-/* Issues a request to an endpoint. Returns its response, or None if that has not arrived. */
+/* Issues a request to an endpoint, or a workflow's request. Returns its response, or None if that has not arrived. */
 static PyObject *do_request(PyObject *self, PyObject *request) {
     char *p;
     Py_ssize_t n;
     (void)self;
     if (!in_call() || PyBytes_AsStringAndSize(request, &p, &n)) return NULL;
-    uint32_t number = issued++;
-    weirp_import_append(JOURNAL_STATE, now->slot, p, (uint32_t)n);
-    int64_t size = weirp_import_get(JOURNAL_STATE, now->slot, &number, sizeof number, p, 0);
+    int64_t size = spoilt ? -1 : request_issue(now, weirp_span(p, (uint32_t)n));
     if (size < 0) return Py_NewRef(Py_None);
     PyObject *response = PyBytes_FromStringAndSize(NULL, (Py_ssize_t)size);
-    if (response) weirp_import_get(JOURNAL_STATE, now->slot, &number, sizeof number, PyBytes_AS_STRING(response), (uint32_t)size);
+    if (response) response_read(now, PyBytes_AS_STRING(response), (uint32_t)size);
     return response;
 }
 

@@ -104,7 +104,7 @@ def test_failed_steps_raise() -> None:
     ]
 
 
-def test_divergence_and_races_fail_the_test() -> None:
+def test_divergence_fails_the_test() -> None:
     runs = itertools.count()
 
     @weir.workflow("trips/unstable")
@@ -112,8 +112,6 @@ def test_divergence_and_races_fail_the_test() -> None:
         await weir.gather(*(flow.sleep(HOUR * next(runs)) for _ in how))
 
     app = Application(unstable)
-    with pytest.raises(Failed, match="concurrently"):
-        app.send(unstable.at("a"), "xx")
     app.send(unstable.at("a"), "x")
     with pytest.raises(Failed, match="diverged"):
         app.advance_clock(9 * HOUR)

@@ -7,22 +7,24 @@ from typing import Any
 from . import _host
 from ._aggregate import aggregate
 from ._assets import asset
-from ._endpoint import Endpoint, EndpointError, EndpointResponse, gather
+from ._concurrency import gather, race, start
+from ._endpoint import Endpoint, EndpointError, EndpointResponse
 from ._function import Function, clear, columns, config, filter, flat_map, keep, keyed, map, pipeline, process, state
 from ._handles import Context, EventTimer, Kind, List, Map, Output, ProcessingTimer
 from ._outcome import Canceled, StepError, TimedOut
 from ._scalar import scalar
 from ._schema import decimal, float32, int8, int16, int32
 from ._stateful import Address, Egress, Http, Mail, Response, stateful, typename
+from ._tasks import LostRace, Task
 from ._workflow import Signal, Workflow, workflow
 
 __version__ = "0.1.0"
 
 __all__ = [
     "Address", "Canceled", "Context", "Egress", "Endpoint", "EndpointError", "EndpointResponse", "EventTimer", "Function",
-    "Http", "Kind", "List", "Mail", "Map", "Output", "ProcessingTimer", "Response", "Signal", "StepError", "TimedOut",
+    "Http", "Kind", "List", "LostRace", "Mail", "Map", "Output", "ProcessingTimer", "Response", "Signal", "StepError", "Task", "TimedOut",
     "Workflow", "aggregate", "asset", "clear", "columns", "config", "count", "decimal", "filter", "flat_map", "float32",
-    "gather", "gauge", "int16", "int32", "int8", "keep", "keyed", "log", "map", "pipeline", "process", "scalar", "state",
+    "gather", "gauge", "int16", "int32", "int8", "keep", "keyed", "log", "map", "pipeline", "process", "race", "scalar", "start", "state",
     "stateful", "typename", "workflow",
 ]  # fmt: skip
 

@@ -31,3 +31,9 @@ class NeverAwaited:
     def _record(self, coroutine: Any) -> None:
         if not self._collecting:  # a reference cycle can be left over from the suspended run of another row
             self._names.append(coroutine.__qualname__)
+
+
+def check_awaited(names: list[str]) -> None:
+    """Fails a completed handler that has lost work because an await is missing."""
+    if names:
+        raise TypeError(f"{names[0]}() was never awaited; await it or pass it to weir.gather()")

@@ -1,4 +1,4 @@
-"""Endpoints, and the driver of the handlers that await them.
+"""Endpoints, and the driver of the handlers that await them. Workflows have their own driver in _tasks.py.
 
 A handler that awaits a missing response is abandoned. The host discards its effects, sends its requests, and calls it
 again from the start. A handler runs in rounds: it receives the responses to the requests of a round only when all of its
@@ -16,18 +16,16 @@ from json.encoder import c_make_encoder  # type: ignore[attr-defined]
 from json.encoder import encode_basestring_ascii as _quote
 from typing import Any, TypedDict, Unpack
 
-from . import _host
-from ._coroutines import NeverAwaited
-from ._outcome import apply_outcome
+from . import _host, _tasks
+from ._coroutines import NeverAwaited, check_awaited
+from ._outcome import raise_step_error, scan_json, split_response
+from ._steps import Step
 
 _SUSPEND = object()
 _abandoning = False
 _round = 0
 _missing = False  # a request of the current round has no response
-unawaited: list[Any] = []  # the workflow steps that the handler has created and not started
 _unread: dict[Pending, str] = {}  # the heads of the requests that the handler has issued and not awaited
-_decoder = _json.JSONDecoder()  # json.loads and json.dumps add a considerable cost per call
-_scan = _decoder.scan_once  # type: ignore[attr-defined]
 
 
 class _Headers(dict[str, str]):
@@ -71,10 +69,10 @@ class EndpointResponse:
         try:
             text = self.body.decode().removeprefix("\ufeff").strip(" \t\r\n")
             try:
-                value, end = _scan(text, 0)
+                value, end = scan_json(text, 0)
             except StopIteration:
                 end = -1
-            return value if end == len(text) else _decoder.decode(text)  # which raises
+            return value if end == len(text) else _json.loads(text)  # which raises
         except ValueError as e:
             raise ValueError(f"the response with status {self.status} is not JSON: {e}") from None
 
@@ -105,16 +103,11 @@ class Options(TypedDict, total=False):
 _OPTIONS = frozenset(Options.__annotations__)
 
 
-def check_running() -> None:
-    """Stops a finally block that would mistake the suspension for the end of the handler."""
-    if _abandoning:
-        raise GeneratorExit
-
-
-def issue(head: str, body: bytes) -> bytes:
-    """Passes a request or another step to the host. Returns its response, which is empty if it has not arrived."""
+def _issue(head: str, body: bytes) -> bytes:
+    """Passes a request to the host. Returns its response, which is empty if it has not arrived."""
     global _missing
-    check_running()
+    if _abandoning:  # stops a finally block that would mistake the suspension for the end of the handler
+        raise GeneratorExit
     encoded: bytes | None = _host.current.request(head.encode() + b"\n" + body)
     if encoded is None:
         _missing = True
@@ -127,18 +120,41 @@ def _end_round() -> Generator[Any, None, None]:
     yield _SUSPEND
 
 
-async def step(head: str, body: bytes) -> tuple[Any, bytes]:
-    """Awaits a workflow's step, and returns the head and the body of its response."""
-    encoded = issue(head, body)
-    await _end_round()
-    outcome, value = _split(encoded)
-    apply_outcome(outcome)
-    return outcome, value
+def _response(head: dict[str, Any], body: bytes) -> EndpointResponse:
+    response = EndpointResponse(head["status"], body, _Headers(head["headers"] or ()))
+    if "code" in head:
+        raise_step_error(head, response)
+    if head["error"]:
+        raise EndpointError(head["error"], response)
+    return response
 
 
-def _split(encoded: bytes) -> tuple[Any, bytes]:
-    line, _, body = encoded.partition(b"\n")
-    return _scan(line.decode(), 0)[0], body
+def _never_awaited(head: str, error: object) -> EndpointError:
+    request = _json.loads(head)
+    return EndpointError(f"a {request['method']} request to {request['endpoint']} failed and was never awaited: {error}")
+
+
+class _RequestStep(Step[EndpointResponse]):
+    """A request that a workflow has issued."""
+
+    __slots__ = ("_head",)
+
+    def __init__(self, head: str, body: bytes) -> None:
+        super().__init__()
+        self._head = head
+        self._issue(head, body)
+        self._scheduler.required[self] = None
+
+    def _activate(self) -> None:
+        super()._activate()
+        if not self._started:  # from now on, the handler waits for it only through the branch that awaits it
+            self._scheduler.required.pop(self, None)
+
+    def _receive(self, head: dict[str, Any], body: bytes) -> None:
+        self._finish(_response(head, body))
+
+    def _unawaited_error(self, error: BaseException) -> BaseException:
+        return _never_awaited(self._head, error)
 
 
 class Pending:
@@ -154,13 +170,7 @@ class Pending:
         _unread.pop(self, None)
         if self._round == _round:
             yield _SUSPEND
-        head, body = _split(self._encoded)
-        response = EndpointResponse(head["status"], body, _Headers(head["headers"] or ()))
-        if "code" in head:
-            apply_outcome(head, response)
-        if head["error"]:
-            raise EndpointError(head["error"], response)
-        return response
+        return _response(*split_response(self._encoded))
 
 
 class Endpoint:
@@ -171,11 +181,11 @@ class Endpoint:
     def __init__(self, name: str) -> None:
         self.name = name
 
-    def request(self, method: str, path: str = "", **options: Unpack[Options]) -> Pending:
+    def request(self, method: str, path: str = "", **options: Unpack[Options]) -> Awaitable[EndpointResponse]:
         """Issues a request. The path is relative to the endpoint's URL."""
         return self._request(method.upper(), path, options)
 
-    def _request(self, method: str, path: str, options: Options) -> Pending:
+    def _request(self, method: str, path: str, options: Options) -> Awaitable[EndpointResponse]:
         for name in options:
             if name not in _OPTIONS:
                 raise TypeError(f"unknown request option {name}; use json, body, params or headers")
@@ -198,27 +208,30 @@ class Endpoint:
             if query := urlencode(_pairs(pairs), doseq=True):
                 path += ("&" if "?" in path else "?") + query
         head = f'{{"endpoint":{_quote(self.name)},"method":{_quote(method)},"path":{_quote(path)},"headers":{{{fields}}}}}'
-        pending = Pending(issue(head, body.encode() if isinstance(body, str) else body))
+        data = body.encode() if isinstance(body, str) else body
+        if _tasks.current:
+            return _RequestStep(head, data)
+        pending = Pending(_issue(head, data))
         _unread[pending] = head
         return pending
 
-    def get(self, path: str = "", **options: Unpack[Options]) -> Pending:
+    def get(self, path: str = "", **options: Unpack[Options]) -> Awaitable[EndpointResponse]:
         """Issues a GET request."""
         return self._request("GET", path, options)
 
-    def post(self, path: str = "", **options: Unpack[Options]) -> Pending:
+    def post(self, path: str = "", **options: Unpack[Options]) -> Awaitable[EndpointResponse]:
         """Issues a POST request."""
         return self._request("POST", path, options)
 
-    def put(self, path: str = "", **options: Unpack[Options]) -> Pending:
+    def put(self, path: str = "", **options: Unpack[Options]) -> Awaitable[EndpointResponse]:
         """Issues a PUT request."""
         return self._request("PUT", path, options)
 
-    def patch(self, path: str = "", **options: Unpack[Options]) -> Pending:
+    def patch(self, path: str = "", **options: Unpack[Options]) -> Awaitable[EndpointResponse]:
         """Issues a PATCH request."""
         return self._request("PATCH", path, options)
 
-    def delete(self, path: str = "", **options: Unpack[Options]) -> Pending:
+    def delete(self, path: str = "", **options: Unpack[Options]) -> Awaitable[EndpointResponse]:
         """Issues a DELETE request."""
         return self._request("DELETE", path, options)
 
@@ -259,7 +272,7 @@ def _advance(steps: _Steps) -> None:
     """Runs an awaitable until it waits for the next round. Raises StopIteration if it completes."""
     if next(steps) is not _SUSPEND:
         _abandon(steps)
-        raise TypeError("a handler can await only endpoints, workflow steps and weir.gather(); asyncio is not supported")
+        raise TypeError(_tasks.UNSUPPORTED)
 
 
 def _abandon(steps: _Steps) -> None:
@@ -273,8 +286,8 @@ def _abandon(steps: _Steps) -> None:
         _abandoning = before
 
 
-async def gather(*awaitables: Awaitable[Any], return_exceptions: bool = False) -> list[Any]:
-    """Awaits requests or coroutines concurrently and returns their results in order, like asyncio.gather."""
+async def gather_in_rounds(awaitables: tuple[Awaitable[Any], ...], return_exceptions: bool) -> list[Any]:
+    """Implements weir.gather outside of workflows."""
     results: list[Any] = [None] * len(awaitables)
     errors: list[Exception] = []
     running = {i: (copy_context(), awaitable.__await__()) for i, awaitable in enumerate(awaitables)}
@@ -300,20 +313,12 @@ async def gather(*awaitables: Awaitable[Any], return_exceptions: bool = False) -
     return results
 
 
-def discard_unawaited() -> None:
-    """Closes the steps that were never started, so that Python does not warn about them."""
-    while unawaited:
-        unawaited.pop().close()
-
-
 def _check_awaited(coroutines: list[str]) -> None:
     """Fails a completed handler that has lost work or an error because an await is missing."""
-    if coroutines:
-        raise TypeError(f"{coroutines[0]}() was never awaited; await it or pass it to weir.gather()")
+    check_awaited(coroutines)
     for pending, head in _unread.items():
-        if error := _split(pending._encoded)[0]["error"]:
-            request = _decoder.decode(head)
-            raise EndpointError(f"a {request['method']} request to {request['endpoint']} failed and was never awaited: {error}")
+        if error := split_response(pending._encoded)[0]["error"]:
+            raise _never_awaited(head, error)
 
 
 def synchronous(call: Callable[..., Awaitable[Any]]) -> Callable[..., Any]:
@@ -336,7 +341,6 @@ def synchronous(call: Callable[..., Awaitable[Any]]) -> Callable[..., Any]:
                     _check_awaited(coroutines)
                     return done.value
             _abandon(steps)
-        discard_unawaited()
         return None
 
     # Like an asyncio task, each run has its own context variables.

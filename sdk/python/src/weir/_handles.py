@@ -43,8 +43,8 @@ class Context:
 
     @property
     def now(self) -> datetime:
-        """The processing time, which is constant during a call. In a workflow, it advances with each sleep and signal."""
-        return _host.resumed or _host.current.fact(_host.CLOCK)
+        """The processing time, which is constant during a call. In a workflow, it advances with each completed step."""
+        return _host.now()
 
     @property
     def key(self) -> Any:

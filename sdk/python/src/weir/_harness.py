@@ -20,6 +20,8 @@ from ._roundtrip import restored
 
 BEGIN = datetime(2026, 1, 1, tzinfo=UTC)
 END = datetime.max.replace(tzinfo=UTC)
+NO_RESPONSE = object()
+"""An endpoint's function returns this value to leave a workflow's request pending."""
 
 
 _ARRAYS = {_schema.INT8: "b", _schema.INT16: "h", _schema.INT32: "i", _schema.INT64: "q", _schema.FLOAT32: "f", _schema.FLOAT64: "d"}
@@ -296,6 +298,8 @@ class Harness:
             answer = self._endpoints[request.endpoint](request)
         except EndpointError as e:
             answer, error = e.response, str(e)
+        if answer is NO_RESPONSE and self.function.workflow:
+            return None
         if not isinstance(answer, EndpointResponse):
             answer = EndpointResponse(200, json.dumps(answer).encode(), {"content-type": "application/json"})
         head = {"status": answer.status, "headers": {name.lower(): value for name, value in answer.headers.items()}, "error": error}

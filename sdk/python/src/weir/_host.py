@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import datetime
+from datetime import UTC, datetime, timedelta
 from typing import Any, Protocol
 
 # The arguments of fact().
@@ -11,6 +11,9 @@ TIME, WATERMARK, CLOCK, SEED, ATTEMPT, KEY = range(6)
 
 DEBUG, INFO, WARNING, ERROR = range(4)
 COUNTER, GAUGE = range(2)
+
+EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+MICROSECOND = timedelta(microseconds=1)
 
 
 class Host(Protocol):
@@ -35,5 +38,15 @@ class _Nobody:
 
 
 current: Host = _Nobody()
-resumed: datetime | None = None  # the clock of a workflow's handler after its last sleep or signal
+resumed: int | None = None  # the time of a workflow's last completion, in microseconds
 assets: dict[str, bytes] | None = None  # None: read files from the assets directory
+
+
+def now() -> datetime:
+    """Returns the handler's clock."""
+    return current.fact(CLOCK) if resumed is None else EPOCH + resumed * MICROSECOND
+
+
+def micros() -> int:
+    """Returns the handler's clock in microseconds."""
+    return (now() - EPOCH) // MICROSECOND if resumed is None else resumed

@@ -1,16 +1,14 @@
-"""The outcome of a workflow's step: its time and its errors."""
+"""The outcome of a workflow's step: its encoding and its errors."""
 
 from __future__ import annotations
 
-from datetime import UTC, datetime, timedelta
+import json
 from typing import TYPE_CHECKING, Any, Literal
-
-from . import _host
 
 if TYPE_CHECKING:
     from ._endpoint import EndpointResponse
 
-EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+scan_json = json.JSONDecoder().scan_once  # type: ignore[attr-defined]  # json.loads adds a considerable cost per call
 
 
 class StepError(Exception):
@@ -30,14 +28,14 @@ class Canceled(StepError):
     """The response to a request that has completed."""
 
 
-def apply_outcome(head: dict[str, Any], response: EndpointResponse | None = None) -> None:
-    """Advances the handler's clock, and raises the step's error."""
-    if micros := head["time"]:
-        time = EPOCH + timedelta(microseconds=micros)
-        if _host.resumed is None or time > _host.resumed:
-            _host.resumed = time
-            if "clock" in head:
-                _host.current.request(b'{"step":"clock"}\n%d' % micros)
+def split_response(encoded: bytes) -> tuple[Any, bytes]:
+    """Returns the head and the body of a response."""
+    line, _, body = encoded.partition(b"\n")
+    return scan_json(line.decode(), 0)[0], body
+
+
+def raise_step_error(head: dict[str, Any], response: EndpointResponse | None = None) -> None:
+    """Raises the error of a completion, if it has one."""
     if head["code"] == "canceled":
         error = Canceled(head["error"])
         error.effect = head.get("effect")

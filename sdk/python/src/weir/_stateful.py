@@ -10,7 +10,7 @@ from collections.abc import Callable
 from datetime import timedelta
 from typing import Any, Generic, ParamSpec, TypeVar
 
-from . import _endpoint, _host, _json, _schema
+from . import _host, _json, _schema
 from ._function import GIVEN, ROW, STATE, F, Function, Handler, Port, _bare
 from ._handles import EventTimer, Kind, Output, ProcessingTimer
 
@@ -136,7 +136,6 @@ def check_message(of: Any) -> None:
 
 
 def _emit(output: int, row: Any) -> None:
-    _endpoint.check_running()
     _host.current.emit(output, row, None, Kind.INSERT)
 
 
@@ -291,6 +290,11 @@ class Stateful(Function[P, R]):
 
     def receive(self, message: Received, *states: Any) -> None:
         """Calls the handler of a message."""
+        h, arguments = self._bind(message, states)
+        h.call(*arguments)
+
+    def _bind(self, message: Received, states: tuple[Any, ...]) -> tuple[Handler, list[Any]]:
+        """Returns the handler of a message, and its arguments."""
         self.mail.message = message
         value = message.value or b""
         of, h = self.messages.get(message.typename, (None, None))
@@ -308,8 +312,7 @@ class Stateful(Function[P, R]):
         else:
             raise LookupError(f"no handler for messages of type {message.typename}; handled types: {', '.join(self.messages)}")
         held = dict(zip(self.kept, states, strict=True))
-        entry = h.entry if self.workflow else h.call
-        entry(*[given if kind == ROW else held[i] if kind == STATE else thing for kind, i, thing in h.arguments])
+        return h, [given if kind == ROW else held[i] if kind == STATE else thing for kind, i, thing in h.arguments]
 
 
 def stateful(type: str) -> Callable[[Callable[P, R]], Stateful[P, R]]:

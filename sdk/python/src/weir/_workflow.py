@@ -2,47 +2,62 @@
 
 from __future__ import annotations
 
-import functools
-import json
 import typing
 from collections.abc import Callable, Coroutine
-from datetime import timedelta
+from datetime import datetime, timedelta
+from json.encoder import encode_basestring_ascii as _quote
 from typing import Any, Generic, ParamSpec, TypeVar
 
-from . import _endpoint, _host
+from . import _host
 from ._function import GIVEN, F, _bare
+from ._outcome import raise_step_error, split_response
 from ._stateful import Address, Mail, Received, Stateful, check_message, decode, encode, name_of
+from ._steps import LazyStep, Wait, milliseconds
+from ._tasks import run_handler
 
 P = ParamSpec("P")
 R = TypeVar("R")
 T = TypeVar("T")
 
 
-async def _step(head: dict[str, Any], duration: timedelta | None, body: bytes = b"") -> tuple[str, bytes]:
-    """Awaits a step, and returns the type name and the value of its result."""
-    if duration is not None:
-        if not isinstance(duration, timedelta):
-            raise TypeError(f"a duration must be a timedelta, got {type(duration).__name__}")
-        head["ms"] = duration // timedelta(milliseconds=1)
-    outcome, value = await _endpoint.step(json.dumps(head), body)
-    return outcome["typename"], value
+class _Call(LazyStep[T]):
+    __slots__ = ("_message", "_ms", "_reply", "_to")
+
+    def __init__(self, to: Address, message: Any, reply: type[T], timeout: timedelta | None) -> None:
+        self._to, self._message, self._reply, self._ms = to, message, reply, milliseconds(timeout)
+        super().__init__("Workflow.call")
+
+    def _start(self) -> None:
+        to, message, self._message = self._to, self._message, None
+        fields = f'"step":"call","type":{_quote(to.type)},"id":{_quote(to.id)},"typename":{_quote(name_of(type(message)))}'
+        self._issue_timed(fields, self._ms, encode(message))
+
+    def _receive(self, head: dict[str, Any], body: bytes) -> None:
+        raise_step_error(head)
+        if head["typename"] != name_of(self._reply):
+            raise TypeError(f"received a reply of type {head['typename']}, expected {name_of(self._reply)}")
+        self._finish(decode(self._reply, body))
 
 
-def _must_be_awaited(method: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, Coroutine[Any, Any, T]]:
-    """Tracks a step until it is started, because a step that is never awaited would silently do nothing."""
+class _SignalWait(Wait[T]):
+    __slots__ = ("_of",)
+    _consumes_signal = True
 
-    @functools.wraps(method)
-    def create(*args: P.args, **kwargs: P.kwargs) -> Coroutine[Any, Any, T]:
-        async def start() -> T:
-            _endpoint.unawaited.remove(step)
-            return await method(*args, **kwargs)
+    def __init__(self, of: type[T], timeout: timedelta | None) -> None:
+        super().__init__("Signal.wait", f'"step":"signal","typename":{_quote(name_of(of))}', timeout)
+        self._of = of
 
-        step: Any = start()
-        step.__qualname__ = method.__qualname__
-        _endpoint.unawaited.append(step)
-        return typing.cast("Coroutine[Any, Any, T]", step)
+    def _receive(self, head: dict[str, Any], body: bytes) -> None:
+        raise_step_error(head)
+        try:
+            self._finish(decode(self._of, body))
+        except Exception as e:
+            reason = _quote(f"{type(e).__name__}: {e}")
+            self._issue_timed(f'{self._fields},"invalid":{reason},"index":{self._index}', self._ms)
 
-    return create
+
+def _pass_message(request: str, message: Any) -> None:
+    _host.current.request(f'{{"step":"{request}","typename":{_quote(name_of(type(message)))}}}\n'.encode() + encode(message))
 
 
 class Workflow(Mail):
@@ -50,19 +65,36 @@ class Workflow(Mail):
 
     __slots__ = ()
 
-    @_must_be_awaited
-    async def call(self, to: Address, message: Any, reply: type[T], *, timeout: timedelta | None = None) -> T:
+    def call(self, to: Address, message: Any, reply: type[T], *, timeout: timedelta | None = None) -> Coroutine[Any, Any, T]:
         """Sends a message to any stateful function and returns its first reply. Use weir.gather for concurrent calls."""
-        head = {"step": "call", "type": to.type, "id": to.id, "typename": name_of(type(message))}
-        typename, value = await _step(head, timeout, encode(message))
-        if typename != name_of(reply):
-            raise TypeError(f"received a reply of type {typename}, expected {name_of(reply)}")
-        return typing.cast(T, decode(reply, value))
+        return _Call(to, message, reply, timeout)
 
-    @_must_be_awaited
-    async def sleep(self, duration: timedelta) -> None:
+    def sleep(self, duration: timedelta) -> Coroutine[Any, Any, None]:
         """Waits for a duration."""
-        await _step({"step": "sleep"}, duration)
+        return Wait("Workflow.sleep", '"step":"sleep"', duration)
+
+    def sleep_until(self, time: datetime) -> Coroutine[Any, Any, None]:
+        """Waits until a time, which can be in the past."""
+        if not isinstance(time, datetime) or time.tzinfo is None:
+            raise TypeError(f"the time must be a datetime with a time zone, got {time!r}")
+        return Wait("Workflow.sleep_until", f'"step":"sleep","until":{(time - _host.EPOCH) // _host.MICROSECOND}', None)
+
+    def continue_as_new(self, message: Any) -> None:
+        """Sets the message that the address handles next, with the same caller and an empty journal. Return after this call."""
+        _pass_message("continue", message)
+
+    def publish(self, value: Any) -> None:
+        """Replaces the handler's progress, which is a message of up to 64 KiB."""
+        _pass_message("publish", value)
+
+    def progress(self, of: type[T]) -> T | None:
+        """In a read-only handler, returns the value that the suspended handler has published last, or None."""
+        head, value = split_response(_host.current.request(b'{"step":"progress"}\n') or b"{}")
+        if not head.get("typename"):
+            return None
+        if head["typename"] != name_of(of):
+            raise TypeError(f"the progress has type {head['typename']}, expected {name_of(of)}")
+        return typing.cast(T, decode(of, value))
 
 
 class Signal(Generic[T]):
@@ -73,16 +105,9 @@ class Signal(Generic[T]):
     def __init__(self, of: type[T]) -> None:
         self._of = of
 
-    @_must_be_awaited
-    async def wait(self, timeout: timedelta | None = None) -> T:
+    def wait(self, timeout: timedelta | None = None) -> Coroutine[Any, Any, T]:
         """Returns the address's next signal of this type. A signal that cannot be decoded becomes a dead letter."""
-        head = {"step": "signal", "typename": name_of(self._of)}
-        while True:
-            _, value = await _step(head, timeout)
-            try:
-                return typing.cast(T, decode(self._of, value))
-            except Exception as e:
-                head["invalid"] = f"{type(e).__name__}: {e}"
+        return _SignalWait(self._of, timeout)
 
 
 class WorkflowFunction(Stateful[P, R]):
@@ -123,19 +148,18 @@ class WorkflowFunction(Stateful[P, R]):
         return super()._argument(name, hint, fired)
 
     def receive(self, message: Received, *states: Any) -> None:
-        try:
-            super().receive(message, *states)
-            if _endpoint.unawaited:
-                raise TypeError(f"{_endpoint.unawaited[0].__qualname__}() was never awaited; await it or pass it to weir.gather()")
-        finally:
-            _endpoint.discard_unawaited()
-            _host.resumed = None
+        h, arguments = self._bind(message, states)
+
+        async def call_synchronous() -> Any:
+            return h.call(*arguments)
+
+        run_handler(h.call(*arguments) if h.is_async else call_synchronous())
 
 
 def workflow(type: str) -> Callable[[Callable[P, R]], WorkflowFunction[P, R]]:
     """Declares a stateful function whose handlers can await calls, signals, sleeps and endpoints, even for days.
 
-    Weir runs a handler again from its start after each await, so the handler must be deterministic. Each message is
+    Weir can run a handler again from its start after any await, so the handler must be deterministic. Each message is
     sent once, when the handler is next suspended or returns. State changes apply when it returns.
     """
     return lambda call: WorkflowFunction(call, type)

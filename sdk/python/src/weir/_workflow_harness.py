@@ -1,94 +1,18 @@
-"""The part of weir.testing.Application that suspends and replays the handlers of workflows."""
+"""The part of weir.testing.Application that starts and completes the steps of workflows."""
 
 from __future__ import annotations
 
-import copy
-import dataclasses
-import json
 from collections.abc import Callable
 from datetime import datetime, timedelta
 from typing import Any
 
-from . import _host
-from ._harness import Failed, Harness
-from ._outcome import EPOCH
+from ._harness import Failed
+from ._host import EPOCH, MICROSECOND
+from ._replay_harness import Run, Step, WorkflowHarness
 from ._stateful import Address, Received
 
 CALL = "io.weir/call"  # the type of the caller that the callee of a workflow sees
-
-
-@dataclasses.dataclass(eq=False)
-class Step:
-    """A call, a sleep, a signal or a request."""
-
-    request: bytes
-    response: bytes | None = None
-    due: datetime | None = None
-
-    @property
-    def head(self) -> dict[str, Any]:
-        return dict(json.loads(self.request.partition(b"\n")[0]))
-
-    def __str__(self) -> str:
-        head = self.head
-        return {"call": "call to {type}/{id}", "signal": "signal {typename}", "sleep": "sleep"}[head["step"]].format(**head)
-
-
-@dataclasses.dataclass
-class Run:
-    """A handler that has started."""
-
-    message: Received
-    clock: datetime
-    steps: list[Step] = dataclasses.field(default_factory=list)
-    sent: list[Any] = dataclasses.field(default_factory=list)
-
-    @property
-    def pending(self) -> list[Step]:
-        return [s for s in self.steps if s.response is None]
-
-
-class WorkflowHarness(Harness):
-    """Replays handlers against their steps. Endpoints respond immediately."""
-
-    def replay(self, run: Run, read_only: bool) -> list[Any]:
-        """Runs a handler from its start, and returns the output rows that it has not emitted before."""
-        state, logs, metrics = self._state, list(self.logs), dict(self.metrics)
-        previous, _host.current = _host.current, self
-        self._run, self._omitted, self._emitted = run, list(run.steps), []
-        self._state, self._key, self.clock = copy.deepcopy(state), run.message.id, run.clock
-        try:
-            self._call(self.function.handlers[0], run.message, None)
-        except Exception:
-            self._state = state
-            raise
-        finally:
-            _host.current = previous
-        if run.pending:
-            self.logs, self.metrics = logs, metrics
-        if run.pending or read_only:
-            self._state = state
-        rows = [row for _, row, _, _ in self._emitted]
-        for row in run.sent:
-            if row in rows:
-                rows.remove(row)
-        run.sent += rows
-        if self._omitted or len(run.sent) != len(self._emitted):
-            raise Failed(f"{self.function.name} diverged on replay: it did not repeat its earlier steps and messages")
-        if len(run.pending) > 1 and any(s.head["step"] != "call" for s in run.pending):
-            raise Failed(f"{self.function.name} awaits a sleep or a signal concurrently with another step")
-        return rows
-
-    def request(self, encoded: bytes, /) -> bytes | None:
-        step = next((s for s in self._omitted if s.request == encoded), None)
-        if step:
-            self._omitted.remove(step)
-        else:
-            step = Step(encoded)
-            self._run.steps.append(step)
-            if "step" not in step.head:
-                step.response = super().request(encoded)
-        return step.response
+CANCEL_CALL = "io.weir/cancel-call"  # the type name of the message that cancels a child workflow
 
 
 class Instance:
@@ -106,8 +30,12 @@ class Instance:
 
     def receive(self, message: Received) -> None:
         declared = self.harness.function.workflow or {}
-        if message.typename in declared["read_only"]:
-            self._replay(Run(message, self.workflows.clock()), read_only=True)
+        if message.typename == CANCEL_CALL:
+            self.mailbox = [m for m in self.mailbox if m.caller_id != message.caller_id]
+            if self.run and self.run.message.caller_id == message.caller_id:
+                self.cancel()
+        elif message.typename in declared["read_only"]:
+            self._replay(Run(message, self.workflows.clock(), self.run.progress if self.run else None, read_only=True))
         elif message.typename in declared["signals"]:
             self.signals.append(message)
             self.resume()
@@ -122,41 +50,78 @@ class Instance:
         caller, _ = self.workflows.call_of(message.caller_type, message.caller_id)
         return caller is not None and caller.run is not None and (caller is self or self._awaits(caller.run.message))
 
-    def complete(self, step: Step, *, typename: str = "", value: bytes | None = None, code: str = "", error: str = "") -> None:
-        time = 0 if step.head["step"] == "call" else (self.workflows.clock() - EPOCH) // timedelta(microseconds=1)
-        head = {"typename": typename, "time": time, "code": code, "error": error and f"{step}: {error}"}
-        step.response = json.dumps(head).encode() + b"\n" + (value or b"")
+    def complete(self, step: Step, *, value: bytes | None = None, error: str = "", **fields: str) -> None:
+        self._record(step, {**fields, "error": error and f"{step}: {error}"}, value or b"")
+
+    def _record(self, step: Step, head: dict[str, Any], body: bytes) -> None:
+        assert self.run
+        time = (self.workflows.clock() - EPOCH) // MICROSECOND
+        self.run.completions.append((step, {"typename": "", "time": time, "code": "", "status": 0, "headers": {}} | head, body))
+        step.pending = False
 
     def expire(self, step: Step) -> None:
-        if step.head["step"] == "sleep":
+        if step.kind == "sleep":
             self.complete(step)
         else:
             self.complete(step, code="timeout", error="timed out")
         self.resume()
 
     def cancel(self) -> None:
+        if not self.run or self.run.canceled:  # a compensation must not be interrupted
+            return
+        self.run.canceled = True
         for step in self.pending:
-            self.complete(step, code="canceled", error="the workflow was canceled")
+            if step.is_wait:
+                self.complete(step, code="canceled", error="the workflow was canceled")
+                continue
+            self.complete(step, code="canceled", error="the workflow was canceled (effect: unknown)", effect="unknown")
+            if step.kind == "call" and step.callee in self.workflows.instances:
+                self.workflows.post(step.callee, Received(step.callee.id, CALL, step.token, CANCEL_CALL, None))
         self.resume()
 
     def resume(self) -> None:
-        """Runs handlers until one is suspended or the mailbox is empty."""
+        """Runs handlers until one must wait or the mailbox is empty."""
         while self.run or self.mailbox:
             run = self.run = self.run or Run(self.mailbox.pop(0), self.workflows.clock())
-            for step in run.pending:
-                signal = next((m for m in self.signals if str(step) == f"signal {m.typename}"), None)
-                if signal is None:
-                    return
-                self.signals.remove(signal)
-                self.complete(step, typename=signal.typename, value=signal.value)
+            if not run.behind:
+                self._offer(run)
+            if not run.behind:
+                return
             self.run = None
-            if self._replay(run, read_only=False) and run.pending:
-                self.run = run
-                for step in run.pending:
-                    self.workflows.start(self, step)
+            try:
+                self.run = self._take_turn(run)
+            finally:
+                if self.run is not run:
+                    for step in run.steps:
+                        step.pending = False
 
-    def _replay(self, run: Run, read_only: bool) -> bool:
-        return self.workflows.attempt(run.message, lambda: self.workflows.emit(self.address, self.harness.replay(run, read_only)))
+    def _offer(self, run: Run) -> None:
+        """Completes a step with the oldest signal that any step awaits, or else the requests that have responses."""
+        for signal in self.signals:
+            for step in run.pending:
+                if step.kind == "signal" and step.head["typename"] == signal.typename:
+                    self.signals.remove(signal)
+                    self.complete(step, typename=signal.typename, value=signal.value)
+                    return
+        for step in run.pending:
+            if step.response:
+                self._record(step, *step.response)
+
+    def _take_turn(self, run: Run) -> Run | None:
+        """Replays a handler and starts its new steps. Returns the handler that the address has afterward."""
+        known = len(run.steps)
+        if not self._replay(run):
+            return None
+        for step in run.steps[known:]:
+            self.workflows.start(self, step)
+        if not run.suspended:
+            return Run(run.successor, self.workflows.clock(), run.progress) if run.successor else None
+        if not run.pending:
+            raise Failed(f"{self.address.type} is waiting, but none of its steps is pending")
+        return run
+
+    def _replay(self, run: Run) -> bool:
+        return self.workflows.attempt(run.message, lambda: self.workflows.emit(self.address, self.harness.replay(run)))
 
 
 class Workflows:
@@ -167,23 +132,27 @@ class Workflows:
     ) -> None:
         self.clock, self.emit, self.post = clock, emit, post
         self.instances: dict[Address, Instance] = {}
+        self.invalid_signals: list[tuple[Address, str]] = []
         self._calls: dict[str, tuple[Instance, Step]] = {}  # by the caller ID that the callee sees
 
     def start(self, instance: Instance, step: Step) -> None:
         head = step.head
-        if "ms" in head:
+        if step.rejects:
+            step.due = step.rejects.due
+            self.invalid_signals.append((instance.address, head["invalid"]))
+        elif "ms" in head:
             step.due = self.clock() + timedelta(milliseconds=max(head["ms"], 0))
-        if head["step"] == "call":
-            token = f"w/{len(self._calls)}"
-            self._calls[token] = instance, step
-            self.post(
-                Address(head["type"], head["id"]), Received(head["id"], CALL, token, head["typename"], step.request.partition(b"\n")[2])
-            )
+        elif "until" in head:
+            step.due = max(self.clock(), EPOCH + head["until"] * MICROSECOND)
+        if step.kind == "call":
+            step.token = f"w/{len(self._calls)}"
+            self._calls[step.token] = instance, step
+            self.post(step.callee, Received(head["id"], CALL, step.token, head["typename"], step.body))
 
     def call_of(self, type: str | None, id: str | None) -> tuple[Instance, Step] | tuple[None, None]:
         """Returns the pending call that a caller's address stands for."""
         call = self._calls.get(id or "") if type == CALL else None
-        return call if call and call[1].response is None else (None, None)
+        return call if call and call[1].pending else (None, None)
 
     def reply(self, token: str, message: Received) -> None:
         """Completes a call with its first reply. A message without a sender is a rejection."""

@@ -14,11 +14,12 @@ from collections.abc import Callable, Mapping
 from datetime import datetime, timedelta
 from typing import Any
 
-from ._harness import BEGIN, END, Failed, Harness, Request
+from ._harness import BEGIN, END, NO_RESPONSE, Failed, Harness, Request
+from ._replay_harness import WorkflowHarness
 from ._stateful import ANSWER, CANCEL, SEND, Address, Asked, Given, Received, Stateful, encode, name_of
-from ._workflow_harness import CALL, Instance, WorkflowHarness, Workflows
+from ._workflow_harness import CALL, Instance, Workflows
 
-__all__ = ["BEGIN", "END", "Application", "Failed", "Harness", "Request"]
+__all__ = ["BEGIN", "END", "NO_RESPONSE", "Application", "Failed", "Harness", "Request"]
 
 
 class Application:
@@ -45,6 +46,8 @@ class Application:
         self._queue: list[tuple[Address, Received]] = []
         self._runs = {f.type: (WorkflowHarness if f.workflow else Harness)(f, config=config, endpoints=endpoints) for f in functions}
         self._workflows = Workflows(lambda: self.clock, self._emit, lambda to, message: self._queue.append((to, message)))
+        self.invalid_signals = self._workflows.invalid_signals
+        """The signals that would become dead letters, each as an address and a reason."""
 
     def send(self, to: Address, message: Any, *, caller: Address | None = None) -> None:
         """Delivers a message and all messages that result from it."""
@@ -69,15 +72,17 @@ class Application:
         self.clock = until
 
     def awaiting(self, of: Address) -> list[str]:
-        """Describes the steps that an address's suspended handler awaits: "sleep", "signal TYPENAME" or "call to ADDRESS"."""
+        """Describes the pending steps of an address: "sleep", "signal TYPENAME", "call to ADDRESS" or "request to ENDPOINT"."""
         instance = self._workflows.instances.get(of)
         return [str(step) for step in instance.pending] if instance else []
 
     def cancel(self, of: Address) -> None:
         """Cancels the suspended handler of an address, like weir function workflow cancel."""
-        if instance := self._workflows.instances.get(of):
-            instance.cancel()
-        self._settle()
+        try:
+            if instance := self._workflows.instances.get(of):
+                instance.cancel()
+        finally:  # child workflows are also canceled if the handler raises
+            self._settle()
 
     def egress(self, name: str) -> list[tuple[str, Any]]:
         """Returns the keys and messages that were sent to an egress. JSON is decoded to a dict."""
