@@ -11,8 +11,14 @@
 static const char text_aggregate[] = {
 #embed "../src/aggregate.js"
     , 0};
+static const char text_combinators[] = {
+#embed "../src/combinators.js"
+    , 0};
 static const char text_endpoint[] = {
 #embed "../src/endpoint.js"
+    , 0};
+static const char text_execution[] = {
+#embed "../src/execution.js"
     , 0};
 static const char text_function[] = {
 #embed "../src/function.js"
@@ -22,6 +28,9 @@ static const char text_host[] = {
     , 0};
 static const char text_index[] = {
 #embed "../src/index.js"
+    , 0};
+static const char text_promisegraph[] = {
+#embed "../src/promisegraph.js"
     , 0};
 static const char text_sandbox[] = {
 #embed "../src/sandbox.js"
@@ -35,12 +44,17 @@ static const char text_stateful[] = {
 static const char text_typed[] = {
 #embed "../src/typed.js"
     , 0};
+static const char text_withdrawable[] = {
+#embed "../src/withdrawable.js"
+    , 0};
 static const char text_workflow[] = {
 #embed "../src/workflow.js"
     , 0};
 static const struct { const char *name, *text; size_t n; } files[] = {
     {"weir/aggregate.js", text_aggregate, sizeof text_aggregate - 1}, {"weir/function.js", text_function, sizeof text_function - 1},
     {"weir/endpoint.js", text_endpoint, sizeof text_endpoint - 1},
+    {"weir/combinators.js", text_combinators, sizeof text_combinators - 1}, {"weir/execution.js", text_execution, sizeof text_execution - 1},
+    {"weir/promisegraph.js", text_promisegraph, sizeof text_promisegraph - 1}, {"weir/withdrawable.js", text_withdrawable, sizeof text_withdrawable - 1},
     {"weir/host.js", text_host, sizeof text_host - 1}, {"weir/index.js", text_index, sizeof text_index - 1},
     {"weir/sandbox.js", text_sandbox, sizeof text_sandbox - 1}, {"weir/schema.js", text_schema, sizeof text_schema - 1},
     {"weir/stateful.js", text_stateful, sizeof text_stateful - 1}, {"weir/typed.js", text_typed, sizeof text_typed - 1},
@@ -116,8 +130,7 @@ static JSValue refuse(const shape *s, JSValueConst v) {
 static uint32_t unhandled;
 static JSValue rejected = JS_UNDEFINED, rejection = JS_UNDEFINED; /* one of them, and its reason */
 
-static uint32_t issued; /* requests to endpoints in that call */
-static bool suspended;  /* one of them has no response, so the host discards the call's effects */
+static bool suspended; /* a request of that call has no response, so the host discards the call's effects */
 
 static void forget_rejection(void) {
     JS_FreeValue(js, rejected);
@@ -136,7 +149,7 @@ static void track_rejection(JSContext *ctx, JSValueConst promise, JSValueConst r
     if (JS_IsUndefined(rejected)) rejected = JS_DupValue(ctx, promise), rejection = JS_DupValue(ctx, reason);
 }
 
-/* Ends a round of requests (see endpoint.js). Its result is like that of JS_ExecutePendingJob. */
+/* Delivers responses or a completion (see deliver in endpoint.js). Its result is like that of JS_ExecutePendingJob. */
 static int deliver_responses(void) {
     JSValue delivered = JS_Call(js, end_round, JS_UNDEFINED, 0, NULL);
     return JS_IsException(delivered) ? -1 : JS_ToBool(js, delivered);
@@ -145,14 +158,14 @@ static int deliver_responses(void) {
 /* Calls a script's handler and then the promise callbacks that it has queued, so that their effects belong to the same row.
  * An unhandled rejection fails the call like an exception. */
 static JSValue call_handler(JSValueConst handler, int count, JSValueConst *arguments) {
-    unhandled = issued = 0;
+    unhandled = 0;
     suspended = false;
     forget_rejection();
     JSValue answer = JS_Call(js, handler, JS_UNDEFINED, count, arguments);
     bool failed = JS_IsException(answer);
     JSValue error = failed ? JS_GetException(js) : JS_UNDEFINED;
     JSContext *other;
-    for (int ran; (ran = JS_ExecutePendingJob(JS_GetRuntime(js), &other)) || (issued && (ran = deliver_responses()));) {
+    for (int ran; (ran = JS_ExecutePendingJob(JS_GetRuntime(js), &other)) || (now && here->awaits && (ran = deliver_responses()));) {
         if (ran > 0) continue;
         if (failed) JS_FreeValue(js, JS_GetException(js));
         else failed = true, error = JS_GetException(js);
@@ -535,7 +548,10 @@ HOST(do_get) {
     weir_bytes value;
     if (!s) return JS_EXCEPTION;
     if (!mapkey_of(&s->key, argv[1], &k)) return refuse(&s->key, argv[1]);
-    return weir_map_get(now, i, &k, &value) ? hosted_value(&s->of, value) : JS_UNDEFINED;
+    weir_mark mark = weir_keep_mark(now); /* a workflow can read any number of values in one call */
+    JSValue v = weir_map_get(now, i, &k, &value) ? hosted_value(&s->of, value) : JS_UNDEFINED;
+    weir_keep_rewind(now, mark);
+    return v;
 }
 
 HOST(do_put) {
@@ -638,24 +654,28 @@ HOST(do_metric) {
     return JS_UNDEFINED;
 }
 
-#define JOURNAL_STATE UINT32_MAX
-
-/* Issues a request to an endpoint. Returns its response, or undefined if that has not arrived. */
+/* Issues a request to an endpoint, or a workflow's request. Returns its response, or undefined if that has not arrived. */
 HOST(do_request) {
     UNUSED;
     scalar x;
     if (!in_call()) return JS_EXCEPTION;
     if (!bytes_of(argv[0], &x)) return JS_ThrowTypeError(js, "expected a Uint8Array");
-    uint32_t number = issued++;
-    weirp_import_append(JOURNAL_STATE, now->slot, x.b.p, x.b.n);
-    int64_t size = weirp_import_get(JOURNAL_STATE, now->slot, &number, sizeof number, &x, 0);
+    int64_t size = request_issue(now, x.b);
     if (size < 0) return suspended = true, JS_UNDEFINED;
     char *p = js_malloc(js, (size_t)size);
     if (!p) return JS_EXCEPTION;
-    weirp_import_get(JOURNAL_STATE, now->slot, &number, sizeof number, p, (uint32_t)size);
-    JSValue response = bytes_from(p, (uint32_t)size);
-    js_free(js, p);
-    return response;
+    response_read(now, p, (uint32_t)size);
+    return array_over(JS_NewArrayBuffer(js, (uint8_t *)p, (size_t)size, free_bytes, NULL, 0), JS_TYPED_ARRAY_UINT8);
+}
+
+HOST(do_settled_at) {
+    UNUSED;
+    return JS_NewInt64(js, engine_settled_at(argv[0]));
+}
+
+HOST(do_dependents) {
+    UNUSED;
+    return engine_dependents(js, argv[0]);
 }
 
 HOST(do_encode) {
@@ -730,7 +750,7 @@ static const JSCFunctionListEntry host_functions[] = {
     JS_CFUNC_DEF("value", 1, do_value), JS_CFUNC_DEF("get", 2, do_get), JS_CFUNC_DEF("put", 3, do_put), JS_CFUNC_DEF("append", 2, do_append),
     JS_CFUNC_DEF("clear", 1, do_clear), JS_CFUNC_DEF("scan", 1, do_scan), JS_CFUNC_DEF("log", 2, do_log), JS_CFUNC_DEF("metric", 3, do_metric),
     JS_CFUNC_DEF("encode", 1, do_encode), JS_CFUNC_DEF("decode", 1, do_decode), JS_CFUNC_DEF("run", 1, do_run),
-    JS_CFUNC_DEF("request", 1, do_request)};
+    JS_CFUNC_DEF("request", 1, do_request), JS_CFUNC_DEF("settledAt", 1, do_settled_at), JS_CFUNC_DEF("dependents", 1, do_dependents)};
 
 /* ---- Loading a script ---- */
 

@@ -39,8 +39,8 @@ compile() {
 }
 objects=$work/engine.o
 if [ ! "$objects" -nt "$source/quickjs.c" ] || [ -n "$(find "$here/build.sh" "$here"/engine.* "$here"/*.h -newer "$objects")" ]; then
-    # See engine.c. A pattern that another version of QuickJS lacks only costs speed, except for those of date.h, json.h and sort.h.
-    # The last one corrects the order of a negative BigInt and a negative number in version 2025-04-26.
+    # See engine.c. A pattern that another version of QuickJS lacks only costs speed, except for those of date.h, json.h,
+    # promise.h and sort.h. The last one corrects the order of a negative BigInt and a negative number in version 2025-04-26.
     sed -e 's/rt->mf\.js_malloc(/allocate(/' -e 's/rt->mf\.js_free(/piece_free(/' \
         -e 's/JS_GetProperty(ctx, sp\[-1\], atom)/get_field(ctx, sp[-1], atom)/' \
         -e 's/JS_SetPropertyInternal(ctx, sp\[-2\], atom, sp\[-1\], sp\[-2\],/put_field(ctx, sp[-2], atom, sp[-1], sp[-2],/' \
@@ -48,6 +48,8 @@ if [ ! "$objects" -nt "$source/quickjs.c" ] || [ -n "$(find "$here/build.sh" "$h
         -e 's/js_add_slow(ctx, sp)/add_mixed(ctx, sp)/' -e 's/define JS_PROP_INITIAL_SIZE 2/define JS_PROP_INITIAL_SIZE 4/' \
         -e 's/= js_Date_parse(/= date_parse(/' -e 's/1, js_Date_parse /1, date_parse /' \
         -e 's/js_array_cmp_generic, &asc/compare_elements, \&asc/' -e 's/obj = JS_ParseJSON(/obj = json_parse(/' \
+        -e 's/BOOL is_handled;/int64_t settled_at; &/' \
+        -e 's/s->promise_state = JS_PROMISE_FULFILLED + is_reject;/& s->settled_at = ++settled_promises;/' \
         -e '/^static int js_bigint_float64_cmp/,/^}/s/if (f < e)/return (f < e) != a_sign ? -1 : 1; &/' \
         "$source/quickjs.c" >"$work/headers/patched.c"
     compile -c -o "$objects" "$here/engine.c"

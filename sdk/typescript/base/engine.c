@@ -13,6 +13,7 @@ static int add_mixed(JSContext *ctx, JSValue *sp);
 static JSValue json_parse(JSContext *ctx, const char *text, size_t size, const char *name);
 static JSValue date_parse(JSContext *ctx, JSValueConst this_val, int argc, JSValueConst *argv);
 static int compare_elements(const void *a, const void *b, void *opaque);
+static int64_t settled_promises;
 
 #include "patched.c"
 #undef malloc /* QuickJS forbids direct calls to it */
@@ -21,6 +22,7 @@ static int compare_elements(const void *a, const void *b, void *opaque);
 
 #include "date.h"
 #include "json.h"
+#include "promise.h"
 #include "sort.h"
 
 /* ---- Memory ---- */

@@ -15,3 +15,7 @@ JSValue engine_new_like(JSContext *ctx, JSValueConst model);
 
 /* Returns the property values of an object like the model, or NULL for any other value. They move when JavaScript runs. */
 JSValue *engine_values(JSValueConst v, JSValueConst model);
+
+/* These functions implement settledAt and dependents of Host in host.js. */
+int64_t engine_settled_at(JSValueConst promise);
+JSValue engine_dependents(JSContext *ctx, JSValueConst promise);

@@ -1,6 +1,7 @@
 // Endpoints. The promise of a missing response never settles: the host discards the handler's effects, sends its requests,
 // and calls it again from the start. A handler runs in rounds: it receives the responses to the requests of a round only
 // when no promise callback is left to run. Concurrent branches therefore interleave in the same way in every replay.
+// Workflows use execution.js instead of rounds.
 
 /** @typedef {import("./host.js").Host} Host */
 /** @typedef {{json?: any, body?: string | Uint8Array, params?: any, headers?: any}} Options */
@@ -27,16 +28,21 @@ export function decodeMessage(encoded) {
 }
 
 /**
- * Passes a request or another step to the host.
- * @param {Host} run @param {object} head @param {string | Uint8Array} body @returns {Promise<[any, Uint8Array]>} the response
+ * Passes a request to the host.
+ * @param {Host} run @param {object} head @param {string | Uint8Array} body
+ * @param {(head: any, body: Uint8Array) => any} read converts the response
  */
-export function issue(run, head, body) {
+function issue(run, head, body, read) {
+  if (run.execution) return run.execution.start(head, body, read)
   const encoded = run.request(encodeMessage(head, body))
-  return new Promise((resolve) => run.round.push(encoded && (() => resolve(decodeMessage(encoded)))))
+  return new Promise((resolve) => run.round.push(encoded && (() => resolve(decodeMessage(encoded))))).then(([outcome, received]) =>
+    read(outcome, received),
+  )
 }
 
 /** Ends a round, and reports whether it has delivered responses. It delivers none if one is missing. @param {Host} run */
 export function deliver(run) {
+  if (run.execution) return run.execution.deliver()
   const round = run.round.splice(0)
   if (round.includes(undefined)) return false
   for (const settle of round) settle?.()
@@ -122,9 +128,9 @@ export function endpointOf(run, endpoint) {
       headers["content-type"] ??= "application/json"
     }
     const head = { endpoint, method: method.toUpperCase(), path: withQuery(path, options.params ?? {}), headers }
-    return issue(run, head, body).then(([outcome, received]) => {
+    return issue(run, head, body, (outcome, received) => {
       const response = new EndpointResponse(outcome.status, outcome.headers, received)
-      if (outcome.time) run.applyOutcome?.(outcome, response)
+      run.execution?.check(outcome, response)
       if (outcome.error) throw new EndpointError(outcome.error, response)
       return response
     })

@@ -15,7 +15,10 @@
  * @property {(state: number) => Iterator<any>} scan
  * @property {(encoded: Uint8Array) => Uint8Array | undefined} request returns the response, if it has arrived
  * @property {((() => void) | undefined)[]} round delivers each response of the current round; undefined if one is missing
- * @property {(outcome: any, response?: object) => void} [applyOutcome] of a workflow's step: advances the clock, or throws
+ * @property {import("./execution.js").Execution} [execution] of the workflow's handler that is running
+ * @property {(promise: Promise<any>) => number} settledAt increases with each promise that settles; 0 if it is pending
+ * @property {(promise: Promise<any>) => [Promise<any>, boolean][]} dependents the promises that directly wait for a pending
+ * one, each with whether it belongs to an async function that uses `await`
  * @property {(level: number, text: string) => void} log
  * @property {(kind: number, name: string, value: number) => void} metric
  * @property {(name: string) => Uint8Array} asset

@@ -70,6 +70,7 @@ export {
   json,
   type Mail,
   type MessageType,
+  type ReadOnlyFlow,
   type Request,
   type Stateful,
   type StatefulSpec,

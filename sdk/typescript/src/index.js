@@ -2,6 +2,7 @@
 
 export { aggregate } from "./aggregate.js"
 export { EndpointError } from "./endpoint.js"
+export { StepError } from "./execution.js"
 export {
   asset,
   broadcast,
@@ -26,7 +27,7 @@ export {
   value,
 } from "./function.js"
 export { bytes, egress, http, json, stateful, text } from "./stateful.js"
-export { StepError, signal, workflow } from "./workflow.js"
+export { signal, workflow } from "./workflow.js"
 
 import { Dict, Nullable } from "./schema.js"
 

@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from "node:util"
 import { decodeMessage, deliver, encodeMessage } from "./endpoint.js"
 import { COLUMNS, contextOf, WHETHER } from "./function.js"
 import { COUNTER, setHost } from "./host.js"
+import { PromiseTracer } from "./promisetracer.js"
 import { check, zero } from "./schema.js"
 
 /** @typedef {import("./function.js").Declared} Declared */
@@ -85,6 +86,8 @@ export class Runner {
   requests = /** @type {any[]} */ ([])
   journal = /** @type {Uint8Array[][]} */ ([]) // the requests and responses of the current row
   round = /** @type {import("./host.js").Host["round"]} */ ([])
+  execution = /** @type {import("./host.js").Host["execution"]} */ (undefined)
+  tracer = new PromiseTracer()
   unrepeated = /** @type {Uint8Array[][]} */ ([]) // those of its first run that the second has not issued
 
   /** @param {Declared} f */
@@ -151,7 +154,7 @@ export class Runner {
     const main = f.states.findIndex((s) => s.name === "state")
     const given = f.keyed ? [event, main < 0 || this.broadcast ? undefined : this.value(main), this.out] : [event, this.out]
     this.round = []
-    let answer = yield f.endpoints.length || f.workflow ? this.runRounds(handle(...given)) : handle(...given)
+    let answer = yield f.endpoints.length || f.workflow ? this.drive(() => handle(...given)) : handle(...given)
     if (f.gives === WHETHER) answer = answer ? event : undefined
     if (answer !== undefined && answer !== null) this.out.emit(answer)
     this.values.forEach((value, i) => {
@@ -162,10 +165,11 @@ export class Runner {
     return this.emitted
   }
 
-  /** Delivers responses until a handler has completed or is suspended, and returns its result. @param {any} answer */
-  async runRounds(answer) {
+  /** Delivers responses until a handler has completed or is suspended, and returns its result. @param {() => any} handle */
+  async drive(handle) {
     let settled = false
-    const result = Promise.resolve(answer)
+    const result = Promise.resolve(handle()),
+      { execution } = this
     const done = () => {
       settled = true
     }
@@ -175,6 +179,7 @@ export class Runner {
       await new Promise((resolve) => setImmediate(resolve))
       suspended = this.round.includes(undefined)
     } while (deliver(this))
+    if (execution?.suspended) return undefined
     if (!settled && !suspended)
       throw new TypeError(
         "the handler awaits a promise that never settles; only endpoints and workflow steps can be awaited, and a promise, lock or limiter in a global variable does not survive an await (use the endpoint's concurrency option)",
@@ -293,11 +298,23 @@ export class Runner {
     if (!respond) throw new Forgetful(`the test does not answer endpoint ${head.endpoint}; pass endpoints: { ${head.endpoint}: … }`)
     const request = { ...head, body: sent, json: () => JSON.parse(new TextDecoder().decode(sent)) }
     this.requests.push(request)
-    const { error = "", status = error ? 0 : 200, headers = {}, json, body = JSON.stringify(json) ?? "" } = respond(request)
+    const reply = respond(request)
+    if (reply.pending && this.f.workflow) return undefined
+    const { error = "", status = error ? 0 : 200, headers = {}, json, body = JSON.stringify(json) ?? "" } = reply
     const lowercase = Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]))
     const response = encodeMessage({ status, headers: lowercase, error }, body)
     this.journal.push([encoded, response])
     return response
+  }
+
+  /** @param {Promise<any>} promise */
+  settledAt(promise) {
+    return this.tracer.settledAt.get(promise) ?? 0
+  }
+
+  /** @param {Promise<any>} promise */
+  dependents(promise) {
+    return this.tracer.dependents.get(promise) ?? []
   }
 
   /** @param {number} _level @param {string} text */

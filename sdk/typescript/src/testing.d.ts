@@ -30,6 +30,8 @@ export interface Reply {
   json?: unknown
   body?: string | Uint8Array
   error?: string
+  /** Leaves a workflow's request without a response. */
+  pending?: boolean
 }
 /** A step of a function with endpoints must be awaited. */
 type Done<S> = Awaits<S> extends true ? Promise<void> : void
@@ -93,7 +95,9 @@ export interface Application<Result = void> {
 export interface WorkflowApplication extends Application<Promise<void>> {
   /** Add a function for each endpoint that answers its requests. */
   readonly endpoints: Record<string, (request: Request) => Reply>
-  /** Describes the steps that an address's suspended handler awaits: "sleep", "signal TYPENAME" or "call to ADDRESS". */
+  /** The signals that would become dead letters. */
+  readonly invalidSignals: { to: Address; reason: string }[]
+  /** Describes the pending steps of an address: "sleep", "signal TYPENAME", "call to ADDRESS" or "request to ENDPOINT". */
   awaiting(of: Address): string[]
   /** Cancels the suspended handler of an address, like `weir function workflow cancel`. */
   cancel(of: Address): Promise<void>

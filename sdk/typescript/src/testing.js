@@ -2,7 +2,8 @@
 import { isDeepStrictEqual } from "node:util"
 import { BEGIN, Forgetful, Runner, runAsync, runSync, textOf } from "./runner.js"
 import { check } from "./schema.js"
-import { Instance, rowOf, STEP, WorkflowRunner } from "./workflowrunner.js"
+import { Instance, STEP } from "./workflowinstance.js"
+import { rowOf, WorkflowRunner } from "./workflowrunner.js"
 
 /** @typedef {import("./function.js").Declared} Declared */
 /** @typedef {import("./function.js").Handler} Handler */
@@ -150,8 +151,10 @@ class Application {
   queue = [] // messages in flight
   /** @type {Map<string, Instance>} */
   instances = new Map()
-  /** @type {import("./workflowrunner.js").Application["steps"]} */
+  /** @type {import("./workflowinstance.js").Application["steps"]} */
   steps = []
+  /** @type {{to: Address, reason: string}[]} */
+  invalidSignals = []
   /** @type {Runner["endpoints"]} */
   endpoints = {}
   clock = BEGIN
@@ -255,8 +258,11 @@ class Application {
   /** @param {Address} of */
   async cancel(of) {
     const instance = this.instanceAt(of)
-    if (instance) await runAsync(instance.cancel())
-    await runAsync(this.settle())
+    try {
+      if (instance) await runAsync(instance.cancel())
+    } finally {
+      await runAsync(this.settle()) // child workflows are also canceled if the handler throws
+    }
   }
 
   /** @param {string} name @param {any} type */

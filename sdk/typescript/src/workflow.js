@@ -1,20 +1,12 @@
 // Workflows: stateful functions whose handlers await calls, signals, sleeps and endpoints.
-import { encodeMessage, issue } from "./endpoint.js"
+import { decodeMessage, encodeMessage } from "./endpoint.js"
+import { Execution } from "./execution.js"
 import { Named } from "./function.js"
 import { CLOCK } from "./host.js"
 import { Stateful } from "./stateful.js"
 
 /** @typedef {import("./host.js").Host} Host */
 /** @typedef {import("./stateful.js").MessageType} MessageType */
-
-export class StepError extends Error {
-  /** @param {string} message @param {string} code */
-  constructor(message, code) {
-    super(message)
-    this.name = "StepError"
-    this.code = code
-  }
-}
 
 /** @param {MessageType} type */
 export const signal = (type) => new Named("signal", type)
@@ -28,24 +20,53 @@ function milliseconds(duration) {
   return duration && Math.trunc(duration)
 }
 
-/** Awaits a signal that can be decoded. Others become dead letters. @param {Host} run @param {MessageType} type @param {number} [ms] */
-async function nextSignal(run, type, ms) {
-  /** @type {string | undefined} */
-  let invalid
-  for (;;) {
-    const [outcome, value] = await issue(run, { step: "signal", typename: type.name, ms, invalid }, "")
-    run.applyOutcome?.(outcome)
-    try {
-      return type.decode(value)
-    } catch (e) {
-      invalid = `${e}`
-    }
+/** @param {Host} run */
+function executionOf(run) {
+  if (!run.execution) throw new TypeError("steps are available only in the handlers of a workflow")
+  return run.execution
+}
+
+/** Returns the methods that a workflow adds to its context. @param {Host} run */
+function methodsOf(run) {
+  /** Starts a step that returns its value. @param {object} head @param {MessageType} [type] @param {Uint8Array} [body] */
+  const step = (head, type, body) =>
+    executionOf(run).start(head, body ?? "", (outcome, value) => {
+      executionOf(run).check(outcome)
+      if (type && outcome.typename !== type.name) throw new TypeError(`received a reply of type ${outcome.typename}, expected ${type.name}`)
+      return type?.decode(value)
+    })
+  /** @param {string} request @returns {(type: MessageType, value: any) => void} */
+  const passMessage = (request) => (type, value) => {
+    run.request(encodeMessage({ step: request, typename: type.name }, type.encode(value)))
+  }
+  return {
+    /** @param {{type: string, id: string}} to @param {MessageType} type @param {any} value @param {MessageType} reply @param {number} [timeout] */
+    call: (to, type, value, reply, timeout) =>
+      step({ step: "call", type: to.type, id: to.id, typename: type.name, ms: milliseconds(timeout) }, reply, type.encode(value)),
+    /** @param {number} duration */
+    sleep: (duration) => step({ step: "sleep", ms: milliseconds(duration ?? Number.NaN) }),
+    /** @param {number | Date} time */
+    sleepUntil(time) {
+      const ms = time instanceof Date ? time.getTime() : time
+      if (!Number.isFinite(ms)) throw new RangeError(`${time} is not a valid time`)
+      return step({ step: "sleep", until: Math.ceil(ms) * 1000 })
+    },
+    continueAsNew: passMessage("continue"),
+    publish: passMessage("publish"),
+    /** @param {MessageType} type */
+    progress(type) {
+      const encoded = run.request(encodeMessage({ step: "progress" }, ""))
+      if (!encoded) return undefined
+      const [{ typename }, value] = decodeMessage(encoded)
+      if (typename && typename !== type.name) throw new TypeError(`the progress has type ${typename}, expected ${type.name}`)
+      return typename ? type.decode(value) : undefined
+    },
   }
 }
 
 class Workflow extends Stateful {
-  /** @type {number | undefined} the handler's clock after its last step */
-  resumed
+  /** @type {WeakMap<object, Host>} by context */
+  hosts = new WeakMap()
 
   /** @param {string} type @param {Record<string, any>} spec */
   constructor(type, spec) {
@@ -68,43 +89,24 @@ class Workflow extends Stateful {
 
   /** @param {any} message @param {any} state @param {any} out */
   receive(message, state, out) {
-    this.resumed = undefined
-    return super.receive(message, state, out)
+    return new Execution(/** @type {Host} */ (this.hosts.get(out))).begin(() => super.receive(message, state, out))
   }
 
   /** @param {any} context @param {Host} run */
   extend(context, run) {
     super.extend(context, run)
-    run.applyOutcome = (outcome, response) => {
-      const time = Math.floor(outcome.time / 1000)
-      if (time > (this.resumed ?? 0)) {
-        this.resumed = time
-        if (outcome.clock) run.request(encodeMessage({ step: "clock" }, `${outcome.time}`))
-      }
-      if (!outcome.code) return
-      const { error, code, effect } = outcome
-      throw Object.assign(new StepError(error, code), effect && { effect }, effect === "completed" && { response })
-    }
-    /** Awaits a step, and returns its value. @param {object} head @param {MessageType} [type] @param {Uint8Array} [body] */
-    const step = async (head, type, body) => {
-      const [outcome, value] = await issue(run, head, body ?? "")
-      run.applyOutcome?.(outcome)
-      if (type && outcome.typename !== type.name) throw new TypeError(`received a reply of type ${outcome.typename}, expected ${type.name}`)
-      return type?.decode(value)
-    }
-    const taken = ["call", "sleep"].find((name) => name in context)
+    this.hosts.set(context, run)
+    const taken = ["call", "sleep"].find((name) => name in context || this.signals.some(([signal]) => signal === name))
     if (taken) throw new TypeError(`${taken} is a reserved name; choose another`)
-    Object.defineProperty(context, "now", { enumerable: true, get: () => this.resumed ?? run.fact(CLOCK) })
-    /** @param {{type: string, id: string}} to @param {MessageType} type @param {any} value @param {MessageType} reply @param {number} [timeout] */
-    context.call = (to, type, value, reply, timeout) =>
-      step({ step: "call", type: to.type, id: to.id, typename: type.name, ms: milliseconds(timeout) }, reply, type.encode(value))
-    context.sleep = /** @param {number} duration */ (duration) => step({ step: "sleep", ms: milliseconds(duration ?? Number.NaN) })
+    Object.defineProperty(context, "now", { enumerable: true, get: () => run.execution?.now ?? run.fact(CLOCK) })
     for (const [name, { of }] of this.signals) {
       if (name in context) throw new TypeError(`${name} is a reserved name; choose another`)
       /** @param {number} [timeout] */
-      const wait = (timeout) => nextSignal(run, of, milliseconds(timeout))
+      const wait = (timeout) => executionOf(run).startSignal(of, milliseconds(timeout))
       context[name] = { wait }
     }
+    // A declaration with a name such as `progress` hides that method.
+    for (const [name, method] of Object.entries(methodsOf(run))) if (!(name in context)) context[name] = method
   }
 }
 

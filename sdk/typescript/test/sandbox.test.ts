@@ -1,12 +1,13 @@
 // Runs scripts in the sandbox with the weir binary, and compares the results with those of the harness.
 import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { test } from "node:test"
 import type { Of } from "weir"
 import { harness } from "weir/testing"
+import { scenarios } from "./projects/branches/branches.ts"
 import { again, type Trip } from "./projects/types/types_of_all.ts"
 import * as web from "./projects/web/web.ts"
 
@@ -234,4 +235,26 @@ test("integers of every length pass through objects of any layout", { skip }, ()
   const rows = numbers.map((n, i) => ({ key: keys[i % 3], n }))
   const { out } = run("layouts", rows, "out")
   assert.deepEqual(sorted(out.out ?? []), sorted(numbers.map((n, i) => JSON.stringify({ n, before: numbers[i - 3] ?? 0 }))))
+})
+
+test("the branches of workflows behave as in the harness", { skip }, (t) => {
+  const work = mkdtempSync(join(tmpdir(), "weir-"))
+  t.after(() => rmSync(work, { recursive: true }))
+  mkdirSync(join(work, "testdata/all"), { recursive: true })
+  const write = (name: string, rows: object[]) =>
+    writeFileSync(join(work, "testdata/all", name), rows.map((row) => `${JSON.stringify(row)}\n`).join(""))
+  const all = Object.entries(scenarios)
+  write("input.jsonl", [
+    ...all.map(([scenario]) => ({ "@send": `branches/main/${scenario}`, scenario })),
+    { "@clock": "2000-01-01T02:00:00Z" },
+    ...all.map(([scenario]) => ({ "@send": `branches/main/${scenario}`, "@typename": "branches/bid", n: 7 })),
+  ])
+  write(
+    "expected.jsonl",
+    all.flatMap(([scenario, [expected]]) => expected.split(", ").map((line) => ({ "@output": "log", "@key": scenario, line }))),
+  )
+  const args = ["test", work, "--pipeline", join(here, "projects/branches/pipeline.yaml")]
+  const env = { ...process.env, WEIR_JAVASCRIPT: join(bin, "javascript.wasm") }
+  const done = spawnSync(join(bin, "weir"), args, { encoding: "utf8", timeout: 300_000, env })
+  assert.equal(done.status, 0, done.stdout + done.stderr)
 })

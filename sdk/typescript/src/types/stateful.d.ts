@@ -105,24 +105,40 @@ export class StepError extends Error {
   /** The response to a canceled request that has completed. */
   readonly response?: EndpointResponse
 }
+/** Omits the methods whose names a workflow uses for its own declarations. */
+type Unshadowed<S, Methods> = string extends keyof S ? Methods : Omit<Methods, keyof S>
+interface FlowMethods {
+  /** Waits until a time in milliseconds since the epoch, which can be in the past. */
+  sleepUntil(time: number | Date): Promise<void>
+  /** Sets the message that the address handles next, with the same caller and an empty journal. Return after this call. */
+  continueAsNew<T>(type: MessageType<T>, value: T): void
+  /** Replaces the handler's progress, which can be up to 64 KiB long. */
+  publish<T>(type: MessageType<T>, value: T): void
+}
+interface ReadOnlyMethods {
+  /** Returns the value that the suspended handler has published last, if any. Throws if it has another type name. */
+  progress<T>(type: MessageType<T>): T | undefined
+}
+/** The last argument of a read-only handler. */
+export type ReadOnlyFlow<S> = Mail<S> & Unshadowed<S, ReadOnlyMethods>
 /** The last argument of a workflow's handler. Its `now` advances with each step. */
 export type Flow<S> = Mail<S> & {
   /** Sends a message to any stateful function and returns its first reply. The timeout is in milliseconds. */
   call<T, R>(to: Address, type: MessageType<T>, value: T, reply: MessageType<R>, timeout?: number): Promise<R>
   /** Waits for a number of milliseconds. */
   sleep(duration: number): Promise<void>
-}
+} & Unshadowed<S, FlowMethods>
 export interface Workflow<S> extends Declared<S> {
   /** Handles the messages of one type. An exception rejects the message. */
   on<T>(type: MessageType<T>, handle: (message: T, state: StateOf<S>, flow: Flow<S>) => void | Promise<void>): this
   /** Like `on`, but the handler also runs while another is suspended. It cannot await, and its state changes are discarded. */
-  onReadOnly<T>(type: MessageType<T>, handle: (message: T, state: Readonly<StateOf<S>>, out: Mail<S>) => void): this
+  onReadOnly<T>(type: MessageType<T>, handle: (message: T, state: Readonly<StateOf<S>>, out: ReadOnlyFlow<S>) => void): this
   /** Handles all other message types. Without this handler, they are rejected. */
   onOther(handle: (message: { typename: string; value: Uint8Array | null }, state: StateOf<S>, flow: Flow<S>) => void | Promise<void>): this
 }
 /**
- * Declares a stateful function whose handlers can await calls, signals, sleeps and endpoints, even for days. Weir runs a
- * handler again from its start after each await, so the handler must be deterministic. Each message is sent once, when
+ * Declares a stateful function whose handlers can await calls, signals, sleeps and endpoints, even for days. Weir can run a
+ * handler again from its start after any await, so the handler must be deterministic. Each message is sent once, when
  * the handler is next suspended or returns. State changes apply when it returns.
  */
 export function workflow<const S extends StatefulSpec>(type: string, spec?: S): Workflow<S>
