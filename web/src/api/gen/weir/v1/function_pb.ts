@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file weir/v1/function.proto.
  */
 export const file_weir_v1_function: GenFile = /*@__PURE__*/
-  fileDesc("ChZ3ZWlyL3YxL2Z1bmN0aW9uLnByb3RvEgd3ZWlyLnYxIlsKD0Z1bmN0aW9uTWVzc2FnZRIMCgR0eXBlGAEgASgJEgoKAmlkGAIgASgJEhAKCHR5cGVuYW1lGAMgASgJEhIKBXZhbHVlGAQgASgMSACIAQFCCAoGX3ZhbHVlImUKC1NlbmRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIqCghtZXNzYWdlcxgCIAMoCzIYLndlaXIudjEuRnVuY3Rpb25NZXNzYWdlEhcKD2lkZW1wb3RlbmN5X2tleRgDIAEoCSIxCgxTZW5kUmVzcG9uc2USDgoGc3RvcmVkGAEgASgEEhEKCWR1cGxpY2F0ZRgCIAEoCCKLAQoLQ2FsbFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEikKB21lc3NhZ2UYAiABKAsyGC53ZWlyLnYxLkZ1bmN0aW9uTWVzc2FnZRISCgp0aW1lb3V0X21zGAMgASgNEhEKCWNvbW1pdHRlZBgEIAEoCBIXCg9pZGVtcG90ZW5jeV9rZXkYBSABKAkiWAoMQ2FsbFJlc3BvbnNlEgwKBHR5cGUYASABKAkSCgoCaWQYAiABKAkSEAoIdHlwZW5hbWUYAyABKAkSEgoFdmFsdWUYBCABKAxIAIgBAUIICgZfdmFsdWUiaAoXR2V0RnVuY3Rpb25TdGF0ZVJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBHR5cGUYAiABKAkSCgoCaWQYAyABKAkSEgoKY2hlY2twb2ludBgEIAEoBBIMCgRsaXZlGAUgASgIIsABChhHZXRGdW5jdGlvblN0YXRlUmVzcG9uc2USEAoIcGlwZWxpbmUYASABKAkSJAoGb3JpZ2luGAIgASgLMhQud2Vpci52MS5TdGF0ZU9yaWdpbhIkCgdlbnRyaWVzGAMgAygLMhMud2Vpci52MS5TdGF0ZUVudHJ5EgwKBG1vcmUYBCABKAgSDwoHd2FpdGluZxgFIAEoBBInCgdtYWlsYm94GAYgAygLMhYud2Vpci52MS5GdW5jdGlvbkV2ZW50IlIKFFdhdGNoRnVuY3Rpb25SZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgR0eXBlGAIgASgJEgoKAmlkGAMgASgJEg0KBWFmdGVyGAQgASgEInkKFVdhdGNoRnVuY3Rpb25SZXNwb25zZRImCgZldmVudHMYASADKAsyFi53ZWlyLnYxLkZ1bmN0aW9uRXZlbnQSKQoFc2luY2UYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBXN0YXRlGAMgASgJIv4CCg1GdW5jdGlvbkV2ZW50Eg4KBm51bWJlchgBIAEoBBIoCgR0aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIpCgRraW5kGAMgASgOMhsud2Vpci52MS5GdW5jdGlvbkV2ZW50LktpbmQSDAoEdHlwZRgEIAEoCRIKCgJpZBgFIAEoCRIQCgh0eXBlbmFtZRgGIAEoCRISCgV2YWx1ZRgHIAEoDEgAiAEBEhMKC3ZhbHVlX2J5dGVzGAggASgEEhAKCGRlbGF5X21zGAkgASgEEg4KBnJlYXNvbhgKIAEoCSKGAQoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASEQoNS0lORF9SRUNFSVZFRBABEg0KCUtJTkRfU0VOVBACEhAKDEtJTkRfREVMQVlFRBADEhEKDUtJTkRfQ0FOQ0VMRUQQBBIPCgtLSU5EX0VHUkVTUxAFEhAKDEtJTkRfUkVGVVNFRBAGQggKBl92YWx1ZSIpChRMaXN0RnVuY3Rpb25zUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkiQQoVTGlzdEZ1bmN0aW9uc1Jlc3BvbnNlEigKCWZ1bmN0aW9ucxgBIAMoCzIVLndlaXIudjEuRnVuY3Rpb25UeXBlIoYBCgxGdW5jdGlvblR5cGUSDAoEdHlwZRgBIAEoCRIQCghwaXBlbGluZRgCIAEoCRINCgVzdGF0ZRgDIAEoCRIOCgZtb2R1bGUYBCABKAkSFQoNbW9kdWxlX2RpZ2VzdBgFIAEoCRIQCghmdW5jdGlvbhgGIAEoCRIOCgZyZW1vdGUYByABKAkiNQoSR2V0RnVuY3Rpb25SZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgR0eXBlGAIgASgJIqkCChNHZXRGdW5jdGlvblJlc3BvbnNlEicKCGZ1bmN0aW9uGAEgASgLMhUud2Vpci52MS5GdW5jdGlvblR5cGUSCwoDZG9jGAIgASgJEhMKC3BhcmFsbGVsaXNtGAMgASgNEiYKBnN0YXRlcxgEIAMoCzIWLndlaXIudjEuRnVuY3Rpb25TdGF0ZRIpCgdpbmdyZXNzGAUgAygLMhgud2Vpci52MS5GdW5jdGlvbkluZ3Jlc3MSJwoGZWdyZXNzGAYgAygLMhcud2Vpci52MS5GdW5jdGlvbkVncmVzcxIWCg5tZXNzYWdlc190b3BpYxgHIAEoCRIzCg9sYXN0X2NoZWNrcG9pbnQYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIncKDUZ1bmN0aW9uU3RhdGUSDAoEbmFtZRgBIAEoCRIMCgRraW5kGAIgASgJEgwKBGZvcm0YAyABKAkSDQoFY29kZWMYBCABKAkSDQoFdmFsdWUYBSABKAkSDgoGdHRsX21zGAYgASgEEg4KBnR0bF9vbhgHIAEoCSJBCg9GdW5jdGlvbkluZ3Jlc3MSDQoFdG9waWMYASABKAkSDQoFZmllbGQYAiABKAkSEAoIdHlwZW5hbWUYAyABKAkiPgoORnVuY3Rpb25FZ3Jlc3MSCgoCaWQYASABKAkSDQoFdG9waWMYAiABKAkSEQoJZ3VhcmFudGVlGAMgASgJIkQKFUxpc3RRdWFyYW50aW5lUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEdHlwZRgCIAEoCRIKCgJpZBgDIAEoCSJXChZMaXN0UXVhcmFudGluZVJlc3BvbnNlEi8KCWZ1bmN0aW9ucxgBIAMoCzIcLndlaXIudjEuUXVhcmFudGluZWRGdW5jdGlvbhIMCgRtb3JlGAIgASgIIq8BChNRdWFyYW50aW5lZEZ1bmN0aW9uEgwKBHR5cGUYASABKAkSCgoCaWQYAiABKAkSEAoIcGlwZWxpbmUYAyABKAkSDgoGcmVhc29uGAQgASgJEikKBXNpbmNlGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgV0cmllcxgGIAEoDRIQCghtZXNzYWdlcxgHIAEoBBIQCghhdHRlbXB0cxgIIAEoDSJyChhDb250cm9sUXVhcmFudGluZVJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBHR5cGUYAiABKAkSCgoCaWQYAyABKAkSKQoGYWN0aW9uGAQgASgOMhkud2Vpci52MS5RdWFyYW50aW5lQWN0aW9uIhsKGUNvbnRyb2xRdWFyYW50aW5lUmVzcG9uc2UiZAoUTGlzdFdvcmtmbG93c1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBHR5cGUYAiABKAkSCgoCaWQYAyABKAkSDgoGcGF1c2VkGAQgASgIEg8KB2ZhaWx1cmUYBSABKAkiVAoVTGlzdFdvcmtmbG93c1Jlc3BvbnNlEi0KCXdvcmtmbG93cxgBIAMoCzIaLndlaXIudjEuU3VzcGVuZGVkV29ya2Zsb3cSDAoEbW9yZRgCIAEoCCKEAgoRU3VzcGVuZGVkV29ya2Zsb3cSDAoEdHlwZRgBIAEoCRIKCgJpZBgCIAEoCRIQCghwaXBlbGluZRgDIAEoCRIQCgh0eXBlbmFtZRgEIAEoCRIrCgdzdGFydGVkGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghhd2FpdGluZxgGIAEoCRIpCgV1bnRpbBgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIbWVzc2FnZXMYCCABKAQSFQoNbW9kdWxlX2RpZ2VzdBgJIAEoCRIPCgdmYWlsdXJlGAogASgJEg0KBXN0ZXBzGAsgASgNIlMKFUNhbmNlbFdvcmtmbG93UmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEdHlwZRgCIAEoCRIKCgJpZBgDIAEoCRINCgVmb3JjZRgEIAEoCCIYChZDYW5jZWxXb3JrZmxvd1Jlc3BvbnNlImsKFFJldHJ5V29ya2Zsb3dSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgR0eXBlGAIgASgJEgoKAmlkGAMgASgJEhMKC2xhdGVzdF9jb2RlGAQgASgIEhEKCWZyb21fc3RlcBgFIAEoDSIXChVSZXRyeVdvcmtmbG93UmVzcG9uc2UqcAoQUXVhcmFudGluZUFjdGlvbhIhCh1RVUFSQU5USU5FX0FDVElPTl9VTlNQRUNJRklFRBAAEh0KGVFVQVJBTlRJTkVfQUNUSU9OX1JFTEVBU0UQARIaChZRVUFSQU5USU5FX0FDVElPTl9EUk9QEAIy4AYKD0Z1bmN0aW9uU2VydmljZRIzCgRTZW5kEhQud2Vpci52MS5TZW5kUmVxdWVzdBoVLndlaXIudjEuU2VuZFJlc3BvbnNlEjMKBENhbGwSFC53ZWlyLnYxLkNhbGxSZXF1ZXN0GhUud2Vpci52MS5DYWxsUmVzcG9uc2USVwoQR2V0RnVuY3Rpb25TdGF0ZRIgLndlaXIudjEuR2V0RnVuY3Rpb25TdGF0ZVJlcXVlc3QaIS53ZWlyLnYxLkdldEZ1bmN0aW9uU3RhdGVSZXNwb25zZRJOCg1XYXRjaEZ1bmN0aW9uEh0ud2Vpci52MS5XYXRjaEZ1bmN0aW9uUmVxdWVzdBoeLndlaXIudjEuV2F0Y2hGdW5jdGlvblJlc3BvbnNlEk4KDUxpc3RGdW5jdGlvbnMSHS53ZWlyLnYxLkxpc3RGdW5jdGlvbnNSZXF1ZXN0Gh4ud2Vpci52MS5MaXN0RnVuY3Rpb25zUmVzcG9uc2USSAoLR2V0RnVuY3Rpb24SGy53ZWlyLnYxLkdldEZ1bmN0aW9uUmVxdWVzdBocLndlaXIudjEuR2V0RnVuY3Rpb25SZXNwb25zZRJRCg5MaXN0UXVhcmFudGluZRIeLndlaXIudjEuTGlzdFF1YXJhbnRpbmVSZXF1ZXN0Gh8ud2Vpci52MS5MaXN0UXVhcmFudGluZVJlc3BvbnNlEloKEUNvbnRyb2xRdWFyYW50aW5lEiEud2Vpci52MS5Db250cm9sUXVhcmFudGluZVJlcXVlc3QaIi53ZWlyLnYxLkNvbnRyb2xRdWFyYW50aW5lUmVzcG9uc2USTgoNTGlzdFdvcmtmbG93cxIdLndlaXIudjEuTGlzdFdvcmtmbG93c1JlcXVlc3QaHi53ZWlyLnYxLkxpc3RXb3JrZmxvd3NSZXNwb25zZRJRCg5DYW5jZWxXb3JrZmxvdxIeLndlaXIudjEuQ2FuY2VsV29ya2Zsb3dSZXF1ZXN0Gh8ud2Vpci52MS5DYW5jZWxXb3JrZmxvd1Jlc3BvbnNlEk4KDVJldHJ5V29ya2Zsb3cSHS53ZWlyLnYxLlJldHJ5V29ya2Zsb3dSZXF1ZXN0Gh4ud2Vpci52MS5SZXRyeVdvcmtmbG93UmVzcG9uc2VCOFo2Z2l0aHViLmNvbS93ZWlyc3RyZWFtL3dlaXIvcGxhdGZvcm0vYXBpL3dlaXIvdjE7d2VpcnYxYgZwcm90bzM", [file_google_protobuf_timestamp, file_weir_v1_state]);
+  fileDesc("ChZ3ZWlyL3YxL2Z1bmN0aW9uLnByb3RvEgd3ZWlyLnYxIlsKD0Z1bmN0aW9uTWVzc2FnZRIMCgR0eXBlGAEgASgJEgoKAmlkGAIgASgJEhAKCHR5cGVuYW1lGAMgASgJEhIKBXZhbHVlGAQgASgMSACIAQFCCAoGX3ZhbHVlImUKC1NlbmRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIqCghtZXNzYWdlcxgCIAMoCzIYLndlaXIudjEuRnVuY3Rpb25NZXNzYWdlEhcKD2lkZW1wb3RlbmN5X2tleRgDIAEoCSIxCgxTZW5kUmVzcG9uc2USDgoGc3RvcmVkGAEgASgEEhEKCWR1cGxpY2F0ZRgCIAEoCCKLAQoLQ2FsbFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEikKB21lc3NhZ2UYAiABKAsyGC53ZWlyLnYxLkZ1bmN0aW9uTWVzc2FnZRISCgp0aW1lb3V0X21zGAMgASgNEhEKCWNvbW1pdHRlZBgEIAEoCBIXCg9pZGVtcG90ZW5jeV9rZXkYBSABKAkiWAoMQ2FsbFJlc3BvbnNlEgwKBHR5cGUYASABKAkSCgoCaWQYAiABKAkSEAoIdHlwZW5hbWUYAyABKAkSEgoFdmFsdWUYBCABKAxIAIgBAUIICgZfdmFsdWUiaAoXR2V0RnVuY3Rpb25TdGF0ZVJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBHR5cGUYAiABKAkSCgoCaWQYAyABKAkSEgoKY2hlY2twb2ludBgEIAEoBBIMCgRsaXZlGAUgASgIIsABChhHZXRGdW5jdGlvblN0YXRlUmVzcG9uc2USEAoIcGlwZWxpbmUYASABKAkSJAoGb3JpZ2luGAIgASgLMhQud2Vpci52MS5TdGF0ZU9yaWdpbhIkCgdlbnRyaWVzGAMgAygLMhMud2Vpci52MS5TdGF0ZUVudHJ5EgwKBG1vcmUYBCABKAgSDwoHd2FpdGluZxgFIAEoBBInCgdtYWlsYm94GAYgAygLMhYud2Vpci52MS5GdW5jdGlvbkV2ZW50IlIKFFdhdGNoRnVuY3Rpb25SZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgR0eXBlGAIgASgJEgoKAmlkGAMgASgJEg0KBWFmdGVyGAQgASgEInkKFVdhdGNoRnVuY3Rpb25SZXNwb25zZRImCgZldmVudHMYASADKAsyFi53ZWlyLnYxLkZ1bmN0aW9uRXZlbnQSKQoFc2luY2UYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBXN0YXRlGAMgASgJIv4CCg1GdW5jdGlvbkV2ZW50Eg4KBm51bWJlchgBIAEoBBIoCgR0aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIpCgRraW5kGAMgASgOMhsud2Vpci52MS5GdW5jdGlvbkV2ZW50LktpbmQSDAoEdHlwZRgEIAEoCRIKCgJpZBgFIAEoCRIQCgh0eXBlbmFtZRgGIAEoCRISCgV2YWx1ZRgHIAEoDEgAiAEBEhMKC3ZhbHVlX2J5dGVzGAggASgEEhAKCGRlbGF5X21zGAkgASgEEg4KBnJlYXNvbhgKIAEoCSKGAQoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASEQoNS0lORF9SRUNFSVZFRBABEg0KCUtJTkRfU0VOVBACEhAKDEtJTkRfREVMQVlFRBADEhEKDUtJTkRfQ0FOQ0VMRUQQBBIPCgtLSU5EX0VHUkVTUxAFEhAKDEtJTkRfUkVGVVNFRBAGQggKBl92YWx1ZSIpChRMaXN0RnVuY3Rpb25zUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkiQQoVTGlzdEZ1bmN0aW9uc1Jlc3BvbnNlEigKCWZ1bmN0aW9ucxgBIAMoCzIVLndlaXIudjEuRnVuY3Rpb25UeXBlIoYBCgxGdW5jdGlvblR5cGUSDAoEdHlwZRgBIAEoCRIQCghwaXBlbGluZRgCIAEoCRINCgVzdGF0ZRgDIAEoCRIOCgZtb2R1bGUYBCABKAkSFQoNbW9kdWxlX2RpZ2VzdBgFIAEoCRIQCghmdW5jdGlvbhgGIAEoCRIOCgZyZW1vdGUYByABKAkiNQoSR2V0RnVuY3Rpb25SZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgR0eXBlGAIgASgJIqkCChNHZXRGdW5jdGlvblJlc3BvbnNlEicKCGZ1bmN0aW9uGAEgASgLMhUud2Vpci52MS5GdW5jdGlvblR5cGUSCwoDZG9jGAIgASgJEhMKC3BhcmFsbGVsaXNtGAMgASgNEiYKBnN0YXRlcxgEIAMoCzIWLndlaXIudjEuRnVuY3Rpb25TdGF0ZRIpCgdpbmdyZXNzGAUgAygLMhgud2Vpci52MS5GdW5jdGlvbkluZ3Jlc3MSJwoGZWdyZXNzGAYgAygLMhcud2Vpci52MS5GdW5jdGlvbkVncmVzcxIWCg5tZXNzYWdlc190b3BpYxgHIAEoCRIzCg9sYXN0X2NoZWNrcG9pbnQYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIncKDUZ1bmN0aW9uU3RhdGUSDAoEbmFtZRgBIAEoCRIMCgRraW5kGAIgASgJEgwKBGZvcm0YAyABKAkSDQoFY29kZWMYBCABKAkSDQoFdmFsdWUYBSABKAkSDgoGdHRsX21zGAYgASgEEg4KBnR0bF9vbhgHIAEoCSJBCg9GdW5jdGlvbkluZ3Jlc3MSDQoFdG9waWMYASABKAkSDQoFZmllbGQYAiABKAkSEAoIdHlwZW5hbWUYAyABKAkiPgoORnVuY3Rpb25FZ3Jlc3MSCgoCaWQYASABKAkSDQoFdG9waWMYAiABKAkSEQoJZ3VhcmFudGVlGAMgASgJIkQKFUxpc3RRdWFyYW50aW5lUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEdHlwZRgCIAEoCRIKCgJpZBgDIAEoCSJXChZMaXN0UXVhcmFudGluZVJlc3BvbnNlEi8KCWZ1bmN0aW9ucxgBIAMoCzIcLndlaXIudjEuUXVhcmFudGluZWRGdW5jdGlvbhIMCgRtb3JlGAIgASgIIq8BChNRdWFyYW50aW5lZEZ1bmN0aW9uEgwKBHR5cGUYASABKAkSCgoCaWQYAiABKAkSEAoIcGlwZWxpbmUYAyABKAkSDgoGcmVhc29uGAQgASgJEikKBXNpbmNlGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgV0cmllcxgGIAEoDRIQCghtZXNzYWdlcxgHIAEoBBIQCghhdHRlbXB0cxgIIAEoDSJyChhDb250cm9sUXVhcmFudGluZVJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBHR5cGUYAiABKAkSCgoCaWQYAyABKAkSKQoGYWN0aW9uGAQgASgOMhkud2Vpci52MS5RdWFyYW50aW5lQWN0aW9uIhsKGUNvbnRyb2xRdWFyYW50aW5lUmVzcG9uc2UiZAoUTGlzdFdvcmtmbG93c1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBHR5cGUYAiABKAkSCgoCaWQYAyABKAkSDgoGcGF1c2VkGAQgASgIEg8KB2ZhaWx1cmUYBSABKAkiVAoVTGlzdFdvcmtmbG93c1Jlc3BvbnNlEi0KCXdvcmtmbG93cxgBIAMoCzIaLndlaXIudjEuU3VzcGVuZGVkV29ya2Zsb3cSDAoEbW9yZRgCIAEoCCKEAgoRU3VzcGVuZGVkV29ya2Zsb3cSDAoEdHlwZRgBIAEoCRIKCgJpZBgCIAEoCRIQCghwaXBlbGluZRgDIAEoCRIQCgh0eXBlbmFtZRgEIAEoCRIrCgdzdGFydGVkGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghhd2FpdGluZxgGIAEoCRIpCgV1bnRpbBgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIbWVzc2FnZXMYCCABKAQSFQoNbW9kdWxlX2RpZ2VzdBgJIAEoCRIPCgdmYWlsdXJlGAogASgJEg0KBXN0ZXBzGAsgASgNIlMKFUNhbmNlbFdvcmtmbG93UmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEdHlwZRgCIAEoCRIKCgJpZBgDIAEoCRINCgVmb3JjZRgEIAEoCCIYChZDYW5jZWxXb3JrZmxvd1Jlc3BvbnNlImsKFFJldHJ5V29ya2Zsb3dSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgR0eXBlGAIgASgJEgoKAmlkGAMgASgJEhMKC2xhdGVzdF9jb2RlGAQgASgIEhEKCWZyb21fc3RlcBgFIAEoDSIXChVSZXRyeVdvcmtmbG93UmVzcG9uc2Ui6AEKFFN0YXJ0V29ya2Zsb3dSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIpCgdtZXNzYWdlGAIgASgLMhgud2Vpci52MS5GdW5jdGlvbk1lc3NhZ2USFwoPaWRlbXBvdGVuY3lfa2V5GAMgASgJEg8KB3dhaXRfbXMYBCABKA0SEAoIZGVsYXlfbXMYBSABKAQSJgoCYXQYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgwKBGNyb24YByABKAkSEQoJdGltZV96b25lGAggASgJEg0KBXJldXNlGAkgASgIIk0KFVN0YXJ0V29ya2Zsb3dSZXNwb25zZRIPCgdjcmVhdGVkGAEgASgIEiMKCHdvcmtmbG93GAIgASgLMhEud2Vpci52MS5Xb3JrZmxvdyJuChVTaWduYWxXb3JrZmxvd1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEikKB21lc3NhZ2UYAiABKAsyGC53ZWlyLnYxLkZ1bmN0aW9uTWVzc2FnZRIXCg9pZGVtcG90ZW5jeV9rZXkYAyABKAkiGAoWU2lnbmFsV29ya2Zsb3dSZXNwb25zZSJhChJHZXRXb3JrZmxvd1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBHR5cGUYAiABKAkSCgoCaWQYAyABKAkSDwoHd2FpdF9tcxgEIAEoDRINCgVzdGVwcxgFIAEoDSJcChNHZXRXb3JrZmxvd1Jlc3BvbnNlEiMKCHdvcmtmbG93GAEgASgLMhEud2Vpci52MS5Xb3JrZmxvdxIgCgVvdGhlchgCIAEoCzIRLndlaXIudjEuV29ya2Zsb3cijQQKCFdvcmtmbG93EgwKBHR5cGUYASABKAkSCgoCaWQYAiABKAkSEAoIcGlwZWxpbmUYAyABKAkSDQoFc3RhdGUYBCABKAkSDQoFZW5kZWQYBSABKAgSKwoHY3JlYXRlZBgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLAoIZmluaXNoZWQYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi4KCm5leHRfc3RhcnQYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgwKBGNyb24YCSABKAkSEQoJdGltZV96b25lGAogASgJEg4KBnN0YXJ0cxgLIAEoDRIQCghhd2FpdGluZxgMIAEoCRINCgVlcnJvchgNIAEoCRIQCghtZXNzYWdlcxgOIAEoBBIVCg1tb2R1bGVfZGlnZXN0GA8gASgJEiUKBWlucHV0GBAgASgLMhYud2Vpci52MS5Xb3JrZmxvd1ZhbHVlEigKCHByb2dyZXNzGBEgASgLMhYud2Vpci52MS5Xb3JrZmxvd1ZhbHVlEiYKBnJlc3VsdBgSIAEoCzIWLndlaXIudjEuV29ya2Zsb3dWYWx1ZRISCgpzdGVwX2NvdW50GBMgASgNEiQKBXN0ZXBzGBQgAygLMhUud2Vpci52MS5Xb3JrZmxvd1N0ZXAiPgoNV29ya2Zsb3dWYWx1ZRIQCgh0eXBlbmFtZRgBIAEoCRINCgV2YWx1ZRgCIAEoDBIMCgRzaXplGAMgASgNItUCCgxXb3JrZmxvd1N0ZXASDgoGbnVtYmVyGAEgASgNEgwKBGtpbmQYAiABKAkSDwoHc3VtbWFyeRgDIAEoCRINCgVzdGF0ZRgEIAEoCRIrCgdzdGFydGVkGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIsCghmaW5pc2hlZBgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASJwoDZHVlGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghhdHRlbXB0cxgIIAEoDRITCgtodHRwX3N0YXR1cxgJIAEoDRINCgVlcnJvchgKIAEoCRIlCgVpbnB1dBgLIAEoCzIWLndlaXIudjEuV29ya2Zsb3dWYWx1ZRImCgZyZXN1bHQYDCABKAsyFi53ZWlyLnYxLldvcmtmbG93VmFsdWUqcAoQUXVhcmFudGluZUFjdGlvbhIhCh1RVUFSQU5USU5FX0FDVElPTl9VTlNQRUNJRklFRBAAEh0KGVFVQVJBTlRJTkVfQUNUSU9OX1JFTEVBU0UQARIaChZRVUFSQU5USU5FX0FDVElPTl9EUk9QEAIyzQgKD0Z1bmN0aW9uU2VydmljZRIzCgRTZW5kEhQud2Vpci52MS5TZW5kUmVxdWVzdBoVLndlaXIudjEuU2VuZFJlc3BvbnNlEjMKBENhbGwSFC53ZWlyLnYxLkNhbGxSZXF1ZXN0GhUud2Vpci52MS5DYWxsUmVzcG9uc2USVwoQR2V0RnVuY3Rpb25TdGF0ZRIgLndlaXIudjEuR2V0RnVuY3Rpb25TdGF0ZVJlcXVlc3QaIS53ZWlyLnYxLkdldEZ1bmN0aW9uU3RhdGVSZXNwb25zZRJOCg1XYXRjaEZ1bmN0aW9uEh0ud2Vpci52MS5XYXRjaEZ1bmN0aW9uUmVxdWVzdBoeLndlaXIudjEuV2F0Y2hGdW5jdGlvblJlc3BvbnNlEk4KDUxpc3RGdW5jdGlvbnMSHS53ZWlyLnYxLkxpc3RGdW5jdGlvbnNSZXF1ZXN0Gh4ud2Vpci52MS5MaXN0RnVuY3Rpb25zUmVzcG9uc2USSAoLR2V0RnVuY3Rpb24SGy53ZWlyLnYxLkdldEZ1bmN0aW9uUmVxdWVzdBocLndlaXIudjEuR2V0RnVuY3Rpb25SZXNwb25zZRJRCg5MaXN0UXVhcmFudGluZRIeLndlaXIudjEuTGlzdFF1YXJhbnRpbmVSZXF1ZXN0Gh8ud2Vpci52MS5MaXN0UXVhcmFudGluZVJlc3BvbnNlEloKEUNvbnRyb2xRdWFyYW50aW5lEiEud2Vpci52MS5Db250cm9sUXVhcmFudGluZVJlcXVlc3QaIi53ZWlyLnYxLkNvbnRyb2xRdWFyYW50aW5lUmVzcG9uc2USTgoNTGlzdFdvcmtmbG93cxIdLndlaXIudjEuTGlzdFdvcmtmbG93c1JlcXVlc3QaHi53ZWlyLnYxLkxpc3RXb3JrZmxvd3NSZXNwb25zZRJRCg5DYW5jZWxXb3JrZmxvdxIeLndlaXIudjEuQ2FuY2VsV29ya2Zsb3dSZXF1ZXN0Gh8ud2Vpci52MS5DYW5jZWxXb3JrZmxvd1Jlc3BvbnNlEk4KDVJldHJ5V29ya2Zsb3cSHS53ZWlyLnYxLlJldHJ5V29ya2Zsb3dSZXF1ZXN0Gh4ud2Vpci52MS5SZXRyeVdvcmtmbG93UmVzcG9uc2USTgoNU3RhcnRXb3JrZmxvdxIdLndlaXIudjEuU3RhcnRXb3JrZmxvd1JlcXVlc3QaHi53ZWlyLnYxLlN0YXJ0V29ya2Zsb3dSZXNwb25zZRJRCg5TaWduYWxXb3JrZmxvdxIeLndlaXIudjEuU2lnbmFsV29ya2Zsb3dSZXF1ZXN0Gh8ud2Vpci52MS5TaWduYWxXb3JrZmxvd1Jlc3BvbnNlEkgKC0dldFdvcmtmbG93Ehsud2Vpci52MS5HZXRXb3JrZmxvd1JlcXVlc3QaHC53ZWlyLnYxLkdldFdvcmtmbG93UmVzcG9uc2VCOFo2Z2l0aHViLmNvbS93ZWlyc3RyZWFtL3dlaXIvcGxhdGZvcm0vYXBpL3dlaXIvdjE7d2VpcnYxYgZwcm90bzM", [file_google_protobuf_timestamp, file_weir_v1_state]);
 
 /**
  * FunctionMessage is a message to a function address.
@@ -1044,7 +1044,7 @@ export type SuspendedWorkflow = Message<"weir.v1.SuspendedWorkflow"> & {
   failure: string;
 
   /**
-   * The number of steps in the journal of a paused handler.
+   * The number of steps in the journal.
    *
    * @generated from field: uint32 steps = 11;
    */
@@ -1159,6 +1159,445 @@ export type RetryWorkflowResponse = Message<"weir.v1.RetryWorkflowResponse"> & {
  */
 export const RetryWorkflowResponseSchema: GenMessage<RetryWorkflowResponse> = /*@__PURE__*/
   messageDesc(file_weir_v1_function, 29);
+
+/**
+ * @generated from message weir.v1.StartWorkflowRequest
+ */
+export type StartWorkflowRequest = Message<"weir.v1.StartWorkflowRequest"> & {
+  /**
+   * @generated from field: string namespace = 1;
+   */
+  namespace: string;
+
+  /**
+   * @generated from field: weir.v1.FunctionMessage message = 2;
+   */
+  message?: FunctionMessage | undefined;
+
+  /**
+   * A repeated request reports created again, and does not reuse the ID.
+   *
+   * @generated from field: string idempotency_key = 3;
+   */
+  idempotencyKey: string;
+
+  /**
+   * Wait this long, at most five minutes, for the workflow to end.
+   *
+   * @generated from field: uint32 wait_ms = 4;
+   */
+  waitMs: number;
+
+  /**
+   * @generated from field: uint64 delay_ms = 5;
+   */
+  delayMs: bigint;
+
+  /**
+   * Instead of delay_ms.
+   *
+   * @generated from field: google.protobuf.Timestamp at = 6;
+   */
+  at?: Timestamp | undefined;
+
+  /**
+   * Start at each time of this expression, after any delay.
+   *
+   * @generated from field: string cron = 7;
+   */
+  cron: string;
+
+  /**
+   * Of cron; defaults to UTC.
+   *
+   * @generated from field: string time_zone = 8;
+   */
+  timeZone: string;
+
+  /**
+   * Start again if the previous workflow with this ID has ended.
+   *
+   * @generated from field: bool reuse = 9;
+   */
+  reuse: boolean;
+};
+
+/**
+ * Describes the message weir.v1.StartWorkflowRequest.
+ * Use `create(StartWorkflowRequestSchema)` to create a new message.
+ */
+export const StartWorkflowRequestSchema: GenMessage<StartWorkflowRequest> = /*@__PURE__*/
+  messageDesc(file_weir_v1_function, 30);
+
+/**
+ * @generated from message weir.v1.StartWorkflowResponse
+ */
+export type StartWorkflowResponse = Message<"weir.v1.StartWorkflowResponse"> & {
+  /**
+   * False if the workflow already existed.
+   *
+   * @generated from field: bool created = 1;
+   */
+  created: boolean;
+
+  /**
+   * Only its state, times, schedule and outcome.
+   *
+   * @generated from field: weir.v1.Workflow workflow = 2;
+   */
+  workflow?: Workflow | undefined;
+};
+
+/**
+ * Describes the message weir.v1.StartWorkflowResponse.
+ * Use `create(StartWorkflowResponseSchema)` to create a new message.
+ */
+export const StartWorkflowResponseSchema: GenMessage<StartWorkflowResponse> = /*@__PURE__*/
+  messageDesc(file_weir_v1_function, 31);
+
+/**
+ * @generated from message weir.v1.SignalWorkflowRequest
+ */
+export type SignalWorkflowRequest = Message<"weir.v1.SignalWorkflowRequest"> & {
+  /**
+   * @generated from field: string namespace = 1;
+   */
+  namespace: string;
+
+  /**
+   * @generated from field: weir.v1.FunctionMessage message = 2;
+   */
+  message?: FunctionMessage | undefined;
+
+  /**
+   * Retained per address and signal, for a day by default.
+   *
+   * @generated from field: string idempotency_key = 3;
+   */
+  idempotencyKey: string;
+};
+
+/**
+ * Describes the message weir.v1.SignalWorkflowRequest.
+ * Use `create(SignalWorkflowRequestSchema)` to create a new message.
+ */
+export const SignalWorkflowRequestSchema: GenMessage<SignalWorkflowRequest> = /*@__PURE__*/
+  messageDesc(file_weir_v1_function, 32);
+
+/**
+ * @generated from message weir.v1.SignalWorkflowResponse
+ */
+export type SignalWorkflowResponse = Message<"weir.v1.SignalWorkflowResponse"> & {
+};
+
+/**
+ * Describes the message weir.v1.SignalWorkflowResponse.
+ * Use `create(SignalWorkflowResponseSchema)` to create a new message.
+ */
+export const SignalWorkflowResponseSchema: GenMessage<SignalWorkflowResponse> = /*@__PURE__*/
+  messageDesc(file_weir_v1_function, 33);
+
+/**
+ * @generated from message weir.v1.GetWorkflowRequest
+ */
+export type GetWorkflowRequest = Message<"weir.v1.GetWorkflowRequest"> & {
+  /**
+   * @generated from field: string namespace = 1;
+   */
+  namespace: string;
+
+  /**
+   * @generated from field: string type = 2;
+   */
+  type: string;
+
+  /**
+   * @generated from field: string id = 3;
+   */
+  id: string;
+
+  /**
+   * Wait this long, at most five minutes, for the workflow to end.
+   *
+   * @generated from field: uint32 wait_ms = 4;
+   */
+  waitMs: number;
+
+  /**
+   * The number of last steps to return, at most 250.
+   *
+   * @generated from field: uint32 steps = 5;
+   */
+  steps: number;
+};
+
+/**
+ * Describes the message weir.v1.GetWorkflowRequest.
+ * Use `create(GetWorkflowRequestSchema)` to create a new message.
+ */
+export const GetWorkflowRequestSchema: GenMessage<GetWorkflowRequest> = /*@__PURE__*/
+  messageDesc(file_weir_v1_function, 34);
+
+/**
+ * @generated from message weir.v1.GetWorkflowResponse
+ */
+export type GetWorkflowResponse = Message<"weir.v1.GetWorkflowResponse"> & {
+  /**
+   * @generated from field: weir.v1.Workflow workflow = 1;
+   */
+  workflow?: Workflow | undefined;
+
+  /**
+   * A handler that a message has started at the address of a workflow of StartWorkflow.
+   *
+   * @generated from field: weir.v1.Workflow other = 2;
+   */
+  other?: Workflow | undefined;
+};
+
+/**
+ * Describes the message weir.v1.GetWorkflowResponse.
+ * Use `create(GetWorkflowResponseSchema)` to create a new message.
+ */
+export const GetWorkflowResponseSchema: GenMessage<GetWorkflowResponse> = /*@__PURE__*/
+  messageDesc(file_weir_v1_function, 35);
+
+/**
+ * Workflow is a suspended handler, or a workflow of StartWorkflow.
+ *
+ * @generated from message weir.v1.Workflow
+ */
+export type Workflow = Message<"weir.v1.Workflow"> & {
+  /**
+   * @generated from field: string type = 1;
+   */
+  type: string;
+
+  /**
+   * @generated from field: string id = 2;
+   */
+  id: string;
+
+  /**
+   * @generated from field: string pipeline = 3;
+   */
+  pipeline: string;
+
+  /**
+   * scheduled, running, paused, completed, failed, canceled or terminated.
+   *
+   * @generated from field: string state = 4;
+   */
+  state: string;
+
+  /**
+   * The state is one of the last four.
+   *
+   * @generated from field: bool ended = 5;
+   */
+  ended: boolean;
+
+  /**
+   * @generated from field: google.protobuf.Timestamp created = 6;
+   */
+  created?: Timestamp | undefined;
+
+  /**
+   * @generated from field: google.protobuf.Timestamp finished = 7;
+   */
+  finished?: Timestamp | undefined;
+
+  /**
+   * @generated from field: google.protobuf.Timestamp next_start = 8;
+   */
+  nextStart?: Timestamp | undefined;
+
+  /**
+   * @generated from field: string cron = 9;
+   */
+  cron: string;
+
+  /**
+   * @generated from field: string time_zone = 10;
+   */
+  timeZone: string;
+
+  /**
+   * The number of handlers that its schedule has started.
+   *
+   * @generated from field: uint32 starts = 11;
+   */
+  starts: number;
+
+  /**
+   * @generated from field: string awaiting = 12;
+   */
+  awaiting: string;
+
+  /**
+   * @generated from field: string error = 13;
+   */
+  error: string;
+
+  /**
+   * The number of messages waiting for the address.
+   *
+   * @generated from field: uint64 messages = 14;
+   */
+  messages: bigint;
+
+  /**
+   * @generated from field: string module_digest = 15;
+   */
+  moduleDigest: string;
+
+  /**
+   * @generated from field: weir.v1.WorkflowValue input = 16;
+   */
+  input?: WorkflowValue | undefined;
+
+  /**
+   * @generated from field: weir.v1.WorkflowValue progress = 17;
+   */
+  progress?: WorkflowValue | undefined;
+
+  /**
+   * Its first reply.
+   *
+   * @generated from field: weir.v1.WorkflowValue result = 18;
+   */
+  result?: WorkflowValue | undefined;
+
+  /**
+   * @generated from field: uint32 step_count = 19;
+   */
+  stepCount: number;
+
+  /**
+   * @generated from field: repeated weir.v1.WorkflowStep steps = 20;
+   */
+  steps: WorkflowStep[];
+};
+
+/**
+ * Describes the message weir.v1.Workflow.
+ * Use `create(WorkflowSchema)` to create a new message.
+ */
+export const WorkflowSchema: GenMessage<Workflow> = /*@__PURE__*/
+  messageDesc(file_weir_v1_function, 36);
+
+/**
+ * WorkflowValue is a value. Inputs, and the results of steps, are truncated to 4 KiB.
+ *
+ * @generated from message weir.v1.WorkflowValue
+ */
+export type WorkflowValue = Message<"weir.v1.WorkflowValue"> & {
+  /**
+   * @generated from field: string typename = 1;
+   */
+  typename: string;
+
+  /**
+   * @generated from field: bytes value = 2;
+   */
+  value: Uint8Array;
+
+  /**
+   * Of the whole value.
+   *
+   * @generated from field: uint32 size = 3;
+   */
+  size: number;
+};
+
+/**
+ * Describes the message weir.v1.WorkflowValue.
+ * Use `create(WorkflowValueSchema)` to create a new message.
+ */
+export const WorkflowValueSchema: GenMessage<WorkflowValue> = /*@__PURE__*/
+  messageDesc(file_weir_v1_function, 37);
+
+/**
+ * WorkflowStep is an entry of a timeline.
+ *
+ * @generated from message weir.v1.WorkflowStep
+ */
+export type WorkflowStep = Message<"weir.v1.WorkflowStep"> & {
+  /**
+   * The first step is 1.
+   *
+   * @generated from field: uint32 number = 1;
+   */
+  number: number;
+
+  /**
+   * request, call, sleep or signal.
+   *
+   * @generated from field: string kind = 2;
+   */
+  kind: string;
+
+  /**
+   * @generated from field: string summary = 3;
+   */
+  summary: string;
+
+  /**
+   * pending, completed, failed, timeout, canceled or abandoned.
+   *
+   * @generated from field: string state = 4;
+   */
+  state: string;
+
+  /**
+   * @generated from field: google.protobuf.Timestamp started = 5;
+   */
+  started?: Timestamp | undefined;
+
+  /**
+   * @generated from field: google.protobuf.Timestamp finished = 6;
+   */
+  finished?: Timestamp | undefined;
+
+  /**
+   * @generated from field: google.protobuf.Timestamp due = 7;
+   */
+  due?: Timestamp | undefined;
+
+  /**
+   * @generated from field: uint32 attempts = 8;
+   */
+  attempts: number;
+
+  /**
+   * @generated from field: uint32 http_status = 9;
+   */
+  httpStatus: number;
+
+  /**
+   * Of the step, or else of its last failed attempt.
+   *
+   * @generated from field: string error = 10;
+   */
+  error: string;
+
+  /**
+   * @generated from field: weir.v1.WorkflowValue input = 11;
+   */
+  input?: WorkflowValue | undefined;
+
+  /**
+   * @generated from field: weir.v1.WorkflowValue result = 12;
+   */
+  result?: WorkflowValue | undefined;
+};
+
+/**
+ * Describes the message weir.v1.WorkflowStep.
+ * Use `create(WorkflowStepSchema)` to create a new message.
+ */
+export const WorkflowStepSchema: GenMessage<WorkflowStep> = /*@__PURE__*/
+  messageDesc(file_weir_v1_function, 38);
 
 /**
  * @generated from enum weir.v1.QuarantineAction
@@ -1292,8 +1731,8 @@ export const FunctionService: GenService<{
     output: typeof ListWorkflowsResponseSchema;
   },
   /**
-   * CancelWorkflow cancels the suspended handler of an address. The request is stored before the response, and is
-   * processed in order with the messages of Send. It has no effect if no handler is suspended by then.
+   * CancelWorkflow cancels the suspended handler and the scheduled starts of an address. The request is stored before
+   * the response, and is processed in order with the messages of Send. It has no effect if there are none by then.
    *
    * @generated from rpc weir.v1.FunctionService.CancelWorkflow
    */
@@ -1311,6 +1750,37 @@ export const FunctionService: GenService<{
     methodKind: "unary";
     input: typeof RetryWorkflowRequestSchema;
     output: typeof RetryWorkflowResponseSchema;
+  },
+  /**
+   * StartWorkflow starts a workflow, unless one with its ID is scheduled, running or retained. It responds after a
+   * checkpoint has stored the workflow.
+   *
+   * @generated from rpc weir.v1.FunctionService.StartWorkflow
+   */
+  startWorkflow: {
+    methodKind: "unary";
+    input: typeof StartWorkflowRequestSchema;
+    output: typeof StartWorkflowResponseSchema;
+  },
+  /**
+   * SignalWorkflow stores a signal, which is buffered until the workflow awaits it.
+   *
+   * @generated from rpc weir.v1.FunctionService.SignalWorkflow
+   */
+  signalWorkflow: {
+    methodKind: "unary";
+    input: typeof SignalWorkflowRequestSchema;
+    output: typeof SignalWorkflowResponseSchema;
+  },
+  /**
+   * GetWorkflow describes a workflow as of the latest checkpoint, and can wait for its result.
+   *
+   * @generated from rpc weir.v1.FunctionService.GetWorkflow
+   */
+  getWorkflow: {
+    methodKind: "unary";
+    input: typeof GetWorkflowRequestSchema;
+    output: typeof GetWorkflowResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_weir_v1_function, 0);
