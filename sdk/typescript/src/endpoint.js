@@ -12,19 +12,19 @@ const OPTIONS = ["json", "body", "params", "headers"]
 /** Returns the ABI's encoding of a request or response. @param {object} head @param {string | Uint8Array} body */
 export function encodeMessage(head, body) {
   const encoder = new TextEncoder()
-  const line = encoder.encode(`${JSON.stringify(head)}\n`),
-    bytes = typeof body === "string" ? encoder.encode(body) : body
-  if (!(bytes instanceof Uint8Array)) throw new TypeError("body must be a string or a Uint8Array; use json for other values")
-  const whole = new Uint8Array(line.length + bytes.length)
+  if (typeof body === "string") return encoder.encode(`${JSON.stringify(head)}\n${body}`)
+  if (!(body instanceof Uint8Array)) throw new TypeError("body must be a string or a Uint8Array; use json for other values")
+  const line = encoder.encode(`${JSON.stringify(head)}\n`)
+  const whole = new Uint8Array(line.length + body.length)
   whole.set(line)
-  whole.set(bytes, line.length)
+  whole.set(body, line.length)
   return whole
 }
 
 /** @param {Uint8Array} encoded @returns {[any, Uint8Array]} the head and the body */
 export function decodeMessage(encoded) {
   const end = encoded.indexOf(NEWLINE)
-  return [JSON.parse(new TextDecoder().decode(encoded.slice(0, end))), encoded.slice(end + 1)]
+  return [JSON.parse(new TextDecoder().decode(encoded.subarray(0, end))), encoded.slice(end + 1)]
 }
 
 /**
@@ -98,6 +98,12 @@ function textOf(name, value) {
   return `${value}`
 }
 
+/** @param {any} given @returns {Record<string, string>} */
+function headersOf(given) {
+  const present = entriesOf("headers", given).filter(([, value]) => value != null)
+  return Object.fromEntries(present.map(([name, value]) => [name.toLowerCase(), textOf(name, value)]))
+}
+
 /** @param {string} path @param {any} params */
 function withQuery(path, params) {
   const query = entriesOf("params", params)
@@ -113,10 +119,9 @@ export function endpointOf(run, endpoint) {
   /** @param {string} method @param {string} path @param {Options} options */
   const request = (method, path = "", options = {}) => {
     if (typeof options !== "object") throw new TypeError("the request options must be an object, such as { body } or { json }")
-    const unknown = Object.keys(options).find((name) => !OPTIONS.includes(name))
-    if (unknown) throw new TypeError(`unknown request option ${unknown}; use json, body, params or headers`)
-    const given = entriesOf("headers", options.headers ?? {}).filter(([, value]) => value != null)
-    const headers = Object.fromEntries(given.map(([name, value]) => [name.toLowerCase(), textOf(name, value)]))
+    for (const name of Object.keys(options))
+      if (!OPTIONS.includes(name)) throw new TypeError(`unknown request option ${name}; use json, body, params or headers`)
+    const headers = options.headers == null ? {} : headersOf(options.headers)
     let body = options.body ?? ""
     if (isForm(body)) {
       body = `${body}`
@@ -127,7 +132,7 @@ export function endpointOf(run, endpoint) {
       body = JSON.stringify(options.json, plainCollections)
       headers["content-type"] ??= "application/json"
     }
-    const head = { endpoint, method: method.toUpperCase(), path: withQuery(path, options.params ?? {}), headers }
+    const head = { endpoint, method: method.toUpperCase(), path: options.params == null ? path : withQuery(path, options.params), headers }
     return issue(run, head, body, (outcome, received) => {
       const response = new EndpointResponse(outcome.status, outcome.headers, received)
       run.execution?.check(outcome, response)
