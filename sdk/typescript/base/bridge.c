@@ -668,6 +668,36 @@ HOST(do_request) {
     return array_over(JS_NewArrayBuffer(js, (uint8_t *)p, (size_t)size, free_bytes, NULL, 0), JS_TYPED_ARRAY_UINT8);
 }
 
+/* Starts a step of a workflow. Unlike do_request, this and do_next create no intermediate arrays, which are expensive. */
+HOST(do_issue) {
+    if (!JS_IsString(argv[0])) return do_request(ctx, self, argc, argv);
+    size_t size;
+    const char *text = in_call() ? JS_ToCStringLen(js, &size, argv[0]) : NULL;
+    if (!text) return JS_EXCEPTION;
+    if (request_issue(now, (weir_bytes){text, (uint32_t)size}) < 0) suspended = true;
+    JS_FreeCString(js, text);
+    return JS_UNDEFINED;
+}
+
+/* Returns the head of the next completion with its body as a property, or undefined if the handler is suspended. */
+HOST(do_next) {
+    UNUSED;
+    if (!in_call()) return JS_EXCEPTION;
+    int64_t size = request_issue(now, weir_lit(WEIRP_NEXT));
+    if (size < 0) return suspended = true, JS_UNDEFINED;
+    char *line = js_malloc(js, (size_t)size);
+    if (!line) return JS_EXCEPTION;
+    response_read(now, line, (uint32_t)size);
+    char *end = memchr(line, '\n', (size_t)size);
+    if (!end) return js_free(js, line), JS_ThrowTypeError(js, "invalid completion");
+    *end = 0;
+    JSValue head = JS_ParseJSON(js, line, (size_t)(end - line), "completion");
+    JSValue body = JS_IsException(head) ? JS_EXCEPTION : bytes_from(end + 1, (size_t)(line + size - end - 1));
+    js_free(js, line);
+    if (JS_IsException(body) || JS_DefinePropertyValueStr(js, head, "body", body, JS_PROP_C_W_E) < 0) return JS_FreeValue(js, head), JS_EXCEPTION;
+    return head;
+}
+
 HOST(do_settled_at) {
     UNUSED;
     return JS_NewInt64(js, engine_settled_at(argv[0]));
@@ -750,7 +780,8 @@ static const JSCFunctionListEntry host_functions[] = {
     JS_CFUNC_DEF("value", 1, do_value), JS_CFUNC_DEF("get", 2, do_get), JS_CFUNC_DEF("put", 3, do_put), JS_CFUNC_DEF("append", 2, do_append),
     JS_CFUNC_DEF("clear", 1, do_clear), JS_CFUNC_DEF("scan", 1, do_scan), JS_CFUNC_DEF("log", 2, do_log), JS_CFUNC_DEF("metric", 3, do_metric),
     JS_CFUNC_DEF("encode", 1, do_encode), JS_CFUNC_DEF("decode", 1, do_decode), JS_CFUNC_DEF("run", 1, do_run),
-    JS_CFUNC_DEF("request", 1, do_request), JS_CFUNC_DEF("settledAt", 1, do_settled_at), JS_CFUNC_DEF("dependents", 1, do_dependents)};
+    JS_CFUNC_DEF("request", 1, do_request), JS_CFUNC_DEF("issue", 1, do_issue), JS_CFUNC_DEF("next", 0, do_next),
+    JS_CFUNC_DEF("settledAt", 1, do_settled_at), JS_CFUNC_DEF("dependents", 1, do_dependents)};
 
 /* ---- Loading a script ---- */
 

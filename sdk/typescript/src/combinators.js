@@ -121,5 +121,9 @@ const WRAPPED = { race: combinator("race"), any: combinator("any"), all: combina
 /** Installs the functions for a handler, or restores the native ones. @param {Execution | undefined} execution */
 export function useCombinators(execution) {
   current = execution
-  Object.assign(Promise, execution ? WRAPPED : NATIVE)
+  const functions = /** @type {typeof NATIVE} */ (execution ? WRAPPED : NATIVE)
+  Promise.race = functions.race
+  Promise.any = functions.any
+  Promise.all = functions.all
+  Promise.allSettled = functions.allSettled
 }

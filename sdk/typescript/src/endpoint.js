@@ -9,12 +9,15 @@
 const NEWLINE = 10
 const OPTIONS = ["json", "body", "params", "headers"]
 
-/** Returns the ABI's encoding of a request or response. @param {object} head @param {string | Uint8Array} body */
+/** @param {object | string} head an object, or its JSON */
+export const lineOf = (head) => `${typeof head === "string" ? head : JSON.stringify(head)}\n`
+
+/** Returns the ABI's encoding of a request or response. @param {object | string} head @param {string | Uint8Array} body */
 export function encodeMessage(head, body) {
   const encoder = new TextEncoder()
-  if (typeof body === "string") return encoder.encode(`${JSON.stringify(head)}\n${body}`)
+  if (typeof body === "string") return encoder.encode(lineOf(head) + body)
   if (!(body instanceof Uint8Array)) throw new TypeError("body must be a string or a Uint8Array; use json for other values")
-  const line = encoder.encode(`${JSON.stringify(head)}\n`)
+  const line = encoder.encode(lineOf(head))
   const whole = new Uint8Array(line.length + body.length)
   whole.set(line)
   whole.set(body, line.length)
@@ -29,7 +32,7 @@ export function decodeMessage(encoded) {
 
 /**
  * Passes a request to the host.
- * @param {Host} run @param {object} head @param {string | Uint8Array} body
+ * @param {Host} run @param {string} head @param {string | Uint8Array} body
  * @param {(head: any, body: Uint8Array) => any} read converts the response
  */
 function issue(run, head, body, read) {
@@ -49,6 +52,9 @@ export function deliver(run) {
   return round.length > 0
 }
 
+/** @type {InstanceType<typeof TextDecoder> | undefined} */
+let decoder
+
 class EndpointResponse {
   /** @param {number} status @param {Record<string, string>} headers @param {Uint8Array} body */
   constructor(status, headers, body) {
@@ -59,12 +65,14 @@ class EndpointResponse {
   }
 
   text() {
-    return new TextDecoder().decode(this.body)
+    decoder ??= new TextDecoder()
+    return decoder.decode(this.body)
   }
 
   json() {
     try {
-      return JSON.parse(this.text().replace(/^\uFEFF/, ""))
+      const text = this.text()
+      return JSON.parse(text[0] === "\uFEFF" ? text.slice(1) : text)
     } catch (e) {
       throw new SyntaxError(`the response with status ${this.status} is not JSON: ${e instanceof Error ? e.message : e}`)
     }
@@ -116,29 +124,42 @@ function withQuery(path, params) {
 
 /** Returns the object through which handlers call an endpoint. @param {Host} run @param {string} endpoint */
 export function endpointOf(run, endpoint) {
+  /** @type {Map<string, string>} the JSON that precedes the path in a request without headers, by method and content type */
+  const starts = new Map()
+  /** @param {string} method @param {string} path @param {string} contentType @param {Record<string, string>} headers */
+  const headOf = (method, path, contentType, headers) => {
+    if (contentType) headers["content-type"] ??= contentType
+    return JSON.stringify({ endpoint, method: method.toUpperCase(), headers, path })
+  }
+  /** @param {any} outcome @param {Uint8Array} received */
+  const read = (outcome, received) => {
+    const response = new EndpointResponse(outcome.status, outcome.headers, received)
+    if (!outcome.error) return response
+    run.execution?.check(outcome, response)
+    throw new EndpointError(outcome.error, response)
+  }
   /** @param {string} method @param {string} path @param {Options} options */
   const request = (method, path = "", options = {}) => {
     if (typeof options !== "object") throw new TypeError("the request options must be an object, such as { body } or { json }")
-    for (const name of Object.keys(options))
-      if (!OPTIONS.includes(name)) throw new TypeError(`unknown request option ${name}; use json, body, params or headers`)
-    const headers = options.headers == null ? {} : headersOf(options.headers)
+    for (const name in options)
+      if (!OPTIONS.includes(name) && Object.hasOwn(options, name))
+        throw new TypeError(`unknown request option ${name}; use json, body, params or headers`)
+    let contentType = ""
     let body = options.body ?? ""
-    if (isForm(body)) {
+    if (body && isForm(body)) {
       body = `${body}`
-      headers["content-type"] ??= "application/x-www-form-urlencoded"
+      contentType = "application/x-www-form-urlencoded"
     }
     if (options.json !== undefined) {
       if (options.body !== undefined) throw new TypeError("a request cannot have both json and body")
       body = JSON.stringify(options.json, plainCollections)
-      headers["content-type"] ??= "application/json"
+      contentType = "application/json"
     }
-    const head = { endpoint, method: method.toUpperCase(), path: options.params == null ? path : withQuery(path, options.params), headers }
-    return issue(run, head, body, (outcome, received) => {
-      const response = new EndpointResponse(outcome.status, outcome.headers, received)
-      run.execution?.check(outcome, response)
-      if (outcome.error) throw new EndpointError(outcome.error, response)
-      return response
-    })
+    const target = options.params == null ? path : withQuery(path, options.params)
+    if (options.headers != null) return issue(run, headOf(method, target, contentType, headersOf(options.headers)), body, read)
+    const key = `${method} ${contentType}`
+    if (!starts.has(key)) starts.set(key, headOf(method, "", contentType, {}).slice(0, -'""}'.length))
+    return issue(run, `${starts.get(key)}${JSON.stringify(target)}}`, body, read)
   }
   /** @param {string} method @returns {(path?: string, options?: Options) => Promise<any>} */
   const using = (method) => (path, options) => request(method, path, options)

@@ -1,7 +1,7 @@
 // One call of a workflow's handler. When no promise callback is left to run, it receives one completion from the host, so
 // branches interleave in the same way in every replay. See "Completions" in abi/README.md.
 import { useCombinators } from "./combinators.js"
-import { decodeMessage, encodeMessage } from "./endpoint.js"
+import { encodeMessage, lineOf } from "./endpoint.js"
 import { CLOCK } from "./host.js"
 import { isRequired, STEP } from "./promisegraph.js"
 import { Withdrawable } from "./withdrawable.js"
@@ -16,8 +16,6 @@ import { Withdrawable } from "./withdrawable.js"
  * @property {(error: unknown) => void} reject
  * @property {(() => void)[]} [followers] run after the callbacks of the promise
  */
-
-const NEXT = Uint8Array.from('{"step":"next"}\n', (character) => character.charCodeAt(0))
 
 export class StepError extends Error {
   /** @param {string} message @param {string} code */
@@ -50,19 +48,17 @@ export class Execution {
   }
 
   /** Calls the handler, and returns its promise. @param {() => any} handle */
-  begin(handle) {
+  async begin(handle) {
     this.run.execution = this
     useCombinators(this)
-    const answer = (async () => await handle())()
-    answer.then(
-      () => {
-        this.state = "returned"
-      },
-      () => {
-        this.state = "failed"
-      },
-    )
-    return answer
+    try {
+      const answer = await handle()
+      this.state = "returned"
+      return answer
+    } catch (e) {
+      this.state = "failed"
+      throw e
+    }
   }
 
   end() {
@@ -111,7 +107,7 @@ export class Execution {
 
   /** @param {Step} step @param {object} head @param {string | Uint8Array} body @returns {number} the index */
   issue(step, head, body) {
-    this.run.request(encodeMessage(head, body))
+    this.run.issue(typeof body === "string" ? lineOf(head) + body.toWellFormed() : encodeMessage(head, body))
     this.pending.set(this.steps, step)
     step.promise[STEP] = step
     if (step.isWait) this.recentWaits.push(step.promise)
@@ -144,9 +140,9 @@ export class Execution {
   deliver() {
     let resumed = false
     try {
-      const callbacks = this.idleCallbacks.splice(0)
-      for (const callback of callbacks) callback()
-      resumed = callbacks.length > 0 || (this.mustWait() && this.receiveNext())
+      const hasCallbacks = this.idleCallbacks.length > 0
+      if (hasCallbacks) for (const callback of this.idleCallbacks.splice(0)) callback()
+      resumed = hasCallbacks || (this.mustWait() && this.receiveNext())
       return resumed
     } finally {
       if (!resumed) this.end()
@@ -154,7 +150,7 @@ export class Execution {
   }
 
   mustWait() {
-    if (this.state === "running") return this.pending.size > 0
+    if (this.state === "running" || !this.pending.size) return this.pending.size > 0
     const skipsWaits = this.state === "failed" && !this.canceled // they could delay the failure indefinitely
     let unchecked = this.pending.size
     for (const [index, step] of this.pending) {
@@ -167,10 +163,9 @@ export class Execution {
   }
 
   receiveNext() {
-    const encoded = this.run.request(NEXT)
-    this.suspended = !encoded
-    if (!encoded) return false
-    const [outcome, body] = decodeMessage(encoded)
+    const outcome = this.run.next()
+    this.suspended = !outcome
+    if (!outcome) return false
     const step = /** @type {Step} */ (this.pending.get(outcome.index))
     this.pending.delete(outcome.index)
     step.promise[STEP] = undefined
@@ -179,7 +174,7 @@ export class Execution {
     this.recentWaits.length = 0
     if (step.followers) this.idleCallbacks = step.followers
     try {
-      step.receive(outcome, body)
+      step.receive(outcome, outcome.body)
     } catch (e) {
       step.reject(e)
     }

@@ -14,6 +14,8 @@
  * @property {(state: number) => void} clear
  * @property {(state: number) => Iterator<any>} scan
  * @property {(encoded: Uint8Array) => Uint8Array | undefined} request returns the response, if it has arrived
+ * @property {(encoded: string | Uint8Array) => void} issue is like request for a step of a workflow
+ * @property {() => any} next returns the head of the next completion with its `body`, or undefined
  * @property {((() => void) | undefined)[]} round delivers each response of the current round; undefined if one is missing
  * @property {import("./execution.js").Execution} [execution] of the workflow's handler that is running
  * @property {(promise: Promise<any>) => number} settledAt increases with each promise that settles; 0 if it is pending

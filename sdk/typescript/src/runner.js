@@ -289,6 +289,18 @@ export class Runner {
     return (held instanceof Map ? [...held].sort(([a], [b]) => (a < b ? -1 : 1)) : held)[Symbol.iterator]()
   }
 
+  /** @param {string | Uint8Array} encoded */
+  issue(encoded) {
+    this.request(typeof encoded === "string" ? new TextEncoder().encode(encoded) : encoded)
+  }
+
+  next() {
+    const encoded = this.request(encodeMessage({ step: "next" }, ""))
+    if (!encoded) return undefined
+    const [head, body] = decodeMessage(encoded)
+    return { ...head, body }
+  }
+
   /** @param {Uint8Array} encoded */
   request(encoded) {
     const repeated = this.unrepeated.findIndex(([issued]) => isDeepStrictEqual(issued, encoded))
