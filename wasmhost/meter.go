@@ -26,6 +26,8 @@ const (
 	// importsPerCheck is how many imports a guest may call between two looks at
 	// the clock, because imports take time that fuel does not measure.
 	importsPerCheck = 64
+	// comparisonInterval spaces out the reads of the thread's clock before the deadline. Each takes three system calls.
+	comparisonInterval = 2 * time.Millisecond
 )
 
 // processStart is where the monotonic clock of this package begins.
@@ -39,6 +41,7 @@ type meter struct {
 	began    time.Duration // when the call began
 	since    time.Duration // when the current slice began
 	from     time.Duration // since when the clocks of wall and thread are compared
+	compared time.Duration // when they were last compared
 	thread   threadClock   // as it stood then
 	waited   time.Duration // for the processor since then
 	base     time.Duration // and before
@@ -51,7 +54,7 @@ type meter struct {
 // begin starts a call and returns its first fuel.
 func (m *meter) begin(ctx context.Context, deadline time.Time, fallback time.Duration) int64 {
 	m.since = now()
-	m.began = m.since
+	m.began, m.compared = m.since, m.since
 	if deadline.IsZero() {
 		m.deadline = m.since + fallback
 	} else {
@@ -92,7 +95,13 @@ func (m *meter) yield() int64 {
 // over the whole call, because one of them may be coarse. Go may move the call to
 // another thread whenever the guest does not run; the comparison begins anew then.
 func (m *meter) look() time.Duration {
-	t, thread := now(), readThread()
+	t := now()
+	if t-m.compared < comparisonInterval && t < m.deadline {
+		m.check(t)
+		return t
+	}
+	thread := readThread()
+	m.compared = t
 	if thread.id == m.thread.id && thread.id != noThread {
 		m.waited = max((t-m.from)-(thread.ran-m.thread.ran), 0)
 	} else {
