@@ -1,6 +1,7 @@
 package udf
 
 import (
+	"cmp"
 	"container/list"
 	"errors"
 	"slices"
@@ -23,6 +24,8 @@ const (
 	// residentBytes estimates the pages of the module's image that an instance changes. The instance reserves its growth.
 	residentBytes     = 3 << 20
 	maxSpareInstances = 4
+	// residentCheck is how soon an idle task gives up instances whose memory others need.
+	residentCheck = time.Second
 )
 
 // Residency selects the handlers that stay in memory while they are suspended. Results do not depend on it.
@@ -48,6 +51,8 @@ type resident struct {
 // residents is the cache of such instances.
 type residents struct {
 	memory    *memory.Account
+	wake      func() // leads to shrink
+	timer     *time.Timer
 	byJournal map[*replay.Journal]*resident
 	recent    list.List // of *resident; the least recently used comes first
 	spare     []*resident
@@ -117,7 +122,7 @@ func (c *residents) measure(r *resident, operation func() error) error {
 // settle keeps an instance whose call is parked, and releases any other.
 func (c *residents) settle(r *resident) error {
 	if r.used = time.Now(); !r.guest.parked() {
-		return c.release(r)
+		return cmp.Or(c.release(r), c.shrink())
 	}
 	c.recent.MoveToBack(r.element)
 	return c.shrink()
@@ -167,10 +172,20 @@ func (c *residents) shrink() (err error) {
 	for err == nil && (c.idle(ResidentIdleTime) || c.idle(0) && c.memory.ShouldSpill()) {
 		err = c.release(c.oldest())
 	}
+	switch {
+	case len(c.byJournal)+len(c.spare) == 0:
+	case c.timer == nil:
+		c.timer = time.AfterFunc(residentCheck, c.wake)
+	default:
+		c.timer.Reset(residentCheck)
+	}
 	return err
 }
 
 func (c *residents) close() (err error) {
+	if c.timer != nil {
+		c.timer.Stop()
+	}
 	for _, r := range c.byJournal {
 		err = errors.Join(err, c.release(r))
 	}

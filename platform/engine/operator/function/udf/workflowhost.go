@@ -34,7 +34,7 @@ func (w *workflowHost) open(s setup) (err error) {
 		return err
 	}
 	w.versions.current.hooks.publish = w.PublishUsage
-	w.residents.memory, w.residents.byJournal = s.ctx.Memory, map[*replay.Journal]*resident{}
+	w.residents.memory, w.residents.wake, w.residents.byJournal = s.ctx.Memory, s.ctx.Wake, map[*replay.Journal]*resident{}
 	if w.endpoints, err = s.openEndpoints(s.ctx.Parallelism); err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (w *workflowHost) Process(in int, b *batch.Batch) error {
 }
 
 func (w *workflowHost) Barrier(b element.Barrier) (operator.Snapshot, error) {
-	if err := cmp.Or(w.engine.Barrier(b.ID), w.residents.shrink()); err != nil {
+	if err := w.engine.Barrier(b.ID); err != nil {
 		return operator.Snapshot{}, err
 	}
 	return w.driver.Barrier(b)
@@ -80,7 +80,7 @@ func (w *workflowHost) Close() error {
 
 func (w *workflowHost) Timers(clockMicros int64) error    { return w.engine.Timers(clockMicros) }
 func (w *workflowHost) NextTimer(now, stored int64) int64 { return w.engine.NextTimer(now, stored) }
-func (w *workflowHost) Woken() error                      { return w.engine.Woken() }
+func (w *workflowHost) Woken() error                      { return cmp.Or(w.engine.Woken(), w.residents.shrink()) }
 func (w *workflowHost) Status() operator.Status           { return w.engine.Status() }
 func (w *workflowHost) Committed(c operator.Commit)       { w.engine.Committed(c) }
 
