@@ -18,7 +18,8 @@ type Step interface {
 // The error is ErrSuspended or reports misuse.
 //
 // The other steps keep running, and you can await or race them again. A pending signal wait is withdrawn instead, so that it
-// consumes no signal. If you await it again, it restarts with the rest of its timeout.
+// consumes no signal. If you await it again, it restarts with the rest of its timeout. If the workflow is canceled, Race waits
+// for all steps, so that branches can compensate.
 func Race(steps ...Step) (int, error) {
 	if len(steps) == 0 {
 		return -1, errors.New("weir.Race requires at least one step")
@@ -33,7 +34,14 @@ func Race(steps ...Step) (int, error) {
 			return -1, err
 		}
 	}
-	winner := futures[0].Scheduler.Await(futures...)
+	scheduler := futures[0].Scheduler
+	wasCanceled := scheduler.Canceled
+	winner := scheduler.Await(futures...)
+	for _, f := range futures {
+		if scheduler.Canceled != wasCanceled && scheduler.Await(f) < 0 {
+			winner = -1
+		}
+	}
 	if winner < 0 {
 		return -1, ErrSuspended
 	}

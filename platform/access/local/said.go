@@ -17,6 +17,7 @@ const (
 	keyField      = "@key"
 	sendField     = "@send"
 	callField     = "@call"
+	cancelField   = "@cancel"
 	typenameField = "@typename"
 	valueField    = "@value"
 	textField     = "@text"
@@ -29,6 +30,7 @@ const (
 type said struct {
 	to       functions.Address // of a message
 	call     bool              // who sent the message waits for an answer
+	cancel   bool              // it cancels a workflow
 	key      []byte            // of a record; nil: it has none
 	typename string            // of a message
 	value    []byte            // nil: it has none
@@ -73,6 +75,9 @@ func readSaid(line []byte) (s said, err error) {
 	if given == 0 {
 		s.value = append(append([]byte{'{'}, bytes.TrimPrefix(rest, []byte{','})...), '}')
 	}
+	if s.cancel {
+		s.typename, s.value = functions.ControlTypename, []byte(functions.CancelCommand)
+	}
 	return s, nil
 }
 
@@ -84,8 +89,8 @@ func (s *said) field(name string, raw json.RawMessage) (known bool, err error) {
 	case keyField:
 		err = text(&t)
 		s.key = []byte(t)
-	case sendField, callField:
-		s.call = name == callField
+	case sendField, callField, cancelField:
+		s.call, s.cancel = name == callField, name == cancelField
 		if err = text(&t); err == nil {
 			s.to, err = functions.ParseAddress(t)
 		}

@@ -12,6 +12,7 @@ use crate::{json, message, race};
 struct Steps {
     started: u32,
     completed: u32,
+    canceled: bool,
     /// The steps that have a future and are not withdrawn, by index.
     open: BTreeMap<u32, State>,
 }
@@ -29,10 +30,16 @@ thread_local! {
 struct Completion {
     index: i64,
     time: i64,
+    code: String,
 }
 
 pub fn reset() {
     STEPS.take();
+}
+
+/// Reports whether a step has been canceled.
+pub fn is_canceled() -> bool {
+    STEPS.with_borrow(|steps| steps.canceled)
 }
 
 /// Delivers the next completion. Returns false if the handler cannot continue in this call.
@@ -44,10 +51,11 @@ pub fn advance() -> bool {
         return false;
     }
     let Some(response) = step::response(step::request(r#"{"step":"next"}"#, &[])) else { return false };
-    let Completion { index, time } = json::parse(&response.0).expect("a completion");
+    let Completion { index, time, code } = json::parse(&response.0).expect("a completion");
     step::advance_clock(time);
     let previous = STEPS.with_borrow_mut(|steps| {
         steps.completed += 1;
+        steps.canceled |= code == "canceled";
         let state = steps.open.get_mut(&(index as u32))?;
         Some(std::mem::replace(state, State::Completed { order: steps.completed, response }))
     });

@@ -45,7 +45,8 @@ pub fn enter_signal(index: u32) {
 
 async fn first<T>(contenders: usize, mut poll: impl FnMut(usize, &mut Context<'_>) -> Poll<T>) -> T {
     let mut signals = BTreeSet::new();
-    let winner = poll_fn(|cx| {
+    let was_canceled = completions::is_canceled();
+    let (index, winner) = poll_fn(|cx| {
         let mut revealed = 0;
         loop {
             let (mut earliest, mut second) = (NO_COMPLETION, NO_COMPLETION);
@@ -55,7 +56,7 @@ async fn first<T>(contenders: usize, mut poll: impl FnMut(usize, &mut Context<'_
                 let probe = PROBES.with_borrow_mut(Vec::pop).expect("a probe");
                 signals.extend(probe.signals);
                 if result.is_ready() {
-                    return result;
+                    return result.map(|output| (i, output));
                 }
                 (earliest, second) = (earliest.min(probe.hidden), second.min(earliest.max(probe.hidden)));
             }
@@ -66,6 +67,14 @@ async fn first<T>(contenders: usize, mut poll: impl FnMut(usize, &mut Context<'_
         }
     })
     .await;
+    if completions::is_canceled() != was_canceled {
+        let mut compensating: Vec<_> = (0..contenders).filter(|&i| i != index).collect();
+        poll_fn(|cx| {
+            compensating.retain(|&i| poll(i, cx).is_pending());
+            if compensating.is_empty() { Poll::Ready(()) } else { Poll::Pending }
+        })
+        .await;
+    }
     signals.into_iter().for_each(completions::withdraw);
     winner
 }
@@ -84,6 +93,8 @@ pub enum Either<A, B> {
 /// The loser is dropped, which withdraws its pending sleeps and signal waits. Its calls and requests still take effect.
 /// To await or race it again, [`start`] it and pass it as `&mut`. A pending signal wait is withdrawn even then, and
 /// restarts with the rest of its timeout when you await it again.
+///
+/// If the workflow is canceled, the race completes the loser too, so that it can compensate. Do not await it again then.
 pub async fn race<A: Future, B: Future>(a: A, b: B) -> Either<A::Output, B::Output> {
     let (mut a, mut b) = (pin!(a), pin!(b));
     first(

@@ -19,6 +19,7 @@ class Combination {
   /** @param {Execution} execution @param {Kind} kind @param {Traced[]} members */
   constructor(execution, kind, members) {
     this.execution = execution
+    this.phase = execution.phase
     this.kind = kind
     this.members = members
     this.missing = members.length
@@ -68,10 +69,23 @@ class Combination {
 
   /** @param {boolean} fulfilled @param {any} value */
   win(fulfilled, value) {
+    if (this.phase === this.execution.phase) return this.dropLosers(fulfilled, value)
+    // The workflow was canceled during the race, so the other members must be able to compensate.
+    const { execution } = this
+    this.decided = true
+    execution.whenIdle(() => {
+      const steps = stepsOf(execution.run, this.unsettled(), execution.pending)
+      if (steps.length) execution.afterSteps(steps, () => this.win(fulfilled, value))
+      else this.dropLosers(fulfilled, value)
+    })
+  }
+
+  /** @param {boolean} fulfilled @param {any} value */
+  dropLosers(fulfilled, value) {
     const losers = this.unsettled()
     // Nothing connects `new Promise((_, reject) => flow.sleep(ms).then(() => reject(...)))` to its sleep.
-    if (losers.some((loser) => !loser[STEP])) for (const wait of this.recentWaits) wait[LOST] = true
-    for (const loser of losers) loser[LOST] = true
+    if (losers.some((loser) => !loser[STEP])) for (const wait of this.recentWaits) wait[LOST] = this.execution.phase
+    for (const loser of losers) loser[LOST] = this.execution.phase
     this.withdraw()
     this.settle(fulfilled, value)
   }
@@ -83,7 +97,7 @@ class Combination {
     execution.whenIdle(() => {
       const others = this.unsettled()
       const steps = stepsOf(execution.run, others, execution.pending).filter((step) => !step.isWait)
-      for (const other of others) if (other[STEP]) other[LOST] = true
+      for (const other of others) if (other[STEP]) other[LOST] = this.execution.phase
       this.withdraw()
       execution.afterSteps(steps, () => this.settle(false, error))
     })

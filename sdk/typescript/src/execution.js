@@ -47,6 +47,10 @@ export class Execution {
     this.now = run.fact(CLOCK)
   }
 
+  get phase() {
+    return this.canceled ? "canceled" : "normal"
+  }
+
   /** Calls the handler, and returns its promise. @param {() => any} handle */
   async begin(handle) {
     this.run.execution = this

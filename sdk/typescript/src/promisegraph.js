@@ -5,12 +5,12 @@
 
 /** The key of a promise's step. */
 export const STEP = Symbol("step")
-/** Marks a promise that has lost a race. */
+/** The key of the phase in which a promise has lost a race. Earlier losers must be able to compensate for a cancellation. */
 export const LOST = Symbol("lost")
 /** The key of the combination, such as a race, to which a promise callback reports. */
 export const FEEDS = Symbol("feeds")
 
-/** @typedef {Promise<any> & {[STEP]?: Step, [LOST]?: boolean, [FEEDS]?: {result?: Traced}}} Traced */
+/** @typedef {Promise<any> & {[STEP]?: Step, [LOST]?: string, [FEEDS]?: {result?: Traced}}} Traced */
 
 /** @param {Host} run @param {Traced} promise @returns {[Traced, boolean][]} */
 function dependents(run, promise) {
@@ -27,7 +27,7 @@ export function isRequired(run, step) {
   const open = /** @type {[Traced, boolean][]} */ ([[step.promise, false]])
   const seen = new Map()
   for (const [promise, afterLoser] of open) {
-    const lost = afterLoser || Boolean(promise[LOST])
+    const lost = afterLoser || promise[LOST] === run.execution?.phase
     if (seen.get(promise) === false || seen.get(promise) === lost) continue
     seen.set(promise, lost)
     const next = dependents(run, promise)

@@ -10,7 +10,9 @@ static weir_step races_sleep(weir_ctx *c, int64_t hours) { return weir_start_sle
 
 static void races_courier(weir_ctx *c) {
     weir_result result;
-    if (weir_await(c, races_sleep(c, races_number(c)), &result)) workflows_reply(c, weir_str(c, WEIR_MESSAGE_VALUE));
+    if (!weir_await(c, races_sleep(c, races_number(c)), &result)) return;
+    if (result.outcome == WEIR_STEP_CANCELED) weir_fail(c, "the workflow was canceled");
+    else workflows_reply(c, weir_str(c, WEIR_MESSAGE_VALUE));
 }
 
 static weir_step races_call_courier(weir_ctx *c, const char *id, const char *hours) {
@@ -97,7 +99,19 @@ static void races_auction(weir_ctx *c) {
     workflows_reply(c, workflows_json(c, weir_lit("rounds"), rounds));
 }
 
+static void races_booking(weir_ctx *c) {
+    weir_step steps[2];
+    steps[0] = races_sleep(c, 10);
+    steps[1] = races_call_courier(c, "trip", "{\"n\":5}");
+    uint32_t winner;
+    weir_result result;
+    if (!weir_race(c, steps, 2, &winner) || !weir_await(c, steps[1], &result) || !weir_eq(result.effect, weir_lit("unknown"))) return;
+    if (weir_await(c, races_sleep(c, 1), &result)) workflows_reply(c, workflows_json(c, weir_lit("undone"), races_number(c)));
+}
+
 #define RACES \
+    {.name = "booking", .type = "conformance/booking", .row = races_booking, .inputs = WEIR_INPUTS(WEIR_MESSAGES), \
+     .outputs = WEIR_OUTPUTS(WEIR_SENT), .workflow = true}, \
     {.name = "courier", .type = "conformance/courier", .row = races_courier, .inputs = WEIR_INPUTS(WEIR_MESSAGES), \
      .outputs = WEIR_OUTPUTS(WEIR_SENT), .workflow = true}, \
     {.name = "auction", .type = "conformance/auction", .row = races_auction, .inputs = WEIR_INPUTS(WEIR_MESSAGES), \

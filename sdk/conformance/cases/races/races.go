@@ -30,6 +30,7 @@ var (
 )
 
 func init() {
+	weir.On(weir.Workflow("conformance/booking"), asNumber, booking)
 	weir.On(courier, asNumber, func(ctx *weir.Context, hours *number) error {
 		if err := weir.Sleep(ctx, time.Duration(hours.N)*time.Hour); err != nil {
 			return err
@@ -126,4 +127,18 @@ func deliver(ctx *weir.Context, started time.Time) error {
 	reportHours("long")
 	weir.Reply(ctx, asEvent, event{"rounds", *rounds.Edit(ctx)})
 	return nil
+}
+
+func booking(ctx *weir.Context, hours *number) error {
+	_, err := weir.Race(weir.StartSleep(ctx, 10*time.Hour), weir.Go(ctx, func() error {
+		_, err := weir.Call(ctx, weir.Address{Type: "conformance/courier", ID: "trip"}, asNumber, *hours, asNumber, weir.NoTimeout)
+		if failed, ok := errors.AsType[*weir.StepError](err); !ok || failed.Effect != weir.EffectUnknown {
+			return err
+		}
+		if err = weir.Sleep(ctx, time.Hour); err == nil {
+			weir.Reply(ctx, asEvent, event{"undone", hours.N})
+		}
+		return err
+	}))
+	return err
 }

@@ -18,6 +18,7 @@ import weir.OnMessage;
 import weir.Pending;
 import weir.Signal;
 import weir.State;
+import weir.StepException;
 import weir.Steps;
 import weir.Workflow;
 
@@ -45,6 +46,21 @@ class Auctions {
     static void courier(Amount hours, Mail mail, Steps steps) {
         steps.sleep(Duration.ofHours(hours.n()));
         mail.reply(hours);
+    }
+
+    @Workflow("conformance/booking")
+    static void booking(Amount hours, Mail mail, Steps steps) {
+        Pending<Void> deadline = steps.startSleep(Duration.ofHours(10));
+        Pending<Amount> trip = steps.startCall(new Address("conformance/courier", "trip"), hours, Amount.class, null);
+        steps.race(deadline, trip);
+        try {
+            trip.await();
+        } catch (StepException e) {
+            if (e.effect() == StepException.Effect.UNKNOWN) {
+                steps.sleep(Duration.ofHours(1));
+                mail.reply(new Event("undone", hours.n()));
+            }
+        }
     }
 
     @Workflow("conformance/auction")

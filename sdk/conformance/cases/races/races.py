@@ -1,3 +1,4 @@
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Annotated
@@ -94,3 +95,17 @@ async def auction(
 @auction.read_only
 def peek(_: Peek, flow: weir.Workflow) -> None:
     flow.reply(flow.progress(Event) or Event("none", 0))
+
+
+@weir.workflow("conformance/booking")
+async def booking(hours: Number, flow: weir.Workflow) -> None:
+    async def saga() -> None:
+        try:
+            await flow.call(courier.at("trip"), hours, Number)
+        except weir.Canceled as e:
+            if e.effect == "unknown":
+                await flow.sleep(HOUR)
+                flow.reply(Event("undone", hours.n))
+
+    with suppress(weir.Canceled):
+        await weir.race(flow.sleep(10 * HOUR), saga())

@@ -1,4 +1,4 @@
-import { egress, endpoint, HOUR, json, signal, workflow } from "weir"
+import { egress, endpoint, HOUR, json, StepError, signal, workflow } from "weir"
 
 const number = json<{ n: number }>()
 const event = json<{ event: string; n: number }>()
@@ -52,3 +52,16 @@ export const auction = workflow("conformance/auction", {
     flow.reply(event, { event: "rounds", n: state.rounds })
   })
   .onReadOnly(json("conformance/peek"), (_, __, out) => out.reply(event, out.progress(event) ?? { event: "none", n: 0 }))
+
+export const booking = workflow("conformance/booking").on(number, async (hours, _, flow) => {
+  const saga = async () => {
+    try {
+      await flow.call({ type: "conformance/courier", id: "trip" }, number, hours, number)
+    } catch (e) {
+      if (!(e instanceof StepError) || e.effect !== "unknown") return
+      await flow.sleep(HOUR)
+      flow.reply(event, { event: "undone", n: hours.n })
+    }
+  }
+  await Promise.race([flow.sleep(10 * HOUR), saga()]).catch(() => {})
+})

@@ -9,6 +9,8 @@ type Branch struct {
 	Read bool // the handler has received Err
 	Lost bool // it has lost a race
 
+	compensates bool // it precedes the cancellation, so it finishes even if it has lost
+
 	parent *Branch
 	next   func() (struct{}, bool)
 	yield  func(struct{}) bool
@@ -69,7 +71,7 @@ func (b *Branch) optional() bool {
 func (s *Scheduler) Join() error {
 	joined := 0
 	s.runUntil(func() bool {
-		for joined < len(s.branches) && (s.branches[joined].order > 0 || s.branches[joined].optional()) {
+		for joined < len(s.branches) && (s.branches[joined].order > 0 || s.branches[joined].optional() && !s.branches[joined].compensates) {
 			joined++
 		}
 		return joined == len(s.branches)

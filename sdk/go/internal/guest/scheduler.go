@@ -11,6 +11,8 @@ import (
 // goroutine of the call and resumes the branches whenever it waits. The scheduler requests a completion only when
 // nothing can run, so the order of the completions determines the whole schedule.
 type Scheduler struct {
+	Canceled bool // a step has been canceled
+
 	call      *Call
 	steps     int             // the index of the next step
 	pending   map[int]*Future // by index
@@ -118,6 +120,12 @@ func (s *Scheduler) deliver() {
 		Fatal("the host completed a step that is not pending")
 	}
 	delete(s.pending, r.Index)
+	if r.Code == "canceled" && !s.Canceled {
+		s.Canceled = true
+		for _, b := range s.branches {
+			b.compensates = true
+		}
+	}
 	if f.Accept == nil || f.Accept(r) {
 		f.Response = r
 		s.complete(f)

@@ -36,7 +36,8 @@ async def race(*awaitables: Awaitable[Any]) -> tuple[int, Any]:
     """Returns the index and the result of the first step, task or coroutine to complete, or raises its error.
 
     A coroutine that loses is canceled with LostRace, unless weir.start has started it. A signal wait that loses is
-    withdrawn, and restarts with the rest of its timeout if it is awaited again.
+    withdrawn, and restarts with the rest of its timeout if it is awaited again. If the workflow is canceled, the race
+    waits for all of its arguments, so that they can compensate.
     """
     if not awaitables:
         raise ValueError("weir.race() requires at least one argument")
@@ -47,7 +48,11 @@ async def race(*awaitables: Awaitable[Any]) -> tuple[int, Any]:
             for task in tasks:
                 task._activate()  # another contender can have withdrawn it
                 task._waiters[first] = None
+            interrupted = first._scheduler.interrupted
             await first
+            for task in tasks:
+                if first._scheduler.interrupted != interrupted and not task._order:
+                    await task._wait()
     except LostRace:
         await _unwind(tasks, first)
         raise

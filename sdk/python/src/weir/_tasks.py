@@ -156,6 +156,7 @@ class Scheduler:
         self.unstarted: dict[Task[Any], str] = {}  # steps that would silently do nothing, with their names
         self.failed: dict[Task[Any], BaseException] = {}  # errors that the handler has not received
         self.canceled = False  # the handler has received the workflow's cancellation
+        self.interrupted = False  # a step has been canceled
         self.ended = False
 
     def drive(self, main: Task[Any]) -> bool:
@@ -178,6 +179,9 @@ class Scheduler:
                 return False
             head, body = split_response(encoded)
             _host.resumed = head["time"]
+            if head["code"] == "canceled" and not self.interrupted:
+                self.interrupted = True
+                self.required.update(dict.fromkeys(self.branches))  # even losers must be able to compensate
             self.pending.pop(head["index"])(head, body)
 
     def check_errors(self) -> None:
