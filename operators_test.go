@@ -29,6 +29,7 @@ var (
 		"platform/access/local":              "runs jobs, and replaces operators that call external systems",
 
 		"platform/service/gateway":                                "serves stateful functions and workflows",
+		"platform/service/workflows":                              "decodes the state of workflows",
 		"platform/service/statereader/record.go":                  "records the calls of a function",
 		"platform/access/cli/debug.go":                            "selects the function whose calls are recorded",
 		"platform/service/statereader/shape.go":                   "decodes the state of a function by its manifest",

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 
 	"connectrpc.com/connect"
@@ -45,7 +46,7 @@ func (a *app) workflowList() *cobra.Command {
 			for _, w := range m.Msg.GetWorkflows() {
 				awaiting := w.GetAwaiting()
 				if w.GetFailure() != "" {
-					awaiting = fmt.Sprintf("paused at step %d: %s", w.GetSteps(), w.GetFailure())
+					awaiting = fmt.Sprintf("paused after step %d: %s", w.GetSteps(), w.GetFailure())
 				}
 				t.row(w.GetType()+"/"+w.GetId(), moment(w.GetStarted()), cut(awaiting), moment(w.GetUntil()), count(w.GetMessages()), fmt.Sprintf("%.12s", w.GetModuleDigest()))
 			}
@@ -73,6 +74,7 @@ removes the address's delayed start or cron schedule.`,
 		ValidArgsFunction: a.completeAddress,
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			return a.eachWorkflow(cmd, c, filter, args, "cancellation", func(address functions.Address) error {
+				a.warnOfFutileCancel(cmd, c, address, force)
 				r := &weirv1.CancelWorkflowRequest{Namespace: a.namespace, Type: address.Type, Id: address.ID, Force: force}
 				_, err := c.functions.CancelWorkflow(cmd.Context(), connect.NewRequest(r))
 				return err
@@ -82,6 +84,17 @@ removes the address's delayed start or cron schedule.`,
 	filter.flags(cmd)
 	cmd.Flags().BoolVar(&force, "force", false, "discard the handler without running it again; its message becomes a dead letter")
 	return cmd
+}
+
+// warnOfFutileCancel does not fail, because the workflow can start before the cancellation arrives.
+func (a *app) warnOfFutileCancel(cmd *cobra.Command, c *clients, address functions.Address, force bool) {
+	got, err := c.functions.GetWorkflow(cmd.Context(), connect.NewRequest(&weirv1.GetWorkflowRequest{Namespace: a.namespace, Type: address.Type, Id: address.ID}))
+	switch {
+	case connect.CodeOf(err) == connect.CodeNotFound:
+		a.confirm("warning: the latest checkpoint has no workflow %s", address)
+	case err == nil && got.Msg.GetWorkflow().GetCanceling() && !force:
+		a.confirm("warning: %s was already canceled; retry it if it is paused, or end it with --force", address)
+	}
 }
 
 func (a *app) workflowRetry() *cobra.Command {
@@ -97,6 +110,9 @@ or --failure, the argument can be a function type.`,
 		Args:              names("ADDRESS"),
 		ValidArgsFunction: a.completeAddress,
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
+			if cmd.Flags().Changed("from-step") && fromStep == 0 {
+				return usageError(errors.New("invalid step 0"), "the first step is 1")
+			}
 			return a.eachWorkflow(cmd, c, filter, args, "retry", func(address functions.Address) error {
 				r := &weirv1.RetryWorkflowRequest{Namespace: a.namespace, Type: address.Type, Id: address.ID, LatestCode: latestCode, FromStep: fromStep}
 				_, err := c.functions.RetryWorkflow(cmd.Context(), connect.NewRequest(r))

@@ -52,9 +52,13 @@ func workflowValue(v *weirv1.WorkflowValue) string {
 }
 
 func (a *app) printWorkflow(w *weirv1.Workflow) error {
+	state := w.GetState()
+	if w.GetCanceling() {
+		state += ", after a cancellation"
+	}
 	facts := newTable("WORKFLOW", "")
 	for _, f := range [][2]string{
-		{"state", w.GetState()}, {"awaiting", w.GetAwaiting()}, {"error", w.GetError()},
+		{"state", state}, {"awaiting", w.GetAwaiting()}, {"error", w.GetError()},
 		{"created", moment(w.GetCreated())}, {"finished", moment(w.GetFinished())}, {"next start", moment(w.GetNextStart())},
 		{"cron", w.GetCron()}, {"time zone", w.GetTimeZone()}, {"module", fmt.Sprintf("%.12s", w.GetModuleDigest())},
 		{"input", cut(workflowValue(w.GetInput()))}, {"progress", cut(workflowValue(w.GetProgress()))}, {"result", cut(workflowValue(w.GetResult()))},

@@ -57,8 +57,9 @@ type WorkflowStatus struct {
 	Until    int64  `json:"until,omitempty"`  // when a sleep ends or a timeout expires
 	Queued   int    `json:"queued,omitempty"` // messages that wait for the handler to complete
 	// Failure is set while the handler is paused.
-	Failure string `json:"failure,omitempty"`
-	Steps   int    `json:"steps,omitempty"`
+	Failure  string `json:"failure,omitempty"`
+	Steps    int    `json:"steps,omitempty"`
+	Canceled bool   `json:"canceled,omitempty"`
 }
 
 // MaxCallDepth is the number of workflows that can await each other in a chain of calls.

@@ -44,7 +44,7 @@ func (g *Gateway) watchEnd(ctx context.Context, t *workflowTarget, waitMs uint32
 
 // await returns a run once it has ended, or unchanged at the deadline.
 func (e *runEnd) await(ctx context.Context, w workflows.Workflow) (workflows.Workflow, error) {
-	for e.waiter != nil && !w.Run.Ended() {
+	for e.waiter != nil && !w.Run.Ended() && w.Run.Key != "" { // without a key, a message has started it
 		select {
 		case a := <-e.waiter.answers:
 			if ended, err := e.target.runOf(&a); err != nil || ended.Run.Created == w.Run.Created { // else it is another run of the ID

@@ -191,7 +191,7 @@ func (g *Gateway) awaitRun(ctx context.Context, t *workflowTarget, waitMs uint32
 		return nil, err
 	}
 	if found[0].Run == nil {
-		return nil, problem.Hint(problem.Refuse(catalog.ErrConflict, "%s: a message has started it, so its result is not retained", t.what), "use weir function workflow start")
+		return nil, problem.Hint(problem.Refuse(catalog.ErrConflict, "%s: a message has started it, so its result is not retained", t.what), "to follow it, use weir function workflow describe")
 	}
 	w, err := end.await(ctx, found[0])
 	if err != nil || !w.Run.Ended() {
@@ -207,7 +207,7 @@ func (g *Gateway) readWorkflow(ctx context.Context, t *workflowTarget, lastSteps
 		return nil
 	})
 	if err == nil && len(found) == 0 {
-		err = problem.Refuse(catalog.ErrNotFound, "%s: it has not been started, or it has ended and is not retained", t.what)
+		err = problem.Hint(problem.Refuse(catalog.ErrNotFound, "%s: it has not been started, or it has ended and is not retained", t.what), "the table weir_workflows lists all workflows")
 	}
 	return found, err
 }

@@ -34,7 +34,7 @@ func narrowed(t *testing.T, postgres bool, key, sql string) *held {
 	if v.Input, err = schema.New(fields...); err != nil {
 		t.Fatal(err)
 	}
-	tables := &tables{views: &queryViews{listed: true, known: []pipelines.View{v}, held: map[string]*held{}}}
+	tables := &tables{views: &queryViews{service: &Service{}, listed: true, known: []pipelines.View{v}, held: map[string]*held{}}}
 	if postgres {
 		statements, bad := dialect.Parse(sql)
 		if bad != nil {

@@ -25,7 +25,7 @@ func (w Workflow) Message() *weirv1.Workflow {
 		}
 	}
 	if h := w.Handler; h != nil {
-		if m.Awaiting, m.Messages = h.Awaiting, uint64(h.Queued); h.Failure != "" {
+		if m.Awaiting, m.Messages, m.Canceling = h.Awaiting, uint64(h.Queued), h.Canceled; h.Failure != "" {
 			m.State, m.Error = functions.WorkflowPaused, h.Failure
 		}
 		if w.Run == nil {

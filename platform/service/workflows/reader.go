@@ -90,7 +90,7 @@ func (r *Reader) Each(ctx context.Context, p *catalog.Pipeline, selection Select
 		if selection.Type != "" && selection.Type != t.Name {
 			continue
 		}
-		s := scan{Selection: selection, pipeline: p, visit: visit, last: math.MaxUint64}
+		s := scan{Selection: selection, pipeline: p, visit: visit, now: r.Pipelines.Options.Clock().UnixMicro(), last: math.MaxUint64}
 		if s.Type = t.Name; s.ID != "" {
 			s.hash = functions.Address{ID: s.ID}.Hash()
 			s.last = s.hash
@@ -117,6 +117,7 @@ type scan struct {
 	Selection
 	pipeline *catalog.Pipeline
 	visit    func(Workflow) error
+	now      int64
 
 	hash, last uint64 // of the current address, and of the last one
 	key        []byte
@@ -159,6 +160,9 @@ func (s *scan) flush() error {
 		return fmt.Errorf("cannot decode the state of %s: %w", address, err)
 	}
 	for _, d := range found {
+		if r := d.Run; r != nil && r.Ended() && r.Due <= s.now { // the checkpoint can precede its deletion
+			continue
+		}
 		if err := s.visit(Workflow{d, address, s.pipeline.Name}); err != nil {
 			return err
 		}

@@ -2606,6 +2606,7 @@ type Workflow struct {
 	Result        *WorkflowValue         `protobuf:"bytes,18,opt,name=result,proto3" json:"result,omitempty"` // Its first reply.
 	StepCount     uint32                 `protobuf:"varint,19,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
 	Steps         []*WorkflowStep        `protobuf:"bytes,20,rep,name=steps,proto3" json:"steps,omitempty"`
+	Canceling     bool                   `protobuf:"varint,21,opt,name=canceling,proto3" json:"canceling,omitempty"` // Its handler was canceled, and has not ended yet.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2778,6 +2779,13 @@ func (x *Workflow) GetSteps() []*WorkflowStep {
 		return x.Steps
 	}
 	return nil
+}
+
+func (x *Workflow) GetCanceling() bool {
+	if x != nil {
+		return x.Canceling
+	}
+	return false
 }
 
 // WorkflowValue is a value. Inputs, and the results of steps, are truncated to 4 KiB.
@@ -3175,7 +3183,7 @@ const file_weir_v1_function_proto_rawDesc = "" +
 	"\x05steps\x18\x05 \x01(\rR\x05steps\"m\n" +
 	"\x13GetWorkflowResponse\x12-\n" +
 	"\bworkflow\x18\x01 \x01(\v2\x11.weir.v1.WorkflowR\bworkflow\x12'\n" +
-	"\x05other\x18\x02 \x01(\v2\x11.weir.v1.WorkflowR\x05other\"\xb9\x05\n" +
+	"\x05other\x18\x02 \x01(\v2\x11.weir.v1.WorkflowR\x05other\"\xd7\x05\n" +
 	"\bWorkflow\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x1a\n" +
@@ -3199,7 +3207,8 @@ const file_weir_v1_function_proto_rawDesc = "" +
 	"\x06result\x18\x12 \x01(\v2\x16.weir.v1.WorkflowValueR\x06result\x12\x1d\n" +
 	"\n" +
 	"step_count\x18\x13 \x01(\rR\tstepCount\x12+\n" +
-	"\x05steps\x18\x14 \x03(\v2\x15.weir.v1.WorkflowStepR\x05steps\"U\n" +
+	"\x05steps\x18\x14 \x03(\v2\x15.weir.v1.WorkflowStepR\x05steps\x12\x1c\n" +
+	"\tcanceling\x18\x15 \x01(\bR\tcanceling\"U\n" +
 	"\rWorkflowValue\x12\x1a\n" +
 	"\btypename\x18\x01 \x01(\tR\btypename\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x12\n" +

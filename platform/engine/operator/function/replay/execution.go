@@ -188,7 +188,7 @@ func (e *Execution) addStep(s *Step, r *Request) {
 
 func (e *Execution) react() {
 	if s := e.last; s != nil && e.turn.Reacted != s.Order {
-		if e.turn.Reacted = s.Order; s.Failed {
+		if e.turn.Reacted = s.Order; s.Failed || s.TimedOut {
 			e.turn.Handled = append(e.turn.Handled, s)
 		}
 	}

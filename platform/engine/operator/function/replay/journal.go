@@ -64,6 +64,7 @@ type Step struct {
 	Started   int64  `json:"started,omitempty"`
 	Attempts  int    `json:"attempts,omitempty"`
 	LastError string `json:"last_error,omitempty"` // of an attempt
+	TimedOut  bool   `json:"timed_out,omitempty"`
 
 	Number   int               `json:"-" codec:"-"` // in the journal of a workflow
 	index    int               // in the current Execution

@@ -72,7 +72,8 @@ func randomBranches(r *rand.Rand) (program string, inputs []stageInput, want []s
 		times = append(times, at)
 	}
 	program, now := strings.Join(parts, "|"), 0
-	inputs = append(inputs, commands("a", "branches "+program))
+	command := []string{"branches", "within"}[r.IntN(2)]
+	inputs = append(inputs, commands("a", command+" "+program))
 	for _, at := range slices.Compact(slices.Sorted(slices.Values(times))) {
 		if inputs, now = append(inputs, wait(time.Duration(at-now)*time.Second)), at; at == cancel {
 			inputs = append(inputs, control("a", functions.CancelCommand))
@@ -80,7 +81,7 @@ func randomBranches(r *rand.Rand) (program string, inputs []stageInput, want []s
 			inputs = append(inputs, signal("a", fmt.Sprint(at)))
 		}
 	}
-	return program, append(inputs, wait(workflow.SignalRetention)), append(want, "a: branches")
+	return program, append(inputs, wait(workflow.SignalRetention)), append(want, "a: "+command)
 }
 
 func TestRandomConcurrentWorkflowsMatchAModel(t *testing.T) {

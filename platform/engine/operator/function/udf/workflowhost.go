@@ -21,7 +21,8 @@ type workflowHost struct {
 	versions  codeVersions
 	residents residents
 	endpoints *async.Endpoints
-	failure   string // of the last call
+	warned    time.Time // of a full cache
+	failure   string    // of the last call
 }
 
 var _ workflow.Guest = (*workflowHost)(nil)
@@ -107,6 +108,9 @@ func (w *workflowHost) Run(call workflow.Invocation) (workflow.Outcome, error) {
 		if err != nil {
 			return workflow.Outcome{}, err
 		}
+		if residency == ResidentIfLong && (r == nil || !r.executor.resident) {
+			w.reportFullCache()
+		}
 		if r != nil {
 			r.message = call.Message.Retain()
 			return w.runResident(r, call)
@@ -116,6 +120,15 @@ func (w *workflowHost) Run(call workflow.Invocation) (workflow.Outcome, error) {
 		return workflow.Outcome{}, err
 	}
 	return code.executor.outcome(w.failure)
+}
+
+func (w *workflowHost) reportFullCache() {
+	const text = "long workflows are replayed at each step, because too many are active to stay in memory; add memory or workers, or continue as new"
+	if time.Since(w.warned) >= time.Minute {
+		w.warned = time.Now()
+		w.ctx.Log.Warn(text, "resident", len(w.residents.byJournal))
+		w.ctx.Meter.Problem.Store(&operator.Problem{Text: text, Micros: w.ctx.Clock()})
+	}
 }
 
 func (w *workflowHost) runResident(r *resident, call workflow.Invocation) (workflow.Outcome, error) {

@@ -31,6 +31,7 @@ func TestRunsSurviveAKillAtEveryStep(t *testing.T) {
 	}
 	const day, done = workflow.DefaultRetention, "completed 1 done"
 	cancel, february := control("a", functions.CancelCommand), time.Date(2026, 2, 1, 0, 0, 0, 0, time.UTC).UnixMicro()
+	again := retry("a", functions.WorkflowRetry{})
 	for name, c := range map[string]struct {
 		inputs []stageInput
 		want   []string
@@ -53,12 +54,41 @@ func TestRunsSurviveAKillAtEveryStep(t *testing.T) {
 		},
 		"a canceled start does not run": {[]stageInput{start("say no", command{At: february}), cancel, wait(31 * day)}, []string{"canceled 0"}},
 		"a canceled start leaves the mailbox": {
-			[]stageInput{commands("a", "signal"), start("say no", command{}), cancel},
+			[]stageInput{start("say no", command{At: february}), commands("a", "signal"), wait(31 * day), cancel},
 			[]string{"canceled 1", "a: signal signal test/signal: the workflow was canceled"},
 		},
 		"a schedule skips overlapping starts and merges missed ones": {
 			[]stageInput{start("signal", command{Cron: "0 9 * * *", TimeZone: "Asia/Tokyo"}), wait(day), wait(day), signal("a", "1"), wait(5 * day), signal("a", "2"), cancel},
 			[]string{"a: signal 1", "a: signal 2", "canceled 2"},
+		},
+		"a handler that a message has started takes the ID": {
+			[]stageInput{commands("a", "signal"), start("say no", command{}), signal("a", "go")},
+			[]string{"a: signal go"},
+		},
+		"a signal does not reach the next run": {
+			[]stageInput{signal("a", "unused"), start("say 1", command{}), signal("a", "late"), start("signal 0s", command{Key: "2", Reuse: true})},
+			[]string{"a: say 1", done, "a: signal signal test/signal: timed out", done},
+		},
+		"a termination cancels the children": {
+			[]stageInput{start("call b signal", command{}), control("a", functions.TerminateCommand)},
+			[]string{"terminated 1", "b: signal signal test/signal: the workflow was canceled"},
+		},
+		"a retry awaits a signal that has timed out": {
+			[]stageInput{start("need signal 1h", command{}), wait(time.Hour), signal("a", "late"), again},
+			[]string{"a: signal late", done},
+		},
+		"a retry awaits a call that has timed out, without repeating it": {
+			[]stageInput{start("need call b signal", command{}), wait(time.Hour), again, wait(time.Hour), signal("b", "go"), again},
+			[]string{"b: signal go", "a: call done", done},
+		},
+		"a cancellation reaches a child that has timed out": {
+			[]stageInput{start("need call b signal", command{}), wait(time.Hour), cancel},
+			[]string{"canceled 1", "b: signal signal test/signal: the workflow was canceled"},
+		},
+		"a paused handler compensates for a completed step": {[]stageInput{start("declined", command{}), cancel}, []string{"a: completed 200", "a: declined", done}},
+		"a restart from a step receives the later signals again": {
+			[]stageInput{start("signal;signal;sleep 0s;bug", command{}), signal("a", "1"), signal("a", "2"), signal("a", "3"), retry("a", functions.WorkflowRetry{FromStep: 1}), control("a", functions.TerminateCommand)},
+			[]string{"a: signal 1", "a: signal 2", "a: signal 2", "a: signal 3", "terminated 1"},
 		},
 		"a failure before the first step": {[]stageInput{start("bug", command{})}, []string{"script rejected: a bug", "failed 1"}},
 		"a continuation precedes the mailbox and sees the state": {
@@ -89,5 +119,14 @@ func TestACallWithTheKeyOfASuspendedOrWaitingCallDoesNotRun(t *testing.T) {
 	}
 	s.run(signal("a", "x"), signal("a", "y"))
 	s.expect("done", "a: signal x", "done", "a: signal y")
+	s.expectNoHandlers()
+}
+
+func TestACancellationEndsALoopWithoutSteps(t *testing.T) {
+	s := newStage(t)
+	s.must(s.deliver(commands("a", "forever").row(), control("a", functions.CancelCommand).row()))
+	for range 10 {
+		s.step()
+	}
 	s.expectNoHandlers()
 }

@@ -46,8 +46,13 @@ func (a address) control(h *handler, m *message) error {
 	return stop(h)
 }
 
-// terminate discards a handler.
+// terminate discards a handler, and cancels the workflows that it is calling.
 func (a address) terminate(h *handler) error {
+	for _, s := range h.Journal.Steps {
+		if err := a.cancelCallee(h, s); err != nil {
+			return err
+		}
+	}
 	next, err := a.discard(h, functions.WorkflowTerminated, functions.TerminatedReason+" while it awaited "+h.status.Awaiting, true)
 	if err != nil {
 		return err
@@ -61,10 +66,43 @@ func (a address) cancel(h *handler) error {
 	if h.Recoverable && h.Canceled {
 		return nil // its compensation must not be interrupted
 	}
-	if h.Canceled, h.Interrupt = true, true; h.status.Failure != "" && h.retryFailedSteps() {
-		h.status.Failure, h.Rerun = "", true
+	if h.Canceled, h.Interrupt = true, true; h.status.Failure == "" {
+		return a.resume(h)
 	}
+	if !h.retryFailedSteps() {
+		if err := a.cancelLastTurn(h); err != nil {
+			return err
+		}
+	}
+	h.status.Failure, h.Rerun = "", true
 	return a.resume(h)
+}
+
+// cancelLastTurn makes the cancellation precede the completions on which a paused handler has failed. No step or message
+// depends on them.
+func (a address) cancelLastTurn(h *handler) error {
+	found := false
+	for _, s := range h.Journal.Steps {
+		if s.Order <= h.Journal.Delivered {
+			continue
+		}
+		var was outcome
+		value, err := replay.DecodeMessage(a.Response(s.Number), &was)
+		if err != nil {
+			return a.corrupt(err)
+		}
+		o := canceled(s, effectCompleted)
+		if was.Error != "" {
+			o = canceled(s, effectUnknown)
+		}
+		o.Response, found = was.Response, true
+		if err := a.complete(h, s, o, value); err != nil {
+			return err
+		}
+	}
+	err := a.interrupt(h)
+	h.Interrupt = h.Interrupt && !found
+	return err
 }
 
 // interrupt delivers a cancellation to the pending steps. Before ABI 1.6, it spares requests.
@@ -100,15 +138,22 @@ func (a address) cancelRequest(h *handler, s *replay.Step) error {
 	return a.complete(h, s, canceled(s, effectNotSent), nil)
 }
 
-// cancelWait cancels a sleep, a signal or a call. If the callee is a workflow, it is canceled too.
+// cancelCallee cancels the handler of a pending call to a workflow.
+func (a address) cancelCallee(h *handler, s *replay.Step) error {
+	callee, invalid := functions.ParseAddress(s.Callee)
+	if cancels := invalid == nil && h.Recoverable && slices.Contains(a.w.options.Workflows, callee.Type); !cancels {
+		return nil
+	}
+	if err := a.loadHeader(h); err != nil {
+		return err
+	}
+	return a.w.guest.Send(a.callOf(h, s).Address(), callee, functions.CancelCallTypename, nil, h.message.Time)
+}
+
+// cancelWait cancels a sleep, a signal or a call.
 func (a address) cancelWait(h *handler, s *replay.Step) error {
-	if callee, err := functions.ParseAddress(s.Callee); err == nil && slices.Contains(a.w.options.Workflows, callee.Type) {
-		if err := a.loadHeader(h); err != nil {
-			return err
-		}
-		if err := a.w.guest.Send(a.callOf(h, s).Address(), callee, functions.CancelCallTypename, nil, h.message.Time); err != nil {
-			return err
-		}
+	if err := a.cancelCallee(h, s); err != nil {
+		return err
 	}
 	if s.Attempts == 0 {
 		return a.complete(h, s, canceled(s, effectNotSent), nil)

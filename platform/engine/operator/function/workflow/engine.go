@@ -108,7 +108,8 @@ func New(ctx *operator.Context, f *manifest.Function, guest Guest, endpoints *as
 		w.head, _ = ctx.Upstream[0].(*dispatch.Operator)
 	}
 	r := &w.requests
-	r.w, r.lastBarrier = w, ctx.RestoredFrom
+	r.w = w
+	r.gate.Open(ctx, len(f.Endpoints) > 0)
 	r.backlog = async.Backlog{Checkpoints: ctx.Checkpoints, Wake: ctx.Wake, MaxRows: MaxPendingRequests}
 	r.calls = async.New[requestResult](0, ctx.Wake) // each queue has its own limit
 	r.pending, w.cache.handlers = map[string]*pendingRequest{}, map[string]*handler{}
@@ -152,20 +153,16 @@ func (w *Engine) Status() operator.Status {
 
 // Barrier starts a new epoch of requests, and stores the cached handlers.
 func (w *Engine) Barrier(id uint64) error {
-	w.requests.lastBarrier = id
+	w.requests.gate.Barrier(id)
 	return cmp.Or(w.requests.recordRetries(), w.flush())
 }
 
 // Committed releases the requests that a checkpoint has stored. It is safe for concurrent use.
-func (w *Engine) Committed(c operator.Commit) {
-	if !c.Durable && len(w.function.Endpoints) > 0 {
-		w.requests.committed.Store(c.Checkpoint)
-		w.ctx.Wake()
-	}
-}
+func (w *Engine) Committed(c operator.Commit) { w.requests.gate.Committed(c) }
 
 // Close cancels the outstanding requests.
 func (w *Engine) Close() {
+	w.requests.gate.Close()
 	w.requests.calls.Close()
 	w.requests.backlog.Close()
 }

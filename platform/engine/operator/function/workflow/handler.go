@@ -70,7 +70,7 @@ func (h *handler) behind() bool {
 	}
 }
 
-// waiting reports whether the next completion is the next one that the handler receives. Only then can a step consume a
+// waiting reports whether the handler can run and has received all completions. Only then can a step consume a
 // signal or a cancellation, because the handler could otherwise withdraw that step first.
 func (h *handler) waiting() bool { return !h.blocked() && !h.behind() }
 
@@ -80,6 +80,7 @@ type pendingSteps struct {
 
 	first   int                       // no earlier step is pending
 	calls   map[string]*replay.Step   // by token
+	expired map[string]*replay.Step   // calls that have timed out, by token
 	waits   map[string][]*replay.Step // by the signal's type name; they can have completed
 	timeout dueHeap                   // its steps can have completed
 }
@@ -89,9 +90,7 @@ func (h *handler) index() {
 	h.Journal.Index()
 	h.pending = pendingSteps{}
 	for _, s := range h.Journal.Steps {
-		if s.Pending {
-			h.count(s, 1)
-		}
+		h.add(s)
 	}
 }
 
@@ -100,10 +99,17 @@ func (h *handler) update(s *replay.Step, change func()) {
 	if s.Pending {
 		h.count(s, -1)
 	}
-	if change(); s.Pending {
-		h.count(s, 1)
-	}
+	change()
+	h.add(s)
 	h.touch(s.Number / stepsPerPage)
+}
+
+func (h *handler) add(s *replay.Step) {
+	if s.Pending {
+		h.count(s, 1)
+	} else if s.TimedOut && s.Kind == replay.StepCall {
+		put(&h.pending.expired, callToken(h.Journal, s), s)
+	}
 }
 
 func (h *handler) count(s *replay.Step, n int) {

@@ -99,3 +99,5 @@ func (a address) dequeue(q inbox, group string) (m *message, remaining int, err 
 	size.Bytes -= len(encoded)
 	return m, size.Messages, a.storeSize(q, size)
 }
+
+func sequenceOf(name string) uint64 { return binary.BigEndian.Uint64([]byte(name[len(name)-8:])) }

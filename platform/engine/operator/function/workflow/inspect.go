@@ -54,7 +54,7 @@ func (in *Inspector) Add(e *state.Entry) {
 	switch kind := name[:1]; {
 	case e.State == inboxStateName && slices.Contains([]string{runRecord, scheduledRecord, resultRecord, historyRecord}, name):
 		records = &in.inbox
-	case e.State != journalStateName, kind == requestPrefix, in.LastSteps == 0 && (kind == responsePrefix || kind == inputPrefix):
+	case e.State != journalStateName, kind == requestPrefix, kind == latePrefix, in.LastSteps == 0 && (kind == responsePrefix || kind == inputPrefix):
 		return
 	case kind == responsePrefix && part > 0:
 		value = nil

@@ -31,6 +31,9 @@ func (a address) discard(h *handler, state, reason string, tolerated bool) (*han
 	if err := a.loadMessage(h); err != nil {
 		return nil, err
 	}
+	if state != functions.WorkflowFailed && isRunChain(h.message.chain()) {
+		return a.finish(h, state, reason) // its run records the outcome
+	}
 	if err := a.reject(h.message, reason, tolerated); err != nil {
 		return nil, err
 	}
@@ -55,7 +58,8 @@ func (a address) pause(h *handler, failure string) error {
 // it has any. If the replay still repeats the journal, no step or message depends on them.
 func (h *handler) retryFailedSteps() (found bool) {
 	for _, s := range h.Journal.Steps {
-		if s.Failed && !s.Pending && !s.Handled && (s.Number >= h.Round || s.Order > h.Reacted || strings.Contains(h.status.Failure, s.Summary+":")) {
+		recent := s.Number >= h.Round || s.Order > h.Reacted
+		if !s.Pending && !s.Handled && (s.Failed && recent || (s.Failed || s.TimedOut) && strings.Contains(h.status.Failure, s.Summary+":")) {
 			h.update(s, func() { s.Retrying = true })
 			found = true
 		}
@@ -88,6 +92,9 @@ func (a address) retry(h *handler, r functions.WorkflowRetry) error {
 		h.Code, h.Journal.Module, h.status.Module = latest.Code, latest.Journal.Module, latest.Journal.Module
 	}
 	if r.FromStep > 0 {
+		if err := a.restoreSignals(h.Journal.Steps[r.FromStep:]); err != nil {
+			return err
+		}
 		a.truncate(h, r.FromStep-1)
 	}
 	h.retryFailedSteps()
@@ -101,7 +108,7 @@ func (a address) truncate(h *handler, from int) {
 	j := h.Journal
 	a.dropRequests(h, from)
 	for number := from; number < len(j.Steps); number++ {
-		for _, name := range []string{requestRecord(number), inputRecord(number), responseRecord(number)} {
+		for _, name := range []string{requestRecord(number), inputRecord(number), responseRecord(number), lateRecord(number)} {
 			a.deleteRecord(stateJournal, name)
 		}
 	}

@@ -4,10 +4,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
-	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/engine/operator/support/async"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
@@ -37,12 +35,10 @@ type requests struct {
 	calls   *async.Calls[requestResult]
 	backlog async.Backlog
 
-	pending     map[string]*pendingRequest // by key. The lists can also contain requests that were dropped
-	flying      map[*pendingRequest]bool
-	uncommitted []*pendingRequest // in the order of their barriers
-	queues      []*endpointQueue
-	lastBarrier uint64
-	committed   atomic.Uint64
+	pending map[string]*pendingRequest // by key. The lists can also contain requests that were dropped
+	flying  map[*pendingRequest]bool
+	gate    async.CommitGate[*pendingRequest]
+	queues  []*endpointQueue
 }
 
 // endpointQueue keeps an unavailable endpoint from delaying the requests to others.
@@ -59,7 +55,6 @@ type endpointQueue struct {
 type pendingRequest struct {
 	id, key  string // of the address, and the idempotency key
 	step     int
-	after    uint64 // the last barrier before it was issued
 	queue    *endpointQueue
 	repeats  bool           // it may have been sent before a restart or a retry
 	stop     *endpoint.Stop // set once the client has it
@@ -121,7 +116,7 @@ func (r *requests) queueOf(name string) *endpointQueue {
 }
 
 func (r *requests) admit(a address, j *replay.Journal, s *replay.Step, q *endpointQueue) *pendingRequest {
-	p := &pendingRequest{id: strings.Clone(a.id), key: j.StepKey(s.Number), step: s.Number, after: r.lastBarrier, queue: q, repeats: s.Failed}
+	p := &pendingRequest{id: strings.Clone(a.id), key: j.StepKey(s.Number), step: s.Number, queue: q, repeats: s.Failed}
 	q.length++
 	r.pending[p.key] = p
 	r.backlog.Add(1, 0)
@@ -168,10 +163,9 @@ func (a address) queueRequest(h *handler, s *replay.Step, request *replay.Reques
 	h.update(s, func() { s.Due = 0 })
 	p := r.admit(a, h.Journal, s, q)
 	safe := request.Method == http.MethodGet || request.Method == http.MethodHead
-	if safe || a.w.options.Endpoints[request.Endpoint].SendUncommitted || !a.w.durable() {
+	if safe || a.w.options.Endpoints[request.Endpoint].SendUncommitted || !r.gate.Hold(p, r.gate.Epoch()) {
 		p.queue.ready = append(p.queue.ready, p)
-	} else {
-		r.uncommitted = append(r.uncommitted, p)
-		ctx.Checkpoints.Request(operator.CheckpointRequest{After: r.lastBarrier, Urgent: len(r.uncommitted) >= async.MaxBacklogRows})
+	} else if r.gate.Len() >= async.MaxBacklogRows {
+		r.gate.Expedite()
 	}
 }

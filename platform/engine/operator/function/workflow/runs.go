@@ -54,11 +54,16 @@ func (a address) storeRun(r *functions.Run) error {
 	return a.putRecord(stateInbox, runRecord, encodeCompact(r))
 }
 
-func (a address) deleteRun(r *functions.Run) {
+// deleteRun also discards the signals that came too late for the run, unless another handler can still await them.
+func (a address) deleteRun(r *functions.Run) error {
 	a.moveTimer(timerRun, &r.Due, 0)
 	for _, name := range []string{runRecord, resultRecord, historyRecord} {
 		a.deleteRecord(stateInbox, name)
 	}
+	if h, err := a.loadHandler(); err != nil || h != nil {
+		return err
+	}
+	return a.discardSignals()
 }
 
 // command starts a run or delivers a signal, unless it repeats an earlier command. h can be nil.
@@ -75,7 +80,11 @@ func (a address) command(h *handler, envelope *message) error {
 		return a.receiveSignal(h, m)
 	}
 	r, err := a.loadRun()
-	if err == nil && (r == nil || c.Reuse && r.Ended() && c.Key != r.Key && !a.hasKey(c.Key)) {
+	switch free := r == nil || c.Reuse && r.Ended() && c.Key != r.Key && !a.hasKey(c.Key); {
+	case err != nil || !free:
+	case h != nil: // a message has started it, and a second handler would repeat its effects
+		r = &functions.Run{State: functions.WorkflowRunning, Typename: h.status.Typename, Created: h.status.Started}
+	default:
 		r, err = a.createRun(r, c, m)
 	}
 	if err != nil || envelope.Caller.Type == "" {
@@ -89,7 +98,9 @@ func (a address) createRun(earlier *functions.Run, c *functions.RunCommand, m *m
 	now := a.w.ctx.Clock()
 	r := &functions.Run{State: functions.WorkflowScheduled, Key: c.Key, Typename: c.Typename, Created: now, Cron: c.Cron, TimeZone: c.TimeZone}
 	if earlier != nil {
-		a.deleteRun(earlier)
+		if err := a.deleteRun(earlier); err != nil {
+			return nil, err
+		}
 		r.Created = max(now, earlier.Created+1)
 		if _, err := a.retainKey(earlier.Key); err != nil {
 			return nil, err
@@ -119,7 +130,7 @@ func nextStart(r *functions.Run, after int64) int64 {
 	return 0
 }
 
-// fireRun deletes a run that has expired, or starts one that is due. A schedule skips a start while the previous handler
+// fireRun deletes an expired run, or starts a scheduled run. A schedule skips a start while the previous handler
 // has not ended, and makes up for all missed starts with one.
 func (a address) fireRun() error {
 	r, err := a.loadRun()
@@ -127,8 +138,7 @@ func (a address) fireRun() error {
 		return err
 	}
 	if r.Ended() {
-		a.deleteRun(r)
-		return nil
+		return a.deleteRun(r)
 	}
 	m, err := a.decodeStoredMessage(a.getRecord(stateInbox, scheduledRecord))
 	if err != nil {

@@ -17,8 +17,7 @@ func (r *requests) advance() error {
 			return err
 		}
 	}
-	for committed := r.committed.Load(); len(r.uncommitted) > 0 && r.uncommitted[0].after < committed; r.uncommitted = r.uncommitted[1:] {
-		p := r.uncommitted[0]
+	for _, p := range r.gate.Release(nil) {
 		p.queue.ready = append(p.queue.ready, p)
 	}
 	for p := r.next(); p != nil; p = r.next() {
@@ -28,6 +27,7 @@ func (r *requests) advance() error {
 	}
 	r.backlog.Throttle()
 	r.w.guest.PublishUsage()
+	r.w.ctx.Meter.MessagesWaiting.Store(int64(len(r.pending)))
 	r.w.ctx.Meter.RequestsInFlight.Store(int64(r.calls.Flying()))
 	return nil
 }

@@ -2,7 +2,6 @@ package workflow
 
 import (
 	"cmp"
-	"encoding/binary"
 
 	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 )
@@ -36,10 +35,9 @@ func (h *handler) dueBefore(time int64) bool {
 func (a address) offerSignal(h *handler) error {
 	var oldest string
 	var step *replay.Step
-	sequence := func(name string) uint64 { return binary.BigEndian.Uint64([]byte(name[len(name)-8:])) }
 	for typename := range h.pending.waits {
 		s, name := h.awaitingSignal(typename), a.firstRecord(signals.prefix(typename))
-		if s != nil && name != "" && (step == nil || sequence(name) < sequence(oldest)) {
+		if s != nil && name != "" && (step == nil || sequenceOf(name) < sequenceOf(oldest)) {
 			step, oldest = s, name
 		}
 	}
@@ -73,12 +71,47 @@ func (a address) rejectSignal(h *handler, r *replay.Request) error {
 	if s == nil {
 		return nil
 	}
+	m, err := a.signalOf(s)
+	if m == nil {
+		return err
+	}
+	return a.reject(m, "invalid signal: "+r.Invalid, true)
+}
+
+// signalOf returns the signal that has completed a step, or nil.
+func (a address) signalOf(s *replay.Step) (*message, error) {
 	var received outcome
 	value, err := replay.DecodeMessage(a.Response(s.Number), &received)
 	if err != nil || received.Code != "" {
-		return a.corrupt(err)
+		return nil, a.corrupt(err)
 	}
-	return a.reject(&message{Typename: received.Typename, Time: received.Time, value: value}, "invalid signal: "+r.Invalid, true)
+	return &message{Typename: received.Typename, Time: received.Time, value: value}, nil
+}
+
+// restoreSignals returns the signals that steps have received to the front of the buffer.
+func (a address) restoreSignals(steps []*replay.Step) error {
+	before, err := a.loadSize(signals)
+	var typenames []string
+	for _, s := range steps {
+		if err != nil || s.Kind != replay.StepSignal || s.Order == 0 {
+			continue
+		}
+		var m *message
+		if m, err = a.signalOf(s); m != nil {
+			typenames = append(typenames, m.Typename)
+			_, err = a.enqueue(signals, m.Typename, m)
+		}
+	}
+	for _, typename := range typenames { // moves the signals that were buffered to the back
+		prefix := signals.prefix(typename)
+		for name := a.firstRecord(prefix); err == nil && name != "" && sequenceOf(name) < before.Next; name = a.firstRecord(prefix) {
+			var m *message
+			if m, _, err = a.dequeue(signals, typename); err == nil {
+				_, err = a.enqueue(signals, typename, m)
+			}
+		}
+	}
+	return err
 }
 
 // renewSignals restarts the retention of the buffered signals.
@@ -96,7 +129,15 @@ func (a address) expireSignals() error {
 	if r, err := a.loadRun(); err != nil || r != nil && !r.Ended() {
 		return cmp.Or(err, a.renewSignals())
 	}
+	return a.discardSignals()
+}
+
+func (a address) discardSignals() error {
 	size, err := a.loadSize(signals)
+	if size.Messages == 0 {
+		return err
+	}
+	a.moveTimer(timerSignals, &size.Expires, 0)
 	a.w.ctx.Log.Warn("discarding signals that were never consumed by a handler", "address", a.name().String(), "signals", size.Messages)
 	for name := signals.name; name != ""; name = a.firstRecord([]byte(signals.name)) {
 		a.deleteRecord(stateInbox, name)

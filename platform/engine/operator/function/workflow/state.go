@@ -42,9 +42,11 @@ const (
 	requestPrefix  = "q" // a pending request
 	inputPrefix    = "i" // a Preview of its body or value
 	responsePrefix = "r"
+	latePrefix     = "l" // the reply to a call that has timed out
 )
 
 func pageRecord(page int) string     { return "j" + strconv.Itoa(page) }
+func lateRecord(step int) string     { return latePrefix + strconv.Itoa(step) }
 func inputRecord(step int) string    { return inputPrefix + strconv.Itoa(step) }
 func requestRecord(step int) string  { return requestPrefix + strconv.Itoa(step) }
 func responseRecord(step int) string { return responsePrefix + strconv.Itoa(step) }
@@ -179,7 +181,7 @@ func (a address) storeHandler(h *handler) error {
 		h.message.detach()
 	}
 	a.w.cache.use(a.id, h)
-	a.w.cache.dirty[h.id], h.status.Steps = h, len(h.Journal.Steps)
+	a.w.cache.dirty[h.id], h.status.Steps, h.status.Canceled = h, len(h.Journal.Steps), h.Canceled
 	return a.storeStatus(h)
 }
 

@@ -76,13 +76,19 @@ func (a address) startStep(h *handler, s *replay.Step, r *replay.Request) error 
 	switch interrupted := h.Interrupt && !h.Returned; {
 	case s.Kind == replay.StepEndpoint:
 		return a.startRequest(h, s, r)
+	case s.Kind == replay.StepCall && s.TimedOut: // the callee already has the message
+		s.Callee = r.Callee().String()
+		if late, err := functions.ParseReply(a.getRecord(stateJournal, lateRecord(s.Number))); err == nil && !interrupted {
+			a.deleteRecord(stateJournal, lateRecord(s.Number))
+			return a.completeCall(h, s, &late)
+		}
 	case s.Kind == replay.StepCall && !interrupted:
 		return a.startCall(h, s, r)
 	}
 	return nil
 }
 
-// complete records the outcome of a pending step.
+// complete records the outcome of a step.
 func (a address) complete(h *handler, s *replay.Step, result outcome, value []byte) error {
 	h.update(s, func() {
 		if now := a.w.ctx.Clock(); h.Recoverable {
@@ -91,6 +97,7 @@ func (a address) complete(h *handler, s *replay.Step, result outcome, value []by
 			s.Resumed = max(now, h.Journal.Clock)
 		}
 		s.Failed = h.Recoverable && result.Error != "" && result.Code != codeCanceled && result.Code != codeTimeout
+		s.TimedOut = h.Recoverable && result.Code == codeTimeout
 		s.Pending, s.Canceling, s.Signal, s.Callee = false, false, "", ""
 	})
 	result.Time, h.Bytes = s.Resumed, h.Bytes+len(value)
@@ -132,7 +139,7 @@ func (a address) startCall(h *handler, s *replay.Step, r *replay.Request) error 
 	return a.complete(h, s, outcome{Code: codeFailed, Error: fmt.Sprintf("%s: %v", s.Summary, err)}, nil)
 }
 
-// receiveReply completes a call. It ignores a second reply, and a reply after a timeout or a cancellation.
+// receiveReply completes a call. It ignores a second reply and one after a cancellation, and keeps a late one for a retry.
 func (a address) receiveReply(h *handler, m *message) error {
 	reply, err := functions.ParseReply(m.value)
 	call, ok := functions.ParseWorkflowCall(reply.Call)
@@ -144,16 +151,23 @@ func (a address) receiveReply(h *handler, m *message) error {
 	case h == nil:
 		return nil
 	}
-	s := h.pending.calls[call.Chain[len(call.Chain)-1]]
-	if s == nil {
-		return nil
+	token := call.Chain[len(call.Chain)-1]
+	if s := h.pending.calls[token]; s != nil {
+		if err := a.completeCall(h, s, &reply); err != nil {
+			return err
+		}
+		return a.resume(h)
 	}
+	if s := h.pending.expired[token]; s != nil && s.TimedOut && !s.Handled && a.getRecord(stateJournal, lateRecord(s.Number)) == nil {
+		return a.putRecord(stateJournal, lateRecord(s.Number), m.value)
+	}
+	return nil
+}
+
+func (a address) completeCall(h *handler, s *replay.Step, reply *functions.Reply) error {
 	result, value := outcome{Typename: reply.Typename}, reply.Value
 	if reply.Typename == functions.RefusalTypename {
 		result, value = outcome{Code: codeFailed, Error: fmt.Sprintf("%s: %s", s.Summary, value)}, nil
 	}
-	if err := a.complete(h, s, result, value); err != nil {
-		return err
-	}
-	return a.resume(h)
+	return a.complete(h, s, result, value)
 }

@@ -81,6 +81,8 @@ func (a address) run(h *handler) (*handler, error) {
 		return nil, err
 	}
 	switch {
+	case o.Completed && o.Continue != nil && h.Interrupt && len(h.Journal.Steps) == 0: // no step would ever deliver it
+		return a.discard(h, functions.WorkflowCanceled, functions.CanceledReason, true)
 	case o.Completed && o.Continue != nil:
 		return a.continueAsNew(h, o.Continue)
 	case o.Completed:

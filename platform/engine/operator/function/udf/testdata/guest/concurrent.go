@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -12,9 +13,21 @@ import (
 
 func init() {
 	laterCommands["saga"], laterCommands["branches"] = saga, branches
+	laterCommands["within"] = func(ctx *weir.Context, program string) error {
+		_, err := weir.Race(weir.StartSleep(ctx, 1000*time.Hour), weir.Go(ctx, func() error { return branches(ctx, program) }))
+		return err
+	}
+	laterCommands["declined"] = func(ctx *weir.Context, _ string) error {
+		_, err := runCommand(ctx, "post", "")
+		if failed, ok := errors.AsType[*weir.StepError](err); ok {
+			flowReport.Send(ctx, ctx.Self().ID, fmt.Sprint(failed.Effect, " ", failed.Response.Status))
+			return nil
+		}
+		return cmp.Or(err, errors.New("declined"))
+	}
+	laterCommands["forever"] = func(ctx *weir.Context, _ string) error { return weir.ContinueAsNew(ctx, weir.AsText, "forever") }
 	laterCommands["continue"] = func(ctx *weir.Context, commands string) error {
-		weir.ContinueAsNew(ctx, weir.AsText, commands)
-		return nil
+		return weir.ContinueAsNew(ctx, weir.AsText, commands)
 	}
 	laterCommands["publish"] = func(ctx *weir.Context, text string) error {
 		weir.Publish(ctx, weir.AsText, text)
