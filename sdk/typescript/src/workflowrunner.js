@@ -102,7 +102,7 @@ export class WorkflowRunner extends Runner {
     }
     if (run.readOnly) throw new Forgetful(`a read-only handler of ${this.f.type} awaits, publishes progress or continues as new`)
     const earlier = this.indexed[head.index]
-    if (head.step === "next") return this.next()
+    if (head.step === "next") return this.nextCompletion()
     if (head.step === "withdraw" && earlier) {
       earlier.pending = false
       this.withdrawn.add(earlier)
@@ -120,7 +120,7 @@ export class WorkflowRunner extends Runner {
     return encodeMessage({}, "")
   }
 
-  next() {
+  nextCompletion() {
     const run = this.current
     for (const { step, head, body } of run.completions.slice(run.delivered)) {
       if (this.omitted.includes(step)) break

@@ -108,8 +108,12 @@ fn peek(_: Peek, mail: &Mail) -> weir::Result {
 #[weir::workflow("conformance/booking")]
 async fn booking(hours: Number, mail: &Mail) -> weir::Result {
     let saga = async {
-        let reply = mail.call::<Number>(&Address::new("conformance/courier", "trip"), &hours, None).await;
-        if reply.is_err_and(|e| e.effect() == Some(weir::StepEffect::Unknown)) && mail.sleep(HOUR).await.is_ok() {
+        let reply = mail
+            .call::<Number>(&Address::new("conformance/courier", "trip"), &hours, None)
+            .await;
+        if reply.is_err_and(|e| e.effect() == Some(weir::StepEffect::Unknown))
+            && mail.sleep(HOUR).await.is_ok()
+        {
             mail.reply(&event("undone", hours.n));
         }
     };
