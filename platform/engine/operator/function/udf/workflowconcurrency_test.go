@@ -150,9 +150,9 @@ func TestAStepOfALongHandlerNeitherReplaysNorRewritesItsHistory(t *testing.T) {
 }
 
 func TestALongReplayYieldsToBarriers(t *testing.T) {
-	s := newStage(t, commands("a", "branches "+strings.Repeat("c", 10_000)+";signal;signal"))
+	s := newStage(t, commands("a", "branches "+strings.Repeat("c", 200)+";signal;signal"))
 	s.run()
-	s.reports = nil
+	s.reports, s.tick = nil, time.Millisecond
 	s.checkpoint()
 	s.restart()
 	s.must(s.deliver(signal("a", "1").row(), signal("a", "2").row(), commands("b", "say first").row()))
@@ -184,11 +184,11 @@ func TestResidentHandlersStayWithinTheirMemory(t *testing.T) {
 
 func TestATrapAffectsOnlyItsOwnResidentHandler(t *testing.T) {
 	s := newStage(t)
-	s.residency, s.timeout = ResidentAlways, 300*time.Millisecond
+	s.residency, s.timeout, s.tick = ResidentAlways, CallTimeout, time.Millisecond
 	s.restart()
-	s.run(commands("b", "runs;signal"), commands("a", "fan "+strings.Repeat("x", 3000)+";spin"), signal("b", "go"))
+	s.run(commands("b", "runs;signal"), commands("a", "fan "+strings.Repeat("x", 100)+";spin"), signal("b", "go"))
 	s.expect("b: runs 1", "b: signal go")
-	if status := s.status(); !strings.Contains(status.Failure, "call_timeout") || status.Steps != 3000 {
+	if status := s.status(); !strings.Contains(status.Failure, "call_timeout") || status.Steps != 100 {
 		t.Errorf("the status is %+v", status)
 	}
 }

@@ -83,7 +83,7 @@ func TestRandomSagasCompleteOrAreUndone(t *testing.T) {
 			}
 			r.Shuffle(len(events), func(i, k int) { events[i], events[k] = events[k], events[i] })
 			s := newStage(t, slices.Concat(starts, events)...)
-			s.residency = Residency(run % 3)
+			s.residency, s.tick = Residency(run%3), time.Duration(run%5)*2*time.Millisecond
 			server := s.servePayments()
 			for len(s.inputs) > 0 {
 				switch n := r.IntN(40); {

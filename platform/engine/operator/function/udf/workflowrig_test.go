@@ -55,6 +55,7 @@ type stage struct {
 	t         testing.TB
 	module    string
 	failing   bool
+	tick      time.Duration // passes with each read of the clock, so that time slices end
 	residency Residency
 	memory    *memory.Account
 	timeout   time.Duration // of a call; 0: a minute
@@ -185,7 +186,7 @@ func (s *stage) open(i int, o operator.Operator, states []jobgraph.State, config
 	s.must(o.Open(&operator.Context{
 		Identity: operator.Identity{Pipeline: "test", Parallelism: 1, LastGroup: 255}, Config: encoded, Inputs: inputs, Outputs: outputs, Upstream: upstream,
 		State: backend, Memory: s.memory, Shapes: states, RestoredFrom: s.id, Output: emit, Log: slog.New(slog.DiscardHandler), Meter: &operator.Meter{},
-		Clock: func() int64 { return s.now }, Wake: func() {}, Crowded: func() bool { return false },
+		Clock: func() int64 { s.now += s.tick.Microseconds(); return s.now }, Wake: func() {}, Crowded: func() bool { return false },
 		Checkpoints: &operator.CheckpointControl{Requested: func(operator.CheckpointRequest) {}, PauseChanged: func() {}},
 	}))
 }

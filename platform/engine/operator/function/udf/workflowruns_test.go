@@ -124,6 +124,7 @@ func TestACallWithTheKeyOfASuspendedOrWaitingCallDoesNotRun(t *testing.T) {
 
 func TestACancellationEndsALoopWithoutSteps(t *testing.T) {
 	s := newStage(t)
+	s.tick = time.Millisecond
 	s.must(s.deliver(commands("a", "forever").row(), control("a", functions.CancelCommand).row()))
 	for range 10 {
 		s.step()

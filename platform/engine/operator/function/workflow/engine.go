@@ -94,7 +94,7 @@ type Engine struct {
 	cache     handlerCache
 	requests  requests
 	replays   replayQueue
-	sliceEnds time.Time
+	sliceEnds int64
 	yield     func() bool // sliceEnded, so that a call allocates no closure
 	incoming  *batch.Builder
 	due       []state.Firing

@@ -29,10 +29,10 @@ func (q *replayQueue) pushBack(id string) {
 	q.ids.MoveToBack(q.ids.Front())
 }
 
-func (w *Engine) beginSlice() { w.sliceEnds = time.Now().Add(timeSlice) }
+func (w *Engine) beginSlice() { w.sliceEnds = w.ctx.Clock() + timeSlice.Microseconds() }
 
-// sliceEnded is always false in a job without barriers, so that its order of events does not depend on time.
-func (w *Engine) sliceEnded() bool { return w.durable() && time.Now().After(w.sliceEnds) }
+// sliceEnded uses the task's clock, so that the order of events is deterministic in virtual time.
+func (w *Engine) sliceEnded() bool { return w.ctx.Clock() > w.sliceEnds }
 
 // defers reports whether a handler must wait in the queue, given the calls that its address has just had.
 func (a address) defers(h *handler, calls int) bool {

@@ -107,7 +107,7 @@ func (a address) call(h *handler, readOnly bool) (Outcome, error) {
 	if isRunChain(h.message.chain()) {
 		call.ResultCall = h.message.Caller.ID
 	}
-	defer func(started time.Time) { h.took = time.Since(started) }(time.Now())
+	defer func(started int64) { h.took = time.Duration(a.w.ctx.Clock()-started) * time.Microsecond }(a.w.ctx.Clock())
 	return a.w.guest.Run(call)
 }
 
