@@ -15,7 +15,7 @@ type Step interface {
 }
 
 // Race returns the index of the step that completed first, with or without an error. That step's Wait returns its outcome.
-// The error is ErrSuspended or reports misuse.
+// The error is ErrSuspended, reports misuse, or is that of a winner that was canceled.
 //
 // The other steps keep running, and you can await or race them again. A pending signal wait is withdrawn instead, so that it
 // consumes no signal. If you await it again, it restarts with the rest of its timeout. If the workflow is canceled, Race waits
@@ -50,7 +50,19 @@ func Race(steps ...Step) (int, error) {
 			step.lose()
 		}
 	}
-	return winner, nil
+	return winner, cancellationOf(steps[winner])
+}
+
+// cancellationOf keeps a canceled sleep from looking like an expired deadline.
+func cancellationOf(completed Step) error {
+	_, err := await(completed)
+	if b, ok := completed.(Branch); ok && errors.Is(b.branch.Err, ErrCanceled) {
+		return b.Wait()
+	}
+	if errors.Is(err, ErrCanceled) {
+		return err
+	}
+	return nil
 }
 
 // Branch is a concurrent part of a workflow's handler. It is valid until the handler returns.

@@ -145,7 +145,7 @@ func TestACancellationIsDeliveredOnceAndReportsEffects(t *testing.T) {
 	app.Cancel(racerAnn)
 	app.Cancel(racerAnn)
 	app.ReleaseRequests("ledger")
-	expectReports(t, app, "0 [unknown true]", "0 [ call to races/racer/bob: the workflow was canceled (effect: unknown)]", "0 [0 <nil>]", "0 [<nil>]")
+	expectReports(t, app, "0 [unknown true]", "0 [ call to races/racer/bob: the workflow was canceled (effect: unknown)]", "0 [0 sleep: the workflow was canceled]", "0 [<nil>]")
 }
 
 func TestProgressSurvivesContinueAsNew(t *testing.T) {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -39,7 +40,7 @@ func (a *app) workflowList() *cobra.Command {
 				return printJSONList(a.env.Stdout, m.Msg.GetWorkflows())
 			}
 			if len(m.Msg.GetWorkflows()) == 0 {
-				a.confirm("no workflows are suspended")
+				a.confirm("no suspended workflows match")
 				return nil
 			}
 			t := newTable("ADDRESS", "STARTED", "AWAITING", "UNTIL", "QUEUED", "MODULE")
@@ -74,7 +75,9 @@ removes the address's delayed start or cron schedule.`,
 		ValidArgsFunction: a.completeAddress,
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			return a.eachWorkflow(cmd, c, filter, args, "cancellation", func(address functions.Address) error {
-				a.warnOfFutileCancel(cmd, c, address, force)
+				if !force {
+					a.warnIfFutile(cmd, c, address, true)
+				}
 				r := &weirv1.CancelWorkflowRequest{Namespace: a.namespace, Type: address.Type, Id: address.ID, Force: force}
 				_, err := c.functions.CancelWorkflow(cmd.Context(), connect.NewRequest(r))
 				return err
@@ -86,13 +89,19 @@ removes the address's delayed start or cron schedule.`,
 	return cmd
 }
 
-// warnOfFutileCancel does not fail, because the workflow can start before the cancellation arrives.
-func (a *app) warnOfFutileCancel(cmd *cobra.Command, c *clients, address functions.Address, force bool) {
+// warnIfFutile does not fail, because the workflow can change before the cancellation or the retry arrives.
+func (a *app) warnIfFutile(cmd *cobra.Command, c *clients, address functions.Address, cancels bool) {
 	got, err := c.functions.GetWorkflow(cmd.Context(), connect.NewRequest(&weirv1.GetWorkflowRequest{Namespace: a.namespace, Type: address.Type, Id: address.ID}))
-	switch {
-	case connect.CodeOf(err) == connect.CodeNotFound:
+	if connect.CodeOf(err) == connect.CodeNotFound {
 		a.confirm("warning: the latest checkpoint has no workflow %s", address)
-	case err == nil && got.Msg.GetWorkflow().GetCanceling() && !force:
+	}
+	if err != nil {
+		return
+	}
+	switch w := cmp.Or(got.Msg.GetOther(), got.Msg.GetWorkflow()); {
+	case w.GetState() == functions.WorkflowPaused && !w.GetHasFailedSteps():
+		a.confirm("warning: %s has no unhandled failed step, so it will probably stay paused; use retry with --latest-code or --from-step, or cancel --force", address)
+	case w.GetCanceling() && cancels:
 		a.confirm("warning: %s was already canceled; retry it if it is paused, or end it with --force", address)
 	}
 }
@@ -114,6 +123,9 @@ or --failure, the argument can be a function type.`,
 				return usageError(errors.New("invalid step 0"), "the first step is 1")
 			}
 			return a.eachWorkflow(cmd, c, filter, args, "retry", func(address functions.Address) error {
+				if !latestCode && fromStep == 0 {
+					a.warnIfFutile(cmd, c, address, false)
+				}
 				r := &weirv1.RetryWorkflowRequest{Namespace: a.namespace, Type: address.Type, Id: address.ID, LatestCode: latestCode, FromStep: fromStep}
 				_, err := c.functions.RetryWorkflow(cmd.Context(), connect.NewRequest(r))
 				return err

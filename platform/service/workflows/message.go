@@ -13,7 +13,7 @@ import (
 func (w Workflow) Message() *weirv1.Workflow {
 	m := &weirv1.Workflow{
 		Type: w.Address.Type, Id: w.Address.ID, Pipeline: w.Pipeline, State: functions.WorkflowRunning, ModuleDigest: w.Module,
-		Input: valueOf(w.Input), Progress: valueOf(w.Progress), StepCount: uint32(w.StepCount),
+		Input: valueOf(w.Input), Progress: valueOf(w.Progress), StepCount: uint32(w.StepCount), HasFailedSteps: w.HasFailedSteps,
 	}
 	if r := w.Run; r != nil {
 		m.State, m.Ended, m.Error, m.Cron, m.TimeZone, m.Starts = r.State, r.Ended(), r.Error, r.Cron, r.TimeZone, uint32(r.Starts)

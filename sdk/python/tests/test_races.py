@@ -169,3 +169,16 @@ def test_a_continuation_keeps_the_progress_and_precedes_the_mailbox() -> None:
     with pytest.raises(TypeError, match="expected races/bid"):
         app.send(MAIN, b"bid")
     assert finish(app) == ["progress None", "1h first", "progress half", "2h continued", "3h queued"]
+
+
+def test_gather_raises_a_cancellation_before_an_earlier_error() -> None:
+    async def body(s: Scope) -> None:
+        try:
+            await weir.gather(s.fail(), s.bids.wait())
+        except weir.Canceled:
+            s.log("compensated")
+
+    app = started(body)
+    app.advance_clock(HOUR)
+    app.cancel(MAIN)
+    assert finish(app) == ["1h compensated"]

@@ -140,6 +140,12 @@ static void forget_rejection(void) {
 
 static void track_rejection(JSContext *ctx, JSValueConst promise, JSValueConst reason, JS_BOOL handled, void *opaque) {
     (void)opaque;
+    if (JS_IsError(ctx, reason)) { /* a workflow's cancellation reaches all branches, and only the handler must catch it */
+        JSAtom mark = JS_NewAtom(ctx, "endsBranch");
+        int ends_branch = JS_HasProperty(ctx, reason, mark);
+        JS_FreeAtom(ctx, mark);
+        if (ends_branch > 0) return;
+    }
     if (handled) {
         if (unhandled) unhandled--;
         if (JS_IsObject(rejected) && JS_VALUE_GET_PTR(rejected) == JS_VALUE_GET_PTR(promise)) forget_rejection();

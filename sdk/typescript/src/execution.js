@@ -23,6 +23,7 @@ export class StepError extends Error {
     super(message)
     this.name = "StepError"
     this.code = code
+    if (code === "canceled") Object.defineProperty(this, "endsBranch", { value: true }) // not an unhandled rejection
   }
 }
 

@@ -88,7 +88,7 @@ export class WorkflowRunner extends Runner {
       setHost(this) // another application can have run in the meantime
       return super.drive(handle)
     })
-    if (!this.current.suspended) for (const reason of this.tracer.unhandled.values()) throw reason
+    if (!this.current.suspended) for (const reason of this.tracer.unhandled.values()) if (!Object(reason).endsBranch) throw reason
     return answer
   }
 

@@ -2585,30 +2585,31 @@ func (x *GetWorkflowResponse) GetOther() *Workflow {
 
 // Workflow is a suspended handler, or a workflow of StartWorkflow.
 type Workflow struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Type          string                 `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
-	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
-	Pipeline      string                 `protobuf:"bytes,3,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
-	State         string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`  // scheduled, running, paused, completed, failed, canceled or terminated.
-	Ended         bool                   `protobuf:"varint,5,opt,name=ended,proto3" json:"ended,omitempty"` // The state is one of the last four.
-	Created       *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=created,proto3" json:"created,omitempty"`
-	Finished      *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=finished,proto3" json:"finished,omitempty"`
-	NextStart     *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=next_start,json=nextStart,proto3" json:"next_start,omitempty"`
-	Cron          string                 `protobuf:"bytes,9,opt,name=cron,proto3" json:"cron,omitempty"`
-	TimeZone      string                 `protobuf:"bytes,10,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
-	Starts        uint32                 `protobuf:"varint,11,opt,name=starts,proto3" json:"starts,omitempty"` // The number of handlers that its schedule has started.
-	Awaiting      string                 `protobuf:"bytes,12,opt,name=awaiting,proto3" json:"awaiting,omitempty"`
-	Error         string                 `protobuf:"bytes,13,opt,name=error,proto3" json:"error,omitempty"`
-	Messages      uint64                 `protobuf:"varint,14,opt,name=messages,proto3" json:"messages,omitempty"` // The number of messages waiting for the address.
-	ModuleDigest  string                 `protobuf:"bytes,15,opt,name=module_digest,json=moduleDigest,proto3" json:"module_digest,omitempty"`
-	Input         *WorkflowValue         `protobuf:"bytes,16,opt,name=input,proto3" json:"input,omitempty"`
-	Progress      *WorkflowValue         `protobuf:"bytes,17,opt,name=progress,proto3" json:"progress,omitempty"`
-	Result        *WorkflowValue         `protobuf:"bytes,18,opt,name=result,proto3" json:"result,omitempty"` // Its first reply.
-	StepCount     uint32                 `protobuf:"varint,19,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
-	Steps         []*WorkflowStep        `protobuf:"bytes,20,rep,name=steps,proto3" json:"steps,omitempty"`
-	Canceling     bool                   `protobuf:"varint,21,opt,name=canceling,proto3" json:"canceling,omitempty"` // Its handler was canceled, and has not ended yet.
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Type           string                 `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
+	Id             string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	Pipeline       string                 `protobuf:"bytes,3,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
+	State          string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`  // scheduled, running, paused, completed, failed, canceled or terminated.
+	Ended          bool                   `protobuf:"varint,5,opt,name=ended,proto3" json:"ended,omitempty"` // The state is one of the last four.
+	Created        *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=created,proto3" json:"created,omitempty"`
+	Finished       *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=finished,proto3" json:"finished,omitempty"`
+	NextStart      *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=next_start,json=nextStart,proto3" json:"next_start,omitempty"`
+	Cron           string                 `protobuf:"bytes,9,opt,name=cron,proto3" json:"cron,omitempty"`
+	TimeZone       string                 `protobuf:"bytes,10,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
+	Starts         uint32                 `protobuf:"varint,11,opt,name=starts,proto3" json:"starts,omitempty"` // The number of handlers that its schedule has started.
+	Awaiting       string                 `protobuf:"bytes,12,opt,name=awaiting,proto3" json:"awaiting,omitempty"`
+	Error          string                 `protobuf:"bytes,13,opt,name=error,proto3" json:"error,omitempty"`
+	Messages       uint64                 `protobuf:"varint,14,opt,name=messages,proto3" json:"messages,omitempty"` // The number of messages waiting for the address.
+	ModuleDigest   string                 `protobuf:"bytes,15,opt,name=module_digest,json=moduleDigest,proto3" json:"module_digest,omitempty"`
+	Input          *WorkflowValue         `protobuf:"bytes,16,opt,name=input,proto3" json:"input,omitempty"`
+	Progress       *WorkflowValue         `protobuf:"bytes,17,opt,name=progress,proto3" json:"progress,omitempty"`
+	Result         *WorkflowValue         `protobuf:"bytes,18,opt,name=result,proto3" json:"result,omitempty"` // Its first reply.
+	StepCount      uint32                 `protobuf:"varint,19,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
+	Steps          []*WorkflowStep        `protobuf:"bytes,20,rep,name=steps,proto3" json:"steps,omitempty"`
+	Canceling      bool                   `protobuf:"varint,21,opt,name=canceling,proto3" json:"canceling,omitempty"`                                   // Its handler was canceled, and has not ended yet.
+	HasFailedSteps bool                   `protobuf:"varint,22,opt,name=has_failed_steps,json=hasFailedSteps,proto3" json:"has_failed_steps,omitempty"` // It is paused, and has steps that a retry would repeat or a cancellation would cancel.
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Workflow) Reset() {
@@ -2784,6 +2785,13 @@ func (x *Workflow) GetSteps() []*WorkflowStep {
 func (x *Workflow) GetCanceling() bool {
 	if x != nil {
 		return x.Canceling
+	}
+	return false
+}
+
+func (x *Workflow) GetHasFailedSteps() bool {
+	if x != nil {
+		return x.HasFailedSteps
 	}
 	return false
 }
@@ -3183,7 +3191,7 @@ const file_weir_v1_function_proto_rawDesc = "" +
 	"\x05steps\x18\x05 \x01(\rR\x05steps\"m\n" +
 	"\x13GetWorkflowResponse\x12-\n" +
 	"\bworkflow\x18\x01 \x01(\v2\x11.weir.v1.WorkflowR\bworkflow\x12'\n" +
-	"\x05other\x18\x02 \x01(\v2\x11.weir.v1.WorkflowR\x05other\"\xd7\x05\n" +
+	"\x05other\x18\x02 \x01(\v2\x11.weir.v1.WorkflowR\x05other\"\x81\x06\n" +
 	"\bWorkflow\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x1a\n" +
@@ -3208,7 +3216,8 @@ const file_weir_v1_function_proto_rawDesc = "" +
 	"\n" +
 	"step_count\x18\x13 \x01(\rR\tstepCount\x12+\n" +
 	"\x05steps\x18\x14 \x03(\v2\x15.weir.v1.WorkflowStepR\x05steps\x12\x1c\n" +
-	"\tcanceling\x18\x15 \x01(\bR\tcanceling\"U\n" +
+	"\tcanceling\x18\x15 \x01(\bR\tcanceling\x12(\n" +
+	"\x10has_failed_steps\x18\x16 \x01(\bR\x0ehasFailedSteps\"U\n" +
 	"\rWorkflowValue\x12\x1a\n" +
 	"\btypename\x18\x01 \x01(\tR\btypename\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x12\n" +

@@ -28,10 +28,10 @@ static bool races_collect_bids(weir_ctx *c, int64_t deadline) {
     steps[1] = weir_start_sleep_until(c, deadline);
     steps[0] = weir_start_signal(c, RACES_BID, WEIR_NO_TIMEOUT);
     for (uint32_t winner; weir_race(c, steps, 2, &winner);) {
-        if (winner == 1) return true;
         weir_result bid;
         int64_t n;
-        if (!weir_await(c, steps[0], &bid)) break;
+        if (!weir_await(c, steps[winner], &bid) || bid.outcome == WEIR_STEP_CANCELED) break;
+        if (winner == 1) return true;
         bool valid = weir_json_int(bid.value, "n", &n);
         weir_release(c, steps[0]);
         if (!valid) {

@@ -140,5 +140,8 @@ func booking(ctx *weir.Context, hours *number) error {
 		}
 		return err
 	}))
+	if errors.Is(err, weir.ErrCanceled) {
+		return nil
+	}
 	return err
 }

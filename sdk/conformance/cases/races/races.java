@@ -52,9 +52,12 @@ class Auctions {
     static void booking(Amount hours, Mail mail, Steps steps) {
         Pending<Void> deadline = steps.startSleep(Duration.ofHours(10));
         Pending<Amount> trip = steps.startCall(new Address("conformance/courier", "trip"), hours, Amount.class, null);
-        steps.race(deadline, trip);
         try {
-            trip.await();
+            try {
+                steps.race(deadline, trip);
+            } catch (StepException canceled) {
+                trip.await();
+            }
         } catch (StepException e) {
             if (e.effect() == StepException.Effect.UNKNOWN) {
                 steps.sleep(Duration.ofHours(1));

@@ -63,5 +63,6 @@ export const booking = workflow("conformance/booking").on(number, async (hours, 
       flow.reply(event, { event: "undone", n: hours.n })
     }
   }
+  flow.sleep(20 * HOUR).then(() => flow.reply(event, { event: "reminder", n: 0 })) // its cancellation is not an error
   await Promise.race([flow.sleep(10 * HOUR), saga()]).catch(() => {})
 })

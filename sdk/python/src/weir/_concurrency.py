@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Sequence
 from typing import Any, TypeVar
 
 from . import _endpoint, _tasks
+from ._outcome import Canceled
 from ._tasks import Branch, LostRace, Task
 
 T = TypeVar("T")
@@ -79,7 +80,7 @@ async def _unwind(tasks: list[Task[Any]], waiter: Task[Any] | None) -> None:
 async def gather(*awaitables: Awaitable[Any], return_exceptions: bool = False) -> list[Any]:
     """Awaits requests, steps or coroutines concurrently and returns their results in order.
 
-    Unlike asyncio.gather, it waits for all of them before it raises the first error.
+    Unlike asyncio.gather, it waits for all of them before it raises the first error. A cancellation takes precedence.
     """
     if _tasks.current is None:
         return await _endpoint.gather_in_rounds(awaitables, return_exceptions)
@@ -94,5 +95,5 @@ async def gather(*awaitables: Awaitable[Any], return_exceptions: bool = False) -
         await _unwind(tasks, None)
         raise
     if not return_exceptions and (failed := [task for task in tasks if task._error is not None]):
-        min(failed, key=lambda task: task._order)._result()
+        min(failed, key=lambda task: (not isinstance(task._error, Canceled), task._order))._result()
     return results

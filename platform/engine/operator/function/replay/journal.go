@@ -53,7 +53,7 @@ type Step struct {
 	Resumed int64    `json:"resumed,omitempty"` // the handler's clock after it, or 0 if it leaves the clock
 
 	// Releases before ABI 1.6 ignore the remaining fields.
-	Callee    string `json:"callee,omitempty"`    // of a pending call
+	Callee    string `json:"callee,omitempty"`    // of a call that is pending or has timed out
 	Failed    bool   `json:"failed,omitempty"`    // a retry of the handler can run it again
 	Canceling bool   `json:"canceling,omitempty"` // a request whose current attempt is its last
 	Sent      int    `json:"sent,omitempty"`      // the length of Journal.Sent when it started

@@ -73,6 +73,9 @@ func randomBranches(r *rand.Rand) (program string, inputs []stageInput, want []s
 	}
 	program, now := strings.Join(parts, "|"), 0
 	command := []string{"branches", "within"}[r.IntN(2)]
+	if command == "within" && strings.Contains(fmt.Sprint(want), "canceled") {
+		want = append(want, "a: the race was canceled")
+	}
 	inputs = append(inputs, commands("a", command+" "+program))
 	for _, at := range slices.Compact(slices.Sorted(slices.Values(times))) {
 		if inputs, now = append(inputs, wait(time.Duration(at-now)*time.Second)), at; at == cancel {
@@ -205,4 +208,16 @@ func TestAFullEndpointQueueSpillsToKeyedState(t *testing.T) {
 	s.run(wait(time.Second))
 	s.expectNoHandlers()
 	server.expectOnce(t, requests)
+}
+
+func TestARetriedRequestPrecedesADeadlineThatPassedDuringThePause(t *testing.T) {
+	s := newStage(t)
+	server := s.servePayments()
+	server.setDown(true)
+	s.run(commands("a", "deadline"), wait(2*time.Hour))
+	server.setDown(false)
+	s.must(s.deliver(retry("a", functions.WorkflowRetry{}).row()))
+	s.must(s.script.Timers(s.now))
+	s.run()
+	s.expect("a: deadline")
 }

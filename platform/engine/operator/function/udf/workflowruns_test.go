@@ -85,7 +85,18 @@ func TestRunsSurviveAKillAtEveryStep(t *testing.T) {
 			[]stageInput{start("need call b signal", command{}), wait(time.Hour), cancel},
 			[]string{"canceled 1", "b: signal signal test/signal: the workflow was canceled"},
 		},
-		"a paused handler compensates for a completed step": {[]stageInput{start("declined", command{}), cancel}, []string{"a: completed 200", "a: declined", done}},
+		"a cancellation does not rewrite a completed step": {
+			[]stageInput{start("declined", command{}), cancel, commands("b", "say still paused"), retry("a", functions.WorkflowRetry{FromStep: 1})},
+			[]string{"b: say still paused", "a: not_sent", "a: declined", done},
+		},
+		"a restart from a step cancels the earlier child": {
+			[]stageInput{start("need call b signal", command{}), wait(time.Hour), retry("a", functions.WorkflowRetry{FromStep: 1}), signal("b", "go")},
+			[]string{"b: signal signal test/signal: the workflow was canceled", "b: signal go", "a: call done", done},
+		},
+		"a cancellation reaches a child whose timeout was caught": {
+			[]stageInput{start("call b signal;must", command{}), wait(time.Hour), cancel},
+			[]string{"a: call call to test/script/b: timed out", "canceled 1", "b: signal signal test/signal: the workflow was canceled"},
+		},
 		"a restart from a step receives the later signals again": {
 			[]stageInput{start("signal;signal;sleep 0s;bug", command{}), signal("a", "1"), signal("a", "2"), signal("a", "3"), retry("a", functions.WorkflowRetry{FromStep: 1}), control("a", functions.TerminateCommand)},
 			[]string{"a: signal 1", "a: signal 2", "a: signal 2", "a: signal 3", "terminated 1"},

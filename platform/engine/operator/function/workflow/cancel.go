@@ -48,10 +48,8 @@ func (a address) control(h *handler, m *message) error {
 
 // terminate discards a handler, and cancels the workflows that it is calling.
 func (a address) terminate(h *handler) error {
-	for _, s := range h.Journal.Steps {
-		if err := a.cancelCallee(h, s); err != nil {
-			return err
-		}
+	if err := a.cancelCallees(h, h.Journal.Steps); err != nil {
+		return err
 	}
 	next, err := a.discard(h, functions.WorkflowTerminated, functions.TerminatedReason+" while it awaited "+h.status.Awaiting, true)
 	if err != nil {
@@ -61,48 +59,22 @@ func (a address) terminate(h *handler) error {
 }
 
 // cancel interrupts the handler's current steps, or else its next ones. A paused handler issues its failed steps again,
-// which are then canceled.
+// which are then canceled. Its completed steps stay completed, because they can be its compensation.
 func (a address) cancel(h *handler) error {
 	if h.Recoverable && h.Canceled {
 		return nil // its compensation must not be interrupted
 	}
-	if h.Canceled, h.Interrupt = true, true; h.status.Failure == "" {
-		return a.resume(h)
-	}
-	if !h.retryFailedSteps() {
-		if err := a.cancelLastTurn(h); err != nil {
-			return err
-		}
-	}
-	h.status.Failure, h.Rerun = "", true
-	return a.resume(h)
-}
-
-// cancelLastTurn makes the cancellation precede the completions on which a paused handler has failed. No step or message
-// depends on them.
-func (a address) cancelLastTurn(h *handler) error {
-	found := false
 	for _, s := range h.Journal.Steps {
-		if s.Order <= h.Journal.Delivered {
-			continue
-		}
-		var was outcome
-		value, err := replay.DecodeMessage(a.Response(s.Number), &was)
-		if err != nil {
-			return a.corrupt(err)
-		}
-		o := canceled(s, effectCompleted)
-		if was.Error != "" {
-			o = canceled(s, effectUnknown)
-		}
-		o.Response, found = was.Response, true
-		if err := a.complete(h, s, o, value); err != nil {
-			return err
+		if !s.Pending { // a call that has timed out
+			if err := a.cancelCallee(h, s); err != nil {
+				return err
+			}
 		}
 	}
-	err := a.interrupt(h)
-	h.Interrupt = h.Interrupt && !found
-	return err
+	if h.Canceled, h.Interrupt = true, true; h.status.Failure != "" && h.retryFailedSteps() {
+		h.status.Failure, h.Rerun = "", true
+	}
+	return a.resume(h)
 }
 
 // interrupt delivers a cancellation to the pending steps. Before ABI 1.6, it spares requests.
@@ -118,7 +90,7 @@ func (a address) interrupt(h *handler) (err error) {
 		default:
 			err = a.cancelWait(h, s)
 		}
-		if h.Interrupt = false; err != nil {
+		if h.Interrupt = h.Interrupt && s.Pending; err != nil {
 			return err
 		}
 	}
@@ -138,7 +110,16 @@ func (a address) cancelRequest(h *handler, s *replay.Step) error {
 	return a.complete(h, s, canceled(s, effectNotSent), nil)
 }
 
-// cancelCallee cancels the handler of a pending call to a workflow.
+func (a address) cancelCallees(h *handler, steps []*replay.Step) error {
+	for _, s := range steps {
+		if err := a.cancelCallee(h, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// cancelCallee cancels the handler that a call to a workflow has started, unless it has replied.
 func (a address) cancelCallee(h *handler, s *replay.Step) error {
 	callee, invalid := functions.ParseAddress(s.Callee)
 	if cancels := invalid == nil && h.Recoverable && slices.Contains(a.w.options.Workflows, callee.Type); !cancels {

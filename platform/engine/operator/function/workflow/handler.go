@@ -76,7 +76,7 @@ func (h *handler) waiting() bool { return !h.blocked() && !h.behind() }
 
 // pendingSteps indexes the pending steps of a handler, so that no event takes time in proportion to its journal.
 type pendingSteps struct {
-	total, requests, spilled, canceling, signals int
+	total, requests, spilled, canceling, retried, signals int
 
 	first   int                       // no earlier step is pending
 	calls   map[string]*replay.Step   // by token
@@ -123,6 +123,8 @@ func (h *handler) count(s *replay.Step, n int) {
 			p.canceling += n
 		} else if s.Due != 0 {
 			p.spilled += n
+		} else if s.Failed {
+			p.retried += n
 		}
 	case replay.StepCall:
 		if n > 0 {
@@ -162,9 +164,10 @@ func (h *handler) awaitingSignal(typename string) *replay.Step {
 	return nil
 }
 
-// nextDue returns the pending step with the earliest Due, or nil.
+// nextDue returns the pending step with the earliest Due, or nil. Timers wait for retried requests, which would otherwise
+// take effect and still lose their race against a deadline that has passed during the pause.
 func (h *handler) nextDue() *replay.Step {
-	for q := &h.pending.timeout; q.Len() > 0; heap.Pop(q) {
+	for q := &h.pending.timeout; q.Len() > 0 && h.pending.retried == 0; heap.Pop(q) {
 		if d := (*q)[0]; d.step.Pending && d.step.Due == d.time {
 			return d.step
 		}

@@ -20,6 +20,7 @@ type Description struct {
 	Module          string
 	Input, Progress *Preview // can be nil
 	Result          []byte
+	HasFailedSteps  bool // that a retry would repeat
 	StepCount       int
 	Steps           []Step
 	// BlockedBy lists the callees if the handler awaits only calls without a timeout, the first of them since BlockedSince.
@@ -145,7 +146,7 @@ func (in *Inspector) describeHandler(d *Description, h *handler) error {
 			step.Result.Size += r.size - len(r.start)
 		}
 	}
-	d.Handler = &h.status
+	d.Handler, d.HasFailedSteps = &h.status, h.status.Failure != "" && slices.ContainsFunc(h.Journal.Steps, h.retryable)
 	d.BlockedBy, d.BlockedSince = h.blockingCalls()
 	if head, value, ok := bytes.Cut(in.record(progressRecord), []byte{'\n'}); ok {
 		d.Progress = &Preview{Size: len(value), Start: value}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/record/functions"
 )
@@ -58,13 +59,17 @@ func (a address) pause(h *handler, failure string) error {
 // it has any. If the replay still repeats the journal, no step or message depends on them.
 func (h *handler) retryFailedSteps() (found bool) {
 	for _, s := range h.Journal.Steps {
-		recent := s.Number >= h.Round || s.Order > h.Reacted
-		if !s.Pending && !s.Handled && (s.Failed && recent || (s.Failed || s.TimedOut) && strings.Contains(h.status.Failure, s.Summary+":")) {
+		if h.retryable(s) {
 			h.update(s, func() { s.Retrying = true })
 			found = true
 		}
 	}
 	return found
+}
+
+func (h *handler) retryable(s *replay.Step) bool {
+	recent := s.Number >= h.Round || s.Order > h.Reacted
+	return !s.Pending && !s.Handled && (s.Failed && recent || (s.Failed || s.TimedOut) && strings.Contains(h.status.Failure, s.Summary+":"))
 }
 
 // narrowRetry restores the withheld failures that can have stopped the last replay, and reports whether there were any.
@@ -92,7 +97,7 @@ func (a address) retry(h *handler, r functions.WorkflowRetry) error {
 		h.Code, h.Journal.Module, h.status.Module = latest.Code, latest.Journal.Module, latest.Journal.Module
 	}
 	if r.FromStep > 0 {
-		if err := a.restoreSignals(h.Journal.Steps[r.FromStep:]); err != nil {
+		if err := cmp.Or(a.cancelCallees(h, h.Journal.Steps[r.FromStep-1:]), a.restoreSignals(h.Journal.Steps[r.FromStep:])); err != nil {
 			return err
 		}
 		a.truncate(h, r.FromStep-1)

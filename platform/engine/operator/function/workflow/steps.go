@@ -77,7 +77,6 @@ func (a address) startStep(h *handler, s *replay.Step, r *replay.Request) error 
 	case s.Kind == replay.StepEndpoint:
 		return a.startRequest(h, s, r)
 	case s.Kind == replay.StepCall && s.TimedOut: // the callee already has the message
-		s.Callee = r.Callee().String()
 		if late, err := functions.ParseReply(a.getRecord(stateJournal, lateRecord(s.Number))); err == nil && !interrupted {
 			a.deleteRecord(stateJournal, lateRecord(s.Number))
 			return a.completeCall(h, s, &late)
@@ -98,7 +97,9 @@ func (a address) complete(h *handler, s *replay.Step, result outcome, value []by
 		}
 		s.Failed = h.Recoverable && result.Error != "" && result.Code != codeCanceled && result.Code != codeTimeout
 		s.TimedOut = h.Recoverable && result.Code == codeTimeout
-		s.Pending, s.Canceling, s.Signal, s.Callee = false, false, "", ""
+		if s.Pending, s.Canceling, s.Signal = false, false, ""; !s.TimedOut {
+			s.Callee = ""
+		}
 	})
 	result.Time, h.Bytes = s.Resumed, h.Bytes+len(value)
 	var head any = &result

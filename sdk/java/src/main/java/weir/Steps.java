@@ -36,6 +36,7 @@ public interface Steps {
 
     /**
      * Returns the index of the step that completed first, even if it failed. Its {@link Pending#await} returns the outcome.
+     * If that step was canceled, this method throws its {@link StepException}.
      *
      * <p>The other steps keep running, and you can await or race them again. A pending signal wait is withdrawn instead, so
      * that it consumes no signal. If you await it again, it restarts with the rest of its timeout.

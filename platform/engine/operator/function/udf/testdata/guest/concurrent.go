@@ -15,12 +15,28 @@ func init() {
 	laterCommands["saga"], laterCommands["branches"] = saga, branches
 	laterCommands["within"] = func(ctx *weir.Context, program string) error {
 		_, err := weir.Race(weir.StartSleep(ctx, 1000*time.Hour), weir.Go(ctx, func() error { return branches(ctx, program) }))
+		if errors.Is(err, weir.ErrCanceled) {
+			flowReport.Send(ctx, ctx.Self().ID, "the race was canceled")
+			return nil
+		}
 		return err
+	}
+	laterCommands["deadline"] = func(ctx *weir.Context, _ string) error {
+		request := flowServer.Start(ctx, weir.EndpointRequest{Method: "POST", Path: "/deadline"})
+		if winner, err := weir.Race(request, weir.StartSleep(ctx, time.Hour)); winner != 0 {
+			return cmp.Or(err, errors.New("too late"))
+		}
+		_, err := request.Wait()
+		return err
+	}
+	laterCommands["timer"] = func(ctx *weir.Context, _ string) error {
+		weir.StartSleep(ctx, time.Hour)
+		return nil
 	}
 	laterCommands["declined"] = func(ctx *weir.Context, _ string) error {
 		_, err := runCommand(ctx, "post", "")
 		if failed, ok := errors.AsType[*weir.StepError](err); ok {
-			flowReport.Send(ctx, ctx.Self().ID, fmt.Sprint(failed.Effect, " ", failed.Response.Status))
+			flowReport.Send(ctx, ctx.Self().ID, string(failed.Effect))
 			return nil
 		}
 		return cmp.Or(err, errors.New("declined"))

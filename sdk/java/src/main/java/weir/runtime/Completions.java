@@ -155,6 +155,9 @@ final class Completions {
                 step.lose();
             }
         }
+        if (winner.response.text("code").equals("canceled")) {
+            winner.await(); // throws, so that a canceled sleep does not look like an expired deadline
+        }
         return positions.get(winner);
     }
 }
