@@ -156,7 +156,7 @@ func TestAPausedHandlerIsRepaired(t *testing.T) {
 
 func TestACanceledRequestReportsItsEffect(t *testing.T) {
 	for _, effect := range []string{"not_sent", "completed", "unknown"} {
-		s, arrived, respond := newStage(t, commands("a", "timer;post;bank refund")), make(chan bool, 1), make(chan bool)
+		s, arrived, respond := newStage(t, commands("a", "post;bank refund")), make(chan bool, 1), make(chan bool)
 		s.serve(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 			arrived <- true
 			<-respond
@@ -172,13 +172,13 @@ func TestACanceledRequestReportsItsEffect(t *testing.T) {
 		}
 		close(respond)
 		s.run()
-		if s.reports = s.reports[1:]; len(s.reports) != 2 || !strings.HasSuffix(s.reports[0], "(effect: "+effect+")") || s.reports[1] != "a: bank refund #1" || len(arrived) > 0 {
+		if len(s.reports) != 2 || !strings.HasSuffix(s.reports[0], "(effect: "+effect+")") || s.reports[1] != "a: bank refund #1" || len(arrived) > 0 {
 			t.Errorf("%s: got %q and %d further requests", effect, s.reports, len(arrived))
 		}
 	}
 }
 
-func TestACancellationDuringTheOnlyRequestReachesTheNextStep(t *testing.T) {
+func TestAnUncaughtCancellationOfACompletedRequestReachesTheNextStep(t *testing.T) {
 	s := newStage(t, commands("a", "need post;signal"))
 	s.step()
 	s.step()

@@ -90,7 +90,7 @@ func (a address) interrupt(h *handler) (err error) {
 		default:
 			err = a.cancelWait(h, s)
 		}
-		if h.Interrupt = h.Interrupt && s.Pending; err != nil {
+		if h.Interrupt = false; err != nil {
 			return err
 		}
 	}
@@ -159,4 +159,28 @@ func (a address) cancelCall(h *handler, m *message) error {
 // endsCanceled reports whether a failure is the error of a canceled step, with which a canceled handler normally ends.
 func (h *handler) endsCanceled(failure string) bool {
 	return h.Canceled && strings.Contains(failure, canceledText)
+}
+
+// deferCancellation handles an uncaught cancellation that has interrupted only requests that completed nevertheless. The
+// handler receives their responses instead, and its next step is canceled, where it may be prepared to compensate.
+func (a address) deferCancellation(h *handler) (deferred bool, _ error) {
+	var completions []func() error
+	for _, s := range h.Journal.Steps {
+		if s.Order <= h.Journal.Delivered {
+			continue
+		}
+		var was outcome
+		body, err := replay.DecodeMessage(a.Response(s.Number), &was)
+		if err != nil || was.Effect != effectCompleted {
+			return false, a.corrupt(err)
+		}
+		completions = append(completions, func() error { return a.complete(h, s, outcome{Response: was.Response}, body) })
+	}
+	for _, complete := range completions {
+		if err := complete(); err != nil {
+			return false, err
+		}
+		h.Interrupt = true
+	}
+	return len(completions) > 0, nil
 }

@@ -20,6 +20,9 @@ func (a address) pauses(h *handler) bool {
 func (a address) fail(h *handler, failure string) (*handler, error) {
 	switch {
 	case h.Recoverable && h.endsCanceled(failure):
+		if deferred, err := a.deferCancellation(h); deferred || err != nil {
+			return h, err
+		}
 		return a.discard(h, functions.WorkflowCanceled, functions.CanceledReason+": "+failure, true)
 	case a.pauses(h):
 		return h, cmp.Or(a.w.guest.Evict(h.Journal), a.pause(h, failure))

@@ -86,9 +86,8 @@ func (r *requests) deliver(result requestResult) error {
 	}
 	o := outcome{Response: &result.response, Error: result.response.Error}
 	s := h.Journal.Steps[result.step]
-	// If no step has been interrupted, the handler receives the response, and its next step is canceled instead.
-	if result.recordAttempts(h); s.Canceling && (!h.Interrupt || result.effect() != effectCompleted) {
-		o, h.Interrupt = canceled(s, result.effect()), false
+	if result.recordAttempts(h); s.Canceling {
+		o = canceled(s, result.effect())
 		o.Response = &result.response
 	}
 	if err := a.complete(h, s, o, result.response.Body); err != nil {

@@ -29,10 +29,6 @@ func init() {
 		_, err := request.Wait()
 		return err
 	}
-	laterCommands["timer"] = func(ctx *weir.Context, _ string) error {
-		weir.StartSleep(ctx, time.Hour)
-		return nil
-	}
 	laterCommands["declined"] = func(ctx *weir.Context, _ string) error {
 		_, err := runCommand(ctx, "post", "")
 		if failed, ok := errors.AsType[*weir.StepError](err); ok {
