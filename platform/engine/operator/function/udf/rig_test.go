@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"os/exec"
@@ -100,6 +101,8 @@ func (m *modules) Module(ctx context.Context, digest string) (*wasmhost.Module, 
 	return module, described, nil
 }
 
+var errNoHistory = errors.New("the released SDK requires the full Git history")
+
 func wasmOf(name string) ([]byte, error) {
 	switch name {
 	case cModule:
@@ -126,7 +129,7 @@ func wasmOf(name string) ([]byte, error) {
 		const script = `git -C ../../../../.. archive 9edf33cb sdk/go | tar -x -C "$0" && mkdir "$1" &&
 			{ cat testdata/guest/workflow.go; echo 'func main() {}'; } >"$1/main.go"`
 		if text, err := exec.Command("sh", "-c", script, dir, cmd.Dir).CombinedOutput(); err != nil {
-			return nil, errors.New("the released SDK requires the full Git history: " + string(text))
+			return nil, fmt.Errorf("%w: %s", errNoHistory, text)
 		}
 	}
 	cmd.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "GOWORK=off", "GOFLAGS=")

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"runtime"
 	"slices"
 	"sync"
@@ -106,6 +108,9 @@ func (s *stage) kill() {
 
 // restart discards everything after the last checkpoint.
 func (s *stage) restart() {
+	if _, _, err := shared.Module(context.Background(), cmp.Or(s.module, goModule)); errors.Is(err, errNoHistory) && os.Getenv("CI") == "" {
+		s.t.Skip(err)
+	}
 	s.kill()
 	s.stageCheckpoint, s.answers = s.committed, make(chan struct{})
 	s.feedback, s.reports = slices.Clone(s.feedback), slices.Clone(s.reports)
