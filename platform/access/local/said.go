@@ -142,7 +142,7 @@ func (s *said) append(dst []byte, from string) []byte {
 	switch {
 	case s.value == nil:
 		add(valueField, []byte("null"))
-	case json.Compact(&compact, s.value) == nil && s.typename != textTypename:
+	case json.Compact(&compact, s.value) == nil && s.typename != functions.TextTypename: // text can look like JSON
 		if v := compact.Bytes(); v[0] != '{' || bytes.Contains(v, []byte(`"@`)) || bytes.Contains(v, []byte(`"\u0040`)) {
 			add(valueField, v)
 		} else if len(v) > 2 {
@@ -158,6 +158,3 @@ func (s *said) append(dst []byte, from string) []byte {
 	}
 	return append(dst, '}')
 }
-
-// textTypename is what the SDKs call plain text, which may look like JSON.
-const textTypename = functions.Namespace + "/text"

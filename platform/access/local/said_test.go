@@ -16,7 +16,7 @@ func FuzzALineSaysWhatWasSaid(f *testing.F) {
 	f.Add("ann", "", []byte(`{"n": 1, "t": "\u00e9"}`))
 	f.Add("", "com.example/x", []byte(`{"@key":"mine"}`))
 	f.Add("a\"b", functions.BytesTypename, []byte{0xff, 0})
-	f.Add("", textTypename, []byte(`{"a":1}`))
+	f.Add("", functions.TextTypename, []byte(`{"a":1}`))
 	f.Add("k", "", []byte(`[1]`))
 	f.Add("k", "", []byte("null"))
 	f.Add("k", "", []byte(`{"\u0040key": 1e999}`))
