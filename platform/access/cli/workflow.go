@@ -85,7 +85,7 @@ removes the address's delayed start or cron schedule.`,
 		}),
 	}
 	filter.flags(cmd)
-	cmd.Flags().BoolVar(&force, "force", false, "discard the handler without running it again; its message becomes a dead letter")
+	cmd.Flags().BoolVar(&force, "force", false, "discard the handler without running it again, and cancel its child workflows")
 	return cmd
 }
 
