@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"math/rand/v2"
+	"os"
 	"sync"
 	"testing"
 
@@ -66,5 +67,28 @@ func TestAThrashingCacheDownloadsLittleMoreThanIsRead(t *testing.T) {
 	}
 	if gets := inner.Numbers()[1]; errors.Join(putErr, err) != nil || gets.Bytes > 3*reads*page {
 		t.Errorf("reading %d bytes caused %+v, %v", reads*page, gets, errors.Join(putErr, err))
+	}
+}
+
+func TestAChunkThatIsDroppedWhileItIsReplacedHasAFileOrNoEntry(t *testing.T) {
+	s, err := openShelf(t.TempDir(), DefaultMaxBytes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	at, c := place{}, newChunk()
+	for range 2000 {
+		first, firstErr := s.draft(at, c)
+		second, err := s.draft(at, c)
+		if err = errors.Join(firstErr, err); err != nil {
+			t.Fatal(err)
+		}
+		firstErr = first.keep()
+		var dropping sync.WaitGroup
+		dropping.Go(func() { s.drop(at) })
+		err = second.keep()
+		dropping.Wait()
+		if _, absent := os.Stat(s.path(at)); errors.Join(firstErr, err) != nil || s.use(at) != (absent == nil) {
+			t.Fatalf("entry: %v, file: %v, errors: %v, %v", s.use(at), absent, firstErr, err)
+		}
 	}
 }

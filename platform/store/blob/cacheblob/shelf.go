@@ -173,14 +173,17 @@ type draft struct {
 	bytes int64
 }
 
-// keep makes the chunk one of the cache: from here on it is whole, whatever dies.
+// keep adds the chunk to the cache. The rename is under the lock: otherwise the eviction of an earlier copy could unlink the
+// new file, and leave an entry without a file.
 func (d *draft) keep() error {
-	if err := os.Rename(d.path, d.shelf.path(d.at)); err != nil {
-		d.discard()
-		return fmt.Errorf("store chunk: %w", err)
+	s := d.shelf
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.bytes -= d.bytes
+	if err := os.Rename(d.path, s.path(d.at)); err != nil {
+		return fmt.Errorf("store chunk: %w", errors.Join(err, os.Remove(d.path)))
 	}
-	d.shelf.enter(entry{d.at, d.bytes, time.Now()})
-	d.shelf.release(d.bytes)
+	s.enter(entry{d.at, d.bytes, time.Now()})
 	return nil
 }
 
@@ -195,10 +198,8 @@ func (s *shelf) release(bytes int64) {
 	s.mu.Unlock()
 }
 
-// enter takes a file into account; one of the same place is replaced by it.
+// enter adds or replaces the entry of a file. The caller holds the lock, or has not shared the shelf yet.
 func (s *shelf) enter(e entry) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	s.remove(e.at)
 	of := s.objects[e.at.object]
 	if of == nil {
