@@ -49,6 +49,8 @@ type LogProgress struct {
 	// Snapshot describes the progress of a snapshot. It is empty if the rows that were delivered are the contents of
 	// all tables at one point in commit order.
 	Snapshot string
+	// Status returns the status of each table, or of each table of a mirror. It can be nil, and may run concurrently with Next.
+	Status func() []TableStatus
 }
 
 // Release releases the batches of a fetch that is not emitted.
