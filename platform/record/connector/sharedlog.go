@@ -1,6 +1,8 @@
 package connector
 
-import "context"
+import (
+	"context"
+)
 
 // LogSource is a Source with one split that reads a table from the transaction log of a database. Several such sources
 // of one database can be read through one connection.
@@ -44,6 +46,8 @@ type TableFetch struct {
 type LogProgress struct {
 	// Positions returns the position of each table. It encodes them on demand, and may run concurrently with Next.
 	Positions func() []Position
+	// Parts is like Positions, but returns the part that all tables share separately. It can be nil.
+	Parts func() (log Position, tables []Position)
 	// InTransaction is set if only a part of a transaction has been delivered. No checkpoint is taken then.
 	InTransaction bool
 	// Snapshot describes the progress of a snapshot. It is empty if the rows that were delivered are the contents of

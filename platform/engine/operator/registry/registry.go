@@ -164,7 +164,7 @@ var descriptors = []Descriptor{
 		Kind: changelognormalize.Kind, Description: "Stores the latest row per key, to turn upserts into retractions", ReplacesByKey: true,
 		facts:  fixed(Facts{StoresTable: true}),
 		Origin: SQL, Plan: native.Typed(changelognormalize.Plan), New: plain(changelognormalize.New), Level: catalog.LevelChanges,
-		Config: reflect.TypeFor[changelognormalize.Config](), label: template("latest row{by}"),
+		Config: reflect.TypeFor[changelognormalize.Config](), label: template("latest row{by}"), ImplicitState: changelognormalize.MarkState,
 	},
 	{
 		Kind: groupagg.Kind, Description: "Group aggregation", Final: ifWindowedOrBatch, Paged: true,

@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/connector/cdc"
 )
 
 // Start selects where a source without a position starts.
@@ -36,8 +36,11 @@ type CaptureConfig struct {
 // Capture reads a snapshot of a table and then its changes from the binlog, alone or together with other tables. It has
 // one split, because the binlog is totally ordered.
 type Capture struct {
-	cfg   CaptureConfig
-	bound *storedPosition // nil: readers are not held
+	cdc.Requests
+
+	mirrored bool
+	cfg      CaptureConfig
+	bound    *storedPosition // nil: readers are not held
 }
 
 // NewCapture returns a source that connects when a split is opened.
@@ -77,6 +80,8 @@ type position struct {
 
 // tablePosition is the part of a position that belongs to one table.
 type tablePosition struct {
+	cdc.Position
+
 	// Txn is the next transaction, if Rows of its changes have been delivered.
 	Txn  string `json:"txn,omitempty"`
 	Rows int    `json:"rows,omitempty"`
@@ -88,20 +93,8 @@ type tablePosition struct {
 	Prepared []prepared `json:"prepared,omitempty"`
 	// Table is the quoted name of the table that the position belongs to; empty: unknown.
 	Table string `json:"table,omitempty"`
-	// Resnapshot schedules a new snapshot for when the source has caught up.
+	// Resnapshot is set until a resync is complete, so that an earlier release would repeat it.
 	Resnapshot bool `json:"resnapshot,omitempty"`
-	// KeepsDroppedRows is set if the position continues one of release de01b096, which ignored dropped partitions.
-	KeepsDroppedRows bool `json:"keeps_dropped_rows,omitempty"`
-
-	// The remaining fields are only used on a shared connection.
-
-	// Added is set until the first snapshot of a table that joined the connection later starts. Its changes are skipped.
-	Added bool `json:"added,omitempty"`
-	// Replaying is set while rows of a snapshot may be newer than the position.
-	Replaying bool           `json:"replaying,omitempty"`
-	Sweep     database.Sweep `json:"sweep,omitzero"`
-	// MustSweep is set after a failover, when OnDataLost applies to a sweep that cannot be completed.
-	MustSweep bool `json:"must_sweep,omitempty"`
 }
 
 // Open starts reading after a position.
@@ -113,7 +106,7 @@ func (s *Capture) Open(ctx context.Context, split connector.Split, after connect
 	if err != nil {
 		return nil, err
 	}
-	return database.SingleTable{LogReader: l}, nil
+	return cdc.SingleTable{LogReader: l}, nil
 }
 
 // OpenLog implements connector.LogSource.
@@ -122,27 +115,23 @@ func (s *Capture) OpenLog(ctx context.Context, tables []connector.LogTable) (con
 }
 
 func (s *Capture) openLog(ctx context.Context, tables []connector.LogTable, shared bool) (connector.LogReader, error) {
-	l := &logReader{server: &s.cfg.Server, shared: shared}
+	l := &logReader{server: &s.cfg.Server}
+	l.Driver, l.Logger, l.Shared = l, l.server.Log, shared
 	for _, t := range tables {
 		c, ok := t.Source.(*Capture)
 		if !ok {
 			return nil, fmt.Errorf("%w: a source of type %T cannot share a binlog connection", connector.ErrPermanent, t.Source)
 		}
-		l.tables = append(l.tables, &tableReader{cfg: &c.cfg, log: l})
+		r := &tableReader{cfg: &c.cfg, log: l}
+		r.Table = cdc.Table{Name: string(c.cfg.Table), Snapshots: c.cfg.Start == Initial, OnDataLost: c.cfg.OnDataLost, Mirrored: s.mirrored, Requested: c.Latest, At: &r.at.Position}
+		l.Tables = append(l.Tables, r)
 		l.boundScheduled = l.boundScheduled || c.bound != nil && c.bound.Resnapshot
 		if l.bound == nil || c.bound != nil && c.bound.inSnapshot() {
 			l.bound = c.bound
 		}
 	}
-	err := database.Persist(ctx, l.server.Log, "start CDC for "+l.name(), func() error {
-		err := l.open(ctx, tables)
-		if err != nil {
-			_ = l.Close()
-		}
-		return l.server.explain(err)
-	})
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", l.name(), err)
+	if err := l.Open(ctx, func() error { return l.open(ctx, tables) }); err != nil {
+		return nil, err
 	}
 	return l, nil
 }

@@ -9,9 +9,6 @@ import (
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
-	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
-	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
 
 // advanceEvery is how often the position of a quiet table is checkpointed, so that it stays ahead of binlog expiry.
@@ -31,8 +28,6 @@ type transaction struct {
 	time  int64
 	// changed is set if it may have changed a captured table, or the position of one.
 	changed bool
-
-	rows, bytes int // collected for the next fetch
 }
 
 // changes is the state of decoding the changes of one table.
@@ -54,12 +49,12 @@ func (r *tableReader) captured(m *replication.TableMapEvent) bool {
 }
 
 func (l *logReader) captured(m *replication.TableMapEvent) bool {
-	return l.find(func(r *tableReader) bool { return r.captured(m) }) != nil
+	return l.Any(func(r *tableReader) bool { return r.captured(m) })
 }
 
 // eachStreaming calls do for every table whose changes are read, until it fails.
 func (l *logReader) eachStreaming(do func(*tableReader) error) error {
-	return l.each(func(r *tableReader) error {
+	return l.Each(func(r *tableReader) error {
 		if r.at.Added {
 			return nil
 		}
@@ -69,7 +64,7 @@ func (l *logReader) eachStreaming(do func(*tableReader) error) error {
 
 // connect starts reading the binlog at the position.
 func (l *logReader) connect(ctx context.Context) (err error) {
-	l.current, l.drained, l.programs = transaction{}, false, nil
+	l.current, l.Drained, l.programs = transaction{}, false, nil
 	err = l.withConnection(ctx, func(c *conn) error {
 		if err := l.checkBinlog(ctx, c); err != nil {
 			return err
@@ -93,50 +88,46 @@ func (l *logReader) connect(ctx context.Context) (err error) {
 	return err
 }
 
-// follow collects the next changes, and reports whether the binlog has been read to its end.
-func (l *logReader) follow(ctx context.Context) (drained bool, err error) {
-	if l.stream == nil {
-		if err := l.connect(ctx); err != nil {
-			return false, err
-		}
-	}
-	defer l.stream.interrupt(ctx)()
-	c := &l.current
-	c.rows, c.bytes = 0, 0
-	limit := fetchsize.From(ctx)
-	continued, replaying := l.find((*tableReader).inTransaction) != nil, l.find((*tableReader).replaying) != nil
-	for {
-		e, err := l.stream.next(ctx)
-		if err != nil {
-			return false, err
-		}
-		c.at = l.stream.at
-		if err := l.take(ctx, e); err != nil {
-			return false, err
-		}
-		if c.txn == "" {
-			if err := l.recheckReplication(ctx); err != nil {
-				return false, err
+// Prepare implements cdc.Driver. Added tables join once the reader has caught up, where their definitions are known.
+func (l *logReader) Prepare(ctx context.Context) error {
+	if at := l.Cursor(); !at.Open && !at.Partial && !at.Behind && l.Any(func(r *tableReader) bool { return r.at.Added }) {
+		l.syncGTIDs()
+		l.at.noteSnapshot()
+		_ = l.Close()
+		for _, r := range l.Tables {
+			if r.at.Added {
+				r.at.Added, r.at.Columns, r.at.Prepared = false, nil, nil
 			}
 		}
-		idle, caughtUp := !l.stream.waits(), c.txn == "" && !l.stream.behind()
-		switch {
-		case c.rows >= database.MaxBatchRows || c.bytes >= database.MaxBatchBytes || c.txn == "" && limit.Reached(c.rows):
-		case l.shared && c.txn != "": // the transaction has committed, so the rest of it follows immediately
-			continue
-		case l.shared && continued && l.find((*tableReader).inTransaction) == nil: // a checkpoint may be waiting
-		case l.snapshotDue(), l.holdState() != connector.BeforeHold, replaying && caughtUp, l.delayed && !l.delaysCheckpoints():
-		case idle && (c.rows > 0 || l.find((*tableReader).hasNotice) != nil):
-		case idle && caughtUp && !l.drained:
-		case c.txn == "" && l.advanceDue():
-		default:
-			continue
+		if l.bound == nil {
+			l.DelayForForeignKeys(!l.Tables[0].Mirrored)
 		}
-		for _, r := range l.tables {
-			r.at.Replaying = r.at.Replaying && !caughtUp
-		}
-		return idle && caughtUp && l.find((*tableReader).scheduled) == nil, nil
 	}
+	if l.stream != nil {
+		return nil
+	}
+	return l.connect(ctx)
+}
+
+// Follow implements cdc.Driver.
+func (l *logReader) Follow(ctx context.Context) error {
+	f := l.stream
+	defer f.interrupt(ctx)()
+	f.in.BeforeWait = func() error { return f.renewDeadline(ctx) }
+	return l.Collect(ctx, f.in)
+}
+
+// Step implements cdc.Driver.
+func (l *logReader) Step(ctx context.Context) error {
+	e, err := l.stream.next(ctx)
+	if err != nil {
+		return err
+	}
+	l.current.at = l.stream.at
+	if err := l.take(ctx, e); err != nil || l.current.txn != "" {
+		return err
+	}
+	return l.recheckReplication(ctx)
 }
 
 // take handles an event.
@@ -184,7 +175,7 @@ func (l *logReader) take(ctx context.Context, e event) error {
 				return nil
 			}
 			c.changed = true
-			c.bytes, r.pending.Bytes = c.bytes+len(e.body), r.pending.Bytes+len(e.body)
+			l.Bytes, r.Pending.Bytes = l.Bytes+len(e.body), r.Pending.Bytes+len(e.body)
 			return r.rowEvent(ctx, body, e.Header.EventType == replication.PARTIAL_UPDATE_ROWS_EVENT)
 		})
 	case *replication.TransactionPayloadEvent: // a compressed transaction
@@ -195,7 +186,7 @@ func (l *logReader) take(ctx context.Context, e event) error {
 		}
 	default:
 		if e.Header.EventType == replication.XA_PREPARE_LOG_EVENT {
-			for _, r := range l.tables {
+			for _, r := range l.Tables {
 				r.prepareXA(len(e.body) > 0 && e.body[0] != 0)
 			}
 			l.end()
@@ -221,7 +212,7 @@ func (l *logReader) spotName() string { return fmt.Sprintf("%s:%d", l.at.Spot.Fi
 func (l *logReader) start(e event, name string, whole bool) {
 	c := &l.current
 	c.txn, c.whole, c.time = name, whole, int64(e.Header.Timestamp)*1e6
-	for _, r := range l.tables {
+	for _, r := range l.Tables {
 		if r.changes.n, r.changes.given, r.changes.savepoints = 0, 0, nil; r.at.Txn == name {
 			r.changes.given = r.at.Rows
 		}
@@ -246,7 +237,7 @@ func (l *logReader) end() {
 		l.at.noteChange()
 	}
 	c.txn, c.gtid, c.changed = "", nil, false
-	for _, r := range l.tables {
+	for _, r := range l.Tables {
 		r.at.Txn, r.at.Rows, r.changes.xa = "", 0, nil
 	}
 }
@@ -266,7 +257,7 @@ func (l *logReader) query(ctx context.Context, e event, q *replication.QueryEven
 			l.beginXA()
 		}
 	case first == "XA" && second == "END":
-		for _, r := range l.tables {
+		for _, r := range l.Tables {
 			if r.changes.xa != nil {
 				r.changes.xa.XID = operand
 			}
@@ -278,7 +269,7 @@ func (l *logReader) query(ctx context.Context, e event, q *replication.QueryEven
 	case first == "COMMIT":
 		l.end()
 	case first == "SAVEPOINT":
-		for _, r := range l.tables {
+		for _, r := range l.Tables {
 			if r.changes.savepoints == nil {
 				r.changes.savepoints = map[string]int{}
 			}
@@ -304,7 +295,7 @@ func (l *logReader) query(ctx context.Context, e event, q *replication.QueryEven
 // beginXA marks the current transaction as an XA transaction.
 func (l *logReader) beginXA() {
 	l.current.changed = true
-	for _, r := range l.tables {
+	for _, r := range l.Tables {
 		if !r.at.Added {
 			r.beginXA()
 		}

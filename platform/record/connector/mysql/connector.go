@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/cdc"
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
@@ -169,8 +170,8 @@ var captureSpec = connector.Spec{
 		{Name: "start", Also: []string{"scan.startup.mode"}, Type: connector.Text, Role: connector.RoleSelection, Public: true, Default: string(Initial), Doc: "Where to start when there is no checkpoint.", Choices: []connector.Choice{
 			{Name: string(Initial), Doc: "take an initial snapshot, then read changes"}, {Name: string(Latest), Doc: "read only new changes"}, {Name: flinksLatest, Doc: "the Flink alias for latest"}}},
 		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Doc: "What to do if the source cannot read some of the table's changes. Changes are lost if the binlog has expired, or if a statement such as " +
-			"DROP PARTITION does not identify the rows that it deletes. By default, TRUNCATE deletes all rows from the results. If you set this option explicitly, even to fail, TRUNCATE counts as data loss instead.", Default: string(connector.FailOnLoss),
-			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot or skip the statement, and show a warning in the pipeline status; rows whose deletion was missed remain in the results"}}},
+			"DROP PARTITION does not identify the rows that it deletes. By default, TRUNCATE deletes all rows from the results. If you set this option to fail or skip, TRUNCATE counts as data loss instead.", Default: string(connector.FailOnLoss),
+			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot or skip the statement, and show a warning in the pipeline status; rows whose deletion was missed remain in the results"}, cdc.ResyncChoice}},
 		database.ExactFloatsField,
 		{Name: "server_id", Also: []string{"server-id"}, Type: connector.Value, Role: connector.RoleTuning, Doc: notNeeded},
 		{Name: "server_time_zone", Also: []string{"server-time-zone"}, Type: connector.Text, Role: connector.RoleTuning, Doc: "Accepted for compatibility with Flink. Values are not converted to this time zone, so declare MySQL TIMESTAMP columns as TIMESTAMP_LTZ."},
@@ -199,7 +200,7 @@ func captureConfig(v connector.Values, rows *schema.Schema) (cfg CaptureConfig, 
 	}
 	cfg.Schema, cfg.Table, cfg.Key = rows, Name(v.Text("table")), connector.KeyColumns(v.Text("key"), rows)
 	cfg.Start, cfg.OnDataLost = Start(v.Text("start")), connector.LostPolicy(v.Text("on_data_lost"))
-	cfg.TruncateLosesData = slices.Contains(v.Given(), "on_data_lost")
+	cfg.TruncateLosesData = slices.Contains(v.Given(), "on_data_lost") && cfg.OnDataLost != connector.ResyncOnLoss
 	cfg.ExactFloats = v.Flag(database.ExactFloatsField.Name)
 	if cfg.Start == flinksLatest {
 		cfg.Start = Latest
@@ -209,6 +210,8 @@ func captureConfig(v connector.Values, rows *schema.Schema) (cfg CaptureConfig, 
 		return cfg, captureSpec.Fault("table", "%v", cfg.Table.Check())
 	case rows == nil:
 		return cfg, captureSpec.Fault("table", "the table's columns must be declared")
+	case cfg.OnDataLost == connector.ResyncOnLoss && cfg.Start != Initial:
+		return cfg, captureSpec.Fault("on_data_lost", "resync requires start = initial")
 	case len(cfg.Key) == 0:
 		return cfg, captureSpec.Fault("key", "the table's primary key must be specified: use PRIMARY KEY (…) NOT ENFORCED in SQL, or set key in a pipeline file")
 	}

@@ -84,10 +84,10 @@ func (l *logReader) mayChangeTables(e replication.Event) bool {
 		return true
 	case *replication.QueryEvent:
 		sql := executedText(string(body.Query), false)
-		return strings.HasPrefix(sql, "XA ") || writesIndirectly(sql, string(body.Schema)) || l.find(func(r *tableReader) bool {
+		return strings.HasPrefix(sql, "XA ") || writesIndirectly(sql, string(body.Schema)) || l.Any(func(r *tableReader) bool {
 			effect := r.subject(body.Schema).analyze(sql)
 			return effect.unlogged || effect.altered
-		}) != nil
+		})
 	case *replication.TransactionPayloadEvent:
 		for _, inner := range body.Events {
 			if l.mayChangeTables(inner.Event) {

@@ -42,7 +42,7 @@ func (l *logReader) checkGTIDs(ctx context.Context, c *conn) error {
 	return l.eachStreaming(func(r *tableReader) error {
 		switch {
 		case r.cfg.Start == Latest: // the output has no changes from before the start
-		case !l.shared: // a new snapshot would not delete rows
+		case !l.Shared: // a new snapshot would not delete rows
 			return l.lostGTIDs(cause)
 		default:
 			r.snapshotAfterFailover(cause)
@@ -53,7 +53,6 @@ func (l *logReader) checkGTIDs(ctx context.Context, c *conn) error {
 
 // snapshotAfterFailover makes the output equal the table again, when it is unknown whether the two differ.
 func (r *tableReader) snapshotAfterFailover(cause string) {
-	r.at.MustSweep = r.log.shared && r.cfg.Start == Initial
 	r.correct("a failover ("+cause+")", true)
 }
 
@@ -80,7 +79,7 @@ func (l *logReader) checkDomains(ctx context.Context, c *conn) error {
 }
 
 func (l *logReader) lostGTIDs(cause string) error {
-	return l.lostChanges(&connector.DataLost{Split: changesSplit, Reason: "the database was restored to an earlier state, or has failed over to a lagging replica: " + cause})
+	return lostChanges(&connector.DataLost{Split: changesSplit, Reason: "the database was restored to an earlier state, or has failed over to a lagging replica: " + cause})
 }
 
 // rewindReusedGTIDs moves the position back over the transactions that a restored server may have replaced.
@@ -92,12 +91,12 @@ func (l *logReader) rewindReusedGTIDs(ctx context.Context, g *positionGTIDs, ser
 	}
 	back := l.at.atAnchor()
 	if lost != nil && !l.canReturnTo(&back) {
-		return l.lostChanges(lost)
+		return lostChanges(lost)
 	}
 	if lost, err = l.divergence(ctx, &back); lost != nil {
-		return l.lostChanges(lost)
+		return lostChanges(lost)
 	}
-	if err != nil || l.find((*tableReader).inTransaction) != nil {
+	if err != nil || l.Any((*tableReader).inTransaction) {
 		return err
 	}
 	if !g.rewind(server) {

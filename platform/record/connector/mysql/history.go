@@ -62,7 +62,7 @@ func (l *logReader) checkServer(ctx context.Context, c *conn) error {
 		return l.server.explain(err)
 	}
 	if l.master.id = strings.ToLower(set["server_uuid"]); l.master.id != l.at.Server {
-		return l.lostChanges(l.otherServer())
+		return lostChanges(l.otherServer())
 	}
 	return nil
 }
@@ -79,22 +79,22 @@ func (l *logReader) returnToAnchor(ctx context.Context) error {
 	}
 	back := l.at.atAnchor()
 	if !l.canReturnTo(&back) {
-		return l.lostChanges(lost)
+		return lostChanges(lost)
 	}
 	switch also, err := l.divergence(ctx, &back); {
 	case err != nil:
 		return err
 	case also != nil:
-		return l.lostChanges(lost)
+		return lostChanges(lost)
 	}
-	l.server.Log.Warn("the server has lost transactions that did not change the captured tables; continuing before them", "of", l.name(), "reason", lost.Reason)
+	l.server.Log.Warn("the server has lost transactions that did not change the captured tables; continuing before them", "of", l.Subject(), "reason", lost.Reason)
 	l.at = back
 	return nil
 }
 
 // canReturnTo reports whether an anchor can be verified, and no later change has been emitted.
 func (l *logReader) canReturnTo(back *position) bool {
-	return (back.Last.Name != "" || back.Created != 0) && l.find((*tableReader).inTransaction) == nil
+	return (back.Last.Name != "" || back.Created != 0) && !l.Any((*tableReader).inTransaction)
 }
 
 // divergence returns nil unless the server rejects a position, or its binlog before that position has been replaced.

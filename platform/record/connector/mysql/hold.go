@@ -24,18 +24,18 @@ func (s *Capture) HoldAt(positions map[string]connector.Position) error {
 	return nil
 }
 
-// holdState compares the reader's position with its bound. No position within a snapshot can be reached again, so the
+// Hold compares the reader's position with its bound. No position within a snapshot can be reached again, so the
 // reader first completes any snapshot, and the replay that follows it.
-func (l *logReader) holdState() connector.HoldState {
+func (l *logReader) Hold() connector.HoldState {
 	switch {
-	case l.bound == nil || l.find(func(r *tableReader) bool { return r.at.inSnapshot() || r.scheduled() }) != nil:
+	case l.bound == nil || l.Any(l.Inconsistent):
 		return connector.BeforeHold
 	case l.bound.inSnapshot():
 		return connector.PastHold
 	}
 	l.syncGTIDs()
 	rows := 0 // only a table with its own connection is held within a transaction
-	if r := l.find((*tableReader).inTransaction); r != nil {
+	if r, ok := l.Find((*tableReader).inTransaction); ok {
 		rows = r.at.Rows
 	}
 	order := cmp.Or(l.at.compareTransactions(&l.bound.position), cmp.Compare(rows, l.bound.Rows))
@@ -45,7 +45,9 @@ func (l *logReader) holdState() connector.HoldState {
 	return connector.HoldStateOf(order)
 }
 
-func (p *tablePosition) inSnapshot() bool { return p.Copying != nil || p.Added || p.Replaying }
+func (p *tablePosition) inSnapshot() bool {
+	return p.Copying != nil || p.Added || p.Replaying || p.Resync.Started
+}
 
 // compareTransactions orders two positions by the transactions that precede them.
 func (p *position) compareTransactions(o *position) int {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
+
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
@@ -67,7 +68,7 @@ func (r *reader) usesLabel(value any, index int) bool {
 func (r *tableReader) revealLabels(ctx context.Context, kind batch.Kind, row image) error {
 	l := &r.changes.layout
 	for i, values := range l.readers {
-		if values == nil || len(values.masked) == 0 || kind == batch.Delete && !slices.Contains(r.rows.Key, i) {
+		if values == nil || len(values.masked) == 0 || kind == batch.Delete && !slices.Contains(r.Rows.Key, i) {
 			continue
 		}
 		for j := len(values.masked) - 1; j >= 0; j-- {
@@ -87,7 +88,7 @@ func (r *tableReader) revealLabels(ctx context.Context, kind batch.Kind, row ima
 			case found:
 				values.masked = slices.Delete(values.masked, j, j+1)
 			default:
-				r.pending.Warning = fmt.Sprintf("label %q of column %s in table %s may be wrong, because the server reports characters such as emoji as question marks, "+
+				r.Pending.Warning = fmt.Sprintf("label %q of column %s in table %s may be wrong, because the server reports characters such as emoji as question marks, "+
 					"and no row has the label anymore; run SET GLOBAL binlog_row_metadata = 'FULL'", values.labels[m.index], values.name, r.table.name)
 			}
 		}
@@ -99,7 +100,7 @@ func (r *tableReader) revealLabels(ctx context.Context, kind batch.Kind, row ima
 func (r *tableReader) unmaskedKey(row image) (conditions []string) {
 	var buffer [][]byte
 	key := r.format(batch.Delete, row, &buffer).Values
-	for _, i := range r.rows.Key {
+	for _, i := range r.Rows.Key {
 		if key[i] != nil && len(r.changes.layout.readers[i].masked) == 0 {
 			conditions = append(conditions, r.keyCondition(i, key[i]))
 		}

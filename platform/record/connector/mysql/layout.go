@@ -10,6 +10,7 @@ import (
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
+
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -88,7 +89,7 @@ func (r *tableReader) learn(ctx context.Context, m *replication.TableMapEvent, b
 		if later != "" {
 			cause = fmt.Sprintf("the table was altered again by %.200q before the rows were read", later)
 		}
-		return r.log.lostChanges(&connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf(
+		return lostChanges(&connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf(
 			"the binlog contains rows of table %s whose columns cannot be identified, because %s; to prevent this, run SET GLOBAL binlog_row_metadata = 'FULL'", r.table.name, cause)})
 	}
 	if slices.Contains(l.columns, -1) { // it is NULL if it was added later, and an error if it was dropped

@@ -47,7 +47,7 @@ func (l *logReader) checkBinlog(ctx context.Context, c *conn) error {
 	if err != nil {
 		return l.server.explain(err)
 	}
-	if err := l.each(func(r *tableReader) error { return l.server.checkFilters(filters, r.table) }); err != nil {
+	if err := l.Each(func(r *tableReader) error { return l.server.checkFilters(filters, r.table) }); err != nil {
 		return err
 	}
 	return l.checkReplication(ctx, c)
@@ -77,9 +77,9 @@ func (l *logReader) checkReplication(ctx context.Context, c *conn) error {
 	switch {
 	case now.galera && !now.logs:
 		return database.Permanent(nil, "the server at %s is a Galera node that omits the changes of other nodes from its binlog; restart it with %s = ON", address, now.setting)
-	case l.find(func(r *tableReader) bool { return now.replicates(r.table) }) == nil:
+	case !l.Any(func(r *tableReader) bool { return now.replicates(r.table) }):
 	case known && slices.ContainsFunc(now.Applied, func(at string) bool { return !slices.Contains(was.Applied, at) }):
-		return l.lostChanges(&connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf(
+		return lostChanges(&connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf(
 			"the server at %s has replicated changes while %s was OFF, so its binlog does not contain them; %s", address, now.setting, fix)})
 	case !known && !now.logs && now.running && now.behind:
 		return database.Permanent(nil, "the server at %s is a replica with %s = OFF, so its binlog does not contain replicated changes; %s, and take a new snapshot", address, now.setting, fix)

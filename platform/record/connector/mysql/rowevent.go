@@ -10,6 +10,7 @@ import (
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
+
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
@@ -77,7 +78,7 @@ func (r *tableReader) update(ctx context.Context, was, is image, partial bool) e
 		return err
 	}
 	before, after := r.format(batch.Delete, was, &c.before), r.format(batch.UpdateAfter, is, &c.after)
-	if slices.ContainsFunc(r.rows.Key, func(at int) bool { return string(before.Values[at]) != string(after.Values[at]) }) {
+	if slices.ContainsFunc(r.Rows.Key, func(at int) bool { return string(before.Values[at]) != string(after.Values[at]) }) {
 		r.deliver(before)
 	}
 	if partial && c.layout.hasJSONDiff(is) {
@@ -108,7 +109,7 @@ func (l *layout) hasJSONDiff(row image) bool {
 func (r *tableReader) lookUp(ctx context.Context, values [][]byte) ([][]byte, error) {
 	var columns, conditions []string
 	for i, name := range r.cfg.Schema.Names() {
-		if columns = append(columns, r.table.column(name).read()); slices.Contains(r.rows.Key, i) {
+		if columns = append(columns, r.table.column(name).read()); slices.Contains(r.Rows.Key, i) {
 			conditions = append(conditions, r.keyCondition(i, values[i]))
 		}
 	}
@@ -145,7 +146,7 @@ func (r *tableReader) format(kind batch.Kind, row image, into *[][]byte) change 
 		var text []byte
 		var err error
 		switch {
-		case at < 0, kind == batch.Delete && !slices.Contains(r.rows.Key, i):
+		case at < 0, kind == batch.Delete && !slices.Contains(r.Rows.Key, i):
 		case slices.Contains(row.omitted, at):
 			err = errors.New("the value is missing from the binlog; set binlog_row_image = 'FULL' in all sessions")
 		case row.values[at] != nil:
@@ -164,22 +165,22 @@ func (r *tableReader) format(kind batch.Kind, row image, into *[][]byte) change 
 // emit appends a change to the batch, or to the rejected records.
 func (r *tableReader) emit(ch change) {
 	c := &r.log.current
-	c.rows++
+	r.log.Rows++
 	var err error
 	switch {
 	case ch.Error != "":
 		err = errors.New(ch.Error)
 	case ch.Kind == batch.Truncate:
-		r.rows.Truncated()
+		r.Rows.Truncated()
 	case ch.Kind == batch.Delete:
-		err = r.rows.Gone(ch.Values)
+		err = r.Rows.Gone(ch.Values)
 	default:
-		err = r.rows.Row(ch.Values)
+		err = r.Rows.Row(ch.Values)
 	}
 	sequence := c.file<<32 | c.at.At&(1<<32-1)
 	if err != nil {
-		r.pending.Rejected = append(r.pending.Rejected, r.rows.Reject(ch.Values, sequence, fmt.Sprintf("%s, binlog %s:%d", r.table.name, c.at.File, c.at.At), err))
+		r.Pending.Rejected = append(r.Pending.Rejected, r.Rows.Reject(ch.Values, sequence, fmt.Sprintf("%s, binlog %s:%d", r.table.name, c.at.File, c.at.At), err))
 		return
 	}
-	r.rows.EndReadChange(c.time, sequence, int32(r.changes.n), ch.Kind)
+	r.Rows.EndReadChange(c.time, sequence, int32(r.changes.n), ch.Kind)
 }

@@ -55,12 +55,22 @@ func (o *ordered) Open(ctx context.Context) (*database.RowReader, int64, error) 
 	if err != nil {
 		return nil, 0, err
 	}
-	rows, columns, err := newRowReader(t, o.cfg.Schema, nil, o.cfg.ExactFloats)
+	rows, err := o.plan(t, nil)
 	if err != nil {
 		return nil, 0, err
 	}
+	_, err = c.run(ctx, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
+	return rows, t.rows, server.explain(err)
+}
+
+// plan prepares the query, and returns a reader for its rows.
+func (o *ordered) plan(t *table, key []string) (*database.RowReader, error) {
+	rows, columns, err := newRowReader(t, o.cfg.Schema, key, o.cfg.ExactFloats)
+	if err != nil {
+		return nil, err
+	}
 	if o.key, err = t.order(o.cfg.Key); err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	keys := make([]string, len(o.key))
 	for i, k := range o.key {
@@ -68,8 +78,7 @@ func (o *ordered) Open(ctx context.Context) (*database.RowReader, int64, error) 
 	}
 	o.ranges = t.rangeConditions(o.cfg)
 	o.sql, o.width = "SELECT "+reading(columns)+", "+strings.Join(keys, ", ")+" FROM "+t.name, len(columns)
-	_, err = c.run(ctx, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
-	return rows, t.rows, server.explain(err)
+	return rows, nil
 }
 
 // Ask queries the rows of a split after a key.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // By default the binlog identifies columns only by their order, and ENUM labels only by their number. The
@@ -63,7 +62,7 @@ func (l *logReader) statement(ctx context.Context, sql string, current []byte, s
 			return nil
 		}
 		r.at.Txn, r.at.Rows = l.current.txn, c.n
-		if effects[r].truncated && l.shared && !r.cfg.TruncateLosesData {
+		if effects[r].truncated && l.Shared && !r.cfg.TruncateLosesData {
 			if !temporary {
 				r.emit(change{Kind: batch.Truncate})
 				return nil
@@ -74,7 +73,7 @@ func (l *logReader) statement(ctx context.Context, sql string, current []byte, s
 			}
 		}
 		if effects[r].dropsPartitions() && r.at.KeepsDroppedRows && !r.cfg.TruncateLosesData {
-			r.pending.Warning = fmt.Sprintf("the statement %.200q dropped partitions, and their rows remain in the results", sql)
+			r.Pending.Warning = fmt.Sprintf("the statement %.200q dropped partitions, and their rows remain in the results", sql)
 			return nil
 		}
 		return r.unlogged(fmt.Sprintf("the binlog contains the statement %.200q, which does not identify the rows that it changes", sql))
@@ -94,7 +93,7 @@ func (r *tableReader) alter(ctx context.Context, sql string, e effect, strict bo
 		return nil
 	}
 	if e.versioned {
-		return r.log.lostChanges(&connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf("the binlog contains the statement %.200q, and %v", sql, errVersioned)})
+		return lostChanges(&connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf("the binlog contains the statement %.200q, and %v", sql, errVersioned)})
 	}
 	r.alteredBy = sql
 	rewritten := r.rewritten(e, strict)
@@ -113,28 +112,13 @@ func (r *tableReader) alter(ctx context.Context, sql string, e effect, strict bo
 
 // unlogged applies on_data_lost to changes that have no row events.
 func (r *tableReader) unlogged(cause string) error {
-	lost := &connector.DataLost{Split: changesSplit, Reason: cause + "; the results keep the previous rows"}
-	if r.cfg.OnDataLost != connector.SkipLoss {
-		lost.Reason += "; set on_data_lost = skip to continue"
-		return database.Unrecoverable(lost)
-	}
-	r.cfg.Server.Log.Warn("skipping changes that were not recorded as row events in the binlog", "table", r.cfg.Table, "at", r.log.current.at, "reason", cause)
-	r.pending.Skipped = lost
-	return nil
+	return r.log.LoseRows(r, &connector.DataLost{Split: changesSplit, Reason: cause}, "; the results keep the previous rows")
 }
 
 // correct schedules a new snapshot for rows that may have changed without row events. Stale says that
 // rows may also have disappeared, which a snapshot does not show.
 func (r *tableReader) correct(cause string, stale bool) {
-	text := fmt.Sprintf("%s may have changed rows of table %s without row events", cause, r.table.name)
-	if r.cfg.Start == Latest {
-		r.pending.Warning = text + "; they are not read again, because the source takes no snapshots"
-		return
-	}
-	r.cfg.Server.Log.Info("taking a new snapshot", "table", r.cfg.Table, "reason", text)
-	if r.at.Resnapshot, r.log.atomicSnapshot = true, true; stale {
-		r.at.Sweep.Schedule(text, r.log.shared, &r.pending)
-	}
+	r.log.Correct(r, fmt.Sprintf("%s may have changed rows of table %s without row events", cause, r.table.name), stale)
 }
 
 // tryResolve updates the stored definition while the source is close to the DDL. If the table is unusable
@@ -241,7 +225,7 @@ func (r *tableReader) warnOfCascades(ctx context.Context, c *conn) error {
 	}
 	names := r.subject(nil).cascades(string(rows[0][1]))
 	if len(names) > 0 && !slices.Equal(names, r.cascades) {
-		r.pending.Warning = fmt.Sprintf("table %s has foreign keys with CASCADE or SET NULL (%s); the binlog omits the changes that they make, so the results can keep deleted or outdated rows; "+
+		r.Pending.Warning = fmt.Sprintf("table %s has foreign keys with CASCADE or SET NULL (%s); the binlog omits the changes that they make, so the results can keep deleted or outdated rows; "+
 			"delete or update the rows of this table explicitly", r.table.name, strings.Join(names, ", "))
 	}
 	r.cascades = names

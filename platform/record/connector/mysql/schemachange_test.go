@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/connector/cdc"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 )
@@ -139,7 +139,7 @@ func TestXARowsAreEmittedOnlyWhenCommitted(t *testing.T) {
 	s.exec("XA START 'no'; UPDATE @@@ SET s = 'x'; XA END 'no'; XA PREPARE 'no'; XA ROLLBACK 'no'; XA START 'one'; INSERT INTO @@@ VALUES (2, ''); XA END 'one'; XA COMMIT 'one' ONE PHASE")
 	databasetest.Same(t, s.Take(1), []string{`+{"n":2,"s":""}`})
 
-	session, err := s.Reader.(database.SingleTable).LogReader.(*logReader).server.connect(t.Context())
+	session, err := s.Reader.(cdc.SingleTable).LogReader.(*logReader).server.connect(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

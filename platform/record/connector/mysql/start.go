@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
-	"time"
 
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/cdc"
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
@@ -27,7 +27,7 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 	if l.master, err = l.server.master(ctx, c); err != nil {
 		return err
 	}
-	err = l.each(func(r *tableReader) error {
+	err = l.Each(func(r *tableReader) error {
 		err := r.describe(ctx, c)
 		if err != nil && restored {
 			return r.withLatestDDL(ctx, err)
@@ -37,49 +37,54 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 	if err != nil {
 		return err
 	}
-	l.advancedAt, l.parentsFirst = time.Now(), database.ParentsFirst(l.tables, (*tableReader).foreignKeys)
+	l.NoteAdvance()
+	l.SortTables()
 	if !restored {
-		err = l.begin(ctx, c)
-		l.beginSnapshot()
+		if err = l.begin(ctx, c, true); l.bound == nil {
+			l.DelayForForeignKeys(true)
+		}
 		return err
+	}
+	if l.Any(func(r *tableReader) bool { return r.at.Resync.Manual && !r.at.Resync.Started }) {
+		l.DelayForForeignKeys(false)
 	}
 	if l.at.Server != l.master.id && !l.master.maria && l.at.Made == "" {
 		return l.lose(ctx, l.otherServer())
 	}
 	l.at.Server = l.master.id
-	for i, r := range l.tables {
+	for i, r := range l.Tables {
 		if r.at.Table != "" && r.at.Table != r.table.name {
 			return l.lose(ctx, &connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf("the source now reads table %s, but its position and results belong to table %s", r.table.name, r.at.Table)})
 		}
-		if r.at.Table = r.table.name; tables[i].After == nil && r.cfg.Start == Initial {
-			r.at.Added, r.at.Resnapshot = true, true
-		} else if tables[i].After == nil {
+		added := tables[i].After == nil || r.Mirrored && r.at.Table == ""
+		if r.at.Table = r.table.name; added && r.Snapshots {
+			l.Add(r)
+		} else if added {
 			l.at.noteSnapshot() // the table's changes start here
 		}
 	}
-	if r := l.find((*tableReader).copying); r != nil {
-		return r.openScan(ctx, nil)
+	if r, ok := l.Find((*tableReader).Copying); ok {
+		return l.Blame(r, r.openScan(ctx, nil))
 	}
 	return nil
 }
 
 // restore decodes the positions, and reports whether there are any.
 func (l *logReader) restore(tables []connector.LogTable) (restored bool, err error) {
-	for i, r := range l.tables {
+	for i, r := range l.Tables {
 		var stored storedPosition
 		if after := tables[i].After; after != nil {
 			if err := json.Unmarshal(after, &stored); err != nil {
 				return false, fmt.Errorf("%w: invalid position %s: %w", connector.ErrPermanent, after, err)
 			}
 			if restored && !reflect.DeepEqual(stored.position, l.at) {
-				return false, database.ErrPositionsDiffer
+				return false, cdc.ErrPositionsDiffer
 			}
 			l.at, restored = stored.position, true
 		}
-		if r.at = stored.tablePosition; r.at.MustSweep && r.copying() {
-			r.at.Copying = scanStart // the keys of the earlier rows were not checkpointed
-		}
-		r.at.KeepsDroppedRows = r.at.KeepsDroppedRows || tables[i].After != nil && r.at.Table == "" && !l.shared
+		r.at = stored.tablePosition
+		l.Restore(r, r.at.Table != "", r.at.Resnapshot)
+		r.at.KeepsDroppedRows = r.at.KeepsDroppedRows || tables[i].After != nil && r.at.Table == "" && !l.Shared
 	}
 	return restored, nil
 }
@@ -113,19 +118,20 @@ func (r *tableReader) describe(ctx context.Context, c *conn) error {
 			return r.cfg.Server.explain(err)
 		}
 	}
-	if r.rows != nil { // it may hold rows already
-		r.rows.Columns = rows.Columns
+	if r.Rows != nil { // it may hold rows already
+		r.Rows.Columns = rows.Columns
 	} else {
-		r.rows = rows
+		r.Rows = rows
 	}
 	r.table = t
 	return r.warnOfCascades(ctx, c)
 }
 
 // begin finds the first position. It checks that the binlog can be read before it starts a long snapshot.
-func (l *logReader) begin(ctx context.Context, c *conn) error {
+func (l *logReader) begin(ctx context.Context, c *conn, initial bool) error {
 	l.at.Unlogged = nil
-	if err := l.reset(ctx, c); err != nil {
+	reset := func(ctx context.Context, c *conn) error { return l.reset(ctx, c, initial) }
+	if err := reset(ctx, c); err != nil {
 		return err
 	}
 	f, err := l.server.follow(ctx, l.master, l.at, l.captured)
@@ -134,13 +140,13 @@ func (l *logReader) begin(ctx context.Context, c *conn) error {
 	}
 	_, err = f.next(ctx)
 	f.close()
-	first := l.find((*tableReader).copying)
+	first, _ := l.Find((*tableReader).Copying)
 	switch {
 	case err != nil || first == nil:
 	case l.master.maria: // reports the position of a snapshot
-		err = first.openScan(ctx, l.reset)
+		err = first.openScan(ctx, reset)
 	default:
-		if err = l.awaitVisible(ctx, c); err == nil {
+		if err = l.awaitSnapshots(ctx, c); err == nil {
 			err = first.openScan(ctx, nil)
 		}
 	}
@@ -151,9 +157,9 @@ func (l *logReader) begin(ctx context.Context, c *conn) error {
 	return err
 }
 
-// reset moves the position to the end of the binlog, or in MariaDB to the connection's snapshot, and schedules the
+// reset moves the position to the end of the binlog, or in MariaDB to the connection's snapshot, and schedules any
 // initial snapshots.
-func (l *logReader) reset(ctx context.Context, c *conn) error {
+func (l *logReader) reset(ctx context.Context, c *conn, initial bool) error {
 	unlogged := l.at.Unlogged // from before the snapshot
 	end, err := l.server.standing(ctx, c, l.master)
 	if err == nil {
@@ -163,9 +169,10 @@ func (l *logReader) reset(ctx context.Context, c *conn) error {
 	if err != nil {
 		return err
 	}
-	err = l.each(func(r *tableReader) error { // afterward, so that the binlog has any later DDL
+	err = l.Each(func(r *tableReader) error { // afterward, so that the binlog has any later DDL
 		err := r.describe(ctx, c)
-		if r.at = (tablePosition{Table: r.table.name, Columns: r.table.definitions()}); r.cfg.Start == Initial {
+		r.at = tablePosition{Position: r.at.Position, Table: r.table.name, Columns: r.table.definitions()}
+		if r.at.KeepsDroppedRows = false; initial && r.Snapshots {
 			r.at.Copying = scanStart
 		}
 		return err
@@ -176,28 +183,39 @@ func (l *logReader) reset(ctx context.Context, c *conn) error {
 	return l.checkBinlog(ctx, c)
 }
 
-// skipsLoss reports whether the options of all tables allow new snapshots in place of lost changes.
-func (l *logReader) skipsLoss() bool {
-	return l.find(func(r *tableReader) bool { return r.cfg.OnDataLost != connector.SkipLoss }) == nil
-}
-
-// lose applies on_data_lost to changes that cannot be read: it fails, or starts over with new snapshots.
+// lose applies on_data_lost to changes that cannot be read: it fails, or continues at the end of the binlog.
 func (l *logReader) lose(ctx context.Context, lost *connector.DataLost) error {
-	if !l.skipsLoss() {
-		return l.lostChanges(lost)
-	}
-	l.server.Log.Warn("changes were lost; taking a new snapshot", "of", l.name(), "error", lost)
-	l.atomicSnapshot = true
-	for _, r := range l.tables {
-		r.pending.Skipped = lost
-	}
-	return l.withConnection(ctx, func(c *conn) error { return l.begin(ctx, c) })
+	return l.LoseLog(lost, func() error {
+		return l.withConnection(ctx, func(c *conn) (err error) {
+			m, err := l.server.master(ctx, c) // it can be another server
+			if err != nil {
+				return err
+			}
+			l.master = m
+			return l.begin(ctx, c, false)
+		})
+	})
 }
 
-// lostChanges returns the error for changes that cannot be read. With on_data_lost = skip, Next takes new snapshots.
-func (l *logReader) lostChanges(lost *connector.DataLost) error {
-	if !l.skipsLoss() {
-		lost.Reason += "; set on_data_lost = skip to take a new snapshot"
+// gapError reports that the binlog cannot be read from the position. Recover applies on_data_lost to it.
+type gapError struct {
+	error
+	lost *connector.DataLost
+}
+
+func (e gapError) Unwrap() error { return e.error }
+
+func lostChanges(lost *connector.DataLost) error { return gapError{database.Unrecoverable(lost), lost} }
+
+// Recover implements cdc.Driver.
+func (l *logReader) Recover(ctx context.Context, err error) error {
+	gap, ok := errors.AsType[gapError](err)
+	if !ok {
+		return err
 	}
-	return database.Unrecoverable(lost)
+	if at, ok := errors.AsType[*cdc.TableError](err); ok && l.Tables[at.Table].Mirrored { // the other tables can continue
+		l.Add(l.Tables[at.Table])
+		return nil
+	}
+	return l.lose(ctx, gap.lost)
 }

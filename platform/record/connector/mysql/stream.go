@@ -1,7 +1,6 @@
 package mysql
 
 import (
-	"bufio"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -15,14 +14,15 @@ import (
 	"unsafe"
 
 	"github.com/go-mysql-org/go-mysql/replication"
+
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/cdc"
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // Size limits and timeouts of the binlog stream.
 const (
-	streamBuffer = 256 << 10
-	maxPacket    = 1<<24 - 1
+	maxPacket = 1<<24 - 1
 	// beatEvery is the server's heartbeat interval. A server that is silent for much longer is considered unavailable.
 	beatEvery  = 2 * time.Second
 	silentFor  = 40 * time.Second
@@ -34,8 +34,7 @@ type stream struct {
 	server *Server
 	conn   *conn
 	socket net.Conn // including TLS, if enabled
-	in     *bufio.Reader
-	read   int    // bytes of the last packet, which are still in the buffer
+	in     *cdc.Input
 	room   []byte // for packets that are larger than the buffer
 	parser *parser
 
@@ -104,7 +103,7 @@ func (s *Server) follow(ctx context.Context, m *master, from position, wanted fu
 		c.hangUp()
 		return nil, s.explain(err)
 	}
-	f.in = bufio.NewReaderSize(f.socket, streamBuffer)
+	f.in = cdc.NewInput(f.socket)
 	packet, err := dump(start, from.Made)
 	if err == nil {
 		_, err = f.socket.Write(packet)
@@ -142,15 +141,16 @@ func dump(start spot, but string) ([]byte, error) {
 // interrupt aborts reading when ctx is done, until stop is called.
 func (f *stream) interrupt(ctx context.Context) (stop func() bool) { return f.conn.interrupt(ctx) }
 
-// waits reports whether more data is available without waiting for the server.
-func (f *stream) waits() bool { return f.in.Buffered() > f.read }
+// renewDeadline limits the next wait for the server, without undoing an interrupt.
+func (f *stream) renewDeadline(ctx context.Context) error {
+	return errors.Join(f.socket.SetReadDeadline(time.Now().Add(silentFor)), ctx.Err())
+}
 
 // packet returns the next packet, which is valid until the next call.
 func (f *stream) packet() ([]byte, error) {
-	if _, err := f.in.Discard(f.read); err != nil {
+	if err := f.in.Advance(); err != nil {
 		return nil, err
 	}
-	f.read = 0
 	f.room = f.room[:0]
 	for {
 		head, err := f.in.Peek(4)
@@ -163,7 +163,7 @@ func (f *stream) packet() ([]byte, error) {
 			if err != nil {
 				return nil, err
 			}
-			f.read = size + 4
+			f.in.Peeked = size + 4
 			return body[4:], nil
 		}
 		if _, err := f.in.Discard(4); err != nil {
@@ -185,8 +185,8 @@ func (f *stream) packet() ([]byte, error) {
 
 // next returns the next event.
 func (f *stream) next(ctx context.Context) (event, error) {
-	if !f.waits() {
-		if err := errors.Join(f.socket.SetReadDeadline(time.Now().Add(silentFor)), ctx.Err()); err != nil {
+	if !f.in.Buffered() {
+		if err := f.renewDeadline(ctx); err != nil {
 			return event{}, err
 		}
 	}
@@ -226,7 +226,7 @@ func (s *Server) refused(packet []byte) error {
 	}
 	number, text := binary.LittleEndian.Uint16(packet[1:]), string(packet[9:])
 	if number == fatal && !strings.Contains(text, "server_id") && !strings.Contains(text, "server_uuid") {
-		return database.Unrecoverable(&connector.DataLost{Split: changesSplit, Reason: "the binlog at the stored position is no longer available: " + text})
+		return lostChanges(&connector.DataLost{Split: changesSplit, Reason: "the binlog at the stored position is no longer available: " + text})
 	}
 	if number == needsPrivilege || number == accessDenied {
 		return database.Permanent(nil, "user %q is not allowed to read the binlog; run GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO %s (%s)", s.User, "'"+s.User+"'", text)

@@ -3,7 +3,6 @@ package postgres
 import (
 	"context"
 	"strconv"
-	"time"
 
 	"github.com/weirstream/weir/platform/record/connector"
 )
@@ -12,59 +11,67 @@ import (
 // transactions made before that, even if they commit later. The table's snapshot therefore waits until those
 // transactions have ended and the WAL has been read beyond them. The other tables continue in the meantime.
 
-// pollEvery is how often an added table checks whether the earlier transactions have ended.
-const pollEvery = 250 * time.Millisecond
-
 // currentLSN is the end of the WAL, on a primary or a standby.
 const currentLSN = "CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END"
 
-// add starts reading a published table on a slot that exists already.
-func (r *tableReader) add(ctx context.Context) error {
-	if err := r.reset(ctx); err != nil || r.cfg.Start != Initial {
+// add starts reading published tables on a slot that exists already.
+func (l *logReader) add(ctx context.Context, tables []*tableReader) error {
+	if len(tables) == 0 {
+		return nil
+	}
+	if err := l.reset(ctx, tables); err != nil {
 		return err
 	}
-	rows, err := query(ctx, r.log.side, "SELECT CASE WHEN pg_is_in_recovery() THEN txid_snapshot_xmax(txid_current_snapshot()) ELSE txid_current() END")
+	rows, err := query(ctx, l.side, "SELECT CASE WHEN pg_is_in_recovery() THEN txid_snapshot_xmax(txid_current_snapshot()) ELSE txid_current() END")
 	if err != nil {
 		return err
 	}
-	r.at.Added = true
-	r.at.AwaitXID, err = strconv.ParseUint(string(rows[0][0]), 10, 64)
+	xid, err := strconv.ParseUint(string(rows[0][0]), 10, 64)
+	for _, r := range tables {
+		if r.Snapshots {
+			r.at.AwaitXID = xid
+			l.Add(r)
+		}
+	}
 	return err
 }
 
 // replace continues with a table that was replaced, or applies on_data_lost, without affecting the other tables of the slot.
-func (r *tableReader) replace(ctx context.Context, lost *connector.DataLost) error {
-	if r.sweeps() {
-		r.cfg.Server.Log.Info("taking a new snapshot", "table", r.cfg.Table, "reason", lost.Reason)
-		r.log.atomicSnapshot = true
-	} else if err := r.acceptLoss(lost); err != nil {
-		return err
+func (r *tableReader) replace(ctx context.Context) error {
+	l := r.log
+	switch lost := (&connector.DataLost{Split: l.slot, From: uint64(l.lsn), Reason: tableReplaced}); {
+	case r.sweeps(), l.Resyncs(r):
+	case r.OnDataLost == connector.SkipLoss:
+		r.Pending.Skipped = lost
+	default:
+		return l.Fail(r, lost, "take a new snapshot")
 	}
-	r.log.closeStream() // the server describes each table only once per stream
+	l.closeStream() // the server describes each table only once per stream
 	if err := r.publish(ctx); err != nil {
 		return err
 	}
-	err := r.add(ctx)
-	if r.cfg.Start == Initial {
-		r.at.Sweep.Cause = "table " + r.table.name + " was replaced"
+	err := l.add(ctx, []*tableReader{r})
+	if r.Snapshots {
+		l.Correct(r, "table "+r.table.name+" was replaced", true)
 	}
 	return err
 }
 
-func (r *tableReader) pollDue() bool { return r.at.AwaitXID != 0 && time.Since(r.polled) >= pollEvery }
-
-// pollWriters schedules the snapshot of an added table if all earlier transactions have ended.
-func (r *tableReader) pollWriters(ctx context.Context) error {
-	c, err := r.log.aside(ctx)
-	if err != nil {
-		return err
+// admitTables starts reading the changes of the added tables whose resync can start.
+func (l *logReader) admitTables() {
+	due := l.Filter(func(r *tableReader) bool { return r.at.Added && r.ResyncDue() })
+	if len(due) == 0 || l.current.lsn != 0 || l.txn != 0 {
+		return
 	}
-	r.polled = time.Now()
-	rows, err := query(ctx, c, "SELECT "+currentLSN+" WHERE txid_snapshot_xmin(txid_current_snapshot()) >= $1::int8", strconv.FormatUint(r.at.AwaitXID, 10))
-	if err != nil || len(rows) == 0 {
-		return err
+	l.closeStream()
+	streamed := l.publications()
+	for _, r := range due {
+		r.at.Added = false
 	}
-	end, err := parseLSN(string(rows[0][0]))
-	r.at.AwaitXID, r.at.SnapshotAfter = 0, uint64(end)
-	return err
+	if l.bound == nil {
+		l.DelayForForeignKeys(!l.source.mirrored)
+	}
+	if l.publications() != streamed { // checkHistory would find commits that the stream omitted
+		l.at.LastCommit = lastCommit{}
+	}
 }

@@ -1,24 +1,15 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
-
-// findings are the consequences of the differences between two catalog states.
-type findings struct {
-	lost    string   // changes were missed, and the slot cannot supply them
-	removed []string // rows were deleted without WAL records
-	changed []string // rows were added or modified without WAL records; a new snapshot corrects them
-	stale   bool     // a new snapshot may leave rows that no longer exist
-}
 
 // useTable checks that the WAL reports the changes of a table, and plans how its rows are read.
 func (r *tableReader) useTable(t *table) error {
@@ -37,11 +28,11 @@ func (r *tableReader) useTable(t *table) error {
 		return err
 	}
 	if r.rows == nil {
-		r.rows = rows
+		r.rows, r.Rows = rows, rows.RowReader
 	}
 	r.rows.Columns, r.rows.kinds = rows.Columns, rows.kinds
 	if t.rowSecurity && (r.table == nil || !r.table.rowSecurity) {
-		r.pending.Warning = r.rowSecurityText(t)
+		r.Pending.Warning = r.rowSecurityText(t)
 	}
 	r.table = t
 	return nil
@@ -54,178 +45,112 @@ func (r *tableReader) rowSecurityText(t *table) string {
 
 const tableReplaced = "the table was replaced by another table with the same name"
 
-// inspect reads the catalog and compares it with the position. Unless wait is set, it fails with
-// lockNotAvailable instead of waiting for DDL to finish.
-func (r *tableReader) inspect(ctx context.Context, wait bool) (now *catalogState, f findings, err error) {
-	c, err := r.log.aside(ctx)
-	if err != nil {
-		return nil, f, err
+// checkNow checks tables on the reader's goroutine, and waits for any DDL.
+func (l *logReader) checkNow(ctx context.Context, tables []*tableReader) (c *check, err error) {
+	c = l.newCheck(tables)
+	if c.conn, err = l.aside(ctx); err == nil {
+		err = c.run(ctx, true)
 	}
-	begin := beginRead("")
-	if !wait {
-		begin += "; SET LOCAL lock_timeout = '100ms'"
-	}
-	err = inTransaction(ctx, c, begin, func() error {
-		t, err := r.cfg.Server.describe(ctx, c, r.cfg.Table)
-		if err == nil {
-			err = r.useTable(t)
-		}
-		if err != nil {
-			return err
-		}
-		if t.oid != r.at.Table {
-			f.lost = tableReplaced
-			return nil
-		}
-		p, found, err := findPublication(ctx, c, r.publication, t)
-		if err != nil {
-			return err
-		}
-		if !found {
-			f.lost = fmt.Sprintf("publication %s was dropped", r.publication)
-			return nil
-		}
-		if err := r.checkPublication(&p); err != nil {
-			return err
-		}
-		if err := r.warnOfUnidentifiedPartitions(ctx, c); err != nil {
-			return err
-		}
-		if now, err = readCatalog(ctx, c, t, r.cfg.Schema.Names(), &p); err != nil {
-			return err
-		}
-		if r.markExact(now); r.at.Catalog == nil {
-			return nil
-		}
-		return r.compare(ctx, now, p.truncates, &f)
-	})
-	return now, f, err
+	return c, err
 }
 
-// sweeps reports whether a new snapshot corrects a table that was replaced or emptied. Otherwise, OnDataLost applies.
-func (r *tableReader) sweeps() bool {
-	return r.log.shared && r.cfg.Start == Initial && !r.cfg.TruncateLosesData
+// accept validates the definition that a check has found. It returns a reason if the slot has missed changes.
+func (r *tableReader) accept(in *inspection) (lost string, err error) {
+	if in.table == nil {
+		return "", in.err
+	}
+	if err = cmp.Or(r.useTable(in.table), in.err); err != nil {
+		return "", err
+	}
+	switch {
+	case in.table.oid != r.at.Table:
+		return tableReplaced, nil
+	case in.published == nil:
+		return fmt.Sprintf("publication %s was dropped", r.publication), nil
+	}
+	r.warnOfUnidentifiedPartitions(in.unidentified)
+	if r.markExact(in.now); in.old != nil && in.now.Publication.differs(in.old.Publication) {
+		lost = fmt.Sprintf("publication %s was altered or recreated, so it may have omitted changes", r.publication)
+	}
+	return lost, r.checkPublication(in.published)
 }
 
-// noteEmptied records that a table or partition has lost all its rows without WAL records.
-func (r *tableReader) noteEmptied(f *findings, cause string) {
-	if r.sweeps() {
-		f.changed, f.stale = append(f.changed, cause), true
-	} else {
-		f.removed = append(f.removed, cause)
-	}
-}
-
-// compare finds what has happened to the table since the state in the position was read.
-func (r *tableReader) compare(ctx context.Context, now *catalogState, truncates bool, f *findings) error {
-	old := r.at.Catalog
-	if now.Publication.differs(old.Publication) {
-		f.lost = fmt.Sprintf("publication %s was altered or recreated, so it may have omitted changes", r.publication)
-		return nil
-	}
-	columns, rewritten := now.rewrittenColumns(old)
-	for _, name := range columns {
-		f.changed = append(f.changed, fmt.Sprintf("column %s was rewritten or replaced", name))
-		f.stale = f.stale || slices.Contains(r.cfg.Key, name)
-	}
-	if old.Key != "" && now.Key != old.Key {
-		f.changed = append(f.changed, "the primary key was recreated")
-	}
-	for _, oid := range slices.Sorted(maps.Keys(old.Storage)) {
-		was := old.Storage[oid]
-		is, exists := now.Storage[oid]
+// apply corrects or skips the changes that a check has found, or fails.
+func (l *logReader) apply(ctx context.Context, c *check) error {
+	for i := range c.tables {
+		in := &c.tables[i]
+		r := in.reader
+		if errors.Is(in.err, errAltering) && c.number != 0 {
+			r.blocked = r.recheck != 0
+			continue
+		}
+		if r.blocked = false; r.recheck <= c.number {
+			r.recheck = 0
+		}
+		lost, err := r.accept(in)
 		switch {
-		case !exists && r.at.KeepsDroppedRows && !r.cfg.TruncateLosesData:
-			r.pending.Warning = fmt.Sprintf("partition %s was dropped or detached, and its rows remain in the results", was.Name)
-		case !exists:
-			f.removed = append(f.removed, fmt.Sprintf("partition %s was dropped or detached", was.Name))
-		case was.File == "" && is.Empty:
-			r.noteEmptied(f, is.Name+" was emptied")
-		case is.attachedAfter(was.Written), was.File != "" && is.Attached != was.Attached:
-			f.changed, f.stale = append(f.changed, fmt.Sprintf("partition %s was detached and attached again", is.Name)), true
-		case was.File == "", is.File == was.File, truncates && oid == r.table.oid, was.Empty && is.Empty && is.vacuumedEmpty:
-		case rewritten && !is.Empty:
-		default: // VACUUM FULL and CLUSTER also replace the file, but they keep old rows
-			kept, err := hasRowsBefore(ctx, r.log.side, r.table, oid, old.Horizon, "0")
-			if err != nil {
-				return err
+		case err != nil:
+			err = r.withDDL(ctx, err)
+		case lost == tableReplaced && (len(l.Tables) > 1 || r.sweeps() || l.Resyncs(r)):
+			err = r.withDDL(ctx, r.replace(ctx))
+		case lost != "":
+			for _, other := range l.Tables {
+				other.requireCheck()
 			}
-			if !kept && (!rewritten || !was.Empty) {
-				r.noteEmptied(f, is.Name+" was emptied by TRUNCATE, or rewritten")
-			}
+			return r.withDDL(ctx, l.restart(ctx, &connector.DataLost{Reason: lost}))
+		default:
+			err = r.applyFindings(in)
 		}
-	}
-	for _, oid := range slices.Sorted(maps.Keys(now.Storage)) {
-		is := now.Storage[oid]
-		if old.Storage[oid].File == "" && is.File != oid { // a table's first file is named after its OID
-			f.changed, f.stale = append(f.changed, fmt.Sprintf("new partition %s was truncated or rewritten", is.Name)), true
-			continue
-		}
-		if old.Storage[oid].File != "" || is.Empty {
-			continue
-		}
-		filled, err := hasRowsBefore(ctx, r.log.side, r.table, oid, is.Attached, is.attachCommand)
 		if err != nil {
-			return err
-		}
-		if filled {
-			f.changed = append(f.changed, fmt.Sprintf("partition %s was attached with existing rows", is.Name))
+			return l.Blame(r, err)
 		}
 	}
 	return nil
 }
 
-// audit looks for changes that the WAL does not report, and corrects them, skips them or fails.
-func (r *tableReader) audit(ctx context.Context, wait bool) error {
-	now, f, err := r.inspect(ctx, wait)
-	if !wait && codeOf(err) == lockNotAvailable {
-		if r.audited = time.Now(); r.awaitsRecheck() {
-			r.recheck = r.audited.Add(pollEvery)
-		}
-		return nil
+// sweeps reports whether a resync corrects a table that was replaced or emptied. Otherwise, OnDataLost applies.
+func (r *tableReader) sweeps() bool { return r.log.Shared && r.Snapshots && !r.cfg.TruncateLosesData }
+
+func (r *tableReader) applyFindings(in *inspection) error {
+	removed := in.emptied
+	if len(removed) > 0 && r.sweeps() {
+		in.changed, in.stale, removed = append(in.changed, removed...), true, nil
 	}
-	switch r.recheck = (time.Time{}); {
-	case err != nil:
-		return r.withDDL(ctx, err)
-	case f.lost == tableReplaced && (len(r.log.tables) > 1 || r.sweeps()):
-		return r.withDDL(ctx, r.replace(ctx, &connector.DataLost{Reason: f.lost}))
-	case f.lost != "":
-		return r.withDDL(ctx, r.log.restart(ctx, &connector.DataLost{Reason: f.lost}))
-	case len(f.removed) > 0:
-		if err := r.rowsRemoved(r.log.lsn, strings.Join(f.removed, ", ")); err != nil {
+	for _, name := range in.dropped {
+		if cause := "partition " + name + " was dropped or detached"; r.at.KeepsDroppedRows && !r.cfg.TruncateLosesData {
+			r.Pending.Warning = cause + ", and its rows remain in the results"
+		} else {
+			removed = append(removed, cause)
+		}
+	}
+	if len(removed) > 0 {
+		if err := r.rowsRemoved(r.log.lsn, strings.Join(removed, ", ")); err != nil {
 			return err
 		}
+		r.resyncAfter(in.now.wal)
 	}
-	if len(f.changed) > 0 {
-		r.correct(now.wal, &f)
+	if len(in.changed) > 0 {
+		r.correct(in.now.wal, &in.findings)
 	}
-	r.pending.Advanced = r.pending.Advanced || now.differs(r.at.Catalog) // a backfill may be waiting for the new state
-	r.at.Catalog, r.audited = now, time.Now()
+	r.Pending.Advanced = r.Pending.Advanced || in.now.differs(r.at.Catalog) // a backfill may be waiting for the new state
+	r.at.Catalog = in.now.withWrites(in.old, r.at.Catalog)
 	return nil
 }
 
-// correct schedules a new snapshot. It has to wait until the WAL has been read up to the given position,
-// because earlier changes would overwrite its rows with outdated values.
+// correct schedules a resync for when the WAL has been read up to the given position.
 func (r *tableReader) correct(after lsn, f *findings) {
-	cause := fmt.Sprintf("table %s changed without WAL records (%s)", r.table.name, strings.Join(f.changed, ", "))
-	if r.cfg.Start != Initial {
-		r.pending.Warning = cause + "; the affected rows are not read again, because the source takes no snapshots"
-		return
-	}
-	r.cfg.Server.Log.Info("taking a new snapshot", "table", r.cfg.Table, "reason", cause)
-	if r.at.SnapshotAfter, r.log.atomicSnapshot = uint64(after), true; f.stale {
-		r.at.Sweep.Schedule(cause, r.log.shared, &r.pending)
+	r.log.Correct(r, fmt.Sprintf("table %s changed without WAL records (%s)", r.table.name, strings.Join(f.changed, ", ")), f.stale)
+	r.resyncAfter(after)
+}
+
+func (r *tableReader) resyncAfter(at lsn) {
+	if r.at.Resyncing() {
+		r.at.SnapshotAfter = max(r.at.SnapshotAfter, uint64(at))
 	}
 }
 
 // rowsRemoved applies on_data_lost to rows that were deleted without being named in the WAL.
 func (r *tableReader) rowsRemoved(at lsn, cause string) error {
-	lost := &connector.DataLost{Split: r.log.slot, From: sequence(at), Reason: fmt.Sprintf("%s at LSN %s; the WAL does not identify the deleted rows, so they remain in the results", cause, at)}
-	if r.cfg.OnDataLost != connector.SkipLoss {
-		lost.Reason += "; set on_data_lost = skip to continue"
-		return database.Unrecoverable(lost)
-	}
-	r.cfg.Server.Log.Warn("skipping deletions that were not recorded in the WAL", "table", r.cfg.Table, "at", at, "reason", cause)
-	r.pending.Skipped = lost
-	return nil
+	return r.log.LoseRows(r, &connector.DataLost{Split: r.log.slot, From: sequence(at), Reason: cause},
+		fmt.Sprintf(" at LSN %s; the WAL does not identify the deleted rows, so they remain in the results", at))
 }

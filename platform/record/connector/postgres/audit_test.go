@@ -12,7 +12,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/connector/cdc"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
@@ -66,7 +66,7 @@ func (s *scenario) change(sql string, stopped bool) *databasetest.Follower {
 		_ = f.Close()
 	}
 	s.exec(sql)
-	readerOf(f).audited = time.Time{}
+	readerOf(f).log.nextAudit = time.Time{}
 	return f
 }
 
@@ -227,7 +227,7 @@ func TestAPublicationIsDroppedWithItsLastSlot(t *testing.T) {
 }
 
 func readerOf(f *databasetest.Follower) *tableReader {
-	return f.Reader.(database.SingleTable).LogReader.(*logReader).tables[0]
+	return f.Reader.(cdc.SingleTable).LogReader.(*logReader).Tables[0]
 }
 
 func TestChangesToTypesCauseASnapshot(t *testing.T) {
@@ -244,7 +244,7 @@ func TestChangesToTypesCauseASnapshot(t *testing.T) {
 		db.Exec(t, "UPDATE "+name+" SET n = 2") // arrives after the snapshot has released its lock
 		replica.Await(f, `{"n":2,"s":"`+c.before+`"}`)
 		db.Exec(t, strings.ReplaceAll(c.change, "@", name))
-		readerOf(f).audited = time.Time{}
+		readerOf(f).log.nextAudit = time.Time{}
 		replica.Await(f, `{"n":2,"s":"`+c.after+`"}`)
 		_ = f.Close()
 		if err := readerOf(f).log.server.dropSlot(t.Context(), "slot_"+name); err != nil {

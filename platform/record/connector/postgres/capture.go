@@ -9,7 +9,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/connector/cdc"
 )
 
 // Start selects where a source without a position starts.
@@ -49,6 +49,8 @@ type CaptureConfig struct {
 // Capture reads a snapshot of a table and then its changes from the WAL, alone or together with other tables. It has
 // one split, because the WAL is totally ordered.
 type Capture struct {
+	cdc.Requests
+
 	cfg    CaptureConfig
 	owner  string        // see connector.Owner
 	own    string        // the name of objects that are created for this source alone
@@ -57,6 +59,8 @@ type Capture struct {
 	bound  *bound        // nil: readers are not held
 
 	timeColumns []int // see RejectsNullIn
+	// mirrored is set if the tables of the slot can change at any position, including positions that are not checkpointed.
+	mirrored bool
 }
 
 // NewCapture returns a source that connects when a split is opened.
@@ -111,6 +115,8 @@ type logPlace struct {
 
 // tablePlace is the part of a position that belongs to one table.
 type tablePlace struct {
+	cdc.Position
+
 	Table string `json:"table"` // its OID
 	// Copying is set while a snapshot is being read. Key is the key of the last row.
 	Copying bool     `json:"copying,omitempty"`
@@ -118,21 +124,12 @@ type tablePlace struct {
 	Copied  int64    `json:"copied,omitempty"` // rows so far
 	// Catalog is nil in positions of earlier versions, until the catalog has been read.
 	Catalog *catalogState `json:"catalog,omitempty"`
-	// SnapshotAfter schedules a new snapshot for when the WAL has been read up to this LSN.
+	// SnapshotAfter is the LSN from which a resync can start. It stays set until the resync is complete, so that an earlier
+	// release would repeat it.
 	SnapshotAfter uint64 `json:"snapshot_after,omitempty"`
-	// KeepsDroppedRows is set if the position continues one of release de01b096, which ignored dropped partitions.
-	KeepsDroppedRows bool `json:"keeps_dropped_rows,omitempty"`
-
-	// The remaining fields are only used on a shared slot.
-
-	// Added is set until the first snapshot of a table that joined an existing slot starts. Its changes are skipped.
-	Added bool `json:"added,omitempty"`
-	// AwaitXID delays that snapshot until all transactions with a lower ID have ended.
-	AwaitXID uint64 `json:"await_xid,omitempty"`
-	// Replaying is set while rows of a snapshot may be newer than the position.
-	Replaying bool           `json:"replaying,omitempty"`
-	Stale     staleKeys      `json:"stale,omitzero"`
-	Sweep     database.Sweep `json:"sweep,omitzero"`
+	// AwaitXID delays the resync of an added table until all transactions with a lower ID have ended.
+	AwaitXID uint64    `json:"await_xid,omitempty"`
+	Stale    staleKeys `json:"stale,omitzero"`
 }
 
 // noLSN is the text of the zero LSN.
@@ -173,7 +170,7 @@ func (s *Capture) Open(ctx context.Context, split connector.Split, after connect
 	if err != nil {
 		return nil, err
 	}
-	return database.SingleTable{LogReader: l}, nil
+	return cdc.SingleTable{LogReader: l}, nil
 }
 
 // OpenLog implements connector.LogSource.
@@ -182,24 +179,20 @@ func (s *Capture) OpenLog(ctx context.Context, tables []connector.LogTable) (con
 }
 
 func (s *Capture) openLog(ctx context.Context, tables []connector.LogTable, shared bool) (connector.LogReader, error) {
-	l := &logReader{source: s, server: &s.cfg.Server, slot: s.cfg.Slot, shared: shared}
+	l := &logReader{source: s, server: &s.cfg.Server, slot: s.cfg.Slot}
+	l.Driver, l.Logger, l.Shared, l.Once = l, l.server.Log, shared, s.cfg.Passing
 	for _, t := range tables {
 		c, ok := t.Source.(*Capture)
 		if !ok {
 			return nil, fmt.Errorf("%w: a source of type %T cannot share a replication slot", connector.ErrPermanent, t.Source)
 		}
-		l.tables = append(l.tables, &tableReader{cfg: &c.cfg, log: l, timeColumns: c.timeColumns, storedValues: t.StoredValues, bound: c.bound, changes: changes{heldKeys: map[uint64]bool{}}})
+		r := &tableReader{cfg: &c.cfg, log: l, timeColumns: c.timeColumns, storedValues: t.StoredValues, bound: c.bound, changes: changes{heldKeys: map[uint64]bool{}}}
+		r.Table = cdc.Table{Name: string(c.cfg.Table), Snapshots: c.cfg.Start == Initial, OnDataLost: c.cfg.OnDataLost, Mirrored: s.mirrored, Requested: c.Latest, At: &r.at.Position}
+		l.Tables = append(l.Tables, r)
 		l.bound = l.bound.with(c.bound)
 	}
-	err := l.server.persist(ctx, "start CDC for "+l.name(), func() error {
-		err := l.open(ctx, tables)
-		if err != nil {
-			_ = l.Close()
-		}
-		return err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", l.name(), err)
+	if err := l.Open(ctx, func() error { return l.open(ctx, tables) }); err != nil {
+		return nil, err
 	}
 	return l, nil
 }

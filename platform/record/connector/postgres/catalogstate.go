@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
@@ -70,47 +71,54 @@ const columnStates = "SELECT a.attname, a.attnum, a.xmin::text, " +
 // storageStates finds the leaves of the partition tree, each with the newest link on its path to the root.
 const storageStates = "WITH RECURSIVE tree(oid, linked, command) AS (SELECT $1::int8::oid, NULL::xid, NULL::cid UNION ALL " +
 	"SELECT i.inhrelid, CASE WHEN age(linked) < age(i.xmin) THEN linked ELSE i.xmin END, CASE WHEN age(linked) < age(i.xmin) THEN command ELSE i.cmin END FROM tree JOIN pg_inherits AS i ON i.inhparent = tree.oid) " +
-	"SELECT c.oid::text, c.oid::regclass::text, c.relfilenode::text, linked::text, command::text, pg_relation_size(c.oid) = 0, c.reltuples = 0, c.relkind = 'r' AND c.relpersistence = 'p', " +
+	"SELECT c.oid::text, c.oid::regclass::text, c.relfilenode::text, linked::text, command::text, " + relationSize + " = 0, c.reltuples = 0, c.relkind = 'r' AND c.relpersistence = 'p', " +
 	"NOT EXISTS (SELECT FROM pg_type AS y WHERE y.oid = c.reltype AND y.xmin = linked) " +
 	"FROM tree JOIN pg_class AS c USING (oid) WHERE c.relkind <> 'p'"
 
-// readCatalog reads the state of a table. It must run in a REPEATABLE READ transaction.
-func readCatalog(ctx context.Context, c *pgconn.PgConn, t *table, columns []string, p *publication) (*catalogState, error) {
-	rows, err := query(ctx, c, "SELECT txid_snapshot_xmin(txid_current_snapshot()) % 4294967296, "+currentLSN+
-		", (SELECT oid FROM pg_constraint WHERE conrelid = $1::int8::oid AND contype = 'p')", t.oid)
-	if err != nil {
-		return nil, err
-	}
-	s := &catalogState{Horizon: string(rows[0][0]), Key: string(rows[0][2]), Publication: p.publicationState, Columns: map[string]columnState{}, Storage: map[string]storageState{}}
-	s.Requested, s.Resolved = t.requested, t.name
-	if s.wal, err = parseLSN(string(rows[0][1])); err != nil {
-		return nil, err
-	}
-	if rows, err = query(ctx, c, columnStates, t.oid); err != nil {
-		return nil, err
-	}
-	for _, v := range rows {
+const keyState = "SELECT (SELECT oid FROM pg_constraint WHERE conrelid = " + tableOID + " AND contype = 'p')"
+
+// read completes a new state with the results of columnStates and storageStates.
+func (s *catalogState) read(columns []string, ofColumns, ofStorage textRows) error {
+	s.Columns, s.Storage = map[string]columnState{}, map[string]storageState{}
+	for _, v := range ofColumns {
 		if !slices.Contains(columns, string(v[0])) {
 			continue
 		}
 		column := columnState{Number: int(number(v[1])), Version: string(v[2]), Fields: string(v[4]), Type: string(v[5])}
 		if v[3] != nil {
 			if err := json.Unmarshal(v[3], &column.Labels); err != nil {
-				return nil, err
+				return err
 			}
 		}
 		s.Columns[string(v[0])] = column
 	}
-	if rows, err = query(ctx, c, storageStates, t.oid); err != nil {
-		return nil, err
-	}
-	for _, v := range rows {
+	for _, v := range ofStorage {
+		if v[5] == nil {
+			return errAltering
+		}
 		if !isTrue(v[7]) {
-			return nil, database.Permanent(nil, "%s is an unlogged or foreign table, whose changes are not written to the WAL", v[1])
+			return database.Permanent(nil, "%s is an unlogged or foreign table, whose changes are not written to the WAL", v[1])
 		}
 		s.Storage[string(v[0])] = storageState{Name: string(v[1]), File: string(v[2]), Attached: string(v[3]), attachCommand: string(v[4]), Empty: isTrue(v[5]), vacuumedEmpty: isTrue(v[6]), attachedLater: isTrue(v[8])}
 	}
-	return s, nil
+	return nil
+}
+
+// withWrites adds to a new state what the WAL has shown while it was being read: the difference between two earlier states.
+func (s *catalogState) withWrites(before, after *catalogState) *catalogState {
+	if before == nil || before == after {
+		return s
+	}
+	for name, column := range s.Columns {
+		column.Written = after.Columns[name].Written[len(before.Columns[name].Written):]
+		s.Columns[name] = column
+	}
+	for oid, partition := range after.Storage {
+		if partition.Written != before.Storage[oid].Written {
+			s = s.withPartition(number([]byte(oid)), partition.Written, partition.Name)
+		}
+	}
+	return s
 }
 
 // withPartition returns a state that includes a partition for which the WAL has changes.
@@ -171,12 +179,20 @@ func (s *catalogState) rewrittenColumns(old *catalogState) (names []string, tabl
 
 // hasRowsBefore reports whether a table or partition has a row that was written before the given command
 // of a transaction. It reads through the root table, on which the user has the SELECT privilege.
-func hasRowsBefore(ctx context.Context, c *pgconn.PgConn, t *table, oid, xid, command string) (bool, error) {
-	rows, err := query(ctx, c, "SELECT COALESCE(pg_get_partition_constraintdef($1::int8::oid), 'true')", oid)
-	if err != nil {
-		return false, err
+func hasRowsBefore(ctx context.Context, c *pgconn.PgConn, t *table, oid, xid, command string, wait bool) (found bool, err error) {
+	begin := beginWrite
+	if !wait {
+		begin += "; " + shortLockTimeout
 	}
-	rows, err = query(ctx, c, "SELECT EXISTS (SELECT FROM "+t.name+" WHERE ("+string(rows[0][0])+") AND tableoid = $1::int8::oid AND "+
-		"(age(xmin) > age($2::text::xid) OR xmin = $2::text::xid AND cmin::text::int8 < $3::int8))", oid, xid, command)
-	return err == nil && isTrue(rows[0][0]), err
+	err = inTransaction(ctx, c, begin, func() error {
+		rows, err := query(ctx, c, "SELECT COALESCE(pg_get_partition_constraintdef($1::int8::oid), 'true')", oid)
+		if err != nil {
+			return err
+		}
+		rows, err = query(ctx, c, "SELECT EXISTS (SELECT FROM "+t.name+" WHERE ("+string(rows[0][0])+") AND tableoid = $1::int8::oid AND "+
+			"(age(xmin) > age($2::text::xid) OR xmin = $2::text::xid AND cmin::text::int8 < $3::int8))", oid, xid, command)
+		found = err == nil && isTrue(rows[0][0])
+		return err
+	})
+	return found, err
 }

@@ -44,7 +44,7 @@ type missing struct {
 
 // take handles a change of the table.
 func (r *tableReader) take(message []byte, at lsn, m *change) error {
-	if m.kind == msgTruncate && (!r.log.shared || r.cfg.TruncateLosesData || r.table.relation == 'p' && !r.sweeps()) { // the catalog check would report each partition
+	if m.kind == msgTruncate && (!r.log.Shared || r.cfg.TruncateLosesData || r.table.relation == 'p' && !r.sweeps()) { // the catalog check would report each partition
 		return r.rowsRemoved(at, "the table was emptied by TRUNCATE")
 	}
 	if name := r.changes.unidentified; name != "" && (m.kind == msgUpdate || m.kind == msgDelete) {
@@ -53,9 +53,8 @@ func (r *tableReader) take(message []byte, at lsn, m *change) error {
 		}
 	}
 	r.noteLabels(m)
-	c := &r.log.current
-	c.rows, c.bytes = c.rows+1, c.bytes+len(message)
-	r.pending.Bytes += len(message)
+	r.log.Rows, r.log.Bytes = r.log.Rows+1, r.log.Bytes+len(message)
+	r.Pending.Bytes += len(message)
 	if len(r.changes.held) > 0 || r.lacks(m) {
 		r.hold(message, at, m)
 	} else {
@@ -194,7 +193,7 @@ func (r *tableReader) change(m *change, at lsn, more *missing) {
 
 func (r *tableReader) end(err error, values [][]byte, at lsn, kind batch.Kind) {
 	if r.noteStored(values, kind, err); err != nil {
-		r.pending.Rejected = append(r.pending.Rejected, r.rows.Reject(values, sequence(at), fmt.Sprintf("%s, LSN %s", r.table.name, at), err))
+		r.Pending.Rejected = append(r.Pending.Rejected, r.rows.Reject(values, sequence(at), fmt.Sprintf("%s, LSN %s", r.table.name, at), err))
 		return
 	}
 	r.rows.EndReadChange(r.log.current.time, sequence(at), int32(r.log.current.n), kind)
@@ -235,6 +234,7 @@ func (r *tableReader) settle(ctx context.Context) error {
 	if len(c.held) == 0 {
 		return nil
 	}
+	defer c.forgetHeld()
 	if err := r.ask(ctx); err != nil {
 		return err
 	}
@@ -259,6 +259,11 @@ func (r *tableReader) settle(ctx context.Context) error {
 	return nil
 }
 
+func (c *changes) forgetHeld() {
+	c.held, c.lacking = nil, nil
+	clear(c.heldKeys)
+}
+
 // ask queries all rows with omitted values together.
 func (r *tableReader) ask(ctx context.Context) error {
 	c := &r.changes
@@ -274,21 +279,11 @@ func (r *tableReader) ask(ctx context.Context) error {
 	for i, at := range r.rows.Key {
 		arrays = append(arrays, fmt.Sprintf("$%d::text[]", i+1))
 		same = append(same, fmt.Sprintf("t.%s = r.c%d::%s", r.rows.kinds[at].operand(r.cfg.Schema.Fields[at].Name), i+1, r.rows.kinds[at].name))
-		texts := []byte{'{'}
+		keys := make([][]byte, len(c.lacking))
 		for j, miss := range c.lacking {
-			if j > 0 {
-				texts = append(texts, ',')
-			}
-			texts = append(texts, '"')
-			for _, b := range miss.key[i] {
-				if b == '"' || b == '\\' {
-					texts = append(texts, '\\')
-				}
-				texts = append(texts, b)
-			}
-			texts = append(texts, '"')
+			keys[j] = miss.key[i]
 		}
-		values = append(values, append(texts, '}'))
+		values = append(values, arrayText(keys))
 	}
 	var columns []string
 	for _, name := range r.cfg.Schema.Names() {

@@ -28,9 +28,9 @@ func (l *logReader) confirmDue() bool {
 }
 
 // confirm advances the slot to the last checkpoint. It can close the stream.
-func (l *logReader) confirm(ctx context.Context) error {
+func (l *logReader) confirm(ctx context.Context, standbyNames []byte) error {
 	to := lsn(l.source.kept.Load())
-	if done, err := l.confirmInStream(ctx, to); done || err != nil {
+	if done, err := l.confirmInStream(to, standbyNames); done || err != nil {
 		return err
 	}
 	if l.source.cfg.Passing || !l.stream.mayReconnect() { // a temporary slot would end with the stream
@@ -46,15 +46,9 @@ func (l *logReader) confirm(ctx context.Context) error {
 }
 
 // confirmInStream advances the slot through the stream, unless the server would take the stream for a synchronous standby.
-func (l *logReader) confirmInStream(ctx context.Context, to lsn) (done bool, err error) {
-	c, err := l.aside(ctx)
-	if err != nil {
-		return false, err
-	}
-	l.confirmedAt = time.Now()
-	rows, err := query(ctx, c, "SELECT current_setting('synchronous_standby_names')")
-	if err != nil || matchesWeir.Match(rows[0][0]) {
-		return false, err
+func (l *logReader) confirmInStream(to lsn, standbyNames []byte) (done bool, err error) {
+	if l.confirmedAt = time.Now(); matchesWeir.Match(standbyNames) {
+		return false, nil
 	}
 	if err := l.stream.confirm(to); err != nil {
 		return false, err
@@ -64,15 +58,20 @@ func (l *logReader) confirmInStream(ctx context.Context, to lsn) (done bool, err
 }
 
 // confirmLast makes one attempt to report the last checkpoint before the stream is closed.
-func (l *logReader) confirmLast() {
+func (l *logReader) confirmLast(reconnect bool) {
 	to := lsn(l.source.kept.Load())
-	if l.stream == nil || l.side == nil || l.side.IsClosed() || to <= l.confirmed {
+	if l.stream == nil || !reconnect && (l.side == nil || l.side.IsClosed()) || to <= l.confirmed {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), closeFor)
 	defer cancel()
-	if l.stream.conn.SetWriteDeadline(time.Now().Add(closeFor)) == nil {
-		_, _ = l.confirmInStream(ctx, to) // otherwise the next reader reports it
+	c, err := l.aside(ctx)
+	if err != nil {
+		return
+	}
+	rows, err := query(ctx, c, "SELECT current_setting('synchronous_standby_names')")
+	if err == nil && l.stream.conn.SetWriteDeadline(time.Now().Add(closeFor)) == nil {
+		_, _ = l.confirmInStream(to, rows[0][0]) // otherwise the next reader reports it
 	}
 }
 

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -29,7 +30,11 @@ func checkpoint(t *testing.T, s *postgrestest.Server, source *Capture, f *databa
 	}
 	l := readerOf(f).log
 	l.stream.opened = time.Now().Add(-maxReconnectInterval)
-	if err := l.confirm(t.Context()); err != nil {
+	_ = l.stopCheck()
+	if _, err := l.aside(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := l.confirm(t.Context(), []byte(strings.Join(s.Rows(t, "SHOW synchronous_standby_names"), ""))); err != nil {
 		t.Fatal(err)
 	}
 	s.Await(t, "SELECT confirmed_flush_lsn FROM pg_replication_slots WHERE slot_type = 'logical'", l.lsn.String())

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/cdc"
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
@@ -160,8 +161,8 @@ var captureSpec = connector.Spec{
 			"default name is weir_ followed by the table name."},
 		{Name: "start", Also: []string{"scan.startup.mode"}, Type: connector.Text, Role: connector.RoleSelection, Public: true, Default: string(Initial), Doc: "Where to start when there is no checkpoint.", Choices: []connector.Choice{
 			{Name: string(Initial), Doc: "take an initial snapshot, then read changes"}, {Name: string(Latest), Doc: "read only new changes"}, {Name: string(AtSlot), Doc: "read from the position of an existing replication slot"}}},
-		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Doc: "What to do if the source cannot read some of the table's changes. Changes are lost if the replication slot or publication is replaced. They are also lost if a partition is removed, because the WAL does not identify the deleted rows. If you set this option explicitly, even to fail, truncating or replacing the table also counts as data loss.", Default: string(connector.FailOnLoss),
-			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot or skip the statement, and show a warning in the pipeline status; rows whose deletion was missed can remain in the results"}}},
+		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Doc: "What to do if the source cannot read some of the table's changes. Changes are lost if the replication slot or publication is replaced. They are also lost if a partition is removed, because the WAL does not identify the deleted rows. If you set this option to fail or skip, truncating or replacing the table also counts as data loss.", Default: string(connector.FailOnLoss),
+			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot or skip the statement, and show a warning in the pipeline status; rows whose deletion was missed can remain in the results"}, cdc.ResyncChoice}},
 		database.ExactFloatsField, readExactNumbers,
 		{Name: "plugin", Also: []string{"decoding.plugin.name"}, Type: connector.Text, Role: connector.RoleTuning, Default: "pgoutput", Doc: "The logical decoding output plugin.", Choices: []connector.Choice{{Name: "pgoutput", Doc: "PostgreSQL's built-in plugin"}}},
 	}),
@@ -189,7 +190,7 @@ func captureConfig(v connector.Values, rows *schema.Schema) (cfg CaptureConfig, 
 	cfg.Slot, cfg.Publication = v.Text("slot"), cmp.Or(v.Text("publication"), database.Short("weir_"+string(cfg.Table), maxName))
 	cfg.DefaultPublication = v.Text("publication") == ""
 	cfg.Start, cfg.OnDataLost = Start(v.Text("start")), connector.LostPolicy(v.Text("on_data_lost"))
-	cfg.TruncateLosesData = slices.Contains(v.Given(), "on_data_lost")
+	cfg.TruncateLosesData = slices.Contains(v.Given(), "on_data_lost") && cfg.OnDataLost != connector.ResyncOnLoss
 	cfg.ExactFloats = v.Flag(database.ExactFloatsField.Name)
 	cfg.ExactNumbers = v.Flag(readExactNumbers.Name)
 	switch {
@@ -201,6 +202,8 @@ func captureConfig(v connector.Values, rows *schema.Schema) (cfg CaptureConfig, 
 		return cfg, captureSpec.Fault("slot", "a slot name is required when 'start' is set to 'slot'")
 	case rows == nil:
 		return cfg, captureSpec.Fault("table", "the table's columns must be declared")
+	case cfg.OnDataLost == connector.ResyncOnLoss && (cfg.Start != Initial || cfg.Slot != ""):
+		return cfg, captureSpec.Fault("on_data_lost", "resync requires start = initial, and cannot be combined with the slot option")
 	case len(cfg.Key) == 0:
 		return cfg, captureSpec.Fault("key", "the table's primary key must be specified: use PRIMARY KEY (…) NOT ENFORCED in SQL, or set key in a pipeline file")
 	}

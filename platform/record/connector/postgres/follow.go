@@ -8,7 +8,6 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
-	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
 
 const (
@@ -27,12 +26,15 @@ type transaction struct {
 	xid     uint32
 	n       int // its changes so far
 	given   int // how many of them were delivered before the connection was made
-
-	rows, bytes int // collected for the next fetch
 }
 
 // connect starts streaming at the position.
 func (l *logReader) connect(ctx context.Context) (err error) {
+	if !l.Once {
+		if err := l.checkHistory(ctx); err != nil {
+			return err
+		}
+	}
 	by := l.keeper
 	if l.keeper = nil; by == nil {
 		if by, err = l.server.connect(ctx, replication); err != nil {
@@ -48,72 +50,49 @@ func (l *logReader) connect(ctx context.Context) (err error) {
 	}
 	if system := l.stream.system; system != l.at.System {
 		l.closeStream() // without advancing that server's slot
-		return database.Unrecoverable(&connector.DataLost{Split: l.slot, From: uint64(l.lsn), Reason: fmt.Sprintf("the WAL position belongs to a different server: the system identifier is %s, expected %s", system, l.at.System)})
+		lost := &connector.DataLost{Split: l.slot, From: uint64(l.lsn), Reason: fmt.Sprintf("the WAL position belongs to a different server: the system identifier is %s, expected %s", system, l.at.System)}
+		if len(l.Filter(l.Resyncs)) < len(l.Tables) {
+			return database.Unrecoverable(lost)
+		}
+		if err := l.restart(ctx, lost); err != nil {
+			return err
+		}
+		return l.connect(ctx)
 	}
 	if !l.marked { // the position comes from this slot, and no other client is reading it
 		if err := l.markSlot(ctx); err != nil {
 			return err
 		}
 	}
-	l.current.lsn, l.drained = 0, false
-	for _, r := range l.tables {
-		r.changes.columns = nil
+	l.current.lsn, l.Drained, l.byOID = 0, false, map[uint32][]*tableReader{}
+	l.partitioned = l.Filter(func(r *tableReader) bool { return r.table.relation == 'p' })
+	for _, r := range l.Tables {
+		r.changes.columns, l.byOID[r.table.id] = nil, append(l.byOID[r.table.id], r)
+		r.changes.forgetHeld()
 	}
 	return nil
 }
 
-// follow collects the next changes, and reports whether the WAL has been read to its end.
-func (l *logReader) follow(ctx context.Context) (drained bool, err error) {
-	if l.stream == nil {
-		if err := l.connect(ctx); err != nil {
-			return false, err
-		}
-	}
+// Follow implements cdc.Driver.
+func (l *logReader) Follow(ctx context.Context) error {
 	defer l.stream.interrupt(ctx)()
-	c := &l.current
-	c.rows, c.bytes = 0, 0
-	limit := fetchsize.From(ctx)
-	for _, r := range l.tables {
-		r.changes.held, r.changes.lacking = r.changes.held[:0], r.changes.lacking[:0]
-		clear(r.changes.heldKeys)
+	if err := l.Collect(ctx, l.stream.in); err != nil {
+		return err
 	}
-	continued, replaying := l.txn != 0, l.find((*tableReader).replaying) != nil
-	for {
-		message, at, err := l.stream.next()
-		if message != nil {
-			err = l.take(ctx, message, at)
-		} else if err == nil && c.lsn == 0 {
-			l.advanceTo(at)
-		}
-		if err != nil {
-			return false, err
-		}
-		idle, caughtUp := !l.stream.waits(), c.lsn == 0 && !l.stream.behind.Load()
-		switch {
-		case c.rows >= database.MaxBatchRows || c.bytes >= database.MaxBatchBytes || c.lsn == 0 && limit.Reached(c.rows):
-		case l.shared && c.lsn != 0: // the transaction has committed, so the rest of it follows immediately
-			continue
-		case l.shared && continued && l.txn == 0: // a checkpoint may be waiting
-		case l.holdState() != connector.BeforeHold, replaying && caughtUp, l.delayed && !l.delaysCheckpoints():
-		case idle && (c.rows > 0 || l.find((*tableReader).hasNotice) != nil):
-		case idle && caughtUp && !l.drained:
-		case c.lsn == 0 && l.advanceDue():
-		case c.rows == 0 && l.maintenanceDue():
-			return false, errMaintenanceDue
-		default:
-			continue
-		}
-		return idle && caughtUp, l.each(func(r *tableReader) error {
-			err := r.settle(ctx)
-			r.at.Replaying = r.at.Replaying && !caughtUp
-			return err
-		})
-	}
+	return l.Each(func(r *tableReader) error { return r.settle(ctx) })
 }
 
-func (r *tableReader) replaying() bool { return r.at.Replaying }
-
-func (r *tableReader) hasNotice() bool { return r.pending.HasNotice() || r.pending.Advanced }
+// Step implements cdc.Driver.
+func (l *logReader) Step(ctx context.Context) error {
+	message, at, err := l.stream.next()
+	if message != nil {
+		return l.take(ctx, message, at)
+	}
+	if err == nil && l.current.lsn == 0 {
+		l.advanceTo(at)
+	}
+	return err
+}
 
 // take handles a message.
 func (l *logReader) take(ctx context.Context, message []byte, at lsn) error {
@@ -122,16 +101,23 @@ func (l *logReader) take(ctx context.Context, message []byte, at lsn) error {
 	if err := m.decode(message); err != nil {
 		return err
 	}
-	counted := false
-	for _, r := range l.tables {
-		if r.table.relation == 'p' {
-			r.notePartition(m)
-		}
+	for _, r := range l.partitioned {
+		r.notePartition(m)
+	}
+	// The offset within a transaction of a mirror must not depend on its current tables.
+	tables, counted := l.byOID[m.relation], l.source.mirrored && (m.kind == msgInsert || m.kind == msgUpdate || m.kind == msgDelete || m.kind == msgTruncate)
+	if counted {
+		c.n++
+	}
+	if m.kind == msgTruncate {
+		tables = l.Tables
+	}
+	for _, r := range tables {
 		var err error
 		switch {
 		case !m.concerns(r.table.id), r.at.Added:
 		case m.kind == msgRelation:
-			r.recheck = time.Now() // the server describes a table again after any DDL
+			r.requireCheck() // the server describes a table again after any DDL
 			err = r.withDDL(ctx, r.learn(ctx, &m.named))
 		default:
 			if !counted {
@@ -143,7 +129,7 @@ func (l *logReader) take(ctx context.Context, message []byte, at lsn) error {
 			}
 		}
 		if err != nil {
-			return r.wrap(err)
+			return l.Blame(r, err)
 		}
 	}
 	if counted && c.n == bulkChanges {
@@ -153,7 +139,7 @@ func (l *logReader) take(ctx context.Context, message []byte, at lsn) error {
 	case msgBegin:
 		if l.bounded() && l.txn == 0 && m.lsn >= l.bound.lsn { // it commits after the bound
 			l.advanceTo(m.lsn)
-			if l.holdState() != connector.BeforeHold {
+			if l.Hold() != connector.BeforeHold {
 				return nil
 			}
 		}

@@ -25,7 +25,7 @@ func (s *Capture) HoldAt(positions map[string]connector.Position) error {
 		return err
 	}
 	txn, err := parseLSN(cmp.Or(at.Txn, noLSN))
-	s.bound = &bound{lsn: from, txn: txn, rows: at.Rows, copying: at.Copying || at.Added || at.Replaying, table: at.tablePlace}
+	s.bound = &bound{lsn: from, txn: txn, rows: at.Rows, copying: at.Copying || at.Added || at.Replaying || at.Resync.Started, table: at.tablePlace}
 	return err
 }
 
@@ -39,9 +39,7 @@ func (b *bound) with(other *bound) *bound {
 
 // bounded reports whether the reader stops at its bound. It first completes any snapshot, and the replay that follows it.
 func (l *logReader) bounded() bool {
-	return l.bound != nil && l.find(func(r *tableReader) bool {
-		return r.at.Copying || r.at.Added || r.at.SnapshotAfter != 0 || r.at.Replaying
-	}) == nil
+	return l.bound != nil && !l.Any(l.Inconsistent)
 }
 
 // aheadOfBound reports whether the original pipeline has yet to notice or to correct a change that is not in the WAL. Its rows then
@@ -54,13 +52,13 @@ func (r *tableReader) aheadOfBound() bool {
 	return original.SnapshotAfter != 0 || original.Table != r.at.Table || r.at.Catalog.differs(original.Catalog)
 }
 
-// holdState compares the reader's position with its bound. No position within a snapshot can be reached again.
-func (l *logReader) holdState() connector.HoldState {
+// Hold compares the reader's position with its bound. No position within a snapshot can be reached again.
+func (l *logReader) Hold() connector.HoldState {
 	if !l.bounded() {
 		return connector.BeforeHold
 	}
 	state := l.compareWithBound()
-	if state == connector.AtHold && l.find((*tableReader).aheadOfBound) != nil {
+	if state == connector.AtHold && l.Any((*tableReader).aheadOfBound) {
 		return connector.PastHold
 	}
 	return state

@@ -2,88 +2,122 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"time"
+
+	"github.com/weirstream/weir/platform/record/connector/cdc"
 )
 
 const (
-	// auditEvery is how often a running source compares the catalog with the state in a table's position.
+	// auditEvery is how often a running source checks all tables. A check that takes long waits auditRatio times as long.
 	auditEvery = 3 * time.Second
-	// auditSpacing is the minimum average time between the checks of two tables, which interrupt reading the WAL.
-	auditSpacing = 200 * time.Millisecond
+	auditRatio = 20
+	// pollEvery is how often it repeats a check that depends on other transactions.
+	pollEvery = 250 * time.Millisecond
+	// checkTimeout ends a check whose connection has stopped responding.
+	checkTimeout = 10 * time.Minute
 )
 
-// errMaintenanceDue interrupts reading the WAL at a point where no rows are pending.
-var errMaintenanceDue = errors.New("the WAL reader was interrupted for periodic maintenance")
-
-func (l *logReader) auditPeriod() time.Duration {
-	return max(auditEvery, time.Duration(len(l.tables))*auditSpacing)
+// maintenance is the state of the checks that run next to the stream.
+type maintenance struct {
+	task    cdc.Task
+	running *check
+	started uint64 // the number of the last check
+	// nextAudit is when all tables are checked, and nextPoll is when a check is repeated, or zero.
+	nextAudit, nextPoll time.Time
 }
 
-// staggerAudits spreads the catalog checks of the tables over their period.
-func (l *logReader) staggerAudits() {
-	for i, r := range l.tables {
-		r.audited = time.Now().Add(l.auditPeriod() / time.Duration(len(l.tables)) * time.Duration(i))
+// requireCheck keeps later fetches from being checkpointed until the table has been checked.
+func (r *tableReader) requireCheck() {
+	if l := r.log; l.Shared {
+		r.recheck, l.Checks.Required = l.started+1, l.started+1
 	}
 }
 
-// auditDue reports whether the next table's catalog entries should be checked. A preview is too short-lived to need it.
-func (l *logReader) auditDue() bool {
-	return !l.source.cfg.Passing && time.Since(l.tables[l.nextAudit].audited) >= l.auditPeriod()
+// auditDue reports whether all tables should be checked. A preview is too short-lived to need it.
+func (l *logReader) auditDue() bool { return !l.Once && !time.Now().Before(l.nextAudit) }
+
+func (l *logReader) checkDue() bool {
+	return l.task.Idle() && (l.Checks.Required > l.started || l.auditDue() || l.confirmDue() || !l.nextPoll.IsZero() && !time.Now().Before(l.nextPoll))
 }
 
-func (r *tableReader) awaitsRecheck() bool { return !r.recheck.IsZero() }
-
-func (r *tableReader) recheckDue() bool {
-	return r.log.shared && r.awaitsRecheck() && !time.Now().Before(r.recheck)
+// MaintenanceDue implements cdc.Driver.
+func (l *logReader) MaintenanceDue() bool {
+	return l.task.Done() || l.checkDue() || l.foreignSlotCheckDue()
 }
 
-// snapshotDue reports whether a scheduled snapshot can start.
-func (r *tableReader) snapshotDue() bool {
-	l := r.log
-	return r.at.SnapshotAfter != 0 && r.at.AwaitXID == 0 && uint64(l.lsn) >= r.at.SnapshotAfter && l.current.lsn == 0 && l.txn == 0
+// Prepare implements cdc.Driver.
+func (l *logReader) Prepare(ctx context.Context) (err error) {
+	if l.task.Done() {
+		err = l.finishCheck(ctx)
+	}
+	if err == nil {
+		err = l.warnOfForeignSlot(ctx)
+	}
+	if l.admitTables(); err == nil && l.stream == nil {
+		err = l.connect(ctx)
+	}
+	if err == nil && l.checkDue() {
+		l.startCheck(ctx)
+	}
+	return err
 }
 
-func (l *logReader) maintenanceDue() bool {
-	return l.auditDue() || l.confirmDue() || l.foreignSlotCheckDue() || l.find(func(r *tableReader) bool { return r.snapshotDue() || r.pollDue() || r.recheckDue() }) != nil
-}
-
-// maintain advances the slot, runs the catalog checks and starts the snapshots that are due. No rows may be pending.
-func (l *logReader) maintain(ctx context.Context) error {
-	if l.confirmDue() {
-		if err := l.confirm(ctx); err != nil {
+// startCheck lends the connection for queries to a new check.
+func (l *logReader) startCheck(ctx context.Context) {
+	all := l.auditDue()
+	c := l.newCheck(l.Filter(func(r *tableReader) bool { return all || r.recheck != 0 }))
+	l.started++
+	c.number, c.conn, l.side, l.running = l.started, l.side, nil, c
+	l.task.Start(ctx, l.Wake, func(ctx context.Context) (err error) {
+		ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+		defer cancel()
+		if c.conn, err = c.server.reuse(ctx, c.conn); err != nil {
 			return err
 		}
-	}
-	if err := l.warnOfForeignSlot(ctx); err != nil {
-		return err
-	}
-	for range l.tables {
-		if !l.auditDue() || l.snapshot != nil { // a check can start over with a new snapshot
-			break
-		}
-		r := l.tables[l.nextAudit]
-		l.nextAudit = (l.nextAudit + 1) % len(l.tables)
-		if err := r.audit(ctx, false); err != nil {
-			return r.wrap(err)
-		}
-	}
-	return l.each(func(r *tableReader) (err error) {
-		if r.recheckDue() && l.snapshot == nil {
-			err = r.audit(ctx, false)
-		}
-		if err == nil && r.pollDue() {
-			err = r.pollWriters(ctx)
-		}
-		if err == nil && r.snapshotDue() {
-			l.closeStream()
-			streamed := l.publications()
-			r.at.Copying, r.at.Added, r.at.SnapshotAfter = true, false, 0
-			l.beginSnapshot()
-			if l.publications() != streamed { // checkHistory would find commits that the stream omitted
-				l.at.LastCommit = lastCommit{}
-			}
+		for err = c.run(ctx, false); codeOf(err) == lockNotAvailable; { // the next attempt skips the table
+			err = c.run(ctx, false)
 		}
 		return err
 	})
+}
+
+// stopCheck ends any check, and takes back its connection.
+func (l *logReader) stopCheck() error {
+	err := l.task.Stop()
+	if l.running != nil && l.side == nil {
+		l.side = l.running.conn
+	} else if l.running != nil {
+		hangUp(l.running.conn)
+	}
+	l.running = nil
+	return err
+}
+
+// finishCheck acts on the result of a check, and advances the slot.
+func (l *logReader) finishCheck(ctx context.Context) error {
+	c := l.running
+	err := l.stopCheck()
+	if err == nil {
+		err = l.apply(ctx, c)
+	}
+	if err != nil {
+		return err
+	}
+	if len(c.tables) == len(l.Tables) {
+		l.nextAudit = time.Now().Add(max(auditEvery, auditRatio*c.took))
+	}
+	for _, r := range l.Tables {
+		if r.at.AwaitXID != 0 && c.oldestXID >= r.at.AwaitXID {
+			r.at.AwaitXID, r.at.SnapshotAfter = 0, max(r.at.SnapshotAfter, uint64(c.wal))
+		}
+	}
+	l.Checks.Completed, l.Checks.Blocked = c.number, l.Any(func(r *tableReader) bool { return r.blocked })
+	if l.nextPoll = (time.Time{}); l.Checks.Blocked || l.Any(func(r *tableReader) bool { return r.at.AwaitXID != 0 }) {
+		l.nextPoll = time.Now().Add(pollEvery)
+		time.AfterFunc(pollEvery, l.Wake)
+	}
+	if !l.confirmDue() {
+		return nil
+	}
+	return l.confirm(ctx, c.standbyNames)
 }

@@ -88,18 +88,13 @@ func (r *tableReader) identifyPartitions(ctx context.Context, c *pgconn.PgConn) 
 
 // warnOfUnidentifiedPartitions reports partitions that were added to a published table. Stopping the source would not
 // help the application.
-func (r *tableReader) warnOfUnidentifiedPartitions(ctx context.Context, c *pgconn.PgConn) error {
-	names, err := unidentifiedPartitions(ctx, c, r.table)
-	if err != nil || r.insertsOnly {
-		return err
-	}
+func (r *tableReader) warnOfUnidentifiedPartitions(names []string) {
 	text := ""
-	if len(names) > 0 {
+	if len(names) > 0 && !r.insertsOnly {
 		text = describeUnidentified(r.table, names)
 	}
 	if text != "" && text != r.identityWarning {
 		r.log.source.warn(text)
 	}
 	r.identityWarning = text
-	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
@@ -39,28 +40,60 @@ type publication struct {
 	owned     bool
 
 	// These require PostgreSQL 15.
-	Columns   []string `json:"attnames"`
-	RowFilter string   `json:"rowfilter"`
-	// generated reports whether the server can publish generated columns (PostgreSQL 18).
+	Columns   []string
+	RowFilter string
+	// generated reports whether it publishes generated columns (PostgreSQL 18).
 	generated bool
+}
+
+// publicationQuery returns the query of a survey that publicationFrom reads. It avoids the view pg_publication_tables, which
+// lists and locks all tables of the publication.
+func publicationQuery(c *pgconn.PgConn) string {
+	wholly, columns, filter := "p.puballtables", "NULL::json", "NULL::text"
+	if majorVersion(c) >= 15 {
+		wholly += " OR EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = p.oid AND pnnspid = c.relnamespace)"
+		columns = "(SELECT json_agg(attname) FROM pg_attribute WHERE attrelid = m.prrelid AND attnum = ANY (m.prattrs))"
+		filter = "CASE WHEN NOT (" + wholly + ") THEN pg_get_expr(m.prqual, m.prrelid) END"
+	}
+	listed := "(" + wholly + " OR EXISTS (SELECT FROM pg_publication_rel WHERE prpubid = p.oid AND prrelid = c.oid))"
+	viaParent := "(c.relispartition AND EXISTS (SELECT FROM pg_partition_ancestors(" + tableOID + ") AS a JOIN pg_class AS c ON c.oid = a.relid WHERE c.oid <> " + tableOID + " AND " + listed + "))"
+	return "SELECT p.oid::text || '/' || p.xmin::text, p.pubowner::text, m.oid::text, p.pubinsert AND p.pubupdate AND p.pubdelete, p.pubtruncate, " +
+		"obj_description(p.oid, 'pg_publication'), pg_has_role(p.pubowner, 'USAGE'), to_jsonb(p) ->> 'pubgencols', " +
+		"CASE WHEN to_jsonb(p) ->> 'pubviaroot' = 'true' THEN " + listed + " AND NOT " + viaParent + " ELSE c.relkind = 'r' AND (" + listed + " OR " + viaParent + ") END, " + columns + ", " + filter +
+		" FROM pg_publication AS p JOIN pg_class AS c ON c.oid = " + tableOID + " LEFT JOIN pg_publication_rel AS m ON m.prpubid = p.oid AND m.prrelid = c.oid WHERE p.pubname = " + publicationName + "::name"
+}
+
+// publicationFrom reads the result of publicationQuery. It returns nil if the publication does not exist.
+func publicationFrom(name string, rows textRows) (p *publication, err error) {
+	for _, v := range rows {
+		p = &publication{publicationState: publicationState{Name: name, Version: string(v[0]), Owner: string(v[1]), Member: string(v[2])}, RowFilter: string(v[10])}
+		p.allRows, p.truncates, p.comment, p.owned, p.hasTable = isTrue(v[3]), isTrue(v[4]), string(v[5]), isTrue(v[6]), isTrue(v[8])
+		if p.generated = string(v[7]) == "s" || v[7] != nil && v[9] != nil; v[9] != nil {
+			err = json.Unmarshal(v[9], &p.Columns)
+		}
+	}
+	return p, err
+}
+
+// findPublications looks up a publication as it applies to each of some tables.
+func findPublications(ctx context.Context, c *pgconn.PgConn, name string, tables ...Name) ([]*publication, error) {
+	found, _, err := survey{tables: tables, publications: slices.Repeat([]string{name}, len(tables)), queries: []string{publicationQuery(c)}}.run(ctx, c)
+	out := make([]*publication, len(tables))
+	for i := 0; err == nil && i < len(tables); i++ {
+		if out[i], err = publicationFrom(name, found[i].results[0]); found[i].oid == "" {
+			err = errAltering
+		}
+	}
+	return out, err
 }
 
 // findPublication looks a publication up and reports whether it exists.
 func findPublication(ctx context.Context, c *pgconn.PgConn, name string, t *table) (p publication, found bool, err error) {
-	rows, err := query(ctx, c, "SELECT p.oid::text || '/' || p.xmin::text, p.pubowner::text, (SELECT oid::text FROM pg_publication_rel WHERE prpubid = p.oid AND prrelid = $3::int8::oid), "+
-		"p.pubinsert AND p.pubupdate AND p.pubdelete, p.pubtruncate, obj_description(p.oid, 'pg_publication'), pg_has_role(p.pubowner, 'USAGE'), to_jsonb(p) ? 'pubgencols', "+
-		"(SELECT to_jsonb(x) FROM pg_publication_tables AS x WHERE x.pubname = p.pubname AND format('%I.%I', x.schemaname, x.tablename) = $2) "+
-		"FROM pg_publication AS p WHERE p.pubname = $1", name, t.name, t.oid)
-	if err != nil || len(rows) == 0 {
+	all, err := findPublications(ctx, c, name, t.requested)
+	if err != nil || all[0] == nil {
 		return p, false, err
 	}
-	v := rows[0]
-	if v[8] != nil {
-		err = json.Unmarshal(v[8], &p)
-	}
-	p.publicationState = publicationState{Name: name, Version: string(v[0]), Owner: string(v[1]), Member: string(v[2])}
-	p.allRows, p.truncates, p.comment, p.owned, p.generated, p.hasTable = isTrue(v[3]), isTrue(v[4]), string(v[5]), isTrue(v[6]), isTrue(v[7]), v[8] != nil
-	return p, true, err
+	return *all[0], true, nil
 }
 
 func isTrue(text []byte) bool { return string(text) == "t" }
@@ -107,20 +140,24 @@ func (p publicationState) differs(old publicationState) bool {
 // therefore use one publication, to which more can be added. A user who may not publish a table depends on the
 // publication that its owner has created under the default name.
 func (r *tableReader) publish(ctx context.Context) error {
-	switch {
-	case !r.log.shared || !r.cfg.DefaultPublication:
-		return r.publishIn(ctx, r.cfg.Publication)
-	case r.at.Catalog != nil:
-		return r.publishIn(ctx, r.at.Catalog.Publication.Name)
-	}
-	name := r.log.slot
-	if other := r.log.find((*tableReader).hasSharedPublication); other != nil {
-		name = other.at.Catalog.Publication.Name // it is not named after the slot if the state comes from a savepoint
-	}
-	if err := r.publishIn(ctx, name); codeOf(err) != noRight {
+	name := r.preferredPublication()
+	if err := r.publishIn(ctx, name); codeOf(err) != noRight || r.at.Catalog != nil || name == r.cfg.Publication {
 		return err
 	}
 	return r.publishIn(ctx, r.cfg.Publication)
+}
+
+func (r *tableReader) preferredPublication() string {
+	switch {
+	case !r.log.Shared || !r.cfg.DefaultPublication:
+		return r.cfg.Publication
+	case r.at.Catalog != nil:
+		return r.at.Catalog.Publication.Name
+	}
+	if other, ok := r.log.Find((*tableReader).hasSharedPublication); ok {
+		return other.at.Catalog.Publication.Name // it is not named after the slot if the state comes from a savepoint
+	}
+	return r.log.slot
 }
 
 func (r *tableReader) hasSharedPublication() bool {
@@ -130,9 +167,9 @@ func (r *tableReader) hasSharedPublication() bool {
 // publications returns the publications to stream, quoted and separated by commas. The publication of an added table
 // may be newer than the position, so it is omitted until the table's snapshot starts.
 func (l *logReader) publications() string {
-	onlyAdded := l.find(func(r *tableReader) bool { return !r.at.Added }) == nil
+	onlyAdded := !l.Any(func(r *tableReader) bool { return !r.at.Added })
 	var names []string
-	for _, r := range l.tables {
+	for _, r := range l.Tables {
 		if (!r.at.Added || onlyAdded) && !slices.Contains(names, r.publication) {
 			names = append(names, r.publication)
 		}
@@ -168,7 +205,7 @@ func (r *tableReader) tryPublish(ctx context.Context, name string) error {
 				r.publication = own
 			}
 			if p, found, err = findPublication(ctx, c, r.publication, t); err == nil && !found {
-				err = r.cfg.Server.createPublication(ctx, c, r.publication, name, t, r.log.shared)
+				err = r.cfg.Server.createPublication(ctx, c, r.publication, name, t, r.log.Shared)
 			}
 			if err == nil && !found {
 				err = r.protectWriters(ctx, c)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
@@ -61,6 +62,14 @@ func (s *Server) connect(ctx context.Context, more map[string]string) (*pgconn.P
 	return c, nil
 }
 
+// reuse returns c, or a new connection if c is nil or closed.
+func (s *Server) reuse(ctx context.Context, c *pgconn.PgConn) (*pgconn.PgConn, error) {
+	if c != nil && !c.IsClosed() {
+		return c, nil
+	}
+	return s.connect(ctx, nil)
+}
+
 // hangUp closes a connection, which may be nil.
 func hangUp(c *pgconn.PgConn) {
 	if c == nil {
@@ -84,6 +93,7 @@ const (
 	wrongState          = "55000"
 	tooFewSlots         = "53400"
 	lockNotAvailable    = "55P03"
+	undefinedColumn     = "42703"
 	undefinedTable      = "42P01"
 	readOnlyTransaction = "25006"
 )

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -28,7 +29,7 @@ const settings = `(VALUES
 	('client_encoding', 'UTF8'), ('DateStyle', 'ISO, YMD'), ('TimeZone', 'UTC'),
 	('IntervalStyle', 'postgres'), ('bytea_output', 'hex'), ('extra_float_digits', '3'), ('quote_all_identifiers', 'off'),
 	('standard_conforming_strings', 'on'), ('array_nulls', 'on'), ('xmloption', 'content'), ('transform_null_equals', 'off'),
-	('gin_fuzzy_search_limit', '0'), ('exit_on_error', 'off'),
+	('gin_fuzzy_search_limit', '0'), ('exit_on_error', 'off'), ('jit', 'off'),
 	('default_transaction_isolation', 'read committed'), ('default_transaction_deferrable', 'off'),
 	('lock_timeout', '0'), ('transaction_timeout', '0'), ('idle_in_transaction_session_timeout', '0'), ('idle_session_timeout', '0'),
 	('wal_sender_timeout', '1min'),
@@ -49,13 +50,14 @@ const keepIdleSession = "SELECT pg_catalog.set_config('idle_session_timeout', '0
 
 // The statements that open a transaction.
 const (
-	readCommitted = "BEGIN ISOLATION LEVEL READ COMMITTED"
-	beginWrite    = readCommitted + "; " + localTimeout + "; " + localSettings
+	readCommitted  = "BEGIN ISOLATION LEVEL READ COMMITTED"
+	repeatableRead = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"
+	beginWrite     = readCommitted + "; " + localTimeout + "; " + localSettings
 )
 
 // beginRead returns the statements that open a read-only transaction with a new or an exported snapshot.
 func beginRead(exported string) string {
-	sql := "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; " + localTimeout
+	sql := repeatableRead + "; " + localTimeout
 	if exported != "" {
 		sql += "; SET TRANSACTION SNAPSHOT '" + exported + "'"
 	}
@@ -83,21 +85,49 @@ func execute(ctx context.Context, c *pgconn.PgConn, sql string, values [][]byte,
 	if c.TxStatus() != noTransaction {
 		return c.ExecParams(ctx, sql, values, types, formats, nil).Read()
 	}
-	var all pgconn.Batch
-	prologue := []string{readCommitted, localTimeout, localSettings}
-	for _, statement := range prologue {
-		all.ExecParams(statement, nil, nil, nil, nil)
+	results, err := executeAll(ctx, c, readCommitted, statement{sql, values, types, formats})
+	if err != nil {
+		return &pgconn.Result{Err: err}
 	}
-	all.ExecParams(sql, values, types, formats, nil)
-	all.ExecParams("COMMIT", nil, nil, nil, nil)
-	results, err := c.ExecBatch(ctx, &all).ReadAll()
+	return results[0]
+}
+
+// statement is a statement with its parameters.
+type statement struct {
+	sql     string
+	values  [][]byte
+	types   []uint32
+	formats []int16
+}
+
+func batchOf(statements []statement) *pgconn.Batch {
+	var all pgconn.Batch
+	for _, s := range statements {
+		all.ExecParams(s.sql, s.values, s.types, s.formats, nil)
+	}
+	return &all
+}
+
+// prologueStatements is the number of statements that transactionOf puts first.
+const prologueStatements = 3
+
+func transactionOf(begin string, statements ...statement) *pgconn.Batch {
+	return batchOf(slices.Concat([]statement{{sql: begin}, {sql: localTimeout}, {sql: localSettings}}, statements, []statement{{sql: "COMMIT"}}))
+}
+
+// executeAll runs statements in one round trip, in the open transaction or else in one that begin opens.
+func executeAll(ctx context.Context, c *pgconn.PgConn, begin string, statements ...statement) ([]*pgconn.Result, error) {
+	if c.TxStatus() != noTransaction {
+		return c.ExecBatch(ctx, batchOf(statements)).ReadAll()
+	}
+	results, err := c.ExecBatch(ctx, transactionOf(begin, statements...)).ReadAll()
 	if err == nil {
-		return results[len(prologue)]
+		return results[prologueStatements:][:len(statements)], nil
 	}
 	if c.TxStatus() != noTransaction {
 		_ = run(ctx, c, "ROLLBACK") // fails only if the connection is lost
 	}
-	return &pgconn.Result{Err: err}
+	return nil, err
 }
 
 // query executes a statement with text parameters, and returns its rows as text. NULL is nil.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
@@ -42,7 +43,7 @@ func (l *logReader) openSnapshot(ctx context.Context, exported string) error {
 
 // closeSnapshot ends the snapshot after its last table.
 func (l *logReader) closeSnapshot(ctx context.Context) {
-	if l.find((*tableReader).copying) != nil {
+	if l.Any((*tableReader).Copying) {
 		return
 	}
 	l.snapshot = nil
@@ -52,28 +53,8 @@ func (l *logReader) closeSnapshot(ctx context.Context) {
 	}
 }
 
-// snapshotProgress describes the snapshots that keep the tables from being consistent with each other.
-func (l *logReader) snapshotProgress() string {
-	if r := l.find((*tableReader).copying); r != nil {
-		left := 0
-		for _, other := range l.tables {
-			if other.at.Copying {
-				left++
-			}
-		}
-		return database.SnapshotCopying(r.table.name, r.at.Copied, r.table.rows, left)
-	}
-	if r := l.find(func(r *tableReader) bool { return r.at.Added || r.at.SnapshotAfter != 0 }); r != nil {
-		return fmt.Sprintf(database.SnapshotScheduled, r.table.name)
-	}
-	if l.find((*tableReader).replaying) != nil {
-		return database.SnapshotReplaying
-	}
-	return ""
-}
-
-// copyNext collects the next rows of the snapshot.
-func (r *tableReader) copyNext(ctx context.Context) error {
+// CopyNext implements cdc.Member.
+func (r *tableReader) CopyNext(ctx context.Context) error {
 	if r.table.rowSecurity {
 		return database.Permanent(nil, "%s", r.rowSecurityText(r.table))
 	}
@@ -82,14 +63,12 @@ func (r *tableReader) copyNext(ctx context.Context) error {
 			return err
 		}
 	}
-	if r.at.Key == nil {
-		r.at.Sweep.Begin(r.rows.RowReader, r.log.snapshot.begun)
+	if r.page == nil { // each call that reads the result applies its own context
+		q := r.rows.pageQuery(r.table, r.at.Key, pageRows)
+		r.page = &page{ResultReader: r.log.side.ExecParams(context.Background(), q.sql, q.values, nil, nil, nil)}
 	}
-	if r.page == nil {
-		r.page = &page{ResultReader: r.queryPage()}
-	}
-	p, fetch := r.page, &r.pending.Fetch
-	r.at.Replaying = r.log.shared && !r.log.snapshot.exported
+	p, fetch := r.page, &r.Pending.Fetch
+	r.at.Replaying = r.log.Shared && !r.log.snapshot.exported
 	socket := r.log.side.Conn() // the field may be nil by the time that it is interrupted
 	defer context.AfterFunc(ctx, func() { _ = socket.SetDeadline(time.Unix(1, 0)) })()
 	read, limit := p.read, fetchsize.From(ctx)
@@ -113,47 +92,27 @@ func (r *tableReader) copyNext(ctx context.Context) error {
 		}
 		r.page = nil
 		if p.read == pageRows {
-			return r.copyNext(ctx)
+			return r.CopyNext(ctx)
 		}
 		r.at.Copying, r.at.Key, r.at.Copied = false, nil, 0
-		r.pending.Advanced = true
-		r.at.Sweep.End(r.rows.RowReader, r.log.snapshot.begun, r.at.SnapshotAfter != 0, &r.pending)
+		r.EndSnapshot()
 		r.log.closeSnapshot(ctx)
 		return nil
 	}
 	r.at.Key, r.at.Copied = p.key.Texts(), r.at.Copied+int64(p.read-read)
-	r.at.Sweep.Note(p.read-read, len(fetch.Rejected))
 	fetch.Lag = uint64(max(r.table.rows-r.at.Copied, 1)) // at least 1, because the snapshot is not complete
 	return nil
 }
 
-// queryPage queries the rows after the last key.
-func (r *tableReader) queryPage() *pgconn.ResultReader {
-	key, parameters := r.rows.tuple(1)
-	sql := "SELECT " + quoteAll(r.cfg.Schema.Names()) + " FROM " + r.table.name
-	var values [][]byte
-	if r.at.Key != nil {
-		sql += " WHERE (" + key + ") > (" + parameters + ")"
-		for _, k := range r.at.Key {
-			values = append(values, []byte(k))
-		}
+// pageQuery returns the query for the rows after a key, which can be nil.
+func (r *rowReader) pageQuery(t *table, after []string, limit int) (q statement) {
+	key, parameters := r.tuple(1)
+	if q.sql = "SELECT " + quoteAll(r.Schema().Names()) + " FROM " + t.name; after != nil {
+		q.sql += " WHERE (" + key + ") > (" + parameters + ")"
 	}
-	sql += fmt.Sprintf(" ORDER BY %s LIMIT %d", key, pageRows)
-	// Each call that reads the result applies its own context.
-	return r.log.side.ExecParams(context.Background(), sql, values, nil, nil, nil)
-}
-
-// beginSnapshot decides whether checkpoints wait for the snapshots that have just started.
-func (l *logReader) beginSnapshot() {
-	if l.atomicSnapshot || l.bound != nil || l.find((*tableReader).copying) == nil {
-		return
+	for _, k := range after {
+		q.values = append(q.values, []byte(k))
 	}
-	var relations []database.Relation
-	var rows int64
-	for _, r := range l.tables {
-		if relations = append(relations, r.foreignKeys()); r.copying() {
-			rows += max(r.table.rows, 0)
-		}
-	}
-	l.atomicSnapshot = database.AtomicSnapshot(relations, rows)
+	q.sql += fmt.Sprintf(" ORDER BY %s LIMIT %d", key, limit)
+	return q
 }

@@ -55,12 +55,26 @@ func (r *tableReader) noteStored(values [][]byte, kind batch.Kind, decodeErr err
 	if !r.storedValues || values == nil {
 		return
 	}
+	if stale := r.mayBeRejected(values, kind, decodeErr); stale || len(r.at.Stale.Hashes) > 0 {
+		r.at.Stale = r.at.Stale.with(r.keyHash(values), stale)
+	}
+}
+
+func (r *tableReader) mayBeRejected(values [][]byte, kind batch.Kind, decodeErr error) bool {
 	size := 0
 	for _, v := range values {
 		size += len(v)
 	}
 	lacksTime := slices.ContainsFunc(r.timeColumns, func(at int) bool { return values[at] == nil })
-	if stale := decodeErr != nil || kind != batch.Delete && (lacksTime || size > maxStorableBytes); stale || len(r.at.Stale.Hashes) > 0 {
-		r.at.Stale = r.at.Stale.with(r.keyHash(values), stale)
+	return decodeErr != nil || kind != batch.Delete && (lacksTime || size > maxStorableBytes)
+}
+
+func (s staleKeys) union(other staleKeys) staleKeys {
+	if other.All {
+		return other
 	}
+	for _, key := range other.Hashes {
+		s = s.with(key, true)
+	}
+	return s
 }

@@ -7,7 +7,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/cdc"
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
@@ -24,40 +27,57 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 	if err := l.chooseSlot(ctx, restored); err != nil { // before a publication lists the slot
 		return err
 	}
-	err = l.each(func(r *tableReader) error {
-		t, err := l.server.describe(ctx, side, r.cfg.Table)
-		if err == nil {
-			err = r.useTable(t)
-		}
-		if err == nil && (r.at.Table == "" || r.at.Table == t.oid) { // the catalog check handles a replaced table
-			err = r.publish(ctx)
-		}
-		return r.withDDL(ctx, err)
-	})
-	if err == nil {
-		l.parentsFirst = database.ParentsFirst(l.tables, (*tableReader).foreignKeys)
+	if err = l.describeTables(ctx, side); err == nil { // the catalog check handles a replaced table
+		err = l.publish(ctx, l.Filter(func(r *tableReader) bool { return r.at.Table == "" || r.at.Table == r.table.oid }))
 	}
 	switch {
 	case err != nil:
 	case restored:
 		err = l.verify(ctx)
 	default:
-		err = l.begin(ctx)
-		l.beginSnapshot()
+		err = l.begin(ctx, true)
 	}
-	if err == nil {
-		err = l.warnOfForeignSlot(ctx)
+	if err != nil {
+		return err
 	}
-	l.source.kept.Store(uint64(l.lsn))
-	l.advanced, l.advancedAt = l.lsn, time.Now()
-	l.staggerAudits()
-	return err
+	if l.bound == nil && (!restored || l.Any(func(r *tableReader) bool { return r.at.Resync.Manual && !r.at.Resync.Started })) {
+		l.DelayForForeignKeys(!restored)
+	}
+	if !l.source.mirrored {
+		l.source.kept.Store(uint64(l.lsn))
+	}
+	l.NoteAdvance()
+	l.nextAudit, l.nextPoll = time.Now().Add(auditEvery), time.Now()
+	return l.warnOfForeignSlot(ctx)
+}
+
+func (l *logReader) describeTables(ctx context.Context, c *pgconn.PgConn) error {
+	s := survey{queries: describeQueries}
+	for _, r := range l.Tables {
+		s.tables = append(s.tables, r.cfg.Table)
+	}
+	found, _, err := s.run(ctx, c)
+	if err != nil {
+		return err
+	}
+	for i, r := range l.Tables {
+		t, err := l.server.tableFrom(r.cfg.Table, found[i])
+		if err == nil {
+			err = r.useTable(t)
+		}
+		if err != nil {
+			return l.Blame(r, r.withDDL(ctx, err))
+		}
+	}
+	l.SortTables()
+	return nil
 }
 
 // restore decodes the positions, and reports whether there are any.
 func (l *logReader) restore(tables []connector.LogTable) (restored bool, err error) {
-	for i, r := range l.tables {
+	for i, r := range l.Tables {
 		if r.at = (tablePlace{}); tables[i].After == nil {
+			l.Restore(r, false, false)
 			continue
 		}
 		at, from, err := parsePlace(tables[i].After)
@@ -68,16 +88,17 @@ func (l *logReader) restore(tables []connector.LogTable) (restored bool, err err
 			return false, fmt.Errorf("%w: %w", connector.ErrPermanent, err)
 		}
 		if restored && at.logPlace != l.at {
-			return false, database.ErrPositionsDiffer
+			return false, cdc.ErrPositionsDiffer
 		}
 		l.at, l.lsn, r.at, restored = at.logPlace, from, at.tablePlace, true
-		r.at.KeepsDroppedRows = r.at.KeepsDroppedRows || r.at.Catalog == nil && !l.shared
+		r.at.KeepsDroppedRows = r.at.KeepsDroppedRows || r.at.Catalog == nil && !l.Shared
+		l.Restore(r, r.at.Table != "", r.at.SnapshotAfter != 0)
 	}
 	return restored, nil
 }
 
-// begin creates the slot and opens the first snapshot.
-func (l *logReader) begin(ctx context.Context) error {
+// begin creates the slot. If initial is set, it also opens the first snapshot.
+func (l *logReader) begin(ctx context.Context, initial bool) error {
 	replica, err := l.server.connect(ctx, replication)
 	if err != nil {
 		return l.server.slotFault(l.slot, err)
@@ -87,13 +108,11 @@ func (l *logReader) begin(ctx context.Context) error {
 	if l.at.System, _, err = identify(ctx, replica); err != nil {
 		return l.server.explain(err)
 	}
-	err = l.each(func(r *tableReader) error {
-		err := r.reset(ctx)
-		r.at.Copying = r.cfg.Start == Initial
+	if err := l.reset(ctx, l.Tables); err != nil {
 		return err
-	})
-	if err != nil {
-		return err
+	}
+	for _, r := range l.Tables {
+		r.at.Copying = initial && r.Snapshots
 	}
 	cfg := &l.source.cfg
 	if cfg.Start == AtSlot {
@@ -102,7 +121,7 @@ func (l *logReader) begin(ctx context.Context) error {
 		}
 		return err
 	}
-	copies := l.find((*tableReader).copying) != nil
+	copies := l.Any((*tableReader).Copying)
 	var exported string
 	err = l.createMarked(ctx, func() (err error) {
 		l.lsn, exported, err = l.server.createSlot(ctx, replica, l.side, l.slot, copies, cfg.Passing)
@@ -123,21 +142,26 @@ func (l *logReader) begin(ctx context.Context) error {
 	return l.openSnapshot(ctx, exported)
 }
 
-// reset gives the table a new position, with the current state of the catalog.
-func (r *tableReader) reset(ctx context.Context) error {
-	r.at = tablePlace{Table: r.table.oid}
-	catalog, found, err := r.inspect(ctx, true)
-	if err != nil {
-		return err
+// reset gives tables new positions, with the current state of the catalog.
+func (l *logReader) reset(ctx context.Context, tables []*tableReader) error {
+	for _, r := range tables {
+		r.at = tablePlace{Table: r.table.oid, Position: r.at.Position}
+		r.at.KeepsDroppedRows = false
 	}
-	if found.lost != "" { // just now, so the next attempt starts with the new state
-		return &database.Fault{Text: found.lost}
+	c, err := l.checkNow(ctx, tables)
+	for i := 0; err == nil && i < len(tables); i++ {
+		r := tables[i]
+		var lost string
+		switch lost, err = r.accept(&c.tables[i]); {
+		case err != nil:
+		case lost != "": // just now, so the next attempt starts with the new state
+			err = &database.Fault{Text: lost}
+		case r.Snapshots && r.table.rowSecurity: // before a slot exists that would retain WAL
+			err = database.Permanent(nil, "%s", r.rowSecurityText(r.table))
+		}
+		r.at.Catalog, err = c.tables[i].now, l.Blame(r, err)
 	}
-	r.at.Catalog, r.audited = catalog, time.Now()
-	if r.cfg.Start == Initial && r.table.rowSecurity { // before a slot exists that would retain WAL
-		return database.Permanent(nil, "%s", r.rowSecurityText(r.table))
-	}
-	return nil
+	return err
 }
 
 // verify checks that the slot still has the WAL that follows the position, and that no table has changed unnoticed.
@@ -154,15 +178,14 @@ func (l *logReader) verify(ctx context.Context) error {
 	case lost != nil:
 		return l.restart(ctx, lost)
 	}
-	return l.each(func(r *tableReader) error {
-		switch {
-		case l.snapshot != nil: // the check of an earlier table has started over
-			return nil
-		case r.at.Table == "":
-			return r.add(ctx)
-		}
-		return r.audit(ctx, true)
-	})
+	c, err := l.checkNow(ctx, l.Filter(func(r *tableReader) bool { return r.at.Table != "" }))
+	if err == nil {
+		err = l.apply(ctx, c)
+	}
+	if err != nil {
+		return err
+	}
+	return l.add(ctx, l.Filter(func(r *tableReader) bool { return r.at.Table == "" }))
 }
 
 // copySlot creates the slot from that of the position. If that slot is gone, the named slot may have the same WAL, as
@@ -192,29 +215,23 @@ func (l *logReader) slotLoss(ctx context.Context) (lost *connector.DataLost, err
 // restart applies on_data_lost to changes that the slot cannot supply: it fails, or starts over with a new slot.
 func (l *logReader) restart(ctx context.Context, lost *connector.DataLost) error {
 	l.closeStream()
-	for _, r := range l.tables {
-		if err := r.acceptLoss(lost); err != nil {
+	lost.Split, lost.From = l.slot, uint64(l.lsn)
+	return l.LoseLog(lost, func() error {
+		_ = l.stopCheck() // its result would be outdated
+		l.txn, l.nextPoll = 0, time.Now()
+		side, err := l.aside(ctx)
+		if err == nil {
+			err = l.avoidForeignSlot(ctx, true)
+		}
+		if err == nil {
+			err = l.describeTables(ctx, side)
+		}
+		if err == nil {
+			err = l.publish(ctx, l.Tables)
+		}
+		if err != nil {
 			return err
 		}
-	}
-	if err := l.avoidForeignSlot(ctx, true); err != nil {
-		return err
-	}
-	if err := l.each(func(r *tableReader) error { return r.publish(ctx) }); err != nil {
-		return err
-	}
-	l.txn = 0
-	return l.begin(ctx)
-}
-
-// acceptLoss returns an error unless the table's options allow a new snapshot in place of lost changes.
-func (r *tableReader) acceptLoss(lost *connector.DataLost) error {
-	lost.Split, lost.From = r.log.slot, uint64(r.log.lsn)
-	if r.cfg.OnDataLost != connector.SkipLoss {
-		lost.Reason += "; set on_data_lost = skip to take a new snapshot"
-		return database.Unrecoverable(lost)
-	}
-	r.cfg.Server.Log.Warn("changes were lost; taking a new snapshot", "table", r.cfg.Table, "error", lost)
-	r.pending.Skipped, r.log.atomicSnapshot = lost, true
-	return nil
+		return l.begin(ctx, false)
+	})
 }

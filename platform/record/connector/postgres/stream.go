@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"bufio"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -15,13 +14,14 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/weirstream/weir/platform/record/connector/cdc"
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // Size limits and intervals of the replication stream.
 const (
-	streamBuffer = 256 << 10
-	maxMessage   = 1 << 30 // PostgreSQL's own limit for a value
+	maxMessage = 1 << 30 // PostgreSQL's own limit for a value
 	// reportEvery is how often the server receives a status update. By default, it disconnects after a minute without one. The server
 	// replies to each update, which lets an idle reader check the catalog.
 	reportEvery = time.Second
@@ -37,8 +37,7 @@ var errStopping = errors.New("the server is shutting down")
 // stream is the replication stream of a slot. One goroutine reads it.
 type stream struct {
 	conn net.Conn
-	in   *bufio.Reader
-	read int    // bytes of the last message, which are still in the buffer
+	in   *cdc.Input
 	room []byte // for messages that are larger than the buffer
 
 	system string // the server's identifier
@@ -88,7 +87,7 @@ func (s *Server) follow(ctx context.Context, c *pgconn.PgConn, slot, publication
 		return nil, err
 	}
 	pace(h.Conn, pacingDelay)
-	f.conn, f.in = h.Conn, bufio.NewReaderSize(watch(h.Conn, func() bool { return s.isDecoding(slot) }), streamBuffer)
+	f.conn, f.in = h.Conn, cdc.NewInput(watch(h.Conn, func() bool { return s.isDecoding(slot) }))
 	defer f.interrupt(ctx)()
 	start := pgproto3.Query{String: fmt.Sprintf("START_REPLICATION SLOT %s LOGICAL %s (proto_version '1', publication_names '%s')", quote(slot), from, strings.ReplaceAll(publications, "'", "''"))}
 	message, err := start.Encode(nil)
@@ -129,15 +128,11 @@ func (f *stream) interrupt(ctx context.Context) (stop func() bool) {
 	return context.AfterFunc(ctx, func() { _ = f.conn.SetDeadline(time.Unix(1, 0)) })
 }
 
-// waits reports whether more data is available without waiting for the server.
-func (f *stream) waits() bool { return f.in.Buffered() > f.read }
-
 // message returns the next message, which is valid until the next call.
 func (f *stream) message() (kind byte, body []byte, err error) {
-	if _, err := f.in.Discard(f.read); err != nil {
+	if err := f.in.Advance(); err != nil {
 		return 0, nil, err
 	}
-	f.read = 0
 	head, err := f.in.Peek(5)
 	if err != nil {
 		return 0, nil, err
@@ -149,7 +144,7 @@ func (f *stream) message() (kind byte, body []byte, err error) {
 		return 0, nil, fmt.Errorf("%w (%d bytes)", errMessage, size)
 	case size <= f.in.Size():
 		if body, err = f.in.Peek(size); err == nil {
-			f.read, body = size, body[5:]
+			f.in.Peeked, body = size, body[5:]
 		}
 		return kind, body, err
 	}

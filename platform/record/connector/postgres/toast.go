@@ -27,7 +27,7 @@ var (
 
 // usesStoredValues reports whether the stored row can supply all values that an UPDATE omits.
 func (r *tableReader) usesStoredValues(m *change) bool {
-	if !r.storedValues || r.cfg.Start != Initial || r.at.Replaying || m.was != nil {
+	if !r.storedValues || r.cfg.Start != Initial || r.log.Inconsistent(r) || m.was != nil {
 		return false
 	}
 	for i, at := range r.changes.columns {
@@ -62,10 +62,10 @@ func (m *change) omits(column int) bool {
 // warnOfSkippedUpdate reports an UPDATE whose omitted values are no longer in the table under its key, unless the
 // results make no claim to consistency at this point.
 func (r *tableReader) warnOfSkippedUpdate(m *change) {
-	if r.at.Replaying || !r.log.shared && m.was == nil {
+	if r.log.Inconsistent(r) || !r.log.Shared && m.was == nil {
 		return
 	}
-	r.pending.Warning = fmt.Sprintf("a row of table %s was temporarily missing or outdated in the results: its UPDATE omits unchanged TOAST values, "+
+	r.Pending.Warning = fmt.Sprintf("a row of table %s was temporarily missing or outdated in the results: its UPDATE omits unchanged TOAST values, "+
 		"and the row was deleted or its key changed before they could be read; run ALTER TABLE %[1]s REPLICA IDENTITY FULL", r.table.name)
 }
 

@@ -1,5 +1,7 @@
 package changerow
 
-// MaxSweepRows is the maximum number of rows between frame.KindMark and frame.KindSweep. The receiver keeps 8 bytes per row in
-// memory.
-const MaxSweepRows = 20_000_000
+import "github.com/weirstream/weir/platform/record/batch"
+
+// Keep is the kind of a row that exists but cannot be decoded, between frame.KindMark and frame.KindSweep. It has only a key,
+// and protects the stored row from the sweep. A CDC source has no other use for this kind.
+const Keep = batch.UpdateBefore

@@ -77,6 +77,9 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	if err != nil {
 		return fmt.Errorf("read configuration: %w", err)
 	}
+	if o.marks, err = restoreMarks(ctx.Restored); err != nil {
+		return err
+	}
 	o.keyer, err = batch.NewKeyer(ctx.Inputs[0], ctx.Key[0])
 	o.format, o.out = packed.NewWithSignedZero(ctx.Inputs[0]), batch.NewBuilder(ctx.Inputs[0])
 	o.toastable = changerow.Toastable(ctx.Inputs[0])
@@ -97,12 +100,16 @@ func (o *Operator) process(b *batch.Batch) error {
 		return err
 	}
 	defer b.Release()
-	o.marks.note(o.keyer.Hashes)
 	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.slots[:0])
 	for i, slot := range o.slots {
-		if row := b.Row(i); batch.TakesBack(b.Kind(row)) {
+		if o.marks != nil {
+			o.marks.set(o.ctx.State, slot)
+		}
+		switch row := b.Row(i); {
+		case o.marks != nil && b.Kind(row) == changerow.Keep:
+		case batch.TakesBack(b.Kind(row)):
 			err = o.remove(slot, b.Time(row))
-		} else {
+		default:
 			err = o.upsert(b, row, slot)
 		}
 		if err != nil {
@@ -173,5 +180,5 @@ func (o *Operator) emit(row []byte, time int64, kind batch.Kind) error {
 
 // Barrier snapshots the rows.
 func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
-	return operator.Snapshot{Keyed: o.ctx.State.Freeze()}, nil
+	return operator.Snapshot{Keyed: o.ctx.State.Freeze(), Items: o.marks.items()}, nil
 }

@@ -10,10 +10,16 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 var spec = operatortest.Spec{
-	Plan: Plan, New: func() operator.Operator { return New() },
+	Plan: func(c Config, inputs []native.Input, key []string) (native.Plan, error) {
+		p, err := Plan(c, inputs, key)
+		p.State = append(p.State, jobgraph.State{Name: MarkState})
+		return p, err
+	},
+	New:    func() operator.Operator { return New() },
 	Inputs: []native.Input{{Name: "cities", Schema: schema.MustParse("city:utf8,people:int64?"), Changelog: true}}, Key: []string{"city"},
 }
 

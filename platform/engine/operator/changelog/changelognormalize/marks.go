@@ -1,35 +1,70 @@
 package changelognormalize
 
 import (
-	"errors"
+	"encoding/binary"
+	"fmt"
 	"slices"
 
-	"github.com/weirstream/weir/platform/record/format/changerow"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/platform/store/state"
 )
 
-// marks records the keys of a new snapshot, between frame.KindMark and frame.KindSweep. It is not checkpointed, because a
-// source does not sweep if it has restarted or exceeded changerow.MaxSweepRows since the mark.
-type marks struct {
-	active bool
-	hashes []uint64
+// MarkState is the name of the state that marks the keys of a resync. It is empty at other times, so job graphs omit it.
+const MarkState = "resync"
+
+const (
+	marked    state.ID = 1
+	marksItem          = "resync-marks"
+	markBytes          = 8
+)
+
+// marks are the values of MarkState that count between frame.KindMark and frame.KindSweep, in ascending order. Each
+// KindMark chooses a new one, which invalidates an abandoned resync without a scan. After a restore, they include the
+// values of all tasks, because keys can have moved.
+type marks []uint64
+
+func restoreMarks(items []snapshot.Item) (m marks, _ error) {
+	for _, item := range items {
+		if item.Kind != marksItem {
+			continue
+		}
+		for value := range slices.Chunk(slices.Concat(item.Data...), markBytes) {
+			if len(value) != markBytes {
+				return nil, fmt.Errorf("restore the progress of a resync: %w", state.ErrDamaged)
+			}
+			m = append(m, binary.BigEndian.Uint64(value))
+		}
+	}
+	slices.Sort(m)
+	return slices.Compact(m), nil
 }
 
-func (m *marks) note(hashes []uint64) {
-	if !m.active {
-		return
+func (m marks) items() []snapshot.Item {
+	if m == nil {
+		return nil
 	}
-	if m.hashes = append(m.hashes, hashes...); len(m.hashes) > changerow.MaxSweepRows {
-		*m = marks{}
+	var data []byte
+	for _, value := range m {
+		data = binary.BigEndian.AppendUint64(data, value)
 	}
+	return []snapshot.Item{{Kind: marksItem, Key: marksItem, Data: [][]byte{data}}}
 }
 
-// finish stops recording, and returns the sorted key hashes.
-func (m *marks) finish() ([]uint64, error) {
-	if !m.active {
-		return nil, errors.New("cannot delete the rows that a new snapshot lacks: its keys were not recorded")
+// next returns the marks of a new resync.
+func (m marks) next(clock int64) marks {
+	return marks{slices.Max(append(marks{uint64(clock)}, m...)) + 1}
+}
+
+func (m marks) set(b state.Backend, slot state.Slot) {
+	binary.BigEndian.PutUint64(b.Mutable(slot, marked, markBytes), m[0])
+}
+
+// take removes the mark of a key, and reports whether it counted.
+func (m marks) take(b state.Backend, slot state.Slot) bool {
+	value, found := b.Get(slot, marked)
+	counts := len(value) == markBytes && slices.Contains(m, binary.BigEndian.Uint64(value))
+	if found {
+		b.Clear(slot, marked)
 	}
-	hashes := m.hashes
-	*m = marks{}
-	slices.Sort(hashes)
-	return hashes, nil
+	return counts
 }

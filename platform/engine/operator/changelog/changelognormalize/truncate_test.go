@@ -7,8 +7,10 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/format/changerow"
 )
 
 func TestTruncateDeletesAllEarlierRows(t *testing.T) {
@@ -28,6 +30,46 @@ func TestTruncateDeletesAllEarlierRows(t *testing.T) {
 		for _, e := range events {
 			if rows[e.Row.Values[0]] = e.Row.As(batch.Insert); e.Row.Kind == batch.Truncate {
 				clear(rows)
+			}
+		}
+		return slices.Collect(maps.Values(rows))
+	})
+}
+
+func TestASweepDeletesTheRowsThatHaveNotOccurredSinceTheLastMark(t *testing.T) {
+	spec := spec
+	spec.Config = "{}"
+	operatortest.Histories(t, spec, operatortest.WhatHolds, func(r *rand.Rand) (events []operatortest.Event) {
+		add := func(kind batch.Kind, n int) {
+			for range n {
+				events = append(events, operatortest.Event{Row: operatortest.Of(0, fmt.Sprint("c", r.IntN(60)), r.Int64N(2)).As(kind)})
+			}
+		}
+		for range 3 {
+			add(batch.Insert, 60)
+			for range 1 + r.IntN(2) {
+				add(frame.KindMark, 1)
+				add(batch.Insert, 30)
+				add(changerow.Keep, 5)
+				add(batch.Delete, 5)
+			}
+			add(frame.KindSweep, 1)
+		}
+		return events
+	}, func(events []operatortest.Event) []operatortest.Row {
+		rows, seen := map[any]operatortest.Row{}, map[any]bool{}
+		for _, e := range events {
+			switch key := e.Row.Values[0]; e.Row.Kind {
+			case frame.KindMark:
+				clear(seen)
+			case frame.KindSweep:
+				maps.DeleteFunc(rows, func(key any, _ operatortest.Row) bool { return !seen[key] })
+			case changerow.Keep:
+				seen[key] = true
+			case batch.Delete:
+				delete(rows, key)
+			default:
+				rows[key], seen[key] = e.Row, true
 			}
 		}
 		return slices.Collect(maps.Values(rows))

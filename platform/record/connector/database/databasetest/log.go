@@ -26,9 +26,10 @@ type LogReplica struct {
 	sources []connector.Source
 	reader  connector.LogReader
 
-	positions []connector.Position
-	saved     []map[int64]int64
-	unseen    map[int]map[int64]int64 // by table, the rows that have not occurred since its mark
+	positions   []connector.Position
+	saved       []map[int64]int64
+	unseen      map[int]map[int64]int64 // by table, the rows that have not occurred since its mark
+	savedUnseen map[int]map[int64]int64
 }
 
 // NewLogReplica starts reading the given sources.
@@ -47,7 +48,7 @@ func NewLogReplica(t *testing.T, sources ...connector.Source) *LogReplica {
 // Checkpoint records the state, unless a transaction is incomplete.
 func (r *LogReplica) Checkpoint() {
 	if !r.InTransaction {
-		r.positions, r.saved = r.Positions(), cloneTables(r.Tables)
+		r.positions, r.saved, r.savedUnseen = r.Positions(), cloneTables(r.Tables), cloneMarks(r.unseen)
 	}
 }
 
@@ -78,7 +79,7 @@ func (r *LogReplica) open() error {
 	}
 	reader, err := r.sources[0].(connector.LogSource).OpenLog(r.ctx, tables)
 	if err == nil {
-		r.reader, r.LogProgress, r.Tables, r.unseen = reader, reader.Progress(), cloneTables(r.saved), map[int]map[int64]int64{}
+		r.reader, r.LogProgress, r.Tables, r.unseen = reader, reader.Progress(), cloneTables(r.saved), cloneMarks(r.savedUnseen)
 	}
 	return err
 }
@@ -95,6 +96,14 @@ func (r *LogReplica) Failure(restart bool) (err error) {
 		f.Release()
 	}
 	return err
+}
+
+func cloneMarks(unseen map[int]map[int64]int64) map[int]map[int64]int64 {
+	out := map[int]map[int64]int64{}
+	for table, rows := range unseen {
+		out[table] = maps.Clone(rows)
+	}
+	return out
 }
 
 func cloneTables(tables []map[int64]int64) []map[int64]int64 {

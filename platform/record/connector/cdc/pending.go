@@ -1,9 +1,10 @@
-package database
+package cdc
 
 import (
 	"context"
 
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // Pending is what a CDC reader has collected for one table since its last fetch.
@@ -12,22 +13,16 @@ type Pending struct {
 	drained bool // the table's last fetch reported it
 }
 
-// Discard drops the rows after a failed read. Warnings are kept for the next fetch.
-func (p *Pending) Discard(rows *RowReader) {
+// discard drops the rows after a failed read. Warnings are kept for the next fetch.
+func (p *Pending) discard(rows *database.RowReader) {
 	rows.Reset()
 	*p = Pending{Fetch: connector.Fetch{Warning: p.Warning, Skipped: p.Skipped}}
 }
 
-// HasNotice reports whether a warning or a loss is waiting to be delivered.
-func (p *Pending) HasNotice() bool { return p.Warning != "" || p.Skipped != nil }
-
-// Flush appends the table's part to a fetch, unless it has nothing to report. drained says whether the log has been
+// flush appends the table's part to a fetch, unless it has nothing to report. drained says whether the log has been
 // read to its end.
-func (p *Pending) Flush(to *connector.LogFetch, table int, rows *RowReader, drained bool) {
-	if p.Batch == nil && rows.Len() > 0 {
-		p.Batch = rows.Finish(rows.Origin, 0)
-	}
-	if p.Batch == nil && len(p.Rejected) == 0 && !p.HasNotice() && !p.Advanced && p.Hold == connector.BeforeHold && (!drained || p.drained) {
+func (p *Pending) flush(to *connector.LogFetch, table int, drained bool) {
+	if p.Batch == nil && len(p.Rejected) == 0 && p.Warning == "" && p.Skipped == nil && !p.Advanced && p.Hold == connector.BeforeHold && (!drained || p.drained) {
 		return
 	}
 	if p.Drained = drained; !drained && p.Hold == connector.BeforeHold {

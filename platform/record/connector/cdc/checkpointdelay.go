@@ -1,8 +1,10 @@
-package database
+package cdc
 
 import (
 	"slices"
 	"time"
+
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // While a new snapshot replaces the rows of a table, and until the log has been read up to the time of that snapshot, the
@@ -41,14 +43,28 @@ func (d *CheckpointDelay) NoteRows() { d.lastRows = time.Now() }
 // maxAtomicSnapshotRows bounds the estimated size of an initial snapshot for which checkpoints wait.
 const maxAtomicSnapshotRows = 5_000_000
 
-// AtomicSnapshot reports whether checkpoints wait for the initial snapshot of some tables. They do if foreign keys link the
-// tables, because a sink with the same foreign keys would reject a child row whose parent is in a later checkpoint.
-func AtomicSnapshot(tables []Relation, estimatedRows int64) bool {
-	parents := map[string]bool{}
+// DelayForForeignKeys makes checkpoints wait for the pending snapshots if foreign keys link their tables, because a sink with
+// the same foreign keys would reject a child row whose parent is in a later checkpoint. With added, the keys of the other
+// tables count too.
+func (l *Log[T, P]) DelayForForeignKeys(added bool) {
+	var rows int64
+	tables, parents := l.Filter(l.incomplete), map[string]bool{}
 	for _, t := range tables {
-		for _, key := range t.ForeignKeys {
+		_, about := t.Size()
+		rows += max(about, 0)
+	}
+	if added {
+		tables = l.Tables
+	}
+	for _, t := range tables {
+		for _, key := range t.Relation().ForeignKeys {
 			parents[key.Parent] = true
 		}
 	}
-	return estimatedRows <= maxAtomicSnapshotRows && slices.ContainsFunc(tables, func(t Relation) bool { return parents[t.Name] })
+	l.atomic = l.atomic || rows <= maxAtomicSnapshotRows && slices.ContainsFunc(tables, func(t T) bool { return parents[t.Relation().Name] })
+}
+
+// delaysCheckpoints reports whether checkpoints wait for a snapshot, or for the catalog check that may schedule one.
+func (l *Log[T, P]) delaysCheckpoints() bool {
+	return l.delay.Active(l.Shared && (l.atomic || l.Checks.Blocked) && l.Driver.Hold() == connector.BeforeHold)
 }

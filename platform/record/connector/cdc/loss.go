@@ -1,0 +1,134 @@
+package cdc
+
+import (
+	"cmp"
+
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
+)
+
+// ResyncChoice is a value of the option on_data_lost.
+var ResyncChoice = connector.Choice{Name: string(connector.ResyncOnLoss), Doc: "read the table again and emit the difference, including deletes"}
+
+// Requests implements connector.Resyncer for the source of one table.
+type Requests struct{ Latest int64 }
+
+// RequestResync implements connector.Resyncer.
+func (r *Requests) RequestResync(requests []connector.ResyncRequest) {
+	for _, request := range requests {
+		r.Latest = max(r.Latest, request.ID)
+	}
+}
+
+// Restore completes a position that was just decoded, or that of a new table. scheduled is set if the driver's fields call for
+// a resync, as in the positions of earlier releases.
+func (l *Log[T, P]) Restore(member T, restored, scheduled bool) {
+	t := member.Common()
+	if sweep := t.At.Sweep.Cause; !t.At.Resyncing() && (scheduled || t.At.Added || sweep != "") {
+		l.Schedule(member, cmp.Or(sweep, "the table has changed"), sweep != "")
+	}
+	if restored && t.Requested > t.At.Requested && l.Shared && t.Snapshots {
+		l.Schedule(member, "a resync was requested", true)
+		t.At.Resync.Manual = true
+	}
+	t.At.Requested = max(t.At.Requested, t.Requested)
+}
+
+// Add schedules the first snapshot of a table that joins an existing log.
+func (l *Log[T, P]) Add(member T) {
+	t := member.Common()
+	if t.At.Added = true; t.Mirrored { // the destination can have rows of an earlier definition
+		l.Correct(member, "the table is new or was altered", true)
+	} else if !t.At.Resyncing() {
+		l.Schedule(member, "the table was added", false)
+	}
+}
+
+// Schedule makes a resync start from the first row. With sweep, it also deletes the rows that the table no longer has.
+func (l *Log[T, P]) Schedule(member T, cause string, sweep bool) {
+	t := member.Common()
+	if l.resync.table == member {
+		l.resync.stop()
+	}
+	if t.At.Resync.Cause != cause {
+		l.Logger.Info("taking a new snapshot", "table", t.Name, "reason", cause)
+	}
+	t.At.Resync = Resync{Cause: cause, Manual: t.At.Resync.Manual}
+	if sweep && l.Shared {
+		t.At.Sweep.Cause = cause
+	} else if sweep {
+		t.Pending.Warning = cause + "; the source takes a new snapshot, but rows whose key no longer exists remain in the results"
+	}
+	member.NoteResync()
+}
+
+// Resyncs reports whether lost changes of a table cause a resync.
+func (l *Log[T, P]) Resyncs(member T) bool {
+	t := member.Common()
+	return l.Shared && t.Snapshots && (t.OnDataLost == connector.ResyncOnLoss || t.At.Resync.Manual)
+}
+
+// maxFreezingRows is the estimated size up to which checkpoints wait for a correction although the user has chosen resyncs.
+const maxFreezingRows = 100_000
+
+// Correct schedules a resync for rows that have changed without log records, and makes checkpoints wait for it.
+func (l *Log[T, P]) Correct(t T, cause string, sweep bool) {
+	if !t.Common().Snapshots {
+		t.Common().Pending.Warning = cause + "; the affected rows are not read again, because the source takes no snapshots"
+		return
+	}
+	_, about := t.Size()
+	l.atomic = l.atomic || !l.Resyncs(t) && !t.Common().Mirrored || about <= maxFreezingRows
+	l.Schedule(t, cause, sweep)
+}
+
+// LoseRows applies on_data_lost to changes of one table whose rows the log does not identify. consequence continues the
+// reason if there is no resync.
+func (l *Log[T, P]) LoseRows(member T, lost *connector.DataLost, consequence string) error {
+	if l.Resyncs(member) {
+		l.Correct(member, lost.Reason, true)
+		return nil
+	}
+	t := member.Common()
+	if lost.Reason += consequence; t.OnDataLost != connector.SkipLoss {
+		return l.Fail(member, lost, "continue")
+	}
+	l.Logger.Warn("skipping changes that were not recorded in the log", "table", t.Name, "reason", lost.Reason)
+	t.Pending.Skipped = lost
+	return nil
+}
+
+// Fail returns the error for a loss that on_data_lost does not allow. withSkip is the effect of the policy skip.
+func (l *Log[T, P]) Fail(t T, lost *connector.DataLost, withSkip string) error {
+	switch {
+	case t.Common().Mirrored:
+		lost.Reason += "; run weir pipeline resync, or set on_data_lost = resync"
+	case l.Shared && t.Common().Snapshots:
+		lost.Reason += "; run weir pipeline resync to correct the results, or set on_data_lost = skip to " + withSkip
+	default:
+		lost.Reason += "; set on_data_lost = skip to " + withSkip
+	}
+	return database.Unrecoverable(lost)
+}
+
+// LoseLog applies on_data_lost to a gap in the log. If all tables allow it, restart moves the position to the end of the log.
+func (l *Log[T, P]) LoseLog(lost *connector.DataLost, restart func() error) error {
+	if t, fails := l.Find(func(t T) bool { return !l.Resyncs(t) && t.Common().OnDataLost != connector.SkipLoss }); fails {
+		return logError{l.Fail(t, lost, "take a new snapshot")}
+	}
+	l.Logger.Warn("changes were lost; taking a new snapshot", "of", l.Subject(), "error", lost)
+	if err := restart(); err != nil {
+		return err
+	}
+	for _, member := range l.Tables {
+		t := member.Common()
+		if t.At.Added, t.At.Replaying = false, false; !l.Resyncs(member) {
+			t.Pending.Skipped = lost
+		}
+		if t.Snapshots {
+			l.atomic = true // no table is current, so waiting freezes none
+			l.Schedule(member, lost.Reason, l.Resyncs(member))
+		}
+	}
+	return nil
+}
