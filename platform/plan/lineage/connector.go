@@ -79,12 +79,18 @@ func (c Connector) Location() string { return LocationOf(c.Kind, c.Settings()) }
 // LocationOf is like Connector.Location for given settings.
 func LocationOf(kind string, s connector.Settings) string {
 	parts := s.With(connector.RoleLocation)
-	if url := s["url"]; url.Role == connector.RoleAddress && !s.Has("database") && !strings.ContainsAny(plainAddress(url.Value), ",;") {
+	if url := s["url"]; url.Role == connector.RoleAddress && !s.Has("database") && !isURLList(plainAddress(url.Value)) {
 		if _, database, _ := strings.Cut(plainAddress(url.Value), "/"); database != "" {
 			parts["database"] = database
 		}
 	}
 	return Fingerprint(kind, parts)
+}
+
+// isURLList reports whether an address consists of several URLs, as opposed to one URL with any number of hosts.
+func isURLList(address string) bool {
+	_, path, _ := strings.Cut(address, "/")
+	return strings.Contains(address, ";") || strings.Contains(path, ",") || strings.Contains(address, ",") && strings.Contains(address, "://")
 }
 
 // Address identifies the server. Different addresses can still belong to one server.

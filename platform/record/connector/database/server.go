@@ -27,10 +27,22 @@ type Server struct {
 	PlainToo bool        // fall back to plaintext if the server has no TLS
 	Dial     func(ctx context.Context, network, address string) (net.Conn, error)
 	Log      *slog.Logger
+	Role     Role
+
+	hosts *hostList // nil unless the URL has several, of which Host is the first
 }
 
-// Address returns the host and port.
-func (s *Server) Address() string { return net.JoinHostPort(s.Host, strconv.Itoa(int(s.Port))) }
+// Address returns the host and port, or a list of them.
+func (s *Server) Address() string {
+	if s.hosts == nil {
+		return net.JoinHostPort(s.Host, strconv.Itoa(int(s.Port)))
+	}
+	var all []string
+	for _, h := range s.hosts.hosts {
+		all = append(all, net.JoinHostPort(h.name, strconv.Itoa(int(h.port))))
+	}
+	return strings.Join(all, ",")
+}
 
 // Identity returns a string that is equal for options that connect to the same server in the same way. Its first
 // line is the address.
@@ -38,6 +50,9 @@ func (s *Server) Identity(v connector.Values) string {
 	parts := []any{s.User, s.Password, s.PlainToo, s.TLS == nil, s.TLS != nil && s.TLS.InsecureSkipVerify}
 	for _, f := range tlsoptions.Fields {
 		parts = append(parts, v.Text(f.Name))
+	}
+	if s.Role != AnyRole {
+		parts = append(parts, s.Role)
 	}
 	return fmt.Sprintf("%s\n%#v", strings.ToLower(s.Address()), parts)
 }
@@ -65,7 +80,7 @@ type URL struct {
 // Fields returns the connection options.
 func (u URL) Fields() []connector.Field {
 	return append([]connector.Field{
-		{Name: "url", Type: connector.Text, Role: connector.RoleAddress, Public: true, Doc: "The database URL, such as " + u.Example + ". " + u.Doc},
+		{Name: "url", Type: connector.Text, Role: connector.RoleAddress, Public: true, Doc: "The database URL, such as " + u.Example + ". With several hosts, separated by commas, Weir uses the primary unless you add ?target_session_attrs=standby or any. " + u.Doc},
 		{Name: "username", Type: connector.Text, Role: connector.RoleAccess, Doc: "The user name."},
 		{Name: "password", Type: connector.Secret, Role: connector.RoleAccess, Doc: "The password."},
 		{Name: "sslmode", Type: connector.Text, Role: connector.RoleAccess, Default: tlsPrefer, Doc: "The TLS mode. It can also be set in the URL: ?sslmode=require.", Choices: []connector.Choice{
@@ -99,27 +114,17 @@ func (u URL) Read(spec connector.Spec, v connector.Values) (Server, error) {
 	s := Server{Port: port, User: v.Text("username"), Password: v.Text("password")}
 	mode := v.Text("sslmode")
 	if text := strings.TrimPrefix(v.Text("url"), "jdbc:"); text != "" {
-		at, err := url.Parse(text)
-		if err != nil || at.Scheme != usual.Scheme && !slices.Contains(u.Also, at.Scheme) || at.Hostname() == "" {
-			return s, spec.Fault("url", "invalid database URL: expected a URL such as %s", u.Example) // the URL may contain a secret
+		at, err := u.readHosts(spec, text, &s)
+		if err != nil {
+			return s, err
 		}
-		if _, has := at.User.Password(); has {
-			return s, spec.Fault("url", "the URL must not contain a password, because the URL is shown in plain text; store the password with weir secret set "+
-				"NAME and use password: ${secret:NAME}")
-		}
-		s.Host, s.Database = at.Hostname(), strings.TrimPrefix(at.Path, "/")
-		if name := at.User.Username(); name != "" && s.User == "" {
-			s.User = name
-		}
-		if text := at.Port(); text != "" {
-			port, err := strconv.ParseUint(text, 10, 16)
-			if err != nil || port == 0 {
-				return s, spec.Fault("url", "invalid port %s", text)
-			}
-			s.Port = uint16(port)
-		}
+		s.Database, s.User = strings.TrimPrefix(at.Path, "/"), cmp.Or(s.User, at.User.Username())
 		for name, values := range at.Query() {
 			if slices.Contains(u.Ignored, name) {
+				continue
+			}
+			if role, known := roles[values[0]]; known && (name == "target_session_attrs" || name == "targetServerType") {
+				s.Role = role
 				continue
 			}
 			if name != "sslmode" || len(values) != 1 || !slices.Contains([]string{tlsDisable, tlsPrefer, tlsRequire, tlsVerify}, values[0]) {
@@ -129,7 +134,7 @@ func (u URL) Read(spec connector.Spec, v connector.Values) (Server, error) {
 		}
 	}
 	if v.Has("hostname") {
-		s.Host, s.Port = v.Text("hostname"), uint16(min(v.Number("port"), 1<<16-1))
+		s.Host, s.Port, s.hosts = v.Text("hostname"), uint16(min(v.Number("port"), 1<<16-1)), nil
 	}
 	if v.Has("database") {
 		s.Database = v.Text("database")

@@ -3,6 +3,7 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/go-sql-driver/mysql"
+
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
@@ -21,6 +23,18 @@ type Server struct{ database.Server }
 
 // connect opens a connection and authenticates.
 func (s *Server) connect(ctx context.Context) (*conn, error) {
+	return database.Connect(ctx, &s.Server, func(one database.Server) (*conn, error) { return (&Server{one}).connectHost(ctx) })
+}
+
+func (s *Server) checkRole(ctx context.Context, c *conn) error {
+	if s.Role == database.AnyRole {
+		return nil
+	}
+	set, err := globalVariables(ctx, c, "read_only")
+	return cmp.Or(err, s.CheckRole(set["read_only"] != "OFF"))
+}
+
+func (s *Server) connectHost(ctx context.Context) (*conn, error) {
 	cfg := mysql.NewConfig()
 	cfg.User, cfg.Passwd, cfg.Net, cfg.Addr, cfg.DBName = s.User, s.Password, "tcp", s.Address(), s.Database
 	cfg.TLS, cfg.AllowFallbackToPlaintext = s.TLS, s.PlainToo
@@ -40,7 +54,7 @@ func (s *Server) connect(ctx context.Context) (*conn, error) {
 	bounded, cancel := context.WithTimeout(ctx, connectFor)
 	defer cancel()
 	if c.Conn, err = at.Connect(bounded); err == nil {
-		if err = c.configure(bounded); err != nil {
+		if err = cmp.Or(c.configure(bounded), s.checkRole(bounded, c)); err != nil {
 			c.hangUp()
 			return nil, s.explain(err)
 		}

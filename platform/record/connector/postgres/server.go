@@ -2,6 +2,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,21 @@ const template = "host=localhost port=5432 user=weir password=none dbname=none p
 
 // connect opens a connection and authenticates. more contains additional session parameters.
 func (s *Server) connect(ctx context.Context, more map[string]string) (*pgconn.PgConn, error) {
+	return database.Connect(ctx, &s.Server, func(one database.Server) (*pgconn.PgConn, error) { return (&Server{one}).connectHost(ctx, more) })
+}
+
+func (s *Server) checkRole(ctx context.Context, c *pgconn.PgConn) error {
+	if s.Role == database.AnyRole {
+		return nil
+	}
+	results, err := c.Exec(ctx, "SELECT pg_catalog.pg_is_in_recovery()").ReadAll()
+	if err != nil {
+		return err
+	}
+	return s.CheckRole(isTrue(results[0].Rows[0][0]))
+}
+
+func (s *Server) connectHost(ctx context.Context, more map[string]string) (*pgconn.PgConn, error) {
 	cfg, err := pgconn.ParseConfig(template)
 	if err != nil {
 		return nil, err
@@ -52,7 +68,7 @@ func (s *Server) connect(ctx context.Context, more map[string]string) (*pgconn.P
 	}
 	c, err := pgconn.ConnectConfig(ctx, cfg)
 	if err == nil {
-		if err = configure(ctx, c, more["replication"] != ""); err != nil {
+		if err = cmp.Or(configure(ctx, c, more["replication"] != ""), s.checkRole(ctx, c)); err != nil {
 			hangUp(c)
 		}
 	}
