@@ -94,6 +94,9 @@ func (l *Log[T, P]) Open(ctx context.Context, open func() error) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", l.Subject(), err)
 	}
+	for _, t := range l.Tables {
+		t.Common().joining = false
+	}
 	l.current = l.save()
 	return nil
 }

@@ -31,7 +31,7 @@ func (l *Log[T, P]) Restore(member T, restored, scheduled bool) {
 		l.Schedule(member, "a resync was requested", true)
 		t.At.Resync.Manual = true
 	}
-	t.At.Requested = max(t.At.Requested, t.Requested)
+	t.At.Requested, t.joining = max(t.At.Requested, t.Requested), !restored
 }
 
 // Add schedules the first snapshot of a table that joins an existing log.
@@ -53,6 +53,7 @@ func (l *Log[T, P]) Schedule(member T, cause string, sweep bool) {
 	if t.At.Resync.Cause != cause {
 		l.Logger.Info("taking a new snapshot", "table", t.Name, "reason", cause)
 	}
+	sweep = sweep || t.At.Resync.Next != ""
 	t.At.Resync = Resync{Cause: cause, Manual: t.At.Resync.Manual}
 	if sweep && l.Shared {
 		t.At.Sweep.Cause = cause
@@ -62,10 +63,20 @@ func (l *Log[T, P]) Schedule(member T, cause string, sweep bool) {
 	member.NoteResync()
 }
 
+// ScheduleNext is like Schedule with a sweep, for a cause that can recur faster than a resync completes. A running resync
+// is followed by another one.
+func (l *Log[T, P]) ScheduleNext(t T, cause string) {
+	if at := t.Common().At; at.Resync.Started {
+		at.Resync.Next = cause
+	} else {
+		l.Schedule(t, cause, true)
+	}
+}
+
 // Resyncs reports whether lost changes of a table cause a resync.
 func (l *Log[T, P]) Resyncs(member T) bool {
 	t := member.Common()
-	return l.Shared && t.Snapshots && (t.OnDataLost == connector.ResyncOnLoss || t.At.Resync.Manual)
+	return l.Shared && t.Snapshots && (t.OnDataLost == connector.ResyncOnLoss || t.At.Resync.Manual || t.Mirrored && (t.joining || t.At.Sweep.Cause != ""))
 }
 
 // maxFreezingRows is the estimated size up to which checkpoints wait for a correction although the user has chosen resyncs.

@@ -34,6 +34,7 @@ type Resync struct {
 	Started bool      `json:"started,omitempty"`
 	Key     *[]string `json:"key,omitempty"` // of the last row
 	Copied  int64     `json:"copied,omitempty"`
+	Next    string    `json:"next,omitempty"` // the cause of another resync
 }
 
 // Resyncing reports whether a resync is scheduled or running.

@@ -132,6 +132,12 @@ func (l *Log[T, P]) stepResync(ctx context.Context) (collected bool, err error) 
 
 func (l *Log[T, P]) startResync(member T) (err error) {
 	t := member.Common()
+	if len(t.Rows.Key) == 0 {
+		t.At.Resync, t.At.Sweep.Cause, l.atomic = Resync{}, "", true
+		member.NoteResync()
+		member.Recopy()
+		return nil
+	}
 	if !t.At.Resync.Started && t.At.Sweep.Cause != "" {
 		t.AppendKind(frame.KindMark)
 	}
@@ -190,7 +196,7 @@ func (l *Log[T, P]) endResync() {
 	if l.resync.stop(); t.At.Sweep.Cause != "" {
 		t.AppendKind(frame.KindSweep)
 	}
-	t.At.Resync, t.At.Sweep.Cause = Resync{}, ""
+	t.At.Resync, t.At.Sweep.Cause = Resync{Cause: t.At.Resync.Next}, t.At.Resync.Next
 	t.Pending.Advanced, t.Pending.EndOfSnapshot = true, true
 	member.NoteResync()
 }

@@ -31,6 +31,8 @@ type Member[P any] interface {
 	ResyncDue() bool
 	// PlanChunk sets the chunk's Rows, and returns a function that fills it on another goroutine.
 	PlanChunk(c *Chunk) (read func(context.Context) error, err error)
+	// Recopy replaces a resync for a table without a key, and makes Copying true.
+	Recopy()
 	// NoteResync is called whenever Position.Resync has changed.
 	NoteResync()
 }
@@ -47,6 +49,8 @@ type Table struct {
 	At      *Position
 	Rows    *database.RowReader
 	Pending Pending
+
+	joining bool // the log is being opened, and the table has no position
 }
 
 // Common implements Member.

@@ -2,11 +2,24 @@ package database
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 )
 
 // Name is a case-sensitive table name, optionally qualified. A part that contains a dot is enclosed in double quotes.
 type Name string
+
+// Qualify returns the name that consists of the given parts.
+func Qualify(parts ...string) Name {
+	for i, part := range parts {
+		if strings.ContainsAny(part, `."`) {
+			parts[i] = `"` + strings.ReplaceAll(part, `"`, `""`) + `"`
+		}
+	}
+	return Name(strings.Join(parts, "."))
+}
+
+var quotedPart = regexp.MustCompile(`^"((?:[^"]|"")*)"`)
 
 // Check returns an error if the name is invalid.
 func (n Name) Check() error {
@@ -29,11 +42,11 @@ func (n Name) Parts() ([]string, error) {
 	for rest := string(n); ; {
 		var part string
 		if strings.HasPrefix(rest, `"`) {
-			end := strings.Index(rest[1:], `"`)
-			if end < 0 {
+			quoted := quotedPart.FindStringSubmatch(rest)
+			if quoted == nil {
 				return nil, fmt.Errorf("%s: unterminated quote", n)
 			}
-			part, rest = rest[1:end+1], rest[end+2:]
+			part, rest = strings.ReplaceAll(quoted[1], `""`, `"`), rest[len(quoted[0]):]
 		} else if dot := strings.IndexByte(rest, '.'); dot >= 0 {
 			part, rest = rest[:dot], rest[dot:]
 		} else {

@@ -64,6 +64,14 @@ func (r *RowReader) Gone(values [][]byte) error {
 	return nil
 }
 
+// Deleted appends the row of a delete from a log, which has all columns if the table has no key.
+func (r *RowReader) Deleted(values [][]byte) error {
+	if len(r.Key) == 0 {
+		return r.Row(values)
+	}
+	return r.Gone(values)
+}
+
 // Truncated appends the columns of a row of kind batch.Truncate, which the caller then ends.
 func (r *RowReader) Truncated() {
 	for i := range r.Columns {

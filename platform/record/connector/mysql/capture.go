@@ -95,6 +95,10 @@ type tablePosition struct {
 	Table string `json:"table,omitempty"`
 	// Resnapshot is set until a resync is complete, so that an earlier release would repeat it.
 	Resnapshot bool `json:"resnapshot,omitempty"`
+	// Names are the current names of a mirrored table's columns, or "" for dropped ones; nil: unchanged. It is never modified.
+	Names []string `json:"names,omitempty"`
+	// Contains is the position of the snapshot of a table without a key, until the reader has passed it.
+	Contains *position `json:"contains,omitempty"`
 }
 
 // Open starts reading after a position.

@@ -32,7 +32,8 @@ type transaction struct {
 
 // changes is the state of decoding the changes of one table.
 type changes struct {
-	layout layout
+	layout  layout
+	deleted bool // a key has disappeared since the last fetch
 
 	n          int            // its changes in the current transaction so far
 	given      int            // how many of them were emitted before the connection was made
@@ -114,7 +115,10 @@ func (l *logReader) Follow(ctx context.Context) error {
 	f := l.stream
 	defer f.interrupt(ctx)()
 	f.in.BeforeWait = func() error { return f.renewDeadline(ctx) }
-	return l.Collect(ctx, f.in)
+	if err := l.Collect(ctx, f.in); err != nil {
+		return err
+	}
+	return l.followCascades()
 }
 
 // Step implements cdc.Driver.

@@ -45,6 +45,7 @@ type tableReader struct {
 	at    tablePosition
 
 	scan     connector.Reader // of the snapshot; nil: it is not open
+	whole    *answer          // replaces scan for a table without a key
 	changes  changes
 	unusable bool     // the table could not be captured when it was last described
 	cascades []string // the foreign keys that were reported
@@ -58,7 +59,7 @@ func (r *tableReader) Place() *tablePosition { return &r.at }
 // SamePlace implements cdc.Member.
 func (r *tableReader) SamePlace(p *tablePosition) bool {
 	at := &r.at
-	return at.Position == p.Position && at.Txn == p.Txn && at.Rows == p.Rows && at.Table == p.Table && at.Resnapshot == p.Resnapshot &&
+	return at.Position == p.Position && at.Txn == p.Txn && at.Rows == p.Rows && at.Table == p.Table && at.Resnapshot == p.Resnapshot && at.Contains == p.Contains && cdc.SameSlice(at.Names, p.Names) &&
 		cdc.SameSlice(at.Copying, p.Copying) && cdc.SameSlice(at.Columns, p.Columns) && cdc.SameSlice(at.Prepared, p.Prepared)
 }
 

@@ -78,10 +78,13 @@ func (r *tableReader) update(ctx context.Context, was, is image, partial bool) e
 		return err
 	}
 	before, after := r.format(batch.Delete, was, &c.before), r.format(batch.UpdateAfter, is, &c.after)
-	if slices.ContainsFunc(r.Rows.Key, func(at int) bool { return string(before.Values[at]) != string(after.Values[at]) }) {
+	if r.keyless() || slices.ContainsFunc(r.Rows.Key, func(at int) bool { return string(before.Values[at]) != string(after.Values[at]) }) {
 		r.deliver(before)
 	}
 	if partial && c.layout.hasJSONDiff(is) {
+		if r.keyless() {
+			return r.unlogged("a partial JSON update does not contain the new row")
+		}
 		current, err := r.lookUp(ctx, after.Values)
 		if err != nil || current == nil { // a later event deletes the row or changes its key
 			return err
@@ -146,7 +149,7 @@ func (r *tableReader) format(kind batch.Kind, row image, into *[][]byte) change 
 		var text []byte
 		var err error
 		switch {
-		case at < 0, kind == batch.Delete && !slices.Contains(r.Rows.Key, i):
+		case at < 0, kind == batch.Delete && !r.keyless() && !slices.Contains(r.Rows.Key, i):
 		case slices.Contains(row.omitted, at):
 			err = errors.New("the value is missing from the binlog; set binlog_row_image = 'FULL' in all sessions")
 		case row.values[at] != nil:
@@ -165,6 +168,9 @@ func (r *tableReader) format(kind batch.Kind, row image, into *[][]byte) change 
 // emit appends a change to the batch, or to the rejected records.
 func (r *tableReader) emit(ch change) {
 	c := &r.log.current
+	if r.inSnapshot() {
+		return
+	}
 	r.log.Rows++
 	var err error
 	switch {
@@ -173,7 +179,7 @@ func (r *tableReader) emit(ch change) {
 	case ch.Kind == batch.Truncate:
 		r.Rows.Truncated()
 	case ch.Kind == batch.Delete:
-		err = r.Rows.Gone(ch.Values)
+		r.changes.deleted, err = true, r.Rows.Deleted(ch.Values)
 	default:
 		err = r.Rows.Row(ch.Values)
 	}

@@ -95,7 +95,9 @@ func (r *tableReader) alter(ctx context.Context, sql string, e effect, strict bo
 	if e.versioned {
 		return lostChanges(&connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf("the binlog contains the statement %.200q, and %v", sql, errVersioned)})
 	}
-	r.alteredBy = sql
+	if r.alteredBy = sql; r.Mirrored {
+		r.noteRenames(e)
+	}
 	rewritten := r.rewritten(e, strict)
 	// A cascading foreign key can have been used and dropped by now, in which case warnOfCascades does not find it.
 	stale := e.replaced || e.mayDropRows() || slices.ContainsFunc(e.clauses, r.subject(nil).cascading)

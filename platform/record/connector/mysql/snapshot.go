@@ -55,6 +55,9 @@ func (b *beginning) Open(ctx context.Context) (rows *database.RowReader, about i
 
 // openScan starts or continues the snapshot of the table.
 func (r *tableReader) openScan(ctx context.Context, note func(context.Context, *conn) error) (err error) {
+	if r.keyless() { // its snapshot has a position of its own
+		return nil
+	}
 	link := &beginning{ordered: &ordered{cfg: &ScanConfig{Server: r.cfg.Server, Table: r.cfg.Table, Schema: r.cfg.Schema, ExactFloats: r.cfg.ExactFloats}}, note: note}
 	scan := &database.Scan{Table: "table " + string(r.cfg.Table), Log: r.cfg.Server.Log, Count: 1, Time: time.Now().UnixMicro(), Link: func() database.Ordered { return link }}
 	r.scan, err = scan.Open(ctx, connector.Split{ID: "0/1"}, connector.Position(r.at.Copying))
@@ -64,6 +67,9 @@ func (r *tableReader) openScan(ctx context.Context, note func(context.Context, *
 
 // CopyNext implements cdc.Member.
 func (r *tableReader) CopyNext(ctx context.Context) error {
+	if r.keyless() {
+		return r.copyKeyless(ctx)
+	}
 	if r.scan == nil {
 		if err := r.openScan(ctx, nil); err != nil {
 			return err
@@ -85,6 +91,10 @@ func (r *tableReader) CopyNext(ctx context.Context) error {
 }
 
 func (r *tableReader) closeScan() error {
+	if r.whole != nil {
+		r.whole.conn.hangUp()
+		r.whole = nil
+	}
 	scan := r.scan
 	if r.scan = nil; scan == nil {
 		return nil

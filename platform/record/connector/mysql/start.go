@@ -103,7 +103,7 @@ func (r *tableReader) describe(ctx context.Context, c *conn) error {
 	if hasName(proxyEngines, t.engine) {
 		return database.Permanent(nil, "table %s uses the engine %s, whose rows can change without binlog events for the table; capture the underlying tables instead", t.name, t.engine)
 	}
-	if !t.keyed(r.cfg.Key) {
+	if !r.keyless() && !t.keyed(r.cfg.Key) {
 		return database.Permanent(nil, "table %s has no primary key or unique index whose columns are exactly (%s)", t.name, strings.Join(r.cfg.Key, ", "))
 	}
 	rows, columns, err := newRowReader(t, r.cfg.Schema, r.cfg.Key, r.cfg.ExactFloats)

@@ -74,7 +74,7 @@ func TestChangesMissingFromTheWALStopTheSource(t *testing.T) {
 	for _, c := range []struct{ name, create, change, want string }{
 		{"table replaced", plainTable, "CREATE TABLE @_new (LIKE @ INCLUDING ALL); DROP TABLE @; ALTER TABLE @_new RENAME TO @", "replaced by another table"},
 		{"child table", plainTable, "CREATE TABLE @_child () INHERITS (@)", "INHERITS"},
-		{"generated column", plainTable, "ALTER TABLE @ DROP s, ADD s text GENERATED ALWAYS AS ('x') STORED", "generated column"},
+
 		{"partition truncated", partitionedTable, "TRUNCATE @_low; INSERT INTO @ VALUES (2, 'c');; ANALYZE @", "_low was emptied by TRUNCATE"},
 		{"partition dropped", partitionedTable, "DROP TABLE @_high", "_high was dropped or detached"},
 		{"partition detached", partitionedTable, "ALTER TABLE @ DETACH PARTITION @_high", "_high was dropped or detached"},

@@ -130,6 +130,8 @@ type tablePlace struct {
 	// AwaitXID delays the resync of an added table until all transactions with a lower ID have ended.
 	AwaitXID uint64    `json:"await_xid,omitempty"`
 	Stale    staleKeys `json:"stale,omitzero"`
+	// Contains are the transactions in the snapshot of a table without a key. It can be nil.
+	Contains *visibleXIDs `json:"contains,omitempty"`
 }
 
 // noLSN is the text of the zero LSN.

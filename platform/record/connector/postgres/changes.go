@@ -14,10 +14,12 @@ import (
 
 // changes is the state of decoding the changes of one table.
 type changes struct {
-	columns []int // indexes in the WAL's current description of the table, or -1; nil until it is described
-	kinds   []uint32
-	values  [][]byte
-	before  [][]byte
+	columns     []int // indexes in the WAL's current description of the table, or -1; nil until it is described
+	kinds       []uint32
+	names       []string // of all columns in the WAL
+	expressions string   // of the generated columns; empty until it is needed
+	values      [][]byte
+	before      [][]byte
 
 	// unidentified names the table or partition whose replica identity lacks a key column.
 	unidentified string
@@ -39,11 +41,15 @@ type missing struct {
 	at     int // of its message in held
 	xid    uint32
 	key    [][]byte
+	record []byte   // see recordText
 	values [][]byte // the table's current values; nil if the row no longer exists
 }
 
 // take handles a change of the table.
 func (r *tableReader) take(message []byte, at lsn, m *change) error {
+	if r.at.Contains.contains(&r.log.current) {
+		return nil
+	}
 	if m.kind == msgTruncate && (!r.log.Shared || r.cfg.TruncateLosesData || r.table.relation == 'p' && !r.sweeps()) { // the catalog check would report each partition
 		return r.rowsRemoved(at, "the table was emptied by TRUNCATE")
 	}
@@ -86,6 +92,9 @@ func (r *tableReader) notePartition(m *change) {
 // learn locates the captured columns in the WAL's new description of the table.
 func (r *tableReader) learn(ctx context.Context, named *relation) error {
 	c := &r.changes
+	if err := r.settle(ctx); err != nil { // held messages have the previous columns
+		return err
+	}
 	columns, kinds := make([]int, len(r.rows.Columns)), make([]uint32, len(r.rows.Columns))
 	var names []string
 	for _, column := range named.columns {
@@ -95,8 +104,11 @@ func (r *tableReader) learn(ctx context.Context, named *relation) error {
 		columns[i] = slices.Index(names, name)
 		if columns[i] >= 0 {
 			kinds[i] = named.columns[columns[i]].oid
+		} else if r.table.generates(name) {
+			columns[i] = unloggedColumn
 		}
 	}
+	c.names, c.expressions = names, ""
 	r.noteDefinition(named)
 	if slices.Equal(columns, c.columns) && slices.Equal(kinds, c.kinds) {
 		return nil
@@ -165,8 +177,8 @@ func (r *tableReader) change(m *change, at lsn, more *missing) {
 	if m.is != nil {
 		c.values = c.pick(c.values, m.is, m.was)
 	}
-	if m.kind == msgDelete || m.was != nil && !r.sameKey(c.before, c.values) {
-		r.end(r.rows.Gone(c.before), c.before, at, batch.Delete)
+	if m.kind == msgDelete || m.was != nil && (r.keyless() || !r.sameKey(c.before, c.values)) {
+		r.end(r.rows.Deleted(c.before), c.before, at, batch.Delete)
 	}
 	if m.kind == msgDelete {
 		return
@@ -220,6 +232,9 @@ func (r *tableReader) hold(message []byte, at lsn, m *change) {
 		for _, k := range r.rows.Key {
 			miss.key = append(miss.key, bytes.Clone(c.values[k]))
 		}
+		if slices.Contains(c.columns, unloggedColumn) {
+			miss.record = r.recordText(m)
+		}
 		c.lacking = append(c.lacking, miss)
 	}
 	for _, n := range []uint64{uint64(at), uint64(r.log.current.time), uint64(r.log.current.n), uint64(len(message))} {
@@ -241,11 +256,12 @@ func (r *tableReader) settle(ctx context.Context) error {
 	txn := &r.log.current
 	now, n := txn.time, txn.n
 	next := 0
+	var m change
 	for in := (cursor{rest: c.held}); len(in.rest) > 0; {
 		from := len(c.held) - len(in.rest)
 		at := lsn(in.double())
 		txn.time, txn.n = int64(in.double()), int(in.double())
-		if err := txn.message.decode(in.take(int(in.double()))); err != nil {
+		if err := m.decode(in.take(int(in.double()))); err != nil {
 			return err
 		}
 		var more *missing
@@ -253,7 +269,7 @@ func (r *tableReader) settle(ctx context.Context) error {
 			more = &c.lacking[next]
 			next++
 		}
-		r.change(&txn.message, at, more)
+		r.change(&m, at, more)
 	}
 	txn.time, txn.n = now, n
 	return nil
@@ -269,6 +285,9 @@ func (r *tableReader) ask(ctx context.Context) error {
 	c := &r.changes
 	side, err := r.log.aside(ctx)
 	if err != nil {
+		return err
+	}
+	if all, err := r.compute(ctx, side); all || err != nil {
 		return err
 	}
 	if err := awaitVisibility(ctx, side, c.lacking); err != nil {
@@ -299,7 +318,9 @@ func (r *tableReader) ask(ctx context.Context) error {
 		if err != nil || n < 1 || n > len(c.lacking) {
 			return fmt.Errorf("%w: unexpected row number %q", errMessage, row[0])
 		}
-		c.lacking[n-1].values = row[1:]
+		if miss := &c.lacking[n-1]; miss.values == nil {
+			miss.values = row[1:]
+		}
 	}
 	return nil
 }

@@ -49,12 +49,7 @@ func (s *Server) infer(ctx context.Context, name Name) (d connector.Description,
 	if err != nil {
 		return d, err
 	}
-	var key []int
-	for _, x := range t.unique {
-		if x.identity && t.identity == 'i' || x.primary && key == nil {
-			key = x.columns
-		}
-	}
+	key := t.keyNumbers()
 	fields := make([]schema.Field, len(t.columns))
 	d.NativeTypes = map[string]string{}
 	for i := range t.columns {
@@ -69,6 +64,16 @@ func (s *Server) infer(ctx context.Context, name Name) (d connector.Description,
 	}
 	d.Columns, err = schema.New(fields...)
 	return d, err
+}
+
+// keyNumbers returns the columns of the replica identity, or else of the primary key.
+func (t *table) keyNumbers() (key []int) {
+	for _, x := range t.unique {
+		if x.identity && t.identity == 'i' || x.primary && key == nil {
+			key = x.columns
+		}
+	}
+	return key
 }
 
 func inferType(k *kind, c *column) schema.Type {

@@ -80,7 +80,7 @@ func (r *tableReader) Place() *tablePlace { return &r.at }
 func (r *tableReader) SamePlace(p *tablePlace) bool {
 	at := &r.at
 	return at.Position == p.Position && at.Table == p.Table && at.Copying == p.Copying && at.Copied == p.Copied && at.Catalog == p.Catalog &&
-		at.SnapshotAfter == p.SnapshotAfter && at.AwaitXID == p.AwaitXID && at.Stale.All == p.Stale.All &&
+		at.SnapshotAfter == p.SnapshotAfter && at.AwaitXID == p.AwaitXID && at.Contains == p.Contains && at.Stale.All == p.Stale.All &&
 		cdc.SameSlice(at.Key, p.Key) && cdc.SameSlice(at.Stale.Hashes, p.Stale.Hashes)
 }
 

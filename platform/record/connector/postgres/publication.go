@@ -99,7 +99,7 @@ func findPublication(ctx context.Context, c *pgconn.PgConn, name string, t *tabl
 func isTrue(text []byte) bool { return string(text) == "t" }
 
 // check rejects a publication that omits changes to the given columns.
-func (p *publication) check(t *table, columns []string) error {
+func (p *publication) check(t *table, columns, key []string) error {
 	name := quote(p.Name)
 	switch {
 	case !p.hasTable:
@@ -112,9 +112,9 @@ func (p *publication) check(t *table, columns []string) error {
 	for _, c := range t.columns {
 		listed := p.Columns == nil || slices.Contains(p.Columns, c.name)
 		switch {
-		case !slices.Contains(columns, c.name):
+		case !slices.Contains(columns, c.name), c.made && len(key) > 0 && !slices.Contains(key, c.name):
 		case c.made && (!p.generated || !listed):
-			return database.Permanent(nil, "column %s of table %s is a generated column, which logical replication does not publish; remove it from the source and compute it in the query", c.name, t.name)
+			return database.Permanent(nil, "column %s of table %s is a generated column, which logical replication does not publish, so it cannot identify rows; add a primary key without it", c.name, t.name)
 		case !listed:
 			return database.Permanent(nil, "the column list of publication %s omits column %s of table %s; add the column to the publication or remove it from the source", p.Name, c.name, t.name)
 		}
@@ -124,7 +124,7 @@ func (p *publication) check(t *table, columns []string) error {
 
 func (r *tableReader) checkPublication(p *publication) error {
 	p.allRows = p.allRows || r.insertsOnly
-	return p.check(r.table, r.cfg.Schema.Names())
+	return p.check(r.table, r.cfg.Schema.Names(), r.cfg.Key)
 }
 
 // differs reports whether the definition has changed since an earlier state.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
@@ -44,7 +45,7 @@ func (s *Server) copySlot(ctx context.Context, c *pgconn.PgConn, from, to string
 // checkIdentity rejects a table whose changes would not identify their row. Publishing a table without any replica identity would also make
 // its UPDATEs and DELETEs fail.
 func (t *table) checkIdentity(key []string) error {
-	if !t.keyed(key) {
+	if len(key) > 0 && !t.keyed(key) {
 		return database.Permanent(nil, "table %s has no non-deferrable primary key or unique index whose columns are exactly (%s)", t.name, strings.Join(key, ", "))
 	}
 	if t.identity == 'f' {

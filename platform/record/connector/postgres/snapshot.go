@@ -58,6 +58,11 @@ func (r *tableReader) CopyNext(ctx context.Context) error {
 	if r.table.rowSecurity {
 		return database.Permanent(nil, "%s", r.rowSecurityText(r.table))
 	}
+	if r.page == nil && r.keyless() {
+		if err := r.beginKeyless(ctx); err != nil {
+			return err
+		}
+	}
 	if r.log.snapshot == nil {
 		if err := r.log.openSnapshot(ctx, ""); err != nil {
 			return err
@@ -78,7 +83,9 @@ func (r *tableReader) CopyNext(ctx context.Context) error {
 		for _, v := range values {
 			fetch.Bytes += len(v)
 		}
-		p.key.Note(values, r.rows.Key)
+		if !r.keyless() {
+			p.key.Note(values, r.rows.Key)
+		}
 		err := r.rows.Row(values)
 		if r.noteStored(values, batch.Insert, err); err != nil {
 			fetch.Rejected = append(fetch.Rejected, r.rows.Reject(values, sequence(r.log.lsn), fmt.Sprintf("%s, row with key %s", r.table.name, p.key.Texts()), err))
@@ -91,7 +98,7 @@ func (r *tableReader) CopyNext(ctx context.Context) error {
 			return err
 		}
 		r.page = nil
-		if p.read == pageRows {
+		if p.read == pageRows && !r.keyless() {
 			return r.CopyNext(ctx)
 		}
 		r.at.Copying, r.at.Key, r.at.Copied = false, nil, 0

@@ -96,14 +96,19 @@ func arrayText[S string | []byte](values []S) []byte {
 		if i > 0 {
 			text = append(text, ',')
 		}
-		text = append(text, '"')
-		for _, b := range []byte(value) {
-			if b == '"' || b == '\\' {
-				text = append(text, '\\')
-			}
-			text = append(text, b)
-		}
-		text = append(text, '"')
+		text = appendQuoted(text, []byte(value))
 	}
 	return append(text, '}')
+}
+
+// appendQuoted appends an element of an array or a record.
+func appendQuoted(text, value []byte) []byte {
+	text = append(text, '"')
+	for _, b := range value {
+		if b == '"' || b == '\\' {
+			text = append(text, '\\')
+		}
+		text = append(text, b)
+	}
+	return append(text, '"')
 }

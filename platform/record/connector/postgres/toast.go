@@ -31,7 +31,7 @@ func (r *tableReader) usesStoredValues(m *change) bool {
 		return false
 	}
 	for i, at := range r.changes.columns {
-		if m.omits(at) && (r.placeholder(i) == nil || slices.Contains(r.rows.Key, i)) {
+		if m.omits(at) && (at == unloggedColumn || r.placeholder(i) == nil || slices.Contains(r.rows.Key, i)) {
 			return false
 		}
 	}
@@ -56,7 +56,7 @@ func (r *tableReader) placeholder(column int) []byte {
 func (m *change) omits(column int) bool {
 	// The old row of a partition is marked as whole according to the replica identity of its root, but filled according to
 	// its own. A TOAST value is never NULL.
-	return column >= 0 && column < len(m.is) && m.is[column].unchanged && (!m.whole || column >= len(m.was) || m.was[column].text == nil)
+	return column == unloggedColumn && m.is != nil || column >= 0 && column < len(m.is) && m.is[column].unchanged && (!m.whole || column >= len(m.was) || m.was[column].text == nil)
 }
 
 // warnOfSkippedUpdate reports an UPDATE whose omitted values are no longer in the table under its key, unless the

@@ -14,7 +14,7 @@ import (
 
 // identifies reports whether the replica identity contains those of the key columns that the relation has.
 func (n *relation) identifies(key []string) bool {
-	return !slices.ContainsFunc(n.columns, func(c relationColumn) bool { return !c.identifies && slices.Contains(key, c.name) })
+	return !slices.ContainsFunc(n.columns, func(c relationColumn) bool { return !c.identifies && (len(key) == 0 || slices.Contains(key, c.name)) })
 }
 
 // noteDefinition records the replica identity and the enum columns of the table as the WAL describes it.
@@ -56,6 +56,9 @@ func (r *tableReader) noteLabels(m *change) {
 func (r *tableReader) misplacedColumn(t *table, logged []string) int {
 	return slices.IndexFunc(r.cfg.Schema.Names(), func(name string) bool {
 		was, is := slices.Index(logged, name), slices.IndexFunc(t.columns, func(c column) bool { return c.name == name })
+		if was < 0 && t.generates(name) {
+			return false
+		}
 		return was < 0 || is < 0 || was >= t.columns[is].number || was < is && len(logged) >= len(t.columns)
 	})
 }
