@@ -157,7 +157,7 @@ var brings = [afterHighest]string{
 	LevelPagedSegments:    "checkpoint segments with pages",
 	LevelJournals:         "journals for the Raft log and for topics",
 	LevelRetainedOutput:   "sink output that is kept in later checkpoints",
-	LevelWorkflowRecovery: "workflows that pause when they fail, moved struct members in state, and wait_for_checkpoint on sinks and remote functions",
+	LevelWorkflowRecovery: "mirrors, workflows that pause when they fail, moved struct members in state, and wait_for_checkpoint on sinks and remote functions",
 }
 
 // LevelFeatures describes the features that a level enables.

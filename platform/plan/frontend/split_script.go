@@ -53,7 +53,7 @@ func InsertsValues(text string) bool {
 	statements, errs := syntax.Parse(text)
 	for _, s := range statements {
 		switch s := s.(type) {
-		case *syntax.Show, *syntax.Look, *syntax.Explain:
+		case *syntax.Show, *syntax.Look, *syntax.Explain, *syntax.Mirror:
 			return false
 		case *syntax.CreateView:
 			if s.Materialized {

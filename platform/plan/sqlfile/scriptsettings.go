@@ -68,7 +68,7 @@ func (r *reader) addsQuery(s syntax.Statement) bool {
 // isQuery reports whether a statement adds a query to the pipeline.
 func isQuery(s syntax.Statement) bool {
 	switch s := s.(type) {
-	case *syntax.Insert, *syntax.Show:
+	case *syntax.Insert, *syntax.Show, *syntax.Mirror:
 		return true
 	case *syntax.CreateView:
 		return s.Materialized

@@ -131,6 +131,7 @@ type reader struct {
 	options   options
 	script    *Script
 	outputs   []output
+	mirrors   []mirrorPlan
 	fileRows  map[*table]float64 // estimated sizes
 	problems  []pipelinespec.Problem
 	sharing   *query.Sharing
@@ -206,6 +207,8 @@ func (r *reader) statement(s syntax.Statement) {
 		}
 	case *syntax.Database:
 		err = r.database(s)
+	case *syntax.Mirror:
+		err = r.mirror(s)
 	case *syntax.Catalog:
 		err = r.catalogs.add(s)
 	case *syntax.Alter:
@@ -414,10 +417,10 @@ func (r *reader) wayOn() string {
 
 // finish builds the pipeline from all outputs.
 func (r *reader) finish() {
-	if len(r.outputs) == 0 && r.script.Answer != nil {
+	if len(r.outputs)+len(r.mirrors) == 0 && r.script.Answer != nil {
 		return
 	}
-	if len(r.outputs) == 0 {
+	if len(r.outputs)+len(r.mirrors) == 0 {
 		r.reportNoQuery()
 		return
 	}
@@ -454,6 +457,7 @@ func (r *reader) finish() {
 		}
 		r.noteLines(r.outputs[i].at)
 	}
+	r.lowerMirrors()
 	if len(r.problems) == 0 {
 		r.repeated = l.repeatedCalls()
 	}

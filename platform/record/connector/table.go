@@ -117,6 +117,9 @@ type SinkKind struct {
 	Capabilities SinkCapabilities
 	About        func(Values, *schema.Schema) (SinkTraits, error)
 	Open         func(context.Context, Env, Values, *schema.Schema, SinkPlan) (Sink, error)
+	// SchemaScope returns a string that is equal for the options of mirror sources and sinks whose schema names refer to the
+	// same schemas. If it is nil, their addresses are compared.
+	SchemaScope func(Values) string
 }
 
 // Mode is the changelog mode of a stream. Each row carries its kind in the batch's Kinds.

@@ -3,6 +3,7 @@ package registry
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/function/predict"
@@ -15,6 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/connector/mirror"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -69,6 +71,7 @@ type connectorConfig struct {
 
 func (c *connectorConfig) level(isSource bool) int {
 	return max(
+		levelIf(strings.HasSuffix(c.Connector, mirror.Suffix), catalog.LevelWorkflowRecovery),
 		levelIf(connectors.Later(c.Connector), catalog.LevelConnectors),
 		levelIf(connectors.TellsChanges(c.Options, isSource), catalog.LevelChanges),
 		levelIf(connectors.HasSchema(c.Connector, isSource, c.Options), catalog.LevelFormats),

@@ -62,12 +62,17 @@ func (p *parser) requireDatabase(name Name) {
 }
 
 func (p *parser) createDatabase(from Span) Statement {
-	ifMissing, name := p.eat("IF", "NOT", "EXISTS"), p.databaseName()
+	ifMissing, path := p.eat("IF", "NOT", "EXISTS"), p.path("a database")
+	var options []Option
+	if p.comment(); p.eat("WITH") {
+		options = p.options()
+	}
+	if p.eat("AS") {
+		return p.mirror(from, path, options)
+	}
+	name := canonicalDatabase(path[len(path)-1])
 	if p.hasDatabase(name) && !ifMissing {
 		panic(&Error{Span: name.Span, Message: "database " + name.Text + " already exists", Hint: "use CREATE DATABASE IF NOT EXISTS"})
-	}
-	if p.comment(); p.eat("WITH") {
-		p.options()
 	}
 	if p.databases.declared == nil {
 		p.databases = databases{declared: map[string]bool{}, owners: map[string]string{}}

@@ -48,6 +48,7 @@ var sinkGuarantees = map[string]string{
 	"mysql": "Exactly-once", "iceberg": "Exactly-once", "sqlite": "Exactly-once", "redis": "Exactly-once",
 	"elasticsearch": "Exactly-once", "nats": "At-least-once", "rabbitmq": "At-least-once", "mqtt": "At-least-once",
 	"kinesis": "At-least-once", "http": "At-least-once", "print": "At-least-once", "blackhole": "Discards rows",
+	"postgres-mirror": "Exactly-once", "mysql-mirror": "Exactly-once",
 }
 
 func TestConnectorPagesAreCurrent(t *testing.T) {

@@ -1,0 +1,66 @@
+package database
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/mirror"
+)
+
+var exclusiveField = connector.Field{Name: "exclusive", Type: connector.Flag, Role: connector.RoleTuning,
+	Doc: "Declares that only the mirror writes to the destination tables. A snapshot or TRUNCATE then also deletes rows from tables that Weir did not create."}
+
+// MirrorConfig configures the sink of a mirror.
+type MirrorConfig struct {
+	Server    Server
+	Schema    string
+	Marks     Name
+	OnDrop    string // a value of mirror.OnDropField
+	Exclusive bool
+}
+
+// MirrorSinkKind returns the sink of a mirror connector. If nested is set, each database of a server has its own schemas.
+func MirrorSinkKind(name string, address URL, nested bool, open func(MirrorConfig) (connector.Sink, error)) *connector.SinkKind {
+	spec := connector.Spec{
+		Kind:   name + " sink",
+		Doc:    "Creates, alters and writes the tables of a schema. The changes of a checkpoint are committed in one transaction.",
+		Fields: slices.Concat(address.Fields(), []connector.Field{mirror.SchemaField, mirror.OnDropField, exclusiveField, MarksField}),
+	}
+	read := func(v connector.Values, rows *schema.Schema) (cfg MirrorConfig, err error) {
+		cfg = MirrorConfig{Schema: v.Text(mirror.SchemaField.Name), Marks: Name(v.Text(MarksField.Name)), OnDrop: v.Text(mirror.OnDropField.Name), Exclusive: v.Flag(exclusiveField.Name)}
+		if rows != nil && !rows.Equal(mirror.Events) {
+			return cfg, spec.Fault(mirror.SchemaField.Name, "the input must be the source of a mirror; use CREATE DATABASE … AS DATABASE")
+		}
+		if err := cfg.Marks.Check(); err != nil {
+			return cfg, spec.Fault(MarksField.Name, "%v", err)
+		}
+		cfg.Server, err = address.Read(spec, v)
+		return cfg, err
+	}
+	return &connector.SinkKind{
+		Spec: spec,
+		About: func(v connector.Values, rows *schema.Schema) (connector.SinkTraits, error) {
+			_, err := read(v, rows)
+			return connector.SinkTraits{Takes: []connector.Mode{connector.Append}, Guarantees: []connector.Guarantee{connector.ExactlyOnce}, Single: true}, err
+		},
+		SchemaScope: func(v connector.Values) string {
+			server, _ := address.Read(spec, v) // About has validated it
+			scope := strings.ReplaceAll(strings.ToLower(server.Address()), "localhost", "127.0.0.1")
+			if nested {
+				scope += "/" + server.Database
+			}
+			return scope
+		},
+		Open: func(_ context.Context, env connector.Env, v connector.Values, rows *schema.Schema, _ connector.SinkPlan) (connector.Sink, error) {
+			cfg, err := read(v, rows)
+			if err != nil {
+				return nil, connector.InvalidConfig(err)
+			}
+			cfg.Server.Use(env)
+			return open(cfg)
+		},
+	}
+}
