@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/connector/mirrorsink"
 )
 
 // Mirror registers the mysql-mirror source and sink.
@@ -20,7 +20,7 @@ CREATE CATALOG dst WITH (
 );
 CREATE DATABASE dst.shop AS DATABASE src.shop INCLUDING ALL TABLES;`,
 	Source: mirrorSource,
-	Sink:   database.MirrorSinkKind("mysql-mirror", address, false, newMirrorSink),
+	Sink:   mirrorsink.Kind("mysql-mirror", address, false, newMirrorSink),
 }
 
-func newMirrorSink(database.MirrorConfig) (connector.Sink, error) { return nil, errors.ErrUnsupported }
+func newMirrorSink(mirrorsink.Config) (connector.Sink, error) { return nil, errors.ErrUnsupported }

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/connector/mirrorsink"
 )
 
 // Mirror registers the postgres-mirror source and sink.
@@ -20,7 +20,7 @@ CREATE CATALOG dst WITH (
 );
 CREATE DATABASE dst.shop AS DATABASE src.public INCLUDING ALL TABLES;`,
 	Source: mirrorSource,
-	Sink:   database.MirrorSinkKind("postgres-mirror", address, true, newMirrorSink),
+	Sink:   mirrorsink.Kind("postgres-mirror", address, true, newMirrorSink),
 }
 
-func newMirrorSink(database.MirrorConfig) (connector.Sink, error) { return nil, errors.ErrUnsupported }
+func newMirrorSink(mirrorsink.Config) (connector.Sink, error) { return nil, errors.ErrUnsupported }

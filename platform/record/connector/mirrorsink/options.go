@@ -1,4 +1,4 @@
-package database
+package mirrorsink
 
 import (
 	"context"
@@ -7,35 +7,36 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/mirror"
 )
 
 var exclusiveField = connector.Field{Name: "exclusive", Type: connector.Flag, Role: connector.RoleTuning,
 	Doc: "Declares that only the mirror writes to the destination tables. A snapshot or TRUNCATE then also deletes rows from tables that Weir did not create."}
 
-// MirrorConfig configures the sink of a mirror.
-type MirrorConfig struct {
-	Server    Server
+// Config configures the sink of a mirror.
+type Config struct {
+	Server    database.Server
 	Schema    string
-	Marks     Name
+	Marks     database.Name
 	OnDrop    string // a value of mirror.OnDropField
 	Exclusive bool
 }
 
-// MirrorSinkKind returns the sink of a mirror connector. If nested is set, each database of a server has its own schemas.
-func MirrorSinkKind(name string, address URL, nested bool, open func(MirrorConfig) (connector.Sink, error)) *connector.SinkKind {
+// Kind returns the sink of a mirror connector. If nested is set, each database of a server has its own schemas.
+func Kind(name string, address database.URL, nested bool, open func(Config) (connector.Sink, error)) *connector.SinkKind {
 	spec := connector.Spec{
 		Kind:   name + " sink",
 		Doc:    "Creates, alters and writes the tables of a schema. The changes of a checkpoint are committed in one transaction.",
-		Fields: slices.Concat(address.Fields(), []connector.Field{mirror.SchemaField, mirror.OnDropField, exclusiveField, MarksField}),
+		Fields: slices.Concat(address.Fields(), []connector.Field{mirror.SchemaField, mirror.OnDropField, exclusiveField, database.MarksField}),
 	}
-	read := func(v connector.Values, rows *schema.Schema) (cfg MirrorConfig, err error) {
-		cfg = MirrorConfig{Schema: v.Text(mirror.SchemaField.Name), Marks: Name(v.Text(MarksField.Name)), OnDrop: v.Text(mirror.OnDropField.Name), Exclusive: v.Flag(exclusiveField.Name)}
+	read := func(v connector.Values, rows *schema.Schema) (cfg Config, err error) {
+		cfg = Config{Schema: v.Text(mirror.SchemaField.Name), Marks: database.Name(v.Text(database.MarksField.Name)), OnDrop: v.Text(mirror.OnDropField.Name), Exclusive: v.Flag(exclusiveField.Name)}
 		if rows != nil && !rows.Equal(mirror.Events) {
 			return cfg, spec.Fault(mirror.SchemaField.Name, "the input must be the source of a mirror; use CREATE DATABASE … AS DATABASE")
 		}
 		if err := cfg.Marks.Check(); err != nil {
-			return cfg, spec.Fault(MarksField.Name, "%v", err)
+			return cfg, spec.Fault(database.MarksField.Name, "%v", err)
 		}
 		cfg.Server, err = address.Read(spec, v)
 		return cfg, err
