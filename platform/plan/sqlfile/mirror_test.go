@@ -50,7 +50,7 @@ func TestMirrorOptionsChangeInPlace(t *testing.T) {
 	ids, before := planMirror(t, "CREATE DATABASE dst.public AS DATABASE src.public INCLUDING ALL TABLES")
 	next, after := planMirror(t, "CREATE DATABASE IF NOT EXISTS dst.public AS DATABASE src.public INCLUDING TABLE 'a.*' EXCLUDING TABLE 'ab' "+
 		"WITH ('exclusive' = 'true', 'on_data_lost' = 'resync')")
-	if want := []string{"src-public-to-dst-public", "dst-public-from-src-public"}; !slices.Equal(ids, want) || !slices.Equal(next, want) {
+	if want := []string{"src-public-to-dst-public", "sink.dst-public-from-src-public"}; !slices.Equal(ids, want) || !slices.Equal(next, want) {
 		t.Fatalf("got the IDs %v and %v", ids, next)
 	}
 	for i, want := range []string{"map[exclude:ab include:a.* on_data_lost:resync types:native]", "map[exclusive:true marks:done]"} {
