@@ -84,7 +84,7 @@ func (p *part) execute(ctx context.Context, b *batch.Batch, rows []int32) (err e
 	} else {
 		err = p.statements.Write(ctx, b, rows)
 	}
-	if err == nil {
+	if p.to.failure = err; err == nil {
 		p.to.size.observe(len(rows), time.Since(start))
 		connector.ReportProgress(ctx)
 	}

@@ -87,6 +87,8 @@ type target struct {
 	rows *schema.Schema
 	own  Statements
 	size statementSize
+	// failure is the result of the last statement that wrote rows.
+	failure error
 }
 
 func (t *target) open(ctx context.Context) error {
