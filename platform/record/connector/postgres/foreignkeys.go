@@ -9,13 +9,15 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-// foreignKeysOf is the JSON list of the database.ForeignKey values of table c in schema n.
+// foreignKeysOf is the JSON list of the database.ForeignKey values of table c in schema n. It includes the foreign keys that
+// only its partitions have.
 const foreignKeysOf = `(SELECT COALESCE(json_agg(json_build_object(
 	'Child', format('%I.%I', n.nspname, c.relname), 'Parent', format('%I.%I', pn.nspname, p.relname), 'Cascades', k.confdeltype IN ('c', 'n', 'd'),
-	'Nullable', EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (k.conkey) AND NOT attnotnull),
-	'Columns', (SELECT string_agg(quote_ident(attname), ', ' ORDER BY array_position(k.conkey, attnum)) FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (k.conkey)),
-	'ParentColumns', (SELECT string_agg(quote_ident(attname), ', ' ORDER BY array_position(k.confkey, attnum)) FROM pg_attribute WHERE attrelid = p.oid AND attnum = ANY (k.confkey))
-) ORDER BY k.oid), '[]') FROM pg_constraint AS k JOIN pg_class AS p ON p.oid = k.confrelid JOIN pg_namespace AS pn ON pn.oid = p.relnamespace WHERE k.conrelid = c.oid AND k.contype = 'f')`
+	'Nullable', EXISTS (SELECT FROM pg_attribute WHERE attrelid = k.conrelid AND attnum = ANY (k.conkey) AND NOT attnotnull),
+	'Columns', (SELECT string_agg(quote_ident(attname), ', ' ORDER BY array_position(k.conkey, attnum)) FROM pg_attribute WHERE attrelid = k.conrelid AND attnum = ANY (k.conkey)),
+	'ParentColumns', (SELECT string_agg(quote_ident(attname), ', ' ORDER BY array_position(k.confkey, attnum)) FROM pg_attribute WHERE attrelid = k.confrelid AND attnum = ANY (k.confkey))
+) ORDER BY k.oid), '[]') FROM pg_constraint AS k JOIN pg_class AS p ON p.oid = k.confrelid JOIN pg_namespace AS pn ON pn.oid = p.relnamespace
+	WHERE k.conrelid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_tree(c.oid))) AND (k.conrelid = c.oid OR k.conparentid = 0) AND k.contype = 'f')`
 
 func (t *table) foreignKeys() database.Relation {
 	return database.Relation{Name: t.name, ForeignKeys: t.references}

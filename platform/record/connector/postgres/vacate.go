@@ -12,9 +12,10 @@ import (
 // deleteHasEffects is true if deleting a row does more than remove it: a foreign key references the table, or it has a DELETE trigger.
 const deleteHasEffects = "SELECT EXISTS (SELECT FROM pg_constraint WHERE confrelid = $1::int8::oid) OR EXISTS (SELECT FROM pg_trigger WHERE tgrelid = $1::int8::oid AND NOT tgisinternal AND tgtype & 8 <> 0)"
 
-// Conditions on pg_attribute.
+// Conditions on the rows of pg_attribute for the table $1.
 const (
-	inForeignKey = "EXISTS (SELECT FROM pg_constraint WHERE conrelid = attrelid AND contype = 'f' AND attnum = ANY (conkey))"
+	inForeignKey = "attname IN (SELECT a.attname FROM pg_constraint JOIN pg_attribute AS a ON a.attrelid = conrelid AND a.attnum = ANY (conkey) WHERE contype = 'f' AND " +
+		"conrelid = ANY ($1::int8::oid || ARRAY(SELECT relid::oid FROM pg_partition_tree($1::int8::oid))))"
 	unreferenced = "NOT attisdropped AND NOT EXISTS (SELECT FROM pg_constraint WHERE confrelid = attrelid AND attnum = ANY (confkey))"
 )
 
@@ -24,7 +25,7 @@ const uniqueColumns = `SELECT indexrelid, attname, NOT attnotnull AND (to_jsonb(
 	CASE WHEN NOT ` + inForeignKey + ` THEN (SELECT b.typname FROM pg_type AS d JOIN pg_type AS b ON b.oid = COALESCE(NULLIF(d.typbasetype, 0), d.oid) WHERE d.oid = atttypid) END
 FROM pg_index AS i JOIN pg_attribute ON attrelid = indrelid AND (attnum = ANY (indkey[0:indnkeyatts - 1]) OR attnum <> ALL (indkey) AND
 	EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = indexrelid AND refobjid = attrelid AND refobjsubid = attnum))
-WHERE indrelid = $1::int8::oid AND (indisunique OR indisexclusion) AND ` + unreferenced + `
+WHERE indrelid = $1::int8::oid AND (indisunique OR indisexclusion) AND attidentity <> 'a' AND attgenerated = '' AND ` + unreferenced + `
 ORDER BY atttypid = 'bool'::regtype, attnum <> ALL (indkey), strpos(COALESCE(pg_get_expr(indexprs, indrelid), ''), attname) = 0, 3 DESC, attnum DESC`
 
 // placeholders are the formats of expressions that turn a positive number into an unlikely value of a type.
