@@ -2,6 +2,7 @@ package mirrorsink
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -14,6 +15,10 @@ import (
 var exclusiveField = connector.Field{Name: "exclusive", Type: connector.Flag, Role: connector.RoleTuning,
 	Doc: "Declares that only the mirror writes to the destination tables. A snapshot or TRUNCATE then also deletes rows from tables that Weir did not create."}
 
+var enforceField = connector.Field{Name: "enforce_foreign_keys", Type: connector.Flag, Role: connector.RoleTuning,
+	Doc: "Check the destination's foreign keys and fire PostgreSQL's ordinary triggers. By default, the sink skips them, as logical replication does. " +
+		"In PostgreSQL, skipping requires GRANT SET ON PARAMETER session_replication_role or a superuser; other users always enforce them."}
+
 // Config configures the sink of a mirror.
 type Config struct {
 	Server    database.Server
@@ -21,6 +26,10 @@ type Config struct {
 	Marks     database.Name
 	OnDrop    string // a value of mirror.OnDropField
 	Exclusive bool
+
+	EnforceForeignKeys bool
+	// WindowBytes bounds the rows that a publication collects before it writes them. Zero selects the default.
+	WindowBytes int
 }
 
 // Kind returns the sink of a mirror connector. If nested is set, each database of a server has its own schemas.
@@ -28,14 +37,19 @@ func Kind(name string, address database.URL, nested bool, open func(Config) (con
 	spec := connector.Spec{
 		Kind:   name + " sink",
 		Doc:    "Creates, alters and writes the tables of a schema. The changes of a checkpoint are committed in one transaction.",
-		Fields: slices.Concat(address.Fields(), []connector.Field{mirror.SchemaField, mirror.OnDropField, exclusiveField, database.MarksField}),
+		Fields: slices.Concat(address.Fields(), []connector.Field{mirror.SchemaField, mirror.OnDropField, exclusiveField, enforceField, database.MarksField}),
 	}
 	read := func(v connector.Values, rows *schema.Schema) (cfg Config, err error) {
 		cfg = Config{Schema: v.Text(mirror.SchemaField.Name), Marks: database.Name(v.Text(database.MarksField.Name)), OnDrop: v.Text(mirror.OnDropField.Name), Exclusive: v.Flag(exclusiveField.Name)}
 		if rows != nil && !rows.Equal(mirror.Events) {
 			return cfg, spec.Fault(mirror.SchemaField.Name, "the input must be the source of a mirror; use CREATE DATABASE … AS DATABASE")
 		}
-		if err := cfg.Marks.Check(); err != nil {
+		cfg.EnforceForeignKeys = v.Flag(enforceField.Name)
+		parts, err := cfg.Marks.Parts()
+		if len(parts) == 1 { // the mark must be dropped and restored together with the tables
+			cfg.Marks, err = nameOf(cfg.Schema, parts[0])
+		}
+		if err != nil {
 			return cfg, spec.Fault(database.MarksField.Name, "%v", err)
 		}
 		cfg.Server, err = address.Read(spec, v)
@@ -64,4 +78,19 @@ func Kind(name string, address database.URL, nested bool, open func(Config) (con
 			return open(cfg)
 		},
 	}
+}
+
+// nameOf returns the qualified name of a table.
+func nameOf(schema, table string) (database.Name, error) {
+	quoted := []string{schema, table}
+	for i, part := range quoted {
+		if !strings.Contains(part, `"`) {
+			quoted[i] = `"` + part + `"`
+		}
+	}
+	name := database.Name(strings.Join(quoted, "."))
+	if parts, _ := name.Parts(); !slices.Equal(parts, []string{schema, table}) {
+		return "", fmt.Errorf("the name %s is not supported: a name with a double quote cannot start with it or contain a dot", name)
+	}
+	return name, nil
 }
