@@ -52,12 +52,12 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 		if err != nil {
 			return nil, err
 		}
-		if c.made {
+		if c.made && !l.mirrors {
 			return nil, database.Permanent(nil, "column %s of table %s is a generated column; remove it from the sink", f.Name, t.name)
 		}
 		s.columns = append(s.columns, newEncoder(&f.Type, c))
 		exact[f.Name] = c.exactFormat()
-		if !slices.Contains(key, f.Name) || exact[f.Name] != "" && f.Name != key[0] {
+		if !c.made && (!slices.Contains(key, f.Name) || exact[f.Name] != "" && f.Name != key[0]) {
 			set = append(set, fmt.Sprintf("%s = VALUES(%s)", quote(f.Name), quote(f.Name)))
 		}
 	}
@@ -197,7 +197,9 @@ func (s *statements) insertion(b *batch.Batch, rows []int32) (rest []int32) {
 			if i > 0 {
 				s.sql = append(s.sql, ',')
 			}
-			if slices.Contains(s.detached, i) {
+			if e.column.made {
+				s.sql = append(s.sql, "DEFAULT"...)
+			} else if slices.Contains(s.detached, i) {
 				s.sql = append(s.sql, null...)
 			} else {
 				s.sql = e.value(s.sql, &b.Columns[i], int(row))
@@ -211,6 +213,10 @@ func (s *statements) insertion(b *batch.Batch, rows []int32) (rest []int32) {
 
 // removal is like insertion, for deleted rows.
 func (s *statements) removal(b *batch.Batch, rows []int32) (rest []int32) {
+	if s.key == nil {
+		s.removeEqualRow(b, int(rows[0]))
+		return rows[1:]
+	}
 	n := min(len(rows), statementKeys)
 	s.sql = append(s.sql[:0], s.remove...)
 	for i, row := range rows[:n] {

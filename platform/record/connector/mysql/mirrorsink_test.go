@@ -1,0 +1,36 @@
+package mysql
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/weirstream/weir/platform/record/connector/mirrorsink/mirrorsinktest"
+	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
+)
+
+func mirrorDestination(t testing.TB) mirrorsinktest.Database {
+	return mirrorsinktest.Database{Server: mysqltest.Shared(t), Address: server(t).Server, Dialect: "mysql", NewSink: newMirrorSink}
+}
+
+func TestMirrorSinkScenarios(t *testing.T) { mirrorsinktest.Scenarios(t, mirrorDestination(t)) }
+
+func TestMirrorSinkEqualsItsModel(t *testing.T) {
+	for seed := range uint64(2) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { mirrorsinktest.Model(t, mirrorDestination(t), seed, 14) })
+	}
+}
+
+func TestMirrorSinkKeepsNativeTypesAndAttributes(t *testing.T) {
+	h := mirrorsinktest.New(t, mirrorDestination(t))
+	h.Exec("CREATE TABLE @.t (id int AUTO_INCREMENT PRIMARY KEY, s varchar(3) CHARACTER SET latin1 NOT NULL DEFAULT 'x', j json, gone int NOT NULL)")
+	h.Snapshot(h.Table("t", "id", "1 id int32 int", "2 s utf8 varchar(3) CHARACTER SET latin1", "3 j utf8 json", "4 gone int32 int", "5 e utf8 enum('a','it''s')"),
+		`{"id":1,"s":"é","gone":4}`)
+	h.Snapshot(h.Table("t", "id", "1 id int64 bigint", "2 r utf8 varchar(9) CHARACTER SET utf8mb4 COLLATE utf8mb4_unknown", "3 k utf8 json", "5 e utf8 enum('a','it''s','c')",
+		"6 d utf8 datetime(2)", "7 u utf8 bigint(20) unsigned", "8 p utf8 point"),
+		`{"id":1,"r":"😀long","k":"[]","e":"c","d":"0000-00-00 00:00:00","u":"18446744073709551615","p":"POINT(1 2)"}`)
+	h.Commit()
+	h.ExpectStale()
+	h.Exec("INSERT INTO @.t () VALUES ()")
+	h.Expect("SELECT * FROM @.t WHERE id = 1", "1 😀long [] 4 c 0000-00-00 00:00:00.00 18446744073709551615 POINT(1 2)")
+	h.Expect("SELECT r FROM @.t WHERE id > 1", "x")
+}

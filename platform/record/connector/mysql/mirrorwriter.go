@@ -1,0 +1,104 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/connector/mirrorsink"
+)
+
+// mirrorWriter implements mirrorsink.TableWriter.
+type mirrorWriter struct {
+	*statements
+	session *mirrorSession
+	checked time.Time // when the definition was last read
+}
+
+// definitionTTL is how long a table that accepts rows is assumed to keep its definition. Reading it takes several round trips.
+const definitionTTL = 5 * time.Minute
+
+func (s *mirrorSession) PlanTable(ctx context.Context, name Name, rows *schema.Schema, key []string) (mirrorsink.TableWriter, error) {
+	t, err := s.cfg.Server.describe(ctx, s.conn, name)
+	if err != nil {
+		return nil, err
+	}
+	if !t.atomic {
+		return nil, database.Permanent(nil, "table %s uses the engine %s, which does not support transactions; run ALTER TABLE %[1]s ENGINE = InnoDB", t.name, t.engine)
+	}
+	l := &link{linkConn: s.linkConn, cfg: &SinkConfig{Server: s.cfg.Server, Table: name, Schema: rows, Key: key}, table: t, mirrors: true}
+	planned, err := newStatements(l, rows, key)
+	if err != nil {
+		return nil, err
+	}
+	planned.checkedIn = s.transactions
+	return &mirrorWriter{planned, s, time.Now()}, nil
+}
+
+func (w *mirrorWriter) Direct() database.TableChanges {
+	relation := w.link.Relation()
+	if !w.session.EnforcesForeignKeys() {
+		relation.ForeignKeys = nil
+	}
+	return database.TableChanges{Link: w.link, Statements: w.statements, Relation: relation, Key: w.link.cfg.Key}
+}
+
+func (w *mirrorWriter) Queue(ctx context.Context, b *batch.Batch, rows []int32) (err error) {
+	if time.Since(w.checked) > definitionTTL {
+		w.checked, err = time.Now(), w.refresh(ctx)
+	}
+	upserts, deletes := database.SplitDeletes(b, rows, nil, nil)
+	for err == nil && len(upserts)+len(deletes) > 0 {
+		if len(deletes) > 0 {
+			deletes = w.removal(b, deletes)
+		} else {
+			upserts = w.insertion(b, upserts)
+		}
+		err = w.session.Queue(ctx, string(w.sql))
+	}
+	return err
+}
+
+func (w *mirrorWriter) RecordKeys(ctx context.Context, table string, b *batch.Batch, rows []int32) (err error) {
+	from, hash := w.From()
+	for err == nil && len(rows) > 0 {
+		rows = w.removal(b, rows)
+		err = w.session.Queue(ctx, fmt.Sprintf("INSERT IGNORE INTO %s SELECT %s, %s FROM %s WHERE %s", w.session.qualified(mirrorsink.KeyTable), text(table), hash, from, w.sql[len(w.remove):]))
+	}
+	return err
+}
+
+func (w *mirrorWriter) From() (table, keyHash string) {
+	t := w.link.table
+	values := database.QuoteAll(w.link.cfg.Key, func(name string) string {
+		return "HEX(CAST(" + strings.Replace(t.column(name).read(), "`", t.name+".`", 1) + " AS BINARY))"
+	})
+	return t.name, "UNHEX(LEFT(SHA2(CONCAT_WS(',', " + values + "), 256), 32))"
+}
+
+func (w *mirrorWriter) Trim() { w.sql, w.kept, w.gone = nil, nil, nil }
+
+// removeEqualRow builds the statement that deletes one row of a table without a key.
+func (s *statements) removeEqualRow(b *batch.Batch, row int) {
+	s.sql = append(s.sql[:0], "DELETE FROM "+s.link.table.name+" WHERE TRUE"...)
+	for i, e := range s.columns {
+		switch c, name := e.column, quote(e.column.name); {
+		case c.made:
+		case b.Columns[i].Null(row):
+			s.sql = fmt.Appendf(s.sql, " AND %s IS NULL", name)
+		case c.kind == "json":
+			s.sql = fmt.Appendf(s.sql, " AND %s = CAST(%s AS JSON)", name, e.value(nil, &b.Columns[i], row))
+		case c.class == texts:
+			exact := cmp.Or(c.exactFormat(), "CAST(CONVERT(%s USING utf8mb4) AS BINARY)")
+			s.sql = fmt.Appendf(s.sql, " AND "+exact+" = "+exact, name, e.writtenKey(&b.Columns[i], row))
+		default:
+			s.sql = c.appendStored(fmt.Appendf(s.sql, " AND %s = ", name), e.writtenKey(&b.Columns[i], row))
+		}
+	}
+	s.sql = append(s.sql, " LIMIT 1"...)
+}
