@@ -18,7 +18,7 @@ const onlyPoliciesKeepRows = "(SELECT row_security_active(oid) AND NOT relhasrul
 // deleteRows deletes rows by key. PostgreSQL skips a row that no policy allows it to delete, and reports no error.
 func (s *statements) deleteRows(ctx context.Context, b *batch.Batch, rows []int32) error {
 	deleted, err := s.count(ctx, s.remove, b, s.key, rows)
-	if err != nil || deleted >= int64(len(rows)) {
+	if err != nil || deleted >= int64(len(rows)) || s.key == nil {
 		return err
 	}
 	t := s.link.table

@@ -1,8 +1,6 @@
 package postgres
 
 import (
-	"errors"
-
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/mirrorsink"
 )
@@ -22,5 +20,3 @@ CREATE DATABASE dst.shop AS DATABASE src.public INCLUDING ALL TABLES;`,
 	Source: mirrorSource,
 	Sink:   mirrorsink.Kind("postgres-mirror", address, true, newMirrorSink),
 }
-
-func newMirrorSink(mirrorsink.Config) (connector.Sink, error) { return nil, errors.ErrUnsupported }

@@ -42,6 +42,8 @@ type link struct {
 	cfg   *SinkConfig
 	marks string // quoted
 	table *table
+	// mirrors is set for a table of a mirror, whose input can have generated columns, and deletes without a key.
+	mirrors bool
 }
 
 // linkConn is the connection, which the links of a commit group share.

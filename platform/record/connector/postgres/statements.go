@@ -21,6 +21,7 @@ type statements struct {
 	schema         *schema.Schema
 	insert, remove string
 	byKey          string // joins the table, as t, with arrays of keys
+	renumbered     string // see renumberedRows
 	columns        []*encoder
 	key            []int // column indexes in the schema; nil means append-only
 
@@ -42,7 +43,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 		return nil, database.Permanent(nil, "%s is not a writable table", t.name)
 	}
 	s := &statements{link: l, schema: rows}
-	var names, arrays, values, set []string
+	var names, arrays, values, set, updated []string
 	columns := map[string]*column{}
 	insists := ""
 	for i := range rows.Fields {
@@ -51,7 +52,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 		if err != nil {
 			return nil, err
 		}
-		if c.made {
+		if c.made && !l.mirrors {
 			return nil, database.Permanent(nil, "column %s of table %s is a generated column; remove it from the sink", f.Name, t.name)
 		}
 		if c.ordered {
@@ -59,12 +60,15 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 		}
 		s.columns = append(s.columns, newEncoder(&f.Type, c.kind))
 		s.namesObjects = s.namesObjects || slices.Contains(objectNameOIDs, cmp.Or(c.kind.elem, c.kind).oid)
-		names = append(names, quote(f.Name))
 		arrays = append(arrays, fmt.Sprintf("$%d::text[]", i+1))
+		if columns[f.Name] = c; c.made {
+			continue
+		}
+		names = append(names, quote(f.Name))
 		// The cast omits the column's length, so a string that is too long is rejected instead of truncated.
 		values = append(values, fmt.Sprintf("r.c%d::%s", i+1, c.kind.name))
-		columns[f.Name] = c
-		if c.looseEquality || !slices.Contains(key, f.Name) {
+		if c.looseEquality || !slices.Contains(key, f.Name) && !c.ordered {
+			updated = append(updated, f.Name)
 			set = append(set, quote(f.Name)+" = EXCLUDED."+quote(f.Name))
 		}
 	}
@@ -73,9 +77,12 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 			return nil, database.Permanent(nil, "table %s requires a value for column %s, which has no default", t.name, c.name)
 		}
 	}
-	s.insert = fmt.Sprintf("INSERT INTO %s (%s) %sSELECT %s FROM unnest(%s) AS r(%s) WHERE %s",
-		t.name, strings.Join(names, ", "), insists, strings.Join(values, ", "), strings.Join(arrays, ", "), numbered(len(names)), t.typeCheck())
+	given := fmt.Sprintf("unnest(%s) AS r(%s) WHERE %s", strings.Join(arrays, ", "), numbered(len(arrays)), t.typeCheck())
+	s.insert = fmt.Sprintf("INSERT INTO %s AS t (%s) %sSELECT %s FROM %s", t.name, strings.Join(names, ", "), insists, strings.Join(values, ", "), given)
 	if len(key) == 0 {
+		if l.mirrors {
+			s.remove = s.deleteEqualRows(columns, given)
+		}
 		return s, nil
 	}
 	if !t.keyed(key) {
@@ -86,6 +93,9 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 		s.insert += "NOTHING"
 	} else {
 		s.insert += "UPDATE SET " + strings.Join(set, ", ")
+		if l.mirrors { // a resync must not rewrite the rows that are correct
+			s.insert += fmt.Sprintf(" WHERE record_image_ne(%s, %s)", rowOf("t", updated), rowOf("EXCLUDED", updated))
+		}
 	}
 	same := []string{t.typeCheck()}
 	arrays = arrays[:0]
@@ -105,7 +115,8 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 		}
 	}
 	s.byKey = fmt.Sprintf("unnest(%s) WITH ORDINALITY AS r(%s) WHERE %s", strings.Join(arrays, ", "), numbered(len(key)), strings.Join(same, " AND "))
-	s.remove = "DELETE FROM " + t.name + " AS t USING " + s.byKey
+	s.remove = "DELETE FROM " + l.ownRows() + " AS t USING " + s.byKey
+	s.renumbered = s.renumberedRows(columns, given)
 	return s, nil
 }
 
@@ -156,6 +167,9 @@ func (s *statements) Write(ctx context.Context, b *batch.Batch, rows []int32) er
 	if len(s.kept) == 0 {
 		return nil
 	}
+	if s.renumbered != "" {
+		return s.upsertRenumbered(ctx, b, s.kept)
+	}
 	return s.run(ctx, s.insert, b, nil, s.kept)
 }
 
@@ -167,6 +181,16 @@ func (s *statements) run(ctx context.Context, sql string, b *batch.Batch, column
 
 // count is like run, and returns the number of rows that the statement has affected.
 func (s *statements) count(ctx context.Context, sql string, b *batch.Batch, columns []int, rows []int32) (int64, error) {
+	values, types := s.bind(b, columns, rows)
+	r := execute(ctx, s.link.conn, sql, values, types, []int16{1})
+	if pg, ok := errors.AsType[*pgconn.PgError](r.Err); ok && s.namesObjects && isUnknownObject(pg) {
+		pg.Code = invalidText
+	}
+	return r.CommandTag.RowsAffected(), s.link.cfg.Server.explain(s.checkRedefinition(r.Err))
+}
+
+// bind returns the parameters for run. They are valid until the next call.
+func (s *statements) bind(b *batch.Batch, columns []int, rows []int32) (values [][]byte, types []uint32) {
 	n := len(columns)
 	if columns == nil {
 		n = len(s.columns)
@@ -185,11 +209,7 @@ func (s *statements) count(ctx context.Context, sql string, b *batch.Batch, colu
 			s.values[i] = s.columns[at].texts(s.values[i][:0], &b.Columns[at], rows)
 		}
 	}
-	r := execute(ctx, s.link.conn, sql, s.values[:n], s.types[:n], []int16{1})
-	if pg, ok := errors.AsType[*pgconn.PgError](r.Err); ok && s.namesObjects && isUnknownObject(pg) {
-		pg.Code = invalidText
-	}
-	return r.CommandTag.RowsAffected(), s.link.cfg.Server.explain(s.checkRedefinition(r.Err))
+	return s.values[:n], s.types[:n]
 }
 
 // objectNameOIDs are the types whose values name objects of the catalog, such as regclass.
@@ -204,7 +224,7 @@ func isUnknownObject(pg *pgconn.PgError) bool {
 
 // refusal returns the reason why the database rejected a row, or nil if the error has another cause.
 func refusal(err error) error {
-	if errors.Is(err, errDeleteNotPermitted) || errors.Is(err, errRounded) {
+	if errors.Is(err, errDeleteNotPermitted) || errors.Is(err, errRounded) || errors.Is(err, errRenumbered) {
 		return err
 	}
 	var pg *pgconn.PgError

@@ -1,0 +1,139 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector/mirror"
+	"github.com/weirstream/weir/platform/record/connector/mirrorsink/mirrorsinktest"
+	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+)
+
+func mirrorDestination(t testing.TB) mirrorsinktest.Database {
+	return mirrorsinktest.Database{Server: postgrestest.Shared(t), Address: server(t).Server, Dialect: "postgres", NewSink: newMirrorSink}
+}
+
+func TestMirrorSinkScenarios(t *testing.T) { mirrorsinktest.Scenarios(t, mirrorDestination(t)) }
+
+func TestMirrorSinkEqualsItsModel(t *testing.T) {
+	for seed := range uint64(2) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { mirrorsinktest.Model(t, mirrorDestination(t), seed, 14) })
+	}
+}
+
+func TestMirrorSinkWritesARestoredSchema(t *testing.T) {
+	h := mirrorsinktest.New(t, mirrorDestination(t))
+	h.Exec(`CREATE TABLE @.t (id int PRIMARY KEY, n int GENERATED ALWAYS AS IDENTITY, j json, g int GENERATED ALWAYS AS (id + 1) STORED) PARTITION BY RANGE (id);
+		CREATE TABLE @.t1 PARTITION OF @.t DEFAULT;
+		CREATE FUNCTION @.touch() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.j = NULL; RETURN NEW; END';
+		CREATE TRIGGER touch BEFORE INSERT OR UPDATE ON @.t FOR EACH ROW EXECUTE FUNCTION @.touch()`)
+	table := h.Table("t", "id", "1 id int32 integer", "2 n int32 integer", "3 j utf8 json", "4 g int32 integer", "5 x utf8 numeric", "6 at utf8 timestamp(3) with time zone[]")
+	var rows []string
+	for i := range 200 {
+		rows = append(rows, fmt.Sprintf(`{"id":%d,"n":70,"j":"[]","x":"1.0","at":"{infinity}"}`, i))
+	}
+	h.Snapshot(table, rows...)
+	h.Commit()
+	h.Send(mirror.Change, table, rows...) // COPY fails
+	h.Commit()
+	rows[0], rows[1] = strings.Replace(rows[0], "1.0", "1.00", 1), strings.Replace(rows[1], "70", "71", 1)
+	h.Snapshot(table, rows...)
+	h.Commit()
+	h.ExpectStale()
+	h.Expect("SELECT id, n, j, g, x + 0, at[1] FROM @.t WHERE NOT xmin = (SELECT xmin FROM @.t WHERE id = 9)", "0 70 [] 1 1.00 infinity", "1 71 [] 2 1.0 infinity")
+}
+
+func TestMirrorSinkWithFewPrivileges(t *testing.T) {
+	h := mirrorsinktest.New(t, mirrorDestination(t))
+	h.Exec("DROP SCHEMA @ CASCADE; CREATE ROLE @ LOGIN PASSWORD 'p'; CREATE SCHEMA @ AUTHORIZATION @; CREATE TABLE @.denied (id int PRIMARY KEY); GRANT SELECT ON @.denied TO @")
+	h.Config.Server.User, h.Config.Server.Password = h.Config.Schema, "p"
+	h.Restart()
+	for _, name := range []string{"a.B'", "denied", `x"y`} {
+		h.Snapshot(h.Table(name, "id", "1 id int32 integer"), `{"id":1}`)
+	}
+	h.Commit()
+	h.ExpectStale("denied")
+	h.Expect(`SELECT * FROM @."a.B'", @."x""y"`, "1 1")
+}
+
+// turnCounter counts the writes that follow a read.
+type turnCounter struct {
+	net.Conn
+	turns    *atomic.Int64
+	answered atomic.Bool
+}
+
+func (c *turnCounter) Read(p []byte) (int, error) {
+	defer c.answered.Store(true)
+	return c.Conn.Read(p)
+}
+
+func (c *turnCounter) Write(p []byte) (int, error) {
+	if c.answered.Swap(false) {
+		c.turns.Add(1)
+	}
+	return c.Conn.Write(p)
+}
+
+func TestMirrorSinkWritesManyTablesInThreeRoundTrips(t *testing.T) {
+	var turns atomic.Int64
+	db := mirrorDestination(t)
+	db.Address.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		c, err := new(net.Dialer).DialContext(ctx, network, address)
+		return &turnCounter{Conn: c, turns: &turns}, err
+	}
+	h := mirrorsinktest.New(t, db)
+	table := func(i int) *mirror.Table { return h.Table(fmt.Sprint("t", i), "id", "1 id int32 integer") }
+	const tables = 210 // more than one transaction creates
+	for i := range tables {
+		h.Snapshot(table(i), `{"id":1}`)
+	}
+	h.Commit()
+	turns.Store(0)
+	for i := range tables {
+		h.Send(mirror.Change, table(i), `-{"id":1}`, `{"id":2}`)
+	}
+	if h.Commit(); turns.Load() > 3 {
+		t.Errorf("a checkpoint took %d round trips", turns.Load())
+	}
+	h.Expect("SELECT * FROM @.t0, @.t209", "2 2")
+}
+
+// BenchmarkMirrorSink copies b.N rows, and then updates, deletes and resynchronizes them.
+func BenchmarkMirrorSink(b *testing.B) {
+	const eventRows, checkpointRows = 2000, 200_000
+	h := mirrorsinktest.New(b, mirrorDestination(b))
+	table := h.Table("t", "n", "1 n int64 bigint", "2 s utf8 text")
+	columns, _ := table.Schema()
+	send := func(phase, value string, kind batch.Kind) {
+		start, builder := time.Now(), batch.NewBuilder(columns)
+		for n := 1; n <= b.N; n++ {
+			builder.Column(0).AppendInt64(int64(n))
+			builder.Column(1).AppendString(value)
+			if builder.EndChange(0, kind); n%eventRows == 0 || n == b.N {
+				rows := builder.Finish("", 0)
+				h.Write(mirror.Event{Action: mirror.Change, Table: table, Rows: rows})
+				rows.Release()
+			}
+			if n%checkpointRows == 0 {
+				h.Commit()
+			}
+		}
+		h.Send(mirror.Sweep, table)
+		h.Commit()
+		b.ReportMetric(float64(time.Since(start))/float64(b.N), "ns/"+phase)
+	}
+	h.Send(mirror.Mark, table)
+	send("copy", strings.Repeat("a", 60), batch.Insert)
+	send("update", strings.Repeat("b", 60), batch.UpdateAfter)
+	h.Send(mirror.Mark, table)
+	send("resync", strings.Repeat("b", 60), batch.Insert)
+	send("delete", "", batch.Delete)
+	h.Expect("SELECT count(*) FROM @.t", "0")
+}
