@@ -96,12 +96,11 @@ func (m *migration) managesKey() bool {
 	return m.from.Owned || m.from.Columns != nil && m.sameKey(m.layout.Key, m.from.Key)
 }
 
-// predecessor returns the stored column that has the values of a column, or nil, and reports whether its type may be outdated.
+// predecessor returns the stored column that has the values of a column, or nil, and reports whether the source has changed its type.
 func (m *migration) predecessor(c mirror.Column) (stored *StoredColumn, retyped bool) {
 	for _, old := range m.from.Columns {
 		if old.ID == c.ID || old.ID == 0 && old.Name == c.Name {
-			rekeyed := slices.Contains(m.from.Key, old.Name) != slices.Contains(m.to.Key, c.Name)
-			stored, retyped = m.stored(old.Name), old.Native != c.Native || old.Type != c.Type || rekeyed && m.from.Owned
+			stored, retyped = m.stored(old.Name), old.Native != c.Native || old.Type != c.Type
 		}
 	}
 	if stored == nil && !m.defines(m.from.Columns, c.Name) && !m.has(m.from.Kept, c.Name) {
@@ -118,13 +117,16 @@ func (m *migration) continueColumn(c mirror.Column, wanted string) bool {
 	}
 	inKey := slices.Contains(m.to.Key, c.Name)
 	change := ColumnChange{From: *stored, Name: c.Name, AllowNull: !inKey && m.managesKey() && m.has(m.layout.Key, stored.Name)}
+	rekeyed := m.from.Owned && inKey != m.has(m.layout.Key, stored.Name) // key columns can have other types
 	switch {
-	case !retyped || strings.EqualFold(stored.Type, wanted):
+	case !retyped && !rekeyed || strings.EqualFold(stored.Type, wanted):
 	case m.dialect.Widens(stored.Type, wanted):
 		change.Type = wanted
 	case !m.dialect.Widens(wanted, stored.Type):
-		return false
-	case inKey && m.from.Owned && !m.has(m.layout.Key, stored.Name): // the wider type may not be indexable
+		if retyped {
+			return false
+		}
+	case inKey && rekeyed: // the wider type may not be indexable
 		change.Type = wanted
 	}
 	if change.Type != "" || change.AllowNull || !m.dialect.SameName(stored.Name, c.Name) {
