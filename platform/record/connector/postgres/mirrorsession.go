@@ -98,9 +98,12 @@ func (s *mirrorSession) setUp(ctx context.Context) error {
 	return s.MakeMarks(ctx)
 }
 
+// plannerSettings keep the server from scanning a table, or compiling a plan, for each few thousand keys.
+const plannerSettings = "SELECT set_config('random_page_cost', '0.1', true), set_config('jit', 'off', true)"
+
 func (s *mirrorSession) Begin(context.Context) error {
 	lock := "SELECT pg_advisory_xact_lock(hashtext('weir_mirror'), hashtext(" + stringLiteral(s.options.Schema) + "))"
-	for _, sql := range []string{readCommitted, localTimeout, localSettings, "SET CONSTRAINTS ALL IMMEDIATE", lock} {
+	for _, sql := range []string{readCommitted, localTimeout, localSettings, plannerSettings, "SET CONSTRAINTS ALL IMMEDIATE", lock} {
 		s.add(sql, nil, nil)
 	}
 	if s.asReplica {
