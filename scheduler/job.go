@@ -220,7 +220,7 @@ func (c *Core) running(j *job, wanted bool) {
 	if c.broken(j) {
 		return
 	}
-	moves := j.p.Job.Revision != j.p.Current.Number || c.drained(j)
+	moves := j.p.Job.Revision != j.p.Current.Number || j.p.AwaitsResync() || c.drained(j)
 	if !moves {
 		j.next = nil
 	}

@@ -138,7 +138,7 @@ func (c *Core) dormant(j *job, wanted bool) {
 	case !wanted:
 		c.hush(j)
 		c.move(j, &catalog.SetJobState{To: catalog.JobStopped})
-	case j.p.Job.Revision != j.p.Current.Number, j.rest.news, c.overdue(j.p.Job.Last), j.p.Job.Last == nil && len(j.savepoints) > 0:
+	case j.p.Job.Revision != j.p.Current.Number, j.p.AwaitsResync(), j.rest.news, c.overdue(j.p.Job.Last), j.p.Job.Last == nil && len(j.savepoints) > 0:
 		c.start(j)
 	default:
 		c.listen(j) // a new leader has no listener yet
@@ -153,7 +153,7 @@ func (c *Core) sound(j *job) bool {
 	job, wanted := &j.p.Job, j.wanted()
 	switch job.State {
 	case catalog.JobDormant:
-		return wanted && job.Revision == j.p.Current.Number && j.rest.listens != 0 && !j.rest.news && !c.overdue(job.Last)
+		return wanted && job.Revision == j.p.Current.Number && !j.p.AwaitsResync() && j.rest.listens != 0 && !j.rest.news && !c.overdue(job.Last)
 	case catalog.JobStopped:
 		return !wanted
 	case catalog.JobFailed:

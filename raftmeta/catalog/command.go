@@ -59,6 +59,7 @@ var commands = []struct {
 	{"pipeline.halt", LevelBeginnings, func() Command { return new(Halt) }},
 	{"table.define", LevelTables, func() Command { return new(DefineTables) }},
 	{"pipeline.takeback", LevelRevisions, func() Command { return new(TakeBack) }},
+	{"pipeline.resync", LevelResync, func() Command { return new(RequestResync) }},
 	{"checkpoint.fold", LevelCheckpointLog, func() Command { return new(FoldCheckpoint) }},
 	{"store.claim", LevelStoreOwnership, func() Command { return new(ClaimStore) }},
 	{"store.forget", LevelStoreOwnership, func() Command { return new(ForgetDeleted) }},

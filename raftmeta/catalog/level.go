@@ -99,6 +99,8 @@ const (
 	LevelRetainedOutput
 	// LevelWorkflowRecovery is for workflows of ABI 1.6, jobgraph.RenumberedMembers and the options of ADR 171.
 	LevelWorkflowRecovery
+	// LevelResync is for resync requests, mirrors, on_data_lost = resync, and sources that read a checkpoint.
+	LevelResync
 
 	afterHighest
 )
@@ -157,7 +159,8 @@ var brings = [afterHighest]string{
 	LevelPagedSegments:    "checkpoint segments with pages",
 	LevelJournals:         "journals for the Raft log and for topics",
 	LevelRetainedOutput:   "sink output that is kept in later checkpoints",
-	LevelWorkflowRecovery: "mirrors, workflows that pause when they fail, moved struct members in state, and wait_for_checkpoint on sinks and remote functions",
+	LevelWorkflowRecovery: "workflows that pause when they fail, moved struct members in state, and wait_for_checkpoint on sinks and remote functions",
+	LevelResync:           "resyncs, mirrors, and backfills of failed CDC pipelines",
 }
 
 // LevelFeatures describes the features that a level enables.

@@ -58,6 +58,8 @@ type Pipeline struct {
 	Divergences uint64 `json:"div,omitempty" level:"37"`
 	// Restored is set if the pipeline has ever started from a savepoint.
 	Restored bool `json:"restored,omitempty" level:"37"`
+	// Resyncs has its own size limit, and does not count toward MaxPipelineBytes.
+	Resyncs Resyncs `json:"resyncs,omitzero" level:"44"`
 }
 
 // Revision is one version of a pipeline's definition.
@@ -420,6 +422,7 @@ func (tx *txn) putPipeline(what string, p *Pipeline) error {
 // neither a commit nor a failure is ever refused for its size.
 func (p *Pipeline) worstBytes() int {
 	full := *p
+	full.Resyncs = Resyncs{}
 	worst := Checkpoint{ID: 1 << 36, Attempt: 1 << 31, Manifest: Digest{1}, Revision: 1 << 31, Time: 1 << 52, NextTimer: 1 << 52}
 	full.Job.Last = &worst
 	full.Job.Retained = slices.Repeat([]Checkpoint{worst}, p.Current.Retain)
