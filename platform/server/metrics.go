@@ -9,10 +9,12 @@ import (
 
 	"github.com/weirstream/weir/platform/base/metrics"
 	"github.com/weirstream/weir/platform/control/controller"
+	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	tasks "github.com/weirstream/weir/platform/engine/runtime"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -178,7 +180,7 @@ func operatorNumbers(t *tasks.Task, now int64) []metrics.Operator {
 			WatermarkMicros: w, HasWatermark: w != 0 && w != element.MinTime && w != element.MaxTime,
 			StateKeys: m.StateKeys.Load(), StateBytes: m.StateBytes.Load(), Timers: m.Timers.Load(), StateLeft: m.StateLeft.Load(),
 			StateDisk: m.StateDisk.Load(), StateHits: m.StateHits.Load(), StateMisses: m.StateMisses.Load(),
-			LiveSegments: m.LiveSegments.Load(), CompactionDebt: m.CompactionDebt.Load(),
+			LiveSegments: m.LiveSegments.Load(), CompactionDebt: m.CompactionDebt.Load(), Tables: countPhases(m.Tables()),
 			PendingBytes: m.PendingTransactionBytes.Load(), SpilledBytes: m.SpilledBytes.Load(), Sink: spec.Kind == sink.Kind,
 			GuestCalls: m.GuestCalls.Load(), GuestSeconds: float64(m.GuestNanos.Load()) / 1e9, GuestMemory: m.GuestBytes.Load(), GuestTraps: m.GuestTraps.Load(),
 			Asks: external != registry.NoExternal && external != registry.ExternalTable || registry.Awaits(spec), MessagesWaiting: m.MessagesWaiting.Load(), RequestsInFlight: m.RequestsInFlight.Load(), Quarantined: m.Quarantined.Load(),
@@ -200,4 +202,16 @@ func operatorNumbers(t *tasks.Task, now int64) []metrics.Operator {
 		out = append(out, o)
 	}
 	return out
+}
+
+// countPhases returns the number of tables in each phase, or nil if there are no tables.
+func countPhases(tables []operator.TableStatus) map[string]int {
+	if len(tables) == 0 {
+		return nil
+	}
+	counts := map[string]int{string(connector.TableSnapshotting): 0, string(connector.TableStreaming): 0, string(connector.TableResyncing): 0, string(connector.TableStale): 0}
+	for _, t := range tables {
+		counts[string(t.Phase)]++
+	}
+	return counts
 }

@@ -164,6 +164,7 @@ type Operator struct {
 	StateMisses     int64
 	LiveSegments    int64
 	CompactionDebt  int64
+	Tables          map[string]int // by phase
 	Sink            bool
 	PendingBytes    int64
 	SpilledBytes    uint64
@@ -312,6 +313,9 @@ func (c *collector) pipeline(out chan<- prometheus.Metric, p *Pipeline) {
 		if o.Source {
 			gauge(lagRecords, float64(o.Lag), labels...)
 			gauge(lagSeconds, o.LagSeconds, labels...)
+		}
+		for phase, n := range o.Tables {
+			gauge(capturedTables, float64(n), append(slices.Clip(labels), phase)...)
 		}
 		if o.HasWatermark {
 			gauge(watermark, float64(o.WatermarkMicros)/1e6, labels...)

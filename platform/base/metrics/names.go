@@ -9,6 +9,7 @@ var (
 	pipelineLabels  = []string{"namespace", "pipeline"}
 	operatorLabels  = []string{"namespace", "pipeline", "operator", "task"}
 	codeLabels      = []string{"namespace", "pipeline", "operator", "task", "code"} // canary, others
+	phaseLabels     = []string{"namespace", "pipeline", "operator", "task", "phase"}
 	stateLabels     = []string{"namespace", "pipeline", "state"}
 	memberLabels    = []string{"controller"}
 	blobLabels      = []string{"operation"}
@@ -41,6 +42,7 @@ var (
 	stateLeft       = desc("weir_operator_restore_remaining_bytes", "Estimated size of the state that a restore has not loaded yet.", operatorLabels)
 	stateDisk       = desc("weir_operator_state_disk_bytes", "Disk space used by keyed state.", operatorLabels)
 	liveSegments    = desc("weir_operator_live_segments", "Largest number of checkpoint segments in any key group of the task.", operatorLabels)
+	capturedTables  = desc("weir_operator_tables", "Number of captured tables in each phase.", phaseLabels)
 	compactionDebt  = desc("weir_operator_compaction_debt_bytes", "Total size of the input segments of pending and running compactions.", operatorLabels)
 	pendingBytes    = desc("weir_sink_pending_bytes", "Exactly-once output that is prepared but not yet published.", operatorLabels)
 	spilledBytes    = desc("weir_sink_spilled_bytes_total", "Exactly-once output that was spilled to the object store.", operatorLabels)

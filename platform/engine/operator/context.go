@@ -50,6 +50,8 @@ type Context struct {
 	Trial bool
 	// PreviousConfig is the operator's configuration in that other revision, or nil if it is unknown or had no such operator.
 	PreviousConfig json.RawMessage
+	// Resyncs are the stored resync requests that select the operator, oldest first.
+	Resyncs []connector.ResyncRequest
 	// Ephemeral reports that the job takes no checkpoints, so an operator can keep its data outside State.
 	Ephemeral bool
 	// NarrowKeys selects the size limits of plan versions 1 and 2; see jobgraph.Graph.NarrowKeys.

@@ -68,8 +68,9 @@ type Meter struct {
 	RequestsEnded           atomic.Uint64
 	Quarantined             atomic.Int64 // addresses whose calls fail
 	Problem                 atomic.Pointer[Problem]
-	Away                    atomic.Pointer[Problem]     // something outside does not answer; see Hear
-	Splits                  atomic.Pointer[Splits]      // of sources; nil: nothing is known of them yet
+	Away                    atomic.Pointer[Problem] // something outside does not answer; see Hear
+	Splits                  atomic.Pointer[Splits]  // of sources; nil: nothing is known of them yet
+	tables                  atomic.Pointer[func() []TableStatus]
 	LoopBytes               atomic.Int64                // on their way round the task's cycle, and not yet taken
 	Ripe                    atomic.Uint64               // how often output waited for nothing but a checkpoint
 	BulkLoad                atomic.Bool                 // the last two checkpoints each contained a large database transaction

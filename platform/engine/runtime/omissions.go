@@ -50,7 +50,20 @@ func (n *node) countPartial(letters *batch.Batch) {
 }
 
 // gapCounter is implemented by sources that record skipped input in their state.
-type gapCounter interface{ SplitsWithGaps() uint64 }
+type gapCounter interface {
+	SplitsWithGaps() uint64
+	TakeGapsRepaired() bool
+}
+
+// repairGaps counts all gaps so far as repaired. c is a reading of the meter.
+func (n *node) repairGaps(c omissions.Counts) {
+	if e := n.tally(c)[n.spec.ID]; e.Gaps > e.RepairedGaps {
+		sum := omissions.Tally{}
+		maps.Copy(sum, n.omitted.Restored)
+		sum.Add(n.spec.ID, omissions.Entry{Counts: omissions.Counts{RepairedGaps: e.Gaps - e.RepairedGaps}, Kind: e.Kind, Since: e.Since})
+		n.omitted.Restored = sum
+	}
+}
 
 func (t *Task) restoreOmissions(n *node) (err error) {
 	n.omitted.period = omissions.Period{From: deadletter.Now(), Parallelism: t.spec.Stage.Parallelism}
@@ -103,6 +116,9 @@ func (n *node) appendOmissions(items []snapshot.Item, task int) []snapshot.Item 
 	c := n.meteredOmissions()
 	if source, ok := n.op.(gapCounter); ok {
 		c.SplitsWithGaps = source.SplitsWithGaps()
+		if source.TakeGapsRepaired() {
+			n.repairGaps(c)
+		}
 	}
 	if t := n.tally(c); len(t) > 0 {
 		return append(items, t.Item(task))

@@ -184,7 +184,7 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 		Identity: id,
 		Config:   n.spec.Config, Inputs: inputs, Outputs: outputs, Key: n.spec.Key, Upstream: n.from,
 		State: n.state, Shapes: n.spec.State, Restored: items, RestoredFrom: checkpoint, Doubt: t.spec.Job.Doubt, Trial: t.spec.Job.Trial, DeadLetters: t.spec.Job.DeadLetters,
-		PreviousConfig: t.spec.Job.PreviousConfigs[n.spec.ID], FeedsFinalResult: t.spec.Job.FeedsFinalResult[n.spec.ID],
+		PreviousConfig: t.spec.Job.PreviousConfigs[n.spec.ID], FeedsFinalResult: t.spec.Job.FeedsFinalResult[n.spec.ID], Resyncs: t.spec.Job.Resyncs[n.spec.ID],
 
 		Output: n, Refuse: n.refuse, RefusePermanently: n.refusePermanently,
 		RetractableErrors: n.spec.RetractableErrors, NarrowKeys: t.spec.Job.NarrowKeys,

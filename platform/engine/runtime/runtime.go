@@ -62,6 +62,8 @@ type Job struct {
 	LoadsBroadcast, RepeatableInput map[string]bool
 	// PreviousConfigs contains operator.Context.PreviousConfig by operator ID.
 	PreviousConfigs map[string]json.RawMessage
+	// Resyncs contains operator.Context.Resyncs by operator ID.
+	Resyncs map[string][]connector.ResyncRequest
 }
 
 // TaskSnapshot is a task's part of a checkpoint.

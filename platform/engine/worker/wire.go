@@ -60,6 +60,7 @@ func (r *region) wire(g jobgraph.Region) error {
 			}
 			spec.Job.NarrowKeys, spec.Job.Bounded, spec.Job.CatchesUp = s.Graph.NarrowKeys(), s.Bounded, catchesUp
 			spec.Job.InexactSinks, spec.Job.LoadsBroadcast, spec.Job.RepeatableInput = s.InexactSinks, loaders, repeatable
+			spec.Job.Resyncs = s.Resyncs
 			r.tasks = append(r.tasks, runtime.NewTask(spec, r.services(), r))
 			r.inboxes = append(r.inboxes, spec.Inbox)
 		}

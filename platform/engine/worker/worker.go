@@ -153,6 +153,8 @@ type Start struct {
 	Trial bool
 	// PreviousConfigs contains the operator configurations of that other revision by operator ID.
 	PreviousConfigs map[string]json.RawMessage
+	// Resyncs contains operator.Context.Resyncs by operator ID.
+	Resyncs map[string][]connector.ResyncRequest
 	// Ephemeral promises that no checkpoint is ever triggered; see operator.Context.
 	Ephemeral bool
 	// Resumed is set from the resume of a failed job until its next checkpoint.

@@ -77,6 +77,7 @@ func (c *connectorConfig) level(isSource bool) int {
 		levelIf(connectors.HasSchema(c.Connector, isSource, c.Options), catalog.LevelFormats),
 		levelIf(connectors.HasBuckets(c.Connector, c.Options), catalog.LevelBuckets),
 		levelIf(connectors.UsesAccessOptions(c.Connector, c.Options), catalog.LevelAccessOptions),
+		levelIf(strings.HasSuffix(c.Connector, mirror.Suffix) || c.Options["on_data_lost"] == string(connector.ResyncOnLoss), catalog.LevelResync),
 	)
 }
 

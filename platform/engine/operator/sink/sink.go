@@ -144,6 +144,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if o.sink, err = o.deps.Open(o.background, o.config.Connector, o.config.Options, ctx.Inputs[0], connector.SinkPlan{Mode: o.config.Mode, Guarantee: o.config.Guarantee, Key: o.config.Key, Grouped: o.config.CommitGroup != ""}); err != nil {
 		return fmt.Errorf("open sink: %w", err)
 	}
+	o.reportStaleTables()
 	if o.config.Mode == connector.Upsert {
 		if o.newest, err = batch.NewLastPerKey(ctx.Inputs[0], o.config.Key); err != nil {
 			return fmt.Errorf("open sink: %w", err)

@@ -129,6 +129,7 @@ func (o *Operator) noteLoss(s *split, f *fetched) {
 		o.ctx.Meter.InputGaps.Add(1)
 		o.ctx.Meter.SkippedMessages.Add(f.Skipped.Messages)
 	}
+	s.Repairing = s.Repairing && f.Skipped == nil && f.Warning == ""
 	switch {
 	case s.Loss != "":
 	case f.Skipped != nil && !o.held(): // the user has accepted the loss of a held source

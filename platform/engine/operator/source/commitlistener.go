@@ -113,6 +113,7 @@ func (o *Operator) Committed(c operator.Commit) {
 	checkpoint := c.Checkpoint
 	if o.log != nil && checkpoint > o.log.committed.Load() {
 		o.log.committed.Store(checkpoint)
+		o.log.tables.commit(checkpoint)
 	}
 	i := o.inform
 	if i == nil {

@@ -58,7 +58,9 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	answer := operator.NewWait(ctx.Meter, "waiting for a response")
 	answer.Begin()
 	defer answer.End()
-	if o.source, err = o.deps.Open(connector.WithWarningListener(background, warningListener(ctx)), o.config.Connector, o.config.Options, rows); err != nil {
+	if o.config.Stored != nil {
+		o.source = &storedSource{config: &o.config, store: o.deps.Checkpoints, columns: rows}
+	} else if o.source, err = o.deps.Open(connector.WithWarningListener(background, warningListener(ctx)), o.config.Connector, o.config.Options, rows); err != nil {
 		return fmt.Errorf("open source: %w", err)
 	}
 	if o.placeholders, err = o.newPlaceholderGuard(); err != nil {
@@ -76,6 +78,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if s, ok := o.source.(connector.OwnerSetter); ok {
 		s.Own(connector.Owner(ctx.PipelineUID, cmp.Or(o.config.SharedLog, ctx.Identity.Operator)))
 	}
+	o.requestResync()
 	if err := o.hold(background); err != nil {
 		return err
 	}

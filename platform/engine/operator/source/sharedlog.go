@@ -30,6 +30,7 @@ type sharedLog struct {
 	queue    chan logFetched
 	done     chan struct{}         // closed when the goroutine has ended
 	progress connector.LogProgress // of what has been emitted
+	tables   *tableTracker
 
 	// notice is the snapshot's progress in the status, and warning is what it has displaced. It stays until the first
 	// consistent checkpoint is committed, because views are read from checkpoints.
@@ -64,6 +65,7 @@ func (o *Operator) Link(all []operator.Operator) (err error) {
 		if m.skips(m.splits[0]) {
 			return nil // a bounded source must not read before the original pipeline has a position
 		}
+		m.noteResyncRequests(m.splits[0])
 		tables[i] = connector.LogTable{Source: m.source, After: m.splits[0].Position, StoredValues: m.allowStoredValues()}
 	}
 	source, ok := o.source.(connector.LogSource)
@@ -76,7 +78,8 @@ func (o *Operator) Link(all []operator.Operator) (err error) {
 	if l.reader, err = source.OpenLog(o.life, tables); err != nil {
 		return operator.UnlessCanceled(o.life, err)
 	}
-	o.log, l.progress = l, l.reader.Progress()
+	l.progress = l.reader.Progress()
+	l.tables, o.log = newTableTracker(l.members, l.progress.Status), l
 	o.inform = newInformer(o.life, o.source, o.ctx.Log)
 	l.showSnapshot(o.ctx.Clock())
 	go l.read(o.life, &o.fetchRows, o.ctx.Wake)
@@ -129,6 +132,7 @@ func (l *sharedLog) poll(now int64) (bool, error) {
 		return false, f.err
 	}
 	l.progress = f.LogProgress
+	l.tables.advance(f.Status)
 	for len(f.Tables) > 0 {
 		t := f.Tables[0]
 		f.Tables = f.Tables[1:]
@@ -180,6 +184,8 @@ func (l *sharedLog) barrier(b element.Barrier) {
 	for i, p := range l.progress.Positions() {
 		l.members[i].splits[0].Position = p
 	}
+	l.tables.barrier(b.ID)
+	l.clearRepairedLosses()
 	l.members[0].ctx.Meter.BulkLoad.Store(l.bulk && l.previousBulk)
 	l.bulk, l.previousBulk = false, l.bulk
 	if l.progress.Snapshot == "" && l.consistentFrom == 0 {

@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/record/valuerange"
+	"github.com/weirstream/weir/platform/store/blob"
 )
 
 // Kind is the operator's name in job graphs.
@@ -80,6 +81,8 @@ type Config struct {
 	// SharedLog names the database log that the source reads together with the other sources of its stage. It replaces
 	// the operator's ID as the owner of external resources.
 	SharedLog string `json:"shared_log,omitempty"`
+	// Stored replaces the connector with the rows in a checkpoint. It requires Until, and can be nil.
+	Stored *StoredTable `json:"stored,omitempty"`
 }
 
 // Deps is what the operator needs from its server.
@@ -88,6 +91,8 @@ type Deps struct {
 	Open func(ctx context.Context, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error)
 	// Writers returns the progress of a topic's writers, or errors.ErrUnsupported. If it is nil, no writer holds the watermark.
 	Writers func(context.Context, WritersRequest) (Writers, error)
+	// Checkpoints is the store from which Config.Stored is read.
+	Checkpoints blob.Store
 	// LagEvery overrides DefaultLagEvery.
 	LagEvery time.Duration
 	// Replayed means that the splits are read by Replay instead of Poll, and that no position is ever committed.
@@ -137,6 +142,7 @@ type Operator struct {
 
 	midUpdate    bool         // the split at index next has emitted half of an update; see updateBoundary
 	catchUpSince int64        // when the source opened, for as long as barriers wait for its backlog
+	gapsRepaired bool         // see TakeGapsRepaired
 	fetchRows    atomic.Int64 // see LimitFetches
 }
 

@@ -37,6 +37,9 @@ type progress struct {
 	HoldOf uint32 `json:"hold_of,omitempty"`
 	// Loss is the first report that the source has skipped records, has lost a file or, for CDC, may have missed changes.
 	Loss string `json:"loss,omitempty"`
+	// Resync is the ID of the last request for all tables of the source. Repairing is set if every loss precedes it.
+	Resync    int64 `json:"resync,omitempty"`
+	Repairing bool  `json:"repairing,omitempty"`
 
 	// Granted is the watermark of the task if writers of its topic determine that, and Mixed is set if the topic also has
 	// other producers; see writerHold.

@@ -30,6 +30,8 @@ type Counts struct {
 	Late      uint64 `json:"late,omitempty"`
 	Gaps      uint64 `json:"gaps,omitempty"`
 	Skipped   uint64 `json:"skipped,omitempty"` // messages in the gaps of known size
+	// RepairedGaps is the value of Gaps at the end of the last resync.
+	RepairedGaps uint64 `json:"repaired_gaps,omitempty"`
 	// SplitsWithGaps is a lower bound of Gaps from the state of a source, which can be older than the counts.
 	SplitsWithGaps uint64 `json:"splits_with_gaps,omitempty"`
 }
@@ -57,6 +59,7 @@ func (t Tally) Add(operator string, e Entry) {
 		e.Retracted += old.Retracted
 		e.Late += old.Late
 		e.Gaps += old.Gaps
+		e.RepairedGaps += old.RepairedGaps
 		e.Skipped += old.Skipped
 		e.SplitsWithGaps += old.SplitsWithGaps
 		e.Tasks = mergeHistories(old.Tasks, e.Tasks)

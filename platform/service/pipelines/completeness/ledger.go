@@ -48,10 +48,14 @@ type settled struct {
 
 // of returns the settled part of an entry. The ledger can be nil.
 func (l *ledger) of(operator string, e omissions.Entry) settled {
+	s := settled{Since: e.Since}
 	if l != nil && l.Operators[operator].Since >= e.Since {
-		return l.Operators[operator]
+		s = l.Operators[operator]
 	}
-	return settled{Since: e.Since}
+	if s.Gaps = max(s.Gaps, e.RepairedGaps); e.RepairedGaps == e.Gaps {
+		s.Skipped = max(s.Skipped, e.Skipped)
+	}
+	return s
 }
 
 func ledgerPrefix(uid string) string { return uid + "/ledger/" }
