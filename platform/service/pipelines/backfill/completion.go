@@ -28,7 +28,9 @@ func (s *Service) remove(ctx context.Context, state *catalog.State, replaced *ca
 		original, err := s.Graph(ctx, replaced)
 		final, finalErr := s.Graph(ctx, next)
 		if err == nil && finalErr == nil && len(DifferencesOf(final)) > 0 {
-			s.Options.Release(ctx, next, copiedSources(original, len(next.Current.Widths)), nil)
+			copies := copiedSources(original, len(next.Current.Widths))
+			s.Options.Release(ctx, next, copies, nil)
+			s.Options.Release(ctx, next, unshared(copies), nil)
 		}
 	}
 	_, err := s.Remove(ctx, replaced) // the warnings are logged

@@ -59,6 +59,9 @@ func (s *Service) handOver(ctx context.Context, p, old *catalog.Pipeline) (waits
 	if slices.ContainsFunc(staging.Stages, func(st jobgraph.Stage) bool { return lacksUntil(&st.Operators[0]) }) {
 		return "", s.upgrade(ctx, p, old, staging)
 	}
+	if read, ok := storedCheckpoint(staging); ok && read != s.lastCheckpoint(old) {
+		return s.followCheckpoint(ctx, p, old, staging, read)
+	}
 	state, id, err := s.arrival(ctx, p, staging)
 	if err != nil {
 		return "", err

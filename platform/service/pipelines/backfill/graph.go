@@ -107,7 +107,7 @@ func copyQuery(staging *jobgraph.Graph, region int, original *jobgraph.Graph, ou
 		return output, nil
 	}
 	if o.Kind == source.Kind {
-		if err := stageCopy(&o); err != nil {
+		if err := stageCopy(&o, region); err != nil {
 			return output, err
 		}
 	}
@@ -123,6 +123,11 @@ func copyQuery(staging *jobgraph.Graph, region int, original *jobgraph.Graph, ou
 		o.Upstream = []jobgraph.Port{{Operator: up.Operator, Output: o.Upstream[0].Output}}
 		stage.Operators = append(stage.Operators, o)
 		output.From, output.Operator = up.From, len(stage.Operators)-1
+		return output, nil
+	}
+	if stage := stageOfLog(staging, &o); stage != nil {
+		stage.Operators = append(stage.Operators, o)
+		output.From, output.Operator = stage.ID, len(stage.Operators)-1
 		return output, nil
 	}
 	var edges []jobgraph.Edge
@@ -150,15 +155,29 @@ func copyQuery(staging *jobgraph.Graph, region int, original *jobgraph.Graph, ou
 	return output, nil
 }
 
-// stageCopy turns a source of the original pipeline into a copy that reads the same input through its own connection.
-func stageCopy(o *jobgraph.Operator) error {
+// stageCopy turns a source of the original pipeline into a copy that reads the same input through another connection.
+func stageCopy(o *jobgraph.Operator, region int) error {
 	if err := stageSource(o, o.ID); err != nil {
 		return err
 	}
 	return physical.Edit(o, func(c *source.Config) error {
-		c.SharedLog = ""
+		if c.SharedLog != "" {
+			c.SharedLog = copyID(region, c.SharedLog)
+		}
 		return nil
 	})
+}
+
+// stageOfLog returns the stage of the sources that share their log with an operator, or nil.
+func stageOfLog(g *jobgraph.Graph, o *jobgraph.Operator) *jobgraph.Stage {
+	if c := physical.As[source.Config](o); c != nil && c.SharedLog != "" {
+		for i := range g.Stages {
+			if first := &g.Stages[i].Operators[0]; first.Kind == source.Kind && source.SharedLogOf(first.Config) == c.SharedLog {
+				return &g.Stages[i]
+			}
+		}
+	}
+	return nil
 }
 
 func regionWidth(g *jobgraph.Graph, region int) int { return catalog.Widths(g)[region] }
@@ -168,11 +187,24 @@ func copiedSources(original *jobgraph.Graph, regions int) *jobgraph.Graph {
 	g := &jobgraph.Graph{}
 	for _, o := range original.Operators() {
 		for region := range regions {
-			if copied := *o; o.Kind == source.Kind && stageCopy(&copied) == nil {
+			if copied := *o; o.Kind == source.Kind && stageCopy(&copied, region) == nil {
 				copied.ID = copyID(region, o.ID)
 				addStage(g, 1, copied)
 			}
 		}
 	}
 	return g
+}
+
+// unshared returns the sources of g that share a log, each with its own connection instead, as earlier releases copied them.
+func unshared(g *jobgraph.Graph) *jobgraph.Graph {
+	out := &jobgraph.Graph{}
+	for o, c := range physical.Nodes[source.Config](g) {
+		if own, config := *o, *c; c.SharedLog != "" {
+			config.SharedLog = ""
+			own.Config = encode(config)
+			addStage(out, 1, own)
+		}
+	}
+	return out
 }

@@ -18,7 +18,7 @@ func CopyReplayable(o *jobgraph.Operator) error {
 		return nil
 	}
 	copied := *o
-	if err := stageCopy(&copied); err != nil {
+	if err := stageCopy(&copied, 0); err != nil {
 		return err
 	}
 	return sourcebound.Replayable(&copied)
@@ -29,6 +29,7 @@ type Progress struct {
 	Sources    map[string]source.Progress // by operator ID
 	clocks     map[string][]temporalfilter.Clock
 	watermarks map[string]int64
+	checkpoint source.StoredCheckpoint
 }
 
 // LastProgress returns the position of a pipeline at its last checkpoint.
@@ -41,7 +42,7 @@ func (s *Service) LastProgress(ctx context.Context, p *catalog.Pipeline) (*Progr
 	if err != nil {
 		return nil, err
 	}
-	out := &Progress{}
+	out := &Progress{checkpoint: s.lastCheckpoint(p)}
 	if out.Sources, err = sourcebound.ProgressIn(ctx, s.Options.Blobs, g, m); err != nil {
 		return nil, err
 	}

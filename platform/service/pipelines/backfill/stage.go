@@ -44,6 +44,8 @@ type Plan struct {
 	Lossless []string
 	// Guards contains the guards of sources, by ID.
 	Guards map[string]*source.Guard
+	// Stored contains the original's CDC sources that the previous query reads from its checkpoint, by ID.
+	Stored map[string]*source.StoredTable
 }
 
 // StagingGraph is the job graph that a backfill runs until the cutover.
@@ -85,6 +87,9 @@ func stage(g, original *jobgraph.Graph, plan *Plan, progress *Progress) (*Stagin
 		}
 	}
 	timed := timedOperators(g, func(id string) string { return sameTime[id] })
+	if original, err = withStoredTables(original, plan.Stored); err != nil {
+		return nil, err
+	}
 	var keepLate []string
 	for i := range plan.Differences {
 		d := &plan.Differences[i]
@@ -161,7 +166,12 @@ func holdAt(staging *jobgraph.Graph, progress *Progress) (*StagingGraph, error) 
 	for _, o := range g.Operators() {
 		switch original, isCopy := originalOf(o.ID); {
 		case o.Kind == source.Kind:
-			err = physical.Edit(o, func(c *source.Config) error { return sourcebound.Move(c, progress.Sources) })
+			err = physical.Edit(o, func(c *source.Config) error {
+				if c.Stored != nil {
+					c.Stored.Checkpoint = progress.checkpoint
+				}
+				return sourcebound.Move(c, progress.Sources)
+			})
 		case physical.Is[temporalfilter.Config](o) && isCopy:
 			err = holdFilter(o, progress.clocks[original])
 		case o.Kind == watermarklimit.Kind:

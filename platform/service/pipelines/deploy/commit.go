@@ -66,7 +66,11 @@ func (s *Service) commitBackfill(ctx context.Context, d *decision) (_ catalog.Re
 
 // stage creates the topics that replace the beginnings of the rebuilt ones, and returns both job graphs of a backfill.
 func (s *Service) stage(ctx context.Context, g *jobgraph.Graph, b *rebuild) (final storedGraph, staging *backfill.StagingGraph, err error) {
-	if err := s.Options.Node.Raise(ctx, catalog.LevelPlanVersion2); err != nil {
+	level := catalog.LevelPlanVersion2
+	if b.Stored != nil {
+		level = catalog.LevelResync
+	}
+	if err := s.Options.Node.Raise(ctx, level); err != nil {
 		return final, nil, err
 	}
 	steps := b.Plan

@@ -184,6 +184,9 @@ func (p *plan) sourceName(id string) string {
 
 func (s *Service) prepareSource(ctx context.Context, b *rebuild, o *jobgraph.Operator) error {
 	c, original := lineage.ConnectorOf(o), sourcebound.Counterpart(b.oldGraph, o)
+	if b.Stored != nil && sourcebound.IsCDC(o) {
+		original = "" // the failed pipeline never reaches the new snapshot
+	}
 	name := b.sourceName(o.ID)
 	b.Sources[name], b.staged = original, b.staged || c.Kind != connectors.Topic || sourcebound.IsBounded(o)
 	if original != "" && s.rebuiltSince(b.old, o) {

@@ -54,7 +54,7 @@ func (s *Service) prepareSink(ctx context.Context, b *rebuild, o outcome) error 
 	// A temporal filter changes its result between the original's last checkpoint and the cutover. A query with the same
 	// meaning can accept rows that were dead letters, even if those have been deleted.
 	differs := o.fate != continued && o.fate != restarted || len(past.windows) > 0 || b.readsUnsealed(o) ||
-		previous != nil && (previous.hasTemporalFilter() || len(relaxedOperators(b.oldGraph, b.Graph, o)) > 0)
+		previous != nil && (previous.hasTemporalFilter() || b.readsStoredTable(previous) || len(relaxedOperators(b.oldGraph, b.Graph, o)) > 0)
 	if maintained && (differs || doubtful) {
 		d, incomparable = differenceFor(o, previous, differs, doubtful)
 	}
