@@ -19,7 +19,7 @@ func (a *app) pipelineCommand() *cobra.Command {
 		`A pipeline is a continuously running job that reads sources, processes the records and
 writes to sinks. It is defined by a YAML file or a SQL script. Applying the file
 creates the pipeline, or updates it while preserving its state.`,
-		a.pipelineValidate(), a.pipelinePlan(), a.pipelineDiff(), a.pipelineShadow(), a.pipelineVerify(), a.pipelineAcknowledge(), a.pipelineApply(), a.pipelineList(), a.pipelineStatus(),
+		a.pipelineValidate(), a.pipelinePlan(), a.pipelineDiff(), a.pipelineShadow(), a.pipelineVerify(), a.pipelineResync(), a.pipelineAcknowledge(), a.pipelineApply(), a.pipelineList(), a.pipelineStatus(),
 		a.pipelineStop(), a.pipelineResume(), a.pipelineRescale(), a.pipelineRevisions(), a.pipelineRollback(), a.pipelineRestore(), a.pipelineDelete(), a.pipelineLogs())
 }
 

@@ -16,9 +16,10 @@ import (
 
 func (a *app) pipelineStatus() *cobra.Command {
 	var (
-		watch bool
-		file  bool
-		o     outputFormat
+		watch  bool
+		file   bool
+		tables bool
+		o      outputFormat
 	)
 	cmd := &cobra.Command{
 		Use: "status NAME", Short: "Show the status of a pipeline and its operators",
@@ -35,7 +36,7 @@ Ctrl-C. With -o json, each update is printed as one line.`,
 		ValidArgsFunction: a.completeName(pipelineNames),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			if watch {
-				return a.watchStatus(cmd, c, args[0], o)
+				return a.watchStatus(cmd, c, args[0], o, tables)
 			}
 			r, err := c.pipelines.GetPipeline(cmd.Context(), connect.NewRequest(&weirv1.GetPipelineRequest{Namespace: a.namespace, Name: args[0]}))
 			if err != nil {
@@ -51,17 +52,18 @@ Ctrl-C. With -o json, each update is printed as one line.`,
 			if o == formatJSON {
 				return printJSON(a.env.Stdout, r.Msg.GetStatus())
 			}
-			_, err = fmt.Fprint(a.env.Stdout, a.statusText(r.Msg.GetStatus()))
+			_, err = fmt.Fprint(a.env.Stdout, a.statusText(r.Msg.GetStatus())+a.tablesText(r.Msg.GetStatus().GetTables(), tables))
 			return err
 		}),
 	}
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh the status on every change")
 	cmd.Flags().BoolVar(&file, "file", false, "print the applied pipeline file instead of the status")
+	cmd.Flags().BoolVar(&tables, "tables", false, "list all tables of CDC sources, including those that are streaming")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
 
-func (a *app) watchStatus(cmd *cobra.Command, c *clients, name string, o outputFormat) error {
+func (a *app) watchStatus(cmd *cobra.Command, c *clients, name string, o outputFormat, allTables bool) error {
 	s, err := c.pipelines.WatchPipeline(cmd.Context(), connect.NewRequest(&weirv1.WatchPipelineRequest{Namespace: a.namespace, Name: name}))
 	if err != nil {
 		return fmt.Errorf("cannot watch pipeline %q: %w", name, err)
@@ -76,7 +78,7 @@ func (a *app) watchStatus(cmd *cobra.Command, c *clients, name string, o outputF
 			}
 			continue
 		}
-		text := a.statusText(status)
+		text := a.statusText(status) + a.tablesText(status.GetTables(), allTables)
 		switch {
 		case a.env.OutTerminal:
 			text = "\x1b[H\x1b[2J" + text // a screen of its own, redrawn in place
@@ -107,6 +109,7 @@ func (a *app) statusText(s *weirv1.PipelineStatus) string {
 		"parallelism", parallelismLine(pl),
 		"modules", modulesLine(pl.GetModules()),
 		"records", recordsLine(s),
+		"tables", phaseCounts(s.GetTables()),
 		"checkpoint", checkpointLine(s.GetLastCheckpoint()),
 		"memory", memoryLine(s),
 		"functions", functionsLine(s.GetFunctions()),

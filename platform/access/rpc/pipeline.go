@@ -48,6 +48,10 @@ func (h *pipelineHandler) ResumePipeline(ctx context.Context, r *connect.Request
 	return unary(ctx, r, h.pipelines.Backfill.Resume)
 }
 
+func (h *pipelineHandler) ResyncPipeline(ctx context.Context, r *connect.Request[weirv1.ResyncPipelineRequest]) (*connect.Response[weirv1.ResyncPipelineResponse], error) {
+	return unary(ctx, r, h.pipelines.Resync.Resync)
+}
+
 func (h *pipelineHandler) RescalePipeline(ctx context.Context, r *connect.Request[weirv1.RescalePipelineRequest]) (*connect.Response[weirv1.RescalePipelineResponse], error) {
 	return unary(ctx, r, h.pipelines.Deploy.Rescale)
 }

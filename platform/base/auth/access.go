@@ -72,6 +72,7 @@ var methods = map[string]map[string]Access{
 		"WatchPipeline":     {readers, InNamespace},
 		"StopPipeline":      {deploys, InNamespace},
 		"ResumePipeline":    {deploys, InNamespace},
+		"ResyncPipeline":    {deploys, InNamespace},
 		"RescalePipeline":   {deploys, InNamespace},
 		"ListRevisions":     {readers, InNamespace},
 		"RollbackPipeline":  {deploys, InNamespace},

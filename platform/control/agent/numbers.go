@@ -92,7 +92,7 @@ func numbersOf(t *runtime.Task) cluster.TaskNumbers {
 		spec := &t.Stage().Operators[i]
 		problem := m.Newest()
 		n.Operators = append(n.Operators, cluster.OperatorNumbers{
-			ID: spec.ID, Kind: spec.Public().Kind,
+			ID: spec.ID, Kind: spec.Public().Kind, Tables: tablesOf(m),
 			RecordsIn: m.RecordsIn.Load(), RecordsOut: m.RecordsOut.Load(), BytesIn: m.BytesIn.Load(), BytesOut: m.BytesOut.Load(),
 			Late: m.LateRecords.Load(), DeadLetters: m.DeadLetters.Load(), Lag: m.LagRecords.Load(), WatermarkMicros: m.WatermarkMicros.Load(),
 			StateKeys: m.StateKeys.Load(), StateBytes: m.StateBytes.Load(), Timers: m.Timers.Load(), StateLeft: m.StateLeft.Load(), StateDisk: m.StateDisk.Load(),

@@ -83,6 +83,7 @@ func (a *Agent) spec(ctx context.Context, w *wish) (worker.Start, error) {
 			a.options.Log.Warn("cannot read the previous revision, so all functions are treated as changed", "pipeline", s.Pipeline, "error", err)
 		}
 	}
+	s.Resyncs = resyncRequests(p, s.Graph)
 	s.Resumed, s.InexactSinks = p.Job.Resumed, p.Restored || p.Divergences > 0
 	s.Newest = func(ctx context.Context, region int, attempt uint64) (*snapshot.Manifest, error) {
 		return a.newest(ctx, p.UID, region, attempt)

@@ -1,6 +1,10 @@
 package cluster
 
-import "time"
+import (
+	"time"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+)
 
 // FinalNumbersRetention is how long a worker keeps reporting the metrics of a finished job.
 const FinalNumbersRetention = 30 * time.Second
@@ -53,6 +57,8 @@ type OperatorNumbers struct {
 	GuestHeldNanos, GuestProcessorNanos            uint64
 	Splits                                         *Splits // nil: it is no source
 	Codes                                          *Codes  // nil: all keys have the same
+
+	Tables []*weirv1.TableStatus // immutable
 }
 
 // Codes are the two codes of a function, since its task has both.

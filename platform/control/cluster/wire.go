@@ -271,7 +271,7 @@ func jobMessage(j JobNumbers) *weirv1.JobNumbers {
 				GuestCalls: o.GuestCalls, GuestTraps: o.GuestTraps, GuestNanos: o.GuestNanos, GuestMemory: o.GuestMemory,
 				MessagesWaiting: o.MessagesWaiting, RequestsInFlight: o.RequestsInFlight, Quarantined: o.Quarantined,
 				LoopBytes: o.LoopBytes, Problem: o.Problem, ProblemMicros: o.ProblemMicros, ProblemSince: o.ProblemSince,
-				GuestHeldNanos: o.GuestHeldNanos, GuestProcessorNanos: o.GuestProcessorNanos, Splits: splitsMessage(o.Splits),
+				GuestHeldNanos: o.GuestHeldNanos, GuestProcessorNanos: o.GuestProcessorNanos, Splits: splitsMessage(o.Splits), Tables: o.Tables,
 			})
 		}
 		for i, o := range t.Operators {
@@ -300,7 +300,7 @@ func jobOf(m *weirv1.JobNumbers) JobNumbers {
 				GuestCalls: o.GetGuestCalls(), GuestTraps: o.GetGuestTraps(), GuestNanos: o.GetGuestNanos(), GuestMemory: o.GetGuestMemory(),
 				MessagesWaiting: o.GetMessagesWaiting(), RequestsInFlight: o.GetRequestsInFlight(), Quarantined: o.GetQuarantined(),
 				LoopBytes: o.GetLoopBytes(), Problem: o.GetProblem(), ProblemMicros: o.GetProblemMicros(), ProblemSince: o.GetProblemSince(),
-				GuestHeldNanos: o.GetGuestHeldNanos(), GuestProcessorNanos: o.GetGuestProcessorNanos(), Splits: splitsOf(o.GetSplits()), Codes: codesOf(o),
+				GuestHeldNanos: o.GetGuestHeldNanos(), GuestProcessorNanos: o.GetGuestProcessorNanos(), Splits: splitsOf(o.GetSplits()), Codes: codesOf(o), Tables: o.GetTables(),
 			})
 		}
 		out.Tasks = append(out.Tasks, n)

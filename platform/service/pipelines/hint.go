@@ -22,11 +22,11 @@ func ErrorHint(p *catalog.Pipeline, e *catalog.JobError) string {
 		return fmt.Sprintf("to skip the lost records, add 'on_data_lost' = 'skip' to the table in SQL, or options: {on_data_lost: skip} to the source in a pipeline file "+
 			"(if its connector has that option), and run weir pipeline apply FILE; or, if the source was restored to an earlier state, resume "+
 			"from a checkpoint of that time: weir checkpoint list %s, then weir pipeline resume %s --from-checkpoint ID "+
-			"--allow-duplicates", p.Name, p.Name)
+			"--allow-duplicates; for a CDC source, weir pipeline resync %[1]s corrects the results instead", p.Name, p.Name)
 	case class == catalog.ErrorOutputLost:
 		return fmt.Sprintf("bring back the destination's missing data and run weir pipeline resume %[1]s; or write the output again from a checkpoint or savepoint "+
 			"that precedes the loss (see weir checkpoint list %[1]s and weir savepoint list); or, to continue without the lost output, "+
-			"run weir pipeline resume %[1]s --accept-data-loss", p.Name)
+			"run weir pipeline resume %[1]s --accept-data-loss; with CDC sources, weir pipeline resync %[1]s repairs mirrors and keyed database tables", p.Name)
 	case class == catalog.ErrorInDoubt:
 		return fmt.Sprintf("check whether the topic contains the output of that checkpoint, then run weir pipeline resume %s with "+
 			"--assume-published (skips the output, which is lost if it is missing) or --publish-again (duplicates it if it is present)", p.Name)

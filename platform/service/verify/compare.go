@@ -19,7 +19,7 @@ const (
 	MaxDifferences = 1000
 	// maxShownRows is the number of rows that it lists for each side of a key.
 	maxShownRows = 3
-	// MaxRepairRows and MaxRepairBytes bound the rows that one run repairs in each sink.
+	// MaxRepairRows and MaxRepairBytes bound the rows that one transaction repairs.
 	MaxRepairRows  = 10_000
 	MaxRepairBytes = 16 << 20
 	// maxPairedRows bounds the rows of a key that are compared pairwise.

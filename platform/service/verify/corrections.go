@@ -6,15 +6,25 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-// corrections is a list within the limits of one repair.
+// corrections is a bounded list.
 type corrections struct {
 	list      []Correction
 	bytes     int
 	truncated bool
+
+	maxRows, maxBytes int
+}
+
+// emptyCorrections returns a list with the limits for one target.
+func (j *Job) emptyCorrections() corrections {
+	if j.Mode.Unlimited {
+		return corrections{maxRows: maxPassRows / len(j.Targets), maxBytes: maxPassBytes / len(j.Targets)}
+	}
+	return corrections{maxRows: MaxRepairRows, maxBytes: MaxRepairBytes}
 }
 
 func (l *corrections) add(c Correction) {
-	if size := l.bytes + len(c.Key) + len(c.Row); len(l.list) < MaxRepairRows && size <= MaxRepairBytes {
+	if size := l.bytes + len(c.Key) + len(c.Row); len(l.list) < l.maxRows && (size <= l.maxBytes || len(l.list) == 0) {
 		l.list, l.bytes = append(l.list, c), size
 	} else {
 		l.truncated = true
@@ -36,7 +46,8 @@ func (c *comparison) selectCorrections() {
 		}
 	}
 	if c.Corrections = c.writes.list; c.writes.truncated || c.deletes.truncated {
-		c.note("one run repairs at most %d rows or %d MiB; run it again", MaxRepairRows, MaxRepairBytes>>20)
+		c.Truncated = true
+		c.note("one run repairs at most %d rows or %d MiB; run it again", c.writes.maxRows, c.writes.maxBytes>>20)
 	}
 }
 

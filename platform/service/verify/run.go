@@ -105,11 +105,11 @@ func (r *run) readMarks(ctx context.Context, m *snapshot.Manifest, targets []*Ta
 	return nil
 }
 
-// verify adds the comparisons of the targets to the report.
-func (r *run) verify(ctx context.Context, targets []*Target) error {
+// verify compares the targets once, and repairs them if the mode requires it.
+func (r *run) verify(ctx context.Context, targets []*Target) ([]*Outcome, error) {
 	job, release, err := r.hold(ctx, MaxSnapshotHold, targets)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	r.report.Checkpoint = job.Checkpoint
 	var written *journal
@@ -123,10 +123,10 @@ func (r *run) verify(ctx context.Context, targets []*Target) error {
 	}
 	outcomes, err := r.Dispatch(ctx, job, release)
 	if release(); err != nil {
-		return err
+		return nil, err
 	}
 	for i, o := range outcomes {
-		if r.report.Results = append(r.report.Results, o.Report); !r.mode.Repairs {
+		if !r.mode.Repairs {
 			continue
 		}
 		if err := r.repair(ctx, targets[i], o, written); err != nil {
@@ -137,14 +137,22 @@ func (r *run) verify(ctx context.Context, targets []*Target) error {
 			}
 		}
 	}
+	return outcomes, nil
+}
+
+// repair writes the corrections of a sink.
+func (r *run) repair(ctx context.Context, t *Target, o *Outcome, written *journal) error {
+	for _, part := range splitTransactions(o.Corrections) {
+		if err := r.write(ctx, t, o, part, written); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
-// repair writes the corrections of a sink between two of its transactions.
-func (r *run) repair(ctx context.Context, t *Target, o *Outcome, written *journal) error {
-	if len(o.Corrections) == 0 {
-		return nil
-	}
+// write commits corrections between two transactions of their sink.
+func (r *run) write(ctx context.Context, t *Target, o *Outcome, part []Correction, written *journal) error {
+	r.deleteSavepoints(ctx, r.pipeline.UID) // the comparison has finished
 	job, release, err := r.hold(ctx, MaxRepairHold, []*Target{t})
 	if err != nil {
 		return err
@@ -152,16 +160,17 @@ func (r *run) repair(ctx context.Context, t *Target, o *Outcome, written *journa
 	defer release()
 	ctx, cancel := context.WithTimeout(ctx, MaxRepairHold)
 	defer cancel()
-	if job.Corrections, err = written.unchanged(ctx, t, o.Corrections); err != nil {
+	if job.Corrections, err = written.unchanged(ctx, t, part); err != nil {
 		return err
 	}
-	if o.Report.SupersededKeys = uint64(len(o.Corrections) - len(job.Corrections)); len(job.Corrections) == 0 {
+	if o.Report.SupersededKeys += uint64(len(part) - len(job.Corrections)); len(job.Corrections) == 0 {
 		return nil
 	}
 	repaired, err := r.Dispatch(ctx, job, release)
 	if err != nil {
 		return err
 	}
-	o.Report.RepairedKeys, o.Report.Notes = repaired[0].Report.GetRepairedKeys(), append(o.Report.Notes, repaired[0].Report.GetNotes()...)
+	o.Report.RepairedKeys += repaired[0].Report.GetRepairedKeys()
+	o.Report.Notes = append(o.Report.Notes, repaired[0].Report.GetNotes()...)
 	return nil
 }

@@ -79,7 +79,7 @@ func (s *Service) Verify(ctx context.Context, r *weirv1.VerifyPipelineRequest) (
 
 // Repair compares the results of a pipeline, and rewrites the missing and altered rows of its sinks.
 func (s *Service) Repair(ctx context.Context, r *weirv1.RepairPipelineRequest) (*weirv1.RepairPipelineResponse, error) {
-	report, err := s.execute(ctx, r.GetNamespace(), r.GetName(), r.GetResults(), Mode{Repairs: true, DeletesExtra: r.GetDeleteExtra()})
+	report, err := s.execute(ctx, r.GetNamespace(), r.GetName(), r.GetResults(), Mode{Repairs: true, DeletesExtra: r.GetDeleteExtra(), Unlimited: r.GetUnlimited()})
 	return &weirv1.RepairPipelineResponse{Verification: report}, err
 }
 
@@ -105,7 +105,7 @@ func (s *Service) execute(ctx context.Context, namespace, name string, results [
 	case err != nil:
 		return nil, err
 	case len(targets) > 0:
-		if err := r.verify(ctx, targets); err != nil {
+		if err := r.verifyAll(ctx, targets); err != nil {
 			report.Verdict, report.Reason = inconclusive, cmp.Or(context.Cause(ctx), err).Error()
 		}
 	case len(report.Results) == 0:
@@ -142,7 +142,7 @@ func (s *Service) leave(ctx context.Context, p *catalog.Pipeline) {
 	s.mu.Lock()
 	s.running = slices.DeleteFunc(s.running, func(other *catalog.Pipeline) bool { return other == p })
 	s.mu.Unlock()
-	s.deleteSavepoints(ctx)
+	s.deleteSavepoints(ctx, "")
 }
 
 func (s *Service) isRunning(uid string) bool {
@@ -151,12 +151,12 @@ func (s *Service) isRunning(uid string) bool {
 	return slices.ContainsFunc(s.running, func(p *catalog.Pipeline) bool { return p.UID == uid })
 }
 
-// deleteSavepoints deletes the savepoints of the runs that have ended.
-func (s *Service) deleteSavepoints(ctx context.Context) {
+// deleteSavepoints deletes the savepoints of the runs that have ended, and of the run of the pipeline with the given UID.
+func (s *Service) deleteSavepoints(ctx context.Context, uid string) {
 	ctx, cancel := context.WithTimeout(ctx, sweepEvery)
 	defer cancel()
 	for sp := range s.Pipelines.Catalog().Savepoints() {
-		if sp.Label != savepoints.VerificationLabel || s.isRunning(sp.UID) {
+		if sp.Label != savepoints.VerificationLabel || sp.UID != uid && s.isRunning(sp.UID) {
 			continue
 		}
 		_, err := s.Savepoints.Delete(ctx, &weirv1.DeleteSavepointRequest{Namespace: sp.Namespace, Id: sp.ID})
@@ -170,7 +170,7 @@ func (s *Service) deleteSavepoints(ctx context.Context) {
 func (s *Service) Run(ctx context.Context) {
 	for backoff.Sleep(ctx, sweepEvery) {
 		if s.Pipelines.Options.Node.Leads() {
-			s.deleteSavepoints(ctx)
+			s.deleteSavepoints(ctx, "")
 		}
 	}
 }

@@ -52,6 +52,7 @@ type Job struct {
 type Mode struct {
 	Repairs      bool // for missing and altered rows
 	DeletesExtra bool // also for the keys that the query does not produce
+	Unlimited    bool // for several transactions
 }
 
 // Correction is the expected row of a differing key. Both are packed.
@@ -68,6 +69,7 @@ type Correction struct {
 type Outcome struct {
 	Report      *weirv1.VerifiedResult
 	Corrections []Correction
+	Truncated   bool // some corrections exceed the limit
 }
 
 func (o *Outcome) note(format string, args ...any) {
@@ -191,6 +193,8 @@ func (e *execution) newComparison(t *Target) *comparison {
 		Outcome: &Outcome{Report: &weirv1.VerifiedResult{Name: deploy.ResultName(n.Stored), Verdict: inconclusive}},
 		rounded: t.Rounded, repairs: e.job.Mode.Repairs && upserts, deletesExtra: e.job.Mode.DeletesExtra,
 	}
+	c.writes = e.job.emptyCorrections()
+	c.deletes = c.writes
 	if v := physical.As[view.Config](n.Stored); v != nil && !v.Counted {
 		key, upserts = n.Key[0], !v.Unordered
 	}

@@ -2541,6 +2541,7 @@ type OperatorNumbers struct {
 	Canary              *CodeNumbers           `protobuf:"bytes,29,opt,name=canary,proto3" json:"canary,omitempty"`
 	Others              *CodeNumbers           `protobuf:"bytes,30,opt,name=others,proto3" json:"others,omitempty"`
 	StateDisk           int64                  `protobuf:"zigzag64,31,opt,name=state_disk,json=stateDisk,proto3" json:"state_disk,omitempty"`
+	Tables              []*TableStatus         `protobuf:"bytes,32,rep,name=tables,proto3" json:"tables,omitempty"` // A sink reports only its stale tables.
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -2790,6 +2791,13 @@ func (x *OperatorNumbers) GetStateDisk() int64 {
 		return x.StateDisk
 	}
 	return 0
+}
+
+func (x *OperatorNumbers) GetTables() []*TableStatus {
+	if x != nil {
+		return x.Tables
+	}
+	return nil
 }
 
 type DrainRequest struct {
@@ -3699,7 +3707,7 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"behind_lag\x18\a \x01(\x04R\tbehindLag\x12\x12\n" +
 	"\x04idle\x18\b \x01(\bR\x04idle\x12\x1a\n" +
-	"\bblocking\x18\t \x01(\bR\bblocking\"\xa6\b\n" +
+	"\bblocking\x18\t \x01(\bR\bblocking\"\xd4\b\n" +
 	"\x0fOperatorNumbers\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x1d\n" +
@@ -3742,7 +3750,8 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\x06canary\x18\x1d \x01(\v2\x14.weir.v1.CodeNumbersR\x06canary\x12,\n" +
 	"\x06others\x18\x1e \x01(\v2\x14.weir.v1.CodeNumbersR\x06others\x12\x1d\n" +
 	"\n" +
-	"state_disk\x18\x1f \x01(\x12R\tstateDisk\"$\n" +
+	"state_disk\x18\x1f \x01(\x12R\tstateDisk\x12,\n" +
+	"\x06tables\x18  \x03(\v2\x14.weir.v1.TableStatusR\x06tables\"$\n" +
 	"\fDrainRequest\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"#\n" +
 	"\rDrainResponse\x12\x12\n" +
@@ -3861,6 +3870,7 @@ var file_weir_v1_cluster_proto_goTypes = []any{
 	(*durationpb.Duration)(nil),   // 45: google.protobuf.Duration
 	(*timestamppb.Timestamp)(nil), // 46: google.protobuf.Timestamp
 	(*CodeNumbers)(nil),           // 47: weir.v1.CodeNumbers
+	(*TableStatus)(nil),           // 48: weir.v1.TableStatus
 }
 var file_weir_v1_cluster_proto_depIdxs = []int32{
 	6,  // 0: weir.v1.FollowResponse.assignments:type_name -> weir.v1.Assignments
@@ -3895,32 +3905,33 @@ var file_weir_v1_cluster_proto_depIdxs = []int32{
 	29, // 29: weir.v1.OperatorNumbers.splits:type_name -> weir.v1.SplitNumbers
 	47, // 30: weir.v1.OperatorNumbers.canary:type_name -> weir.v1.CodeNumbers
 	47, // 31: weir.v1.OperatorNumbers.others:type_name -> weir.v1.CodeNumbers
-	38, // 32: weir.v1.FollowViewResponse.entries:type_name -> weir.v1.ViewEntry
-	0,  // 33: weir.v1.ClusterService.About:input_type -> weir.v1.AboutRequest
-	2,  // 34: weir.v1.ClusterService.Join:input_type -> weir.v1.JoinRequest
-	4,  // 35: weir.v1.ClusterService.Follow:input_type -> weir.v1.FollowRequest
-	11, // 36: weir.v1.ClusterService.Report:input_type -> weir.v1.ReportRequest
-	31, // 37: weir.v1.ClusterService.Drain:input_type -> weir.v1.DrainRequest
-	33, // 38: weir.v1.ClusterService.Leave:input_type -> weir.v1.LeaveRequest
-	35, // 39: weir.v1.ClusterService.FindTopic:input_type -> weir.v1.FindTopicRequest
-	40, // 40: weir.v1.ClusterService.FindReach:input_type -> weir.v1.FindReachRequest
-	37, // 41: weir.v1.ClusterService.FollowView:input_type -> weir.v1.FollowViewRequest
-	42, // 42: weir.v1.ClusterService.Announce:input_type -> weir.v1.AnnounceRequest
-	1,  // 43: weir.v1.ClusterService.About:output_type -> weir.v1.AboutResponse
-	3,  // 44: weir.v1.ClusterService.Join:output_type -> weir.v1.JoinResponse
-	5,  // 45: weir.v1.ClusterService.Follow:output_type -> weir.v1.FollowResponse
-	14, // 46: weir.v1.ClusterService.Report:output_type -> weir.v1.ReportResponse
-	32, // 47: weir.v1.ClusterService.Drain:output_type -> weir.v1.DrainResponse
-	34, // 48: weir.v1.ClusterService.Leave:output_type -> weir.v1.LeaveResponse
-	36, // 49: weir.v1.ClusterService.FindTopic:output_type -> weir.v1.FindTopicResponse
-	41, // 50: weir.v1.ClusterService.FindReach:output_type -> weir.v1.FindReachResponse
-	39, // 51: weir.v1.ClusterService.FollowView:output_type -> weir.v1.FollowViewResponse
-	43, // 52: weir.v1.ClusterService.Announce:output_type -> weir.v1.AnnounceResponse
-	43, // [43:53] is the sub-list for method output_type
-	33, // [33:43] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	48, // 32: weir.v1.OperatorNumbers.tables:type_name -> weir.v1.TableStatus
+	38, // 33: weir.v1.FollowViewResponse.entries:type_name -> weir.v1.ViewEntry
+	0,  // 34: weir.v1.ClusterService.About:input_type -> weir.v1.AboutRequest
+	2,  // 35: weir.v1.ClusterService.Join:input_type -> weir.v1.JoinRequest
+	4,  // 36: weir.v1.ClusterService.Follow:input_type -> weir.v1.FollowRequest
+	11, // 37: weir.v1.ClusterService.Report:input_type -> weir.v1.ReportRequest
+	31, // 38: weir.v1.ClusterService.Drain:input_type -> weir.v1.DrainRequest
+	33, // 39: weir.v1.ClusterService.Leave:input_type -> weir.v1.LeaveRequest
+	35, // 40: weir.v1.ClusterService.FindTopic:input_type -> weir.v1.FindTopicRequest
+	40, // 41: weir.v1.ClusterService.FindReach:input_type -> weir.v1.FindReachRequest
+	37, // 42: weir.v1.ClusterService.FollowView:input_type -> weir.v1.FollowViewRequest
+	42, // 43: weir.v1.ClusterService.Announce:input_type -> weir.v1.AnnounceRequest
+	1,  // 44: weir.v1.ClusterService.About:output_type -> weir.v1.AboutResponse
+	3,  // 45: weir.v1.ClusterService.Join:output_type -> weir.v1.JoinResponse
+	5,  // 46: weir.v1.ClusterService.Follow:output_type -> weir.v1.FollowResponse
+	14, // 47: weir.v1.ClusterService.Report:output_type -> weir.v1.ReportResponse
+	32, // 48: weir.v1.ClusterService.Drain:output_type -> weir.v1.DrainResponse
+	34, // 49: weir.v1.ClusterService.Leave:output_type -> weir.v1.LeaveResponse
+	36, // 50: weir.v1.ClusterService.FindTopic:output_type -> weir.v1.FindTopicResponse
+	41, // 51: weir.v1.ClusterService.FindReach:output_type -> weir.v1.FindReachResponse
+	39, // 52: weir.v1.ClusterService.FollowView:output_type -> weir.v1.FollowViewResponse
+	43, // 53: weir.v1.ClusterService.Announce:output_type -> weir.v1.AnnounceResponse
+	44, // [44:54] is the sub-list for method output_type
+	34, // [34:44] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_cluster_proto_init() }

@@ -125,7 +125,7 @@ func (x ResumePipelineRequest_Doubt) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ResumePipelineRequest_Doubt.Descriptor instead.
 func (ResumePipelineRequest_Doubt) EnumDescriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{30, 0}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{34, 0}
 }
 
 type Problem struct {
@@ -1735,21 +1735,23 @@ func (x *Checkpoint) GetManifest() string {
 }
 
 type PipelineStatus struct {
-	state             protoimpl.MessageState `protogen:"open.v1"`
-	Pipeline          *Pipeline              `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
-	Operators         []*OperatorStatus      `protobuf:"bytes,2,rep,name=operators,proto3" json:"operators,omitempty"`
-	LastCheckpoint    *Checkpoint            `protobuf:"bytes,3,opt,name=last_checkpoint,json=lastCheckpoint,proto3" json:"last_checkpoint,omitempty"`
-	CheckpointProblem string                 `protobuf:"bytes,4,opt,name=checkpoint_problem,json=checkpointProblem,proto3" json:"checkpoint_problem,omitempty"` // The reason why the last checkpoint attempt did not complete.
-	Warnings          []string               `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	RecordsIn         uint64                 `protobuf:"varint,6,opt,name=records_in,json=recordsIn,proto3" json:"records_in,omitempty"`
-	RecordsOut        uint64                 `protobuf:"varint,7,opt,name=records_out,json=recordsOut,proto3" json:"records_out,omitempty"`
-	LagRecords        uint64                 `protobuf:"varint,8,opt,name=lag_records,json=lagRecords,proto3" json:"lag_records,omitempty"`
-	Functions         *FunctionsStatus       `protobuf:"bytes,9,opt,name=functions,proto3" json:"functions,omitempty"`                                           // Absent if the pipeline has no stateful functions.
-	MemoryBytes       uint64                 `protobuf:"varint,10,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`                  // The reserved memory, on all workers together.
-	MemoryLimitBytes  uint64                 `protobuf:"varint,11,opt,name=memory_limit_bytes,json=memoryLimitBytes,proto3" json:"memory_limit_bytes,omitempty"` // The most that the pipeline could reserve now.
-	StateDiskBytes    uint64                 `protobuf:"varint,12,opt,name=state_disk_bytes,json=stateDiskBytes,proto3" json:"state_disk_bytes,omitempty"`       // The size of the state on the workers' disks.
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	state               protoimpl.MessageState `protogen:"open.v1"`
+	Pipeline            *Pipeline              `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
+	Operators           []*OperatorStatus      `protobuf:"bytes,2,rep,name=operators,proto3" json:"operators,omitempty"`
+	LastCheckpoint      *Checkpoint            `protobuf:"bytes,3,opt,name=last_checkpoint,json=lastCheckpoint,proto3" json:"last_checkpoint,omitempty"`
+	CheckpointProblem   string                 `protobuf:"bytes,4,opt,name=checkpoint_problem,json=checkpointProblem,proto3" json:"checkpoint_problem,omitempty"` // The reason why the last checkpoint attempt did not complete.
+	Warnings            []string               `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	RecordsIn           uint64                 `protobuf:"varint,6,opt,name=records_in,json=recordsIn,proto3" json:"records_in,omitempty"`
+	RecordsOut          uint64                 `protobuf:"varint,7,opt,name=records_out,json=recordsOut,proto3" json:"records_out,omitempty"`
+	LagRecords          uint64                 `protobuf:"varint,8,opt,name=lag_records,json=lagRecords,proto3" json:"lag_records,omitempty"`
+	Functions           *FunctionsStatus       `protobuf:"bytes,9,opt,name=functions,proto3" json:"functions,omitempty"`                                                  // Absent if the pipeline has no stateful functions.
+	MemoryBytes         uint64                 `protobuf:"varint,10,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`                         // The reserved memory, on all workers together.
+	MemoryLimitBytes    uint64                 `protobuf:"varint,11,opt,name=memory_limit_bytes,json=memoryLimitBytes,proto3" json:"memory_limit_bytes,omitempty"`        // The most that the pipeline could reserve now.
+	StateDiskBytes      uint64                 `protobuf:"varint,12,opt,name=state_disk_bytes,json=stateDiskBytes,proto3" json:"state_disk_bytes,omitempty"`              // The size of the state on the workers' disks.
+	Tables              []*TableStatus         `protobuf:"bytes,13,rep,name=tables,proto3" json:"tables,omitempty"`                                                       // The tables of the running CDC sources, ordered by name.
+	PublishedCheckpoint uint64                 `protobuf:"varint,14,opt,name=published_checkpoint,json=publishedCheckpoint,proto3" json:"published_checkpoint,omitempty"` // The ID of the last checkpoint whose output is visible.
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *PipelineStatus) Reset() {
@@ -1866,6 +1868,310 @@ func (x *PipelineStatus) GetStateDiskBytes() uint64 {
 	return 0
 }
 
+func (x *PipelineStatus) GetTables() []*TableStatus {
+	if x != nil {
+		return x.Tables
+	}
+	return nil
+}
+
+func (x *PipelineStatus) GetPublishedCheckpoint() uint64 {
+	if x != nil {
+		return x.PublishedCheckpoint
+	}
+	return 0
+}
+
+// TableStatus is the progress of a table that a CDC source captures.
+type TableStatus struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Source        string                 `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`                                     // The operator that reads the table.
+	Phase         string                 `protobuf:"bytes,3,opt,name=phase,proto3" json:"phase,omitempty"`                                       // snapshotting, streaming, resyncing or stale.
+	Detail        string                 `protobuf:"bytes,4,opt,name=detail,proto3" json:"detail,omitempty"`                                     // The cause of a resync or of staleness.
+	CopiedRows    uint64                 `protobuf:"varint,5,opt,name=copied_rows,json=copiedRows,proto3" json:"copied_rows,omitempty"`          // Of the running snapshot.
+	EstimatedRows uint64                 `protobuf:"varint,6,opt,name=estimated_rows,json=estimatedRows,proto3" json:"estimated_rows,omitempty"` // The total of the running snapshot; 0 if unknown.
+	LagMs         uint64                 `protobuf:"varint,7,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`                         // The age of the last change that was read; 0 if the source has caught up, or if it is unknown.
+	ResyncId      int64                  `protobuf:"varint,8,opt,name=resync_id,json=resyncId,proto3" json:"resync_id,omitempty"`                // The last resync request that has started.
+	ResyncPending bool                   `protobuf:"varint,9,opt,name=resync_pending,json=resyncPending,proto3" json:"resync_pending,omitempty"` // A resync was requested, and has not started.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TableStatus) Reset() {
+	*x = TableStatus{}
+	mi := &file_weir_v1_pipeline_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TableStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TableStatus) ProtoMessage() {}
+
+func (x *TableStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_pipeline_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TableStatus.ProtoReflect.Descriptor instead.
+func (*TableStatus) Descriptor() ([]byte, []int) {
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *TableStatus) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *TableStatus) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *TableStatus) GetPhase() string {
+	if x != nil {
+		return x.Phase
+	}
+	return ""
+}
+
+func (x *TableStatus) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+func (x *TableStatus) GetCopiedRows() uint64 {
+	if x != nil {
+		return x.CopiedRows
+	}
+	return 0
+}
+
+func (x *TableStatus) GetEstimatedRows() uint64 {
+	if x != nil {
+		return x.EstimatedRows
+	}
+	return 0
+}
+
+func (x *TableStatus) GetLagMs() uint64 {
+	if x != nil {
+		return x.LagMs
+	}
+	return 0
+}
+
+func (x *TableStatus) GetResyncId() int64 {
+	if x != nil {
+		return x.ResyncId
+	}
+	return 0
+}
+
+func (x *TableStatus) GetResyncPending() bool {
+	if x != nil {
+		return x.ResyncPending
+	}
+	return false
+}
+
+type ResyncPipelineRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Table         string                 `protobuf:"bytes,3,opt,name=table,proto3" json:"table,omitempty"` // A source, schema.table or an unqualified table name. The default is all tables.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResyncPipelineRequest) Reset() {
+	*x = ResyncPipelineRequest{}
+	mi := &file_weir_v1_pipeline_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResyncPipelineRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResyncPipelineRequest) ProtoMessage() {}
+
+func (x *ResyncPipelineRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_pipeline_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResyncPipelineRequest.ProtoReflect.Descriptor instead.
+func (*ResyncPipelineRequest) Descriptor() ([]byte, []int) {
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *ResyncPipelineRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *ResyncPipelineRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ResyncPipelineRequest) GetTable() string {
+	if x != nil {
+		return x.Table
+	}
+	return ""
+}
+
+type ResyncPipelineResponse struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	ResyncId int64                  `protobuf:"varint,1,opt,name=resync_id,json=resyncId,proto3" json:"resync_id,omitempty"`
+	Targets  []*ResyncTarget        `protobuf:"bytes,2,rep,name=targets,proto3" json:"targets,omitempty"`
+	// The keyed SQL database sinks to pass to VerifyService.RepairPipeline when the tables are streaming again.
+	RepairableSinks []string `protobuf:"bytes,3,rep,name=repairable_sinks,json=repairableSinks,proto3" json:"repairable_sinks,omitempty"`
+	AcceptedLoss    bool     `protobuf:"varint,4,opt,name=accepted_loss,json=acceptedLoss,proto3" json:"accepted_loss,omitempty"` // A destination had lost published output, so the request applies to all tables.
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *ResyncPipelineResponse) Reset() {
+	*x = ResyncPipelineResponse{}
+	mi := &file_weir_v1_pipeline_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResyncPipelineResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResyncPipelineResponse) ProtoMessage() {}
+
+func (x *ResyncPipelineResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_pipeline_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResyncPipelineResponse.ProtoReflect.Descriptor instead.
+func (*ResyncPipelineResponse) Descriptor() ([]byte, []int) {
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *ResyncPipelineResponse) GetResyncId() int64 {
+	if x != nil {
+		return x.ResyncId
+	}
+	return 0
+}
+
+func (x *ResyncPipelineResponse) GetTargets() []*ResyncTarget {
+	if x != nil {
+		return x.Targets
+	}
+	return nil
+}
+
+func (x *ResyncPipelineResponse) GetRepairableSinks() []string {
+	if x != nil {
+		return x.RepairableSinks
+	}
+	return nil
+}
+
+func (x *ResyncPipelineResponse) GetAcceptedLoss() bool {
+	if x != nil {
+		return x.AcceptedLoss
+	}
+	return false
+}
+
+type ResyncTarget struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Source        string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"` // An operator.
+	Table         string                 `protobuf:"bytes,2,opt,name=table,proto3" json:"table,omitempty"`   // A table of a mirror; empty for all tables of the source.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResyncTarget) Reset() {
+	*x = ResyncTarget{}
+	mi := &file_weir_v1_pipeline_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResyncTarget) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResyncTarget) ProtoMessage() {}
+
+func (x *ResyncTarget) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_pipeline_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResyncTarget.ProtoReflect.Descriptor instead.
+func (*ResyncTarget) Descriptor() ([]byte, []int) {
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *ResyncTarget) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *ResyncTarget) GetTable() string {
+	if x != nil {
+		return x.Table
+	}
+	return ""
+}
+
 type ListPipelinesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -1875,7 +2181,7 @@ type ListPipelinesRequest struct {
 
 func (x *ListPipelinesRequest) Reset() {
 	*x = ListPipelinesRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[17]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1887,7 +2193,7 @@ func (x *ListPipelinesRequest) String() string {
 func (*ListPipelinesRequest) ProtoMessage() {}
 
 func (x *ListPipelinesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[17]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1900,7 +2206,7 @@ func (x *ListPipelinesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPipelinesRequest.ProtoReflect.Descriptor instead.
 func (*ListPipelinesRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{17}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListPipelinesRequest) GetNamespace() string {
@@ -1919,7 +2225,7 @@ type ListPipelinesResponse struct {
 
 func (x *ListPipelinesResponse) Reset() {
 	*x = ListPipelinesResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[18]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1931,7 +2237,7 @@ func (x *ListPipelinesResponse) String() string {
 func (*ListPipelinesResponse) ProtoMessage() {}
 
 func (x *ListPipelinesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[18]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1944,7 +2250,7 @@ func (x *ListPipelinesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPipelinesResponse.ProtoReflect.Descriptor instead.
 func (*ListPipelinesResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{18}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ListPipelinesResponse) GetPipelines() []*Pipeline {
@@ -1964,7 +2270,7 @@ type GetPipelineRequest struct {
 
 func (x *GetPipelineRequest) Reset() {
 	*x = GetPipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[19]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1976,7 +2282,7 @@ func (x *GetPipelineRequest) String() string {
 func (*GetPipelineRequest) ProtoMessage() {}
 
 func (x *GetPipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[19]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1989,7 +2295,7 @@ func (x *GetPipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPipelineRequest.ProtoReflect.Descriptor instead.
 func (*GetPipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{19}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GetPipelineRequest) GetNamespace() string {
@@ -2017,7 +2323,7 @@ type GetPipelineResponse struct {
 
 func (x *GetPipelineResponse) Reset() {
 	*x = GetPipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[20]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2029,7 +2335,7 @@ func (x *GetPipelineResponse) String() string {
 func (*GetPipelineResponse) ProtoMessage() {}
 
 func (x *GetPipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[20]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2042,7 +2348,7 @@ func (x *GetPipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPipelineResponse.ProtoReflect.Descriptor instead.
 func (*GetPipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{20}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *GetPipelineResponse) GetStatus() *PipelineStatus {
@@ -2092,7 +2398,7 @@ type GraphOperator struct {
 
 func (x *GraphOperator) Reset() {
 	*x = GraphOperator{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[21]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2104,7 +2410,7 @@ func (x *GraphOperator) String() string {
 func (*GraphOperator) ProtoMessage() {}
 
 func (x *GraphOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[21]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2117,7 +2423,7 @@ func (x *GraphOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GraphOperator.ProtoReflect.Descriptor instead.
 func (*GraphOperator) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{21}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GraphOperator) GetOperator() string {
@@ -2230,7 +2536,7 @@ type GraphInput struct {
 
 func (x *GraphInput) Reset() {
 	*x = GraphInput{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[22]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2242,7 +2548,7 @@ func (x *GraphInput) String() string {
 func (*GraphInput) ProtoMessage() {}
 
 func (x *GraphInput) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[22]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2255,7 +2561,7 @@ func (x *GraphInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GraphInput.ProtoReflect.Descriptor instead.
 func (*GraphInput) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{22}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *GraphInput) GetOperator() string {
@@ -2296,7 +2602,7 @@ type ExplainPipelineRequest struct {
 
 func (x *ExplainPipelineRequest) Reset() {
 	*x = ExplainPipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[23]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2308,7 +2614,7 @@ func (x *ExplainPipelineRequest) String() string {
 func (*ExplainPipelineRequest) ProtoMessage() {}
 
 func (x *ExplainPipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[23]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2321,7 +2627,7 @@ func (x *ExplainPipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainPipelineRequest.ProtoReflect.Descriptor instead.
 func (*ExplainPipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{23}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ExplainPipelineRequest) GetNamespace() string {
@@ -2347,7 +2653,7 @@ type ExplainPipelineResponse struct {
 
 func (x *ExplainPipelineResponse) Reset() {
 	*x = ExplainPipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[24]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2359,7 +2665,7 @@ func (x *ExplainPipelineResponse) String() string {
 func (*ExplainPipelineResponse) ProtoMessage() {}
 
 func (x *ExplainPipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[24]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2372,7 +2678,7 @@ func (x *ExplainPipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainPipelineResponse.ProtoReflect.Descriptor instead.
 func (*ExplainPipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{24}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ExplainPipelineResponse) GetCauses() []*Cause {
@@ -2400,7 +2706,7 @@ type Cause struct {
 
 func (x *Cause) Reset() {
 	*x = Cause{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[25]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2412,7 +2718,7 @@ func (x *Cause) String() string {
 func (*Cause) ProtoMessage() {}
 
 func (x *Cause) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[25]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2425,7 +2731,7 @@ func (x *Cause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cause.ProtoReflect.Descriptor instead.
 func (*Cause) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{25}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Cause) GetReason() string {
@@ -2501,7 +2807,7 @@ type WatchPipelineRequest struct {
 
 func (x *WatchPipelineRequest) Reset() {
 	*x = WatchPipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[26]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2513,7 +2819,7 @@ func (x *WatchPipelineRequest) String() string {
 func (*WatchPipelineRequest) ProtoMessage() {}
 
 func (x *WatchPipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[26]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2526,7 +2832,7 @@ func (x *WatchPipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPipelineRequest.ProtoReflect.Descriptor instead.
 func (*WatchPipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{26}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *WatchPipelineRequest) GetNamespace() string {
@@ -2552,7 +2858,7 @@ type WatchPipelineResponse struct {
 
 func (x *WatchPipelineResponse) Reset() {
 	*x = WatchPipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[27]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2564,7 +2870,7 @@ func (x *WatchPipelineResponse) String() string {
 func (*WatchPipelineResponse) ProtoMessage() {}
 
 func (x *WatchPipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[27]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2577,7 +2883,7 @@ func (x *WatchPipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPipelineResponse.ProtoReflect.Descriptor instead.
 func (*WatchPipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{27}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *WatchPipelineResponse) GetStatus() *PipelineStatus {
@@ -2598,7 +2904,7 @@ type StopPipelineRequest struct {
 
 func (x *StopPipelineRequest) Reset() {
 	*x = StopPipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[28]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2610,7 +2916,7 @@ func (x *StopPipelineRequest) String() string {
 func (*StopPipelineRequest) ProtoMessage() {}
 
 func (x *StopPipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[28]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2623,7 +2929,7 @@ func (x *StopPipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopPipelineRequest.ProtoReflect.Descriptor instead.
 func (*StopPipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{28}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *StopPipelineRequest) GetNamespace() string {
@@ -2656,7 +2962,7 @@ type StopPipelineResponse struct {
 
 func (x *StopPipelineResponse) Reset() {
 	*x = StopPipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[29]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2668,7 +2974,7 @@ func (x *StopPipelineResponse) String() string {
 func (*StopPipelineResponse) ProtoMessage() {}
 
 func (x *StopPipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[29]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2681,7 +2987,7 @@ func (x *StopPipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopPipelineResponse.ProtoReflect.Descriptor instead.
 func (*StopPipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{29}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *StopPipelineResponse) GetPipeline() *Pipeline {
@@ -2706,7 +3012,7 @@ type ResumePipelineRequest struct {
 
 func (x *ResumePipelineRequest) Reset() {
 	*x = ResumePipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[30]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2718,7 +3024,7 @@ func (x *ResumePipelineRequest) String() string {
 func (*ResumePipelineRequest) ProtoMessage() {}
 
 func (x *ResumePipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[30]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2731,7 +3037,7 @@ func (x *ResumePipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumePipelineRequest.ProtoReflect.Descriptor instead.
 func (*ResumePipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{30}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ResumePipelineRequest) GetNamespace() string {
@@ -2785,7 +3091,7 @@ type ResumePipelineResponse struct {
 
 func (x *ResumePipelineResponse) Reset() {
 	*x = ResumePipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[31]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2797,7 +3103,7 @@ func (x *ResumePipelineResponse) String() string {
 func (*ResumePipelineResponse) ProtoMessage() {}
 
 func (x *ResumePipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[31]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2810,7 +3116,7 @@ func (x *ResumePipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumePipelineResponse.ProtoReflect.Descriptor instead.
 func (*ResumePipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{31}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ResumePipelineResponse) GetPipeline() *Pipeline {
@@ -2834,7 +3140,7 @@ type RescalePipelineRequest struct {
 
 func (x *RescalePipelineRequest) Reset() {
 	*x = RescalePipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[32]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2846,7 +3152,7 @@ func (x *RescalePipelineRequest) String() string {
 func (*RescalePipelineRequest) ProtoMessage() {}
 
 func (x *RescalePipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[32]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2859,7 +3165,7 @@ func (x *RescalePipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescalePipelineRequest.ProtoReflect.Descriptor instead.
 func (*RescalePipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{32}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RescalePipelineRequest) GetNamespace() string {
@@ -2910,7 +3216,7 @@ type RescalePipelineResponse struct {
 
 func (x *RescalePipelineResponse) Reset() {
 	*x = RescalePipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[33]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2922,7 +3228,7 @@ func (x *RescalePipelineResponse) String() string {
 func (*RescalePipelineResponse) ProtoMessage() {}
 
 func (x *RescalePipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[33]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2935,7 +3241,7 @@ func (x *RescalePipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescalePipelineResponse.ProtoReflect.Descriptor instead.
 func (*RescalePipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{33}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RescalePipelineResponse) GetPipeline() *Pipeline {
@@ -2984,7 +3290,7 @@ type ListRevisionsRequest struct {
 
 func (x *ListRevisionsRequest) Reset() {
 	*x = ListRevisionsRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[34]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2996,7 +3302,7 @@ func (x *ListRevisionsRequest) String() string {
 func (*ListRevisionsRequest) ProtoMessage() {}
 
 func (x *ListRevisionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[34]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3009,7 +3315,7 @@ func (x *ListRevisionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRevisionsRequest.ProtoReflect.Descriptor instead.
 func (*ListRevisionsRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{34}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListRevisionsRequest) GetNamespace() string {
@@ -3042,7 +3348,7 @@ type ListRevisionsResponse struct {
 
 func (x *ListRevisionsResponse) Reset() {
 	*x = ListRevisionsResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[35]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3054,7 +3360,7 @@ func (x *ListRevisionsResponse) String() string {
 func (*ListRevisionsResponse) ProtoMessage() {}
 
 func (x *ListRevisionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[35]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3067,7 +3373,7 @@ func (x *ListRevisionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRevisionsResponse.ProtoReflect.Descriptor instead.
 func (*ListRevisionsResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{35}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ListRevisionsResponse) GetRevisions() []*PipelineRevision {
@@ -3101,7 +3407,7 @@ type PipelineRevision struct {
 
 func (x *PipelineRevision) Reset() {
 	*x = PipelineRevision{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[36]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3113,7 +3419,7 @@ func (x *PipelineRevision) String() string {
 func (*PipelineRevision) ProtoMessage() {}
 
 func (x *PipelineRevision) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[36]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3126,7 +3432,7 @@ func (x *PipelineRevision) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineRevision.ProtoReflect.Descriptor instead.
 func (*PipelineRevision) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{36}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *PipelineRevision) GetRevision() uint64 {
@@ -3232,7 +3538,7 @@ type RollbackPipelineRequest struct {
 
 func (x *RollbackPipelineRequest) Reset() {
 	*x = RollbackPipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[37]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3244,7 +3550,7 @@ func (x *RollbackPipelineRequest) String() string {
 func (*RollbackPipelineRequest) ProtoMessage() {}
 
 func (x *RollbackPipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[37]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3257,7 +3563,7 @@ func (x *RollbackPipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackPipelineRequest.ProtoReflect.Descriptor instead.
 func (*RollbackPipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{37}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RollbackPipelineRequest) GetNamespace() string {
@@ -3301,7 +3607,7 @@ type RollbackPipelineResponse struct {
 
 func (x *RollbackPipelineResponse) Reset() {
 	*x = RollbackPipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[38]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3313,7 +3619,7 @@ func (x *RollbackPipelineResponse) String() string {
 func (*RollbackPipelineResponse) ProtoMessage() {}
 
 func (x *RollbackPipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[38]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3326,7 +3632,7 @@ func (x *RollbackPipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackPipelineResponse.ProtoReflect.Descriptor instead.
 func (*RollbackPipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{38}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RollbackPipelineResponse) GetPipeline() *Pipeline {
@@ -3374,7 +3680,7 @@ type DeletePipelineRequest struct {
 
 func (x *DeletePipelineRequest) Reset() {
 	*x = DeletePipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[39]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3386,7 +3692,7 @@ func (x *DeletePipelineRequest) String() string {
 func (*DeletePipelineRequest) ProtoMessage() {}
 
 func (x *DeletePipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[39]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3399,7 +3705,7 @@ func (x *DeletePipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeletePipelineRequest.ProtoReflect.Descriptor instead.
 func (*DeletePipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{39}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *DeletePipelineRequest) GetNamespace() string {
@@ -3425,7 +3731,7 @@ type DeletePipelineResponse struct {
 
 func (x *DeletePipelineResponse) Reset() {
 	*x = DeletePipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[40]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3437,7 +3743,7 @@ func (x *DeletePipelineResponse) String() string {
 func (*DeletePipelineResponse) ProtoMessage() {}
 
 func (x *DeletePipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[40]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3450,7 +3756,7 @@ func (x *DeletePipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeletePipelineResponse.ProtoReflect.Descriptor instead.
 func (*DeletePipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{40}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *DeletePipelineResponse) GetWarnings() []string {
@@ -3472,7 +3778,7 @@ type LogsRequest struct {
 
 func (x *LogsRequest) Reset() {
 	*x = LogsRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[41]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3484,7 +3790,7 @@ func (x *LogsRequest) String() string {
 func (*LogsRequest) ProtoMessage() {}
 
 func (x *LogsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[41]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3497,7 +3803,7 @@ func (x *LogsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogsRequest.ProtoReflect.Descriptor instead.
 func (*LogsRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{41}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *LogsRequest) GetNamespace() string {
@@ -3541,7 +3847,7 @@ type LogLine struct {
 
 func (x *LogLine) Reset() {
 	*x = LogLine{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[42]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3553,7 +3859,7 @@ func (x *LogLine) String() string {
 func (*LogLine) ProtoMessage() {}
 
 func (x *LogLine) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[42]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3566,7 +3872,7 @@ func (x *LogLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogLine.ProtoReflect.Descriptor instead.
 func (*LogLine) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{42}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *LogLine) GetTime() *timestamppb.Timestamp {
@@ -3613,7 +3919,7 @@ type LogsResponse struct {
 
 func (x *LogsResponse) Reset() {
 	*x = LogsResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[43]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3625,7 +3931,7 @@ func (x *LogsResponse) String() string {
 func (*LogsResponse) ProtoMessage() {}
 
 func (x *LogsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[43]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3638,7 +3944,7 @@ func (x *LogsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogsResponse.ProtoReflect.Descriptor instead.
 func (*LogsResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{43}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *LogsResponse) GetLines() []*LogLine {
@@ -3658,7 +3964,7 @@ type ListCheckpointsRequest struct {
 
 func (x *ListCheckpointsRequest) Reset() {
 	*x = ListCheckpointsRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[44]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3670,7 +3976,7 @@ func (x *ListCheckpointsRequest) String() string {
 func (*ListCheckpointsRequest) ProtoMessage() {}
 
 func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[44]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3683,7 +3989,7 @@ func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsRequest.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{44}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ListCheckpointsRequest) GetNamespace() string {
@@ -3709,7 +4015,7 @@ type ListCheckpointsResponse struct {
 
 func (x *ListCheckpointsResponse) Reset() {
 	*x = ListCheckpointsResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[45]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3721,7 +4027,7 @@ func (x *ListCheckpointsResponse) String() string {
 func (*ListCheckpointsResponse) ProtoMessage() {}
 
 func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[45]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3734,7 +4040,7 @@ func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsResponse.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{45}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ListCheckpointsResponse) GetCheckpoints() []*Checkpoint {
@@ -3764,7 +4070,7 @@ type DeadLetter struct {
 
 func (x *DeadLetter) Reset() {
 	*x = DeadLetter{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[46]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3776,7 +4082,7 @@ func (x *DeadLetter) String() string {
 func (*DeadLetter) ProtoMessage() {}
 
 func (x *DeadLetter) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[46]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3789,7 +4095,7 @@ func (x *DeadLetter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadLetter.ProtoReflect.Descriptor instead.
 func (*DeadLetter) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{46}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *DeadLetter) GetId() uint64 {
@@ -3892,7 +4198,7 @@ type ListDeadLettersRequest struct {
 
 func (x *ListDeadLettersRequest) Reset() {
 	*x = ListDeadLettersRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[47]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3904,7 +4210,7 @@ func (x *ListDeadLettersRequest) String() string {
 func (*ListDeadLettersRequest) ProtoMessage() {}
 
 func (x *ListDeadLettersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[47]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3917,7 +4223,7 @@ func (x *ListDeadLettersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeadLettersRequest.ProtoReflect.Descriptor instead.
 func (*ListDeadLettersRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{47}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ListDeadLettersRequest) GetNamespace() string {
@@ -3987,7 +4293,7 @@ type ListDeadLettersResponse struct {
 
 func (x *ListDeadLettersResponse) Reset() {
 	*x = ListDeadLettersResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[48]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3999,7 +4305,7 @@ func (x *ListDeadLettersResponse) String() string {
 func (*ListDeadLettersResponse) ProtoMessage() {}
 
 func (x *ListDeadLettersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[48]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4012,7 +4318,7 @@ func (x *ListDeadLettersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeadLettersResponse.ProtoReflect.Descriptor instead.
 func (*ListDeadLettersResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{48}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ListDeadLettersResponse) GetLetters() []*DeadLetter {
@@ -4051,7 +4357,7 @@ type DeadLetterReason struct {
 
 func (x *DeadLetterReason) Reset() {
 	*x = DeadLetterReason{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[49]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4063,7 +4369,7 @@ func (x *DeadLetterReason) String() string {
 func (*DeadLetterReason) ProtoMessage() {}
 
 func (x *DeadLetterReason) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[49]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4076,7 +4382,7 @@ func (x *DeadLetterReason) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadLetterReason.ProtoReflect.Descriptor instead.
 func (*DeadLetterReason) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{49}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *DeadLetterReason) GetReason() string {
@@ -4128,7 +4434,7 @@ type ReplayDeadLettersRequest struct {
 
 func (x *ReplayDeadLettersRequest) Reset() {
 	*x = ReplayDeadLettersRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[50]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4140,7 +4446,7 @@ func (x *ReplayDeadLettersRequest) String() string {
 func (*ReplayDeadLettersRequest) ProtoMessage() {}
 
 func (x *ReplayDeadLettersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[50]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4153,7 +4459,7 @@ func (x *ReplayDeadLettersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayDeadLettersRequest.ProtoReflect.Descriptor instead.
 func (*ReplayDeadLettersRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{50}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ReplayDeadLettersRequest) GetNamespace() string {
@@ -4201,7 +4507,7 @@ type ReplayDeadLettersResponse struct {
 
 func (x *ReplayDeadLettersResponse) Reset() {
 	*x = ReplayDeadLettersResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[51]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4213,7 +4519,7 @@ func (x *ReplayDeadLettersResponse) String() string {
 func (*ReplayDeadLettersResponse) ProtoMessage() {}
 
 func (x *ReplayDeadLettersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[51]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4226,7 +4532,7 @@ func (x *ReplayDeadLettersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayDeadLettersResponse.ProtoReflect.Descriptor instead.
 func (*ReplayDeadLettersResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{51}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ReplayDeadLettersResponse) GetRecords() uint64 {
@@ -4258,7 +4564,7 @@ type DeleteDeadLettersRequest struct {
 
 func (x *DeleteDeadLettersRequest) Reset() {
 	*x = DeleteDeadLettersRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[52]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4270,7 +4576,7 @@ func (x *DeleteDeadLettersRequest) String() string {
 func (*DeleteDeadLettersRequest) ProtoMessage() {}
 
 func (x *DeleteDeadLettersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[52]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4283,7 +4589,7 @@ func (x *DeleteDeadLettersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteDeadLettersRequest.ProtoReflect.Descriptor instead.
 func (*DeleteDeadLettersRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{52}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *DeleteDeadLettersRequest) GetNamespace() string {
@@ -4337,7 +4643,7 @@ type DeleteDeadLettersResponse struct {
 
 func (x *DeleteDeadLettersResponse) Reset() {
 	*x = DeleteDeadLettersResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[53]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4349,7 +4655,7 @@ func (x *DeleteDeadLettersResponse) String() string {
 func (*DeleteDeadLettersResponse) ProtoMessage() {}
 
 func (x *DeleteDeadLettersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[53]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4362,7 +4668,7 @@ func (x *DeleteDeadLettersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteDeadLettersResponse.ProtoReflect.Descriptor instead.
 func (*DeleteDeadLettersResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{53}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *DeleteDeadLettersResponse) GetLetters() uint64 {
@@ -4392,7 +4698,7 @@ type IncompleteResult struct {
 
 func (x *IncompleteResult) Reset() {
 	*x = IncompleteResult{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[54]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4404,7 +4710,7 @@ func (x *IncompleteResult) String() string {
 func (*IncompleteResult) ProtoMessage() {}
 
 func (x *IncompleteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[54]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4417,7 +4723,7 @@ func (x *IncompleteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IncompleteResult.ProtoReflect.Descriptor instead.
 func (*IncompleteResult) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{54}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *IncompleteResult) GetPipeline() string {
@@ -4507,7 +4813,7 @@ type AcknowledgeIncompleteRequest struct {
 
 func (x *AcknowledgeIncompleteRequest) Reset() {
 	*x = AcknowledgeIncompleteRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[55]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4519,7 +4825,7 @@ func (x *AcknowledgeIncompleteRequest) String() string {
 func (*AcknowledgeIncompleteRequest) ProtoMessage() {}
 
 func (x *AcknowledgeIncompleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[55]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4532,7 +4838,7 @@ func (x *AcknowledgeIncompleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcknowledgeIncompleteRequest.ProtoReflect.Descriptor instead.
 func (*AcknowledgeIncompleteRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{55}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *AcknowledgeIncompleteRequest) GetNamespace() string {
@@ -4558,7 +4864,7 @@ type AcknowledgeIncompleteResponse struct {
 
 func (x *AcknowledgeIncompleteResponse) Reset() {
 	*x = AcknowledgeIncompleteResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[56]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4570,7 +4876,7 @@ func (x *AcknowledgeIncompleteResponse) String() string {
 func (*AcknowledgeIncompleteResponse) ProtoMessage() {}
 
 func (x *AcknowledgeIncompleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[56]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4583,7 +4889,7 @@ func (x *AcknowledgeIncompleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcknowledgeIncompleteResponse.ProtoReflect.Descriptor instead.
 func (*AcknowledgeIncompleteResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{56}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *AcknowledgeIncompleteResponse) GetRemaining() []*IncompleteResult {
@@ -4766,7 +5072,7 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"totalBytes\x12\x1f\n" +
 	"\vduration_ms\x18\b \x01(\rR\n" +
 	"durationMs\x12\x1a\n" +
-	"\bmanifest\x18\t \x01(\tR\bmanifest\"\x93\x04\n" +
+	"\bmanifest\x18\t \x01(\tR\bmanifest\"\xf4\x04\n" +
 	"\x0ePipelineStatus\x12-\n" +
 	"\bpipeline\x18\x01 \x01(\v2\x11.weir.v1.PipelineR\bpipeline\x125\n" +
 	"\toperators\x18\x02 \x03(\v2\x17.weir.v1.OperatorStatusR\toperators\x12<\n" +
@@ -4783,7 +5089,32 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\fmemory_bytes\x18\n" +
 	" \x01(\x04R\vmemoryBytes\x12,\n" +
 	"\x12memory_limit_bytes\x18\v \x01(\x04R\x10memoryLimitBytes\x12(\n" +
-	"\x10state_disk_bytes\x18\f \x01(\x04R\x0estateDiskBytes\"4\n" +
+	"\x10state_disk_bytes\x18\f \x01(\x04R\x0estateDiskBytes\x12,\n" +
+	"\x06tables\x18\r \x03(\v2\x14.weir.v1.TableStatusR\x06tables\x121\n" +
+	"\x14published_checkpoint\x18\x0e \x01(\x04R\x13publishedCheckpoint\"\x8a\x02\n" +
+	"\vTableStatus\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06source\x18\x02 \x01(\tR\x06source\x12\x14\n" +
+	"\x05phase\x18\x03 \x01(\tR\x05phase\x12\x16\n" +
+	"\x06detail\x18\x04 \x01(\tR\x06detail\x12\x1f\n" +
+	"\vcopied_rows\x18\x05 \x01(\x04R\n" +
+	"copiedRows\x12%\n" +
+	"\x0eestimated_rows\x18\x06 \x01(\x04R\restimatedRows\x12\x15\n" +
+	"\x06lag_ms\x18\a \x01(\x04R\x05lagMs\x12\x1b\n" +
+	"\tresync_id\x18\b \x01(\x03R\bresyncId\x12%\n" +
+	"\x0eresync_pending\x18\t \x01(\bR\rresyncPending\"_\n" +
+	"\x15ResyncPipelineRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
+	"\x05table\x18\x03 \x01(\tR\x05table\"\xb6\x01\n" +
+	"\x16ResyncPipelineResponse\x12\x1b\n" +
+	"\tresync_id\x18\x01 \x01(\x03R\bresyncId\x12/\n" +
+	"\atargets\x18\x02 \x03(\v2\x15.weir.v1.ResyncTargetR\atargets\x12)\n" +
+	"\x10repairable_sinks\x18\x03 \x03(\tR\x0frepairableSinks\x12#\n" +
+	"\raccepted_loss\x18\x04 \x01(\bR\facceptedLoss\"<\n" +
+	"\fResyncTarget\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\x12\x14\n" +
+	"\x05table\x18\x02 \x01(\tR\x05table\"4\n" +
 	"\x14ListPipelinesRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\"H\n" +
 	"\x15ListPipelinesResponse\x12/\n" +
@@ -5000,7 +5331,7 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"X\n" +
 	"\x1dAcknowledgeIncompleteResponse\x127\n" +
-	"\tremaining\x18\x01 \x03(\v2\x19.weir.v1.IncompleteResultR\tremaining2\xdc\f\n" +
+	"\tremaining\x18\x01 \x03(\v2\x19.weir.v1.IncompleteResultR\tremaining2\xaf\r\n" +
 	"\x0fPipelineService\x12W\n" +
 	"\x10ValidatePipeline\x12 .weir.v1.ValidatePipelineRequest\x1a!.weir.v1.ValidatePipelineResponse\x12K\n" +
 	"\fDiffPipeline\x12\x1c.weir.v1.DiffPipelineRequest\x1a\x1d.weir.v1.DiffPipelineResponse\x12N\n" +
@@ -5010,7 +5341,8 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\x0fExplainPipeline\x12\x1f.weir.v1.ExplainPipelineRequest\x1a .weir.v1.ExplainPipelineResponse\"\x03\x90\x02\x01\x12P\n" +
 	"\rWatchPipeline\x12\x1d.weir.v1.WatchPipelineRequest\x1a\x1e.weir.v1.WatchPipelineResponse0\x01\x12K\n" +
 	"\fStopPipeline\x12\x1c.weir.v1.StopPipelineRequest\x1a\x1d.weir.v1.StopPipelineResponse\x12Q\n" +
-	"\x0eResumePipeline\x12\x1e.weir.v1.ResumePipelineRequest\x1a\x1f.weir.v1.ResumePipelineResponse\x12T\n" +
+	"\x0eResumePipeline\x12\x1e.weir.v1.ResumePipelineRequest\x1a\x1f.weir.v1.ResumePipelineResponse\x12Q\n" +
+	"\x0eResyncPipeline\x12\x1e.weir.v1.ResyncPipelineRequest\x1a\x1f.weir.v1.ResyncPipelineResponse\x12T\n" +
 	"\x0fRescalePipeline\x12\x1f.weir.v1.RescalePipelineRequest\x1a .weir.v1.RescalePipelineResponse\x12S\n" +
 	"\rListRevisions\x12\x1d.weir.v1.ListRevisionsRequest\x1a\x1e.weir.v1.ListRevisionsResponse\"\x03\x90\x02\x01\x12W\n" +
 	"\x10RollbackPipeline\x12 .weir.v1.RollbackPipelineRequest\x1a!.weir.v1.RollbackPipelineResponse\x12Q\n" +
@@ -5035,7 +5367,7 @@ func file_weir_v1_pipeline_proto_rawDescGZIP() []byte {
 }
 
 var file_weir_v1_pipeline_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_weir_v1_pipeline_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
+var file_weir_v1_pipeline_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_weir_v1_pipeline_proto_goTypes = []any{
 	(StateChange_Kind)(0),                 // 0: weir.v1.StateChange.Kind
 	(ResumePipelineRequest_Doubt)(0),      // 1: weir.v1.ResumePipelineRequest.Doubt
@@ -5056,150 +5388,158 @@ var file_weir_v1_pipeline_proto_goTypes = []any{
 	(*FunctionsStatus)(nil),               // 16: weir.v1.FunctionsStatus
 	(*Checkpoint)(nil),                    // 17: weir.v1.Checkpoint
 	(*PipelineStatus)(nil),                // 18: weir.v1.PipelineStatus
-	(*ListPipelinesRequest)(nil),          // 19: weir.v1.ListPipelinesRequest
-	(*ListPipelinesResponse)(nil),         // 20: weir.v1.ListPipelinesResponse
-	(*GetPipelineRequest)(nil),            // 21: weir.v1.GetPipelineRequest
-	(*GetPipelineResponse)(nil),           // 22: weir.v1.GetPipelineResponse
-	(*GraphOperator)(nil),                 // 23: weir.v1.GraphOperator
-	(*GraphInput)(nil),                    // 24: weir.v1.GraphInput
-	(*ExplainPipelineRequest)(nil),        // 25: weir.v1.ExplainPipelineRequest
-	(*ExplainPipelineResponse)(nil),       // 26: weir.v1.ExplainPipelineResponse
-	(*Cause)(nil),                         // 27: weir.v1.Cause
-	(*WatchPipelineRequest)(nil),          // 28: weir.v1.WatchPipelineRequest
-	(*WatchPipelineResponse)(nil),         // 29: weir.v1.WatchPipelineResponse
-	(*StopPipelineRequest)(nil),           // 30: weir.v1.StopPipelineRequest
-	(*StopPipelineResponse)(nil),          // 31: weir.v1.StopPipelineResponse
-	(*ResumePipelineRequest)(nil),         // 32: weir.v1.ResumePipelineRequest
-	(*ResumePipelineResponse)(nil),        // 33: weir.v1.ResumePipelineResponse
-	(*RescalePipelineRequest)(nil),        // 34: weir.v1.RescalePipelineRequest
-	(*RescalePipelineResponse)(nil),       // 35: weir.v1.RescalePipelineResponse
-	(*ListRevisionsRequest)(nil),          // 36: weir.v1.ListRevisionsRequest
-	(*ListRevisionsResponse)(nil),         // 37: weir.v1.ListRevisionsResponse
-	(*PipelineRevision)(nil),              // 38: weir.v1.PipelineRevision
-	(*RollbackPipelineRequest)(nil),       // 39: weir.v1.RollbackPipelineRequest
-	(*RollbackPipelineResponse)(nil),      // 40: weir.v1.RollbackPipelineResponse
-	(*DeletePipelineRequest)(nil),         // 41: weir.v1.DeletePipelineRequest
-	(*DeletePipelineResponse)(nil),        // 42: weir.v1.DeletePipelineResponse
-	(*LogsRequest)(nil),                   // 43: weir.v1.LogsRequest
-	(*LogLine)(nil),                       // 44: weir.v1.LogLine
-	(*LogsResponse)(nil),                  // 45: weir.v1.LogsResponse
-	(*ListCheckpointsRequest)(nil),        // 46: weir.v1.ListCheckpointsRequest
-	(*ListCheckpointsResponse)(nil),       // 47: weir.v1.ListCheckpointsResponse
-	(*DeadLetter)(nil),                    // 48: weir.v1.DeadLetter
-	(*ListDeadLettersRequest)(nil),        // 49: weir.v1.ListDeadLettersRequest
-	(*ListDeadLettersResponse)(nil),       // 50: weir.v1.ListDeadLettersResponse
-	(*DeadLetterReason)(nil),              // 51: weir.v1.DeadLetterReason
-	(*ReplayDeadLettersRequest)(nil),      // 52: weir.v1.ReplayDeadLettersRequest
-	(*ReplayDeadLettersResponse)(nil),     // 53: weir.v1.ReplayDeadLettersResponse
-	(*DeleteDeadLettersRequest)(nil),      // 54: weir.v1.DeleteDeadLettersRequest
-	(*DeleteDeadLettersResponse)(nil),     // 55: weir.v1.DeleteDeadLettersResponse
-	(*IncompleteResult)(nil),              // 56: weir.v1.IncompleteResult
-	(*AcknowledgeIncompleteRequest)(nil),  // 57: weir.v1.AcknowledgeIncompleteRequest
-	(*AcknowledgeIncompleteResponse)(nil), // 58: weir.v1.AcknowledgeIncompleteResponse
-	nil,                                   // 59: weir.v1.ApplyPipelineRequest.ModuleVersionsEntry
-	(*timestamppb.Timestamp)(nil),         // 60: google.protobuf.Timestamp
+	(*TableStatus)(nil),                   // 19: weir.v1.TableStatus
+	(*ResyncPipelineRequest)(nil),         // 20: weir.v1.ResyncPipelineRequest
+	(*ResyncPipelineResponse)(nil),        // 21: weir.v1.ResyncPipelineResponse
+	(*ResyncTarget)(nil),                  // 22: weir.v1.ResyncTarget
+	(*ListPipelinesRequest)(nil),          // 23: weir.v1.ListPipelinesRequest
+	(*ListPipelinesResponse)(nil),         // 24: weir.v1.ListPipelinesResponse
+	(*GetPipelineRequest)(nil),            // 25: weir.v1.GetPipelineRequest
+	(*GetPipelineResponse)(nil),           // 26: weir.v1.GetPipelineResponse
+	(*GraphOperator)(nil),                 // 27: weir.v1.GraphOperator
+	(*GraphInput)(nil),                    // 28: weir.v1.GraphInput
+	(*ExplainPipelineRequest)(nil),        // 29: weir.v1.ExplainPipelineRequest
+	(*ExplainPipelineResponse)(nil),       // 30: weir.v1.ExplainPipelineResponse
+	(*Cause)(nil),                         // 31: weir.v1.Cause
+	(*WatchPipelineRequest)(nil),          // 32: weir.v1.WatchPipelineRequest
+	(*WatchPipelineResponse)(nil),         // 33: weir.v1.WatchPipelineResponse
+	(*StopPipelineRequest)(nil),           // 34: weir.v1.StopPipelineRequest
+	(*StopPipelineResponse)(nil),          // 35: weir.v1.StopPipelineResponse
+	(*ResumePipelineRequest)(nil),         // 36: weir.v1.ResumePipelineRequest
+	(*ResumePipelineResponse)(nil),        // 37: weir.v1.ResumePipelineResponse
+	(*RescalePipelineRequest)(nil),        // 38: weir.v1.RescalePipelineRequest
+	(*RescalePipelineResponse)(nil),       // 39: weir.v1.RescalePipelineResponse
+	(*ListRevisionsRequest)(nil),          // 40: weir.v1.ListRevisionsRequest
+	(*ListRevisionsResponse)(nil),         // 41: weir.v1.ListRevisionsResponse
+	(*PipelineRevision)(nil),              // 42: weir.v1.PipelineRevision
+	(*RollbackPipelineRequest)(nil),       // 43: weir.v1.RollbackPipelineRequest
+	(*RollbackPipelineResponse)(nil),      // 44: weir.v1.RollbackPipelineResponse
+	(*DeletePipelineRequest)(nil),         // 45: weir.v1.DeletePipelineRequest
+	(*DeletePipelineResponse)(nil),        // 46: weir.v1.DeletePipelineResponse
+	(*LogsRequest)(nil),                   // 47: weir.v1.LogsRequest
+	(*LogLine)(nil),                       // 48: weir.v1.LogLine
+	(*LogsResponse)(nil),                  // 49: weir.v1.LogsResponse
+	(*ListCheckpointsRequest)(nil),        // 50: weir.v1.ListCheckpointsRequest
+	(*ListCheckpointsResponse)(nil),       // 51: weir.v1.ListCheckpointsResponse
+	(*DeadLetter)(nil),                    // 52: weir.v1.DeadLetter
+	(*ListDeadLettersRequest)(nil),        // 53: weir.v1.ListDeadLettersRequest
+	(*ListDeadLettersResponse)(nil),       // 54: weir.v1.ListDeadLettersResponse
+	(*DeadLetterReason)(nil),              // 55: weir.v1.DeadLetterReason
+	(*ReplayDeadLettersRequest)(nil),      // 56: weir.v1.ReplayDeadLettersRequest
+	(*ReplayDeadLettersResponse)(nil),     // 57: weir.v1.ReplayDeadLettersResponse
+	(*DeleteDeadLettersRequest)(nil),      // 58: weir.v1.DeleteDeadLettersRequest
+	(*DeleteDeadLettersResponse)(nil),     // 59: weir.v1.DeleteDeadLettersResponse
+	(*IncompleteResult)(nil),              // 60: weir.v1.IncompleteResult
+	(*AcknowledgeIncompleteRequest)(nil),  // 61: weir.v1.AcknowledgeIncompleteRequest
+	(*AcknowledgeIncompleteResponse)(nil), // 62: weir.v1.AcknowledgeIncompleteResponse
+	nil,                                   // 63: weir.v1.ApplyPipelineRequest.ModuleVersionsEntry
+	(*timestamppb.Timestamp)(nil),         // 64: google.protobuf.Timestamp
 }
 var file_weir_v1_pipeline_proto_depIdxs = []int32{
 	3,  // 0: weir.v1.ValidatePipelineRequest.local_modules:type_name -> weir.v1.LocalModule
 	2,  // 1: weir.v1.ValidatePipelineResponse.problems:type_name -> weir.v1.Problem
 	2,  // 2: weir.v1.ValidatePipelineResponse.warnings:type_name -> weir.v1.Problem
-	23, // 3: weir.v1.ValidatePipelineResponse.graph:type_name -> weir.v1.GraphOperator
+	27, // 3: weir.v1.ValidatePipelineResponse.graph:type_name -> weir.v1.GraphOperator
 	0,  // 4: weir.v1.StateChange.kind:type_name -> weir.v1.StateChange.Kind
 	3,  // 5: weir.v1.DiffPipelineRequest.local_modules:type_name -> weir.v1.LocalModule
 	6,  // 6: weir.v1.DiffPipelineResponse.state:type_name -> weir.v1.StateChange
-	59, // 7: weir.v1.ApplyPipelineRequest.module_versions:type_name -> weir.v1.ApplyPipelineRequest.ModuleVersionsEntry
+	63, // 7: weir.v1.ApplyPipelineRequest.module_versions:type_name -> weir.v1.ApplyPipelineRequest.ModuleVersionsEntry
 	11, // 8: weir.v1.ApplyPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
 	8,  // 9: weir.v1.ApplyPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
 	2,  // 10: weir.v1.ApplyPipelineResponse.warnings:type_name -> weir.v1.Problem
-	23, // 11: weir.v1.ApplyPipelineResponse.graph:type_name -> weir.v1.GraphOperator
-	60, // 12: weir.v1.Pipeline.created:type_name -> google.protobuf.Timestamp
-	60, // 13: weir.v1.Pipeline.updated:type_name -> google.protobuf.Timestamp
-	60, // 14: weir.v1.Pipeline.asleep_since:type_name -> google.protobuf.Timestamp
-	60, // 15: weir.v1.Pipeline.wakes_at:type_name -> google.protobuf.Timestamp
+	27, // 11: weir.v1.ApplyPipelineResponse.graph:type_name -> weir.v1.GraphOperator
+	64, // 12: weir.v1.Pipeline.created:type_name -> google.protobuf.Timestamp
+	64, // 13: weir.v1.Pipeline.updated:type_name -> google.protobuf.Timestamp
+	64, // 14: weir.v1.Pipeline.asleep_since:type_name -> google.protobuf.Timestamp
+	64, // 15: weir.v1.Pipeline.wakes_at:type_name -> google.protobuf.Timestamp
 	14, // 16: weir.v1.Pipeline.follows:type_name -> weir.v1.FollowedLoad
 	12, // 17: weir.v1.Pipeline.canary:type_name -> weir.v1.Canary
 	14, // 18: weir.v1.Pipeline.autoscaling:type_name -> weir.v1.FollowedLoad
-	56, // 19: weir.v1.Pipeline.incomplete:type_name -> weir.v1.IncompleteResult
-	60, // 20: weir.v1.Canary.since:type_name -> google.protobuf.Timestamp
-	60, // 21: weir.v1.FollowedLoad.since:type_name -> google.protobuf.Timestamp
-	60, // 22: weir.v1.OperatorStatus.watermark:type_name -> google.protobuf.Timestamp
+	60, // 19: weir.v1.Pipeline.incomplete:type_name -> weir.v1.IncompleteResult
+	64, // 20: weir.v1.Canary.since:type_name -> google.protobuf.Timestamp
+	64, // 21: weir.v1.FollowedLoad.since:type_name -> google.protobuf.Timestamp
+	64, // 22: weir.v1.OperatorStatus.watermark:type_name -> google.protobuf.Timestamp
 	13, // 23: weir.v1.OperatorStatus.canary:type_name -> weir.v1.CodeNumbers
 	13, // 24: weir.v1.OperatorStatus.others:type_name -> weir.v1.CodeNumbers
-	60, // 25: weir.v1.FunctionsStatus.problem_time:type_name -> google.protobuf.Timestamp
-	60, // 26: weir.v1.Checkpoint.committed:type_name -> google.protobuf.Timestamp
+	64, // 25: weir.v1.FunctionsStatus.problem_time:type_name -> google.protobuf.Timestamp
+	64, // 26: weir.v1.Checkpoint.committed:type_name -> google.protobuf.Timestamp
 	11, // 27: weir.v1.PipelineStatus.pipeline:type_name -> weir.v1.Pipeline
 	15, // 28: weir.v1.PipelineStatus.operators:type_name -> weir.v1.OperatorStatus
 	17, // 29: weir.v1.PipelineStatus.last_checkpoint:type_name -> weir.v1.Checkpoint
 	16, // 30: weir.v1.PipelineStatus.functions:type_name -> weir.v1.FunctionsStatus
-	11, // 31: weir.v1.ListPipelinesResponse.pipelines:type_name -> weir.v1.Pipeline
-	18, // 32: weir.v1.GetPipelineResponse.status:type_name -> weir.v1.PipelineStatus
-	23, // 33: weir.v1.GetPipelineResponse.graph:type_name -> weir.v1.GraphOperator
-	24, // 34: weir.v1.GraphOperator.inputs:type_name -> weir.v1.GraphInput
-	27, // 35: weir.v1.ExplainPipelineResponse.causes:type_name -> weir.v1.Cause
-	60, // 36: weir.v1.Cause.since:type_name -> google.protobuf.Timestamp
-	18, // 37: weir.v1.WatchPipelineResponse.status:type_name -> weir.v1.PipelineStatus
-	11, // 38: weir.v1.StopPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	1,  // 39: weir.v1.ResumePipelineRequest.doubt:type_name -> weir.v1.ResumePipelineRequest.Doubt
-	11, // 40: weir.v1.ResumePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	11, // 41: weir.v1.RescalePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	2,  // 42: weir.v1.RescalePipelineResponse.warnings:type_name -> weir.v1.Problem
-	38, // 43: weir.v1.ListRevisionsResponse.revisions:type_name -> weir.v1.PipelineRevision
-	60, // 44: weir.v1.PipelineRevision.applied:type_name -> google.protobuf.Timestamp
-	60, // 45: weir.v1.PipelineRevision.failed_at:type_name -> google.protobuf.Timestamp
-	11, // 46: weir.v1.RollbackPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	8,  // 47: weir.v1.RollbackPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
-	2,  // 48: weir.v1.RollbackPipelineResponse.warnings:type_name -> weir.v1.Problem
-	60, // 49: weir.v1.LogLine.time:type_name -> google.protobuf.Timestamp
-	44, // 50: weir.v1.LogsResponse.lines:type_name -> weir.v1.LogLine
-	17, // 51: weir.v1.ListCheckpointsResponse.checkpoints:type_name -> weir.v1.Checkpoint
-	60, // 52: weir.v1.DeadLetter.time:type_name -> google.protobuf.Timestamp
-	48, // 53: weir.v1.ListDeadLettersResponse.letters:type_name -> weir.v1.DeadLetter
-	51, // 54: weir.v1.ListDeadLettersResponse.reasons:type_name -> weir.v1.DeadLetterReason
-	60, // 55: weir.v1.DeadLetterReason.newest:type_name -> google.protobuf.Timestamp
-	56, // 56: weir.v1.AcknowledgeIncompleteResponse.remaining:type_name -> weir.v1.IncompleteResult
-	4,  // 57: weir.v1.PipelineService.ValidatePipeline:input_type -> weir.v1.ValidatePipelineRequest
-	7,  // 58: weir.v1.PipelineService.DiffPipeline:input_type -> weir.v1.DiffPipelineRequest
-	9,  // 59: weir.v1.PipelineService.ApplyPipeline:input_type -> weir.v1.ApplyPipelineRequest
-	19, // 60: weir.v1.PipelineService.ListPipelines:input_type -> weir.v1.ListPipelinesRequest
-	21, // 61: weir.v1.PipelineService.GetPipeline:input_type -> weir.v1.GetPipelineRequest
-	25, // 62: weir.v1.PipelineService.ExplainPipeline:input_type -> weir.v1.ExplainPipelineRequest
-	28, // 63: weir.v1.PipelineService.WatchPipeline:input_type -> weir.v1.WatchPipelineRequest
-	30, // 64: weir.v1.PipelineService.StopPipeline:input_type -> weir.v1.StopPipelineRequest
-	32, // 65: weir.v1.PipelineService.ResumePipeline:input_type -> weir.v1.ResumePipelineRequest
-	34, // 66: weir.v1.PipelineService.RescalePipeline:input_type -> weir.v1.RescalePipelineRequest
-	36, // 67: weir.v1.PipelineService.ListRevisions:input_type -> weir.v1.ListRevisionsRequest
-	39, // 68: weir.v1.PipelineService.RollbackPipeline:input_type -> weir.v1.RollbackPipelineRequest
-	41, // 69: weir.v1.PipelineService.DeletePipeline:input_type -> weir.v1.DeletePipelineRequest
-	43, // 70: weir.v1.PipelineService.Logs:input_type -> weir.v1.LogsRequest
-	46, // 71: weir.v1.PipelineService.ListCheckpoints:input_type -> weir.v1.ListCheckpointsRequest
-	49, // 72: weir.v1.PipelineService.ListDeadLetters:input_type -> weir.v1.ListDeadLettersRequest
-	52, // 73: weir.v1.PipelineService.ReplayDeadLetters:input_type -> weir.v1.ReplayDeadLettersRequest
-	54, // 74: weir.v1.PipelineService.DeleteDeadLetters:input_type -> weir.v1.DeleteDeadLettersRequest
-	57, // 75: weir.v1.PipelineService.AcknowledgeIncomplete:input_type -> weir.v1.AcknowledgeIncompleteRequest
-	5,  // 76: weir.v1.PipelineService.ValidatePipeline:output_type -> weir.v1.ValidatePipelineResponse
-	8,  // 77: weir.v1.PipelineService.DiffPipeline:output_type -> weir.v1.DiffPipelineResponse
-	10, // 78: weir.v1.PipelineService.ApplyPipeline:output_type -> weir.v1.ApplyPipelineResponse
-	20, // 79: weir.v1.PipelineService.ListPipelines:output_type -> weir.v1.ListPipelinesResponse
-	22, // 80: weir.v1.PipelineService.GetPipeline:output_type -> weir.v1.GetPipelineResponse
-	26, // 81: weir.v1.PipelineService.ExplainPipeline:output_type -> weir.v1.ExplainPipelineResponse
-	29, // 82: weir.v1.PipelineService.WatchPipeline:output_type -> weir.v1.WatchPipelineResponse
-	31, // 83: weir.v1.PipelineService.StopPipeline:output_type -> weir.v1.StopPipelineResponse
-	33, // 84: weir.v1.PipelineService.ResumePipeline:output_type -> weir.v1.ResumePipelineResponse
-	35, // 85: weir.v1.PipelineService.RescalePipeline:output_type -> weir.v1.RescalePipelineResponse
-	37, // 86: weir.v1.PipelineService.ListRevisions:output_type -> weir.v1.ListRevisionsResponse
-	40, // 87: weir.v1.PipelineService.RollbackPipeline:output_type -> weir.v1.RollbackPipelineResponse
-	42, // 88: weir.v1.PipelineService.DeletePipeline:output_type -> weir.v1.DeletePipelineResponse
-	45, // 89: weir.v1.PipelineService.Logs:output_type -> weir.v1.LogsResponse
-	47, // 90: weir.v1.PipelineService.ListCheckpoints:output_type -> weir.v1.ListCheckpointsResponse
-	50, // 91: weir.v1.PipelineService.ListDeadLetters:output_type -> weir.v1.ListDeadLettersResponse
-	53, // 92: weir.v1.PipelineService.ReplayDeadLetters:output_type -> weir.v1.ReplayDeadLettersResponse
-	55, // 93: weir.v1.PipelineService.DeleteDeadLetters:output_type -> weir.v1.DeleteDeadLettersResponse
-	58, // 94: weir.v1.PipelineService.AcknowledgeIncomplete:output_type -> weir.v1.AcknowledgeIncompleteResponse
-	76, // [76:95] is the sub-list for method output_type
-	57, // [57:76] is the sub-list for method input_type
-	57, // [57:57] is the sub-list for extension type_name
-	57, // [57:57] is the sub-list for extension extendee
-	0,  // [0:57] is the sub-list for field type_name
+	19, // 31: weir.v1.PipelineStatus.tables:type_name -> weir.v1.TableStatus
+	22, // 32: weir.v1.ResyncPipelineResponse.targets:type_name -> weir.v1.ResyncTarget
+	11, // 33: weir.v1.ListPipelinesResponse.pipelines:type_name -> weir.v1.Pipeline
+	18, // 34: weir.v1.GetPipelineResponse.status:type_name -> weir.v1.PipelineStatus
+	27, // 35: weir.v1.GetPipelineResponse.graph:type_name -> weir.v1.GraphOperator
+	28, // 36: weir.v1.GraphOperator.inputs:type_name -> weir.v1.GraphInput
+	31, // 37: weir.v1.ExplainPipelineResponse.causes:type_name -> weir.v1.Cause
+	64, // 38: weir.v1.Cause.since:type_name -> google.protobuf.Timestamp
+	18, // 39: weir.v1.WatchPipelineResponse.status:type_name -> weir.v1.PipelineStatus
+	11, // 40: weir.v1.StopPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	1,  // 41: weir.v1.ResumePipelineRequest.doubt:type_name -> weir.v1.ResumePipelineRequest.Doubt
+	11, // 42: weir.v1.ResumePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	11, // 43: weir.v1.RescalePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	2,  // 44: weir.v1.RescalePipelineResponse.warnings:type_name -> weir.v1.Problem
+	42, // 45: weir.v1.ListRevisionsResponse.revisions:type_name -> weir.v1.PipelineRevision
+	64, // 46: weir.v1.PipelineRevision.applied:type_name -> google.protobuf.Timestamp
+	64, // 47: weir.v1.PipelineRevision.failed_at:type_name -> google.protobuf.Timestamp
+	11, // 48: weir.v1.RollbackPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	8,  // 49: weir.v1.RollbackPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
+	2,  // 50: weir.v1.RollbackPipelineResponse.warnings:type_name -> weir.v1.Problem
+	64, // 51: weir.v1.LogLine.time:type_name -> google.protobuf.Timestamp
+	48, // 52: weir.v1.LogsResponse.lines:type_name -> weir.v1.LogLine
+	17, // 53: weir.v1.ListCheckpointsResponse.checkpoints:type_name -> weir.v1.Checkpoint
+	64, // 54: weir.v1.DeadLetter.time:type_name -> google.protobuf.Timestamp
+	52, // 55: weir.v1.ListDeadLettersResponse.letters:type_name -> weir.v1.DeadLetter
+	55, // 56: weir.v1.ListDeadLettersResponse.reasons:type_name -> weir.v1.DeadLetterReason
+	64, // 57: weir.v1.DeadLetterReason.newest:type_name -> google.protobuf.Timestamp
+	60, // 58: weir.v1.AcknowledgeIncompleteResponse.remaining:type_name -> weir.v1.IncompleteResult
+	4,  // 59: weir.v1.PipelineService.ValidatePipeline:input_type -> weir.v1.ValidatePipelineRequest
+	7,  // 60: weir.v1.PipelineService.DiffPipeline:input_type -> weir.v1.DiffPipelineRequest
+	9,  // 61: weir.v1.PipelineService.ApplyPipeline:input_type -> weir.v1.ApplyPipelineRequest
+	23, // 62: weir.v1.PipelineService.ListPipelines:input_type -> weir.v1.ListPipelinesRequest
+	25, // 63: weir.v1.PipelineService.GetPipeline:input_type -> weir.v1.GetPipelineRequest
+	29, // 64: weir.v1.PipelineService.ExplainPipeline:input_type -> weir.v1.ExplainPipelineRequest
+	32, // 65: weir.v1.PipelineService.WatchPipeline:input_type -> weir.v1.WatchPipelineRequest
+	34, // 66: weir.v1.PipelineService.StopPipeline:input_type -> weir.v1.StopPipelineRequest
+	36, // 67: weir.v1.PipelineService.ResumePipeline:input_type -> weir.v1.ResumePipelineRequest
+	20, // 68: weir.v1.PipelineService.ResyncPipeline:input_type -> weir.v1.ResyncPipelineRequest
+	38, // 69: weir.v1.PipelineService.RescalePipeline:input_type -> weir.v1.RescalePipelineRequest
+	40, // 70: weir.v1.PipelineService.ListRevisions:input_type -> weir.v1.ListRevisionsRequest
+	43, // 71: weir.v1.PipelineService.RollbackPipeline:input_type -> weir.v1.RollbackPipelineRequest
+	45, // 72: weir.v1.PipelineService.DeletePipeline:input_type -> weir.v1.DeletePipelineRequest
+	47, // 73: weir.v1.PipelineService.Logs:input_type -> weir.v1.LogsRequest
+	50, // 74: weir.v1.PipelineService.ListCheckpoints:input_type -> weir.v1.ListCheckpointsRequest
+	53, // 75: weir.v1.PipelineService.ListDeadLetters:input_type -> weir.v1.ListDeadLettersRequest
+	56, // 76: weir.v1.PipelineService.ReplayDeadLetters:input_type -> weir.v1.ReplayDeadLettersRequest
+	58, // 77: weir.v1.PipelineService.DeleteDeadLetters:input_type -> weir.v1.DeleteDeadLettersRequest
+	61, // 78: weir.v1.PipelineService.AcknowledgeIncomplete:input_type -> weir.v1.AcknowledgeIncompleteRequest
+	5,  // 79: weir.v1.PipelineService.ValidatePipeline:output_type -> weir.v1.ValidatePipelineResponse
+	8,  // 80: weir.v1.PipelineService.DiffPipeline:output_type -> weir.v1.DiffPipelineResponse
+	10, // 81: weir.v1.PipelineService.ApplyPipeline:output_type -> weir.v1.ApplyPipelineResponse
+	24, // 82: weir.v1.PipelineService.ListPipelines:output_type -> weir.v1.ListPipelinesResponse
+	26, // 83: weir.v1.PipelineService.GetPipeline:output_type -> weir.v1.GetPipelineResponse
+	30, // 84: weir.v1.PipelineService.ExplainPipeline:output_type -> weir.v1.ExplainPipelineResponse
+	33, // 85: weir.v1.PipelineService.WatchPipeline:output_type -> weir.v1.WatchPipelineResponse
+	35, // 86: weir.v1.PipelineService.StopPipeline:output_type -> weir.v1.StopPipelineResponse
+	37, // 87: weir.v1.PipelineService.ResumePipeline:output_type -> weir.v1.ResumePipelineResponse
+	21, // 88: weir.v1.PipelineService.ResyncPipeline:output_type -> weir.v1.ResyncPipelineResponse
+	39, // 89: weir.v1.PipelineService.RescalePipeline:output_type -> weir.v1.RescalePipelineResponse
+	41, // 90: weir.v1.PipelineService.ListRevisions:output_type -> weir.v1.ListRevisionsResponse
+	44, // 91: weir.v1.PipelineService.RollbackPipeline:output_type -> weir.v1.RollbackPipelineResponse
+	46, // 92: weir.v1.PipelineService.DeletePipeline:output_type -> weir.v1.DeletePipelineResponse
+	49, // 93: weir.v1.PipelineService.Logs:output_type -> weir.v1.LogsResponse
+	51, // 94: weir.v1.PipelineService.ListCheckpoints:output_type -> weir.v1.ListCheckpointsResponse
+	54, // 95: weir.v1.PipelineService.ListDeadLetters:output_type -> weir.v1.ListDeadLettersResponse
+	57, // 96: weir.v1.PipelineService.ReplayDeadLetters:output_type -> weir.v1.ReplayDeadLettersResponse
+	59, // 97: weir.v1.PipelineService.DeleteDeadLetters:output_type -> weir.v1.DeleteDeadLettersResponse
+	62, // 98: weir.v1.PipelineService.AcknowledgeIncomplete:output_type -> weir.v1.AcknowledgeIncompleteResponse
+	79, // [79:99] is the sub-list for method output_type
+	59, // [59:79] is the sub-list for method input_type
+	59, // [59:59] is the sub-list for extension type_name
+	59, // [59:59] is the sub-list for extension extendee
+	0,  // [0:59] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_pipeline_proto_init() }
@@ -5207,15 +5547,15 @@ func file_weir_v1_pipeline_proto_init() {
 	if File_weir_v1_pipeline_proto != nil {
 		return
 	}
-	file_weir_v1_pipeline_proto_msgTypes[25].OneofWrappers = []any{}
-	file_weir_v1_pipeline_proto_msgTypes[46].OneofWrappers = []any{}
+	file_weir_v1_pipeline_proto_msgTypes[29].OneofWrappers = []any{}
+	file_weir_v1_pipeline_proto_msgTypes[50].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_pipeline_proto_rawDesc), len(file_weir_v1_pipeline_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   58,
+			NumMessages:   62,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

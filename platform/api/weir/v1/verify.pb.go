@@ -183,6 +183,7 @@ type RepairPipelineRequest struct {
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Results       []string               `protobuf:"bytes,3,rep,name=results,proto3" json:"results,omitempty"`                             // As in VerifyPipelineRequest.
 	DeleteExtra   bool                   `protobuf:"varint,4,opt,name=delete_extra,json=deleteExtra,proto3" json:"delete_extra,omitempty"` // Also delete the rows whose keys the query does not produce, whoever wrote them.
+	Unlimited     bool                   `protobuf:"varint,5,opt,name=unlimited,proto3" json:"unlimited,omitempty"`                        // Repair any number of rows, in several transactions.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -241,6 +242,13 @@ func (x *RepairPipelineRequest) GetResults() []string {
 func (x *RepairPipelineRequest) GetDeleteExtra() bool {
 	if x != nil {
 		return x.DeleteExtra
+	}
+	return false
+}
+
+func (x *RepairPipelineRequest) GetUnlimited() bool {
+	if x != nil {
+		return x.Unlimited
 	}
 	return false
 }
@@ -577,12 +585,13 @@ const file_weir_v1_verify_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
 	"\aresults\x18\x03 \x03(\tR\aresults\"S\n" +
 	"\x16VerifyPipelineResponse\x129\n" +
-	"\fverification\x18\x01 \x01(\v2\x15.weir.v1.VerificationR\fverification\"\x86\x01\n" +
+	"\fverification\x18\x01 \x01(\v2\x15.weir.v1.VerificationR\fverification\"\xa4\x01\n" +
 	"\x15RepairPipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
 	"\aresults\x18\x03 \x03(\tR\aresults\x12!\n" +
-	"\fdelete_extra\x18\x04 \x01(\bR\vdeleteExtra\"S\n" +
+	"\fdelete_extra\x18\x04 \x01(\bR\vdeleteExtra\x12\x1c\n" +
+	"\tunlimited\x18\x05 \x01(\bR\tunlimited\"S\n" +
 	"\x16RepairPipelineResponse\x129\n" +
 	"\fverification\x18\x01 \x01(\v2\x15.weir.v1.VerificationR\fverification\"\xdb\x02\n" +
 	"\fVerification\x127\n" +

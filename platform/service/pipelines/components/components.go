@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/service/pipelines/completeness"
 	"github.com/weirstream/weir/platform/service/pipelines/deadletters"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
+	"github.com/weirstream/weir/platform/service/pipelines/resync"
 	"github.com/weirstream/weir/platform/service/pipelines/status"
 )
 
@@ -22,6 +23,7 @@ type Components struct {
 	DeadLetters  *deadletters.Service
 	Backfill     *backfill.Service
 	Completeness *completeness.Service
+	Resync       *resync.Service
 
 	autoscale *autoscale.Service
 }
@@ -34,6 +36,7 @@ func New(o pipelines.Options) *Components {
 	c.Backfill = backfill.New(base, c.Completeness.Supersede)
 	c.Status = status.New(base, c.Backfill, c.DeadLetters, c.Completeness)
 	c.Deploy = deploy.New(base, c.Backfill, c.Status, c.DeadLetters, c.Completeness)
+	c.Resync = resync.New(base, c.Status)
 	c.autoscale = autoscale.New(base, c.Deploy, c.Status)
 	return c
 }
@@ -41,7 +44,7 @@ func New(o pipelines.Options) *Components {
 // Run runs the background work of all services until ctx is canceled.
 func (c *Components) Run(ctx context.Context) {
 	var loops sync.WaitGroup
-	for _, loop := range []func(context.Context){c.Status.Run, c.Status.Observe, c.Backfill.Run, c.Completeness.Run, c.autoscale.Run} {
+	for _, loop := range []func(context.Context){c.Status.Run, c.Status.Observe, c.Backfill.Run, c.Completeness.Run, c.Resync.Run, c.autoscale.Run} {
 		loops.Go(func() { loop(ctx) })
 	}
 	loops.Wait()

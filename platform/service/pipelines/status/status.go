@@ -185,6 +185,8 @@ func (s *Service) status(ctx context.Context, p *catalog.Pipeline) *weirv1.Pipel
 			"list %s shows the remaining ones and clears this warning; weir topic set raises the limits", n, p.Name))
 	}
 	s.numbers(ctx, p, out)
+	out.Tables, out.PublishedCheckpoint = s.Tables(ctx, p), p.Job.Publish
+	out.Warnings = append(out.Warnings, staleWarnings(p.Name, out.Tables)...)
 	s.addIncomplete(ctx, p, out)
 	s.addStalledLag(ctx, p, out)
 	if ctx.Err() != nil {

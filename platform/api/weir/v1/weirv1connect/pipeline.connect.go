@@ -60,6 +60,9 @@ const (
 	// PipelineServiceResumePipelineProcedure is the fully-qualified name of the PipelineService's
 	// ResumePipeline RPC.
 	PipelineServiceResumePipelineProcedure = "/weir.v1.PipelineService/ResumePipeline"
+	// PipelineServiceResyncPipelineProcedure is the fully-qualified name of the PipelineService's
+	// ResyncPipeline RPC.
+	PipelineServiceResyncPipelineProcedure = "/weir.v1.PipelineService/ResyncPipeline"
 	// PipelineServiceRescalePipelineProcedure is the fully-qualified name of the PipelineService's
 	// RescalePipeline RPC.
 	PipelineServiceRescalePipelineProcedure = "/weir.v1.PipelineService/RescalePipeline"
@@ -107,6 +110,9 @@ type PipelineServiceClient interface {
 	// StopPipeline takes a final checkpoint, publishes its output and releases the slots.
 	StopPipeline(context.Context, *connect.Request[v1.StopPipelineRequest]) (*connect.Response[v1.StopPipelineResponse], error)
 	ResumePipeline(context.Context, *connect.Request[v1.ResumePipelineRequest]) (*connect.Response[v1.ResumePipelineResponse], error)
+	// ResyncPipeline makes CDC sources snapshot their tables again and emit the difference. It returns when the request is
+	// stored, and starts a failed or stopped job. PipelineStatus.tables reports the progress.
+	ResyncPipeline(context.Context, *connect.Request[v1.ResyncPipelineRequest]) (*connect.Response[v1.ResyncPipelineResponse], error)
 	// RescalePipeline creates a revision with a different parallelism. The pipeline file is unchanged.
 	RescalePipeline(context.Context, *connect.Request[v1.RescalePipelineRequest]) (*connect.Response[v1.RescalePipelineResponse], error)
 	// ListRevisions lists the applied revisions with their authors and changes.
@@ -195,6 +201,12 @@ func NewPipelineServiceClient(httpClient connect.HTTPClient, baseURL string, opt
 			connect.WithSchema(pipelineServiceMethods.ByName("ResumePipeline")),
 			connect.WithClientOptions(opts...),
 		),
+		resyncPipeline: connect.NewClient[v1.ResyncPipelineRequest, v1.ResyncPipelineResponse](
+			httpClient,
+			baseURL+PipelineServiceResyncPipelineProcedure,
+			connect.WithSchema(pipelineServiceMethods.ByName("ResyncPipeline")),
+			connect.WithClientOptions(opts...),
+		),
 		rescalePipeline: connect.NewClient[v1.RescalePipelineRequest, v1.RescalePipelineResponse](
 			httpClient,
 			baseURL+PipelineServiceRescalePipelineProcedure,
@@ -272,6 +284,7 @@ type pipelineServiceClient struct {
 	watchPipeline         *connect.Client[v1.WatchPipelineRequest, v1.WatchPipelineResponse]
 	stopPipeline          *connect.Client[v1.StopPipelineRequest, v1.StopPipelineResponse]
 	resumePipeline        *connect.Client[v1.ResumePipelineRequest, v1.ResumePipelineResponse]
+	resyncPipeline        *connect.Client[v1.ResyncPipelineRequest, v1.ResyncPipelineResponse]
 	rescalePipeline       *connect.Client[v1.RescalePipelineRequest, v1.RescalePipelineResponse]
 	listRevisions         *connect.Client[v1.ListRevisionsRequest, v1.ListRevisionsResponse]
 	rollbackPipeline      *connect.Client[v1.RollbackPipelineRequest, v1.RollbackPipelineResponse]
@@ -327,6 +340,11 @@ func (c *pipelineServiceClient) StopPipeline(ctx context.Context, req *connect.R
 // ResumePipeline calls weir.v1.PipelineService.ResumePipeline.
 func (c *pipelineServiceClient) ResumePipeline(ctx context.Context, req *connect.Request[v1.ResumePipelineRequest]) (*connect.Response[v1.ResumePipelineResponse], error) {
 	return c.resumePipeline.CallUnary(ctx, req)
+}
+
+// ResyncPipeline calls weir.v1.PipelineService.ResyncPipeline.
+func (c *pipelineServiceClient) ResyncPipeline(ctx context.Context, req *connect.Request[v1.ResyncPipelineRequest]) (*connect.Response[v1.ResyncPipelineResponse], error) {
+	return c.resyncPipeline.CallUnary(ctx, req)
 }
 
 // RescalePipeline calls weir.v1.PipelineService.RescalePipeline.
@@ -395,6 +413,9 @@ type PipelineServiceHandler interface {
 	// StopPipeline takes a final checkpoint, publishes its output and releases the slots.
 	StopPipeline(context.Context, *connect.Request[v1.StopPipelineRequest]) (*connect.Response[v1.StopPipelineResponse], error)
 	ResumePipeline(context.Context, *connect.Request[v1.ResumePipelineRequest]) (*connect.Response[v1.ResumePipelineResponse], error)
+	// ResyncPipeline makes CDC sources snapshot their tables again and emit the difference. It returns when the request is
+	// stored, and starts a failed or stopped job. PipelineStatus.tables reports the progress.
+	ResyncPipeline(context.Context, *connect.Request[v1.ResyncPipelineRequest]) (*connect.Response[v1.ResyncPipelineResponse], error)
 	// RescalePipeline creates a revision with a different parallelism. The pipeline file is unchanged.
 	RescalePipeline(context.Context, *connect.Request[v1.RescalePipelineRequest]) (*connect.Response[v1.RescalePipelineResponse], error)
 	// ListRevisions lists the applied revisions with their authors and changes.
@@ -477,6 +498,12 @@ func NewPipelineServiceHandler(svc PipelineServiceHandler, opts ...connect.Handl
 		PipelineServiceResumePipelineProcedure,
 		svc.ResumePipeline,
 		connect.WithSchema(pipelineServiceMethods.ByName("ResumePipeline")),
+		connect.WithHandlerOptions(opts...),
+	)
+	pipelineServiceResyncPipelineHandler := connect.NewUnaryHandler(
+		PipelineServiceResyncPipelineProcedure,
+		svc.ResyncPipeline,
+		connect.WithSchema(pipelineServiceMethods.ByName("ResyncPipeline")),
 		connect.WithHandlerOptions(opts...),
 	)
 	pipelineServiceRescalePipelineHandler := connect.NewUnaryHandler(
@@ -562,6 +589,8 @@ func NewPipelineServiceHandler(svc PipelineServiceHandler, opts ...connect.Handl
 			pipelineServiceStopPipelineHandler.ServeHTTP(w, r)
 		case PipelineServiceResumePipelineProcedure:
 			pipelineServiceResumePipelineHandler.ServeHTTP(w, r)
+		case PipelineServiceResyncPipelineProcedure:
+			pipelineServiceResyncPipelineHandler.ServeHTTP(w, r)
 		case PipelineServiceRescalePipelineProcedure:
 			pipelineServiceRescalePipelineHandler.ServeHTTP(w, r)
 		case PipelineServiceListRevisionsProcedure:
@@ -625,6 +654,10 @@ func (UnimplementedPipelineServiceHandler) StopPipeline(context.Context, *connec
 
 func (UnimplementedPipelineServiceHandler) ResumePipeline(context.Context, *connect.Request[v1.ResumePipelineRequest]) (*connect.Response[v1.ResumePipelineResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.PipelineService.ResumePipeline is not implemented"))
+}
+
+func (UnimplementedPipelineServiceHandler) ResyncPipeline(context.Context, *connect.Request[v1.ResyncPipelineRequest]) (*connect.Response[v1.ResyncPipelineResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.PipelineService.ResyncPipeline is not implemented"))
 }
 
 func (UnimplementedPipelineServiceHandler) RescalePipeline(context.Context, *connect.Request[v1.RescalePipelineRequest]) (*connect.Response[v1.RescalePipelineResponse], error) {
