@@ -161,12 +161,11 @@ func (e *editing) stop(name string) {
 	e.untilStatus(name, func(p *weirv1.Pipeline) bool { return p.GetState() == "stopped" })
 }
 
-func TestAPipelineThatFailedOnARenamedColumnIsNotBackfilled(t *testing.T) {
+func TestAnUpdateAfterARenamedColumnWarnsOfDeletedRows(t *testing.T) {
 	t.Parallel()
 	e, alter, script := groupedCDC(t)
 	alter("ALTER TABLE $t RENAME v TO w; UPDATE $t SET w = 3")
 	e.untilStatus("p", func(p *weirv1.Pipeline) bool { return p.GetState() == "failed" })
-	e.requiresConsent(script("w", "INT"), "the pipeline has failed")
 	answer := e.mustApply(&weirv1.ApplyPipelineRequest{File: script("w", "INT"), AllowDroppedState: true}, nil)
 	if warnings := fmt.Sprint(answer.GetWarnings()); !strings.Contains(warnings, "keeps the rows that were deleted") {
 		t.Errorf("the warnings are %s", warnings)

@@ -78,7 +78,7 @@ func (c *RequestResync) apply(tx *txn) error {
 		requests = append(requests, ResyncRequest{t, id})
 	}
 	if len(requests) > MaxResyncRequests {
-		return refuse(ErrLimit, "%s: the limit of %d incomplete requests is reached; wait for them, or resync all tables", what, MaxResyncRequests)
+		return refuse(ErrConflict, "%s: the limit of %d incomplete requests is reached; wait for them, or resync all tables", what, MaxResyncRequests)
 	}
 	next := p.clone()
 	if c.AcceptLoss {

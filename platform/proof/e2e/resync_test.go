@@ -1,0 +1,72 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+)
+
+// expectOutput runs a pipeline command on the copy.
+func (c *cdcCopy) expectOutput(want, command string, args ...string) {
+	c.t.Helper()
+	if out := c.mustWeir(c.t, "", append([]string{"pipeline", command, "copy"}, args...)...); !strings.Contains(out, want) {
+		c.t.Fatalf("%s printed:\n%s\nwant %q", command, out, want)
+	}
+}
+
+func (c *cdcCopy) expectDifferences(want string) {
+	c.t.Helper()
+	if got := c.db.Rows(c.t, c.differences())[0]; got != want {
+		c.t.Fatalf("%s keys differ, want %s", got, want)
+	}
+}
+
+func TestAResyncRecoversFromALostSlotAndFromLostOutput(t *testing.T) {
+	c := newCDCCopy(t, 12_000, 3) // more than one transaction of a repair
+	defer c.close()
+	c.applyScript()
+	c.awaitValue(c.differences(), "0")
+	c.refusedWeir(t, c.from[1], "", "pipeline", "resync", "copy", "typo")
+
+	c.whileStopped(func() {
+		c.dropSlots()
+		c.exec("DELETE FROM %s WHERE id = 1; UPDATE %s SET v = 0", c.from[0], c.from[1])
+	})
+	c.state(t, "copy", "failed")
+	c.expectOutput("requested", "resync", "--no-wait")
+	c.process.Kill()
+	c.startAfterKill()
+	c.awaitValue(c.differences(), "0")
+
+	c.exec("INSERT INTO %s VALUES (9, 9); DELETE FROM %[1]s WHERE id = 1", c.to[1])
+	c.refusedWeir(t, "exit status 8", "", "pipeline", "resync", "copy", c.from[1])
+	c.expectDifferences("1")
+
+	uid := c.state(t, "copy", "running").GetPipeline().GetUid()
+	c.whileStopped(func() {
+		c.exec("TRUNCATE %s; DELETE FROM weir_checkpoints m WHERE m::text LIKE '%%%s%%'", c.to[0], uid)
+	})
+	c.state(t, "copy", "failed")
+	c.expectOutput("repaired 11,999 keys", "resync", "--delete-extra")
+	c.expectDifferences("0")
+	c.expectOutput("2 streaming", "status")
+	if got := c.state(t, "copy", "running").GetPipeline().GetIncomplete(); len(got) > 0 {
+		t.Errorf("the results are incomplete: %v", got)
+	}
+}
+
+func TestAResyncClearsASkippedLoss(t *testing.T) {
+	c := newCDCCopy(t, 3)
+	defer c.close()
+	c.script = strings.Replace(c.script, "'type'", "'on_data_lost' = 'skip', 'type'", 1)
+	c.applyScript()
+	c.awaitValue(c.differences(), "0")
+	c.exec("TRUNCATE %s; INSERT INTO %[1]s VALUES (4, 4)", c.from[0])
+	c.awaitValue("SELECT count(*) FROM "+c.to[0], "4")
+	c.expectOutput("is incomplete", "status")
+	c.expectOutput("equal", "resync", "public."+c.from[0])
+	c.expectDifferences("0")
+	if got := c.state(t, "copy", "running").GetPipeline().GetIncomplete(); len(got) > 0 {
+		t.Errorf("the results are incomplete: %v", got)
+	}
+	c.applyScript("--backfill", "--no-wait") // which a recorded loss prevents
+}
