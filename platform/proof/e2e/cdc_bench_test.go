@@ -67,15 +67,14 @@ func cdcDefinition(db *postgrestest.Server, table, password, options string) str
 }
 
 func captureWithWeir(b *testing.B, db *postgrestest.Server, table string) *capture {
-	w, err := open(b.Context(), b.TempDir())
-	if err != nil {
-		b.Fatal(err)
-	}
-	b.Cleanup(func() { _ = w.close() })
+	return subscribeToTotals(b, benchWorld(b), "SET 'pipeline.name' = 'cdc';"+cdcDefinition(db, table, "${secret:shop}", "")+"; CREATE MATERIALIZED VIEW totals AS "+cdcQuery)
+}
+
+func subscribeToTotals(b *testing.B, w *world, script string) *capture {
 	if _, err := w.setup.Weir(b.Context(), strings.NewReader(postgrestest.Password), "secret", "set", "shop"); err != nil {
 		b.Fatal(err)
 	}
-	if _, err := w.client.Apply(b.Context(), "SET 'pipeline.name' = 'cdc';"+cdcDefinition(db, table, "${secret:shop}", "")+"; CREATE MATERIALIZED VIEW totals AS "+cdcQuery); err != nil {
+	if _, err := w.client.Apply(b.Context(), script); err != nil {
 		b.Fatal(err)
 	}
 	stream, err := w.client.Queries.SubscribeView(b.Context(), connect.NewRequest(&weirv1.SubscribeViewRequest{Namespace: Namespace, View: "totals"}))
@@ -185,13 +184,18 @@ func BenchmarkCDCLatency(b *testing.B) {
 		}
 	}
 	b.ReportMetric(float64(len(sent))/time.Since(start).Seconds(), "transactions/s")
+	c.reportLatencies(b, sent, rows*noteSize)
+}
+
+// reportLatencies matches commits, each of which adds 1 to the total, with the results.
+func (c *capture) reportLatencies(b *testing.B, sent []time.Time, initial int) {
 	var latencies []time.Duration
 	for len(latencies) < len(sent) {
 		r, ok := <-c.results
 		if !ok {
 			b.Fatal("the subscription ended")
 		}
-		for len(latencies) < r.total-rows*noteSize {
+		for len(latencies) < r.total-initial {
 			latencies = append(latencies, r.at.Sub(sent[len(latencies)]))
 		}
 	}

@@ -71,7 +71,6 @@ type connectorConfig struct {
 
 func (c *connectorConfig) level(isSource bool) int {
 	return max(
-		levelIf(strings.HasSuffix(c.Connector, mirror.Suffix), catalog.LevelWorkflowRecovery),
 		levelIf(connectors.Later(c.Connector), catalog.LevelConnectors),
 		levelIf(connectors.TellsChanges(c.Options, isSource), catalog.LevelChanges),
 		levelIf(connectors.HasSchema(c.Connector, isSource, c.Options), catalog.LevelFormats),
