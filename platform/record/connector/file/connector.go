@@ -302,6 +302,9 @@ func openSink(_ context.Context, env connector.Env, v connector.Values, rows *sc
 	}
 	if formats.IsTable(name) {
 		cfg.NewTable = func(w io.Writer) (format.TableWriter, error) { return formats.NewTableWriter(name, w, rows, options) }
+		if options.Schema == "" { // every row fits a derived schema
+			cfg.NewEncoder = nil
+		}
 		return NewSink(cfg)
 	}
 	e, err := cfg.NewEncoder()

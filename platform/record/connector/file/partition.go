@@ -102,11 +102,15 @@ func (p *partitioned) Write(b *batch.Batch) error {
 		if err == nil {
 			err = f.Write(v)
 		}
+		if invalid, ok := errors.AsType[*connector.Refused](err); ok {
+			refused, err = append(refused, invalid.Rows...), nil
+		}
 		v.Release()
 		f.rows = f.rows[:0]
 	}
 	p.touched = p.touched[:0]
 	if err == nil && len(refused) > 0 {
+		slices.SortFunc(refused, func(a, b connector.RefusedRow) int { return a.Row - b.Row })
 		return &connector.Refused{Rows: refused}
 	}
 	return err

@@ -51,7 +51,7 @@ type SinkConfig struct {
 	// Whole tells of a last line without a line end whether nothing is missing of
 	// it; nil: that cannot be told.
 	Whole func(line []byte) bool
-	// NewEncoder makes the encoder of lines.
+	// NewEncoder returns the encoder of lines. With NewTable, it is optional and only checks rows.
 	NewEncoder func() (format.Encoder, error)
 	// NewTable begins a file that has its columns itself; nil: files are lines. It needs a folder.
 	NewTable  func(io.Writer) (format.TableWriter, error)
@@ -136,7 +136,7 @@ func (s *Sink) Open(_ context.Context, id connector.WriterID) (connector.Writer,
 	}
 	w := &writer{sink: s, id: id, opened: time.Now()}
 	var err error
-	if s.cfg.NewTable == nil {
+	if s.cfg.NewEncoder != nil {
 		if w.encoder, err = s.cfg.NewEncoder(); err != nil {
 			return nil, fmt.Errorf("cannot open writer %s: %w", id, err)
 		}

@@ -57,7 +57,7 @@ func (w *writer) Write(b *batch.Batch) error {
 		w.header()
 	}
 	if w.sink.cfg.NewTable != nil {
-		return w.keep(b)
+		return w.keepValid(b)
 	}
 	changes, _ := w.encoder.(format.ChangeEncoder)
 	for i := range b.Len() {

@@ -85,6 +85,11 @@ func (e *encoding) make(b *batch.Batch, row int, now time.Time) (*kgo.Record, er
 	if r.Key == nil && (e.cfg.Mode == connector.Upsert || e.cfg.Changelog && e.keys != nil) {
 		return nil, errors.New("a key column is null")
 	}
+	if e.keys != nil && r.Key != nil {
+		if err := e.keys.Check(row); err != nil {
+			return nil, fmt.Errorf("invalid key: %w", err)
+		}
+	}
 	if e.keys != nil && e.keys.Ambiguous(r.Key) {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: rowkey.FormHeader, Value: []byte(rowkey.Raw)})
 	}

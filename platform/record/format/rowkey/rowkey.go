@@ -99,6 +99,9 @@ func (e *Encoder) Load(columns []frame.Column) {
 	}
 }
 
+// Check returns the reason why the format cannot encode the key of a row, or nil. No key column may be null.
+func (e *Encoder) Check(row int) error { return format.Check(e.object, e.values, row) }
+
 // Append appends the key of a row. It returns false if a key column is null. The result is never nil, because callers use
 // nil for a missing key, and the empty string is a key.
 func (e *Encoder) Append(dst []byte, row int) ([]byte, bool) {
