@@ -236,6 +236,11 @@ func (d *reading) rare(n *node) {
 		if d.src, d.pos = src, pos; d.failed != nil {
 			d.pos = len(src)
 		}
+	case branch:
+		d.branch(n)
+	case selected:
+		d.over(n.typ, 0)
+		n.col.AppendBool(true)
 	case refuse:
 		d.fail(n, n.reason)
 	}

@@ -164,9 +164,9 @@ func validName(s string) bool {
 	return s != ""
 }
 
-// Columns returns the columns for all fields of a record.
+// Columns returns the columns for all fields of a record, or for all branches of a union.
 func (t *Type) Columns() (*schema.Schema, error) {
-	if t.Kind != Record {
+	if t.Kind != Record && !t.infersUnionRow() {
 		return nil, fmt.Errorf("the top-level Avro type is %s, expected a record", t)
 	}
 	fields := 0
@@ -237,15 +237,16 @@ func (t *Type) column(level int, all *int) (schema.Type, error) {
 	return schema.Type{Kind: schema.Utf8, Nullable: true}, nil // the null type, which exporters use for an empty column
 }
 
-// unionColumn returns the type of a union's only branch besides null, or the common type if all branches are numbers.
+// unionColumn returns the type of a union's only branch besides null, the common type of numeric branches, or a union row.
 func (t *Type) unionColumn(level int, all *int) (c schema.Type, err error) {
-	branches := slices.DeleteFunc(slices.Clone(t.Branches), func(b *Type) bool { return b.Kind == Null })
-	notNumber := func(b *Type) bool { return b.Kind < Int || b.Kind > Double || b.Logical != "" }
+	branches := t.alternatives()
 	switch {
 	case len(branches) == 1:
 		c, err = branches[0].column(level, all)
-	case len(branches) == 0 || slices.ContainsFunc(branches, notNumber):
-		return c, errors.New("cannot map a union of several types to a column; declare the columns that you need")
+	case len(branches) == 0:
+		c = schema.Of(schema.Utf8)
+	case t.infersUnionRow():
+		c, err = t.unionRow(level, all)
 	case slices.ContainsFunc(branches, func(b *Type) bool { return b.Kind >= Float }):
 		c = schema.Of(schema.Float64)
 	default:

@@ -24,16 +24,21 @@ type writing struct {
 	nullable bool
 	null     byte // the encoded union indexes of null and of the value
 	value    byte
-	in       bool // the value is in a union
-	column   int  // of a field; -1 if bytes are written instead
-	bytes    []byte
+	in       bool   // the value is in a union
+	column   int    // of a field; -1 if bytes are written instead
+	bytes    []byte // a default, or the index of null in a union of several types
 	parts    []writing
+	index    int64            // of a branch in its union
+	symbols  map[string]int64 // the indexes of an enum
+	typ      *Type
+	path     string // of the column, for errors
 }
 
 // Encoder writes rows as records.
 type Encoder struct {
-	root  writing
-	frame []byte
+	root    writing
+	frame   []byte
+	canFail bool
 }
 
 // NewEncoder returns an encoder for a schema's rows. Framed records carry the schema ID from the
@@ -57,10 +62,15 @@ func NewEncoder(s *schema.Schema, o format.Options, framed bool) (*Encoder, erro
 	if o.RecordKey {
 		t = t.asKey(s)
 	}
-	if t.Kind != Record {
+	switch {
+	case t.infersUnionRow():
+		e.root, err = writeUnionRow(t, s.Fields, "")
+	case t.Kind == Record:
+		e.root, err = writeFields(t, s.Fields, "")
+	default:
 		return nil, fmt.Errorf("the top-level Avro type is %s, expected a record", t)
 	}
-	e.root, err = writeFields(t, s.Fields, "")
+	e.canFail = e.root.canFail()
 	return e, err
 }
 
@@ -79,7 +89,7 @@ func writeFields(t *Type, columns []schema.Field, prefix string) (writing, error
 			part, err = writeValue(f.Type, &columns[at].Type, prefix+f.Name)
 		} else if part.do = standing; f.Has {
 			part.bytes, err = appendDefault(nil, f.Type, f.Default)
-		} else if _, null, ok := f.Type.Nullable(); ok {
+		} else if null := f.Type.nullBranch(); null >= 0 {
 			part.bytes = appendLong(nil, int64(null))
 		} else {
 			err = fmt.Errorf("the schema requires field %q, but no column has that name", prefix+f.Name)
@@ -98,6 +108,9 @@ var microseconds = map[typed.LogicalType]int64{typed.ClockMillis: 1000, typed.Cl
 
 // writeValue plans how to encode the values of a column.
 func writeValue(t *Type, c *schema.Type, path string) (w writing, err error) {
+	if len(t.alternatives()) > 1 {
+		return writeUnion(t, c, path)
+	}
 	of, null, ok := t.Nullable()
 	no := func() (writing, error) {
 		return w, fmt.Errorf("column %q has type %s, which cannot be written as the schema's type %s", path, sqltype.NameOf(*c), t)
@@ -136,10 +149,16 @@ func writeValue(t *Type, c *schema.Type, path string) (w writing, err error) {
 	case of.Kind == Record && kind == schema.Struct:
 		w, err = writeFields(of, c.Fields, path+".")
 	case of.Kind == Enum && kind == schema.Utf8:
-		return w, fmt.Errorf("column %q: writing Avro enums is not supported, because the column could contain values that are not symbols of the enum; use the string type in the schema", path)
+		w.do, w.symbols = enum, map[string]int64{}
+		for i, s := range of.Symbols {
+			w.symbols[s] = int64(i)
+		}
+	case of.Kind == Fixed && of.Logical == "" && kind == schema.Binary:
+		w.do = fixed
 	default:
 		return no()
 	}
+	w.typ, w.path = of, path
 	if w.in = ok; ok {
 		w.nullable, w.null, w.value = c.Nullable, byte(2*null), byte(2*(1-null))
 	}
@@ -149,6 +168,9 @@ func writeValue(t *Type, c *schema.Type, path string) (w writing, err error) {
 // Append implements format.Encoder.
 func (e *Encoder) Append(dst []byte, cols []frame.Column, row int) []byte {
 	dst = append(dst, e.frame...)
+	if e.root.do == union {
+		return e.root.unionRow(dst, cols, row)
+	}
 	return e.root.fields(dst, cols, row)
 }
 
@@ -189,6 +211,14 @@ func (w *writing) append(dst []byte, c *frame.Column, row int) []byte {
 		return stdbinary.LittleEndian.AppendUint64(dst, math.Float64bits(c.FloatAt(row)))
 	case decimal, fixedDecimal:
 		return w.decimal(dst, c, row)
+	case enum:
+		return appendLong(dst, w.symbols[string(c.BytesAt(row))])
+	case fixed:
+		return append(dst, c.BytesAt(row)...)
+	case selected:
+		return dst
+	case union, oneBranch:
+		return w.union(dst, c, row)
 	case list, mapping:
 		return w.items(dst, c, row)
 	}

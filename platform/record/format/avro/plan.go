@@ -41,6 +41,9 @@ const (
 	list
 	mapping
 	record
+	branch    // one field of a union row
+	selected  // true for the selected branch, whose fields have no columns
+	oneBranch // writes every value as the same branch of a union
 )
 
 // node is a step with its parameters.
@@ -57,6 +60,9 @@ type node struct {
 	bytes    []byte // of a default
 	reason   string
 	child    int // index in the enclosing column; -1: a map's key or value, or no column
+
+	width int                            // the number of fields in a union row
+	field func(int) *frame.ColumnBuilder // returns their builders
 }
 
 // plan converts the records of one schema to rows.
@@ -68,13 +74,17 @@ type plan struct {
 
 // newPlan resolves a writer schema against columns. The reader schema, which may be nil, supplies field aliases and defaults.
 func newPlan(writer, reader *Type, columns *schema.Schema, unit format.Unit, exact bool, warn func(string)) (*plan, error) {
+	c := &planner{unit: unit, exact: exact, warn: warn}
+	if writer.infersUnionRow() || reader.infersUnionRow() || isUnionRow(writer, reader, columns.Fields) {
+		n, err := c.topLevelUnion(writer, reader, columns.Fields)
+		return &plan{typ: writer, root: node{do: union, parts: []node{n}}}, err
+	}
 	if writer.Kind != Record {
 		return nil, fmt.Errorf("the top-level Avro type is %s, expected a record", writer)
 	}
 	if reader != nil && reader.Kind != Record {
 		return nil, fmt.Errorf("the top-level type of the reader schema is %s, expected a record", reader)
 	}
-	c := &planner{unit: unit, exact: exact, warn: warn}
 	p := &plan{typ: writer, root: node{do: record, typ: writer}}
 	var err error
 	p.root.parts, err = c.fields(writer, reader, columns.Fields, "")
@@ -147,6 +157,15 @@ func (c *planner) missing(writer *Type, wanted *Field, column *schema.Type, path
 }
 
 func (c *planner) value(w, r *Type, column *schema.Type, path string) (node, error) {
+	if column.Kind == schema.Struct && c.steps <= maxSteps && isUnionRow(w, r, column.Fields) {
+		c.steps += len(w.Branches)
+		return c.unionRow(w, r, column, path)
+	}
+	return c.plain(w, r, column, path)
+}
+
+// plain plans a value whose column is not a union row.
+func (c *planner) plain(w, r *Type, column *schema.Type, path string) (node, error) {
 	n := node{typ: w, path: path, column: column}
 	no := func() (node, error) {
 		why := fmt.Sprintf("column %q: the Avro type %s cannot be read as %s", path, w, sqltype.NameOf(*column))
@@ -273,7 +292,7 @@ func (c *planner) union(n node, r *Type) (node, error) {
 	var first error
 	some := false
 	for i, b := range n.typ.Branches {
-		part, err := c.value(b, r, n.column, n.path)
+		part, err := c.plain(b, r, n.column, n.path)
 		switch {
 		case err == nil:
 			some = some || b.Kind != Null
@@ -315,9 +334,23 @@ func (p *plan) bind(b *batch.Builder) {
 	if p.builder != b {
 		p.builder = b
 		for i := range p.root.parts {
-			if n := &p.root.parts[i]; n.child >= 0 {
+			if n := &p.root.parts[i]; p.root.do == union {
+				n.bindBranches(b.Column)
+			} else if n.child >= 0 {
 				n.bind(b.Column(n.child))
 			}
+		}
+	}
+}
+
+// bindBranches binds a union or one branch to the fields of a union row.
+func (n *node) bindBranches(field func(int) *frame.ColumnBuilder) {
+	n.field = field
+	for i := range n.parts {
+		if part := &n.parts[i]; n.do == union {
+			part.bindBranches(field)
+		} else if part.child >= 0 {
+			part.bind(field(part.child))
 		}
 	}
 }
@@ -329,6 +362,8 @@ func (n *node) bind(c *frame.ColumnBuilder) {
 		switch n.do {
 		case union, standing:
 			part.bind(c)
+		case branch:
+			n.bindBranches(c.Child)
 		case list:
 			part.bind(c.Child(0))
 		case mapping:

@@ -53,6 +53,9 @@ func NewWriter(out io.Writer, s *schema.Schema, o format.Options) (*Writer, erro
 // Write implements format.TableWriter.
 func (w *Writer) Write(cols []frame.Column, rows int) error {
 	for i := range rows {
+		if err := w.encoder.Check(cols, i); err != nil {
+			return err
+		}
 		w.block = w.encoder.Append(w.block, cols, i)
 		if w.records++; len(w.block) >= blockBytes {
 			w.flush()
