@@ -206,6 +206,10 @@ type Options struct {
 	ExactNumbers bool `json:",omitempty"`
 	// StrictPresence makes a Protobuf encoder reject a row if its message cannot express which values are NULL.
 	StrictPresence bool `json:",omitempty"`
+	// WellKnownTypes makes inference map Protobuf messages such as Duration to SQL types instead of rows.
+	WellKnownTypes bool `json:"-"`
+	// References are the registered schemas that a JSON Schema in Schema refers to.
+	References []Needed `json:"-"`
 	// Schemas has the schemas that records name; SchemaID is the number of the one by which
 	// records are written.
 	Schemas  Schemas

@@ -24,7 +24,7 @@ func RegisteredColumns(name string, s format.Schema, message string) (*schema.Sc
 		return nil, fmt.Errorf("the schema has type %s, but format %s requires %s", s.Kind, name, kind)
 	}
 	if !is(name, isDerived) {
-		return protobuf.Columns(s, message)
+		return protobuf.Columns(s, format.Options{Message: message})
 	}
 	record, err := avro.ParseRegistered(s)
 	if err != nil {

@@ -20,19 +20,19 @@ var scalarColumns = map[protoreflect.Kind]schema.Type{
 }
 
 // Columns returns the columns for all fields of a message. They are nullable, because other versions of the schema may
-// lack a field. Without a name, the message is the only top-level one that no other message uses.
-func Columns(s format.Schema, name string) (*schema.Schema, error) {
+// lack a field. Without the message option, rootMessage selects the message.
+func Columns(s format.Schema, o format.Options) (*schema.Schema, error) {
 	f, err := ParseSchema(s.Text, s.Needed...)
 	if err != nil {
 		return nil, err
 	}
 	m := rootMessage(f)
-	if name != "" || m == nil {
-		if m, err = find(f, name); err != nil {
+	if o.Message != "" || m == nil {
+		if m, err = find(f, o.Message); err != nil {
 			return nil, err
 		}
 	}
-	fields, err := new(columnMapper).fields(m, 0)
+	fields, err := (&columnMapper{wellKnown: o.WellKnownTypes}).fields(m, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,10 @@ func rootMessage(f protoreflect.FileDescriptor) (root protoreflect.MessageDescri
 }
 
 // columnMapper counts the fields that it has mapped, because nested messages can multiply them.
-type columnMapper struct{ count int }
+type columnMapper struct {
+	count     int
+	wellKnown bool // see format.Options.WellKnownTypes
+}
 
 func (c *columnMapper) fields(m protoreflect.MessageDescriptor, level int) ([]schema.Field, error) {
 	if m.Fields().Len() == 0 {
@@ -112,6 +115,12 @@ func (c *columnMapper) value(f protoreflect.FieldDescriptor, level int) (schema.
 		return schema.Of(schema.Timestamp), nil
 	case wrappers[m.FullName()]:
 		return c.value(m.Fields().ByNumber(1), level)
+	case c.wellKnown && m.FullName() == fieldMaskMessage:
+		return schema.ListOf(schema.Of(schema.Utf8).Null()), nil
+	case c.wellKnown && m.FullName() == decimalMessage:
+		return declaredDecimal(f, conversions[decimalMessage].column), nil
+	case conversions[m.FullName()] != nil && (c.wellKnown || !conversions[m.FullName()].optIn):
+		return conversions[m.FullName()].column, nil
 	default:
 		fields, err := c.fields(m, level)
 		return schema.StructOf(fields...), err

@@ -20,7 +20,7 @@ func TestInferredColumnsCanBeDecoded(t *testing.T) {
 		{"message A { A next = 1; }", "", `field "next": the type is recursive`},
 		{"message A { message Empty {} Empty e = 1; }", "", "message A.Empty has no fields"},
 	} {
-		columns, err := Columns(format.Schema{Text: header + c.text}, c.message)
+		columns, err := Columns(format.Schema{Text: header + c.text}, format.Options{Message: c.message})
 		if got := fmt.Sprint(columns, err); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %s, want %s", c.text, got, c.want)
 		}

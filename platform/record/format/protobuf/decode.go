@@ -305,7 +305,7 @@ func (d *Decoder) missing(n *node) error {
 		n.col.AppendList()
 	case n.presence && n.column.Nullable:
 		n.col.AppendNull()
-	case n.presence && n.message != nil, n.presence && n.do == instant:
+	case n.presence && n.message != nil, n.presence && n.do == instant, n.presence && n.do == converted:
 		return d.refuse(n, nil, "is missing, but the column is not nullable")
 	case n.standard != nil:
 		_, err := d.value(n, n.standard)
@@ -315,6 +315,8 @@ func (d *Decoder) missing(n *node) error {
 		return d.message(n.message, nil)
 	case n.do == instant:
 		n.col.AppendInt64(0)
+	case n.do == converted:
+		return d.bytes(n, nil)
 	case n.do == wrapped:
 		return d.missing(&n.message.nodes[0])
 	case n.do == text || n.do == binary:
@@ -417,6 +419,10 @@ func (d *Decoder) bytes(n *node, v []byte) error {
 		return d.message(n.message, v)
 	case wrapped:
 		return d.message(n.message, v)
+	case converted:
+		if err := n.convert.decode(n, v); err != nil {
+			return d.refuse(n, nil, "%v", err)
+		}
 	case instant:
 		return d.instant(n, v)
 	}

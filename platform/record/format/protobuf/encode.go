@@ -24,6 +24,9 @@ type writing struct {
 	column   int
 	path     string    // of the column, for errors
 	parts    []writing // of a message; the key and the value of a map; the element of a list
+
+	encode       encodeFunc // of converted
+	nullElements bool       // the list can contain NULL
 }
 
 // Encoder writes rows as messages.
@@ -31,6 +34,9 @@ type Encoder struct {
 	fields []writing
 	frame  []byte
 	strict bool // see format.Options.StrictPresence
+
+	canFail bool
+	scratch []byte // for values that are encoded only to check them
 }
 
 // NewEncoder returns an encoder for a schema's rows. Framed records carry the schema ID from the
@@ -53,6 +59,7 @@ func NewEncoder(s *schema.Schema, o format.Options, framed bool) (*Encoder, erro
 		}
 	}
 	e.fields, err = writeMessage(m, s.Fields, "")
+	e.canFail = canFail(e.fields)
 	return e, err
 }
 
@@ -105,10 +112,8 @@ func writeField(f protoreflect.FieldDescriptor, c *schema.Type, path string) (wr
 		w.do, w.parts = mapping, []writing{key, value}
 		return w, err
 	}
-	if c.Elem.Nullable {
-		return w, fmt.Errorf("column %q: a repeated field cannot contain nulls: declare the elements NOT NULL", path)
-	}
-	e := writing{wire: wire, tag: protowire.EncodeTag(f.Number(), wire), presence: true}
+	w.nullElements = c.Elem.Nullable
+	e := writing{wire: wire, tag: protowire.EncodeTag(f.Number(), wire), presence: true, path: path + "[]"}
 	e, err := writeValue(e, f, c.Elem, path+"[]")
 	if w.do, w.parts = repeated, []writing{e}; !f.IsPacked() {
 		w.wire = wire
@@ -131,13 +136,18 @@ func writeValue(w writing, f protoreflect.FieldDescriptor, c *schema.Type, path 
 	case protoreflect.BytesKind:
 		w.do, ok = text, kind.VarLen()
 	case protoreflect.MessageKind:
-		return writeNested(w, f.Message(), c, path)
+		return writeNested(w, f, c, path)
 	case protoreflect.Int64Kind, protoreflect.Sint64Kind, protoreflect.Sfixed64Kind:
 		w.do, ok = integers[f.Kind()], kind.Integer()
 	case protoreflect.Int32Kind, protoreflect.Sint32Kind, protoreflect.Sfixed32Kind, protoreflect.EnumKind:
 		w.do, ok = integers[f.Kind()], kind.Integer() && kind < schema.Int64
-	case protoreflect.Uint32Kind, protoreflect.Uint64Kind, protoreflect.Fixed32Kind, protoreflect.Fixed64Kind, protoreflect.GroupKind:
-		return w, fmt.Errorf("column %q has type %s, and some of its values may not fit in the field's type %s; fields of this type can be read but not written", path, c, f.Kind())
+		if f.Enum() != nil && kind == schema.Utf8 {
+			w.do, w.encode, ok = converted, enumEncoder(f.Enum()), true
+		}
+	case protoreflect.Uint32Kind, protoreflect.Uint64Kind, protoreflect.Fixed32Kind, protoreflect.Fixed64Kind:
+		w.do, w.encode, ok = converted, unsignedEncoder(f.Kind()), kind.Integer() || kind == schema.Decimal && c.Scale == 0
+	case protoreflect.GroupKind:
+		return w, fmt.Errorf("column %q: Protobuf groups are not supported", path)
 	}
 	if !ok {
 		return w, fmt.Errorf("column %q has type %s, but the field has type %s", path, c, f.Kind())
@@ -145,12 +155,16 @@ func writeValue(w writing, f protoreflect.FieldDescriptor, c *schema.Type, path 
 	return w, nil
 }
 
-func writeNested(w writing, d protoreflect.MessageDescriptor, c *schema.Type, path string) (writing, error) {
+func writeNested(w writing, f protoreflect.FieldDescriptor, c *schema.Type, path string) (writing, error) {
 	var err error
-	switch {
+	switch d := f.Message(); {
 	case d.FullName() == "google.protobuf.Timestamp" && (c.Kind == schema.Timestamp || c.Kind == schema.DateTime):
 		w.do = instant
-	case wrappers[d.FullName()] && c.Kind != schema.Struct:
+	case d.FullName() == decimalMessage && c.Kind == schema.Decimal:
+		w.do, w.encode = converted, decimalEncoder(declaredDecimal(f, *c))
+	case conversionOf(d, c) != nil:
+		w.do, w.encode = converted, conversionOf(d, c).encode
+	case unwraps(d, c):
 		v, err := writeField(d.Fields().ByNumber(1), c, path)
 		w.do, w.parts = wrapped, []writing{v}
 		return w, err
@@ -271,6 +285,11 @@ func (w *writing) appendValue(dst []byte, c *frame.Column, row int) []byte {
 		return protowire.AppendFixed32(dst, math.Float32bits(float32(c.FloatAt(row))))
 	case double:
 		return protowire.AppendFixed64(dst, math.Float64bits(c.FloatAt(row)))
+	case converted:
+		if w.wire != protowire.BytesType {
+			dst, _ = w.encode(dst, c, row) // Check has accepted the value
+			return dst
+		}
 	case text:
 		return protowire.AppendBytes(dst, c.BytesAt(row))
 	}
@@ -281,6 +300,8 @@ func (w *writing) appendValue(dst []byte, c *frame.Column, row int) []byte {
 		dst = appendFields(dst, w.parts, c.Children, row)
 	case wrapped:
 		dst = w.parts[0].append(dst, c, row)
+	case converted:
+		dst, _ = w.encode(dst, c, row) // Check has accepted the value
 	case instant:
 		dst = appendInstant(dst, c.IntAt(row))
 	}
@@ -300,8 +321,8 @@ func appendInstant(dst []byte, micros int64) []byte {
 
 // CheckText rejects a descriptor set, because a registry requires the text of a schema.
 func CheckText(schema string) error {
-	f, err := ParseSchema(schema)
-	if err == nil && f.Path() != fileName {
+	_, err := ParseSchema(schema)
+	if err == nil && descriptorSet(schema) != nil {
 		err = errors.New("a schema registry requires the text of a .proto file, not a descriptor set")
 	}
 	return err

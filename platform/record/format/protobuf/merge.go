@@ -45,7 +45,7 @@ func (m *message) tidy(src []byte) []byte {
 			delete(merged, oneofs[n.oneof]) // setting a member of a oneof clears the others
 		case n.do == repeated || n.do == mapping:
 			out = append(out, src[at:end]...)
-		case n.do == inner || n.do == instant || n.do == wrapped:
+		case n.do == inner || n.do == instant || n.do == wrapped || n.do == converted:
 			part, _ := protowire.ConsumeBytes(src[value:end]) // each has validated the field
 			if merged[number] = append(merged[number], part...); !wellFormed(part) {
 				broken = true // concatenation could hide the truncation

@@ -35,12 +35,13 @@ const (
 	double
 	text
 	binary
-	inner    // a message
-	instant  // google.protobuf.Timestamp
-	wrapped  // a message around one value, such as google.protobuf.Int64Value
-	nowhere  // null: the message has no such field
-	repeated // values of parts[0]
-	mapping  // entries, which are messages
+	inner     // a message
+	instant   // google.protobuf.Timestamp
+	wrapped   // a message around one value, such as google.protobuf.Int64Value
+	nowhere   // null: the message has no such field
+	repeated  // values of parts[0]
+	mapping   // entries, which are messages
+	converted // by a function that can reject the value
 )
 
 // node is a field with its column.
@@ -53,7 +54,8 @@ type node struct {
 	ints    typed.Ints
 	names   map[int32]string // of an enum
 	message *message         // of inner, wrapped and mapping
-	elem    *node            // of repeated
+	convert *conversion
+	elem    *node // of repeated
 	// presence is set if a missing field is NULL. Otherwise it has its zero value.
 	presence bool
 	standard []byte // the default value, if it is not zero
@@ -290,10 +292,13 @@ func (p planner) nested(n node, d protoreflect.MessageDescriptor, no func() (nod
 	switch {
 	case d.FullName() == timestampMessage && (kind == schema.Timestamp || kind == schema.DateTime):
 		n.do = instant
-	case wrappers[d.FullName()] && kind != schema.Struct:
+	case conversionOf(d, n.column) != nil:
+		n.do, n.convert = converted, conversionOf(d, n.column)
+	case unwraps(d, n.column):
 		n.do, n.message = wrapped, &message{}
 		var v node
-		v, err = p.value(d.Fields().ByNumber(1), n.column, n.path)
+		v, err = p.field(d.Fields().ByNumber(1), n.column, n.path)
+		v.presence = false
 		n.message.add(1, v)
 	case kind == schema.Struct:
 		n.do = inner

@@ -8,6 +8,11 @@ import (
 
 // Check implements format.Checker.
 func (e *Encoder) Check(cols []frame.Column, row int) error {
+	if e.canFail {
+		if err := e.checkValues(e.fields, cols, row); err != nil {
+			return err
+		}
+	}
 	if !e.strict {
 		return nil
 	}

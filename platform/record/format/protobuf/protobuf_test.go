@@ -267,7 +267,7 @@ func TestTheLibraryReadsEncodedMessages(t *testing.T) {
 			t.Errorf("have %s\nwant %s", have, want[i])
 		}
 	}
-	for columns, why := range map[string]string{"big:int64": "can be read but not written", "state:utf8": "the field has type enum", "packed:list<int32?>": "cannot contain nulls", "x:int32": "no field with that name"} {
+	for columns, why := range map[string]string{"big:float64": "the field has type uint64", "state:bool": "the field has type enum", "x:int32": "no field with that name"} {
 		if _, err := NewEncoder(schema.MustParse(columns), format.Options{Schema: orderSchema, Message: "Order"}, false); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("%s: %v, want %s", columns, err, why)
 		}

@@ -34,7 +34,7 @@ func ParseSchema(text string, needed ...format.Needed) (_ protoreflect.FileDescr
 			err = fmt.Errorf("cannot parse the Protobuf schema: %v", p)
 		}
 	}()
-	if set, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(text), "")); err == nil && len(set) > 0 {
+	if set := descriptorSet(text); set != nil {
 		return fromSet(set)
 	}
 	files := maps.Clone(builtinImports)
@@ -48,6 +48,14 @@ func ParseSchema(text string, needed ...format.Needed) (_ protoreflect.FileDescr
 		return nil, fmt.Errorf("invalid Protobuf schema: %w", err)
 	}
 	return compiled[0], nil
+}
+
+// descriptorSet returns the bytes of a Base64-encoded schema, or nil.
+func descriptorSet(text string) []byte {
+	if set, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(text), "")); err == nil && len(set) > 0 {
+		return set
+	}
+	return nil
 }
 
 func fromSet(bytes []byte) (protoreflect.FileDescriptor, error) {
