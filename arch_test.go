@@ -78,6 +78,7 @@ var owners = map[string]string{
 	"github.com/minio/minio-go/v7":        "platform/store/blob/bucket",
 	"github.com/twmb/franz-go":            "platform/record/connector/kafka",
 	"github.com/parquet-go/parquet-go":    "platform/record/format/parquet",
+	"github.com/santhosh-tekuri":          "platform/record/format/jsonschema",
 	"github.com/twmb/avro":                "platform/record/connector/iceberg",
 	"github.com/apache/iceberg-go":        "platform/record/connector/iceberg",
 	"github.com/jackc/pgx/v5/pgtype":      "platform/access/pgwire",
