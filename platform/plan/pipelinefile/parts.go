@@ -57,7 +57,7 @@ func (r *reader) source(name pipelinespec.Text, n *yaml.Node) pipelinespec.Sourc
 		"file":      func(n *yaml.Node) { s.File = r.text(n) },
 		"connector": func(n *yaml.Node) { s.Connector = r.text(n) },
 		"format": func(n *yaml.Node) {
-			s.Format = r.choice(n, "json", "csv", "raw", "columns", "avro", "avro-confluent", "parquet", "protobuf", "protobuf-confluent", "debezium-avro-confluent", "debezium-json", "changelog-json", "maxwell-json", "canal-json")
+			s.Format = r.choice(n, "json", "csv", "raw", "columns", "avro", "avro-confluent", "parquet", "protobuf", "protobuf-confluent", "json-confluent", "debezium-avro-confluent", "debezium-json", "changelog-json", "maxwell-json", "canal-json")
 		},
 		"columns":    func(n *yaml.Node) { s.Columns = r.columns(n) },
 		"key":        func(n *yaml.Node) { s.Key = r.key(n) },
@@ -199,7 +199,7 @@ func (r *reader) sink(name pipelinespec.Text, n *yaml.Node) pipelinespec.Sink {
 		"connector": func(n *yaml.Node) { s.Connector = r.text(n) },
 		"input":     func(n *yaml.Node) { s.Input = r.text(n) },
 		"format": func(n *yaml.Node) {
-			s.Format = r.choice(n, "json", "csv", "raw", "columns", "avro", "avro-confluent", "parquet", "protobuf", "protobuf-confluent", "debezium-json", "changelog-json")
+			s.Format = r.choice(n, "json", "csv", "raw", "columns", "avro", "avro-confluent", "parquet", "protobuf", "protobuf-confluent", "json-confluent", "debezium-json", "changelog-json")
 		},
 		"key":         func(n *yaml.Node) { s.Key = r.key(n) },
 		"guarantee":   func(n *yaml.Node) { s.Guarantee = r.choice(n, "exactly_once", "at_least_once") },

@@ -77,6 +77,7 @@ var limits = exceptions{
 	forValues(`postgres`, containsNUL, "PostgreSQL cannot store NUL in a string"),
 	forValues(`^(read|lookup) mysql(-cdc)? nullable`, isRoundedInJSON, "MySQL's JSON has no exact numbers"),
 	forValues(`mysql`, isNotFinite, "MySQL has no NaN and no infinities"),
+	forValues(`^write json-confluent`, isNotFinite, "JSON Schema has no NaN and no infinities"),
 	forValues(`^key elasticsearch`, isInvalidDocumentID, "a document ID is valid UTF-8 and not empty"),
 	forValues(`^(read|lookup) sqlite`, isNaN, "SQLite's REAL has no NaN"),
 }

@@ -12,6 +12,8 @@ import (
 var boundaries = []boundary{
 	{"read json", quick, single | narrowed, decode(jsonCodec)},
 	{"write json", quick, single, encode(jsonCodec)},
+	{"read json-confluent", quick, single, decode(framedJSONCodec)},
+	{"write json-confluent", quick, single, encodeFramedJSON},
 	{"read csv", quick, single | narrowed, decode(csvCodec)},
 	{"write csv", quick, single, encode(csvCodec)},
 	{"read raw", quick, single | narrowed, decodeRaw},

@@ -66,6 +66,8 @@ var scenarios = []scenario{
 	{"sql created tables", nightly, 1, createdTables},
 	{"sql topic inference", nightly, 10, topicInference},
 	{"sql topic records", nightly, 10, recordLayouts(publishToTopic, false)},
+	{"sql kafka subjects", nightly, 1, inferredSubjects},
+	{"sql avro enums", full, 1, enumsInFiles},
 	{"sql kafka records", nightly, 15, recordLayouts(publishToKafka, true)},
 	{"sql kafka changelogs", nightly, 10, changelogs(inKafka)},
 }

@@ -26,14 +26,14 @@ func inferColumns(ctx context.Context, env connector.Env, v connector.Values) (d
 		return d, sourceSpec.Fault("subject", "this option is required to infer columns from a topic list or a topic pattern")
 	}
 	var latest format.Schema
-	if d.Columns, latest, err = latestColumns(ctx, env, v, name); err != nil {
+	if d.Columns, latest, err = latestColumns(ctx, env, v, name, format.Options{Message: v.Text("message"), WellKnownTypes: v.Flag(wellKnownTypesField.Name)}); err != nil {
 		return d, err
 	}
 	d.Options = map[string]string{}
 	if err := inferOption(v, "", latest, &d); err != nil {
 		return d, fmt.Errorf("subject %s: %w", subjectOf(v), err)
 	}
-	if v.Text("key_format") == framedAvroKey {
+	if framedKey(v) {
 		err = inferKey(ctx, env, v, &d)
 	}
 	return d, err
@@ -60,7 +60,7 @@ func inferKey(ctx context.Context, env connector.Env, v connector.Values, d *con
 		return sourceSpec.Fault("key_subject", "this option is required to infer the key from a topic list or a topic pattern")
 	}
 	keyOptions := (&recordLayout{options: v}).keyRegistry()
-	key, latest, err := latestColumns(ctx, env, keyOptions, framedAvroKey)
+	key, latest, err := latestColumns(ctx, env, keyOptions, v.Text("key_format"), format.Options{RecordKey: true})
 	if err != nil {
 		if declared && (latest.Text != "" || errors.Is(err, connector.ErrPermanent)) { // it is not a record, or not registered
 			return nil
@@ -94,7 +94,7 @@ func inferKey(ctx context.Context, env connector.Env, v connector.Values, d *con
 }
 
 // latestColumns returns the latest schema of the subject that the options name, and its columns in a format.
-func latestColumns(ctx context.Context, env connector.Env, v connector.Values, name string) (columns *schema.Schema, latest format.Schema, err error) {
+func latestColumns(ctx context.Context, env connector.Env, v connector.Values, name string, o format.Options) (columns *schema.Schema, latest format.Schema, err error) {
 	c, err := registryOf(sourceSpec, env, v)
 	if err != nil {
 		return nil, latest, err
@@ -103,7 +103,7 @@ func latestColumns(ctx context.Context, env connector.Env, v connector.Values, n
 	if latest, err = c.Latest(ctx, subjectOf(v)); err != nil {
 		return nil, latest, err
 	}
-	if columns, err = formats.RegisteredColumns(name, latest, v.Text("message")); err != nil {
+	if columns, err = formats.RegisteredColumns(name, latest, o); err != nil {
 		return nil, latest, fmt.Errorf("subject %s: %w", subjectOf(v), err)
 	}
 	return columns, latest, nil

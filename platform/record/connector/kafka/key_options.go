@@ -26,12 +26,12 @@ const (
 // keyFields are the options that describe record keys, for sources and sinks.
 var keyFields = []connector.Field{
 	{Name: "key_format", Also: formatoptions.KeyFormat.Also, Type: connector.Text, Role: connector.RoleKey, Doc: formatoptions.KeyFormat.Doc, Choices: append(slices.Clone(formatoptions.KeyFormat.Choices),
-		connector.Choice{Name: "csv"}, connector.Choice{Name: "avro"}, connector.Choice{Name: framedAvroKey})},
+		connector.Choice{Name: "csv"}, connector.Choice{Name: "avro"}, connector.Choice{Name: framedAvroKey}, connector.Choice{Name: formats.FramedJSON})},
 	{Name: "value_fields", Also: []string{"value.fields-include"}, Type: connector.Text, Role: connector.RoleEncoding, Doc: "The columns that the record value contains. The default is ALL.",
 		Choices: []connector.Choice{{Name: "ALL"}, {Name: exceptKey, Doc: "all but the key columns, which are only in the record key"}}},
 	{Name: "key_prefix", Also: []string{"key.fields-prefix"}, Type: connector.Text, Role: connector.RoleKey, Doc: "A prefix that is added to the names of the key columns in the " +
 		"table. The field names in the record key do not include it. Requires EXCEPT_KEY."},
-	{Name: "key_schema", Also: []string{"key.avro-confluent.schema"}, Type: connector.Text, Role: connector.RoleKey, Doc: "The Avro schema of the key. By default it is derived from the key columns."},
+	{Name: "key_schema", Also: []string{"key.avro-confluent.schema"}, Type: connector.Text, Role: connector.RoleKey, Doc: "The Avro schema or JSON Schema of the key. By default it is derived from the key columns."},
 	{Name: "key_registry", Also: []string{"key.avro-confluent.url", "key.avro-confluent.schema-registry.url"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The URL of the schema registry for keys. Defaults to the value of the registry option."},
 	{Name: "key_registry_login", Renamed: "key_registry_credentials", Also: []string{"key.avro-confluent.basic-auth.user-info"}, Type: connector.Secret, Role: connector.RoleAccess, Doc: "Basic authentication credentials for key_registry, as user:password."},
 	{Name: "key_registry_token", Also: []string{"key.avro-confluent.bearer-auth.token"}, Type: connector.Secret, Role: connector.RoleAccess, Doc: "A bearer token for key_registry."},
@@ -54,6 +54,9 @@ type recordLayout struct {
 	// value are the columns of the value, or nil if there are none.
 	value *schema.Schema
 }
+
+// framedKey reports whether keys reference a schema registry.
+func framedKey(v connector.Values) bool { return formats.IsFramed(v.Text("key_format")) }
 
 func textKey(v connector.Values) bool {
 	form := rowkey.Form(v.Text("key_format"))
@@ -78,8 +81,8 @@ func layoutOf(spec connector.Spec, v connector.Values, rows *schema.Schema) (l r
 		return l, spec.Fault("value_fields", "%s is not supported with format %s, whose events contain whole rows", exceptKey, v.Text("format"))
 	case !separate && (textKey(v) || changelog || len(l.columns) == 0 || rows == nil):
 		return l, nil
-	case v.Text("key_format") == framedAvroKey && !v.Has("key_registry") && !v.Has("registry"):
-		return l, spec.Fault("key_registry", "key format %s requires the URL of a schema registry, such as http://registry:8081", framedAvroKey)
+	case framedKey(v) && !v.Has("key_registry") && !v.Has("registry"):
+		return l, spec.Fault("key_registry", "key format %s requires the URL of a schema registry, such as http://registry:8081", v.Text("key_format"))
 	}
 	if address := v.Text("key_registry"); address != "" && !strings.Contains(address, connector.SecretPrefix) {
 		if err := registry.Check(address); err != nil {
@@ -157,7 +160,7 @@ func (l *recordLayout) keyEncoder(rows *schema.Schema, o format.Options) (*rowke
 // schemas. The schema ID is part of a key, so a restart after a new version would change every key.
 func (l *recordLayout) checkKeySchemaIsStable(ctx context.Context, env connector.Env) error {
 	v := l.keyRegistry()
-	if v.Text("key_format") != framedAvroKey || v.Flag("auto_register") || v.Has("key_schema") {
+	if !framedKey(v) || v.Flag("auto_register") && v.Text("key_format") == framedAvroKey || v.Has("key_schema") {
 		return nil
 	}
 	c, err := registryOf(l.spec, env, v)
@@ -166,7 +169,7 @@ func (l *recordLayout) checkKeySchemaIsStable(ctx context.Context, env connector
 	}
 	defer c.Close()
 	latest, err := c.Latest(ctx, subjectOf(v))
-	if err == nil && latest.Version > 1 {
+	if err == nil && latest.Version > 1 && !replacesDerived(v, latest) {
 		err = connector.InvalidConfig(fmt.Errorf("subject %s is at version %d, and keys with different schema IDs do not replace each other; "+
 			"set key_schema to the schema of the topic's existing keys", subjectOf(v), latest.Version))
 	}
@@ -176,8 +179,8 @@ func (l *recordLayout) checkKeySchemaIsStable(ctx context.Context, env connector
 // keyEncoders registers the key's schema if necessary, and returns a factory of key encoders.
 func (l *recordLayout) keyEncoders(ctx context.Context, env connector.Env, rows *schema.Schema) (func() *rowkey.Encoder, error) {
 	o := l.keyOptions()
-	if l.options.Text("key_format") == framedAvroKey {
-		if err := register(ctx, l.spec, env, l.keyRegistry(), framedAvroKey, l.writtenKey(), &o); err != nil {
+	if framedKey(l.options) {
+		if err := register(ctx, l.spec, env, l.keyRegistry(), l.options.Text("key_format"), l.writtenKey(), &o); err != nil {
 			return nil, err
 		}
 	}
@@ -198,9 +201,9 @@ func (l *recordLayout) valueEncoder(name string, o format.Options) (format.Encod
 
 // decoders returns a factory of record decoders. o are the options of the value's format.
 func (l *recordLayout) decoders(env connector.Env, name string, o format.Options) (func() format.Decoder, error) {
-	keyOptions, framed := l.keyOptions(), l.options.Text("key_format") == framedAvroKey
+	keyOptions, framed := l.keyOptions(), framedKey(l.options)
 	registered := framed && len(o.Key) > 0 && l.keyRegistry().Has("registry")
-	checked := registered && keyOptions.Schema != ""
+	checked := registered && keyOptions.Schema != "" && l.options.Text("key_format") == framedAvroKey
 	if registered || framed && l.split != nil {
 		var err error
 		if keyOptions.Schemas, err = registryOf(l.spec, env, l.keyRegistry()); err != nil {

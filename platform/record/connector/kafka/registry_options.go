@@ -3,6 +3,7 @@ package kafka
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,6 +21,7 @@ var (
 	framedFormats = []connector.Choice{
 		{Name: "avro-confluent", Doc: "Avro, prefixed with a schema registry ID"},
 		{Name: "protobuf-confluent", Doc: "Protobuf, prefixed with a schema registry ID"},
+		{Name: formats.FramedJSON, Doc: "JSON, prefixed with the schema registry ID of its JSON Schema"},
 	}
 	framedChanges = []connector.Choice{{Name: "debezium-avro-confluent", Doc: "Debezium change events in Avro, prefixed with a schema registry ID"}}
 )
@@ -41,7 +43,10 @@ var subjectField = connector.Field{Name: "subject", Also: flinks("subject"), Typ
 
 var autoRegisterField = connector.Field{Name: "auto_register", Also: append(flinks("auto.register.schemas"), "properties.auto.register.schemas"), Type: connector.Flag, Role: connector.RoleTuning, Default: "true",
 	Doc: "Register the schemas of keys and values if they are not yet registered under their subjects. If false, the sink never modifies the registry, " +
-		"and any schema that you specify must already be registered. If you do not set the schema option, the sink uses the latest Avro schema of the subject."}
+		"and any schema that you specify must already be registered. If you do not set the schema option, the sink uses the latest Avro schema or JSON Schema of the subject."}
+
+var wellKnownTypesField = connector.Field{Name: "infer_well_known_types", Type: connector.Flag, Role: connector.RoleTuning,
+	Doc: "Infers SQL types instead of rows for the Protobuf types Duration, FieldMask, google.type.Date, google.type.TimeOfDay and confluent.type.Decimal."}
 
 func subjectOf(v connector.Values) string { return cmp.Or(v.Text("subject"), v.Text("topic")+"-value") }
 
@@ -61,8 +66,8 @@ func checkRegistry(spec connector.Spec, v connector.Values) error {
 	switch {
 	case formats.IsFramed(name) && address == "":
 		return spec.Fault("registry", "format %s requires the URL of a schema registry, such as http://registry:8081", name)
-	case !formats.IsFramed(name) && v.Text("key_format") != framedAvroKey && address != "":
-		return spec.Fault("registry", "a schema registry can be used only with the formats %s, %s and %s", framedFormats[0].Name, framedFormats[1].Name, framedChanges[0].Name)
+	case !formats.IsFramed(name) && !framedKey(v) && address != "":
+		return spec.Fault("registry", "a schema registry can be used only with the formats %s, %s, %s and %s", framedFormats[0].Name, framedFormats[1].Name, framedFormats[2].Name, framedChanges[0].Name)
 	case address == "" || strings.Contains(address, connector.SecretPrefix):
 		return nil
 	}
@@ -99,25 +104,38 @@ func register(ctx context.Context, spec connector.Spec, env connector.Env, v con
 	}
 	defer c.Close()
 	subject, readOnly := subjectOf(v), !v.Flag("auto_register")
-	if readOnly && o.Schema == "" {
-		return useLatest(ctx, c, subject, name, rows, o)
+	if o.Schema == "" && (readOnly || name == formats.FramedJSON) {
+		switch latest, err := c.Latest(ctx, subject); {
+		case err == nil && !replacesDerived(v, latest):
+			return useLatest(latest, subject, name, rows, o)
+		case readOnly:
+			return fmt.Errorf("cannot get the output schema from the registry (auto_register is false): %w", err)
+		case err != nil && !registry.IsMissingSubject(err):
+			return fmt.Errorf("cannot get the output schema from the registry: %w", err)
+		}
 	}
 	if _, err := formats.NewEncoder(name, rows, *o); err != nil {
 		return connector.InvalidConfig(err)
 	}
-	kind, text, err := formats.ToRegister(name, rows, *o)
-	if err != nil {
-		return connector.InvalidConfig(err)
+	kind, text, invalid := formats.ToRegister(name, rows, *o)
+	switch o.Schema = text; {
+	case invalid != nil, kind == "AVRO" && strings.HasPrefix(text, "["):
+		// A descriptor set cannot be registered, and an inlined top-level union would replace the subject's references.
+		if o.SchemaID, err = inlinedFrom(ctx, c, subject, text, maxSearchedVersions); err != nil && !errors.Is(err, connector.ErrPermanent) {
+			return fmt.Errorf("cannot get the output schema's ID: %w", err)
+		}
+	case kind == "AVRO":
+		o.SchemaID, _ = inlinedFrom(ctx, c, subject, text, 1) // the next request reports an unavailable registry
+	}
+	if o.SchemaID != 0 {
+		return nil
+	}
+	if invalid != nil {
+		return connector.InvalidConfig(invalid)
 	}
 	resolve := c.Register
 	if readOnly {
 		resolve = c.Lookup
-	}
-	if o.Schema = text; kind == "AVRO" {
-		if latest, ok := inlinedFrom(ctx, c, subject, text); ok {
-			o.SchemaID = latest.ID
-			return nil
-		}
 	}
 	if o.SchemaID, err = resolve(ctx, subject, kind, text); err != nil {
 		if !readOnly {
@@ -128,24 +146,41 @@ func register(ctx context.Context, spec connector.Spec, env connector.Env, v con
 	return nil
 }
 
-// inlinedFrom returns the latest schema of a subject if inference has produced text from it by inlining its references.
-// The registry would give that text another ID, which changes the bytes of keys.
-func inlinedFrom(ctx context.Context, c *registry.Client, subject, text string) (latest format.Schema, ok bool) {
-	latest, err := c.Latest(ctx, subject)
-	if err != nil || len(latest.Needed) == 0 { // the caller's own request reports an unavailable registry
-		return latest, false
+// replacesDerived reports whether a sink registers its own JSON Schema instead of using the subject's latest one. It never
+// replaces a schema that another application has registered.
+func replacesDerived(v connector.Values, latest format.Schema) bool {
+	return v.Flag("auto_register") && formats.IsDerivedJSON(latest)
+}
+
+// maxSearchedVersions limits the versions of a subject that inlinedFrom fetches.
+const maxSearchedVersions = 100
+
+// inlinedFrom returns the ID of the subject's schema from which inference has produced text by inlining its references, or 0.
+// The registry would give that text another ID, which changes the bytes of keys. It searches the latest versions.
+func inlinedFrom(ctx context.Context, c *registry.Client, subject, text string, versions int) (int32, error) {
+	s, err := c.Latest(ctx, subject)
+	for version := s.Version; ; s, err = c.Version(ctx, subject, version) {
+		if err != nil && !registry.IsMissingSubject(err) {
+			return 0, err
+		}
+		if err == nil && (len(s.Needed) > 0 || s.Kind == "PROTOBUF") {
+			if options, err := formats.ReaderOptions(s); err == nil && options["schema"] == text {
+				return s.ID, nil
+			}
+		}
+		if version, versions = version-1, versions-1; version < 1 || versions < 1 {
+			return 0, nil
+		}
 	}
-	options, err := formats.ReaderOptions(latest)
-	return latest, err == nil && options["schema"] == text
 }
 
 // useLatest makes the latest schema of a subject the output schema.
-func useLatest(ctx context.Context, c *registry.Client, subject, name string, rows *schema.Schema, o *format.Options) error {
-	latest, err := c.Latest(ctx, subject)
+func useLatest(latest format.Schema, subject, name string, rows *schema.Schema, o *format.Options) error {
+	err := formats.CheckKind(name, latest)
 	if err != nil {
-		return fmt.Errorf("cannot get the output schema from the registry (auto_register is false): %w", err)
+		return connector.InvalidConfig(fmt.Errorf("subject %s: %w", subject, err))
 	}
-	if o.Schema, o.SchemaID = latest.Text, latest.ID; latest.Kind == "AVRO" {
+	if o.Schema, o.SchemaID, o.References = latest.Text, latest.ID, latest.Needed; latest.Kind == "AVRO" {
 		if o.Schema, err = formats.ReaderSchema(latest); err != nil {
 			return connector.InvalidConfig(fmt.Errorf("subject %s: %w", subject, err))
 		}

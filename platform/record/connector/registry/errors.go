@@ -34,6 +34,14 @@ func isNotFound(err error) bool {
 	return status == http.StatusNotFound && (response.ErrorCode == subjectNotFound || response.ErrorCode == versionNotFound || response.ErrorCode == schemaNotFound)
 }
 
+// missingSubjectError marks the error for a subject that has no schema.
+type missingSubjectError struct{ error }
+
+func (e missingSubjectError) Unwrap() error { return e.error }
+
+// IsMissingSubject reports whether Latest or Version failed because the subject has no such schema.
+func IsMissingSubject(err error) bool { return errors.As(err, new(missingSubjectError)) }
+
 // explain adds a hint to an error and marks it as permanent if retrying cannot help.
 func (c *Client) explain(err error) error {
 	status, response := statusOf(err)

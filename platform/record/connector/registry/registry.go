@@ -149,8 +149,16 @@ func (c *Client) Find(id int32) (format.Schema, error) {
 // Latest returns the latest version of a subject's schema.
 func (c *Client) Latest(ctx context.Context, subject string) (format.Schema, error) {
 	const latestVersion = -1
-	found, err := call(ctx, func() (sr.SubjectSchema, error) { return c.api.SchemaByVersion(ctx, subject, latestVersion) })
+	return c.Version(ctx, subject, latestVersion)
+}
+
+// Version returns one version of a subject's schema.
+func (c *Client) Version(ctx context.Context, subject string, version int) (format.Schema, error) {
+	found, err := call(ctx, func() (sr.SubjectSchema, error) { return c.api.SchemaByVersion(ctx, subject, version) })
 	s := format.Schema{ID: int32(found.ID), Version: found.Version, Kind: found.Type.String(), Text: found.Schema.Schema}
+	if isNotFound(err) {
+		return s, fmt.Errorf("subject %s: %w", subject, missingSubjectError{c.explain(err)})
+	}
 	if err == nil {
 		s.Needed, err = c.resolve(ctx, found.References, nil, 0)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/record/format/charset"
 	"github.com/weirstream/weir/platform/record/format/csv"
 	"github.com/weirstream/weir/platform/record/format/json"
+	"github.com/weirstream/weir/platform/record/format/jsonschema"
 	"github.com/weirstream/weir/platform/record/format/protobuf"
 	"github.com/weirstream/weir/platform/record/format/raw"
 	"github.com/weirstream/weir/platform/record/format/rowkey"
@@ -38,6 +39,9 @@ const (
 	isDerived                       // without one, it is that of the columns
 )
 
+// FramedJSON is the format of JSON with a registered JSON Schema.
+const FramedJSON = "json-confluent"
+
 var formats = []entry{
 	{"json", 0,
 		func(s *schema.Schema, o format.Options) (format.Decoder, error) { return json.NewDecoder(s, o) },
@@ -52,6 +56,9 @@ var formats = []entry{
 		func(s *schema.Schema, o format.Options) (format.Encoder, error) { return raw.NewEncoder(s, o) }},
 	avroRecords("avro", hasSchema|isDerived), avroRecords("avro-confluent", hasSchema|isDerived|isFramed),
 	messages("protobuf", hasSchema), messages("protobuf-confluent", hasSchema|isFramed),
+	{FramedJSON, hasSchema | isFramed,
+		func(s *schema.Schema, o format.Options) (format.Decoder, error) { return jsonschema.NewDecoder(s, o) },
+		func(s *schema.Schema, o format.Options) (format.Encoder, error) { return jsonschema.NewEncoder(s, o) }},
 	{"debezium-avro-confluent", tellsChanges | hasSchema | isDerived | isFramed,
 		func(s *schema.Schema, o format.Options) (format.Decoder, error) {
 			d, err := changerow.NewDecoder(s, o.Key, func(envelope *schema.Schema) (format.Decoder, error) {
@@ -118,6 +125,12 @@ func SchemaOf(name string, columns []sqltype.Field) (string, error) {
 // ToRegister gives the schema by which rows are written as a registry takes it, and what it
 // calls its kind.
 func ToRegister(name string, s *schema.Schema, o format.Options) (kind, text string, err error) {
+	if name == FramedJSON {
+		if o.Schema == "" {
+			o.Schema, err = jsonschema.SchemaOf(s)
+		}
+		return jsonschema.Kind, o.Schema, err
+	}
 	if !is(name, isDerived) {
 		return "PROTOBUF", o.Schema, protobuf.CheckText(o.Schema)
 	}
@@ -146,7 +159,7 @@ func (f *entry) checkOptions(o format.Options) error {
 		}
 		return nil
 	}
-	if o.Message != "" && f.is&isDerived != 0 {
+	if o.Message != "" && (f.is&isDerived != 0 || f.name == FramedJSON) {
 		return fmt.Errorf("format %s does not support the message option, because its schema describes a single record type", f.name)
 	}
 	if o.Encoding != "" || o.NullGiven || o.Delimiter != "" || o.Decimal != "" || o.Dates != "" || o.Spreadsheet || o.AnyText || o.Lenient {

@@ -28,7 +28,7 @@ func TestEveryFormatReadsAndNearlyAllWrite(t *testing.T) {
 
 func TestAnUnknownFormatIsRefusedWithThoseThereAre(t *testing.T) {
 	_, err := NewDecoder("xml", schema.Raw(), format.Options{})
-	if err == nil || err.Error() != `unknown format "xml": available formats are [json csv raw avro avro-confluent protobuf protobuf-confluent debezium-avro-confluent debezium-json changelog-json maxwell-json canal-json]` {
+	if err == nil || err.Error() != `unknown format "xml": available formats are [json csv raw avro avro-confluent protobuf protobuf-confluent json-confluent debezium-avro-confluent debezium-json changelog-json maxwell-json canal-json]` {
 		t.Error(err)
 	}
 }

@@ -10,27 +10,47 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/avro"
+	"github.com/weirstream/weir/platform/record/format/jsonschema"
 	"github.com/weirstream/weir/platform/record/format/protobuf"
 )
 
-// RegisteredColumns returns the columns of the rows that a framed format decodes from the records of a registered schema.
-// message selects the type in a Protobuf schema, and may be empty.
-func RegisteredColumns(name string, s format.Schema, message string) (*schema.Schema, error) {
+// CheckKind returns an error unless a registered schema has the type that a framed format requires.
+func CheckKind(name string, s format.Schema) error {
 	kind := "PROTOBUF"
 	if is(name, isDerived) {
 		kind = "AVRO"
+	} else if name == FramedJSON {
+		kind = jsonschema.Kind
 	}
 	if s.Kind != kind {
-		return nil, fmt.Errorf("the schema has type %s, but format %s requires %s", s.Kind, name, kind)
+		return fmt.Errorf("the schema has type %s, but format %s requires %s", s.Kind, name, kind)
 	}
-	if !is(name, isDerived) {
-		return protobuf.Columns(s, format.Options{Message: message})
+	return nil
+}
+
+// IsDerivedJSON reports whether a registered schema is a JSON Schema that a sink has derived from its columns.
+func IsDerivedJSON(s format.Schema) bool {
+	return s.Kind == jsonschema.Kind && jsonschema.IsDerived(s.Text)
+}
+
+// RegisteredColumns returns the columns of the rows that a framed format decodes from the records of a registered schema.
+func RegisteredColumns(name string, s format.Schema, o format.Options) (*schema.Schema, error) {
+	switch err := CheckKind(name, s); {
+	case err != nil:
+		return nil, err
+	case name == FramedJSON:
+		return jsonschema.Columns(s)
+	case !is(name, isDerived):
+		return protobuf.Columns(s, o)
 	}
 	record, err := avro.ParseRegistered(s)
 	if err != nil {
 		return nil, err
 	}
 	columns, err := record.Columns()
+	if err == nil && o.RecordKey && record.ContainsUnionRow() {
+		return nil, errors.New("a union of several types cannot be a key column")
+	}
 	if err != nil || !TellsChanges(name) {
 		return columns, err
 	}
@@ -49,6 +69,9 @@ func RegisteredColumns(name string, s format.Schema, message string) (*schema.Sc
 // supplies defaults and aliases, and a Protobuf schema supplies field numbers. The values contain no dollar sign, so they
 // reference no secret.
 func ReaderOptions(s format.Schema) (map[string]string, error) {
+	if s.Kind == jsonschema.Kind { // records name their properties, and a sink finds the schema in the registry
+		return map[string]string{}, nil
+	}
 	if s.Kind != "AVRO" {
 		text, message, err := protobuf.ReaderSchema(s)
 		return map[string]string{"schema": text, "message": message}, err

@@ -72,7 +72,7 @@ func decodesDifferently(was, is lineage.Connector, prefix string, columns []stri
 	format, _ := is.Options[prefix+"format"].(string)
 	message, _ := is.Options["message"].(string)
 	switch {
-	case before == after:
+	case before == after, format == formats.FramedJSON: // only a sink uses the JSON Schema in the options
 		return false
 	case strings.HasPrefix(format, "protobuf"):
 		return protobuf.DecodesDifferently(before, after, message, columns)

@@ -44,7 +44,7 @@ func keyEncodingOf(sink *jobgraph.Operator) (e keyEncoding) {
 // keyType returns a string that is the same for types whose equal values have the same encoding.
 func keyType(t schema.Type, format string) string {
 	switch t.Nullable = false; {
-	case format == "avro-confluent": // another type has another schema ID
+	case format == "avro-confluent", format == "json-confluent": // another type has another schema ID
 	case t.Kind.Integer():
 		t.Kind = schema.Int64
 	case t.Kind == schema.Decimal:
