@@ -23,6 +23,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/allowlist"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/record/connector/mirror"
 	"github.com/weirstream/weir/platform/record/connector/viewsource"
 )
 
@@ -68,9 +69,19 @@ var accesses = map[string][]access{
 	"nexmark":       {{"source", ""}},
 	"print":         {{"sink", ""}},
 	"blackhole":     {{"sink", ""}},
+
+	"postgres-mirror": {{"source sink", `"url":"postgres://{host}/db","username":"u","schema_name":"s"`}},
+	"mysql-mirror":    {{"source sink", `"url":"mysql://{host}/db","username":"u","schema_name":"s"`}},
 }
 
 var isolationRows = schema.MustParse("key:utf8,at:timestamp")
+
+func isolationRowsOf(kind string) *schema.Schema {
+	if strings.HasSuffix(kind, mirror.Suffix) {
+		return mirror.Events
+	}
+	return isolationRows
+}
 
 func TestEveryConnectorHasIsolationCases(t *testing.T) {
 	for _, c := range Table() {
@@ -293,7 +304,7 @@ func use(ctx context.Context, env Environment, kind, role, members string) error
 }
 
 func readOne(ctx context.Context, env Environment, kind string, options json.RawMessage) error {
-	source, err := OpenSource(ctx, env, kind, options, isolationRows)
+	source, err := OpenSource(ctx, env, kind, options, isolationRowsOf(kind))
 	if err != nil {
 		return err
 	}
@@ -315,7 +326,7 @@ func readOne(ctx context.Context, env Environment, kind string, options json.Raw
 }
 
 func writeOne(ctx context.Context, env Environment, kind string, options json.RawMessage, row *batch.Batch) error {
-	sink, err := OpenSink(ctx, env, kind, options, isolationRows, connector.SinkPlan{Guarantee: connector.AtLeastOnce})
+	sink, err := OpenSink(ctx, env, kind, options, isolationRowsOf(kind), connector.SinkPlan{Guarantee: connector.AtLeastOnce})
 	if err != nil {
 		return err
 	}
