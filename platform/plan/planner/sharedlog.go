@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/connector/mirror"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -97,6 +98,9 @@ func (l *logical) logGroups(previous *jobgraph.Graph) (groups []*logGroup) {
 		kind, options := l.sourceOptions(n.source)
 		if keys[n] = connectors.LogKey(kind, encode(options)); keys[n] == "" {
 			continue
+		}
+		if strings.HasSuffix(kind, mirror.Suffix) { // each mirror has its own log
+			keys[n] = n.id() + " " + keys[n]
 		}
 		switch old := predecessor(previous, kindSource, n.id(), lineage.Connector{Kind: kind, Options: options}); {
 		case old == nil:

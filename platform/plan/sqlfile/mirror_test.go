@@ -33,7 +33,13 @@ func planMirror(t *testing.T, statement string) (ids []string, ends []lineage.Co
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}
+	logs := map[string]int{}
 	for stage, o := range plan.Graph.Operators() {
+		if log := source.SharedLogOf(o.Config); log != "" {
+			if logs[log]++; logs[log] > 1 {
+				t.Errorf("%s shares its log", o.ID)
+			}
+		}
 		if c := lineage.ConnectorOf(o); strings.HasSuffix(c.Kind, "-mirror") {
 			if ids, ends = append(ids, o.ID), append(ends, c); stage.Parallelism != 1 || !c.IsSink && source.SharedLogOf(o.Config) == "" {
 				t.Errorf("%s has parallelism %d and the configuration %s", o.ID, stage.Parallelism, o.Config)
@@ -61,6 +67,10 @@ func TestMirrorOptionsChangeInPlace(t *testing.T) {
 	if _, ends := planMirror(t, "CREATE DATABASE my.shop AS DATABASE src.public INCLUDING ALL TABLES"); ends[0].Options["types"] == "native" {
 		t.Error("native types were chosen for another kind of database")
 	}
+}
+
+func TestMirrorsOfOneSchemaHaveSeparateLogs(t *testing.T) {
+	planMirror(t, "CREATE DATABASE dst.a AS DATABASE src.public INCLUDING ALL TABLES; CREATE DATABASE my.b AS DATABASE src.public INCLUDING ALL TABLES")
 }
 
 func TestInvalidMirrors(t *testing.T) {
