@@ -1,7 +1,6 @@
 package resync
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,7 +27,8 @@ const maxListedTables = 20
 type candidate struct {
 	catalog.ResyncTarget
 	config *source.Config
-	name   string // with its schema, if that is known
+	name   string // with its schema, unless that is the connection's default
+	exact  bool   // the requested name is a spelling of name
 }
 
 // resolve returns the targets that a name selects, or all CDC sources if it is empty.
@@ -36,7 +36,7 @@ func resolve(g *jobgraph.Graph, reported []*weirv1.TableStatus, name string) (ta
 	var all []candidate
 	for o, c := range physical.Nodes[source.Config](g) {
 		if c.CapturesChanges() {
-			all = append(all, candidatesOf(o.ID, c, reported, name)...)
+			all = append(all, candidatesOf(o, c, reported, name)...)
 		}
 	}
 	if len(all) == 0 {
@@ -58,23 +58,14 @@ func resolve(g *jobgraph.Graph, reported []*weirv1.TableStatus, name string) (ta
 	return targets, nil
 }
 
-func candidatesOf(id string, c *source.Config, reported []*weirv1.TableStatus, name string) (all []candidate) {
-	whole := candidate{catalog.ResyncTarget{Source: id}, c, c.TextOption("table")}
-	schema := cmp.Or(c.TextOption("schema_name"), c.TextOption("database"))
-	if schema == "" && strings.HasPrefix(c.Connector, "postgres") {
-		schema = "public"
-	}
+func candidatesOf(o *jobgraph.Operator, c *source.Config, reported []*weirv1.TableStatus, name string) (all []candidate) {
+	id, schema := o.ID, c.TextOption("schema_name")
 	if !c.IsMirror() || name == "" || name == id {
-		if i := slices.IndexFunc(reported, func(t *weirv1.TableStatus) bool { return t.GetSource() == id }); i >= 0 {
-			whole.name = reported[i].GetName()
-		}
-		if schema != "" && !strings.Contains(whole.name, ".") {
-			whole.name = schema + "." + whole.name
-		}
-		return []candidate{whole}
+		table := normalizedTable(o, c.TextOption("table"))
+		return []candidate{{catalog.ResyncTarget{Source: id}, c, table, table == name || strings.Contains(name, ".") && table == normalizedTable(o, name)}}
 	}
 	add := func(table string) {
-		all = append(all, candidate{catalog.ResyncTarget{Source: id, Table: table}, c, schema + "." + strings.TrimPrefix(table, schema+".")})
+		all = append(all, candidate{catalog.ResyncTarget{Source: id, Table: table}, c, schema + "." + table, name == schema+"."+table})
 	}
 	for _, t := range reported {
 		if t.GetSource() == id {
@@ -87,12 +78,22 @@ func candidatesOf(id string, c *source.Config, reported []*weirv1.TableStatus, n
 	return all
 }
 
-// selectNamed prefers the name of a source to that of a table.
+// normalizedTable returns the spelling that the connector of a source uses for a table.
+func normalizedTable(o *jobgraph.Operator, table string) string {
+	c := lineage.ConnectorOf(o)
+	c.Options["table"] = table
+	return c.Settings().Text("table")
+}
+
+// selectNamed tries name as a source, then as a table, and then as a table in any schema.
 func selectNamed(all []candidate, name string) ([]candidate, error) {
 	if i := slices.IndexFunc(all, func(c candidate) bool { return c.Source == name }); i >= 0 {
 		return all[i : i+1], nil
 	}
-	found := slices.DeleteFunc(slices.Clone(all), func(c candidate) bool { return c.name != name && !strings.HasSuffix(c.name, "."+name) })
+	found := slices.DeleteFunc(slices.Clone(all), func(c candidate) bool { return !c.exact })
+	if len(found) == 0 {
+		found = slices.DeleteFunc(slices.Clone(all), func(c candidate) bool { return !strings.HasSuffix(c.name, "."+name) })
+	}
 	switch {
 	case len(found) == 0:
 		return nil, problem.Hint(problem.Refuse(catalog.ErrNotFound, "table %q not found", name), "the captured tables are: %s", listNames(all))

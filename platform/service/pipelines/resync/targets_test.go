@@ -17,12 +17,14 @@ func TestResolve(t *testing.T) {
 	g := &jobgraph.Graph{Stages: []jobgraph.Stage{{Operators: []jobgraph.Operator{
 		cdc("a", "orders", "initial", "log"), cdc("b", "public.orders", "initial", "log"), cdc("c", "old.orders", "initial", "log"),
 		cdc("d", "old.items", "initial", "log"), cdc("e", "events", "latest", "log"), cdc("f", "users", "initial", ""),
+		cdc("g", "old.parts", "initial", "log"), cdc("h", "new.parts", "initial", "log"),
 	}}}}
 	for name, want := range map[string]string{
 		"a":             "[{a }]",
 		"public.orders": "[{a } {b }]",
 		"items":         "[{d }]",
-		"orders":        "ambiguous",
+		"orders":        "[{a } {b }]",
+		"parts":         "ambiguous",
 		"tems":          "not found",
 		"events":        "start position 'latest'",
 		"":              "start position 'latest'",
