@@ -37,7 +37,7 @@ func (m *mirrorRun) fillSchema() {
 	}
 	if m.nextID = 1500; m.from.kind == "postgres" && m.to.kind == "postgres" {
 		m.from.run(m.t, "CREATE TYPE @.mood AS ENUM ('calm'); ALTER TABLE @.plain ADD n numeric DEFAULT 1 / 3e30, ADD at timestamptz DEFAULT 'infinity', "+
-			"ADD day date DEFAULT '44-03-15 BC', ADD list int[] DEFAULT '[0:1]={1,NULL}', ADD f real DEFAULT 'NaN', ADD mood @.mood DEFAULT 'calm', ADD raw bytea DEFAULT '\\x00ff'")
+			"ADD day date DEFAULT '0044-03-15 BC', ADD list int[] DEFAULT '[0:1]={1,NULL}', ADD f real DEFAULT 'NaN', ADD mood @.mood DEFAULT 'calm', ADD raw bytea DEFAULT '\\x00ff'")
 		m.tables[0].fixed += ", n, at, day, list, f, mood, raw"
 	}
 }

@@ -64,7 +64,7 @@ func (e *Encoder) Append(event Event, time int64) error {
 	for i, value := range [][]byte{[]byte(event.Action), definition, e.kinds, e.data} {
 		e.Column(i).AppendBytes(value)
 	}
-	e.EndRow(time)
+	e.EndRead(time, 0, int32(len(e.kinds))) // like the row number in a transaction, this reveals bulk loads
 	return nil
 }
 

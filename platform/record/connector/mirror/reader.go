@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/cdc"
 	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
 
 // reader converts the fetches of a shared log to events. Whenever the tables change or one of them fails, it opens the log again
@@ -161,7 +162,7 @@ func (r *reader) Next(ctx context.Context) (connector.LogFetch, error) {
 
 // read returns the next fetch of the log, unless the tables have changed.
 func (r *reader) read(ctx context.Context) (f connector.LogFetch, outdated bool, err error) {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(fetchsize.With(ctx, nil)) // the limit counts events, not their rows
 	defer cancel()
 	if r.interruptible() {
 		if r.outdated.Err() != nil {
