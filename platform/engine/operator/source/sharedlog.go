@@ -136,7 +136,7 @@ func (l *sharedLog) poll(now int64) (bool, error) {
 	for len(f.Tables) > 0 {
 		t := f.Tables[0]
 		f.Tables = f.Tables[1:]
-		if b := t.Batch; b != nil && !l.bulk { // Rows counts within a transaction
+		if b := t.Batch; b != nil && b.Origin != nil && !l.bulk { // Rows counts within a transaction
 			l.bulk = slices.ContainsFunc(b.Origin.Rows, func(n int32) bool { return n >= bulkTransactionRows })
 		}
 		if err := l.members[t.Table].handleShared(t.Fetch, now); err != nil {
