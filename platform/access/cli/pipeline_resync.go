@@ -96,6 +96,11 @@ func (a *app) awaitResync(ctx context.Context, c *clients, name string, request 
 		} else if done {
 			line.end()
 			fmt.Fprintf(a.env.Stdout, "resynced %s\n", many(uint64(len(w.tables)), "table"))
+			for _, result := range r.Msg.GetStatus().GetPipeline().GetIncomplete() {
+				if result.GetDeadLetters() > 0 { // a resync neither closes them nor prevents new ones
+					a.caution(result.GetMessage(), "see: weir deadletter list "+name)
+				}
+			}
 			return nil
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 
@@ -122,6 +123,7 @@ func TestABackfillOfAFailedCDCPipelineWritesTheDifferenceThroughKills(t *testing
 }
 
 func TestThePreviousQueryOfABackfillUsesOneSlot(t *testing.T) {
+	testseed.SkipUnlessFull(t)
 	c := newCDCCopy(t, 1, 1, 1)
 	defer c.close()
 	c.applyScript()

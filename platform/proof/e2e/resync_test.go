@@ -20,6 +20,12 @@ func (c *cdcCopy) expectDifferences(want string) {
 	}
 }
 
+// loseOutput empties the first copy and removes the pipeline's marks, as a restore of the destination would.
+func (c *cdcCopy) loseOutput(marks string) {
+	uid := c.state(c.t, "copy", "running").GetPipeline().GetUid()
+	c.whileStopped(func() { c.exec("TRUNCATE %s; DELETE FROM %s m WHERE m::text LIKE '%%%s%%'", c.to[0], marks, uid) })
+}
+
 func TestAResyncRecoversFromALostSlotAndFromLostOutput(t *testing.T) {
 	c := newCDCCopy(t, 12_000, 3) // more than one transaction of a repair
 	defer c.close()
@@ -41,10 +47,7 @@ func TestAResyncRecoversFromALostSlotAndFromLostOutput(t *testing.T) {
 	c.refusedWeir(t, "exit status 8", "", "pipeline", "resync", "copy", c.from[1])
 	c.expectDifferences("1")
 
-	uid := c.state(t, "copy", "running").GetPipeline().GetUid()
-	c.whileStopped(func() {
-		c.exec("TRUNCATE %s; DELETE FROM weir_checkpoints m WHERE m::text LIKE '%%%s%%'", c.to[0], uid)
-	})
+	c.loseOutput("weir_checkpoints")
 	c.state(t, "copy", "failed")
 	c.expectOutput("repaired 11,999 keys", "resync", "--delete-extra")
 	c.expectDifferences("0")
@@ -69,4 +72,26 @@ func TestAResyncClearsASkippedLoss(t *testing.T) {
 		t.Errorf("the results are incomplete: %v", got)
 	}
 	c.applyScript("--backfill", "--no-wait") // which a recorded loss prevents
+}
+
+func TestAMirrorReportsAStaleSinkTableAndRecoversFromLostOutput(t *testing.T) {
+	c := newCDCCopy(t)
+	defer c.close()
+	c.from, c.to = []string{"resync_from.t"}, []string{"resync_to.t"}
+	c.exec(`DROP SCHEMA IF EXISTS resync_from, resync_to CASCADE;
+CREATE SCHEMA resync_from CREATE TABLE t (id int PRIMARY KEY, v int);
+CREATE SCHEMA resync_to CREATE VIEW t AS SELECT 1 AS id;
+INSERT INTO resync_from.t VALUES (1, 1)`)
+	c.script += "CREATE DATABASE db.resync_to AS DATABASE db.resync_from INCLUDING ALL TABLES WITH ('on_data_lost' = 'resync')"
+	c.applyScript()
+	for ctx := within(t, patience); !strings.Contains(c.mustWeir(t, "", "pipeline", "status", "copy"), "weir pipeline resync copy t"); {
+		if pause(ctx, pollEvery) != nil {
+			c.expectOutput("weir pipeline resync copy t", "status")
+		}
+	}
+	c.exec("DROP VIEW resync_to.t")
+	c.expectOutput("resynced 1 table", "resync", "t")
+	c.expectDifferences("0")
+	c.loseOutput("resync_to.weir_checkpoints")
+	c.awaitValue(c.differences(), "0")
 }
