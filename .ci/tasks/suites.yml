@@ -56,6 +56,13 @@ tasks:
       - test -x "$WEIR_POSTGRES17/initdb" || micromamba create --yes --quiet --prefix "$(dirname "$WEIR_POSTGRES17")" --channel conda-forge postgresql=17
       - go test ./platform/record/connector/postgres -count 1 -v -run 'PgBouncer|AfterAFailover'
 
+  test:topologies:
+    desc: 'Run mirrors with random DML, DDL, topologies and failovers (requires MariaDB and the tools of test:postgres): task test:topologies ROUNDS=20'
+    deps: [test:postgres]
+    env: {WEIR_TEST_SIZE: full, WEIR_TEST_SEED: '{{.SEED | default "random"}}', WEIR_POSTGRES17: '{{.WEIR_POSTGRES17 | default "/tmp/weir-postgres17/bin"}}'}
+    cmds:
+      - go test ./platform/proof/e2e -count {{.ROUNDS | default 20}} -timeout 0 -run RandomTopology -args -cdc-full
+
   test:kafka:restore:
     desc: Test that the Kafka sink detects a broker that was restored from older data (requires Java and Maven)
     cmds:
