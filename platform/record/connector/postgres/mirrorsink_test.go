@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/mirror"
 	"github.com/weirstream/weir/platform/record/connector/mirrorsink/mirrorsinktest"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
@@ -89,7 +90,9 @@ func TestMirrorSinkWritesManyTablesInThreeRoundTrips(t *testing.T) {
 		return &turnCounter{Conn: c, turns: &turns}, err
 	}
 	h := mirrorsinktest.New(t, db)
-	table := func(i int) *mirror.Table { return h.Table(fmt.Sprint("t", i), "id", "1 id int32 integer") }
+	table := func(i int) *mirror.Table {
+		return h.Table(fmt.Sprint("t", i), "id", "1 id int32 integer", "2 v int32 integer")
+	}
 	const tables = 210 // more than one transaction creates
 	for i := range tables {
 		h.Snapshot(table(i), `{"id":1}`)
@@ -99,10 +102,16 @@ func TestMirrorSinkWritesManyTablesInThreeRoundTrips(t *testing.T) {
 	for i := range tables {
 		h.Send(mirror.Change, table(i), `-{"id":1}`, `{"id":2}`)
 	}
+	rows := make([]string, minBulkUpdates) // only one of them exists
+	for i := range rows {
+		rows[i] = fmt.Sprintf(`{"id":%d,"v":2}`, i)
+	}
+	columns, _ := table(1).Schema()
+	h.Write(mirror.Event{Action: mirror.Change, Table: table(1), Rows: databasetest.Made(t, columns, rows...)})
 	if h.Commit(); turns.Load() > 3 {
 		t.Errorf("a checkpoint took %d round trips", turns.Load())
 	}
-	h.Expect("SELECT * FROM @.t0, @.t209", "2 2")
+	h.Expect("SELECT t0.id, t209.id, (SELECT sum(v) FROM @.t1) FROM @.t0, @.t209", fmt.Sprint("2 2 ", 2*minBulkUpdates))
 }
 
 // BenchmarkMirrorSink copies b.N rows, and then updates, deletes and resynchronizes them.

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -52,6 +53,11 @@ func (w *mirrorWriter) Queue(ctx context.Context, b *batch.Batch, rows []int32) 
 		return w.Write(ctx, b, rows)
 	}
 	w.queue(w.remove, b, w.key, deletes)
+	if len(upserts) >= minBulkUpdates && w.updateFirst != "" {
+		isUpdate := func(row int32) bool { return b.Kind(int(row)) == batch.UpdateAfter }
+		w.queue(w.updateFirst, b, nil, slices.DeleteFunc(slices.Clone(upserts), func(row int32) bool { return !isUpdate(row) }))
+		upserts = slices.DeleteFunc(upserts, isUpdate)
+	}
 	w.queue(w.insert, b, nil, upserts)
 	return w.session.limitQueue(ctx)
 }
@@ -101,6 +107,28 @@ func (s *statements) deleteEqualRows(columns map[string]*column, given string) s
 		SELECT t.tableoid AS owner, t.ctid AS address, g.copies, row_number() OVER (PARTITION BY g.image) AS n
 		FROM %[1]s AS t JOIN (SELECT ROW(%s)::text AS image, count(*) AS copies FROM %s GROUP BY 1) AS g ON g.image = %s::text) AS equal WHERE n <= copies)`,
 		s.link.ownRows(), strings.Join(values, ", "), given, rowOf("t", names))
+}
+
+// minBulkUpdates is the number of rows from which updateOrInsert is worth its longer planning.
+const minBulkUpdates = 128
+
+// updateOrInsert returns an upsert for rows that probably exist. ON CONFLICT locks a row before it updates it, which doubles
+// the WAL records, so it receives only the rows that an UPDATE has not found.
+func (s *statements) updateOrInsert(columns map[string]*column, updated []string, given string) string {
+	var set, same []string
+	for i, name := range s.schema.Names() {
+		c := columns[name]
+		if slices.Contains(s.key, i) {
+			same = append(same, fmt.Sprintf("t.%s = r.c%d::%s", c.kind.operand(name), i+1, c.keyType()))
+		}
+		if slices.Contains(updated, name) {
+			set = append(set, fmt.Sprintf("%s = r.c%d::%s", quote(name), i+1, c.kind.name))
+		}
+	}
+	withOrdinality := strings.Replace(given, " AS r(", " WITH ORDINALITY AS r(", 1)
+	const missing = " AND (SELECT count(*) FROM found) < cardinality($1) AND r.ordinality NOT IN (TABLE found)"
+	return fmt.Sprintf("WITH found AS (UPDATE %s AS t SET %s FROM %s AND %s RETURNING r.ordinality) %s",
+		s.link.ownRows(), strings.Join(set, ", "), withOrdinality, strings.Join(same, " AND "), strings.Replace(s.insert, given, withOrdinality+missing, 1))
 }
 
 // Copy implements mirrorsink.Copier.

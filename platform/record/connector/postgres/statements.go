@@ -22,6 +22,7 @@ type statements struct {
 	insert, remove string
 	byKey          string // joins the table, as t, with arrays of keys
 	renumbered     string // see renumberedRows
+	updateFirst    string // see updateOrInsert
 	columns        []*encoder
 	key            []int // column indexes in the schema; nil means append-only
 
@@ -117,6 +118,9 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 	s.byKey = fmt.Sprintf("unnest(%s) WITH ORDINALITY AS r(%s) WHERE %s", strings.Join(arrays, ", "), numbered(len(key)), strings.Join(same, " AND "))
 	s.remove = "DELETE FROM " + l.ownRows() + " AS t USING " + s.byKey
 	s.renumbered = s.renumberedRows(columns, given)
+	if l.mirrors && len(updated) > 0 {
+		s.updateFirst = s.updateOrInsert(columns, updated, given)
+	}
 	return s, nil
 }
 
