@@ -2,7 +2,6 @@ package mirrorsink
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -82,15 +81,6 @@ func Kind(name string, address database.URL, nested bool, open func(Config) (con
 
 // nameOf returns the qualified name of a table.
 func nameOf(schema, table string) (database.Name, error) {
-	quoted := []string{schema, table}
-	for i, part := range quoted {
-		if !strings.Contains(part, `"`) {
-			quoted[i] = `"` + part + `"`
-		}
-	}
-	name := database.Name(strings.Join(quoted, "."))
-	if parts, _ := name.Parts(); !slices.Equal(parts, []string{schema, table}) {
-		return "", fmt.Errorf("the name %s is not supported: a name with a double quote cannot start with it or contain a dot", name)
-	}
-	return name, nil
+	name := database.Qualify(schema, table)
+	return name, name.Check()
 }

@@ -45,11 +45,11 @@ func (r *tableReader) rowSecurityText(t *table) string {
 
 const tableReplaced = "the table was replaced by another table with the same name"
 
-// checkNow checks tables on the reader's goroutine, and waits for any DDL.
-func (l *logReader) checkNow(ctx context.Context, tables []*tableReader) (c *check, err error) {
+// checkNow checks tables on the reader's goroutine. See check.run for wait.
+func (l *logReader) checkNow(ctx context.Context, tables []*tableReader, wait bool) (c *check, err error) {
 	c = l.newCheck(tables)
 	if c.conn, err = l.aside(ctx); err == nil {
-		err = c.run(ctx, true)
+		err = c.run(ctx, wait)
 	}
 	return c, err
 }
@@ -80,7 +80,7 @@ func (l *logReader) apply(ctx context.Context, c *check) error {
 	for i := range c.tables {
 		in := &c.tables[i]
 		r := in.reader
-		if errors.Is(in.err, errAltering) && c.number != 0 {
+		if errors.Is(in.err, errAltering) && !c.waited {
 			r.blocked = r.recheck != 0
 			continue
 		}

@@ -23,6 +23,7 @@ type check struct {
 	wal          lsn
 	standbyNames []byte // synchronous_standby_names
 	took         time.Duration
+	waited       bool // for DDL
 }
 
 // inspection is the part of a check that concerns one table.
@@ -69,7 +70,7 @@ func (c *check) run(ctx context.Context, wait bool) error {
 	if err != nil {
 		return err
 	}
-	c.took, c.standbyNames = time.Since(start), once[0][2]
+	c.took, c.waited, c.standbyNames = time.Since(start), wait, once[0][2]
 	if c.oldestXID, err = strconv.ParseUint(string(once[0][0]), 10, 64); err == nil {
 		c.wal, err = parseLSN(string(once[0][1]))
 	}

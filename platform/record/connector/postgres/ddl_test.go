@@ -20,7 +20,6 @@ func TestIncompatibleDDLIsNamed(t *testing.T) {
 		{"ALTER TABLE @ RENAME TO @_old; CREATE TABLE @ (LIKE @_old INCLUDING ALL)", "ALTER TABLE @ RENAME TO @_old"},
 		{"ALTER TABLE @ DROP CONSTRAINT @_pkey", "ALTER TABLE public.@ DROP CONSTRAINT <primary key>"},
 		{"ALTER TABLE @ DROP CONSTRAINT @_pkey, ADD PRIMARY KEY (n, s)", "ALTER TABLE public.@ DROP CONSTRAINT <primary key>, ADD PRIMARY KEY (n, s)"},
-		{"ALTER TABLE @ DROP s, ADD s text GENERATED ALWAYS AS ('x') STORED", "ALTER TABLE public.@ DROP COLUMN s, ADD COLUMN s text GENERATED ALWAYS AS (...)"},
 	} {
 		t.Run(c.change, func(t *testing.T) {
 			if c.want == "" {

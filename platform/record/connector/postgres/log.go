@@ -27,7 +27,7 @@ type logReader struct {
 
 	side   *pgconn.PgConn // for initial snapshots and catalog queries
 	chunks *pgconn.PgConn // for resyncs
-	// keeper is the connection that owns a temporary slot. No other connection can read that slot.
+	// keeper is the connection that has created the slot, until the stream takes it. No other connection can read a temporary slot.
 	keeper *pgconn.PgConn
 
 	at  logPlace // its LSN and Txn are only set in encoded positions

@@ -73,7 +73,7 @@ const (
 )
 
 func (m *mirroredSchema) Describe(ctx context.Context, tables []mirror.Member) (map[string]mirror.Found, error) {
-	s := survey{queries: slices.Concat(describeQueries, []string{tableAccess, tableParents})}
+	s := survey{queries: slices.Concat(describeQueries, []string{tableAccess, tableParents}), withoutSizes: true}
 	for _, t := range tables {
 		s.tables = append(s.tables, database.Qualify(m.options.Schema, t.Name))
 	}

@@ -47,7 +47,13 @@ func (l *logReader) closeSnapshot(ctx context.Context) {
 		return
 	}
 	l.snapshot = nil
-	if err := run(ctx, l.side, "COMMIT"); err != nil { // all rows have been read nevertheless
+	results, err := l.side.Exec(ctx, "SELECT "+currentLSN+"; COMMIT").ReadAll()
+	if err == nil && l.stream != nil { // it is behind until it has the changes that were made during the snapshot
+		l.stream.end, err = parseLSN(string(results[0].Rows[0][0]))
+		l.stream.opened = time.Now()
+	}
+	if err != nil { // all rows have been read nevertheless
+		l.closeStream()
 		hangUp(l.side)
 		l.side = nil
 	}

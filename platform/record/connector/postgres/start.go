@@ -52,7 +52,7 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 }
 
 func (l *logReader) describeTables(ctx context.Context, c *pgconn.PgConn) error {
-	s := survey{queries: describeQueries}
+	s := survey{queries: describeQueries, withoutSizes: l.source.mirrored}
 	for _, r := range l.Tables {
 		s.tables = append(s.tables, r.cfg.Table)
 	}
@@ -139,7 +139,11 @@ func (l *logReader) begin(ctx context.Context, initial bool) error {
 	if !copies {
 		return nil
 	}
-	return l.openSnapshot(ctx, exported)
+	if err := l.openSnapshot(ctx, exported); err != nil || !l.Shared || cfg.Passing {
+		return err
+	}
+	l.keeper, replica = replica, nil // connecting after the snapshot would delay the first changes by a dozen round trips
+	return l.connect(ctx)
 }
 
 // reset gives tables new positions, with the current state of the catalog.
@@ -148,7 +152,7 @@ func (l *logReader) reset(ctx context.Context, tables []*tableReader) error {
 		r.at = tablePlace{Table: r.table.oid, Position: r.at.Position}
 		r.at.KeepsDroppedRows = false
 	}
-	c, err := l.checkNow(ctx, tables)
+	c, err := l.checkNow(ctx, tables, true)
 	for i := 0; err == nil && i < len(tables); i++ {
 		r := tables[i]
 		var lost string
@@ -178,7 +182,8 @@ func (l *logReader) verify(ctx context.Context) error {
 	case lost != nil:
 		return l.restart(ctx, lost)
 	}
-	c, err := l.checkNow(ctx, l.Filter(func(r *tableReader) bool { return r.at.Table != "" }))
+	// A mirror opens its log after each schema change, often while the migration has locked the next table.
+	c, err := l.checkNow(ctx, l.Filter(func(r *tableReader) bool { return r.at.Table != "" }), !l.source.mirrored)
 	if err == nil {
 		err = l.apply(ctx, c)
 	}

@@ -36,6 +36,8 @@ type survey struct {
 	queries      []string
 	once         string // an optional query that concerns no table
 	skipLocked   bool
+	// withoutSizes reports the size 0 for each table, and therefore locks none.
+	withoutSizes bool
 }
 
 // surveyed is the result for one table.
@@ -84,6 +86,8 @@ func (s survey) run(ctx context.Context, c *pgconn.PgConn) (tables []surveyed, o
 func (s survey) lateral(sql string) string {
 	if sql = strings.ReplaceAll(sql, tableOID, "arg.id"); s.skipLocked {
 		sql = strings.ReplaceAll(sql, relationSize, sizeUnlessLocked)
+	} else if s.withoutSizes {
+		sql = strings.ReplaceAll(sql, relationSize, "0")
 	}
 	return "SELECT arg.ordinal, arg.id, found.* FROM (SELECT ordinal, to_regclass(name)::oid AS id, publication FROM unnest($1::text[], $2::text[]) " +
 		"WITH ORDINALITY AS u(name, publication, ordinal) OFFSET 0) AS arg LEFT JOIN LATERAL (SELECT 1, q.* FROM (" + sql + ") AS q OFFSET 0) AS found ON true"
