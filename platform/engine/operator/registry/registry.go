@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/over"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/difference"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/mirrorkeys"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/function/predict"
@@ -165,6 +166,12 @@ var descriptors = []Descriptor{
 		facts:  fixed(Facts{StoresTable: true}),
 		Origin: SQL, Plan: native.Typed(changelognormalize.Plan), New: plain(changelognormalize.New), Level: catalog.LevelChanges,
 		Config: reflect.TypeFor[changelognormalize.Config](), label: template("latest row{by}"), ImplicitState: changelognormalize.MarkState,
+	},
+	{
+		Kind: mirrorkeys.Kind, Description: "Stores the keys of a mirror's tables, to turn resyncs and truncations into deletes", Paged: true,
+		facts:  fixed(Facts{StoresTable: true}),
+		Origin: SQL, Plan: native.Typed(mirrorkeys.Plan), New: plain(mirrorkeys.New), Level: catalog.LevelResync,
+		Config: reflect.TypeFor[mirrorkeys.Config](), label: template("keys of mirrored tables"),
 	},
 	{
 		Kind: groupagg.Kind, Description: "Group aggregation", Final: ifWindowedOrBatch, Paged: true,

@@ -53,7 +53,7 @@ func (o *Operator) recycle(published []connector.Transaction) {
 
 // publish makes a transaction visible.
 func (o *Operator) publish(ctx context.Context, t connector.Transaction) error {
-	if o.config.Connector == topicConnector || holdsLetters(t) {
+	if o.config.writesTopics() || holdsLetters(t) {
 		if err := o.deps.TopicThrottle.Wait(ctx, sizeOf(t)); err != nil {
 			return err
 		}

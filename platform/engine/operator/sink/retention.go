@@ -36,7 +36,7 @@ func (o *Operator) openRetention() *retention {
 	_, buffers := o.writer.(connector.Buffer)
 	_, stagesFiles := o.writer.(connector.CommitRequester)
 	if o.ctx.RetainedOutput == nil || o.guarantee != connector.ExactlyOnce || !buffers || stagesFiles ||
-		o.config.Connector == topicConnector && o.deps.DurableTopics {
+		o.config.writesTopics() && o.deps.DurableTopics {
 		return nil
 	}
 	r := &retention{scope: scope{o.ctx.Revision, o.ctx.Parallelism}, task: o.ctx.Task}

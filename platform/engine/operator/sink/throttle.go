@@ -12,6 +12,10 @@ import (
 // topicConnector is the connector whose transactions go to NATS.
 const topicConnector = "topic"
 
+func (c *Config) writesTopics() bool {
+	return c.Connector == topicConnector || c.Connector == topicConnector+"-mirror"
+}
+
 const (
 	// throttleWindow is how long JetStream keeps a block in memory after an exactly-once writer has appended to it.
 	throttleWindow = 10500 * time.Millisecond
