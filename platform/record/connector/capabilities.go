@@ -75,4 +75,10 @@ type Catalog struct {
 	CDC   string   // the name of the connector that captures the changes of the same tables
 	// SharesSnapshots is set if the scans of an ad hoc query read one snapshot per database.
 	SharesSnapshots bool
+	// MirrorTypes is the default of the 'types' option of a mirror to a catalog that is MirrorOnly.
+	MirrorTypes string
 }
+
+// MirrorOnly reports whether the catalog can only be the destination of a mirror. Its sink requires the input that package
+// mirrortarget describes.
+func (c *Catalog) MirrorOnly() bool { return c != nil && c.CDC == "" }
