@@ -112,21 +112,30 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg Config, err error)
 // tableConfig reads the options that locate a table.
 func tableConfig(spec connector.Spec, v connector.Values, rows *schema.Schema) (cfg Config, err error) {
 	fault := spec.Fault
-	cfg = Config{Schema: rows, Location: v.Text("path")}
-	_, _, remote := bucketoptions.Split(cfg.Location)
 	switch address := v.Text("catalog"); {
-	case address == "" && cfg.Location == "":
+	case address == "" && v.Text("path") == "":
 		return cfg, fault("catalog", "set catalog and table, or set path to the table's directory")
 	case address == "" && v.Has("table"):
 		return cfg, fault("table", "this option requires the catalog option")
 	case address != "" && !strings.Contains(strings.Trim(v.Text("table"), "."), "."):
 		return cfg, fault("table", "the table name must include its namespace, such as shop.clicks")
-	case address != "":
+	}
+	cfg, err = locationConfig(spec, v, v.Text("table"))
+	cfg.Schema = rows
+	return cfg, err
+}
+
+// locationConfig reads the options of the catalog and the path.
+func locationConfig(spec connector.Spec, v connector.Values, table string) (cfg Config, err error) {
+	fault := spec.Fault
+	cfg.Location = v.Text("path")
+	_, _, remote := bucketoptions.Split(cfg.Location)
+	if address := v.Text("catalog"); address != "" {
 		if u, err := url.Parse(address); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 			return cfg, fault("catalog", "invalid URL: expected a URL such as http://catalog:8181")
 		}
 		cfg.Catalog = &Catalog{
-			Address: address, Warehouse: v.Text("warehouse"), Table: v.Text("table"), Credential: v.Text("credential"), Token: v.Text("token"),
+			Address: address, Warehouse: v.Text("warehouse"), Table: table, Credential: v.Text("credential"), Token: v.Text("token"),
 			TokenServer: v.Text("token_server"), Scope: v.Text("scope"),
 		}
 		if v.Text("access_key") == "" && !v.Flag("anonymous") {
