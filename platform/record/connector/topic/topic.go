@@ -28,6 +28,8 @@ type Cluster struct {
 	NATS *nats.Conn
 	// Find looks up a topic in the catalog, if the caller may use it.
 	Find func(ctx context.Context, name string) (jetstream.Topic, error)
+	// Ensure is like Find, but creates a missing topic. It returns connector.ErrPermanent if the namespace does not allow that.
+	Ensure func(ctx context.Context, name string, partitions int) (jetstream.Topic, error)
 }
 
 // Connector reads and writes topics.
