@@ -20,7 +20,7 @@ import (
 
 // environment is what connectors may use of this server.
 func (s *process) environment() connectors.Environment {
-	return connectors.Environment{NATS: s.conn, Namespace: jetstream.DefaultNamespace, Topic: s.findTopic, FollowView: s.followView, Secret: s.findSecret, Reach: s.findReach, Alone: s.client == nil, Log: s.log()}
+	return connectors.Environment{NATS: s.conn, Namespace: jetstream.DefaultNamespace, Topic: s.findTopic, EnsureTopic: s.ensureTopic, FollowView: s.followView, Secret: s.findSecret, Reach: s.findReach, Alone: s.client == nil, Log: s.log()}
 }
 
 // outside finds who can be asked whether something has come to a source of a pipeline that sleeps.
@@ -52,6 +52,19 @@ func (s *process) findTopic(ctx context.Context, namespace, name string) (jetstr
 		return t, fmt.Errorf("topic %s not found in namespace %s: %w", name, namespace, connector.ErrPermanent)
 	}
 	return t, nil
+}
+
+// ensureTopic is like findTopic, but creates a missing topic.
+func (s *process) ensureTopic(ctx context.Context, namespace, name string, partitions int) (jetstream.Topic, error) {
+	if s.client != nil {
+		return s.askTopic(ctx, namespace, name)
+	}
+	if err := s.topics.CreateIfMissing(ctx, namespace, name, partitions); errors.Is(err, catalog.ErrInvalid) {
+		return jetstream.Topic{}, connector.InvalidConfig(err)
+	} else if err != nil {
+		return jetstream.Topic{}, err
+	}
+	return s.findTopic(ctx, namespace, name)
 }
 
 // askTopic looks a topic up at the controllers.

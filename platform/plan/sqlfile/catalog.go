@@ -25,12 +25,15 @@ func newCatalog(s *syntax.Catalog) (*catalog, *syntax.Error) {
 	if at < 0 {
 		return nil, refuse(s, types, "catalog %s is missing the 'type' option", s.Name.Text)
 	}
-	if _, err := connectors.Find(s.Options[at].Value); err != nil && len(names) == 0 { // a light build
+	if _, err := connectors.Find(s.Options[at].Value); err != nil && len(names) == 1 { // a light build has only topics
 		return nil, refuse(s.Options[at], "", "%v", err)
 	}
 	c := &catalog{Catalog: s}
 	if c.tables, _ = connectors.ForCatalog(s.Options[at].Value); c.tables == nil {
 		return nil, refuse(s.Options[at], types, "catalog type %q is not supported", s.Options[at].Value)
+	}
+	if c.tables.Catalog.MirrorOnly() {
+		return c, c.checkMirrorOnly()
 	}
 	var err error
 	if c.changes, err = connectors.Find(c.tables.Catalog.CDC); err != nil {
@@ -50,6 +53,20 @@ func newCatalog(s *syntax.Catalog) (*catalog, *syntax.Error) {
 		return nil, refuse(s, "add 'url' = '"+c.tables.Name+"://HOST/DATABASE'", "catalog %s is missing the 'url' option", s.Name.Text)
 	}
 	return c, nil
+}
+
+// checkMirrorOnly validates a catalog that can only be the destination of a mirror.
+func (c *catalog) checkMirrorOnly() *syntax.Error {
+	for _, o := range c.Options {
+		if o.Key == "schema_name" || o.Key != "type" && !accepts(c.tables, o.Key) {
+			return refuse(o, "this catalog accepts the options of the connector "+c.tables.Name+", except schema_name", "unknown option '%s'", o.Key)
+		}
+	}
+	if len(c.Tables) > 0 {
+		return refuse(c.Tables[0], "to read or write one table, use CREATE TABLE with 'connector' = '"+c.tables.Catalog.Types[0]+"'",
+			"catalog %s can only be the destination of CREATE DATABASE … AS DATABASE", c.Name.Text)
+	}
+	return nil
 }
 
 func accepts(c *connector.Connector, option string) bool {

@@ -2,12 +2,16 @@ package sqlfile
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/platform/base/nearest"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/mirrorkeys"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -130,6 +134,8 @@ func (r *reader) mirror(s *syntax.Mirror) *syntax.Error {
 func (m mirrorPlan) routeOptions() *syntax.Error {
 	if m.source.of == m.sink.of {
 		m.source.set(syntax.Option{Span: m.Span, Key: mirror.TypesField.Name, Value: mirror.NativeTypes})
+	} else if c := m.sink.of.Catalog; c.MirrorOnly() {
+		m.source.set(syntax.Option{Span: m.Span, Key: mirror.TypesField.Name, Value: c.MirrorTypes})
 	}
 	for _, o := range m.Filters {
 		if _, err := regexp.Compile(o.Value); err != nil {
@@ -151,6 +157,14 @@ func (m mirrorPlan) routeOptions() *syntax.Error {
 	return nil
 }
 
+// keysOperator returns the operator that stores the keys of the source's tables. Its name does not depend on any option.
+func (m mirrorPlan) keysOperator(source string) pipelinespec.Operator {
+	digest := sha256.Sum256([]byte(source))
+	config, _ := json.Marshal(mirrorkeys.Config{DeleteDropped: m.sink.Settings().Text(mirror.OnDropField.Name) == mirror.DropDropped}) // a boolean cannot fail
+	return pipelinespec.Operator{Name: text(mirrorkeys.Kind + "_" + hex.EncodeToString(digest[:5])), Kind: text(mirrorkeys.Kind), Config: config, Parallelism: 1,
+		Relational: true, Inputs: []pipelinespec.Input{{From: text(source)}}, Key: []pipelinespec.Text{text(mirror.Events.Fields[0].Name)}}
+}
+
 // lowerMirrors adds the source and the sink of each mirror to the pipeline.
 func (r *reader) lowerMirrors() {
 	file := r.script.File
@@ -159,6 +173,10 @@ func (r *reader) lowerMirrors() {
 		pos := r.pos(m.Span)
 		file.Sources = append(file.Sources, pipelinespec.Source{Name: text(source), Connector: text(m.source.Kind), Options: raw(m.source.Options),
 			Columns: text(mirror.Events.String()), Alone: true, Pos: pos, Line: pos.Line})
+		if m.sink.of.Catalog.MirrorOnly() {
+			keys := m.keysOperator(source)
+			file.Operators, source = append(file.Operators, keys), keys.Name.Value
+		}
 		file.Sinks = append(file.Sinks, pipelinespec.Sink{Name: text(sink), Connector: text(m.sink.Kind), Options: raw(m.sink.Options),
 			Input: text(source), Guarantee: text(string(connector.ExactlyOnce)), Parallelism: 1, Pos: pos})
 		r.script.Endless = append(r.script.Endless, pipelinespec.Text{Value: m.Source.Catalog.Text + "." + m.Source.Schema.Text, Pos: pos})

@@ -94,3 +94,30 @@ func TestInvalidMirrors(t *testing.T) {
 		}
 	}
 }
+
+func TestCatalogsThatAreOnlyDestinations(t *testing.T) {
+	for options, types := range map[string]string{"'kafka', 'brokers' = 'k:9092'": "string_times", "'topic'": "string_times", "'iceberg', 'path' = '/lake'": ""} {
+		create := "CREATE CATALOG lake WITH ('type' = " + options + ");"
+		statement := create + "CREATE DATABASE lake.shop AS DATABASE src.public INCLUDING ALL TABLES"
+		if _, ends := planMirror(t, statement); len(ends) != 2 || ends[0].Settings().Text("types") != types {
+			t.Errorf("%s: got %v", options, ends)
+		}
+		script, _ := sqlfile.Parse("test", mirrorCatalogs+statement, nil)
+		plan, _ := planner.Make(script.File, sharingWorld{shares: true})
+		for stage, o := range plan.Graph.Operators() {
+			if strings.HasPrefix(o.ID, "sink.lake") && (len(stage.Operators) < 2 || stage.Operators[len(stage.Operators)-2].Kind != "mirror_keys") {
+				t.Errorf("%s is not chained to its keys, which then cannot observe stale tables", o.ID)
+			}
+		}
+		for statement, want := range map[string]string{
+			"SELECT * FROM lake.shop.orders":                                         "can only be the destination",
+			"INSERT INTO lake.shop.orders VALUES (1)":                                "can only be the destination",
+			"CREATE DATABASE dst.a AS DATABASE lake.shop INCLUDING ALL TABLES":       "cannot be the source",
+			"CREATE DATABASE lake.`a/b` AS DATABASE src.public INCLUDING ALL TABLES": "invalid name",
+		} {
+			if _, problems := sqlfile.Parse("test", mirrorCatalogs+create+statement, nil); !strings.Contains(fmt.Sprint(problems), want) {
+				t.Errorf("%s %s: got %v, want %q", create, statement, problems, want)
+			}
+		}
+	}
+}

@@ -55,5 +55,5 @@ func (r *reader) warnOfLocalTimestamps(t *table) {
 // isDatabase reports whether the name of a connector or the scheme of a URL is a type of catalog.
 func isDatabase(name string) bool {
 	c, _ := connectors.ForCatalog(name)
-	return c != nil
+	return c != nil && !c.Catalog.MirrorOnly()
 }

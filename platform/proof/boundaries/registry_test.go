@@ -111,7 +111,15 @@ var notTested = map[string]string{
 	"read datagen": generated, "read faker": generated, "lookup faker": generated, "read nexmark": generated,
 	"write debezium-avro-confluent": readOnly, "write maxwell-json": readOnly, "write canal-json": readOnly,
 	"write blackhole": "it discards its rows",
-	"read history":    "it passes on the batches of a file source and a topic source",
+
+	"read postgres-mirror":  mirrorEvents,
+	"read mysql-mirror":     mirrorEvents,
+	"write postgres-mirror": mirrorEvents,
+	"write mysql-mirror":    mirrorEvents,
+	"write kafka-mirror":    mirrorEvents,
+	"write iceberg-mirror":  mirrorEvents,
+	"write topic-mirror":    mirrorEvents,
+	"read history":          "it passes on the batches of a file source and a topic source",
 }
 
 func TestEveryFormatAndConnectorHasABoundary(t *testing.T) {
@@ -139,3 +147,5 @@ func TestEveryFormatAndConnectorHasABoundary(t *testing.T) {
 		}
 	}
 }
+
+const mirrorEvents = "its rows are the events of a mirror, whose values the mirror tests compare"

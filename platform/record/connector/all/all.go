@@ -48,6 +48,7 @@ var connectors = slices.Concat([]connector.Connector{
 	nexmark.Connector,
 }, heavy, []connector.Connector{
 	hybrid.Connector(slices.Concat([]connector.Connector{topic.Connector}, heavy)),
+	topic.Mirror,
 	sqlite.Connector,
 	elastic.Connector,
 	corenats.Kind.Connector(),
@@ -88,6 +89,8 @@ type Environment struct {
 	Namespace string
 	// Topic finds a topic in the catalog.
 	Topic func(ctx context.Context, namespace, name string) (jetstream.Topic, error)
+	// EnsureTopic is like Topic, but creates a missing topic. It is nil without a server.
+	EnsureTopic func(ctx context.Context, namespace, name string, partitions int) (jetstream.Topic, error)
 	// FollowView streams a materialized view. It is nil without a server.
 	FollowView viewsource.Server
 	// Secret gives the value of a secret that options refer to; nil: there are none.

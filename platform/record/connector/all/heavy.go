@@ -16,6 +16,7 @@ import (
 // heavy lists the connectors whose clients are slow to compile. A quick build with -tags light omits them and lists them in leftOut.
 var heavy = []connector.Connector{
 	kafka.Connector,
+	kafka.Mirror,
 	jdbc.Connector,
 	postgres.CDC,
 	postgres.Mirror,
@@ -23,6 +24,7 @@ var heavy = []connector.Connector{
 	mysql.CDC,
 	mysql.Mirror,
 	iceberg.Connector,
+	iceberg.Mirror,
 	kinesis.Kind.Connector(),
 	redis.Connector,
 }

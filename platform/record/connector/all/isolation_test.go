@@ -71,6 +71,9 @@ var accesses = map[string][]access{
 	"blackhole":     {{"sink", ""}},
 
 	"postgres-mirror": {{"source sink", `"url":"postgres://{host}/db","username":"u","schema_name":"s"`}},
+	"kafka-mirror":    {{"sink", `"brokers":"{host}","schema_name":"s"`}},
+	"iceberg-mirror":  {{"sink", `"path":"{dir}/","schema_name":"s"`}, {"sink", `"catalog":"http://{host}","schema_name":"s"`}},
+	"topic-mirror":    {{"sink", `"schema_name":"s"`}},
 	"mysql-mirror":    {{"source sink", `"url":"mysql://{host}/db","username":"u","schema_name":"s"`}},
 }
 
@@ -149,7 +152,7 @@ func TestConnectorsCannotAccessForbiddenFiles(t *testing.T) {
 	} {
 		eachAccess(t, name, "{dir}", func(t *testing.T, kind, role, options string) {
 			t.Helper()
-			if kind == icebergName && strings.HasSuffix(c.dir, "/..") {
+			if strings.HasPrefix(kind, icebergName) && strings.HasSuffix(c.dir, "/..") {
 				t.Skip("table locations are URIs, in which .. is resolved lexically")
 			}
 			requireDenied(t, c.limits, kind, role, strings.ReplaceAll(options, "{dir}", c.dir))

@@ -12,7 +12,7 @@ import (
 
 var (
 	heavy   []connector.Connector
-	leftOut = map[string]bool{kafkaName: true, "upsert-kafka": true, "postgres": true, "postgres-cdc": true, "postgres-mirror": true, "mysql-mirror": true, "jdbc": true, "mysql": true, "mariadb": true, "mysql-cdc": true, "mariadb-cdc": true, icebergName: true, "kinesis": true, "redis": true}
+	leftOut = map[string]bool{kafkaName: true, "upsert-kafka": true, "postgres": true, "postgres-cdc": true, "postgres-mirror": true, "mysql-mirror": true, "kafka-mirror": true, "iceberg-mirror": true, "jdbc": true, "mysql": true, "mariadb": true, "mysql-cdc": true, "mariadb-cdc": true, icebergName: true, "kinesis": true, "redis": true}
 )
 
 func awsSigner(context.Context, connector.Env, endpoint.AWS) (endpoint.Signer, error) {

@@ -49,6 +49,7 @@ var sinkGuarantees = map[string]string{
 	"elasticsearch": "Exactly-once", "nats": "At-least-once", "rabbitmq": "At-least-once", "mqtt": "At-least-once",
 	"kinesis": "At-least-once", "http": "At-least-once", "print": "At-least-once", "blackhole": "Discards rows",
 	"postgres-mirror": "Exactly-once", "mysql-mirror": "Exactly-once",
+	"kafka-mirror": "Exactly-once", "iceberg-mirror": "Exactly-once", "topic-mirror": "Exactly-once",
 }
 
 func TestConnectorPagesAreCurrent(t *testing.T) {

@@ -34,7 +34,7 @@ func (env Environment) limits(ctx context.Context) (*allowlist.Limits, error) {
 func (env Environment) env(ctx context.Context) connector.Env {
 	e := connector.Env{Log: env.Log, Dial: new(net.Dialer).DialContext, Proxy: http.ProxyFromEnvironment, Alone: env.Alone, Stdin: env.Stdin, Stdout: env.Stdout}
 	e.Memory = memory.FromContext(ctx)
-	e.Ours = topic.Cluster{NATS: env.NATS, Find: env.topic}
+	e.Ours = topic.Cluster{NATS: env.NATS, Find: env.topic, Ensure: env.ensureTopic}
 	if e.Log == nil {
 		e.Log = slog.New(slog.DiscardHandler)
 	}
@@ -86,6 +86,16 @@ func (env Environment) topic(ctx context.Context, name string) (jetstream.Topic,
 		return t, fmt.Errorf("cannot look up topic %s: %w", name, err)
 	}
 	return t, nil
+}
+
+// ensureTopic is like topic, but creates a missing topic.
+func (env Environment) ensureTopic(ctx context.Context, name string, partitions int) (jetstream.Topic, error) {
+	if env.EnsureTopic != nil {
+		env.Topic = func(ctx context.Context, namespace, name string) (jetstream.Topic, error) {
+			return env.EnsureTopic(ctx, namespace, name, partitions)
+		}
+	}
+	return env.topic(ctx, name)
 }
 
 // secret returns the value of a secret.
