@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/hashagg"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/mirrorkeys"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
@@ -16,6 +17,7 @@ import (
 
 // notOnAWorker lists the registry entries that the cases for a worker do not use, with the reasons.
 var notOnAWorker = map[string]string{
+	mirrorkeys.Kind: "it requires a database; see package mirrortargets",
 	view.MirrorKind: "it requires two pipelines, which the cases for a server have",
 }
 
