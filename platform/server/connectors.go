@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/control/wakeup"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
@@ -57,6 +58,13 @@ func (s *process) findTopic(ctx context.Context, namespace, name string) (jetstr
 // ensureTopic is like findTopic, but creates a missing topic.
 func (s *process) ensureTopic(ctx context.Context, namespace, name string, partitions int) (jetstream.Topic, error) {
 	if s.client != nil {
+		bounded, cancel := context.WithTimeout(ctx, topicLimit)
+		defer cancel()
+		if _, err := s.client.EnsureTopic(bounded, namespace, name, partitions); errors.Is(err, cluster.ErrRefused) {
+			return jetstream.Topic{}, connector.InvalidConfig(err)
+		} else if err != nil {
+			return jetstream.Topic{}, err
+		}
 		return s.askTopic(ctx, namespace, name)
 	}
 	if err := s.topics.CreateIfMissing(ctx, namespace, name, partitions); errors.Is(err, catalog.ErrInvalid) {

@@ -135,7 +135,7 @@ func (s *process) toLeader(here http.Handler) http.Handler {
 
 func (s *process) clusterDeps() *rpc.Cluster {
 	return &rpc.Cluster{
-		Desk: s.desk, Views: s.views, About: s.aboutCluster, LeaderURL: s.leaderURL, Propose: s.node.Propose, View: s.node.View, Leads: s.node.Leads,
+		Desk: s.desk, Views: s.views, Topics: s.topics, About: s.aboutCluster, LeaderURL: s.leaderURL, Propose: s.node.Propose, View: s.node.View, Leads: s.node.Leads,
 		Node: s.node, Version: s.options.Version, Now: func() int64 { return s.options.Clock().UnixMicro() }, Log: s.workerLog, Lost: s.controller.Lost,
 	}
 }

@@ -34,6 +34,8 @@ type Cluster struct {
 	Now     func() int64 // microseconds
 	// Views serves the sources that read materialized views.
 	Views *views.Service
+	// Topics creates the topics of mirrors.
+	Topics *topics.Service
 	// Lost lists workers that were lost and have not come back.
 	Lost func() []controller.Lost
 	// Log gives the last lines that a worker's process logged; 0: all that it keeps.
@@ -134,9 +136,14 @@ func (h *clusterHandler) Leave(ctx context.Context, r *connect.Request[weirv1.Le
 }
 
 func (h *clusterHandler) FindTopic(ctx context.Context, r *connect.Request[weirv1.FindTopicRequest]) (*connect.Response[weirv1.FindTopicResponse], error) {
-	return unary(ctx, r, func(_ context.Context, q *weirv1.FindTopicRequest) (*weirv1.FindTopicResponse, error) {
+	return unary(ctx, r, func(ctx context.Context, q *weirv1.FindTopicRequest) (*weirv1.FindTopicResponse, error) {
 		if err := h.lead(); err != nil {
 			return nil, err
+		}
+		if n := q.GetCreatePartitions(); n > 0 {
+			if err := h.Topics.CreateIfMissing(ctx, q.GetNamespace(), q.GetName(), int(n)); err != nil {
+				return nil, err
+			}
 		}
 		t, ok := h.View().Topic(topics.Namespace(q.GetNamespace()), q.GetName())
 		if !ok {

@@ -233,9 +233,14 @@ func (c *Client) Announce(ctx context.Context, n catalog.PutNode) error {
 
 // FindTopic looks a topic up; catalog.ErrNotFound if there is none.
 func (c *Client) FindTopic(ctx context.Context, namespace, name string) (*catalog.Topic, error) {
+	return c.EnsureTopic(ctx, namespace, name, 0)
+}
+
+// EnsureTopic is like FindTopic, but creates a missing topic unless partitions is 0. It returns ErrRefused if that is not allowed.
+func (c *Client) EnsureTopic(ctx context.Context, namespace, name string, partitions int) (*catalog.Topic, error) {
 	t := &catalog.Topic{}
 	err := c.insist(ctx, func(s weirv1connect.ClusterServiceClient) error {
-		r, err := s.FindTopic(ctx, connect.NewRequest(&weirv1.FindTopicRequest{Namespace: namespace, Name: name}))
+		r, err := s.FindTopic(ctx, connect.NewRequest(&weirv1.FindTopicRequest{Namespace: namespace, Name: name, CreatePartitions: uint32(partitions)}))
 		if err != nil {
 			return err
 		}
