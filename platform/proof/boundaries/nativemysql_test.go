@@ -12,7 +12,8 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 )
 
-// The tests omit the types that the manual lists as unsupported in the binlog: spatial types, UUID, INET4, INET6 and utf32.
+// The tests omit the types that the manual lists as unsupported in the binlog: spatial types and utf32.
+// The mysql package tests UUID, INET4 and INET6.
 func TestMySQLTypes(t *testing.T) {
 	t.Parallel()
 	eachSeed(t, full, func(t *testing.T, g sample.Generator) {

@@ -50,6 +50,7 @@ var logTypes = map[string][]byte{
 	"datetime": {gomysql.MYSQL_TYPE_DATETIME, gomysql.MYSQL_TYPE_DATETIME2}, "timestamp": {gomysql.MYSQL_TYPE_TIMESTAMP, gomysql.MYSQL_TYPE_TIMESTAMP2},
 	"varchar": {gomysql.MYSQL_TYPE_VARCHAR, gomysql.MYSQL_TYPE_VAR_STRING}, "varbinary": {gomysql.MYSQL_TYPE_VARCHAR, gomysql.MYSQL_TYPE_VAR_STRING},
 	"char": {gomysql.MYSQL_TYPE_STRING}, "binary": {gomysql.MYSQL_TYPE_STRING}, "enum": {gomysql.MYSQL_TYPE_STRING}, "set": {gomysql.MYSQL_TYPE_STRING}, "json": {gomysql.MYSQL_TYPE_JSON},
+	"uuid": {gomysql.MYSQL_TYPE_STRING}, "inet4": {gomysql.MYSQL_TYPE_STRING}, "inet6": {gomysql.MYSQL_TYPE_STRING},
 }
 
 // logged reports whether the binlog can store the column with the given type.
@@ -159,6 +160,9 @@ func (r *tableReader) loggedDefinitions(m *replication.TableMapEvent) []definiti
 			}
 			if c.kind == "double" && m.ColumnType[i] == gomysql.MYSQL_TYPE_DOUBLE { // the table map lacks the scale
 				d.Type = c.full
+			}
+			if mariaTypeBytes[c.kind] > 0 && m.ColumnType[i] == gomysql.MYSQL_TYPE_STRING && cmp.Or(d.Charset, "binary") == "binary" {
+				d.Kind, d.Charset = c.kind, ""
 			}
 		}
 		if d.Charset == "binary" {

@@ -29,6 +29,7 @@ type reader struct {
 	chars    *charset.Decoder // nil if strings are in UTF-8, or if only the server knows the character set
 	// repertoire, if set, takes precedence over chars.
 	repertoire repertoire
+	mariaType  string // a key of mariaTypeBytes, or empty
 }
 
 // characterSets maps MySQL's names to the standard ones. Those that need no conversion map to "".
@@ -37,7 +38,7 @@ var characterSets = map[string]string{"": "", "utf8": "", "utf8mb3": "", "utf8mb
 // checkCapturable rejects a column whose values cannot be read from the binlog.
 func (c *column) checkCapturable() error {
 	switch {
-	case c.kind == "uuid", c.kind == "inet4", c.kind == "inet6", c.class == shapes, strings.HasSuffix(c.full, "COMPRESSED*/"):
+	case c.class == shapes, strings.HasSuffix(c.full, "COMPRESSED*/"):
 		return database.Permanent(nil, "column %s has type %s, which cannot be read from the binlog; remove the column from the source, or change the column's type", c.name, c.full)
 	case c.virtual:
 		return database.Permanent(nil, "column %s is a virtual generated column, which cannot be read from the binlog; remove the column from the source", c.name)
@@ -51,6 +52,9 @@ func (c *column) checkCapturable() error {
 func newReader(d *definition, kind byte, meta uint16, mapping repertoire) (*reader, error) {
 	r := &reader{name: d.Name, repertoire: mapping, kind: kind, meta: meta, unsigned: strings.Contains(d.Type, "unsigned"), zerofill: isZerofill(d.Type), binary: d.Kind == "binary", latin1: d.Charset == "latin1", ascii: d.Charset == "ascii"}
 	r.scale, r.ucs2 = fixedScale(d.Type), d.Charset == "ucs2"
+	if mariaTypeBytes[d.Kind] > 0 {
+		r.mariaType = d.Kind
+	}
 	if actual := byte(meta >> 8); kind == gomysql.MYSQL_TYPE_STRING && (actual == gomysql.MYSQL_TYPE_ENUM || actual == gomysql.MYSQL_TYPE_SET) {
 		r.kind, r.labels = actual, labels(d.Type)
 		r.masked = maskedLabels(r.labels, d.Charset)
@@ -160,6 +164,9 @@ func (r *reader) string(dst []byte, s string) ([]byte, error) {
 		}
 		return dst, nil
 	case gomysql.MYSQL_TYPE_STRING, gomysql.MYSQL_TYPE_VARCHAR, gomysql.MYSQL_TYPE_VAR_STRING:
+		if r.mariaType != "" {
+			return appendMariaType(dst, r.mariaType, s)
+		}
 		if r.binary && r.kind == gomysql.MYSQL_TYPE_STRING { // the binlog omits the trailing zeros of BINARY
 			return append(append(dst, s...), make([]byte, max(int(r.meta&0xff)-len(s), 0))...), nil
 		}
