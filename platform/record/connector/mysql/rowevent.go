@@ -57,11 +57,10 @@ func (r *tableReader) rowEvent(ctx context.Context, e *replication.RowsEvent, pa
 
 // insertOrDelete emits a change that has a single row image.
 func (r *tableReader) insertOrDelete(ctx context.Context, kind batch.Kind, row image) error {
-	err := r.revealLabels(ctx, kind, row)
-	if err == nil {
-		r.deliver(r.format(kind, row, &r.changes.after))
+	if err := r.revealLabels(ctx, kind, row); err != nil {
+		return err
 	}
-	return err
+	return r.deliverCompleted(ctx, r.format(kind, row, &r.changes.after), row)
 }
 
 // update emits an UPDATE, preceded by a delete if it changes the key.
@@ -89,10 +88,9 @@ func (r *tableReader) update(ctx context.Context, was, is image, partial bool) e
 		if err != nil || current == nil { // a later event deletes the row or changes its key
 			return err
 		}
-		after.Values, after.Error = current, ""
+		after.Values, after.Error, is.omitted = current, "", nil
 	}
-	r.deliver(after)
-	return nil
+	return r.deliverCompleted(ctx, after, is)
 }
 
 // hasJSONDiff reports whether a captured column of a partial update holds a list of modifications, possibly an empty one.
