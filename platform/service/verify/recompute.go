@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/engine/operator/support/largerow"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -204,11 +205,13 @@ func (t originTracker) Emit(output int, b *batch.Batch) error {
 func (r *recomputation) readTable(n *physical.Node, to operator.Output) error {
 	columns := inputOf(n)
 	format, rows := packed.NewWithSignedZero(columns), batch.NewBuilder(columns)
+	parts := largerow.Assembler{ValueState: n.State[0].Name}
 	if err := r.readState(n, func(e state.Entry) error {
-		if e.State != n.State[0].Name {
+		row, complete := parts.Add(&e)
+		if !complete {
 			return nil
 		}
-		if err := format.Read(e.Value, rows.Rows, 0); err != nil {
+		if err := format.Read(row, rows.Rows, 0); err != nil {
 			return err
 		}
 		rows.EndRow(batch.NoTime)

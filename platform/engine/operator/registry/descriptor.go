@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
+	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -70,8 +71,8 @@ type Descriptor struct {
 	// Paged is set if the operator holds only a bounded number of a key's entries at a time, or reserves memory for them.
 	// Its collections can therefore stay on disk; see state.Descriptor.Paged.
 	Paged bool
-	// ImplicitState names a value state that follows the planned states, but is not part of the job graph.
-	ImplicitState string
+	// ImplicitStates follow the planned states, but are not part of the job graph.
+	ImplicitStates []state.Descriptor
 	// CombinesRows is set if an output row depends on several input rows, and ExpandsRows if the operator can
 	// emit several rows for one. They determine whether a plan can produce intermediate rows.
 	CombinesRows, ExpandsRows bool

@@ -165,7 +165,7 @@ var descriptors = []Descriptor{
 		Kind: changelognormalize.Kind, Description: "Stores the latest row per key, to turn upserts into retractions", ReplacesByKey: true,
 		facts:  fixed(Facts{StoresTable: true}),
 		Origin: SQL, Plan: native.Typed(changelognormalize.Plan), New: plain(changelognormalize.New), Level: catalog.LevelChanges,
-		Config: reflect.TypeFor[changelognormalize.Config](), label: template("latest row{by}"), ImplicitState: changelognormalize.MarkState,
+		Config: reflect.TypeFor[changelognormalize.Config](), label: template("latest row{by}"), ImplicitStates: changelognormalize.ImplicitStates,
 	},
 	{
 		Kind: mirrorkeys.Kind, Description: "Stores the keys of a mirror's tables, to turn resyncs and truncations into deletes", Paged: true,

@@ -29,8 +29,5 @@ func States(op *jobgraph.Operator) ([]state.Descriptor, error) {
 		}
 		out = append(out, d)
 	}
-	if name := Of(op.Kind).ImplicitState; name != "" {
-		out = append(out, state.Descriptor{Name: name, Form: state.Single})
-	}
-	return out, nil
+	return append(out, Of(op.Kind).ImplicitStates...), nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/support/largerow"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format"
@@ -75,6 +76,7 @@ type placeholderGuard struct {
 	keys           *batch.Builder // for decoder
 	stored         *packed.Format // of rows in state
 	encoded        []byte
+	maxRowBytes    int
 
 	split *split // whose rows are being emitted
 }
@@ -87,7 +89,7 @@ func (o *Operator) newPlaceholderGuard() (*placeholderGuard, error) {
 		TimeUnit format.Unit `json:"time_unit"`
 	}
 	rows := o.ctx.Outputs[Rows]
-	g := &placeholderGuard{toastable: changerow.Toastable(rows)}
+	g := &placeholderGuard{toastable: changerow.Toastable(rows), maxRowBytes: largerow.MaxBytes(o.ctx.NarrowKeys)}
 	_ = json.Unmarshal(o.config.Options, &options) // options of another shape have no Debezium format
 	if options.Key == "" || o.dead == nil || g.toastable == nil || !strings.HasPrefix(options.Format, "debezium") {
 		return nil, nil
@@ -129,7 +131,7 @@ func (g *placeholderGuard) hash(columns []frame.Column, indexes []int, row int) 
 // exceedsState reports whether the operator that stores the table will reject a row as too large.
 func (g *placeholderGuard) exceedsState(b *batch.Batch, row int) bool {
 	g.encoded = g.stored.Append(g.encoded[:0], b.Columns, row)
-	return len(g.encoded) > state.MaxValueBytes
+	return len(g.encoded) > g.maxRowBytes
 }
 
 // note records the keys of undecodable records, as far as the keys can be decoded.

@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/support/largerow"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format/changerow"
-	"github.com/weirstream/weir/platform/store/state"
 )
 
 func TestPlaceholderAfterADeadLetterIsRejected(t *testing.T) {
@@ -56,7 +56,7 @@ func TestPlaceholderAfterADeadLetterIsRejected(t *testing.T) {
 	s.put(0, fetchOf(change{1, unchanged}, change{2, unchanged}, change{3, unchanged}, change{1, "whole"}, change{1, unchanged}))
 	r.until("the second fetch", func() bool { return slices.Contains(r.rows, 13) })
 	// The operator that stores the table rejects the first of these rows.
-	s.put(0, fetchOf(change{4, strings.Repeat("x", state.MaxValueBytes)}, change{4, unchanged}, change{4, "whole"}, change{4, unchanged}))
+	s.put(0, fetchOf(change{4, strings.Repeat("x", largerow.MaxBytes(false))}, change{4, unchanged}, change{4, "whole"}, change{4, unchanged}))
 	r.until("the third fetch", func() bool { return slices.Contains(r.rows, 17) })
 	if want := []int64{1, 6, 7, 10, 12, 13, 14, 16, 17}; !slices.Equal(r.rows, want) || len(r.dead) != 8 {
 		t.Errorf("emitted %v, want %v; the dead letters are %q", r.rows, want, r.dead)

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/support/largerow"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/packed"
@@ -99,19 +100,21 @@ func (r *storedReader) Next(ctx context.Context) (connector.Fetch, error) {
 		return connector.Fetch{After: r.Position(), Drained: true, Hold: connector.AtHold}, nil
 	}
 	f := connector.Fetch{Unordered: true}
+	parts := largerow.Assembler{ValueState: r.state}
 	err := r.entries.Range(ctx, r.at.Next, math.MaxUint64, func(e state.Entry) error {
-		if e.State != r.state {
+		row, complete := parts.Add(&e)
+		if !complete {
 			return nil
 		}
 		previous := r.at.Next
 		if r.at.Next = e.Hash; e.Hash != previous && (r.rows.Len() >= storedFetchRows || f.Bytes >= storedFetchBytes) {
 			return errFetchFull
 		}
-		if err := r.format.Read(e.Value, r.rows.Rows, 0); err != nil {
+		if err := r.format.Read(row, r.rows.Rows, 0); err != nil {
 			return err
 		}
 		r.rows.EndChange(r.time, batch.Insert)
-		f.Bytes += len(e.Value)
+		f.Bytes += len(row)
 		return nil
 	})
 	if r.at.Done = err == nil; err != nil && !errors.Is(err, errFetchFull) {

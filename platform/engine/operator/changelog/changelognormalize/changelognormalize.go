@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/support/largerow"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
@@ -28,6 +29,12 @@ type Config struct {
 
 // held is the state that stores the latest row of a key.
 const held state.ID = 0
+
+// overflow is the state that stores the rest of a large row.
+const overflow state.ID = 2
+
+// ImplicitStates follow the planned state. They are usually empty, so job graphs omit them.
+var ImplicitStates = []state.Descriptor{{Name: MarkState, Form: state.Single}, {Name: largerow.State, Form: state.Entries}}
 
 // Plan checks the input and infers the output, which has the same columns.
 func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
@@ -59,6 +66,7 @@ type Operator struct {
 	out    *batch.Builder
 	slots  []state.Slot
 	row    []byte
+	rows   largerow.Store
 
 	toastable []int // columns
 	marks     marks
@@ -82,6 +90,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	}
 	o.keyer, err = batch.NewKeyer(ctx.Inputs[0], ctx.Key[0])
 	o.format, o.out = packed.NewWithSignedZero(ctx.Inputs[0]), batch.NewBuilder(ctx.Inputs[0])
+	o.rows = largerow.Store{Backend: ctx.State, Value: held, Overflow: overflow}
 	o.toastable = changerow.Toastable(ctx.Inputs[0])
 	return err
 }
@@ -121,18 +130,18 @@ func (o *Operator) process(b *batch.Batch) error {
 
 // remove deletes the row of a key, if there is one.
 func (o *Operator) remove(slot state.Slot, time int64) error {
-	was, known := o.ctx.State.Get(slot, held)
+	was, known := o.rows.Get(slot)
 	if !known {
 		return nil
 	}
 	err := o.emit(was, time, batch.Delete)
-	o.ctx.State.Clear(slot, held)
+	o.rows.Clear(slot, len(was))
 	return err
 }
 
 // upsert inserts or replaces the row of a key.
 func (o *Operator) upsert(b *batch.Batch, row int, slot state.Slot) error {
-	was, known := o.ctx.State.Get(slot, held)
+	was, known := o.rows.Get(slot)
 	partial := o.unavailable(b, row)
 	switch {
 	case partial < 0:
@@ -144,8 +153,8 @@ func (o *Operator) upsert(b *batch.Batch, row int, slot state.Slot) error {
 			return err
 		}
 	}
-	if len(o.row) > state.MaxValueBytes {
-		return o.ctx.Refuse(fmt.Sprintf("the row is %d bytes long, but the limit for a table with a primary key is %d: select fewer columns", len(o.row), state.MaxValueBytes), b, row)
+	if limit := largerow.MaxBytes(o.ctx.NarrowKeys); len(o.row) > limit {
+		return o.ctx.Refuse(fmt.Sprintf("the row is %d bytes long, but the limit for a table with a primary key is %d: select fewer columns", len(o.row), limit), b, row)
 	}
 	kind := batch.Insert
 	if known {
@@ -157,7 +166,7 @@ func (o *Operator) upsert(b *batch.Batch, row int, slot state.Slot) error {
 		}
 		kind = batch.UpdateAfter
 	}
-	if err := o.ctx.State.Put(slot, held, o.row); err != nil {
+	if err := o.rows.Put(slot, o.row, len(was)); err != nil {
 		return fmt.Errorf("cannot store the current row for a key: %w", err)
 	}
 	if partial >= 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
+	"github.com/weirstream/weir/platform/engine/operator/support/largerow"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -16,7 +17,7 @@ import (
 var spec = operatortest.Spec{
 	Plan: func(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 		p, err := Plan(c, inputs, key)
-		p.State = append(p.State, jobgraph.State{Name: MarkState})
+		p.State = append(p.State, jobgraph.State{Name: MarkState}, jobgraph.State{Name: largerow.State, Form: "hosted"})
 		return p, err
 	},
 	New:    func() operator.Operator { return New() },
