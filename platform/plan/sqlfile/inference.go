@@ -14,10 +14,12 @@ import (
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// MaxInferredTables is the number of tables whose columns one script can infer.
-const MaxInferredTables = 256
+// MaxInferredTables is the number of tables whose columns one script can infer. It allows a source and a sink in every
+// stage of a job graph.
+const MaxInferredTables = 2 * jobgraph.MaxStages
 
 // Describer looks up the columns of a source in its external system. They are nil if the system does not define any.
 type Describer func(connector string, options json.RawMessage) (connector.Description, error)
@@ -28,12 +30,17 @@ const inferredHeading = "\n;\n-- Inferred definitions of the catalog tables that
 // Infer makes a script independent of external systems. It inserts the columns of the tables that are defined without
 // any, and appends a definition for each table of a catalog that has none. Line numbers do not change.
 func Infer(sql string, describe Describer) (string, []pipelinespec.Problem) {
+	return InferAfter(sql, "", describe)
+}
+
+// InferAfter is like Infer for a script that continues the state of a stored script.
+func InferAfter(sql, previous string, describe Describer) (string, []pipelinespec.Problem) {
 	statements, errs := syntax.Parse(sql)
 	if len(errs) > 0 {
 		return sql, nil // they are reported when the script is compiled
 	}
-	in := &inference{describe: describe, partial: map[string]*syntax.Insert{}}
-	out, err := in.complete(sql, statements)
+	in := &inference{describe: describe, described: map[string]description{}, partial: map[string]*syntax.Insert{}}
+	out, err := in.complete(sql, previous, statements)
 	if err != nil {
 		r := &reader{text: sql}
 		r.problem(err)
@@ -47,9 +54,29 @@ type inference struct {
 	catalogs catalogs
 	count    int
 	partial  map[string]*syntax.Insert // by table, the INSERT statement with the shortest column list
+
+	described map[string]description // by connector and options
+	failed    bool                   // describe has returned an error
+	text      map[tableColumn]bool   // see textColumns
 }
 
-func (in *inference) complete(sql string, statements []syntax.Statement) (string, *syntax.Error) {
+// description is the result of a Describer.
+type description struct {
+	connector.Description
+	err error
+}
+
+func (in *inference) describeOnce(kind string, options json.RawMessage) (connector.Description, error) {
+	key := kind + string(options)
+	d, ok := in.described[key]
+	if !ok {
+		d.Description, d.err = in.describe(kind, options)
+		in.described[key], in.failed = d, in.failed || d.err != nil
+	}
+	return d.Description, d.err
+}
+
+func (in *inference) complete(sql, previous string, statements []syntax.Statement) (string, *syntax.Error) {
 	used, defined := map[string]bool{}, map[string]bool{}
 	for _, s := range statements {
 		if c, ok := s.(*syntax.Catalog); ok {
@@ -69,6 +96,7 @@ func (in *inference) complete(sql string, statements []syntax.Statement) (string
 			used[name] = true
 		}
 	}
+	in.text = in.textColumns(statements, previous)
 	var out strings.Builder
 	copied := 0
 	for _, s := range statements {
@@ -143,7 +171,7 @@ func (in *inference) elements(t *syntax.CreateTable) (list, with string, _ *synt
 	if in.count++; in.count > MaxInferredTables {
 		return "", "", refuse(t, "split the script into several pipelines", "a script can infer the columns of at most %d tables", MaxInferredTables)
 	}
-	d, err := in.describe(kind, options)
+	d, err := in.describeOnce(kind, options)
 	if err != nil {
 		return "", "", refuse(t, "", "cannot infer the columns of table %s: %s", name, connector.Plain(err))
 	}
@@ -160,7 +188,9 @@ func (in *inference) elements(t *syntax.CreateTable) (list, with string, _ *synt
 			return "", "", refuse(t, "declare the columns", "cannot infer column %s of table %s: %v", f.Name, name, err)
 		}
 		column := quoteIdentifier(f.Name) + " " + typ.String()
-		if native := d.NativeTypes[f.Name]; native != "" {
+		if in.text[tableColumn{last(t.Name), f.Name}] {
+			column = quoteIdentifier(f.Name) + " STRING COMMENT '" + copiedTextComment + "'"
+		} else if native := d.NativeTypes[f.Name]; native != "" {
 			column += " COMMENT '" + nativeTypeComment + native + "'"
 		} else if typ.Kind == sqltype.Decimal {
 			column += " COMMENT '" + inferredDecimalComment + "'"

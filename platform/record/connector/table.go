@@ -109,6 +109,9 @@ type Description struct {
 	Options map[string]string // that the table requires in addition to its own; the values have no line breaks
 	// NativeTypes names, by column, the types that are read as strings although the system compares them differently.
 	NativeTypes map[string]string
+	// ExactAsText lists the columns with values that only a string can represent. It omits the columns of unique and foreign
+	// keys, because sinks compare their values, and equal values can have different texts.
+	ExactAsText []string
 }
 
 // SinkKind describes a connector's sink.

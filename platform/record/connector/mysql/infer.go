@@ -56,6 +56,10 @@ func (s *Server) infer(ctx context.Context, name Name) (d connector.Description,
 		column := &t.columns[i]
 		fields[i] = schema.Field{Name: column.name, Type: column.inferType()}
 		fields[i].Type.Nullable = !slices.Contains(d.Key, column.name)
+		unique := slices.ContainsFunc(t.unique, func(x index) bool { return hasName(x.columns, column.name) })
+		if database.IsTemporal(fields[i].Type) && !unique && !database.InForeignKey(t.references, column.name, quote(column.name)) {
+			d.ExactAsText = append(d.ExactAsText, column.name)
+		}
 		if fields[i].Type.Kind == schema.Utf8 && (column.kind == "enum" || column.kind == "decimal") {
 			d.NativeTypes[column.name] = column.kind
 		} else if fields[i].Type.Kind == schema.Utf8 && column.collation != "" && !strings.HasSuffix(column.collation, "_bin") {

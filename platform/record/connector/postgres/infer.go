@@ -58,6 +58,10 @@ func (s *Server) infer(ctx context.Context, name Name) (d connector.Description,
 		if name := nativeType(column); name != "" && fields[i].Type.Kind == schema.Utf8 {
 			d.NativeTypes[column.name] = name
 		}
+		unique := slices.ContainsFunc(t.unique, func(x index) bool { return slices.Contains(x.columns, column.number) })
+		if (column.anyScale || database.IsTemporal(fields[i].Type)) && !unique && !database.InForeignKey(t.references, column.name, quote(column.name)) {
+			d.ExactAsText = append(d.ExactAsText, column.name)
+		}
 		if slices.Contains(key, column.number) {
 			d.Key, fields[i].Type.Nullable = append(d.Key, column.name), false
 		}

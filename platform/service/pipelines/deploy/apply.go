@@ -49,7 +49,7 @@ func (s *Service) PlanFile(ctx context.Context, namespace, text string) (of stri
 }
 
 func (s *Service) planText(ctx context.Context, namespace, text string) (*plan, error) {
-	d, err := s.resolve(ctx, namespace, text, false)
+	d, err := s.resolve(ctx, namespace, text, "", false)
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +68,7 @@ func (s *Service) diff(ctx context.Context, r *weirv1.DiffPipelineRequest) (*wei
 		return nil, err
 	}
 	options := planOptions{canary: int(r.GetCanary())}
-	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), r.GetReplan())
+	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), r.GetFromSavepoint(), r.GetReplan())
 	if id := r.GetFromSavepoint(); id != "" && err == nil {
 		options.canary = 0
 		d, err = s.fromSavepoint(ctx, d, id, catalog.PositionsKeep)

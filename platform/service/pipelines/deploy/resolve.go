@@ -89,8 +89,8 @@ func (d definition) asItRan() *definition {
 
 // resolve returns the definition of a submitted text, which continues the pipeline with the same name. It reports errors
 // in the text as a *ProblemsError.
-func (s *Service) resolve(ctx context.Context, namespace, text string, replan bool) (*definition, error) {
-	in, err := s.complete(ctx, namespace, []byte(text))
+func (s *Service) resolve(ctx context.Context, namespace, text, savepoint string, replan bool) (*definition, error) {
+	in, err := s.complete(ctx, namespace, savepoint, []byte(text))
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +100,7 @@ func (s *Service) resolve(ctx context.Context, namespace, text string, replan bo
 
 // resolveRequest is like resolve, but also applies the flags of a request.
 func (s *Service) resolveRequest(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*definition, error) {
-	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), r.GetReplan())
+	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), r.GetFromSavepoint(), r.GetReplan())
 	if err != nil {
 		return nil, fmt.Errorf("apply pipeline: %w", err)
 	}

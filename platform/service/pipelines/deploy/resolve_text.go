@@ -31,7 +31,7 @@ type submission struct {
 // complete makes a SQL script self-contained, so that a revision does not change with the catalog or with external
 // systems. It adds the types of UDFs, the definitions of persistent tables, and inferred columns. This is the only
 // place that changes a text.
-func (s *Service) complete(ctx context.Context, namespace string, text []byte) (submission, error) {
+func (s *Service) complete(ctx context.Context, namespace, savepoint string, text []byte) (submission, error) {
 	known := s.worldOf(ctx, topics.Namespace(namespace))
 	in := submission{namespace: namespace, typed: frontend.Typed(text, known.Module)}
 	if known.err != nil {
@@ -43,11 +43,31 @@ func (s *Service) complete(ctx context.Context, namespace string, text []byte) (
 			return in, &pipelines.ProblemsError{Pipeline: frontend.ScriptName(text), Problems: frontend.AttributeProblems(in.typed, in.withTables, problems)}
 		}
 	}
-	inferred, err := s.Infer(ctx, known.namespace, in.withTables)
+	previous, err := s.previousScript(ctx, known.namespace, savepoint, in.withTables)
+	if err != nil {
+		return in, err
+	}
+	inferred, err := s.InferAfter(ctx, known.namespace, in.withTables, previous)
 	in.attributeProblems(err)
 	in.origin = originComment(in.withTables, inferred)
 	in.text = slices.Concat(inferred, []byte(in.origin))
 	return in, err
+}
+
+// previousScript returns the stored script of the savepoint, or else of the pipeline that a script updates. It returns nil if
+// there is none, or if the script infers no columns.
+func (s *Service) previousScript(ctx context.Context, namespace, savepoint string, script []byte) ([]byte, error) {
+	if !frontend.MayInfer(script) {
+		return nil, nil
+	}
+	state := s.Catalog()
+	if sp, ok := state.Savepoint(savepoint); ok && sp.Namespace == namespace {
+		return s.ReadObject(ctx, objects.File(sp.Spec), sp.Spec)
+	}
+	if p, ok := state.PipelineNamed(namespace, frontend.ScriptName(script)); ok {
+		return s.ReadObject(ctx, objects.File(p.Current.Spec), p.Current.Spec)
+	}
+	return nil, nil
 }
 
 // attributeProblems makes the problems of a *ProblemsError in an appended definition name their table.
