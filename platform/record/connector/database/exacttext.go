@@ -1,6 +1,7 @@
 package database
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,4 +22,18 @@ func InForeignKey(keys []ForeignKey, column, quoted string) bool {
 	return slices.ContainsFunc(keys, func(k ForeignKey) bool {
 		return strings.Contains(k.Columns, quoted) || slices.Contains(strings.Split(k.Columns, ", "), column)
 	})
+}
+
+// CanonicalTime returns Storage.Canonical for strings in a date or time column, or nil for another kind. fraction and zone are
+// the patterns of the suffixes that the database returns.
+func CanonicalTime(kind schema.Kind, fraction, zone string) *regexp.Regexp {
+	const date, clock = `\d{4}-\d\d-\d\d`, `([01]\d|2[0-3]):[0-5]\d:[0-5]\d`
+	pattern, ok := map[schema.Kind]string{
+		schema.Date32: date, schema.Time: clock + fraction,
+		schema.DateTime: date + " " + clock + fraction, schema.Timestamp: date + " " + clock + fraction + zone,
+	}[kind]
+	if !ok {
+		return nil
+	}
+	return regexp.MustCompile(`^"` + pattern + `"$`)
 }

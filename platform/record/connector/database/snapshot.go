@@ -27,6 +27,8 @@ type SnapshotReader interface {
 
 // Storage describes which values a column returns as they were written. The zero value means all values.
 type Storage struct {
+	// Canonical, if set, matches JSON values that are preserved although Converts is set.
+	Canonical *regexp.Regexp
 	// Converts is set if the database can change any value, as by reformatting JSON.
 	Converts bool
 	// Rounds is set if numbers and times keep only Scale fractional digits.
@@ -48,7 +50,7 @@ func (s Storage) Preserves(value string) bool {
 	case value == "null":
 		return true
 	case s.Converts:
-		return false
+		return s.Canonical != nil && s.Canonical.MatchString(value)
 	case s.UUID:
 		return canonicalUUID.MatchString(value)
 	case s.Rounds:

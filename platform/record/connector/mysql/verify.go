@@ -39,7 +39,12 @@ func (c *column) storage(of schema.Kind) database.Storage {
 	case of.Nested(), c.kind == "year":
 		return database.Storage{Converts: true}
 	case of == schema.Utf8:
-		return database.Storage{Converts: !strings.HasSuffix(c.kind, "char") && !strings.HasSuffix(c.kind, "text"), Trims: true, LooseEquality: true}
+		fraction := ""
+		if scale > 0 {
+			fraction = `\.\d{` + strconv.Itoa(scale) + `}`
+		}
+		return database.Storage{Canonical: database.CanonicalTime(inferredKinds[c.kind], fraction, ""),
+			Converts: !strings.HasSuffix(c.kind, "char") && !strings.HasSuffix(c.kind, "text"), Trims: true, LooseEquality: true}
 	case of == schema.Binary:
 		return database.Storage{Converts: c.kind != "varbinary" && !strings.HasSuffix(c.kind, "blob")}
 	case of == schema.Bool:

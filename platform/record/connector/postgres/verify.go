@@ -2,6 +2,8 @@ package postgres
 
 import (
 	"context"
+	"fmt"
+	"regexp"
 	"strconv"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -30,6 +32,22 @@ func (l *link) Columns(rows *schema.Schema) (*database.RowReader, []database.Sto
 	return reader.RowReader, storage, nil
 }
 
+var canonicalNumeric = regexp.MustCompile(`^"((0|-?[1-9]\d*)(\.\d+)?|-0\.0*[1-9]\d*)"$`)
+
+// canonicalText returns database.Storage.Canonical for strings.
+func (c *column) canonicalText() *regexp.Regexp {
+	fraction := ""
+	switch {
+	case c.anyScale && c.kind.oid == numericOID:
+		return canonicalNumeric
+	case c.modifier < 0:
+		fraction = `(\.\d{0,5}[1-9])?`
+	case c.modifier > 0:
+		fraction = fmt.Sprintf(`(\.\d{0,%d}[1-9])?`, c.modifier-1)
+	}
+	return database.CanonicalTime(inferredKinds[c.kind.oid], fraction, `\+00`)
+}
+
 // storage describes how the column stores values of a compatible type.
 func (c *column) storage(of schema.Kind) database.Storage {
 	stored, float := inferredKinds[c.kind.oid], of == schema.Float32 || of == schema.Float64
@@ -40,7 +58,7 @@ func (c *column) storage(of schema.Kind) database.Storage {
 		return database.Storage{UUID: true}
 	case of == schema.Utf8:
 		verbatim := c.kind.name == "text" || c.kind.oid == varcharOID || c.kind.oid == jsonOID || c.kind.category == 'E'
-		return database.Storage{Converts: !verbatim, Trims: c.modifier >= 0, LooseEquality: c.looseEquality}
+		return database.Storage{Converts: !verbatim, Canonical: c.canonicalText(), Trims: c.modifier >= 0, LooseEquality: c.looseEquality}
 	case of == schema.Binary:
 		return database.Storage{Converts: c.kind.oid != byteaOID}
 	case c.kind.category == 'D':
