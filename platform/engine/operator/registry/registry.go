@@ -99,7 +99,7 @@ var descriptors = []Descriptor{
 		Kind: difference.Kind, Description: "Compares two results, and emits the changes that turn one into the other", Lineage: Unchanged,
 		facts: fixed(Facts{KeyOrigin: sameColumns, TransientState: true, ignoresWatermark: true}),
 		Level: catalog.LevelPlanVersion2, New: plain(difference.New),
-		Config: reflect.TypeFor[difference.Config](),
+		Config: reflect.TypeFor[difference.Config](), ImplicitStates: difference.ImplicitStates,
 	},
 	{
 		Kind: watermarklimit.Kind, Description: "Limits the watermark to that of another pipeline",

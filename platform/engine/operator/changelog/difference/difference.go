@@ -20,6 +20,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/support/largerow"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/record/packed"
@@ -139,25 +140,38 @@ func (o *Operator) Process(input int, b *batch.Batch) error {
 // collect applies the packed row to one of the two results.
 func (o *Operator) collect(slot state.Slot, result state.ID, kind batch.Kind) error {
 	s, retraction := o.ctx.State, batch.TakesBack(kind)
-	switch {
+	switch limit := largerow.MaxBytes(o.ctx.NarrowKeys); {
 	case o.config.Upsert && retraction:
-		s.Clear(slot, result)
+		rows := o.rowsOf(result)
+		was, _ := rows.Get(slot)
+		rows.Clear(slot, len(was))
 		return nil
+	case len(o.row) > limit:
+		return fmt.Errorf("the row is %d bytes long: %w of %d bytes", len(o.row), state.ErrTooLarge, limit)
 	case o.config.Upsert:
-		if was, exists := s.Get(slot, result); exists && result == previous && kind == batch.Insert && !bytes.Equal(was, o.row) {
+		rows := o.rowsOf(result)
+		was, exists := rows.Get(slot)
+		if exists && result == previous && kind == batch.Insert && !bytes.Equal(was, o.row) {
 			if err := s.Put(slot, ambiguous, []byte{1}); err != nil {
 				return err
 			}
 		}
-		return s.Put(slot, result, o.row)
+		return rows.Put(slot, o.row, len(was))
 	}
 	digest := sha256.Sum256(o.row)
-	stored, _ := s.GetEntry(slot, counts, digest[:])
+	key, split := digest[:], !o.ctx.NarrowKeys && len(o.row) > state.MaxValueBytes-binary.MaxVarintLen64
+	if split {
+		key = append(key, countSuffix)
+	}
+	stored, _ := s.GetEntry(slot, counts, key)
 	count, _ := binary.Varint(stored)
 	if retraction == (result == previous) {
 		count++
 	} else {
 		count--
+	}
+	if split {
+		return o.putSplit(slot, digest[:], count)
 	}
 	if count == 0 {
 		s.DeleteEntry(slot, counts, digest[:])
@@ -222,8 +236,9 @@ func (o *Operator) emitKey(slot state.Slot) error {
 
 func (o *Operator) emitUpsert(slot state.Slot) (err error) {
 	s := o.ctx.State
-	is, exists := s.Get(slot, current)
-	was, existed := s.Get(slot, previous)
+	currentRows, previousRows := o.rowsOf(current), o.rowsOf(previous)
+	is, exists := currentRows.Get(slot)
+	was, existed := previousRows.Get(slot)
 	_, unknown := s.Get(slot, ambiguous)
 	switch {
 	case exists && !existed:
@@ -233,8 +248,8 @@ func (o *Operator) emitUpsert(slot state.Slot) (err error) {
 	case !exists && existed:
 		err = o.append(was, batch.Delete)
 	}
-	s.Clear(slot, current)
-	s.Clear(slot, previous)
+	currentRows.Clear(slot, len(is))
+	previousRows.Clear(slot, len(was))
 	s.Clear(slot, ambiguous)
 	return err
 }
@@ -245,7 +260,7 @@ func (o *Operator) emitCounts(slot state.Slot) error {
 		sign int64
 		kind batch.Kind
 	}{{-1, batch.Delete}, {1, batch.Insert}} {
-		for _, value := range o.ctx.State.Scan(slot, counts, nil) {
+		for value := range o.countedRows(slot) {
 			count, n := binary.Varint(value)
 			if n <= 0 {
 				return fmt.Errorf("cannot read a result row: %w", state.ErrDamaged)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -13,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/store/state"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 func spec(t *testing.T, c Config) operatortest.Spec {
@@ -25,9 +27,13 @@ func spec(t *testing.T, c Config) operatortest.Spec {
 	if c.Collect {
 		inputs = append(inputs, inputs[0])
 	}
+	states := c.States()
+	for _, d := range ImplicitStates {
+		states = append(states, jobgraph.State{Name: d.Name, Form: "hosted"})
+	}
 	return operatortest.Spec{
 		Plan: func(_ json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
-			return native.Plan{Config: c, State: c.States(), Output: columns, Key: slices.Repeat([][]string{key}, len(inputs))}, nil
+			return native.Plan{Config: c, State: states, Output: inputs[0].Schema, Key: slices.Repeat([][]string{key}, len(inputs))}, nil
 		},
 		New: func() operator.Operator { return New() }, Inputs: inputs, Key: []string{"k"},
 	}
@@ -116,5 +122,32 @@ func TestALargeDifferenceIsSpreadOverCheckpoints(t *testing.T) {
 	want := []operatortest.Row{row(batch.UpdateAfter, 2, 21), row(batch.Delete, 3, 30), row(batch.Insert, 3, 31), row(batch.Insert, 4, 40), row(batch.Delete, 4, 40)}
 	if byKey(r.Rows) != byKey(want) {
 		t.Errorf("got %v, want %v", r.Rows, want)
+	}
+}
+
+func TestRowsCanExceedAStateValue(t *testing.T) {
+	open := func(c Config, restored ...[]state.Entry) *operatortest.Run {
+		s := spec(t, c)
+		for i := range s.Inputs {
+			s.Inputs[i].Schema = schema.MustParse("k:int64,v:utf8")
+		}
+		r := operatortest.Open(t, s, operatortest.KeepRows, restored...)
+		t.Cleanup(r.Close)
+		return r
+	}
+	text := strings.Repeat("abc", state.MaxValueBytes)
+	large := func(k int64, suffix string) operatortest.Row { return operatortest.Of(batch.NoTime, k, text+suffix) }
+	for upsert, want := range map[bool][]operatortest.Row{
+		false: {large(2, "old").As(batch.Delete), large(2, "new")},
+		true:  {large(2, "new").As(batch.UpdateAfter)},
+	} {
+		r := open(Config{Upsert: upsert, Collect: true})
+		r.Process(0, large(1, ""), large(2, "new"), large(3, ""), large(3, "").As(batch.Delete))
+		r.Process(1, large(1, ""), large(2, "old"))
+		r = open(Config{Upsert: upsert}, r.Barrier())
+		if tick(t, r); byKey(r.Rows) != byKey(want) {
+			t.Errorf("upsert %t: the %d emitted rows are wrong", upsert, len(r.Rows))
+		}
+		r.RequireNoState()
 	}
 }
