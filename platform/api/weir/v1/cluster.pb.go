@@ -2978,11 +2978,12 @@ func (*LeaveResponse) Descriptor() ([]byte, []int) {
 }
 
 type FindTopicRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Namespace        string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Name             string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	CreatePartitions uint32                 `protobuf:"varint,3,opt,name=create_partitions,json=createPartitions,proto3" json:"create_partitions,omitempty"` // If it is not 0, a missing topic is created with this number of partitions.
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *FindTopicRequest) Reset() {
@@ -3027,6 +3028,13 @@ func (x *FindTopicRequest) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *FindTopicRequest) GetCreatePartitions() uint32 {
+	if x != nil {
+		return x.CreatePartitions
+	}
+	return 0
 }
 
 type FindTopicResponse struct {
@@ -3759,10 +3767,11 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\fLeaveRequest\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x0f\n" +
-	"\rLeaveResponse\"D\n" +
+	"\rLeaveResponse\"q\n" +
 	"\x10FindTopicRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\")\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12+\n" +
+	"\x11create_partitions\x18\x03 \x01(\rR\x10createPartitions\")\n" +
 	"\x11FindTopicResponse\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\fR\x05topic\"\x89\x01\n" +
 	"\x11FollowViewRequest\x12\x1c\n" +
