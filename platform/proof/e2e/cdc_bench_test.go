@@ -173,7 +173,6 @@ func BenchmarkCDCLatency(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer conn.Close(b.Context())
-	time.Sleep(time.Second) // the snapshot can count as a bulk load, which delays the next checkpoint by 500 ms
 	var sent []time.Time
 	start := time.Now()
 	for b.Loop() {

@@ -132,26 +132,26 @@ func BenchmarkMirrorOfManyTables(b *testing.B) {
 // BenchmarkDistantView measures the time from a commit to one of 16 tables, 40 ms away, until a subscriber of a view receives it.
 // It commits 50 times per second, starting when the snapshot appears. Run it with a fixed count, such as -benchtime 1000x.
 func BenchmarkDistantView(b *testing.B) {
-	const tables = 16
+	const tables, rows = 16, 20_000
 	db, w := postgrestest.New(b, ""), benchWorld(b)
 	source := session(b, db)
 	var selects []string
 	for i := range tables {
-		source("CREATE TABLE t%d (id int PRIMARY KEY, v int); INSERT INTO t%[1]d VALUES (1, 0)", i)
+		source("CREATE TABLE t%d (id int PRIMARY KEY, v int); INSERT INTO t%[1]d SELECT generate_series(1, %d), 0", i, rows)
 		selects = append(selects, fmt.Sprint("SELECT v FROM shop.public.t", i))
 	}
 	c := subscribeToTotals(b, w, fmt.Sprintf("SET 'pipeline.name' = 'cdc'; CREATE CATALOG shop WITH ('type' = 'postgres', 'url' = 'postgres://%s/%s', 'username' = '%s', 'password' = '${secret:shop}'); "+
 		"CREATE MATERIALIZED VIEW totals AS SELECT COUNT(*) AS n, COALESCE(SUM(v), 0) AS total FROM (%s)",
 		newDBProxy(b, db.Address(), 40*time.Millisecond).address, postgrestest.Database, postgrestest.Admin, strings.Join(selects, " UNION ALL ")))
 	for r := range c.results {
-		if r.rows == tables {
+		if r.rows == tables*rows {
 			break
 		}
 	}
 	var sent []time.Time
 	for ; b.Loop(); time.Sleep(20 * time.Millisecond) {
 		sent = append(sent, time.Now())
-		source("UPDATE t%d SET v = v + 1", len(sent)%tables)
+		source("UPDATE t%d SET v = v + 1 WHERE id = 1", len(sent)%tables)
 	}
 	c.reportLatencies(b, sent, 0)
 }

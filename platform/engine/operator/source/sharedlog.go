@@ -186,11 +186,11 @@ func (l *sharedLog) barrier(b element.Barrier) {
 	}
 	l.tables.barrier(b.ID)
 	l.clearRepairedLosses()
+	if l.progress.Snapshot == "" && l.consistentFrom == 0 {
+		l.consistentFrom, l.bulk = b.ID, false // the first changes after a snapshot must not wait
+	}
 	l.members[0].ctx.Meter.BulkLoad.Store(l.bulk && l.previousBulk)
 	l.bulk, l.previousBulk = false, l.bulk
-	if l.progress.Snapshot == "" && l.consistentFrom == 0 {
-		l.consistentFrom = b.ID
-	}
 }
 
 // close waits for the goroutine, whose context has ended, and drops what it has read.

@@ -39,6 +39,8 @@ type Capture struct {
 	cdc.Requests
 
 	mirrored bool
+	// previous are the tables of a mirror's last reader whose definitions are still current. It is nil for other sources.
+	previous map[Name]*tableReader
 	cfg      CaptureConfig
 	bound    *storedPosition // nil: readers are not held
 }
@@ -128,6 +130,9 @@ func (s *Capture) openLog(ctx context.Context, tables []connector.LogTable, shar
 		}
 		r := &tableReader{cfg: &c.cfg, log: l}
 		r.Table = cdc.Table{Name: string(c.cfg.Table), Snapshots: c.cfg.Start == Initial, OnDataLost: c.cfg.OnDataLost, Mirrored: s.mirrored, Requested: c.Latest, At: &r.at.Position}
+		if was := s.previous[c.cfg.Table]; was != nil && !was.unusable {
+			r.table, r.cascades = was.table, was.cascades
+		}
 		l.Tables = append(l.Tables, r)
 		l.boundScheduled = l.boundScheduled || c.bound != nil && c.bound.Resnapshot
 		if l.bound == nil || c.bound != nil && c.bound.inSnapshot() {

@@ -30,9 +30,10 @@ var mirrorSource = mirror.SourceKind(mirrorSourceSpec, address, func(s database.
 
 // mirroredSchema implements mirror.Database.
 type mirroredSchema struct {
-	options *mirror.SourceOptions
-	server  Server
-	conn    *conn
+	options  *mirror.SourceOptions
+	server   Server
+	conn     *conn
+	previous map[Name]*tableReader // see Capture
 }
 
 func (m *mirroredSchema) List(ctx context.Context) (_ map[string]string, err error) {
@@ -70,7 +71,9 @@ func (m *mirroredSchema) List(ctx context.Context) (_ map[string]string, err err
 func (m *mirroredSchema) Describe(ctx context.Context, members []mirror.Member) (map[string]mirror.Found, error) {
 	out := map[string]mirror.Found{}
 	for _, member := range members {
-		t, err := m.server.describe(ctx, m.conn, database.Qualify(m.options.Schema, member.Name))
+		name := database.Qualify(m.options.Schema, member.Name)
+		delete(m.previous, name)
+		t, err := m.server.describe(ctx, m.conn, name)
 		if errors.Is(err, errNoTable) {
 			continue
 		} else if err != nil {
@@ -173,7 +176,15 @@ func (m *mirroredSchema) OpenLog(ctx context.Context, members []mirror.Member) (
 		}
 		tables[i] = connector.LogTable{Source: &Capture{cfg: cfg, Requests: cdc.Requests{Latest: t.Requested}}, After: t.After}
 	}
-	return (&Capture{cfg: CaptureConfig{Server: m.server}, mirrored: true}).OpenLog(ctx, tables)
+	leader := &Capture{cfg: CaptureConfig{Server: m.server}, mirrored: true, previous: m.previous}
+	reader, err := leader.OpenLog(ctx, tables)
+	if l, ok := reader.(*logReader); ok {
+		leader.previous, m.previous = nil, map[Name]*tableReader{}
+		for _, r := range l.Tables {
+			m.previous[r.cfg.Table] = r
+		}
+	}
+	return reader, err
 }
 
 // Inform does nothing, because the server does not retain the binlog for its readers.

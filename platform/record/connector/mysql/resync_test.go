@@ -1,6 +1,8 @@
 package mysql
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/platform/record/connector"
@@ -27,5 +29,27 @@ func TestThePolicyResyncFollowsCascadingDeletes(t *testing.T) {
 	}
 	if !r.Equals(1, []string{"2 0"}) || !r.Equals(2, []string{"2 0"}) {
 		t.Errorf("got %v", r.Tables)
+	}
+}
+
+func TestALargeXATransactionAppearsOnlyIfItCommits(t *testing.T) {
+	s := mysqltest.Shared(t)
+	table := s.Table(t, "n bigint PRIMARY KEY, v int")
+	r := databasetest.NewLogReplica(t, balancesOf(t, table))
+	for !r.Consistent() {
+		r.Read()
+	}
+	rows := make([]string, maxPreparedBytes/changeOverhead)
+	for v, outcome := range []string{"ROLLBACK", "COMMIT"} {
+		for n := range rows {
+			rows[n] = fmt.Sprintf("(%d, %d)", n, v)
+		}
+		s.Exec(t, "XA START 'large'; INSERT INTO "+table+" VALUES "+strings.Join(rows, ", ")+"; XA END 'large'; XA PREPARE 'large'; XA "+outcome+" 'large'")
+	}
+	for r.InTransaction || len(r.Tables[0]) == 0 {
+		r.Read()
+	}
+	if r.Total(1) != int64(len(rows)) {
+		t.Errorf("the first checkpoint with rows has the total %d, want %d", r.Total(1), len(rows))
 	}
 }

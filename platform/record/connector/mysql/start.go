@@ -28,6 +28,9 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 		return err
 	}
 	err = l.Each(func(r *tableReader) error {
+		if r.table != nil && r.Mirrored && r.at.Table != "" { // from the previous reader
+			return r.useTable(ctx, c, r.table)
+		}
 		err := r.describe(ctx, c)
 		if err != nil && restored {
 			return r.withLatestDDL(ctx, err)
@@ -97,6 +100,14 @@ func (r *tableReader) describe(ctx context.Context, c *conn) error {
 	if err != nil {
 		return err
 	}
+	if err := r.useTable(ctx, c, t); err != nil {
+		return err
+	}
+	return r.warnOfCascades(ctx, c)
+}
+
+// useTable checks that the binlog reports the changes of a table, and plans how its rows are read.
+func (r *tableReader) useTable(ctx context.Context, c *conn, t *table) error {
 	if t.versioned {
 		return database.Permanent(errVersioned, "table %s: %v; run ALTER TABLE %[1]s DROP SYSTEM VERSIONING, or capture another table", t.name, errVersioned)
 	}
@@ -124,7 +135,7 @@ func (r *tableReader) describe(ctx context.Context, c *conn) error {
 		r.Rows = rows
 	}
 	r.table = t
-	return r.warnOfCascades(ctx, c)
+	return nil
 }
 
 // begin finds the first position. It checks that the binlog can be read before it starts a long snapshot.

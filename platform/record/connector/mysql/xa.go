@@ -11,8 +11,7 @@ import (
 // An XA transaction's rows are in the binlog when it is prepared, and its outcome follows later as a
 // transaction of its own. Until then the rows are kept in the position.
 const (
-	// maxPreparedBytes bounds the rows that are kept. Larger transactions are emitted when they are
-	// prepared, and rolling one back is a loss of data.
+	// maxPreparedBytes bounds the rows that are kept. See overflow.
 	maxPreparedBytes = 1 << 20
 	// maxPrepared bounds the transactions that are tracked.
 	maxPrepared = 4096
@@ -36,6 +35,8 @@ type prepared struct {
 	Changes []change `json:"changes,omitempty"`
 	Bytes   int      `json:"bytes,omitempty"`
 	Emitted bool     `json:"emitted,omitempty"` // its rows were not held back
+
+	discarded bool // it is too large to be tracked, so its commit causes a resync
 }
 
 // deliver emits a change, or holds it back if it belongs to an XA transaction.
@@ -43,6 +44,9 @@ func (r *tableReader) deliver(ch change) {
 	xa := r.changes.xa
 	if xa == nil || xa.Emitted {
 		r.emit(ch)
+		return
+	}
+	if xa.discarded {
 		return
 	}
 	ch.Values = slices.Clone(ch.Values)
@@ -53,6 +57,15 @@ func (r *tableReader) deliver(ch change) {
 	}
 	xa.Changes = append(xa.Changes, ch)
 	if xa.Bytes > r.changes.xaRoom {
+		r.overflow(xa)
+	}
+}
+
+// overflow stops holding a transaction. A source that cannot resync emits the rows, and a rollback is then a loss of data.
+func (r *tableReader) overflow(xa *prepared) {
+	if xa.discarded = r.log.Shared && r.Snapshots; xa.discarded {
+		xa.Changes = nil
+	} else {
 		r.release(xa)
 	}
 }
@@ -79,8 +92,12 @@ func (r *tableReader) prepareXA(onePhase bool) {
 	xa := r.changes.xa
 	switch {
 	case xa == nil:
-	case onePhase, len(r.at.Prepared) >= maxPrepared:
+	case onePhase && xa.discarded:
+		r.correct("a large XA transaction", true)
+	case onePhase:
 		r.release(xa)
+	case xa.discarded, len(r.at.Prepared) >= maxPrepared:
+		r.overflow(xa)
 	default:
 		if len(xa.Changes) > 0 {
 			xa.Columns = r.cfg.Schema.Names()
@@ -94,7 +111,7 @@ func (r *tableReader) finishXA(xid string, commit bool) error {
 	at := slices.IndexFunc(r.at.Prepared, func(p prepared) bool { return p.XID == xid })
 	if at < 0 {
 		if commit {
-			r.correct(fmt.Sprintf("XA transaction %s, which was prepared before the source started,", xid), true)
+			r.correct(fmt.Sprintf("XA transaction %s, which is large or was prepared before the source started,", xid), true)
 		}
 		return nil
 	}

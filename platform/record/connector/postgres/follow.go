@@ -148,7 +148,9 @@ func (l *logReader) take(ctx context.Context, message []byte, at lsn) error {
 			c.given = l.at.Rows
 		}
 	case msgCommit:
-		if c.n < bulkChanges {
+		if l.stream.behind.Load() && m.lsn+moveBytes < l.stream.end {
+			pace(l.stream.conn, bulkPacingDelay)
+		} else if c.n < bulkChanges {
 			pace(l.stream.conn, pacingDelay)
 		}
 		if c.lsn >= l.txn {

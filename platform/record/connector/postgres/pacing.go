@@ -9,7 +9,8 @@ import (
 const (
 	// pacingDelay is the time for which messages accumulate after a small read. It adds to the latency of a change.
 	pacingDelay = time.Millisecond
-	// bulkPacingDelay replaces pacingDelay from the bulkChanges-th change of a transaction until a smaller transaction commits.
+	// bulkPacingDelay replaces pacingDelay from the bulkChanges-th change of a transaction until a smaller transaction commits,
+	// and while the reader catches up.
 	bulkPacingDelay = 25 * time.Millisecond
 	bulkChanges     = 500
 	// smallRead is the size in bytes below which a read costs more than decoding its contents.
