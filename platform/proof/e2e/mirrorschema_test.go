@@ -75,7 +75,7 @@ func (m *mirrorRun) write() {
 }
 
 // migrations is the number of kinds of schema changes.
-const migrations = 9
+const migrations = 11
 
 func (m *mirrorRun) migrate(kind int) {
 	m.nextID += 20
@@ -100,6 +100,10 @@ func (m *mirrorRun) migrate(kind int) {
 		sql = "TRUNCATE @." + []string{"keyless", "parts"}[m.IntN(2)]
 	case kind == 7: // large rows, whose output is spilled at full size
 		sql = fmt.Sprintf("UPDATE @.plain SET body = repeat(md5('%s'), 100000) WHERE id < %d", name, cdcSize(2, 30))
+	case kind == 8:
+		sql = "ALTER TABLE @.plain " + map[bool]string{true: "MODIFY twice int", false: "ALTER twice DROP EXPRESSION"}[mysql] + "; UPDATE @.plain SET twice = 77 WHERE id < 99"
+	case kind == 9 && !mysql:
+		sql = "DO $$ DECLARE p text; BEGIN FOR p IN SELECT pubname FROM pg_publication WHERE NOT puballtables LOOP EXECUTE 'DROP PUBLICATION ' || p; END LOOP; END $$"
 	case mysql:
 		sql = "CREATE TABLE @.next LIKE @.keyless; INSERT INTO @.next (id) VALUES (1), (1); RENAME TABLE @.keyless TO @.old, @.next TO @.keyless; DROP TABLE @.old"
 	default:

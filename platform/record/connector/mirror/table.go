@@ -29,6 +29,8 @@ type Column struct {
 	Native string `json:"native"`
 	// Custom is set if Native is not built into the database, like a PostgreSQL enum. Its values are strings.
 	Custom bool `json:"custom,omitempty"`
+	// Generation identifies the expression of a generated column.
+	Generation string `json:"generation,omitempty"`
 }
 
 // Schema returns the schema of the table's rows. Only key columns are not nullable.

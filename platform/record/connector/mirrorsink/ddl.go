@@ -109,7 +109,7 @@ func (p *publication) alter(ctx context.Context, t *table, layout *Layout, defin
 		return false, err
 	}
 	truncatesKeptValues := len(definition.Key) == 0 && len(m.kept) > 0
-	if t.Owned && (m.addsKeyColumn || truncatesKeptValues) {
+	if t.Owned && truncatesKeptValues || m.addsKeyColumn && (t.Owned || p.cfg.Exclusive && m.managesKey()) {
 		return true, nil
 	}
 	after := binding{Identity: t.Identity, Owned: t.Owned, Columns: definition.Columns, Key: definition.Key, Kept: m.kept}

@@ -23,6 +23,8 @@ type ColumnChange struct {
 	Name      string
 	Type      string // empty if it stays
 	AllowNull bool
+	// DropExpression makes a generated column a plain one, because the source no longer computes the same values.
+	DropExpression bool
 }
 
 // migration plans the Alteration for a new definition.
@@ -129,7 +131,8 @@ func (m *migration) continueColumn(c mirror.Column, wanted string) bool {
 	case inKey && rekeyed: // the wider type may not be indexable
 		change.Type = wanted
 	}
-	if change.Type != "" || change.AllowNull || !m.dialect.SameName(stored.Name, c.Name) {
+	change.DropExpression = stored.Generated && slices.ContainsFunc(m.from.Columns, func(old mirror.Column) bool { return old.ID == c.ID && old.Generation != c.Generation })
+	if change.Type != "" || change.DropExpression || change.AllowNull || !m.dialect.SameName(stored.Name, c.Name) {
 		m.Change = append(m.Change, change)
 	}
 	m.continued[stored.Name] = c.Name

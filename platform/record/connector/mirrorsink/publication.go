@@ -146,6 +146,9 @@ func (p *publication) applyTransaction(ctx context.Context, t connector.Transact
 }
 
 func (p *publication) apply(ctx context.Context, t *table, e mirror.Event) error {
+	if admitted, err := p.admit(ctx, t, e.Action); !admitted {
+		return err
+	}
 	if err := p.prepareFor(ctx, t, e.Action); err != nil {
 		return err
 	}

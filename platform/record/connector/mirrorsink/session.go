@@ -84,6 +84,7 @@ type Layout struct {
 type StoredColumn struct {
 	Name, Type string
 	Attributes string // for dialects that must repeat them to alter the column
+	Generated  bool
 }
 
 // TableWriter writes the rows of one definition. Rows have distinct keys. If the table has no key, a delete removes one equal row.

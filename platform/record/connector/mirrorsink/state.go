@@ -28,6 +28,7 @@ type tableState struct {
 	Dropped  bool    `json:"dropped,omitempty"` // at the source
 	Stopped  string  `json:"stopped,omitempty"` // why events are skipped until the next Mark
 	Warning  string  `json:"warning,omitempty"` // why the table differs from the source although it is written
+	Rejects  string  `json:"rejects,omitempty"` // the table of another writer, if the row only records a rejection
 }
 
 // binding relates a destination table to its source. It is valid only while the table has the same Layout.Identity.
@@ -88,7 +89,7 @@ func (s *Sink) updateStale(writer string) {
 	stale := map[string]string{}
 	for name, t := range s.tables {
 		if reason := cmp.Or(t.Stopped, t.Warning); reason != "" && t.Writer == writer {
-			stale[name] = reason
+			stale[cmp.Or(t.Rejects, name)] = reason
 		}
 	}
 	s.stale.Store(&stale)

@@ -43,7 +43,7 @@ func (s *mirrorSession) Inspect(ctx context.Context, name string) (*mirrorsink.L
 	for _, c := range t.columns {
 		_, rest, _ := strings.Cut(definition, "\n  "+quote(c.name)+" "+c.full)
 		rest, _, _ = strings.Cut(rest, "\n")
-		stored := mirrorsink.StoredColumn{Name: c.name, Type: c.full, Attributes: charsetClauses.ReplaceAllString(strings.TrimSuffix(rest, ","), "")}
+		stored := mirrorsink.StoredColumn{Name: c.name, Type: c.full, Generated: c.made, Attributes: charsetClauses.ReplaceAllString(strings.TrimSuffix(rest, ","), "")}
 		if c.collation != "" {
 			stored.Type += " COLLATE " + c.collation
 		}
@@ -79,6 +79,9 @@ func (s *mirrorSession) AlterStatements(table string, _ *mirrorsink.Layout, a *m
 	}
 	for _, c := range a.Change {
 		attributes := c.From.Attributes
+		if c.DropExpression {
+			attributes = " NULL"
+		}
 		if rest, ok := strings.CutPrefix(attributes, " NOT NULL"); ok && c.AllowNull {
 			attributes = " NULL" + rest
 		} else if hasName(a.AddKey, c.Name) {

@@ -46,7 +46,7 @@ func (m *mirroredSchema) List(ctx context.Context) (_ map[string]string, err err
 	hashes := map[string]uint64{}
 	for i, sql := range []string{
 		"SHOW FULL TABLES FROM " + quote(m.options.Schema) + " WHERE Table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')",
-		"SELECT TABLE_NAME, ORDINAL_POSITION, COLUMN_NAME, COLUMN_TYPE, COLLATION_NAME, IS_NULLABLE, EXTRA FROM information_schema.COLUMNS" + in,
+		"SELECT TABLE_NAME, ORDINAL_POSITION, COLUMN_NAME, COLUMN_TYPE, COLLATION_NAME, IS_NULLABLE, EXTRA, GENERATION_EXPRESSION FROM information_schema.COLUMNS" + in,
 		"SELECT TABLE_NAME, CONSTRAINT_NAME, ORDINAL_POSITION, COLUMN_NAME, REFERENCED_TABLE_NAME FROM information_schema.KEY_COLUMN_USAGE" + in,
 	} {
 		rows, err := m.conn.all(ctx, sql)
@@ -111,7 +111,7 @@ func (m *mirroredSchema) define(t *table) mirror.Found {
 		if typ.Nullable = !isKey; c.chars != "" {
 			native += " CHARACTER SET " + c.chars + " COLLATE " + c.collation
 		}
-		found.Columns = append(found.Columns, mirror.Column{Name: c.name, Type: typ.String(), Native: native})
+		found.Columns = append(found.Columns, mirror.Column{Name: c.name, Type: typ.String(), Native: native, Generation: c.formula})
 	}
 	return found
 }

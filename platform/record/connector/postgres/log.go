@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/cdc"
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
@@ -99,8 +100,17 @@ func (l *logReader) Name() string { return "database " + l.server.Database }
 // Explain implements cdc.Driver.
 func (l *logReader) Explain(err error) error { return l.server.explain(err) }
 
-// Recover implements cdc.Driver. Losses are handled where they are found.
-func (*logReader) Recover(_ context.Context, err error) error { return err }
+// Recover implements cdc.Driver. The stream can find a dropped publication before a catalog check does.
+func (l *logReader) Recover(ctx context.Context, err error) error {
+	if pg, ok := errors.AsType[*pgconn.PgError](err); ok && lacksPublication(pg) && (l.source.mirrored || len(l.Filter(l.Resyncs)) == len(l.Tables)) {
+		return l.restart(ctx, &connector.DataLost{Reason: pg.Message + " at the position of the replication slot"})
+	}
+	return err
+}
+
+func lacksPublication(pg *pgconn.PgError) bool {
+	return pg.Code == undefinedObject && pg.Routine == "get_publication_oid"
+}
 
 // Cursor implements cdc.Driver.
 func (l *logReader) Cursor() cdc.Cursor {

@@ -18,7 +18,7 @@ const layoutOf = `json_build_object('Identity', c.oid::text, 'KeyName', k.connam
 	'Key', ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (k.conkey)),
 	'Columns', ARRAY(SELECT json_build_object('Name', attname, 'Type',
 			CASE typtype WHEN 'd' THEN format_type(typbasetype, typtypmod) ELSE format_type(atttypid, atttypmod) END,
-			'Attributes', CASE WHEN attidentity <> '' THEN 'identity' END)
+			'Attributes', CASE WHEN attidentity <> '' THEN 'identity' END, 'Generated', attgenerated <> '')
 		FROM pg_attribute JOIN pg_type AS t ON t.oid = atttypid WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum))`
 
 func (s *mirrorSession) regclass(table string) string {
@@ -90,6 +90,9 @@ func (s *mirrorSession) AlterStatements(table string, l *mirrorsink.Layout, a *m
 		alter("DROP COLUMN %s", quote(name))
 	}
 	for i, c := range a.Change {
+		if c.DropExpression {
+			alter("ALTER COLUMN %s DROP EXPRESSION", quote(c.From.Name))
+		}
 		if c.Type != "" {
 			alter("ALTER COLUMN %s TYPE %s", quote(c.From.Name), c.Type)
 		}

@@ -43,7 +43,7 @@ type mirroredSchema struct {
 
 // schemaTables lists the tables of a schema with a hash of their definitions. The tables of extensions are not user data.
 const schemaTables = "SELECT relname, left(md5(concat_ws('/', c.oid, relreplident, relpersistence, relowner, relacl, relrowsecurity, " +
-	"(SELECT string_agg(concat_ws(':', attnum, attname, atttypid, atttypmod), ',' ORDER BY attnum) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0), " +
+	"(SELECT string_agg(concat_ws(':', attnum, attname, atttypid, atttypmod, " + generationOID + "), ',' ORDER BY attnum) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0), " +
 	"(SELECT string_agg(concat_ws(':', indkey, indisprimary, indisreplident), ',' ORDER BY indexrelid) FROM pg_index WHERE indrelid = c.oid AND (indisprimary OR indisreplident)), " +
 	"(SELECT string_agg(confrelid::text, ',' ORDER BY oid) FROM pg_constraint WHERE conrelid = c.oid AND contype = 'f'))), 16) " +
 	"FROM pg_namespace AS n LEFT JOIN pg_class AS c ON relnamespace = n.oid AND relkind IN ('r', 'p') AND NOT relispartition AND " +
@@ -133,7 +133,7 @@ func (m *mirroredSchema) define(name string, t *table) mirror.Found {
 		if slices.Contains(key, c.number) {
 			found.Key, typ.Nullable = append(found.Key, c.name), false
 		}
-		found.Columns = append(found.Columns, mirror.Column{Name: c.name, Type: typ.String(), Native: c.underlying, Custom: custom})
+		found.Columns = append(found.Columns, mirror.Column{Name: c.name, Type: typ.String(), Native: c.underlying, Custom: custom, Generation: c.generation})
 		found.Numbers = append(found.Numbers, c.number)
 	}
 	return found

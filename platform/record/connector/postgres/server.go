@@ -141,7 +141,7 @@ func (s *Server) said(err error) error {
 	case noRight:
 		return database.Permanent(err, "permission denied for user %q: %s", s.User, pg.Message)
 	}
-	if pg.Code == undefinedObject && pg.Routine == "get_publication_oid" {
+	if lacksPublication(pg) {
 		return database.Permanent(err, "%s at the position of the replication slot, so it was dropped or created later; if you have just added its table, "+
 			"roll back, let the pipeline catch up, and add the table again", pg.Message)
 	}

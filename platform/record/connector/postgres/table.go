@@ -118,6 +118,7 @@ type column struct {
 	declared string
 	// underlying is like declared, for the type below a domain.
 	underlying string
+	generation string // see generationOID
 	// anyScale is set for a numeric without a declared scale, whose values may have any number of decimal places.
 	anyScale bool
 	// looseEquality is set if different strings can be equal, as in citext or with a nondeterministic collation.

@@ -163,12 +163,19 @@ func rollback(h *Harness) {
 	h.Expect("SELECT * FROM @.t", "1", "2", "4")
 }
 
-// newPipeline checks that the column IDs of an earlier pipeline are not mistaken for renames.
+// newPipeline checks that taking over a table requires consent, and that the earlier column IDs are not mistaken for renames.
 func newPipeline(h *Harness) {
 	h.Snapshot(h.Table("t", "id", idColumn, valueColumn), `{"id":1,"v":7}`, `{"id":2,"v":8}`)
 	h.Commit()
 	h.pipeline, h.marks = "other", nil
 	h.Restart()
+	h.Snapshot(h.Table("t", "id", idColumn, valueColumn), `{"id":3,"v":3}`)
+	h.Commit()
+	h.Expect("SELECT * FROM @.t", "1 7", "2 8")
+	h.Config.Exclusive = true
+	h.Restart()
+	h.ExpectStale("t")
+	defer h.ExpectStale()
 	h.Snapshot(h.Table("t", "id", "2 id int32 integer", "1 v int32 integer"), `{"id":1,"v":9}`)
 	h.Commit()
 	h.Expect("SELECT * FROM @.t", "1 9")
