@@ -114,7 +114,7 @@ type resyncWait struct {
 	tables  []*weirv1.TableStatus
 
 	copied     bool      // all snapshots had ended in the previous status
-	checkpoint uint64    // one that contains their ends, or 0
+	checkpoint uint64    // contains their ends; 0 if unknown
 	published  time.Time // when that checkpoint was first seen to be published
 }
 

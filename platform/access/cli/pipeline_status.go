@@ -58,7 +58,7 @@ Ctrl-C. With -o json, each update is printed as one line.`,
 	}
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh the status on every change")
 	cmd.Flags().BoolVar(&file, "file", false, "print the applied pipeline file instead of the status")
-	cmd.Flags().BoolVar(&tables, "tables", false, "list all tables of CDC sources, including those that are streaming")
+	cmd.Flags().BoolVar(&tables, "tables", false, "list all tables of CDC sources, including streaming tables")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }

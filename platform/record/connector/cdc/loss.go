@@ -94,7 +94,7 @@ func (l *Log[T, P]) Correct(t T, cause string, sweep bool) {
 }
 
 // LoseRows applies on_data_lost to changes of one table whose rows the log does not identify. consequence continues the
-// reason if there is no resync.
+// reason unless a resync follows.
 func (l *Log[T, P]) LoseRows(member T, lost *connector.DataLost, consequence string) error {
 	if l.Resyncs(member) {
 		l.Correct(member, lost.Reason, true)

@@ -26,7 +26,7 @@ func tableErrorf(format string, args ...any) error {
 	return &mirrortarget.TableError{Err: fmt.Errorf(format, args...)}
 }
 
-// stopIfPermanent turns a permanent error into one that stops only its table.
+// stopIfPermanent makes a permanent error stop only its table.
 func stopIfPermanent(err error) error {
 	if errors.Is(err, connector.ErrPermanent) {
 		return &mirrortarget.TableError{Err: err}

@@ -57,7 +57,7 @@ func (p *publication) plan(ctx context.Context, t *table) error {
 	})
 }
 
-// planAll plans tables, and returns those that have not been stopped.
+// planAll plans tables, and omits the stopped tables from its result.
 func (p *publication) planAll(ctx context.Context, tables []*table) ([]*table, error) {
 	for _, t := range tables {
 		if t.Stopped == "" {

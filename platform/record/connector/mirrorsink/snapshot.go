@@ -49,7 +49,7 @@ func (p *publication) forgetKeys(ctx context.Context, t *table) error {
 	return nil
 }
 
-// recordKeys protects the pending rows from the sweep, even those that were rejected. They must have been written.
+// recordKeys protects the pending rows from the sweep, including rejected rows. They must have been written.
 func (p *publication) recordKeys(ctx context.Context, t *table) error {
 	if t.Snapshot != tracking || !t.hasRows() {
 		return nil

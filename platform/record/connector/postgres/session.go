@@ -115,7 +115,7 @@ func transactionOf(begin string, statements ...statement) *pgconn.Batch {
 	return batchOf(slices.Concat([]statement{{sql: begin}, {sql: localTimeout}, {sql: localSettings}}, statements, []statement{{sql: "COMMIT"}}))
 }
 
-// executeAll runs statements in one round trip, in the open transaction or else in one that begin opens.
+// executeAll runs statements in one round trip, in the open transaction or else in a transaction that begin opens.
 func executeAll(ctx context.Context, c *pgconn.PgConn, begin string, statements ...statement) ([]*pgconn.Result, error) {
 	if c.TxStatus() != noTransaction {
 		return c.ExecBatch(ctx, batchOf(statements)).ReadAll()
