@@ -119,6 +119,7 @@ func (r *reader) mirror(s *syntax.Mirror) *syntax.Error {
 	if err := cmp.Or(m.routeOptions(), source.validate(), sink.validate()); err != nil {
 		return err
 	}
+	source.Options[mirror.DestinationField.Name] = sink.Location()
 	const hint = "choose another destination schema"
 	if source.sameSchema(sink) {
 		return refuse(s.Destination, hint, "cannot mirror schema %s onto itself", s.Source.Schema.Text)

@@ -1,6 +1,7 @@
 package cdc
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -14,12 +15,15 @@ const (
 	maxCheckpointDelay = 5 * time.Minute
 	// maxIdleDelay ends a delay in which no rows arrive, before the default checkpoint timeout restarts the job.
 	maxIdleDelay = 20 * time.Second
+	// maxMirrorIdleDelay replaces it in a mirror, whose tables must not wait for each other's locks.
+	maxMirrorIdleDelay = 2 * time.Second
 )
 
 // CheckpointDelay limits the time for which a CDC reader prevents checkpoints between two transactions.
 type CheckpointDelay struct {
 	start, lastRows time.Time
 	expired         bool
+	maxIdle         time.Duration // overrides maxIdleDelay
 }
 
 // Active reports whether checkpoints have to wait. required says whether the results are inconsistent. A delay that has
@@ -33,7 +37,7 @@ func (d *CheckpointDelay) Active(required bool) bool {
 	if d.start.IsZero() {
 		d.start, d.lastRows = now, now
 	}
-	d.expired = d.expired || now.Sub(d.start) > maxCheckpointDelay || now.Sub(d.lastRows) > maxIdleDelay
+	d.expired = d.expired || now.Sub(d.start) > maxCheckpointDelay || now.Sub(d.lastRows) > cmp.Or(d.maxIdle, maxIdleDelay)
 	return !d.expired
 }
 
@@ -66,5 +70,8 @@ func (l *Log[T, P]) DelayForForeignKeys(added bool) {
 
 // delaysCheckpoints reports whether checkpoints wait for a snapshot, or for the catalog check that may schedule one.
 func (l *Log[T, P]) delaysCheckpoints() bool {
+	if l.Tables[0].Common().Mirrored {
+		l.delay.maxIdle = maxMirrorIdleDelay
+	}
 	return l.delay.Active(l.Shared && (l.atomic || l.Checks.Blocked) && l.Driver.Hold() == connector.BeforeHold)
 }

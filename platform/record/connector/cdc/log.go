@@ -232,7 +232,9 @@ func (l *Log[T, P]) flush() {
 		t := member.Common()
 		t.At.Replaying = t.At.Replaying && (at.Open || at.Behind)
 		if t.hasRows() {
-			l.delay.NoteRows()
+			if t.Pending.Unordered || !t.Mirrored && l.resync.task.Idle() { // changes are no progress of a snapshot that is blocked
+				l.delay.NoteRows()
+			}
 			t.Pending.Unordered = t.Pending.Unordered || t.At.Resyncing()
 			if t.Pending.Batch == nil {
 				t.Pending.Batch = t.Rows.Finish(t.Rows.Origin, 0)

@@ -176,7 +176,7 @@ func (l *Log[T, P]) requestChunk(ctx context.Context) error {
 func (l *Log[T, P]) emitChunkPart() {
 	r := &l.resync
 	t, c := r.table.Common(), r.chunk
-	if len(c.parts) > 0 {
+	if l.delay.NoteRows(); len(c.parts) > 0 {
 		p := c.parts[0]
 		c.parts = c.parts[1:]
 		t.Pending.Batch, t.Pending.Rejected, t.Pending.Bytes = r.unchanged(p.Batch), p.Rejected, p.Bytes

@@ -120,7 +120,7 @@ func (r *reader) remove(e *entry) {
 }
 
 func (r *reader) member(e *entry) Member {
-	m := Member{Table: e.Table, Requested: e.Requested}
+	m := Member{Table: e.Table, Requested: e.Requested, OnAlter: func() { r.altered = true }}
 	if r.logAt != nil {
 		m.After = cdc.Join(r.logAt, connector.Position(e.At))
 	}

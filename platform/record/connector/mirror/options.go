@@ -1,6 +1,8 @@
 package mirror
 
-import "github.com/weirstream/weir/platform/record/connector"
+import (
+	"github.com/weirstream/weir/platform/record/connector"
+)
 
 // Suffix turns the name of a connector into the name of its mirror connector.
 const Suffix = "-mirror"
@@ -23,9 +25,13 @@ var TypesField = connector.Field{Name: "types", Type: connector.Text, Role: conn
 		{Name: StringTimes, Doc: "read dates and times as strings, which preserves infinity and zero dates"},
 		{Name: TypedTimes, Doc: "read dates and times as SQL types, and reject the rows whose values do not fit"}}}
 
+// DestinationField is the source option that makes a new destination receive all rows.
+var DestinationField = connector.Field{Name: "destination", Type: connector.Text, Role: connector.RoleTuning,
+	Doc: "A digest of the destination, which CREATE DATABASE sets. If it changes, all tables are copied again."}
+
 // SourceFields are the options of every mirror source.
 var SourceFields = []connector.Field{
-	SchemaField, TypesField,
+	SchemaField, TypesField, DestinationField,
 	{Name: "include", Type: connector.Text, Role: connector.RoleTuning, Public: true, Doc: "A regular expression for the whole names of the tables to mirror. By default, all tables are mirrored."},
 	{Name: "exclude", Type: connector.Text, Role: connector.RoleTuning, Public: true, Doc: "A regular expression for the whole names of the tables to skip."},
 	{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Default: string(connector.FailOnLoss), Doc: "What to do if changes cannot be read from the log.", Choices: []connector.Choice{

@@ -29,6 +29,7 @@ type reader struct {
 
 	announced []Event // follow from the last reopening
 	reopened  bool    // no fetch has reported that yet
+	altered   bool    // see Member.OnAlter
 	copying   bool    // the initial snapshots may be running
 	events    *Encoder
 	encoder   *positionEncoder
@@ -176,7 +177,9 @@ func (r *reader) read(ctx context.Context) (f connector.LogFetch, outdated bool,
 		f, err = r.inner.Next(ctx)
 	}
 	outdated = ctx.Err() != nil
-	if !outdated && slices.ContainsFunc(f.Tables, func(t connector.TableFetch) bool { return len(t.Rejected) > 0 }) { // a column may have been widened
+	r.altered = r.altered || slices.ContainsFunc(f.Tables, func(t connector.TableFetch) bool { return len(t.Rejected) > 0 }) // a column may have been widened
+	if !outdated && r.altered && err == nil {
+		r.altered = false
 		_, failed := r.compare(ctx)
 		outdated = failed != nil || r.outdated.Err() != nil
 	}

@@ -38,6 +38,8 @@ type Member struct {
 	// After is the table's position, or only the log's part of it if the table joins the log. It is nil if the log is new.
 	After     connector.Position
 	Requested int64 // see connector.ResyncRequest
+	// OnAlter is called by the log reader before it returns changes that may require another definition.
+	OnAlter func()
 }
 
 // Found is the current definition of a table. Its columns have no IDs.
@@ -166,6 +168,7 @@ func (s *source) OpenLog(ctx context.Context, tables []connector.LogTable) (conn
 	if r.logAt, r.tables, err = decodePosition(tables[0].After); err != nil {
 		return nil, connector.InvalidConfig(fmt.Errorf("invalid position of a mirror: %w", err))
 	}
+	r.tables.moveTo(s.options.Values.Text(DestinationField.Name))
 	if err := r.reopen(ctx); err != nil {
 		return nil, err
 	}

@@ -18,8 +18,9 @@ const (
 
 // tableSet is what a mirror's source has stored about its tables. A value is not modified once a fetch refers to it.
 type tableSet struct {
-	LastID int     `json:"last_id"` // of a column
-	Tables []entry `json:"tables"`  // in the order of their discovery
+	Destination string  `json:"destination,omitempty"` // see DestinationField
+	LastID      int     `json:"last_id"`               // of a column
+	Tables      []entry `json:"tables"`                // in the order of their discovery
 }
 
 type entry struct {
@@ -45,13 +46,21 @@ func (e *entry) active() bool { return !e.Absent && e.Stale == "" && e.stalePare
 
 // withPositions returns a copy in which the active tables have the given positions.
 func (s *tableSet) withPositions(positions []connector.Position) *tableSet {
-	out := &tableSet{LastID: s.LastID, Tables: slices.Clone(s.Tables)}
+	out := &tableSet{Destination: s.Destination, LastID: s.LastID, Tables: slices.Clone(s.Tables)}
 	for i := range out.Tables {
 		if e := &out.Tables[i]; e.active() && len(positions) > 0 {
 			e.At, positions = json.RawMessage(positions[0]), positions[1:]
 		}
 	}
 	return out
+}
+
+// moveTo schedules snapshots of all tables if the destination has changed.
+func (s *tableSet) moveTo(destination string) {
+	for i := 0; s.Destination != destination && i < len(s.Tables); i++ {
+		s.Tables[i].At = nil
+	}
+	s.Destination = destination
 }
 
 func (s *tableSet) byName() map[string]*entry {

@@ -21,6 +21,8 @@ const (
 
 // CaptureConfig configures a Capture.
 type CaptureConfig struct {
+	onAlter func() // see mirror.Member; nil for other sources
+
 	Server     Server
 	Table      Name
 	Schema     *schema.Schema // of the output rows

@@ -171,6 +171,7 @@ func (m *mirroredSchema) OpenLog(ctx context.Context, members []mirror.Member) (
 	tables := make([]connector.LogTable, len(members))
 	for i, t := range members {
 		cfg := CaptureConfig{Server: m.server, Table: database.Qualify(m.options.Schema, t.Name), Key: t.Key, Start: Initial, OnDataLost: m.options.OnDataLost, ExactFloats: true}
+		cfg.onAlter = t.OnAlter
 		if cfg.Schema, err = t.Schema(); err != nil {
 			return nil, &cdc.TableError{Table: i, Err: connector.InvalidConfig(err)}
 		}

@@ -97,6 +97,7 @@ func (r *tableReader) alter(ctx context.Context, sql string, e effect, strict bo
 	}
 	if r.alteredBy = sql; r.Mirrored {
 		r.noteRenames(e)
+		r.cfg.onAlter()
 	}
 	rewritten := r.rewritten(e, strict)
 	// A cascading foreign key can have been used and dropped by now, in which case warnOfCascades does not find it.

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"slices"
 	"strconv"
 
 	"github.com/weirstream/weir/platform/record/connector"
@@ -74,4 +75,25 @@ func (l *logReader) admitTables() {
 	if l.publications() != streamed { // checkHistory would find commits that the stream omitted
 		l.at.LastCommit = lastCommit{}
 	}
+}
+
+// findWriters sets inspection.writersEnded, so that an added table need not wait for unrelated transactions. A standby does not
+// have the locks that reveal the writers.
+func (c *check) findWriters(ctx context.Context) error {
+	s := survey{queries: []string{tableWriters}, once: "SELECT pg_is_in_recovery()"}
+	var waiting []*inspection
+	for i := range c.tables {
+		if in := &c.tables[i]; in.awaitXID != 0 {
+			s.tables, waiting = append(s.tables, in.cfg.Table), append(waiting, in)
+		}
+	}
+	if waiting == nil {
+		return nil
+	}
+	found, standby, err := s.run(ctx, c.conn)
+	for i := 0; err == nil && !isTrue(standby[0][0]) && i < len(waiting); i++ {
+		in := waiting[i]
+		in.writersEnded = found[i].oid == in.oid && !slices.ContainsFunc(found[i].results[0], func(v [][]byte) bool { return int32(number(v[0])-uint32(in.awaitXID)) < 0 })
+	}
+	return err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/platform/record/connector"
@@ -34,6 +35,9 @@ func (r *tableReader) useTable(t *table) error {
 	if t.rowSecurity && (r.table == nil || !r.table.rowSecurity) {
 		r.Pending.Warning = r.rowSecurityText(t)
 	}
+	if r.Mirrored && r.table != nil && (r.table.types != t.types || !slices.Equal(r.table.names(), t.names())) {
+		r.cfg.onAlter()
+	}
 	r.table = t
 	return nil
 }
@@ -45,11 +49,11 @@ func (r *tableReader) rowSecurityText(t *table) string {
 
 const tableReplaced = "the table was replaced by another table with the same name"
 
-// checkNow checks tables on the reader's goroutine. See check.run for wait.
-func (l *logReader) checkNow(ctx context.Context, tables []*tableReader, wait bool) (c *check, err error) {
+// checkNow checks tables on the reader's goroutine.
+func (l *logReader) checkNow(ctx context.Context, tables []*tableReader, locks lockPolicy) (c *check, err error) {
 	c = l.newCheck(tables)
 	if c.conn, err = l.aside(ctx); err == nil {
-		err = c.run(ctx, wait)
+		err = c.run(ctx, locks)
 	}
 	return c, err
 }
@@ -80,7 +84,7 @@ func (l *logReader) apply(ctx context.Context, c *check) error {
 	for i := range c.tables {
 		in := &c.tables[i]
 		r := in.reader
-		if errors.Is(in.err, errAltering) && !c.waited {
+		if errors.Is(in.err, errAltering) && c.locks == skipLocked {
 			r.blocked = r.recheck != 0
 			continue
 		}
@@ -91,6 +95,8 @@ func (l *logReader) apply(ctx context.Context, c *check) error {
 		switch {
 		case err != nil:
 			err = r.withDDL(ctx, err)
+		case lost != "" && r.Mirrored && in.now != nil && in.now.Publication.Version == in.old.Publication.Version: // it was unpublished for a while
+			err = r.replace(ctx)
 		case lost == tableReplaced && (len(l.Tables) > 1 || r.sweeps() || l.Resyncs(r)):
 			err = r.withDDL(ctx, r.replace(ctx))
 		case lost != "":
@@ -100,6 +106,7 @@ func (l *logReader) apply(ctx context.Context, c *check) error {
 			return r.withDDL(ctx, l.restart(ctx, &connector.DataLost{Reason: lost}))
 		default:
 			err = r.applyFindings(in)
+			r.protectMirroredWriters(ctx, in.unidentified)
 		}
 		if err != nil {
 			return l.Blame(r, err)

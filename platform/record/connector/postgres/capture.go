@@ -24,6 +24,8 @@ const (
 
 // CaptureConfig configures a Capture.
 type CaptureConfig struct {
+	onAlter func() // see mirror.Member; nil for other sources
+
 	Server      Server
 	Table       Name
 	Schema      *schema.Schema // of the output rows
@@ -127,7 +129,7 @@ type tablePlace struct {
 	// SnapshotAfter is the LSN from which a resync can start. It stays set until the resync is complete, so that an earlier
 	// release would repeat it.
 	SnapshotAfter uint64 `json:"snapshot_after,omitempty"`
-	// AwaitXID delays the resync of an added table until all transactions with a lower ID have ended.
+	// AwaitXID delays the resync of an added table until its writers with a lower transaction ID have ended.
 	AwaitXID uint64    `json:"await_xid,omitempty"`
 	Stale    staleKeys `json:"stale,omitzero"`
 	// Contains are the transactions in the snapshot of a table without a key. It can be nil.

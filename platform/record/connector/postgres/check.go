@@ -23,16 +23,18 @@ type check struct {
 	wal          lsn
 	standbyNames []byte // synchronous_standby_names
 	took         time.Duration
-	waited       bool // for DDL
+	locks        lockPolicy
 }
 
 // inspection is the part of a check that concerns one table.
 type inspection struct {
-	reader      *tableReader // not used by the check itself
-	cfg         *CaptureConfig
-	oid         string
-	publication string
-	old         *catalogState
+	reader       *tableReader // not used by the check itself
+	cfg          *CaptureConfig
+	oid          string
+	publication  string
+	old          *catalogState
+	awaitXID     uint64 // see tablePlace
+	writersEnded bool   // the table has no writer with a lower ID
 
 	err          error
 	table        *table
@@ -53,15 +55,18 @@ type findings struct {
 func (l *logReader) newCheck(tables []*tableReader) *check {
 	c := &check{server: l.server}
 	for _, r := range tables {
-		c.tables = append(c.tables, inspection{reader: r, cfg: r.cfg, oid: r.at.Table, publication: r.publication, old: r.at.Catalog})
+		c.tables = append(c.tables, inspection{reader: r, cfg: r.cfg, oid: r.at.Table, publication: r.publication, old: r.at.Catalog, awaitXID: r.at.AwaitXID})
 	}
 	return c
 }
 
-// run reads the catalog. Unless wait is set, a table that DDL has locked gets errAltering.
-func (c *check) run(ctx context.Context, wait bool) error {
+// run reads the catalog.
+func (c *check) run(ctx context.Context, locks lockPolicy) error {
+	if err := c.findWriters(ctx); err != nil {
+		return err
+	}
 	start := time.Now()
-	s := survey{skipLocked: !wait, once: "SELECT txid_snapshot_xmin(txid_current_snapshot()), " + currentLSN + ", current_setting('synchronous_standby_names')",
+	s := survey{locks: locks, once: "SELECT txid_snapshot_xmin(txid_current_snapshot()), " + currentLSN + ", current_setting('synchronous_standby_names')",
 		queries: slices.Concat(describeQueries, []string{publicationQuery(c.conn), unidentifiedLeaves, keyState, columnStates, storageStates})}
 	for i := range c.tables {
 		s.tables, s.publications = append(s.tables, c.tables[i].cfg.Table), append(s.publications, c.tables[i].publication)
@@ -70,12 +75,12 @@ func (c *check) run(ctx context.Context, wait bool) error {
 	if err != nil {
 		return err
 	}
-	c.took, c.waited, c.standbyNames = time.Since(start), wait, once[0][2]
+	c.took, c.locks, c.standbyNames = time.Since(start), locks, once[0][2]
 	if c.oldestXID, err = strconv.ParseUint(string(once[0][0]), 10, 64); err == nil {
 		c.wal, err = parseLSN(string(once[0][1]))
 	}
 	for i := 0; err == nil && i < len(c.tables); i++ {
-		c.tables[i].err = c.inspect(ctx, &c.tables[i], found[i], wait)
+		c.tables[i].err = c.inspect(ctx, &c.tables[i], found[i], locks != skipLocked)
 	}
 	return err
 }

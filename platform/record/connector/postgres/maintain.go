@@ -65,7 +65,7 @@ func (l *logReader) Prepare(ctx context.Context) (err error) {
 // startCheck lends the connection for queries to a new check.
 func (l *logReader) startCheck(ctx context.Context) {
 	all := l.auditDue()
-	c := l.newCheck(l.Filter(func(r *tableReader) bool { return all || r.recheck != 0 }))
+	c := l.newCheck(l.Filter(func(r *tableReader) bool { return all || r.recheck != 0 || r.at.AwaitXID != 0 }))
 	l.started++
 	c.number, c.conn, l.side, l.running = l.started, l.side, nil, c
 	l.task.Start(ctx, l.Wake, func(ctx context.Context) (err error) {
@@ -74,8 +74,8 @@ func (l *logReader) startCheck(ctx context.Context) {
 		if c.conn, err = c.server.reuse(ctx, c.conn); err != nil {
 			return err
 		}
-		for err = c.run(ctx, false); codeOf(err) == lockNotAvailable; { // the next attempt skips the table
-			err = c.run(ctx, false)
+		for err = c.run(ctx, skipLocked); codeOf(err) == lockNotAvailable; { // the next attempt skips the table
+			err = c.run(ctx, skipLocked)
 		}
 		return err
 	})
@@ -106,8 +106,9 @@ func (l *logReader) finishCheck(ctx context.Context) error {
 	if len(c.tables) == len(l.Tables) {
 		l.nextAudit = time.Now().Add(max(auditEvery, auditRatio*c.took))
 	}
-	for _, r := range l.Tables {
-		if r.at.AwaitXID != 0 && c.oldestXID >= r.at.AwaitXID {
+	for i := range c.tables {
+		in := &c.tables[i]
+		if r := in.reader; r.at.AwaitXID != 0 && r.at.AwaitXID == in.awaitXID && (in.writersEnded || c.oldestXID >= in.awaitXID) {
 			r.at.AwaitXID, r.at.SnapshotAfter = 0, max(r.at.SnapshotAfter, uint64(c.wal))
 		}
 	}

@@ -73,7 +73,7 @@ const (
 )
 
 func (m *mirroredSchema) Describe(ctx context.Context, tables []mirror.Member) (map[string]mirror.Found, error) {
-	s := survey{queries: slices.Concat(describeQueries, []string{tableAccess, tableParents}), withoutSizes: true}
+	s := survey{queries: slices.Concat(describeQueries, []string{tableAccess, tableParents}), locks: omitSizes}
 	for _, t := range tables {
 		s.tables = append(s.tables, database.Qualify(m.options.Schema, t.Name))
 	}
@@ -101,20 +101,28 @@ func (m *mirroredSchema) Describe(ctx context.Context, tables []mirror.Member) (
 		case len(t.columns) == 0:
 			found.Problem = "the table has no columns"
 		case err != nil:
-			if found.Problem = err.Error(); tables[i].Columns != nil {
-				m.unpublish(ctx, t)
-			}
+			found.Problem = err.Error()
 		}
 		out[found.Name] = found
 	}
 	return out, nil
 }
 
-// unpublish removes a table that has lost its replica identity from the mirror's own publication, because PostgreSQL would reject
-// the application's updates and deletes.
-func (m *mirroredSchema) unpublish(ctx context.Context, t *table) {
-	if _, err := query(ctx, m.conn, "ALTER PUBLICATION "+quote(slotOf(m.options.Owner))+" DROP TABLE "+t.name); err != nil && codeOf(err) != undefinedObject {
-		m.server.Log.Warn("cannot remove a table without a replica identity from the publication", "table", t.name, "error", err)
+// unpublishOthers removes the tables that are not being read from the mirror's own publication. PostgreSQL rejects the
+// application's updates and deletes if such a table has lost its replica identity.
+func (m *mirroredSchema) unpublishOthers(ctx context.Context, members []mirror.Member) {
+	publication, names := slotOf(m.options.Owner), make([]string, len(members))
+	for i := range members {
+		names[i] = members[i].Name
+	}
+	others, err := query(ctx, m.conn, "SELECT prrelid::regclass FROM pg_publication AS p JOIN pg_publication_rel ON prpubid = p.oid JOIN pg_class AS c ON c.oid = prrelid "+
+		"WHERE pubname = $1 AND (relname <> ALL ($2::name[]) OR relnamespace <> to_regnamespace($3))", publication, string(arrayText(names)), quote(m.options.Schema))
+	for _, v := range others { // the timeout is long enough to cancel an autovacuum
+		_, failed := executeAll(ctx, m.conn, readCommitted, statement{sql: "SET LOCAL lock_timeout = '2s'"}, statement{sql: "ALTER PUBLICATION " + quote(publication) + " DROP TABLE " + string(v[0])})
+		err = cmp.Or(err, failed)
+	}
+	if err != nil {
+		m.server.Log.Warn("cannot remove tables that are no longer mirrored from the publication", "publication", publication, "error", err)
 	}
 }
 
@@ -141,11 +149,13 @@ func (m *mirroredSchema) define(name string, t *table) mirror.Found {
 
 func (m *mirroredSchema) OpenLog(ctx context.Context, members []mirror.Member) (_ connector.LogReader, err error) {
 	m.leader.Own(m.options.Owner)
+	m.unpublishOthers(ctx, members)
 	tables := make([]connector.LogTable, len(members))
 	for i, t := range members {
 		cfg := m.leader.cfg
 		cfg.Table, cfg.Key, cfg.ExactFloats, cfg.ExactNumbers = database.Qualify(m.options.Schema, t.Name), t.Key, true, true
 		cfg.DefaultPublication, cfg.Publication = cfg.Publication == "", cmp.Or(cfg.Publication, cfg.Slot)
+		cfg.onAlter = t.OnAlter
 		if cfg.Schema, err = t.Schema(); err != nil {
 			return nil, &cdc.TableError{Table: i, Err: connector.InvalidConfig(err)}
 		}
@@ -159,6 +169,7 @@ func (m *mirroredSchema) Inform(ctx context.Context, log connector.Position) err
 }
 
 func (m *mirroredSchema) Release(ctx context.Context) error {
+	m.unpublishOthers(ctx, nil)
 	return m.server.dropSlot(ctx, slotOf(m.options.Owner))
 }
 

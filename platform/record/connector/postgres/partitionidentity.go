@@ -98,3 +98,10 @@ func (r *tableReader) warnOfUnidentifiedPartitions(names []string) {
 	}
 	r.identityWarning = text
 }
+
+// protectMirroredWriters gives the new partitions of a mirrored table an identity, or warns until the next check.
+func (r *tableReader) protectMirroredWriters(ctx context.Context, names []string) {
+	if r.Mirrored && len(names) > 0 && (!r.cfg.DefaultPublication || r.identifyPartitions(ctx, r.log.side) != nil) {
+		r.Pending.Warning = describeUnidentified(r.table, names)
+	}
+}

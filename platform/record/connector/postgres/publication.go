@@ -102,6 +102,8 @@ func isTrue(text []byte) bool { return string(text) == "t" }
 func (p *publication) check(t *table, columns, key []string) error {
 	name := quote(p.Name)
 	switch {
+	case !p.hasTable && t.relation == 'p':
+		return database.Permanent(nil, "publication %s does not contain the table, or publishes its partitions separately; add the table, and run ALTER PUBLICATION %s SET (publish_via_partition_root = true)", p.Name, name)
 	case !p.hasTable:
 		return database.Permanent(nil, "publication %s does not contain the table; run ALTER PUBLICATION %s ADD TABLE %s", p.Name, name, t.name)
 	case !p.allRows:

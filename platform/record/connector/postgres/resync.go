@@ -81,9 +81,10 @@ func (l *logReader) readChunk(ctx context.Context, t *table, rows *rowReader, c 
 	for i, room := -prologueStatements, true; results.NextResult(); i++ {
 		result := results.ResultReader()
 		for result.NextRow() {
-			if i == 0 {
+			switch i {
+			case 0:
 				room = room && c.Add(result.Values(), rows.Key)
-			} else if i == 1 {
+			case 1:
 				wal, hidden = string(result.Values()[0]), isTrue(result.Values()[1])
 			}
 		}

@@ -51,8 +51,17 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 	return l.warnOfForeignSlot(ctx)
 }
 
+// lockPolicy returns the policy while the log is opened. A mirror does that after each schema change, often while the migration
+// holds further locks.
+func (l *logReader) lockPolicy(inMirror lockPolicy) lockPolicy {
+	if l.source.mirrored {
+		return inMirror
+	}
+	return awaitLocks
+}
+
 func (l *logReader) describeTables(ctx context.Context, c *pgconn.PgConn) error {
-	s := survey{queries: describeQueries, withoutSizes: l.source.mirrored}
+	s := survey{queries: describeQueries, locks: l.lockPolicy(omitSizes)}
 	for _, r := range l.Tables {
 		s.tables = append(s.tables, r.cfg.Table)
 	}
@@ -152,7 +161,7 @@ func (l *logReader) reset(ctx context.Context, tables []*tableReader) error {
 		r.at = tablePlace{Table: r.table.oid, Position: r.at.Position}
 		r.at.KeepsDroppedRows = false
 	}
-	c, err := l.checkNow(ctx, tables, true)
+	c, err := l.checkNow(ctx, tables, l.lockPolicy(omitSizes))
 	for i := 0; err == nil && i < len(tables); i++ {
 		r := tables[i]
 		var lost string
@@ -182,8 +191,7 @@ func (l *logReader) verify(ctx context.Context) error {
 	case lost != nil:
 		return l.restart(ctx, lost)
 	}
-	// A mirror opens its log after each schema change, often while the migration has locked the next table.
-	c, err := l.checkNow(ctx, l.Filter(func(r *tableReader) bool { return r.at.Table != "" }), !l.source.mirrored)
+	c, err := l.checkNow(ctx, l.Filter(func(r *tableReader) bool { return r.at.Table != "" }), l.lockPolicy(skipLocked))
 	if err == nil {
 		err = l.apply(ctx, c)
 	}

@@ -29,15 +29,22 @@ const shortLockTimeout = "SET LOCAL lock_timeout = '100ms'"
 // textRows are the rows of a result. NULL is nil.
 type textRows = [][][]byte
 
+// lockPolicy selects how a survey treats a table that DDL has locked. Only reading its size requires a lock.
+type lockPolicy int
+
+const (
+	awaitLocks lockPolicy = iota
+	skipLocked            // the table gets errAltering
+	omitSizes             // no table counts as empty
+)
+
 // survey is a request for catalog entries.
 type survey struct {
 	tables       []Name
 	publications []string // by table; optional
 	queries      []string
 	once         string // an optional query that concerns no table
-	skipLocked   bool
-	// withoutSizes reports the size 0 for each table, and therefore locks none.
-	withoutSizes bool
+	locks        lockPolicy
 }
 
 // surveyed is the result for one table.
@@ -55,7 +62,7 @@ func (s survey) run(ctx context.Context, c *pgconn.PgConn) (tables []surveyed, o
 		}
 	}
 	var all []statement
-	if s.skipLocked {
+	if s.locks == skipLocked {
 		all = append(all, statement{sql: shortLockTimeout})
 	}
 	all = append(all, statement{sql: cmp.Or(s.once, "SELECT")})
@@ -84,10 +91,10 @@ func (s survey) run(ctx context.Context, c *pgconn.PgConn) (tables []surveyed, o
 
 // lateral returns a query whose rows start with the table's number, its OID, and NULL if the table has no rows in the result.
 func (s survey) lateral(sql string) string {
-	if sql = strings.ReplaceAll(sql, tableOID, "arg.id"); s.skipLocked {
+	if sql = strings.ReplaceAll(sql, tableOID, "arg.id"); s.locks == skipLocked {
 		sql = strings.ReplaceAll(sql, relationSize, sizeUnlessLocked)
-	} else if s.withoutSizes {
-		sql = strings.ReplaceAll(sql, relationSize, "0")
+	} else if s.locks == omitSizes {
+		sql = strings.ReplaceAll(sql, relationSize, "1")
 	}
 	return "SELECT arg.ordinal, arg.id, found.* FROM (SELECT ordinal, to_regclass(name)::oid AS id, publication FROM unnest($1::text[], $2::text[]) " +
 		"WITH ORDINALITY AS u(name, publication, ordinal) OFFSET 0) AS arg LEFT JOIN LATERAL (SELECT 1, q.* FROM (" + sql + ") AS q OFFSET 0) AS found ON true"

@@ -1,0 +1,124 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/record/connector/mirror"
+	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+)
+
+// mirrorFollower reads the events of a schema. In its SQL, @ stands for that schema.
+type mirrorFollower struct {
+	t      *testing.T
+	ctx    context.Context //nolint:containedctx // bounds the test
+	schema string
+	source connector.Source
+	reader connector.LogReader
+	events []string // each is the action, the table and the native type of its last column
+}
+
+func followMirror(t *testing.T, sql string) *mirrorFollower {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), databasetest.Deadline)
+	f := &mirrorFollower{t: t, ctx: ctx, schema: postgrestest.Shared(t).Table(t, "")}
+	f.exec("CREATE SCHEMA @; " + sql)
+	f.restart("")
+	t.Cleanup(func() {
+		cancel()
+		at := server(t)
+		if err := errors.Join(f.reader.Close(), f.source.Close(), at.dropSlot(context.WithoutCancel(ctx), slotOf(f.schema))); err != nil {
+			t.Error(err)
+		}
+	})
+	return f
+}
+
+func (f *mirrorFollower) exec(sql string) {
+	postgrestest.Shared(f.t).Exec(f.t, strings.ReplaceAll(sql, "@", f.schema))
+}
+
+// hold runs statements in a transaction that stays open until the test ends.
+func (f *mirrorFollower) hold(sql string) {
+	at := server(f.t)
+	c, err := at.connect(f.ctx, nil)
+	if f.t.Cleanup(func() { hangUp(c) }); err == nil {
+		err = run(f.ctx, c, "BEGIN; "+strings.ReplaceAll(sql, "@", f.schema))
+	}
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+func (f *mirrorFollower) restart(options string) {
+	var after connector.Position
+	if f.reader != nil {
+		after = f.reader.Progress().Positions()[0]
+		_, _ = f.reader.Close(), f.source.Close()
+	}
+	at := server(f.t)
+	v, err := mirrorSourceSpec.Read(fmt.Appendf(nil, `{%s "url": %q, "username": %q, "password": %q, "schema_name": %q}`, options, postgrestest.Shared(f.t).URL(), at.User, at.Password, f.schema))
+	if err == nil {
+		f.source, err = mirrorSource.Open(f.ctx, connector.Env{Dial: at.Dial, Log: at.Log}, v, mirror.Events)
+	}
+	if err == nil {
+		f.source.(connector.OwnerSetter).Own(f.schema)
+		f.reader, err = f.source.(connector.LogSource).OpenLog(f.ctx, []connector.LogTable{{After: after}})
+	}
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// await reads until a checkpoint could contain an event, and returns the events since the last call.
+func (f *mirrorFollower) await(event string) []string {
+	f.t.Helper()
+	for f.events = nil; !slices.Contains(f.events, event) || f.reader.Progress().InTransaction; {
+		fetch, err := f.reader.Next(f.ctx)
+		if err == nil && len(fetch.Tables) > 0 && fetch.Tables[0].Batch != nil {
+			err = new(mirror.Decoder).Each(fetch.Tables[0].Batch, func(e mirror.Event) error {
+				f.events = append(f.events, fmt.Sprintf("%s %s %s", e.Action, e.Table.Name, e.Table.Columns[len(e.Table.Columns)-1].Native))
+				return nil
+			})
+		}
+		if fetch.Release(); err != nil {
+			f.t.Fatalf("waiting for %q after %q: %v", event, f.events, err)
+		}
+	}
+	return f.events
+}
+
+func TestAMigrationOfAMirroredTableWaitsForNoOtherTable(t *testing.T) {
+	f := followMirror(t, "CREATE TABLE @.a (id int PRIMARY KEY, s character(1)); CREATE TABLE @.b (id int PRIMARY KEY)")
+	f.await("sweep b integer")
+	f.hold("SELECT txid_current()")
+	f.exec("ALTER TABLE @.a ALTER s TYPE character(2); INSERT INTO @.a VALUES (1, 'ab')")
+	if events := f.await("sweep a character(2)"); slices.Contains(events, "change a character(1)") {
+		t.Errorf("a wide value has the narrow definition: %q", events)
+	}
+	f.exec("ALTER TABLE @.a ADD n int")
+	f.hold("LOCK @.a")
+	f.await("mark a integer")
+	f.exec("INSERT INTO @.b VALUES (1)")
+	f.await("change b integer")
+}
+
+func TestAMirrorKeepsItsSourceWritable(t *testing.T) {
+	f := followMirror(t, "CREATE TABLE @.a (id int) PARTITION BY LIST (id); ALTER TABLE @.a REPLICA IDENTITY FULL; CREATE TABLE @.b (id int PRIMARY KEY)")
+	f.await("sweep b integer")
+	f.exec("CREATE TABLE @.a1 PARTITION OF @.a FOR VALUES IN (1)")
+	f.restart("")
+	f.exec("INSERT INTO @.a VALUES (1); DELETE FROM @.a")
+	f.await("change a integer")
+	f.restart(`"exclude": "a", "destination": "another",`)
+	f.exec("CREATE TABLE @.a2 PARTITION OF @.a DEFAULT; INSERT INTO @.a VALUES (2); DELETE FROM @.a")
+	if events := f.await("sweep b integer"); slices.Contains(events, "drop a integer") {
+		t.Errorf("an excluded table counts as dropped: %q", events)
+	}
+}
