@@ -46,7 +46,7 @@ func planMirror(t *testing.T, statement string) (ids []string, ends []lineage.Co
 			}
 		}
 	}
-	if level := registry.RequiredLevel(plan.Graph); level < catalog.LevelWorkflowRecovery {
+	if level := registry.RequiredLevel(plan.Graph); level < catalog.LevelResync {
 		t.Errorf("the graph requires only level %d", level)
 	}
 	return ids, ends
@@ -59,7 +59,7 @@ func TestMirrorOptionsChangeInPlace(t *testing.T) {
 	if want := []string{"src-public-to-dst-public", "sink.dst-public-from-src-public"}; !slices.Equal(ids, want) || !slices.Equal(next, want) {
 		t.Fatalf("got the IDs %v and %v", ids, next)
 	}
-	for i, want := range []string{"map[exclude:ab include:a.* on_data_lost:resync types:native]", "map[exclusive:true marks:done]"} {
+	for i, want := range []string{"map[destination:" + before[1].Location() + " exclude:ab include:a.* on_data_lost:resync types:native]", "map[exclusive:true marks:done]"} {
 		if got := fmt.Sprint(after[i].Settings().With(connector.RoleTuning)); got != want || before[i].Location() != after[i].Location() {
 			t.Errorf("got %s, want %s at the same location", got, want)
 		}

@@ -66,6 +66,11 @@ func (s *Server) connectHost(ctx context.Context, more map[string]string) (*pgco
 		}
 		return &pacedConn{Conn: c}, nil
 	}
+	if s.Role != database.AnyRole { // a pooler accepts the login even if its server is gone, and another host may be available
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, 2*connectFor)
+		defer cancel()
+	}
 	c, err := pgconn.ConnectConfig(ctx, cfg)
 	if err == nil {
 		if err = cmp.Or(configure(ctx, c, more["replication"] != ""), s.checkRole(ctx, c)); err != nil {
