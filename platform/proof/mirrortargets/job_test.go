@@ -32,6 +32,7 @@ type job struct {
 	out    connector.Sink
 	writer connector.Writer
 
+	pipeline   string
 	checkpoint uint64
 	segments   [][]state.Entry
 	saved      []byte
@@ -42,7 +43,7 @@ type job struct {
 }
 
 func start(t *testing.T, to destination) *job {
-	j := &job{destination: to, t: t, written: map[string]int{}}
+	j := &job{destination: to, t: t, pipeline: "p", written: map[string]int{}}
 	j.open()
 	t.Cleanup(j.close)
 	return j
@@ -56,7 +57,7 @@ func (j *job) open() {
 		Inputs: []native.Input{{Schema: mirror.Events}}, Key: []string{"action"},
 	}, operatortest.KeepRows, j.segments...)
 	j.out = must(connectors.OpenSink(j.t.Context(), j.env, j.kind+mirror.Suffix, must(json.Marshal(j.sink)), mirror.Events, connector.SinkPlan{}))
-	if j.writer = must(j.out.Open(j.t.Context(), connector.WriterID{Pipeline: "p", Sink: "s"})); j.saved != nil {
+	if j.writer = must(j.out.Open(j.t.Context(), connector.WriterID{Pipeline: j.pipeline, Sink: "s"})); j.saved != nil {
 		check(j.writer.Restore(j.saved))
 	}
 }

@@ -155,3 +155,34 @@ func TestIcebergFollowsColumnsAndOnDrop(t *testing.T) {
 		}
 	}
 }
+
+func TestANewMirrorDoesNotWriteToADestinationWithUnknownRows(t *testing.T) {
+	eachDestination(t, func(t *testing.T, j *job) {
+		j.snapshot(orders, row(1, "lost"))
+		j.restart() // before the first checkpoint
+		for _, successor := range []string{"from-savepoint", "from-next-savepoint", "new"} {
+			j.snapshot(orders, row(1, j.pipeline), row(2, "a"))
+			j.send(mirror.Drop, orders)
+			j.commitWithKill(failpoint.SinkAckLost, 1)
+			j.expect(orders, row(1, j.pipeline), row(2, "a"))
+			j.pipeline, j.marks = successor, nil
+			j.restart()
+		}
+		j.segments, j.saved = nil, nil
+		j.restart()
+		for range 2 {
+			j.snapshot(orders, row(1, "b"))
+			j.send(mirror.Truncate, orders)
+			if j.commitWithKill(failpoint.SinkAckLost, 1); !strings.Contains(j.stale()["orders"], "has not written") {
+				t.Fatalf("the stale tables are %v", j.stale())
+			}
+		}
+		j.expect(orders, row(1, "from-next-savepoint"), row(2, "a"))
+		j.remove("orders")
+		j.snapshot(orders, row(1, "b"))
+		j.commit()
+		if j.expect(orders, row(1, "b")); len(j.stale()) > 0 {
+			t.Errorf("the stale tables are %v", j.stale())
+		}
+	})
+}

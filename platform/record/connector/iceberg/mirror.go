@@ -88,6 +88,8 @@ type mirrorSink struct {
 	sinks    map[string]*Sink
 	rejected mirrortarget.Rejections
 	reported map[string]uint64 // by table, the step whose rows are in rejected
+	// predecessors are the writers whose state, including the keys of their rows, was restored from a savepoint.
+	predecessors []string
 }
 
 func newMirrorSink(cfg Config, namespace, onDrop string) *mirrorSink {

@@ -115,9 +115,19 @@ func (s *mirrorStep) run(ctx context.Context, events []byte) (err error) {
 		return err
 	}
 	m, err := s.load(ctx, first.Action == mirror.Mark)
-	switch {
-	case err != nil, marked(m.Properties(), s.writer, s.number):
+	if err != nil || marked(m.Properties(), s.writer, s.number) {
 		return err
+	}
+	return s.apply(ctx, m, first, events)
+}
+
+func (s *mirrorStep) apply(ctx context.Context, m *metadata, first mirror.Event, events []byte) error {
+	switch unknown := s.hasUnknownRows(m); {
+	case unknown && first.Action == mirror.Drop:
+		s.mirror.Resume(s.source, "")
+		return nil
+	case unknown:
+		return mirrortarget.UnknownRows(s.name)
 	case first.Action == mirror.Mark:
 		return s.migrate(ctx, m, first.Table)
 	case first.Action == mirror.Drop && s.mirror.onDrop == mirror.StopDropped:

@@ -47,6 +47,20 @@ type migration struct {
 	mirrored []int // the field IDs of before
 }
 
+// hasUnknownRows reports whether a table may have rows although it is not bound to this mirror.
+func (s *mirrorStep) hasUnknownRows(m *metadata) bool {
+	if current := m.CurrentSnapshot(); current == nil || summaryOf(current).Properties["total-records"] == "0" {
+		return false
+	}
+	var b binding
+	if json.Unmarshal([]byte(m.Properties()[bindingProperty]), &b) != nil {
+		return true
+	}
+	s.mirror.mu.Lock()
+	defer s.mirror.mu.Unlock()
+	return b.Writer != s.writer.String() && !slices.Contains(s.mirror.predecessors, b.Writer)
+}
+
 func (s *mirrorStep) migrate(ctx context.Context, m *metadata, to *mirror.Table) error {
 	g := migration{unused: slices.Clone(m.CurrentSchema().Fields()), lastID: m.LastColumnID()}
 	if err := json.Unmarshal([]byte(m.Properties()[bindingProperty]), &g.before); err != nil || g.before.Writer != s.writer.String() {

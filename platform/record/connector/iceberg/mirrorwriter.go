@@ -52,8 +52,9 @@ type mirrorWriter struct {
 }
 
 type mirrorHeader struct {
-	Writer string            `json:"writer"`
-	Last   map[string]uint64 `json:"last"`
+	Writer       string            `json:"writer"`
+	Last         map[string]uint64 `json:"last"`
+	Predecessors []string          `json:"predecessors,omitempty"`
 }
 
 func (w *mirrorWriter) Write(b *batch.Batch) error {
@@ -122,7 +123,7 @@ var newline = []byte{'\n'}
 // State returns a line with the mirrorHeader, a line with the stale tables, and the buffered events.
 func (w *mirrorWriter) State() []byte {
 	if w.header == nil {
-		w.header, _ = json.Marshal(mirrorHeader{w.id.String(), w.last}) // strings and integers cannot fail
+		w.header, _ = json.Marshal(mirrorHeader{w.id.String(), w.last, w.sink.predecessors}) // strings and integers cannot fail
 	}
 	parts := [][]byte{w.header, newline, w.sink.Save(), newline}
 	for _, name := range slices.Sorted(maps.Keys(w.open)) {
@@ -139,7 +140,12 @@ func (w *mirrorWriter) Restore(state []byte) error {
 	}
 	if header.Writer == w.id.String() { // a pipeline that starts from a savepoint has its own marks
 		maps.Copy(w.last, header.Last)
+	} else {
+		header.Predecessors = append(header.Predecessors, header.Writer)
 	}
+	w.sink.mu.Lock()
+	w.sink.predecessors = header.Predecessors
+	w.sink.mu.Unlock()
 	return rowbuffer.Each(parts[2], mirror.Events, w.Write)
 }
 

@@ -152,6 +152,36 @@ func (s *mirrorSink) ensureTopic(ctx context.Context, name string) (*traits, err
 	}
 }
 
+// checkEmpty returns an error if a topic has records. It retries, because the partitions of a new topic may lack leaders.
+func (s *mirrorSink) checkEmpty(ctx context.Context, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, answerFor)
+	defer cancel()
+	for retry := creationRetry.Start(); ; {
+		switch found, err := s.hasRecords(ctx, name); {
+		case found:
+			return mirrortarget.UnknownRows("topic " + name)
+		case err == nil:
+			return nil
+		case !retry.Wait(ctx):
+			return fmt.Errorf("list the offsets of topic %s: %w", name, err)
+		}
+	}
+}
+
+func (s *mirrorSink) hasRecords(ctx context.Context, name string) (bool, error) {
+	starts, startErr := s.client.admin.ListStartOffsets(ctx, name)
+	ends, endErr := s.client.admin.ListEndOffsets(ctx, name)
+	if err := cmp.Or(startErr, endErr, starts.Error(), ends.Error()); err != nil {
+		return false, err
+	}
+	for partition, end := range ends[name] {
+		if end.Offset > starts[name][partition].Offset {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
 // Publish creates a deleted topic again, because it would block the transaction of all tables. The new ID stops its table.
 func (s *mirrorSink) Publish(ctx context.Context, t connector.Transaction) error {
 	err := s.Sink.Publish(ctx, t)
@@ -199,8 +229,11 @@ func (w *mirrorWriter) bind(ctx context.Context, table string) (*mirrorTopic, er
 	return to, nil
 }
 
-func (w *mirrorWriter) Create(ctx context.Context, table string) (string, error) {
+func (w *mirrorWriter) Create(ctx context.Context, table string, requireEmpty bool) (string, error) {
 	to, err := w.bind(ctx, table)
+	if err == nil && requireEmpty {
+		err = w.mirror.checkEmpty(ctx, to.name)
+	}
 	if err != nil {
 		return "", err
 	}

@@ -17,7 +17,8 @@ import (
 // Topics writes records to one topic per table. Create and Append can return a *TableError.
 type Topics interface {
 	// Create creates a table's topic unless it exists, and returns an ID that a later topic with the same name does not have.
-	Create(ctx context.Context, table string) (id string, err error)
+	// If requireEmpty is set and the topic has records, it returns UnknownRows.
+	Create(ctx context.Context, table string, requireEmpty bool) (id string, err error)
 	// Append is like connector.Writer.Write for rows of schema.Raw.
 	Append(ctx context.Context, table, id string, records *batch.Batch) error
 
@@ -68,11 +69,15 @@ func (w *recordWriter) apply(e mirror.Event) (err error) {
 	s := w.tables.get(name)
 	switch {
 	case e.Action == mirror.Mark:
-		s.ID, err = w.Create(w.ctx, name)
+		// Records are published only after a checkpoint has stored the ID, so without one they are not this mirror's.
+		var id string
+		if id, err = w.Create(w.ctx, name, s.ID == ""); err == nil {
+			s.ID = id
+		}
 		w.tables.Resume(name, s.ID)
 		connector.ReportProgress(w.ctx)
 	case e.Action == mirror.Drop:
-		w.tables.Resume(name, "")
+		w.tables.Resume(name, s.ID)
 	case e.Action == mirror.Change && s.Stale == "":
 		err = w.change(e, s.ID)
 	}

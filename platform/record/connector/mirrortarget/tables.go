@@ -2,6 +2,7 @@ package mirrortarget
 
 import (
 	"encoding/json"
+	"fmt"
 	"sync"
 
 	"github.com/weirstream/weir/platform/record/connector"
@@ -11,6 +12,11 @@ import (
 type TableError struct{ Err error }
 
 func (e *TableError) Error() string { return connector.Plain(e.Err) }
+
+// UnknownRows returns the error for a destination with rows whose keys the mirror lacks, so that no resync can delete them.
+func UnknownRows(destination string) error {
+	return &TableError{fmt.Errorf("%s contains rows that this mirror has not written; delete it and resync the table, or choose another schema", destination)}
+}
 
 // Tables is the status of a sink's tables. It is safe for concurrent use, and the zero value is empty.
 type Tables struct {

@@ -143,7 +143,7 @@ type mirrorWriter struct {
 	bytes int
 }
 
-func (w *mirrorWriter) Create(ctx context.Context, table string) (string, error) {
+func (w *mirrorWriter) Create(ctx context.Context, table string, requireEmpty bool) (string, error) {
 	name := w.sink.topicName(table)
 	t, err := w.sink.cluster.Ensure(ctx, name, w.sink.partitions)
 	if err != nil {
@@ -151,6 +151,13 @@ func (w *mirrorWriter) Create(ctx context.Context, table string) (string, error)
 			err = &mirrortarget.TableError{Err: err}
 		}
 		return "", err
+	}
+	if requireEmpty {
+		if info, err := jetstream.Describe(ctx, w.sink.cluster.NATS, t); err != nil {
+			return "", fmt.Errorf("inspect topic %s: %w", name, err)
+		} else if slices.ContainsFunc(info.Partitions, func(p jetstream.PartitionInfo) bool { return p.Messages > 0 }) {
+			return "", mirrortarget.UnknownRows("topic " + name)
+		}
 	}
 	_, err = w.sink.sink(target{table, topicID(t)}, func() (jetstream.Topic, error) { return t, nil }) // Find may not see it yet
 	return topicID(t), err
