@@ -45,7 +45,7 @@ func (p *publication) execute(ctx context.Context, t *table, before *Layout, aft
 	run := func() error {
 		return p.step(ctx, func() error {
 			last := len(statements) - 1
-			for _, sql := range statements[:last] {
+			for _, sql := range slices.Concat(p.dialect.BeforeDDL, statements[:last]) {
 				if err := p.session.Queue(ctx, sql); err != nil {
 					return err
 				}
@@ -111,6 +111,9 @@ func (p *publication) alter(ctx context.Context, t *table, layout *Layout, defin
 	truncatesKeptValues := len(definition.Key) == 0 && len(m.kept) > 0
 	if t.Owned && truncatesKeptValues || m.addsKeyColumn && (t.Owned || p.cfg.Exclusive && m.managesKey()) {
 		return true, nil
+	}
+	if err := m.checkPrecision(); err != nil {
+		return false, err
 	}
 	after := binding{Identity: t.Identity, Owned: t.Owned, Columns: definition.Columns, Key: definition.Key, Kept: m.kept}
 	err := p.execute(ctx, t, layout, after, p.session.AlterStatements(t.name, layout, &m.Alteration)...)

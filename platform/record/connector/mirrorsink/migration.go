@@ -121,7 +121,7 @@ func (m *migration) continueColumn(c mirror.Column, wanted string) bool {
 	change := ColumnChange{From: *stored, Name: c.Name, AllowNull: !inKey && m.managesKey() && m.has(m.layout.Key, stored.Name)}
 	rekeyed := m.from.Owned && inKey != m.has(m.layout.Key, stored.Name) // key columns can have other types
 	switch {
-	case !retyped && !rekeyed || strings.EqualFold(stored.Type, wanted):
+	case !retyped && !rekeyed || sameType(stored.Type, wanted):
 	case m.dialect.Widens(stored.Type, wanted):
 		change.Type = wanted
 	case !m.dialect.Widens(wanted, stored.Type):
@@ -137,6 +137,11 @@ func (m *migration) continueColumn(c mirror.Column, wanted string) bool {
 	}
 	m.continued[stored.Name] = c.Name
 	return true
+}
+
+// sameType compares declarations. Case matters only if they have quoted labels or names.
+func sameType(a, b string) bool {
+	return a == b || !strings.ContainsAny(a, `'"`) && strings.EqualFold(a, b)
 }
 
 // keep retains a column that is no longer mirrored.

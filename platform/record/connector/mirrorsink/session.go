@@ -32,6 +32,9 @@ type Dialect struct {
 	Widens func(from, to string) bool
 	// Upsert returns the clause of an INSERT that replaces a column of the row with the same key.
 	Upsert func(key, column string) string
+	// BeforeDDL are the statements that limit the wait for a lock, because new readers queue behind waiting DDL.
+	// The timeout must be a transient error, so that the publication releases its other locks and is retried.
+	BeforeDDL []string
 	// TransactionalDDL is set if DDL can be rolled back, and a failed statement requires a rollback to a savepoint.
 	TransactionalDDL bool
 }

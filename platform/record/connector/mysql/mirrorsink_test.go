@@ -34,3 +34,26 @@ func TestMirrorSinkKeepsNativeTypesAndAttributes(t *testing.T) {
 	h.Expect("SELECT * FROM @.t WHERE id = 1", "1 😀long [] 4 c 0000-00-00 00:00:00.00 18446744073709551615 POINT(1 2)")
 	h.Expect("SELECT r FROM @.t WHERE id > 1", "x")
 }
+
+func TestMirrorSinkLimitsTheLockWaitOfDDL(t *testing.T) {
+	s := server(t)
+	c, err := s.connect(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.hangUp()
+	mirrorsinktest.BlockedDDL(mirrorsinktest.New(t, mirrorDestination(t)), func(sql string) error {
+		_, err := c.all(t.Context(), sql)
+		return err
+	})
+}
+
+func TestMirrorSinkFollowsTheCaseOfLabels(t *testing.T) {
+	h := mirrorsinktest.New(t, mirrorDestination(t))
+	for _, label := range []string{"new", "NEW"} {
+		labels := "('" + label + "') COLLATE utf8mb4_general_ci"
+		h.Snapshot(h.Table("t", "id", "1 id int32 int", "2 e utf8 enum"+labels, "3 s utf8 set"+labels), fmt.Sprintf(`{"id":1,"e":%q,"s":%[1]q}`, label))
+		h.Commit()
+		h.Expect("SELECT e, s FROM @.t", label+" "+label)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/mirror"
 	"github.com/weirstream/weir/platform/record/connector/mirrorsink"
 )
@@ -40,6 +41,27 @@ func (s *mirrorSession) Referencing(ctx context.Context, table string) (names []
 		names = append(names, string(row[0]))
 	}
 	return names, err
+}
+
+// rowChangers lists the ordinary row triggers and the cascading foreign keys of a table and its partitions.
+const rowChangers = `WITH tree AS (SELECT %s::oid AS id UNION SELECT relid::oid FROM pg_partition_tree(%[1]s))
+	SELECT format('trigger %%I of table %%s', tgname, tgrelid::regclass) FROM pg_trigger JOIN tree ON id = tgrelid
+		WHERE NOT tgisinternal AND tgenabled = 'O' AND tgtype & 1 = 1
+	UNION ALL SELECT format('foreign key %%I of table %%s', conname, conrelid::regclass) FROM pg_constraint JOIN tree ON id IN (conrelid, confrelid)
+		WHERE confdeltype IN ('c', 'n', 'd') OR confupdtype IN ('c', 'n', 'd') ORDER BY 1 LIMIT 1`
+
+// checkTriggers returns an error if the destination would change rows only because the user lacks a privilege.
+func (s *mirrorSession) checkTriggers(ctx context.Context, name database.Name) error {
+	table, err := name.Quoted(quote)
+	if err != nil || s.asReplica || s.options.EnforceForeignKeys {
+		return err
+	}
+	found, err := s.Query(ctx, fmt.Sprintf(rowChangers, "to_regclass("+stringLiteral(table)+")"))
+	if len(found) == 0 {
+		return err
+	}
+	return database.Permanent(nil, "%s can change rows in the destination; drop it, set 'enforce_foreign_keys' = 'true' to accept its effects, "+
+		"or have an administrator run: GRANT SET ON PARAMETER session_replication_role TO %s", found[0][0], quote(s.cfg.Server.User))
 }
 
 // formattedType matches the results of format_type, but nothing that could extend a statement.

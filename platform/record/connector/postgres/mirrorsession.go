@@ -19,6 +19,8 @@ var mirrorDialect = mirrorsink.Dialect{
 	Quote: quote, Literal: stringLiteral, TransactionalDDL: true,
 	SameName: func(a, b string) bool { return a == b },
 	Widens:   func(from, to string) bool { return capacityOf(to).Holds(capacityOf(from)) },
+	// Autovacuum yields its lock only after deadlock_timeout, which defaults to one second.
+	BeforeDDL: []string{"SET LOCAL lock_timeout = '2s'"},
 	Upsert: func(key, column string) string {
 		return fmt.Sprintf("ON CONFLICT (%s) DO UPDATE SET %s = EXCLUDED.%[2]s", key, column)
 	},

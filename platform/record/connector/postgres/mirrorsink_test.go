@@ -146,3 +146,39 @@ func BenchmarkMirrorSink(b *testing.B) {
 	send("delete", "", batch.Delete)
 	h.Expect("SELECT count(*) FROM @.t", "0")
 }
+
+func TestMirrorSinkLimitsTheLockWaitOfDDL(t *testing.T) {
+	s := server(t)
+	c, err := s.connect(t.Context(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close(t.Context())
+	mirrorsinktest.BlockedDDL(mirrorsinktest.New(t, mirrorDestination(t)), func(sql string) error {
+		_, err := c.Exec(t.Context(), sql).ReadAll()
+		return err
+	})
+}
+
+func TestMirrorSinkStopsAtTriggersThatItCannotSkip(t *testing.T) {
+	h := mirrorsinktest.New(t, mirrorDestination(t))
+	h.Exec(`CREATE TABLE @.parent (id int PRIMARY KEY); CREATE TABLE @.child (id int PRIMARY KEY REFERENCES @.parent ON DELETE CASCADE);
+		CREATE TABLE @.plain (id int PRIMARY KEY REFERENCES @.plain);
+		CREATE TABLE @.t (id int PRIMARY KEY) PARTITION BY RANGE (id); CREATE TABLE @.t1 PARTITION OF @.t DEFAULT;
+		CREATE TRIGGER skip BEFORE UPDATE ON @.t1 FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger();
+		CREATE ROLE @ LOGIN PASSWORD 'p'; GRANT ALL ON SCHEMA @ TO @; GRANT ALL ON ALL TABLES IN SCHEMA @ TO @`)
+	h.Config.Server.User, h.Config.Server.Password = h.Config.Schema, "p"
+	resync := func(enforce bool, stale ...string) {
+		h.Config.EnforceForeignKeys = enforce
+		h.Restart()
+		for _, name := range []string{"parent", "child", "plain", "t"} {
+			h.Snapshot(h.Table(name, "id", "1 id int32 integer"), `{"id":1}`)
+		}
+		h.Commit()
+		h.ExpectStale(stale...)
+	}
+	resync(false, "child", "parent", "t")
+	resync(true)
+	h.Exec("GRANT SET ON PARAMETER session_replication_role TO @")
+	resync(false)
+}

@@ -20,6 +20,9 @@ type mirrorWriter struct {
 }
 
 func (s *mirrorSession) PlanTable(ctx context.Context, name Name, rows *schema.Schema, key []string) (mirrorsink.TableWriter, error) {
+	if err := s.checkTriggers(ctx, name); err != nil {
+		return nil, err
+	}
 	if err := s.Sync(ctx); err != nil {
 		return nil, err
 	}

@@ -1,9 +1,12 @@
 package mirrorsinktest
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -15,7 +18,7 @@ import (
 func Scenarios(t *testing.T, db Database) {
 	for name, scenario := range map[string]func(*Harness){
 		"ownership": ownership, "drops": drops, "isolation": isolation, "rejections": rejectedRows, "keyless": keyless,
-		"foreign keys": foreignKeys, "rollback": rollback, "new pipeline": newPipeline, "new key": newKey,
+		"foreign keys": foreignKeys, "rollback": rollback, "new pipeline": newPipeline, "new key": newKey, "rounding": rounding,
 	} {
 		t.Run(name, func(t *testing.T) { scenario(New(t, db)) })
 	}
@@ -189,4 +192,43 @@ func newKey(h *Harness) {
 	h.Commit()
 	h.Expect("SELECT * FROM @.t_dropped_1", "1", "1")
 	h.Expect("SELECT * FROM @.t", "null 5000000000")
+}
+
+func rounding(h *Harness) {
+	for i, c := range []struct{ kind, native, narrow string }{
+		{"utf8", "numeric(10,4)", "numeric(20,2)"},
+		{"utf8", "timestamp(6)", "timestamp(3)"},
+		{"utf8", "timestamp(0)", "date"},
+		{"float64", "double precision", "float(24)"},
+		{"int64", "bigint", "double precision"},
+	} {
+		name := fmt.Sprint("t", i)
+		snapshotInto := func(stored string) {
+			h.Exec(fmt.Sprintf("DROP TABLE IF EXISTS @.%s;\nCREATE TABLE @.%[1]s (id int PRIMARY KEY, v %s NULL)", name, stored))
+			h.Snapshot(h.Table(name, "id", idColumn, "2 v "+c.kind+" "+c.native), `{"id":1}`)
+			h.Commit()
+		}
+		snapshotInto(c.narrow)
+		h.ExpectStale(name)
+		snapshotInto(c.native)
+		h.ExpectStale()
+	}
+}
+
+// BlockedDDL checks that DDL stops waiting for a reader, and succeeds later. run executes SQL on one other connection.
+func BlockedDDL(h *Harness, run func(sql string) error) {
+	h.Snapshot(h.Table("t", "id", idColumn), `{"id":1}`)
+	h.Commit()
+	h.must(errors.Join(run("BEGIN"), run("SELECT * FROM "+h.Config.Schema+".t")))
+	h.Snapshot(h.Table("t", "id", idColumn, valueColumn), `{"id":1,"v":2}`)
+	t := h.prepare()
+	ctx, cancel := context.WithTimeout(h.t.Context(), 15*time.Second)
+	defer cancel()
+	if err := h.Sink.Publish(ctx, t); err == nil || ctx.Err() != nil || connector.ClassOf(err) != connector.Transient {
+		h.t.Fatalf("got %v, want a lock timeout", err)
+	}
+	h.Expect("SELECT * FROM @.t", "1")
+	h.must(run("COMMIT"))
+	h.must(h.Sink.Publish(h.t.Context(), t))
+	h.Expect("SELECT * FROM @.t", "1 2")
 }
