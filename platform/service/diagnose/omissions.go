@@ -22,7 +22,7 @@ func (f *Facts) missingInput() (out []Cause) {
 	}
 	if text := strings.Join(f.Incomplete, "; "); text != "" {
 		out = append(out, Cause{Kind: IsIncomplete, Text: sentence("%s", strings.ToUpper(text[:1])+text[1:]),
-			Do: "replay or delete any dead letters, run a backfill, or accept the missing rows with weir pipeline acknowledge " + f.Name})
+			Do: "replay or delete any dead letters (for a mirror, resync their tables and then delete them), run a backfill, or accept the missing rows with weir pipeline acknowledge " + f.Name})
 	}
 	return out
 }

@@ -111,8 +111,12 @@ func (d *directReplay) err() error {
 	if d.open == 0 {
 		return nil
 	}
+	remedy := "correct the input or apply the pipeline with --backfill"
+	if errors.Is(d.cause, errMirrored) {
+		remedy = "fix the cause, run weir pipeline resync PIPELINE TABLE"
+	}
 	return problem.Hint(problem.Refuse(catalog.ErrInvalid, "%v (dead letters that stay open: %d)", d.cause, d.open),
-		"correct the input or apply the pipeline with --backfill, and then remove the dead letters with weir deadletter delete")
+		"%s, and then remove the dead letters with weir deadletter delete", remedy)
 }
 
 // flushDirect waits until a checkpoint contains the portion.

@@ -13,9 +13,12 @@ import (
 	"github.com/weirstream/weir/platform/engine/runtime/audience"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/physical"
+	"github.com/weirstream/weir/platform/record/connector/mirror"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
+
+const errMirrored = undeliverable("the rows of a mirror cannot be replayed")
 
 // target is the operator of the current revision that receives a direct replay.
 type target struct {
@@ -78,6 +81,8 @@ func (r *router) findTarget(ctx context.Context, l *letter, then *audience.Graph
 		if to.keyed = n.Output(source.Rows).Changelog; to.keyed {
 			return nil
 		}
+	case n.Kind == sink.Kind && n.Input(0).Schema.Equal(mirror.Events):
+		return errMirrored
 	case n.Kind == sink.Kind:
 		to.columns, to.keyed = n.Input(0).Schema.Names(), n.Input(0).Changelog || len(upsertKey(n)) > 0
 		return nil
