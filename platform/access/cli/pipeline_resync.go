@@ -147,9 +147,21 @@ func (w *resyncWait) update(s *weirv1.PipelineStatus, now time.Time) (bool, erro
 	case now.Sub(w.published) < tableReportDelay:
 		return false, nil
 	case len(stale) > 0:
-		return false, fail(ExitFailure, fmt.Errorf("table %s is still stale: %s", stale[0].GetName(), stale[0].GetDetail()), "fix the cause, then run the command again")
+		return false, fail(ExitFailure, staleTablesError(stale), "fix the cause, then run the command again")
 	}
 	return false, fail(ExitNotFound, errors.New("the pipeline captures no such table"), "to list its tables, run: weir pipeline status %s --tables", p.GetName())
+}
+
+func staleTablesError(stale []*weirv1.TableStatus) error {
+	const maxListed = 10
+	var causes []error
+	for _, t := range stale[:min(len(stale), maxListed)] {
+		causes = append(causes, fmt.Errorf("table %s is still stale: %s", t.GetName(), t.GetDetail()))
+	}
+	if len(stale) > maxListed {
+		causes = append(causes, fmt.Errorf("%d tables are stale in total", len(stale)))
+	}
+	return errors.Join(causes...)
 }
 
 // snapshotsEnded selects the requested tables and describes their progress.
