@@ -171,7 +171,7 @@ var descriptors = []Descriptor{
 		Kind: mirrorkeys.Kind, Description: "Stores the keys of a mirror's tables, to turn resyncs and truncations into deletes", Paged: true,
 		facts:  fixed(Facts{StoresTable: true}),
 		Origin: SQL, Plan: native.Typed(mirrorkeys.Plan), New: plain(mirrorkeys.New), Level: catalog.LevelResync,
-		Config: reflect.TypeFor[mirrorkeys.Config](), label: template("keys of mirrored tables"),
+		Config: reflect.TypeFor[mirrorkeys.Config](), label: template("keys of mirrored tables"), bound: always(ByInput),
 	},
 	{
 		Kind: groupagg.Kind, Description: "Group aggregation", Final: ifWindowedOrBatch, Paged: true,
