@@ -79,7 +79,7 @@ func (s *Server) Pooler(t testing.TB, user string) uint16 {
 	}
 	config := filepath.Join(s.dir, fmt.Sprintf("pooler-%d.ini", port))
 	text := fmt.Sprintf("[databases]\n%s = host=127.0.0.1 port=%d user=%s password=%s\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = %d\n"+
-		"unix_socket_dir =\nauth_type = any\npool_mode = transaction\ndefault_pool_size = 1\n", Database, s.Port, user, Password, port)
+		"unix_socket_dir =\nauth_type = any\npool_mode = transaction\ndefault_pool_size = 1\nquery_wait_timeout = 20\n", Database, s.Port, user, Password, port)
 	if err = os.WriteFile(config, []byte(text), 0o600); err == nil {
 		err = give(config)
 	}
