@@ -91,8 +91,8 @@ tasks:
     desc: Compare a mirror with logical replication, and measure 1,000 tables and a distant database (requires Linux and PostgreSQL)
     cmds:
       - go test ./platform/proof/e2e -run '^$' -bench 'Mirror$' -benchtime 1x -timeout 30m
-      - go test ./platform/proof/e2e -run '^$' -bench MirrorOfManyTables -benchtime 200x
-      - go test ./platform/proof/e2e -run '^$' -bench DistantView -benchtime 1000x
+      - go test ./platform/proof/e2e -run '^$' -bench MirrorOfManyTables -benchtime 300x
+      - go test ./platform/proof/e2e -run '^$' -bench DistantView -benchtime 300x
 
   bench:lookups:
     desc: Measure the server's CPU time per view lookup, and PostgreSQL's per prepared lookup (requires Linux and PostgreSQL)
