@@ -31,7 +31,7 @@ func (l *Log[T, P]) Restore(member T, restored, scheduled bool) {
 		l.Schedule(member, "a resync was requested", true)
 		t.At.Resync.Manual = true
 	}
-	t.At.Requested, t.joining = max(t.At.Requested, t.Requested), !restored
+	t.At.Requested, t.joining = max(t.At.Requested, t.Requested), !restored && t.Requested > t.At.Requested
 }
 
 // Add schedules the first snapshot of a table that joins an existing log.

@@ -50,7 +50,7 @@ type Table struct {
 	Rows    *database.RowReader
 	Pending Pending
 
-	joining bool // the log is being opened, and the table has no position
+	joining bool // the log is being opened, and the table has a new request but no position
 }
 
 // Common implements Member.

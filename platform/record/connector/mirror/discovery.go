@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"encoding/json"
 	"maps"
 	"sync"
 	"time"
@@ -83,7 +84,7 @@ func (r *reader) reconcile(ctx context.Context) error {
 	for i := range r.tables.Tables {
 		e := &r.tables.Tables[i]
 		if id := r.requested(e.Table.Name); id > e.Requested {
-			if e.Requested, e.Lost = id, false; e.Stale != "" {
+			if e.Requested, e.newRequest, e.Lost = id, true, false; e.Stale != "" {
 				e.Fingerprint = ""
 			}
 		}
@@ -121,8 +122,12 @@ func (r *reader) remove(e *entry) {
 
 func (r *reader) member(e *entry) Member {
 	m := Member{Table: e.Table, Requested: e.Requested, OnAlter: func() { r.altered = true }}
+	at := connector.Position(e.At)
+	if at == nil && !e.newRequest { // only a new request overrides on_data_lost
+		at = must(json.Marshal(cdc.Position{Requested: e.Requested}))
+	}
 	if r.logAt != nil {
-		m.After = cdc.Join(r.logAt, connector.Position(e.At))
+		m.After = cdc.Join(r.logAt, at)
 	}
 	return m
 }

@@ -115,6 +115,9 @@ func (r *reader) open(ctx context.Context) (err error) {
 	}
 	if r.inner, err = r.db.OpenLog(ctx, members); err == nil {
 		r.delivered, r.announced = r.inner.Progress(), append(r.announced, marks...)
+		for i := range r.tables.Tables {
+			r.tables.Tables[i].newRequest = false
+		}
 	}
 	return err
 }

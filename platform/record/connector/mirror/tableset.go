@@ -40,6 +40,7 @@ type entry struct {
 	At json.RawMessage `json:"at,omitempty"`
 
 	staleParent string
+	newRequest  bool // the log has not been opened with Requested yet
 }
 
 func (e *entry) active() bool { return !e.Absent && e.Stale == "" && e.staleParent == "" }

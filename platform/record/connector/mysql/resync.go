@@ -36,6 +36,12 @@ func (r *tableReader) PlanChunk(c *cdc.Chunk) (_ func(context.Context) error, er
 	l.syncGTIDs()
 	m, gtids, from := l.master, l.at.Made, l.stream.at
 	return func(ctx context.Context) (err error) {
+		defer func() {
+			if err != nil { // a canceled chunk must not keep its locks
+				l.chunks.hangUp()
+				l.chunks = nil
+			}
+		}()
 		if l.chunks == nil {
 			l.chunks, err = l.server.connect(ctx)
 		}

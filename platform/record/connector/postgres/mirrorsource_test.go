@@ -122,3 +122,23 @@ func TestAMirrorKeepsItsSourceWritable(t *testing.T) {
 		t.Errorf("an excluded table counts as dropped: %q", events)
 	}
 }
+
+func TestAMirrorOfARestoredDumpRequiresAResync(t *testing.T) {
+	f, at := followMirror(t, "CREATE TABLE @.a (id int PRIMARY KEY)"), server(t)
+	f.await("sweep a integer")
+	tables := []connector.LogTable{{After: f.reader.Progress().Positions()[0]}}
+	if err := errors.Join(f.reader.Close(), at.dropSlot(f.ctx, slotOf(f.schema))); err != nil {
+		t.Fatal(err)
+	}
+	f.exec("DROP TABLE @.a; CREATE TABLE @.a (id int PRIMARY KEY)")
+	if _, err := f.source.(connector.LogSource).OpenLog(f.ctx, tables); !errors.As(err, new(*connector.DataLost)) {
+		t.Fatalf("got the error %v", err)
+	}
+	f.source.(connector.Resyncer).RequestResync([]connector.ResyncRequest{{ID: 1}})
+	reader, err := f.source.(connector.LogSource).OpenLog(f.ctx, tables)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.reader = reader
+	f.await("sweep a integer")
+}
