@@ -166,6 +166,8 @@ func mustStop(kind, name string, spec connector.Spec, f *connector.Field) bool {
 		return f.Role != connector.RoleProgress && f.Role != connector.RoleEnd
 	case kind == source.Kind:
 		return f.Name != "field_types" // it changes with the type of any unused column, and only detects a header
+	case mirrorCatalogs[name] != "": // a new location receives all rows
+		return f.Role != connector.RoleLocation
 	case f.Name == "schema" || f.Name == "message": // they have no effect on a changelog format
 		return spec.Has("key")
 	}
@@ -194,6 +196,29 @@ func fieldsOf(t *testing.T, spec connector.Spec) (fields []connector.Field) {
 	return fields
 }
 
+// mirrorCatalogs are the options of a catalog for each mirror connector.
+var mirrorCatalogs = map[string]string{
+	"postgres-mirror": "'type' = 'postgres', 'url' = 'postgres://host1/shop', 'username' = 'u'",
+	"mysql-mirror":    "'type' = 'mysql', 'url' = 'mysql://host1/shop', 'username' = 'u'",
+	"kafka-mirror":    "'type' = 'kafka', 'brokers' = 'host1:9092'",
+	"iceberg-mirror":  "'type' = 'iceberg', 'path' = '/data'",
+	"topic-mirror":    "'type' = 'topic'",
+}
+
+func validScripts(kind, name string) (scripts []string) {
+	for _, options := range validTables[kind][name] {
+		scripts = append(scripts, scriptWith(kind, name, options))
+	}
+	if to := mirrorCatalogs[name]; to != "" {
+		from := mirrorCatalogs["postgres-mirror"]
+		if name == "mysql-mirror" {
+			from = to
+		}
+		scripts = append(scripts, "SET 'pipeline.name' = 'p'; CREATE CATALOG a WITH ("+from+"); CREATE CATALOG b WITH ("+to+"); CREATE DATABASE b.copy AS DATABASE a.shop INCLUDING ALL TABLES")
+	}
+	return scripts
+}
+
 func TestApplyFollowsTheRoleOfEveryOption(t *testing.T) {
 	for _, c := range connectors.Table() {
 		specs := map[string]connector.Spec{lookupjoin.Kind: connectors.LookupSpec(c.Name)}
@@ -202,8 +227,7 @@ func TestApplyFollowsTheRoleOfEveryOption(t *testing.T) {
 		for kind, spec := range specs {
 			t.Run(c.Name+" "+kind, func(t *testing.T) {
 				var tables []plannedScript
-				for _, options := range validTables[kind][c.Name] {
-					text := scriptWith(kind, c.Name, options)
+				for _, text := range validScripts(kind, c.Name) {
 					graph, err := jobgraph.Encode(revise(t, nil, text, planversion.Latest).Graph)
 					if err != nil {
 						t.Fatal(err)
