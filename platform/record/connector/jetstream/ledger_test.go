@@ -136,6 +136,22 @@ func TestProgressOfAllTasksIsRecordedBeforeOneContinues(t *testing.T) {
 	wantStored(t, nc, topic, 2*rows)
 }
 
+func TestRecoveryToleratesALateEntryOfThePredecessor(t *testing.T) {
+	nc := serve(t)
+	topic, open := forgetful(t, nc, 50)
+	successor := open()
+	w := writerOf(t, open(), 0)
+	writeRows(t, w, uneven(200))
+	txn := prepare(t, w, 1)
+	for _, s := range []*Sink{successor, open(), successor} { // the second entry outdates what the successor has read
+		if err := s.Secure(t.Context(), []connector.Transaction{txn}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	publish(t, successor, txn)
+	wantStored(t, nc, topic, 200)
+}
+
 func TestAnInFlightTransactionIsInDoubtAfterEverythingExpires(t *testing.T) {
 	nc := serve(t)
 	topic, open := forgetful(t, nc, 50)

@@ -82,7 +82,7 @@ func (p *publisher) interrupted(ctx context.Context, ts []connector.Transaction)
 // secure notes how far a transaction has come while its topic still tells. What is in
 // doubt stays so.
 func (p *publisher) secure(ctx context.Context, t connector.Transaction) error {
-	err := p.roll(ctx, t, func(runs []*run, l *ledger) error {
+	record := func(runs []*run, l *ledger) error {
 		if l == nil {
 			return nil
 		}
@@ -96,7 +96,11 @@ func (p *publisher) secure(ctx context.Context, t connector.Transaction) error {
 			return err
 		}
 		return l.note(ctx, runs, nil)
-	})
+	}
+	err := p.roll(ctx, t, record)
+	if errors.Is(err, ErrOvertaken) { // a failed predecessor can have one entry in flight
+		err = p.roll(ctx, t, record)
+	}
 	if err != nil {
 		return fmt.Errorf("cannot look up transaction %d of %s: %w", t.Checkpoint, t.Writer, err)
 	}

@@ -50,13 +50,7 @@ func TestATransactionOverSeveralStreamsIsStoredOnceWhereverThePublisherFails(t *
 					t.Fatalf("%s: got error %v, want the injected one", topic.Name, err)
 				}
 				successor, _ := recordSink(t, nc, topic)
-				// The canceled publisher can have one ledger write per stream in flight. A job restarts after such a conflict.
-				for range topic.Streams + 1 {
-					if err = successor.Secure(t.Context(), []connector.Transaction{txn}); !errors.Is(err, ErrOvertaken) {
-						break
-					}
-				}
-				if err != nil {
+				if err := successor.Secure(t.Context(), []connector.Transaction{txn}); err != nil {
 					t.Fatal(err)
 				}
 				publish(t, successor, txn)
