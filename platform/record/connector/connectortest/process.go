@@ -24,7 +24,7 @@ type Process struct {
 	start func() *exec.Cmd
 	ready func() error
 	cmd   *exec.Cmd
-	ended chan struct{}
+	ended <-chan struct{}
 }
 
 // Begin creates the directory, calls prepare, runs the command that start returns, and waits until ready succeeds. The
@@ -69,15 +69,9 @@ func (p *Process) Start() error {
 	defer func() { _ = log.Close() }()
 	p.cmd = p.start()
 	p.cmd.Stdout, p.cmd.Stderr = log, log
-	ending(p.cmd)
-	if err := p.cmd.Start(); err != nil {
+	if p.ended, err = Launch(p.cmd); err != nil {
 		return err
 	}
-	p.ended = make(chan struct{})
-	go func(c *exec.Cmd, ended chan struct{}) {
-		defer close(ended)
-		_ = c.Wait()
-	}(p.cmd, p.ended)
 	for deadline := time.Now().Add(StartTimeout); ; {
 		if err = p.ready(); err == nil {
 			return nil

@@ -40,7 +40,7 @@ type Broker struct {
 
 	dir, classes string
 	process      *exec.Cmd
-	ended        chan struct{}
+	ended        <-chan struct{}
 }
 
 var shared = connectortest.Real[*Broker]{Create: create, End: (*Broker).End}
@@ -63,7 +63,14 @@ func (b *Broker) End() {
 // Shared returns the broker of the test process. Without Java or Maven, the test is skipped, or fails if CI is set.
 func Shared(t testing.TB) *Broker {
 	t.Helper()
-	return shared.Shared(t)
+	b := shared.Shared(t)
+	t.Cleanup(func() {
+		if t.Failed() && listens(b.Address) != nil {
+			text, _ := os.ReadFile(filepath.Join(b.dir, "server.log"))
+			t.Logf("the broker is not running; its log ends with:\n%s", text[max(0, len(text)-2000):])
+		}
+	})
+	return b
 }
 
 // Stop stops the shared broker, if it was started, and deletes its data. Call it from TestMain.
@@ -151,12 +158,11 @@ func (b *Broker) java(args ...string) *exec.Cmd {
 func ports(n int) ([]string, error) {
 	var all []string
 	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		port, err := connectortest.FreePort()
 		if err != nil {
 			return nil, err
 		}
-		defer func() { _ = l.Close() }()
-		all = append(all, l.Addr().String())
+		all = append(all, fmt.Sprint("127.0.0.1:", port))
 	}
 	return all, nil
 }
@@ -211,15 +217,9 @@ func (b *Broker) Start() error {
 	}
 	defer func() { _ = log.Close() }()
 	b.process.Stdout, b.process.Stderr = log, log
-	ending(b.process)
-	if err := b.process.Start(); err != nil {
+	if b.ended, err = connectortest.Launch(b.process); err != nil {
 		return err
 	}
-	b.ended = make(chan struct{})
-	go func(p *exec.Cmd, ended chan struct{}) {
-		defer close(ended)
-		_ = p.Wait()
-	}(b.process, b.ended)
 	for deadline := time.Now().Add(StartTimeout); ; {
 		err := listens(b.Secure, b.Address) // the broker opens them one after the other
 		if err == nil {
@@ -251,7 +251,7 @@ func listens(addresses ...string) error {
 
 // Kill stops the broker abruptly, like a crash, and waits for it to exit.
 func (b *Broker) Kill() {
-	if b.ended != nil {
+	if b.process != nil && b.process.Process != nil {
 		_ = b.process.Process.Kill()
 		<-b.ended
 	}

@@ -39,7 +39,7 @@ type Server struct {
 	dir     string // contains all of the server's files
 	bin     string
 	process *exec.Cmd
-	ended   chan struct{}
+	ended   <-chan struct{}
 }
 
 var shared = connectortest.Real[*Server]{Create: create, End: (*Server).end}
@@ -115,15 +115,12 @@ func (s *Server) initialize() error {
 		return err
 	}
 	c := s.command("initdb", "-D", s.data(), "-U", Admin, "--pwfile", secret, "-A", "scram-sha-256", "-E", "UTF8", "--locale", "C", "--no-sync")
-	if out, err := c.CombinedOutput(); err != nil {
+	if out, err := connectortest.CombinedOutput(c); err != nil {
 		return fmt.Errorf("initdb: %w\n%s", err, out)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return err
-	}
-	s.Port = uint16(l.Addr().(*net.TCPAddr).Port)
-	return l.Close()
+	var err error
+	s.Port, err = connectortest.FreePort()
+	return err
 }
 
 func (s *Server) data() string { return filepath.Join(s.dir, "data") }
@@ -153,14 +150,9 @@ func (s *Server) Start() error {
 	}
 	defer func() { _ = log.Close() }()
 	s.process.Stdout, s.process.Stderr = log, log
-	if err := s.process.Start(); err != nil {
+	if s.ended, err = connectortest.Launch(s.process); err != nil {
 		return err
 	}
-	s.ended = make(chan struct{})
-	go func(p *exec.Cmd, ended chan struct{}) {
-		defer close(ended)
-		_ = p.Wait()
-	}(s.process, s.ended)
 	for deadline := time.Now().Add(Patience); ; {
 		if err = s.exec("postgres", "SELECT 1"); err == nil {
 			return nil

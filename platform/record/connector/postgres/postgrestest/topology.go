@@ -39,7 +39,7 @@ func (s *Server) Standby(t testing.TB) *Server {
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(standby.dir) })
 	source := fmt.Sprintf("host=127.0.0.1 port=%d user=%s password=%s dbname=postgres", s.Port, Admin, Password)
-	if out, err := standby.command("pg_basebackup", "-N", "-c", "fast", "-R", "-C", "-S", "standby", "-d", source, "-D", standby.data()).CombinedOutput(); err != nil {
+	if out, err := connectortest.CombinedOutput(standby.command("pg_basebackup", "-N", "-c", "fast", "-R", "-C", "-S", "standby", "-d", source, "-D", standby.data())); err != nil {
 		t.Fatalf("pg_basebackup: %v\n%s", err, out)
 	}
 	if err := standby.Start(); err != nil {
@@ -84,15 +84,16 @@ func (s *Server) Pooler(t testing.TB, user string) uint16 {
 		err = give(config)
 	}
 	c := exec.Command(program, config)
+	var ended <-chan struct{}
 	if limit(c); err == nil {
-		err = c.Start()
+		ended, err = connectortest.Launch(c)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
 		_ = c.Process.Kill()
-		_ = c.Wait()
+		<-ended
 	})
 	for deadline := time.Now().Add(Patience); ; time.Sleep(10 * time.Millisecond) {
 		if conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
