@@ -55,7 +55,9 @@ func (c *Chunk) Add(values [][]byte, key []int) bool {
 	for _, v := range values {
 		c.bytes, p.Bytes = c.bytes+len(v), p.Bytes+len(v)
 	}
-	c.key.Note(values, key)
+	if key != nil {
+		c.key.Note(values, key)
+	}
 	err := c.Rows.Row(values)
 	if c.OnRow != nil {
 		c.OnRow(values, err)
@@ -71,7 +73,7 @@ func (c *Chunk) Add(values [][]byte, key []int) bool {
 	if p.rows >= c.fetchRows || c.Rows.Full(&p.Fetch) {
 		c.seal()
 	}
-	return c.bytes < maxChunkBytes
+	return c.last()
 }
 
 func (c *Chunk) seal() {

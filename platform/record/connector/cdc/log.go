@@ -237,8 +237,7 @@ func (l *Log[T, P]) flush() {
 			}
 			t.Pending.Unordered = t.Pending.Unordered || t.At.Resyncing()
 			if t.Pending.Batch == nil {
-				t.Pending.Batch = t.Rows.Finish(t.Rows.Origin, 0)
-				l.resync.noteChanges(member, t.Pending.Batch)
+				t.Pending.Batch = l.resync.noteChanges(member, t.Rows.Finish(t.Rows.Origin, 0))
 			}
 		}
 		t.Pending.flush(&f, i, l.Drained && !t.At.Resyncing())

@@ -30,13 +30,15 @@ var keySeeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
 // resync is the state of the running resync that a restart may lose.
 type resync[T comparable] struct {
 	table   T
-	keyer   *batch.Keyer         // nil: no resync is running
+	keyer   *batch.Keyer         // nil unless a table with a key is being read
 	changed map[keyHash]struct{} // nil before the first chunk
 	// complete is set if the output has all rows of the table.
 	complete bool
 	limit    int
 	task     Task
 	chunk    *Chunk // belongs to the task while that runs
+
+	keyless
 }
 
 func (r *resync[T]) stop() {
@@ -46,10 +48,14 @@ func (r *resync[T]) stop() {
 			p.Batch.Release()
 		}
 	}
+	r.close()
 	*r = resync[T]{}
 }
 
 func (r *resync[T]) due() bool {
+	if r.scan != nil && r.task.Idle() {
+		return !r.complete || len(r.deferred) > 0 || r.scan.Reached()
+	}
 	return r.task.Done() || r.task.Idle() && r.chunk != nil && r.chunk.Reached()
 }
 
@@ -66,16 +72,20 @@ func (r *resync[T]) eachKey(b *batch.Batch, visit func(row int, key keyHash)) {
 	}
 }
 
-// noteChanges records the keys of rows from the log.
-func (r *resync[T]) noteChanges(t T, b *batch.Batch) {
-	if r.changed == nil || r.table != t {
-		return
+// noteChanges records rows from the log. It returns nil if it has deferred them.
+func (r *resync[T]) noteChanges(t T, b *batch.Batch) *batch.Batch {
+	switch {
+	case r.table == t && r.begun && (!r.complete || len(r.deferred) > 0):
+		return r.deferChanges(b)
+	case r.table != t, r.scan != nil, r.changed == nil:
+		return b
 	}
 	r.complete = r.complete || slices.Contains(b.Kinds, batch.Truncate) // all later rows are in the log
 	r.eachKey(b, func(_ int, key keyHash) { r.changed[key] = struct{}{} })
 	if len(r.changed) > maxChangedKeys {
 		r.stop()
 	}
+	return b
 }
 
 // unchanged takes a batch, and returns the rows that the log has not superseded, or nil.
@@ -102,6 +112,10 @@ func (r *resync[T]) unchanged(b *batch.Batch) *batch.Batch {
 // stepResync advances the resyncs without waiting, and reports whether it has collected a fetch.
 func (l *Log[T, P]) stepResync(ctx context.Context) (collected bool, err error) {
 	r := &l.resync
+	if r.scan != nil {
+		collected, err = l.stepScan(ctx)
+		return collected, l.Blame(r.table, err)
+	}
 	if at := l.Driver.Cursor(); at.Open || at.Partial || at.Behind {
 		return false, nil
 	}
@@ -110,7 +124,7 @@ func (l *Log[T, P]) stepResync(ctx context.Context) (collected bool, err error) 
 		if !ok {
 			return false, nil
 		}
-		return true, l.startResync(t)
+		return true, l.startResync(ctx, t)
 	}
 	if r.task.Done() {
 		if err := r.task.Stop(); err != nil {
@@ -121,7 +135,7 @@ func (l *Log[T, P]) stepResync(ctx context.Context) (collected bool, err error) 
 	case r.complete:
 		l.endResync()
 	case r.chunk == nil:
-		return false, l.Blame(r.table, l.requestChunk(ctx))
+		return false, l.Blame(r.table, l.requestChunk(ctx, r.table.PlanChunk))
 	case r.task.Idle() && r.chunk.Reached():
 		l.emitChunkPart()
 	default:
@@ -130,12 +144,12 @@ func (l *Log[T, P]) stepResync(ctx context.Context) (collected bool, err error) 
 	return true, nil
 }
 
-func (l *Log[T, P]) startResync(member T) (err error) {
+func (l *Log[T, P]) startResync(ctx context.Context, member T) (err error) {
 	t := member.Common()
 	if len(t.Rows.Key) == 0 {
-		t.At.Resync, t.At.Sweep.Cause, l.atomic = Resync{}, "", true
-		member.NoteResync()
-		member.Recopy()
+		t.At.Resync.Started, t.At.Resync.Copied, t.At.Sweep.Cause = true, 0, t.At.Resync.Cause
+		l.resync = resync[T]{table: member, limit: firstChunkRows, keyless: keyless{scan: member.NewScan()}}
+		l.resync.task.Start(ctx, l.Wake, l.resync.scan.Prepare)
 		return nil
 	}
 	if !t.At.Resync.Started && t.At.Sweep.Cause != "" {
@@ -151,17 +165,17 @@ func (l *Log[T, P]) startResync(member T) (err error) {
 	return err
 }
 
-func (l *Log[T, P]) requestChunk(ctx context.Context) error {
+func (l *Log[T, P]) requestChunk(ctx context.Context, plan func(*Chunk) (func(context.Context) error, error)) error {
 	r := &l.resync
 	at := r.table.Common().At
-	c := &Chunk{sweeps: at.Sweep.Cause != "", fetchRows: max(1, fetchsize.From(ctx).Room(0)), time: time.Now().UnixMicro()}
+	c := &Chunk{sweeps: at.Sweep.Cause != "" && r.scan == nil, fetchRows: max(1, fetchsize.From(ctx).Room(0)), time: time.Now().UnixMicro()}
 	if c.Limit = min(r.limit, maxChunkFetches*c.fetchRows); at.Resync.Key != nil {
 		c.After = *at.Resync.Key
 	}
 	if c.AwaitCommits = r.changed == nil || len(r.changed) > forgetKeys; c.AwaitCommits {
 		r.changed = map[keyHash]struct{}{}
 	}
-	read, err := r.table.PlanChunk(c)
+	read, err := plan(c)
 	if err != nil {
 		return err
 	}

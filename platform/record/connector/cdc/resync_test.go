@@ -3,6 +3,7 @@ package cdc
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -35,6 +36,8 @@ type model struct {
 	at, confirmed int     // snapshots contain at least the version confirmed
 	place         Position
 	in            *Input
+	key           []string // nil: the table has none
+	contains      int      // the version of its last Scan
 }
 
 const modelKeys = 200
@@ -47,8 +50,8 @@ func (integers) Append(to *frame.ColumnBuilder, text []byte) error {
 	return err
 }
 
-func newRows() *database.RowReader {
-	rows := database.NewRowReader("t", schema.MustParse("k:int64,v:int64?"), []string{"k"})
+func (m *model) newRows() *database.RowReader {
+	rows := database.NewRowReader("t", schema.MustParse("k:int64,v:int64?"), m.key)
 	rows.Columns = []database.Decoder{integers{}, integers{}}
 	return rows
 }
@@ -71,13 +74,19 @@ func (m *model) Step(context.Context) error {
 		runtime.Gosched()
 	}
 	m.at, m.Log.Rows = m.at+1, m.Log.Rows+1
-	rows, kind := m.version(m.at), batch.Insert
-	value, exists := rows[m.changed[m.at]]
-	if !exists {
-		kind = batch.Delete
+	var err error
+	rows := m.version(m.at)
+	key := m.changed[m.at]
+	emit := func(rows map[int64]int64, kind batch.Kind) {
+		if value, ok := rows[key]; ok && m.at > m.contains {
+			err = errors.Join(err, m.Table.Rows.Row(texts(key, value)))
+			m.Table.Rows.EndReadChange(0, 0, 0, kind)
+		}
 	}
-	err := m.Table.Rows.Row(texts(m.changed[m.at], value))
-	m.Table.Rows.EndReadChange(0, 0, 0, kind)
+	if _, exists := rows[key]; !exists || m.key == nil {
+		emit(m.version(m.at-1), batch.Delete)
+	}
+	emit(rows, batch.Insert)
 	if m.in.Peeked = 1; m.IntN(60) == 0 {
 		return io.ErrUnexpectedEOF
 	}
@@ -91,7 +100,7 @@ func (m *model) PlanChunk(c *Chunk) (func(context.Context) error, error) {
 	n, after := m.confirmed+m.IntN(m.at-m.confirmed+20), int64(-1)
 	rows, end := m.version(n), n+m.IntN(20)
 	_, _ = fmt.Sscan(strings.Join(c.After, ""), &after)
-	c.Rows, c.Reached = newRows(), func() bool { return m.at >= end }
+	c.Rows, c.Reached = m.newRows(), func() bool { return m.at >= end }
 	return func(context.Context) error {
 		for key := after + 1; key < modelKeys && c.rows < c.Limit; key++ {
 			if value, ok := rows[key]; ok {
@@ -125,7 +134,7 @@ func (*model) Copying() bool                        { return false }
 func (*model) CopyNext(context.Context) error       { return nil }
 func (*model) Size() (copied, about int64)          { return 0, 0 }
 func (*model) ResyncDue() bool                      { return true }
-func (*model) Recopy()                              {}
+func (m *model) NewScan() Scan                      { return &modelScan{model: m} }
 func (*model) NoteResync()                          {}
 
 // restart opens a new reader at a position. The source has received one resync request.
@@ -137,7 +146,7 @@ func (m *model) restart(t *testing.T, at connector.Position) {
 		At int
 	}
 	m.Log = Log[*model, Position]{Driver: m, Logger: slog.New(slog.DiscardHandler), Tables: []*model{m}, Shared: true}
-	m.Table = Table{Snapshots: true, Requested: 1, At: &m.place, Rows: newRows()}
+	m.Table = Table{Snapshots: true, Requested: 1, At: &m.place, Rows: m.newRows()}
 	m.in = NewInput(iotest.OneByteReader(rand.NewChaCha8([32]byte{})))
 	if err := m.Open(t.Context(), func() error {
 		err := json.Unmarshal(at, &stored)
@@ -152,7 +161,7 @@ func (m *model) restart(t *testing.T, at connector.Position) {
 func TestAResyncEmitsOnlyCurrentRowsThroughFailuresAndRestarts(t *testing.T) {
 	r := rand.New(rand.NewPCG(testseed.Next(t), 0))
 	for range 50 {
-		m, limit := &model{Rand: r, versions: []map[int64]int64{{}}, changed: []int64{0}}, &fetchsize.Limit{}
+		m, limit := &model{Rand: r, key: []string{"k"}, versions: []map[int64]int64{{}}, changed: []int64{0}}, &fetchsize.Limit{}
 		output, seen, marks := maps.Clone(m.version(300)), map[int64]bool{}, 0
 		m.restart(t, connector.Position(`{"At":600}`))
 		for m.Progress().Snapshot != "" {

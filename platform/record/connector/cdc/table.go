@@ -31,8 +31,8 @@ type Member[P any] interface {
 	ResyncDue() bool
 	// PlanChunk sets the chunk's Rows, and returns a function that fills it on another goroutine.
 	PlanChunk(c *Chunk) (read func(context.Context) error, err error)
-	// Recopy replaces a resync for a table without a key, and makes Copying true.
-	Recopy()
+	// NewScan replaces PlanChunk for a table without a key.
+	NewScan() Scan
 	// NoteResync is called whenever Position.Resync has changed.
 	NoteResync()
 }

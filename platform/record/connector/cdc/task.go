@@ -29,6 +29,15 @@ func (t *Task) Idle() bool { return t.result == nil }
 // Done reports whether the function has returned.
 func (t *Task) Done() bool { return len(t.result) > 0 }
 
+// Wait returns the result of any running function, and cancels that function if ctx ends first.
+func (t *Task) Wait(ctx context.Context) error {
+	if !t.Idle() {
+		defer context.AfterFunc(ctx, t.cancel)()
+		t.result <- <-t.result
+	}
+	return t.Stop()
+}
+
 // Stop cancels any running function, and returns its result.
 func (t *Task) Stop() error {
 	if t.Idle() {

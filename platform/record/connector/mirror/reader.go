@@ -196,7 +196,20 @@ func (r *reader) read(ctx context.Context) (f connector.LogFetch, outdated bool,
 func (r *reader) interruptible() bool {
 	r.copying = r.copying && r.delivered.Snapshot != "" &&
 		slices.ContainsFunc(r.delivered.Status(), func(s connector.TableStatus) bool { return s.Phase == connector.TableSnapshotting })
-	return !r.copying && !r.delivered.InTransaction
+	return !r.copying && !r.delivered.InTransaction && !r.scanning()
+}
+
+// scanning reports whether a table without a key is being copied, which cannot be resumed.
+func (r *reader) scanning() bool {
+	if r.delivered.Snapshot == "" || !slices.ContainsFunc(r.active, func(t *Table) bool { return len(t.Key) == 0 }) {
+		return false
+	}
+	for i, s := range r.delivered.Status() {
+		if s.Copied > 0 && len(r.active[i].Key) == 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // Close implements connector.LogReader.

@@ -45,7 +45,6 @@ type tableReader struct {
 	at    tablePosition
 
 	scan     connector.Reader // of the snapshot; nil: it is not open
-	whole    *answer          // replaces scan for a table without a key
 	changes  changes
 	unusable bool     // the table could not be captured when it was last described
 	cascades []string // the foreign keys that were reported

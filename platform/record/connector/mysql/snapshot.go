@@ -68,7 +68,9 @@ func (r *tableReader) openScan(ctx context.Context, note func(context.Context, *
 // CopyNext implements cdc.Member.
 func (r *tableReader) CopyNext(ctx context.Context) error {
 	if r.keyless() {
-		return r.copyKeyless(ctx)
+		r.at.Copying = nil
+		r.log.Correct(r, "the table is new", true)
+		return nil
 	}
 	if r.scan == nil {
 		if err := r.openScan(ctx, nil); err != nil {
@@ -91,10 +93,6 @@ func (r *tableReader) CopyNext(ctx context.Context) error {
 }
 
 func (r *tableReader) closeScan() error {
-	if r.whole != nil {
-		r.whole.conn.hangUp()
-		r.whole = nil
-	}
 	scan := r.scan
 	if r.scan = nil; scan == nil {
 		return nil

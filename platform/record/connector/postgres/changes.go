@@ -32,6 +32,7 @@ type changes struct {
 	// have been read from the table.
 	held    []byte // messages, each preceded by its LSN and length
 	lacking []missing
+	locked  bool // the last query for them has timed out
 	// heldKeys are the key hashes of the held rows. These have not been decoded yet, so they may become dead letters.
 	heldKeys map[uint64]bool
 }
@@ -47,7 +48,7 @@ type missing struct {
 
 // take handles a change of the table.
 func (r *tableReader) take(message []byte, at lsn, m *change) error {
-	if r.at.Contains.contains(&r.log.current) {
+	if r.preparing.noteWriter(r.log.current.xid); r.at.Contains.contains(&r.log.current) {
 		return nil
 	}
 	if m.kind == msgTruncate && (!r.log.Shared || r.cfg.TruncateLosesData || r.table.relation == 'p' && !r.sweeps()) { // the catalog check would report each partition
@@ -120,7 +121,7 @@ func (r *tableReader) learn(ctx context.Context, named *relation) error {
 		if err != nil {
 			return err
 		}
-		t, err := r.cfg.Server.describe(ctx, side, r.cfg.Table)
+		t, err := r.cfg.Server.describeWith(ctx, side, r.cfg.Table, r.log.lockPolicy(omitSizes))
 		if err != nil {
 			return err
 		}
@@ -250,7 +251,9 @@ func (r *tableReader) settle(ctx context.Context) error {
 		return nil
 	}
 	defer c.forgetHeld()
-	if err := r.ask(ctx); err != nil {
+	if err := r.ask(ctx); c.locked && codeOf(err) == lockNotAvailable {
+		r.log.ScheduleNext(r, "the table was locked when values that the WAL omits were queried")
+	} else if err != nil {
 		return err
 	}
 	txn := &r.log.current
@@ -290,7 +293,11 @@ func (r *tableReader) ask(ctx context.Context) error {
 	if all, err := r.compute(ctx, side); all || err != nil {
 		return err
 	}
-	if err := awaitVisibility(ctx, side, c.lacking); err != nil {
+	xids := make([]uint32, len(c.lacking))
+	for i := range xids {
+		xids[i] = c.lacking[i].xid
+	}
+	if err := awaitVisibility(ctx, side, xids); err != nil {
 		return err
 	}
 	var arrays, same []string
@@ -309,11 +316,11 @@ func (r *tableReader) ask(ctx context.Context) error {
 		columns = append(columns, "t."+quote(name))
 	}
 	sql := fmt.Sprintf("SELECT r.n, %s FROM unnest(%s) WITH ORDINALITY AS r(%s, n) JOIN %s AS t ON %s", strings.Join(columns, ", "), strings.Join(arrays, ", "), numbered(len(arrays)), r.table.name, strings.Join(same, " AND "))
-	found := execute(ctx, side, sql, values, nil, nil)
-	if found.Err != nil {
-		return found.Err
+	found, err := r.lookUp(ctx, side, sql, values...)
+	if err != nil {
+		return err
 	}
-	for _, row := range found.Rows {
+	for _, row := range found {
 		n, err := strconv.Atoi(string(row[0]))
 		if err != nil || n < 1 || n > len(c.lacking) {
 			return fmt.Errorf("%w: unexpected row number %q", errMessage, row[0])

@@ -40,7 +40,11 @@ var (
 
 // describe looks up a table.
 func (s *Server) describe(ctx context.Context, c *pgconn.PgConn, name Name) (*table, error) {
-	found, _, err := survey{tables: []Name{name}, queries: describeQueries}.run(ctx, c)
+	return s.describeWith(ctx, c, name, awaitLocks)
+}
+
+func (s *Server) describeWith(ctx context.Context, c *pgconn.PgConn, name Name, locks lockPolicy) (*table, error) {
+	found, _, err := survey{tables: []Name{name}, queries: describeQueries, locks: locks}.run(ctx, c)
 	if err != nil {
 		return nil, s.explain(err)
 	}

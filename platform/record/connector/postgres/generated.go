@@ -47,16 +47,16 @@ func (r *tableReader) compute(ctx context.Context, c *pgconn.PgConn) (all bool, 
 		return false, nil
 	}
 	if r.changes.expressions == "" {
-		found, err := query(ctx, c, "SELECT string_agg(COALESCE((SELECT '(' || pg_get_expr(adbin, adrelid) || ')::' || format_type(atttypid, atttypmod) "+
+		found, err := r.lookUp(ctx, c, "SELECT string_agg(COALESCE((SELECT '(' || pg_get_expr(adbin, adrelid) || ')::' || format_type(atttypid, atttypmod) "+
 			"FROM pg_attribute JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum WHERE attrelid = "+tableOID+" AND attname = name AND attgenerated <> ''), '0 / 0'), ', ' ORDER BY n) "+
-			"FROM unnest($2::text[]) WITH ORDINALITY AS u(name, n)", r.table.oid, string(arrayText(r.unloggedNames())))
+			"FROM unnest($2::text[]) WITH ORDINALITY AS u(name, n)", []byte(r.table.oid), arrayText(r.unloggedNames()))
 		if err != nil {
 			return false, err
 		}
 		r.changes.expressions = string(found[0][0])
 	}
-	found, err := query(ctx, c, "SELECT "+r.changes.expressions+" FROM unnest($1::text[]::"+r.table.name+"[]) AS logged", string(arrayText(records)))
-	if codeOf(err) != "" { // the table has been altered since, or a column is no longer generated
+	found, err := r.lookUp(ctx, c, "SELECT "+r.changes.expressions+" FROM unnest($1::text[]::"+r.table.name+"[]) AS logged", arrayText(records))
+	if codeOf(err) != "" && !r.changes.locked { // the table has been altered since, or a column is no longer generated
 		return false, nil
 	}
 	for i, computed := range found {

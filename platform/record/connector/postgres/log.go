@@ -60,10 +60,11 @@ type tableReader struct {
 	at    tablePlace
 	bound *bound // nil: the table is not held
 
-	publication  string // the one that contains the table
-	storedValues bool   // see connector.LogTable
-	timeColumns  []int  // see Capture.RejectsNullIn
-	page         *page  // of the snapshot; nil: none has been requested
+	publication  string       // the one that contains the table
+	storedValues bool         // see connector.LogTable
+	timeColumns  []int        // see Capture.RejectsNullIn
+	page         *page        // of the snapshot; nil: none has been requested
+	preparing    *keylessScan // nil unless a scan has yet to begin
 	changes      changes
 
 	identityWarning string // the last warning of warnOfUnidentifiedPartitions

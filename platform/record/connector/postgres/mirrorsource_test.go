@@ -16,12 +16,13 @@ import (
 
 // mirrorFollower reads the events of a schema. In its SQL, @ stands for that schema.
 type mirrorFollower struct {
-	t      *testing.T
-	ctx    context.Context //nolint:containedctx // bounds the test
-	schema string
-	source connector.Source
-	reader connector.LogReader
-	events []string // each is the action, the table and the native type of its last column
+	t        *testing.T
+	ctx      context.Context //nolint:containedctx // bounds the test
+	schema   string
+	source   connector.Source
+	reader   connector.LogReader
+	requests []connector.ResyncRequest
+	events   []string // each is the action, the table and the native type of its last column
 }
 
 func followMirror(t *testing.T, sql string) *mirrorFollower {
@@ -44,8 +45,8 @@ func (f *mirrorFollower) exec(sql string) {
 	postgrestest.Shared(f.t).Exec(f.t, strings.ReplaceAll(sql, "@", f.schema))
 }
 
-// hold runs statements in a transaction that stays open until the test ends.
-func (f *mirrorFollower) hold(sql string) {
+// hold runs statements in a transaction that stays open until release or the end of the test.
+func (f *mirrorFollower) hold(sql string) (release func()) {
 	at := server(f.t)
 	c, err := at.connect(f.ctx, nil)
 	if f.t.Cleanup(func() { hangUp(c) }); err == nil {
@@ -54,6 +55,7 @@ func (f *mirrorFollower) hold(sql string) {
 	if err != nil {
 		f.t.Fatal(err)
 	}
+	return func() { hangUp(c) }
 }
 
 func (f *mirrorFollower) restart(options string) {
@@ -69,6 +71,7 @@ func (f *mirrorFollower) restart(options string) {
 	}
 	if err == nil {
 		f.source.(connector.OwnerSetter).Own(f.schema)
+		f.source.(connector.Resyncer).RequestResync(f.requests)
 		f.reader, err = f.source.(connector.LogSource).OpenLog(f.ctx, []connector.LogTable{{After: after}})
 	}
 	if err != nil {
@@ -141,4 +144,26 @@ func TestAMirrorOfARestoredDumpRequiresAResync(t *testing.T) {
 	}
 	f.reader = reader
 	f.await("sweep a integer")
+}
+
+func TestALockedOrUnfinishedTableDoesNotStopAMirror(t *testing.T) {
+	f := followMirror(t, "CREATE TABLE @.a (id int PRIMARY KEY, s text); ALTER TABLE @.a ALTER s SET STORAGE EXTERNAL; INSERT INTO @.a VALUES (1, repeat('x', 9000)); "+
+		"CREATE TABLE @.k (id int); ALTER TABLE @.k REPLICA IDENTITY FULL; CREATE TABLE @.z (id int PRIMARY KEY)")
+	f.await("sweep z integer")
+	f.exec("UPDATE @.a SET id = 2; INSERT INTO @.z VALUES (1)")
+	release := f.hold("LOCK @.a")
+	f.await("change z integer")
+	if release(); !slices.Contains(f.await("sweep a text"), "change a text") {
+		t.Errorf("the skipped update was not repaired: %q", f.events)
+	}
+
+	release = f.hold("INSERT INTO @.k VALUES (1)")
+	f.requests = []connector.ResyncRequest{{ID: 1, Table: "k"}}
+	f.restart("")
+	for range 3 {
+		f.exec("UPDATE @.z SET id = id + 1")
+		f.await("change z integer")
+	}
+	release()
+	f.await("sweep k integer")
 }

@@ -55,14 +55,12 @@ func (r *tableReader) PlanChunk(c *cdc.Chunk) (func(context.Context) error, erro
 		}
 		end, hidden, err := l.readChunk(ctx, t, rows, c)
 		switch {
-		case codeOf(err) == undefinedTable, codeOf(err) == undefinedColumn: // the next check names the cause
-			return errAltering
 		case err != nil:
-			return err
+			return alteredMeanwhile(err)
 		case hidden:
 			return database.Permanent(nil, "%s", r.rowSecurityText(t))
 		case end < from:
-			return &database.Fault{Text: fmt.Sprintf("the server at %s answers queries from an earlier state than that of its replication stream", l.server.Address())}
+			return l.earlierState()
 		}
 		c.Reached = func() bool {
 			r.at.Stale, stale = r.at.Stale.union(stale), staleKeys{}
@@ -70,6 +68,18 @@ func (r *tableReader) PlanChunk(c *cdc.Chunk) (func(context.Context) error, erro
 		}
 		return nil
 	}, nil
+}
+
+func (l *logReader) earlierState() error {
+	return &database.Fault{Text: fmt.Sprintf("the server at %s answers queries from an earlier state than that of its replication stream", l.server.Address())}
+}
+
+// alteredMeanwhile replaces the error of a query for an outdated definition. The next check names the cause.
+func alteredMeanwhile(err error) error {
+	if codeOf(err) == undefinedTable || codeOf(err) == undefinedColumn {
+		return errAltering
+	}
+	return err
 }
 
 // readChunk fills a chunk. It returns the end of the WAL afterward, and whether row-level security applies. With READ COMMITTED, the

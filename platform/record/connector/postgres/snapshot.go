@@ -43,7 +43,7 @@ func (l *logReader) openSnapshot(ctx context.Context, exported string) error {
 
 // closeSnapshot ends the snapshot after its last table.
 func (l *logReader) closeSnapshot(ctx context.Context) {
-	if l.Any((*tableReader).Copying) {
+	if l.snapshot == nil || l.Any((*tableReader).Copying) {
 		return
 	}
 	l.snapshot = nil
@@ -65,9 +65,13 @@ func (r *tableReader) CopyNext(ctx context.Context) error {
 		return database.Permanent(nil, "%s", r.rowSecurityText(r.table))
 	}
 	if r.page == nil && r.keyless() {
-		if err := r.beginKeyless(ctx); err != nil {
-			return err
+		if r.log.snapshot == nil || !r.log.snapshot.exported {
+			r.at.Copying, r.at.Copied = false, 0
+			r.log.Correct(r, "the initial snapshot was interrupted", true)
+			r.log.closeSnapshot(ctx)
+			return nil
 		}
+		r.beginKeyless(ctx)
 	}
 	if r.log.snapshot == nil {
 		if err := r.log.openSnapshot(ctx, ""); err != nil {

@@ -72,13 +72,13 @@ func (r *tableReader) warnOfSkippedUpdate(m *change) {
 // visibilityTimeout limits the wait for a commit that is in the WAL to become visible to other sessions.
 const visibilityTimeout = 30 * time.Second
 
-// awaitVisibility waits until queries see the transactions of the rows. A commit is streamed before that, for example while
+// awaitVisibility waits until queries see some transactions. A commit is streamed before that, for example while
 // it waits for a synchronous standby, and a row that a query does not find would count as deleted. A transaction holds the
 // lock on its ID until it is visible.
-func awaitVisibility(ctx context.Context, c *pgconn.PgConn, rows []missing) error {
+func awaitVisibility(ctx context.Context, c *pgconn.PgConn, transactions []uint32) error {
 	var xids []string
-	for _, row := range rows {
-		xids = append(xids, strconv.FormatUint(uint64(row.xid), 10))
+	for _, xid := range transactions {
+		xids = append(xids, strconv.FormatUint(uint64(xid), 10))
 	}
 	list := "{" + strings.Join(slices.Compact(xids), ",") + "}"
 	retry := backoff.Policy{Initial: time.Millisecond, Max: 100 * time.Millisecond, Timeout: visibilityTimeout}.Start()
@@ -89,8 +89,26 @@ func awaitVisibility(ctx context.Context, c *pgconn.PgConn, rows []missing) erro
 			return err
 		}
 		if !retry.Wait(ctx) {
-			return cmp.Or(ctx.Err(), fmt.Errorf("cannot read unchanged TOAST values: transaction %s is committed, but is still not visible after %s; "+
-				"check the synchronous standbys, or set REPLICA IDENTITY FULL on the table", pending[0][0], visibilityTimeout))
+			return cmp.Or(ctx.Err(), fmt.Errorf("cannot query the table: transaction %s is committed, but is still not visible after %s; "+
+				"check the synchronous standbys, or set REPLICA IDENTITY FULL to avoid queries for TOAST values", pending[0][0], visibilityTimeout))
 		}
 	}
 }
+
+// lookUp runs a query for omitted values. The other tables of a mirror do not wait long for this table's lock.
+func (r *tableReader) lookUp(ctx context.Context, c *pgconn.PgConn, sql string, values ...[]byte) (textRows, error) {
+	timeout := time.Duration(0)
+	if r.changes.locked {
+		timeout = time.Millisecond
+	} else if r.Mirrored {
+		timeout = mirrorLockTimeout
+	}
+	results, err := executeAll(ctx, c, readCommitted, statement{sql: fmt.Sprint("SET LOCAL lock_timeout = ", timeout.Milliseconds())}, statement{sql: sql, values: values})
+	if r.changes.locked = r.Mirrored && codeOf(err) == lockNotAvailable; err != nil {
+		return nil, err
+	}
+	return results[1].Rows, nil
+}
+
+// mirrorLockTimeout is the wait after which a mirror skips the changes of a locked table, and resynchronizes it.
+const mirrorLockTimeout = 5 * time.Second

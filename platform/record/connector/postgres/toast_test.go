@@ -42,7 +42,7 @@ func TestAToastLookupWaitsUntilItsTransactionIsVisible(t *testing.T) {
 		t.Fatal(err)
 	}
 	xid, _ := strconv.ParseUint(string(results[1].Rows[0][0]), 10, 32)
-	rows, reader := []missing{{xid: uint32(xid)}}, connect()
+	rows, reader := []uint32{uint32(xid)}, connect()
 	returned := make(chan error, 1)
 	go func() { returned <- awaitVisibility(t.Context(), reader, rows) }()
 	select {
