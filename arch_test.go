@@ -101,7 +101,7 @@ func TestImportsFollowTheArrows(t *testing.T) {
 			return
 		}
 		to := strings.TrimPrefix(imported, module)
-		if test && strings.HasPrefix(to, "platform/") == strings.HasPrefix(pkg, "platform/") {
+		if test && (strings.HasPrefix(to, "platform/") == strings.HasPrefix(pkg, "platform/") || to == "platform/base/testport") {
 			return // tests of the platform may bring its parts together
 		}
 		folder := longest(pkg, keys(rules))

@@ -3,10 +3,11 @@ package raftmeta
 import (
 	"context"
 	"errors"
-	"net"
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/testport"
 )
 
 // cluster opens three voters on real TCP ports of this machine.
@@ -25,12 +26,7 @@ func cluster(t *testing.T) []*Node {
 
 func freePort(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
+	return testport.Address(t)
 }
 
 // write proposes to whoever leads until one takes it.
