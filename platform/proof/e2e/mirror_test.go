@@ -98,7 +98,7 @@ func (m *mirrorRun) awaitEqual() {
 	m.insert("plain", m.nextID, 1)
 	var resynced time.Time
 	for start := time.Now(); ; time.Sleep(200 * time.Millisecond) {
-		if m.from.standby { // a new slot waits for this record
+		if m.from.standby && m.from.primary != nil { // a new slot waits for this record
 			m.from.run(m.t, "SELECT pg_log_standby_snapshot()")
 		}
 		s, err := m.client.Status(m.t.Context(), "mirror")

@@ -24,6 +24,10 @@ func (m *mirrorRun) createSchema(e *databaseEnd) {
 	e.run(m.t, "CREATE TABLE @.plain (id int PRIMARY KEY, v int, serial int GENERATED ALWAYS AS IDENTITY, twice int GENERATED ALWAYS AS (id * 2) STORED, body text); "+
 		"CREATE TABLE @.parts (id int PRIMARY KEY, v int) PARTITION BY RANGE (id); CREATE TABLE @.low PARTITION OF @.parts FOR VALUES FROM (0) TO (500); "+
 		"CREATE TABLE @.high PARTITION OF @.parts DEFAULT; ALTER TABLE @.keyless REPLICA IDENTITY FULL")
+	if m.from.kind == m.to.kind {
+		e.run(m.t, "CREATE TYPE @.size AS ENUM ('m'); CREATE TABLE @.strict (id int PRIMARY KEY, v int, size @.size, n int NOT NULL DEFAULT 1 CHECK (n > 0)) PARTITION BY RANGE (id); "+
+			"CREATE TABLE @.positive PARTITION OF @.strict FOR VALUES FROM (0) TO (MAXVALUE); ALTER TABLE @.children ADD code int; CREATE UNIQUE INDEX codes ON @.children (code)")
+	}
 	if e == m.to {
 		e.run(m.t, "CREATE FUNCTION @.slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.1); RETURN NULL; END'; "+
 			"CREATE TRIGGER slow AFTER INSERT OR UPDATE ON @.plain EXECUTE FUNCTION @.slow()")
@@ -39,6 +43,8 @@ func (m *mirrorRun) fillSchema() {
 		m.from.run(m.t, "CREATE TYPE @.mood AS ENUM ('calm'); ALTER TABLE @.plain ADD n numeric DEFAULT 1 / 3e30, ADD at timestamptz DEFAULT 'infinity', "+
 			"ADD day date DEFAULT '0044-03-15 BC', ADD list int[] DEFAULT '[0:1]={1,NULL}', ADD f real DEFAULT 'NaN', ADD mood @.mood DEFAULT 'calm', ADD raw bytea DEFAULT '\\x00ff'")
 		m.tables[0].fixed += ", n, at, day, list, f, mood, raw"
+		m.tables[2].fixed += ", code"
+		m.tables = append(m.tables, &mirroredTable{name: "strict", columns: []string{"v"}, fixed: ", size, n"})
 	}
 }
 
@@ -75,13 +81,29 @@ func (m *mirrorRun) write() {
 }
 
 // migrations is the number of kinds of schema changes.
-const migrations = 11
+const migrations = 11 + len(relaxations)
+
+// relaxations are migrations between PostgreSQL servers, each with a change that the previous schema would reject.
+var relaxations = [...][2]string{
+	{"CREATE TABLE @.negative PARTITION OF @.strict FOR VALUES FROM (MINVALUE) TO (0)", "INSERT INTO @.strict (id) VALUES (-%d)"},
+	{"ALTER TYPE @.size ADD VALUE 's' BEFORE 'm'", "INSERT INTO @.strict (id, size) VALUES (%d, 's')"},
+	{"ALTER TABLE @.strict ALTER n DROP NOT NULL", "INSERT INTO @.strict (id, n) VALUES (%d, NULL)"},
+	{"ALTER TABLE @.strict DROP CONSTRAINT strict_n_check, ADD CHECK (n >= 0); DROP INDEX @.codes", "INSERT INTO @.strict (id, n) VALUES (%d, 0); UPDATE @.children SET code = 1"},
+}
 
 func (m *mirrorRun) migrate(kind int) {
 	m.nextID += 20
 	table, name, mysql := m.tables[m.IntN(len(m.tables))], fmt.Sprint("n", m.nextID), m.from.kind == "mysql"
 	column, sql := &table.columns[m.IntN(len(table.columns))], "ALTER TABLE @."+table.name
 	switch {
+	case kind >= migrations-len(relaxations):
+		if mysql || m.to.kind == "mysql" {
+			return
+		}
+		steps := relaxations[migrations-1-kind]
+		m.awaitEqual() // a constraint that is dropped before the mirror starts counts as the destination's own
+		m.from.run(m.t, "%s", steps[0])
+		sql = fmt.Sprintf(steps[1], m.nextID+1)
 	case kind == 0:
 		sql, table.columns = sql+" ADD "+name+" int DEFAULT 7", append(table.columns, name)
 	case kind == 1:

@@ -20,6 +20,7 @@ type databaseEnd struct {
 
 	kind, schema string
 	primary      *postgrestest.Server // nil for MySQL
+	maria        *mysqltest.Server    // nil unless it is MariaDB
 	pooled       bool
 	standby      bool       // Weir reads from one
 	hosts        []*dbProxy // of the URL; the first leads to the server
@@ -33,14 +34,19 @@ func newDatabaseEnd(t *testing.T, r *rand.Rand, kind string, source bool) *datab
 	roundTrip, special, bin := time.Duration(r.IntN(3)/2*cdcSize(4, 40))*time.Millisecond, r.IntN(3) == 0, os.Getenv("WEIR_POSTGRES17")
 	name, user, address, options := postgrestest.Database, postgrestest.Admin, "", ""
 	if kind == "mysql" {
-		db := mysqltest.Shared(t)
+		db := mysqltest.New(t)
 		e.Server, name, user, address = db, mysqltest.Database, mysqltest.Admin, db.Address()
+		if db.Maria() {
+			e.maria, e.standby = db, special && source
+		}
 	} else {
 		e.primary = postgrestest.New(t, bin)
 		e.Server, e.pooled, e.standby = e.primary, special && bin != "" && !source, special && bin != "" && source
 		address = e.address(t)
 	}
-	if e.Exec(t, "CREATE SCHEMA "+e.schema); e.standby {
+	if e.Exec(t, "CREATE SCHEMA "+e.schema); e.standby && e.maria != nil {
+		address = e.maria.Replica(t).Address()
+	} else if e.standby {
 		e.Exec(t, "CREATE PUBLICATION everything FOR ALL TABLES WITH (publish_via_partition_root)")
 		e.Exec(t, "ALTER SYSTEM SET hot_standby_feedback = on")
 		address, name, options = e.primary.Standby(t).Address(), name+"?target_session_attrs=standby", ", 'publication' = 'everything'"
@@ -65,9 +71,19 @@ func (e *databaseEnd) run(t *testing.T, format string, args ...any) {
 	e.Exec(t, strings.ReplaceAll(fmt.Sprintf(format, args...), "@", e.schema))
 }
 
-// failOver replaces PostgreSQL by a standby at the URL's other host. The standby has no slots, and lacks the effects of lost.
+// failOver replaces the server by a standby at the URL's other host. The standby has no slots, and lacks the effects of lost.
 func (e *databaseEnd) failOver(t *testing.T, lost func()) {
 	t.Helper()
+	if e.maria != nil && !e.standby {
+		next := e.maria.Replica(t)
+		next.Exec(t, "STOP SLAVE; RESET SLAVE ALL")
+		lost()
+		e.hosts[0].target.Store("")
+		e.maria.Kill()
+		e.Server, e.maria = next, next
+		slices.Reverse(e.hosts)
+		e.hosts[0].target.Store(next.Address())
+	}
 	if e.primary == nil || e.standby {
 		return
 	}

@@ -50,9 +50,9 @@ func actionOf(kind batch.Kind) Action {
 }
 
 // appendEvents appends an event for each run of rows with the same action. The batch can be nil, and has no selection.
-func (r *reader) appendEvents(table *Table, b *batch.Batch) (err error) {
+func (r *reader) appendEvents(e *entry, b *batch.Batch) (err error) {
 	for from, to := 0, 0; err == nil && b != nil && from < b.Len(); from = to {
-		event := Event{Action: actionOf(b.Kind(from)), Table: table}
+		event := Event{Action: actionOf(b.Kind(from)), Table: e.Table}
 		for to < b.Len() && actionOf(b.Kind(to)) == event.Action {
 			to++
 		}
@@ -65,7 +65,9 @@ func (r *reader) appendEvents(table *Table, b *batch.Batch) (err error) {
 		if event.Action == Change || event.Action == Keep {
 			event.Rows = run
 		}
-		err = r.events.Append(event, b.Time(to-1))
+		if err = r.events.Append(event, b.Time(to-1)); err == nil && event.Action == Mark && e.Rules != nil {
+			err = r.events.Append(e.rulesEvent(), b.Time(to-1))
+		}
 		run.Release()
 	}
 	return err

@@ -121,7 +121,7 @@ func (r *reader) remove(e *entry) {
 }
 
 func (r *reader) member(e *entry) Member {
-	m := Member{Table: e.Table, Requested: e.Requested, OnAlter: func() { r.altered = true }}
+	m := Member{Table: e.Table, Rules: e.Rules, Requested: e.Requested, OnAlter: func() { r.altered = true }}
 	at := connector.Position(e.At)
 	if at == nil && !e.newRequest { // only a new request overrides on_data_lost
 		at = must(json.Marshal(cdc.Position{Requested: e.Requested}))

@@ -29,6 +29,8 @@ const (
 	Sweep Action = "sweep"
 	// Truncate deletes all rows.
 	Truncate Action = "truncate"
+	// Relax has the table's Rules. It follows Mark, and precedes the first row that requires changed rules.
+	Relax Action = "relax"
 	// Drop reports that the source no longer has the table.
 	Drop Action = "drop"
 )
@@ -38,6 +40,7 @@ type Event struct {
 	Action Action
 	Table  *Table
 	Rows   *batch.Batch // only with Change and Keep
+	Rules  *Rules       // only with Relax
 }
 
 // Encoder collects events.
@@ -60,6 +63,8 @@ func (e *Encoder) Append(event Event, time int64) error {
 			e.kinds = append(e.kinds, event.Rows.Kind(event.Rows.Row(i)))
 		}
 		e.data = rowbuffer.Append(e.data, event.Rows)
+	} else if event.Rules != nil {
+		e.data = must(json.Marshal(event.Rules))
 	}
 	for i, value := range [][]byte{[]byte(event.Action), definition, e.kinds, e.data} {
 		e.Column(i).AppendBytes(value)
@@ -93,6 +98,11 @@ func (d *Decoder) Each(b *batch.Batch, visit func(Event) error) error {
 		switch event.Action {
 		case Mark, Sweep, Truncate, Drop:
 			err = visit(event)
+		case Relax:
+			event.Rules = &Rules{}
+			if err = json.Unmarshal(b.Columns[3].BytesAt(row), event.Rules); err == nil {
+				err = visit(event)
+			}
 		case Change, Keep:
 			err = rowbuffer.Each(b.Columns[3].BytesAt(row), of.rows, func(rows *batch.Batch) error {
 				if rows.Len() != len(kinds) {

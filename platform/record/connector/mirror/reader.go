@@ -21,7 +21,7 @@ type reader struct {
 	tables *tableSet
 	logAt  connector.Position  // where inner was opened
 	inner  connector.LogReader // nil if no table is active
-	active []*Table            // of inner
+	active []*entry            // of inner
 	// delivered is the progress of inner up to the last fetch that was converted.
 	delivered connector.LogProgress
 	failed    map[string]time.Time // when each table last failed
@@ -48,7 +48,7 @@ const retryWindow = time.Minute
 func (r *reader) noteFailure(err error) bool {
 	at, ok := errors.AsType[*cdc.TableError](err)
 	if ok = ok && errors.Is(err, connector.ErrPermanent); ok {
-		r.failure = &failure{r.active[at.Table].Name, at.Err}
+		r.failure = &failure{r.active[at.Table].Table.Name, at.Err}
 	}
 	return ok
 }
@@ -104,8 +104,11 @@ func (r *reader) open(ctx context.Context) (err error) {
 	r.active = nil
 	for i := range r.tables.Tables {
 		if e := &r.tables.Tables[i]; e.active() {
-			if members, r.active = append(members, r.member(e)), append(r.active, e.Table); e.At == nil {
+			if members, r.active = append(members, r.member(e)), append(r.active, e); e.At == nil {
 				marks = append(marks, Event{Action: Mark, Table: e.Table})
+			}
+			if e.Rules != nil && (e.At == nil || e.newRules) {
+				marks = append(marks, e.rulesEvent())
 			}
 		}
 	}
@@ -116,7 +119,8 @@ func (r *reader) open(ctx context.Context) (err error) {
 	if r.inner, err = r.db.OpenLog(ctx, members); err == nil {
 		r.delivered, r.announced = r.inner.Progress(), append(r.announced, marks...)
 		for i := range r.tables.Tables {
-			r.tables.Tables[i].newRequest = false
+			e := &r.tables.Tables[i]
+			e.newRequest, e.newRules = false, false
 		}
 	}
 	return err
@@ -201,11 +205,11 @@ func (r *reader) interruptible() bool {
 
 // scanning reports whether a table without a key is being copied, which cannot be resumed.
 func (r *reader) scanning() bool {
-	if r.delivered.Snapshot == "" || !slices.ContainsFunc(r.active, func(t *Table) bool { return len(t.Key) == 0 }) {
+	if r.delivered.Snapshot == "" || !slices.ContainsFunc(r.active, func(e *entry) bool { return len(e.Table.Key) == 0 }) {
 		return false
 	}
 	for i, s := range r.delivered.Status() {
-		if s.Copied > 0 && len(r.active[i].Key) == 0 {
+		if s.Copied > 0 && len(r.active[i].Table.Key) == 0 {
 			return true
 		}
 	}

@@ -37,7 +37,8 @@ type Member struct {
 	*Table
 	// After is the table's position, or only the log's part of it if the table joins the log. It is nil if the log is new.
 	After     connector.Position
-	Requested int64 // see connector.ResyncRequest
+	Requested int64  // see connector.ResyncRequest
+	Rules     *Rules // can be nil
 	// OnAlter is called by the log reader before it returns changes that may require another definition.
 	OnAlter func()
 }
@@ -51,6 +52,7 @@ type Found struct {
 	// Renamed otherwise maps the previous names of columns to their new names, or to "" if they were dropped.
 	Renamed map[string]string
 	Parents []string // the tables that it references
+	Rules   *Rules   // can be nil
 	Problem string   // why its changes cannot be read
 }
 

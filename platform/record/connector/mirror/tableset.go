@@ -29,6 +29,7 @@ type entry struct {
 	Origin      string   `json:"origin,omitempty"`
 	Numbers     []int    `json:"numbers,omitempty"`
 	Parents     []string `json:"parents,omitempty"`
+	Rules       *Rules   `json:"rules,omitempty"`
 
 	Absent bool `json:"absent,omitempty"` // dropped or excluded
 	// Stale is the reason why the table has stopped. It is tried again after a resync request that is newer than Requested, and
@@ -40,6 +41,7 @@ type entry struct {
 	At json.RawMessage `json:"at,omitempty"`
 
 	staleParent string
+	newRules    bool // no event has contained Rules yet
 	newRequest  bool // the log has not been opened with Requested yet
 }
 
@@ -110,6 +112,7 @@ func (s *tableSet) define(e *entry, found *Found) {
 		e.At = nil
 	}
 	e.Table, e.Origin, e.Numbers = &table, found.Origin, found.Numbers
+	e.Rules, e.newRules = found.Rules, true
 }
 
 // predecessor returns the index that a column had in the stored definition, or -1.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/mirror"
@@ -43,15 +44,7 @@ func (p *publication) reconcile(ctx context.Context, t *table) (*Layout, error) 
 // execute runs DDL, after which the table has another binding.
 func (p *publication) execute(ctx context.Context, t *table, before *Layout, after binding, statements ...string) (err error) {
 	run := func() error {
-		return p.step(ctx, func() error {
-			last := len(statements) - 1
-			for _, sql := range slices.Concat(p.dialect.BeforeDDL, statements[:last]) {
-				if err := p.session.Queue(ctx, sql); err != nil {
-					return err
-				}
-			}
-			return p.session.Run(ctx, statements[last])
-		})
+		return p.step(ctx, func() error { return p.limitLockWait(p.runDDL(ctx, statements)) })
 	}
 	switch {
 	case len(statements) == 0:
@@ -64,6 +57,28 @@ func (p *publication) execute(ctx context.Context, t *table, before *Layout, aft
 	}
 	if t.Intent, p.dirty[t] = nil, true; err == nil {
 		t.binding = after
+	}
+	return err
+}
+
+func (p *publication) runDDL(ctx context.Context, statements []string) error {
+	last := len(statements) - 1
+	for _, sql := range slices.Concat(p.dialect.BeforeDDL, statements[:last]) {
+		if err := p.session.Queue(ctx, sql); err != nil {
+			return err
+		}
+	}
+	return p.session.Run(ctx, statements[last])
+}
+
+// limitLockWait makes a lock timeout permanent once the other tables have waited long enough.
+func (p *publication) limitLockWait(err error) error {
+	switch {
+	case !p.dialect.IsLockTimeout(err):
+	case p.blocked.IsZero():
+		p.blocked = time.Now()
+	case time.Since(p.blocked) > p.cfg.MaxLockWait:
+		return database.Permanent(err, "another transaction in the destination has blocked a schema change for %s; resync the table after it has ended", p.cfg.MaxLockWait)
 	}
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -29,6 +30,8 @@ type Config struct {
 	EnforceForeignKeys bool
 	// WindowBytes bounds the rows that a publication collects before it writes them. Zero selects the default.
 	WindowBytes int
+	// MaxLockWait is how long all tables wait for the lock that DDL requires on one of them. Zero selects the default.
+	MaxLockWait time.Duration
 }
 
 // Kind returns the sink of a mirror connector. If nested is set, each database of a server has its own schemas.

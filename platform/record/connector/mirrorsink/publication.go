@@ -160,6 +160,8 @@ func (p *publication) apply(ctx context.Context, t *table, e mirror.Event) error
 	case t.Stopped != "":
 	case !slices.Equal(t.Columns, e.Table.Columns) || !slices.Equal(t.Key, e.Table.Key):
 		return p.stop(ctx, t, "the destination has no snapshot of the table's current definition")
+	case e.Action == mirror.Relax:
+		return p.stopOn(ctx, t, p.relax(ctx, t, e.Rules))
 	case e.Action == mirror.Sweep:
 		p.swept = append(p.swept, t)
 	case e.Action == mirror.Truncate:

@@ -34,7 +34,8 @@ type Dialect struct {
 	Upsert func(key, column string) string
 	// BeforeDDL are the statements that limit the wait for a lock, because new readers queue behind waiting DDL.
 	// The timeout must be a transient error, so that the publication releases its other locks and is retried.
-	BeforeDDL []string
+	BeforeDDL     []string
+	IsLockTimeout func(error) bool
 	// TransactionalDDL is set if DDL can be rolled back, and a failed statement requires a rollback to a savepoint.
 	TransactionalDDL bool
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
@@ -17,7 +18,10 @@ import (
 // maxAttempts bounds the immediate retries of a publication that conflicts with another transaction.
 const maxAttempts = 5
 
-const defaultWindowBytes = 16 << 20
+const (
+	defaultWindowBytes = 16 << 20
+	defaultMaxLockWait = time.Minute
+)
 
 // Sink applies the events of a mirror exactly once.
 type Sink struct {
@@ -33,6 +37,8 @@ type Sink struct {
 	asOf    uint64            // the checkpoint that tables describes
 	// reported is the end of the rows whose rejections the last call of Publish has returned, or nil.
 	reported *position
+	// blocked is when DDL of the current publication first failed to get its lock, or zero.
+	blocked time.Time
 }
 
 // New returns a sink that connects on first use.
@@ -42,6 +48,7 @@ func New(cfg Config, dialect Dialect, session Session) (connector.Sink, error) {
 		return nil, err
 	}
 	cfg.WindowBytes = cmp.Or(cfg.WindowBytes, defaultWindowBytes)
+	cfg.MaxLockWait = cmp.Or(cfg.MaxLockWait, defaultMaxLockWait)
 	return &Sink{cfg: cfg, dialect: dialect, session: session, marks: marks}, nil
 }
 
@@ -116,7 +123,9 @@ func (s *Sink) publish(ctx context.Context, all []connector.Transaction, spilled
 			t.discardRows()
 		}
 		if err == nil || connector.ClassOf(err) == connector.BadRecord && len(p.dirty) == 0 && s.session.Run(ctx, "ROLLBACK") == nil {
-			s.session.Unlock(ctx)
+			if s.session.Unlock(ctx); err == nil {
+				s.blocked = time.Time{}
+			}
 			return err
 		}
 		s.tables = nil

@@ -23,12 +23,13 @@ type tableState struct {
 	// Writer has received the last Mark. Column IDs are comparable only within one writer.
 	Writer string `json:"writer"`
 	binding
-	Intent   *intent `json:"intent,omitempty"`
-	Snapshot string  `json:"snapshot,omitempty"`
-	Dropped  bool    `json:"dropped,omitempty"` // at the source
-	Stopped  string  `json:"stopped,omitempty"` // why events are skipped until the next Mark
-	Warning  string  `json:"warning,omitempty"` // why the table differs from the source although it is written
-	Rejects  string  `json:"rejects,omitempty"` // the table of another writer, if the row only records a rejection
+	Constraints sourceConstraints `json:"constraints,omitzero"`
+	Intent      *intent           `json:"intent,omitempty"`
+	Snapshot    string            `json:"snapshot,omitempty"`
+	Dropped     bool              `json:"dropped,omitempty"` // at the source
+	Stopped     string            `json:"stopped,omitempty"` // why events are skipped until the next Mark
+	Warning     string            `json:"warning,omitempty"` // why the table differs from the source although it is written
+	Rejects     string            `json:"rejects,omitempty"` // the table of another writer, if the row only records a rejection
 }
 
 // binding relates a destination table to its source. It is valid only while the table has the same Layout.Identity.

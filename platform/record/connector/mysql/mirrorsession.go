@@ -14,7 +14,8 @@ import (
 
 var mirrorDialect = mirrorsink.Dialect{
 	Quote: quote, Literal: text, SameName: strings.EqualFold, Widens: widensType,
-	BeforeDDL: []string{"SET SESSION lock_wait_timeout = 2"},
+	BeforeDDL:     []string{"SET SESSION lock_wait_timeout = 2"},
+	IsLockTimeout: func(err error) bool { return numberOf(err) == lockWaitTimeout },
 	Upsert: func(_, column string) string {
 		return fmt.Sprintf("ON DUPLICATE KEY UPDATE %s = VALUES(%[1]s)", column)
 	},

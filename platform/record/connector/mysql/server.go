@@ -88,6 +88,7 @@ const (
 	rowIsReferenced        = 1451
 	noReferencedRow        = 1452
 	tooManyUserConnections = 1203
+	lockWaitTimeout        = 1205
 	userLimitReached       = 1226
 	tooManyPrepared        = 1461
 )

@@ -72,6 +72,9 @@ func (r *tableReader) accept(in *inspection) (lost string, err error) {
 	case in.published == nil:
 		return fmt.Sprintf("publication %s was dropped", r.publication), nil
 	}
+	if in.rules != nil && !in.rules.Equal(r.cfg.rules) {
+		r.cfg.onAlter()
+	}
 	r.warnOfUnidentifiedPartitions(in.unidentified)
 	if r.markExact(in.now); in.old != nil && in.now.Publication.differs(in.old.Publication) {
 		lost = fmt.Sprintf("publication %s was altered or recreated, so it may have omitted changes", r.publication)

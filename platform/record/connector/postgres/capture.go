@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/cdc"
+	"github.com/weirstream/weir/platform/record/connector/mirror"
 )
 
 // Start selects where a source without a position starts.
@@ -25,6 +26,7 @@ const (
 // CaptureConfig configures a Capture.
 type CaptureConfig struct {
 	onAlter func() // see mirror.Member; nil for other sources
+	rules   *mirror.Rules
 
 	Server      Server
 	Table       Name

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,6 +10,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/weirstream/weir/platform/record/connector/mirror"
 )
 
 // check is a comparison of the catalog with the positions of some tables. It refers to no state of the reader, so that it can
@@ -41,6 +44,7 @@ type inspection struct {
 	published    *publication // nil: the publication does not exist
 	unidentified []string     // partitions
 	now          *catalogState
+	rules        *mirror.Rules
 	findings
 }
 
@@ -71,6 +75,9 @@ func (c *check) run(ctx context.Context, locks lockPolicy) error {
 	for i := range c.tables {
 		s.tables, s.publications = append(s.tables, c.tables[i].cfg.Table), append(s.publications, c.tables[i].publication)
 	}
+	if slices.ContainsFunc(c.tables, func(in inspection) bool { return in.cfg.rules != nil }) {
+		s.queries = append(s.queries, tableRules)
+	}
 	found, once, err := s.run(ctx, c.conn)
 	if err != nil {
 		return err
@@ -90,6 +97,11 @@ func (c *check) inspect(ctx context.Context, in *inspection, found surveyed, wai
 		return err
 	}
 	results := found.results[len(describeQueries):]
+	if in.cfg.rules != nil {
+		if err := json.Unmarshal(results[5][0][0], &in.rules); err != nil {
+			return err
+		}
+	}
 	if in.published, err = publicationFrom(in.publication, results[0]); err != nil || in.published == nil {
 		return err
 	}

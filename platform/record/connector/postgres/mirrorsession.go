@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/mirrorsink"
@@ -20,7 +21,8 @@ var mirrorDialect = mirrorsink.Dialect{
 	SameName: func(a, b string) bool { return a == b },
 	Widens:   func(from, to string) bool { return capacityOf(to).Holds(capacityOf(from)) },
 	// Autovacuum yields its lock only after deadlock_timeout, which defaults to one second.
-	BeforeDDL: []string{"SET LOCAL lock_timeout = '2s'"},
+	BeforeDDL:     []string{"SET LOCAL lock_timeout = '2s'"},
+	IsLockTimeout: func(err error) bool { return codeOf(err) == lockNotAvailable },
 	Upsert: func(key, column string) string {
 		return fmt.Sprintf("ON CONFLICT (%s) DO UPDATE SET %s = EXCLUDED.%[2]s", key, column)
 	},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -181,4 +182,42 @@ func TestMirrorSinkStopsAtTriggersThatItCannotSkip(t *testing.T) {
 	resync(true)
 	h.Exec("GRANT SET ON PARAMETER session_replication_role TO @")
 	resync(false)
+}
+
+func TestMirrorSinkFollowsTheRulesOfItsSource(t *testing.T) {
+	const schema = "CREATE TYPE @.size AS ENUM ('m'); CREATE TABLE @.t (id int PRIMARY KEY, size @.size NOT NULL, n int CHECK (n > 0), UNIQUE (id, n)) PARTITION BY LIST (id)"
+	h := mirrorsinktest.New(t, mirrorDestination(t))
+	h.Exec(schema + "; ALTER TABLE @.t ADD CONSTRAINT own CHECK (n < 9)")
+	h.Config.Exclusive = true
+	h.Restart()
+	f := followMirror(t, schema)
+	f.forward = h.Write
+	f.restart(`"types": "native", "destination": "d",`)
+	f.await("sweep t integer")
+	for _, step := range [][2]string{
+		{"CREATE TABLE @.p PARTITION OF @.t FOR VALUES IN (-1, 2, 3, 4)", "-1, 'm', 1"},
+		{"ALTER TYPE @.size ADD VALUE 's' BEFORE 'm'", "2, 's', 1"},
+		{"ALTER TABLE @.t ALTER size DROP NOT NULL; ALTER TABLE @.t RENAME CONSTRAINT t_n_check TO positive; ALTER INDEX @.t_id_n_key RENAME TO pair", "3, NULL, 1"},
+		{"ALTER TABLE @.t DROP CONSTRAINT positive", "4, 'm', 0"},
+	} {
+		f.exec(step[0])
+		f.exec("INSERT INTO @.t VALUES (" + step[1] + ")")
+		if slices.Contains(f.await("change t integer"), "mark t integer") {
+			t.Errorf("%s has caused a snapshot", step[0])
+		}
+		h.Commit()
+	}
+	h.Expect("SELECT string_agg(id::text, ' ' ORDER BY size, id) FROM @.t", "2 -1 4 3")
+	h.Expect("SELECT conname FROM pg_constraint WHERE conrelid = '@.t'::regclass AND contype <> 'n' ORDER BY 1", "own", "t_id_n_key", "t_pkey")
+}
+
+func TestOnlyLiteralPartitionBoundsAreCopied(t *testing.T) {
+	for bound, want := range map[string]bool{
+		"FOR VALUES FROM ('2026-01-01', MINVALUE) TO ('it''s', 1.5)": true, "FOR VALUES WITH (modulus 4, remainder 0)": true, "DEFAULT": true,
+		"FOR VALUES IN (random())": false, "FOR VALUES IN (1) TABLESPACE other": false, "FOR VALUES IN (--'\nrandom()--')": false,
+	} {
+		if partitionBound.MatchString(bound) != want {
+			t.Errorf("%s: want %t", bound, want)
+		}
+	}
 }

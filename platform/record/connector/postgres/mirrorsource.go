@@ -3,9 +3,11 @@ package postgres
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -42,18 +44,21 @@ type mirroredSchema struct {
 }
 
 // schemaTables lists the tables of a schema with a hash of their definitions. The tables of extensions are not user data.
-const schemaTables = "SELECT relname, left(md5(concat_ws('/', c.oid, relreplident, relpersistence, relowner, relacl, relrowsecurity, " +
+const schemaTables = "SELECT relname, left(md5(concat_ws('/', c.oid, relreplident, relpersistence, relowner, relacl, relrowsecurity, CASE WHEN $2 THEN " + rulesOf + " END, " +
 	"(SELECT string_agg(concat_ws(':', attnum, attname, atttypid, atttypmod, " + generationOID + "), ',' ORDER BY attnum) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0), " +
 	"(SELECT string_agg(concat_ws(':', indkey, indisprimary, indisreplident), ',' ORDER BY indexrelid) FROM pg_index WHERE indrelid = c.oid AND (indisprimary OR indisreplident)), " +
 	"(SELECT string_agg(confrelid::text, ',' ORDER BY oid) FROM pg_constraint WHERE conrelid = c.oid AND contype = 'f'))), 16) " +
 	"FROM pg_namespace AS n LEFT JOIN pg_class AS c ON relnamespace = n.oid AND relkind IN ('r', 'p') AND NOT relispartition AND " +
 	"NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e' OFFSET 0) WHERE nspname = $1"
 
+// hasRules reports whether the destination can use mirror.Rules.
+func (m *mirroredSchema) hasRules() bool { return m.options.Types == mirror.NativeTypes }
+
 func (m *mirroredSchema) List(ctx context.Context) (_ map[string]string, err error) {
 	if m.conn, err = m.server.reuse(ctx, m.conn); err != nil {
 		return nil, err
 	}
-	rows, err := query(ctx, m.conn, schemaTables, m.options.Schema)
+	rows, err := query(ctx, m.conn, schemaTables, m.options.Schema, strconv.FormatBool(m.hasRules()))
 	if err == nil && len(rows) == 0 {
 		err = database.Permanent(nil, "schema %q does not exist in database %q; names are case-sensitive", m.options.Schema, m.server.Database)
 	}
@@ -73,7 +78,7 @@ const (
 )
 
 func (m *mirroredSchema) Describe(ctx context.Context, tables []mirror.Member) (map[string]mirror.Found, error) {
-	s := survey{queries: slices.Concat(describeQueries, []string{tableAccess, tableParents}), locks: omitSizes}
+	s := survey{queries: slices.Concat(describeQueries, []string{tableAccess, tableParents, tableRules}), locks: omitSizes}
 	for _, t := range tables {
 		s.tables = append(s.tables, database.Qualify(m.options.Schema, t.Name))
 	}
@@ -92,6 +97,11 @@ func (m *mirroredSchema) Describe(ctx context.Context, tables []mirror.Member) (
 		found, more := m.define(tables[i].Name, t), result.results[len(describeQueries):]
 		for _, v := range more[1] {
 			found.Parents = append(found.Parents, string(v[0]))
+		}
+		if m.hasRules() {
+			if err := json.Unmarshal(more[2][0][0], &found.Rules); err != nil {
+				return nil, err
+			}
 		}
 		switch err := t.checkIdentity(found.Key); {
 		case !isTrue(more[0][0][0]):
@@ -155,7 +165,7 @@ func (m *mirroredSchema) OpenLog(ctx context.Context, members []mirror.Member) (
 		cfg := m.leader.cfg
 		cfg.Table, cfg.Key, cfg.ExactFloats, cfg.ExactNumbers = database.Qualify(m.options.Schema, t.Name), t.Key, true, true
 		cfg.DefaultPublication, cfg.Publication = cfg.Publication == "", cmp.Or(cfg.Publication, cfg.Slot)
-		cfg.onAlter = t.OnAlter
+		cfg.onAlter, cfg.rules = t.OnAlter, t.Rules
 		if cfg.Schema, err = t.Schema(); err != nil {
 			return nil, &cdc.TableError{Table: i, Err: connector.InvalidConfig(err)}
 		}

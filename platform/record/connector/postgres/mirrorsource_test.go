@@ -21,6 +21,7 @@ type mirrorFollower struct {
 	schema   string
 	source   connector.Source
 	reader   connector.LogReader
+	forward  func(mirror.Event) // can be nil
 	requests []connector.ResyncRequest
 	events   []string // each is the action, the table and the native type of its last column
 }
@@ -87,6 +88,9 @@ func (f *mirrorFollower) await(event string) []string {
 		if err == nil && len(fetch.Tables) > 0 && fetch.Tables[0].Batch != nil {
 			err = new(mirror.Decoder).Each(fetch.Tables[0].Batch, func(e mirror.Event) error {
 				f.events = append(f.events, fmt.Sprintf("%s %s %s", e.Action, e.Table.Name, e.Table.Columns[len(e.Table.Columns)-1].Native))
+				if f.forward != nil {
+					f.forward(e)
+				}
 				return nil
 			})
 		}

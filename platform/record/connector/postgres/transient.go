@@ -47,6 +47,9 @@ func (r *tableReader) noteLabels(m *change) {
 			next.Columns = maps.Clone(next.Columns)
 			column.Written = append(slices.Clone(column.Written), label)
 			next.Columns[name], r.at.Catalog = column, &next
+			if r.cfg.rules != nil { // the destination may lack the label
+				r.requireCheck()
+			}
 		}
 	}
 }

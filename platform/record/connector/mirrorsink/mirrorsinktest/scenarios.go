@@ -215,20 +215,28 @@ func rounding(h *Harness) {
 	}
 }
 
-// BlockedDDL checks that DDL stops waiting for a reader, and succeeds later. run executes SQL on one other connection.
+// BlockedDDL checks that DDL stops waiting for a reader, and finally stops only its table. run executes SQL on one other connection.
 func BlockedDDL(h *Harness, run func(sql string) error) {
+	h.Config.MaxLockWait = time.Millisecond // so that the second attempt is the last
+	h.Restart()
 	h.Snapshot(h.Table("t", "id", idColumn), `{"id":1}`)
 	h.Commit()
 	h.must(errors.Join(run("BEGIN"), run("SELECT * FROM "+h.Config.Schema+".t")))
 	h.Snapshot(h.Table("t", "id", idColumn, valueColumn), `{"id":1,"v":2}`)
+	h.Snapshot(h.Table("other", "id", idColumn), `{"id":3}`)
 	t := h.prepare()
-	ctx, cancel := context.WithTimeout(h.t.Context(), 15*time.Second)
+	ctx, cancel := context.WithTimeout(h.t.Context(), 60*time.Second)
 	defer cancel()
 	if err := h.Sink.Publish(ctx, t); err == nil || ctx.Err() != nil || connector.ClassOf(err) != connector.Transient {
 		h.t.Fatalf("got %v, want a lock timeout", err)
 	}
 	h.Expect("SELECT * FROM @.t", "1")
-	h.must(run("COMMIT"))
 	h.must(h.Sink.Publish(h.t.Context(), t))
+	h.ExpectStale("t")
+	h.Expect("SELECT * FROM @.other", "3")
+	h.must(run("COMMIT"))
+	h.Snapshot(h.Table("t", "id", idColumn, valueColumn), `{"id":1,"v":2}`)
+	h.Commit()
+	h.ExpectStale()
 	h.Expect("SELECT * FROM @.t", "1 2")
 }
