@@ -18,6 +18,8 @@ type conn struct {
 	driver.Conn
 	socket net.Conn // below the driver, and below TLS
 	broken bool
+	// prefetched contains results for all, by query.
+	prefetched map[string][][][]byte
 }
 
 // note marks the connection as broken if an error has made it unusable.
@@ -56,20 +58,35 @@ func (c *conn) ask(ctx context.Context, sql string) (*answer, error) {
 	if err != nil {
 		return nil, c.note(err)
 	}
+	return c.answerOf(rows), nil
+}
+
+func (c *conn) answerOf(rows driver.Rows) *answer {
 	n := len(rows.Columns())
-	return &answer{conn: c, rows: rows, got: make([]driver.Value, n), values: make([][]byte, n)}, nil
+	return &answer{conn: c, rows: rows, got: make([]driver.Value, n), values: make([][]byte, n)}
 }
 
 // all returns the rows of a query with a small result.
 func (c *conn) all(ctx context.Context, sql string) (rows [][][]byte, err error) {
+	if rows, ok := c.prefetched[sql]; ok {
+		return rows, nil
+	}
 	a, err := c.ask(ctx, sql)
 	if err != nil {
 		return nil, err
 	}
+	if rows, err = a.rest(); err != nil {
+		return nil, err
+	}
+	return rows, a.rows.Close()
+}
+
+// rest returns copies of the remaining rows.
+func (a *answer) rest() (rows [][][]byte, _ error) {
 	for {
 		values, err := a.next()
 		if errors.Is(err, io.EOF) {
-			return rows, a.rows.Close()
+			return rows, nil
 		}
 		if err != nil {
 			return nil, err

@@ -21,9 +21,7 @@ func (l *link) ForeignKeys(ctx context.Context) ([]database.ForeignKey, error) {
 }
 
 func (t *table) readForeignKeys(ctx context.Context, c *conn) (keys []database.ForeignKey, err error) {
-	schema, table := text(t.schema), text(t.bare)
-	columns, err := c.all(ctx, "SELECT CONSTRAINT_NAME, COLUMN_NAME, REFERENCED_TABLE_SCHEMA, REFERENCED_TABLE_NAME, REFERENCED_COLUMN_NAME FROM information_schema.KEY_COLUMN_USAGE "+
-		"WHERE TABLE_SCHEMA = "+schema+" AND TABLE_NAME = "+table+" AND REFERENCED_TABLE_NAME IS NOT NULL ORDER BY CONSTRAINT_NAME, ORDINAL_POSITION")
+	columns, err := c.all(ctx, t.foreignKeysQuery())
 	if err != nil || len(columns) == 0 {
 		return nil, err
 	}
@@ -41,8 +39,7 @@ func (t *table) readForeignKeys(ctx context.Context, c *conn) (keys []database.F
 		byName[string(v[0])] = len(keys)
 		keys = append(keys, database.ForeignKey{Child: t.name, Columns: column, Parent: quote(string(v[2])) + "." + quote(string(v[3])), ParentColumns: parentColumn, Nullable: nullable})
 	}
-	cascading, err := c.all(ctx, "SELECT CONSTRAINT_NAME FROM information_schema.REFERENTIAL_CONSTRAINTS "+
-		"WHERE CONSTRAINT_SCHEMA = "+schema+" AND TABLE_NAME = "+table+" AND DELETE_RULE NOT IN ('RESTRICT', 'NO ACTION')")
+	cascading, err := c.all(ctx, t.cascadesQuery())
 	for _, v := range cascading {
 		if i, ok := byName[string(v[0])]; ok {
 			keys[i].Cascades = true

@@ -70,8 +70,13 @@ func (m *mirroredSchema) List(ctx context.Context) (_ map[string]string, err err
 
 func (m *mirroredSchema) Describe(ctx context.Context, members []mirror.Member) (map[string]mirror.Found, error) {
 	out := map[string]mirror.Found{}
-	for _, member := range members {
-		name := database.Qualify(m.options.Schema, member.Name)
+	names := make([]Name, len(members))
+	for i, member := range members {
+		names[i] = database.Qualify(m.options.Schema, member.Name)
+	}
+	defer m.server.prefetch(ctx, m.conn, names)()
+	for i, member := range members {
+		name := names[i]
 		delete(m.previous, name)
 		t, err := m.server.describe(ctx, m.conn, name)
 		if errors.Is(err, errNoTable) {

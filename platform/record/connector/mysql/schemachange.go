@@ -219,8 +219,8 @@ func (l *logReader) withConnection(ctx context.Context, do func(*conn) error) er
 
 // warnOfCascades reports foreign keys whose actions change captured rows. InnoDB does not write those changes to the binlog.
 func (r *tableReader) warnOfCascades(ctx context.Context, c *conn) error {
-	rows, err := c.all(ctx, "SHOW CREATE TABLE "+r.table.name) // information_schema hides foreign keys from users with only SELECT
-	if numberOf(err) == tableDenied {                          // the user has only column privileges
+	rows, err := c.all(ctx, r.table.createQuery()) // information_schema hides foreign keys from users with only SELECT
+	if numberOf(err) == tableDenied {              // the user has only column privileges
 		return nil
 	}
 	if err != nil {

@@ -23,7 +23,7 @@ type Server struct{ database.Server }
 
 // connect opens a connection and authenticates.
 func (s *Server) connect(ctx context.Context) (*conn, error) {
-	return database.Connect(ctx, &s.Server, func(one database.Server) (*conn, error) { return (&Server{one}).connectHost(ctx) })
+	return database.Connect(ctx, &s.Server, func(one database.Server) (*conn, error) { return (&Server{one}).connectHost(ctx, false) })
 }
 
 func (s *Server) checkRole(ctx context.Context, c *conn) error {
@@ -34,12 +34,13 @@ func (s *Server) checkRole(ctx context.Context, c *conn) error {
 	return cmp.Or(err, s.CheckRole(set["read_only"] != "OFF"))
 }
 
-func (s *Server) connectHost(ctx context.Context) (*conn, error) {
+func (s *Server) connectHost(ctx context.Context, multiStatements bool) (*conn, error) {
 	cfg := mysql.NewConfig()
 	cfg.User, cfg.Passwd, cfg.Net, cfg.Addr, cfg.DBName = s.User, s.Password, "tcp", s.Address(), s.Database
 	cfg.TLS, cfg.AllowFallbackToPlaintext = s.TLS, s.PlainToo
 	cfg.AllowCleartextPasswords = s.TLS != nil && !s.TLS.InsecureSkipVerify
 	cfg.Collation, cfg.Logger, cfg.MaxAllowedPacket = "utf8mb4_general_ci", new(mysql.NopLogger), 0
+	cfg.MultiStatements = multiStatements
 	c := new(conn)
 	cfg.DialFunc = func(ctx context.Context, network, address string) (_ net.Conn, err error) {
 		if c.socket, err = s.Dial(ctx, network, address); err != nil {

@@ -27,8 +27,10 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 	if l.master, err = l.server.master(ctx, c); err != nil {
 		return err
 	}
+	unknown := func(r *tableReader) bool { return r.table == nil || !r.Mirrored || r.at.Table == "" }
+	forget := l.prefetch(ctx, c, l.Filter(unknown))
 	err = l.Each(func(r *tableReader) error {
-		if r.table != nil && r.Mirrored && r.at.Table != "" { // from the previous reader
+		if !unknown(r) { // from the previous reader
 			return r.useTable(ctx, c, r.table)
 		}
 		err := r.describe(ctx, c)
@@ -37,7 +39,7 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 		}
 		return err
 	})
-	if err != nil {
+	if forget(); err != nil {
 		return err
 	}
 	l.NoteAdvance()
@@ -180,6 +182,7 @@ func (l *logReader) reset(ctx context.Context, c *conn, initial bool) error {
 	if err != nil {
 		return err
 	}
+	defer l.prefetch(ctx, c, l.Tables)()
 	err = l.Each(func(r *tableReader) error { // afterward, so that the binlog has any later DDL
 		err := r.describe(ctx, c)
 		r.at = tablePosition{Position: r.at.Position, Table: r.table.name, Columns: r.table.definitions()}

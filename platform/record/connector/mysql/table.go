@@ -129,23 +129,16 @@ type table struct {
 
 // describe looks up a table.
 func (s *Server) describe(ctx context.Context, c *conn, name Name) (*table, error) {
-	parts, err := name.Parts()
+	named, err := s.named(name)
 	if err != nil {
 		return nil, database.Permanent(err, "%v", err)
 	}
-	in := text(s.Database)
-	if len(parts) == 2 {
-		in = text(parts[0])
-	}
-	bare := text(parts[len(parts)-1])
-	rows, err := c.all(ctx, "SELECT t.TABLE_SCHEMA, t.TABLE_NAME, t.TABLE_TYPE, COALESCE(t.ENGINE, ''), COALESCE(t.TABLE_ROWS, 0), COALESCE(e.TRANSACTIONS, 'YES'), @@lower_case_table_names, t.TABLE_COLLATION "+
-		"FROM information_schema.TABLES AS t LEFT JOIN information_schema.ENGINES AS e ON e.ENGINE = t.ENGINE WHERE t.TABLE_SCHEMA = "+in+" AND t.TABLE_NAME = "+bare+
-		" ORDER BY CAST(t.TABLE_NAME AS BINARY) = CAST("+bare+" AS BINARY) DESC LIMIT 1")
+	rows, err := c.all(ctx, named.tableQuery())
 	if err != nil {
 		return nil, s.explain(err)
 	}
 	if len(rows) == 0 {
-		return nil, database.Permanent(errNoTable, "table %[2]s does not exist in database %[3]q at %[4]s, or user %[1]q has no access to it", s.User, name, strings.Trim(in, "'"), s.Address())
+		return nil, database.Permanent(errNoTable, "table %[2]s does not exist in database %[3]q at %[4]s, or user %[1]q has no access to it", s.User, name, named.schema, s.Address())
 	}
 	r := rows[0]
 	t := &table{schema: string(r[0]), bare: string(r[1]), view: strings.Contains(string(r[2]), "VIEW"), engine: string(r[3]), atomic: string(r[5]) == "YES"}
@@ -170,8 +163,7 @@ func (t *table) where() string {
 }
 
 func (t *table) readColumns(ctx context.Context, c *conn) (columns []column, _ error) {
-	rows, err := c.all(ctx, "SELECT COLUMN_NAME, LOWER(DATA_TYPE), COLUMN_TYPE, IS_NULLABLE, COLUMN_DEFAULT IS NULL AND EXTRA NOT LIKE '%auto_increment%', COALESCE(GENERATION_EXPRESSION, ''), COALESCE(CHARACTER_SET_NAME, ''), EXTRA LIKE '%VIRTUAL%', EXTRA LIKE '%auto_increment%', COALESCE(COLLATION_NAME, '') "+
-		"FROM information_schema.COLUMNS"+t.where()+" ORDER BY ORDINAL_POSITION")
+	rows, err := c.all(ctx, t.columnsQuery())
 	if err != nil {
 		return nil, err
 	}
@@ -184,8 +176,7 @@ func (t *table) readColumns(ctx context.Context, c *conn) (columns []column, _ e
 }
 
 func (t *table) readUniqueIndexes(ctx context.Context, c *conn) error {
-	rows, err := c.all(ctx, "SELECT INDEX_NAME, COALESCE(COLUMN_NAME, ''), SUB_PART IS NULL AND COLUMN_NAME IS NOT NULL FROM information_schema.STATISTICS"+t.where()+
-		" AND NON_UNIQUE = 0 ORDER BY INDEX_NAME = 'PRIMARY' DESC, INDEX_NAME, SEQ_IN_INDEX")
+	rows, err := c.all(ctx, t.indexesQuery())
 	if err != nil {
 		return err
 	}
