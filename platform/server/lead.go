@@ -75,6 +75,7 @@ func (s *process) lead(ctx, running context.Context) error {
 	s.tasks.Go(func() { s.runFirstStarts(running) })
 	s.tasks.Go(func() { s.shadows.Run(running) })
 	s.tasks.Go(func() { s.verifier.Run(running) })
+	s.tasks.Go(func() { s.pipelines.Resync.RunRepairs(running, s.verifier.Repair) })
 	s.tasks.Go(func() { s.announce(running) })
 	return nil
 }

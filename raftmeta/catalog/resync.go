@@ -35,6 +35,8 @@ type Resyncs struct {
 	Requests []ResyncRequest `json:"requests"` // oldest first
 	// Attempt is the last attempt that may have started without the newest request.
 	Attempt uint64 `json:"attempt"`
+	// Repair is the value of Pipeline.Divergences at which the leader repairs the sinks, or 0.
+	Repair uint64 `json:"repair,omitempty"`
 }
 
 // AwaitsResync reports whether the job must restart to receive a resync request.
@@ -58,6 +60,8 @@ type RequestResync struct {
 	Started []ResyncRequest `json:"started,omitempty"`
 	// AcceptLoss continues a job that has lost output, and marks its sinks as diverged.
 	AcceptLoss bool `json:"accept_loss,omitempty"`
+	// Repair leaves their repair to the leader instead of the client.
+	Repair bool `json:"repair,omitempty"`
 }
 
 func (c *RequestResync) apply(tx *txn) error {
@@ -85,10 +89,12 @@ func (c *RequestResync) apply(tx *txn) error {
 		if err := next.acceptLoss(what); err != nil {
 			return err
 		}
-		next.divergeIf(tx, true)
+		if next.divergeIf(tx, true); c.Repair {
+			next.Resyncs.Repair = next.Divergences
+		}
 	}
 	next.Job.again(c.At)
-	next.Resyncs, next.Desired, next.Job.RetryAt = Resyncs{requests, p.Job.Attempt}, DesiredRunning, 0
+	next.Resyncs, next.Desired, next.Job.RetryAt = Resyncs{requests, p.Job.Attempt, next.Resyncs.Repair}, DesiredRunning, 0
 	tx.result.UID, tx.result.Number = p.UID, uint64(id)
 	return tx.putWithin(what, next)
 }

@@ -57,6 +57,30 @@ func TestAResyncRecoversFromALostSlotAndFromLostOutput(t *testing.T) {
 	}
 }
 
+func TestASinkThatWentBackInTimeIsRepairedWithoutACommand(t *testing.T) {
+	c := newCDCCopy(t, 300)
+	defer c.close()
+	c.script = strings.Replace(c.script, "'type'", "'on_data_lost' = 'resync', 'type'", 1)
+	c.applyScript()
+	c.awaitValue(c.differences(), "0")
+	c.loseOutput("weir_checkpoints")
+	await := func(done func(incomplete bool) bool) {
+		for ctx := within(t, patience); ; {
+			s, err := c.client.Status(ctx, "copy")
+			if err == nil && done(len(s.GetPipeline().GetIncomplete()) > 0) {
+				return
+			} else if pause(ctx, pollEvery) != nil {
+				t.Fatalf("got the status %v and the error %v", s, err)
+			}
+		}
+	}
+	await(func(incomplete bool) bool { return incomplete || c.db.Rows(t, c.differences())[0] == "0" })
+	c.process.Kill() // between the request and the repair
+	c.startAfterKill()
+	c.awaitValue(c.differences(), "0")
+	await(func(incomplete bool) bool { return !incomplete })
+}
+
 func TestAResyncClearsASkippedLoss(t *testing.T) {
 	c := newCDCCopy(t, 3)
 	defer c.close()

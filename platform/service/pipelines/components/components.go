@@ -36,7 +36,7 @@ func New(o pipelines.Options) *Components {
 	c.Backfill = backfill.New(base, c.Completeness.Supersede)
 	c.Status = status.New(base, c.Backfill, c.DeadLetters, c.Completeness)
 	c.Deploy = deploy.New(base, c.Backfill, c.Status, c.DeadLetters, c.Completeness)
-	c.Resync = resync.New(base, c.Status)
+	c.Resync = resync.New(base, c.Status, c.Completeness)
 	c.autoscale = autoscale.New(base, c.Deploy, c.Status)
 	return c
 }

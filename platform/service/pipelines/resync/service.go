@@ -3,33 +3,27 @@ package resync
 
 import (
 	"context"
-	"slices"
-	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/completeness"
 	"github.com/weirstream/weir/platform/service/pipelines/status"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// recoveryInterval is how often the leader looks for mirrors whose destination has lost output.
-const recoveryInterval = 2 * time.Second
-
 // Service stores resync requests.
 type Service struct {
-	base   *pipelines.Service
-	status *status.Service
+	base         *pipelines.Service
+	status       *status.Service
+	completeness *completeness.Service
 }
 
 // New returns a service for the pipelines of base.
-func New(base *pipelines.Service, reports *status.Service) *Service {
-	return &Service{base, reports}
+func New(base *pipelines.Service, reports *status.Service, marks *completeness.Service) *Service {
+	return &Service{base, reports, marks}
 }
 
 // Resync stores a request, which the sources receive after the job has restarted.
@@ -42,10 +36,10 @@ func (s *Service) Resync(ctx context.Context, r *weirv1.ResyncPipelineRequest) (
 	if err != nil {
 		return nil, err
 	}
-	return s.request(ctx, p, g, r.GetTable())
+	return s.request(ctx, p, g, r.GetTable(), false)
 }
 
-func (s *Service) request(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph, table string) (*weirv1.ResyncPipelineResponse, error) {
+func (s *Service) request(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph, table string, automatic bool) (*weirv1.ResyncPipelineResponse, error) {
 	tables, lost := s.status.Tables(ctx, p), p.Job.HasLostOutput()
 	targets, err := resolve(g, tables, table)
 	if err == nil && lost {
@@ -59,7 +53,7 @@ func (s *Service) request(ctx context.Context, p *catalog.Pipeline, g *jobgraph.
 		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "a destination has lost published output, and sink %s cannot be repaired", sinks.others[0]),
 			"to accept that this sink may lack rows, run weir pipeline resume %s --accept-data-loss first", p.Name)
 	}
-	c := &catalog.RequestResync{At: s.base.Now(), UID: p.UID, Revision: p.Current.Number, Targets: targets, Started: completed(p, tables), AcceptLoss: lost}
+	c := &catalog.RequestResync{At: s.base.Now(), UID: p.UID, Revision: p.Current.Number, Targets: targets, Started: completed(p, tables), AcceptLoss: lost, Repair: automatic && len(sinks.repairable) > 0}
 	if table == "" || lost {
 		c.Targets = []catalog.ResyncTarget{{}}
 	}
@@ -92,52 +86,4 @@ func completed(p *catalog.Pipeline, tables []*weirv1.TableStatus) (done []catalo
 		}
 	}
 	return done
-}
-
-// Run resyncs the mirrors with on_data_lost = resync whose destination has lost output, until ctx is canceled.
-func (s *Service) Run(ctx context.Context) {
-	var handled []catalog.Digest // graphs that require a user's decision
-	for backoff.Sleep(ctx, recoveryInterval) {
-		if !s.base.Options.Node.Leads() {
-			continue
-		}
-		var manual []catalog.Digest
-		for p := range s.base.Catalog().Pipelines("") {
-			// A job that fails again before its next checkpoint would restart endlessly.
-			if !p.Job.HasLostOutput() || p.Job.LossAccepted || p.Desired != catalog.DesiredRunning {
-				continue
-			}
-			if slices.Contains(handled, p.Current.Graph) || !s.recoverMirror(ctx, p) {
-				manual = append(manual, p.Current.Graph)
-			}
-		}
-		handled = manual
-	}
-}
-
-// recoverMirror requests a resync. It returns false if the pipeline does not allow an automatic one.
-func (s *Service) recoverMirror(ctx context.Context, p *catalog.Pipeline) bool {
-	g, err := s.base.Graph(ctx, p)
-	if err == nil {
-		if !recoversAutomatically(g) {
-			return false
-		}
-		_, err = s.request(ctx, p, g, "")
-	}
-	if log := s.base.Options.Log.With("pipeline", catalog.Key(p.Namespace, p.Name)); err != nil {
-		log.Warn("cannot resync a mirror whose destination has lost output; retrying", "error", err)
-	} else {
-		log.Warn("the destination has lost published output; resyncing all tables", "cause", p.Job.Error.Text)
-	}
-	return true
-}
-
-func recoversAutomatically(g *jobgraph.Graph) bool {
-	for _, c := range physical.Nodes[source.Config](g) {
-		if !c.IsMirror() || c.TextOption("on_data_lost") != string(connector.ResyncOnLoss) || c.CheckResync() != nil {
-			return false
-		}
-	}
-	sinks := classifySinks(g, nil, true)
-	return len(sinks.repairable)+len(sinks.others) == 0
 }
