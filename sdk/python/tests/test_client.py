@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import random
 import socket
 import subprocess
 import time
@@ -25,10 +26,24 @@ CREATE MATERIALIZED VIEW revenue AS SELECT city, SUM(amount) AS total FROM sales
 pytestmark = pytest.mark.skipif(not WEIR.exists() and not os.environ.get("CI"), reason="bin/weir is missing: go tool task build")
 
 
+def reserve_port() -> socket.socket:
+    """Return a UDP socket that reserves the free TCP port with its number, like the Go package testport."""
+    for port in random.sample(range(10_000, 32_000), 100):
+        reservation = socket.socket(type=socket.SOCK_DGRAM)
+        try:
+            reservation.bind(("127.0.0.1", port))
+            socket.create_server(("127.0.0.1", port)).close()
+        except OSError:
+            reservation.close()
+        else:
+            return reservation
+    pytest.fail("no port is free")
+
+
 class Server:
     def __init__(self, directory: Path) -> None:
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            self.address = f"127.0.0.1:{free.getsockname()[1]}"
+        self.reservation = reserve_port()
+        self.address = f"127.0.0.1:{self.reservation.getsockname()[1]}"
         self.directory, self.client = directory, Client(self.address)
         self.start()
 
@@ -57,6 +72,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     yield s
     s.client.close()
     s.kill()
+    s.reservation.close()
 
 
 def test_records_are_read_as_they_were_published(server: Server) -> None:

@@ -3,12 +3,12 @@ import assert from "node:assert/strict"
 import { type ChildProcess, execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
-import { type AddressInfo, createServer } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { after, before, suite, test } from "node:test"
 import { setTimeout } from "node:timers/promises"
 import { Client, type NewRecord, type ViewEvent } from "weir/client"
+import { freePort } from "./ports.ts"
 
 const weir = join(import.meta.dirname, "../../../bin/weir")
 const skip = !existsSync(weir) && !process.env.CI && "bin/weir is missing: go tool task build"
@@ -35,10 +35,7 @@ suite("client", { skip, timeout: 600_000 }, () => {
   }
 
   before(async () => {
-    const free = createServer().listen(0, "127.0.0.1")
-    await once(free, "listening")
-    address = `127.0.0.1:${(free.address() as AddressInfo).port}`
-    await once(free.close(), "close")
+    address = `127.0.0.1:${await freePort()}`
     directory = mkdtempSync(join(tmpdir(), "weir-"))
     client = new Client({ url: `http://${address}` })
     await start()

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict"
 import { type ChildProcess, spawn, spawnSync } from "node:child_process"
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { createServer } from "node:net"
 import { tmpdir } from "node:os"
 import { delimiter, join } from "node:path"
 import { after, test } from "node:test"
+import { freePort } from "./ports.ts"
 
 const root = join(import.meta.dirname, "../../.."),
   bin = join(root, "bin")
@@ -18,14 +18,6 @@ after(async () => {
   if (dev?.kill("SIGINT")) await new Promise((resolve) => dev?.on("exit", resolve))
   rmSync(work, { recursive: true })
 })
-
-const freePort = () =>
-  new Promise<number>((resolve) => {
-    const server = createServer().listen(0, "127.0.0.1", () => {
-      const address = server.address()
-      server.close(() => resolve(typeof address === "object" && address ? address.port : 0))
-    })
-  })
 
 test("the documented steps work", { skip, timeout: 600_000 }, async () => {
   const page = readFileSync(join(root, "docs/functions/typescript.md"), "utf8")
