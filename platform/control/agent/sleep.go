@@ -16,7 +16,7 @@ func still(j *worker.Job) bool {
 			return false
 		}
 		for _, m := range t.Meters() {
-			if m.MessagesWaiting.Load() > 0 || m.RequestsInFlight.Load() > 0 || m.LoopBytes.Load() > 0 {
+			if m.MessagesWaiting.Load() > 0 || m.RequestsInFlight.Load() > 0 || m.LoopBytes.Load() > 0 || m.PendingRows.Load() {
 				return false
 			}
 		}

@@ -60,7 +60,7 @@ func (a *Agent) spec(ctx context.Context, w *wish) (worker.Start, error) {
 	}
 	s := worker.Start{Pipeline: catalog.Key(p.Namespace, p.Name), UID: p.UID, Born: p.Created, Attempt: p.Job.Attempt, Revision: p.Job.Revision, Regions: p.Job.Regions, Self: w.epoch, Woken: p.Job.Rests, Trial: p.OnTrial() && p.Succeeds == nil}
 	s.Storage, s.Paged, s.LastUsedID, s.PauseChanged = w.storage(), w.paged(), p.Job.LastUsedID(), a.leader.Wake
-	s.Retain = w.Level >= catalog.LevelRetainedOutput
+	s.Retain, s.PendingRows = w.Level >= catalog.LevelRetainedOutput, w.Level >= catalog.LevelResync
 	s.Requested = func(attempt uint64, r operator.CheckpointRequest) {
 		a.leader.Tell(needed(a.leader.Epoch(), p.UID, attempt, r))
 	}

@@ -79,6 +79,7 @@ type Meter struct {
 	PublishSteps            atomic.Uint64 // see connector.ReportProgress
 	StateIO                 atomic.Uint64 // see state.IOCounter
 	PendingTransactionBytes atomic.Int64
+	PendingRows             atomic.Bool   // see connector.PendingRetrier
 	SpilledBytes            atomic.Uint64 // of output that a sink wrote to the object store before its barrier
 	LiveSegments            atomic.Int64  // the most in one of the task's key groups
 	CompactionDebt          atomic.Int64  // bytes that due and running compactions read

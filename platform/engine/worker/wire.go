@@ -273,7 +273,7 @@ func (r *region) services() runtime.Services {
 		Spans:       r.job.options.Spans,
 		Watermarks:  r.watermarks,
 		Checkpoints: r.job.control,
-		OutputStore: outputStore{r}, RetainedOutput: r.retainedOutput(), Revision: r.start.Revision,
+		OutputStore: outputStore{r}, RetainedOutput: r.retainedOutput(), Revision: r.start.Revision, PendingRows: r.start.PendingRows,
 		Memory:      r.job.memory,
 		SpillDir:    r.job.options.SpillDir,
 		NewObserver: r.job.options.NewObserver,

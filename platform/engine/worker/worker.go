@@ -171,6 +171,8 @@ type Start struct {
 	Paged bool
 	// Retain means that the cluster supports retained output. It requires Newest.
 	Retain bool
+	// PendingRows is passed to operators; see operator.Context.
+	PendingRows bool
 	// LastUsedID is at least the ID of every committed checkpoint and transaction, and below that of the next checkpoint.
 	LastUsedID uint64
 	// Requested and PauseChanged receive the events of the job's operator.CheckpointControl. They can be nil.

@@ -17,4 +17,6 @@ type GroupMember struct {
 	// Reject receives the rows that the destination rejects, before the others are committed. The rows are valid only
 	// during the call. An error rolls the transaction back.
 	Reject func(*Refused) error
+	// Pending is called if the sink has pending rows. Only a PendingRetrier that owns them requires it.
+	Pending func()
 }

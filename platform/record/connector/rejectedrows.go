@@ -13,6 +13,8 @@ type Refused struct {
 	// NewestIn, unless it is 0, is the last of the transactions that are being published. Rows then contains all their
 	// rejected rows, and each is the newest of its key in them.
 	NewestIn uint64
+	// Unordered is set if later changes of the rows' keys may have been published.
+	Unordered bool
 }
 
 // RefusedRow is one rejected row.

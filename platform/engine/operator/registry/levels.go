@@ -88,7 +88,8 @@ func sinkLevel(c *connectorConfig) int {
 	changelog := c.Mode == connector.Upsert || c.Mode == connector.Retract && !connectors.Later(c.Connector)
 	kafkaChangelog := connectors.WritesKafkaChangelog(c.Connector, c.Options)
 	return max(c.level(false), levelIf(changelog, catalog.LevelChanges), levelIf(kafkaChangelog, catalog.LevelPlanVersion2),
-		levelIf(c.Options[connector.WaitForCheckpoint] != nil, catalog.LevelWorkflowRecovery))
+		levelIf(c.Options[connector.WaitForCheckpoint] != nil, catalog.LevelWorkflowRecovery),
+		levelIf(c.Options["conflict_timeout"] != nil, catalog.LevelResync))
 }
 
 func functionLevel(c *udf.Config) int {

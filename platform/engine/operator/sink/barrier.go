@@ -31,6 +31,9 @@ func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	}
 	o.recycle(o.committer.takePublished())
 	prepared, err := o.prepare(max(b.ID, o.lastID+1))
+	if err == nil {
+		err = o.markLast(&prepared[0])
+	}
 	if err != nil {
 		return operator.Snapshot{}, err
 	}

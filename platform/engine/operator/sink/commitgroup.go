@@ -61,12 +61,15 @@ func (o *Operator) Link(all []operator.Operator) error {
 // run publishes and watches the destination until ctx ends or the task fails.
 func (g *commitGroup) run(ctx context.Context) {
 	first := g.members[0]
-	first.committer.watch = func(ctx context.Context) error { return first.watchDestination(ctx, g.checkOrRepair) }
+	first.committer.watchers = append(first.committer.watchers, func(ctx context.Context) error { return first.watchDestination(ctx, g.checkOrRepair) })
+	if first.pending.retrier != nil {
+		first.committer.watchers = append(first.committer.watchers, g.watchPending)
+	}
 	first.committer.run(ctx, g.publishOrRepair)
 }
 
 func (o *Operator) groupMember(ctx context.Context, rows []connector.Transaction) connector.GroupMember {
-	return connector.GroupMember{Sink: o.sink, Transactions: rows, Reject: func(r *connector.Refused) error { return o.rejectCommitted(ctx, r, rows...) }}
+	return connector.GroupMember{Sink: o.sink, Transactions: rows, Pending: o.notifyPending, Reject: func(r *connector.Refused) error { return o.rejectCommitted(ctx, r, rows...) }}
 }
 
 // publish publishes the epochs whose commit all members have been told of, and reports whether there were any.
@@ -84,6 +87,9 @@ func (g *commitGroup) publish(ctx context.Context) (progress bool, err error) {
 	// Problems are reported as those of the first sink that has output.
 	if first := slices.IndexFunc(parts, func(p connector.GroupMember) bool { return len(p.Transactions) > 0 }); first >= 0 {
 		if err := g.members[first].committer.retry(ctx, upTo, func(ctx context.Context) error { return g.publishParts(ctx, parts) }); err != nil {
+			return false, err
+		}
+		if err := g.drainIfLast(ctx, parts); err != nil {
 			return false, err
 		}
 		for i := first + 1; i < len(parts); i++ {

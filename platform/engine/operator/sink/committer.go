@@ -29,8 +29,8 @@ const (
 // A committed epoch holds the next snapshot back until it is published, unless the snapshot refers to it; see backlogOf.
 // An epoch that is not committed at the next barrier may have been aborted, so the next snapshot carries its output.
 type committer struct {
-	show  func(context.Context, connector.Transaction) error
-	watch func(context.Context) error // runs concurrently with publishing, and its error fails the task; can be nil
+	show     func(context.Context, connector.Transaction) error
+	watchers []func(context.Context) error // run concurrently with publishing, and their errors fail the task
 	// together can publish several transactions at once, and returns the others. It can be nil.
 	together func(context.Context, uint64, []connector.Transaction) ([]connector.Transaction, error)
 	marks    *markTracker
@@ -229,9 +229,9 @@ func (c *committer) run(ctx context.Context, publish func(context.Context) (prog
 	defer watching.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if c.watch != nil {
+	for _, watch := range c.watchers {
 		watching.Go(func() {
-			if err := panics.Catch(func() error { return c.watch(ctx) }); err != nil && ctx.Err() == nil {
+			if err := panics.Catch(func() error { return watch(ctx) }); err != nil && ctx.Err() == nil {
 				c.ctx.Fail(err)
 			}
 		})

@@ -110,6 +110,12 @@ func (k *rejectedKeys) reject(refused *connector.Refused, newest *batch.Batch) [
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if refused.Unordered { // the rows can have other columns, so their keys are not read
+		for i, r := range refused.Rows {
+			times[i] = k.list.Add(deadletter.Rejection{Kind: r.Of.Kind(r.Row), Obstacle: deadletter.UnknownOrder})
+		}
+		return times
+	}
 	rejections, written := make([]deadletter.Rejection, len(times)), map[uint64]int{}
 	for i, r := range refused.Rows {
 		hash, ok := k.list.Hash(r.Of, r.Row)

@@ -89,11 +89,20 @@ func isFinal(err error) bool {
 	return errors.As(err, new(*snapshot.DamageError)) || errors.Is(err, connector.ErrInDoubt) || errors.Is(err, connector.ErrPermanent)
 }
 
-// retry calls publish until it succeeds or fails permanently.
+// retry is like persist, and counts a transaction.
 func (c *committer) retry(ctx context.Context, checkpoint uint64, publish func(context.Context) error) error {
 	if err := failpoint.Hit(failpoint.SinkBeforePublish); err != nil {
 		return err
 	}
+	if err := c.persist(ctx, checkpoint, publish); err != nil {
+		return err
+	}
+	c.ctx.Meter.CommittedTransactions.Add(1)
+	return failpoint.Hit(failpoint.SinkPublished)
+}
+
+// persist calls publish until it succeeds or fails permanently.
+func (c *committer) persist(ctx context.Context, checkpoint uint64, publish func(context.Context) error) error {
 	failing := time.Now()
 	retry := backoff.Policy{Initial: firstRetry, Max: longestWait}.Start()
 	for retried := false; ; retried = true {
@@ -102,8 +111,7 @@ func (c *committer) retry(ctx context.Context, checkpoint uint64, publish func(c
 			c.ctx.Meter.Hear("")
 		}
 		if err == nil {
-			c.ctx.Meter.CommittedTransactions.Add(1)
-			return failpoint.Hit(failpoint.SinkPublished)
+			return nil
 		}
 		if lost := (*connector.OutputLost)(nil); errors.As(err, &lost) {
 			return lost // without a prefix, so that the catalog's short text contains the range

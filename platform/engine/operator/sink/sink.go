@@ -82,6 +82,7 @@ type Operator struct {
 	retention  *retention   // can be nil
 	letters    letters
 	keys       rejectedKeys
+	pending    pendingRows
 	progress   *progress         // can be nil
 	newest     *batch.LastPerKey // nil: every row is written
 	asked      int64             // when the writer was last asked what is ripe
@@ -199,7 +200,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	}
 	o.adopt = o.adopt && o.detectsRollbacks()
 	o.retention, o.group = o.openRetention(), &commitGroup{members: []*Operator{o}}
-	if err := o.restoreOmissions(); err != nil {
+	if err := errors.Join(o.restoreOmissions(), o.openPending()); err != nil {
 		return err
 	}
 	if o.config.CommitGroup == "" { // otherwise Link starts publishing
@@ -312,6 +313,7 @@ func (o *Operator) EndOfInput(int) error {
 	if e, ok := o.writer.(connector.EndOfInputListener); ok {
 		e.End()
 	}
+	o.pending.inputEnded = true
 	o.finish()
 	if o.config.Guarantee == connector.AtLeastOnce {
 		return o.flush()

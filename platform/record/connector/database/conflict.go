@@ -78,7 +78,7 @@ func retryRounds(ctx context.Context, parts []*part) error {
 // upsertsWait reports whether an upsert that may move a row to another parent has not been written.
 func upsertsWait(parts []*part) bool {
 	return slices.ContainsFunc(parts, func(p *part) bool {
-		return p.gaveUp || slices.ContainsFunc(p.waiting, func(row connector.RefusedRow) bool { return kindOf(row.Of, row.Row) == upserts })
+		return p.gaveUp || p.childrenPending || slices.ContainsFunc(p.waiting, func(row connector.RefusedRow) bool { return kindOf(row.Of, row.Row) == upserts })
 	})
 }
 

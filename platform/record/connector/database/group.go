@@ -22,6 +22,19 @@ type Joiner interface {
 // PublishGroup implements connector.GroupPublisher. It writes on this sink's connection, and orders the rows so that they
 // satisfy the foreign keys between the tables. A sink outside a group can be passed as the only member.
 func (s *Sink) PublishGroup(ctx context.Context, members []connector.GroupMember) error {
+	return s.withParts(ctx, members, func(parts []*part) error {
+		if !slices.ContainsFunc(parts, func(p *part) bool { return len(p.transactions) > 0 }) {
+			return nil
+		}
+		if l, ok := s.to.Link.(Repeatable); ok {
+			return s.repeatAll(ctx, l, parts[0])
+		}
+		return s.commit(ctx, parts, writeParts)
+	})
+}
+
+// withParts calls write with a part for each member, all of which use this sink's connection.
+func (s *Sink) withParts(ctx context.Context, members []connector.GroupMember, write func([]*part) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.connectIfPostponed(ctx); err != nil {
@@ -36,17 +49,9 @@ func (s *Sink) PublishGroup(ctx context.Context, members []connector.GroupMember
 				return err
 			}
 		}
-		parts[i] = &part{sink: member, transactions: m.Transactions, reject: m.Reject}
+		parts[i] = &part{sink: member, transactions: m.Transactions, reject: m.Reject, notifyPending: m.Pending}
 	}
-	if !slices.ContainsFunc(parts, func(p *part) bool { return len(p.transactions) > 0 }) {
-		return nil
-	}
-	var err error
-	if l, ok := s.to.Link.(Repeatable); ok {
-		err = s.repeatAll(ctx, l, parts[0])
-	} else {
-		err = s.commit(ctx, parts)
-	}
+	err := write(parts)
 	for _, p := range parts {
 		p.reset()
 	}

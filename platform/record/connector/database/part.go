@@ -13,10 +13,13 @@ import (
 
 // part is one sink's share of a database transaction.
 type part struct {
-	sink         *Sink
-	transactions []connector.Transaction
-	unpublished  changeSet // a subset of transactions
-	reject       func(*connector.Refused) error
+	sink          *Sink
+	transactions  []connector.Transaction
+	unpublished   changeSet // a subset of transactions
+	reject        func(*connector.Refused) error
+	notifyPending func()
+	// childrenPending is set if a pending upsert of the group may move a row away from a parent whose delete would cascade.
+	childrenPending bool
 	// defersDeletes is set if a table of the group references this one, so that its changes have to come first.
 	defersDeletes bool
 	cascades      []ForeignKey // those of these references that cascade
@@ -97,6 +100,9 @@ func (p *part) attempt(ctx context.Context, b *batch.Batch, rows []int32, reject
 	case len(rows) == 0:
 		return nil
 	case !p.isolating:
+		if err := p.checkCascades(ctx, b, rows); err != nil {
+			return err
+		}
 		return p.execute(ctx, b, rows)
 	}
 	if err := p.to.Run(ctx, "SAVEPOINT weir"); err != nil {
@@ -109,10 +115,7 @@ func (p *part) attempt(ctx context.Context, b *batch.Batch, rows []int32, reject
 	if err == nil {
 		return p.to.Run(ctx, "RELEASE SAVEPOINT weir")
 	}
-	why := p.to.Refusal(err)
-	if errors.Is(err, errWouldCascade) {
-		why = err
-	}
+	why := p.to.rejection(err)
 	if why == nil {
 		return err
 	}
@@ -134,13 +137,25 @@ func (p *part) attempt(ctx context.Context, b *batch.Batch, rows []int32, reject
 	return p.attempt(ctx, b, rows[half:], rejected)
 }
 
+// rejection is like Link.Refusal, and includes the rejections of checkCascades.
+func (t *target) rejection(err error) error {
+	if errors.Is(err, errWouldCascade) {
+		return err
+	}
+	return t.Refusal(err)
+}
+
 // rejected returns the rows that were not written, in their original order.
 func (p *part) rejected() []connector.RefusedRow {
+	rows := slices.Concat(p.invalid, p.waiting)
+	p.sortRows(rows)
+	return rows
+}
+
+func (p *part) sortRows(rows []connector.RefusedRow) {
 	order := make(map[*batch.Batch]int, len(p.batches))
 	for i, b := range p.batches {
 		order[b] = i
 	}
-	rows := slices.Concat(p.invalid, p.waiting)
 	slices.SortFunc(rows, func(a, b connector.RefusedRow) int { return cmp.Or(order[a.Of]-order[b.Of], a.Row-b.Row) })
-	return rows
 }

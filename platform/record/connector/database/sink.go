@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"time"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -60,6 +61,7 @@ type SinkConfig struct {
 	Grouped   bool // see connector.SinkPlan
 	// CheckpointTable is the name of the table that the link's Mark writes.
 	CheckpointTable string
+	ConflictTimeout time.Duration // see ConflictTimeoutField
 	Log             *slog.Logger
 	Link            func() Link // returns a new, unopened link
 	// NewValidator can be nil. Its result rejects a row before the row becomes part of a checkpoint.
@@ -79,6 +81,7 @@ type Sink struct {
 	postponed bool // the database was unavailable when the writer was opened
 	joined    bool // to a group
 	relation  Relation
+	pending   *pendingTable // nil without OwnPending
 }
 
 // target is a link with the statements that write the sink's own rows.
@@ -185,7 +188,7 @@ func (s *Sink) Publish(ctx context.Context, t connector.Transaction) error {
 			}
 			return refused
 		}}
-		err = s.commit(ctx, []*part{p})
+		err = s.commit(ctx, []*part{p}, writeParts)
 		s.kept = p.batches
 	}
 	if refused := (*connector.Refused)(nil); err != nil && !errors.As(err, &refused) {

@@ -44,25 +44,33 @@ func (s strategy) after(rejected connector.RefusedRow, ordered []*part) strategy
 	return s
 }
 
+// partWriter writes parts in the open transaction, and reports whether there is anything to commit.
+type partWriter func(context.Context, []*part, strategy) (written bool, err error)
+
 // commit writes the parts in one transaction on the sink's connection. Each writer's checkpoint number is visible if and
 // only if its rows are, which makes commit idempotent.
-func (s *Sink) commit(ctx context.Context, parts []*part) error {
+func (s *Sink) commit(ctx context.Context, parts []*part, write partWriter) error {
 	var how strategy
 	for attempt := 1; ; attempt++ {
-		err := s.transact(ctx, parts, how)
+		err := s.transact(ctx, parts, how, write)
 		switch {
 		case errors.Is(err, ErrTransactionConflict) && attempt < maxAttempts:
-		case err == nil || how.isolateRows || s.to.Refusal(err) == nil:
+		case err == nil || how.isolateRows || s.to.rejection(err) == nil:
 			return err
 		default:
-			how = how.after(connector.RefusedRow{Why: s.to.Refusal(err)}, order(parts))
+			how = how.after(connector.RefusedRow{Why: s.to.rejection(err)}, order(parts))
 		}
 	}
 }
 
-func (s *Sink) transact(ctx context.Context, parts []*part, how strategy) error {
+func (s *Sink) transact(ctx context.Context, parts []*part, how strategy, write partWriter) error {
 	if err := s.to.open(ctx); err != nil {
 		return err
+	}
+	if how.isolateRows {
+		if err := createPendingTables(ctx, parts); err != nil {
+			return err
+		}
 	}
 	if err := s.to.Begin(ctx); err != nil {
 		return err
@@ -71,7 +79,7 @@ func (s *Sink) transact(ctx context.Context, parts []*part, how strategy) error 
 		p.reset()
 		p.to, p.isolating, p.gaveUp = &p.sink.to, how.isolateRows, false
 	}
-	written, err := writeParts(ctx, parts, how)
+	written, err := write(ctx, parts, how)
 	if err != nil || !written {
 		if s.to.Run(ctx, rollback) != nil {
 			s.to.Close()
@@ -96,8 +104,8 @@ func writeParts(ctx context.Context, all []*part, how strategy) (written bool, e
 		}
 		written = written || len(p.unpublished.transactions) > 0
 	}
-	if !written {
-		return false, nil
+	if err := supersedePending(ctx, all); err != nil || !written {
+		return false, err
 	}
 	if err := writeChanges(ctx, parts, how); err != nil {
 		return false, err
@@ -159,12 +167,15 @@ func (s *Sink) wrap(t connector.Transaction, err error) error {
 	return fmt.Errorf("%s: cannot publish transaction %d of %s: %w", s.cfg.Table, t.Checkpoint, t.Writer, err)
 }
 
-// finish retries the waiting rows, and passes on those that the database still rejects.
+// finish retries the waiting rows, and postpones or passes on those that the database still rejects.
 func finish(ctx context.Context, parts []*part) error {
 	if err := resolveConflicts(ctx, parts); err != nil {
 		return err
 	}
 	for _, p := range parts {
+		if err := p.postpone(ctx); err != nil {
+			return err
+		}
 		if rows := p.rejected(); len(rows) > 0 {
 			refused := &connector.Refused{Rows: rows}
 			if all := p.unpublished.transactions; len(all) > 0 && !p.gaveUp {

@@ -109,3 +109,20 @@ func TestASpilledTransactionHasTheEffectOfASmallOne(t *testing.T) {
 		return sinkOf(t, SinkConfig{Table: Name(table), Key: []string{"n"}, Grouped: true})
 	})
 }
+
+func TestPendingRowsConvergeThroughKills(t *testing.T) {
+	databasetest.PendingRows(t, mysqltest.Shared(t), func(table string, key ...string) connector.Sink {
+		return sinkOf(t, SinkConfig{Table: Name(table), Key: key, Grouped: true, ConflictTimeout: databasetest.ConflictTimeout})
+	})
+}
+
+func TestPendingRowsRequireNoFurtherPrivileges(t *testing.T) {
+	s, limited := mysqltest.Shared(t), server(t)
+	marks := s.Table(t, "writer varchar(190) PRIMARY KEY, checkpoint bigint")
+	user := "user_" + marks
+	s.Exec(t, "CREATE USER "+user+" IDENTIFIED BY 'secret'")
+	limited.User, limited.Password = user, "secret"
+	databasetest.PendingRowsWithoutPrivileges(t, s, user, marks, func(table string) connector.Sink {
+		return sinkOf(t, SinkConfig{Server: limited, Table: Name(table), Marks: Name(marks), Key: []string{"n"}, Grouped: true, ConflictTimeout: databasetest.ConflictTimeout})
+	})
+}

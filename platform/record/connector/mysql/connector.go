@@ -113,7 +113,7 @@ var sinkSpec = connector.Spec{
 		tableField,
 		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The upsert key columns, separated by semicolons. The table must have a primary key or unique index on exactly these " +
 			"columns. In SQL, declare a PRIMARY KEY instead."},
-		database.CreateTableField, database.DeliveryField, database.MarksField, database.DriverField,
+		database.CreateTableField, database.DeliveryField, database.MarksField, database.ConflictTimeoutField, database.DriverField,
 	}),
 }
 
@@ -122,6 +122,7 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 		return cfg, err
 	}
 	cfg.Schema, cfg.Table, cfg.Marks, cfg.Key = rows, Name(v.Text("table")), Name(v.Text("marks")), connector.KeyColumns(v.Text("key"), rows)
+	cfg.ConflictTimeout = v.Duration(database.ConflictTimeoutField.Name)
 	cfg.CreateTable = v.Flag(database.CreateTableField.Name)
 	if err := cfg.Table.Check(); err != nil {
 		return cfg, sinkSpec.Fault("table", "%v", err)

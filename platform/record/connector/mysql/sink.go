@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/weirstream/weir/abi/schema"
@@ -23,6 +24,8 @@ type SinkConfig struct {
 	CreateTable bool
 	// Marks is the table in which each writer records its last published checkpoint, in the same transaction as the rows.
 	Marks Name
+	// ConflictTimeout is the value of database.ConflictTimeoutField.
+	ConflictTimeout time.Duration
 }
 
 // NewSink returns a sink that connects on first use.
@@ -31,7 +34,7 @@ func NewSink(cfg SinkConfig) (*database.Sink, error) {
 		return nil, err
 	}
 	return database.NewSink(database.SinkConfig{Table: "table " + string(cfg.Table), Schema: cfg.Schema, Key: cfg.Key, Guarantee: cfg.Guarantee, Grouped: cfg.Grouped, Log: cfg.Server.Log,
-		CheckpointTable: string(cfg.Marks), Link: func() database.Link { return &link{linkConn: &linkConn{}, cfg: &cfg} }})
+		ConflictTimeout: cfg.ConflictTimeout, CheckpointTable: string(cfg.Marks), Link: func() database.Link { return &link{linkConn: &linkConn{}, cfg: &cfg} }})
 }
 
 // link is a connection of a sink.

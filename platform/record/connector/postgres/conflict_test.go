@@ -88,3 +88,20 @@ func TestASpilledTransactionHasTheEffectOfASmallOne(t *testing.T) {
 		return sinkOf(t, SinkConfig{Table: Name(table), Key: []string{"n"}, Grouped: true})
 	})
 }
+
+func TestPendingRowsConvergeThroughKills(t *testing.T) {
+	databasetest.PendingRows(t, postgrestest.Shared(t), func(table string, key ...string) connector.Sink {
+		return sinkOf(t, SinkConfig{Table: Name(table), Key: key, Grouped: true, ConflictTimeout: databasetest.ConflictTimeout})
+	})
+}
+
+func TestPendingRowsRequireNoFurtherPrivileges(t *testing.T) {
+	s, limited := postgrestest.Shared(t), server(t)
+	marks := s.Table(t, "writer varchar(190) PRIMARY KEY, checkpoint bigint, at timestamptz")
+	user := "user_" + marks
+	s.Exec(t, "CREATE USER "+user+" PASSWORD 'secret'")
+	limited.User, limited.Password = user, "secret"
+	databasetest.PendingRowsWithoutPrivileges(t, s, user, marks, func(table string) connector.Sink {
+		return sinkOf(t, SinkConfig{Server: limited, Table: Name(table), Marks: Name(marks), Key: []string{"n"}, Grouped: true, ConflictTimeout: databasetest.ConflictTimeout})
+	})
+}

@@ -103,7 +103,7 @@ var sinkSpec = connector.Spec{
 		tableField,
 		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The upsert key columns, separated by semicolons. The table must have a primary key or unique index on exactly these " +
 			"columns. In SQL, declare a PRIMARY KEY instead."},
-		writeExactNumbers, database.CreateTableField, database.DeliveryField, database.MarksField, database.DriverField,
+		writeExactNumbers, database.CreateTableField, database.DeliveryField, database.MarksField, database.ConflictTimeoutField, database.DriverField,
 	}),
 }
 
@@ -113,6 +113,7 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 	}
 	cfg.Schema, cfg.Table, cfg.Marks, cfg.Key = rows, Name(v.Text("table")), Name(v.Text("marks")), connector.KeyColumns(v.Text("key"), rows)
 	cfg.ExactNumbers = v.Flag(writeExactNumbers.Name)
+	cfg.ConflictTimeout = v.Duration(database.ConflictTimeoutField.Name)
 	cfg.CreateTable = v.Flag(database.CreateTableField.Name)
 	if err := cfg.Table.Check(); err != nil {
 		return cfg, sinkSpec.Fault("table", "%v", err)

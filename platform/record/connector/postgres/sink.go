@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/weirstream/weir/abi/schema"
@@ -24,6 +25,8 @@ type SinkConfig struct {
 	ExactNumbers bool
 	// Marks is the table in which each writer records its last published checkpoint, in the same transaction as the rows.
 	Marks Name
+	// ConflictTimeout is the value of database.ConflictTimeoutField.
+	ConflictTimeout time.Duration
 }
 
 // NewSink returns a sink that connects on first use.
@@ -33,7 +36,7 @@ func NewSink(cfg SinkConfig) (*database.Sink, error) {
 		return nil, err
 	}
 	return database.NewSink(database.SinkConfig{Table: "table " + string(cfg.Table), Schema: cfg.Schema, Key: cfg.Key, Guarantee: cfg.Guarantee, Grouped: cfg.Grouped, Log: cfg.Server.Log,
-		CheckpointTable: string(cfg.Marks), Link: func() database.Link { return &link{linkConn: &linkConn{}, cfg: &cfg, marks: marks} }})
+		ConflictTimeout: cfg.ConflictTimeout, CheckpointTable: string(cfg.Marks), Link: func() database.Link { return &link{linkConn: &linkConn{}, cfg: &cfg, marks: marks} }})
 }
 
 // link is a connection of a sink.

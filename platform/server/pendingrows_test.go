@@ -1,0 +1,84 @@
+package server
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"connectrpc.com/connect"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+)
+
+// postgresCatalog returns the statement that creates the catalog c.
+func (e *editing) postgresCatalog(db *postgrestest.Server, moreOptions string) string {
+	_, options, _ := strings.Cut(e.databaseOptions("postgres", db.URL(), postgrestest.Admin, postgrestest.Password, ""), ", ")
+	options, _, _ = strings.Cut(options, ", 'table'")
+	return "CREATE CATALOG c WITH ('type' = 'postgres', " + options + moreOptions + ");\n"
+}
+
+func (e *editing) untilPostgresRows(db *postgrestest.Server, table string, want ...string) {
+	e.t.Helper()
+	eventually(e.t, fmt.Sprintf("%s contains %q", table, want), func() bool { return slices.Equal(db.Rows(e.t, "SELECT * FROM "+table+" ORDER BY 1"), want) })
+}
+
+func (e *editing) untilPendingRows(shown bool) {
+	e.t.Helper()
+	eventually(e.t, fmt.Sprint("the status shows pending rows: ", shown), func() bool {
+		got, err := e.pipelines.GetPipeline(e.ctx, connect.NewRequest(&weirv1.GetPipelineRequest{Name: "p"}))
+		return err == nil && strings.Contains(fmt.Sprint(got.Msg.GetStatus().GetWarnings()), "pending rows") == shown
+	})
+}
+
+func TestPendingRowsSurviveABackfill(t *testing.T) {
+	t.Parallel()
+	db := postgresForCDC(t)
+	e := startEditing(t)
+	parents, children, parentCopy := db.Table(t, "id INT PRIMARY KEY"), db.Table(t, "id INT PRIMARY KEY, parent INT"), db.Table(t, "id INT PRIMARY KEY")
+	childCopy := db.Table(t, "id INT PRIMARY KEY, parent INT REFERENCES "+parentCopy)
+	db.Exec(t, "INSERT INTO "+children+" VALUES (1, 7), (2, 8)")
+	script := editingSettings + e.postgresCatalog(db, "") +
+		fmt.Sprintf("INSERT INTO c.public.%s SELECT * FROM c.public.%s; INSERT INTO c.public.%s SELECT * FROM c.public.%s", childCopy, children, parentCopy, parents)
+	e.mustApply(&weirv1.ApplyPipelineRequest{File: script}, nil)
+	e.untilPendingRows(true)
+	e.mustApply(&weirv1.ApplyPipelineRequest{File: script + " WHERE id > 0", Backfill: true}, nil)
+	db.Exec(t, "INSERT INTO "+parents+" VALUES (7)")
+	db.Exec(t, "INSERT INTO "+parentCopy+" VALUES (8)") // by another writer
+	e.untilPostgresRows(db, childCopy, "1 7", "2 8")
+	e.untilPendingRows(false)
+}
+
+func TestPendingRowsEndWithTheErrorPolicy(t *testing.T) {
+	t.Parallel()
+	db := postgresForCDC(t)
+	const bounded, fail, timeout = "SET 'execution.runtime-mode' = 'batch';", "SET 'pipeline.errors' = 'fail';", ", 'conflict_timeout' = '1ms'"
+	for _, c := range []struct{ settings, options, state string }{
+		{"", timeout, "running"}, {fail, timeout, "failed"}, {bounded, "", "finished"}, {bounded + fail, "", "failed"},
+	} {
+		e := startEditing(t)
+		parent, source := db.Table(t, "id INT PRIMARY KEY"), db.Table(t, "id INT PRIMARY KEY")
+		child := db.Table(t, "id INT PRIMARY KEY REFERENCES "+parent)
+		db.Exec(t, "INSERT INTO "+source+" VALUES (1)")
+		script := editingSettings + c.settings + e.postgresCatalog(db, c.options) + fmt.Sprintf("INSERT INTO c.public.%s SELECT * FROM c.public.%s", child, source)
+		if _, err := e.pipelines.ApplyPipeline(e.ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{File: script})); err != nil {
+			t.Fatal(err)
+		}
+		e.untilStatus("p", func(p *weirv1.Pipeline) bool {
+			return p.GetState() == c.state && (c.state != "failed" || strings.Contains(p.GetError(), "foreign key"))
+		})
+		if c.state == "failed" {
+			db.Exec(t, "INSERT INTO "+parent+" VALUES (1)")
+			if _, err := e.pipelines.ResumePipeline(e.ctx, connect.NewRequest(&weirv1.ResumePipelineRequest{Name: "p"})); err != nil {
+				t.Fatal(err)
+			}
+			e.untilPostgresRows(db, child, "1")
+			continue
+		}
+		eventually(t, "the orphan is a dead letter", func() bool {
+			listed, err := e.pipelines.ListDeadLetters(e.ctx, connect.NewRequest(&weirv1.ListDeadLettersRequest{Name: "p"}))
+			return err == nil && listed.Msg.GetTotal() > 0
+		})
+	}
+}
