@@ -31,6 +31,9 @@ func (r *reader) assign(s *syntax.Insert, t *table, given query.Column, f query.
 		to.Precision = 0
 		r.warnOnce(s, "in plan version 1, column "+f.Name+" is written without fractional seconds", "upgrade the pipeline to the latest plan version by running weir pipeline apply --replan")
 	}
+	if rounds(from, to) {
+		t.rounded = append(t.rounded, f.Name)
+	}
 	cast := expr.Cast
 	if r.options.version.Has(planversion.ExactTypes) && to.Kind.Nested() || t.hasInferredPrecision(f.Name) {
 		cast = expr.CastChecked

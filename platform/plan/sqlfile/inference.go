@@ -196,6 +196,8 @@ func (in *inference) elements(t *syntax.CreateTable) (list, with string, _ *synt
 			column += " COMMENT '" + inferredDecimalComment + "'"
 		} else if spec, _ := connectors.SourceSpec(kind); spec.Has("format") && typ.Contains(sqltype.Kind.Approximate) {
 			column += " COMMENT '" + inferredFloatComment + "'"
+		} else if sink, _ := connectors.SinkSpec(kind); (spec.Has(connector.FailOnOverflow) || sink.Has(connector.RoundedColumns)) && typ.Contains(canBeWidened) {
+			column += " COMMENT '" + inferredNumberComment + "'"
 		}
 		elements = append(elements, column)
 	}

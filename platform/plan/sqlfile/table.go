@@ -51,6 +51,8 @@ type table struct {
 	// sinkDefinition is set for a table of a catalog, and catalogSink once INSERT INTO has used it.
 	sinkDefinition *syntax.CreateTable
 	catalogSink    *table
+
+	rounded []string // the columns whose values an INSERT statement can round
 }
 
 // Follower is a StateCatalog whose views can be read as changelogs instead of snapshots.

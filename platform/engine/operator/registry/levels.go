@@ -81,7 +81,7 @@ func (c *connectorConfig) level(isSource bool) int {
 }
 
 func sourceLevel(c *connectorConfig) int {
-	return max(c.level(true), levelIf(c.SharedLog != "", catalog.LevelSharedLogs))
+	return max(c.level(true), levelIf(c.SharedLog != "", catalog.LevelSharedLogs), levelIf(c.Options[connector.FailOnOverflow] != nil, catalog.LevelResync))
 }
 
 func sinkLevel(c *connectorConfig) int {
@@ -89,7 +89,7 @@ func sinkLevel(c *connectorConfig) int {
 	kafkaChangelog := connectors.WritesKafkaChangelog(c.Connector, c.Options)
 	return max(c.level(false), levelIf(changelog, catalog.LevelChanges), levelIf(kafkaChangelog, catalog.LevelPlanVersion2),
 		levelIf(c.Options[connector.WaitForCheckpoint] != nil, catalog.LevelWorkflowRecovery),
-		levelIf(c.Options["conflict_timeout"] != nil, catalog.LevelResync))
+		levelIf(c.Options["conflict_timeout"] != nil || c.Options[connector.RoundedColumns] != nil, catalog.LevelResync))
 }
 
 func functionLevel(c *udf.Config) int {

@@ -141,6 +141,11 @@ func (g *commitGroup) publishOrRepair(ctx context.Context) (progress bool, err e
 		}
 		return err
 	})
+	for _, m := range g.members {
+		if v, ok := m.sink.(connector.OutputValidator); ok && err == nil {
+			err = v.ValidateOutput()
+		}
+	}
 	return progress, err
 }
 

@@ -59,6 +59,7 @@ func (w *directWriter) Flush(ctx context.Context) error {
 			b.Release()
 			return fmt.Errorf("cannot write to %s: %w", w.sink.cfg.Table, err)
 		}
+		w.sink.noteWidening(w.to.Link)
 	}
 	if w.sent += uint64(size); tooLong != nil {
 		refused = append(refused, tooLong.Rows...)

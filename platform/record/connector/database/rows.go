@@ -1,6 +1,7 @@
 package database
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -100,7 +101,8 @@ func (r *RowReader) Reject(values [][]byte, at uint64, place string, why error) 
 			text = json.AppendString(text, values[i])
 		}
 	}
-	return connector.Rejected{Record: connector.Raw{Value: append(text, '}'), TimeMicros: batch.NoTime, Topic: r.Origin, Sequence: at}, Reason: why.Error(), Position: place}
+	return connector.Rejected{Record: connector.Raw{Value: append(text, '}'), TimeMicros: batch.NoTime, Topic: r.Origin, Sequence: at}, Reason: why.Error(), Position: place,
+		Fatal: errors.Is(why, errWidened)}
 }
 
 // LastKey is a copy of a row's key in a reused buffer.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -62,6 +63,7 @@ type SinkConfig struct {
 	// CheckpointTable is the name of the table that the link's Mark writes.
 	CheckpointTable string
 	ConflictTimeout time.Duration // see ConflictTimeoutField
+	RoundedColumns  []string      // see RoundedColumnsField
 	Log             *slog.Logger
 	Link            func() Link // returns a new, unopened link
 	// NewValidator can be nil. Its result rejects a row before the row becomes part of a checkpoint.
@@ -71,7 +73,8 @@ type SinkConfig struct {
 // Sink writes to a table. With exactly-once delivery, the rows of a checkpoint and the writer's checkpoint number are
 // committed in one database transaction.
 type Sink struct {
-	cfg SinkConfig
+	cfg     SinkConfig
+	widened atomic.Pointer[error] // see noteWidening
 
 	mu      sync.Mutex // tasks publish concurrently with the writer
 	to      target

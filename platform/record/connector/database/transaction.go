@@ -89,6 +89,11 @@ func (s *Sink) transact(ctx context.Context, parts []*part, how strategy, write 
 	if err := s.to.Run(ctx, commit); err != nil {
 		return err
 	}
+	for _, p := range parts {
+		if len(p.unpublished.transactions) > 0 {
+			p.sink.noteWidening(p.to.Link)
+		}
+	}
 	return failpoint.Hit(failpoint.SinkAckLost)
 }
 

@@ -33,6 +33,8 @@ type CaptureConfig struct {
 	TruncateLosesData bool
 	// ExactFloats is the value of database.ExactFloatsField.
 	ExactFloats bool
+	// FailOnOverflow is the value of database.FailOnOverflowField.
+	FailOnOverflow bool
 }
 
 // Capture reads a snapshot of a table and then its changes from the binlog, alone or together with other tables. It has

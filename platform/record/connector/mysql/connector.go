@@ -113,7 +113,7 @@ var sinkSpec = connector.Spec{
 		tableField,
 		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The upsert key columns, separated by semicolons. The table must have a primary key or unique index on exactly these " +
 			"columns. In SQL, declare a PRIMARY KEY instead."},
-		database.CreateTableField, database.DeliveryField, database.MarksField, database.ConflictTimeoutField, database.DriverField,
+		database.CreateTableField, database.DeliveryField, database.MarksField, database.ConflictTimeoutField, database.RoundedColumnsField, database.DriverField,
 	}),
 }
 
@@ -123,6 +123,7 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 	}
 	cfg.Schema, cfg.Table, cfg.Marks, cfg.Key = rows, Name(v.Text("table")), Name(v.Text("marks")), connector.KeyColumns(v.Text("key"), rows)
 	cfg.ConflictTimeout = v.Duration(database.ConflictTimeoutField.Name)
+	cfg.RoundedColumns = connector.KeyColumns(v.Text(connector.RoundedColumns), rows)
 	cfg.CreateTable = v.Flag(database.CreateTableField.Name)
 	if err := cfg.Table.Check(); err != nil {
 		return cfg, sinkSpec.Fault("table", "%v", err)
@@ -173,7 +174,7 @@ var captureSpec = connector.Spec{
 		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Doc: "What to do if the source cannot read some of the table's changes. Changes are lost if the binlog has expired, or if a statement such as " +
 			"DROP PARTITION does not identify the rows that it deletes. By default, TRUNCATE deletes all rows from the results. If you set this option to fail or skip, TRUNCATE counts as data loss instead.", Default: string(connector.FailOnLoss),
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot or skip the statement, and show a warning in the pipeline status; rows whose deletion was missed remain in the results"}, cdc.ResyncChoice}},
-		database.ExactFloatsField,
+		database.FailOnOverflowField, database.ExactFloatsField,
 		{Name: "server_id", Also: []string{"server-id"}, Type: connector.Value, Role: connector.RoleTuning, Doc: notNeeded},
 		{Name: "server_time_zone", Also: []string{"server-time-zone"}, Type: connector.Text, Role: connector.RoleTuning, Doc: "Accepted for compatibility with Flink. Values are not converted to this time zone, so declare MySQL TIMESTAMP columns as TIMESTAMP_LTZ."},
 	}),
@@ -202,6 +203,7 @@ func captureConfig(v connector.Values, rows *schema.Schema) (cfg CaptureConfig, 
 	cfg.Schema, cfg.Table, cfg.Key = rows, Name(v.Text("table")), connector.KeyColumns(v.Text("key"), rows)
 	cfg.Start, cfg.OnDataLost = Start(v.Text("start")), connector.LostPolicy(v.Text("on_data_lost"))
 	cfg.TruncateLosesData = slices.Contains(v.Given(), "on_data_lost") && cfg.OnDataLost != connector.ResyncOnLoss
+	cfg.FailOnOverflow = v.Flag(connector.FailOnOverflow)
 	cfg.ExactFloats = v.Flag(database.ExactFloatsField.Name)
 	if cfg.Start == flinksLatest {
 		cfg.Start = Latest

@@ -25,7 +25,7 @@ func (r *tableReader) NoteResync() {
 // PlanChunk implements cdc.Member.
 func (r *tableReader) PlanChunk(c *cdc.Chunk) (_ func(context.Context) error, err error) {
 	l, t := r.log, r.table
-	o := &ordered{cfg: &ScanConfig{Table: r.cfg.Table, Schema: r.cfg.Schema, ExactFloats: r.cfg.ExactFloats}}
+	o := &ordered{cfg: &ScanConfig{Table: r.cfg.Table, Schema: r.cfg.Schema, ExactFloats: r.cfg.ExactFloats, failOnOverflow: r.cfg.FailOnOverflow}}
 	if c.Rows, err = o.plan(t, r.cfg.Key); err != nil {
 		return nil, err
 	}

@@ -24,6 +24,8 @@ type ScanConfig struct {
 	Ranges []valuerange.Range // the values that the query accepts
 	// ExactFloats is the value of database.ExactFloatsField.
 	ExactFloats bool
+	// failOnOverflow is set for the snapshot of a source with database.FailOnOverflowField.
+	failOnOverflow bool
 }
 
 // NewScan returns a source that connects when a split is opened.
@@ -68,6 +70,11 @@ func (o *ordered) plan(t *table, key []string) (*database.RowReader, error) {
 	rows, columns, err := newRowReader(t, o.cfg.Schema, key, o.cfg.ExactFloats)
 	if err != nil {
 		return nil, err
+	}
+	if o.cfg.failOnOverflow {
+		for i := range columns {
+			rows.FailOnOverflow(i)
+		}
 	}
 	if o.key, err = t.order(o.cfg.Key); err != nil {
 		return nil, err

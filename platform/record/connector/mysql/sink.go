@@ -26,6 +26,8 @@ type SinkConfig struct {
 	Marks Name
 	// ConflictTimeout is the value of database.ConflictTimeoutField.
 	ConflictTimeout time.Duration
+	// RoundedColumns is the value of database.RoundedColumnsField.
+	RoundedColumns []string
 }
 
 // NewSink returns a sink that connects on first use.
@@ -34,7 +36,7 @@ func NewSink(cfg SinkConfig) (*database.Sink, error) {
 		return nil, err
 	}
 	return database.NewSink(database.SinkConfig{Table: "table " + string(cfg.Table), Schema: cfg.Schema, Key: cfg.Key, Guarantee: cfg.Guarantee, Grouped: cfg.Grouped, Log: cfg.Server.Log,
-		ConflictTimeout: cfg.ConflictTimeout, CheckpointTable: string(cfg.Marks), Link: func() database.Link { return &link{linkConn: &linkConn{}, cfg: &cfg} }})
+		RoundedColumns: cfg.RoundedColumns, ConflictTimeout: cfg.ConflictTimeout, CheckpointTable: string(cfg.Marks), Link: func() database.Link { return &link{linkConn: &linkConn{}, cfg: &cfg} }})
 }
 
 // link is a connection of a sink.
@@ -61,6 +63,15 @@ func (l *link) Join(other database.Link) {
 
 // Relation implements database.Joiner.
 func (l *link) Relation() database.Relation { return l.table.foreignKeys() }
+
+// InferType implements database.TypeInferrer.
+func (l *link) InferType(f *schema.Field) (schema.Type, error) {
+	c, err := l.table.find(f)
+	if err != nil {
+		return schema.Type{}, err
+	}
+	return c.inferType(), nil
+}
 
 // Open connects and reads the table's definition, unless that was already done.
 func (l *link) Open(ctx context.Context) error {

@@ -123,7 +123,10 @@ func (r *tableReader) useTable(ctx context.Context, c *conn, t *table) error {
 	if err != nil {
 		return err
 	}
-	for _, column := range columns {
+	for i, column := range columns {
+		if r.cfg.FailOnOverflow {
+			rows.FailOnOverflow(i)
+		}
 		if err := column.checkCapturable(); err != nil {
 			return err
 		}

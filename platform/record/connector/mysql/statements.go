@@ -93,10 +93,11 @@ func (t *table) requireKey(key []string) error {
 }
 
 // refresh adapts keyed statements to the table's current definition, once per transaction. Deletes depend on the types of the
-// key columns, Vacate depends on all columns, and upserts would append rows without the key's index.
+// key columns, Vacate depends on all columns, and upserts would append rows without the key's index. InferType
+// requires the current definition too.
 func (s *statements) refresh(ctx context.Context) error {
 	l, t := s.link, s.link.table
-	if s.key == nil || l.within && s.checkedIn == l.transactions {
+	if s.key == nil && l.cfg.RoundedColumns == nil || l.within && s.checkedIn == l.transactions {
 		return nil
 	}
 	// This reports a missing table, and takes a metadata lock that lasts until the end of the transaction.
@@ -117,7 +118,9 @@ func (s *statements) refresh(ctx context.Context) error {
 		}
 		*s = *fresh
 	}
-	s.checkedIn = l.transactions
+	if s.checkedIn = l.transactions; s.key == nil {
+		return nil
+	}
 	return t.requireKey(l.cfg.Key)
 }
 

@@ -42,6 +42,8 @@ type CaptureConfig struct {
 	TruncateLosesData bool
 	// ExactFloats is the value of database.ExactFloatsField.
 	ExactFloats bool
+	// FailOnOverflow is the value of database.FailOnOverflowField.
+	FailOnOverflow bool
 	// ExactNumbers is the value of readExactNumbers.
 	ExactNumbers bool
 	// Passing is set for a preview. The slot is temporary, and Forget drops the publication if one had to be created.

@@ -103,7 +103,7 @@ var sinkSpec = connector.Spec{
 		tableField,
 		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The upsert key columns, separated by semicolons. The table must have a primary key or unique index on exactly these " +
 			"columns. In SQL, declare a PRIMARY KEY instead."},
-		writeExactNumbers, database.CreateTableField, database.DeliveryField, database.MarksField, database.ConflictTimeoutField, database.DriverField,
+		writeExactNumbers, database.CreateTableField, database.DeliveryField, database.MarksField, database.ConflictTimeoutField, database.RoundedColumnsField, database.DriverField,
 	}),
 }
 
@@ -114,6 +114,7 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 	cfg.Schema, cfg.Table, cfg.Marks, cfg.Key = rows, Name(v.Text("table")), Name(v.Text("marks")), connector.KeyColumns(v.Text("key"), rows)
 	cfg.ExactNumbers = v.Flag(writeExactNumbers.Name)
 	cfg.ConflictTimeout = v.Duration(database.ConflictTimeoutField.Name)
+	cfg.RoundedColumns = connector.KeyColumns(v.Text(connector.RoundedColumns), rows)
 	cfg.CreateTable = v.Flag(database.CreateTableField.Name)
 	if err := cfg.Table.Check(); err != nil {
 		return cfg, sinkSpec.Fault("table", "%v", err)
@@ -164,7 +165,7 @@ var captureSpec = connector.Spec{
 			{Name: string(Initial), Doc: "take an initial snapshot, then read changes"}, {Name: string(Latest), Doc: "read only new changes"}, {Name: string(AtSlot), Doc: "read from the position of an existing replication slot"}}},
 		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Doc: "What to do if the source cannot read some of the table's changes. Changes are lost if the replication slot or publication is replaced. They are also lost if a partition is removed, because the WAL does not identify the deleted rows. If you set this option to fail or skip, truncating or replacing the table also counts as data loss.", Default: string(connector.FailOnLoss),
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot or skip the statement, and show a warning in the pipeline status; rows whose deletion was missed can remain in the results"}, cdc.ResyncChoice}},
-		database.ExactFloatsField, readExactNumbers,
+		database.FailOnOverflowField, database.ExactFloatsField, readExactNumbers,
 		{Name: "plugin", Also: []string{"decoding.plugin.name"}, Type: connector.Text, Role: connector.RoleTuning, Default: "pgoutput", Doc: "The logical decoding output plugin.", Choices: []connector.Choice{{Name: "pgoutput", Doc: "PostgreSQL's built-in plugin"}}},
 	}),
 }
@@ -192,6 +193,7 @@ func captureConfig(v connector.Values, rows *schema.Schema) (cfg CaptureConfig, 
 	cfg.DefaultPublication = v.Text("publication") == ""
 	cfg.Start, cfg.OnDataLost = Start(v.Text("start")), connector.LostPolicy(v.Text("on_data_lost"))
 	cfg.TruncateLosesData = slices.Contains(v.Given(), "on_data_lost") && cfg.OnDataLost != connector.ResyncOnLoss
+	cfg.FailOnOverflow = v.Flag(connector.FailOnOverflow)
 	cfg.ExactFloats = v.Flag(database.ExactFloatsField.Name)
 	cfg.ExactNumbers = v.Flag(readExactNumbers.Name)
 	switch {

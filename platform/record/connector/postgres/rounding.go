@@ -113,10 +113,15 @@ func (r *tableReader) planRows(t *table) (*rowReader, error) {
 	}
 	for i := range r.cfg.Schema.Fields {
 		f := &r.cfg.Schema.Fields[i]
-		if c, err := t.find(f); err == nil && c.rounds(&f.Type) && r.wasExact(f.Name) {
+		c, _ := t.find(f) // newRowReader has found it
+		if c.rounds(&f.Type) && r.wasExact(f.Name) {
 			for d, _ := rows.Columns[i].(*decoder); d != nil; d = d.items {
 				d.round, d.exact = false, d.exact || d.typ.Kind == schema.Float64
 			}
+		}
+		// An array or an unconstrained numeric can exceed its inferred type without having been widened.
+		if r.cfg.FailOnOverflow && (f.Type.Kind != schema.List && !c.anyScale || inferType(c.kind, c).String() != f.Type.Null().String()) {
+			rows.FailOnOverflow(i)
 		}
 	}
 	return rows, nil

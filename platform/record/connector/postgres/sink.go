@@ -27,6 +27,8 @@ type SinkConfig struct {
 	Marks Name
 	// ConflictTimeout is the value of database.ConflictTimeoutField.
 	ConflictTimeout time.Duration
+	// RoundedColumns is the value of database.RoundedColumnsField.
+	RoundedColumns []string
 }
 
 // NewSink returns a sink that connects on first use.
@@ -36,7 +38,7 @@ func NewSink(cfg SinkConfig) (*database.Sink, error) {
 		return nil, err
 	}
 	return database.NewSink(database.SinkConfig{Table: "table " + string(cfg.Table), Schema: cfg.Schema, Key: cfg.Key, Guarantee: cfg.Guarantee, Grouped: cfg.Grouped, Log: cfg.Server.Log,
-		ConflictTimeout: cfg.ConflictTimeout, CheckpointTable: string(cfg.Marks), Link: func() database.Link { return &link{linkConn: &linkConn{}, cfg: &cfg, marks: marks} }})
+		RoundedColumns: cfg.RoundedColumns, ConflictTimeout: cfg.ConflictTimeout, CheckpointTable: string(cfg.Marks), Link: func() database.Link { return &link{linkConn: &linkConn{}, cfg: &cfg, marks: marks} }})
 }
 
 // link is a connection of a sink.
@@ -60,6 +62,15 @@ func (l *link) Join(other database.Link) {
 
 // Relation implements database.Joiner.
 func (l *link) Relation() database.Relation { return l.table.foreignKeys() }
+
+// InferType implements database.TypeInferrer.
+func (l *link) InferType(f *schema.Field) (schema.Type, error) {
+	c, err := l.table.find(f)
+	if err != nil {
+		return schema.Type{}, err
+	}
+	return inferType(c.kind, c), nil
+}
 
 // Open connects and reads the table's definition, unless that was already done.
 func (l *link) Open(ctx context.Context) error {
