@@ -52,6 +52,9 @@ const (
 	IsolatedColumns   // a value that cannot be decoded affects only the queries that read its column
 	DeferredRequests  // an HTTP sink sends only committed rows, unless the checkpoint interval is fixed
 
+	ServerTimeZone // the server time zone of a MySQL table applies
+	Collations     // inferred string columns compare as in their database
+
 	featureCount
 )
 
@@ -103,6 +106,9 @@ var since = [featureCount]Version{
 	RetractableErrors: V3,
 	IsolatedColumns:   V3,
 	DeferredRequests:  V3,
+
+	ServerTimeZone: V3,
+	Collations:     V3,
 }
 
 // Has reports whether plans of version v have a feature.

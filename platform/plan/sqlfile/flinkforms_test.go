@@ -101,8 +101,8 @@ func TestFlinkOptionsAreImplementedIgnoredOrRejected(t *testing.T) {
 	for _, c := range []struct{ setting, options, want string }{
 		{"SET 'pipeline.errors' = 'fail'", "", "errors fail"},
 		{"SET 'pipeline.errors' = 'skip'", "", "pipeline.errors"},
-		{"", "'connector' = 'jdbc', 'url' = 'jdbc:mysql://db/shop?serverTimezone=GMT%2B8', 'username' = 'u', 'table-name' = 't'", "warning the server time zone GMT+8 is ignored"},
-		{"SET 'pipeline.strict' = 'true'", "'connector' = 'jdbc', 'url' = 'jdbc:mysql://db/shop?serverTimezone=GMT%2B8', 'username' = 'u', 'table-name' = 't'", "not supported in strict mode"},
+		{"", "'connector' = 'jdbc', 'url' = 'jdbc:mysql://db/shop?serverTimezone=GMT%2B8', 'username' = 'u', 'table-name' = 't'", `"time_zone":"GMT+8"`},
+		{"SET 'pipeline.strict' = 'true'", "'connector' = 'jdbc', 'url' = 'jdbc:mysql://db/shop?serverTimezone=Mars', 'username' = 'u', 'table-name' = 't'", "unknown server time zone"},
 		{"SET 'pipeline.strict' = 'true'", "'connector' = 'rabbitmq', 'url' = 'amqp://broker', 'queue' = 'q'", `"mandatory":true`},
 		{"SET state.backend = rocksdb", "", "backend disk"},
 		{"SET 'pipeline.name' = 'Daily report'", "", "name Daily-report"},

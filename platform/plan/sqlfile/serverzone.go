@@ -4,15 +4,21 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
-// checkServerZone warns if a MySQL table names a time zone other than UTC. Sessions use UTC regardless, because local times
-// repeat when daylight saving time ends, so they cannot serve as keys or scan positions. This is an error only in strict mode, because
-// released pipelines have the option, and the shifts cancel out in a copy from MySQL to MySQL.
-func (t *table) checkServerZone() error {
+const timeZoneOption = "time_zone"
+
+// applyServerZone passes the time zone that a MySQL table names in Flink's way to its connector.
+func (t *table) applyServerZone() error {
+	if t.with[timeZoneOption] != "" {
+		return nil
+	}
 	for _, o := range t.definition.Options {
 		zone := ""
 		switch o.Key {
@@ -23,23 +29,55 @@ func (t *table) checkServerZone() error {
 				zone = at.Query().Get("serverTimezone")
 			}
 		}
-		const hint = "declare MySQL TIMESTAMP columns as TIMESTAMP_LTZ and DATETIME columns as TIMESTAMP, set 'table.local-time-zone', and remove the server time zone"
-		switch {
+		const hint = "use a name such as Asia/Shanghai, or an offset such as +08:00"
+		ignored := "the server time zone " + zone + " is ignored: a MySQL TIMESTAMP column that is declared as TIMESTAMP is read and written in UTC"
+		switch _, err := timezone.Load(zone); {
+		case zone == "" || !t.isMySQL():
+		case !t.version.Has(planversion.ServerTimeZone):
+			if !timezone.IsUTC(zone) {
+				t.warn(o, ignored, query.ReplanHint)
+			}
 		case timezone.IsUTC(zone):
+			t.namesUTC = true
+		case err == nil:
+			t.with[timeZoneOption] = zone
 		case t.strict:
-			return refuse(o, hint, "the server time zone %s is not supported in strict mode, because values are read and written in UTC", zone)
+			return refuse(o, hint, "unknown server time zone %q", zone)
 		default:
-			t.warn(o, "the server time zone "+zone+" is ignored: a MySQL TIMESTAMP column that is declared as TIMESTAMP or STRING is read and written in UTC", hint)
+			t.warn(o, ignored, hint)
 		}
 	}
 	return nil
+}
+
+// inheritServerZone gives a MySQL sink without a time zone that of the first table that its query reads with one. Flink's
+// sink uses the server's zone without naming it, so a copy would otherwise shift its instants.
+func (t *table) inheritServerZone(rows *query.Relation) {
+	if !t.isMySQL() || t.namesUTC {
+		return
+	}
+	rows.Walk(func(r *query.Relation) {
+		if scan, ok := r.Op.(*query.Scan); ok && t.with[timeZoneOption] == "" {
+			if from, ok := scan.Table.Source.(*table); ok && from.isMySQL() && from.with[timeZoneOption] != "" {
+				t.with[timeZoneOption] = from.with[timeZoneOption]
+			}
+		}
+	})
+}
+
+func (t *table) isMySQL() bool {
+	if t.connector == nil || t.connector.InstantType == "" || !t.hasOption(timeZoneOption) {
+		return false
+	}
+	delegate := t.connector.System // the postgres connector passes MySQL URLs on
+	return delegate == nil || delegate(connector.Settings{"url": {Value: t.with["url"]}}) != t.connector.Name
 }
 
 // warnOfLocalTimestamps warns if a script with a local time zone declares a TIMESTAMP column of a database table. If that
 // column stores instants, the connector converts them in UTC. The columns of a catalog have the right types.
 func (r *reader) warnOfLocalTimestamps(t *table) {
 	zone := r.scalarBinder(nil).Zone
-	if c, _ := r.catalogs.find(last(t.definition.Name)); c != nil || t.connector == nil || timezone.IsUTC(zone) {
+	if c, _ := r.catalogs.find(last(t.definition.Name)); c != nil || t.connector == nil || t.with[timeZoneOption] != "" || timezone.IsUTC(zone) {
 		return
 	}
 	instants := t.connector.InstantType

@@ -491,6 +491,7 @@ func (r *reader) sink(l *lowering, o *output) *syntax.Error {
 		return nil
 	}
 	s.Name = text(o.into.Name)
+	o.into.inheritServerZone(o.rows)
 	if err := o.into.sink(&s, o.at); err != nil {
 		return err
 	}

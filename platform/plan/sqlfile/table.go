@@ -41,6 +41,7 @@ type table struct {
 	needs     []string             // the columns that its connector requires
 
 	ignoresKey bool // its connector is not given the primary key; see options.appending
+	namesUTC   bool // its server time zone is explicitly UTC
 	readsToEnd bool // an ad hoc batch query reads it, so a stream is bounded by default
 
 	version planversion.Version
@@ -272,10 +273,10 @@ func (r *reader) bind(t *table) error {
 	}
 	_, adHoc := r.topics.(StateCatalog)
 	t.readsToEnd = adHoc && r.batchScript
-	if err := t.checkServerZone(); err != nil {
+	if err := t.connect(d); err != nil {
 		return err
 	}
-	if err := t.connect(d); err != nil {
+	if err := t.applyServerZone(); err != nil {
 		return err
 	}
 	r.warnOfLocalTimestamps(t)

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
@@ -28,6 +29,7 @@ type Server struct {
 	Dial     func(ctx context.Context, network, address string) (net.Conn, error)
 	Log      *slog.Logger
 	Role     Role
+	Zone     *time.Location // of the MySQL instants that are declared as local times; nil: UTC
 
 	hosts *hostList // nil unless the URL has several, of which Host is the first
 }

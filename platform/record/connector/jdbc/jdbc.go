@@ -3,6 +3,7 @@ package jdbc
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -12,7 +13,7 @@ import (
 )
 
 // Connector is the postgres connector, which delegates to the mysql connector for a MySQL or MariaDB URL. Both have
-// the same option names.
+// the same option names, except for time_zone.
 var Connector = func() connector.Connector {
 	c, pg, my := postgres.Connector, postgres.Connector, mysql.Connector
 	c.Doc = "Reads and writes PostgreSQL tables. A MySQL or MariaDB URL selects the mysql connector, as in Flink's jdbc connector."
@@ -27,8 +28,11 @@ var Connector = func() connector.Connector {
 	c.System = func(s connector.Settings) string { return ofURL(s.Text("url")).Name }
 	c.Source = &connector.SourceKind{
 		Capabilities: pg.Source.Capabilities,
-		Spec:         pg.Source.Spec,
+		Spec:         withTimeZone(pg.Source.Spec),
 		About: func(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
+			if of(v) == &pg && v.Text(mysql.TimeZoneField.Name) != "" {
+				return connector.SourceTraits{}, pg.Source.Spec.Fault(mysql.TimeZoneField.Name, requiresMySQL)
+			}
 			return of(v).Source.About(v, rows)
 		},
 		Open: func(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {
@@ -40,8 +44,11 @@ var Connector = func() connector.Connector {
 	}
 	c.Sink = &connector.SinkKind{
 		Capabilities: pg.Sink.Capabilities,
-		Spec:         pg.Sink.Spec,
+		Spec:         withTimeZone(pg.Sink.Spec),
 		About: func(v connector.Values, rows *schema.Schema) (connector.SinkTraits, error) {
+			if of(v) == &pg && v.Text(mysql.TimeZoneField.Name) != "" {
+				return connector.SinkTraits{}, pg.Sink.Spec.Fault(mysql.TimeZoneField.Name, requiresMySQL)
+			}
 			return of(v).Sink.About(v, rows)
 		},
 		Open: func(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error) {
@@ -49,10 +56,17 @@ var Connector = func() connector.Connector {
 		},
 	}
 	c.Lookup = &connector.LookupKind{
-		Spec: pg.Lookup.Spec,
+		Spec: withTimeZone(pg.Lookup.Spec),
 		Open: func(ctx context.Context, env connector.Env, v connector.Values, key []string, rows *schema.Schema) (connector.Lookup, error) {
 			return of(v).Lookup.Open(ctx, env, v, key, rows)
 		},
 	}
 	return c
 }()
+
+const requiresMySQL = "requires a MySQL or MariaDB URL"
+
+func withTimeZone(s connector.Spec) connector.Spec {
+	s.Fields = append(slices.Clip(s.Fields), mysql.TimeZoneField)
+	return s
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/cdc"
 	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
 // Connector registers the mysql source, lookup and sink.
@@ -67,6 +68,11 @@ var tableField = connector.Field{Name: "table", Also: []string{"table-name"}, Ty
 
 func serverOf(spec connector.Spec, v connector.Values) (Server, error) {
 	s, err := address.Read(spec, v)
+	if name := TimeZoneField.Name; err == nil && spec.Has(name) && v.Text(name) != "" {
+		if s.Zone, err = timezone.Load(v.Text(name)); err != nil {
+			err = spec.Fault(name, "unknown time zone %q", v.Text(name))
+		}
+	}
 	return Server{s}, err
 }
 
@@ -81,7 +87,7 @@ var scanSpec = connector.Spec{
 		tableField,
 		{Name: "key", Type: connector.Text, Role: connector.RoleProgress, Public: true, Doc: "The columns that uniquely identify a row, separated by semicolons. Required for a view or a table without a primary " +
 			"key. In SQL, declare a PRIMARY KEY instead."},
-		database.SplitsField, database.ExactFloatsField,
+		database.SplitsField, database.ExactFloatsField, TimeZoneField,
 	}, connector.LookupFields, []connector.Field{database.DriverField}),
 }
 
@@ -113,7 +119,7 @@ var sinkSpec = connector.Spec{
 		tableField,
 		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The upsert key columns, separated by semicolons. The table must have a primary key or unique index on exactly these " +
 			"columns. In SQL, declare a PRIMARY KEY instead."},
-		database.CreateTableField, database.DeliveryField, database.MarksField, database.ConflictTimeoutField, database.RoundedColumnsField, database.DriverField,
+		database.CreateTableField, database.DeliveryField, database.MarksField, database.ConflictTimeoutField, database.RoundedColumnsField, TimeZoneField, database.DriverField,
 	}),
 }
 
@@ -174,9 +180,9 @@ var captureSpec = connector.Spec{
 		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Doc: "What to do if the source cannot read some of the table's changes. Changes are lost if the binlog has expired, or if a statement such as " +
 			"DROP PARTITION does not identify the rows that it deletes. By default, TRUNCATE deletes all rows from the results. If you set this option to fail or skip, TRUNCATE counts as data loss instead.", Default: string(connector.FailOnLoss),
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot or skip the statement, and show a warning in the pipeline status; rows whose deletion was missed remain in the results"}, cdc.ResyncChoice}},
-		database.FailOnOverflowField, database.ExactFloatsField,
+		database.FailOnOverflowField, database.ExactFloatsField, TimeZoneField,
 		{Name: "server_id", Also: []string{"server-id"}, Type: connector.Value, Role: connector.RoleTuning, Doc: notNeeded},
-		{Name: "server_time_zone", Also: []string{"server-time-zone"}, Type: connector.Text, Role: connector.RoleTuning, Doc: "Accepted for compatibility with Flink. Values are not converted to this time zone, so declare MySQL TIMESTAMP columns as TIMESTAMP_LTZ."},
+		{Name: "server_time_zone", Also: []string{"server-time-zone"}, Type: connector.Text, Role: connector.RoleTuning, Doc: "In SQL with plan version 3, the default for time_zone. Otherwise, it has no effect."},
 	}),
 }
 

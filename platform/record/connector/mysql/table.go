@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector/database"
@@ -67,7 +68,8 @@ type column struct {
 	null    bool // it may be NULL
 	auto    bool // AUTO_INCREMENT
 	chars   string
-	formula string // the expression of a generated column
+	formula string         // the expression of a generated column
+	zone    *time.Location // of a TIMESTAMP; see TimeZoneField
 }
 
 // fits reports whether values can be converted between the column and a Weir type.
@@ -125,6 +127,7 @@ type table struct {
 	columns      []column
 	unique       []index
 	references   []database.ForeignKey
+	zone         *time.Location // see TimeZoneField
 }
 
 // describe looks up a table.
@@ -141,7 +144,7 @@ func (s *Server) describe(ctx context.Context, c *conn, name Name) (*table, erro
 		return nil, database.Permanent(errNoTable, "table %[2]s does not exist in database %[3]q at %[4]s, or user %[1]q has no access to it", s.User, name, named.schema, s.Address())
 	}
 	r := rows[0]
-	t := &table{schema: string(r[0]), bare: string(r[1]), view: strings.Contains(string(r[2]), "VIEW"), engine: string(r[3]), atomic: string(r[5]) == "YES"}
+	t := &table{zone: s.Zone, schema: string(r[0]), bare: string(r[1]), view: strings.Contains(string(r[2]), "VIEW"), engine: string(r[3]), atomic: string(r[5]) == "YES"}
 	t.versioned, t.foldsCase = string(r[2]) == "SYSTEM VERSIONED", string(r[6]) != "0"
 	t.charset, _, _ = strings.Cut(string(r[7]), "_")
 	t.name = quote(t.schema) + "." + quote(t.bare)
@@ -170,6 +173,9 @@ func (t *table) readColumns(ctx context.Context, c *conn) (columns []column, _ e
 	for _, v := range rows {
 		c := column{name: string(v[0]), kind: string(v[1]), full: string(v[2]), null: string(v[3]) == "YES", made: len(v[5]) > 0, formula: string(v[5]), chars: string(v[6]), virtual: string(v[7]) == "1", auto: string(v[8]) == "1", collation: string(v[9])}
 		c.class, c.needed = classes[c.kind], !c.null && !c.made && string(v[4]) == "1"
+		if c.kind == "timestamp" {
+			c.zone = t.zone
+		}
 		columns = append(columns, c)
 	}
 	return columns, nil

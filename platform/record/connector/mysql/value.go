@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"strconv"
+	"time"
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/abi/frame"
@@ -57,6 +58,8 @@ func (e *encoder) value(dst []byte, c *frame.Column, row int) []byte {
 	case kind == schema.Float32 && e.column.class == floats:
 		// The server parses a DOUBLE first. The shortest text of a FLOAT could then be out of range, or be rounded twice.
 		return append(strconv.AppendFloat(append(dst, '\''), c.FloatAt(row), 'g', -1, 64), '\'')
+	case kind == schema.DateTime && e.column.zone != nil:
+		return append(scalar.AppendDateTime(append(dst, '\''), toInstant(c.IntAt(row), e.column.zone)), '\'')
 	case kind == schema.Timestamp: // without a time zone, so the session's applies
 		return append(scalar.AppendDateTime(append(dst, '\''), c.IntAt(row)), '\'')
 	}
@@ -142,12 +145,13 @@ func (e *encoder) time(text []byte) bool {
 type decoder struct {
 	typ   *schema.Type
 	class class
+	zone  *time.Location
 	json  *json.ValueDecoder // nil for scalar types
 	exact bool               // see database.ExactFloatsField
 }
 
 func newDecoder(t *schema.Type, c *column) *decoder {
-	d := &decoder{typ: t, class: c.class}
+	d := &decoder{typ: t, class: c.class, zone: c.zone}
 	if t.Kind.Nested() {
 		d.json = json.NewValueDecoder(t)
 	}
@@ -174,6 +178,11 @@ func (d *decoder) Append(to *frame.ColumnBuilder, text []byte) error {
 	case d.exact:
 		if err := database.CheckExact(kind, text); err != nil {
 			return err
+		}
+	case kind == schema.DateTime && d.zone != nil:
+		if instant, problem := scalar.ParseLocal(text, kind); problem == "" {
+			to.AppendInt(toLocal(instant, d.zone))
+			return nil
 		}
 	case d.json != nil:
 		return d.json.Append(to, text)
