@@ -1,0 +1,114 @@
+// Package collation compares strings as PostgreSQL, MySQL and MariaDB do, by mapping them to keys that compare by bytes.
+//
+// Plans contain the names of collations, and state contains their keys. Both are therefore frozen: a correction requires a
+// new name. See ADR 176.
+package collation
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// The names of PostgreSQL's collations, which are properties of types.
+const (
+	Citext = "citext"
+	Bpchar = "bpchar"
+)
+
+// Latin1 is the only MySQL collation whose character set is not Unicode.
+const Latin1 = "latin1_swedish_ci"
+
+// Collation is an order of strings. It is safe for concurrent use.
+type Collation interface {
+	// AppendKey appends valid UTF-8 without NUL, whose byte order is the order of the strings.
+	AppendKey(dst []byte, s string) []byte
+	// Fold returns the same character for all that match each other in LIKE.
+	Fold(r rune) rune
+}
+
+// OfMySQL returns the name for a collation of MySQL or MariaDB, or an empty string if it is not supported.
+func OfMySQL(name string) string {
+	if charset, rest, _ := strings.Cut(name, "_"); charset == "utf8" || charset == "utf8mb3" || name == "ascii_general_ci" {
+		name = "utf8mb4_" + rest
+	}
+	if tables[name] == nil {
+		return ""
+	}
+	return name
+}
+
+// OfEnum returns the name for the order of some labels, which is a JSON array. Other strings sort after the labels.
+func OfEnum(labels []string) string {
+	name, _ := json.Marshal(append([]string{}, labels...)) // strings can always be encoded
+	return string(name)
+}
+
+// Find returns the collation with a name.
+func Find(name string) (Collation, error) {
+	var labels []string
+	switch {
+	case name == Citext:
+		return citext{}, nil
+	case name == Bpchar:
+		return bpchar{}, nil
+	case tables[name] != nil:
+		return tables[name]()
+	case json.Unmarshal([]byte(name), &labels) != nil:
+		return nil, fmt.Errorf("unknown collation %s; upgrade Weir on this machine", name)
+	}
+	positions := enum{}
+	for i, label := range labels {
+		positions[label] = rune(i)
+	}
+	return positions, nil
+}
+
+// appendWeight appends a small number as a character that is neither NUL nor a surrogate.
+func appendWeight(dst []byte, w rune) []byte {
+	const firstSurrogate, surrogates = 0xd800, 0x800
+	if w++; w >= firstSurrogate {
+		w += surrogates
+	}
+	return utf8.AppendRune(dst, w)
+}
+
+// appendCharacters appends the folded characters of a string. NUL becomes the bytes 1 1, and U+0001 the bytes 1 2.
+func appendCharacters(dst []byte, s string, c Collation) []byte {
+	for _, r := range s {
+		if r <= 1 {
+			dst = append(dst, 1, byte(r)+1)
+		} else {
+			dst = utf8.AppendRune(dst, c.Fold(r))
+		}
+	}
+	return dst
+}
+
+type citext struct{}
+
+func (c citext) AppendKey(dst []byte, s string) []byte { return appendCharacters(dst, s, c) }
+
+func (citext) Fold(r rune) rune { return unicode.ToLower(r) }
+
+type bpchar struct{}
+
+func (c bpchar) AppendKey(dst []byte, s string) []byte {
+	return appendCharacters(dst, strings.TrimRight(s, " "), c)
+}
+
+func (bpchar) Fold(r rune) rune { return r }
+
+// enum maps labels to their positions.
+type enum map[string]rune
+
+func (e enum) AppendKey(dst []byte, s string) []byte {
+	if position, ok := e[s]; ok {
+		return appendWeight(dst, position)
+	}
+	return appendCharacters(utf8.AppendRune(dst, unicode.MaxRune), s, e)
+}
+
+func (enum) Fold(r rune) rune { return r }
