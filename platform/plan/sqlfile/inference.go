@@ -191,7 +191,7 @@ func (in *inference) elements(t *syntax.CreateTable) (list, with string, _ *synt
 		if in.text[tableColumn{last(t.Name), f.Name}] {
 			column = quoteIdentifier(f.Name) + " STRING COMMENT '" + copiedTextComment + "'"
 		} else if native := d.NativeTypes[f.Name]; native != "" {
-			column += " COMMENT '" + nativeTypeComment + native + "'"
+			column += " COMMENT '" + nativeTypeComment + strings.ReplaceAll(native, "'", "''") + "'"
 		} else if typ.Kind == sqltype.Decimal {
 			column += " COMMENT '" + inferredDecimalComment + "'"
 		} else if spec, _ := connectors.SourceSpec(kind); spec.Has("format") && typ.Contains(sqltype.Kind.Approximate) {

@@ -6,15 +6,49 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/record/collation"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
 // nativeTypeComment starts the comment in which an inferred column records its entry in connector.Description.NativeTypes.
-// Unlike an option, a comment does not change the job graph.
+// Unlike an option, a comment does not change the configuration of the source.
 const nativeTypeComment = "database type: "
+
+// cutLabels removes the labels of an enum from a native type.
+func cutLabels(native string) (rest, labels string) {
+	if from, to := strings.Index(native, " ["), strings.LastIndexByte(native, ']'); 0 < from && from < to {
+		return native[:from] + native[to+1:], native[from+1 : to+1]
+	}
+	return native, ""
+}
+
+// collationOf returns the supported part of how a native type compares its values.
+func collationOf(native string) (c query.Collation) {
+	rest, labels := cutLabels(native)
+	kind, name, collated := strings.Cut(rest, " COLLATE ")
+	switch {
+	case collated:
+		c.Equal = collation.OfMySQL(name)
+		c.Binary = c.Equal == ""
+	case kind == "citext", kind == "bpchar":
+		c.Equal, c.OfType = kind, true
+	case strings.HasPrefix(kind, "char("):
+		c.Equal, c.OfType, c.Canonical = collation.Bpchar, true, native
+	}
+	c.Order, c.Sort = c.Equal, c.Equal
+	if _, err := collation.Find(labels); err == nil {
+		if c.Sort, c.Canonical = labels, native; !collated { // MySQL uses the order of the labels only to sort
+			c.Order, c.OfType = labels, true
+		}
+	} else if kind == "set" { // it sorts by its bits
+		c.Sort = ""
+	}
+	return c
+}
 
 // warnAboutNativeTypes warns if a query compares or aggregates a column differently than its database would.
 func (r *reader) warnAboutNativeTypes(plan *query.Relation, at syntax.Node) {
@@ -25,7 +59,11 @@ func (r *reader) warnAboutNativeTypes(plan *query.Relation, at syntax.Node) {
 			if effect == "" {
 				continue
 			}
-			message := fmt.Sprintf("column %s has the type %s in its database, but is compared as a STRING, so %s", column, native, effect)
+			if !r.options.version.Has(planversion.Collations) && collationOf(native).Sort != "" {
+				hint += ", or " + query.ReplanHint
+			}
+			name, _ := cutLabels(native)
+			message := fmt.Sprintf("column %s has the type %s in its database, but is compared as a STRING, so %s", column, name, effect)
 			r.warnWithNote(at, message, hint)
 		}
 	}
@@ -72,17 +110,20 @@ func comparisonDifference(plan *query.Relation, c query.Comparison, native strin
 		_, other := nativeType(plan, operand)
 		return other != native
 	}
+	name, _ := cutLabels(native)
+	kind, mysqlCollation, collated := strings.Cut(name, " COLLATE ")
 	switch fixed := strings.HasPrefix(native, "char("); {
+	case c.Search && !collated && kind != "citext":
+	case kind == "enum" && c.Ordered:
+		return "its labels sort alphabetically", "map the labels to numbers with CASE"
 	case native == "bpchar", fixed && slices.ContainsFunc(c.Operands, paddedDifferently):
 		return "its trailing spaces are significant", "apply RTRIM to the column"
-	case native == "", fixed:
-	case strings.Contains(native, " COLLATE "):
+	case native == "", fixed, kind == "enum" && !c.Search, strings.HasSuffix(mysqlCollation, "_bin"):
+	case collated:
 		return "its collation is ignored", "apply LOWER to the compared values if their case can differ"
 	case native == "citext":
 		return "the comparison is case-sensitive", "apply LOWER to the compared values"
-	case native == "enum" && c.Ordered:
-		return "its labels sort alphabetically", "map the labels to numbers with CASE"
-	case native != "enum" && (c.Ordered || len(c.Operands) > 1 || native == "interval"):
+	case c.Ordered || len(c.Operands) > 1 || native == "interval":
 		return "the result can differ from the database's", "convert the column to a number before you compare it"
 	}
 	return "", ""

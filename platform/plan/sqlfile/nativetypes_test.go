@@ -10,12 +10,12 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-func TestComparingANativeTypeAsAStringCausesAWarning(t *testing.T) {
+func TestPlanVersion2WarnsAboutComparingANativeType(t *testing.T) {
 	describe := func(string, json.RawMessage) (connector.Description, error) {
 		columns, err := schema.Parse("code:utf8?,mail:utf8?,size:utf8?,price:utf8?,body:utf8?,stars:int16?,city:utf8?")
 		return connector.Description{Columns: columns, NativeTypes: map[string]string{"code": "char(3)", "mail": "citext", "size": "enum", "price": "money", "city": "varchar COLLATE utf8mb4_general_ci"}}, err
 	}
-	const catalog = "CREATE CATALOG shop WITH ('type' = 'postgres', 'url' = 'postgres://me@db/shop'); CREATE TEMPORARY VIEW t AS SELECT * FROM shop.public.items;"
+	const catalog = "SET 'pipeline.plan-version' = '2'; CREATE CATALOG shop WITH ('type' = 'postgres', 'url' = 'postgres://me@db/shop'); CREATE TEMPORARY VIEW t AS SELECT * FROM shop.public.items;"
 	for sql, want := range map[string]string{
 		"SELECT * FROM t":                                      "",
 		"SELECT * FROM t WHERE code = 'AB'":                    "trailing spaces",

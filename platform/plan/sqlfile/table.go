@@ -221,6 +221,9 @@ func (r *reader) bind(t *table) error {
 				return err
 			}
 			f.Type = typ
+			if native, ok := strings.CutPrefix(c.Comment, nativeTypeComment); ok && r.options.version.Has(planversion.Collations) {
+				f.Collation = collationOf(native)
+			}
 			scope[f.Name] = expr.Column(f.Name, typ)
 			if c.Metadata != "" {
 				t.metadata[f.Name] = metadata{c.Metadata, c.Virtual}

@@ -19,6 +19,8 @@ type Coercion struct {
 	Strict bool
 	// Warn, if set, is called for each implicit cast that can change a value, and for patterns that cannot work as written.
 	Warn func(message, hint string)
+	// Collate, if set, rewrites each call so that it applies the collation of its arguments.
+	Collate func(call *Node) *Node
 }
 
 // Rescale is the function that increases the scale of a comparison's operand. A value that would exceed 38 digits becomes

@@ -77,6 +77,9 @@ func (c Coercion) Call(name string, args ...*Node) (*Node, error) {
 	for i, a := range n.Args { // binding adds casts
 		n.Args[i] = c.Correct(a)
 	}
+	if c.Collate != nil {
+		n = c.Collate(n)
+	}
 	return c.Correct(n), nil
 }
 
@@ -196,7 +199,7 @@ var table struct {
 func lookup(name string) *Function {
 	table.once.Do(func() {
 		table.byName = map[string]*Function{}
-		for _, list := range [][]Function{operators(), conditionals(), mathematics(), texts(), patterns(), encodings(), times(), timeTexts(), collections(), documents(), variants(), structuredObjects(), postgresFunctions(), templates()} {
+		for _, list := range [][]Function{operators(), conditionals(), mathematics(), texts(), patterns(), encodings(), times(), timeTexts(), collections(), documents(), variants(), structuredObjects(), postgresFunctions(), templates(), collations()} {
 			for i := range list {
 				table.byName[list[i].Name] = &list[i]
 			}

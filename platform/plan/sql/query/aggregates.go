@@ -56,7 +56,7 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 	arg := sqltype.Type{}
 	args := parameters(&call, c, fn, func(e syntax.Expr) *expr.Node { return must(inner.Bind(e)) })
 	text := fmt.Sprintf("%s %q %v %t", call.Fn, call.Separator, call.Fractions, call.Several)
-	var times *expr.Node
+	var times, operand *expr.Node
 	if fn == "PERCENTILE" && len(args) == 2 {
 		if times = must(inner.Bind(args[1])); !times.Type.Kind.Integer() {
 			fail(args[1], "", "the frequency argument of PERCENTILE must be an integer, got %s", times.Type.Plain())
@@ -85,7 +85,8 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 		if times != nil {
 			n = g.b.call(c, "ROW", n, times)
 		}
-		call.Column = g.apart(g.guardedByFilter(c, fn, n))
+		operand = g.b.aggregateOperand(call.Fn, call.Distinct, n)
+		call.Column = g.apart(g.guardedByFilter(c, fn, operand))
 	}
 	if c.Filter != nil {
 		filter := must(inner.Condition(c.Filter, "FILTER"))
@@ -100,7 +101,7 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 		text += "|distinct"
 	}
 	if n := g.known[text]; n != nil {
-		return n
+		return g.b.aggregateValue(n, operand)
 	}
 	if c.Fold != nil {
 		t, err := scalar.Type(*c.Fold.Gives)
@@ -117,7 +118,7 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 	if call.Several {
 		t = percentilesType()
 	}
-	return g.result(text, call, strings.ToLower(fn), t)
+	return g.b.aggregateValue(g.result(text, call, strings.ToLower(fn), t), operand)
 }
 
 // distinguishable returns the value by which a DISTINCT aggregate compares arrays, maps or rows.

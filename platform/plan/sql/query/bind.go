@@ -63,6 +63,9 @@ type Binder struct {
 
 	clockColumns map[string]clockUse // by column ID
 
+	collations        map[string]Collation // by column ID; empty until a table has one
+	ignoresCollations bool
+
 	postgres bool // see syntax.Query
 	used     map[string]bool
 	numbered map[string]int // the highest number that a name was given
@@ -89,8 +92,19 @@ type commonTable struct {
 	recursion *recursion
 }
 
-// Query binds a query.
-func (b *Binder) Query(q *syntax.Query) (r *Relation, err *syntax.Error) {
+// Query binds a query. If an operation cannot use collation keys, the query compares bytes, as Comparisons then reports.
+func (b *Binder) Query(q *syntax.Query) (*Relation, *syntax.Error) {
+	initial := *b
+	r, err := b.tryQuery(q)
+	if err == nil || len(b.collations) == 0 {
+		return r, err
+	}
+	*b = initial
+	b.collations, b.ignoresCollations = nil, true
+	return b.tryQuery(q)
+}
+
+func (b *Binder) tryQuery(q *syntax.Query) (r *Relation, err *syntax.Error) {
 	b.postgres, b.read = q.Postgres, map[*syntax.CommonTable]bool{}
 	defer func() {
 		switch e := recover().(type) {
@@ -174,6 +188,7 @@ func (b *Binder) zone() string {
 func (b *Binder) binder(s *scope) *scalar.Binder {
 	return &scalar.Binder{
 		Scope: s, Zone: b.zone(), Functions: b.value, Strict: b.Options.Strict, PlanVersion: b.Options.PlanVersion, Warn: b.Options.WarnAboutValue, Meter: b.Options.Meter,
+		Collate: b.collateCall,
 		Ignored: func(e *syntax.Error) { b.rejectUnlessVersion1(e.Span, e.Hint, e.Message) },
 	}
 }
@@ -203,6 +218,7 @@ func (b *Binder) calc(in *Relation, where *expr.Node, columns []Column, values [
 	b.admit(out)
 	passed := map[string]string{}
 	for i, v := range values {
+		b.inheritCollation(columns[i].ID, v)
 		if v.Op != expr.OpColumn {
 			columns[i].Now = v.Op == expr.OpCall && v.Name == "PROCTIME"
 			continue

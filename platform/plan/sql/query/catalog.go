@@ -31,6 +31,8 @@ type Field struct {
 	Name  string
 	Type  sqltype.Type
 	Value *expr.Node // over the names of the physical columns; nil for a physical column
+
+	Collation Collation
 }
 
 // Function is a user-defined table or scalar function.

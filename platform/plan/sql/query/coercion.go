@@ -28,7 +28,11 @@ func (b *Binder) coerce(at syntax.Node, n *expr.Node, other sqltype.Type, functi
 }
 
 // coercion returns the rules for the implicit casts in an expression.
-func (b *Binder) coercion(at syntax.Node) expr.Coercion { return b.binder(nil).Coercion(at) }
+func (b *Binder) coercion(at syntax.Node) expr.Coercion {
+	c := b.binder(nil).Coercion(at)
+	c.Collate = nil // the comparisons that the binder adds are exact
+	return c
+}
 
 // commonType returns the type of a column that has values of two types.
 func (b *Binder) commonType(at syntax.Node, x, y sqltype.Type) (sqltype.Type, bool) {
@@ -51,7 +55,7 @@ func (b *Binder) unify(at syntax.Node, n *expr.Node, common sqltype.Type) *expr.
 func (b *Binder) compare(at syntax.Node, operator string, x, y *expr.Node) *expr.Node {
 	n := b.call(at, operator, b.coerce(at, x, y.Type, expr.PostgresComparable), b.coerce(at, y, x.Type, expr.PostgresComparable))
 	if !b.followsPostgres() || len(n.Args) != 2 || !n.Args[0].Type.Kind.Approximate() {
-		return n
+		return b.collateCall(n)
 	}
 	if operator == "=" { // it remains a join key
 		const key = expr.PostgresPrefix + "FLOAT KEY"

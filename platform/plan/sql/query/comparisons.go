@@ -1,6 +1,10 @@
 package query
 
-import "github.com/weirstream/weir/platform/record/expr"
+import (
+	"slices"
+
+	"github.com/weirstream/weir/platform/record/expr"
+)
 
 // Comparison is a place where an operation compares values.
 type Comparison struct {
@@ -8,6 +12,8 @@ type Comparison struct {
 	Operands []*expr.Node
 	// Ordered is set if the result depends on the order of the values, and not only on their equality.
 	Ordered bool
+	// Search is set if one string is searched in another.
+	Search bool
 }
 
 // Comparisons returns the comparisons in the conditions, keys, sort orders and aggregates of a relation's own operation.
@@ -19,6 +25,8 @@ func (r *Relation) Comparisons() (out []Comparison) {
 				out = append(out, Comparison{Operands: n.Args})
 			case "<", "<=", ">", ">=", "GREATEST", "LEAST":
 				out = append(out, Comparison{Operands: n.Args, Ordered: true})
+			case "LIKE", "SIMILAR TO", "REGEXP", "REGEXP_REPLACE", "POSITION", "LOCATE", "INSTR":
+				out = append(out, Comparison{Operands: n.Args, Search: true})
 			}
 		})
 	}
@@ -35,6 +43,17 @@ func (r *Relation) Comparisons() (out []Comparison) {
 		pairs = op.Keys
 	case *Group:
 		keys, calls = op.Keys, op.Calls
+	case *Sessions:
+		keys, calls = op.Keys, op.Calls
+	case *Match:
+		keys = slices.Clone(op.Keys)
+		for _, reference := range op.Spec.References {
+			keys = append(keys, reference.Column)
+		}
+	case *Recursive:
+		if op.Distinct || op.Key != nil {
+			keys = IDs(r.Columns)
+		}
 	case *Rank:
 		keys, order = op.Keys, op.Order
 	case *Over:
@@ -57,9 +76,19 @@ func (r *Relation) Comparisons() (out []Comparison) {
 		compare(true, s.Column)
 	}
 	for _, c := range calls {
-		if ordered := c.Fn == "MIN" || c.Fn == "MAX"; ordered || c.Distinct {
+		if ordered := c.Fn == "MIN" || c.Fn == "MAX"; ordered && !c.spelling || c.Distinct {
 			compare(ordered, c.Column)
 		}
 	}
-	return out
+	return slices.DeleteFunc(out, func(c Comparison) bool {
+		return !c.Ordered && !c.Search && slices.ContainsFunc(c.Operands, r.copiesOuterColumn)
+	})
+}
+
+// copiesOuterColumn reports whether an operand is a column that decorrelation has added.
+func (r *Relation) copiesOuterColumn(operand *expr.Node) bool {
+	return operand.Op == expr.OpColumn && slices.ContainsFunc(r.Op.Inputs(), func(in *Relation) bool {
+		c := in.Find(operand.Name)
+		return c != nil && c.ofOuterQuery
+	})
 }

@@ -15,6 +15,7 @@ var strictFunctions = []string{
 	"ADD INTERVAL", "TIMESTAMPADD", expr.WideDifference, "EXTRACT", "DATE_FORMAT", "FLOOR", "CEIL", "ROUND",
 	"||", "UPPER", "LOWER", "CHAR_LENGTH", "SUBSTRING", "TRIM", "LTRIM", "RTRIM", "LEFT", "RIGHT", "REPLACE",
 	"POSITION", "STARTSWITH", "ENDSWITH", "SPLIT_INDEX", "FIELD", "ITEM", "CARDINALITY",
+	expr.CollationKey, expr.CollationFold, expr.WithCollationKey, expr.WithoutCollationKey,
 }
 
 // totalFunctions are the other functions that cannot fail.

@@ -197,6 +197,7 @@ func (b *Binder) scan(t *Table) *Relation {
 		}
 		c := Column{ID: b.id(f.Name), Name: f.Name, Type: f.Type, Time: f.Name == t.Time}
 		ids[f.Name] = c.ID
+		b.declareCollation(c.ID, f.Collation)
 		r.Columns = append(r.Columns, c)
 	}
 	if !computed {

@@ -43,6 +43,8 @@ type groups struct {
 	known    map[string]*expr.Node
 	queries  map[string]map[string]*expr.Node // the subqueries that were joined to the rows, by text and by guards
 
+	byCollation *Relation // the aggregation below the result of groupedByCollation, or nil
+
 	// before examines every subexpression of the select list. These fields keep that linear.
 	groupCalls, subqueries search
 	probe                  *scalar.Binder
@@ -146,6 +148,7 @@ func (g *groups) compute(n *expr.Node) string {
 		c.ID = g.b.id("value")
 	}
 	g.computed[text] = c.ID
+	g.b.inheritCollation(c.ID, n)
 	g.columns, g.values = append(g.columns, c), append(g.values, n)
 	return c.ID
 }
@@ -350,7 +353,7 @@ func (g *groups) build(*Relation) *Relation {
 	if windowed := g.b.withFullWindow(rows); windowed != rows && windowed.Window.within(ids) {
 		rows, ids = windowed, append(ids, windowed.Window.Time)
 	}
-	out := g.b.grouped(rows, ids, g)
+	out := g.b.groupedByCollation(rows, ids, g)
 	if len(ids) == 0 && g.b.ClockFilters.Maintained > 0 && HasTemporalFilter(rows) {
 		out.Op.(*Group).KeepEmpty = true
 	}

@@ -58,7 +58,7 @@ func (f *keyFinder) derive(r *Relation) [][]string {
 			return [][]string{{}}
 		}
 	case *Group:
-		return f.ofGroup(op)
+		return withSpellings(r, f.ofGroup(op))
 	case *FromChangelog:
 		if op.UpsertKey != nil {
 			return [][]string{op.UpsertKey}
@@ -72,7 +72,7 @@ func (f *keyFinder) derive(r *Relation) [][]string {
 	case *Join:
 		return f.ofJoin(op)
 	case *Rank:
-		return f.ofRank(op)
+		return withSpellings(r, f.ofRank(op))
 	case *Over, *Shared:
 		return f.keys(op.Inputs()[0])
 	case *TemporalFilter, *Predict:
@@ -111,11 +111,14 @@ func sessionKeys(r *Relation, op *Sessions) [][]string {
 
 func (f *keyFinder) ofCalc(r *Relation, op *Calc) (keys [][]string) {
 	passed := op.passed(r)
+	preserved := make([]string, len(op.Values))
 	for i, v := range op.Values {
-		if !f.all || v.Op != expr.OpCall {
-			continue
+		if replacesInKeys(op.In, v) {
+			preserved[i] = v.Args[0].Name
+		} else if f.all {
+			preserved[i] = native.PreservedColumn(v)
 		}
-		if from := native.PreservedColumn(v); from != "" && passed[from] == "" {
+		if from := preserved[i]; from != "" && passed[from] == "" {
 			passed[from] = r.Columns[i].ID
 		}
 	}
@@ -129,8 +132,8 @@ func (f *keyFinder) ofCalc(r *Relation, op *Calc) (keys [][]string) {
 		}
 	}
 	// A later projection can keep any copy of a key column.
-	for i := 0; f.all && i < len(op.Values); i++ {
-		first, id := passed[native.PreservedColumn(op.Values[i])], r.Columns[i].ID
+	for i, from := range preserved {
+		first, id := passed[from], r.Columns[i].ID
 		for _, key := range keys {
 			if at := slices.Index(key, first); at >= 0 && first != id && len(keys) < maxKeys {
 				keys = append(keys, slices.Replace(slices.Clone(key), at, at+1, id))

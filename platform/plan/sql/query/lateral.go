@@ -134,6 +134,10 @@ func (b *Binder) timed(t *syntax.Join, op *Versions, l, r *Relation, ls, rs, out
 		fail(t, "specify the join condition in an ON clause", "a join with FOR SYSTEM_TIME AS OF requires an ON clause")
 	}
 	for _, c := range Conjuncts(must(b.binder(both).Condition(t.On, "ON"))) {
+		plain := withoutCollation(c)
+		if _, stored, null := Equality(plain, l, r, b.zone()); stored != nil && !null && (op.Asks || slices.Contains(key, stored.Name)) {
+			c = plain // rows are found by their stored value
+		}
 		a, v, null := Equality(c, l, r, b.zone())
 		if a != nil && !null && (op.Asks || key != nil && b.optimizes()) {
 			// These joins find rows by the stored value of a column, so the other side is converted to its type.

@@ -130,6 +130,7 @@ func (m *matcher) pattern(t *syntax.Match, spec *match.Config) {
 
 func (m *matcher) binder() *scalar.Binder {
 	sb := m.b.binder(m.rows)
+	sb.Collate = nil // references are not column IDs
 	sb.Scope, sb.Before = m, m.before
 	return sb
 }

@@ -28,6 +28,7 @@ type Call struct {
 	Fractions          []float64 // the fractions of PERCENTILE
 	Several            bool      // PERCENTILE returns an array
 	ID                 string    // the result column
+	spelling           bool      // see groupedByCollation
 }
 
 // Inputs implements Op.

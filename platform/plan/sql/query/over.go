@@ -55,7 +55,7 @@ func (x *selection) over(c *syntax.Call) *expr.Node {
 		o.fn = to
 	}
 	for _, e := range w.Partition {
-		key := asKey(x.bind(e))
+		key := x.equalityKey(asKey(x.bind(e)))
 		if key.Type.Kind.Nested() && x.optimizes() { // compared by its JSON, as in GROUP BY
 			key = x.keyText(e, key)
 		}
@@ -63,7 +63,7 @@ func (x *selection) over(c *syntax.Call) *expr.Node {
 		o.window += o.partition[len(o.partition)-1].String() + ","
 	}
 	for _, s := range w.Order {
-		o.order = append(o.order, asKey(x.bind(s.By)))
+		o.order = append(o.order, x.sortKey(asKey(x.bind(s.By))))
 		o.window += "|" + o.order[len(o.order)-1].String() + direction(s)
 	}
 	x.frame(&o, w)
@@ -72,12 +72,12 @@ func (x *selection) over(c *syntax.Call) *expr.Node {
 	o.signature = o.text()
 	for i := range x.overs { // a repeated call
 		if known := &x.overs[i]; known.signature == o.signature {
-			return expr.Column(known.id, known.typ)
+			return x.aggregateValue(expr.Column(known.id, known.typ), o.arg)
 		}
 	}
 	o.id = x.id(strings.ToLower(o.fn))
 	x.overs = append(x.overs, o)
-	return expr.Column(o.id, o.typ)
+	return x.aggregateValue(expr.Column(o.id, o.typ), o.arg)
 }
 
 func direction(s syntax.Order) string {
@@ -243,7 +243,7 @@ func (x *selection) arguments(o *over) {
 	}
 	arg := sqltype.Type{}
 	if !x.countsRows(args) {
-		o.arg = x.bind(args[0])
+		o.arg = x.aggregateOperand(o.fn, o.distinct, x.bind(args[0]))
 		arg = o.arg.Type
 		x.checkRespectNulls(o.at, o.fn, arg)
 	} else if o.fn != "COUNT" {

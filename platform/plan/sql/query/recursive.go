@@ -46,6 +46,7 @@ func (b *Binder) previousIteration(at syntax.Name, of *recursion) *Relation {
 	r := &Relation{Columns: slices.Clone(of.columns), Bounded: true, Op: of.previous}
 	for i := range r.Columns {
 		r.Columns[i].ID = b.id(r.Columns[i].Name)
+		b.inheritCollation(r.Columns[i].ID, of.columns[i].node())
 	}
 	return r
 }

@@ -20,6 +20,8 @@ type Column struct {
 	Now  bool // the value of PROCTIME()
 	// ofTable marks a computed column of a table, which is meant to keep the time at which its row arrived.
 	ofTable bool
+	// ofOuterQuery marks a copy of an outer column, which decorrelation compares by bytes whatever its collation is.
+	ofOuterQuery bool
 }
 
 func (c *Column) node() *expr.Node { return expr.Column(c.ID, c.Type) }

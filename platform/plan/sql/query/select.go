@@ -71,6 +71,7 @@ func (b *Binder) scratch() *Binder {
 	b.Options.Meter.Step(len(b.used))
 	c := *b
 	c.used, c.numbered, c.clockColumns = maps.Clone(b.used), maps.Clone(b.numbered), maps.Clone(b.clockColumns)
+	c.collations = maps.Clone(b.collations)
 	return &c
 }
 
@@ -234,7 +235,7 @@ func (b *Binder) counted(o *syntax.SetOperation, all *Relation, n int) *Relation
 		g.results = append(g.results, Column{ID: id, Type: c.Type})
 		sides[i] = expr.Column(id, c.Type)
 	}
-	r := b.grouped(all, keys, g)
+	r := b.groupedByCollation(all, keys, g)
 	zero := expr.Literal(sides[0].Type, expr.Constant{})
 	times := b.call(o, "-", sides[0], sides[1])
 	switch {
@@ -261,7 +262,7 @@ func (b *Binder) distinct(in *Relation) *Relation {
 	if w := in.Window; w != nil && !slices.Contains(keys, w.Time) {
 		keys = append(keys, w.Time) // as in GROUP BY, it is a window aggregation
 	}
-	return b.grouped(in, keys, nil)
+	return b.groupedByCollation(in, keys, nil)
 }
 
 // sorts returns the columns of ORDER BY.
@@ -299,6 +300,7 @@ func (b *Binder) ordered(q *syntax.Query, r *Relation, order []Sort) *Relation {
 	// Clients write the largest integer for "no limit", so the sums below must not overflow.
 	skip = min(skip, math.MaxInt64-1)
 	limit = min(limit, math.MaxInt64-skip)
+	r, order = b.withSortKeys(r, order)
 	rank := &Rank{In: r, Order: order, First: skip + 1, AtEnd: b.Options.Once, LastWins: b.latestFirst(r, order)}
 	if limit > 0 {
 		rank.Last = skip + limit

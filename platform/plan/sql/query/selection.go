@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -86,7 +87,7 @@ func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order)
 	sorted := x.orderNodes(s, items, order)
 	if x.groups != nil {
 		in = x.groups.build(in)
-		if g, ok := in.Op.(*Group); ok {
+		if g, ok := cmp.Or(x.groups.byCollation, in).Op.(*Group); ok {
 			g.TTL = b.lifetime(s, s.From)
 		}
 	}

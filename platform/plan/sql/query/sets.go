@@ -120,7 +120,7 @@ func (g *groups) unionOfSets(rows *Relation, ids []string) *Relation {
 	if totals := g.totals(); len(totals) > 0 {
 		all = g.withTotals(all, totals)
 	}
-	return g.b.grouped(all, append(slices.Clone(ids), which.ID), g)
+	return g.b.groupedByCollation(all, append(slices.Clone(ids), which.ID), g)
 }
 
 // includeInAllSets adds the keys that GROUP BY also lists outside the grouping sets to every set.

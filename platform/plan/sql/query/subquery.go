@@ -306,6 +306,7 @@ func (b *Binder) single(names *scope, q *syntax.Subquery, guards []*expr.Node) s
 	defer b.omitEmpty(sparse)()
 	r, out.conditions = b.correlatedUnder(guards, q, r)
 	out.rows, out.column, out.id = r, value.ID, b.id("value")
+	b.inheritCollation(out.id, columns[0].node())
 	out.node = expr.Column(out.id, value.Type.Null())
 	return out
 }

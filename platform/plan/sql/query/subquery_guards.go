@@ -57,6 +57,7 @@ func (b *Binder) guardJoin(in *Relation, guards, conditions []*expr.Node) (*Rela
 // used, so the subquery also counts its rows.
 func (b *Binder) checkedOnUse(s *single, r *Relation, value Column) {
 	first := Column{ID: b.id("single"), Type: value.Type.Null()}
+	b.inheritCollation(first.ID, value.node())
 	count := Column{ID: b.id("count"), Type: sqltype.Of(sqltype.BigInt)}
 	r = b.grouped(r, nil, &groups{
 		calls:   []Call{{Fn: "FIRST_VALUE", Column: value.ID, ID: first.ID}, {Fn: "COUNT", ID: count.ID}},

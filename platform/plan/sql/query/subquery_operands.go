@@ -23,6 +23,7 @@ func (o *operands) add(b *Binder, value *expr.Node, guarded bool) *expr.Node {
 	}
 	c := Column{ID: b.id("operand"), Type: value.Type.Or(value.Type.Nullable || guarded)}
 	o.columns, o.values = append(o.columns, c), append(o.values, value)
+	b.inheritCollation(c.ID, value)
 	return c.node()
 }
 

@@ -44,6 +44,8 @@ type Binder struct {
 	Strict bool
 	// Warn, if set, receives warnings about implicit casts.
 	Warn func(at syntax.Node, message, hint string)
+	// Collate is as in expr.Coercion.
+	Collate func(call *expr.Node) *expr.Node
 	// Meter, if set, is charged for the expressions.
 	Meter *budget.Meter
 	// Probing is set if the results are only compared, and do not become part of a plan.

@@ -9,7 +9,7 @@ import (
 
 // Coercion returns the rules for the implicit casts in an expression.
 func (b *Binder) Coercion(at syntax.Node) expr.Coercion {
-	c := expr.Coercion{Zone: b.Zone, Strict: b.Strict, Lossless: b.Lossless || b.PlanVersion.Has(planversion.ExactTypes), Corrected: b.PlanVersion.Has(planversion.CorrectedValues)}
+	c := expr.Coercion{Zone: b.Zone, Strict: b.Strict, Collate: b.Collate, Lossless: b.Lossless || b.PlanVersion.Has(planversion.ExactTypes), Corrected: b.PlanVersion.Has(planversion.CorrectedValues)}
 	if b.Warn != nil {
 		c.Warn = func(message, hint string) { b.Warn(at, message, hint) }
 	}

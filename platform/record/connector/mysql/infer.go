@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/collation"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
@@ -60,9 +61,13 @@ func (s *Server) infer(ctx context.Context, name Name) (d connector.Description,
 		if database.IsTemporal(fields[i].Type) && !unique && !database.InForeignKey(t.references, column.name, quote(column.name)) {
 			d.ExactAsText = append(d.ExactAsText, column.name)
 		}
-		if fields[i].Type.Kind == schema.Utf8 && (column.kind == "enum" || column.kind == "decimal") {
+		switch {
+		case fields[i].Type.Kind != schema.Utf8:
+		case column.kind == "decimal":
 			d.NativeTypes[column.name] = column.kind
-		} else if fields[i].Type.Kind == schema.Utf8 && column.collation != "" && !strings.HasSuffix(column.collation, "_bin") {
+		case column.kind == "enum": // an invalid value is empty, and sorts first
+			d.NativeTypes[column.name] = "enum " + collation.OfEnum(append([]string{""}, labels(column.full)...)) + " COLLATE " + column.collation
+		case column.collation != "":
 			d.NativeTypes[column.name] = column.kind + " COLLATE " + column.collation
 		}
 	}

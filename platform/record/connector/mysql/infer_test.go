@@ -28,10 +28,10 @@ func TestInferredColumnsReadTheTable(t *testing.T) {
 	}
 }
 
-func TestInferenceNamesNonBinaryCollations(t *testing.T) {
+func TestInferenceNamesCollations(t *testing.T) {
 	name := mysqltest.Shared(t).Table(t, "id int PRIMARY KEY, city varchar(9) COLLATE utf8mb4_general_ci, code varchar(9) COLLATE utf8mb4_bin")
 	at := server(t)
-	if d, err := at.infer(t.Context(), Name(name)); err != nil || len(d.NativeTypes) != 1 || d.NativeTypes["city"] != "varchar COLLATE utf8mb4_general_ci" {
+	if d, err := at.infer(t.Context(), Name(name)); err != nil || len(d.NativeTypes) != 2 || d.NativeTypes["city"] != "varchar COLLATE utf8mb4_general_ci" {
 		t.Errorf("got %v and error %v", d.NativeTypes, err)
 	}
 }

@@ -5,7 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/collation"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
@@ -58,6 +61,13 @@ func (s *Server) infer(ctx context.Context, name Name) (d connector.Description,
 		if name := nativeType(column); name != "" && fields[i].Type.Kind == schema.Utf8 {
 			d.NativeTypes[column.name] = name
 		}
+		if column.kind.category == 'E' {
+			labels, err := enumLabels(ctx, c, column.kind)
+			if err != nil {
+				return d, s.explain(err)
+			}
+			d.NativeTypes[column.name] += " " + collation.OfEnum(labels)
+		}
 		unique := slices.ContainsFunc(t.unique, func(x index) bool { return slices.Contains(x.columns, column.number) })
 		if (column.anyScale || database.IsTemporal(fields[i].Type)) && !unique && !database.InForeignKey(t.references, column.name, quote(column.name)) {
 			d.ExactAsText = append(d.ExactAsText, column.name)
@@ -68,6 +78,14 @@ func (s *Server) infer(ctx context.Context, name Name) (d connector.Description,
 	}
 	d.Columns, err = schema.New(fields...)
 	return d, err
+}
+
+func enumLabels(ctx context.Context, c *pgconn.PgConn, k *kind) (labels []string, _ error) {
+	rows, err := query(ctx, c, fmt.Sprintf("SELECT enumlabel FROM pg_enum WHERE enumtypid = '%d' ORDER BY enumsortorder", k.oid))
+	for _, row := range rows {
+		labels = append(labels, string(row[0]))
+	}
+	return labels, err
 }
 
 // keyNumbers returns the columns of the replica identity, or else of the primary key.

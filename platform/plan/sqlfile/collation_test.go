@@ -1,0 +1,64 @@
+package sqlfile
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/platform/plan/planversion"
+)
+
+const collatedTables = `CREATE TABLE t (id INT, ts TIMESTAMP(3), pt AS PROCTIME(), WATERMARK FOR ts AS ts,
+  s STRING COMMENT 'database type: varchar COLLATE utf8mb4_general_ci', turkish STRING COMMENT 'database type: varchar COLLATE utf8mb4_turkish_ci',
+  bin STRING COMMENT 'database type: varchar COLLATE utf8mb4_bin', e STRING COMMENT 'database type: enum ["b","a"] COLLATE utf8mb4_general_ci'
+) WITH ('connector' = 'mysql', 'url' = 'mysql://u@db/shop', 'table' = 't');
+CREATE TABLE by_id (PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'mysql-cdc') LIKE t;
+CREATE TABLE by_s (PRIMARY KEY (s) NOT ENFORCED) WITH ('connector' = 'mysql-cdc') LIKE t;
+CREATE MATERIALIZED VIEW v AS `
+
+func TestCollationsKeepKeysAndReleasedPlans(t *testing.T) {
+	const latest = "(SELECT * FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY s ORDER BY ts DESC) AS n FROM t) WHERE n = 1)"
+	for _, c := range []struct {
+		sql            string
+		changes, warns bool
+	}{
+		{"SELECT id, s FROM by_s", false, false},
+		{"SELECT bin, e, COUNT(*) FROM by_id GROUP BY bin, e", false, false},
+		{"SELECT id FROM by_id WHERE CAST(s AS BYTES) = CAST('a' AS BYTES)", false, false},
+		{"SELECT s FROM by_s WHERE s = 'a' AND e = 'B'", true, false},
+		{"SELECT /*+ STATE_TTL('t' = '1h') */ s, MAX(s) FROM t GROUP BY s", true, false},
+		{"SELECT s, COUNT(*) FROM t GROUP BY ROLLUP (s, id)", true, false},
+		{"SELECT s, window_start, window_end, COUNT(*) FROM TABLE(TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' HOUR)) GROUP BY s, window_start, window_end", true, false},
+		{"SELECT a.id, b.e FROM by_id a JOIN by_s b ON a.s = b.s", true, false},
+		{"SELECT a.id, n FROM by_id a JOIN (SELECT s, COUNT(*) AS n FROM t GROUP BY s) b ON a.s = b.s", true, false},
+		{"SELECT id, (SELECT MAX(id) FROM t WHERE t.s = a.s) FROM by_id a", true, false},
+		{"SELECT a.id, b.id FROM by_id a, LATERAL (SELECT id FROM t WHERE t.s = a.s ORDER BY e LIMIT 1) b", true, false},
+		{"SELECT a.id FROM t a JOIN t b ON a.s = b.s AND a.ts BETWEEN b.ts AND b.ts + INTERVAL '1' HOUR", true, false},
+		{"SELECT s, COUNT(*) FROM by_id WHERE ts > LOCALTIMESTAMP - INTERVAL '1' DAY GROUP BY s", true, false},
+		{"SELECT s, id FROM " + latest, true, false},
+		{"SELECT DISTINCT turkish FROM t", false, true},
+		{"SELECT id FROM t WHERE REGEXP(s, 'a')", false, true},
+		{"SELECT s FROM t GROUP BY s, SESSION(ts, INTERVAL '1' HOUR)", false, true},
+		{"SELECT b.id FROM t a JOIN by_s FOR SYSTEM_TIME AS OF a.ts b ON a.s = b.s WHERE a.e = 'A'", true, true},
+		{"SELECT b.id FROM t a JOIN t FOR SYSTEM_TIME AS OF a.pt b ON a.s = b.s", false, true},
+		{"WITH l AS " + latest + " SELECT b.id FROM t a JOIN l FOR SYSTEM_TIME AS OF a.ts b ON a.s = b.s", false, true},
+	} {
+		for _, version := range []planversion.Version{planversion.V2, planversion.V3} {
+			compile := func(tables string) (s *Script, operators, traits string) {
+				s, problems := ParseVersion("test", tables+c.sql, nil, version)
+				if len(problems) > 0 {
+					t.Fatalf("%s: %v", c.sql, problems)
+				}
+				encoded, _ := json.Marshal(s.File.Operators)
+				view := s.File.Operators[len(s.File.Operators)-1]
+				return s, string(encoded), fmt.Sprint(view.UniqueKey, s.Plans[0].Changes, strings.Contains(string(encoded), ":3600000"))
+			}
+			s, got, traits := compile(collatedTables)
+			_, bytewise, want := compile(strings.ReplaceAll(collatedTables, "database type", "other comment"))
+			if applies := version.Has(planversion.Collations); (got != bytewise) != (applies && c.changes) || traits != want || applies && (len(s.Notes) > 0) != c.warns {
+				t.Errorf("version %d: %s: changed %t, notes %q; got the key, mode and TTL %s, want %s", version, c.sql, got != bytewise, s.Notes, traits, want)
+			}
+		}
+	}
+}
