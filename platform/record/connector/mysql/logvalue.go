@@ -38,7 +38,9 @@ var characterSets = map[string]string{"": "", "utf8": "", "utf8mb3": "", "utf8mb
 // checkCapturable rejects a column whose values cannot be read from the binlog.
 func (c *column) checkCapturable() error {
 	switch {
-	case c.class == shapes, strings.HasSuffix(c.full, "COMPRESSED*/"):
+	case c.class == shapes:
+		return database.Permanent(nil, "column %s has type %s, which cannot be read from the binlog as a string; declare the column as BYTES", c.name, c.full)
+	case strings.HasSuffix(c.full, "COMPRESSED*/"):
 		return database.Permanent(nil, "column %s has type %s, which cannot be read from the binlog; remove the column from the source, or change the column's type", c.name, c.full)
 	case c.virtual:
 		return database.Permanent(nil, "column %s is a virtual generated column, which cannot be read from the binlog; remove the column from the source", c.name)

@@ -26,12 +26,12 @@ func TestMirrorSinkKeepsNativeTypesAndAttributes(t *testing.T) {
 	h.Snapshot(h.Table("t", "id", "1 id int32 int", "2 s utf8 varchar(3) CHARACTER SET latin1", "3 j utf8 json", "4 gone int32 int", "5 e utf8 enum('a','it''s')"),
 		`{"id":1,"s":"é","gone":4}`)
 	h.Snapshot(h.Table("t", "id", "1 id int64 bigint", "2 r utf8 varchar(9) CHARACTER SET utf8mb4 COLLATE utf8mb4_unknown", "3 k utf8 json", "5 e utf8 enum('a','it''s','c')",
-		"6 d utf8 datetime(2)", "7 u utf8 bigint(20) unsigned", "8 p utf8 point"),
-		`{"id":1,"r":"😀long","k":"[]","e":"c","d":"0000-00-00 00:00:00","u":"18446744073709551615","p":"POINT(1 2)"}`)
+		"6 d utf8 datetime(2)", "7 u utf8 bigint(20) unsigned"),
+		`{"id":1,"r":"😀long","k":"[]","e":"c","d":"0000-00-00 00:00:00","u":"18446744073709551615"}`)
 	h.Commit()
 	h.ExpectStale()
 	h.Exec("INSERT INTO @.t () VALUES ()")
-	h.Expect("SELECT * FROM @.t WHERE id = 1", "1 😀long [] 4 c 0000-00-00 00:00:00.00 18446744073709551615 POINT(1 2)")
+	h.Expect("SELECT * FROM @.t WHERE id = 1", "1 😀long [] 4 c 0000-00-00 00:00:00.00 18446744073709551615")
 	h.Expect("SELECT r FROM @.t WHERE id > 1", "x")
 }
 

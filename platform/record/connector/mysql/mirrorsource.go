@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/cdc"
 	"github.com/weirstream/weir/platform/record/connector/database"
@@ -101,7 +102,7 @@ func (m *mirroredSchema) define(t *table) mirror.Found {
 		}
 	}
 	for i := range t.columns {
-		c := &t.columns[i]
+		c := t.columns[i].as(schema.Binary)
 		isKey := slices.Contains(found.Key, c.name)
 		if c.virtual && !isKey { // it stores nothing
 			continue

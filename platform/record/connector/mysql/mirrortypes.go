@@ -74,10 +74,12 @@ func (s *mirrorSession) supportedType(t parsedType) string {
 		if s.maria {
 			return t.full
 		}
+	case "geomcollection": // MariaDB lacks this name
+		return "geometrycollection"
 	case "json":
 		return t.full
 	}
-	if class, ok := classes[t.kind]; ok && class != shapes && t.kind != "vector" {
+	if _, ok := classes[t.kind]; ok && t.kind != "vector" {
 		return t.full
 	}
 	return ""
@@ -105,6 +107,8 @@ func (t parsedType) capacity() mirrorsink.Capacity {
 		c.Family = t.full
 	case t.kind == "char" || t.kind == "varchar":
 		c.Family = "text"
+	case t.kind == "geomcollection":
+		c.Family = "geometrycollection"
 	case t.kind == "varbinary":
 		c.Family = "blob"
 	case strings.HasSuffix(t.kind, "text") || strings.HasSuffix(t.kind, "blob"):
@@ -120,6 +124,8 @@ func widensType(from, to string) bool {
 	switch {
 	case a.kind == "" || a.charset != b.charset && b.charset != "utf8mb4", b.kind == "char" && a.kind != "char":
 		return false
+	case classes[a.kind] == shapes && b.kind == "geometry":
+		return true
 	case a.kind == b.kind && (a.kind == "enum" || a.kind == "set"):
 		all := labels(b.full)
 		return !slices.ContainsFunc(labels(a.full), func(label string) bool { return !slices.Contains(all, label) })

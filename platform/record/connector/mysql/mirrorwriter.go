@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -82,6 +83,25 @@ func (w *mirrorWriter) From() (table, keyHash string) {
 }
 
 func (w *mirrorWriter) Trim() { w.sql, w.kept, w.gone = nil, nil, nil }
+
+// lenientInsert disables strict mode for one statement. MariaDB executes the first comment, and MySQL the second. With a single
+// row, NULL in a NOT NULL column remains an error.
+const lenientInsert = "/*M! SET STATEMENT sql_mode = 'NO_AUTO_VALUE_ON_ZERO' FOR */ INSERT /*+ SET_VAR(sql_mode = 'NO_AUTO_VALUE_ON_ZERO') */"
+
+// hasInvalidEnum reports whether a mirrored row contains the empty string that a source stores for an invalid ENUM value, which
+// strict mode rejects. It returns false if the row also has an unknown label.
+func (s *statements) hasInvalidEnum(b *batch.Batch, row int) bool {
+	lacksLabel := func(empty bool) bool {
+		for i, e := range s.columns {
+			c := &b.Columns[i]
+			if e.column.kind == "enum" && c.Type.Kind == schema.Utf8 && !c.Null(row) && (len(c.BytesAt(row)) == 0) == empty && !slices.Contains(labels(e.column.full), c.StringAt(row)) {
+				return true
+			}
+		}
+		return false
+	}
+	return s.link.mirrors && lacksLabel(true) && !lacksLabel(false)
+}
 
 // removeEqualRow builds the statement that deletes one row of a table without a key.
 func (s *statements) removeEqualRow(b *batch.Batch, row int) {

@@ -110,7 +110,7 @@ func (l *layout) hasJSONDiff(row image) bool {
 func (r *tableReader) lookUp(ctx context.Context, values [][]byte) ([][]byte, error) {
 	var columns, conditions []string
 	for i, name := range r.cfg.Schema.Names() {
-		if columns = append(columns, r.table.column(name).read()); slices.Contains(r.Rows.Key, i) {
+		if columns = append(columns, r.table.column(name).as(r.cfg.Schema.Fields[i].Type.Kind).read()); slices.Contains(r.Rows.Key, i) {
 			conditions = append(conditions, r.keyCondition(i, values[i]))
 		}
 	}

@@ -56,6 +56,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 			return nil, database.Permanent(nil, "column %s of table %s is a generated column; remove it from the sink", f.Name, t.name)
 		}
 		s.columns = append(s.columns, newEncoder(&f.Type, c))
+		s.columns[i].mirrors = l.mirrors
 		exact[f.Name] = c.exactFormat()
 		if !c.made && (!slices.Contains(key, f.Name) || exact[f.Name] != "" && f.Name != key[0]) {
 			set = append(set, fmt.Sprintf("%s = VALUES(%s)", quote(f.Name), quote(f.Name)))
@@ -187,8 +188,12 @@ func (s *statements) Write(ctx context.Context, b *batch.Batch, rows []int32) er
 // insertion builds a statement for the first rows and returns the remaining ones.
 func (s *statements) insertion(b *batch.Batch, rows []int32) (rest []int32) {
 	s.sql = append(s.sql[:0], s.insert...)
+	lenient := s.hasInvalidEnum(b, int(rows[0]))
+	if lenient {
+		s.sql = append(s.sql[:0], lenientInsert+strings.TrimPrefix(s.insert, "INSERT")...)
+	}
 	for n, row := range rows {
-		if n > 0 && len(s.sql) > statementBytes {
+		if n > 0 && (len(s.sql) > statementBytes || lenient || s.hasInvalidEnum(b, int(row))) {
 			rest = rows[n:]
 			break
 		}

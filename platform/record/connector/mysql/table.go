@@ -78,7 +78,7 @@ func (c *column) fits(t *schema.Type) bool {
 	case t.Kind == schema.Utf8:
 		return true
 	case t.Kind == schema.Binary:
-		return c.class == bytesOf || c.class == texts
+		return c.class == bytesOf || c.class == texts || c.class == shapes
 	case t.Kind == schema.Bool:
 		return c.class == numbers || c.class == truths
 	case t.Kind.Integer(), t.Kind == schema.Float32, t.Kind == schema.Float64, t.Kind == schema.Decimal:
@@ -222,7 +222,17 @@ func (t *table) find(f *schema.Field) (*column, error) {
 	if !c.fits(&f.Type) {
 		return nil, database.Permanent(nil, "column %s has type %s in table %s, which is incompatible with the pipeline's type %s", f.Name, c.full, t.name, sqltype.NameOf(f.Type))
 	}
-	return c, nil
+	return c.as(f.Type.Kind), nil
+}
+
+// as returns the column for values of a kind. As bytes, a spatial value has the server's format: an SRID followed by WKB.
+func (c *column) as(kind schema.Kind) *column {
+	if c.class != shapes || kind != schema.Binary {
+		return c
+	}
+	binary := *c
+	binary.class = bytesOf
+	return &binary
 }
 
 // keeps reports whether the index makes exactly these columns unique.

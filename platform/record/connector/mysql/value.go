@@ -22,6 +22,7 @@ type encoder struct {
 	// constructs is set if the server would round the numbers in the text of a document.
 	constructs bool
 	document   []byte
+	mirrors    bool // a string is a value of a column with the same type
 }
 
 func newEncoder(t *schema.Type, c *column) *encoder {
@@ -42,6 +43,8 @@ func (e *encoder) value(dst []byte, c *frame.Column, row int) []byte {
 	case e.constructs:
 		e.document = e.json.Append(e.document[:0], c, row)
 		return appendJSONConstructor(dst, e.document)
+	case e.mirrors && e.column.kind == "json" && kind == schema.Utf8 && hasDecimals(c.BytesAt(row)):
+		return append(appendJSONConstructor(append(dst, "CAST("...), c.BytesAt(row)), " AS JSON)"...)
 	case e.json != nil:
 		return quoted(dst, func(dst []byte) []byte { return e.json.Append(dst, c, row) })
 	case kind == schema.Binary:
