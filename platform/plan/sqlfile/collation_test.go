@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/record/expr"
 )
 
 const collatedTables = `CREATE TABLE t (id INT, ts TIMESTAMP(3), pt AS PROCTIME(), WATERMARK FOR ts AS ts,
@@ -37,6 +38,8 @@ func TestCollationsKeepKeysAndReleasedPlans(t *testing.T) {
 		{"SELECT a.id FROM t a JOIN t b ON a.s = b.s AND a.ts BETWEEN b.ts AND b.ts + INTERVAL '1' HOUR", true, false},
 		{"SELECT s, COUNT(*) FROM by_id WHERE ts > LOCALTIMESTAMP - INTERVAL '1' DAY GROUP BY s", true, false},
 		{"SELECT s, id FROM " + latest, true, false},
+		{"SELECT `" + expr.PostgresPrefix + "IN`(s, 'a', 'b') FROM t", true, false},
+		{"SELECT `" + expr.PostgresPrefix + "LIKE`(s, 'a%') FROM t", true, false},
 		{"SELECT DISTINCT turkish FROM t", false, true},
 		{"SELECT id FROM t WHERE REGEXP(s, 'a')", false, true},
 		{"SELECT s FROM t GROUP BY s, SESSION(ts, INTERVAL '1' HOUR)", false, true},

@@ -2,6 +2,7 @@ package expr
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -24,6 +25,30 @@ const (
 func Collate(function string, n *Node, name string) *Node {
 	folded, _ := Fold(&Node{Op: OpCall, Name: function, Type: text.Or(n.Type.Nullable), Args: []*Node{n, Text(name)}})
 	return folded
+}
+
+// collateExpansion applies Collate to the calls that a function has expanded to. Unchanged nodes keep their identity, on which
+// Share depends.
+func (c Coercion) collateExpansion(root *Node, args []*Node) *Node {
+	done := map[*Node]*Node{}
+	for _, a := range args {
+		done[a] = a
+	}
+	var visit func(n *Node) *Node
+	visit = func(n *Node) *Node {
+		if n.Op != OpCall {
+			return n
+		}
+		if done[n] == nil {
+			call := n.mapArgs(visit)
+			if slices.Equal(call.Args, n.Args) {
+				call = n
+			}
+			done[n] = c.Collate(call)
+		}
+		return done[n]
+	}
+	return visit(root)
 }
 
 func collations() []Function {

@@ -54,7 +54,11 @@ func (c Coercion) Call(name string, args ...*Node) (*Node, error) {
 		return nil, fmt.Errorf("%s requires %s, got %d", f.Name, f.arity(), len(args))
 	}
 	if f.expand != nil {
-		return f.expand(c.Zone, slices.Clone(args))
+		n, err := f.expand(c.Zone, slices.Clone(args))
+		if err == nil && c.Collate != nil {
+			n = c.collateExpansion(n, args)
+		}
+		return n, err
 	}
 	b := binding{name: f.Name, args: slices.Clone(args), zone: c.Zone, coercion: c}
 	t, err := f.bind(&b)

@@ -148,6 +148,9 @@ func (b *Binder) collateCall(n *expr.Node) *expr.Node {
 		return n
 	}
 	with := func(function, name string) *expr.Node {
+		if name == "" {
+			return n
+		}
 		out := *n
 		out.Args = nil
 		for _, a := range n.Args {
@@ -155,7 +158,7 @@ func (b *Binder) collateCall(n *expr.Node) *expr.Node {
 		}
 		return &out
 	}
-	switch n.Name {
+	switch strings.TrimPrefix(n.Name, expr.PostgresPrefix) {
 	case "=", "<>", "IS DISTINCT FROM", "IS NOT DISTINCT FROM":
 		return with(expr.CollationKey, b.collationOf(n.Args...).key())
 	case "<", "<=", ">", ">=":
