@@ -26,19 +26,20 @@ func (e *editing) checkWidening(db databasetest.Server, script, source, sink, al
 			return slices.Equal(db.Rows(e.t, "SELECT id FROM "+sink+" WHERE "+condition), []string{"1"})
 		})
 	}
-	db.Exec(e.t, "INSERT INTO "+source+" VALUES (1, 1, 1, 0.1, 1)")
+	db.Exec(e.t, "INSERT INTO "+source+" VALUES (1, 1, 1, 0.1, 1), (2, 9, 9, 9, 9)")
 	e.mustApply(&weirv1.ApplyPipelineRequest{File: editingSettings + script}, nil)
 	expect("i = 1")
 	db.Exec(e.t, fmt.Sprintf(alter, source, "i", "BIGINT"))
 	db.Exec(e.t, fmt.Sprintf(alter, sink, "d", "DECIMAL(12, 4)"))
-	db.Exec(e.t, "UPDATE "+source+" SET i = 2") // nothing is wrong yet
+	db.Exec(e.t, "UPDATE "+source+" SET i = 2 WHERE id = 1") // nothing is wrong yet
 	expect("i = 2")
 	for _, c := range []struct{ table, column, wider, value string }{
 		{source, "i", "BIGINT", "5000000000"}, {source, "d", "DECIMAL(9, 3)", "1.234"}, {source, "f", "FLOAT(53)", "1234567.89"}, {sink, "r", "DECIMAL(9, 3)", "1.234"},
 	} {
 		db.Exec(e.t, fmt.Sprintf(alter, c.table, c.column, c.wider))
-		db.Exec(e.t, "UPDATE "+source+" SET "+c.column+" = "+c.value)
+		db.Exec(e.t, "UPDATE "+source+" SET "+c.column+" = "+c.value+" WHERE id = 1")
 		e.untilStatus("p", func(p *weirv1.Pipeline) bool {
+			db.Exec(e.t, "UPDATE "+source+" SET i = i + 1 WHERE id = 2") // a busy pipeline usually has unpublished output
 			return p.GetState() == "failed" && strings.Contains(p.GetError(), "column "+c.column) && strings.Contains(p.GetError(), "--backfill")
 		})
 		e.mustApply(&weirv1.ApplyPipelineRequest{File: editingSettings + script, Backfill: true}, nil)

@@ -99,7 +99,8 @@ const (
 	LevelRetainedOutput
 	// LevelWorkflowRecovery is for workflows of ABI 1.6, jobgraph.RenumberedMembers and the options of ADR 171.
 	LevelWorkflowRecovery
-	// LevelResync is for resync requests, mirrors, on_data_lost = resync, and sources that read a checkpoint.
+	// LevelResync is for resync requests, mirrors, on_data_lost = resync, sources that read a checkpoint, the pending rows of
+	// ADR 175, and the options for widened columns.
 	LevelResync
 
 	afterHighest

@@ -4,6 +4,7 @@
 package runtime
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -119,6 +120,8 @@ type Services struct {
 	// Memory is the job's account, below which each operator gets its own; nil means unlimited.
 	Memory   *memory.Account
 	SpillDir string
+	// AwaitPublished, if set, delays an operator.OrderlyFailure until a checkpoint and all earlier ones are published.
+	AwaitPublished func(ctx context.Context, checkpoint uint64)
 	// NewObserver, if set, is called for each operator of a task. Tests use it to check invariants on every edge.
 	NewObserver func(*jobgraph.Operator) Observer
 }

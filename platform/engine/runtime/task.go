@@ -188,6 +188,9 @@ func (t *Task) Run(ctx context.Context) {
 	t.began.Store(&now)
 	yield() // all tasks of a job open at the same time
 	err := t.run(ctx)
+	if t.services.AwaitPublished != nil && errors.As(err, new(operator.OrderlyFailure)) {
+		t.services.AwaitPublished(ctx, t.done)
+	}
 	stopped := ctx.Err() != nil // then an error of having been cancelled is no news
 	cancel()                    // snapshots that still wait for their turn give up
 	t.snapshots.Wait()

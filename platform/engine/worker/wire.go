@@ -277,6 +277,8 @@ func (r *region) services() runtime.Services {
 		Memory:      r.job.memory,
 		SpillDir:    r.job.options.SpillDir,
 		NewObserver: r.job.options.NewObserver,
+
+		AwaitPublished: r.start.AwaitPublished,
 	}
 }
 

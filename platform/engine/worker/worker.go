@@ -173,6 +173,8 @@ type Start struct {
 	Retain bool
 	// PendingRows is passed to operators; see operator.Context.
 	PendingRows bool
+	// AwaitPublished is passed to tasks; see runtime.Services.
+	AwaitPublished func(ctx context.Context, checkpoint uint64)
 	// LastUsedID is at least the ID of every committed checkpoint and transaction, and below that of the next checkpoint.
 	LastUsedID uint64
 	// Requested and PauseChanged receive the events of the job's operator.CheckpointControl. They can be nil.

@@ -119,6 +119,7 @@ func sourceFixtures() []*fixture {
 				edit{option: "publication", to: "$CASE"},
 				edit{option: "start", to: "latest"},
 				edit{option: "on_data_lost", to: "skip"},
+				edit{option: "fail_on_overflow", to: "true"},
 				edit{option: "plugin", to: "pgoutput"},
 			),
 		},
@@ -190,6 +191,7 @@ func sinkFixtures() []*fixture {
 			prepare: preparePostgresOutputs, feed: feedTopics, read: readPostgres, notRun: []string{"key"},
 			edits: append([]edit{
 				{option: "url", to: "postgres://localhost:$PORT/shop"}, {option: "table", to: "$RUN" + other}, {option: "table", to: "public.$RUN"},
+				{option: "conflict_timeout", to: "0s"}, {option: "rounded_columns", to: "d"},
 				{option: "create_table", to: "true"}, {option: "exact_numbers", to: "true"}, {option: "driver", to: "org.postgresql.Driver"},
 			}, databaseEdits...),
 		},

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/store/snapshot"
 )
@@ -143,7 +144,9 @@ func (g *commitGroup) publishOrRepair(ctx context.Context) (progress bool, err e
 	})
 	for _, m := range g.members {
 		if v, ok := m.sink.(connector.OutputValidator); ok && err == nil {
-			err = v.ValidateOutput()
+			if invalid := v.ValidateOutput(); invalid != nil {
+				m.ctx.Fail(operator.OrderlyFailure{Err: invalid}) // publishing continues
+			}
 		}
 	}
 	return progress, err

@@ -3,6 +3,7 @@ package source
 import (
 	"fmt"
 
+	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/record/connector"
 )
@@ -20,7 +21,11 @@ func (o *Operator) reject(s *split, rejected []connector.Rejected) error {
 	o.placeholders.note(s, rejected)
 	for _, r := range rejected {
 		if r.Fatal {
-			return &RecordError{fmt.Sprintf("cannot continue past the record at %s: %s", r.Position, r.Reason)}
+			err := &RecordError{fmt.Sprintf("cannot continue past the record at %s: %s", r.Position, r.Reason)}
+			if o.isCDC() {
+				return operator.OrderlyFailure{Err: err}
+			}
+			return err
 		}
 		if err := o.guard.checkRecord(&r); err != nil {
 			return err

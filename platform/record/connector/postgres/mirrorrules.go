@@ -21,7 +21,7 @@ const partitionTree = "(WITH RECURSIVE tree(id, parent) AS (SELECT c.oid, 0::oid
 const enumColumns = "pg_attribute AS a JOIN pg_type AS t ON t.oid = atttypid JOIN pg_type AS e ON e.oid IN (t.oid, t.typbasetype, t.typelem) " +
 	"WHERE attrelid = c.oid AND attnum > 0 AND atttypid >= 16384 AND e.typtype = 'e'"
 
-const enumLabels = "ARRAY(SELECT enumlabel FROM pg_enum WHERE enumtypid = e.oid ORDER BY enumsortorder)"
+const sortedLabels = "ARRAY(SELECT enumlabel FROM pg_enum WHERE enumtypid = e.oid ORDER BY enumsortorder)"
 
 // partitionScheme is mirror.Partition.Scheme for table p.
 const partitionScheme = "(SELECT partstrat::text || ARRAY(SELECT attname FROM unnest(partattrs::int2[]) WITH ORDINALITY AS k(number, n) " +
@@ -33,7 +33,7 @@ const rulesOf = `jsonb_build_object('origin', c.oid::text,
 	'constraints', (SELECT jsonb_object_agg(left(md5(regexp_replace(signature, ':location -?\d+', '', 'g')), 16), name ORDER BY name DESC) FROM (
 		SELECT concat(contype, conkey, confrelid, conbin), conname FROM pg_constraint WHERE conrelid = c.oid AND contype IN ('c', 'f', 'x') UNION ALL
 		SELECT concat(indkey, indexprs, indpred), (SELECT relname FROM pg_class WHERE oid = indexrelid) FROM pg_index WHERE indrelid = c.oid AND indisunique AND NOT indisprimary) AS k(signature, name)),
-	'labels', (SELECT jsonb_object_agg(attname, ` + enumLabels + `) FROM ` + enumColumns + `),
+	'labels', (SELECT jsonb_object_agg(attname, ` + sortedLabels + `) FROM ` + enumColumns + `),
 	'partitions', CASE c.relkind WHEN 'p' THEN ARRAY(SELECT jsonb_build_object('name', k.relname, 'parent', p.relname, 'scheme', ` + partitionScheme + `, 'bound', pg_get_expr(k.relpartbound, 0))
 		FROM ` + partitionTree + ` JOIN pg_class AS k ON k.oid = id JOIN pg_class AS p ON p.oid = parent ORDER BY id) END)`
 

@@ -118,6 +118,18 @@ func PendingRows(t *testing.T, s Server, sink func(table string, key ...string) 
 	keyed := func(table string) connector.Sink { return sink(table, "n") }
 	t.Run("delayed keys", func(t *testing.T) { delayedKeys(t, s, keyed) })
 	t.Run("cascades and expiry", func(t *testing.T) { cascadesAndExpiry(t, s, keyed) })
+	t.Run("another key", func(t *testing.T) {
+		table := s.Table(t, "n bigint PRIMARY KEY, s varchar(9) NOT NULL UNIQUE")
+		g := newPendingGroup(t, s, keyed, table)
+		g.publish("1:a")
+		g.publish("2:a")
+		g.sink = func(table string) connector.Sink { return sink(table, "s") }
+		g.restart(false)
+		g.publish("3:a")
+		g.expect("the pending row overwrites no newer row", "3 a", 1, 0)
+		g.retry(connector.RetryPass{Final: true, Expire: true})
+		g.expect("it expires", "3 a", 0, 1)
+	})
 	t.Run("appended rows in several pages", func(t *testing.T) {
 		parent := s.Table(t, "n bigint PRIMARY KEY, s text")
 		child := s.Table(t, "n bigint, s text, FOREIGN KEY (n) REFERENCES "+parent+" (n)")
