@@ -18,14 +18,14 @@ type PendingRetrier interface {
 	FillEmpty(t *Transaction) error
 }
 
-// RetryPass is one pass over the pending rows of a commit group.
+// RetryPass is one attempt to write all pending rows of a commit group.
 type RetryPass struct {
 	// Now and Uptime determine which rows are overdue. Uptime is for how long the task has run.
 	Now    time.Time
 	Uptime time.Duration
 	// Final makes all rows overdue.
 	Final bool
-	// Expire restricts the pass to the overdue rows, and rejects those that still conflict.
+	// Expire restricts the pass to the overdue rows, and rejects them if they still conflict.
 	Expire bool
 
 	Done    bool

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// The pause between two passes over the pending rows; see connector.PendingRetrier and ADR 175.
+// The pause between two retries of the pending rows; see connector.PendingRetrier and ADR 175.
 const (
 	firstPendingRetry = 250 * time.Millisecond
 	maxPendingBackoff = 10 * time.Second

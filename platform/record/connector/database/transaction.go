@@ -172,7 +172,7 @@ func (s *Sink) wrap(t connector.Transaction, err error) error {
 	return fmt.Errorf("%s: cannot publish transaction %d of %s: %w", s.cfg.Table, t.Checkpoint, t.Writer, err)
 }
 
-// finish retries the waiting rows, and postpones or passes on those that the database still rejects.
+// finish retries the waiting rows, and postpones or rejects the remaining rows.
 func finish(ctx context.Context, parts []*part) error {
 	if err := resolveConflicts(ctx, parts); err != nil {
 		return err
