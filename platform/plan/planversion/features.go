@@ -54,6 +54,7 @@ const (
 
 	ServerTimeZone // the server time zone of a MySQL table applies
 	Collations     // inferred string columns compare as in their database
+	PendingRows    // database sinks retry conflicting rows in later transactions
 
 	featureCount
 )
@@ -109,6 +110,7 @@ var since = [featureCount]Version{
 
 	ServerTimeZone: V3,
 	Collations:     V3,
+	PendingRows:    V3,
 }
 
 // Has reports whether plans of version v have a feature.

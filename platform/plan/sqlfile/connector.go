@@ -160,6 +160,9 @@ func (t *table) given(spec connector.Spec, fields []query.Field) map[string]any 
 	with := maps.Clone(t.with)
 	t.setStrictFlags(spec, with)
 	t.guardInferredColumns(spec, with)
+	if spec.Has(connector.ConflictTimeout) && with[connector.ConflictTimeout] == "" && t.version.Has(planversion.PendingRows) {
+		with[connector.ConflictTimeout] = "1h"
+	}
 	if f, _ := spec.Field("key"); f != nil && len(t.Key) > 0 && !t.ignoresKey && (!t.isFile() || t.isChangelogFile() && t.version.Has(planversion.TableDeclarations)) {
 		with["key"] = strings.Join(t.Key, ";")
 	}

@@ -191,7 +191,7 @@ func sinkFixtures() []*fixture {
 			prepare: preparePostgresOutputs, feed: feedTopics, read: readPostgres, notRun: []string{"key"},
 			edits: append([]edit{
 				{option: "url", to: "postgres://localhost:$PORT/shop"}, {option: "table", to: "$RUN" + other}, {option: "table", to: "public.$RUN"},
-				{option: "conflict_timeout", to: "0s"}, {option: "rounded_columns", to: "d"},
+				{option: "conflict_timeout", to: "5s"}, {option: "rounded_columns", to: "d"},
 				{option: "create_table", to: "true"}, {option: "exact_numbers", to: "true"}, {option: "driver", to: "org.postgresql.Driver"},
 			}, databaseEdits...),
 		},

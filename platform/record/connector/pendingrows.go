@@ -5,6 +5,9 @@ import (
 	"time"
 )
 
+// ConflictTimeout is the option that limits how long a row is pending.
+const ConflictTimeout = "conflict_timeout"
+
 // PendingRetrier is a GroupPublisher that can store the rows which conflict with other rows, such as a child without its
 // parent, instead of rejecting them. It stores these pending rows atomically with their transaction. See ADR 175.
 type PendingRetrier interface {

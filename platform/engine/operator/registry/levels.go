@@ -89,7 +89,7 @@ func sinkLevel(c *connectorConfig) int {
 	kafkaChangelog := connectors.WritesKafkaChangelog(c.Connector, c.Options)
 	return max(c.level(false), levelIf(changelog, catalog.LevelChanges), levelIf(kafkaChangelog, catalog.LevelPlanVersion2),
 		levelIf(c.Options[connector.WaitForCheckpoint] != nil, catalog.LevelWorkflowRecovery),
-		levelIf(c.Options["conflict_timeout"] != nil || c.Options[connector.RoundedColumns] != nil, catalog.LevelResync))
+		levelIf(c.Options[connector.ConflictTimeout] != nil || c.Options[connector.RoundedColumns] != nil, catalog.LevelResync))
 }
 
 func functionLevel(c *udf.Config) int {

@@ -67,7 +67,7 @@ type SourceOptions struct {
 }
 
 func (o *SourceOptions) selects(table string) bool {
-	own := table == database.MarksField.Default || strings.HasPrefix(table, "weir_mirror_")
+	own := strings.TrimSuffix(table, "_pending") == database.MarksField.Default || strings.HasPrefix(table, "weir_mirror_")
 	return !own && o.include.MatchString(table) && !o.exclude.MatchString(table)
 }
 
