@@ -23,7 +23,7 @@ func (l *link) HasPendingTable(ctx context.Context) (bool, error) {
 func (l *link) CreatePendingTable(ctx context.Context) error {
 	denied, err := createIfMissing(ctx, l.conn, l.PendingTable(), fmt.Sprintf(database.PendingColumns, "text"))
 	if denied || refusal(err) != nil { // an event trigger can forbid it too
-		return nil
+		return nil //nolint:nilerr // conflicting rows then become dead letters
 	}
 	return l.cfg.Server.explain(err)
 }
