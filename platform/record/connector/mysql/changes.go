@@ -32,8 +32,7 @@ type transaction struct {
 
 // changes is the state of decoding the changes of one table.
 type changes struct {
-	layout  layout
-	deleted bool // a key has disappeared since the last fetch
+	layout layout
 
 	n          int            // its changes in the current transaction so far
 	given      int            // how many of them were emitted before the connection was made
@@ -65,7 +64,7 @@ func (l *logReader) eachStreaming(do func(*tableReader) error) error {
 
 // connect starts reading the binlog at the position.
 func (l *logReader) connect(ctx context.Context) (err error) {
-	l.current, l.Drained, l.programs = transaction{}, false, nil
+	l.current, l.Drained, l.programs, l.graph, l.cascaded = transaction{}, false, nil, nil, nil
 	err = l.withConnection(ctx, func(c *conn) error {
 		if err := l.checkBinlog(ctx, c); err != nil {
 			return err
@@ -84,7 +83,7 @@ func (l *logReader) connect(ctx context.Context) (err error) {
 		})
 	}
 	if err == nil {
-		l.stream, err = l.server.follow(ctx, l.master, l.at, l.captured)
+		l.stream, err = l.server.follow(ctx, l.master, l.at, l.decodes)
 	}
 	return err
 }
@@ -167,6 +166,9 @@ func (l *logReader) take(ctx context.Context, e event) error {
 			return l.statement(ctx, string(rest[int(body.SchemaLength)+1:]), rest[:body.SchemaLength], false, false)
 		}
 	case *replication.TableMapEvent:
+		if err := l.loadCascades(ctx); err != nil {
+			return err
+		}
 		return l.eachStreaming(func(r *tableReader) error {
 			if !r.captured(body) {
 				return nil
@@ -174,6 +176,7 @@ func (l *logReader) take(ctx context.Context, e event) error {
 			return r.learn(ctx, body, e.body)
 		})
 	case *replication.RowsEvent:
+		l.noteCascades(body)
 		return l.eachStreaming(func(r *tableReader) error {
 			if !r.captured(body.Table) {
 				return nil
@@ -269,6 +272,9 @@ func (l *logReader) query(ctx context.Context, e event, q *replication.QueryEven
 	case first == "XA":
 		c.changed = true
 		defer l.end()
+		if err := l.loadCascades(ctx); err != nil {
+			return err
+		}
 		return l.eachStreaming(func(r *tableReader) error { return r.finishXA(operand, second == "COMMIT") })
 	case first == "COMMIT":
 		l.end()

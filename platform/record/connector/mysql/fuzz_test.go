@@ -43,7 +43,7 @@ func FuzzStatements(f *testing.F) {
 		s := subject{schema: "s", table: "t", columns: []string{"a"}, current: "s"}
 		writesIndirectly(sql, s.current)
 		replay([]definition{{Name: "a", Charset: "latin1", Inherits: true}, {Name: "c"}}, s.analyze(sql).clauses)
-		if e := s.analyze(sql); e.reshaped && !e.altered || len(s.cascades(sql))+len(labels(sql)) > len(sql) {
+		if e := s.analyze(sql); e.reshaped && !e.altered || len(s.cascades(sql))+len(new(cascadeTable).parse(sql))+len(labels(sql)) > len(sql) {
 			t.Errorf("%q: %+v", sql, e)
 		}
 	})

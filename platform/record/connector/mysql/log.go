@@ -28,6 +28,8 @@ type logReader struct {
 	chunks  *conn // for resyncs
 	// programs is nil until it is needed, and after any statement that may have changed it.
 	programs storedPrograms
+	graph    *cascadeGraph // likewise
+	cascaded []cascade     // since the last fetch
 
 	replicationChecked time.Time
 

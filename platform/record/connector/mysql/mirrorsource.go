@@ -96,6 +96,11 @@ func (m *mirroredSchema) Describe(ctx context.Context, members []mirror.Member) 
 
 func (m *mirroredSchema) define(t *table) mirror.Found {
 	found := mirror.Found{Table: mirror.Table{Name: t.bare, Dialect: "mysql", Key: t.identifyingColumns()}}
+	if slices.ContainsFunc(found.Key, func(name string) bool {
+		return strings.HasSuffix(t.column(name).kind, "text") || strings.HasSuffix(t.column(name).kind, "blob")
+	}) {
+		found.Key = nil // MariaDB's hashed unique index cannot become a primary key
+	}
 	for _, key := range t.references {
 		if name, ok := strings.CutPrefix(key.Parent, quote(t.schema)+".`"); ok {
 			found.Parents = append(found.Parents, strings.ReplaceAll(name[:len(name)-1], "``", "`"))

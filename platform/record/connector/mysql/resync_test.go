@@ -2,33 +2,63 @@ package mysql
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 )
 
-func TestThePolicyResyncFollowsCascadingDeletes(t *testing.T) {
-	s := mysqltest.Shared(t)
-	var tables []string
-	var sources []connector.Source
-	for reference := ""; len(tables) < 3; {
-		table := s.Table(t, "n bigint PRIMARY KEY, v int"+reference)
-		s.Exec(t, "INSERT INTO "+table+" VALUES (1, 0), (2, 0)")
-		tables, reference = append(tables, table), ", FOREIGN KEY (n) REFERENCES "+table+" (n) ON DELETE CASCADE"
-		sources = append(sources, captureOf(t, CaptureConfig{Table: Name(table), Schema: databasetest.Balances, OnDataLost: connector.ResyncOnLoss}))
-	}
-	r := databasetest.NewLogReplica(t, sources...)
-	for !r.Consistent() {
-		r.Read()
-	}
-	for s.Exec(t, "DELETE FROM "+tables[0]+" WHERE n = 1"); len(r.Tables[0]) == 2 || !r.Consistent(); {
-		r.Read()
-	}
-	if !r.Equals(1, []string{"2 0"}) || !r.Equals(2, []string{"2 0"}) {
-		t.Errorf("got %v", r.Tables)
+func TestThePolicyResyncFollowsRandomCascades(t *testing.T) {
+	s, random := mysqltest.Shared(t), rand.New(rand.NewPCG(testseed.Next(t), 0))
+	for round := range 10 {
+		tables := []string{s.Table(t, "n bigint PRIMARY KEY, v int UNIQUE, other int")}
+		for range 1 + random.IntN(2) {
+			tables = append(tables, s.Table(t, fmt.Sprintf("n bigint PRIMARY KEY, v int UNIQUE, CONSTRAINT %s_key FOREIGN KEY (v) REFERENCES %[1]s (v) "+
+				"ON DELETE %s ON UPDATE CASCADE", tables[len(tables)-1], []string{"CASCADE", "SET NULL"}[random.IntN(2)])))
+		}
+		root, leaf, clock := tables[0], tables[len(tables)-1], s.Table(t, "n bigint PRIMARY KEY, v int")
+		for _, table := range tables {
+			s.Exec(t, "INSERT INTO "+table+" (n, v) VALUES (1, 1), (2, 2)")
+		}
+		change := []string{"DELETE FROM @ WHERE n = 1", "UPDATE @ SET v = 9 WHERE n = 1"}[round%2]
+		captured := []string{clock, leaf, root}[:2+random.IntN(2)]
+		switch round / 2 {
+		case 0:
+			change, captured = change+"; RENAME TABLE @ TO @_new", captured[:2]
+		case 1:
+			change += fmt.Sprintf("; ALTER TABLE %s DROP FOREIGN KEY %s_key", leaf, tables[len(tables)-2])
+		case 2:
+			change += "; ALTER TABLE @ ADD first_column int FIRST"
+		}
+		var sources []connector.Source
+		for _, table := range captured {
+			sources = append(sources, captureOf(t, CaptureConfig{Table: Name(table), Schema: databasetest.Balances, OnDataLost: connector.ResyncOnLoss}))
+		}
+		r := databasetest.NewLogReplica(t, sources...)
+		apply := func(tick int, sql string) (resynced bool) {
+			s.Exec(t, fmt.Sprintf("%s; INSERT INTO %s VALUES (%d, 0)", strings.ReplaceAll(sql, "@", root), clock, tick))
+			if tick == 3 {
+				r.Checkpoint()
+				r.Restart() // so that the reader finds only the final definitions
+			}
+			for len(r.Tables[0]) < tick || !r.Consistent() {
+				r.Read()
+				resynced = resynced || r.Snapshot != ""
+			}
+			return resynced
+		}
+		if apply(1, "DO 0"); apply(2, "UPDATE @ SET other = 1") {
+			t.Error("an update of another column has caused a resync")
+		}
+		apply(3, change)
+		if want := s.Rows(t, "SELECT n, COALESCE(v, 0) FROM "+leaf); !r.Equals(1, want) {
+			t.Errorf("%s, capturing %d tables: got %v, want %q", change, len(captured), r.Tables[1], want)
+		}
+		r.Kill()
 	}
 }
 

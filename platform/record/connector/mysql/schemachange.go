@@ -46,7 +46,11 @@ func isStrict(vars []byte) bool {
 func (l *logReader) statement(ctx context.Context, sql string, current []byte, strict, temporary bool) error {
 	effects, indirect := map[*tableReader]effect{}, writesIndirectly(sql, string(current))
 	if !indirect {
-		l.programs = nil
+		l.programs, l.graph = nil, nil
+		if err := l.noteRenamedParents(ctx, sql); err != nil {
+			return err
+		}
+		l.graph = nil // the statement can also add foreign keys to the captured tables
 	}
 	err := l.eachStreaming(func(r *tableReader) error {
 		c := &r.changes
@@ -101,7 +105,8 @@ func (r *tableReader) alter(ctx context.Context, sql string, e effect, strict bo
 	}
 	rewritten := r.rewritten(e, strict)
 	// A cascading foreign key can have been used and dropped by now, in which case warnOfCascades does not find it.
-	stale := e.replaced || e.mayDropRows() || slices.ContainsFunc(e.clauses, r.subject(nil).cascading)
+	stale := e.replaced || e.mayDropRows() || slices.ContainsFunc(e.clauses, r.subject(nil).cascading) ||
+		r.followsCascades() && slices.ContainsFunc(e.clauses, dropsForeignKey)
 	if key := (subject{columns: r.cfg.Key}); stale || len(rewritten) > 0 || e.createsKey(r.cfg.Key) {
 		r.correct(fmt.Sprintf("the statement %.200q", sql), stale || slices.ContainsFunc(rewritten, key.captures))
 	}
