@@ -85,7 +85,10 @@ const migrations = 11 + len(relaxations)
 
 // relaxations are migrations between PostgreSQL servers, each with a change that the previous schema would reject.
 var relaxations = [...][2]string{
-	{"CREATE TABLE @.negative PARTITION OF @.strict FOR VALUES FROM (MINVALUE) TO (0)", "INSERT INTO @.strict (id) VALUES (-%d)"},
+	{"CREATE TABLE @.negative PARTITION OF @.strict FOR VALUES FROM (-1000000) TO (-1)", "INSERT INTO @.strict (id) VALUES (-%d)"},
+	{"CREATE TABLE @.loaded (LIKE @.strict INCLUDING ALL); INSERT INTO @.loaded (id) VALUES (-2000000)",
+		"SELECT pg_sleep(3); ALTER TABLE @.strict ATTACH PARTITION @.loaded FOR VALUES FROM (MINVALUE) TO (-1000000); INSERT INTO @.strict (id) VALUES (-2000000 - %d)"},
+	{"ALTER TABLE @.strict DETACH PARTITION @.positive; ALTER TABLE @.strict ATTACH PARTITION @.positive FOR VALUES FROM (-1) TO (MAXVALUE)", "INSERT INTO @.strict (id, n) VALUES (-1, %d)"},
 	{"ALTER TYPE @.size ADD VALUE 's' BEFORE 'm'", "INSERT INTO @.strict (id, size) VALUES (%d, 's')"},
 	{"ALTER TABLE @.strict ALTER n DROP NOT NULL", "INSERT INTO @.strict (id, n) VALUES (%d, NULL)"},
 	{"ALTER TABLE @.strict DROP CONSTRAINT strict_n_check, ADD CHECK (n >= 0); DROP INDEX @.codes", "INSERT INTO @.strict (id, n) VALUES (%d, 0); UPDATE @.children SET code = 1"},

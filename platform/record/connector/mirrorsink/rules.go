@@ -10,9 +10,10 @@ import (
 
 // Relaxer is a Catalog that can follow mirror.Rules.
 type Relaxer interface {
-	// RelaxStatements returns independent statements that make a table accept the same rows as its source. dropped are the names
-	// of the constraints that the source no longer has. If commit is set, the statements take effect only after a commit.
-	RelaxStatements(ctx context.Context, table string, rules *mirror.Rules, dropped []string) (statements []string, commit bool, err error)
+	// RelaxStatements returns independent steps that make a table accept the same rows as its source. Each lists alternative
+	// statements. dropped are the names of the constraints that the source no longer has. If commit is set, the steps take effect
+	// only after a commit.
+	RelaxStatements(ctx context.Context, table string, rules *mirror.Rules, dropped []string) (steps [][]string, commit bool, err error)
 }
 
 // sourceConstraints is the stored part of mirror.Rules. A renamed constraint keeps the name that it has in the destination.
@@ -47,13 +48,15 @@ func (p *publication) relax(ctx context.Context, t *table, rules *mirror.Rules) 
 	if t.Constraints, p.dirty[t] = next, true; t.Owned && len(dropped)+len(rules.Labels) == 0 {
 		return nil // it was created without constraints and partitions
 	}
-	statements, commit, err := relaxer.RelaxStatements(ctx, t.name, rules, dropped)
+	steps, commit, err := relaxer.RelaxStatements(ctx, t.name, rules, dropped)
 	applied := false
-	for i := 0; err == nil && i < len(statements); i++ {
-		if err = p.execute(ctx, t, nil, t.binding, statements[i]); err == nil {
-			t.plan, applied = nil, true
-		} else if isTableError(err) && !p.dialect.IsLockTimeout(err) {
-			p.cfg.Server.Log.Warn("the mirror cannot apply a schema change", "table", t.name, "statement", statements[i], "error", err)
+	for i := 0; err == nil && i < len(steps); i++ {
+		for _, sql := range steps[i] {
+			if err = p.execute(ctx, t, nil, t.binding, sql); !isTableError(err) || p.dialect.IsLockTimeout(err) {
+				t.plan, applied = nil, true
+				break
+			}
+			p.cfg.Server.Log.Warn("the mirror cannot apply a schema change", "table", t.name, "statement", sql, "error", err)
 			err = nil
 		}
 	}

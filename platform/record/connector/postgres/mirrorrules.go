@@ -2,12 +2,14 @@ package postgres
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"regexp"
 	"slices"
 
+	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/mirror"
 )
 
@@ -60,7 +62,7 @@ const storedRulesOf = rulesOf + ` || jsonb_build_object(
 var partitionBound = regexp.MustCompile(`^(DEFAULT|FOR VALUES( (IN|FROM|TO|WITH) \(('[^'\x00]*'|-?\d|[., ]|NULL|M(IN|AX)VALUE|true|false|modulus|remainder)+\))+)$`)
 
 // RelaxStatements implements mirrorsink.Relaxer.
-func (s *mirrorSession) RelaxStatements(ctx context.Context, table string, rules *mirror.Rules, dropped []string) (all []string, commit bool, _ error) {
+func (s *mirrorSession) RelaxStatements(ctx context.Context, table string, rules *mirror.Rules, dropped []string) (all [][]string, commit bool, _ error) {
 	rows, err := s.Query(ctx, "SELECT "+storedRulesOf+" FROM pg_class AS c WHERE c.oid = "+s.regclass(table))
 	if len(rows) == 0 {
 		return nil, false, err
@@ -73,12 +75,12 @@ func (s *mirrorSession) RelaxStatements(ctx context.Context, table string, rules
 	commit = len(all) > 0
 	for _, name := range dropped {
 		if sql := stored.Statements[name]; sql != "" {
-			all = append(all, sql)
+			all = append(all, []string{sql + " CASCADE"}) // only foreign keys can depend on it
 		}
 	}
 	for _, name := range stored.Required {
 		if slices.Contains(rules.Nullable, name) {
-			all = append(all, fmt.Sprintf("ALTER TABLE %s ALTER %s DROP NOT NULL", s.qualified(table), quote(name)))
+			all = append(all, []string{fmt.Sprintf("ALTER TABLE %s ALTER %s DROP NOT NULL", s.qualified(table), quote(name))})
 		}
 	}
 	exists := map[[2]string]bool{}
@@ -87,19 +89,29 @@ func (s *mirrorSession) RelaxStatements(ctx context.Context, table string, rules
 	}
 	for _, p := range rules.Partitions {
 		if scheme, ok := stored.Schemes[p.Parent]; ok && scheme == p.Scheme && !exists[[2]string{p.Parent, p.Bound}] && partitionBound.MatchString(p.Bound) {
-			all = append(all, fmt.Sprintf("CREATE TABLE %s PARTITION OF %s %s", s.qualified(p.Name), s.qualified(p.Parent), p.Bound))
+			all = append(all, s.createPartition(p))
 		}
 	}
 	return all, commit, nil
 }
 
+// createPartition returns alternatives, because the destination keeps the tables and partitions that the source has dropped.
+// Those can have the name of the partition, or overlap it.
+func (s *mirrorSession) createPartition(p mirror.Partition) []string {
+	create := func(name, bound string) string {
+		const maxName = 63
+		return fmt.Sprintf("CREATE TABLE %s PARTITION OF %s %s", s.qualified(database.Short(name, maxName)), s.qualified(p.Parent), bound)
+	}
+	return []string{create(p.Name, p.Bound), create(fmt.Sprintf("%s_%.4x", p.Name, sha256.Sum256([]byte(p.Bound))), p.Bound), create(p.Parent+"_weir_default", "DEFAULT")}
+}
+
 // addLabels returns the statements that add missing enum labels at their positions.
-func (s *storedRules) addLabels(rules *mirror.Rules) (all []string) {
+func (s *storedRules) addLabels(rules *mirror.Rules) (all [][]string) {
 	for _, column := range slices.Sorted(maps.Keys(s.Enums)) {
 		position := ""
 		for _, label := range slices.Backward(rules.Labels[column]) {
 			if !slices.Contains(s.Labels[column], label) {
-				all = append(all, "ALTER TYPE "+s.Enums[column]+" ADD VALUE IF NOT EXISTS "+stringLiteral(label)+position)
+				all = append(all, []string{"ALTER TYPE " + s.Enums[column] + " ADD VALUE IF NOT EXISTS " + stringLiteral(label) + position})
 			}
 			position = " BEFORE " + stringLiteral(label)
 		}
