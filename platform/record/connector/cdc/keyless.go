@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
@@ -16,7 +18,9 @@ import (
 // maxDeferredBytes bounds the deferred changes. Beyond it, the log waits for the snapshot.
 const maxDeferredBytes = 64 << 20
 
-// ErrScanAgain is returned by Scan.Begin if another Scan may succeed.
+const yieldInterval = time.Second
+
+// ErrScanAgain is returned by a Scan if another may succeed.
 var ErrScanAgain = errors.New("the snapshot must be taken again")
 
 // Scan reads a table without a key on its own connection.
@@ -27,6 +31,9 @@ type Scan interface {
 	Begin(ctx context.Context) error
 	// PlanChunk is like that of Member, but continues with the next rows of the snapshot.
 	PlanChunk(c *Chunk) (read func(context.Context) error, err error)
+	// Yield runs on another goroutine after Begin. If DDL is waiting for the table, it closes the snapshot's connection and
+	// returns ErrScanAgain, because the application's statements queue behind that DDL.
+	Yield(ctx context.Context) error
 	// Reached reports whether the log has been read up to the time of the snapshot.
 	Reached() bool
 	Close()
@@ -35,6 +42,7 @@ type Scan interface {
 // keyless is the part of a resync that only a table without a key has.
 type keyless struct {
 	scan          Scan
+	watcher       Task
 	begun         bool
 	deferred      []*batch.Batch
 	deferredBytes int
@@ -43,6 +51,7 @@ type keyless struct {
 
 func (k *keyless) close() {
 	if k.scan != nil {
+		_ = k.watcher.Stop()
 		k.scan.Close()
 	}
 	for _, b := range k.deferred {
@@ -70,7 +79,10 @@ func (l *Log[T, P]) stepScan(ctx context.Context) (collected bool, err error) {
 	r, at := &l.resync, l.Driver.Cursor()
 	t, between := r.table.Common(), !at.Open && !at.Partial && !at.Behind
 	if r.task.Done() || r.full() {
-		if err := r.task.Wait(ctx); err != nil {
+		if err := r.task.Wait(ctx); err != nil && errors.Is(r.watcher.Stop(), ErrScanAgain) {
+			r.stop()
+			return true, nil
+		} else if err != nil {
 			return false, err
 		}
 	}
@@ -102,6 +114,13 @@ func (l *Log[T, P]) beginScan(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
+	scan := r.scan
+	r.watcher.Start(ctx, func() {}, func(ctx context.Context) (err error) {
+		for !errors.Is(err, ErrScanAgain) && backoff.Sleep(ctx, yieldInterval) {
+			err = scan.Yield(ctx)
+		}
+		return err
+	})
 	t := r.table.Common()
 	t.AppendKind(frame.KindMark)
 	t.AppendKind(batch.Truncate)

@@ -37,8 +37,9 @@ func (s *modelScan) PlanChunk(c *Chunk) (func(context.Context) error, error) {
 	}, nil
 }
 
-func (s *modelScan) Reached() bool { return s.at >= s.contains }
-func (*modelScan) Close()          {}
+func (s *modelScan) Reached() bool             { return s.at >= s.contains }
+func (*modelScan) Yield(context.Context) error { return nil }
+func (*modelScan) Close()                      {}
 
 func TestATableWithoutAKeyIsCopiedNextToItsChanges(t *testing.T) {
 	r, deferrals := rand.New(rand.NewPCG(testseed.Next(t), 0)), 0

@@ -85,8 +85,10 @@ func (s *keylessScan) PlanChunk(c *cdc.Chunk) (_ func(context.Context) error, er
 		for {
 			values, err := s.rows.next()
 			if connector.AtEnd(err) {
-				s.Close() // which frees the table for DDL
-				return nil
+				if err = s.rows.rows.Close(); err == nil {
+					_, err = s.conn.run(ctx, "COMMIT")
+				}
+				return err
 			} else if err != nil || !c.Add(values, nil) {
 				return err
 			}
@@ -94,10 +96,28 @@ func (s *keylessScan) PlanChunk(c *cdc.Chunk) (_ func(context.Context) error, er
 	}, err
 }
 
+func (s *keylessScan) Yield(ctx context.Context) (err error) {
+	if s.locker == nil {
+		if s.locker, err = s.reader.log.server.connect(ctx); err == nil {
+			_, err = s.locker.run(ctx, "SET SESSION lock_wait_timeout = 1")
+		}
+	}
+	if err == nil {
+		_, err = s.locker.all(ctx, "SELECT 1 FROM "+s.table.name+" LIMIT 0")
+	}
+	if err != nil {
+		s.unlock()
+	}
+	if numberOf(err) != lockWaitTimeout || !s.table.atomic { // with table locks, any writer would end the snapshot
+		return err
+	}
+	_ = s.conn.socket.Close()
+	return cdc.ErrScanAgain
+}
+
 func (s *keylessScan) Reached() bool { return !s.reader.log.stream.at.before(s.end) }
 
 func (s *keylessScan) Close() {
 	s.unlock()
 	s.conn.hangUp()
-	s.conn = nil
 }

@@ -53,7 +53,8 @@ type keylessScan struct {
 	reader  *tableReader
 	table   *table
 	conn    *pgconn.PgConn
-	writers []uint32 // the transactions whose changes were read during Prepare
+	probe   *pgconn.PgConn // for Yield
+	writers []uint32       // the transactions whose changes were read during Prepare
 	end     lsn
 	result  *pgconn.ResultReader
 }
@@ -157,9 +158,21 @@ func (s *keylessScan) PlanChunk(c *cdc.Chunk) (func(context.Context) error, erro
 	}, nil
 }
 
+func (s *keylessScan) Yield(ctx context.Context) (err error) {
+	if s.probe, err = s.reader.log.server.reuse(ctx, s.probe); err == nil {
+		_, err = query(ctx, s.probe, "LOCK "+s.table.name+" IN ACCESS SHARE MODE NOWAIT")
+	}
+	if codeOf(err) != lockNotAvailable {
+		return err
+	}
+	_ = s.conn.Conn().Close()
+	return cdc.ErrScanAgain
+}
+
 func (s *keylessScan) Reached() bool { return s.reader.log.lsn >= s.end }
 
 func (s *keylessScan) Close() {
 	s.reader.preparing = nil
 	hangUp(s.conn)
+	hangUp(s.probe)
 }

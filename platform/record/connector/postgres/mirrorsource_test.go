@@ -171,3 +171,15 @@ func TestALockedOrUnfinishedTableDoesNotStopAMirror(t *testing.T) {
 	release()
 	f.await("sweep k integer")
 }
+
+func TestTheResyncOfATableWithoutAKeyYieldsToDDL(t *testing.T) {
+	f := followMirror(t, "CREATE TABLE @.k (id int); ALTER TABLE @.k REPLICA IDENTITY FULL; INSERT INTO @.k SELECT generate_series(1, 150000); ANALYZE @.k")
+	f.await("sweep k integer")
+	f.requests = []connector.ResyncRequest{{ID: 1}}
+	f.restart("")
+	f.await("truncate k integer")
+	f.exec("ALTER TABLE @.k ALTER id SET DEFAULT 0") // while the reader is not being called
+	if events := f.await("sweep k integer"); !slices.Contains(events, "truncate k integer") {
+		t.Errorf("the snapshot has not started over: %q", events)
+	}
+}
