@@ -93,6 +93,9 @@ func (l *Log[T, P]) stepScan(ctx context.Context) (collected bool, err error) {
 		return true, l.beginScan(ctx)
 	case r.chunk != nil:
 		l.emitChunkPart()
+		if _, about := r.table.Size(); about <= maxFreezingRows && t.At.Resync.Copied > maxFreezingRows { // the estimate was wrong
+			l.atomic = false
+		}
 	case !r.complete:
 		return r.full(), l.requestChunk(ctx, r.scan.PlanChunk)
 	case len(r.deferred) > 0:

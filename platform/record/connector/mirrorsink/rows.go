@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -18,6 +19,8 @@ const (
 	minCopyRows = 128
 	// maxCopyFailures bounds the exponent of table.copyPause.
 	maxCopyFailures = 10
+	// planTTL is how long a table of a Prefetcher that accepts rows is assumed to keep its definition.
+	planTTL = 5 * time.Minute
 )
 
 // collect adds the rows of an event to the pending ones.
@@ -52,6 +55,7 @@ func (p *publication) plan(ctx context.Context, t *table) error {
 		return tableError{err}
 	}
 	return p.step(ctx, func() (err error) {
+		t.planned = time.Now()
 		t.plan, err = p.session.PlanTable(ctx, name, rows, t.Key)
 		return err
 	})
@@ -59,6 +63,15 @@ func (p *publication) plan(ctx context.Context, t *table) error {
 
 // planAll plans tables, and omits the stopped tables from its result.
 func (p *publication) planAll(ctx context.Context, tables []*table) ([]*table, error) {
+	if session, ok := p.session.(Prefetcher); ok {
+		var names []database.Name
+		for _, t := range tables {
+			if t.Stopped == "" && (t.plan == nil || time.Since(t.planned) > planTTL) {
+				t.plan, names = nil, append(names, database.Qualify(p.cfg.Schema, t.name))
+			}
+		}
+		defer session.Prefetch(ctx, names)()
+	}
 	for _, t := range tables {
 		if t.Stopped == "" {
 			if err := p.stopOn(ctx, t, p.plan(ctx, t)); err != nil {

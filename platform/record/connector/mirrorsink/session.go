@@ -109,3 +109,9 @@ type TableWriter interface {
 type Copier interface {
 	Copy(ctx context.Context, batches []*batch.Batch) error
 }
+
+// Prefetcher is a Session whose statements do not detect an altered table, so that tables are planned again periodically.
+type Prefetcher interface {
+	// Prefetch lets PlanTable run without round trips for some tables, until forget is called.
+	Prefetch(ctx context.Context, tables []database.Name) (forget func())
+}

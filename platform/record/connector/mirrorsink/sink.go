@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -130,6 +131,9 @@ func (s *Sink) publish(ctx context.Context, all []connector.Transaction, spilled
 		}
 		s.tables = nil
 		s.session.Close() // the next connection finds out what was committed
+		if s.dialect.IsLockTimeout(err) {
+			return fmt.Errorf("all tables are waiting for another transaction, which has locked a table or a row in schema %s: %w", s.cfg.Schema, err)
+		}
 		if attempt == maxAttempts || !errors.Is(err, database.ErrTransactionConflict) {
 			return err
 		}

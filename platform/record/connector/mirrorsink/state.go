@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector/database"
@@ -51,7 +52,8 @@ type intent struct {
 type table struct {
 	name string
 	tableState
-	plan TableWriter // nil until it is needed
+	plan    TableWriter // nil until it is needed
+	planned time.Time
 
 	changes, keeps []*batch.Batch // not yet written
 	// copyPause is the number of writes for which Copier is not used, and copyFailures determines the next pause.

@@ -65,7 +65,7 @@ func (s *mirrorSession) setUp(ctx context.Context) error {
 	for _, row := range rows {
 		s.collations[string(row[0])], s.maria = true, string(row[1]) == "1"
 	}
-	statements := []string{writeIsolation}
+	statements := []string{writeIsolation, "SET SESSION lock_wait_timeout = 10, innodb_lock_wait_timeout = 10"}
 	if !s.options.EnforceForeignKeys {
 		statements = append(statements, "SET foreign_key_checks = 0")
 	}

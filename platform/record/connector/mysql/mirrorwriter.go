@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -18,11 +17,12 @@ import (
 type mirrorWriter struct {
 	*statements
 	session *mirrorSession
-	checked time.Time // when the definition was last read
 }
 
-// definitionTTL is how long a table that accepts rows is assumed to keep its definition. Reading it takes several round trips.
-const definitionTTL = 5 * time.Minute
+// Prefetch implements mirrorsink.Prefetcher.
+func (s *mirrorSession) Prefetch(ctx context.Context, tables []Name) (forget func()) {
+	return s.cfg.Server.prefetch(ctx, s.conn, tables)
+}
 
 func (s *mirrorSession) PlanTable(ctx context.Context, name Name, rows *schema.Schema, key []string) (mirrorsink.TableWriter, error) {
 	t, err := s.cfg.Server.describe(ctx, s.conn, name)
@@ -38,7 +38,7 @@ func (s *mirrorSession) PlanTable(ctx context.Context, name Name, rows *schema.S
 		return nil, err
 	}
 	planned.checkedIn = s.transactions
-	return &mirrorWriter{planned, s, time.Now()}, nil
+	return &mirrorWriter{planned, s}, nil
 }
 
 func (w *mirrorWriter) Direct() database.TableChanges {
@@ -50,9 +50,6 @@ func (w *mirrorWriter) Direct() database.TableChanges {
 }
 
 func (w *mirrorWriter) Queue(ctx context.Context, b *batch.Batch, rows []int32) (err error) {
-	if time.Since(w.checked) > definitionTTL {
-		w.checked, err = time.Now(), w.refresh(ctx)
-	}
 	upserts, deletes := database.SplitDeletes(b, rows, nil, nil)
 	for err == nil && len(upserts)+len(deletes) > 0 {
 		if len(deletes) > 0 {

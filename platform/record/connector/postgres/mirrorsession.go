@@ -107,7 +107,7 @@ const plannerSettings = "SELECT set_config('random_page_cost', '0.1', true), set
 
 func (s *mirrorSession) Begin(context.Context) error {
 	lock := "SELECT pg_advisory_xact_lock(hashtext('weir_mirror'), hashtext(" + stringLiteral(s.options.Schema) + "))"
-	for _, sql := range []string{readCommitted, localTimeout, localSettings, plannerSettings, "SET CONSTRAINTS ALL IMMEDIATE", lock} {
+	for _, sql := range []string{readCommitted, localTimeout, localSettings, plannerSettings, "SET CONSTRAINTS ALL IMMEDIATE", lock, "SET LOCAL lock_timeout = '10s'"} {
 		s.add(sql, nil, nil)
 	}
 	if s.asReplica {

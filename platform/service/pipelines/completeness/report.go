@@ -186,7 +186,7 @@ func causesOf(m *weirv1.IncompleteResult) string {
 		causes = append(causes, "changed without a backfill")
 	}
 	if m.GetDiverged() {
-		causes = append(causes, "may have stale or missing rows after a restore or an update (run weir pipeline verify)")
+		causes = append(causes, "may have stale or missing rows after a restore or an update (run weir pipeline verify, and then add --repair and, if needed, --delete-extra)")
 	}
 	return strings.Join(causes, ", ")
 }
