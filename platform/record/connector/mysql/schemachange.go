@@ -232,7 +232,7 @@ func (r *tableReader) warnOfCascades(ctx context.Context, c *conn) error {
 		return r.cfg.Server.explain(err)
 	}
 	names := r.subject(nil).cascades(string(rows[0][1]))
-	if len(names) > 0 && !slices.Equal(names, r.cascades) {
+	if len(names) > 0 && !slices.Equal(names, r.cascades) && !r.Mirrored {
 		r.Pending.Warning = fmt.Sprintf("table %s has foreign keys with CASCADE or SET NULL (%s); the binlog omits the changes that they make, so the results can keep deleted or outdated rows; "+
 			"delete or update the rows of this table explicitly", r.table.name, strings.Join(names, ", "))
 	}
