@@ -119,7 +119,7 @@ func (p *publication) define(ctx context.Context, t *table, definition *mirror.T
 
 // alter alters a table, or reports that it must be replaced because its rows do not fit the new definition.
 func (p *publication) alter(ctx context.Context, t *table, layout *Layout, definition *mirror.Table, types []string) (replace bool, _ error) {
-	m := migration{dialect: p.dialect, policy: p.policy(t), from: t.binding, layout: layout, to: definition, types: types}
+	m := migration{dialect: p.dialect, policy: p.policy(t), exclusive: p.cfg.Exclusive, from: t.binding, layout: layout, to: definition, types: types}
 	if err := m.plan(); err != nil {
 		return false, err
 	}

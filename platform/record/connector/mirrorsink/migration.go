@@ -29,12 +29,13 @@ type ColumnChange struct {
 
 // migration plans the Alteration for a new definition.
 type migration struct {
-	dialect Dialect
-	policy  string
-	from    binding
-	layout  *Layout
-	to      *mirror.Table
-	types   []string // of the columns of to
+	dialect   Dialect
+	policy    string
+	exclusive bool
+	from      binding
+	layout    *Layout
+	to        *mirror.Table
+	types     []string // of the columns of to
 
 	Alteration
 	kept          []string
@@ -120,8 +121,11 @@ func (m *migration) continueColumn(c mirror.Column, wanted string) bool {
 	inKey := slices.Contains(m.to.Key, c.Name)
 	change := ColumnChange{From: *stored, Name: c.Name, AllowNull: !inKey && m.managesKey() && m.has(m.layout.Key, stored.Name)}
 	rekeyed := m.from.Owned && inKey != m.has(m.layout.Key, stored.Name) // key columns can have other types
+	// The source can have changed between the creation of the table and the mirror's first checkpoint.
+	adopted := m.exclusive && m.from.Columns == nil
+	outgrown := adopted && strings.HasPrefix(c.Type, "int") && !m.dialect.Widens(wanted, stored.Type)
 	switch {
-	case !retyped && !rekeyed || sameType(stored.Type, wanted):
+	case !retyped && !rekeyed && !outgrown || sameType(stored.Type, wanted):
 	case m.dialect.Widens(stored.Type, wanted):
 		change.Type = wanted
 	case !m.dialect.Widens(wanted, stored.Type):
@@ -131,7 +135,8 @@ func (m *migration) continueColumn(c mirror.Column, wanted string) bool {
 	case inKey && rekeyed: // the wider type may not be indexable
 		change.Type = wanted
 	}
-	change.DropExpression = stored.Generated && slices.ContainsFunc(m.from.Columns, func(old mirror.Column) bool { return old.ID == c.ID && old.Generation != c.Generation })
+	change.DropExpression = stored.Generated && (adopted && c.Generation == "" ||
+		slices.ContainsFunc(m.from.Columns, func(old mirror.Column) bool { return old.ID == c.ID && old.Generation != c.Generation }))
 	if change.Type != "" || change.DropExpression || change.AllowNull || !m.dialect.SameName(stored.Name, c.Name) {
 		m.Change = append(m.Change, change)
 	}

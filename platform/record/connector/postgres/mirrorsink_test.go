@@ -187,15 +187,15 @@ func TestMirrorSinkStopsAtTriggersThatItCannotSkip(t *testing.T) {
 func TestMirrorSinkFollowsTheRulesOfItsSource(t *testing.T) {
 	const schema = "CREATE TYPE @.size AS ENUM ('m'); CREATE TABLE @.t (id int PRIMARY KEY, size @.size NOT NULL, n int CHECK (n > 0), UNIQUE (id, n)) PARTITION BY LIST (id)"
 	h := mirrorsinktest.New(t, mirrorDestination(t))
-	h.Exec(schema + "; ALTER TABLE @.t ADD CONSTRAINT own CHECK (n < 9)")
+	h.Exec(schema + "; ALTER TABLE @.t ALTER n TYPE smallint, ADD g int GENERATED ALWAYS AS (id) STORED, ADD CONSTRAINT own CHECK (n <> 9)")
 	h.Config.Exclusive = true
 	h.Restart()
-	f := followMirror(t, schema)
+	f := followMirror(t, schema+"; ALTER TABLE @.t ADD g int DEFAULT 7")
 	f.forward = h.Write
 	f.restart(`"types": "native", "destination": "d",`)
 	f.await("sweep t integer")
 	for _, step := range [][2]string{
-		{"CREATE TABLE @.p PARTITION OF @.t FOR VALUES IN (-1, 2, 3, 4)", "-1, 'm', 1"},
+		{"CREATE TABLE @.p PARTITION OF @.t FOR VALUES IN (-1, 2, 3, 4)", "-1, 'm', 100000"},
 		{"ALTER TYPE @.size ADD VALUE 's' BEFORE 'm'", "2, 's', 1"},
 		{"ALTER TABLE @.t ALTER size DROP NOT NULL; ALTER TABLE @.t RENAME CONSTRAINT t_n_check TO positive; ALTER INDEX @.t_id_n_key RENAME TO pair", "3, NULL, 1"},
 		{"ALTER TABLE @.t DROP CONSTRAINT positive", "4, 'm', 0"},
@@ -207,7 +207,7 @@ func TestMirrorSinkFollowsTheRulesOfItsSource(t *testing.T) {
 		}
 		h.Commit()
 	}
-	h.Expect("SELECT string_agg(id::text, ' ' ORDER BY size, id) FROM @.t", "2 -1 4 3")
+	h.Expect("SELECT string_agg(id::text, ' ' ORDER BY size, id) FROM @.t WHERE g = 7", "2 -1 4 3")
 	h.Expect("SELECT conname FROM pg_constraint WHERE conrelid = '@.t'::regclass AND contype <> 'n' ORDER BY 1", "own", "t_id_n_key", "t_pkey")
 }
 
