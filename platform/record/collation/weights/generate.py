@@ -14,7 +14,7 @@ FROM (SELECT a.n * 16384 + b.n * 128 + c.n n FROM {digits} a, {digits} b, {digit
 lines = subprocess.check_output(client + ["-N", "-e", query], text=True).splitlines()
 assert len(lines) == 0x110000
 width = 2 if charset == "latin1" else 4
-runs = []
+runs: list[tuple[int, int, list[int]]] = []
 for code, line in enumerate(lines):
     weights = [int(line[i:i + width], 16) for i in range(0, len(line), width)]
     if charset == "latin1" and line == "3F" and code != 0x3F:  # a character outside the set equals only itself
