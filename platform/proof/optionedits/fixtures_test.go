@@ -103,7 +103,7 @@ func sourceFixtures() []*fixture {
 		},
 		{
 			connector: "postgres", kind: "source", script: counting(columns, "id, s, d"), options: postgresOptions("$CASE"),
-			prepare: preparePostgresInputs, feed: feedPostgres, read: readView, notRun: []string{"key"},
+			prepare: preparePostgresInputs, feed: feedPostgres, read: readView, notRun: []string{"key", "time_zone"}, // the zone requires a MySQL URL
 			edits: slices.Concat(cacheEdits(), postgresEdits(), []edit{{option: "splits", to: "2"}, {option: "driver", to: "org.postgresql.Driver"}}),
 		},
 		{
@@ -188,7 +188,7 @@ func sinkFixtures() []*fixture {
 		},
 		{
 			connector: "postgres", kind: "sink", script: writing(columns+withKey, "id, s, d"), options: postgresOptions("$RUN"),
-			prepare: preparePostgresOutputs, feed: feedTopics, read: readPostgres, notRun: []string{"key"},
+			prepare: preparePostgresOutputs, feed: feedTopics, read: readPostgres, notRun: []string{"key", "time_zone"}, // the zone requires a MySQL URL
 			edits: append([]edit{
 				{option: "url", to: "postgres://localhost:$PORT/shop"}, {option: "table", to: "$RUN" + other}, {option: "table", to: "public.$RUN"},
 				{option: "conflict_timeout", to: "5s"}, {option: "rounded_columns", to: "d"},
