@@ -60,7 +60,7 @@ type tableReader struct {
 	at    tablePlace
 	bound *bound // nil: the table is not held
 
-	publication  string       // the one that contains the table
+	publication  string       // contains the table
 	storedValues bool         // see connector.LogTable
 	timeColumns  []int        // see Capture.RejectsNullIn
 	page         *page        // of the snapshot; nil: none has been requested
