@@ -102,6 +102,8 @@ const (
 	// LevelResync is for resync requests, mirrors, on_data_lost = resync, sources that read a checkpoint, the pending rows of
 	// ADR 175, and the options for widened columns.
 	LevelResync
+	// LevelViewApplications is for aligned view sources, indexes and freshness of views, persistent definitions and scoped tokens.
+	LevelViewApplications
 
 	afterHighest
 )
@@ -162,6 +164,7 @@ var brings = [afterHighest]string{
 	LevelRetainedOutput:   "sink output that is kept in later checkpoints",
 	LevelWorkflowRecovery: "workflows that pause when they fail, moved struct members in state, and wait_for_checkpoint on sinks and remote functions",
 	LevelResync:           "resyncs, mirrors, and backfills of failed CDC pipelines",
+	LevelViewApplications: "views on views, indexes, materialized tables, persistent definitions and scoped tokens",
 }
 
 // LevelFeatures describes the features that a level enables.
