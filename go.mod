@@ -62,6 +62,7 @@ require (
 	github.com/redis/go-redis/v9 v9.24.1
 	github.com/reeflective/readline v1.3.0
 	github.com/robfig/cron/v3 v3.0.1
+	github.com/rs/cors v1.11.1
 	github.com/santhosh-tekuri/jsonschema/v6 v6.0.3
 	github.com/spf13/cobra v1.10.2
 	github.com/spf13/pflag v1.0.10

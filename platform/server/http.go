@@ -31,7 +31,7 @@ const (
 // serve answers on the one port: gRPC, gRPC-Web, Connect, JSON, metrics, health,
 // and what the processes of a cluster say to each other.
 func (s *process) serve() error {
-	mux := http.NewServeMux()
+	mux := &s.portRoutes
 	s.probes(mux)
 	if s.hub != nil || s.node != nil {
 		mux.HandleFunc("GET "+selfCheckPath, s.answerSelfCheck)
@@ -54,7 +54,7 @@ func (s *process) serve() error {
 		api := rpc.New(rpc.Deps{
 			Node: s.node, Topics: s.topics, Pipelines: s.pipelines, Savepoints: s.savepoints, State: s.state, Queries: s.queries, Views: s.views, Usage: usage.New(s.conn, s.options.Clock), Tables: s.tables, Trials: s.trials(), Shadows: s.shadows, Verifier: s.verifier, Functions: s.functions, Modules: s.modules, Version: s.options.Version,
 			Checks: s.checks(), Metrics: metrics.Handler(s.snapshot), Closing: s.closing, Gate: s.gate(), Secrets: s.ring, Backup: s.backup, Store: s, Audit: s.audit, Cluster: s.clusterDeps(), Internal: s.internal(),
-			Console: console.Handler(web.Files()), SignIn: signIn, Profiles: http.HandlerFunc(s.serveProfile),
+			Console: console.Handler(web.Files()), SignIn: signIn, Router: &s.apiRoutes, Profiles: http.HandlerFunc(s.serveProfile),
 		})
 		mux.Handle("/", s.toLeader(api))
 	case s.options.has(RoleGateway):
@@ -66,12 +66,16 @@ func (s *process) serve() error {
 	default:
 		s.own(mux)
 	}
+	handler, err := rpc.AllowOrigins(s.options.CORSOrigins, rpc.KeepEventSources(rpc.KeepIDs(mux)))
+	if err != nil {
+		return err
+	}
 	var protocols http.Protocols
 	protocols.SetHTTP1(true)
 	protocols.SetHTTP2(true)
 	protocols.SetUnencryptedHTTP2(true)
 	s.http = &http.Server{
-		Handler: rpc.KeepEventSources(rpc.KeepIDs(mux)), Protocols: &protocols, ReadHeaderTimeout: readHeaderLimit, MaxHeaderBytes: maxHeaderBytes,
+		Handler: handler, Protocols: &protocols, ReadHeaderTimeout: readHeaderLimit, MaxHeaderBytes: maxHeaderBytes,
 		// What goes wrong with one connection is its caller's to see: handshakes of those who do not trust us, mostly.
 		ErrorLog: slog.NewLogLogger(s.log().Handler(), slog.LevelDebug), ConnState: s.fresh.note,
 	}
@@ -109,7 +113,7 @@ func (s *process) internal() map[string]http.Handler {
 }
 
 // own is what a process without a catalog answers by itself.
-func (s *process) own(mux *http.ServeMux) {
+func (s *process) own(mux *rpc.Router) {
 	mux.Handle("GET /metrics", s.toScrapers(metrics.Handler(s.snapshot)))
 	mux.HandleFunc("GET "+cluster.HealthPath, func(w http.ResponseWriter, _ *http.Request) {
 		cluster.SetLevelHeader(w.Header())

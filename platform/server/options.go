@@ -76,6 +76,8 @@ type Options struct {
 	SecretsKeyFile string
 	// FirstTokens is a file with the tokens of a new cluster; empty: it makes one, in DataDir.
 	FirstTokens string
+	// CORSOrigins are the origins of the web pages that can use the plain HTTP API.
+	CORSOrigins []string
 	// Trust is a PEM file of the authorities that other processes of the cluster
 	// have their certificates from; empty: TLS.CA, or what the system trusts.
 	Trust      string

@@ -3,6 +3,8 @@ package server
 import (
 	"errors"
 	"net/http"
+
+	"github.com/weirstream/weir/platform/access/rpc"
 )
 
 // The liveness and readiness paths for orchestrators such as Kubernetes. The older /healthz combines both checks, but a
@@ -18,7 +20,7 @@ var (
 	errNoLeader  = errors.New("the cluster has no leader")
 )
 
-func (s *process) probes(mux *http.ServeMux) {
+func (s *process) probes(mux *rpc.Router) {
 	say := func(w http.ResponseWriter, err error) {
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/auth/audit"
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
@@ -130,7 +131,9 @@ type process struct {
 	tls             *tlsfiles.Keeper // nil without TLS
 	trust           *tlsfiles.Keeper // for dialling others; nil in a controller that is alone
 	http            *http.Server
-	fresh           fresh // connections to it without a call yet
+	portRoutes      rpc.Router // of the HTTP port
+	apiRoutes       rpc.Router // the routes behind the gate
+	fresh           fresh      // connections to it without a call yet
 	tasks           sync.WaitGroup
 	stop            context.CancelFunc
 	rest            context.CancelFunc // ends the decisions of a controller

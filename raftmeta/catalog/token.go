@@ -22,6 +22,8 @@ const (
 	RoleDeploy Role = "deploy"
 	RoleRead   Role = "read"
 	RoleWorker Role = "worker"
+	// RoleApp permits only what the token's scope lists.
+	RoleApp Role = "app"
 )
 
 // Token is a right to call. The secret is not here: its hash is enough to know it again.
@@ -36,6 +38,8 @@ type Token struct {
 	// Revoked is when it was taken back. It is kept for a while, so that whoever uses it is told.
 	Revoked int64  `json:"revoked,omitempty"`
 	Changed uint64 `json:"changed"`
+
+	Scope *TokenScope `json:"scope,omitempty" level:"45"`
 }
 
 // Live tells whether the token is good at a time.
@@ -52,6 +56,8 @@ type CreateToken struct {
 	Hash      Digest `json:"hash"`
 	Label     string `json:"label,omitempty"`
 	Expires   int64  `json:"expires,omitempty"`
+
+	Scope *TokenScope `json:"scope,omitempty" level:"45"`
 }
 
 func (c *CreateToken) apply(tx *txn) error {
@@ -63,13 +69,16 @@ func (c *CreateToken) apply(tx *txn) error {
 		return refuse(ErrInvalid, "%s: the token's hash is required, and its ID must be at most %d bytes long", what, MaxTokenIDBytes)
 	}
 	switch c.Role {
-	case RoleAdmin, RoleDeploy, RoleRead:
+	case RoleAdmin, RoleDeploy, RoleRead, RoleApp:
 	case RoleWorker:
 		if c.Namespace != "" {
 			return refuse(ErrInvalid, "%s: a worker token cannot be scoped to a namespace, because workers run tasks for all namespaces; omit the namespace", what)
 		}
 	default:
-		return refuse(ErrInvalid, "%s: unknown role %q; choose %s, %s, %s or %s", what, c.Role[:min(len(c.Role), MaxNameBytes)], RoleAdmin, RoleDeploy, RoleRead, RoleWorker)
+		return refuse(ErrInvalid, "%s: unknown role %q; choose %s, %s, %s, %s or %s", what, c.Role[:min(len(c.Role), MaxNameBytes)], RoleAdmin, RoleDeploy, RoleRead, RoleApp, RoleWorker)
+	}
+	if err := c.checkScope(); err != nil {
+		return refuse(ErrInvalid, "%s: %v", what, err)
 	}
 	if c.Namespace != "" {
 		if err := tx.requireNamespace(what, c.Namespace); err != nil {
@@ -94,7 +103,7 @@ func (c *CreateToken) apply(tx *txn) error {
 		tx.deleted(KindToken, old.ID)
 	}
 	tx.tokens = tx.tokens.with(c.ID, &Token{
-		ID: c.ID, Role: c.Role, Namespace: c.Namespace, Hash: c.Hash, Label: c.Label, Created: c.At, Expires: c.Expires, Changed: tx.Revision,
+		ID: c.ID, Role: c.Role, Namespace: c.Namespace, Hash: c.Hash, Label: c.Label, Created: c.At, Expires: c.Expires, Changed: tx.Revision, Scope: c.Scope,
 	})
 	tx.changed(KindToken, c.ID)
 	return nil

@@ -16,7 +16,7 @@ func (f *fake) CreateToken(_ context.Context, r *connect.Request[weirv1.CreateTo
 	if r.Header().Get("Authorization") == "Bearer of-a-reader" {
 		return nil, refuse(connect.CodePermissionDenied, "token k7 has the role read, and CreateToken needs admin", "use a token of that role: weir token create --role admin")
 	}
-	t := &weirv1.Token{Id: "k8", Role: r.Msg.GetRole(), Namespace: r.Msg.GetNamespace(), Label: r.Msg.GetLabel(), Created: someTime}
+	t := &weirv1.Token{Id: "k8", Role: r.Msg.GetRole(), Namespace: r.Msg.GetNamespace(), Label: r.Msg.GetLabel(), Created: someTime, Scope: r.Msg.GetScope()}
 	if ttl := r.Msg.GetTtlMs(); ttl > 0 {
 		t.Expires = timestamppb.New(someTime.AsTime().Add(time.Duration(ttl) * time.Millisecond))
 	}

@@ -110,6 +110,7 @@ type ServerOptions struct {
 	LetterBytes uint64
 	Trust       string // PEM file of the authorities of other processes' certificates
 	SignIn      signin.Options
+	CORSOrigins []string
 	Token       string // for a process that joins
 	Pushing
 	LogLevel  string // debug, info, warn, error

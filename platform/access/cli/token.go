@@ -10,7 +10,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 )
 
-var roles = []string{"admin", "deploy", "read", "worker"}
+var roles = []string{"admin", "deploy", "read", "app", "worker"}
 
 func (a *app) tokenCommand() *cobra.Command {
 	return group("token", "Manage API tokens",
@@ -20,6 +20,7 @@ applies to one namespace or to all, and can have an expiration time.
   read    view everything: lists, status, logs and the records of topics
   deploy  read, plus manage topics, modules and pipelines, and publish records
   admin   deploy, plus manage namespaces and tokens
+  app     only publish to the listed topics, read the listed views and call the listed functions
   worker  join the cluster as a worker, with no other access
 
 Pass a token to other commands with --token or WEIR_TOKEN.`,
@@ -29,37 +30,42 @@ Pass a token to other commands with --token or WEIR_TOKEN.`,
 func (a *app) tokenCreate() *cobra.Command {
 	var role, label string
 	var ttl time.Duration
+	var scope scopeFlags
 	cmd := &cobra.Command{
 		Use: "create --role ROLE", Short: "Create a token",
 		Long: `Create a token and print it to standard output. The token is shown only once, because
 the server stores only its hash.
 
 If --namespace or WEIR_NAMESPACE is set, the token is limited to that namespace.
-Otherwise, it is valid in all namespaces.`,
-		Example: "  weir token create --role read --namespace team-a --ttl 720h\n  weir token create --role deploy --label ci > ci.token\n  weir token create --role worker",
-		Args:    names(),
+Otherwise, it is valid in all namespaces, or in the default one if its role is app.`,
+		Example: "  weir token create --role read --namespace team-a --ttl 720h\n  weir token create --role deploy --label ci > ci.token\n  weir token create --role worker\n" +
+			"  weir token create --role app --publish orders --read order_status --call shop/cart",
+		Args: names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
 			if role == "" {
-				return usageError(fmt.Errorf("--role is required"), "use admin, deploy, read or worker; for their permissions, see: weir token --help")
+				return usageError(fmt.Errorf("--role is required"), "use admin, deploy, read, app or worker; for their permissions, see: weir token --help")
 			}
 			if ttl < 0 {
 				return usageError(fmt.Errorf("--ttl must not be negative, got %s", ttl), "use a duration such as --ttl 720h, or omit the flag for a token that never expires")
 			}
-			r, err := c.tokens.CreateToken(cmd.Context(), connect.NewRequest(&weirv1.CreateTokenRequest{
-				Role: role, Namespace: a.namespaceGiven(cmd), TtlMs: ttl.Milliseconds(), Label: label,
-			}))
+			request := &weirv1.CreateTokenRequest{Role: role, Namespace: a.namespaceGiven(cmd), TtlMs: ttl.Milliseconds(), Label: label}
+			if err := scope.apply(cmd, request); err != nil {
+				return err
+			}
+			r, err := c.tokens.CreateToken(cmd.Context(), connect.NewRequest(request))
 			if err != nil {
 				return fmt.Errorf("create token: %w", err)
 			}
 			fmt.Fprintln(a.env.Stdout, r.Msg.GetBearer())
 			t := r.Msg.GetToken()
-			a.confirm("created token %s: %s, %s, %s; it will not be shown again", t.GetId(), t.GetRole(), reach(t), goodUntil(t))
+			a.confirm("created token %s: %s, %s, %s; it will not be shown again", t.GetId(), roleText(t), reach(t), goodUntil(t))
 			return nil
 		}),
 	}
-	cmd.Flags().StringVar(&role, "role", "", "role of the token: admin, deploy, read or worker (required)")
+	cmd.Flags().StringVar(&role, "role", "", "role of the token: admin, deploy, read, app or worker (required)")
 	cmd.Flags().DurationVar(&ttl, "ttl", 0, "lifetime of the token, such as 720h (default: never expires)")
 	cmd.Flags().StringVar(&label, "label", "", "description, shown by weir token list")
+	scope.register(cmd)
 	must(cmd.RegisterFlagCompletionFunc("role", cobra.FixedCompletions(roles, cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
 }
@@ -104,7 +110,7 @@ Revoked and expired tokens remain in the list for a limited time.`,
 			}
 			t := newTable("ID", "ROLE", "NAMESPACE", "CREATED", "EXPIRES", "REVOKED", "LABEL")
 			for _, k := range r.Msg.GetTokens() {
-				t.row(k.GetId(), k.GetRole(), orDefault(k.GetNamespace(), "(all)"), moment(k.GetCreated()), moment(k.GetExpires()), moment(k.GetRevoked()), k.GetLabel())
+				t.row(k.GetId(), roleText(k), orDefault(k.GetNamespace(), "(all)"), moment(k.GetCreated()), moment(k.GetExpires()), moment(k.GetRevoked()), k.GetLabel())
 			}
 			return t.print(a.env.Stdout, a.out())
 		}),

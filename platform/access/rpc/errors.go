@@ -10,6 +10,7 @@ import (
 	"connectrpc.com/connect"
 	"github.com/nats-io/nats.go"
 
+	"github.com/weirstream/weir/platform/access/signin"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/secrets"
@@ -51,6 +52,7 @@ var codes = []struct {
 	{gateway.ErrNotRunning, connect.CodeFailedPrecondition},
 	{gateway.ErrUnread, connect.CodeUnavailable},
 	{gateway.ErrClosed, connect.CodeUnavailable},
+	{signin.ErrProvider, connect.CodeUnavailable},
 	{errNoLeader, connect.CodeUnavailable},
 	{errClosing, connect.CodeUnavailable},
 	{auth.ErrUnauthenticated, connect.CodeUnauthenticated},

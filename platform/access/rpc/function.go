@@ -109,7 +109,7 @@ func (h *functionPages) page(method string, do func(http.ResponseWriter, *http.R
 		namespace := r.URL.Query().Get("namespace")
 		err := checkOwnParameters(r.URL.RawQuery, "namespace", "timeout", "committed")
 		if err == nil {
-			err = auth.AccessTo(r.URL.Path).AdmitNamespace(auth.From(r.Context()), namespace)
+			err = admit(r, "/weir.v1.FunctionService/"+method, namespace)
 		}
 		kind := r.PathValue("ns") + "/" + r.PathValue("name")
 		if err == nil {

@@ -47,7 +47,7 @@ func (g *Gate) writeTo(l *audit.Log) {
 }
 
 // wrap puts the gate before a handler. A nil gate lets everybody through as Anyone.
-func (g *Gate) wrap(next http.Handler) http.Handler {
+func (g *Gate) wrap(next *Router) http.Handler {
 	if g == nil {
 		return sameMachine(next)
 	}
@@ -59,7 +59,7 @@ func (g *Gate) wrap(next http.Handler) http.Handler {
 			return
 		}
 		p, err := g.identify(r)
-		if err == nil {
+		if err == nil && !(p.IsApplication() && next.servesApplications(r)) {
 			err = access.Admit(p, r.URL.Path)
 		}
 		if err == nil {
@@ -107,29 +107,46 @@ func (g *Gate) Still(p auth.Principal) error { return g.still(p) }
 
 // known finds who calls, by what stands in the header of HTTP.
 func (g *Gate) known(header, remote, path string) (auth.Principal, error) {
-	now := g.clock()
 	if auth.ShowsKey(header, g.key()) {
 		return auth.Principal{ID: auth.Cluster, Role: catalog.RoleWorker}, nil
 	}
-	p, err := auth.Identify(header, g.find, now)
-	if err == nil || header == "" {
+	p, err := auth.IdentifyWithSessions(header, g.find, g.key(), g.clock())
+	if err == nil || header == "" || errors.Is(err, auth.ErrSessionExpired) {
 		return p, err // asking without a token is how one learns that one is needed
+	}
+	return p, g.reject(remote, path, err)
+}
+
+// reject counts and logs a failed attempt to authenticate, and returns the error for the caller.
+func (g *Gate) reject(remote, path string, err error) error {
+	if g == nil {
+		return err
 	}
 	address := host(remote)
 	g.mu.Lock()
-	limited := g.limiter.Fail(address, now)
+	limited := g.limiter.Fail(address, g.clock())
 	g.mu.Unlock()
 	if limited != nil {
-		return p, limited
+		return limited
 	}
 	g.log.Warn("request rejected", "remote", address, "path", path, "reason", err)
-	return p, err
+	return err
+}
+
+func (g *Gate) now() time.Time {
+	if g == nil {
+		return time.Now()
+	}
+	return g.clock()
 }
 
 // still refuses a caller whose token is over since its stream began.
 func (g *Gate) still(p auth.Principal) error {
 	if g == nil || p.ID == auth.Loopback || p.ID == auth.Cluster {
 		return nil
+	}
+	if err := p.CheckSession(g.clock()); err != nil {
+		return err
 	}
 	t, ok := g.find(p.ID)
 	if !ok {
@@ -163,6 +180,15 @@ type scoped struct{ gate *Gate }
 type namespaced interface{ GetNamespace() string }
 
 func admitMessage(ctx context.Context, procedure string, message any) error {
+	if p := auth.From(ctx); p.IsApplication() {
+		permit := applicationProcedures[procedure]
+		if permit == nil {
+			return p.OutOfScope("call " + procedure)
+		}
+		if err := permit(p, message); err != nil {
+			return err
+		}
+	}
 	if m, ok := message.(namespaced); ok {
 		return auth.AccessTo(procedure).AdmitNamespace(auth.From(ctx), m.GetNamespace())
 	}

@@ -140,7 +140,7 @@ func TestAnAdminOfANamespaceMakesAndSeesItsTokensOnly(t *testing.T) {
 	g.as(made.GetBearer())
 	call(t, g.topic.ListTopics, &weirv1.ListTopicsRequest{Namespace: "team"})
 	g.as(everywhere)
-	if text, _ := refused(t, connect.CodeInvalidArgument, g.tokens.CreateToken, &weirv1.CreateTokenRequest{Role: "owner"}); !strings.Contains(text, "choose admin, deploy, read or worker") {
+	if text, _ := refused(t, connect.CodeInvalidArgument, g.tokens.CreateToken, &weirv1.CreateTokenRequest{Role: "owner"}); !strings.Contains(text, "choose admin, deploy, read, app or worker") {
 		t.Error(text)
 	}
 	call(t, g.tokens.RevokeToken, &weirv1.RevokeTokenRequest{Id: made.GetToken().GetId()})

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/platform/access/signin"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
@@ -24,6 +25,7 @@ var openAPI []byte
 type httpAPI struct {
 	Deps
 	topicReaders chan struct{} // has one element per open read of a topic
+	issuers      signin.Issuers
 }
 
 // route is an operation of the plain HTTP API.
@@ -43,13 +45,16 @@ func (d *Deps) routes() []route {
 		{pattern: "POST " + topic, handler: (&topicPages{d.Topics, d.Audit}).post},
 		operation("POST "+topic+"/batch", weirv1connect.TopicServicePublishProcedure, h.publishBatch),
 		operation("GET "+topic+auth.RecordsSuffix, weirv1connect.TopicServiceReadProcedure, h.readTopic, "from", "follow", "limit", "format"),
+		{pattern: "POST " + auth.WebhooksPath + "{token}", handler: h.receiveWebhook},
+		operation("POST "+auth.SessionsPath, auth.SessionsPath, h.createSession),
+		operation("POST "+auth.OIDCSessionsPath+"{token}", auth.OIDCSessionsPath, h.exchangeIDToken),
 	}
 	if d.Queries != nil {
 		routes = append(routes,
 			operation("POST "+auth.SQLPath, weirv1connect.QueryServiceRunProcedure, h.runSQL, "format"),
 			operation("GET "+auth.ViewsPath, weirv1connect.QueryServiceListViewsProcedure, h.listViews),
-			operation("GET "+view+"/rows", weirv1connect.QueryServiceLookupViewProcedure, h.lookupView, "key"),
-			operation("GET "+view+"/changes", weirv1connect.QueryServiceSubscribeViewProcedure, h.subscribeView, "key", "cursor", "format"),
+			operation("GET "+view+"/rows", weirv1connect.QueryServiceLookupViewProcedure, h.lookupView, "key", "prefix"),
+			operation("GET "+view+"/changes", weirv1connect.QueryServiceSubscribeViewProcedure, h.subscribeView, "key", "prefix", "cursor", "format"),
 		)
 	}
 	if d.Functions != nil {
@@ -96,7 +101,13 @@ func operation(pattern, procedure string, handle func(http.ResponseWriter, *call
 // admit applies the access rule of a Connect procedure. The gate sees only the decoded path, which does not identify the route.
 func admit(r *http.Request, procedure, namespace string) error {
 	access, principal := auth.AccessTo(procedure), auth.From(r.Context())
-	if err := access.Admit(principal, procedure); err != nil {
+	var err error
+	if permit := applicationRoutes[r.Pattern]; permit != nil && principal.IsApplication() {
+		err = permit(principal, r)
+	} else {
+		err = access.Admit(principal, procedure)
+	}
+	if err != nil {
 		return err
 	}
 	return access.AdmitNamespace(principal, namespace)
@@ -137,6 +148,9 @@ func parseQuery(raw string, known []string) (url.Values, error) {
 	for name, values := range query {
 		if !slices.Contains(known, name) {
 			return nil, problem.Refuse(catalog.ErrInvalid, "unknown parameter %.80q: the parameters are %s", name, strings.Join(known, ", "))
+		}
+		if name == "prefix" && values[0] == "" { // it would select all rows
+			return nil, problem.Refuse(catalog.ErrInvalid, `the prefix is empty; write [""] for an empty string`)
 		}
 		if len(values) > 1 && name != "key" {
 			return nil, problem.Refuse(catalog.ErrInvalid, "parameter %s is specified more than once", name)

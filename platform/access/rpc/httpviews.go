@@ -50,7 +50,7 @@ func (h *httpAPI) listViews(w http.ResponseWriter, c *call) error {
 }
 
 func (h *httpAPI) lookupView(w http.ResponseWriter, c *call) error {
-	found, err := h.Views.Lookup(c.Context(), &weirv1.LookupViewRequest{Namespace: c.namespace, View: c.PathValue("view"), Keys: c.query["key"]})
+	found, err := h.Views.Lookup(c.Context(), &weirv1.LookupViewRequest{Namespace: c.namespace, View: c.PathValue("view"), Keys: c.query["key"], Prefix: c.query.Get("prefix")})
 	if err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func (h *httpAPI) subscribeView(w http.ResponseWriter, c *call) error {
 	if err != nil {
 		return err
 	}
-	r := &weirv1.SubscribeViewRequest{Namespace: c.namespace, View: c.PathValue("view"), Keys: c.query["key"], Cursor: c.position("cursor")}
+	r := &weirv1.SubscribeViewRequest{Namespace: c.namespace, View: c.PathValue("view"), Keys: c.query["key"], Prefix: c.query.Get("prefix"), Cursor: c.position("cursor")}
 	return h.stream(w, c, format, func(ctx context.Context, s *eventStream) error {
 		return h.Views.Subscribe(ctx, r, func(m *weirv1.SubscribeViewResponse) error {
 			return s.send(m.GetCursor(), changesJSON(m))

@@ -4,6 +4,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net/http"
@@ -77,6 +78,8 @@ type Deps struct {
 	SignIn   http.Handler // nil: people have tokens, and nothing else
 	// Ready says whether calls can be answered; nil: the node is asked whether a leader is known.
 	Ready func() error
+	// Router receives the routes. It can be nil.
+	Router *Router
 	// Store can be nil.
 	Store Store
 	// Closing ends streams when the server goes down; nil: nothing does but their callers.
@@ -98,7 +101,7 @@ func New(d Deps) http.Handler {
 	small := []connect.HandlerOption{connect.WithReadMaxBytes(MaxRequestBytes), connect.WithCompressMinBytes(minCompressedBytes), connect.WithInterceptors(refusals{d.Closing}, audited{d.Audit}, scoped{d.Gate}), connect.WithRecover(recovered)}
 	large := append([]connect.HandlerOption{}, small...)
 	large[0] = connect.WithReadMaxBytes(MaxModuleBytes + moduleSlack)
-	mux := http.NewServeMux()
+	mux := cmp.Or(d.Router, &Router{})
 	mux.Handle(weirv1connect.NewTopicServiceHandler(&topicHandler{d.Topics}, small...))
 	for _, r := range d.routes() {
 		mux.Handle(r.pattern, r.handler)
@@ -111,7 +114,7 @@ func New(d Deps) http.Handler {
 	mux.Handle(weirv1connect.NewSystemServiceHandler(&systemHandler{d}, small...))
 	mux.Handle(weirv1connect.NewSecretServiceHandler(&secretHandler{d.Node, d.Secrets}, small...))
 	mux.Handle(weirv1connect.NewBackupServiceHandler(&backupHandler{d.Backup}, small...))
-	mux.Handle(weirv1connect.NewTokenServiceHandler(&tokenHandler{d.Node}, small...))
+	mux.Handle(weirv1connect.NewTokenServiceHandler(&tokenHandler{d.Node, d.Secrets}, small...))
 	mux.Handle(healthv1connect.NewHealthHandler(&healthHandler{ready: d.Ready}, small...))
 	names := services
 	if d.Audit != nil {

@@ -10,7 +10,9 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -19,7 +21,10 @@ import (
 const maxTTL = 100 * 365 * 24 * time.Hour
 
 // tokenHandler answers TokenService.
-type tokenHandler struct{ node *raftmeta.Node }
+type tokenHandler struct {
+	node    *raftmeta.Node
+	secrets *secrets.Ring
+}
 
 func (h *tokenHandler) CreateToken(ctx context.Context, r *connect.Request[weirv1.CreateTokenRequest]) (*connect.Response[weirv1.CreateTokenResponse], error) {
 	return unary(ctx, r, h.create)
@@ -38,7 +43,15 @@ func (h *tokenHandler) create(ctx context.Context, r *weirv1.CreateTokenRequest)
 	if r.GetTtlMs() < 0 || r.GetTtlMs() > maxTTL.Milliseconds() {
 		return nil, fmt.Errorf("cannot create the token: a TTL of %d ms is invalid; specify at most 100 years, or 0 for no expiration: %w", r.GetTtlMs(), catalog.ErrInvalid)
 	}
-	t, known, err := CreateToken(ctx, h.node, catalog.CreateToken{Role: catalog.Role(r.GetRole()), Namespace: r.GetNamespace(), Label: r.GetLabel()}, ttl)
+	c := catalog.CreateToken{Role: catalog.Role(r.GetRole()), Namespace: r.GetNamespace(), Label: r.GetLabel()}
+	if r.GetScope() != nil {
+		var err error
+		c.Namespace = topics.Namespace(c.Namespace)
+		if c.Scope, err = h.scopeOf(ctx, c.Namespace, r.GetScope()); err != nil {
+			return nil, err
+		}
+	}
+	t, known, err := CreateToken(ctx, h.node, c, ttl)
 	if err != nil {
 		return nil, err
 	}
@@ -52,6 +65,9 @@ func CreateToken(ctx context.Context, node *raftmeta.Node, c catalog.CreateToken
 	c.At, c.ID, c.Hash = now.UnixMicro(), t.ID, t.Hash()
 	if ttl > 0 {
 		c.Expires = now.Add(ttl).UnixMicro()
+	}
+	if err := node.Raise(ctx, catalog.Needs(&c)); err != nil {
+		return t, nil, err
 	}
 	if _, err := node.Propose(ctx, &c); err != nil {
 		return t, nil, err
@@ -89,7 +105,7 @@ func (h *tokenHandler) revoke(ctx context.Context, r *weirv1.RevokeTokenRequest)
 }
 
 func tokenMessage(t *catalog.Token) *weirv1.Token {
-	out := &weirv1.Token{Id: t.ID, Role: string(t.Role), Namespace: t.Namespace, Label: t.Label, Created: timestamppb.New(time.UnixMicro(t.Created))}
+	out := &weirv1.Token{Id: t.ID, Role: string(t.Role), Namespace: t.Namespace, Label: t.Label, Scope: scopeMessage(t.Scope), Created: timestamppb.New(time.UnixMicro(t.Created))}
 	if t.Expires != 0 {
 		out.Expires = timestamppb.New(time.UnixMicro(t.Expires))
 	}

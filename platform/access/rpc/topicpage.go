@@ -60,13 +60,18 @@ func (h *topicPages) store(w http.ResponseWriter, r *http.Request, namespace, to
 	if err != nil {
 		return false, err
 	}
+	return h.topics.PublishOnce(r.Context(), namespace, topic, requestRecord(r, key, body), id)
+}
+
+// requestRecord returns a record with the headers of a request.
+func requestRecord(r *http.Request, key, body []byte) jetstream.Record {
 	rec := jetstream.Record{Key: key, Value: append([]byte{}, body...), Headers: map[string][]byte{}}
 	for name, values := range r.Header {
 		if isRecordHeader(name) {
 			rec.Headers[name] = []byte(strings.Join(values, ", "))
 		}
 	}
-	return h.topics.PublishOnce(r.Context(), namespace, topic, rec, id)
+	return rec
 }
 
 // headerRecordKey is the header that sets the key of a record, like the key query parameter.

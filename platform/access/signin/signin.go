@@ -93,9 +93,8 @@ type rule struct{ group, role, namespace string }
 // while Weir starts.
 func New(o Options, d Deps) (*Handler, error) {
 	h := &Handler{o: o, d: d}
-	issuer, err := url.Parse(o.Issuer)
 	switch {
-	case err != nil || issuer.Host == "" || issuer.Scheme != "https" && !loopback(issuer.Hostname()):
+	case !ValidIssuer(o.Issuer):
 		return nil, fmt.Errorf("invalid --oidc-issuer %s: expected the https:// issuer URL of the identity provider", o.Issuer)
 	case o.ClientID == "":
 		return nil, errors.New("--oidc-client is required: set it to Weir's client ID at the identity provider")

@@ -214,6 +214,8 @@ var paths = map[string]Access{
 	OpenAPIPath: {nobody, Filtered},
 	SQLPath:     {readers, InNamespace},
 	ViewsPath:   {readers, InNamespace},
+
+	SessionsPath: {[]catalog.Role{catalog.RoleApp}, InNamespace},
 }
 
 // MetricsAccessPath says nothing but whether the caller may read metrics: workers,
@@ -238,6 +240,11 @@ const (
 	OpenAPIPath = "/v1/openapi.json"
 	SQLPath     = "/v1/sql"
 	ViewsPath   = "/v1/views"
+	// SessionsPath creates session tokens.
+	SessionsPath = "/v1/sessions"
+	// OIDCSessionsPath and WebhooksPath are followed by a token ID. Their handlers verify a signature instead of a token.
+	OIDCSessionsPath = SessionsPath + "/oidc/"
+	WebhooksPath     = "/v1/webhooks/"
 	// WorkflowsPath starts routes that each check the role of their procedure.
 	WorkflowsPath = "/v1/workflows/"
 	// RecordsSuffix follows TopicsPath and a topic name in the path that reads the topic.
@@ -264,6 +271,9 @@ func AccessTo(path string) Access {
 		return a
 	}
 	if path == "/" || strings.HasPrefix(path, ConsolePath) || path == SignInPath || strings.HasPrefix(path, SignInPath+"/") {
+		return Access{nobody, Filtered}
+	}
+	if strings.HasPrefix(path, OIDCSessionsPath) || strings.HasPrefix(path, WebhooksPath) {
 		return Access{nobody, Filtered}
 	}
 	if strings.HasPrefix(path, InternalPath) {
@@ -293,6 +303,12 @@ func Method(service, method string) (Access, bool) {
 func (a Access) Admit(p Principal, path string) error {
 	if a.Open() {
 		return nil
+	}
+	if p.IsApplication() { // the routes for applications call Principal.Permit instead
+		return p.OutOfScope(fmt.Sprintf("use %.200q", path))
+	}
+	if path == SessionsPath {
+		return &Refusal{ErrDenied, "only an application token can create a session", "start the server with --auth on, and use a token from: weir token create --role app --read VIEW"}
 	}
 	name := path[strings.LastIndexByte(path, '/')+1:]
 	if strings.HasPrefix(path, FunctionsPath) {

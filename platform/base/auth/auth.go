@@ -43,6 +43,7 @@ type Principal struct {
 	ID        string // of the token, or Loopback
 	Role      catalog.Role
 	Namespace string // empty: every namespace, and the cluster itself
+	Grant     *Grant // set for the app role
 }
 
 // Anyone is the principal of a server without authentication, which only this machine reaches.

@@ -31,7 +31,7 @@ func TestATokenIsKnownByItsSecretAndByNothingElse(t *testing.T) {
 	reader, _ := k.add(catalog.RoleRead, "team")
 	other, _ := k.add(catalog.RoleAdmin, "")
 	p, err := Identify("Bearer "+reader.Reveal(), k.find, now)
-	if err != nil || p != (Principal{reader.ID, catalog.RoleRead, "team"}) {
+	if err != nil || p != (Principal{ID: reader.ID, Role: catalog.RoleRead, Namespace: "team"}) {
 		t.Fatalf("%+v, %v", p, err)
 	}
 	if p, err = Identify("bearer "+reader.Reveal(), k.find, now); err != nil || p.ID != reader.ID {

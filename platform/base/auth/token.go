@@ -109,7 +109,7 @@ func Identify(header string, find Lookup, now time.Time) (Principal, error) {
 	if err := Good(known, now); err != nil {
 		return Principal{}, err
 	}
-	return Principal{ID: known.ID, Role: known.Role, Namespace: known.Namespace}, nil
+	return PrincipalOf(known), nil
 }
 
 // Good refuses a token that is over.

@@ -63,7 +63,7 @@ func (p *plan) token(t *archive.Token) {
 		p.add("token", t.Namespace, t.ID, doneLeftOut, step{}).entry.Note = "it has expired"
 	case !ok:
 		p.add("token", t.Namespace, t.ID, doneMade, step{command: func() catalog.Command {
-			return &catalog.CreateToken{At: p.now(), ID: t.ID, Role: catalog.Role(t.Role), Namespace: t.Namespace, Hash: t.Hash, Label: t.Label, Expires: t.Expires}
+			return &catalog.CreateToken{At: p.now(), ID: t.ID, Role: catalog.Role(t.Role), Namespace: t.Namespace, Hash: t.Hash, Label: t.Label, Expires: t.Expires, Scope: t.Scope}
 		}})
 	case old.Hash != t.Hash || string(old.Role) != t.Role || old.Namespace != t.Namespace:
 		p.clash("token", t.ID, "its definition differs")

@@ -27,7 +27,7 @@ func (t *savepointSet) records() (*archive.Catalog, []*catalog.Savepoint) {
 	now := t.service.now()
 	for k := range view.Tokens() {
 		if k.Live(now) && wanted(k.Namespace) {
-			out.Tokens = append(out.Tokens, archive.Token{ID: k.ID, Role: string(k.Role), Namespace: k.Namespace, Hash: k.Hash, Label: k.Label, Created: k.Created, Expires: k.Expires})
+			out.Tokens = append(out.Tokens, archive.Token{ID: k.ID, Role: string(k.Role), Namespace: k.Namespace, Hash: k.Hash, Label: k.Label, Created: k.Created, Expires: k.Expires, Scope: k.Scope})
 		}
 	}
 	for v := range view.Secrets(only) {

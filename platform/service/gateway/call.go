@@ -6,6 +6,7 @@ import (
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/record/functions"
@@ -77,6 +78,10 @@ func (g *Gateway) failed(ctx context.Context, what string, p *catalog.Pipeline, 
 func (g *Gateway) exchange(ctx context.Context, p *catalog.Pipeline, r *weirv1.CallRequest) (functions.Reply, error) {
 	id := functions.CallID{Way: functions.AtOnce, Gateway: g.id, Call: token()}
 	key := r.GetIdempotencyKey()
+	if key != "" && auth.From(ctx).IsApplication() {
+		// Replies are matched by key, so a shared key could return the reply of a function outside the caller's scope.
+		key = keyToken(r.GetMessage().GetType() + "\x00" + key)
+	}
 	switch {
 	case key != "":
 		// The token comes from the key, so that whoever calls again waits for the same answer.

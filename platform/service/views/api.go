@@ -41,13 +41,14 @@ func (s *Service) List(ctx context.Context, r *weirv1.ListViewsRequest) (*weirv1
 	return out, nil
 }
 
-// Lookup returns the rows of a view that have the given keys.
+// Lookup returns the rows of a view that have the given keys or key prefix.
 func (s *Service) Lookup(ctx context.Context, r *weirv1.LookupViewRequest) (out *weirv1.LookupViewResponse, err error) {
-	if len(r.GetKeys()) == 0 {
+	rows := selectorOf(ctx, r.GetKeys(), r.GetPrefix())
+	if rows.all() {
 		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "a lookup requires at least one key"), "specify a key, read the whole view with SQL, or subscribe to the view")
 	}
 	err = s.Read(ctx, r.GetNamespace(), r.GetView(), func(v *Version) error {
-		keys, err := v.parseKeys(r.GetKeys())
+		keys, err := v.selectKeys(ctx, rows, v.Clock(s.now()))
 		if err != nil {
 			return err
 		}
@@ -77,7 +78,7 @@ func (s *Service) Lookup(ctx context.Context, r *weirv1.LookupViewRequest) (out 
 
 // Subscribe streams a snapshot of a view and then its committed changes.
 func (s *Service) Subscribe(ctx context.Context, r *weirv1.SubscribeViewRequest, send func(*weirv1.SubscribeViewResponse) error) error {
-	return s.follow(ctx, request{r.GetNamespace(), r.GetView(), r.GetKeys(), r.GetCursor()}, func(e *event) error {
+	return s.follow(ctx, request{r.GetNamespace(), r.GetView(), selectorOf(ctx, r.GetKeys(), r.GetPrefix()), r.GetCursor()}, func(e *event) error {
 		m, size := &weirv1.SubscribeViewResponse{Cursor: SnapshotCursor}, 0
 		if e.reset {
 			m.Snapshot = describe(&e.view.View)

@@ -23,7 +23,7 @@ func (s *Service) FollowEntries(ctx context.Context, r *weirv1.FollowViewRequest
 		return problem.Refuse(catalog.ErrInvalid, "cannot follow view %s: %w", r.GetView(), err)
 	}
 	p := &projection{}
-	return s.follow(ctx, request{r.GetNamespace(), r.GetView(), nil, r.GetCursor()}, func(e *event) error {
+	return s.follow(ctx, request{r.GetNamespace(), r.GetView(), selector{}, r.GetCursor()}, func(e *event) error {
 		if p.definition != e.view.definition {
 			if p, err = newProjection(e.view.definition, table, r.GetKey()); err != nil {
 				return err

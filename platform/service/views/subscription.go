@@ -3,9 +3,7 @@ package views
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/weirstream/weir/abi/key"
@@ -28,8 +26,8 @@ const (
 // request describes a subscription.
 type request struct {
 	namespace, view string
-	keys            []string // empty for all rows
-	cursor          string   // empty to start with a snapshot
+	rows            selector
+	cursor          string // empty to start with a snapshot
 }
 
 // event is one step of a subscription.
@@ -50,8 +48,8 @@ type event struct {
 type subscription struct {
 	feed     *feed
 	request  request
-	filter   string   // the fingerprint of the request's keys
-	keys     [][]byte // nil for all
+	filter   string // the fingerprint of the request's selector
+	rows     selection
 	at       position
 	complete bool   // the snapshot is complete
 	nextHash uint64 // of the snapshot's next chunk
@@ -60,7 +58,7 @@ type subscription struct {
 // follow passes a snapshot of a view to emit, and then its committed changes, until ctx ends or emit fails. If the cursor's
 // position is still available, it omits the snapshot. It calls emit at least once per heartbeatInterval.
 func (s *Service) follow(ctx context.Context, r request, emit func(*event) error) error {
-	sub := &subscription{request: r, filter: fingerprint(fmt.Sprintf("%q", slices.Sorted(slices.Values(r.keys))))}
+	sub := &subscription{request: r, filter: r.rows.fingerprint()}
 	if r.cursor != "" && r.cursor != SnapshotCursor {
 		at, filter, err := parseCursor(r.cursor)
 		if err != nil {
@@ -75,8 +73,12 @@ func (s *Service) follow(ctx context.Context, r request, emit func(*event) error
 		return err
 	}
 	defer sub.feed.leave()
-	if sub.keys, err = sub.feed.latest().parseKeys(r.keys); err != nil {
+	head := sub.feed.latest()
+	if sub.rows, err = head.resolve(r.rows); err != nil {
 		return err
+	}
+	if sub.at.definition != head.id { // the selection is valid only for this definition
+		sub.at, sub.complete = position{}, false
 	}
 	if sub.complete {
 		sub.feed.bridge(ctx, sub.at)
@@ -121,7 +123,7 @@ func (s *subscription) run(ctx context.Context, emit func(*event) error) error {
 func (s *subscription) step(ctx context.Context, p *progress) (e event, wait bool, err error) {
 	if e.view, e.reset = p.head.Version, p.lost; p.lost {
 		s.at, s.complete, s.nextHash = p.head.position(), false, 0
-		if s.keys, err = p.head.parseKeys(s.request.keys); err != nil {
+		if s.rows, err = p.head.resolve(s.request.rows); err != nil {
 			return e, false, err
 		}
 	}
@@ -129,8 +131,8 @@ func (s *subscription) step(ctx context.Context, p *progress) (e event, wait boo
 		switch s.at = c.to; {
 		case !s.complete:
 			e.changes = append(e.changes, c.below(s.nextHash)...)
-		case s.keys != nil:
-			e.changes = c.appendKeys(e.changes, s.keys)
+		case !s.rows.all():
+			e.changes = c.appendSelected(e.changes, s.rows)
 		case len(p.commits) == 1:
 			e.changes = c.changes
 		default:
@@ -157,7 +159,11 @@ func (s *subscription) readChunk(ctx context.Context, head moment) (chunk []chan
 		}
 		return err
 	}
-	for _, by := range s.keys {
+	keys, err := head.keysOf(ctx, s.rows, head.clock)
+	if err != nil {
+		return nil, err
+	}
+	for _, by := range keys {
 		value, err := head.Get(ctx, by, head.clock)
 		if err == nil {
 			err = add(key.Hash(by), by, value)
@@ -167,7 +173,7 @@ func (s *subscription) readChunk(ctx context.Context, head moment) (chunk []chan
 		}
 	}
 	last := uint64(math.MaxUint64)
-	if s.keys == nil {
+	if s.rows.all() {
 		span := last / uint64(max(head.table.Blocks(0, last)/chunkBlocks, 1))
 		last = s.nextHash + min(span, last-s.nextHash)
 		err = head.table.Range(ctx, s.nextHash, last, func(e state.Entry) error {

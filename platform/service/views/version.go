@@ -99,13 +99,17 @@ func (d *definition) object(by, rest []byte) (out string, err error) {
 	return out, err
 }
 
+func (d *definition) noKeyError() error {
+	return problem.Hint(problem.Refuse(catalog.ErrInvalid, "view %s has no unique key", d.Name), "select all GROUP BY columns or the primary key in the view's query, or filter the view with SQL; an ARRAY, MAP or ROW column cannot be part of a key")
+}
+
 // parseKeys returns the canonical form of keys, without duplicates.
 func (d *definition) parseKeys(texts []string) ([][]byte, error) {
 	switch {
 	case len(texts) > MaxKeys:
 		return nil, problem.Refuse(catalog.ErrTooLarge, "the request has %d keys, but the limit is %d", len(texts), MaxKeys)
 	case len(texts) > 0 && d.Counted:
-		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "view %s has no unique key", d.Name), "select all GROUP BY columns or the primary key in the view's query, or filter the view with SQL; an ARRAY, MAP or ROW column cannot be part of a key")
+		return nil, d.noKeyError()
 	}
 	var keys [][]byte
 	seen := map[string]bool{}

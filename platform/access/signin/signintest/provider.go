@@ -70,7 +70,7 @@ func New(t *testing.T, claims map[string]any) *Provider {
 			http.Error(w, `{"error":"invalid_grant"}`, http.StatusBadRequest)
 			return
 		}
-		p.write(w, map[string]any{"access_token": "a", "token_type": "Bearer", "id_token": p.sign()})
+		p.write(w, map[string]any{"access_token": "a", "token_type": "Bearer", "id_token": p.IDToken(p.claims)})
 	})
 	return p
 }
@@ -82,9 +82,10 @@ func (p *Provider) write(w http.ResponseWriter, v any) {
 	}
 }
 
-func (p *Provider) sign() string {
+// IDToken returns a signed ID token, in which the given claims override the defaults.
+func (p *Provider) IDToken(overrides map[string]any) string {
 	claims := map[string]any{"iss": p.URL, "aud": "weir", "sub": "1", "nonce": p.nonce, "iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour).Unix()}
-	for k, v := range p.claims {
+	for k, v := range overrides {
 		claims[k] = v
 	}
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: jose.JSONWebKey{Key: p.key, KeyID: "k"}}, nil)

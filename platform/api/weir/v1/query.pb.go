@@ -620,7 +620,9 @@ type LookupViewRequest struct {
 	Namespace string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	View      string                 `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
 	// Each key is a JSON array with one value per key column, or the plain value of a single column.
-	Keys          []string `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
+	Keys []string `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
+	// Instead of keys: a JSON array with the values of leading key columns, or the plain value of the first one.
+	Prefix        string `protobuf:"bytes,10,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -674,6 +676,13 @@ func (x *LookupViewRequest) GetKeys() []string {
 		return x.Keys
 	}
 	return nil
+}
+
+func (x *LookupViewRequest) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
 }
 
 type LookupViewResponse struct {
@@ -740,8 +749,9 @@ type SubscribeViewRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	View          string                 `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
-	Keys          []string               `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`     // As in LookupViewRequest; empty for all rows.
-	Cursor        string                 `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"` // The cursor of the last response that was applied; empty to start with a snapshot.
+	Keys          []string               `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`      // As in LookupViewRequest; empty for all rows.
+	Prefix        string                 `protobuf:"bytes,10,opt,name=prefix,proto3" json:"prefix,omitempty"` // As in LookupViewRequest.
+	Cursor        string                 `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`  // The cursor of the last response that was applied; empty to start with a snapshot.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -795,6 +805,13 @@ func (x *SubscribeViewRequest) GetKeys() []string {
 		return x.Keys
 	}
 	return nil
+}
+
+func (x *SubscribeViewRequest) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
 }
 
 func (x *SubscribeViewRequest) GetCursor() string {
@@ -939,11 +956,13 @@ const file_weir_v1_query_proto_rawDesc = "" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x14\n" +
 	"\x05sizes\x18\x02 \x01(\bR\x05sizes\"D\n" +
 	"\x11ListViewsResponse\x12/\n" +
-	"\x05views\x18\x01 \x03(\v2\x19.weir.v1.MaterializedViewR\x05views\"Y\n" +
+	"\x05views\x18\x01 \x03(\v2\x19.weir.v1.MaterializedViewR\x05views\"q\n" +
 	"\x11LookupViewRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04view\x18\x02 \x01(\tR\x04view\x12\x12\n" +
-	"\x04keys\x18\x03 \x03(\tR\x04keys\"\x83\x01\n" +
+	"\x04keys\x18\x03 \x03(\tR\x04keys\x12\x16\n" +
+	"\x06prefix\x18\n" +
+	" \x01(\tR\x06prefix\"\x83\x01\n" +
 	"\x12LookupViewResponse\x12\x12\n" +
 	"\x04rows\x18\x01 \x03(\tR\x04rows\x12\x1e\n" +
 	"\n" +
@@ -951,11 +970,13 @@ const file_weir_v1_query_proto_rawDesc = "" +
 	"checkpoint\x129\n" +
 	"\n" +
 	"incomplete\x18\x03 \x01(\v2\x19.weir.v1.IncompleteResultR\n" +
-	"incomplete\"t\n" +
+	"incomplete\"\x8c\x01\n" +
 	"\x14SubscribeViewRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04view\x18\x02 \x01(\tR\x04view\x12\x12\n" +
 	"\x04keys\x18\x03 \x03(\tR\x04keys\x12\x16\n" +
+	"\x06prefix\x18\n" +
+	" \x01(\tR\x06prefix\x12\x16\n" +
 	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"\xeb\x01\n" +
 	"\x15SubscribeViewResponse\x125\n" +
 	"\bsnapshot\x18\x01 \x01(\v2\x19.weir.v1.MaterializedViewR\bsnapshot\x12\x12\n" +

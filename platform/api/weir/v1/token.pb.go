@@ -26,12 +26,13 @@ const (
 type Token struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Role          string                 `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`           // admin, deploy, read or worker.
+	Role          string                 `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`           // admin, deploy, read, app or worker.
 	Namespace     string                 `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"` // Empty: all namespaces.
 	Label         string                 `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
 	Created       *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=created,proto3" json:"created,omitempty"`
-	Expires       *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=expires,proto3" json:"expires,omitempty"` // Unset if the token never expires.
-	Revoked       *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=revoked,proto3" json:"revoked,omitempty"` // Unset if the token has not been revoked.
+	Expires       *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=expires,proto3" json:"expires,omitempty"`   // Unset if the token never expires.
+	Revoked       *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=revoked,proto3" json:"revoked,omitempty"`   // Unset if the token has not been revoked.
+	Scope         *TokenScope            `protobuf:"bytes,8,opt,name=scope,proto3,oneof" json:"scope,omitempty"` // Set for the app role.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -115,19 +116,218 @@ func (x *Token) GetRevoked() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *Token) GetScope() *TokenScope {
+	if x != nil {
+		return x.Scope
+	}
+	return nil
+}
+
+// TokenScope lists everything that an application token can do.
+type TokenScope struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Publish       []string               `protobuf:"bytes,1,rep,name=publish,proto3" json:"publish,omitempty"` // Topics.
+	Read          []string               `protobuf:"bytes,2,rep,name=read,proto3" json:"read,omitempty"`       // Materialized views, for lookups and subscriptions.
+	Call          []string               `protobuf:"bytes,3,rep,name=call,proto3" json:"call,omitempty"`       // Function types, in the form namespace/name.
+	Webhook       *TokenWebhook          `protobuf:"bytes,4,opt,name=webhook,proto3" json:"webhook,omitempty"`
+	Oidc          *TokenOIDC             `protobuf:"bytes,5,opt,name=oidc,proto3" json:"oidc,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TokenScope) Reset() {
+	*x = TokenScope{}
+	mi := &file_weir_v1_token_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TokenScope) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TokenScope) ProtoMessage() {}
+
+func (x *TokenScope) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_token_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TokenScope.ProtoReflect.Descriptor instead.
+func (*TokenScope) Descriptor() ([]byte, []int) {
+	return file_weir_v1_token_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *TokenScope) GetPublish() []string {
+	if x != nil {
+		return x.Publish
+	}
+	return nil
+}
+
+func (x *TokenScope) GetRead() []string {
+	if x != nil {
+		return x.Read
+	}
+	return nil
+}
+
+func (x *TokenScope) GetCall() []string {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *TokenScope) GetWebhook() *TokenWebhook {
+	if x != nil {
+		return x.Webhook
+	}
+	return nil
+}
+
+func (x *TokenScope) GetOidc() *TokenOIDC {
+	if x != nil {
+		return x.Oidc
+	}
+	return nil
+}
+
+// TokenWebhook lets signed requests to /v1/webhooks/ID publish to the token's only topic.
+type TokenWebhook struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Style         string                 `protobuf:"bytes,1,opt,name=style,proto3" json:"style,omitempty"`   // standard, github or stripe.
+	Secret        string                 `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"` // The name of a secret in the token's namespace.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TokenWebhook) Reset() {
+	*x = TokenWebhook{}
+	mi := &file_weir_v1_token_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TokenWebhook) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TokenWebhook) ProtoMessage() {}
+
+func (x *TokenWebhook) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_token_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TokenWebhook.ProtoReflect.Descriptor instead.
+func (*TokenWebhook) Descriptor() ([]byte, []int) {
+	return file_weir_v1_token_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *TokenWebhook) GetStyle() string {
+	if x != nil {
+		return x.Style
+	}
+	return ""
+}
+
+func (x *TokenWebhook) GetSecret() string {
+	if x != nil {
+		return x.Secret
+	}
+	return ""
+}
+
+// TokenOIDC lets users exchange an ID token for a session token at /v1/sessions/oidc/ID.
+type TokenOIDC struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Issuer        string                 `protobuf:"bytes,1,opt,name=issuer,proto3" json:"issuer,omitempty"`
+	Audience      string                 `protobuf:"bytes,2,opt,name=audience,proto3" json:"audience,omitempty"`
+	Claims        map[string]string      `protobuf:"bytes,3,rep,name=claims,proto3" json:"claims,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // Claim names by key column.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TokenOIDC) Reset() {
+	*x = TokenOIDC{}
+	mi := &file_weir_v1_token_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TokenOIDC) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TokenOIDC) ProtoMessage() {}
+
+func (x *TokenOIDC) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_token_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TokenOIDC.ProtoReflect.Descriptor instead.
+func (*TokenOIDC) Descriptor() ([]byte, []int) {
+	return file_weir_v1_token_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *TokenOIDC) GetIssuer() string {
+	if x != nil {
+		return x.Issuer
+	}
+	return ""
+}
+
+func (x *TokenOIDC) GetAudience() string {
+	if x != nil {
+		return x.Audience
+	}
+	return ""
+}
+
+func (x *TokenOIDC) GetClaims() map[string]string {
+	if x != nil {
+		return x.Claims
+	}
+	return nil
+}
+
 type CreateTokenRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Role          string                 `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
 	Namespace     string                 `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"`       // Empty: all namespaces.
 	TtlMs         int64                  `protobuf:"varint,3,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"` // 0: the token never expires.
 	Label         string                 `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`               // The token's purpose, at most 128 bytes.
+	Scope         *TokenScope            `protobuf:"bytes,5,opt,name=scope,proto3" json:"scope,omitempty"`               // Required for the app role, for which an empty namespace means the default one.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_weir_v1_token_proto_msgTypes[1]
+	mi := &file_weir_v1_token_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -139,7 +339,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_token_proto_msgTypes[1]
+	mi := &file_weir_v1_token_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -152,7 +352,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_token_proto_rawDescGZIP(), []int{1}
+	return file_weir_v1_token_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *CreateTokenRequest) GetRole() string {
@@ -183,6 +383,13 @@ func (x *CreateTokenRequest) GetLabel() string {
 	return ""
 }
 
+func (x *CreateTokenRequest) GetScope() *TokenScope {
+	if x != nil {
+		return x.Scope
+	}
+	return nil
+}
+
 type CreateTokenResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Token         *Token                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
@@ -193,7 +400,7 @@ type CreateTokenResponse struct {
 
 func (x *CreateTokenResponse) Reset() {
 	*x = CreateTokenResponse{}
-	mi := &file_weir_v1_token_proto_msgTypes[2]
+	mi := &file_weir_v1_token_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -205,7 +412,7 @@ func (x *CreateTokenResponse) String() string {
 func (*CreateTokenResponse) ProtoMessage() {}
 
 func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_token_proto_msgTypes[2]
+	mi := &file_weir_v1_token_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -218,7 +425,7 @@ func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenResponse.ProtoReflect.Descriptor instead.
 func (*CreateTokenResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_token_proto_rawDescGZIP(), []int{2}
+	return file_weir_v1_token_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *CreateTokenResponse) GetToken() *Token {
@@ -243,7 +450,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_weir_v1_token_proto_msgTypes[3]
+	mi := &file_weir_v1_token_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -255,7 +462,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_token_proto_msgTypes[3]
+	mi := &file_weir_v1_token_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -268,7 +475,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_token_proto_rawDescGZIP(), []int{3}
+	return file_weir_v1_token_proto_rawDescGZIP(), []int{6}
 }
 
 type ListTokensResponse struct {
@@ -280,7 +487,7 @@ type ListTokensResponse struct {
 
 func (x *ListTokensResponse) Reset() {
 	*x = ListTokensResponse{}
-	mi := &file_weir_v1_token_proto_msgTypes[4]
+	mi := &file_weir_v1_token_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -292,7 +499,7 @@ func (x *ListTokensResponse) String() string {
 func (*ListTokensResponse) ProtoMessage() {}
 
 func (x *ListTokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_token_proto_msgTypes[4]
+	mi := &file_weir_v1_token_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -305,7 +512,7 @@ func (x *ListTokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensResponse.ProtoReflect.Descriptor instead.
 func (*ListTokensResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_token_proto_rawDescGZIP(), []int{4}
+	return file_weir_v1_token_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListTokensResponse) GetTokens() []*Token {
@@ -324,7 +531,7 @@ type RevokeTokenRequest struct {
 
 func (x *RevokeTokenRequest) Reset() {
 	*x = RevokeTokenRequest{}
-	mi := &file_weir_v1_token_proto_msgTypes[5]
+	mi := &file_weir_v1_token_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -336,7 +543,7 @@ func (x *RevokeTokenRequest) String() string {
 func (*RevokeTokenRequest) ProtoMessage() {}
 
 func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_token_proto_msgTypes[5]
+	mi := &file_weir_v1_token_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -349,7 +556,7 @@ func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenRequest.ProtoReflect.Descriptor instead.
 func (*RevokeTokenRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_token_proto_rawDescGZIP(), []int{5}
+	return file_weir_v1_token_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RevokeTokenRequest) GetId() string {
@@ -368,7 +575,7 @@ type RevokeTokenResponse struct {
 
 func (x *RevokeTokenResponse) Reset() {
 	*x = RevokeTokenResponse{}
-	mi := &file_weir_v1_token_proto_msgTypes[6]
+	mi := &file_weir_v1_token_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -380,7 +587,7 @@ func (x *RevokeTokenResponse) String() string {
 func (*RevokeTokenResponse) ProtoMessage() {}
 
 func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_token_proto_msgTypes[6]
+	mi := &file_weir_v1_token_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -393,7 +600,7 @@ func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenResponse.ProtoReflect.Descriptor instead.
 func (*RevokeTokenResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_token_proto_rawDescGZIP(), []int{6}
+	return file_weir_v1_token_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RevokeTokenResponse) GetToken() *Token {
@@ -407,7 +614,7 @@ var File_weir_v1_token_proto protoreflect.FileDescriptor
 
 const file_weir_v1_token_proto_rawDesc = "" +
 	"\n" +
-	"\x13weir/v1/token.proto\x12\aweir.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x81\x02\n" +
+	"\x13weir/v1/token.proto\x12\aweir.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xbb\x02\n" +
 	"\x05Token\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x1c\n" +
@@ -415,12 +622,32 @@ const file_weir_v1_token_proto_rawDesc = "" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x124\n" +
 	"\acreated\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\acreated\x124\n" +
 	"\aexpires\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\aexpires\x124\n" +
-	"\arevoked\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\arevoked\"s\n" +
+	"\arevoked\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\arevoked\x12.\n" +
+	"\x05scope\x18\b \x01(\v2\x13.weir.v1.TokenScopeH\x00R\x05scope\x88\x01\x01B\b\n" +
+	"\x06_scope\"\xa7\x01\n" +
+	"\n" +
+	"TokenScope\x12\x18\n" +
+	"\apublish\x18\x01 \x03(\tR\apublish\x12\x12\n" +
+	"\x04read\x18\x02 \x03(\tR\x04read\x12\x12\n" +
+	"\x04call\x18\x03 \x03(\tR\x04call\x12/\n" +
+	"\awebhook\x18\x04 \x01(\v2\x15.weir.v1.TokenWebhookR\awebhook\x12&\n" +
+	"\x04oidc\x18\x05 \x01(\v2\x12.weir.v1.TokenOIDCR\x04oidc\"<\n" +
+	"\fTokenWebhook\x12\x14\n" +
+	"\x05style\x18\x01 \x01(\tR\x05style\x12\x16\n" +
+	"\x06secret\x18\x02 \x01(\tR\x06secret\"\xb2\x01\n" +
+	"\tTokenOIDC\x12\x16\n" +
+	"\x06issuer\x18\x01 \x01(\tR\x06issuer\x12\x1a\n" +
+	"\baudience\x18\x02 \x01(\tR\baudience\x126\n" +
+	"\x06claims\x18\x03 \x03(\v2\x1e.weir.v1.TokenOIDC.ClaimsEntryR\x06claims\x1a9\n" +
+	"\vClaimsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9e\x01\n" +
 	"\x12CreateTokenRequest\x12\x12\n" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x15\n" +
 	"\x06ttl_ms\x18\x03 \x01(\x03R\x05ttlMs\x12\x14\n" +
-	"\x05label\x18\x04 \x01(\tR\x05label\"S\n" +
+	"\x05label\x18\x04 \x01(\tR\x05label\x12)\n" +
+	"\x05scope\x18\x05 \x01(\v2\x13.weir.v1.TokenScopeR\x05scope\"S\n" +
 	"\x13CreateTokenResponse\x12$\n" +
 	"\x05token\x18\x01 \x01(\v2\x0e.weir.v1.TokenR\x05token\x12\x16\n" +
 	"\x06bearer\x18\x02 \x01(\tR\x06bearer\"\x13\n" +
@@ -449,35 +676,44 @@ func file_weir_v1_token_proto_rawDescGZIP() []byte {
 	return file_weir_v1_token_proto_rawDescData
 }
 
-var file_weir_v1_token_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_weir_v1_token_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_weir_v1_token_proto_goTypes = []any{
 	(*Token)(nil),                 // 0: weir.v1.Token
-	(*CreateTokenRequest)(nil),    // 1: weir.v1.CreateTokenRequest
-	(*CreateTokenResponse)(nil),   // 2: weir.v1.CreateTokenResponse
-	(*ListTokensRequest)(nil),     // 3: weir.v1.ListTokensRequest
-	(*ListTokensResponse)(nil),    // 4: weir.v1.ListTokensResponse
-	(*RevokeTokenRequest)(nil),    // 5: weir.v1.RevokeTokenRequest
-	(*RevokeTokenResponse)(nil),   // 6: weir.v1.RevokeTokenResponse
-	(*timestamppb.Timestamp)(nil), // 7: google.protobuf.Timestamp
+	(*TokenScope)(nil),            // 1: weir.v1.TokenScope
+	(*TokenWebhook)(nil),          // 2: weir.v1.TokenWebhook
+	(*TokenOIDC)(nil),             // 3: weir.v1.TokenOIDC
+	(*CreateTokenRequest)(nil),    // 4: weir.v1.CreateTokenRequest
+	(*CreateTokenResponse)(nil),   // 5: weir.v1.CreateTokenResponse
+	(*ListTokensRequest)(nil),     // 6: weir.v1.ListTokensRequest
+	(*ListTokensResponse)(nil),    // 7: weir.v1.ListTokensResponse
+	(*RevokeTokenRequest)(nil),    // 8: weir.v1.RevokeTokenRequest
+	(*RevokeTokenResponse)(nil),   // 9: weir.v1.RevokeTokenResponse
+	nil,                           // 10: weir.v1.TokenOIDC.ClaimsEntry
+	(*timestamppb.Timestamp)(nil), // 11: google.protobuf.Timestamp
 }
 var file_weir_v1_token_proto_depIdxs = []int32{
-	7, // 0: weir.v1.Token.created:type_name -> google.protobuf.Timestamp
-	7, // 1: weir.v1.Token.expires:type_name -> google.protobuf.Timestamp
-	7, // 2: weir.v1.Token.revoked:type_name -> google.protobuf.Timestamp
-	0, // 3: weir.v1.CreateTokenResponse.token:type_name -> weir.v1.Token
-	0, // 4: weir.v1.ListTokensResponse.tokens:type_name -> weir.v1.Token
-	0, // 5: weir.v1.RevokeTokenResponse.token:type_name -> weir.v1.Token
-	1, // 6: weir.v1.TokenService.CreateToken:input_type -> weir.v1.CreateTokenRequest
-	3, // 7: weir.v1.TokenService.ListTokens:input_type -> weir.v1.ListTokensRequest
-	5, // 8: weir.v1.TokenService.RevokeToken:input_type -> weir.v1.RevokeTokenRequest
-	2, // 9: weir.v1.TokenService.CreateToken:output_type -> weir.v1.CreateTokenResponse
-	4, // 10: weir.v1.TokenService.ListTokens:output_type -> weir.v1.ListTokensResponse
-	6, // 11: weir.v1.TokenService.RevokeToken:output_type -> weir.v1.RevokeTokenResponse
-	9, // [9:12] is the sub-list for method output_type
-	6, // [6:9] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	11, // 0: weir.v1.Token.created:type_name -> google.protobuf.Timestamp
+	11, // 1: weir.v1.Token.expires:type_name -> google.protobuf.Timestamp
+	11, // 2: weir.v1.Token.revoked:type_name -> google.protobuf.Timestamp
+	1,  // 3: weir.v1.Token.scope:type_name -> weir.v1.TokenScope
+	2,  // 4: weir.v1.TokenScope.webhook:type_name -> weir.v1.TokenWebhook
+	3,  // 5: weir.v1.TokenScope.oidc:type_name -> weir.v1.TokenOIDC
+	10, // 6: weir.v1.TokenOIDC.claims:type_name -> weir.v1.TokenOIDC.ClaimsEntry
+	1,  // 7: weir.v1.CreateTokenRequest.scope:type_name -> weir.v1.TokenScope
+	0,  // 8: weir.v1.CreateTokenResponse.token:type_name -> weir.v1.Token
+	0,  // 9: weir.v1.ListTokensResponse.tokens:type_name -> weir.v1.Token
+	0,  // 10: weir.v1.RevokeTokenResponse.token:type_name -> weir.v1.Token
+	4,  // 11: weir.v1.TokenService.CreateToken:input_type -> weir.v1.CreateTokenRequest
+	6,  // 12: weir.v1.TokenService.ListTokens:input_type -> weir.v1.ListTokensRequest
+	8,  // 13: weir.v1.TokenService.RevokeToken:input_type -> weir.v1.RevokeTokenRequest
+	5,  // 14: weir.v1.TokenService.CreateToken:output_type -> weir.v1.CreateTokenResponse
+	7,  // 15: weir.v1.TokenService.ListTokens:output_type -> weir.v1.ListTokensResponse
+	9,  // 16: weir.v1.TokenService.RevokeToken:output_type -> weir.v1.RevokeTokenResponse
+	14, // [14:17] is the sub-list for method output_type
+	11, // [11:14] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_token_proto_init() }
@@ -485,13 +721,14 @@ func file_weir_v1_token_proto_init() {
 	if File_weir_v1_token_proto != nil {
 		return
 	}
+	file_weir_v1_token_proto_msgTypes[0].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_token_proto_rawDesc), len(file_weir_v1_token_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

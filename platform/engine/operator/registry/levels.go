@@ -88,6 +88,7 @@ func sinkLevel(c *connectorConfig) int {
 	changelog := c.Mode == connector.Upsert || c.Mode == connector.Retract && !connectors.Later(c.Connector)
 	kafkaChangelog := connectors.WritesKafkaChangelog(c.Connector, c.Options)
 	return max(c.level(false), levelIf(changelog, catalog.LevelChanges), levelIf(kafkaChangelog, catalog.LevelPlanVersion2),
+		levelIf(c.Connector == "http" && c.Options["signing_secret"] != nil, catalog.LevelViewApplications),
 		levelIf(c.Options[connector.WaitForCheckpoint] != nil, catalog.LevelWorkflowRecovery),
 		levelIf(c.Options[connector.ConflictTimeout] != nil || c.Options[connector.RoundedColumns] != nil, catalog.LevelResync))
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/auth/webhook"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
@@ -51,6 +52,7 @@ var spec = connector.Spec{
 		{Name: "body", Type: connector.Text, Role: connector.RoleEncoding, Default: list, Doc: "The format of the request body.", Choices: []connector.Choice{
 			{Name: list, Doc: "a JSON array of rows"}, {Name: lines, Doc: "one JSON row per line"}, {Name: row, Doc: "one row per request"}}},
 		{Name: "token", Type: connector.Secret, Role: connector.RoleAccess, Doc: "A bearer token for the Authorization header."},
+		{Name: "signing_secret", Type: connector.Secret, Role: connector.RoleAccess, Doc: "A Base64 key, optionally preceded by whsec_, with which requests are signed as specified by Standard Webhooks."},
 		{Name: "headers.#", Type: connector.Text, Role: connector.RoleAccess, Doc: "A header to add to every request."},
 		{Name: "batch_rows", Type: connector.Number, Role: connector.RoleTuning, Default: "500", Doc: "The maximum number of rows per request."},
 		{Name: "batch_size", Type: connector.Size, Role: connector.RoleTuning, Default: "1MiB", Doc: "The maximum size of a request. A larger row is sent in a separate request."},
@@ -81,6 +83,9 @@ func about(v connector.Values, _ *schema.Schema) (connector.SinkTraits, error) {
 		return traits, err
 	}
 	if _, err := newClient(spec, connector.Env{}, v); err != nil {
+		return traits, err
+	}
+	if _, err := signingKey(v); err != nil && !strings.Contains(v.Text("signing_secret"), "${secret:") {
 		return traits, err
 	}
 	text := v.Text("url")
@@ -121,8 +126,23 @@ func open(_ context.Context, env connector.Env, v connector.Values, rows *schema
 	if s.client, err = newClient(spec, env, v); err != nil {
 		return nil, fmt.Errorf("%w: %w", connector.ErrPermanent, err)
 	}
+	if s.signer, err = signingKey(v); err != nil {
+		return nil, fmt.Errorf("%w: %w", connector.ErrPermanent, err)
+	}
 	s.client.Timeout = v.Duration("timeout")
 	return s, nil
+}
+
+// signingKey returns nil if requests are not signed.
+func signingKey(v connector.Values) (*webhook.Key, error) {
+	if !v.Has("signing_secret") {
+		return nil, nil
+	}
+	key, err := webhook.NewKey("standard", v.Text("signing_secret"))
+	if err != nil {
+		return nil, spec.Fault("signing_secret", "%v", err)
+	}
+	return &key, nil
 }
 
 type sink struct {
@@ -135,6 +155,7 @@ type sink struct {
 	host      string // for messages; the rest of the URL may contain secrets
 	body      string
 	header    http.Header
+	signer    *webhook.Key
 	batchRows int
 	batchSize int
 	retryFor  time.Duration

@@ -100,6 +100,9 @@ func (s *sink) once(ctx context.Context, body []byte, key string) (status int, t
 	}
 	r.Header = s.header.Clone()
 	r.Header.Set("Idempotency-Key", key)
+	if s.signer != nil {
+		s.signer.Sign(r.Header, key, body, time.Now())
+	}
 	a, err := s.client.Do(r)
 	if err != nil {
 		if whole := (*url.Error)(nil); errors.As(err, &whole) {

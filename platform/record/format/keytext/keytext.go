@@ -24,12 +24,38 @@ const MaxBytes = 64 << 10
 // Parse returns the canonical bytes of a key. The text is the value of a single column, a JSON array with one value per
 // column, or the values separated by commas.
 func Parse(s *schema.Schema, text string) ([]byte, error) {
-	encoded, err := keyBytes(s, text)
+	encoded, err := keyBytes(s, text, key.Last)
 	if err != nil {
 		return nil, problem.Hint(fmt.Errorf("key %s: %w: %w", Quote(text), err, catalog.ErrInvalid), "the key columns are %s; specify a composite key as a JSON array "+
 			"or as comma-separated values (use a JSON array if the first value starts with [)", s)
 	}
 	return encoded, nil
+}
+
+// Prefix returns the bytes that start exactly the keys whose leading columns have the given values. The text is a JSON array,
+// or the value of the first column. If it covers all columns, the result is a complete key, to be compared for equality.
+func Prefix(s *schema.Schema, text string) (encoded []byte, complete bool, err error) {
+	count := 1
+	var values []json.RawMessage
+	if len(text) <= MaxBytes && json.Unmarshal([]byte(text), &values) == nil {
+		count = max(len(values), 1)
+	}
+	if count >= s.Len() {
+		encoded, err = Parse(s, text)
+		return encoded, true, err
+	}
+	names := make([]string, count)
+	for i := range names {
+		names[i] = s.Fields[i].Name
+	}
+	leading, err := s.Project(names...)
+	if err != nil {
+		return nil, false, err
+	}
+	if encoded, err = keyBytes(leading, text, key.Inner); err != nil {
+		return nil, false, problem.Hint(fmt.Errorf("prefix %s: %w: %w", Quote(text), err, catalog.ErrInvalid), "the key columns are %s; specify the values of the leading ones as a JSON array", s)
+	}
+	return encoded, false, nil
 }
 
 // maxShownKey is how much of a wrong key an error repeats.
@@ -46,7 +72,8 @@ func Quote(text string) string {
 	return fmt.Sprintf("%q", text)
 }
 
-func keyBytes(s *schema.Schema, text string) ([]byte, error) {
+// keyBytes encodes the values of the columns of s. last is the place of the last column in the whole key.
+func keyBytes(s *schema.Schema, text string, last key.Place) ([]byte, error) {
 	if len(text) > MaxBytes {
 		return nil, fmt.Errorf("the key is %d bytes long, but the limit is %d", len(text), MaxBytes)
 	}
@@ -88,7 +115,14 @@ func keyBytes(s *schema.Schema, text string) ([]byte, error) {
 			return nil, fmt.Errorf("column %s:%s: the value %s", schema.QuoteName(f.Name), f.Type, p)
 		}
 	}
-	encoded := key.AppendRow(nil, b.Rows.Columns(), 0)
+	var encoded []byte
+	for i := range s.Fields {
+		place := key.Inner
+		if i == s.Len()-1 {
+			place = last
+		}
+		encoded = key.AppendColumn(encoded, &b.Rows.Columns()[i], 0, place)
+	}
 	if len(encoded) > key.MaxWideBytes {
 		return nil, fmt.Errorf("the encoded key is %d bytes long, but the limit is %d", len(encoded), key.MaxWideBytes)
 	}

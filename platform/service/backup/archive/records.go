@@ -71,6 +71,8 @@ type Token struct {
 	Label     string         `json:"label,omitempty"`
 	Created   int64          `json:"created"`
 	Expires   int64          `json:"expires,omitempty"`
+
+	Scope *catalog.TokenScope `json:"scope,omitempty"`
 }
 
 // Secret is a value as it was sealed; the key is not here.
