@@ -197,15 +197,15 @@ func dash(s string) string { return orDefault(s, "-") }
 
 func (a *app) pipelineApply() *cobra.Command {
 	var (
-		o              outputFormat
-		allow, stopped bool
-		from           savepointFlags
-		duplicates     bool
-		build          bool
-		backfill       bool
-		replan         bool
-		noWait         bool
-		canary         share
+		o                       outputFormat
+		allow, cascade, stopped bool
+		from                    savepointFlags
+		duplicates              bool
+		build                   bool
+		backfill                bool
+		replan                  bool
+		noWait                  bool
+		canary                  share
 	)
 	cmd := &cobra.Command{
 		Use: "apply FILE", Short: "Create or update a pipeline from a file",
@@ -275,7 +275,7 @@ prints a warning; --build rebuilds it.`,
 			}
 			p := a.startProgress(waiting("applying " + args[0]))
 			r, err := c.pipelines.ApplyPipeline(cmd.Context(), connect.NewRequest(&weirv1.ApplyPipelineRequest{
-				Namespace: a.namespace, File: string(text), AllowDroppedState: allow, Stopped: stopped, ModuleVersions: versions,
+				Namespace: a.namespace, File: string(text), AllowDroppedState: allow, Cascade: cascade, Stopped: stopped, ModuleVersions: versions,
 				FromSavepoint: from.id, Positions: from.positions, AllowDuplicates: duplicates, Backfill: backfill, Replan: replan, Canary: uint32(canary),
 			}))
 			p.end()
@@ -324,6 +324,7 @@ prints a warning; --build rebuilds it.`,
 		}),
 	}
 	f := cmd.Flags()
+	f.BoolVar(&cascade, "cascade", false, "apply the change even if it breaks pipelines that read its views")
 	f.BoolVar(&allow, "allow-dropped-state", false, "apply the change even if it drops state")
 	f.BoolVar(&backfill, "backfill", false, "rebuild views and sinks from their sources while the old ones remain readable")
 	f.BoolVar(&replan, "replan", false, "move a SQL pipeline to the latest plan version")

@@ -77,9 +77,9 @@ func (a *app) revisionTable(list []*weirv1.PipelineRevision) *table {
 
 func (a *app) pipelineRollback() *cobra.Command {
 	var (
-		o      outputFormat
-		allow  bool
-		noWait bool
+		o              outputFormat
+		allow, cascade bool
+		noWait         bool
 	)
 	cmd := &cobra.Command{
 		Use: "rollback NAME [REVISION]", Short: "Roll a pipeline back to an earlier revision",
@@ -106,7 +106,7 @@ restore old state. A rollback that would drop state is rejected unless you pass
 				to = n
 			}
 			r, err := c.pipelines.RollbackPipeline(cmd.Context(), connect.NewRequest(&weirv1.RollbackPipelineRequest{
-				Namespace: a.namespace, Name: args[0], Revision: to, AllowDroppedState: allow,
+				Namespace: a.namespace, Name: args[0], Revision: to, AllowDroppedState: allow, Cascade: cascade,
 			}))
 			if err != nil {
 				return fmt.Errorf("cannot roll back pipeline %q: %w", args[0], err)
@@ -139,6 +139,7 @@ restore old state. A rollback that would drop state is rejected unless you pass
 		}),
 	}
 	noWaitFlag(cmd, &noWait)
+	cmd.Flags().BoolVar(&cascade, "cascade", false, "roll back even if that breaks pipelines that read its views")
 	cmd.Flags().BoolVar(&allow, "allow-dropped-state", false, "roll back even if state is dropped")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd

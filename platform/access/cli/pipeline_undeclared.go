@@ -17,7 +17,7 @@ import (
 // maxSuggestedTables limits the declarations that one error prints, because each requires a query.
 const maxSuggestedTables = 8
 
-// refusedPipeline is refusedFile for a pipeline. It also prints the declarations of the topics and materialized views that
+// refusedPipeline is refusedFile for a pipeline. It also prints the declarations of the topics that
 // a SQL script uses without declaring them, which only an ad hoc query can do.
 func (a *app) refusedPipeline(ctx context.Context, c *clients, path string, text []byte, err error) error {
 	refused := a.refusedFile(path, text, err)
@@ -27,7 +27,7 @@ func (a *app) refusedPipeline(ctx context.Context, c *clients, path string, text
 	}
 	tables, _ := a.answerRows(ctx, c, "SHOW FULL TABLES") // without them, the hint of the error says what to do
 	tables = slices.DeleteFunc(tables, func(row []string) bool {
-		return !slices.Contains(undeclared, row[0]) || row[1] != sqlfile.KindTopic && row[1] != sqlfile.KindMaterializedView
+		return !slices.Contains(undeclared, row[0]) || row[1] != sqlfile.KindTopic
 	})
 	for _, table := range tables[:min(len(tables), maxSuggestedTables)] {
 		rows, err := a.answerRows(ctx, c, "SHOW CREATE TABLE `"+table[0]+"`")

@@ -71,7 +71,7 @@ func (t *table) connect(d *syntax.CreateTable) error {
 		fixed := slices.Concat(fixedTableOptions[name], fixedTableOptions[ofFormat], fixedTableOptions[strings.TrimPrefix(name, "key.")])
 		warning := ignoredTableOptions.warning(ofFormat)
 		switch {
-		case name == "connector":
+		case name == "connector", name == nullableKeyOption && hasNullableKey(d):
 			continue
 		case slices.ContainsFunc(fixed, func(value string) bool { return strings.EqualFold(value, o.Value) }):
 			continue

@@ -73,13 +73,13 @@ func unknownStatement(s *syntax.Other) *syntax.Error {
 	return refuse(s, nearest.Suggest(word, statements), "unknown statement %s", word)
 }
 
-// UnknownHint implements query.Catalog. Only ad hoc queries can use topics and materialized views without declaring
+// UnknownHint implements query.Catalog. Only ad hoc queries can use topics without declaring
 // them, so a pipeline's hint says how to get the declaration.
 func (r *reader) UnknownHint(name string, names []string) string {
 	if _, adHoc := r.topics.(StateCatalog); adHoc {
 		return cmp.Or(nearest.Suggest(name, names), "define the table with CREATE TABLE")
 	}
-	declare := "define the table with CREATE TABLE (for a topic or a materialized view, SHOW CREATE TABLE in weir sql prints the statement)"
+	declare := "define the table with CREATE TABLE (for a topic, SHOW CREATE TABLE in weir sql prints the statement)"
 	// The view that is being defined would be a useless suggestion.
 	names = slices.DeleteFunc(slices.Clone(names), func(n string) bool {
 		return r.views[n] != nil && r.views[n].Materialized && nearest.DidYouMean(name, []string{n}) == ""

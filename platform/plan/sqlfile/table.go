@@ -253,7 +253,9 @@ func (r *reader) bind(t *table) error {
 			return refuse(k, "", "unknown column %s in PRIMARY KEY", k.Text)
 		}
 		t.Key = append(t.Key, k.Text)
-		t.field(k.Text).Type.Nullable = false
+		if !hasNullableKey(d) {
+			t.field(k.Text).Type.Nullable = false
+		}
 	}
 	for _, f := range d.Folders {
 		if t.field(f.Text) == nil || t.field(f.Text).Value != nil {

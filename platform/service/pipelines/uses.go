@@ -21,9 +21,10 @@ const MaxUses = 1 << 14
 // stateful functions and its materialised views.
 type Uses struct {
 	Reads, Writes, types []string
-	views                []View   // without their pipeline
-	DeadLetters          string   // the topic of its dead letters; empty: there is none
-	outside              []string // what it reads that is no topic
+	views                []View     // without their pipeline
+	viewReads            []ViewRead // without their reader
+	DeadLetters          string     // the topic of its dead letters; empty: there is none
+	outside              []string   // what it reads that is no topic
 	// KnownFaults is the result of legacy.KnownFaults. Only UsesOf sets it.
 	KnownFaults string
 }
@@ -74,6 +75,9 @@ func (s *Service) UsesOf(ctx context.Context, p *catalog.Pipeline) (Uses, error)
 	}
 	u = GraphUses(g)
 	u.types, u.KnownFaults = FunctionTypes(g), legacy.KnownFaults(g)
+	if u.viewReads, err = ViewReadsOf(g); err != nil {
+		return u, err
+	}
 	if u.views, err = ViewsOf(g); err != nil {
 		return u, err
 	}

@@ -109,3 +109,9 @@ func (s *Service) ViewTaken(ctx context.Context, state *catalog.State, namespace
 	}
 	return "", "", nil
 }
+
+// ViewsOfPipeline is ViewsOf for the current revision of a pipeline. Callers must not change the result.
+func (s *Service) ViewsOfPipeline(ctx context.Context, p *catalog.Pipeline) ([]View, error) {
+	u, err := s.UsesOf(ctx, p)
+	return u.views, err
+}

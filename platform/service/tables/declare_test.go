@@ -17,7 +17,7 @@ func (u *user) apply(name, script string) string {
 	return u.weir("pipeline", "apply", file)
 }
 
-func TestTheHintForAnUndeclaredViewCanBeFollowed(t *testing.T) {
+func TestAPipelineReadsAViewByNameOrByItsDeclaration(t *testing.T) {
 	u, s := start(t, t.TempDir())
 	defer s.Close()
 	contains := func(got string, texts ...string) {
@@ -41,10 +41,7 @@ CREATE MATERIALIZED VIEW cities AS SELECT city FROM orders`)
 		"results depend on a non-deterministic function", "view sampled: results depend on a state TTL")
 
 	const top = "CREATE MATERIALIZED VIEW best AS SELECT MAX(total) AS total FROM revenue"
-	got = u.apply("best.sql", top)
-	if contains(got, "unknown table revenue", "SHOW CREATE TABLE", "to use the materialized view revenue in a pipeline", "'view' = 'revenue');"); strings.Contains(got, "available") {
-		t.Errorf("the hint offers the view that is being defined: %s", got)
-	}
+	contains(u.apply("named.sql", strings.Replace(top, "best", "named", 1)), "applied pipeline named")
 	declaration := u.sql("SHOW CREATE TABLE revenue")
 	declaration = declaration[strings.Index(declaration, "CREATE TABLE") : strings.Index(declaration, ";")+1]
 	contains(u.apply("best.sql", declaration+top), "applied pipeline best")

@@ -673,6 +673,7 @@ type ApplyPipelineRequest struct {
 	// The versions to use instead of the latest ones, as sha256:HEX by module name. A client that pushes modules sets
 	// this field, because another client can push a module with the same name before the pipeline is applied.
 	ModuleVersions map[string]string `protobuf:"bytes,11,rep,name=module_versions,json=moduleVersions,proto3" json:"module_versions,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Cascade        bool              `protobuf:"varint,12,opt,name=cascade,proto3" json:"cascade,omitempty"` // Apply the change even if it breaks pipelines that read the views of this one.
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -782,6 +783,13 @@ func (x *ApplyPipelineRequest) GetModuleVersions() map[string]string {
 		return x.ModuleVersions
 	}
 	return nil
+}
+
+func (x *ApplyPipelineRequest) GetCascade() bool {
+	if x != nil {
+		return x.Cascade
+	}
+	return false
 }
 
 type ApplyPipelineResponse struct {
@@ -3532,6 +3540,7 @@ type RollbackPipelineRequest struct {
 	Name              string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Revision          uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // 0: the latest earlier revision that was not rolled back.
 	AllowDroppedState bool                   `protobuf:"varint,4,opt,name=allow_dropped_state,json=allowDroppedState,proto3" json:"allow_dropped_state,omitempty"`
+	Cascade           bool                   `protobuf:"varint,5,opt,name=cascade,proto3" json:"cascade,omitempty"` // As in ApplyPipelineRequest.
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -3590,6 +3599,13 @@ func (x *RollbackPipelineRequest) GetRevision() uint64 {
 func (x *RollbackPipelineRequest) GetAllowDroppedState() bool {
 	if x != nil {
 		return x.AllowDroppedState
+	}
+	return false
+}
+
+func (x *RollbackPipelineRequest) GetCascade() bool {
+	if x != nil {
+		return x.Cascade
 	}
 	return false
 }
@@ -4950,7 +4966,7 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\fbegins_empty\x18\x05 \x03(\tR\vbeginsEmpty\x12\x1a\n" +
 	"\btakeover\x18\x06 \x01(\tR\btakeover\x12\x1c\n" +
 	"\tbackfills\x18\a \x03(\tR\tbackfills\x12!\n" +
-	"\fstarts_empty\x18\b \x03(\tR\vstartsEmpty\"\xed\x03\n" +
+	"\fstarts_empty\x18\b \x03(\tR\vstartsEmpty\"\x87\x04\n" +
 	"\x14ApplyPipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\tR\x04file\x12.\n" +
@@ -4963,7 +4979,8 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\x06canary\x18\t \x01(\rR\x06canary\x12\x16\n" +
 	"\x06replan\x18\n" +
 	" \x01(\bR\x06replan\x12Z\n" +
-	"\x0fmodule_versions\x18\v \x03(\v21.weir.v1.ApplyPipelineRequest.ModuleVersionsEntryR\x0emoduleVersions\x1aA\n" +
+	"\x0fmodule_versions\x18\v \x03(\v21.weir.v1.ApplyPipelineRequest.ModuleVersionsEntryR\x0emoduleVersions\x12\x18\n" +
+	"\acascade\x18\f \x01(\bR\acascade\x1aA\n" +
 	"\x13ModuleVersionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf3\x01\n" +
@@ -5223,12 +5240,13 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\x04file\x18\v \x01(\tR\x04file\x12\x16\n" +
 	"\x06canary\x18\f \x01(\rR\x06canary\x12\x1f\n" +
 	"\vrollback_to\x18\r \x01(\x04R\n" +
-	"rollbackTo\"\x97\x01\n" +
+	"rollbackTo\"\xb1\x01\n" +
 	"\x17RollbackPipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12.\n" +
-	"\x13allow_dropped_state\x18\x04 \x01(\bR\x11allowDroppedState\"\xe4\x01\n" +
+	"\x13allow_dropped_state\x18\x04 \x01(\bR\x11allowDroppedState\x12\x18\n" +
+	"\acascade\x18\x05 \x01(\bR\acascade\"\xe4\x01\n" +
 	"\x18RollbackPipelineResponse\x12-\n" +
 	"\bpipeline\x18\x01 \x01(\v2\x11.weir.v1.PipelineR\bpipeline\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x1c\n" +

@@ -25,6 +25,7 @@ type DefineTablesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Sql           string                 `protobuf:"bytes,2,opt,name=sql,proto3" json:"sql,omitempty"`
+	Session       string                 `protobuf:"bytes,3,opt,name=session,proto3" json:"session,omitempty"` // Earlier settings and temporary objects, which are copied into the pipelines that sql creates.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -69,6 +70,13 @@ func (x *DefineTablesRequest) GetNamespace() string {
 func (x *DefineTablesRequest) GetSql() string {
 	if x != nil {
 		return x.Sql
+	}
+	return ""
+}
+
+func (x *DefineTablesRequest) GetSession() string {
+	if x != nil {
+		return x.Session
 	}
 	return ""
 }
@@ -911,10 +919,11 @@ var File_weir_v1_query_proto protoreflect.FileDescriptor
 
 const file_weir_v1_query_proto_rawDesc = "" +
 	"\n" +
-	"\x13weir/v1/query.proto\x12\aweir.v1\x1a\x16weir/v1/pipeline.proto\"E\n" +
+	"\x13weir/v1/query.proto\x12\aweir.v1\x1a\x16weir/v1/pipeline.proto\"_\n" +
 	"\x13DefineTablesRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x10\n" +
-	"\x03sql\x18\x02 \x01(\tR\x03sql\"@\n" +
+	"\x03sql\x18\x02 \x01(\tR\x03sql\x12\x18\n" +
+	"\asession\x18\x03 \x01(\tR\asession\"@\n" +
 	"\x14DefineTablesResponse\x12\x12\n" +
 	"\x04done\x18\x01 \x03(\tR\x04done\x12\x14\n" +
 	"\x05notes\x18\x02 \x03(\tR\x05notes\"u\n" +

@@ -81,60 +81,6 @@ func commented(s string) string {
 	return " COMMENT " + quotedText(s)
 }
 
-// Reads returns the distinct names of the tables that a statement reads, writes or describes. They
-// can include its own WITH tables.
-func Reads(s Statement) (names []string) {
-	seen := map[string]bool{}
-	note := func(path []Name) {
-		if len(path) == 0 || seen[path[len(path)-1].Text] {
-			return
-		}
-		name := path[len(path)-1].Text
-		seen[name], names = true, append(names, name)
-	}
-	visited := map[any]bool{} // BETWEEN and similar forms reference an operand repeatedly
-	var walk func(v reflect.Value)
-	walk = func(v reflect.Value) {
-		switch v.Kind() {
-		case reflect.Pointer:
-			if !v.IsNil() && !visited[v.Interface()] {
-				visited[v.Interface()] = true
-				walk(v.Elem())
-			}
-		case reflect.Interface:
-			if !v.IsNil() {
-				walk(v.Elem())
-			}
-		case reflect.Slice:
-			if k := v.Type().Elem().Kind(); k == reflect.Struct || k == reflect.Pointer || k == reflect.Interface || k == reflect.Slice {
-				for i := range v.Len() {
-					walk(v.Index(i))
-				}
-			}
-		case reflect.Struct:
-			switch n := v.Interface().(type) {
-			case Span, Name:
-				return
-			case TableName:
-				note(n.Parts)
-			case Insert:
-				note(n.Into)
-			case CreateTable:
-				note(n.Like)
-			case Look:
-				note(n.Name)
-			}
-			for i := range v.NumField() {
-				if v.Type().Field(i).IsExported() {
-					walk(v.Field(i))
-				}
-			}
-		}
-	}
-	walk(reflect.ValueOf(s))
-	return names
-}
-
 // Text returns a digest, which is equal for equal expressions regardless of their position.
 func Text(e Expr) string {
 	digests := map[any][]byte{} // by pointer, because BETWEEN and similar forms reference an operand repeatedly

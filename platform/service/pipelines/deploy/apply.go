@@ -124,6 +124,7 @@ func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*w
 	if err != nil {
 		return nil, err
 	}
+	d.cascade = r.GetCascade()
 	command := &catalog.ApplyPipeline{From: d.start}
 	if r.GetStopped() {
 		command.Desired = catalog.DesiredStopped

@@ -26,11 +26,18 @@ import (
 // commit stores the objects of a decision and records them in the catalog. It completes the command, in which the
 // caller has set what the request asks for.
 func (s *Service) commit(ctx context.Context, d *decision, c *catalog.ApplyPipeline) (catalog.Result, error) {
-	if d.backfill != nil || d.Messages != "" || registry.RequiredLevel(d.Graph) >= catalog.LevelViews {
+	views, err := s.viewChangeOf(ctx, d)
+	if err != nil {
+		return catalog.Result{}, err
+	}
+	if !views.empty() || d.backfill != nil || d.Messages != "" || registry.RequiredLevel(d.Graph) >= catalog.LevelViews {
 		// Function types and views are unique, so no other pipeline may claim one between the check and the catalog entry.
 		s.Typing().Lock()
 		defer s.Typing().Unlock()
 		if err := s.namesFree(ctx, s.Catalog(), d.plan); err != nil {
+			return catalog.Result{}, err
+		}
+		if err := s.checkDependencies(ctx, d, &views); err != nil {
 			return catalog.Result{}, err
 		}
 	}

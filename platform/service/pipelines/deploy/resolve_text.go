@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/objects"
@@ -38,7 +40,10 @@ func (s *Service) complete(ctx context.Context, namespace, savepoint string, tex
 		return in, known.err
 	}
 	if in.withTables = in.typed; frontend.IsSQL(in.typed) {
-		in.withTables = frontend.WithDefinitions(in.typed, tablesOf(known.state, known.namespace))
+		var err error
+		if in.withTables, err = s.withViewTables(ctx, known.namespace, frontend.WithDefinitions(in.typed, tablesOf(known.state, known.namespace))); err != nil {
+			return in, err
+		}
 		if problems := frontend.QualifierProblems(in.withTables, known.state, known.namespace); problems != nil {
 			return in, &pipelines.ProblemsError{Pipeline: frontend.ScriptName(text), Problems: frontend.AttributeProblems(in.typed, in.withTables, problems)}
 		}
@@ -52,6 +57,23 @@ func (s *Service) complete(ctx context.Context, namespace, savepoint string, tex
 	in.origin = originComment(in.withTables, inferred)
 	in.text = slices.Concat(inferred, []byte(in.origin))
 	return in, err
+}
+
+// withViewTables declares the materialized views of other pipelines that a script reads by name.
+func (s *Service) withViewTables(ctx context.Context, namespace string, script []byte) (_ []byte, err error) {
+	list := sync.OnceValues(func() ([]pipelines.View, error) { return s.Views(ctx, namespace) })
+	own := sync.OnceValue(func() string { return frontend.ScriptName(script) })
+	completed := frontend.WithViewTables(script, func(name string) string {
+		views, unreadable := list()
+		for i := range views {
+			if v := &views[i]; v.Name == name && v.Pipeline.Name != own() {
+				return sqlfile.ViewTable(&v.Config, v.Key)
+			}
+		}
+		err = unreadable
+		return ""
+	})
+	return completed, err
 }
 
 // previousScript returns the stored script of the savepoint, or else of the pipeline that a script updates. It returns nil if

@@ -51,6 +51,7 @@ func (s *Service) rollback(ctx context.Context, r *weirv1.RollbackPipelineReques
 		}
 		return nil, err
 	}
+	d.cascade = r.GetCascade()
 	result, err := s.commit(ctx, d, &catalog.ApplyPipeline{Again: to.Number()})
 	if err != nil {
 		return nil, err

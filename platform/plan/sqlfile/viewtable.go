@@ -1,0 +1,44 @@
+package sqlfile
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/record/connector/viewsource"
+)
+
+// nullableKeyOption lets the primary key of a table that reads a view contain NULL, as the columns of GROUP BY can.
+const nullableKeyOption = "key.nullable"
+
+func hasNullableKey(d *syntax.CreateTable) bool {
+	with := optionsOf(d)
+	return with["connector"] == viewsource.Name && with[nullableKeyOption] == "true"
+}
+
+// emptyLiteralType matches the types of empty literals, which cannot be declared.
+var emptyLiteralType = regexp.MustCompile(`\b(?:VAR)?(CHAR|BINARY)\(0\)`)
+
+// ViewTable returns the CREATE TABLE statement that reads a view whose rows are stored by key. All columns are nullable, so
+// that the nullability of the view's columns can change.
+func ViewTable(v *view.Config, key []string) string {
+	t := &syntax.CreateTable{
+		Name:    []syntax.Name{{Text: v.Name}},
+		Options: []syntax.Option{{Key: "connector", Value: viewsource.Name}, {Key: "view", Value: v.Name}},
+	}
+	for _, c := range v.Columns {
+		t.Columns = append(t.Columns, syntax.ColumnDefinition{Name: syntax.Name{Text: c.Name}, Text: emptyLiteralType.ReplaceAllString(c.Type.Null().String(), "VAR$1(1)")})
+	}
+	unusable := func(name string) bool { // the connector separates key columns with semicolons
+		return strings.Contains(name, ";") || !slices.ContainsFunc(v.Columns, func(c view.Column) bool { return c.Name == name })
+	}
+	if !v.Counted && len(key) > 0 && !slices.ContainsFunc(key, unusable) {
+		for _, name := range key {
+			t.Key = append(t.Key, syntax.Name{Text: name})
+		}
+		t.Options = append(t.Options, syntax.Option{Key: nullableKeyOption, Value: "true"})
+	}
+	return t.String()
+}
