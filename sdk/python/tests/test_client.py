@@ -41,7 +41,8 @@ def reserve_port() -> socket.socket:
 
 
 class Server:
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, auth: str = "off") -> None:
+        self.auth = auth
         self.reservation = reserve_port()
         self.address = f"127.0.0.1:{self.reservation.getsockname()[1]}"
         self.directory, self.client = directory, Client(self.address)
@@ -49,10 +50,12 @@ class Server:
 
     def start(self) -> None:
         command: list[str | Path] = [WEIR, "server", "--data-dir", self.directory / "data", "--listen", self.address]
-        self.process = subprocess.Popen([*command, "--log-max-bytes", "1GiB"], stdout=subprocess.DEVNULL)
+        self.process = subprocess.Popen([*command, "--log-max-bytes", "1GiB", "--auth", self.auth], stdout=subprocess.DEVNULL)
         while True:
             assert self.process.poll() is None
             try:
+                if self.auth == "on":
+                    self.client = Client(self.address, token=(self.directory / "data" / "admin.token").read_text().strip())
                 self.client.views()
                 return
             except (OSError, WeirError):
@@ -155,3 +158,24 @@ def test_a_workflow_is_driven_by_its_id(server: Server, monkeypatch: pytest.Monk
     adder.cancel()
     with pytest.raises(WorkflowError, match="canceled"):
         adder.result()
+
+
+def test_a_session_reads_its_own_rows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest) -> None:
+    server = Server(tmp_path, auth="on")
+    request.addfinalizer(server.kill)
+    monkeypatch.setenv("WEIR_TOKEN", (tmp_path / "data" / "admin.token").read_text().strip())
+    monkeypatch.setenv("WEIR_SERVER", f"http://{server.address}")
+    (tmp_path / "sales.sql").write_text(PIPELINE + "CREATE MATERIALIZED VIEW prices AS SELECT DISTINCT city, amount FROM sales;")
+    server.run("topic", "create", "sales")
+    server.run("pipeline", "apply", tmp_path / "sales.sql")
+    token = subprocess.check_output([WEIR, "token", "create", "--role", "app", "--publish", "sales", "--read", "prices"], text=True)
+    app = Client(token=token.strip())
+    rome, oslo = {"city": "Rome", "amount": 1}, {"city": "Oslo", "amount": 2}
+    app.publish_batch("sales", [Record(rome, "a"), Record(oslo, "a")])
+    assert next(c.row for e in app.subscribe("prices", prefix="Oslo") for c in e.changes) == oslo
+    user = Client(token=app.create_session({"city": "Rome"}).token)
+    assert user.lookup_prefix("prices") == app.lookup_prefix("prices", "Rome") == [rome]
+    with pytest.raises(WeirError, match="cannot read the requested rows"):
+        user.lookup_prefix("prices", "Oslo")
+    with pytest.raises(WeirError, match='cannot call function "shop/cart"'):
+        app.call("shop/cart", "ann", {})

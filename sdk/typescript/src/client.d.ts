@@ -58,10 +58,31 @@ export interface ViewEvent<R = Row> {
 export interface ClientOptions {
   /** The default is `http://127.0.0.1:7070`. */
   url?: string
-  token?: string
+  /** A function is called for the first request, and again when its token has expired. Subscriptions then resume. */
+  token?: string | (() => string | Promise<string>)
   namespace?: string
   /** How long an interrupted stream is retried, in milliseconds. The default is five minutes. */
   reconnectFor?: number
+}
+
+/** A short-lived token that can only look up and subscribe to the rows that it is bound to. */
+export interface Session {
+  token: string
+  expires: Date
+}
+
+export interface SessionOptions extends CallOptions {
+  /** The default is all views of the application token. */
+  views?: readonly string[]
+  /** In milliseconds. The default is 15 minutes. */
+  ttl?: number
+}
+
+export interface SubscribeOptions extends CallOptions {
+  keys?: readonly Key[]
+  /** Instead of keys: the values of leading key columns. */
+  prefix?: Key
+  cursor?: string
 }
 
 export interface CallOptions {
@@ -134,8 +155,16 @@ export class Client {
   lookup<R = Row>(view: string, key: Key, options?: CallOptions): Promise<R | undefined>
   /** Returns the rows of up to 1,000 keys, from one checkpoint. */
   lookupMany<R = Row>(view: string, keys: readonly Key[], options?: CallOptions): Promise<R[]>
+  /** Returns the rows whose leading key columns have the given values. With a session token, omit them for its own rows. */
+  lookupPrefix<R = Row>(view: string, prefix?: Key, options?: CallOptions): Promise<R[]>
   /** Yields a snapshot of a view, or of some of its keys, and then the committed changes. It reconnects by itself. */
-  subscribe<R = Row>(view: string, options?: CallOptions & { keys?: readonly Key[]; cursor?: string }): AsyncGenerator<ViewEvent<R>>
+  subscribe<R = Row>(view: string, options?: SubscribeOptions): AsyncGenerator<ViewEvent<R>>
+  /** Creates a session token that is bound to the values of leading key columns. Requires an application token. */
+  createSession(binding: { [column: string]: NonNullable<Scalar> }, options?: SessionOptions): Promise<Session>
+  /** Exchanges an OpenID Connect ID token for a session of the application token with the ID `tokenId`. */
+  exchangeIdToken(tokenId: string, idToken: string, options?: CallOptions): Promise<Session>
+  /** Calls a stateful function with a JSON value. A reply of another type than `io.weir/json` is a Uint8Array. */
+  call<R = Value>(type: string, id: string, value: unknown, options?: PublishOptions & { committed?: boolean }): Promise<R | undefined>
   /** Returns the handle of a workflow, which need not exist yet. */
   workflow<R = Value>(type: string, id: string): WorkflowHandle<R>
 }

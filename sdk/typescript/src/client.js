@@ -3,7 +3,7 @@ import { parse, stringify } from "./exactjson.js"
 
 /** @import { CallOptions, ClientOptions, Key, NewRecord, PublishOptions, StartOptions, WorkflowStatus } from "./client.d.ts" */
 /** @typedef {[string, string][]} Query */
-/** @typedef {PublishOptions & { body?: unknown, typename?: string }} Request */
+/** @typedef {PublishOptions & { body?: unknown, typename?: string, anonymous?: boolean }} Request */
 
 // The server writes to a stream at least every 15 seconds.
 const STREAM_TIMEOUT = 45_000
@@ -34,6 +34,8 @@ export class WorkflowError extends WeirError {
 
 export class Client {
   #options
+  /** @type {Promise<string> | undefined} The last result of a token function. */
+  #token
 
   /** @param {ClientOptions} [options] */
   constructor(options = {}) {
@@ -78,10 +80,38 @@ export class Client {
     return keys.length ? (await this.#call(`views/${encodeURIComponent(view)}/rows`, encodeKeys(keys), options)).rows : []
   }
 
-  /** @param {string} view @param {CallOptions & { keys?: readonly Key[], cursor?: string }} [options] */
-  subscribe(view, { keys, cursor = "", signal } = {}) {
+  /** @param {string} view @param {Key} [prefix] @param {CallOptions} [options] */
+  async lookupPrefix(view, prefix, options = {}) {
+    return (await this.#call(`views/${encodeURIComponent(view)}/rows`, encodePrefix(prefix), options)).rows
+  }
+
+  /** @param {string} view @param {CallOptions & { keys?: readonly Key[], prefix?: Key, cursor?: string }} [options] */
+  subscribe(view, { keys, prefix, cursor = "", signal } = {}) {
     if (keys?.length === 0) throw new RangeError("keys must contain at least one key; omit it for all rows")
-    return this.#stream(`views/${encodeURIComponent(view)}/changes`, encodeKeys(keys ?? []), ["cursor", cursor], true, signal)
+    const query = [...encodeKeys(keys ?? []), ...encodePrefix(prefix)]
+    return this.#stream(`views/${encodeURIComponent(view)}/changes`, query, ["cursor", cursor], true, signal)
+  }
+
+  /** @param {Record<string, Key>} binding @param {CallOptions & { views?: readonly string[], ttl?: number }} [options] */
+  async createSession(binding, { views, ttl, signal } = {}) {
+    // JSON omits undefined, which would widen the session. The server rejects null.
+    const bind = Object.fromEntries(Object.entries(binding).map(([column, value]) => [column, value ?? null]))
+    return decodeSession(await this.#call("sessions", [], { body: { bind, views, ttl_seconds: ttl && ttl / 1000 }, signal }))
+  }
+
+  /** @param {string} tokenId @param {string} idToken @param {CallOptions} [options] */
+  async exchangeIdToken(tokenId, idToken, { signal } = {}) {
+    const request = { body: { id_token: idToken }, anonymous: true, signal }
+    return decodeSession(await this.#call(`sessions/oidc/${encodeURIComponent(tokenId)}`, [], request))
+  }
+
+  /** @param {string} type @param {string} id @param {unknown} value @param {PublishOptions & { committed?: boolean }} [options] */
+  async call(type, id, value, { committed = false, idempotencyKey, signal } = {}) {
+    const path = `functions/${[...type.split("/"), id].map(encodeURIComponent).join("/")}`
+    const response = await this.#send(path, [["committed", String(committed)]], { body: value ?? null, idempotencyKey, signal })
+    if (response.status === 204) return undefined
+    if (response.headers.get("Content-Type") === "application/json") return parse(await response.text())
+    return new Uint8Array(await response.arrayBuffer())
   }
 
   /** @param {string} type @param {string} id */
@@ -135,8 +165,32 @@ export class Client {
   }
 
   /** @param {string} path @param {Query} query @param {Request} options */
-  async #send(path, query, { body, typename, idempotencyKey, signal }) {
-    const { url = "http://127.0.0.1:7070", token, namespace } = this.#options
+  async #send(path, query, options) {
+    const source = options.anonymous ? undefined : this.#options.token
+    if (typeof source !== "function") return this.#fetch(path, query, options, source)
+    for (let renewed = false; ; renewed = true) {
+      this.#token ??= Promise.resolve(source()).catch((e) => {
+        this.#token = undefined
+        throw e
+      })
+      const token = this.#token
+      try {
+        return await this.#fetch(path, query, options, await token)
+      } catch (e) {
+        if (renewed || !this.#renews(e)) throw e
+        if (this.#token === token) this.#token = undefined
+      }
+    }
+  }
+
+  /** Reports whether a new token can fix an error. @param {unknown} e */
+  #renews(e) {
+    return typeof this.#options.token === "function" && e instanceof WeirError && e.code === "unauthenticated"
+  }
+
+  /** @param {string} path @param {Query} query @param {Request} options @param {string} [token] */
+  async #fetch(path, query, { body, typename, idempotencyKey, signal }, token) {
+    const { url = "http://127.0.0.1:7070", namespace } = this.#options
     const parameters = new URLSearchParams(query)
     const headers = new Headers({ "Content-Type": "application/json" })
     if (namespace) parameters.set("namespace", namespace)
@@ -182,7 +236,7 @@ export class Client {
         if (!endless) return
       } catch (e) {
         const permanent = e instanceof SyntaxError || (e instanceof WeirError && !RETRIED_CODES.includes(e.code))
-        if (permanent || signal?.aborted || (!opened && Date.now() >= deadline)) throw e
+        if ((permanent && !(opened && this.#renews(e))) || signal?.aborted || (!opened && Date.now() >= deadline)) throw e
       } finally {
         attempt.abort()
       }
@@ -213,6 +267,12 @@ async function* lines(response, attempt) {
 
 /** @param {readonly Key[]} keys @returns {Query} */
 const encodeKeys = (keys) => keys.map((key) => ["key", stringify([key].flat())])
+
+/** @param {Key | undefined} prefix @returns {Query} */
+const encodePrefix = (prefix) => (prefix === undefined ? [] : [["prefix", stringify([prefix].flat())]])
+
+/** @param {{ token: string, expires: string }} session */
+const decodeSession = ({ token, expires }) => ({ token, expires: new Date(expires) })
 
 /** @param {Uint8Array} bytes */
 const toBase64 = (bytes) => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""))

@@ -107,6 +107,14 @@ class Event:
     consistent: bool
 
 
+@dataclass(frozen=True)
+class Session:
+    """A short-lived token that can only look up and subscribe to the rows that it is bound to."""
+
+    token: str = field(repr=False)
+    expires: datetime
+
+
 class Client:
     """A client of one namespace. It is thread-safe, and keeps one connection per thread.
 
@@ -168,13 +176,35 @@ class Client:
         texts = [_encode_key(k) for k in keys]
         return self._call(f"views/{_segment(view)}/rows", {"key": texts})["rows"] if texts else []
 
-    def subscribe(self, view: str, *, keys: Sequence[Any] | None = None, cursor: str = "") -> Generator[Event, None, None]:
-        """Yields a snapshot of a view, or of some of its keys, and then the committed changes. It reconnects by itself."""
+    def lookup_prefix(self, view: str, *prefix: Any) -> list[Row]:
+        """Returns the rows whose leading key columns have the given values. With a session token, omit them for its own rows."""
+        return list(self._call(f"views/{_segment(view)}/rows", {"prefix": _encode_prefix(prefix)})["rows"])
+
+    def subscribe(
+        self, view: str, *, keys: Sequence[Any] | None = None, prefix: Any = (), cursor: str = ""
+    ) -> Generator[Event, None, None]:
+        """Yields a snapshot of a view, of some keys or of a key prefix, and then the committed changes. It reconnects by itself."""
         if keys is not None and (isinstance(keys, str | bytes) or not keys):
             raise ValueError("keys must be a list of at least one key, or None for all rows")
-        for e in self._stream(f"views/{_segment(view)}/changes", {"key": [_encode_key(k) for k in keys or ()]}, "cursor", cursor, True):
+        query = {"key": [_encode_key(k) for k in keys or ()], "prefix": _encode_prefix(prefix)}
+        for e in self._stream(f"views/{_segment(view)}/changes", query, "cursor", cursor, True):
             snapshot = _decode_view(e["snapshot"]) if "snapshot" in e else None
             yield Event(snapshot, [Change(c["op"], c["row"]) for c in e["changes"]], e["cursor"], e["consistent"])
+
+    def create_session(
+        self, binding: Mapping[str, Any], *, views: Sequence[str] | None = None, ttl: timedelta = timedelta(minutes=15)
+    ) -> Session:
+        """Creates a session token that is bound to the values of leading key columns. Requires an application token."""
+        return _decode_session(self._call("sessions", body={"bind": binding, "views": views, "ttl_seconds": ttl.total_seconds()}))
+
+    def exchange_id_token(self, token_id: str, id_token: str) -> Session:
+        """Exchanges an OpenID Connect ID token for a session of the application token with the ID token_id."""
+        return _decode_session(self._call(f"sessions/oidc/{_segment(token_id)}", body={"id_token": id_token}))
+
+    def call(self, type: str, id: str, value: Any, *, committed: bool = False, idempotency_key: str | None = None) -> Any:
+        """Calls a stateful function with a JSON value. A reply of another type than io.weir/json is returned as bytes."""
+        headers = {"Idempotency-Key": idempotency_key} if idempotency_key else {}
+        return self._call(f"functions/{quote(type)}/{_segment(id)}", {"committed": committed}, _dumps(value).encode(), headers)
 
     def workflow(self, type: str, id: str) -> WorkflowHandle:
         """Returns the handle of a workflow, which need not exist yet."""
@@ -198,7 +228,7 @@ class Client:
         content = body if body is None or isinstance(body, bytes) else _dumps(body)
         connection.request("GET" if body is None else "POST", target, content, self._headers | headers)
         response = connection.getresponse()
-        if response.status == 200:
+        if response.status in (200, 204):
             return response
         text = response.read().decode(errors="replace")
         try:
@@ -213,7 +243,11 @@ class Client:
             self.close()
             connection = self._local.connection = self._connect(self._timeout)
         try:
-            return json.loads(self._send(connection, path, query or {}, body, headers or {}).read(), parse_float=Decimal)
+            response = self._send(connection, path, query or {}, body, headers or {})
+            content = response.read()
+            if response.getheader("Content-Type") == "application/octet-stream":
+                return content
+            return None if response.status == 204 else json.loads(content, parse_float=Decimal)
         except BaseException:
             self.close()
             raise
@@ -397,6 +431,14 @@ def _encode_parameter(value: Any) -> Any:
 
 def _encode_key(key: Any) -> str:
     return _dumps(key if isinstance(key, list | tuple) else [key])
+
+
+def _encode_prefix(prefix: Any) -> list[str]:
+    return [] if prefix == () else [_encode_key(prefix)]
+
+
+def _decode_session(s: dict[str, str]) -> Session:
+    return Session(s["token"], datetime.fromisoformat(s["expires"]))
 
 
 def _encode_record(r: Record) -> dict[str, Any]:
