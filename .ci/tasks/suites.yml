@@ -224,6 +224,14 @@ tasks:
       - npm ci --no-progress
       - node --test browser/connections.test.mjs
 
+  test:social:
+    desc: Test the social network example in a browser (requires Chromium)
+    deps: [build]
+    dir: web
+    cmds:
+      - npm ci --no-progress
+      - npx --yes node@24 --test examples/social.test.mjs # the installed version may be too old to import TypeScript
+
   test:arm64:
     desc: Run the sandbox and codec tests for arm64 (requires qemu-user on other machines)
     cmds:

@@ -15,8 +15,8 @@ const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.mi
 export const dir = mkdtempSync(join(tmpdir(), 'weir-console-'))
 export const limitMs = 60_000 // for a machine that has other things to do
 
-let server, browser
-export let url, page
+let server
+export let browser, url, page
 export const said = [] // by the browser: errors and refusals of the policy
 
 /** run is a command of the program, as a person would type it. */
@@ -29,8 +29,8 @@ function find(...names) {
   throw new Error(`no ${names.join(' or ')} is on the path; Debian: apt-get install chromium`)
 }
 
-export async function start() {
-  server = spawn(weir, ['server', '--data-dir', join(dir, 'data'), '--listen', '127.0.0.1:0'], { stdio: ['ignore', 'pipe', 'ignore'], env: { ...process.env, ...runtimes } })
+export async function start(...flags) {
+  server = spawn(weir, ['server', '--data-dir', join(dir, 'data'), '--listen', '127.0.0.1:0', ...flags], { stdio: ['ignore', 'pipe', 'ignore'], env: { ...process.env, ...runtimes } })
   for await (const line of server.stdout) {
     url = String(line).match(/http:\S+/)?.[0]
     if (url) break

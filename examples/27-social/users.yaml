@@ -1,0 +1,5 @@
+pipeline: users
+module: users.wasm
+functions:
+  egress:
+    - {id: social/posts, topic: posts}
