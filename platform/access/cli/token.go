@@ -20,7 +20,7 @@ applies to one namespace or to all, and can have an expiration time.
   read    view everything: lists, status, logs and the records of topics
   deploy  read, plus manage topics, modules and pipelines, and publish records
   admin   deploy, plus manage namespaces and tokens
-  app     only publish to the listed topics, read the listed views and call the listed functions
+  app     use only the listed topics, views and functions
   worker  join the cluster as a worker, with no other access
 
 Pass a token to other commands with --token or WEIR_TOKEN.`,
