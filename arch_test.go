@@ -60,7 +60,7 @@ var layers = []string{
 }
 
 // pure folders import nothing but the standard library and the named ones of ours.
-var pure = []string{"raftmeta/jobgraph", "raftmeta/catalog", "scheduler", "platform/engine/runtime/barrier", "platform/service/diagnose", "wasmhost/rewrite"}
+var pure = []string{"raftmeta/jobgraph", "raftmeta/catalog", "scheduler", "platform/engine/runtime/barrier", "platform/service/diagnose", "platform/service/views/epoch", "wasmhost/rewrite"}
 
 // owners are packages of others that only one folder of ours may import.
 var owners = map[string]string{
