@@ -96,8 +96,10 @@ func (s *process) sweepPipelines(ctx context.Context, view *catalog.State, swept
 		if _, exists := s.node.View().Pipeline(p.UID); !exists || p.Job.Last == nil {
 			continue
 		}
-		mark := sweepMark{p.Job.Durable().ID, savepointsOf(view, p.UID)}
+		leased := s.controller.Leased(ctx, p)
+		mark := sweepMark{p.Job.Durable().ID, savepointsOf(view, p.UID), len(leased)}
 		mu.Lock()
+		done = done && len(leased) == 0 // a lease ends without a change in the catalog
 		before := swept[p.UID] == mark
 		mu.Unlock()
 		if before {
@@ -126,6 +128,7 @@ func (s *process) sweepPipelines(ctx context.Context, view *catalog.State, swept
 type sweepMark struct {
 	checkpoint uint64
 	savepoints string
+	leases     int
 }
 
 // savepointsOf names the savepoints whose files stand below a uid.

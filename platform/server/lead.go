@@ -42,8 +42,11 @@ func (s *process) lead(ctx, running context.Context) error {
 	if s.nats != nil {
 		ring.Streams = s.nats.Streams
 	}
+	// The view service is created after the controller, but before anything runs.
+	ring.AwaitViews = func(ctx context.Context, uid string, idle func()) { s.views.AwaitInput(ctx, uid, idle) }
+	leased := func(ctx context.Context, uid string) []catalog.Checkpoint { return s.views.Leased(ctx, uid) }
 	sleepers := wakeup.New(ring)
-	s.controller = controller.New(controller.Options{Bell: sleepers, Node: s.node, Blobs: s.blobs, Log: s.log(), Interval: s.checkpointInterval(), OnDemandCPUs: runtime.GOMAXPROCS(0), Tier: s.tier, SyncTopics: s.nats.StartSync, SharedSyncs: s.blobWAL != nil, Ownership: storeOwnership{s}, Clock: s.options.Clock})
+	s.controller = controller.New(controller.Options{Bell: sleepers, Leased: leased, Node: s.node, Blobs: s.blobs, Log: s.log(), Interval: s.checkpointInterval(), OnDemandCPUs: runtime.GOMAXPROCS(0), Tier: s.tier, SyncTopics: s.nats.StartSync, SharedSyncs: s.blobWAL != nil, Ownership: storeOwnership{s}, Clock: s.options.Clock})
 	s.desk = cluster.NewDesk(cluster.DeskOptions{Node: s.node, Scheduler: s.controller, About: s.aboutCluster, Lines: s.takeLines, Closing: s.closing, Clock: s.options.Clock})
 	s.controller.SetWorkers(s.desk)
 	if err := s.services(); err != nil {

@@ -59,7 +59,7 @@ func (s *process) services() error {
 		Node: s.node, Blobs: s.blobs, Modules: s.modules, ManifestName: controller.ManifestName, Look: s.look,
 	})
 	s.census.Reader = &workflows.Reader{Pipelines: s.pipelines.Service, State: s.state}
-	s.views = views.New(views.Options{Node: s.node, Blobs: s.blobs, List: s.pipelines.Views, Incomplete: s.pipelines.Completeness.View, ManifestName: controller.ManifestName, Clock: s.options.Clock})
+	s.views = views.New(views.Options{Node: s.node, Blobs: s.blobs, List: s.pipelines.Views, Uses: s.pipelines.UsesOf, Incomplete: s.pipelines.Completeness.View, ManifestName: controller.ManifestName, Clock: s.options.Clock})
 	s.queries = s.answerQueries()
 	s.tables = tables.New(tables.Options{Node: s.node, Check: s.queries.Check, Views: s.pipelines.Views, Typing: s.pipelines.Typing(), Clock: s.options.Clock})
 	s.topics.SetUsers(s.pipelines.Users)

@@ -40,8 +40,9 @@ func (c *session) setIsolation(level string) {
 	c.settings[transactionIsolation] = level
 	switch {
 	case !usesSnapshot[level] || c.transaction == idle:
+		c.snapshot.Close()
 		c.snapshot = nil
 	case c.snapshot == nil:
-		c.snapshot = &query.Snapshot{}
+		c.snapshot = query.NewSnapshot(c.ctx)
 	}
 }

@@ -30,10 +30,11 @@ type jsonView struct {
 	Pipeline string       `json:"pipeline"`
 	Columns  []jsonColumn `json:"columns"`
 	Key      []string     `json:"key"`
+	Stale    *jsonStale   `json:"stale,omitempty"`
 }
 
 func viewOf(v *weirv1.MaterializedView) jsonView {
-	return jsonView{v.GetName(), v.GetPipeline(), columnsOf(v.GetColumns()), append([]string{}, v.GetKey()...)}
+	return jsonView{v.GetName(), v.GetPipeline(), columnsOf(v.GetColumns()), append([]string{}, v.GetKey()...), staleOf(v.GetStale())}
 }
 
 func (h *httpAPI) listViews(w http.ResponseWriter, c *call) error {
@@ -56,7 +57,7 @@ func (h *httpAPI) lookupView(w http.ResponseWriter, c *call) error {
 	}
 	body := appendArray(append(make([]byte, 0, 256), `{"rows":`...), found.GetRows())
 	body = strconv.AppendUint(append(body, `,"checkpoint":`...), found.GetCheckpoint(), 10)
-	body = appendIncomplete(body, found.GetIncomplete())
+	body = appendStale(appendIncomplete(body, found.GetIncomplete()), found.GetStale())
 	writeJSON(w, append(body, "}\n"...))
 	return nil
 }
@@ -93,7 +94,7 @@ func changesJSON(m *weirv1.SubscribeViewResponse) []byte {
 	}
 	out = append(append(out, `],"cursor":"`...), m.GetCursor()...)
 	out = strconv.AppendBool(append(out, `","consistent":`...), m.GetConsistent())
-	return append(appendIncomplete(out, m.GetIncomplete()), '}')
+	return append(appendStale(appendIncomplete(out, m.GetIncomplete()), m.GetStale()), '}')
 }
 
 func appendChange(dst []byte, kind batch.Kind, row string) []byte {

@@ -78,6 +78,8 @@ type Options struct {
 	SharedSyncs bool
 	// Ownership can be nil if no other cluster can use Blobs.
 	Ownership Ownership
+	// Leased returns further checkpoints of a pipeline that must not be garbage-collected. It can be nil.
+	Leased func(ctx context.Context, uid string) []catalog.Checkpoint
 	// VolumeBits overrides snapshot.DefaultVolumeBits for folds.
 	VolumeBits int
 	// Clock is what people see, and may jump; nil: time.Now.

@@ -4,17 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 const (
-	// SweepGrace is how long a checkpoint remains readable after it is dropped. Queries read views from the last
-	// checkpoint, and on-demand checkpoints replace it within milliseconds.
+	// SweepGrace is how long a checkpoint remains readable after it is dropped. On-demand checkpoints replace each
+	// other within milliseconds, and a reader of views requires time for a lookup, or to take a lease.
 	SweepGrace = 2 * time.Second
 	trimEvery  = 3 * time.Second
 )
@@ -33,14 +35,27 @@ func (c *Controller) Roots(ctx context.Context, p *catalog.Pipeline) (snapshot.R
 	if p.Job.Unfolded() {
 		roots.Live = append(roots.Live, durable.Attempt)
 	}
-	for _, cp := range append([]catalog.Checkpoint{*p.Job.Last}, p.Job.Retained...) {
+	for i, cp := range slices.Concat([]catalog.Checkpoint{*p.Job.Last}, p.Job.Retained, c.Leased(ctx, p)) {
 		m, err := c.readManifest(ctx, p.UID, cp)
+		if i > len(p.Job.Retained) && (errors.Is(err, blob.ErrNotFound) || err != nil && cp.Logged) {
+			continue // the lease began too late, or the checkpoint log is gone
+		}
 		if err != nil {
 			return roots, fmt.Errorf("cannot read the manifest of checkpoint %d: %w", cp.ID, err)
 		}
 		roots.Kept, roots.KeptNames = append(roots.Kept, m), append(roots.KeptNames, ManifestName(p.UID, cp))
 	}
 	return roots, nil
+}
+
+// Leased returns the checkpoints of a pipeline that are kept only for the readers of its views.
+func (c *Controller) Leased(ctx context.Context, p *catalog.Pipeline) []catalog.Checkpoint {
+	if c.options.Leased == nil {
+		return nil
+	}
+	return slices.DeleteFunc(c.options.Leased(ctx, p.UID), func(cp catalog.Checkpoint) bool {
+		return cp == *p.Job.Last || slices.Contains(p.Job.Retained, cp)
+	})
 }
 
 // trimmer collects the garbage in the checkpoint log.
@@ -88,7 +103,7 @@ func (t *trimmer) trim(ctx context.Context) error {
 		uid, _, _ := strings.Cut(name, "/")
 		byPipeline[uid] = append(byPipeline[uid], name)
 	}
-	trimmed := map[string]trimMark{}
+	trimmed, leased := map[string]trimMark{}, false
 	for uid, garbage := range byPipeline {
 		var mark trimMark
 		if p, ok := view.Pipeline(uid); ok {
@@ -104,6 +119,7 @@ func (t *trimmer) trim(ctx context.Context) error {
 				continue
 			}
 			garbage = snapshot.PlanSweep(roots, garbage)
+			leased = leased || len(roots.Kept) > 1+len(p.Job.Retained)
 		}
 		if o.Ownership != nil && len(garbage) > 0 {
 			if failure := o.Ownership.Permit(ctx); failure != nil {
@@ -115,7 +131,7 @@ func (t *trimmer) trim(ctx context.Context) error {
 		}
 		trimmed[uid] = mark
 	}
-	if t.trimmed = trimmed; err == nil {
+	if t.trimmed = trimmed; err == nil && !leased {
 		t.clean = view
 	}
 	return err

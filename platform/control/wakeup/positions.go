@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/record/connector/viewsource"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -22,11 +23,12 @@ type stand struct {
 	topic     jetstream.Topic
 	positions map[string]connector.Position // nil if the source has never been read
 	outside   *ExternalSource               // nil for a topic
+	view      bool                          // the source reads a materialized view
 }
 
 // perStream returns a stand for each stream of the source's topic that still has splits to read.
 func (s stand) perStream(at map[string]connector.Position) []stand {
-	if s.outside != nil {
+	if s.outside != nil || s.view {
 		s.positions = at
 		return []stand{s}
 	}
@@ -121,6 +123,9 @@ func (b *Watcher) sourceOf(ctx context.Context, uid string, o *jobgraph.Operator
 	c, err := source.ParseConfig(o.Config)
 	if err != nil {
 		return out, fmt.Errorf("source %s: %w: %w", o.ID, err, connector.ErrPermanent)
+	}
+	if c.Connector == viewsource.Name && c.SharedLog != "" {
+		return stand{view: true}, nil
 	}
 	if c.Connector != topicConnector {
 		if out.outside, err = b.outsideOf(ctx, uid, c.Connector, c.Options); err != nil {

@@ -49,7 +49,9 @@ type Options struct {
 	Streams func() (map[string]embednats.Stream, error)
 	// Due reports whether a pipeline must run although it has no new records. It can be nil.
 	Due func(ctx context.Context, uid string) (bool, error)
-	Log *slog.Logger
+	// AwaitViews returns when a view that a pipeline reads has changed. It calls idle once if none has changed so far.
+	AwaitViews func(ctx context.Context, uid string, idle func())
+	Log        *slog.Logger
 }
 
 // Watcher notifies its owner when a sleeping pipeline has new input.
@@ -78,6 +80,7 @@ type sleeper struct {
 	end    context.CancelFunc
 	ends   map[*topic]uint64 // the end of each stream when it had no unread records
 	places []*place
+	views  bool // its views are being watched
 }
 
 // topic is a topic that a sleeping pipeline reads.
@@ -216,6 +219,10 @@ func (b *Watcher) begin(s *sleeper, l scheduler.Listen) (news bool, err error) {
 	stands, err := b.stands(s.ctx, l)
 	if err != nil {
 		return false, err
+	}
+	all := len(stands)
+	if stands = slices.DeleteFunc(stands, func(at stand) bool { return at.view }); len(stands) < all && b.watchViews(s) {
+		return true, nil
 	}
 	for _, at := range stands {
 		if at.outside != nil {

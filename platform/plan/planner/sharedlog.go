@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/planversion"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/mirror"
+	"github.com/weirstream/weir/platform/record/connector/viewsource"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -103,7 +104,8 @@ func (l *logical) logGroups(previous *jobgraph.Graph) (groups []*logGroup) {
 			keys[n] = n.id() + " " + keys[n]
 		}
 		switch old := predecessor(previous, kindSource, n.id(), lineage.Connector{Kind: kind, Options: options}); {
-		case old == nil:
+		case kind == viewsource.Name && !l.has(planversion.AlignedViews):
+		case old == nil, kind == viewsource.Name && source.SharedLogOf(old.Config) == "": // a snapshot replaces its position
 			added = append(added, n)
 		case source.SharedLogOf(old.Config) != "":
 			g := join(n, keys[n], source.SharedLogOf(old.Config))

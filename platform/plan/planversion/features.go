@@ -56,6 +56,9 @@ const (
 	Collations     // inferred string columns compare as in their database
 	PendingRows    // database sinks retry conflicting rows in later transactions
 
+	AlignedViews        // the view sources of a pipeline share a log of consistent checkpoints
+	EmptyAggregateViews // a view of a global aggregate has a row while its input is empty
+
 	featureCount
 )
 
@@ -111,6 +114,9 @@ var since = [featureCount]Version{
 	ServerTimeZone: V3,
 	Collations:     V3,
 	PendingRows:    V3,
+
+	AlignedViews:        V3,
+	EmptyAggregateViews: V3,
 }
 
 // Has reports whether plans of version v have a feature.

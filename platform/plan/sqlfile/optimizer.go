@@ -33,7 +33,9 @@ func (r *reader) optimizedPlans() []*query.Relation {
 				o.rows = &query.Relation{Columns: o.rows.Columns, Bounded: true, Op: &query.Rank{In: o.rows, First: 1, AtEnd: true}}
 			}
 			r.current = o.at.At()
-			plans[i] = r.optimizer().Optimize(o.rows)
+			optimizer := r.optimizer()
+			optimizer.Materialized = o.view != ""
+			plans[i] = optimizer.Optimize(o.rows)
 		}
 	}
 	return plans

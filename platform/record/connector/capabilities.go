@@ -18,6 +18,9 @@ const (
 	ReplayScan
 	// ReplayGenerated is like ReplayScan for rows that are computed from the options, and therefore never lost.
 	ReplayGenerated
+	// ReplayCheckpoint returns the rows that another pipeline has stored, and then their changes. The Source must implement
+	// Holder, and can be replayed only as part of a shared log.
+	ReplayCheckpoint
 )
 
 // SourceCapabilities describes a connector's sources to the services. The zero value is always safe. Boundedness and the

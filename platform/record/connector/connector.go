@@ -80,6 +80,8 @@ type Fetch struct {
 	// Advanced requests a checkpoint even without rows, because the external system retains or expires
 	// its log according to the checkpointed position.
 	Advanced bool
+	// Awaited is like Advanced, but the checkpoint is taken on demand, because readers can be waiting for it.
+	Awaited bool
 	// Hold is set when the reader has delivered everything up to the position at which it is held; see Holder.
 	Hold HoldState
 	// Traced are rows of Batch whose records came with a trace, in their order, where Who.Follows asks for them.

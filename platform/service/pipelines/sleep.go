@@ -51,7 +51,7 @@ func (s *Service) DescribeSleep(ctx context.Context, p *catalog.Pipeline, out *w
 // reading it.
 func SourceWithoutWakeup(g *jobgraph.Graph) (name string) {
 	AnyOperator(g, func(o *jobgraph.Operator) bool {
-		if kind, _ := Connection(o); o.Kind == source.Kind && !connectors.CanPoll(kind) {
+		if kind, _ := Connection(o); o.Kind == source.Kind && !connectors.CanPoll(kind) && !isAlignedViewSource(o) {
 			name = Endpoint(o)
 		}
 		return name != ""

@@ -22,12 +22,15 @@ const MaxUses = 1 << 14
 type Uses struct {
 	Reads, Writes, types []string
 	views                []View     // without their pipeline
-	viewReads            []ViewRead // without their reader
+	ViewReads            []ViewRead // without their reader
 	DeadLetters          string     // the topic of its dead letters; empty: there is none
 	outside              []string   // what it reads that is no topic
 	// KnownFaults is the result of legacy.KnownFaults. Only UsesOf sets it.
 	KnownFaults string
 }
+
+// Views returns the views of the job graph, without their pipeline. The caller must not modify them.
+func (u *Uses) Views() []View { return u.views }
 
 // Users names the pipelines that use a topic: by their names, or, in another
 // namespace than the topic's, as namespace/name.
@@ -75,7 +78,7 @@ func (s *Service) UsesOf(ctx context.Context, p *catalog.Pipeline) (Uses, error)
 	}
 	u = GraphUses(g)
 	u.types, u.KnownFaults = FunctionTypes(g), legacy.KnownFaults(g)
-	if u.viewReads, err = ViewReadsOf(g); err != nil {
+	if u.ViewReads, err = ViewReadsOf(g); err != nil {
 		return u, err
 	}
 	if u.views, err = ViewsOf(g); err != nil {

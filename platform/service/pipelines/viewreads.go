@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/viewsource"
@@ -17,11 +18,14 @@ import (
 
 // ViewRead is the dependency of a source on a materialized view.
 type ViewRead struct {
-	View    string
-	Columns *schema.Schema // those that the source reads
-	Key     []string       // the key that the plan relies on, if any
-	Feeds   []string       // the reader's own views that are computed from the source
-	Reader  *catalog.Pipeline
+	View     string
+	Columns  *schema.Schema // those that the source reads
+	Key      []string       // the key that the plan relies on, if any
+	Feeds    []string       // the reader's own views that are computed from the source
+	Reader   *catalog.Pipeline
+	Operator string // the ID of the source
+	// Aligned is set if the checkpoints of the reader reflect consistent checkpoints of its input views.
+	Aligned bool
 }
 
 // ViewReadsOf lists the dependencies of a job graph, without setting their reader.
@@ -46,6 +50,7 @@ func ViewReadsOf(g *jobgraph.Graph) ([]ViewRead, error) {
 		name, _ := c.Options["view"].(string)
 		key, _ := c.Options["key"].(string)
 		read, fed := ViewRead{View: name, Columns: columns, Key: connector.KeyColumns(key, columns)}, downstreamOf(g, o.ID)
+		read.Operator, read.Aligned = o.ID, isAlignedViewSource(o)
 		for _, v := range views {
 			if fed[v.Operator] {
 				read.Feeds = append(read.Feeds, v.Name)
@@ -54,6 +59,10 @@ func ViewReadsOf(g *jobgraph.Graph) ([]ViewRead, error) {
 		out = append(out, read)
 	}
 	return out, nil
+}
+
+func isAlignedViewSource(o *jobgraph.Operator) bool {
+	return lineage.ConnectorOf(o).Kind == viewsource.Name && source.SharedLogOf(o.Config) != ""
 }
 
 func downstreamOf(g *jobgraph.Graph, id string) map[string]bool {
@@ -99,7 +108,7 @@ func (s *Service) ViewReads(ctx context.Context, state *catalog.State, namespace
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the dependencies of pipeline %s: %w", p.Name, err)
 		}
-		for _, r := range u.viewReads {
+		for _, r := range u.ViewReads {
 			r.Reader = p
 			out = append(out, r)
 		}

@@ -140,7 +140,7 @@ func (s *Service) lookup(ctx context.Context, l lookup) (*weirv1.RunQueryRespons
 		encoder = json.NewEncoder(v.Input)
 	}
 	now := s.now()
-	out := &weirv1.RunQueryResponse{Columns: columns, Notes: []string{checkpointNote(&v.View, &v.Checkpoint, now)}}
+	out := &weirv1.RunQueryResponse{Columns: columns, Notes: append([]string{checkpointNote(&v.View, &v.Checkpoint, now)}, s.staleNotes(ctx, &v.View)...)}
 	if r := s.options.Views.Incomplete(ctx, &v.View); r != nil {
 		out.Incomplete = append(out.Incomplete, r)
 	}

@@ -122,6 +122,8 @@ func (s *Service) Run(ctx context.Context, r *weirv1.RunQueryRequest, send func(
 }
 
 func (s *Service) answer(ctx context.Context, r *weirv1.RunQueryRequest, out *beginning) error {
+	ctx, cancel := context.WithCancel(ctx) // ends the leases
+	defer cancel()
 	tables := s.tables(ctx, r.GetNamespace())
 	if snapshotOf(ctx) != nil {
 		tables.list() // the first query takes the snapshot, even if it reads no view
@@ -135,6 +137,9 @@ func (s *Service) answer(ctx context.Context, r *weirv1.RunQueryRequest, out *be
 	}
 	prefix, err := s.admitRequests(ctx, tables.namespace, r.GetSql(), plan)
 	if err != nil {
+		return err
+	}
+	if err := tables.holdViews(); err != nil {
 		return err
 	}
 	first := &weirv1.RunQueryResponse{Notes: append(tables.notes, script.Notes...), Columns: columnsOf(script), Follows: !script.Once, Changes: !script.Once && script.Changes}
@@ -205,7 +210,7 @@ func (s *Service) planMetered(meter *budget.Meter, r *weirv1.RunQueryRequest, ta
 		return nil, nil, err
 	}
 	script, problems, err := parse(inferred)
-	if err := cmp.Or(err, tables.views.failure); err != nil {
+	if err != nil {
 		return nil, nil, err
 	}
 	if len(problems) > 0 {
@@ -228,8 +233,10 @@ func (s *Service) planMetered(meter *budget.Meter, r *weirv1.RunQueryRequest, ta
 	if len(script.Views) > 0 {
 		return nil, nil, refused([]pipelinespec.Problem{{Pos: script.Views[0].Pos, Message: "an ad hoc query cannot create a materialized view", Hint: "create the view in a pipeline: weir pipeline apply FILE.sql"}})
 	}
-	if !script.Once && !script.Explain && tables.followViews(script.File) {
-		return s.planMetered(meter, r, tables)
+	if !script.Once && !script.Explain && len(tables.views.held) > 0 {
+		if plan, following, err := s.planFollowing(meter, r, tables); plan != nil || err != nil {
+			return plan, following, err
+		}
 	}
 	tables.narrow(script.File)
 	script.File.Namespace.Value = tables.namespace

@@ -1,30 +1,33 @@
 package query
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
-	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/platform/service/pipelines"
 )
 
-// followViews decides how a streaming query reads the views that it names. A query of nothing but views follows their
-// changes, and has to be planned again. Any other query reads them once, as lookup tables, and gets a note for each.
-func (t *tables) followViews(file *pipelinespec.Pipeline) (replan bool) {
-	names := slices.Sorted(maps.Keys(t.views.held))
-	others := slices.ContainsFunc(file.Sources, func(s pipelinespec.Source) bool {
-		return t.views.held[s.Name.Value] == nil && s.Connector.Value != connectors.Values
-	})
-	if len(names) > 0 && !others {
-		t.views.followed, t.notes = true, nil
-		clear(t.views.held)
-		return true
+// planFollowing plans a streaming query again, so that it follows the changes of its views. The plan is nil if the query
+// requires constant rows, as a window after a join does. It then reads one snapshot, and gets a note for each view.
+func (s *Service) planFollowing(meter *budget.Meter, r *weirv1.RunQueryRequest, t *tables) (*planner.Plan, *sqlfile.Script, error) {
+	snapshots, notes := t.views.held, t.notes
+	t.views.followed, t.views.held, t.notes = true, map[string]*held{}, nil
+	plan, script, err := s.planMetered(meter, r, t)
+	invalid, ok := errors.AsType[*pipelines.ProblemsError](err)
+	if !ok {
+		return plan, script, err
 	}
-	for _, name := range names {
-		t.notes = append(t.notes, fmt.Sprintf("view %s is read once; to follow its changes, declare a table with 'connector' = 'view'", name))
+	t.views.followed, t.views.held, t.notes = false, snapshots, notes
+	for _, name := range slices.Sorted(maps.Keys(snapshots)) {
+		t.notes = append(t.notes, fmt.Sprintf("view %s is read once, because the query cannot follow its changes: %s", name, invalid.Problems[0].Message))
 	}
-	return false
+	return nil, nil, nil
 }
 
 // FollowsViews implements sqlfile.Follower.

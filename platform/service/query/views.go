@@ -1,9 +1,11 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/views"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -28,8 +31,7 @@ type queryViews struct {
 	manifests map[string]*snapshot.Manifest
 	// columnsOnly is set if the query is not run, so no checkpoint is required.
 	columnsOnly bool
-	followed    bool  // the query reads their changes rather than a checkpoint
-	failure     error // from reading a checkpoint; it is not an error in the query's text
+	followed    bool // the query reads their changes rather than a checkpoint
 
 	used []int // the indexes in known of the views that the query reads or follows
 }
@@ -71,12 +73,6 @@ func (t *tables) View(name string) ([]query.Field, []string, bool, error) {
 		t.views.used = append(t.views.used, at)
 	}
 	h := &held{View: t.views.known[at]}
-	if !t.views.columnsOnly && !t.views.followed {
-		if err := t.hold(h); err != nil {
-			t.views.failure = fmt.Errorf("cannot read view %s: %w", name, err)
-			return nil, nil, true, t.views.failure
-		}
-	}
 	if !t.views.followed {
 		t.views.held[name] = h
 	}
@@ -100,8 +96,53 @@ func (v *queryViews) incomplete(ctx context.Context) (out []*weirv1.IncompleteRe
 	return out
 }
 
-// hold finds the newest committed checkpoint of a view's pipeline, and adds a note that identifies it. The result contains no
-// later changes.
+// holdViews selects consistent checkpoints for the views that the query reads, and leases them.
+func (t *tables) holdViews() error {
+	if len(t.views.held) == 0 {
+		return nil
+	}
+	var read []*catalog.Pipeline
+	for _, h := range t.views.held {
+		read = append(read, h.Pipeline)
+	}
+	at, err := t.checkpoints(read)
+	if err != nil {
+		return err
+	}
+	for _, i := range t.views.used {
+		h := t.views.held[t.views.known[i].Name]
+		if h == nil {
+			continue
+		}
+		h.Pipeline = at[h.Pipeline.UID]
+		if err := t.hold(h); err != nil {
+			return fmt.Errorf("cannot read view %s: %w", h.Name, err)
+		}
+		t.notes = append(t.notes, t.views.service.staleNotes(t.ctx, &h.View)...)
+	}
+	return nil
+}
+
+// checkpoints returns pipelines at the checkpoints that the query reads, by UID.
+func (t *tables) checkpoints(read []*catalog.Pipeline) (map[string]*catalog.Pipeline, error) {
+	service := t.views.service.options.Views
+	if s := snapshotOf(t.ctx); s != nil {
+		return s.checkpoints(t.ctx, service, read)
+	}
+	at, lagging, err := align(t.ctx, t.ctx, service, read, views.MaxAlignWait)
+	return at, cmp.Or(err, cmp.Or(slices.Collect(maps.Values(lagging))...))
+}
+
+// staleNotes returns a note if a view does not follow its input.
+func (s *Service) staleNotes(ctx context.Context, v *pipelines.View) []string {
+	stale := s.options.Views.Stale(ctx, v)
+	if stale == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s has been stale since %s (pipeline %s: %s)", v.Name, stale.GetSince().AsTime().Format(time.RFC3339), stale.GetPipeline(), stale.GetReason())}
+}
+
+// hold reads the manifest of a view's checkpoint, and adds a note that identifies it.
 func (t *tables) hold(h *held) error {
 	p := h.Pipeline
 	if p.Job.Restore().IsZero() {

@@ -137,7 +137,7 @@ func swept(err error) error {
 	if !errors.Is(err, blob.ErrNotFound) {
 		return err
 	}
-	return problem.Hint(fmt.Errorf("the checkpoint being read was replaced by newer checkpoints, or has been lost (%s): %w", err.Error(), catalog.ErrStale), "run the query again; for long-running queries, set a longer execution.checkpointing.interval in the pipeline")
+	return problem.Hint(fmt.Errorf("the checkpoint being read was replaced by newer checkpoints, or has been lost (%s): %w", err.Error(), catalog.ErrStale), "run the query again; a query or transaction can hold its checkpoints for %s", views.MaxReadLease)
 }
 
 // Next returns the next rows.

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/connector/viewsource"
 	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -155,6 +156,8 @@ func (t *Target) addSource(n *physical.Node) error {
 		return nil
 	case sourcebound.IsCDC(n.Stored):
 		return fmt.Errorf("the pipeline forwards the changes of CDC source %s without storing its rows in checkpoints", n.Stored.ID)
+	case c.Connector == viewsource.Name:
+		return fmt.Errorf("source %s reads a view, whose earlier checkpoints are not retained", n.Stored.ID)
 	case len(c.VersionKey) > 0:
 		t.doubt(fmt.Sprintf("source %s may have held back an update-before row at the checkpoint", n.Stored.ID))
 	case mayBeCompacted(n):

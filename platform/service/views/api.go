@@ -34,6 +34,7 @@ func (s *Service) List(ctx context.Context, r *weirv1.ListViewsRequest) (*weirv1
 	out := &weirv1.ListViewsResponse{}
 	for i := range all {
 		out.Views = append(out.Views, describe(&all[i]))
+		out.Views[i].Stale = s.Stale(ctx, &all[i])
 	}
 	if r.GetSizes() {
 		s.addSizes(ctx, all, out.GetViews())
@@ -52,7 +53,7 @@ func (s *Service) Lookup(ctx context.Context, r *weirv1.LookupViewRequest) (out 
 		if err != nil {
 			return err
 		}
-		out = &weirv1.LookupViewResponse{Checkpoint: v.Checkpoint.Checkpoint, Incomplete: s.Incomplete(ctx, &v.View)}
+		out = &weirv1.LookupViewResponse{Checkpoint: v.Checkpoint.Checkpoint, Incomplete: s.Incomplete(ctx, &v.View), Stale: s.Stale(ctx, &v.View)}
 		clock, size := v.Clock(s.now()), 0
 		for _, by := range keys {
 			value, err := v.Get(ctx, by, clock)
@@ -98,7 +99,7 @@ func (s *Service) Subscribe(ctx context.Context, r *weirv1.SubscribeViewRequest,
 		}
 		m.Cursor, m.Consistent = e.cursor, e.cursor != SnapshotCursor
 		if m.Consistent {
-			m.Incomplete = s.Incomplete(ctx, &e.view.View)
+			m.Incomplete, m.Stale = s.Incomplete(ctx, &e.view.View), s.Stale(ctx, &e.view.View)
 		}
 		return send(m)
 	})

@@ -114,19 +114,10 @@ type commit struct {
 	bytes    int
 }
 
-// diff computes the changes between two moments of one definition. Unless their clocks differ, it reads only the keys that
-// were written in between.
+// diff computes the changes between two moments of one definition.
 func diff(ctx context.Context, from, to moment) (*commit, error) {
 	c := &commit{from: from.position(), to: to.position(), bytes: overheadBytes}
-	compare := func(hash uint64, by []byte) error {
-		before, err := from.Get(ctx, by, from.clock)
-		if err != nil {
-			return err
-		}
-		after, err := to.Get(ctx, by, to.clock)
-		if err != nil {
-			return err
-		}
+	err := compare(ctx, from, to, func(hash uint64, by, before, after []byte) error {
 		next, err := to.encode(hash, by, before, after)
 		if err != nil || len(next.rows) == 0 {
 			return err
@@ -136,19 +127,37 @@ func diff(ctx context.Context, from, to moment) (*commit, error) {
 		}
 		c.changes = append(c.changes, next)
 		return nil
+	})
+	if c.from.clock != c.to.clock {
+		slices.SortFunc(c.changes, compareChanges)
+		c.changes = slices.CompactFunc(c.changes, func(a, b change) bool { return compareChanges(a, b) == 0 })
 	}
-	if err := to.table.ChangedKeys(ctx, from.table, compare); err != nil || c.from.clock == c.to.clock {
-		return c, err
+	return c, err
+}
+
+// compare visits the keys that can differ between two moments, with both of their values. It reads only the keys that were
+// written in between. If the clocks differ, it then scans for expired keys, and can visit a key again.
+func compare(ctx context.Context, from, to moment, visit func(hash uint64, by, before, after []byte) error) error {
+	read := func(hash uint64, by []byte) error {
+		before, err := from.Get(ctx, by, from.clock)
+		if err != nil {
+			return err
+		}
+		after, err := to.Get(ctx, by, to.clock)
+		if err != nil {
+			return err
+		}
+		return visit(hash, by, before, after)
 	}
-	err := to.table.Range(ctx, 0, math.MaxUint64, func(e state.Entry) error {
+	if err := to.table.ChangedKeys(ctx, from.table, read); err != nil || from.position().clock == to.position().clock {
+		return err
+	}
+	return to.table.Range(ctx, 0, math.MaxUint64, func(e state.Entry) error {
 		if expired(&e, from.clock) == expired(&e, to.clock) {
 			return nil
 		}
-		return compare(e.Hash, e.Key)
+		return read(e.Hash, e.Key)
 	})
-	slices.SortFunc(c.changes, compareChanges)
-	c.changes = slices.CompactFunc(c.changes, func(a, b change) bool { return compareChanges(a, b) == 0 })
-	return c, err
 }
 
 // appendKeys appends the changes of some keys.

@@ -259,9 +259,7 @@ func (f *feed) bridge(ctx context.Context, at position) {
 	if i < 0 || at.checkpoint > p.head.Checkpoint.Checkpoint {
 		return
 	}
-	earlier := *pipeline
-	earlier.Job.Last = &retained[i]
-	v, err := f.service.open(ctx, p.head.definition, &earlier, p.head.Version)
+	v, err := f.service.open(ctx, p.head.definition, withCheckpoint(pipeline, &retained[i]), p.head.Version)
 	if err != nil {
 		return
 	}

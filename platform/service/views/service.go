@@ -1,8 +1,9 @@
 // Package views serves materialized views from their committed checkpoints: lookups by key, and subscriptions to changes.
-// It reads only the catalog and the object store, so it never involves or wakes a pipeline's tasks. See ADR 36.
+// It reads only the catalog and the object store, and feeds the pipelines that read views. See ADRs 36 and 177.
 package views
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,7 +42,9 @@ type Options struct {
 	Node  *raftmeta.Node
 	Blobs blob.Store
 	// List lists the views of a namespace. It can return some of them together with an error.
-	List         func(ctx context.Context, namespace string) ([]pipelines.View, error)
+	List func(ctx context.Context, namespace string) ([]pipelines.View, error)
+	// Uses returns the views that a pipeline has and reads.
+	Uses         func(ctx context.Context, p *catalog.Pipeline) (pipelines.Uses, error)
 	ManifestName func(uid string, cp catalog.Checkpoint) string
 	Clock        func() time.Time
 	// Incomplete returns what a view lacks at the last checkpoint of p, or nil. The function can be nil.
@@ -55,6 +58,9 @@ type Service struct {
 	ctx     context.Context //nolint:containedctx // ends with Close
 	cancel  context.CancelCauseFunc
 	tasks   sync.WaitGroup
+	tracker *tracker
+	leases  leases
+	owners  sync.Map // from name to the *catalog.Pipeline that had the view
 
 	mu          sync.Mutex // guards what follows, and feed.subscribers
 	handles     map[name]*handle
@@ -77,6 +83,7 @@ func New(o Options) *Service {
 	}
 	s := &Service{options: o, cache: snapshot.NewCache(cacheBytes), handles: map[name]*handle{}, feeds: map[name]*feed{}}
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
+	s.tracker = newTracker(s)
 	return s
 }
 
@@ -206,10 +213,12 @@ func (s *Service) open(ctx context.Context, d *definition, p *catalog.Pipeline, 
 	if err != nil {
 		return nil, fmt.Errorf("cannot read view %s: %w", d.Name, err)
 	}
-	if m == nil {
-		m = &snapshot.Manifest{}
-	}
-	v := &Version{definition: d, manifest: p.Job.Restore(), savepoint: p.Job.Base != nil}
+	return s.openAt(ctx, d, p, cmp.Or(m, &snapshot.Manifest{}), old)
+}
+
+// openAt is like open, with the pipeline's manifest.
+func (s *Service) openAt(ctx context.Context, d *definition, p *catalog.Pipeline, m *snapshot.Manifest, old *Version) (v *Version, err error) {
+	v = &Version{definition: d, manifest: p.Job.Restore(), savepoint: p.Job.Base != nil}
 	if v.table, err = s.openTable(ctx, &d.View, m, old); err != nil {
 		return nil, fmt.Errorf("cannot read view %s: %w", d.Name, err)
 	}

@@ -18,6 +18,12 @@ import (
 // FollowEntries is Subscribe for the view connector: it streams the current rows of each changed key, packed with the
 // request's columns. It fails with catalog.ErrInvalid if the view does not fit them, also after a backfill.
 func (s *Service) FollowEntries(ctx context.Context, r *weirv1.FollowViewRequest, send func(*weirv1.FollowViewResponse) error) error {
+	if len(r.GetTables()) > 0 {
+		return s.followAligned(ctx, r, send)
+	}
+	if _, _, err := parseCursor(r.GetCursor()); err != nil { // an aligned source has written it
+		r.Cursor = ""
+	}
 	table, err := schema.Parse(r.GetColumns())
 	if err != nil {
 		return problem.Refuse(catalog.ErrInvalid, "cannot follow view %s: %w", r.GetView(), err)

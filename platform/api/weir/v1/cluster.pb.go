@@ -3082,12 +3082,16 @@ func (x *FindTopicResponse) GetTopic() []byte {
 }
 
 type FollowViewRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	View          string                 `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
-	Columns       string                 `protobuf:"bytes,3,opt,name=columns,proto3" json:"columns,omitempty"` // The schema of the rows to return.
-	Key           []string               `protobuf:"bytes,4,rep,name=key,proto3" json:"key,omitempty"`         // The key that the view must have; empty for any.
-	Cursor        string                 `protobuf:"bytes,5,opt,name=cursor,proto3" json:"cursor,omitempty"`   // See SubscribeViewRequest.
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Namespace string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	View      string                 `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
+	Columns   string                 `protobuf:"bytes,3,opt,name=columns,proto3" json:"columns,omitempty"` // The schema of the rows to return.
+	Key       []string               `protobuf:"bytes,4,rep,name=key,proto3" json:"key,omitempty"`         // The key that the view must have; empty for any.
+	Cursor    string                 `protobuf:"bytes,5,opt,name=cursor,proto3" json:"cursor,omitempty"`   // See SubscribeViewRequest.
+	// Views that are followed together, instead of a single view. Their cursors have another format.
+	Tables        []*FollowViewRequest `protobuf:"bytes,6,rep,name=tables,proto3" json:"tables,omitempty"`
+	Pipeline      string               `protobuf:"bytes,7,opt,name=pipeline,proto3" json:"pipeline,omitempty"` // With tables: the UID of the pipeline that reads them.
+	Bound         *string              `protobuf:"bytes,8,opt,name=bound,proto3,oneof" json:"bound,omitempty"` // In tables: the cursor at which the stream stops.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3157,6 +3161,27 @@ func (x *FollowViewRequest) GetCursor() string {
 	return ""
 }
 
+func (x *FollowViewRequest) GetTables() []*FollowViewRequest {
+	if x != nil {
+		return x.Tables
+	}
+	return nil
+}
+
+func (x *FollowViewRequest) GetPipeline() string {
+	if x != nil {
+		return x.Pipeline
+	}
+	return ""
+}
+
+func (x *FollowViewRequest) GetBound() string {
+	if x != nil && x.Bound != nil {
+		return *x.Bound
+	}
+	return ""
+}
+
 // ViewEntry contains the current rows of one key of a view.
 type ViewEntry struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3211,11 +3236,15 @@ func (x *ViewEntry) GetRows() []byte {
 }
 
 type FollowViewResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Snapshot      bool                   `protobuf:"varint,1,opt,name=snapshot,proto3" json:"snapshot,omitempty"` // A snapshot begins. Keys that do not occur until the next consistent response no longer exist.
-	Entries       []*ViewEntry           `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"`
-	Cursor        string                 `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	Consistent    bool                   `protobuf:"varint,4,opt,name=consistent,proto3" json:"consistent,omitempty"` // See SubscribeViewResponse.
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Snapshot   bool                   `protobuf:"varint,1,opt,name=snapshot,proto3" json:"snapshot,omitempty"` // A snapshot begins. Keys that do not occur until the next consistent response no longer exist.
+	Entries    []*ViewEntry           `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"`
+	Cursor     string                 `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Consistent bool                   `protobuf:"varint,4,opt,name=consistent,proto3" json:"consistent,omitempty"` // See SubscribeViewResponse.
+	// One part per table of the request, or none in a heartbeat. A checkpoint can follow only a consistent response.
+	Tables        []*FollowViewResponse `protobuf:"bytes,5,rep,name=tables,proto3" json:"tables,omitempty"`
+	StayAwake     bool                  `protobuf:"varint,6,opt,name=stay_awake,json=stayAwake,proto3" json:"stay_awake,omitempty"` // The pipeline must not sleep, because changes are pending or rows can expire.
+	PastBound     bool                  `protobuf:"varint,7,opt,name=past_bound,json=pastBound,proto3" json:"past_bound,omitempty"` // The stream could not stop at the bounds.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3274,6 +3303,27 @@ func (x *FollowViewResponse) GetCursor() string {
 func (x *FollowViewResponse) GetConsistent() bool {
 	if x != nil {
 		return x.Consistent
+	}
+	return false
+}
+
+func (x *FollowViewResponse) GetTables() []*FollowViewResponse {
+	if x != nil {
+		return x.Tables
+	}
+	return nil
+}
+
+func (x *FollowViewResponse) GetStayAwake() bool {
+	if x != nil {
+		return x.StayAwake
+	}
+	return false
+}
+
+func (x *FollowViewResponse) GetPastBound() bool {
+	if x != nil {
+		return x.PastBound
 	}
 	return false
 }
@@ -3773,23 +3823,32 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12+\n" +
 	"\x11create_partitions\x18\x03 \x01(\rR\x10createPartitions\")\n" +
 	"\x11FindTopicResponse\x12\x14\n" +
-	"\x05topic\x18\x01 \x01(\fR\x05topic\"\x89\x01\n" +
+	"\x05topic\x18\x01 \x01(\fR\x05topic\"\xfe\x01\n" +
 	"\x11FollowViewRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04view\x18\x02 \x01(\tR\x04view\x12\x18\n" +
 	"\acolumns\x18\x03 \x01(\tR\acolumns\x12\x10\n" +
 	"\x03key\x18\x04 \x03(\tR\x03key\x12\x16\n" +
-	"\x06cursor\x18\x05 \x01(\tR\x06cursor\"1\n" +
+	"\x06cursor\x18\x05 \x01(\tR\x06cursor\x122\n" +
+	"\x06tables\x18\x06 \x03(\v2\x1a.weir.v1.FollowViewRequestR\x06tables\x12\x1a\n" +
+	"\bpipeline\x18\a \x01(\tR\bpipeline\x12\x19\n" +
+	"\x05bound\x18\b \x01(\tH\x00R\x05bound\x88\x01\x01B\b\n" +
+	"\x06_bound\"1\n" +
 	"\tViewEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x12\n" +
-	"\x04rows\x18\x02 \x01(\fR\x04rows\"\x96\x01\n" +
+	"\x04rows\x18\x02 \x01(\fR\x04rows\"\x89\x02\n" +
 	"\x12FollowViewResponse\x12\x1a\n" +
 	"\bsnapshot\x18\x01 \x01(\bR\bsnapshot\x12,\n" +
 	"\aentries\x18\x02 \x03(\v2\x12.weir.v1.ViewEntryR\aentries\x12\x16\n" +
 	"\x06cursor\x18\x03 \x01(\tR\x06cursor\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x04 \x01(\bR\n" +
-	"consistent\"L\n" +
+	"consistent\x123\n" +
+	"\x06tables\x18\x05 \x03(\v2\x1b.weir.v1.FollowViewResponseR\x06tables\x12\x1d\n" +
+	"\n" +
+	"stay_awake\x18\x06 \x01(\bR\tstayAwake\x12\x1d\n" +
+	"\n" +
+	"past_bound\x18\a \x01(\bR\tpastBound\"L\n" +
 	"\x10FindReachRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1a\n" +
 	"\bpipeline\x18\x02 \x01(\tR\bpipeline\"a\n" +
@@ -3915,32 +3974,34 @@ var file_weir_v1_cluster_proto_depIdxs = []int32{
 	47, // 30: weir.v1.OperatorNumbers.canary:type_name -> weir.v1.CodeNumbers
 	47, // 31: weir.v1.OperatorNumbers.others:type_name -> weir.v1.CodeNumbers
 	48, // 32: weir.v1.OperatorNumbers.tables:type_name -> weir.v1.TableStatus
-	38, // 33: weir.v1.FollowViewResponse.entries:type_name -> weir.v1.ViewEntry
-	0,  // 34: weir.v1.ClusterService.About:input_type -> weir.v1.AboutRequest
-	2,  // 35: weir.v1.ClusterService.Join:input_type -> weir.v1.JoinRequest
-	4,  // 36: weir.v1.ClusterService.Follow:input_type -> weir.v1.FollowRequest
-	11, // 37: weir.v1.ClusterService.Report:input_type -> weir.v1.ReportRequest
-	31, // 38: weir.v1.ClusterService.Drain:input_type -> weir.v1.DrainRequest
-	33, // 39: weir.v1.ClusterService.Leave:input_type -> weir.v1.LeaveRequest
-	35, // 40: weir.v1.ClusterService.FindTopic:input_type -> weir.v1.FindTopicRequest
-	40, // 41: weir.v1.ClusterService.FindReach:input_type -> weir.v1.FindReachRequest
-	37, // 42: weir.v1.ClusterService.FollowView:input_type -> weir.v1.FollowViewRequest
-	42, // 43: weir.v1.ClusterService.Announce:input_type -> weir.v1.AnnounceRequest
-	1,  // 44: weir.v1.ClusterService.About:output_type -> weir.v1.AboutResponse
-	3,  // 45: weir.v1.ClusterService.Join:output_type -> weir.v1.JoinResponse
-	5,  // 46: weir.v1.ClusterService.Follow:output_type -> weir.v1.FollowResponse
-	14, // 47: weir.v1.ClusterService.Report:output_type -> weir.v1.ReportResponse
-	32, // 48: weir.v1.ClusterService.Drain:output_type -> weir.v1.DrainResponse
-	34, // 49: weir.v1.ClusterService.Leave:output_type -> weir.v1.LeaveResponse
-	36, // 50: weir.v1.ClusterService.FindTopic:output_type -> weir.v1.FindTopicResponse
-	41, // 51: weir.v1.ClusterService.FindReach:output_type -> weir.v1.FindReachResponse
-	39, // 52: weir.v1.ClusterService.FollowView:output_type -> weir.v1.FollowViewResponse
-	43, // 53: weir.v1.ClusterService.Announce:output_type -> weir.v1.AnnounceResponse
-	44, // [44:54] is the sub-list for method output_type
-	34, // [34:44] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	37, // 33: weir.v1.FollowViewRequest.tables:type_name -> weir.v1.FollowViewRequest
+	38, // 34: weir.v1.FollowViewResponse.entries:type_name -> weir.v1.ViewEntry
+	39, // 35: weir.v1.FollowViewResponse.tables:type_name -> weir.v1.FollowViewResponse
+	0,  // 36: weir.v1.ClusterService.About:input_type -> weir.v1.AboutRequest
+	2,  // 37: weir.v1.ClusterService.Join:input_type -> weir.v1.JoinRequest
+	4,  // 38: weir.v1.ClusterService.Follow:input_type -> weir.v1.FollowRequest
+	11, // 39: weir.v1.ClusterService.Report:input_type -> weir.v1.ReportRequest
+	31, // 40: weir.v1.ClusterService.Drain:input_type -> weir.v1.DrainRequest
+	33, // 41: weir.v1.ClusterService.Leave:input_type -> weir.v1.LeaveRequest
+	35, // 42: weir.v1.ClusterService.FindTopic:input_type -> weir.v1.FindTopicRequest
+	40, // 43: weir.v1.ClusterService.FindReach:input_type -> weir.v1.FindReachRequest
+	37, // 44: weir.v1.ClusterService.FollowView:input_type -> weir.v1.FollowViewRequest
+	42, // 45: weir.v1.ClusterService.Announce:input_type -> weir.v1.AnnounceRequest
+	1,  // 46: weir.v1.ClusterService.About:output_type -> weir.v1.AboutResponse
+	3,  // 47: weir.v1.ClusterService.Join:output_type -> weir.v1.JoinResponse
+	5,  // 48: weir.v1.ClusterService.Follow:output_type -> weir.v1.FollowResponse
+	14, // 49: weir.v1.ClusterService.Report:output_type -> weir.v1.ReportResponse
+	32, // 50: weir.v1.ClusterService.Drain:output_type -> weir.v1.DrainResponse
+	34, // 51: weir.v1.ClusterService.Leave:output_type -> weir.v1.LeaveResponse
+	36, // 52: weir.v1.ClusterService.FindTopic:output_type -> weir.v1.FindTopicResponse
+	41, // 53: weir.v1.ClusterService.FindReach:output_type -> weir.v1.FindReachResponse
+	39, // 54: weir.v1.ClusterService.FollowView:output_type -> weir.v1.FollowViewResponse
+	43, // 55: weir.v1.ClusterService.Announce:output_type -> weir.v1.AnnounceResponse
+	46, // [46:56] is the sub-list for method output_type
+	36, // [36:46] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_cluster_proto_init() }
@@ -3968,6 +4029,7 @@ func file_weir_v1_cluster_proto_init() {
 		(*WorkerEvent_Prepared)(nil),
 		(*WorkerEvent_Needed)(nil),
 	}
+	file_weir_v1_cluster_proto_msgTypes[37].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -9,6 +9,7 @@ package weirv1
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -402,8 +403,9 @@ type MaterializedView struct {
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Pipeline      string                 `protobuf:"bytes,2,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
 	Columns       []*QueryColumn         `protobuf:"bytes,3,rep,name=columns,proto3" json:"columns,omitempty"`
-	Key           []string               `protobuf:"bytes,4,rep,name=key,proto3" json:"key,omitempty"`   // The columns of the unique key; empty if the view has none.
-	Size          *ViewSize              `protobuf:"bytes,5,opt,name=size,proto3" json:"size,omitempty"` // Set only by ListViews with sizes, if the object store answers in time.
+	Key           []string               `protobuf:"bytes,4,rep,name=key,proto3" json:"key,omitempty"`     // The columns of the unique key; empty if the view has none.
+	Size          *ViewSize              `protobuf:"bytes,5,opt,name=size,proto3" json:"size,omitempty"`   // Set only by ListViews with sizes, if the object store answers in time.
+	Stale         *StaleView             `protobuf:"bytes,6,opt,name=stale,proto3" json:"stale,omitempty"` // Set only by ListViews.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -473,6 +475,74 @@ func (x *MaterializedView) GetSize() *ViewSize {
 	return nil
 }
 
+func (x *MaterializedView) GetStale() *StaleView {
+	if x != nil {
+		return x.Stale
+	}
+	return nil
+}
+
+// StaleView explains why a view does not follow its input.
+type StaleView struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pipeline      string                 `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"` // The view's own pipeline, or a pipeline that it depends on.
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`     // "failed", "stopped", "restarting", "lagging" or "missing input".
+	Since         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=since,proto3" json:"since,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StaleView) Reset() {
+	*x = StaleView{}
+	mi := &file_weir_v1_query_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StaleView) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StaleView) ProtoMessage() {}
+
+func (x *StaleView) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_query_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StaleView.ProtoReflect.Descriptor instead.
+func (*StaleView) Descriptor() ([]byte, []int) {
+	return file_weir_v1_query_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *StaleView) GetPipeline() string {
+	if x != nil {
+		return x.Pipeline
+	}
+	return ""
+}
+
+func (x *StaleView) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *StaleView) GetSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Since
+	}
+	return nil
+}
+
 // ViewSize describes a view in its latest committed checkpoint. Both values include overwritten and deleted rows until
 // compaction removes them.
 type ViewSize struct {
@@ -485,7 +555,7 @@ type ViewSize struct {
 
 func (x *ViewSize) Reset() {
 	*x = ViewSize{}
-	mi := &file_weir_v1_query_proto_msgTypes[6]
+	mi := &file_weir_v1_query_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -497,7 +567,7 @@ func (x *ViewSize) String() string {
 func (*ViewSize) ProtoMessage() {}
 
 func (x *ViewSize) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_query_proto_msgTypes[6]
+	mi := &file_weir_v1_query_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -510,7 +580,7 @@ func (x *ViewSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewSize.ProtoReflect.Descriptor instead.
 func (*ViewSize) Descriptor() ([]byte, []int) {
-	return file_weir_v1_query_proto_rawDescGZIP(), []int{6}
+	return file_weir_v1_query_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ViewSize) GetBytes() uint64 {
@@ -537,7 +607,7 @@ type ListViewsRequest struct {
 
 func (x *ListViewsRequest) Reset() {
 	*x = ListViewsRequest{}
-	mi := &file_weir_v1_query_proto_msgTypes[7]
+	mi := &file_weir_v1_query_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -549,7 +619,7 @@ func (x *ListViewsRequest) String() string {
 func (*ListViewsRequest) ProtoMessage() {}
 
 func (x *ListViewsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_query_proto_msgTypes[7]
+	mi := &file_weir_v1_query_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -562,7 +632,7 @@ func (x *ListViewsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListViewsRequest.ProtoReflect.Descriptor instead.
 func (*ListViewsRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_query_proto_rawDescGZIP(), []int{7}
+	return file_weir_v1_query_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListViewsRequest) GetNamespace() string {
@@ -588,7 +658,7 @@ type ListViewsResponse struct {
 
 func (x *ListViewsResponse) Reset() {
 	*x = ListViewsResponse{}
-	mi := &file_weir_v1_query_proto_msgTypes[8]
+	mi := &file_weir_v1_query_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -600,7 +670,7 @@ func (x *ListViewsResponse) String() string {
 func (*ListViewsResponse) ProtoMessage() {}
 
 func (x *ListViewsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_query_proto_msgTypes[8]
+	mi := &file_weir_v1_query_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -613,7 +683,7 @@ func (x *ListViewsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListViewsResponse.ProtoReflect.Descriptor instead.
 func (*ListViewsResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_query_proto_rawDescGZIP(), []int{8}
+	return file_weir_v1_query_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListViewsResponse) GetViews() []*MaterializedView {
@@ -637,7 +707,7 @@ type LookupViewRequest struct {
 
 func (x *LookupViewRequest) Reset() {
 	*x = LookupViewRequest{}
-	mi := &file_weir_v1_query_proto_msgTypes[9]
+	mi := &file_weir_v1_query_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -649,7 +719,7 @@ func (x *LookupViewRequest) String() string {
 func (*LookupViewRequest) ProtoMessage() {}
 
 func (x *LookupViewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_query_proto_msgTypes[9]
+	mi := &file_weir_v1_query_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -662,7 +732,7 @@ func (x *LookupViewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookupViewRequest.ProtoReflect.Descriptor instead.
 func (*LookupViewRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_query_proto_rawDescGZIP(), []int{9}
+	return file_weir_v1_query_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *LookupViewRequest) GetNamespace() string {
@@ -698,13 +768,14 @@ type LookupViewResponse struct {
 	Rows          []string               `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`              // JSON objects, in the order of the keys. A key without a row is skipped.
 	Checkpoint    uint64                 `protobuf:"varint,2,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // 0 if the pipeline has no checkpoint yet.
 	Incomplete    *IncompleteResult      `protobuf:"bytes,3,opt,name=incomplete,proto3" json:"incomplete,omitempty"`  // Set if the view lacks rows.
+	Stale         *StaleView             `protobuf:"bytes,4,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LookupViewResponse) Reset() {
 	*x = LookupViewResponse{}
-	mi := &file_weir_v1_query_proto_msgTypes[10]
+	mi := &file_weir_v1_query_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -716,7 +787,7 @@ func (x *LookupViewResponse) String() string {
 func (*LookupViewResponse) ProtoMessage() {}
 
 func (x *LookupViewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_query_proto_msgTypes[10]
+	mi := &file_weir_v1_query_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -729,7 +800,7 @@ func (x *LookupViewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookupViewResponse.ProtoReflect.Descriptor instead.
 func (*LookupViewResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_query_proto_rawDescGZIP(), []int{10}
+	return file_weir_v1_query_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *LookupViewResponse) GetRows() []string {
@@ -753,6 +824,13 @@ func (x *LookupViewResponse) GetIncomplete() *IncompleteResult {
 	return nil
 }
 
+func (x *LookupViewResponse) GetStale() *StaleView {
+	if x != nil {
+		return x.Stale
+	}
+	return nil
+}
+
 type SubscribeViewRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -766,7 +844,7 @@ type SubscribeViewRequest struct {
 
 func (x *SubscribeViewRequest) Reset() {
 	*x = SubscribeViewRequest{}
-	mi := &file_weir_v1_query_proto_msgTypes[11]
+	mi := &file_weir_v1_query_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -778,7 +856,7 @@ func (x *SubscribeViewRequest) String() string {
 func (*SubscribeViewRequest) ProtoMessage() {}
 
 func (x *SubscribeViewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_query_proto_msgTypes[11]
+	mi := &file_weir_v1_query_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -791,7 +869,7 @@ func (x *SubscribeViewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeViewRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeViewRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_query_proto_rawDescGZIP(), []int{11}
+	return file_weir_v1_query_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SubscribeViewRequest) GetNamespace() string {
@@ -839,13 +917,14 @@ type SubscribeViewResponse struct {
 	Cursor        string            `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`          // Resumes the subscription after this response.
 	Consistent    bool              `protobuf:"varint,5,opt,name=consistent,proto3" json:"consistent,omitempty"` // After this response, the rows equal the view at a committed checkpoint.
 	Incomplete    *IncompleteResult `protobuf:"bytes,6,opt,name=incomplete,proto3" json:"incomplete,omitempty"`  // Set in a consistent response if the view lacks rows.
+	Stale         *StaleView        `protobuf:"bytes,7,opt,name=stale,proto3" json:"stale,omitempty"`            // Set only in a consistent response.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SubscribeViewResponse) Reset() {
 	*x = SubscribeViewResponse{}
-	mi := &file_weir_v1_query_proto_msgTypes[12]
+	mi := &file_weir_v1_query_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -857,7 +936,7 @@ func (x *SubscribeViewResponse) String() string {
 func (*SubscribeViewResponse) ProtoMessage() {}
 
 func (x *SubscribeViewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_query_proto_msgTypes[12]
+	mi := &file_weir_v1_query_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -870,7 +949,7 @@ func (x *SubscribeViewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeViewResponse.ProtoReflect.Descriptor instead.
 func (*SubscribeViewResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_query_proto_rawDescGZIP(), []int{12}
+	return file_weir_v1_query_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SubscribeViewResponse) GetSnapshot() *MaterializedView {
@@ -915,11 +994,18 @@ func (x *SubscribeViewResponse) GetIncomplete() *IncompleteResult {
 	return nil
 }
 
+func (x *SubscribeViewResponse) GetStale() *StaleView {
+	if x != nil {
+		return x.Stale
+	}
+	return nil
+}
+
 var File_weir_v1_query_proto protoreflect.FileDescriptor
 
 const file_weir_v1_query_proto_rawDesc = "" +
 	"\n" +
-	"\x13weir/v1/query.proto\x12\aweir.v1\x1a\x16weir/v1/pipeline.proto\"_\n" +
+	"\x13weir/v1/query.proto\x12\aweir.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16weir/v1/pipeline.proto\"_\n" +
 	"\x13DefineTablesRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x10\n" +
 	"\x03sql\x18\x02 \x01(\tR\x03sql\x12\x18\n" +
@@ -951,13 +1037,18 @@ const file_weir_v1_query_proto_rawDesc = "" +
 	"\rrejected_rows\x18\f \x01(\x04R\frejectedRows\x129\n" +
 	"\n" +
 	"incomplete\x18\r \x03(\v2\x19.weir.v1.IncompleteResultR\n" +
-	"incomplete\"\xab\x01\n" +
+	"incomplete\"\xd5\x01\n" +
 	"\x10MaterializedView\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bpipeline\x18\x02 \x01(\tR\bpipeline\x12.\n" +
 	"\acolumns\x18\x03 \x03(\v2\x14.weir.v1.QueryColumnR\acolumns\x12\x10\n" +
 	"\x03key\x18\x04 \x03(\tR\x03key\x12%\n" +
-	"\x04size\x18\x05 \x01(\v2\x11.weir.v1.ViewSizeR\x04size\":\n" +
+	"\x04size\x18\x05 \x01(\v2\x11.weir.v1.ViewSizeR\x04size\x12(\n" +
+	"\x05stale\x18\x06 \x01(\v2\x12.weir.v1.StaleViewR\x05stale\"q\n" +
+	"\tStaleView\x12\x1a\n" +
+	"\bpipeline\x18\x01 \x01(\tR\bpipeline\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x120\n" +
+	"\x05since\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\":\n" +
 	"\bViewSize\x12\x14\n" +
 	"\x05bytes\x18\x01 \x01(\x04R\x05bytes\x12\x18\n" +
 	"\aentries\x18\x02 \x01(\x04R\aentries\"F\n" +
@@ -971,7 +1062,7 @@ const file_weir_v1_query_proto_rawDesc = "" +
 	"\x04view\x18\x02 \x01(\tR\x04view\x12\x12\n" +
 	"\x04keys\x18\x03 \x03(\tR\x04keys\x12\x16\n" +
 	"\x06prefix\x18\n" +
-	" \x01(\tR\x06prefix\"\x83\x01\n" +
+	" \x01(\tR\x06prefix\"\xad\x01\n" +
 	"\x12LookupViewResponse\x12\x12\n" +
 	"\x04rows\x18\x01 \x03(\tR\x04rows\x12\x1e\n" +
 	"\n" +
@@ -979,14 +1070,15 @@ const file_weir_v1_query_proto_rawDesc = "" +
 	"checkpoint\x129\n" +
 	"\n" +
 	"incomplete\x18\x03 \x01(\v2\x19.weir.v1.IncompleteResultR\n" +
-	"incomplete\"\x8c\x01\n" +
+	"incomplete\x12(\n" +
+	"\x05stale\x18\x04 \x01(\v2\x12.weir.v1.StaleViewR\x05stale\"\x8c\x01\n" +
 	"\x14SubscribeViewRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04view\x18\x02 \x01(\tR\x04view\x12\x12\n" +
 	"\x04keys\x18\x03 \x03(\tR\x04keys\x12\x16\n" +
 	"\x06prefix\x18\n" +
 	" \x01(\tR\x06prefix\x12\x16\n" +
-	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"\xeb\x01\n" +
+	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"\x95\x02\n" +
 	"\x15SubscribeViewResponse\x125\n" +
 	"\bsnapshot\x18\x01 \x01(\v2\x19.weir.v1.MaterializedViewR\bsnapshot\x12\x12\n" +
 	"\x04rows\x18\x02 \x03(\tR\x04rows\x12\x14\n" +
@@ -997,7 +1089,8 @@ const file_weir_v1_query_proto_rawDesc = "" +
 	"consistent\x129\n" +
 	"\n" +
 	"incomplete\x18\x06 \x01(\v2\x19.weir.v1.IncompleteResultR\n" +
-	"incomplete2\x80\x03\n" +
+	"incomplete\x12(\n" +
+	"\x05stale\x18\a \x01(\v2\x12.weir.v1.StaleViewR\x05stale2\x80\x03\n" +
 	"\fQueryService\x12<\n" +
 	"\x03Run\x12\x18.weir.v1.RunQueryRequest\x1a\x19.weir.v1.RunQueryResponse0\x01\x12K\n" +
 	"\fDefineTables\x12\x1c.weir.v1.DefineTablesRequest\x1a\x1d.weir.v1.DefineTablesResponse\x12G\n" +
@@ -1018,7 +1111,7 @@ func file_weir_v1_query_proto_rawDescGZIP() []byte {
 	return file_weir_v1_query_proto_rawDescData
 }
 
-var file_weir_v1_query_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_weir_v1_query_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_weir_v1_query_proto_goTypes = []any{
 	(*DefineTablesRequest)(nil),   // 0: weir.v1.DefineTablesRequest
 	(*DefineTablesResponse)(nil),  // 1: weir.v1.DefineTablesResponse
@@ -1026,41 +1119,47 @@ var file_weir_v1_query_proto_goTypes = []any{
 	(*QueryColumn)(nil),           // 3: weir.v1.QueryColumn
 	(*RunQueryResponse)(nil),      // 4: weir.v1.RunQueryResponse
 	(*MaterializedView)(nil),      // 5: weir.v1.MaterializedView
-	(*ViewSize)(nil),              // 6: weir.v1.ViewSize
-	(*ListViewsRequest)(nil),      // 7: weir.v1.ListViewsRequest
-	(*ListViewsResponse)(nil),     // 8: weir.v1.ListViewsResponse
-	(*LookupViewRequest)(nil),     // 9: weir.v1.LookupViewRequest
-	(*LookupViewResponse)(nil),    // 10: weir.v1.LookupViewResponse
-	(*SubscribeViewRequest)(nil),  // 11: weir.v1.SubscribeViewRequest
-	(*SubscribeViewResponse)(nil), // 12: weir.v1.SubscribeViewResponse
-	(*GraphOperator)(nil),         // 13: weir.v1.GraphOperator
-	(*IncompleteResult)(nil),      // 14: weir.v1.IncompleteResult
+	(*StaleView)(nil),             // 6: weir.v1.StaleView
+	(*ViewSize)(nil),              // 7: weir.v1.ViewSize
+	(*ListViewsRequest)(nil),      // 8: weir.v1.ListViewsRequest
+	(*ListViewsResponse)(nil),     // 9: weir.v1.ListViewsResponse
+	(*LookupViewRequest)(nil),     // 10: weir.v1.LookupViewRequest
+	(*LookupViewResponse)(nil),    // 11: weir.v1.LookupViewResponse
+	(*SubscribeViewRequest)(nil),  // 12: weir.v1.SubscribeViewRequest
+	(*SubscribeViewResponse)(nil), // 13: weir.v1.SubscribeViewResponse
+	(*GraphOperator)(nil),         // 14: weir.v1.GraphOperator
+	(*IncompleteResult)(nil),      // 15: weir.v1.IncompleteResult
+	(*timestamppb.Timestamp)(nil), // 16: google.protobuf.Timestamp
 }
 var file_weir_v1_query_proto_depIdxs = []int32{
 	3,  // 0: weir.v1.RunQueryResponse.columns:type_name -> weir.v1.QueryColumn
-	13, // 1: weir.v1.RunQueryResponse.graph:type_name -> weir.v1.GraphOperator
-	14, // 2: weir.v1.RunQueryResponse.incomplete:type_name -> weir.v1.IncompleteResult
+	14, // 1: weir.v1.RunQueryResponse.graph:type_name -> weir.v1.GraphOperator
+	15, // 2: weir.v1.RunQueryResponse.incomplete:type_name -> weir.v1.IncompleteResult
 	3,  // 3: weir.v1.MaterializedView.columns:type_name -> weir.v1.QueryColumn
-	6,  // 4: weir.v1.MaterializedView.size:type_name -> weir.v1.ViewSize
-	5,  // 5: weir.v1.ListViewsResponse.views:type_name -> weir.v1.MaterializedView
-	14, // 6: weir.v1.LookupViewResponse.incomplete:type_name -> weir.v1.IncompleteResult
-	5,  // 7: weir.v1.SubscribeViewResponse.snapshot:type_name -> weir.v1.MaterializedView
-	14, // 8: weir.v1.SubscribeViewResponse.incomplete:type_name -> weir.v1.IncompleteResult
-	2,  // 9: weir.v1.QueryService.Run:input_type -> weir.v1.RunQueryRequest
-	0,  // 10: weir.v1.QueryService.DefineTables:input_type -> weir.v1.DefineTablesRequest
-	7,  // 11: weir.v1.QueryService.ListViews:input_type -> weir.v1.ListViewsRequest
-	9,  // 12: weir.v1.QueryService.LookupView:input_type -> weir.v1.LookupViewRequest
-	11, // 13: weir.v1.QueryService.SubscribeView:input_type -> weir.v1.SubscribeViewRequest
-	4,  // 14: weir.v1.QueryService.Run:output_type -> weir.v1.RunQueryResponse
-	1,  // 15: weir.v1.QueryService.DefineTables:output_type -> weir.v1.DefineTablesResponse
-	8,  // 16: weir.v1.QueryService.ListViews:output_type -> weir.v1.ListViewsResponse
-	10, // 17: weir.v1.QueryService.LookupView:output_type -> weir.v1.LookupViewResponse
-	12, // 18: weir.v1.QueryService.SubscribeView:output_type -> weir.v1.SubscribeViewResponse
-	14, // [14:19] is the sub-list for method output_type
-	9,  // [9:14] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	7,  // 4: weir.v1.MaterializedView.size:type_name -> weir.v1.ViewSize
+	6,  // 5: weir.v1.MaterializedView.stale:type_name -> weir.v1.StaleView
+	16, // 6: weir.v1.StaleView.since:type_name -> google.protobuf.Timestamp
+	5,  // 7: weir.v1.ListViewsResponse.views:type_name -> weir.v1.MaterializedView
+	15, // 8: weir.v1.LookupViewResponse.incomplete:type_name -> weir.v1.IncompleteResult
+	6,  // 9: weir.v1.LookupViewResponse.stale:type_name -> weir.v1.StaleView
+	5,  // 10: weir.v1.SubscribeViewResponse.snapshot:type_name -> weir.v1.MaterializedView
+	15, // 11: weir.v1.SubscribeViewResponse.incomplete:type_name -> weir.v1.IncompleteResult
+	6,  // 12: weir.v1.SubscribeViewResponse.stale:type_name -> weir.v1.StaleView
+	2,  // 13: weir.v1.QueryService.Run:input_type -> weir.v1.RunQueryRequest
+	0,  // 14: weir.v1.QueryService.DefineTables:input_type -> weir.v1.DefineTablesRequest
+	8,  // 15: weir.v1.QueryService.ListViews:input_type -> weir.v1.ListViewsRequest
+	10, // 16: weir.v1.QueryService.LookupView:input_type -> weir.v1.LookupViewRequest
+	12, // 17: weir.v1.QueryService.SubscribeView:input_type -> weir.v1.SubscribeViewRequest
+	4,  // 18: weir.v1.QueryService.Run:output_type -> weir.v1.RunQueryResponse
+	1,  // 19: weir.v1.QueryService.DefineTables:output_type -> weir.v1.DefineTablesResponse
+	9,  // 20: weir.v1.QueryService.ListViews:output_type -> weir.v1.ListViewsResponse
+	11, // 21: weir.v1.QueryService.LookupView:output_type -> weir.v1.LookupViewResponse
+	13, // 22: weir.v1.QueryService.SubscribeView:output_type -> weir.v1.SubscribeViewResponse
+	18, // [18:23] is the sub-list for method output_type
+	13, // [13:18] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_query_proto_init() }
@@ -1075,7 +1174,7 @@ func file_weir_v1_query_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_query_proto_rawDesc), len(file_weir_v1_query_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

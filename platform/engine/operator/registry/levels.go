@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/mirror"
+	"github.com/weirstream/weir/platform/record/connector/viewsource"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -81,7 +82,8 @@ func (c *connectorConfig) level(isSource bool) int {
 }
 
 func sourceLevel(c *connectorConfig) int {
-	return max(c.level(true), levelIf(c.SharedLog != "", catalog.LevelSharedLogs), levelIf(c.Options[connector.FailOnOverflow] != nil, catalog.LevelResync))
+	return max(c.level(true), levelIf(c.SharedLog != "", catalog.LevelSharedLogs), levelIf(c.Options[connector.FailOnOverflow] != nil, catalog.LevelResync),
+		levelIf(c.SharedLog != "" && c.Connector == viewsource.Name, catalog.LevelViewApplications))
 }
 
 func sinkLevel(c *connectorConfig) int {

@@ -38,6 +38,7 @@ type sharedLog struct {
 	consistentFrom  uint64 // that checkpoint; 0: it has not been taken
 	committed       atomic.Uint64
 
+	lastBarrier        uint64
 	bulk, previousBulk bool // whether this epoch and the previous one contain a bulk transaction
 }
 
@@ -139,6 +140,10 @@ func (l *sharedLog) poll(now int64) (bool, error) {
 		if b := t.Batch; b != nil && b.Origin != nil && !l.bulk { // Rows counts within a transaction
 			l.bulk = slices.ContainsFunc(b.Origin.Rows, func(n int32) bool { return n >= bulkTransactionRows })
 		}
+		if ctx := l.members[0].ctx; t.Awaited {
+			ctx.Meter.Ripe.Add(1)
+			ctx.Checkpoints.Request(operator.CheckpointRequest{After: max(l.lastBarrier, ctx.RestoredFrom)})
+		}
 		if err := l.members[t.Table].handleShared(t.Fetch, now); err != nil {
 			f.Release()
 			return false, err
@@ -184,6 +189,7 @@ func (l *sharedLog) barrier(b element.Barrier) {
 	for i, p := range l.progress.Positions() {
 		l.members[i].splits[0].Position = p
 	}
+	l.lastBarrier = b.ID
 	l.tables.barrier(b.ID)
 	l.clearRepairedLosses()
 	if l.progress.Snapshot == "" && l.consistentFrom == 0 {

@@ -82,6 +82,8 @@ type Optimizer struct {
 	Version planversion.Version
 	Batch   bool
 	Zone    string // the session time zone
+	// Materialized is set if the statement defines a materialized view.
+	Materialized bool
 	// Rows estimates the number of rows of a bounded table. It returns 0 if the size is unknown. If Rows is nil,
 	// joins keep their written order.
 	Rows func(*query.Table) float64

@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
@@ -43,7 +44,9 @@ SELECT COUNT(*) FROM revenue WHERE total > 1000;`,
 			}
 			return connector.SourceTraits{Mode: connector.Retract, Needs: connector.KeyColumns(v.Text("key"), columns)}, nil
 		},
-		Open: open,
+		Open:         open,
+		LogKey:       func(connector.Values) string { return "leader" },
+		Capabilities: connector.SourceCapabilities{Replay: connector.ReplayCheckpoint},
 	},
 }
 
@@ -89,6 +92,9 @@ type source struct {
 	key     []string
 	updates *schema.Schema
 	table   *schema.Schema
+
+	bound    *string // the cursor at which reading stops; nil if there is none
+	canSleep atomic.Bool
 }
 
 func open(_ context.Context, env connector.Env, v connector.Values, updates *schema.Schema) (connector.Source, error) {
@@ -103,6 +109,8 @@ func open(_ context.Context, env connector.Env, v connector.Values, updates *sch
 	return &source{server: server, view: v.Text("view"), key: connector.KeyColumns(v.Text("key"), table), updates: updates, table: table}, nil
 }
 
+const splitID = "changes"
+
 // position is the stored position of the only split.
 type position struct {
 	Cursor string `json:"cursor"`
@@ -112,21 +120,33 @@ type position struct {
 
 // Splits implements connector.Source.
 func (*source) Splits(context.Context) ([]connector.Split, error) {
-	return []connector.Split{{ID: "changes"}}, nil
+	return []connector.Split{{ID: splitID}}, nil
 }
 
 // Open implements connector.Source.
 func (s *source) Open(ctx context.Context, _ connector.Split, after connector.Position) (connector.Reader, error) {
-	var at position
+	at, err := s.resume(after)
+	if err != nil {
+		return nil, err
+	}
+	return newReader(ctx, s, at), nil
+}
+
+// resume returns the position from which the source can continue.
+func (s *source) resume(after connector.Position) (at position, err error) {
 	if after != nil {
 		if err := json.Unmarshal(after, &at); err != nil {
-			return nil, fmt.Errorf("cannot parse the read position for view %s: %w", s.view, err)
+			return at, fmt.Errorf("cannot parse the read position for view %s: %w", s.view, err)
 		}
 	}
 	if at.Columns != s.table.String() {
 		at = position{Columns: s.table.String()}
 	}
-	return newReader(ctx, s, at), nil
+	return at, nil
+}
+
+func (s *source) request(at position) *weirv1.FollowViewRequest {
+	return &weirv1.FollowViewRequest{View: s.view, Columns: s.table.String(), Key: s.key, Cursor: at.Cursor, Bound: s.bound}
 }
 
 // Close implements connector.Source.

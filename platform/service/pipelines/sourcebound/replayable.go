@@ -23,6 +23,8 @@ func Replayable(o *jobgraph.Operator) error {
 	case o.Kind != source.Kind:
 	case can.Replay == connector.NoReplay:
 		return fmt.Errorf("uses the connector %s, which cannot replay earlier records", c.Kind)
+	case can.Replay == connector.ReplayCheckpoint && source.SharedLogOf(o.Config) == "":
+		return errors.New("reads a view with an older plan, which cannot replay it; apply the unchanged file with --replan first")
 	case IsScan(o) && !IsBounded(o):
 		return fmt.Errorf("uses the connector %s in streaming mode, in which it cannot replay earlier records", c.Kind)
 	case can.CheckReplay != nil:

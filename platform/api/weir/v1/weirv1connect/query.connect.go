@@ -51,8 +51,8 @@ const (
 type QueryServiceClient interface {
 	// Run streams the rows of the single query in a SQL script. The first response contains the columns.
 	Run(context.Context, *connect.Request[v1.RunQueryRequest]) (*connect.ServerStreamForClient[v1.RunQueryResponse], error)
-	// DefineTables runs a script of definitions. Consecutive statements for tables, views, functions, models and catalogs are
-	// applied atomically. Each statement for a materialized view or a pipeline takes effect by itself.
+	// DefineTables runs a script of definitions. Consecutive statements for tables and views are applied atomically.
+	// Each other statement takes effect by itself.
 	DefineTables(context.Context, *connect.Request[v1.DefineTablesRequest]) (*connect.Response[v1.DefineTablesResponse], error)
 	// ListViews lists the materialized views of a namespace.
 	ListViews(context.Context, *connect.Request[v1.ListViewsRequest]) (*connect.Response[v1.ListViewsResponse], error)
@@ -146,8 +146,8 @@ func (c *queryServiceClient) SubscribeView(ctx context.Context, req *connect.Req
 type QueryServiceHandler interface {
 	// Run streams the rows of the single query in a SQL script. The first response contains the columns.
 	Run(context.Context, *connect.Request[v1.RunQueryRequest], *connect.ServerStream[v1.RunQueryResponse]) error
-	// DefineTables runs a script of definitions. Consecutive statements for tables, views, functions, models and catalogs are
-	// applied atomically. Each statement for a materialized view or a pipeline takes effect by itself.
+	// DefineTables runs a script of definitions. Consecutive statements for tables and views are applied atomically.
+	// Each other statement takes effect by itself.
 	DefineTables(context.Context, *connect.Request[v1.DefineTablesRequest]) (*connect.Response[v1.DefineTablesResponse], error)
 	// ListViews lists the materialized views of a namespace.
 	ListViews(context.Context, *connect.Request[v1.ListViewsRequest]) (*connect.Response[v1.ListViewsResponse], error)
