@@ -99,6 +99,12 @@ tasks:
     cmds:
       - go test ./platform/proof/e2e -run '^$' -bench Lookups -benchtime 50000x
 
+  bench:stack:
+    desc: Measure the latency of five layers of views, and a new view on a view with 10 million rows
+    cmds:
+      - go test ./platform/proof/e2e -run '^$' -bench ViewLayers -benchtime 30000x
+      - go test ./platform/proof/e2e -run '^$' -bench ViewOnLargeView -benchtime 1x
+
   bench:guests:
     desc: 'Compare the CPU time of guests with the latest release and with Wasmtime: task bench:guests -- go python'
     deps: [python, rust, typescript, 'guests:bench']

@@ -13,7 +13,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
-	"github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/service/query"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
