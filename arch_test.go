@@ -48,7 +48,7 @@ var layers = []string{
 
 	"platform/plan/planversion", "platform/plan/pipelinespec", "platform/plan/physical", "platform/plan/twophase", "platform/plan/lineage", "platform/plan/sql", "platform/plan/legacy", "platform/plan/sql/rules", "platform/plan/planner", "platform/plan/sqlfile", "platform/plan/plantest", "platform/plan/pipelinefile", "platform/plan/statefunfile", "platform/plan/frontend",
 
-	"platform/service/diagnose", "platform/service/usage", "platform/service/topics", "platform/service/history", "platform/service/pipelines", "platform/service/topicprogress", "platform/service/conntest", "platform/service/views", "platform/service/query", "platform/service/tables", "platform/service/savepoints", "platform/service/shadow", "platform/service/verify", "platform/service/stateedit", "platform/service/backup", "platform/service/statereader", "platform/service/workflows", "platform/service/gateway",
+	"platform/service/diagnose", "platform/service/usage", "platform/service/topics", "platform/service/history", "platform/service/pipelines", "platform/service/topicprogress", "platform/service/conntest", "platform/service/views", "platform/service/query", "platform/service/tables", "platform/service/definitions", "platform/service/savepoints", "platform/service/shadow", "platform/service/verify", "platform/service/stateedit", "platform/service/backup", "platform/service/statereader", "platform/service/workflows", "platform/service/gateway",
 
 	"platform/access/console", "platform/access/runtimes", "platform/access/modulefile", "platform/access/signin", "platform/access/provision", "platform/access/kubernetes", "platform/access/rpc", "platform/access/pgwire", "platform/access/cli", "platform/access/local",
 

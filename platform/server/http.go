@@ -52,7 +52,7 @@ func (s *process) serve() error {
 			return err
 		}
 		api := rpc.New(rpc.Deps{
-			Node: s.node, Topics: s.topics, Pipelines: s.pipelines, Savepoints: s.savepoints, State: s.state, Queries: s.queries, Views: s.views, Usage: usage.New(s.conn, s.options.Clock), Tables: s.tables, Trials: s.trials(), Shadows: s.shadows, Verifier: s.verifier, Functions: s.functions, Modules: s.modules, Version: s.options.Version,
+			Node: s.node, Topics: s.topics, Pipelines: s.pipelines, Savepoints: s.savepoints, State: s.state, Queries: s.queries, Views: s.views, Usage: usage.New(s.conn, s.options.Clock), Tables: s.definitions, Trials: s.trials(), Shadows: s.shadows, Verifier: s.verifier, Functions: s.functions, Modules: s.modules, Version: s.options.Version,
 			Checks: s.checks(), Metrics: metrics.Handler(s.snapshot), Closing: s.closing, Gate: s.gate(), Secrets: s.ring, Backup: s.backup, Store: s, Audit: s.audit, Cluster: s.clusterDeps(), Internal: s.internal(),
 			Console: console.Handler(web.Files()), SignIn: signIn, Router: &s.apiRoutes, Profiles: http.HandlerFunc(s.serveProfile),
 		})

@@ -19,6 +19,7 @@ func (s *process) servePostgres() error {
 	}
 	o := pgwire.Options{
 		Queries: s.queries.KeepNonFinite(), Version: s.options.Version, Log: s.log().With("part", "postgres"),
+		Define:    auditedDefinitions{s}.defineFrom,
 		Namespace: func(name string) bool { _, ok := s.node.View().Namespace(name); return ok },
 	}
 	if gate := s.gate(); gate != nil {

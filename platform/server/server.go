@@ -35,13 +35,13 @@ import (
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/remote"
 	"github.com/weirstream/weir/platform/record/connector/allowlist"
 	"github.com/weirstream/weir/platform/service/backup"
+	"github.com/weirstream/weir/platform/service/definitions"
 	"github.com/weirstream/weir/platform/service/gateway"
 	"github.com/weirstream/weir/platform/service/pipelines/components"
 	"github.com/weirstream/weir/platform/service/query"
 	"github.com/weirstream/weir/platform/service/savepoints"
 	"github.com/weirstream/weir/platform/service/shadow"
 	"github.com/weirstream/weir/platform/service/statereader"
-	"github.com/weirstream/weir/platform/service/tables"
 	"github.com/weirstream/weir/platform/service/topicprogress"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/service/usage"
@@ -114,7 +114,7 @@ type process struct {
 	state           *statereader.Service
 	views           *views.Service
 	queries         *query.Service
-	tables          *tables.Service
+	definitions     *definitions.Service
 	functions       *gateway.Gateway
 	census          workflows.Census
 	logs            *logbook.Book // of pipelines

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/access/modulefile"
 	"github.com/weirstream/weir/platform/control/controller"
 	"github.com/weirstream/weir/platform/service/backup"
+	"github.com/weirstream/weir/platform/service/definitions"
 	"github.com/weirstream/weir/platform/service/gateway"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/components"
@@ -61,7 +62,8 @@ func (s *process) services() error {
 	s.census.Reader = &workflows.Reader{Pipelines: s.pipelines.Service, State: s.state}
 	s.views = views.New(views.Options{Node: s.node, Blobs: s.blobs, List: s.pipelines.Views, Uses: s.pipelines.UsesOf, Incomplete: s.pipelines.Completeness.View, ManifestName: controller.ManifestName, Clock: s.options.Clock})
 	s.queries = s.answerQueries()
-	s.tables = tables.New(tables.Options{Node: s.node, Check: s.queries.Check, Views: s.pipelines.Views, Typing: s.pipelines.Typing(), Clock: s.options.Clock})
+	stored := tables.New(tables.Options{Module: s.pipelines.Deploy.Module, Node: s.node, Check: s.queries.Check, Views: s.pipelines.Views, Typing: s.pipelines.Typing(), Clock: s.options.Clock})
+	s.definitions = definitions.New(stored, s.pipelines.Deploy)
 	s.topics.SetUsers(s.pipelines.Users)
 	var err error
 	s.functions, err = gateway.New(gateway.Options{Tracer: s.tracer,
@@ -74,6 +76,7 @@ func (s *process) services() error {
 func (s *process) answerQueries() *query.Service {
 	o := s.queryOptions()
 	o.Topics, o.Views, o.Pipelines, o.Blobs, o.ManifestName, o.DumpState = s.topics, s.views, s.pipelines.Deploy, s.blobs, controller.ManifestName, s.state.Dump
+	o.Definitions = auditedDefinitions{s}
 	o.SystemTable = s.census.Reader.Table
 	return query.New(o)
 }

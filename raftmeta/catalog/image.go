@@ -102,7 +102,7 @@ func (im *image) state() (*State, error) {
 	load(&s.nodes, im.Nodes, func(n *Node) string { return n.ID }, &err)
 	load(&s.tokens, im.Tokens, func(t *Token) string { return t.ID }, &err)
 	load(&s.secrets, im.Secrets, func(c *Secret) string { return Key(c.Namespace, c.Name) }, &err)
-	load(&s.tables, im.Tables, func(t *Table) string { return Key(t.Namespace, t.Name) }, &err)
+	load(&s.tables, im.Tables, func(t *Table) string { return definitionKey(t.Namespace, t.Kind, t.Name) }, &err)
 	load(&s.revisions, im.Revisions, (*PastRevision).key, &err)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,9 @@
 package catalog
 
-import "iter"
+import (
+	"cmp"
+	"iter"
+)
 
 // Limits on persistent tables and views.
 const (
@@ -17,6 +20,15 @@ type Table struct {
 	Statement string `json:"statement"`
 	Created   int64  `json:"created"`
 	Changed   uint64 `json:"changed"`
+	// Kind is "function", "model" or "catalog" for those objects, each of which has its own names. It is empty otherwise.
+	Kind string `json:"kind,omitempty" level:"45"`
+}
+
+func definitionKey(namespace, kind, name string) string {
+	if kind != "" {
+		name = kind + ":" + name
+	}
+	return Key(namespace, name)
 }
 
 // DefineTables atomically creates, alters and drops tables in a namespace.
@@ -33,7 +45,8 @@ type TableChange struct {
 	// Statement is the new definition. An empty statement drops the table.
 	Statement string `json:"statement,omitempty"`
 	// Was is the Changed value of the table that is replaced, or 0 if there is none.
-	Was uint64 `json:"was,omitempty"`
+	Was  uint64 `json:"was,omitempty"`
+	Kind string `json:"kind,omitempty" level:"45"`
 }
 
 func (c *DefineTables) apply(tx *txn) error {
@@ -56,10 +69,10 @@ func (c *DefineTables) apply(tx *txn) error {
 }
 
 func (tx *txn) defineTable(at int64, namespace string, c *TableChange) error {
-	if err := checkName("table", c.Name); err != nil {
+	if err := checkName(cmp.Or(c.Kind, "table"), c.Name); err != nil {
 		return err
 	}
-	what, key := "define table "+c.Name, Key(namespace, c.Name)
+	what, key := "define table "+c.Name, definitionKey(namespace, c.Kind, c.Name)
 	old, ok := tx.tables.get(key)
 	if ok != (c.Was != 0) || ok && old.Changed != c.Was {
 		return refuse(ErrStale, "%s: the table was changed concurrently; retry", what)
@@ -75,7 +88,7 @@ func (tx *txn) defineTable(at int64, namespace string, c *TableChange) error {
 		tx.deleted(KindTable, key)
 		return nil
 	}
-	next := &Table{Namespace: namespace, Name: c.Name, View: c.View, Statement: c.Statement, Created: at, Changed: tx.Revision}
+	next := &Table{Namespace: namespace, Name: c.Name, Kind: c.Kind, View: c.View, Statement: c.Statement, Created: at, Changed: tx.Revision}
 	if ok {
 		next.Created = old.Created
 	}
@@ -86,10 +99,18 @@ func (tx *txn) defineTable(at int64, namespace string, c *TableChange) error {
 
 // Table returns a persistent table or view.
 func (s *State) Table(namespace, name string) (*Table, bool) {
-	return s.tables.get(Key(namespace, name))
+	return s.Definition(namespace, "", name)
 }
 
-// Tables yields a namespace's tables and views by name; an empty namespace means all.
+// Definition returns the persistent object with a Table.Kind and a name.
+func (s *State) Definition(namespace, kind, name string) (*Table, bool) {
+	if t, ok := s.tables.get(definitionKey(namespace, kind, name)); ok && t.Kind == kind {
+		return t, true
+	}
+	return nil, false
+}
+
+// Tables yields a namespace's definitions of all kinds; an empty namespace means all.
 func (s *State) Tables(namespace string) iter.Seq[*Table] {
 	return values(s.tables, prefix(namespace))
 }

@@ -41,14 +41,15 @@ With --follow, the query runs in streaming mode until Ctrl-C. In a terminal, upd
 rows are redrawn in place. Otherwise, the output is a changelog: +I is an insert, -U
 and +U are the old and new versions of an update, and -D is a delete.
 
-A script that contains only CREATE, ALTER and DROP statements changes the namespace's
-persistent tables and views. These are available to all queries and pipelines. In a
-script that also contains a query, CREATE TABLE applies only to that script.
+A script without a query changes the namespace's persistent tables, views, functions,
+models and catalogs. Each CREATE MATERIALIZED VIEW and INSERT INTO … SELECT in it
+starts a pipeline. In a script that contains a query, CREATE applies only to that
+script. In the shell, write CREATE PERSISTENT for a materialized view, a function, a
+model or a catalog.
 
 INSERT INTO … VALUES writes its rows exactly once, through a temporary pipeline.
 
-To run a query continuously and store its results, deploy it as a pipeline with weir
-pipeline apply FILE.sql.`,
+To run several statements in one pipeline, use weir pipeline apply FILE.sql.`,
 		Example: `  weir sql -e "SELECT city, COUNT(*) FROM clicks GROUP BY city"
   weir sql --follow -e "SELECT city, COUNT(*) FROM clicks GROUP BY city"
   weir sql -f report.sql -o json | jq .
@@ -67,8 +68,8 @@ pipeline apply FILE.sql.`,
 				return err
 			}
 			a.sqlFile = file
-			if !follow && frontend.OnlyCatalogDDL("", text) {
-				return a.defineTables(cmd.Context(), c, text)
+			if !follow && frontend.Definitions(text) != nil {
+				return a.defineTables(cmd.Context(), c, "", text)
 			}
 			for i, question := range frontend.SplitQueries(text) {
 				if i > 0 && o == formatTable {

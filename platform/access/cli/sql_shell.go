@@ -170,7 +170,7 @@ var lasting = map[string]bool{"CREATE": true, "SET": true, "DROP": true, "ALTER"
 // run executes one statement. A table definition or a setting is validated by the server immediately, and then kept for
 // later statements.
 func (s *session) run(text string) bool {
-	if frontend.OnlyCatalogDDL(s.kept, text) {
+	if frontend.DefinesInSession(s.kept, text) {
 		return s.define(text)
 	}
 	if !isLasting(text) {
@@ -183,7 +183,7 @@ func (s *session) run(text string) bool {
 	s.hold(text)
 	if statements, _ := syntax.Parse(text); len(statements) == 1 {
 		if v, ok := statements[0].(*syntax.CreateView); ok && v.Materialized {
-			s.app.caution("this view exists only in the current session, and no pipeline maintains it", "to keep it, save the script and run weir pipeline apply FILE.sql")
+			s.app.caution("this view exists only in the current session, and no pipeline maintains it", "to keep it, use CREATE PERSISTENT MATERIALIZED VIEW")
 		}
 	}
 	return true
@@ -192,7 +192,9 @@ func (s *session) run(text string) bool {
 // define runs DDL on persistent tables, and reloads their names.
 func (s *session) define(text string) bool {
 	s.app.before = 0
-	if err := s.app.defineTables(s.cmd.Context(), s.c, text); err != nil {
+	ctx, cancel := signal.NotifyContext(s.cmd.Context(), os.Interrupt, syscall.SIGTERM)
+	defer cancel()
+	if err := s.app.defineTables(ctx, s.c, s.kept, text); err != nil {
 		s.report(err)
 		return false
 	}

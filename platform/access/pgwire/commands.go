@@ -74,7 +74,7 @@ func (c *session) understand(s *dialect.Statement, arguments []syntax.Argument) 
 		}}, nil
 	case first == "DEALLOCATE":
 		return &meaning{tag: "DEALLOCATE", command: func() error { return c.deallocate(s.Values()) }}, nil
-	case first == "SHOW" && !slices.Contains([]string{"TABLES", "VIEWS", "FUNCTIONS", "CREATE"}, second):
+	case first == "SHOW" && !slices.Contains([]string{"TABLES", "VIEWS", "FUNCTIONS", "CREATE", "MATERIALIZED", "PIPELINES", "JOBS", "MODELS", "CATALOGS", "USER"}, second):
 		return c.show(s.Values())
 	case first == "DECLARE":
 		return c.declare(s, arguments)
@@ -85,9 +85,9 @@ func (c *session) understand(s *dialect.Statement, arguments []syntax.Argument) 
 	case first == "CLOSE":
 		return &meaning{tag: "CLOSE CURSOR", command: func() error { return c.closeCursor(s.Values()) }}, nil
 	case slices.Contains(writes, first):
-		return nil, &refusal{code: readOnly, text: first + " is not allowed: the PostgreSQL port is read-only", hint: "create tables with weir sql, and materialized views with weir pipeline apply FILE.sql"}
+		return c.definition(s)
 	case !slices.Contains([]string{"SELECT", "WITH", "VALUES", "EXPLAIN", "SHOW", "DESCRIBE", "DESC"}, first):
-		return nil, &refusal{code: notSupported, text: first + " is not supported", hint: "the PostgreSQL port only runs queries"}
+		return nil, &refusal{code: notSupported, text: first + " is not supported", hint: "the PostgreSQL port only runs queries and definitions"}
 	case s.Defines(typeInformationQuery):
 		return typeInformation(arguments), nil
 	case s.Empty():

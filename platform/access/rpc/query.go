@@ -6,15 +6,15 @@ import (
 	"connectrpc.com/connect"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/service/definitions"
 	"github.com/weirstream/weir/platform/service/query"
-	"github.com/weirstream/weir/platform/service/tables"
 	"github.com/weirstream/weir/platform/service/views"
 )
 
 // queryHandler implements QueryService.
 type queryHandler struct {
 	query  *query.Service
-	tables *tables.Service
+	tables *definitions.Service
 	views  *views.Service
 }
 

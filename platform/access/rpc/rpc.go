@@ -21,13 +21,13 @@ import (
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/service/backup"
 	"github.com/weirstream/weir/platform/service/conntest"
+	"github.com/weirstream/weir/platform/service/definitions"
 	"github.com/weirstream/weir/platform/service/gateway"
 	"github.com/weirstream/weir/platform/service/pipelines/components"
 	"github.com/weirstream/weir/platform/service/query"
 	"github.com/weirstream/weir/platform/service/savepoints"
 	"github.com/weirstream/weir/platform/service/shadow"
 	"github.com/weirstream/weir/platform/service/statereader"
-	"github.com/weirstream/weir/platform/service/tables"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/service/usage"
 	"github.com/weirstream/weir/platform/service/verify"
@@ -53,14 +53,14 @@ type Deps struct {
 	Pipelines  *components.Components
 	Savepoints *savepoints.Service
 	State      *statereader.Service
-	Queries    *query.Service    // nil: nothing answers SQL
-	Tables     *tables.Service   // with Queries
-	Views      *views.Service    // with Queries
-	Trials     *conntest.Service // nil: connectors cannot be tried
-	Shadows    *shadow.Service   // nil: shadow runs are not available
-	Verifier   *verify.Service   // nil: verification is not available
-	Functions  *gateway.Gateway  // nil: nothing answers for functions
-	Usage      *usage.Service    // nil: nobody knows what pipelines use
+	Queries    *query.Service       // nil: nothing answers SQL
+	Tables     *definitions.Service // with Queries
+	Views      *views.Service       // with Queries
+	Trials     *conntest.Service    // nil: connectors cannot be tried
+	Shadows    *shadow.Service      // nil: shadow runs are not available
+	Verifier   *verify.Service      // nil: verification is not available
+	Functions  *gateway.Gateway     // nil: nothing answers for functions
+	Usage      *usage.Service       // nil: nobody knows what pipelines use
 	Modules    *modules.Store
 	Version    string
 	Gate       *Gate // nil: everybody may everything

@@ -14,10 +14,21 @@ import (
 // Tables returns the statement that creates a persistent table or view, or an empty string.
 type Tables func(name string) string
 
-// WithDefinitions appends the current definitions of the persistent tables and views that a script uses,
-// so later catalog changes do not affect it. Positions in the script do not change.
-func WithDefinitions(text []byte, tables Tables) []byte {
+// WithDefinitions appends the current definitions of the persistent objects that a script uses, and those of extra, so later
+// catalog changes do not affect it. Positions in the script do not change.
+func WithDefinitions(text []byte, tables Tables, objects Objects, extra ...syntax.Object) []byte {
 	statements, errs := syntax.Parse(string(text)) // including any byte order mark
+	declared := &declarations{objects: objects, known: map[syntax.Object]bool{}}
+	for _, s := range statements {
+		if d := DefinitionOf(s); d.Kind != "" {
+			declared.known[syntax.ObjectNamed(d.Kind, d.Name().Text)] = true
+		} else if database, ok := s.(*syntax.Database); ok {
+			declared.known[syntax.ObjectNamed(KindCatalog, database.Name.Text)] = true
+		}
+	}
+	if declared.add(append(syntax.Mentions(string(text)), extra...)); len(declared.statements) > 0 {
+		statements, errs = declared.parse(string(text))
+	}
 	if len(errs) > 0 {
 		return text // the errors are reported when the script is compiled
 	}
@@ -36,12 +47,13 @@ func WithDefinitions(text []byte, tables Tables) []byte {
 			}
 			known[name] = true
 			if statement := tables(name); statement != "" {
-				more, _ := syntax.Parse(statement) // it was validated when it was created
+				declared.add(syntax.Mentions(statement))
+				more, _ := declared.parse(statement) // it was validated when it was created
 				statements, found = append(statements, more...), append(found, statement)
 			}
 		}
 	}
-	if len(found) == 0 {
+	if found = append(found, declared.statements...); len(found) == 0 {
 		return text
 	}
 	if hasDatabases {
@@ -90,8 +102,8 @@ func isCatalog(s syntax.Statement) bool {
 	return ok
 }
 
-// heading matches the start of a statement that creates a persistent table or view.
-var heading = regexp.MustCompile("^CREATE (TABLE|VIEW) `([^`]*)`")
+// heading matches the start of a statement that creates a persistent object.
+var heading = regexp.MustCompile("^(?:CREATE|DECLARE)(?: AGGREGATE)? (TABLE|VIEW|FUNCTION|MODEL|CATALOG) `?([\\w-]+)")
 
 // AttributeProblems attributes problems in the appended definitions to their tables.
 func AttributeProblems(text, completed []byte, problems []pipelinespec.Problem) []pipelinespec.Problem {
@@ -144,7 +156,7 @@ func OnlyCatalogDDL(before, text string) bool {
 				return false
 			}
 		case *syntax.Drop:
-			if s.What == "FUNCTION" || s.Temporary || own[s.Name[len(s.Name)-1].Text] {
+			if s.What != "TABLE" && s.What != "VIEW" || s.Temporary || own[s.Name[len(s.Name)-1].Text] {
 				return false
 			}
 		default:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
 var catalog = map[string]string{
@@ -18,7 +19,7 @@ var catalog = map[string]string{
 }
 
 func completed(text string) string {
-	return string(frontend.WithDefinitions([]byte(text), func(name string) string { return catalog[name] }))
+	return string(frontend.WithDefinitions([]byte(text), func(name string) string { return catalog[name] }, func(syntax.Object) string { return "" }))
 }
 
 // A script receives the definitions that it uses, transitively. Its own tables take precedence.

@@ -68,6 +68,7 @@ func functionsOf(text []byte) []*syntax.CreateFunction {
 			out = append(out, f)
 		}
 	}
+	slices.SortFunc(out, func(a, b *syntax.CreateFunction) int { return a.From - b.From }) // DECLARE is parsed first
 	return out
 }
 

@@ -113,15 +113,6 @@ func (cs *catalogs) add(s *syntax.Catalog) *syntax.Error {
 	return err
 }
 
-func (cs catalogs) show() *Answer {
-	names := []string{"default_catalog"}
-	for _, c := range cs {
-		names = append(names, c.Name.Text)
-	}
-	slices.Sort(names)
-	return &Answer{Columns: []string{"catalog"}, Rows: slices.Collect(slices.Chunk(slices.Compact(names), 1))}
-}
-
 // newTable returns the table of a definition. A streaming query reads the changes of a catalog's table, and a batch
 // query reads its current rows.
 func (r *reader) newTable(s *syntax.CreateTable) *table {

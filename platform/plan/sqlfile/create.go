@@ -129,6 +129,8 @@ func (r *reader) drop(s *syntax.Drop) *syntax.Error {
 	name := s.Name[len(s.Name)-1]
 	t := r.tables[name.Text]
 	switch {
+	case what[s.What] == "":
+		return refuse(s, definitionHint, "DROP %s is not supported in a query or a pipeline", s.What)
 	case s.What == "TABLE" && t != nil && t.definition != nil:
 		r.forget(name.Text)
 	case s.What == "VIEW" && r.views[name.Text] != nil:

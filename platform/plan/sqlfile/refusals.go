@@ -11,17 +11,13 @@ import (
 
 // elsewhere contains the alternatives to unsupported Flink statements. The longest matching prefix applies.
 var elsewhere = []struct{ words, hint string }{
-	{"DROP CATALOG", "a catalog exists only for the duration of its script; remove the statement"},
 	{"DESCRIBE CATALOG", "SHOW TABLES lists the contents of the catalog"},
 	{"ALTER DATABASE", "databases have no options; remove the statement"},
 	{"CREATE MATERIALIZED TABLE", "use CREATE MATERIALIZED VIEW name AS SELECT …"},
 	{"ALTER MATERIALIZED TABLE", "edit the query of the view, and apply its pipeline again"},
 	{"DROP MATERIALIZED TABLE", "weir pipeline delete NAME drops the views of a pipeline"},
-	{"DROP MATERIALIZED VIEW", "remove the view from its pipeline's script and apply the script again, or run weir pipeline delete NAME"},
-	{"SHOW MATERIALIZED", "use SHOW VIEWS"},
-	{"ALTER MODEL", "a model belongs to its script; edit its CREATE MODEL statement"},
-	{"DROP MODEL", "a model belongs to its script; remove its CREATE MODEL statement"},
-	{"SHOW MODELS", "a model belongs to the script that creates it"},
+	{"SHOW MATERIALIZED", "use SHOW MATERIALIZED VIEWS"},
+	{"ALTER MODEL", "use CREATE OR REPLACE MODEL"},
 	{"CREATE SYSTEM FUNCTION", "use CREATE FUNCTION name LANGUAGE WASM AS 'module.wasm#function'"},
 	{"ALTER FUNCTION", "use CREATE FUNCTION with the new definition"},
 	{"INSERT OVERWRITE", "empty the destination and use INSERT INTO, or rebuild a topic with weir pipeline apply FILE --backfill"},
@@ -38,7 +34,6 @@ var elsewhere = []struct{ words, hint string }{
 	{"ADD JAR", "user-defined functions are Wasm modules: weir module push FILE.wasm, then CREATE FUNCTION"},
 	{"REMOVE JAR", "use weir module delete NAME"},
 	{"SHOW JARS", "use weir module list"},
-	{"SHOW JOBS", "use weir pipeline list"},
 	{"DESCRIBE JOB", "use weir pipeline status NAME"},
 	{"STOP JOB", "use weir pipeline stop NAME; weir savepoint create NAME saves its state"},
 	{"SHOW PARTITIONS", "use SELECT DISTINCT on the PARTITIONED BY columns"},

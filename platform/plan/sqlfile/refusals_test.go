@@ -8,14 +8,14 @@ import (
 // Unsupported Flink statements are rejected by name, with a hint.
 func TestUnsupportedFlinkStatementsAreRejectedWithAHint(t *testing.T) {
 	for sql, want := range map[string]string{
-		"DROP CATALOG c": "DROP CATALOG is not supported; a catalog exists only for the duration of its script",
+		"DROP CATALOG c": "DROP CATALOG is not supported in a query or a pipeline; run the statement with weir sql, in a script without queries",
 		"USE shop":       "database shop not found; add CREATE DATABASE shop",
 		"CREATE TEMPORARY SYSTEM FUNCTION f AS 'com.example.F'":                "CREATE SYSTEM FUNCTION is not supported; use CREATE FUNCTION",
 		"CREATE MATERIALIZED TABLE t FRESHNESS = INTERVAL '1' DAY AS SELECT 1": "CREATE MATERIALIZED TABLE is not supported; use CREATE MATERIALIZED VIEW",
 		"INSERT OVERWRITE t SELECT 1":                                          "INSERT OVERWRITE is not supported; empty the destination",
 		"UPDATE t SET a = 1":                                                   "UPDATE is not supported; records are immutable",
 		"DELETE FROM t":                                                        "DELETE is not supported; records are immutable",
-		"SHOW JOBS":                                                            "SHOW JOBS is not supported; use weir pipeline list",
+		"SHOW JOBS":                                                            "SHOW JOBS is not supported outside an ad hoc query; run the statement with weir sql",
 		"STOP JOB 'x' WITH SAVEPOINT":                                          "STOP JOB is not supported; use weir pipeline stop",
 		"ADD JAR 'x.jar'":                                                      "ADD JAR is not supported; user-defined functions are Wasm modules",
 		"EXPLAIN ESTIMATED_COST SELECT 1":                                      "EXPLAIN options are not supported; use plain EXPLAIN",

@@ -59,14 +59,14 @@ func (r *reader) checkScriptSettings(statements []syntax.Statement) {
 
 func (o *options) timeZone() string { return cmp.Or(o.zone, "UTC") }
 
-// addsQuery is isQuery, except that an ad hoc query treats a materialized view as an ordinary view.
+// addsQuery is IsQuery, except that an ad hoc query treats a materialized view as an ordinary view.
 func (r *reader) addsQuery(s syntax.Statement) bool {
 	_, isView := s.(*syntax.CreateView)
-	return isQuery(s) && !(isView && r.options.asks)
+	return IsQuery(s) && !(isView && r.options.asks)
 }
 
-// isQuery reports whether a statement adds a query to the pipeline.
-func isQuery(s syntax.Statement) bool {
+// IsQuery reports whether a statement adds a query to the pipeline.
+func IsQuery(s syntax.Statement) bool {
 	switch s := s.(type) {
 	case *syntax.Insert, *syntax.Show, *syntax.Mirror:
 		return true

@@ -61,9 +61,10 @@ func (r *reader) answer(s *syntax.Look) *syntax.Error {
 		return refuse(s, "run the statements separately", "only one statement in a script can return rows")
 	}
 	switch s.What {
-	case "CATALOGS":
-		r.script.Answer = r.catalogs.show()
-		return nil
+	case "CATALOGS", "USER FUNCTIONS", "MODELS", "PIPELINES", "JOBS", "MATERIALIZED VIEWS", "CREATE MATERIALIZED VIEW":
+		var err *syntax.Error
+		r.script.Answer, err = r.showDefinitions(s)
+		return err
 	case "CURRENT CATALOG":
 		r.script.Answer = &Answer{Columns: []string{"catalog"}, Rows: [][]string{{"default_catalog"}}}
 		return nil
@@ -99,12 +100,6 @@ func (r *reader) answer(s *syntax.Look) *syntax.Error {
 		}
 		for _, name := range slices.Sorted(maps.Keys(r.functions)) {
 			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{name, "", "User-defined function.", ""})
-		}
-		return nil
-	case "USER FUNCTIONS":
-		r.script.Answer = &Answer{Columns: []string{"function"}}
-		for _, name := range slices.Sorted(maps.Keys(r.functions)) {
-			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{r.functions[name].Name})
 		}
 		return nil
 	case "SETTINGS":
@@ -146,7 +141,7 @@ func (r *reader) describe(s *syntax.Look) *syntax.Error {
 	}
 	t := r.tables[name.Text]
 	if s.View && t.kept != "" {
-		return refuse(name, "weir pipeline status PIPELINE --file prints the script; SHOW CREATE TABLE prints a table that reads the view", "cannot show the definition of materialized view %s, because it is stored in the script of the view's pipeline", name.Text)
+		return refuse(name, "use SHOW CREATE MATERIALIZED VIEW", "cannot show the definition of materialized view %s with SHOW CREATE VIEW", name.Text)
 	}
 	if s.What == "CREATE" {
 		r.script.Answer = &Answer{Columns: []string{"statement"}, Rows: [][]string{{t.text()}}}

@@ -175,6 +175,20 @@ func Position(text string, at syntax.Span) pipelinespec.Pos {
 	return pipelinespec.Pos{Line: line + 1, Column: utf8.RuneCountInString(before[strings.LastIndexByte(before, '\n')+1:]) + 1}
 }
 
+// Offset is the inverse of Position. It returns the length of the text for a position outside it.
+func Offset(text string, pos pipelinespec.Pos) int {
+	line, column := 1, 1
+	for i, r := range text {
+		if line == pos.Line && column == pos.Column {
+			return i
+		}
+		if column++; r == '\n' {
+			line, column = line+1, 1
+		}
+	}
+	return len(text)
+}
+
 func refuse(at syntax.Node, hint, format string, args ...any) *syntax.Error {
 	return &syntax.Error{Span: at.At(), Message: fmt.Sprintf(format, args...), Hint: hint}
 }
@@ -192,7 +206,13 @@ func (r *reader) statement(s syntax.Statement) {
 			return // it may call the function
 		}
 	}
+	if err = r.resolveDialect(s); err != nil {
+		r.problem(err)
+		return
+	}
 	switch s := s.(type) {
+	case *syntax.Persistent, *syntax.CreatePipeline:
+		err = refuse(s, definitionHint, "a persistent definition cannot be part of a query or a pipeline")
 	case *syntax.Set:
 		err = r.set(s)
 	case *syntax.CreateTable:

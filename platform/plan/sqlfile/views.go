@@ -16,6 +16,8 @@ import (
 func (r *reader) materialize(s *syntax.CreateView) *syntax.Error {
 	name := s.Name[len(s.Name)-1]
 	switch {
+	case s.Cascade:
+		return refuse(s, "use weir pipeline apply --cascade", "CASCADE is not supported in a query or a pipeline")
 	case !pipelinespec.ValidName(name.Text):
 		return refuse(name, "use letters, digits, _ and -, starting with a letter", "invalid materialized view name %q", name.Text)
 	case r.views[name.Text] != nil || r.tables[name.Text] != nil:

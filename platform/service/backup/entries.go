@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -106,16 +107,16 @@ const secretsHint = "start the server with the key file of the cluster that was 
 	"directory), or skip secrets with --without-secrets"
 
 func (p *plan) table(t *archive.Table) {
-	old, ok := p.view.Table(t.Namespace, t.Name)
+	old, ok := p.view.Definition(t.Namespace, t.Kind, t.Name)
 	switch {
 	case !ok:
-		p.add("table", t.Namespace, t.Name, doneMade, step{command: func() catalog.Command {
-			return &catalog.DefineTables{At: p.now(), Namespace: t.Namespace, Tables: []catalog.TableChange{{Name: t.Name, View: t.View, Statement: t.Statement}}}
+		p.add(cmp.Or(t.Kind, "table"), t.Namespace, t.Name, doneMade, step{command: func() catalog.Command {
+			return &catalog.DefineTables{At: p.now(), Namespace: t.Namespace, Tables: []catalog.TableChange{{Name: t.Name, Kind: t.Kind, View: t.View, Statement: t.Statement}}}
 		}})
 	case old.Statement != t.Statement || old.View != t.View:
-		p.clash("table", catalog.Key(t.Namespace, t.Name), "its statement differs")
+		p.clash(cmp.Or(t.Kind, "table"), catalog.Key(t.Namespace, t.Name), "its statement differs")
 	default:
-		p.add("table", t.Namespace, t.Name, doneThere, step{})
+		p.add(cmp.Or(t.Kind, "table"), t.Namespace, t.Name, doneThere, step{})
 	}
 }
 

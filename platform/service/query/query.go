@@ -78,6 +78,8 @@ type Options struct {
 	Limits func(namespace string) catalog.MemoryLimits
 	// ReadTokenRequests reports whether a namespace lets read tokens call models and endpoints. Nil means that none does.
 	ReadTokenRequests func(namespace string) bool
+	// Definitions runs the scripts that contain no query. It can be nil.
+	Definitions Definitions
 	// Dispatch runs a job on a worker, or returns ErrNotStarted.
 	Dispatch func(ctx context.Context, job *Job, send Send) error
 }
@@ -101,6 +103,9 @@ func (s *Service) Run(ctx context.Context, r *weirv1.RunQueryRequest, send func(
 		if rows := lookup(ctx, r.GetNamespace(), nil); rows != nil {
 			return send(rows)
 		}
+	}
+	if s.options.Definitions != nil && !r.GetFollow() && frontend.Definitions(r.GetSql()) != nil {
+		return s.define(ctx, r, send)
 	}
 	leave, err := s.running.enter(ctx, topics.Namespace(r.GetNamespace()))
 	if err != nil {
@@ -192,7 +197,7 @@ func (s *Service) planMetered(meter *budget.Meter, r *weirv1.RunQueryRequest, ta
 		}
 	}
 	typed := frontend.Typed([]byte(r.GetSql()), tables.Module)
-	whole := frontend.WithDefinitions(typed, tables.lasting)
+	whole := frontend.WithDefinitions(typed, tables.lasting, tables.object, tables.parsedObjects()...)
 	refused := func(problems []pipelinespec.Problem) error {
 		return &pipelines.ProblemsError{Problems: frontend.AttributeProblems(typed, whole, problems)}
 	}

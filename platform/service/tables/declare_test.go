@@ -8,13 +8,13 @@ import (
 )
 
 // apply applies a script from a file with the given name.
-func (u *user) apply(name, script string) string {
+func (u *user) apply(name, script string, flags ...string) string {
 	u.t.Helper()
 	file := filepath.Join(u.t.TempDir(), name)
 	if err := os.WriteFile(file, []byte(script), 0o600); err != nil {
 		u.t.Fatal(err)
 	}
-	return u.weir("pipeline", "apply", file)
+	return u.weir(append([]string{"pipeline", "apply", file}, flags...)...)
 }
 
 func TestAPipelineReadsAViewByNameOrByItsDeclaration(t *testing.T) {

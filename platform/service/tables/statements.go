@@ -41,10 +41,10 @@ func kind(view bool) string {
 	return "table"
 }
 
-// elsewhere rejects a name in another database.
-func elsewhere(path []syntax.Name) error {
+// CheckDatabase rejects a name in another database.
+func CheckDatabase(path []syntax.Name, namespace string) error {
 	for _, part := range path[:len(path)-1] {
-		if name := strings.ToLower(part.Text); name != "default_catalog" && name != "default_database" {
+		if name := strings.ToLower(part.Text); name != "default_catalog" && name != "default_database" && name != "public" && part.Text != namespace {
 			return refuse(part, "each namespace is a separate database; use weir sql --namespace NAME", "database %s not found", part.Text)
 		}
 	}
@@ -52,7 +52,7 @@ func elsewhere(path []syntax.Name) error {
 }
 
 func (d *drafts) statement(s syntax.Statement) error {
-	if err := elsewhere(path(s)); err != nil {
+	if err := CheckDatabase(path(s), d.namespace); err != nil {
 		return err
 	}
 	switch s := s.(type) {
@@ -61,16 +61,13 @@ func (d *drafts) statement(s syntax.Statement) error {
 			return d.createTable(s)
 		}
 	case *syntax.CreateView:
-		switch {
-		case s.Materialized:
-			return refuse(s, "create it with weir pipeline apply FILE.sql", "a materialized view must be part of a pipeline")
-		case !s.Temporary:
+		if !s.Materialized && !s.Temporary {
 			return d.createView(s)
 		}
 	case *syntax.Alter:
 		return d.alter(s)
 	case *syntax.Drop:
-		if s.What != "FUNCTION" && !s.Temporary {
+		if (s.What == "TABLE" || s.What == "VIEW") && !s.Temporary {
 			return d.drop(s)
 		}
 	}
@@ -108,6 +105,9 @@ func (d *drafts) createView(s *syntax.CreateView) error {
 	}
 	if err := d.check(d.alone(s), name.Text); err != nil {
 		return err
+	}
+	if s.Query.Embedded != nil {
+		d.level = catalog.LevelViewApplications
 	}
 	return d.make(name, s.String(), s.Replace, true)
 }
@@ -161,13 +161,13 @@ func (d *drafts) find(name syntax.Name, view, ifPresent bool) (string, error) {
 	materialized, _ := d.service.options.Views(d.ctx, d.namespace) // only for the hint, so a partial list is enough
 	for _, v := range materialized {
 		if v.Name == name.Text {
-			return "", refuse(name, "change it in the pipeline's script and apply the script again, or run weir pipeline delete "+v.Pipeline.Name,
+			return "", refuse(name, "use DROP MATERIALIZED VIEW or CREATE OR REPLACE MATERIALIZED VIEW, or apply the pipeline's file again",
 				"%s is a materialized view of pipeline %s", name.Text, v.Pipeline.Name)
 		}
 	}
 	var names []string
 	for t := range d.view.Tables(d.namespace) {
-		if t.View == view {
+		if t.Kind == "" && t.View == view {
 			names = append(names, t.Name)
 		}
 	}

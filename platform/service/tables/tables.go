@@ -1,4 +1,4 @@
-// Package tables creates, alters and drops persistent SQL tables and views.
+// Package tables creates, alters and drops persistent SQL tables, views, functions, models and catalogs.
 package tables
 
 import (
@@ -12,6 +12,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -32,6 +33,7 @@ type Options struct {
 	// name is in the catalog.
 	Views  func(ctx context.Context, namespace string) ([]pipelines.View, error)
 	Typing sync.Locker
+	Module func(ctx context.Context, namespace, name string) (planner.Module, bool)
 	Clock  func() time.Time
 }
 
@@ -73,6 +75,7 @@ type drafts struct {
 	changed   map[string]*catalog.TableChange
 	order     []string // of their names
 	done      []string
+	level     int // the catalog level that the syntax of the statements requires
 }
 
 // table returns the current draft of a table or view, or nil if it does not exist.
@@ -155,7 +158,7 @@ func (d *drafts) keep() error {
 		return err
 	}
 	node := d.service.options.Node
-	if err := node.Raise(d.ctx, catalog.Needs(c)); err != nil {
+	if err := node.Raise(d.ctx, max(d.level, catalog.Needs(c))); err != nil {
 		return fmt.Errorf("define tables: %w", err)
 	}
 	_, err := node.Propose(d.ctx, c)

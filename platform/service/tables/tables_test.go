@@ -29,7 +29,7 @@ func start(t *testing.T, dir string) (*user, server.Server) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	s, err := server.Start(ctx, server.Options{DataDir: dir, Listen: "127.0.0.1:0", LogBytes: 1 << 30})
+	s, err := server.Start(ctx, server.Options{DataDir: dir, Listen: "127.0.0.1:0", Postgres: "127.0.0.1:0", LogBytes: 1 << 30})
 	if err != nil {
 		t.Fatal(err)
 	}

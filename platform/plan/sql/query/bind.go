@@ -66,10 +66,11 @@ type Binder struct {
 	collations        map[string]Collation // by column ID; empty until a table has one
 	ignoresCollations bool
 
-	postgres bool // see syntax.Query
-	used     map[string]bool
-	numbered map[string]int // the highest number that a name was given
-	common   []commonTable  // of WITH, the innermost last
+	postgres      bool // see syntax.Query
+	postgresViews int  // the number of views around the query that set postgres
+	used          map[string]bool
+	numbered      map[string]int // the highest number that a name was given
+	common        []commonTable  // of WITH, the innermost last
 	// selecting is the query whose FROM clause is being bound.
 	selecting  *syntax.Select
 	depth      int                          // the nesting depth of queries

@@ -13,7 +13,14 @@ import (
 // between decimals of different scales, and for local times that are ambiguous.
 
 // followsPostgres reports whether PostgreSQL's rules apply. They do not apply in the definition of a view.
-func (b *Binder) followsPostgres() bool { return b.postgres && len(b.within) == 0 }
+func (b *Binder) followsPostgres() bool { return b.postgres && len(b.within) == b.postgresViews }
+
+// enterPostgres switches to PostgreSQL's rules for the query of a definition, until leave is called.
+func (b *Binder) enterPostgres() (leave func()) {
+	postgres, views := b.postgres, b.postgresViews
+	b.postgres, b.postgresViews = true, len(b.within)
+	return func() { b.postgres, b.postgresViews = postgres, views }
+}
 
 // coerce converts a value that meets another type, with one of the coercion functions of package expr. Outside
 // PostgreSQL's dialect, and in the definition of a view, it returns the value.

@@ -11,6 +11,9 @@ import (
 )
 
 func (b *Binder) query(q *syntax.Query, outer *scope) *Relation {
+	if q.Embedded != nil {
+		defer b.enterPostgres()()
+	}
 	before := b.common
 	b.depth++
 	defer func() { b.common, b.depth = before, b.depth-1 }()

@@ -48,8 +48,10 @@ func ParseMetered(s string, meter *budget.Meter) ([]Statement, []*Error) {
 }
 
 func (p *parser) script() (out []Statement, errs []*Error) {
+	out, errs = p.declarations()
 	for p.here().kind != atEnd {
-		if p.eat(";") {
+		if p.is(";") || p.atDeclaration() {
+			p.skip()
 			continue
 		}
 		p.qualifiers.startStatement()

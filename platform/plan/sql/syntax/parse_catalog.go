@@ -15,6 +15,8 @@ type Catalog struct {
 	Options []Option
 	// Tables are the tables that the script references, in the order of their first reference.
 	Tables []CatalogTable
+
+	Replace, IfMissing, Temporary bool
 }
 
 // CatalogTable is a reference to a table of a catalog.
@@ -43,9 +45,9 @@ func (c *Catalog) Qualified(t *CatalogTable) string {
 	return name
 }
 
-func (p *parser) createCatalog(from Span) Statement {
+func (p *parser) createCatalog(from Span, replace, temporary bool) Statement {
 	ifMissing := p.eat("IF", "NOT", "EXISTS")
-	c := &Catalog{Name: p.name("a catalog")}
+	c := &Catalog{Name: p.name("a catalog"), Replace: replace, IfMissing: ifMissing, Temporary: temporary}
 	p.comment()
 	p.expect("WITH")
 	c.Options = p.options()

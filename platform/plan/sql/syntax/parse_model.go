@@ -5,14 +5,15 @@ type CreateModel struct {
 	sentence
 	Name          Name
 	IfMissing     bool
+	Temporary     bool
 	Replace       bool
 	Input, Output []ColumnDefinition
 	Options       []Option
 }
 
 // createModel parses what follows CREATE [OR REPLACE] [TEMPORARY] MODEL.
-func (p *parser) createModel(from Span, replace bool) Statement {
-	m := &CreateModel{Replace: replace, IfMissing: p.eat("IF", "NOT", "EXISTS")}
+func (p *parser) createModel(from Span, replace, temporary bool) Statement {
+	m := &CreateModel{Replace: replace, Temporary: temporary, IfMissing: p.eat("IF", "NOT", "EXISTS")}
 	m.Name = p.modelName()
 	p.comment()
 	p.expect("INPUT")
@@ -36,7 +37,7 @@ func (p *parser) modelColumns() (columns []ColumnDefinition) {
 	p.expect("(")
 	for more := true; more; more = p.eat(",") {
 		c := ColumnDefinition{Name: p.name("a column")}
-		c.Type = p.typ()
+		c.Type = p.castType()
 		p.comment()
 		c.Span = c.Name.to(p.last())
 		columns = append(columns, c)

@@ -27,8 +27,6 @@ func (p *parser) statement() Statement {
 	case p.eat("SET"):
 		o := p.setting()
 		return &Set{at(), o}
-	case p.eat("CREATE", "CATALOG"):
-		return p.createCatalog(from)
 	case p.eat("CREATE", "DATABASE"):
 		return p.createDatabase(from)
 	case p.eat("DROP", "DATABASE"):
@@ -38,8 +36,9 @@ func (p *parser) statement() Statement {
 		return p.useDatabase(from)
 	case p.eat("CREATE"):
 		return p.create(from)
-	case p.is("DROP") && droppable[p.ahead(1).upper] || p.is("DROP") && p.ahead(1).is("TEMPORARY"):
-		return p.drop(from)
+	case p.eat("DROP"):
+		begin := p.at - 1
+		return p.persistable(func() Statement { return p.drop(from, begin) })
 	case p.eat("ALTER", "TABLE"):
 		return p.alter(from, false)
 	case p.eat("ALTER", "VIEW"):
@@ -53,8 +52,11 @@ func (p *parser) statement() Statement {
 		p.filter(l)
 		l.sentence = at()
 		return l
-	case p.eat("SHOW", "FULL", "TABLES"):
-		l := &Look{What: "FULL TABLES"}
+	case p.eat("SHOW", "CREATE", "MATERIALIZED", "VIEW"):
+		name := p.tablePath("a view")
+		return &Look{sentence: at(), What: "CREATE MATERIALIZED VIEW", Name: name}
+	case p.eat("SHOW", "FULL", "TABLES"), p.eat("SHOW", "MATERIALIZED", "VIEWS"):
+		l := &Look{What: p.tokens[p.at-2].upper + " " + p.tokens[p.at-1].upper}
 		p.filter(l)
 		l.sentence = at()
 		return l
@@ -92,7 +94,7 @@ func (p *parser) filter(l *Look) {
 }
 
 // listed contains the objects that SHOW can list.
-var listed = map[string]bool{"TABLES": true, "VIEWS": true, "FUNCTIONS": true, "CATALOGS": true, "DATABASES": true}
+var listed = map[string]bool{"TABLES": true, "VIEWS": true, "FUNCTIONS": true, "CATALOGS": true, "DATABASES": true, "MODELS": true, "PIPELINES": true, "JOBS": true}
 
 // other consumes a statement whose first words are known, so that it can be rejected by name.
 func (p *parser) other(from Span) Statement {
@@ -129,7 +131,7 @@ func (p *parser) insert(from Span) Statement {
 	if p.is("(") && p.isName(p.ahead(1)) {
 		s.Columns = p.names("a column")
 	}
-	s.Query = p.query()
+	s.Query = p.definedQuery()
 	s.Span = from.to(p.last())
 	return s
 }
@@ -168,6 +170,11 @@ func (p *parser) option() Option {
 func (p *parser) create(from Span) Statement {
 	begin := p.at - 1
 	replace := p.eat("OR", "REPLACE")
+	return p.persistable(func() Statement { return p.createObject(from, begin, replace) })
+}
+
+// createObject reads what follows CREATE [OR REPLACE] [PERSISTENT], which starts at the token begin.
+func (p *parser) createObject(from Span, begin int, replace bool) Statement {
 	temporary := p.eat("TEMPORARY")
 	materialized := p.is("MATERIALIZED") && p.ahead(1).is("VIEW") && p.eat("MATERIALIZED")
 	switch {
@@ -180,9 +187,10 @@ func (p *parser) create(from Span) Statement {
 		if v.Comment = p.comment(); materialized && p.eat("WITH") {
 			v.Options = p.options()
 		}
+		v.Cascade = materialized && replace && p.eat("CASCADE")
 		p.expect("AS")
 		begin := p.here().From
-		v.Query = p.query()
+		v.Query = p.definedQuery()
 		v.Span, v.Text = from.to(p.last()), p.since(begin)
 		return v
 	case p.eat("TABLE"):
@@ -220,12 +228,16 @@ func (p *parser) create(from Span) Statement {
 		}
 		t.Span = from.to(p.last())
 		return t
+	case p.eat("CATALOG"):
+		return p.createCatalog(from, replace, temporary)
+	case !temporary && p.eat("PIPELINE"):
+		return p.createPipeline(from, replace)
 	case p.eat("MODEL"):
-		return p.createModel(from, replace)
+		return p.createModel(from, replace, temporary)
 	case p.eat("FUNCTION"):
-		return p.function(from, replace)
+		return p.function(from, replace, temporary)
 	case p.eat("AGGREGATE", "FUNCTION"):
-		f := p.function(from, replace)
+		f := p.function(from, replace, temporary)
 		f.Aggregate = true
 		if p.aggregates == nil {
 			p.aggregates = map[string]*CreateFunction{}
@@ -237,32 +249,14 @@ func (p *parser) create(from Span) Statement {
 	return p.other(from)
 }
 
-var droppable = map[string]bool{"TABLE": true, "VIEW": true, "FUNCTION": true}
-
-func (p *parser) drop(from Span) Statement {
-	p.expect("DROP")
-	temporary := p.eat("TEMPORARY")
-	if !droppable[p.here().upper] {
-		panic(p.unexpected("TABLE, VIEW or FUNCTION"))
-	}
-	d := &Drop{Temporary: temporary, What: p.advance().upper, IfPresent: p.eat("IF", "EXISTS")}
-	if d.What == "FUNCTION" {
-		d.Name = p.path("a function")
-	} else {
-		d.Name = p.tablePath("a " + strings.ToLower(d.What))
-	}
-	d.Span = from.to(p.last())
-	return d
-}
-
-func (p *parser) function(from Span, replace bool) *CreateFunction {
+func (p *parser) function(from Span, replace, temporary bool) *CreateFunction {
 	ifMissing := p.eat("IF", "NOT", "EXISTS")
 	path := p.path("a function")
-	f := &CreateFunction{Name: path[len(path)-1], Replace: replace, IfMissing: ifMissing}
+	f := &CreateFunction{Name: path[len(path)-1], Replace: replace, IfMissing: ifMissing, Temporary: temporary}
 	if p.eat("(") {
 		for !p.is(")") {
 			a := ColumnDefinition{Name: p.name("an argument")}
-			a.Type = p.typ()
+			a.Type = p.castType()
 			a.Span = a.Name.to(p.last())
 			if f.Takes = append(f.Takes, a); !p.eat(",") {
 				break
@@ -277,7 +271,7 @@ func (p *parser) function(from Span, replace bool) *CreateFunction {
 			f.Varies = true
 		case p.eat("RETURNS"):
 			if !p.eat("TABLE") {
-				t := p.typ()
+				t := p.castType()
 				f.Gives = &t
 				break
 			}
@@ -288,7 +282,7 @@ func (p *parser) function(from Span, replace bool) *CreateFunction {
 					f.Time = &time
 				} else {
 					c := ColumnDefinition{Name: p.name("a column")}
-					c.Type = p.typ()
+					c.Type = p.castType()
 					c.Span = c.Name.to(p.last())
 					f.Columns = append(f.Columns, c)
 				}

@@ -72,7 +72,7 @@ func (p *parser) element(t *CreateTable) {
 	if p.eat("AS") {
 		c.Value = p.expr()
 	} else {
-		c.Type = p.typ()
+		c.Type = p.castType()
 		if p.eat("METADATA") {
 			c.Metadata = c.Name.Text
 			if p.eat("FROM") {

@@ -27,6 +27,7 @@ type Source struct {
 	tokens  []token // the last one is the end
 	table   bool    // the tokens are the table and the columns of COPY
 	flat    bool    // see Flat
+	script  *parser // the declarations that precede an embedded query, or nil
 }
 
 // Flat returns the statement of PostgreSQL's dialect with Flink's precedence: all comparisons and predicates, including ~~,
@@ -109,13 +110,14 @@ type Parsed struct {
 	// Ambiguous is set if the tree of Source.Flat can differ from this one.
 	Ambiguous bool
 
-	length, tokens int // of the source
+	length int // of the source
+	lexed  []token
 }
 
 // Parse parses the statement. Parameters become their arguments, or a Placeholder if arguments is nil.
 func (s *Source) Parse(arguments []Argument) (*Parsed, *Error) {
 	p := s.parser()
-	out := &Parsed{Bytes: len(s.Text), length: len(s.Text), tokens: len(s.tokens)}
+	out := &Parsed{Bytes: len(s.Text), length: len(s.Text), lexed: s.tokens}
 	if p.arguments = arguments; arguments != nil && s.Parameters > 0 {
 		p.tokens = slices.Clone(s.tokens)
 		for i := range p.tokens {
@@ -147,7 +149,11 @@ func (s *Source) Parse(arguments []Argument) (*Parsed, *Error) {
 }
 
 func (s *Source) parser() *parser {
-	return &parser{dialect: s.dialect, source: s.Text, tokens: s.tokens, flat: s.flat}
+	p := &parser{dialect: s.dialect, source: s.Text, tokens: s.tokens, flat: s.flat}
+	if s.script != nil {
+		p.aggregates, p.catalogs, p.databases = s.script.aggregates, s.script.catalogs, s.script.databases
+	}
+	return p
 }
 
 // Script returns a Flink script for the steps of planning that work on text, such as adding the definitions of persistent
@@ -164,7 +170,7 @@ func (p *Parsed) Script(preamble string) string {
 
 // Substitute puts the statement in the place of the query of its Script, and charges its tree to a meter.
 func (p *Parsed) Substitute(script []Statement, meter *budget.Meter) {
-	meter.Hold(p.tokens, tokenBytes)
+	meter.Hold(len(p.lexed), tokenBytes)
 	for i, s := range script {
 		if _, query := s.(*Show); query {
 			script[i] = p.Statement

@@ -10,6 +10,8 @@ type Query struct {
 	Skip  Expr
 	// Postgres is set on an outermost query whose implicit conversions follow PostgreSQL.
 	Postgres bool
+	// Embedded is the source of a query in PostgreSQL's dialect within a Flink script. Its positions are those of the script.
+	Embedded *Source
 }
 
 // CommonTable is a table of a WITH clause.

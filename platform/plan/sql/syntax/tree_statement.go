@@ -48,13 +48,14 @@ type (
 		Comment   string
 		Query     *Query // the query of CREATE TABLE AS, or nil
 	}
-	// Drop removes a table, a view or a function from the script.
+	// Drop removes an object.
 	Drop struct {
 		sentence
 		What      string
 		Temporary bool
 		Name      []Name
 		IfPresent bool
+		Cascade   bool
 	}
 	// CreateView names a query. The result of a materialized view is stored.
 	CreateView struct {
@@ -64,6 +65,7 @@ type (
 		Materialized bool
 		IfMissing    bool
 		Replace      bool
+		Cascade      bool // the replacement may break readers
 		Columns      []Name
 		Comment      string
 		Options      []Option // of a materialized view
@@ -89,6 +91,7 @@ type (
 		Options   []Option
 		Replace   bool // OR REPLACE
 		IfMissing bool // IF NOT EXISTS
+		Temporary bool
 	}
 	// Set sets an option.
 	Set struct {

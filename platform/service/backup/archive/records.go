@@ -41,6 +41,7 @@ type Table struct {
 	Name      string `json:"name"`
 	View      bool   `json:"view,omitempty"`
 	Statement string `json:"statement"`
+	Kind      string `json:"kind,omitempty"` // see catalog.Table
 }
 
 // Namespace is a tenant with what it may have; zero means no bound.

@@ -152,7 +152,9 @@ func (s *Service) Table(namespace, name string) string {
 // Tables lists the persistent tables and views of a namespace.
 func (s *Service) Tables(namespace string) (out []*catalog.Table) {
 	for t := range s.Catalog().Tables(namespace) {
-		out = append(out, t)
+		if t.Kind == "" {
+			out = append(out, t)
+		}
 	}
 	return out
 }

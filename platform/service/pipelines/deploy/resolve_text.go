@@ -40,8 +40,9 @@ func (s *Service) complete(ctx context.Context, namespace, savepoint string, tex
 		return in, known.err
 	}
 	if in.withTables = in.typed; frontend.IsSQL(in.typed) {
+		defined := frontend.WithDefinitions(in.typed, tablesOf(known.state, known.namespace), frontend.ObjectsOf(known.state, known.namespace))
 		var err error
-		if in.withTables, err = s.withViewTables(ctx, known.namespace, frontend.WithDefinitions(in.typed, tablesOf(known.state, known.namespace))); err != nil {
+		if in.withTables, err = s.withViewTables(ctx, known.namespace, defined); err != nil {
 			return in, err
 		}
 		if problems := frontend.QualifierProblems(in.withTables, known.state, known.namespace); problems != nil {

@@ -1,0 +1,165 @@
+// Package definitions runs the SQL statements that create and drop persistent objects. Materialized views and continuous
+// INSERT statements become ordinary pipelines. Package tables stores the other objects. See ADR 178.
+package definitions
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"sync"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/deploy"
+	"github.com/weirstream/weir/platform/service/tables"
+	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// Service runs definitions.
+type Service struct {
+	tables *tables.Service
+	deploy *deploy.Service
+	busy   sync.Map // the catalog keys of the pipelines that a statement is changing
+}
+
+// New returns the service.
+func New(t *tables.Service, d *deploy.Service) *Service { return &Service{tables: t, deploy: d} }
+
+// handler runs one statement. It can report an error at a position of the script as a *syntax.Error.
+type handler func(*execution, context.Context, *frontend.Definition) error
+
+// kinds contains the handlers of each frontend.Definition.Kind, except tables and views, which are applied in batches.
+var kinds = map[string]struct{ create, drop handler }{
+	frontend.KindFunction:         {(*execution).defineObject, (*execution).defineObject},
+	frontend.KindModel:            {(*execution).defineObject, (*execution).defineObject},
+	frontend.KindCatalog:          {(*execution).defineObject, (*execution).defineObject},
+	frontend.KindMaterializedView: {(*execution).createView, (*execution).dropView},
+	frontend.KindPipeline:         {(*execution).createPipeline, (*execution).dropPipeline},
+}
+
+// execution is the run of one script.
+type execution struct {
+	*Service
+	namespace string
+	sql       string
+	locals    []local // the settings and temporary objects so far
+	out       *weirv1.DefineTablesResponse
+}
+
+// Define runs a script of definitions in order. With an error, the response lists the statements that have taken effect.
+func (s *Service) Define(ctx context.Context, r *weirv1.DefineTablesRequest) (*weirv1.DefineTablesResponse, error) {
+	if role := auth.From(ctx).Role; role != catalog.RoleDeploy && role != catalog.RoleAdmin {
+		return nil, problem.Hint(fmt.Errorf("persistent definitions require the %s role: %w", catalog.RoleDeploy, auth.ErrDenied), "use a token with the deploy role")
+	}
+	list := frontend.Definitions(r.GetSql())
+	if list == nil {
+		return s.tables.Define(ctx, r) // it names the first statement that is invalid here
+	}
+	x := &execution{Service: s, namespace: topics.Namespace(r.GetNamespace()), sql: r.GetSql(), out: &weirv1.DefineTablesResponse{}}
+	session, errs := syntax.Parse(r.GetSession())
+	if len(errs) > 0 {
+		return nil, problem.Refuse(catalog.ErrInvalid, "invalid session statements: %s", errs[0].Message)
+	}
+	for _, s := range session {
+		x.locals = append(x.locals, localOf(r.GetSession(), frontend.DefinitionOf(s)))
+	}
+	for len(list) > 0 {
+		n, err := x.next(ctx, list)
+		if err != nil {
+			return x.out, x.explain(err)
+		}
+		list = list[n:]
+	}
+	return x.out, nil
+}
+
+// next runs the first statement or batch of a list, and returns the number of its statements.
+func (x *execution) next(ctx context.Context, list []*frontend.Definition) (n int, err error) {
+	for n < len(list) && !list[n].Local() && (list[n].Kind == frontend.KindTable || list[n].Kind == frontend.KindView) {
+		n++
+	}
+	if n > 0 {
+		out, err := x.tables.Define(ctx, &weirv1.DefineTablesRequest{Namespace: x.namespace, Sql: x.only(list[:n]...)})
+		x.out.Done, x.out.Notes = append(x.out.Done, out.GetDone()...), append(x.out.Notes, out.GetNotes()...)
+		return n, err
+	}
+	d := list[0]
+	if d.Local() {
+		x.locals = append(x.locals, localOf(x.sql, d))
+		return 1, nil
+	}
+	if err := tables.CheckDatabase(d.Path, x.namespace); err != nil && d.Verb != "INSERT" {
+		return 0, err
+	}
+	if d.Verb == "DROP" {
+		return 1, kinds[d.Kind].drop(x, ctx, d)
+	}
+	return 1, kinds[d.Kind].create(x, ctx, d)
+}
+
+var persistentKeyword = regexp.MustCompile(`(?i)\bPERSISTENT\b`)
+
+// only returns the script with spaces in place of other statements and of the keyword PERSISTENT, so that offsets do not change.
+func (x *execution) only(list ...*frontend.Definition) string {
+	text := []byte(x.sql[:list[len(list)-1].Statement.At().To])
+	for i := range list[0].Statement.At().From {
+		if text[i] != '\n' {
+			text[i] = ' '
+		}
+	}
+	for _, d := range list {
+		head := text[d.Statement.At().From:d.Path[0].From]
+		copy(head, persistentKeyword.ReplaceAll(head, []byte(strings.Repeat(" ", len("PERSISTENT")))))
+	}
+	return string(text)
+}
+
+func (x *execution) defineObject(ctx context.Context, d *frontend.Definition) error {
+	done, err := x.tables.DefineObject(ctx, x.namespace, x.only(d), d)
+	if err == nil {
+		x.report("%s", done)
+	}
+	return err
+}
+
+func (x *execution) report(format string, args ...any) {
+	x.out.Done = append(x.out.Done, fmt.Sprintf(format, args...))
+}
+
+// explain gives an error its position, and adds the statements that remain in effect.
+func (x *execution) explain(err error) error {
+	if e, ok := errors.AsType[*syntax.Error](err); ok {
+		err = &pipelines.ProblemsError{Problems: []pipelinespec.Problem{{Pos: sqlfile.Position(x.sql, e.Span), Message: e.Message, Hint: e.Hint}}}
+	}
+	if len(x.out.Done) == 0 {
+		return err
+	}
+	done := " (completed before the error: " + strings.Join(x.out.Done, ", ") + ")"
+	if bad, ok := errors.AsType[*pipelines.ProblemsError](err); ok {
+		bad.Problems[0].Message += done
+		return bad
+	}
+	return fmt.Errorf("%w%s", err, done)
+}
+
+func reject(at syntax.Node, hint, format string, args ...any) error {
+	return &syntax.Error{Span: at.At(), Message: fmt.Sprintf(format, args...), Hint: hint}
+}
+
+// claim reserves a pipeline name from the check of its owner until its change is in the catalog.
+func (x *execution) claim(name string) (release func(), err error) {
+	key := catalog.Key(x.namespace, name)
+	if _, taken := x.busy.LoadOrStore(key, true); taken {
+		return nil, problem.Hint(problem.Refuse(catalog.ErrConflict, "another statement is changing pipeline %s", name), "retry the statement")
+	}
+	return func() { x.busy.Delete(key) }, nil
+}

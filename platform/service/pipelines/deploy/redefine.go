@@ -1,0 +1,49 @@
+package deploy
+
+import (
+	"context"
+	"slices"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+)
+
+// Matches reports whether a pipeline already computes what a script defines. The stored script can differ in the parts of its
+// copied definitions that the job graph does not use.
+func (s *Service) Matches(ctx context.Context, namespace, script string) (bool, error) {
+	ctx, err := s.withUnpushedModules(ctx, namespace, script, nil)
+	if err != nil {
+		return false, err
+	}
+	p, err := s.planText(ctx, namespace, script)
+	if err != nil || p.old == nil {
+		return false, err
+	}
+	if p.sameDefinition() {
+		return true, nil
+	}
+	c, err := s.compare(ctx, p)
+	if err != nil {
+		return false, err
+	}
+	return slices.Equal(p.old.Current.Modules, p.modules) && (c.final.digest == p.old.Current.Graph || len(graphLines(p.oldGraph, p.Graph)) == 0 && len(c.rebuilt()) == 0), nil
+}
+
+// Redefine applies a changed script, with a backfill if any result requires one.
+func (s *Service) Redefine(ctx context.Context, namespace, script string, cascade bool) (*weirv1.ApplyPipelineResponse, error) {
+	r := &weirv1.ApplyPipelineRequest{Namespace: namespace, File: script, Cascade: cascade}
+	if err := s.PushInlineFunctions(ctx, namespace, []byte(script)); err != nil {
+		return nil, err
+	}
+	d, err := s.resolve(ctx, namespace, script, "", false)
+	if err != nil {
+		return nil, err
+	}
+	if d.old != nil {
+		c, err := s.planAndCompare(ctx, d, planOptions{})
+		if err != nil {
+			return nil, err
+		}
+		r.Backfill = len(c.rebuilt()) > 0
+	}
+	return s.Apply(ctx, r)
+}
