@@ -16,6 +16,12 @@ tasks:
       - cd sdk/python && ../../bin/python-sdk/bin/pytest -q -p no:cacheprovider tests/compare_packages.py
       - bin/typescript/node_modules/.bin/node --test sdk/typescript/test/compare-packages.ts
 
+  test:superset:
+    desc: Compare Apache Superset's charts over Weir and PostgreSQL (downloads it from PyPI)
+    cmds:
+      - sh .ci/superset.sh
+      - go test ./platform/access/pgwire -count 1 -timeout 20m -v -run Superset -args -superset "{{.ROOT_DIR}}/bin/superset/bin/python"
+
   test:packages:
     desc: Install and run the Debian package in a chroot (requires root and debootstrap)
     deps: [build]

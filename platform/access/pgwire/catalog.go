@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/access/pgwire/dialect"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	sqlquery "github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/platform/service/query"
 )
@@ -179,6 +180,14 @@ var relations = map[string]*relation{
 	"pg_tables": {columns("schemaname STRING, tablename STRING, tableowner STRING, hasindexes BOOLEAN"), func(a *about) (rows [][]any) {
 		for _, name := range a.tables() {
 			rows = append(rows, []any{"public", name, a.user, false})
+		}
+		return rows
+	}},
+	"pg_get_keywords": {columns("word STRING, catcode STRING, catdesc STRING"), func(*about) (rows [][]any) {
+		for _, category := range expr.PostgresKeywords {
+			for _, word := range category.Words {
+				rows = append(rows, []any{word, category.Code, category.Description})
+			}
 		}
 		return rows
 	}},

@@ -84,12 +84,18 @@ func sameNumber(oid uint32, got, want string) bool {
 	return false
 }
 
+func postgresURL(t *testing.T) string {
+	t.Helper()
+	return fmt.Sprintf("postgres://%s:%s@%s/%s?sslmode=disable", postgrestest.Admin, postgrestest.Password, postgrestest.Shared(t).Address(), postgrestest.Database)
+}
+
+func dialPostgres(t *testing.T) *pgconn.PgConn {
+	t.Helper()
+	return dial(t, postgresURL(t)+"&timezone=UTC")
+}
+
 func TestResultsMatchPostgreSQL(t *testing.T) {
-	reference := postgrestest.Shared(t)
-	d := databases{
-		weir:     dial(t, weirURL(startWeir(t))),
-		postgres: dial(t, fmt.Sprintf("postgres://%s:%s@%s/%s?sslmode=disable&timezone=UTC", postgrestest.Admin, postgrestest.Password, reference.Address(), postgrestest.Database)),
-	}
+	d := databases{postgres: dialPostgres(t), weir: dial(t, weirURL(startWeir(t)))}
 	check(t, run(t.Context(), d.postgres, "CREATE TEMPORARY TABLE v ("+postgresColumns+")").Err)
 	check(t, run(t.Context(), d.postgres, "INSERT INTO v SELECT * FROM json_populate_recordset(NULL::v, $1)", "["+strings.Join(samples, ",")+"]").Err)
 
@@ -108,6 +114,8 @@ func TestResultsMatchPostgreSQL(t *testing.T) {
 			d.compare(t, parts[0], mayFail, parts[1:]...)
 		}
 	})
+	t.Run("time functions", d.compareTimeFunctions)
+	t.Run("number patterns", d.compareNumberPatterns)
 	t.Run("comparisons that joins and subqueries imply", func(t *testing.T) {
 		const values = "(VALUES (1, 'NaN'::%[1]s), (2, 'Infinity'), (3, '-Infinity'), (4, 0), (5, '-0'), (6, 1.5), (7, NULL))"
 		for _, types := range [][2]string{{"float8", "float8"}, {"real", "float8"}, {"real", "real"}} {
@@ -175,7 +183,8 @@ func TestResultsMatchPostgreSQL(t *testing.T) {
 		for _, e := range []string{
 			"1::double precision", "n::numeric(12, 1)", "(f + 1)::real::text", "1::numeric(3, 1)", "ARRAY[1]::int[]", "n::bigint + 1",
 			"1 + n::bigint", "CAST(n AS text)", "CAST(f + 1 AS text)", "ts::timestamp with time zone", "rank() OVER (ORDER BY k)",
-			"count(*) FILTER (WHERE ok)", "count(*) OVER () + 1",
+			"count(*) FILTER (WHERE ok)", "count(*) OVER () + 1", "DISTINCT ON (g) n + 1", "ts AT TIME ZONE 'UTC'",
+			"percentile_cont(0.5) WITHIN GROUP (ORDER BY n)", "'{}'::json ->> k",
 		} {
 			got, want := run(t.Context(), d.weir, "SELECT "+e+" FROM v"), run(t.Context(), d.postgres, "SELECT "+e+" FROM v")
 			check(t, errors.Join(got.Err, want.Err))

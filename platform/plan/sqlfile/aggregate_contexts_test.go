@@ -25,6 +25,10 @@ var aggregateResults = map[string]string{
 	"COLLECT(s)": `{"1":1,"4":2,"7":1}`, "COLLECT(DISTINCT s)": `{"1":1,"4":1,"7":1}`,
 	"PERCENTILE(x, 0.25)": "3.25", "PERCENTILE(x, ARRAY[0.0, 1.0])": "[1,7]", "PERCENTILE(DISTINCT x, 0.25)": "2.5",
 	"SINGLE_VALUE(x) FILTER (WHERE id = 3)": "1",
+
+	"MAX_BY(s, -x)": `"1"`, "MIN_BY(ARRAY[id], x)": "[3]", "BOOL_OR(x > 4)": "true", "STRING_AGG(s, ':')": `"4:1:4:7"`,
+	"ARRAY_AGG(x ORDER BY x DESC)": "[7,4,4,1,null]", "LISTAGG(s) WITHIN GROUP (ORDER BY id DESC)": `"7,4,1,4"`,
+	"LAST_VALUE(x ORDER BY d DESC)": "1", "PERCENTILE_CONT(0.75) WITHIN GROUP (ORDER BY x DESC)": "3.25",
 }
 
 // aggregateContexts each return one row: the aggregate @ of the rows with k = 1. Table c is a changelog that ends with the
@@ -52,7 +56,7 @@ func unsupportedAggregate(call, context, table, mode string) bool {
 	}
 	switch {
 	case context == "pattern":
-		return has("DISTINCT", "FILTER", "PERCENTILE", "IGNORE NULLS)") || table == "c" && mode == "streaming"
+		return has("DISTINCT", "FILTER", "PERCENTILE", "IGNORE NULLS)", "BY", "BOOL_", "STRING_AGG") || table == "c" && mode == "streaming"
 	case strings.HasPrefix(context, "over"):
 		return has("FILTER", "IGNORE NULLS)")
 	}

@@ -115,7 +115,7 @@ func (in *inference) copiedColumns(s syntax.Statement, defined map[string]bool) 
 // plainSelect returns the table and the select list of a query that has no other clauses.
 func plainSelect(q *syntax.Query) (table string, items []syntax.Item) {
 	s, ok := q.Body.(*syntax.Select)
-	if !ok || len(q.With)+len(q.Order)+len(s.Windows) > 0 || s.Distinct || s.Grouped || s.Where != nil || s.Having != nil || s.Qualify != nil {
+	if !ok || len(q.With)+len(q.Order)+len(s.Windows)+len(s.DistinctOn) > 0 || s.Distinct || s.Grouped || s.Where != nil || s.Having != nil || s.Qualify != nil {
 		return "", nil
 	}
 	from, ok := s.From.(*syntax.TableName)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
+	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/viewsource"
@@ -97,6 +98,10 @@ func (r *reader) answer(s *syntax.Look) *syntax.Error {
 		}
 		for _, name := range slices.Sorted(maps.Keys(aggfunc.Functions)) {
 			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{name, "value", aggfunc.Functions[name].Doc, "aggregate function"})
+		}
+		for _, name := range slices.Sorted(maps.Keys(scalar.DerivedAggregates)) {
+			f := scalar.DerivedAggregates[name]
+			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{name, f.Args, f.Doc, "aggregate function"})
 		}
 		for _, name := range slices.Sorted(maps.Keys(r.functions)) {
 			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{name, "", "User-defined function.", ""})

@@ -11,8 +11,8 @@ import (
 )
 
 // PostgresPrefix starts the names of the operations that have PostgreSQL's semantics. Each
-// returns PostgreSQL's result or fails. SQL text cannot name them, so they never appear in a
-// stored plan: only the PostgreSQL port rewrites its queries to use them.
+// returns PostgreSQL's result or fails. The PostgreSQL port rewrites its queries to use them, and
+// sharedWithPostgres expands to some. Stored plans contain their names, which must not change.
 const PostgresPrefix = "PG "
 
 // The functions that convert their first argument as PostgreSQL does when it is combined with the type of the second
@@ -42,13 +42,16 @@ type pgCall struct {
 	zone    *time.Location
 	args    []Constant
 	pattern compiledPattern
+
+	fields   []pgTimeField // see timePattern
+	fieldsOf string
 }
 
 func (c *pgCall) arg(i int) sqltype.Type { return c.Args[i].Type }
 
 func postgresFunctions() []Function {
 	var out []Function
-	for _, group := range []map[string]pgFunction{pgComparisons(), pgCasts(), pgNumbers(), pgAggregates(), pgStrings(), pgPatterns(), pgTimes(), pgArrays(), pgEncodings()} {
+	for _, group := range []map[string]pgFunction{pgComparisons(), pgCasts(), pgNumbers(), pgAggregates(), pgStrings(), pgPatterns(), pgTimes(), pgArrays(), pgEncodings(), pgZones(), pgSeries(), pgJSON()} {
 		for name, f := range group {
 			out = append(out, Function{Name: PostgresPrefix + name, most: -1, prepare: f.prepare, expand: func(zone string, args []*Node) (*Node, error) {
 				p := &pgBinder{name: name, zone: zone}

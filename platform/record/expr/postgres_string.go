@@ -20,16 +20,6 @@ var (
 	uuidSyntax      = regexp.MustCompile(`^([0-9a-f]{8})-?([0-9a-f]{4})-?([0-9a-f]{4})-?([0-9a-f]{4})-?([0-9a-f]{12})$`)
 )
 
-// pgKeywords are the keywords that quote_ident quotes.
-var pgKeywords = " " + strings.Join(strings.Fields(`all analyse analyze and any array as asc asymmetric authorization between bigint binary bit boolean both case cast
-	char character check coalesce collate collation column concurrently constraint create cross current_catalog current_date current_role current_schema current_time
-	current_timestamp current_user dec decimal default deferrable desc distinct do else end except exists extract false fetch float for foreign freeze from full grant
-	greatest group grouping having ilike in initially inner inout int integer intersect interval into is isnull join lateral leading least left like limit localtime
-	localtimestamp national natural nchar none normalize not notnull null nullif numeric offset on only or order out outer overlaps overlay placing position precision
-	primary real references returning right row select session_user setof similar smallint some substring symmetric table tablesample then time timestamp to trailing
-	treat trim true union unique user using values varchar variadic verbose when where window with xmlattributes xmlconcat xmlelement xmlexists xmlforest xmlnamespaces
-	xmlparse xmlpi xmlroot xmlserialize xmltable`), " ") + " "
-
 // stringFunction defines a function that returns a string.
 func stringFunction(least int, f func(a []Constant) (string, error), parameters ...sqltype.Type) pgFunction {
 	return pgFunction{least: least, most: len(parameters), bind: signature(text, parameters...), run: func(_ *pgCall, a []Constant) (Constant, error) {
@@ -54,16 +44,8 @@ func pgStrings() map[string]pgFunction {
 		"CONCAT": {least: 1, most: -1, bind: func(p *pgBinder, a []*Node) *Node {
 			return p.call(PostgresPrefix+"CONCAT_WS", append([]*Node{Text("")}, a...)...)
 		}},
-		"CONCAT_WS": {least: 2, most: -1, nulls: true,
-			bind: func(p *pgBinder, a []*Node) *Node {
-				a[0] = p.as(a[0], text)
-				for i, n := range a {
-					if n.Type.Kind != sqltype.Boolean {
-						a[i] = p.cast(n, text)
-					}
-				}
-				return p.node(text, a...)
-			},
+		"FORMAT": {least: 1, most: -1, nulls: true, bind: bindPrinted, run: pgFormat},
+		"CONCAT_WS": {least: 2, most: -1, nulls: true, bind: bindPrinted,
 			run: func(c *pgCall, a []Constant) (Constant, error) {
 				var parts []string
 				for i := 1; i < len(a); i++ {
@@ -89,15 +71,10 @@ func pgStrings() map[string]pgFunction {
 				}
 				return Constant{Text: strings.Join(parts, a[1].Text)}, nil
 			}},
-		"UPPER":   stringMapping(strings.ToUpper),
-		"LOWER":   stringMapping(strings.ToLower),
-		"INITCAP": stringMapping(pgInitcap),
-		"QUOTE_IDENT": stringMapping(func(s string) string {
-			if plainIdentifier.MatchString(s) && !strings.Contains(pgKeywords, " "+s+" ") {
-				return s
-			}
-			return `"` + strings.ReplaceAll(s, `"`, `""`) + `"`
-		}),
+		"UPPER":       stringMapping(strings.ToUpper),
+		"LOWER":       stringMapping(strings.ToLower),
+		"INITCAP":     stringMapping(pgInitcap),
+		"QUOTE_IDENT": stringMapping(pgQuoteIdent),
 		"BPCHAR INPUT": stringFunction(1, func(a []Constant) (string, error) {
 			if strings.HasSuffix(a[0].Text, " ") {
 				return "", errors.New("a bpchar value with trailing spaces is not supported; cast to text instead")

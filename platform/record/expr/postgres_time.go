@@ -35,7 +35,12 @@ func pgTimes() map[string]pgFunction {
 			}
 			return p.cast(p.call(PostgresPrefix+"EXTRACT", a...), double)
 		}},
-		"DATE_TRUNC": {least: 2, most: 2, run: pgTruncate, bind: func(p *pgBinder, a []*Node) *Node {
+		"DATE_TRUNC": {least: 2, most: 3, run: pgTruncate, bind: func(p *pgBinder, a []*Node) *Node {
+			if len(a) == 3 {
+				value := p.instants(a[1])[0]
+				t := sqltype.TimeOf(sqltype.TimestampLTZ, value.Type.Precision)
+				return p.node(t, p.as(a[0], text), p.cast(value, t), p.zoneName(a[2]))
+			}
 			if a[1].Type.Kind == sqltype.Date {
 				a[1] = p.cast(a[1], pgTimestampTZ)
 			}
@@ -44,7 +49,17 @@ func pgTimes() map[string]pgFunction {
 			}
 			return p.node(a[1].Type, p.as(a[0], text), a[1])
 		}},
-		"TO_TIMESTAMP": {least: 1, most: 1, bind: signature(pgTimestampTZ, double), run: func(_ *pgCall, a []Constant) (Constant, error) {
+		"TO_CHAR": {least: 2, most: 2, bind: bindToChar, run: pgToChar},
+		"TO_TIMESTAMP": {least: 1, most: 2, bind: func(p *pgBinder, a []*Node) *Node {
+			if len(a) == 2 {
+				return signature(pgTimestampTZ, text)(p, a)
+			}
+			return signature(pgTimestampTZ, double)(p, a)
+		}, run: func(c *pgCall, a []Constant) (Constant, error) {
+			if len(a) == 2 {
+				wall, err := c.parseTime(a[0].Text, a[1].Text)
+				return Constant{Int: toLaterInstant(c.zone, wall)}, err
+			}
 			if seconds := a[0].Real; !(seconds >= firstSecond && seconds <= lastSecond) {
 				return Constant{}, errTimeRange
 			}
@@ -56,7 +71,8 @@ func pgTimes() map[string]pgFunction {
 			}
 			return signature(sqltype.Of(sqltype.Date), text)(p, a)
 		}},
-		"SHIFT": {run: pgShift, bind: func(p *pgBinder, a []*Node) *Node { return p.mismatch(a...) }},
+		"SCALE INTERVAL": {run: pgScaleInterval, bind: func(p *pgBinder, a []*Node) *Node { return p.mismatch(a...) }},
+		"SHIFT":          {run: pgShift, bind: func(p *pgBinder, a []*Node) *Node { return p.mismatch(a...) }},
 		"SPAN": {bind: func(p *pgBinder, a []*Node) *Node { return p.mismatch(a...) }, run: func(_ *pgCall, a []Constant) (Constant, error) {
 			return Constant{Int: a[0].Int - a[1].Int}, nil
 		}},
@@ -78,7 +94,7 @@ func (p *pgBinder) timeArithmetic(a []*Node) *Node {
 	if len(a) == 3 {
 		unit = a[2]
 	}
-	if p.name == "+" && y.Type.Kind.Temporal() {
+	if p.name == "+" && y.Type.Kind.Temporal() || p.name == "*" && y.Type.Kind == sqltype.Millis {
 		x, y = y, x
 	}
 	if p.name == "-" {
@@ -86,6 +102,8 @@ func (p *pgBinder) timeArithmetic(a []*Node) *Node {
 	}
 	kx, ky := x.Type.Kind, y.Type.Kind
 	switch additive := p.name == "+" || p.name == "-"; {
+	case p.name == "*" && kx == sqltype.Millis && ky.Numeric() && !ky.Integer():
+		return p.kernel("SCALE INTERVAL", x.Type, x, p.cast(y, double))
 	case !kx.Temporal() || !additive, kx == sqltype.Time && ky == sqltype.Millis && y.Op == OpConstant && y.Value.Int%microsPerSecond == 0:
 		return p.call(p.name, x, y)
 	case kx == sqltype.Time || ky == sqltype.Time:
@@ -107,6 +125,14 @@ func (p *pgBinder) timeArithmetic(a []*Node) *Node {
 		return p.kernel("SPAN", sqltype.Of(sqltype.Millis), p.unify([]*Node{x, y})...)
 	}
 	return p.fail("operator is not supported: %s %s %s", pgTypeName(a[0].Type), p.name, pgTypeName(a[1].Type))
+}
+
+func pgScaleInterval(_ *pgCall, a []Constant) (Constant, error) {
+	span := math.RoundToEven(float64(a[0].Int) * a[1].Real)
+	if !(math.Abs(span) < 1<<53) || int64(span)%1000 != 0 {
+		return Constant{}, errors.New("the product of an interval must have whole milliseconds and be under 285 years; cast the factor to an integer")
+	}
+	return Constant{Int: int64(span)}, nil
 }
 
 var errComputedInterval = errors.New("cannot add an interval that is not a literal near a daylight saving time change; use an interval literal")
@@ -228,6 +254,12 @@ func pgTruncate(c *pgCall, a []Constant) (Constant, error) {
 	unit, zone := Unit(pgUnit(a[0].Text)), time.UTC
 	if c.Type.Kind == sqltype.TimestampLTZ {
 		zone = c.zone
+	}
+	if len(a) == 3 {
+		var err error
+		if zone, err = pgZone(a[2].Text); err != nil {
+			return Constant{}, err
+		}
 	}
 	local := toLocal(zone, a[1].Int)
 	switch {

@@ -90,7 +90,7 @@ func lookupOf(statement syntax.Statement) *lookupQuery {
 		return nil
 	}
 	s, ok := show.Query.Body.(*syntax.Select)
-	if !ok || s.Where == nil || s.Distinct || s.Grouped || s.Having != nil || s.Qualify != nil || len(s.Windows)+len(s.Lifetimes) > 0 {
+	if !ok || s.Where == nil || s.Distinct || s.Grouped || s.Having != nil || s.Qualify != nil || len(s.Windows)+len(s.Lifetimes)+len(s.DistinctOn) > 0 {
 		return nil
 	}
 	from, ok := s.From.(*syntax.TableName)

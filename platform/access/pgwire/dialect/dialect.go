@@ -84,7 +84,7 @@ func (s *Statement) tree() syntax.Statement {
 		s.written = parsed.Statement
 	}
 	syntax.Visitor{Table: func(t *syntax.Table) bool {
-		if name, ok := (*t).(*syntax.TableName); ok {
+		if name, ok := catalogOfCall(*t).(*syntax.TableName); ok {
 			s.tables = append(s.tables, tableOf(name))
 		}
 		return true
@@ -116,6 +116,17 @@ func tableOf(t *syntax.TableName) Table {
 		return Table{Name: t.Parts[0].Text}
 	}
 	return Table{t.Parts[len(t.Parts)-2].Text, lastName(t.Parts)}
+}
+
+// catalogOfCall returns the catalog table that provides the rows of a function. It returns other tables unchanged.
+func catalogOfCall(table syntax.Table) syntax.Table {
+	call, ok := table.(*syntax.TableCall)
+	if !ok || call.Name.Text != "PG_GET_KEYWORDS" || len(call.Args) > 0 {
+		return table
+	}
+	name := &syntax.TableName{Parts: []syntax.Name{{Span: call.Name.Span, Text: strings.ToLower(call.Name.Text)}}}
+	name.Span, name.As, name.Columns = call.Span, call.As, call.Columns
+	return name
 }
 
 // Tables returns all tables that the statement reads. Callers must not change the result.

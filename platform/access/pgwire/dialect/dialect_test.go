@@ -62,7 +62,7 @@ func TestResolvedQueriesEqualTheirFlinkForms(t *testing.T) {
 // The mark § precedes the position of the error.
 func TestSyntaxErrorsInRemainingPartsAreReported(t *testing.T) {
 	for _, marked := range []string{
-		`SELECT "ä", a §^ b FROM t`, `SELECT 1 + §FROM t`, `SELECT f(a §ORDER BY b), c ^ d`, `SELECT count(*) §^ 2 FROM pg_index`, `SELECT 1 FROM t x §y`,
+		`SELECT "ä", a §^ b FROM t`, `SELECT 1 + §FROM t`, `SELECT f(a §SEPARATOR b), c ^ d`, `SELECT count(*) §^ 2 FROM pg_index`, `SELECT 1 FROM t x §y`,
 		`SELECT (SELECT a ^ b FROM pg_index), 1 LIMIT 1 §FOR UPDATE`, `SELECT 1 FROM a JOIN b ON a.x §@> b.x`, `SELECT §ARRAY(SELECT 1)`, `SELECT a::§`,
 	} {
 		if _, err := resolve(t, strings.Replace(marked, "§", "", 1)); err == nil || err.From != strings.Index(marked, "§") {

@@ -14,6 +14,9 @@ import (
 // unnamed is the label of a column without a name.
 const unnamed = "?column?"
 
+// zoneLabel is the label of AT TIME ZONE.
+const zoneLabel = "timezone"
+
 // item is an item of a select list.
 type item struct {
 	from, to int    // the tokens before the alias
@@ -84,9 +87,12 @@ func (s *Statement) selectList(keyword int) (items []item) {
 	if s.token(from).Is("DISTINCT", "ALL") {
 		from++
 	}
+	if s.token(from).Is("ON") {
+		from = s.after(from + 1)
+	}
 	for i := from; ; i = s.after(i) {
 		t := s.token(i)
-		name := i > from && s.token(i-1).Is(".") || t.Is("LEFT", "RIGHT") && s.token(i+1).Is("(")
+		name := i > from && s.token(i-1).Is(".") || t.Is("LEFT", "RIGHT", "GROUP") && s.token(i+1).Is("(")
 		ends := i >= len(s.tokens()) || t.Is(")") || t.Is(listEnds...) && !name
 		if i > from && (ends || t.Is(",")) {
 			items = append(items, s.item(from, min(i, len(s.tokens()))))
@@ -107,6 +113,7 @@ func (s *Statement) item(from, to int) item {
 	case before.Is("AS"):
 		return item{from, to - 2, last.Text}
 	case last.Is("PRECISION") && before.Is("DOUBLE"), last.Is("VARYING"), last.Is("ZONE") && before.Is("TIME"), before.Is("OVER"):
+	case before.Is("ZONE") && s.token(to-4).Is("AT"):
 	case !before.IsSymbol() && !before.Is(connectives...), before.Is(")", "]"):
 		return item{from, to - 1, last.Text}
 	}
@@ -121,6 +128,9 @@ func (s *Statement) label(it item) string {
 	for i := from; i < to; i = s.after(i) {
 		if s.token(i).Is("::") {
 			return s.castLabel(from, i, to)
+		}
+		if s.token(i).Is("AT") && s.token(i+1).Is("TIME") && i+4 == to {
+			return zoneLabel
 		}
 		if i > from && s.token(i-1).Is(")") && s.afterCallClauses(i) == to {
 			to = i
@@ -152,8 +162,11 @@ func (s *Statement) label(it item) string {
 	return unnamed
 }
 
-// afterCallClauses returns the index that follows the FILTER and OVER clauses at a token.
+// afterCallClauses returns the index that follows the WITHIN GROUP, FILTER and OVER clauses at a token.
 func (s *Statement) afterCallClauses(i int) int {
+	if s.token(i).Is("WITHIN") && s.token(i+1).Is("GROUP") {
+		i = s.after(i + 2)
+	}
 	for clauses := 0; clauses < 2 && s.token(i).Is("FILTER", "OVER"); clauses++ {
 		i = s.after(i + 1)
 	}

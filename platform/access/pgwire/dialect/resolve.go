@@ -107,6 +107,7 @@ func (r *resolver) subquery(e *syntax.Subquery) syntax.Expr {
 }
 
 func (r *resolver) table(table *syntax.Table) bool {
+	*table = catalogOfCall(*table)
 	switch t := (*table).(type) {
 	case *syntax.TableName:
 		t.Parts = withoutSystemSchemas(t.Parts)

@@ -22,7 +22,7 @@ func isAggregate(name string) bool {
 	if alias := aliases[name]; alias != "" {
 		name = alias
 	}
-	return slices.Contains([]string{"COUNT", "SUM", "AVG", "MIN", "MAX", "VAR_POP", "VAR_SAMP", "STDDEV_POP", "STDDEV_SAMP", "LISTAGG", "ARRAY_AGG"}, name)
+	return slices.Contains([]string{"COUNT", "SUM", "AVG", "MIN", "MAX", "VAR_POP", "VAR_SAMP", "STDDEV_POP", "STDDEV_SAMP", "LISTAGG", "ARRAY_AGG", "MAX_BY", "MIN_BY", "PERCENTILE_CONT"}, name)
 }
 
 func (r *rewriter) function(call *syntax.Call) syntax.Expr {
@@ -33,13 +33,15 @@ func (r *rewriter) function(call *syntax.Call) syntax.Expr {
 	if c.Args, c.Filter = r.list(c.Args), r.expr(c.Filter); c.Over != nil {
 		r.window(c.Over)
 	}
+	r.order(c.Order)
 	switch name := c.Name.Text; {
 	case slices.Contains(conflicting, name), name == "LISTAGG" && c.Over != nil:
 		return r.reject(call, "the function %s", strings.ToLower(call.Name.Text))
-	case name == "LISTAGG" && len(c.Args) == 2 && c.Distinct:
+	case name == "LISTAGG" && len(c.Args) == 2 && c.Distinct && c.Order == nil:
 		return postgres(&c, "STRING_AGG OF ARRAY", r.aggregate(with(&c, "ARRAY_AGG", c.Args[0])), c.Args[1])
 	case name == "LISTAGG" && len(c.Args) == 2:
 		c.Args[1] = postgres(&c, "OUTPUT", c.Args[1])
+	case name == "PERCENTILE_CONT":
 	case isAggregate(name) && len(c.Args) == 1:
 		return r.aggregate(&c)
 	case (name == "FIRST_VALUE" || name == "LAST_VALUE") && c.Over != nil && len(c.Args) == 1:
@@ -53,7 +55,7 @@ func (r *rewriter) function(call *syntax.Call) syntax.Expr {
 		c.Args[0], c.Args[2] = postgres(value, "UNIFY", value, otherwise), postgres(otherwise, "UNIFY", otherwise, value)
 	case name == "GROUPING", name == "NTILE":
 		return castTo(&c, syntax.Type{Name: "INT"})
-	case c.Over != nil, c.Distinct, c.Filter != nil:
+	case c.Over != nil, c.Distinct, c.Filter != nil, c.Order != nil:
 	case name == "STRPOS" && len(c.Args) == 2:
 		return postgres(&c, "POSITION", c.Args[1], c.Args[0])
 	case name == "DATE" && len(c.Args) == 1:
@@ -98,7 +100,7 @@ func (r *rewriter) aggregate(c *syntax.Call) syntax.Expr {
 	if _, literal := x.(*syntax.Literal); literal {
 		c = with(c, c.Name.Text, postgres(x, "OUTPUT", x))
 	}
-	if c.Name.Text == "ARRAY_AGG" && c.Distinct { // PostgreSQL sorts the values to find duplicates
+	if c.Name.Text == "ARRAY_AGG" && c.Distinct && c.Order == nil { // PostgreSQL sorts the values to find duplicates
 		return postgres(c, "SORT ARRAY", c)
 	}
 	return c

@@ -109,6 +109,12 @@ func (r *rewriter) body(body syntax.Body) {
 		r.values(b.Rows)
 	case *syntax.Select:
 		nameItems(b)
+		for _, e := range b.DistinctOn {
+			if _, bare := e.(*syntax.Column); !bare {
+				r.preferInputColumns(b, e)
+			}
+		}
+		b.DistinctOn = r.list(b.DistinctOn)
 		for i := range b.Items {
 			switch value := r.expr(b.Items[i].Value); value.(type) {
 			case *syntax.Star, *syntax.Column, *syntax.Items:
@@ -256,6 +262,9 @@ func implicitName(e syntax.Expr) string {
 			return implicitName(s.Items[0].Value)
 		}
 	case *syntax.Call:
+		if e.Name.Text == "AT TIME ZONE" {
+			return zoneLabel
+		}
 		if !e.Operator {
 			return strings.ToLower(e.Name.Text)
 		}

@@ -111,7 +111,7 @@ to_date(s, 'YYYY-MM-DD')
 ? to_date('2026-034', 'YYYY-DDD')
 ? to_date('0000-01-01', 'YYYY-MM-DD')
 ? to_date('2026111', 'YYYYMMDD')
-? to_timestamp('2026-01-02', 'YYYY-MM-DD')
+to_timestamp('2026-01-02', 'YYYY-MM-DD')
 array_position(ARRAY[1, 2], n), array_position(ARRAY[1, NULL], n), array_position(ARRAY[k, s], 'banana'), array_position(NULL::int[], n)
 array_append(ARRAY[1], n), array_append(NULL::int[], n), array_prepend(n, ARRAY[1]), array_prepend(s, ARRAY[k]), array_remove(ARRAY[1, NULL, 2, 1], n), array_remove(NULL::int[], n)
 array_position(ARRAY[1.5, 2], n), array_append(ARRAY[n], b)
@@ -133,7 +133,7 @@ SELECT sum(1 / (n - 1)) FROM v
 SELECT array_agg(DISTINCT n), array_agg(DISTINCT s), array_agg(DISTINCT f) FILTER (WHERE ok), string_agg(DISTINCT s, ','), string_agg(DISTINCT s, NULL), string_agg(DISTINCT 'x', ',') FROM v
 SELECT g, array_agg(DISTINCT d), string_agg(DISTINCT s, '-'), string_agg(DISTINCT s, '-') FILTER (WHERE s = '') FROM v GROUP BY g ORDER BY g
 SELECT v.k, x.k FROM v LEFT JOIN LATERAL (SELECT k FROM v u WHERE u.n = v.n ORDER BY k DESC LIMIT 1) x ON true ORDER BY v.k
-? SELECT string_agg(k, ',' ORDER BY k DESC) FROM v
+SELECT string_agg(k, ',' ORDER BY k DESC) FROM v
 
 -- Window functions
 sum(n) OVER (ORDER BY k), avg(n) OVER (PARTITION BY g), count(n) OVER (ORDER BY n), max(d) OVER (ORDER BY k ROWS 1 PRECEDING), sum(b) OVER ()
@@ -182,7 +182,7 @@ SELECT 0x10
 WITH r AS (SELECT k, random() AS x FROM v) SELECT count(*) FROM r a JOIN r b ON a.x = b.x WHERE a.k > 'a'
 WITH r AS (SELECT random() AS x) SELECT (SELECT x FROM r) = (SELECT max(x) FROM r)
 WITH totals AS (SELECT g, sum(n) FROM v GROUP BY g) SELECT max(sum) FROM totals
-? SELECT DISTINCT ON (g) g, k FROM v ORDER BY g, k
+SELECT DISTINCT ON (g) g, k FROM v ORDER BY g, k
 ? SELECT s FROM v ORDER BY s COLLATE "en-x-icu"
 
 -- Dates and times, in UTC and across the daylight-saving transitions of another zone
@@ -238,7 +238,7 @@ SELECT k FROM v ORDER BY k LIMIT 0
 SELECT k FROM v ORDER BY n IS NULL DESC, -n, k
 ? SELECT ARRAY[n] AS list FROM v ORDER BY 1
 SELECT n::text, count(*) FROM v GROUP BY n ORDER BY 1
-? SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY n) FROM v
+SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY n) FROM v
 ? SELECT 1 + 2 * 3 % 4, - 2 * -3, 7 / 2 * 2.0, 1 = 1 IS TRUE, NOT 1 = 2, 'a' || 1 + 2
 SELECT true = 1 IN (2), 1
 SELECT false = false BETWEEN false AND false, false = true IS NULL
@@ -343,3 +343,69 @@ ts + interval '5m', ts - interval '1h30m', ts + '10s'::interval, ts + interval '
 ok = s LIKE 'b%', ok = s ~ 'a', ok IS DISTINCT FROM n = 1, ok = n BETWEEN 1 AND 2, s ~~ 'b' || '%', n OPERATOR(pg_catalog./) 1 + 1
 CAST('{1}' AS int ARRAY), CAST('{1}' AS int[2]), CAST('{1}' AS int ARRAY[2]), ts + CAST('1 day' AS interval)
 SELECT n % 2 AS rows, count(*) FROM v GROUP BY rows ORDER BY 1
+
+-- Ordered aggregates
+SELECT g, array_agg(s ORDER BY n DESC, k), array_agg(d ORDER BY f NULLS FIRST), string_agg(s, '-' ORDER BY at DESC), sum(n ORDER BY k), bool_or(ok ORDER BY k) FROM v GROUP BY g ORDER BY g
+SELECT array_agg(DISTINCT n ORDER BY n DESC), string_agg(DISTINCT g, NULL ORDER BY g DESC), array_agg(10 / (n - 1) ORDER BY k) FILTER (WHERE n <> 1), array_agg(g ORDER BY g) FROM v
+SELECT array_agg(k ORDER BY k), string_agg(k, ',' ORDER BY k), percentile_cont(0.5) WITHIN GROUP (ORDER BY n) FROM v WHERE k = 'z'
+(SELECT string_agg(w.k, '' ORDER BY w.k DESC) FROM v w WHERE w.g = v.g)
+SELECT array_agg(DISTINCT g ORDER BY k) FROM v
+lower(k ORDER BY k)
+SELECT percentile_cont(0.9) WITHIN GROUP (ORDER BY d DESC), percentile_cont(ARRAY[0.25, 1]) WITHIN GROUP (ORDER BY n DESC), percentile_cont($1) WITHIN GROUP (ORDER BY f) FILTER (WHERE ok) FROM v -- 0.3
+SELECT percentile_cont(1.5) WITHIN GROUP (ORDER BY n) FROM v
+SELECT percentile_cont(0.5) FROM v
+
+-- DISTINCT ON
+SELECT DISTINCT ON (g, ok) * FROM v ORDER BY ok DESC, g, at DESC LIMIT 3 OFFSET 1
+SELECT DISTINCT ON (1) upper(g) AS u, k FROM v ORDER BY u, n DESC, k
+SELECT DISTINCT ON (n % 2) k FROM v ORDER BY n % 2, k DESC
+SELECT DISTINCT ON (ok) ok, g, count(*), rank() OVER (ORDER BY g) FROM v GROUP BY ok, g ORDER BY ok, count(*) DESC
+SELECT count(*) FROM (SELECT DISTINCT ON (g) k FROM v) AS t
+SELECT k FROM (SELECT DISTINCT ON (g) k, n FROM v ORDER BY g, k) AS t WHERE n > 1
+? (SELECT DISTINCT ON (w.g) w.k FROM v w WHERE w.g = v.g ORDER BY w.g, w.k DESC)
+SELECT DISTINCT ON (g) k FROM v ORDER BY k
+
+-- generate_series
+SELECT * FROM generate_series(1, 3) a, generate_series(5, a, -2) AS b (i) ORDER BY 1, 2
+SELECT generate_series FROM pg_catalog.generate_series(0, 1, 0.25)
+SELECT * FROM generate_series(9223372036854775806, 9223372036854775807)
+SELECT * FROM generate_series(1, NULL)
+SELECT * FROM generate_series(1, 2, 0)
+SELECT count(*), sum(i) FROM generate_series(1, 200000) i
+? SELECT count(*) FROM generate_series(0, 200000)
+SELECT generate_series(1, $1) * 2 -- 3
+SELECT generate_series(DATE '2024-01-31', DATE '2024-05-01', '1 month')::date AS d ORDER BY 1 DESC
+SELECT * FROM generate_series((SELECT min(n) FROM v), (SELECT count(*) FROM v) + 2, 5) ORDER BY 1
+SELECT n, count(k) FROM v RIGHT JOIN generate_series(0, 2) n USING (n) GROUP BY n ORDER BY n
+SELECT k, i FROM v LEFT JOIN LATERAL generate_series(1, n % 3) i ON true ORDER BY k, i
+SELECT t, count(k) FROM generate_series('2026-12-19', '2026-12-26', interval '1 day') t LEFT JOIN v ON date_trunc('day', at) = t GROUP BY t ORDER BY t
+
+-- JSON operators, format and keywords
+'{"a": {"b": [1, 2.50]}, "b": null, "c": "x\n\u00e9", "d": 1, "d": true}'::json ->> k, '[1, "x", {"a": 3} ]'::json ->> n, ('{"a": "x", "b": null}'::json -> k)::text
+'[1, {"a": 3}]'::json -> -1 ->> 'a' || 'x', '7'::json ->> 0, '[1]'::json ->> '0', '{"0": 1}'::json ->> 0, '[1]'::json ->> 0 = '1'
+s::json ->> 'a'
+format('%I.%I %L %s%% %1$s %s', k, 'select', s, ok), format(g), format('%L %s', d, at), format('%I', 'A"b')
+format('%I', g)
+format('%s %s', k)
+? format('%5s', k)
+SELECT word, catcode::text, catdesc FROM pg_catalog.pg_get_keywords() AS w WHERE w.word IN ('select', 'join', 'time') ORDER BY 1
+
+-- Time buckets and zones
+SET TIME ZONE 'Europe/Oslo'
+date_bin('15 minutes', at, '2001-01-01'), date_bin(interval '1 day 2 hours', ts, TIMESTAMP '2030-01-01 00:00:01.25'), date_bin('7 days', day, DATE '2001-01-01')
+date_bin('1 month', ts, ts)
+date_bin('0 seconds', ts, ts)
+date_trunc('hour', at) + interval '15 minutes' * floor(extract(minute FROM at) / 15)
+date_trunc('minute', ts) + interval '30 seconds' * floor(extract(second FROM ts) / 30)
+ts + 1.5 * interval '1 day', at - interval '1 hour' * 24.25::float8
+? at + interval '1 day' * 1.5
+at AT TIME ZONE interval '-3 hours', timezone('utc', ts), ts AT TIME ZONE 'UTC' AT TIME ZONE 'Asia/Tokyo' + interval '1 hour'
+? at AT TIME ZONE 'CET'
+? at AT TIME ZONE '+03:00'
+SELECT * FROM generate_series(TIMESTAMPTZ '2026-03-27 02:30', '2026-03-31', '1 day')
+SELECT * FROM generate_series(TIMESTAMPTZ '2026-10-27', '2026-10-23', '-24 hours')
+to_timestamp('2026-10-25 02:30:00.12', 'YYYY-MM-DD HH24:MI:SS.US'), to_timestamp('1 feb 2026 12:05 am', 'DD Mon YYYY HH:MI PM'), to_timestamp('20260329T023000.5', 'YYYYMMDD"T"HH24MISS.MS')
+to_timestamp('2026-02-30', 'YYYY-MM-DD')
+to_timestamp('2026-02-03 13', 'YYYY-MM-DD HH')
+to_char(ts, ''), to_char(at, 'YYYY-MM-DD"T"HH24:MI:SSOF "a \"day\"" é'), to_char(day, NULL)
+SET TIME ZONE 'UTC'

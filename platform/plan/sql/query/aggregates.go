@@ -13,24 +13,24 @@ import (
 )
 
 // aggregateOf returns the name of the aggregate function that a call invokes, or an empty string.
-func aggregateOf(c *syntax.Call) string {
+func (b *Binder) aggregateOf(c *syntax.Call) string {
 	name := c.Name.Text
 	if to := aggfunc.Synonyms[name]; to != "" {
 		name = to
 	}
-	if _, ok := aggfunc.Functions[name]; ok && c.Over == nil {
+	if _, ok := aggfunc.Functions[name]; (ok || b.isDerived(c)) && c.Over == nil {
 		return name
 	}
 	return ""
 }
 
 // aggregated reports whether an expression contains an aggregate.
-func aggregated(e syntax.Expr) (found bool) {
+func (b *Binder) aggregated(e syntax.Expr) (found bool) {
 	if e == nil {
 		return false
 	}
 	walk(e, func(e syntax.Expr) bool {
-		if c, ok := e.(*syntax.Call); ok && aggregateOf(c) != "" {
+		if c, ok := e.(*syntax.Call); ok && b.aggregateOf(c) != "" {
 			found = true
 		}
 		return !found
@@ -38,9 +38,9 @@ func aggregated(e syntax.Expr) (found bool) {
 	return found
 }
 
-func refuseAggregates(e syntax.Expr, where, hint string) {
+func (b *Binder) refuseAggregates(e syntax.Expr, where, hint string) {
 	walk(e, func(e syntax.Expr) bool {
-		if c, ok := e.(*syntax.Call); ok && aggregateOf(c) != "" {
+		if c, ok := e.(*syntax.Call); ok && b.aggregateOf(c) != "" {
 			fail(c, hint, "%s cannot contain the aggregate function %s, because it is evaluated before grouping", where, c.Name.Text)
 		}
 		return true
@@ -48,6 +48,12 @@ func refuseAggregates(e syntax.Expr, where, hint string) {
 }
 
 func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
+	if g.b.isDerived(c) {
+		for _, a := range c.Args {
+			g.b.refuseAggregates(a, fn, "compute the inner aggregate in a subquery")
+		}
+		return (&derivation{g.b, c, g.binder(), func(c *syntax.Call) *expr.Node { return g.aggregate(c, g.b.aggregateOf(c)) }}).result()
+	}
 	call := Call{Fn: fn, Distinct: c.Distinct || c.Name.Text == aggfunc.Approximate}
 	if c.Fold != nil {
 		call.Fn = c.Fold.As.Text
@@ -69,7 +75,7 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 	case len(args) != 1:
 		fail(c, "", "%s takes one argument", fn)
 	default:
-		refuseAggregates(args[0], fn, "compute the inner aggregate in a subquery")
+		g.b.refuseAggregates(args[0], fn, "compute the inner aggregate in a subquery")
 		n := must(inner.Bind(args[0]))
 		arg, operands = n.Type, append(operands, n)
 		if arg.Kind == sqltype.Null {

@@ -81,6 +81,9 @@ func (b *Binder) collationOf(values ...*expr.Node) Collation {
 		if len(b.collations) == 0 || !n.Type.Kind.Text() {
 			continue
 		}
+		if n.Op == expr.OpCall && n.Name == expr.SortRecordValueName {
+			n = n.Args[0] // the column has the collation of its values
+		}
 		c := Collation{literal: true}
 		switch n.Op {
 		case expr.OpColumn:

@@ -28,6 +28,10 @@ func (b *Binder) from(t syntax.Table, outer *scope) (*Relation, *scope) {
 	case *syntax.TableQuery:
 		return b.renamed(t, b.query(t.Query, outer), t.As, t.Columns, "", outer)
 	case *syntax.TableCall:
+		if b.isSeries(t.Name) {
+			one, names := b.from(nil, outer)
+			return b.series(&syntax.Join{Kind: "CROSS"}, t, one, names, outer)
+		}
 		if t.Name.Text == "UNNEST" { // without a left input
 			one, names := b.from(nil, outer)
 			return b.unnest(&syntax.Join{Kind: "CROSS"}, t, one, names, outer)

@@ -12,9 +12,9 @@ import (
 )
 
 // isGroupCall reports whether an expression is a call that has a value only for a group.
-func isGroupCall(e syntax.Expr) bool {
+func (b *Binder) isGroupCall(e syntax.Expr) bool {
 	c, ok := e.(*syntax.Call)
-	return ok && !c.Operator && (aggregateOf(c) != "" || strings.HasPrefix(c.Name.Text, "GROUP") || isWindowPart(c.Name.Text))
+	return ok && !c.Operator && (b.aggregateOf(c) != "" || strings.HasPrefix(c.Name.Text, "GROUP") || isWindowPart(c.Name.Text))
 }
 
 func isWindowPart(name string) bool {
@@ -98,7 +98,7 @@ func (g *groups) isVisible(column *expr.Node) bool {
 
 // key adds an expression of GROUP BY and returns its number.
 func (g *groups) key(e syntax.Expr) int {
-	refuseAggregates(e, "GROUP BY", "compute the aggregate in a subquery")
+	g.b.refuseAggregates(e, "GROUP BY", "compute the aggregate in a subquery")
 	if l, ok := e.(*syntax.Literal); ok && l.Kind == "NUMBER" {
 		fail(l, "refer to the column by name instead of by position", "cannot group by the constant %s", l.Text)
 	}
@@ -212,7 +212,7 @@ var windowParts = map[string]func(*Window) string{
 // before binds aggregates and keys. All other expressions are composed of them.
 func (g *groups) before(e syntax.Expr) (*expr.Node, *syntax.Error) {
 	if c, ok := e.(*syntax.Call); ok {
-		if fn := aggregateOf(c); fn != "" {
+		if fn := g.b.aggregateOf(c); fn != "" {
 			return g.aggregate(c, fn), nil
 		}
 		switch c.Name.Text {
@@ -225,7 +225,7 @@ func (g *groups) before(e syntax.Expr) (*expr.Node, *syntax.Error) {
 			return n, nil
 		}
 	}
-	if _, ok := e.(*syntax.Literal); ok || g.groupCalls.contains(e, isGroupCall) || g.subqueries.contains(e, isQuery) && g.asksAnew(e) {
+	if _, ok := e.(*syntax.Literal); ok || g.groupCalls.contains(e, g.b.isGroupCall) || g.subqueries.contains(e, isQuery) && g.asksAnew(e) {
 		return nil, nil
 	}
 	if g.probe == nil {

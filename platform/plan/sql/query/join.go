@@ -18,6 +18,10 @@ func (b *Binder) join(t *syntax.Join, outer *scope) (*Relation, *scope) {
 			return b.versions(t, right, b.optimize(l), ls, outer)
 		}
 	case *syntax.TableCall:
+		if b.isLateralSeries(t, right) {
+			b.requireOn(t, generateSeries)
+			return b.series(t, right, l, ls, outer)
+		}
 		if right.Name.Text == "UNNEST" {
 			b.requireOn(t, "UNNEST")
 			return b.unnest(t, right, l, ls, outer)
@@ -49,7 +53,7 @@ func (b *Binder) join(t *syntax.Join, outer *scope) (*Relation, *scope) {
 		parts = append(parts, b.compare(name, "=", must(ls.Column([]syntax.Name{name})), must(rs.Column([]syntax.Name{name}))))
 	}
 	if t.On != nil {
-		refuseAggregates(t.On, "ON", "compute the aggregate in a subquery, and join the subquery")
+		b.refuseAggregates(t.On, "ON", "compute the aggregate in a subquery, and join the subquery")
 		if b.optimizes() && containsQuery(t.On) && b.subqueryReadsRight(t.On, ls, rs, outer) {
 			out := b.joinOnSubquery(t, kind, [2]*Relation{l, r}, [2]*scope{ls, rs}, both)
 			both.follow(out)

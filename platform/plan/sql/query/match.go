@@ -188,7 +188,7 @@ func (m *matcher) before(e syntax.Expr) (*expr.Node, *syntax.Error) {
 		n.Type.Nullable = false
 		return n, nil
 	}
-	fn := aggregateOf(c)
+	fn := m.b.aggregateOf(c)
 	if fn == "" {
 		return nil, nil
 	}
@@ -258,7 +258,9 @@ func (m *matcher) aggregate(c *syntax.Call, fn string) *expr.Node {
 	switch {
 	case c.Distinct:
 		fail(c, "", "%s(DISTINCT …) is not supported in MATCH_RECOGNIZE", c.Name.Text)
-	case c.Name.Text == aggfunc.Approximate, fn == "PERCENTILE":
+	case len(c.Order) > 0:
+		fail(c, "", "ORDER BY in an aggregate is not supported in MATCH_RECOGNIZE")
+	case c.Name.Text == aggfunc.Approximate, fn == "PERCENTILE", m.b.isDerived(c):
 		fail(c, "collect the values with ARRAY_AGG, and aggregate them in an outer query", "%s is not supported in MATCH_RECOGNIZE", c.Name.Text)
 	}
 	r := match.Reference{Kind: match.Aggregate, Variable: -1}

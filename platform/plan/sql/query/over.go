@@ -49,17 +49,16 @@ type over struct {
 
 // over registers a window function. Its column exists after number has run.
 func (x *selection) over(c *syntax.Call) *expr.Node {
+	if x.isDerived(c) {
+		return (&derivation{x.Binder, c, x.binder(), x.over}).result()
+	}
 	w := x.window(c.Over, nil)
 	o := over{at: c, fn: c.Name.Text, sorts: w.Order, rows: w.Rows, frame: Frame{Preceding: -1}}
 	if to := aggfunc.Synonyms[o.fn]; to != "" {
 		o.fn = to
 	}
 	for _, e := range w.Partition {
-		key := x.equalityKey(asKey(x.bind(e)))
-		if key.Type.Kind.Nested() && x.optimizes() { // compared by its JSON, as in GROUP BY
-			key = x.keyText(e, key)
-		}
-		o.partition = append(o.partition, key)
+		o.partition = append(o.partition, x.partitionKey(e, x.bind(e)))
 		o.window += o.partition[len(o.partition)-1].String() + ","
 	}
 	for _, s := range w.Order {
@@ -78,6 +77,14 @@ func (x *selection) over(c *syntax.Call) *expr.Node {
 	o.id = x.id(strings.ToLower(o.fn))
 	x.overs = append(x.overs, o)
 	return x.aggregateValue(expr.Column(o.id, o.typ), o.arg)
+}
+
+func (b *Binder) partitionKey(at syntax.Node, n *expr.Node) *expr.Node {
+	key := b.equalityKey(asKey(n))
+	if key.Type.Kind.Nested() && b.optimizes() { // compared by its JSON, as in GROUP BY
+		return b.keyText(at, key)
+	}
+	return key
 }
 
 func direction(s syntax.Order) string {

@@ -300,6 +300,9 @@ func (b *Binder) ordered(q *syntax.Query, r *Relation, order []Sort) *Relation {
 	if q.Limit != nil && limit == 0 {
 		return b.filter(r, expr.Literal(boolean, expr.Constant{}))
 	}
+	if q.Limit == nil && skip == 0 && !b.Options.Once && hasDistinctOn(q) {
+		return r // the order has selected the rows, and a stream cannot be sorted
+	}
 	// Clients write the largest integer for "no limit", so the sums below must not overflow.
 	skip = min(skip, math.MaxInt64-1)
 	limit = min(limit, math.MaxInt64-skip)

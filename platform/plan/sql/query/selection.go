@@ -29,6 +29,8 @@ type selection struct {
 	overCalls  int
 	// aliases are the select items, once the clauses that can reference them are being bound.
 	aliases []item
+	// movedSeries is the call that seriesInFrom has moved, or nil.
+	movedSeries *syntax.Call
 }
 
 // item is a column of the result.
@@ -44,9 +46,10 @@ func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order)
 	if b.optimizes() && (outer == nil || outer.ofCommonTable) {
 		s = withTemporalKeysInOn(s)
 	}
+	s, series := b.seriesInFrom(s)
 	in, names := b.living(s, outer)
 	if s.Where != nil {
-		refuseAggregates(s.Where, "WHERE", "use HAVING, or compute the aggregate in a subquery")
+		b.refuseAggregates(s.Where, "WHERE", "use HAVING, or compute the aggregate in a subquery")
 		in = b.where(in, names, s.Where)
 	}
 	if _, joins := s.From.(*syntax.Join); joins || s.Where != nil {
@@ -56,12 +59,12 @@ func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order)
 		in = b.shared(in, atCopy, s.At().From)
 	}
 	b.around = in
-	x := &selection{Binder: b, names: names, windows: map[string]*syntax.Over{}}
+	x := &selection{Binder: b, names: names, movedSeries: series, windows: map[string]*syntax.Over{}}
 	for i := range s.Windows {
 		x.windows[s.Windows[i].Name.Text] = &s.Windows[i].Over
 	}
 	items := x.items(s)
-	if len(s.Group) > 0 || s.Grouped && b.optimizes() || s.Having != nil || slices.ContainsFunc(items, func(i item) bool { return aggregated(i.value) }) || slices.ContainsFunc(order, func(o syntax.Order) bool { return aggregated(o.By) }) {
+	if len(s.Group) > 0 || s.Grouped && b.optimizes() || s.Having != nil || slices.ContainsFunc(items, func(i item) bool { return b.aggregated(i.value) }) || slices.ContainsFunc(order, func(o syntax.Order) bool { return b.aggregated(o.By) }) || slices.ContainsFunc(s.DistinctOn, b.aggregated) {
 		x.groups = b.groupBy(s, in, names)
 	} else if s.Grouped {
 		b.warnOfVersion1(s, "GROUP BY () has no effect without an aggregate function")
@@ -85,6 +88,7 @@ func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order)
 		qualify = must(x.binder().Condition(s.Qualify, "QUALIFY"))
 	}
 	sorted := x.orderNodes(s, items, order)
+	distinctOn := x.distinctOn(s, items, order, sorted)
 	if x.groups != nil {
 		in = x.groups.build(in)
 		if g, ok := cmp.Or(x.groups.byCollation, in).Op.(*Group); ok {
@@ -110,6 +114,9 @@ func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order)
 	if qualify != nil {
 		in = b.filter(in, qualify)
 	}
+	if distinctOn != nil {
+		in = x.firstRows(in, distinctOn)
+	}
 	return x.project(s, in, items, order, sorted)
 }
 
@@ -123,6 +130,9 @@ func (x *selection) bind(e syntax.Expr) *expr.Node { return must(x.binder().Bind
 
 // before binds the expressions that package scalar does not handle.
 func (x *selection) before(sb *scalar.Binder, e syntax.Expr) (*expr.Node, *syntax.Error) {
+	if e == x.movedSeries {
+		return x.names.tables[0].read(0), nil
+	}
 	if c, ok := e.(*syntax.Call); ok && c.Over != nil {
 		x.overCalls++
 		return x.over(c), nil

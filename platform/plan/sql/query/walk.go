@@ -37,6 +37,9 @@ func (w *walker) walk(e syntax.Expr) {
 	switch e := e.(type) {
 	case *syntax.Call:
 		list(e.Args)
+		for _, o := range e.Order {
+			w.walk(o.By)
+		}
 		if e.Filter != nil {
 			w.walk(e.Filter)
 		}

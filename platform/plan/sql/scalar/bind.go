@@ -72,6 +72,9 @@ type Function struct {
 }
 
 func (b *Binder) bind(e syntax.Expr) (*expr.Node, *syntax.Error) {
+	if bound, ok := e.(*Bound); ok {
+		return bound.Node, nil
+	}
 	if c, ok := e.(*syntax.Call); ok && !c.Operator {
 		if err := b.CheckModifiers(c); err != nil {
 			return nil, err
@@ -183,12 +186,16 @@ func (b *Binder) call(e *syntax.Call) (*expr.Node, *syntax.Error) {
 	switch {
 	case e.Over != nil:
 		return nil, refuse(e, "", "%s with OVER is not supported here", name)
-	case (e.Filter != nil || e.Distinct) && !isAggregate(name):
+	case (e.Filter != nil || e.Distinct) && !b.isAggregate(name):
 		return nil, notAnAggregate(e)
-	case e.Filter != nil, e.Distinct:
+	case e.Filter != nil, e.Distinct, len(e.Order) > 0, DerivedAggregates[name].Arity > 0 && !b.isUDF(name):
 		return nil, refuse(e, "", "the aggregate function %s is not allowed here", name)
 	}
-	args, refused := b.arguments(name, e.Args)
+	written := e.Args
+	if strings.TrimPrefix(name, expr.PostgresPrefix) == "DATE_BIN" && len(written) > 0 && !b.isUDF(name) {
+		written = append([]syntax.Expr{syntax.AsInterval(written[0])}, written[1:]...)
+	}
+	args, refused := b.arguments(name, written)
 	if refused != nil {
 		return nil, refused
 	}
@@ -307,6 +314,9 @@ func (b *Binder) refusedCall(e *syntax.Call, err error) *syntax.Error {
 	if here := otherDialects[strings.ToUpper(e.Name.Text)]; here != "" {
 		hint = "use " + here + " instead"
 	}
+	if e.Name.Text == "GENERATE_SERIES" {
+		return refuse(e.Name, "call it in FROM, as in FROM t, GENERATE_SERIES(1, t.n) AS s (i)", "GENERATE_SERIES is not supported here")
+	}
 	if e.Name.Text == "SOURCE_WATERMARK" {
 		return refuse(e.Name, "use WATERMARK FOR ts AS ts - INTERVAL '5' SECOND", "SOURCE_WATERMARK is not supported, because no connector provides its own watermarks")
 	}
@@ -315,8 +325,8 @@ func (b *Binder) refusedCall(e *syntax.Call, err error) *syntax.Error {
 
 // otherDialects contains the names of functions in other SQL dialects.
 var otherDialects = map[string]string{
-	"GROUP_CONCAT": "LISTAGG", "STRING_AGG": "LISTAGG", "NVL": "COALESCE", "ISNULL": "IFNULL", "DATEDIFF": "TIMESTAMPDIFF", "DATEADD": "TIMESTAMPADD", "DATE_ADD": "TIMESTAMPADD",
-	"TO_CHAR": "DATE_FORMAT", "STRPOS": "POSITION", "JSON_EXTRACT": "JSON_QUERY", "ARBITRARY": "FIRST_VALUE", "ANY_VALUE": "FIRST_VALUE",
+	"GROUP_CONCAT": "LISTAGG", "NVL": "COALESCE", "ISNULL": "IFNULL", "DATEDIFF": "TIMESTAMPDIFF", "DATEADD": "TIMESTAMPADD", "DATE_ADD": "TIMESTAMPADD",
+	"STRPOS": "POSITION", "JSON_EXTRACT": "JSON_QUERY", "ARBITRARY": "FIRST_VALUE", "ANY_VALUE": "FIRST_VALUE",
 }
 
 func (b *Binder) cast(e *syntax.Cast) (*expr.Node, *syntax.Error) {

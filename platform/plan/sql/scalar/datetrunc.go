@@ -11,12 +11,15 @@ const microsPerDay = 24 * 60 * 60 * 1000 * 1000
 // dateTrunc binds PostgreSQL's DATE_TRUNC(unit, time) as FLOOR(time TO unit), which workers of every release can evaluate.
 func (b *Binder) dateTrunc(e *syntax.Call, args []*expr.Node) (*expr.Node, *syntax.Error) {
 	const form = "use a form such as DATE_TRUNC('hour', ts)"
-	if len(args) != 2 || args[0].Op != expr.OpConstant || !args[0].Type.Kind.Text() || !args[1].Type.Kind.Temporal() {
+	if len(args) < 2 || len(args) > 3 || args[0].Op != expr.OpConstant || !args[0].Type.Kind.Text() || !args[1].Type.Kind.Temporal() {
 		return nil, refuse(e, form, "DATE_TRUNC requires a constant unit and a date or time")
 	}
 	unit, ok := expr.ParseUnit(args[0].Value.Text)
 	if !ok {
 		return nil, refuse(e.Args[0], "use 'year', 'quarter', 'month', 'week', 'day', 'hour', 'minute' or 'second'", "invalid unit '%s' for DATE_TRUNC", args[0].Value.Text)
+	}
+	if len(args) == 3 { // with a time zone
+		return b.made(e, expr.PostgresPrefix+"DATE_TRUNC", expr.Text(string(unit)), args[1], args[2])
 	}
 	if unit == expr.Week {
 		return folded(b.startOfISOWeek(e, args[1]))

@@ -61,12 +61,15 @@ func TestThePageOfFunctionsIsUpToDate(t *testing.T) {
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | `%s` | `%s` |\n", cell(call), cell(f.Doc), cell(f.Example), cell(f.Answer))
 	}
-	b.WriteString("\nAs in PostgreSQL, `DATE_TRUNC('hour', time)` rounds a time down to a unit. It is the same as `FLOOR(time TO HOUR)`,\nexcept that its weeks start on Monday instead of Sunday. The result has the type of `time`.\n")
-	b.WriteString("\n## Aggregate functions\n\nAggregate functions support `DISTINCT` and `FILTER (WHERE …)`.\n\n| Function | Description |\n|---|---|\n")
+	b.WriteString("\nAs in PostgreSQL, `DATE_TRUNC('hour', time)` rounds a time down to a unit. It is the same as `FLOOR(time TO HOUR)`,\nexcept that its weeks start on Monday instead of Sunday. The result has the type of `time`. With a time zone as\nthe third argument, it rounds in that zone and returns `TIMESTAMP_LTZ`.\n")
+	b.WriteString("\n## Aggregate functions\n\nAggregate functions support `DISTINCT`, `FILTER (WHERE …)` and [`ORDER BY`](postgres-syntax.md#ordered-aggregates).\n\n| Function | Description |\n|---|---|\n")
 	for _, name := range slices.Sorted(maps.Keys(aggfunc.Functions)) {
 		if f := aggfunc.Functions[name]; name != "SINGLE_VALUE" {
 			fmt.Fprintf(&b, "| `%s` | %s |\n", name, cell(f.Doc))
 		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(DerivedAggregates)) {
+		fmt.Fprintf(&b, "| `%s(%s)` | %s |\n", name, DerivedAggregates[name].Args, DerivedAggregates[name].Doc)
 	}
 	have, err := os.ReadFile(page)
 	if err != nil && !*rewrite {

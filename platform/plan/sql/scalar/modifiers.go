@@ -10,9 +10,10 @@ import (
 // ignoringNulls are the functions that accept IGNORE NULLS.
 var ignoringNulls = []string{"FIRST_VALUE", "LAST_VALUE", "ARRAY_AGG"}
 
-func isAggregate(name string) bool {
+func (b *Binder) isAggregate(name string) bool {
 	_, ok := aggfunc.Functions[name]
-	return ok || aggfunc.Synonyms[name] != ""
+	_, derived := DerivedAggregates[name]
+	return ok || aggfunc.Synonyms[name] != "" || derived && !b.isUDF(name)
 }
 
 func notAnAggregate(c *syntax.Call) *syntax.Error {
@@ -23,7 +24,7 @@ func notAnAggregate(c *syntax.Call) *syntax.Error {
 // before Before sees it, so that a binder of special functions cannot overlook one.
 func (b *Binder) CheckModifiers(c *syntax.Call) *syntax.Error {
 	name := c.Name.Text
-	aggregate := isAggregate(name)
+	aggregate := b.isAggregate(name)
 	star := slices.ContainsFunc(c.Args, func(a syntax.Expr) bool {
 		_, ok := a.(*syntax.Star)
 		return ok
@@ -37,6 +38,8 @@ func (b *Binder) CheckModifiers(c *syntax.Call) *syntax.Error {
 		return refuse(c, "use SELECT COUNT(*) FROM (SELECT DISTINCT * FROM …)", "%s(DISTINCT *) is not supported", name)
 	case aggregate && star && len(c.Args) > 1:
 		return refuse(c, "", "when * is passed to %s, it must be the only argument", name)
+	case !aggregate && len(c.Order) > 0:
+		return refuse(c, "", "ORDER BY is not allowed because %s is not a supported aggregate function", name)
 	case !aggregate && (c.Distinct || c.Filter != nil):
 		if b.Ignored == nil {
 			return notAnAggregate(c)

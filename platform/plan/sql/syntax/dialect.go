@@ -25,6 +25,7 @@ const (
 	otherStrength
 	sumStrength
 	productStrength
+	zoneStrength
 	signStrength
 )
 
@@ -37,11 +38,12 @@ type grammar struct {
 
 var grammars = [...]grammar{
 	Flink: {
-		symbols: []string{"<=", ">=", "<>", "!=", "|||", "||", "::", "=>", "->"},
+		symbols: []string{"<=", ">=", "<>", "!=", "|||", "||", "::", "=>", "->>", "->"},
 		strengths: strengths(map[int][]string{
 			isStrength:      {"=", "<>", "!=", "<", "<=", ">", ">=", "IS", "IN", "BETWEEN", "LIKE", "SIMILAR", "NOT", "OVERLAPS"},
 			otherStrength:   {"|||"}, // not Flink's, but release 9edf33cb accepts it
 			productStrength: {"||"},
+			zoneStrength:    {"->", "->>"}, // stronger than ||, which would otherwise extend the key
 		}),
 		quote: "`", quotes: "backquotes",
 	},
@@ -51,7 +53,7 @@ var grammars = [...]grammar{
 			isStrength:         {"IS", "ISNULL", "NOTNULL"},
 			comparisonStrength: {"=", "<>", "!=", "<", "<=", ">", ">="},
 			patternStrength:    {"IN", "BETWEEN", "LIKE", "ILIKE", "SIMILAR", "NOT", "OVERLAPS"},
-			otherStrength:      {"||", "~", "~*", "~~", "~~*", "!~", "!~*", "!~~", "!~~*", "OPERATOR"},
+			otherStrength:      {"||", "~", "~*", "~~", "~~*", "!~", "!~*", "!~~", "!~~*", "OPERATOR", "->", "->>"},
 		}),
 		quote: `"`, quotes: "double quotes",
 	},
@@ -63,12 +65,12 @@ var flatStrengths = strengths(map[int][]string{
 		"IS", "ISNULL", "NOTNULL", "=", "<>", "!=", "<", "<=", ">", ">=",
 		"IN", "BETWEEN", "LIKE", "ILIKE", "SIMILAR", "NOT", "OVERLAPS", "~~", "~~*", "!~~", "!~~*",
 	},
-	otherStrength: {"||", "~", "~*", "!~", "!~*"},
+	otherStrength: {"||", "~", "~*", "!~", "!~*", "->", "->>"},
 })
 
 // strengths returns the strengths of a dialect's own operators and of those that the dialects share.
 func strengths(operators map[int][]string) map[string]int {
-	out := map[string]int{"OR": orStrength, "AND": andStrength, "+": sumStrength, "-": sumStrength, "*": productStrength, "/": productStrength, "%": productStrength}
+	out := map[string]int{"OR": orStrength, "AND": andStrength, "+": sumStrength, "-": sumStrength, "*": productStrength, "/": productStrength, "%": productStrength, "AT": zoneStrength}
 	for strength, names := range operators {
 		for _, name := range names {
 			out[name] = strength

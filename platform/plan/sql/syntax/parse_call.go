@@ -64,7 +64,15 @@ func (p *parser) call() Expr {
 		}
 	}
 	p.nullTreatment(c)
+	if p.eat("ORDER", "BY") {
+		c.Order = p.order()
+	}
 	p.expect(")")
+	if c.Order == nil && p.eat("WITHIN", "GROUP", "(") {
+		p.expect("ORDER", "BY")
+		c.Order, c.WithinGroup = p.order(), true
+		p.expect(")")
+	}
 	p.nullTreatment(c)
 	if p.eat("FILTER") {
 		p.expect("(", "WHERE")

@@ -51,6 +51,11 @@ func (p *parser) climb(least int) Expr {
 			}
 			left = next
 			continue
+		case "AT":
+			if !p.eat("AT", "TIME", "ZONE") {
+				return left
+			}
+			key = "AT TIME ZONE"
 		case "OPERATOR":
 			if !p.ahead(1).is("(") {
 				return left

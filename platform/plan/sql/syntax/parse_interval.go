@@ -26,3 +26,13 @@ func inlineUnit(t *token) (count, unit string) {
 	}
 	return m[1], unit
 }
+
+// AsInterval converts a string literal such as '5 minutes' to an interval. It returns other expressions unchanged.
+func AsInterval(e Expr) Expr {
+	if l, ok := e.(*Literal); ok && l.Kind == "TEXT" {
+		if interval := intervalTerms(l.Span, l.Text); interval != nil {
+			return interval
+		}
+	}
+	return e
+}

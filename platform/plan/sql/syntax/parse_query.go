@@ -145,8 +145,10 @@ func (p *parser) simple() Body {
 func (p *parser) selection(from Span) Body {
 	s := &Select{}
 	p.hints(s)
-	s.Distinct = p.eat("DISTINCT")
-	if !s.Distinct {
+	if p.eat("DISTINCT", "ON", "(") {
+		s.DistinctOn = p.exprs()
+		p.expect(")")
+	} else if s.Distinct = p.eat("DISTINCT"); !s.Distinct {
 		p.eat("ALL")
 	}
 	for {
@@ -441,6 +443,11 @@ func (p *parser) argumentColumns() []Expr {
 	return list
 }
 
+// operatorFollowsBracket reports whether the next parenthesis contains the first operand of a cast or of arithmetic.
+func (p *parser) operatorFollowsBracket() bool {
+	return slices.ContainsFunc([]string{"::", "+", "-", "*", "/", "%"}, p.ahead(p.closing(p.at)+1-p.at).is)
+}
+
 func (p *parser) tableArgument() TableArgument {
 	from := p.here().Span
 	var a TableArgument
@@ -461,7 +468,7 @@ func (p *parser) tableArgument() TableArgument {
 	case p.is("DESCRIPTOR") && p.ahead(1).is("("):
 		p.at++
 		a.Descriptor = p.names("a column")
-	case p.is("(") && p.ahead(1).is("SELECT"):
+	case p.is("(") && p.ahead(1).is("SELECT") && !p.operatorFollowsBracket():
 		a.Table = p.table()
 	default:
 		a.Value = p.expr()

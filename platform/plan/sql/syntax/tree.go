@@ -52,6 +52,10 @@ type (
 		// Fold is the stateful aggregate UDF whose arguments this call collects, if any.
 		Fold *CreateFunction
 
+		// Order is the ORDER BY of an aggregate, after its arguments or in WITHIN GROUP.
+		Order       []Order
+		WithinGroup bool
+
 		RespectNulls, IgnoreNulls bool
 
 		parenthesized bool // unexported, so that Text ignores it

@@ -47,16 +47,17 @@ type (
 	// Select is SELECT … FROM ….
 	Select struct {
 		queryBody
-		Distinct  bool
-		Items     []Item
-		From      Table // nil: one row without columns
-		Where     Expr
-		Group     []Expr
-		Grouped   bool // there is a GROUP BY clause, which can be empty
-		Having    Expr
-		Qualify   Expr
-		Windows   []NamedWindow
-		Lifetimes []Option // the STATE_TTL hint, by table name
+		Distinct   bool
+		DistinctOn []Expr // if set, Distinct is false
+		Items      []Item
+		From       Table // nil: one row without columns
+		Where      Expr
+		Group      []Expr
+		Grouped    bool // there is a GROUP BY clause, which can be empty
+		Having     Expr
+		Qualify    Expr
+		Windows    []NamedWindow
+		Lifetimes  []Option // the STATE_TTL hint, by table name
 		// LookupRetry is the option of a LOOKUP hint that repeats a lookup without a result, or nil.
 		LookupRetry *Name
 	}

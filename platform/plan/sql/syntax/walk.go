@@ -87,6 +87,7 @@ func (v *Visitor) selection(s *Select) {
 	if v.Select != nil {
 		v.Select(s)
 	}
+	v.exprs(s.DistinctOn)
 	v.items(s.Items, ColumnAlias)
 	v.table(&s.From)
 	v.expr(&s.Where)
@@ -162,6 +163,7 @@ func (v *Visitor) expr(e *Expr) {
 		v.path(e.Table, Qualifier)
 	case *Call:
 		v.exprs(e.Args)
+		v.order(e.Order)
 		v.expr(&e.Filter)
 		v.over(e.Over)
 	case *Case:
