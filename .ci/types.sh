@@ -7,9 +7,10 @@ if [ ! -x $python/bin/mypy ]; then
     python3 -m venv $python
     $python/bin/pip install --quiet --disable-pip-version-check mypy==2.5.0
 fi
-for file in $(git ls-files '*.py' | grep -v '^sdk/python/'); do # each file is a separate program; the SDK has its own check
+for file in $(git ls-files '*.py' | grep -Ev '^sdk/(python|dbt)/'); do # each file is a separate program; the SDK has its own check
     MYPYPATH=sdk/python/src $python/bin/mypy --cache-dir bin/mypy --ignore-missing-imports --check-untyped-defs --no-error-summary "$file"
 done
+(cd sdk/dbt && ../../$python/bin/mypy --cache-dir ../../bin/mypy --no-error-summary)
 
 for file in $(git ls-files 'sdk/c/*.c' 'examples/*.c' | grep -v /test); do
     "${CC:-clang-19}" --target=wasm32 -std=c11 -mbulk-memory -ffreestanding -fsyntax-only -Wall -Wextra -Werror -Isdk/c "$file"

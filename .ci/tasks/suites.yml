@@ -8,6 +8,12 @@ tasks:
     cmds:
       - sh .ci/ibis.sh suite {{.CLI_ARGS}}
 
+  test:dbt:
+    desc: Test the dbt adapter, including the basic suite of dbt-tests-adapter (downloads dbt from PyPI)
+    deps: [build]
+    cmds:
+      - sh .ci/dbt.sh {{.CLI_ARGS}}
+
   test:libraries:
     desc: Compare 27 popular packages per language inside and outside the sandbox (downloads them from PyPI and npm)
     cmds:
