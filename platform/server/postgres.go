@@ -7,6 +7,7 @@ import (
 	"net"
 
 	"github.com/weirstream/weir/platform/access/pgwire"
+	"github.com/weirstream/weir/platform/access/rpc"
 )
 
 // postgresProtocol is the ALPN protocol that PostgreSQL clients request in the TLS handshake.
@@ -19,7 +20,7 @@ func (s *process) servePostgres() error {
 	}
 	o := pgwire.Options{
 		Queries: s.queries.KeepNonFinite(), Version: s.options.Version, Log: s.log().With("part", "postgres"),
-		Define:    auditedDefinitions{s}.defineFrom,
+		Define:    rpc.AuditedDefinitions{Service: s.definitions, Log: s.audit}.Define,
 		Namespace: func(name string) bool { _, ok := s.node.View().Namespace(name); return ok },
 	}
 	if gate := s.gate(); gate != nil {

@@ -76,7 +76,7 @@ func (s *process) services() error {
 func (s *process) answerQueries() *query.Service {
 	o := s.queryOptions()
 	o.Topics, o.Views, o.Pipelines, o.Blobs, o.ManifestName, o.DumpState = s.topics, s.views, s.pipelines.Deploy, s.blobs, controller.ManifestName, s.state.Dump
-	o.Definitions = auditedDefinitions{s}
+	o.ShowDefinitions = definitions.Inventory{Pipelines: s.pipelines.Service}.Show
 	o.SystemTable = s.census.Reader.Table
 	return query.New(o)
 }

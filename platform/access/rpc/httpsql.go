@@ -105,8 +105,8 @@ func literalOf(value any) string {
 }
 
 // runQuery runs a query strictly, and reports its first mistake with the hint in a field of its own.
-func (h *httpAPI) runQuery(ctx context.Context, r *weirv1.RunQueryRequest, send func(*weirv1.RunQueryResponse) error) error {
-	err := h.Queries.KeepNonFinite().Run(ctx, r, send)
+func (h *httpAPI) runQuery(ctx context.Context, c *call, r *weirv1.RunQueryRequest, send func(*weirv1.RunQueryResponse) error) error {
+	err := h.runScript(ctx, c, r, send)
 	if invalid := (*pipelines.ProblemsError)(nil); errors.As(err, &invalid) && len(invalid.Problems) > 0 {
 		p := invalid.Problems[0]
 		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "invalid query: %s: %s", p.Pos, p.Message), "%s", p.Hint)
@@ -147,20 +147,20 @@ func (h *httpAPI) runSQL(w http.ResponseWriter, c *call) error {
 		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "invalid request: %w", err), `send a SQL script, or {"sql":"SELECT $1","parameters":[1]}`)
 	}
 	if r.Namespace = c.namespace; format == formatJSON {
-		return h.bufferSQL(c.Context(), w, r)
+		return h.bufferSQL(c.Context(), c, w, r)
 	}
-	return h.stream(w, c, format, func(ctx context.Context, s *eventStream) error { return h.streamSQL(ctx, s, r) })
+	return h.stream(w, c, format, func(ctx context.Context, s *eventStream) error { return h.streamSQL(ctx, c, s, r) })
 }
 
 // bufferSQL responds with one document after the query has ended, so that any error gets its own status.
-func (h *httpAPI) bufferSQL(ctx context.Context, w http.ResponseWriter, r *weirv1.RunQueryRequest) error {
+func (h *httpAPI) bufferSQL(ctx context.Context, c *call, w http.ResponseWriter, r *weirv1.RunQueryRequest) error {
 	var head struct {
 		Columns []jsonColumn `json:"columns"`
 		sqlSummary
 	}
 	var rows []string
 	size := 0
-	err := h.runQuery(ctx, r, func(m *weirv1.RunQueryResponse) error {
+	err := h.runQuery(ctx, c, r, func(m *weirv1.RunQueryResponse) error {
 		if m.GetFollows() {
 			return problem.Hint(problem.Refuse(catalog.ErrInvalid, "the result of a streaming query cannot be returned as one JSON document"), "add ?format=ndjson or ?format=sse")
 		}
@@ -184,10 +184,10 @@ func (h *httpAPI) bufferSQL(ctx context.Context, w http.ResponseWriter, r *weirv
 }
 
 // streamSQL sends the columns, one event per row, and a final event, by which a client recognizes a complete result.
-func (h *httpAPI) streamSQL(ctx context.Context, s *eventStream, r *weirv1.RunQueryRequest) error {
+func (h *httpAPI) streamSQL(ctx context.Context, c *call, s *eventStream, r *weirv1.RunQueryRequest) error {
 	var summary sqlSummary
 	var event []byte
-	err := h.runQuery(ctx, r, func(m *weirv1.RunQueryResponse) error {
+	err := h.runQuery(ctx, c, r, func(m *weirv1.RunQueryResponse) error {
 		if summary.add(m); len(m.GetColumns()) > 0 {
 			head := map[string]any{"columns": columnsOf(m.GetColumns())}
 			if m.GetFollows() && len(summary.Incomplete) > 0 { // the final event may never be sent

@@ -88,6 +88,9 @@ func DefinitionOf(s syntax.Statement) *Definition {
 // Definitions returns the statements of a script that only changes persistent objects, and nil for any other script. A script
 // that deploys a pipeline can also contain settings and temporary objects.
 func Definitions(script string) (out []*Definition) {
+	if first, _, _ := strings.Cut(script, " "); strings.EqualFold(first, "SELECT") {
+		return nil // lookups are not parsed twice
+	}
 	statements, errs := syntax.Parse(script)
 	for i, s := range statements {
 		d := DefinitionOf(s)

@@ -29,8 +29,8 @@ func checkName(d *frontend.Definition, name string) error {
 }
 
 // pipelineOfView returns the pipeline that maintains a view, or nil.
-func (s *Service) pipelineOfView(ctx context.Context, namespace, name string) (*catalog.Pipeline, error) {
-	views, err := s.deploy.Views(ctx, namespace)
+func (s Inventory) pipelineOfView(ctx context.Context, namespace, name string) (*catalog.Pipeline, error) {
+	views, err := s.Pipelines.Views(ctx, namespace)
 	for i := range views {
 		if views[i].Name == name {
 			return views[i].Pipeline, nil

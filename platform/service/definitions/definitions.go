@@ -49,6 +49,7 @@ var kinds = map[string]struct{ create, drop handler }{
 // execution is the run of one script.
 type execution struct {
 	*Service
+	Inventory
 	namespace string
 	sql       string
 	locals    []local // the settings and temporary objects so far
@@ -64,7 +65,7 @@ func (s *Service) Define(ctx context.Context, r *weirv1.DefineTablesRequest) (*w
 	if list == nil {
 		return s.tables.Define(ctx, r) // it names the first statement that is invalid here
 	}
-	x := &execution{Service: s, namespace: topics.Namespace(r.GetNamespace()), sql: r.GetSql(), out: &weirv1.DefineTablesResponse{}}
+	x := &execution{Service: s, Inventory: Inventory{s.deploy.Service}, namespace: topics.Namespace(r.GetNamespace()), sql: r.GetSql(), out: &weirv1.DefineTablesResponse{}}
 	session, errs := syntax.Parse(r.GetSession())
 	if len(errs) > 0 {
 		return nil, problem.Refuse(catalog.ErrInvalid, "invalid session statements: %s", errs[0].Message)

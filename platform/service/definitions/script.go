@@ -109,8 +109,8 @@ func (s *stored) kind() string {
 	return s.outputs[0].Kind
 }
 
-func (s *Service) storedScript(ctx context.Context, p *catalog.Pipeline) (*stored, error) {
-	text, err := s.deploy.ReadObject(ctx, objects.File(p.Current.Spec), p.Current.Spec)
+func (s Inventory) storedScript(ctx context.Context, p *catalog.Pipeline) (*stored, error) {
+	text, err := s.Pipelines.ReadObject(ctx, objects.File(p.Current.Spec), p.Current.Spec)
 	if err != nil {
 		return nil, fmt.Errorf("read the script of pipeline %s: %w", p.Name, err)
 	}

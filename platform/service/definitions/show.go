@@ -10,14 +10,18 @@ import (
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
+// Inventory describes the definitions that run as pipelines.
+type Inventory struct{ Pipelines *pipelines.Service }
+
 // Show answers SHOW PIPELINES, SHOW MATERIALIZED VIEWS and SHOW CREATE MATERIALIZED VIEW.
-func (s *Service) Show(ctx context.Context, namespace string, look *syntax.Look) (*sqlfile.Answer, error) {
+func (s Inventory) Show(ctx context.Context, namespace string, look *syntax.Look) (*sqlfile.Answer, error) {
 	switch look.What {
 	case "MATERIALIZED VIEWS":
-		views, err := s.deploy.Views(ctx, namespace)
+		views, err := s.Pipelines.Views(ctx, namespace)
 		a := &sqlfile.Answer{Columns: []string{"view", "pipeline", "state"}}
 		for _, v := range views {
 			a.Rows = append(a.Rows, []string{v.Name, v.Pipeline.Name, string(v.Pipeline.Shown())})
@@ -29,9 +33,9 @@ func (s *Service) Show(ctx context.Context, namespace string, look *syntax.Look)
 	return s.showPipelines(ctx, namespace)
 }
 
-func (s *Service) showPipelines(ctx context.Context, namespace string) (*sqlfile.Answer, error) {
-	state := s.deploy.Catalog()
-	reads, err := s.deploy.ViewReads(ctx, state, namespace)
+func (s Inventory) showPipelines(ctx context.Context, namespace string) (*sqlfile.Answer, error) {
+	state := s.Pipelines.Catalog()
+	reads, err := s.Pipelines.ViewReads(ctx, state, namespace)
 	inputs := map[string][]string{}
 	for _, r := range reads {
 		inputs[r.Reader.UID] = append(inputs[r.Reader.UID], r.View+"("+strings.Join(r.Columns.Names(), ", ")+")")
@@ -51,7 +55,7 @@ func (s *Service) showPipelines(ctx context.Context, namespace string) (*sqlfile
 	return a, err
 }
 
-func (s *Service) showCreateView(ctx context.Context, namespace, name string) (*sqlfile.Answer, error) {
+func (s Inventory) showCreateView(ctx context.Context, namespace, name string) (*sqlfile.Answer, error) {
 	p, err := s.pipelineOfView(ctx, namespace, name)
 	if p == nil {
 		return nil, cmp.Or(err, fmt.Errorf("materialized view %s does not exist", name))

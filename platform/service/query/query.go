@@ -78,8 +78,8 @@ type Options struct {
 	Limits func(namespace string) catalog.MemoryLimits
 	// ReadTokenRequests reports whether a namespace lets read tokens call models and endpoints. Nil means that none does.
 	ReadTokenRequests func(namespace string) bool
-	// Definitions runs the scripts that contain no query. It can be nil.
-	Definitions Definitions
+	// ShowDefinitions answers a SHOW statement about pipelines or materialized views. It can be nil.
+	ShowDefinitions func(ctx context.Context, namespace string, s *syntax.Look) (*sqlfile.Answer, error)
 	// Dispatch runs a job on a worker, or returns ErrNotStarted.
 	Dispatch func(ctx context.Context, job *Job, send Send) error
 }
@@ -103,9 +103,6 @@ func (s *Service) Run(ctx context.Context, r *weirv1.RunQueryRequest, send func(
 		if rows := lookup(ctx, r.GetNamespace(), nil); rows != nil {
 			return send(rows)
 		}
-	}
-	if s.options.Definitions != nil && !r.GetFollow() && frontend.Definitions(r.GetSql()) != nil {
-		return s.define(ctx, r, send)
 	}
 	leave, err := s.running.enter(ctx, topics.Namespace(r.GetNamespace()))
 	if err != nil {

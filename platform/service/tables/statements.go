@@ -71,7 +71,7 @@ func (d *drafts) statement(s syntax.Statement) error {
 			return d.drop(s)
 		}
 	}
-	return refuse(s, "run this statement separately", "only CREATE, ALTER and DROP statements can change persistent tables")
+	return refuse(s, "run this statement separately with weir sql, or use weir pipeline apply", "this statement cannot be part of a script of persistent definitions")
 }
 
 func (d *drafts) createTable(s *syntax.CreateTable) error {

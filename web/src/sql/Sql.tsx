@@ -14,7 +14,7 @@ import { redacted } from './redact'
 import { Rows } from './Rows'
 import { all } from './run'
 import { Save } from './Save'
-import { asWritten, explained } from './statements'
+import { asWritten, explained, hasPlan } from './statements'
 import { previewOf, TableBrowser } from './TableBrowser'
 import { useAnswer } from './useAnswer'
 
@@ -42,10 +42,10 @@ function Desk({ namespace }: { namespace: string }) {
   const plan = useQuery({
     queryKey: ['plan', namespace, rested],
     queryFn: () => all(namespace, explained(rested)),
-    enabled: rested.trim() !== '',
+    enabled: hasPlan(rested),
     refetchInterval: false,
     retry: false,
-    placeholderData: keepPreviousData,
+    placeholderData: (previous) => (hasPlan(rested) ? previous : undefined),
   })
   const problems = plan.error ? placesOf(plan.error).map((p) => asWritten(rested, p)) : []
   const start = (sql: string, follow = false) => {

@@ -65,6 +65,13 @@ export async function run(namespace: string, sql: string, follow: boolean, signa
   }
 }
 
+/** define runs persistent definitions, and returns a row for each. */
+export async function define(namespace: string, sql: string, signal: AbortSignal): Promise<Answer> {
+  const { done, notes } = await query.defineTables({ namespace, sql }, { signal })
+  const columns: QueryColumn[] = [{ $typeName: 'weir.v1.QueryColumn', name: 'result', type: 'STRING' }]
+  return { ...nothing, columns, notes, rows: done.map((line) => JSON.stringify([line])), total: done.length }
+}
+
 /** all gives the whole answer to a short query. */
 export async function all(namespace: string, sql: string, signal = new AbortController().signal): Promise<Answer> {
   let last = nothing

@@ -49,7 +49,19 @@ export function lastStatement(text: string): number {
   return begin + blank
 }
 
+/** defines reports whether a script consists of persistent definitions and their settings. */
+export function defines(script: string): boolean {
+  const statements = statementsOf(script).filter((s) => !/^(;|set\b)/i.test(s.text))
+  return statements.length > 0 && statements.every((s) => /^(create|alter|drop|insert)\b/i.test(s.text))
+}
+
 const explain = 'EXPLAIN '
+
+/** hasPlan reports whether EXPLAIN applies to the last statement of a script. */
+export function hasPlan(script: string): boolean {
+  const last = script.slice(lastStatement(script))
+  return script.trim() !== '' && (!/^(create|alter|drop)\b/i.test(last) || /^create\s+table\b[^]*\)\s*as\s+(select|with)\b/i.test(last))
+}
 
 /** explained asks for the plan of a text's last statement, where the text does not do that itself. */
 export function explained(text: string): string {

@@ -1,7 +1,9 @@
+import { useQueryClient } from '@tanstack/react-query'
 import { useEffect, useRef, useState } from 'react'
 import { problemOf, type Problem } from '../api/problem'
 import { recordQuery } from './history'
-import { run, type Answer } from './run'
+import { define, run, type Answer } from './run'
+import { defines } from './statements'
 
 const drawMs = 150 // between two looks at rows that come fast
 
@@ -18,6 +20,7 @@ export function useAnswer(namespace: string): Asked {
   const [answer, setAnswer] = useState<Answer>()
   const [problem, setProblem] = useState<Problem>()
   const [running, setRunning] = useState(false)
+  const cache = useQueryClient()
   const ending = useRef<AbortController>(null)
   const stop = () => ending.current?.abort()
   useEffect(() => () => ending.current?.abort(), [])
@@ -36,7 +39,15 @@ export function useAnswer(namespace: string): Asked {
       if (latest !== drawn && ending.current === own) setAnswer((drawn = latest))
     }
     const often = setInterval(draw, drawMs)
-    void run(namespace, sql, follow, own.signal, (a) => (latest = a))
+    const execute = async () => {
+      if (follow || !defines(sql)) return run(namespace, sql, follow, own.signal, (a) => (latest = a))
+      try {
+        latest = await define(namespace, sql, own.signal)
+      } finally {
+        void cache.invalidateQueries() // tables and columns can change even if a later statement fails
+      }
+    }
+    void execute()
       .catch((err: unknown) => {
         failed = !own.signal.aborted
         if (failed) setProblem(problemOf(err))
