@@ -233,8 +233,8 @@ var (
 	externalNames    = regexp.MustCompile(`^(-cdc|(upsert-)?kafka|(postgres|mysql|mariadb)(-cdc)?|jdbc|sqlite|iceberg|kinesis|redis|elasticsearch|opensearch|rabbitmq|mqtt)$`)
 	// otherMeanings lists where those words do not select behavior by connector.
 	otherMeanings = []string{
-		"platform/plan/statefunfile",                                                             // translates StateFun's Kafka and Kinesis components
-		"platform/access/pgwire", "platform/access/cli/server.go", "platform/server/postgres.go", // the PostgreSQL port
+		"platform/plan/statefunfile",                                                                                          // translates StateFun's Kafka and Kinesis components
+		"platform/access/pgwire", "platform/plan/sql/dialect", "platform/access/cli/server.go", "platform/server/postgres.go", // the PostgreSQL port
 	}
 )
 

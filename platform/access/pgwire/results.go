@@ -9,9 +9,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"github.com/weirstream/weir/platform/access/pgwire/dialect"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/panics"
+	"github.com/weirstream/weir/platform/plan/sql/dialect"
 )
 
 // answer is a query result that is being sent to the client.

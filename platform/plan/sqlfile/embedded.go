@@ -3,7 +3,7 @@ package sqlfile
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/access/pgwire/dialect"
+	"github.com/weirstream/weir/platform/plan/sql/dialect"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )

@@ -19,7 +19,7 @@ import (
 // ViewRead is the dependency of a source on a materialized view.
 type ViewRead struct {
 	View     string
-	Columns  *schema.Schema // those that the source reads
+	Columns  *schema.Schema // only the columns that the source reads
 	Key      []string       // the key that the plan relies on, if any
 	Feeds    []string       // the reader's own views that are computed from the source
 	Reader   *catalog.Pipeline

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/access/pgwire/dialect"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/plan/sql/dialect"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/format/json"
 	"github.com/weirstream/weir/platform/record/sqltype"

@@ -4,7 +4,7 @@ package syntax
 //
 // PostgreSQL's dialect also accepts Flink's syntax where the two do not conflict. Its own tokens are in lex_postgres.go, and
 // its own productions in the files parse_postgres*.go. Its trees can contain what the binder rejects: Placeholder, Invalid,
-// and the operators ILIKE, ~, ~*, ANY, ALL and COLLATE. The package pgwire/dialect replaces them.
+// and the operators ILIKE, ~, ~*, ANY, ALL and COLLATE. The package sql/dialect replaces them.
 type Dialect uint8
 
 // The dialects.
