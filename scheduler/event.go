@@ -200,6 +200,8 @@ type Called struct {
 	News    bool
 	// Blind: nobody can tell yet. One that sleeps already sleeps on; another reads itself, and stays awake for a while.
 	Blind bool
+	// Deferrable is set for input that can wait for the freshness deadline of the pipeline.
+	Deferrable bool
 }
 
 // CheckpointRequested asks for a checkpoint now, also when nothing moved.

@@ -59,7 +59,7 @@ func (j *job) fresh(now int64) {
 	j.lost, j.torn, j.broken, j.own, j.canary = make(map[int]bool), false, nil, false, false
 	j.base, j.final, j.demand, j.forced = 0, 0, demand{}, false
 	j.failures, j.notBefore = 0, 0
-	j.next, j.rest = nil, rest{since: now, still: make(map[uint64]bool)}
+	j.next, j.rest = nil, rest{since: now, started: now, still: make(map[uint64]bool)}
 }
 
 // advance takes a newer entry of the pipeline.

@@ -255,7 +255,7 @@ func (s *script) line(line string) {
 	case "still":
 		s.step(WorkerSeen{Worker: s.number(f[2]), Progress: []Progress{{UID: f[1], Attempt: attempt, Count: s.number(f[3]), Still: true}}})
 	case "called":
-		s.step(Called{UID: f[1], Attempt: attempt, News: arg(2) != "", Blind: arg(2) == "blind"})
+		s.step(Called{UID: f[1], Attempt: attempt, News: arg(2) != "", Blind: arg(2) == "blind", Deferrable: arg(2) == "input"})
 	case "ack":
 		if arg(5) != "" {
 			attempt = s.number(f[5])
@@ -355,6 +355,8 @@ func (s *script) pipeline(f []string) {
 			rev.TimeoutMs = int64(s.number(value))
 		case "sleep":
 			rev.SleepMs = int64(s.number(value))
+		case "freshness":
+			rev.Freshness = catalog.Freshness{Ms: int64(s.number(value)), OnePass: true}
 		case "load": // the most that it may choose; "chosen" behind it: it has
 			most, chosen, _ := strings.Cut(value, ",")
 			rev.Load, byLoad = &catalog.Load{Least: 1, Most: int(s.number(most)), Width: rev.Widths[0]}, chosen != ""

@@ -27,8 +27,12 @@ type rest struct {
 
 	listens int64 // when the listener started; 0 if there is none
 	looked  bool  // there was no input when the listener started
-	news    bool
-	blind   bool // the check for input failed
+	news    bool  // the job must run immediately
+	input   bool  // the listener has found input
+	blind   bool  // the check for input failed
+
+	started, pass int64 // when the attempt began, and how long its single pass took
+	alarm         int64 // the time of the newest alarm
 }
 
 // seen records a worker's report.
@@ -41,12 +45,13 @@ func (r *rest) seen(worker uint64, still bool, moved uint64, now int64) {
 
 func (r *rest) called(e Called) {
 	r.looked, r.blind = true, e.Blind
-	r.news = r.news || e.News && !e.Blind
+	r.news = r.news || e.News && !e.Blind && !e.Deferrable
+	r.input = r.input || e.News && !e.Blind
 }
 
 // idle reports whether a running job has been idle long enough to sleep.
 func (c *Core) idle(j *job) bool {
-	return c.can(j) && c.now-j.rest.since >= j.p.Current.SleepMs*millisecond
+	return c.passEnds(j) || c.can(j) && c.now-j.rest.since >= j.p.Current.SleepMs*millisecond
 }
 
 // can reports whether a running job is currently idle.
@@ -120,12 +125,15 @@ func (c *Core) hush(j *job) {
 
 // fallAsleep puts a stopped job to sleep, unless it has work to do.
 func (c *Core) fallAsleep(j *job) {
+	if j.rest.listens == 0 && j.p.Freshness().OnePass {
+		j.rest.pass = c.now - j.rest.started
+	}
 	c.listen(j)
 	switch last := j.p.Job.Last; {
 	case j.rest.blind, c.now-j.rest.listens > listenLimit:
 		j.wakeful = c.now + blindFor
 		c.start(j)
-	case j.rest.news, c.overdue(last):
+	case c.overdue(j):
 		c.start(j)
 	case j.rest.looked:
 		j.pending = c.propose(forJob, j.uid, &catalog.PutToSleep{At: c.at(), UID: j.uid, Attempt: j.p.Job.Attempt, Checkpoint: last.ID, NextTimer: last.NextTimer})
@@ -138,10 +146,11 @@ func (c *Core) dormant(j *job, wanted bool) {
 	case !wanted:
 		c.hush(j)
 		c.move(j, &catalog.SetJobState{To: catalog.JobStopped})
-	case j.p.Job.Revision != j.p.Current.Number, j.p.AwaitsResync(), j.rest.news, c.overdue(j.p.Job.Last), j.p.Job.Last == nil && len(j.savepoints) > 0:
+	case j.p.Job.Revision != j.p.Current.Number, j.p.AwaitsResync(), c.overdue(j), j.p.Job.Last == nil && len(j.savepoints) > 0:
 		c.start(j)
 	default:
 		c.listen(j) // a new leader has no listener yet
+		c.alarm(j)
 	}
 }
 
@@ -153,18 +162,13 @@ func (c *Core) sound(j *job) bool {
 	job, wanted := &j.p.Job, j.wanted()
 	switch job.State {
 	case catalog.JobDormant:
-		return wanted && job.Revision == j.p.Current.Number && !j.p.AwaitsResync() && j.rest.listens != 0 && !j.rest.news && !c.overdue(job.Last)
+		return wanted && job.Revision == j.p.Current.Number && !j.p.AwaitsResync() && j.rest.listens != 0 && !c.overdue(j)
 	case catalog.JobStopped:
 		return !wanted
 	case catalog.JobFailed:
 		return wanted
 	}
 	return job.State == catalog.JobFinished
-}
-
-// overdue reports whether a timer in a checkpoint is due. It uses wall-clock time, as tasks do.
-func (c *Core) overdue(last *catalog.Checkpoint) bool {
-	return last != nil && last.NextTimer != 0 && last.NextTimer <= c.at()
 }
 
 // alarms is a heap of the timers of sleeping jobs, earliest first. The alarm of a job that has since been woken has no effect.
@@ -187,10 +191,11 @@ func (a *alarms) Pop() any {
 	return last
 }
 
-// alarm sets the next timer of a job that has fallen asleep.
+// alarm schedules the next run of a sleeping job.
 func (c *Core) alarm(j *job) {
-	if last := j.p.Job.Last; last != nil && last.NextTimer != 0 {
-		heap.Push(&c.alarms, alarm{last.NextTimer, j.uid})
+	if at := j.wakeAt(); at != 0 && at != j.rest.alarm {
+		j.rest.alarm = at
+		heap.Push(&c.alarms, alarm{at, j.uid})
 	}
 }
 

@@ -105,6 +105,11 @@ tasks:
       - go test ./platform/proof/e2e -run '^$' -bench ViewLayers -benchtime 30000x
       - go test ./platform/proof/e2e -run '^$' -bench ViewOnLargeView -benchtime 1x
 
+  bench:freshness:
+    desc: Measure the CPU time of 1,000 materialized tables that sleep between refreshes (requires Linux)
+    cmds:
+      - go test ./platform/proof/e2e -run '^$' -bench Freshness -benchtime 1x -timeout 20m
+
   bench:guests:
     desc: 'Compare the CPU time of guests with the latest release and with Wasmtime: task bench:guests -- go python'
     deps: [python, rust, typescript, 'guests:bench']

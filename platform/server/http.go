@@ -129,7 +129,7 @@ func (s *process) toLeader(here http.Handler) http.Handler {
 	}
 	proxy := rpc.Proxy(&rpcretry.Transport{Next: s.passing(), Target: s.whoLeads, Silent: s.pulse().silentFormer(s.leaderURL)})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if s.node.Leads() || rpc.Local(r.URL.Path) || rpc.Tells(r.URL.Path) && s.diagnosesLocally(r.Context()) {
+		if s.node.Leads() || rpc.Local(r.URL.Path) || s.readsLocally(r) || rpc.Tells(r.URL.Path) && s.diagnosesLocally(r.Context()) {
 			here.ServeHTTP(w, r)
 			return
 		}

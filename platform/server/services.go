@@ -18,7 +18,6 @@ import (
 	"github.com/weirstream/weir/platform/service/statereader"
 	"github.com/weirstream/weir/platform/service/tables"
 	"github.com/weirstream/weir/platform/service/topics"
-	"github.com/weirstream/weir/platform/service/views"
 	"github.com/weirstream/weir/platform/service/workflows"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/scheduler"
@@ -60,7 +59,7 @@ func (s *process) services() error {
 		Node: s.node, Blobs: s.blobs, Modules: s.modules, ManifestName: controller.ManifestName, Look: s.look,
 	})
 	s.census.Reader = &workflows.Reader{Pipelines: s.pipelines.Service, State: s.state}
-	s.views = views.New(views.Options{Node: s.node, Blobs: s.blobs, List: s.pipelines.Views, Uses: s.pipelines.UsesOf, Incomplete: s.pipelines.Completeness.View, ManifestName: controller.ManifestName, Clock: s.options.Clock})
+	s.views = s.newViews()
 	s.queries = s.answerQueries()
 	stored := tables.New(tables.Options{Module: s.pipelines.Deploy.Module, Node: s.node, Check: s.queries.Check, Views: s.pipelines.Views, Typing: s.pipelines.Typing(), Clock: s.options.Clock})
 	s.definitions = definitions.New(stored, s.pipelines.Deploy)

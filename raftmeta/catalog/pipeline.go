@@ -83,6 +83,8 @@ type Revision struct {
 	Applied    int64 `json:"applied"`
 	// SleepMs is how long nothing has to happen before the job sleeps; zero means that it never does.
 	SleepMs int64 `json:"sleep_ms,omitempty" level:"6"`
+	// Freshness lets input accumulate while the job sleeps.
+	Freshness Freshness `json:"fresh,omitzero" level:"45"`
 	// Load decides on the parallelism; nil: the file does.
 	Load *Load `json:"load,omitempty" level:"13"`
 	// Alike is the first of the revisions before this one, without a gap, from which it differs in code
@@ -286,7 +288,7 @@ func (c *ApplyPipeline) check(tx *txn, what string) error {
 	if r.FileSlots < 0 || r.FileSlots > jobgraph.MaxParallelism {
 		return refuse(ErrInvalid, "%s: the slot count %d in the pipeline file is out of range (1 to %d)", what, r.FileSlots, jobgraph.MaxParallelism)
 	}
-	if r.IntervalMs < 0 || r.PauseMs < 0 || r.TimeoutMs < 0 || r.MaxRestart < 0 || r.SleepMs < 0 || r.SavepointRetentionMs < 0 {
+	if r.IntervalMs < 0 || r.PauseMs < 0 || r.TimeoutMs < 0 || r.MaxRestart < 0 || r.SleepMs < 0 || r.Freshness.Ms < 0 || r.SavepointRetentionMs < 0 {
 		return refuse(ErrInvalid, "%s: checkpoint, restart and scale-to-zero options must not be negative", what)
 	}
 	if r.Canary < 0 || r.Canary >= AllKeys {

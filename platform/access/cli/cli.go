@@ -97,6 +97,7 @@ type app struct {
 	quiet     bool
 	before    int    // lines that a shell puts in front of what was written
 	sqlFile   string // the file of weir sql -f
+	sqlAfter  string // the value of weir sql --after
 
 	sqlExpanded    bool // the shell's \x
 	escapeFormulas bool // weir sql --escape-formulas

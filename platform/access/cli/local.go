@@ -111,6 +111,7 @@ type ServerOptions struct {
 	Trust       string // PEM file of the authorities of other processes' certificates
 	SignIn      signin.Options
 	CORSOrigins []string
+	LocalReads  bool
 	Token       string // for a process that joins
 	Pushing
 	LogLevel  string // debug, info, warn, error

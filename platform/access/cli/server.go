@@ -144,6 +144,7 @@ port has no authentication. The Raft port requires a client certificate if
 	f.IntVar(&o.StateMiB, "state-memory", 0, stateMemoryUsage)
 	blobCacheFlags(cmd, &o.CacheMiB, &o.CachePercent)
 	patienceFlag(cmd, &o.Leaving)
+	cmd.Flags().BoolVar(&o.LocalReads, "local-reads", false, "answer lookups and subscriptions of views on this controller, instead of forwarding them to the leader")
 	cmd.Flags().StringSliceVar(&o.CORSOrigins, "cors-origin", nil, "comma-separated origins of web pages that can use the plain HTTP API, such as https://app.example.com")
 	signInFlags(cmd, &o.SignIn, &oidcSecret)
 	a.pushFlags(cmd, &o.Pushing)

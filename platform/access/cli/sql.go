@@ -85,6 +85,7 @@ To run several statements in one pipeline, use weir pipeline apply FILE.sql.`,
 	f := cmd.Flags()
 	f.StringVarP(&statement, "execute", "e", "", "SQL statements to run")
 	f.StringVarP(&file, "file", "f", "", "SQL script to run, or - for standard input")
+	f.StringVar(&a.sqlAfter, "after", "", "wait until views reflect the position of a publication, or all stored records (now)")
 	f.BoolVar(&follow, "follow", false, "run in streaming mode until Ctrl-C")
 	f.BoolVar(&a.escapeFormulas, "escape-formulas", false, "with -o csv, put ' before strings that a spreadsheet would run as formulas")
 	outputFlag(cmd, &o, formatTable, formatJSON, formatCSV)
@@ -137,7 +138,7 @@ func (a *app) runSQL(cmd *cobra.Command, c *clients, r *weirv1.RunQueryRequest, 
 	}
 	a.warnOfUnpushedFiles(cmd.Context(), c, a.sqlFile, []byte(text))
 	var read, left atomic.Uint64
-	r.Progress = a.env.ErrTerminal && !r.GetFollow()
+	r.After, r.Progress = a.sqlAfter, a.env.ErrTerminal && !r.GetFollow()
 	working := a.startProgress(func(elapsed time.Duration) string {
 		line := "read " + count(read.Load()) + " records"
 		if n := left.Load(); n > 0 {

@@ -46,3 +46,6 @@ func (c *session) setIsolation(level string) {
 		c.snapshot = query.NewSnapshot(c.ctx)
 	}
 }
+
+// readAfter is the setting with the positions that the views of each query must reflect.
+const readAfter = "weir.after"

@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/service/query"
+	"github.com/weirstream/weir/platform/service/views"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -210,7 +211,7 @@ func (c *session) fatal(err error) error {
 
 // running returns the context of a statement, which a cancel request cancels.
 func (c *session) running() (context.Context, context.CancelCauseFunc) {
-	ctx, cancel := context.WithCancelCause(query.WithSnapshot(auth.With(c.ctx, c.principal), c.snapshot))
+	ctx, cancel := context.WithCancelCause(query.WithSnapshot(views.WithAfter(auth.With(c.ctx, c.principal), c.settings[readAfter]), c.snapshot))
 	if limit := c.settings.timeout(); limit > 0 {
 		timer := time.AfterFunc(limit, func() { cancel(errTimeout) })
 		context.AfterFunc(ctx, func() { timer.Stop() })

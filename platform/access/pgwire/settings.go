@@ -22,7 +22,7 @@ func defaults(version string) settings {
 	return settings{
 		"server_version": spoken + " (Weir " + version + ")", "server_version_num": "150000", "server_encoding": "UTF8", "client_encoding": "UTF8", "application_name": "",
 		"datestyle": "ISO, MDY", "intervalstyle": "postgres", "timezone": "UTC", "integer_datetimes": "on", "standard_conforming_strings": "on", "default_transaction_read_only": "on",
-		"transaction_read_only": "on", "in_hot_standby": "off", "is_superuser": "off", "session_authorization": "", "search_path": "public", "client_min_messages": "notice", "statement_timeout": "0",
+		"transaction_read_only": "on", "in_hot_standby": "off", "is_superuser": "off", "session_authorization": "", "search_path": "public", readAfter: "", "client_min_messages": "notice", "statement_timeout": "0",
 		transactionIsolation: readCommitted, defaultIsolation: readCommitted, "max_identifier_length": "63", "extra_float_digits": "1", "lc_collate": "C", "lc_ctype": "C.UTF-8", "jit": "off", "default_table_access_method": "heap", "max_index_keys": "32", "bytea_output": "hex",
 	}
 }
@@ -58,6 +58,10 @@ func (s settings) set(name, value string) error {
 		}
 		if _, ok := usesSnapshot[value]; !ok {
 			return wrong("use read committed, repeatable read or serializable")
+		}
+	case readAfter:
+		if strings.EqualFold(value, "default") {
+			value = ""
 		}
 	case "datestyle":
 		if !strings.HasPrefix(strings.ToUpper(value), "ISO") {

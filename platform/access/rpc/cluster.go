@@ -167,6 +167,13 @@ func (h *clusterHandler) FindReach(ctx context.Context, r *connect.Request[weirv
 	})
 }
 
+func (h *clusterHandler) HoldViews(ctx context.Context, r *connect.Request[weirv1.HoldViewsRequest], s *connect.ServerStream[weirv1.HoldViewsResponse]) error {
+	if err := h.lead(); err != nil {
+		return err
+	}
+	return h.Views.ServeHold(ctx, r.Msg, s.Send)
+}
+
 func (h *clusterHandler) FollowView(ctx context.Context, r *connect.Request[weirv1.FollowViewRequest], s *connect.ServerStream[weirv1.FollowViewResponse]) error {
 	if err := h.lead(); err != nil {
 		return err

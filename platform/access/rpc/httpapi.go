@@ -51,9 +51,9 @@ func (d *Deps) routes() []route {
 	}
 	if d.Queries != nil {
 		routes = append(routes,
-			operation("POST "+auth.SQLPath, weirv1connect.QueryServiceRunProcedure, h.runSQL, "format"),
+			operation("POST "+auth.SQLPath, weirv1connect.QueryServiceRunProcedure, h.runSQL, "format", "after"),
 			operation("GET "+auth.ViewsPath, weirv1connect.QueryServiceListViewsProcedure, h.listViews),
-			operation("GET "+view+"/rows", weirv1connect.QueryServiceLookupViewProcedure, h.lookupView, "key", "prefix"),
+			operation("GET "+view+"/rows", weirv1connect.QueryServiceLookupViewProcedure, h.lookupView, "key", "prefix", "after"),
 			operation("GET "+view+"/changes", weirv1connect.QueryServiceSubscribeViewProcedure, h.subscribeView, "key", "prefix", "cursor", "format"),
 		)
 	}

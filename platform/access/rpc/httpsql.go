@@ -146,7 +146,7 @@ func (h *httpAPI) runSQL(w http.ResponseWriter, c *call) error {
 	if err != nil {
 		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "invalid request: %w", err), `send a SQL script, or {"sql":"SELECT $1","parameters":[1]}`)
 	}
-	if r.Namespace = c.namespace; format == formatJSON {
+	if r.Namespace, r.After = c.namespace, c.query.Get("after"); format == formatJSON {
 		return h.bufferSQL(c.Context(), c, w, r)
 	}
 	return h.stream(w, c, format, func(ctx context.Context, s *eventStream) error { return h.streamSQL(ctx, c, s, r) })

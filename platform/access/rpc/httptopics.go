@@ -138,11 +138,12 @@ func (h *httpAPI) publishBatch(w http.ResponseWriter, c *call) (err error) {
 	if r.Records, err = parseBatch(body); err != nil {
 		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "invalid batch: %w", err), `send at most %d records such as {"key":"ann","value":{"n":1}}, in a JSON array or one per line`, maxBatchRecords)
 	}
-	duplicates, err := h.Topics.PublishBatch(c.Context(), r, c.Header.Get(headerKey))
+	receipt, err := h.Topics.PublishBatch(c.Context(), r, c.Header.Get(headerKey))
 	if err != nil {
 		return err
 	}
-	writeJSON(w, fmt.Appendf(nil, "{\"stored\":%d,\"duplicates\":%d}\n", len(r.GetRecords()), duplicates))
+	w.Header().Set(headerPosition, receipt.Position)
+	writeJSON(w, fmt.Appendf(nil, "{\"stored\":%d,\"duplicates\":%d}\n", len(r.GetRecords()), receipt.Duplicates))
 	return nil
 }
 

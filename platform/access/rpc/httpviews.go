@@ -51,7 +51,7 @@ func (h *httpAPI) listViews(w http.ResponseWriter, c *call) error {
 }
 
 func (h *httpAPI) lookupView(w http.ResponseWriter, c *call) error {
-	found, err := h.Views.Lookup(c.Context(), &weirv1.LookupViewRequest{Namespace: c.namespace, View: c.PathValue("view"), Keys: c.query["key"], Prefix: c.query.Get("prefix")})
+	found, err := h.Views.Lookup(c.Context(), &weirv1.LookupViewRequest{Namespace: c.namespace, After: c.query.Get("after"), View: c.PathValue("view"), Keys: c.query["key"], Prefix: c.query.Get("prefix")})
 	if err != nil {
 		return err
 	}

@@ -60,8 +60,15 @@ func (h *topicPages) store(w http.ResponseWriter, r *http.Request, namespace, to
 	if err != nil {
 		return false, err
 	}
-	return h.topics.PublishOnce(r.Context(), namespace, topic, requestRecord(r, key, body), id)
+	receipt, err := h.topics.PublishOnce(r.Context(), namespace, topic, requestRecord(r, key, body), id)
+	if err == nil {
+		w.Header().Set(headerPosition, receipt.Position)
+	}
+	return receipt.Duplicates > 0, err
 }
+
+// headerPosition contains the position of a publication, for which a read can wait.
+const headerPosition = "Weir-Position"
 
 // requestRecord returns a record with the headers of a request.
 func requestRecord(r *http.Request, key, body []byte) jetstream.Record {

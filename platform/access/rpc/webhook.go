@@ -55,11 +55,11 @@ func (h *httpAPI) storeWebhook(w http.ResponseWriter, r *http.Request) (duplicat
 		return false, h.Gate.reject(r.RemoteAddr, r.URL.Path, problem.Refuse(auth.ErrUnauthenticated, "%w", err))
 	}
 	topic := t.Scope.Publish[0]
-	duplicate, err = h.Topics.PublishOnce(r.Context(), t.Namespace, topic, requestRecord(r, nil, body), t.ID+"/"+id)
+	receipt, err := h.Topics.PublishOnce(r.Context(), t.Namespace, topic, requestRecord(r, nil, body), t.ID+"/"+id)
 	if h.Audit != nil {
 		e := entryOf(weirv1connect.TopicServicePublishProcedure, r.RemoteAddr, r.Header, auth.PrincipalOf(t), err)
 		e.Namespace, e.Target, e.Remote = t.Namespace, topic, host(e.Remote)
 		h.Audit.Gather(e)
 	}
-	return duplicate, err
+	return receipt.Duplicates > 0, err
 }

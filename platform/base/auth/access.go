@@ -194,6 +194,7 @@ var methods = map[string]map[string]Access{
 		"FindTopic":  {workers, InNamespace},
 		"FindReach":  {workers, InNamespace},
 		"FollowView": {workers, InNamespace},
+		"HoldViews":  {workers, InNamespace},
 		"Announce":   {workers, Everywhere},
 	},
 	"grpc.health.v1.Health": {

@@ -331,7 +331,7 @@ func (c *Controller) act(ctx context.Context, a scheduler.Action) {
 		c.savepoints.answer(a)
 	case scheduler.Listen:
 		called := func(news, blind bool) {
-			c.Tell(scheduler.Called{UID: a.UID, Attempt: a.Attempt, News: news, Blind: blind})
+			c.Tell(scheduler.Called{UID: a.UID, Attempt: a.Attempt, News: news, Blind: blind, Deferrable: true})
 		}
 		if c.options.Bell == nil {
 			c.jobs.Go(func() { called(true, false) })

@@ -41,7 +41,7 @@ func (r *region) wire(g jobgraph.Region) error {
 	for _, i := range g.Stages {
 		w.stage(&s.Graph.Stages[i])
 	}
-	catchesUp := s.Resumed && runtime.FailsAtBarriers(s.Graph)
+	catchesUp := s.OnePass || s.Resumed && runtime.FailsAtBarriers(s.Graph)
 	loaders, repeatable := s.broadcastLoaders(), registry.RepeatableInputs(s.Graph)
 	letters, final := sink.DeadLetterConfig(s.Graph), registry.SourcesOfFinalResults(s.Graph)
 	for _, i := range g.Stages {

@@ -159,6 +159,8 @@ type Start struct {
 	Ephemeral bool
 	// Resumed is set from the resume of a failed job until its next checkpoint.
 	Resumed bool
+	// OnePass makes the first checkpoint contain the backlog of all sources; see catalog.Freshness.
+	OnePass bool
 	// Bounded promises that an ephemeral job reaches the end of its input, so retractable errors can wait for it.
 	Bounded bool
 	// Slots says who holds each slot: slot i is the i-th task of every stage that

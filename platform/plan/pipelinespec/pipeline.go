@@ -38,7 +38,8 @@ type Pipeline struct {
 	DeadLetters Text          `json:"DeadLetters"` // topic
 	Checkpoint  Checkpoint    `json:"Checkpoint"`
 	State       State         `json:"State"`
-	SleepAfter  time.Duration `json:"SleepAfter"` // the idle time before it sleeps; NoLimit: never; 0: not set
+	SleepAfter  time.Duration `json:"SleepAfter"`          // the idle time before it sleeps; NoLimit: never; 0: not set
+	Freshness   time.Duration `json:"Freshness,omitempty"` // how long input may accumulate while it sleeps
 	MaxRestarts int           `json:"MaxRestarts"`
 	Sources     []Source      `json:"Sources"`
 	Operators   []Operator    `json:"Operators"`

@@ -13,9 +13,9 @@ func (r *reader) viewTTL(s *syntax.CreateView) (ttl int64, _ *syntax.Error) {
 	for _, o := range s.Options {
 		d, valid := span(o.Value)
 		switch {
-		case o.Key == viewBackfillOption:
+		case o.Key == viewBackfillOption, o.Key == syntax.FreshnessOption:
 		case o.Key != viewTTLOption && o.Key != ttlOption:
-			return 0, refuse(o, "a materialized view accepts only '"+viewTTLOption+"' and '"+viewBackfillOption+"'", "unknown option '%s'", o.Key)
+			return 0, refuse(o, "a materialized view accepts only '"+viewTTLOption+"', '"+syntax.FreshnessOption+"' and '"+viewBackfillOption+"'", "unknown option '%s'", o.Key)
 		case ttl != 0:
 			return 0, refuse(o, "remove the duplicate option", "the TTL of view %s is specified more than once", last(s.Name))
 		case !valid:

@@ -13,9 +13,7 @@ import (
 var elsewhere = []struct{ words, hint string }{
 	{"DESCRIBE CATALOG", "SHOW TABLES lists the contents of the catalog"},
 	{"ALTER DATABASE", "databases have no options; remove the statement"},
-	{"CREATE MATERIALIZED TABLE", "use CREATE MATERIALIZED VIEW name AS SELECT …"},
-	{"ALTER MATERIALIZED TABLE", "edit the query of the view, and apply its pipeline again"},
-	{"DROP MATERIALIZED TABLE", "weir pipeline delete NAME drops the views of a pipeline"},
+	{"ALTER MATERIALIZED TABLE", "use CREATE OR REPLACE MATERIALIZED TABLE, or weir pipeline stop and resume; to refresh it, read it with weir sql --after now"},
 	{"SHOW MATERIALIZED", "use SHOW MATERIALIZED VIEWS"},
 	{"ALTER MODEL", "use CREATE OR REPLACE MODEL"},
 	{"CREATE SYSTEM FUNCTION", "use CREATE FUNCTION name LANGUAGE WASM AS 'module.wasm#function'"},

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/platform/base/nearest"
@@ -159,6 +160,8 @@ type output struct {
 
 	ttl     int64 // the setting at the statement, in milliseconds
 	viewTTL int64 // the view's own TTL, query.NoTTL, or 0 if it has none
+
+	freshness time.Duration // of a materialized table
 }
 
 func (r *reader) problem(e *syntax.Error) {
@@ -453,6 +456,7 @@ func (r *reader) finish() {
 		l.equalValues = map[string]string{}
 	}
 	r.options.apply(r.script.File)
+	r.script.File.Freshness = r.freshness()
 	l.declareEndpoints()
 	r.resolveTTLs()
 	r.script.Plans = r.optimizedPlans()

@@ -31,6 +31,10 @@ func (r *reader) materialize(s *syntax.CreateView) *syntax.Error {
 	if err != nil {
 		return err
 	}
+	freshness, err := freshnessOf(s)
+	if err != nil {
+		return err
+	}
 	rows, err := r.viewQuery(s.Query)
 	if err != nil {
 		return err
@@ -56,7 +60,7 @@ func (r *reader) materialize(s *syntax.CreateView) *syntax.Error {
 			c.Name = names[c.ID]
 		}
 	}
-	r.outputs = append(r.outputs, output{view: name.Text, rows: &named, at: s, ttl: r.options.ttl, viewTTL: ttl})
+	r.outputs = append(r.outputs, output{view: name.Text, rows: &named, at: s, ttl: r.options.ttl, viewTTL: ttl, freshness: freshness})
 	r.script.Views = append(r.script.Views, pipelinespec.Text{Value: name.Text, Pos: r.pos(name.Span)})
 	return nil
 }

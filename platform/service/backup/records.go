@@ -84,7 +84,7 @@ func (t *savepointSet) pipeline(p *catalog.Pipeline, numbers *numbered) archive.
 		Namespace: p.Namespace, Name: p.Name, Created: p.Created, Running: p.Desired == catalog.DesiredRunning || t.ran[p.UID],
 		Revision: archive.Revision{
 			Number: r.Number, Graph: r.Graph, Spec: r.Spec, Modules: r.Modules, FileSlots: r.FileSlots, Delivery: string(r.Delivery),
-			IntervalMs: r.IntervalMs, PauseMs: r.PauseMs, TimeoutMs: r.TimeoutMs, Retain: r.Retain, MaxRestart: r.MaxRestart, SleepMs: r.SleepMs, Load: r.Load,
+			IntervalMs: r.IntervalMs, PauseMs: r.PauseMs, TimeoutMs: r.TimeoutMs, Retain: r.Retain, MaxRestart: r.MaxRestart, SleepMs: r.SleepMs, Freshness: r.Freshness, Load: r.Load,
 			SavepointIntervalMs: r.SavepointIntervalMs, SavepointRetentionMs: r.SavepointRetentionMs,
 		},
 		RanOn: got.ranOn, Positions: string(got.positions), NoState: got.why,

@@ -50,7 +50,7 @@ func (p *plan) pipeline(ctx context.Context, d *archive.Pipeline, topics map[str
 	revision := catalog.Revision{
 		Graph: d.Revision.Graph, Spec: d.Revision.Spec, Modules: d.Revision.Modules, Widths: catalog.Widths(graph), FileSlots: d.Revision.FileSlots,
 		Delivery: catalog.Delivery(d.Revision.Delivery), IntervalMs: d.Revision.IntervalMs, PauseMs: d.Revision.PauseMs, TimeoutMs: d.Revision.TimeoutMs,
-		Retain: d.Revision.Retain, MaxRestart: d.Revision.MaxRestart, SleepMs: d.Revision.SleepMs, Load: d.Revision.Load,
+		Retain: d.Revision.Retain, MaxRestart: d.Revision.MaxRestart, SleepMs: d.Revision.SleepMs, Freshness: d.Revision.Freshness, Load: d.Revision.Load,
 		SavepointIntervalMs: d.Revision.SavepointIntervalMs, SavepointRetentionMs: d.Revision.SavepointRetentionMs,
 	}
 	if old, ok := p.view.PipelineNamed(d.Namespace, d.Name); ok {

@@ -25,8 +25,15 @@ type Uses struct {
 	ViewReads            []ViewRead // without their reader
 	DeadLetters          string     // the topic of its dead letters; empty: there is none
 	outside              []string   // what it reads that is no topic
+	Sources              []Source
 	// KnownFaults is the result of legacy.KnownFaults. Only UsesOf sets it.
 	KnownFaults string
+}
+
+// Source is a source operator.
+type Source struct {
+	Operator string
+	Topic    string // namespace/name; empty for other connectors
 }
 
 // Views returns the views of the job graph, without their pipeline. The caller must not modify them.
@@ -99,6 +106,9 @@ func GraphUses(g *jobgraph.Graph) Uses {
 		for j := range g.Stages[i].Operators {
 			o := &g.Stages[i].Operators[j]
 			kind, at := Connection(o)
+			if o.Kind == source.Kind {
+				u.Sources = append(u.Sources, Source{o.ID, OwnTopic(o)})
+			}
 			if kind != connectors.Topic {
 				if o.Kind == source.Kind && kind != connectors.Values {
 					u.outside = append(u.outside, Endpoint(o))

@@ -99,6 +99,7 @@ func New(o Options) *Service {
 
 // Run runs a query over the current contents of its topics.
 func (s *Service) Run(ctx context.Context, r *weirv1.RunQueryRequest, send func(*weirv1.RunQueryResponse) error) error {
+	ctx = views.WithAfter(ctx, r.GetAfter())
 	if lookup := s.PrepareLookup(r.GetSql()); lookup != nil && !r.GetFollow() {
 		if rows := lookup(ctx, r.GetNamespace(), nil); rows != nil {
 			return send(rows)

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/views"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -26,8 +27,7 @@ type Snapshot struct {
 	taken   bool
 	views   []pipelines.View
 	unread  error
-	at      map[string]*catalog.Pipeline // by UID
-	lagging map[string]error             // for each pipeline that is not consistent with those related to it
+	held    views.Held
 	failure error
 	read    map[string]*catalog.Pipeline // the lagging pipelines that queries have read
 }
@@ -76,54 +76,32 @@ func (t *tables) listViews() ([]pipelines.View, error) {
 		for i := range s.views {
 			all[i] = s.views[i].Pipeline
 		}
-		s.at, s.lagging, s.failure = align(t.ctx, s.life, t.views.service.options.Views, all, snapshotAlignWait)
-		s.taken = t.ctx.Err() == nil
+		// Waiting for the positions would wake all views of the namespace, so checkpoints rejects them.
+		if !views.Waits(t.ctx) {
+			s.held, s.failure = t.views.service.options.Views.Hold(t.ctx, s.life, all, snapshotAlignWait)
+		}
+		s.taken = t.ctx.Err() == nil && s.failure == nil && !views.Waits(t.ctx)
 	}
 	return s.views, s.unread
 }
 
 // checkpoints returns the snapshot's pipelines. It fails if this query and earlier ones read views that are inconsistent.
 func (s *Snapshot) checkpoints(ctx context.Context, service *views.Service, read []*catalog.Pipeline) (map[string]*catalog.Pipeline, error) {
+	if views.Waits(ctx) {
+		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "a transaction with a snapshot cannot wait for positions"), "use READ COMMITTED, or RESET weir.after")
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, p := range read {
-		if s.lagging[p.UID] != nil {
+		if s.held.Lagging[p.UID] != nil {
 			s.read[p.UID] = p
 		}
 	}
 	groups, err := service.Related(ctx, slices.Collect(maps.Values(s.read)))
 	for _, group := range groups {
 		if len(group) > 1 {
-			return nil, s.lagging[group[0].UID]
+			return nil, s.held.Lagging[group[0].UID]
 		}
 	}
-	return s.at, cmp.Or(s.failure, err)
-}
-
-// align selects consistent checkpoints of pipelines, and leases them until life ends. A group of related pipelines without
-// a common epoch keeps its checkpoints, and its members are in lagging. Both results are keyed by UID.
-func align(ctx, life context.Context, service *views.Service, all []*catalog.Pipeline, wait time.Duration) (at map[string]*catalog.Pipeline, lagging map[string]error, err error) {
-	service.Lease(life, all)
-	groups, err := service.Related(ctx, all)
-	errs := make([]error, len(groups))
-	var waiting sync.WaitGroup
-	for i, group := range groups {
-		if len(group) == 1 {
-			continue
-		}
-		waiting.Go(func() {
-			if group, errs[i] = service.Align(ctx, group, wait); errs[i] == nil {
-				groups[i] = group
-				service.Lease(life, group)
-			}
-		})
-	}
-	waiting.Wait()
-	at, lagging = map[string]*catalog.Pipeline{}, map[string]error{}
-	for i, group := range groups {
-		for _, p := range group {
-			at[p.UID], lagging[p.UID] = p, errs[i]
-		}
-	}
-	return at, lagging, err
+	return s.held.Pipelines, cmp.Or(s.failure, err)
 }

@@ -129,8 +129,8 @@ func (t *tables) checkpoints(read []*catalog.Pipeline) (map[string]*catalog.Pipe
 	if s := snapshotOf(t.ctx); s != nil {
 		return s.checkpoints(t.ctx, service, read)
 	}
-	at, lagging, err := align(t.ctx, t.ctx, service, read, views.MaxAlignWait)
-	return at, cmp.Or(err, cmp.Or(slices.Collect(maps.Values(lagging))...))
+	held, err := service.Hold(t.ctx, t.ctx, read, views.MaxAlignWait)
+	return held.Pipelines, cmp.Or(err, cmp.Or(slices.Collect(maps.Values(held.Lagging))...))
 }
 
 // staleNotes returns a note if a view does not follow its input.

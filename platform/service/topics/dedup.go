@@ -19,45 +19,44 @@ const onceLimit = 10 * time.Second
 
 // PublishOnce stores a record synchronously. With an ID, it deduplicates for as long as the topic
 // retains the record, and reports a repeat as duplicate.
-func (s *Service) PublishOnce(ctx context.Context, namespace, topic string, rec jetstream.Record, id string) (duplicate bool, err error) {
+func (s *Service) PublishOnce(ctx context.Context, namespace, topic string, rec jetstream.Record, id string) (out Receipt, err error) {
 	t, err := s.findForID(namespace, topic, id)
 	if err != nil {
-		return false, err
+		return out, err
 	}
 	if err := jetstream.CheckRecord(s.options.Conn, rec); err != nil {
-		return false, problem.Refuse(catalog.ErrTooLarge, "cannot publish to topic %s: %w", t.Name, err)
+		return out, problem.Refuse(catalog.ErrTooLarge, "cannot publish to topic %s: %w", t.Name, err)
 	}
 	if id == "" {
-		return false, s.PublishRecords(ctx, t, []jetstream.Record{rec})
+		out.Position, err = s.PublishRecords(ctx, t, []jetstream.Record{rec})
+		return out, err
 	}
 	return s.publishOnce(ctx, t, rec, id)
 }
 
 // PublishBatch stores records in order. With an ID, it stores them one at a time and skips those that an earlier call with
 // the same ID and the same records has stored.
-func (s *Service) PublishBatch(ctx context.Context, r *weirv1.PublishRequest, id string) (duplicates int, err error) {
+func (s *Service) PublishBatch(ctx context.Context, r *weirv1.PublishRequest, id string) (out Receipt, err error) {
 	if id == "" {
-		_, err = s.Publish(ctx, r)
-		return 0, err
+		published, err := s.Publish(ctx, r)
+		return Receipt{Position: published.GetPosition()}, err
 	}
 	t, err := s.findForID(r.GetNamespace(), r.GetTopic(), id)
 	if err != nil {
-		return 0, err
+		return out, err
 	}
 	records, err := s.checkRecords(t, r, true)
 	if err != nil {
-		return 0, err
+		return out, err
 	}
 	for i, rec := range records {
-		duplicate, err := s.publishOnce(ctx, t, rec, fmt.Sprintf("%s\x00%d", id, i))
+		one, err := s.publishOnce(ctx, t, rec, fmt.Sprintf("%s\x00%d", id, i))
 		if err != nil {
-			return 0, err
+			return out, err
 		}
-		if duplicate {
-			duplicates++
-		}
+		out.Position, out.Duplicates = one.Position, out.Duplicates+one.Duplicates
 	}
-	return duplicates, nil
+	return out, nil
 }
 
 // findForID finds the topic of a request that can have a deduplication ID.
@@ -69,15 +68,19 @@ func (s *Service) findForID(namespace, topic, id string) (*catalog.Topic, error)
 	return t, err
 }
 
-func (s *Service) publishOnce(ctx context.Context, t *catalog.Topic, rec jetstream.Record, id string) (duplicate bool, err error) {
+func (s *Service) publishOnce(ctx context.Context, t *catalog.Topic, rec jetstream.Record, id string) (out Receipt, err error) {
 	limit := onceLimit
 	if t.Replicas > 1 {
 		limit = jetstream.ElectionTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	if duplicate, err = jetstream.PublishOnce(ctx, s.options.Conn, Convert(t), rec, id); err != nil {
-		return false, fmt.Errorf("%w; retry with the same idempotency key", s.explain(err))
+	duplicate, err := jetstream.PublishOnce(ctx, s.options.Conn, Convert(t), rec, id)
+	if err != nil {
+		return out, fmt.Errorf("%w; retry with the same idempotency key", s.explain(err))
 	}
-	return duplicate, nil
+	if out.Position = (Position{Topic: t.Name, Incarnation: t.Incarnation}).String(); duplicate {
+		out.Duplicates = 1
+	}
+	return out, nil
 }

@@ -155,10 +155,11 @@ func (s *Service) Publish(ctx context.Context, r *weirv1.PublishRequest) (*weirv
 	if err != nil {
 		return nil, err
 	}
-	if err := s.PublishRecords(ctx, t, records); err != nil {
+	position, err := s.PublishRecords(ctx, t, records)
+	if err != nil {
 		return nil, err
 	}
-	return &weirv1.PublishResponse{Records: uint64(len(records))}, nil
+	return &weirv1.PublishResponse{Records: uint64(len(records)), Position: position}, nil
 }
 
 // checkRecords validates and converts the records of a request. With plain, each must fit a NATS message of its own.
@@ -210,16 +211,16 @@ func checkHeader(name string, value []byte) error {
 }
 
 // PublishRecords stores records of a topic before it returns.
-func (s *Service) PublishRecords(ctx context.Context, t *catalog.Topic, records []jetstream.Record) error {
+func (s *Service) PublishRecords(ctx context.Context, t *catalog.Topic, records []jetstream.Record) (position string, err error) {
 	return s.publish(ctx, t, func(p *jetstream.Publisher) error {
 		return p.PublishAll(ctx, records)
 	})
 }
 
-func (s *Service) publish(ctx context.Context, t *catalog.Topic, send func(*jetstream.Publisher) error) (err error) {
+func (s *Service) publish(ctx context.Context, t *catalog.Topic, send func(*jetstream.Publisher) error) (position string, err error) {
 	p, err := s.acquire(ctx, t)
 	if err != nil {
-		return fmt.Errorf("cannot publish to topic %s: %w", t.Name, err)
+		return "", fmt.Errorf("cannot publish to topic %s: %w", t.Name, err)
 	}
 	defer func() { s.release(p, err) }()
 	if err = send(p.pub); err == nil {
@@ -227,14 +228,14 @@ func (s *Service) publish(ctx context.Context, t *catalog.Topic, send func(*jets
 	}
 	s.noteWrite(t, err)
 	if gone := jetstream.Gone(ctx, s.options.Conn, err); errors.Is(gone, jetstream.ErrRestarting) {
-		return fmt.Errorf("cannot publish to topic %s: %w", t.Name, gone)
+		return "", fmt.Errorf("cannot publish to topic %s: %w", t.Name, gone)
 	}
 	if err != nil && s.options.Trouble != nil {
 		if why := s.options.Trouble(); why != "" {
-			return fmt.Errorf("%s (%w)", why, err)
+			return "", fmt.Errorf("%s (%w)", why, err)
 		}
 	}
-	return s.explain(err)
+	return Position{t.Name, t.Incarnation, p.pub.Sequences()}.String(), s.explain(err)
 }
 
 // PublishFrames stores ready-made frames after every one of them was read whole:
@@ -262,7 +263,7 @@ func (s *Service) PublishFrames(ctx context.Context, r *weirv1.PublishFramesRequ
 		return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "cannot publish to topic %s: the request is %d bytes long, but the limit is %d", t.Name, total, MaxPublishBytes), "publish fewer frames per request")
 	}
 	out := &weirv1.PublishFramesResponse{}
-	err = s.publish(ctx, t, func(p *jetstream.Publisher) error {
+	out.Position, err = s.publish(ctx, t, func(p *jetstream.Publisher) error {
 		for _, f := range r.GetFrames() {
 			rows, err := p.PublishFrame(ctx, int(f.GetPartition()), f.GetData())
 			if err != nil {

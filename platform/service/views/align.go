@@ -21,25 +21,12 @@ const (
 	earlierCutAfter = time.Second
 )
 
-// LagError reports that related pipelines have no common epoch.
-type LagError struct {
-	Pipeline string
-	// State completes "pipeline NAME", for example with "is stopped".
-	State string
-}
-
-func (e *LagError) Error() string {
-	return fmt.Sprintf("the views cannot be read at a common checkpoint, because pipeline %s %s", e.Pipeline, e.State)
-}
-
-// Unwrap returns the class of the error.
-func (*LagError) Unwrap() error { return pipelines.ErrRefused }
-
+// lagError returns the error of a read that a pipeline delays. state completes "pipeline NAME".
 func lagError(p *catalog.Pipeline, state string) error {
-	return problem.Hint(&LagError{p.Name, state}, "run weir why %s, or query the views separately", p.Name)
+	return problem.Hint(problem.Refuse(pipelines.ErrRefused, "cannot read the views, because pipeline %s %s", p.Name, state), "for the cause, run: weir why %s", p.Name)
 }
 
-// Related partitions pipelines into the groups that Align must receive together.
+// Related partitions pipelines into the groups that depend on each other or on a common pipeline.
 func (s *Service) Related(ctx context.Context, all []*catalog.Pipeline) (groups [][]*catalog.Pipeline, err error) {
 	t, err := s.resolve(ctx, all)
 	if err != nil {
@@ -55,9 +42,9 @@ func (s *Service) Related(ctx context.Context, all []*catalog.Pipeline) (groups 
 	return groups, nil
 }
 
-// Align returns copies of pipelines whose last checkpoints reflect one checkpoint of each common ancestor. If a pipeline
-// lags, they can be older than the arguments. It returns a *LagError after waiting in vain.
-func (s *Service) Align(ctx context.Context, group []*catalog.Pipeline, wait time.Duration) ([]*catalog.Pipeline, error) {
+// align returns copies of pipelines whose last checkpoints reflect one checkpoint of each common ancestor. If a pipeline
+// lags, they can be older than the arguments.
+func (s *Service) align(ctx context.Context, group []*catalog.Pipeline, wait time.Duration) ([]*catalog.Pipeline, error) {
 	t, err := s.resolve(ctx, group)
 	if err != nil {
 		return nil, err
@@ -93,16 +80,16 @@ func (s *Service) awaitCut(ctx context.Context, t *topology, wait time.Duration)
 			}
 			laggard = t.pipelines[cmp.Or(reader.Laggard(), cmp.Or(reader.Behind()...), t.inputs[0])]
 		})
-		if common == nil && (halted != nil || time.Since(start) >= earlierCutAfter) {
+		if s.wakeLaggard(reader); common == nil && !Waits(ctx) && (halted != nil || time.Since(start) >= earlierCutAfter) {
 			common = s.earlierCut(ctx, t, latest)
 		}
 		switch {
 		case common != nil:
 			return common, nil
 		case halted != nil:
-			return nil, lagError(halted, "is not running")
+			return nil, lagError(halted, "is not running, and is behind the related views")
 		case time.Since(start) >= wait:
-			return nil, lagError(laggard, fmt.Sprintf("has not caught up within %s", wait))
+			return nil, lagError(laggard, fmt.Sprintf("has not caught up with the related views within %s", wait))
 		}
 		select {
 		case <-w.signal:

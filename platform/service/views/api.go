@@ -48,7 +48,7 @@ func (s *Service) Lookup(ctx context.Context, r *weirv1.LookupViewRequest) (out 
 	if rows.all() {
 		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "a lookup requires at least one key"), "specify a key, read the whole view with SQL, or subscribe to the view")
 	}
-	err = s.Read(ctx, r.GetNamespace(), r.GetView(), func(v *Version) error {
+	err = s.Read(WithAfter(ctx, r.GetAfter()), r.GetNamespace(), r.GetView(), func(v *Version) error {
 		keys, err := v.selectKeys(ctx, rows, v.Clock(s.now()))
 		if err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/viewsource"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
@@ -93,17 +94,22 @@ func (s *Service) readCheckpoint(ctx context.Context, p *catalog.Pipeline, other
 		if !in.Aligned {
 			continue
 		}
-		items, err := sourcebound.OpenItems(ctx, s.options.Blobs, c.manifest.Items(in.Operator, snapshot.KindSplit))
-		if err != nil {
-			return nil, err
-		}
-		positions, err := source.SplitPositions(items)
+		positions, _, err := s.positionsIn(ctx, c.manifest, in.Operator)
 		if err != nil {
 			return nil, err
 		}
 		c.inputs = append(c.inputs, input{in.View, decodeCursor(viewsource.Cursor(positions))})
 	}
 	return c, nil
+}
+
+// positionsIn returns the positions of a source's unfinished splits, and whether all of its splits have ended.
+func (s *Service) positionsIn(ctx context.Context, m *snapshot.Manifest, operator string) (at map[string]connector.Position, ended bool, err error) {
+	items, err := sourcebound.OpenItems(ctx, s.options.Blobs, m.Items(operator, snapshot.KindSplit))
+	if err == nil {
+		at, err = source.SplitPositions(items)
+	}
+	return at, err == nil && len(items) > 0 && len(at) == 0, err
 }
 
 func stamp(d *definition, m *snapshot.Manifest) string {

@@ -102,6 +102,7 @@ func (d *dependent) advance(ctx context.Context) error {
 		}
 	})
 	if d.out.stayAwake = next == nil; next == nil {
+		d.wakeLaggard(d.reader)
 		return nil
 	}
 	return d.move(ctx, next, atBounds)

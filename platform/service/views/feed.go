@@ -133,7 +133,7 @@ func (f *feed) follow(ctx context.Context, moved <-chan struct{}) error {
 			return context.Cause(ctx)
 		case <-moved:
 		case now := <-ticker.C:
-			if !f.service.options.Node.Leads() { // a follower that is cut off would serve old rows indefinitely
+			if !f.service.ServesReads() { // a follower that is cut off would serve old rows indefinitely
 				return fmt.Errorf("cannot follow view %s: %w", f.name.view, raftmeta.ErrNotLeader)
 			}
 			expire = now.After(nextScan)

@@ -63,8 +63,8 @@ func (l *leases) count(of []*catalog.Pipeline, n int) {
 	}
 }
 
-// Lease keeps the last checkpoints of pipelines readable until ctx ends, for at most MaxReadLease.
-func (s *Service) Lease(ctx context.Context, of []*catalog.Pipeline) {
+// lease keeps the last checkpoints of pipelines readable until ctx ends, for at most MaxReadLease.
+func (s *Service) lease(ctx context.Context, of []*catalog.Pipeline) {
 	limit := time.AfterFunc(MaxReadLease, s.leases.hold(ctx, of))
 	context.AfterFunc(ctx, func() { limit.Stop() })
 }

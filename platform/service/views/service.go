@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/nats-io/nats.go"
+
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
@@ -21,6 +23,7 @@ import (
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // Limits of the service.
@@ -45,8 +48,16 @@ type Options struct {
 	List func(ctx context.Context, namespace string) ([]pipelines.View, error)
 	// Uses returns the views that a pipeline has and reads.
 	Uses         func(ctx context.Context, p *catalog.Pipeline) (pipelines.Uses, error)
+	Graph        func(ctx context.Context, p *catalog.Pipeline) (*jobgraph.Graph, error)
 	ManifestName func(uid string, cp catalog.Checkpoint) string
 	Clock        func() time.Time
+	Conn         *nats.Conn
+	// Hurry wakes a sleeping pipeline, or requests a checkpoint of a running one.
+	Hurry func(p *catalog.Pipeline)
+	// AskLeader calls ServeHold on the leader, and keeps the call open until ctx ends. It is nil on a single node.
+	AskLeader func(ctx context.Context, r *weirv1.HoldViewsRequest) (*weirv1.HoldViewsResponse, error)
+	// LocalReads means that subscriptions are also served while another controller leads.
+	LocalReads bool
 	// Incomplete returns what a view lacks at the last checkpoint of p, or nil. The function can be nil.
 	Incomplete func(ctx context.Context, p *catalog.Pipeline, view string) *weirv1.IncompleteResult
 }
@@ -98,6 +109,9 @@ func (s *Service) Close() {
 // Read calls read with the latest committed version of a view. If that version is garbage-collected during the call, it
 // calls read again with a newer one.
 func (s *Service) Read(ctx context.Context, namespace, view string, read func(*Version) error) (err error) {
+	if err := s.awaitView(ctx, name{topics.Namespace(namespace), view}); err != nil {
+		return err
+	}
 	for range maxAttempts {
 		var v *Version
 		if v, err = s.latest(ctx, name{topics.Namespace(namespace), view}); err == nil {

@@ -97,6 +97,15 @@ func (s *Service) halted(r *epoch.Reader[*checkpoint]) *catalog.Pipeline {
 	return nil
 }
 
+// wakeLaggard wakes the pipeline that a reader waits for, which would otherwise sleep until its freshness deadline.
+func (s *Service) wakeLaggard(r *epoch.Reader[*checkpoint]) {
+	var uid string
+	s.tracker.locked(func() { uid = r.Laggard() })
+	if p, ok := s.options.Node.View().Pipeline(uid); ok && p.Job.State == catalog.JobDormant {
+		s.options.Hurry(p)
+	}
+}
+
 // cutsOver reports whether a pipeline has only paused for the cutover of its backfill.
 func (s *Service) cutsOver(p *catalog.Pipeline) bool {
 	next, ok := s.options.Node.View().Successor(p)

@@ -49,7 +49,7 @@ func (s *Service) hasInput(ctx context.Context, uid string, w *waiter) (behind b
 		if err != nil {
 			return false, err
 		}
-		if upstream, err := s.tracker.latest(ctx, owner); err != nil || upstream.stamps[in.view] != in.Stamp {
+		if upstream, err := s.tracker.latest(ctx, owner); err != nil || upstream.stamps[in.view] != in.Stamp || in.Clock != 0 {
 			return true, err
 		}
 	}

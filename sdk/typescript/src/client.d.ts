@@ -89,6 +89,11 @@ export interface CallOptions {
   signal?: AbortSignal
 }
 
+export interface ReadOptions extends CallOptions {
+  /** Waits until the views reflect these results of `write`, separated by commas, or all stored records ("now"). */
+  after?: string
+}
+
 export interface PublishOptions extends CallOptions {
   /** Repeating a call with the same idempotency key stores no record twice. */
   idempotencyKey?: string
@@ -145,18 +150,20 @@ export class Client {
   constructor(options?: ClientOptions)
   /** Stores one record, or up to 10,000. Records with the same key stay in order. */
   publish(topic: string, records: NewRecord | readonly NewRecord[], options?: PublishOptions): Promise<void>
+  /** Is like `publish`, but returns the position of the records. Pass it to a read as `after`. */
+  write(topic: string, records: NewRecord | readonly NewRecord[], options?: PublishOptions): Promise<string>
   /** Reads a topic from `"start"`, `"end"`, a sequence number or a cursor. With `follow`, it waits for new records. */
   read<T = Value>(topic: string, options?: CallOptions & { from?: string | number; follow?: boolean }): AsyncGenerator<StoredRecord<T>>
   /** Runs a query. The parameters are the values of `$1`, `$2`, ... */
-  sql<R = Row>(query: string, parameters?: readonly Key[], options?: CallOptions): Promise<Result<R>>
+  sql<R = Row>(query: string, parameters?: readonly Key[], options?: ReadOptions): Promise<Result<R>>
   /** Lists the materialized views. */
   views(options?: CallOptions): Promise<View[]>
   /** Returns the row of a view that has a key. */
-  lookup<R = Row>(view: string, key: Key, options?: CallOptions): Promise<R | undefined>
+  lookup<R = Row>(view: string, key: Key, options?: ReadOptions): Promise<R | undefined>
   /** Returns the rows of up to 1,000 keys, from one checkpoint. */
-  lookupMany<R = Row>(view: string, keys: readonly Key[], options?: CallOptions): Promise<R[]>
+  lookupMany<R = Row>(view: string, keys: readonly Key[], options?: ReadOptions): Promise<R[]>
   /** Returns the rows whose leading key columns have the given values. With a session token, omit them for its own rows. */
-  lookupPrefix<R = Row>(view: string, prefix?: Key, options?: CallOptions): Promise<R[]>
+  lookupPrefix<R = Row>(view: string, prefix?: Key, options?: ReadOptions): Promise<R[]>
   /** Yields a snapshot of a view, or of some of its keys, and then the committed changes. It reconnects by itself. */
   subscribe<R = Row>(view: string, options?: SubscribeOptions): AsyncGenerator<ViewEvent<R>>
   /** Creates a session token that is bound to the values of leading key columns. Requires an application token. */

@@ -1,7 +1,7 @@
 // The client of Weir's plain HTTP API. It needs only fetch. client.d.ts documents it.
 import { parse, stringify } from "./exactjson.js"
 
-/** @import { CallOptions, ClientOptions, Key, NewRecord, PublishOptions, StartOptions, WorkflowStatus } from "./client.d.ts" */
+/** @import { CallOptions, ClientOptions, Key, NewRecord, PublishOptions, ReadOptions, StartOptions, WorkflowStatus } from "./client.d.ts" */
 /** @typedef {[string, string][]} Query */
 /** @typedef {PublishOptions & { body?: unknown, typename?: string, anonymous?: boolean }} Request */
 
@@ -43,9 +43,16 @@ export class Client {
   }
 
   /** @param {string} topic @param {NewRecord | readonly NewRecord[]} records @param {PublishOptions} [options] */
-  async publish(topic, records, { idempotencyKey, signal } = {}) {
+  async publish(topic, records, options) {
+    await this.write(topic, records, options)
+  }
+
+  /** @param {string} topic @param {NewRecord | readonly NewRecord[]} records @param {PublishOptions} [options] */
+  async write(topic, records, { idempotencyKey, signal } = {}) {
     const body = [records].flat().map(checkFields).map(encodeRecord)
-    await this.#call(`topics/${encodeURIComponent(topic)}/batch`, [], { body, idempotencyKey, signal })
+    const response = await this.#send(`topics/${encodeURIComponent(topic)}/batch`, [], { body, idempotencyKey, signal })
+    parse(await response.text()) // fails for a response that is not from Weir
+    return response.headers.get("Weir-Position") || "now"
   }
 
   /** @param {string} topic @param {CallOptions & { from?: string | number, follow?: boolean }} [options] */
@@ -56,12 +63,12 @@ export class Client {
     }
   }
 
-  /** @param {string} sql @param {readonly Key[]} [parameters] @param {CallOptions} [options] */
+  /** @param {string} sql @param {readonly Key[]} [parameters] @param {ReadOptions} [options] */
   async sql(sql, parameters = [], options = {}) {
     /** @type {(value: unknown) => unknown} */
     const encode = (value) => (Array.isArray(value) ? value.map(encode) : value instanceof Date ? { timestamp: value } : value)
     /** @type {{ columns: { name: string }[], rows: unknown[][] }} */
-    const result = await this.#call("sql", [], { body: { sql, parameters: encode(parameters) }, signal: options.signal })
+    const result = await this.#call("sql", encodeAfter(options), { body: { sql, parameters: encode(parameters) }, signal: options.signal })
     return { ...result, rows: result.rows.map((row) => Object.fromEntries(result.columns.map((c, i) => [c.name, row[i]]))) }
   }
 
@@ -70,19 +77,20 @@ export class Client {
     return (await this.#call("views", [], options)).views
   }
 
-  /** @param {string} view @param {Key} key @param {CallOptions} [options] */
+  /** @param {string} view @param {Key} key @param {ReadOptions} [options] */
   async lookup(view, key, options) {
     return (await this.lookupMany(view, [key], options))[0]
   }
 
-  /** @param {string} view @param {readonly Key[]} keys @param {CallOptions} [options] */
+  /** @param {string} view @param {readonly Key[]} keys @param {ReadOptions} [options] */
   async lookupMany(view, keys, options = {}) {
-    return keys.length ? (await this.#call(`views/${encodeURIComponent(view)}/rows`, encodeKeys(keys), options)).rows : []
+    const query = [...encodeKeys(keys), ...encodeAfter(options)]
+    return keys.length ? (await this.#call(`views/${encodeURIComponent(view)}/rows`, query, options)).rows : []
   }
 
-  /** @param {string} view @param {Key} [prefix] @param {CallOptions} [options] */
+  /** @param {string} view @param {Key} [prefix] @param {ReadOptions} [options] */
   async lookupPrefix(view, prefix, options = {}) {
-    return (await this.#call(`views/${encodeURIComponent(view)}/rows`, encodePrefix(prefix), options)).rows
+    return (await this.#call(`views/${encodeURIComponent(view)}/rows`, [...encodePrefix(prefix), ...encodeAfter(options)], options)).rows
   }
 
   /** @param {string} view @param {CallOptions & { keys?: readonly Key[], prefix?: Key, cursor?: string }} [options] */
@@ -327,4 +335,9 @@ function decodeStatus({ progress_base64, result_base64, result_typename: _, next
   if (result_base64 !== undefined) status.result = fromBase64(result_base64)
   if (next_start) status.nextStart = new Date(next_start)
   return status
+}
+
+/** @param {ReadOptions} options @returns {Query} */
+function encodeAfter({ after }) {
+  return after ? [["after", after]] : []
 }

@@ -3328,6 +3328,158 @@ func (x *FollowViewResponse) GetPastBound() bool {
 	return false
 }
 
+type HoldViewsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Pipelines     []byte                 `protobuf:"bytes,2,opt,name=pipelines,proto3" json:"pipelines,omitempty"`             // A JSON array of the caller's catalog entries.
+	After         string                 `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`                     // See LookupViewRequest.
+	AfterMs       int64                  `protobuf:"varint,4,opt,name=after_ms,json=afterMs,proto3" json:"after_ms,omitempty"` // The longest wait for those positions.
+	WaitMs        int64                  `protobuf:"varint,5,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`    // The longest wait for a common epoch.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HoldViewsRequest) Reset() {
+	*x = HoldViewsRequest{}
+	mi := &file_weir_v1_cluster_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HoldViewsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HoldViewsRequest) ProtoMessage() {}
+
+func (x *HoldViewsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_cluster_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HoldViewsRequest.ProtoReflect.Descriptor instead.
+func (*HoldViewsRequest) Descriptor() ([]byte, []int) {
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *HoldViewsRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *HoldViewsRequest) GetPipelines() []byte {
+	if x != nil {
+		return x.Pipelines
+	}
+	return nil
+}
+
+func (x *HoldViewsRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *HoldViewsRequest) GetAfterMs() int64 {
+	if x != nil {
+		return x.AfterMs
+	}
+	return 0
+}
+
+func (x *HoldViewsRequest) GetWaitMs() int64 {
+	if x != nil {
+		return x.WaitMs
+	}
+	return 0
+}
+
+type HoldViewsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pipelines     []byte                 `protobuf:"bytes,1,opt,name=pipelines,proto3" json:"pipelines,omitempty"`                                                                       // A JSON object of catalog entries with the selected checkpoints, by UID.
+	Lagging       map[string]string      `protobuf:"bytes,2,rep,name=lagging,proto3" json:"lagging,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // By UID, why a pipeline is not consistent with those related to it.
+	Revision      uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`                                                                        // A catalog revision that contains the checkpoints.
+	Rejection     string                 `protobuf:"bytes,4,opt,name=rejection,proto3" json:"rejection,omitempty"`                                                                       // Why the read fails.
+	Redefined     bool                   `protobuf:"varint,5,opt,name=redefined,proto3" json:"redefined,omitempty"`                                                                      // The caller's entries are out of date.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HoldViewsResponse) Reset() {
+	*x = HoldViewsResponse{}
+	mi := &file_weir_v1_cluster_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HoldViewsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HoldViewsResponse) ProtoMessage() {}
+
+func (x *HoldViewsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_cluster_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HoldViewsResponse.ProtoReflect.Descriptor instead.
+func (*HoldViewsResponse) Descriptor() ([]byte, []int) {
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *HoldViewsResponse) GetPipelines() []byte {
+	if x != nil {
+		return x.Pipelines
+	}
+	return nil
+}
+
+func (x *HoldViewsResponse) GetLagging() map[string]string {
+	if x != nil {
+		return x.Lagging
+	}
+	return nil
+}
+
+func (x *HoldViewsResponse) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *HoldViewsResponse) GetRejection() string {
+	if x != nil {
+		return x.Rejection
+	}
+	return ""
+}
+
+func (x *HoldViewsResponse) GetRedefined() bool {
+	if x != nil {
+		return x.Redefined
+	}
+	return false
+}
+
 type FindReachRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -3338,7 +3490,7 @@ type FindReachRequest struct {
 
 func (x *FindReachRequest) Reset() {
 	*x = FindReachRequest{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[40]
+	mi := &file_weir_v1_cluster_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3350,7 +3502,7 @@ func (x *FindReachRequest) String() string {
 func (*FindReachRequest) ProtoMessage() {}
 
 func (x *FindReachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[40]
+	mi := &file_weir_v1_cluster_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3363,7 +3515,7 @@ func (x *FindReachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindReachRequest.ProtoReflect.Descriptor instead.
 func (*FindReachRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{40}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *FindReachRequest) GetNamespace() string {
@@ -3391,7 +3543,7 @@ type FindReachResponse struct {
 
 func (x *FindReachResponse) Reset() {
 	*x = FindReachResponse{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[41]
+	mi := &file_weir_v1_cluster_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3403,7 +3555,7 @@ func (x *FindReachResponse) String() string {
 func (*FindReachResponse) ProtoMessage() {}
 
 func (x *FindReachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[41]
+	mi := &file_weir_v1_cluster_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3416,7 +3568,7 @@ func (x *FindReachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindReachResponse.ProtoReflect.Descriptor instead.
 func (*FindReachResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{41}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *FindReachResponse) GetNamespace() string {
@@ -3453,7 +3605,7 @@ type AnnounceRequest struct {
 
 func (x *AnnounceRequest) Reset() {
 	*x = AnnounceRequest{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[42]
+	mi := &file_weir_v1_cluster_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3465,7 +3617,7 @@ func (x *AnnounceRequest) String() string {
 func (*AnnounceRequest) ProtoMessage() {}
 
 func (x *AnnounceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[42]
+	mi := &file_weir_v1_cluster_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3478,7 +3630,7 @@ func (x *AnnounceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRequest.ProtoReflect.Descriptor instead.
 func (*AnnounceRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{42}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *AnnounceRequest) GetId() string {
@@ -3524,7 +3676,7 @@ type AnnounceResponse struct {
 
 func (x *AnnounceResponse) Reset() {
 	*x = AnnounceResponse{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[43]
+	mi := &file_weir_v1_cluster_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3536,7 +3688,7 @@ func (x *AnnounceResponse) String() string {
 func (*AnnounceResponse) ProtoMessage() {}
 
 func (x *AnnounceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[43]
+	mi := &file_weir_v1_cluster_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3549,7 +3701,7 @@ func (x *AnnounceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceResponse.ProtoReflect.Descriptor instead.
 func (*AnnounceResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{43}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{45}
 }
 
 var File_weir_v1_cluster_proto protoreflect.FileDescriptor
@@ -3848,7 +4000,22 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"stay_awake\x18\x06 \x01(\bR\tstayAwake\x12\x1d\n" +
 	"\n" +
-	"past_bound\x18\a \x01(\bR\tpastBound\"L\n" +
+	"past_bound\x18\a \x01(\bR\tpastBound\"\x98\x01\n" +
+	"\x10HoldViewsRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1c\n" +
+	"\tpipelines\x18\x02 \x01(\fR\tpipelines\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\x12\x19\n" +
+	"\bafter_ms\x18\x04 \x01(\x03R\aafterMs\x12\x17\n" +
+	"\await_ms\x18\x05 \x01(\x03R\x06waitMs\"\x88\x02\n" +
+	"\x11HoldViewsResponse\x12\x1c\n" +
+	"\tpipelines\x18\x01 \x01(\fR\tpipelines\x12A\n" +
+	"\alagging\x18\x02 \x03(\v2'.weir.v1.HoldViewsResponse.LaggingEntryR\alagging\x12\x1a\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision\x12\x1c\n" +
+	"\trejection\x18\x04 \x01(\tR\trejection\x12\x1c\n" +
+	"\tredefined\x18\x05 \x01(\bR\tredefined\x1a:\n" +
+	"\fLaggingEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"L\n" +
 	"\x10FindReachRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1a\n" +
 	"\bpipeline\x18\x02 \x01(\tR\bpipeline\"a\n" +
@@ -3862,7 +4029,7 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\fhttp_address\x18\x03 \x01(\tR\vhttpAddress\x12\x18\n" +
 	"\aversion\x18\x04 \x01(\tR\aversion\x12\x14\n" +
 	"\x05level\x18\x05 \x01(\rR\x05level\"\x12\n" +
-	"\x10AnnounceResponse2\xf7\x04\n" +
+	"\x10AnnounceResponse2\xbd\x05\n" +
 	"\x0eClusterService\x126\n" +
 	"\x05About\x12\x15.weir.v1.AboutRequest\x1a\x16.weir.v1.AboutResponse\x123\n" +
 	"\x04Join\x12\x14.weir.v1.JoinRequest\x1a\x15.weir.v1.JoinResponse\x12;\n" +
@@ -3873,7 +4040,8 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\tFindTopic\x12\x19.weir.v1.FindTopicRequest\x1a\x1a.weir.v1.FindTopicResponse\x12B\n" +
 	"\tFindReach\x12\x19.weir.v1.FindReachRequest\x1a\x1a.weir.v1.FindReachResponse\x12G\n" +
 	"\n" +
-	"FollowView\x12\x1a.weir.v1.FollowViewRequest\x1a\x1b.weir.v1.FollowViewResponse0\x01\x12?\n" +
+	"FollowView\x12\x1a.weir.v1.FollowViewRequest\x1a\x1b.weir.v1.FollowViewResponse0\x01\x12D\n" +
+	"\tHoldViews\x12\x19.weir.v1.HoldViewsRequest\x1a\x1a.weir.v1.HoldViewsResponse0\x01\x12?\n" +
 	"\bAnnounce\x12\x18.weir.v1.AnnounceRequest\x1a\x19.weir.v1.AnnounceResponseB8Z6github.com/weirstream/weir/platform/api/weir/v1;weirv1b\x06proto3"
 
 var (
@@ -3888,7 +4056,7 @@ func file_weir_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_weir_v1_cluster_proto_rawDescData
 }
 
-var file_weir_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
+var file_weir_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
 var file_weir_v1_cluster_proto_goTypes = []any{
 	(*AboutRequest)(nil),          // 0: weir.v1.AboutRequest
 	(*AboutResponse)(nil),         // 1: weir.v1.AboutResponse
@@ -3930,15 +4098,18 @@ var file_weir_v1_cluster_proto_goTypes = []any{
 	(*FollowViewRequest)(nil),     // 37: weir.v1.FollowViewRequest
 	(*ViewEntry)(nil),             // 38: weir.v1.ViewEntry
 	(*FollowViewResponse)(nil),    // 39: weir.v1.FollowViewResponse
-	(*FindReachRequest)(nil),      // 40: weir.v1.FindReachRequest
-	(*FindReachResponse)(nil),     // 41: weir.v1.FindReachResponse
-	(*AnnounceRequest)(nil),       // 42: weir.v1.AnnounceRequest
-	(*AnnounceResponse)(nil),      // 43: weir.v1.AnnounceResponse
-	nil,                           // 44: weir.v1.Assigned.WorkersEntry
-	(*durationpb.Duration)(nil),   // 45: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 46: google.protobuf.Timestamp
-	(*CodeNumbers)(nil),           // 47: weir.v1.CodeNumbers
-	(*TableStatus)(nil),           // 48: weir.v1.TableStatus
+	(*HoldViewsRequest)(nil),      // 40: weir.v1.HoldViewsRequest
+	(*HoldViewsResponse)(nil),     // 41: weir.v1.HoldViewsResponse
+	(*FindReachRequest)(nil),      // 42: weir.v1.FindReachRequest
+	(*FindReachResponse)(nil),     // 43: weir.v1.FindReachResponse
+	(*AnnounceRequest)(nil),       // 44: weir.v1.AnnounceRequest
+	(*AnnounceResponse)(nil),      // 45: weir.v1.AnnounceResponse
+	nil,                           // 46: weir.v1.Assigned.WorkersEntry
+	nil,                           // 47: weir.v1.HoldViewsResponse.LaggingEntry
+	(*durationpb.Duration)(nil),   // 48: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 49: google.protobuf.Timestamp
+	(*CodeNumbers)(nil),           // 50: weir.v1.CodeNumbers
+	(*TableStatus)(nil),           // 51: weir.v1.TableStatus
 }
 var file_weir_v1_cluster_proto_depIdxs = []int32{
 	6,  // 0: weir.v1.FollowResponse.assignments:type_name -> weir.v1.Assignments
@@ -3946,7 +4117,7 @@ var file_weir_v1_cluster_proto_depIdxs = []int32{
 	10, // 2: weir.v1.FollowResponse.abort:type_name -> weir.v1.AbortWord
 	9,  // 3: weir.v1.FollowResponse.prepare:type_name -> weir.v1.PrepareWord
 	7,  // 4: weir.v1.Assignments.assigned:type_name -> weir.v1.Assigned
-	44, // 5: weir.v1.Assigned.workers:type_name -> weir.v1.Assigned.WorkersEntry
+	46, // 5: weir.v1.Assigned.workers:type_name -> weir.v1.Assigned.WorkersEntry
 	15, // 6: weir.v1.ReportRequest.progress:type_name -> weir.v1.JobProgress
 	16, // 7: weir.v1.ReportRequest.events:type_name -> weir.v1.WorkerEvent
 	24, // 8: weir.v1.ReportRequest.measures:type_name -> weir.v1.CheckpointMeasure
@@ -3962,46 +4133,49 @@ var file_weir_v1_cluster_proto_depIdxs = []int32{
 	22, // 18: weir.v1.WorkerEvent.held:type_name -> weir.v1.CheckpointHeld
 	23, // 19: weir.v1.WorkerEvent.prepared:type_name -> weir.v1.RevisionPrepared
 	17, // 20: weir.v1.WorkerEvent.needed:type_name -> weir.v1.CheckpointNeeded
-	45, // 21: weir.v1.CheckpointMeasure.align:type_name -> google.protobuf.Duration
-	45, // 22: weir.v1.CheckpointMeasure.freeze:type_name -> google.protobuf.Duration
-	46, // 23: weir.v1.WorkerLogLine.time:type_name -> google.protobuf.Timestamp
+	48, // 21: weir.v1.CheckpointMeasure.align:type_name -> google.protobuf.Duration
+	48, // 22: weir.v1.CheckpointMeasure.freeze:type_name -> google.protobuf.Duration
+	49, // 23: weir.v1.WorkerLogLine.time:type_name -> google.protobuf.Timestamp
 	27, // 24: weir.v1.JobNumbers.tasks:type_name -> weir.v1.TaskNumbers
-	45, // 25: weir.v1.TaskNumbers.busy:type_name -> google.protobuf.Duration
-	45, // 26: weir.v1.TaskNumbers.waited:type_name -> google.protobuf.Duration
+	48, // 25: weir.v1.TaskNumbers.busy:type_name -> google.protobuf.Duration
+	48, // 26: weir.v1.TaskNumbers.waited:type_name -> google.protobuf.Duration
 	30, // 27: weir.v1.TaskNumbers.operators:type_name -> weir.v1.OperatorNumbers
 	28, // 28: weir.v1.TaskNumbers.heavy:type_name -> weir.v1.HeavyKey
 	29, // 29: weir.v1.OperatorNumbers.splits:type_name -> weir.v1.SplitNumbers
-	47, // 30: weir.v1.OperatorNumbers.canary:type_name -> weir.v1.CodeNumbers
-	47, // 31: weir.v1.OperatorNumbers.others:type_name -> weir.v1.CodeNumbers
-	48, // 32: weir.v1.OperatorNumbers.tables:type_name -> weir.v1.TableStatus
+	50, // 30: weir.v1.OperatorNumbers.canary:type_name -> weir.v1.CodeNumbers
+	50, // 31: weir.v1.OperatorNumbers.others:type_name -> weir.v1.CodeNumbers
+	51, // 32: weir.v1.OperatorNumbers.tables:type_name -> weir.v1.TableStatus
 	37, // 33: weir.v1.FollowViewRequest.tables:type_name -> weir.v1.FollowViewRequest
 	38, // 34: weir.v1.FollowViewResponse.entries:type_name -> weir.v1.ViewEntry
 	39, // 35: weir.v1.FollowViewResponse.tables:type_name -> weir.v1.FollowViewResponse
-	0,  // 36: weir.v1.ClusterService.About:input_type -> weir.v1.AboutRequest
-	2,  // 37: weir.v1.ClusterService.Join:input_type -> weir.v1.JoinRequest
-	4,  // 38: weir.v1.ClusterService.Follow:input_type -> weir.v1.FollowRequest
-	11, // 39: weir.v1.ClusterService.Report:input_type -> weir.v1.ReportRequest
-	31, // 40: weir.v1.ClusterService.Drain:input_type -> weir.v1.DrainRequest
-	33, // 41: weir.v1.ClusterService.Leave:input_type -> weir.v1.LeaveRequest
-	35, // 42: weir.v1.ClusterService.FindTopic:input_type -> weir.v1.FindTopicRequest
-	40, // 43: weir.v1.ClusterService.FindReach:input_type -> weir.v1.FindReachRequest
-	37, // 44: weir.v1.ClusterService.FollowView:input_type -> weir.v1.FollowViewRequest
-	42, // 45: weir.v1.ClusterService.Announce:input_type -> weir.v1.AnnounceRequest
-	1,  // 46: weir.v1.ClusterService.About:output_type -> weir.v1.AboutResponse
-	3,  // 47: weir.v1.ClusterService.Join:output_type -> weir.v1.JoinResponse
-	5,  // 48: weir.v1.ClusterService.Follow:output_type -> weir.v1.FollowResponse
-	14, // 49: weir.v1.ClusterService.Report:output_type -> weir.v1.ReportResponse
-	32, // 50: weir.v1.ClusterService.Drain:output_type -> weir.v1.DrainResponse
-	34, // 51: weir.v1.ClusterService.Leave:output_type -> weir.v1.LeaveResponse
-	36, // 52: weir.v1.ClusterService.FindTopic:output_type -> weir.v1.FindTopicResponse
-	41, // 53: weir.v1.ClusterService.FindReach:output_type -> weir.v1.FindReachResponse
-	39, // 54: weir.v1.ClusterService.FollowView:output_type -> weir.v1.FollowViewResponse
-	43, // 55: weir.v1.ClusterService.Announce:output_type -> weir.v1.AnnounceResponse
-	46, // [46:56] is the sub-list for method output_type
-	36, // [36:46] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	47, // 36: weir.v1.HoldViewsResponse.lagging:type_name -> weir.v1.HoldViewsResponse.LaggingEntry
+	0,  // 37: weir.v1.ClusterService.About:input_type -> weir.v1.AboutRequest
+	2,  // 38: weir.v1.ClusterService.Join:input_type -> weir.v1.JoinRequest
+	4,  // 39: weir.v1.ClusterService.Follow:input_type -> weir.v1.FollowRequest
+	11, // 40: weir.v1.ClusterService.Report:input_type -> weir.v1.ReportRequest
+	31, // 41: weir.v1.ClusterService.Drain:input_type -> weir.v1.DrainRequest
+	33, // 42: weir.v1.ClusterService.Leave:input_type -> weir.v1.LeaveRequest
+	35, // 43: weir.v1.ClusterService.FindTopic:input_type -> weir.v1.FindTopicRequest
+	42, // 44: weir.v1.ClusterService.FindReach:input_type -> weir.v1.FindReachRequest
+	37, // 45: weir.v1.ClusterService.FollowView:input_type -> weir.v1.FollowViewRequest
+	40, // 46: weir.v1.ClusterService.HoldViews:input_type -> weir.v1.HoldViewsRequest
+	44, // 47: weir.v1.ClusterService.Announce:input_type -> weir.v1.AnnounceRequest
+	1,  // 48: weir.v1.ClusterService.About:output_type -> weir.v1.AboutResponse
+	3,  // 49: weir.v1.ClusterService.Join:output_type -> weir.v1.JoinResponse
+	5,  // 50: weir.v1.ClusterService.Follow:output_type -> weir.v1.FollowResponse
+	14, // 51: weir.v1.ClusterService.Report:output_type -> weir.v1.ReportResponse
+	32, // 52: weir.v1.ClusterService.Drain:output_type -> weir.v1.DrainResponse
+	34, // 53: weir.v1.ClusterService.Leave:output_type -> weir.v1.LeaveResponse
+	36, // 54: weir.v1.ClusterService.FindTopic:output_type -> weir.v1.FindTopicResponse
+	43, // 55: weir.v1.ClusterService.FindReach:output_type -> weir.v1.FindReachResponse
+	39, // 56: weir.v1.ClusterService.FollowView:output_type -> weir.v1.FollowViewResponse
+	41, // 57: weir.v1.ClusterService.HoldViews:output_type -> weir.v1.HoldViewsResponse
+	45, // 58: weir.v1.ClusterService.Announce:output_type -> weir.v1.AnnounceResponse
+	48, // [48:59] is the sub-list for method output_type
+	37, // [37:48] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_cluster_proto_init() }
@@ -4036,7 +4210,7 @@ func file_weir_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_cluster_proto_rawDesc), len(file_weir_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   45,
+			NumMessages:   48,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

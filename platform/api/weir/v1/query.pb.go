@@ -141,7 +141,8 @@ type RunQueryRequest struct {
 	// Keep streaming new records until the call is canceled, instead of stopping at the current end of the input.
 	Follow bool `protobuf:"varint,3,opt,name=follow,proto3" json:"follow,omitempty"`
 	// Report progress periodically.
-	Progress      bool `protobuf:"varint,4,opt,name=progress,proto3" json:"progress,omitempty"`
+	Progress      bool   `protobuf:"varint,4,opt,name=progress,proto3" json:"progress,omitempty"`
+	After         string `protobuf:"bytes,5,opt,name=after,proto3" json:"after,omitempty"` // As in LookupViewRequest.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -202,6 +203,13 @@ func (x *RunQueryRequest) GetProgress() bool {
 		return x.Progress
 	}
 	return false
+}
+
+func (x *RunQueryRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
 }
 
 type QueryColumn struct {
@@ -700,7 +708,9 @@ type LookupViewRequest struct {
 	// Each key is a JSON array with one value per key column, or the plain value of a single column.
 	Keys []string `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
 	// Instead of keys: a JSON array with the values of leading key columns, or the plain value of the first one.
-	Prefix        string `protobuf:"bytes,10,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	Prefix string `protobuf:"bytes,10,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// Wait until the view reflects these positions of publications, separated by commas, or all stored records ("now").
+	After         string `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -759,6 +769,13 @@ func (x *LookupViewRequest) GetKeys() []string {
 func (x *LookupViewRequest) GetPrefix() string {
 	if x != nil {
 		return x.Prefix
+	}
+	return ""
+}
+
+func (x *LookupViewRequest) GetAfter() string {
+	if x != nil {
+		return x.After
 	}
 	return ""
 }
@@ -1012,12 +1029,13 @@ const file_weir_v1_query_proto_rawDesc = "" +
 	"\asession\x18\x03 \x01(\tR\asession\"@\n" +
 	"\x14DefineTablesResponse\x12\x12\n" +
 	"\x04done\x18\x01 \x03(\tR\x04done\x12\x14\n" +
-	"\x05notes\x18\x02 \x03(\tR\x05notes\"u\n" +
+	"\x05notes\x18\x02 \x03(\tR\x05notes\"\x8b\x01\n" +
 	"\x0fRunQueryRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x10\n" +
 	"\x03sql\x18\x02 \x01(\tR\x03sql\x12\x16\n" +
 	"\x06follow\x18\x03 \x01(\bR\x06follow\x12\x1a\n" +
-	"\bprogress\x18\x04 \x01(\bR\bprogress\"5\n" +
+	"\bprogress\x18\x04 \x01(\bR\bprogress\x12\x14\n" +
+	"\x05after\x18\x05 \x01(\tR\x05after\"5\n" +
 	"\vQueryColumn\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\"\x9e\x03\n" +
@@ -1056,13 +1074,14 @@ const file_weir_v1_query_proto_rawDesc = "" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x14\n" +
 	"\x05sizes\x18\x02 \x01(\bR\x05sizes\"D\n" +
 	"\x11ListViewsResponse\x12/\n" +
-	"\x05views\x18\x01 \x03(\v2\x19.weir.v1.MaterializedViewR\x05views\"q\n" +
+	"\x05views\x18\x01 \x03(\v2\x19.weir.v1.MaterializedViewR\x05views\"\x87\x01\n" +
 	"\x11LookupViewRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04view\x18\x02 \x01(\tR\x04view\x12\x12\n" +
 	"\x04keys\x18\x03 \x03(\tR\x04keys\x12\x16\n" +
 	"\x06prefix\x18\n" +
-	" \x01(\tR\x06prefix\"\xad\x01\n" +
+	" \x01(\tR\x06prefix\x12\x14\n" +
+	"\x05after\x18\x04 \x01(\tR\x05after\"\xad\x01\n" +
 	"\x12LookupViewResponse\x12\x12\n" +
 	"\x04rows\x18\x01 \x03(\tR\x04rows\x12\x1e\n" +
 	"\n" +

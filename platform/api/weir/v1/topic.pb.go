@@ -1167,6 +1167,7 @@ func (x *PublishRequest) GetRecords() []*Record {
 type PublishResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Records       uint64                 `protobuf:"varint,1,opt,name=records,proto3" json:"records,omitempty"`
+	Position      string                 `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"` // For LookupViewRequest.after and RunQueryRequest.after.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1206,6 +1207,13 @@ func (x *PublishResponse) GetRecords() uint64 {
 		return x.Records
 	}
 	return 0
+}
+
+func (x *PublishResponse) GetPosition() string {
+	if x != nil {
+		return x.Position
+	}
+	return ""
 }
 
 type Frame struct {
@@ -1323,6 +1331,7 @@ func (x *PublishFramesRequest) GetFrames() []*Frame {
 type PublishFramesResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Records       uint64                 `protobuf:"varint,1,opt,name=records,proto3" json:"records,omitempty"`
+	Position      string                 `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"` // For LookupViewRequest.after and RunQueryRequest.after.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1362,6 +1371,13 @@ func (x *PublishFramesResponse) GetRecords() uint64 {
 		return x.Records
 	}
 	return 0
+}
+
+func (x *PublishFramesResponse) GetPosition() string {
+	if x != nil {
+		return x.Position
+	}
+	return ""
 }
 
 type ReadRequest struct {
@@ -1857,18 +1873,20 @@ const file_weir_v1_topic_proto_rawDesc = "" +
 	"\x0ePublishRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12)\n" +
-	"\arecords\x18\x03 \x03(\v2\x0f.weir.v1.RecordR\arecords\"+\n" +
+	"\arecords\x18\x03 \x03(\v2\x0f.weir.v1.RecordR\arecords\"G\n" +
 	"\x0fPublishResponse\x12\x18\n" +
-	"\arecords\x18\x01 \x01(\x04R\arecords\"9\n" +
+	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x1a\n" +
+	"\bposition\x18\x02 \x01(\tR\bposition\"9\n" +
 	"\x05Frame\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\"r\n" +
 	"\x14PublishFramesRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12&\n" +
-	"\x06frames\x18\x03 \x03(\v2\x0e.weir.v1.FrameR\x06frames\"1\n" +
+	"\x06frames\x18\x03 \x03(\v2\x0e.weir.v1.FrameR\x06frames\"M\n" +
 	"\x15PublishFramesResponse\x12\x18\n" +
-	"\arecords\x18\x01 \x01(\x04R\arecords\"\xe6\x01\n" +
+	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x1a\n" +
+	"\bposition\x18\x02 \x01(\tR\bposition\"\xe6\x01\n" +
 	"\vReadRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x16\n" +

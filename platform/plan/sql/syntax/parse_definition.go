@@ -45,6 +45,9 @@ var droppable = []string{"TABLE", "VIEW", "FUNCTION", "MATERIALIZED VIEW", "PIPE
 // drop reads what follows DROP [PERSISTENT], which starts at the token begin.
 func (p *parser) drop(from Span, begin int) Statement {
 	d := &Drop{Temporary: p.eat("TEMPORARY")}
+	if p.eat("MATERIALIZED", "TABLE") {
+		d.What = "MATERIALIZED VIEW"
+	}
 	for _, kind := range droppable {
 		if d.What == "" && p.eat(strings.Fields(kind)...) {
 			d.What = kind

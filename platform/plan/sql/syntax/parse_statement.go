@@ -176,9 +176,9 @@ func (p *parser) create(from Span) Statement {
 // createObject reads what follows CREATE [OR REPLACE] [PERSISTENT], which starts at the token begin.
 func (p *parser) createObject(from Span, begin int, replace bool) Statement {
 	temporary := p.eat("TEMPORARY")
-	materialized := p.is("MATERIALIZED") && p.ahead(1).is("VIEW") && p.eat("MATERIALIZED")
+	materialized := p.is("MATERIALIZED") && (p.ahead(1).is("VIEW") || p.ahead(1).is("TABLE")) && p.eat("MATERIALIZED")
 	switch {
-	case p.eat("VIEW"):
+	case p.eat("VIEW"), materialized && p.eat("TABLE"):
 		v := &CreateView{Temporary: temporary, Materialized: materialized, Replace: replace, IfMissing: p.eat("IF", "NOT", "EXISTS")}
 		v.Name = p.targetPath("a view", created)
 		if p.is("(") {
@@ -187,7 +187,10 @@ func (p *parser) createObject(from Span, begin int, replace bool) Statement {
 		if v.Comment = p.comment(); materialized && p.eat("WITH") {
 			v.Options = p.options()
 		}
-		v.Cascade = materialized && replace && p.eat("CASCADE")
+		if materialized {
+			v.Options = append(v.Options, p.freshness()...)
+			v.Cascade = replace && p.eat("CASCADE")
+		}
 		p.expect("AS")
 		begin := p.here().From
 		v.Query = p.definedQuery()

@@ -37,6 +37,9 @@ type flight struct {
 	bytes   int
 	err     error // the first failure; it stays
 
+	// highest is the highest acknowledged sequence of each stream. It is nil if they are not tracked.
+	highest map[string]*uint64
+
 	resender *resender // nil: messages are not resent
 }
 
@@ -175,6 +178,7 @@ func (f *flight) acknowledged(m *nats.Msg) {
 		}
 		return
 	}
+	f.track(m)
 	w := f.at(number)
 	if w.msg != nil {
 		f.resender.stored[w.msg.Subject] = max(f.resender.stored[w.msg.Subject], number)

@@ -70,6 +70,10 @@ func NewPublisher(ctx context.Context, nc *nats.Conn, topic Topic, opts Publishe
 	if topic.Replicas > 1 {
 		f.resender = &resender{window: standing.resendWindow, stored: map[string]uint64{}}
 	}
+	f.highest = map[string]*uint64{}
+	for _, shard := range topic.Shards() {
+		f.highest[shard.Stream] = new(uint64)
+	}
 	if opts.Linger <= 0 {
 		opts.Linger = DefaultLinger
 	}

@@ -150,18 +150,19 @@ type Pipeline struct {
 
 // Revision is a pipeline's current one.
 type Revision struct {
-	Number     uint64           `json:"number"`
-	Graph      catalog.Digest   `json:"graph"`
-	Spec       catalog.Digest   `json:"spec"`
-	Modules    []catalog.Digest `json:"modules,omitempty"`
-	FileSlots  int              `json:"file_slots,omitempty"`
-	Delivery   string           `json:"delivery"`
-	IntervalMs int64            `json:"interval_ms,omitempty"`
-	PauseMs    int64            `json:"pause_ms,omitempty"`
-	TimeoutMs  int64            `json:"timeout_ms,omitempty"`
-	Retain     int              `json:"retain,omitempty"`
-	MaxRestart int              `json:"max_restarts,omitempty"`
-	SleepMs    int64            `json:"sleep_ms,omitempty"`
+	Number     uint64            `json:"number"`
+	Graph      catalog.Digest    `json:"graph"`
+	Spec       catalog.Digest    `json:"spec"`
+	Modules    []catalog.Digest  `json:"modules,omitempty"`
+	FileSlots  int               `json:"file_slots,omitempty"`
+	Delivery   string            `json:"delivery"`
+	IntervalMs int64             `json:"interval_ms,omitempty"`
+	PauseMs    int64             `json:"pause_ms,omitempty"`
+	TimeoutMs  int64             `json:"timeout_ms,omitempty"`
+	Retain     int               `json:"retain,omitempty"`
+	MaxRestart int               `json:"max_restarts,omitempty"`
+	SleepMs    int64             `json:"sleep_ms,omitempty"`
+	Freshness  catalog.Freshness `json:"freshness,omitzero"`
 
 	SavepointIntervalMs  int64 `json:"savepoint_interval_ms,omitempty"`
 	SavepointRetentionMs int64 `json:"savepoint_retention_ms,omitempty"`

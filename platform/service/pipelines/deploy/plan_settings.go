@@ -23,6 +23,8 @@ func (d *definition) sleepsAfter(state *catalog.State) time.Duration {
 		return time.Duration(d.old.Current.SleepMs) * time.Millisecond
 	case d.compiled.SleepAfter != 0:
 		return max(d.compiled.SleepAfter, 0)
+	case d.compiled.Freshness != 0:
+		return pipelinespec.LeastSleepAfter
 	case state.Settings.Level < catalog.LevelSleep:
 		for range state.Pipelines("") {
 			return 0
@@ -47,6 +49,7 @@ func (p *plan) settings() catalog.Revision {
 		Spec: p.spec, Modules: slices.Clone(p.modules), Delivery: delivery,
 		IntervalMs: cp.Interval.Milliseconds(), PauseMs: cp.MinPause.Milliseconds(), TimeoutMs: cp.Timeout.Milliseconds(),
 		Retain: cmp.Or(cp.Retain, DefaultRetain), MaxRestart: p.File.MaxRestarts, SleepMs: p.sleep.Milliseconds(), Load: p.load(), Canary: p.canary,
+		Freshness: p.freshness(),
 	}
 }
 

@@ -146,6 +146,11 @@ class Client:
         """Stores one record. Records with the same key stay in order."""
         self.publish_batch(topic, [Record(value, key)], idempotency_key=idempotency_key)
 
+    def write(self, topic: str, records: Iterable[Record], *, idempotency_key: str | None = None) -> str:
+        """Is like publish_batch, but returns the position of the records. Pass it to a read as after."""
+        self.publish_batch(topic, records, idempotency_key=idempotency_key)
+        return str(self._local.position or "now")
+
     def publish_batch(self, topic: str, records: Iterable[Record], *, idempotency_key: str | None = None) -> None:
         """Stores up to 10,000 records. Repeating a call with the same idempotency key stores no record twice."""
         headers = {"Idempotency-Key": idempotency_key} if idempotency_key else {}
@@ -156,9 +161,9 @@ class Client:
         for r in self._stream(f"topics/{_segment(topic)}/records", {"follow": str(follow).lower()}, "from", str(start), follow):
             yield _decode_record(r)
 
-    def sql(self, query: str, *parameters: Any) -> Result:
+    def sql(self, query: str, *parameters: Any, after: str = "") -> Result:
         """Runs a query. The parameters are the values of $1, $2, ..."""
-        r = self._call("sql", body={"sql": query, "parameters": [_encode_parameter(p) for p in parameters]})
+        r = self._call("sql", _after(after), body={"sql": query, "parameters": [_encode_parameter(p) for p in parameters]})
         columns = [Column(c["name"], c["type"]) for c in r["columns"]]
         rows = [{c.name: value for c, value in zip(columns, row, strict=True)} for row in r["rows"]]
         return Result(columns, rows, r.get("notes", []), r.get("skipped", 0), r.get("reason", ""))
@@ -167,18 +172,18 @@ class Client:
         """Lists the materialized views."""
         return [_decode_view(v) for v in self._call("views")["views"]]
 
-    def lookup(self, view: str, *key: Any) -> Row | None:
+    def lookup(self, view: str, *key: Any, after: str = "") -> Row | None:
         """Returns the row of a view that has the given key columns."""
-        return next(iter(self.lookup_many(view, [key])), None)
+        return next(iter(self.lookup_many(view, [key], after=after)), None)
 
-    def lookup_many(self, view: str, keys: Iterable[Any]) -> list[Row]:
+    def lookup_many(self, view: str, keys: Iterable[Any], *, after: str = "") -> list[Row]:
         """Returns the rows of up to 1,000 keys, from one checkpoint. A key of several columns is a tuple."""
         texts = [_encode_key(k) for k in keys]
-        return self._call(f"views/{_segment(view)}/rows", {"key": texts})["rows"] if texts else []
+        return self._call(f"views/{_segment(view)}/rows", {"key": texts} | _after(after))["rows"] if texts else []
 
-    def lookup_prefix(self, view: str, *prefix: Any) -> list[Row]:
+    def lookup_prefix(self, view: str, *prefix: Any, after: str = "") -> list[Row]:
         """Returns the rows whose leading key columns have the given values. With a session token, omit them for its own rows."""
-        return list(self._call(f"views/{_segment(view)}/rows", {"prefix": _encode_prefix(prefix)})["rows"])
+        return list(self._call(f"views/{_segment(view)}/rows", {"prefix": _encode_prefix(prefix)} | _after(after))["rows"])
 
     def subscribe(
         self, view: str, *, keys: Sequence[Any] | None = None, prefix: Any = (), cursor: str = ""
@@ -244,7 +249,7 @@ class Client:
             connection = self._local.connection = self._connect(self._timeout)
         try:
             response = self._send(connection, path, query or {}, body, headers or {})
-            content = response.read()
+            content, self._local.position = response.read(), response.getheader("Weir-Position")
             if response.getheader("Content-Type") == "application/octet-stream":
                 return content
             return None if response.status == 204 else json.loads(content, parse_float=Decimal)
@@ -399,6 +404,10 @@ def _lines(response: http.client.HTTPResponse) -> Generator[bytes, None, None]:
                 yield line
             pending.clear()
         pending.append(rest)
+
+
+def _after(positions: str) -> dict[str, Any]:
+    return {"after": positions} if positions else {}
 
 
 def _segment(name: str) -> str:

@@ -54,6 +54,9 @@ const (
 	// ClusterServiceFollowViewProcedure is the fully-qualified name of the ClusterService's FollowView
 	// RPC.
 	ClusterServiceFollowViewProcedure = "/weir.v1.ClusterService/FollowView"
+	// ClusterServiceHoldViewsProcedure is the fully-qualified name of the ClusterService's HoldViews
+	// RPC.
+	ClusterServiceHoldViewsProcedure = "/weir.v1.ClusterService/HoldViews"
 	// ClusterServiceAnnounceProcedure is the fully-qualified name of the ClusterService's Announce RPC.
 	ClusterServiceAnnounceProcedure = "/weir.v1.ClusterService/Announce"
 )
@@ -76,6 +79,8 @@ type ClusterServiceClient interface {
 	FindReach(context.Context, *connect.Request[v1.FindReachRequest]) (*connect.Response[v1.FindReachResponse], error)
 	// FollowView streams the entries of a materialized view to a source that reads it.
 	FollowView(context.Context, *connect.Request[v1.FollowViewRequest]) (*connect.ServerStreamForClient[v1.FollowViewResponse], error)
+	// HoldViews selects consistent checkpoints for a read on another controller, and leases them until the call ends.
+	HoldViews(context.Context, *connect.Request[v1.HoldViewsRequest]) (*connect.ServerStreamForClient[v1.HoldViewsResponse], error)
 	// Announce records a controller's addresses in the catalog.
 	Announce(context.Context, *connect.Request[v1.AnnounceRequest]) (*connect.Response[v1.AnnounceResponse], error)
 }
@@ -145,6 +150,12 @@ func NewClusterServiceClient(httpClient connect.HTTPClient, baseURL string, opts
 			connect.WithSchema(clusterServiceMethods.ByName("FollowView")),
 			connect.WithClientOptions(opts...),
 		),
+		holdViews: connect.NewClient[v1.HoldViewsRequest, v1.HoldViewsResponse](
+			httpClient,
+			baseURL+ClusterServiceHoldViewsProcedure,
+			connect.WithSchema(clusterServiceMethods.ByName("HoldViews")),
+			connect.WithClientOptions(opts...),
+		),
 		announce: connect.NewClient[v1.AnnounceRequest, v1.AnnounceResponse](
 			httpClient,
 			baseURL+ClusterServiceAnnounceProcedure,
@@ -165,6 +176,7 @@ type clusterServiceClient struct {
 	findTopic  *connect.Client[v1.FindTopicRequest, v1.FindTopicResponse]
 	findReach  *connect.Client[v1.FindReachRequest, v1.FindReachResponse]
 	followView *connect.Client[v1.FollowViewRequest, v1.FollowViewResponse]
+	holdViews  *connect.Client[v1.HoldViewsRequest, v1.HoldViewsResponse]
 	announce   *connect.Client[v1.AnnounceRequest, v1.AnnounceResponse]
 }
 
@@ -213,6 +225,11 @@ func (c *clusterServiceClient) FollowView(ctx context.Context, req *connect.Requ
 	return c.followView.CallServerStream(ctx, req)
 }
 
+// HoldViews calls weir.v1.ClusterService.HoldViews.
+func (c *clusterServiceClient) HoldViews(ctx context.Context, req *connect.Request[v1.HoldViewsRequest]) (*connect.ServerStreamForClient[v1.HoldViewsResponse], error) {
+	return c.holdViews.CallServerStream(ctx, req)
+}
+
 // Announce calls weir.v1.ClusterService.Announce.
 func (c *clusterServiceClient) Announce(ctx context.Context, req *connect.Request[v1.AnnounceRequest]) (*connect.Response[v1.AnnounceResponse], error) {
 	return c.announce.CallUnary(ctx, req)
@@ -236,6 +253,8 @@ type ClusterServiceHandler interface {
 	FindReach(context.Context, *connect.Request[v1.FindReachRequest]) (*connect.Response[v1.FindReachResponse], error)
 	// FollowView streams the entries of a materialized view to a source that reads it.
 	FollowView(context.Context, *connect.Request[v1.FollowViewRequest], *connect.ServerStream[v1.FollowViewResponse]) error
+	// HoldViews selects consistent checkpoints for a read on another controller, and leases them until the call ends.
+	HoldViews(context.Context, *connect.Request[v1.HoldViewsRequest], *connect.ServerStream[v1.HoldViewsResponse]) error
 	// Announce records a controller's addresses in the catalog.
 	Announce(context.Context, *connect.Request[v1.AnnounceRequest]) (*connect.Response[v1.AnnounceResponse], error)
 }
@@ -301,6 +320,12 @@ func NewClusterServiceHandler(svc ClusterServiceHandler, opts ...connect.Handler
 		connect.WithSchema(clusterServiceMethods.ByName("FollowView")),
 		connect.WithHandlerOptions(opts...),
 	)
+	clusterServiceHoldViewsHandler := connect.NewServerStreamHandler(
+		ClusterServiceHoldViewsProcedure,
+		svc.HoldViews,
+		connect.WithSchema(clusterServiceMethods.ByName("HoldViews")),
+		connect.WithHandlerOptions(opts...),
+	)
 	clusterServiceAnnounceHandler := connect.NewUnaryHandler(
 		ClusterServiceAnnounceProcedure,
 		svc.Announce,
@@ -327,6 +352,8 @@ func NewClusterServiceHandler(svc ClusterServiceHandler, opts ...connect.Handler
 			clusterServiceFindReachHandler.ServeHTTP(w, r)
 		case ClusterServiceFollowViewProcedure:
 			clusterServiceFollowViewHandler.ServeHTTP(w, r)
+		case ClusterServiceHoldViewsProcedure:
+			clusterServiceHoldViewsHandler.ServeHTTP(w, r)
 		case ClusterServiceAnnounceProcedure:
 			clusterServiceAnnounceHandler.ServeHTTP(w, r)
 		default:
@@ -372,6 +399,10 @@ func (UnimplementedClusterServiceHandler) FindReach(context.Context, *connect.Re
 
 func (UnimplementedClusterServiceHandler) FollowView(context.Context, *connect.Request[v1.FollowViewRequest], *connect.ServerStream[v1.FollowViewResponse]) error {
 	return connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.ClusterService.FollowView is not implemented"))
+}
+
+func (UnimplementedClusterServiceHandler) HoldViews(context.Context, *connect.Request[v1.HoldViewsRequest], *connect.ServerStream[v1.HoldViewsResponse]) error {
+	return connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.ClusterService.HoldViews is not implemented"))
 }
 
 func (UnimplementedClusterServiceHandler) Announce(context.Context, *connect.Request[v1.AnnounceRequest]) (*connect.Response[v1.AnnounceResponse], error) {
