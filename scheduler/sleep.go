@@ -127,6 +127,9 @@ func (c *Core) hush(j *job) {
 func (c *Core) fallAsleep(j *job) {
 	if j.rest.listens == 0 && j.p.Freshness().OnePass {
 		j.rest.pass = c.now - j.rest.started
+		if j.p.Job.Failures > 0 { // the job never runs for HealthyAfter
+			c.propose(forHealth, j.uid, &catalog.ResetFailures{At: c.at(), UID: j.uid, Attempt: j.p.Job.Attempt})
+		}
 	}
 	c.listen(j)
 	switch last := j.p.Job.Last; {

@@ -28,15 +28,15 @@ func (a *application) expectResponse(line, body, want string) {
 	}
 }
 
-const keyedEvents = "CREATE TABLE events (k STRING, id BIGINT) WITH ('connector' = 'topic', 'topic' = 'events', 'format' = 'json');"
+const awaitedEvents = "CREATE TABLE events (k STRING, id BIGINT) WITH ('connector' = 'topic', 'topic' = 'events', 'format' = 'json');"
 
 func TestAReadAfterAWriteIsNeverStale(t *testing.T) {
 	t.Parallel()
 	a := startApplication(t)
 	_, err := a.topics.Create(a.ctx, &weirv1.CreateTopicRequest{Name: "relayed", Partitions: 3})
 	a.check(err)
-	relayed := strings.ReplaceAll(keyedEvents, "events", "relayed")
-	a.applyOnDemand("base", keyedEvents+relayed+stackBase+"INSERT INTO relayed SELECT * FROM events WHERE k <> 'other';", false)
+	relayed := strings.ReplaceAll(awaitedEvents, "events", "relayed")
+	a.applyOnDemand("base", awaitedEvents+relayed+stackBase+"INSERT INTO relayed SELECT * FROM events WHERE k <> 'other';", false)
 	a.applyOnDemand("top", "CREATE MATERIALIZED VIEW top AS SELECT k, total FROM totals;", false)
 	a.applyOnDemand("far", relayed+"CREATE MATERIALIZED VIEW far AS SELECT k, SUM(id) AS total FROM relayed GROUP BY k;", false)
 	a.applyOnDemand("lazy", "CREATE MATERIALIZED TABLE lazy FRESHNESS = INTERVAL '1' DAY AS SELECT k, total FROM top;", false)
@@ -76,7 +76,7 @@ func TestAMaterializedTableSleepsUntilItsDeadlineOrARead(t *testing.T) {
 	t.Parallel()
 	a := startApplication(t)
 	a.publish(`{"k":"a","id":1}`)
-	a.expectResponse("POST /v1/sql", keyedEvents+`
+	a.expectResponse("POST /v1/sql", awaitedEvents+`
 		CREATE MATERIALIZED TABLE daily FRESHNESS = INTERVAL '1' DAY AS SELECT SUM(id) AS total FROM events;
 		CREATE MATERIALIZED TABLE prompt FRESHNESS = INTERVAL '2' SECONDS REFRESH_MODE = FULL AS SELECT SUM(id) AS total FROM events;`, "200 ")
 	if p := a.awaitJob("daily", catalog.JobDormant); p.Freshness() != (catalog.Freshness{Ms: 86_400_000, OnePass: true}) {
