@@ -59,6 +59,8 @@ type Pipeline struct {
 	WithoutBackfill []string `json:"WithoutBackfill,omitempty"`
 	// NoBackfill applies the same to all views and sinks.
 	NoBackfill bool `json:"NoBackfill,omitempty"`
+	// Indexes are the indexes of the views.
+	Indexes []Index `json:"Indexes,omitempty"`
 }
 
 // Version returns the plan version of a script or a pipeline file.

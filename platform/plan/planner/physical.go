@@ -81,6 +81,9 @@ func makePlan(meter *budget.Meter, f *pipelinespec.Pipeline, w World, scale Scal
 	if r, ok := w.(Revised); ok && len(problems) == 0 && l.isSQL() {
 		plan, problems = l.identify(plan, r.Before())
 	}
+	if len(problems) == 0 && len(f.Indexes) > 0 {
+		plan, problems = l.withIndexes(plan)
+	}
 	if len(problems) == 0 {
 		plan.Graph = twophase.Split(plan.Graph)
 	}

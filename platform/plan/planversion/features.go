@@ -55,6 +55,7 @@ const (
 	ServerTimeZone // the server time zone of a MySQL table applies
 	Collations     // inferred string columns compare as in their database
 	PendingRows    // database sinks retry conflicting rows in later transactions
+	ViewIndexes    // materialized views can have indexes
 
 	AlignedViews        // the view sources of a pipeline share a log of consistent checkpoints
 	EmptyAggregateViews // a view of a global aggregate has a row while its input is empty
@@ -114,6 +115,7 @@ var since = [featureCount]Version{
 	ServerTimeZone: V3,
 	Collations:     V3,
 	PendingRows:    V3,
+	ViewIndexes:    V3,
 
 	AlignedViews:        V3,
 	EmptyAggregateViews: V3,

@@ -205,7 +205,7 @@ func (r *reader) statement(s syntax.Statement) {
 	var err *syntax.Error
 	if r.unclear {
 		switch s.(type) {
-		case *syntax.CreateView, *syntax.Insert, *syntax.Show:
+		case *syntax.CreateView, *syntax.CreateIndex, *syntax.Insert, *syntax.Show:
 			return // it may call the function
 		}
 	}
@@ -228,6 +228,8 @@ func (r *reader) statement(s syntax.Statement) {
 		} else {
 			r.declareView(s)
 		}
+	case *syntax.CreateIndex:
+		err = r.createIndex(s)
 	case *syntax.Database:
 		err = r.database(s)
 	case *syntax.Mirror:

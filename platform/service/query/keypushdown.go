@@ -20,7 +20,7 @@ import (
 // maxPushedKeys is the maximum number of keys that a query reads individually. With more, it scans the view.
 const maxPushedKeys = 100_000
 
-// narrow restricts the reads of views to the keys that a query's filter allows, and to the rows that its LIMIT requires. The
+// narrow restricts the reads of views to the keys or index ranges that a query's filter allows, and to the rows that its LIMIT requires. The
 // query's operators still run, so it is safe to read more.
 func (t *tables) narrow(f *pipelinespec.Pipeline) {
 	for i := range f.Sources {
@@ -30,10 +30,19 @@ func (t *tables) narrow(f *pipelinespec.Pipeline) {
 			continue
 		}
 		reader := onlyReader(f, s.Name.Value)
-		if c := calcOf(reader); c != nil && !h.Counted {
+		c := calcOf(reader)
+		if c == nil {
+			continue
+		}
+		if !h.Counted {
 			h.keys, _ = keysOf(&h.View, c.Where)
 		}
-		h.limit = limitAfter(f, reader)
+		if h.limit = limitAfter(f, reader); h.keys == nil && len(h.Indexes) > 0 {
+			t.chooseIndex(h, c.Where)
+		}
+		if h.index == nil && h.limit != nil && len(h.limit.order) > 0 {
+			h.limit = nil
+		}
 	}
 }
 

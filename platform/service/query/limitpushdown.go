@@ -5,6 +5,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
+	"github.com/weirstream/weir/platform/engine/operator/support/ordering"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
@@ -16,15 +17,18 @@ import (
 type limit struct {
 	rows int64
 	calc *calc.Config
+	// order defines the first rows by the source's columns. A computed column has an empty name.
+	order []ordering.By
 }
 
-// limitAfter returns the limit of a chain of calc operators that starts at first and ends in LIMIT without ORDER BY, or nil.
+// limitAfter returns the limit of a chain of calc operators that starts at first and ends in LIMIT, or nil.
 // Only the first operator may drop rows.
 func limitAfter(f *pipelinespec.Pipeline, first *pipelinespec.Operator) *limit {
 	o, last := first, calcOf(first)
 	if last == nil {
 		return nil
 	}
+	chain := []*calc.Config{last}
 	for {
 		o = onlyReader(f, o.Name.Value)
 		c := calcOf(o)
@@ -34,10 +38,10 @@ func limitAfter(f *pipelinespec.Pipeline, first *pipelinespec.Operator) *limit {
 		if c.Where != nil || slices.ContainsFunc(c.Columns, func(c calc.Column) bool { return c.Value.Op == expr.OpCall }) {
 			return nil
 		}
-		last = c
+		last, chain = c, append(chain, c)
 	}
 	r := physical.As[rank.Config](o.Stored())
-	if r == nil || len(r.Order) > 0 || r.Last == 0 || r.LastWins || r.Changes {
+	if r == nil || r.Closes != "" || r.Last == 0 || r.LastWins || r.Changes {
 		return nil
 	}
 	for _, key := range o.Key {
@@ -45,7 +49,22 @@ func limitAfter(f *pipelinespec.Pipeline, first *pipelinespec.Operator) *limit {
 			return nil
 		}
 	}
-	return &limit{rows: r.Last, calc: calcOf(first)}
+	return &limit{rows: r.Last, calc: chain[0], order: sourceOrder(chain, r.Order)}
+}
+
+// sourceOrder traces the columns of an order to the input of a chain.
+func sourceOrder(chain []*calc.Config, order []ordering.By) (out []ordering.By) {
+	for _, by := range order {
+		for _, c := range slices.Backward(chain) {
+			at := slices.IndexFunc(c.Columns, func(c calc.Column) bool { return c.Name == by.Column })
+			if at < 0 || c.Columns[at].Value.Op != expr.OpColumn {
+				return append(out, ordering.By{})
+			}
+			by.Column = c.Columns[at].Value.Name
+		}
+		out = append(out, by)
+	}
+	return out
 }
 
 // counter returns a function that receives the source's batches and reports whether they contain enough rows. Without a

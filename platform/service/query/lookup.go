@@ -3,6 +3,7 @@ package query
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,9 +22,9 @@ import (
 // maxLookupSQLBytes is the length of the longest script that Lookup parses.
 const maxLookupSQLBytes = 16 << 10
 
-// Lookup answers a query that only selects columns of a materialized view by key, without planning it or starting a job.
+// Lookup answers a query that only selects columns of a materialized view by key or index, without planning it or starting a job.
 // It returns nil if the query turns out to need more, and after any error: the planner then produces the result or the
-// message. It therefore accepts only forms whose meaning is the same in every dialect. A Lookup is not safe for
+// message. It therefore accepts only forms that no dialect has to rewrite. A Lookup is not safe for
 // concurrent use, and its responses share their columns.
 type Lookup func(ctx context.Context, namespace string, parameters []string) *weirv1.RunQueryResponse
 
@@ -52,7 +53,7 @@ func (s *Service) PrepareParsedLookup(p *syntax.Parsed) Lookup {
 	return s.prepareLookup(p.Statement, true)
 }
 
-func (s *Service) prepareLookup(statement syntax.Statement, untyped bool) Lookup {
+func (s *Service) prepareLookup(statement syntax.Statement, postgres bool) Lookup {
 	q := lookupOf(statement)
 	if q == nil {
 		return nil
@@ -62,7 +63,7 @@ func (s *Service) prepareLookup(statement syntax.Statement, untyped bool) Lookup
 			return nil
 		}
 		err := s.options.Views.Read(ctx, namespace, q.name, func(v *views.Version) (err error) {
-			out, err = s.lookup(ctx, lookup{q, v, parameters, untyped})
+			out, err = s.lookup(ctx, &lookup{lookupQuery: q, view: v, parameters: parameters, postgres: postgres})
 			return err
 		})
 		if err != nil {
@@ -72,32 +73,36 @@ func (s *Service) prepareLookup(statement syntax.Statement, untyped bool) Lookup
 	}
 }
 
-// lookupQuery is SELECT items FROM name [AS alias] WHERE condition [LIMIT limit].
+// lookupQuery is SELECT items FROM name [AS alias] [WHERE condition] [ORDER BY order] [LIMIT limit].
 type lookupQuery struct {
 	*syntax.Select
 	name, alias string
 	limit       syntax.Expr // nil if there is none
+	order       []syntax.Order
 
 	// The projection, and the definition of the view for which it was last computed.
 	projected *pipelines.View
 	columns   []*weirv1.QueryColumn
 	positions []int
+	planner   *indexPlanner
+
+	buffer []byte // reused by readIndex
 }
 
 func lookupOf(statement syntax.Statement) *lookupQuery {
 	show, ok := statement.(*syntax.Show)
-	if !ok || len(show.Query.With) > 0 || len(show.Query.Order) > 0 || show.Query.Skip != nil {
+	if !ok || len(show.Query.With) > 0 || show.Query.Skip != nil {
 		return nil
 	}
 	s, ok := show.Query.Body.(*syntax.Select)
-	if !ok || s.Where == nil || s.Distinct || s.Grouped || s.Having != nil || s.Qualify != nil || len(s.Windows)+len(s.Lifetimes)+len(s.DistinctOn) > 0 {
+	if !ok || s.Where == nil && len(show.Query.Order) == 0 || s.Distinct || s.Grouped || s.Having != nil || s.Qualify != nil || len(s.Windows)+len(s.Lifetimes)+len(s.DistinctOn) > 0 {
 		return nil
 	}
 	from, ok := s.From.(*syntax.TableName)
 	if !ok || len(from.Options)+len(from.Columns) > 0 || from.AsOf != nil || len(from.Parts) > 2 || len(from.Parts) == 2 && from.Parts[0].Text != "public" {
 		return nil
 	}
-	q := &lookupQuery{Select: s, name: from.Parts[len(from.Parts)-1].Text, limit: show.Query.Limit}
+	q := &lookupQuery{Select: s, name: from.Parts[len(from.Parts)-1].Text, limit: show.Query.Limit, order: show.Query.Order}
 	if q.alias = q.name; from.As != nil {
 		q.alias = from.As.Text
 	}
@@ -109,65 +114,75 @@ type lookup struct {
 	*lookupQuery
 	view       *views.Version
 	parameters []string
-	// untyped means that a string literal takes the type of the column that it is compared with, as in PostgreSQL.
-	untyped bool
+	// postgres means that a string literal takes the type of the column that it is compared with, and that NULL is the
+	// greatest value.
+	postgres bool
+
+	maxRows int64
+	clock   int64 // by which rows expire
+	encoder *json.Encoder
 }
 
-// lookup returns nil if the query is not a plain lookup.
-func (s *Service) lookup(ctx context.Context, l lookup) (*weirv1.RunQueryResponse, error) {
-	v := l.view
+// lookup returns errNoLookup if the query requires the planner.
+func (s *Service) lookup(ctx context.Context, l *lookup) (*weirv1.RunQueryResponse, error) {
+	v, now := l.view, s.now()
 	if l.projected != &v.View {
 		l.columns, l.positions = l.projection()
-		l.projected = &v.View
+		l.projected, l.planner = &v.View, newIndexPlanner(v.Input)
 	}
-	columns, positions := l.columns, l.positions
-	if v.Counted || v.Empty || columns == nil {
-		return nil, nil
-	}
-	keys, exact := keysIn(v.KeySchema, v.Key, l.condition(l.Where))
-	limit := int64(len(keys)) + 1
+	l.maxRows, l.clock, l.encoder = math.MaxInt64, v.Clock(now.UnixMicro()), v.Encoder()
 	if l.limit != nil {
-		limit = 0
-		if value := l.constant(l.limit, sqltype.BigInt); value != nil {
-			limit = value.Int
-		}
+		l.maxRows = cmp.Or(l.constant(l.limit, sqltype.BigInt), &expr.Constant{}).Int
 	}
-	if !exact || len(keys) > views.MaxKeys || limit < 1 {
-		return nil, nil
+	if v.Empty || l.columns == nil || l.maxRows < 1 {
+		return nil, errNoLookup
 	}
-	encoder := v.Encoder()
 	if !s.nonFinite {
-		encoder = json.NewEncoder(v.Input)
+		l.encoder = json.NewEncoder(v.Input)
 	}
-	now := s.now()
-	out := &weirv1.RunQueryResponse{Columns: columns, Notes: append([]string{checkpointNote(&v.View, &v.Checkpoint, now)}, s.staleNotes(ctx, &v.View)...)}
+	out := &weirv1.RunQueryResponse{Columns: l.columns, Notes: append([]string{checkpointNote(&v.View, &v.Checkpoint, now)}, s.staleNotes(ctx, &v.View)...)}
 	if r := s.options.Views.Incomplete(ctx, &v.View); r != nil {
 		out.Incomplete = append(out.Incomplete, r)
 	}
+	where := l.condition(l.Where)
+	if !v.Counted && len(l.order) == 0 {
+		if keys, exact := keysIn(v.KeySchema, v.Key, where); exact && len(keys) <= views.MaxKeys {
+			return out, l.readKeys(ctx, keys, out)
+		}
+	}
+	return out, l.readIndex(ctx, where, out)
+}
+
+// readKeys adds the rows of some keys to a response.
+func (l *lookup) readKeys(ctx context.Context, keys [][]byte, out *weirv1.RunQueryResponse) error {
 	row, size := make([]byte, 0, 128), 0
 	for _, by := range keys {
-		value, err := v.Get(ctx, by, v.Clock(now.UnixMicro()))
+		value, err := l.view.Get(ctx, by, l.clock)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if value == nil {
 			continue
 		}
-		err = v.WithColumns(by, value, func(decoded []frame.Column) {
-			row = append(row[:0], '[')
-			for _, position := range positions {
-				row = append(encoder.AppendValue(row, decoded, position, 0), ',')
-			}
-			row[len(row)-1] = ']'
-		})
+		err = l.view.WithColumns(by, value, func(decoded []frame.Column) { row = l.appendRow(row[:0], decoded) })
 		if size += len(row); err != nil || size > views.MaxLookupBytes {
-			return nil, err
+			return cmp.Or(err, errNoLookup)
 		}
-		if out.Rows = append(out.Rows, string(row)); int64(len(out.Rows)) == limit {
+		if out.Rows = append(out.Rows, string(row)); int64(len(out.Rows)) == l.maxRows {
 			break
 		}
 	}
-	return out, nil
+	return nil
+}
+
+// appendRow appends the selected columns as a JSON array.
+func (l *lookup) appendRow(dst []byte, decoded []frame.Column) []byte {
+	dst = append(dst, '[')
+	for _, position := range l.positions {
+		dst = append(l.encoder.AppendValue(dst, decoded, position, 0), ',')
+	}
+	dst[len(dst)-1] = ']'
+	return dst
 }
 
 // projection returns the result's columns and their positions in the view's input, or nil if an item is not a column.
@@ -224,18 +239,17 @@ func (l *lookup) condition(e syntax.Expr) *expr.Node {
 		}
 		out := &expr.Node{Op: expr.OpCall, Name: "OR"}
 		for _, item := range e.List {
-			out.Args = append(out.Args, l.equality(e.Value, item))
+			out.Args = append(out.Args, l.comparison("=", e.Value, item))
 		}
 		return out
 	case *syntax.Call:
+		_, inequality := inequalities[e.Name.Text]
 		switch {
 		case !e.Operator || len(e.Args) != 2:
 		case e.Name.Text == "AND" || e.Name.Text == "OR":
 			return &expr.Node{Op: expr.OpCall, Name: e.Name.Text, Args: []*expr.Node{l.condition(e.Args[0]), l.condition(e.Args[1])}}
-		case e.Name.Text == "=" && l.column(e.Args[0]) == nil:
-			return l.equality(e.Args[1], e.Args[0])
-		case e.Name.Text == "=":
-			return l.equality(e.Args[0], e.Args[1])
+		case e.Name.Text == "=" || inequality:
+			return l.comparison(e.Name.Text, e.Args[0], e.Args[1])
 		}
 	}
 	return nil
@@ -244,17 +258,20 @@ func (l *lookup) condition(e syntax.Expr) *expr.Node {
 // castBits are the types to which drivers cast parameters, with the widths of the integers.
 var castBits = map[string]int{"SMALLINT": 16, "INT": 32, "INTEGER": 32, "BIGINT": 64, "STRING": 0}
 
-// equality converts the comparison of a column with a literal.
-func (l *lookup) equality(left, right syntax.Expr) *expr.Node {
-	c := l.column(left)
-	if c == nil {
-		return nil
+// comparison converts the comparison of a column with a literal, in either order.
+func (l *lookup) comparison(name string, operands ...syntax.Expr) *expr.Node {
+	for i, operand := range operands {
+		c := l.column(operand)
+		if c == nil {
+			continue
+		}
+		if value := l.constant(operands[1-i], c.Type.Kind); value != nil {
+			args := make([]*expr.Node, 2)
+			args[i], args[1-i] = expr.Column(c.Name, c.Type), expr.Literal(c.Type, *value)
+			return &expr.Node{Op: expr.OpCall, Name: name, Args: args}
+		}
 	}
-	value := l.constant(right, c.Type.Kind)
-	if value == nil {
-		return nil
-	}
-	return &expr.Node{Op: expr.OpCall, Name: "=", Args: []*expr.Node{expr.Column(c.Name, c.Type), expr.Literal(c.Type, *value)}}
+	return nil
 }
 
 // constant returns the value of a literal or placeholder, which can have a cast, as an integer or a string. It returns nil
@@ -283,7 +300,7 @@ func (l *lookup) constant(e syntax.Expr, kind sqltype.Kind) *expr.Constant {
 	if kind == sqltype.Varchar && isString && bits == 0 {
 		return &expr.Constant{Text: text}
 	}
-	numeric := literal.Kind == "NUMBER" || isString && (cast || l.untyped)
+	numeric := literal.Kind == "NUMBER" || isString && (cast || l.postgres)
 	n, err := strconv.ParseInt(text, 10, cmp.Or(bits, 64))
 	if !kind.Integer() || !numeric || cast && bits == 0 || err != nil || strconv.FormatInt(n, 10) != text {
 		return nil

@@ -42,6 +42,7 @@ type held struct {
 	manifest *snapshot.Manifest // nil: there is none yet, so it has no rows
 	keys     [][]byte           // whose rows the query needs; nil for all
 	limit    *limit             // nil if the query needs all rows
+	index    *indexPlan         // nil if the query uses no index
 }
 
 func (t *tables) list() []pipelines.View {

@@ -84,8 +84,17 @@ func (s *heldSource) read(ctx context.Context, give func(connector.Fetch) error)
 	if s.manifest == nil {
 		return nil
 	}
+	clock := max(s.manifest.Meta.TakenMicros, s.nowMicros)
+	if s.index != nil {
+		for _, scan := range s.index.scans {
+			if err := s.readIndex(ctx, scan, clock, give); err != nil {
+				return swept(err)
+			}
+		}
+		return nil
+	}
 	enough := s.limit.counter(s.wanted, s.nowMicros)
-	rows, err := view.NewReader(&s.Config, s.Input, s.Key, s.wanted, max(s.manifest.Meta.TakenMicros, s.nowMicros), func(b *batch.Batch) error {
+	rows, err := view.NewReader(&s.Config, s.Input, s.Key, s.wanted, clock, func(b *batch.Batch) error {
 		last := enough(b)
 		if err := give(connector.Fetch{Batch: b, Bytes: 1}); err != nil || !last {
 			return err

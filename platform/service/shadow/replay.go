@@ -103,7 +103,7 @@ func (p *replay) answer(ctx context.Context, call answerlog.Call, target string,
 
 // restores reports whether an operator starts from the fork's state.
 func (p *replay) restores(o *jobgraph.Operator) bool {
-	return !p.plan.Backfill && o.Kind != sink.Kind && o.Kind != view.Kind && !slices.Contains(p.plan.Discarded, o.ID)
+	return !p.plan.Backfill && o.Kind != sink.Kind && o.Kind != view.Kind && o.Kind != view.IndexKind && !slices.Contains(p.plan.Discarded, o.ID)
 }
 
 func (p *replay) newState(o *jobgraph.Operator, groups runtime.Groups) (state.Backend, error) {

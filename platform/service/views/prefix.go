@@ -146,8 +146,16 @@ func (v *Version) keysOf(ctx context.Context, s selection, clock int64) (keys []
 }
 
 // scanPrefix visits the unexpired rows whose keys start with prefix, in any order. Rows are stored by the hash of their key,
-// so it reads the whole view.
+// so it reads the whole view unless an index matches.
 func (v *Version) scanPrefix(ctx context.Context, prefix []byte, clock int64, visit func(by, value []byte) error) error {
+	if index, scan := v.indexFor(prefix); index != nil {
+		return index.Scan(ctx, scan, clock, func(by, value []byte) error {
+			if !bytes.HasPrefix(by, prefix) {
+				return nil
+			}
+			return visit(by, value)
+		})
+	}
 	return v.table.Range(ctx, 0, math.MaxUint64, func(e state.Entry) error {
 		if !bytes.HasPrefix(e.Key, prefix) || expired(&e, clock) {
 			return nil

@@ -237,6 +237,7 @@ func (s *Service) openAt(ctx context.Context, d *definition, p *catalog.Pipeline
 		return nil, fmt.Errorf("cannot read view %s: %w", d.Name, err)
 	}
 	v.Checkpoint, v.Empty = m.Meta, m.Operator(d.Operator) == nil
+	v.ReadyIndexes = s.readyIndexes(&d.View, m, old)
 	return v, nil
 }
 

@@ -132,6 +132,8 @@ type Version struct {
 	Checkpoint snapshot.Meta
 	// Empty is true if the checkpoint does not contain the view.
 	Empty bool
+	// ReadyIndexes are the indexes that are complete in the checkpoint.
+	ReadyIndexes []*Index
 
 	table     *snapshot.Table
 	manifest  catalog.Digest

@@ -53,7 +53,8 @@ type Facts struct {
 	StoresOpenWindows bool
 	// StoresTable is set if the state is the current contents of the input table, which its changes cannot restore.
 	StoresTable bool
-	// TransientState is set if the state is emptied soon after a start, so that removing the operator loses nothing.
+	// TransientState is set if the state is emptied soon after a start, or is rebuilt from other state, so that removing
+	// the operator loses nothing.
 	TransientState bool
 	// Accumulators describes the value that is stored for each group. It is nil if there is no such value.
 	Accumulators *Accumulators

@@ -40,6 +40,7 @@ func TestRequiredLevel(t *testing.T) {
 		{"newest", `{}`, catalog.LevelChanges},
 		{"view", `{}`, catalog.LevelViews},
 		{"view_mirror", `{}`, catalog.LevelViewSources},
+		{"view_index", `{}`, catalog.LevelViewApplications},
 		{"group", `{"calls":null}`, catalog.LevelRelations},
 		{"group", `{"calls":null,"at_end":true}`, catalog.LevelOnce},
 		{"sort", `{}`, catalog.LevelOnce},

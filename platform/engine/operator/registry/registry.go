@@ -335,6 +335,12 @@ var descriptors = []Descriptor{
 		Config: reflect.TypeFor[view.Config](), label: template("view {name}"), bound: configured(viewBound),
 	},
 	{
+		Kind: view.IndexKind, Description: "Stores an index of a materialized view", Lineage: Unchanged, Paged: true,
+		facts:  fixed(Facts{TransientState: true, ignoresWatermark: true}),
+		Origin: SQL, Plan: native.Typed(view.PlanIndex), New: plain(view.NewIndex), Level: catalog.LevelViewApplications,
+		Config: reflect.TypeFor[view.IndexConfig](), label: template("index {name}"), bound: always(ByInput),
+	},
+	{
 		Kind: view.MirrorKind, Description: "Stores a copy of another pipeline's view, and emits its changes",
 		facts:  deterministic,
 		Origin: SQL, Plan: native.Typed(view.PlanMirror), New: plain(view.NewMirror), Level: catalog.LevelViewSources,

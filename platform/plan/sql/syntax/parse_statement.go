@@ -178,6 +178,8 @@ func (p *parser) createObject(from Span, begin int, replace bool) Statement {
 	temporary := p.eat("TEMPORARY")
 	materialized := p.is("MATERIALIZED") && (p.ahead(1).is("VIEW") || p.ahead(1).is("TABLE")) && p.eat("MATERIALIZED")
 	switch {
+	case !replace && !temporary && p.eat("INDEX"):
+		return p.createIndex(from)
 	case p.eat("VIEW"), materialized && p.eat("TABLE"):
 		v := &CreateView{Temporary: temporary, Materialized: materialized, Replace: replace, IfMissing: p.eat("IF", "NOT", "EXISTS")}
 		v.Name = p.targetPath("a view", created)

@@ -1,5 +1,5 @@
 // Package view is the native operator that stores the rows of a materialized view as keyed state.
-// It has no output, because queries read the rows from checkpoints.
+// Queries read the rows from checkpoints, so its only outputs are the writes to its indexes.
 package view
 
 import (
@@ -32,6 +32,8 @@ type Config struct {
 	Added int `json:"added,omitempty"`
 	// TTLMs is how long a row is retained after it arrives. 0 means indefinitely.
 	TTLMs int64 `json:"ttl_ms,omitempty" lineage:"tuning"`
+	// Indexes receive the outputs from 1 on. The planner adds them after Plan.
+	Indexes []Index `json:"indexes,omitempty" lineage:"tuning"`
 }
 
 // State is the name of the state that contains the rows.
@@ -43,6 +45,7 @@ func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 		return native.Plan{}, native.Refuse("", "a view requires exactly one input")
 	}
 	in := inputs[0].Schema
+	c.Indexes = nil
 	if c.Counted = len(key) == 0; c.Counted {
 		c.Unordered = false
 		for i := range in.Len() - c.Added {

@@ -79,10 +79,8 @@ func (o *Operator) store(slot state.Slot, bag []byte, overlapped bool) (err erro
 	} else if overlapped {
 		o.ctx.State.Clear(slot, overlapping)
 	}
-	if !present {
-		o.ctx.State.Clear(slot, held)
-	} else if err == nil {
-		err = o.ctx.State.Put(slot, held, newest)
+	if err == nil {
+		err = o.set(slot, newest, present)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot store a row of view %s: %w", o.config.Name, err)

@@ -32,6 +32,10 @@ type Operator struct {
 	bag    []byte
 	single []byte // a bag of one row
 
+	indexes, building []*indexWriter
+	walked            state.Place // by the build
+	decoder           *Decoder
+
 	lastBarrier uint64 // or the restored checkpoint
 }
 
@@ -51,9 +55,11 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	if o.layout, err = newLayout(ctx.Inputs[0], ctx.Key[0]); err != nil {
 		return err
 	}
-	o.keyer, err = batch.NewKeyer(ctx.Inputs[0], ctx.Key[0])
+	if o.keyer, err = batch.NewKeyer(ctx.Inputs[0], ctx.Key[0]); err != nil {
+		return err
+	}
 	o.format, o.rest = packed.NewExtended(o.layout.rest, o.config.Added), make([]frame.Column, o.layout.rest.Len())
-	return err
+	return o.openIndexes()
 }
 
 // Process inserts and retracts rows.
@@ -68,13 +74,18 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 		o.rest[i] = b.Columns[at]
 	}
 	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.slots[:0])
-	if o.config.Counted {
-		return o.count(b)
+	switch {
+	case o.config.Counted:
+		err = o.count(b)
+	case o.config.Unordered:
+		err = o.merge(b)
+	default:
+		err = o.replace(b)
 	}
-	if o.config.Unordered {
-		return o.merge(b)
+	if err != nil {
+		return err
 	}
-	return o.replace(b)
+	return o.flushIndexes()
 }
 
 // replace applies the last row of each key in the batch.
@@ -89,7 +100,9 @@ func (o *Operator) replace(b *batch.Batch) error {
 	for number, slot := range o.table.Slots {
 		row := int(o.last[number])
 		if batch.TakesBack(b.Kind(row)) {
-			o.ctx.State.Clear(slot, held)
+			if err := o.set(slot, nil, false); err != nil {
+				return err
+			}
 			continue
 		}
 		o.packed = o.format.Append(o.packed[:0], o.rest, row)
@@ -109,7 +122,9 @@ func (o *Operator) count(b *batch.Batch) error {
 			change = -1
 		}
 		if change < 0 && o.config.Added > 0 { // such a view has only one row, which may lack the added values
-			o.ctx.State.Clear(slot, held)
+			if err := o.set(slot, nil, false); err != nil {
+				return err
+			}
 			continue
 		}
 		o.packed = o.format.Append(o.packed[:0], o.rest, row)
@@ -122,7 +137,9 @@ func (o *Operator) count(b *batch.Batch) error {
 			return fmt.Errorf("cannot read the rows of view %s: %w", o.config.Name, err)
 		}
 		if len(o.bag) == 0 {
-			o.ctx.State.Clear(slot, held)
+			if err := o.set(slot, nil, false); err != nil {
+				return err
+			}
 			continue
 		}
 		if err := o.put(slot, o.bag, b, row); err != nil {
@@ -136,22 +153,24 @@ func (o *Operator) put(slot state.Slot, value []byte, b *batch.Batch, row int) e
 	if len(value) > state.MaxValueBytes {
 		return o.ctx.Refuse(fmt.Sprintf("the row is %d bytes long, but the limit for a view is %d: select fewer columns", len(value), state.MaxValueBytes), b, row)
 	}
-	if err := o.ctx.State.Put(slot, held, value); err != nil {
+	if err := o.set(slot, value, true); err != nil {
 		return fmt.Errorf("cannot store a row of view %s: %w", o.config.Name, err)
 	}
 	return nil
 }
 
-// Watermark does nothing, because the operator has no output.
-func (o *Operator) Watermark(int, element.Watermark) error { return nil }
-
-// Timers does nothing.
-func (o *Operator) Timers(int64) error { return nil }
+// Watermark forwards the watermark to the indexes, so that their tasks do not appear to lag.
+func (o *Operator) Watermark(_ int, w element.Watermark) error {
+	if len(o.indexes) == 0 {
+		return nil
+	}
+	return o.ctx.Output.Watermark(w)
+}
 
 // Barrier snapshots the rows, which become visible when the checkpoint is committed.
 func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	o.lastBarrier = b.ID
-	return operator.Snapshot{Keyed: o.ctx.State.Freeze()}, nil
+	return operator.Snapshot{Keyed: o.ctx.State.Freeze(), Items: o.indexItems()}, nil
 }
 
 // EndOfInput does nothing.

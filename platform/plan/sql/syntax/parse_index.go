@@ -1,0 +1,45 @@
+package syntax
+
+import "strings"
+
+// CreateIndex is CREATE INDEX.
+type CreateIndex struct {
+	sentence
+	Name      Name
+	IfMissing bool
+	View      []Name
+	Columns   []IndexColumn
+}
+
+// IndexColumn is a column of an index.
+type IndexColumn struct {
+	Name       Name
+	Descending bool
+}
+
+// createIndex parses what follows CREATE INDEX.
+func (p *parser) createIndex(from Span) Statement {
+	s := &CreateIndex{IfMissing: p.eat("IF", "NOT", "EXISTS"), Name: p.name("an index")}
+	p.expect("ON")
+	s.View = p.path("a materialized view")
+	p.eat("USING", "BTREE")
+	p.expect("(")
+	for more := true; more; more = p.eat(",") {
+		s.Columns = append(s.Columns, IndexColumn{Name: p.name("a column"), Descending: !p.eat("ASC") && p.eat("DESC")})
+		_ = p.eat("NULLS", "FIRST") || p.eat("NULLS", "LAST") // an index serves both orders
+	}
+	p.expect(")")
+	s.Span = from.to(p.last())
+	return s
+}
+
+// String returns the statement without IF NOT EXISTS and qualifiers.
+func (s *CreateIndex) String() string {
+	columns := make([]string, len(s.Columns))
+	for i, c := range s.Columns {
+		if columns[i] = quotedName(c.Name); c.Descending {
+			columns[i] += " DESC"
+		}
+	}
+	return "CREATE INDEX " + quotedName(s.Name) + " ON " + quotedName(s.View[len(s.View)-1]) + " (" + strings.Join(columns, ", ") + ")"
+}
