@@ -110,6 +110,11 @@ tasks:
     cmds:
       - go test ./platform/proof/e2e -run '^$' -bench Freshness -benchtime 1x -timeout 20m
 
+  bench:index:
+    desc: 'Compare the CPU time of an indexed query with PostgreSQL (requires Linux and PostgreSQL): task bench:index ROWS=10000000'
+    cmds:
+      - WEIR_INDEX_ROWS={{.ROWS}} go test ./platform/proof/e2e -run '^$' -bench '^BenchmarkIndex$' -benchtime 50000x -timeout 1h
+
   bench:guests:
     desc: 'Compare the CPU time of guests with the latest release and with Wasmtime: task bench:guests -- go python'
     deps: [python, rust, typescript, 'guests:bench']

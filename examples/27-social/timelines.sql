@@ -14,3 +14,7 @@ CREATE MATERIALIZED VIEW timeline AS
 SELECT f.reader, p.author, p.id, MAX(p.body) AS body, MAX(p.posted_ms) AS posted_ms
 FROM active_follows f JOIN posts p ON p.author = f.author
 GROUP BY f.reader, p.author, p.id;
+
+-- A session finds its reader's rows without scanning the views.
+CREATE INDEX followed_by_reader ON followed (reader);
+CREATE INDEX timeline_by_reader ON timeline (reader, posted_ms DESC);

@@ -74,7 +74,7 @@ func (c *session) understand(s *dialect.Statement, arguments []syntax.Argument) 
 		}}, nil
 	case first == "DEALLOCATE":
 		return &meaning{tag: "DEALLOCATE", command: func() error { return c.deallocate(s.Values()) }}, nil
-	case first == "SHOW" && !slices.Contains([]string{"TABLES", "VIEWS", "FUNCTIONS", "CREATE", "MATERIALIZED", "PIPELINES", "JOBS", "MODELS", "CATALOGS", "USER"}, second):
+	case first == "SHOW" && !slices.Contains([]string{"TABLES", "VIEWS", "FUNCTIONS", "CREATE", "MATERIALIZED", "PIPELINES", "JOBS", "INDEXES", "MODELS", "CATALOGS", "USER"}, second):
 		return c.show(s.Values())
 	case first == "DECLARE":
 		return c.declare(s, arguments)

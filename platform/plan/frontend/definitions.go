@@ -16,6 +16,7 @@ const (
 	KindCatalog          = "catalog"
 	KindMaterializedView = "materialized view"
 	KindPipeline         = "pipeline"
+	KindIndex            = "index"
 )
 
 // Definition describes a statement that creates, alters or drops an object.
@@ -70,6 +71,8 @@ func DefinitionOf(s syntax.Statement) *Definition {
 		d.Kind, d.Path, d.Replace, d.Conditional, d.Temporary = KindCatalog, []syntax.Name{s.Name}, s.Replace, s.IfMissing, s.Temporary
 	case *syntax.CreatePipeline:
 		d.Kind, d.Path, d.Replace, d.Conditional, d.Explicit = KindPipeline, []syntax.Name{s.Name}, s.Replace, s.IfMissing, true
+	case *syntax.CreateIndex:
+		d.Kind, d.Path, d.Conditional, d.Explicit = KindIndex, []syntax.Name{s.Name}, s.IfMissing, true
 	case *syntax.Insert:
 		if !insertsValues(s) {
 			d.Verb, d.Kind, d.Path, d.Explicit = "INSERT", KindPipeline, s.Into, true

@@ -62,7 +62,7 @@ func (r *reader) answer(s *syntax.Look) *syntax.Error {
 		return refuse(s, "run the statements separately", "only one statement in a script can return rows")
 	}
 	switch s.What {
-	case "CATALOGS", "USER FUNCTIONS", "MODELS", "PIPELINES", "JOBS", "MATERIALIZED VIEWS", "CREATE MATERIALIZED VIEW":
+	case "CATALOGS", "USER FUNCTIONS", "MODELS", "PIPELINES", "JOBS", "INDEXES", "MATERIALIZED VIEWS", "CREATE MATERIALIZED VIEW":
 		var err *syntax.Error
 		r.script.Answer, err = r.showDefinitions(s)
 		return err

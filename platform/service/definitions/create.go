@@ -119,6 +119,7 @@ func (x *execution) deployScript(ctx context.Context, d *frontend.Definition, wh
 		if err := x.awaitBackfill(ctx, applied.GetPipeline().GetUid()); err != nil {
 			return fmt.Errorf("replace %s: %w", what, err)
 		}
+		x.out.Notes = append(x.out.Notes, s.notes...)
 		x.report("changed %s", what)
 	}
 	return nil
@@ -145,6 +146,9 @@ func (x *execution) apply(ctx context.Context, d *frontend.Definition, what stri
 	}
 	current, err := x.owned(ctx, d, p)
 	if err != nil {
+		return nil, err
+	}
+	if s.notes, err = x.keepIndexes(ctx, current, s); err != nil {
 		return nil, err
 	}
 	if current.heading == s.heading {

@@ -43,6 +43,7 @@ var kinds = map[string]struct{ create, drop handler }{
 	frontend.KindModel:            {(*execution).defineObject, (*execution).defineObject},
 	frontend.KindCatalog:          {(*execution).defineObject, (*execution).defineObject},
 	frontend.KindMaterializedView: {(*execution).createView, (*execution).dropView},
+	frontend.KindIndex:            {(*execution).createIndex, (*execution).dropIndex},
 	frontend.KindPipeline:         {(*execution).createPipeline, (*execution).dropPipeline},
 }
 

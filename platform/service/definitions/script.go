@@ -42,6 +42,7 @@ type script struct {
 	text     string
 	heading  string      // the first line
 	verbatim syntax.Span // the part of text that equals the end of the user's statement
+	notes    []string    // to report when the script has replaced another
 }
 
 // scriptOf returns the script for a statement whose last verbatim bytes are as the user wrote them.
@@ -96,6 +97,7 @@ type stored struct {
 	text    string
 	heading string
 	outputs []*frontend.Definition // the statements that produce rows
+	indexes []*syntax.CreateIndex
 }
 
 // kind returns the kind of the statement that owns the pipeline. It is empty if the pipeline was applied from a file.
@@ -118,6 +120,9 @@ func (s Inventory) storedScript(ctx context.Context, p *catalog.Pipeline) (*stor
 	out.heading, _, _ = strings.Cut(out.text, "\n")
 	statements, _ := syntax.Parse(out.text) // a pipeline file has none
 	for _, statement := range statements {
+		if index, ok := statement.(*syntax.CreateIndex); ok {
+			out.indexes = append(out.indexes, index)
+		}
 		if sqlfile.IsQuery(statement) {
 			out.outputs = append(out.outputs, frontend.DefinitionOf(statement))
 		}

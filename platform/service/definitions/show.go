@@ -17,9 +17,11 @@ import (
 // Inventory describes the definitions that run as pipelines.
 type Inventory struct{ Pipelines *pipelines.Service }
 
-// Show answers SHOW PIPELINES, SHOW MATERIALIZED VIEWS and SHOW CREATE MATERIALIZED VIEW.
+// Show answers SHOW PIPELINES, SHOW INDEXES, SHOW MATERIALIZED VIEWS and SHOW CREATE MATERIALIZED VIEW.
 func (s Inventory) Show(ctx context.Context, namespace string, look *syntax.Look) (*sqlfile.Answer, error) {
 	switch look.What {
+	case "INDEXES":
+		return s.showIndexes(ctx, namespace)
 	case "MATERIALIZED VIEWS":
 		views, err := s.Pipelines.Views(ctx, namespace)
 		a := &sqlfile.Answer{Columns: []string{"view", "pipeline", "state"}}

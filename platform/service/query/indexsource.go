@@ -9,25 +9,45 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/support/ordering"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/service/views"
 	"github.com/weirstream/weir/platform/store/state"
 )
 
 // chooseIndex lets a query's job read a view from an index, and adds a note about it.
-func (t *tables) chooseIndex(h *held, where *expr.Node) {
+func (t *tables) chooseIndex(h *held, ready []*views.Index) {
+	if h.keys != nil {
+		return
+	}
 	var order []ordering.By
 	if h.limit != nil {
 		order = h.limit.order
 	}
-	ready := t.views.service.options.Views.IndexesAt(t.ctx, &h.View, h.manifest)
-	if h.index = newIndexPlanner(h.Input).choose(ready, conjuncts(nil, where), order); h.index != nil {
+	if h.index = newIndexPlanner(h.Input).choose(ready, h.conditions, order); h.index != nil {
 		t.notes = append(t.notes, h.index.note(h.Name))
 		return
 	}
 	for _, x := range h.Indexes {
-		if h.manifest != nil && !slices.ContainsFunc(ready, func(r *views.Index) bool { return r.Name == x.Name }) {
+		if !slices.ContainsFunc(ready, func(r *views.Index) bool { return r.Name == x.Name }) {
 			t.notes = append(t.notes, fmt.Sprintf("index %s of %s is not built yet", x.Name, h.Name))
+		}
+	}
+}
+
+// explainIndexes adds the notes of chooseIndex for a query that does not run, and therefore holds no checkpoint.
+func (t *tables) explainIndexes() {
+	for _, i := range t.views.used {
+		h := t.views.held[t.views.known[i].Name]
+		if h == nil || len(h.Indexes) == 0 {
+			continue
+		}
+		err := t.views.service.options.Views.Read(t.ctx, t.namespace, h.Name, func(v *views.Version) error {
+			if v.Pipeline.Current.Graph == h.Pipeline.Current.Graph {
+				t.chooseIndex(h, v.ReadyIndexes)
+			}
+			return nil
+		})
+		if err != nil {
+			t.notes = append(t.notes, err.Error())
 		}
 	}
 }

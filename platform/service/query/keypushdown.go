@@ -37,12 +37,7 @@ func (t *tables) narrow(f *pipelinespec.Pipeline) {
 		if !h.Counted {
 			h.keys, _ = keysOf(&h.View, c.Where)
 		}
-		if h.limit = limitAfter(f, reader); h.keys == nil && len(h.Indexes) > 0 {
-			t.chooseIndex(h, c.Where)
-		}
-		if h.index == nil && h.limit != nil && len(h.limit.order) > 0 {
-			h.limit = nil
-		}
+		h.conditions, h.limit = conjuncts(nil, c.Where), limitAfter(f, reader)
 	}
 }
 

@@ -136,6 +136,7 @@ func (s *Service) answer(ctx context.Context, r *weirv1.RunQueryRequest, out *be
 		return err
 	}
 	if script.Answer != nil || script.Explain {
+		tables.explainIndexes()
 		return out.put(ready(script, plan, tables.notes))
 	}
 	prefix, err := s.admitRequests(ctx, tables.namespace, r.GetSql(), plan)

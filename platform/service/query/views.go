@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/views"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -43,6 +44,8 @@ type held struct {
 	keys     [][]byte           // whose rows the query needs; nil for all
 	limit    *limit             // nil if the query needs all rows
 	index    *indexPlan         // nil if the query uses no index
+
+	conditions []*expr.Node // that the needed rows satisfy
 }
 
 func (t *tables) list() []pipelines.View {
@@ -169,6 +172,7 @@ func (t *tables) hold(h *held) error {
 	}
 	h.manifest = m
 	t.notes = append(t.notes, checkpointNote(&h.View, &m.Meta, t.views.service.now()))
+	t.chooseIndex(h, t.views.service.options.Views.IndexesAt(t.ctx, &h.View, m))
 	return nil
 }
 

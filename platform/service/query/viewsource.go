@@ -95,7 +95,7 @@ func (s *heldSource) read(ctx context.Context, give func(connector.Fetch) error)
 	}
 	enough := s.limit.counter(s.wanted, s.nowMicros)
 	rows, err := view.NewReader(&s.Config, s.Input, s.Key, s.wanted, clock, func(b *batch.Batch) error {
-		last := enough(b)
+		last := s.limit != nil && len(s.limit.order) == 0 && enough(b)
 		if err := give(connector.Fetch{Batch: b, Bytes: 1}); err != nil || !last {
 			return err
 		}

@@ -26,7 +26,7 @@ type Index struct {
 
 // IndexesAt returns the indexes of a view that are complete at a checkpoint of its pipeline.
 func (s *Service) IndexesAt(ctx context.Context, v *pipelines.View, m *snapshot.Manifest) []*Index {
-	if m == nil || len(v.Indexes) == 0 {
+	if len(v.Indexes) == 0 {
 		return nil
 	}
 	latest, _ := s.latest(ctx, name{v.Pipeline.Namespace, v.Name}) // without it, nothing is shared

@@ -12,6 +12,7 @@ func FuzzTranslate(f *testing.F) {
 		`create table t ("x""y" numeric(3, 1)[] not null, value timestamp with time zone) with ('a' = E'\';')`,
 		`create pipeline p as insert into t (a) select 1 from u -- ;`,
 		`create persistent function f(x float) returns text language python as $$;$$`,
+		`create index if not exists "i" on public.v using btree (a desc nulls last, "b")`,
 		`drop materialized view if exists v cascade`,
 	} {
 		f.Add(seed)

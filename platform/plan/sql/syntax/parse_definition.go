@@ -40,7 +40,7 @@ func (p *parser) createPipeline(from Span, replace bool) Statement {
 }
 
 // droppable lists the values of Drop.What.
-var droppable = []string{"TABLE", "VIEW", "FUNCTION", "MATERIALIZED VIEW", "PIPELINE", "MODEL", "CATALOG"}
+var droppable = []string{"TABLE", "VIEW", "FUNCTION", "MATERIALIZED VIEW", "PIPELINE", "MODEL", "CATALOG", "INDEX"}
 
 // drop reads what follows DROP [PERSISTENT], which starts at the token begin.
 func (p *parser) drop(from Span, begin int) Statement {
@@ -65,6 +65,9 @@ func (p *parser) drop(from Span, begin int) Statement {
 	case "MATERIALIZED VIEW", "PIPELINE":
 		d.Name = p.tablePath("a " + strings.ToLower(d.What))
 		d.Cascade = !p.eat("RESTRICT") && p.eat("CASCADE")
+	case "INDEX":
+		d.Name = p.path("an index")
+		_ = p.eat("RESTRICT") || p.eat("CASCADE") // nothing depends on an index
 	default:
 		d.Name = p.path("a " + strings.ToLower(d.What))
 	}

@@ -94,7 +94,7 @@ func (p *parser) filter(l *Look) {
 }
 
 // listed contains the objects that SHOW can list.
-var listed = map[string]bool{"TABLES": true, "VIEWS": true, "FUNCTIONS": true, "CATALOGS": true, "DATABASES": true, "MODELS": true, "PIPELINES": true, "JOBS": true}
+var listed = map[string]bool{"TABLES": true, "VIEWS": true, "FUNCTIONS": true, "CATALOGS": true, "DATABASES": true, "MODELS": true, "PIPELINES": true, "JOBS": true, "INDEXES": true}
 
 // other consumes a statement whose first words are known, so that it can be rejected by name.
 func (p *parser) other(from Span) Statement {

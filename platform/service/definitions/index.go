@@ -1,0 +1,181 @@
+package definitions
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/tables"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// A persistent index is a statement in the script of its view's pipeline, directly after the view.
+
+// viewOfIndex returns the view that has an index, or nil. Files can repeat a name, so it prefers a view that a statement
+// has created.
+func (x *execution) viewOfIndex(ctx context.Context, name string) (found *pipelines.View, err error) {
+	views, err := x.deploy.Views(ctx, x.namespace)
+	for i := range views {
+		if !slices.ContainsFunc(views[i].Indexes, func(index view.Index) bool { return index.Name == name }) {
+			continue
+		}
+		found = &views[i]
+		if s, err := x.storedScript(ctx, found.Pipeline); err != nil || s.kind() != "" {
+			return found, err
+		}
+	}
+	return found, err
+}
+
+func (x *execution) createIndex(ctx context.Context, d *frontend.Definition) error {
+	index := d.Statement.(*syntax.CreateIndex)
+	name, on := index.Name.Text, index.View[len(index.View)-1]
+	owner, unlisted := x.viewOfIndex(ctx, name)
+	p, err := x.pipelineOfView(ctx, x.namespace, on.Text)
+	switch err := cmp.Or(checkName(d, name), tables.CheckDatabase(index.View, x.namespace), unlisted, err); {
+	case err != nil:
+		return err
+	case p == nil:
+		return reject(on, "only materialized views can have indexes", "materialized view %s does not exist", on.Text)
+	case owner != nil && d.Conditional:
+		x.report("index %s already exists", name)
+		return nil
+	case owner == nil:
+		return x.changeIndex(ctx, d, p.Name, on.Text, index)
+	}
+	s, err := x.storedScript(ctx, owner.Pipeline)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(s.indexes, func(other *syntax.CreateIndex) bool { return other.String() == index.String() }) {
+		return reject(index.Name, "choose a different name, or first run DROP INDEX", "index %s already exists with a different definition", name)
+	}
+	x.report("index %s is unchanged", name)
+	return nil
+}
+
+func (x *execution) dropIndex(ctx context.Context, d *frontend.Definition) error {
+	switch owner, err := x.viewOfIndex(ctx, d.Name().Text); {
+	case err != nil:
+		return err
+	case owner != nil:
+		return x.changeIndex(ctx, d, owner.Pipeline.Name, owner.Name, nil)
+	case !d.Conditional:
+		return problem.Hint(problem.Refuse(catalog.ErrNotFound, "index %s does not exist", d.Name().Text), "SHOW INDEXES lists the existing ones")
+	}
+	x.report("index %s does not exist", d.Name().Text)
+	return nil
+}
+
+// changeIndex updates the pipeline of a view in place. It drops the index that d names if added is nil.
+func (x *execution) changeIndex(ctx context.Context, d *frontend.Definition, pipeline, on string, added *syntax.CreateIndex) error {
+	release, err := x.claim(pipeline)
+	if err != nil {
+		return err
+	}
+	defer release()
+	p, err := x.deploy.Find("change an index of", x.namespace, pipeline)
+	if err != nil {
+		return err
+	}
+	s, err := x.owned(ctx, &frontend.Definition{Kind: frontend.KindMaterializedView, Path: []syntax.Name{{Span: d.Name().Span, Text: on}}}, p)
+	if err != nil {
+		return err
+	}
+	if _, ok := x.deploy.Catalog().Successor(p); ok {
+		return problem.Hint(problem.Refuse(catalog.ErrConflict, "materialized view %s is being replaced", on), "retry the statement after the backfill")
+	}
+	text, done := s.withoutIndex(d.Name().Text), "dropped"
+	if added != nil {
+		text, done = s.withIndex(added), "created"
+		x.warnUnlessRunning(p)
+	}
+	if _, err := x.deploy.Apply(ctx, &weirv1.ApplyPipelineRequest{Namespace: x.namespace, File: text, Stopped: p.Desired == catalog.DesiredStopped}); err != nil {
+		return x.locate(d, &script{text: text}, err)
+	}
+	x.report("%s index %s", done, d.Name().Text)
+	return nil
+}
+
+func (s *stored) withIndex(index *syntax.CreateIndex) string {
+	end := s.outputs[0].Statement.At().To
+	for _, other := range s.indexes {
+		end = other.At().To
+	}
+	return s.text[:end] + ";\n" + index.String() + s.text[end:]
+}
+
+func (s *stored) withoutIndex(name string) string {
+	for _, index := range s.indexes {
+		if at := index.At(); index.Name.Text == name {
+			return s.text[:at.From] + strings.TrimPrefix(s.text[at.To:], ";\n")
+		}
+	}
+	return s.text
+}
+
+// keepIndexes adds the current indexes of a view to its new script, if their columns remain. It returns notes about the others.
+func (x *execution) keepIndexes(ctx context.Context, current *stored, s *script) (notes []string, err error) {
+	if len(current.indexes) == 0 {
+		return nil, nil
+	}
+	if err := x.deploy.PushInlineFunctions(ctx, x.namespace, []byte(s.text)); err != nil {
+		return nil, err
+	}
+	_, g, err := x.deploy.PlanFile(ctx, x.namespace, s.text)
+	if err != nil {
+		return nil, err
+	}
+	views, err := pipelines.ViewsOf(g)
+	if err != nil || len(views) != 1 {
+		return nil, err
+	}
+	gone := func(c syntax.IndexColumn) bool {
+		return !slices.ContainsFunc(views[0].Columns, func(o view.Column) bool { return o.Name == c.Name.Text && !o.Type.Kind.Nested() })
+	}
+	for _, index := range current.indexes {
+		if at := slices.IndexFunc(index.Columns, gone); at >= 0 {
+			notes = append(notes, fmt.Sprintf("dropped index %s, because the view no longer has a scalar column %s", index.Name.Text, index.Columns[at].Name.Text))
+		} else {
+			s.text += index.String() + ";\n"
+		}
+	}
+	return notes, nil
+}
+
+func (s Inventory) showIndexes(ctx context.Context, namespace string) (*sqlfile.Answer, error) {
+	views, err := s.Pipelines.Views(ctx, namespace)
+	a := &sqlfile.Answer{Columns: []string{"index", "view", "columns", "state"}}
+	for _, v := range slices.DeleteFunc(views, func(v pipelines.View) bool { return len(v.Indexes) == 0 }) {
+		m, err := pipelines.ReadViewManifest(ctx, s.Pipelines.Options.Blobs, v.Pipeline, s.Pipelines.Options.ManifestName)
+		for _, index := range v.Indexes {
+			state := "building"
+			if err != nil {
+				state = "unknown: " + err.Error()
+			} else if m != nil && index.ReadyIn(m, v.Operator) {
+				state = "ready"
+			}
+			a.Rows = append(a.Rows, []string{index.Name, v.Name, columnList(index.Columns), state})
+		}
+	}
+	return a, err
+}
+
+func columnList(columns []view.IndexColumn) string {
+	names := make([]string, len(columns))
+	for i, c := range columns {
+		if names[i] = c.Name; c.Descending {
+			names[i] += " DESC"
+		}
+	}
+	return strings.Join(names, ", ")
+}
