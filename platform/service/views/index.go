@@ -58,7 +58,7 @@ func (x *Index) open(ctx context.Context) (*snapshot.Table, error) {
 	}
 	previous := x.newest.Load()
 	t, err := snapshot.OpenTable(ctx, x.manifest, snapshot.TableOptions{
-		Store: x.service.options.Blobs, Cache: x.service.cache, Operator: x.Operator, State: view.IndexState, Previous: previous,
+		Store: x.service.files, Cache: x.service.cache, Operator: x.Operator, State: view.IndexState, Previous: previous,
 	})
 	if err != nil {
 		return nil, err

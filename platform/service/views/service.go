@@ -66,6 +66,7 @@ type Options struct {
 type Service struct {
 	options Options
 	cache   *snapshot.Cache
+	files   *openFiles      // for indexes
 	ctx     context.Context //nolint:containedctx // ends with Close
 	cancel  context.CancelCauseFunc
 	tasks   sync.WaitGroup
@@ -93,6 +94,7 @@ func New(o Options) *Service {
 		o.Clock = time.Now
 	}
 	s := &Service{options: o, cache: snapshot.NewCache(cacheBytes), handles: map[name]*handle{}, feeds: map[name]*feed{}}
+	s.files = &openFiles{Store: o.Blobs, files: map[string]*openFile{}}
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	s.tracker = newTracker(s)
 	return s
