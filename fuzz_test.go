@@ -26,6 +26,7 @@ var fuzzedThrough = map[string]string{
 	"platform/record/connector/rowbuffer.DecodeChanges": "it only copies the result of frame.DecodeStored, which has a fuzz target",
 	"platform/record/format/parquet.Decode":             "it only passes its input to the library's decompressor",
 	"platform/record/statefun/wire.ReadRecord":          "platform/record/statefun/wire.FuzzRecords",
+	"platform/service/views.ReadAt":                     "it fills its argument, and decodes nothing",
 	"platform/store/state.ParsePaneSub":                 "segments have checksums, and it reads a number of fixed width",
 	"platform/store/state.ParseTimerSub":                "segments have checksums, and it reads three numbers of fixed width",
 	"sdk/go/internal/record.Decode":                     "sdk/go/weirtest.FuzzStateRow",

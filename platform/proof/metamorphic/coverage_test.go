@@ -19,6 +19,7 @@ import (
 var notOnAWorker = map[string]string{
 	mirrorkeys.Kind: "it requires a database; see package mirrortargets",
 	view.MirrorKind: "it requires two pipelines, which the cases for a server have",
+	view.IndexKind:  "only queries on a server read it; see TestIndexesDoNotChangeResults",
 }
 
 // checkCoverage fails if an operator, a function or a type was never used, or if too many results are empty.
