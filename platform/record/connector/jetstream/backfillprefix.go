@@ -20,8 +20,8 @@ type Beginning struct {
 // beginning returns the topic that is read first.
 func (t Topic) beginning() Topic {
 	b := t.Begins
-	t.Name, t.Stream, t.Incarnation, t.Subject, t.Begins = b.Topic, b.Stream, b.Incarnation, b.Topic, nil
-	return t
+	t.Name, t.Stream, t.Incarnation, t.Subject, t.Begins = b.Topic, b.Stream, b.Incarnation, "", nil
+	return t.Normalize()
 }
 
 // InBeginning reports whether any of the positions, by split, is still in the topic's backfilled
