@@ -106,9 +106,9 @@ func trend(n *Node) (direction int, ok bool) {
 		return 1, true
 	}
 	switch args := n.Args; n.Name {
-	case "+", "ADD INTERVAL":
+	case "+", "ADD INTERVAL", PostgresPrefix + "SHIFT":
 		return trendOfSum(args[0], args[1], 1)
-	case "-", "MINUS TIME":
+	case "-", "MINUS TIME", PostgresPrefix + "SPAN":
 		return trendOfSum(args[0], args[1], -1)
 	case "TIMESTAMPADD":
 		return trendOfSum(args[2], args[1], 1)
@@ -124,11 +124,13 @@ func trend(n *Node) (direction int, ok bool) {
 		direction, ok = trend(args[0])
 		sign := signOf(args[1])
 		return direction * sign, ok && sign != 0
-	case "EXTRACT":
+	case PostgresPrefix + "DATE_TRUNC":
+		return trendOfAll(args)
+	case "EXTRACT", PostgresPrefix + "EXTRACT":
 		if field := Unit(args[0].Value.Text); field == "EPOCH" || field == Year {
 			return trend(args[1])
 		}
-	case castName, tryCastName, "FLOOR", "CEIL", "ROUND", "TO_TIMESTAMP_LTZ":
+	case castName, tryCastName, PostgresPrefix + "CAST", "FLOOR", "CEIL", "ROUND", "TO_TIMESTAMP_LTZ":
 		return trend(args[0])
 	case "COALESCE", "IFNULL", "GREATEST", "LEAST":
 		return trendOfAll(args)
