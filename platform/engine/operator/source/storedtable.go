@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/support/largerow"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/viewsource"
 	"github.com/weirstream/weir/platform/record/packed"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -63,7 +64,7 @@ func (*storedSource) Close() error { return nil }
 
 func (s *storedSource) Open(ctx context.Context, _ connector.Split, after connector.Position) (connector.Reader, error) {
 	t := s.config.Stored
-	r := &storedReader{state: t.State, format: packed.NewWithSignedZero(s.columns), rows: batch.NewBuilder(s.columns)}
+	r := &storedReader{state: t.State, format: packed.NewWithSignedZero(s.columns), rows: batch.NewBuilder(s.columns), mirrored: s.config.Connector == viewsource.Name}
 	if after != nil {
 		if err := json.Unmarshal(after, &r.at); err != nil {
 			return nil, fmt.Errorf("restore the position in the stored rows: %w", err)
@@ -93,6 +94,8 @@ type storedReader struct {
 	format  *packed.Format
 	rows    *batch.Builder
 	at      storedPosition
+	// mirrored is set if the state is the copy of a view, which is emitted as viewsource.Updates.
+	mirrored bool
 }
 
 func (r *storedReader) Next(ctx context.Context) (connector.Fetch, error) {
@@ -102,7 +105,10 @@ func (r *storedReader) Next(ctx context.Context) (connector.Fetch, error) {
 	f := connector.Fetch{Unordered: true}
 	parts := largerow.Assembler{ValueState: r.state}
 	err := r.entries.Range(ctx, r.at.Next, math.MaxUint64, func(e state.Entry) error {
-		row, complete := parts.Add(&e)
+		row, complete := e.Value, e.State == r.state && len(e.Value) > viewsource.SnapshotBytes
+		if !r.mirrored {
+			row, complete = parts.Add(&e)
+		}
 		if !complete {
 			return nil
 		}
@@ -110,11 +116,14 @@ func (r *storedReader) Next(ctx context.Context) (connector.Fetch, error) {
 		if r.at.Next = e.Hash; e.Hash != previous && (r.rows.Len() >= storedFetchRows || f.Bytes >= storedFetchBytes) {
 			return errFetchFull
 		}
+		if f.Bytes += len(row); r.mirrored {
+			viewsource.AppendUpdate(r.rows, e.Sub, row[viewsource.SnapshotBytes:])
+			return nil
+		}
 		if err := r.format.Read(row, r.rows.Rows, 0); err != nil {
 			return err
 		}
 		r.rows.EndChange(r.time, batch.Insert)
-		f.Bytes += len(row)
 		return nil
 	})
 	if r.at.Done = err == nil; err != nil && !errors.Is(err, errFetchFull) {

@@ -62,3 +62,11 @@ func (r *converter) Position() connector.Position {
 	}
 	return encoded
 }
+
+// SnapshotBytes is the size of the snapshot ID that precedes the rows of a key in the state of a mirror.
+const SnapshotBytes = 8
+
+// AppendUpdate adds the current rows of a key to a batch of Updates, outside of a snapshot.
+func AppendUpdate(out *batch.Builder, by, rows []byte) {
+	(&converter{out: out}).add(int32(key.Hash(by)%buckets), by, rows)
+}

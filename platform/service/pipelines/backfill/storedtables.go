@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/physical"
@@ -16,19 +17,19 @@ import (
 // A failed pipeline cannot read its CDC sources up to a new snapshot. Its checkpoint contains the rows from which its sinks
 // were computed, so the previous query reads those, and the new query reads the database without a bound. See ADR 174.
 
-// StoredTables returns the CDC sources whose rows reach the rest of a graph only through an operator that stores them.
+// StoredTables returns the CDC and view sources whose rows reach the rest of a graph only through an operator that stores them.
 func StoredTables(g *jobgraph.Graph) map[string]*source.StoredTable {
 	consumers := map[*physical.Node][]*physical.Node{}
 	for _, n := range physical.LoadPlan(g).Nodes {
 		for _, from := range n.Producers {
-			if from.Output == source.Rows && sourcebound.IsCDC(from.Node.Stored) {
+			if from.Output == source.Rows && sourcebound.StartsWithSnapshot(from.Node.Stored) {
 				consumers[from.Node] = append(consumers[from.Node], n)
 			}
 		}
 	}
 	tables := map[string]*source.StoredTable{}
 	for from, all := range consumers {
-		if table := all[0].Stored; len(all) == 1 && registry.FactsOf(table).StoresTable {
+		if table := all[0].Stored; len(all) == 1 && (registry.FactsOf(table).StoresTable || table.Kind == view.MirrorKind) {
 			tables[from.Stored.ID] = &source.StoredTable{Operator: table.ID, State: table.State[0].Name}
 		}
 	}

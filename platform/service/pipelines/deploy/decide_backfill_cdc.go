@@ -30,7 +30,10 @@ func lostVersions(all []outcome) error {
 // checkSnapshots records the CDC sources whose new snapshot differs from what the original pipeline has applied to its
 // sinks. A failed pipeline cannot reach the position of a snapshot, so its stored rows are used instead.
 func (b *rebuild) checkSnapshots() error {
-	if !pipelines.AnyOperator(b.oldGraph, sourcebound.IsCDC) {
+	writesView := func(o outcome) bool {
+		return o.Kind == sink.Kind && o.previous != nil && slices.ContainsFunc(o.previous.upstream, sourcebound.IsView)
+	}
+	if !pipelines.AnyOperator(b.oldGraph, sourcebound.IsCDC) && (b.old.Job.State != catalog.JobFailed || !slices.ContainsFunc(b.outcomes, writesView)) {
 		return nil
 	}
 	if b.old.Job.State == catalog.JobFailed {
@@ -90,7 +93,7 @@ func (b *rebuild) useStoredTables() error {
 		}
 		for _, u := range o.previous.upstream {
 			switch {
-			case !sourcebound.IsCDC(u):
+			case !sourcebound.StartsWithSnapshot(u):
 			case !o.previous.maintained:
 				return failed(fmt.Sprintf("the append-only %s would miss changes of source %s", o.name, u.ID))
 			case b.Stored[u.ID] == nil || len(b.progress.Sources[u.ID].Splits) != 1:

@@ -184,7 +184,7 @@ func (p *plan) sourceName(id string) string {
 
 func (s *Service) prepareSource(ctx context.Context, b *rebuild, o *jobgraph.Operator) error {
 	c, original := lineage.ConnectorOf(o), sourcebound.Counterpart(b.oldGraph, o)
-	if b.Stored != nil && sourcebound.IsCDC(o) {
+	if b.Stored != nil && sourcebound.StartsWithSnapshot(o) {
 		original = "" // the failed pipeline never reaches the new snapshot
 	}
 	name := b.sourceName(o.ID)

@@ -45,6 +45,14 @@ func IsCDC(o *jobgraph.Operator) bool {
 	return lineage.ConnectorOf(o).SourceCapabilities().Replay == connector.ReplaySnapshot
 }
 
+// IsView reports whether an operator is a source that reads a materialized view.
+func IsView(o *jobgraph.Operator) bool {
+	return lineage.ConnectorOf(o).SourceCapabilities().Replay == connector.ReplayCheckpoint
+}
+
+// StartsWithSnapshot reports whether an operator is a source whose replay returns the current rows instead of earlier ones.
+func StartsWithSnapshot(o *jobgraph.Operator) bool { return IsCDC(o) || IsView(o) }
+
 // IsBounded reports whether an operator is a source that ends by itself.
 func IsBounded(o *jobgraph.Operator) bool {
 	c := physical.As[source.Config](o)

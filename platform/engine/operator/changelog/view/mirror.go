@@ -59,7 +59,7 @@ type Mirror struct {
 	changes []mirrorChange
 }
 
-const snapshotBytes = 8
+const snapshotBytes = viewsource.SnapshotBytes
 
 type mirrorChange struct {
 	kind  batch.Kind
