@@ -42,7 +42,7 @@ func startApplication(t *testing.T) *application {
 func (a *application) launch() {
 	a.t.Helper()
 	var err error
-	a.process, err = launch(a.ctx, Options{DataDir: a.dir, Listen: "127.0.0.1:0", LogBytes: 1 << 30})
+	a.process, err = launch(a.ctx, Options{DataDir: a.dir, Listen: "127.0.0.1:0", Postgres: "127.0.0.1:0", LogBytes: 1 << 30})
 	a.check(err)
 }
 

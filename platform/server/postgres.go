@@ -3,11 +3,15 @@
 package server
 
 import (
+	"context"
 	"fmt"
 	"net"
+	"net/http"
 
 	"github.com/weirstream/weir/platform/access/pgwire"
 	"github.com/weirstream/weir/platform/access/rpc"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 )
 
 // postgresProtocol is the ALPN protocol that PostgreSQL clients request in the TLS handshake.
@@ -20,7 +24,7 @@ func (s *process) servePostgres() error {
 	}
 	o := pgwire.Options{
 		Queries: s.queries.KeepNonFinite(), Version: s.options.Version, Log: s.log().With("part", "postgres"),
-		Define:    rpc.AuditedDefinitions{Service: s.definitions, Log: s.audit}.Define,
+		Define:    s.postgresDefinitions(),
 		Namespace: func(name string) bool { _, ok := s.node.View().Namespace(name); return ok },
 	}
 	if gate := s.gate(); gate != nil {
@@ -39,4 +43,16 @@ func (s *process) servePostgres() error {
 	s.postgres = pgwire.Serve(l, o)
 	s.log().Info("listening for PostgreSQL clients", "address", l.Addr().String())
 	return nil
+}
+
+// postgresDefinitions returns the function that runs the definitions of PostgreSQL clients on the leader.
+func (s *process) postgresDefinitions() func(context.Context, string, string, *weirv1.DefineTablesRequest) (*weirv1.DefineTablesResponse, error) {
+	toLeader := &http.Client{Transport: s.passing()}
+	return func(ctx context.Context, address, token string, r *weirv1.DefineTablesRequest) (*weirv1.DefineTablesResponse, error) {
+		if s.client != nil && !s.node.Leads() && s.awaitLeader(ctx) {
+			defer s.views.AwaitLeaderCatalog(ctx) // the next query must see the definition
+			return rpc.ForwardDefinitions(ctx, weirv1connect.NewQueryServiceClient(toLeader, s.leaderURL()), address, token, r)
+		}
+		return rpc.AuditedDefinitions{Service: s.definitions, Log: s.audit}.Define(ctx, address, r)
+	}
 }

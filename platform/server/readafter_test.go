@@ -1,12 +1,15 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/url"
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/jackc/pgx/v5"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/testseed"
@@ -33,7 +36,10 @@ const awaitedEvents = "CREATE TABLE events (k STRING, id BIGINT) WITH ('connecto
 func TestAReadAfterAWriteIsNeverStale(t *testing.T) {
 	t.Parallel()
 	a := startApplication(t)
-	_, err := a.topics.Create(a.ctx, &weirv1.CreateTopicRequest{Name: "relayed", Partitions: 3})
+	conn, err := pgx.Connect(a.ctx, "postgres://ann@"+a.PostgresAddress()+"/?sslmode=disable")
+	a.check(err)
+	defer conn.Close(a.ctx)
+	_, err = a.topics.Create(a.ctx, &weirv1.CreateTopicRequest{Name: "relayed", Partitions: 3})
 	a.check(err)
 	relayed := strings.ReplaceAll(awaitedEvents, "events", "relayed")
 	a.applyOnDemand("base", awaitedEvents+relayed+stackBase+"INSERT INTO relayed SELECT * FROM events WHERE k <> 'other';", false)
@@ -56,11 +62,18 @@ func TestAReadAfterAWriteIsNeverStale(t *testing.T) {
 		case 1: // this record changes none of the views
 			after += "," + a.publishAt(`{"k":"other","id":1}`)
 		}
-		switch view := []string{"totals", "totals", "totals", "top", "top", "top", "far", "lazy"}[r.IntN(8)]; r.IntN(3) {
+		switch view := []string{"totals", "totals", "totals", "top", "top", "top", "far", "lazy"}[r.IntN(8)]; r.IntN(4) {
 		case 0:
 			a.expectResponse("GET /v1/views/"+view+"/rows?key=a&after="+after, "", fmt.Sprintf(`"total":%d}`, total))
 		case 1:
 			a.expectResponse("POST /v1/sql?after="+after, "SELECT total FROM "+view+" WHERE k = 'a'", fmt.Sprintf("[[%d]]", total))
+		case 2:
+			positions, _ := url.QueryUnescape(after)
+			_, err := conn.Exec(a.ctx, "SET weir.after = '"+positions+"'")
+			var got int
+			if a.check(errors.Join(err, conn.QueryRow(a.ctx, "SELECT total FROM "+view+" WHERE k = $1", "a").Scan(&got))); got != total {
+				t.Fatalf("the PostgreSQL port read %d from %s, want %d", got, view, total)
+			}
 		default:
 			a.expectResponse("POST /v1/sql?after="+after, "SELECT v.total, t.total FROM "+view+" v, top t", fmt.Sprintf("[[%d,%[1]d]]", total))
 		}
@@ -90,5 +103,17 @@ func TestAMaterializedTableSleepsUntilItsDeadlineOrARead(t *testing.T) {
 	a.expectResponse("POST /v1/sql", "SELECT * FROM daily", "[[1]]")
 	a.expectResponse("POST /v1/sql?after=now", "SELECT * FROM daily", "[[3]]")
 	a.awaitJob("daily", catalog.JobDormant)
+	shorten := &weirv1.UpdateTopicRequest{Name: "events", MaxAgeMs: new(uint64(3_600_000))}
+	if _, err := a.topics.Update(a.ctx, shorten); !errors.Is(err, catalog.ErrInUse) {
+		t.Errorf("a retention below the freshness returned %v", err)
+	}
 	a.expectResponse("POST /v1/sql", "DROP MATERIALIZED TABLE daily", "200 ")
+	_, err := a.topics.Update(a.ctx, shorten)
+	a.check(err)
+	for interval, ms := range map[string]int64{"'1' DAY": 1_800_000, "'1' MINUTE": 60_000} {
+		a.expectResponse("POST /v1/sql", "CREATE OR REPLACE MATERIALIZED TABLE daily FRESHNESS = INTERVAL "+interval+" AS SELECT SUM(id) AS total FROM events", "200 ")
+		if got := a.awaitJob("daily", catalog.JobDormant).Freshness().Ms; got != ms {
+			t.Errorf("with a retention of one hour, %s becomes %d ms, want %d", interval, got, ms)
+		}
+	}
 }

@@ -32,8 +32,13 @@ func (a *application) pipelineClient() weirv1connect.PipelineServiceClient {
 // awaitJob waits until the job of a pipeline has a state, and returns the pipeline.
 func (a *application) awaitJob(name string, state catalog.JobState) *catalog.Pipeline {
 	a.t.Helper()
+	return a.awaitJobIn(catalog.DefaultNamespace, name, state)
+}
+
+func (a *application) awaitJobIn(namespace, name string, state catalog.JobState) *catalog.Pipeline {
+	a.t.Helper()
 	for u := range a.node.Watch(a.ctx, 0) {
-		if p, ok := u.State.PipelineNamed(catalog.DefaultNamespace, name); ok && p.Job.State == state {
+		if p, ok := u.State.PipelineNamed(namespace, name); ok && p.Job.State == state {
 			return p
 		}
 	}

@@ -53,7 +53,7 @@ func (c *session) define(script, settings string) error {
 	ctx, done := c.running()
 	defer done(nil)
 	c.reader.watch()
-	out, err := c.server.options.Define(ctx, c.conn.RemoteAddr().String(), &weirv1.DefineTablesRequest{Namespace: c.namespace, Sql: script, Session: settings})
+	out, err := c.server.options.Define(ctx, c.conn.RemoteAddr().String(), c.token, &weirv1.DefineTablesRequest{Namespace: c.namespace, Sql: script, Session: settings})
 	c.told(&weirv1.RunQueryResponse{Notes: out.GetDone()})
 	for _, note := range out.GetNotes() {
 		c.notice("WARNING", warning, note)

@@ -68,6 +68,7 @@ var codes = []struct {
 	{errCancelled, cancelled}, {errTimeout, cancelled}, {context.Canceled, cancelled}, {context.DeadlineExceeded, cancelled},
 	{auth.ErrUnauthenticated, badPassword}, {auth.ErrThrottled, badPassword}, {auth.ErrDenied, denied},
 	{query.ErrBusy, overLimit}, {catalog.ErrLimit, overLimit}, {catalog.ErrStale, superseded}, {catalog.ErrTooLarge, tooLarge}, {catalog.ErrInvalid, syntaxError}, {catalog.ErrNotFound, noTable},
+	{pipelines.ErrRefused, wrongState},
 }
 
 // refusalAt returns the refusal for an error in a statement that starts at an offset of the client's query.

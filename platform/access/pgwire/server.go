@@ -61,7 +61,7 @@ type Options struct {
 	Gate    Gate // nil disables authentication
 	Queries Queries
 	// Define authorizes, runs and audits the definitions of a client at an address. If it is nil, the port only runs queries.
-	Define func(ctx context.Context, address string, r *weirv1.DefineTablesRequest) (*weirv1.DefineTablesResponse, error)
+	Define func(ctx context.Context, address, token string, r *weirv1.DefineTablesRequest) (*weirv1.DefineTablesResponse, error)
 	// Namespace reports whether a namespace exists. Clients specify it as their database.
 	Namespace func(name string) bool
 	Version   string

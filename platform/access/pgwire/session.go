@@ -35,6 +35,7 @@ type session struct {
 	secret          []byte
 	user, namespace string
 	principal       auth.Principal
+	token           string // for forwarding definitions to the leader
 	settings        settings
 	initial         settings // after the startup message, which RESET restores
 	// What COMMIT and ROLLBACK restore; nil outside a transaction.
@@ -166,7 +167,8 @@ func (c *session) login() error {
 		if !ok {
 			return c.fatal(&refusal{code: protocolViolation, text: "expected a password message"})
 		}
-		if c.principal, err = o.Gate.Enter(password.Password, c.conn.RemoteAddr().String(), c.namespace); err != nil {
+		c.token = password.Password
+		if c.principal, err = o.Gate.Enter(c.token, c.conn.RemoteAddr().String(), c.namespace); err != nil {
 			return c.fatal(err)
 		}
 	}

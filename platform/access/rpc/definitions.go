@@ -2,14 +2,21 @@ package rpc
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
+
+	"connectrpc.com/connect"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/audit"
+	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/service/definitions"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 // AuditedDefinitions runs the definitions of other protocols, and audits them as calls of DefineTables.
@@ -29,6 +36,36 @@ func (a AuditedDefinitions) Define(ctx context.Context, address string, r *weirv
 		a.Log.Write(e)
 	}
 	return out, err
+}
+
+// forwardedCodes maps the leader's error codes to the errors that the PostgreSQL port distinguishes.
+var forwardedCodes = map[connect.Code]error{
+	connect.CodePermissionDenied: auth.ErrDenied, connect.CodeInvalidArgument: catalog.ErrInvalid,
+	connect.CodeNotFound: catalog.ErrNotFound, connect.CodeFailedPrecondition: pipelines.ErrRefused,
+}
+
+// ForwardDefinitions runs the script of a client on the leader, with that client's token.
+func ForwardDefinitions(ctx context.Context, leader weirv1connect.QueryServiceClient, address, token string, r *weirv1.DefineTablesRequest) (*weirv1.DefineTablesResponse, error) {
+	request := connect.NewRequest(r)
+	request.Header().Set(forwarded, "1")
+	if request.Header().Set("X-Forwarded-For", host(address)); token != "" {
+		request.Header().Set("Authorization", "Bearer "+token)
+	}
+	response, err := leader.DefineTables(ctx, request)
+	if err == nil {
+		return response.Msg, nil
+	}
+	failure, ok := errors.AsType[*connect.Error](err)
+	if !ok || forwardedCodes[failure.Code()] == nil {
+		return nil, fmt.Errorf("cannot run the statement on the leader: %w", err)
+	}
+	for _, detail := range failure.Details() {
+		value, _ := detail.Value()
+		if p, ok := value.(*weirv1.Problem); ok {
+			return nil, problem.Hint(problem.Refuse(forwardedCodes[failure.Code()], "%s", p.GetMessage()), "%s", p.GetHint())
+		}
+	}
+	return nil, problem.Refuse(forwardedCodes[failure.Code()], "%s", failure.Message())
 }
 
 // runScript runs a query, or runs definitions and returns a row for each. QueryService.Run never runs definitions, because

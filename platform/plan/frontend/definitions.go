@@ -26,9 +26,9 @@ type Definition struct {
 	Kind      string           // empty if the statement is not a definition
 	Path      []syntax.Name    // of the object, or of the table of an INSERT
 
-	Replace, Cascade bool
-	Conditional      bool // IF EXISTS or IF NOT EXISTS
-	Temporary        bool
+	Replace, Force, Cascade bool
+	Conditional             bool // IF EXISTS or IF NOT EXISTS
+	Temporary               bool
 	// Explicit is set if the statement has no meaning that is local to a session.
 	Explicit bool
 }
@@ -61,7 +61,7 @@ func DefinitionOf(s syntax.Statement) *Definition {
 	case *syntax.CreateView:
 		d.Kind, d.Path, d.Replace, d.Conditional, d.Temporary = KindView, s.Name, s.Replace, s.IfMissing, s.Temporary
 		if s.Materialized {
-			d.Kind, d.Cascade, d.Explicit = KindMaterializedView, s.Cascade, s.Cascade
+			d.Kind, d.Force, d.Cascade, d.Explicit = KindMaterializedView, s.Force, s.Cascade, s.Force || s.Cascade
 		}
 	case *syntax.CreateFunction:
 		d.Kind, d.Path, d.Replace, d.Conditional, d.Temporary = KindFunction, []syntax.Name{s.Name}, s.Replace, s.IfMissing, s.Temporary
@@ -70,6 +70,7 @@ func DefinitionOf(s syntax.Statement) *Definition {
 	case *syntax.Catalog:
 		d.Kind, d.Path, d.Replace, d.Conditional, d.Temporary = KindCatalog, []syntax.Name{s.Name}, s.Replace, s.IfMissing, s.Temporary
 	case *syntax.CreatePipeline:
+		d.Force = s.Force
 		d.Kind, d.Path, d.Replace, d.Conditional, d.Explicit = KindPipeline, []syntax.Name{s.Name}, s.Replace, s.IfMissing, true
 	case *syntax.CreateIndex:
 		d.Kind, d.Path, d.Conditional, d.Explicit = KindIndex, []syntax.Name{s.Name}, s.IfMissing, true

@@ -16,6 +16,8 @@ import (
 func (r *reader) materialize(s *syntax.CreateView) *syntax.Error {
 	name := s.Name[len(s.Name)-1]
 	switch {
+	case s.Force:
+		return refuse(s, "use weir pipeline apply --backfill --allow-dropped-state", "FORCE is not supported in a query or a pipeline")
 	case s.Cascade:
 		return refuse(s, "use weir pipeline apply --cascade", "CASCADE is not supported in a query or a pipeline")
 	case !pipelinespec.ValidName(name.Text):

@@ -186,7 +186,9 @@ func TestADiamondOfViewsIsCorrectThroughKills(t *testing.T) {
 	})
 }
 
-func TestADiamondOfViewsSurvivesFailovers(t *testing.T) {
+// viewCluster returns a cluster that has not been started.
+func viewCluster(t *testing.T) *Cluster {
+	t.Helper()
 	dir := t.TempDir()
 	c, err := NewCluster(ClusterSetup{Binary: built.binary, Dir: dir, Controllers: 3, Workers: 2, Slots: 12, BlobURL: "file://" + filepath.Join(dir, "blobs")})
 	if err != nil {
@@ -197,6 +199,11 @@ func TestADiamondOfViewsSurvivesFailovers(t *testing.T) {
 			showTails(t, dir)
 		}
 	})
+	return c
+}
+
+func TestADiamondOfViewsSurvivesFailovers(t *testing.T) {
+	c := viewCluster(t)
 	if err := c.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -11,11 +11,14 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // backfillWait is how long OR REPLACE waits for its backfill, which continues afterward.
@@ -115,6 +118,7 @@ func (x *execution) deployScript(ctx context.Context, d *frontend.Definition, wh
 		x.report("%s is unchanged", what)
 	case !existed:
 		x.report("created %s", what)
+		x.warnOfOtherWriters(ctx, applied.GetPipeline().GetUid())
 	default:
 		if err := x.awaitBackfill(ctx, applied.GetPipeline().GetUid()); err != nil {
 			return fmt.Errorf("replace %s: %w", what, err)
@@ -151,7 +155,7 @@ func (x *execution) apply(ctx context.Context, d *frontend.Definition, what stri
 	if s.notes, err = x.keepIndexes(ctx, current, s); err != nil {
 		return nil, err
 	}
-	if current.heading == s.heading {
+	if current.heading == s.heading && !d.Force {
 		if same, err := x.deploy.Matches(ctx, x.namespace, s.text); same || err != nil {
 			x.warnUnlessRunning(p)
 			return &weirv1.ApplyPipelineResponse{}, err
@@ -160,12 +164,34 @@ func (x *execution) apply(ctx context.Context, d *frontend.Definition, what stri
 	if !d.Replace {
 		return nil, reject(d.Name(), "use CREATE OR REPLACE "+strings.ToUpper(d.Kind), "%s already exists with a different definition", what)
 	}
-	return x.deploy.Redefine(ctx, x.namespace, s.text, d.Cascade)
+	out, err := x.deploy.Redefine(ctx, &weirv1.ApplyPipelineRequest{Namespace: x.namespace, File: s.text, Cascade: d.Cascade, Backfill: d.Force, AllowDroppedState: d.Force})
+	if hint, ok := problem.HintOf(err); ok && errors.Is(err, pipelines.ErrRefused) && !d.Force {
+		err = problem.Hint(err, "%s; in a statement, FORCE before AS means --backfill --allow-dropped-state", hint)
+	}
+	return out, err
+}
+
+// warnOfOtherWriters adds a note if another pipeline writes to the destination of a new one, as after a retry with another spelling.
+func (x *execution) warnOfOtherWriters(ctx context.Context, uid string) {
+	p, ok := x.deploy.Catalog().Pipeline(uid)
+	if !ok {
+		return
+	}
+	g, err := x.deploy.Graph(ctx, p)
+	if err == nil && pipelines.AnyOperator(g, func(o *jobgraph.Operator) bool {
+		if o.Kind != sink.Kind || planner.IsDeadLetters(o.ID) {
+			return false
+		}
+		shared, _ := x.deploy.SharesDestination(ctx, p, o) // the statement has succeeded regardless
+		return shared
+	}) {
+		x.out.Notes = append(x.out.Notes, "another pipeline writes to the same destination; SHOW PIPELINES lists them")
+	}
 }
 
 func (x *execution) warnUnlessRunning(p *catalog.Pipeline) {
 	if !pipelines.Runs(p) && p.Job.State != catalog.JobFinished {
-		x.out.Notes = append(x.out.Notes, fmt.Sprintf("pipeline %s is %s; run weir pipeline resume %[1]s", p.Name, p.Shown()))
+		x.out.Notes = append(x.out.Notes, fmt.Sprintf("pipeline %s is %s; run weir pipeline resume %[1]s, or add FORCE before AS to rebuild it", p.Name, p.Shown()))
 	}
 }
 
@@ -196,7 +222,7 @@ func (x *execution) awaitBackfill(ctx context.Context, uid string) error {
 		case !ok:
 			return problem.Refuse(catalog.ErrConflict, "the backfill was canceled")
 		case p.Succeeds == nil:
-			return nil
+			return x.deploy.AwaitDifferences(ctx, p)
 		case p.Job.State == catalog.JobFailed:
 			cause := cmp.Or(p.Job.Error, &catalog.JobError{}).Text
 			return errors.Join(problem.Refuse(pipelines.ErrRefused, "the backfill failed, and the previous definition remains: %s", cause), x.cancelBackfill(ctx, p))

@@ -10,7 +10,6 @@ import (
 // Describe returns the columns of a query without running it.
 func (s *Service) Describe(ctx context.Context, r *weirv1.RunQueryRequest) ([]*weirv1.QueryColumn, error) {
 	tables := s.tables(ctx, r.GetNamespace())
-	tables.views.columnsOnly = true
 	plan, script, err := s.plan(r, tables)
 	if err != nil {
 		return nil, err
@@ -31,7 +30,6 @@ func (s *Service) Tables(ctx context.Context, namespace string) []string {
 // Columns returns the columns of a view or topic, or none if they are unknown.
 func (s *Service) Columns(ctx context.Context, namespace, table string) ([]*weirv1.QueryColumn, error) {
 	tables := s.tables(ctx, namespace)
-	tables.views.columnsOnly = true
 	if tables.lasting(table) != "" {
 		return s.Describe(ctx, &weirv1.RunQueryRequest{Namespace: namespace, Sql: "SELECT * FROM `" + table + "`"})
 	}

@@ -49,7 +49,7 @@ func (t *tables) Kinds() map[string]string {
 // tables, with an empty statement for a dropped table.
 func (s *Service) Check(ctx context.Context, namespace, sql string, drafts func(name string) (statement string, found bool)) error {
 	tables := s.tables(ctx, namespace)
-	tables.views.columnsOnly, tables.drafts = true, drafts
+	tables.drafts = drafts
 	_, _, err := s.plan(&weirv1.RunQueryRequest{Namespace: namespace, Sql: sql}, tables)
 	return err
 }

@@ -30,9 +30,7 @@ type queryViews struct {
 	listed    bool
 	held      map[string]*held // those that the query reads, by name
 	manifests map[string]*snapshot.Manifest
-	// columnsOnly is set if the query is not run, so no checkpoint is required.
-	columnsOnly bool
-	followed    bool // the query reads their changes rather than a checkpoint
+	followed  bool // the query reads their changes rather than a checkpoint
 
 	used []int // the indexes in known of the views that the query reads or follows
 }
@@ -93,7 +91,11 @@ func (t *tables) View(name string) ([]query.Field, []string, bool, error) {
 // incomplete returns the views of the query that lack rows.
 func (v *queryViews) incomplete(ctx context.Context) (out []*weirv1.IncompleteResult) {
 	for _, at := range v.used {
-		if r := v.service.options.Views.IncompleteAt(ctx, &v.known[at]); r != nil {
+		view := &v.known[at]
+		if h := v.held[view.Name]; h != nil {
+			view = &h.View
+		}
+		if r := v.service.options.Views.IncompleteAt(ctx, view); r != nil {
 			out = append(out, r)
 		}
 	}

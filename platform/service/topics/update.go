@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -30,7 +31,7 @@ func (s *Service) Update(ctx context.Context, r *weirv1.UpdateTopicRequest) (*we
 	if r.MaxBytes != nil {
 		next.Retention.MaxBytes = int64(r.GetMaxBytes())
 	}
-	if err := s.checkMayTrim(ctx, &next); err != nil {
+	if err := cmp.Or(s.checkMayTrim(ctx, &next), s.checkSleepingReaders(ctx, t, next.Retention)); err != nil {
 		return nil, err
 	}
 	if _, err := s.options.Node.Propose(ctx, &catalog.SetTopicRetention{At: s.now(), Namespace: t.Namespace, Name: t.Name, Retention: next.Retention}); err != nil {

@@ -13,8 +13,10 @@ import (
 )
 
 const (
-	// AfterNow makes a read wait for all records that topics had stored when it began.
+	// AfterNow makes a read wait for all input that was stored when it began.
 	AfterNow = "now"
+	// AfterTopics is like AfterNow, but ignores the external sources for which a read cannot wait.
+	AfterTopics = "topics"
 	// MaxAfterWait is how long a read waits for its positions.
 	MaxAfterWait = 30 * time.Second
 	// maxPositions is the maximum number of positions per read.

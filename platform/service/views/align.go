@@ -88,6 +88,8 @@ func (s *Service) awaitCut(ctx context.Context, t *topology, wait time.Duration)
 			return common, nil
 		case halted != nil:
 			return nil, lagError(halted, "is not running, and is behind the related views")
+		case !s.options.Node.Leads():
+			return nil, fmt.Errorf("the leader, which aligns related views, is unavailable or has changed: %w", catalog.ErrStale)
 		case time.Since(start) >= wait:
 			return nil, lagError(laggard, fmt.Sprintf("has not caught up with the related views within %s", wait))
 		}

@@ -1,6 +1,7 @@
 package views
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -22,7 +23,7 @@ const hurryEvery = 50 * time.Millisecond
 type catchUp struct {
 	*Service
 	after
-	positions map[string][]uint64 // nil for AfterNow
+	positions map[string][]uint64 // nil for all input
 	// reached contains the visited pipelines. The value is nil if the positions do not affect the pipeline.
 	reached cut
 }
@@ -33,7 +34,7 @@ type requirement func(context.Context, *checkpoint) (bool, error)
 // catchUp waits until pipelines of one namespace reflect the positions of ctx, and returns them with those checkpoints.
 func (s *Service) catchUp(ctx context.Context, all []*catalog.Pipeline) (out []*catalog.Pipeline, err error) {
 	u := &catchUp{Service: s, after: afterOf(ctx), reached: cut{}}
-	if !strings.EqualFold(u.text, AfterNow) {
+	if !strings.EqualFold(u.text, AfterNow) && !strings.EqualFold(u.text, AfterTopics) {
 		if u.positions, err = s.parsePositions(all[0].Namespace, u.text); err != nil {
 			return nil, err
 		}
@@ -71,7 +72,7 @@ func (u *catchUp) await(ctx context.Context, p *catalog.Pipeline, indirect bool)
 		case in.Topic != "":
 			r, err = u.requireTopic(ctx, in)
 		case u.positions == nil && !indirect:
-			r = u.requireEnd(in)
+			r, err = u.requireExternal(ctx, p, in)
 		}
 		if err != nil {
 			return nil, err
@@ -101,7 +102,7 @@ func (u *catchUp) wait(ctx context.Context, p *catalog.Pipeline, all []requireme
 			}
 		}
 		switch {
-		case err != nil || len(all) == 0:
+		case err != nil || len(all) == 0 || now.Job.State == catalog.JobFinished && !now.Behind():
 			return c, err
 		case !pipelines.Runs(now) && !u.cutsOver(now):
 			return nil, lagError(p, "has not processed the awaited records, and is not running")
@@ -145,22 +146,27 @@ func (u *catchUp) requireView(ctx context.Context, p *catalog.Pipeline, read *pi
 	}, nil
 }
 
-// requireEnd accepts an external source only if it has ended, because the end of its input is unknown.
-func (u *catchUp) requireEnd(in pipelines.Source) requirement {
-	return func(ctx context.Context, c *checkpoint) (bool, error) {
-		_, ended, err := u.positionsIn(ctx, c.manifest, in.Operator)
-		if err != nil || ended || c.pipeline.Job.State == catalog.JobFinished {
-			return err == nil, err
-		}
-		g, err := u.options.Graph(ctx, c.pipeline)
-		if err != nil {
-			return false, err
-		}
-		if _, o, _ := g.Operator(in.Operator); !sourcebound.IsBounded(o) {
-			return false, problem.Hint(problem.Refuse(pipelines.ErrRefused, "a read cannot wait for all input of pipeline %s, which reads from %s", c.pipeline.Name, pipelines.Endpoint(o)),
-				"wait for the position of a publication instead")
-		}
-		return false, nil
+// requireExternal waits for a source whose current end is unknown: until it has ended, or for a whole pass of a materialized table.
+func (u *catchUp) requireExternal(ctx context.Context, p *catalog.Pipeline, in pipelines.Source) (requirement, error) {
+	g, err := u.options.Graph(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	switch _, o, _ := g.Operator(in.Operator); {
+	case sourcebound.IsBounded(o):
+		return func(ctx context.Context, c *checkpoint) (bool, error) {
+			_, ended, err := u.positionsIn(ctx, c.manifest, in.Operator)
+			return ended, err
+		}, nil
+	case p.Freshness().OnePass:
+		now, _ := u.options.Node.View().Pipeline(p.UID)
+		attempt := cmp.Or(now, p).Job.Attempt
+		return func(_ context.Context, c *checkpoint) (bool, error) { return c.manifest.Meta.Attempt > attempt, nil }, nil
+	case strings.EqualFold(u.text, AfterTopics):
+		return nil, nil //nolint:nilnil // nothing is required
+	default:
+		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "a read cannot wait for all input of pipeline %s, which reads from %s", p.Name, pipelines.Endpoint(o)),
+			"to wait only for its other sources, pass %s instead of %s", AfterTopics, AfterNow)
 	}
 }
 

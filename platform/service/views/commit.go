@@ -46,6 +46,9 @@ func parseCursor(cursor string) (p position, keys string, err error) {
 	return p, "", fmt.Errorf("invalid cursor %.80q", cursor)
 }
 
+// savepointBit marks the position of a savepoint.
+const savepointBit = 1 << 63
+
 // moment is a version with the time by which its rows have expired.
 type moment struct {
 	*Version
@@ -55,7 +58,7 @@ type moment struct {
 func (m moment) position() position {
 	p := position{definition: m.id, checkpoint: m.Checkpoint.Checkpoint}
 	if m.savepoint { // it can come from another pipeline, so its checkpoint ID does not identify its rows
-		p.checkpoint = binary.BigEndian.Uint64(m.manifest[:]) | 1<<63
+		p.checkpoint = binary.BigEndian.Uint64(m.manifest[:]) | savepointBit
 	}
 	if m.TTLMs > 0 {
 		p.clock = m.clock

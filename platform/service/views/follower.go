@@ -32,6 +32,22 @@ func (s *Service) ServesReads() bool {
 	return s.options.Node.Leads() || s.options.LocalReads && leader != ""
 }
 
+// reach waits until the feed has a checkpoint that another controller has served, for at most leaderTimeout.
+func (f *feed) reach(ctx context.Context, at position) {
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+	defer cancel()
+	for ctx.Err() == nil {
+		p, err := f.since(at)
+		if err != nil || p.head.id != at.definition || p.head.position().checkpoint >= at.checkpoint || at.checkpoint&savepointBit != 0 {
+			return
+		}
+		select {
+		case <-p.advanced:
+		case <-ctx.Done():
+		}
+	}
+}
+
 func (s *Service) holdOnLeader(ctx, life context.Context, all []*catalog.Pipeline, wait time.Duration) (held Held, err error) {
 	r := &weirv1.HoldViewsRequest{Namespace: all[0].Namespace, After: afterOf(ctx).text, WaitMs: wait.Milliseconds()}
 	groups, err := s.Related(ctx, all)
@@ -60,6 +76,9 @@ func (s *Service) holdOnLeader(ctx, life context.Context, all []*catalog.Pipelin
 	case err != nil:
 		return held, fmt.Errorf("cannot wait for the positions: %w: %w", raftmeta.ErrNotLeader, err)
 	}
+	if m.GetRedefined() {
+		s.AwaitLeaderCatalog(ctx) // before the caller retries
+	}
 	if held, err = decodeHeld(m); err == nil && Waits(ctx) {
 		err = s.awaitRevision(limited, m.GetRevision())
 	}
@@ -78,6 +97,15 @@ func decodeHeld(m *weirv1.HoldViewsResponse) (Held, error) {
 		held.Lagging[uid] = problem.Refuse(pipelines.ErrRefused, "%s", text)
 	}
 	return held, json.Unmarshal(m.GetPipelines(), &held.Pipelines)
+}
+
+// AwaitLeaderCatalog waits until the local catalog is as new as the leader's, for at most leaderTimeout.
+func (s *Service) AwaitLeaderCatalog(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+	defer cancel()
+	if m, err := s.options.AskLeader(ctx, &weirv1.HoldViewsRequest{Pipelines: []byte("[]")}); err == nil {
+		_ = s.awaitRevision(ctx, m.GetRevision()) // the caller continues with the older catalog
+	}
 }
 
 func (s *Service) awaitRevision(ctx context.Context, revision uint64) error {

@@ -78,6 +78,7 @@ type Service struct {
 	handles     map[name]*handle
 	feeds       map[name]*feed
 	subscribers int
+	sessions    map[string]int // see admitSession
 }
 
 type name struct{ namespace, view string }
@@ -93,7 +94,7 @@ func New(o Options) *Service {
 	if o.Clock == nil {
 		o.Clock = time.Now
 	}
-	s := &Service{options: o, cache: snapshot.NewCache(cacheBytes), handles: map[name]*handle{}, feeds: map[name]*feed{}}
+	s := &Service{options: o, cache: snapshot.NewCache(cacheBytes), handles: map[name]*handle{}, feeds: map[name]*feed{}, sessions: map[string]int{}}
 	s.files = &openFiles{Store: o.Blobs, files: map[string]*openFile{}}
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	s.tracker = newTracker(s)

@@ -18,7 +18,7 @@ const laggingAfter = 10 * time.Second
 // Stale returns the earliest reason why a view does not follow its input, or nil.
 func (s *Service) Stale(ctx context.Context, v *pipelines.View) (out *weirv1.StaleView) {
 	own, ok := s.options.Node.View().Pipeline(v.Pipeline.UID)
-	if !ok || s.options.Uses == nil {
+	if !ok || own.Hidden() || s.options.Uses == nil {
 		return nil
 	}
 	report := func(p *catalog.Pipeline, reason string, since time.Time) {

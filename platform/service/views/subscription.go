@@ -68,7 +68,11 @@ func (s *Service) follow(ctx context.Context, r request, emit func(*event) error
 			sub.at, sub.complete = at, true
 		}
 	}
-	var err error
+	leave, err := s.admitSession(ctx)
+	if err != nil {
+		return err
+	}
+	defer leave()
 	if sub.feed, err = s.join(ctx, name{topics.Namespace(r.namespace), r.view}); err != nil {
 		return err
 	}
@@ -81,6 +85,7 @@ func (s *Service) follow(ctx context.Context, r request, emit func(*event) error
 		sub.at, sub.complete = position{}, false
 	}
 	if sub.complete {
+		sub.feed.reach(ctx, sub.at)
 		sub.feed.bridge(ctx, sub.at)
 	}
 	return sub.run(ctx, emit)

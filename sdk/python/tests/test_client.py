@@ -129,6 +129,10 @@ def test_a_subscription_survives_a_crash(server: Server) -> None:
 
     assert client.lookup("revenue", "[it's]") == {"city": "[it's]", "total": large}
     assert client.lookup("revenue", "Rome") is None
+    for amount, total in ((4, 7), (-4, 3)):
+        position = client.write("sales", [Record({"city": "Oslo", "amount": amount})])
+        assert position.startswith("sales@")
+        assert client.lookup("revenue", "Oslo", after=position) == {"city": "Oslo", "total": total}
     assert [c.row["city"] for c in next(client.subscribe("revenue", keys=["Oslo"])).changes] == ["Oslo"]
     assert client.sql("SELECT $1 AS u", UUID(int=1)).rows == [{"u": "00000000-0000-0000-0000-000000000001"}]
     assert client.sql("SELECT $1 AS b, $2 AS e", b"\0\xff", b"").rows == [{"b": "AP8=", "e": ""}]

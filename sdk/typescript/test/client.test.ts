@@ -119,6 +119,11 @@ suite("client", { skip, timeout: 600_000 }, () => {
 
     assert.deepEqual(await client.lookup("revenue", id), { id, total })
     assert.equal(await client.lookup("revenue", id - 1n), undefined)
+    for (const amount of [4, -4]) {
+      const after = await client.write("sales", { value: { id: 7, amount } })
+      assert.match(after, /^sales@/)
+      assert.deepEqual(await client.lookup("revenue", 7, { after }), { id: 7, total: amount > 0 ? 6.5 : 2.5 })
+    }
     assert.deepEqual((await client.sql("SELECT $1 AS t", [new Date(1500)])).rows, [{ t: "1970-01-01T00:00:01.5Z" }])
     assert.deepEqual((await client.sql("SELECT total FROM revenue WHERE id = $1 OR id = $2", [7, id - 1n])).rows, [{ total: 2.5 }])
     const stop = new AbortController()

@@ -13,6 +13,7 @@ type CreatePipeline struct {
 	sentence
 	Name      Name
 	Replace   bool
+	Force     bool // as in CreateView
 	IfMissing bool
 	Insert    *Insert
 }
@@ -31,6 +32,7 @@ func (p *parser) persistable(rest func() Statement) Statement {
 
 func (p *parser) createPipeline(from Span, replace bool) Statement {
 	s := &CreatePipeline{Replace: replace, IfMissing: p.eat("IF", "NOT", "EXISTS"), Name: p.name("a pipeline")}
+	s.Force = replace && p.eat("FORCE")
 	p.expect("AS")
 	begin := p.here().Span
 	p.expect("INSERT", "INTO")

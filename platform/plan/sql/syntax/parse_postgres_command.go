@@ -4,8 +4,12 @@ import "strings"
 
 // Values returns the names, numbers and strings after the first word of a session command, such as SET or FETCH.
 func (s *Source) Values() (out []string) {
-	for _, t := range s.tokens[1:] {
-		if t.kind != symbol && t.kind != broken && t.kind != atEnd {
+	for i, t := range s.tokens[1:] {
+		switch {
+		case t.kind == symbol || t.kind == broken || t.kind == atEnd:
+		case s.tokens[i].is(".") && len(out) > 0: // a qualified name
+			out[len(out)-1] += "." + t.text
+		default:
 			out = append(out, t.text)
 		}
 	}

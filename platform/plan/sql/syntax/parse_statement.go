@@ -191,6 +191,7 @@ func (p *parser) createObject(from Span, begin int, replace bool) Statement {
 		}
 		if materialized {
 			v.Options = append(v.Options, p.freshness()...)
+			v.Force = replace && p.eat("FORCE")
 			v.Cascade = replace && p.eat("CASCADE")
 		}
 		p.expect("AS")

@@ -65,6 +65,7 @@ type (
 		Materialized bool
 		IfMissing    bool
 		Replace      bool
+		Force        bool // the replacement rebuilds the view from whatever input remains
 		Cascade      bool // the replacement may break readers
 		Columns      []Name
 		Comment      string

@@ -40,6 +40,8 @@ type plan struct {
 	lostState  []*weirv1.StateChange // timers and suspended handlers that the new functions cannot continue
 	// droppedDifferences are the IDs of the earlier sinks that will not receive the result of the last backfill.
 	droppedDifferences []string
+
+	freshness catalog.Freshness
 }
 
 // place is the only call of the planner, which places the compiled operators in a job graph.
@@ -125,6 +127,7 @@ func (s *Service) adapt(ctx context.Context, p *plan) error {
 	if err := s.adoptFunctionState(ctx, p); err != nil {
 		return err
 	}
+	p.planFreshness(s.Catalog())
 	p.recordFormerDestinations()
 	return p.keepDifferences()
 }

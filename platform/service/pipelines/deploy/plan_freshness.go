@@ -1,21 +1,39 @@
 package deploy
 
 import (
+	"fmt"
+	"strings"
+	"time"
+
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// freshness returns the setting of a pipeline of materialized tables. A source that cannot sleep runs continuously.
-func (p *plan) freshness() catalog.Freshness {
-	if p.File.Freshness == 0 {
-		return catalog.Freshness{}
+// planFreshness sets the freshness of a pipeline of materialized tables, so that it wakes before its topics delete unread records.
+func (p *plan) planFreshness(state *catalog.State) {
+	ms := p.File.Freshness.Milliseconds()
+	if ms == 0 {
+		return
 	}
-	onePass := pipelines.SourceWithoutWakeup(p.Graph) == "" && !pipelines.AnyOperator(p.Graph, outlastsInput)
-	return catalog.Freshness{Ms: p.File.Freshness.Milliseconds(), OnePass: onePass}
+	for _, key := range pipelines.GraphUses(p.Graph).Reads {
+		namespace, name, _ := strings.Cut(key, "/")
+		if t, ok := state.Topic(namespace, name); ok && topics.MaxFreshnessMs(t.Retention) < ms {
+			ms = topics.MaxFreshnessMs(t.Retention)
+			p.Warnings = append(p.Warnings, pipelinespec.Problem{
+				Message: fmt.Sprintf("the freshness is reduced to %s, because topic %s could otherwise delete unread records", time.Duration(ms)*time.Millisecond, name),
+				Hint:    "retain records for at least twice the freshness, without a size limit",
+			})
+		}
+	}
+	if ms > 0 {
+		p.freshness = catalog.Freshness{Ms: ms, OnePass: pipelines.SourceWithoutWakeup(p.Graph) == "" && !pipelines.AnyOperator(p.Graph, outlastsInput)}
+	}
 }
 
 // outlastsInput reports whether an operator can have work left when a barrier follows the backlog. The job then sleeps only

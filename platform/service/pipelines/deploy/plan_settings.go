@@ -49,7 +49,7 @@ func (p *plan) settings() catalog.Revision {
 		Spec: p.spec, Modules: slices.Clone(p.modules), Delivery: delivery,
 		IntervalMs: cp.Interval.Milliseconds(), PauseMs: cp.MinPause.Milliseconds(), TimeoutMs: cp.Timeout.Milliseconds(),
 		Retain: cmp.Or(cp.Retain, DefaultRetain), MaxRestart: p.File.MaxRestarts, SleepMs: p.sleep.Milliseconds(), Load: p.load(), Canary: p.canary,
-		Freshness: p.freshness(),
+		Freshness: p.freshness,
 	}
 }
 

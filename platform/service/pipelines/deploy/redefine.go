@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 // Matches reports whether a pipeline already computes what a script defines. The stored script can differ in the parts of its
@@ -18,6 +19,9 @@ func (s *Service) Matches(ctx context.Context, namespace, script string) (bool, 
 	if err != nil || p.old == nil {
 		return false, err
 	}
+	if p.freshness != p.old.Current.Freshness {
+		return false, nil
+	}
 	if p.sameDefinition() {
 		return true, nil
 	}
@@ -29,8 +33,8 @@ func (s *Service) Matches(ctx context.Context, namespace, script string) (bool, 
 }
 
 // Redefine applies a changed script, with a backfill if any result requires one.
-func (s *Service) Redefine(ctx context.Context, namespace, script string, cascade bool) (*weirv1.ApplyPipelineResponse, error) {
-	r := &weirv1.ApplyPipelineRequest{Namespace: namespace, File: script, Cascade: cascade}
+func (s *Service) Redefine(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*weirv1.ApplyPipelineResponse, error) {
+	namespace, script := r.GetNamespace(), r.GetFile()
 	if err := s.PushInlineFunctions(ctx, namespace, []byte(script)); err != nil {
 		return nil, err
 	}
@@ -38,7 +42,7 @@ func (s *Service) Redefine(ctx context.Context, namespace, script string, cascad
 	if err != nil {
 		return nil, err
 	}
-	if d.old != nil {
+	if d.old != nil && !r.GetBackfill() {
 		c, err := s.planAndCompare(ctx, d, planOptions{})
 		if err != nil {
 			return nil, err
@@ -46,4 +50,10 @@ func (s *Service) Redefine(ctx context.Context, namespace, script string, cascad
 		r.Backfill = len(c.rebuilt()) > 0
 	}
 	return s.Apply(ctx, r)
+}
+
+// AwaitDifferences waits for a limited time until the sinks of a completed backfill have been corrected.
+func (s *Service) AwaitDifferences(ctx context.Context, p *catalog.Pipeline) error {
+	_, err := s.backfill.AwaitCompletion(ctx, p.Namespace, p.Name)
+	return err
 }

@@ -32,8 +32,8 @@ class Client:
     def rpc(self, method: str, **request: object) -> dict[str, Any]:
         return self._post("/weir.v1." + method, request, {})
 
-    def query(self, sql: str, namespace: str | None = None) -> dict[str, Any]:
-        return self._post("/v1/sql", {"sql": sql}, {"namespace": namespace or self._namespace})
+    def query(self, sql: str, namespace: str | None = None, after: str = "") -> dict[str, Any]:
+        return self._post("/v1/sql", {"sql": sql}, {"namespace": namespace or self._namespace, "after": after})
 
     def _post(self, path: str, body: dict[str, object], parameters: dict[str, str]) -> dict[str, Any]:
         try:
@@ -74,7 +74,7 @@ class Cursor:
     def execute(self, sql: str, bindings: object = None) -> None:
         if bindings:
             raise DbtDatabaseError("dbt-weir does not support bound parameters")
-        result = self._client.query(sql)
+        result = self._client.query(sql, after="topics")  # a test must not pass because a new view is still empty
         self.description = [(column["name"], column["type"]) for column in result["columns"]]
         self.rows, self.notes = result["rows"], result.get("notes", [])
         self.omissions = [view["message"] for view in result.get("incomplete", [])]
