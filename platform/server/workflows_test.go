@@ -37,6 +37,7 @@ func workflowModule(t *testing.T, version string) []byte {
 
 func TestWorkflowsSleepAndSurviveADeployment(t *testing.T) {
 	t.Parallel()
+	wasm := map[string][]byte{"1": workflowModule(t, "1"), "2": workflowModule(t, "2")} // before the timeout starts
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer cancel()
 	var requests atomic.Int32
@@ -56,7 +57,7 @@ func TestWorkflowsSleepAndSurviveADeployment(t *testing.T) {
 	functions := weirv1connect.NewFunctionServiceClient(http.DefaultClient, s.URL())
 	pipelines := weirv1connect.NewPipelineServiceClient(http.DefaultClient, s.URL())
 	push := func(version string) {
-		must(weirv1connect.NewModuleServiceClient(http.DefaultClient, s.URL()).PushModule(ctx, connect.NewRequest(&weirv1.PushModuleRequest{Name: "script", Wasm: workflowModule(t, version)})))
+		must(weirv1connect.NewModuleServiceClient(http.DefaultClient, s.URL()).PushModule(ctx, connect.NewRequest(&weirv1.PushModuleRequest{Name: "script", Wasm: wasm[version]})))
 	}
 	apply := func(allowDropped bool) (any, error) {
 		file := fmt.Sprintf("pipeline: flows\nmodule: script\nsleep: {after: 1s}\nendpoints: {api: {url: %q}}\nfunctions: {call_timeout: 1m, egress: [{id: test/reports, topic: reports}]}\n", api.URL)

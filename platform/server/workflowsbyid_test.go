@@ -42,6 +42,7 @@ func checkWorkflowsByID(ctx context.Context, t *testing.T, url string) {
 		{request: "GET " + flow + "p?wait=5m", want: `{"state":"terminated"`},
 		{request: "POST /v1/sql", body: `{"sql":"SELECT state, COUNT(*) FROM weir_workflows GROUP BY state ORDER BY state"}`, want: `[["completed",2],["running",3],["terminated",1]]`},
 	} {
+		began := time.Now()
 		for got := ""; !strings.Contains(got, c.want); time.Sleep(10 * time.Millisecond) {
 			if got != "" && !c.eventually {
 				t.Fatalf("%s %.100s: got %.1000s, want %s", c.request, c.body, got, c.want)
@@ -51,7 +52,7 @@ func checkWorkflowsByID(ctx context.Context, t *testing.T, url string) {
 			r.Header = http.Header{"Content-Type": {"application/json"}, "Weir-Typename": {c.typename}}
 			response, err := http.DefaultClient.Do(r)
 			if err != nil {
-				t.Fatalf("%v after %.1000s", err, got)
+				t.Fatalf("%v after %v in this step; the last response was %.1000s", err, time.Since(began), got)
 			}
 			body, _ := io.ReadAll(response.Body)
 			_ = response.Body.Close()

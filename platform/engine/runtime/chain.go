@@ -233,12 +233,13 @@ func (c *chain) barrier(b element.Barrier, clockMicros int64, task int, groups G
 			}
 			out.Items = append(append(out.Items, clockItem(task, clockMicros)), floors...)
 			out.Timers = nextTimers(n.state)
-			if at := n.nextTimer(clockMicros); at != operator.NoTimer && (out.Timers.Processing == snapshot.NoTimer || at < out.Timers.Processing) {
-				out.Timers.Processing = at
-			}
+			wakeBy(&out, n.nextTimer(clockMicros))
 			n.measure()
 		} else if s.WakeAt != 0 {
-			out.Timers = &snapshot.NextTimers{Event: snapshot.NoTimer, Processing: s.WakeAt}
+			wakeBy(&out, s.WakeAt)
+		}
+		if n.hasWork() {
+			wakeBy(&out, clockMicros)
 		}
 		snaps = append(snaps, out)
 	}

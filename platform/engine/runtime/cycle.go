@@ -190,16 +190,16 @@ func (t *Task) collect(s TaskSnapshot, ready []<-chan struct{}) error {
 // collected hands a whole snapshot over.
 func (t *Task) collected() {
 	c := t.cycle
-	s, ready, log := *c.pending, c.ready, c.log
+	s, ready, log, now := *c.pending, c.ready, c.log, t.clock
 	c.pending, c.ready, c.log, c.logSize = nil, nil, nil, 0
 	t.acknowledge(s, ready, func(s *TaskSnapshot) error {
 		defer c.releaseLog(log)
-		return t.addLog(s, log)
+		return t.addLog(s, log, now)
 	})
 }
 
-// addLog puts what came round into the snapshots of the operators that take it.
-func (t *Task) addLog(s *TaskSnapshot, log []logged) error {
+// addLog adds the in-flight messages to the snapshots of their receivers, and marks those as due.
+func (t *Task) addLog(s *TaskSnapshot, log []logged, now int64) error {
 	data := make([][][]byte, len(t.chain.heads))
 	var enc frame.StoredEncoder
 	for _, l := range log {
@@ -219,6 +219,7 @@ func (t *Task) addLog(s *TaskSnapshot, log []logged) error {
 		for i := range s.Operators {
 			if op := &s.Operators[i]; op.Operator == id {
 				op.Items = append(op.Items, snapshot.Item{Kind: ItemFeedback, Key: fmt.Sprintf("%d.%d", t.id.Index, input), Data: frames})
+				wakeBy(op, now)
 			}
 		}
 	}

@@ -3,6 +3,8 @@ package runtime
 import (
 	"math"
 	"time"
+
+	"github.com/weirstream/weir/platform/store/snapshot"
 )
 
 // Still reports whether the task is idle and has no work due soon, other than input that can wake
@@ -35,4 +37,19 @@ func (c *chain) resting() bool {
 		}
 	}
 	return !c.witness.Watches()
+}
+
+// hasWork reports whether the operator has work that continues without input or a timer. That can be true at the final
+// checkpoint of an idle job, because input can arrive between the decision to sleep and the barrier.
+func (n *node) hasWork() bool {
+	s := n.status()
+	return s.Pending > 0 || s.Full || n.meter.MessagesWaiting.Load() > 0
+}
+
+// wakeBy ensures that a job that sleeps at a snapshot runs again no later than at, in microseconds.
+func wakeBy(s *snapshot.OperatorSnapshot, at int64) {
+	if s.Timers == nil {
+		s.Timers = &snapshot.NextTimers{Event: snapshot.NoTimer, Processing: snapshot.NoTimer}
+	}
+	s.Timers.Processing = min(s.Timers.Processing, at)
 }
