@@ -39,10 +39,20 @@ func TestEditsOfAStackMatchAModel(t *testing.T) {
 		run("200 ", "CREATE OR REPLACE PIPELINE scale AS INSERT INTO scaled SELECT k, %d * v FROM input", factors[2])
 		run("200 ", "CREATE OR REPLACE MATERIALIZED VIEW of_scaled FORCE AS SELECT SUM(v) AS total FROM scaled")
 	}
+	publish := func(value string) { a.expectResponse("POST /v1/topics/input?namespace="+namespace, value, "200 ") }
 	edits := []func(){
 		func() { factors[0]++; base("") },
 		func() { factors[1]++; readers() },
 		func() { factors[2]++; scale() },
+		func() { // top moves to a view that lags
+			run("created", "CREATE MATERIALIZED TABLE late FRESHNESS = INTERVAL '1' DAY AS SELECT SUM(v) AS v FROM input")
+			a.awaitJobIn(namespace, "late", catalog.JobDormant)
+			publish(`{"k":0,"v":1}`)
+			sum++
+			run("changed", "CREATE OR REPLACE MATERIALIZED VIEW top AS SELECT %d * v AS total FROM late", factors[0]*factors[1])
+			a.expectResponse("POST /v1/sql?namespace="+namespace, "SELECT * FROM top", fmt.Sprintf("[[%d]]", sum*factors[0]*factors[1]))
+			readers()
+		},
 		func() {
 			factors[0], column = factors[0]+1, column+1
 			base("CASCADE")
@@ -55,7 +65,6 @@ func TestEditsOfAStackMatchAModel(t *testing.T) {
 	scale()
 	run("created", "CREATE MATERIALIZED VIEW of_exported AS SELECT SUM(v) AS total FROM exported")
 	r := rand.New(rand.NewPCG(testseed.Next(t), 0))
-	publish := func(value string) { a.expectResponse("POST /v1/topics/input?namespace="+namespace, value, "200 ") }
 	for _, i := range r.Perm(len(edits)) {
 		v := 1 + r.IntN(100)
 		publish(fmt.Sprintf(`{"k":%d,"v":%d}`, r.IntN(3), v))

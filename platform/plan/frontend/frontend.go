@@ -54,11 +54,19 @@ func parseFile(text []byte, version planversion.Version) (*pipelinespec.Pipeline
 
 // ParseMetered is like ParseVersion without topics, but returns an error if the meter stops it.
 func ParseMetered(meter *budget.Meter, text []byte, version planversion.Version) (*pipelinespec.Pipeline, []pipelinespec.Problem, error) {
+	return SparseViews(nil).Parse(meter, text, version)
+}
+
+// SparseViews is the value of sqlfile.Request.SparseViews.
+type SparseViews []string
+
+// Parse is like ParseMetered.
+func (v SparseViews) Parse(meter *budget.Meter, text []byte, version planversion.Version) (*pipelinespec.Pipeline, []pipelinespec.Problem, error) {
 	if !IsSQL(text) {
 		file, problems := parseFile(text, version)
 		return file, problems, nil
 	}
-	script, problems, err := sqlfile.Compile(meter, sqlfile.Request{SQL: plain(text), Version: version})
+	script, problems, err := sqlfile.Compile(meter, sqlfile.Request{SQL: plain(text), Version: version, SparseViews: v})
 	if err != nil {
 		return nil, nil, err
 	}

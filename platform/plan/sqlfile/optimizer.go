@@ -1,6 +1,8 @@
 package sqlfile
 
 import (
+	"slices"
+
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/rules"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -34,7 +36,7 @@ func (r *reader) optimizedPlans() []*query.Relation {
 			}
 			r.current = o.at.At()
 			optimizer := r.optimizer()
-			optimizer.Materialized = o.view != ""
+			optimizer.Materialized = o.view != "" && !slices.Contains(r.options.sparseViews, o.view)
 			plans[i] = optimizer.Optimize(o.rows)
 		}
 	}

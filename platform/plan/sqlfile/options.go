@@ -39,7 +39,8 @@ type options struct {
 	earlyFire   bool
 	idle        time.Duration // the idle timeout of tables that do not set their own
 
-	appending bool // the primary key of an Iceberg table causes upserts only with the option upsertOption
+	appending   bool     // the primary key of an Iceberg table causes upserts only with the option upsertOption
+	sparseViews []string // see Request
 }
 
 // apply copies the options that a pipeline has fields for.

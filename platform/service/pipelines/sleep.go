@@ -44,7 +44,7 @@ func (s *Service) DescribeSleep(ctx context.Context, p *catalog.Pipeline, out *w
 			out.WakesOn = append(out.WakesOn, topic)
 		}
 	}
-	out.WakesOn = append(out.WakesOn, u.outside...)
+	out.WakesOn = append(out.WakesOn, slices.Compact(slices.Clone(u.outside))...)
 }
 
 // SourceWithoutWakeup returns a source that keeps a pipeline awake, because its new input can be detected only by

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/views"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -38,7 +39,7 @@ func (s *sweeping) Views(context.Context, string) ([]pipelines.View, error) {
 // A query whose checkpoint is garbage-collected during the read does not fail, unless that happens on every attempt.
 func TestAQueryRestartsWhenItsCheckpointIsGarbageCollected(t *testing.T) {
 	p := &sweeping{}
-	s := New(Options{Pipelines: p, Blobs: memblob.New(memblob.Options{}), ManifestName: func(string, catalog.Checkpoint) string { return "gone" },
+	s := New(Options{Pipelines: p, Views: views.New(views.Options{}), Blobs: memblob.New(memblob.Options{}), ManifestName: func(string, catalog.Checkpoint) string { return "gone" },
 		Limits: func(string) catalog.MemoryLimits { return catalog.MemoryLimits{} }})
 	err := s.Run(t.Context(), &weirv1.RunQueryRequest{Sql: "SELECT * FROM v"}, func(m *weirv1.RunQueryResponse) error {
 		t.Errorf("it sends %v", m)

@@ -15,7 +15,7 @@ import (
 const (
 	// AfterNow makes a read wait for all input that was stored when it began.
 	AfterNow = "now"
-	// AfterTopics is like AfterNow, but ignores the external sources for which a read cannot wait.
+	// AfterTopics is like AfterNow, but waits for an external source only while its checkpoints report a backlog.
 	AfterTopics = "topics"
 	// MaxAfterWait is how long a read waits for its positions.
 	MaxAfterWait = 30 * time.Second

@@ -21,9 +21,11 @@ const (
 	earlierCutAfter = time.Second
 )
 
+var errLags = fmt.Errorf("a pipeline lags: %w", pipelines.ErrRefused)
+
 // lagError returns the error of a read that a pipeline delays. state completes "pipeline NAME".
 func lagError(p *catalog.Pipeline, state string) error {
-	return problem.Hint(problem.Refuse(pipelines.ErrRefused, "cannot read the views, because pipeline %s %s", p.Name, state), "for the cause, run: weir why %s", p.Name)
+	return problem.Hint(problem.Refuse(errLags, "cannot read the views, because pipeline %s %s", p.Name, state), "for the cause, run: weir why %s", p.Name)
 }
 
 // Related partitions pipelines into the groups that depend on each other or on a common pipeline.

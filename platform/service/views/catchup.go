@@ -146,7 +146,8 @@ func (u *catchUp) requireView(ctx context.Context, p *catalog.Pipeline, read *pi
 	}, nil
 }
 
-// requireExternal waits for a source whose current end is unknown: until it has ended, or for a whole pass of a materialized table.
+// requireExternal waits for a source whose current end is unknown: until it has ended, for a whole pass of a materialized table,
+// or until it reports no older backlog.
 func (u *catchUp) requireExternal(ctx context.Context, p *catalog.Pipeline, in pipelines.Source) (requirement, error) {
 	g, err := u.options.Graph(ctx, p)
 	if err != nil {
@@ -163,10 +164,15 @@ func (u *catchUp) requireExternal(ctx context.Context, p *catalog.Pipeline, in p
 		attempt := cmp.Or(now, p).Job.Attempt
 		return func(_ context.Context, c *checkpoint) (bool, error) { return c.manifest.Meta.Attempt > attempt, nil }, nil
 	case strings.EqualFold(u.text, AfterTopics):
-		return nil, nil //nolint:nilnil // nothing is required
+		start := time.Now().UnixMicro()
+		return func(ctx context.Context, c *checkpoint) (bool, error) {
+			progress, err := sourcebound.ProgressIn(ctx, u.options.Blobs, g, c.manifest)
+			unread := progress[in.Operator].UnreadSince
+			return c.pipeline.Job.Last != nil && (unread == 0 || unread >= start), err
+		}, nil
 	default:
 		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "a read cannot wait for all input of pipeline %s, which reads from %s", p.Name, pipelines.Endpoint(o)),
-			"to wait only for its other sources, pass %s instead of %s", AfterTopics, AfterNow)
+			"to wait only for the backlog that the source has reported, pass %s instead of %s", AfterTopics, AfterNow)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/service/views/epoch"
 	"github.com/weirstream/weir/raftmeta"
@@ -28,9 +29,10 @@ type dependent struct {
 	member   string // the UID under which reader serves epochs, or empty
 	reader   *epoch.Reader[*checkpoint]
 
-	started    bool               // a transaction has been sent
-	release    context.CancelFunc // of the lease on the last cut
-	nextExpiry time.Time
+	inputsReady bool               // see awaitNewInputs
+	started     bool               // a transaction has been sent
+	release     context.CancelFunc // of the lease on the last cut
+	nextExpiry  time.Time
 }
 
 // followAligned serves the shared log of a pipeline's view sources.
@@ -92,6 +94,13 @@ func (d *dependent) advance(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if !d.inputsReady {
+		d.out.stayAwake = true
+		if d.inputsReady, err = d.awaitNewInputs(ctx); d.inputsReady {
+			d.waiter.wake()
+		}
+		return err
+	}
 	next := d.boundCut(ctx, latest)
 	atBounds := next != nil
 	d.tracker.locked(func() {
@@ -138,6 +147,28 @@ func (d *dependent) observe(ctx context.Context) (cut, error) {
 		d.waiter.wake() // for a commit that preceded the watch
 	}
 	return d.refresh(ctx, topology)
+}
+
+// awaitNewInputs reports whether the views that a backfill reads for the first time have caught up with their own input.
+// Otherwise, the backfill would replace a complete result with that of a view that is still being filled.
+func (d *dependent) awaitNewInputs(ctx context.Context) (ready bool, err error) {
+	var added []*catalog.Pipeline
+	for _, t := range d.tables {
+		if t.bound == nil && t.at.Stamp == "" {
+			added = append(added, t.owner)
+		}
+	}
+	if p, ok := d.options.Node.View().Pipeline(d.uid); !ok || p.Succeeds == nil || len(added) == 0 {
+		return true, nil
+	}
+	if err := d.out.heartbeat(); err != nil { // checkpoints need not wait
+		return false, err
+	}
+	_, err = d.catchUp(context.WithValue(ctx, afterKey{}, after{AfterTopics, time.Now().Add(heartbeatInterval)}), added)
+	if errors.Is(err, pipelines.ErrRefused) { // it is impossible to wait for an older plan
+		return !errors.Is(err, errLags), nil
+	}
+	return err == nil, err
 }
 
 // boundCut returns the cut at the bounds of a held stream. It returns nil if those checkpoints are gone, or if the stream

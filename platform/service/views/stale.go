@@ -26,6 +26,9 @@ func (s *Service) Stale(ctx context.Context, v *pipelines.View) (out *weirv1.Sta
 			out = &weirv1.StaleView{Pipeline: p.Name, Reason: reason, Since: timestamppb.New(since)}
 		}
 	}
+	if leader, _ := s.options.Node.Leader(); leader == "" {
+		report(own, "no leader", lastCommit(own))
+	}
 	seen := map[string]bool{own.UID: true}
 	for queue := []*catalog.Pipeline{own}; len(queue) > 0; queue = queue[1:] {
 		p := queue[0]

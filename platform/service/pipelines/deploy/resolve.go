@@ -101,6 +101,10 @@ func (s *Service) resolve(ctx context.Context, namespace, text, savepoint string
 // resolveRequest is like resolve, but also applies the flags of a request.
 func (s *Service) resolveRequest(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*definition, error) {
 	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), r.GetFromSavepoint(), r.GetReplan())
+	if err == nil && r.GetReplan() && r.GetBackfill() && len(sparseViews(d.oldGraph)) > 0 {
+		d.submission.backfill = true
+		d, err = s.define(ctx, d.submission)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("apply pipeline: %w", err)
 	}

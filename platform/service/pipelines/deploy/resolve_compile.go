@@ -88,7 +88,11 @@ func (s *Service) compileSubmission(ctx context.Context, in submission) (_ *pipe
 		}
 	}
 	version := s.planVersion(in, running)
-	file, err := s.compile(ctx, namespace, frontend.ParseMetered, in.text, version)
+	sparse := sparseViews(running)
+	if in.backfill && in.replan {
+		sparse = nil
+	}
+	file, err := s.compile(ctx, namespace, sparse.Parse, in.text, version)
 	bad, rejected := errors.AsType[*pipelines.ProblemsError](err)
 	if !rejected || running == nil {
 		return file, nil, err
@@ -107,7 +111,7 @@ func (s *Service) compileRevision(ctx context.Context, namespace string, text []
 		stored.Namespace.Value = namespace
 		return stored, nil
 	}
-	file, err := s.compile(ctx, namespace, frontend.ParseMetered, text, s.planVersion(submission{}, g))
+	file, err := s.compile(ctx, namespace, sparseViews(g).Parse, text, s.planVersion(submission{}, g))
 	if err != nil {
 		return nil, err
 	}

@@ -27,6 +27,7 @@ type submission struct {
 	typed, withTables []byte
 
 	replan       bool // move to the latest plan version
+	backfill     bool // --backfill accompanies replan
 	olderCluster bool // a process supports only plan version 1
 }
 
