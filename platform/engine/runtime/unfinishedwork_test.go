@@ -64,7 +64,7 @@ func TestACheckpointWithUnfinishedWorkIsDueImmediately(t *testing.T) {
 				}
 				time.Sleep(5 * time.Millisecond)
 				if at := nextTimer(); at <= 0 || at > time.Now().UnixMicro() {
-					t.Errorf("with unfinished work, the next timer is at %d, want one that is due", at)
+					t.Errorf("with unfinished work, the next timer is at %d, want a due timer", at)
 				}
 				if at := nextTimer(); at != snapshot.NoTimer {
 					t.Errorf("without work, the next timer is at %d, want none", at)

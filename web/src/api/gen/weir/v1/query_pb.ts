@@ -4,6 +4,8 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import type { Timestamp } from "@bufbuild/protobuf/wkt";
+import { file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
 import type { GraphOperator, IncompleteResult } from "./pipeline_pb";
 import { file_weir_v1_pipeline } from "./pipeline_pb";
 import type { Message } from "@bufbuild/protobuf";
@@ -12,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file weir/v1/query.proto.
  */
 export const file_weir_v1_query: GenFile = /*@__PURE__*/
-  fileDesc("ChN3ZWlyL3YxL3F1ZXJ5LnByb3RvEgd3ZWlyLnYxIjUKE0RlZmluZVRhYmxlc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgsKA3NxbBgCIAEoCSIzChREZWZpbmVUYWJsZXNSZXNwb25zZRIMCgRkb25lGAEgAygJEg0KBW5vdGVzGAIgAygJIlMKD1J1blF1ZXJ5UmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSCwoDc3FsGAIgASgJEg4KBmZvbGxvdxgDIAEoCBIQCghwcm9ncmVzcxgEIAEoCCIpCgtRdWVyeUNvbHVtbhIMCgRuYW1lGAEgASgJEgwKBHR5cGUYAiABKAkisQIKEFJ1blF1ZXJ5UmVzcG9uc2USJQoHY29sdW1ucxgBIAMoCzIULndlaXIudjEuUXVlcnlDb2x1bW4SDAoEcm93cxgCIAMoCRINCgVub3RlcxgDIAMoCRIPCgdyZWZ1c2VkGAQgASgEEg4KBnJlYXNvbhgFIAEoCRINCgVraW5kcxgGIAEoDBIPCgdmb2xsb3dzGAcgASgIEg8KB2NoYW5nZXMYCCABKAgSJQoFZ3JhcGgYCSADKAsyFi53ZWlyLnYxLkdyYXBoT3BlcmF0b3ISDAoEcmVhZBgKIAEoBBIMCgRsZWZ0GAsgASgEEhUKDXJlamVjdGVkX3Jvd3MYDCABKAQSLQoKaW5jb21wbGV0ZRgNIAMoCzIZLndlaXIudjEuSW5jb21wbGV0ZVJlc3VsdCKHAQoQTWF0ZXJpYWxpemVkVmlldxIMCgRuYW1lGAEgASgJEhAKCHBpcGVsaW5lGAIgASgJEiUKB2NvbHVtbnMYAyADKAsyFC53ZWlyLnYxLlF1ZXJ5Q29sdW1uEgsKA2tleRgEIAMoCRIfCgRzaXplGAUgASgLMhEud2Vpci52MS5WaWV3U2l6ZSIqCghWaWV3U2l6ZRINCgVieXRlcxgBIAEoBBIPCgdlbnRyaWVzGAIgASgEIjQKEExpc3RWaWV3c1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg0KBXNpemVzGAIgASgIIj0KEUxpc3RWaWV3c1Jlc3BvbnNlEigKBXZpZXdzGAEgAygLMhkud2Vpci52MS5NYXRlcmlhbGl6ZWRWaWV3IkIKEUxvb2t1cFZpZXdSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgR2aWV3GAIgASgJEgwKBGtleXMYAyADKAkiZQoSTG9va3VwVmlld1Jlc3BvbnNlEgwKBHJvd3MYASADKAkSEgoKY2hlY2twb2ludBgCIAEoBBItCgppbmNvbXBsZXRlGAMgASgLMhkud2Vpci52MS5JbmNvbXBsZXRlUmVzdWx0IlUKFFN1YnNjcmliZVZpZXdSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgR2aWV3GAIgASgJEgwKBGtleXMYAyADKAkSDgoGY3Vyc29yGAQgASgJIrQBChVTdWJzY3JpYmVWaWV3UmVzcG9uc2USKwoIc25hcHNob3QYASABKAsyGS53ZWlyLnYxLk1hdGVyaWFsaXplZFZpZXcSDAoEcm93cxgCIAMoCRINCgVraW5kcxgDIAEoDBIOCgZjdXJzb3IYBCABKAkSEgoKY29uc2lzdGVudBgFIAEoCBItCgppbmNvbXBsZXRlGAYgASgLMhkud2Vpci52MS5JbmNvbXBsZXRlUmVzdWx0MoADCgxRdWVyeVNlcnZpY2USPAoDUnVuEhgud2Vpci52MS5SdW5RdWVyeVJlcXVlc3QaGS53ZWlyLnYxLlJ1blF1ZXJ5UmVzcG9uc2UwARJLCgxEZWZpbmVUYWJsZXMSHC53ZWlyLnYxLkRlZmluZVRhYmxlc1JlcXVlc3QaHS53ZWlyLnYxLkRlZmluZVRhYmxlc1Jlc3BvbnNlEkcKCUxpc3RWaWV3cxIZLndlaXIudjEuTGlzdFZpZXdzUmVxdWVzdBoaLndlaXIudjEuTGlzdFZpZXdzUmVzcG9uc2UiA5ACARJKCgpMb29rdXBWaWV3Ehoud2Vpci52MS5Mb29rdXBWaWV3UmVxdWVzdBobLndlaXIudjEuTG9va3VwVmlld1Jlc3BvbnNlIgOQAgESUAoNU3Vic2NyaWJlVmlldxIdLndlaXIudjEuU3Vic2NyaWJlVmlld1JlcXVlc3QaHi53ZWlyLnYxLlN1YnNjcmliZVZpZXdSZXNwb25zZTABQjhaNmdpdGh1Yi5jb20vd2VpcnN0cmVhbS93ZWlyL3BsYXRmb3JtL2FwaS93ZWlyL3YxO3dlaXJ2MWIGcHJvdG8z", [file_weir_v1_pipeline]);
+  fileDesc("ChN3ZWlyL3YxL3F1ZXJ5LnByb3RvEgd3ZWlyLnYxIkYKE0RlZmluZVRhYmxlc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgsKA3NxbBgCIAEoCRIPCgdzZXNzaW9uGAMgASgJIjMKFERlZmluZVRhYmxlc1Jlc3BvbnNlEgwKBGRvbmUYASADKAkSDQoFbm90ZXMYAiADKAkiYgoPUnVuUXVlcnlSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRILCgNzcWwYAiABKAkSDgoGZm9sbG93GAMgASgIEhAKCHByb2dyZXNzGAQgASgIEg0KBWFmdGVyGAUgASgJIikKC1F1ZXJ5Q29sdW1uEgwKBG5hbWUYASABKAkSDAoEdHlwZRgCIAEoCSKxAgoQUnVuUXVlcnlSZXNwb25zZRIlCgdjb2x1bW5zGAEgAygLMhQud2Vpci52MS5RdWVyeUNvbHVtbhIMCgRyb3dzGAIgAygJEg0KBW5vdGVzGAMgAygJEg8KB3JlZnVzZWQYBCABKAQSDgoGcmVhc29uGAUgASgJEg0KBWtpbmRzGAYgASgMEg8KB2ZvbGxvd3MYByABKAgSDwoHY2hhbmdlcxgIIAEoCBIlCgVncmFwaBgJIAMoCzIWLndlaXIudjEuR3JhcGhPcGVyYXRvchIMCgRyZWFkGAogASgEEgwKBGxlZnQYCyABKAQSFQoNcmVqZWN0ZWRfcm93cxgMIAEoBBItCgppbmNvbXBsZXRlGA0gAygLMhkud2Vpci52MS5JbmNvbXBsZXRlUmVzdWx0IqoBChBNYXRlcmlhbGl6ZWRWaWV3EgwKBG5hbWUYASABKAkSEAoIcGlwZWxpbmUYAiABKAkSJQoHY29sdW1ucxgDIAMoCzIULndlaXIudjEuUXVlcnlDb2x1bW4SCwoDa2V5GAQgAygJEh8KBHNpemUYBSABKAsyES53ZWlyLnYxLlZpZXdTaXplEiEKBXN0YWxlGAYgASgLMhIud2Vpci52MS5TdGFsZVZpZXciWAoJU3RhbGVWaWV3EhAKCHBpcGVsaW5lGAEgASgJEg4KBnJlYXNvbhgCIAEoCRIpCgVzaW5jZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiKgoIVmlld1NpemUSDQoFYnl0ZXMYASABKAQSDwoHZW50cmllcxgCIAEoBCI0ChBMaXN0Vmlld3NSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRINCgVzaXplcxgCIAEoCCI9ChFMaXN0Vmlld3NSZXNwb25zZRIoCgV2aWV3cxgBIAMoCzIZLndlaXIudjEuTWF0ZXJpYWxpemVkVmlldyJhChFMb29rdXBWaWV3UmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEdmlldxgCIAEoCRIMCgRrZXlzGAMgAygJEg4KBnByZWZpeBgKIAEoCRINCgVhZnRlchgEIAEoCSKIAQoSTG9va3VwVmlld1Jlc3BvbnNlEgwKBHJvd3MYASADKAkSEgoKY2hlY2twb2ludBgCIAEoBBItCgppbmNvbXBsZXRlGAMgASgLMhkud2Vpci52MS5JbmNvbXBsZXRlUmVzdWx0EiEKBXN0YWxlGAQgASgLMhIud2Vpci52MS5TdGFsZVZpZXciZQoUU3Vic2NyaWJlVmlld1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBHZpZXcYAiABKAkSDAoEa2V5cxgDIAMoCRIOCgZwcmVmaXgYCiABKAkSDgoGY3Vyc29yGAQgASgJItcBChVTdWJzY3JpYmVWaWV3UmVzcG9uc2USKwoIc25hcHNob3QYASABKAsyGS53ZWlyLnYxLk1hdGVyaWFsaXplZFZpZXcSDAoEcm93cxgCIAMoCRINCgVraW5kcxgDIAEoDBIOCgZjdXJzb3IYBCABKAkSEgoKY29uc2lzdGVudBgFIAEoCBItCgppbmNvbXBsZXRlGAYgASgLMhkud2Vpci52MS5JbmNvbXBsZXRlUmVzdWx0EiEKBXN0YWxlGAcgASgLMhIud2Vpci52MS5TdGFsZVZpZXcygAMKDFF1ZXJ5U2VydmljZRI8CgNSdW4SGC53ZWlyLnYxLlJ1blF1ZXJ5UmVxdWVzdBoZLndlaXIudjEuUnVuUXVlcnlSZXNwb25zZTABEksKDERlZmluZVRhYmxlcxIcLndlaXIudjEuRGVmaW5lVGFibGVzUmVxdWVzdBodLndlaXIudjEuRGVmaW5lVGFibGVzUmVzcG9uc2USRwoJTGlzdFZpZXdzEhkud2Vpci52MS5MaXN0Vmlld3NSZXF1ZXN0Ghoud2Vpci52MS5MaXN0Vmlld3NSZXNwb25zZSIDkAIBEkoKCkxvb2t1cFZpZXcSGi53ZWlyLnYxLkxvb2t1cFZpZXdSZXF1ZXN0Ghsud2Vpci52MS5Mb29rdXBWaWV3UmVzcG9uc2UiA5ACARJQCg1TdWJzY3JpYmVWaWV3Eh0ud2Vpci52MS5TdWJzY3JpYmVWaWV3UmVxdWVzdBoeLndlaXIudjEuU3Vic2NyaWJlVmlld1Jlc3BvbnNlMAFCOFo2Z2l0aHViLmNvbS93ZWlyc3RyZWFtL3dlaXIvcGxhdGZvcm0vYXBpL3dlaXIvdjE7d2VpcnYxYgZwcm90bzM", [file_google_protobuf_timestamp, file_weir_v1_pipeline]);
 
 /**
  * @generated from message weir.v1.DefineTablesRequest
@@ -27,6 +29,13 @@ export type DefineTablesRequest = Message<"weir.v1.DefineTablesRequest"> & {
    * @generated from field: string sql = 2;
    */
   sql: string;
+
+  /**
+   * Earlier settings and temporary objects, which are copied into the pipelines that sql creates.
+   *
+   * @generated from field: string session = 3;
+   */
+  session: string;
 };
 
 /**
@@ -89,6 +98,13 @@ export type RunQueryRequest = Message<"weir.v1.RunQueryRequest"> & {
    * @generated from field: bool progress = 4;
    */
   progress: boolean;
+
+  /**
+   * As in LookupViewRequest.
+   *
+   * @generated from field: string after = 5;
+   */
+  after: string;
 };
 
 /**
@@ -253,6 +269,13 @@ export type MaterializedView = Message<"weir.v1.MaterializedView"> & {
    * @generated from field: weir.v1.ViewSize size = 5;
    */
   size?: ViewSize | undefined;
+
+  /**
+   * Set only by ListViews.
+   *
+   * @generated from field: weir.v1.StaleView stale = 6;
+   */
+  stale?: StaleView | undefined;
 };
 
 /**
@@ -261,6 +284,39 @@ export type MaterializedView = Message<"weir.v1.MaterializedView"> & {
  */
 export const MaterializedViewSchema: GenMessage<MaterializedView> = /*@__PURE__*/
   messageDesc(file_weir_v1_query, 5);
+
+/**
+ * StaleView explains why a view does not follow its input.
+ *
+ * @generated from message weir.v1.StaleView
+ */
+export type StaleView = Message<"weir.v1.StaleView"> & {
+  /**
+   * The view's own pipeline, or a pipeline that it depends on.
+   *
+   * @generated from field: string pipeline = 1;
+   */
+  pipeline: string;
+
+  /**
+   * "failed", "stopped", "restarting", "lagging" or "missing input".
+   *
+   * @generated from field: string reason = 2;
+   */
+  reason: string;
+
+  /**
+   * @generated from field: google.protobuf.Timestamp since = 3;
+   */
+  since?: Timestamp | undefined;
+};
+
+/**
+ * Describes the message weir.v1.StaleView.
+ * Use `create(StaleViewSchema)` to create a new message.
+ */
+export const StaleViewSchema: GenMessage<StaleView> = /*@__PURE__*/
+  messageDesc(file_weir_v1_query, 6);
 
 /**
  * ViewSize describes a view in its latest committed checkpoint. Both values include overwritten and deleted rows until
@@ -287,7 +343,7 @@ export type ViewSize = Message<"weir.v1.ViewSize"> & {
  * Use `create(ViewSizeSchema)` to create a new message.
  */
 export const ViewSizeSchema: GenMessage<ViewSize> = /*@__PURE__*/
-  messageDesc(file_weir_v1_query, 6);
+  messageDesc(file_weir_v1_query, 7);
 
 /**
  * @generated from message weir.v1.ListViewsRequest
@@ -311,7 +367,7 @@ export type ListViewsRequest = Message<"weir.v1.ListViewsRequest"> & {
  * Use `create(ListViewsRequestSchema)` to create a new message.
  */
 export const ListViewsRequestSchema: GenMessage<ListViewsRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_query, 7);
+  messageDesc(file_weir_v1_query, 8);
 
 /**
  * @generated from message weir.v1.ListViewsResponse
@@ -328,7 +384,7 @@ export type ListViewsResponse = Message<"weir.v1.ListViewsResponse"> & {
  * Use `create(ListViewsResponseSchema)` to create a new message.
  */
 export const ListViewsResponseSchema: GenMessage<ListViewsResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_query, 8);
+  messageDesc(file_weir_v1_query, 9);
 
 /**
  * @generated from message weir.v1.LookupViewRequest
@@ -350,6 +406,20 @@ export type LookupViewRequest = Message<"weir.v1.LookupViewRequest"> & {
    * @generated from field: repeated string keys = 3;
    */
   keys: string[];
+
+  /**
+   * Instead of keys: a JSON array with the values of leading key columns, or the plain value of the first one.
+   *
+   * @generated from field: string prefix = 10;
+   */
+  prefix: string;
+
+  /**
+   * Wait until the view reflects these positions of publications, separated by commas, or all stored records ("now").
+   *
+   * @generated from field: string after = 4;
+   */
+  after: string;
 };
 
 /**
@@ -357,7 +427,7 @@ export type LookupViewRequest = Message<"weir.v1.LookupViewRequest"> & {
  * Use `create(LookupViewRequestSchema)` to create a new message.
  */
 export const LookupViewRequestSchema: GenMessage<LookupViewRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_query, 9);
+  messageDesc(file_weir_v1_query, 10);
 
 /**
  * @generated from message weir.v1.LookupViewResponse
@@ -383,6 +453,11 @@ export type LookupViewResponse = Message<"weir.v1.LookupViewResponse"> & {
    * @generated from field: weir.v1.IncompleteResult incomplete = 3;
    */
   incomplete?: IncompleteResult | undefined;
+
+  /**
+   * @generated from field: weir.v1.StaleView stale = 4;
+   */
+  stale?: StaleView | undefined;
 };
 
 /**
@@ -390,7 +465,7 @@ export type LookupViewResponse = Message<"weir.v1.LookupViewResponse"> & {
  * Use `create(LookupViewResponseSchema)` to create a new message.
  */
 export const LookupViewResponseSchema: GenMessage<LookupViewResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_query, 10);
+  messageDesc(file_weir_v1_query, 11);
 
 /**
  * @generated from message weir.v1.SubscribeViewRequest
@@ -414,6 +489,13 @@ export type SubscribeViewRequest = Message<"weir.v1.SubscribeViewRequest"> & {
   keys: string[];
 
   /**
+   * As in LookupViewRequest.
+   *
+   * @generated from field: string prefix = 10;
+   */
+  prefix: string;
+
+  /**
    * The cursor of the last response that was applied; empty to start with a snapshot.
    *
    * @generated from field: string cursor = 4;
@@ -426,7 +508,7 @@ export type SubscribeViewRequest = Message<"weir.v1.SubscribeViewRequest"> & {
  * Use `create(SubscribeViewRequestSchema)` to create a new message.
  */
 export const SubscribeViewRequestSchema: GenMessage<SubscribeViewRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_query, 11);
+  messageDesc(file_weir_v1_query, 12);
 
 /**
  * @generated from message weir.v1.SubscribeViewResponse
@@ -474,6 +556,13 @@ export type SubscribeViewResponse = Message<"weir.v1.SubscribeViewResponse"> & {
    * @generated from field: weir.v1.IncompleteResult incomplete = 6;
    */
   incomplete?: IncompleteResult | undefined;
+
+  /**
+   * Set only in a consistent response.
+   *
+   * @generated from field: weir.v1.StaleView stale = 7;
+   */
+  stale?: StaleView | undefined;
 };
 
 /**
@@ -481,7 +570,7 @@ export type SubscribeViewResponse = Message<"weir.v1.SubscribeViewResponse"> & {
  * Use `create(SubscribeViewResponseSchema)` to create a new message.
  */
 export const SubscribeViewResponseSchema: GenMessage<SubscribeViewResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_query, 12);
+  messageDesc(file_weir_v1_query, 13);
 
 /**
  * QueryService runs ad hoc SQL queries against topics and manages persistent tables and views.
@@ -500,8 +589,8 @@ export const QueryService: GenService<{
     output: typeof RunQueryResponseSchema;
   },
   /**
-   * DefineTables creates, alters and drops persistent tables and views. It applies all CREATE, ALTER and DROP
-   * statements in the script atomically.
+   * DefineTables runs a script of definitions. Consecutive statements for tables and views are applied atomically.
+   * Each other statement takes effect by itself.
    *
    * @generated from rpc weir.v1.QueryService.DefineTables
    */

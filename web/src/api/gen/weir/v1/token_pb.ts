@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file weir/v1/token.proto.
  */
 export const file_weir_v1_token: GenFile = /*@__PURE__*/
-  fileDesc("ChN3ZWlyL3YxL3Rva2VuLnByb3RvEgd3ZWlyLnYxIsoBCgVUb2tlbhIKCgJpZBgBIAEoCRIMCgRyb2xlGAIgASgJEhEKCW5hbWVzcGFjZRgDIAEoCRINCgVsYWJlbBgEIAEoCRIrCgdjcmVhdGVkGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIrCgdleHBpcmVzGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIrCgdyZXZva2VkGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJUChJDcmVhdGVUb2tlblJlcXVlc3QSDAoEcm9sZRgBIAEoCRIRCgluYW1lc3BhY2UYAiABKAkSDgoGdHRsX21zGAMgASgDEg0KBWxhYmVsGAQgASgJIkQKE0NyZWF0ZVRva2VuUmVzcG9uc2USHQoFdG9rZW4YASABKAsyDi53ZWlyLnYxLlRva2VuEg4KBmJlYXJlchgCIAEoCSITChFMaXN0VG9rZW5zUmVxdWVzdCI0ChJMaXN0VG9rZW5zUmVzcG9uc2USHgoGdG9rZW5zGAEgAygLMg4ud2Vpci52MS5Ub2tlbiIgChJSZXZva2VUb2tlblJlcXVlc3QSCgoCaWQYASABKAkiNAoTUmV2b2tlVG9rZW5SZXNwb25zZRIdCgV0b2tlbhgBIAEoCzIOLndlaXIudjEuVG9rZW4y7gEKDFRva2VuU2VydmljZRJICgtDcmVhdGVUb2tlbhIbLndlaXIudjEuQ3JlYXRlVG9rZW5SZXF1ZXN0Ghwud2Vpci52MS5DcmVhdGVUb2tlblJlc3BvbnNlEkoKCkxpc3RUb2tlbnMSGi53ZWlyLnYxLkxpc3RUb2tlbnNSZXF1ZXN0Ghsud2Vpci52MS5MaXN0VG9rZW5zUmVzcG9uc2UiA5ACARJICgtSZXZva2VUb2tlbhIbLndlaXIudjEuUmV2b2tlVG9rZW5SZXF1ZXN0Ghwud2Vpci52MS5SZXZva2VUb2tlblJlc3BvbnNlQjhaNmdpdGh1Yi5jb20vd2VpcnN0cmVhbS93ZWlyL3BsYXRmb3JtL2FwaS93ZWlyL3YxO3dlaXJ2MWIGcHJvdG8z", [file_google_protobuf_timestamp]);
+  fileDesc("ChN3ZWlyL3YxL3Rva2VuLnByb3RvEgd3ZWlyLnYxIv0BCgVUb2tlbhIKCgJpZBgBIAEoCRIMCgRyb2xlGAIgASgJEhEKCW5hbWVzcGFjZRgDIAEoCRINCgVsYWJlbBgEIAEoCRIrCgdjcmVhdGVkGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIrCgdleHBpcmVzGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIrCgdyZXZva2VkGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBInCgVzY29wZRgIIAEoCzITLndlaXIudjEuVG9rZW5TY29wZUgAiAEBQggKBl9zY29wZSKDAQoKVG9rZW5TY29wZRIPCgdwdWJsaXNoGAEgAygJEgwKBHJlYWQYAiADKAkSDAoEY2FsbBgDIAMoCRImCgd3ZWJob29rGAQgASgLMhUud2Vpci52MS5Ub2tlbldlYmhvb2sSIAoEb2lkYxgFIAEoCzISLndlaXIudjEuVG9rZW5PSURDIi0KDFRva2VuV2ViaG9vaxINCgVzdHlsZRgBIAEoCRIOCgZzZWNyZXQYAiABKAkijAEKCVRva2VuT0lEQxIOCgZpc3N1ZXIYASABKAkSEAoIYXVkaWVuY2UYAiABKAkSLgoGY2xhaW1zGAMgAygLMh4ud2Vpci52MS5Ub2tlbk9JREMuQ2xhaW1zRW50cnkaLQoLQ2xhaW1zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJ4ChJDcmVhdGVUb2tlblJlcXVlc3QSDAoEcm9sZRgBIAEoCRIRCgluYW1lc3BhY2UYAiABKAkSDgoGdHRsX21zGAMgASgDEg0KBWxhYmVsGAQgASgJEiIKBXNjb3BlGAUgASgLMhMud2Vpci52MS5Ub2tlblNjb3BlIkQKE0NyZWF0ZVRva2VuUmVzcG9uc2USHQoFdG9rZW4YASABKAsyDi53ZWlyLnYxLlRva2VuEg4KBmJlYXJlchgCIAEoCSITChFMaXN0VG9rZW5zUmVxdWVzdCI0ChJMaXN0VG9rZW5zUmVzcG9uc2USHgoGdG9rZW5zGAEgAygLMg4ud2Vpci52MS5Ub2tlbiIgChJSZXZva2VUb2tlblJlcXVlc3QSCgoCaWQYASABKAkiNAoTUmV2b2tlVG9rZW5SZXNwb25zZRIdCgV0b2tlbhgBIAEoCzIOLndlaXIudjEuVG9rZW4y7gEKDFRva2VuU2VydmljZRJICgtDcmVhdGVUb2tlbhIbLndlaXIudjEuQ3JlYXRlVG9rZW5SZXF1ZXN0Ghwud2Vpci52MS5DcmVhdGVUb2tlblJlc3BvbnNlEkoKCkxpc3RUb2tlbnMSGi53ZWlyLnYxLkxpc3RUb2tlbnNSZXF1ZXN0Ghsud2Vpci52MS5MaXN0VG9rZW5zUmVzcG9uc2UiA5ACARJICgtSZXZva2VUb2tlbhIbLndlaXIudjEuUmV2b2tlVG9rZW5SZXF1ZXN0Ghwud2Vpci52MS5SZXZva2VUb2tlblJlc3BvbnNlQjhaNmdpdGh1Yi5jb20vd2VpcnN0cmVhbS93ZWlyL3BsYXRmb3JtL2FwaS93ZWlyL3YxO3dlaXJ2MWIGcHJvdG8z", [file_google_protobuf_timestamp]);
 
 /**
  * Token describes a token without its secret.
@@ -26,7 +26,7 @@ export type Token = Message<"weir.v1.Token"> & {
   id: string;
 
   /**
-   * admin, deploy, read or worker.
+   * admin, deploy, read, app or worker.
    *
    * @generated from field: string role = 2;
    */
@@ -62,6 +62,13 @@ export type Token = Message<"weir.v1.Token"> & {
    * @generated from field: google.protobuf.Timestamp revoked = 7;
    */
   revoked?: Timestamp | undefined;
+
+  /**
+   * Set for the app role.
+   *
+   * @generated from field: optional weir.v1.TokenScope scope = 8;
+   */
+  scope?: TokenScope | undefined;
 };
 
 /**
@@ -70,6 +77,110 @@ export type Token = Message<"weir.v1.Token"> & {
  */
 export const TokenSchema: GenMessage<Token> = /*@__PURE__*/
   messageDesc(file_weir_v1_token, 0);
+
+/**
+ * TokenScope lists everything that an application token can do.
+ *
+ * @generated from message weir.v1.TokenScope
+ */
+export type TokenScope = Message<"weir.v1.TokenScope"> & {
+  /**
+   * Topics.
+   *
+   * @generated from field: repeated string publish = 1;
+   */
+  publish: string[];
+
+  /**
+   * Materialized views, for lookups and subscriptions.
+   *
+   * @generated from field: repeated string read = 2;
+   */
+  read: string[];
+
+  /**
+   * Function types, in the form namespace/name.
+   *
+   * @generated from field: repeated string call = 3;
+   */
+  call: string[];
+
+  /**
+   * @generated from field: weir.v1.TokenWebhook webhook = 4;
+   */
+  webhook?: TokenWebhook | undefined;
+
+  /**
+   * @generated from field: weir.v1.TokenOIDC oidc = 5;
+   */
+  oidc?: TokenOIDC | undefined;
+};
+
+/**
+ * Describes the message weir.v1.TokenScope.
+ * Use `create(TokenScopeSchema)` to create a new message.
+ */
+export const TokenScopeSchema: GenMessage<TokenScope> = /*@__PURE__*/
+  messageDesc(file_weir_v1_token, 1);
+
+/**
+ * TokenWebhook lets signed requests to /v1/webhooks/ID publish to the token's only topic.
+ *
+ * @generated from message weir.v1.TokenWebhook
+ */
+export type TokenWebhook = Message<"weir.v1.TokenWebhook"> & {
+  /**
+   * standard, github or stripe.
+   *
+   * @generated from field: string style = 1;
+   */
+  style: string;
+
+  /**
+   * The name of a secret in the token's namespace.
+   *
+   * @generated from field: string secret = 2;
+   */
+  secret: string;
+};
+
+/**
+ * Describes the message weir.v1.TokenWebhook.
+ * Use `create(TokenWebhookSchema)` to create a new message.
+ */
+export const TokenWebhookSchema: GenMessage<TokenWebhook> = /*@__PURE__*/
+  messageDesc(file_weir_v1_token, 2);
+
+/**
+ * TokenOIDC lets users exchange an ID token for a session token at /v1/sessions/oidc/ID.
+ *
+ * @generated from message weir.v1.TokenOIDC
+ */
+export type TokenOIDC = Message<"weir.v1.TokenOIDC"> & {
+  /**
+   * @generated from field: string issuer = 1;
+   */
+  issuer: string;
+
+  /**
+   * @generated from field: string audience = 2;
+   */
+  audience: string;
+
+  /**
+   * Claim names by key column.
+   *
+   * @generated from field: map<string, string> claims = 3;
+   */
+  claims: { [key: string]: string };
+};
+
+/**
+ * Describes the message weir.v1.TokenOIDC.
+ * Use `create(TokenOIDCSchema)` to create a new message.
+ */
+export const TokenOIDCSchema: GenMessage<TokenOIDC> = /*@__PURE__*/
+  messageDesc(file_weir_v1_token, 3);
 
 /**
  * @generated from message weir.v1.CreateTokenRequest
@@ -100,6 +211,13 @@ export type CreateTokenRequest = Message<"weir.v1.CreateTokenRequest"> & {
    * @generated from field: string label = 4;
    */
   label: string;
+
+  /**
+   * Required for the app role, for which an empty namespace means the default one.
+   *
+   * @generated from field: weir.v1.TokenScope scope = 5;
+   */
+  scope?: TokenScope | undefined;
 };
 
 /**
@@ -107,7 +225,7 @@ export type CreateTokenRequest = Message<"weir.v1.CreateTokenRequest"> & {
  * Use `create(CreateTokenRequestSchema)` to create a new message.
  */
 export const CreateTokenRequestSchema: GenMessage<CreateTokenRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_token, 1);
+  messageDesc(file_weir_v1_token, 4);
 
 /**
  * @generated from message weir.v1.CreateTokenResponse
@@ -131,7 +249,7 @@ export type CreateTokenResponse = Message<"weir.v1.CreateTokenResponse"> & {
  * Use `create(CreateTokenResponseSchema)` to create a new message.
  */
 export const CreateTokenResponseSchema: GenMessage<CreateTokenResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_token, 2);
+  messageDesc(file_weir_v1_token, 5);
 
 /**
  * @generated from message weir.v1.ListTokensRequest
@@ -144,7 +262,7 @@ export type ListTokensRequest = Message<"weir.v1.ListTokensRequest"> & {
  * Use `create(ListTokensRequestSchema)` to create a new message.
  */
 export const ListTokensRequestSchema: GenMessage<ListTokensRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_token, 3);
+  messageDesc(file_weir_v1_token, 6);
 
 /**
  * @generated from message weir.v1.ListTokensResponse
@@ -163,7 +281,7 @@ export type ListTokensResponse = Message<"weir.v1.ListTokensResponse"> & {
  * Use `create(ListTokensResponseSchema)` to create a new message.
  */
 export const ListTokensResponseSchema: GenMessage<ListTokensResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_token, 4);
+  messageDesc(file_weir_v1_token, 7);
 
 /**
  * @generated from message weir.v1.RevokeTokenRequest
@@ -180,7 +298,7 @@ export type RevokeTokenRequest = Message<"weir.v1.RevokeTokenRequest"> & {
  * Use `create(RevokeTokenRequestSchema)` to create a new message.
  */
 export const RevokeTokenRequestSchema: GenMessage<RevokeTokenRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_token, 5);
+  messageDesc(file_weir_v1_token, 8);
 
 /**
  * @generated from message weir.v1.RevokeTokenResponse
@@ -197,7 +315,7 @@ export type RevokeTokenResponse = Message<"weir.v1.RevokeTokenResponse"> & {
  * Use `create(RevokeTokenResponseSchema)` to create a new message.
  */
 export const RevokeTokenResponseSchema: GenMessage<RevokeTokenResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_token, 6);
+  messageDesc(file_weir_v1_token, 9);
 
 /**
  * TokenService creates and revokes the tokens that clients send in the header "Authorization: Bearer TOKEN". A
