@@ -150,7 +150,7 @@ func (c *Core) trigger(j *job, kind CheckpointKind) {
 }
 
 func (c *Core) begin(j *job, id uint64, kind CheckpointKind, over uint64) {
-	j.triggered, j.asked = c.now, false
+	j.triggered, j.asked, j.follows = c.now, false, false
 	j.current = &checkpoint{
 		id: id, attempt: j.p.Job.Attempt, kind: kind, revision: over, began: c.now, alive: c.now, moved: j.moved(),
 		workers: j.workers, parts: make(map[uint64]Part), holding: make(map[uint64]Holding),

@@ -176,6 +176,10 @@ func (c *Core) handle(in Event) {
 		c.report(e.UID, e.Attempt, func(j *job) { j.published[e.Worker] = max(j.published[e.Worker], e.ID) })
 	case Called:
 		c.report(e.UID, e.Attempt, func(j *job) { j.rest.called(e) })
+	case ViewsChanged:
+		if j := c.jobs[e.UID]; j != nil {
+			j.follows = true
+		}
 	case CheckpointRequested:
 		c.request(e.UID, func(j *job) { j.asked = true })
 	case InterruptRequested:

@@ -29,6 +29,9 @@ const (
 	maxPacedCPUs = 8
 	// inFlightPerCPU bounds the average number of checkpoints in flight. It applies if other work takes the CPUs or the disk.
 	inFlightPerCPU = 2
+	// followerSpeedup shortens the interval after a commit of a job's input views. Those commits are already paced, and the
+	// waits of a stack of views would add up.
+	followerSpeedup = 4
 	// busyFor is how long a job counts as busy after a request.
 	busyFor = 2 * second
 	// publishDelay is how long a publication waits for the next commit, whose Raft entry it can share.
@@ -52,6 +55,7 @@ type demand struct {
 	// requested and urgent are the lowest checkpoint IDs that satisfy the newest requests; 0: there was none.
 	requested, urgent uint64
 	requestedAt       int64
+	follows           bool // the next checkpoint contains a commit of another pipeline
 	// costs are the highest that a worker reported for each of the last checkpoints. Workers measure elapsed time, which
 	// includes every stall of the process or the disk, so the lowest one is the estimate of the CPU time.
 	costs       [3]int64
@@ -128,6 +132,9 @@ func (c *Core) pacedInterval(j *job) int64 {
 	busy := max(c.busy, 1)
 	percent := min(busy*jobPercent, 2*jobPercent-jobPercent*min(busy, manyJobs)/manyJobs)
 	paced := busy * max(cpuTime*100/percent, slices.Min(j.durations[:])/inFlightPerCPU) / c.cpus
+	if j.follows {
+		paced /= followerSpeedup
+	}
 	if paced >= preciseBelow {
 		// Jobs that read the same input would otherwise stay in step, and wait for each other at every checkpoint.
 		paced = min(paced, c.interval)

@@ -204,6 +204,9 @@ type Called struct {
 	Deferrable bool
 }
 
+// ViewsChanged reports that a job is about to receive a commit of the views that it reads.
+type ViewsChanged struct{ UID string }
+
 // CheckpointRequested asks for a checkpoint now, also when nothing moved.
 type CheckpointRequested struct{ UID string }
 
@@ -248,6 +251,7 @@ func (OutputPublished) event()     {}
 func (Proposed) event()            {}
 func (Called) event()              {}
 func (CheckpointRequested) event() {}
+func (ViewsChanged) event()        {}
 func (InterruptRequested) event()  {}
 func (SavepointRequested) event()  {}
 func (SavepointWritten) event()    {}

@@ -216,6 +216,7 @@ func (d *dependent) move(ctx context.Context, to cut, atBounds bool) error {
 	}
 	if changed {
 		d.tracker.receiving(d.member, start)
+		d.options.Feeding(d.uid)
 	}
 	defer d.release()
 	d.release = d.leases.hold(ctx, owners)

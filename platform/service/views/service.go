@@ -54,6 +54,8 @@ type Options struct {
 	Conn         *nats.Conn
 	// Hurry wakes a sleeping pipeline, or requests a checkpoint of a running one.
 	Hurry func(p *catalog.Pipeline)
+	// Feeding is called before a pipeline receives changes of its input views.
+	Feeding func(uid string)
 	// AskLeader calls ServeHold on the leader, and keeps the call open until ctx ends. It is nil on a single node.
 	AskLeader func(ctx context.Context, r *weirv1.HoldViewsRequest) (*weirv1.HoldViewsResponse, error)
 	// LocalReads means that subscriptions are also served while another controller leads.
