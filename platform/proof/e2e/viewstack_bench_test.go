@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// applyLayers applies a stack of views over the topic changes, and subscribes to its top. generated is the number of further
+// applyLayers applies a stack of pipelines over the topic changes, and subscribes to its top. generated is the number of further
 // rows in the lowest view, layer1.
 func applyLayers(b *testing.B, w *world, layers, generated int) *capture {
 	if _, err := w.client.CreateTopic(b.Context(), "changes", 1, 0); err != nil {
@@ -20,9 +20,11 @@ func applyLayers(b *testing.B, w *world, layers, generated int) *capture {
 		if _, err := w.client.Apply(b.Context(), fmt.Sprintf("SET 'pipeline.name' = 'layer%d'; %s", i, script)); err != nil {
 			b.Fatal(err)
 		}
-		script = fmt.Sprintf("CREATE MATERIALIZED VIEW layer%d AS SELECT k, SUM(v) AS v FROM layer%d GROUP BY k;", i+1, i)
+		if script = ""; i+1 < layers {
+			script = fmt.Sprintf("CREATE MATERIALIZED VIEW layer%d AS SELECT k, SUM(v) AS v FROM layer%d GROUP BY k;", i+1, i)
+		}
 	}
-	c := subscribeToTotals(b, w, fmt.Sprintf("SET 'pipeline.name' = 'top'; CREATE MATERIALIZED VIEW totals AS SELECT COUNT(*) AS n, COALESCE(SUM(v), 0) AS total FROM layer%d;", layers-1))
+	c := subscribeToTotals(b, w, fmt.Sprintf("SET 'pipeline.name' = 'top'; %s CREATE MATERIALIZED VIEW totals AS SELECT COUNT(*) AS n, COALESCE(SUM(v), 0) AS total FROM layer%d;", script, max(layers-1, 1)))
 	for r := range c.results {
 		if r.rows == generated {
 			break
@@ -51,11 +53,11 @@ func BenchmarkViewLayers(b *testing.B) {
 }
 
 // BenchmarkViewOnLargeView measures the time until a new view of a view with 10 million rows is complete, and the latency of
-// an existing reader of that view in the meantime.
+// the large view's pipeline in the meantime.
 func BenchmarkViewOnLargeView(b *testing.B) {
 	const rows = 10_000_000
 	w := benchWorld(b)
-	c := applyLayers(b, w, 2, rows)
+	c := applyLayers(b, w, 1, rows)
 	var complete atomic.Bool
 	b.ResetTimer()
 	go func() {

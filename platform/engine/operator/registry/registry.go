@@ -341,7 +341,7 @@ var descriptors = []Descriptor{
 		Config: reflect.TypeFor[view.IndexConfig](), label: template("index {name}"), bound: always(ByInput),
 	},
 	{
-		Kind: view.MirrorKind, Description: "Stores a copy of another pipeline's view, and emits its changes",
+		Kind: view.MirrorKind, Description: "Stores a copy of another pipeline's view, and emits its changes", Paged: true,
 		facts:  deterministic,
 		Origin: SQL, Plan: native.Typed(view.PlanMirror), New: plain(view.NewMirror), Level: catalog.LevelViewSources,
 		Config: reflect.TypeFor[view.MirrorConfig](), label: template("copy of a view"), bound: always(ByInput),

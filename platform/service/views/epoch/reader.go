@@ -111,7 +111,7 @@ func (r *Reader[C]) Next() Cut[C] {
 	return r.last
 }
 
-// queue returns the reader's own epochs and those that wait for its pipeline, oldest first.
+// queue returns the reader's own epochs and the epochs that wait for its pipeline, oldest first.
 func (r *Reader[C]) queue() []*epoch[C] {
 	for _, e := range slices.Clone(r.set.open[r.pipeline]) {
 		if !e.has(r.pipeline) && !r.canServe(e) {
