@@ -123,7 +123,7 @@ func TestLimitWithoutOrderEndsTheScan(t *testing.T) {
 		"SELECT * FROM v OFFSET 5 ROWS":                        0,
 	} {
 		var got int64
-		if l := narrowed(t, false, "id", sql).limit; l != nil {
+		if l := narrowed(t, false, "id", sql).limit; l != nil && len(l.order) == 0 { // only an index serves an order
 			got = l.rows
 		}
 		if got != want {

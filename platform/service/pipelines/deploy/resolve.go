@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/legacy"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/topics"
@@ -101,7 +102,7 @@ func (s *Service) resolve(ctx context.Context, namespace, text, savepoint string
 // resolveRequest is like resolve, but also applies the flags of a request.
 func (s *Service) resolveRequest(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*definition, error) {
 	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), r.GetFromSavepoint(), r.GetReplan())
-	if err == nil && r.GetReplan() && r.GetBackfill() && len(sparseViews(d.oldGraph)) > 0 {
+	if err == nil && r.GetReplan() && r.GetBackfill() && len(legacy.SparseViews(d.oldGraph)) > 0 {
 		d.submission.backfill = true
 		d, err = s.define(ctx, d.submission)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/legacy"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
@@ -88,7 +89,7 @@ func (s *Service) compileSubmission(ctx context.Context, in submission) (_ *pipe
 		}
 	}
 	version := s.planVersion(in, running)
-	sparse := sparseViews(running)
+	sparse := frontend.SparseViews(legacy.SparseViews(running))
 	if in.backfill && in.replan {
 		sparse = nil
 	}
@@ -111,7 +112,7 @@ func (s *Service) compileRevision(ctx context.Context, namespace string, text []
 		stored.Namespace.Value = namespace
 		return stored, nil
 	}
-	file, err := s.compile(ctx, namespace, sparseViews(g).Parse, text, s.planVersion(submission{}, g))
+	file, err := s.compile(ctx, namespace, frontend.SparseViews(legacy.SparseViews(g)).Parse, text, s.planVersion(submission{}, g))
 	if err != nil {
 		return nil, err
 	}

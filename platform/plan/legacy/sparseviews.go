@@ -1,17 +1,16 @@
-package deploy
+package legacy
 
 import (
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
-	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// sparseViews returns the views of a graph, which can be nil, whose global aggregate has no row while its input is empty.
+// SparseViews returns the views of a graph, which can be nil, whose global aggregate has no row while its input is empty.
 // They stay that way, because an aggregate with such a row cannot continue from their state.
-func sparseViews(g *jobgraph.Graph) (names frontend.SparseViews) {
+func SparseViews(g *jobgraph.Graph) (names []string) {
 	if g == nil {
 		return nil
 	}
