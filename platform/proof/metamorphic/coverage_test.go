@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
+	"github.com/weirstream/weir/platform/proof/metamorphic/scenario"
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
@@ -38,5 +39,32 @@ func checkCoverage(t *testing.T, reached map[string]int) {
 	}
 	if empty, all := reached["empty result"], reached["result"]; empty*5 >= all {
 		t.Errorf("%d of %d results are empty, want fewer than a fifth", empty, all)
+	}
+}
+
+// runMissingFunctions runs further cases that call the functions that the search has missed. Each new function changes
+// which cases call the others.
+func runMissingFunctions(t *testing.T, reached map[string]int) {
+	const maxSeeds = 3000
+	missing := map[string]bool{}
+	for _, f := range expr.Functions() {
+		if reached[f.Name] == 0 {
+			missing[f.Name] = true
+		}
+	}
+	for seed := uint64(0); len(missing) > 0 && seed < maxSeeds; seed++ {
+		c, wanted := scenario.Generate(seed, scenario.Worker, functions()), false
+		if describe(c, func(feature string) { wanted = wanted || missing[feature] }); !wanted {
+			continue
+		}
+		if f := runOnWorker(t, c, func(string) {}); f == nil {
+			describe(c, func(feature string) {
+				reached[feature]++
+				delete(missing, feature)
+			})
+		} else if f != knownFault && f != unsupported {
+			report(t, scenario.Worker, c, f, runOnWorker)
+			return
+		}
 	}
 }

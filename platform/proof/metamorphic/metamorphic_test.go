@@ -163,6 +163,7 @@ func summary(c *scenario.Case) string {
 func TestPipelinesOnAWorker(t *testing.T) {
 	reached := search(t, scenario.Worker, testseed.Size(260, 450), 2, runOnWorker)
 	if logCheckpoints(t, reached); !t.Failed() && *caseCount == 0 {
+		runMissingFunctions(t, reached)
 		checkCoverage(t, reached)
 	}
 }
