@@ -70,7 +70,7 @@ func TestViewsAreCorrectThroughKillsAndRescaling(t *testing.T) {
 				records = append(records, &weirv1.Record{Value: fmt.Appendf(nil, `{"city":%q,"amount":%s}`, city, shown)})
 			}
 			w.publish(t, "sales", records)
-			if rows := w.ask(t, "SELECT a.n = b.n FROM (SELECT SUM(n) AS n FROM revenue) a, overall b"); len(rows) > 0 && rows[0] != "[true]" {
+			if rows := w.ask(t, "SELECT a.n = b.n FROM (SELECT COALESCE(SUM(n), 0) AS n FROM revenue) a, overall b"); len(rows) > 0 && rows[0] != "[true]" {
 				t.Errorf("the views are of different moments: %v", rows)
 			}
 		}
