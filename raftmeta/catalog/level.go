@@ -104,6 +104,8 @@ const (
 	LevelResync
 	// LevelViewApplications is for aligned view sources, indexes and freshness of views, persistent definitions and scoped tokens.
 	LevelViewApplications
+	// LevelNATSStreams is for tiered topics, the options for existing streams and buckets, remote functions over gRPC, and Kerberos.
+	LevelNATSStreams
 
 	afterHighest
 )
@@ -165,6 +167,7 @@ var brings = [afterHighest]string{
 	LevelWorkflowRecovery: "workflows that pause when they fail, moved struct members in state, and wait_for_checkpoint on sinks and remote functions",
 	LevelResync:           "resyncs, mirrors, and backfills of failed CDC pipelines",
 	LevelViewApplications: "views on views, indexes, materialized tables, persistent definitions and scoped tokens",
+	LevelNATSStreams:      "tiered topics, options for existing NATS streams and buckets, remote functions over gRPC, and Kerberos",
 }
 
 // LevelFeatures describes the features that a level enables.
