@@ -1,5 +1,5 @@
-// Package push sends the metrics of /metrics to OpenTelemetry collectors, StatsD, Datadog, Graphite
-// and the log.
+// Package push sends the metrics of /metrics to OpenTelemetry collectors, StatsD, Datadog, Graphite,
+// Ganglia and the log.
 //
 // An unavailable target affects only its own data: each export has its own timeout, and nothing is
 // queued. Counters are sent with their current value, so no count is lost.
@@ -58,13 +58,13 @@ func open(address string, o *Options) (target, error) {
 	if err != nil {
 		return nil, fmt.Errorf("invalid metrics target %q: %w", address, err)
 	}
-	port := map[string]string{"otlp+http": otlp.Port, "otlp+https": otlp.Port, "statsd": "8125", "datadog": "8125", "graphite": "2003"}[u.Scheme]
+	port := map[string]string{"otlp+http": otlp.Port, "otlp+https": otlp.Port, "statsd": "8125", "datadog": "8125", "graphite": "2003", "ganglia": "8649"}[u.Scheme]
 	switch {
 	case u.Scheme == "log":
 		return &journal{log: o.Log}, nil
 	case port == "":
-		return nil, fmt.Errorf("invalid metrics target %q; use log:, otlp+http://HOST:4318, otlp+https://…, statsd://HOST:8125, datadog://HOST:8125 "+
-			"or graphite://HOST:2003", address)
+		return nil, fmt.Errorf("invalid metrics target %q; use log:, otlp+http://HOST:4318, otlp+https://…, statsd://HOST:8125, datadog://HOST:8125, "+
+			"ganglia://HOST:8649 or graphite://HOST:2003", address)
 	case u.Hostname() == "":
 		return nil, fmt.Errorf("metrics target %q has no host; use %s://HOST:%s", address, u.Scheme, port)
 	}
@@ -77,6 +77,8 @@ func open(address string, o *Options) (target, error) {
 		return &lines{network: "udp", address: host, write: statsd, counts: map[string]float64{}}, nil
 	case "datadog":
 		return &lines{network: "udp", address: host, write: datadog, counts: map[string]float64{}}, nil
+	case "ganglia":
+		return &ganglia{address: host, prefix: u.Query().Get("prefix"), every: o.Every}, nil
 	case "graphite":
 		return &lines{network: "tcp", address: host, write: graphite}, nil
 	}
