@@ -56,6 +56,12 @@ func (r *reader) remote(n *yaml.Node) pipelinespec.Remote {
 		"write_timeout":       func(n *yaml.Node) { out.WriteTimeout = r.duration(n) },
 		"read_timeout":        func(n *yaml.Node) { out.ReadTimeout = r.duration(n) },
 		"h2c":                 func(n *yaml.Node) { out.H2C = r.flag(n) },
+		"protocol": func(n *yaml.Node) {
+			protocol := r.text(n).Value
+			if out.GRPC = protocol == "grpc"; !out.GRPC && protocol != "http" {
+				r.add(n, "invalid protocol in a remote entry", "use http or grpc")
+			}
+		},
 		"tls": func(n *yaml.Node) {
 			r.fields(n, "tls", table{
 				"ca_file":     func(n *yaml.Node) { out.TLS.CAFile = r.text(n) },
@@ -75,6 +81,8 @@ func (r *reader) remote(n *yaml.Node) pipelinespec.Remote {
 		if out.URL.Value+out.Module.Value != "" || out.ConnectTimeout != 0 || out.H2C || out.TLS != (pipelinespec.ClientTLS{}) {
 			r.add(n, "url, module, connect_timeout, h2c and tls cannot be combined with 'endpoint' in a remote entry", "configure the connection in the endpoint")
 		}
+	case out.GRPC && out.Module.Value != "":
+		r.add(n, "protocol cannot be combined with 'module' in a remote entry", "remove protocol, or replace module with url")
 	case out.Path.Value != "":
 		r.add(n, "the 'path' field of a remote entry requires the 'endpoint' field", "include the path in the url")
 	case out.URL.Value == "" && out.Module.Value == "":

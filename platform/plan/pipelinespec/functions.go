@@ -44,6 +44,7 @@ type Remote struct {
 	Path     Text `json:"Path,omitzero"`
 	// WaitForCheckpoint delays each HTTP request until a checkpoint has stored its batch.
 	WaitForCheckpoint bool `json:"WaitForCheckpoint,omitzero"`
+	GRPC              bool `json:"GRPC,omitzero"`
 }
 
 // ClientTLS holds the TLS settings of a client, including the paths of its certificate files.

@@ -267,8 +267,8 @@ func (a *application) endpointOf(r *pipelinespec.Remote) endpoint.Config {
 		named = &endpoint.Named{Name: name, Path: r.Path.Value, Config: a.remoteEndpoints[name]}
 	}
 	return endpoint.Config{
-		Named: named,
-		URL:   r.URL.Value, CallTimeoutMs: r.CallTimeout.Milliseconds(), ConnectMs: r.ConnectTimeout.Milliseconds(),
+		Named: named, GRPC: r.GRPC,
+		URL: r.URL.Value, CallTimeoutMs: r.CallTimeout.Milliseconds(), ConnectMs: r.ConnectTimeout.Milliseconds(),
 		WriteMs: r.WriteTimeout.Milliseconds(), ReadMs: r.ReadTimeout.Milliseconds(), Insecure: r.TLS.Insecure,
 		CAFile: r.TLS.CAFile.Value, CertFile: r.TLS.CertFile.Value, KeyFile: r.TLS.KeyFile.Value, ServerName: r.TLS.ServerName.Value, H2C: r.H2C,
 	}

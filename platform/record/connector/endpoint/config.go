@@ -52,6 +52,8 @@ type Config struct {
 	SendUncommitted bool `json:"send_uncommitted,omitempty"`
 	// Operators is the number of operators that share Concurrency and RateLimit.
 	Operators int `json:"operators,omitempty"`
+	// HTTP2 selects HTTP/2 even without TLS, as gRPC requires.
+	HTTP2 bool `json:"-"`
 }
 
 // MapStrings returns a copy in which f has replaced each string that can refer to a secret.

@@ -74,6 +74,9 @@ func (c *connection) open(config Config, env Env, concurrency int) (err error) {
 		// Requests share an HTTP/2 connection, so their timeouts do not close one whose peer has disappeared.
 		HTTP2: &http.HTTP2Config{SendPingTimeout: 15 * time.Second},
 	}
+	if config.HTTP2 {
+		transport.Protocols = OnlyHTTP2()
+	}
 	c.http = WithoutRedirects(transport)
 	if c.config.OAuth != (OAuth{}) {
 		c.tokens, err = c.config.tokenSource(env)
@@ -81,6 +84,17 @@ func (c *connection) open(config Config, env Env, concurrency int) (err error) {
 	}
 	return err
 }
+
+// OnlyHTTP2 returns the protocols of a transport that uses HTTP/2 with and without TLS.
+func OnlyHTTP2() *http.Protocols {
+	p := new(http.Protocols)
+	p.SetUnencryptedHTTP2(true)
+	p.SetHTTP2(true)
+	return p
+}
+
+// Redact removes the endpoint's secrets from text.
+func (c *Client) Redact(text string) string { return c.current.Load().redact(text) }
 
 // rotation keeps a client's connection up to date.
 type rotation struct {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"strings"
 	"sync"
 	"time"
 
@@ -21,7 +22,10 @@ import (
 func (e *Endpoint) Call(ctx context.Context, function, key string, request []byte) (reply []byte, err error) {
 	budget, cancel := context.WithTimeout(ctx, e.call)
 	defer cancel()
-	target := e.url.target(function)
+	target, attempt := e.url.target(function), e.attempt
+	if e.grpc {
+		target, attempt = strings.TrimSuffix(target, "/")+grpcMethod, e.attemptGRPC
+	}
 	var failed *Error
 	// An attempt must start before the call's timeout, not at it.
 	policy := httpendpoint.RetryPolicy{FirstBackoff: FirstBackoff, MaxBackoff: MaxBackoff, Timeout: e.call - time.Nanosecond}
@@ -29,7 +33,7 @@ func (e *Endpoint) Call(ctx context.Context, function, key string, request []byt
 		policy.OnRetry = func() { e.Failed(function, failed) }
 	}
 	_, err = policy.Run(ctx, func(a httpendpoint.Attempt) (v httpendpoint.Verdict, _ error) {
-		if reply, failed, v.RetryAfter = e.attempt(budget, target, key, request); failed == nil {
+		if reply, failed, v.RetryAfter = attempt(budget, target, key, request); failed == nil {
 			e.failures.Store(0)
 			return v, nil
 		}
@@ -62,12 +66,7 @@ func (e *Endpoint) attempt(budget context.Context, target, key string, request [
 	h.Set("Content-Type", "application/octet-stream")
 	h.Set("Accept", "application/octet-stream")
 	h.Set("User-Agent", "statefun")
-	if key != "" {
-		h.Set("Idempotency-Key", key)
-	}
-	if t := trace.From(budget); t.On() {
-		h.Set(trace.Header, t.String())
-	}
+	setCallHeaders(budget, h, key)
 	resp, err := e.client.Do(req)
 	if err != nil {
 		return nil, &Error{Cause: w.why(ctx, 0, err)}, 0
@@ -88,6 +87,15 @@ func (e *Endpoint) attempt(budget context.Context, target, key string, request [
 		return nil, failed, httpendpoint.RetryAfter(resp.Header.Get("Retry-After"))
 	}
 	return body, nil, 0
+}
+
+func setCallHeaders(ctx context.Context, h http.Header, key string) {
+	if key != "" {
+		h.Set("Idempotency-Key", key)
+	}
+	if t := trace.From(ctx); t.On() {
+		h.Set(trace.Header, t.String())
+	}
 }
 
 func statusError(resp *http.Response, body string) error {

@@ -61,6 +61,7 @@ type Config struct {
 	ServerName string `json:"server_name,omitempty"`
 	Insecure   bool   `json:"insecure_skip_verify,omitempty"` // whoever answers is believed
 	H2C        bool   `json:"h2c,omitempty"`                  // HTTP/2 without TLS, known beforehand
+	GRPC       bool   `json:"grpc,omitempty"`                 // call the service in wire/remote_function.proto
 	// Named replaces the URL and the connection settings.
 	Named *Named `json:"named,omitempty"`
 }
@@ -71,6 +72,7 @@ var ErrConfig = errors.New("invalid endpoint")
 // Endpoint makes calls. Any number of goroutines may.
 type Endpoint struct {
 	url    template
+	grpc   bool
 	client *http.Client
 	call   time.Duration
 	write  time.Duration
@@ -85,6 +87,9 @@ type Endpoint struct {
 
 // Check checks what can be checked without reading files.
 func (c Config) Check() error {
+	if err := c.checkGRPC(); err != nil {
+		return err
+	}
 	if c.Named != nil {
 		return c.Named.check()
 	}
@@ -140,10 +145,8 @@ func build(c Config, through dial) (*Endpoint, error) {
 			return conn, err
 		},
 	}
-	if c.H2C {
-		t.Protocols = new(http.Protocols)
-		t.Protocols.SetUnencryptedHTTP2(true)
-		t.Protocols.SetHTTP2(true)
+	if c.H2C || c.GRPC {
+		t.Protocols = httpendpoint.OnlyHTTP2()
 	}
 	return newEndpoint(c, url, t), nil
 }
@@ -151,7 +154,7 @@ func build(c Config, through dial) (*Endpoint, error) {
 func newEndpoint(c Config, url template, t http.RoundTripper) *Endpoint {
 	return &Endpoint{
 		url: url, call: limit(c.CallTimeoutMs, DefaultCallTimeout), write: limit(c.WriteMs, DefaultAttemptTimeout), read: limit(c.ReadMs, DefaultAttemptTimeout),
-		client: httpendpoint.WithoutRedirects(t),
+		client: httpendpoint.WithoutRedirects(t), grpc: c.GRPC,
 	}
 }
 

@@ -39,3 +39,10 @@ func NewNamed(c Config, transport http.RoundTripper) *Endpoint {
 	c.CallTimeoutMs, c.ReadMs = cmp.Or(c.CallTimeoutMs, named.RetryTimeoutMs), cmp.Or(c.ReadMs, named.TimeoutMs)
 	return newEndpoint(c, template{text: c.Named.URL()}, transport)
 }
+
+// NamedConfig returns the configuration of the transport for NewNamed.
+func (c Config) NamedConfig() httpendpoint.Config {
+	named := c.Named.Config
+	named.HTTP2 = c.GRPC
+	return named
+}

@@ -59,7 +59,7 @@ func openPlace(ctx *operator.Context, config Place, modules udf.Deps) (p *place,
 // openNamed connects to a named endpoint of the pipeline.
 func (p *place) openNamed(ctx *operator.Context, deps udf.Deps) error {
 	named, clients := p.config.Endpoint.Named, async.NewEndpoints(ctx, deps.Endpoints)
-	if err := clients.Open(named.Name, named.Config, ctx.Parallelism); err != nil {
+	if err := clients.Open(named.Name, p.config.Endpoint.NamedConfig(), ctx.Parallelism); err != nil {
 		clients.Close()
 		return err
 	}

@@ -67,6 +67,11 @@ func (c *Config) UsesNamedEndpoint() bool {
 	return slices.ContainsFunc(c.places(), func(p Place) bool { return p.Endpoint.Named != nil })
 }
 
+// UsesGRPC reports whether any functions are called over gRPC.
+func (c *Config) UsesGRPC() bool {
+	return slices.ContainsFunc(c.places(), func(p Place) bool { return p.Endpoint.GRPC })
+}
+
 // WaitsForCheckpoints reports whether any requests wait for checkpoints.
 func (c *Config) WaitsForCheckpoints() bool {
 	return slices.ContainsFunc(c.places(), func(p Place) bool { return p.WaitForCheckpoint })
