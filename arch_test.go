@@ -36,7 +36,7 @@ var rules = map[string][]string{
 var layers = []string{
 	"platform/api",
 
-	"platform/base/testseed", "platform/base/testport", "platform/base/backoff", "platform/base/cron", "platform/base/durable", "platform/base/diskspace", "platform/base/dirorigin", "platform/base/testparallel", "platform/base/duration", "platform/base/panics", "platform/base/otlp", "platform/base/trace", "platform/base/metrics", "platform/base/rpcretry", "platform/base/logbook", "platform/base/auth", "platform/base/failpoint", "platform/base/nearest", "platform/base/chunkstream", "platform/base/problem", "platform/base/stopwatch", "platform/base/upgrade", "platform/base/procstats", "platform/base/memory",
+	"platform/base/testseed", "platform/base/testport", "platform/base/backoff", "platform/base/cron", "platform/base/kerberos", "platform/base/durable", "platform/base/diskspace", "platform/base/dirorigin", "platform/base/testparallel", "platform/base/duration", "platform/base/panics", "platform/base/otlp", "platform/base/trace", "platform/base/metrics", "platform/base/rpcretry", "platform/base/logbook", "platform/base/auth", "platform/base/failpoint", "platform/base/nearest", "platform/base/chunkstream", "platform/base/problem", "platform/base/stopwatch", "platform/base/upgrade", "platform/base/procstats", "platform/base/memory",
 
 	"platform/store/blob", "platform/store/objects", "platform/store/natslimits", "platform/store/jsdomain", "platform/store/state", "platform/store/snapshot", "platform/store/lsm", "platform/store/state/disk", "platform/store/state/auto", "platform/store/state/backends", "platform/store/state/lazy", "platform/store/modules", "platform/store/embednats", "platform/store/checkpointlog",
 
@@ -55,7 +55,7 @@ var layers = []string{
 	"platform/server", "platform/access/demo", "platform/access/nexmark", // which start a server, as a person would
 	"platform/program", "platform/cmd",
 
-	"platform/store/blob/hdfs/hdfstest", // it starts its server with connectortest
+	"platform/base/kerberos/kdctest", "platform/store/blob/hdfs/hdfstest", // they start their servers with connectortest
 	"platform/proof/metamorphic", "platform/proof/boundaries", "platform/proof/mirrortargets", "platform/proof/optionedits", "platform/proof/powercut", "platform/proof/sim", "platform/proof/sdktest", "platform/proof/e2e", "platform/proof/bench", "platform/proof/chaos", "platform/proof/compat",
 }
 
@@ -75,6 +75,7 @@ var owners = map[string]string{
 	"github.com/aws/aws-sdk-go-v2":        "platform/store/blob/awsconfig",
 	"github.com/Azure/azure-sdk-for-go":   "platform/store/blob/bucket",
 	"github.com/colinmarc/hdfs/v2":        "platform/store/blob/hdfs",
+	"github.com/jcmturner/gokrb5/v8":      "platform/base/kerberos",
 	"github.com/minio/minio-go/v7":        "platform/store/blob/bucket",
 	"github.com/twmb/franz-go":            "platform/record/connector/kafka",
 	"github.com/parquet-go/parquet-go":    "platform/record/format/parquet",

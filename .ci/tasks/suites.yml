@@ -92,6 +92,19 @@ tasks:
     cmds:
       - go test ./platform/access/provision ./platform/proof/e2e -p 1 -count 1 -run YARN
 
+  test:kerberos:
+    desc: Test Kafka, HDFS and YARN against a KDC, with expiring tickets (requires Java, Maven, krb5-kdc and krb5-admin-server)
+    env: {WEIR_TEST_KERBEROS: '1'}
+    cmds:
+      - go test ./platform/base/kerberos ./platform/record/connector/kafka ./platform/record/connector/file ./platform/access/provision
+        -p 1 -count 1 -run Kerberos
+
+  test:reporters:
+    desc: Test the Ganglia reporter and the JMX bridge (requires ganglia-monitor and a JDK)
+    env: {WEIR_TEST_REPORTERS: '1'}
+    cmds:
+      - go test ./platform/base/metrics/push -count 1 -run 'Ganglia|JMX'
+
   test:bootstrap:
     desc: 'Bootstrap the state of an aggregation and check every key: task test:bootstrap KEYS=10000000'
     env: {WEIR_TEST_SIZE: full}

@@ -3,11 +3,13 @@ package server
 import (
 	"net"
 	"net/url"
+	"os"
 	"strconv"
 	"strings"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/weirstream/weir/platform/base/kerberos"
 	"github.com/weirstream/weir/platform/record/connector/allowlist"
 )
 
@@ -20,10 +22,11 @@ func (s *process) protected() *allowlist.Protected {
 	if !s.authenticated() {
 		return nil
 	}
-	o := &s.options
+	o, identity := &s.options, kerberos.ProcessIdentity(os.Getenv)
 	paths := []string{
 		o.DataDir, s.blobDir(), o.SecretsKeyFile, o.FirstTokens, o.SignIn.SecretFile,
 		o.TLS.Cert, o.TLS.Key, o.NATSLogin.File, o.NATSLogin.Cert, o.NATSLogin.Key,
+		identity.KeytabFile, identity.CacheFile, kerberos.ConfigFile(os.Getenv),
 		"/proc", // exposes the environment and memory of this process
 	}
 	if dir, ok := strings.CutPrefix(s.about.BlobURL, folderScheme); ok {

@@ -16,6 +16,7 @@ import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.permission.FsPermission;
 import org.apache.hadoop.security.UserGroupInformation;
+import org.apache.hadoop.security.token.Token;
 import org.apache.hadoop.util.ShutdownHookManager;
 import org.apache.hadoop.yarn.api.protocolrecords.AllocateResponse;
 import org.apache.hadoop.yarn.api.records.*;
@@ -76,6 +77,7 @@ public final class ApplicationMaster {
   }
 
   private void submit(String name, String queue, String executable, String script) throws Exception {
+    Kerberos.logIn(conf);
     YarnClient yarn = YarnClient.createYarnClient();
     yarn.init(conf);
     yarn.start();
@@ -95,14 +97,15 @@ public final class ApplicationMaster {
     application.setUnmanagedAM(true);
     application.setAMContainerSpec(ContainerLaunchContext.newInstance(null, null, null, null, null, null));
     yarn.submitApplication(application);
-    while (yarn.getAMRMToken(id) == null) {
+    Token<?> token;
+    while ((token = Kerberos.masterToken(yarn, id)) == null) {
       ApplicationReport report = yarn.getApplicationReport(id);
       if (report.getFinalApplicationStatus() != FinalApplicationStatus.UNDEFINED) {
         throw new IOException(id + " was not accepted: " + report.getDiagnostics());
       }
       Thread.sleep(ACCEPT_POLL_MILLIS);
     }
-    UserGroupInformation.getCurrentUser().addToken(yarn.getAMRMToken(id));
+    UserGroupInformation.getCurrentUser().addToken(token);
     resourceManager.init(conf);
     resourceManager.start();
     Resource largest = resourceManager.registerApplicationMaster("", -1, "").getMaximumResourceCapability();
@@ -126,6 +129,7 @@ public final class ApplicationMaster {
   private void end(YarnClient yarn, ApplicationId id, FileSystem fs, Path staging) {
     ending = true;
     try {
+      Kerberos.renew();
       fs.delete(staging, true);
     } catch (IOException e) {
       System.err.println("failed to delete " + staging + ": " + e);
@@ -229,7 +233,8 @@ public final class ApplicationMaster {
     String host = container.getNodeId().getHost();
     String command = "/bin/sh worker.sh " + worker + " " + host + " ><LOG_DIR>/stdout 2><LOG_DIR>/stderr";
     try {
-      nodeManagers.startContainer(container, ContainerLaunchContext.newInstance(files, null, Collections.singletonList(command), null, null, null));
+      nodeManagers.startContainer(container,
+          ContainerLaunchContext.newInstance(files, null, Collections.singletonList(command), null, Kerberos.containerTokens(conf), null));
       System.err.println("started worker " + worker + " in " + container.getId() + " on " + host);
     } catch (Exception e) {
       System.err.println("failed to start " + container.getId() + " on " + host + ": " + e);

@@ -16,9 +16,11 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/kerberos"
 )
 
-//go:embed ApplicationMaster.java NodeExclusion.java
+//go:embed ApplicationMaster.java Kerberos.java NodeExclusion.java
 var masterSources embed.FS
 
 const (
@@ -141,13 +143,30 @@ func (y *YARN) send(ctx context.Context, command string) ([]string, error) {
 	return nil, fmt.Errorf("the application master has stopped: %w", cmp.Or(context.Cause(ctx), y.stopMaster(), io.EOF))
 }
 
-func (y *YARN) startMaster() (err error) {
+// kerberosProperties returns the JVM options that pass the identity of this process to Hadoop's client.
+func (y *YARN) kerberosProperties() (options []string, err error) {
+	if config := y.Getenv("KRB5_CONFIG"); config != "" {
+		options = append(options, "-Djava.security.krb5.conf="+config)
+	}
+	id := kerberos.ProcessIdentity(y.Getenv)
+	if id.KeytabFile == "" {
+		return options, nil
+	}
+	principal, err := id.KeytabPrincipal()
+	return append(options, "-Dweir.keytab="+id.KeytabFile, "-Dweir.principal="+principal), err
+}
+
+func (y *YARN) startMaster() error {
+	properties, err := y.kerberosProperties()
+	if err != nil {
+		return err
+	}
 	if err := os.WriteFile(y.scriptPath(), y.script(), 0o600); err != nil { // the master deletes it after the upload
 		return err
 	}
 	master := exec.Command(y.javaTool("java"), "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", y.classpath, "ApplicationMaster",
 		y.Name, y.Queue, strconv.Itoa(y.MemoryMiB), strconv.Itoa(y.Cores), y.Executable, y.scriptPath())
-	master.Stderr = y.Stderr
+	master.Args, master.Stderr = slices.Insert(master.Args, 1, properties...), y.Stderr
 	if y.commands, err = master.StdinPipe(); err != nil {
 		return err
 	}

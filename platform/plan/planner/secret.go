@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/base/auth/secrets"
-	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // qualify names secrets with their namespace, so that a graph needs no context.
@@ -29,7 +28,7 @@ func (l *logical) checkSecrets(at optionsAt, options map[string]any) {
 		text, ok := options[name].(string)
 		f, _ := at.spec.Field(name)
 		pos := at.option(name)
-		if ok && !secrets.HasRef(text) && f != nil && f.Type == connector.Secret {
+		if ok && !secrets.HasRef(text) && f != nil && f.IsSecret(text) {
 			l.problem(pos, "store the value with weir secret set NAME, and use ${secret:NAME}", "option %q is a secret and must not be stored in the pipeline file", name)
 		}
 		if !ok || !secrets.HasRef(text) {

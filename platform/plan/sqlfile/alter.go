@@ -257,7 +257,7 @@ func secret(c *connector.Connector, o syntax.Option) bool {
 	}
 	is := func(spec connector.Spec) bool {
 		f, _ := spec.Field(name)
-		return f != nil && f.Type == connector.Secret
+		return f != nil && f.IsSecret(o.Value)
 	}
 	return c != nil && (c.Source != nil && is(c.Source.Spec) || c.Sink != nil && is(c.Sink.Spec))
 }

@@ -167,7 +167,7 @@ func kafkaInstead(name string) string {
 		return "provide certificates in PEM format with ssl.truststore.certificates, ssl.keystore.certificate.chain and " +
 			"ssl.keystore.key, and the key as ${secret:NAME}; keytool -exportcert -rfc exports certificates from a keystore"
 	case strings.HasPrefix(name, "sasl."):
-		return "authenticate with sasl.mechanism PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512 and sasl.jaas.config"
+		return "authenticate with sasl.mechanism GSSAPI, PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512 and sasl.jaas.config"
 	}
 	return "remove the property, or list the supported options with: weir connector info kafka"
 }

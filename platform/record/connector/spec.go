@@ -58,6 +58,8 @@ type Field struct {
 	Choices  []Choice // of a text; nil: any
 	// Public is a text that shows in positions, names or status: no secret may stand in it.
 	Public bool
+	// AllowsLiteral reports whether a value of a Secret field contains no credentials. It can be nil.
+	AllowsLiteral func(value string) bool
 	// Role determines the effect of changing the option. If it depends on other options, this is the most significant one.
 	Role Role
 	// Exclusive is set if the option names an external resource that only one pipeline can use. A backfill omits it.
@@ -68,6 +70,11 @@ type Field struct {
 	Automatic func(Settings) bool
 	// Strict is set for a flag that strict mode enables. See ADR 159.
 	Strict bool
+}
+
+// IsSecret reports whether a value of the field must be stored in a secret.
+func (f *Field) IsSecret(value string) bool {
+	return f.Type == Secret && (f.AllowsLiteral == nil || !f.AllowsLiteral(value))
 }
 
 // Names returns all names of a field, starting with the documented one.

@@ -75,6 +75,7 @@ func (c *connectorConfig) level(isSource bool) int {
 		levelIf(connectors.Later(c.Connector), catalog.LevelConnectors),
 		levelIf(connectors.TellsChanges(c.Options, isSource), catalog.LevelChanges),
 		levelIf(connectors.HasSchema(c.Connector, isSource, c.Options), catalog.LevelFormats),
+		levelIf(connectors.UsesKerberos(c.Connector, c.Options), catalog.LevelNATSStreams),
 		levelIf(connectors.HasBuckets(c.Connector, c.Options), catalog.LevelBuckets),
 		levelIf(connectors.UsesAccessOptions(c.Connector, c.Options), catalog.LevelAccessOptions),
 		levelIf(strings.HasSuffix(c.Connector, mirror.Suffix) || c.Options["on_data_lost"] == string(connector.ResyncOnLoss), catalog.LevelResync),
@@ -113,7 +114,7 @@ func predictLevel(c *predict.Config) int {
 
 func remoteLevel(c *remote.Config) int {
 	return max(levelIf(c.UsesNamedEndpoint(), catalog.LevelWorkflows), levelIf(c.UsesAccessOptions(), catalog.LevelAccessOptions),
-		levelIf(c.WaitsForCheckpoints(), catalog.LevelWorkflowRecovery))
+		levelIf(c.WaitsForCheckpoints(), catalog.LevelWorkflowRecovery), levelIf(c.UsesGRPC(), catalog.LevelNATSStreams))
 }
 
 func aggregateCallsLevel(calls []aggfunc.Call) int {

@@ -19,6 +19,8 @@ func checkPlace(spec connector.Spec, v connector.Values) error {
 		}
 	}
 	switch {
+	case !inHDFS(path) && hasKerberosOptions(v):
+		return spec.Fault("path", "the Kerberos options require a path such as hdfs://NAMENODE/DIRECTORY/")
 	case inHDFS(path) && !reads && !strings.HasSuffix(path, "/"):
 		return spec.Fault("path", "an HDFS sink requires a directory; end the path with /")
 	case remote && name == "":
@@ -52,7 +54,7 @@ const maxLanes = 256
 // bucketOf opens the bucket that a path names, and returns the rest of the path. The bucket is nil if the path names none.
 func bucketOf(env connector.Env, v connector.Values) (Remote, string, error) {
 	if inHDFS(v.Text("path")) {
-		return openHDFS(env, v.Text("path"))
+		return openHDFS(env, v, v.Text("path"))
 	}
 	name, key, remote := bucketoptions.Split(v.Text("path"))
 	if key == Stdio && !remote { // the server's standard streams are files like any other

@@ -186,7 +186,7 @@ var sourceSpec = connector.Spec{
 		{Name: "in_order", Renamed: "ordered_names", Type: connector.Flag, Role: connector.RoleProgress, Doc: "Set this option for a watched directory if the names of new files always sort after the existing names, for " +
 			"example because they start with a timestamp. Weir then stores only the last name instead of 8 bytes per file, and lists a bucket starting from that name."},
 		{Name: "splits", Type: connector.Number, Role: connector.RoleTuning, Default: "1", Doc: "The number of tasks that can read a watched directory in parallel. If set to 1, files are read in name order."},
-	}, bucketoptions.Fields, formatoptions.ReadFields, []connector.Field{readExactStrings, formatoptions.ExactNumbersField, metadataField}),
+	}, bucketoptions.Fields, hdfsFields, formatoptions.ReadFields, []connector.Field{readExactStrings, formatoptions.ExactNumbersField, metadataField}),
 }
 
 var sinkSpec = connector.Spec{
@@ -208,7 +208,7 @@ var sinkSpec = connector.Spec{
 		{Name: "compression", Type: connector.Text, Role: connector.RoleTuning, Doc: "The compression codec for text files that are written to a directory. By default, files are not compressed.", Choices: []connector.Choice{{Name: string(Gzip)}, {Name: string(Zstd)}}},
 		{Name: "success_after", Renamed: "success_file_delay", Also: []string{"sink.partition-commit.delay"}, Type: connector.Duration, Role: connector.RoleTuning,
 			Doc: "How long the sink waits after the last row for a directory before it writes an empty _SUCCESS file to that directory. When the input ends, the sink writes this file to every directory. If this option is set, the sink runs as a single task. By default, no _SUCCESS files are written."},
-	}, bucketoptions.Fields, formatoptions.WriteFields, []connector.Field{writeExactStrings}),
+	}, bucketoptions.Fields, hdfsFields, formatoptions.WriteFields, []connector.Field{writeExactStrings}),
 }
 
 // checkTable rejects the options that do not apply to formats with an embedded schema.

@@ -3,6 +3,7 @@ package file
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
@@ -13,7 +14,7 @@ func pollerPlace(env connector.Env, v connector.Values) string {
 	if _, _, remote := bucketoptions.Split(v.Text("path")); v.Duration("watch") == 0 || !remote && !inHDFS(v.Text("path")) && !env.Alone {
 		return ""
 	}
-	return connector.PlaceOf(v, append([]connector.Field{{Name: "path"}}, bucketoptions.Fields...))
+	return connector.PlaceOf(v, slices.Concat([]connector.Field{{Name: "path"}}, bucketoptions.Fields, hdfsFields))
 }
 
 type lookout struct{ env connector.Env }

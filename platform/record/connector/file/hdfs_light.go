@@ -12,4 +12,6 @@ func checkHDFS(string) error {
 	return errors.New("HDFS is not available because this binary was built with -tags light; rebuild without that tag")
 }
 
-func openHDFS(_ connector.Env, path string) (Remote, string, error) { return nil, "", checkHDFS(path) }
+func openHDFS(_ connector.Env, _ connector.Values, path string) (Remote, string, error) {
+	return nil, "", checkHDFS(path)
+}

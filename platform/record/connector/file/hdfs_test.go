@@ -15,7 +15,7 @@ import (
 )
 
 func TestMarksInHDFS(t *testing.T) {
-	remote, _, err := openHDFS(connector.Env{}, hdfstest.Start(t))
+	remote, _, err := openHDFS(connector.Env{}, connector.Values{}, hdfstest.Start(t))
 	if err != nil {
 		t.Fatal(err)
 	}

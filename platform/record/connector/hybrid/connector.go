@@ -138,7 +138,7 @@ func prefixedOptions(prefix string, spec connector.Spec, v connector.Values) (co
 func rejectPlainSecrets(prefix string, spec connector.Spec, v connector.Values) error {
 	for _, name := range v.Given() {
 		option, ok := strings.CutPrefix(name, prefix)
-		if f, _ := spec.Field(option); ok && f != nil && f.Type == connector.Secret && !strings.Contains(v.Text(name), connector.SecretPrefix) {
+		if f, _ := spec.Field(option); ok && f != nil && f.IsSecret(v.Text(name)) && !strings.Contains(v.Text(name), connector.SecretPrefix) {
 			return sourceSpec.Fault(name, "this option contains a secret, so it must not be specified in plain text; run weir secret set NAME and use ${secret:NAME}")
 		}
 	}

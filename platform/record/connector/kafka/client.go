@@ -46,6 +46,7 @@ type Cluster struct {
 	Password  string
 	OAuth     OAuth
 	AWS       AWSKeys
+	Kerberos  Kerberos
 	Proxy     func(*http.Request) (*url.URL, error) // for requests to identity services; may be nil
 	Files     connector.Files                       // for OAuth.TokenFile
 	Log       *slog.Logger

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
+	"github.com/weirstream/weir/platform/record/connector/kerberosoptions"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 )
 
@@ -29,10 +30,10 @@ var clusterFields = slices.Concat([]connector.Field{
 		{Name: plaintext, Doc: "no encryption or authentication"}, {Name: ssl, Doc: "TLS"}, {Name: saslPlaintext, Doc: "SASL authentication without TLS"}, {Name: saslSSL, Doc: "SASL authentication over TLS"}}},
 	{Name: "mechanism", Also: []string{"properties.sasl.mechanism"}, Type: connector.Text, Role: connector.RoleAccess, Default: Plain, Doc: "The SASL mechanism.", Choices: []connector.Choice{
 		{Name: Plain}, {Name: Scram256}, {Name: Scram512},
-		{Name: OAuthBearer, Doc: "OAuth 2.0, with token, token_file or token_url"}, {Name: MSKIAM, Doc: "IAM access control for Amazon MSK"}}},
+		{Name: OAuthBearer, Doc: "OAuth 2.0, with token, token_file or token_url"}, {Name: MSKIAM, Doc: "IAM access control for Amazon MSK"}, {Name: GSSAPI, Doc: "Kerberos"}}},
 	{Name: "username", Also: []string{"properties.sasl.oauthbearer.client.credentials.client.id"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The SASL user name, or the OAuth client ID."},
 	{Name: "password", Also: []string{"properties.sasl.oauthbearer.client.credentials.client.secret"}, Type: connector.Secret, Role: connector.RoleAccess, Doc: "The SASL password, or the OAuth client secret."},
-	{Name: "jaas", Also: []string{"properties.sasl.jaas.config"}, Type: connector.Secret, Role: connector.RoleAccess,
+	{Name: "jaas", Also: []string{"properties.sasl.jaas.config"}, Type: connector.Secret, AllowsLiteral: isKerberosJAAS, Role: connector.RoleAccess,
 		Doc: "The credentials as a JAAS configuration. For OAUTHBEARER, the configuration can contain clientId, clientSecret, scope and extension_NAME. " +
 			`Example: org.apache.kafka.common.security.plain.PlainLoginModule required username="me" password="${secret:NAME}";`},
 	{Name: "token", Type: connector.Secret, Role: connector.RoleAccess, Doc: "For OAUTHBEARER: a fixed access token."},
@@ -49,7 +50,8 @@ var clusterFields = slices.Concat([]connector.Field{
 	{Name: "ca", Also: []string{"properties.ssl.truststore.certificates"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The CA certificates used to verify the brokers, in PEM format. Defaults to the system's CA certificates."},
 	{Name: "certificate", Also: []string{"properties.ssl.keystore.certificate.chain"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The client certificate, followed by any intermediate certificates, in PEM format."},
 	{Name: "certificate_key", Also: []string{"properties.ssl.keystore.key"}, Type: connector.Secret, Role: connector.RoleAccess, Doc: "The private key of the client certificate, in PEM format."},
-}, tlsoptions.PrefixedFields(tokenPrefix, "This option applies to the connection to token_url."))
+	{Name: serviceNameOption, Also: []string{"properties.sasl.kerberos.service.name"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "For GSSAPI: the service name in the brokers' principals. Defaults to kafka."},
+}, kerberosoptions.Fields, tlsoptions.PrefixedFields(tokenPrefix, "This option applies to the connection to token_url."))
 
 const tokenPrefix = "token_"
 
@@ -58,6 +60,7 @@ var mechanismOptions = []struct{ option, mechanism string }{
 	{"token", OAuthBearer}, {"token_file", OAuthBearer}, {"token_server", OAuthBearer}, {"scope", OAuthBearer},
 	{"access_key", MSKIAM}, {"secret_key", MSKIAM}, {"session_token", MSKIAM}, {"role", MSKIAM},
 	{"token_ca", OAuthBearer}, {"token_certificate", OAuthBearer},
+	{serviceNameOption, GSSAPI}, {kerberosoptions.Principal, GSSAPI}, {kerberosoptions.Keytab, GSSAPI},
 }
 
 // callbackHandlers names the Java class that each mechanism replaces. Shaded clients have it in other packages.
@@ -81,7 +84,7 @@ func clusterOf(spec connector.Spec, env connector.Env, v connector.Values) (c Cl
 		return c, spec.Fault("security", "certificates require TLS: use %s or %s", ssl, saslSSL)
 	}
 	if security == saslPlaintext || security == saslSSL {
-		c.Mechanism = v.Text("mechanism")
+		c.Mechanism = mechanismOf(v)
 	} else if v.Has("username") || v.Has("password") || v.Has("jaas") {
 		return c, spec.Fault("security", "%s does not support a user name or password: use %s (with TLS) or %s (without TLS)", security, saslSSL, saslPlaintext)
 	}
@@ -95,6 +98,8 @@ func clusterOf(spec connector.Spec, env connector.Env, v connector.Values) (c Cl
 	}
 	switch c.Mechanism {
 	case "":
+	case GSSAPI:
+		err = readKerberos(&c, spec, env, v)
 	case MSKIAM:
 		err = readIAM(&c, spec, env, v)
 	default:

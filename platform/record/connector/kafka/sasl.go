@@ -24,6 +24,7 @@ const (
 	Scram512    = "SCRAM-SHA-512"
 	OAuthBearer = "OAUTHBEARER"
 	MSKIAM      = "AWS_MSK_IAM"
+	GSSAPI      = "GSSAPI"
 )
 
 // OAuth configures OAUTHBEARER. With a token server, the cluster's Username and Password are the client ID and secret.
@@ -51,8 +52,10 @@ func (c Cluster) mechanism() (sasl.Mechanism, error) {
 		return c.oauthMechanism(), nil
 	case MSKIAM:
 		return c.iamMechanism()
+	case GSSAPI:
+		return c.Kerberos.mechanism(), nil
 	}
-	return nil, fmt.Errorf("unknown SASL mechanism %q: expected %s, %s, %s, %s or %s", c.Mechanism, Plain, Scram256, Scram512, OAuthBearer, MSKIAM)
+	return nil, fmt.Errorf("unknown SASL mechanism %q: expected %s, %s, %s, %s, %s or %s", c.Mechanism, Plain, Scram256, Scram512, OAuthBearer, MSKIAM, GSSAPI)
 }
 
 // oauthMechanism uses the fixed token or the token file, or obtains tokens with the client credentials grant.

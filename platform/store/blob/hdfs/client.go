@@ -37,6 +37,7 @@ type Address struct {
 	NameNodes []string
 	Root      string // the URL up to and including the slash before Path
 	Path      string
+	Kerberos  Kerberos // not part of the URL
 }
 
 // ParseAddress parses an HDFS URL. As in Hadoop, the path is not percent-decoded.
@@ -81,7 +82,7 @@ type cluster struct {
 }
 
 func newCluster(a Address, dial Dialer) (cluster, error) {
-	if a.User = cmp.Or(a.User, os.Getenv("HADOOP_USER_NAME")); a.User == "" {
+	if a.User = cmp.Or(a.User, os.Getenv("HADOOP_USER_NAME")); a.User == "" && a.Kerberos.NameNode == "" {
 		current, err := user.Current()
 		if err != nil {
 			return cluster{}, fmt.Errorf("cannot get the HDFS user: %w; set HADOOP_USER_NAME", err)
@@ -123,7 +124,7 @@ func (c cluster) connect(ctx context.Context) (*session, error) {
 		return conn, err
 	}
 	s := &session{ctx: ctx, cancel: cancel, nodes: c.nodes}
-	client, err := hadoop.NewClient(hadoop.ClientOptions{
+	client, err := c.Kerberos.newClient(ctx, hadoop.ClientOptions{
 		Addresses: c.NameNodes, User: c.User, NamenodeReadTimeout: ioTimeout, NamenodeWriteTimeout: ioTimeout, UseDatanodeHostname: c.hostnames,
 		DatanodeDialFunc: func(_ context.Context, network, address string) (net.Conn, error) {
 			if !s.writing || !c.nodes.requireProbes() {

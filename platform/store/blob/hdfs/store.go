@@ -8,9 +8,12 @@ import (
 	"io"
 	"io/fs"
 	"iter"
+	"net"
+	"os"
 	"path"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/kerberos"
 	"github.com/weirstream/weir/platform/store/blob"
 )
 
@@ -41,6 +44,8 @@ func OpenStore(url string) (*Store, error) {
 	if err := blob.CheckName(dir); err != nil {
 		return nil, fmt.Errorf("open %s: invalid directory: %w", url, err)
 	}
+	a.Kerberos = DefaultKerberos(a)
+	a.Kerberos.Login = &kerberos.Login{Identity: kerberos.ProcessIdentity(os.Getenv), Dial: new(net.Dialer).DialContext, CrossRealm: true}
 	c, err := newCluster(a, nil)
 	return &Store{c, "/" + dir + "/"}, err
 }

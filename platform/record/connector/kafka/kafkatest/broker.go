@@ -39,6 +39,7 @@ type Broker struct {
 	CA      string // the CA certificate in PEM format
 
 	dir, classes string
+	overrides    func(*Broker) []string // returns properties that replace the defaults; can be nil
 	process      *exec.Cmd
 	ended        <-chan struct{}
 }
@@ -77,7 +78,7 @@ func Shared(t testing.TB) *Broker {
 func Stop() { shared.Stop() }
 
 func create() (b *Broker, why string) {
-	all, why := createCluster(1)
+	all, why := createCluster(1, nil)
 	if why != "" {
 		return nil, why
 	}
@@ -87,7 +88,7 @@ func create() (b *Broker, why string) {
 // Cluster starts brokers for one test. Each is also a controller, and holds a replica of the internal topics.
 func Cluster(t testing.TB, brokers int) []*Broker {
 	t.Helper()
-	own := &connectortest.Real[[]*Broker]{Create: func() ([]*Broker, string) { return createCluster(brokers) }, End: endAll}
+	own := &connectortest.Real[[]*Broker]{Create: func() ([]*Broker, string) { return createCluster(brokers, nil) }, End: endAll}
 	t.Cleanup(own.Stop)
 	return own.Shared(t)
 }
@@ -101,7 +102,7 @@ func endAll(brokers []*Broker) {
 // portsPerBroker are the plaintext, secure and controller ports.
 const portsPerBroker = 3
 
-func createCluster(brokers int) (all []*Broker, why string) {
+func createCluster(brokers int, overrides func(*Broker) []string) (all []*Broker, why string) {
 	classes, why := connectortest.Maven("kafkatest", pom, nil)
 	if why != "" {
 		return nil, why
@@ -113,7 +114,7 @@ func createCluster(brokers int) (all []*Broker, why string) {
 	errs := make([]error, brokers)
 	var starting sync.WaitGroup // a broker listens only once the controllers have a majority
 	for node := range brokers {
-		b := &Broker{classes: filepath.Join(classes, "lib", "*")}
+		b := &Broker{classes: filepath.Join(classes, "lib", "*"), overrides: overrides}
 		all = append(all, b)
 		starting.Go(func() {
 			if errs[node] = b.format(node, at); errs[node] == nil {
@@ -204,6 +205,9 @@ func (b *Broker) configure(node int, addresses []string) error {
 		"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
 		fmt.Sprint("broker.session.timeout.ms=", 3000*brokers), "broker.heartbeat.interval.ms=500", // delay until a killed broker rejoins
 		"transaction.abort.timed.out.transaction.cleanup.interval.ms=500",
+	}
+	if b.overrides != nil {
+		properties = append(properties, b.overrides(b)...)
 	}
 	return os.WriteFile(b.config(), []byte(strings.Join(properties, "\n")+"\n"), 0o600)
 }

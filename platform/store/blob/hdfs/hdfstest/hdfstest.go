@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/kerberos/kdctest"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
 )
 
@@ -63,6 +64,17 @@ func StartWithYARNNodes(t *testing.T, liveness time.Duration, nodes int) Cluster
 	return start(t, strconv.FormatInt(liveness.Milliseconds(), 10), strconv.Itoa(nodes))
 }
 
+// StartWithKerberos starts a secure cluster with a home directory for each user of the KDC. Without NodeManagers, it
+// starts only HDFS.
+func StartWithKerberos(t *testing.T, kdc kdctest.KDC, nodes int) Cluster {
+	t.Helper()
+	t.Setenv("HDFSTEST_KEYTAB", kdc.Keytab("services"))
+	if nodes == 0 {
+		return start(t)
+	}
+	return StartWithYARNNodes(t, 10*time.Minute, nodes)
+}
+
 func start(t *testing.T, args ...string) Cluster {
 	t.Helper()
 	dir, why := connectortest.Maven("hdfstest", pom, launcher)
@@ -74,7 +86,8 @@ func start(t *testing.T, args ...string) Cluster {
 	p, why := connectortest.Begin([]string{"java"}, nil,
 		func(p *connectortest.Process) *exec.Cmd {
 			java := exec.Command("java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "--add-opens=java.base/java.lang=ALL-UNNAMED",
-				"-cp", classes, "Main", p.Dir, strconv.Itoa(int(p.Port)))
+				"-cp", classes+string(filepath.ListSeparator)+p.Dir, // NodeManagers read the generated core-site.xml
+				"Main", p.Dir, strconv.Itoa(int(p.Port)))
 			java.Dir, java.Args = p.Dir, append(java.Args, args...)
 			return java
 		},
