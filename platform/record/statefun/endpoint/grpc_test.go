@@ -140,3 +140,15 @@ func TestGRPCThroughANamedEndpoint(t *testing.T) {
 		}
 	}
 }
+
+func FuzzRawCodecCopiesTheMessage(f *testing.F) {
+	f.Add(hello)
+	f.Fuzz(func(t *testing.T, message string) {
+		var got []byte
+		buffer := []byte(message)
+		err := rawCodec{}.Unmarshal(buffer, &got)
+		if clear(buffer); err != nil || string(got) != message {
+			t.Errorf("got %q, %v; want %q", got, err, message)
+		}
+	})
+}
