@@ -20,7 +20,7 @@ import (
 
 func TestParseAddress(t *testing.T) {
 	got, err := ParseAddress("hdfs://ann@a,b:9000//x///y%20*")
-	if want := (Address{"ann", []string{"a:8020", "b:9000"}, "hdfs://ann@a,b:9000/", "x/y%20*"}); err != nil || !reflect.DeepEqual(got, want) {
+	if want := (Address{"ann", []string{"a:8020", "b:9000"}, "hdfs://ann@a,b:9000/", "x/y%20*", Kerberos{}}); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
 	for _, url := range []string{"hdfs:///x", "hdfs://a,/x", "hdfs://ann:secret@a/x", "a/x", "hdfs://a/x:y"} {
