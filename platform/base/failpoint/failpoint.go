@@ -16,6 +16,7 @@ import (
 const (
 	SinkPrepared       = "sink.prepared"        // the transaction is made, not yet in a snapshot
 	SinkBeforePublish  = "sink.before-publish"  // committed, nothing visible
+	SinkChunkReady     = "sink.chunk-ready"     // the progress is known, the next chunk is not sent
 	SinkChunkPublished = "sink.chunk-published" // part of it visible
 	SinkAckLost        = "sink.ack-lost"        // stored, and the answer thrown away
 	SinkPublished      = "sink.published"       // all visible, the catalog does not know
@@ -31,6 +32,9 @@ const (
 	PublishedCommit    = "published.committed"  // the catalog knows that all is visible
 	MergeWritten       = "merge.written"        // merged segments are stored, no manifest names them
 	FoldWritten        = "fold.written"         // a logged checkpoint is copied to the bucket, the catalog has not recorded it
+	ArchiveWritten     = "archive.written"      // a topic's records are copied, the catalog has not recorded it
+	ArchiveCommitted   = "archive.committed"    // the catalog has the copy, the stream's metadata does not
+	ArchiveAnnounced   = "archive.announced"    // the stream's metadata has the copy, the stream is not trimmed
 	SweepDeleted       = "sweep.deleted"        // a sweep deleted one object
 	AttemptStarting    = "attempt.starting"     // the checkpoint is read, no task is open
 	PieceLoaded        = "piece.loaded"         // a piece of state is restored, others are not

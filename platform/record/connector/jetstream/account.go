@@ -63,7 +63,7 @@ func newAccount(nc *nats.Conn, t Topic, at map[string]connector.Position) *accou
 // which it counted. Afterward, a.sound reports whether the counts are correct from now on.
 func (a *account) settle(ctx context.Context) (missing, last uint64, err error) {
 	for range accountTries {
-		s, err := a.topic.streamInfo(ctx, a.nc)
+		s, err := a.topic.logInfo(ctx, a.nc)
 		if err != nil || s.incarnation != a.topic.Incarnation {
 			return 0, 0, err
 		}
@@ -138,7 +138,7 @@ func (a *account) moveOn(ctx context.Context, last uint64) error {
 			continue
 		}
 		partition, _ := strconv.Atoi(id) // waiting has already parsed it
-		m, ok, err := a.topic.message(ctx, a.nc, messageQuery{Sequence: p.next(), Next: a.topic.PartitionFilter(partition)})
+		m, ok, err := a.topic.nextMessage(ctx, a.nc, partition, p.next())
 		if err != nil {
 			return err
 		}

@@ -31,7 +31,7 @@ func (r *reader) finished(ctx context.Context) (bool, error) {
 // It tries the first message, and then searches for the last one.
 func (r *reader) storedFrom(ctx context.Context, first uint64) (bool, error) {
 	for probe, last := first, r.last; first <= last; probe = first + (last-first)/2 {
-		m, found, err := r.cfg.Topic.shardOf(r.partition).message(ctx, r.nc, messageQuery{Sequence: probe, Next: r.cfg.Topic.PartitionFilter(r.partition)})
+		m, found, err := r.cfg.Topic.shardOf(r.partition).nextMessage(ctx, r.nc, r.partition, probe)
 		switch {
 		case err != nil:
 			return false, err

@@ -49,6 +49,7 @@ type decoding struct {
 	delivery delivery
 	row      int
 	rows     int
+	numbers  rowNumbers
 }
 
 // mode is what has to be done with the rows of the frame at hand.
@@ -156,8 +157,8 @@ func (d *decoding) finish(fetch *connector.Fetch) {
 
 // open takes a message that is a frame; its rows come by next, without the
 // first ones.
-func (d *decoding) open(m *nats.Msg, at delivery, skip int) {
-	d.data, d.delivery, d.bad = m.Data, at, nil
+func (d *decoding) open(m *nats.Msg, at delivery, skip int32) {
+	d.data, d.delivery, d.bad, d.numbers = m.Data, at, nil, parseRowNumbers(m.Header)
 	if d.follows {
 		d.trace = trace.Parse([]byte(m.Header.Get(trace.Header)))
 	}
@@ -182,7 +183,7 @@ func (d *decoding) open(m *nats.Msg, at delivery, skip int) {
 		}
 		return
 	}
-	d.row, d.rows = min(skip, d.stored.Rows), d.stored.Rows
+	d.row, d.rows = min(d.numbers.row(skip), d.stored.Rows), d.stored.Rows
 	d.fit(buf)
 }
 

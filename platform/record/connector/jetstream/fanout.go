@@ -1,6 +1,7 @@
 package jetstream
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -214,8 +215,8 @@ func (f *feed) readRound(ctx context.Context) ([]queued, error) {
 	read := make([]queued, 0, fanoutMessages)
 	for bytes := 0; len(read) < fanoutMessages && bytes < fanoutBytes; {
 		m, d, err := f.next(ctx, fanoutStall)
-		if err != nil {
-			return read, err
+		if err != nil || f.replay.current != nil { // each member reads its own blocks of an archive
+			return read, cmp.Or(err, errQuiet)
 		}
 		read, bytes = append(read, queued{m, d}), bytes+messageSize(m)
 		if d.pending == 0 {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/weirstream/weir/platform/store/topicarchive"
 )
 
 // How much of a partition is asked for ahead of the reader.
@@ -45,14 +47,16 @@ type feed struct {
 
 	reconnects uint64 // of the connection, when the consumer was made
 
-	sharing sharing
+	sharing    sharing
+	replay     replay
+	streamOnly bool // the archive is ignored
 }
 
 // errQuiet says that nothing came for a while.
 var errQuiet = errors.New("no message received")
 
 func openFeed(ctx context.Context, nc *nats.Conn, t Topic, partition int, from startAt) (*feed, error) {
-	f := &feed{nc: nc, topic: t, partition: partition, timer: time.NewTimer(time.Hour)}
+	f := &feed{nc: nc, topic: t, partition: partition, timer: time.NewTimer(time.Hour), replay: replay{watch: t.watch(nc)}}
 	if err := f.start(ctx, from); err != nil {
 		f.close()
 		return nil, err
@@ -62,11 +66,25 @@ func openFeed(ctx context.Context, nc *nats.Conn, t Topic, partition int, from s
 
 func (f *feed) start(ctx context.Context, from startAt) error {
 	f.stop()
-	c, err := createConsumer(ctx, f.nc, f.topic, f.partition, from)
+	var at logStart
+	var err error
+	if f.streamOnly {
+		at.consumer, err = createConsumer(ctx, f.nc, f.topic, f.partition, from)
+	} else {
+		at, err = f.topic.seek(ctx, f.nc, f.partition, from)
+	}
 	if err != nil {
 		return err
 	}
-	f.consumer, f.last, f.expect, f.asked = c, c.before, 1, 0
+	f.consumer, f.last, f.expect, f.asked = at.consumer, at.consumer.before, 1, 0
+	if at.archive != nil {
+		f.replay.current, f.last = at.archive, at.sequence-1
+	}
+	if at.archived > 0 {
+		at.consumer.delete(f.nc)
+		f.replay.start(ctx, f.partition, at)
+		return nil
+	}
 	f.inbox = nats.NewInbox() + "."
 	f.msgs = feedChannels.Get().(chan *nats.Msg)
 	if f.sub, err = f.nc.ChanSubscribe(f.inbox+"*", f.msgs); err != nil {
@@ -78,6 +96,7 @@ func (f *feed) start(ctx context.Context, from startAt) error {
 
 func (f *feed) stop() {
 	f.sharing.leave()
+	f.replay.stop()
 	if f.sub == nil {
 		return
 	}
@@ -139,11 +158,15 @@ func (f *feed) next(ctx context.Context, wait time.Duration) (*nats.Msg, deliver
 	if f.shared() {
 		return f.nextShared(ctx, wait)
 	}
+	if f.replay.batches != nil {
+		return f.nextArchived(ctx, wait)
+	}
 	for {
 		m, err := f.receive(ctx, wait)
 		if err != nil {
 			return nil, delivery{}, err
 		}
+		f.replay.verified--
 		d, ok := parseDelivery(m.Reply)
 		if !ok {
 			if err := f.status(ctx, m); err != nil {
@@ -158,6 +181,10 @@ func (f *feed) next(ctx context.Context, wait time.Duration) (*nats.Msg, deliver
 			// A message was missed on the way: begin again behind the last one.
 			return nil, delivery{}, f.restart(ctx)
 		}
+		if err := f.checkTrimmed(ctx, m, d, wait); err != nil {
+			return nil, delivery{}, err
+		}
+		f.replay.archive = f.replay.current
 		f.expect++
 		f.asked--
 		f.last = d.stream
@@ -182,6 +209,10 @@ func (f *feed) weigh(size int) {
 }
 
 func (f *feed) receive(ctx context.Context, wait time.Duration) (*nats.Msg, error) {
+	if m := f.replay.unverified; m != nil {
+		f.replay.unverified = nil
+		return m, nil
+	}
 	select {
 	case m := <-f.msgs:
 		f.busy = true
@@ -214,7 +245,7 @@ func (f *feed) receive(ctx context.Context, wait time.Duration) (*nats.Msg, erro
 func (f *feed) status(ctx context.Context, m *nats.Msg) error {
 	switch m.Header.Get("Status") {
 	case "100": // heartbeat
-		return nil
+		return f.checkIdle(ctx)
 	case "404", "408", "409":
 		if m.Header.Get("Description") == "Consumer Deleted" {
 			return f.restart(ctx)
@@ -242,7 +273,7 @@ func (f *feed) restart(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	if errors.Is(err, ErrNoTopic) {
+	if errors.Is(err, ErrNoTopic) || errors.As(err, new(*topicarchive.ReadError)) {
 		return err
 	}
 	return errQuiet

@@ -242,6 +242,9 @@ func readAck(m *nats.Msg) (uint64, error) {
 	if err := json.Unmarshal(m.Data, &ack); err != nil {
 		return 0, fmt.Errorf("read acknowledgement: %w", err)
 	}
+	if localFull(ack.Error) {
+		return 0, ErrLocalFull
+	}
 	if ack.Error != nil && (ack.Error.ErrorCode == noSpace || ack.Error.ErrorCode == accountFull) {
 		return 0, fmt.Errorf("the stream rejected a message: %w", ErrFull)
 	}

@@ -47,14 +47,21 @@ func (b *backlog) widen(from, to uint64) {
 }
 
 // follows checks a message from the feed against the expected ones.
-func (r *reader) follows(ctx context.Context, d delivery) error {
+func (r *reader) follows(ctx context.Context, m *nats.Msg, d delivery) error {
 	previous := r.owed(d.stream) - 1
 	if r.fresh && d.stream < r.there && !r.replicated {
 		r.check = r.looked // count the backlog now, or a purge before the first check would go unnoticed
 	}
 	r.seen, r.fresh = d.stream, false
 	r.tally.take(r.partition, previous, d.stream)
-	if d.stream > previous+1 && r.cfg.Topic.width() == 1 {
+	to := d.stream - 1
+	if m.Header[headerRows] != nil { // the frame may have lost a tombstone
+		to++
+	}
+	if err := r.passArchived(r.feed.replay.archive, previous+1, to); err != nil {
+		return err
+	}
+	if d.stream > previous+1 && r.cfg.Topic.width() == 1 && r.feed.replay.archive == nil {
 		if err := r.gap(ctx, previous+1, d.stream-1); err != nil {
 			return err
 		}
@@ -79,7 +86,7 @@ func (r *reader) owed(before uint64) uint64 {
 // stream still covers them and therefore has something else there, or nothing.
 func (r *reader) gap(ctx context.Context, from, to uint64) error {
 	s, err := r.standing(ctx)
-	if err != nil || s.first <= from {
+	if err != nil || s.first <= from || s.archive != nil {
 		return err
 	}
 	if notes, err := r.cfg.Topic.notes(ctx, r.nc); err != nil || notes { // any records among them are counted separately
@@ -124,6 +131,8 @@ func (r *reader) unread(from, to, messages uint64) *connector.DataLost {
 func (r *reader) recount(ctx context.Context, s state) error {
 	b := &r.backlog
 	switch {
+	case s.archive != nil:
+		*b = backlog{}
 	case r.fresh:
 		return nil
 	case b.left == 0:

@@ -33,7 +33,7 @@ func (s *Source) CheckHistory(ctx context.Context, read map[string]connector.Pos
 		}
 		first = t.Begins.After + 1
 	}
-	info, err := t.streamInfo(ctx, s.nc)
+	info, err := t.logInfo(ctx, s.nc)
 	switch {
 	case t.Late && errors.Is(err, ErrNoTopic):
 		return nil

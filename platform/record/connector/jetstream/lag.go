@@ -25,7 +25,7 @@ func Lag(ctx context.Context, nc *nats.Conn, t Topic, at map[string]connector.Po
 			}
 			from, read = p.next(), uint64(p.Row)
 		}
-		next, ok, err := t.shardOf(partition).message(ctx, nc, messageQuery{Sequence: from, Next: t.PartitionFilter(partition)})
+		next, ok, err := t.shardOf(partition).nextMessage(ctx, nc, partition, from)
 		if err != nil {
 			return 0, err
 		}
@@ -37,7 +37,7 @@ func Lag(ctx context.Context, nc *nats.Conn, t Topic, at map[string]connector.Po
 			return 0, err
 		}
 		if h, err := frame.ReadStoredHeader(next.Data); err == nil && next.headers().Get(headerFrame) == frameVersion1 {
-			n *= uint64(h.Rows)
+			n *= uint64(max(h.Rows, 1))
 		}
 		records += n - min(read, n)
 	}

@@ -53,7 +53,9 @@ const ledgersKept = 90 * 24 * time.Hour
 const ledgerBytes = 16 << 20
 
 // forgets reports whether the topic's own limits remove messages.
-func (t Topic) forgets() bool { return t.MaxAge > 0 || t.MaxBytes > 0 || t.MaxMessages > 0 }
+func (t Topic) forgets() bool {
+	return t.Tiering == nil && (t.MaxAge > 0 || t.MaxBytes > 0 || t.MaxMessages > 0)
+}
 
 // openLedger reads the last entry of a writer. Topics with the same number of replicas share a stream, so that an entry is
 // as durable as the data that it describes.

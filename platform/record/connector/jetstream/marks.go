@@ -56,7 +56,8 @@ func (s *Sink) marksOf(t *connector.Transaction, meta txnMeta) (marks []connecto
 func (s *Sink) ReadMarks(ctx context.Context, w connector.WriterID) (marks []connector.Mark, err error) {
 	for partition := range s.cfg.Topic.Partitions {
 		shard := s.pubs[partition%len(s.pubs)].topic
-		m, ok, err := shard.message(ctx, s.nc, messageQuery{Last: shard.writerSubject(partition, writerToken(w))})
+		end, err := shard.writerEnd(ctx, s.nc, shard.writerSubject(partition, writerToken(w)))
+		m, ok := end.last, end.found
 		if err != nil {
 			return nil, err
 		}
@@ -195,7 +196,8 @@ func (c *markCheck) run(ctx context.Context, deadline time.Time) error {
 
 // find reports whether the subject has reached the mark. If not, it returns the subject's last message.
 func (c *markCheck) find(ctx context.Context) (present bool, last knownEnd, err error) {
-	m, ok, err := c.topic.message(ctx, c.nc, messageQuery{Last: c.subject})
+	end, err := c.topic.writerEnd(ctx, c.nc, c.subject)
+	m, ok := end.last, end.found
 	if err != nil || !ok {
 		return false, last, err
 	}

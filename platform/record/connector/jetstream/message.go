@@ -16,11 +16,13 @@ type stored struct {
 	Header   []byte    `json:"hdrs"`
 	Data     []byte    `json:"data"`
 	Time     time.Time `json:"time"`
+
+	decoded nats.Header // replaces Header for an archived message
 }
 
 func (m stored) headers() nats.Header {
 	if len(m.Header) == 0 {
-		return nil
+		return m.decoded
 	}
 	h, err := nats.DecodeHeadersMsg(m.Header)
 	if err != nil {
@@ -58,11 +60,16 @@ func (t Topic) message(ctx context.Context, nc *nats.Conn, q messageQuery) (stor
 
 // LastSequence is the sequence of a partition's last message, 0 if it has none.
 func LastSequence(ctx context.Context, nc *nats.Conn, t Topic, partition int) (uint64, error) {
-	m, ok, err := t.shardOf(partition).message(ctx, nc, messageQuery{Last: t.PartitionFilter(partition)})
-	if err != nil || !ok {
+	t = t.shardOf(partition)
+	m, ok, err := t.message(ctx, nc, messageQuery{Last: t.PartitionFilter(partition)})
+	if err != nil || ok {
+		return m.Sequence, err
+	}
+	a, err := t.archiveFrom(ctx, nc, 1)
+	if a == nil {
 		return 0, err
 	}
-	return m.Sequence, nil
+	return a.Total.Extent(partition).Last, err
 }
 
 // PartitionInfo is how a partition stands.
@@ -83,15 +90,17 @@ type StreamInfo struct {
 type Info struct {
 	Messages, Bytes             uint64
 	FirstSequence, LastSequence uint64 // 0 if there are several streams
-	Replicas                    int
-	Partitions                  []PartitionInfo
-	Streams                     []StreamInfo
+	// ArchivedMessages is the part of Messages that is in the object store. ArchivedBytes is not part of Bytes.
+	ArchivedMessages, ArchivedBytes uint64
+	Replicas                        int
+	Partitions                      []PartitionInfo
+	Streams                         []StreamInfo
 }
 
 // Describe asks the streams' leaders how a topic stands.
 func Describe(ctx context.Context, nc *nats.Conn, t Topic) (Info, error) {
 	t = t.Normalize()
-	states, err := t.states(func(shard Topic) (state, error) { return shard.streamInfo(ctx, nc) })
+	states, err := t.states(func(shard Topic) (state, error) { return shard.logInfo(ctx, nc) })
 	if t.Late && errors.Is(err, ErrNoTopic) {
 		info := Info{Replicas: t.Replicas}
 		for p := range t.Partitions {
@@ -106,6 +115,10 @@ func Describe(ctx context.Context, nc *nats.Conn, t Topic) (Info, error) {
 	for i, s := range states {
 		info.Messages += s.messages
 		info.Bytes += s.bytes
+		if s.archive != nil {
+			info.ArchivedMessages += s.archive.Total.Extent(allPartitions).Messages
+			info.ArchivedBytes += uint64(s.archive.Total.Bytes)
+		}
 		info.Streams = append(info.Streams, StreamInfo{t.shardOf(i).Stream, s.server, s.messages, s.bytes, s.first, s.last})
 	}
 	if !t.Sharded() {
@@ -127,10 +140,10 @@ func Describe(ctx context.Context, nc *nats.Conn, t Topic) (Info, error) {
 // count asks how many messages a partition holds from a sequence on, 0 for all:
 // what would wait for a consumer that starts there.
 func (t Topic) count(ctx context.Context, nc *nats.Conn, partition int, from uint64) (uint64, error) {
-	c, err := createConsumer(ctx, nc, t.shardOf(partition), partition, startAt{sequence: from})
+	at, err := t.shardOf(partition).seek(ctx, nc, partition, startAt{sequence: from})
 	if err != nil {
 		return 0, err
 	}
-	c.delete(nc)
-	return c.pending, nil
+	at.consumer.delete(nc)
+	return at.archived + at.consumer.pending, nil
 }

@@ -85,7 +85,7 @@ func CheckMayLimit(ctx context.Context, nc *nats.Conn, t Topic) error {
 		err := shard.edit(ctx, nc, func(config map[string]any) bool {
 			metadata, _ := config["metadata"].(map[string]any)
 			if owner, _ := metadata[metadataOwner].(string); !t.owns(owner) &&
-				(lower(int64(shard.MaxAge), config["max_age"]) || lower(shard.MaxBytes, config["max_bytes"])) {
+				(lower(int64(shard.MaxAge), config["max_age"]) || lower(shard.MaxBytes, config["max_bytes"]) || t.Tiering != nil) {
 				foreign = shard.errForeign(owner)
 			}
 			return false

@@ -23,6 +23,8 @@ type position struct {
 	Clear uint64 `json:"clear,omitempty"`
 	// Count is how many messages of the partition were given, see account.
 	Count count `json:"count,omitzero"`
+	// Base is the sequence up to which the topic was compacted when the reader started; see topicarchive.Root.Missing.
+	Base uint64 `json:"base,omitempty"`
 }
 
 // reach is how far the stream was when the position was taken, as far as it tells.
@@ -56,6 +58,10 @@ func (p position) append(dst []byte) connector.Position {
 	if p.Clear > p.Sequence {
 		dst = append(dst, `,"clear":`...)
 		dst = strconv.AppendUint(dst, p.Clear, 10)
+	}
+	if p.Base != 0 {
+		dst = append(dst, `,"base":`...)
+		dst = strconv.AppendUint(dst, p.Base, 10)
 	}
 	if p.Count != (count{}) {
 		dst = append(dst, `,"count":{"since":`...)

@@ -59,7 +59,7 @@ func ReadEnds(ctx context.Context, nc *nats.Conn, t Topic, known *Ends) (*Ends, 
 	t = t.Normalize()
 	e := &Ends{Incarnation: t.Incarnation, Sequences: make([]uint64, t.Partitions)}
 	for _, shard := range t.Shards() {
-		s, err := shard.streamInfo(ctx, nc)
+		s, err := shard.logInfo(ctx, nc)
 		if t.Late && errors.Is(err, ErrNoTopic) {
 			return e, nil
 		}

@@ -88,7 +88,7 @@ func (d *decoding) fit(buf *batch.Buffer) {
 		d.whole.Keep(buf)
 	}
 	switch {
-	case f.Schema.Equal(want) && (!d.raw || d.decoder == nil && !containsCopies(f)) && len(d.cfg.Metadata) == 0:
+	case f.Schema.Equal(want) && (!d.raw || d.decoder == nil && !containsCopies(f) && d.numbers == nil && f.Rows > 0) && len(d.cfg.Metadata) == 0:
 		d.mode = asIs
 		d.whole.SetColumns(f.Columns, f.Rows)
 	case rawFrame:
@@ -158,7 +158,7 @@ func (d *decoding) convert(n int, fetch *connector.Fetch) {
 	for row := d.row; row < d.row+n; row++ {
 		rejected, err := d.convertRow(row)
 		if err != nil {
-			fetch.Rejected = append(fetch.Rejected, d.reject(rejected, d.delivery.stream, int32(row), err, d.mode != decodeRows))
+			fetch.Rejected = append(fetch.Rejected, d.reject(rejected, d.delivery.stream, d.numbers.number(row), err, d.mode != decodeRows))
 			continue
 		}
 		if d.stored.Kinds != nil {
@@ -178,7 +178,7 @@ func (d *decoding) convertRow(row int) (record, error) {
 	if d.mode == decodeRows {
 		r.key = nullableBytes(&cols[rawKey], row)
 		readRawRow(cols, row, &r)
-		if err := d.append(&r, d.delivery.stream, int32(row)); err != nil {
+		if err := d.append(&r, d.delivery.stream, d.numbers.number(row)); err != nil {
 			return cloneRecord(r), err
 		}
 		return record{}, nil

@@ -28,6 +28,7 @@ type publisher struct {
 	topic   Topic
 	batches batchLimits
 	end     *endCache
+	watch   *streamWatch
 
 	mu    sync.Mutex
 	known map[string]knownEnd // of subjects that were published to from here
@@ -37,7 +38,7 @@ type publisher struct {
 }
 
 func newPublisher(nc *nats.Conn, t Topic) *publisher {
-	return &publisher{nc: nc, topic: t, end: acquireEndCache(questioned{nc, t.Stream}), known: make(map[string]knownEnd), verified: make(map[string]knownEnd), ledgers: make(map[string]*ledger)}
+	return &publisher{nc: nc, topic: t, watch: t.watch(nc), end: acquireEndCache(questioned{nc, t.Stream}), known: make(map[string]knownEnd), verified: make(map[string]knownEnd), ledgers: make(map[string]*ledger)}
 }
 
 // knownEnd is a subject's last message, as far as this process knows: it saves

@@ -36,10 +36,12 @@ func (r *Record) timed() bool { return r.HasTime || r.TimeMicros != 0 }
 // waiting for each acknowledgement. Any number of goroutines may use it. After
 // an error nothing more is sent: what came before it may be stored or not.
 type Publisher struct {
-	topic  Topic
-	nc     *nats.Conn
-	flight *flight
-	opts   PublisherOptions
+	topic   Topic
+	nc      *nats.Conn
+	flight  *flight
+	opts    PublisherOptions
+	shards  []Topic
+	watches []*streamWatch // by shard
 
 	mu         sync.Mutex
 	partitions []*accumulator
@@ -78,6 +80,9 @@ func NewPublisher(ctx context.Context, nc *nats.Conn, topic Topic, opts Publishe
 		opts.Linger = DefaultLinger
 	}
 	p := &Publisher{topic: topic, nc: nc, flight: f, opts: opts, partitions: make([]*accumulator, topic.Partitions), encoder: compressor{how: opts.Compression}}
+	for _, shard := range topic.Shards() {
+		p.shards, p.watches = append(p.shards, shard), append(p.watches, shard.watch(nc))
+	}
 	for i := range p.partitions {
 		p.partitions[i] = newAccumulator(schema.Raw(), int(min(frameTarget, nc.MaxPayload()/4)))
 	}
@@ -151,7 +156,12 @@ func (p *Publisher) send(ctx context.Context, partition int, h nats.Header, data
 	if size, limit := headerBytes(h)+len(data), p.nc.MaxPayload(); int64(size) > limit {
 		return fmt.Errorf("cannot publish to topic %s: %w", p.topic.Name, tooLarge(size, limit))
 	}
-	if err := p.flight.send(ctx, p.topic.recordSubject(partition), h, data); err != nil {
+	i := partition % len(p.shards)
+	err := p.shards[i].awaitRoom(ctx, p.nc, p.watches[i], len(data), p.flight)
+	if err == nil {
+		err = p.flight.send(ctx, p.topic.recordSubject(partition), h, data)
+	}
+	if err != nil {
 		p.err = fmt.Errorf("cannot publish to topic %s: %w", p.topic.Name, err)
 	}
 	return p.err

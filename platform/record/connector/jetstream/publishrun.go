@@ -28,6 +28,7 @@ type run struct {
 	found  bool   // this progress is certain
 	going  bool   // this process may have sent chunks
 	singly int    // chunks before this one are not sent in batches
+	tiered bool   // an empty subject requires an anchor
 	unsure bool   // chunk next was sent, but there was no response
 }
 
@@ -43,7 +44,7 @@ func (r *run) settled() settled {
 func (r *run) begin(ctx context.Context) error {
 	last := r.knownEnd()
 	r.expect = last.sequence
-	if last.checkpoint == 0 || r.txn.Republished || last.checkpoint >= r.txn.Checkpoint || r.ledger != nil && r.ledger.entry.Checkpoint >= r.txn.Checkpoint {
+	if last.checkpoint == 0 || last.sequence == 0 || r.txn.Republished || last.checkpoint >= r.txn.Checkpoint || r.ledger != nil && r.ledger.entry.Checkpoint >= r.txn.Checkpoint {
 		if err := r.look(ctx); err != nil {
 			return err
 		}
@@ -66,6 +67,12 @@ func (r *run) do(ctx context.Context, most int) error {
 	r.going = true
 	end := min(r.next+most, len(r.chunks))
 	for attempts := 0; r.next < end; {
+		if r.tiered && r.expect == 0 {
+			if err := r.anchor(ctx); err != nil {
+				return err
+			}
+			continue
+		}
 		n := 1
 		if r.next >= r.singly {
 			n = r.batches.size(r.chunks[r.next:end])
@@ -89,7 +96,7 @@ func (r *run) do(ctx context.Context, most int) error {
 		r.unsure = r.unsure || !wrongSequence(err)
 		attempts++
 		r.forget()
-		if ctx.Err() != nil || attempts == chunkAttempts || errors.Is(err, connector.ErrPermanent) {
+		if ctx.Err() != nil || attempts == chunkAttempts || errors.Is(err, connector.ErrPermanent) || errors.Is(err, ErrLocalFull) {
 			return err
 		}
 		// Either the sequence was wrong or there was no response. The leader's contents show which.
@@ -122,8 +129,14 @@ func (r *run) forget() {
 func (r *run) send(ctx context.Context, n int) (uint64, error) {
 	m, batch := &nats.Msg{Subject: r.subject, Header: nats.Header{}}, newBatchHeaders(n)
 	var mark txnMark
-	var err error
+	err := failpoint.Hit(failpoint.SinkChunkReady)
+	if err != nil {
+		return 0, err
+	}
 	for i, c := range r.chunks[r.next : r.next+n] {
+		if err := r.topic.awaitRoom(ctx, r.nc, r.watch, len(c), nil); err != nil {
+			return 0, err
+		}
 		clear(m.Header)
 		if m.Data, err = chunkMessage(c, m.Header); err != nil {
 			return 0, fmt.Errorf("%w: %w", connector.ErrUnpublishable, err)
@@ -172,31 +185,39 @@ func (r *run) commit(ctx context.Context, m *nats.Msg) (uint64, error) {
 
 // look asks the stream's leader for the transaction's progress.
 func (r *run) look(ctx context.Context) error {
-	m, ok, err := r.topic.message(ctx, r.nc, messageQuery{Last: r.subject})
+	end, err := r.topic.writerEnd(ctx, r.nc, r.subject)
 	if err != nil {
 		return err
 	}
-	if !ok {
+	err = r.locate(ctx, end)
+	r.expect, r.tiered = end.expect, end.archive != nil
+	return err
+}
+
+// locate derives the transaction's progress from the end of the writer's subject.
+func (r *run) locate(ctx context.Context, end writerEnd) error {
+	m := end.last
+	if !end.found {
 		if err := r.checkPrevious(ctx, 0); err != nil {
 			return err
 		}
-		return r.lookAtEmpty(ctx)
+		return r.lookAtEmpty(ctx, end)
 	}
 	mark, err := parseTxnMark(m.headers().Get(headerTxn))
 	if err != nil {
-		return r.doubt(m.Sequence, fmt.Sprintf("message %d on the writer's subject %s was not written by this writer: %v", m.Sequence, r.subject, err))
+		return r.doubt(fmt.Sprintf("message %d on the writer's subject %s was not written by this writer: %v", m.Sequence, r.subject, err))
 	}
 	if err := r.checkPrevious(ctx, mark.checkpoint); err != nil {
 		return err
 	}
-	r.expect, r.unsure = m.Sequence, false
+	r.unsure = false
 	switch {
 	case mark.checkpoint > r.txn.Checkpoint: // a later transaction is stored, so this one is complete
 		r.next, r.later = len(r.chunks), mark.checkpoint
 	case mark.checkpoint < r.txn.Checkpoint:
 		r.next = 0
 	case mark.of != len(r.chunks) || mark.digest != chunkDigest(r.chunks[mark.chunk-1]):
-		return r.doubt(m.Sequence, fmt.Sprintf("message %d on subject %s belongs to the same checkpoint but has different content", m.Sequence, r.subject))
+		return r.doubt(fmt.Sprintf("message %d on subject %s belongs to the same checkpoint but has different content", m.Sequence, r.subject))
 	default:
 		r.next = mark.chunk
 	}
@@ -205,43 +226,41 @@ func (r *run) look(ctx context.Context) error {
 
 // lookAtEmpty handles a subject without messages. If nothing after the last sequence at Prepare was removed, no part of
 // the transaction was stored. Otherwise the ledger may have the answer.
-func (r *run) lookAtEmpty(ctx context.Context) error {
+func (r *run) lookAtEmpty(ctx context.Context, end writerEnd) error {
 	s, err := r.topic.streamInfo(ctx, r.nc)
 	if err != nil {
 		return err
 	}
+	if end.archive != nil {
+		s.first = end.archive.MarksFrom
+	}
 	same := s.incarnation == r.meta.Incarnation && r.topic.Stream == r.meta.Stream && (s.last >= r.meta.Last || r.txn.Republished)
 	if same && r.ledger != nil && r.going && !r.unsure && s.last >= r.expect {
-		if err := r.ledger.mine(ctx); err != nil {
-			return err
-		}
-		r.expect = 0 // the chunks up to next were there, and the topic's limits have removed them
-		return nil
+		return r.ledger.mine(ctx) // the chunks up to next were there, and the topic's limits have removed them
 	}
 	if same && r.ledger != nil && !r.going && !r.txn.Republished { // the ledger is in another stream, and can be ahead or behind
 		if done, ok := r.ledger.of(r); ok && s.first > done.Last {
-			r.next, r.expect = done.Chunks, 0
+			r.next = done.Chunks
 			return nil
 		}
 	}
 	switch {
 	case s.incarnation != r.meta.Incarnation || r.topic.Stream != r.meta.Stream:
-		return r.doubt(0, fmt.Sprintf("stream %s (incarnation %d) was recreated; the transaction was prepared for stream %s, incarnation %d",
+		return r.doubt(fmt.Sprintf("stream %s (incarnation %d) was recreated; the transaction was prepared for stream %s, incarnation %d",
 			r.topic.Stream, s.incarnation, r.meta.Stream, r.meta.Incarnation))
 	case !same:
-		return r.doubt(0, fmt.Sprintf("stream %s was recreated or truncated: its last sequence is %d, but was %d", r.topic.Stream, s.last, r.meta.Last))
+		return r.doubt(fmt.Sprintf("stream %s was recreated or truncated: its last sequence is %d, but was %d", r.topic.Stream, s.last, r.meta.Last))
 	case s.first > r.meta.Last+1:
-		return r.doubt(0, fmt.Sprintf("stream %s starts at sequence %d, so messages published after sequence %d may have been removed while partition %d was "+
+		return r.doubt(fmt.Sprintf("stream %s starts at sequence %d, so messages published after sequence %d may have been removed while partition %d was "+
 			"being published; the topic's retention must cover the output of several checkpoints and the longest downtime of the pipeline",
 			r.topic.Stream, s.first, r.meta.Last, r.partition))
 	}
-	r.next, r.expect = 0, 0
+	r.next = 0
 	return nil
 }
 
-// doubt applies the user's decision when the transaction's progress is unknown. last is the sequence of the subject's last message.
-func (r *run) doubt(last uint64, why string) error {
-	r.expect = last
+// doubt applies the user's decision when the transaction's progress is unknown.
+func (r *run) doubt(why string) error {
 	switch r.txn.Doubt {
 	case connector.AssumePublished:
 		r.next = len(r.chunks)

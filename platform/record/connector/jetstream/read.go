@@ -161,7 +161,7 @@ func (s *shower) message(m *nats.Msg, d delivery, partition int, each func(Found
 		found.Record, found.Reason = Record{Value: m.Data, TimeMicros: micros(d)}, err.Error()
 		return each(found)
 	}
-	raw := f.Schema.Equal(schema.Raw())
+	raw, numbers := f.Schema.Equal(schema.Raw()), parseRowNumbers(m.Header)
 	if !raw && s.of != f.Schema {
 		s.encoder, s.of = json.NewEncoder(f.Schema), f.Schema
 	}
@@ -180,7 +180,7 @@ func (s *shower) message(m *nats.Msg, d delivery, partition int, each func(Found
 				r.timeMicros = micros(d)
 			}
 		}
-		found.Record, found.Row, found.Typed, found.Schema = r.public(), row, !raw, f.Schema
+		found.Record, found.Row, found.Typed, found.Schema = r.public(), int(numbers.number(row)), !raw, f.Schema
 		if raw {
 			found.Schema = nil
 		}

@@ -50,6 +50,8 @@ type reader struct {
 	// a checkpoint can store it before the error is returned, and the next reader must detect the loss again.
 	undelivered uint64
 	keyChanges  keyChanges
+	base        uint64 // see position.Base
+	confirmed   uint64 // the sequence of an archived position that reusedSequence has checked
 }
 
 func openReader(ctx context.Context, s *Source, partition int, after connector.Position, start Start) (*reader, error) {
@@ -79,9 +81,9 @@ func openReader(ctx context.Context, s *Source, partition int, after connector.P
 	r.looked = time.Now()
 	r.check = r.looked.Add(r.cfg.CheckInterval)
 	r.hurry(r.cfg.Topic.forgets())
-	r.empty = r.feed.consumer.pending == 0
+	r.empty = r.feed.pending() == 0
 	if after == nil || from != (startAt{sequence: r.pos.next()}) {
-		r.seen, r.fresh = r.feed.last, after == nil
+		r.seen, r.fresh, r.base = r.feed.last, after == nil, r.feed.replay.base()
 		if r.pos, err = r.positionAt(ctx, r.seen); err != nil {
 			return nil, errors.Join(err, r.Close())
 		}
@@ -90,7 +92,7 @@ func openReader(ctx context.Context, s *Source, partition int, after connector.P
 		r.seen = r.pos.next() - 1
 		r.tally.open(partition, r.pos.Count, r.seen, s.sound, true)
 		if !r.empty {
-			r.backlog = newBacklog(r.feed.consumer.pending, r.seen)
+			r.backlog = newBacklog(r.feed.pending(), r.seen)
 			if !r.replicated {
 				r.check = r.looked // it tells up to where they stand
 			}
@@ -108,9 +110,10 @@ func (r *reader) begin(ctx context.Context, after connector.Position) (from star
 		if r.pos, err = parsePosition(after); err != nil {
 			return from, 0, err
 		}
+		r.base = r.pos.Base
 		return r.verify(ctx)
 	}
-	s, err := r.cfg.Topic.streamInfo(ctx, r.nc)
+	s, err := r.cfg.Topic.logInfo(ctx, r.nc)
 	if err != nil {
 		return from, 0, err
 	}
@@ -122,6 +125,9 @@ func (r *reader) begin(ctx context.Context, after connector.Position) (from star
 		from.sequence = s.last + 1
 	case AtSequence:
 		from.sequence = r.cfg.Start.Sequence
+		if lost := r.cfg.Topic.archiveLoss(s.archive, r.partition, from.sequence, s.last, 0); lost != nil && from.sequence > s.first && r.cfg.OnDataLost != connector.SkipLoss {
+			return from, 0, lost
+		}
 	case AtTime:
 		from.time = r.cfg.Start.Time
 	default:
@@ -179,10 +185,10 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 		}
 		r.drained = false
 		if m.Header != nil && m.Header.Get(headerFrame) == frameVersion1 {
-			r.decode.open(m, d, int(r.pos.skip(d.stream)))
+			r.decode.open(m, d, r.pos.skip(d.stream))
 			r.density.took(r.decode.rows, 1)
 			if h := r.hold; h != nil && h.row > 0 && d.stream == h.sequence {
-				r.decode.rows = min(r.decode.rows, int(h.row))
+				r.decode.rows = min(r.decode.rows, r.decode.numbers.row(h.row))
 			}
 			return r.rows(ctx), nil
 		}
@@ -203,7 +209,7 @@ func (r *reader) take(ctx context.Context, wait time.Duration) (*nats.Msg, deliv
 	if err != nil {
 		return nil, d, err
 	}
-	if err := r.follows(ctx, d); err != nil {
+	if err := r.follows(ctx, m, d); err != nil {
 		if decides(err) {
 			r.undelivered++
 		} else {
@@ -259,6 +265,9 @@ func (r *reader) finishedBy(d delivery) bool {
 
 // end closes a bounded split, unless something of it is missing.
 func (r *reader) end(ctx context.Context) error {
+	if err := r.passArchived(r.feed.replay.current, r.owed(r.last+1), r.last); err != nil {
+		return err
+	}
 	if r.backlog.left > 0 {
 		s, err := r.standing(ctx)
 		if err == nil {
@@ -278,7 +287,7 @@ func (r *reader) rows(ctx context.Context) connector.Fetch {
 	r.pos = position{Incarnation: r.pos.Incarnation, Sequence: d.stream, TimeNanos: d.timeNanos}
 	switch h := r.hold; {
 	case r.decode.more():
-		r.pos.Row = int32(r.decode.row)
+		r.pos.Row = r.decode.numbers.number(r.decode.row)
 	case h != nil && h.row > 0 && d.stream == h.sequence:
 		r.pos.Row = h.row
 	default:
@@ -333,6 +342,9 @@ func (r *reader) tell(fetch connector.Fetch) connector.Fetch {
 // Position is where the reader stands.
 func (r *reader) Position() connector.Position {
 	p := r.pos
+	if r.base >= p.next() {
+		p.Base = r.base
+	}
 	p.Count = r.tally.of(r.partition)
 	p.Count.Messages -= min(r.undelivered, p.Count.Messages)
 	switch {

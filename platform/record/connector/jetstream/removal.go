@@ -41,6 +41,15 @@ func (t Topic) removedAfter(ctx context.Context, nc *nats.Conn, sequence uint64)
 	if err == nil && a.State.Holes > 0 && a.State.First <= sequence+1 && a.State.Last > sequence {
 		a, err = ask(map[string]bool{"deleted_details": true})
 	}
+	if err == nil {
+		archive, err := t.archiveFrom(ctx, nc, 0)
+		if err != nil {
+			return false, false, err
+		}
+		if archive != nil { // trimming keeps the marks
+			a.State.First = archive.MarksFrom
+		}
+	}
 	later := func(s uint64) bool { return s > sequence }
 	damaged := a.State.Lost != nil && slices.ContainsFunc(a.State.Lost.Messages, later)
 	return !damaged && (a.State.First > sequence+1 || slices.ContainsFunc(a.State.Deleted, later)), a.Config.Replicas > 1, err

@@ -13,10 +13,20 @@ import (
 // the partition has no message after Sequence and up to Clear.
 
 // reusedSequence reports a loss if the stream contradicts the reader's position.
-func (r *reader) reusedSequence(ctx context.Context, s state) (*connector.DataLost, error) {
+func (r *reader) reusedSequence(ctx context.Context, s state) (_ *connector.DataLost, err error) {
 	p, topic := r.pos, r.cfg.Topic
+	if s.archive != nil && p.reach() <= s.archive.Last { // an archive is not rolled back, so one check is enough
+		if r.feed != nil && (r.confirmed == p.reach() || r.feed.replay.batches != nil) {
+			return nil, nil
+		}
+		defer func() {
+			if err == nil {
+				r.confirmed = p.reach()
+			}
+		}()
+	}
 	if p.TimeNanos != 0 && p.Sequence >= max(s.first, 1) {
-		m, ok, err := topic.message(ctx, r.nc, messageQuery{Sequence: p.Sequence})
+		m, ok, err := topic.messageAt(ctx, r.nc, r.partition, p.Sequence)
 		if err != nil {
 			return nil, err
 		}
@@ -28,7 +38,7 @@ func (r *reader) reusedSequence(ctx context.Context, s state) (*connector.DataLo
 	if p.Clear <= p.Sequence {
 		return nil, nil
 	}
-	m, ok, err := topic.message(ctx, r.nc, messageQuery{Sequence: p.Sequence + 1, Next: topic.PartitionFilter(r.partition)})
+	m, ok, err := topic.nextMessage(ctx, r.nc, r.partition, p.Sequence+1)
 	if err != nil || !ok || m.Sequence > p.Clear {
 		return nil, err
 	}

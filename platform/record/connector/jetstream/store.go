@@ -46,7 +46,7 @@ func StoreFrame(ctx context.Context, nc *nats.Conn, t Topic, partition int, stor
 
 // LoadFrame returns the frame that StoreFrame stored at a sequence, or nil if it has been deleted.
 func LoadFrame(ctx context.Context, nc *nats.Conn, t Topic, partition int, sequence uint64) ([]byte, error) {
-	m, ok, err := t.Normalize().shardOf(partition).message(ctx, nc, messageQuery{Sequence: sequence})
+	m, ok, err := t.Normalize().shardOf(partition).messageAt(ctx, nc, partition, sequence)
 	if err != nil || !ok {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/store/embednats/restartnotice"
 	"github.com/weirstream/weir/platform/store/jsdomain"
 	"github.com/weirstream/weir/platform/store/natslimits"
+	"github.com/weirstream/weir/platform/store/topicarchive"
 )
 
 // metadataIncarnation holds the topic's incarnation in the stream's metadata.
@@ -50,6 +51,9 @@ func (t Topic) config() nats_js.StreamConfig {
 	}
 	if m := t.Mapping(); t.shard == 0 {
 		c.SubjectTransform = &nats_js.SubjectTransformConfig{Source: m.Source, Destination: m.Destination}
+	}
+	if t.Tiering != nil {
+		t.tier(&c)
 	}
 	return c
 }
@@ -162,6 +166,15 @@ func SetLimits(ctx context.Context, nc *nats.Conn, t Topic) error {
 		return err
 	}
 	return t.eachShard(func(shard Topic) error {
+		switch s, err := shard.verify(ctx, nc); {
+		case err != nil:
+			return err
+		case s.tiered(): // its archiver applies the limits
+			return nil
+		case shard.Tiering != nil:
+			dir, _ := shard.committedRoot()
+			return shard.announce(ctx, nc, s, dir)
+		}
 		return shard.edit(ctx, nc, func(c map[string]any) bool {
 			c["max_age"], c["max_bytes"], c["max_msgs"] = shard.MaxAge, orUnlimited(shard.MaxBytes), orUnlimited(shard.MaxMessages)
 			delete(c, "duplicate_window") // the server applies its default
@@ -241,15 +254,24 @@ type state struct {
 	replicas    int
 	window      time.Duration // of deduplication by message ID
 	maxAge      time.Duration // 0: unlimited
-	behind      int           // copies that are not there or not up to date
+	maxBytes    int64         // -1: unlimited
+	firstStored time.Time
+	archive     *topicarchive.Archive // set by logInfo if the stream is tiered
+	behind      int                   // copies that are not there or not up to date
 }
 
 // dropped tells whether the stream can have lost anything behind a sequence. As long as
 // it has not, no count of messages is a reason to fail.
-func (s state) dropped(behind uint64) bool { return s.first > behind+1 || s.deleted > 0 }
+func (s state) dropped(behind uint64) bool {
+	if s.archive != nil { // it records what expires, and compaction invalidates all counts
+		return s.deleted > 0 && s.archive.Compaction.Through == 0
+	}
+	return s.first > behind+1 || s.deleted > 0
+}
 
 // streamInfo asks the stream's leader and checks that the stream is fit.
 func (t Topic) streamInfo(ctx context.Context, nc *nats.Conn) (state, error) {
+	asked := time.Now()
 	answer, err := streams.ask(ctx, nc, t.Stream)
 	if err != nil {
 		return state{}, fmt.Errorf("cannot look up stream %s: %w", t.Stream, err)
@@ -268,9 +290,12 @@ func (t Topic) streamInfo(ctx context.Context, nc *nats.Conn) (state, error) {
 	s := answer.State
 	out := state{
 		incarnation: incarnation, first: s.FirstSeq, last: s.LastSeq, messages: s.Msgs, deleted: uint64(s.NumDeleted), bytes: s.Bytes,
-		metadata: answer.Config.Metadata, forgets: answer.Config.MaxAge > 0 || answer.Config.MaxBytes > 0 || answer.Config.MaxMsgs > 0, largest: max(int64(answer.Config.MaxMsgSize), 0),
+		metadata: answer.Config.Metadata, forgets: answer.Config.MaxAge > 0 || answer.Config.Discard == nats_js.DiscardOld && (answer.Config.MaxBytes > 0 || answer.Config.MaxMsgs > 0), largest: max(int64(answer.Config.MaxMsgSize), 0),
 		created: answer.Created.UnixNano(), lastStored: s.LastTime.UnixNano(), replicas: max(answer.Config.Replicas, 1), atomic: answer.Config.AllowAtomicPublish,
-		window: answer.Config.Duplicates, maxAge: answer.Config.MaxAge,
+		window: answer.Config.Duplicates, maxAge: answer.Config.MaxAge, maxBytes: answer.Config.MaxBytes, firstStored: s.FirstTime,
+	}
+	if incarnation == t.Incarnation {
+		t.watch(nc).observe(out, asked)
 	}
 	if answer.Cluster != nil && answer.Cluster.Name != "" {
 		out.server = answer.Cluster.Leader
@@ -304,7 +329,7 @@ func (t Topic) fit(c nats_js.StreamConfig) error {
 		why = fmt.Sprintf("its retention policy is %s, but a topic requires limits", c.Retention)
 	case c.MaxMsgsPerSubject > 0:
 		why = fmt.Sprintf("it is limited to %d messages per subject, but a topic must not have such a limit", c.MaxMsgsPerSubject)
-	case c.Discard != nats_js.DiscardOld:
+	case c.Discard != nats_js.DiscardOld && c.Metadata[metadataArchive] == "":
 		why = "it discards new messages when full, but a topic must discard old ones"
 	case c.AllowRollup:
 		why = "it allows roll-ups, which delete messages and are not supported for topics"

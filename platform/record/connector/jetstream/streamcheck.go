@@ -29,7 +29,7 @@ func (r *reader) look(ctx context.Context) (moved bool, err error) {
 			err = r.weigh(ctx, s)
 		}
 		r.source.tell(r.partition)
-		if err == nil && s.replicas == 1 && r.cfg.Topic.width() == 1 && !r.feed.shared() {
+		if err == nil && s.replicas == 1 && r.cfg.Topic.width() == 1 && !r.feed.detached() {
 			r.flow = flow{r.feed.consumer.name, r.seen, r.feed.expect}
 		}
 	}
@@ -131,6 +131,9 @@ func (r *reader) again(ctx context.Context, s state) error {
 // keepUp moves the position to the stream's end if the partition has nothing up to
 // there that the reader does not have.
 func (r *reader) keepUp(ctx context.Context, s state) (moved bool, err error) {
+	if r.feed.replay.batches != nil {
+		return false, nil
+	}
 	if !r.tally.all(s.last) {
 		last, err := LastSequence(ctx, r.nc, r.cfg.Topic, r.partition)
 		if err != nil {
@@ -152,12 +155,15 @@ func (r *reader) keepUp(ctx context.Context, s state) (moved bool, err error) {
 // nothingLeft determines why the stream has nothing for the partition between the last message read and its end: there was
 // nothing, it is still in flight, or it was dropped.
 func (r *reader) nothingLeft(ctx context.Context, before state) (onItsWay bool, err error) {
-	if r.feed.shared() { // the feed soon returns to its own consumer, which can tell
+	if r.feed.detached() { // the feed soon returns to its own consumer, which can tell
 		return true, nil
 	}
-	s, err := r.cfg.Topic.streamInfo(ctx, r.nc)
+	s, err := r.cfg.Topic.logInfo(ctx, r.nc)
 	if err != nil || s.leader != before.leader { // a leader that took over in the meantime may have responded before it caught up
 		return true, err
+	}
+	if err := r.passArchived(s.archive, r.owed(before.last+1), before.last); err != nil {
+		return false, err
 	}
 	only := r.cfg.Topic.width() == 1
 	if s.first > r.seen+1 {

@@ -24,6 +24,8 @@ type Offset struct {
 	// Sequence 0 means the earliest retained record.
 	Sequence uint64
 	Row      int
+	// Base is position.Base.
+	Base uint64
 }
 
 // Earliest returns the offset of the first retained record.
@@ -90,12 +92,15 @@ func (t Topic) tail(ctx context.Context, nc *nats.Conn, from Offset, bound conne
 		return err
 	}
 	defer f.close()
+	if from.Sequence == 0 {
+		from.Base = f.replay.base()
+	}
 	var show shower
 	for bound != connector.UntilEnd || max(from.Sequence, 1) <= last {
 		m, d, err := f.next(ctx, tailPoll)
 		switch {
 		case errors.Is(err, errQuiet) && bound == connector.UntilEnd: // the remaining records may have expired
-			if now, err := LastSequence(ctx, nc, t, allPartitions); err != nil || now == 0 {
+			if now, err := LastSequence(ctx, nc, t, allPartitions); err != nil || now <= f.last {
 				return errors.Join(err, t.checkRetained(ctx, nc, from))
 			}
 			continue
@@ -104,15 +109,24 @@ func (t Topic) tail(ctx context.Context, nc *nats.Conn, from Offset, bound conne
 		case err != nil:
 			return err
 		}
-		if d.stream != from.Sequence {
-			if err := t.checkRetained(ctx, nc, from); err != nil {
-				return err
-			}
+		if err := f.checkPassed(ctx, from, d); err != nil {
+			return err
 		}
 		if err := t.tailMessage(&show, m, d, from, each); err != nil {
 			return err
 		}
 		from.Sequence, from.Row = d.stream+1, 0
+	}
+	return nil
+}
+
+// checkPassed returns a *connector.DataLost if records between an offset and the delivered message no longer exist.
+func (f *feed) checkPassed(ctx context.Context, from Offset, d delivery) error {
+	if f.replay.archive == nil && d.stream != from.Sequence {
+		return f.topic.checkRetained(ctx, f.nc, from)
+	}
+	if lost := f.topic.archiveLoss(f.replay.archive, allPartitions, from.Sequence, d.stream, from.Base); lost != nil && from.Sequence > 0 {
+		return lost
 	}
 	return nil
 }
@@ -136,17 +150,17 @@ func (t Topic) tailMessage(show *shower, m *nats.Msg, d delivery, from Offset, e
 		if previous == nil {
 			return nil
 		}
-		return each(*previous, Offset{Incarnation: t.Incarnation, Sequence: f.Sequence, Row: f.Row})
+		return each(*previous, Offset{Incarnation: t.Incarnation, Sequence: f.Sequence, Row: f.Row, Base: from.Base})
 	})
 	if err != nil || held == nil {
 		return err
 	}
-	return each(*held, Offset{Incarnation: t.Incarnation, Sequence: d.stream + 1})
+	return each(*held, Offset{Incarnation: t.Incarnation, Sequence: d.stream + 1, Base: from.Base})
 }
 
 // checkRetained returns a *connector.DataLost if the stream no longer contains everything from an offset on.
 func (t Topic) checkRetained(ctx context.Context, nc *nats.Conn, from Offset) error {
-	s, err := t.streamInfo(ctx, nc)
+	s, err := t.logInfo(ctx, nc)
 	switch {
 	case err != nil:
 		return err
@@ -156,6 +170,9 @@ func (t Topic) checkRetained(ctx context.Context, nc *nats.Conn, from Offset) er
 		return &connector.DataLost{Split: t.Name, From: s.last + 1, To: from.Sequence - 1, Reason: fmt.Sprintf("the position is beyond the last sequence number, %d", s.last)}
 	case from.Sequence > 0 && from.Sequence < s.first:
 		return &connector.DataLost{Split: t.Name, From: from.Sequence, To: s.first - 1, Reason: "the records are no longer retained"}
+	}
+	if lost := t.archiveLoss(s.archive, allPartitions, from.Sequence, s.last, from.Base); lost != nil && from.Sequence > 0 {
+		return lost
 	}
 	return nil
 }

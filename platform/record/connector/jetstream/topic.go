@@ -59,6 +59,9 @@ type Topic struct {
 	// Inherited is set if another catalog has the topic too, so that a stream without an owner is not this cluster's.
 	Inherited bool `json:"-"`
 
+	// Tiering is nil unless the topic keeps its history in the object store.
+	Tiering *Tiering `json:"-"`
+
 	shard int // 0: the whole topic; otherwise the number of its stream, plus 1
 }
 

@@ -24,7 +24,7 @@ func (r *reader) standing(ctx context.Context) (state, error) {
 	began := time.Now()
 	retry := backoff.Policy{Initial: firstDoubt, Max: longestDoubt}.Start()
 	for {
-		s, err := r.cfg.Topic.streamInfo(ctx, r.nc)
+		s, err := r.cfg.Topic.logInfo(ctx, r.nc)
 		if err == nil {
 			r.replicated = s.leader != ""
 		}
@@ -60,13 +60,22 @@ func (r *reader) verify(ctx context.Context) (from startAt, end uint64, err erro
 	if s.incarnation != r.cfg.Topic.Incarnation {
 		return from, 0, lost // not even the catalog knows this stream
 	}
+	if s.archive != nil && r.cfg.OnDataLost == connector.SkipLoss {
+		if changed, err := r.changed(ctx, s); changed == nil { // the reader reports the loss when it passes the range
+			return startAt{sequence: r.pos.next()}, s.last, err
+		}
+	}
 	return r.beyond(s), s.last, r.skip(lost)
 }
 
 // loss compares the position with the stream, when nothing is on its way from there.
 func (r *reader) loss(ctx context.Context, s state) (*connector.DataLost, error) {
 	lost, err := r.changed(ctx, s)
-	if next := r.pos.next(); err == nil && lost == nil && s.first > next {
+	switch next := r.pos.next(); {
+	case err != nil || lost != nil:
+	case s.archive != nil:
+		lost = r.cfg.Topic.archiveLoss(s.archive, r.partition, next, s.last, r.pos.Base)
+	case s.first > next:
 		lost = r.overtaken(next, s.first-1, s, behindCheckpoint)
 	}
 	return lost, err

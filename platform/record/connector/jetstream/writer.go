@@ -157,6 +157,10 @@ func (w *writer) chunk(partition int, c []byte) error {
 	}
 	pad(h)
 	// The connection copies the message, so the arena's memory is free again.
+	p := w.sink.pubs[partition%len(w.sink.pubs)]
+	if err := p.topic.awaitRoom(context.Background(), p.nc, p.watch, len(data), w.flight); err != nil {
+		return err
+	}
 	if err := w.flight.send(context.Background(), w.sink.cfg.Topic.sinkSubject(partition), h, data); err != nil {
 		return fmt.Errorf("cannot write to topic %s: %w", w.sink.cfg.Topic.Name, err)
 	}

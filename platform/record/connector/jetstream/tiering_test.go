@@ -1,0 +1,199 @@
+package jetstream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/store/topicarchive"
+)
+
+func keyedRecords(from, to int) (records []Record) {
+	for i := from; i < to; i++ {
+		records = append(records, Record{Key: fmt.Append(nil, "k", i), Value: fmt.Append(nil, i)})
+	}
+	return records
+}
+
+func TestTieredReadersReportEveryLoss(t *testing.T) {
+	for name, lose := range map[string]func(*tierRig){
+		"purge": func(r *tierRig) { r.purge() },
+		"deleted stream": func(r *tierRig) {
+			r.must(errors.Join(Delete(r.Context(), r.nc, r.topic), Create(r.Context(), r.nc, r.current())))
+		},
+		"retention": func(r *tierRig) {
+			r.topic.MaxAge = time.Microsecond
+			r.must(errors.Join(r.move(), r.maintain()))
+		},
+		"tombstones": func(r *tierRig) {
+			for _, record := range keyedRecords(0, 10) {
+				r.publish(Record{Key: record.Key})
+			}
+			r.tiering.TombstoneRetention = time.Nanosecond
+			r.must(errors.Join(r.move(), r.maintain(), r.maintain()))
+		},
+	} {
+		for variant := range 4 {
+			t.Run(fmt.Sprint(name, variant), func(t *testing.T) {
+				t.Parallel()
+				r := newTierRig(t, serve(t), Topic{Partitions: 1 + variant%2, Layout: Records}, Tiering{})
+				r.publish(keyedRecords(0, 10)...)
+				r.must(r.move())
+				running, stopped, skipping := &tierReader{tierRig: r}, &tierReader{tierRig: r}, &tierReader{tierRig: r, cfg: SourceConfig{OnDataLost: connector.SkipLoss}}
+				r.must(errors.Join(running.step(), stopped.finish(), skipping.finish()))
+				r.publish(keyedRecords(10, 200)...)
+				lose(r)
+				r.publish(keyedRecords(200, 200+variant/2*10)...)
+				r.must(r.move())
+				var err error
+				for err == nil {
+					err = running.step()
+				}
+				for _, err := range []error{err, stopped.finish()} {
+					if !errors.As(err, new(*connector.DataLost)) {
+						t.Errorf("expected a loss, got %v", err)
+					}
+				}
+				r.publish(keyedRecords(300, 310)...)
+				if r.must(skipping.finish()); skipping.skipped == 0 || skipping.rows[len(skipping.rows)-1].value[0] != '3' {
+					t.Errorf("%d warnings, and the rows %v", skipping.skipped, skipping.rows)
+				}
+			})
+		}
+	}
+}
+
+func TestNothingIsTrimmedBeforeItIsSyncedAndCommitted(t *testing.T) {
+	for name, prevent := range map[string]func(*tierRig){
+		"sync":  func(r *tierRig) { r.archivers[0].Sync = func(context.Context) error { return errStaleRoot } },
+		"delay": func(r *tierRig) { r.archivers[0].SyncDelay = time.Hour },
+		"commit": func(r *tierRig) {
+			r.archivers[0].Commit = func(context.Context, string, string) error { return errStaleRoot }
+		},
+		"cluster": func(r *tierRig) { r.topic.Owner = "other" },
+	} {
+		r := newTierRig(t, serve(t), Topic{Partitions: 1, Owner: "own"}, Tiering{LocalBytes: 16 << 10})
+		prevent(r)
+		var stored uint64
+		for {
+			answer, err := r.nc.RequestWithContext(within(t), "t.key", make([]byte, 1000))
+			r.must(err)
+			if _, err = readAck(answer); errors.Is(err, ErrLocalFull) || stored > 16 {
+				break
+			}
+			stored, _ = stored+1, r.move()
+		}
+		if s, err := r.topic.streamInfo(t.Context(), r.nc); err != nil || s.messages != stored || stored != 15 || s.archived() != 0 {
+			t.Errorf("%s: the stream has %d of %d messages: %v", name, s.messages, stored, err)
+		}
+	}
+}
+
+func TestCompactedTopicWithFixedKeysStaysBounded(t *testing.T) {
+	r := newTierRig(t, serve(t), Topic{Partitions: 2}, Tiering{TombstoneRetention: time.Hour})
+	var first int64
+	for round := range 60 {
+		r.publish(keyedRecords(0, 2000)...)
+		if r.must(r.move()); round == 0 {
+			first = r.storedBytes()
+		}
+		if r.must(r.maintain()); r.storedBytes() > 10*first {
+			t.Fatalf("round %d: %d bytes are stored, and one version has %d", round, r.storedBytes(), first)
+		}
+	}
+}
+
+func TestReaderAndSinkFollowATopicThatBecomesTiered(t *testing.T) {
+	t.Parallel()
+	r := newTierRig(t, serve(t), Topic{Partitions: 2, Layout: Records, MaxBytes: 1 << 20}, Tiering{Converted: true})
+	reader, sink := &tierReader{tierRig: r}, r.sink()
+	w := writerOf(t, sink, 0)
+	r.must(reader.step())
+	for checkpoint := range 2 {
+		writeRows(t, w, makeRows(200*checkpoint, 200, 9))
+		publish(t, sink, prepare(t, w, uint64(checkpoint+1)))
+		for r.must(SetLimits(t.Context(), r.nc, r.current())); r.tiering.Roots[0] == ""; time.Sleep(100 * time.Millisecond) {
+			r.must(r.move())
+		}
+	}
+	r.checkNumbers(400)
+	fresh := &tierReader{tierRig: r}
+	for r.must(fresh.finish()); len(reader.rows) < len(fresh.rows); {
+		r.must(reader.step())
+	}
+}
+
+func TestOlderCatalogAdoptsTheAnnouncedArchive(t *testing.T) {
+	r := newTierRig(t, serve(t), Topic{Partitions: 2}, Tiering{})
+	for round := range 3 {
+		r.publish(keyedRecords(10*round, 10*round+10)...)
+		r.must(errors.Join(r.move(), r.maintain(), r.maintain()))
+		r.tiering.Roots = []string{""}
+		r.restartArchivers()
+	}
+	r.checkNumbers(30)
+}
+
+func TestRolledBackStreamIsNotTrimmed(t *testing.T) {
+	r := newTierRig(t, serve(t), Topic{Partitions: 1, Layout: Records}, Tiering{})
+	r.publish(keyedRecords(0, 10)...)
+	r.must(errors.Join(r.move(), Delete(t.Context(), r.nc, r.topic), Create(t.Context(), r.nc, r.topic)))
+	r.publish(keyedRecords(10, 15)...)
+	if err := r.move(); !errors.Is(err, ErrDiverged) {
+		t.Fatal(err)
+	}
+	if err := (&tierReader{tierRig: r}).finish(); !errors.Is(err, ErrDiverged) {
+		t.Fatalf("a reader ignores the history: %v", err)
+	}
+	r.purge()
+	r.must(errors.Join(r.move(), r.move()))
+	r.publish(keyedRecords(10, 15)...)
+	reader := &tierReader{tierRig: r, cfg: SourceConfig{OnDataLost: connector.SkipLoss}}
+	if r.must(reader.finish()); len(reader.rows) != 15 || reader.skipped == 0 {
+		t.Errorf("%d warnings, and the rows %v", reader.skipped, reader.rows)
+	}
+}
+
+func TestTrimmingDoesNotHideLostSinkOutput(t *testing.T) {
+	r := newTierRig(t, serve(t), Topic{Partitions: 1}, Tiering{})
+	sink := r.sink()
+	w := writerOf(t, sink, 0)
+	writeRows(t, w, makeRows(0, 3, 3))
+	publish(t, sink, prepare(t, w, 1))
+	writeRows(t, w, makeRows(3, 3, 3))
+	missing := prepare(t, w, 2)
+	r.publish(keyedRecords(0, 3)...)
+	r.must(r.move())
+	if err := r.sink().CheckMarks(t.Context(), missing.Marks); !errors.As(err, new(*connector.OutputLost)) {
+		t.Fatal(err)
+	}
+}
+
+func TestFormerLeaderCannotCommitItsCompaction(t *testing.T) {
+	r := newTierRig(t, serve(t), Topic{Partitions: 1}, Tiering{TombstoneRetention: time.Hour})
+	r.publish(keyedRecords(0, 10)...)
+	r.must(r.move())
+	defer failpoint.Arm(failpoint.ArchiveWritten, 1, func() error {
+		r.restartArchivers()
+		return errors.Join(r.maintain(), r.maintain())
+	})()
+	if err := r.maintain(); !errors.Is(err, errStaleRoot) {
+		t.Fatal(err)
+	}
+	r.checkNumbers(10)
+}
+
+func TestMissingObjectFailsTheReader(t *testing.T) {
+	r := newTierRig(t, serve(t), Topic{Partitions: 1}, Tiering{})
+	r.publish(keyedRecords(0, 10)...)
+	r.must(r.move())
+	s, err := r.topic.logInfo(t.Context(), r.nc)
+	r.must(errors.Join(err, r.blobs.Delete(t.Context(), s.archive.Dir+s.archive.Nodes[0].Object)))
+	if err := (&tierReader{tierRig: r}).finish(); !errors.As(err, new(*topicarchive.ReadError)) {
+		t.Fatal(err)
+	}
+}
