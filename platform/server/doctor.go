@@ -19,6 +19,7 @@ func (s *process) checks() []rpc.Check {
 		rpc.CheckBlobs(s.store, shownURL(s.blobURL())),
 		s.checkServed(),
 		s.withOriginFindings(s.checkOwnership()),
+		s.checkTiering(),
 		rpc.CheckExposure(s.ports()),
 		checkTLS(s.tls, s.options.Clock),
 		s.checkPeers(),

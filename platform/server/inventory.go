@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// uidPattern matches the UIDs of pipelines and of imported savepoints.
-var uidPattern = regexp.MustCompile(`^(p[0-9]+(-[0-9a-z]+)?|` + catalog.ImportPrefix + `[0-9a-z]+)$`)
+// uidPattern matches the UIDs of pipelines, imported savepoints and topic archives.
+var uidPattern = regexp.MustCompile(`^(p[0-9]+(-[0-9a-z]+)?|(` + catalog.ImportPrefix + `|` + catalog.ArchivePrefix + `)[0-9a-z]+)$`)
 
 // storeInventory classifies the checkpoints and savepoints in the object store.
 type storeInventory struct {
@@ -72,7 +72,7 @@ func (s *process) inventory(ctx context.Context) (storeInventory, error) {
 	if err != nil {
 		return found, err
 	}
-	maps.DeleteFunc(byUID, func(uid string, _ *uidObjects) bool { return s.savepoints.Importing(uid) })
+	maps.DeleteFunc(byUID, func(uid string, _ *uidObjects) bool { return s.savepoints.Importing(uid) || s.backup.Staging(uid) })
 	view := s.node.View()
 	saved, named, deleted := map[string]bool{}, map[string]bool{}, s.deletedUIDs(view)
 	for sp := range view.Savepoints() {
@@ -80,7 +80,7 @@ func (s *process) inventory(ctx context.Context) (storeInventory, error) {
 	}
 	for _, uid := range slices.Sorted(maps.Keys(byUID)) {
 		o := byUID[uid]
-		_, exists := view.Pipeline(uid)
+		exists := hasOwner(view, uid)
 		if !exists && !saved[uid] && !deleted[uid] {
 			found.unknown = append(found.unknown, slices.DeleteFunc([]prefixUsage{o.files, o.savepoints}, func(u prefixUsage) bool { return u.objects == 0 })...)
 			continue
@@ -99,6 +99,12 @@ func (s *process) inventory(ctx context.Context) (storeInventory, error) {
 		found.garbage, found.dirty[uid] = append(found.garbage, garbage...), len(garbage) > 0
 	}
 	return found, nil
+}
+
+// hasOwner reports whether a UID is that of a pipeline or of a topic's archive.
+func hasOwner(view *catalog.State, uid string) bool {
+	_, ok := view.Pipeline(uid)
+	return ok || strings.HasPrefix(uid, catalog.ArchivePrefix) && view.HasArchive(uid)
 }
 
 // deletedUIDs returns the UIDs whose deletion the catalog or this process has recorded.

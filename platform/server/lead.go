@@ -71,6 +71,7 @@ func (s *process) lead(ctx, running context.Context) error {
 	s.tasks.Go(func() { s.controller.Run(deciding) })
 	s.tasks.Go(func() { s.keepHouse(running) })
 	s.tasks.Go(func() { s.maintainBlobWAL(running) })
+	s.tasks.Go(func() { s.topics.RunArchivers(running) })
 	s.tasks.Go(func() { s.watchOrigin(running) })
 	s.tasks.Go(func() { s.watchWAL(running) })
 	s.tasks.Go(func() { s.savepoints.RunSchedule(running) })

@@ -129,7 +129,7 @@ func (s *process) savedManifests(ctx context.Context, view *catalog.State, uid s
 // sweepGone removes every object of a pipeline or an import that is gone, less
 // those that savepoints need.
 func (s *process) sweepGone(ctx context.Context, view *catalog.State, uid string) error {
-	if _, ok := view.Pipeline(uid); ok {
+	if hasOwner(view, uid) {
 		return nil
 	}
 	needed, err := s.savedObjects(ctx, view, uid)

@@ -19,6 +19,7 @@ import (
 // an external one.
 func (s *process) topicOptions() topics.Options {
 	o := topics.Options{Node: s.node, Conn: s.conn, NATSURL: embednats.Public(s.NATSURL()), Sync: s.syncNATS, CheckOwner: s.verifyOwner, Owner: s.streamOwner, Log: s.log(), Clock: s.options.Clock}
+	o.SyncDelay, o.DeleteObject = s.natsSyncDelay(), s.blobs.Delete
 	if s.nats != nil {
 		o.SetMapping, o.Trouble = s.nats.SetMapping, s.nats.Trouble
 		return o

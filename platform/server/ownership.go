@@ -92,6 +92,11 @@ func storeProgress(view *catalog.State) (sum uint64) {
 	for sp := range view.Savepoints() {
 		sum += uint64(sp.Created)
 	}
+	for t := range view.Topics("") {
+		if t.Tiering != nil {
+			sum += t.Changed
+		}
+	}
 	return sum
 }
 

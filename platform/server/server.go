@@ -34,6 +34,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/support/quota"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/remote"
 	"github.com/weirstream/weir/platform/record/connector/allowlist"
+	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/backup"
 	"github.com/weirstream/weir/platform/service/definitions"
 	"github.com/weirstream/weir/platform/service/gateway"
@@ -275,6 +276,7 @@ func (s *process) engines(ctx context.Context) error {
 		return err
 	}
 	opened.Store(true)
+	jetstream.SetArchiveStore(s.conn, s.store) // not through the cache, from which a backfill would evict all state
 	s.cluster = s.clusterID()
 	if err := s.openOrigin(); err != nil {
 		return err

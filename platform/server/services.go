@@ -53,7 +53,7 @@ func (s *process) services() error {
 	s.verifier = s.newVerifyService()
 	s.backup = backup.New(backup.Options{
 		Node: s.node, Topics: s.topics, Modules: s.modules, Pipelines: s.pipelines.Service, Savepoints: s.savepoints, Secrets: s.ring,
-		Make: s.makeSavepoint, Version: s.options.Version, Clock: s.options.Clock,
+		Archives: s.store, Make: s.makeSavepoint, Version: s.options.Version, Clock: s.options.Clock,
 	})
 	s.state = statereader.New(statereader.Options{
 		Node: s.node, Blobs: s.blobs, Modules: s.modules, ManifestName: controller.ManifestName, Look: s.look,

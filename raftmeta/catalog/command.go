@@ -61,6 +61,7 @@ var commands = []struct {
 	{"pipeline.takeback", LevelRevisions, func() Command { return new(TakeBack) }},
 	{"pipeline.resync", LevelResync, func() Command { return new(RequestResync) }},
 	{"checkpoint.fold", LevelCheckpointLog, func() Command { return new(FoldCheckpoint) }},
+	{"topic.archive", LevelNATSStreams, func() Command { return new(CommitArchive) }},
 	{"store.claim", LevelStoreOwnership, func() Command { return new(ClaimStore) }},
 	{"store.forget", LevelStoreOwnership, func() Command { return new(ForgetDeleted) }},
 	{"cluster.level", LevelJoin, func() Command { return new(RaiseLevel) }},

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -46,7 +47,8 @@ type Topic struct {
 	Begins *Beginning `json:"begins,omitempty" level:"14"`
 	// Streams is the number of streams that share the partitions, if there are several. Stream is then the prefix of
 	// their names.
-	Streams int `json:"streams,omitempty" level:"29"`
+	Streams int      `json:"streams,omitempty" level:"29"`
+	Tiering *Tiering `json:"tiering,omitempty" level:"46"`
 }
 
 // Beginning is a topic whose records another one begins with: the result of a query, built anew.
@@ -79,6 +81,7 @@ type CreateTopic struct {
 	// Begins comes with a restore, too.
 	Begins  *Beginning `json:"begins,omitempty"  level:"14"`
 	Streams int        `json:"streams,omitempty" level:"29"`
+	Tiering *Tiering   `json:"tiering,omitempty" level:"46"`
 }
 
 // MaxIncarnation bounds the incarnations that a restore may bring.
@@ -105,8 +108,11 @@ func (c *CreateTopic) apply(tx *txn) error {
 	if c.Layout != LayoutFrames && c.Layout != LayoutRecords {
 		return refuse(ErrInvalid, "%s: invalid layout %q; use %s or %s", what, c.Layout, LayoutFrames, LayoutRecords)
 	}
-	if err := c.Retention.check(what); err != nil {
+	if err := cmp.Or(c.Retention.check(what), c.Tiering.check(what, c.Retention)); err != nil {
 		return err
+	}
+	if c.Tiering != nil && tx.HasArchive(c.Tiering.ID) {
+		return refuse(ErrConflict, "%s: archive %s belongs to another topic", what, c.Tiering.ID)
 	}
 	if c.Replicas < 0 || c.Replicas > 5 {
 		return refuse(ErrInvalid, "%s: replica count %d is out of range (1 to 5)", what, c.Replicas)
@@ -126,7 +132,7 @@ func (c *CreateTopic) apply(tx *txn) error {
 	t := &Topic{
 		Namespace: c.Namespace, Name: c.Name, Incarnation: incarnation, Partitions: c.Partitions, Layout: c.Layout,
 		Stream: c.Stream, Subject: c.Subject, Replicas: max(c.Replicas, 1), Retention: c.Retention, System: c.System,
-		Origin: c.Origin, Created: c.At, Changed: tx.Revision, Begins: c.Begins, Streams: c.Streams,
+		Origin: c.Origin, Created: c.At, Changed: tx.Revision, Begins: c.Begins, Streams: c.Streams, Tiering: c.Tiering,
 	}
 	if t.Stream == "" {
 		t.Stream = fmt.Sprintf("%s-%s-%d", t.Namespace, t.Name, t.Incarnation)
@@ -178,6 +184,8 @@ type SetTopicRetention struct {
 	Namespace string    `json:"namespace"`
 	Name      string    `json:"name"`
 	Retention Retention `json:"retention"`
+	// Tiering enables tiering or changes its settings, unless it is nil.
+	Tiering *Tiering `json:"tiering,omitempty" level:"46"`
 }
 
 func (c *SetTopicRetention) apply(tx *txn) error {
@@ -186,17 +194,18 @@ func (c *SetTopicRetention) apply(tx *txn) error {
 	if !ok {
 		return refuse(ErrNotFound, "%s: the topic does not exist", what)
 	}
-	if err := c.Retention.check(what); err != nil {
+	tiering := t.Tiering.withSettings(c.Tiering)
+	if err := cmp.Or(c.Retention.check(what), tiering.check(what, c.Retention)); err != nil {
 		return err
 	}
-	if t.Retention == c.Retention {
+	if t.Retention == c.Retention && c.Tiering == nil {
 		return nil
 	}
 	if err := tx.reserve(what, c.Namespace, t.Retention.MaxBytes, c.Retention.MaxBytes); err != nil {
 		return err
 	}
 	next := *t
-	next.Retention, next.Changed = c.Retention, tx.Revision
+	next.Retention, next.Tiering, next.Changed = c.Retention, tiering, tx.Revision
 	tx.topics = tx.topics.with(Key(c.Namespace, c.Name), &next)
 	tx.changed(KindTopic, Key(c.Namespace, c.Name))
 	return nil
@@ -219,6 +228,9 @@ func (c *DeleteTopic) apply(tx *txn) error {
 		return refuse(ErrStale, "cannot delete topic %s: it is a different topic with the same name (incarnation %d, expected %d)", c.Name, t.Incarnation, c.Incarnation)
 	}
 	tx.topics, tx.subjects = tx.topics.without(Key(c.Namespace, c.Name)), tx.subjects.without(t.Subject)
+	if t.Tiering != nil {
+		tx.deletedUIDs = tx.deletedUIDs.with(t.Tiering.ID, t.Tiering.ID)
+	}
 	tx.deleted(KindTopic, Key(c.Namespace, c.Name))
 	return nil
 }

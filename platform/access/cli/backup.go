@@ -20,7 +20,7 @@ func (a *app) backupCommand() *cobra.Command {
 	return group("backup", "Back up and restore a cluster",
 		`A backup is a single file that contains namespaces and their limits, token hashes,
 encrypted secrets, modules, topic definitions, pipelines and a savepoint of each
-pipeline. It does not contain the records of topics, which are stored in NATS.
+pipeline. With --records, it also contains the records of topics.
 
 A backup contains no usable credentials, but it does contain pipeline state. Protect
 it as you protect the cluster's data.`,
@@ -95,6 +95,9 @@ migrate a cluster without duplicates, use --stop.`,
 				return fmt.Errorf("create backup: %w", err)
 			}
 			a.warn(summary.GetWarnings())
+			if r.GetRecords() && summary.GetTopics() > 0 && summary.TopicsWithRecords == nil {
+				a.warn([]string{"the backup contains no records: either all topics are dead-letter topics, or the server is too old for --records"})
+			}
 			if o == formatJSON {
 				return printJSON(a.env.Stdout, summary)
 			}
@@ -107,6 +110,7 @@ migrate a cluster without duplicates, use --stop.`,
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&r.NoSavepoints, "no-savepoints", false, "skip savepoints; restored pipelines start without state")
+	flags.BoolVar(&r.Records, "records", false, "also include the records of topics, except dead letters")
 	flags.BoolVar(&r.AllSavepoints, "all-savepoints", false, "also include existing savepoints (see weir savepoint list)")
 	flags.BoolVar(&r.Stop, "stop", false, "stop the pipelines first, so that restored pipelines resume exactly where they stopped")
 	flags.BoolVar(&r.Incomplete, "incomplete", false, "if a savepoint cannot be taken, skip that pipeline's state with a warning instead of failing")
@@ -133,9 +137,13 @@ func (a *app) warn(warnings []string) {
 
 // contents counts what is in a backup.
 func contents(s *weirv1.BackupSummary) string {
+	topics := many(uint64(s.GetTopics()), "topic")
+	if s.TopicsWithRecords != nil {
+		topics += fmt.Sprintf(" (%d with records)", s.GetTopicsWithRecords())
+	}
 	return fmt.Sprintf("%s, %s, %s, %s, %s, %s, %s",
 		many(uint64(s.GetNamespaces()), "namespace"), many(uint64(s.GetTokens()), "token"), many(uint64(s.GetSecrets()), "secret"),
-		many(uint64(s.GetModules()), "module"), many(uint64(s.GetTopics()), "topic"), many(uint64(s.GetPipelines()), "pipeline"),
+		many(uint64(s.GetModules()), "module"), topics, many(uint64(s.GetPipelines()), "pipeline"),
 		many(uint64(s.GetSavepoints()), "savepoint"))
 }
 

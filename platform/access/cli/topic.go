@@ -30,6 +30,7 @@ func (a *app) topicCreate() *cobra.Command {
 		streams    uint32
 		o          outputFormat
 		ifMissing  bool
+		tiers      tieringFlags
 	)
 	cmd := &cobra.Command{
 		Use:   "create NAME",
@@ -50,7 +51,8 @@ cluster, this option requires a subject mapping. If the mapping is missing, the
 command fails and prints the mapping to add.`,
 		Example: `  weir topic create flights --partitions 8
   weir topic create alerts --partitions 4 --layout records --max-age 7d
-  weir topic create clicks --partitions 12 --streams 3`,
+  weir topic create clicks --partitions 12 --streams 3
+  weir topic create orders --tiered --local-bytes 100MiB`,
 		Args: names("NAME"),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			l, err := parseLayout(layout)
@@ -63,9 +65,13 @@ command fails and prints the mapping to add.`,
 			if partitions == 0 {
 				return usageError(errors.New("invalid --partitions 0"), "use a value from 1 to 256; the default is 8")
 			}
+			tiering, err := tiers.request(cmd)
+			if err != nil {
+				return err
+			}
 			r, err := c.topics.CreateTopic(cmd.Context(), connect.NewRequest(&weirv1.CreateTopicRequest{
 				Namespace: a.namespace, Name: args[0], Partitions: partitions, Layout: l,
-				MaxAgeMs: uint64(maxAge.Milliseconds()), MaxBytes: maxBytes, Replicas: replicas, Streams: streams,
+				MaxAgeMs: uint64(maxAge.Milliseconds()), MaxBytes: maxBytes, Replicas: replicas, Streams: streams, Tiering: tiering,
 			}))
 			if ifMissing && connect.CodeOf(err) == connect.CodeAlreadyExists {
 				a.confirm("topic %s already exists", args[0])
@@ -78,6 +84,9 @@ command fails and prints the mapping to add.`,
 				return fmt.Errorf("cannot create topic %q: %w", args[0], err)
 			}
 			a.warn(r.Msg.GetWarnings())
+			if err := checkTiered(tiering, r.Msg.GetTopic()); err != nil {
+				return err
+			}
 			if o == formatJSON {
 				return printJSON(a.env.Stdout, r.Msg.GetTopic())
 			}
@@ -97,6 +106,7 @@ command fails and prints the mapping to add.`,
 	f.Var((*sizeFlag)(&maxBytes), "max-bytes", "delete the oldest records when the topic exceeds this size, such as 10GiB (0: no limit)")
 	f.Uint32Var(&replicas, "replicas", 0, "replication factor in NATS, 1 to 5 (0: 3 if there are at least three NATS servers, otherwise 1)")
 	f.Uint32Var(&streams, "streams", 1, "number of JetStream streams that share the partitions, 1 to 32; cannot be changed later")
+	tiers.register(cmd)
 	f.BoolVar(&ifMissing, "if-not-exists", false, "succeed if the topic already exists")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
@@ -212,9 +222,11 @@ commands that publish to the topic and consume it with the NATS CLI.`,
 				"layout", layoutWord(t.GetLayout()),
 				"partitions", fmt.Sprint(t.GetPartitions()),
 				"retention", kept(t),
+				"tiering", describeTiering(t.GetTiering()),
 				"replicas", replicasOf(m),
 				"messages", count(m.GetMessages()),
 				"size", size(m.GetBytes()),
+				"history", describeHistory(m),
 				"sequences", sequences(m),
 				"stream", fmt.Sprintf("%s (incarnation %d)", streamNames(m), t.GetIncarnation()),
 				"subject mapping", m.GetSubjectMapping(),
@@ -246,6 +258,7 @@ func (a *app) topicSet() *cobra.Command {
 	var (
 		maxAge   time.Duration
 		maxBytes uint64
+		tiers    tieringFlags
 	)
 	cmd := &cobra.Command{
 		Use: "set NAME", Aliases: []string{"update", "alter"}, Short: "Change the retention of a topic",
@@ -266,20 +279,29 @@ and permanently, even if a pipeline has not read them yet.`,
 			if cmd.Flags().Changed("max-bytes") {
 				r.MaxBytes = &maxBytes
 			}
-			if r.MaxAgeMs == nil && r.MaxBytes == nil {
-				return usageError(errors.New("nothing to change"), "specify --max-age, --max-bytes or both")
+			var err error
+			if r.Tiering, err = tiers.request(cmd); err != nil {
+				return err
+			}
+			if r.MaxAgeMs == nil && r.MaxBytes == nil && r.Tiering == nil {
+				return usageError(errors.New("nothing to change"), "specify --max-age, --max-bytes or a tiering flag")
 			}
 			answer, err := c.topics.UpdateTopic(cmd.Context(), connect.NewRequest(r))
 			if err != nil {
 				return fmt.Errorf("cannot update topic %q: %w", args[0], err)
 			}
 			a.confirm("retention of topic %s: %s", args[0], kept(answer.Msg.GetTopic()))
-			return nil
+			if text := describeTiering(answer.Msg.GetTopic().GetTiering()); text != "" {
+				a.confirm("tiering: %s", text)
+			}
+			a.warn(answer.Msg.GetWarnings())
+			return checkTiered(r.Tiering, answer.Msg.GetTopic())
 		}),
 	}
 	f := cmd.Flags()
 	f.DurationVar(&maxAge, "max-age", 0, "delete records older than this (0: no limit)")
 	f.Var((*sizeFlag)(&maxBytes), "max-bytes", "delete the oldest records when the topic exceeds this size, such as 10GiB (0: no limit)")
+	tiers.register(cmd)
 	return cmd
 }
 

@@ -25,6 +25,8 @@ type topicSpec struct {
 	Streams    uint32 `json:"streams,omitempty"`
 	MaxAge     string `json:"maxAge,omitempty"`
 	MaxBytes   string `json:"maxBytes,omitempty"`
+
+	Tiering *tieringSpec `json:"tiering,omitempty"`
 }
 
 var (
@@ -53,9 +55,11 @@ func topicRequest(t *task) (*weirv1.CreateTopicRequest, error) {
 	s := t.Spec.topicSpec
 	age, invalidAge := parseQuantity("maxAge", s.MaxAge, ageUnits, "12h or 7d")
 	size, invalidSize := parseQuantity("maxBytes", s.MaxBytes, sizeUnits, "500Mi or 10Gi")
+	tiering, invalidTiering := s.Tiering.request()
 	return &weirv1.CreateTopicRequest{
 		Namespace: t.namespace, Name: t.name, Partitions: s.Partitions, Layout: layouts[s.Layout], Replicas: s.Replicas, Streams: s.Streams, MaxAgeMs: age, MaxBytes: size,
-	}, cmp.Or(invalidAge, invalidSize)
+		Tiering: tiering,
+	}, cmp.Or(invalidAge, invalidSize, invalidTiering)
 }
 
 // checkImmutable returns an error if the request specifies another value for a setting that cannot change.
@@ -119,7 +123,8 @@ func (k *topicKind) find(ctx context.Context, t *task, fresh bool) (*object, err
 func (*topicKind) matches(_ context.Context, t *task) (bool, error) {
 	want, err := topicRequest(t)
 	have := t.object.topic
-	return err == nil && checkImmutable(want, have) == nil && want.GetMaxAgeMs() == have.GetMaxAgeMs() && want.GetMaxBytes() == have.GetMaxBytes(), nil
+	return err == nil && checkImmutable(want, have) == nil && want.GetMaxAgeMs() == have.GetMaxAgeMs() && want.GetMaxBytes() == have.GetMaxBytes() &&
+		tieringMatches(want.GetTiering(), have.GetTiering()), nil
 }
 
 // inherit reports false, because Topic resources have always had ownership records.
@@ -139,7 +144,7 @@ func (k *topicKind) apply(ctx context.Context, t *task) error {
 		return err
 	}
 	if t.object != nil {
-		_, err := k.api.UpdateTopic(ctx, connect.NewRequest(&weirv1.UpdateTopicRequest{Namespace: t.namespace, Name: t.name, MaxAgeMs: &want.MaxAgeMs, MaxBytes: &want.MaxBytes}))
+		_, err := k.api.UpdateTopic(ctx, connect.NewRequest(&weirv1.UpdateTopicRequest{Namespace: t.namespace, Name: t.name, MaxAgeMs: &want.MaxAgeMs, MaxBytes: &want.MaxBytes, Tiering: want.GetTiering()}))
 		return err
 	}
 	created, err := k.api.CreateTopic(ctx, connect.NewRequest(want))

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -18,6 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/savepoints"
 	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/modules"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -31,6 +33,8 @@ type Options struct {
 	Pipelines  *pipelines.Service
 	Savepoints *savepoints.Service
 	Secrets    *secrets.Ring
+	// Archives is the object store of tiered topics.
+	Archives blob.Store
 	// Make makes a savepoint of a pipeline and waits for it; the leader's part.
 	Make    func(ctx context.Context, uid, label string) (id string, err error)
 	Version string
@@ -38,7 +42,10 @@ type Options struct {
 }
 
 // Service makes backups and restores them.
-type Service struct{ options Options }
+type Service struct {
+	options Options
+	staging sync.Map // the IDs of the archives that restores are writing
+}
 
 // New makes a service.
 func New(o Options) *Service {
@@ -67,11 +74,15 @@ func errNamespace(what, name, where string) error {
 // SummaryMessage says what an archive holds.
 func SummaryMessage(s *archive.Summary) *weirv1.BackupSummary {
 	c := s.Catalog
+	var withRecords *uint32
+	if n := len(keep(c.Topics, func(t archive.Topic) bool { return t.Records })); n > 0 {
+		withRecords = new(uint32(n))
+	}
 	return &weirv1.BackupSummary{
 		Cluster: s.Header.Cluster, Version: s.Header.Weir, Created: timestamppb.New(s.Header.Created),
 		Namespaces: uint32(len(c.Namespaces)), Tokens: uint32(len(c.Tokens)), Secrets: uint32(len(c.Secrets)), Modules: uint32(len(c.Modules)),
 		Topics: uint32(len(c.Topics)), Pipelines: uint32(len(c.Pipelines)), Savepoints: uint32(len(c.Savepoints)),
-		Bytes: uint64(max(s.Bytes, 0)), Warnings: s.Header.Warnings,
+		Bytes: uint64(max(s.Bytes, 0)), Warnings: s.Header.Warnings, TopicsWithRecords: withRecords,
 	}
 }
 

@@ -130,6 +130,9 @@ func (s *Service) write(ctx context.Context, set *savepointSet, out *sender) (*a
 			return nil, fmt.Errorf("savepoint %s of pipeline %s: %w", sp.ID, catalog.Key(sp.Namespace, sp.Pipeline), err)
 		}
 	}
+	if err := s.writeRecords(ctx, w, c, set); err != nil {
+		return nil, err
+	}
 	if err := w.Close(); err != nil {
 		return nil, err
 	}

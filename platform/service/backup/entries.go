@@ -144,8 +144,9 @@ func (p *plan) module(m *archive.Module) {
 
 // restoredTopic is a topic of the backup and what this cluster has for it.
 type restoredTopic struct {
-	topic *catalog.Topic // as it will be; of an empty one the incarnation is not known yet
-	empty bool
+	topic    *catalog.Topic // as it will be; of an empty one the incarnation is not known yet
+	empty    bool
+	restored bool // it gets the records in the backup
 }
 
 // topic binds a topic to its stream, if that is there.
@@ -156,14 +157,14 @@ func (p *plan) topic(ctx context.Context, t *archive.Topic) (*restoredTopic, err
 		Streams: t.Streams, Replicas: t.Replicas, Retention: catalog.Retention{MaxAgeMs: t.MaxAgeMs, MaxBytes: t.MaxBytes, MaxMessages: t.MaxMessages}, System: t.System, Origin: p.r.header.Cluster,
 	}}
 	service := p.r.service.options.Topics
-	after := func(ctx context.Context) error { return service.Ensure(ctx, t.Namespace, t.Name) }
+	after := func(ctx context.Context) error { return service.Ensure(ctx, t.Namespace, t.Name, t.Records) }
 	at, found, err := service.Stand(ctx, out.topic)
 	if old, ok := p.view.Topic(t.Namespace, t.Name); ok {
 		if old.Origin != p.r.header.Cluster || old.Partitions != t.Partitions || old.Layout != out.topic.Layout || old.Stream != t.Stream || old.Streams != t.Streams || old.Subject != t.Subject {
 			p.clash("topic", key, "its definition differs")
 			return out, nil
 		}
-		out.topic, out.empty = old, !found // an earlier try may have ended before its stream
+		out.topic, out.empty, out.restored = old, !found, !found && t.Records && old.Tiering != nil // an earlier try may have ended before its stream
 		if err == nil {
 			p.add("topic", t.Namespace, t.Name, doneThere, step{after: after})
 			return out, nil
@@ -179,10 +180,15 @@ func (p *plan) topic(ctx context.Context, t *archive.Topic) (*restoredTopic, err
 		p.bad = append(p.bad, problem.Hint(problem.Refuse(catalog.ErrExists, "topic %s: NATS stream %s already exists and was not created by Weir", key, t.Stream), "save its messages elsewhere, then run: nats stream rm %s", t.Stream))
 		return out, nil
 	}
+	return out, p.createTopic(ctx, t, out, at, after)
+}
+
+// createTopic adds the step for a topic that the catalog does not have. at is zero if it has no streams.
+func (p *plan) createTopic(ctx context.Context, t *archive.Topic, out *restoredTopic, at jetstream.Standing, after func(context.Context) error) error {
 	c := &catalog.CreateTopic{
 		Namespace: t.Namespace, Name: t.Name, Partitions: t.Partitions, Layout: out.topic.Layout, Stream: t.Stream, Subject: t.Subject, Replicas: t.Replicas,
 		Retention: out.topic.Retention, System: t.System, Origin: p.r.header.Cluster, Incarnation: at.Incarnation, Above: p.r.catalog.Incarnations,
-		Begins: t.Begins, Streams: t.Streams,
+		Begins: t.Begins, Streams: t.Streams, Tiering: t.Tiering,
 	}
 	done, note := doneBound, fmt.Sprintf("stream %s contains %d messages", t.Stream, at.Messages)
 	if t.Streams > 1 {
@@ -190,19 +196,35 @@ func (p *plan) topic(ctx context.Context, t *archive.Topic) (*restoredTopic, err
 	}
 	out.topic.Incarnation = at.Incarnation
 	switch {
-	case !found:
+	case at.Incarnation == 0:
 		done, note, out.empty = doneEmpty, "missing stream "+t.Stream, true
 		if t.System == topics.SystemDeadLetters {
 			note += ", which is normal before the first dead letter"
 		}
-		c.Replicas = service.Replicas() // what this NATS can
+		c.Replicas = p.r.service.options.Topics.Replicas() // what this NATS can
+		history, err := p.recoverHistory(ctx, t, c)
+		if err != nil {
+			return err
+		}
+		if history != "" {
+			done, note, out.restored, out.empty = doneMade, history, t.Records, !t.Records
+		}
 	case at.Incarnation != t.Incarnation:
 		note += fmt.Sprintf("; it was recreated after the backup (incarnation %d, previously %d)", at.Incarnation, t.Incarnation)
+		fallthrough
+	default:
+		p.attachHistory(ctx, out, c)
 	}
-	p.add("topic", t.Namespace, t.Name, done, step{after: after, command: func() catalog.Command {
+	before := func(context.Context) error {
+		if out.restored {
+			p.r.records[catalog.Key(t.Namespace, t.Name)].entered = true
+		}
+		return nil
+	}
+	p.add("topic", t.Namespace, t.Name, done, step{before: before, after: after, command: func() catalog.Command {
 		next := *c
 		next.At = p.now()
 		return &next
 	}}).entry.Note = note
-	return out, nil
+	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/service/backup/archive"
+	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -48,6 +49,7 @@ func (t *savepointSet) records() (*archive.Catalog, []*catalog.Savepoint) {
 			Namespace: p.Namespace, Name: p.Name, Incarnation: p.Incarnation, Partitions: p.Partitions, Layout: string(p.Layout), Stream: p.Stream,
 			Subject: p.Subject, Replicas: p.Replicas, MaxAgeMs: p.Retention.MaxAgeMs, MaxBytes: p.Retention.MaxBytes, MaxMessages: p.Retention.MaxMessages,
 			System: p.System, Created: p.Created, Begins: p.Begins, Streams: p.Streams,
+			Tiering: p.Tiering, Records: t.request.GetRecords() && p.System != topics.SystemDeadLetters,
 		})
 	}
 	numbers := &numbered{ids: map[string]int{}, records: &out.Savepoints}

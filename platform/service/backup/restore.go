@@ -30,7 +30,8 @@ type restoring struct {
 	texts     map[catalog.Digest][]byte // of graphs and files
 	manifests map[catalog.Digest][]byte // by module
 	staged    map[int]*savepoints.Staged
-	entered   map[int]bool // savepoints whose files the catalog may name
+	entered   map[int]bool              // savepoints whose files the catalog may name
+	records   map[string]*stagedRecords // by topic
 
 	out *weirv1.RestoreBackupResponse
 }
@@ -54,7 +55,9 @@ func (s *Service) Restore(ctx context.Context, receive func() (*weirv1.RestoreBa
 		service: s, request: first, graphs: map[catalog.Digest]*jobgraph.Graph{}, texts: map[catalog.Digest][]byte{}, manifests: map[catalog.Digest][]byte{},
 		staged: map[int]*savepoints.Staged{}, entered: map[int]bool{}, out: &weirv1.RestoreBackupResponse{DryRun: first.GetDryRun()},
 	}
+	r.records = map[string]*stagedRecords{}
 	defer r.release()
+	defer r.releaseRecords()
 	if err := r.read(ctx, chunkstream.Reader(first, receive)); err != nil {
 		return nil, fmt.Errorf("%s: nothing was changed: %w", what, err)
 	}
@@ -87,6 +90,9 @@ func (r *restoring) read(ctx context.Context, in io.Reader) error {
 			return nil
 		},
 		Object: func(kind archive.Kind, d catalog.Digest, b []byte) error { return r.object(ctx, kind, d, b) },
+		Records: func(t *archive.Topic, stream int, name string, b []byte) error {
+			return r.stageRecords(ctx, t, stream, name, b)
+		},
 		Savepoint: func(sp *archive.Savepoint, in io.Reader) error {
 			if !wanted[sp.Number] {
 				return nil

@@ -164,6 +164,9 @@ func (p *plan) positions(ctx context.Context, d *archive.Pipeline, topics map[st
 			}
 			t = &restoredTopic{topic: here}
 		}
+		if t.restored {
+			continue
+		}
 		if t.empty {
 			lose(at.Topic, len(at.Positions), "its stream does not exist here, so it starts empty")
 			continue

@@ -34,7 +34,7 @@ func message(t *catalog.Topic) *weirv1.Topic {
 	return &weirv1.Topic{
 		Namespace: t.Namespace, Name: t.Name, Partitions: uint32(t.Partitions), Layout: layout, Stream: t.Stream, Incarnation: t.Incarnation,
 		Created: timestamppb.New(time.UnixMicro(t.Created)), MaxAgeMs: uint64(t.Retention.MaxAgeMs), MaxBytes: uint64(t.Retention.MaxBytes), System: t.System,
-		Streams: uint32(max(t.Streams, 1)),
+		Streams: uint32(max(t.Streams, 1)), Tiering: tieringMessage(t.Tiering),
 	}
 }
 
@@ -66,7 +66,11 @@ func (s *Service) Create(ctx context.Context, r *weirv1.CreateTopicRequest) (*we
 	if r.GetStreams() > 1 { // one stream requires no catalog level
 		c.Streams = int(r.GetStreams())
 	}
-	warnings := s.existingRecords(ctx, &c)
+	var err error
+	if c.Tiering, err = requestedTiering(&catalog.Topic{Name: c.Name, Partitions: partitions, Streams: c.Streams}, r.GetTiering()); err != nil {
+		return nil, err
+	}
+	warnings := append(s.existingRecords(ctx, &c), s.tieringWarnings(c.Tiering)...)
 	t, err := s.create(ctx, c)
 	if err != nil {
 		return nil, err
@@ -147,6 +151,7 @@ func (s *Service) SystemEntry(namespace, name, why string, keep catalog.Retentio
 func (s *Service) CreateBeginning(ctx context.Context, of *catalog.Topic, name string) (*catalog.Topic, error) {
 	return s.create(ctx, catalog.CreateTopic{
 		Namespace: of.Namespace, Name: name, Partitions: of.Partitions, Layout: of.Layout, Replicas: of.Replicas, Retention: of.Retention, System: SystemBeginning,
+		Tiering: similarTiering(of.Tiering),
 	})
 }
 

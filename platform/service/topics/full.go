@@ -26,7 +26,7 @@ func (s *Service) noteWrite(t *catalog.Topic, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
-	case errors.Is(err, jetstream.ErrFull):
+	case errors.Is(err, jetstream.ErrFull) && !errors.Is(err, jetstream.ErrLocalFull):
 		r.topic, r.at = catalog.Key(t.Namespace, t.Name), s.options.Clock()
 	case err == nil && r.topic != "" && r.topic == catalog.Key(t.Namespace, t.Name):
 		r.topic = ""

@@ -52,10 +52,8 @@ func (s *Service) ClaimStreams(ctx context.Context, takeover bool) error {
 // deleteStreams deletes the streams of a topic, except for those that this cluster does not own, such as the streams that
 // a restored backup has attached. It returns a warning about these.
 func (s *Service) deleteStreams(ctx context.Context, t *catalog.Topic) (warnings []string, err error) {
-	if s.options.CheckOwner != nil {
-		if err := s.options.CheckOwner(ctx); err != nil {
-			return nil, err
-		}
+	if err := s.checkOwner(ctx); err != nil {
+		return nil, err
 	}
 	topic := s.today(t)
 	if err := s.removeMapping(topic); err != nil {
@@ -75,13 +73,11 @@ func (s *Service) deleteStreams(ctx context.Context, t *catalog.Topic) (warnings
 
 // checkMayTrim rejects retention limits that could delete the records of another cluster's stream.
 func (s *Service) checkMayTrim(ctx context.Context, t *catalog.Topic) error {
-	if t.Retention == (catalog.Retention{}) {
+	if t.Retention == (catalog.Retention{}) && t.Tiering == nil {
 		return nil
 	}
-	if s.options.CheckOwner != nil {
-		if err := s.options.CheckOwner(ctx); err != nil {
-			return err
-		}
+	if err := s.checkOwner(ctx); err != nil {
+		return err
 	}
 	err := jetstream.CheckMayLimit(ctx, s.options.Conn, s.today(t))
 	if errors.Is(err, jetstream.ErrNotOwner) {
@@ -97,4 +93,11 @@ func (s *Service) sync(ctx context.Context) error {
 		return nil
 	}
 	return s.options.Sync(ctx)
+}
+
+func (s *Service) checkOwner(ctx context.Context) error {
+	if s.options.CheckOwner == nil {
+		return nil
+	}
+	return s.options.CheckOwner(ctx)
 }

@@ -19,13 +19,17 @@ func (s *Service) Stand(ctx context.Context, t *catalog.Topic) (jetstream.Standi
 	return at, err == nil, err
 }
 
-// Ensure makes the stream of a topic that has none, and checks the one that it has.
-func (s *Service) Ensure(ctx context.Context, namespace, name string) error {
+// Ensure makes the stream of a topic that has none, and checks the one that it has. complete means that the
+// archive of a tiered topic contains all of its records.
+func (s *Service) Ensure(ctx context.Context, namespace, name string, complete bool) error {
 	t, err := s.find("create the stream of", namespace, name)
 	if err != nil {
 		return err
 	}
 	topic := s.today(t)
+	if topic.Tiering != nil {
+		topic.Tiering.Complete = complete
+	}
 	for _, shard := range topic.Shards() {
 		err := jetstream.Verify(ctx, s.options.Conn, shard)
 		if errors.Is(err, jetstream.ErrNoTopic) {

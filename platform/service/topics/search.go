@@ -14,7 +14,6 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
-	"github.com/weirstream/weir/platform/store/jsdomain"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -139,16 +138,11 @@ func (l *search) back(ctx context.Context) error {
 
 // bounds returns the first sequence of the stream, and the sequence before which to search.
 func (l *search) bounds(ctx context.Context) (first, end uint64, err error) {
-	js, err := jsdomain.New(l.service.options.Conn)
+	first, last, err := jetstream.Bounds(ctx, l.service.options.Conn, l.topic)
 	if err != nil {
 		return 0, 0, err
 	}
-	stream, err := js.Stream(ctx, l.topic.Stream)
-	if err != nil {
-		return 0, 0, fmt.Errorf("cannot open stream %s: %w", l.topic.Stream, err)
-	}
-	state := stream.CachedInfo().State
-	first, end = max(state.FirstSeq, 1), state.LastSeq+1
+	first, end = max(first, 1), last+1
 	switch before, at := l.start, l.request.GetBeforeTime(); {
 	case before != 0 && l.request.GetBeforeRow() > 0: // some of that message is wanted too
 		end = min(end, before+1)

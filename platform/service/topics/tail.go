@@ -123,6 +123,9 @@ func formatCursor(at []jetstream.Offset) string {
 	parts := make([]string, len(at))
 	for i, o := range at {
 		parts[i] = fmt.Sprintf("%d.%d.%d", o.Incarnation, o.Sequence, o.Row)
+		if o.Base > 0 && o.Base >= o.Sequence {
+			parts[i] += "." + strconv.FormatUint(o.Base, 10)
+		}
 	}
 	return strings.Join(parts, cursorSeparator)
 }
@@ -132,12 +135,13 @@ func parseOffset(text string, incarnation uint64) (jetstream.Offset, error) {
 	if sequence, err := strconv.ParseUint(text, 10, 64); err == nil {
 		return jetstream.Offset{Incarnation: incarnation, Sequence: sequence}, nil
 	}
-	if parts := strings.Split(text, "."); len(parts) == 3 {
+	if parts := strings.Split(text+".0", "."); len(parts) == 4 || len(parts) == 5 { // the base is optional
+		base, badBase := strconv.ParseUint(parts[3], 10, 64)
 		incarnation, badIncarnation := strconv.ParseUint(parts[0], 10, 64)
 		sequence, badSequence := strconv.ParseUint(parts[1], 10, 64)
 		row, badRow := strconv.ParseUint(parts[2], 10, 31)
-		if badIncarnation == nil && badSequence == nil && badRow == nil {
-			return jetstream.Offset{Incarnation: incarnation, Sequence: sequence, Row: int(row)}, nil
+		if badIncarnation == nil && badSequence == nil && badRow == nil && badBase == nil {
+			return jetstream.Offset{Incarnation: incarnation, Sequence: sequence, Row: int(row), Base: base}, nil
 		}
 	}
 	return jetstream.Offset{}, problem.Hint(problem.Refuse(catalog.ErrInvalid, "invalid position %.80q", text), "specify 'start', 'end', a sequence number, or a record's cursor")

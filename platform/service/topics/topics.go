@@ -49,6 +49,10 @@ type Options struct {
 	Trouble func() string
 	// Sync waits until the changes to streams are durable. It can be nil.
 	Sync func(context.Context) error
+	// SyncDelay is the age at which a message is durable if Sync cannot make it so.
+	SyncDelay time.Duration
+	// DeleteObject removes an object of a tiered topic.
+	DeleteObject func(ctx context.Context, name string) error
 	// CheckOwner returns an error if the catalog is a copy that must not delete streams. It can be nil.
 	CheckOwner func(context.Context) error
 	// Owner identifies the streams of this cluster. The default is the cluster ID.
@@ -67,6 +71,7 @@ type Service struct {
 	users   func(ctx context.Context, namespace, topic string) (Users, error)
 
 	rejection lastRejection
+	archivers sync.Map // from the archive's directory to *archiver
 
 	mu         sync.Mutex // guards what follows
 	publishers map[string]*shared
@@ -108,7 +113,7 @@ func Convert(t *catalog.Topic) jetstream.Topic {
 		Namespace: t.Namespace, Name: t.Name, Partitions: t.Partitions, Layout: jetstream.Layout(t.Layout),
 		Stream: t.Stream, Subject: t.Subject, Incarnation: t.Incarnation, Replicas: t.Replicas, Streams: t.Streams,
 		MaxAge:   time.Duration(t.Retention.MaxAgeMs) * time.Millisecond,
-		MaxBytes: t.Retention.MaxBytes, MaxMessages: t.Retention.MaxMessages,
+		MaxBytes: t.Retention.MaxBytes, MaxMessages: t.Retention.MaxMessages, Tiering: convertTiering(t.Tiering),
 	}
 }
 
@@ -185,7 +190,7 @@ func (s *Service) Get(ctx context.Context, r *weirv1.GetTopicRequest) (*weirv1.G
 	}
 	out := &weirv1.GetTopicResponse{
 		Topic: message(t), Messages: info.Messages, Bytes: info.Bytes, FirstSequence: info.FirstSequence, LastSequence: info.LastSequence,
-		ReadBy: users.Readers, WrittenBy: users.Writers, Replicas: uint32(info.Replicas),
+		ReadBy: users.Readers, WrittenBy: users.Writers, Replicas: uint32(info.Replicas), ArchivedMessages: info.ArchivedMessages, ArchivedBytes: info.ArchivedBytes,
 	}
 	if s.options.NATSURL != "" {
 		out.PublishExample = topic.PublishExample(s.options.NATSURL)
@@ -213,6 +218,8 @@ func (s *Service) explain(err error) error {
 	switch {
 	case errors.Is(err, jetstream.ErrNoTopic):
 		return problem.Hint(err, "the topic's stream was deleted outside of Weir; delete and recreate the topic, or restart the server to create an empty stream")
+	case errors.Is(err, jetstream.ErrLocalFull):
+		return problem.Hint(err, "run weir doctor to check the object store, or raise the limit with weir topic set NAME --local-bytes SIZE")
 	case errors.Is(err, jetstream.ErrFull):
 		return problem.Hint(err, "run weir doctor to see storage usage and limits, then lower the retention of some topics (weir topic set NAME --max-age "+
 			"or --max-bytes), free up disk space, or raise --nats-max-bytes")

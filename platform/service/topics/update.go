@@ -31,14 +31,25 @@ func (s *Service) Update(ctx context.Context, r *weirv1.UpdateTopicRequest) (*we
 	if r.MaxBytes != nil {
 		next.Retention.MaxBytes = int64(r.GetMaxBytes())
 	}
+	c := &catalog.SetTopicRetention{At: s.now(), Namespace: t.Namespace, Name: t.Name, Retention: next.Retention}
+	if c.Tiering, err = s.updatedTiering(ctx, t, r.GetTiering()); err != nil {
+		return nil, err
+	}
+	next.Tiering = cmp.Or(c.Tiering, t.Tiering)
 	if err := cmp.Or(s.checkMayTrim(ctx, &next), s.checkSleepingReaders(ctx, t, next.Retention)); err != nil {
 		return nil, err
 	}
-	if _, err := s.options.Node.Propose(ctx, &catalog.SetTopicRetention{At: s.now(), Namespace: t.Namespace, Name: t.Name, Retention: next.Retention}); err != nil {
+	if err := s.options.Node.Raise(ctx, catalog.Needs(c)); err != nil {
+		return nil, fmt.Errorf("update topic %s: %w", t.Name, err)
+	}
+	if _, err := s.options.Node.Propose(ctx, c); err != nil {
 		return nil, err
 	}
-	if err := jetstream.SetLimits(ctx, s.options.Conn, Convert(&next)); err != nil {
+	if t, err = s.find("update", t.Namespace, t.Name); err != nil { // a concurrent call may have chosen the archive
+		return nil, err
+	}
+	if err := jetstream.SetLimits(ctx, s.options.Conn, Convert(t)); err != nil {
 		return nil, fmt.Errorf("cannot update topic %s: %w", t.Name, s.explain(err))
 	}
-	return &weirv1.UpdateTopicResponse{Topic: message(&next)}, s.sync(ctx)
+	return &weirv1.UpdateTopicResponse{Topic: message(t), Warnings: s.tieringWarnings(c.Tiering)}, s.sync(ctx)
 }

@@ -29,6 +29,7 @@ type CreateBackupRequest struct {
 	AllSavepoints bool                   `protobuf:"varint,3,opt,name=all_savepoints,json=allSavepoints,proto3" json:"all_savepoints,omitempty"` // Also include the savepoints that users created.
 	Stop          bool                   `protobuf:"varint,4,opt,name=stop,proto3" json:"stop,omitempty"`                                        // Stop the pipelines first, so that no output is published after their savepoints.
 	Incomplete    bool                   `protobuf:"varint,5,opt,name=incomplete,proto3" json:"incomplete,omitempty"`                            // Omit the state of pipelines that cannot take a savepoint.
+	Records       bool                   `protobuf:"varint,6,opt,name=records,proto3" json:"records,omitempty"`                                  // Also include the records of topics, except dead letters.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -94,6 +95,13 @@ func (x *CreateBackupRequest) GetStop() bool {
 func (x *CreateBackupRequest) GetIncomplete() bool {
 	if x != nil {
 		return x.Incomplete
+	}
+	return false
+}
+
+func (x *CreateBackupRequest) GetRecords() bool {
+	if x != nil {
+		return x.Records
 	}
 	return false
 }
@@ -168,21 +176,22 @@ func (x *CreateBackupResponse) GetProgress() string {
 
 // BackupSummary describes the contents of an archive.
 type BackupSummary struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Cluster       string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	Version       string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"` // The Weir version that wrote the archive.
-	Created       *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=created,proto3" json:"created,omitempty"`
-	Namespaces    uint32                 `protobuf:"varint,4,opt,name=namespaces,proto3" json:"namespaces,omitempty"`
-	Tokens        uint32                 `protobuf:"varint,5,opt,name=tokens,proto3" json:"tokens,omitempty"`
-	Secrets       uint32                 `protobuf:"varint,6,opt,name=secrets,proto3" json:"secrets,omitempty"`
-	Modules       uint32                 `protobuf:"varint,7,opt,name=modules,proto3" json:"modules,omitempty"`
-	Topics        uint32                 `protobuf:"varint,8,opt,name=topics,proto3" json:"topics,omitempty"`
-	Pipelines     uint32                 `protobuf:"varint,9,opt,name=pipelines,proto3" json:"pipelines,omitempty"`
-	Savepoints    uint32                 `protobuf:"varint,10,opt,name=savepoints,proto3" json:"savepoints,omitempty"`
-	Bytes         uint64                 `protobuf:"varint,11,opt,name=bytes,proto3" json:"bytes,omitempty"`      // The uncompressed size of the entries.
-	Warnings      []string               `protobuf:"bytes,12,rep,name=warnings,proto3" json:"warnings,omitempty"` // Notable omissions from the archive.
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Cluster           string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Version           string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"` // The Weir version that wrote the archive.
+	Created           *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=created,proto3" json:"created,omitempty"`
+	Namespaces        uint32                 `protobuf:"varint,4,opt,name=namespaces,proto3" json:"namespaces,omitempty"`
+	Tokens            uint32                 `protobuf:"varint,5,opt,name=tokens,proto3" json:"tokens,omitempty"`
+	Secrets           uint32                 `protobuf:"varint,6,opt,name=secrets,proto3" json:"secrets,omitempty"`
+	Modules           uint32                 `protobuf:"varint,7,opt,name=modules,proto3" json:"modules,omitempty"`
+	Topics            uint32                 `protobuf:"varint,8,opt,name=topics,proto3" json:"topics,omitempty"`
+	Pipelines         uint32                 `protobuf:"varint,9,opt,name=pipelines,proto3" json:"pipelines,omitempty"`
+	Savepoints        uint32                 `protobuf:"varint,10,opt,name=savepoints,proto3" json:"savepoints,omitempty"`
+	Bytes             uint64                 `protobuf:"varint,11,opt,name=bytes,proto3" json:"bytes,omitempty"`                                                          // The uncompressed size of the entries.
+	Warnings          []string               `protobuf:"bytes,12,rep,name=warnings,proto3" json:"warnings,omitempty"`                                                     // Notable omissions from the archive.
+	TopicsWithRecords *uint32                `protobuf:"varint,13,opt,name=topics_with_records,json=topicsWithRecords,proto3,oneof" json:"topics_with_records,omitempty"` // Absent if there are none.
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *BackupSummary) Reset() {
@@ -297,6 +306,13 @@ func (x *BackupSummary) GetWarnings() []string {
 		return x.Warnings
 	}
 	return nil
+}
+
+func (x *BackupSummary) GetTopicsWithRecords() uint32 {
+	if x != nil && x.TopicsWithRecords != nil {
+		return *x.TopicsWithRecords
+	}
+	return 0
 }
 
 type RestoreBackupRequest struct {
@@ -618,7 +634,7 @@ var File_weir_v1_backup_proto protoreflect.FileDescriptor
 
 const file_weir_v1_backup_proto_rawDesc = "" +
 	"\n" +
-	"\x14weir/v1/backup.proto\x12\aweir.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xbc\x01\n" +
+	"\x14weir/v1/backup.proto\x12\aweir.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd6\x01\n" +
 	"\x13CreateBackupRequest\x12%\n" +
 	"\x0eonly_namespace\x18\x01 \x01(\tR\ronlyNamespace\x12#\n" +
 	"\rno_savepoints\x18\x02 \x01(\bR\fnoSavepoints\x12%\n" +
@@ -626,12 +642,13 @@ const file_weir_v1_backup_proto_rawDesc = "" +
 	"\x04stop\x18\x04 \x01(\bR\x04stop\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\x05 \x01(\bR\n" +
-	"incomplete\"\x8e\x01\n" +
+	"incomplete\x12\x18\n" +
+	"\arecords\x18\x06 \x01(\bR\arecords\"\x8e\x01\n" +
 	"\x14CreateBackupResponse\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x14\n" +
 	"\x05doing\x18\x02 \x01(\tR\x05doing\x120\n" +
 	"\asummary\x18\x03 \x01(\v2\x16.weir.v1.BackupSummaryR\asummary\x12\x1a\n" +
-	"\bprogress\x18\x04 \x01(\tR\bprogress\"\xed\x02\n" +
+	"\bprogress\x18\x04 \x01(\tR\bprogress\"\xba\x03\n" +
 	"\rBackupSummary\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x124\n" +
@@ -649,7 +666,9 @@ const file_weir_v1_backup_proto_rawDesc = "" +
 	" \x01(\rR\n" +
 	"savepoints\x12\x14\n" +
 	"\x05bytes\x18\v \x01(\x04R\x05bytes\x12\x1a\n" +
-	"\bwarnings\x18\f \x03(\tR\bwarnings\"\xb1\x01\n" +
+	"\bwarnings\x18\f \x03(\tR\bwarnings\x123\n" +
+	"\x13topics_with_records\x18\r \x01(\rH\x00R\x11topicsWithRecords\x88\x01\x01B\x16\n" +
+	"\x14_topics_with_records\"\xb1\x01\n" +
 	"\x14RestoreBackupRequest\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12%\n" +
 	"\x0eonly_namespace\x18\x02 \x01(\tR\ronlyNamespace\x12\x17\n" +
@@ -724,6 +743,7 @@ func file_weir_v1_backup_proto_init() {
 	if File_weir_v1_backup_proto != nil {
 		return
 	}
+	file_weir_v1_backup_proto_msgTypes[2].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

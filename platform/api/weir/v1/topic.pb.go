@@ -84,9 +84,10 @@ type Topic struct {
 	MaxAgeMs    uint64                 `protobuf:"varint,8,opt,name=max_age_ms,json=maxAgeMs,proto3" json:"max_age_ms,omitempty"` // 0: unlimited retention.
 	MaxBytes    uint64                 `protobuf:"varint,9,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`   // 0: no limit.
 	// The purpose of a topic that a pipeline created, such as dead_letter; empty if a user created it.
-	System        string  `protobuf:"bytes,10,opt,name=system,proto3" json:"system,omitempty"`
-	Streams       uint32  `protobuf:"varint,11,opt,name=streams,proto3" json:"streams,omitempty"`   // The number of streams. Partition p is stored in stream p mod streams.
-	Bytes         *uint64 `protobuf:"varint,12,opt,name=bytes,proto3,oneof" json:"bytes,omitempty"` // The stored size. Set only by ListTopics with sizes, if NATS reports it in time.
+	System        string   `protobuf:"bytes,10,opt,name=system,proto3" json:"system,omitempty"`
+	Streams       uint32   `protobuf:"varint,11,opt,name=streams,proto3" json:"streams,omitempty"`   // The number of streams. Partition p is stored in stream p mod streams.
+	Bytes         *uint64  `protobuf:"varint,12,opt,name=bytes,proto3,oneof" json:"bytes,omitempty"` // The stored size. Set only by ListTopics with sizes, if NATS reports it in time.
+	Tiering       *Tiering `protobuf:"bytes,13,opt,name=tiering,proto3" json:"tiering,omitempty"`    // Set if the topic keeps its history in the object store.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -205,6 +206,90 @@ func (x *Topic) GetBytes() uint64 {
 	return 0
 }
 
+func (x *Topic) GetTiering() *Tiering {
+	if x != nil {
+		return x.Tiering
+	}
+	return nil
+}
+
+// Tiering moves the older records of a topic to the object store. In a request, an absent field keeps its value or default.
+type Tiering struct {
+	state                protoimpl.MessageState `protogen:"open.v1"`
+	LocalBytes           *uint64                `protobuf:"varint,1,opt,name=local_bytes,json=localBytes,proto3,oneof" json:"local_bytes,omitempty"`                                 // The size in NATS at which the topic rejects records; 0: no limit. Defaults to 256 MiB.
+	LocalAgeMs           *uint64                `protobuf:"varint,2,opt,name=local_age_ms,json=localAgeMs,proto3,oneof" json:"local_age_ms,omitempty"`                               // The age at which records are moved even if there is room; 0: none.
+	Compact              *bool                  `protobuf:"varint,3,opt,name=compact,proto3,oneof" json:"compact,omitempty"`                                                         // Keep only the last record of each key in the object store.
+	TombstoneRetentionMs *uint64                `protobuf:"varint,4,opt,name=tombstone_retention_ms,json=tombstoneRetentionMs,proto3,oneof" json:"tombstone_retention_ms,omitempty"` // How long compaction keeps deletions. Defaults to 7 days.
+	Prefix               string                 `protobuf:"bytes,5,opt,name=prefix,proto3" json:"prefix,omitempty"`                                                                  // Output only: the topic's directory in the object store.
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
+}
+
+func (x *Tiering) Reset() {
+	*x = Tiering{}
+	mi := &file_weir_v1_topic_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Tiering) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Tiering) ProtoMessage() {}
+
+func (x *Tiering) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_topic_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Tiering.ProtoReflect.Descriptor instead.
+func (*Tiering) Descriptor() ([]byte, []int) {
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Tiering) GetLocalBytes() uint64 {
+	if x != nil && x.LocalBytes != nil {
+		return *x.LocalBytes
+	}
+	return 0
+}
+
+func (x *Tiering) GetLocalAgeMs() uint64 {
+	if x != nil && x.LocalAgeMs != nil {
+		return *x.LocalAgeMs
+	}
+	return 0
+}
+
+func (x *Tiering) GetCompact() bool {
+	if x != nil && x.Compact != nil {
+		return *x.Compact
+	}
+	return false
+}
+
+func (x *Tiering) GetTombstoneRetentionMs() uint64 {
+	if x != nil && x.TombstoneRetentionMs != nil {
+		return *x.TombstoneRetentionMs
+	}
+	return 0
+}
+
+func (x *Tiering) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
 type PartitionInfo struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Partition     uint32                 `protobuf:"varint,1,opt,name=partition,proto3" json:"partition,omitempty"`
@@ -216,7 +301,7 @@ type PartitionInfo struct {
 
 func (x *PartitionInfo) Reset() {
 	*x = PartitionInfo{}
-	mi := &file_weir_v1_topic_proto_msgTypes[1]
+	mi := &file_weir_v1_topic_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -228,7 +313,7 @@ func (x *PartitionInfo) String() string {
 func (*PartitionInfo) ProtoMessage() {}
 
 func (x *PartitionInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[1]
+	mi := &file_weir_v1_topic_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -241,7 +326,7 @@ func (x *PartitionInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartitionInfo.ProtoReflect.Descriptor instead.
 func (*PartitionInfo) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{1}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *PartitionInfo) GetPartition() uint32 {
@@ -279,7 +364,7 @@ type StreamInfo struct {
 
 func (x *StreamInfo) Reset() {
 	*x = StreamInfo{}
-	mi := &file_weir_v1_topic_proto_msgTypes[2]
+	mi := &file_weir_v1_topic_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -291,7 +376,7 @@ func (x *StreamInfo) String() string {
 func (*StreamInfo) ProtoMessage() {}
 
 func (x *StreamInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[2]
+	mi := &file_weir_v1_topic_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -304,7 +389,7 @@ func (x *StreamInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamInfo.ProtoReflect.Descriptor instead.
 func (*StreamInfo) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{2}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *StreamInfo) GetName() string {
@@ -361,14 +446,15 @@ type CreateTopicRequest struct {
 	Replicas uint32 `protobuf:"varint,7,opt,name=replicas,proto3" json:"replicas,omitempty"`
 	// The number of JetStream streams that share the partitions, from 1 to 32; defaults to 1. With an external NATS,
 	// more than one stream requires a subject mapping.
-	Streams       uint32 `protobuf:"varint,8,opt,name=streams,proto3" json:"streams,omitempty"`
+	Streams       uint32   `protobuf:"varint,8,opt,name=streams,proto3" json:"streams,omitempty"`
+	Tiering       *Tiering `protobuf:"bytes,9,opt,name=tiering,proto3" json:"tiering,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CreateTopicRequest) Reset() {
 	*x = CreateTopicRequest{}
-	mi := &file_weir_v1_topic_proto_msgTypes[3]
+	mi := &file_weir_v1_topic_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -380,7 +466,7 @@ func (x *CreateTopicRequest) String() string {
 func (*CreateTopicRequest) ProtoMessage() {}
 
 func (x *CreateTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[3]
+	mi := &file_weir_v1_topic_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -393,7 +479,7 @@ func (x *CreateTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTopicRequest.ProtoReflect.Descriptor instead.
 func (*CreateTopicRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{3}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *CreateTopicRequest) GetNamespace() string {
@@ -452,6 +538,13 @@ func (x *CreateTopicRequest) GetStreams() uint32 {
 	return 0
 }
 
+func (x *CreateTopicRequest) GetTiering() *Tiering {
+	if x != nil {
+		return x.Tiering
+	}
+	return nil
+}
+
 type CreateTopicResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Topic         *Topic                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
@@ -462,7 +555,7 @@ type CreateTopicResponse struct {
 
 func (x *CreateTopicResponse) Reset() {
 	*x = CreateTopicResponse{}
-	mi := &file_weir_v1_topic_proto_msgTypes[4]
+	mi := &file_weir_v1_topic_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -474,7 +567,7 @@ func (x *CreateTopicResponse) String() string {
 func (*CreateTopicResponse) ProtoMessage() {}
 
 func (x *CreateTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[4]
+	mi := &file_weir_v1_topic_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -487,7 +580,7 @@ func (x *CreateTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTopicResponse.ProtoReflect.Descriptor instead.
 func (*CreateTopicResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{4}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *CreateTopicResponse) GetTopic() *Topic {
@@ -510,13 +603,14 @@ type UpdateTopicRequest struct {
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	MaxAgeMs      *uint64                `protobuf:"varint,3,opt,name=max_age_ms,json=maxAgeMs,proto3,oneof" json:"max_age_ms,omitempty"` // 0: unlimited retention; absent: unchanged.
 	MaxBytes      *uint64                `protobuf:"varint,4,opt,name=max_bytes,json=maxBytes,proto3,oneof" json:"max_bytes,omitempty"`   // 0: no limit; absent: unchanged.
+	Tiering       *Tiering               `protobuf:"bytes,5,opt,name=tiering,proto3" json:"tiering,omitempty"`                            // Enables tiering, which cannot be undone, or changes its settings.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UpdateTopicRequest) Reset() {
 	*x = UpdateTopicRequest{}
-	mi := &file_weir_v1_topic_proto_msgTypes[5]
+	mi := &file_weir_v1_topic_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -528,7 +622,7 @@ func (x *UpdateTopicRequest) String() string {
 func (*UpdateTopicRequest) ProtoMessage() {}
 
 func (x *UpdateTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[5]
+	mi := &file_weir_v1_topic_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -541,7 +635,7 @@ func (x *UpdateTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTopicRequest.ProtoReflect.Descriptor instead.
 func (*UpdateTopicRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{5}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *UpdateTopicRequest) GetNamespace() string {
@@ -572,16 +666,24 @@ func (x *UpdateTopicRequest) GetMaxBytes() uint64 {
 	return 0
 }
 
+func (x *UpdateTopicRequest) GetTiering() *Tiering {
+	if x != nil {
+		return x.Tiering
+	}
+	return nil
+}
+
 type UpdateTopicResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Topic         *Topic                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	Warnings      []string               `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UpdateTopicResponse) Reset() {
 	*x = UpdateTopicResponse{}
-	mi := &file_weir_v1_topic_proto_msgTypes[6]
+	mi := &file_weir_v1_topic_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -593,7 +695,7 @@ func (x *UpdateTopicResponse) String() string {
 func (*UpdateTopicResponse) ProtoMessage() {}
 
 func (x *UpdateTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[6]
+	mi := &file_weir_v1_topic_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -606,12 +708,19 @@ func (x *UpdateTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTopicResponse.ProtoReflect.Descriptor instead.
 func (*UpdateTopicResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{6}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *UpdateTopicResponse) GetTopic() *Topic {
 	if x != nil {
 		return x.Topic
+	}
+	return nil
+}
+
+func (x *UpdateTopicResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -626,7 +735,7 @@ type GetTopicRequest struct {
 
 func (x *GetTopicRequest) Reset() {
 	*x = GetTopicRequest{}
-	mi := &file_weir_v1_topic_proto_msgTypes[7]
+	mi := &file_weir_v1_topic_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -638,7 +747,7 @@ func (x *GetTopicRequest) String() string {
 func (*GetTopicRequest) ProtoMessage() {}
 
 func (x *GetTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[7]
+	mi := &file_weir_v1_topic_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -651,7 +760,7 @@ func (x *GetTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTopicRequest.ProtoReflect.Descriptor instead.
 func (*GetTopicRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{7}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetTopicRequest) GetNamespace() string {
@@ -682,16 +791,18 @@ type GetTopicResponse struct {
 	PublishExample string           `protobuf:"bytes,9,opt,name=publish_example,json=publishExample,proto3" json:"publish_example,omitempty"` // A working `nats pub` command; empty if NATS clients cannot connect directly.
 	Replicas       uint32           `protobuf:"varint,10,opt,name=replicas,proto3" json:"replicas,omitempty"`                                 // The number of NATS servers that store the topic.
 	// Working `nats sub` commands, one per stream; empty if NATS clients cannot connect directly or the layout is frames.
-	ConsumeExamples []string      `protobuf:"bytes,11,rep,name=consume_examples,json=consumeExamples,proto3" json:"consume_examples,omitempty"`
-	Streams         []*StreamInfo `protobuf:"bytes,12,rep,name=streams,proto3" json:"streams,omitempty"`
-	SubjectMapping  string        `protobuf:"bytes,13,opt,name=subject_mapping,json=subjectMapping,proto3" json:"subject_mapping,omitempty"` // The NATS subject mapping that a topic with several streams requires.
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	ConsumeExamples  []string      `protobuf:"bytes,11,rep,name=consume_examples,json=consumeExamples,proto3" json:"consume_examples,omitempty"`
+	Streams          []*StreamInfo `protobuf:"bytes,12,rep,name=streams,proto3" json:"streams,omitempty"`
+	SubjectMapping   string        `protobuf:"bytes,13,opt,name=subject_mapping,json=subjectMapping,proto3" json:"subject_mapping,omitempty"`        // The NATS subject mapping that a topic with several streams requires.
+	ArchivedMessages uint64        `protobuf:"varint,14,opt,name=archived_messages,json=archivedMessages,proto3" json:"archived_messages,omitempty"` // The part of messages that is in the object store.
+	ArchivedBytes    uint64        `protobuf:"varint,15,opt,name=archived_bytes,json=archivedBytes,proto3" json:"archived_bytes,omitempty"`          // Their compressed size, which is not part of bytes.
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *GetTopicResponse) Reset() {
 	*x = GetTopicResponse{}
-	mi := &file_weir_v1_topic_proto_msgTypes[8]
+	mi := &file_weir_v1_topic_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -703,7 +814,7 @@ func (x *GetTopicResponse) String() string {
 func (*GetTopicResponse) ProtoMessage() {}
 
 func (x *GetTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[8]
+	mi := &file_weir_v1_topic_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -716,7 +827,7 @@ func (x *GetTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTopicResponse.ProtoReflect.Descriptor instead.
 func (*GetTopicResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{8}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetTopicResponse) GetTopic() *Topic {
@@ -810,6 +921,20 @@ func (x *GetTopicResponse) GetSubjectMapping() string {
 	return ""
 }
 
+func (x *GetTopicResponse) GetArchivedMessages() uint64 {
+	if x != nil {
+		return x.ArchivedMessages
+	}
+	return 0
+}
+
+func (x *GetTopicResponse) GetArchivedBytes() uint64 {
+	if x != nil {
+		return x.ArchivedBytes
+	}
+	return 0
+}
+
 type ListTopicsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -820,7 +945,7 @@ type ListTopicsRequest struct {
 
 func (x *ListTopicsRequest) Reset() {
 	*x = ListTopicsRequest{}
-	mi := &file_weir_v1_topic_proto_msgTypes[9]
+	mi := &file_weir_v1_topic_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -832,7 +957,7 @@ func (x *ListTopicsRequest) String() string {
 func (*ListTopicsRequest) ProtoMessage() {}
 
 func (x *ListTopicsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[9]
+	mi := &file_weir_v1_topic_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -845,7 +970,7 @@ func (x *ListTopicsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTopicsRequest.ProtoReflect.Descriptor instead.
 func (*ListTopicsRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{9}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListTopicsRequest) GetNamespace() string {
@@ -871,7 +996,7 @@ type ListTopicsResponse struct {
 
 func (x *ListTopicsResponse) Reset() {
 	*x = ListTopicsResponse{}
-	mi := &file_weir_v1_topic_proto_msgTypes[10]
+	mi := &file_weir_v1_topic_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -883,7 +1008,7 @@ func (x *ListTopicsResponse) String() string {
 func (*ListTopicsResponse) ProtoMessage() {}
 
 func (x *ListTopicsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[10]
+	mi := &file_weir_v1_topic_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -896,7 +1021,7 @@ func (x *ListTopicsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTopicsResponse.ProtoReflect.Descriptor instead.
 func (*ListTopicsResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{10}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListTopicsResponse) GetTopics() []*Topic {
@@ -916,7 +1041,7 @@ type DeleteTopicRequest struct {
 
 func (x *DeleteTopicRequest) Reset() {
 	*x = DeleteTopicRequest{}
-	mi := &file_weir_v1_topic_proto_msgTypes[11]
+	mi := &file_weir_v1_topic_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -928,7 +1053,7 @@ func (x *DeleteTopicRequest) String() string {
 func (*DeleteTopicRequest) ProtoMessage() {}
 
 func (x *DeleteTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[11]
+	mi := &file_weir_v1_topic_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -941,7 +1066,7 @@ func (x *DeleteTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTopicRequest.ProtoReflect.Descriptor instead.
 func (*DeleteTopicRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{11}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *DeleteTopicRequest) GetNamespace() string {
@@ -967,7 +1092,7 @@ type DeleteTopicResponse struct {
 
 func (x *DeleteTopicResponse) Reset() {
 	*x = DeleteTopicResponse{}
-	mi := &file_weir_v1_topic_proto_msgTypes[12]
+	mi := &file_weir_v1_topic_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -979,7 +1104,7 @@ func (x *DeleteTopicResponse) String() string {
 func (*DeleteTopicResponse) ProtoMessage() {}
 
 func (x *DeleteTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[12]
+	mi := &file_weir_v1_topic_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -992,7 +1117,7 @@ func (x *DeleteTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTopicResponse.ProtoReflect.Descriptor instead.
 func (*DeleteTopicResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{12}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DeleteTopicResponse) GetWarnings() []string {
@@ -1020,7 +1145,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_weir_v1_topic_proto_msgTypes[13]
+	mi := &file_weir_v1_topic_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1032,7 +1157,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[13]
+	mi := &file_weir_v1_topic_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1045,7 +1170,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{13}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Record) GetKey() []byte {
@@ -1115,7 +1240,7 @@ type PublishRequest struct {
 
 func (x *PublishRequest) Reset() {
 	*x = PublishRequest{}
-	mi := &file_weir_v1_topic_proto_msgTypes[14]
+	mi := &file_weir_v1_topic_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1127,7 +1252,7 @@ func (x *PublishRequest) String() string {
 func (*PublishRequest) ProtoMessage() {}
 
 func (x *PublishRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[14]
+	mi := &file_weir_v1_topic_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1140,7 +1265,7 @@ func (x *PublishRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishRequest.ProtoReflect.Descriptor instead.
 func (*PublishRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{14}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PublishRequest) GetNamespace() string {
@@ -1174,7 +1299,7 @@ type PublishResponse struct {
 
 func (x *PublishResponse) Reset() {
 	*x = PublishResponse{}
-	mi := &file_weir_v1_topic_proto_msgTypes[15]
+	mi := &file_weir_v1_topic_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1186,7 +1311,7 @@ func (x *PublishResponse) String() string {
 func (*PublishResponse) ProtoMessage() {}
 
 func (x *PublishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[15]
+	mi := &file_weir_v1_topic_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1199,7 +1324,7 @@ func (x *PublishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishResponse.ProtoReflect.Descriptor instead.
 func (*PublishResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{15}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PublishResponse) GetRecords() uint64 {
@@ -1226,7 +1351,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_weir_v1_topic_proto_msgTypes[16]
+	mi := &file_weir_v1_topic_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1238,7 +1363,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[16]
+	mi := &file_weir_v1_topic_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1251,7 +1376,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{16}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Frame) GetPartition() uint32 {
@@ -1279,7 +1404,7 @@ type PublishFramesRequest struct {
 
 func (x *PublishFramesRequest) Reset() {
 	*x = PublishFramesRequest{}
-	mi := &file_weir_v1_topic_proto_msgTypes[17]
+	mi := &file_weir_v1_topic_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1291,7 +1416,7 @@ func (x *PublishFramesRequest) String() string {
 func (*PublishFramesRequest) ProtoMessage() {}
 
 func (x *PublishFramesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[17]
+	mi := &file_weir_v1_topic_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1304,7 +1429,7 @@ func (x *PublishFramesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishFramesRequest.ProtoReflect.Descriptor instead.
 func (*PublishFramesRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{17}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PublishFramesRequest) GetNamespace() string {
@@ -1338,7 +1463,7 @@ type PublishFramesResponse struct {
 
 func (x *PublishFramesResponse) Reset() {
 	*x = PublishFramesResponse{}
-	mi := &file_weir_v1_topic_proto_msgTypes[18]
+	mi := &file_weir_v1_topic_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1350,7 +1475,7 @@ func (x *PublishFramesResponse) String() string {
 func (*PublishFramesResponse) ProtoMessage() {}
 
 func (x *PublishFramesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[18]
+	mi := &file_weir_v1_topic_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1363,7 +1488,7 @@ func (x *PublishFramesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishFramesResponse.ProtoReflect.Descriptor instead.
 func (*PublishFramesResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{18}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PublishFramesResponse) GetRecords() uint64 {
@@ -1399,7 +1524,7 @@ type ReadRequest struct {
 
 func (x *ReadRequest) Reset() {
 	*x = ReadRequest{}
-	mi := &file_weir_v1_topic_proto_msgTypes[19]
+	mi := &file_weir_v1_topic_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1411,7 +1536,7 @@ func (x *ReadRequest) String() string {
 func (*ReadRequest) ProtoMessage() {}
 
 func (x *ReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[19]
+	mi := &file_weir_v1_topic_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1424,7 +1549,7 @@ func (x *ReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRequest.ProtoReflect.Descriptor instead.
 func (*ReadRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{19}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ReadRequest) GetNamespace() string {
@@ -1527,7 +1652,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_weir_v1_topic_proto_msgTypes[20]
+	mi := &file_weir_v1_topic_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1539,7 +1664,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[20]
+	mi := &file_weir_v1_topic_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1552,7 +1677,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{20}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ReadResponse) GetRecords() []*Record {
@@ -1580,7 +1705,7 @@ type SearchRequest struct {
 
 func (x *SearchRequest) Reset() {
 	*x = SearchRequest{}
-	mi := &file_weir_v1_topic_proto_msgTypes[21]
+	mi := &file_weir_v1_topic_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1592,7 +1717,7 @@ func (x *SearchRequest) String() string {
 func (*SearchRequest) ProtoMessage() {}
 
 func (x *SearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[21]
+	mi := &file_weir_v1_topic_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1605,7 +1730,7 @@ func (x *SearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRequest.ProtoReflect.Descriptor instead.
 func (*SearchRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{21}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SearchRequest) GetNamespace() string {
@@ -1687,7 +1812,7 @@ type SearchResponse struct {
 
 func (x *SearchResponse) Reset() {
 	*x = SearchResponse{}
-	mi := &file_weir_v1_topic_proto_msgTypes[22]
+	mi := &file_weir_v1_topic_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1699,7 +1824,7 @@ func (x *SearchResponse) String() string {
 func (*SearchResponse) ProtoMessage() {}
 
 func (x *SearchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[22]
+	mi := &file_weir_v1_topic_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1712,7 +1837,7 @@ func (x *SearchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchResponse.ProtoReflect.Descriptor instead.
 func (*SearchResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{22}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SearchResponse) GetRecords() []*Record {
@@ -1768,7 +1893,7 @@ var File_weir_v1_topic_proto protoreflect.FileDescriptor
 
 const file_weir_v1_topic_proto_rawDesc = "" +
 	"\n" +
-	"\x13weir/v1/topic.proto\x12\aweir.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x84\x03\n" +
+	"\x13weir/v1/topic.proto\x12\aweir.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb0\x03\n" +
 	"\x05Topic\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1e\n" +
@@ -1785,8 +1910,22 @@ const file_weir_v1_topic_proto_rawDesc = "" +
 	"\x06system\x18\n" +
 	" \x01(\tR\x06system\x12\x18\n" +
 	"\astreams\x18\v \x01(\rR\astreams\x12\x19\n" +
-	"\x05bytes\x18\f \x01(\x04H\x00R\x05bytes\x88\x01\x01B\b\n" +
-	"\x06_bytes\"n\n" +
+	"\x05bytes\x18\f \x01(\x04H\x00R\x05bytes\x88\x01\x01\x12*\n" +
+	"\atiering\x18\r \x01(\v2\x10.weir.v1.TieringR\atieringB\b\n" +
+	"\x06_bytes\"\x90\x02\n" +
+	"\aTiering\x12$\n" +
+	"\vlocal_bytes\x18\x01 \x01(\x04H\x00R\n" +
+	"localBytes\x88\x01\x01\x12%\n" +
+	"\flocal_age_ms\x18\x02 \x01(\x04H\x01R\n" +
+	"localAgeMs\x88\x01\x01\x12\x1d\n" +
+	"\acompact\x18\x03 \x01(\bH\x02R\acompact\x88\x01\x01\x129\n" +
+	"\x16tombstone_retention_ms\x18\x04 \x01(\x04H\x03R\x14tombstoneRetentionMs\x88\x01\x01\x12\x16\n" +
+	"\x06prefix\x18\x05 \x01(\tR\x06prefixB\x0e\n" +
+	"\f_local_bytesB\x0f\n" +
+	"\r_local_age_msB\n" +
+	"\n" +
+	"\b_compactB\x19\n" +
+	"\x17_tombstone_retention_ms\"n\n" +
 	"\rPartitionInfo\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x12\x1a\n" +
 	"\bmessages\x18\x02 \x01(\x04R\bmessages\x12#\n" +
@@ -1798,7 +1937,7 @@ const file_weir_v1_topic_proto_rawDesc = "" +
 	"\bmessages\x18\x03 \x01(\x04R\bmessages\x12\x14\n" +
 	"\x05bytes\x18\x04 \x01(\x04R\x05bytes\x12%\n" +
 	"\x0efirst_sequence\x18\x05 \x01(\x04R\rfirstSequence\x12#\n" +
-	"\rlast_sequence\x18\x06 \x01(\x04R\flastSequence\"\x80\x02\n" +
+	"\rlast_sequence\x18\x06 \x01(\x04R\flastSequence\"\xac\x02\n" +
 	"\x12CreateTopicRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1e\n" +
@@ -1810,24 +1949,27 @@ const file_weir_v1_topic_proto_rawDesc = "" +
 	"max_age_ms\x18\x05 \x01(\x04R\bmaxAgeMs\x12\x1b\n" +
 	"\tmax_bytes\x18\x06 \x01(\x04R\bmaxBytes\x12\x1a\n" +
 	"\breplicas\x18\a \x01(\rR\breplicas\x12\x18\n" +
-	"\astreams\x18\b \x01(\rR\astreams\"W\n" +
+	"\astreams\x18\b \x01(\rR\astreams\x12*\n" +
+	"\atiering\x18\t \x01(\v2\x10.weir.v1.TieringR\atiering\"W\n" +
 	"\x13CreateTopicResponse\x12$\n" +
 	"\x05topic\x18\x01 \x01(\v2\x0e.weir.v1.TopicR\x05topic\x12\x1a\n" +
-	"\bwarnings\x18\x02 \x03(\tR\bwarnings\"\xa8\x01\n" +
+	"\bwarnings\x18\x02 \x03(\tR\bwarnings\"\xd4\x01\n" +
 	"\x12UpdateTopicRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12!\n" +
 	"\n" +
 	"max_age_ms\x18\x03 \x01(\x04H\x00R\bmaxAgeMs\x88\x01\x01\x12 \n" +
-	"\tmax_bytes\x18\x04 \x01(\x04H\x01R\bmaxBytes\x88\x01\x01B\r\n" +
+	"\tmax_bytes\x18\x04 \x01(\x04H\x01R\bmaxBytes\x88\x01\x01\x12*\n" +
+	"\atiering\x18\x05 \x01(\v2\x10.weir.v1.TieringR\atieringB\r\n" +
 	"\v_max_age_msB\f\n" +
 	"\n" +
-	"_max_bytes\";\n" +
+	"_max_bytes\"W\n" +
 	"\x13UpdateTopicResponse\x12$\n" +
-	"\x05topic\x18\x01 \x01(\v2\x0e.weir.v1.TopicR\x05topic\"C\n" +
+	"\x05topic\x18\x01 \x01(\v2\x0e.weir.v1.TopicR\x05topic\x12\x1a\n" +
+	"\bwarnings\x18\x02 \x03(\tR\bwarnings\"C\n" +
 	"\x0fGetTopicRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\xee\x03\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\xc2\x04\n" +
 	"\x10GetTopicResponse\x12$\n" +
 	"\x05topic\x18\x01 \x01(\v2\x0e.weir.v1.TopicR\x05topic\x12\x1a\n" +
 	"\bmessages\x18\x02 \x01(\x04R\bmessages\x12\x14\n" +
@@ -1845,7 +1987,9 @@ const file_weir_v1_topic_proto_rawDesc = "" +
 	" \x01(\rR\breplicas\x12)\n" +
 	"\x10consume_examples\x18\v \x03(\tR\x0fconsumeExamples\x12-\n" +
 	"\astreams\x18\f \x03(\v2\x13.weir.v1.StreamInfoR\astreams\x12'\n" +
-	"\x0fsubject_mapping\x18\r \x01(\tR\x0esubjectMapping\"G\n" +
+	"\x0fsubject_mapping\x18\r \x01(\tR\x0esubjectMapping\x12+\n" +
+	"\x11archived_messages\x18\x0e \x01(\x04R\x10archivedMessages\x12%\n" +
+	"\x0earchived_bytes\x18\x0f \x01(\x04R\rarchivedBytes\"G\n" +
 	"\x11ListTopicsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x14\n" +
 	"\x05sizes\x18\x02 \x01(\bR\x05sizes\"<\n" +
@@ -1954,77 +2098,81 @@ func file_weir_v1_topic_proto_rawDescGZIP() []byte {
 }
 
 var file_weir_v1_topic_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_weir_v1_topic_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_weir_v1_topic_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_weir_v1_topic_proto_goTypes = []any{
 	(Layout)(0),                   // 0: weir.v1.Layout
 	(*Topic)(nil),                 // 1: weir.v1.Topic
-	(*PartitionInfo)(nil),         // 2: weir.v1.PartitionInfo
-	(*StreamInfo)(nil),            // 3: weir.v1.StreamInfo
-	(*CreateTopicRequest)(nil),    // 4: weir.v1.CreateTopicRequest
-	(*CreateTopicResponse)(nil),   // 5: weir.v1.CreateTopicResponse
-	(*UpdateTopicRequest)(nil),    // 6: weir.v1.UpdateTopicRequest
-	(*UpdateTopicResponse)(nil),   // 7: weir.v1.UpdateTopicResponse
-	(*GetTopicRequest)(nil),       // 8: weir.v1.GetTopicRequest
-	(*GetTopicResponse)(nil),      // 9: weir.v1.GetTopicResponse
-	(*ListTopicsRequest)(nil),     // 10: weir.v1.ListTopicsRequest
-	(*ListTopicsResponse)(nil),    // 11: weir.v1.ListTopicsResponse
-	(*DeleteTopicRequest)(nil),    // 12: weir.v1.DeleteTopicRequest
-	(*DeleteTopicResponse)(nil),   // 13: weir.v1.DeleteTopicResponse
-	(*Record)(nil),                // 14: weir.v1.Record
-	(*PublishRequest)(nil),        // 15: weir.v1.PublishRequest
-	(*PublishResponse)(nil),       // 16: weir.v1.PublishResponse
-	(*Frame)(nil),                 // 17: weir.v1.Frame
-	(*PublishFramesRequest)(nil),  // 18: weir.v1.PublishFramesRequest
-	(*PublishFramesResponse)(nil), // 19: weir.v1.PublishFramesResponse
-	(*ReadRequest)(nil),           // 20: weir.v1.ReadRequest
-	(*ReadResponse)(nil),          // 21: weir.v1.ReadResponse
-	(*SearchRequest)(nil),         // 22: weir.v1.SearchRequest
-	(*SearchResponse)(nil),        // 23: weir.v1.SearchResponse
-	nil,                           // 24: weir.v1.Record.HeadersEntry
-	(*timestamppb.Timestamp)(nil), // 25: google.protobuf.Timestamp
+	(*Tiering)(nil),               // 2: weir.v1.Tiering
+	(*PartitionInfo)(nil),         // 3: weir.v1.PartitionInfo
+	(*StreamInfo)(nil),            // 4: weir.v1.StreamInfo
+	(*CreateTopicRequest)(nil),    // 5: weir.v1.CreateTopicRequest
+	(*CreateTopicResponse)(nil),   // 6: weir.v1.CreateTopicResponse
+	(*UpdateTopicRequest)(nil),    // 7: weir.v1.UpdateTopicRequest
+	(*UpdateTopicResponse)(nil),   // 8: weir.v1.UpdateTopicResponse
+	(*GetTopicRequest)(nil),       // 9: weir.v1.GetTopicRequest
+	(*GetTopicResponse)(nil),      // 10: weir.v1.GetTopicResponse
+	(*ListTopicsRequest)(nil),     // 11: weir.v1.ListTopicsRequest
+	(*ListTopicsResponse)(nil),    // 12: weir.v1.ListTopicsResponse
+	(*DeleteTopicRequest)(nil),    // 13: weir.v1.DeleteTopicRequest
+	(*DeleteTopicResponse)(nil),   // 14: weir.v1.DeleteTopicResponse
+	(*Record)(nil),                // 15: weir.v1.Record
+	(*PublishRequest)(nil),        // 16: weir.v1.PublishRequest
+	(*PublishResponse)(nil),       // 17: weir.v1.PublishResponse
+	(*Frame)(nil),                 // 18: weir.v1.Frame
+	(*PublishFramesRequest)(nil),  // 19: weir.v1.PublishFramesRequest
+	(*PublishFramesResponse)(nil), // 20: weir.v1.PublishFramesResponse
+	(*ReadRequest)(nil),           // 21: weir.v1.ReadRequest
+	(*ReadResponse)(nil),          // 22: weir.v1.ReadResponse
+	(*SearchRequest)(nil),         // 23: weir.v1.SearchRequest
+	(*SearchResponse)(nil),        // 24: weir.v1.SearchResponse
+	nil,                           // 25: weir.v1.Record.HeadersEntry
+	(*timestamppb.Timestamp)(nil), // 26: google.protobuf.Timestamp
 }
 var file_weir_v1_topic_proto_depIdxs = []int32{
 	0,  // 0: weir.v1.Topic.layout:type_name -> weir.v1.Layout
-	25, // 1: weir.v1.Topic.created:type_name -> google.protobuf.Timestamp
-	0,  // 2: weir.v1.CreateTopicRequest.layout:type_name -> weir.v1.Layout
-	1,  // 3: weir.v1.CreateTopicResponse.topic:type_name -> weir.v1.Topic
-	1,  // 4: weir.v1.UpdateTopicResponse.topic:type_name -> weir.v1.Topic
-	1,  // 5: weir.v1.GetTopicResponse.topic:type_name -> weir.v1.Topic
-	2,  // 6: weir.v1.GetTopicResponse.partitions:type_name -> weir.v1.PartitionInfo
-	3,  // 7: weir.v1.GetTopicResponse.streams:type_name -> weir.v1.StreamInfo
-	1,  // 8: weir.v1.ListTopicsResponse.topics:type_name -> weir.v1.Topic
-	25, // 9: weir.v1.Record.time:type_name -> google.protobuf.Timestamp
-	24, // 10: weir.v1.Record.headers:type_name -> weir.v1.Record.HeadersEntry
-	14, // 11: weir.v1.PublishRequest.records:type_name -> weir.v1.Record
-	17, // 12: weir.v1.PublishFramesRequest.frames:type_name -> weir.v1.Frame
-	14, // 13: weir.v1.ReadResponse.records:type_name -> weir.v1.Record
-	25, // 14: weir.v1.SearchRequest.before_time:type_name -> google.protobuf.Timestamp
-	14, // 15: weir.v1.SearchResponse.records:type_name -> weir.v1.Record
-	25, // 16: weir.v1.SearchResponse.back_to:type_name -> google.protobuf.Timestamp
-	25, // 17: weir.v1.SearchResponse.oldest_scanned:type_name -> google.protobuf.Timestamp
-	4,  // 18: weir.v1.TopicService.CreateTopic:input_type -> weir.v1.CreateTopicRequest
-	8,  // 19: weir.v1.TopicService.GetTopic:input_type -> weir.v1.GetTopicRequest
-	10, // 20: weir.v1.TopicService.ListTopics:input_type -> weir.v1.ListTopicsRequest
-	6,  // 21: weir.v1.TopicService.UpdateTopic:input_type -> weir.v1.UpdateTopicRequest
-	12, // 22: weir.v1.TopicService.DeleteTopic:input_type -> weir.v1.DeleteTopicRequest
-	15, // 23: weir.v1.TopicService.Publish:input_type -> weir.v1.PublishRequest
-	18, // 24: weir.v1.TopicService.PublishFrames:input_type -> weir.v1.PublishFramesRequest
-	20, // 25: weir.v1.TopicService.Read:input_type -> weir.v1.ReadRequest
-	22, // 26: weir.v1.TopicService.Search:input_type -> weir.v1.SearchRequest
-	5,  // 27: weir.v1.TopicService.CreateTopic:output_type -> weir.v1.CreateTopicResponse
-	9,  // 28: weir.v1.TopicService.GetTopic:output_type -> weir.v1.GetTopicResponse
-	11, // 29: weir.v1.TopicService.ListTopics:output_type -> weir.v1.ListTopicsResponse
-	7,  // 30: weir.v1.TopicService.UpdateTopic:output_type -> weir.v1.UpdateTopicResponse
-	13, // 31: weir.v1.TopicService.DeleteTopic:output_type -> weir.v1.DeleteTopicResponse
-	16, // 32: weir.v1.TopicService.Publish:output_type -> weir.v1.PublishResponse
-	19, // 33: weir.v1.TopicService.PublishFrames:output_type -> weir.v1.PublishFramesResponse
-	21, // 34: weir.v1.TopicService.Read:output_type -> weir.v1.ReadResponse
-	23, // 35: weir.v1.TopicService.Search:output_type -> weir.v1.SearchResponse
-	27, // [27:36] is the sub-list for method output_type
-	18, // [18:27] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	26, // 1: weir.v1.Topic.created:type_name -> google.protobuf.Timestamp
+	2,  // 2: weir.v1.Topic.tiering:type_name -> weir.v1.Tiering
+	0,  // 3: weir.v1.CreateTopicRequest.layout:type_name -> weir.v1.Layout
+	2,  // 4: weir.v1.CreateTopicRequest.tiering:type_name -> weir.v1.Tiering
+	1,  // 5: weir.v1.CreateTopicResponse.topic:type_name -> weir.v1.Topic
+	2,  // 6: weir.v1.UpdateTopicRequest.tiering:type_name -> weir.v1.Tiering
+	1,  // 7: weir.v1.UpdateTopicResponse.topic:type_name -> weir.v1.Topic
+	1,  // 8: weir.v1.GetTopicResponse.topic:type_name -> weir.v1.Topic
+	3,  // 9: weir.v1.GetTopicResponse.partitions:type_name -> weir.v1.PartitionInfo
+	4,  // 10: weir.v1.GetTopicResponse.streams:type_name -> weir.v1.StreamInfo
+	1,  // 11: weir.v1.ListTopicsResponse.topics:type_name -> weir.v1.Topic
+	26, // 12: weir.v1.Record.time:type_name -> google.protobuf.Timestamp
+	25, // 13: weir.v1.Record.headers:type_name -> weir.v1.Record.HeadersEntry
+	15, // 14: weir.v1.PublishRequest.records:type_name -> weir.v1.Record
+	18, // 15: weir.v1.PublishFramesRequest.frames:type_name -> weir.v1.Frame
+	15, // 16: weir.v1.ReadResponse.records:type_name -> weir.v1.Record
+	26, // 17: weir.v1.SearchRequest.before_time:type_name -> google.protobuf.Timestamp
+	15, // 18: weir.v1.SearchResponse.records:type_name -> weir.v1.Record
+	26, // 19: weir.v1.SearchResponse.back_to:type_name -> google.protobuf.Timestamp
+	26, // 20: weir.v1.SearchResponse.oldest_scanned:type_name -> google.protobuf.Timestamp
+	5,  // 21: weir.v1.TopicService.CreateTopic:input_type -> weir.v1.CreateTopicRequest
+	9,  // 22: weir.v1.TopicService.GetTopic:input_type -> weir.v1.GetTopicRequest
+	11, // 23: weir.v1.TopicService.ListTopics:input_type -> weir.v1.ListTopicsRequest
+	7,  // 24: weir.v1.TopicService.UpdateTopic:input_type -> weir.v1.UpdateTopicRequest
+	13, // 25: weir.v1.TopicService.DeleteTopic:input_type -> weir.v1.DeleteTopicRequest
+	16, // 26: weir.v1.TopicService.Publish:input_type -> weir.v1.PublishRequest
+	19, // 27: weir.v1.TopicService.PublishFrames:input_type -> weir.v1.PublishFramesRequest
+	21, // 28: weir.v1.TopicService.Read:input_type -> weir.v1.ReadRequest
+	23, // 29: weir.v1.TopicService.Search:input_type -> weir.v1.SearchRequest
+	6,  // 30: weir.v1.TopicService.CreateTopic:output_type -> weir.v1.CreateTopicResponse
+	10, // 31: weir.v1.TopicService.GetTopic:output_type -> weir.v1.GetTopicResponse
+	12, // 32: weir.v1.TopicService.ListTopics:output_type -> weir.v1.ListTopicsResponse
+	8,  // 33: weir.v1.TopicService.UpdateTopic:output_type -> weir.v1.UpdateTopicResponse
+	14, // 34: weir.v1.TopicService.DeleteTopic:output_type -> weir.v1.DeleteTopicResponse
+	17, // 35: weir.v1.TopicService.Publish:output_type -> weir.v1.PublishResponse
+	20, // 36: weir.v1.TopicService.PublishFrames:output_type -> weir.v1.PublishFramesResponse
+	22, // 37: weir.v1.TopicService.Read:output_type -> weir.v1.ReadResponse
+	24, // 38: weir.v1.TopicService.Search:output_type -> weir.v1.SearchResponse
+	30, // [30:39] is the sub-list for method output_type
+	21, // [21:30] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_topic_proto_init() }
@@ -2033,21 +2181,22 @@ func file_weir_v1_topic_proto_init() {
 		return
 	}
 	file_weir_v1_topic_proto_msgTypes[0].OneofWrappers = []any{}
-	file_weir_v1_topic_proto_msgTypes[5].OneofWrappers = []any{}
-	file_weir_v1_topic_proto_msgTypes[13].OneofWrappers = []any{}
-	file_weir_v1_topic_proto_msgTypes[19].OneofWrappers = []any{
+	file_weir_v1_topic_proto_msgTypes[1].OneofWrappers = []any{}
+	file_weir_v1_topic_proto_msgTypes[6].OneofWrappers = []any{}
+	file_weir_v1_topic_proto_msgTypes[14].OneofWrappers = []any{}
+	file_weir_v1_topic_proto_msgTypes[20].OneofWrappers = []any{
 		(*ReadRequest_Start)(nil),
 		(*ReadRequest_End)(nil),
 		(*ReadRequest_Sequence)(nil),
 	}
-	file_weir_v1_topic_proto_msgTypes[21].OneofWrappers = []any{}
+	file_weir_v1_topic_proto_msgTypes[22].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_topic_proto_rawDesc), len(file_weir_v1_topic_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   24,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -26,6 +26,7 @@ const Version = 1
 //	modules/DIGEST  …           modules with their assets
 //	savepoints/000001/00000001  the first piece of the first savepoint, as weir savepoint
 //	savepoints/000001/00000002  export writes it, and the next one …
+//	records/000001/0/NAME …     the objects with the records of the first topic's first stream
 //	checksums.json              the SHA-256 of each entry before, by name
 //
 // The checksums come last and savepoints in pieces, so that a backup of any size is

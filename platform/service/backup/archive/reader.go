@@ -23,6 +23,7 @@ type Visit struct {
 	Catalog   func(*Header, *Catalog) error
 	Object    func(Kind, catalog.Digest, []byte) error
 	Savepoint func(*Savepoint, io.Reader) error // it need not read to the end
+	Records   func(t *Topic, stream int, name string, content []byte) error
 }
 
 // reader reads entries in their order, checks their form and notes their checksums.
@@ -85,6 +86,9 @@ func (r *reader) read(v Visit) (*Summary, error) {
 		if err := r.savepoint(&out.Catalog.Savepoints[i], v); err != nil {
 			return nil, err
 		}
+	}
+	if err := r.records(out.Catalog.Topics, v); err != nil {
+		return nil, err
 	}
 	if err := r.compare(); err != nil {
 		return nil, err

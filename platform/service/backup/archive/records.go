@@ -117,7 +117,10 @@ type Topic struct {
 	// Begins is what is read before its own records.
 	Begins *catalog.Beginning `json:"begins,omitempty"`
 	// Streams is set if the topic has several.
-	Streams int `json:"streams,omitempty"`
+	Streams int              `json:"streams,omitempty"`
+	Tiering *catalog.Tiering `json:"tiering,omitempty"`
+	// Records is set if the backup contains them.
+	Records bool `json:"records,omitempty"`
 }
 
 // Savepoint is one whose whole archive stands further on, under its number.

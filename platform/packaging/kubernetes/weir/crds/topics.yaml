@@ -52,6 +52,22 @@ spec:
                   type: string
                   pattern: ^[0-9]+(Ki|Mi|Gi|Ti)?$
                   description: The size above which the oldest records are deleted, such as 10Gi. The default is unlimited.
+                tiering:
+                  type: object
+                  description: Moves older records to the object store. Removing the field does not turn tiering off.
+                  properties:
+                    localBytes:
+                      type: string
+                      description: The size limit in NATS. The default is 256Mi.
+                    localAge:
+                      type: string
+                      description: The age at which records are moved even if there is room, such as 1h.
+                    compact:
+                      type: boolean
+                      description: Keeps only the last record of each key in the object store.
+                    tombstoneRetention:
+                      type: string
+                      description: How long compaction keeps deletions. The default is 7d.
                 deletionPolicy:
                   type: string
                   enum: [Delete, Retain]
