@@ -105,6 +105,12 @@ tasks:
     cmds:
       - go test ./platform/base/metrics/push -count 1 -run 'Ganglia|JMX'
 
+  test:tiering:
+    desc: Backfill a tiered topic of 5 GB through kills, and cut the power of a node with tiered topics
+    cmds:
+      - go test ./platform/proof/e2e -count 1 -timeout 0 -v -run TieredBackfill -args -tiered-mb 5000 -tiered-local-mb 100 -tiered-kills 10
+      - go test ./platform/proof/e2e -count 1 -timeout 0 -v -run '^TestPowerCuts$' -args -power-cut-tiered -power-cuts {{.CUTS | default 60}}
+
   test:bootstrap:
     desc: 'Bootstrap the state of an aggregation and check every key: task test:bootstrap KEYS=10000000'
     env: {WEIR_TEST_SIZE: full}

@@ -26,6 +26,7 @@ import (
 var (
 	powerCuts      = flag.Int("power-cuts", 10, "number of cuts in TestPowerCuts")
 	powerCutExt4   = flag.Bool("power-cut-ext4", false, "run TestPowerCuts on ext4 on a loop device")
+	powerCutTiered = flag.Bool("power-cut-tiered", false, "run TestPowerCuts with tiered topics")
 	powerCutStrict = flag.Bool("power-cut-strict", false, "run TestPowerCuts with --durability strict, and require every acknowledged record")
 )
 
@@ -70,6 +71,10 @@ func TestPowerCuts(t *testing.T) {
 	if setup.NATSListen = ""; *powerCutStrict {
 		setup.Args = []string{"--durability", "strict"}
 	}
+	places := powerCutPlaces
+	if *powerCutTiered {
+		places = slices.Concat(places, archivePlaces, archivePlaces)
+	}
 	disk := mountPowerCutDisk(t, setup, seed)
 	r := &powerCutRun{world: &world{setup: setup, client: NewClient(setup.URL())}, t: t, random: rand.New(rand.NewPCG(seed, 1)), required: map[int64]bool{}}
 	t.Cleanup(func() {
@@ -90,7 +95,7 @@ func TestPowerCuts(t *testing.T) {
 		}
 		r.must(disk.Cut(r.process.Kill))
 		if r.random.IntN(2) == 0 {
-			r.start(fmt.Sprintf("%s=%s:%d:kill", failpoint.EnvVar, powerCutPlaces[r.random.IntN(len(powerCutPlaces))], 8+r.random.IntN(30)))
+			r.start(fmt.Sprintf("%s=%s:%d:kill", failpoint.EnvVar, places[r.random.IntN(len(places))], 8+r.random.IntN(30)))
 			continue
 		}
 		r.start()
@@ -147,6 +152,9 @@ func (r *powerCutRun) start(env ...string) {
 // deploy creates a topic of each kind of publication: frames, frames with a ledger, and atomic batches.
 func (r *powerCutRun) deploy() {
 	for _, topic := range []string{"events", "copies", "limited --max-age 24h", "plain --layout records"} {
+		if *powerCutTiered {
+			topic += " --local-age 1ms"
+		}
 		r.mustWeir(r.t, "", append([]string{"topic", "create", "--partitions", "2"}, strings.Fields(topic)...)...)
 	}
 	var tables, backend string
