@@ -171,7 +171,7 @@ func TestTieredAndPlainTopicsAreRestoredFromABackup(t *testing.T) {
 	}
 	r.process.Kill()
 	recovered := newTieredRun(t, store...)
-	recovered.weir("store", "claim", "--takeover", "--yes")
+	recovered.weir("store", "claim", "--takeover")
 	recovered.weir("backup", "restore", definitions)
 	if n := strings.Count(recovered.weir("topic", "read", "tiered", "--from", "start", "--until-end"), "confirmed"); n != 3000 {
 		t.Errorf("%d records were recovered", n)

@@ -94,6 +94,7 @@ func (p *plan) attachHistory(ctx context.Context, t *restoredTopic, c *catalog.C
 	default:
 		c.Tiering = new(*cmp.Or(c.Tiering, &catalog.Tiering{}))
 		c.Tiering.ID, c.Tiering.Roots, c.Tiering.Converted = id, roots, true
+		p.notes = append(p.notes, "topic "+c.Name+" is tiered, and fills up until this cluster owns its streams; when the old cluster has stopped, run weir store claim --takeover")
 	}
 }
 
