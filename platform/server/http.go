@@ -41,6 +41,7 @@ func (s *process) serve() error {
 		mux.HandleFunc("GET "+remote.Path, s.exchange)
 		mux.HandleFunc("POST "+lookPath, s.answerLook)
 		mux.HandleFunc("POST "+answersPath, s.serveAnswers)
+		mux.HandleFunc("POST "+shadowPath, s.serveShadow)
 		mux.HandleFunc("POST "+queryPath, s.queryHandler())
 		mux.HandleFunc("POST "+verifyPath, s.serveVerification)
 		mux.HandleFunc("GET "+logPath, s.answerLog)

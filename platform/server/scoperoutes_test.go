@@ -36,7 +36,7 @@ var routeScopes = map[string][]string{
 		"POST /v1/webhooks/{token}", "POST /v1/sessions/oidc/{token}", "GET /metrics", "GET /metrics/access", "GET /debug/pprof/{name...}",
 		"GET /weir.internal/nats", "GET /weir.internal/blobs/", "PUT /weir.internal/blobs/", "GET /weir.internal/exchange",
 		"GET /weir.internal/doctor", "GET /weir.internal/log", "GET /weir.internal/pprof/{name...}", "POST /weir.internal/look",
-		"POST /weir.internal/answers", "POST /weir.internal/query", "POST /weir.internal/verify", "POST /weir.internal/writers",
+		"POST /weir.internal/answers", "POST /weir.internal/query", "POST /weir.internal/shadow", "POST /weir.internal/verify", "POST /weir.internal/writers",
 		"/grpc.reflection.v1.ServerReflection/", "/grpc.reflection.v1alpha.ServerReflection/",
 	},
 	"public": {"/", "GET /{$}", "GET /console/", "/login", "/login/", "GET /livez", "GET /readyz", "GET /healthz", "GET /v1/openapi.json", "/grpc.health.v1.Health/"},

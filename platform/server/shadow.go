@@ -3,23 +3,57 @@ package server
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/url"
 
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/engine/operator/support/answerlog"
+	"github.com/weirstream/weir/platform/service/query"
 	"github.com/weirstream/weir/platform/service/shadow"
+	"github.com/weirstream/weir/platform/service/workerjob"
 )
 
 // answersPath is where a worker hands over the answers to a pipeline's external calls.
 const answersPath = auth.InternalPath + "answers"
 
+// shadowPath is where a worker executes the replays of a shadow run for the leader.
+const shadowPath = auth.InternalPath + "shadow"
+
 func (s *process) newShadowService() *shadow.Service {
 	return shadow.New(shadow.Options{
-		Pipelines: s.pipelines.Deploy, Savepoints: s.savepoints, Modules: s.modules, Quotas: &s.quotas,
-		OpenSource: s.openSource, NewState: s.newState, TakeAnswers: s.takeAnswers,
-		Memory: s.memory, MemoryLimit: s.options.QueryBytes, SpillDir: s.spillDir(), Redact: s.hidden.Text, Log: s.log(), Wait: s.options.shadowWait,
+		Pipelines: s.pipelines.Deploy, Savepoints: s.savepoints, TakeAnswers: s.takeAnswers, Dispatch: s.dispatchShadow,
+		Memory: s.memory, MemoryLimit: s.options.QueryBytes, Redact: s.hidden.Text, Log: s.log(), Wait: s.options.shadowWait,
 	})
+}
+
+func (s *process) executeShadow(ctx context.Context, job *shadow.Job, _ func()) (*shadow.Result, error) {
+	ctx, cancel := s.untilClosing(ctx)
+	defer cancel(nil)
+	s.log().Debug("replaying a shadow run", "run", job.ID)
+	w := &shadow.Worker{
+		Blobs: s.blobs, Modules: s.modules, Quotas: &s.quotas, OpenSource: s.openSource, NewState: s.newState,
+		Memory: s.memory, MemoryLimit: s.options.QueryBytes, SpillDir: s.spillDir(), Redact: s.hidden.Text,
+	}
+	return w.Execute(ctx, job), nil
+}
+
+func (s *process) serveShadow(w http.ResponseWriter, r *http.Request) {
+	if s.ofCluster(w, r) {
+		workerjob.Serve(w, r, s.executeShadow)
+	}
+}
+
+// dispatchShadow executes a job on a dedicated worker, or in this process if none accepts it.
+func (s *process) dispatchShadow(ctx context.Context, job *shadow.Job) (result *shadow.Result, err error) {
+	err = s.onAnyWorker(ctx, func(ctx context.Context, client *http.Client, address string) (err error) {
+		result, err = workerjob.Post[*shadow.Result](ctx, client, address+shadowPath, s.exchangeKey(), job, func() {})
+		return err
+	})
+	if errors.Is(err, query.ErrNotStarted) {
+		return s.executeShadow(ctx, job, nil)
+	}
+	return result, err
 }
 
 // takeAnswers asks a worker, which may be this process.

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/service/query"
 	"github.com/weirstream/weir/platform/service/verify"
+	"github.com/weirstream/weir/platform/service/workerjob"
 )
 
 // verifyPath is where a worker executes verification jobs for the leader.
@@ -31,7 +32,7 @@ func (s *process) serveVerification(w http.ResponseWriter, r *http.Request) {
 	if s.ofCluster(w, r) {
 		ctx, cancel := s.untilClosing(r.Context())
 		defer cancel(nil)
-		s.verifyWorker().ServeHTTP(w, r.WithContext(ctx))
+		workerjob.Serve(w, r.WithContext(ctx), s.verifyWorker().Execute)
 	}
 }
 
@@ -40,7 +41,10 @@ func (s *process) dispatchVerification(ctx context.Context, job *verify.Job, rel
 	ctx, cancel := s.untilClosing(ctx)
 	defer cancel(nil)
 	err = s.onAnyWorker(ctx, func(ctx context.Context, client *http.Client, address string) (err error) {
-		outcomes, err = verify.Post(ctx, client, address+verifyPath, s.exchangeKey(), job, release)
+		outcomes, err = workerjob.Post[[]*verify.Outcome](ctx, client, address+verifyPath, s.exchangeKey(), job, release)
+		if err == nil && len(outcomes) != len(job.Targets) {
+			err = errors.New("the worker's response is incomplete")
+		}
 		return err
 	})
 	switch {

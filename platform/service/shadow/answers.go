@@ -2,9 +2,9 @@ package shadow
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -15,7 +15,7 @@ import (
 const (
 	// MaxAnswerBytes limits the recorded answers of a run.
 	MaxAnswerBytes = 256 << 20
-	// answerTimeout is how long the first replay waits for answers that production has not received yet. It starts again
+	// answerTimeout is how long a run waits for answers that production has not received yet. It starts again
 	// with each such answer.
 	answerTimeout = 10 * time.Second
 	pollEvery     = 200 * time.Millisecond
@@ -26,6 +26,7 @@ const (
 type answers struct {
 	run     *run
 	polling sync.WaitGroup
+	turn    sync.Mutex         // held during a poll, so that its end implies that all earlier answers have been added
 	stop    context.CancelFunc // of the polling; nil if production makes no calls
 
 	mu       sync.Mutex // guards the fields below
@@ -44,7 +45,7 @@ func newAnswers(r *run) *answers {
 func (a *answers) record(ctx context.Context) error {
 	a.frozen = false
 	if err := a.poll(ctx); err != nil {
-		return fmt.Errorf("cannot record the responses to external calls: %w", err)
+		return fmt.Errorf("cannot start the recording on the workers: %w", err)
 	}
 	ctx, a.stop = context.WithCancel(a.run.ctx)
 	a.polling.Go(func() {
@@ -56,6 +57,8 @@ func (a *answers) record(ctx context.Context) error {
 }
 
 func (a *answers) poll(ctx context.Context) error {
+	a.turn.Lock()
+	defer a.turn.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	o := &a.run.service.options
@@ -100,21 +103,24 @@ func (a *answers) freeze() (notes []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.frozen = true; a.dropped > 0 {
-		notes = append(notes, fmt.Sprintf("%d answers to external calls exceeded the recording limits (%d MiB in total, %d MiB per worker in %s)",
+		notes = append(notes, fmt.Sprintf("%d responses or batches of changes exceeded the recording limits (%d MiB in total, %d MiB per worker in %s)",
 			a.dropped, MaxAnswerBytes>>20, answerlog.MaxBatchBytes>>20, pollEvery))
 	}
 	return notes
 }
 
-// find decodes the answer to a call. Production can still be waiting for it, although it has read the call's record.
-func (a *answers) find(ctx context.Context, call answerlog.Call, answer any) (bool, error) {
+// all returns the answers so far, and reports whether they are final.
+func (a *answers) all() (map[answerlog.Call][]byte, bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return maps.Clone(a.byCall), a.frozen
+}
+
+// await waits for the answer to a call. Production can still be waiting for it, although it has read the call's record.
+func (a *answers) await(ctx context.Context, call answerlog.Call) {
 	for waited := false; ; waited = true {
-		encoded, final := a.get(call, waited)
-		if encoded != nil {
-			return true, json.Unmarshal(encoded, answer)
-		}
-		if final || !backoff.Sleep(ctx, pollEvery/4) {
-			return false, ctx.Err()
+		if encoded, final := a.get(call, waited); encoded != nil || final || !backoff.Sleep(ctx, pollEvery/4) {
+			return
 		}
 	}
 }

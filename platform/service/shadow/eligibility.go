@@ -30,11 +30,14 @@ func checkGraph(g, production *jobgraph.Graph) error {
 			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "operator %s sends HTTP requests whose responses are delivered to callbacks, and a shadow run cannot reuse those responses", o.ID),
 				"await an endpoint in the function instead")
 		case o.Kind != source.Kind:
-		case !isReplayed(o) && !sourcebound.IsBounded(o):
+		case !isReplayed(o) && !isRecorded(o) && !sourcebound.IsBounded(o):
 			return notReplayable(o)
 		case sourcebound.Counterpart(production, o) == "":
 			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "source %s reads %s, which the production pipeline does not read", o.ID, pipelines.Endpoint(o)),
 				"both versions must read the same input")
+		case isRecorded(o) && recordedCounterpart(production, o) == "":
+			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "source %s reads %s with other columns or options than the production pipeline, whose rows a shadow run reuses", o.ID, pipelines.Endpoint(o)),
+				"declare the table as in the deployed version")
 		}
 	}
 	return nil
@@ -42,7 +45,7 @@ func checkGraph(g, production *jobgraph.Graph) error {
 
 func notReplayable(o *jobgraph.Operator) error {
 	return problem.Hint(problem.Refuse(pipelines.ErrRefused, "source %s uses the connector %s, which cannot reread the production pipeline's records without side effects", o.ID, lineage.ConnectorOf(o).Kind),
-		"a shadow run can read topics, Kafka and files; copy this source to a topic with a separate pipeline")
+		"a shadow run can read topics, Kafka, files, CDC tables and views; copy this source to a topic with a separate pipeline")
 }
 
 // externalCaller returns an operator that calls endpoints or looks up rows, or nil.

@@ -2,6 +2,7 @@ package shadow
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 
@@ -10,6 +11,8 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 	"github.com/weirstream/weir/platform/service/savepoints"
+	"github.com/weirstream/weir/platform/store/blob"
+	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -42,18 +45,33 @@ func (r *run) readCut(ctx context.Context, savepoint string) (*cut, error) {
 	if sp.Cluster != "" && sp.Cluster != pipelines.Catalog().Settings.ClusterID {
 		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "savepoint %s contains source positions from another cluster", savepoint), "use a savepoint that was taken in this cluster")
 	}
-	c, digest := &cut{Savepoint: sp}, snapshot.Digest(sp.Manifest)
-	var err error
-	if c.graph, err = pipelines.StoredGraph(ctx, sp.Graph); err == nil {
-		c.manifest, err = snapshot.ReadManifest(ctx, pipelines.Options.Blobs, snapshot.SavepointName(sp.UID, sp.Checkpoint, digest), digest)
+	return loadCut(ctx, pipelines.Options.Blobs, sp)
+}
+
+func loadCut(ctx context.Context, blobs blob.Store, sp *catalog.Savepoint) (*cut, error) {
+	c := &cut{Savepoint: sp}
+	encoded, err := blob.ReadRange(ctx, blobs, objects.Graph(sp.Graph), 0, -1)
+	if err == nil && sha256.Sum256(encoded) != sp.Graph {
+		err = fmt.Errorf("job graph %s: %w", sp.Graph.Short(), catalog.ErrDamaged)
 	}
 	if err == nil {
-		c.progress, err = sourcebound.ProgressIn(ctx, pipelines.Options.Blobs, c.graph, c.manifest)
+		c.graph, err = jobgraph.Decode(encoded)
+	}
+	if at := c.checkpoint(); err == nil {
+		c.manifest, err = snapshot.ReadManifest(ctx, blobs, at.Manifest, at.Digest)
+	}
+	if err == nil {
+		c.progress, err = sourcebound.ProgressIn(ctx, blobs, c.graph, c.manifest)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot read savepoint %s: %w", savepoint, err)
+		return nil, fmt.Errorf("cannot read savepoint %s: %w", sp.ID, err)
 	}
 	return c, nil
+}
+
+func (c *cut) checkpoint() source.StoredCheckpoint {
+	digest := snapshot.Digest(c.Manifest)
+	return source.StoredCheckpoint{ID: c.Checkpoint, Manifest: snapshot.SavepointName(c.UID, c.Checkpoint, digest), Digest: digest}
 }
 
 // deleteSavepoints deletes the temporary savepoints of the runs that have ended.

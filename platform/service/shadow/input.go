@@ -13,6 +13,7 @@ import (
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -42,10 +43,10 @@ func (p *replay) read(job runtime.Job, from map[string][]snapshot.Item, until *c
 		}
 	}()
 	for _, o := range p.plan.Graph.Operators() {
-		if o.Kind != source.Kind || p.ended[o.ID] {
+		if o.Kind != source.Kind || p.ended[o.ID] || isRecorded(o) && !p.muted {
 			continue
 		}
-		if kind := lineage.ConnectorOf(o).Kind; !isReplayed(o) && kind != connectors.Values {
+		if kind := lineage.ConnectorOf(o).Kind; !isReplayed(o) && !isRecorded(o) && kind != connectors.Values {
 			if !hasEnded(from[o.ID]) {
 				return nil, notReplayable(o)
 			}
@@ -59,17 +60,23 @@ func (p *replay) read(job runtime.Job, from map[string][]snapshot.Item, until *c
 			return nil, fmt.Errorf("source %s: %w", o.ID, err)
 		}
 		ctx.Restored = from[o.ID]
-		s := source.New(source.Deps{Open: p.run.service.options.OpenSource, Replayed: true})
+		s := source.New(source.Deps{Open: p.run.worker.OpenSource, Checkpoints: p.run.worker.Blobs, Replayed: true})
 		sources, contexts = append(sources, s), append(contexts, ctx)
 		if err := s.Open(ctx); err != nil {
 			return nil, fmt.Errorf("source %s: %w", o.ID, err)
 		}
 	}
-	advance := func(micros int64) error { return p.advance(min(micros, until.Created)) }
+	advance := func(micros int64) error {
+		if err := p.emitRecorded(micros); err != nil {
+			return err
+		}
+		return p.advance(min(micros, until.Created))
+	}
+	p.records = 0
 	if err := source.Replay(sources, advance, p.end); err != nil {
 		return nil, err
 	}
-	reached, p.records = map[string][]snapshot.Item{}, 0
+	reached = map[string][]snapshot.Item{}
 	for i, s := range sources {
 		at, err := s.Barrier(element.Barrier{})
 		if err != nil {
@@ -100,6 +107,11 @@ func (p *replay) sourceContext(job runtime.Job, o *jobgraph.Operator, until *cut
 		return nil, err
 	}
 	config.Until = &source.Until{Source: sourcebound.Counterpart(until.graph, o), Complete: p.muted}
+	if isRecorded(o) { // its history is the table that production has stored
+		config.Until.Source = recordedCounterpart(until.graph, o)
+		config.Stored, config.SharedLog = backfill.StoredTables(until.graph)[config.Until.Source], ""
+		config.Stored.Checkpoint = until.checkpoint()
+	}
 	if config.Until.Source == "" {
 		return nil, fmt.Errorf("the production pipeline no longer reads %s", pipelines.Endpoint(o))
 	}

@@ -2,9 +2,11 @@ package shadow
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -27,27 +29,28 @@ import (
 // replay is one execution of a version over the input between the fork and the end of a run. It is deterministic as far
 // as the version's functions are: it has one goroutine, and its clock follows the times of the records.
 type replay struct {
-	run     *run
-	plan    *deploy.ShadowPlan
-	direct  *runtime.Direct
-	clock   atomic.Int64 // microseconds
-	outputs map[string]*output
-	muted   bool // the output belongs to the history before the fork
-	records uint64
-	ended   map[string]bool // sources
+	run      *execution
+	plan     *deploy.ShadowPlan
+	direct   *runtime.Direct
+	clock    atomic.Int64 // microseconds
+	outputs  map[string]*output
+	muted    bool // the output belongs to the history before the fork
+	records  uint64
+	ended    map[string]bool  // sources
+	recorded []recordedOutput // not emitted yet
 
 	mu         sync.Mutex                // guards unanswered while the job runs
 	unanswered map[answerlog.Call]string // the targets of calls
 }
 
 // replay runs a version. It also returns the partial result of a version that fails.
-func (r *run) replay(plan *deploy.ShadowPlan) (_ *replay, err error) {
+func (r *execution) replay(plan *deploy.ShadowPlan) (_ *replay, err error) {
 	p := &replay{run: r, plan: plan, outputs: outputsOf(plan.Graph), muted: plan.Backfill, ended: map[string]bool{}, unanswered: map[answerlog.Call]string{}}
 	p.clock.Store(r.fork.Created)
-	job := runtime.Job{Pipeline: r.pipeline.Namespace + "/" + r.pipeline.Name, PipelineUID: r.pipeline.UID, Born: r.pipeline.Created, Attempt: 1}
+	job := runtime.Job{Pipeline: r.Fork.Namespace + "/" + r.Fork.Pipeline, PipelineUID: r.UID, Born: r.Born, Attempt: 1}
 	p.direct, err = runtime.NewDirect(r.ctx, job, plan.Graph, runtime.Services{
 		Log: discardLog, Clock: func() time.Time { return time.UnixMicro(p.clock.Load()) },
-		NewOperator: p.newOperator, NewState: p.newState, Items: p.items, Memory: r.memory, SpillDir: r.service.options.SpillDir,
+		NewOperator: p.newOperator, NewState: p.newState, Items: p.items, Memory: r.memory, SpillDir: r.worker.SpillDir,
 	})
 	if err != nil {
 		return p, err
@@ -66,7 +69,13 @@ func (r *run) replay(plan *deploy.ShadowPlan) (_ *replay, err error) {
 		return p, err
 	}
 	p.muted = false
+	if err := p.loadRecorded(); err != nil {
+		return p, err
+	}
 	if _, err := p.read(job, positions, r.end); err != nil {
+		return p, err
+	}
+	if err := p.emitRecorded(math.MaxInt64); err != nil {
 		return p, err
 	}
 	return p, p.advance(r.end.Created)
@@ -79,7 +88,7 @@ func (p *replay) newOperator(kind string) (operator.Operator, error) {
 	if kind == sink.Kind || kind == view.Kind {
 		return &collector{replay: p}, nil
 	}
-	o := &p.run.service.options
+	o := p.run.worker
 	return registry.New(kind, registry.Deps{
 		Lookup:    lookupjoin.Deps{Replay: p.answer},
 		Functions: udf.Deps{Modules: o.Modules, Quotas: o.Quotas, Endpoints: answerlog.Replayer(p.answer).Endpoints},
@@ -87,10 +96,9 @@ func (p *replay) newOperator(kind string) (operator.Operator, error) {
 }
 
 // answer implements answerlog.Replayer.
-func (p *replay) answer(ctx context.Context, call answerlog.Call, target string, answer any) (bool, error) {
-	found, err := p.run.answers.find(ctx, call, answer)
-	if found || err != nil {
-		return found, err
+func (p *replay) answer(_ context.Context, call answerlog.Call, target string, answer any) (bool, error) {
+	if encoded := p.run.Answers[call]; encoded != nil {
+		return true, json.Unmarshal(encoded, answer)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -114,15 +122,15 @@ func (p *replay) newState(o *jobgraph.Operator, groups runtime.Groups) (state.Ba
 	r, all := p.run, snapshot.Groups{First: uint16(groups.First), Last: uint16(groups.Last)}
 	options := state.Options{Descriptors: descriptors, Memory: r.memory}
 	if !p.restores(o) {
-		return r.service.options.NewState(o.Backend, options)
+		return r.worker.NewState(o.Backend, options)
 	}
 	options.RestoredBytes, options.Loading = r.fork.manifest.StateBytes(o.ID, all), state.LoadChanged
-	backend, err := r.service.options.NewState(o.Backend, options)
+	backend, err := r.worker.NewState(o.Backend, options)
 	if err != nil {
 		return nil, err
 	}
 	backend.Advance(p.clock.Load())
-	if err := snapshot.Restore(r.ctx, r.service.options.Pipelines.Options.Blobs, r.fork.manifest, o.ID, all, backend); err != nil {
+	if err := snapshot.Restore(r.ctx, r.worker.Blobs, r.fork.manifest, o.ID, all, backend); err != nil {
 		return nil, errors.Join(err, backend.Close())
 	}
 	return backend, nil
@@ -147,7 +155,7 @@ func (p *replay) forkItems(id string) (items []snapshot.Item, err error) {
 			if ref.Kind == snapshot.KindCompaction {
 				continue
 			}
-			item, err := snapshot.OpenItem(p.run.ctx, p.run.service.options.Pipelines.Options.Blobs, ref)
+			item, err := snapshot.OpenItem(p.run.ctx, p.run.worker.Blobs, ref)
 			if err != nil {
 				return nil, fmt.Errorf("cannot read %s %s of operator %s: %w", ref.Kind, ref.Key, id, err)
 			}

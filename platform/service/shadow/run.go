@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/panics"
@@ -30,7 +32,8 @@ type run struct {
 	cancel   context.CancelCauseFunc
 	done     chan struct{}
 
-	memory    *memory.Account
+	limits    memory.Limits   // of the namespace
+	memory    *memory.Account // of the answers
 	answers   *answers
 	fork, end *cut
 	plan      *deploy.ShadowPlan
@@ -76,12 +79,13 @@ func (r *run) prepare(ctx context.Context) (err error) {
 	}
 	namespace := o.Memory.Namespace(r.pipeline.Namespace)
 	if n, ok := o.Pipelines.Catalog().Namespace(r.pipeline.Namespace); ok {
-		namespace.SetLimits(memory.Limits(n.Limits.Memory))
+		r.limits = memory.Limits(n.Limits.Memory)
+		namespace.SetLimits(r.limits)
 	}
 	r.memory = namespace.Child(memory.Query, "shadow run "+r.id, o.MemoryLimit)
 	r.memory.OnAbort(r.cancel)
 	r.answers = newAnswers(r)
-	if externalCaller(production) != nil {
+	if externalCaller(production) != nil || len(recordedSources(production)) > 0 {
 		if err := r.answers.record(ctx); err != nil {
 			return err
 		}
@@ -102,7 +106,7 @@ func (r *run) prepare(ctx context.Context) (err error) {
 			"use --allow-dropped-state, without --backfill, to start with empty state")
 	}
 	r.update(func(report *weirv1.ShadowRun) { report.Revision, report.Notes = r.fork.Revision, r.plan.Notes })
-	return cmp.Or(checkGraph(r.fork.graph, production), checkGraph(r.plan.Graph, r.fork.graph))
+	return cmp.Or(checkGraph(r.fork.graph, production), checkGraph(r.plan.Graph, r.fork.graph), r.checkRecorded())
 }
 
 // complete does the rest of the run, releases its resources, and then publishes the result.
@@ -112,20 +116,25 @@ func (r *run) complete() {
 	if cause := context.Cause(r.ctx); cause != nil && err != nil {
 		err = cause
 	}
-	switch {
-	case errors.Is(err, errCanceled):
-		result.State, result.Summary = weirv1.ShadowRun_STATE_CANCELED, err.Error()
-	case errors.As(err, new(*memory.LimitError)):
-		err = fmt.Errorf("%w; use a shorter duration, or raise the limit", err)
-		fallthrough
-	case err != nil:
-		result.State, result.Summary = weirv1.ShadowRun_STATE_FAILED, r.service.options.Redact(err.Error())
-	}
+	reportError(result, err, r.service.options.Redact)
 	r.release()
 	r.update(func(*weirv1.ShadowRun) {
 		r.report = result
 		close(r.done)
 	})
+}
+
+// reportError ends a report with an error, unless that is nil.
+func reportError(report *weirv1.ShadowRun, err error, redact func(string) string) {
+	switch {
+	case errors.Is(err, errCanceled):
+		report.State, report.Summary = weirv1.ShadowRun_STATE_CANCELED, err.Error()
+	case errors.As(err, new(*memory.LimitError)):
+		err = fmt.Errorf("%w; use a shorter duration, or raise the limit", err)
+		fallthrough
+	case err != nil:
+		report.State, report.Summary = weirv1.ShadowRun_STATE_FAILED, redact(err.Error())
+	}
 }
 
 func (r *run) release() {
@@ -153,32 +162,24 @@ func (r *run) compare(result *weirv1.ShadowRun) (err error) {
 	if r.end, err = r.takeCut(r.ctx); err != nil {
 		return err
 	}
-	deployed := &deploy.ShadowPlan{Graph: r.fork.graph}
-	production, err := r.replay(deployed)
-	if err != nil {
-		return fmt.Errorf("cannot replay the input through the deployed version: %w", err)
+	if r.answers.stop != nil {
+		_ = r.answers.poll(r.ctx) // the replay reports what is missing
 	}
-	result.InputRecords = production.records
-	result.Notes = append(result.Notes, r.answers.freeze()...)
-	shadow, err := r.replay(r.plan)
-	c := &comparison{ctx: r.ctx, memory: r.memory, request: r.request, report: result}
-	c.addCalls(production.unanswered, shadow.unanswered)
-	if err != nil {
-		return fmt.Errorf("the new version failed: %w", err)
-	}
-	if err := c.addOutputs(production.outputs, shadow.outputs, nil); err != nil {
-		return err
-	}
-	if c.differingKeys > 0 {
-		// Differences between two replays of the same version are not caused by the change.
-		control, err := r.replay(deployed)
-		if err != nil {
-			return fmt.Errorf("cannot replay the input through the deployed version: %w", err)
-		}
-		if err := c.addOutputs(production.outputs, shadow.outputs, control.outputs); err != nil {
+	job := &Job{ID: r.id, Born: r.pipeline.Created, UID: r.pipeline.UID, Limits: r.limits, Request: r.request, Fork: r.fork.Savepoint, End: r.end.Savepoint, Plan: r.plan, Report: result}
+	for {
+		job.Answers, job.Final = r.answers.all()
+		done, err := r.service.options.Dispatch(r.ctx, job)
+		if err = cmp.Or(err, r.ctx.Err()); err != nil {
 			return err
 		}
+		if done.Report != nil {
+			proto.Reset(result)
+			proto.Merge(result, done.Report)
+			result.Notes = append(result.Notes, r.answers.freeze()...)
+			return nil
+		}
+		for _, call := range done.Awaited {
+			r.answers.await(r.ctx, call)
+		}
 	}
-	c.conclude()
-	return nil
 }

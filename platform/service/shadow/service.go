@@ -1,14 +1,13 @@
 // Package shadow compares a new version of a pipeline with the deployed version.
 //
 // A run takes a savepoint (the fork), waits while production reads more input, and then notes how far production has
-// read. It restores each version from the fork and replays that input to it, inside this process. The jobs have no
+// read. It restores each version from the fork and replays that input to it, on a worker. The jobs have no
 // sinks, take no checkpoints and make no external calls, so the fork is all that a run stores. See ADR 102.
 package shadow
 
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -20,22 +19,16 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/support/answerlog"
-	"github.com/weirstream/weir/platform/engine/operator/support/quota"
-	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/service/savepoints"
 	"github.com/weirstream/weir/platform/service/topics"
-	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/raftmeta/catalog"
-	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // Limits of shadow runs.
@@ -58,16 +51,13 @@ const (
 type Options struct {
 	Pipelines  *deploy.Service
 	Savepoints *savepoints.Service
-	Modules    udf.Modules
-	Quotas     *quota.Accounts
-	OpenSource func(ctx context.Context, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error)
-	NewState   func(jobgraph.Backend, state.Options) (state.Backend, error)
+	// Dispatch calls Worker.Execute on a worker.
+	Dispatch func(context.Context, *Job) (*Result, error)
 	// TakeAnswers calls answerlog.Log.Take on a worker.
 	TakeAnswers func(ctx context.Context, worker uint64, pipelineUID string) (answerlog.Batch, error)
 	// Memory is the account of the process, and MemoryLimit is the limit of each run.
 	Memory      *memory.Account
 	MemoryLimit int64
-	SpillDir    string
 	// Redact removes secrets from an error message.
 	Redact func(string) string
 	Log    *slog.Logger

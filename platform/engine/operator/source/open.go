@@ -29,6 +29,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if ctx.CatchesUp || ctx.LoadsBroadcast && o.replay() != connector.ReplayGenerated { // a generator may never be drained
 		o.catchUpSince = ctx.Clock()
 	}
+	o.startRecorder()
 	o.upserts = hasKey(o.config.Options)
 	rows := ctx.Outputs[Rows]
 	if o.versionKey, err = keyColumns(rows, o.config.VersionKey); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/support/answerlog"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -93,6 +94,8 @@ type Deps struct {
 	Writers func(context.Context, WritersRequest) (Writers, error)
 	// Checkpoints is the store from which Config.Stored is read.
 	Checkpoints blob.Store
+	// Answers receives the output of CDC and view sources during a shadow run. It can be nil.
+	Answers *answerlog.Log
 	// LagEvery overrides DefaultLagEvery.
 	LagEvery time.Duration
 	// Replayed means that the splits are read by Replay instead of Poll, and that no position is ever committed.
@@ -112,6 +115,7 @@ type Operator struct {
 	versionKey   []int        // columns
 	guard        *rowGuard    // can be nil
 	redelivery   *redelivery  // can be nil
+	recorder     *recorder    // can be nil
 	restricted   restrictions // of the current batch
 
 	declared *declared // nil: the configuration has none
@@ -355,6 +359,7 @@ func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 		o.log.barrier(b)
 	}
 	o.resume.barrier(o, b.ID)
+	o.recorder.barrier(b.ID)
 	var silence, idleAt int64
 	if p := o.idleness; p != nil && p.merged() && len(o.splits) > 0 && !o.Done() {
 		silence, idleAt = p.silence, p.wakeAt(o.ctx.Clock())

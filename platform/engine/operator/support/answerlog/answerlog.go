@@ -1,5 +1,5 @@
 // Package answerlog records the answers that a pipeline receives from endpoints and lookup tables, so that a shadow run
-// can reuse them instead of repeating the calls.
+// can reuse them instead of repeating the calls. Sources that cannot be read again record their output in the same way.
 package answerlog
 
 import (
