@@ -14,12 +14,14 @@ import (
 	"testing"
 
 	"connectrpc.com/connect"
+
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 	"github.com/weirstream/weir/platform/service/verify"
+	"github.com/weirstream/weir/platform/service/workerjob"
 )
 
 const verifiedTables = editingSettings + `SET 'parallelism.default' = '2';
@@ -43,7 +45,9 @@ func (r *shadowRig) repair(delayWrite, afterComparison func()) *weirv1.Verificat
 
 func (r *shadowRig) repairWith(request *weirv1.RepairPipelineRequest, delayWrite, afterComparison func()) *weirv1.Verification {
 	r.t.Helper()
-	worker := httptest.NewServer(r.server.verifyWorker())
+	worker := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		workerjob.Serve(w, request, r.server.verifyWorker().Execute)
+	}))
 	defer worker.Close()
 	service := r.server.verifier
 	service.Dispatch = func(ctx context.Context, job *verify.Job, release func()) ([]*verify.Outcome, error) {
@@ -54,7 +58,7 @@ func (r *shadowRig) repairWith(request *weirv1.RepairPipelineRequest, delayWrite
 		if afterComparison != nil && len(job.Corrections) == 0 {
 			defer afterComparison()
 		}
-		return verify.Post(ctx, worker.Client(), worker.URL, "", job, release)
+		return workerjob.Post[[]*verify.Outcome](ctx, worker.Client(), worker.URL, "", job, release)
 	}
 	defer func() { service.Dispatch = r.server.dispatchVerification }()
 	response, err := service.Repair(r.ctx, request)
