@@ -9,14 +9,14 @@ import (
 )
 
 // apartHint is what several controllers want.
-const apartHint = "start every controller with the same values for --nats and --blob"
+const apartHint = "start every controller with the same values for --nats and --blob, or create a cluster with weir cluster init"
 
 // apart names what this controller has for itself although it is one of several:
 // another that leads after it does not find it. It is not refused, since the
 // catalog holds, and a cluster is moved to a common log and store one step at a time.
 func (s *process) apart() string {
 	var own []string
-	if s.nats != nil {
+	if s.singleNATS() {
 		own = append(own, "NATS server (--nats)")
 	}
 	if s.options.BlobURL == "" {

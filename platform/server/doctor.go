@@ -49,9 +49,10 @@ func (s *process) checks() []rpc.Check {
 
 // ports are those that others may reach, with what protects them.
 func (s *process) ports() []rpc.Port {
+	raftTLS := s.options.TLS.CA != "" || s.options.RaftTLS
 	return []rpc.Port{
 		{Flag: "--listen", Address: s.options.Listen, Authenticates: s.gated, Encrypts: s.tls != nil},
-		{Flag: "--nats-listen", Address: s.options.NATSListen},
-		{Flag: "--raft-listen", Address: s.options.RaftListen, Authenticates: s.options.TLS.CA != "", Encrypts: s.options.TLS.CA != ""},
+		{Flag: "--nats-listen", Address: s.options.NATSListen, Authenticates: s.options.NATSAuth, Encrypts: s.options.NATSAuth && s.tls != nil},
+		{Flag: "--raft-listen", Address: s.options.RaftListen, Authenticates: raftTLS, Encrypts: raftTLS},
 	}
 }

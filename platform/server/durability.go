@@ -19,7 +19,7 @@ func (s *process) syncNATS(ctx context.Context) error {
 
 // natsSyncsAlways reports whether NATS syncs every message before it acknowledges the message.
 func (s *process) natsSyncsAlways() bool {
-	return s.options.NATSSyncsAlways || s.about.Strict || s.nats != nil && s.options.Durability == Strict
+	return s.options.NATSSyncsAlways || s.about.Strict || s.options.clustersNATS() || s.nats != nil && s.options.Durability == Strict
 }
 
 // durability returns warnings about the data that a power failure can lose.

@@ -39,7 +39,7 @@ const handOverLimit = 3 * time.Second
 func (s *process) lead(ctx, running context.Context) error {
 	s.topicProgress = s.newTopicProgress()
 	ring := wakeup.Options{Conn: s.conn, Blobs: s.blobs, Topic: s.findTopic, ExternalSource: s.outside, Graph: s.graphHere, Due: s.topicProgress.Due, Log: s.log()}
-	if s.nats != nil {
+	if s.singleNATS() {
 		ring.Streams = s.nats.Streams
 	}
 	// The view service is created after the controller, but before anything runs.
@@ -64,6 +64,7 @@ func (s *process) lead(ctx, running context.Context) error {
 			return err
 		}
 	}
+	s.followCatalogInNATS(running)
 	s.tasks.Go(func() { s.watchStorage(running) })
 	s.tasks.Go(func() { sleepers.Run(running) })
 	deciding, rest := context.WithCancel(running)
@@ -236,7 +237,7 @@ func (s *process) awaitLeader(ctx context.Context) bool {
 // aboutCluster is what a process that joins is told.
 func (s *process) aboutCluster() cluster.Joined {
 	view := s.node.View()
-	out := cluster.Joined{Cluster: view.Settings.ClusterID, NATSURL: s.NATSURL(), NATSDomain: s.options.NATSDomain, Strict: s.natsSyncsAlways(), BlobURL: s.blobURL(), ExchangeKey: view.Settings.ExchangeKey}
+	out := cluster.Joined{Cluster: view.Settings.ClusterID, NATSURL: s.workerNATSURL(), NATSDomain: s.options.NATSDomain, Strict: s.natsSyncsAlways(), BlobURL: s.blobURL(), ExchangeKey: view.Settings.ExchangeKey}
 	for n := range view.Nodes() {
 		if n.HTTPAddress != "" {
 			out.Controllers = append(out.Controllers, n.HTTPAddress)

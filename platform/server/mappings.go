@@ -20,6 +20,7 @@ import (
 func (s *process) topicOptions() topics.Options {
 	o := topics.Options{Node: s.node, Conn: s.conn, NATSURL: embednats.Public(s.NATSURL()), Sync: s.syncNATS, CheckOwner: s.verifyOwner, Owner: s.streamOwner, Log: s.log(), Clock: s.options.Clock}
 	o.SyncDelay, o.DeleteObject = s.natsSyncDelay(), s.blobs.Delete
+	o.AlwaysReplicate = s.options.clustersNATS()
 	if s.nats != nil {
 		o.SetMapping, o.Trouble = s.nats.SetMapping, s.nats.Trouble
 		return o
@@ -89,7 +90,7 @@ func (s *process) mappingFindings(ctx context.Context) ([]rpc.Finding, error) {
 
 // checkTopics adds the findings about subject mappings to those about streams.
 func (s *process) checkTopics() rpc.Check {
-	streams := rpc.CheckTopics(s.node, s.conn, s.nats != nil)
+	streams := rpc.CheckTopics(s.node, s.conn, s.singleNATS())
 	return rpc.Check{Name: streams.Name, Do: func(ctx context.Context) ([]rpc.Finding, error) {
 		found, err := streams.Do(ctx)
 		if err != nil {

@@ -101,13 +101,18 @@ type Options struct {
 	LetterAge   time.Duration
 	LetterBytes int64
 	NATSListen  string // where the embedded NATS takes plain clients; empty: nowhere
-	NodeID      string
-	RaftListen  string
-	RaftTLS     bool // Raft uses mutual TLS with the CAs of Trust, even if TLS.CA is empty
-	RaftPeers   []raftmeta.Peer
-	AwaitJoin   bool // begin as a controller that the leader has yet to add
-	Slots       int
-	Roles       []Role // none: all
+	// NATSAuth requires tokens on NATSListen, and TLS if the API has it.
+	NATSAuth bool
+	// NATSPeers are the NATSClusterListen addresses of three controllers that cluster their embedded NATS servers.
+	NATSPeers         []string
+	NATSClusterListen string
+	NodeID            string
+	RaftListen        string
+	RaftTLS           bool // Raft uses mutual TLS with the CAs of Trust, even if TLS.CA is empty
+	RaftPeers         []raftmeta.Peer
+	AwaitJoin         bool // begin as a controller that the leader has yet to add
+	Slots             int
+	Roles             []Role // none: all
 	// EagerBytes is up to which size a task's state of an operator is loaded before
 	// the task reads, for what is larger is loaded while it is used. 0: DefaultEagerBytes, below 0: none.
 	EagerBytes int64
@@ -231,6 +236,9 @@ func (o Options) normalize() (Options, error) {
 		return o, errors.New("--join cannot be used with the controller role; use --peers to list the controllers")
 	case !o.has(RoleController) && len(o.Join) == 0:
 		return o, fmt.Errorf("a process with role %v requires a controller: specify --join http://HOST:PORT", o.Roles)
+	}
+	if err := errors.Join(o.checkNATSCluster(), o.checkNATSAuth()); err != nil {
+		return o, err
 	}
 	if o.SavepointInterval < 0 || o.SavepointRetention < 0 {
 		return o, fmt.Errorf("--savepoint-interval (%s) and --savepoint-retention (%s) must not be negative", o.SavepointInterval, o.SavepointRetention)

@@ -37,7 +37,7 @@ func (s *process) protected() *allowlist.Protected {
 
 // internalAddresses returns the addresses of the cluster's NATS servers and Raft ports.
 func (s *process) internalAddresses() []string {
-	addresses := []string{s.options.RaftListen}
+	addresses := append([]string{s.options.RaftListen}, s.options.NATSPeers...)
 	if urls := s.NATSURL(); urls != "" {
 		servers := strings.Split(urls, ",")
 		if s.nats == nil {

@@ -59,7 +59,6 @@ import (
 	"github.com/weirstream/weir/platform/store/modules"
 	"github.com/weirstream/weir/platform/store/state/backends"
 	"github.com/weirstream/weir/raftmeta"
-	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/wasmhost"
 )
 
@@ -99,6 +98,7 @@ type process struct {
 	wasm            *wasmhost.Host
 	modules         *modules.Store
 	node            *raftmeta.Node         // of a controller
+	opened          atomic.Bool            // node can be read
 	controller      *controller.Controller // of a controller
 	desk            *cluster.Desk          // of a controller
 	client          *cluster.Client        // to the controllers; nil in a single controller without TLS
@@ -173,8 +173,6 @@ func launch(ctx context.Context, o Options) (*process, error) {
 
 // start brings the parts up: what depends on nothing first, beside each other.
 func (s *process) start(parent context.Context) error {
-	ctx, cancel := context.WithTimeout(parent, startLimit)
-	defer cancel()
 	if err := s.claim(); err != nil {
 		return err
 	}
@@ -192,6 +190,13 @@ func (s *process) start(parent context.Context) error {
 	if err := s.reach(); err != nil {
 		return err
 	}
+	if s.options.clustersNATS() { // first, because its admission of an empty directory also protects the catalog
+		if err := s.startNATS(parent); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(parent, startLimit)
+	defer cancel()
 	if err := s.engines(ctx); err != nil {
 		return err
 	}
@@ -253,9 +258,9 @@ func (s *process) engines(ctx context.Context) error {
 	}
 	var wait sync.WaitGroup
 	errs := make([]error, 4)
-	var opened atomic.Bool // s.node can be read
-	useJournal := func() bool { return opened.Load() && s.node.View().Settings.Level >= catalog.LevelJournals }
-	wait.Go(func() { errs[0] = s.openNATS(ctx, useJournal) })
+	if s.conn == nil {
+		wait.Go(func() { errs[0] = s.openNATS(ctx) })
+	}
 	if s.options.has(RoleController) {
 		wait.Go(func() { errs[1] = s.openNode(ctx) })
 	}
@@ -275,8 +280,8 @@ func (s *process) engines(ctx context.Context) error {
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	opened.Store(true)
 	jetstream.SetArchiveStore(s.conn, s.store) // not through the cache, from which a backfill would evict all state
+	s.opened.Store(true)
 	s.cluster = s.clusterID()
 	if err := s.openOrigin(); err != nil {
 		return err
@@ -302,7 +307,7 @@ func (k *keeper) Add(pipeline string, l logbook.Line) {
 	}
 }
 
-func (s *process) openNATS(ctx context.Context, useJournal func() bool) (err error) {
+func (s *process) openNATS(ctx context.Context) (err error) {
 	if s.options.NATSURL != "" {
 		s.conn, err = s.connectNATS(s.options.NATSURL, "weir")
 		return err
@@ -311,15 +316,7 @@ func (s *process) openNATS(ctx context.Context, useJournal func() bool) (err err
 		s.conn, err = s.reachNATS()
 		return err
 	}
-	s.nats, err = embednats.Start(ctx, embednats.Options{
-		DataDir: filepath.Join(s.options.DataDir, "nats"), Name: s.options.NodeID, UseJournal: useJournal,
-		Strict: s.options.Durability == Strict, Listen: s.options.NATSListen, MaxStoreBytes: s.options.LogBytes, Log: s.options.Log.With("part", "nats"),
-	})
-	if err != nil {
-		return err
-	}
-	s.conn, err = s.nats.Connect("weir")
-	return err
+	return s.startNATS(ctx)
 }
 
 func startOf(await bool) raftmeta.Start {

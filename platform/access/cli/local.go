@@ -86,23 +86,26 @@ type ServerOptions struct {
 	NATSLogin   NATSLogin
 	LogBytes    uint64 // most that topics may take of the embedded one's disk; 0: what is free, but for a reserve
 	// NATSSyncsAlways declares that the external NATS servers sync every write.
-	NATSSyncsAlways bool
-	NATSListen      string // where the embedded NATS takes outside clients; empty: nowhere
-	BlobURL         string // object storage instead of a folder; empty: DataDir/blobs
-	NodeID          string
-	RaftListen      string   // empty: in memory, this node is the only voter
-	RaftTLS         bool     // Raft uses mutual TLS with the CAs of Trust
-	RaftPeers       []string // id=host:port of every voter, this one included
-	AwaitJoin       bool     // begin as a controller that the leader has yet to add
-	Slots           int      // tasks that this worker may run; 0: enough for a laptop
-	Roles           []string // none: all
-	Join            []string // URLs of controllers, for a process that is none
-	Advertise       string   // host:port where other processes reach Listen; empty: Listen itself
-	EagerMiB        int      // of state that is loaded before a task reads
-	Memory          MemoryLimits
-	StateMiB        int // memory of all state on disk
-	CacheMiB        int // disk for objects of a store that is far away
-	CachePercent    int
+	NATSSyncsAlways   bool
+	NATSListen        string // where the embedded NATS takes outside clients; empty: nowhere
+	NATSAuth          bool
+	NATSPeers         []string
+	NATSClusterListen string
+	BlobURL           string // object storage instead of a folder; empty: DataDir/blobs
+	NodeID            string
+	RaftListen        string   // empty: in memory, this node is the only voter
+	RaftTLS           bool     // Raft uses mutual TLS with the CAs of Trust
+	RaftPeers         []string // id=host:port of every voter, this one included
+	AwaitJoin         bool     // begin as a controller that the leader has yet to add
+	Slots             int      // tasks that this worker may run; 0: enough for a laptop
+	Roles             []string // none: all
+	Join              []string // URLs of controllers, for a process that is none
+	Advertise         string   // host:port where other processes reach Listen; empty: Listen itself
+	EagerMiB          int      // of state that is loaded before a task reads
+	Memory            MemoryLimits
+	StateMiB          int // memory of all state on disk
+	CacheMiB          int // disk for objects of a store that is far away
+	CachePercent      int
 	// SavepointInterval and SavepointRetention are the defaults of scheduled savepoints.
 	SavepointInterval, SavepointRetention time.Duration
 	// LetterAge and LetterBytes are how much a new topic of dead letters keeps; 0: all.

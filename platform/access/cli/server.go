@@ -48,8 +48,8 @@ checkpoint is committed only when its files and its input are on disk.
 Authentication: on a loopback address, authentication is off by default. On any other
 address, --auth on is required, and every call needs a token (see weir token). The
 initial admin token is written to admin.token in the data directory. The embedded NATS
-port has no authentication. The Raft port requires a client certificate if
---tls-client-ca is set.`,
+port requires a token only with --nats-auth. The Raft port requires a client
+certificate if --tls-client-ca or --raft-tls is set.`,
 		Example: `  weir server --data-dir ./weir-data
   weir server --data-dir /var/lib/weir --listen 127.0.0.1:7070 --durability strict
   weir server --data-dir ./weir-data --nats-listen 127.0.0.1:4222
@@ -79,8 +79,9 @@ port has no authentication. The Raft port requires a client certificate if
 			if _, err := (auth.Protection{Listen: o.Listen, Mode: o.Auth, TLS: o.TLS.Cert != "", PlainHTTP: o.PlainHTTP}).Decide(); err != nil {
 				return explain(err).as(ExitUsage)
 			}
+			protected := map[string]bool{"--nats-listen": o.NATSAuth, "--raft-listen": o.TLS.CA != "" || o.RaftTLS}
 			for _, port := range []struct{ flag, address string }{{"--nats-listen", o.NATSListen}, {"--raft-listen", o.RaftListen}} {
-				if auth.Exposed(port.address) && (port.flag != "--raft-listen" || o.TLS.CA == "" && !o.RaftTLS) {
+				if auth.Exposed(port.address) && !protected[port.flag] {
 					fmt.Fprintf(a.env.Stderr, "%s %s %s is exposed to the network without authentication, so anyone who can reach it has full access; use a loopback "+
 						"address or a private network\n",
 						a.errs().yellow("warning:"), port.flag, port.address)
@@ -126,6 +127,9 @@ port has no authentication. The Raft port requires a client certificate if
 	f.Var((*sizeFlag)(&o.LetterBytes), "dead-letter-bytes", "maximum size of each new dead-letter topic, such as 1GiB (0: unlimited)")
 	a.natsFlags(cmd, &o.NATSLogin)
 	f.StringVar(&o.NATSListen, "nats-listen", "", "listen address of the embedded NATS server for NATS clients (default: disabled)")
+	f.BoolVar(&o.NATSAuth, "nats-auth", false, "require a Weir token on --nats-listen, and TLS if --tls-cert is set")
+	f.StringVar(&o.NATSClusterListen, "nats-cluster-listen", "", "listen address for traffic between embedded NATS servers; required with --nats-peers")
+	f.StringSliceVar(&o.NATSPeers, "nats-peers", nil, "comma-separated --nats-cluster-listen addresses of all three controllers, which then replicate topics and sync every write")
 	f.StringVar(&o.BlobURL, "blob", "", "object store for state, modules and job graphs: s3://BUCKET/PREFIX?region=NAME, gs://, azblob://, hdfs:// or file:///DIR "+
 		"(default: inside the data directory)")
 	f.StringSliceVar(&o.Roles, "role", nil, "comma-separated roles of this process: controller, gateway, worker (default: all)")

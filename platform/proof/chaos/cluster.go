@@ -15,7 +15,7 @@ import (
 type clusterOptions struct {
 	workers, faults int
 	plan, other     string
-	network         bool
+	network, three  bool
 }
 
 func clusterFlags() *clusterOptions {
@@ -25,6 +25,7 @@ func clusterFlags() *clusterOptions {
 	flag.StringVar(&c.plan, "plan", "", "comma-separated cluster faults to inject in order, instead of those that the seed selects")
 	flag.StringVar(&c.other, "other", "", "weir binary of another version for every second worker to run")
 	flag.BoolVar(&c.network, "network", true, "run each process in its own network namespace and inject network partitions (requires Linux, root, iproute2 and nftables)")
+	flag.BoolVar(&c.three, "three-servers", false, "run three servers with embedded NATS, and add lost disks and power cuts (requires Linux and root)")
 	return c
 }
 
@@ -32,7 +33,7 @@ func runCluster(ctx context.Context, o e2e.ChaosOptions, c *clusterOptions) (r e
 	all := e2e.ClusterChaosOptions{
 		Seed: o.Seed, Records: o.Records, Keys: o.Keys, Partitions: o.Partitions, Parallelism: max(o.Parallelism, 3), Widths: []int{5, 3, 2},
 		Controllers: 3, Workers: c.workers, Slots: 4, Faults: c.faults, Suspended: 10 * time.Second, Away: 30 * time.Second, Interval: o.Interval,
-		State: o.State, Dir: o.Dir, Binary: o.Binary, Other: c.other, Module: o.Module, Functions: o.Functions, Out: o.Out,
+		State: o.State, Dir: o.Dir, Binary: o.Binary, Other: c.other, Module: o.Module, Functions: o.Functions, Out: o.Out, ThreeServers: c.three,
 	}
 	if c.plan != "" {
 		all.Plan = strings.Split(c.plan, ",")

@@ -197,11 +197,11 @@ func (c *chaos) run(ctx context.Context, p **Process) error {
 }
 
 // begin brings the load up.
-func (c *chaos) begin(ctx context.Context, natsURL string) (err error) {
+func (c *chaos) begin(ctx context.Context, natsURL string, login ...nats.Option) (err error) {
 	if err := c.load.prepare(ctx); err != nil {
 		return err
 	}
-	if c.nc, err = DialNATS(natsURL); err != nil {
+	if c.nc, err = DialNATS(natsURL, login...); err != nil {
 		return err
 	}
 	c.setup.NATSClient = c.nc

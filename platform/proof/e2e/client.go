@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net/http"
 	"os"
@@ -50,8 +51,10 @@ func (s shown) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // NewClientWith makes a client that shows a token; empty: it has none.
-func NewClientWith(url, token string) *Client {
-	h := &http.Client{Transport: &http.Transport{}}
+func NewClientWith(url, token string) *Client { return newTLSClient(url, token, nil) }
+
+func newTLSClient(url, token string, trust *tls.Config) *Client {
+	h := &http.Client{Transport: &http.Transport{TLSClientConfig: trust}}
 	if token != "" {
 		h.Transport = shown{token, h.Transport}
 	}
@@ -176,9 +179,9 @@ func (c *Client) Await(ctx context.Context, name, what string, wanted func(*weir
 }
 
 // DialNATS connects as a plain client that comes back after each death of the server.
-func DialNATS(url string) (*nats.Conn, error) {
-	nc, err := nats.Connect(url, nats.MaxReconnects(-1), nats.ReconnectWait(20*time.Millisecond), nats.ReconnectJitter(0, 0),
-		nats.RetryOnFailedConnect(true), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}), nats.ReconnectBufSize(-1), nats.Timeout(time.Second))
+func DialNATS(url string, login ...nats.Option) (*nats.Conn, error) {
+	nc, err := nats.Connect(url, append(login, nats.MaxReconnects(-1), nats.ReconnectWait(20*time.Millisecond), nats.ReconnectJitter(0, 0),
+		nats.RetryOnFailedConnect(true), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}), nats.ReconnectBufSize(-1), nats.Timeout(time.Second))...)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", url, err)
 	}

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"os"
@@ -15,12 +16,13 @@ import (
 type Cluster struct {
 	Dir         string
 	NATSURL     string
-	Log         *Member // a server whose NATS is all that is used of it
+	Log         *Member // a server whose NATS is all that is used of it; nil with three servers
 	Controllers []*Member
 	Workers     []*Member
 	URLs        []string // of the controllers
 	Token       string   // of an admin; empty: nobody is asked for one
 	gated       bool
+	trust       *tls.Config // of three servers
 }
 
 // ClusterSetup says how large a cluster is.
@@ -105,7 +107,7 @@ func NewCluster(s ClusterSetup) (*Cluster, error) {
 // Start brings everybody up: the log first, controllers beside each other, since
 // they need a majority, then workers.
 func (c *Cluster) Start(ctx context.Context) error {
-	if err := c.Log.Start(ctx); err != nil {
+	if err := startAll(ctx, c.natsMembers()); err != nil {
 		return err
 	}
 	if err := startAll(ctx, c.Controllers); err != nil {
@@ -158,8 +160,19 @@ func startAll(ctx context.Context, members []*Member) error {
 	return errors.Join(errs...)
 }
 
+// natsMembers returns the members that run NATS.
+func (c *Cluster) natsMembers() []*Member {
+	if c.Log == nil {
+		return c.Controllers
+	}
+	return []*Member{c.Log}
+}
+
 // Members lists all.
 func (c *Cluster) Members() []*Member {
+	if c.Log == nil {
+		return c.Controllers
+	}
 	return append(append([]*Member{c.Log}, c.Controllers...), c.Workers...)
 }
 
@@ -173,7 +186,11 @@ func (c *Cluster) Kill() {
 // Stop ends everybody in order: workers, controllers, the log.
 func (c *Cluster) Stop() error {
 	var errs []error
-	for _, group := range [][]*Member{c.Workers, c.Controllers, {c.Log}} {
+	groups := [][]*Member{c.Workers, c.Controllers, {c.Log}}
+	if c.Log == nil {
+		groups = groups[:1]
+	}
+	for _, group := range groups {
 		for _, m := range group {
 			errs = append(errs, m.Stop())
 		}

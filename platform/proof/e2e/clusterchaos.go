@@ -13,6 +13,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/proof/powercut"
 	"github.com/weirstream/weir/platform/store/blob/s3test"
 )
 
@@ -39,7 +40,9 @@ type ClusterChaosOptions struct {
 	// Network gives each process a host of its own, so that connections can be cut,
 	// and puts objects into a bucket; nil: all are on loopback and share a folder.
 	Network *Network
-	Out     io.Writer
+	// ThreeServers runs the layout of weir cluster init, and adds disk faults. It requires root.
+	ThreeServers bool
+	Out          io.Writer
 }
 
 // faultTime is about how long a fault lasts and how long things then go on.
@@ -50,6 +53,7 @@ type clusterChaos struct {
 	chaos
 	o       ClusterChaosOptions
 	cluster *Cluster
+	disk    powercut.Disk // of three servers
 	rng     *rand.Rand
 	faults  []fault
 	now     int // the fault under way
@@ -99,11 +103,21 @@ func RunClusterChaos(ctx context.Context, o ClusterChaosOptions) (ChaosReport, e
 	if c.faults, err = o.plan(c.rng); err != nil {
 		return c.report, err
 	}
-	c.cluster, err = NewCluster(ClusterSetup{
+	newCluster := NewCluster
+	if o.ThreeServers {
+		newCluster = NewThreeServers
+	}
+	c.cluster, err = newCluster(ClusterSetup{
 		Binary: o.Binary, Other: o.Other, Dir: o.Dir, Controllers: o.Controllers, Workers: o.Workers, Slots: o.Slots, BlobURL: c.blobs, WorkerArgs: stateArgs(o.State), Network: o.Network,
 	})
 	if err != nil {
 		return c.report, err
+	}
+	if o.ThreeServers {
+		if err := c.mountDisk(); err != nil {
+			return c.report, err
+		}
+		defer func() { _ = c.disk.Unmount() }() // does not affect the result
 	}
 	c.halt = c.cluster.Stop
 	defer c.cluster.Kill()
@@ -120,6 +134,9 @@ func (o ClusterChaosOptions) plan(rng *rand.Rand) ([]fault, error) {
 	known := processFaults
 	if o.Network != nil {
 		known = append(slices.Clone(known), networkFaults...)
+	}
+	if o.ThreeServers {
+		known = slices.Concat(known, diskFaults)
 	}
 	var out, deck []fault
 	for _, name := range o.Plan {
@@ -153,7 +170,7 @@ func (c *clusterChaos) run(ctx context.Context) error {
 		return err
 	}
 	c.client = c.to(0)
-	if err := c.begin(ctx, c.cluster.NATSURL); err != nil {
+	if err := c.begin(ctx, c.cluster.NATSURL, natsLogin(c.cluster.trust, c.cluster.Token)...); err != nil {
 		return err
 	}
 	for i, f := range c.faults {
@@ -169,7 +186,7 @@ func (c *clusterChaos) run(ctx context.Context) error {
 
 // to is the API of a controller.
 func (c *clusterChaos) to(controller int) *Client {
-	return NewClientWith(c.cluster.URLs[controller], c.cluster.Token)
+	return newTLSClient(c.cluster.URLs[controller], c.cluster.Token, c.cluster.trust)
 }
 
 // next lets one thing fail while its share of the records is fed.
@@ -208,15 +225,7 @@ func (c *clusterChaos) heal(ctx context.Context) error {
 			return err
 		}
 	}
-	if !c.cluster.Log.Up() {
-		if err := c.cluster.Log.Start(ctx); err != nil {
-			return err
-		}
-	}
-	if err := startAll(ctx, c.cluster.Controllers); err != nil {
-		return err
-	}
-	return startAll(ctx, c.cluster.Workers)
+	return c.cluster.Start(ctx)
 }
 
 func (c *clusterChaos) anyWorker() *Member {
@@ -265,7 +274,7 @@ func (c *clusterChaos) killAll(context.Context) error {
 
 func (c *clusterChaos) killLog(ctx context.Context) error {
 	c.report.Random++
-	c.cluster.Log.Kill()
+	c.cluster.natsMembers()[0].Kill()
 	return pause(ctx, time.Duration(c.rng.Int64N(int64(2*time.Second))))
 }
 

@@ -92,7 +92,7 @@ func (c *clusterChaos) cutController(ctx context.Context) error {
 
 // cutLog leaves the log to plain clients, which go on writing to it.
 func (c *clusterChaos) cutLog(ctx context.Context) error {
-	return c.cut(ctx, addresses(c.cluster.Log), c.everybody(), c.o.Away)
+	return c.cut(ctx, addresses(c.cluster.natsMembers()...), c.everybody(), c.o.Away)
 }
 
 func (c *clusterChaos) cutStore(ctx context.Context) error {

@@ -19,6 +19,7 @@ type Member struct {
 	Log     string   // file that all its lives write to
 	Address string   // its host
 	On      []string // command that runs another on its host; empty: this machine's
+	Dir     string   // its working directory; empty: that of this process
 	process *Process
 	stopped bool // by SIGSTOP
 }
@@ -33,6 +34,7 @@ func (m *Member) Start(ctx context.Context, env ...string) error {
 	fmt.Fprintf(log, "--- start %s %v %v\n", time.Now().UTC().Format("15:04:05.000"), m.Args, env)
 	line := append(append(slices.Clone(m.On), m.Binary), m.Args...)
 	cmd := exec.Command(line[0], line[1:]...)
+	cmd.Dir = m.Dir
 	cmd.Env = append(append(os.Environ(), m.Env...), env...)
 	p, err := launch(ctx, cmd, log)
 	m.process, m.stopped = p, false

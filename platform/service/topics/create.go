@@ -171,7 +171,7 @@ func (s *Service) create(ctx context.Context, c catalog.CreateTopic) (*catalog.T
 	}
 	c.Replicas = s.Replicas()
 	t, err := s.enter(ctx, c)
-	if errors.Is(err, jetstream.ErrFewServers) {
+	if errors.Is(err, jetstream.ErrFewServers) && !s.options.AlwaysReplicate {
 		s.hasFew()
 		c.Replicas = 1
 		return s.enter(ctx, c)

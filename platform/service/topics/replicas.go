@@ -42,7 +42,7 @@ func (s *Service) hasFew() {
 // remake recreates the lost stream of a topic. It uses one replica if there are too few servers for the original number.
 func (s *Service) remake(ctx context.Context, t jetstream.Topic) error {
 	err := jetstream.Create(ctx, s.options.Conn, t)
-	if errors.Is(err, jetstream.ErrFewServers) {
+	if errors.Is(err, jetstream.ErrFewServers) && !s.options.AlwaysReplicate {
 		s.options.Log.Warn("too few NATS servers are available; recreating the topic's stream with only one replica", "topic", catalog.Key(t.Namespace, t.Name), "reason", err)
 		t.Replicas = 1
 		err = jetstream.Create(ctx, s.options.Conn, t)

@@ -45,6 +45,8 @@ type Options struct {
 	Conn *nats.Conn
 	// NATSURL is where plain NATS clients connect, without a login; empty: nowhere.
 	NATSURL string
+	// AlwaysReplicate prevents the fallback to one replica while too few NATS servers are available.
+	AlwaysReplicate bool
 	// Trouble says why streams refuse messages; empty, or nil: they do not.
 	Trouble func() string
 	// Sync waits until the changes to streams are durable. It can be nil.

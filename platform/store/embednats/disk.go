@@ -25,8 +25,11 @@ const (
 )
 
 // answerDisk responds to requests on diskSubject.
-func (s *Server) answerDisk() (err error) {
+func (s *Server) answerDisk(clustered bool) (err error) {
 	started := time.Now()
+	if clustered {
+		started = time.Unix(0, 0) // any server can reply, and its restart loses no acknowledged message
+	}
 	if s.disk, err = s.Connect("disk"); err != nil {
 		return err
 	}

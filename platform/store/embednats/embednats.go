@@ -6,6 +6,7 @@ package embednats
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -51,6 +52,12 @@ type Options struct {
 	UseJournal func() bool
 	// Listen is host:port for clients outside; empty: no port at all.
 	Listen string
+	// TLS encrypts that port. It can be nil.
+	TLS *tls.Config
+	// RequireTokens admits only the clients that the Authorizer accepts, and none before SetAuthorizer.
+	RequireTokens bool
+	// Cluster is nil for a single server. A cluster is always Strict.
+	Cluster *Cluster
 	// MaxStoreBytes bounds the streams on disk; 0: what the disk has, but for a reserve.
 	MaxStoreBytes int64
 	// Log takes the server's notices; nil: none.
@@ -72,6 +79,9 @@ func (o Options) Validate() error {
 		if _, _, err := hostPort(o.Listen); err != nil {
 			return err
 		}
+	}
+	if o.Cluster != nil {
+		return o.Cluster.validate()
 	}
 	return nil
 }
@@ -95,6 +105,8 @@ func hostPort(listen string) (string, int, error) {
 type Server struct {
 	server     *server.Server
 	mappings   *mappings
+	auth       *tokenAuth
+	listens    bool // for clients in other processes
 	recovery   *recovery
 	stop       context.CancelFunc // of the recovery
 	syncer     *syncer            // nil: each message is synced before it is acknowledged
@@ -102,16 +114,26 @@ type Server struct {
 	disk       *nats.Conn // on which it says what is on the disk
 }
 
-// Start starts a server and returns when it takes connections.
+// Start starts a server and returns when it takes connections. With an empty directory, a server of a cluster first waits
+// for the other two.
 func Start(ctx context.Context, o Options) (*Server, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
+	if err := ensureMembership(ctx, o); err != nil {
+		return nil, err
+	}
+	o.Strict = o.Strict || o.Cluster != nil // Raft is safe only if a replica syncs before it acknowledges
 	opts := serverOptions(o)
+	auth := &tokenAuth{clients: map[uint64]*tokenClient{}}
+	if o.RequireTokens {
+		opts.CustomClientAuthentication = auth
+	}
 	s, err := server.NewServer(opts)
 	if err != nil {
 		return nil, fmt.Errorf("cannot create the embedded NATS server in %s: %w", o.DataDir, err)
 	}
+	auth.server = s
 	log := newLogger(o.Log)
 	s.SetLoggerV2(log, false, false, false)
 	mapped, err := loadMappings(s.GlobalAccount(), opts.StoreDir)
@@ -122,8 +144,8 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		return nil, fmt.Errorf("cannot replay the stream journal in %s: %w", o.DataDir, err)
 	}
 	s.Start()
-	out := &Server{server: s, mappings: mapped}
-	if err := awaitReady(ctx, s, log); err != nil {
+	out := &Server{server: s, mappings: mapped, auth: auth, listens: o.Listen != ""}
+	if err := awaitReady(ctx, s, log, true); err != nil {
 		out.Close()
 		return nil, fmt.Errorf("cannot start the embedded NATS server in %s: %w", o.DataDir, err)
 	}
@@ -133,14 +155,21 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	}
 	watching, stop := context.WithCancel(context.Background())
 	out.stop, out.recovery = stop, startRecovery(watching, s, opts, o.MaxStoreBytes > 0, log)
-	if err := out.answerDisk(); err != nil {
+	if err := out.answerDisk(o.Cluster != nil); err != nil {
 		out.Close()
 		return nil, err
+	}
+	if o.Cluster != nil {
+		if err := serveStatus(out.disk, func() memberStatus { return out.memberStatus(o.Cluster) }); err != nil {
+			out.Close()
+			return nil, err
+		}
+		out.awaitElection(ctx, log.log)
 	}
 	return out, nil
 }
 
-func awaitReady(ctx context.Context, s *server.Server, log *logger) error {
+func awaitReady(ctx context.Context, s *server.Server, log *logger, jetStream bool) error {
 	ctx, cancel := context.WithTimeout(ctx, readyWait)
 	defer cancel()
 	for {
@@ -152,7 +181,7 @@ func awaitReady(ctx context.Context, s *server.Server, log *logger) error {
 			return fmt.Errorf("the server was not ready after %s; check the log for the cause, such as a full disk, or a directory or port that is already in use", readyWait)
 		default:
 		}
-		if ready && s.JetStreamEnabled() {
+		if ready && s.JetStreamEnabled() == jetStream {
 			return nil
 		}
 	}
@@ -169,6 +198,7 @@ func serverOptions(o Options) *server.Options {
 		MaxPayload:             MaxPayloadBytes,
 		MaxPending:             maxPendingBytes,
 		DontListen:             true,
+		AuthTimeout:            handshakeTimeout.Seconds(),
 		NoSigs:                 true,
 		DisableJetStreamBanner: true,
 		// It remembers who listens to a thousand subjects, and walks through them whenever somebody begins
@@ -184,6 +214,10 @@ func serverOptions(o Options) *server.Options {
 	if o.Listen != "" {
 		opts.DontListen = false
 		opts.Host, opts.Port, _ = hostPort(o.Listen)
+		opts.TLSConfig, opts.TLSTimeout = o.TLS, handshakeTimeout.Seconds()
+	}
+	if o.Cluster != nil {
+		o.Cluster.configure(opts)
 	}
 	return opts
 }
@@ -194,6 +228,7 @@ func (s *Server) Connect(name string, extra ...nats.Option) (*nats.Conn, error) 
 		nats.InProcessServer(s.server),
 		nats.Name(name),
 		nats.MaxReconnects(-1),
+		nats.Timeout(handshakeTimeout),
 	}, extra...)
 	nc, err := nats.Connect("", opts...)
 	if err != nil {
@@ -204,7 +239,7 @@ func (s *Server) Connect(name string, extra ...nats.Option) (*nats.Conn, error) 
 
 // URL is where clients outside connect; empty if the server has no port.
 func (s *Server) URL() string {
-	if s.server.Addr() == nil {
+	if !s.listens || s.server.Addr() == nil {
 		return ""
 	}
 	return "nats://" + s.server.Addr().String()

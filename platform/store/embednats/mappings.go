@@ -55,6 +55,19 @@ func (s *Server) SetMapping(source, destination string) error {
 	return nil
 }
 
+// SetMappings replaces all mappings with the given destinations by source.
+func (s *Server) SetMappings(all map[string]string) (err error) {
+	s.mappings.mu.Lock()
+	stored := s.mappings.stored // replaced, but never modified
+	s.mappings.mu.Unlock()
+	for _, sources := range []map[string]string{stored, all} {
+		for source := range sources {
+			err = errors.Join(err, s.SetMapping(source, all[source]))
+		}
+	}
+	return err
+}
+
 func (m *mappings) set(source, destination string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -1,0 +1,59 @@
+package server
+
+import (
+	"time"
+
+	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// natsGrant returns the NATS permissions of a token, or nil if it is not valid. It lists each topic, because a namespace is
+// only a part of a subject token, which no wildcard can match.
+func natsGrant(view *catalog.State, token string, now time.Time) *embednats.Grant {
+	p, err := auth.Identify(auth.Bearer(token), view.Token, now)
+	if err != nil {
+		return nil
+	}
+	// Other inboxes receive the records of all namespaces.
+	g := &embednats.Grant{User: p.ID, Subscribe: []string{"_INBOX." + p.ID + ".>"}}
+	if t, _ := view.Token(p.ID); t.Expires != 0 {
+		g.Expires = time.UnixMicro(t.Expires)
+	}
+	if p.Role == catalog.RoleWorker || p.Role == catalog.RoleAdmin && p.Namespace == "" {
+		g.Publish, g.Subscribe = []string{">"}, []string{">"}
+		return g
+	}
+	writes := p.Role == catalog.RoleDeploy || p.Role == catalog.RoleAdmin
+	for t := range view.Topics(p.Namespace) {
+		if t.System != "" {
+			continue
+		}
+		topic := topics.Convert(t).Normalize()
+		if writes || p.IsApplication() && p.Permit(auth.Publish, t.Name) == nil {
+			g.Publish = append(g.Publish, topic.PublishSubjects()...)
+		}
+		if writes || p.Role == catalog.RoleRead {
+			g.Publish = append(g.Publish, consumerSubjects(topic)...)
+		}
+	}
+	return g
+}
+
+// consumerSubjects returns the requests that read a topic. Consumers cannot be listed, which hides those of pipelines.
+func consumerSubjects(t jetstream.Topic) (subjects []string) {
+	for _, shard := range t.Shards() {
+		for _, call := range []string{"STREAM.INFO.", "STREAM.MSG.GET.", "CONSUMER.CREATE."} {
+			subjects = append(subjects, "$JS.API."+call+shard.Stream)
+		}
+		for _, call := range []string{
+			"API.CONSUMER.CREATE.", "API.CONSUMER.DURABLE.CREATE.", "API.CONSUMER.INFO.", "API.CONSUMER.DELETE.", "API.CONSUMER.MSG.NEXT.",
+			"ACK.", "FC.", "ACK._.*.", "FC._.*.", // the longer forms contain a domain and an account
+		} {
+			subjects = append(subjects, "$JS."+call+shard.Stream+".>")
+		}
+	}
+	return subjects
+}

@@ -1,0 +1,186 @@
+package embednats
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"github.com/weirstream/weir/platform/base/backoff"
+)
+
+// A server with a new disk has forgotten the entries that it acknowledged, and only one other server may still have them.
+// Together with the third, it could elect a leader that lacks those entries, or follow a deposed one. JetStream discounts
+// its vote only until it has received its first entry.
+//
+// A server with an empty directory therefore first connects without JetStream, and asks both others for the ends of their
+// Raft logs. They are a majority, so they catch up with each other. It joins when they have, because no entry then depends
+// on the lost disk. The same rule creates a cluster only if all three directories are empty.
+
+const (
+	statusSubject = "$WEIR.MEMBER"
+	statusTimeout = time.Second
+	statusPause   = 100 * time.Millisecond
+	// admissionWarnEvery is how often a waiting server logs the reason.
+	admissionWarnEvery = 10 * time.Second
+
+	metaGroup    = "_meta_" // JetStream's Raft group for stream definitions
+	catalogGroup = "catalog"
+)
+
+// LogEnd identifies the last entry of a Raft log.
+type LogEnd struct {
+	Term  uint64 `json:"term"`
+	Index uint64 `json:"index"`
+}
+
+func (e LogEnd) before(o LogEnd) bool {
+	return e.Term < o.Term || e.Term == o.Term && e.Index < o.Index
+}
+
+// memberStatus is a server's reply on statusSubject.
+type memberStatus struct {
+	Name string `json:"name"`
+	// Starting means that Logs may be incomplete.
+	Starting bool `json:"starting,omitempty"`
+	// Logs is indexed by Raft group. It is empty if the server has no data.
+	Logs map[string]LogEnd `json:"logs,omitempty"`
+}
+
+func (s *Server) raftGroups() map[string]server.RaftzGroup {
+	groups := map[string]server.RaftzGroup{}
+	for _, account := range []string{server.DEFAULT_SYSTEM_ACCOUNT, server.DEFAULT_GLOBAL_ACCOUNT} {
+		if status := s.server.Raftz(&server.RaftzOptions{AccountFilter: account}); status != nil {
+			for name, group := range (*status)[account] {
+				groups[name] = group
+			}
+		}
+	}
+	return groups
+}
+
+func (s *Server) memberStatus(c *Cluster) memberStatus {
+	status := memberStatus{Name: s.server.Name()}
+	complete := s.hasMetadata() // checked first, because the metadata creates the other groups
+	groups := s.raftGroups()
+	if meta, ok := groups[metaGroup]; ok && meta.PIndex == 0 {
+		return status
+	}
+	end, open := c.CatalogEnd()
+	status.Starting, status.Logs = !open || !complete, map[string]LogEnd{catalogGroup: end}
+	for name, group := range groups {
+		if group.Size >= ClusterSize || name == metaGroup { // a smaller group commits only on all its members
+			status.Logs[name] = LogEnd{group.PTerm, group.PIndex}
+		}
+	}
+	return status
+}
+
+func serveStatus(nc *nats.Conn, status func() memberStatus) error {
+	_, err := nc.Subscribe(statusSubject, func(m *nats.Msg) {
+		if data, err := json.Marshal(status()); err == nil {
+			_ = m.Respond(data) // the request is repeated
+		}
+	})
+	return err
+}
+
+// admission contains, by Raft group, the entry that both other servers must reach. It is the newer end at the first time
+// that both reported the group, so that continuous writes do not delay the admission.
+type admission map[string]LogEnd
+
+// check returns the reason why an empty server cannot join the other two yet, or nil.
+func (targets admission) check(a, b memberStatus) (reason error) {
+	for _, pair := range [][2]memberStatus{{a, b}, {b, a}} {
+		one, other := pair[0], pair[1]
+		if len(one.Logs) > 0 && len(other.Logs) == 0 {
+			return fmt.Errorf("only server %q has data; if two disks were lost, restore a backup to a new cluster", one.Name)
+		}
+		if one.Starting {
+			return fmt.Errorf("server %q is still starting", one.Name)
+		}
+		for group, end := range one.Logs {
+			reached, ok := other.Logs[group]
+			if _, known := targets[group]; ok && !known && !end.before(reached) {
+				targets[group] = end
+			}
+			if !ok || reached.before(targets[group]) {
+				reason = fmt.Errorf("server %q is still catching up with Raft group %s", other.Name, group)
+			}
+		}
+	}
+	return reason
+}
+
+// poll requests the status of the other servers, and checks it.
+func (targets admission) poll(nc *nats.Conn, self string) error {
+	replies, err := nc.SubscribeSync(nc.NewInbox())
+	if err != nil {
+		return err
+	}
+	defer func() { _ = replies.Unsubscribe() }() // fails only on a closed connection
+	if err := nc.PublishRequest(statusSubject, replies.Subject, nil); err != nil {
+		return err
+	}
+	var others []memberStatus
+	for len(others) < ClusterSize-1 {
+		m, err := replies.NextMsg(statusTimeout)
+		if err != nil {
+			return fmt.Errorf("%d of the other %d servers responded; start them, and check --nats-peers, --node-id and the certificates", len(others), ClusterSize-1)
+		}
+		var status memberStatus
+		if err := json.Unmarshal(m.Data, &status); err != nil {
+			return fmt.Errorf("invalid server status: %w", err)
+		}
+		if status.Name != self && (len(others) == 0 || others[0].Name != status.Name) {
+			others = append(others, status)
+		}
+	}
+	return targets.check(others[0], others[1])
+}
+
+// awaitAdmission waits until a server with an empty directory can safely vote.
+func awaitAdmission(ctx context.Context, o Options) error {
+	opts := &server.Options{
+		ServerName: o.Name + "+joining", MaxPayload: MaxPayloadBytes, DontListen: true, NoSigs: true, AuthTimeout: handshakeTimeout.Seconds(),
+	}
+	o.Cluster.configure(opts)
+	s, err := server.NewServer(opts)
+	if err != nil {
+		return err
+	}
+	log := newLogger(o.Log)
+	s.SetLoggerV2(log, false, false, false)
+	s.Start()
+	observer := &Server{server: s}
+	defer observer.Close()
+	if err := awaitReady(ctx, s, log, false); err != nil {
+		return err
+	}
+	nc, err := observer.Connect("admission")
+	if err != nil {
+		return err
+	}
+	defer nc.Close()
+	if err := serveStatus(nc, func() memberStatus { return memberStatus{Name: o.Name} }); err != nil {
+		return err
+	}
+	var warned time.Time
+	for targets := (admission{}); ; {
+		backoff.Sleep(ctx, statusPause)
+		reason := targets.poll(nc, o.Name)
+		switch {
+		case ctx.Err() != nil:
+			return errors.Join(context.Cause(ctx), reason)
+		case reason == nil:
+			return nil
+		case time.Since(warned) > admissionWarnEvery:
+			warned = time.Now()
+			log.log.Warn("this server has an empty data directory, and waits for both other servers before it joins", "reason", reason)
+		}
+	}
+}

@@ -1,0 +1,119 @@
+package embednats
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+// minPruneSize is the number of tracked clients below which closed connections are not searched for.
+const minPruneSize = 1024
+
+// Grant is what the holder of a token can do on the client port.
+type Grant struct {
+	User               string   // shown in the server log
+	Publish, Subscribe []string // subject patterns
+	Expires            time.Time
+}
+
+// Authorizer returns the grant for a token, or nil if the token is not valid.
+type Authorizer func(token string) *Grant
+
+func (g *Grant) user() *server.User {
+	only := func(subjects []string) *server.SubjectPermission {
+		if len(subjects) == 0 { // NATS would allow everything
+			return &server.SubjectPermission{Deny: []string{">"}}
+		}
+		return &server.SubjectPermission{Allow: subjects}
+	}
+	return &server.User{Username: g.User, Permissions: &server.Permissions{Publish: only(g.Publish), Subscribe: only(g.Subscribe)}}
+}
+
+// inProcessOnly admits the connections of Connect and Pipe.
+type inProcessOnly struct{}
+
+// Check implements server.Authentication.
+func (inProcessOnly) Check(c server.ClientAuthentication) bool {
+	address := c.RemoteAddress()
+	return address != nil && address.Network() == "pipe"
+}
+
+// tokenAuth admits network clients by token, and tracks them so that their grants can change.
+type tokenAuth struct {
+	server *server.Server
+
+	mu        sync.Mutex
+	authorize Authorizer
+	clients   map[uint64]*tokenClient
+	pruneAt   int
+}
+
+type tokenClient struct {
+	conn  server.ClientAuthentication
+	token string
+	grant *Grant
+}
+
+// Check implements server.Authentication.
+func (a *tokenAuth) Check(c server.ClientAuthentication) bool {
+	if (inProcessOnly{}).Check(c) {
+		return true
+	}
+	id, token := c.GetID(), cmp.Or(c.GetOpts().Token, c.GetOpts().Password)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.authorize == nil {
+		a.disconnect(id) // without an authorization error, after which clients stop reconnecting
+		return false
+	}
+	grant := a.authorize(token)
+	if known := a.clients[id]; grant == nil || known != nil && known.token != token {
+		return false
+	}
+	user := grant.user()
+	user.ConnectionDeadline = grant.Expires
+	c.RegisterUser(user)
+	if a.clients[id] = (&tokenClient{c, token, grant}); len(a.clients) > a.pruneAt {
+		a.prune()
+	}
+	return true
+}
+
+func (a *tokenAuth) prune() {
+	maps.DeleteFunc(a.clients, func(id uint64, _ *tokenClient) bool { return a.server.GetClient(id) == nil })
+	a.pruneAt = max(2*len(a.clients), minPruneSize)
+}
+
+func (a *tokenAuth) disconnect(id uint64) {
+	delete(a.clients, id)
+	_ = a.server.DisconnectClientByID(id) // fails if the client has already left
+}
+
+// SetAuthorizer applies authorize to new and connected clients, and disconnects those that it rejects. It requires
+// Options.RequireTokens.
+func (s *Server) SetAuthorizer(authorize Authorizer) {
+	a := s.auth
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.authorize = authorize
+	a.prune()
+	grants := map[string]*Grant{}
+	for id, c := range a.clients {
+		grant, known := grants[c.token]
+		if !known {
+			grant = authorize(c.token)
+			grants[c.token] = grant
+		}
+		switch {
+		case grant == nil || !slices.Equal(grant.Subscribe, c.grant.Subscribe): // NATS checks a subscription only when it starts
+			a.disconnect(id)
+		case !slices.Equal(grant.Publish, c.grant.Publish):
+			c.grant = grant
+			c.conn.RegisterUser(grant.user())
+		}
+	}
+}
