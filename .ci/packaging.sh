@@ -21,7 +21,9 @@ if [ -x "$helm" ]; then
     "$helm" template three "$chart" --set controllers.replicas=3,nats.install=true,blob='s3://bucket?region=x',tls.secret=tls,workers.replicas=5 \
         --set workers.maxReplicas=9,workers.storageClass=fast,tls.raft=true,pipelines.namespaces.team=team \
         --set 'networkPolicy.enabled=true,networkPolicy.from[0].ipBlock.cidr=10.0.0.0/8' >bin/three.yaml
-    "$validate/bin/kubernetes-validate" --strict --quiet bin/one.yaml bin/three.yaml
+    "$helm" template embedded "$chart" --set controllers.replicas=3,nats.embedded=true,blob=s3://bucket,tls.secret=tls \
+        --set workers.replicas=0,networkPolicy.enabled=true >bin/embedded.yaml
+    "$validate/bin/kubernetes-validate" --strict --quiet bin/one.yaml bin/three.yaml bin/embedded.yaml
     if "$helm" template no "$chart" --set controllers.replicas=3 2>/dev/null; then
         echo "the chart accepted three controllers without a shared NATS cluster" >&2
         exit 1

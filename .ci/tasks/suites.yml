@@ -159,6 +159,12 @@ tasks:
     cmds:
       - go run ./platform/proof/chaos -cluster -records 2000000 {{if .SEED}}-seed {{.SEED}}{{end}} {{.CLI_ARGS}}
 
+  chaos:three:
+    desc: 'Run the cluster chaos test on three servers, with lost disks and power cuts (requires root): task chaos:three SEED=1'
+    deps: [build, 'guests:bench']
+    cmds:
+      - go run ./platform/proof/chaos -cluster -three-servers {{if .SEED}}-seed {{.SEED}}{{end}} {{.CLI_ARGS}}
+
   chaos:power:
     desc: 'Cut the power of a single node, on ext4 and on a stricter file system (requires root): task chaos:power CUTS=200'
     vars: {TEST: 'go test ./platform/proof/e2e -count 1 -timeout 0 -v -run PowerCuts -args -power-cuts {{.CUTS | default 200}}'}

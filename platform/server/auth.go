@@ -80,6 +80,24 @@ func (s *process) firstToken(ctx context.Context) error {
 	return nil
 }
 
+// awaitCredentials waits until a controller can join as a worker. In a new cluster, a follower is ready before the leader has
+// created the cluster's key and the initial tokens, of which the admin token is the last.
+func (s *process) awaitCredentials(ctx context.Context) {
+	if !s.gated || s.node == nil {
+		return
+	}
+	for update := range s.node.Watch(ctx, 0) {
+		if s.options.Token == "" && update.State.Settings.ExchangeKey != "" {
+			return
+		}
+		for t := range update.State.Tokens() {
+			if t.Role == catalog.RoleAdmin {
+				return
+			}
+		}
+	}
+}
+
 // givenTokens enters those that somebody else made, who can then hand them to the other processes before the first one
 // runs. Lines are ROLE TOKEN. The admin's comes last: as long as there is none, all are entered again.
 func (s *process) givenTokens(ctx context.Context, now int64) error {

@@ -241,6 +241,7 @@ func (s *process) start(parent context.Context) error {
 		return err
 	}
 	if s.options.has(RoleWorker) {
+		s.awaitCredentials(ctx)
 		return s.work(ctx, running)
 	}
 	return nil

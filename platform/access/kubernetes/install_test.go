@@ -13,6 +13,7 @@ import (
 
 	. "github.com/weirstream/weir/platform/access/kubernetes" //nolint:staticcheck // the helpers of the other tests
 	"github.com/weirstream/weir/platform/base/auth/tlstest"
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // The pipeline requires a slot on each of the two workers.
@@ -82,6 +83,14 @@ func runPipeline(t *testing.T, n *node, ca *tlstest.Authority) {
 func TestTheInstalledChartRunsAPipelineWithTLS(t *testing.T) {
 	n, ca := prepare(t)
 	n.cluster.Helm(t, n.namespace, "install", "--skip-crds", "--set", "tls.secret=tls,workers.slots=1")
+	runPipeline(t, n, ca)
+}
+
+func TestTheChartRunsThreeServersWithEmbeddedNATS(t *testing.T) {
+	testseed.SkipUnlessFull(t)
+	n, ca := prepare(t)
+	n.cluster.Helm(t, n.namespace, "install", "--skip-crds", "--set",
+		"tls.secret=tls,workers.slots=1,workers.replicas=1,controllers.replicas=3,nats.embedded=true,blob=file://"+t.TempDir())
 	runPipeline(t, n, ca)
 }
 

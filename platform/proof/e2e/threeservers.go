@@ -9,8 +9,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
 	"github.com/weirstream/weir/platform/proof/powercut"
@@ -119,17 +121,60 @@ func (c *clusterChaos) loseDiskOfMajority(ctx context.Context) error {
 	if err := c.awaitInput(ctx); err != nil {
 		return err
 	}
+	verify, err := c.writeNewStream(ctx)
+	if err != nil {
+		return err
+	}
 	c.cluster.Kill()
 	if err := empty.loseDisk(); err != nil {
 		return err
 	}
 	limited, cancel := context.WithTimeout(ctx, 3*c.o.Suspended)
 	defer cancel()
-	defer c.cluster.Kill()
 	if startAll(limited, []*Member{stale, empty}) == nil {
 		return errors.New("an empty server and a stale one have elected a leader")
 	}
-	return nil
+	c.cluster.Kill()
+	// The admission waits for JetStream's next snapshot, which can take longer than one start is allowed to.
+	if err := retryFor(ctx, 2*patience, c.heal); err != nil {
+		return err
+	}
+	return errors.Join(retryFor(ctx, patience, verify), stale.checkNATSClusterSize())
+}
+
+// checkNATSClusterSize verifies that JetStream has not adapted to a server that was waiting for admission.
+func (m *Member) checkNATSClusterSize() error {
+	peers, err := os.ReadFile(filepath.Join(m.Flag("--data-dir"), "nats/jetstream/$SYS/_js_/_meta_/peers.idx"))
+	if err == nil && !strings.HasPrefix(string(peers), "\x03") {
+		return fmt.Errorf("%s has a JetStream cluster size other than 3: %q", m.Name, peers)
+	}
+	return err
+}
+
+// writeNewStream creates a stream with one message, and returns a function that reads the message.
+func (c *clusterChaos) writeNewStream(ctx context.Context) (func(context.Context) error, error) {
+	js, err := jetstream.New(c.nc)
+	if err != nil {
+		return nil, err
+	}
+	name := fmt.Sprintf("fault%d", c.now)
+	var stream jetstream.Stream
+	err = retryFor(ctx, patience, func(ctx context.Context) (err error) {
+		if stream, err = js.CreateStream(ctx, jetstream.StreamConfig{Name: name, Replicas: 3}); err == nil {
+			_, err = js.Publish(ctx, name, nil)
+		}
+		return err
+	})
+	return func(ctx context.Context) error { _, err := stream.GetMsg(ctx, 1); return err }, err
+}
+
+// retryFor retries after any error. It sets no deadline, so that each attempt uses its client's default timeout.
+func retryFor(ctx context.Context, limit time.Duration, try func(context.Context) error) error {
+	for begin := time.Now(); ; {
+		if err := try(ctx); err == nil || time.Since(begin) > limit || pause(ctx, pollEvery) != nil {
+			return err
+		}
+	}
 }
 
 func (c *clusterChaos) cutPower(ctx context.Context) error {

@@ -123,7 +123,7 @@ func create(ctx context.Context, js jetstream.JetStream, clustered bool) error {
 		MaxMsgsPerSubject: 1, MaxAge: Kept, MaxMsgs: MaxPages, Discard: jetstream.DiscardOld, Compression: jetstream.S2Compression, Replicas: 1,
 	}
 	if clustered {
-		c.Replicas = copies
+		c.Replicas, c.Compression = copies, jetstream.NoCompression // a crash can corrupt a compressed replica; see ADR 184
 	}
 	err := natslimits.CreateStream(ctx, js, c, fallbackBytes)
 	var refused *jetstream.APIError

@@ -49,6 +49,8 @@ type memberStatus struct {
 	Starting bool `json:"starting,omitempty"`
 	// Logs is indexed by Raft group. It is empty if the server has no data.
 	Logs map[string]LogEnd `json:"logs,omitempty"`
+	// MetaSnapshot is the index up to which a snapshot has replaced the log of metaGroup.
+	MetaSnapshot uint64 `json:"meta_snapshot,omitempty"`
 }
 
 func (s *Server) raftGroups() map[string]server.RaftzGroup {
@@ -70,6 +72,7 @@ func (s *Server) memberStatus(c *Cluster) memberStatus {
 	if meta, ok := groups[metaGroup]; ok && meta.PIndex == 0 {
 		return status
 	}
+	status.MetaSnapshot = max(groups[metaGroup].WAL.FirstSeq, 1) - 1
 	end, open := c.CatalogEnd()
 	status.Starting, status.Logs = !open || !complete, map[string]LogEnd{catalogGroup: end}
 	for name, group := range groups {
@@ -108,12 +111,20 @@ func (targets admission) check(a, b memberStatus) (reason error) {
 			if _, known := targets[group]; ok && !known && !end.before(reached) {
 				targets[group] = end
 			}
-			if !ok || reached.before(targets[group]) {
+			if !ok || reached.before(targets[group]) && (reached.Index > 0 || !targets.allowsEmptyReplica(a, b)) {
 				reason = fmt.Errorf("server %q is still catching up with Raft group %s", other.Name, group)
 			}
 		}
 	}
 	return reason
+}
+
+// allowsEmptyReplica handles a stream that was created while one of the other servers was down. That replica may be unable
+// to catch up, because JetStream then requires all three votes. The election is safe once the stream is defined by a snapshot.
+// The original entry could name the joining server as the first leader, which wins with the vote of an empty replica.
+func (targets admission) allowsEmptyReplica(a, b memberStatus) bool {
+	meta, known := targets[metaGroup]
+	return known && min(a.MetaSnapshot, b.MetaSnapshot) >= meta.Index
 }
 
 // poll requests the status of the other servers, and checks it.
@@ -146,13 +157,16 @@ func (targets admission) poll(nc *nats.Conn, self string) error {
 // awaitAdmission waits until a server with an empty directory can safely vote.
 func awaitAdmission(ctx context.Context, o Options) error {
 	opts := &server.Options{
-		ServerName: o.Name + "+joining", MaxPayload: MaxPayloadBytes, DontListen: true, NoSigs: true, AuthTimeout: handshakeTimeout.Seconds(),
+		ServerName: o.Name, JetStream: true, MaxPayload: MaxPayloadBytes, DontListen: true, NoSigs: true, AuthTimeout: handshakeTimeout.Seconds(),
 	}
 	o.Cluster.configure(opts)
 	s, err := server.NewServer(opts)
 	if err != nil {
 		return err
 	}
+	// The server now announces JetStream, but does not start it. If it announced none, servers without a leader would permanently
+	// reduce their cluster size to two.
+	opts.JetStream = false
 	log := newLogger(o.Log)
 	s.SetLoggerV2(log, false, false, false)
 	s.Start()

@@ -8,7 +8,8 @@ image:
   pullSecrets: []
 
 # Controllers store the catalog and serve the API. A single controller also stores topics and checkpoints on its volume.
-# Three controllers tolerate the loss of one, and require a shared NATS cluster and object store.
+# Three controllers tolerate the loss of one, and require an object store and one of nats.embedded, nats.install
+# and nats.url.
 controllers:
   replicas: 1
   storage: 50Gi
@@ -41,8 +42,11 @@ workers:
   tolerations: []
   affinity: {}
 
-# An external NATS cluster for topics. By default, the controller uses its embedded NATS server.
+# The NATS cluster for topics. By default, the single controller uses its embedded NATS server.
 nats:
+  # Three controllers cluster their embedded NATS servers and also run tasks, so workers.replicas can be 0. NATS clients
+  # connect to port 4222 of the headless Service with a Weir token. Requires blob and tls.secret.
+  embedded: false
   url: ''          # the URLs of an existing cluster: nats://HOST:4222,…
   loginSecret: ''  # the name of a Secret whose key login contains USER:PASSWORD or a token
   syncAlways: false  # declares that the existing cluster runs with sync_interval: always

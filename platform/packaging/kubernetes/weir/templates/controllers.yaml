@@ -2,7 +2,9 @@
 {{- $n := int .Values.controllers.replicas }}
 {{- $domain := printf "%s-controllers.%s.svc.%s" $name .Release.Namespace .Values.clusterDomain }}
 {{- $peers := list }}
+{{- $routes := list }}
 {{- range $i := until $n }}
+{{- $routes = append $routes (printf "%s-%d.%s:6222" $name $i $domain) }}
 {{- $peers = append $peers (printf "%s-%d=%s-%d.%s:7080" $name $i $name $i $domain) }}
 {{- end }}
 apiVersion: apps/v1
@@ -30,7 +32,7 @@ spec:
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway
+          whenUnsatisfiable: {{ if .Values.nats.embedded }}DoNotSchedule{{ else }}ScheduleAnyway{{ end }}
           labelSelector:
             matchLabels:
               {{- include "weir.select" . | nindent 14 }}
@@ -41,7 +43,7 @@ spec:
           {{- include "weir.container" . | nindent 10 }}
           args:
             - server
-            - --role=controller,gateway
+            - --role=controller,gateway{{ if .Values.nats.embedded }},worker{{ end }}
             - --data-dir=/var/lib/weir
             - --listen=0.0.0.0:7070
             - --advertise=$(POD).{{ $domain }}:7070
@@ -52,6 +54,13 @@ spec:
             - --node-id=$(POD)
             - --raft-listen=$(POD).{{ $domain }}:7080
             - --peers={{ join "," $peers }}
+            {{- end }}
+            {{- if .Values.nats.embedded }}
+            - --nats-cluster-listen=$(POD).{{ $domain }}:6222
+            - --nats-peers={{ join "," $routes }}
+            - --nats-listen=0.0.0.0:4222
+            - --nats-auth
+            - --slots={{ .Values.workers.slots }}
             {{- end }}
             {{- with include "weir.natsURL" . }}
             - --nats={{ . }}
@@ -69,7 +78,7 @@ spec:
             - --tls-cert=/etc/weir/tls/tls.crt
             - --tls-key=/etc/weir/tls/tls.key
             - --tls-ca=/etc/weir/tls/ca.crt
-            {{- if and (gt $n 1) (include "weir.enabled" (list . .Values.tls.raft)) }}
+            {{- if and (gt $n 1) (or .Values.nats.embedded (include "weir.enabled" (list . .Values.tls.raft))) }}
             - --raft-tls
             {{- end }}
             {{- else }}
@@ -86,6 +95,10 @@ spec:
           ports:
             - {name: http, containerPort: 7070}
             - {name: raft, containerPort: 7080}
+            {{- if .Values.nats.embedded }}
+            - {name: nats, containerPort: 4222}
+            - {name: nats-route, containerPort: 6222}
+            {{- end }}
           {{- include "weir.probes" . | nindent 10 }}
           resources: {{ toYaml .Values.controllers.resources | nindent 12 }}
           volumeMounts:

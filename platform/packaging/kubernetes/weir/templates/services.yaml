@@ -40,6 +40,10 @@ spec:
   ports:
     - {name: http, port: 7070, targetPort: http}
     - {name: raft, port: 7080, targetPort: raft}
+    {{- if .Values.nats.embedded }}
+    - {name: nats, port: 4222, targetPort: nats}
+    - {name: nats-route, port: 6222, targetPort: nats-route}
+    {{- end }}
 {{- $workers := max .Values.workers.replicas (include "weir.maxWorkers" .) }}
 {{- $nats := ternary (int .Values.nats.replicas) 0 (not (not .Values.nats.install)) }}
 {{- range $part, $n := dict "controller" (int .Values.controllers.replicas) "worker" (int $workers) "nats" $nats }}
