@@ -50,7 +50,7 @@ var layers = []string{
 
 	"platform/service/diagnose", "platform/service/usage", "platform/service/topics", "platform/service/history", "platform/service/pipelines", "platform/service/topicprogress", "platform/service/conntest", "platform/service/views", "platform/service/query", "platform/service/workerjob", "platform/service/tables", "platform/service/definitions", "platform/service/savepoints", "platform/service/shadow", "platform/service/verify", "platform/service/stateedit", "platform/service/backup", "platform/service/statereader", "platform/service/workflows", "platform/service/gateway",
 
-	"platform/access/clusterfiles", "platform/access/console", "platform/access/runtimes", "platform/access/modulefile", "platform/access/signin", "platform/access/provision", "platform/access/kubernetes", "platform/access/rpc", "platform/access/pgwire", "platform/access/cli", "platform/access/local",
+	"platform/access/console", "platform/access/runtimes", "platform/access/modulefile", "platform/access/signin", "platform/access/provision", "platform/access/kubernetes", "platform/access/rpc", "platform/access/pgwire", "platform/access/cli", "platform/access/local",
 
 	"platform/server", "platform/access/demo", "platform/access/nexmark", // which start a server, as a person would
 	"platform/program", "platform/cmd",

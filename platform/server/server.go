@@ -241,6 +241,8 @@ func (s *process) start(parent context.Context) error {
 		return err
 	}
 	if s.options.has(RoleWorker) {
+		ctx, cancel := context.WithTimeout(parent, startLimit) // unavailable topics may have used up the first timeout
+		defer cancel()
 		s.awaitCredentials(ctx)
 		return s.work(ctx, running)
 	}

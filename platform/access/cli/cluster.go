@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/weirstream/weir/platform/access/clusterfiles"
+	"github.com/weirstream/weir/platform/access/cli/clusterfiles"
 )
 
 const clusterInitExample = "weir cluster init prod --hosts 10.0.0.5,10.0.0.6,10.0.0.7 --blob s3://weir/prod"

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"os"
 	"os/exec"
@@ -129,6 +130,7 @@ func (p tokenPort) checkRoles() {
 }
 
 func TestTheNATSPortOfASingleServerRequiresTokens(t *testing.T) {
+	t.Parallel()
 	dir, api := t.TempDir(), testport.Address(t)
 	p := tokenPort{T: t, url: testport.Address(t)}
 	m := &Member{Binary: built.binary, Log: filepath.Join(dir, "server.log"),
@@ -182,5 +184,14 @@ func TestThreeServersFormAClusterFromGeneratedFiles(t *testing.T) {
 	}}
 	defer worker.Kill()
 	p.check(worker.Start(t.Context()))
-	t.Log(p.weir("doctor"))
+	p.weir("doctor")
+
+	config, err := os.ReadFile(filepath.Join(c.Controllers[0].Dir, "weir.yaml"))
+	p.check(err)
+	route, err := tls.Dial("tcp", string(regexp.MustCompile(`nats-cluster-listen: (.+)`).FindSubmatch(config)[1]), c.trust)
+	p.check(err)
+	defer route.Close()
+	if _, err := route.Read(make([]byte, 1)); err == nil || !strings.Contains(err.Error(), "certificate required") {
+		t.Errorf("the route port answered a client without a certificate with %v", err)
+	}
 }

@@ -93,7 +93,7 @@ func (a *tokenAuth) disconnect(id uint64) {
 	_ = a.server.DisconnectClientByID(id) // fails if the client has already left
 }
 
-// SetAuthorizer applies authorize to new and connected clients, and disconnects those that it rejects. It requires
+// SetAuthorizer applies authorize to new and connected clients, and disconnects rejected clients. It requires
 // Options.RequireTokens.
 func (s *Server) SetAuthorizer(authorize Authorizer) {
 	a := s.auth
