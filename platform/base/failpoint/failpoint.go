@@ -33,8 +33,8 @@ const (
 	MergeWritten       = "merge.written"        // merged segments are stored, no manifest names them
 	FoldWritten        = "fold.written"         // a logged checkpoint is copied to the bucket, the catalog has not recorded it
 	ArchiveWritten     = "archive.written"      // a topic's records are copied, the catalog has not recorded it
-	ArchiveCommitted   = "archive.committed"    // the catalog has the copy, the stream's metadata does not
-	ArchiveAnnounced   = "archive.announced"    // the stream's metadata has the copy, the stream is not trimmed
+	ArchiveCommitted   = "archive.committed"    // the catalog has the copy, readers do not
+	ArchiveAnnounced   = "archive.announced"    // readers can find the copy, the stream is not trimmed
 	SweepDeleted       = "sweep.deleted"        // a sweep deleted one object
 	AttemptStarting    = "attempt.starting"     // the checkpoint is read, no task is open
 	PieceLoaded        = "piece.loaded"         // a piece of state is restored, others are not

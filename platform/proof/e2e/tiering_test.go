@@ -100,7 +100,7 @@ func (r *tieredRun) await(query string, orders, factor int) {
 	r.Helper()
 	want := fmt.Sprintf("\n%d,%d\n", orders, orders*(orders-1)/2*factor)
 	for deadline := time.Now().Add(2*time.Minute + time.Duration(*tieredMB)*time.Second/10); ; time.Sleep(200 * time.Millisecond) {
-		got, err := r.setup.Weir(r.Context(), nil, "sql", "-o", "csv", query)
+		got, err := r.setup.Weir(r.Context(), nil, "sql", "-o", "csv", "-e", query)
 		if strings.HasSuffix(got, want) {
 			return
 		}

@@ -3,14 +3,16 @@ package jetstream
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"path"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/topicarchive"
 )
 
@@ -29,8 +31,8 @@ type ArchiverOptions struct {
 	GarbageDelay time.Duration
 }
 
-// An Archiver maintains the archive of a shard. Each change is written, committed to the catalog, and announced in the stream's
-// metadata, and only then is the stream trimmed. Move completes a change that was interrupted after any of these steps.
+// An Archiver maintains the archive of a shard. Each change is written, committed to the catalog, and announced to
+// readers, and only then is the stream trimmed. Move completes a change that was interrupted after any of these steps.
 //
 // One goroutine can call Move while another calls Maintain.
 type Archiver struct {
@@ -51,9 +53,10 @@ type Archiver struct {
 
 // archiveView is the state on which a change is based.
 type archiveView struct {
-	shard   Topic
-	stream  state
-	archive *topicarchive.Archive
+	shard     Topic
+	stream    state
+	announced announcement
+	archive   *topicarchive.Archive
 }
 
 // load returns the current state, after completing the last change.
@@ -64,26 +67,48 @@ func (a *Archiver) load(ctx context.Context) (v archiveView, err error) {
 	if v.stream, err = v.shard.verify(ctx, a.Conn); err != nil {
 		return v, err
 	}
-	dir, name := v.shard.committedRoot()
-	announcedDir, announced := path.Split(v.stream.metadata[metadataArchive])
+	dir, committed := v.shard.committedRoot()
 	if owner := v.stream.metadata[metadataOwner]; !v.shard.owns(owner) {
 		return v, v.shard.errForeign(owner)
 	}
-	if v.stream.tiered() && announcedDir != dir {
-		return v, fmt.Errorf("%w: stream %s has its history in %s, expected %s", ErrNotOwner, v.shard.Stream, announcedDir, dir)
+	if location := v.stream.metadata[metadataArchive]; v.stream.tiered() && !strings.HasPrefix(location, dir) {
+		return v, fmt.Errorf("%w: stream %s has its history in %s, expected %s", ErrNotOwner, v.shard.Stream, location, dir)
 	}
-	if v.archive, err = v.shard.watch(a.Conn).open(ctx, dir, max(name, announced), v.stream.first); err != nil {
-		return v, err
-	}
-	if announced > name { // the catalog was restored from an older copy
-		if err := a.Commit(ctx, name, announced); err != nil {
-			return v, err
+	if !v.stream.tiered() {
+		if err = v.shard.configureTiered(ctx, a.Conn, v.stream, dir); err == nil {
+			v.stream, err = v.shard.verify(ctx, a.Conn)
 		}
+	}
+	if err == nil {
+		err = a.openLatest(ctx, &v, committed)
+	}
+	if err != nil {
+		return v, err
 	}
 	if v.archive.Name != a.own {
 		a.foreign++
 	}
 	return v, a.apply(ctx, &v)
+}
+
+// openLatest opens the committed root, or adopts a later one if the catalog was restored from an older copy.
+func (a *Archiver) openLatest(ctx context.Context, v *archiveView, committed string) (err error) {
+	if v.announced, err = v.stream.announced(ctx, a.Conn); err != nil {
+		return err
+	}
+	watch, name := v.shard.watch(a.Conn), max(committed, v.announced.name)
+	v.archive, err = watch.open(ctx, v.announced.dir, name, 1)
+	if errors.Is(err, blob.ErrNotFound) || err == nil && v.stream.first > v.archive.Last+1 { // the announcement may be older too
+		var newest string
+		if newest, err = watch.store.Newest(ctx, v.announced.dir); err == nil {
+			name = max(name, newest)
+			v.archive, err = watch.open(ctx, v.announced.dir, name, 1)
+		}
+	}
+	if err != nil || name == committed {
+		return err
+	}
+	return a.Commit(ctx, committed, name)
 }
 
 // commit makes an edited archive the current one.
@@ -98,6 +123,9 @@ func (a *Archiver) commit(ctx context.Context, v *archiveView, e *topicarchive.E
 	if v.stream, err = v.shard.verify(ctx, a.Conn); err != nil {
 		return err
 	}
+	if v.announced, err = v.stream.announced(ctx, a.Conn); err != nil {
+		return err
+	}
 	v.archive, a.own = next, next.Name
 	return a.apply(ctx, v)
 }
@@ -105,7 +133,10 @@ func (a *Archiver) commit(ctx context.Context, v *archiveView, e *topicarchive.E
 // apply announces the committed archive, and removes its messages from the stream.
 func (a *Archiver) apply(ctx context.Context, v *archiveView) (err error) {
 	t, trim := v.shard, max(v.stream.first, 1) <= v.archive.Last
-	if err := t.announce(ctx, a.Conn, v.stream, v.archive.Dir+v.archive.Name); err != nil || !trim {
+	if v.announced.name < v.archive.Name {
+		err = t.announce(ctx, a.Conn, v.stream, v.announced, v.archive.Name)
+	}
+	if err != nil || !trim {
 		return err
 	}
 	if err := t.checkSameHistory(ctx, a.Conn, v.stream, v.archive); err != nil {
@@ -144,34 +175,6 @@ func (t Topic) checkSameHistory(ctx context.Context, nc *nats.Conn, s state, a *
 	return err
 }
 
-// announce gives a shard's stream the settings of a tiered one, and the location of its archive.
-func (t Topic) announce(ctx context.Context, nc *nats.Conn, s state, location string) error {
-	// A lower limit waits until the stream fits, because it would reject all messages, and older servers would delete some.
-	limit := orUnlimited(t.localLimit())
-	if limit > 0 && int64(s.bytes) > limit/2 && (s.maxBytes <= 0 || s.maxBytes > limit) {
-		limit = s.maxBytes
-	}
-	if s.metadata[metadataArchive] == location && s.maxBytes == limit && !s.forgets {
-		return nil
-	}
-	if !s.tiered() { // a stream with a size limit is normally full
-		limit = -1
-	}
-	var changed error
-	err := t.edit(ctx, nc, func(c map[string]any) bool {
-		metadata, _ := c["metadata"].(map[string]any)
-		current, _ := metadata[metadataArchive].(string)
-		if metadata[metadataIncarnation] != s.metadata[metadataIncarnation] || current > location {
-			changed = fmt.Errorf("stream %s: %w", t.Stream, ErrOvertaken)
-			return false
-		}
-		metadata[metadataArchive] = location
-		c["discard"], c["max_age"], c["max_msgs"], c["max_bytes"] = "new", 0, -1, limit
-		return true
-	})
-	return cmp.Or(err, changed)
-}
-
 // Progress is the result of Move, which determines how soon to call it again.
 type Progress int
 
@@ -198,7 +201,12 @@ func (a *Archiver) Move(ctx context.Context) (progress Progress, err error) {
 	}
 	a.bytes = v.stream.bytes
 	limit, due := a.due(v)
-	if !due || v.shard.Tiering.Converted && v.archive.Name == "" && time.Since(a.tieredSince) < conversionDelay {
+	switch {
+	case v.archive.Name == "" && v.stream.first > 1: // the history starts with what the stream still has
+		return Moved, a.commit(ctx, &v, v.shard.watch(a.Conn).store.Empty(v.archive.Dir, v.stream.first).Edit())
+	case !due:
+		return progress, v.shard.configureTiered(ctx, a.Conn, v.stream, v.archive.Dir)
+	case v.shard.Tiering.Converted && v.archive.Last < v.archive.Origin && time.Since(a.tieredSince) < conversionDelay:
 		return progress, nil
 	}
 	if err := a.Sync(ctx); err != nil { // covers the messages up to limit.last

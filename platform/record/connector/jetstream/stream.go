@@ -2,6 +2,7 @@ package jetstream
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -110,7 +111,10 @@ func (t Topic) create(ctx context.Context, nc *nats.Conn) error {
 	if err != nil {
 		return fmt.Errorf("cannot create topic %s: %w", t.Name, err)
 	}
-	_, err = js.CreateStream(ctx, t.config())
+	reopened, err := t.reopen(ctx, js)
+	if err == nil && !reopened {
+		_, err = js.CreateStream(ctx, t.config())
+	}
 	for range storeTries {
 		var refused *nats_js.APIError
 		if !errors.As(err, &refused) || refused.ErrorCode != storeFailed {
@@ -169,11 +173,11 @@ func SetLimits(ctx context.Context, nc *nats.Conn, t Topic) error {
 		switch s, err := shard.verify(ctx, nc); {
 		case err != nil:
 			return err
-		case s.tiered(): // its archiver applies the limits
-			return nil
 		case shard.Tiering != nil:
 			dir, _ := shard.committedRoot()
-			return shard.announce(ctx, nc, s, dir)
+			return shard.configureTiered(ctx, nc, s, cmp.Or(s.metadata[metadataArchive], dir))
+		case s.tiered():
+			return fmt.Errorf("stream %s: %w: it is tiered, but the topic is not; add --tiered", shard.Stream, ErrUnfit)
 		}
 		return shard.edit(ctx, nc, func(c map[string]any) bool {
 			c["max_age"], c["max_bytes"], c["max_msgs"] = shard.MaxAge, orUnlimited(shard.MaxBytes), orUnlimited(shard.MaxMessages)
@@ -232,6 +236,7 @@ func Delete(ctx context.Context, nc *nats.Conn, t Topic) error {
 		if err != nil && !errors.Is(err, nats_js.ErrStreamNotFound) {
 			return fmt.Errorf("cannot delete topic %s: %w", t.Name, err)
 		}
+		shard.withdrawAnnouncement(ctx, nc)
 		return nil
 	})
 }

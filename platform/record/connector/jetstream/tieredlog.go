@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"path"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -26,17 +25,20 @@ func (t Topic) logInfo(ctx context.Context, nc *nats.Conn) (state, error) {
 		if err != nil || !s.tiered() {
 			return s, err
 		}
-		dir, name := path.Split(s.metadata[metadataArchive])
-		a, err := t.watch(nc).open(ctx, dir, name, s.first)
+		root, err := s.announced(ctx, nc)
+		if err != nil {
+			return s, err
+		}
+		a, err := t.watch(nc).open(ctx, root.dir, root.name, 1)
 		if err != nil {
 			return s, err
 		}
 		if s.first <= a.Last+1 {
 			return s.withArchive(a), t.checkSameHistory(ctx, nc, s, a)
 		}
-		// The metadata is outdated, or another client has purged the stream. The archiver soon records which.
+		// The announcement is missing, or another client has purged the stream. The archiver soon records which.
 		if !retry.Wait(ctx) {
-			return s, &topicarchive.ReadError{Object: dir + name, Err: fmt.Errorf("it ends at sequence %d, but stream %s starts at %d; run weir doctor", a.Last, t.Stream, s.first)}
+			return s, &topicarchive.ReadError{Object: a.Dir + a.Name, Err: fmt.Errorf("it ends at sequence %d, but stream %s starts at %d; run weir doctor", a.Last, t.Stream, s.first)}
 		}
 	}
 }
@@ -57,7 +59,13 @@ func (t Topic) archiveFrom(ctx context.Context, nc *nats.Conn, sequence uint64) 
 		return nil, nil
 	}
 	s, err := t.streamInfo(ctx, nc)
-	if err == nil && s.tiered() && s.archived() >= sequence {
+	trimmed := max(s.first, 1) - 1
+	if err == nil && s.tiered() && s.replicas > 1 && trimmed < sequence { // a follower can apply a purge before the leader does
+		var root announcement
+		root, err = s.announced(ctx, nc)
+		_, trimmed = topicarchive.ParseName(root.name)
+	}
+	if err == nil && s.tiered() && trimmed >= sequence {
 		s, err = t.logInfo(ctx, nc)
 	}
 	if errors.Is(err, ErrNoTopic) {

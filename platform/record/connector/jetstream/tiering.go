@@ -21,10 +21,10 @@ import (
 )
 
 // A tiered topic moves its older messages to an archive in the object store; see ADR 186. The metadata of each stream names
-// the current root of its archive, and changes before the stream is trimmed. Readers and sinks rely on that alone, so they
+// its archive, whose root is announced before the stream is trimmed. Readers and sinks rely on these alone, so they
 // also follow a topic that becomes tiered while they run.
 
-// metadataArchive is the key whose value is the directory of the archive, followed by the name of its root if it has one.
+// metadataArchive is the key whose value is the directory of the archive, which the name of a root can follow.
 const metadataArchive = "weir.archive"
 
 // Defaults and limits of tiering.
@@ -89,16 +89,6 @@ func (t Topic) tier(c *nats_js.StreamConfig) {
 
 // tiered reports whether the stream has an archive.
 func (s state) tiered() bool { return s.metadata[metadataArchive] != "" }
-
-// archived returns the sequence up to which a tiered stream may have been trimmed.
-func (s state) archived() uint64 {
-	if !s.tiered() {
-		return 0
-	}
-	_, name := path.Split(s.metadata[metadataArchive])
-	_, last := topicarchive.ParseName(name)
-	return max(last+1, s.first) - 1
-}
 
 // archiveAccess is the state that the users of one connection share.
 type archiveAccess struct {
@@ -197,15 +187,17 @@ func (w *streamWatch) open(ctx context.Context, dir, name string, first uint64) 
 func StreamTiering(ctx context.Context, nc *nats.Conn, t Topic) (id string, roots []string, err error) {
 	for _, shard := range t.Shards() {
 		s, err := shard.streamInfo(ctx, nc)
-		dir, name := path.Split(s.metadata[metadataArchive])
+		var a announcement
 		if err == nil && s.tiered() {
-			id = path.Dir(path.Clean(dir))
-			_, err = shard.watch(nc).open(ctx, dir, name, s.first)
+			if a, err = s.announced(ctx, nc); err == nil {
+				id = path.Dir(path.Clean(a.dir))
+				_, err = shard.watch(nc).open(ctx, a.dir, a.name, 1)
+			}
 		}
 		if err != nil {
 			return "", nil, fmt.Errorf("topic %s: %w", t.Name, err)
 		}
-		roots = append(roots, name)
+		roots = append(roots, a.name)
 	}
 	return id, roots, nil
 }

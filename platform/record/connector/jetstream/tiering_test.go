@@ -4,11 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/store/embednats"
 	"github.com/weirstream/weir/platform/store/topicarchive"
 )
 
@@ -87,7 +94,7 @@ func TestNothingIsTrimmedBeforeItIsSyncedAndCommitted(t *testing.T) {
 			}
 			stored, _ = stored+1, r.move()
 		}
-		if s, err := r.topic.streamInfo(t.Context(), r.nc); err != nil || s.messages != stored || stored != 15 || s.archived() != 0 {
+		if s, err := r.topic.streamInfo(t.Context(), r.nc); err != nil || s.messages != stored || stored != 15 || r.tiering.Roots[0] != "" {
 			t.Errorf("%s: the stream has %d of %d messages: %v", name, s.messages, stored, err)
 		}
 	}
@@ -132,7 +139,9 @@ func TestOlderCatalogAdoptsTheAnnouncedArchive(t *testing.T) {
 	for round := range 3 {
 		r.publish(keyedRecords(10*round, 10*round+10)...)
 		r.must(errors.Join(r.move(), r.maintain(), r.maintain()))
-		r.tiering.Roots = []string{""}
+		if r.tiering.Roots = []string{""}; round == 1 {
+			r.must(natsJS(t, r.nc).DeleteStream(t.Context(), announcementStream))
+		}
 		r.restartArchivers()
 	}
 	r.checkNumbers(30)
@@ -196,4 +205,42 @@ func TestMissingObjectFailsTheReader(t *testing.T) {
 	if err := (&tierReader{tierRig: r}).finish(); !errors.As(err, new(*topicarchive.ReadError)) {
 		t.Fatal(err)
 	}
+}
+
+func TestStreamWithDamagedMetadataKeepsItsMessages(t *testing.T) {
+	dir := t.TempDir()
+	start := func() (*embednats.Server, *nats.Conn) {
+		s, err := embednats.Start(t.Context(), embednats.Options{DataDir: dir})
+		if err != nil {
+			t.Fatal(err)
+		}
+		nc, err := s.Connect(t.Name())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s, nc
+	}
+	s, nc := start()
+	r := newTierRig(t, nc, Topic{Partitions: 1}, Tiering{})
+	r.publish(keyedRecords(0, 10)...)
+	r.must(r.move())
+	r.publish(keyedRecords(10, 20)...)
+	nc.Close()
+	s.Close()
+	r.must(filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		if strings.HasSuffix(path, filepath.Join(r.topic.Stream, "meta.sum")) {
+			return os.Truncate(path, 0)
+		}
+		return err
+	}))
+	s, r.nc = start()
+	defer s.Close()
+	defer r.nc.Close()
+	SetArchiveStore(r.nc, r.blobs)
+	if err := Verify(t.Context(), r.nc, r.topic); !errors.Is(err, ErrNoTopic) {
+		t.Fatal(err)
+	}
+	r.must(Create(t.Context(), r.nc, r.current()))
+	r.publish(keyedRecords(20, 30)...)
+	r.checkNumbers(30)
 }
