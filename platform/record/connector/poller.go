@@ -8,6 +8,8 @@ import (
 
 // PollerKind describes how to detect new input for the sources of sleeping pipelines.
 type PollerKind struct {
+	// Requires names an option without which the source cannot be polled. It can be empty.
+	Requires string
 	// Place identifies the system to poll for a source with these options. Sources with the same value share a Poller.
 	// It returns an empty string if the source cannot be polled.
 	Place func(Env, Values) string

@@ -6,6 +6,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/planner"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -51,7 +52,7 @@ func (s *Service) DescribeSleep(ctx context.Context, p *catalog.Pipeline, out *w
 // reading it.
 func SourceWithoutWakeup(g *jobgraph.Graph) (name string) {
 	AnyOperator(g, func(o *jobgraph.Operator) bool {
-		if kind, _ := Connection(o); o.Kind == source.Kind && !connectors.CanPoll(kind) && !isAlignedViewSource(o) {
+		if c := lineage.ConnectorOf(o); o.Kind == source.Kind && !connectors.CanPoll(c.Kind, c.Options) && !isAlignedViewSource(o) {
 			name = Endpoint(o)
 		}
 		return name != ""

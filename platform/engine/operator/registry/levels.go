@@ -77,9 +77,14 @@ func (c *connectorConfig) level(isSource bool) int {
 		levelIf(connectors.HasSchema(c.Connector, isSource, c.Options), catalog.LevelFormats),
 		levelIf(connectors.UsesKerberos(c.Connector, c.Options), catalog.LevelNATSStreams),
 		levelIf(connectors.HasBuckets(c.Connector, c.Options), catalog.LevelBuckets),
+		c.streamLevel(),
 		levelIf(connectors.UsesAccessOptions(c.Connector, c.Options), catalog.LevelAccessOptions),
 		levelIf(strings.HasSuffix(c.Connector, mirror.Suffix) || c.Options["on_data_lost"] == string(connector.ResyncOnLoss), catalog.LevelResync),
 	)
+}
+
+func (c *connectorConfig) streamLevel() int {
+	return levelIf(connectors.UsesStreamOptions(c.Connector, c.Options), catalog.LevelNATSStreams)
 }
 
 func sourceLevel(c *connectorConfig) int {

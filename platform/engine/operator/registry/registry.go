@@ -301,7 +301,7 @@ var descriptors = []Descriptor{
 		Kind: lookupjoin.Kind, Description: "Lookup join with an external table",
 		CombinesRows: true, ExpandsRows: true, RejectsByValue: true,
 		facts:  derived(lookupFacts),
-		Origin: SQL, Plan: native.Typed(lookupjoin.Plan), Level: catalog.LevelRelations,
+		Origin: SQL, Plan: native.Typed(lookupjoin.Plan), Level: catalog.LevelRelations, ConfigLevel: decoded((*connectorConfig).streamLevel),
 		New:      func(d Deps) operator.Operator { return lookupjoin.New(d.Lookup) },
 		Config:   reflect.TypeFor[lookupjoin.Config](),
 		External: ExternalTable, Span: trace.Client, bound: always(ByInput),

@@ -59,6 +59,7 @@ var accesses = map[string][]access{
 	"redis":         {{"source sink", `"url":"redis://{host}","stream":"s"`}, {"lookup", `"url":"redis://{host}","hashes":"h:","key":"key"`}},
 	"elasticsearch": {{"source sink lookup", `"url":"http://{host}","index":"i","key":"key"`}},
 	"nats":          {{"source", `"url":"nats://{host}","stream":"s"`}, {"source sink", `"url":"nats://{host}","subject":"s"`}},
+	"nats-kv":       {{"source sink lookup", `"url":"nats://{host}","bucket":"b","key":"key"`}},
 	"rabbitmq":      {{"source sink", `"url":"amqp://{host}","queue":"q"`}},
 	"mqtt":          {{"source sink", `"url":"mqtt://{host}","topic":"t"`}},
 	"kinesis":       {{"source sink", `"stream":"s",` + bucketOptions}},

@@ -46,7 +46,7 @@ Run ` + "`weir connector test FILE`" + ` to test all connections of a pipeline w
 var sinkGuarantees = map[string]string{
 	"topic": "Exactly-once", "file": "Exactly-once to a directory", "kafka": "Exactly-once", "postgres": "Exactly-once",
 	"mysql": "Exactly-once", "iceberg": "Exactly-once", "sqlite": "Exactly-once", "redis": "Exactly-once",
-	"elasticsearch": "Exactly-once", "nats": "At-least-once", "rabbitmq": "At-least-once", "mqtt": "At-least-once",
+	"elasticsearch": "Exactly-once", "nats": "Exactly-once (opt-in)", "nats-kv": "Exactly-once", "rabbitmq": "At-least-once", "mqtt": "At-least-once",
 	"kinesis": "At-least-once", "http": "At-least-once", "print": "At-least-once", "blackhole": "Discards rows",
 	"postgres-mirror": "Exactly-once", "mysql-mirror": "Exactly-once",
 	"kafka-mirror": "Exactly-once", "iceberg-mirror": "Exactly-once", "topic-mirror": "Exactly-once",

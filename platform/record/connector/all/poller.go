@@ -16,9 +16,12 @@ type PolledSource struct {
 
 // CanPoll reports whether new input for a connector's sources can be detected while they are not
 // being read.
-func CanPoll(kind string) bool {
+func CanPoll(kind string, options map[string]any) bool {
 	c, err := find(kind)
-	return err == nil && c.Source != nil && (kind == Topic || c.Source.Poller != nil)
+	if err != nil || c.Source == nil || c.Source.Poller == nil {
+		return kind == Topic
+	}
+	return c.Source.Poller.Requires == "" || options[c.Source.Poller.Requires] != nil
 }
 
 // Poller returns the poller for a source.

@@ -33,10 +33,13 @@ type projectingSource struct {
 	connector.Recoverer
 }
 
+// ReadFields are the format options of a source of messages.
+var ReadFields = slices.Concat([]connector.Field{
+	{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The message format. The default is json, or raw if the declared columns match those of the raw format.", Choices: slices.Concat(formatoptions.ReadFormats, formatoptions.BareFormats)},
+	formatoptions.SchemaField, formatoptions.MessageField}, formatoptions.ReadFields)
+
 func readMessages(k Kind) *connector.SourceKind {
-	spec := connector.Spec{Kind: k.Name + " source", Doc: k.Source.Doc, Normalize: k.Normalize, Fields: slices.Concat(k.Source.Fields, []connector.Field{
-		{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The message format. The default is json, or raw if the declared columns match those of the raw format.", Choices: slices.Concat(formatoptions.ReadFormats, formatoptions.BareFormats)},
-		formatoptions.SchemaField, formatoptions.MessageField}, formatoptions.ReadFields)}
+	spec := connector.Spec{Kind: k.Name + " source", Doc: k.Source.Doc, Normalize: k.Normalize, Fields: slices.Concat(k.Source.Fields, ReadFields)}
 	capabilities := k.Source.Capabilities
 	capabilities.Projects = true
 	return &connector.SourceKind{

@@ -24,8 +24,6 @@ type Message struct {
 	format.Record
 	// Place is the position after this message, or empty if the server tracks the position.
 	Place string
-	// Stored is when the server stored the message, in nanoseconds since 1970, or 0. It identifies the message at a position.
-	Stored int64
 	// Sequence is the message's sequence number on the server, if any.
 	Sequence uint64
 }
@@ -66,9 +64,8 @@ var ErrAdvanced = errors.New("the source position advanced, but no message was r
 
 // StartPosition specifies where an inbox starts.
 type StartPosition struct {
-	Place  string // of the last consumed message; empty means the configured start
-	Stored int64  // of that message
-	Seen   []byte // see Deduplicator
+	Place string // of the last consumed message; empty means the configured start
+	Seen  []byte // see Deduplicator
 	// Owner uniquely identifies the source. It is empty if no owner was set.
 	Owner string
 	// Temporary is set for connection tests and ad hoc queries, which never resume and must not take messages away from
@@ -115,11 +112,10 @@ func (s *Source) Close() error { return nil }
 
 // position is the position after a message. Run and N are meaningful only while its inbox is open.
 type position struct {
-	Place  string `json:"place,omitempty"`
-	Stored int64  `json:"stored,omitempty"`
-	Seen   []byte `json:"seen,omitempty"`
-	Run    uint64 `json:"run"`
-	N      uint64 `json:"n"`
+	Place string `json:"place,omitempty"`
+	Seen  []byte `json:"seen,omitempty"`
+	Run   uint64 `json:"run"`
+	N     uint64 `json:"n"`
 }
 
 // Inform acknowledges the messages that a committed checkpoint contains.
@@ -170,7 +166,7 @@ type reader struct {
 }
 
 func (r *reader) connect(ctx context.Context) error {
-	inbox, err := r.cfg.Connect(ctx, StartPosition{Place: r.at.Place, Stored: r.at.Stored, Seen: r.at.Seen, Owner: r.owner, Temporary: r.once || r.cfg.AdHoc})
+	inbox, err := r.cfg.Connect(ctx, StartPosition{Place: r.at.Place, Seen: r.at.Seen, Owner: r.owner, Temporary: r.once || r.cfg.AdHoc})
 	if err != nil {
 		return err
 	}
@@ -274,7 +270,7 @@ func (r *reader) place() {
 
 func (r *reader) take(m *Message, fetch *connector.Fetch) error {
 	fetch.Bytes += len(m.Value) + 1
-	r.at.N, r.at.Stored = r.at.N+1, m.Stored
+	r.at.N++
 	if m.Place != "" {
 		r.at.Place = m.Place
 	}

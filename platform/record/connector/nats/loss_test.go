@@ -2,6 +2,8 @@ package nats
 
 import (
 	"errors"
+	"os"
+	"strings"
 	"testing"
 
 	"github.com/nats-io/nats.go"
@@ -9,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
-	"github.com/weirstream/weir/platform/record/connector/messaging"
+	"github.com/weirstream/weir/platform/store/embednats"
 )
 
 func createStream(t *testing.T, nc *nats.Conn, cfg jetstream.StreamConfig) (jetstream.JetStream, jetstream.Stream) {
@@ -43,37 +45,91 @@ func TestASinkWaitsForTheStreamsThatStoreItsSubjects(t *testing.T) {
 	}
 }
 
-func TestAFilteredSourceDetectsAPurgeOfItsBacklog(t *testing.T) {
-	s, nc := outside(t, t.TempDir(), "127.0.0.1:0")
-	defer s.Close()
-	js, stream := createStream(t, nc, jetstream.StreamConfig{Name: "ROWS", Subjects: []string{"a", "b"}, Storage: jetstream.MemoryStorage})
-	const backlog = 2 * jetstream.DefaultMaxMessages
-	for _, purged := range []string{"a", "b"} {
-		var last *jetstream.PubAck
-		err := stream.Purge(t.Context())
-		for i := 0; i <= backlog && err == nil; i++ {
-			subject := purged
-			if i == 0 {
-				subject = "a"
-			}
-			last, err = js.Publish(t.Context(), subject, nil)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		in, err := (&server{url: s.URL()}).follow(t.Context(), "ROWS", "a", earliest, messaging.StartPosition{}, connector.FailOnLoss)
-		if err != nil {
-			t.Fatal(err)
-		}
-		m, err := in.Receive(t.Context())
-		if err = errors.Join(err, stream.Purge(t.Context())); err == nil {
-			last, err = js.Publish(t.Context(), "a", nil)
-		}
-		for err == nil && m.Sequence < last.Sequence {
-			m, err = in.Receive(t.Context())
-		}
-		if in.Close(); errors.As(err, new(*connector.DataLost)) != (purged == "a") {
+func TestAFilteredSourceDetectsOnlyAPurgeOfItsBacklog(t *testing.T) {
+	t.Parallel()
+	for _, purged := range []string{"rows.a", "rows.b"} {
+		f := newFixture(t, jetstream.StreamConfig{})
+		f.put("rows.a", 1)
+		r := databasetest.Follow(t, f.source(filterA), nil)
+		r.Take(1)
+		f.put(purged, 3*pullMessages)
+		f.must(f.stream.Purge(t.Context()))
+		f.put("rows.a", 1)
+		if _, err := f.readAll(r); errors.As(err, new(*connector.DataLost)) != (purged == "rows.a") {
 			t.Errorf("after a purge of subject %s: got %v", purged, err)
 		}
+	}
+}
+
+func TestOtherSubjectsAdvanceThePosition(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, jetstream.StreamConfig{MaxMsgs: 10})
+	f.put("rows.a", 1)
+	s := f.source(filterA)
+	r := databasetest.Follow(t, s, nil)
+	r.Take(1)
+	stale := r.Position()
+	for f.put("rows.b", 30); !r.Last.Advanced || f.last(r) < 31; {
+		r.Changes()
+	}
+	f.put("rows.a", 1)
+	databasetest.Same(t, databasetest.Follow(t, s, r.Position()).Take(1), []string{`+{"n":32,"s":null}`})
+	if _, err := s.Open(t.Context(), connector.Split{ID: onlySplit}, stale); !errors.As(err, new(*connector.DataLost)) {
+		t.Errorf("from a position before the first message: %v", err)
+	}
+}
+
+func TestDeletedMessagesCauseAWarning(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, jetstream.StreamConfig{})
+	for _, filter := range []string{"", filterA} {
+		f.put("rows.a", 1)
+		at := f.caughtUp(filter)
+		f.put("rows.a", 2)
+		f.must(f.stream.DeleteMsg(t.Context(), f.count-1))
+		r := databasetest.Follow(t, f.source(filter), at)
+		if r.Take(1); !strings.Contains(r.Warning, "deleted") {
+			t.Errorf("filter %q: got the warning %q", filter, r.Warning)
+		}
+	}
+}
+
+func TestARolledBackStreamIsDataLoss(t *testing.T) {
+	t.Parallel()
+	for _, regrown := range []string{"a", "aaaa", "abba", "bbba"} {
+		dir, backup := t.TempDir(), t.TempDir()
+		f := &fixture{t: t}
+		start := func(dir string) *embednats.Server {
+			s, nc := outside(t, dir, "127.0.0.1:0")
+			f.url = s.URL()
+			f.js, f.stream = createStream(t, nc, jetstream.StreamConfig{Name: "ROWS", Subjects: []string{"rows.>"}})
+			return s
+		}
+		s := start(dir)
+		f.put("rows.a", 1)
+		s.Close()
+		f.must(os.CopyFS(backup, os.DirFS(dir)))
+		s = start(dir)
+		f.put("rows.a", 2)
+		at := f.caughtUp(filterA)
+		s.Close()
+		s, f.count = start(backup), 1
+		for _, subject := range regrown {
+			f.put("rows."+string(subject), 1)
+		}
+		r, err := f.source(filterA).Open(t.Context(), connector.Split{ID: onlySplit}, at)
+		if err == nil {
+			_, err = f.readAll(r)
+			r.Close()
+		}
+		if !errors.As(err, new(*connector.DataLost)) {
+			t.Errorf("%s: got %v", regrown, err)
+		}
+		skipping := databasetest.Follow(t, f.source(filterA+`,"on_data_lost":"skip"`), at)
+		if got, err := f.readAll(skipping); err != nil || len(got) != strings.Count(regrown, "a") {
+			t.Errorf("%s, skipping the loss: got %v, %v", regrown, got, err)
+		}
+		skipping.Close()
+		s.Close()
 	}
 }

@@ -31,12 +31,12 @@ func outside(t *testing.T, dir, listen string) (*embednats.Server, *nats.Conn) {
 
 func sourceOf(t *testing.T, options string) (connector.Source, error) {
 	t.Helper()
-	return messagetest.Source(t, Kind.Source, nil, options)
+	return openSource(t.Context(), envOf(nil), valuesOf(t, sourceSpec, options), databasetest.Schema)
 }
 
 func writerOf(t *testing.T, options string) connector.Writer {
 	t.Helper()
-	s, err := messagetest.Sink(t, Kind.Sink, nil, options, 0)
+	s, err := messagetest.Sink(t, sinkSpec, nil, options, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -155,7 +155,7 @@ func TestConfigurationErrorsAreReported(t *testing.T) {
 		}
 	}
 	nobody := `"url":"` + s.URL() + `","subject":"nobody","stored":true`
-	sink, err := messagetest.Sink(t, Kind.Sink, nil, nobody, 0)
+	sink, err := messagetest.Sink(t, sinkSpec, nil, nobody, 0)
 	if err == nil { // a connection test publishes nothing that could reveal the error
 		_, err = sink.Open(connector.For(t.Context(), connector.Caller{Once: true}), connector.WriterID{})
 	}

@@ -74,27 +74,29 @@ type outbox struct {
 	detected []string // see storedSubjects
 }
 
-func (o *outbox) subjectOf(key string) string {
+func routedSubject(subject, key string) string {
 	if key == "" {
-		return o.subject
+		return subject
 	}
-	return o.subject + "." + key
+	return subject + "." + key
 }
 
 // Most returns the server's max_payload.
 func (o *outbox) Most() int { return int(o.nc.MaxPayload()) }
 
 // Validate implements messaging.Validator.
-func (o *outbox) Validate(key string, _ []byte) error {
+func (o *outbox) Validate(key string, _ []byte) error { return validateRoute(o.subject, key) }
+
+func validateRoute(subject, key string) error {
 	if key == "" {
 		return nil
 	}
-	if size := len(o.subject) + 1 + len(key); size > maxSubject {
+	if size := len(subject) + 1 + len(key); size > maxSubject {
 		return fmt.Errorf("the subject is %d bytes long, but the limit is %d", size, maxSubject)
 	}
 	for token := range strings.SplitSeq(key, ".") {
 		if token == "" || token == "*" || token == ">" || strings.ContainsAny(token, " \t\r\n\f\x00") {
-			return fmt.Errorf("invalid subject %.200q: it must not contain whitespace, empty tokens or wildcards", o.subjectOf(key))
+			return fmt.Errorf("invalid subject %.200q: it must not contain whitespace, empty tokens or wildcards", routedSubject(subject, key))
 		}
 	}
 	return nil
@@ -102,7 +104,7 @@ func (o *outbox) Validate(key string, _ []byte) error {
 
 // Send publishes a message.
 func (o *outbox) Send(_ context.Context, key string, value []byte) error {
-	subject := o.subjectOf(key)
+	subject := routedSubject(o.subject, key)
 	if o.js == nil {
 		return o.explain(o.nc.Publish(subject, value))
 	}

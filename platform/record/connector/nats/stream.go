@@ -1,175 +1,197 @@
 package nats
 
 import (
+	"cmp"
 	"context"
-	"fmt"
-	"strconv"
+	"io"
+	"slices"
+	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
-	"github.com/weirstream/weir/platform/record/connector/messaging"
-	"github.com/weirstream/weir/platform/store/jsdomain"
-	"github.com/weirstream/weir/platform/store/natslimits"
+	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
 
-// follower reads a stream by sequence number, so it needs no acknowledgments.
-type follower struct {
-	*server
-	nc       *nats.Conn
-	stream   jetstream.Stream
-	filtered bool
-	onLoss   connector.LostPolicy
-	gap      *connector.DataLost // skipped and not reported yet
-	messages jetstream.MessagesContext
-	pending  uint64
-	last     uint64 // the sequence number after which reading continues
-	stored   int64  // when that message was stored, in nanoseconds; 0: unknown
-	started  bool   // false until last is known: reading starts at the oldest message
+const (
+	// A position that only other subjects have advanced is checkpointed when checkpointAt of the retention is used. A sleeping
+	// pipeline is woken for that at wakeAt. Doing either immediately would keep the pipeline awake.
+	checkpointAt = 0.25
+	wakeAt       = 0.5
+	// stateInterval is the minimum time between the periodic requests for a stream's state.
+	stateInterval = time.Second
+)
+
+// streamFeed reads one split of a stream by sequence number.
+type streamFeed struct {
+	*reader
+	source   *source
+	split    int
+	hold     *position
+	consumer *consumer
+	end      *uint64 // the last sequence number to read; nil if there is none
+	opened   uint64  // the stream's last sequence number when the consumer was created
+	filtered bool    // the stream can contain messages that the consumer does not receive
+	verify   bool    // the next delivery should be the anchor
+
+	state     *jetstream.StreamInfo
+	stateTime time.Time
+	covered   uint64 // the number of deliveries, from the current one on, that arrived before state was requested
+
+	saved        uint64 // the position when a checkpoint was last requested
+	unsavedSince time.Time
 }
 
-func (s *server) follow(ctx context.Context, stream, subject, start string, from messaging.StartPosition, onLoss connector.LostPolicy) (messaging.Inbox, error) {
-	nc, err := s.connect()
-	if err != nil {
-		return nil, err
-	}
-	f := &follower{server: s, nc: nc, filtered: subject != "", onLoss: onLoss, stored: from.Stored}
-	if err := f.open(ctx, stream, subject, start, from.Place); err != nil {
-		nc.Close()
-		return nil, s.explain(err)
-	}
-	return f, nil
-}
-
-func (f *follower) open(ctx context.Context, name, subject, start, place string) error {
-	js, err := jsdomain.New(f.nc)
-	if err != nil {
+func (f *streamFeed) start(ctx context.Context) (err error) {
+	s := f.source
+	if f.state, err = f.info(ctx, s.stream); err != nil {
 		return err
 	}
-	if f.stream, err = js.Stream(ctx, name); err != nil {
+	if err := s.checkRetention(f.state); err != nil {
 		return err
 	}
-	about := f.stream.CachedInfo()
-	if place != "" {
-		if f.last, err = strconv.ParseUint(place, 10, 64); err != nil {
-			return fmt.Errorf("%w: invalid stream position %q", connector.ErrPermanent, place)
-		}
-		if f.started = f.last <= about.State.LastSeq && f.last+1 >= about.State.FirstSeq && !f.recreated(about); !f.started {
-			if err := f.lost(about); err != nil {
-				return err
-			}
-		}
-	} else if start == latest {
-		f.last, f.started = about.State.LastSeq, true
-	}
-	cfg := jetstream.OrderedConsumerConfig{DeliverPolicy: jetstream.DeliverAllPolicy}
-	if f.filtered {
-		cfg.FilterSubjects = []string{subject}
-	}
-	if f.started {
-		cfg.DeliverPolicy, cfg.OptStartSeq = jetstream.DeliverByStartSequencePolicy, f.last+1
-		if f.stored != 0 { // Receive verifies that the stream still has the same message there
-			cfg.OptStartSeq = f.last
-		}
-	}
-	consumer, err := js.OrderedConsumer(ctx, name, cfg)
-	if err != nil {
+	s.sleepless.Store(!retainsUnread(f.state))
+	f.filtered = s.subject != "" && s.subject != ">" && (!slices.Equal(f.state.Config.Subjects, []string{s.subject}) || len(f.state.Config.Sources) > 0)
+	f.saved, f.covered, f.opened = f.at.Last, 0, f.state.State.LastSeq
+	if err := f.resume(); err != nil {
 		return err
 	}
-	info, err := consumer.Info(ctx)
-	if err != nil {
-		return err
+	if !s.bounded {
+		f.at.End = nil
+	} else if f.at.End == nil {
+		f.at.End = new(f.opened)
 	}
-	f.pending = info.NumPending
-	f.messages, err = consumer.Messages(natslimits.PullMaxMessages(consumer, jetstream.DefaultMaxMessages))
+	if f.end = f.at.End; f.hold != nil {
+		f.end = new(min(f.hold.Last, f.opened))
+	}
+	heartbeat := idleHeartbeat
+	if f.end != nil {
+		heartbeat = boundedHeartbeat
+	}
+	f.consumer, err = f.consume(ctx, f.state, f.consumerConfig(), heartbeat)
 	return err
 }
 
-// recreated reports whether the oldest message of the stream is newer than a message that was read at or after it.
-func (f *follower) recreated(about *jetstream.StreamInfo) bool {
-	return f.stored != 0 && about.State.Msgs > 0 && about.State.FirstSeq <= f.last && about.State.FirstTime.UnixNano() > f.stored
-}
-
-// lost applies the on_data_lost policy.
-func (f *follower) lost(about *jetstream.StreamInfo) error {
-	state := about.State
-	lost := &connector.DataLost{Split: about.Config.Name, From: f.last + 1, To: max(state.FirstSeq, 1) - 1,
-		Reason: fmt.Sprintf("the stream contains messages %d to %d, but the last message read was %d: messages were deleted before they were read, or the stream was recreated", state.FirstSeq, state.LastSeq, f.last)}
-	if f.onLoss != connector.SkipLoss {
-		return database.Unrecoverable(lost)
+// resume compares the position with the stream, or selects the start position.
+func (f *streamFeed) resume() (err error) {
+	at, state := &f.at, &f.state.State
+	first := !at.started && at.Created == 0
+	if at.diverged(f.state) {
+		err = f.rewind()
+	} else if at.started && at.Last+1 < state.FirstSeq {
+		err = f.lose(state.FirstSeq - 1)
 	}
-	if !f.filtered && state.FirstSeq > lost.From {
-		lost.Messages = state.FirstSeq - lost.From
+	if err != nil {
+		return err
 	}
-	f.gap = lost
+	if at.Created == 0 {
+		at.Existing = state.LastSeq
+	} else if f.filtered && at.Last < state.LastSeq && state.NumDeleted > at.Deleted {
+		f.warnOfDeletions()
+	}
+	if first && f.source.latest || !at.started && state.Msgs == 0 {
+		at.started, at.Last, at.Anchor, at.AnchorTime = true, state.LastSeq, state.LastSeq, 0
+	}
+	at.Created, at.Deleted = f.state.Created.UnixNano(), state.NumDeleted
 	return nil
 }
 
-// TakeGap implements messaging.GapReporter.
-func (f *follower) TakeGap() *connector.DataLost {
-	gap := f.gap
-	f.gap = nil
-	return gap
+// consumerConfig starts at the anchor. Any other message up to the position then proves a rollback.
+func (f *streamFeed) consumerConfig() jetstream.ConsumerConfig {
+	cfg := jetstream.ConsumerConfig{FilterSubject: f.source.subject}
+	switch f.verify = f.at.started && f.at.AnchorTime != 0; {
+	case f.verify:
+		cfg.DeliverPolicy, cfg.OptStartSeq = jetstream.DeliverByStartSequencePolicy, f.at.Anchor
+	case f.at.started:
+		cfg.DeliverPolicy, cfg.OptStartSeq = jetstream.DeliverByStartSequencePolicy, f.at.Anchor+1
+	case f.at.AnchorTime != 0: // see rewind
+		cfg.DeliverPolicy, cfg.OptStartTime = jetstream.DeliverByStartTimePolicy, new(time.Unix(0, f.at.AnchorTime+1))
+	}
+	return cfg
 }
 
-// checkGap fails if messages between the previous one and next were removed from the head of the stream, or if the
-// stream was recreated. Gaps that a subject filter or the deletion of individual messages leaves are not a loss. With a
-// filter, a gap is examined only if the number of pending messages has dropped by more than this message.
-func (f *follower) checkGap(ctx context.Context, m *jetstream.MsgMetadata, wasPending uint64) error {
-	next := m.Sequence.Stream
-	adjacent := next == f.last+1 || f.filtered && next > f.last && m.NumPending+1 >= wasPending
-	if !f.started || adjacent && m.Sequence.Consumer > 1 { // the client replaces a consumer that was deleted with its stream
+func (f *streamFeed) ended() bool { return f.end != nil && f.at.Last >= *f.end }
+
+func (f *streamFeed) fill(ctx context.Context) error {
+	limit := fetchsize.From(ctx)
+	for more := f.drained || f.backlog() > 0; more && !f.ended(); {
+		d, err := f.consumer.next(ctx)
+		if err == nil {
+			err = f.accept(ctx, &d)
+		}
+		if err != nil {
+			return err
+		}
+		f.covered = max(f.covered, 1) - 1
+		more = (f.consumer.pending > 0 || buffered(f.consumer.sub) > 0) && !f.full(limit)
+	}
+	switch {
+	case !f.ended():
+		return f.requestCheckpoint(ctx)
+	case f.hold == nil:
+		return io.EOF
+	}
+	if f.fetch.Hold = connector.AtHold; f.at.Anchor > f.hold.Last && f.at.AnchorTime != 0 {
+		f.fetch.Hold = connector.PastHold
+	}
+	return nil
+}
+
+// accept advances the position to a delivery.
+func (f *streamFeed) accept(ctx context.Context, d *delivery) error {
+	if err := f.checkAnchor(ctx, d); err != nil || d.sequence <= f.at.Last {
+		return err
+	}
+	if f.end != nil && d.sequence > *f.end {
+		d.message = message{sequence: *f.end}
+	}
+	if err := f.checkGap(ctx, d); err != nil {
+		return err
+	}
+	at := &f.at
+	if !at.started {
+		at.Anchor, at.AnchorTime = d.sequence, 0
+	}
+	if at.started, at.Last = true, d.sequence; d.subject == "" {
 		return nil
 	}
-	about, err := f.stream.Info(ctx)
-	if err != nil {
-		return f.explain(err)
+	at.Anchor, at.AnchorTime, at.Origin = d.sequence, d.time, cmp.Or(at.Origin, d.sequence)
+	if n := f.source.splits; n > 1 && splitOf(d.subject, n) != f.split {
+		f.fetch.Advanced = true
+		f.fetch.Bytes += len(d.subject) // bounds a fetch that has no rows
+		return nil
 	}
-	if f.recreated(about) || !adjacent && (next <= f.last || f.last+1 < about.State.FirstSeq) {
-		return f.lost(about)
-	}
+	f.fetch.Stored = d.time / 1000
+	f.add(&d.message)
 	return nil
 }
 
-// Receive returns the next message.
-func (f *follower) Receive(ctx context.Context) (messaging.Message, error) {
-	m, err := f.messages.Next(jetstream.NextContext(ctx))
-	if err != nil {
-		return messaging.Message{}, f.explain(err)
+// requestCheckpoint keeps the checkpointed position within the stream while only other subjects receive messages.
+func (f *streamFeed) requestCheckpoint(ctx context.Context) error {
+	switch {
+	case f.at.Last == f.saved, f.count() > 0, f.fetch.Advanced:
+	case f.saved < f.opened: // the pipeline may have been woken for this
+		f.fetch.Advanced = true
+	case time.Since(f.stateTime) < stateInterval:
+		return nil
+	default:
+		if f.unsavedSince.IsZero() {
+			f.unsavedSince = time.Now()
+		}
+		if err := f.refresh(ctx); err != nil || retentionUsed(f.state, f.saved, time.Since(f.unsavedSince)) < checkpointAt {
+			return err
+		}
+		f.fetch.Advanced = true
 	}
-	about, err := m.Metadata()
-	if err != nil {
-		return messaging.Message{}, err
-	}
-	wasPending := f.pending
-	if f.pending = about.NumPending; about.Sequence.Stream == f.last && about.Timestamp.UnixNano() == f.stored {
-		return messaging.Message{}, messaging.ErrAdvanced
-	}
-	if err := f.checkGap(ctx, about, wasPending); err != nil {
-		return messaging.Message{}, err
-	}
-	f.last, f.stored, f.started = about.Sequence.Stream, about.Timestamp.UnixNano(), true
-	return messaging.Message{Record: record(m.Data(), m.Headers(), about.Timestamp), Sequence: f.last, Stored: f.stored}, nil
+	f.saved, f.unsavedSince = f.at.Last, time.Time{}
+	return nil
 }
 
-// Place implements messaging.PositionReporter. With start set to latest, it is known before the first message arrives.
-func (f *follower) Place() string {
-	if !f.started {
-		return ""
+func (f *streamFeed) backlog() uint64 {
+	if f.at.Last < f.opened || buffered(f.consumer.sub) > 0 && !f.drained {
+		return max(f.consumer.pending, 1)
 	}
-	return strconv.FormatUint(f.last, 10)
+	return f.consumer.pending
 }
 
-// Waits reports whether more messages are available.
-func (f *follower) Waits() bool { return f.pending > 0 }
-
-// Ack does nothing.
-func (f *follower) Ack(uint64) error { return nil }
-
-// Close closes the connection.
-func (f *follower) Close() {
-	f.messages.Stop()
-	f.nc.Close()
-}
+func (f *streamFeed) stop() { f.consumer.stop() }

@@ -5,36 +5,27 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
-	"github.com/weirstream/weir/platform/record/connector/messaging/messagetest"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 )
 
 func TestStreamToStreamPipelineSurvivesCrashesAndOutages(t *testing.T) {
-	s, nc := outside(t, t.TempDir(), "127.0.0.1:0")
-	defer s.Close()
-	js, err := jetstream.New(nc)
-	if err != nil {
-		t.Fatal(err)
+	t.Parallel()
+	for name, delivery := range map[string]string{"at least once": `,"stored":true`, "exactly once": once} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t, jetstream.StreamConfig{})
+			connectortest.Survive(t, connectortest.Way{
+				Source: func(t *testing.T, dial connectortest.Dial) connector.Source {
+					s, err := openSource(t.Context(), envOf(dial), f.values(filterA), databasetest.Schema)
+					f.must(err)
+					return s
+				},
+				Sink:    func(_ *testing.T, dial connectortest.Dial) connector.Sink { return f.sink(dial, delivery) },
+				Put:     func(_ *testing.T, n int) { f.put("rows.a", n) },
+				Visible: f.output, Once: delivery == once,
+			})
+		})
 	}
-	var to jetstream.Stream
-	for _, name := range []string{"from", "to"} {
-		if to, err = js.CreateStream(t.Context(), jetstream.StreamConfig{Name: name, Subjects: []string{name}}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	url := `"url":"` + s.URL() + `",`
-	connectortest.Survive(t, messagetest.Way(t, &Kind, url+`"stream":"from"`, url+`"subject":"to","stored":true`, url+`"subject":"from","stored":true`, func(t *testing.T) (all []string) {
-		info, err := to.Info(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		for i := range info.State.LastSeq {
-			m, err := to.GetMsg(t.Context(), i+1)
-			if err != nil {
-				t.Fatal(err)
-			}
-			all = append(all, string(m.Data))
-		}
-		return all
-	}))
 }

@@ -62,7 +62,7 @@ type Record struct {
 func (m Column) Append(to *frame.ColumnBuilder, r *Record, rows int) {
 	for range rows {
 		switch m {
-		case Key:
+		case Key, Subject:
 			appendKey(to, r.Key)
 		case Timestamp:
 			to.AppendInt64(r.TimeMicros)
@@ -72,8 +72,10 @@ func (m Column) Append(to *frame.ColumnBuilder, r *Record, rows int) {
 			to.AppendString(r.Topic)
 		case Partition:
 			to.AppendInt(int64(r.Partition))
-		case Offset:
+		case Offset, Sequence:
 			to.AppendInt64(r.Offset)
+		default:
+			appendKey(to, token(r.Key, m.tokenNumber()))
 		}
 	}
 }

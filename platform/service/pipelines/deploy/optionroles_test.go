@@ -32,6 +32,7 @@ const (
 	onKafka    = "'brokers' = 'host1:9092', 'topic' = 'a'"
 	onKinesis  = "'stream' = 'a', 'region' = 'eu-west-1'"
 	onNATS     = "'url' = 'nats://host1', 'subject' = 'a'"
+	onBucket   = keyed + "'url' = 'nats://host1', 'bucket' = 'a'"
 	onRabbit   = "'url' = 'amqp://host1', 'queue' = 'a'"
 	onMQTT     = "'url' = 'mqtt://host1', 'topic' = 'a'"
 	onHashes   = keyed + "'url' = 'redis://host1', 'hashes' = 'a:'"
@@ -51,7 +52,7 @@ var validTables = map[string]map[string][]string{
 		"sqlite": {onSQLite}, "elasticsearch": {onElastic}, "redis": {"'url' = 'redis://host1', 'stream' = 'a'"},
 		"iceberg": {inCatalog + ", 'streaming' = 'true'", "'path' = '/data/t'"}, "history": {switching},
 		"kinesis": withFormats(onKinesis), "nats": withFormats(onNATS), "rabbitmq": withFormats(onRabbit), "mqtt": withFormats(onMQTT),
-		"http": withFormats("'url' = 'http://host1/a'"),
+		"http": withFormats("'url' = 'http://host1/a'"), "nats-kv": {onBucket, onBucket + asAvro},
 	},
 	sink.Kind: {
 		"topic": {keyed + "'topic' = 'a'" + asAvro}, "file": {"'path' = '/data/'" + asChange},
@@ -59,10 +60,11 @@ var validTables = map[string]map[string][]string{
 		"postgres": {keyed + onPostgres}, "mysql": {keyed + onMySQL}, "sqlite": {keyed + onSQLite}, "elasticsearch": {keyed + onElastic},
 		"redis": {onHashes}, "iceberg": {keyed + inCatalog, keyed + "'path' = '/data/t'"}, "print": {"'prefix' = '>'"},
 		"kinesis": {onKinesis + asChange}, "nats": {onNATS + asChange}, "rabbitmq": {onRabbit + asChange}, "mqtt": {onMQTT + asChange},
-		"http": {"'url' = 'http://host1/a'"},
+		"http": {"'url' = 'http://host1/a'"}, "nats-kv": {onBucket + asAvro},
 	},
 	lookupjoin.Kind: {
 		"faker": {faking}, "postgres": {onPostgres}, "mysql": {onMySQL}, "sqlite": {onSQLite}, "elasticsearch": {keyed + onElastic}, "redis": {onHashes},
+		"nats-kv": {onBucket, onBucket + asAvro},
 	},
 }
 
