@@ -118,3 +118,21 @@ INSERT INTO alerts SELECT d.site, r.v FROM readings AS r LEFT JOIN devices FOR S
 	h.check(nil, stream.Purge(h.ctx, jetstream.WithPurgeSubject("$KV.devices.a"))) // as if it had expired
 	h.untilQuery("SELECT * FROM totals", `["oslo",2]`)
 }
+
+func TestOtherSubjectsExpireWhileAPipelineSleeps(t *testing.T) {
+	t.Parallel()
+	h := startNATSHub(t)
+	h.check(h.js.UpdateStream(h.ctx, jetstream.StreamConfig{Name: "sensors", Subjects: []string{"sensors.>"}, MaxMsgs: 20}))
+	h.tables = strings.NewReplacer("total INT", "`value` STRING", "'avro'", "'raw'").Replace(h.tables)
+	h.applyInPlace(editingSettings + sleepSoon + h.tables + "INSERT INTO totals SELECT id, CAST(seq AS STRING) FROM readings;")
+	h.untilAsleep()
+	for range 2 {
+		since := h.describe("p").GetAsleepSince().AsTime()
+		for range 10 {
+			h.check(h.js.Publish(h.ctx, "sensors.other", nil))
+		}
+		h.untilStatus("p", func(p *weirv1.Pipeline) bool { return p.GetAsleepSince().AsTime().After(since) })
+	}
+	h.measure("a", 1)
+	h.untilQuery("SELECT * FROM totals", `["a","21"]`)
+}
