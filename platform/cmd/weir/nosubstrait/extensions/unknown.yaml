@@ -1,0 +1,1 @@
+# substrait-go requires this directory, and skips a file with this name.
