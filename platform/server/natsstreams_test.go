@@ -35,7 +35,7 @@ func startNATSHub(t *testing.T) *natsHub {
 	h.tables = fmt.Sprintf(`
 CREATE TABLE readings (id STRING METADATA FROM 'subject.2' VIRTUAL, v INT, seq BIGINT METADATA FROM 'sequence' VIRTUAL, now AS PROCTIME(),
   headers MAP<STRING, BYTES> METADATA VIRTUAL, stored TIMESTAMP_LTZ(3) METADATA FROM 'timestamp' VIRTUAL)
-  WITH ('connector' = 'nats', %[1]s, 'stream' = 'sensors', 'subject' = 'sensors.*.temp', 'splits' = '3');
+  WITH ('connector' = 'nats', %[1]s, 'stream' = 'sensors', 'subject' = 'sensors.*.temp', 'splits' = '3', 'sleep' = 'true');
 CREATE TABLE alerts (id STRING, v INT) WITH ('connector' = 'nats', %[1]s, 'stream' = 'alerts', 'subject' = 'alerts.all', 'delivery' = 'exactly-once');
 CREATE TABLE totals (id STRING, total INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'nats-kv', %[1]s, 'bucket' = 'totals', 'format' = 'avro');
 CREATE TABLE devices (id STRING, site STRING, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'nats-kv', %[1]s, 'bucket' = 'devices');

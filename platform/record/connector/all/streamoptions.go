@@ -13,7 +13,7 @@ func UsesStreamOptions(kind string, options map[string]any) bool {
 		return kind == corenats.BucketConnector.Name
 	}
 	for name := range options {
-		if name == "splits" || name == "bounded" || name == "delivery" || strings.HasPrefix(name, formatoptions.MetadataPrefix) {
+		if name == "splits" || name == "sleep" || name == "bounded" || name == "delivery" || strings.HasPrefix(name, formatoptions.MetadataPrefix) {
 			return true
 		}
 	}

@@ -41,6 +41,7 @@ var sourceSpec = connector.Spec{
 		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Default: string(connector.FailOnLoss), Doc: "The action to take when messages were removed from the stream before they were read.",
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "continue and show a warning in the pipeline status"}}},
 		{Name: "splits", Type: connector.Number, Role: connector.RoleProgress, Default: "1", Doc: "The number of splits that read a stream in parallel, up to 64. Each subject belongs to one split."},
+		{Name: "sleep", Type: connector.Flag, Role: connector.RoleTuning, Doc: "Scale to zero even if a burst or a purge could then cause data_lost: with a subject filter, a size limit, or a maximum age below 10 minutes."},
 		{Name: "bounded", Type: connector.Flag, Role: connector.RoleEnd, Doc: "Stop after the last message that the stream contained when the source started."},
 		metadataField,
 	}, messaging.ReadFields),

@@ -34,6 +34,16 @@ func retainsUnread(info *jetstream.StreamInfo) bool {
 	return info.Config.Retention == jetstream.LimitsPolicy && info.Config.MaxMsgsPerSubject <= 0
 }
 
+// minSleepAge is the retention that certainly covers a wake-up.
+const minSleepAge = 10 * time.Minute
+
+// safeToSleep reports whether a sleeping source cannot fail where an active one would not. A burst can exceed any size limit,
+// and the subjects of purged messages are unknown.
+func safeToSleep(c *jetstream.StreamConfig, filtered bool) bool {
+	displaces := c.Discard == jetstream.DiscardOld && (c.MaxBytes > 0 || c.MaxMsgs > 0)
+	return !displaces && (c.MaxAge == 0 || c.MaxAge >= minSleepAge) && (!filtered || c.DenyPurge)
+}
+
 // poller detects changes to streams and buckets without creating consumers.
 type poller struct {
 	mu sync.Mutex

@@ -32,7 +32,7 @@ type source struct {
 	stream, subject string
 	splits          int
 	latest, bounded bool
-	skipLoss, adHoc bool
+	skipLoss, sleep bool
 	holds           map[string]position // nil unless the source replays another one's input
 	sleepless       atomic.Bool
 }
@@ -73,7 +73,7 @@ func openSource(ctx context.Context, env connector.Env, v connector.Values, colu
 	if err != nil {
 		return nil, connector.InvalidConfig(err)
 	}
-	s.Format, s.Options.Warn, s.adHoc = formatoptions.MessageFormat(v, s.Value), connector.WarningListener(ctx), connector.CallerOf(ctx).AdHoc
+	s.Format, s.Options.Warn, s.sleep = formatoptions.MessageFormat(v, s.Value), connector.WarningListener(ctx), v.Flag("sleep")
 	return s, nil
 }
 
@@ -124,8 +124,6 @@ func (s *source) Open(ctx context.Context, split connector.Split, after connecto
 // checkRetention rejects the uses of a stream that would consume or miss its messages.
 func (s *source) checkRetention(info *jetstream.StreamInfo) error {
 	switch {
-	case s.adHoc:
-		return requireLimits(info, "an ad hoc query")
 	case s.holds != nil:
 		return requireLimits(info, "a replay")
 	case s.splits > 1, s.bounded:

@@ -50,8 +50,8 @@ func (f *streamFeed) start(ctx context.Context) (err error) {
 	if err := s.checkRetention(f.state); err != nil {
 		return err
 	}
-	s.sleepless.Store(!retainsUnread(f.state))
 	f.filtered = s.subject != "" && s.subject != ">" && (!slices.Equal(f.state.Config.Subjects, []string{s.subject}) || len(f.state.Config.Sources) > 0)
+	s.sleepless.Store(!retainsUnread(f.state) || !s.sleep && !safeToSleep(&f.state.Config, f.filtered))
 	f.saved, f.covered, f.opened = f.at.Last, 0, f.state.State.LastSeq
 	if err := f.resume(); err != nil {
 		return err

@@ -129,7 +129,7 @@ func TestAReplayStopsAtItsHoldAndRequiresTheHistory(t *testing.T) {
 func TestAQueryDoesNotConsumeAStream(t *testing.T) {
 	for _, retention := range []jetstream.RetentionPolicy{jetstream.WorkQueuePolicy, jetstream.InterestPolicy} {
 		f := newFixture(t, jetstream.StreamConfig{Retention: retention})
-		s, err := openSource(connector.For(t.Context(), connector.Caller{AdHoc: true}), envOf(nil), f.values(""), databasetest.Schema)
+		s, err := openSource(connector.For(t.Context(), connector.Caller{AdHoc: true}), envOf(nil), f.values(`,"bounded":true`), databasetest.Schema)
 		f.must(err)
 		if _, err := s.Open(t.Context(), connector.Split{ID: onlySplit}, nil); !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), "limits retention") {
 			t.Errorf("%s: got %v", retention, err)
