@@ -22,11 +22,11 @@ var (
 	generalOperatorPackages = []string{"registry", "support", "source", "sink", "changelog/view"}
 	// operatorUsers lists the files and folders that may name other operators, with the reason.
 	operatorUsers = map[string]string{
-		"platform/server/operators.go":       "supplies registry.Deps",
-		"platform/server/server.go":          "owns some of those dependencies",
-		"platform/service/shadow/replay.go":  "supplies registry.Deps",
-		"platform/service/shadow/service.go": "receives some of those dependencies",
-		"platform/access/local":              "runs jobs, and replaces operators that call external systems",
+		"platform/server/operators.go":      "supplies registry.Deps",
+		"platform/server/server.go":         "owns some of those dependencies",
+		"platform/service/shadow/replay.go": "supplies registry.Deps",
+		"platform/service/shadow/worker.go": "receives some of those dependencies",
+		"platform/access/local":             "runs jobs, and replaces operators that call external systems",
 
 		"platform/service/gateway":                                "serves stateful functions and workflows",
 		"platform/service/workflows":                              "decodes the state of workflows",

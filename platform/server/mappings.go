@@ -22,6 +22,7 @@ func (s *process) topicOptions() topics.Options {
 	o.SyncDelay, o.DeleteObject = s.natsSyncDelay(), s.blobs.Delete
 	o.AlwaysReplicate = s.options.clustersNATS()
 	if s.nats != nil {
+		o.PurgePoint = s.nats.PurgePoint
 		o.SetMapping, o.Trouble = s.nats.SetMapping, s.nats.Trouble
 		return o
 	}

@@ -90,6 +90,9 @@ func TestPowerCuts(t *testing.T) {
 			r.fillBlock()
 			time.Sleep(longLife)
 		}
+		if *powerCutTiered && cut%4 == 1 { // only whole blocks are trimmed
+			r.fillBlock()
+		}
 		if cut > 0 { // the first cut follows the deployment immediately
 			r.feedUntilCut()
 		}

@@ -165,7 +165,7 @@ func TestTieredAndPlainTopicsAreRestoredFromABackup(t *testing.T) {
 	}
 
 	// Without records in the backup, the history survives in the object store.
-	for info, err := NewClient(r.setup.URL()).Topic(t.Context(), "tiered"); info.GetBytes() > 0 || err != nil; time.Sleep(50 * time.Millisecond) {
+	for info, err := NewClient(r.setup.URL()).Topic(t.Context(), "tiered"); info.GetArchivedMessages() < info.GetMessages() || err != nil; time.Sleep(50 * time.Millisecond) {
 		r.must(err)
 		info, err = NewClient(r.setup.URL()).Topic(t.Context(), "tiered")
 	}

@@ -93,6 +93,7 @@ func (s *Service) startArchiver(ctx context.Context, t *catalog.Topic, stream in
 	a := &archiver{topic: catalog.Key(t.Namespace, t.Name)}
 	a.ArchiverOptions = jetstream.ArchiverOptions{
 		Conn: s.options.Conn, Sync: s.sync, SyncDelay: s.options.SyncDelay, Delete: s.options.DeleteObject, GarbageDelay: garbageDelay,
+		PurgePoint: s.options.PurgePoint,
 		Shard: func() (jetstream.Topic, error) {
 			now, ok := s.options.Node.View().Topic(t.Namespace, t.Name)
 			if !ok || now.Tiering == nil || now.Tiering.ID != t.Tiering.ID {

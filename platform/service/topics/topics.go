@@ -53,6 +53,8 @@ type Options struct {
 	Sync func(context.Context) error
 	// SyncDelay is the age at which a message is durable if Sync cannot make it so.
 	SyncDelay time.Duration
+	// PurgePoint is jetstream.ArchiverOptions.PurgePoint.
+	PurgePoint func(stream string, wanted uint64) (uint64, error)
 	// DeleteObject removes an object of a tiered topic.
 	DeleteObject func(ctx context.Context, name string) error
 	// CheckOwner returns an error if the catalog is a copy that must not delete streams. It can be nil.

@@ -30,7 +30,7 @@ func (a *Archiver) expire(ctx context.Context) (v archiveView, foreign int, err 
 	t, e := v.shard, v.archive.Edit()
 	changed, err := e.Expire(ctx, func(segment, total *topicarchive.Node) bool {
 		return t.MaxAge > 0 && time.Since(time.Unix(0, segment.LastTime)) > t.MaxAge ||
-			t.MaxBytes > 0 && total.Bytes+int64(v.stream.bytes) > t.MaxBytes ||
+			t.MaxBytes > 0 && total.Bytes-segment.Bytes+t.localLimit()/2 >= t.MaxBytes ||
 			t.MaxMessages > 0 && total.Extent(allPartitions).Messages-segment.Extent(allPartitions).Messages >= uint64(t.MaxMessages)
 	})
 	if err == nil && (changed || v.archive.Name != a.own) {

@@ -26,6 +26,8 @@ type ArchiverOptions struct {
 	// Sync waits until the stream's changes are durable. If NATS cannot be asked, SyncDelay is the age at which they are.
 	Sync      func(context.Context) error
 	SyncDelay time.Duration
+	// PurgePoint lowers the sequence before which a stream is purged to one that is safe in a power failure. It can be nil.
+	PurgePoint func(stream string, wanted uint64) (uint64, error)
 	// Delete removes an object, which has been unused for GarbageDelay.
 	Delete       func(ctx context.Context, name string) error
 	GarbageDelay time.Duration
@@ -40,6 +42,7 @@ type Archiver struct {
 
 	mu          sync.Mutex // held during a change; guards the fields below
 	tieredSince time.Time
+	oldest      stored // the first message after the archive
 	bytes       uint64 // of the stream at the last Move
 	own         string // the last root that this archiver committed
 	foreign     int    // increases when the catalog has another root
@@ -145,6 +148,10 @@ func (a *Archiver) apply(ctx context.Context, v *archiveView) (err error) {
 	first := v.archive.Last + 1
 	if v.stream.last < v.archive.Last { // the stream has lost its end, which a skipped sequence records
 		first++
+	} else if a.PurgePoint != nil {
+		if first, err = a.PurgePoint(t.Stream, first); err != nil || first <= v.stream.first {
+			return err
+		}
 	}
 	var answer apiError
 	if err = cmp.Or(a.Sync(ctx), failpoint.Hit(failpoint.ArchiveAnnounced)); err == nil {
@@ -163,81 +170,25 @@ func (a *Archiver) apply(ctx context.Context, v *archiveView) (err error) {
 // ErrDiverged reports a stream that came back with older data, and has assigned archived sequence numbers to new messages.
 var ErrDiverged = fmt.Errorf("%w: it was rolled back, and has reused sequence numbers of the topic's history", ErrUnfit)
 
+// overlapCheck is the state in which checkSameHistory has succeeded.
+type overlapCheck struct {
+	root       string
+	created    int64
+	reconnects uint64
+}
+
 // checkSameHistory compares the part of a stream that overlaps its archive.
 func (t Topic) checkSameHistory(ctx context.Context, nc *nats.Conn, s state, a *topicarchive.Archive) error {
-	if s.messages == 0 || s.first > a.Last {
+	watch, checked := t.watch(nc), overlapCheck{a.Name, s.created, nc.Stats().Reconnects}
+	if s.messages == 0 || s.first > a.Last || watch.overlap.Load() == checked {
 		return nil
 	}
 	m, ok, err := t.message(ctx, nc, messageQuery{Sequence: min(s.last, a.Last)})
 	if ok && m.Time.UnixNano() > a.LastTime {
 		return fmt.Errorf("message %d of stream %s: %w", m.Sequence, t.Stream, ErrDiverged)
 	}
+	if err == nil && s.last >= a.Last {
+		watch.overlap.Store(checked)
+	}
 	return err
-}
-
-// Progress is the result of Move, which determines how soon to call it again.
-type Progress int
-
-// The results of Move.
-const (
-	Idle    Progress = iota
-	Filling          // the stream has grown by more than 1% of its limit since the last call
-	Moved
-)
-
-// Move moves the oldest messages to the archive if the stream is half full or they are old enough.
-func (a *Archiver) Move(ctx context.Context) (progress Progress, err error) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	v, err := a.load(ctx)
-	if err != nil {
-		return Idle, err
-	}
-	if a.tieredSince.IsZero() {
-		a.tieredSince = time.Now()
-	}
-	if v.stream.bytes > a.bytes+uint64(v.shard.localTarget())/100 {
-		progress = Filling
-	}
-	a.bytes = v.stream.bytes
-	limit, due := a.due(v)
-	switch {
-	case v.archive.Name == "" && v.stream.first > 1: // the history starts with what the stream still has
-		return Moved, a.commit(ctx, &v, v.shard.watch(a.Conn).store.Empty(v.archive.Dir, v.stream.first).Edit())
-	case !due:
-		return progress, v.shard.configureTiered(ctx, a.Conn, v.stream, v.archive.Dir)
-	case v.shard.Tiering.Converted && v.archive.Last < v.archive.Origin && time.Since(a.tieredSince) < conversionDelay:
-		return progress, nil
-	}
-	if err := a.Sync(ctx); err != nil { // covers the messages up to limit.last
-		return Idle, err
-	}
-	e := v.archive.Edit()
-	if err := v.shard.copyStream(ctx, a.Conn, e, limit); err != nil || e.Last == v.archive.Last {
-		return progress, err
-	}
-	return Moved, a.commit(ctx, &v, e)
-}
-
-// due returns the part of the stream to move.
-func (a *Archiver) due(v archiveView) (limit copyLimit, ok bool) {
-	s, target := v.stream, v.shard.localTarget()
-	age := cmp.Or(v.shard.Tiering.LocalAge, v.shard.MaxAge/4)
-	if v.shard.MaxAge > 0 {
-		age = min(age, v.shard.MaxAge/4)
-	}
-	limit = copyLimit{last: s.last, bytes: topicarchive.SegmentBytes - 1<<20, minAge: a.SyncDelay}
-	switch oldest := time.Since(s.firstStored); {
-	case s.first > v.archive.Last+1:
-		limit.last = s.first - 1 // records the loss
-	case s.messages == 0 || a.SyncDelay > 0 && oldest < a.SyncDelay+a.SyncDelay/10:
-		return limit, false
-	case int64(s.bytes) > target/2:
-		limit.bytes = min(limit.bytes, int64(s.bytes)-target/4)
-	case age > 0 && oldest > age:
-		limit.minAge = max(limit.minAge, age/2)
-	default:
-		return limit, false
-	}
-	return limit, true
 }

@@ -61,13 +61,13 @@ func (t Topic) message(ctx context.Context, nc *nats.Conn, q messageQuery) (stor
 // LastSequence is the sequence of a partition's last message, 0 if it has none.
 func LastSequence(ctx context.Context, nc *nats.Conn, t Topic, partition int) (uint64, error) {
 	t = t.shardOf(partition)
-	m, ok, err := t.message(ctx, nc, messageQuery{Last: t.PartitionFilter(partition)})
-	if err != nil || ok {
-		return m.Sequence, err
-	}
-	a, err := t.archiveFrom(ctx, nc, 1)
-	if a == nil {
+	m, _, err := t.message(ctx, nc, messageQuery{Last: t.PartitionFilter(partition)})
+	if err != nil {
 		return 0, err
+	}
+	a, err := t.archiveFrom(ctx, nc, max(m.Sequence, 1))
+	if a == nil {
+		return m.Sequence, err
 	}
 	return a.Total.Extent(partition).Last, err
 }

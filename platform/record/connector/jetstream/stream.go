@@ -257,10 +257,9 @@ type state struct {
 	leader      string // who answered; empty: the stream has one copy only
 	server      string // the leader's name even if there is one copy; empty outside a cluster
 	replicas    int
-	window      time.Duration // of deduplication by message ID
-	maxAge      time.Duration // 0: unlimited
-	maxBytes    int64         // -1: unlimited
-	firstStored time.Time
+	window      time.Duration         // of deduplication by message ID
+	maxAge      time.Duration         // 0: unlimited
+	maxBytes    int64                 // -1: unlimited
 	archive     *topicarchive.Archive // set by logInfo if the stream is tiered
 	behind      int                   // copies that are not there or not up to date
 }
@@ -297,7 +296,7 @@ func (t Topic) streamInfo(ctx context.Context, nc *nats.Conn) (state, error) {
 		incarnation: incarnation, first: s.FirstSeq, last: s.LastSeq, messages: s.Msgs, deleted: uint64(s.NumDeleted), bytes: s.Bytes,
 		metadata: answer.Config.Metadata, forgets: answer.Config.MaxAge > 0 || answer.Config.Discard == nats_js.DiscardOld && (answer.Config.MaxBytes > 0 || answer.Config.MaxMsgs > 0), largest: max(int64(answer.Config.MaxMsgSize), 0),
 		created: answer.Created.UnixNano(), lastStored: s.LastTime.UnixNano(), replicas: max(answer.Config.Replicas, 1), atomic: answer.Config.AllowAtomicPublish,
-		window: answer.Config.Duplicates, maxAge: answer.Config.MaxAge, maxBytes: answer.Config.MaxBytes, firstStored: s.FirstTime,
+		window: answer.Config.Duplicates, maxAge: answer.Config.MaxAge, maxBytes: answer.Config.MaxBytes,
 	}
 	if incarnation == t.Incarnation {
 		t.watch(nc).observe(out, asked)

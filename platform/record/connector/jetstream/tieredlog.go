@@ -53,14 +53,14 @@ func (s state) withArchive(a *topicarchive.Archive) state {
 	return s
 }
 
-// archiveFrom returns the archive if the stream may have been trimmed at or after a sequence, and otherwise nil.
+// archiveFrom returns the archive if it reaches up to a sequence, and otherwise nil.
 func (t Topic) archiveFrom(ctx context.Context, nc *nats.Conn, sequence uint64) (*topicarchive.Archive, error) {
 	if t.Late || !t.watch(nc).mayBeTiered() {
 		return nil, nil
 	}
 	s, err := t.streamInfo(ctx, nc)
 	trimmed := max(s.first, 1) - 1
-	if err == nil && s.tiered() && s.replicas > 1 && trimmed < sequence { // a follower can apply a purge before the leader does
+	if err == nil && s.tiered() && trimmed < sequence { // the archive takes precedence, and a follower can be trimmed before the leader
 		var root announcement
 		root, err = s.announced(ctx, nc)
 		_, trimmed = topicarchive.ParseName(root.name)

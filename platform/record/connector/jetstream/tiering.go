@@ -72,7 +72,7 @@ func (t Topic) localLimit() int64 { return t.share(t.Tiering.LocalBytes) }
 
 // localTarget returns the size within which the archiver keeps a shard's stream.
 func (t Topic) localTarget() int64 {
-	return cmp.Or(t.localLimit(), min(cmp.Or(t.MaxBytes/2, DefaultLocalBytes), DefaultLocalBytes))
+	return cmp.Or(t.localLimit(), max(min(cmp.Or(t.MaxBytes, DefaultLocalBytes), DefaultLocalBytes), MinLocalBytes))
 }
 
 // tier adapts the configuration of a new stream.
@@ -116,6 +116,7 @@ type streamWatch struct {
 	store    *topicarchive.Store
 	untiered atomic.Pointer[time.Time] // when the last request that showed no archive was sent
 	limited  atomic.Bool               // the stream rejects messages when it is full
+	overlap  atomic.Value              // an overlapCheck
 	credit   atomic.Int64              // bytes that can be published without asking for room
 
 	loading chan struct{} // a lock that guards archive

@@ -135,6 +135,9 @@ func (m *tierModel) run() {
 	}
 	for range 80 {
 		m.archivers[0].compactionKeys = 1 + m.rng.IntN(300)
+		if block := 1 + m.rng.Uint64N(100); block%2 == 0 {
+			m.archivers[0].PurgePoint = func(_ string, wanted uint64) (uint64, error) { return wanted / block * block, nil }
+		}
 		switch r := m.readers[m.rng.IntN(len(m.readers))]; m.rng.IntN(10) {
 		case 0, 1:
 			m.write()
