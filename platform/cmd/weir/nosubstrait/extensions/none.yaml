@@ -1,0 +1,2 @@
+# substrait-go requires at least one extension.
+urn: extension:weir:none

@@ -1,1 +1,0 @@
-# substrait-go requires this directory, and skips a file with this name.
