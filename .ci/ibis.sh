@@ -1,10 +1,24 @@
 #!/bin/sh
-# ibis.sh test tests the Ibis backend. ibis.sh suite runs Ibis's own backend tests and prints how many pass; further
-# arguments go to pytest. Both require bin/weir.
+# ibis.sh test tests the Ibis backend. ibis.sh generated installs it as documented, in a new environment, and compares
+# generated expressions with DuckDB. ibis.sh suite runs Ibis's own backend tests and prints how many pass. Further
+# arguments go to pytest. All require bin/weir.
 set -eu
 if ! command -v python3.11 >/dev/null 2>&1 && [ -z "${CI:-}" ]; then
     echo "skipping the Ibis backend: Python 3.11 is not installed" >&2
     exit 0
+fi
+export PYTHONPATH="$PWD/sdk/python/tests:$PWD/sdk/python/ibis_tests"
+command=$1
+shift
+if [ "$command" = generated ]; then
+    venv=$(mktemp -d)
+    trap 'rm -rf "$venv"' EXIT
+    python3.11 -m venv "$venv"
+    "$venv/bin/pip" install --quiet --disable-pip-version-check --no-compile './sdk/python[ibis]'
+    "$venv/bin/python" -c 'import ibis; ibis.weir.compile(ibis.memtable({"a": [1]}))' # before pytest adds its dependencies
+    "$venv/bin/pip" install --quiet --disable-pip-version-check --no-compile duckdb==2.0.1 pytest==9.2.0 pytest-timeout==2.4.0
+    "$venv/bin/pytest" -q -p no:cacheprovider -o pythonpath= --timeout 600 sdk/python/ibis_tests "$@"
+    exit
 fi
 venv=$PWD/bin/ibis
 packages='ibis-framework==12.0.0 sqlglot==30.41.0 pandas==3.1.2 pyarrow==27.0.0 pytest==9.2.0 pytest-timeout==2.4.0'
@@ -13,9 +27,6 @@ if [ "$(cat "$venv/installed" 2>/dev/null)" != "$packages" ]; then
     "$venv/bin/pip" install --quiet --disable-pip-version-check --no-compile $packages --editable 'sdk/python[ibis]'
     echo "$packages" >"$venv/installed"
 fi
-export PYTHONPATH="$PWD/sdk/python/tests:$PWD/sdk/python/ibis_tests"
-command=$1
-shift
 case $command in
 test)
     "$venv/bin/pytest" -q -p no:cacheprovider --timeout 600 sdk/python/ibis_tests/test_ibis.py

@@ -8,6 +8,12 @@ tasks:
     cmds:
       - sh .ci/ibis.sh suite {{.CLI_ARGS}}
 
+  test:ibis:generated:
+    desc: Install the Ibis backend in a new environment, and compare generated expressions with Ibis's DuckDB backend
+    deps: [build]
+    cmds:
+      - SEED={{.SEED | default 0}} sh .ci/ibis.sh generated {{.CLI_ARGS}}
+
   test:dbt:
     desc: Test the dbt adapter, including the basic suite of dbt-tests-adapter (downloads dbt from PyPI)
     deps: [build]

@@ -5,7 +5,6 @@ from __future__ import annotations
 import runpy
 import statistics
 import time
-from collections.abc import Iterator
 from datetime import UTC, date, datetime
 from datetime import time as time_of_day
 from decimal import Decimal
@@ -19,17 +18,7 @@ from ibis import _
 from ibis.common.exceptions import IbisError
 from test_client import Server, pytestmark  # noqa: F401
 
-
-@pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
-    s = Server(tmp_path_factory.mktemp("weir"))
-    yield s
-    s.kill()
-
-
-@pytest.fixture(scope="module")
-def con(server: Server) -> Any:
-    return ibis.weir.connect(server.address)
+from weir.client import WeirError
 
 
 def rows(expr: Any) -> Any:
@@ -60,12 +49,22 @@ def test_values_survive_a_table_and_a_memtable(con: Any) -> None:
     assert con.to_pyarrow(ibis.memtable(data).order_by("n")).to_pylist(maps_as_pydicts="strict") == want
 
 
+def test_empty_collections_in_a_memtable(con: Any) -> None:
+    want: list[dict[str, Any]] = [{"list": [], "nested": [[]], "map": {}}]
+    schema = ibis.schema({"list": "array<string>", "nested": "array<array<int64>>", "map": "map<string, int64>"})
+    assert con.to_pyarrow(ibis.memtable(pa.Table.from_pylist(want, schema.to_pyarrow()))).to_pylist(maps_as_pydicts="strict") == want
+
+
 def test_joins_and_aggregates(con: Any) -> None:
     orders = con.create_table("orders", {"item": ["tea", "tea", "cake", "soup"], "quantity": [2, 5, 1, 9]})
     prices = con.create_table("prices", {"item": ["tea", "cake"], "cents": [300, 450]})
     totals = orders.join(prices, "item").group_by("item").agg(total=(_.quantity * _.cents).sum()).order_by("item")
     assert rows(totals) == [{"item": "cake", "total": 450}, {"item": "tea", "total": 2100}]
     assert rows(orders.anti_join(prices, "item")) == [{"item": "soup", "quantity": 9}]
+    unpriced, again = orders.anti_join(prices, "item"), orders.view()
+    assert unpriced.join(again, "item").count().execute() == 1
+    assert unpriced.view().right_join(again, "item").item.count().execute() == 1
+    assert orders.filter(_.quantity > 9).count(where=_.item == "tea").execute() == 0
     con.insert("prices", {"cents": [100], "item": ["soup"]})
     assert totals.total.sum().execute() == 3450
 
@@ -122,6 +121,16 @@ def test_a_table_that_a_pipeline_reads_is_not_replaced(con: Any) -> None:
     assert con.table("used").a.to_list() == [1]
 
 
+def test_an_interval_can_be_reused(con: Any) -> None:
+    step = ibis.interval(seconds=100)
+    assert con.to_pyarrow((ibis.timestamp("2026-01-05 09:00:00") + step + step).truncate("m")).as_py() == datetime(2026, 1, 5, 9, 3)
+
+
+def test_a_float_remainder_out_of_range_fails(con: Any) -> None:
+    with pytest.raises(WeirError, match="out of range"):
+        rows(con.create_table("large", {"f": [1e30]}).f % 7)
+
+
 def test_weeks_start_on_monday(con: Any) -> None:
     for day, monday in ((4, date(2025, 12, 29)), (5, date(2026, 1, 5))):
         assert con.to_pyarrow(ibis.date(2026, 1, day).truncate("W")).as_py() == monday
@@ -148,8 +157,9 @@ def test_a_pipeline_writes_windows(con: Any, server: Server) -> None:
         "clicks", schema={"at": "timestamp(3)"}, options=options, watermark=ibis.watermark("at", ibis.interval(seconds=1))
     )
     counts = con.create_table("counts", schema={"window_start": "timestamp(3)", "n": "int64"})
-    windows = clicks.window_by(clicks.at).tumble(size=ibis.interval(minutes=1)).agg(n=_.count())
-    con.start_pipeline("count-clicks", windows.select("n", "window_start"), into="counts")
+    recent = clicks.filter(_.at.year() > 2000).mutate(one=1)
+    windows = recent.window_by(recent.at).tumble(size=ibis.interval(minutes=1)).agg(n=_.one.sum())
+    con.start_pipeline("count-clicks", windows.select("n", "window_start"), into=counts)
     for at in ("09:00:10", "09:00:50", "09:05:00"):
         server.client.publish("clicks", {"at": f"2026-01-05 {at}"})
     while not (got := rows(counts)):

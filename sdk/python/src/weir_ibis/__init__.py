@@ -191,8 +191,12 @@ class Backend(SQLBackend, NoUrl, NoExampleLoader):
         self._deploy(name, f"CREATE MATERIALIZED VIEW {identifier(name)} AS {self.compile(obj)}")
         return self.table(name)
 
-    def start_pipeline(self, name: str, /, obj: ibis.Table, *, into: str) -> None:
+    def start_pipeline(self, name: str, /, obj: ibis.Table, *, into: str | ibis.Table) -> None:
         """Deploys or updates a pipeline that continuously writes the result of an expression to a table."""
+        if not isinstance(into, str):
+            if not isinstance(into.op(), ops.DatabaseTable) or into.op().source != self:
+                raise IbisInputError("into must be a table of this connection or its name, not an expression")
+            into = str(into.op().name)
         self._deploy(name, f"INSERT INTO {identifier(into)} ({', '.join(map(identifier, obj.columns))}) {self.compile(obj)}")
 
     def _deploy(self, pipeline: str, statement: str) -> None:

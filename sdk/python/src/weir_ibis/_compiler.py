@@ -16,6 +16,8 @@ from ibis.common.exceptions import UnsupportedOperationError
 
 # Flink's compiler computes buckets within the next larger unit, so their width must divide that unit.
 _UNITS_PER_PARENT = {"s": 60, "m": 60, "h": 24, "D": 1}
+# The columns that a window table function adds.
+_WINDOW_COLUMNS = ("window_start", "window_end", "window_time")
 # Java's date and time patterns, by the directive of strftime and strptime.
 _TIME_PATTERNS = {
     "%Y": "yyyy", "%y": "yy", "%m": "MM", "%-m": "M", "%b": "MMM", "%B": "MMMM", "%d": "dd", "%-d": "d", "%j": "DDD", "%-j": "D",
@@ -99,6 +101,12 @@ class WeirCompiler(FlinkCompiler):
     def visit_NonNullLiteral(self, op: ops.Literal, *, value: Any, dtype: dt.DataType) -> sge.Expression | None:
         if dtype.is_binary():
             return self.cast(sge.Var(this=f"X'{value.hex()}'"), dtype)
+        if dtype.is_interval():  # Flink's dialect modifies an interval whenever it prints it, so print it only once
+            return sge.Var(this=self.visit_DefaultLiteral(op, value=value, dtype=dtype).sql(self.dialect))
+        if dtype.is_array() and not value:  # ARRAY[] is not valid
+            return self.f.anon.array_slice(self.f.array(self.cast(sge.null(), dtype.value_type)), 2, 1)
+        if dtype.is_map() and not value:
+            return self.f.anon.map_from_arrays(*(self._typed([], dt.Array(t)) for t in (dtype.key_type, dtype.value_type)))
         if dtype.is_timestamp() and value.tzinfo:
             value = value.astimezone(UTC)
         return super().visit_NonNullLiteral(op, value=value, dtype=dtype)
@@ -120,6 +128,10 @@ class WeirCompiler(FlinkCompiler):
 
     def visit_Sum(self, op: ops.Sum, *, arg: Any, where: Any) -> sge.Expression:
         return self.agg.sum(self._promoted(op, op.arg, arg), where=where)
+
+    def visit_CountStar(self, op: ops.CountStar, *, arg: Any, where: Any) -> sge.Expression:
+        # With a condition, Flink's version returns null instead of 0.
+        return self.f.count(sge.Star() if where is None else sge.Case(ifs=[sge.If(this=where, true=sge.convert(1))]))
 
     def visit_Mean(self, op: ops.Mean, *, arg: Any, where: Any) -> sge.Expression:
         return self.agg.avg(self._promoted(op, op.arg, arg), where=where)
@@ -144,6 +156,16 @@ class WeirCompiler(FlinkCompiler):
         left, right = sge.paren(left), sge.paren(right)
         rounded_up = sg.and_(self.f.anon.mod(left, right).neq(0), sge.paren(left < 0).neq(sge.paren(right < 0)))
         return sge.paren(quotient - self.if_(rounded_up, 1, 0))
+
+    def _exact(self, value: Any) -> sge.Expression:
+        """Converts a number to a decimal. CAST returns null for an overflow, so a second CAST then fails the query."""
+        message = self.f.anon.concat("operand of % out of range: ", self.cast(value, dt.string))
+        return self.f.coalesce(*(self.cast(v, dt.Decimal(38, 18)) for v in (value, message)))
+
+    def visit_Modulus(self, op: ops.Modulus, *, left: Any, right: Any) -> sge.Expression:
+        if op.dtype.is_floating():  # MOD accepts only exact numbers
+            left, right = self._exact(left), self._exact(right)
+        return self.cast(self.f.anon.mod(left, right), op.dtype)  # MOD returns the type of the divisor
 
     def visit_Greatest(self, op: ops.Greatest | ops.Least, *, arg: Any) -> sge.Expression:
         # Flink's functions return null if any argument is null.
@@ -173,6 +195,8 @@ class WeirCompiler(FlinkCompiler):
         return sge.paren(sge.paren(arg) * sge.Var(this=f"INTERVAL '1' {unit.singular.upper()}"))
 
     def visit_TemporalTruncate(self, op: ops.Node | None, *, arg: Any, unit: Any) -> sge.Expression:
+        if isinstance(arg, sge.Binary):  # TO would continue an interval at its end
+            arg = sge.paren(arg)
         if unit.name.upper() != "WEEK":
             return super().visit_TemporalTruncate(op, arg=arg, unit=unit)
         # Weeks start on Sunday in Flink SQL, and on Monday in Ibis.
@@ -216,11 +240,39 @@ class WeirCompiler(FlinkCompiler):
         return self.f.anon.listagg(arg if where is None else sge.Case(ifs=[sge.If(this=where, true=arg)]), sep)
 
     def visit_JoinChain(self, op: ops.JoinChain, *, first: Any, rest: Any, values: Any) -> sge.Expression:
-        if op.rest[-1].how not in ("semi", "anti"):
-            return super().visit_JoinChain(op, first=first, rest=rest, values=values)
-        exists = sge.Exists(this=sg.select("1").from_(rest[-1].this).where(rest[-1].args["on"]))
-        query = super().visit_JoinChain(op, first=first, rest=rest[:-1], values=values)
-        return query.where(exists if op.rest[-1].how == "semi" else sg.not_(exists))
+        joins, conditions = [], []
+        for link, join in zip(op.rest, rest, strict=True):
+            if link.how in ("semi", "anti"):
+                exists = sge.Exists(this=sg.select("1").from_(join.this).where(join.args["on"]))
+                conditions.append(exists if link.how == "semi" else sg.not_(exists))
+            elif conditions and link.how in ("right", "outer"):
+                raise UnsupportedOperationError("a right or outer join cannot directly follow a semi or anti join: call view() in between")
+            else:
+                joins.append(join)
+        return super().visit_JoinChain(op, first=first, rest=joins, values=values).where(*conditions)
+
+    def visit_WindowAggregate(
+        self, op: ops.WindowAggregate, *, parent: Any, time_col: Any, groups: Any, metrics: Any, **window: Any
+    ) -> sge.Expression:
+        # Flink's version accepts only a named table and one of its columns. A subquery computes the time, and renames the
+        # columns that the window would hide.
+        alias, names = parent.alias_or_name, op.parent.schema.names
+        prefix = "_" * max(map(len, names))  # longer names are unused
+
+        def rename(name: str) -> str:
+            return prefix + name if name.lower() in _WINDOW_COLUMNS else name
+
+        def redirect(node: sge.Expression) -> sge.Expression:
+            return sg.column(rename(node.name), alias, quoted=True) if isinstance(node, sge.Column) and node.table == alias else node
+
+        columns = {rename(name): sg.column(name, alias, quoted=True) for name in names}
+        time = rename(op.time_col.name) if isinstance(op.time_col, ops.Field) else prefix + "time"
+        if isinstance(parent.this, sge.Query) or tuple(columns) != names or time not in columns:
+            rows = sg.select(*self._cleanup_names(columns | {time: time_col})).from_(parent)
+            parent = sge.Alias(this=rows.subquery(), alias=sg.to_identifier(alias, quoted=True))
+        groups, metrics = ({name: value.transform(redirect) for name, value in values.items()} for values in (groups, metrics))
+        time_col = sg.column(time, quoted=True)
+        return super().visit_WindowAggregate(op, parent=parent, time_col=time_col, groups=groups, metrics=metrics, **window)
 
     def visit_ArraySlice(self, op: ops.ArraySlice, *, arg: Any, start: Any, stop: Any) -> sge.Expression:
         # ARRAY_SLICE treats a position before the first element as the first element.
