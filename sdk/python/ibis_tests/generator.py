@@ -47,6 +47,8 @@ FUNCTIONS: dict[str, list[Callable[..., Any]]] = {
         lambda t, t2: t > t2, lambda b, b2: b == b2, lambda i, i2: i.identical_to(i2), lambda s: s.isnull(), lambda b: b.notnull(),
         lambda i, i2: i.between(-1, i2), lambda i, i2: i.isin([1, i2]), lambda s: s.notin(["a", ""]), lambda s, s2: s.contains(s2),
         lambda s, s2: s.startswith(s2), lambda s, s2: s.endswith(s2), lambda s: s.like("a_"), lambda s: s.re_search("b.?"),
+        lambda b, b2: (b & b2).identical_to(b | b2), lambda b, i: b == i.between(0, 2), lambda b, b2: ~b < b2, lambda b: (~b).isnull(),
+        lambda b, i: b != i.isin([1, 2]), lambda b, s: b == s.like("a%"), lambda b, b2: (b | b2).isin([False]),
     ],
     "t": [
         lambda t: t + ibis.interval(seconds=90), lambda t: t - ibis.interval(months=1),

@@ -9,6 +9,7 @@ from typing import Any
 
 import ibis
 import pytest
+import sqlglot.expressions as sge
 from generator import FUNCTIONS, SCHEMA, Generator, parameters, random_rows
 from test_client import pytestmark  # noqa: F401
 
@@ -16,9 +17,21 @@ FIRST_SEED, SEEDS = int(os.environ.get("SEED", "0")), int(os.environ.get("SEEDS"
 Sources = dict[Any, list[ibis.Table]]
 
 
+def parenthesize(compiler: Any) -> None:
+    """Fixes a defect of Ibis 12's DuckDB backend, which compiles ~a < b to NOT a < b, for example."""
+    visit = compiler.visit_node
+
+    def visit_node(self: Any, op: Any, **arguments: Any) -> Any:
+        sql = visit(self, op, **arguments)
+        return sge.paren(sql) if isinstance(sql, sge.Predicate | sge.Connector | sge.Not) else sql
+
+    compiler.visit_node = visit_node
+
+
 @pytest.fixture(scope="module")
 def sources(con: Any) -> Sources:
     duckdb, names, inline = ibis.duckdb.connect(threads=1), ["rows0", "rows1"], ibis.memtable(random_rows(2)[:6], schema=SCHEMA)
+    parenthesize(type(duckdb.compiler))
     for seed, name in enumerate(names):
         con.create_table(name, random_rows(seed))
         duckdb.con.from_arrow(random_rows(seed)).create(name)  # Ibis 12's create_table fails with recent versions of SQLGlot

@@ -70,6 +70,7 @@ class WeirCompiler(FlinkCompiler):
     SIMPLE_OPS = {ops.Translate: "translate"}
     UNSUPPORTED_OPS = ()
     BINARY_INFIX_OPS: dict[type[ops.Node], type[sge.Expression]] = {}
+    SQLGLOT_NEEDS_PARENS = FlinkCompiler.SQLGLOT_NEEDS_PARENS | {sge.NullSafeEQ, sge.Between, sge.In, sge.Like, sge.Not}
 
     @property
     def NAN(self) -> sge.Expression:
@@ -166,6 +167,11 @@ class WeirCompiler(FlinkCompiler):
         if op.dtype.is_floating():  # MOD accepts only exact numbers
             left, right = self._exact(left), self._exact(right)
         return self.cast(self.f.anon.mod(left, right), op.dtype)  # MOD returns the type of the divisor
+
+    def visit_node(self, op: ops.Node, **arguments: Any) -> Any:
+        if isinstance(op, ops.IdenticalTo | ops.InValues | ops.InSubquery | ops.Between):  # Ibis omits their operands' parentheses
+            arguments = {name: self._add_parens(value) for name, value in arguments.items()}
+        return super().visit_node(op, **arguments)
 
     def visit_Greatest(self, op: ops.Greatest | ops.Least, *, arg: Any) -> sge.Expression:
         # Flink's functions return null if any argument is null.
