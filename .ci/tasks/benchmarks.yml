@@ -61,6 +61,14 @@ tasks:
     cmds:
       - bin/tpc/venv/bin/python platform/proof/bench/tpc/views.py {{.CLI_ARGS}}
 
+  bench:graphs:
+    desc: 'Compare connected components and PageRank with DuckDB (requires Linux): task bench:graphs -- --edges 1000000'
+    deps: [build]
+    cmds:
+      - python3 -m venv bin/graphs/venv
+      - bin/graphs/venv/bin/pip install --quiet --disable-pip-version-check duckdb==2.0.1
+      - bin/graphs/venv/bin/python platform/proof/bench/graphs/compare.py {{.CLI_ARGS}}
+
   bench:tpc:duckdb:
     internal: true
     cmds:

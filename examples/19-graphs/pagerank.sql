@@ -15,6 +15,7 @@ WITH RECURSIVE
     UNION ALL
     SELECT iteration + 1, dst, 0.15 + 0.85 * SUM(score * share)
     FROM ranks JOIN links ON src = node WHERE iteration < 50 GROUP BY iteration, dst
-  )
+  ),
+  scores AS (SELECT node, score FROM ranks WHERE iteration = 50)
 -- Normalizing is equivalent to distributing the scores of nodes without outgoing edges evenly.
-SELECT node, score / SUM(score) OVER () FROM ranks WHERE iteration = 50;
+SELECT node, score / total FROM scores CROSS JOIN (SELECT SUM(score) AS total FROM scores);

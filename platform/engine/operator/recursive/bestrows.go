@@ -1,115 +1,141 @@
 package recursive
 
 import (
-	"bytes"
-	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/support/hashkey"
-	"github.com/weirstream/weir/platform/engine/operator/support/ordering"
-	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/packed"
+	"github.com/weirstream/weir/platform/engine/operator/support/spill"
 )
 
-// entryOverhead is the approximate size of an entry without its data.
-const entryOverhead = 64
+// Rows are read in batches of at most this many rows and about this many bytes.
+const (
+	maxBatchRows  = 4000 // with its header, a block of 4,096 rows would often be just above a buffer's size class
+	maxBatchBytes = 1 << 20
+)
 
-// Key keeps, for each value of its columns, the first row in an order.
-type Key struct {
-	Columns []string    `json:"columns"`
-	Order   ordering.By `json:"order"`
-}
+const (
+	entryBytes = 16 // the size of an entry
+	replaced   = -1 // in bestRows.keyOf
+)
 
-// entry is the best row of a key.
+// rowsFunc receives the listed rows. It must copy what it keeps.
+type rowsFunc func(columns []frame.Column, rows []int32) error
+
+// entry locates the best row of a key.
 type entry struct {
-	data     []byte // the sort key, followed by the packed row; nil for a new key
-	row      int32  // where the row starts in data
-	improved bool   // since the last iteration
+	rank uint64
+	row  int32
+	set  bool
 }
 
-// prefix is the start of a sort key, padded with zeros. It contains the whole sort key of a number.
-type prefix [16]byte
-
-// bestRows is the result of a recursive query with a Key.
+// bestRows keeps the best row of each key in memory. Better rows are appended to a columnar log, so the improvements of
+// an iteration are the end of the log. The log is compacted when half of its rows have been replaced.
 type bestRows struct {
-	table  *hashkey.Table
-	order  *ordering.Order
-	format *packed.Format
-	out    *batch.Builder
-
+	table   *hashkey.Table
+	ranking *ranking
 	entries []entry // by key number
-	// prefixes reject most rows without reading an entry. They are gathered first, so that the cache misses overlap.
-	prefixes, gathered []prefix
-	improved           []int32 // key numbers
-	bytes              int
-	sortKey            []byte
+	log     *frame.Builder
+	keyOf   []int32 // by row of the log: its key number, or replaced
+	settled int     // the rows of the log before this one are from earlier iterations
+
+	scratch []int32
+	loaded  uint64 // keeps the compiler from removing loads that only fill the cache
 }
 
-func newBestRows(k *Key, s *schema.Schema) (*bestRows, error) {
-	if _, err := batch.NewKeyer(s, k.Columns); err != nil {
-		return nil, err
-	}
-	order, err := ordering.New([]ordering.By{k.Order}, s)
-	if err != nil {
-		return nil, err
-	}
-	return &bestRows{table: hashkey.NewTable(s, k.Columns), order: order, format: packed.New(s), out: batch.NewBuilder(s)}, nil
+func newBestRows(s *schema.Schema, key []string, r *ranking) *bestRows {
+	return &bestRows{table: hashkey.NewTable(s, key), ranking: r, log: frame.NewBuilder(s)}
 }
 
-func (r *bestRows) size() int { return r.table.Size() + r.bytes + entryOverhead*len(r.entries) }
+// size returns the approximate size in bytes, including the copy that growing or compacting the log requires.
+func (r *bestRows) size() int64 {
+	return int64(r.table.Size() + entryBytes*cap(r.entries) + 4*cap(r.keyOf) + 2*spill.Bytes(r.log.Columns()))
+}
+
+// reset removes all rows and keeps their memory.
+func (r *bestRows) reset() {
+	r.table.Reset()
+	r.log.Reset()
+	r.entries, r.keyOf, r.settled = r.entries[:0], r.keyOf[:0], 0
+}
 
 // add stores the listed rows that are better than the row of their key.
 func (r *bestRows) add(columns []frame.Column, rows []int32) {
-	numbers := r.table.Lookup(columns, rows, true)
+	numbers, ranks := r.table.Lookup(columns, rows, true), r.ranking.of(columns, rows)
 	r.entries = append(r.entries, make([]entry, r.table.Len()-len(r.entries))...)
-	known := int32(len(r.prefixes))
-	r.prefixes, r.gathered = append(r.prefixes, make([]prefix, len(r.entries)-len(r.prefixes))...), r.gathered[:0]
-	for _, number := range numbers {
-		r.gathered = append(r.gathered, r.prefixes[number])
+	var loaded uint64
+	for _, number := range numbers { // overlaps the cache misses
+		loaded += r.entries[number].rank
 	}
-	for i, number := range numbers {
-		e, row := &r.entries[number], int(rows[i])
-		r.sortKey = r.order.Append(r.sortKey[:0], columns, row)
-		var start prefix
-		whole := copy(start[:], r.sortKey) == len(r.sortKey)
-		if order := bytes.Compare(start[:], r.gathered[i][:]); number < known && (order > 0 || order == 0 && whole) {
-			continue
+	log, logged, accepted := r.log.Columns(), int32(len(r.keyOf)), r.scratch[:0]
+	precedes := func(row, known int32) bool {
+		if known >= logged {
+			return r.ranking.precedes(columns, row, columns, accepted[known-logged])
 		}
-		if e.data != nil && bytes.Compare(r.sortKey, e.data[:e.row]) >= 0 {
-			continue
-		}
-		r.prefixes[number] = start
-		r.bytes -= cap(e.data)
-		e.data, e.row = r.format.Append(append(e.data[:0], r.sortKey...), columns, row), int32(len(r.sortKey))
-		r.bytes += cap(e.data)
-		if !e.improved {
-			e.improved, r.improved = true, append(r.improved, number)
-		}
+		return r.ranking.precedes(columns, row, log, known)
 	}
-}
-
-// takeImproved passes on the rows that were stored since its last call. emit takes ownership of its batch.
-func (r *bestRows) takeImproved(emit func(*batch.Batch) error) error {
-	numbers := r.improved
-	r.improved = r.improved[:0]
-	for _, number := range numbers {
-		r.entries[number].improved = false
-	}
-	return r.read(numbers, emit)
-}
-
-// read passes on the rows of the listed keys.
-func (r *bestRows) read(numbers []int32, emit func(*batch.Batch) error) error {
 	for i, number := range numbers {
 		e := &r.entries[number]
-		if err := r.format.Read(e.data[e.row:], r.out.Rows, 0); err != nil {
-			return fmt.Errorf("cannot decode a row of a recursive query: %w", err)
-		}
-		if r.out.EndRow(batch.NoTime); r.out.Full() || i == len(numbers)-1 {
-			if err := emit(r.out.Finish("", 0)); err != nil {
-				return err
+		if e.set {
+			if ranks[i] > e.rank || ranks[i] == e.rank && (r.ranking.exact(e.rank) || !precedes(rows[i], e.row)) {
+				continue
 			}
+			r.keyOf[e.row] = replaced
+		}
+		*e = entry{rank: ranks[i], row: int32(len(r.keyOf)), set: true}
+		r.keyOf, accepted = append(r.keyOf, number), append(accepted, rows[i])
+	}
+	appendRows(r.log, columns, accepted)
+	if r.scratch, r.loaded = accepted, loaded; len(r.keyOf) > 2*len(r.entries) {
+		r.compact()
+	}
+}
+
+func appendRows(to *frame.Builder, columns []frame.Column, rows []int32) {
+	for i := range columns {
+		to.Column(i).AppendRows(&columns[i], rows)
+	}
+}
+
+// compact removes the replaced rows from the log.
+func (r *bestRows) compact() {
+	kept := make([]int32, 0, len(r.entries))
+	for row, number := range r.keyOf {
+		if number != replaced {
+			r.entries[number].row, r.keyOf[len(kept)] = int32(len(kept)), number
+			kept = append(kept, int32(row))
+		}
+	}
+	log := frame.NewBuilder(r.log.Schema())
+	appendRows(log, r.log.Columns(), kept)
+	r.log, r.keyOf = log, r.keyOf[:len(kept)]
+	r.settled, _ = slices.BinarySearch(kept, int32(r.settled))
+}
+
+// settle ends an iteration.
+func (r *bestRows) settle() { r.settled = len(r.keyOf) }
+
+// readSettled passes on the best rows that are from earlier iterations.
+func (r *bestRows) readSettled(emit rowsFunc) error { return r.read(0, r.settled, emit) }
+
+// readImproved passes on the best rows that are from the current iteration.
+func (r *bestRows) readImproved(emit rowsFunc) error { return r.read(r.settled, len(r.keyOf), emit) }
+
+func (r *bestRows) read(from, to int, emit rowsFunc) error {
+	log := r.log.Columns()
+	limit := min(1+maxBatchBytes*len(r.keyOf)/max(spill.Bytes(log), 1), maxBatchRows)
+	for row := from; row < to; {
+		for r.scratch = r.scratch[:0]; row < to && len(r.scratch) < limit; row++ {
+			if r.keyOf[row] != replaced {
+				r.scratch = append(r.scratch, int32(row))
+			}
+		}
+		if len(r.scratch) == 0 {
+			break
+		}
+		if err := emit(log, r.scratch); err != nil {
+			return err
 		}
 	}
 	return nil

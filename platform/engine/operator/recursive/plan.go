@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/hashagg"
 	"github.com/weirstream/weir/platform/engine/operator/join/hashjoin"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
+	"github.com/weirstream/weir/platform/engine/operator/support/ordering"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/operator/transform/repeat"
 	"github.com/weirstream/weir/platform/engine/operator/transform/union"
@@ -34,6 +35,20 @@ type Config struct {
 	Key *Key `json:"key,omitempty"`
 	// Steps are the operators of the recursive term. The last one returns the rows of an iteration.
 	Steps []Step `json:"steps"`
+}
+
+// Key keeps, for each value of its columns, the first row in an order.
+type Key struct {
+	Columns []string    `json:"columns"`
+	Order   ordering.By `json:"order"`
+}
+
+func (k *Key) validate(s *schema.Schema) error {
+	if _, err := batch.NewKeyer(s, k.Columns); err != nil {
+		return err
+	}
+	_, err := newRanking(k.Order, s)
+	return err
 }
 
 // Step is an operator of the recursive term.
@@ -82,7 +97,7 @@ func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 		return native.Plan{}, native.Refuse("use UNION ALL", "UNION cannot remove duplicates from the recursive query, because its rows are not comparable: %v", err)
 	}
 	if c.Key != nil {
-		if _, err := newBestRows(c.Key, schemas[0]); err != nil {
+		if err := c.Key.validate(schemas[0]); err != nil {
 			return native.Plan{}, native.Refuse("", "invalid column in USING KEY: %v", err)
 		}
 	}

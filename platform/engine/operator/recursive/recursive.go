@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/support/hashkey"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
@@ -24,9 +25,9 @@ type Operator struct {
 	ended  int             // the number of inputs that have ended
 	rows   hashkey.Sequence
 
-	seen     *hashkey.Table // all rows of the result; nil for UNION ALL
-	best     *bestRows      // the result; nil without USING KEY
-	reserved int            // the memory that is reserved for seen or best
+	result  *result // nil for UNION ALL
+	keyed   bool    // rows can be replaced, so they are emitted after the last iteration
+	encoder frame.Encoder
 }
 
 // New returns the operator.
@@ -45,62 +46,56 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	for _, in := range ctx.Inputs {
 		o.inputs = append(o.inputs, spill.NewBuffer(ctx, in))
 	}
-	if c.Distinct {
-		o.seen = hashkey.NewTable(ctx.Inputs[0], ctx.Inputs[0].Names())
-	}
-	if c.Key != nil {
-		if o.best, err = newBestRows(c.Key, ctx.Inputs[0]); err != nil {
+	if o.keyed = c.Key != nil; o.keyed {
+		r, err := newRanking(c.Key.Order, ctx.Inputs[0])
+		if err != nil {
 			return err
 		}
+		o.result = newResult(ctx, c.Key.Columns, r, 0)
+	} else if c.Distinct {
+		o.result = newResult(ctx, ctx.Inputs[0].Names(), &ranking{}, 0)
 	}
 	o.term, err = newTerm(ctx, &c, o.add)
 	return err
 }
 
-// Process emits the rows of the non-recursive term, and buffers all inputs.
+// Process adds the rows of the non-recursive term, and buffers the other inputs.
 func (o *Operator) Process(input int, b *batch.Batch) error {
 	if input == 0 {
 		return o.add(b)
 	}
-	return o.buffer(o.inputs[input], b)
-}
-
-func (o *Operator) buffer(to *spill.Buffer, b *batch.Batch) error {
 	defer b.Release()
-	return to.Append(b.Columns, o.rows.Of(b))
+	return o.inputs[input].Append(b.Columns, o.rows.Of(b))
 }
 
-// add emits the new rows of a batch, and buffers them for the next iteration. With USING KEY, it only stores them.
+// add takes the rows of either term. For UNION ALL, it emits them and buffers them for the next iteration.
 func (o *Operator) add(b *batch.Batch) error {
 	rows := o.rows.Of(b)
-	if o.best != nil {
+	if o.result != nil {
 		defer b.Release()
-		o.best.add(b.Columns, rows)
-		return o.reserve(o.best.size())
+		return o.result.add(b.Columns, rows)
 	}
-	var err error
-	if o.seen != nil {
-		o.seen.Lookup(b.Columns, rows, true)
-		rows, b = o.seen.Added(), b.View()
-		copy(b.Select(len(rows)), rows)
-		err = o.reserve(o.seen.Size())
-	}
-	if err := errors.Join(err, o.added.Append(b.Columns, rows)); err != nil || len(rows) == 0 {
+	if err := o.added.Append(b.Columns, rows); err != nil || len(rows) == 0 {
 		b.Release()
 		return err
 	}
 	return o.ctx.Output.Emit(0, b)
 }
 
-func (o *Operator) reserve(size int) error {
-	if size <= o.reserved {
-		return nil
+// addImproved buffers rows that are new in the result for the next iteration, and emits them if they are final.
+func (o *Operator) addImproved(columns []frame.Column, rows []int32) error {
+	if err := o.added.Append(columns, rows); err != nil || o.keyed {
+		return err
 	}
-	if err := o.ctx.Memory.Reserve(int64(size - o.reserved)); err != nil {
-		return fmt.Errorf("cannot store the distinct rows of a recursive query: %w", err)
-	}
-	o.reserved = size
-	return nil
+	return o.emit(columns, rows)
+}
+
+func (o *Operator) emit(columns []frame.Column, rows []int32) error {
+	s := o.ctx.Inputs[0]
+	b, memory := batch.New(s), batch.NewBuffer(o.encoder.Size(s, columns, rows, len(rows)))
+	o.encoder.Put(memory.Bytes, s, columns, rows, len(rows))
+	b.SetBlock(memory, len(rows))
+	return o.ctx.Output.Emit(0, b)
 }
 
 // EndOfInput runs the iterations once all inputs have ended.
@@ -112,19 +107,18 @@ func (o *Operator) EndOfInput(input int) error {
 		return nil
 	}
 	for iteration := range MaxIterations {
-		// The recursive term runs at least once, because an outer join can return rows for an empty table.
-		if o.best != nil {
-			if len(o.best.improved) == 0 && iteration > 0 {
-				return o.best.read(o.rows.First(len(o.best.entries)), func(b *batch.Batch) error { return o.ctx.Output.Emit(0, b) })
-			}
-			if err := o.best.takeImproved(func(b *batch.Batch) error { return o.buffer(o.added, b) }); err != nil {
+		if o.result != nil {
+			if err := o.result.takeImproved(o.addImproved); err != nil {
 				return err
 			}
 		}
-		o.inputs[0].Close()
-		o.inputs[0], o.added = o.added, o.inputs[0]
-		if err := o.inputs[0].Flush(); err != nil || o.inputs[0].Size().Rows == 0 && iteration > 0 {
+		o.inputs[0], o.added = o.added, o.inputs[0] // the term has emptied its input
+		if err := o.inputs[0].Flush(); err != nil {
 			return err
+		}
+		// The recursive term runs at least once, because an outer join can return rows for an empty table.
+		if o.inputs[0].Size().Rows == 0 && iteration > 0 {
+			return o.finish()
 		}
 		select {
 		case <-o.ctx.Ending:
@@ -139,6 +133,19 @@ func (o *Operator) EndOfInput(input int) error {
 		"a recursive query did not finish within %d iterations; add a condition that ends it, or use UNION instead of UNION ALL", MaxIterations)}
 }
 
+// finish emits the remaining rows, and frees all memory for the operators that follow.
+func (o *Operator) finish() error {
+	if err := o.term.close(); err != nil {
+		return err
+	}
+	if o.keyed {
+		if err := o.result.takeAll(o.emit); err != nil {
+			return err
+		}
+	}
+	return o.Close()
+}
+
 // Watermark drops the watermark, because the rows of later iterations would be late.
 func (o *Operator) Watermark(int, element.Watermark) error { return nil }
 
@@ -150,6 +157,7 @@ func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 // Close releases the buffered rows and closes the steps.
 func (o *Operator) Close() error {
 	o.added.Close()
+	o.result.close()
 	for _, in := range o.inputs {
 		in.Close()
 	}

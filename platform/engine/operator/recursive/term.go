@@ -42,6 +42,8 @@ type reader struct {
 	input int
 }
 
+func (r reader) prebuilt() bool { return r.step.prebuilt == r.input }
+
 func (s *stream) Emit(_ int, b *batch.Batch) error {
 	if s.result != nil {
 		return s.result(b)
@@ -103,7 +105,7 @@ func (t *term) run(inputs []*spill.Buffer) error {
 		}
 	}
 	for number, rows := range slices.Backward(inputs) {
-		if err := t.streams[number].replay(rows); err != nil {
+		if err := t.streams[number].replay(rows, number == 0); err != nil {
 			return err
 		}
 	}
@@ -120,15 +122,24 @@ func (t *term) run(inputs []*spill.Buffer) error {
 	return nil
 }
 
-// replay passes the rows of a buffer to the readers that require them, and ends the stream.
-func (s *stream) replay(rows *spill.Buffer) error {
-	for i := 0; i < rows.Blocks() && len(s.readers) > 0; i++ {
+// replay passes the rows of a buffer to the readers that require them, and ends the stream. It frees the rows if once is
+// set, or if all readers keep their own copy.
+func (s *stream) replay(rows *spill.Buffer, once bool) error {
+	if len(s.readers) == 0 && !once {
+		return nil
+	}
+	if once || !slices.ContainsFunc(s.readers, func(r reader) bool { return !r.prebuilt() }) {
+		if err := rows.Drain(s.share); err != nil {
+			return err
+		}
+	}
+	for i := range rows.Blocks() {
 		if err := rows.Visit(i, s.share); err != nil {
 			return err
 		}
 	}
 	err := s.end()
-	s.readers = slices.DeleteFunc(s.readers, func(r reader) bool { return r.step.prebuilt == r.input })
+	s.readers = slices.DeleteFunc(s.readers, reader.prebuilt)
 	return err
 }
 

@@ -33,7 +33,7 @@ func (j *joiner) joinBuffers(buffers [sides]*spill.Buffer, depth int) error {
 		}
 		return j.finish(t)
 	case depth == maxDepth || buffers[build].Blocks() <= 1:
-		return j.joinChunks(build, buffers)
+		return j.joinChunks(build, buffers[build], buffers[1-build].Range(0, buffers[1-build].Blocks()))
 	}
 	return j.joinPartitions(build, buffers, depth)
 }
@@ -64,14 +64,13 @@ func (j *joiner) joinPartitions(build int, buffers [sides]*spill.Buffer, depth i
 }
 
 // joinChunks builds a table from as many blocks as fit in memory at a time, and reads the probe side once per table.
-func (j *joiner) joinChunks(build int, buffers [sides]*spill.Buffer) error {
-	source, probe := buffers[build], buffers[1-build]
-	matched := make([][]bool, probe.Blocks()) // across all tables
+func (j *joiner) joinChunks(build int, source *spill.Buffer, probe spill.Range) error {
+	matched := make([][]bool, probe.Blocks) // across all tables
 	if j.config.emitsAlone(1 - build) {
-		if err := j.ctx.Memory.Reserve(int64(probe.Size().Rows)); err != nil {
+		if err := j.ctx.Memory.Reserve(int64(probe.Rows)); err != nil {
 			return err
 		}
-		defer j.ctx.Memory.Release(int64(probe.Size().Rows))
+		defer j.ctx.Memory.Release(int64(probe.Rows))
 	}
 	for from, last := 0, false; !last; {
 		to, size, err := j.reserveChunk(source, from)
@@ -100,7 +99,7 @@ func (j *joiner) reserveChunk(source *spill.Buffer, from int) (to int, size spil
 			if err := j.ctx.Memory.Reserve(tableBytes(next)); err != nil {
 				return 0, size, err
 			}
-		} else if tableBytes(size)+tableBytes(next) > maxTableBytes || !j.reserve(next) {
+		} else if !j.extendChunk(size, next) {
 			break
 		}
 		size.Rows += next.Rows
@@ -109,7 +108,17 @@ func (j *joiner) reserveChunk(source *spill.Buffer, from int) (to int, size spil
 	return to, size, nil
 }
 
-func (j *joiner) probeChunk(t *table, probe *spill.Buffer, matched [][]bool, last bool) error {
+// extendChunk reserves memory for another block. A small table can use required memory, because each table costs a scan
+// of the probe side, and an aggregation of the join's output can hold all spillable memory.
+func (j *joiner) extendChunk(size, next spill.Size) bool {
+	total := tableBytes(size) + tableBytes(next)
+	if total <= j.leafBytes() {
+		return j.ctx.Memory.Reserve(tableBytes(next)) == nil
+	}
+	return total <= maxTableBytes && j.reserve(next)
+}
+
+func (j *joiner) probeChunk(t *table, probe spill.Range, matched [][]bool, last bool) error {
 	for i := range matched {
 		err := probe.Visit(i, func(b *batch.Batch) error {
 			j.matched = slices.Grow(j.matched[:0], b.Len())[:b.Len()]
