@@ -22,8 +22,10 @@ const (
 	pullBytes    = 4 << 20
 	// pullLifetime makes a request outlast idle periods. An expired request causes a reconnection.
 	pullLifetime = 365 * 24 * time.Hour
-	// consumerLifetime is how long the server keeps the consumer of a failed process.
-	consumerLifetime = 5 * time.Minute
+	// consumerLifetime is how long the server keeps the consumer of a failed process, which counts toward max_consumers.
+	// interestLifetime applies if the consumer's interest retains messages.
+	consumerLifetime = 30 * time.Second
+	interestLifetime = 5 * time.Minute
 	deleteTimeout    = time.Second
 
 	idleHeartbeat = 500 * time.Millisecond
@@ -61,10 +63,11 @@ func (c *client) consume(ctx context.Context, info *jetstream.StreamInfo, cfg je
 	defer cancel()
 	n := &consumer{client: c, stream: info.Config.Name, name: nuid.Next(), keep: info.Config.Retention == jetstream.InterestPolicy}
 	cfg.Name, cfg.AckPolicy, cfg.MemoryStorage = n.name, jetstream.AckNonePolicy, true
-	cfg.InactiveThreshold = min(consumerLifetime, cmp.Or(info.Config.ConsumerLimits.InactiveThreshold, consumerLifetime))
+	lifetime := interestLifetime
 	if !n.keep {
-		cfg.Replicas = 1
+		cfg.Replicas, lifetime = 1, consumerLifetime
 	}
+	cfg.InactiveThreshold = min(lifetime, cmp.Or(info.Config.ConsumerLimits.InactiveThreshold, lifetime))
 	created, err := c.js.CreateOrUpdateConsumer(ctx, n.stream, cfg)
 	if err != nil {
 		return nil, err

@@ -77,6 +77,8 @@ func (f *streamFeed) checkGap(ctx context.Context, d *delivery) error {
 		return err
 	case f.at.Last+1 < state.FirstSeq:
 		return f.lose(min(through, state.FirstSeq-1))
+	case !f.filtered && through > f.at.Existing && !leavesGaps(&f.state.Config):
+		return f.lose(through)
 	case f.filtered && state.NumDeleted > f.at.Deleted, !f.filtered && through > f.at.Existing:
 		f.warnOfDeletions()
 	}
@@ -84,7 +86,12 @@ func (f *streamFeed) checkGap(ctx context.Context, d *delivery) error {
 	return nil
 }
 
-// warnOfDeletions reports gaps inside the stream. They do not fail the job, because per-subject limits leave them by design.
+// leavesGaps reports whether a stream lacks sequence numbers by design.
+func leavesGaps(c *jetstream.StreamConfig) bool {
+	return c.Retention != jetstream.LimitsPolicy || c.MaxMsgsPerSubject > 0 || c.AllowRollup || c.AllowMsgTTL || c.Mirror != nil
+}
+
+// warnOfDeletions reports gaps inside the stream that may be harmless.
 func (f *streamFeed) warnOfDeletions() {
 	f.fetch.Warning = fmt.Sprintf("messages of stream %q after sequence %d may have been deleted or replaced before they were read", f.source.stream, f.at.Last)
 }

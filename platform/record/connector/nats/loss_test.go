@@ -79,7 +79,7 @@ func TestOtherSubjectsAdvanceThePosition(t *testing.T) {
 	}
 }
 
-func TestDeletedMessagesCauseAWarning(t *testing.T) {
+func TestDeletedMessagesAreALossUnlessAFilterMayExcludeThem(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, jetstream.StreamConfig{})
 	for _, filter := range []string{"", filterA} {
@@ -88,7 +88,11 @@ func TestDeletedMessagesCauseAWarning(t *testing.T) {
 		f.put("rows.a", 2)
 		f.must(f.stream.DeleteMsg(t.Context(), f.count-1))
 		r := databasetest.Follow(t, f.source(filter), at)
-		if r.Take(1); !strings.Contains(r.Warning, "deleted") {
+		if filter == "" {
+			if _, err := f.readAll(r); !errors.As(err, new(*connector.DataLost)) {
+				t.Errorf("without a filter: %v", err)
+			}
+		} else if r.Take(1); !strings.Contains(r.Warning, "deleted") {
 			t.Errorf("filter %q: got the warning %q", filter, r.Warning)
 		}
 	}

@@ -142,6 +142,9 @@ func (f *streamFeed) accept(ctx context.Context, d *delivery) error {
 	if err := f.checkAnchor(ctx, d); err != nil || d.sequence <= f.at.Last {
 		return err
 	}
+	if f.end != nil && d.sequence >= *f.end && f.hold == nil && f.state.Config.MaxMsgsPerSubject > 0 {
+		*f.end = d.sequence + min(f.consumer.pending, 1) // later messages may have replaced unread ones
+	}
 	if f.end != nil && d.sequence > *f.end {
 		d.message = message{sequence: *f.end}
 	}
@@ -156,7 +159,7 @@ func (f *streamFeed) accept(ctx context.Context, d *delivery) error {
 		return nil
 	}
 	at.Anchor, at.AnchorTime, at.Origin = d.sequence, d.time, cmp.Or(at.Origin, d.sequence)
-	if n := f.source.splits; n > 1 && splitOf(d.subject, n) != f.split {
+	if n := f.source.splits; n > 1 && splitOf(d.subject, n) != f.split || d.header.Get(markerHeader) != "" { // the server marks expired subjects
 		f.fetch.Advanced = true
 		f.fetch.Bytes += len(d.subject) // bounds a fetch that has no rows
 		return nil

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -73,6 +74,11 @@ func TestSplitsDeliverEachSubjectOnceAndInOrder(t *testing.T) {
 		for range 1 + random.IntN(15) {
 			f.put("rows.1.other", random.IntN(2))
 			subject := fmt.Sprintf("rows.%d.temp", random.IntN(30))
+			if random.IntN(10) == 0 {
+				_, err := f.js.PublishMsg(t.Context(), &nats.Msg{Subject: subject, Header: nats.Header{markerHeader: {"MaxAge"}}})
+				f.must(err)
+				f.count++
+			}
 			f.put(subject, 1)
 			want[subject] = append(want[subject], fmt.Sprintf(`{"n":%d,"s":%q}`, f.count, subject))
 		}
@@ -191,4 +197,29 @@ func FuzzStoredData(f *testing.F) {
 			t.Errorf("got %q", again)
 		}
 	})
+}
+
+func TestBoundedReadIncludesSubjectsThatAreReplacedMeanwhile(t *testing.T) {
+	const subjects = 10_000 // more than the consumer prefetches
+	f, random := newFixture(t, jetstream.StreamConfig{MaxMsgsPerSubject: 1}), rand.New(rand.NewPCG(testseed.Next(t), 0))
+	for i := range subjects {
+		f.put(fmt.Sprint("rows.", i), 1)
+	}
+	s, seen := f.source(`,"bounded":true,"metadata.s":"subject"`), map[string]bool{}
+	r, err := s.Open(t.Context(), s.splitList()[0], nil)
+	f.must(err)
+	defer r.Close()
+	for err == nil {
+		var fetch connector.Fetch
+		fetch, err = r.Next(t.Context())
+		for _, line := range databasetest.Lines(fetch.Batch) {
+			seen[strings.Split(line, `"`)[5]] = true
+		}
+		for i := 0; i < 20 && len(seen) < subjects/2; i++ {
+			f.put(fmt.Sprint("rows.", subjects-1-random.IntN(100)), 1)
+		}
+	}
+	if !errors.Is(err, io.EOF) || len(seen) != subjects {
+		t.Errorf("read %d subjects: %v", len(seen), err)
+	}
 }
