@@ -20,7 +20,7 @@ jobs:
         with:
           fetch-depth: 0
       - uses: ./.github/setup
-      - run: apt-get install -y -qq --no-install-recommends debootstrap e2fsprogs pgbouncer qemu-user
+      - run: apt-get install -y -qq --no-install-recommends debootstrap e2fsprogs ganglia-monitor krb5-admin-server krb5-kdc pgbouncer qemu-user
       - run: go tool task nightly
       - if: always()
         uses: actions/upload-artifact@v4

@@ -81,6 +81,11 @@ func (a *app) readTopic(cmd *cobra.Command, c *clients, req *weirv1.ReadRequest,
 	var line []byte
 	for s.Receive() {
 		for _, r := range s.Msg().GetRecords() {
+			if reason := r.GetHeaders()["Weir-Error"]; reason != nil && r.Value == nil && r.Key == nil { // a gap, which is not a record
+				if a.warn([]string{string(reason)}); o != formatJSON {
+					continue
+				}
+			}
 			line = appendRecord(line[:0], r, o)
 			if _, err := w.Write(line); err != nil {
 				return fmt.Errorf("cannot write records to topic %q: %w", req.GetTopic(), err)

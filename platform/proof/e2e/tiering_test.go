@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bufio"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -60,8 +61,9 @@ func (r *tieredRun) restart(env ...string) {
 		r.process.Kill()
 	}
 	p, err := r.setup.Start(r.Context(), env...)
-	r.must(err)
-	r.process = p
+	if r.process = p; len(env) == 0 || !errors.Is(err, ErrDied) {
+		r.must(err)
+	}
 }
 
 func (r *tieredRun) weir(args ...string) string {
@@ -121,7 +123,11 @@ func TestTieredBackfillIsCorrectThroughKills(t *testing.T) {
 		orders += 100
 		r.restart(failpoint.EnvVar + "=" + place + ":1:kill")
 		_, _ = r.setup.Weir(t.Context(), nil, "topic", "set", "orders", "--local-age", "1ms") // the kill can precede the response
-		<-r.process.Ended()
+		select {
+		case <-r.process.Ended():
+		case <-time.After(patience):
+			t.Fatalf("the server did not reach %s", place)
+		}
 		r.restart()
 	}
 	r.await("SELECT * FROM totals", orders, 1)
@@ -164,17 +170,21 @@ func TestTieredAndPlainTopicsAreRestoredFromABackup(t *testing.T) {
 		restored.await("SELECT COUNT(*), SUM(id) FROM "+topic, 4000, 1)
 	}
 
-	// Without records in the backup, the history survives in the object store.
+	// The history in the object store is newer than either backup.
+	r.publish("tiered", 3000, 3500)
 	for info, err := NewClient(r.setup.URL()).Topic(t.Context(), "tiered"); info.GetArchivedMessages() < info.GetMessages() || err != nil; time.Sleep(50 * time.Millisecond) {
 		r.must(err)
 		info, err = NewClient(r.setup.URL()).Topic(t.Context(), "tiered")
 	}
 	r.process.Kill()
-	recovered := newTieredRun(t, store...)
-	recovered.weir("store", "claim", "--takeover")
-	recovered.weir("backup", "restore", definitions)
-	if n := strings.Count(recovered.weir("topic", "read", "tiered", "--from", "start", "--until-end"), "confirmed"); n != 3000 {
-		t.Errorf("%d records were recovered", n)
+	for _, backup := range []string{whole, definitions} {
+		recovered := newTieredRun(t, store...)
+		recovered.weir("store", "claim", "--takeover")
+		recovered.weir("backup", "restore", backup)
+		if n := strings.Count(recovered.weir("topic", "read", "tiered", "--from", "start", "--until-end"), "\n"); n != 3500 {
+			t.Errorf("%d records were recovered with %s", n, filepath.Base(backup))
+		}
+		recovered.process.Kill()
 	}
 }
 

@@ -144,9 +144,10 @@ func (p *plan) module(m *archive.Module) {
 
 // restoredTopic is a topic of the backup and what this cluster has for it.
 type restoredTopic struct {
-	topic    *catalog.Topic // as it will be; of an empty one the incarnation is not known yet
-	empty    bool
-	restored bool // it gets the records in the backup
+	topic     *catalog.Topic // as it will be; of an empty one the incarnation is not known yet
+	empty     bool
+	restored  bool // it gets the records in the backup
+	truncated bool // it gets the history in the object store, which lacks the end
 }
 
 // topic binds a topic to its stream, if that is there.
@@ -157,14 +158,14 @@ func (p *plan) topic(ctx context.Context, t *archive.Topic) (*restoredTopic, err
 		Streams: t.Streams, Replicas: t.Replicas, Retention: catalog.Retention{MaxAgeMs: t.MaxAgeMs, MaxBytes: t.MaxBytes, MaxMessages: t.MaxMessages}, System: t.System, Origin: p.r.header.Cluster,
 	}}
 	service := p.r.service.options.Topics
-	after := func(ctx context.Context) error { return service.Ensure(ctx, t.Namespace, t.Name, t.Records) }
+	after := func(ctx context.Context) error { return service.Ensure(ctx, t.Namespace, t.Name, out.restored) }
 	at, found, err := service.Stand(ctx, out.topic)
 	if old, ok := p.view.Topic(t.Namespace, t.Name); ok {
 		if old.Origin != p.r.header.Cluster || old.Partitions != t.Partitions || old.Layout != out.topic.Layout || old.Stream != t.Stream || old.Streams != t.Streams || old.Subject != t.Subject {
 			p.clash("topic", key, "its definition differs")
 			return out, nil
 		}
-		out.topic, out.empty, out.restored = old, !found, !found && t.Records && old.Tiering != nil // an earlier try may have ended before its stream
+		out.topic, out.empty, out.restored = old, !found, !found && t.Records && old.Tiering != nil && (t.Tiering == nil || t.Tiering.ID != old.Tiering.ID) // an earlier try may have ended before its stream
 		if err == nil {
 			p.add("topic", t.Namespace, t.Name, doneThere, step{after: after})
 			return out, nil
@@ -202,12 +203,12 @@ func (p *plan) createTopic(ctx context.Context, t *archive.Topic, out *restoredT
 			note += ", which is normal before the first dead letter"
 		}
 		c.Replicas = p.r.service.options.Topics.Replicas() // what this NATS can
-		history, err := p.recoverHistory(ctx, t, c)
+		history, err := p.recoverHistory(ctx, t, out, c)
 		if err != nil {
 			return err
 		}
 		if history != "" {
-			done, note, out.restored, out.empty = doneMade, history, t.Records, !t.Records
+			done, note = doneMade, history
 		}
 	case at.Incarnation != t.Incarnation:
 		note += fmt.Sprintf("; it was recreated after the backup (incarnation %d, previously %d)", at.Incarnation, t.Incarnation)

@@ -164,7 +164,10 @@ func (p *plan) positions(ctx context.Context, d *archive.Pipeline, topics map[st
 			}
 			t = &restoredTopic{topic: here}
 		}
-		if t.restored {
+		if t.truncated { // the positions are valid, so reading from the start would repeat records
+			p.notes = append(p.notes, fmt.Sprintf("pipeline %s will fail with data_lost for the end of topic %s; to continue, set on_data_lost to skip", key, at.Topic))
+		}
+		if t.restored || t.truncated {
 			continue
 		}
 		if t.empty {

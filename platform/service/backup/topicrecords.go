@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/weirstream/weir/platform/base/problem"
@@ -98,28 +97,37 @@ func (p *plan) attachHistory(ctx context.Context, t *restoredTopic, c *catalog.C
 	}
 }
 
-// recoverHistory gives a topic without streams the records in the backup, or else the history that remains in the object
-// store. It returns a description, which is empty if neither exists.
-func (p *plan) recoverHistory(ctx context.Context, t *archive.Topic, c *catalog.CreateTopic) (note string, err error) {
+// recoverHistory gives a topic without streams the records in the backup, or the history that remains in the object store if
+// that is newer. It returns a description, which is empty if neither exists.
+func (p *plan) recoverHistory(ctx context.Context, t *archive.Topic, out *restoredTopic, c *catalog.CreateTopic) (note string, err error) {
 	staged := p.r.records[catalog.Key(t.Namespace, t.Name)]
 	if staged == nil && t.Tiering == nil {
 		return "", nil
 	}
 	c.Tiering = new(*cmp.Or(t.Tiering, &catalog.Tiering{}))
-	if staged != nil {
-		c.Tiering.ID, c.Tiering.Roots, c.Incarnation = staged.id, staged.roots, t.Incarnation
-		return "its records are restored to the object store, so the topic is tiered", nil
-	}
 	c.Tiering.Roots = make([]string, min(max(t.Streams, 1), jetstream.MaxStreams))
-	for i := range c.Tiering.Roots {
+	var newer, older bool // than the backup, in any stream
+	for i := 0; t.Tiering != nil && i < len(c.Tiering.Roots); i++ {
 		if c.Tiering.Roots[i], err = topicarchive.NewStore(p.r.service.options.Archives).Newest(ctx, jetstream.ArchiveDir(t.Tiering.ID, i)); err != nil {
 			return "", fmt.Errorf("cannot list the history of topic %s: %w", t.Name, err)
 		}
+		var saved uint64
+		if staged != nil {
+			_, saved = topicarchive.ParseName(staged.roots[i])
+		}
+		_, stored := topicarchive.ParseName(c.Tiering.Roots[i])
+		newer, older = newer || stored > saved, older || stored < saved
 	}
-	if slices.Max(c.Tiering.Roots) == "" {
+	switch {
+	case newer && !older:
+		c.Incarnation, out.empty, out.truncated = t.Incarnation, false, true
+		return "its history is in the object store, but any newer records were lost with stream " + t.Stream, nil
+	case staged == nil:
 		c.Tiering.ID, c.Tiering.Roots = topics.NewArchiveID(), nil
 		return "", nil
+	case newer:
+		p.notes = append(p.notes, fmt.Sprintf("%s/ in the object store has records of topic %s that are newer than the backup; weir store clean would delete them", t.Tiering.ID, t.Name))
 	}
-	c.Incarnation = t.Incarnation
-	return "its history is in the object store, but the newer records were lost with stream " + t.Stream, nil
+	c.Tiering.ID, c.Tiering.Roots, c.Incarnation, out.empty, out.restored = staged.id, staged.roots, t.Incarnation, false, true
+	return "its records are restored to the object store, so the topic is tiered", nil
 }

@@ -45,7 +45,7 @@ func checkGraph(g, production *jobgraph.Graph) error {
 
 func notReplayable(o *jobgraph.Operator) error {
 	return problem.Hint(problem.Refuse(pipelines.ErrRefused, "source %s uses the connector %s, which cannot reread the production pipeline's records without side effects", o.ID, lineage.ConnectorOf(o).Kind),
-		"a shadow run can read topics, Kafka, files, CDC tables and views; copy this source to a topic with a separate pipeline")
+		"a shadow run can read topics, JetStream streams, Kafka, files, CDC tables and views; copy this source to a topic with a separate pipeline")
 }
 
 // externalCaller returns an operator that calls endpoints or looks up rows, or nil.

@@ -221,7 +221,7 @@ func (s *Service) Get(ctx context.Context, r *weirv1.GetTopicRequest) (*weirv1.G
 func (s *Service) explain(err error) error {
 	switch {
 	case errors.Is(err, jetstream.ErrNoTopic):
-		return problem.Hint(err, "the topic's stream was deleted outside of Weir; delete and recreate the topic, or restart the server to create an empty stream")
+		return problem.Hint(err, "the topic's stream was deleted outside of Weir; restart the server, or the leading controller, to create an empty stream; a tiered topic keeps its history")
 	case errors.Is(err, jetstream.ErrLocalFull):
 		return problem.Hint(err, "run weir doctor to check the object store, or raise the limit with weir topic set NAME --local-bytes SIZE")
 	case errors.Is(err, jetstream.ErrFull):

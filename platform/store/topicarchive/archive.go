@@ -227,17 +227,25 @@ func (a *Archive) objects(ctx context.Context) (names []string, err error) {
 	return names, err
 }
 
-// Export passes every object except the root to put.
+// Export passes every object except the root to put, after verifying its checksums.
 func (a *Archive) Export(ctx context.Context, put PutFunc) error {
-	names, err := a.objects(ctx)
-	for i := 0; err == nil && i < len(names); i++ {
-		var content []byte
-		if content, err = blob.ReadRange(ctx, a.store.blobs, a.Dir+names[i], 0, -1); err != nil {
-			return &ReadError{a.Dir + names[i], err}
+	return a.walk(ctx, a.Nodes, func(n *Node) (bool, error) {
+		children, err := a.children(ctx, n)
+		if err != nil {
+			return false, err
 		}
-		err = put(ctx, names[i], content)
-	}
-	return err
+		content, err := blob.ReadRange(ctx, a.store.blobs, a.Dir+n.Object, 0, -1)
+		damaged := func(part Node) bool {
+			return part.Object == n.Object && (min(part.Offset, part.Length) < 0 || part.Length > int64(len(content))-part.Offset || !intact(content[part.Offset:][:part.Length]))
+		}
+		if err == nil && (damaged(*n) || slices.ContainsFunc(children, damaged)) {
+			err = ErrDamaged
+		}
+		if err != nil {
+			return false, &ReadError{a.Dir + n.Object, err}
+		}
+		return n.Level > segmentLevel, put(ctx, n.Object, content)
+	})
 }
 
 // Garbage returns the full names of the objects that were written for this root or an earlier one, and are not part of it.

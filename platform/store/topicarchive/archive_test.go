@@ -2,6 +2,7 @@ package topicarchive
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"math/rand/v2"
 	"reflect"
@@ -104,6 +105,9 @@ func TestEveryDamagedByteOfASegmentIsReported(t *testing.T) {
 			a.store = NewStore(blobs)
 			if batch := <-a.Read(ctx, 0, 1); !errors.As(batch.Err, new(*ReadError)) {
 				t.Fatalf("byte %d: %v", i, batch)
+			}
+			if a.Export(ctx, func(context.Context, string, []byte) error { return nil }) == nil {
+				t.Fatalf("byte %d: the damage is exported", i)
 			}
 		}
 	}

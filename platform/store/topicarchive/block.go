@@ -47,12 +47,22 @@ func seal(buffer, content []byte) []byte {
 		buffer = make([]byte, size+size/8)
 	}
 	compressed := s2.Encode(buffer[envelopeBytes:cap(buffer)], content)
-	buffer = binary.LittleEndian.AppendUint32(append(buffer[:0], formatVersion), crc32.Checksum(compressed, castagnoli))
-	return buffer[:envelopeBytes+len(compressed)]
+	buffer = append(buffer[:0], formatVersion)[:envelopeBytes+len(compressed)]
+	binary.LittleEndian.PutUint32(buffer[1:], checksum(buffer))
+	return buffer
+}
+
+// checksum covers the version and the compressed content.
+func checksum(stored []byte) uint32 {
+	return crc32.Update(uint32(stored[0]), castagnoli, stored[envelopeBytes:])
+}
+
+func intact(stored []byte) bool {
+	return len(stored) >= envelopeBytes && binary.LittleEndian.Uint32(stored[1:]) == checksum(stored)
 }
 
 func unseal(stored []byte) ([]byte, error) {
-	if len(stored) < envelopeBytes || binary.LittleEndian.Uint32(stored[1:]) != crc32.Checksum(stored[envelopeBytes:], castagnoli) {
+	if !intact(stored) {
 		return nil, fmt.Errorf("%w: checksum mismatch", ErrDamaged)
 	}
 	if stored[0] != formatVersion {

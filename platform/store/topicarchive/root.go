@@ -106,7 +106,7 @@ type Root struct {
 
 	// Lost lists the ranges that disappeared from the stream before they were copied.
 	Lost []Range `json:"lost,omitempty"`
-	// Deleted counts those sequences, and the single messages that a client deleted.
+	// Deleted counts those sequences, and those that were missing from a stream when it was exported.
 	Deleted uint64 `json:"deleted,omitempty"`
 	// Expired is the last sequence of each partition that retention has removed.
 	Expired map[int]uint64 `json:"expired,omitempty"`
@@ -124,6 +124,8 @@ type Compaction struct {
 	Through uint64 `json:"through"`
 	// Horizon is the last sequence of each partition at which a tombstone was removed.
 	Horizon map[int]uint64 `json:"horizon,omitempty"`
+	// Replaced is the same for records that a later one has replaced.
+	Replaced map[int]uint64 `json:"replaced,omitempty"`
 	// OldestTombstone is the time of the oldest one that remains, or 0.
 	OldestTombstone int64 `json:"oldest_tombstone,omitempty"`
 }
@@ -132,6 +134,7 @@ func (r Root) clone() Root {
 	r.Nodes, r.Lost = slices.Clone(r.Nodes), slices.Clone(r.Lost)
 	r.Expired, r.Marks = maps.Collect(maps.All(r.Expired)), maps.Collect(maps.All(r.Marks))
 	r.Compaction.Horizon = maps.Collect(maps.All(r.Compaction.Horizon))
+	r.Compaction.Replaced = maps.Collect(maps.All(r.Compaction.Replaced))
 	return r
 }
 

@@ -94,11 +94,8 @@ func (t Topic) skipRemoved(ctx context.Context, nc *nats.Conn, e *topicarchive.E
 	if last = min(last, s.last); err != nil || last <= e.Last {
 		return err
 	}
-	if s.first > e.Last+1 {
-		e.Lose(min(last, s.first-1))
-	}
-	if last-e.Last <= s.deleted {
-		e.Deleted, e.Last = e.Deleted+last-e.Last, last
+	if last < max(s.first, e.Last+1)+s.deleted { // the stream's state confirms that as many are missing
+		e.Lose(last)
 	}
 	return nil
 }

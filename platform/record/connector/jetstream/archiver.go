@@ -137,7 +137,7 @@ func (a *Archiver) commit(ctx context.Context, v *archiveView, e *topicarchive.E
 func (a *Archiver) apply(ctx context.Context, v *archiveView) (err error) {
 	t, trim := v.shard, max(v.stream.first, 1) <= v.archive.Last
 	if v.announced.name < v.archive.Name {
-		err = t.announce(ctx, a.Conn, v.stream, v.announced, v.archive.Name)
+		err = cmp.Or(t.announce(ctx, a.Conn, v.stream, v.announced, v.archive.Name), failpoint.Hit(failpoint.ArchiveAnnounced))
 	}
 	if err != nil || !trim {
 		return err
@@ -154,7 +154,7 @@ func (a *Archiver) apply(ctx context.Context, v *archiveView) (err error) {
 		}
 	}
 	var answer apiError
-	if err = cmp.Or(a.Sync(ctx), failpoint.Hit(failpoint.ArchiveAnnounced)); err == nil {
+	if err = a.Sync(ctx); err == nil {
 		err = request(ctx, a.Conn, "STREAM.PURGE."+t.Stream, map[string]uint64{"seq": first}, &answer)
 	}
 	if err == nil && answer.Error != nil {

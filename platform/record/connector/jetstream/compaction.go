@@ -156,6 +156,7 @@ func (c *compaction) index(_ context.Context, m *topicarchive.Message) error {
 func (c *compaction) keeps(m *topicarchive.Message, row int, r *record) bool {
 	key, ok := c.digest(m, r)
 	if at, replaced := c.latest[key]; ok && replaced && at != (rowAddress{m.Sequence, row}) {
+		c.to.Compaction.Replaced[m.Partition] = max(c.to.Compaction.Replaced[m.Partition], m.Sequence)
 		return false
 	}
 	if !ok || r.value != nil {

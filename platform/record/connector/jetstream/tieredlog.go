@@ -166,7 +166,7 @@ func (at *logStart) locate(ctx context.Context, partition int, from startAt) (er
 
 var missingReasons = map[topicarchive.Cause]string{
 	topicarchive.Expired:           "the topic's retention removed the records before they were read",
-	topicarchive.Lost:              "the stream was purged or lost before the records were copied to the object store",
+	topicarchive.Lost:              "the records were purged, deleted or lost before they were copied to the object store",
 	topicarchive.TombstonesRemoved: "compaction removed tombstones before they were read; the topic's tombstone retention must exceed the lag of its readers",
 }
 
@@ -186,6 +186,9 @@ func (t Topic) archiveLoss(a *topicarchive.Archive, partition int, from, to, bas
 	return lost
 }
 
+// appends reports whether each record is a row of its own, which compaction must not remove.
+func (c *SourceConfig) appends() bool { return c.NewDecoder != nil && c.NewKeys == nil }
+
 // passArchived checks a range of sequences that the reader passes without a message.
 func (r *reader) passArchived(a *topicarchive.Archive, from, to uint64) error {
 	if a == nil {
@@ -195,6 +198,9 @@ func (r *reader) passArchived(a *topicarchive.Archive, from, to uint64) error {
 		r.last = max(r.last, a.Compaction.Through)
 	}
 	lost := r.cfg.Topic.archiveLoss(a, r.partition, from, to, r.base)
+	if replaced := a.Compaction.Replaced[r.partition]; lost == nil && r.cfg.appends() && from <= min(to, replaced) && replaced > r.base {
+		lost = r.lost(from, replaced, "compaction replaced records before they were read, and the table has no primary key")
+	}
 	if lost == nil {
 		return nil
 	}

@@ -13,8 +13,11 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/formatoptions"
+	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/store/embednats"
 	"github.com/weirstream/weir/platform/store/topicarchive"
 )
@@ -29,6 +32,10 @@ func keyedRecords(from, to int) (records []Record) {
 func TestTieredReadersReportEveryLoss(t *testing.T) {
 	for name, lose := range map[string]func(*tierRig){
 		"purge": func(r *tierRig) { r.purge() },
+		"deleted message": func(r *tierRig) {
+			last, err := LastSequence(r.Context(), r.nc, r.topic, 0)
+			r.must(errors.Join(err, request(r.Context(), r.nc, "STREAM.MSG.DELETE."+r.topic.Stream, messageQuery{Sequence: last}, &apiError{})))
+		},
 		"deleted stream": func(r *tierRig) {
 			r.must(errors.Join(Delete(r.Context(), r.nc, r.topic), Create(r.Context(), r.nc, r.current())))
 		},
@@ -243,4 +250,21 @@ func TestStreamWithDamagedMetadataKeepsItsMessages(t *testing.T) {
 	r.must(Create(t.Context(), r.nc, r.current()))
 	r.publish(keyedRecords(20, 30)...)
 	r.checkNumbers(30)
+}
+
+func TestTableWithoutAKeyDoesNotIgnoreCompaction(t *testing.T) {
+	for _, layout := range []Layout{Frames, Records} {
+		r := newTierRig(t, serve(t), Topic{Partitions: 1, Layout: layout}, Tiering{TombstoneRetention: time.Hour})
+		decoders, err := formatoptions.Decoders("raw", schema.Raw(), format.Options{})
+		reader := &tierReader{tierRig: r, cfg: SourceConfig{NewDecoder: decoders}}
+		r.must(errors.Join(err, reader.finish()))
+		r.publish(append(keyedRecords(0, 5), keyedRecords(2, 4)...)...)
+		r.must(errors.Join(r.move(), r.maintain()))
+		if err := reader.finish(); !errors.As(err, new(*connector.DataLost)) {
+			t.Errorf("a lagging reader: %v", err)
+		}
+		if err := sourceOf(t, r.nc, reader.cfg).CheckHistory(t.Context(), nil, nil); !errors.As(err, new(*connector.HistoryError)) {
+			t.Errorf("a backfill: %v", err)
+		}
+	}
 }
