@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file weir/v1/topic.proto.
  */
 export const file_weir_v1_topic: GenFile = /*@__PURE__*/
-  fileDesc("ChN3ZWlyL3YxL3RvcGljLnByb3RvEgd3ZWlyLnYxIpUCCgVUb3BpYxIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRISCgpwYXJ0aXRpb25zGAMgASgNEh8KBmxheW91dBgEIAEoDjIPLndlaXIudjEuTGF5b3V0Eg4KBnN0cmVhbRgFIAEoCRITCgtpbmNhcm5hdGlvbhgGIAEoBBIrCgdjcmVhdGVkGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBISCgptYXhfYWdlX21zGAggASgEEhEKCW1heF9ieXRlcxgJIAEoBBIOCgZzeXN0ZW0YCiABKAkSDwoHc3RyZWFtcxgLIAEoDRISCgVieXRlcxgMIAEoBEgAiAEBQggKBl9ieXRlcyJLCg1QYXJ0aXRpb25JbmZvEhEKCXBhcnRpdGlvbhgBIAEoDRIQCghtZXNzYWdlcxgCIAEoBBIVCg1sYXN0X3NlcXVlbmNlGAMgASgEInoKClN0cmVhbUluZm8SDAoEbmFtZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSEAoIbWVzc2FnZXMYAyABKAQSDQoFYnl0ZXMYBCABKAQSFgoOZmlyc3Rfc2VxdWVuY2UYBSABKAQSFQoNbGFzdF9zZXF1ZW5jZRgGIAEoBCK0AQoSQ3JlYXRlVG9waWNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJEhIKCnBhcnRpdGlvbnMYAyABKA0SHwoGbGF5b3V0GAQgASgOMg8ud2Vpci52MS5MYXlvdXQSEgoKbWF4X2FnZV9tcxgFIAEoBBIRCgltYXhfYnl0ZXMYBiABKAQSEAoIcmVwbGljYXMYByABKA0SDwoHc3RyZWFtcxgIIAEoDSJGChNDcmVhdGVUb3BpY1Jlc3BvbnNlEh0KBXRvcGljGAEgASgLMg4ud2Vpci52MS5Ub3BpYxIQCgh3YXJuaW5ncxgCIAMoCSKDAQoSVXBkYXRlVG9waWNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJEhcKCm1heF9hZ2VfbXMYAyABKARIAIgBARIWCgltYXhfYnl0ZXMYBCABKARIAYgBAUINCgtfbWF4X2FnZV9tc0IMCgpfbWF4X2J5dGVzIjQKE1VwZGF0ZVRvcGljUmVzcG9uc2USHQoFdG9waWMYASABKAsyDi53ZWlyLnYxLlRvcGljIjIKD0dldFRvcGljUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCSLWAgoQR2V0VG9waWNSZXNwb25zZRIdCgV0b3BpYxgBIAEoCzIOLndlaXIudjEuVG9waWMSEAoIbWVzc2FnZXMYAiABKAQSDQoFYnl0ZXMYAyABKAQSFgoOZmlyc3Rfc2VxdWVuY2UYBCABKAQSFQoNbGFzdF9zZXF1ZW5jZRgFIAEoBBIqCgpwYXJ0aXRpb25zGAYgAygLMhYud2Vpci52MS5QYXJ0aXRpb25JbmZvEg8KB3JlYWRfYnkYByADKAkSEgoKd3JpdHRlbl9ieRgIIAMoCRIXCg9wdWJsaXNoX2V4YW1wbGUYCSABKAkSEAoIcmVwbGljYXMYCiABKA0SGAoQY29uc3VtZV9leGFtcGxlcxgLIAMoCRIkCgdzdHJlYW1zGAwgAygLMhMud2Vpci52MS5TdHJlYW1JbmZvEhcKD3N1YmplY3RfbWFwcGluZxgNIAEoCSI1ChFMaXN0VG9waWNzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDQoFc2l6ZXMYAiABKAgiNAoSTGlzdFRvcGljc1Jlc3BvbnNlEh4KBnRvcGljcxgBIAMoCzIOLndlaXIudjEuVG9waWMiNQoSRGVsZXRlVG9waWNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJIicKE0RlbGV0ZVRvcGljUmVzcG9uc2USEAoId2FybmluZ3MYASADKAkiiQIKBlJlY29yZBIQCgNrZXkYASABKAxIAIgBARISCgV2YWx1ZRgCIAEoDEgBiAEBEigKBHRpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi0KB2hlYWRlcnMYBCADKAsyHC53ZWlyLnYxLlJlY29yZC5IZWFkZXJzRW50cnkSEQoJcGFydGl0aW9uGAUgASgNEhAKCHNlcXVlbmNlGAYgASgEEgsKA3JvdxgHIAEoDRIMCgRqc29uGAggASgJGi4KDEhlYWRlcnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAw6AjgBQgYKBF9rZXlCCAoGX3ZhbHVlIlQKDlB1Ymxpc2hSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRINCgV0b3BpYxgCIAEoCRIgCgdyZWNvcmRzGAMgAygLMg8ud2Vpci52MS5SZWNvcmQiNAoPUHVibGlzaFJlc3BvbnNlEg8KB3JlY29yZHMYASABKAQSEAoIcG9zaXRpb24YAiABKAkiKAoFRnJhbWUSEQoJcGFydGl0aW9uGAEgASgNEgwKBGRhdGEYAiABKAwiWAoUUHVibGlzaEZyYW1lc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg0KBXRvcGljGAIgASgJEh4KBmZyYW1lcxgDIAMoCzIOLndlaXIudjEuRnJhbWUiOgoVUHVibGlzaEZyYW1lc1Jlc3BvbnNlEg8KB3JlY29yZHMYASABKAQSEAoIcG9zaXRpb24YAiABKAkioQEKC1JlYWRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRINCgV0b3BpYxgCIAEoCRIPCgVzdGFydBgDIAEoCEgAEg0KA2VuZBgEIAEoCEgAEhIKCHNlcXVlbmNlGAUgASgESAASEQoJdW50aWxfZW5kGAYgASgIEg0KBWxpbWl0GAcgASgEEhIKCnBhcnRpdGlvbnMYCCADKA1CBgoEZnJvbSIwCgxSZWFkUmVzcG9uc2USIAoHcmVjb3JkcxgBIAMoCzIPLndlaXIudjEuUmVjb3JkItUBCg1TZWFyY2hSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRINCgV0b3BpYxgCIAEoCRIOCgZiZWZvcmUYAyABKAQSEgoKYmVmb3JlX3JvdxgEIAEoDRIvCgtiZWZvcmVfdGltZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEgoKcGFydGl0aW9ucxgGIAMoDRIQCgNrZXkYByABKAxIAIgBARIQCghjb250YWlucxgIIAEoCRINCgVsaW1pdBgJIAEoDUIGCgRfa2V5ItgBCg5TZWFyY2hSZXNwb25zZRIgCgdyZWNvcmRzGAEgAygLMg8ud2Vpci52MS5SZWNvcmQSDgoGYmVmb3JlGAIgASgEEhIKCmJlZm9yZV9yb3cYAyABKA0SDgoGbG9va2VkGAQgASgEEisKB2JhY2tfdG8YBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3NjYW5uZWQYBiABKAQSMgoOb2xkZXN0X3NjYW5uZWQYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wKkcKBkxheW91dBIWChJMQVlPVVRfVU5TUEVDSUZJRUQQABIRCg1MQVlPVVRfRlJBTUVTEAESEgoOTEFZT1VUX1JFQ09SRFMQAjKDBQoMVG9waWNTZXJ2aWNlEkgKC0NyZWF0ZVRvcGljEhsud2Vpci52MS5DcmVhdGVUb3BpY1JlcXVlc3QaHC53ZWlyLnYxLkNyZWF0ZVRvcGljUmVzcG9uc2USRAoIR2V0VG9waWMSGC53ZWlyLnYxLkdldFRvcGljUmVxdWVzdBoZLndlaXIudjEuR2V0VG9waWNSZXNwb25zZSIDkAIBEkoKCkxpc3RUb3BpY3MSGi53ZWlyLnYxLkxpc3RUb3BpY3NSZXF1ZXN0Ghsud2Vpci52MS5MaXN0VG9waWNzUmVzcG9uc2UiA5ACARJICgtVcGRhdGVUb3BpYxIbLndlaXIudjEuVXBkYXRlVG9waWNSZXF1ZXN0Ghwud2Vpci52MS5VcGRhdGVUb3BpY1Jlc3BvbnNlEkgKC0RlbGV0ZVRvcGljEhsud2Vpci52MS5EZWxldGVUb3BpY1JlcXVlc3QaHC53ZWlyLnYxLkRlbGV0ZVRvcGljUmVzcG9uc2USPAoHUHVibGlzaBIXLndlaXIudjEuUHVibGlzaFJlcXVlc3QaGC53ZWlyLnYxLlB1Ymxpc2hSZXNwb25zZRJOCg1QdWJsaXNoRnJhbWVzEh0ud2Vpci52MS5QdWJsaXNoRnJhbWVzUmVxdWVzdBoeLndlaXIudjEuUHVibGlzaEZyYW1lc1Jlc3BvbnNlEjUKBFJlYWQSFC53ZWlyLnYxLlJlYWRSZXF1ZXN0GhUud2Vpci52MS5SZWFkUmVzcG9uc2UwARI+CgZTZWFyY2gSFi53ZWlyLnYxLlNlYXJjaFJlcXVlc3QaFy53ZWlyLnYxLlNlYXJjaFJlc3BvbnNlIgOQAgFCOFo2Z2l0aHViLmNvbS93ZWlyc3RyZWFtL3dlaXIvcGxhdGZvcm0vYXBpL3dlaXIvdjE7d2VpcnYxYgZwcm90bzM", [file_google_protobuf_timestamp]);
+  fileDesc("ChN3ZWlyL3YxL3RvcGljLnByb3RvEgd3ZWlyLnYxIrgCCgVUb3BpYxIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRISCgpwYXJ0aXRpb25zGAMgASgNEh8KBmxheW91dBgEIAEoDjIPLndlaXIudjEuTGF5b3V0Eg4KBnN0cmVhbRgFIAEoCRITCgtpbmNhcm5hdGlvbhgGIAEoBBIrCgdjcmVhdGVkGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBISCgptYXhfYWdlX21zGAggASgEEhEKCW1heF9ieXRlcxgJIAEoBBIOCgZzeXN0ZW0YCiABKAkSDwoHc3RyZWFtcxgLIAEoDRISCgVieXRlcxgMIAEoBEgAiAEBEiEKB3RpZXJpbmcYDSABKAsyEC53ZWlyLnYxLlRpZXJpbmdCCAoGX2J5dGVzItEBCgdUaWVyaW5nEhgKC2xvY2FsX2J5dGVzGAEgASgESACIAQESGQoMbG9jYWxfYWdlX21zGAIgASgESAGIAQESFAoHY29tcGFjdBgDIAEoCEgCiAEBEiMKFnRvbWJzdG9uZV9yZXRlbnRpb25fbXMYBCABKARIA4gBARIOCgZwcmVmaXgYBSABKAlCDgoMX2xvY2FsX2J5dGVzQg8KDV9sb2NhbF9hZ2VfbXNCCgoIX2NvbXBhY3RCGQoXX3RvbWJzdG9uZV9yZXRlbnRpb25fbXMiSwoNUGFydGl0aW9uSW5mbxIRCglwYXJ0aXRpb24YASABKA0SEAoIbWVzc2FnZXMYAiABKAQSFQoNbGFzdF9zZXF1ZW5jZRgDIAEoBCJ6CgpTdHJlYW1JbmZvEgwKBG5hbWUYASABKAkSDgoGbGVhZGVyGAIgASgJEhAKCG1lc3NhZ2VzGAMgASgEEg0KBWJ5dGVzGAQgASgEEhYKDmZpcnN0X3NlcXVlbmNlGAUgASgEEhUKDWxhc3Rfc2VxdWVuY2UYBiABKAQi1wEKEkNyZWF0ZVRvcGljUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRISCgpwYXJ0aXRpb25zGAMgASgNEh8KBmxheW91dBgEIAEoDjIPLndlaXIudjEuTGF5b3V0EhIKCm1heF9hZ2VfbXMYBSABKAQSEQoJbWF4X2J5dGVzGAYgASgEEhAKCHJlcGxpY2FzGAcgASgNEg8KB3N0cmVhbXMYCCABKA0SIQoHdGllcmluZxgJIAEoCzIQLndlaXIudjEuVGllcmluZyJGChNDcmVhdGVUb3BpY1Jlc3BvbnNlEh0KBXRvcGljGAEgASgLMg4ud2Vpci52MS5Ub3BpYxIQCgh3YXJuaW5ncxgCIAMoCSKmAQoSVXBkYXRlVG9waWNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJEhcKCm1heF9hZ2VfbXMYAyABKARIAIgBARIWCgltYXhfYnl0ZXMYBCABKARIAYgBARIhCgd0aWVyaW5nGAUgASgLMhAud2Vpci52MS5UaWVyaW5nQg0KC19tYXhfYWdlX21zQgwKCl9tYXhfYnl0ZXMiRgoTVXBkYXRlVG9waWNSZXNwb25zZRIdCgV0b3BpYxgBIAEoCzIOLndlaXIudjEuVG9waWMSEAoId2FybmluZ3MYAiADKAkiMgoPR2V0VG9waWNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJIokDChBHZXRUb3BpY1Jlc3BvbnNlEh0KBXRvcGljGAEgASgLMg4ud2Vpci52MS5Ub3BpYxIQCghtZXNzYWdlcxgCIAEoBBINCgVieXRlcxgDIAEoBBIWCg5maXJzdF9zZXF1ZW5jZRgEIAEoBBIVCg1sYXN0X3NlcXVlbmNlGAUgASgEEioKCnBhcnRpdGlvbnMYBiADKAsyFi53ZWlyLnYxLlBhcnRpdGlvbkluZm8SDwoHcmVhZF9ieRgHIAMoCRISCgp3cml0dGVuX2J5GAggAygJEhcKD3B1Ymxpc2hfZXhhbXBsZRgJIAEoCRIQCghyZXBsaWNhcxgKIAEoDRIYChBjb25zdW1lX2V4YW1wbGVzGAsgAygJEiQKB3N0cmVhbXMYDCADKAsyEy53ZWlyLnYxLlN0cmVhbUluZm8SFwoPc3ViamVjdF9tYXBwaW5nGA0gASgJEhkKEWFyY2hpdmVkX21lc3NhZ2VzGA4gASgEEhYKDmFyY2hpdmVkX2J5dGVzGA8gASgEIjUKEUxpc3RUb3BpY3NSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRINCgVzaXplcxgCIAEoCCI0ChJMaXN0VG9waWNzUmVzcG9uc2USHgoGdG9waWNzGAEgAygLMg4ud2Vpci52MS5Ub3BpYyI1ChJEZWxldGVUb3BpY1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBG5hbWUYAiABKAkiJwoTRGVsZXRlVG9waWNSZXNwb25zZRIQCgh3YXJuaW5ncxgBIAMoCSKJAgoGUmVjb3JkEhAKA2tleRgBIAEoDEgAiAEBEhIKBXZhbHVlGAIgASgMSAGIAQESKAoEdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLQoHaGVhZGVycxgEIAMoCzIcLndlaXIudjEuUmVjb3JkLkhlYWRlcnNFbnRyeRIRCglwYXJ0aXRpb24YBSABKA0SEAoIc2VxdWVuY2UYBiABKAQSCwoDcm93GAcgASgNEgwKBGpzb24YCCABKAkaLgoMSGVhZGVyc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoDDoCOAFCBgoEX2tleUIICgZfdmFsdWUiVAoOUHVibGlzaFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg0KBXRvcGljGAIgASgJEiAKB3JlY29yZHMYAyADKAsyDy53ZWlyLnYxLlJlY29yZCI0Cg9QdWJsaXNoUmVzcG9uc2USDwoHcmVjb3JkcxgBIAEoBBIQCghwb3NpdGlvbhgCIAEoCSIoCgVGcmFtZRIRCglwYXJ0aXRpb24YASABKA0SDAoEZGF0YRgCIAEoDCJYChRQdWJsaXNoRnJhbWVzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDQoFdG9waWMYAiABKAkSHgoGZnJhbWVzGAMgAygLMg4ud2Vpci52MS5GcmFtZSI6ChVQdWJsaXNoRnJhbWVzUmVzcG9uc2USDwoHcmVjb3JkcxgBIAEoBBIQCghwb3NpdGlvbhgCIAEoCSKhAQoLUmVhZFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg0KBXRvcGljGAIgASgJEg8KBXN0YXJ0GAMgASgISAASDQoDZW5kGAQgASgISAASEgoIc2VxdWVuY2UYBSABKARIABIRCgl1bnRpbF9lbmQYBiABKAgSDQoFbGltaXQYByABKAQSEgoKcGFydGl0aW9ucxgIIAMoDUIGCgRmcm9tIjAKDFJlYWRSZXNwb25zZRIgCgdyZWNvcmRzGAEgAygLMg8ud2Vpci52MS5SZWNvcmQi1QEKDVNlYXJjaFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg0KBXRvcGljGAIgASgJEg4KBmJlZm9yZRgDIAEoBBISCgpiZWZvcmVfcm93GAQgASgNEi8KC2JlZm9yZV90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBISCgpwYXJ0aXRpb25zGAYgAygNEhAKA2tleRgHIAEoDEgAiAEBEhAKCGNvbnRhaW5zGAggASgJEg0KBWxpbWl0GAkgASgNQgYKBF9rZXki2AEKDlNlYXJjaFJlc3BvbnNlEiAKB3JlY29yZHMYASADKAsyDy53ZWlyLnYxLlJlY29yZBIOCgZiZWZvcmUYAiABKAQSEgoKYmVmb3JlX3JvdxgDIAEoDRIOCgZsb29rZWQYBCABKAQSKwoHYmFja190bxgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHc2Nhbm5lZBgGIAEoBBIyCg5vbGRlc3Rfc2Nhbm5lZBgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAqRwoGTGF5b3V0EhYKEkxBWU9VVF9VTlNQRUNJRklFRBAAEhEKDUxBWU9VVF9GUkFNRVMQARISCg5MQVlPVVRfUkVDT1JEUxACMoMFCgxUb3BpY1NlcnZpY2USSAoLQ3JlYXRlVG9waWMSGy53ZWlyLnYxLkNyZWF0ZVRvcGljUmVxdWVzdBocLndlaXIudjEuQ3JlYXRlVG9waWNSZXNwb25zZRJECghHZXRUb3BpYxIYLndlaXIudjEuR2V0VG9waWNSZXF1ZXN0Ghkud2Vpci52MS5HZXRUb3BpY1Jlc3BvbnNlIgOQAgESSgoKTGlzdFRvcGljcxIaLndlaXIudjEuTGlzdFRvcGljc1JlcXVlc3QaGy53ZWlyLnYxLkxpc3RUb3BpY3NSZXNwb25zZSIDkAIBEkgKC1VwZGF0ZVRvcGljEhsud2Vpci52MS5VcGRhdGVUb3BpY1JlcXVlc3QaHC53ZWlyLnYxLlVwZGF0ZVRvcGljUmVzcG9uc2USSAoLRGVsZXRlVG9waWMSGy53ZWlyLnYxLkRlbGV0ZVRvcGljUmVxdWVzdBocLndlaXIudjEuRGVsZXRlVG9waWNSZXNwb25zZRI8CgdQdWJsaXNoEhcud2Vpci52MS5QdWJsaXNoUmVxdWVzdBoYLndlaXIudjEuUHVibGlzaFJlc3BvbnNlEk4KDVB1Ymxpc2hGcmFtZXMSHS53ZWlyLnYxLlB1Ymxpc2hGcmFtZXNSZXF1ZXN0Gh4ud2Vpci52MS5QdWJsaXNoRnJhbWVzUmVzcG9uc2USNQoEUmVhZBIULndlaXIudjEuUmVhZFJlcXVlc3QaFS53ZWlyLnYxLlJlYWRSZXNwb25zZTABEj4KBlNlYXJjaBIWLndlaXIudjEuU2VhcmNoUmVxdWVzdBoXLndlaXIudjEuU2VhcmNoUmVzcG9uc2UiA5ACAUI4WjZnaXRodWIuY29tL3dlaXJzdHJlYW0vd2Vpci9wbGF0Zm9ybS9hcGkvd2Vpci92MTt3ZWlydjFiBnByb3RvMw", [file_google_protobuf_timestamp]);
 
 /**
  * @generated from message weir.v1.Topic
@@ -89,6 +89,13 @@ export type Topic = Message<"weir.v1.Topic"> & {
    * @generated from field: optional uint64 bytes = 12;
    */
   bytes?: bigint | undefined;
+
+  /**
+   * Set if the topic keeps its history in the object store.
+   *
+   * @generated from field: weir.v1.Tiering tiering = 13;
+   */
+  tiering?: Tiering | undefined;
 };
 
 /**
@@ -97,6 +104,55 @@ export type Topic = Message<"weir.v1.Topic"> & {
  */
 export const TopicSchema: GenMessage<Topic> = /*@__PURE__*/
   messageDesc(file_weir_v1_topic, 0);
+
+/**
+ * Tiering moves the older records of a topic to the object store. In a request, an absent field keeps its value or default.
+ *
+ * @generated from message weir.v1.Tiering
+ */
+export type Tiering = Message<"weir.v1.Tiering"> & {
+  /**
+   * The size in NATS at which the topic rejects records; 0: no limit. Defaults to 256 MiB.
+   *
+   * @generated from field: optional uint64 local_bytes = 1;
+   */
+  localBytes?: bigint | undefined;
+
+  /**
+   * The age at which records are moved even if there is room; 0: none.
+   *
+   * @generated from field: optional uint64 local_age_ms = 2;
+   */
+  localAgeMs?: bigint | undefined;
+
+  /**
+   * Keep only the last record of each key in the object store.
+   *
+   * @generated from field: optional bool compact = 3;
+   */
+  compact?: boolean | undefined;
+
+  /**
+   * How long compaction keeps deletions. Defaults to 7 days.
+   *
+   * @generated from field: optional uint64 tombstone_retention_ms = 4;
+   */
+  tombstoneRetentionMs?: bigint | undefined;
+
+  /**
+   * Output only: the topic's directory in the object store.
+   *
+   * @generated from field: string prefix = 5;
+   */
+  prefix: string;
+};
+
+/**
+ * Describes the message weir.v1.Tiering.
+ * Use `create(TieringSchema)` to create a new message.
+ */
+export const TieringSchema: GenMessage<Tiering> = /*@__PURE__*/
+  messageDesc(file_weir_v1_topic, 1);
 
 /**
  * @generated from message weir.v1.PartitionInfo
@@ -123,7 +179,7 @@ export type PartitionInfo = Message<"weir.v1.PartitionInfo"> & {
  * Use `create(PartitionInfoSchema)` to create a new message.
  */
 export const PartitionInfoSchema: GenMessage<PartitionInfo> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 1);
+  messageDesc(file_weir_v1_topic, 2);
 
 /**
  * @generated from message weir.v1.StreamInfo
@@ -167,7 +223,7 @@ export type StreamInfo = Message<"weir.v1.StreamInfo"> & {
  * Use `create(StreamInfoSchema)` to create a new message.
  */
 export const StreamInfoSchema: GenMessage<StreamInfo> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 2);
+  messageDesc(file_weir_v1_topic, 3);
 
 /**
  * @generated from message weir.v1.CreateTopicRequest
@@ -219,6 +275,11 @@ export type CreateTopicRequest = Message<"weir.v1.CreateTopicRequest"> & {
    * @generated from field: uint32 streams = 8;
    */
   streams: number;
+
+  /**
+   * @generated from field: weir.v1.Tiering tiering = 9;
+   */
+  tiering?: Tiering | undefined;
 };
 
 /**
@@ -226,7 +287,7 @@ export type CreateTopicRequest = Message<"weir.v1.CreateTopicRequest"> & {
  * Use `create(CreateTopicRequestSchema)` to create a new message.
  */
 export const CreateTopicRequestSchema: GenMessage<CreateTopicRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 3);
+  messageDesc(file_weir_v1_topic, 4);
 
 /**
  * @generated from message weir.v1.CreateTopicResponse
@@ -250,7 +311,7 @@ export type CreateTopicResponse = Message<"weir.v1.CreateTopicResponse"> & {
  * Use `create(CreateTopicResponseSchema)` to create a new message.
  */
 export const CreateTopicResponseSchema: GenMessage<CreateTopicResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 4);
+  messageDesc(file_weir_v1_topic, 5);
 
 /**
  * @generated from message weir.v1.UpdateTopicRequest
@@ -279,6 +340,13 @@ export type UpdateTopicRequest = Message<"weir.v1.UpdateTopicRequest"> & {
    * @generated from field: optional uint64 max_bytes = 4;
    */
   maxBytes?: bigint | undefined;
+
+  /**
+   * Enables tiering, which cannot be undone, or changes its settings.
+   *
+   * @generated from field: weir.v1.Tiering tiering = 5;
+   */
+  tiering?: Tiering | undefined;
 };
 
 /**
@@ -286,7 +354,7 @@ export type UpdateTopicRequest = Message<"weir.v1.UpdateTopicRequest"> & {
  * Use `create(UpdateTopicRequestSchema)` to create a new message.
  */
 export const UpdateTopicRequestSchema: GenMessage<UpdateTopicRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 5);
+  messageDesc(file_weir_v1_topic, 6);
 
 /**
  * @generated from message weir.v1.UpdateTopicResponse
@@ -296,6 +364,11 @@ export type UpdateTopicResponse = Message<"weir.v1.UpdateTopicResponse"> & {
    * @generated from field: weir.v1.Topic topic = 1;
    */
   topic?: Topic | undefined;
+
+  /**
+   * @generated from field: repeated string warnings = 2;
+   */
+  warnings: string[];
 };
 
 /**
@@ -303,7 +376,7 @@ export type UpdateTopicResponse = Message<"weir.v1.UpdateTopicResponse"> & {
  * Use `create(UpdateTopicResponseSchema)` to create a new message.
  */
 export const UpdateTopicResponseSchema: GenMessage<UpdateTopicResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 6);
+  messageDesc(file_weir_v1_topic, 7);
 
 /**
  * @generated from message weir.v1.GetTopicRequest
@@ -325,7 +398,7 @@ export type GetTopicRequest = Message<"weir.v1.GetTopicRequest"> & {
  * Use `create(GetTopicRequestSchema)` to create a new message.
  */
 export const GetTopicRequestSchema: GenMessage<GetTopicRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 7);
+  messageDesc(file_weir_v1_topic, 8);
 
 /**
  * @generated from message weir.v1.GetTopicResponse
@@ -407,6 +480,20 @@ export type GetTopicResponse = Message<"weir.v1.GetTopicResponse"> & {
    * @generated from field: string subject_mapping = 13;
    */
   subjectMapping: string;
+
+  /**
+   * The part of messages that is in the object store.
+   *
+   * @generated from field: uint64 archived_messages = 14;
+   */
+  archivedMessages: bigint;
+
+  /**
+   * Their compressed size, which is not part of bytes.
+   *
+   * @generated from field: uint64 archived_bytes = 15;
+   */
+  archivedBytes: bigint;
 };
 
 /**
@@ -414,7 +501,7 @@ export type GetTopicResponse = Message<"weir.v1.GetTopicResponse"> & {
  * Use `create(GetTopicResponseSchema)` to create a new message.
  */
 export const GetTopicResponseSchema: GenMessage<GetTopicResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 8);
+  messageDesc(file_weir_v1_topic, 9);
 
 /**
  * @generated from message weir.v1.ListTopicsRequest
@@ -438,7 +525,7 @@ export type ListTopicsRequest = Message<"weir.v1.ListTopicsRequest"> & {
  * Use `create(ListTopicsRequestSchema)` to create a new message.
  */
 export const ListTopicsRequestSchema: GenMessage<ListTopicsRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 9);
+  messageDesc(file_weir_v1_topic, 10);
 
 /**
  * @generated from message weir.v1.ListTopicsResponse
@@ -455,7 +542,7 @@ export type ListTopicsResponse = Message<"weir.v1.ListTopicsResponse"> & {
  * Use `create(ListTopicsResponseSchema)` to create a new message.
  */
 export const ListTopicsResponseSchema: GenMessage<ListTopicsResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 10);
+  messageDesc(file_weir_v1_topic, 11);
 
 /**
  * @generated from message weir.v1.DeleteTopicRequest
@@ -477,7 +564,7 @@ export type DeleteTopicRequest = Message<"weir.v1.DeleteTopicRequest"> & {
  * Use `create(DeleteTopicRequestSchema)` to create a new message.
  */
 export const DeleteTopicRequestSchema: GenMessage<DeleteTopicRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 11);
+  messageDesc(file_weir_v1_topic, 12);
 
 /**
  * @generated from message weir.v1.DeleteTopicResponse
@@ -496,7 +583,7 @@ export type DeleteTopicResponse = Message<"weir.v1.DeleteTopicResponse"> & {
  * Use `create(DeleteTopicResponseSchema)` to create a new message.
  */
 export const DeleteTopicResponseSchema: GenMessage<DeleteTopicResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 12);
+  messageDesc(file_weir_v1_topic, 13);
 
 /**
  * @generated from message weir.v1.Record
@@ -554,7 +641,7 @@ export type Record = Message<"weir.v1.Record"> & {
  * Use `create(RecordSchema)` to create a new message.
  */
 export const RecordSchema: GenMessage<Record> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 13);
+  messageDesc(file_weir_v1_topic, 14);
 
 /**
  * @generated from message weir.v1.PublishRequest
@@ -583,7 +670,7 @@ export type PublishRequest = Message<"weir.v1.PublishRequest"> & {
  * Use `create(PublishRequestSchema)` to create a new message.
  */
 export const PublishRequestSchema: GenMessage<PublishRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 14);
+  messageDesc(file_weir_v1_topic, 15);
 
 /**
  * @generated from message weir.v1.PublishResponse
@@ -607,7 +694,7 @@ export type PublishResponse = Message<"weir.v1.PublishResponse"> & {
  * Use `create(PublishResponseSchema)` to create a new message.
  */
 export const PublishResponseSchema: GenMessage<PublishResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 15);
+  messageDesc(file_weir_v1_topic, 16);
 
 /**
  * @generated from message weir.v1.Frame
@@ -631,7 +718,7 @@ export type Frame = Message<"weir.v1.Frame"> & {
  * Use `create(FrameSchema)` to create a new message.
  */
 export const FrameSchema: GenMessage<Frame> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 16);
+  messageDesc(file_weir_v1_topic, 17);
 
 /**
  * @generated from message weir.v1.PublishFramesRequest
@@ -658,7 +745,7 @@ export type PublishFramesRequest = Message<"weir.v1.PublishFramesRequest"> & {
  * Use `create(PublishFramesRequestSchema)` to create a new message.
  */
 export const PublishFramesRequestSchema: GenMessage<PublishFramesRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 17);
+  messageDesc(file_weir_v1_topic, 18);
 
 /**
  * @generated from message weir.v1.PublishFramesResponse
@@ -682,7 +769,7 @@ export type PublishFramesResponse = Message<"weir.v1.PublishFramesResponse"> & {
  * Use `create(PublishFramesResponseSchema)` to create a new message.
  */
 export const PublishFramesResponseSchema: GenMessage<PublishFramesResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 18);
+  messageDesc(file_weir_v1_topic, 19);
 
 /**
  * @generated from message weir.v1.ReadRequest
@@ -750,7 +837,7 @@ export type ReadRequest = Message<"weir.v1.ReadRequest"> & {
  * Use `create(ReadRequestSchema)` to create a new message.
  */
 export const ReadRequestSchema: GenMessage<ReadRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 19);
+  messageDesc(file_weir_v1_topic, 20);
 
 /**
  * @generated from message weir.v1.ReadResponse
@@ -767,7 +854,7 @@ export type ReadResponse = Message<"weir.v1.ReadResponse"> & {
  * Use `create(ReadResponseSchema)` to create a new message.
  */
 export const ReadResponseSchema: GenMessage<ReadResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 20);
+  messageDesc(file_weir_v1_topic, 21);
 
 /**
  * @generated from message weir.v1.SearchRequest
@@ -838,7 +925,7 @@ export type SearchRequest = Message<"weir.v1.SearchRequest"> & {
  * Use `create(SearchRequestSchema)` to create a new message.
  */
 export const SearchRequestSchema: GenMessage<SearchRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 21);
+  messageDesc(file_weir_v1_topic, 22);
 
 /**
  * @generated from message weir.v1.SearchResponse
@@ -897,7 +984,7 @@ export type SearchResponse = Message<"weir.v1.SearchResponse"> & {
  * Use `create(SearchResponseSchema)` to create a new message.
  */
 export const SearchResponseSchema: GenMessage<SearchResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 22);
+  messageDesc(file_weir_v1_topic, 23);
 
 /**
  * @generated from enum weir.v1.Layout
