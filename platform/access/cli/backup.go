@@ -158,7 +158,8 @@ func (a *app) backupRestore() *cobra.Command {
 file is verified first; if any check fails, nothing is changed. To restore a single
 namespace, pass --namespace on the command line; WEIR_NAMESPACE is ignored.
 
-Each topic is attached to its NATS stream. A missing stream is created empty.
+Each topic is attached to its NATS stream. A missing stream is created, with the
+records in the backup or the history in the object store if either exists.
 Pipelines are restored in the stopped state. The output lists the pipelines that were
 running and the source positions that are no longer valid.
 

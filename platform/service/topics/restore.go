@@ -19,7 +19,7 @@ func (s *Service) Stand(ctx context.Context, t *catalog.Topic) (jetstream.Standi
 	return at, err == nil, err
 }
 
-// Ensure makes the stream of a topic that has none, and checks the one that it has. complete means that the
+// Ensure creates a topic's missing streams, and checks the existing ones. complete means that the
 // archive of a tiered topic contains all of its records.
 func (s *Service) Ensure(ctx context.Context, namespace, name string, complete bool) error {
 	t, err := s.find("create the stream of", namespace, name)

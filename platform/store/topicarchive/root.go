@@ -106,7 +106,7 @@ type Root struct {
 
 	// Lost lists the ranges that disappeared from the stream before they were copied.
 	Lost []Range `json:"lost,omitempty"`
-	// Deleted counts those sequences, and those that were missing from a stream when it was exported.
+	// Deleted counts the lost sequences, and the gaps in an exported stream.
 	Deleted uint64 `json:"deleted,omitempty"`
 	// Expired is the last sequence of each partition that retention has removed.
 	Expired map[int]uint64 `json:"expired,omitempty"`
@@ -126,7 +126,7 @@ type Compaction struct {
 	Horizon map[int]uint64 `json:"horizon,omitempty"`
 	// Replaced is the same for records that a later one has replaced.
 	Replaced map[int]uint64 `json:"replaced,omitempty"`
-	// OldestTombstone is the time of the oldest one that remains, or 0.
+	// OldestTombstone is the time of the oldest remaining tombstone, or 0.
 	OldestTombstone int64 `json:"oldest_tombstone,omitempty"`
 }
 

@@ -26,7 +26,7 @@ type ArchiverOptions struct {
 	// Sync waits until the stream's changes are durable. If NATS cannot be asked, SyncDelay is the age at which they are.
 	Sync      func(context.Context) error
 	SyncDelay time.Duration
-	// PurgePoint lowers the sequence before which a stream is purged to one that is safe in a power failure. It can be nil.
+	// PurgePoint returns how far a stream can be purged safely in a power failure. It can be nil.
 	PurgePoint func(stream string, wanted uint64) (uint64, error)
 	// Delete removes an object, which has been unused for GarbageDelay.
 	Delete       func(ctx context.Context, name string) error

@@ -49,11 +49,24 @@ func (t Topic) attach(ctx context.Context, js nats_js.JetStream) error {
 	if err != nil {
 		return err
 	}
+	if t.abandoned(existing.CachedInfo()) {
+		if err = js.DeleteStream(ctx, t.Stream); err == nil {
+			_, err = js.CreateStream(ctx, t.config())
+		}
+		return err
+	}
 	t.Owner = existing.CachedInfo().Config.Metadata[metadataOwner]
 	config := t.config()
 	config.Duplicates = existing.CachedInfo().Config.Duplicates
 	_, err = js.CreateStream(ctx, config)
 	return err
+}
+
+// abandoned reports whether this cluster created a stream for an earlier topic, and it has never had a message. A creation that
+// times out can leave such a stream behind.
+func (t Topic) abandoned(s *nats_js.StreamInfo) bool {
+	incarnation, err := strconv.ParseUint(s.Config.Metadata[metadataIncarnation], 10, 64)
+	return err == nil && incarnation < t.Incarnation && t.Owner != "" && s.Config.Metadata[metadataOwner] == t.Owner && s.State.LastSeq == 0
 }
 
 // deleteOwn deletes the stream of one shard if this cluster owns it, and it is not a later one with the same name, which

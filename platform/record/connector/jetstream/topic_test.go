@@ -315,3 +315,17 @@ func (t Topic) partitionOf(subject string) (int, error) {
 	}
 	return p, nil
 }
+
+func TestCreateReplacesOnlyAnUnusedEarlierStreamOfItsCluster(t *testing.T) {
+	nc := serve(t)
+	for variant := range 8 {
+		topic := create(t, nc, Topic{Name: fmt.Sprint("t", variant), Owner: "own", Incarnation: 2})
+		if variant&1 != 0 {
+			publishAll(t, publisherOf(t, nc, topic), Record{Value: []byte("v")})
+		}
+		topic.Owner, topic.Incarnation = []string{"own", "other"}[variant>>1&1], []uint64{3, 1}[variant>>2]
+		if err := Create(t.Context(), nc, topic); (err == nil) != (variant == 0) {
+			t.Errorf("variant %d: %v", variant, err)
+		}
+	}
+}
