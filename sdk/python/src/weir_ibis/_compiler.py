@@ -165,8 +165,8 @@ class WeirCompiler(FlinkCompiler):
 
     def visit_Modulus(self, op: ops.Modulus, *, left: Any, right: Any) -> sge.Expression:
         if op.dtype.is_floating():  # MOD accepts only exact numbers
-            left, right = self._exact(left), self._exact(right)
-        return self.cast(self.f.anon.mod(left, right), op.dtype)  # MOD returns the type of the divisor
+            return self.cast(self.f.anon.mod(self._exact(left), self._exact(right)), op.dtype)
+        return self.binop(sge.Mod, left, right)
 
     def visit_node(self, op: ops.Node, **arguments: Any) -> Any:
         if isinstance(op, ops.IdenticalTo | ops.InValues | ops.InSubquery | ops.Between):  # Ibis omits their operands' parentheses
