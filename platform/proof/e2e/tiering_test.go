@@ -25,7 +25,7 @@ var (
 
 var archivePlaces = []string{failpoint.ArchiveWritten, failpoint.ArchiveCommitted, failpoint.ArchiveAnnounced}
 
-const tieredRecordBytes = 200
+const tieredRecordBytes = 193
 
 // tieredRun publishes orders with consecutive IDs, so that a formula gives each expected result.
 type tieredRun struct {
@@ -205,11 +205,16 @@ func BenchmarkTieredBackfill(b *testing.B) {
 		for _, topic := range topics {
 			began := time.Now()
 			r.apply(topic+"_totals", topic, factor, "--backfill")
-			seconds[topic+"-s"] = append(seconds[topic+"-s"], time.Since(began).Seconds())
+			for client := NewClient(r.setup.URL()); ; time.Sleep(100 * time.Millisecond) { // cheaper than await
+				if _, err := client.Status(b.Context(), topic+"_totals-next"); err != nil {
+					break
+				}
+			}
 			r.await("SELECT * FROM "+topic+"_totals", orders, factor)
+			seconds[topic+"-s"] = append(seconds[topic+"-s"], time.Since(began).Seconds())
 		}
 	}
-	b.Log(seconds, "\n", r.weir("topic", "list"), r.weir("topic", "info", "tiered", "-o", "json"))
+	b.Log(seconds)
 	for name, all := range seconds {
 		b.ReportMetric(slices.Sorted(slices.Values(all))[len(all)/2], name)
 	}
