@@ -159,4 +159,4 @@ tasks:
   bench:tiering:
     desc: Compare backfills over 5 GB in NATS and in the object store; WEIR_BENCH_SERVER_ARGS can select the store
     cmds:
-      - go test ./platform/proof/e2e -run '^$' -bench TieredBackfill -benchtime 5x -timeout 0 -args -tiered-mb 5000 -tiered-local-mb 100
+      - go test ./platform/proof/e2e -run '^$' -bench TieredBackfill -benchtime 3x -timeout 0 -args -tiered-mb 5000 -tiered-local-mb 100
