@@ -69,7 +69,11 @@ func addresses(members ...*Member) []string {
 // cutFromLeader leaves a worker with the log, the store and other workers: it has
 // to stop by itself before its tasks run elsewhere.
 func (c *clusterChaos) cutFromLeader(ctx context.Context) error {
-	return c.cut(ctx, addresses(c.anyWorker()), addresses(c.leader(ctx)), c.while())
+	worker, leader := c.anyWorker(), c.leader(ctx)
+	for worker == leader { // each of three servers has both roles
+		worker = c.anyWorker()
+	}
+	return c.cut(ctx, addresses(worker), addresses(leader), c.while())
 }
 
 func (c *clusterChaos) cutWorkers(ctx context.Context) error {
