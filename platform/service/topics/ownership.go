@@ -68,6 +68,11 @@ func (s *Service) deleteStreams(ctx context.Context, t *catalog.Topic) (warnings
 			return nil, err
 		}
 	}
+	for stream := range topic.Shards() { // a delayed purge must not reach a new topic with the same name
+		if a := s.archiver(t, stream); a != nil {
+			a.close()
+		}
+	}
 	return warnings, s.sync(ctx)
 }
 
