@@ -114,7 +114,7 @@ tasks:
   test:tiering:
     desc: Backfill a tiered topic of 5 GB through kills, and cut the power of a node with tiered topics
     cmds:
-      - go test ./platform/proof/e2e -count 1 -timeout 0 -v -run TieredBackfill -args -tiered-mb 5000 -tiered-local-mb 100 -tiered-kills 10
+      - go test ./platform/proof/e2e -count 1 -timeout 0 -v -run TestTiered -args -tiered-mb 5000 -tiered-local-mb 100 -tiered-kills 10
       - go test ./platform/proof/e2e -count 1 -timeout 0 -v -run '^TestPowerCuts$' -args -power-cut-tiered -power-cuts {{.CUTS | default 60}}
 
   test:bootstrap:
