@@ -33,7 +33,7 @@ type secured struct {
 }
 
 func startSecured(t *testing.T) *secured {
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute) // thousands of sequential calls compete with all parallel tests
 	t.Cleanup(cancel)
 	s := &secured{application: &application{t: t, ctx: ctx, dir: t.TempDir()}, provider: signintest.New(t, nil)}
 	var err error

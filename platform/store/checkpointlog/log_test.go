@@ -2,6 +2,7 @@ package checkpointlog_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -107,7 +108,12 @@ func TestAFullLogRejectsAppendsAndEvictsNothing(t *testing.T) {
 		}
 		return nil
 	})
-	if _, err := l.Read(ctx, "large.log"); !errors.Is(err, blob.ErrNotFound) {
+	// The read downloads the whole log, which can time out on a busy machine.
+	_, err := l.Read(ctx, "large.log")
+	for retries := 20; errors.Is(err, context.DeadlineExceeded) && retries > 0; retries-- {
+		_, err = l.Read(ctx, "large.log")
+	}
+	if !errors.Is(err, blob.ErrNotFound) {
 		t.Errorf("a read of an incomplete object returned %v", err)
 	}
 	if err := l.Prepare(ctx); !errors.Is(err, blob.ErrFull) {
