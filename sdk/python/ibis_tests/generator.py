@@ -53,7 +53,7 @@ FUNCTIONS: dict[str, list[Callable[..., Any]]] = {
     "t": [
         lambda t: t + ibis.interval(seconds=90), lambda t: t - ibis.interval(months=1),
         lambda t: t.truncate("m"), lambda t: t.truncate("W"), lambda t: t.truncate("M"), lambda t: t.bucket(minutes=5),
-        lambda t: t.date().cast("timestamp"), lambda t, i: t + (i % 9).cast("int32").as_interval("h"),
+        lambda t: t.date().cast("timestamp"), lambda t, i: t + (i % 9).cast("int16").cast("int32").as_interval("h"),
     ],
 }  # fmt: skip
 # x has the type of the result.
