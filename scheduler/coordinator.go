@@ -143,6 +143,7 @@ func (c *Core) healthy(j *job) bool {
 func (c *Core) trigger(j *job, kind CheckpointKind) {
 	id, over := j.ids.First, uint64(0)
 	j.ids.First++
+	c.round.triggered++
 	if kind == ForSwap {
 		over = j.next.revision
 	}

@@ -46,9 +46,8 @@ type Core struct {
 	busy        int64 // jobs that request them
 	dueAt       int64 // see Due
 	leading     bool
-	sharedSyncs bool  // see ShareSyncs
-	inRound     bool  // this step starts a round; see inRounds
-	roundAt     int64 // the earliest time of the next one
+	sharedSyncs bool // see ShareSyncs
+	round       round
 	ledSince    int64 // in catalog time
 	suspension  error // see Suspend
 	seed        uint64
@@ -59,6 +58,7 @@ type Core struct {
 	order       []string // uids of jobs, sorted: maps have no order
 	awake       []string // those of order that time may change: all but what sleeps soundly, and
 	waiting     []string // the pipelines that wait only for slots, oldest first
+	unseated    []string // those of awake that cannot start
 	turns       uint64   // given to them
 	roomAt      int64    // when it was looked last for jobs that can make room
 	workers     map[uint64]*worker
@@ -220,9 +220,9 @@ func (c *Core) lead(e BecameLeader) {
 }
 
 func (c *Core) resign() {
-	c.leading, c.busy, c.dueAt = false, 0, 0
+	c.leading, c.busy, c.dueAt, c.round = false, 0, 0, round{}
 	c.jobs, c.order, c.awake, c.waiting, c.alarms, c.roomAt = make(map[string]*job), nil, nil, nil, nil, 0
-	c.used, c.usedBy = make(map[uint64]int), make(map[string]int)
+	c.used, c.usedBy, c.unseated = make(map[uint64]int), make(map[string]int), nil
 	c.workers = make(map[uint64]*worker)
 	c.underway = make(map[uint64]underway)
 	c.commits, c.publishes, c.committing, c.publishing, c.groupAt = nil, nil, false, false, 0
@@ -278,7 +278,7 @@ func (c *Core) refresh(uid string) {
 		c.queue(j, false)
 		delete(c.jobs, uid)
 		c.order = without(c.order, uid)
-		c.awake = without(c.awake, uid)
+		c.awake, c.unseated = without(c.awake, uid), without(c.unseated, uid)
 		return
 	case j == nil:
 		j = newJob(p, c.now)
@@ -297,11 +297,15 @@ func (c *Core) refresh(uid string) {
 func (c *Core) tick() {
 	c.expire()
 	c.ring()
-	if c.dueAt = 0; c.inRounds() && !c.startRound() {
-		return
+	if c.dueAt = 0; c.inRounds() {
+		c.tickRound()
+	} else {
+		c.scan()
 	}
-	c.inRound = true
-	defer func() { c.inRound = false }()
+}
+
+// scan reconciles all jobs that time can change.
+func (c *Core) scan() {
 	c.countBusy()
 	for _, uid := range slices.Clone(c.awake) {
 		if j := c.jobs[uid]; j != nil {
@@ -314,7 +318,7 @@ func (c *Core) tick() {
 // seat looks again at jobs that wait for slots: some may have become free. The first one
 // looks in any case, and makes room. Of ten thousand the others do not while nothing is free.
 func (c *Core) seat() {
-	for _, uid := range slices.Clone(c.awake) {
+	for _, uid := range slices.Clone(c.unseated) {
 		if j := c.jobs[uid]; j != nil && j.waiting != "" {
 			c.reconcile(j)
 		}

@@ -12,13 +12,6 @@ const (
 	MinOnDemandInterval = 10 * millisecond
 	// fixedCost is the CPU time of a checkpoint without state: barriers, reports, the manifest, Raft and the publication.
 	fixedCost = 2500
-	// With shared syncs, roundFrom or more busy jobs take their checkpoints together at ticks. Each then costs roundCost, and
-	// all of them get roundPercent of the CPUs.
-	roundFrom    = 8
-	roundCost    = 500
-	roundPercent = 40
-	// maxRoundInterval limits the time between two rounds, which grows by roundCost per busy job.
-	maxRoundInterval = 100 * millisecond
 	// costFactor scales the time that workers report, to include the compaction of what they wrote.
 	costFactor = 2
 	// jobPercent is the share of the CPUs for the checkpoints of one job, and for those of all jobs from manyJobs on. A few
@@ -68,23 +61,6 @@ type demand struct {
 // share they may use. It can be called between any two steps, with 0 while checkpoints are expensive to store.
 func (c *Core) OnDemand(cpus int) { c.cpus = int64(min(cpus, maxPacedCPUs)) }
 
-// ShareSyncs declares that concurrent checkpoints share the sync of their manifests. It is called before the first step.
-func (c *Core) ShareSyncs(shared bool) { c.sharedSyncs = shared }
-
-// inRounds reports whether on-demand checkpoints start only at ticks, so that they share their syncs and Raft entries.
-func (c *Core) inRounds() bool {
-	return c.sharedSyncs && c.busy >= roundFrom && c.view.Settings.Level >= catalog.LevelJournals
-}
-
-// startRound reports whether a tick starts a round.
-func (c *Core) startRound() bool {
-	if c.now < c.roundAt {
-		return false
-	}
-	c.roundAt = c.now + min(c.busy*roundCost, maxRoundInterval) - tickSlack
-	return true
-}
-
 func (c *Core) need(j *job, e CheckpointNeeded) {
 	if e.Urgent {
 		j.urgent = max(j.urgent, e.After+1)
@@ -94,6 +70,9 @@ func (c *Core) need(j *job, e CheckpointNeeded) {
 		c.busy++ // until the next tick counts again
 	}
 	j.requested, j.requestedAt = max(j.requested, e.After+1), c.now
+	if c.inRounds() {
+		c.round.requesting = with(c.round.requesting, j.uid)
+	}
 }
 
 // open reports whether no committed checkpoint satisfies a request.
@@ -125,7 +104,7 @@ func (c *Core) frequent(j *job, cp *checkpoint) bool {
 // of the CPU share, and of the checkpoints in flight.
 func (c *Core) pacedInterval(j *job) int64 {
 	if c.inRounds() {
-		paced := c.busy * (roundCost + costFactor*slices.Min(j.costs[:])) * 100 / roundPercent / c.cpus
+		paced := c.atRoundShare(max(c.round.heavy, 1) * j.excessCost())
 		return max(min(paced, c.interval), 2*slices.Min(j.durations[:]), j.minInterval, MinOnDemandInterval)
 	}
 	cpuTime := fixedCost + costFactor*slices.Min(j.costs[:])
@@ -176,7 +155,7 @@ func (c *Core) demanded(j *job) bool {
 		interval = c.pacedInterval(j)
 		at = max(j.triggered+interval, j.coordinator.ended+j.minPause())
 		if c.inRounds() {
-			return c.inRound && at <= c.now
+			return c.round.open && at <= c.now
 		}
 	default:
 		return false
@@ -192,10 +171,12 @@ func (c *Core) Due() (us int64, soon bool) { return max(c.dueAt-c.now, 0), c.due
 
 // countBusy counts the jobs that share the CPU time for checkpoints.
 func (c *Core) countBusy() {
-	c.busy = 0
+	c.busy, c.round.heavy = 0, 0
 	for _, uid := range c.awake {
 		if j := c.jobs[uid]; j.requestedAt != 0 && c.now-j.requestedAt < busyFor && c.onDemand(j) {
-			c.busy++
+			if c.busy++; j.excessCost() > 0 {
+				c.round.heavy++
+			}
 		}
 	}
 }

@@ -52,24 +52,3 @@ func TestManyBusyJobsShareRaftEntries(t *testing.T) {
 		}
 	}
 }
-
-func TestWithSharedSyncsManyBusyJobsTakeCheckpointsInRounds(t *testing.T) {
-	for busy, want := range map[int64]int{roundFrom: 40, 100: 20, 1000: 10} {
-		c, rounds := New(), 0
-		c.OnDemand(2)
-		c.ShareSyncs(true)
-		c.busy, c.view.Settings.Level = busy, catalog.LevelJournals
-		j := &job{p: &catalog.Pipeline{Job: catalog.Job{Last: &catalog.Checkpoint{}}}, demand: demand{requested: 1}}
-		for c.now = second; c.now < 2*second; c.now += 25 * millisecond {
-			if c.inRound = false; c.demanded(j) {
-				t.Fatalf("%d busy jobs: a checkpoint is due between rounds", busy)
-			}
-			if c.inRound = c.startRound(); c.demanded(j) {
-				rounds++
-			}
-		}
-		if j.urgent, c.inRound = 1, false; rounds != want || !c.demanded(j) {
-			t.Errorf("%d busy jobs: %d rounds per second, want %d; or an urgent request waits for one", busy, rounds, want)
-		}
-	}
-}

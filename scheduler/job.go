@@ -106,6 +106,7 @@ func (c *Core) reconcile(j *job) {
 	c.advise(j)
 	sound, waits := c.sound(j), c.queues(j)
 	c.awake = put(c.awake, j.uid, !sound && !waits)
+	c.unseated = put(c.unseated, j.uid, !sound && !waits && j.waiting != "")
 	c.queue(j, !sound && waits)
 }
 
