@@ -46,7 +46,7 @@ func (s *process) lead(ctx, running context.Context) error {
 	ring.AwaitViews = func(ctx context.Context, uid string, idle func()) { s.views.AwaitInput(ctx, uid, idle) }
 	leased := func(ctx context.Context, uid string) []catalog.Checkpoint { return s.views.Leased(ctx, uid) }
 	sleepers := wakeup.New(ring)
-	s.controller = controller.New(controller.Options{Bell: sleepers, Leased: leased, Node: s.node, Blobs: s.blobs, Log: s.log(), Interval: s.checkpointInterval(), OnDemandCPUs: runtime.GOMAXPROCS(0), Tier: s.tier, SyncTopics: s.nats.StartSync, SharedSyncs: s.blobWAL != nil, Ownership: storeOwnership{s}, Clock: s.options.Clock})
+	s.controller = controller.New(controller.Options{Bell: sleepers, Leased: leased, Node: s.node, Blobs: s.blobs, Manifests: &s.manifests, Log: s.log(), Interval: s.checkpointInterval(), OnDemandCPUs: runtime.GOMAXPROCS(0), Tier: s.tier, SyncTopics: s.nats.StartSync, SharedSyncs: s.blobWAL != nil, Ownership: storeOwnership{s}, Clock: s.options.Clock})
 	s.desk = cluster.NewDesk(cluster.DeskOptions{Node: s.node, Scheduler: s.controller, About: s.aboutCluster, Lines: s.takeLines, Closing: s.closing, Clock: s.options.Clock})
 	s.controller.SetWorkers(s.desk)
 	if err := s.services(); err != nil {

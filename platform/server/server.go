@@ -57,6 +57,7 @@ import (
 	"github.com/weirstream/weir/platform/store/blob/wal"
 	"github.com/weirstream/weir/platform/store/embednats"
 	"github.com/weirstream/weir/platform/store/modules"
+	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state/backends"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/wasmhost"
@@ -95,6 +96,7 @@ type process struct {
 	origin          *dirorigin.Tracker // of a controller
 	claimedProgress atomic.Uint64      // see renewClaim
 	deletedHere     sync.Map           // UIDs whose deletion this process has seen; the catalog records them only from level 33
+	manifests       snapshot.ManifestCache
 	wasm            *wasmhost.Host
 	modules         *modules.Store
 	node            *raftmeta.Node         // of a controller

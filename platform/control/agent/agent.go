@@ -25,6 +25,8 @@ type Options struct {
 	WorkerID string
 	Blobs    blob.Store
 	Log      *slog.Logger
+	// Manifests is the cache of a controller in the same process. It can be nil.
+	Manifests *snapshot.ManifestCache
 	// Quotas hold the guests of namespaces to their limits; nil: nothing does.
 	Quotas *quota.Accounts
 	// Memory is the account of the process, in which the limits of namespaces are set. It can be nil.

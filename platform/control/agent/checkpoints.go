@@ -81,7 +81,7 @@ func (a *Agent) compact(w *wish, attempt uint64) {
 	j.Compact(worker.Compaction{
 		Attempt: attempt, KeepOldest: p.Job.Revision != p.Current.Number,
 		ReadManifest: func(ctx context.Context) (*snapshot.Manifest, error) {
-			return snapshot.ReadManifest(ctx, a.options.Blobs, controller.ManifestName(p.UID, *last), snapshot.Digest(last.Manifest))
+			return a.options.Manifests.Read(ctx, a.options.Blobs, controller.ManifestName(p.UID, *last), snapshot.Digest(last.Manifest))
 		},
 	})
 }

@@ -14,8 +14,10 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/base/stack"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/tierblob"
+	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/scheduler"
@@ -76,6 +78,8 @@ type Options struct {
 	SyncTopics func() (wait func(context.Context) error)
 	// SharedSyncs means that the manifests of all pipelines go to one write-ahead log.
 	SharedSyncs bool
+	// Manifests can be shared with an agent in the same process. It can be nil.
+	Manifests *snapshot.ManifestCache
 	// Ownership can be nil if no other cluster can use Blobs.
 	Ownership Ownership
 	// Leased returns further checkpoints of a pipeline that must not be garbage-collected. It can be nil.
@@ -113,6 +117,9 @@ type Controller struct {
 func New(o Options) *Controller {
 	if o.Clock == nil {
 		o.Clock = time.Now
+	}
+	if o.Manifests == nil {
+		o.Manifests = new(snapshot.ManifestCache)
 	}
 	if o.SyncTopics == nil {
 		o.SyncTopics = func() func(context.Context) error { return func(context.Context) error { return nil } }
@@ -348,6 +355,7 @@ func (c *Controller) act(ctx context.Context, a scheduler.Action) {
 }
 
 func (c *Controller) propose(parent context.Context, a scheduler.Propose, lost *Lost) {
+	stack.Grow()
 	a.Command = c.keepFailure(parent, a.Command)
 	ctx, cancel := context.WithTimeout(parent, proposeLimit)
 	defer cancel()

@@ -229,7 +229,8 @@ func (c *Controller) writeFolded(ctx context.Context, m, base *snapshot.Manifest
 			return digest, err
 		}
 	}
-	return snapshot.PutManifest(ctx, c.options.Blobs, m)
+	_, digest, err = snapshot.WriteManifest(ctx, c.options.Blobs, m)
+	return digest, err
 }
 
 // useFolded moves the retained output of a new manifest out of the log, once per fold. It can wait for the next fold, so

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/base/stack"
 	"github.com/weirstream/weir/platform/engine/runtime/omissions"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -27,6 +28,7 @@ const (
 // store that is full or away is tried again for as long as the attempt lives:
 // what changed in the epoch is in no other checkpoint.
 func (c *Controller) writeManifest(ctx context.Context, a scheduler.WriteManifest) scheduler.Event {
+	stack.Grow()
 	if a.Same && !c.merges(a.UID, a.Attempt) && !c.lastIsLogged(a.UID) {
 		c.history.dropped(a.UID, a.ID)
 		return scheduler.ManifestWritten{UID: a.UID, Attempt: a.Attempt, ID: a.ID, Same: true}
@@ -78,10 +80,16 @@ func (c *Controller) storeManifest(ctx context.Context, a scheduler.WriteManifes
 		if a.Frequent && c.options.Node.View().Settings.Level >= catalog.LevelBlobWAL {
 			ctx = blob.ShortLived(ctx)
 		}
-		if digest, err = c.writeFolded(ctx, m, nil); err != nil {
+		if a.Frequent && c.options.Tier == nil {
+			digest, err = c.options.Manifests.Write(ctx, c.options.Blobs, m)
+		} else {
+			digest, err = c.writeFolded(ctx, m, nil)
+		}
+		if err != nil {
 			return out, err
 		}
 	}
+	c.observers.notify(m)
 	if err := synced(ctx); err != nil {
 		return out, fmt.Errorf("the input of the checkpoint is not durable: %w", err)
 	}
@@ -162,7 +170,6 @@ func (c *Controller) buildManifest(ctx context.Context, a scheduler.WriteManifes
 	}
 	m = m.Without(gone...)
 	c.useFolded(ctx, m)
-	c.observers.notify(m)
 	c.history.note(a.UID, a.ID, func(r *Report) { r.SizeBytes, r.TotalBytes, r.NoOmissions = added, TotalBytes(m), !omissions.Any(m) })
 	return m, added, nil
 }
@@ -184,7 +191,7 @@ func (c *Controller) previous(ctx context.Context, a scheduler.WriteManifest) (*
 	if last == nil || last.Manifest != a.Previous {
 		return nil, fmt.Errorf("checkpoint %s is no longer the latest", a.Previous)
 	}
-	return c.readManifest(ctx, a.UID, *last)
+	return c.options.Manifests.Read(ctx, c.options.Blobs, ManifestName(a.UID, *last), snapshot.Digest(last.Manifest))
 }
 
 func (c *Controller) readManifest(ctx context.Context, uid string, cp catalog.Checkpoint) (*snapshot.Manifest, error) {

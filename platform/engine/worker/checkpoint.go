@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/base/stack"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/blob"
@@ -29,6 +30,7 @@ type pending struct {
 
 // write writes the part to durable storage, and retries until the attempt ends.
 func (j *Job) write(p *pending, attempt uint64) {
+	stack.Grow()
 	release := sync.OnceFunc(func() { releaseAll(p.got) })
 	defer release()
 	ack := Ack{UID: j.uid, Attempt: attempt, Checkpoint: p.barrier.ID}

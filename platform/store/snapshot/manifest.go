@@ -71,6 +71,12 @@ const (
 
 // Encode gives the bytes and their digest. Equal manifests give equal bytes.
 func (m *Manifest) Encode() ([]byte, Digest) {
+	b, digest, _ := m.encode()
+	return b, digest
+}
+
+// encode also returns the offsets of the inline extents, in the order of extents.
+func (m *Manifest) encode() (b []byte, digest Digest, inlineAt []int64) {
 	var t objectTable
 	body := bodies.Get().(*encoder)
 	defer body.release()
@@ -97,9 +103,12 @@ func (m *Manifest) Encode() ([]byte, Digest) {
 	e.b = append(e.b, manifestMagic...)
 	e.u16(manifestVersion)
 	t.encodeTo(&e)
+	for i := range t.inlineAt {
+		t.inlineAt[i] += int64(len(e.b))
+	}
 	e.b = append(e.b, body.b...)
-	digest := sha256.Sum256(e.b)
-	return append(e.b, digest[:]...), digest
+	digest = sha256.Sum256(e.b)
+	return append(e.b, digest[:]...), digest, t.inlineAt
 }
 
 // DecodeManifest reads a manifest of any version.
@@ -147,34 +156,25 @@ func (m *Manifest) Name(digest Digest) string {
 	return checkpointPrefix(m.Meta.Pipeline, m.Meta.Checkpoint, m.Meta.Attempt) + "manifest-" + digest.String()[:32]
 }
 
-// WriteManifest puts a manifest into the store, and notes in it where its inline
-// bytes now stand, so that the next one can refer to them.
+// WriteManifest stores a manifest, and records in it where its inline bytes are stored, so that the next one can refer to
+// them. Afterward, m equals the result of ReadManifest.
 func WriteManifest(ctx context.Context, store blob.Store, m *Manifest) (name string, digest Digest, err error) {
-	if digest, err = PutManifest(ctx, store, m); err != nil {
-		return "", digest, err
-	}
-	b, _ := m.Encode()
-	name = m.Name(digest)
-	return name, digest, m.noteHeld(name, b)
+	written, err := writeManifest(ctx, store, m)
+	return written.name, written.digest, err
 }
 
-// PutManifest is WriteManifest for a manifest that is read again before the next one is built.
-func PutManifest(ctx context.Context, store blob.Store, m *Manifest) (Digest, error) {
-	b, digest := m.Encode()
-	if err := blob.PutContent(ctx, store, m.Name(digest), b); err != nil {
-		return digest, fmt.Errorf("cannot write the manifest for checkpoint %d: %w", m.Meta.Checkpoint, err)
+func writeManifest(ctx context.Context, store blob.Store, m *Manifest) (cachedManifest, error) {
+	b, digest, inlineAt := m.encode()
+	name := m.Name(digest)
+	if err := blob.PutContent(ctx, store, name, b); err != nil {
+		return cachedManifest{}, fmt.Errorf("cannot write the manifest for checkpoint %d: %w", m.Meta.Checkpoint, err)
 	}
-	return digest, nil
-}
-
-func (m *Manifest) noteHeld(name string, encoded []byte) error {
-	again, _, err := decodeManifest(encoded)
-	if err != nil {
-		return fmt.Errorf("cannot read back manifest %s: %w", name, err)
-	}
-	again.hold(name)
-	*m = *again
-	return nil
+	m.extents(func(_ string, x *Extent) {
+		if x.Inline != nil {
+			x.Held, x.HeldAt, inlineAt = name, inlineAt[0], inlineAt[1:]
+		}
+	})
+	return cachedManifest{m, name, digest, len(b)}, nil
 }
 
 // hold says that inline bytes stand in the object of that name.

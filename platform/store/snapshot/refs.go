@@ -75,6 +75,8 @@ type ItemRef struct {
 type objectTable struct {
 	numbers map[string]uint64
 	names   []string
+	// inlineAt contains the offset of each inline extent in the body.
+	inlineAt []int64
 }
 
 func (t *objectTable) number(name string) uint64 {
@@ -130,6 +132,7 @@ func (e *encoder) extent(t *objectTable, x Extent) {
 	case x.Inline != nil:
 		e.u8(extentInline)
 		e.bytes(x.Inline)
+		t.inlineAt = append(t.inlineAt, int64(len(e.b)-len(x.Inline)))
 		return
 	case x.Held != "":
 		e.u8(extentHeld)

@@ -236,7 +236,7 @@ func (s *segmentWriter) closeBlock() error {
 	}
 	s.info.blockCount++
 	s.stored, s.rawBytes, s.count = pages[:0], 0, 0
-	if !s.temporary { // a task can be waiting for a temporary segment
+	if !s.temporary && s.info.blockCount > 1 { // a task can be waiting for a temporary segment, and a commit for a small one
 		s.letOthersRun()
 	}
 	return s.write(pages)

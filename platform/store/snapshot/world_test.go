@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -237,6 +238,11 @@ func (w *world) writePart(worker int) (*Part, error) {
 	return UnmarshalPart(p.Marshal())
 }
 
+func extentsOf(m *Manifest) (all []Extent) {
+	m.extents(func(_ string, x *Extent) { all = append(all, *x) })
+	return all
+}
+
 func (w *world) commit(id uint64) {
 	parts := slices.Clone(w.waiting)
 	if w.merge != nil {
@@ -252,9 +258,13 @@ func (w *world) commit(id uint64) {
 			return
 		}
 	}
+	read, err := ReadManifest(w.t.Context(), w.inner, name, digest)
+	w.must(err)
+	if written, want := extentsOf(m), extentsOf(read); !reflect.DeepEqual(written, want) {
+		w.t.Fatalf("the written manifest has the extents %v, but the stored one has %v", written, want)
+	}
 	if w.r.IntN(2) == 0 { // as a new leader does
-		m, err = ReadManifest(w.t.Context(), w.inner, name, digest)
-		w.must(err)
+		m = read
 	}
 	w.counts["manifest bytes"] += func() int { b, _ := m.Encode(); return len(b) }()
 	w.committed, w.names, w.waiting, w.merge = m, []string{name}, nil, nil
