@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -83,6 +84,12 @@ func (s *process) keepHouse(ctx context.Context) {
 // bucket most of the time, and jobs write new files meanwhile.
 const sweepers = 8
 
+// The sweeps of many pipelines are spread over sweepSpan, because they would otherwise delay all commits together.
+const (
+	sweepSpan     = sweepEvery / 2
+	maxSweepPause = 50 * time.Millisecond
+)
+
 // sweepPipelines deletes files of pipelines that have other checkpoints or savepoints than
 // when they were swept last. done: no pipeline has any left.
 func (s *process) sweepPipelines(ctx context.Context, view *catalog.State, swept map[string]sweepMark) (done bool) {
@@ -92,7 +99,8 @@ func (s *process) sweepPipelines(ctx context.Context, view *catalog.State, swept
 		mu   sync.Mutex // guards swept
 		room = make(chan struct{}, sweepers)
 	)
-	for p := range view.Pipelines("") {
+	pipelines := slices.Collect(view.Pipelines(""))
+	for _, p := range pipelines {
 		if _, exists := s.node.View().Pipeline(p.UID); !exists || p.Job.Last == nil {
 			continue
 		}
@@ -104,6 +112,10 @@ func (s *process) sweepPipelines(ctx context.Context, view *catalog.State, swept
 		mu.Unlock()
 		if before {
 			continue
+		}
+		if !backoff.Sleep(ctx, min(sweepSpan/time.Duration(len(pipelines)), maxSweepPause)) {
+			all.Wait()
+			return false
 		}
 		room <- struct{}{}
 		all.Go(func() {
