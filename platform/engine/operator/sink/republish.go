@@ -3,6 +3,7 @@ package sink
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 
@@ -29,7 +30,7 @@ func (g *commitGroup) repairing(ctx context.Context, step func() error) error {
 			})
 			if failed != nil && !errors.As(failed, &deeper) {
 				first.ctx.Log.Warn("cannot publish the lost output again", "destination", lost.Destination, "error", failed)
-				return err
+				return fmt.Errorf("%w; the repair failed: %s", err, failed.Error()) // the loss determines the class of the error
 			}
 		}
 	}

@@ -76,10 +76,12 @@ type Sink struct {
 	cfg     SinkConfig
 	widened atomic.Pointer[error] // see noteWidening
 
-	mu      sync.Mutex // tasks publish concurrently with the writer
-	to      target
-	kept    []*batch.Batch // the batches of the rows that Publish rejected last
-	settled published      // the last transaction that a Repeatable wrote
+	mu   sync.Mutex // tasks publish concurrently with the writer
+	to   target
+	kept []*batch.Batch // the batches of the rows that Publish rejected last
+	// repairs contains the last transaction of each writer whose repair is in progress; see confirmLoss.
+	repairs map[connector.WriterID]uint64
+	settled published // the last transaction that a Repeatable wrote
 
 	postponed bool // the database was unavailable when the writer was opened
 	joined    bool // to a group
@@ -116,7 +118,7 @@ func NewSink(cfg SinkConfig) (*Sink, error) {
 			return nil, err
 		}
 	}
-	s := &Sink{cfg: cfg}
+	s := &Sink{cfg: cfg, repairs: map[connector.WriterID]uint64{}}
 	s.to = s.target()
 	return s, nil
 }

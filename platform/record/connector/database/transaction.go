@@ -107,6 +107,9 @@ func writeParts(ctx context.Context, all []*part, how strategy) (written bool, e
 		if err := p.mark(ctx); err != nil {
 			return false, err
 		}
+		if err := p.confirmLoss(ctx); err != nil {
+			return false, err
+		}
 		written = written || len(p.unpublished.transactions) > 0
 	}
 	if err := supersedePending(ctx, all); err != nil || !written {

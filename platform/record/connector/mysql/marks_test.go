@@ -8,6 +8,12 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 )
 
+func TestARepairAppendsNoRowTwice(t *testing.T) {
+	databasetest.RestoredTables(t, mysqltest.Shared(t), func(table, marks string) connector.Sink {
+		return sinkOf(t, SinkConfig{Table: Name(table), Schema: databasetest.AppendedRows, Marks: Name(marks)})
+	})
+}
+
 func TestASinkDetectsLostTransactions(t *testing.T) {
 	databasetest.Rollback(t, mysqltest.Shared(t), func(table, marks string, grouped bool) connector.Sink {
 		return sinkOf(t, SinkConfig{Table: Name(table), Key: []string{"n"}, Marks: Name(marks), Grouped: grouped})

@@ -9,6 +9,12 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 
+func TestARepairAppendsNoRowTwice(t *testing.T) {
+	databasetest.RestoredTables(t, postgrestest.Shared(t), func(table, marks string) connector.Sink {
+		return sinkOf(t, SinkConfig{Table: Name(table), Schema: databasetest.AppendedRows, Marks: Name(marks)})
+	})
+}
+
 func TestASinkDetectsLostTransactions(t *testing.T) {
 	databasetest.Rollback(t, postgrestest.Shared(t), func(table, marks string, grouped bool) connector.Sink {
 		return sinkOf(t, SinkConfig{Table: Name(table), Key: []string{"n"}, Marks: Name(marks), Grouped: grouped})

@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"testing"
 
@@ -10,6 +11,28 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 )
+
+// fileServer implements databasetest.Server.
+type fileServer struct {
+	*db
+	tables int
+}
+
+func (s *fileServer) Exec(_ testing.TB, sql string)            { s.exec(sql) }
+func (s *fileServer) Rows(_ testing.TB, query string) []string { return s.rows(query) }
+
+func (s *fileServer) Table(_ testing.TB, columns string) string {
+	s.tables++
+	s.exec(fmt.Sprintf("CREATE TABLE t%d (%s)", s.tables, columns))
+	return fmt.Sprint("t", s.tables)
+}
+
+func TestARepairAppendsNoRowTwice(t *testing.T) {
+	d := newDB(t, "")
+	databasetest.RestoredTables(t, &fileServer{db: d}, func(table, marks string) connector.Sink {
+		return d.sink(SinkConfig{Table: table, Schema: databasetest.AppendedRows, Marks: marks})
+	})
+}
 
 func TestASinkDetectsLostTransactions(t *testing.T) {
 	d, next := newDB(t, "CREATE TABLE t (n INTEGER PRIMARY KEY, s TEXT)"), 0

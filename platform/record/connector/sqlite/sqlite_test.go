@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -73,7 +74,7 @@ func (d *db) rows(sql string) (rows []string) {
 
 func (d *db) sink(cfg SinkConfig) *Sink {
 	d.t.Helper()
-	cfg.File, cfg.Marks = d.File, "weir_checkpoints"
+	cfg.File, cfg.Marks = d.File, cmp.Or(cfg.Marks, "weir_checkpoints")
 	if cfg.Table == "" {
 		cfg.Table = "t"
 	}
