@@ -3,6 +3,7 @@ package catalog
 import (
 	"reflect"
 	"strconv"
+	"sync"
 )
 
 // The catalog levels. A node stops permanently at a command or field that it does not support, and would diverge from
@@ -181,14 +182,16 @@ func LevelFeatures(level int) string {
 // Needs returns the lowest level at which a command may be written to the Raft log. Fields with the tag `level` raise it
 // if they are set.
 func Needs(c Command) int {
-	need := LevelReleased
-	for i := range commands {
-		if reflect.TypeOf(commands[i].make()) == reflect.TypeOf(c) {
-			need = commands[i].level
-		}
-	}
-	return max(need, levelOf(reflect.ValueOf(c)))
+	return max(LevelReleased, commandLevels()[reflect.TypeOf(c)], levelOf(reflect.ValueOf(c)))
 }
+
+var commandLevels = sync.OnceValue(func() map[reflect.Type]int {
+	levels := make(map[reflect.Type]int, len(commands))
+	for i := range commands {
+		levels[reflect.TypeOf(commands[i].make())] = commands[i].level
+	}
+	return levels
+})
 
 func levelOf(v reflect.Value) int {
 	need := LevelReleased

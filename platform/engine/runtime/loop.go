@@ -16,6 +16,33 @@ func (t *Task) atWork() time.Time {
 // offWork says that it has nothing more to do.
 func (t *Task) offWork() { t.busy.Stop(time.Now()) }
 
+// tryReceive does not lock an empty channel, unlike a select statement with several channels.
+func tryReceive[T any](c <-chan T) (value T, ok bool) {
+	select {
+	case value = <-c:
+		return value, true
+	default:
+		return value, false
+	}
+}
+
+// serveRequest returns a failure, or handles a trigger and a query that are waiting.
+func (t *Task) serveRequest() (handled bool, err error) {
+	if err, failed := tryReceive(t.failure); failed {
+		return true, err
+	}
+	b, triggered := tryReceive(t.control)
+	if triggered {
+		if err := t.onTrigger(b); err != nil {
+			return true, err
+		}
+	}
+	if l, asked := tryReceive(t.looks); asked {
+		return true, t.onLook(l)
+	}
+	return triggered, nil
+}
+
 // runSource polls the source as long as it has something, and otherwise waits.
 func (t *Task) runSource(ctx context.Context) error {
 	timer := time.NewTimer(TickEvery)
@@ -33,22 +60,10 @@ func (t *Task) runSource(ctx context.Context) error {
 			}
 		}
 		began = share(began, now)
-		select {
-		case b := <-t.control:
-			if err := t.onTrigger(b); err != nil {
-				return err
-			}
-			continue
-		case l := <-t.looks:
-			if err := t.onLook(l); err != nil {
-				return err
-			}
-			continue
-		case err := <-t.failure:
+		if handled, err := t.serveRequest(); err != nil || ctx.Err() != nil {
 			return err
-		case <-ctx.Done():
-			return nil
-		default:
+		} else if handled {
+			continue
 		}
 		if !t.drained && !t.ended && (!t.services.Checkpoints.Paused() || t.chain.inTransaction()) {
 			more, err := t.poll()
@@ -112,14 +127,9 @@ func (t *Task) runInputs(ctx context.Context) error {
 				return err
 			}
 		}
-		var err error
-		select { // wake-ups and failures are handled even if there is always input
-		case <-t.wake:
+		_, err := t.serveRequest() // requests and wake-ups are handled even if there is always input
+		if _, woken := tryReceive(t.wake); woken && err == nil {
 			err = t.onWake()
-		case l := <-t.looks:
-			err = t.onLook(l)
-		case err = <-t.failure:
-		default:
 		}
 		if err != nil {
 			return err

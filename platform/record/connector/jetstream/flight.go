@@ -222,15 +222,17 @@ var plainAck = []byte(`{"stream":`)
 
 // ackError reads an acknowledgement.
 func ackError(m *nats.Msg) error {
-	if bytes.HasPrefix(m.Data, plainAck) && !bytes.Contains(m.Data, []byte(`"error"`)) {
-		return nil
-	}
 	_, err := readAck(m)
 	return err
 }
 
 // readAck gives the sequence under which a message was stored.
 func readAck(m *nats.Msg) (uint64, error) {
+	if bytes.HasPrefix(m.Data, plainAck) && !bytes.Contains(m.Data, []byte(`"error"`)) {
+		if stream, sequence := parseAck(m.Data); len(stream) > 0 && sequence > 0 {
+			return sequence, nil
+		}
+	}
 	if len(m.Data) == 0 && m.Header.Get("Status") == "503" {
 		return 0, fmt.Errorf("no JetStream stream is available for the subject: %w", ErrNoTopic)
 	}

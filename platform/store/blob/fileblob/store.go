@@ -181,7 +181,7 @@ func (s *Store) Delete(ctx context.Context, name string) error {
 	}
 	s.wal.Delete(name) // first, because the object can be moved to its file until then
 	path := s.path(name)
-	if info, err := os.Lstat(path); err == nil && info.IsDir() {
+	if info, err := os.Lstat(path); absent(err) || err == nil && info.IsDir() {
 		return nil
 	}
 	if err := os.Remove(path); err != nil {

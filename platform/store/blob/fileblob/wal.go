@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"iter"
 	"os"
+	"sync"
 
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/wal"
@@ -32,9 +33,13 @@ func (s *Store) AcquireWAL() (*wal.Log, error) {
 	return s.wal, nil
 }
 
+var logBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
 // putShortLived appends an object to the log, or writes a file if that fails.
 func (s *Store) putShortLived(ctx context.Context, name string, r io.Reader) (blob.Info, error) {
-	var head bytes.Buffer
+	head := logBuffers.Get().(*bytes.Buffer)
+	defer logBuffers.Put(head)
+	head.Reset()
 	if sized, ok := r.(interface{ Len() int }); ok {
 		head.Grow(min(sized.Len(), wal.MaxObjectBytes) + bytes.MinRead)
 	}
@@ -50,7 +55,7 @@ func (s *Store) putShortLived(ctx context.Context, name string, r io.Reader) (bl
 			return blob.Info{}, describe("put object", name, s.root, err)
 		}
 	}
-	return s.putFile(ctx, name, io.MultiReader(&head, r))
+	return s.putFile(ctx, name, io.MultiReader(head, r))
 }
 
 // lookUp reads an object from its file or from the log. It tries the file again last, because the object may have been
