@@ -42,7 +42,7 @@ const (
 // ConflictTimeoutField is the option that limits how long a row is pending.
 var ConflictTimeoutField = connector.Field{Name: connector.ConflictTimeout, Type: connector.Duration, Role: connector.RoleTuning, Default: "0s",
 	Doc: "How long the sink retries a row that violates a foreign key or unique constraint, before the row becomes a dead letter. " +
-		"With 0s, it retries only within the row's transaction. In SQL with plan version 3, the default is 1h."}
+		"With 0s, it retries only within the row's transaction. In SQL, the default is 1h."}
 
 // PendingStore is a Link that supports a pending table.
 type PendingStore interface {

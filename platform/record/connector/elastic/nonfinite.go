@@ -14,7 +14,7 @@ import (
 // finiteField rejects what the server cannot index. A string would make dynamic mapping choose a text type for the field.
 var finiteField = connector.Field{Name: "reject_non_finite", Type: connector.Flag, Role: connector.RoleEncoding, Kinds: formatoptions.Floats,
 	Automatic: func(connector.Settings) bool { return true },
-	Doc:       "A row with NaN or an infinity becomes a dead letter, instead of a document with null. In SQL, enabled automatically from plan version 3 on."}
+	Doc:       "A row with NaN or an infinity becomes a dead letter, instead of a document with null. In SQL, enabled automatically."}
 
 // checkFinite returns an error if a row contains NaN or an infinity.
 func checkFinite(b *batch.Batch, row int) error {

@@ -59,7 +59,7 @@ var spec = connector.Spec{
 		{Name: "timeout", Type: connector.Duration, Role: connector.RoleTuning, Default: "10s", Doc: "The response timeout."},
 		{Name: "retry_for", Renamed: "retry_timeout", Type: connector.Duration, Role: connector.RoleTuning, Default: "30s", Doc: "How long to retry a request. After this time, the job restarts and keeps retrying."},
 		{Name: connector.WaitForCheckpoint, Type: connector.Flag, Role: connector.RoleTuning, Doc: "Sends rows only after a checkpoint has stored them. " +
-			"The default is true in plan version 3, unless the pipeline has a fixed checkpoint interval."},
+			"The default is true, unless the pipeline has a fixed checkpoint interval."},
 		formatoptions.NonFiniteField,
 	}, SecurityFields...),
 }

@@ -182,7 +182,7 @@ var captureSpec = connector.Spec{
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot or skip the statement, and show a warning in the pipeline status; rows whose deletion was missed remain in the results"}, cdc.ResyncChoice}},
 		database.FailOnOverflowField, database.ExactFloatsField, TimeZoneField,
 		{Name: "server_id", Also: []string{"server-id"}, Type: connector.Value, Role: connector.RoleTuning, Doc: notNeeded},
-		{Name: "server_time_zone", Also: []string{"server-time-zone"}, Type: connector.Text, Role: connector.RoleTuning, Doc: "In SQL with plan version 3, the default for time_zone. Otherwise, it has no effect."},
+		{Name: "server_time_zone", Also: []string{"server-time-zone"}, Type: connector.Text, Role: connector.RoleTuning, Doc: "In SQL, the default for time_zone. In pipeline files, it has no effect."},
 	}),
 }
 
