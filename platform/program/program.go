@@ -13,8 +13,11 @@ import (
 	"github.com/weirstream/weir/platform/access/cli"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/connector/heavy"
 	"github.com/weirstream/weir/platform/store/state/custombackend"
 )
+
+func init() { connectors.Include(heavy.Connectors) }
 
 // Program describes a build of weir. The zero value is the standard build.
 type Program struct {

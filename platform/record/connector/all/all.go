@@ -40,26 +40,33 @@ import (
 )
 
 // connectors are what a pipeline file may name.
-var connectors = slices.Concat([]connector.Connector{
-	topic.Connector,
-	file.Connector,
-	datagen.Connector,
-	faker.Connector,
-	nexmark.Connector,
-}, heavy, []connector.Connector{
-	hybrid.Connector(slices.Concat([]connector.Connector{topic.Connector}, heavy)),
-	topic.Mirror,
-	sqlite.Connector,
-	elastic.Connector,
-	corenats.Connector,
-	corenats.BucketConnector,
-	rabbitmq.Kind.Connector(),
-	mqtt.Kind.Connector(),
-	http.Connector,
-	viewsource.Connector,
-	printer.Connector,
-	blackhole.Connector,
-})
+var connectors = builtIn(nil)
+
+// Include adds the connectors of package heavy. Call it from an init function, before Register.
+func Include(heavy []connector.Connector) { connectors = builtIn(heavy) }
+
+func builtIn(heavy []connector.Connector) []connector.Connector {
+	return slices.Concat([]connector.Connector{
+		topic.Connector,
+		file.Connector,
+		datagen.Connector,
+		faker.Connector,
+		nexmark.Connector,
+	}, heavy, []connector.Connector{
+		hybrid.Connector(slices.Concat([]connector.Connector{topic.Connector}, heavy)),
+		topic.Mirror,
+		sqlite.Connector,
+		elastic.Connector,
+		corenats.Connector,
+		corenats.BucketConnector,
+		rabbitmq.Kind.Connector(),
+		mqtt.Kind.Connector(),
+		http.Connector,
+		viewsource.Connector,
+		printer.Connector,
+		blackhole.Connector,
+	})
+}
 
 // placed are what only the planner names.
 var placed = []connector.Connector{values.Connector, queryio.View, queryio.State, queryio.Result, replies.Connector}

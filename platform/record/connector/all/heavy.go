@@ -2,31 +2,4 @@
 
 package all
 
-import (
-	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/iceberg"
-	"github.com/weirstream/weir/platform/record/connector/jdbc"
-	"github.com/weirstream/weir/platform/record/connector/kafka"
-	"github.com/weirstream/weir/platform/record/connector/kinesis"
-	"github.com/weirstream/weir/platform/record/connector/mysql"
-	"github.com/weirstream/weir/platform/record/connector/postgres"
-	"github.com/weirstream/weir/platform/record/connector/redis"
-)
-
-// heavy lists the connectors whose clients are slow to compile. A quick build with -tags light omits them and lists them in leftOut.
-var heavy = []connector.Connector{
-	kafka.Connector,
-	kafka.Mirror,
-	jdbc.Connector,
-	postgres.CDC,
-	postgres.Mirror,
-	mysql.Connector,
-	mysql.CDC,
-	mysql.Mirror,
-	iceberg.Connector,
-	iceberg.Mirror,
-	kinesis.Kind.Connector(),
-	redis.Connector,
-}
-
 var leftOut map[string]bool
