@@ -23,7 +23,8 @@ var (
 
 // IsSQL reports whether text is a SQL script rather than a pipeline file.
 func IsSQL(text []byte) bool {
-	return statement.Match(text) || bytes.Contains(text, []byte(sqlMark)) || phrase.Match(text) && bytes.Contains(text, []byte(";"))
+	start := bytes.TrimLeft(text, " \t\r\n") // the patterns are slow on the padding that keeps a statement at its position
+	return statement.Match(start) || bytes.Contains(text, []byte(sqlMark)) || phrase.Match(start) && bytes.Contains(text, []byte(";"))
 }
 
 // OfFile prepares the contents of a file for parsing: a .sql file is always read as SQL, and a script that
