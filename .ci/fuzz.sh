@@ -16,7 +16,7 @@ for dir in $(git grep -lE '^func Fuzz' -- '*_test.go' | xargs -n 1 dirname | sor
     while [ ! -e "$module/go.mod" ]; do module=$(dirname "$module"); done
     package=./$dir
     [ "$module" = . ] || package=./${dir#"$module"/}
-    go -C "$module" test -c -vet=off -ldflags=-w $guide -o "$programs/test" "$package" || { failed="$failed $dir"; continue; }
+    go -C "$module" test -c -vet=off -ldflags='-s -w' $guide -o "$programs/test" "$package" || { failed="$failed $dir"; continue; }
     inputs=$time
     [ -z "$seed" ] || case $dir in wasmhost*) inputs=100x ;; esac # each input is a module to compile
     for target in $(cat "$dir"/*_test.go | sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\).*/\1/p'); do
