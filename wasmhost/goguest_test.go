@@ -1,6 +1,7 @@
 package wasmhost
 
 import (
+	"context"
 	"errors"
 	"os"
 	"os/exec"
@@ -39,10 +40,33 @@ func buildGoGuest(t testing.TB) []byte {
 	return wasm
 }
 
+// sharedGoModule keeps the module reachable, because a host holds only weak references.
+var sharedGoModule = sync.OnceValues(func() (*Module, error) {
+	wasm, err := goGuest()
+	if err != nil {
+		return nil, err
+	}
+	h, err := NewHost(context.Background(), Options{CacheDir: codeFolder})
+	if err != nil {
+		return nil, err
+	}
+	return h.Compile(context.Background(), wasm)
+})
+
+// goHost returns a host that has compiled the Go guest. It is shared, so a test must not depend on its images.
+func goHost(t testing.TB) *Host {
+	t.Helper()
+	m, err := sharedGoModule()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m.host
+}
+
 func text(cmd, arg uint32, s string) []byte { return append(command(cmd, arg), s...) }
 
 func TestAGuestBuiltByGoStartsAndKeepsWhatItCounts(t *testing.T) {
-	in, handle := newInstance(t, newHost(t, Options{}), buildGoGuest(t), InstanceOptions{})
+	in, handle := newInstance(t, goHost(t), buildGoGuest(t), InstanceOptions{})
 	for i, want := range []string{"a=1 b=2 ", "a=2 b=4 "} {
 		out, err := call(t.Context(), in, handle, text(1, 0, "a b b"), CallOptions{})
 		if err != nil || string(out) != want {
@@ -56,7 +80,7 @@ func TestAGuestBuiltByGoStartsAndKeepsWhatItCounts(t *testing.T) {
 }
 
 func TestAGoGuestSeesTheCallsClockAndNothingOfTheMachine(t *testing.T) {
-	in, handle := newInstance(t, newHost(t, Options{}), buildGoGuest(t), InstanceOptions{})
+	in, handle := newInstance(t, goHost(t), buildGoGuest(t), InstanceOptions{})
 	out, err := call(t.Context(), in, handle, text(2, 5, ""), CallOptions{ClockMicros: 1234567})
 	if err != nil || !strings.HasPrefix(string(out), "1234567 ") || !strings.HasSuffix(string(out), " []") {
 		t.Errorf("got %q, %v", out, err)
@@ -68,7 +92,7 @@ func TestAGoGuestSeesTheCallsClockAndNothingOfTheMachine(t *testing.T) {
 }
 
 func TestTheSameCallsOnFreshInstancesGiveTheSameBytes(t *testing.T) {
-	h := newHost(t, Options{})
+	h := goHost(t)
 	var first string
 	for i := range 3 {
 		in, handle := newInstance(t, h, buildGoGuest(t), InstanceOptions{})
@@ -89,7 +113,7 @@ func TestTheSameCallsOnFreshInstancesGiveTheSameBytes(t *testing.T) {
 }
 
 func TestAGoGuestsMisdeedsAreNamed(t *testing.T) {
-	h := newHost(t, Options{})
+	h := goHost(t)
 	for _, c := range []struct {
 		name string
 		cmd  uint32
@@ -118,7 +142,7 @@ func TestAGoGuestsMisdeedsAreNamed(t *testing.T) {
 }
 
 func TestAPanicWithItsStackIsOneEntryOfTheLog(t *testing.T) {
-	h := newHost(t, Options{})
+	h := goHost(t)
 	logs := &recorder{}
 	in, handle := newInstance(t, h, buildGoGuest(t), InstanceOptions{Imports: logs})
 	if _, err := call(t.Context(), in, handle, text(4, 0, ""), CallOptions{}); !errors.Is(err, ErrTrap) {
@@ -163,7 +187,7 @@ func longestPause(t *testing.T, during func()) time.Duration {
 }
 
 func TestAGarbageCollectionDuringALongCallStallsTheProcessForLessThanTenMilliseconds(t *testing.T) {
-	h := newHost(t, Options{})
+	h := goHost(t)
 	shortest := time.Hour
 	// While others have the processors, the guest's thread is not there to stop. One that
 	// never yields stalls every collection until its call ends.

@@ -56,7 +56,7 @@ func TestAGoTrapNamesTheLineOfTheUsersFunction(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := newHost(t, Options{})
+	h := goHost(t)
 	for _, c := range []struct {
 		what string
 		cmd  uint32

@@ -7,7 +7,7 @@ import (
 )
 
 func TestAGoGuestCanLoadEveryTimeZone(t *testing.T) {
-	in, handle := newInstance(t, newHost(t, Options{}), buildGoGuest(t), InstanceOptions{})
+	in, handle := newInstance(t, goHost(t), buildGoGuest(t), InstanceOptions{})
 	at := time.Date(2026, 6, 30, 22, 30, 0, 0, time.UTC).UnixMicro()
 	for zone, want := range map[string]string{
 		"Europe/Berlin":       "2026-07-01 00:30 CEST",
@@ -26,7 +26,7 @@ func TestAGoGuestCanLoadEveryTimeZone(t *testing.T) {
 }
 
 func TestOnlyTheTimeZoneDirectoryIsReadable(t *testing.T) {
-	in, handle := newInstance(t, newHost(t, Options{}), buildGoGuest(t), InstanceOptions{})
+	in, handle := newInstance(t, goHost(t), buildGoGuest(t), InstanceOptions{})
 	for range 3 { // files that a call leaves open are closed after it
 		out, err := call(t.Context(), in, handle, text(14, 0, "/usr/share/zoneinfo/Europe/Berlin"), CallOptions{})
 		if want := "705 <nil>8 open /usr/share/zoneinfo/Europe/Berlin: Too many open files"; err != nil || !strings.EqualFold(string(out), want) {

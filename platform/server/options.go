@@ -154,6 +154,8 @@ type Options struct {
 	Log         *slog.Logger
 	Clock       func() time.Time      // nil: time.Now
 	patience    scheduler.ScaleDelays // with load, in tests
+	// wasmCacheDir replaces the compilation cache in DataDir, in tests.
+	wasmCacheDir string
 	// shadowWait replaces the wait of shadow runs for input, in tests.
 	shadowWait     func(context.Context, time.Duration) bool
 	ResetInstances float64 // how likely an instance is replaced before a call, in tests

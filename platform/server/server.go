@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -270,7 +271,8 @@ func (s *process) engines(ctx context.Context) error {
 	wait.Go(func() { errs[2] = s.openBlobs(ctx) })
 	wait.Go(func() {
 		var err error
-		s.wasm, err = wasmhost.NewHost(context.Background(), wasmhost.Options{CacheDir: filepath.Join(s.options.DataDir, "cache", "wasm"), Log: s.options.Log.With("part", "modules"), Unmetered: s.options.Unmetered})
+		cacheDir := cmp.Or(s.options.wasmCacheDir, filepath.Join(s.options.DataDir, "cache", "wasm"))
+		s.wasm, err = wasmhost.NewHost(context.Background(), wasmhost.Options{CacheDir: cacheDir, Log: s.options.Log.With("part", "modules"), Unmetered: s.options.Unmetered})
 		errs[3] = err
 	})
 	wait.Wait()

@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf/udftest"
 	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
 )
 
@@ -256,8 +257,8 @@ CREATE MATERIALIZED VIEW labels AS SELECT k, body, name, label FROM ML_PREDICT(T
 
 func TestAShadowRunOfStatefulFunctions(t *testing.T) {
 	t.Parallel()
-	wasm := map[string][]byte{"1": workflowModule(t, "1"), "2": workflowModule(t, "2")} // before the rig's timeout starts
-	r := startShadowRig(t, Options{}, "reports")
+	wasm := workflowModules(t) // before the rig's timeout starts
+	r := startShadowRig(t, Options{wasmCacheDir: udftest.CacheDir()}, "reports")
 	modules, functions := weirv1connect.NewModuleServiceClient(http.DefaultClient, r.url), weirv1connect.NewFunctionServiceClient(http.DefaultClient, r.url)
 	push := func(version string) {
 		r.must(modules.PushModule(r.ctx, connect.NewRequest(&weirv1.PushModuleRequest{Name: "script", Wasm: wasm[version]})))

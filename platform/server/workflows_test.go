@@ -5,10 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -17,18 +15,34 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf/udftest"
+	"github.com/weirstream/weir/wasmhost"
 )
 
-// workflowModule builds a version of the workflow test/script, whose messages are lists of commands.
-func workflowModule(t *testing.T, version string) []byte {
-	t.Helper()
-	target := filepath.Join(t.TempDir(), "guest.wasm")
-	cmd := exec.Command("go", "build", "-buildmode=c-shared", "-ldflags=-s -w -X main.version="+version, "-o", target, ".")
-	cmd.Dir, cmd.Env = "../engine/operator/function/udf/testdata/guest", append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "GOWORK=off", "GOFLAGS=")
-	if text, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, text)
+var buildWorkflowModules = sync.OnceValues(func() (map[string][]byte, error) {
+	ctx := context.Background()
+	host, err := wasmhost.NewHost(ctx, wasmhost.Options{CacheDir: udftest.CacheDir()})
+	if err != nil {
+		return nil, err
 	}
-	wasm, err := os.ReadFile(target)
+	defer host.Close(ctx)
+	wasm := map[string][]byte{}
+	for _, version := range []string{"1", "2"} {
+		if wasm[version], err = udftest.Build("../engine/operator/function/udf/testdata/guest", version); err != nil {
+			return nil, err
+		}
+		if _, err := host.Compile(ctx, wasm[version]); err != nil {
+			return nil, err
+		}
+	}
+	return wasm, nil
+})
+
+// workflowModules returns two versions of the workflow test/script, whose messages are lists of commands. Their machine
+// code is in udftest.CacheDir.
+func workflowModules(t *testing.T) map[string][]byte {
+	t.Helper()
+	wasm, err := buildWorkflowModules()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,13 +51,13 @@ func workflowModule(t *testing.T, version string) []byte {
 
 func TestWorkflowsSleepAndSurviveADeployment(t *testing.T) {
 	t.Parallel()
-	wasm := map[string][]byte{"1": workflowModule(t, "1"), "2": workflowModule(t, "2")} // before the timeout starts
+	wasm := workflowModules(t) // before the timeout starts
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer cancel()
 	var requests atomic.Int32
 	api := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { requests.Add(1) }))
 	defer api.Close()
-	s, err := launch(ctx, Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0"})
+	s, err := launch(ctx, Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0", wasmCacheDir: udftest.CacheDir()})
 	if err != nil {
 		t.Fatal(err)
 	}

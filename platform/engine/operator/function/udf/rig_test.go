@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf/udftest"
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
@@ -79,7 +80,7 @@ func (m *modules) Module(ctx context.Context, digest string) (*wasmhost.Module, 
 		return c.module, c.manifest, nil
 	}
 	if m.host == nil {
-		h, err := wasmhost.NewHost(ctx, wasmhost.Options{})
+		h, err := wasmhost.NewHost(ctx, wasmhost.Options{CacheDir: udftest.CacheDir()})
 		if err != nil {
 			return nil, nil, err
 		}
@@ -113,30 +114,27 @@ func wasmOf(name string) ([]byte, error) {
 		return os.ReadFile("../../../../../sdk/c/bench/values.wasm")
 	case hostileModule:
 		return os.ReadFile("testdata/hostile.wasm")
+	case goModuleVersion2:
+		return udftest.Build("testdata/guest", "2")
+	case goModuleABI5:
+		return releasedSDKGuest()
 	}
+	return udftest.Build("testdata/guest", "1")
+}
+
+func releasedSDKGuest() ([]byte, error) {
 	dir, err := os.MkdirTemp("", "weir-udf-guest")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	target := filepath.Join(dir, "guest.wasm")
-	cmd := exec.Command("go", "build", "-buildmode=c-shared", "-o", target, ".")
-	if name == goModuleVersion2 {
-		cmd.Args = slices.Insert(cmd.Args, 2, "-ldflags=-X main.version=2")
+	guest := filepath.Join(dir, "sdk/go/guest")
+	const script = `git -C ../../../../.. archive 9edf33cb sdk/go | tar -x -C "$0" && mkdir "$1" &&
+		{ cat testdata/guest/workflow.go; echo 'func main() {}'; } >"$1/main.go"`
+	if text, err := exec.Command("sh", "-c", script, dir, guest).CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("%w: %s", errNoHistory, text)
 	}
-	if cmd.Dir = "testdata/guest"; name == goModuleABI5 {
-		cmd.Dir = filepath.Join(dir, "sdk/go/guest")
-		const script = `git -C ../../../../.. archive 9edf33cb sdk/go | tar -x -C "$0" && mkdir "$1" &&
-			{ cat testdata/guest/workflow.go; echo 'func main() {}'; } >"$1/main.go"`
-		if text, err := exec.Command("sh", "-c", script, dir, cmd.Dir).CombinedOutput(); err != nil {
-			return nil, fmt.Errorf("%w: %s", errNoHistory, text)
-		}
-	}
-	cmd.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "GOWORK=off", "GOFLAGS=")
-	if text, err := cmd.CombinedOutput(); err != nil {
-		return nil, errors.New(string(text))
-	}
-	return os.ReadFile(target)
+	return udftest.Build(guest, "1")
 }
 
 func describe(ctx context.Context, m *wasmhost.Module) (*manifest.Manifest, error) {
