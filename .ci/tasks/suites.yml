@@ -198,7 +198,7 @@ tasks:
     desc: 'Edit running queries at random and compare their results with fresh runs: task test:edits SEEDS=100 TIME=30m'
     env: {WEIR_TEST_SEED: '{{.SEED | default "random"}}'}
     cmds:
-      - go test ./platform/server -count 1 -timeout 0 -run RandomEdits -args -edit-seeds {{.SEEDS | default 30}}
+      - WEIR_TEST_SIZE=full go test ./platform/server -count 1 -timeout 0 -run RandomEdits -args -edit-seeds {{.SEEDS | default 30}}
       - go test ./platform/service/pipelines/deploy -count 1 -timeout 0 -run GeneratedEdits -args -search 1m
       - go test ./platform/proof/optionedits -count 1 -timeout 0 -run ModuleFiles -args -search 20s
       - go test ./platform/proof/optionedits -count 1 -timeout 0 -run EditedScripts -args -concurrent 16 -search {{.TIME | default "10m"}} {{.CLI_ARGS}}

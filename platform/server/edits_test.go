@@ -18,6 +18,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 var (
@@ -248,7 +249,8 @@ func TestRandomEditsKeepResultsEqualToTheirQueries(t *testing.T) {
 }
 
 func editAtRandom(t *testing.T, seed int) {
-	const edits, customers = 6, 6
+	const customers = 6
+	edits := testseed.Size(3, 6)
 	e := startEditing(t, "orders", "customers", "keyed", "changelog", "appended")
 	r, data := rand.New(rand.NewPCG(uint64(seed), 1)), rand.New(rand.NewPCG(uint64(seed), 2))
 	var ids []string

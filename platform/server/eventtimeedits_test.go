@@ -11,6 +11,7 @@ import (
 	"connectrpc.com/connect"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // timedScript is a pipeline whose results depend on an input being idle. Event k has the time k hours and 30 minutes.
@@ -65,7 +66,8 @@ func TestRandomEditsEmitEachEventTimeResultOnce(t *testing.T) {
 }
 
 func editEventTimeAtRandom(t *testing.T, seed int) {
-	const edits, longDelay = 4, 2
+	const longDelay = 2
+	edits := testseed.Size(2, 4)
 	e, r := startEditing(t, "events", "quiet", "rates"), rand.New(rand.NewPCG(uint64(seed), 3))
 	s := &timedScript{database: filepath.Join(e.dir, "timed.db"), delay: longDelay * (seed % 2), parallelism: 1 + seed%2, factor: 2}
 	start, events := time.Date(2020, 1, 1, 0, 30, 0, 0, time.UTC), 0

@@ -11,6 +11,7 @@ import (
 	"connectrpc.com/connect"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // orderedQueries depend on how two inputs are interleaved. A backfill can make a keyed sink exact unless its key does too.
@@ -39,7 +40,8 @@ func TestRandomEditsOfOrderDependentQueriesKeepSinksEqualToViews(t *testing.T) {
 }
 
 func editOrderedAtRandom(t *testing.T, seed int) {
-	const edits, rowsPerEdit = 2, 6
+	const edits = 2
+	rowsPerEdit := testseed.Size(4, 6)
 	e, r, query := startEditing(t, "t0", "t1"), rand.New(rand.NewPCG(uint64(seed), 4)), orderedQueries[seed%len(orderedQueries)]
 	script := func(views, skipped int) string {
 		text := editingSettings + e.sinkTables() + fmt.Sprintf(`SET 'table.exec.source.idle-timeout' = '200 ms'; SET 'parallelism.default' = '%d';

@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
@@ -37,8 +38,11 @@ func TestEverySQLCaseContinuesItsOwnState(t *testing.T) {
 		t.Fatal(err)
 	}
 	planned := 0
-	for _, name := range cases {
+	for i, name := range cases {
 		for version := planversion.V1; version <= planversion.Latest; version++ {
+			if (i+int(version))%testseed.Size(3, 1) != 0 { // at the quick size, the cases take turns with the versions
+				continue
+			}
 			script, problems := sqlfile.ParseVersion("p", string(scriptOf(t, name)), nil, version)
 			if len(problems) > 0 || len(script.File.Sources) == 0 {
 				continue

@@ -2,12 +2,14 @@ package sqlfile_test
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
 )
 
@@ -71,10 +73,14 @@ func TestEveryAggregateInEveryContext(t *testing.T) {
 	}
 	ddl := aggregateTables(t)
 	for context, query := range aggregateContexts {
-		for _, table := range []string{"t", "c"} {
-			for _, mode := range []string{"streaming", "batch"} {
+		for i, table := range []string{"t", "c"} {
+			for j, mode := range []string{"streaming", "batch"} {
 				t.Run(context+"/"+table+"/"+mode, func(t *testing.T) {
-					for call, want := range aggregateResults {
+					for k, call := range slices.Sorted(maps.Keys(aggregateResults)) {
+						if (i+j+k)%testseed.Size(2, 1) != 0 { // each call still runs on both tables and in both modes
+							continue
+						}
+						want := aggregateResults[call]
 						got, err := run(t, "SET 'execution.runtime-mode' = '"+mode+"';\n"+ddl+strings.NewReplacer("@", call, "$", table).Replace(query))
 						switch unsupported := unsupportedAggregate(call, context, table, mode); {
 						case unsupported != (err != nil):

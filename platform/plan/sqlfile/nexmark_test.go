@@ -6,12 +6,14 @@ import (
 	"hash/fnv"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -20,14 +22,17 @@ import (
 
 var million = flag.Bool("million", false, "ask Nexmark's queries over a million events instead of 100,000")
 
-// The queries of examples/06-nexmark are compared with results that standalone programs computed.
+// The queries of examples/06-nexmark are compared with results that standalone programs computed. At the quick size, each
+// query runs with one of the parallelisms.
 func TestNexmarkResultsAreCorrect(t *testing.T) {
-	for _, tasks := range []string{"1", "3"} {
-		t.Run(tasks, func(t *testing.T) { nexmark(t, tasks) })
+	for i, tasks := range []string{"1", "3"} {
+		t.Run(tasks, func(t *testing.T) {
+			nexmark(t, tasks, func(query int) bool { return *million || (i+query)%testseed.Size(2, 1) == 0 })
+		})
 	}
 }
 
-func nexmark(t *testing.T, tasks string) {
+func nexmark(t *testing.T, tasks string, selected func(query int) bool) {
 	folder, expected, events := filepath.Join("..", "..", "..", "examples", "06-nexmark"), "expected.txt", "100000"
 	if *million {
 		expected, events = "expected-1m.txt", "1000000"
@@ -36,7 +41,10 @@ func nexmark(t *testing.T, tasks string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for line := range strings.Lines(string(answers)) {
+	for i, line := range slices.Collect(strings.Lines(string(answers))) {
+		if !selected(i) {
+			continue
+		}
 		var name, digest string
 		var rows int
 		if _, err := fmt.Sscan(line, &name, &rows, &digest); err != nil {

@@ -53,7 +53,7 @@ func TestParkingPartialMatchesKeepsTheResult(t *testing.T) {
 		return pick("v < A.v - 9", "ABS(v - A.v) > 40", "v = A.v + 30", "SUM(v) > 2500", "COUNT(B.v) > 25", "x > 1.4 * A.x", "v < MAX(B.v) - 20", "v IS NULL", "SUM(C.v) < A.v - 9")
 	}
 	combine := func(of func() string) string { return of() + pick("", " AND "+of(), " OR "+of()) }
-	for range testseed.Size(50, 600) {
+	for range testseed.Size(25, 600) {
 		rows, within, pattern := "", "", pick("A B+ C", "A B{3,} C", "A B*? C", "A B+? C D", "A B+ D*? C", "(A B+? C){2}")
 		if r.IntN(3) == 0 {
 			rows, within, pattern = pick("", "ONE ROW PER MATCH SHOW TIMEOUT MATCHES"), " WITHIN INTERVAL '28' SECOND", pick(pattern, "A B [^C]")

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/sql/query"
@@ -53,8 +54,9 @@ var spellings = map[string]func(*syntax.Query) bool{
 
 // Equivalent spellings of a query have the same result, the same kinds of joins and the same state bounds.
 func TestEquivalentSpellings(t *testing.T) {
+	const minRewritten = 10
 	rewritten := map[string]int{}
-	for _, c := range allCases(t) {
+	for i, c := range allCases(t) {
 		if c.keys["slip"] != "" || strings.Contains(c.sql, "INSERT") || strings.Contains(c.sql, "DATABASE") {
 			continue
 		}
@@ -64,6 +66,9 @@ func TestEquivalentSpellings(t *testing.T) {
 				continue // the case requires more than one job
 			}
 			for name, rewrite := range spellings {
+				if i%testseed.Size(4, 1) != 0 && rewritten[name] >= minRewritten { // rare spellings are tried on every case
+					continue
+				}
 				dialect := &respelling{script: c.script(t, mode, 1), rewrite: rewrite}
 				graph, err := jobGraph(dialect.script, dialect)
 				if !dialect.changed {
@@ -89,7 +94,7 @@ func TestEquivalentSpellings(t *testing.T) {
 		}
 	}
 	for name := range spellings {
-		if rewritten[name] < 10 {
+		if rewritten[name] < minRewritten {
 			t.Errorf("only %d queries were rewritten to %s", rewritten[name], name)
 		}
 	}

@@ -41,7 +41,7 @@ func TestShortLivedObjectsSurviveCuts(t *testing.T) {
 	defer disk.Unmount()
 	random := rand.New(rand.NewPCG(seed, 1))
 	var acknowledged []string
-	for round := range 30 {
+	for round := range testseed.Size(12, 30) {
 		child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.timeout=2m")
 		child.Env = append(os.Environ(), dirVariable+"="+dir, fmt.Sprint(roundVariable, "=", round))
 		out, err := child.StdoutPipe()

@@ -27,7 +27,7 @@ func TestNothingIsLostDoubledOrReorderedWhateverGoesWrong(t *testing.T) {
 	case count == 0 && first != 0:
 		count = 1
 	case count == 0:
-		first, count = 1, testseed.Size(20, inCI)
+		first, count = 1, testseed.Size(10, inCI)
 	}
 	debug.SetGCPercent(800) // a run lives for a second and a few megabytes
 	var coverage sim.Coverage

@@ -80,7 +80,7 @@ func TestTheNthAccessFailsForEveryNAndNothingIsLostOrLeft(t *testing.T) {
 	}
 	for kind := blobfault.Fail; kind <= blobfault.Cut; kind++ {
 		t.Run(kind.String(), func(t *testing.T) {
-			injected, stride := 0, testseed.Size(5, 1)
+			injected, stride := 0, testseed.Size(13, 1)
 			for n := 1 + int(kind)%stride; n <= accesses; n += stride {
 				w := newWorld(t, seed)
 				w.keys = 120

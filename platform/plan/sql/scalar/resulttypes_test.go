@@ -71,7 +71,7 @@ func TestResultsFitTheirTypesAndAreTheSameForLiteralsAndColumns(t *testing.T) {
 		}
 		t.Run(f.Name, func(t *testing.T) {
 			random, tried := rand.New(rand.NewPCG(1, 2)), map[string]bool{}
-			for range testseed.Size(500, 2000) {
+			for range testseed.Size(250, 2000) {
 				args := make([]string, 1+random.IntN(4))
 				for i := range args {
 					group := edgeValues[random.IntN(len(edgeValues))]

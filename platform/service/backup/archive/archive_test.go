@@ -14,6 +14,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -205,7 +206,7 @@ func TestADamagedBackupIsRefusedWhole(t *testing.T) {
 	check(t, err)
 	want, content, err := visit(b)
 	check(t, err)
-	for i := 0; i < len(b); i += 37 {
+	for i := 0; i < len(b); i += testseed.Size(149, 37) {
 		bad := bytes.Clone(b)
 		bad[i] ^= 0x10
 		s, got, err := visit(bad)
@@ -214,7 +215,7 @@ func TestADamagedBackupIsRefusedWhole(t *testing.T) {
 		}
 	}
 	plain := unpack(t, b)
-	for i := 0; i < len(plain); i += 409 {
+	for i := 0; i < len(plain); i += testseed.Size(1637, 409) {
 		bad := bytes.Clone(plain)
 		bad[i] ^= 0x10
 		s, got, err := visit(pack(t, bad))

@@ -89,7 +89,7 @@ func randomBranches(r *rand.Rand) (program string, inputs []stageInput, want []s
 
 func TestRandomConcurrentWorkflowsMatchAModel(t *testing.T) {
 	seed := testseed.Next(t)
-	for run := range uint64(12) {
+	for run := range uint64(testseed.Size(4, 12)) {
 		program, inputs, want := randomBranches(rand.New(rand.NewPCG(seed, run)))
 		for mode, name := range []string{"default", "resident", "evicted", "killed"} {
 			t.Run(fmt.Sprint(run, name), func(t *testing.T) {

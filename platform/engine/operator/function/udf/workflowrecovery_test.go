@@ -67,7 +67,7 @@ func (s *stage) servePayments() *paymentServer {
 
 func TestRandomSagasCompleteOrAreUndone(t *testing.T) {
 	seed := testseed.Next(t)
-	for run := range uint64(40) {
+	for run := range uint64(testseed.Size(12, 40)) {
 		t.Run(fmt.Sprint(run), func(t *testing.T) {
 			r, sagas := rand.New(rand.NewPCG(seed, run)), map[string]string{}
 			var starts, events, repairs []stageInput

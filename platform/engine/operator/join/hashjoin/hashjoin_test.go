@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
@@ -154,11 +155,11 @@ func (s *scenario) check(t *testing.T, name string, got []operatortest.Row) {
 	operatortest.SameTexts(t, name, operatortest.Materialise(t, got), operatortest.Materialise(t, s.model()))
 }
 
-func eachSeed(t *testing.T, seeds uint64, test func(t *testing.T, r *rand.Rand, join, name string)) {
+func eachSeed(t *testing.T, seeds int, test func(t *testing.T, r *rand.Rand, join, name string)) {
 	t.Helper()
 	live := batch.Live()
 	for i, join := range joins {
-		for seed := range seeds {
+		for seed := range uint64(seeds) {
 			test(t, rand.New(rand.NewPCG(seed, uint64(i))), join, fmt.Sprintf("%s join, seed %d", join, seed))
 		}
 	}
@@ -168,7 +169,7 @@ func eachSeed(t *testing.T, seeds uint64, test func(t *testing.T, r *rand.Rand, 
 }
 
 func TestJoinMatchesModelAndStreamingJoin(t *testing.T) {
-	eachSeed(t, 40, func(t *testing.T, r *rand.Rand, join, name string) {
+	eachSeed(t, testseed.Size(15, 40), func(t *testing.T, r *rand.Rand, join, name string) {
 		s := randomScenario(r, join, 60, 8)
 		spec := s.spec(t)
 		spec.Ephemeral = true
@@ -179,7 +180,7 @@ func TestJoinMatchesModelAndStreamingJoin(t *testing.T) {
 }
 
 func TestLargerInputIsStreamed(t *testing.T) {
-	eachSeed(t, 6, func(t *testing.T, r *rand.Rand, join, name string) {
+	eachSeed(t, testseed.Size(2, 6), func(t *testing.T, r *rand.Rand, join, name string) {
 		s, small := randomScenario(r, join, 5000, 60), r.IntN(sides)
 		s.rows[small] = s.rows[small][:min(len(s.rows[small]), 100)]
 		spec := s.spec(t)
@@ -189,7 +190,7 @@ func TestLargerInputIsStreamed(t *testing.T) {
 }
 
 func TestJoinSpills(t *testing.T) {
-	eachSeed(t, 4, func(t *testing.T, r *rand.Rand, join, name string) {
+	eachSeed(t, testseed.Size(2, 4), func(t *testing.T, r *rand.Rand, join, name string) {
 		s := randomScenario(r, join, 5000, 3000)
 		if r.IntN(2) == 0 { // one hot key, which partitioning cannot split, with few matches
 			s.condition = true
@@ -212,7 +213,7 @@ func TestJoinSpills(t *testing.T) {
 
 // The operator is killed at random points, including after one or both inputs have ended.
 func TestJoinIsExactlyOnceAfterRestores(t *testing.T) {
-	eachSeed(t, 15, func(t *testing.T, r *rand.Rand, join, name string) {
+	eachSeed(t, testseed.Size(4, 15), func(t *testing.T, r *rand.Rand, join, name string) {
 		s, small := randomScenario(r, join, 2500, 60), r.IntN(sides)
 		s.rows[small] = s.rows[small][:min(len(s.rows[small]), 40)]
 		spec := s.spec(t)

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/packed"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -41,7 +42,7 @@ func TestMergedGroupsEqualOneGroupForEveryFunctionAndType(t *testing.T) {
 					continue
 				}
 				t.Run(fmt.Sprintf("%s(%s) distinct=%t retractions=%t", fn, arg.Plain(), call.Distinct, variant&2 != 0), func(t *testing.T) {
-					for _, rows := range []int{1, 2, 5, 3 * copiedEntries} {
+					for _, rows := range []int{1, 2, 5, testseed.Size(copiedEntries*5/4, 3*copiedEntries)} {
 						checkMerge(t, call, arg.Null(), variant&2 != 0, rows)
 					}
 				})

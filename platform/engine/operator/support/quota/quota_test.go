@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/stopwatch"
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 // spin makes calls of one length for a while and tells how much guest time they took.
@@ -46,7 +47,7 @@ func TestANamespaceGetsItsShareWhateverTheLengthOfCalls(t *testing.T) {
 				var mu sync.Mutex
 				var used time.Duration
 				var wg sync.WaitGroup
-				const during = 100 * time.Second
+				during := min(100*time.Second, time.Duration(testseed.Size(100_000, 1_000_000))*call)
 				for range tasks {
 					wg.Go(func() {
 						n := spin(t, all.Of("team"), call, during)
