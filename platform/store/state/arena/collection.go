@@ -37,7 +37,7 @@ func (t Tier) Attach(s state.Slot, id state.ID, c Collection) {
 		t.tier.collections = map[collectionID]Collection{}
 	}
 	t.tier.collections[collectionID{s, id}] = c
-	t.entriesHead(uint32(s), id) // the slot is not empty
+	t.ensureHead(uint32(s), id) // the slot is not empty
 	t.slots.at(uint32(s)).flags |= flagFiled
 }
 

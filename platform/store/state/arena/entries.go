@@ -23,11 +23,6 @@ const entryHead = 16
 // under a tombstone.
 const entryBorn = 1
 
-// A slot with entries has a head cell, which no view shows:
-//
-//	| number of entries 8 | key of the next entry of a list 8 |
-const entriesHeadBytes = 16
-
 // entryItem is an entry in a state's tree, ordered by slot, then key. With the
 // cell probeCell it stands for the key in Backend.probed.
 type entryItem struct {
@@ -91,11 +86,6 @@ func entryValue(c []byte) []byte {
 
 func entryChangeOf(c []byte) uint32 { return binary.LittleEndian.Uint32(c[8:]) }
 
-func (b *Backend) findEntry(s uint32, d *stateOf, key []byte) (entryItem, bool) {
-	b.probed = key
-	return d.entries.Get(entryItem{slot: s, cell: probeCell})
-}
-
 // GetEntry reads an entry.
 func (b *Backend) GetEntry(s state.Slot, id state.ID, key []byte) ([]byte, bool) {
 	d := &b.states[id]
@@ -105,7 +95,7 @@ func (b *Backend) GetEntry(s state.Slot, id state.ID, key []byte) ([]byte, bool)
 	if c := b.Collection(s, id); c != nil {
 		return c.Get(key)
 	}
-	item, ok := b.findEntry(uint32(s), d, key)
+	item, ok := b.findEntry(uint32(s), id, key)
 	if !ok || b.expired(d, entryHead, item.cell) {
 		return nil, false
 	}
@@ -135,9 +125,9 @@ func (b *Backend) PutEntry(s state.Slot, id state.ID, key, value []byte) error {
 		c.Put(key, value)
 		return nil
 	}
-	head := b.entriesHead(uint32(s), id)
-	if !isBehind(head, key) { // or there is nothing to look for: so lists and mailboxes grow
-		if item, ok := b.findEntry(uint32(s), d, key); ok {
+	head := b.ensureHead(uint32(s), id)
+	if head.count() > 0 && !isBehind(head, key) { // or there is nothing to look for: so lists and mailboxes grow
+		if item, ok := b.findEntry(uint32(s), id, key); ok {
 			if _, old := b.replaceEntry(uint32(s), id, item, value); old != 0 {
 				b.drop(old)
 			}
@@ -147,24 +137,22 @@ func (b *Backend) PutEntry(s state.Slot, id state.ID, key, value []byte) error {
 	d.cursor.born++
 	r := b.newEntry(d, key, value, entryBorn)
 	b.recordEntry(uint32(s), id, r)
-	d.entries.SetHint(entryItem{uint32(s), r}, &d.hint)
+	b.indexEntry(uint32(s), id, r)
 	b.stats.StateBytes += int64(len(key) + len(value))
-	binary.LittleEndian.PutUint64(head, binary.LittleEndian.Uint64(head)+1)
 	if len(key) == 8 {
-		next := binary.LittleEndian.Uint64(head[8:])
-		binary.LittleEndian.PutUint64(head[8:], max(next, binary.BigEndian.Uint64(key)+1))
+		binary.LittleEndian.PutUint64(head[8:], max(head.nextIndex(), binary.BigEndian.Uint64(key)+1))
 	}
 	return nil
 }
 
 // isBehind says that a key of 8 bytes comes after all of them that the slot has. The
 // last of all numbers has none that could be noted behind it.
-func isBehind(head, key []byte) bool {
+func isBehind(head entriesHead, key []byte) bool {
 	if len(key) != 8 {
 		return false
 	}
 	n := binary.BigEndian.Uint64(key)
-	return n >= binary.LittleEndian.Uint64(head[8:]) && n != math.MaxUint64
+	return n >= head.nextIndex() && n != math.MaxUint64
 }
 
 // AppendEntry adds at the end of a list.
@@ -172,21 +160,11 @@ func (b *Backend) AppendEntry(s state.Slot, id state.ID, value []byte) error {
 	var key [8]byte
 	if c := b.Collection(s, id); c != nil {
 		binary.BigEndian.PutUint64(key[:], c.NextIndex())
-	} else if r := *b.slots.cell(uint32(s), id); r != 0 {
-		binary.BigEndian.PutUint64(key[:], binary.LittleEndian.Uint64(b.mem.cell(r)[8:]))
+	} else if *b.slots.cell(uint32(s), id) != 0 {
+		binary.BigEndian.PutUint64(key[:], b.headOf(uint32(s), id).nextIndex())
 	}
 	b.listKey = key
 	return b.PutEntry(s, id, b.listKey[:], value)
-}
-
-// entriesHead finds or makes the head cell of a slot.
-func (b *Backend) entriesHead(s uint32, id state.ID) []byte {
-	p := b.slots.cell(s, id)
-	if *p == 0 {
-		*p = b.mem.take(entriesHeadBytes)
-		clear(b.mem.cell(*p)[:entriesHeadBytes])
-	}
-	return b.mem.cell(*p)[:entriesHeadBytes]
 }
 
 func (b *Backend) newEntry(d *stateOf, key, value []byte, flags uint8) ref {
@@ -241,7 +219,7 @@ func (b *Backend) replaceEntry(s uint32, id state.ID, item entryItem, value []by
 	} else {
 		b.recordEntry(s, id, r)
 	}
-	d.entries.Set(entryItem{s, r})
+	b.reindexEntry(s, id, r)
 	return r, item.cell
 }
 
@@ -254,14 +232,13 @@ func (b *Backend) DeleteEntry(s state.Slot, id state.ID, key []byte) {
 		c.Delete(key)
 		return
 	}
-	b.probed = key
-	if item, ok := b.states[id].entries.DeleteHint(entryItem{slot: uint32(s), cell: probeCell}, &b.states[id].hint); ok {
+	if item, ok := b.unindexEntry(uint32(s), id, key); ok {
 		b.deletedEntry(id, item)
 	}
 }
 
 func (b *Backend) deleteEntry(id state.ID, item entryItem) {
-	b.states[id].entries.Delete(item)
+	b.unindexEntry(item.slot, id, b.itemKey(item.cell))
 	b.deletedEntry(id, item)
 }
 
@@ -287,12 +264,8 @@ func (b *Backend) deletedEntry(id state.ID, item entryItem) {
 			b.mem.give(item.cell)
 		}
 	}
-	p := b.slots.cell(s, id)
-	head := b.mem.cell(*p)
-	left := binary.LittleEndian.Uint64(head) - 1
-	binary.LittleEndian.PutUint64(head, left)
-	if left == 0 {
-		b.dropHead(s, p)
+	if b.headOf(s, id).count() == 0 {
+		b.dropHead(s, b.slots.cell(s, id))
 	}
 }
 
@@ -311,12 +284,8 @@ func (b *Backend) clearEntries(s uint32, id state.ID) {
 		c.Clear()
 		return
 	}
-	d := &b.states[id]
-	b.itemsOf(s, d)
+	b.unindexAll(s, id)
 	b.changed(s).clear(id)
-	for _, item := range b.items {
-		d.entries.Delete(item)
-	}
 	for _, item := range b.items {
 		c := b.mem.cell(item.cell)
 		b.stats.StateBytes -= int64(len(entryKey(c)) + cellLength(c))
@@ -328,16 +297,4 @@ func (b *Backend) clearEntries(s uint32, id state.ID) {
 		}
 	}
 	b.dropHead(s, p)
-}
-
-// itemsOf gathers the entries of a slot in Backend.items.
-func (b *Backend) itemsOf(s uint32, d *stateOf) {
-	b.items, b.probed = b.items[:0], nil
-	d.entries.Ascend(entryItem{slot: s, cell: probeCell}, func(item entryItem) bool {
-		if item.slot != s {
-			return false
-		}
-		b.items = append(b.items, item)
-		return true
-	})
 }

@@ -110,6 +110,14 @@ func (f *frozen) Release() {
 // Len counts keys, entries and timers that were touched.
 func (f *frozen) Len() int { return f.changes }
 
+// Hashes returns the lowest and the highest hash of the changes, or zeros.
+func (f *frozen) Hashes() (first, last uint64) {
+	if lines := f.sorted(); len(lines) > 0 {
+		return lines[0].hash, lines[len(lines)-1].hash
+	}
+	return 0, 0
+}
+
 // line is one change on its way to a file.
 type line struct {
 	hash uint64
@@ -135,6 +143,10 @@ func (f *frozen) Entries() iter.Seq[state.Entry] {
 		names, lines := f.names(), f.sorted()
 		sub := make([]byte, 0, 64) // not nil: an entry may have an empty key
 		var value []byte
+		states := make([]*stateOf, len(names)) // by rank
+		for i := range f.states {
+			states[slices.Index(names, f.states[i].filedAs())] = &f.states[i]
+		}
 		for i := range lines {
 			if i%touchedLines == 0 {
 				f.touch(lines[i:min(i+touchedLines, len(lines))])
@@ -152,7 +164,7 @@ func (f *frozen) Entries() iter.Seq[state.Entry] {
 			case l.kind == linePane:
 				e.Value = f.paneValue(l, &value)
 			case !l.tomb:
-				f.fill(&e, l)
+				f.fill(&e, l, states[l.rank])
 			}
 			if !yield(e) {
 				return
@@ -164,6 +176,12 @@ func (f *frozen) Entries() iter.Seq[state.Entry] {
 // touchedLines is how many lines ahead are fetched: what they point to stays in
 // the processor's nearest cache until its turn comes.
 const touchedLines = 64
+
+// Beyond the first touchedBytes of a value, the processor prefetches by itself.
+const (
+	touchedBytes   = 512
+	cacheLineBytes = 64
+)
 
 // touch loads a word of every slot and cell that lines point to. In their order,
 // which is that of the hashes, they lie anywhere: one at a time most of the time
@@ -179,6 +197,14 @@ func (f *frozen) touch(lines []line) {
 		sum += f.slots[l.slot>>slotsShift][l.slot&slotsMask].keyBytes
 		if l.kind != lineTimer && l.at != 0 {
 			sum += uint32(f.cell(l)[0])
+		}
+	}
+	for i := range lines {
+		if l := &lines[i]; l.kind <= lineEntry && !l.tomb {
+			c := f.cell(l)
+			for at := min(cellLength(c), touchedBytes); at >= cacheLineBytes/2; at -= cacheLineBytes {
+				sum += uint32(c[at])
+			}
 		}
 	}
 	f.touched.Store(sum)
@@ -225,10 +251,26 @@ func (f *frozen) sort(lines []line) []line {
 	}
 	begin := uint32(0)
 	for _, end := range begins[:len(begins)-1] {
-		slices.SortFunc(out[begin:end], f.compare)
+		f.sortBucket(out[begin:end])
 		begin = end
 	}
 	return out
+}
+
+// sortBucket sorts a few lines by insertion, which compares different hashes without a call.
+func (f *frozen) sortBucket(lines []line) {
+	const maxInsertionSort = 24
+	if len(lines) > maxInsertionSort {
+		slices.SortFunc(lines, f.compare)
+		return
+	}
+	for i := 1; i < len(lines); i++ {
+		l, at := lines[i], i
+		for ; at > 0 && (l.hash < lines[at-1].hash || l.hash == lines[at-1].hash && f.compare(l, lines[at-1]) < 0); at-- {
+			lines[at] = lines[at-1]
+		}
+		lines[at] = l
+	}
 }
 
 func (f *frozen) lines(names []string) []line {
@@ -332,10 +374,9 @@ func (f *frozen) appendSub(dst []byte, l *line) []byte {
 	return state.AppendTimerSub(dst, state.Timer{Kind: c.kind, Name: c.name, Time: c.time})
 }
 
-func (f *frozen) fill(e *state.Entry, l *line) {
+func (f *frozen) fill(e *state.Entry, l *line, d *stateOf) {
 	switch l.kind {
 	case lineSingle:
-		d := &f.states[f.stateNamed(e.State)]
 		c := f.cell(l)
 		if d.ttlMicros > 0 {
 			e.Expires = cellExpiry(c, singleHead)
@@ -348,13 +389,4 @@ func (f *frozen) fill(e *state.Entry, l *line) {
 		}
 		e.Value = entryValue(c)
 	}
-}
-
-func (f *frozen) stateNamed(name string) int {
-	for i := range f.states {
-		if f.states[i].Name == name {
-			return i
-		}
-	}
-	return 0
 }

@@ -39,24 +39,20 @@ func (b *Backend) Load(e state.Entry) error {
 // bring puts a value or an entry into its slot.
 func (b *Backend) bring(s state.Slot, id state.ID, sub, value []byte, expires int64) error {
 	d := &b.states[id]
-	var c []byte
-	head := singleHead
+	keepsExpiry := d.ttlMicros > 0 && expires != 0
 	if d.Form == state.Single {
-		if err := b.Put(s, id, value); err != nil {
-			return err
+		err := b.Put(s, id, value)
+		if err == nil && keepsExpiry {
+			setExpiry(b.mem.cell(*b.slots.cell(uint32(s), id)), singleHead, expires)
 		}
-		c = b.mem.cell(*b.slots.cell(uint32(s), id))
-	} else {
-		if err := b.PutEntry(s, id, sub, value); err != nil {
-			return err
-		}
-		item, _ := b.findEntry(uint32(s), d, sub)
-		c, head = b.mem.cell(item.cell), entryHead
+		return err
 	}
-	if d.ttlMicros > 0 && expires != 0 {
-		setExpiry(c, head, expires)
+	err := b.PutEntry(s, id, sub, value)
+	if err == nil && keepsExpiry {
+		item, _ := b.findEntry(uint32(s), id, sub)
+		setExpiry(b.mem.cell(item.cell), entryHead, expires)
 	}
-	return nil
+	return err
 }
 
 // LoadLate brings in an entry of a key that is new here, while others are used.

@@ -27,8 +27,7 @@ func (b *Backend) ScanPage(s state.Slot, id state.ID, after []byte, limit int, p
 	}
 	p := &b.scan
 	p.slot, p.d, p.after, p.left, p.page = uint32(s), &b.states[id], after, limit, page
-	b.probed = after
-	p.d.entries.Ascend(entryItem{slot: p.slot, cell: probeCell}, p.each)
+	b.ascend(p.slot, id, after, p.each)
 	page, p.page, p.after = p.page, nil, nil
 	return page
 }
@@ -63,8 +62,7 @@ func (b *Backend) Scan(s state.Slot, id state.ID, after []byte) iter.Seq2[[]byte
 			return
 		}
 		d := &b.states[id]
-		b.probed = after
-		d.entries.Ascend(entryItem{slot: uint32(s), cell: probeCell}, func(item entryItem) bool {
+		b.ascend(uint32(s), id, after, func(item entryItem) bool {
 			if item.slot != uint32(s) {
 				return false
 			}

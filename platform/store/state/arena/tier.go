@@ -82,6 +82,18 @@ func (t Tier) Filled(s state.Slot) { t.slots.at(uint32(s)).flags &^= flagFresh }
 // Generation is the number of the present generation: that which Freeze ends.
 func (t Tier) Generation() uint32 { return t.now.number }
 
+// Frozen is a generation of a tier.
+type Frozen interface {
+	state.Frozen
+	Hashes() (first, last uint64)
+}
+
+// FreezeGeneration is Freeze with a more specific result.
+func (t Tier) FreezeGeneration() Frozen {
+	t.settle()
+	return t.freeze()
+}
+
 // Changes is about how much the present generation has to hand over.
 func (t Tier) Changes() int { return t.now.changes() }
 
@@ -160,7 +172,7 @@ func (t Tier) evict(s uint32, rec *slotRecord) {
 			t.stats.StateBytes -= int64(cellLength(t.mem.cell(*p)))
 			t.drop(*p)
 		} else {
-			t.evictEntries(s, d)
+			t.evictEntries(s, id)
 			delete(t.tier.collections, collectionID{state.Slot(s), id})
 			t.mem.give(*p)
 		}
@@ -175,11 +187,8 @@ func (t Tier) evict(s uint32, rec *slotRecord) {
 	t.giveSlot(s, rec)
 }
 
-func (t Tier) evictEntries(s uint32, d *stateOf) {
-	t.itemsOf(s, d)
-	for _, item := range t.items {
-		d.entries.Delete(item)
-	}
+func (t Tier) evictEntries(s uint32, id state.ID) {
+	t.unindexAll(s, id)
 	for _, item := range t.items {
 		c := t.mem.cell(item.cell)
 		t.stats.StateBytes -= int64(len(entryKey(c)) + cellLength(c))
@@ -248,7 +257,7 @@ func (t Tier) ExpireSlot(s state.Slot) {
 			}
 			continue
 		}
-		t.itemsOf(uint32(s), d)
+		t.itemsOf(uint32(s), id)
 		for _, item := range t.items {
 			if t.expired(d, entryHead, item.cell) {
 				t.deleteEntry(id, item)

@@ -87,8 +87,7 @@ func (b *Backend) viewState(s state.Slot, id state.ID, after []byte, e state.Ent
 		return true
 	}
 	more := true
-	b.probed = after
-	d.entries.Ascend(entryItem{slot: uint32(s), cell: probeCell}, func(item entryItem) bool {
+	b.ascend(uint32(s), id, after, func(item entryItem) bool {
 		if item.slot != uint32(s) {
 			return false
 		}
