@@ -3,6 +3,7 @@ package cacheblob
 import (
 	"context"
 	"errors"
+	"io"
 	"io/fs"
 
 	"github.com/weirstream/weir/platform/store/blob"
@@ -15,6 +16,10 @@ const maxRandomFetches = 4
 // admitEvery is the number of misses per fetched chunk once the cache is full. A thrashing cache then downloads only about
 // twice as much as no cache.
 const admitEvery = 64
+
+// maxReadAhead limits the chunks that one miss fetches. It fetches as many as are cached immediately before it, so the
+// requests of a scan double in size, while scattered reads fetch single chunks.
+const maxReadAhead = 16
 
 // OpenRandom implements blob.RandomOpener.
 func (s *Store) OpenRandom(name string) blob.RandomReader {
@@ -59,16 +64,31 @@ func (r *randomReader) fillFromChunk(b []byte, offset int64, wait bool) error {
 
 func (r *randomReader) fetch(ctx context.Context, b []byte, offset int64) error {
 	s := r.store
-	if size, _ := s.shelf.numbers(); size+2*chunkBytes <= s.MaxBytes() || s.fullMisses.Add(1)%admitEvery == 0 {
+	size, _ := s.shelf.numbers()
+	if room := (s.MaxBytes() - size) / chunkBytes; room >= 2 || s.fullMisses.Add(1)%admitEvery == 0 {
 		select {
 		case s.fetches <- struct{}{}:
 			defer func() { <-s.fetches }()
-			return blob.RangeRequests{Store: s, Name: r.name}.Fill(ctx, b, offset, true)
+			at := place{r.object, uint32(offset / chunkBytes)}
+			return r.fetchChunks(ctx, b, offset, s.shelf.precedingRun(at, min(room-1, maxReadAhead)))
 		default:
 		}
 	}
 	s.misses.Add(1)
 	return blob.RangeRequests{Store: s.inner, Name: r.name}.Fill(ctx, b, offset, true)
+}
+
+// fetchChunks fills b through the cache, and caches at least a number of chunks from there on.
+func (r *randomReader) fetchChunks(ctx context.Context, b []byte, offset, chunks int64) error {
+	body, err := r.store.Get(ctx, r.name, offset, max(int64(len(b)), chunks*chunkBytes-offset%chunkBytes))
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	if _, err = io.ReadFull(body, b); err == nil {
+		_, _ = io.Copy(io.Discard, body) // the read that requires these bytes reports a failure
+	}
+	return err
 }
 
 func (*randomReader) Close() error { return nil }

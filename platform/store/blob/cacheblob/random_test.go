@@ -70,6 +70,22 @@ func TestAThrashingCacheDownloadsLittleMoreThanIsRead(t *testing.T) {
 	}
 }
 
+func TestAScanOfSmallReadsRequiresFewRequests(t *testing.T) {
+	const chunks, page = 100, 4 << 10
+	inner, object := meterblob.New(memblob.New(memblob.Options{})), content(1, chunks*chunkBytes-page)
+	put(t, inner, "o", object)
+	r, b := open(t, inner, t.TempDir(), 0).OpenRandom("o"), make([]byte, page)
+	for at := 0; at < len(object); at += page {
+		if err := r.Fill(t.Context(), b, int64(at), true); err != nil || !bytes.Equal(b, object[at:][:page]) {
+			t.Fatalf("the page at %d is wrong: %v", at, err)
+		}
+	}
+	// The requests have 1, 1, 2, 4 and 8 chunks, and then 16 each.
+	if gets := inner.Numbers()[1]; gets.Count != 11 || int(gets.Bytes) != len(object) {
+		t.Errorf("scanning %d bytes caused %+v, want 11 requests", len(object), gets)
+	}
+}
+
 func TestAChunkThatIsDroppedWhileItIsReplacedHasAFileOrNoEntry(t *testing.T) {
 	s, err := openShelf(t.TempDir(), DefaultMaxBytes)
 	if err != nil {

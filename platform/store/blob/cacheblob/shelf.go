@@ -271,6 +271,16 @@ func (s *shelf) after(o object, from, limit uint32) uint32 {
 	return limit
 }
 
+// precedingRun returns how many consecutive chunks immediately before a place are cached, up to a limit.
+func (s *shelf) precedingRun(at place, limit int64) (n int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for n < min(limit, int64(at.number)) && s.objects[at.object][at.number-1-uint32(n)] != nil {
+		n++
+	}
+	return n
+}
+
 func (s *shelf) numbers() (bytes int64, evicted uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
