@@ -27,6 +27,8 @@ const (
 	// Checkpoints with up to tinyEntries changes are compacted in batches of tinySegments. Their segments are in the manifest.
 	tinyEntries  = 4
 	tinySegments = 6
+	// memoryPerLiveByte is about how much memory state takes, including its index and free cells, per byte in a segment.
+	memoryPerLiveByte = 2
 )
 
 // Compaction identifies a committed checkpoint from which compactions are planned.
@@ -161,7 +163,12 @@ func (c *compactor) plan(from *Compaction, m *snapshot.Manifest, tasks []*runtim
 		groups := snapshot.Groups{First: uint16(own.First), Last: uint16(own.Last)}
 		for i := range stage.Operators {
 			if op := &stage.Operators[i]; runtime.Keyed(op) {
-				live, merges := m.LiveSegmentsOf(op.ID, groups), c.planMerges(m, statePart{op.ID, groups}, running, liveBytes)
+				part := statePart{op.ID, groups}
+				size, onDisk := liveBytes[part]
+				if !onDisk {
+					size = t.Meters()[i].StateBytes.Load() / memoryPerLiveByte
+				}
+				live, merges := m.LiveSegmentsOf(op.ID, groups), c.planMerges(m, part, running, size)
 				c.live, due = max(c.live, live), append(due, merges...)
 				t.Meters()[i].LiveSegments.Store(int64(live))
 				t.Meters()[i].CompactionDebt.Store(inputBytes(merges, op.ID, groups) + inputBytes(running, op.ID, groups))

@@ -56,13 +56,12 @@ func (j *Job) notifyFollowers(m *snapshot.Manifest) map[statePart]int64 {
 }
 
 // planMerges returns the merges that are due for a task's state of an operator. The lock is held.
-func (c *compactor) planMerges(m *snapshot.Manifest, part statePart, running []snapshot.Merge, liveBytes map[statePart]int64) []snapshot.Merge {
-	size, inPlace := liveBytes[part]
+func (c *compactor) planMerges(m *snapshot.Manifest, part statePart, running []snapshot.Merge, liveBytes int64) []snapshot.Merge {
 	if m.Meta.Attempt != c.attempt { // until the first checkpoint, assume the policy that merges less
-		size, inPlace = m.StateBytes(part.operator, part.groups), true
+		liveBytes = m.StateBytes(part.operator, part.groups)
 	}
-	if inPlace && c.job.paged.Load() {
-		return m.PlanInPlaceMerge(part.operator, part.groups, running, size)
+	if c.job.paged.Load() {
+		return m.PlanPagedMerge(part.operator, part.groups, running, liveBytes)
 	}
 	return m.PlanMerge(part.operator, part.groups, running)
 }

@@ -12,32 +12,33 @@ func (m *Manifest) PlanMerge(operator string, g Groups, running []Merge) []Merge
 	return m.planMerge(operator, g, running, chooseRun)
 }
 
-// Limits of PlanInPlaceMerge.
+// Limits of PlanPagedMerge.
 const (
-	// Large segments are merged when there are mergeInPlaceAt of them. Newer small ones are merged among themselves.
-	mergeInPlaceAt    = 12
+	// Large segments are merged when there are mergeLargeAt of them. Newer small ones are merged among themselves.
+	mergeLargeAt      = 16
 	largeSegmentBytes = 2 << 20
 	// maxSpaceAmplification is the stored size, relative to the live entries, at which PlanMerge takes over.
 	maxSpaceAmplification = 2
 )
 
-// PlanInPlaceMerge is PlanMerge for state that is read in place. No restore loads such state, and filters skip most
-// segments, so it keeps twice as many segments and rewrites less than half as much. liveBytes is Follower.LiveBytes.
-func (m *Manifest) PlanInPlaceMerge(operator string, g Groups, running []Merge, liveBytes int64) []Merge {
+// PlanPagedMerge is PlanMerge for segments of version 4. While they contain little obsolete data, a merge would hardly
+// shorten a restore, and filters let point reads skip most segments. It therefore keeps more segments, and rewrites less
+// than half as much. liveBytes estimates the uncompressed size of the state.
+func (m *Manifest) PlanPagedMerge(operator string, g Groups, running []Merge, liveBytes int64) []Merge {
 	if m.StateBytes(operator, g) > maxSpaceAmplification*liveBytes {
 		return m.PlanMerge(operator, g, running)
 	}
-	return m.planMerge(operator, g, running, chooseInPlace)
+	return m.planMerge(operator, g, running, chooseLarge)
 }
 
-// chooseInPlace returns how many of the newest segments to merge. It minimizes their size divided by the cube of the
+// chooseLarge returns how many of the newest segments to merge. It minimizes their size divided by the cube of the
 // number of segments that disappear. With lower powers, the same few segments are merged repeatedly as the state grows.
-func chooseInPlace(live []SegmentRef, g Groups) (best int) {
+func chooseLarge(live []SegmentRef, g Groups) (best int) {
 	large := len(live)
 	for large > 0 && live[large-1].bytesIn(g) < largeSegmentBytes {
 		large--
 	}
-	if large < mergeInPlaceAt {
+	if large < mergeLargeAt {
 		return chooseRun(live[large:], g)
 	}
 	sum, lowest := 0.0, math.Inf(1)

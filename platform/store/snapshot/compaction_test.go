@@ -2,7 +2,7 @@ package snapshot
 
 import "testing"
 
-func TestStateThatIsReadInPlaceIsRewrittenLess(t *testing.T) {
+func TestLiveStateIsRewrittenLess(t *testing.T) {
 	const checkpoints, size = 1000, 16 << 20
 	// grow returns the bytes that merges write per byte of state, and the most segments.
 	grow := func(livePercent int64) (amplification float64, most int) {
@@ -11,7 +11,7 @@ func TestStateThatIsReadInPlaceIsRewrittenLess(t *testing.T) {
 		for i := range int64(checkpoints) {
 			o.Segments = append(o.Segments, SegmentRef{Extent: Extent{Object: "part", Offset: i, Length: size}, Groups: AllGroups(), Entries: size})
 			most = max(most, len(o.Segments))
-			for _, merge := range m.PlanInPlaceMerge("op", AllGroups(), nil, (i+1)*size*livePercent/100) {
+			for _, merge := range m.PlanPagedMerge("op", AllGroups(), nil, (i+1)*size*livePercent/100) {
 				n := merge.InputBytes()
 				o.apply(Merged{merge, []SegmentRef{{Extent: Extent{Object: "merged", Offset: i, Length: n}, Groups: AllGroups(), Entries: n}}})
 				amplification += float64(n) / (checkpoints * size)
@@ -21,7 +21,7 @@ func TestStateThatIsReadInPlaceIsRewrittenLess(t *testing.T) {
 	}
 	lazy, lazySegments := grow(100)
 	eager, eagerSegments := grow(40)
-	if lazy > eager/2 || lazySegments > mergeInPlaceAt || eagerSegments > MaxLiveSegments {
+	if lazy > eager/2 || lazySegments > mergeLargeAt || eagerSegments > MaxLiveSegments {
 		t.Errorf("live state is rewritten %.1f times in %d segments, and mostly obsolete state %.1f times in %d", lazy, lazySegments, eager, eagerSegments)
 	}
 }
