@@ -14,7 +14,7 @@ import (
 )
 
 // blocksAhead is how many blocks of a segment are read before they are wanted.
-const blocksAhead = 2
+const blocksAhead = 1
 
 // readIndex reads a segment's tail.
 func readIndex(ctx context.Context, store blob.Store, operator string, s SegmentRef) (*segmentIndex, error) {
@@ -86,7 +86,6 @@ type cursor struct {
 
 	cancel      context.CancelFunc
 	blocks      chan *rawBlock
-	spare       chan *rawBlock
 	reader      sync.WaitGroup
 	interrupted error // set before blocks is closed early
 
@@ -96,6 +95,7 @@ type cursor struct {
 	block   int
 	err     error
 	done    bool
+	touched byte // keeps the compiler from removing the loads of touch
 }
 
 // rawBlock is a block whose pages have been verified and decompressed.
@@ -106,6 +106,16 @@ type rawBlock struct {
 
 	stored  []byte
 	buffers [][]byte // by page
+}
+
+// rawBlocks shares buffers between merges, each of which would otherwise allocate a megabyte per input.
+var rawBlocks = sync.Pool{New: func() any { return new(rawBlock) }}
+
+// recycle ends the use of a block, which can be nil.
+func (b *rawBlock) recycle() {
+	if b != nil && cap(b.stored) <= 2*pagedBlockBytes {
+		rawBlocks.Put(b)
+	}
 }
 
 // decode fills in the pages from the stored bytes.
@@ -129,8 +139,7 @@ func openCursor(ctx context.Context, store blob.Store, operator string, s Segmen
 	if err != nil {
 		return nil, err
 	}
-	c := &cursor{operator: operator, ref: s, index: index,
-		blocks: make(chan *rawBlock, blocksAhead), spare: make(chan *rawBlock, blocksAhead+2)}
+	c := &cursor{operator: operator, ref: s, index: index, blocks: make(chan *rawBlock, blocksAhead)}
 	c.first, c.last = g.Hashes()
 	c.from, c.to = index.span(c.first, c.last)
 	ctx, c.cancel = context.WithCancel(ctx)
@@ -156,12 +165,7 @@ func (c *cursor) read(ctx context.Context, store blob.Store) {
 		r = body
 	}
 	for i := c.from; i < c.to; i++ {
-		var b *rawBlock
-		select {
-		case b = <-c.spare:
-		default:
-			b = new(rawBlock)
-		}
+		b := rawBlocks.Get().(*rawBlock)
 		b.number = i
 		err := c.readBlock(ctx, store, r, b)
 		if b.err = err; !c.send(ctx, b) || err != nil {
@@ -239,11 +243,22 @@ func (c *cursor) next() bool {
 		if len(c.pages) == 0 && !c.nextBlock() {
 			break
 		}
+		c.touch(c.pages[0])
 		c.entries.reset(c.pages[0], c.index.states)
 		c.pages = c.pages[1:]
 	}
 	c.done = true
 	return false
+}
+
+// touch loads a page into the CPU cache at once. A merge alternates between more pages than the processor prefetches.
+func (c *cursor) touch(page []byte) {
+	const cacheLineBytes = 64
+	sum := byte(0)
+	for at := 0; at < min(len(page), 2*pageBytes); at += cacheLineBytes {
+		sum += page[at]
+	}
+	c.touched = sum
 }
 
 func (c *cursor) nextBlock() bool {
@@ -252,12 +267,7 @@ func (c *cursor) nextBlock() bool {
 		c.err = c.interrupted
 		return false
 	}
-	if c.raw != nil {
-		select {
-		case c.spare <- c.raw:
-		default:
-		}
-	}
+	c.raw.recycle()
 	c.raw, c.block, c.pages, c.err = b, b.number, b.pages, b.err
 	return c.err == nil
 }
@@ -269,4 +279,6 @@ func (c *cursor) failure() error      { return c.err }
 func (c *cursor) close() {
 	c.cancel()
 	c.reader.Wait()
+	c.raw.recycle()
+	c.raw = nil
 }

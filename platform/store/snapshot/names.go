@@ -22,6 +22,8 @@ type PartID struct {
 	Logged bool
 	// Paged allows segment version 4. It is not encoded either.
 	Paged bool
+	// Local means that the store is a directory, where writing a byte costs less than compressing it. It is not encoded either.
+	Local bool
 }
 
 // MergeWorker takes the place of the worker in the names of compacted objects.

@@ -86,6 +86,34 @@ func TestARangeOfKeyGroupsIsReadWithoutTheRest(t *testing.T) {
 	}
 }
 
+func TestLargeLocalCheckpointsLeaveCompressionToCompaction(t *testing.T) {
+	all, store := values(100_000, 16), memblob.New(memblob.Options{})
+	write := func(local bool) *Manifest {
+		id := PartID{Pipeline: "p", Checkpoint: 1, Attempt: 1, Worker: "w", Paged: true, Local: local}
+		p, err := WritePart(t.Context(), store, id, []OperatorSnapshot{{Operator: "op", Groups: AllGroups(), Keyed: all}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		m, err := BuildManifest(nil, Meta{Pipeline: "p", Checkpoint: 1, Attempt: 1, Kind: Checkpoint}, []*Part{p})
+		if err = errors.Join(err, Verify(t.Context(), store, m)); err != nil {
+			t.Fatal(err)
+		}
+		return m
+	}
+	remote, local := write(false).Operator("op").Segments, write(true).Operator("op").Segments
+	if local[0].Length < remote[0].Length*5/4 {
+		t.Errorf("the segment has %d bytes in a directory and %d in a bucket", local[0].Length, remote[0].Length)
+	}
+	id := PartID{Pipeline: "p", Checkpoint: 2, Attempt: 1, Worker: MergeWorker, Paged: true, Local: true}
+	p, err := RunMerge(t.Context(), store, id, []Merge{{Operator: "op", Groups: AllGroups(), Inputs: local}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := p.Merged[0].Output[0].Length; got != remote[0].Length {
+		t.Errorf("the compacted segment has %d bytes, want %d", got, remote[0].Length)
+	}
+}
+
 func TestEveryWrongByteIsFoundAndNamed(t *testing.T) {
 	store, m := stored(t, values(3000, 40))
 	object := m.Objects()[0]

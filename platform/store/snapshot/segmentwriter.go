@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"math/bits"
 	"runtime"
 	"slices"
 	"time"
@@ -34,8 +35,10 @@ type segmentWriter struct {
 	version uint16
 	// temporary segments are neither compressed nor restored, so their index omits the timers.
 	temporary bool
-	directory directoryWriter
-	rawBytes  int // of the closed pages
+	// cheapWrites selects lightCompression after the first compressedBytes.
+	cheapWrites bool
+	directory   directoryWriter
+	rawBytes    int // of the closed pages
 
 	states map[string]uint64
 	names  []string
@@ -127,36 +130,39 @@ func (s *segmentWriter) encode(e *state.Entry) {
 		}
 		s.number = number
 	}
-	s.raw.u8(flags)
-	s.raw.uvarint(s.number)
+	b := binary.AppendUvarint(append(s.raw.b, flags), s.number) // a local slice stays in registers
 	if flags&entrySameHash == 0 {
-		s.raw.u64(e.Hash)
+		b = binary.LittleEndian.AppendUint64(b, e.Hash)
 	}
 	if flags&entrySameKey == 0 {
-		s.raw.shared(key, e.Key)
+		b = appendShared(b, key, e.Key)
 	}
 	if flags&entryHasSub != 0 {
-		s.raw.shared(sub, e.Sub)
+		b = appendShared(b, sub, e.Sub)
 	}
 	if flags&entryExpires != 0 {
-		s.raw.u64(uint64(e.Expires))
+		b = binary.LittleEndian.AppendUint64(b, uint64(e.Expires))
 	}
 	if !e.Tombstone {
-		s.raw.bytes(e.Value)
+		b = append(binary.AppendUvarint(b, uint64(len(e.Value))), e.Value...)
 	}
+	s.raw.b = b
 }
 
-// shared writes b as what it has in common with last, and the rest.
-func (e *encoder) shared(last, b []byte) {
+// appendShared appends the length of the prefix that b has in common with last, and the rest of b.
+func appendShared(dst, last, b []byte) []byte {
 	n, most := 0, min(len(last), len(b))
-	for n+8 <= most && binary.LittleEndian.Uint64(last[n:]) == binary.LittleEndian.Uint64(b[n:]) {
-		n += 8
+	for ; n+8 <= most; n += 8 {
+		if diff := binary.LittleEndian.Uint64(last[n:]) ^ binary.LittleEndian.Uint64(b[n:]); diff != 0 {
+			n += bits.TrailingZeros64(diff) / 8
+			most = n
+			break
+		}
 	}
 	for n < most && last[n] == b[n] {
 		n++
 	}
-	e.uvarint(uint64(n))
-	e.bytes(b[n:])
+	return append(binary.AppendUvarint(binary.AppendUvarint(dst, uint64(n)), uint64(len(b)-n)), b[n:]...)
 }
 
 // patience is how long a segment lets others go first.
@@ -171,11 +177,17 @@ func (s *segmentWriter) letOthersRun() {
 	}
 }
 
-// If compression saves less than one part in minSavingDivisor of a page, it is not tried for the next skippedPages pages.
-const (
-	minSavingDivisor = 6
-	skippedPages     = 15
+// compression is not tried for the next skippedPages pages if it has left more than maxPercent of a page.
+type compression struct{ maxPercent, skippedPages int }
+
+var (
+	fullCompression = compression{84, 15}
+	// lightCompression is for large checkpoints in a directory. Typical rows take several times as long to compress as to
+	// write, and compaction compresses those that stay.
+	lightCompression = compression{15, 63}
 )
+
+const compressedBytes = 256 << 10
 
 // compress returns the compressed page in dst, or raw if compression is skipped.
 func (s *segmentWriter) compress(dst, raw []byte) []byte {
@@ -183,9 +195,12 @@ func (s *segmentWriter) compress(dst, raw []byte) []byte {
 		s.uncompressed--
 		return raw
 	}
-	body := s2.Encode(dst, raw)
-	if len(body) > len(raw)-len(raw)/minSavingDivisor {
-		s.uncompressed = skippedPages
+	body, policy := s2.Encode(dst, raw), fullCompression
+	if s.cheapWrites && s.info.length > compressedBytes {
+		policy = lightCompression
+	}
+	if len(body)*100 > len(raw)*policy.maxPercent {
+		s.uncompressed = policy.skippedPages
 	}
 	return body
 }

@@ -89,6 +89,7 @@ func (w *objectWriter) operator(id PartID, s OperatorSnapshot) (PartOperator, er
 		if err != nil {
 			return o, err
 		}
+		sw.cheapWrites = id.Local && id.Paged
 		for e := range s.Keyed.Entries() {
 			if err := sw.add(&e); err != nil {
 				return o, err
