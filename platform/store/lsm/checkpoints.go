@@ -39,14 +39,46 @@ type checkpoints struct {
 
 	offered   *snapshot.Manifest // waits to become the base
 	following bool               // a goroutine takes offered
+	rebased   chan struct{}      // closed and replaced when a checkpoint becomes the base
 }
 
 type writtenEpoch struct{ checkpoint, epoch uint64 }
 
 // replaces reports whether the base makes the oldest run unnecessary. Checkpoints omit keys outside the task's key groups.
 func (c *checkpoints) replaces(r run) bool {
-	first, last := c.origin.Groups.Hashes()
-	return r.epoch < c.covered && !c.slowBase && (r.Entries == 0 || r.FirstHash >= first && r.LastHash <= last)
+	return r.epoch < c.covered && !c.slowBase && (r.Entries == 0 || c.owns(r.FirstHash, r.LastHash))
+}
+
+// owns reports whether a range of hashes is within the task's key groups.
+func (c *checkpoints) owns(first, last uint64) bool {
+	from, to := c.origin.Groups.Hashes()
+	return first >= from && last <= to
+}
+
+// Follows reports whether the next commit will probably replace the runs.
+func (t *Tree) Follows() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.current.Load().base != nil && !t.slowBase
+}
+
+// AwaitCommit waits until the base contains an epoch, or until stop is closed. It reports whether the epoch's last changes,
+// whose hashes are between first and last, can be read without being added. No later changes may have been added.
+func (t *Tree) AwaitCommit(stop <-chan struct{}, epoch, first, last uint64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for stopped := false; epoch >= t.covered && !stopped; {
+		rebased := t.rebased
+		t.mu.Unlock()
+		select {
+		case <-rebased:
+		case <-stop:
+			stopped = true
+		}
+		t.mu.Lock()
+	}
+	v := t.current.Load() // a run that remains would hide the changes
+	return epoch < t.covered && v.base != nil && len(v.runs) == 0 && !t.slowBase && t.owns(first, last)
 }
 
 // attach records the origin at the first checkpoint that can become the base. The lock is held.
@@ -134,6 +166,8 @@ func (t *Tree) rebase(m *snapshot.Manifest) error {
 		return (t.dir.LocalCopy || !s.Paged()) && s.Length > snapshot.InlineBytes
 	})
 	t.update(base, t.current.Load().runs)
+	close(t.rebased)
+	t.rebased = make(chan struct{})
 	return nil
 }
 

@@ -9,7 +9,7 @@ import (
 // added before them. Next may or may not return later changes.
 type Iterator struct {
 	snapshot.Iterator
-	// BlocksTask reports searches as waits of the task; see Dir.Await.
+	// BlocksTask reports searches as waits of the task; see Dir.Await. It also controls NoWait and Concurrent.
 	BlocksTask bool
 	tree       *Tree
 	version    *version
@@ -69,7 +69,7 @@ func (it *Iterator) search(read func() *state.Entry) *state.Entry {
 	var r retries
 	for {
 		it.refresh()
-		if e := read(); e != nil {
+		if e := it.try(read); e != nil {
 			it.at.Set(e)
 			return e
 		}
@@ -77,6 +77,21 @@ func (it *Iterator) search(read func() *state.Entry) *state.Entry {
 			return nil
 		}
 	}
+}
+
+// try reads once. If the task would wait for the disk or the network, it waits for all segments at the same time.
+func (it *Iterator) try(read func() *state.Entry) *state.Entry {
+	if !it.BlocksTask {
+		return read()
+	}
+	it.NoWait = true
+	e := read()
+	if it.NoWait = false; e == nil && snapshot.WouldBlock(it.Iterator.Err()) {
+		it.Concurrent = true
+		e = read()
+		it.Concurrent = false
+	}
+	return e
 }
 
 // Prefilter is snapshot.Iterator.Prefilter.

@@ -75,7 +75,7 @@ func segmentsOf(runs []run) (out []*snapshot.Segment) {
 // New returns an empty tree.
 func New(dir *Dir) *Tree {
 	t := &Tree{dir: dir, rebasing: make(chan struct{}, 1), holds: map[*snapshot.Segment]int{}}
-	t.changed.L = &t.mu
+	t.changed.L, t.rebased = &t.mu, make(chan struct{})
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.install(nil, nil)
 	return t
@@ -125,6 +125,9 @@ func (t *Tree) Add(s *snapshot.Segment, epoch uint64) {
 
 // Bytes returns the size of the segments. It is 0 only if there are none.
 func (t *Tree) Bytes() int64 { return t.current.Load().bytes }
+
+// Depth returns the most segments that an iterator reads at a time.
+func (t *Tree) Depth() int { return t.current.Load().stack.Depth() }
 
 // States returns the sorted names of the states that can have entries.
 func (t *Tree) States() []string { return t.current.Load().states }

@@ -14,9 +14,8 @@ import (
 // Cache keeps directories and pages of segments in memory, and evicts them with the clock algorithm. It is safe for
 // concurrent use.
 type Cache struct {
-	limit int
-
 	mu                 sync.Mutex // guards the fields below, and segmentIndex.cached
+	limit, lent        int        // the bytes that items can take, and those of HashFilters
 	directories, pages list.List  // of *cacheItem
 	bytes, pageBytes   int
 }

@@ -121,9 +121,13 @@ type filter []byte
 
 // probe is part of the stored format. The hashes of a filter share their high bits, so they are mixed first.
 func (f filter) probe(hash uint64) (word []byte, mask uint64) {
-	i, _ := bits.Mul64(hash*0x9e3779b97f4a7c15, uint64(len(f)/wordBytes))
 	h := hash * 0xd6e8feb86659fd93
-	return f[i*wordBytes:], 1<<(h>>58) | 1<<(h>>52&63) | 1<<(h>>46&63) | 1<<(h>>40&63) | 1<<(h>>34&63)
+	return f[f.wordAt(hash):], 1<<(h>>58) | 1<<(h>>52&63) | 1<<(h>>46&63) | 1<<(h>>40&63) | 1<<(h>>34&63)
+}
+
+func (f filter) wordAt(hash uint64) uint64 {
+	i, _ := bits.Mul64(hash*0x9e3779b97f4a7c15, uint64(len(f)/wordBytes))
+	return i * wordBytes
 }
 
 func (f filter) add(hash uint64) {

@@ -43,6 +43,14 @@ func (s Stack) unitOf(group uint16) *stackUnit {
 	return &s.units[sort.Search(len(s.units)-1, func(i int) bool { return s.units[i].groups.Last >= group })]
 }
 
+// Depth returns the most segments that are live in one key group.
+func (s Stack) Depth() (n int) {
+	for _, u := range s.units {
+		n = max(n, len(u.live))
+	}
+	return n
+}
+
 // IteratorOptions configures an Iterator.
 type IteratorOptions struct {
 	// ReadAhead is how many bytes of each segment are read at once. With 0, that grows while reads are sequential.
@@ -128,6 +136,9 @@ func (it *Iterator) clearedAge(at *state.Entry) int {
 
 // find returns the newest entry or tombstone at a position and its age, which is at least oldest.
 func (it *Iterator) find(at *state.Entry, oldest int) (*state.Entry, int) {
+	if it.Concurrent { // the searches below then find their pages in memory
+		it.seekConcurrently(at, at.Hash, oldest)
+	}
 	for age := len(it.segments) - 1; age >= oldest && it.merger.err == nil; age-- {
 		s := &it.segments[age]
 		if s.seek(at, at.Hash, true) && Compare(s.entry(), at) == 0 {
@@ -163,7 +174,9 @@ func (it *Iterator) position(at *state.Entry) {
 	}
 	_, last := it.unit.clip(at.Hash, it.last)
 	if it.Concurrent {
-		it.seekConcurrently(at, last)
+		for age, valid := range it.seekConcurrently(at, last, 0) {
+			it.merger.add(&it.segments[age], age, valid)
+		}
 		return
 	}
 	for age := range it.segments {
@@ -174,18 +187,17 @@ func (it *Iterator) position(at *state.Entry) {
 	}
 }
 
-func (it *Iterator) seekConcurrently(at *state.Entry, last uint64) {
+// seekConcurrently seeks in the segments from an age on, and reports for each age whether an entry was found.
+func (it *Iterator) seekConcurrently(at *state.Entry, last uint64, oldest int) []bool {
 	var own Position // a copy, so that the positions of other searches stay off the heap
 	own.Set(at)
 	valid := make([]bool, len(it.segments))
 	var seeks sync.WaitGroup
-	for age := range valid {
+	for age := oldest; age < len(valid); age++ {
 		seeks.Go(func() { valid[age] = it.segments[age].seek(&own.Entry, last, false) })
 	}
 	seeks.Wait()
-	for age := range valid {
-		it.merger.add(&it.segments[age], age, valid[age])
-	}
+	return valid
 }
 
 // Next returns the next entry. It requires a preceding SeekGE.

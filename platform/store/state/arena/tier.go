@@ -127,6 +127,9 @@ func (t Tier) Evict(bytes int64, slots int, going func(state.Slot)) {
 			break
 		}
 		s := t.tier.hand
+		if s%touchedSlots == 0 {
+			t.touchEvictable(s)
+		}
 		if t.tier.hand++; t.tier.hand >= t.slots.count {
 			t.tier.hand = 0
 		}
@@ -142,6 +145,27 @@ func (t Tier) Evict(bytes int64, slots int, going func(state.Slot)) {
 			}
 		}
 	}
+}
+
+// touchedSlots is how many slots Evict prepares at a time.
+const touchedSlots = 64
+
+// touchEvictable loads the index entries and first cells of the keys that Evict is about to remove, so that the cache
+// misses overlap.
+func (t Tier) touchEvictable(first uint32) {
+	var sum uint32
+	for s := first; s < min(first+touchedSlots, t.slots.count); s++ {
+		if rec := t.slots.at(s); rec.flags&flagUsedLate == 0 && t.mayGo(rec) {
+			g := t.index.segment(rec.hash)
+			sum += uint32(g.entries[g.home(uint32(rec.hash>>32))])
+			for _, r := range rec.cells {
+				if r != 0 {
+					sum += uint32(t.mem.cell(r)[0])
+				}
+			}
+		}
+	}
+	t.touched = sum
 }
 
 // EvictNow is Evict of one key, however lately it was asked for; false if its

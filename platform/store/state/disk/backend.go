@@ -38,6 +38,7 @@ type Backend struct {
 	lapsed    []state.Slot // expireCold's
 	paged     paging
 
+	filter  coldFilter
 	filling []state.Slot
 	missing []miss
 	readers []*reader
@@ -52,6 +53,7 @@ type Backend struct {
 	unmerged int         // sent and not known to be done
 	merged   chan uint32 // generations
 	below    uint32      // the last generation that is known to be merged
+	deferral deferral
 
 	epoch   uint64       // the number of barriers so far
 	runs    []*run       // spilled in this epoch
@@ -136,7 +138,7 @@ func (b *Backend) Advance(clockMicros int64) {
 func (b *Backend) Resolve(keys state.Keys, hashes []uint64, out []state.Slot) []state.Slot {
 	b.endLoad()
 	out = b.hot.Resolve(keys, hashes, out)
-	missed := b.fill()
+	missed := b.fill(&b.filter)
 	b.hits += int64(len(out) - missed)
 	b.misses += int64(missed)
 	return out
@@ -164,6 +166,7 @@ func (b *Backend) Close() error {
 		l.out.Abort()
 	}
 	b.tree.Interrupt()
+	b.deferral.end()
 	close(b.flushes)
 	b.flushing.Wait()
 	b.flushes, b.loader = nil, nil
@@ -174,6 +177,7 @@ func (b *Backend) Close() error {
 	for _, index := range b.timers {
 		index.tree.Close()
 	}
+	b.filter.drop()
 	b.store.leave()
 	b.letGo()
 	return b.hot.Close()

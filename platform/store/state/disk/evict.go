@@ -11,6 +11,8 @@ const (
 	// spillShare is how much of its memory a backend lets a generation have
 	// before it is spilled.
 	spillShare = 3
+	// cleanShare is the part of the memory that a generation leaves to other keys if its run can be deferred.
+	cleanShare = 4
 	// overShare is by how much a tier may be over its limit before the task waits
 	// for what is being merged: a fifth.
 	overShare = 5
@@ -54,10 +56,13 @@ func (b *Backend) makeRoom() {
 	if b.usedBytes() <= limit {
 		return
 	}
-	if b.dirtyBytes() > limit/spillShare && b.unmerged < maxUnmerged {
+	if b.dirtyBytes() > b.spillBytes() && b.unmerged < maxUnmerged {
 		b.spill()
 	}
 	b.evict(limit, evictSlots+evictPerFilled*filled)
+	if b.usedBytes() > limit+limit/overShare {
+		b.evictAny(limit)
+	}
 	for b.usedBytes() > limit+limit/overShare {
 		switch {
 		case b.unmerged > 0:
@@ -66,10 +71,9 @@ func (b *Backend) makeRoom() {
 		case len(b.paged.changed) > 0:
 			b.spillCollections()
 		default:
-			b.evictAny(limit)
 			return
 		}
-		b.settle(wait)
+		b.awaitMerge()
 		b.hot.Advance(b.clock) // gives back what the generation held
 		b.evictAny(limit)
 	}
@@ -92,8 +96,13 @@ func (b *Backend) dirtyBytes() int64 {
 	return b.hot.UsedBytes()*int64(st.DirtyKeys)/int64(max(1, st.Keys)) + int64(b.hot.Changes())*arena.ChangeBytes
 }
 
-// spill freezes a generation before its barrier.
-func (b *Backend) spill() { b.freeze(1, b.addRun()) }
+// spillBytes returns the size above which a generation is spilled. It is larger if the barrier would avoid the run.
+func (b *Backend) spillBytes() int64 {
+	if b.deferral.enabled {
+		return b.limit() - b.limit()/cleanShare
+	}
+	return b.limit() / spillShare
+}
 
 func (b *Backend) evict(limit int64, slots int) {
 	if over := b.usedBytes() - limit; over > 0 {
@@ -112,11 +121,12 @@ func (b *Backend) toCold(before state.Stats) {
 	b.cold.timers += before.Timers - now.Timers
 }
 
-// going keeps the earliest timers of a key that leaves the tier.
+// going records a key that leaves the tier, and indexes its earliest timers.
 func (b *Backend) going(s state.Slot) {
+	key, hash := b.hot.Key(s)
+	b.markCold(hash)
 	for kind := state.EventTime; kind <= state.ProcessingTime; kind++ {
 		if t, any := b.hot.FirstTimer(s, kind); any {
-			key, hash := b.hot.Key(s)
 			b.timersOf(kind).add(coldTimer{t.Time, hash, t.Name, string(key)})
 		}
 	}

@@ -67,7 +67,7 @@ func (b *Backend) expireCold() {
 		}
 	}
 	b.lapsed = slots
-	b.fill()
+	b.fill(nil)
 	for _, s := range slots {
 		b.hot.ExpireSlot(s)
 	}

@@ -18,6 +18,8 @@ type flush struct {
 	frozen *generation
 	run    *run // nil unless the checkpoint is written from the run
 	hidden bool // it is not added to the tree
+	// committed, unless it is nil, waits for the generation's checkpoint, and reports whether that replaces the run.
+	committed func() bool
 }
 
 // generation is released when both the tree and the checkpoint have its changes.
@@ -38,10 +40,23 @@ func (g *generation) letGo() {
 	}
 }
 
-// freeze ends the tier's generation and starts to write it.
-func (b *Backend) freeze(holds int32, r *run) *generation {
-	f := flush{number: b.hot.Generation(), run: r}
-	f.frozen = newGeneration(b.hot.Freeze(), holds)
+// spill freezes a generation before its barrier, and starts to write it.
+func (b *Backend) spill() {
+	number := b.hot.Generation()
+	b.send(flush{number: number, run: b.addRun(), frozen: newGeneration(b.hot.Freeze(), 1)})
+}
+
+// freezeLast freezes the last generation of an epoch, from which both the checkpoint and the tree take the changes.
+func (b *Backend) freezeLast() *generation {
+	number, changes := b.hot.Generation(), b.hot.FreezeGeneration()
+	f := flush{number: number, frozen: newGeneration(changes, 2)}
+	if b.deferral.enabled && changes.Len() > 0 {
+		epoch, stop := b.epoch, b.deferral.begin()
+		f.committed = func() bool {
+			first, last := changes.Hashes()
+			return b.tree.AwaitCommit(stop, epoch, first, last)
+		}
+	}
 	b.send(f)
 	return f.frozen
 }
@@ -56,6 +71,9 @@ func (b *Backend) flushNow(entries state.Frozen, r *run) {
 // send queues a flush before it waits, because waiting can fail the task, and Close waits for every run.
 func (b *Backend) send(f flush) {
 	f.epoch, b.changes = b.epoch, b.changes+f.frozen.Len()
+	if f.run != nil { // a later checkpoint waits for it
+		b.deferral.end()
+	}
 	b.flushes <- f
 	for b.unmerged++; b.unmerged > maxUnmerged; {
 		b.settle(wait)
@@ -75,6 +93,7 @@ func (b *Backend) settle(p patience) {
 	for b.unmerged > 0 {
 		var number uint32
 		if p == wait {
+			b.deferral.end()
 			number = <-b.merged
 		} else {
 			select {
@@ -84,11 +103,15 @@ func (b *Backend) settle(p patience) {
 			}
 		}
 		p = noWait
-		b.checkDisk()
-		b.unmerged--
-		b.below = number
-		b.hot.Merged(number)
+		b.markMerged(number)
 	}
+}
+
+func (b *Backend) markMerged(number uint32) {
+	b.checkDisk()
+	b.unmerged--
+	b.below = number
+	b.hot.Merged(number)
 }
 
 // flushAll is the goroutine that writes generations, in order.
@@ -104,7 +127,7 @@ func (b *Backend) flushAll() {
 }
 
 func (b *Backend) write(f flush) {
-	if f.frozen.Len() == 0 {
+	if f.frozen.Len() == 0 || f.committed != nil && f.committed() {
 		return
 	}
 	s, err := b.files.Write(f.frozen.Entries())

@@ -47,7 +47,7 @@ func (b *Backend) countSpilled(bytes int64) {
 	b.store.spilled.Add(bytes)
 }
 
-// frozen is the changes between two barriers: either one generation in memory, or runs.
+// frozen is the changes between two barriers: runs, followed by a generation in memory. Either can be absent.
 type frozen struct {
 	b        *Backend
 	epoch    uint64
@@ -80,11 +80,12 @@ func (b *Backend) Freeze() state.Frozen {
 	b.endLoad()
 	b.spillCollections()
 	var inMemory *generation
-	if len(b.runs) > 0 || b.dirtyBytes() > b.limit()/spillShare {
+	if b.dirtyBytes() > b.spillBytes() {
 		b.spill()
 	} else {
-		inMemory = b.freeze(2, nil)
+		inMemory = b.freezeLast()
 	}
+	b.deferral.nextEpoch(b.tree.Follows())
 	const entryOverhead = 16 // bytes in a segment
 	stats := b.Stats()
 	return follower{b.endEpoch(inMemory), stats.StateBytes + entryOverhead*int64(stats.Keys+stats.Timers)}
@@ -121,7 +122,7 @@ func (f *frozen) Err() error {
 }
 
 func (f *frozen) Entries() iter.Seq[state.Entry] {
-	if f.memory != nil {
+	if f.memory != nil && len(f.runs) == 0 {
 		return f.memory.Entries()
 	}
 	return func(yield func(state.Entry) bool) {
@@ -144,10 +145,31 @@ func (f *frozen) mergeRuns(yield func(state.Entry) bool) error {
 	var it snapshot.Iterator
 	it.ReadAhead, it.Tombstones = min(lsm.ScanBytes, bufferBytes/int64(len(segments)+1)), true
 	it.Reset(context.Background(), snapshot.Stack{}.With(segments))
-	for e := it.SeekGE(&state.Entry{}, math.MaxUint64); e != nil; e = it.Next() {
+	e := it.SeekGE(&state.Entry{}, math.MaxUint64)
+	if f.memory != nil {
+		for newer := range f.memory.Entries() {
+			for ; e != nil && snapshot.Compare(e, &newer) < 0; e = it.Next() {
+				if !yield(*e) {
+					return nil
+				}
+			}
+			for e != nil && hides(&newer, e) {
+				e = it.Next()
+			}
+			if it.Err() != nil || !yield(newer) {
+				return it.Err()
+			}
+		}
+	}
+	for ; e != nil; e = it.Next() {
 		if (f.obsolete == nil || !f.obsolete(*e)) && !yield(*e) {
 			break
 		}
 	}
 	return it.Err()
+}
+
+// hides reports whether an entry replaces an older one. A tombstone without Sub deletes a whole collection.
+func hides(newer, older *state.Entry) bool {
+	return snapshot.SameCollection(newer, older) && (newer.Tombstone && newer.Sub == nil || snapshot.Compare(newer, older) == 0)
 }

@@ -67,6 +67,7 @@ func (b *Backend) load(e *state.Entry) error {
 	l := b.loader
 	l.last.Set(e)
 	l.count(e)
+	b.markCold(e.Hash)
 	return cmp.Or(l.iter.Err(), l.out.Add(e))
 }
 

@@ -24,6 +24,8 @@ const (
 	// The second pass has diskReaders, or storeReaders if it requires the object store.
 	diskReaders  = 8
 	storeReaders = 64
+	// pointReadBytes is the memory of a reader per segment: a stored page and a raw one.
+	pointReadBytes = 16 << 10
 )
 
 // miss is a hash whose entries are required.
@@ -152,7 +154,7 @@ func (b *Backend) lookUp(misses []miss, only *stateInfo, visit func(*found, stat
 		if noWait {
 			readConcurrently(active, misses)
 		} else {
-			b.files.Await(func() { readConcurrently(active, misses) })
+			b.awaitReads(len(active), pointReadBytes, func() { readConcurrently(active, misses) })
 		}
 		misses, readers = misses[:0], diskReaders
 		for _, r := range active {
@@ -166,6 +168,14 @@ func (b *Backend) lookUp(misses []miss, only *stateInfo, visit func(*found, stat
 		}
 	}
 	b.readers = slices.Delete(b.readers, min(diskReaders, len(b.readers)), len(b.readers))
+}
+
+// awaitReads runs concurrent reads that block the task, and charges their buffers to the memory budget meanwhile.
+func (b *Backend) awaitReads(readers int, bytesPerSegment int64, read func()) {
+	bytes := int64(readers*b.tree.Depth()) * bytesPerSegment
+	b.store.account.Charge(bytes)
+	defer b.store.account.Release(bytes)
+	b.files.Await(read)
 }
 
 func readConcurrently(readers []*reader, misses []miss) {

@@ -6,8 +6,9 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// fill reads the stored entries of all new slots into the tier, and returns the number of those slots.
-func (b *Backend) fill() int {
+// fill reads the stored entries of all new slots into the tier, and returns the number of those slots. The filter is
+// nil if their keys are known to be stored.
+func (b *Backend) fill(filter *coldFilter) int {
 	b.filling = append(b.filling[:0], b.hot.Fresh()...)
 	n := len(b.filling)
 	if n > 0 && b.tree.Bytes() > 0 {
@@ -22,6 +23,9 @@ func (b *Backend) fill() int {
 		}
 		for i := 0; only == nil && i < n; i++ {
 			b.missing[i].key = nil
+		}
+		if filter != nil {
+			b.missing = filter.skipNew(b.missing)
 		}
 		b.lookUp(b.missing, only, b.take)
 		b.filling = append(b.filling, b.hot.Fresh()...) // other keys with the same hashes

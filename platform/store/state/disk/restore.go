@@ -18,6 +18,7 @@ const (
 	// Up to scanRanges adjacent ranges are read together, by each of timerScanners goroutines.
 	scanRanges    = 8
 	timerScanners = 8
+	scanReadBytes = 2 * lsm.ScanBytes // per segment
 )
 
 // timerRange is a range of hashes whose restored timers of one kind are not in the timerIndex yet.
@@ -38,6 +39,8 @@ func (b *Backend) RestoreInPlace(o snapshot.Origin, m *snapshot.Manifest) error 
 		return err
 	}
 	b.used = true
+	b.filter.drop()
+	b.deferral.nextEpoch(b.tree.Follows())
 	first, last := o.Groups.Hashes()
 	if slices.Contains(b.tree.States(), state.TimerState) {
 		b.listTimerRanges(base, first, last)
@@ -75,7 +78,7 @@ func (b *Backend) indexTimers(kind state.TimerKind, upTo int64) {
 		for i, r := range batch {
 			scans.Go(func() { timers[i], failures[i] = b.firstTimers(kind, r) })
 		}
-		b.files.Await(scans.Wait)
+		b.awaitReads(len(batch), scanReadBytes, scans.Wait)
 		b.check(cmp.Or(failures[:]...))
 		for _, t := range slices.Concat(timers[:]...) {
 			if !b.hot.Has([]byte(t.key), t.hash) { // a key in the tier is indexed when it is evicted
@@ -101,7 +104,7 @@ func joinRanges(ranges []timerRange) []timerRange {
 
 // firstTimers returns the earliest stored timer of each key in a range. It is safe for concurrent use.
 func (b *Backend) firstTimers(kind state.TimerKind, r timerRange) (out []coldTimer, err error) {
-	it := b.tree.NewIterator(snapshot.IteratorOptions{ReadAhead: 2 * lsm.ScanBytes, Concurrent: true})
+	it := b.tree.NewIterator(snapshot.IteratorOptions{ReadAhead: scanReadBytes, Concurrent: true})
 	defer it.Release()
 	for e := it.SeekGE(&state.Entry{Hash: r.first}, r.last); e != nil; {
 		if e.State == state.TimerState {

@@ -71,17 +71,21 @@ func (b committing) Freeze() state.Frozen {
 }
 
 func TestStateThatFollowsCheckpointsMatchesTheModel(t *testing.T) {
-	s := testStore(t, 4<<10)
-	s.minPaged = 0
-	statetest.RunHistories(t, func(t *testing.T, o state.Options) state.Backend {
-		o.Descriptors, o.Loading = slices.Clone(o.Descriptors), state.LoadChanged
-		for i := range o.Descriptors {
-			o.Descriptors[i].Paged = true
-		}
-		b := open(t, s, o)
-		t.Cleanup(func() { check(b.Close()) })
-		return committing{b, newPipeline(t)}
-	}, 2)
+	for _, tierBytes := range []int64{4 << 10, 24 << 10} { // the last generation of an epoch is deferred rarely, or usually
+		t.Run(strconv.FormatInt(tierBytes, 10), func(t *testing.T) {
+			s := testStore(t, tierBytes)
+			s.minPaged = 0
+			statetest.RunHistories(t, func(t *testing.T, o state.Options) state.Backend {
+				o.Descriptors, o.Loading = slices.Clone(o.Descriptors), state.LoadChanged
+				for i := range o.Descriptors {
+					o.Descriptors[i].Paged = true
+				}
+				b := open(t, s, o)
+				t.Cleanup(func() { check(b.Close()) })
+				return committing{b, newPipeline(t)}
+			}, 2)
+		})
+	}
 }
 
 func slotOf(b *Backend, n int) state.Slot {

@@ -169,7 +169,7 @@ func (b *Backend) Due(kind state.TimerKind, upTo int64, limit int, out []state.F
 		index.remove(t)
 		b.hot.Slot([]byte(t.key), t.hash)
 	}
-	b.fill()
+	b.fill(nil)
 	return b.hot.Due(kind, upTo, limit, out)
 }
 

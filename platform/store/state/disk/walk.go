@@ -24,6 +24,7 @@ func (b *Backend) Walk(from state.Place, visit func(state.Slot) bool) state.Plac
 		b.spill()
 	}
 	if b.settle(noWait); uint64(b.below)+1 < from.Since {
+		b.deferral.end()
 		return from
 	}
 	keys, next := b.keysFrom(from.At)
@@ -85,7 +86,7 @@ func (b *Backend) keysFrom(hash uint64) (keys []walked, next state.Place) {
 		}
 	}
 	b.check(it.Err())
-	b.fill()
+	b.fill(nil)
 	return keys, next
 }
 
