@@ -8,6 +8,8 @@ const (
 	runBytesPerSecond = 128 << 20
 	// maxBackoff limits the barriers for which deferral stays disabled.
 	maxBackoff = 15
+	// An early spill leaves one part in marginShare of a generation's memory unused, because epochs vary.
+	marginShare = 8
 )
 
 // deferral postpones the run of an epoch's last generation. The checkpoint contains the same changes, so the run is
@@ -20,6 +22,9 @@ type deferral struct {
 	late    bool
 	backoff int // the barriers after the next late commit
 	paused  int // the barriers that remain
+
+	frozenBytes   int64 // the memory of this epoch's generations so far
+	expectedBytes int64 // that of the last epoch
 }
 
 // begin returns the channel that ends the wait of a deferred generation.
@@ -49,6 +54,14 @@ func (d *deferral) nextEpoch(follows bool) {
 		d.backoff /= 2
 	}
 	d.enabled = follows && d.paused == 0
+	d.expectedBytes, d.frozenBytes = d.frozenBytes, 0
+}
+
+// spillsEarly reports whether a generation should be spilled before it has reached maxBytes. If the epoch is expected to
+// exceed that size, only its excess is written to a run, and its last generation is as large as possible.
+func (d *deferral) spillsEarly(dirtyBytes, maxBytes int64) bool {
+	remaining := d.expectedBytes - d.frozenBytes
+	return d.enabled && remaining > maxBytes && dirtyBytes > remaining-maxBytes+maxBytes/marginShare
 }
 
 // awaitMerge waits until the oldest unmerged generation is in the tree, preferably through its commit.

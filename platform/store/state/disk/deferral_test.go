@@ -57,6 +57,28 @@ func TestARunIsWrittenOnlyIfNoCommitReplacesIt(t *testing.T) {
 	}
 }
 
+func TestOnlyTheExcessOfAnEpochIsSpilled(t *testing.T) {
+	const tierBytes, keys = 4 << 20, 3300 // an epoch takes about as much memory as the tier has
+	p, value := newPipeline(t), state.Descriptor{Name: "v", Form: state.Single}
+	b := p.restart(open(t, testStore(t, tierBytes), state.Options{Descriptors: []state.Descriptor{value}}), 1, value)
+	var spilled int64
+	for epoch := range 3 {
+		for n := range keys {
+			check(b.Put(slotOf(b, epoch*keys+n), 0, make([]byte, 1000)))
+			b.Advance(1)
+		}
+		f := b.Freeze()
+		for p.commit(f); b.unmerged > 0; {
+			b.markMerged(<-b.merged)
+		}
+		spilled = b.spilled.Load()
+		f.Release()
+	}
+	if spilled == 0 || spilled > keys*1000/2 {
+		t.Errorf("%d of the last epoch's %d bytes were spilled, want about a third", spilled, keys*1000)
+	}
+}
+
 func TestLateCommitsPauseTheDeferral(t *testing.T) {
 	var d deferral
 	d.nextEpoch(true)

@@ -56,7 +56,7 @@ func (b *Backend) makeRoom() {
 	if b.usedBytes() <= limit {
 		return
 	}
-	if b.dirtyBytes() > b.spillBytes() && b.unmerged < maxUnmerged {
+	if dirty := b.dirtyBytes(); dirty > b.spillBytes() && b.unmerged < maxUnmerged || b.unmerged == 0 && b.deferral.spillsEarly(dirty, b.spillBytes()) {
 		b.spill()
 	}
 	b.evict(limit, evictSlots+evictPerFilled*filled)

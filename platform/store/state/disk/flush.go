@@ -43,11 +43,13 @@ func (g *generation) letGo() {
 // spill freezes a generation before its barrier, and starts to write it.
 func (b *Backend) spill() {
 	number := b.hot.Generation()
+	b.deferral.frozenBytes += b.dirtyBytes()
 	b.send(flush{number: number, run: b.addRun(), frozen: newGeneration(b.hot.Freeze(), 1)})
 }
 
 // freezeLast freezes the last generation of an epoch, from which both the checkpoint and the tree take the changes.
 func (b *Backend) freezeLast() *generation {
+	b.deferral.frozenBytes += b.dirtyBytes()
 	number, changes := b.hot.Generation(), b.hot.FreezeGeneration()
 	f := flush{number: number, frozen: newGeneration(changes, 2)}
 	if b.deferral.enabled && changes.Len() > 0 {
