@@ -82,6 +82,18 @@ func (t Tier) Filled(s state.Slot) { t.slots.at(uint32(s)).flags &^= flagFresh }
 // Generation is the number of the present generation: that which Freeze ends.
 func (t Tier) Generation() uint32 { return t.now.number }
 
+// Frozen is a generation of a tier.
+type Frozen interface {
+	state.Frozen
+	Hashes() (first, last uint64)
+}
+
+// FreezeGeneration is Freeze with a more specific result.
+func (t Tier) FreezeGeneration() Frozen {
+	t.settle()
+	return t.freeze()
+}
+
 // Changes is about how much the present generation has to hand over.
 func (t Tier) Changes() int { return t.now.changes() }
 
@@ -115,6 +127,9 @@ func (t Tier) Evict(bytes int64, slots int, going func(state.Slot)) {
 			break
 		}
 		s := t.tier.hand
+		if s%touchedSlots == 0 {
+			t.touchEvictable(s)
+		}
 		if t.tier.hand++; t.tier.hand >= t.slots.count {
 			t.tier.hand = 0
 		}
@@ -130,6 +145,27 @@ func (t Tier) Evict(bytes int64, slots int, going func(state.Slot)) {
 			}
 		}
 	}
+}
+
+// touchedSlots is how many slots Evict prepares at a time.
+const touchedSlots = 64
+
+// touchEvictable loads the index entries and first cells of the keys that Evict is about to remove, so that the cache
+// misses overlap.
+func (t Tier) touchEvictable(first uint32) {
+	var sum uint32
+	for s := first; s < min(first+touchedSlots, t.slots.count); s++ {
+		if rec := t.slots.at(s); rec.flags&flagUsedLate == 0 && t.mayGo(rec) {
+			g := t.index.segment(rec.hash)
+			sum += uint32(g.entries[g.home(uint32(rec.hash>>32))])
+			for _, r := range rec.cells {
+				if r != 0 {
+					sum += uint32(t.mem.cell(r)[0])
+				}
+			}
+		}
+	}
+	t.touched = sum
 }
 
 // EvictNow is Evict of one key, however lately it was asked for; false if its
@@ -160,7 +196,7 @@ func (t Tier) evict(s uint32, rec *slotRecord) {
 			t.stats.StateBytes -= int64(cellLength(t.mem.cell(*p)))
 			t.drop(*p)
 		} else {
-			t.evictEntries(s, d)
+			t.evictEntries(s, id)
 			delete(t.tier.collections, collectionID{state.Slot(s), id})
 			t.mem.give(*p)
 		}
@@ -175,11 +211,8 @@ func (t Tier) evict(s uint32, rec *slotRecord) {
 	t.giveSlot(s, rec)
 }
 
-func (t Tier) evictEntries(s uint32, d *stateOf) {
-	t.itemsOf(s, d)
-	for _, item := range t.items {
-		d.entries.Delete(item)
-	}
+func (t Tier) evictEntries(s uint32, id state.ID) {
+	t.unindexAll(s, id)
 	for _, item := range t.items {
 		c := t.mem.cell(item.cell)
 		t.stats.StateBytes -= int64(len(entryKey(c)) + cellLength(c))
@@ -248,7 +281,7 @@ func (t Tier) ExpireSlot(s state.Slot) {
 			}
 			continue
 		}
-		t.itemsOf(uint32(s), d)
+		t.itemsOf(uint32(s), id)
 		for _, item := range t.items {
 			if t.expired(d, entryHead, item.cell) {
 				t.deleteEntry(id, item)
