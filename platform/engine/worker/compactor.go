@@ -17,7 +17,7 @@ import (
 // Limits of compaction.
 const (
 	// Above slowAtSegments live segments in a key group, each further one delays on-demand checkpoints by slowPerSegment.
-	slowAtSegments = 20
+	slowAtSegments = 24
 	slowPerSegment = 25 * time.Millisecond
 	// PauseAtSegments is the number of live segments in a key group at which the sources pause.
 	PauseAtSegments = 40
