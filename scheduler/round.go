@@ -10,7 +10,7 @@ import (
 const (
 	roundFrom = 8
 	// roundCost is the CPU time of a small checkpoint in a round, and roundPercent is their share of the CPUs.
-	roundCost    = 500
+	roundCost    = 640
 	roundPercent = 40
 	// smallCost is the highest cost that a worker can report for a checkpoint that roundCost covers.
 	smallCost = millisecond

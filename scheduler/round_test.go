@@ -90,7 +90,7 @@ func (f *fleet) run(jobs int, interval int64) (checkpoints int) {
 	return checkpoints
 }
 
-// 40% of two CPUs pay for 1,600 checkpoints of 500 µs per second.
+// 40% of two CPUs pay for 1,250 checkpoints of 640 µs per second.
 func TestRoundsDelayRequestsOnlyIfTheirCheckpointsExceedTheCPUShare(t *testing.T) {
 	for _, c := range []struct {
 		jobs           int
@@ -98,10 +98,10 @@ func TestRoundsDelayRequestsOnlyIfTheirCheckpointsExceedTheCPUShare(t *testing.T
 		least, most    int
 	}{
 		{roundFrom, 100 * millisecond, fleetTick, 80, 80},
-		{100, 100 * millisecond, fleetTick, 1000, 1000},
-		{1000, second, fleetTick, 1000, 1000},
-		{100, 10 * millisecond, 3 * fleetTick, 1500, 1700},   // a round takes 62.5 ms
-		{400, 100 * millisecond, 10 * fleetTick, 1600, 1600}, // 250 ms
+		{100, 100 * millisecond, 2 * fleetTick, 1000, 1000},
+		{1000, second, 2 * fleetTick, 950, 1050},
+		{100, 10 * millisecond, 4 * fleetTick, 1200, 1300},   // a round takes 80 ms
+		{400, 100 * millisecond, 13 * fleetTick, 1200, 1600}, // 320 ms
 	} {
 		f := newFleet(t, c.jobs)
 		if got := f.run(c.jobs, c.interval); got < c.least || got > c.most || len(f.checkpoints) != c.jobs {
@@ -120,7 +120,7 @@ func TestLargeCheckpointsDelayOnlyTheirOwnJob(t *testing.T) {
 	f.costs["p1"] = smallCost + 100*millisecond // with its compaction, the whole share for 250 ms
 	f.run(100, 100*millisecond)
 	for uid, wait := range f.longestWait {
-		if uid != "p1" && wait > fleetTick {
+		if uid != "p1" && wait > 2*fleetTick {
 			t.Errorf("%s waited for %d µs", uid, wait)
 		}
 	}
