@@ -7,7 +7,7 @@ import "runtime"
 const frameBytes = 10 << 10
 
 // Grow enlarges the stack of a goroutine that has just started. Otherwise the runtime doubles the stack several times, and
-// adjusts all frames each time, which takes a fifth of the time of writing a small checkpoint.
+// adjusts all frames each time, which takes about 15% of the time of writing a small checkpoint.
 //
 //go:noinline
 func Grow() {
