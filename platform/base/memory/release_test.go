@@ -15,6 +15,7 @@ func TestMemoryIsGivenBackWhenABurstIsOver(t *testing.T) {
 		want  []int    // steps after which memory is given back
 	}{
 		{"never at rest", []uint64{0, 1, 31, 0}, nil},
+		{"not during a steady load", []uint64{33, 30, 34, 12, 31}, []int{6, 7, 9, 13, 21, 37}},
 		{"when it is over, and ever more seldom", []uint64{500, 32}, []int{3, 4, 6, 10, 18, 34}},
 		{"from the beginning after the next", []uint64{500, 3, 500}, []int{2, 4, 5, 7, 11, 19, 35}},
 	} {
@@ -35,6 +36,7 @@ func TestMemoryIsGivenBackWhenABurstIsOver(t *testing.T) {
 }
 
 func TestAHeapAtRestLosesItsGarbage(t *testing.T) {
+	t.Setenv("GOGC", "off")
 	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // nobody else collects
 	defer tend(20 * time.Millisecond)()
 	for range 8 {
