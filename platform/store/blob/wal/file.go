@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -28,10 +29,15 @@ type file struct {
 	objects map[string]struct{} // the names of its live objects; guarded by Log.mu
 	age     int                 // in rounds of maintenance; guarded by Log.mu
 
-	syncing sync.Mutex // guards the fields below
-	out     *os.File   // nil for a file that another process wrote
+	out *os.File // nil for a file that another process wrote
+
+	writing sync.Mutex // guards the next two fields
+	pending []byte     // the records that are not written yet
+	failure error      // permanent, because a second sync can succeed without writing anything
+
+	mu      sync.Mutex // guards the fields below
 	synced  int64
-	failure error // permanent, because a second sync can succeed without writing anything
+	syncing chan struct{} // closed after the sync that is in progress; nil if there is none
 }
 
 func (f *file) name() string { return filepath.Base(f.path) }
@@ -48,25 +54,76 @@ func createFile(dir string, sequence uint64) (*file, error) {
 	return &file{path: path, sequence: sequence, objects: map[string]struct{}{}, out: out}, nil
 }
 
+// buffer adds a record, and returns its size.
+func (f *file) buffer(r record) (int, error) {
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	if f.failure != nil {
+		return 0, f.failure
+	}
+	before := len(f.pending)
+	f.pending = r.encode(f.pending, f.name())
+	return len(f.pending) - before, nil
+}
+
+// flush writes the buffered records with one system call.
+func (f *file) flush() error {
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	if f.failure == nil && len(f.pending) > 0 {
+		_, f.failure = f.out.Write(f.pending)
+		f.pending = f.pending[:0]
+	}
+	return f.failure
+}
+
 // syncTo makes the file durable up to an offset. The callers that wait during one sync share the next.
 func (f *file) syncTo(end int64) error {
-	f.syncing.Lock()
-	defer f.syncing.Unlock()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for f.synced < end && f.syncing != nil {
+		done := f.syncing
+		f.mu.Unlock()
+		<-done
+		f.mu.Lock()
+	}
 	if f.synced >= end {
 		return nil
 	}
-	runtime.Gosched() // appends that are ready to run share this sync
-	size := f.size.Load()
-	if f.failure == nil {
-		f.failure = f.out.Sync()
-	}
-	if f.failure == nil {
-		_, f.failure = os.Stat(f.path) // writes to a deleted file succeed
-	}
-	if f.failure == nil {
+	f.syncing = make(chan struct{})
+	f.mu.Unlock()
+	size, err := f.sync()
+	f.mu.Lock()
+	close(f.syncing)
+	if f.syncing = nil; err == nil {
 		f.synced = size
 	}
-	return f.failure
+	return err
+}
+
+// sync returns the size that it has made durable.
+func (f *file) sync() (size int64, err error) {
+	runtime.Gosched() // appends that are ready to run share this sync
+	size = f.size.Load()
+	if err = f.flush(); err == nil {
+		err = f.out.Sync()
+	}
+	if err == nil {
+		_, err = os.Stat(f.path) // writes to a deleted file succeed
+	}
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	f.failure = cmp.Or(f.failure, err)
+	return size, err
+}
+
+// close ends the file. The calls of Append that wait for its sync report a failure.
+func (f *file) close() {
+	_ = f.syncTo(f.size.Load())
+	_ = f.out.Close()
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	f.pending = nil
 }
 
 // adopt syncs a file of the previous writer, which may have been killed before it could do so.

@@ -138,7 +138,12 @@ func (l *Log) Read(name string) ([]byte, error) {
 	if !found {
 		return nil, fs.ErrNotExist
 	}
-	return at.file.read(at.offset, at.length)
+	failed := at.file.flush() != nil
+	data, err := at.file.read(at.offset, at.length)
+	if failed && err == nil && int64(len(data)) < at.length { // its Append is about to fail
+		return nil, fs.ErrNotExist
+	}
+	return data, err
 }
 
 // List returns the objects whose names have a prefix, sorted by name.

@@ -36,13 +36,13 @@ func checksum(file string, encoded []byte) uint32 {
 	return crc32.Update(crc32.Checksum([]byte(file), castagnoli), castagnoli, encoded[kindOffset:])
 }
 
-// encode returns the bytes of the record in a file. It overwrites buffer.
+// encode appends the bytes of the record in a file to buffer.
 func (r record) encode(buffer []byte, file string) []byte {
-	b := append(append(buffer[:0], magic...), 0, 0, 0, 0, r.kind)
+	b := append(append(buffer, magic...), 0, 0, 0, 0, r.kind)
 	b = binary.LittleEndian.AppendUint16(b, uint16(len(r.name)))
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(r.data)))
 	b = append(append(b, r.name...), r.data...)
-	binary.LittleEndian.PutUint32(b[sumOffset:], checksum(file, b))
+	binary.LittleEndian.PutUint32(b[len(buffer)+sumOffset:], checksum(file, b[len(buffer):]))
 	return b
 }
 

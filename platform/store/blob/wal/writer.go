@@ -27,7 +27,6 @@ type writer struct {
 	current   *file // nil: the next record starts a file
 	sequence  uint64
 	suspended bool // from a failure until the next round of maintenance
-	buffer    []byte
 }
 
 // Acquire makes this process the writer. It fails if the log has another one.
@@ -96,7 +95,7 @@ func (l *Log) add(name string, data []byte) (at location, exists bool, err error
 	return at, false, err
 }
 
-// write appends a record without syncing it.
+// write appends a record without syncing it. An object stays in the buffer until its sync.
 func (l *Log) write(r record) (err error) {
 	w := l.writer
 	if w == nil || w.suspended {
@@ -111,19 +110,20 @@ func (l *Log) write(r record) (err error) {
 		}
 		l.files = append(l.files, w.current)
 	}
-	w.buffer = r.encode(w.buffer, w.current.name())
-	if _, err := w.current.out.Write(w.buffer); err != nil {
+	size, err := w.current.buffer(r)
+	if err != nil {
 		return err
 	}
-	l.apply(w.current, r, len(w.buffer))
+	if l.apply(w.current, r, size); r.kind == kindDelete {
+		return w.current.flush()
+	}
 	return nil
 }
 
-// seal ends the current file. The calls of Append that wait for its sync report a failure.
+// seal ends the current file.
 func (w *writer) seal() {
 	if f := w.current; f != nil {
-		_ = f.syncTo(f.size.Load())
-		_ = f.out.Close()
+		f.close()
 		w.current = nil
 	}
 }
