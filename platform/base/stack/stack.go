@@ -11,6 +11,11 @@ const frameBytes = 10 << 10
 //
 //go:noinline
 func Grow() {
-	var frame [frameBytes]byte
-	runtime.KeepAlive(&frame)
+	if touch {
+		var frame [frameBytes]byte
+		runtime.KeepAlive(&frame)
+	}
 }
+
+// touch is always false, so that the frame is reserved but not cleared.
+var touch bool

@@ -3,7 +3,6 @@ package snapshot
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -22,10 +21,14 @@ func BuildManifest(prev *Manifest, meta Meta, parts []*Part) (*Manifest, error) 
 			return nil, fmt.Errorf("cannot build the manifest for checkpoint %d: the previous manifest belongs to pipeline %s, not %s", meta.Checkpoint, prev.Meta.Pipeline, meta.Pipeline)
 		}
 		floor = prev.Meta.Checkpoint
+		reported := map[taskAttempt]bool{}
+		for _, p := range parts {
+			for i := range p.Operators {
+				reported[taskAttempt{p.Operators[i].Operator, p.Operators[i].Task, p.ID.Attempt}] = true
+			}
+		}
 		for _, o := range prev.Operators {
-			carried := o.clone()
-			carried.extents(func(_ string, x *Extent) { *x = x.carried() })
-			operators[o.Operator] = carried
+			operators[o.Operator] = o.carry(reported)
 		}
 	}
 	if meta.Checkpoint <= floor && prev != nil {
@@ -51,13 +54,38 @@ func BuildManifest(prev *Manifest, meta Meta, parts []*Part) (*Manifest, error) 
 		return nil, fmt.Errorf("cannot build the manifest for checkpoint %d: %w", meta.Checkpoint, err)
 	}
 	m := &Manifest{Meta: meta}
-	for _, name := range slices.Sorted(maps.Keys(operators)) {
-		m.Operators = append(m.Operators, *operators[name])
+	m.Operators = slices.Grow(m.Operators, len(operators))
+	for _, o := range operators {
+		m.Operators = append(m.Operators, *o)
 	}
+	slices.SortFunc(m.Operators, func(a, b OperatorState) int { return strings.Compare(a.Operator, b.Operator) })
 	if err := m.carryRetained(prev); err != nil {
 		return nil, fmt.Errorf("cannot build the manifest for checkpoint %d: %w", meta.Checkpoint, err)
 	}
 	return m, nil
+}
+
+type taskAttempt struct {
+	operator string
+	task     int
+	attempt  uint64
+}
+
+// carry returns a copy for the next manifest, with room for a new segment. It omits the items that addParts replaces.
+func (o *OperatorState) carry(reported map[taskAttempt]bool) *OperatorState {
+	next := &OperatorState{Operator: o.Operator, Segments: slices.Clip(o.Segments), Tasks: slices.Clone(o.Tasks)}
+	if len(o.Segments) > 0 {
+		next.Segments = append(make([]SegmentRef, 0, len(o.Segments)+1), o.Segments...)
+	}
+	for i := range next.Tasks {
+		if t := &next.Tasks[i]; reported[taskAttempt{o.Operator, t.Task, t.Attempt}] {
+			t.Items = nil
+		} else {
+			t.Items = cloneItems(t.Items)
+		}
+	}
+	next.extents(func(_ string, x *Extent) { *x = x.carried() })
+	return next
 }
 
 // addParts appends segments, and puts what tasks report in the place of what

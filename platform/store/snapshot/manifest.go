@@ -77,9 +77,9 @@ func (m *Manifest) Encode() ([]byte, Digest) {
 
 // encode also returns the offsets of the inline extents, in the order of extents.
 func (m *Manifest) encode() (b []byte, digest Digest, inlineAt []int64) {
-	var t objectTable
-	body := bodies.Get().(*encoder)
-	defer body.release()
+	d := drafts.Get().(*draft)
+	defer d.release()
+	t, body := &d.table, &d.body
 	body.str(m.Meta.Pipeline)
 	body.uvarint(m.Meta.Checkpoint)
 	body.uvarint(m.Meta.Attempt)
@@ -89,14 +89,14 @@ func (m *Manifest) encode() (b []byte, digest Digest, inlineAt []int64) {
 	body.uvarint(uint64(len(m.Operators)))
 	for _, o := range m.Operators {
 		body.str(o.Operator)
-		body.segments(&t, o.Segments)
+		body.segments(t, o.Segments)
 		body.uvarint(uint64(len(o.Tasks)))
 		for _, task := range o.Tasks {
 			body.uvarint(uint64(task.Task))
 			body.uvarint(task.Attempt)
 			body.groups(task.Groups)
 			body.timers(task.Timers)
-			body.items(&t, task.Items)
+			body.items(t, task.Items)
 		}
 	}
 	e := encoder{b: make([]byte, 0, t.messageBytes(body))}
@@ -108,7 +108,7 @@ func (m *Manifest) encode() (b []byte, digest Digest, inlineAt []int64) {
 	}
 	e.b = append(e.b, body.b...)
 	digest = sha256.Sum256(e.b)
-	return append(e.b, digest[:]...), digest, t.inlineAt
+	return append(e.b, digest[:]...), digest, slices.Clone(t.inlineAt)
 }
 
 // DecodeManifest reads a manifest of any version.
@@ -153,7 +153,8 @@ func decodeManifest(b []byte) (*Manifest, Digest, error) {
 // Name is where a manifest is kept. It follows from the content, so writing it
 // again after a time-out is writing the same object.
 func (m *Manifest) Name(digest Digest) string {
-	return checkpointPrefix(m.Meta.Pipeline, m.Meta.Checkpoint, m.Meta.Attempt) + "manifest-" + digest.String()[:32]
+	name := appendPrefix(make([]byte, 0, nameBytes), m.Meta.Pipeline, m.Meta.Checkpoint, m.Meta.Attempt)
+	return string(hex.AppendEncode(append(name, "manifest-"...), digest[:16]))
 }
 
 // WriteManifest stores a manifest, and records in it where its inline bytes are stored, so that the next one can refer to
@@ -289,13 +290,17 @@ func (o *OperatorState) extents(visit func(operator string, x *Extent)) {
 func (o *OperatorState) clone() *OperatorState {
 	c := &OperatorState{Operator: o.Operator, Segments: slices.Clone(o.Segments), Tasks: slices.Clone(o.Tasks)}
 	for i := range c.Tasks {
-		items := slices.Clone(c.Tasks[i].Items)
-		for j := range items {
-			items[j].Chunks = slices.Clone(items[j].Chunks)
-		}
-		c.Tasks[i].Items = items
+		c.Tasks[i].Items = cloneItems(c.Tasks[i].Items)
 	}
 	return c
+}
+
+func cloneItems(items []ItemRef) []ItemRef {
+	items = slices.Clone(items)
+	for i := range items {
+		items[i].Chunks = slices.Clone(items[i].Chunks)
+	}
+	return items
 }
 
 // StateBytes is about how much of the store a range of an operator's state takes.

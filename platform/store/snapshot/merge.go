@@ -53,11 +53,10 @@ type unit struct {
 
 // units divides a range of key groups. Its cost is quadratic only in the segments of that range.
 func (o *OperatorState) units(within Groups) []unit {
-	var segments []SegmentRef
-	begins := []uint16{within.First}
+	segments, begins := make([]*SegmentRef, 0, 32), append(make([]uint16, 0, 64), within.First)
 	for i := range o.Segments {
 		if common, some := o.Segments[i].Groups.intersect(within); some {
-			segments, begins = append(segments, o.Segments[i]), append(begins, common.First, common.Last+1)
+			segments, begins = append(segments, &o.Segments[i]), append(begins, common.First, common.Last+1)
 		}
 	}
 	slices.Sort(begins)
@@ -71,10 +70,10 @@ func (o *OperatorState) units(within Groups) []unit {
 		if i+1 < len(begins) {
 			last = begins[i+1] - 1
 		}
-		var live []SegmentRef
+		live := make([]SegmentRef, 0, min(len(segments), 2*MaxLiveSegments))
 		for _, s := range segments {
 			if s.Groups.First <= g && g <= s.Groups.Last {
-				live = append(live, s)
+				live = append(live, *s)
 			}
 		}
 		if n := len(units); n > 0 && sameSegments(units[n-1].live, live) {

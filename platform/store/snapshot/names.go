@@ -47,7 +47,23 @@ func (id PartID) String() string {
 
 // checkpointPrefix has numbers of fixed width, so that names sort by age.
 func checkpointPrefix(pipeline string, checkpoint, attempt uint64) string {
-	return fmt.Sprintf("%s/%020d/%010d/", pipeline, checkpoint, attempt)
+	return string(appendPrefix(make([]byte, 0, nameBytes), pipeline, checkpoint, attempt))
+}
+
+// nameBytes is the capacity with which most names are built on the stack.
+const nameBytes = 128
+
+func appendPrefix(b []byte, pipeline string, checkpoint, attempt uint64) []byte {
+	b = appendPadded(append(append(b, pipeline...), '/'), checkpoint, 20)
+	return append(appendPadded(append(b, '/'), attempt, 10), '/')
+}
+
+func appendPadded(b []byte, n uint64, width int) []byte {
+	digits := strconv.AppendUint(make([]byte, 0, 20), n, 10)
+	for range width - len(digits) {
+		b = append(b, '0')
+	}
+	return append(b, digits...)
 }
 
 // parseName takes an object's name apart; false if it is none of ours.

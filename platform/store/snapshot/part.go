@@ -44,9 +44,9 @@ const (
 
 // Marshal encodes a part.
 func (p *Part) Marshal() []byte {
-	var t objectTable
-	body := bodies.Get().(*encoder)
-	defer body.release()
+	d := drafts.Get().(*draft)
+	defer d.release()
+	t, body := &d.table, &d.body
 	body.str(p.ID.Pipeline)
 	body.uvarint(p.ID.Checkpoint)
 	body.uvarint(p.ID.Attempt)
@@ -57,20 +57,20 @@ func (p *Part) Marshal() []byte {
 		body.uvarint(uint64(o.Task))
 		body.groups(o.Groups)
 		body.timers(o.Timers)
-		body.segments(&t, o.Segments)
-		body.items(&t, o.Items)
+		body.segments(t, o.Segments)
+		body.items(t, o.Items)
 	}
 	body.uvarint(uint64(len(p.Merged)))
 	for _, m := range p.Merged {
 		body.str(m.Operator)
 		body.groups(m.Groups)
-		body.segments(&t, m.Inputs)
+		body.segments(t, m.Inputs)
 		if m.Bottom {
 			body.u8(1)
 		} else {
 			body.u8(0)
 		}
-		body.segments(&t, m.Output)
+		body.segments(t, m.Output)
 	}
 	body.uvarint(uint64(p.ObjectBytes))
 

@@ -92,12 +92,25 @@ func (t *objectTable) number(name string) uint64 {
 	return n
 }
 
-// bodies contains the buffers in which messages are encoded before their table of names is known.
-var bodies = sync.Pool{New: func() any { return new(encoder) }}
+// draft is a message whose table of names is not complete yet.
+type draft struct {
+	table objectTable
+	body  encoder
+}
 
-func (e *encoder) release() {
-	e.b = e.b[:0]
-	bodies.Put(e)
+var drafts = sync.Pool{New: func() any { return new(draft) }}
+
+// maxPooledNames keeps small messages from paying for clearing the table of a large one.
+const maxPooledNames = 256
+
+func (d *draft) release() {
+	t := &d.table
+	if len(t.names) > maxPooledNames {
+		*t = objectTable{}
+	}
+	clear(t.numbers)
+	t.names, t.inlineAt, d.body.b = t.names[:0], t.inlineAt[:0], d.body.b[:0]
+	drafts.Put(d)
 }
 
 // messageBytes returns the capacity for a message, including its magic number and checksum.
