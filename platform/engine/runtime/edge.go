@@ -27,6 +27,8 @@ type outEdge struct {
 	ended   bool
 	pacer   watermarkPacer
 
+	noWatermarks bool
+
 	capacity *capacity
 	sentRows []int // by target; see takeWindowsUsed
 

@@ -45,8 +45,8 @@ func (t *Task) serveRequest() (handled bool, err error) {
 
 // runSource polls the source as long as it has something, and otherwise waits.
 func (t *Task) runSource(ctx context.Context) error {
-	timer := time.NewTimer(TickEvery)
-	defer timer.Stop()
+	alarm := newAlarm(t.interrupt)
+	defer alarm.stop()
 	defer t.offWork()
 	start := t.atWork()
 	fired, began := start, start
@@ -84,29 +84,21 @@ func (t *Task) runSource(ctx context.Context) error {
 			}
 		}
 		t.offWork()
-		timer.Reset(t.untilTimer())
+		alarm.set(t.untilTimer())
 		select {
-		case b := <-t.control:
-			start = t.atWork()
-			if err := t.onTrigger(b); err != nil {
-				return err
-			}
-		case <-t.wake:
+		case <-t.interrupts:
 			start = t.atWork()
 		case l := <-t.looks:
 			start = t.atWork()
 			if err := t.onLook(l); err != nil {
 				return err
 			}
-		case <-timer.C:
-			start = t.atWork()
-			if err := t.fireTimers(); err != nil {
-				return err
-			}
-		case err := <-t.failure:
-			return err
-		case <-ctx.Done():
+		}
+		if ctx.Err() != nil {
 			return nil
+		}
+		if tryReceive(t.wake); alarm.expired() { // the next poll handles the wake-up
+			fired = time.Time{}
 		}
 		began = start
 		t.still.Store(0)
@@ -115,8 +107,8 @@ func (t *Task) runSource(ctx context.Context) error {
 
 // runInputs handles what arrives in the inbox.
 func (t *Task) runInputs(ctx context.Context) error {
-	timer := time.NewTimer(TickEvery)
-	defer timer.Stop()
+	alarm := newAlarm(t.interrupt)
+	defer alarm.stop()
 	defer t.offWork()
 	start := t.atWork()
 	fired, began, last := start, start, start
@@ -143,25 +135,19 @@ func (t *Task) runInputs(ctx context.Context) error {
 			}
 			t.rest()
 			t.offWork()
-			timer.Reset(t.chain.untilWatermark(t.untilTimer()))
+			alarm.set(t.chain.untilWatermark(t.untilTimer()))
 			select {
 			case m := <-t.spec.Inbox.C:
 				start = t.atWork()
 				err = t.onMessage(m)
-			case b := <-t.control:
+			case <-t.interrupts:
 				start = t.atWork()
-				err = t.onTrigger(b)
-			case <-t.wake:
-				start = t.atWork()
-				err = t.onWake()
 			case l := <-t.looks:
 				start = t.atWork()
 				err = t.onLook(l)
-			case <-timer.C:
-				start, fired = t.atWork(), time.Time{} // due now, however recent the last firing was
-			case err = <-t.failure:
-			case <-ctx.Done():
-				return nil
+			}
+			if alarm.expired() {
+				fired = time.Time{} // due now, however recent the last firing was
 			}
 			began, last = start, start
 			t.still.Store(0)

@@ -28,7 +28,7 @@ func (t *Task) prepare(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		edge.heavy = t.heavy[i]
+		edge.heavy, edge.noWatermarks = t.heavy[i], e.NoWatermarks
 		if edge.keyer != nil && t.spec.Job.NarrowKeys {
 			edge.keyer.Narrow()
 		}
@@ -246,6 +246,14 @@ func (t *Task) WakeSource() {
 func (t *Task) signal() {
 	select {
 	case t.wake <- struct{}{}:
+		t.interrupt()
+	default:
+	}
+}
+
+func (t *Task) interrupt() {
+	select {
+	case t.interrupts <- struct{}{}:
 	default:
 	}
 }
@@ -253,6 +261,7 @@ func (t *Task) signal() {
 func (t *Task) fail(err error) {
 	select {
 	case t.failure <- err:
+		t.interrupt()
 	default:
 	}
 }

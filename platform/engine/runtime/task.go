@@ -33,6 +33,8 @@ type TaskSpec struct {
 type EdgeSpec struct {
 	Edge    jobgraph.Edge
 	Targets []Sender
+	// NoWatermarks means that the targets ignore watermarks.
+	NoWatermarks bool
 }
 
 // Task runs one parallel instance of a stage: one goroutine that owns the chain
@@ -46,6 +48,9 @@ type Task struct {
 	looks    chan look
 	wake     chan struct{}
 	failure  chan error
+	// interrupts ends an idle wait. It follows each trigger, wake-up, failure, alarm and cancellation, because the cost of
+	// a select statement grows with its channels.
+	interrupts chan struct{}
 
 	// Owned by the task's goroutine.
 	chain     *chain
@@ -92,6 +97,8 @@ func NewTask(spec TaskSpec, services Services, events Events) *Task {
 		looks:   make(chan look),
 		wake:    make(chan struct{}, 1),
 		failure: make(chan error, 1),
+
+		interrupts: make(chan struct{}, 1),
 	}
 	for range spec.Stage.Operators {
 		t.meters = append(t.meters, &operator.Meter{})
@@ -147,6 +154,7 @@ func (t *Task) Waited() time.Duration {
 func (t *Task) Trigger(b element.Barrier) error {
 	select {
 	case t.control <- b:
+		t.interrupt()
 		return nil
 	default:
 		return fmt.Errorf("task %s: more than %d commands are queued", t.id, MaxControl)
@@ -184,6 +192,7 @@ func (t *Task) notify(c operator.Commit) {
 func (t *Task) Run(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	defer context.AfterFunc(ctx, t.interrupt)()
 	now := t.services.Clock()
 	t.began.Store(&now)
 	yield() // all tasks of a job open at the same time

@@ -45,6 +45,9 @@ func watermarkInterval(targets []Sender, cpus int) time.Duration {
 
 // watermark sends a watermark to all targets, now or when the pacer allows it.
 func (e *outEdge) watermark(ctx context.Context, w element.Watermark) error {
+	if e.noWatermarks {
+		return nil
+	}
 	if p := &e.pacer; p.interval > 0 {
 		now := time.Now()
 		if w.Status == p.status && w.Time != element.MaxTime && now.Before(p.next) {

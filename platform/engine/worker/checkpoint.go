@@ -34,7 +34,11 @@ func (j *Job) write(p *pending, attempt uint64) {
 	release := sync.OnceFunc(func() { releaseAll(p.got) })
 	defer release()
 	ack := Ack{UID: j.uid, Attempt: attempt, Checkpoint: p.barrier.ID}
-	var ops []snapshot.OperatorSnapshot
+	count := 0
+	for _, s := range p.got {
+		count += len(s.Operators)
+	}
+	ops := make([]snapshot.OperatorSnapshot, 0, count)
 	for _, s := range p.got {
 		ops = append(ops, s.Operators...)
 		ack.Prepared = ack.Prepared || prepared(s.Operators)

@@ -237,7 +237,7 @@ func (j *Job) trigger(b element.Barrier) error {
 		defer j.mu.Unlock()
 		return fmt.Errorf("cannot trigger checkpoint %d: checkpoint %d is in progress", b.ID, j.pending.barrier.ID)
 	}
-	j.pending, j.latest = &pending{barrier: b}, b
+	j.pending, j.latest = &pending{barrier: b, got: make([]runtime.TaskSnapshot, 0, len(j.tasks))}, b
 	early := j.early
 	j.early = nil
 	for _, s := range early {
@@ -245,7 +245,8 @@ func (j *Job) trigger(b element.Barrier) error {
 	}
 	tasks := j.tasks
 	j.mu.Unlock()
-	for _, t := range tasks {
+	// Go runs the goroutine that was woken last first. The other tasks then find the barrier together with the trigger.
+	for _, t := range slices.Backward(tasks) {
 		if err := t.Trigger(b); err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/local"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/remote"
@@ -183,13 +184,20 @@ func (w *wiring) base(index int) int {
 	return n
 }
 
+// storesDeadLetters reports whether an edge leads only to a sink of dead letters. Every operator has such an edge, so its
+// watermarks would wake the sink's task more often than any other.
+func (w *wiring) storesDeadLetters(e jobgraph.Edge) bool {
+	operators := w.start.Graph.Stages[e.To].Operators
+	return e.Schema == deadletter.Schema.String() && len(operators) == 1 && operators[0].Kind == sink.Kind
+}
+
 func (w *wiring) edges(s *jobgraph.Stage, task int) ([]runtime.EdgeSpec, error) {
 	var out []runtime.EdgeSpec
 	for i, e := range w.start.Graph.Edges {
 		if e.From != s.ID {
 			continue
 		}
-		spec := runtime.EdgeSpec{Edge: e}
+		spec := runtime.EdgeSpec{Edge: e, NoWatermarks: w.storesDeadLetters(e)}
 		if e.Partitioning == jobgraph.Forward {
 			// Equal numbers are equal slots: such an edge never leaves the worker.
 			spec.Targets = []runtime.Sender{w.inboxes[e.To][task].Channel(w.base(i))}

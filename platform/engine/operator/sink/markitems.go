@@ -135,7 +135,10 @@ func (m *markTracker) items(before markSet, carried []connector.Transaction, alw
 }
 
 func (m *markTracker) encode(set markSet, unconfirmed map[connector.WriterID]uint64) ([][]byte, error) {
-	writers := []writerMarks{}
+	if len(set) == 0 {
+		return [][]byte{[]byte("[]")}, nil
+	}
+	writers := make([]writerMarks, 0, len(set))
 	for _, id := range set.writers() {
 		if !m.owns(id) {
 			continue

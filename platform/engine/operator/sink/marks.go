@@ -3,7 +3,6 @@ package sink
 import (
 	"cmp"
 	"errors"
-	"maps"
 	"slices"
 	"sync"
 
@@ -34,9 +33,14 @@ func newestMarks(earlier, later []connector.Mark) []connector.Mark {
 }
 
 func (s markSet) writers() []connector.WriterID {
-	return slices.SortedFunc(maps.Keys(s), func(a, b connector.WriterID) int {
+	writers := make([]connector.WriterID, 0, len(s))
+	for w := range s {
+		writers = append(writers, w)
+	}
+	slices.SortFunc(writers, func(a, b connector.WriterID) int {
 		return cmp.Or(cmp.Compare(a.Sink, b.Sink), cmp.Compare(a.Task, b.Task))
 	})
+	return writers
 }
 
 func marksOf(transactions []connector.Transaction) (marks []connector.Mark) {
