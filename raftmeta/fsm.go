@@ -3,6 +3,7 @@ package raftmeta
 import (
 	"fmt"
 	"io"
+	"slices"
 	"sort"
 	"sync"
 	"sync/atomic"
@@ -24,6 +25,7 @@ type machine struct {
 
 	mu      sync.Mutex
 	history []step        // the newest maxHistory steps, oldest first
+	latest  step          // the result of since for the newest step, which all watchers share
 	moved   chan struct{} // closed when the view moves, then replaced
 	err     error
 	stopped chan struct{} // closed when an entry could not be applied
@@ -124,11 +126,14 @@ func (m *machine) since(revision uint64) (state *catalog.State, changes []catalo
 	if revision > state.Revision || len(m.history) == 0 || m.history[0].revision > revision+1 {
 		return state, nil, true, m.moved
 	}
-	seen := make(map[string]int)
+	seen := make(map[catalog.Change]int)
 	first := sort.Search(len(m.history), func(i int) bool { return m.history[i].revision > revision })
+	if first == len(m.history)-1 && m.latest.revision == state.Revision {
+		return state, m.latest.changes, false, m.moved
+	}
 	for _, s := range m.history[first:] {
 		for _, c := range s.changes {
-			key := string(c.Kind) + " " + c.Key
+			key := catalog.Change{Kind: c.Kind, Key: c.Key}
 			if at, ok := seen[key]; ok {
 				changes[at] = c
 				continue
@@ -136,6 +141,9 @@ func (m *machine) since(revision uint64) (state *catalog.State, changes []catalo
 			seen[key] = len(changes)
 			changes = append(changes, c)
 		}
+	}
+	if first == len(m.history)-1 {
+		m.latest = step{state.Revision, slices.Clip(changes)}
 	}
 	return state, changes, false, m.moved
 }
@@ -162,7 +170,7 @@ func (m *machine) Restore(r io.ReadCloser) error {
 		return m.stop(fmt.Errorf("cannot restore the snapshot: %w: %w", ErrDamaged, err))
 	}
 	m.mu.Lock()
-	m.history = nil
+	m.history, m.latest = nil, step{}
 	m.mu.Unlock()
 	m.written.Store(0)
 	m.publish(state, nil)

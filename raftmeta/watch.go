@@ -10,7 +10,7 @@ import (
 // Update is a move of the catalog as a watcher sees it.
 type Update struct {
 	State *catalog.State
-	// Changes since the update before, once per entry. Empty with Resync.
+	// Changes since the update before, once per entry. Empty with Resync. They must not be modified.
 	Changes []catalog.Change
 	// Resync means that the changes are not known one by one: compare everything with State.
 	Resync bool

@@ -98,13 +98,12 @@ func EncodeEntry(list ...Command) ([]byte, error) {
 	if len(list) == 0 || len(list) > MaxEntryCommands {
 		return nil, refuse(ErrInvalid, "cannot encode the Raft log entry: it has %d commands, but must have between 1 and %d", len(list), MaxEntryCommands)
 	}
-	envelopes := make([]envelope, len(list))
+	envelopes := make([]struct {
+		Op   string  `json:"op"`
+		Body Command `json:"body"`
+	}, len(list))
 	for i, c := range list {
-		body, err := json.Marshal(c)
-		if err != nil {
-			return nil, fmt.Errorf("cannot encode command %s: %w", Name(c), err)
-		}
-		envelopes[i] = envelope{Name(c), body}
+		envelopes[i].Op, envelopes[i].Body = Name(c), c
 	}
 	b, err := json.Marshal(envelopes)
 	if err != nil {
