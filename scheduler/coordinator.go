@@ -43,7 +43,7 @@ type checkpoint struct {
 	alive       int64  // when it was last seen to get on
 	moved       uint64 // progress when it was triggered
 	workers     []uint64
-	parts       map[uint64]Part
+	parts       map[uint64]*Part
 	holding     map[uint64]Holding
 	commit      catalog.Commit
 	same        uint64 // the committed one that says the same; 0: none does
@@ -154,7 +154,7 @@ func (c *Core) begin(j *job, id uint64, kind CheckpointKind, over uint64) {
 	j.triggered, j.asked, j.follows = c.now, false, false
 	j.current = &checkpoint{
 		id: id, attempt: j.p.Job.Attempt, kind: kind, revision: over, began: c.now, alive: c.now, moved: j.moved(),
-		workers: j.workers, parts: make(map[uint64]Part), holding: make(map[uint64]Holding),
+		workers: j.workers, parts: make(map[uint64]*Part), holding: make(map[uint64]Holding),
 	}
 	c.act(Trigger{UID: j.uid, Attempt: j.current.attempt, ID: id, Kind: kind, Workers: j.current.workers})
 }
@@ -196,7 +196,7 @@ func (c *Core) ack(j *job, e Ack) {
 	if _, twice := cp.parts[e.Worker]; twice {
 		return
 	}
-	cp.parts[e.Worker] = e.Part
+	cp.parts[e.Worker] = new(e.Part)
 	j.progress[e.Worker] = max(j.progress[e.Worker], e.Part.Moved)
 	delete(cp.holding, e.Worker)
 	if len(cp.parts) < len(cp.workers) {
@@ -208,7 +208,7 @@ func (c *Core) ack(j *job, e Ack) {
 		UID: j.uid, Attempt: cp.attempt, ID: cp.id, Kind: cp.kind, Revision: j.p.Job.Revision, Previous: j.p.Job.Restore(),
 	}
 	for _, epoch := range cp.workers {
-		write.Parts = append(write.Parts, WorkerPart{Worker: epoch, Part: cp.parts[epoch]})
+		write.Parts = append(write.Parts, WorkerPart{Worker: epoch, Part: *cp.parts[epoch]})
 		cp.commit.Prepared = cp.commit.Prepared || cp.parts[epoch].Prepared
 	}
 	cp.same = c.same(j, cp)

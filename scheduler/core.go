@@ -41,31 +41,31 @@ const (
 // Core is the scheduler of a leader. It is not safe for concurrent use: one
 // goroutine steps it. While it does not lead it only follows the catalog.
 type Core struct {
-	interval    int64 // of checkpoints, unless a revision has its own
-	cpus        int64 // see OnDemand; 0: there are no on-demand checkpoints
-	busy        int64 // jobs that request them
-	dueAt       int64 // see Due
-	leading     bool
-	sharedSyncs bool // see ShareSyncs
-	round       round
-	ledSince    int64 // in catalog time
-	suspension  error // see Suspend
-	seed        uint64
-	now         int64
-	ahead       int64 // by how much people's clock is ahead of now
-	view        *catalog.State
-	jobs        map[string]*job
-	order       []string // uids of jobs, sorted: maps have no order
-	awake       []string // those of order that time may change: all but what sleeps soundly, and
-	waiting     []string // the pipelines that wait only for slots, oldest first
-	unseated    []string // those of awake that cannot start
-	turns       uint64   // given to them
-	roomAt      int64    // when it was looked last for jobs that can make room
-	workers     map[uint64]*worker
-	used        map[uint64]int // slots that jobs hold or have been promised, by worker
-	usedBy      map[string]int // and by namespace
-	alarms      alarms         // timers of jobs that sleep
-	actions     []Action
+	interval   int64 // of checkpoints, unless a revision has its own
+	cpus       int64 // see OnDemand; 0: there are no on-demand checkpoints
+	busy       int64 // jobs that request them
+	dueAt      int64 // see Due
+	leading    bool
+	roundsFrom int64 // see RoundsFrom
+	round      round
+	ledSince   int64 // in catalog time
+	suspension error // see Suspend
+	seed       uint64
+	now        int64
+	ahead      int64 // by how much people's clock is ahead of now
+	view       *catalog.State
+	jobs       map[string]*job
+	order      []string // uids of jobs, sorted: maps have no order
+	awake      []string // those of order that time may change: all but what sleeps soundly, and
+	waiting    []string // the pipelines that wait only for slots, oldest first
+	unseated   []string // those of awake that cannot start
+	turns      uint64   // given to them
+	roomAt     int64    // when it was looked last for jobs that can make room
+	workers    map[uint64]*worker
+	used       map[uint64]int // slots that jobs hold or have been promised, by worker
+	usedBy     map[string]int // and by namespace
+	alarms     alarms         // timers of jobs that sleep
+	actions    []Action
 
 	token                  uint64
 	underway               map[uint64]underway // proposals by token

@@ -6,11 +6,13 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// With shared syncs, roundFrom or more busy jobs take their checkpoints together at ticks. Times are in microseconds.
+// DefaultRoundsFrom is the number of busy jobs from which rounds pay off.
+const DefaultRoundsFrom = 8
+
+// Pacing of rounds, in microseconds.
 const (
-	roundFrom = 8
 	// roundCost is the CPU time of a small checkpoint in a round, and roundPercent is their share of the CPUs.
-	roundCost    = 640
+	roundCost    = 480
 	roundPercent = 40
 	// smallCost is the highest cost that a worker can report for a checkpoint that roundCost covers.
 	smallCost = millisecond
@@ -30,12 +32,13 @@ type round struct {
 	heavy      int64    // the busy jobs whose checkpoints exceed smallCost
 }
 
-// ShareSyncs declares that concurrent checkpoints share the sync of their manifests. It is called before the first step.
-func (c *Core) ShareSyncs(shared bool) { c.sharedSyncs = shared }
+// RoundsFrom makes this many busy jobs, or more, take their checkpoints together at ticks. 0 disables rounds. It is called
+// before the first step.
+func (c *Core) RoundsFrom(jobs int) { c.roundsFrom = int64(jobs) }
 
 // inRounds reports whether on-demand checkpoints start only at ticks.
 func (c *Core) inRounds() bool {
-	return c.sharedSyncs && c.cpus > 0 && c.busy >= roundFrom && c.view.Settings.Level >= catalog.LevelJournals
+	return c.roundsFrom > 0 && c.cpus > 0 && c.busy >= c.roundsFrom && c.view.Settings.Level >= catalog.LevelJournals
 }
 
 // atRoundShare returns the time in which the rounds' share of the CPUs provides some CPU time.

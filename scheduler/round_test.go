@@ -28,7 +28,7 @@ func newFleet(t *testing.T, jobs int) *fleet {
 	f := &fleet{t: t, costs: map[string]int64{}, barrier: map[string]uint64{}, requestedAt: map[string]int64{}}
 	f.core, f.state, f.now = running(t, jobs)
 	f.core.OnDemand(2)
-	f.core.ShareSyncs(true)
+	f.core.RoundsFrom(DefaultRoundsFrom)
 	f.step(f.apply(&catalog.RaiseLevel{At: 1, Level: catalog.HighestLevel, Worker: 1}))
 	return f
 }
@@ -97,11 +97,11 @@ func TestRoundsDelayRequestsOnlyIfTheirCheckpointsExceedTheCPUShare(t *testing.T
 		interval, wait int64
 		least, most    int
 	}{
-		{roundFrom, 100 * millisecond, fleetTick, 80, 80},
+		{DefaultRoundsFrom, 100 * millisecond, fleetTick, 80, 80},
 		{100, 100 * millisecond, 2 * fleetTick, 1000, 1000},
 		{1000, second, 2 * fleetTick, 950, 1050},
-		{100, 10 * millisecond, 4 * fleetTick, 1200, 1300},   // a round takes 80 ms
-		{400, 100 * millisecond, 13 * fleetTick, 1200, 1600}, // 320 ms
+		{100, 10 * millisecond, 3 * fleetTick, 1600, 1700},   // a round takes 60 ms
+		{400, 100 * millisecond, 10 * fleetTick, 1600, 2000}, // 240 ms
 	} {
 		f := newFleet(t, c.jobs)
 		if got := f.run(c.jobs, c.interval); got < c.least || got > c.most || len(f.checkpoints) != c.jobs {
@@ -130,8 +130,8 @@ func TestLargeCheckpointsDelayOnlyTheirOwnJob(t *testing.T) {
 }
 
 func TestOnlyUrgentRequestsAreServedBetweenRounds(t *testing.T) {
-	f := newFleet(t, roundFrom)
-	f.run(roundFrom, 100*millisecond)
+	f := newFleet(t, DefaultRoundsFrom)
+	f.run(DefaultRoundsFrom, 100*millisecond)
 	f.now += fleetTick
 	f.step(Tick{})
 	f.now += fleetTick - millisecond

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/control/wakeup"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
+	"github.com/weirstream/weir/scheduler"
 )
 
 // announceEvery is how often a controller looks whether the catalog knows its addresses.
@@ -45,8 +46,11 @@ func (s *process) lead(ctx, running context.Context) error {
 	// The view service is created after the controller, but before anything runs.
 	ring.AwaitViews = func(ctx context.Context, uid string, idle func()) { s.views.AwaitInput(ctx, uid, idle) }
 	leased := func(ctx context.Context, uid string) []catalog.Checkpoint { return s.views.Leased(ctx, uid) }
-	sleepers := wakeup.New(ring)
-	s.controller = controller.New(controller.Options{Bell: sleepers, Leased: leased, Node: s.node, Blobs: s.blobs, Manifests: &s.manifests, Log: s.log(), Interval: s.checkpointInterval(), OnDemandCPUs: runtime.GOMAXPROCS(0), Tier: s.tier, SyncTopics: s.nats.StartSync, SharedSyncs: s.blobWAL != nil, Ownership: storeOwnership{s}, Clock: s.options.Clock})
+	sleepers, roundsFrom := wakeup.New(ring), 0
+	if s.blobWAL != nil {
+		roundsFrom = scheduler.DefaultRoundsFrom
+	}
+	s.controller = controller.New(controller.Options{Bell: sleepers, Leased: leased, Node: s.node, Blobs: s.blobs, Manifests: &s.manifests, Log: s.log(), Interval: s.checkpointInterval(), OnDemandCPUs: runtime.GOMAXPROCS(0), Tier: s.tier, SyncTopics: s.nats.StartSync, RoundsFrom: roundsFrom, Ownership: storeOwnership{s}, Clock: s.options.Clock})
 	s.desk = cluster.NewDesk(cluster.DeskOptions{Node: s.node, Scheduler: s.controller, About: s.aboutCluster, Lines: s.takeLines, Closing: s.closing, Clock: s.options.Clock})
 	s.controller.SetWorkers(s.desk)
 	if err := s.services(); err != nil {

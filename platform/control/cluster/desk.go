@@ -49,7 +49,7 @@ type Desk struct {
 
 	mu      sync.Mutex // guards what follows
 	lines   map[uint64]*line
-	numbers map[uint64][]JobNumbers                // by epoch, of those that are connected
+	numbers map[uint64]map[string]*JobNumbers      // by epoch and UID, of those that are connected
 	vitals  map[uint64]procstats.Snapshot          // as numbers
 	sources map[uint64]map[SourceID]SourceProgress // as numbers
 	paused  map[uint64][]string                    // as numbers
@@ -69,7 +69,7 @@ func NewDesk(o DeskOptions) *Desk {
 	if o.Clock == nil {
 		o.Clock = time.Now
 	}
-	return &Desk{options: o, lines: map[uint64]*line{}, numbers: map[uint64][]JobNumbers{}, vitals: map[uint64]procstats.Snapshot{},
+	return &Desk{options: o, lines: map[uint64]*line{}, numbers: map[uint64]map[string]*JobNumbers{}, vitals: map[uint64]procstats.Snapshot{},
 		sources: map[uint64]map[SourceID]SourceProgress{}, paused: map[uint64][]string{}}
 }
 
@@ -291,7 +291,10 @@ func (d *Desk) Report(_ context.Context, r Report) (reply Reply, err error) {
 		reply.Sources, reply.Paused = d.exchange(r.Epoch, r.Sources), d.exchangePaused(r.Epoch, r.Paused)
 	}
 	if connected && r.Jobs != nil {
-		d.numbers[r.Epoch], d.vitals[r.Epoch] = r.Jobs, r.Vitals
+		d.numbers[r.Epoch], d.vitals[r.Epoch] = make(map[string]*JobNumbers, len(r.Jobs)), r.Vitals
+		for i := range r.Jobs {
+			d.numbers[r.Epoch][r.Jobs[i].UID] = &r.Jobs[i]
+		}
 	}
 	d.mu.Unlock()
 	if !connected {
@@ -374,10 +377,8 @@ func (d *Desk) Numbers(uid string, attempt, except uint64) []TaskNumbers {
 	defer d.mu.Unlock()
 	var out []TaskNumbers
 	for epoch, jobs := range d.numbers {
-		for _, j := range jobs {
-			if epoch != except && j.UID == uid && j.Attempt == attempt {
-				out = append(out, j.Tasks...)
-			}
+		if j := jobs[uid]; j != nil && epoch != except && j.Attempt == attempt {
+			out = append(out, j.Tasks...)
 		}
 	}
 	slices.SortFunc(out, func(a, b TaskNumbers) int { return cmp.Or(a.Stage-b.Stage, a.Index-b.Index) })

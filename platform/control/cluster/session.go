@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -252,6 +253,9 @@ func (s *Session) report(ctx context.Context) {
 		case <-timer.C:
 		case <-ctx.Done():
 			return
+		}
+		if interval > heartbeat {
+			runtime.Gosched() // the other jobs of a round add their events to this report
 		}
 		now, next := time.Now(), interval
 		var progress []scheduler.Progress

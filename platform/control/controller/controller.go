@@ -25,10 +25,12 @@ import (
 
 // Limits of the shell.
 const (
-	tickEvery    = 25 * time.Millisecond
-	idleTick     = 500 * time.Millisecond // while no job is awake, and no timer due
-	maxEvents    = 4096
-	proposeLimit = 10 * time.Second
+	tickEvery = 25 * time.Millisecond
+	idleTick  = 500 * time.Millisecond // while no job is awake, and no timer due
+	maxEvents = 4096
+	// maxBatchedEvents is how many further events are handled before the other channels are checked again.
+	maxBatchedEvents = 64
+	proposeLimit     = 10 * time.Second
 )
 
 // Workers is how the controller reaches workers, by the epoch of their registration.
@@ -76,8 +78,9 @@ type Options struct {
 	// SyncTopics starts to make all records that topics have stored so far durable. Each commit and each record of a
 	// publication waits for it, so sinks in this process do not have to. It can be nil.
 	SyncTopics func() (wait func(context.Context) error)
-	// SharedSyncs means that the manifests of all pipelines go to one write-ahead log.
-	SharedSyncs bool
+	// RoundsFrom is the number of busy pipelines from which checkpoints start in rounds. It is 0 unless their manifests share
+	// the syncs of one write-ahead log.
+	RoundsFrom int
 	// Manifests can be shared with an agent in the same process. It can be nil.
 	Manifests *snapshot.ManifestCache
 	// Ownership can be nil if no other cluster can use Blobs.
@@ -157,7 +160,7 @@ func (c *Controller) Status(uid string) (status scheduler.Status, ok bool) {
 func (c *Controller) Run(ctx context.Context) {
 	defer close(c.done)
 	core := scheduler.New()
-	core.ShareSyncs(c.options.SharedSyncs)
+	core.RoundsFrom(c.options.RoundsFrom)
 	if c.options.Interval > 0 {
 		core.Every(c.options.Interval.Microseconds())
 	}
@@ -185,6 +188,7 @@ func (c *Controller) Run(ctx context.Context) {
 	defer due.Stop()
 	for {
 		var event scheduler.Event
+		queued := 0
 		select {
 		case leads := <-c.options.Node.LeaderCh():
 			c.term.Add(1)
@@ -199,6 +203,7 @@ func (c *Controller) Run(ctx context.Context) {
 		case u := <-updates:
 			event = scheduler.CatalogChanged{State: u.State, Changes: u.Changes, Resync: u.Resync}
 		case event = <-c.events:
+			queued = min(len(c.events), maxBatchedEvents)
 			c.catchUp(ctx, core, event)
 		case request := <-c.requests:
 			request(core)
@@ -221,6 +226,13 @@ func (c *Controller) Run(ctx context.Context) {
 		core.Ahead(c.options.Clock().UnixMicro() - now)
 		for _, a := range core.Step(now, event) {
 			c.act(ctx, a)
+		}
+		for range queued {
+			next := <-c.events
+			c.catchUp(ctx, core, next)
+			for _, a := range core.Step(now, next) {
+				c.act(ctx, a)
+			}
 		}
 		if _, leads := event.(scheduler.BecameLeader); leads {
 			c.outbox.put(c.options.Workers.Lead)

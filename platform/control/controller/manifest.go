@@ -168,7 +168,9 @@ func (c *Controller) buildManifest(ctx context.Context, a scheduler.WriteManifes
 			gone = append(gone, op.Operator)
 		}
 	}
-	m = m.Without(gone...)
+	if len(gone) > 0 {
+		m = m.Without(gone...)
+	}
 	c.useFolded(ctx, m)
 	c.history.note(a.UID, a.ID, func(r *Report) { r.SizeBytes, r.TotalBytes, r.NoOmissions = added, TotalBytes(m), !omissions.Any(m) })
 	return m, added, nil

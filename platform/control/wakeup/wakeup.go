@@ -365,7 +365,7 @@ func (b *Watcher) due(now time.Time) []*topic {
 func (b *Watcher) moved(due []*topic) []*topic {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.options.Streams == nil || len(due)*cheaper < len(b.topics) {
+	if b.options.Streams == nil || len(due) == 0 || len(due)*cheaper < len(b.topics) {
 		return due
 	}
 	streams, err := b.options.Streams()

@@ -81,7 +81,7 @@ func (v *controllerProcess) start(ctx context.Context) error {
 	wakeups := &bell{c: v.c, sleepers: map[string]context.CancelFunc{}}
 	control := controller.New(controller.Options{
 		Node: node, Blobs: blobs, Tier: tier, Interval: interval, VolumeBits: v.c.variant.volumeBits, Log: log, OnDemandCPUs: 2,
-		Bell: wakeups,
+		Bell: wakeups, RoundsFrom: v.c.variant.roundsFrom,
 	})
 	desk := cluster.NewDesk(cluster.DeskOptions{Node: node, Scheduler: control, About: func() cluster.Joined { return cluster.Joined{} }})
 	control.SetWorkers(desk)

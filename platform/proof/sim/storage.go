@@ -23,6 +23,7 @@ type variant struct {
 	checkpointLog bool
 	directory     bool // the object store is a real directory with a write-ahead log
 	stateOnDisk   bool
+	roundsFrom    int // with 2, a run keeps switching between rounds and separate checkpoints
 }
 
 func newVariant(plan *random) variant {
@@ -31,6 +32,9 @@ func newVariant(plan *random) variant {
 		volumeBits: []int{0, 7}[plan.intn(2)], raiseBefore: []int{0, 0, 5, -1}[plan.intn(4)], checkpointLog: plan.chance(0.6),
 	}
 	v.directory, v.stateOnDisk = !v.checkpointLog, plan.chance(0.5)
+	if v.directory {
+		v.roundsFrom = plan.intn(3)
+	}
 	return v
 }
 
