@@ -46,6 +46,22 @@ func TestHintsForCommonMistakes(t *testing.T) {
 	}
 }
 
+func TestTheHintForAnUnknownTableOmitsTheViewBeingCreated(t *testing.T) {
+	const sales = "CREATE MATERIALIZED VIEW sales AS SELECT id FROM orders;\n"
+	for sql, suggested := range map[string]bool{
+		"CREATE MATERIALIZED VIEW sales AS SELECT id FROM sale":          false,
+		"CREATE MATERIALIZED VIEW sales AS SELECT id FROM unrelated":     false,
+		"CREATE VIEW sales AS SELECT id FROM sale; SELECT id FROM sales": false,
+		sales + "CREATE MATERIALIZED VIEW v AS SELECT id FROM sale":      true,
+		sales + "CREATE MATERIALIZED VIEW v AS SELECT id FROM unrelated": true,
+	} {
+		_, problems := sqlfile.Parse("test", orders+sql, nil)
+		if len(problems) != 1 || strings.Contains(problems[0].Hint, "sales") != suggested {
+			t.Errorf("%s\ngot %v\nwant one error that suggests sales: %t", sql, problems, suggested)
+		}
+	}
+}
+
 // 2024-03-31 is a Sunday on which Berlin's clocks change, and 2024-04-01 is a Monday.
 func TestPostgresSpellingsOfTimes(t *testing.T) {
 	const sunday = "TIMESTAMP '2024-03-31 23:40:50'"

@@ -73,10 +73,6 @@ func (r *reader) UnknownHint(name string, names []string) string {
 		return cmp.Or(nearest.Suggest(name, names), "define the table with CREATE TABLE")
 	}
 	declare := "define the table with CREATE TABLE (for a topic, SHOW CREATE TABLE in weir sql prints the statement)"
-	// The view that is being defined would be a useless suggestion.
-	names = slices.DeleteFunc(slices.Clone(names), func(n string) bool {
-		return r.views[n] != nil && r.views[n].Materialized && nearest.DidYouMean(name, []string{n}) == ""
-	})
 	switch hint := nearest.Suggest(name, names); {
 	case hint == "":
 		return declare

@@ -141,8 +141,11 @@ func (b *Binder) named(t *syntax.TableName, outer *scope) *Relation {
 		for _, c := range b.common {
 			names = append(names, c.name)
 		}
-		for v := range b.Views {
-			names = append(names, v)
+		for candidate, v := range b.Views {
+			// A view cannot read itself, directly or through another view.
+			if at := v.At(); !b.within[v] && (name.From < at.From || name.From >= at.To) {
+				names = append(names, candidate)
+			}
 		}
 		fail(name, b.Catalog.UnknownHint(name.Text, names), "unknown table %s", name.Text)
 	}
