@@ -62,6 +62,13 @@ func TestTheHintForAnUnknownTableOmitsTheViewBeingCreated(t *testing.T) {
 	}
 }
 
+func TestDescribingAnInvalidViewReportsItsErrorOnce(t *testing.T) {
+	_, problems := sqlfile.ParseOnce("test", "CREATE VIEW v AS SELECT * FROM missing; DESCRIBE v", emptyNamespace{})
+	if len(problems) != 1 || problems[0].Message != "unknown table missing" {
+		t.Errorf("got %v, want one error for the unknown table", problems)
+	}
+}
+
 // 2024-03-31 is a Sunday on which Berlin's clocks change, and 2024-04-01 is a Monday.
 func TestPostgresSpellingsOfTimes(t *testing.T) {
 	const sunday = "TIMESTAMP '2024-03-31 23:40:50'"

@@ -165,7 +165,11 @@ type output struct {
 }
 
 func (r *reader) problem(e *syntax.Error) {
-	r.problems = append(r.problems, pipelinespec.Problem{Pos: r.pos(e.Span), Message: sqltype.InSQLTerms(e.Message), Hint: e.Hint})
+	p := pipelinespec.Problem{Pos: r.pos(e.Span), Message: sqltype.InSQLTerms(e.Message), Hint: e.Hint}
+	// The statement after an invalid view repeats the view's error if it binds that view.
+	if n := len(r.problems); n == 0 || r.problems[n-1] != p {
+		r.problems = append(r.problems, p)
+	}
 }
 
 // pos returns the position at which a span starts. Columns count characters.
