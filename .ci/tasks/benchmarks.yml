@@ -14,6 +14,12 @@ tasks:
     cmds:
       - go run ./platform/proof/bench -only commits {{.CLI_ARGS}}
 
+  bench:fleet:
+    desc: 'Compare many small pipelines with a minimal program (requires Linux): task bench:fleet -- -pipelines 1000 -rate 1'
+    deps: [build]
+    cmds:
+      - go run ./platform/proof/bench/fleet {{.CLI_ARGS}} bin/weir minimal
+
   bench:restate:
     desc: Compare the latency of committed function calls with Restate (requires Node.js)
     deps: ['guests:bench']
