@@ -17,7 +17,7 @@ import (
 // Limits of compaction.
 const (
 	// Above slowAtSegments live segments in a key group, each further one delays on-demand checkpoints by slowPerSegment.
-	slowAtSegments = 24
+	slowAtSegments = 28
 	slowPerSegment = 25 * time.Millisecond
 	// PauseAtSegments is the number of live segments in a key group at which the sources pause.
 	PauseAtSegments = 40
@@ -166,7 +166,7 @@ func (c *compactor) plan(from *Compaction, m *snapshot.Manifest, tasks []*runtim
 				part := statePart{op.ID, groups}
 				size, onDisk := liveBytes[part]
 				if !onDisk {
-					size = t.Meters()[i].StateBytes.Load() / memoryPerLiveByte
+					size = t.Meters()[i].StateBytes.Load()/memoryPerLiveByte + t.Meters()[i].StateDisk.Load() // of window panes
 				}
 				live, merges := m.LiveSegmentsOf(op.ID, groups), c.planMerges(m, part, running, size)
 				c.live, due = max(c.live, live), append(due, merges...)

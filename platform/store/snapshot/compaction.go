@@ -15,7 +15,8 @@ func (m *Manifest) PlanMerge(operator string, g Groups, running []Merge) []Merge
 // Limits of PlanPagedMerge.
 const (
 	// Large segments are merged when there are mergeLargeAt of them. Newer small ones are merged among themselves.
-	mergeLargeAt      = 16
+	// Growing state is rewritten once in its first mergeLargeAt²/2 checkpoints, and twice in about 1,000.
+	mergeLargeAt      = 20
 	largeSegmentBytes = 2 << 20
 	// maxSpaceAmplification is the stored size, relative to the live entries, at which PlanMerge takes over.
 	maxSpaceAmplification = 2
