@@ -21,6 +21,16 @@ type RandomReader interface {
 	Close() error
 }
 
+type clusteredKey struct{}
+
+// Clustered marks random reads in a small part of an object that receives many of them. A cache prefers to keep that part.
+func Clustered(ctx context.Context) context.Context {
+	return context.WithValue(ctx, clusteredKey{}, true)
+}
+
+// IsClustered reports whether a context derives from Clustered.
+func IsClustered(ctx context.Context) bool { return ctx.Value(clusteredKey{}) != nil }
+
 // RandomOpener is an optional interface for stores that keep objects on this machine.
 type RandomOpener interface {
 	OpenRandom(name string) RandomReader

@@ -87,6 +87,11 @@ func (o *OperatorState) paneFloors() (out paneFloors) {
 	return out
 }
 
+// DroppedPanes returns a function that reports whether an entry of an operator belongs to a dropped pane.
+func (m *Manifest) DroppedPanes(operator string) func(*state.Entry) bool {
+	return cmp.Or(m.Operator(operator), &OperatorState{}).paneFloors().gone
+}
+
 // gone reports whether an entry has been dropped.
 func (f paneFloors) gone(e *state.Entry) bool {
 	if len(f) == 0 || len(e.Sub) != state.PaneSubBytes || e.State[0] != '$' {

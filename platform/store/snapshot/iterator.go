@@ -76,6 +76,8 @@ type Iterator struct {
 	merger   merger
 	last     uint64 // the highest hash to return
 
+	exclusions exclusions
+
 	// collection and cleared cache the last argument and result of clearedAge.
 	collection Position
 	cleared    int
@@ -93,7 +95,7 @@ func pooledIterator(ctx context.Context, s Stack, o IteratorOptions) *Iterator {
 
 // Reset sets the stack to read.
 func (it *Iterator) Reset(ctx context.Context, s Stack) {
-	it.ctx, it.stack, it.unit = ctx, s, nil
+	it.ctx, it.stack, it.unit, it.exclusions.hashes = ctx, s, nil, it.exclusions.hashes[:0]
 	it.merger.reset()
 	for i := range it.segments {
 		it.segments[i].reset(it, nil)
@@ -139,7 +141,11 @@ func (it *Iterator) find(at *state.Entry, oldest int) (*state.Entry, int) {
 	if it.Concurrent { // the searches below then find their pages in memory
 		it.seekConcurrently(at, at.Hash, oldest)
 	}
+	mask := it.exclusions.maskOf(at.Hash)
 	for age := len(it.segments) - 1; age >= oldest && it.merger.err == nil; age-- {
+		if it.exclusions.excludes(age, mask) {
+			continue
+		}
 		s := &it.segments[age]
 		if s.seek(at, at.Hash, true) && Compare(s.entry(), at) == 0 {
 			return s.entry(), age
@@ -179,7 +185,11 @@ func (it *Iterator) position(at *state.Entry) {
 		}
 		return
 	}
+	mask := it.exclusions.maskOf(at.Hash)
 	for age := range it.segments {
+		if last == at.Hash && it.exclusions.excludes(age, mask) {
+			continue
+		}
 		if it.merger.err == nil || it.NoWait { // the pages of all segments are prefetched together
 			s := &it.segments[age]
 			it.merger.add(s, age, s.seek(at, last, false))

@@ -37,7 +37,12 @@ func (m *Manifest) Needs(ctx context.Context, store blob.Store, operator string,
 		}
 		name, at := s.place()
 		first, last := index.blocks[begin], index.blocks[end-1]
-		for v := range volumeRanges(name, at+first.offset, last.offset+int64(last.length)-first.offset) {
+		var ranges []volumeRange
+		if copied := min(end, index.copied); begin < copied {
+			final := index.blocks[copied-1]
+			ranges = slices.Collect(volumeRanges(name, at+first.copyOffset, final.copyOffset+int64(final.directoryBytes)-first.copyOffset))
+		}
+		for _, v := range slices.AppendSeq(ranges, volumeRanges(name, at+first.offset, last.offset+int64(last.length)-first.offset)) {
 			if err := need(v.object, v.offset, v.length); err != nil {
 				return err
 			}

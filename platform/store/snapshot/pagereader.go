@@ -1,6 +1,10 @@
 package snapshot
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/weirstream/weir/platform/store/blob"
+)
 
 // maxGrowingReadAhead limits the read-ahead of an iterator that has none configured.
 const maxGrowingReadAhead = 64 << 10
@@ -10,6 +14,7 @@ type pageReader struct {
 	of      *Iterator
 	segment *Segment
 	last    uint64 // the highest hash that is required
+	point   bool   // only that hash is required
 	ahead   int64  // bytes
 	err     error
 
@@ -41,27 +46,45 @@ func (r *pageReader) directory(block int, keep bool) *cacheItem {
 		return item
 	}
 	item, ref := new(cacheItem), &x.blocks[block]
+	offsets := []int64{ref.copyOffset, ref.offset}
+	if !keep || !r.point || block >= x.copied {
+		offsets = offsets[1:]
+	}
 	var err error
-	for _, mode := range r.modes() {
-		stored := bytes.Clone(r.buffered(ref.offset, ref.offset+int64(ref.directoryBytes)))
-		if x.paged && (stored == nil || mode == readVerified) {
-			if stored, err = r.segment.read(r.of.ctx, block, ref.offset, int64(ref.directoryBytes), mode, &stored); err != nil {
+	for _, offset := range offsets {
+		for _, mode := range r.modes() {
+			var stored []byte
+			if stored, err = r.readDirectory(block, offset, mode); err != nil {
 				r.err = err
 				return nil
 			}
-		}
-		if r.segment.Inline != nil {
-			stored = bytes.Clone(stored) // the cache must not retain a manifest
-		}
-		if item.directory, err = x.openDirectory(block, stored); err == nil {
-			if keep && (x.paged || r.of.CachePages) {
-				r.segment.cache.put(x, cacheKey{int32(block), directoryPage}, item)
+			if item.directory, err = x.openDirectory(block, stored); err == nil {
+				if keep && (x.paged || r.of.CachePages) {
+					r.segment.cache.put(x, cacheKey{int32(block), directoryPage}, item)
+				}
+				return item
 			}
-			return item
 		}
 	}
 	r.err = r.segment.damage(block, err)
 	return nil
+}
+
+// readDirectory returns a stored directory or its copy, in new memory.
+func (r *pageReader) readDirectory(block int, offset int64, mode readMode) ([]byte, error) {
+	ctx, ref := r.of.ctx, &r.segment.index.blocks[block]
+	stored := bytes.Clone(r.buffered(offset, offset+int64(ref.directoryBytes)))
+	if !r.segment.index.paged || stored != nil && mode != readVerified {
+		return stored, nil
+	}
+	if offset == ref.copyOffset && mode == readWait {
+		ctx = blob.Clustered(ctx)
+	}
+	stored, err := r.segment.read(ctx, block, offset, int64(ref.directoryBytes), mode, &stored)
+	if r.segment.Inline != nil {
+		stored = bytes.Clone(stored) // the cache must not retain a manifest
+	}
+	return stored, err
 }
 
 // readPage returns a raw page, which is valid until the next one is read.

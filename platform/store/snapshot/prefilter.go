@@ -8,16 +8,44 @@ import (
 // PrefilterHashes is the most hashes that Prefilter accepts.
 const PrefilterHashes = 64
 
+// exclusions is the result of the last Prefilter.
+type exclusions struct {
+	hashes []uint64
+	next   int      // the first hash that can still be searched
+	byAge  []uint64 // masks of the hashes that the segment of an age does not contain
+}
+
+// maskOf returns the bit of a hash, or 0 if the hash was not filtered or is searched out of order.
+func (x *exclusions) maskOf(hash uint64) uint64 {
+	for x.next < len(x.hashes) && x.hashes[x.next] < hash {
+		x.next++
+	}
+	if x.next < len(x.hashes) && x.hashes[x.next] == hash {
+		return 1 << x.next
+	}
+	return 0
+}
+
+func (x *exclusions) excludes(age int, mask uint64) bool { return mask != 0 && x.byAge[age]&mask != 0 }
+
 // Prefilter returns a mask of the hashes that can have entries, judging only by cached filters. The hashes must be sorted.
 //
-// Nearly every probe of a filter misses the CPU cache. Here the misses overlap, so the searches that follow are faster too.
+// Nearly every probe of a filter misses the CPU cache. Here the misses overlap. The searches for these hashes that follow,
+// in order, skip the segments that were excluded.
 func (it *Iterator) Prefilter(hashes []uint64) (possible uint64) {
+	x := &it.exclusions
+	x.hashes, x.next, x.byAge = append(x.hashes[:0], hashes...), 0, x.byAge[:0]
 	for begin := 0; begin < len(hashes); {
 		u := it.stack.unitOf(uint16(hashes[begin] >> (64 - GroupBits)))
 		_, last := u.groups.Hashes()
 		n := sort.Search(len(hashes)-begin, func(i int) bool { return hashes[begin+i] > last })
-		for _, s := range u.live {
-			possible |= s.index.prefilter(hashes[begin:begin+n]) << begin
+		for age, s := range u.live {
+			if age == len(x.byAge) {
+				x.byAge = append(x.byAge, 0)
+			}
+			mask := s.index.prefilter(hashes[begin : begin+n])
+			possible |= mask << begin
+			x.byAge[age] |= (1<<n - 1) &^ mask << begin
 		}
 		begin += n
 	}

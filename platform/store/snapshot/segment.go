@@ -33,7 +33,7 @@ import (
 //	entry    | flags 1 | state's number uv | hash 8, unless the same | key: shared uv, length uv, bytes, unless the same |
 //	         | sub: shared uv, length uv, bytes, if any | expiry 8, if any | value: length uv, bytes, unless a tombstone |
 //
-// Entries of one hash may span pages and blocks.
+// Entries of one hash may span pages and blocks. Blocks without entries can follow the others; see directorycopies.go.
 //
 // All earlier versions stay readable. Each of their blocks is a single large page, and their index lacks the last two
 // lengths. Version 1 also lacks the timers. Version 3 has filters in blocks without entries, which are skipped.
@@ -78,6 +78,7 @@ type segmentIndex struct {
 	lasts   []uint64 // the last hash of each block, which are searched faster than the blocks
 	entries uint64
 	paged   bool // the blocks have directories
+	copied  int  // the number of blocks that have a copyOffset
 
 	// The remaining fields belong to the Cache. Directories are looked up without its lock.
 	directories []atomic.Pointer[cacheItem]
@@ -86,7 +87,7 @@ type segmentIndex struct {
 
 type blockRef struct {
 	first, last              uint64
-	offset                   int64
+	offset, copyOffset       int64
 	length                   int
 	directoryBytes, rawBytes int32
 	timers                   *timerSpans
@@ -154,7 +155,7 @@ func parseIndex(b []byte, end int64, version uint16) (*segmentIndex, error) {
 	if at != end {
 		return nil, errors.New("the last block does not end where the index starts")
 	}
-	return x, nil
+	return x, x.locateCopies(end)
 }
 
 // blockOf returns the first block whose last hash is not below a hash.

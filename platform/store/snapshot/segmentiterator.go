@@ -25,7 +25,7 @@ func (s *segmentIterator) failure() error      { return s.err }
 
 // seek moves to the first entry at or after a position, up to the hash last. With exact, it can fail to find a later entry.
 func (s *segmentIterator) seek(at *state.Entry, last uint64, exact bool) bool {
-	s.last, s.err = last, nil
+	s.last, s.point, s.err = last, at.Hash == last, nil
 	x := s.segment.index
 	block := x.blockOf(at.Hash)
 	if block == len(x.blocks) {
@@ -38,7 +38,7 @@ func (s *segmentIterator) seek(at *state.Entry, last uint64, exact bool) bool {
 		}
 	}
 	dir := s.directory(block, true)
-	if dir == nil || at.Hash == last && dir.filter != nil && !dir.filter.mayContain(last) {
+	if dir == nil || s.point && dir.filter != nil && !dir.filter.mayContain(last) {
 		return false
 	}
 	page := dir.pageOf(at.Hash)

@@ -38,9 +38,9 @@ type segmentWriter struct {
 	// cheapWrites selects lightCompression after the first compressedBytes.
 	cheapWrites bool
 	directory   directoryWriter
+	copies      directoryCopies
 	rawBytes    int // of the closed pages
 
-	states map[string]uint64
 	names  []string
 	number uint64 // of the last entry's state
 	blocks encoder
@@ -54,7 +54,7 @@ type segmentWriter struct {
 }
 
 func newSegmentWriter(w io.Writer, version uint16) (*segmentWriter, error) {
-	s := &segmentWriter{w: w, version: version, states: map[string]uint64{}, begun: time.Now()}
+	s := &segmentWriter{w: w, version: version, begun: time.Now()}
 	var h encoder
 	h.b = append(h.b, segmentMagic...)
 	h.u16(version)
@@ -122,13 +122,11 @@ func (s *segmentWriter) encode(e *state.Entry) {
 		}
 	}
 	if s.info.entries == 0 || e.State != s.last.State {
-		number, known := s.states[e.State]
-		if !known {
-			number = uint64(len(s.names))
-			s.states[e.State] = number
-			s.names = append(s.names, e.State)
+		number := slices.Index(s.names, e.State) // there are few, and they can alternate with every entry
+		if number < 0 {
+			number, s.names = len(s.names), append(s.names, e.State)
 		}
-		s.number = number
+		s.number = uint64(number)
 	}
 	b := binary.AppendUvarint(append(s.raw.b, flags), s.number) // a local slice stays in registers
 	if flags&entrySameHash == 0 {
@@ -235,14 +233,18 @@ func (s *segmentWriter) closeBlock() error {
 	var head []byte
 	if s.version == segmentVersion {
 		head = s.directory.finish()
+		s.copies.add(head)
 	}
-	pages := s.stored
+	return s.writeBlock(head, s.stored)
+}
+
+func (s *segmentWriter) writeBlock(head, pages []byte) error {
 	s.blocks.u64(s.first)
 	s.blocks.u64(s.info.lastHash)
 	s.blocks.uvarint(uint64(len(head) + len(pages)))
 	s.blocks.uvarint(uint64(s.count))
 	s.timers.encodeTo(&s.blocks)
-	if head != nil {
+	if s.version == segmentVersion {
 		s.blocks.uvarint(uint64(len(head)))
 		s.blocks.uvarint(uint64(s.rawBytes))
 		if err := s.write(head); err != nil {
@@ -250,7 +252,7 @@ func (s *segmentWriter) closeBlock() error {
 		}
 	}
 	s.info.blockCount++
-	s.stored, s.rawBytes, s.count = pages[:0], 0, 0
+	s.stored, s.rawBytes, s.count = s.stored[:0], 0, 0
 	if !s.temporary && s.info.blockCount > 1 { // a task can be waiting for a temporary segment, and a commit for a small one
 		s.letOthersRun()
 	}
@@ -265,6 +267,9 @@ func (s *segmentWriter) close() (segmentInfo, error) {
 		if err := s.closeBlock(); err != nil {
 			return s.info, err
 		}
+	}
+	if err := s.writeCopies(); err != nil {
+		return s.info, err
 	}
 	var index encoder
 	index.uvarint(uint64(len(s.names)))

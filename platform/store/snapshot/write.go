@@ -173,10 +173,12 @@ func (w *objectWriter) Write(b []byte) (int, error) {
 
 // segment starts a segment.
 func (w *objectWriter) segment(id PartID) (*segmentWriter, error) {
-	if id.Paged {
-		return newSegmentWriter(w, segmentVersion)
+	if !id.Paged {
+		return newSegmentWriter(w, plainVersion)
 	}
-	return newSegmentWriter(w, plainVersion)
+	s, err := newSegmentWriter(w, segmentVersion)
+	s.copies.enabled = !id.Local
+	return s, err
 }
 
 // closeSegment gives the segment just written, none if it has no entries.

@@ -53,7 +53,7 @@ const (
 	DefaultPart     = 8 << 20
 
 	maxBackoff      = 5 * time.Second
-	idleConnections = 32 // kept to one host
+	idleConnections = 256 // per host; state on disk has more than a hundred reads in flight per task
 
 	// What was cut off without a word is made anew soon after the network is back. TCP
 	// alone waits longer and longer before it sends again: up to half a minute after

@@ -21,6 +21,14 @@ const admitEvery = 64
 // requests of a scan double in size, while scattered reads fetch single chunks.
 const maxReadAhead = 16
 
+// A miss that is blob.Clustered fetches clusterChunks aligned chunks, and concurrent misses in them wait for that request.
+// Once the cache is full, one in admitClusteredEvery such misses fetches its own chunk.
+const (
+	clusterChunks       = 4
+	maxClusterFetches   = 64
+	admitClusteredEvery = 4
+)
+
 // OpenRandom implements blob.RandomOpener.
 func (s *Store) OpenRandom(name string) blob.RandomReader {
 	return &randomReader{s, name, objectOf(name)}
@@ -65,12 +73,18 @@ func (r *randomReader) fillFromChunk(b []byte, offset int64, wait bool) error {
 func (r *randomReader) fetch(ctx context.Context, b []byte, offset int64) error {
 	s := r.store
 	size, _ := s.shelf.numbers()
-	if room := (s.MaxBytes() - size) / chunkBytes; room >= 2 || s.fullMisses.Add(1)%admitEvery == 0 {
+	room, clustered := (s.MaxBytes()-size)/chunkBytes, blob.IsClustered(ctx) && !s.refusing.Load()
+	switch {
+	case clustered && room > clusterChunks:
+		return r.fetchCluster(ctx, b, offset, clusterChunks)
+	case clustered && s.clusteredMisses.Add(1)%admitClusteredEvery == 0:
+		return r.fetchCluster(ctx, b, offset, 1)
+	case room >= 2 || s.fullMisses.Add(1)%admitEvery == 0:
 		select {
 		case s.fetches <- struct{}{}:
 			defer func() { <-s.fetches }()
 			at := place{r.object, uint32(offset / chunkBytes)}
-			return r.fetchChunks(ctx, b, offset, s.shelf.precedingRun(at, min(room-1, maxReadAhead)))
+			return r.fetchChunks(ctx, b, offset, offset/chunkBytes, s.shelf.precedingRun(at, min(room-1, maxReadAhead)))
 		default:
 		}
 	}
@@ -78,13 +92,33 @@ func (r *randomReader) fetch(ctx context.Context, b []byte, offset int64) error 
 	return blob.RangeRequests{Store: s.inner, Name: r.name}.Fill(ctx, b, offset, true)
 }
 
-// fetchChunks fills b through the cache, and caches at least a number of chunks from there on.
-func (r *randomReader) fetchChunks(ctx context.Context, b []byte, offset, chunks int64) error {
-	body, err := r.store.Get(ctx, r.name, offset, max(int64(len(b)), chunks*chunkBytes-offset%chunkBytes))
+// fetchCluster fills b through an aligned group of chunks, unless another read has fetched them meanwhile.
+func (r *randomReader) fetchCluster(ctx context.Context, b []byte, offset, chunks int64) error {
+	cluster := offset / chunkBytes / chunks
+	lock := r.store.clusterLocks[(cluster+int64(r.object[0]))%maxClusterFetches]
+	select {
+	case lock <- struct{}{}:
+		defer func() { <-lock }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if int64(len(b)) <= chunkBytes-offset%chunkBytes && r.fillFromChunk(b, offset, true) == nil {
+		return nil
+	}
+	return r.fetchChunks(ctx, b, offset, cluster*chunks, chunks)
+}
+
+// fetchChunks fills b through the cache, and caches at least a number of chunks. The first one must not start after b.
+func (r *randomReader) fetchChunks(ctx context.Context, b []byte, offset, first, chunks int64) error {
+	skip := offset - first*chunkBytes
+	body, err := r.store.Get(ctx, r.name, first*chunkBytes, max(skip+int64(len(b)), chunks*chunkBytes))
 	if err != nil {
 		return err
 	}
 	defer body.Close()
+	if _, err := io.CopyN(io.Discard, body, skip); err != nil {
+		return err
+	}
 	if _, err = io.ReadFull(body, b); err == nil {
 		_, _ = io.Copy(io.Discard, body) // the read that requires these bytes reports a failure
 	}

@@ -30,10 +30,14 @@ func TestRandomReadsReturnTheObjectWhileTheCacheIsResized(t *testing.T) {
 	for i := range uint64(3 * maxRandomFetches) {
 		readers.Go(func() {
 			r := rand.New(rand.NewPCG(seed, i))
+			ctx := t.Context()
+			if i%2 == 0 {
+				ctx = blob.Clustered(ctx)
+			}
 			for range 30 {
 				b := make([]byte, 1+r.IntN(2*chunkBytes))
 				at := r.IntN(len(object) - len(b) + 1)
-				if err := s.OpenRandom("o").Fill(t.Context(), b, int64(at), true); err != nil || !bytes.Equal(b, object[at:][:len(b)]) {
+				if err := s.OpenRandom("o").Fill(ctx, b, int64(at), true); err != nil || !bytes.Equal(b, object[at:][:len(b)]) {
 					t.Errorf("%d bytes at %d are wrong: %v", len(b), at, err)
 				}
 				s.Resize(r.Int64N(int64(len(object))))
@@ -83,6 +87,29 @@ func TestAScanOfSmallReadsRequiresFewRequests(t *testing.T) {
 	// The requests have 1, 1, 2, 4 and 8 chunks, and then 16 each.
 	if gets := inner.Numbers()[1]; gets.Count != 11 || int(gets.Bytes) != len(object) {
 		t.Errorf("scanning %d bytes caused %+v, want 11 requests", len(object), gets)
+	}
+}
+
+func TestConcurrentClusteredReadsShareTheirRequests(t *testing.T) {
+	const clusters, page = 10, 4 << 10
+	inner, object, dir := meterblob.New(memblob.New(memblob.Options{})), content(1, clusters*clusterChunks*chunkBytes-page), t.TempDir()
+	put(t, inner, "o", object)
+	s := open(t, inner, dir, 0)
+	var readers sync.WaitGroup
+	for at := 0; at < len(object); at += 7 * page {
+		readers.Go(func() {
+			b := make([]byte, page)
+			if err := s.OpenRandom("o").Fill(blob.Clustered(t.Context()), b, int64(at), true); err != nil || !bytes.Equal(b, object[at:][:page]) {
+				t.Errorf("the page at %d is wrong: %v", at, err)
+			}
+		})
+	}
+	readers.Wait()
+	if gets := inner.Numbers()[1]; gets.Count != clusters || int(gets.Bytes) != len(object) {
+		t.Errorf("reading %d clusters caused %+v", clusters, gets)
+	}
+	if got, want := open(t, inner, dir, 0).Numbers().Bytes, s.Numbers().Bytes; got != want {
+		t.Errorf("the cache counts %d bytes after a restart, want %d", got, want)
 	}
 }
 

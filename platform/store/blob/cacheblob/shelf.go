@@ -52,22 +52,7 @@ func openShelf(dir string, limit int64) (*shelf, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	var found []entry
-	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		at, ok := placeOf(d.Name())
-		if !ok {
-			return os.Remove(path) // a draft of a process that was killed
-		}
-		info, err := d.Info()
-		if err != nil {
-			return err
-		}
-		found = append(found, entry{at, info.Size(), info.ModTime()})
-		return nil
-	})
+	found, err := s.list()
 	if err != nil {
 		return nil, err
 	}
@@ -76,6 +61,55 @@ func openShelf(dir string, limit int64) (*shelf, error) {
 		s.enter(e)
 	}
 	return s, nil
+}
+
+// statEvery is how many consecutive chunks share the time of the first one after a restart. Reading the time of every file
+// would delay the start in proportion to the size of the cache.
+const statEvery = 16
+
+// list returns the chunks in the directory, and deletes all other files.
+func (s *shelf) list() (found []entry, _ error) {
+	objects := map[object][]uint32{}
+	if err := listChunks(s.dir, objects); err != nil {
+		return nil, err
+	}
+	for o, numbers := range objects {
+		slices.Sort(numbers)
+		for i, number := range numbers {
+			at := place{o, number}
+			if i%statEvery > 0 && i+1 < len(numbers) && numbers[i-1]+1 == number { // only an object's last chunk is shorter
+				found = append(found, entry{at, headBytes + chunkBytes, found[len(found)-1].used})
+				continue
+			}
+			info, err := os.Lstat(s.path(at))
+			if err != nil {
+				return nil, err
+			}
+			found = append(found, entry{at, info.Size(), info.ModTime()})
+		}
+	}
+	return found, nil
+}
+
+func listChunks(dir string, into map[object][]uint32) error {
+	f, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	files, err := f.ReadDir(-1) // unsorted, unlike os.ReadDir
+	for i := 0; err == nil && i < len(files); i++ {
+		name := files[i].Name()
+		switch at, isChunk := placeOf(name); {
+		case files[i].IsDir():
+			err = listChunks(filepath.Join(dir, name), into)
+		case isChunk && name[:2] == filepath.Base(dir):
+			into[at.object] = append(into[at.object], at.number)
+		default:
+			err = os.Remove(filepath.Join(dir, name)) // a draft of a process that was killed
+		}
+	}
+	return err
 }
 
 func (s *shelf) resize(limit int64) {
@@ -263,6 +297,9 @@ func (s *shelf) dropObject(o object) {
 func (s *shelf) after(o object, from, limit uint32) uint32 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if from < limit && s.objects[o][from] != nil {
+		return from
+	}
 	for number := range s.objects[o] {
 		if number >= from && number < limit {
 			limit = number

@@ -49,9 +49,12 @@ type Store struct {
 	shelf   *shelf
 	log     *slog.Logger
 	fetches chan struct{} // see maxRandomFetches
+	// clusterLocks are held during I/O. Unlike with sync.Mutex, waiting for one can be canceled.
+	clusterLocks [maxClusterFetches]chan struct{}
 
 	hits, misses, damaged atomic.Uint64
 	fullMisses            atomic.Uint64 // see admitEvery
+	clusteredMisses       atomic.Uint64 // see admitClusteredEvery
 	refusing              atomic.Bool   // the folder takes nothing, and that was said
 }
 
@@ -76,7 +79,11 @@ func Open(inner blob.Store, dir string, o Options) (*Store, error) {
 	if !o.Elastic {
 		shelf.resize(o.MaxBytes)
 	}
-	return &Store{inner: inner, shelf: shelf, log: o.Log, fetches: make(chan struct{}, maxRandomFetches)}, nil
+	s := &Store{inner: inner, shelf: shelf, log: o.Log, fetches: make(chan struct{}, maxRandomFetches)}
+	for i := range s.clusterLocks {
+		s.clusterLocks[i] = make(chan struct{}, 1)
+	}
+	return s, nil
 }
 
 // MaxBytes returns the capacity of the cache.
