@@ -126,6 +126,9 @@ func (t *Tree) Add(s *snapshot.Segment, epoch uint64) {
 // Bytes returns the size of the segments. It is 0 only if there are none.
 func (t *Tree) Bytes() int64 { return t.current.Load().bytes }
 
+// HasBase reports whether the segments of a checkpoint are read.
+func (t *Tree) HasBase() bool { return t.current.Load().readsBase() }
+
 // Depth returns the most segments that an iterator reads at a time.
 func (t *Tree) Depth() int { return t.current.Load().stack.Depth() }
 

@@ -18,6 +18,22 @@ func Warm(b Backend, slots []Slot, id ID) {
 	}
 }
 
+// Replacer is an optional interface for backends that can avoid reading values that are about to be replaced.
+type Replacer interface {
+	// ResolveToReplace is Resolve for an operator whose only state is a Single one, and which has no timers. If it calls
+	// replacesAll and receives true, the values are undefined, and the caller must next Put or Clear that of every slot.
+	// Stats are then estimates.
+	ResolveToReplace(keys Keys, hashes []uint64, out []Slot, replacesAll func() bool) []Slot
+}
+
+// ResolveToReplace calls the backend's ResolveToReplace, or else Resolve.
+func ResolveToReplace(b Backend, keys Keys, hashes []uint64, out []Slot, replacesAll func() bool) []Slot {
+	if r, ok := b.(Replacer); ok {
+		return r.ResolveToReplace(keys, hashes, out, replacesAll)
+	}
+	return b.Resolve(keys, hashes, out)
+}
+
 // Element is an entry as a page of a scan holds it: views, as Scan yields them.
 type Element struct{ Key, Value []byte }
 

@@ -42,8 +42,7 @@ func Open(o state.Options, where Options) (state.Backend, error) {
 		return newPaned(c), nil
 	}
 	b := newKeyed(c)
-	// Restored state is larger in memory than in its compressed files.
-	if b.movable && (where.OnDisk || o.RestoredBytes > b.account.SpillableLimit()/2) {
+	if b.movable && (where.OnDisk || b.restoresTooMuch()) {
 		if err := guard(b.move); err != nil {
 			_ = b.Close() // it is empty
 			return nil, err
@@ -66,6 +65,9 @@ type core struct {
 	grown   bool // since the last check of the budget
 	loading bool // the budget is checked after the entry that is being loaded
 }
+
+// restoresTooMuch reports whether the restored state would exceed the budget. It is larger in memory than in its files.
+func (c *core) restoresTooMuch() bool { return c.options.RestoredBytes > c.account.SpillableLimit()/2 }
 
 // onGrow fails the task if the state outgrows its share of required memory between two checks of the budget.
 func (c *core) onGrow() {

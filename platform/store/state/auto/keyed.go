@@ -119,6 +119,12 @@ func (b *keyed) Resolve(keys state.Keys, hashes []uint64, out []state.Slot) []st
 	return b.active.Resolve(keys, hashes, out)
 }
 
+// ResolveToReplace implements state.Replacer.
+func (b *keyed) ResolveToReplace(keys state.Keys, hashes []uint64, out []state.Slot, replacesAll func() bool) []state.Slot {
+	b.slotsHeld = true
+	return state.ResolveToReplace(b.active, keys, hashes, out, replacesAll)
+}
+
 func (b *keyed) Due(kind state.TimerKind, upTo int64, limit int, out []state.Firing) []state.Firing {
 	out = b.active.Due(kind, upTo, limit, out)
 	b.slotsHeld = b.slotsHeld || len(out) > 0

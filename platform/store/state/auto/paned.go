@@ -29,7 +29,7 @@ type paned struct {
 	changes *disk.Backend
 	lsms    []*paneLSM
 	started bool // the time for Load is over
-	// low and high are the bounds of the hash prefixes of all spilled rows.
+	// low and high are the bounds of the hash prefixes of all spilled and restored rows.
 	low, high uint64
 }
 
@@ -114,18 +114,31 @@ func (b *paned) LoadLate(e state.Entry) error { return b.load(e, b.Backend.LoadL
 // CountIO implements state.IOCounter.
 func (b *paned) CountIO(monitor *state.IOMonitor) {
 	b.monitor = monitor
-	if b.changes != nil {
-		b.changes.CountIO(monitor)
-	}
-	for _, lsm := range b.lsms {
-		lsm.CountIO(monitor)
+	for _, d := range b.disks() {
+		d.CountIO(monitor)
 	}
 }
 
-// openLSM opens a disk backend that stores each pane state as entries, under its name in segments.
-func (b *paned) openLSM() *disk.Backend {
-	var o state.Options
+// disks returns the open disk backends.
+func (b *paned) disks() (all []*disk.Backend) {
+	if b.changes != nil {
+		all = append(all, b.changes)
+	}
+	for _, lsm := range b.lsms {
+		all = append(all, lsm.Backend)
+	}
 	for _, p := range b.states {
+		if p.restored != nil {
+			all = append(all, p.restored.Backend)
+		}
+	}
+	return all
+}
+
+// openLSM opens a disk backend that stores pane states as entries, under their names in segments.
+func (b *paned) openLSM(states ...*panes) *disk.Backend {
+	var o state.Options
+	for _, p := range states {
 		o.Descriptors = append(o.Descriptors, state.Descriptor{Name: p.name, Form: state.Entries})
 	}
 	return b.openDisk(o)
@@ -135,7 +148,7 @@ func (b *paned) openLSM() *disk.Backend {
 func (b *paned) spill() {
 	b.started = b.started || b.InUse()
 	if b.changes == nil {
-		b.changes = b.openLSM()
+		b.changes = b.openLSM(b.states...)
 	}
 	changes := b.FreezeLast()
 	defer changes.Release()
@@ -168,7 +181,7 @@ func (b *paned) spill() {
 func (b *paned) newPane(start int64) *spilledPane {
 	i := slices.IndexFunc(b.lsms, func(l *paneLSM) bool { return l.live == l.added && l.added < maxLSMPanes })
 	if i < 0 {
-		i, b.lsms = len(b.lsms), append(b.lsms, &paneLSM{Backend: b.openLSM()})
+		i, b.lsms = len(b.lsms), append(b.lsms, &paneLSM{Backend: b.openLSM(b.states...)})
 	}
 	lsm := b.lsms[i]
 	s := &spilledPane{lsm: lsm, base: uint64(lsm.added) << prefixBits}
@@ -204,9 +217,13 @@ func (b *paned) Stats() state.Stats {
 			stats.Keys += int(s.rows)
 			stats.StateBytes += s.bytes
 		}
+		if r := p.restored; r != nil {
+			stats.Keys += int(max(r.rows, 0))
+			stats.StateBytes += max(r.bytes, 0)
+		}
 	}
-	for _, lsm := range b.lsms {
-		stats.DiskBytes += lsm.DiskBytes()
+	for _, d := range b.disks() {
+		stats.DiskBytes += d.DiskBytes()
 	}
 	return stats
 }
@@ -214,11 +231,8 @@ func (b *paned) Stats() state.Stats {
 func (b *paned) Close() error {
 	b.account.Close()
 	errs := []error{b.Backend.Close()}
-	if b.changes != nil {
-		errs = append(errs, b.changes.Close())
-	}
-	for _, lsm := range b.lsms {
-		errs = append(errs, lsm.Close())
+	for _, d := range b.disks() {
+		errs = append(errs, d.Close())
 	}
 	return errors.Join(errs...)
 }

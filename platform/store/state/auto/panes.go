@@ -23,6 +23,8 @@ type panes struct {
 	spilled map[int64]*spilledPane
 	starts  []int64 // of spilled, sorted
 	sub     []byte
+
+	restored *restoredPanes // can be nil
 }
 
 var _ state.SpillablePanes = (*panes)(nil)
@@ -81,19 +83,31 @@ func (p *panes) readBack(e state.Entry, start int64) {
 	}
 }
 
+// wantSpilled adds a row to the next readSpilled, unless it is in the arena.
+func (p *panes) wantSpilled(start int64, hash uint64, key []byte) {
+	if s := p.spilled[start]; s != nil && !p.of.HasRow(p.id, start, hash, key) {
+		s.lsm.wanted = append(s.lsm.wanted, s.base|prefixOf(hash))
+	}
+}
+
+func (p *panes) readSpilled() {
+	for _, lsm := range p.of.lsms {
+		if len(lsm.wanted) > 0 {
+			lsm.Lookup(lsm.wanted, func(e state.Entry) { p.readBack(e, lsm.starts[e.Hash>>prefixBits]) })
+			lsm.wanted = lsm.wanted[:0]
+		}
+	}
+}
+
 func (p *panes) Rows(starts []int64, keys state.Keys, hashes []uint64, out []state.Row) []state.Row {
 	if len(p.spilled) > 0 {
 		for i, hash := range hashes {
-			if s := p.spilled[starts[i]]; s != nil && !p.of.HasRow(p.id, starts[i], hash, keys.Bytes[keys.Offsets[i]:keys.Offsets[i+1]]) {
-				s.lsm.wanted = append(s.lsm.wanted, s.base|prefixOf(hash))
-			}
+			p.wantSpilled(starts[i], hash, keys.Bytes[keys.Offsets[i]:keys.Offsets[i+1]])
 		}
-		for _, lsm := range p.of.lsms {
-			if len(lsm.wanted) > 0 {
-				lsm.Lookup(lsm.wanted, func(e state.Entry) { p.readBack(e, lsm.starts[e.Hash>>prefixBits]) })
-				lsm.wanted = lsm.wanted[:0]
-			}
-		}
+		p.readSpilled()
+	}
+	if p.restored != nil {
+		p.readRestored(starts, keys, hashes)
 	}
 	out = p.Panes.Rows(starts, keys, hashes, out)
 	p.memory = *p.Panes.Memory()
@@ -102,6 +116,9 @@ func (p *panes) Rows(starts []int64, keys state.Keys, hashes []uint64, out []sta
 
 // Scan reads spilled panes back into memory. Use Partitions for panes that may not fit.
 func (p *panes) Scan(starts []int64, visit func(int64, []state.Row, []uint32) error) error {
+	if p.restored.count(starts...) > 0 {
+		p.loadRestored()
+	}
 	for _, start := range starts {
 		if s := p.spilled[start]; s != nil {
 			s.lsm.Range(s.base, s.base|maxPrefix, func(e state.Entry) { p.readBack(e, start) })
@@ -113,6 +130,12 @@ func (p *panes) Scan(starts []int64, visit func(int64, []state.Row, []uint32) er
 
 // Spilled implements state.SpillablePanes.
 func (p *panes) Spilled(starts []int64) bool {
+	if n := p.restored.count(starts...); n > 0 {
+		if p.restored.listed && n*scanShare >= p.restored.total {
+			return true
+		}
+		p.loadRestored()
+	}
 	return len(p.spilled) > 0 && slices.ContainsFunc(starts, func(start int64) bool { return p.spilled[start] != nil })
 }
 
@@ -134,6 +157,9 @@ func (p *panes) Partitions(starts []int64, visit func(state.Panes) error) error 
 	}
 	slices.SortFunc(resident, func(x, y residentRow) int { return cmp.Compare(x.prefix, y.prefix) })
 	size += int64(len(resident) * m.Stride)
+	if p.restored.count(starts...) > 0 {
+		size += p.restoredMemory()
+	}
 
 	scratch, err := arena.Open(state.Options{Descriptors: p.of.options.Descriptors})
 	if err != nil {
@@ -146,6 +172,7 @@ func (p *panes) Partitions(starts []int64, visit func(state.Panes) error) error 
 		if last >= p.of.high {
 			last = maxPrefix
 		}
+		p.eachRestored(starts, first, last, func(e state.Entry) { must(scratch.Load(e)) })
 		for _, start := range starts {
 			if s := p.spilled[start]; s != nil {
 				s.lsm.Range(s.base|first, s.base|last, func(e state.Entry) { must(scratch.Load(p.asSegmentEntry(e, start))) })
@@ -169,20 +196,32 @@ func (p *panes) Partitions(starts []int64, visit func(state.Panes) error) error 
 }
 
 func (p *panes) Starts(from, to int64, out []int64) []int64 {
+	if p.restored != nil && !p.restored.listed {
+		p.loadRestored()
+	}
 	begin := len(out)
 	out = p.Panes.Starts(from, to, out)
-	first, _ := slices.BinarySearch(p.starts, from)
-	last, _ := slices.BinarySearch(p.starts, to)
-	if first >= last {
+	resident := len(out)
+	if out = append(out, between(p.starts, from, to)...); p.restored != nil {
+		out = append(out, between(p.restored.starts, from, to)...)
+	}
+	if len(out) == resident {
 		return out
 	}
-	out = append(out, p.starts[first:last]...)
 	slices.Sort(out[begin:])
 	return out[:begin+len(slices.Compact(out[begin:]))]
 }
 
+// between returns the sorted starts from a time up to, but excluding, another.
+func between(starts []int64, from, to int64) []int64 {
+	first, _ := slices.BinarySearch(starts, from)
+	last, _ := slices.BinarySearch(starts, to)
+	return starts[first:max(first, last)]
+}
+
 func (p *panes) Drop(below int64) {
 	p.Panes.Drop(below)
+	p.dropRestored()
 	for ; len(p.starts) > 0 && p.starts[0] < below; p.starts = p.starts[1:] {
 		s := p.spilled[p.starts[0]]
 		delete(p.spilled, p.starts[0])

@@ -44,6 +44,8 @@ type Backend struct {
 	readers []*reader
 	filled  int // slots, since the last Advance
 
+	replacesAll func() bool // set during ResolveToReplace
+
 	loading state.Loading
 	used    bool    // a Resolve came
 	loader  *loader // nil when no run of Load is under way

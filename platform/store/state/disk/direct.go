@@ -1,6 +1,8 @@
 package disk
 
 import (
+	"slices"
+
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
 )
@@ -43,12 +45,31 @@ func (b *Backend) Lookup(hashes []uint64, visit func(state.Entry)) {
 	b.lookUp(b.missing, nil, func(_ *found, e state.Entry) { visit(e) })
 }
 
+// LookupEntries visits the entries of a state that are in the tree at some positions, and possibly others of their hashes.
+func (b *Backend) LookupEntries(name string, at []state.Entry, visit func(state.Entry)) {
+	b.missing = b.missing[:0]
+	for i := range at {
+		b.missing = append(b.missing, miss{hash: at[i].Hash, key: at[i].Key, sub: at[i].Sub})
+	}
+	b.lookUp(b.missing, b.stateNamed(name), func(_ *found, e state.Entry) { visit(e) })
+}
+
+// Stores reports whether the tree has entries or tombstones of a state.
+func (b *Backend) Stores(name string) bool { return slices.Contains(b.tree.States(), name) }
+
 // Range visits the entries in the tree whose hashes are between first and last, both inclusive, in order.
 func (b *Backend) Range(first, last uint64, visit func(state.Entry)) {
-	it := b.tree.NewIterator(snapshot.IteratorOptions{})
+	const entriesPerStep = 1024
+	var options snapshot.IteratorOptions
+	if b.tree.HasBase() { // the segments of a checkpoint can be remote
+		options = snapshot.IteratorOptions{ReadAhead: scanReadBytes, Concurrent: true}
+	}
+	it := b.tree.NewIterator(options)
 	defer it.Release()
-	for e := it.SeekGE(&state.Entry{Hash: first}, last); e != nil; e = it.Next() {
-		visit(*e)
+	for n, e := 0, it.SeekGE(&state.Entry{Hash: first}, last); e != nil; n, e = n+1, it.Next() {
+		if visit(*e); n%entriesPerStep == 0 {
+			b.files.CountStep()
+		}
 	}
 	b.check(it.Err())
 }

@@ -23,7 +23,7 @@ const (
 	readerMisses  = 256
 	// The second pass has diskReaders, or storeReaders if it requires the object store.
 	diskReaders  = 8
-	storeReaders = 64
+	storeReaders = 128
 	// pointReadBytes is the memory of a reader per segment: a stored page and a raw one.
 	pointReadBytes = 16 << 10
 )
@@ -32,8 +32,8 @@ const (
 type miss struct {
 	hash uint64
 	slot state.Slot
-	// key is set if only that key's value in reader.only is required.
-	key []byte
+	// key is set if only that key's value in reader.only is required, or with sub, one of its entries.
+	key, sub []byte
 }
 
 // reader reads some of a batch's misses.
@@ -96,7 +96,7 @@ func (r *reader) read(misses []miss) {
 
 func (r *reader) find(m *miss) error {
 	if m.key != nil {
-		if e := r.Get(&state.Entry{Hash: m.hash, State: r.only.name, Key: m.key}); e != nil {
+		if e := r.Get(&state.Entry{Hash: m.hash, State: r.only.name, Key: m.key, Sub: m.sub}); e != nil {
 			r.add(m, r.only, e)
 		}
 		return r.Err()

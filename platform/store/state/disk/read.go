@@ -19,7 +19,7 @@ func (b *Backend) fill(filter *coldFilter) int {
 			if len(key) == 0 {
 				only = nil // miss.key cannot represent it
 			}
-			b.missing = append(b.missing, miss{hash, s, key})
+			b.missing = append(b.missing, miss{hash: hash, slot: s, key: key})
 		}
 		for i := 0; only == nil && i < n; i++ {
 			b.missing[i].key = nil
@@ -27,7 +27,9 @@ func (b *Backend) fill(filter *coldFilter) int {
 		if filter != nil {
 			b.missing = filter.skipNew(b.missing)
 		}
-		b.lookUp(b.missing, only, b.take)
+		if !b.fillUnread(b.missing, only) {
+			b.lookUp(b.missing, only, b.take)
+		}
 		b.filling = append(b.filling, b.hot.Fresh()...) // other keys with the same hashes
 	}
 	for _, s := range b.filling {

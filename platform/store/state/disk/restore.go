@@ -42,7 +42,7 @@ func (b *Backend) RestoreInPlace(o snapshot.Origin, m *snapshot.Manifest) error 
 	b.filter.drop()
 	b.deferral.nextEpoch(b.tree.Follows())
 	first, last := o.Groups.Hashes()
-	if slices.Contains(b.tree.States(), state.TimerState) {
+	if b.Stores(state.TimerState) {
 		b.listTimerRanges(base, first, last)
 	}
 	return b.estimateSizes(first, last)

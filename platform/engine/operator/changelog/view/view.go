@@ -25,6 +25,9 @@ type Operator struct {
 	format *packed.Format // of the columns that are not in the key
 	rest   []frame.Column
 
+	batch    *batch.Batch // during Process
+	replaces func() bool  // replacesAll, bound once
+
 	slots  []state.Slot
 	table  keytable.Table
 	last   []int32 // by number of the key: its last row in the batch
@@ -44,7 +47,7 @@ func New() *Operator { return &Operator{} }
 
 // Open binds the operator to its input.
 func (o *Operator) Open(ctx *operator.Context) error {
-	o.ctx, o.lastBarrier = ctx, ctx.RestoredFrom
+	o.ctx, o.lastBarrier, o.replaces = ctx, ctx.RestoredFrom, o.replacesAll
 	if err := json.Unmarshal(ctx.Config, &o.config); err != nil {
 		return fmt.Errorf("read configuration: %w", err)
 	}
@@ -73,7 +76,8 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 	for i, at := range o.layout.restAt {
 		o.rest[i] = b.Columns[at]
 	}
-	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.slots[:0])
+	o.batch = b
+	o.slots = state.ResolveToReplace(o.ctx.State, state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.slots[:0], o.replaces)
 	switch {
 	case o.config.Counted:
 		err = o.count(b)
@@ -86,6 +90,22 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 		return err
 	}
 	return o.flushIndexes()
+}
+
+// replacesAll reports whether the batch sets or deletes all of its keys without reading them. A row that is rejected as too
+// large leaves the stored one in place.
+func (o *Operator) replacesAll() bool {
+	if o.config.Counted || o.config.Unordered || len(o.indexes) > 0 {
+		return false
+	}
+	for i := range o.batch.Len() {
+		if row := o.batch.Row(i); !batch.TakesBack(o.batch.Kind(row)) {
+			if o.packed = o.format.Append(o.packed[:0], o.rest, row); len(o.packed) > state.MaxValueBytes {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // replace applies the last row of each key in the batch.
