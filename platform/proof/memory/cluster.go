@@ -44,6 +44,9 @@ func withCluster(ctx context.Context, c config, run func(*cluster) error) (err e
 // startWorker starts a worker. One with the ID of a killed worker takes over its data directory.
 func (k *cluster) startWorker(ctx context.Context, id string, flags ...string) (*process, error) {
 	args := []string{"worker", "--join", k.controller.url, "--id", id, "--data-dir", filepath.Join(k.dir, id)}
+	if k.cacheMiB > 0 {
+		args = append(args, "--blob-cache", fmt.Sprint(k.cacheMiB), "--blob-cache-percent", "0")
+	}
 	worker, err := start(ctx, k.config, true, append(args, flags...)...)
 	if err == nil {
 		k.workers = append(k.workers, worker)

@@ -2,7 +2,7 @@
 // would. It requires Linux.
 //
 //	memory expensive     runs queries and pipelines that require far more memory than the limit, next to a neighbor
-//	memory state         benchmarks a GROUP BY, a join and a window whose state is far larger than the limit
+//	memory state         benchmarks a GROUP BY, a join, a window and restarts with state far larger than the limit
 //	memory churn         measures the controller and the live segments while state of two sizes is updated
 //	memory backlog       copies a large topic to another topic, to Kafka and to a database
 //	memory parallelism   runs a pipeline with parallelism 256 on four workers
@@ -26,6 +26,8 @@ type config struct {
 	stateMiB, updates      int64
 	keyBytes, rate         int64
 	duration, caseCPU      time.Duration
+	cacheMiB               int64
+	latency                time.Duration
 	minio, kafka, database string
 }
 
@@ -45,6 +47,8 @@ func run() (err error) {
 	flag.Int64Var(&c.stateMiB, "state", 3072, "state, churn, backlog: size of the state or backlog in MiB")
 	flag.Int64Var(&c.keyBytes, "bytes", 200, "state, churn: bytes per key")
 	flag.Int64Var(&c.updates, "updates", 2_000_000, "state: skewed updates, which a quarter as many uniform updates follow; parallelism: records")
+	flag.Int64Var(&c.cacheMiB, "cache", 0, "state, churn: fixed size of a worker's disk cache in MiB; 0 lets it grow")
+	flag.DurationVar(&c.latency, "latency", 0, "state, churn: delay of each request to the object store")
 	flag.DurationVar(&c.caseCPU, "cpu", 10*time.Second, "expensive: CPU time after which a case that has kept within the limit is stopped")
 	flag.DurationVar(&c.duration, "duration", 30*time.Minute, "churn: how long each size of state is updated")
 	flag.Int64Var(&c.rate, "rate", 5000, "churn: updates per second")

@@ -27,11 +27,13 @@ const (
 	minioTimeout  = time.Minute
 )
 
-// objectStore is a MinIO server behind a proxy that rejects objects of more than maxParts parts.
+// objectStore is a MinIO server behind a proxy that counts and delays requests, and rejects objects of more than maxParts parts.
 type objectStore struct {
 	cmd         *exec.Cmd
 	proxy       *httptest.Server
 	highestPart atomic.Int64
+
+	reads, readBytes, writtenBytes atomic.Int64
 }
 
 func startObjectStore(ctx context.Context, c config, dir string) (*objectStore, error) {
@@ -52,7 +54,15 @@ func startObjectStore(ctx context.Context, c config, dir string) (*objectStore, 
 		return nil, fmt.Errorf("start MinIO (task tools installs it): %w", err)
 	}
 	forward := httputil.NewSingleHostReverseProxy(target)
-	forward.ErrorLog = log.New(io.Discard, "", 0) // killed processes leave requests unfinished
+	forward.ErrorLog = log.New(io.Discard, "", 0)                  // killed processes leave requests unfinished
+	forward.Transport = &http.Transport{MaxIdleConnsPerHost: 1024} // the default would connect again for most concurrent reads
+	forward.ModifyResponse = func(r *http.Response) error {
+		if s.writtenBytes.Add(max(r.Request.ContentLength, 0)); r.Request.Method == http.MethodGet {
+			s.reads.Add(1)
+			r.Body = countingBody{r.Body, &s.readBytes}
+		}
+		return nil
+	}
 	s.proxy = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		part, _ := strconv.ParseInt(r.URL.Query().Get("partNumber"), 10, 64) // 0 for other requests
 		if part > maxParts {
@@ -62,6 +72,7 @@ func startObjectStore(ctx context.Context, c config, dir string) (*objectStore, 
 		for seen := s.highestPart.Load(); part > seen && !s.highestPart.CompareAndSwap(seen, part); {
 			seen = s.highestPart.Load()
 		}
+		time.Sleep(c.latency)
 		forward.ServeHTTP(w, r)
 	}))
 	for deadline := time.Now().Add(minioTimeout); ; time.Sleep(pollInterval) {
@@ -73,6 +84,17 @@ func startObjectStore(ctx context.Context, c config, dir string) (*objectStore, 
 			return nil, fmt.Errorf("wait for MinIO: %w", err)
 		}
 	}
+}
+
+type countingBody struct {
+	io.ReadCloser
+	bytes *atomic.Int64
+}
+
+func (b countingBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	b.bytes.Add(int64(n))
+	return n, err
 }
 
 // url returns the value of --blob.

@@ -159,6 +159,7 @@ func (p *process) apply(ctx context.Context, name, sql string) error {
 type status struct {
 	Pipeline struct {
 		State, Error string
+		AsleepSince  string
 		Restarts     int64 `json:",string"`
 	}
 	LastCheckpoint struct {

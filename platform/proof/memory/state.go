@@ -65,6 +65,8 @@ func (w workload) model() (counted, joined string, highest int64) {
 	return fmt.Sprint(w.keys, "/", squares), fmt.Sprint(w.records()-w.keys, "/", keySum), int64(slices.Max(counts))
 }
 
+const totals = "SELECT COUNT(*) AS a, SUM(c * c) AS b FROM (SELECT COUNT(*) AS c FROM "
+
 type stateCase struct {
 	name, query, want string
 	probe             string // the kind of operator whose first input after the kill is timed
@@ -73,7 +75,6 @@ type stateCase struct {
 func runState(ctx context.Context, c config) error {
 	w := workload{keys: c.stateMiB << 20 / c.keyBytes, updates: c.updates, bytes: c.keyBytes}
 	counted, joined, highest := w.model()
-	const totals = "SELECT COUNT(*) AS a, SUM(c * c) AS b FROM (SELECT COUNT(*) AS c FROM "
 	reads, err := randomReadRate(c.dir)
 	if err != nil {
 		return fmt.Errorf("measure the disk: %w", err)
@@ -99,7 +100,10 @@ FROM TABLE(TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '90' DAY)) GROUP BY window_s
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
-	return nil
+	if !c.only.MatchString("restart") {
+		return nil
+	}
+	return withCluster(ctx, c, func(k *cluster) error { return runRestarts(ctx, k, w) })
 }
 
 func (s stateCase) run(ctx context.Context, k *cluster, w workload) error {
@@ -154,14 +158,14 @@ func (s stateCase) measurePhases(ctx context.Context, k *cluster, worker *proces
 		if i == len(phases)-1 {
 			go keepUncached(ctx, dir)
 		}
-		started, from, cpu := time.Now(), read, worker.cpuSeconds()
+		started, from, cpu, reads := time.Now(), read, worker.cpuSeconds(), k.store.reads.Load()
 		if read, err = awaitRecords(ctx, k, worker, "source", w.phaseEnds()[i]); err != nil {
 			return err
 		}
 		records := float64(read - from)
-		fmt.Printf("%-12s %-22s %7.0f records/s, %5.1f µs of the worker's CPU time per record; peak %d MiB; %d MiB on its disk and %d MiB in the store\n",
-			s.name, phase, records/time.Since(started).Seconds(), (worker.cpuSeconds()-cpu)*1e6/records, worker.peakMiB.Load(),
-			sizeMiB(dir), sizeMiB(filepath.Join(k.dir, "minio")))
+		fmt.Printf("%-12s %-22s %7.0f records/s, %5.1f µs of the worker's CPU time and %.2f reads of the store per record; peak %d MiB; %d MiB on its disk and %d MiB in the store\n",
+			s.name, phase, records/time.Since(started).Seconds(), (worker.cpuSeconds()-cpu)*1e6/records, float64(k.store.reads.Load()-reads)/records,
+			worker.peakMiB.Load(), sizeMiB(dir), sizeMiB(filepath.Join(k.dir, "minio")))
 	}
 	return nil
 }
