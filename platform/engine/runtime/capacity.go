@@ -53,11 +53,11 @@ type capacity struct {
 	newCost     float64
 	estimatedAt time.Duration
 
-	sending time.Duration // the total time spent in edges
+	excluded time.Duration // the total time spent in edges, or discounted by a state backend
 }
 
 // interval is the start of a measurement.
-type interval struct{ began, sending time.Duration }
+type interval struct{ began, excluded time.Duration }
 
 // measureCapacity starts the estimate. It is called before the operators open, because a source then starts to read.
 func (t *Task) measureCapacity() {
@@ -94,13 +94,13 @@ func (c *capacity) begin() interval {
 	if c == nil {
 		return interval{}
 	}
-	return interval{time.Since(c.epoch), c.sending}
+	return interval{time.Since(c.epoch), c.excluded}
 }
 
 // sent ends a measurement of an edge.
 func (c *capacity) sent(i interval) {
 	if c != nil {
-		c.sending += time.Since(c.epoch) - i.began
+		c.excluded += time.Since(c.epoch) - i.began
 	}
 }
 
@@ -110,7 +110,7 @@ func (c *capacity) worked(i interval, rows int) {
 		return
 	}
 	now := time.Since(c.epoch)
-	cost := (now - i.began - (c.sending - i.sending)).Seconds()
+	cost := (now - i.began - (c.excluded - i.excluded)).Seconds()
 	if rows > 0 {
 		overhead := c.overhead.update(float64(rows), cost)
 		cost -= overhead

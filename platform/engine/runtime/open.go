@@ -211,7 +211,7 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 	}
 	n.about, n.hooks, n.lastBarrier = about, hooksOf(n.op), checkpoint
 	if n.state != nil {
-		state.CountIO(n.state, n.stateMonitor(about))
+		state.CountIO(n.state, n.stateMonitor(about, t.capacity))
 	}
 	if n.flusher != nil {
 		n.chain.flushers = append(n.chain.flushers, n)

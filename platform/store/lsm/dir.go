@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -81,6 +82,22 @@ func (d *Dir) Await(read func()) {
 	}
 	read()
 	d.CountStep()
+}
+
+// Discounter is an optional interface for state.IOMonitor.Wait.
+type Discounter interface {
+	// Discount declares that a part of the last wait is no cost of its rows, because more rows could have shared it.
+	// Counting it would shrink batches until their reads are no longer concurrent.
+	Discount(time.Duration)
+}
+
+// Discount calls the monitor's Discounter, if it has one. Only the task may call it.
+func (d *Dir) Discount(unused time.Duration) {
+	if m := d.monitor.Load(); m != nil {
+		if w, ok := m.Wait.(Discounter); ok {
+			w.Discount(unused)
+		}
+	}
 }
 
 // store writes a whole file.

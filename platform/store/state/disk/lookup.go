@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/lsm"
@@ -24,6 +25,8 @@ const (
 	// The second pass has diskReaders, or storeReaders if it requires the object store.
 	diskReaders  = 8
 	storeReaders = 128
+	// Up to fewMisses search all segments in the object store at the same time. The first batches of a task are that small.
+	fewMisses = 16
 	// pointReadBytes is the memory of a reader per segment: a stored page and a raw one.
 	pointReadBytes = 16 << 10
 )
@@ -147,14 +150,20 @@ func (b *Backend) lookUp(misses []miss, only *stateInfo, visit func(*found, stat
 			b.readers = append(b.readers, &reader{Iterator: b.tree.NewIterator(snapshot.IteratorOptions{}), schema: &b.schema, bytes: []byte{}})
 		}
 		active := b.readers[:min(readers, len(misses))]
+		remote := readers == storeReaders
 		for _, r := range active {
 			r.NoWait, r.only, r.pagedBytes, r.remote = noWait, only, pagedBytes, false
+			r.Concurrent = remote && len(misses) <= fewMisses
 			r.found, r.bytes, r.pending = r.found[:0], r.bytes[:0], r.pending[:0]
 		}
 		if noWait {
 			readConcurrently(active, misses)
 		} else {
+			began := time.Now()
 			b.awaitReads(len(active), pointReadBytes, func() { readConcurrently(active, misses) })
+			if remote {
+				b.files.Discount(time.Since(began) / storeReaders * time.Duration(storeReaders-len(active)))
+			}
 		}
 		misses, readers = misses[:0], diskReaders
 		for _, r := range active {
