@@ -51,6 +51,7 @@ type powerCutRun struct {
 	t      *testing.T
 	random *rand.Rand
 
+	pipelines  []string
 	nextID     int64
 	required   map[int64]bool // records that must have survived, because their output was seen or they were synced
 	savepoints []string
@@ -61,19 +62,15 @@ type powerCutEvent struct {
 	ID int64  `json:"id"`
 }
 
-// After every power cut, each pipeline must continue by itself, and its output must match the input that survived.
-func TestPowerCuts(t *testing.T) {
+// newPowerCutRun prepares a server with some flags, and mounts its data directory.
+func newPowerCutRun(t *testing.T, flags ...string) (*powerCutRun, powercut.Disk) {
 	seed := testseed.Next(t)
 	setup, err := NewSetup(built.binary, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if setup.NATSListen = ""; *powerCutStrict {
-		setup.Args = []string{"--durability", "strict"}
-	}
-	places := powerCutPlaces
-	if *powerCutTiered {
-		places = slices.Concat(places, archivePlaces, archivePlaces)
+	if setup.NATSListen, setup.Args = "", flags; *powerCutStrict {
+		setup.Args = append(setup.Args, "--durability", "strict")
 	}
 	disk := mountPowerCutDisk(t, setup, seed)
 	r := &powerCutRun{world: &world{setup: setup, client: NewClient(setup.URL())}, t: t, random: rand.New(rand.NewPCG(seed, 1)), required: map[int64]bool{}}
@@ -83,6 +80,16 @@ func TestPowerCuts(t *testing.T) {
 		}
 		r.logOnFailure(t)
 	})
+	return r, disk
+}
+
+// After every power cut, each pipeline must continue by itself, and its output must match the input that survived.
+func TestPowerCuts(t *testing.T) {
+	places := powerCutPlaces
+	if *powerCutTiered {
+		places = slices.Concat(places, archivePlaces, archivePlaces)
+	}
+	r, disk := newPowerCutRun(t)
 	r.start()
 	r.deploy()
 	for cut := range *powerCuts {
@@ -111,7 +118,7 @@ func TestPowerCuts(t *testing.T) {
 	r.start()
 	survived := r.verify()
 	for i, id := range r.savepoints { // an export reads and verifies every object
-		r.mustWeir(t, "", "savepoint", "export", id, filepath.Join(setup.Dir, fmt.Sprint(i, ".tar")))
+		r.mustWeir(t, "", "savepoint", "export", id, filepath.Join(r.setup.Dir, fmt.Sprint(i, ".tar")))
 	}
 	t.Logf("%d cuts; %d of %d records and %d savepoints survived", *powerCuts, survived, r.nextID, len(r.savepoints))
 }
@@ -173,6 +180,7 @@ func (r *powerCutRun) deploy() {
 		{"totals", "SET 'parallelism.default' = '2'; " + backend + "CREATE MATERIALIZED VIEW totals AS SELECT k, COUNT(*) AS n, SUM(id) AS total FROM events GROUP BY k;"},
 	} {
 		r.apply(r.t, "SET 'pipeline.name' = '%s'; %s %s", p[0], tables, p[1])
+		r.pipelines = append(r.pipelines, p[0])
 	}
 }
 
@@ -239,10 +247,8 @@ func (r *powerCutRun) read(ctx context.Context, topic string) (events []powerCut
 	return events, stream.Err()
 }
 
-// verify compares all output with the topic events, and returns the number of its records.
-func (r *powerCutRun) verify() int {
-	t, ctx := r.t, within(r.t, patience)
-	r.must(r.publish(ctx))
+// survivors returns the records of the topic events, and their totals by key. It fails if a required record is missing.
+func (r *powerCutRun) survivors(ctx context.Context) ([]powerCutEvent, []string) {
 	input, err := r.read(ctx, "events")
 	r.must(err)
 	counts, sums, missing := map[string]int64{}, map[string]int64{}, maps.Clone(r.required)
@@ -253,8 +259,20 @@ func (r *powerCutRun) verify() int {
 		r.required[e.ID] = true
 	}
 	if len(missing) > 0 {
-		t.Fatalf("the input has lost records that were committed: %v", slices.Sorted(maps.Keys(missing)))
+		r.t.Fatalf("the input has lost records that were committed: %v", slices.Sorted(maps.Keys(missing)))
 	}
+	var want []string
+	for _, key := range slices.Sorted(maps.Keys(counts)) {
+		want = append(want, fmt.Sprintf("[%q,%d,%d]", key, counts[key], sums[key]))
+	}
+	return input, want
+}
+
+// verify compares all output with the topic events, and returns the number of its records.
+func (r *powerCutRun) verify() int {
+	t, ctx := r.t, within(r.t, patience)
+	r.must(r.publish(ctx))
+	input, want := r.survivors(ctx)
 	for _, topic := range []string{"copies", "plain", "limited"} {
 		r.await(ctx, "topic "+topic, func() bool {
 			output, err := r.read(ctx, topic)
@@ -265,10 +283,6 @@ func (r *powerCutRun) verify() int {
 			return len(output) == len(input)
 		})
 	}
-	var want []string
-	for _, key := range slices.Sorted(maps.Keys(counts)) {
-		want = append(want, fmt.Sprintf("[%q,%d,%d]", key, counts[key], sums[key]))
-	}
 	r.await(ctx, fmt.Sprint("the view to be ", want), func() bool { return slices.Equal(r.ask(t, "SELECT * FROM totals"), want) })
 	return len(input)
 }
@@ -276,7 +290,7 @@ func (r *powerCutRun) verify() int {
 // await polls until done, and fails as soon as a pipeline has failed.
 func (r *powerCutRun) await(ctx context.Context, what string, done func() bool) {
 	for !done() {
-		for _, name := range []string{"copy", "chain", "totals"} {
+		for _, name := range r.pipelines {
 			status, err := r.client.Status(ctx, name)
 			if err != nil {
 				r.t.Fatalf("waiting for %s: %v", what, err)
