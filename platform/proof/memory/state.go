@@ -10,8 +10,8 @@ import (
 )
 
 // workload is the input of the benchmark. Its records have four phases: one record for each key, updates of which 90%
-// go to 1% of the keys, a quarter as many uniform updates, and uncachedRecords uniform updates during which the
-// worker's files are evicted from the page cache. The worker is killed after these, and finalRecords more follow.
+// go to 1% of the keys, a quarter as many uniform updates, and up to uncachedRecords uniform updates during which the
+// worker's files are evicted from the page cache. The worker is killed after these, and up to finalRecords more follow.
 type workload struct{ keys, updates, bytes int64 }
 
 const (
@@ -24,10 +24,12 @@ var phases = [...]string{"load", "90% on 1% of the keys", "uniform", "uniform, n
 // phaseEnds returns the number of records up to the end of each phase.
 func (w workload) phaseEnds() [len(phases)]int64 {
 	uniform := w.keys + w.updates + w.updates/4
-	return [...]int64{w.keys, w.keys + w.updates, uniform, uniform + uncachedRecords}
+	return [...]int64{w.keys, w.keys + w.updates, uniform, uniform + min(uncachedRecords, w.updates*3/20)}
 }
 
-func (w workload) records() int64 { return w.phaseEnds()[len(phases)-1] + finalRecords }
+func (w workload) records() int64 {
+	return w.phaseEnds()[len(phases)-1] + min(finalRecords, w.updates/10)
+}
 
 // key returns the key of a record. It matches the view that table defines.
 func (w workload) key(n int64) int64 {
