@@ -1,18 +1,25 @@
 package disk
 
 import (
+	"context"
 	"encoding/binary"
+	"io"
 	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/weirstream/weir/platform/base/testseed"
+	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/fileblob"
+	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/statetest"
@@ -172,4 +179,40 @@ func TestALargeListIsContinuedInPlace(t *testing.T) {
 	if keys := b.Stats().Keys; keys != 1 {
 		t.Errorf("one key is counted as %d", keys)
 	}
+}
+
+// slowStore takes a second per read, and has no local copies.
+type slowStore struct{ blob.Store }
+
+func (s slowStore) Get(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
+	time.Sleep(time.Second)
+	return s.Store.Get(ctx, name, offset, length)
+}
+
+type discounts struct{ total time.Duration }
+
+func (*discounts) Begin()                     {}
+func (*discounts) End()                       {}
+func (d *discounts) Discount(t time.Duration) { d.total += t }
+
+func TestARemoteLookupTakesTwoRoundTripsThatMoreKeysCouldShare(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &pipeline{t: t, origin: snapshot.Origin{Context: t.Context(), Store: slowStore{memblob.New(memblob.Options{})}, Operator: "op", Groups: snapshot.AllGroups()}}
+		value := state.Descriptor{Name: "v", Form: state.Single}
+		b := open(t, testStore(t, 64<<20), state.Options{Descriptors: []state.Descriptor{value}})
+		noise, data := rand.NewChaCha8([32]byte{}), make([]byte, 32<<10)
+		for n := range 200 {
+			_, _ = noise.Read(data)
+			if check(b.Put(slotOf(b, n), 0, data)); n%40 == 39 {
+				b = p.restart(b, 1, value)
+			}
+		}
+		var unused discounts
+		b.CountIO(&state.IOMonitor{Steps: new(atomic.Uint64), Wait: &unused})
+		began := time.Now()
+		_, found := b.Get(slotOf(b, 1), 0)
+		if took := time.Since(began); !found || took != 2*time.Second || took-unused.total != took/storeReaders {
+			t.Errorf("found is %t after %s, of which %s are discounted", found, took, unused.total)
+		}
+	})
 }

@@ -17,7 +17,7 @@ import (
 
 func specOf(columns string, key ...string) operatortest.Spec {
 	return operatortest.Spec{
-		Plan: Plan, New: func() operator.Operator { return New() }, Config: `{"name":"v","columns":[]}`,
+		Plan: Plan, New: func() operator.Operator { return unreadView{New()} }, Config: `{"name":"v","columns":[]}`,
 		Inputs: []native.Input{{Name: "q", Schema: schema.MustParse(columns), Changelog: true}}, Key: key, DeadLetters: true,
 	}
 }
