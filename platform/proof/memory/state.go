@@ -10,8 +10,8 @@ import (
 )
 
 // workload is the input of the benchmark. Its records have four phases: one record for each key, updates of which 90%
-// go to 1% of the keys, a quarter as many uniform updates, and uncachedRecords uniform updates during which the
-// worker's files are evicted from the page cache. The worker is killed after these, and finalRecords more follow.
+// go to 1% of the keys, a quarter as many uniform updates, and up to uncachedRecords uniform updates during which the
+// worker's files are evicted from the page cache. The worker is killed after these, and up to finalRecords more follow.
 type workload struct{ keys, updates, bytes int64 }
 
 const (
@@ -24,10 +24,12 @@ var phases = [...]string{"load", "90% on 1% of the keys", "uniform", "uniform, n
 // phaseEnds returns the number of records up to the end of each phase.
 func (w workload) phaseEnds() [len(phases)]int64 {
 	uniform := w.keys + w.updates + w.updates/4
-	return [...]int64{w.keys, w.keys + w.updates, uniform, uniform + uncachedRecords}
+	return [...]int64{w.keys, w.keys + w.updates, uniform, uniform + min(uncachedRecords, w.updates*3/20)}
 }
 
-func (w workload) records() int64 { return w.phaseEnds()[len(phases)-1] + finalRecords }
+func (w workload) records() int64 {
+	return w.phaseEnds()[len(phases)-1] + min(finalRecords, w.updates/10)
+}
 
 // key returns the key of a record. It matches the view that table defines.
 func (w workload) key(n int64) int64 {
@@ -65,6 +67,8 @@ func (w workload) model() (counted, joined string, highest int64) {
 	return fmt.Sprint(w.keys, "/", squares), fmt.Sprint(w.records()-w.keys, "/", keySum), int64(slices.Max(counts))
 }
 
+const totals = "SELECT COUNT(*) AS a, SUM(c * c) AS b FROM (SELECT COUNT(*) AS c FROM "
+
 type stateCase struct {
 	name, query, want string
 	probe             string // the kind of operator whose first input after the kill is timed
@@ -73,7 +77,6 @@ type stateCase struct {
 func runState(ctx context.Context, c config) error {
 	w := workload{keys: c.stateMiB << 20 / c.keyBytes, updates: c.updates, bytes: c.keyBytes}
 	counted, joined, highest := w.model()
-	const totals = "SELECT COUNT(*) AS a, SUM(c * c) AS b FROM (SELECT COUNT(*) AS c FROM "
 	reads, err := randomReadRate(c.dir)
 	if err != nil {
 		return fmt.Errorf("measure the disk: %w", err)
@@ -99,7 +102,10 @@ FROM TABLE(TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '90' DAY)) GROUP BY window_s
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
-	return nil
+	if !c.only.MatchString("restart") {
+		return nil
+	}
+	return withCluster(ctx, c, func(k *cluster) error { return runRestarts(ctx, k, w) })
 }
 
 func (s stateCase) run(ctx context.Context, k *cluster, w workload) error {
@@ -154,14 +160,14 @@ func (s stateCase) measurePhases(ctx context.Context, k *cluster, worker *proces
 		if i == len(phases)-1 {
 			go keepUncached(ctx, dir)
 		}
-		started, from, cpu := time.Now(), read, worker.cpuSeconds()
+		started, from, cpu, reads := time.Now(), read, worker.cpuSeconds(), k.store.reads.Load()
 		if read, err = awaitRecords(ctx, k, worker, "source", w.phaseEnds()[i]); err != nil {
 			return err
 		}
 		records := float64(read - from)
-		fmt.Printf("%-12s %-22s %7.0f records/s, %5.1f µs of the worker's CPU time per record; peak %d MiB; %d MiB on its disk and %d MiB in the store\n",
-			s.name, phase, records/time.Since(started).Seconds(), (worker.cpuSeconds()-cpu)*1e6/records, worker.peakMiB.Load(),
-			sizeMiB(dir), sizeMiB(filepath.Join(k.dir, "minio")))
+		fmt.Printf("%-12s %-22s %7.0f records/s, %5.1f µs of the worker's CPU time and %.2f reads of the store per record; peak %d MiB; %d MiB on its disk and %d MiB in the store\n",
+			s.name, phase, records/time.Since(started).Seconds(), (worker.cpuSeconds()-cpu)*1e6/records, float64(k.store.reads.Load()-reads)/records,
+			worker.peakMiB.Load(), sizeMiB(dir), sizeMiB(filepath.Join(k.dir, "minio")))
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/lsm"
@@ -23,7 +24,9 @@ const (
 	readerMisses  = 256
 	// The second pass has diskReaders, or storeReaders if it requires the object store.
 	diskReaders  = 8
-	storeReaders = 64
+	storeReaders = 128
+	// Up to fewMisses search all segments in the object store at the same time. The first batches of a task are that small.
+	fewMisses = 16
 	// pointReadBytes is the memory of a reader per segment: a stored page and a raw one.
 	pointReadBytes = 16 << 10
 )
@@ -32,8 +35,8 @@ const (
 type miss struct {
 	hash uint64
 	slot state.Slot
-	// key is set if only that key's value in reader.only is required.
-	key []byte
+	// key is set if only that key's value in reader.only is required, or with sub, one of its entries.
+	key, sub []byte
 }
 
 // reader reads some of a batch's misses.
@@ -96,7 +99,7 @@ func (r *reader) read(misses []miss) {
 
 func (r *reader) find(m *miss) error {
 	if m.key != nil {
-		if e := r.Get(&state.Entry{Hash: m.hash, State: r.only.name, Key: m.key}); e != nil {
+		if e := r.Get(&state.Entry{Hash: m.hash, State: r.only.name, Key: m.key, Sub: m.sub}); e != nil {
 			r.add(m, r.only, e)
 		}
 		return r.Err()
@@ -147,14 +150,20 @@ func (b *Backend) lookUp(misses []miss, only *stateInfo, visit func(*found, stat
 			b.readers = append(b.readers, &reader{Iterator: b.tree.NewIterator(snapshot.IteratorOptions{}), schema: &b.schema, bytes: []byte{}})
 		}
 		active := b.readers[:min(readers, len(misses))]
+		remote := readers == storeReaders
 		for _, r := range active {
 			r.NoWait, r.only, r.pagedBytes, r.remote = noWait, only, pagedBytes, false
+			r.Concurrent = remote && len(misses) <= fewMisses
 			r.found, r.bytes, r.pending = r.found[:0], r.bytes[:0], r.pending[:0]
 		}
 		if noWait {
 			readConcurrently(active, misses)
 		} else {
+			began := time.Now()
 			b.awaitReads(len(active), pointReadBytes, func() { readConcurrently(active, misses) })
+			if remote {
+				b.files.Discount(time.Since(began) / storeReaders * time.Duration(storeReaders-len(active)))
+			}
 		}
 		misses, readers = misses[:0], diskReaders
 		for _, r := range active {
