@@ -26,10 +26,9 @@ type frozen struct {
 	from       *source
 	sorted     func() []line // once, for all who read
 
-	replaced  []ref         // cells that it alone shows, to give back after the release
-	slotsGone []uint32      // slots likewise
-	older     held          // what an older generation may show as well
-	touched   atomic.Uint32 // what touch read, so that it has to
+	replaced  []ref    // cells that it alone shows, to give back after the release
+	slotsGone []uint32 // slots likewise
+	older     held     // what an older generation may show as well
 }
 
 var _ state.Frozen = (*frozen)(nil)
@@ -148,9 +147,7 @@ func (f *frozen) Entries() iter.Seq[state.Entry] {
 			states[slices.Index(names, f.states[i].filedAs())] = &f.states[i]
 		}
 		for i := range lines {
-			if i%touchedLines == 0 {
-				f.touch(lines[i:min(i+touchedLines, len(lines))])
-			}
+			f.prefetch(lines[i:])
 			l := &lines[i]
 			if l.tomb && i+1 < len(lines) && f.sameThing(l, &lines[i+1]) {
 				continue // deleted, then made anew: the newer one follows
@@ -173,41 +170,29 @@ func (f *frozen) Entries() iter.Seq[state.Entry] {
 	}
 }
 
-// touchedLines is how many lines ahead are fetched: what they point to stays in
-// the processor's nearest cache until its turn comes.
-const touchedLines = 64
+// linesAhead is the distance at which prefetch loads a value. It loads the value's length at twice that distance.
+const linesAhead = 8
 
-// Beyond the first touchedBytes of a value, the processor prefetches by itself.
-const (
-	touchedBytes   = 512
-	cacheLineBytes = 64
-)
-
-// touch loads a word of every slot and cell that lines point to. In their order,
-// which is that of the hashes, they lie anywhere: one at a time most of the time
-// of a checkpoint would go into waiting for memory.
-func (f *frozen) touch(lines []line) {
-	var sum uint32
-	for i := range lines {
-		l := &lines[i]
-		if l.kind == linePane {
-			sum += uint32(f.paneRow(l)[0])
-			continue
-		}
-		sum += f.slots[l.slot>>slotsShift][l.slot&slotsMask].keyBytes
-		if l.kind != lineTimer && l.at != 0 {
-			sum += uint32(f.cell(l)[0])
+// prefetch starts loading the slots and cells of later lines. In the order of hashes, they are scattered, and a
+// checkpoint would otherwise spend most of its time waiting for memory.
+func (f *frozen) prefetch(lines []line) {
+	if len(lines) <= 2*linesAhead {
+		return
+	}
+	if l := &lines[2*linesAhead]; l.kind == linePane {
+		prefetch(&f.paneRow(l)[0], cacheLineBytes)
+	} else {
+		prefetch(&f.slots[l.slot>>slotsShift][l.slot&slotsMask].key[0], 1)
+		if l.kind == lineTimer {
+			prefetch((*byte)(&f.generation.timers.at(l.at).kind), 1)
+		} else if l.at != 0 {
+			prefetch(&f.cell(l)[0], 1)
 		}
 	}
-	for i := range lines {
-		if l := &lines[i]; l.kind <= lineEntry && !l.tomb {
-			c := f.cell(l)
-			for at := min(cellLength(c), touchedBytes); at >= cacheLineBytes/2; at -= cacheLineBytes {
-				sum += uint32(c[at])
-			}
-		}
+	if l := &lines[linesAhead]; l.kind <= lineEntry && !l.tomb {
+		c := f.cell(l)
+		prefetch(&c[0], min(2*entryHead+cellLength(c), prefetchedBytes))
 	}
-	f.touched.Store(sum)
 }
 
 // names are the states' in the order of segments.

@@ -99,6 +99,9 @@ func (m *memory) take(size int) ref {
 	m.usedBytes += int64(classes[class])
 	if r := m.free[class]; r != 0 {
 		m.free[class] = ref(binary.LittleEndian.Uint32(m.cell(r)))
+		if next := m.free[class]; next != 0 {
+			m.prefetch(next, size)
+		}
 		return r
 	}
 	if m.left[class] == 0 {
@@ -108,10 +111,21 @@ func (m *memory) take(size int) ref {
 	}
 	r := m.next[class]
 	m.next[class] += ref(classes[class] / unitBytes)
-	m.left[class]--
+	if m.left[class]--; m.left[class] > 0 && size >= cacheLineBytes {
+		m.prefetch(m.next[class], size)
+	}
 	m.heldBytes += int64(classes[class])
 	return r
 }
+
+const (
+	cacheLineBytes = 64
+	// Beyond the first prefetchedBytes of a cell, the CPU prefetches by itself.
+	prefetchedBytes = 768
+)
+
+// prefetch starts loading a cell. take uses it because there are too many size classes for the CPU to predict the next cell.
+func (m *memory) prefetch(r ref, size int) { prefetch(&m.cell(r)[0], min(size, prefetchedBytes)) }
 
 func (m *memory) addChunk(b []byte, class uint8) uint32 {
 	if n := len(m.spare); n > 0 {

@@ -77,10 +77,6 @@ func (p *panes) Memory() *state.PaneMemory { return &p.memory }
 
 func (p *panes) Floor() int64 { return p.floor }
 
-// paneTag returns the tag by which an index distinguishes keys before it reads their rows. The top bits of the hashes alone are
-// too similar within a task.
-func paneTag(hash uint64) uint32 { return uint32(hash>>32) ^ uint32(hash) }
-
 // Rows finds or creates rows and marks them as changed.
 func (p *panes) Rows(starts []int64, keys state.Keys, hashes []uint64, out []state.Row) []state.Row {
 	p.of.endLoading()
@@ -101,7 +97,7 @@ func (p *panes) Rows(starts []int64, keys state.Keys, hashes []uint64, out []sta
 			if in == nil || in.start != starts[i] {
 				in = p.pane(starts[i])
 			}
-			tag, mask := paneTag(hashes[i]), uint32(len(in.index)-1)
+			tag, mask := tagOf(hashes[i]), uint32(len(in.index)-1)
 			at := tag & mask
 			e := in.index[at]
 			for e != 0 && uint32(e>>32) != tag {
@@ -171,7 +167,7 @@ func (p *panes) pane(start int64) *pane {
 }
 
 func (p *panes) find(in *pane, hash uint64, key []byte) (state.Row, bool) {
-	tag, mask := paneTag(hash), uint32(len(in.index)-1)
+	tag, mask := tagOf(hash), uint32(len(in.index)-1)
 	for i := tag & mask; ; i = (i + 1) & mask {
 		e := in.index[i]
 		if e == 0 {
@@ -244,7 +240,7 @@ func (p *panes) add(in *pane, hash uint64, key []byte) state.Row {
 	in.count++
 	p.rows++
 	p.grows(in, len(key)+p.width)
-	insertPaneRow(in.index, paneTag(hash), r)
+	insertPaneRow(in.index, tagOf(hash), r)
 	return r
 }
 

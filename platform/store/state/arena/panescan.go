@@ -75,7 +75,7 @@ func (p *panes) number(rows []state.Row, keys []uint32) {
 	u := &p.union
 	mask := uint32(len(u.index) - 1)
 	for i, r := range rows {
-		tag := paneTag(p.memory.Hash(r))
+		tag := tagOf(p.memory.Hash(r))
 		at := tag & mask
 		e := u.index[at]
 		for e != 0 && uint32(e>>32) != tag {
@@ -98,7 +98,7 @@ const noKey = ^uint32(0)
 func (p *panes) numberOf(r state.Row) uint32 {
 	u := &p.union
 	hash := p.memory.Hash(r)
-	tag, mask := paneTag(hash), uint32(len(u.index)-1)
+	tag, mask := tagOf(hash), uint32(len(u.index)-1)
 	at := tag & mask
 	for ; u.index[at] != 0; at = (at + 1) & mask {
 		e := u.index[at]

@@ -100,6 +100,22 @@ func (b *Backend) Resolve(keys state.Keys, hashes []uint64, out []state.Slot) []
 		out = make([]state.Slot, n)
 	}
 	out = out[:n]
+	for from := 0; from < n; from += keysAhead {
+		to := min(from+keysAhead, n)
+		b.resolve(state.Keys{Bytes: keys.Bytes, Offsets: keys.Offsets[from:]}, hashes[from:to], out[from:to])
+	}
+	return out
+}
+
+// keysAhead is the number of keys in a pass of Resolve. Their memory stays in the nearest cache until the next pass.
+const keysAhead = 128
+
+func (b *Backend) resolve(keys state.Keys, hashes []uint64, out []state.Slot) {
+	var sum uint32
+	for _, hash := range hashes {
+		sum += b.index.touch(hash)
+	}
+	b.touched = sum
 	for i, hash := range hashes {
 		out[i] = b.probe(hash)
 	}
@@ -114,7 +130,6 @@ func (b *Backend) Resolve(keys state.Keys, hashes []uint64, out []state.Slot) []
 		}
 		out[i] = b.slotOf(key, hashes[i])
 	}
-	return out
 }
 
 // touchSlots loads a word of every slot and does nothing else, so that many
@@ -137,13 +152,22 @@ func (b *Backend) Warm(slots []state.Slot, id state.ID) {
 			sum += b.mem.cell(r)[0]
 		}
 	}
+	if b.states[id].Form == state.Entries {
+		for _, s := range slots {
+			if r := *b.slots.cell(uint32(s), id); r != 0 {
+				if sole := entriesHead(b.mem.cell(r)).sole(); sole != 0 {
+					b.mem.prefetch(sole, cacheLineBytes)
+				}
+			}
+		}
+	}
 	b.touched = uint32(sum)
 }
 
 // probe is the first slot whose tag fits.
 func (b *Backend) probe(hash uint64) state.Slot {
 	g := b.index.segment(hash)
-	tag := uint32(hash >> 32)
+	tag := tagOf(hash)
 	for i := g.home(tag); g.entries[i] != 0; i = (i + 1) & (len(g.entries) - 1) {
 		if uint32(g.entries[i]>>32) == tag {
 			return state.Slot(uint32(g.entries[i]) - 1)
@@ -159,7 +183,7 @@ func (b *Backend) isKey(s uint32, key []byte) bool {
 
 func (b *Backend) find(key []byte, hash uint64) state.Slot {
 	g := b.index.segment(hash)
-	tag := uint32(hash >> 32)
+	tag := tagOf(hash)
 	for i := g.home(tag); g.entries[i] != 0; i = (i + 1) & (len(g.entries) - 1) {
 		s := uint32(g.entries[i]) - 1
 		if uint32(g.entries[i]>>32) == tag && b.slots.at(s).hash == hash && b.isKey(s, key) {
@@ -189,7 +213,7 @@ func (b *Backend) newSlot(key []byte, hash uint64) state.Slot {
 	} else {
 		copy(rec.key[:], key)
 	}
-	b.index.insert(&b.slots, hash, s)
+	b.index.insert(hash, s)
 	b.cursor.born++
 	b.stats.Keys++
 	b.stats.StateBytes += int64(len(key))

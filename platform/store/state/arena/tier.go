@@ -156,8 +156,7 @@ func (t Tier) touchEvictable(first uint32) {
 	var sum uint32
 	for s := first; s < min(first+touchedSlots, t.slots.count); s++ {
 		if rec := t.slots.at(s); rec.flags&flagUsedLate == 0 && t.mayGo(rec) {
-			g := t.index.segment(rec.hash)
-			sum += uint32(g.entries[g.home(uint32(rec.hash>>32))])
+			sum += t.index.touch(rec.hash)
 			for _, r := range rec.cells {
 				if r != 0 {
 					sum += uint32(t.mem.cell(r)[0])
