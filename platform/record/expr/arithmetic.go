@@ -108,6 +108,9 @@ func integers(e *Eval, op byte, u *unit, a, b *Vector, sel []int32) {
 	case '*':
 		multiply(dst, a.Ints, b.Ints, sel)
 	default:
+		if divideSmall(op, dst, a.Ints, b.Ints, e.listed(sel)) {
+			return
+		}
 		e.each(sel, func(i int32) {
 			divisor := b.Ints[i]
 			switch {
@@ -123,6 +126,22 @@ func integers(e *Eval, op byte, u *unit, a, b *Vector, sel []int32) {
 			}
 		})
 	}
+}
+
+// divideSmall computes quotients or remainders in 32 bits, which is several times faster on many CPUs. It returns false
+// if an operand is negative or too large, or a divisor is zero.
+func divideSmall(op byte, dst, a, b []int64, rows []int32) bool {
+	for _, i := range rows {
+		switch x, y := a[i], b[i]; {
+		case (x|y)>>32 != 0 || y == 0:
+			return false
+		case op == '/':
+			dst[i] = int64(uint32(x) / uint32(y))
+		default:
+			dst[i] = int64(uint32(x) % uint32(y))
+		}
+	}
+	return true
 }
 
 // wides computes decimals. A result with more digits than its type is NULL, as in Flink, or an error if the type is NOT
@@ -251,15 +270,16 @@ func wrap(v []int64, sel []int32, shift uint) {
 func negate(e *Eval, u *unit, sel []int32) {
 	a := e.value(u.args[0], sel)
 	u.out.Valid = a.Valid
-	e.each(sel, func(i int32) {
-		switch u.storage {
-		case inReals:
-			u.out.Reals[i] = -a.Reals[i]
-		case inWides:
-			u.out.Wides[i] = a.Wides[i].Neg()
-		default:
-			u.out.Ints[i] = -a.Ints[i]
+	switch u.storage {
+	case inReals:
+		e.each(sel, func(i int32) { u.out.Reals[i] = -a.Reals[i] })
+	case inWides:
+		e.each(sel, func(i int32) { u.out.Wides[i] = a.Wides[i].Neg() })
+	default:
+		dst, src := u.out.Ints, a.Ints
+		for _, i := range e.listed(sel) {
+			dst[i] = -src[i]
 		}
-	})
+	}
 	narrow(u, sel)
 }

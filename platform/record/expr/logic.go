@@ -14,33 +14,54 @@ func conjunction(e *Eval, u *unit, sel []int32) { decide(e, u, sel, false) }
 func disjunction(e *Eval, u *unit, sel []int32) { decide(e, u, sel, true) }
 
 func decide(e *Eval, u *unit, sel []int32, deciding bool) {
-	valid := u.out.allValid(e.rows)
+	u.out.allValid(e.rows)
 	nulls := false
 	rest := sel
 	open, _ := u.memory.([]int32)
 	for _, arg := range u.args {
 		v := e.value(arg, rest)
 		open = room(open, max(e.rows, len(rest))) // a row may be selected more than once
-		n := 0
-		nulls = nulls || v.Valid != nil
-		for _, i := range e.listed(rest) {
-			value := v.Bools[i]
-			switch {
-			case !nulls:
-			case v.Null(i):
-				value = !deciding
-				valid[i>>3] &^= 1 << (i & 7)
-			case value == deciding:
-				valid[i>>3] |= 1 << (i & 7)
-			}
-			u.out.Bools[i], open[n] = value, i
-			n += truth(value != deciding)
+		if nulls = nulls || v.Valid != nil; nulls {
+			rest = undecidedWithNulls(&u.out, v, e.listed(rest), open, deciding)
+		} else {
+			rest = undecided(u.out.Bools, v.Bools, e.listed(rest), open, deciding)
 		}
-		if rest = open[:n]; n == 0 {
+		if len(rest) == 0 {
 			break
 		}
 	}
+	if !nulls {
+		u.out.Valid = nil
+	}
 	u.memory = open[:0:cap(open)]
+}
+
+// undecided copies an operand to the result, and returns in open the rows that it does not decide.
+func undecided(out, operand []bool, rows, open []int32, deciding bool) []int32 {
+	n := 0
+	for _, i := range rows {
+		value := operand[i]
+		out[i], open[n] = value, i
+		n += truth(value != deciding)
+	}
+	return open[:n]
+}
+
+func undecidedWithNulls(out, operand *Vector, rows, open []int32, deciding bool) []int32 {
+	n := 0
+	for _, i := range rows {
+		value := operand.Bools[i]
+		switch {
+		case operand.Null(i):
+			value = !deciding
+			out.setNull(i)
+		case value == deciding:
+			out.Valid[i>>3] |= 1 << (i & 7)
+		}
+		out.Bools[i], open[n] = value, i
+		n += truth(value != deciding)
+	}
+	return open[:n]
 }
 
 func not(e *Eval, u *unit, sel []int32) {
@@ -77,25 +98,20 @@ func branches(e *Eval, u *unit, sel []int32) {
 	}
 	take := func(from *unit, rows []int32) {
 		v := e.value(from, rows)
-		e.each(rows, func(i int32) {
-			u.out.copyRow(u.storage, v, i)
-			if v.Null(i) {
-				valid[i>>3] &^= 1 << (i & 7)
-			}
-		})
+		rows = e.listed(rows)
+		if u.out.copyRows(u.storage, v, rows); v.Valid == nil {
+			return
+		}
+		for _, i := range rows {
+			valid[i>>3] &= v.Valid[i>>3] | ^(1 << (i & 7))
+		}
 	}
 	rest := sel
 	for i := 0; i+1 < len(u.args); i += 2 {
 		condition := e.value(u.args[i], rest)
-		memory[0], memory[1] = room(memory[0], e.rows), room(memory[1], e.rows)
-		taken, left := memory[0][:0], memory[1][:0]
-		e.each(rest, func(row int32) {
-			if condition.Bools[row] && !condition.Null(row) {
-				taken = append(taken, row)
-			} else {
-				left = append(left, row)
-			}
-		})
+		rows := e.listed(rest)
+		memory[0], memory[1] = room(memory[0], len(rows)), room(memory[1], len(rows))
+		taken, left := partition(condition, rows, memory[0], memory[1])
 		if len(taken) > 0 {
 			take(u.args[i+1], taken)
 		}
@@ -104,6 +120,16 @@ func branches(e *Eval, u *unit, sel []int32) {
 		}
 	}
 	take(u.args[len(u.args)-1], rest)
+}
+
+// partition splits rows by whether a condition is TRUE, without branching on it. others may be rows itself.
+func partition(condition *Vector, rows, accepted, others []int32) (_, _ []int32) {
+	n := 0
+	for i, row := range rows {
+		accepted[n], others[i-n] = row, row
+		n += truth(condition.Bools[row]) & truth(!condition.Null(row))
+	}
+	return accepted[:n], others[:len(rows)-n]
 }
 
 // coalesce takes the first argument that is not NULL.

@@ -2,6 +2,7 @@ package expr
 
 import (
 	"encoding/binary"
+	"unsafe"
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
@@ -75,6 +76,12 @@ func (v *Vector) textColumn(out *frame.Column, rows int, sel []int32, keep *batc
 		return
 	}
 	offsets := out.Offsets()
+	if sel == nil && v.Valid == nil {
+		bytes := concatenate(v.Texts[:rows], offsets[1:])
+		keep.Keep(bytes)
+		out.Bytes = bytes.Bytes
+		return
+	}
 	walk(rows, sel, func(i int32) {
 		if !v.Null(i) {
 			offsets[i+1] = int32(len(v.Texts[i]))
@@ -91,6 +98,30 @@ func (v *Vector) textColumn(out *frame.Column, rows int, sel []int32, keep *batc
 			copy(out.Bytes[offsets[i]:], v.Texts[i])
 		}
 	})
+}
+
+// concatenate copies one or more strings to a buffer, and sets the end of each.
+func concatenate(texts []string, ends []int32) *batch.Buffer {
+	ends = ends[:len(texts)]
+	size := 0
+	for i, s := range texts {
+		size += len(s)
+		ends[i] = int32(size)
+	}
+	buf := batch.NewBuffer(size)
+	out, first, repeats := buf.Bytes, texts[0], 1
+	// Constants and formatted dates are the same string in many rows.
+	for repeats < len(texts) && len(texts[repeats]) == len(first) && unsafe.StringData(texts[repeats]) == unsafe.StringData(first) {
+		repeats++
+	}
+	at := copy(out, first)
+	for end := repeats * len(first); at < end; {
+		at += copy(out[at:end], out[:at])
+	}
+	for _, s := range texts[repeats:] {
+		at += copy(out[at:], s)
+	}
+	return buf
 }
 
 func walk(rows int, sel []int32, f func(i int32)) {

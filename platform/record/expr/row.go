@@ -41,11 +41,15 @@ func byRowUnless(whole func(e *Eval, u *unit, sel []int32, a []*Vector) bool, f 
 		}
 		// The bits of unselected rows are undefined, so they are ignored.
 		size := u.sizing()
-		e.each(sel, func(i int32) {
-			if !u.out.Null(i) {
+		for _, i := range e.listed(sel) {
+			switch {
+			case u.out.Null(i):
+			case size.counted:
 				size.call(f, e, u, i, args)
+			default:
+				f(e, u, i, args)
 			}
-		})
+		}
 	}
 }
 

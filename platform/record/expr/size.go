@@ -104,11 +104,20 @@ func (p *Program) Bounded(limit int, account *memory.Account, evaluate func()) (
 
 // Output counts the copy that Column makes of a vector.
 func (p *Program) Output(v *Vector) {
-	if e := &p.eval; len(v.Texts) > 0 || len(v.Items) > 0 {
-		bytes := 0
-		e.each(e.all, func(i int32) { bytes += v.size(i) })
-		e.spend(bytes)
+	e, bytes := &p.eval, 0
+	switch texts := v.Texts; {
+	case len(texts) > 0 && v.Valid == nil:
+		for _, i := range e.listed(e.all) {
+			bytes += len(texts[i])
+		}
+	case len(texts) > 0 || len(v.Items) > 0:
+		for _, i := range e.listed(e.all) {
+			bytes += v.size(i)
+		}
+	default:
+		return
 	}
+	e.spend(bytes)
 }
 
 // Spent returns the size of the values that were computed for the current batch.

@@ -26,7 +26,7 @@ func texts() []Function {
 			}, run: textOf(join)},
 		{Name: "UPPER", Args: "text", Doc: "Converts the string to uppercase.", Example: "UPPER('straße')", Answer: "STRASSE", least: 1, most: 1, bind: bindAsIs, run: byRow(upper)},
 		{Name: "LOWER", Args: "text", Doc: "Converts the string to lowercase.", Example: "LOWER('ABC')", Answer: "abc", least: 1, most: 1, bind: bindAsIs,
-			run: mapped(func(s string) string { return strings.ToLower(s) })},
+			run: byRow(lower)},
 		{Name: "CHAR_LENGTH", Args: "text", Doc: "Returns the number of characters in the string.", Example: "CHAR_LENGTH('été')", Answer: "3", least: 1, most: 1, bind: gives(integer, text),
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) { u.out.Ints[i] = int64(runes(a[0].Texts[i])) })},
 		{Name: "TRIM", Args: "[BOTH|LEADING|TRAILING characters FROM] text", Doc: "Removes leading or trailing spaces, or the given characters. The default is BOTH.", Example: "TRIM(LEADING 'x' FROM 'xxa')", Answer: "a",

@@ -1,10 +1,13 @@
 package expr
 
 import (
+	"encoding/binary"
+	"math/bits"
 	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+	"unsafe"
 
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
@@ -18,6 +21,20 @@ func join(dst []byte, _ *unit, i int32, a []*Vector) []byte {
 		dst = append(dst, v.Texts[i]...)
 	}
 	return dst
+}
+
+// lower converts ASCII strings in the memory of the batch.
+func lower(e *Eval, u *unit, i int32, a []*Vector) {
+	s, start, all := a[0].Texts[i], len(e.bytes), byte(0)
+	e.bytes = append(e.bytes, s...)
+	out := e.bytes[start:]
+	for at, c := range out {
+		all |= c
+		out[at] = c | byte(truth(c-'A' <= 'Z'-'A'))<<5
+	}
+	if u.out.Texts[i] = e.keepText(start); all >= utf8.RuneSelf {
+		e.bytes, u.out.Texts[i] = e.bytes[:start], strings.ToLower(s)
+	}
 }
 
 func upper(_ *Eval, u *unit, i int32, a []*Vector) {
@@ -160,10 +177,21 @@ func (e *Eval) replaced(s, old, by string) string {
 	return e.keepText(start)
 }
 
-// partAt scans byte by byte, because most parts are too short to amortize the setup of a search.
+// partAt scans eight bytes at a time, because most parts are too short to amortize the setup of a search.
 func partAt(s string, separator byte, n int64) (string, bool) {
-	from := 0
-	for at := 0; at < len(s) && n >= 0; at++ {
+	const ones, lowBits = 0x0101010101010101, 0x7f7f7f7f7f7f7f7f
+	b, from, at := unsafe.Slice(unsafe.StringData(s), len(s)), 0, 0
+	for ; at+8 <= len(b) && n >= 0; at += 8 {
+		x := binary.LittleEndian.Uint64(b[at:at+8]) ^ ones*uint64(separator)
+		for found := ^((x&lowBits + lowBits) | x | lowBits); found != 0; found &= found - 1 { // a bit per zero byte
+			end := at + bits.TrailingZeros64(found)/8
+			if n == 0 {
+				return s[from:end], true
+			}
+			n, from = n-1, end+1
+		}
+	}
+	for ; at < len(s) && n >= 0; at++ {
 		if s[at] != separator {
 			continue
 		}

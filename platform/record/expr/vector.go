@@ -130,3 +130,23 @@ func (v *Vector) copyRow(s storage, from *Vector, row int32) {
 		v.Items[row] = from.Items[row]
 	}
 }
+
+// copyRows copies the listed values.
+func (v *Vector) copyRows(s storage, from *Vector, rows []int32) {
+	switch s {
+	case inInts:
+		copyListed(v.Ints, from.Ints, rows)
+	case inTexts:
+		copyListed(v.Texts, from.Texts, rows)
+	default:
+		for _, row := range rows {
+			v.copyRow(s, from, row)
+		}
+	}
+}
+
+func copyListed[T any](dst, src []T, rows []int32) {
+	for _, row := range rows {
+		dst[row] = src[row]
+	}
+}
