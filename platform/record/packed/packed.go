@@ -55,17 +55,23 @@ func (f *Format) Len() int { return len(f.fields) + f.added }
 // Append packs a row.
 func (f *Format) Append(dst []byte, columns []frame.Column, row int) []byte {
 	at := len(dst)
-	var zero [8]byte
-	for n := f.bitmap; n > 0; n -= len(zero) {
-		dst = append(dst, zero[:min(n, len(zero))]...)
+	for range f.bitmap {
+		dst = append(dst, 0)
 	}
-	for i := range f.fields {
+	for i := range columns[:len(f.fields)] {
 		c := &columns[i]
 		if c.Null(row) {
 			continue
 		}
 		dst[at+i>>3] |= 1 << (i & 7)
-		dst = f.appendValue(dst, c, row)
+		switch k := c.Type.Kind; {
+		case isWord(k):
+			dst = binary.LittleEndian.AppendUint64(dst, binary.LittleEndian.Uint64(c.Values[row*8:row*8+8]))
+		case k.VarLen():
+			dst = appendBytes(dst, c.BytesAt(row))
+		default:
+			dst = f.appendValue(dst, c, row)
+		}
 	}
 	end := len(dst)
 	for i := len(f.fields); i < f.Len(); i++ {
@@ -74,6 +80,16 @@ func (f *Format) Append(dst []byte, columns []frame.Column, row int) []byte {
 		}
 	}
 	return dst[:end]
+}
+
+// isWord reports whether values are 64-bit integers. Append and Read handle those, and strings, without a call.
+func isWord(k schema.Kind) bool {
+	const words = 1<<schema.Int64 | 1<<schema.Timestamp | 1<<schema.DateTime | 1<<schema.Time
+	return uint64(words)>>(k&63)&1 != 0
+}
+
+func appendBytes(dst, b []byte) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
 }
 
 func (f *Format) appendValue(dst []byte, c *frame.Column, row int) []byte {
@@ -88,8 +104,7 @@ func (f *Format) appendValue(dst []byte, c *frame.Column, row int) []byte {
 	case schema.Float64:
 		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(f.plain(c.FloatAt(row))))
 	case schema.Utf8, schema.Binary:
-		b := c.BytesAt(row)
-		return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
+		return appendBytes(dst, c.BytesAt(row))
 	case schema.Struct:
 		for i := range c.Children {
 			dst = f.appendMember(dst, &c.Children[i], row)
@@ -127,15 +142,30 @@ func (f *Format) Read(b []byte, out *frame.Builder, first int) error {
 	if len(b) < f.bitmap {
 		return fmt.Errorf("%w: the row is only %d bytes long", ErrRow, len(b))
 	}
-	r := reader{b: b[f.bitmap:]}
+	var r reader
+	at := f.bitmap
 	for i := range f.fields {
 		c := out.Column(first + i)
 		if b[i>>3]&(1<<(i&7)) == 0 {
 			c.AppendNull()
 			continue
 		}
+		if k := c.Type().Kind; isWord(k) && at+8 <= len(b) {
+			c.AppendInt64(int64(binary.LittleEndian.Uint64(b[at : at+8])))
+			at += 8
+			continue
+		} else if k.VarLen() && at < len(b) {
+			if end := at + 1 + int(b[at]); b[at] < 0x80 && end <= len(b) {
+				c.AppendBytes(b[at+1 : end])
+				at = end
+				continue
+			}
+		}
+		r.b = b[at:]
 		r.value(c)
+		at = len(b) - len(r.b)
 	}
+	r.b = b[at:]
 	for i := len(f.fields); i < f.Len(); i++ {
 		if c := out.Column(first + i); len(r.b) == 0 {
 			c.AppendNull()

@@ -3,6 +3,7 @@ package packed
 import (
 	"bytes"
 	"math"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/weirstream/weir/abi/frame"
@@ -87,4 +88,47 @@ func FuzzRead(f *testing.F) {
 			t.Fatalf("packed as %x, and then as %x", first, second)
 		}
 	})
+}
+
+// Append and Read handle integers and strings themselves. appendValue is the general form.
+func TestGeneratedRowsHaveTheGeneralEncoding(t *testing.T) {
+	s := schema.MustParse("a:int64?,b:utf8?,c:datetime?,d:binary?,e:int32?")
+	r, f := rand.New(rand.NewPCG(1, 2)), New(s)
+	for range 300 {
+		in, out, want := frame.NewBuilder(s), frame.NewBuilder(s), []byte{0}
+		for i := range s.Fields {
+			switch c := in.Column(i); {
+			case r.IntN(4) == 0:
+				c.AppendNull()
+				continue
+			case c.Type().Kind.VarLen():
+				c.AppendBytes(bytes.Repeat([]byte{byte(r.IntN(128))}, r.IntN(2)*125+r.IntN(6)))
+			default:
+				c.AppendInt(int64(r.Uint64()) >> (64 - 8*c.Type().Kind.Width()))
+			}
+			want[0] |= 1 << i
+			want = f.appendValue(want, in.View(i), 0)
+		}
+		if got := f.Append(nil, in.Columns(), 0); !bytes.Equal(got, want) {
+			t.Fatalf("packed %x, want %x", got, want)
+		}
+		if err := f.Read(want, out, 0); err != nil || !bytes.Equal(in.AppendTo(nil), out.AppendTo(nil)) {
+			t.Fatalf("%x was read as a different row: %v", want, err)
+		}
+		for n := range want {
+			if f.Read(want[:n], out, 0) == nil {
+				t.Fatalf("the first %d bytes of %x were accepted", n, want)
+			}
+		}
+	}
+}
+
+func TestNegativeZeroIsNotCanonical(t *testing.T) {
+	b := frame.NewBuilder(schema.MustParse("a:list<float32>"))
+	b.Column(0).AppendList()
+	for i, v := range []float64{0, math.Copysign(0, -1)} {
+		if b.Column(0).Child(0).AppendFloat32(float32(v)); Canonical(b.Columns()) != (i == 0) {
+			t.Errorf("Canonical is wrong for %v", v)
+		}
+	}
 }
