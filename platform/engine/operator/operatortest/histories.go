@@ -155,3 +155,8 @@ func SameTexts(t testing.TB, how string, got, want []string) {
 		t.Errorf("%s: %d rows hold, want %d", how, len(got), len(want))
 	}
 }
+
+// RowByRow returns the operator itself as a model, with one row per batch. It checks the paths that only larger batches take.
+func RowByRow(t *testing.T, spec Spec) Model {
+	return func(events []Event) []Row { return run(t, spec, nil, events, 1) }
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/support/hashkey"
 	"github.com/weirstream/weir/platform/engine/operator/support/keytable"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -26,13 +27,16 @@ type Operator struct {
 	keys   []int // the input columns that are part of the output
 	out    *batch.Builder
 
-	slots    []state.Slot
+	sequence hashkey.Sequence
 	table    keytable.Table
 	resolver *keytable.Resolver
 	rows     aggfunc.Rows
 	kept     *aggfunc.StateMaps
 	signs    []int8
 	had      []bool // by group: it had a result before the batch
+
+	written     []uint32 // the groups whose results write appends
+	writtenRows []int32  // a row of each
 
 	renewing *aggfunc.Renewing // nil: there are no maps with a TTL
 
@@ -88,7 +92,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		o.keys = append(o.keys, in.Index(name))
 		o.floatKey = o.floatKey || o.config.Running != nil && isFloat(in.Fields[in.Index(name)].Type.Kind)
 	}
-	o.resolver = keytable.NewResolver(in, ctx.Key[0])
+	o.resolver = keytable.NewResolver(o.keyer, in, ctx.Key[0])
 	set.SetMemory(ctx.Memory)
 	o.set, o.out = set, batch.NewBuilder(out)
 	if err := set.Bind(ctx, o.folders); err != nil {
@@ -134,7 +138,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 	if err != nil {
 		return err
 	}
-	if b, err = o.resolve(b); err != nil {
+	if b, err = o.resolver.Resolve(&o.table, o.ctx.State, b, o.ctx.Refuse); err != nil {
 		return err
 	}
 	defer b.Release()
@@ -203,7 +207,7 @@ func (o *Operator) update(b *batch.Batch) error {
 
 // fitting rejects rows whose values cannot be stored. It takes ownership of b.
 func (o *Operator) fitting(b *batch.Batch) (*batch.Batch, error) {
-	if !o.set.UsesMaps() && !o.set.Valued() {
+	if !o.set.LimitsValues() {
 		return b, nil
 	}
 	refused := 0
@@ -230,24 +234,6 @@ func (o *Operator) fitting(b *batch.Batch) (*batch.Batch, error) {
 	return v, nil
 }
 
-// resolve finds the groups of a batch, and returns the rows whose keys fit. It takes ownership of b.
-func (o *Operator) resolve(b *batch.Batch) (*batch.Batch, error) {
-	if o.resolver.Suits(b) {
-		if err := o.resolver.Resolve(&o.table, o.ctx.State, o.keyer, b); err != nil {
-			b.Release()
-			return nil, err
-		}
-		return b, nil
-	}
-	b, err := o.keyer.EncodeFitting(b, o.ctx.Refuse)
-	if err != nil {
-		return nil, err
-	}
-	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.slots[:0])
-	o.table.Fill(o.slots)
-	return b, nil
-}
-
 // begin loads the accumulators of the batch's groups.
 func (o *Operator) begin(b *batch.Batch) {
 	s := o.ctx.State
@@ -267,9 +253,7 @@ func (o *Operator) begin(b *batch.Batch) {
 		acc := s.Mutable(slot, accumulators, o.set.Width())
 		r.Accs, o.had = append(r.Accs, acc), append(o.had, !isNew && o.hasResult(acc))
 	}
-	for i := range b.Len() {
-		r.Rows = append(r.Rows, int32(b.Row(i)))
-	}
+	r.Rows = append(r.Rows, o.sequence.Of(b)...)
 	if b.Kinds != nil {
 		o.signs = o.signs[:0]
 		for _, row := range r.Rows {
@@ -306,6 +290,7 @@ func (o *Operator) hasResult(acc []byte) bool {
 // write appends the result of every group that has rows. It is called before the batch is applied for the old results,
 // and afterward for the new ones.
 func (o *Operator) write(b *batch.Batch, kind batch.Kind, groupMaps aggfunc.GroupMaps) error {
+	o.written, o.writtenRows = o.written[:0], o.writtenRows[:0]
 	for g, acc := range o.rows.Accs {
 		if !o.hasResult(acc) || kind == batch.UpdateBefore && !o.had[g] || o.hidden != nil && o.hidden[g] {
 			continue
@@ -314,12 +299,13 @@ func (o *Operator) write(b *batch.Batch, kind batch.Kind, groupMaps aggfunc.Grou
 		if kind == batch.UpdateAfter && !o.had[g] {
 			as = batch.Insert
 		}
-		if err := o.writeResult(b, uint32(g), groupMaps); err != nil {
-			return err
-		}
+		o.written, o.writtenRows = append(o.written, uint32(g)), append(o.writtenRows, int32(b.Row(int(o.table.First[g]))))
 		o.out.EndChange(batch.NoTime, as)
 	}
-	return nil
+	for i, at := range o.keys {
+		o.out.Column(i).AppendRows(&b.Columns[at], o.writtenRows)
+	}
+	return o.set.WriteGroups(o.rows.Accs, groupMaps, o.written, o.out, len(o.keys))
 }
 
 // writeResult appends the key and the results of a group of the batch. The caller ends the row.

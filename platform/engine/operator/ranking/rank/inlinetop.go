@@ -134,12 +134,12 @@ func (o *Operator) takeFew(b *batch.Batch, slot state.Slot, arrived []int32) err
 			return o.takeFew(b, slot, slices.DeleteFunc(arrived, func(row int32) bool { return row == c.index }))
 		}
 	}
+	f.after = appendEntries(f.after[:0], f.value)
 	if err := o.ctx.State.Put(slot, rows, f.value); err != nil {
 		return fmt.Errorf("cannot store the top-N rows: %w", err)
 	}
 	if o.config.once() {
 		return nil
 	}
-	f.after = appendEntries(f.after[:0], f.value)
 	return o.difference(f.before, f.after, 0)
 }

@@ -132,14 +132,14 @@ type Operator struct {
 	clock  *trigger.Clock
 	last   int64
 
-	slots  []state.Slot
-	table  keytable.Table
-	row    []byte
-	key    []byte
-	cursor state.Cursor
-	ties   ties
-	copies memory.Buffer  // see top
-	sizes  map[string]int // of large groups, by key; see changeable
+	resolver *keytable.Resolver
+	table    keytable.Table
+	row      []byte
+	key      []byte
+	cursor   state.Cursor
+	ties     ties
+	copies   memory.Buffer  // see top
+	sizes    map[string]int // of large groups, by key; see changeable
 
 	together bool // see few
 	few      few
@@ -165,6 +165,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	if o.keyer, err = batch.NewKeyer(in, ctx.Key[0]); err != nil {
 		return err
 	}
+	o.resolver = keytable.NewResolver(o.keyer, in, ctx.Key[0])
 	o.together = len(ctx.Shapes) > 0 && ctx.Shapes[0].Codec == fewRows
 	o.order, o.format, o.out, o.last = order, packed.New(in), batch.NewBuilder(out), o.config.Last
 	if o.last == 0 {
@@ -183,13 +184,12 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 		b, late = o.clock.Open(0, b)
 		o.ctx.Meter.LateRecords.Add(uint64(late))
 	}
-	b, err := o.keyer.EncodeFitting(b, o.ctx.Refuse)
+	b, err := o.resolver.Resolve(&o.table, o.ctx.State, b, o.ctx.Refuse)
 	if err != nil {
 		return err
 	}
 	defer b.Release()
-	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.slots[:0])
-	o.table.Fill(o.slots)
+	packed.Prefetch(b.Columns, len(o.table.Slots)*int(min(o.last, batch.MaxRows)))
 	group := o.group
 	if o.together {
 		state.Warm(o.ctx.State, o.table.Slots, rows)

@@ -134,6 +134,7 @@ type Set struct {
 
 	groups, values trimmer
 	results        resultMemory
+	summaries      summaries
 }
 
 const rowsBytes = 8
@@ -297,6 +298,9 @@ func AddWords(into, from []byte, sign int64) {
 // Count returns the number of rows in a group.
 func Count(acc []byte) int64 { return load(acc) }
 
+// LimitsValues reports whether Refuses can reject any row.
+func (s *Set) LimitsValues() bool { return len(s.texts) > 0 }
+
 // Refuses returns the reason why a row cannot be added, or an empty string. narrow is operator.Context.NarrowKeys.
 func (s *Set) Refuses(columns []frame.Column, row int, narrow bool) string {
 	for _, limit := range s.texts {
@@ -322,18 +326,22 @@ func (s *Set) Refuses(columns []frame.Column, row int, narrow bool) string {
 
 // Add adds rows to the accumulators of their groups.
 func (s *Set) Add(r *Rows) error {
-	if r.Signs == nil {
+	summarized := r.Signs == nil && !r.Expiring && len(r.Groups) >= minRowsPerGroup*len(r.Accs)
+	switch {
+	case summarized:
+		s.summaries.addRowCounts(r)
+	case r.Signs == nil:
 		for _, g := range r.Groups {
 			bump(r.Accs[g], 1)
 		}
-	} else {
+	default:
 		for i, g := range r.Groups {
 			bump(r.Accs[g], int64(r.Signs[i]))
 		}
 	}
 	for i := range s.calls {
 		c := &s.calls[i]
-		if c.implied || c.once {
+		if c.implied || c.once || summarized && s.summaries.add(c, r) {
 			continue
 		}
 		if _, all := c.function.(countRows); all && r.Signs == nil && !r.Expiring {
@@ -446,4 +454,25 @@ func (s *Set) Write(acc []byte, groupMaps GroupMaps, group uint32, out *batch.Bu
 		return nil
 	}
 	return s.results.reserve(out.Rows.Footprint())
+}
+
+// WriteGroups is Write for each of the listed groups.
+func (s *Set) WriteGroups(accs [][]byte, groupMaps GroupMaps, groups []uint32, out *batch.Builder, first int) error {
+	if s.usesMaps || s.Folds() { // the results can be large, so each reserves its memory
+		for _, g := range groups {
+			if err := s.Write(accs[g], groupMaps, g, out, first); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	for i := range s.calls {
+		c, column := &s.calls[i], out.Column(first+i)
+		for _, g := range groups {
+			if err := c.write(accs[g][c.offset:], groupMaps, g, column); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

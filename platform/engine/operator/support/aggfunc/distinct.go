@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/support/hashkey"
 	"github.com/weirstream/weir/platform/store/state"
 )
 
@@ -18,9 +19,16 @@ type once struct {
 	ints   bool  // 64-bit values, which are looked up once per batch
 	calls  []int // of the Set
 
-	wants []uint64 // by row: the calls whose filters accept it
-	met   metTable
-	found []valueOf
+	wants  []uint64 // by row: the calls whose filters accept it
+	filter filterBits
+	found  []valueOf
+
+	// The rows that some call accepts, and their values.
+	rows     []int32
+	groups   []uint32
+	values   []int64
+	grouper  hashkey.Grouper
+	sequence hashkey.Sequence
 }
 
 // valueOf is a value that occurs in a group within a batch.
@@ -83,29 +91,12 @@ func (s *Set) onceOf(number, column int, in *schema.Schema) {
 }
 
 func (o *once) add(s *Set, r *Rows) error {
-	o.begin(s, r)
 	col := &r.Columns[o.column]
-	var ints []int64
-	if o.ints {
-		ints = col.Int64s()
-		o.met.begin(len(r.Rows))
+	rows, groups := r.Rows[:len(r.Groups)], r.Groups
+	if unfiltered := o.begin(s, r); !unfiltered || col.Validity != nil {
+		rows, groups = o.accepted(r, col)
 	}
-	o.found = o.found[:0]
-	for i, g := range r.Groups {
-		row, wants := r.Rows[i], o.wants[i]
-		if wants == 0 || col.Null(int(row)) {
-			continue
-		}
-		if o.ints {
-			met, known := o.met.find(g, ints[row])
-			if known {
-				o.found[met.at].wants |= wants
-				continue
-			}
-			met.at = uint32(len(o.found))
-		}
-		o.found = append(o.found, valueOf{g, row, wants})
-	}
+	o.collect(rows, groups, col)
 	var bits [8]byte
 	for i, slot := range r.Values.find(o.id, o.found, col) {
 		f, seen := &o.found[i], uint64(0)
@@ -140,8 +131,8 @@ func (o *once) add(s *Set, r *Rows) error {
 	return nil
 }
 
-// begin determines which calls accept which rows.
-func (o *once) begin(s *Set, r *Rows) {
+// begin determines which calls accept which rows, and reports whether one of them has no filter.
+func (o *once) begin(s *Set, r *Rows) bool {
 	all := uint64(0)
 	for k, number := range o.calls {
 		c := &s.calls[number]
@@ -150,63 +141,62 @@ func (o *once) begin(s *Set, r *Rows) {
 			all |= 1 << k
 		}
 	}
-	o.wants = slices.Grow(o.wants[:0], len(r.Rows))[:len(r.Rows)]
-	for i := range o.wants {
-		o.wants[i] = all
+	rows := r.Rows
+	wants := slices.Grow(o.wants[:0], len(rows))[:len(rows)]
+	for i := range wants {
+		wants[i] = all
 	}
 	for k, number := range o.calls {
 		if at := s.calls[number].filter; at >= 0 {
-			filter := &r.Columns[at]
-			for i, row := range r.Rows {
-				o.wants[i] |= uint64(passes(filter, row)) << k
+			accepted, bit := o.filter.of(&r.Columns[at]), uint64(1)<<k
+			for i, row := range rows {
+				wants[i] |= uint64(accepted[row]) * bit
 			}
 		}
 	}
+	o.wants = wants
+	return all != 0
 }
 
-// metTable records the values that have already occurred in a batch, because most values repeat. It is cleared by
-// incrementing its generation.
-type metTable struct {
-	entries    []met
-	generation uint32
-}
-
-type met struct {
-	generation, group uint32
-	value             int64
-	at                uint32 // the index among the values found
-}
-
-const leastMet = 64
-
-func (t *metTable) begin(rows int) {
-	size := leastMet
-	for size < 2*rows {
-		size *= 2
-	}
-	if len(t.entries) < size {
-		t.entries, t.generation = make([]met, size), 0
-	}
-	if t.generation++; t.generation == 0 {
-		clear(t.entries)
-		t.generation = 1
-	}
-}
-
-// find returns the entry of a value in a group, and reports whether it already existed.
-func (t *metTable) find(group uint32, value int64) (*met, bool) {
-	mask := uint64(len(t.entries) - 1)
-	hash := (uint64(value) ^ uint64(group)<<40) * 0x9e3779b97f4a7c15
-	for at := hash >> 32 & mask; ; at = (at + 1) & mask {
-		e := &t.entries[at]
-		if e.generation != t.generation {
-			*e = met{generation: t.generation, group: group, value: value}
-			return e, false
-		}
-		if e.value == value && e.group == group {
-			return e, true
+// accepted returns the rows that have a value and that some call accepts, and removes the others from wants.
+func (o *once) accepted(r *Rows, col *frame.Column) ([]int32, []uint32) {
+	o.rows, o.groups = o.rows[:0], o.groups[:0]
+	for i, g := range r.Groups {
+		if row := r.Rows[i]; o.wants[i] != 0 && !col.Null(int(row)) {
+			o.wants[len(o.rows)] = o.wants[i]
+			o.rows, o.groups = append(o.rows, row), append(o.groups, g)
 		}
 	}
+	return o.rows, o.groups
+}
+
+var groupType = schema.Of(schema.Int32)
+
+// collect lists the values of rows in found. It lists a 64-bit value once per group, because most values repeat.
+func (o *once) collect(rows []int32, groups []uint32, col *frame.Column) {
+	found, wants := o.found[:0], o.wants
+	if o.ints && o.group(rows, groups, col) {
+		for _, i := range o.grouper.First {
+			found = append(found, valueOf{group: groups[i], row: rows[i]})
+		}
+		for i, number := range o.grouper.Numbers {
+			found[number].wants |= wants[i]
+		}
+	} else {
+		for i, row := range rows {
+			found = append(found, valueOf{groups[i], row, wants[i]})
+		}
+	}
+	o.found = found
+}
+
+func (o *once) group(rows []int32, groups []uint32, col *frame.Column) bool {
+	values, ints := slices.Grow(o.values[:0], len(rows))[:len(rows)], col.Int64s()
+	for i, row := range rows {
+		values[i] = ints[row]
+	}
+	o.values = values
+	return o.grouper.Group([]frame.Column{frame.Fixed(&groupType, groups, nil), frame.Fixed(col.Type, values, nil)}, o.sequence.First(len(rows)))
 }
 
 // quickText is MIN or MAX of strings over append-only input. The accumulator stores the first bytes, which decide most

@@ -133,6 +133,8 @@ func (meanOfBigInts) write(acc []byte, _ GroupMaps, _ uint32, out *frame.ColumnB
 		out.AppendNull()
 	case out.Type().Kind == schema.Float64:
 		out.AppendFloat64(sum.Float(0) / float64(n))
+	case sum == int128.Of(int64(sum.Lo)):
+		out.AppendInt64(int64(sum.Lo) / n)
 	default:
 		mean, _ := sum.QuoRem(int128.Of(n))
 		out.AppendInt64(int64(mean.Lo))

@@ -16,7 +16,7 @@ func Mismatches(out []int32, a []frame.Column, aRows []int32, b []frame.Column, 
 			out = valueMismatches(out, x, aRows, y, bRows)
 		case kind.VarLen():
 			out = stringMismatches(out, x, aRows, y, bRows)
-		case kind == schema.Int64:
+		case kind.Width() == 8 && kind != schema.Float64:
 			out = integerMismatches(out, x.Int64s(), aRows, y.Int64s(), bRows)
 		case kind == schema.Int32 || kind == schema.Date32:
 			out = integerMismatches(out, x.Int32s(), aRows, y.Int32s(), bRows)

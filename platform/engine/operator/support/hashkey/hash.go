@@ -79,13 +79,7 @@ func (k *Key) Hash(columns []frame.Column, rows []int32) []uint64 {
 }
 
 // Exact reports whether the hashes of the loaded columns identify their keys.
-func (k *Key) Exact() bool {
-	if len(k.Columns) != 1 {
-		return len(k.Columns) == 0
-	}
-	c := &k.Columns[0]
-	return c.Validity == nil && !c.Type.Kind.VarLen() && c.Type.Kind != schema.Decimal
-}
+func (k *Key) Exact() bool { return exact(k.Columns) }
 
 // MayBeTooLong reports whether the encoded key of some row of a batch could exceed key.MaxBytes. An encoded column has
 // at most two bytes per byte of its value, and a constant overhead.

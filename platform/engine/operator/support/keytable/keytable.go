@@ -3,6 +3,8 @@
 package keytable
 
 import (
+	"slices"
+
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/store/state"
 )
@@ -15,6 +17,8 @@ type Table struct {
 	Numbers []uint32     // the key number of each row
 
 	rows       [][]int32
+	sorted     []int32 // the memory of rows
+	next       []int32 // by key number: where its next row goes in sorted
 	entries    []keyEntry
 	generation uint32
 }
@@ -59,14 +63,24 @@ func (t *Table) Fill(slots []state.Slot) {
 // Rows returns the rows of the batch, grouped by key number. The result is valid until the next
 // call.
 func (t *Table) Rows(b *batch.Batch) [][]int32 {
-	for len(t.rows) < len(t.Slots) {
-		t.rows = append(t.rows, nil)
+	keys, n := len(t.Slots), len(t.Numbers)
+	rows, next, sorted := slices.Grow(t.rows[:0], keys)[:keys], slices.Grow(t.next[:0], keys)[:keys], slices.Grow(t.sorted[:0], n)[:n]
+	t.rows, t.next, t.sorted = rows, next, sorted
+	clear(next)
+	for _, k := range t.Numbers {
+		next[k]++
 	}
-	for k := range t.Slots {
-		t.rows[k] = t.rows[k][:0]
+	start := int32(0)
+	for k, count := range next {
+		rows[k], next[k] = sorted[start:start+count:start+count], start
+		start += count
 	}
 	for i, k := range t.Numbers {
-		t.rows[k] = append(t.rows[k], int32(b.Row(i)))
+		at := next[k]
+		sorted[at], next[k] = int32(b.Row(i)), at+1
 	}
-	return t.rows[:len(t.Slots)]
+	return rows
 }
+
+// Sorted returns the concatenation of the lists that Rows has returned.
+func (t *Table) Sorted() []int32 { return t.sorted }

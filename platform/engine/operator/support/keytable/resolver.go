@@ -1,63 +1,63 @@
 package keytable
 
 import (
-	"slices"
-
+	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/support/hashkey"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-const (
-	// minRepeatedRows is the smallest batch that is searched for repeated keys.
-	minRepeatedRows = 256
-	// batchesAfterDistinct is how many batches are not searched after one whose keys were mostly distinct.
-	batchesAfterDistinct = 32
-)
-
-// Resolver fills a Table from batches in which keys repeat. It finds the distinct keys column by column, so that each is
+// Resolver finds the keys of batches. If keys repeat, it finds the distinct ones column by column, so that each is
 // encoded and looked up in state only once.
 type Resolver struct {
+	keyer    *batch.Keyer
 	key      *hashkey.Key
-	distinct *hashkey.Table
+	columns  []frame.Column
+	grouper  hashkey.Grouper
 	sequence hashkey.Sequence
-	skipped  int // batches that remain to be skipped
+	slots    []state.Slot
 }
 
-// NewResolver returns a resolver for the named key columns, which must exist.
-func NewResolver(s *schema.Schema, key []string) *Resolver {
-	return &Resolver{key: hashkey.New(s, key), distinct: hashkey.NewTable(s, key)}
+// NewResolver returns a resolver that encodes the named key columns with keyer.
+func NewResolver(keyer *batch.Keyer, s *schema.Schema, key []string) *Resolver {
+	return &Resolver{keyer: keyer, key: hashkey.New(s, key)}
 }
 
-// Suits reports whether Resolve can be used for a batch and is likely to save time.
-func (r *Resolver) Suits(b *batch.Batch) bool {
-	if r.skipped > 0 {
-		r.skipped--
-		return false
+// EncodeDistinct leaves the distinct keys of a batch in the keyer, and returns their numbering. Rows that differ in an
+// extra column count as different keys. It returns nil if the caller must encode the key of every row, because that
+// is faster or a key may be too long.
+func (r *Resolver) EncodeDistinct(b *batch.Batch, extra ...frame.Column) *hashkey.Grouper {
+	g := &r.grouper
+	if !g.Worthwhile(b.Len()) || r.key.MayBeTooLong(b.Columns) {
+		return nil
 	}
-	return b.Len() >= minRepeatedRows && !r.key.MayBeTooLong(b.Columns)
-}
-
-// Resolve has the same effect on t as resolving the key of every row and calling Fill.
-func (r *Resolver) Resolve(t *Table, s state.Backend, keyer *batch.Keyer, b *batch.Batch) error {
-	r.distinct.Reset()
-	numbers := r.distinct.Lookup(b.Columns, r.sequence.Of(b), true)
-	keys := r.distinct.Len()
-	t.First, t.Numbers = slices.Grow(t.First[:0], keys)[:keys], slices.Grow(t.Numbers[:0], len(numbers))[:len(numbers)]
-	for i, number := range slices.Backward(numbers) {
-		t.Numbers[i], t.First[number] = uint32(number), int32(i)
+	if r.columns = append(append(r.columns[:0], r.key.Columns...), extra...); !g.Group(r.columns, r.sequence.Of(b)) {
+		return nil
 	}
-	if 2*keys > len(numbers) {
-		r.skipped = batchesAfterDistinct
-	}
-	b.Retain()
-	first := b.View()
+	first := b.Retain().View()
 	defer first.Release()
-	copy(first.Select(keys), r.distinct.Added())
-	if err := keyer.Encode(first); err != nil {
-		return err
+	copy(first.Select(len(g.FirstRows)), g.FirstRows)
+	if r.keyer.Encode(first) != nil {
+		return nil // encoding every row reports the error
 	}
-	t.Slots = s.Resolve(state.Keys{Bytes: keyer.Keys.Bytes, Offsets: keyer.Keys.Offsets}, keyer.Hashes, t.Slots[:0])
-	return nil
+	return g
+}
+
+// Resolve fills t with the keys of a batch, and passes the rows whose keys are too long to reject. It takes ownership of
+// b, and returns the remaining rows.
+func (r *Resolver) Resolve(t *Table, s state.Backend, b *batch.Batch, reject func(string, *batch.Batch, int) error) (*batch.Batch, error) {
+	if g := r.EncodeDistinct(b); g != nil {
+		t.Numbers, g.Numbers = g.Numbers, t.Numbers
+		t.First, g.First = g.First, t.First
+		t.Slots = s.Resolve(state.Keys(r.keyer.Keys), r.keyer.Hashes, t.Slots[:0])
+		return b, nil
+	}
+	b, err := r.keyer.EncodeFitting(b, reject)
+	if err != nil {
+		return nil, err
+	}
+	r.slots = s.Resolve(state.Keys(r.keyer.Keys), r.keyer.Hashes, r.slots[:0])
+	t.Fill(r.slots)
+	return b, nil
 }

@@ -55,12 +55,21 @@ func (o *Order) Append(dst []byte, columns []frame.Column, row int) []byte {
 		from := len(dst)
 		dst = key.AppendColumn(dst, &columns[c], row, key.Inner)
 		if by.Descending {
-			for j := from; j < len(dst); j++ {
-				dst[j] = ^dst[j]
-			}
+			invert(dst[from:])
 		}
 	}
 	return dst
+}
+
+// invert complements all bits. It starts at the end, where a number's key has a whole word.
+func invert(b []byte) {
+	for ; len(b) >= 8; b = b[:len(b)-8] {
+		word := b[len(b)-8:]
+		binary.LittleEndian.PutUint64(word, ^binary.LittleEndian.Uint64(word))
+	}
+	for i := range b {
+		b[i] = ^b[i]
+	}
 }
 
 // Numbered appends a sequence number that breaks ties. With lastFirst, higher numbers sort first.

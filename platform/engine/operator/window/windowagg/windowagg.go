@@ -7,12 +7,15 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/support/hashkey"
+	"github.com/weirstream/weir/platform/engine/operator/support/keytable"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
@@ -41,11 +44,17 @@ type Operator struct {
 	rows   []state.Row
 	taken  aggfunc.Rows
 
-	starts  []int64
-	keyRows *frame.Builder
-	merged  merged
-	running running
-	out     *batch.Builder
+	resolver  *keytable.Resolver
+	sequence  hashkey.Sequence
+	scattered []int64  // slices by physical row
+	identity  []uint32 // 0, 1, 2 and so on
+
+	starts   []int64
+	keyRows  *frame.Builder // the keys of the rows in out, which flush copies
+	keyBytes int            // their encoded size
+	merged   merged
+	running  running
+	out      *batch.Builder
 
 	bounds   [3]int64 // start, end and last millisecond of the window written last
 	boundsOf int64    // its local end
@@ -83,6 +92,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	if err != nil {
 		return fmt.Errorf("key columns: %w", err)
 	}
+	o.resolver = keytable.NewResolver(o.keyer, in, ctx.Key[0])
 	o.keyRows = frame.NewBuilder(keys)
 	if o.clock, err = trigger.NewWatermark(1, ctx.Restored); err != nil {
 		return err
@@ -106,6 +116,10 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 	if err != nil {
 		return err
 	}
+	if distinct := o.encodeDistinct(b); distinct != nil {
+		defer b.Release()
+		return o.add(b, distinct.Numbers)
+	}
 	all := b.Len()
 	if b, err = o.keyer.EncodeFitting(b, o.ctx.Refuse); err != nil {
 		return err
@@ -124,6 +138,40 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 			o.slices = append(o.slices, slice)
 		}
 	}
+	for len(o.identity) < b.Len() {
+		o.identity = append(o.identity, uint32(len(o.identity)))
+	}
+	return o.add(b, o.identity[:b.Len()])
+}
+
+var sliceType = schema.Of(schema.Int64)
+
+// encodeDistinct encodes each key once per slice, and keeps only the slices of those keys. It returns nil if the key of
+// every row must be encoded.
+func (o *Operator) encodeDistinct(b *batch.Batch) *hashkey.Grouper {
+	if o.windows != nil {
+		return nil
+	}
+	byRow := o.slices
+	if b.Sel != nil {
+		o.scattered = slices.Grow(o.scattered[:0], b.Physical())[:b.Physical()]
+		byRow = o.scattered
+		for i, row := range b.Sel {
+			byRow[row] = o.slices[i]
+		}
+	}
+	distinct := o.resolver.EncodeDistinct(b, frame.Fixed(&sliceType, byRow, nil))
+	if distinct != nil {
+		for number, first := range distinct.First {
+			o.slices[number] = o.slices[first]
+		}
+		o.slices = o.slices[:len(distinct.First)]
+	}
+	return distinct
+}
+
+// add adds a batch to its panes. groups contains, for each row, the index of its encoded key and its slice.
+func (o *Operator) add(b *batch.Batch, groups []uint32) error {
 	o.rows = o.panes.Rows(o.slices, state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.rows[:0])
 	if o.running.to > o.running.from {
 		for _, slice := range o.slices {
@@ -133,22 +181,17 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 			}
 		}
 	}
-	if o.set.RowsAlone() {
+	if o.set.RowsAlone() && len(groups) == len(o.rows) {
 		for _, row := range o.rows {
 			aggfunc.Bump(o.memory.Value(row))
 		}
 		return nil
 	}
 	r := &o.taken
-	r.Columns, r.Accs, r.Rows = b.Columns, r.Accs[:0], r.Rows[:0]
-	for i, row := range o.rows {
+	r.Columns, r.Accs, r.Rows, r.Groups = b.Columns, r.Accs[:0], o.sequence.Of(b), groups
+	for _, row := range o.rows {
 		r.Accs = append(r.Accs, o.memory.Value(row))
-		r.Rows = append(r.Rows, int32(b.Row(i)))
 	}
-	for len(r.Groups) < len(o.rows) { // each row has an accumulator of its own
-		r.Groups = append(r.Groups, uint32(len(r.Groups)))
-	}
-	r.Groups = r.Groups[:len(o.rows)]
 	return o.set.Add(r)
 }
 
@@ -282,18 +325,15 @@ func (o *Operator) close(before, now int64) error {
 }
 
 func (o *Operator) write(encoded, acc []byte, groupMaps aggfunc.GroupMaps, end int64, kind batch.Kind) error {
-	o.keyRows.Reset()
 	if err := key.Decode(encoded, o.keyRows); err != nil {
 		return fmt.Errorf("cannot read a window key: %w", err)
 	}
-	columns := o.keyRows.Columns()[o.config.Hidden:]
-	for i := range columns {
-		o.out.Column(i).AppendFrom(&columns[i], 0)
-	}
-	if err := o.set.Write(acc, groupMaps, 0, o.out, len(columns)); err != nil {
+	keys := len(o.ctx.Key[0]) - o.config.Hidden
+	o.keyBytes += len(encoded)
+	if err := o.set.Write(acc, groupMaps, 0, o.out, keys); err != nil {
 		return err
 	}
-	at := len(columns) + len(o.set.Results)
+	at := keys + len(o.set.Results)
 	if o.bounds[2] == 0 || o.boundsOf != end {
 		o.boundsOf, o.bounds = end, [3]int64{o.frames.start(end), end, o.frames.last(end)}
 		if o.config.Instants {
@@ -311,13 +351,19 @@ func (o *Operator) write(encoded, acc []byte, groupMaps aggfunc.GroupMaps, end i
 	} else {
 		o.out.EndRow(o.bounds[2])
 	}
-	if o.out.Full() && kind != batch.UpdateBefore {
+	if (o.out.Len() >= batch.MaxRows || o.keyBytes+o.out.Rows.Footprint() >= batch.MaxBytes) && kind != batch.UpdateBefore {
 		return o.flush()
 	}
 	return nil
 }
 
 func (o *Operator) flush() error {
+	keys := o.keyRows.Columns()[o.config.Hidden:]
+	for i := range keys {
+		o.out.Column(i).AppendRange(&keys[i], 0, keys[i].Length)
+	}
+	o.keyRows.Reset()
+	o.keyBytes = 0
 	return operator.Flush(o.ctx.Output, o.out)
 }
 
