@@ -93,6 +93,7 @@ type Operator struct {
 	knownBytes int
 	room       int // the limit of knownBytes
 
+	columnar columnar
 	slots    []state.Slot
 	row      []byte
 	cursor   state.Cursor
@@ -134,11 +135,14 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	}
 	o.merger = element.NewMerger(inputs)
 	o.read = slices.ContainsFunc(ctx.Restored, func(i snapshot.Item) bool { return i.Kind == itemRead })
-	return nil
+	return o.openColumnar(out)
 }
 
 // Process joins rows, or buffers them until the table is fully read.
 func (o *Operator) Process(input int, b *batch.Batch) error {
+	if input == rows && o.read && o.condition == nil && packed.Canonical(b.Columns) {
+		return o.lookUpColumns(b)
+	}
 	keyer := o.keyers[input]
 	b, err := keyer.EncodeFitting(b, o.ctx.Refuse)
 	if err != nil {

@@ -53,7 +53,8 @@ func TestRowsMeetAllThatTheTableHadAtItsEnd(t *testing.T) {
 		}
 		return append(out, operatortest.Event{Input: table, Mark: element.MaxTime})
 	}
-	for _, keep := range []bool{false, true} {
+	for variant := range 8 {
+		keep, small, condition := variant&1 != 0, variant&2 != 0, []*expr.Node{nil, enough}[variant/4]
 		model := func(events []operatortest.Event) (out []operatortest.Row) {
 			count := map[[2]any]int{}
 			for _, e := range events {
@@ -72,7 +73,7 @@ func TestRowsMeetAllThatTheTableHadAtItsEnd(t *testing.T) {
 				found := false
 				for held, n := range count {
 					for range n {
-						if held[0] != nil && held[0] == e.Row.Values[0] && held[1].(int64) >= e.Row.Values[1].(int64) {
+						if held[0] != nil && held[0] == e.Row.Values[0] && (condition == nil || held[1].(int64) >= e.Row.Values[1].(int64)) {
 							found = true
 							out = append(out, operatortest.Of(batch.NoTime, e.Row.Values[0], e.Row.Values[1], held[0], held[1]))
 						}
@@ -84,13 +85,13 @@ func TestRowsMeetAllThatTheTableHadAtItsEnd(t *testing.T) {
 			}
 			return out
 		}
-		c, err := json.Marshal(Config{RightKey: []string{"item"}, Keep: keep, Condition: enough})
+		c, err := json.Marshal(Config{RightKey: []string{"item"}, Keep: keep, Condition: condition})
 		if err != nil {
 			t.Fatal(err)
 		}
 		spec := operatortest.Spec{Plan: Plan, New: func() operator.Operator {
 			o := New()
-			if keep {
+			if small {
 				o.room = 700 // the cache fills up after a few keys
 			}
 			return o

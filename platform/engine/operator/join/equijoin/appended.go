@@ -4,8 +4,11 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/platform/engine/operator/join/pairs"
 	"github.com/weirstream/weir/platform/engine/operator/support/keytable"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/packed"
 	"github.com/weirstream/weir/platform/store/state"
 )
 
@@ -26,33 +29,53 @@ const lengthBytes = 4
 
 // appended holds the additional fields of an append-only join.
 type appended struct {
-	table   keytable.Table
-	cursors [sides]state.Cursor
-	pages   [sides][][]byte // views of stored rows
-	chunk   []byte          // the rows of a key in a batch
-	ends    []int           // of its entries
-	kept    []int32         // the rows themselves
-	sizes   []int           // their packed sizes
-	pairs   pendingPairs
+	table     keytable.Table
+	resolvers [sides]*keytable.Resolver
+	cursors   [sides]state.Cursor
+	pages     [sides][][]byte // views of stored rows
+	chunk     []byte          // the rows of a key in a batch
+	ends      []int           // of its entries
+	kept      []int32         // the rows themselves
+	packed    []byte          // the memory of chunk
+	pairs     pendingPairs
 }
 
-// takeAppended joins the rows of a batch key by key. Their slots are already resolved.
-func (o *Operator) takeAppended(input int, b *batch.Batch) error {
+func (o *Operator) openAppended() (err error) {
 	a := &o.appended
-	a.table.Fill(o.slots)
-	own, other := o.sides[input], 1-input
-	state.Warm(o.ctx.State, a.table.Slots, state.ID(other))
-	for k, rows := range a.table.Rows(b) {
+	for i, in := range o.ctx.Inputs {
+		a.resolvers[i] = keytable.NewResolver(o.sides[i].keyer, in, o.ctx.Key[i])
+		a.pairs.unpacked[i] = frame.NewBuilder(in)
+	}
+	a.pairs.rows, err = pairs.NewBuilder(o.out.Schema(), len(o.ctx.Inputs[0].Fields))
+	return err
+}
+
+// takeAppended joins the rows of a batch key by key. It takes ownership of b.
+func (o *Operator) takeAppended(input int, b *batch.Batch) error {
+	a, own := &o.appended, o.sides[input]
+	b, err := a.resolvers[input].Resolve(&a.table, o.ctx.State, b, o.ctx.Refuse)
+	if err != nil {
+		return err
+	}
+	defer b.Release()
+	packed.Prefetch(b.Columns, b.Len())
+	groups := a.table.Rows(b)
+	fixed, stride := a.packFixed(own, b)
+	state.Warm(o.ctx.State, a.table.Slots, state.ID(1-input))
+	for k, rows := range groups {
 		slot := a.table.Slots[k]
-		if own.nullKey(b, int(rows[0])) {
+		switch {
+		case stride > 0:
+			fixed = a.takeFixed(fixed, stride, rows)
+		case own.nullKey(b, int(rows[0])):
 			continue // it cannot match, and an inner join emits only matches
-		}
-		rows, err := o.packAll(own, b, rows)
-		if err != nil {
-			return err
+		default:
+			if err := o.packAll(own, b, rows); err != nil {
+				return err
+			}
 		}
 		if o.clock != nil {
-			o.clock.ArmAll(o.ctx.State, slot, input, b, rows)
+			o.clock.ArmAll(o.ctx.State, slot, input, b, a.kept)
 		} else if err := o.pairWithStored(input, slot, b); err != nil {
 			return err
 		}
@@ -67,32 +90,57 @@ func (o *Operator) takeAppended(input int, b *batch.Batch) error {
 	return o.finishPairs(input, b)
 }
 
-// packAll packs the rows of a key into entries, and returns the rows that can be stored.
-func (o *Operator) packAll(own *side, b *batch.Batch, rows []int32) ([]int32, error) {
+// packFixed packs all rows of a batch in the order of their keys, if they have the same size and no NULLs. It returns them
+// and the distance between them, or 0.
+func (a *appended) packFixed(own *side, b *batch.Batch) ([]byte, int) {
+	size := own.format.FixedSize(b.Columns)
+	if size == 0 || lengthBytes+size > mostTogether {
+		return nil, 0
+	}
+	var length [lengthBytes]byte
+	binary.LittleEndian.PutUint32(length[:], uint32(size))
+	a.packed = own.format.AppendFixed(a.packed[:0], length[:], b.Columns, a.table.Sorted())
+	return a.packed, lengthBytes + size
+}
+
+// takeFixed is packAll for the next key in the result of packFixed. It returns the rows of the remaining keys.
+func (a *appended) takeFixed(fixed []byte, stride int, rows []int32) []byte {
+	a.chunk, a.kept, a.ends = fixed[:stride*len(rows)], rows, a.ends[:0]
+	for end := 0; len(a.chunk)-end > mostTogether; {
+		end += mostTogether / stride * stride
+		a.ends = append(a.ends, end)
+	}
+	a.ends = append(a.ends, len(a.chunk))
+	return fixed[len(a.chunk):]
+}
+
+// packAll packs the rows of a key into entries, and rejects those that cannot be stored. It overwrites rows.
+func (o *Operator) packAll(own *side, b *batch.Batch, rows []int32) error {
 	a := &o.appended
-	a.chunk, a.ends, a.kept, a.sizes = a.chunk[:0], a.ends[:0], a.kept[:0], a.sizes[:0]
-	begin := 0
+	chunk, kept, begin := a.packed[:0], rows[:0], 0
+	a.ends = a.ends[:0]
 	for _, row := range rows {
-		from := len(a.chunk)
-		a.chunk = own.format.Append(append(a.chunk, 0, 0, 0, 0), b.Columns, int(row))
-		n := len(a.chunk) - from - lengthBytes
+		from := len(chunk)
+		chunk = own.format.Append(append(chunk, 0, 0, 0, 0), b.Columns, int(row))
+		n := len(chunk) - from - lengthBytes
 		if n > state.MaxValueBytes-headBytes {
-			a.chunk = a.chunk[:from]
+			chunk = chunk[:from]
 			if err := o.ctx.Refuse(tooLong(n), b, int(row)); err != nil {
-				return nil, err
+				return err
 			}
 			continue
 		}
-		binary.LittleEndian.PutUint32(a.chunk[from:], uint32(n))
-		a.kept, a.sizes = append(a.kept, row), append(a.sizes, n)
-		if from > begin && len(a.chunk)-begin > mostTogether { // this row starts the next entry
+		binary.LittleEndian.PutUint32(chunk[from:], uint32(n))
+		kept = append(kept, row)
+		if from > begin && len(chunk)-begin > mostTogether { // this row starts the next entry
 			a.ends, begin = append(a.ends, from), from
 		}
 	}
-	if len(a.chunk) > begin {
-		a.ends = append(a.ends, len(a.chunk))
+	if len(chunk) > begin {
+		a.ends = append(a.ends, len(chunk))
 	}
-	return a.kept, nil
+	a.packed, a.chunk, a.kept = chunk, chunk, kept
+	return nil
 }
 
 func tooLong(n int) string {
@@ -129,7 +177,11 @@ func (o *Operator) flushPairs() error {
 	if o.out.Len() == 0 {
 		return nil
 	}
-	b := o.out.Finish("", 0)
+	return o.emitMatching(o.out.Finish("", 0))
+}
+
+// emitMatching emits the pairs of a batch that satisfy the condition. It takes ownership of b.
+func (o *Operator) emitMatching(b *batch.Batch) error {
 	if o.condition != nil {
 		v := b.View()
 		var err error

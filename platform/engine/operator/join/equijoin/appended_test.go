@@ -87,3 +87,46 @@ func TestManyLongRowsOfAKeySpanSeveralEntries(t *testing.T) {
 		t.Errorf("refused %.200v", o.Refused)
 	}
 }
+
+// A batch of integers is packed column by column unless it contains a NULL.
+func TestRowsOfAFixedSizeMatchAModel(t *testing.T) {
+	spec := specOf(t, Config{})
+	spec.Inputs = []native.Input{{Schema: schema.MustParse("id:int64?,x:int64")}, {Schema: schema.MustParse("item:int64?,y:datetime")}}
+	generate := func(r *rand.Rand) (out []operatortest.Event) {
+		for input := range 4 {
+			for range r.IntN([]int{8, 70}[r.IntN(2)]) {
+				id := any(r.Int64N(8))
+				if r.IntN(50) == 0 {
+					id = nil
+				}
+				out = append(out, operatortest.Event{Input: input % 2, Row: operatortest.Of(batch.NoTime, id, r.Int64())})
+			}
+		}
+		return out
+	}
+	model := func(events []operatortest.Event) (out []operatortest.Row) {
+		for _, a := range events {
+			for _, b := range events {
+				if l, r := a.Row.Values, b.Row.Values; a.Input < b.Input && l[0] != nil && l[0] == r[0] {
+					out = append(out, operatortest.Of(batch.NoTime, l[0], l[1], r[0], r[1]))
+				}
+			}
+		}
+		return out
+	}
+	operatortest.Histories(t, spec, operatortest.WhatHolds, generate, model)
+
+	var rows []operatortest.Row
+	for i := range int64(2 * batch.MaxRows) { // several entries
+		rows = append(rows, operatortest.Of(batch.NoTime, int64(1), i))
+	}
+	stored := func(rows []operatortest.Row) string {
+		o := operatortest.Open(t, spec, operatortest.KeepRows)
+		defer o.Close()
+		o.Process(0, rows...)
+		return fmt.Sprintf("%v", o.Barrier())
+	}
+	if stored(rows) != stored(append(rows, operatortest.Of(batch.NoTime, nil, int64(0)))) {
+		t.Error("the checkpoint differs from that of rows that are packed one by one")
+	}
+}

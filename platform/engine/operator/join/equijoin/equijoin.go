@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -60,11 +59,12 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	}
 	o.out, o.merger = batch.NewBuilder(out), element.NewMerger(sides)
 	o.appends = len(ctx.Shapes) > 0 && ctx.Shapes[0].Codec == inOrder
-	for i, in := range ctx.Inputs {
-		o.appended.pairs.unpacked[i] = frame.NewBuilder(in)
-	}
 	if o.config.Ordered {
 		o.openOrdered()
+	} else if o.appends {
+		if err := o.openAppended(); err != nil {
+			return err
+		}
 	}
 	if o.config.Closes[0] != "" {
 		o.clock, err = trigger.New(ctx.Inputs, o.config.Closes[:], ctx.Restored)
@@ -93,6 +93,9 @@ func (o *Operator) Process(input int, b *batch.Batch) error {
 
 // store is Process for rows that are not late and not buffered. It takes ownership of b.
 func (o *Operator) store(input int, b *batch.Batch) error {
+	if o.appends && !o.config.Ordered {
+		return o.takeAppended(input, b)
+	}
 	own := o.sides[input]
 	b, err := own.keyer.EncodeFitting(b, o.ctx.Refuse)
 	if err != nil {
@@ -102,9 +105,6 @@ func (o *Operator) store(input int, b *batch.Batch) error {
 	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: own.keyer.Keys.Bytes, Offsets: own.keyer.Keys.Offsets}, own.keyer.Hashes, o.slots[:0])
 	if o.config.Ordered {
 		return o.takeOrdered(input, b)
-	}
-	if o.appends {
-		return o.takeAppended(input, b)
 	}
 	for i, slot := range o.slots {
 		if err := o.row(input, b, b.Row(i), slot); err != nil {

@@ -1,9 +1,11 @@
 package equijoin
 
 import (
+	"encoding/binary"
 	"fmt"
 
 	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/platform/engine/operator/join/pairs"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/store/state"
 )
@@ -15,7 +17,7 @@ type pendingPairs struct {
 	count    int                   // of unpacked rows
 	size     int                   // their packed size
 
-	rows  [sides][]int32 // for each pair, a row of the batch and an unpacked row
+	rows  *pairs.Builder // for each pair, a row of the batch and an unpacked row
 	bytes int            // the packed size of the pairs
 }
 
@@ -35,10 +37,18 @@ func (o *Operator) pairWithStored(input int, slot state.Slot, b *batch.Batch) er
 			}
 			p.count, p.size = p.count+1, p.size+len(stored)
 		}
-		for i, row := range a.kept {
+		if size := len(a.chunk) + len(a.kept)*len(page[0]); len(page) == 1 && p.rows.Len()+len(a.kept) < batch.MaxRows && p.bytes+size < batch.MaxBytes {
+			p.rows.AddAll(input, a.kept, int32(first))
+			p.bytes += size
+			return nil
+		}
+		rest := a.chunk
+		for _, row := range a.kept {
+			size := lengthBytes + int(binary.LittleEndian.Uint32(rest))
+			rest = rest[size:]
 			for j, stored := range page {
-				p.rows[input], p.rows[other] = append(p.rows[input], row), append(p.rows[other], int32(first+j))
-				if p.bytes += a.sizes[i] + len(stored); len(p.rows[0]) < batch.MaxRows && p.bytes < batch.MaxBytes {
+				p.rows.Add(input, row, int32(first+j))
+				if p.bytes += size + len(stored); p.rows.Len() < batch.MaxRows && p.bytes < batch.MaxBytes {
 					continue
 				}
 				if err := o.emitPairs(input, b); err != nil {
@@ -59,19 +69,16 @@ func (o *Operator) emitPairs(input int, b *batch.Batch) error {
 
 // emitRows emits the pending pairs as rows of the given columns.
 func (o *Operator) emitRows(inputs [sides][]frame.Column) error {
-	p, at := &o.appended.pairs, 0
-	for side, rows := range p.rows {
-		columns := inputs[side]
-		for i := range columns {
-			o.out.Column(at+i).AppendRows(&columns[i], rows)
-		}
-		at += len(columns)
+	p := &o.appended.pairs
+	if p.rows.Len() == 0 {
+		return nil
 	}
-	for range p.rows[0] {
-		o.out.EndRow(batch.NoTime)
+	p.bytes = 0
+	b, err := p.rows.Finish(inputs)
+	if err != nil {
+		return err
 	}
-	p.rows[0], p.rows[1], p.bytes = p.rows[0][:0], p.rows[1][:0], 0
-	return o.flushPairs()
+	return o.emitMatching(b)
 }
 
 // finishPairs emits the pending pairs and releases the unpacked rows.

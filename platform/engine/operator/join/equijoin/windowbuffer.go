@@ -186,7 +186,7 @@ func (o *Operator) joinWindow(window *bufferedWindow) error {
 			continue
 		}
 		for right := w.heads[number]; right >= 0; right = w.next[right] {
-			if p.rows[0], p.rows[1] = append(p.rows[0], int32(left)), append(p.rows[1], right); len(p.rows[0]) < perBatch {
+			if p.rows.Add(0, int32(left), right); p.rows.Len() < perBatch {
 				continue
 			}
 			if err := o.emitRows(columns); err != nil {
