@@ -14,6 +14,7 @@ type sought struct {
 	text   string // empty if there is none
 	before int    // the maximum bytes of a match before the literal
 	inner  *regexp.Regexp
+	short  *shortSearch
 }
 
 // seek finds the literal of an expression in Go's syntax.
@@ -41,6 +42,9 @@ func seek(expression string, re *regexp.Regexp) *sought {
 	if out.text == "" {
 		return out
 	}
+	if out.short, err = newShortSearch(tree); err != nil {
+		return &sought{re: re}
+	}
 	nowhere(tree)
 	if out.inner, err = regexp.Compile(tree.String()); err != nil || out.inner.NumSubexp() != re.NumSubexp() {
 		out.text = ""
@@ -60,6 +64,9 @@ func (f *sought) find(s string) []int {
 	from := at - f.before
 	for from > 0 && !utf8.RuneStart(s[from]) {
 		from--
+	}
+	if found := f.short.find(s, max(from, 0)); found != nil {
+		return found
 	}
 	if from <= 0 {
 		return f.re.FindStringSubmatchIndex(s)
