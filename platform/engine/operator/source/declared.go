@@ -63,6 +63,13 @@ func (o *Operator) emitDeclared(i int, b *batch.Batch, now int64) error {
 	times := b.MakeTimes()
 	d.rows = d.rows[:0]
 	sent, bound := s.Watermark, o.bound(now)
+	if n := b.Len(); n > 0 && b.Sel == nil && at.Valid == nil && marks.Valid == nil {
+		if latest, ok := onTime(at.Ints[:n], marks.Ints, bound); ok {
+			copy(times, at.Ints)
+			s.advance(covered(latest))
+			return o.give(b.Retain().View())
+		}
+	}
 	latest := element.MinTime // the highest watermark in this batch
 	flush := func() error {
 		if len(d.rows) == 0 {
@@ -117,6 +124,20 @@ func (o *Operator) emitDeclared(i int, b *batch.Batch, now int64) error {
 		}
 	}
 	return flush()
+}
+
+// onTime returns the highest watermark of rows. It reports false if a row is after bound, or if the watermark of an
+// earlier row may make it late.
+func onTime(times, marks []int64, bound int64) (int64, bool) {
+	latest := element.MinTime
+	marks = marks[:len(times)]
+	for i, t := range times {
+		if t > bound || t <= latest || uint64(t-latest) < millisecond {
+			return 0, false
+		}
+		latest = max(latest, marks[i])
+	}
+	return latest, latest > element.MinTime
 }
 
 // tick advances the watermarks of a processing-time source. Any record that arrives from now on is later.
