@@ -67,6 +67,13 @@ type Flusher interface {
 	Flush() error
 }
 
+// InputAligner is an operator with two inputs that stores the rows of one until the watermark of the other reaches them.
+// While both inputs have a backlog, the task delays the one that is ahead. It applies only to the head of a chain.
+type InputAligner interface {
+	// AlignsInputs reports whether the operator's configuration benefits from that.
+	AlignsInputs() bool
+}
+
 // Linker is an operator that shares a connection or a transaction with other operators of its task.
 type Linker interface {
 	// Link is called with the task's operators, in stream order, when all of them are open.

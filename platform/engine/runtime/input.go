@@ -31,7 +31,7 @@ func (t *Task) handle(m local.Message) (held bool, err error) {
 	if t.cyclic(m.Channel) {
 		return t.handleCyclic(m)
 	}
-	if t.braking() || t.chain.blocks(input) {
+	if t.braking() || t.chain.blocks(input) || t.delays(input) {
 		t.braked = true
 		return true, nil
 	}
@@ -94,6 +94,9 @@ func (t *Task) onWatermark(channel, input int, w element.Watermark) error {
 	out, changed := t.merger[input].Update(t.local[channel], w)
 	if !changed {
 		return nil
+	}
+	if t.inputPacer != nil {
+		t.inputPacer.advance(input, out, time.Now())
 	}
 	defer t.capacity.worked(t.capacity.begin(), 0)
 	for i := range t.chain.heads[input] {

@@ -120,6 +120,7 @@ func (t *Task) runInputs(ctx context.Context) error {
 	defer t.offWork()
 	start := t.atWork()
 	fired, began, last := start, start, start
+	t.inputPacer = t.newInputPacer()
 	for {
 		// Triggers come first. If they competed with an operator that is always awake, they would pile up.
 		for len(t.control) > 0 {
@@ -143,7 +144,7 @@ func (t *Task) runInputs(ctx context.Context) error {
 			}
 			t.rest()
 			t.offWork()
-			timer.Reset(t.chain.untilWatermark(t.untilTimer()))
+			timer.Reset(t.untilDelayedInput(t.chain.untilWatermark(t.untilTimer())))
 			select {
 			case m := <-t.spec.Inbox.C:
 				start = t.atWork()
@@ -159,6 +160,9 @@ func (t *Task) runInputs(ctx context.Context) error {
 				err = t.onLook(l)
 			case <-timer.C:
 				start, fired = t.atWork(), time.Time{} // due now, however recent the last firing was
+				if t.inputPacer != nil {
+					err = t.relieve()
+				}
 			case err = <-t.failure:
 			case <-ctx.Done():
 				return nil

@@ -63,7 +63,7 @@ type Task struct {
 	measured  int64  // when the size of its state was last published
 	restoring bool   // some state is still to be loaded
 	cycle     *cycle // nil without feedback edges
-	braked    bool   // held has elements because an operator is full or blocks an input
+	braked    bool   // held has elements because an operator is full or blocks an input, or the pacer delays one
 	drained   bool
 	ended     bool
 
@@ -81,6 +81,8 @@ type Task struct {
 	next *heirs          // see Renew
 	runs *jobgraph.Stage // that it has gone over to; nil: the one that it began with
 	over bool
+
+	inputPacer *inputPacer // nil unless the inputs are aligned
 }
 
 // NewTask makes a task; Run starts it.

@@ -35,6 +35,8 @@ type Operator struct {
 	changeSign   int64
 }
 
+var _ operator.InputAligner = (*Operator)(nil)
+
 // New returns the operator.
 func New() *Operator { return &Operator{} }
 
@@ -305,6 +307,9 @@ func (o *Operator) Watermark(input int, w element.Watermark) error {
 	}
 	return o.clock.Advance(o.ctx, input, w, o.closeWindow, o.flush)
 }
+
+// AlignsInputs implements operator.InputAligner. Windows that wait for the other input move to state at each barrier.
+func (o *Operator) AlignsInputs() bool { return o.buffered != nil }
 
 // Timers does nothing, because the state backend removes expired rows.
 func (o *Operator) Timers(int64) error { return nil }
