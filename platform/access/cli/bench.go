@@ -69,6 +69,8 @@ type nexmarkJSON struct {
 	PerSecond  float64 `json:"events_per_second"`
 	PerCPU     float64 `json:"events_per_cpu_second"`
 	Nanosecond float64 `json:"cpu_nanoseconds_per_event"`
+
+	Checkpoints uint64 `json:"checkpoints"`
 }
 
 // nexmark prints one line per query as soon as the query has finished.
@@ -84,7 +86,7 @@ func (a *app) nexmark(cmd *cobra.Command, o *NexmarkOptions, format outputFormat
 		own := max(r.CPU-r.Making, time.Microsecond).Seconds() // the CPU clock may be too coarse for a short run
 		rate := float64(r.Events) / own
 		if format == formatJSON {
-			all = append(all, nexmarkJSON{r.Query, r.Events, r.Elapsed.Seconds(), r.CPU.Seconds(), r.Making.Seconds(), float64(r.Events) / r.Elapsed.Seconds(), rate, 1e9 / rate})
+			all = append(all, nexmarkJSON{r.Query, r.Events, r.Elapsed.Seconds(), r.CPU.Seconds(), r.Making.Seconds(), float64(r.Events) / r.Elapsed.Seconds(), rate, 1e9 / rate, r.Checkpoints})
 			return
 		}
 		if _, err := fmt.Fprintf(w, line, r.Query, count(r.Events), seconds(r.Elapsed), seconds(r.CPU), seconds(r.Making), count(uint64(rate))); err != nil {

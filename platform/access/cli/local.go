@@ -213,6 +213,8 @@ type NexmarkResult struct {
 	Elapsed time.Duration
 	CPU     time.Duration // of the whole process
 	Making  time.Duration // what of it went into making the events
+
+	Checkpoints uint64
 }
 
 // DevStep is a step of `weir dev`.

@@ -47,6 +47,8 @@ type Result struct {
 	Elapsed time.Duration // until the last checkpoint
 	CPU     time.Duration // of the whole process
 	Making  time.Duration // the part of CPU that was used to generate events
+
+	Checkpoints uint64 // including the final one
 }
 
 // Rate returns events per CPU second, excluding the cost of generating the events.
@@ -119,34 +121,35 @@ func one(ctx context.Context, name string, o *Options) (r Result, err error) {
 	if _, err := client.ApplyPipeline(ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{File: file})); err != nil {
 		return r, err
 	}
-	if err := finished(ctx, client, name); err != nil {
+	checkpoints, err := finished(ctx, client, name)
+	if err != nil {
 		return r, err
 	}
-	return Result{name, o.Events, time.Since(began), processTime() - cpu, nexmark.GeneratorCPU() - making}, nil
+	return Result{name, o.Events, time.Since(began), processTime() - cpu, nexmark.GeneratorCPU() - making, checkpoints}, nil
 }
 
 // lookEvery is the polling interval. It is frequent enough for users, and each poll costs the server a millisecond.
 const lookEvery = 250 * time.Millisecond
 
-// finished waits until a pipeline has handled all of its input.
-func finished(ctx context.Context, client weirv1connect.PipelineServiceClient, name string) error {
+// finished waits until a pipeline has handled all of its input, and returns the number of its last checkpoint.
+func finished(ctx context.Context, client weirv1connect.PipelineServiceClient, name string) (uint64, error) {
 	look := time.NewTicker(lookEvery)
 	defer look.Stop()
 	for {
 		got, err := client.GetPipeline(ctx, connect.NewRequest(&weirv1.GetPipelineRequest{Name: name}))
 		if err != nil {
-			return err
+			return 0, err
 		}
 		switch p := got.Msg.GetStatus().GetPipeline(); p.GetState() {
 		case "finished":
-			return nil
+			return got.Msg.GetStatus().GetLastCheckpoint().GetId(), nil
 		case "failed":
-			return errors.New(p.GetError())
+			return 0, errors.New(p.GetError())
 		}
 		select {
 		case <-look.C:
 		case <-ctx.Done():
-			return ctx.Err()
+			return 0, ctx.Err()
 		}
 	}
 }

@@ -44,7 +44,7 @@ func TestAQueryIsMeasured(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(got) != 1 || got[0].Query != "q2" || got[0].Events != 50_000 || got[0].Making <= 0 || got[0].CPU <= got[0].Making || got[0].Elapsed <= 0 {
+	if len(got) != 1 || got[0].Query != "q2" || got[0].Events != 50_000 || got[0].Making <= 0 || got[0].CPU <= got[0].Making || got[0].Elapsed <= 0 || got[0].Checkpoints == 0 {
 		t.Errorf("%+v", got)
 	}
 }
