@@ -16,7 +16,7 @@ bench() {
 }
 
 field() {
-  echo "$report" | awk -F'[:,]' -v name="\"$1\"" 'index($1, name) { printf "%.0f", $2; found = 1 } END { exit !found }' ||
+  echo "$report" | awk -F'[:,]' -v name="\"$1\"" 'index($1, name) { printf "%.0f", int($2); found = 1 } END { exit !found }' ||
     { echo "the report of $query has no field $1" >&2 && exit 1; }
 }
 
@@ -40,12 +40,15 @@ check_peer() {
 }
 
 # Runs Weir, with more events each time, until a run spans enough checkpoints. It aims for 20% more than that.
+# A query with little output takes extra checkpoints, so at most one per second counts.
 bench_long_enough() {
   while :; do
     bench "$weir"
     taken=$(field checkpoints)
+    seconds=$(field seconds)
+    taken=$((seconds < taken ? seconds : taken))
     [ "$taken" -lt "$checkpoints" ] || return 0
-    factor=$((120 * checkpoints / taken))
+    factor=$((120 * checkpoints / (taken > 0 ? taken : 1)))
     events=$((events * (factor < 400 ? factor : 400) / 100))
   done
 }
