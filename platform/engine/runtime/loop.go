@@ -112,6 +112,7 @@ func (t *Task) runInputs(ctx context.Context) error {
 	defer t.offWork()
 	start := t.atWork()
 	fired, began, last := start, start, start
+	t.inputPacer = t.newInputPacer()
 	for {
 		// Triggers come first. If they competed with an operator that is always awake, they would pile up.
 		for len(t.control) > 0 {
@@ -135,7 +136,7 @@ func (t *Task) runInputs(ctx context.Context) error {
 			}
 			t.rest()
 			t.offWork()
-			alarm.set(t.chain.untilWatermark(t.untilTimer()))
+			alarm.set(t.untilDelayedInput(t.chain.untilWatermark(t.untilTimer())))
 			select {
 			case m := <-t.spec.Inbox.C:
 				start = t.atWork()
@@ -148,6 +149,9 @@ func (t *Task) runInputs(ctx context.Context) error {
 			}
 			if alarm.expired() {
 				fired = time.Time{} // due now, however recent the last firing was
+				if err == nil && t.inputPacer != nil {
+					err = t.relieve()
+				}
 			}
 			began, last = start, start
 			t.still.Store(0)
