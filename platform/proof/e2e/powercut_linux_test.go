@@ -273,18 +273,23 @@ func (r *powerCutRun) verify() int {
 	t, ctx := r.t, within(r.t, patience)
 	r.must(r.publish(ctx))
 	input, want := r.survivors(ctx)
-	for _, topic := range []string{"copies", "plain", "limited"} {
+	r.awaitCopies(ctx, input, "copies", "plain", "limited")
+	r.await(ctx, fmt.Sprint("the view to be ", want), func() bool { return slices.Equal(r.ask(t, "SELECT * FROM totals"), want) })
+	return len(input)
+}
+
+// awaitCopies waits until each topic contains exactly the input.
+func (r *powerCutRun) awaitCopies(ctx context.Context, input []powerCutEvent, topics ...string) {
+	for _, topic := range topics {
 		r.await(ctx, "topic "+topic, func() bool {
 			output, err := r.read(ctx, topic)
 			r.must(err)
 			if len(output) >= len(input) && !slices.Equal(output, input) {
-				t.Fatalf("topic %s has %d records that differ from the %d input records", topic, len(output), len(input))
+				r.t.Fatalf("topic %s has %d records that differ from the %d input records", topic, len(output), len(input))
 			}
 			return len(output) == len(input)
 		})
 	}
-	r.await(ctx, fmt.Sprint("the view to be ", want), func() bool { return slices.Equal(r.ask(t, "SELECT * FROM totals"), want) })
-	return len(input)
 }
 
 // await polls until done, and fails as soon as a pipeline has failed.
