@@ -43,6 +43,7 @@ func WritePart(ctx context.Context, store blob.Store, id PartID, snaps []Operato
 func writePart(ctx context.Context, store blob.Store, id PartID, snaps []OperatorSnapshot) (*Part, error) {
 	w := newObjectWriter(ctx, store, id)
 	p := &Part{ID: id}
+	p.Operators = slices.Grow(p.Operators, len(snaps))
 	for _, s := range snaps {
 		o, err := w.operator(id, s)
 		if err != nil {
@@ -103,8 +104,10 @@ func (w *objectWriter) operator(id PartID, s OperatorSnapshot) (PartOperator, er
 		}
 	}
 	written := map[*byte]Chunk{} // retained output shares its memory with the transaction
+	o.Items = slices.Grow(o.Items, len(s.Items))
 	for _, item := range s.Items {
 		ref := ItemRef{Kind: item.Kind, Key: item.Key}
+		ref.Chunks = slices.Grow(ref.Chunks, len(item.Data)+len(item.Stored))
 		for _, data := range item.Data {
 			c, err := w.sharedChunk(data, written)
 			if err != nil {
