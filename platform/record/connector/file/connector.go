@@ -177,8 +177,9 @@ var sourceSpec = connector.Spec{
 		formatoptions.SchemaField,
 		{Name: "field_types", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The names and types of all CSV fields, which are used to detect a header. " +
 			"In SQL, this option is set automatically if a query reads only some of the columns."},
-		{Name: "header", Type: connector.Text, Role: connector.RoleEncoding, Doc: "Whether the first line of a CSV file is a header. If this option is omitted, a first line that is a valid row is read " +
-			"as data. However, the line is treated as a header if it contains most of the column names. If the line contains only a few of the column names and all of its values are strings, you must set this option.", Choices: yesNo},
+		{Name: "header", Type: connector.Text, Role: connector.RoleEncoding, Doc: "Whether the first line of a CSV file is a header. If this option is omitted, the header is detected, " +
+			"and the default applies to a first line that is not a valid row. A valid row is read " +
+			"as data. However, the line is treated as a header if it contains most of the column names. If the line contains only a few of the column names and all of its values are strings, you must set this option.", Default: "yes", Choices: yesNo},
 		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The key columns of a changelog format, separated by semicolons. If set, the files are read in name order, " +
 			"and each change replaces or deletes the row with its key. In SQL, declare a PRIMARY KEY instead."},
 		{Name: "watch", Also: []string{"source.monitor-interval"}, Type: connector.Duration, Role: connector.RoleProgress, Doc: "The interval, such as 10s, at which the source checks a directory for new files. If omitted, the source reads the existing files and finishes."},
