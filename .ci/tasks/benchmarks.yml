@@ -154,6 +154,15 @@ tasks:
     cmds:
       - go run ./platform/proof/memory {{.CLI_ARGS}} state
 
+  bench:state:flink:
+    desc: Compare 10 GiB of state in 1 GiB of memory with Flink on RocksDB and ForSt (requires Linux, Java 17 and Maven)
+    deps: [build]
+    cmds:
+      - mvn -B -q -f platform/proof/memory/flink package
+      - >-
+        go run ./platform/proof/memory -only '^(group-by|join|window)$' -engines weir,rocksdb,forst,forst-async -uncached
+        -state 10240 -bytes 1000 -updates 1000000 {{.CLI_ARGS}} state
+
   bench:remote:
     desc: Build the remote function server that the benchmarks call
     dir: platform/proof/sdktest/go

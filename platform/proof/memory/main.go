@@ -29,6 +29,8 @@ type config struct {
 	cacheMiB               int64
 	latency                time.Duration
 	minio, kafka, database string
+	engines                string
+	uncached               bool
 }
 
 func main() {
@@ -47,6 +49,8 @@ func run() (err error) {
 	flag.Int64Var(&c.stateMiB, "state", 3072, "state, churn, backlog: size of the state or backlog in MiB")
 	flag.Int64Var(&c.keyBytes, "bytes", 200, "state, churn: bytes per key")
 	flag.Int64Var(&c.updates, "updates", 2_000_000, "state: skewed updates, which a quarter as many uniform updates follow; parallelism: records")
+	flag.StringVar(&c.engines, "engines", "weir", "state: a comma-separated list of weir and the Flink backends rocksdb, forst and forst-async")
+	flag.BoolVar(&c.uncached, "uncached", false, "state: evict the state from the page cache during all updates")
 	flag.Int64Var(&c.cacheMiB, "cache", 0, "state, churn: fixed size of a worker's disk cache in MiB; 0 lets it grow")
 	flag.DurationVar(&c.latency, "latency", 0, "state, churn: delay of each request to the object store")
 	flag.DurationVar(&c.caseCPU, "cpu", 10*time.Second, "expensive: CPU time after which a case that has kept within the limit is stopped")

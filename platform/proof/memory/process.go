@@ -63,19 +63,20 @@ func start(ctx context.Context, c config, limited bool, args ...string) (*proces
 		return nil, errKilled
 	}
 	if limited {
-		go p.watch()
+		go p.watch(true)
 	}
 	return p, nil
 }
 
-func (p *process) watch() {
+// watch records the peak memory. If enforce is true, it kills the process above the limit.
+func (p *process) watch(enforce bool) {
 	for p.alive() {
 		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.cmd.Process.Pid))
 		var size, pages int64
 		_, _ = fmt.Sscan(string(text), &size, &pages) // 0 once the process is gone
 		resident := pages * int64(os.Getpagesize()) >> 20
 		p.peakMiB.Store(max(p.peakMiB.Load(), resident))
-		if resident > p.limitMiB {
+		if enforce && resident > p.limitMiB {
 			p.kill()
 		}
 		time.Sleep(watchInterval)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -17,6 +18,8 @@ type workload struct{ keys, updates, bytes int64 }
 const (
 	uncachedRecords = 150_000
 	finalRecords    = 100_000
+
+	stateCheckpointInterval = "5s"
 )
 
 var phases = [...]string{"load", "90% on 1% of the keys", "uniform", "uniform, no page cache"}
@@ -31,7 +34,7 @@ func (w workload) records() int64 {
 	return w.phaseEnds()[len(phases)-1] + min(finalRecords, w.updates/10)
 }
 
-// key returns the key of a record. It matches the view that table defines.
+// key returns the key of a record. It matches the SQL of views.
 func (w workload) key(n int64) int64 {
 	hash := n * 2654435761 % 4294967291
 	switch {
@@ -44,8 +47,12 @@ func (w workload) key(n int64) int64 {
 }
 
 func (w workload) table() string {
-	return streaming + "SET 'execution.checkpointing.interval' = '5s';" + sequence("numbers", 0, w.records()-1, 0) +
-		fmt.Sprintf(`CREATE TEMPORARY VIEW keyed AS SELECT n, ts, CASE WHEN n < %[1]d THEN n
+	return streaming + "SET 'execution.checkpointing.interval' = '" + stateCheckpointInterval + "';" + sequence("numbers", 0, w.records()-1, 0) + w.views()
+}
+
+// views derives the view t from the table numbers.
+func (w workload) views() string {
+	return fmt.Sprintf(`CREATE TEMPORARY VIEW keyed AS SELECT n, ts, CASE WHEN n < %[1]d THEN n
   WHEN n < %[2]d AND MOD(n, 10) < 9 THEN MOD(MOD(n * 2654435761, 4294967291), %[3]d) * 100
   ELSE MOD(MOD(n * 2654435761, 4294967291), %[1]d) END AS k FROM numbers;
 CREATE TEMPORARY VIEW t AS SELECT n, ts, k, %[4]s AS padded FROM keyed;
@@ -72,6 +79,7 @@ const totals = "SELECT COUNT(*) AS a, SUM(c * c) AS b FROM (SELECT COUNT(*) AS c
 type stateCase struct {
 	name, query, want string
 	probe             string // the kind of operator whose first input after the kill is timed
+	flinkQuery        string // the rows that query counts and sums, or empty if the case has no peer
 }
 
 func runState(ctx context.Context, c config) error {
@@ -82,24 +90,36 @@ func runState(ctx context.Context, c config) error {
 		return fmt.Errorf("measure the disk: %w", err)
 	}
 	fmt.Printf("%d keys of %d bytes (%d MiB) in a worker limited to %d MiB; the disk delivers %.0f random reads/s\n", w.keys, w.bytes, c.stateMiB, c.limitMiB, reads)
+	const (
+		squares = "SELECT c * c FROM (SELECT COUNT(*) AS c FROM "
+		groups  = "t GROUP BY padded)"
+		windows = "TABLE(TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '90' DAY)) GROUP BY window_start, window_end, padded)"
+	)
+	join := fmt.Sprintf(" FROM (SELECT k, padded FROM t WHERE n < %[1]d) l JOIN (SELECT k, n FROM t WHERE n >= %[1]d) r ON l.k = r.k", w.keys)
 	for _, s := range []stateCase{
-		{"group-by", totals + "t GROUP BY padded)", counted, "view"},
-		{"join", fmt.Sprintf(`SELECT COUNT(*) AS a, SUM(r.k + CHAR_LENGTH(l.padded)) AS b
-FROM (SELECT k, padded FROM t WHERE n < %[1]d) l JOIN (SELECT k, n FROM t WHERE n >= %[1]d) r ON l.k = r.k`, w.keys), joined, "view"},
-		{"window", totals + "TABLE(TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '90' DAY)) GROUP BY window_start, window_end, padded)", counted, "window"},
+		{"group-by", totals + groups, counted, "view", squares + groups},
+		{"join", "SELECT COUNT(*) AS a, SUM(r.k + CHAR_LENGTH(l.padded)) AS b" + join, joined, "view", "SELECT r.k + CHAR_LENGTH(l.padded)" + join},
+		{"window", totals + windows, counted, "window", squares + windows},
 		// In the remaining cases, one key holds all the state.
 		{"hot-join", fmt.Sprintf(`SELECT COUNT(*) AS a, SUM(CHAR_LENGTH(l.padded)) AS b FROM (SELECT k / %[1]d AS one, padded FROM t WHERE n < %[1]d) l
-JOIN (SELECT k / %[1]d AS one FROM t WHERE n = %[2]d) r ON l.one = r.one`, w.keys, w.records()-1), fmt.Sprint(w.keys, "/", w.keys*w.bytes), "source"},
+JOIN (SELECT k / %[1]d AS one FROM t WHERE n = %[2]d) r ON l.one = r.one`, w.keys, w.records()-1), fmt.Sprint(w.keys, "/", w.keys*w.bytes), "source", ""},
 		{"hot-top-n", `SELECT COUNT(*) AS a, SUM(c + CHAR_LENGTH(padded)) AS b FROM (SELECT *, ROW_NUMBER() OVER (ORDER BY c DESC, k) AS place
-FROM (SELECT k, padded, COUNT(*) AS c FROM t GROUP BY k, padded)) WHERE place <= 1`, fmt.Sprint("1/", highest+w.bytes), "rank"},
+FROM (SELECT k, padded, COUNT(*) AS c FROM t GROUP BY k, padded)) WHERE place <= 1`, fmt.Sprint("1/", highest+w.bytes), "rank", ""},
 		{"hot-distinct", `SELECT COUNT(DISTINCT padded) AS a, COUNT(*) AS b
-FROM TABLE(TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '90' DAY)) GROUP BY window_start, window_end`, fmt.Sprint(w.keys, "/", w.records()), "source"},
+FROM TABLE(TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '90' DAY)) GROUP BY window_start, window_end`, fmt.Sprint(w.keys, "/", w.records()), "source", ""},
 	} {
 		if !c.only.MatchString(s.name) {
 			continue
 		}
-		if err := withCluster(ctx, c, func(k *cluster) error { return s.run(ctx, k, w) }); err != nil {
-			return fmt.Errorf("%s: %w", s.name, err)
+		for name := range strings.SplitSeq(c.engines, ",") {
+			if name == "weir" {
+				err = withCluster(ctx, c, func(k *cluster) error { return s.run(ctx, k, w) })
+			} else if s.flinkQuery != "" {
+				err = s.runOnFlink(ctx, c, name, w)
+			}
+			if err != nil {
+				return fmt.Errorf("%s on %s: %w", s.name, name, err)
+			}
 		}
 	}
 	if !c.only.MatchString("restart") {
@@ -151,25 +171,17 @@ func (s stateCase) run(ctx context.Context, k *cluster, w workload) error {
 	return nil
 }
 
-func (s stateCase) measurePhases(ctx context.Context, k *cluster, worker *process, w workload) (err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	var read int64
-	dir := filepath.Join(k.dir, "worker")
-	for i, phase := range phases {
-		if i == len(phases)-1 {
-			go keepUncached(ctx, dir)
-		}
-		started, from, cpu, reads := time.Now(), read, worker.cpuSeconds(), k.store.reads.Load()
-		if read, err = awaitRecords(ctx, k, worker, "source", w.phaseEnds()[i]); err != nil {
-			return err
-		}
-		records := float64(read - from)
-		fmt.Printf("%-12s %-22s %7.0f records/s, %5.1f µs of the worker's CPU time and %.2f reads of the store per record; peak %d MiB; %d MiB on its disk and %d MiB in the store\n",
-			s.name, phase, records/time.Since(started).Seconds(), (worker.cpuSeconds()-cpu)*1e6/records, float64(k.store.reads.Load()-reads)/records,
-			worker.peakMiB.Load(), sizeMiB(dir), sizeMiB(filepath.Join(k.dir, "minio")))
-	}
-	return nil
+func (s stateCase) measurePhases(ctx context.Context, k *cluster, worker *process, w workload) error {
+	var reads int64
+	return engine{
+		process: worker, name: s.name, stateDir: filepath.Join(k.dir, "worker"),
+		awaitRecords: func(count int64) (int64, error) { return awaitRecords(ctx, k, worker, "source", count) },
+		describeStore: func(records float64) string {
+			before := reads
+			reads = k.store.reads.Load()
+			return fmt.Sprintf("%d MiB in the store, %.2f reads of it per record", sizeMiB(filepath.Join(k.dir, "minio")), float64(reads-before)/records)
+		},
+	}.measurePhases(ctx, w)
 }
 
 // awaitRecords waits until an operator of a kind has received a number of records on the worker, and returns its count.
