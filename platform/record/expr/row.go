@@ -9,13 +9,19 @@ import (
 // view returns bytes as a string without copying. They must not change while it is in use.
 func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// runes returns the number of characters. It counts leading ASCII characters eight at a time.
-func runes(s string) int {
+// asciiPrefix returns the length of a prefix of ASCII characters. It checks eight at a time, so more can follow.
+func asciiPrefix(s string) (n int) {
 	const highBits = 0x8080808080808080
-	b, ascii := unsafe.Slice(unsafe.StringData(s), len(s)), 0
-	for ascii+8 <= len(b) && binary.LittleEndian.Uint64(b[ascii:])&highBits == 0 {
-		ascii += 8
+	b := unsafe.Slice(unsafe.StringData(s), len(s))
+	for n+8 <= len(b) && binary.LittleEndian.Uint64(b[n:])&highBits == 0 {
+		n += 8
 	}
+	return n
+}
+
+// runes returns the number of characters.
+func runes(s string) int {
+	ascii := asciiPrefix(s)
 	return ascii + utf8.RuneCountInString(s[ascii:])
 }
 

@@ -3,6 +3,7 @@ package expr
 import (
 	"regexp"
 	"strings"
+	"unicode/utf8"
 )
 
 // located returns the position of a substring at or after a position, both 1-based, or 0 if there is none. An empty
@@ -23,23 +24,33 @@ func located(s, part string, from int64) int64 {
 // occurring returns the position of the nth occurrence of a substring, or 0. It searches forward from a position, or
 // backward from one that counts from the end.
 func occurring(s, part string, from, nth int64) int64 {
-	n := int64(runes(s))
 	if from == 0 || nth < 1 {
 		return 0
 	}
 	if from > 0 {
-		at := located(s, part, from)
-		for ; nth > 1 && at > 0; nth-- {
-			at = located(s, part, at+1)
+		if part == "" {
+			return 1
 		}
-		return at
+		for rest := cut(s, from-1, int64(len(s))); ; {
+			at := strings.Index(rest, part)
+			if at < 0 {
+				return 0
+			}
+			if nth--; nth == 0 {
+				return int64(runes(s[:len(s)-len(rest)+at])) + 1
+			}
+			rest = rest[at+1:] // occurrences can overlap
+		}
 	}
-	for at := n + from + 1; at > 0; at-- {
-		if strings.HasPrefix(cut(s, at-1, n), part) {
+	at := int64(runes(s)) + from + 1
+	for offset := len(cut(s, 0, max(at, 1)-1)); at > 0; at-- {
+		if strings.HasPrefix(s[offset:], part) {
 			if nth--; nth == 0 {
 				return at
 			}
 		}
+		_, size := utf8.DecodeLastRuneInString(s[:offset])
+		offset -= size
 	}
 	return 0
 }

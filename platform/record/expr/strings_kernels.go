@@ -62,11 +62,16 @@ func trim(_ *Eval, u *unit, i int32, a []*Vector) {
 
 // cut returns the characters in the 0-based range [from, to).
 func cut(s string, from, to int64) string {
-	if to <= from {
+	if to <= from || from < 0 {
 		return ""
 	}
-	start, n := -1, int64(0)
-	for at := range s {
+	ascii := asciiPrefix(s[:min(int64(len(s)), to)])
+	start, n := -1, int64(ascii)
+	if from < n {
+		start = int(from)
+	}
+	for at := range s[ascii:] {
+		at += ascii
 		if n == from {
 			start = at
 		}

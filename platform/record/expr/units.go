@@ -1,7 +1,7 @@
 package expr
 
 import (
-	"strings"
+	"slices"
 	"unicode/utf16"
 )
 
@@ -9,7 +9,7 @@ import (
 
 // beyond counts the characters that require two UTF-16 code units.
 func beyond(s string) (n int64) {
-	for i := range len(s) {
+	for i := asciiPrefix(s); i < len(s); i++ {
 		if s[i] >= 0xf0 {
 			n++
 		}
@@ -33,6 +33,17 @@ func units(s string, n int64) string {
 	return s
 }
 
+// appendPadding appends n UTF-16 code units of a repeated string.
+func appendPadding(dst []byte, filling string, n int64) []byte {
+	each := int64(runes(filling)) + beyond(filling)
+	start, size := len(dst), int(n/each)*len(filling)
+	dst = slices.Grow(dst, size)[:start+size]
+	for done := copy(dst[start:], filling); done < size; {
+		done += copy(dst[start+done:], dst[start:start+done])
+	}
+	return append(dst, units(filling, n%each)...)
+}
+
 // pad pads or truncates a string to a length in characters.
 func pad(front bool) rowKernel {
 	return func(e *Eval, u *unit, i int32, a []*Vector) {
@@ -49,13 +60,11 @@ func pad(front bool) rowKernel {
 			u.out.Texts[i] = units(s, n)
 			return
 		}
-		missing := n - have
-		fill := units(strings.Repeat(filling, int(missing)/runes(filling)+1), missing)
 		start := len(e.bytes)
 		if front {
-			e.bytes = append(append(e.bytes, fill...), s...)
+			e.bytes = append(appendPadding(e.bytes, filling, n-have), s...)
 		} else {
-			e.bytes = append(append(e.bytes, s...), fill...)
+			e.bytes = appendPadding(append(e.bytes, s...), filling, n-have)
 		}
 		u.out.Texts[i] = e.keepText(start)
 	}
