@@ -54,7 +54,14 @@ func chooseLarge(live []SegmentRef, g Groups) (best int) {
 
 // bytesIn estimates the size of a segment within some of its key groups.
 func (s *SegmentRef) bytesIn(g Groups) int64 {
-	return s.Length * int64(g.Last-g.First+1) / int64(s.Groups.Last-s.Groups.First+1)
+	return s.Length * int64(g.Last-g.First+1) / s.storedGroups()
+}
+
+// storedGroups returns the number of key groups that share the segment's bytes and entries. After a rescale, it includes
+// those in which a merge has replaced the segment.
+func (s *SegmentRef) storedGroups() int64 {
+	const shift = 64 - GroupBits
+	return max(int64(s.Groups.Last-s.Groups.First), int64(s.LastHash>>shift)-int64(s.FirstHash>>shift)) + 1
 }
 
 func (m *Manifest) planMerge(operator string, g Groups, running []Merge, choose func([]SegmentRef, Groups) int) []Merge {

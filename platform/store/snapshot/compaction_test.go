@@ -25,3 +25,19 @@ func TestLiveStateIsRewrittenLess(t *testing.T) {
 		t.Errorf("live state is rewritten %.1f times in %d segments, and mostly obsolete state %.1f times in %d", lazy, lazySegments, eager, eagerSegments)
 	}
 }
+
+func TestAMergeAfterARescaleKeepsTheSizeOfOtherTasks(t *testing.T) {
+	const size, tasks = 1 << 30, 8
+	first, last := AllGroups().Hashes()
+	whole := SegmentRef{Extent: Extent{Object: "part", Length: size}, Groups: AllGroups(), FirstHash: first, LastHash: last}
+	m := &Manifest{Operators: []OperatorState{{Operator: "op", Segments: []SegmentRef{whole}}}}
+	const width = 1 << GroupBits / tasks
+	for _, task := range []uint16{3, 0, 6, 7, 1, 5, 2, 4} {
+		g := Groups{task * width, task*width + width - 1}
+		if own, all := m.StateBytes("op", g), m.StateBytes("op", AllGroups()); own != size/tasks || all != size {
+			t.Fatalf("task %d has %d of %d bytes, want %d of %d", task, own, all, size/tasks, size)
+		}
+		output := SegmentRef{Extent: Extent{Object: "merged", Offset: int64(task), Length: size / tasks}, Groups: g}
+		m.Operators[0].apply(Merged{Merge{Groups: g, Inputs: []SegmentRef{whole}}, []SegmentRef{output}})
+	}
+}

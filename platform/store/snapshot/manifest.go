@@ -312,7 +312,7 @@ func (m *Manifest) StateBytes(operator string, g Groups) int64 {
 	total := int64(0)
 	for _, s := range o.Segments {
 		if common, some := s.Groups.intersect(g); some {
-			total += s.Length * int64(common.Last-common.First+1) / int64(s.Groups.Last-s.Groups.First+1)
+			total += s.bytesIn(common)
 		}
 	}
 	return total

@@ -116,7 +116,7 @@ func (m *Manifest) LiveSegments() (n int) {
 func chooseRun(live []SegmentRef, g Groups) int {
 	return ChooseMerge(len(live), mergeAt, func(i int) float64 {
 		s := live[len(live)-1-i]
-		return float64(s.Entries) * float64(g.Last-g.First+1) / float64(s.Groups.Last-s.Groups.First+1)
+		return float64(s.Entries) * float64(g.Last-g.First+1) / float64(s.storedGroups())
 	})
 }
 
