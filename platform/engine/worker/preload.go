@@ -224,7 +224,7 @@ func (w *Worker) loadPart(ctx context.Context, a *ahead, n *Next, op *jobgraph.O
 		if m, err = n.Newest(ctx); err != nil {
 			return err
 		}
-		if whole, err = w.loadPiece(ctx, a, p, op, m, step); err != nil {
+		if whole, err = w.loadPiece(ctx, a, n, p, op, m, step); err != nil {
 			return err
 		}
 	}
@@ -232,7 +232,7 @@ func (w *Worker) loadPart(ctx context.Context, a *ahead, n *Next, op *jobgraph.O
 }
 
 // loadPiece loads the next piece of a part. If none is left, it updates all pieces to the same checkpoint and returns true.
-func (w *Worker) loadPiece(ctx context.Context, a *ahead, p *aheadPart, op *jobgraph.Operator, m *snapshot.Manifest, step uint16) (whole bool, err error) {
+func (w *Worker) loadPiece(ctx context.Context, a *ahead, n *Next, p *aheadPart, op *jobgraph.Operator, m *snapshot.Manifest, step uint16) (whole bool, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if a.over.Load() {
@@ -244,7 +244,8 @@ func (w *Worker) loadPiece(ctx context.Context, a *ahead, p *aheadPart, op *jobg
 		if err != nil {
 			return false, err
 		}
-		options := state.Options{Descriptors: descriptors, Memory: a.memory, RestoredBytes: m.StateBytes(p.operator, p.groups)}
+		options := state.Options{Descriptors: descriptors, Memory: a.memory}
+		restoredSize{w.options.Blobs, m, n.Graph, n.Here}.describe(ctx, p.statePart, &options)
 		if p.backend, err = w.options.NewState(op.Backend, options); err != nil {
 			return false, err
 		}

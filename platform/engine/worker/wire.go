@@ -305,7 +305,7 @@ func (r *region) newState(op *jobgraph.Operator, groups runtime.Groups) (state.B
 	}
 	options := state.Options{Descriptors: descriptors, Memory: r.job.memory}
 	if m := r.start.Manifest; m != nil {
-		options.RestoredBytes = m.StateBytes(op.ID, g)
+		restoredSize{r.job.options.Blobs, m, r.start.Graph, r.start.here}.describe(r.ctx, statePart{op.ID, g}, &options)
 	}
 	if r.start.Foreign {
 		options.Loading = state.LoadChanged

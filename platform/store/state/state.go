@@ -64,6 +64,8 @@ type Options struct {
 	Memory *memory.Account
 	// RestoredBytes is the size of the segments that will be loaded.
 	RestoredBytes int64
+	// WorkerBytes estimates the uncompressed state that all tasks of the operator restore on this worker. It can be 0.
+	WorkerBytes int64
 }
 
 // Loading says what Load makes of entries.

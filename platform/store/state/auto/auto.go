@@ -67,7 +67,9 @@ type core struct {
 }
 
 // restoresTooMuch reports whether the restored state would exceed the budget. It is larger in memory than in its files.
-func (c *core) restoresTooMuch() bool { return c.options.RestoredBytes > c.account.SpillableLimit()/2 }
+func (c *core) restoresTooMuch() bool {
+	return c.options.RestoredBytes > c.account.SpillableLimit()/2 || c.options.WorkerBytes > c.options.Memory.SpillableLimit()/2
+}
 
 // onGrow fails the task if the state outgrows its share of required memory between two checks of the budget.
 func (c *core) onGrow() {

@@ -180,6 +180,15 @@ func TestLargeStateIsRestoredOnDisk(t *testing.T) {
 	}
 }
 
+func TestTasksThatDoNotFitTogetherAreRestoredOnDisk(t *testing.T) {
+	for tasks, want := range map[int64]bool{1: false, 9: true} {
+		o := state.Options{Descriptors: values, Memory: job(100 * mib), RestoredBytes: 10 * mib, WorkerBytes: tasks * 10 * mib}
+		if onDisk := mustOpen(t, o, Options{Store: testStore(t)}).(*keyed).disk != nil; onDisk != want {
+			t.Errorf("%d tasks: on disk is %t, want %t", tasks, onDisk, want)
+		}
+	}
+}
+
 func TestDiskWritesCountAsProgress(t *testing.T) {
 	for name, restored := range map[string]int64{"moved to disk": 0, "restored on disk": 90 * mib} {
 		b := mustOpen(t, state.Options{Descriptors: values, Memory: job(12 * mib), RestoredBytes: restored}, Options{Store: testStore(t)})
