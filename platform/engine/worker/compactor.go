@@ -142,7 +142,7 @@ func (c *compactor) planAll() {
 }
 
 // plan starts the merges that are due in a manifest.
-func (c *compactor) plan(from *Compaction, m *snapshot.Manifest, tasks []*runtime.Task, liveBytes map[statePart]int64) {
+func (c *compactor) plan(from *Compaction, m *snapshot.Manifest, tasks []*runtime.Task, usages map[statePart]stateUsage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.next == from {
@@ -164,11 +164,11 @@ func (c *compactor) plan(from *Compaction, m *snapshot.Manifest, tasks []*runtim
 		for i := range stage.Operators {
 			if op := &stage.Operators[i]; runtime.Keyed(op) {
 				part := statePart{op.ID, groups}
-				size, onDisk := liveBytes[part]
+				usage, onDisk := usages[part]
 				if !onDisk {
-					size = t.Meters()[i].StateBytes.Load()/memoryPerLiveByte + t.Meters()[i].StateDisk.Load() // of window panes
+					usage.liveBytes = t.Meters()[i].StateBytes.Load()/memoryPerLiveByte + t.Meters()[i].StateDisk.Load() // of window panes
 				}
-				live, merges := m.LiveSegmentsOf(op.ID, groups), c.planMerges(m, part, running, size)
+				live, merges := m.LiveSegmentsOf(op.ID, groups), c.planMerges(m, part, running, usage)
 				c.live, due = max(c.live, live), append(due, merges...)
 				t.Meters()[i].LiveSegments.Store(int64(live))
 				t.Meters()[i].CompactionDebt.Store(inputBytes(merges, op.ID, groups) + inputBytes(running, op.ID, groups))

@@ -40,28 +40,35 @@ func (j *Job) registerFollowers(snapshots []runtime.TaskSnapshot, id snapshot.Pa
 	}
 }
 
-// notifyFollowers offers them a committed manifest, and returns the live sizes of their state.
-func (j *Job) notifyFollowers(m *snapshot.Manifest) map[statePart]int64 {
+// stateUsage determines how eagerly a task's state of an operator is compacted.
+type stateUsage struct {
+	liveBytes int64
+	thrashes  bool
+}
+
+// notifyFollowers offers them a committed manifest, and describes their state.
+func (j *Job) notifyFollowers(m *snapshot.Manifest) map[statePart]stateUsage {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	liveBytes := map[statePart]int64{}
+	usages := map[statePart]stateUsage{}
 	for _, r := range j.regions {
 		for part, f := range r.followers {
-			if liveBytes[part] = f.LiveBytes(); m.Meta.Attempt == j.attempt {
+			usages[part] = stateUsage{f.LiveBytes(), f.Thrashes()}
+			if m.Meta.Attempt == j.attempt {
 				f.Committed(m)
 			}
 		}
 	}
-	return liveBytes
+	return usages
 }
 
 // planMerges returns the merges that are due for a task's state of an operator. The lock is held.
-func (c *compactor) planMerges(m *snapshot.Manifest, part statePart, running []snapshot.Merge, liveBytes int64) []snapshot.Merge {
+func (c *compactor) planMerges(m *snapshot.Manifest, part statePart, running []snapshot.Merge, usage stateUsage) []snapshot.Merge {
 	if m.Meta.Attempt != c.attempt { // until the first checkpoint, assume the policy that merges less
-		liveBytes = m.StateBytes(part.operator, part.groups)
+		usage.liveBytes = m.StateBytes(part.operator, part.groups)
 	}
-	if c.job.paged.Load() {
-		return m.PlanPagedMerge(part.operator, part.groups, running, liveBytes)
+	if c.job.paged.Load() && !usage.thrashes {
+		return m.PlanPagedMerge(part.operator, part.groups, running, usage.liveBytes)
 	}
 	return m.PlanMerge(part.operator, part.groups, running)
 }

@@ -62,6 +62,12 @@ func (t *Tree) Follows() bool {
 	return t.current.Load().base != nil && !t.slowBase
 }
 
+// Thrashes reports whether the base has too many segments for a cache that a number of trees share.
+func (t *Tree) Thrashes(trees int) bool {
+	base := t.current.Load().base // only its indexes are read, so it does not have to be pinned
+	return base != nil && base.Thrashes(t.dir.Cache, trees)
+}
+
 // AwaitCommit waits until the base contains an epoch, or until stop is closed. It reports whether the epoch's last changes,
 // whose hashes are between first and last, can be read without being added. No later changes may have been added.
 func (t *Tree) AwaitCommit(stop <-chan struct{}, epoch, first, last uint64) bool {

@@ -34,4 +34,6 @@ type Follower interface {
 	Committed(m *Manifest)
 	// LiveBytes estimates the uncompressed size of the state at the barrier.
 	LiveBytes() int64
+	// Thrashes reports whether lookups would be much faster with fewer segments; see Reader.Thrashes.
+	Thrashes() bool
 }

@@ -79,6 +79,8 @@ type segmentIndex struct {
 	entries uint64
 	paged   bool // the blocks have directories
 	copied  int  // the number of blocks that have a copyOffset
+	// directoryMemory is the size of all directories in a Cache.
+	directoryMemory int
 
 	// The remaining fields belong to the Cache. Directories are looked up without its lock.
 	directories []atomic.Pointer[cacheItem]
@@ -147,6 +149,7 @@ func parseIndex(b []byte, end int64, version uint16) (*segmentIndex, error) {
 		}
 		if at, last = at+int64(r.length), r.last; entries > 0 {
 			x.blocks, x.lasts = append(x.blocks, r), append(x.lasts, r.last)
+			x.directoryMemory += itemBytes + int(r.directoryBytes)
 		}
 	}
 	if err := d.end(); err != nil {

@@ -71,6 +71,7 @@ type follower struct {
 }
 
 func (f follower) LiveBytes() int64                              { return f.liveBytes }
+func (f follower) Thrashes() bool                                { return f.b.tree.Thrashes(int(f.b.store.open.Load())) }
 func (f follower) Written(o snapshot.Origin, id snapshot.PartID) { f.b.tree.Written(o, id, f.epoch) }
 func (f follower) Committed(m *snapshot.Manifest)                { f.b.tree.Committed(m) }
 
