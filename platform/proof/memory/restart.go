@@ -33,7 +33,7 @@ type step func(context.Context) error
 
 func runRestarts(ctx context.Context, k *cluster, w workload) error {
 	r := &restarts{cluster: k, random: rand.New(rand.NewPCG(1, 0)), keys: w.keys, updates: map[int64]int64{}, squares: w.keys}
-	if err := runSteps(ctx, r.start, r.load, r.awaitTotals, r.awaitQuiet); err != nil {
+	if err := runSteps(ctx, r.start, r.load, r.awaitTotals, r.awaitQuiet, r.measurePageReads); err != nil {
 		return err
 	}
 	fmt.Printf("%-12s %d MiB in the store\n", "restart", sizeMiB(filepath.Join(k.dir, "minio")))
@@ -53,11 +53,14 @@ func runRestarts(ctx context.Context, k *cluster, w workload) error {
 			return fmt.Errorf("prepare %s: %w", c.name, err)
 		}
 		started, reads, bytes := time.Now(), k.store.reads.Load(), k.store.readBytes.Load()
+		minio := &process{cmd: k.store.cmd}
+		cpu := minio.cpuSeconds()
 		if err := runSteps(ctx, append(c.timed, r.update)...); err != nil {
 			return fmt.Errorf("%s: %w", c.name, err)
 		}
-		fmt.Printf("%-12s %-22s %d random keys committed after %4.1f s; %5d reads of the store with %4d MiB; peak %d MiB\n", "restart", c.name,
-			restartKeys, time.Since(started).Seconds(), k.store.reads.Load()-reads, (k.store.readBytes.Load()-bytes)>>20, r.worker.peakMiB.Load())
+		fmt.Printf("%-12s %-22s %d random keys committed after %4.1f s; %5d reads of the store with %4d MiB and %.1f CPU seconds; peak %d MiB\n", "restart", c.name,
+			restartKeys, time.Since(started).Seconds(), k.store.reads.Load()-reads, (k.store.readBytes.Load()-bytes)>>20,
+			minio.cpuSeconds()-cpu, r.worker.peakMiB.Load())
 	}
 	return nil
 }
