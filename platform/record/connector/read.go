@@ -10,7 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
+
+	"github.com/weirstream/weir/platform/base/duration"
 )
 
 // Read parses a configuration, which is a JSON object. It reports every error as a *FieldError.
@@ -232,7 +233,7 @@ func (v Values) set(name string, f *Field, raw json.RawMessage) (why string) {
 		if !isText {
 			return fmt.Sprintf("invalid duration %s: expected a value such as \"10s\" or \"5m\"", raw)
 		}
-		d, err := time.ParseDuration(text)
+		d, err := duration.Parse(text)
 		if err != nil || d < 0 {
 			return fmt.Sprintf("invalid duration %q: expected a value such as \"10s\" or \"5m\"", text)
 		}

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/duration"
 )
 
 // Options converts the string options of a WITH clause, such as '5', 'true', '10 s' and '8 mb', to
@@ -57,7 +59,7 @@ var units = map[string]time.Duration{
 }
 
 func parseDuration(text string) (time.Duration, bool) {
-	if d, err := time.ParseDuration(strings.TrimSpace(text)); err == nil {
+	if d, err := duration.Parse(strings.TrimSpace(text)); err == nil {
 		return d, d >= 0
 	}
 	n, unit, ok := split(text)

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"path"
 	"strings"
-	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/duration"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -14,7 +14,7 @@ func normalizeSource(s connector.Settings, _ *schema.Schema) {
 	if !s.Has("header") { // see SourceHeader
 		s["header"] = connector.Setting{Role: connector.RoleEncoding, Value: "detected"}
 	}
-	if interval, err := time.ParseDuration(s.Text("watch")); err != nil || interval == 0 {
+	if interval, err := duration.Parse(s.Text("watch")); err != nil || interval == 0 {
 		delete(s, "watch")
 		delete(s, "in_order")
 	}
