@@ -19,11 +19,27 @@ func (s *process) describeSource(ctx context.Context, namespace, kind string, op
 	if role := auth.From(ctx).Role; role != catalog.RoleDeploy && role != catalog.RoleAdmin {
 		return connector.Description{}, fmt.Errorf("schema inference requires the %s role", catalog.RoleDeploy)
 	}
+	if kind == connectors.Topic {
+		return s.describeTopic(ctx, namespace, options)
+	}
 	d, err := connectors.Describe(ctx, s.environment(), namespace, kind, options)
 	if err != nil {
 		return d, errors.New(s.hidden.Text(connector.Plain(err)))
 	}
 	return d, nil
+}
+
+func (s *process) describeTopic(ctx context.Context, namespace string, options json.RawMessage) (d connector.Description, err error) {
+	var source struct{ Topic string }
+	if err := json.Unmarshal(options, &source); err != nil {
+		return d, err
+	}
+	topic, ok := s.topics.Topic(namespace, source.Topic)
+	if !ok {
+		return d, fmt.Errorf("topic %q not found", source.Topic)
+	}
+	d.Sampled, _, err = s.topics.InferColumns(ctx, topic)
+	return d, err
 }
 
 func (s *process) checkDestination(ctx context.Context, namespace string, sink *jobgraph.Operator) error {

@@ -7,11 +7,31 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
 // WithViewTables appends a table for each materialized view that a script reads without declaring it. It calls tables only
 // for names that would otherwise be errors, so the text of a valid script does not change.
 func WithViewTables(text []byte, tables Tables) []byte {
+	return withUndeclaredTables(text, "materialized views", tables)
+}
+
+// WithTopicTables appends a table for each topic that a script reads without declaring it. It considers only the names in
+// own, the user's part of the text: a persistent view whose table was dropped must not read a topic of that name instead.
+func WithTopicTables(own, text []byte, isTopic func(name string) bool) []byte {
+	return withUndeclaredTables(text, "topics", func(name string) string {
+		if !isTopic(name) {
+			return ""
+		}
+		statements, _ := syntax.Parse(string(own)) // the whole text has been parsed
+		if !slices.ContainsFunc(statements, func(s syntax.Statement) bool { return slices.Contains(syntax.Scans(s), name) }) {
+			return ""
+		}
+		return sqlfile.TopicTable(name)
+	})
+}
+
+func withUndeclaredTables(text []byte, kind string, tables Tables) []byte {
 	statements, errs := syntax.Parse(string(text))
 	if len(errs) > 0 {
 		return text // the errors are reported when the script is compiled
@@ -48,5 +68,5 @@ func WithViewTables(text []byte, tables Tables) []byte {
 	if createsDatabase(statements) {
 		found = slices.Insert(found, 0, "USE "+syntax.DefaultDatabase)
 	}
-	return fmt.Appendf(bytes.Clone(text), "\n;\n-- The materialized views that this script reads:\n%s;\n", strings.Join(found, ";\n"))
+	return fmt.Appendf(bytes.Clone(text), "\n;\n-- The %s that this script reads:\n%s;\n", kind, strings.Join(found, ";\n"))
 }

@@ -39,7 +39,7 @@ func InferAfter(sql, previous string, describe Describer) (string, []pipelinespe
 	if len(errs) > 0 {
 		return sql, nil // they are reported when the script is compiled
 	}
-	in := &inference{describe: describe, described: map[string]description{}, partial: map[string]*syntax.Insert{}}
+	in := &inference{describe: describe, described: map[string]description{}, partial: map[string]*syntax.Insert{}, written: map[string]bool{}, stored: sampledTables(previous)}
 	out, err := in.complete(sql, previous, statements)
 	if err != nil {
 		r := &reader{text: sql}
@@ -53,7 +53,9 @@ type inference struct {
 	describe Describer
 	catalogs catalogs
 	count    int
-	partial  map[string]*syntax.Insert // by table, the INSERT statement with the shortest column list
+	partial  map[string]*syntax.Insert      // by table, the INSERT statement with the shortest column list
+	written  map[string]bool                // the tables of INSERT statements
+	stored   map[string]*syntax.CreateTable // see sampledTables
 
 	described map[string]description // by connector and options
 	failed    bool                   // describe has returned an error
@@ -84,8 +86,9 @@ func (in *inference) complete(sql, previous string, statements []syntax.Statemen
 				return "", err
 			}
 		}
-		if insert, ok := s.(*syntax.Insert); ok && len(insert.Columns) > 0 {
-			if other := in.partial[last(insert.Into)]; other == nil || len(insert.Columns) < len(other.Columns) {
+		if insert, ok := s.(*syntax.Insert); ok {
+			in.written[last(insert.Into)] = true
+			if other := in.partial[last(insert.Into)]; len(insert.Columns) > 0 && (other == nil || len(insert.Columns) < len(other.Columns)) {
 				in.partial[last(insert.Into)] = insert
 			}
 		}
@@ -165,13 +168,16 @@ func (in *inference) elements(t *syntax.CreateTable) (list, with string, _ *synt
 		t, name = c.define(t, ref, c.changes), strings.ReplaceAll(c.Qualified(ref), "`", "")
 	}
 	kind, options := describable(t)
-	if kind == "" {
+	if kind == "" || isJSON(t) && !in.canSample(t) {
 		return "", "", nil
 	}
 	if in.count++; in.count > MaxInferredTables {
 		return "", "", refuse(t, "split the script into several pipelines", "a script can infer the columns of at most %d tables", MaxInferredTables)
 	}
 	d, err := in.describeOnce(kind, options)
+	if list := in.sampledColumns(t, d.Sampled); list != "" { // the stored columns suffice if the topic is now empty
+		return list, "", nil
+	}
 	if err != nil {
 		return "", "", refuse(t, "", "cannot infer the columns of table %s: %s", name, connector.Plain(err))
 	}
@@ -259,7 +265,7 @@ func quoteIdentifier(name string) string { return "`" + strings.ReplaceAll(name,
 func describable(t *syntax.CreateTable) (kind string, options json.RawMessage) {
 	with := optionsOf(t)
 	c, err := connectors.Find(with["connector"])
-	if err != nil || c.Source == nil || c.Source.Describe == nil {
+	if err != nil || c.Source == nil || c.Source.Describe == nil && (c.Name != connectors.Topic || !isJSON(t)) {
 		return "", nil
 	}
 	known := map[string]string{}

@@ -66,8 +66,8 @@ func unknownStatement(s *syntax.Other) *syntax.Error {
 	return refuse(s, nearest.Suggest(word, statements), "unknown statement %s", word)
 }
 
-// UnknownHint implements query.Catalog. Only ad hoc queries can use topics without declaring
-// them, so a pipeline's hint says how to get the declaration.
+// UnknownHint implements query.Catalog. A pipeline must declare the topics that it writes,
+// so its hint says how to get the declaration.
 func (r *reader) UnknownHint(name string, names []string) string {
 	if _, adHoc := r.topics.(StateCatalog); adHoc {
 		return cmp.Or(nearest.Suggest(name, names), "define the table with CREATE TABLE")

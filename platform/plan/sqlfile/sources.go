@@ -125,6 +125,7 @@ func (r *reader) sources(l *lowering) *syntax.Error {
 		if !r.options.asks && t.isolatesColumns() && made.VersionKey == nil {
 			made.Projections = s.projections(t)
 		}
+		r.noteSampledColumns(t)
 		t.watermarks.apply(&made.EventTime, r.options.idle)
 		r.script.File.Sources = append(r.script.File.Sources, made)
 		l.unbounded = l.unbounded || !t.Bounded && !r.options.asks // an ad hoc query reads a topic to its current end

@@ -59,6 +59,8 @@ type Script struct {
 	Result []query.Column
 	// Endless lists the unbounded tables, other than topics.
 	Endless []pipelinespec.Text
+	// Sampled lists the declared source tables whose columns were inferred from records.
+	Sampled []string
 	// Explain is set if the script has an EXPLAIN statement.
 	Explain bool
 	// ResultPos is the position of the query whose columns are in Result.

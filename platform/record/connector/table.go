@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/format/jsonsample"
 )
 
 // Connector is an entry in the connector registry.
@@ -112,6 +113,8 @@ type Description struct {
 	// ExactAsText lists the columns with values that only a string can represent. It omits the columns of unique and foreign
 	// keys, because sinks compare their values, and equal values can have different texts.
 	ExactAsText []string
+	// Sampled replaces Columns for JSON records, which have no schema.
+	Sampled []jsonsample.Column
 }
 
 // SinkKind describes a connector's sink.

@@ -32,6 +32,7 @@ type Job struct {
 	Graph     *jobgraph.Graph      `json:"graph"`
 	Bounded   bool                 `json:"bounded,omitempty"`
 	Inferred  []string             `json:"inferred,omitempty"`   // the topics whose column types were guessed
+	Sampled   []string             `json:"sampled,omitempty"`    // the sources of declared tables whose column types were guessed
 	NonFinite bool                 `json:"non_finite,omitempty"` // see Service.KeepNonFinite
 	Progress  bool                 `json:"progress,omitempty"`
 	Limits    catalog.MemoryLimits `json:"limits,omitzero"` // of the namespace
@@ -74,7 +75,8 @@ func (s *Service) execute(ctx context.Context, job *Job, sources source.Deps, se
 	defer account.Close()
 	account.OnAbort(cancel)
 	out := newAnswers(ctx, account)
-	out.nonFinite, out.fail, out.sources, out.inferred = job.NonFinite, cancel, sourcesOf(job.Graph), job.Inferred
+	out.nonFinite, out.fail, out.sources = job.NonFinite, cancel, sourcesOf(job.Graph)
+	out.inferred, out.sampled = job.Inferred, job.Sampled
 	end := &ending{ended: make(chan struct{}), cancel: cancel}
 	scope := new(connector.QueryScope)
 	defer scope.Close()

@@ -154,7 +154,7 @@ func (s *Service) answer(ctx context.Context, r *weirv1.RunQueryRequest, out *be
 		}
 	}
 	job := s.newJob(prefix, tables.namespace, plan.Graph)
-	job.Bounded, job.Inferred = script.Once, tables.inferred
+	job.Bounded, job.Inferred, job.Sampled = script.Once, tables.inferred, script.Sampled
 	job.Progress = r.GetProgress() && script.Once && len(tables.views.held) == 0
 	if err := s.run(ctx, job, tables, out.put); err != nil {
 		return err
@@ -316,7 +316,5 @@ func (t *tables) Names() []string {
 
 // Renewed returns true, so that invalid rows become dead letters, which the query classifies.
 func (*tables) Renewed() bool { return true }
-
-var errNothing = errors.New("cannot infer a schema because the topic has no records yet; define the schema with CREATE TABLE")
 
 func joined(parts []string) string { return strings.Join(parts, ", ") }

@@ -39,6 +39,7 @@ type answers struct {
 	fail      context.CancelCauseFunc
 	sources   map[string]bool // by operator ID
 	inferred  []string        // see Job.Inferred
+	sampled   []string        // see Job.Sampled
 	nonFinite bool            // see Service.KeepNonFinite
 
 	mu      sync.Mutex // guards what follows
@@ -136,10 +137,10 @@ func (a *answer) Process(_ int, b *batch.Batch) error {
 // failureOf returns an error unless a dead letter is a malformed record, which a query skips.
 func (a *answers) failureOf(letters *batch.Batch, row int) error {
 	field := func(column int) []byte { return letters.Columns[column].BytesAt(row) }
-	switch topic := string(field(topicColumn)); {
-	case !a.sources[string(field(operatorColumn))]:
+	switch topic, source := string(field(topicColumn)), string(field(operatorColumn)); {
+	case !a.sources[source]:
 		return &EvaluationError{Reason: string(field(reasonColumn))}
-	case slices.Contains(a.inferred, topic) && isJSONObject(field(valueColumn)):
+	case (slices.Contains(a.inferred, topic) || slices.Contains(a.sampled, source)) && isJSONObject(field(valueColumn)):
 		return &EvaluationError{Reason: fmt.Sprintf("a record of topic %s does not fit the schema that was inferred from its first records: %s; define the schema with CREATE TABLE",
 			topic, field(reasonColumn))}
 	}

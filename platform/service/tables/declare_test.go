@@ -61,3 +61,19 @@ func TestAnInferredSchemaReadsAFieldWithMixedTypes(t *testing.T) {
 	u.weir("topic", "publish", "mixed", "--file", file)
 	u.wants("SELECT COUNT(amount) AS n, SUM(TRY_CAST(amount AS INT)) AS total FROM mixed", "3 42")
 }
+
+func TestAQueryFailsIfARecordDoesNotFitSampledColumns(t *testing.T) {
+	u, s := start(t, t.TempDir())
+	defer s.Close()
+	u.weir("topic", "create", "prices", "--partitions", "1")
+	file := filepath.Join(t.TempDir(), "prices.jsonl")
+	if err := os.WriteFile(file, []byte(strings.Repeat(`{"id":1,"amount":2}`+"\n", 200)+`{"id":1,"amount":2.5}`+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	u.weir("topic", "publish", "prices", "--file", file)
+	for _, name := range []string{"t", "`All Prices`"} {
+		table := "CREATE TEMPORARY TABLE " + name + " WITH ('connector' = 'topic', 'topic' = 'prices', 'format' = 'json');"
+		u.wants(table+"SELECT SUM(id) FROM "+name, "201")
+		u.wants(table+"SELECT SUM(amount) FROM "+name, "does not fit the schema that was inferred")
+	}
+}

@@ -210,7 +210,11 @@ func openSource(ctx context.Context, env connector.Env, v connector.Values, rows
 	cfg.Project = func(columns *schema.Schema) (format.Decoder, error) {
 		return formats.NewDecoder(name, columns, options)
 	}
-	var s connector.Source
+	return openTopics(cfg)
+}
+
+// openTopics returns the source of one topic, or of those that match a pattern.
+func openTopics(cfg SourceConfig) (s connector.Source, err error) {
 	if cfg.Pattern != nil {
 		s, err = newPatternSource(cfg)
 	} else {

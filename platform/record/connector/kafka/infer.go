@@ -12,10 +12,16 @@ import (
 	formats "github.com/weirstream/weir/platform/record/format/all"
 )
 
-// inferColumns returns the columns of the latest schemas of the topic's values and keys. Formats without a schema registry
-// have no columns. The description's key is the record key, which identifies a row only in an upsert stream or a changelog.
+// inferColumns returns the columns of the latest schemas of the topic's values and keys. JSON is sampled, and other
+// formats without a schema registry have no columns.
+//
+// The description's key is the record key, which identifies a row only in an upsert stream or a changelog.
 func inferColumns(ctx context.Context, env connector.Env, v connector.Values) (d connector.Description, err error) {
 	name := v.Text("format")
+	if name == "json" {
+		d.Sampled, err = sampleColumns(ctx, env, v)
+		return d, err
+	}
 	if !formats.IsFramed(name) {
 		return d, nil
 	}

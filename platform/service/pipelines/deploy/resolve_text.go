@@ -46,6 +46,10 @@ func (s *Service) complete(ctx context.Context, namespace, savepoint string, tex
 		if in.withTables, err = s.withViewTables(ctx, known.namespace, defined); err != nil {
 			return in, err
 		}
+		in.withTables = frontend.WithTopicTables(in.typed, in.withTables, func(name string) bool {
+			_, ok := known.state.Topic(known.namespace, name)
+			return ok
+		})
 		if problems := frontend.QualifierProblems(in.withTables, known.state, known.namespace); problems != nil {
 			return in, &pipelines.ProblemsError{Pipeline: frontend.ScriptName(text), Problems: frontend.AttributeProblems(in.typed, in.withTables, problems)}
 		}
