@@ -24,6 +24,10 @@ const (
 	// largeCompactionBytes is the input size at which merges are not batched further, and wait for one of the worker's
 	// compaction slots. Smaller ones start immediately, because they keep the number of segments low.
 	largeCompactionBytes = 64 << 20
+	// After a restore, a large compaction leaves the store's bandwidth to the tasks for about as long as it will take at
+	// compactionBytesPerSecond, up to maxRestoreDelay.
+	compactionBytesPerSecond = 32 << 20
+	maxRestoreDelay          = 10 * time.Second
 	// Checkpoints with up to tinyEntries changes are compacted in batches of tinySegments. Their segments are in the manifest.
 	tinyEntries  = 4
 	tinySegments = 6
@@ -53,6 +57,7 @@ type compactor struct {
 
 	mu       sync.Mutex // guards the fields below
 	attempt  uint64
+	restored time.Time   // when the attempt started from a checkpoint, or zero
 	acked    uint64      // the last checkpoint that has taken results
 	next     *Compaction // not planned yet
 	planning bool
@@ -107,6 +112,9 @@ func (c *compactor) reset(s *Start) {
 	}
 	c.attempt, c.acked, c.next, c.rounds = s.Attempt, s.lastUsedID(), nil, nil
 	c.live, c.changes, c.stale, c.urgent = 0, nil, true, true
+	if s.Manifest != nil {
+		c.restored = time.Now()
+	}
 	c.throttle()
 }
 
@@ -182,7 +190,7 @@ func (c *compactor) plan(from *Compaction, m *snapshot.Manifest, tasks []*runtim
 	first, bytes := 0, int64(0)
 	for i := range due {
 		if bytes += due[i].InputBytes(); bytes >= largeCompactionBytes || i == len(due)-1 {
-			c.start(due[first:i+1], bytes >= largeCompactionBytes)
+			c.start(due[first:i+1], bytes)
 			first, bytes = i+1, 0
 		}
 	}
@@ -218,13 +226,29 @@ func inputBytes(merges []snapshot.Merge, operatorID string, g snapshot.Groups) (
 	return total
 }
 
+// restoreDelay returns how long a round with an input size waits before it starts. The lock is held.
+func (c *compactor) restoreDelay(bytes int64) time.Duration {
+	if bytes < largeCompactionBytes || c.segments() >= slowAtSegments {
+		return 0
+	}
+	return max(time.Until(c.restored.Add(min(time.Duration(bytes/compactionBytesPerSecond)*time.Second, maxRestoreDelay))), 0)
+}
+
 // start runs a round in the background. The lock is held.
-func (c *compactor) start(merges []snapshot.Merge, large bool) {
+func (c *compactor) start(merges []snapshot.Merge, bytes int64) {
+	large, delay := bytes >= largeCompactionBytes, c.restoreDelay(bytes)
 	ctx, cancel := context.WithCancel(c.job.ctx)
 	r := &round{id: c.job.partID(c.acked+1, c.attempt), merges: merges, cancel: cancel}
 	r.id.Worker, r.id.Logged = snapshot.MergeWorker, c.job.logging.Load()
 	c.rounds = append(c.rounds, r)
 	c.work.Go(func() {
+		if delay > 0 {
+			select {
+			case <-time.After(delay):
+			case <-ctx.Done():
+				return
+			}
+		}
 		retry := backoff.Policy{Initial: firstRetry, Max: time.Minute}.Start()
 		for {
 			part, err := c.merge(ctx, r, large)
