@@ -54,9 +54,9 @@ func (in *inference) sampledColumns(t *syntax.CreateTable, sample []jsonsample.C
 	for _, c := range t.Columns {
 		defined[c.Name.Text] = true
 	}
-	add := func(name, definition string) {
+	add := func(name, typ string) {
 		if !defined[name] {
-			defined[name], definitions = true, append(definitions, quoteIdentifier(name)+" "+definition)
+			defined[name], definitions = true, append(definitions, quoteIdentifier(name)+" "+typ+" COMMENT '"+sampledComment+"'")
 		}
 	}
 	if stored := in.stored[last(t.Name)]; stored != nil && isJSON(t) && optionsOf(stored)["topic"] == optionsOf(t)["topic"] {
@@ -68,7 +68,7 @@ func (in *inference) sampledColumns(t *syntax.CreateTable, sample []jsonsample.C
 	}
 	for _, c := range sample {
 		if c.Name != "" { // SQL has no empty identifier
-			add(c.Name, c.Type.String()+" COMMENT '"+sampledComment+"'")
+			add(c.Name, c.Type.String())
 		}
 	}
 	return strings.Join(definitions, ", ")
