@@ -56,7 +56,7 @@ var layers = []string{
 	"platform/program", "platform/cmd",
 
 	"platform/base/kerberos/kdctest", "platform/store/blob/hdfs/hdfstest", // they start their servers with connectortest
-	"platform/proof/metamorphic", "platform/proof/boundaries", "platform/proof/mirrortargets", "platform/proof/optionedits", "platform/proof/powercut", "platform/proof/sim", "platform/proof/sdktest", "platform/proof/e2e", "platform/proof/bench", "platform/proof/chaos", "platform/proof/compat",
+	"platform/proof/metamorphic", "platform/proof/boundaries", "platform/proof/mirrortargets", "platform/proof/optionedits", "platform/proof/powercut", "platform/proof/sim", "platform/proof/sdktest", "platform/proof/e2e", "platform/proof/bench", "platform/proof/memory", "platform/proof/chaos", "platform/proof/compat",
 }
 
 // pure folders import nothing but the standard library and the named ones of ours.
