@@ -46,8 +46,7 @@ func TestAFirstProject(t *testing.T) {
 		`column city: unknown type "string"`, "use utf8")
 	const views = `CREATE MATERIALIZED VIEW daily AS SELECT city, COUNT(*) AS n FROM sold GROUP BY city;
 CREATE MATERIALIZED VIEW daily_ids AS SELECT id, COUNT(*) AS n FROM sold GROUP BY id`
-	_, declaration, _ := strings.Cut(u.apply("air.sql", views), "add this statement to the script:\n")
-	wants(u.apply("air.sql", declaration+views), "applied pipeline air")
+	wants(u.apply("air.sql", views), "applied pipeline air", "inferred schema of sold: (id BIGINT, city STRING)")
 	eventually("3 in, 6 view changes, lag 0", "pipeline", "status", "air")
 	eventually(`"n":1`, "state", "get", "air", "daily", "Oslo")
 	wants(u.weir("state", "dump", "air", "daily_i", "--live"), "operator daily_ids_")
