@@ -242,12 +242,8 @@ func (c *compactor) start(merges []snapshot.Merge, bytes int64) {
 	r.id.Worker, r.id.Logged = snapshot.MergeWorker, c.job.logging.Load()
 	c.rounds = append(c.rounds, r)
 	c.work.Go(func() {
-		if delay > 0 {
-			select {
-			case <-time.After(delay):
-			case <-ctx.Done():
-				return
-			}
+		if delay > 0 && !backoff.Sleep(ctx, delay) {
+			return
 		}
 		retry := backoff.Policy{Initial: firstRetry, Max: time.Minute}.Start()
 		for {

@@ -213,7 +213,7 @@ func openSource(ctx context.Context, env connector.Env, v connector.Values, rows
 	return openTopics(cfg)
 }
 
-// openTopics returns the source of one topic, or of those that match a pattern.
+// openTopics returns the source of a topic or a topic pattern.
 func openTopics(cfg SourceConfig) (s connector.Source, err error) {
 	if cfg.Pattern != nil {
 		s, err = newPatternSource(cfg)
