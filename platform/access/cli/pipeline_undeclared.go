@@ -18,7 +18,7 @@ import (
 const maxSuggestedTables = 8
 
 // refusedPipeline is refusedFile for a pipeline. It also prints the declarations of the topics that
-// a SQL script uses without declaring them, which only an ad hoc query can do.
+// a SQL script uses without declaring them. Only reading with inferred columns requires no declaration.
 func (a *app) refusedPipeline(ctx context.Context, c *clients, path string, text []byte, err error) error {
 	refused := a.refusedFile(path, text, err)
 	undeclared := frontend.UndeclaredTables(text)
@@ -34,7 +34,7 @@ func (a *app) refusedPipeline(ctx context.Context, c *clients, path string, text
 		if err != nil || len(rows) == 0 {
 			continue // an empty topic has no columns to infer
 		}
-		fmt.Fprintf(a.env.Stderr, "%s to use the %s %s in a pipeline, add this statement to the script:\n", a.errs().bold("hint: "), table[1], table[0])
+		fmt.Fprintf(a.env.Stderr, "%s to write to the %s %s or to set its column types, add this statement to the script:\n", a.errs().bold("hint: "), table[1], table[0])
 		for line := range strings.SplitSeq(rows[0][0], "\n") {
 			fmt.Fprintln(a.env.Stderr, oneLine(line))
 		}

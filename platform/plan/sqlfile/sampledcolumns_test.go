@@ -61,7 +61,11 @@ func FuzzSampledFieldNamesStayIdentifiers(f *testing.F) {
 		name = string([]rune(name)) // JSON replaces invalid UTF-8 in the same way
 		record, _ := json.Marshal(map[string]int{name: 1})
 		sql, _ := sqlfile.Infer(sqlfile.TopicTable("t")+"; SELECT * FROM t", sampleOf(string(record)))
-		if script, problems := sqlfile.Parse("test", sql, nil); len(problems) == 0 && (len(script.Result) != 1 || script.Result[0].Name != name) {
+		script, problems := sqlfile.Parse("test", sql, nil)
+		if name == "a" && len(problems) > 0 { // other names can be rejected
+			t.Fatal(problems)
+		}
+		if len(problems) == 0 && (len(script.Result) != 1 || script.Result[0].Name != name) {
 			t.Errorf("the field %q gives the columns %v", name, script.Result)
 		}
 	})

@@ -52,6 +52,10 @@ CREATE MATERIALIZED VIEW daily_ids AS SELECT id, COUNT(*) AS n FROM sold GROUP B
 	wants(u.weir("state", "dump", "air", "daily_i", "--live"), "operator daily_ids_")
 	wants(u.weir("state", "get", "air", "dai", "Oslo"), `no operator "dai"`)
 
+	const insert = "INSERT INTO sold VALUES (4, 'Rome')"
+	_, declaration, _ := strings.Cut(u.apply("more.sql", insert), "add this statement to the script:\n")
+	wants(u.apply("more.sql", declaration+insert, "--stopped"), "applied pipeline more")
+
 	u.sql(orders + "; CREATE VIEW dear AS SELECT id FROM orders")
 	u.wants("CREATE TEMPORARY VIEW mine AS SELECT * FROM dear; SHOW FULL TABLES",
 		"daily materialized view\n", "dear view\n", "mine temporary view\n", "orders table\n", "sold topic\n")
