@@ -40,7 +40,6 @@ test("the documented steps work", { skip, timeout: 600_000 }, async () => {
   }
   const next = () => steps.shift() ?? ""
 
-  assert.match(next(), /^CGO_ENABLED=0 go install /) // bin/weir stands in for its result
   sh("npm install --global DIR/sdk/typescript") // provides the runtime, so that the test does not build it
   assert.match(steps[0] ?? "", /^weir init /)
   sh(next())
