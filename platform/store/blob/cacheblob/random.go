@@ -17,6 +17,9 @@ const maxRandomFetches = 4
 // twice as much as no cache.
 const admitEvery = 64
 
+// admitInBurstEvery is like admitEvery while a missBurst has priority. It lets a scan start its read-ahead.
+const admitInBurstEvery = 16
+
 // maxReadAhead limits the chunks that one miss fetches. It fetches as many as are cached immediately before it, so the
 // requests of a scan double in size, while scattered reads fetch single chunks.
 const maxReadAhead = 16
@@ -72,6 +75,7 @@ func (r *randomReader) fillFromChunk(b []byte, offset int64, wait bool) error {
 
 func (r *randomReader) fetch(ctx context.Context, b []byte, offset int64) error {
 	s := r.store
+	s.burst.add()
 	size, _ := s.shelf.numbers()
 	room, clustered := (s.MaxBytes()-size)/chunkBytes, blob.IsClustered(ctx) && !s.refusing.Load()
 	switch {
@@ -80,11 +84,14 @@ func (r *randomReader) fetch(ctx context.Context, b []byte, offset int64) error 
 	case clustered && s.clusteredMisses.Add(1)%admitClusteredEvery == 0:
 		return r.fetchCluster(ctx, b, offset, 1)
 	case room >= 2 || s.fullMisses.Add(1)%admitEvery == 0:
+		ahead := s.shelf.precedingRun(place{r.object, uint32(offset / chunkBytes)}, min(room-1, maxReadAhead))
+		if scattered := ahead == 0; scattered && s.burst.priority() > 0 && s.burstMisses.Add(1)%admitInBurstEvery != 0 {
+			break
+		}
 		select {
 		case s.fetches <- struct{}{}:
 			defer func() { <-s.fetches }()
-			at := place{r.object, uint32(offset / chunkBytes)}
-			return r.fetchChunks(ctx, b, offset, offset/chunkBytes, s.shelf.precedingRun(at, min(room-1, maxReadAhead)))
+			return r.fetchChunks(ctx, b, offset, offset/chunkBytes, ahead)
 		default:
 		}
 	}

@@ -49,11 +49,13 @@ type Store struct {
 	shelf   *shelf
 	log     *slog.Logger
 	fetches chan struct{} // see maxRandomFetches
+	burst   missBurst
 	// clusterLocks are held during I/O. Unlike with sync.Mutex, waiting for one can be canceled.
 	clusterLocks [maxClusterFetches]chan struct{}
 
 	hits, misses, damaged atomic.Uint64
 	fullMisses            atomic.Uint64 // see admitEvery
+	burstMisses           atomic.Uint64 // see admitInBurstEvery
 	clusteredMisses       atomic.Uint64 // see admitClusteredEvery
 	refusing              atomic.Bool   // the folder takes nothing, and that was said
 }

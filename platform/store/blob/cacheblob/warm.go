@@ -7,7 +7,10 @@ import (
 	"math"
 )
 
-// Warm fetches what is not here of a range, so that it need not be fetched later.
+// maxWarmChunks limits a request of Warm, which can yield only between requests.
+const maxWarmChunks = 64
+
+// Warm fetches the missing chunks of a range. It pauses during a burst of random reads.
 func (s *Store) Warm(ctx context.Context, name string, offset, length int64) error {
 	o := objectOf(name)
 	end := (offset + length + chunkBytes - 1) / chunkBytes
@@ -18,7 +21,10 @@ func (s *Store) Warm(ctx context.Context, name string, offset, length int64) err
 		if s.shelf.after(o, next, next+1) == next {
 			continue // it is here
 		}
-		until := s.shelf.after(o, next+1, uint32(end))
+		if err := s.burst.yield(ctx); err != nil {
+			return err
+		}
+		until := s.shelf.after(o, next+1, uint32(min(end, int64(next)+maxWarmChunks)))
 		r, err := s.Get(ctx, name, int64(next)*chunkBytes, int64(until-next)*chunkBytes)
 		if err != nil {
 			return err
