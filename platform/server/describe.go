@@ -34,12 +34,7 @@ func (s *process) describeTopic(ctx context.Context, namespace string, options j
 	if err := json.Unmarshal(options, &source); err != nil {
 		return d, err
 	}
-	topic, ok := s.topics.Topic(namespace, source.Topic)
-	if !ok {
-		return d, fmt.Errorf("topic %q not found", source.Topic)
-	}
-	d.Sampled, _, err = s.topics.InferColumns(ctx, topic)
-	return d, err
+	return s.topics.DescribeTable(ctx, namespace, source.Topic)
 }
 
 func (s *process) checkDestination(ctx context.Context, namespace string, sink *jobgraph.Operator) error {

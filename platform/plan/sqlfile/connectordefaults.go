@@ -24,7 +24,7 @@ func (t *table) requestDefaults(spec connector.Spec, options map[string]any) {
 	if options["empty_text"] != nil && t.with["empty_text"] == "" {
 		request(formatoptions.ExactStrings)
 	}
-	if t.definition != nil && slices.ContainsFunc(t.definition.Columns, func(c syntax.ColumnDefinition) bool { return c.Comment == inferredFloatComment }) {
+	if t.definition != nil && slices.ContainsFunc(t.definition.Columns, func(c syntax.ColumnDefinition) bool { return c.Comment == inferredFloatComment || isSampled(c) }) {
 		request(formatoptions.ExactNumbers)
 	}
 }

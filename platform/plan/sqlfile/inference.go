@@ -175,6 +175,10 @@ func (in *inference) elements(t *syntax.CreateTable) (list, with string, _ *synt
 		return "", "", refuse(t, "split the script into several pipelines", "a script can infer the columns of at most %d tables", MaxInferredTables)
 	}
 	d, err := in.describeOnce(kind, options)
+	if d.Upserts != "" && len(t.Key) == 0 {
+		return "", "", refuse(t, "declare the table with PRIMARY KEY (…) NOT ENFORCED; to read every record as a row, declare its columns without a key",
+			"cannot infer the primary key of table %s: %s", name, d.Upserts)
+	}
 	if list := in.sampledColumns(t, d.Sampled); list != "" { // the stored columns suffice if the topic is now empty
 		return list, "", nil
 	}

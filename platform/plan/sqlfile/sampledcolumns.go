@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/format/jsonsample"
+	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
 // sampledComment marks a column that was inferred from records instead of a schema.
@@ -67,6 +68,9 @@ func (in *inference) sampledColumns(t *syntax.CreateTable, sample []jsonsample.C
 		}
 	}
 	for _, c := range sample {
+		if c.Type.Kind == sqltype.TimestampLTZ { // later records can be more precise than the sample
+			c.Type.Precision = 6
+		}
 		if c.Name != "" { // SQL has no empty identifier
 			add(c.Name, c.Type.String())
 		}

@@ -67,6 +67,7 @@ func sourceFixtures() []*fixture {
 			edits: append(decodingEdits(),
 				edit{option: "topic", to: "$CASE" + other},
 				edit{option: "start", to: "2"},
+				edit{option: "exact_numbers", to: "true"},
 				edit{option: "start", to: "earliest"},
 				edit{option: "bounded", to: "false", from: with{"bounded": "true"}},
 				edit{option: "on_data_lost", to: "skip"},

@@ -115,6 +115,8 @@ type Description struct {
 	ExactAsText []string
 	// Sampled replaces Columns for JSON records, which have no schema.
 	Sampled []jsonsample.Column
+	// Upserts names the evidence that sampled records replace each other by key, if there is any.
+	Upserts string
 }
 
 // SinkKind describes a connector's sink.

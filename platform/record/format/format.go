@@ -202,7 +202,7 @@ type Options struct {
 	Schema string
 	// Message names one of the messages that the schema has.
 	Message string
-	// ExactNumbers makes the Avro and Parquet decoders reject an integer that a floating-point column would round.
+	// ExactNumbers makes the JSON, Avro and Parquet decoders reject an integer that a floating-point column would round.
 	ExactNumbers bool `json:",omitempty"`
 	// StrictPresence makes a Protobuf encoder reject a row if its message cannot express which values are NULL.
 	StrictPresence bool `json:",omitempty"`

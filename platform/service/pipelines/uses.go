@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/legacy"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -26,6 +29,7 @@ type Uses struct {
 	DeadLetters          string     // the topic of its dead letters; empty: there is none
 	outside              []string   // what it reads that is no topic
 	Sources              []Source
+	upserts              []string // the topics in Writes that receive upserts
 	// KnownFaults is the result of legacy.KnownFaults. Only UsesOf sets it.
 	KnownFaults string
 }
@@ -59,6 +63,9 @@ func (s *Service) Users(ctx context.Context, namespace, topic string) (topics.Us
 		}
 		if writes {
 			out.Writers = append(out.Writers, name)
+		}
+		if slices.Contains(u.upserts, key) {
+			out.UpsertWriters = append(out.UpsertWriters, name)
 		}
 		if (reads || writes) && Runs(p) {
 			out.Running = append(out.Running, name)
@@ -119,6 +126,9 @@ func GraphUses(g *jobgraph.Graph) Uses {
 				u.Reads = append(u.Reads, at.Topic)
 			} else {
 				u.Writes = append(u.Writes, at.Topic)
+				if c, err := physical.Load[sink.Config](o); err == nil && c.Mode == connector.Upsert {
+					u.upserts = append(u.upserts, at.Topic)
+				}
 				if planner.IsDeadLetters(o.ID) {
 					u.DeadLetters = at.Topic
 				}

@@ -15,16 +15,16 @@ func (t *tables) Columns(name string) ([]query.Field, bool, error) {
 	if !ok {
 		return nil, false, t.views.unread // it may be a view
 	}
-	columns, typed, err := t.topics.InferColumns(t.ctx, topic)
+	inferred, err := t.topics.InferColumns(t.ctx, topic)
 	if err != nil {
 		return nil, true, err
 	}
-	if !typed {
+	if !inferred.Typed {
 		t.inferred = append(t.inferred, name)
 	}
 	var fields []query.Field
 	var definitions []string
-	for _, c := range columns {
+	for _, c := range inferred.Columns {
 		if !c.Nested { // released programs rely on the columns of SELECT *
 			fields = append(fields, query.Field{Name: c.Name, Type: c.Type})
 			definitions = append(definitions, c.Name+" "+c.Type.Plain())

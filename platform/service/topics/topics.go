@@ -37,6 +37,7 @@ const (
 type Users struct {
 	Readers, Writers []string
 	Running          []string // those of them that run or are to run
+	UpsertWriters    []string
 }
 
 // Options is what a service needs.

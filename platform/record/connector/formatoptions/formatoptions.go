@@ -33,9 +33,9 @@ var NonFiniteField = connector.Field{Name: NonFinite, Type: connector.Flag, Role
 	},
 	Doc: "In JSON, writes NaN and the infinities as strings instead of null."}
 
-// ExactNumbersField is the option of the sources that infer columns from Avro or Parquet.
+// ExactNumbersField is the option of the sources that infer columns from their records.
 var ExactNumbersField = connector.Field{Name: ExactNumbers, Type: connector.Flag, Role: connector.RoleEncoding, Kinds: Floats, Strict: true,
-	Doc: "In Avro and Parquet, an integer that a FLOAT or DOUBLE column would round becomes a dead letter. Enabled automatically for inferred columns."}
+	Doc: "In JSON, Avro and Parquet, an integer that a FLOAT or DOUBLE column would round becomes a dead letter. Enabled automatically for inferred columns."}
 
 // TextFormats are the formats without a schema.
 var TextFormats = []connector.Choice{{Name: "json", Doc: "a JSON object"}, {Name: "csv", Doc: "comma-separated values"}, {Name: "raw", Doc: "unmodified bytes"}}

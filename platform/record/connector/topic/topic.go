@@ -86,7 +86,14 @@ var sourceSpec = connector.Spec{
 		{Name: "bounded", Type: connector.Flag, Role: connector.RoleEnd, Doc: "Stops after reading the records that existed at startup."},
 		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Doc: "What to do if unread records have been deleted.", Default: string(connector.FailOnLoss),
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "the job fails"}, {Name: string(connector.SkipLoss), Doc: "reading continues, and the pipeline status shows a warning"}}},
-	}, slices.Concat([]connector.Field{formatoptions.UpsertKey, formatoptions.KeyFormat, formatoptions.EmptyAsRow}, formatoptions.ReadFields, []connector.Field{formatoptions.ReadMetadata})...),
+	}, slices.Concat([]connector.Field{formatoptions.UpsertKey, formatoptions.KeyFormat, formatoptions.EmptyAsRow, exactNumbersField()}, formatoptions.ReadFields, []connector.Field{formatoptions.ReadMetadata})...),
+}
+
+// exactNumbersField is not part of strict mode, which would change the encoding of the sources that already run in it.
+func exactNumbersField() connector.Field {
+	f := formatoptions.ExactNumbersField
+	f.Strict, f.Doc = false, f.Doc+" Strict mode does not enable it."
+	return f
 }
 
 var sinkSpec = connector.Spec{

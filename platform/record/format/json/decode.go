@@ -21,6 +21,7 @@ type Decoder struct {
 	null    []byte         // the string that is null where no text belongs, in its quotes; nil: none
 	anyText bool           // texts may be any value
 	lenient bool           // a value that does not fit is null
+	exact   bool           // see format.Options.ExactNumbers
 	dates   scalar.Dates
 	numbers scalar.Numbers // for numbers in strings
 
@@ -45,7 +46,7 @@ func NewDecoder(s *schema.Schema, o format.Options) (*Decoder, error) {
 	if err := o.CheckNotation(); err != nil {
 		return nil, err
 	}
-	d := &Decoder{root: newObject(s.Fields, ""), anyText: o.AnyText, lenient: o.Lenient, warn: o.Warn}
+	d := &Decoder{root: newObject(s.Fields, ""), anyText: o.AnyText, lenient: o.Lenient, exact: o.ExactNumbers, warn: o.Warn}
 	d.dates.Order, d.numbers.Separator = o.Dates, o.Decimal
 	if o.NullGiven {
 		d.null = AppendString(nil, []byte(o.Null))

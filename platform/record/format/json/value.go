@@ -258,6 +258,9 @@ func (d *Decoder) numberText(n *node, at int, t []byte) error {
 		if err != nil {
 			return d.refuse(n, at, fmt.Sprintf("%s is out of range for %s", clip(t), format.TypeName(n.typ)))
 		}
+		if d.exact && roundsInteger(t, f, size) {
+			return d.refuse(n, at, fmt.Sprintf("%s would be rounded in a column of type %s; declare the column as DECIMAL or STRING", clip(t), format.TypeName(n.typ)))
+		}
 		sqlvalue.AppendFloat(n.col, f)
 		return nil
 	case schema.Decimal:
