@@ -76,7 +76,7 @@ func (j *Job) minInterval(part *snapshot.Part) time.Duration {
 
 // partID names objects that this worker writes.
 func (j *Job) partID(id, attempt uint64) snapshot.PartID {
-	p := snapshot.PartID{Pipeline: j.uid, Checkpoint: id, Attempt: attempt, Worker: j.options.ID, Paged: j.paged.Load(), Local: j.options.BucketInterval == 0}
+	p := snapshot.PartID{Pipeline: j.uid, Checkpoint: id, Attempt: attempt, Worker: j.options.ID, Paged: j.paged.Load(), Local: j.options.BucketInterval == 0, SpillDir: j.options.SpillDir}
 	if j.storage.Load() {
 		if p.VolumeBits = j.options.VolumeBits; p.VolumeBits == 0 {
 			p.VolumeBits = snapshot.DefaultVolumeBits

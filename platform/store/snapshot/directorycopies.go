@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"errors"
+	"os"
 	"slices"
 )
 
@@ -14,14 +15,19 @@ import (
 // after any directory, and are not required to be intact.
 const (
 	minCopiedBlocks = 4
-	// The writer keeps the copies in memory, in up to maxCopyBlocks blocks. That covers 3 GB of entries of 200 bytes.
 	copyBlockBytes = 256 << 10
-	maxCopyBlocks  = 128
+	// maxBufferedCopyBlocks is the number of blocks of copies that the writer keeps in memory before it spills them.
+	maxBufferedCopyBlocks = 32
 )
 
-// directoryCopies collects the directories of a segment that is being written.
+// directoryCopies collects the directories of a segment that is being written. If its file fails, the copies end there.
 type directoryCopies struct {
-	enabled bool
+	enabled     bool
+	maxBuffered int
+	spillDir    string
+
+	file    *os.File
+	spilled []int // the sizes of the blocks in the file, which precede those in memory
 	blocks  [][]byte
 }
 
@@ -32,10 +38,46 @@ func (c *directoryCopies) add(directory []byte) {
 		c.blocks = append(c.blocks, slices.Clone(directory))
 	case len(c.blocks[n-1])+len(directory) <= copyBlockBytes:
 		c.blocks[n-1] = append(c.blocks[n-1], directory...)
-	case n < maxCopyBlocks:
+	case n < c.maxBuffered || c.spillOldest() == nil:
 		c.blocks = append(c.blocks, append(make([]byte, 0, copyBlockBytes), directory...))
 	default:
 		c.enabled = false
+	}
+}
+
+func (c *directoryCopies) spillOldest() (err error) {
+	if c.file == nil {
+		if c.file, err = os.CreateTemp(c.spillDir, "weir-spill-*"); err != nil {
+			return err
+		}
+		if err := os.Remove(c.file.Name()); err != nil { // so that a crash leaves nothing
+			return err
+		}
+	}
+	n, err := c.file.Write(c.blocks[0])
+	if err == nil {
+		c.spilled, c.blocks = append(c.spilled, n), slices.Delete(c.blocks, 0, 1)
+	}
+	return err
+}
+
+// all yields the blocks in order. Each is valid until the next one.
+func (c *directoryCopies) all(yield func([]byte) bool) {
+	var buffer []byte
+	var offset int64
+	for _, size := range c.spilled {
+		buffer = slices.Grow(buffer[:0], size)[:size]
+		if _, err := c.file.ReadAt(buffer, offset); err != nil || !yield(buffer) {
+			return
+		}
+		offset += int64(size)
+	}
+	slices.Values(c.blocks)(yield)
+}
+
+func (c *directoryCopies) close() {
+	if c.file != nil {
+		_ = c.file.Close() // its content is no longer required
 	}
 }
 
@@ -45,7 +87,7 @@ func (s *segmentWriter) writeCopies() error {
 		return nil
 	}
 	s.first = s.info.lastHash
-	for _, block := range s.copies.blocks {
+	for block := range s.copies.all {
 		if err := s.writeBlock(nil, block); err != nil {
 			return err
 		}

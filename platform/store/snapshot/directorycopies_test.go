@@ -3,6 +3,8 @@ package snapshot
 import (
 	"bytes"
 	"math/rand/v2"
+	"os"
+	"slices"
 	"testing"
 
 	"github.com/weirstream/weir/platform/base/testseed"
@@ -15,6 +17,8 @@ func TestCopiesOfDirectoriesCanBeIncompleteOrDamaged(t *testing.T) {
 		var out bytes.Buffer
 		w, err := newSegmentWriter(&out, segmentVersion)
 		succeed(t, err)
+		w.copies.maxBuffered, w.copies.spillDir = 1, t.TempDir()
+		t.Cleanup(w.copies.close)
 		for i := range entries {
 			w.copies.enabled = i < copied
 			succeed(t, w.add(&entries[i]))
@@ -39,6 +43,40 @@ func TestCopiesOfDirectoriesCanBeIncompleteOrDamaged(t *testing.T) {
 				t.Fatalf("with %d copies, key %x has %x, want %x: %v", x.copied, want.Key, got.Value, want.Value, err)
 			}
 		}
+	}
+}
+
+func TestSpilledCopiesAreAPrefixOfTheDirectories(t *testing.T) {
+	r := rand.New(rand.NewPCG(testseed.Next(t), 0))
+	for _, fault := range []string{"none", "create", "write", "read"} {
+		dir := t.TempDir()
+		c := directoryCopies{enabled: true, maxBuffered: 1 + r.IntN(3), spillDir: dir}
+		if fault == "create" {
+			c.spillDir += "/missing"
+		}
+		var got, want []byte
+		ends := []int{0}
+		for i := range 200 {
+			directory := bytes.Repeat([]byte{byte(i)}, 10_000+r.IntN(10_000))
+			want = append(want, directory...)
+			ends = append(ends, len(want))
+			if c.add(directory); fault == "write" && i == 100 {
+				c.close()
+			}
+		}
+		if fault == "read" {
+			succeed(t, c.file.Truncate(r.Int64N(1<<20)))
+		}
+		for block := range c.all {
+			got = append(got, block...)
+		}
+		if !bytes.HasPrefix(want, got) || !slices.Contains(ends, len(got)) || (len(got) == len(want)) != (fault == "none") {
+			t.Errorf("fault %s: the %d bytes of copies are not the expected part of %d bytes", fault, len(got), len(want))
+		}
+		if files, err := os.ReadDir(dir); err != nil || len(files) > 0 || len(c.blocks) > c.maxBuffered {
+			t.Errorf("fault %s: %d blocks are in memory, and the directory contains %v: %v", fault, len(c.blocks), files, err)
+		}
+		c.close()
 	}
 }
 

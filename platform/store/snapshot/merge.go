@@ -177,6 +177,7 @@ func (w *objectWriter) merge(ctx context.Context, id PartID, m Merge) ([]Segment
 	if err != nil {
 		return nil, err
 	}
+	defer sw.copies.close()
 	err = mergeSegments(ctx, w.store, m.Operator, m.Inputs, m.Groups, func(e *state.Entry) error {
 		if e.Tombstone && m.Bottom || m.floors.gone(e) {
 			return nil

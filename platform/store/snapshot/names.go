@@ -24,6 +24,8 @@ type PartID struct {
 	Paged bool
 	// Local means that the store is a directory, where writing a byte costs less than compressing it. It is not encoded either.
 	Local bool
+	// SpillDir is the directory for temporary files, or empty for the system's. It is not encoded either.
+	SpillDir string
 }
 
 // MergeWorker takes the place of the worker in the names of compacted objects.

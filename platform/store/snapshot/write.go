@@ -90,6 +90,7 @@ func (w *objectWriter) operator(id PartID, s OperatorSnapshot) (PartOperator, er
 		if err != nil {
 			return o, err
 		}
+		defer sw.copies.close()
 		sw.cheapWrites = id.Local && id.Paged
 		for e := range s.Keyed.Entries() {
 			if err := sw.add(&e); err != nil {
@@ -174,13 +175,13 @@ func (w *objectWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// segment starts a segment.
+// segment starts a segment. The caller must close its copies.
 func (w *objectWriter) segment(id PartID) (*segmentWriter, error) {
 	if !id.Paged {
 		return newSegmentWriter(w, plainVersion)
 	}
 	s, err := newSegmentWriter(w, segmentVersion)
-	s.copies.enabled = !id.Local
+	s.copies = directoryCopies{enabled: !id.Local, maxBuffered: maxBufferedCopyBlocks, spillDir: id.SpillDir}
 	return s, err
 }
 
