@@ -4,10 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -73,16 +70,6 @@ func sourceOf(ctx context.Context, root string) (s source, err error) {
 		s.version += "+" + strings.Join(more, ".")
 	}
 	return s, nil
-}
-
-// writeChanges writes the release's changelog, which is the upgrade notes of the manual.
-func writeChanges(w io.Writer, root string) error {
-	notes, err := os.ReadFile(filepath.Join(root, "docs", "operate", "upgrade-notes.md"))
-	if err != nil {
-		return err
-	}
-	_, err = w.Write(notes)
-	return err
 }
 
 func git(ctx context.Context, root string, args ...string) (string, error) {

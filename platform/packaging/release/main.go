@@ -117,7 +117,7 @@ func release(ctx context.Context, o options) error {
 	}
 	p := parts{root: o.root, changes: filepath.Join(o.out, made[0]), notices: filepath.Join(o.out, made[1]), interpreters: interpreters}
 	if err := errors.Join(
-		create(p.changes, func(w io.Writer) error { return writeChanges(w, o.root) }),
+		create(p.changes, func(w io.Writer) error { return writeChanges(w, o.root, s.commit) }),
 		create(p.notices, func(w io.Writer) error { return inside.writeNotices(ctx, w, o.root) }),
 		create(filepath.Join(o.out, made[2]), func(w io.Writer) error { return inside.writeBOM(w, o.root, s) }),
 	); err != nil {
