@@ -61,11 +61,19 @@ func TestCLIReferenceIsCurrent(t *testing.T) {
 var nexmarkRow = regexp.MustCompile(`(?m)^\| (q\d+) \| ([A-Z][^|]*) \| [^|]+ \| [^|]+ \| ([\d.]+) \|`)
 
 func TestBenchmarkChartIsCurrent(t *testing.T) {
-	const left, top, rowHeight, pixelsPerRatio = 290, 40, 20, 9
+	const left, top, rowHeight, longestBar = 290, 40, 20, 400
 	rows := nexmarkRow.FindAllStringSubmatch(read(t, "docs/internals/benchmarks.md"), -1)
 	if len(rows) < 20 {
 		t.Fatalf("only %d Nexmark queries were found on the benchmarks page", len(rows))
 	}
+	ratios := make([]float64, len(rows))
+	for i, row := range rows {
+		var err error
+		if ratios[i], err = strconv.ParseFloat(row[3], 64); err != nil {
+			t.Fatal(err)
+		}
+	}
+	pixelsPerRatio := max(1, int(longestBar/slices.Max(ratios)))
 	height := top + len(rows)*rowHeight + 10
 	var svg strings.Builder
 	fmt.Fprintf(&svg, `<svg xmlns="http://www.w3.org/2000/svg" width="740" height="%d" font-family="sans-serif" font-size="12">
@@ -73,11 +81,7 @@ func TestBenchmarkChartIsCurrent(t *testing.T) {
 <text x="10" y="22" font-size="14" font-weight="bold">Nexmark: events per CPU second relative to Flink (dashed line: Flink)</text>
 `, height)
 	for i, row := range rows {
-		ratio, err := strconv.ParseFloat(row[3], 64)
-		if err != nil {
-			t.Fatal(err)
-		}
-		y, width := top+i*rowHeight, int(ratio*pixelsPerRatio)
+		y, width := top+i*rowHeight, int(ratios[i]*float64(pixelsPerRatio))
 		fmt.Fprintf(&svg, `<text x="%d" y="%d" text-anchor="end">%s: %s</text>`, left-8, y+12, row[1], row[2])
 		fmt.Fprintf(&svg, `<rect x="%d" y="%d" width="%d" height="15" fill="#2b6cb0"/>`, left, y, width)
 		fmt.Fprintf(&svg, `<text x="%d" y="%d">%s×</text>`+"\n", left+width+5, y+12, row[3])

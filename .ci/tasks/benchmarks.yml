@@ -8,6 +8,13 @@ tasks:
     cmds:
       - go run ./platform/proof/bench {{.CLI_ARGS}}
 
+  bench:headline:
+    desc: Measure the headline figures, and write them to the README and the benchmarks page (requires Linux, Java 17 and Maven)
+    deps: [build, 'bench:endtoend:peers']
+    cmds:
+      - go run ./platform/proof/bench/headline {{.CLI_ARGS}}
+      - go test -count 1 -run TestBenchmarkChartIsCurrent . -args -rewrite
+
   bench:latency:
     desc: 'Measure the latency of exactly-once output, next to a 1 s checkpoint interval: task bench:latency -- -duration 30s'
     deps: ['guests:bench']
@@ -83,11 +90,15 @@ tasks:
 
   bench:endtoend:
     desc: 'Compare the CPU time of JSON in, SQL and JSON out with DuckDB and Flink: task bench:endtoend -- bin/weir OTHER-BUILD'
-    deps: [build]
+    deps: [build, 'bench:endtoend:peers']
+    cmds:
+      - bin/endtoend/venv/bin/python platform/proof/bench/endtoend/compare.py {{.CLI_ARGS}}
+
+  bench:endtoend:peers:
+    internal: true
     cmds:
       - python3 -m venv bin/endtoend/venv
       - bin/endtoend/venv/bin/pip install --quiet --disable-pip-version-check duckdb==1.5.5 confluent-kafka==2.16.2
-      - bin/endtoend/venv/bin/python platform/proof/bench/endtoend/compare.py {{.CLI_ARGS}}
 
   bench:kafka:
     desc: Benchmark a Kafka-to-Kafka pipeline on Weir and Flink alternately (requires Java 17 and Maven)
