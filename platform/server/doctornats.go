@@ -44,7 +44,7 @@ func (s *process) checkNATSPermissions() rpc.Check {
 			found = append(found, rpc.Finding{Severity: rpc.Warning,
 				Text: fmt.Sprintf("the NATS user has no permission to subscribe to the subjects of %d topics, such as %s, so sleeping pipelines wake with a delay "+
 					"when plain NATS clients publish to those topics", len(missing), missing[0].Pattern),
-				Hint: "allow Weir's user to subscribe to *.*, or to the subject of each topic"})
+				Hint: "allow Weir's user to subscribe to the subject of each topic; *.* covers the topics without dots"})
 		}
 		if len(found) == 0 && err == nil {
 			found = []rpc.Finding{{Severity: rpc.OK, Text: "the NATS user has all required permissions"}}

@@ -107,6 +107,8 @@ const (
 	LevelViewApplications
 	// LevelNATSStreams is for tiered topics, the options for existing streams and buckets, remote functions over gRPC, and Kerberos.
 	LevelNATSStreams
+	// LevelDottedTopics is for topic names with dots, and for the option exact_numbers of topic sources.
+	LevelDottedTopics
 
 	afterHighest
 )
@@ -169,6 +171,7 @@ var brings = [afterHighest]string{
 	LevelResync:           "resyncs, mirrors, and backfills of failed CDC pipelines",
 	LevelViewApplications: "views on views, indexes, materialized tables, persistent definitions and scoped tokens",
 	LevelNATSStreams:      "tiered topics, options for existing NATS streams and buckets, remote functions over gRPC, and Kerberos",
+	LevelDottedTopics:     "topic names with dots, and exact_numbers for topics",
 }
 
 // LevelFeatures describes the features that a level enables.
@@ -182,8 +185,15 @@ func LevelFeatures(level int) string {
 // Needs returns the lowest level at which a command may be written to the Raft log. Fields with the tag `level` raise it
 // if they are set.
 func Needs(c Command) int {
-	return max(LevelReleased, commandLevels()[reflect.TypeOf(c)], levelOf(reflect.ValueOf(c)))
+	level := max(LevelReleased, commandLevels()[reflect.TypeOf(c)], levelOf(reflect.ValueOf(c)))
+	if v, ok := c.(valueLeveler); ok {
+		return max(level, v.valueLevel())
+	}
+	return level
 }
+
+// valueLeveler is a command with an existing field that accepts more values at a higher level.
+type valueLeveler interface{ valueLevel() int }
 
 var commandLevels = sync.OnceValue(func() map[reflect.Type]int {
 	levels := make(map[reflect.Type]int, len(commands))

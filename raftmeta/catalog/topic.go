@@ -89,7 +89,7 @@ const MaxIncarnation = 1 << 48
 
 func (c *CreateTopic) apply(tx *txn) error {
 	what := "create topic " + c.Name
-	if err := checkName("topic", c.Name); err != nil {
+	if err := checkTopicName(c.Name, tx.Settings.Level); err != nil {
 		return err
 	}
 	if err := tx.requireNamespace(what, c.Namespace); err != nil {

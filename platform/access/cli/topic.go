@@ -77,7 +77,7 @@ command fails and prints the mapping to add.`,
 				a.confirm("topic %s already exists", args[0])
 				return nil
 			}
-			if invalid := jetstream.CheckName("topic", args[0]); invalid != nil && connect.CodeOf(err) == connect.CodeInvalidArgument {
+			if invalid := jetstream.CheckName(args[0]); invalid != nil && connect.CodeOf(err) == connect.CodeInvalidArgument {
 				return fail(ExitRefused, invalid, "%s", topicNameHint(args[0]))
 			}
 			if err != nil {
@@ -113,7 +113,7 @@ command fails and prints the mapping to add.`,
 }
 
 func topicNameHint(invalid string) string {
-	if name := strings.NewReplacer(".", "_", " ", "_", "/", "_").Replace(invalid); jetstream.CheckName("topic", name) == nil {
+	if name := strings.NewReplacer(".", "_", " ", "_", "/", "_").Replace(invalid); jetstream.CheckName(name) == nil {
 		return "use a name such as " + name
 	}
 	return "choose another name"

@@ -2,6 +2,7 @@ package sqlfile
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -18,7 +19,7 @@ func (r *reader) noteLines(statement syntax.Node) {
 	}
 	for i := range f.Sources {
 		s := &f.Sources[i]
-		if t := r.tables[s.Name.Value]; s.Line == 0 && t != nil && t.definition != nil {
+		if t := cmp.Or(r.tables[s.Name.Value], r.tables[strings.ReplaceAll(s.Name.Value, "~", ".")]); s.Line == 0 && t != nil && t.definition != nil {
 			s.Line = r.pos(t.definition.At()).Line
 		}
 		s.Line = cmp.Or(s.Line, line)

@@ -13,6 +13,9 @@ func NamespacesOf(s *metacatalog.State, current string) syntax.Namespaces {
 	return syntax.Namespaces{Current: current, Exists: func(name string) bool {
 		_, exists := s.Namespace(name)
 		return exists
+	}, IsTopic: func(name string) bool {
+		_, exists := s.Topic(current, name)
+		return exists
 	}}
 }
 

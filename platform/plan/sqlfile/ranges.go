@@ -18,10 +18,10 @@ func (r *reader) restrictSources() {
 		if scan, ok := plan.Op.(*query.Scan); ok {
 			t, _ := scan.Table.Source.(*table)
 			own := slices.DeleteFunc(slices.Clone(scan.Ranges), func(v valuerange.Range) bool { return t == nil || t.metadata[v.Column].of != "" })
-			if others, shared := ranges[scan.Table.Name]; shared {
+			if others, shared := ranges[sourceName(scan.Table.Name)]; shared {
 				own = coveringRanges(own, others)
 			}
-			ranges[scan.Table.Name] = own
+			ranges[sourceName(scan.Table.Name)] = own
 		}
 	}
 	for _, plan := range r.script.Plans {

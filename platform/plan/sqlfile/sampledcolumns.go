@@ -88,6 +88,6 @@ func (r *reader) noteSampledColumns(t *table) {
 		columns = append(columns, f.Name+" "+f.Type.Plain())
 	}
 	message := "inferred schema of " + t.Name + ": (" + strings.Join(columns, ", ") + ")"
-	r.script.Sampled, r.script.Notes = append(r.script.Sampled, t.Name), append(r.script.Notes, message)
+	r.script.Sampled, r.script.Notes = append(r.script.Sampled, sourceName(t.Name)), append(r.script.Notes, message)
 	r.warnOnce(t.at(), message, "a record that does not fit becomes a dead letter; for other types or a primary key, declare them with CREATE TABLE")
 }

@@ -54,6 +54,9 @@ func (t *table) source(fields []query.Field, once bool) (pipelinespec.Source, er
 	return s, nil
 }
 
+// sourceName returns the name of a table's source. In the name of an operator, a dot precedes an output or a variant.
+func sourceName(table string) string { return strings.ReplaceAll(table, ".", "~") }
+
 // tables records the tables and columns that a relation reads.
 func (l *lowering) tables(plan *query.Relation) {
 	var versioned []*query.Table
@@ -61,7 +64,7 @@ func (l *lowering) tables(plan *query.Relation) {
 		switch op := r.Op.(type) {
 		case *query.Scan:
 			if l.sources[op.Table] == nil {
-				l.sources[op.Table] = &source{name: op.Table.Name}
+				l.sources[op.Table] = &source{name: sourceName(op.Table.Name)}
 			}
 			var names []string
 			for _, c := range r.Columns {
@@ -96,8 +99,13 @@ func (r *reader) sources(l *lowering) *syntax.Error {
 		}
 	}
 	slices.SortFunc(all, func(a, b *table) int { return strings.Compare(a.Name, b.Name) })
+	tableOf := map[string]string{} // by source
 	for _, t := range all {
 		s := l.sources[&t.Table]
+		if other, taken := tableOf[s.name]; taken && other != t.Name {
+			return refuse(t.at(), "rename one of them", "tables %s and %s would both be read by a source named %s", other, t.Name, s.name)
+		}
+		tableOf[s.name] = t.Name
 		for _, name := range t.requiredColumns() {
 			s.want(*t.field(name))
 		}
@@ -115,6 +123,7 @@ func (r *reader) sources(l *lowering) *syntax.Error {
 		if err != nil {
 			return refuse(t.at(), "remove the column", "%v", err)
 		}
+		made.Name.Value = sourceName(t.Name)
 		if s.versioned && t.Changes && t.version.Has(planversion.TimeSemantics) && !slices.ContainsFunc(t.Key, func(name string) bool { return t.field(name).Value != nil }) {
 			made.VersionKey = t.Key
 		}

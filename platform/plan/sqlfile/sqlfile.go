@@ -59,7 +59,7 @@ type Script struct {
 	Result []query.Column
 	// Endless lists the unbounded tables, other than topics.
 	Endless []pipelinespec.Text
-	// Sampled lists the declared source tables whose columns were inferred from records.
+	// Sampled lists the sources of declared tables whose columns were inferred from records.
 	Sampled []string
 	// Explain is set if the script has an EXPLAIN statement.
 	Explain bool

@@ -31,7 +31,7 @@ func TestAFirstProject(t *testing.T) {
 	if err := os.WriteFile(file, []byte(`{"id":-1,"city":"=1+1"}`+"\n"+`{"id":2,"city":null}`+"\n"+`{"id":3,"city":"Oslo"}`+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	wants(u.weir("topic", "create", "shop.sold"), `error: invalid topic name "shop.sold": use at most`, "shop_sold")
+	wants(u.weir("topic", "create", "shop sold"), `error: invalid topic name "shop sold": use at most`, "shop_sold")
 	u.weir("topic", "create", "sold")
 	wants(u.weir("topic", "set", "sold", "--max-age", "7d"), "168h")
 	wants(u.weir("topic", "set", "sold", "--partitions", "2"), "--partitions is fixed when a topic is created")

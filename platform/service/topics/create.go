@@ -140,7 +140,7 @@ func systemTopic(namespace, name, why string, keep catalog.Retention) catalog.Cr
 func (s *Service) SystemEntry(namespace, name, why string, keep catalog.Retention) catalog.Command {
 	c := systemTopic(namespace, name, why, keep)
 	_, there := s.options.Node.View().Topic(namespace, name)
-	if late := s.today(&catalog.Topic{Namespace: namespace, Name: name, System: why}).Late; there || !late || jetstream.CheckName("topic", name) != nil {
+	if late := s.today(&catalog.Topic{Namespace: namespace, Name: name, System: why}).Late; there || !late || jetstream.CheckName(name) != nil {
 		return nil
 	}
 	c.At, c.Stream, c.Replicas = s.now(), jetstream.StreamName(namespace, name), s.Replicas()
@@ -157,7 +157,7 @@ func (s *Service) CreateBeginning(ctx context.Context, of *catalog.Topic, name s
 
 // create makes a topic, with as many copies as the log has servers for if nobody says.
 func (s *Service) create(ctx context.Context, c catalog.CreateTopic) (*catalog.Topic, error) {
-	if err := jetstream.CheckName("topic", c.Name); err != nil {
+	if err := jetstream.CheckName(c.Name); err != nil {
 		return nil, problem.Refuse(catalog.ErrInvalid, "%w", err)
 	}
 	if err := s.checkMapping(ctx, &c); err != nil {

@@ -29,7 +29,7 @@ func (s *Service) existingRecords(ctx context.Context, c *catalog.CreateTopic) [
 	defer cancel()
 	stream := jetstream.StreamName(c.Namespace, c.Name)
 	topic := Convert(&catalog.Topic{Namespace: c.Namespace, Name: c.Name, Partitions: c.Partitions, Layout: c.Layout, Streams: c.Streams, Stream: stream})
-	if jetstream.CheckName("topic", c.Name) != nil {
+	if jetstream.CheckName(c.Name) != nil {
 		return nil
 	}
 	standing, err := jetstream.Stand(ctx, s.options.Conn, topic)

@@ -78,6 +78,7 @@ func (c *connectorConfig) level(isSource bool) int {
 		levelIf(connectors.UsesKerberos(c.Connector, c.Options), catalog.LevelNATSStreams),
 		levelIf(connectors.HasBuckets(c.Connector, c.Options), catalog.LevelBuckets),
 		c.streamLevel(),
+		levelIf(c.Connector == connectors.Topic && c.Options["exact_numbers"] != nil, catalog.LevelDottedTopics),
 		levelIf(connectors.UsesAccessOptions(c.Connector, c.Options), catalog.LevelAccessOptions),
 		levelIf(strings.HasSuffix(c.Connector, mirror.Suffix) || c.Options["on_data_lost"] == string(connector.ResyncOnLoss), catalog.LevelResync),
 	)

@@ -9,11 +9,12 @@ import (
 type Namespaces struct {
 	Current string
 	Exists  func(name string) bool
+	IsTopic func(name string) bool // in the current namespace
 }
 
 // CheckQualifiers returns an error for the first table name whose qualifier cannot be ignored, because it names another
-// namespace or distinguishes two tables. Other qualifiers are accepted, so that scripts written for Flink's catalogs work.
-// Syntax errors are left to Parse.
+// namespace, starts the name of a topic, or distinguishes two tables. Other qualifiers are accepted, so that scripts written
+// for Flink's catalogs work. Syntax errors are left to Parse.
 func CheckQualifiers(script string, namespaces Namespaces) *Error {
 	if len(script) > MaxTextBytes || !strings.Contains(script, ".") {
 		return nil
@@ -52,7 +53,13 @@ func (c *qualifierCheck) add(path []Name, use tableUse) {
 		return
 	}
 	table := path[len(path)-1].Text
+	undeclared := use != created && c.definitions[table] == nil
 	for _, q := range path[:len(path)-1] {
+		if c.canonical(q) != "" && undeclared && c.IsTopic != nil && c.IsTopic(dotted(path)) {
+			c.err = &Error{Span: path[0].to(path[len(path)-1].Span), Message: "the name of topic " + dotted(path) + " must be quoted, because it contains a dot",
+				Hint: "quote the whole name, or remove the qualifier to use table " + table}
+			return
+		}
 		if c.canonical(q) != "" && c.Exists != nil && (c.Exists(q.Text) || c.Exists(c.canonical(q))) {
 			c.err = &Error{Span: q.Span, Message: "cannot access " + dotted(path) + " from namespace " + c.Current + ": cross-namespace references are not supported",
 				Hint: "select the namespace with --namespace " + q.Text + ", or remove the qualifier to use the table in " + c.Current}

@@ -20,7 +20,7 @@ func (s *DisplayDecoder) Show(m *nats.Msg, sequence uint64, stored time.Time, pa
 // PartitionOf returns the partition of a message, from its subject.
 func (t Topic) PartitionOf(subject string) (int, bool) {
 	rest, ok := strings.CutPrefix(subject, internalRoot)
-	for _, token := range [...]string{t.Namespace, ".", t.Name, "."} {
+	for _, token := range [...]string{t.Namespace, ".", nameToken(t.Name), "."} {
 		if ok {
 			rest, ok = strings.CutPrefix(rest, token)
 		}

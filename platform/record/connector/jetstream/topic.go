@@ -7,7 +7,6 @@ package jetstream
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -65,20 +64,6 @@ type Topic struct {
 	shard int // 0: the whole topic; otherwise the number of its stream, plus 1
 }
 
-var namePattern = regexp.MustCompile(`^[a-zA-Z0-9_][a-zA-Z0-9_-]{0,62}$`)
-
-// CheckName refuses what is no name of a topic or namespace, and the one name
-// under which NATS clients wait for answers.
-func CheckName(kind, name string) error {
-	if !namePattern.MatchString(name) {
-		return fmt.Errorf("invalid %s name %q: use at most 63 letters, digits, _ and -, and do not start with -", kind, name)
-	}
-	if name == "_INBOX" {
-		return fmt.Errorf("%s name %q is reserved by NATS; choose another name", kind, name)
-	}
-	return nil
-}
-
 // Normalize fills in defaults.
 func (t Topic) Normalize() Topic {
 	if t.Namespace == "" {
@@ -107,10 +92,10 @@ func (t Topic) Normalize() Topic {
 
 // Validate says what is wrong with a normalized topic.
 func (t Topic) Validate() error {
-	if err := CheckName("namespace", t.Namespace); err != nil {
+	if err := checkNamespace(t.Namespace); err != nil {
 		return err
 	}
-	if err := CheckName("topic", t.Name); err != nil {
+	if err := CheckName(t.Name); err != nil {
 		return err
 	}
 	switch {
@@ -132,7 +117,7 @@ func (t Topic) Validate() error {
 
 // StreamName is the stream of a topic that has one for itself. The plus sign,
 // which no name has, keeps (a, b_c) and (a_b, c) apart.
-func StreamName(namespace, topic string) string { return "WEIR_" + namespace + "+" + topic }
+func StreamName(namespace, topic string) string { return "WEIR_" + namespace + "+" + nameToken(topic) }
 
 // internalRoot is where a topic's messages stand, however they came:
 //
@@ -142,7 +127,7 @@ func StreamName(namespace, topic string) string { return "WEIR_" + namespace + "
 //	weir.t.<namespace>.<topic>.<partition>.w.<writer>  by an exactly-once sink
 const internalRoot = "weir.t."
 
-func (t Topic) root() string { return internalRoot + t.Namespace + "." + t.Name + "." }
+func (t Topic) root() string { return internalRoot + t.Namespace + "." + nameToken(t.Name) + "." }
 
 // PartitionFilter matches every message of a partition.
 func (t Topic) PartitionFilter(partition int) string {

@@ -260,7 +260,7 @@ func TestStreamsFromWhichMessagesMayGoMissingAreRefusedByName(t *testing.T) {
 }
 
 func TestNamesThatWouldBreakSubjectsAreRefused(t *testing.T) {
-	for _, name := range []string{"", "-a", "a.b", "a*", "a>", "a b", "a\n", strings.Repeat("a", 64), "_INBOX", "$JS"} {
+	for _, name := range []string{"", "-a", ".a", "a.", "a..b", "a~b", "weir.reply", "_INBOX.a", "_weir.running", "a*", "a>", "a b", "a\n", strings.Repeat("a", 64), "_INBOX", "$JS"} {
 		if err := (Topic{Name: name}).Normalize().Validate(); err == nil {
 			t.Errorf("topic %q is accepted", name)
 		}
@@ -274,7 +274,7 @@ func TestNamesThatWouldBreakSubjectsAreRefused(t *testing.T) {
 	if err := (Topic{Name: strings.Repeat("a", 63)}).Normalize().Validate(); err != nil {
 		t.Error(err)
 	}
-	for _, topic := range []Topic{{Name: "a", Partitions: -1}, {Name: "a", Partitions: 1025}, {Name: "a", Subject: "a.*"}, {Name: "a", Subject: "$JS"}, {Name: "a", Layout: "rows"}, {Name: "a", MaxBytes: -1}, {Name: "a", Stream: "a.b"}} {
+	for _, topic := range []Topic{{Namespace: "a.b", Name: "a"}, {Name: "a", Partitions: -1}, {Name: "a", Partitions: 1025}, {Name: "a", Subject: "a.*"}, {Name: "a", Subject: "$JS"}, {Name: "a", Layout: "rows"}, {Name: "a", MaxBytes: -1}, {Name: "a", Stream: "a.b"}} {
 		if err := topic.Normalize().Validate(); err == nil {
 			t.Errorf("%+v is accepted", topic)
 		}

@@ -92,7 +92,7 @@ var sourceSpec = connector.Spec{
 // exactNumbersField is not part of strict mode, which would change the encoding of the sources that already run in it.
 func exactNumbersField() connector.Field {
 	f := formatoptions.ExactNumbersField
-	f.Strict, f.Doc = false, f.Doc+" Strict mode does not enable it."
+	f.Strict = false
 	return f
 }
 

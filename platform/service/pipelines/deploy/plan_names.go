@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -86,8 +88,8 @@ func deadLetterTopic(state *catalog.State, p *plan) error {
 	case ok && t.Streams > 1:
 		return misplaced(p.File, p.File.DeadLetters.Pos, "set dead_letters: to a new topic name; the topic is created automatically",
 			"dead-letter topic %s has %d streams, but one stream is required", t.Name, t.Streams)
-	case !pipelinespec.ValidName(p.DeadLetters):
-		return misplaced(p.File, p.File.DeadLetters.Pos, fmt.Sprintf("use letters, digits, _ and -, starting with a letter, up to %d characters", pipelinespec.MaxNameBytes),
+	case jetstream.CheckName(p.DeadLetters) != nil || !pipelinespec.ValidName(strings.ReplaceAll(p.DeadLetters, ".", "_")):
+		return misplaced(p.File, p.File.DeadLetters.Pos, fmt.Sprintf("use letters, digits, dots, _ and -, starting with a letter, up to %d characters", pipelinespec.MaxNameBytes),
 			"invalid topic name %q", p.DeadLetters)
 	}
 	return nil
