@@ -120,7 +120,7 @@ func TestVersionComesFromTheHistoryAndChangesFromTheUpgradeNotes(t *testing.T) {
 	r.git("tag", "v1.1.0")
 
 	var text bytes.Buffer
-	if err := writeChanges(&text, r.root); err != nil {
+	if err := writeChanges(&text, r.root, "commit"); err != nil {
 		t.Fatal(err)
 	}
 	if want := "# Upgrade notes\n"; text.String() != want {

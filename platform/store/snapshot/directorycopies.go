@@ -15,7 +15,7 @@ import (
 // after any directory, and are not required to be intact.
 const (
 	minCopiedBlocks = 4
-	copyBlockBytes = 256 << 10
+	copyBlockBytes  = 256 << 10
 	// maxBufferedCopyBlocks is the number of blocks of copies that the writer keeps in memory before it spills them.
 	maxBufferedCopyBlocks = 32
 )
