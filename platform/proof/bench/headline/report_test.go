@@ -10,6 +10,7 @@ import (
 
 func exampleOutput() string {
 	var out strings.Builder
+	out.WriteString("\x1b[0m\x1b[0m")
 	for i, name := range endToEndCases {
 		fmt.Fprintf(&out, "%s   bin/weir   %d.00 µs per record\n%[1]s   %[3]s   6.00 µs per record\n", name, i+1, []string{"flink", "duckdb"}[i/2])
 	}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"regexp"
 	"strconv"
+	"strings"
 )
 
 // result compares Weir with a peer.
@@ -66,9 +67,12 @@ func parseNexmark(output string) (results []result, _ error) {
 	return results, nil
 }
 
+// mavenColorReset is printed by Maven even in batch mode, before the first result.
+const mavenColorReset = "\x1b[0m"
+
 // scan reads the figures of the line that starts with a pattern. They are differences, which noise can make negative.
 func scan(output, pattern string, figures ...*float64) (err error) {
-	match := regexp.MustCompile("(?m)^" + pattern).FindStringSubmatch(output)
+	match := regexp.MustCompile("(?m)^" + pattern).FindStringSubmatch(strings.ReplaceAll(output, mavenColorReset, ""))
 	if match == nil {
 		return fmt.Errorf("no line of the output matches %s", pattern)
 	}
