@@ -143,6 +143,9 @@ func (s *Service) SystemEntry(namespace, name, why string, keep catalog.Retentio
 	if late := s.today(&catalog.Topic{Namespace: namespace, Name: name, System: why}).Late; there || !late || jetstream.CheckName(name) != nil {
 		return nil
 	}
+	if catalog.Needs(&c) > s.options.Node.View().Settings.Level { // CreateSystem raises the level
+		return nil
+	}
 	c.At, c.Stream, c.Replicas = s.now(), jetstream.StreamName(namespace, name), s.Replicas()
 	return &c
 }
