@@ -36,7 +36,7 @@ type version struct {
 
 // NewDecoder returns a decoder for a schema's columns.
 func NewDecoder(s *schema.Schema, o format.Options) (*Decoder, error) {
-	rows, err := json.NewDecoder(s, format.Options{AnyText: true, TimeUnit: o.TimeUnit, Warn: o.Warn})
+	rows, err := json.NewDecoder(s, format.Options{AnyText: true, TimeUnit: o.TimeUnit, ExactNumbers: o.ExactNumbers, Warn: o.Warn})
 	return &Decoder{row: schema.StructOf(s.Fields...), key: o.RecordKey, rows: rows, registry: o.Schemas, versions: map[int32]*version{}}, err
 }
 

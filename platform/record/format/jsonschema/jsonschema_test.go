@@ -203,3 +203,16 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestExactNumbersRejectsRoundedIntegers(t *testing.T) {
+	columns := schema.MustParse("v:float64?")
+	for value, rounded := range map[string]bool{"9007199254740992": false, "9007199254740993": true, "0.1": false} {
+		for _, exact := range []bool{false, true} {
+			d, _ := NewDecoder(columns, format.Options{Schemas: oneSchema(withProperty(`{"type":"number"}`)), ExactNumbers: exact})
+			err := d.Decode(batch.NewBuilder(columns), &format.Record{Value: []byte(header + `{"v":` + value + `}`)})
+			if (err != nil) != (exact && rounded) {
+				t.Errorf("%s with exact_numbers=%t: got error %v", value, exact, err)
+			}
+		}
+	}
+}
