@@ -33,7 +33,13 @@ type retainedWAL struct {
 func (s *process) measureWAL(ctx context.Context) (all []*retainedWAL) {
 	var queries sync.WaitGroup
 	slots := make(chan struct{}, maxWALQueries)
+	known, slotless := s.slotless.Load(), map[catalog.Digest]bool{}
+	defer s.slotless.Store(&slotless)
 	for p := range s.node.View().Pipelines("") {
+		if known != nil && (*known)[p.Current.Graph] {
+			slotless[p.Current.Graph] = true
+			continue
+		}
 		if p.Job.State == catalog.JobDormant { // a pipeline with a CDC source does not sleep
 			continue
 		}
@@ -43,6 +49,7 @@ func (s *process) measureWAL(ctx context.Context) (all []*retainedWAL) {
 		}
 		sources := holdingSources(g)
 		if len(sources) == 0 {
+			slotless[p.Current.Graph] = true
 			continue
 		}
 		w := &retainedWAL{pipeline: p}

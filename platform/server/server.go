@@ -61,6 +61,7 @@ import (
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state/backends"
 	"github.com/weirstream/weir/raftmeta"
+	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/wasmhost"
 )
 
@@ -124,7 +125,8 @@ type process struct {
 	logs            *logbook.Book // of pipelines
 	journal         *logbook.Book // of this process
 	users           *userMetrics
-	wal             atomic.Pointer[map[string]int64] // retained bytes by pipeline UID
+	wal             atomic.Pointer[map[string]int64]        // retained bytes by pipeline UID
+	slotless        atomic.Pointer[map[catalog.Digest]bool] // the job graphs without replication slots
 	memory          *memory.Account
 	quotas          quota.Accounts // of a worker
 	rollbacks       udf.Trials

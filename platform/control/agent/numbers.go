@@ -88,7 +88,9 @@ func numbersOf(t *runtime.Task) cluster.TaskNumbers {
 	for _, k := range t.HeavyKeys() {
 		n.Heavy = append(n.Heavy, cluster.HeavyKey{Stage: int(k.Stage), Key: k.Key, Share: k.Share})
 	}
-	for i, m := range t.Meters() {
+	meters := t.Meters()
+	n.Operators = slices.Grow(n.Operators, len(meters))
+	for i, m := range meters {
 		spec := &t.Stage().Operators[i]
 		problem := m.Newest()
 		n.Operators = append(n.Operators, cluster.OperatorNumbers{

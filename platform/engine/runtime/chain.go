@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/base/trace"
@@ -413,19 +412,6 @@ func (n *node) closeOperator() (err error) {
 		}
 	}()
 	return n.op.Close()
-}
-
-// Schemas parses the texts of schemas.
-func Schemas(texts []string) ([]*schema.Schema, error) {
-	out := make([]*schema.Schema, len(texts))
-	for i, text := range texts {
-		s, err := schema.Parse(text)
-		if err != nil {
-			return nil, err
-		}
-		out[i] = s
-	}
-	return out, nil
 }
 
 func clockItem(task int, micros int64) snapshot.Item {

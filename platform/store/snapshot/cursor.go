@@ -142,6 +142,11 @@ func openCursor(ctx context.Context, store blob.Store, operator string, s Segmen
 	c := &cursor{operator: operator, ref: s, index: index, blocks: make(chan *rawBlock, blocksAhead)}
 	c.first, c.last = g.Hashes()
 	c.from, c.to = index.span(c.first, c.last)
+	if s.Inline != nil && c.to-c.from <= blocksAhead { // the read cannot block
+		c.cancel = func() {}
+		c.read(ctx, store)
+		return c, nil
+	}
 	ctx, c.cancel = context.WithCancel(ctx)
 	c.reader.Go(func() { c.read(ctx, store) })
 	return c, nil

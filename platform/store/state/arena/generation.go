@@ -165,7 +165,7 @@ type list[T any] struct {
 }
 
 const (
-	partShift = 10
+	partShift = 8 // every task has a few parts, however small its state is
 	partMask  = 1<<partShift - 1
 )
 
@@ -181,7 +181,7 @@ func (l *list[T]) add(v T) uint32 {
 }
 
 // maxSpareParts bounds what a list keeps for the next generation.
-const maxSpareParts = 128
+const maxSpareParts = 512
 
 // reset empties the list; what is far more than was used, or much at all, goes
 // to the collector.

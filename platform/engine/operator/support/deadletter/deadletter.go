@@ -62,7 +62,7 @@ type Writer struct {
 
 // NewWriter writes to an output of the operator.
 func NewWriter(id operator.Identity, output int, out operator.Output) *Writer {
-	return &Writer{id: id, output: output, out: out, builder: batch.NewBuilder(Schema)}
+	return &Writer{id: id, output: output, out: out}
 }
 
 // At sets the time of the next dead letter, unless it is 0. It returns w.
@@ -119,6 +119,9 @@ func (w *Writer) Raw(reason string, r Record) error {
 }
 
 func (w *Writer) begin(reason string) {
+	if w.builder == nil { // most writers are never used
+		w.builder = batch.NewBuilder(Schema)
+	}
 	w.builder.Column(colPipeline).AppendString(w.id.Pipeline)
 	w.builder.Column(colOperator).AppendString(w.id.Operator)
 	w.builder.Column(colTask).AppendInt32(int32(w.id.Task))
