@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/scratch"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
@@ -145,7 +146,7 @@ func (f *file) Write(b []byte) (int, error) {
 
 // create moves the content to the disk.
 func (f *file) create() (err error) {
-	if f.disk, err = os.CreateTemp(f.dir.Path, "run-"); err != nil {
+	if f.disk, err = scratch.CreateFile(f.dir.Path, "run-"); err != nil {
 		return err
 	}
 	if f.out, f.random = f.disk, blob.RandomFile(f.disk); f.dir.WrapWriter != nil {

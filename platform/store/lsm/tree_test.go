@@ -133,6 +133,9 @@ func (w *world) write(share float64) {
 			}
 		}
 	}
+	if w.r.IntN(10) == 0 { // an operator clears the cache
+		w.must(errors.Join(os.MkdirAll(w.dir.Path, 0o700), os.Rename(w.dir.Path, filepath.Join(w.TempDir(), "deleted"))))
+	}
 	run, err := w.dir.Write(slices.Values(entries))
 	w.must(err)
 	w.tree.Retain(run)

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"slices"
+
+	"github.com/weirstream/weir/platform/base/scratch"
 )
 
 // A lookup reads one directory of every segment, and in a bucket each of them costs a request. A large segment therefore
@@ -47,10 +49,7 @@ func (c *directoryCopies) add(directory []byte) {
 
 func (c *directoryCopies) spillOldest() (err error) {
 	if c.file == nil {
-		if c.file, err = os.CreateTemp(c.spillDir, "weir-spill-*"); err != nil {
-			return err
-		}
-		if err := os.Remove(c.file.Name()); err != nil { // so that a crash leaves nothing
+		if c.file, err = scratch.CreateUnlinked(c.spillDir); err != nil {
 			return err
 		}
 	}

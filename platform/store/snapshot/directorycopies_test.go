@@ -52,7 +52,7 @@ func TestSpilledCopiesAreAPrefixOfTheDirectories(t *testing.T) {
 		dir := t.TempDir()
 		c := directoryCopies{enabled: true, maxBuffered: 1 + r.IntN(3), spillDir: dir}
 		if fault == "create" {
-			c.spillDir += "/missing"
+			c.spillDir = os.DevNull
 		}
 		var got, want []byte
 		ends := []int{0}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/weirstream/weir/platform/base/scratch"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/arena"
 	"github.com/weirstream/weir/platform/store/state/disk"
@@ -32,7 +33,7 @@ const (
 )
 
 func newSlotOrder(a *arena.Backend, dir string) *slotOrder {
-	file, err := os.CreateTemp(dir, "slots-*")
+	file, err := scratch.CreateFile(dir, "slots-*")
 	must(err)
 	o, w := &slotOrder{file: file}, bufio.NewWriter(file)
 	var record []byte

@@ -39,6 +39,9 @@ func TestDiskMatchesTheModel(t *testing.T) {
 	for name, bytes := range map[string]int64{"everything in memory": 64 << 20, "some in memory": 16 << 10, "hardly anything in memory": 1} {
 		t.Run(name, func(t *testing.T) {
 			s := testStore(t, bytes)
+			if err := os.Remove(s.dir); err != nil { // an operator clears the cache
+				t.Fatal(err)
+			}
 			openIn := func(t *testing.T, opts state.Options) state.Backend { return open(t, s, opts) }
 			statetest.RunCases(t, openIn)
 			statetest.RunHistories(t, openIn, 2) // one for each hash function

@@ -22,6 +22,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/diskspace"
 	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/base/scratch"
 	"github.com/weirstream/weir/platform/store/lsm"
 	"github.com/weirstream/weir/platform/store/snapshot"
 )
@@ -145,7 +146,7 @@ func (s *Store) leave() {
 
 // newDir creates the directory of a backend.
 func (s *Store) newDir() (*lsm.Dir, error) {
-	path, err := os.MkdirTemp(s.dir, "")
+	path, err := scratch.CreateDir(s.dir, "")
 	if err != nil {
 		return nil, err
 	}
