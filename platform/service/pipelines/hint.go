@@ -19,7 +19,7 @@ func ErrorHint(p *catalog.Pipeline, e *catalog.JobError) string {
 			"--positions start (weir pipeline status %s --file > FILE saves the file); a CDC source then misses the deletes that followed the savepoint",
 			base.Savepoint, p.Name)
 	case class == catalog.ErrorDataLost:
-		return fmt.Sprintf("if compaction removed tombstones, run weir pipeline apply FILE --backfill; otherwise, to skip the lost records, add 'on_data_lost' = 'skip' to the table in SQL, or options: {on_data_lost: skip} to the source in a pipeline file "+
+		return fmt.Sprintf("if compaction removed tombstones, or a sink has repaired the topic, run weir pipeline apply FILE --backfill; otherwise, to skip the lost records, add 'on_data_lost' = 'skip' to the table in SQL, or options: {on_data_lost: skip} to the source in a pipeline file "+
 			"(if its connector has that option), and run weir pipeline apply FILE; or, if the source was restored to an earlier state, resume "+
 			"from a checkpoint of that time: weir checkpoint list %s, then weir pipeline resume %s --from-checkpoint ID "+
 			"--allow-duplicates; for a CDC source, weir pipeline resync %[1]s corrects the results instead", p.Name, p.Name)

@@ -46,6 +46,7 @@ type feed struct {
 	timer    *time.Timer
 
 	reconnects uint64 // of the connection, when the consumer was made
+	restarted  bool   // the stream may have been replaced; see reader.confirmRestart
 
 	sharing    sharing
 	replay     replay
@@ -270,6 +271,7 @@ func (f *feed) status(ctx context.Context, m *nats.Msg) error {
 // a stream that is gone is an error. It never returns nil.
 func (f *feed) restart(ctx context.Context) error {
 	err := f.start(ctx, startAt{sequence: f.last + 1})
+	f.restarted = f.restarted || err == nil
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

@@ -339,7 +339,7 @@ func TestAMessageMissedOnTheWayIsFetchedAgainInItsPlace(t *testing.T) {
 
 func TestAPositionOfALaterVersionIsReadAndNonsenseIsRefused(t *testing.T) {
 	p, err := parsePosition([]byte(`{"incarnation":3,"sequence":9,"row":2,"time":17,"clear":12,"count":{"since":4,"messages":5,"complete":true},"new":{"x":1}}`))
-	if err != nil || p != (position{3, 9, 2, 17, 12, count{4, 5, true}, 0}) {
+	if err != nil || p != (position{3, 9, 2, 17, 12, count{4, 5, true}, 0, 0}) {
 		t.Errorf("%+v %v", p, err)
 	}
 	for _, text := range []string{``, `[]`, `{"sequence":-1}`, `{"row":-1,"sequence":1}`, `{"row":1}`, `{}{}`, `{"time":-4}`} {

@@ -25,6 +25,8 @@ type position struct {
 	Count count `json:"count,omitzero"`
 	// Base is the sequence up to which the topic was compacted when the reader started; see topicarchive.Root.Missing.
 	Base uint64 `json:"base,omitempty"`
+	// RolledBack is the highest sequence that the reader had reached before a rollback that it skipped; see skipsCopy.
+	RolledBack uint64 `json:"rolled_back,omitempty"`
 }
 
 // reach is how far the stream was when the position was taken, as far as it tells.
@@ -62,6 +64,10 @@ func (p position) append(dst []byte) connector.Position {
 	if p.Base != 0 {
 		dst = append(dst, `,"base":`...)
 		dst = strconv.AppendUint(dst, p.Base, 10)
+	}
+	if p.RolledBack != 0 {
+		dst = append(dst, `,"rolled_back":`...)
+		dst = strconv.AppendUint(dst, p.RolledBack, 10)
 	}
 	if p.Count != (count{}) {
 		dst = append(dst, `,"count":{"since":`...)

@@ -143,6 +143,9 @@ func (r *run) send(ctx context.Context, n int) (uint64, error) {
 		}
 		mark = txnMark{r.txn.Checkpoint, r.next + i + 1, len(r.chunks), chunkDigest(c)}
 		m.Header[headerTxn] = []string{mark.String()}
+		if r.txn.Republished {
+			m.Header[headerRepair] = []string{strconv.FormatUint(r.meta.Last, 10)}
+		}
 		if i == 0 {
 			m.Header[headerExpect] = []string{strconv.FormatUint(r.expect, 10)}
 		}

@@ -1,6 +1,7 @@
 package jetstream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,6 +52,7 @@ type reader struct {
 	undelivered uint64
 	keyChanges  keyChanges
 	base        uint64 // see position.Base
+	rolledBack  uint64 // see position.RolledBack
 	confirmed   uint64 // the sequence of an archived position that reusedSequence has checked
 }
 
@@ -110,7 +112,7 @@ func (r *reader) begin(ctx context.Context, after connector.Position) (from star
 		if r.pos, err = parsePosition(after); err != nil {
 			return from, 0, err
 		}
-		r.base = r.pos.Base
+		r.base, r.rolledBack = r.pos.Base, r.pos.RolledBack
 		return r.verify(ctx)
 	}
 	s, err := r.cfg.Topic.logInfo(ctx, r.nc)
@@ -184,7 +186,7 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 			return r.wait(ctx)
 		}
 		r.drained = false
-		if m.Header != nil && m.Header.Get(headerFrame) == frameVersion1 {
+		if m.Header != nil && m.Header.Get(headerFrame) == frameVersion1 && !r.skipsCopy(m, d) {
 			r.decode.open(m, d, r.pos.skip(d.stream))
 			r.density.took(r.decode.rows, 1)
 			if h := r.hold; h != nil && h.row > 0 && d.stream == h.sequence {
@@ -201,6 +203,12 @@ func (r *reader) take(ctx context.Context, wait time.Duration) (*nats.Msg, deliv
 	if m := r.held; m != nil {
 		r.held = nil
 		return m, r.heldAt, nil
+	}
+	if r.feed.restarted && wait <= 0 {
+		return nil, delivery{}, errQuiet
+	}
+	if r.feed.restarted && !r.confirmRestart(ctx) {
+		return nil, delivery{}, cmp.Or(context.Cause(ctx), errQuiet)
 	}
 	m, d, err := r.feed.next(ctx, wait)
 	if errors.Is(err, ErrNoTopic) {
@@ -301,7 +309,9 @@ func (r *reader) records(ctx context.Context, m *nats.Msg, d delivery) connector
 	var fetch connector.Fetch
 	bytes, taken, limit := 0, 0, fetchsize.From(ctx)
 	for {
-		r.decode.record(m, d, &fetch)
+		if !r.skipsCopy(m, d) {
+			r.decode.record(m, d, &fetch)
+		}
 		r.pos = position{Incarnation: r.pos.Incarnation, Sequence: d.stream, TimeNanos: d.timeNanos}
 		bytes += len(m.Data)
 		taken++
@@ -342,6 +352,7 @@ func (r *reader) tell(fetch connector.Fetch) connector.Fetch {
 // Position is where the reader stands.
 func (r *reader) Position() connector.Position {
 	p := r.pos
+	p.RolledBack = r.rolledBack
 	if r.base >= p.next() {
 		p.Base = r.base
 	}

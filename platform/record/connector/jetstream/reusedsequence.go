@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -43,6 +44,25 @@ func (r *reader) reusedSequence(ctx context.Context, s state) (_ *connector.Data
 		return nil, err
 	}
 	return r.lost(m.Sequence, 0, fmt.Sprintf("message %d of stream %s belonged to another partition: the stream was recreated or restored", m.Sequence, topic.Stream)), nil
+}
+
+// confirmRestart reports whether the feed's new consumer reads the stream that the position refers to. Its first message
+// would replace the position, and thereby hide a rollback. The reader's next check handles a loss or an error.
+func (r *reader) confirmRestart(ctx context.Context) bool {
+	var lost *connector.DataLost
+	s, err := r.standing(ctx)
+	if err == nil {
+		lost, err = r.changed(ctx, s)
+	}
+	switch {
+	case err != nil:
+		backoff.Sleep(ctx, longestDoubt)
+	case lost != nil:
+		r.check = time.Time{}
+	default:
+		r.feed.restarted = false
+	}
+	return !r.feed.restarted
 }
 
 // positionAt returns the position after a message that the reader has skipped. If the request fails, it lacks the time.

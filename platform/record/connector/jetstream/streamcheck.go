@@ -117,6 +117,7 @@ func (r *reader) compare(ctx context.Context, s state) (moved bool, err error) {
 
 // again continues reading in a stream that has been replaced.
 func (r *reader) again(ctx context.Context, s state) error {
+	r.skipRollback(s)
 	if err := r.feed.start(ctx, r.beyond(s)); err != nil {
 		return fmt.Errorf("%w: %w", errAnew, err)
 	}

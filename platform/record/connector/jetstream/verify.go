@@ -65,6 +65,7 @@ func (r *reader) verify(ctx context.Context) (from startAt, end uint64, err erro
 			return startAt{sequence: r.pos.next()}, s.last, err
 		}
 	}
+	r.skipRollback(s)
 	return r.beyond(s), s.last, r.skip(lost)
 }
 
