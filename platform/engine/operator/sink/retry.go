@@ -120,7 +120,7 @@ func (c *committer) persist(ctx context.Context, checkpoint uint64, publish func
 			return err
 		}
 		if c.late(failing) {
-			return fmt.Errorf("the job is stopping, but its output could not be published within %s: %w", lastTries, err)
+			return fmt.Errorf("the job is stopping, but its output could not be published within %s: %w", time.Since(failing).Round(time.Second), err)
 		}
 		wait := retry.Next()
 		c.ctx.Log.Warn("failed to publish committed output; retrying", "checkpoint", checkpoint, "in", wait, "error", err)
