@@ -70,30 +70,14 @@ func take(tasks []cluster.TaskNumbers, at time.Time) sample {
 func (s *Service) Run(ctx context.Context) {
 	tick := time.NewTicker(SampleInterval)
 	defer tick.Stop()
-	for ticks := 0; ; ticks++ {
+	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			if ticks%ticksPerSample(len(s.live.running(s.Catalog()))) == 0 {
-				s.sample()
-			}
+			s.sample()
 		}
 	}
-}
-
-// maxSampledJobs is the number of running jobs up to which all are sampled at every tick.
-const maxSampledJobs = 200
-
-// ticksPerSample returns a divisor of 10, so that each bucket of a pipeline's history has the same number of samples.
-func ticksPerSample(jobs int) int {
-	switch {
-	case jobs <= maxSampledJobs:
-		return 1
-	case jobs <= 2*maxSampledJobs:
-		return 2
-	}
-	return 5
 }
 
 func (s *Service) sample() {
