@@ -29,6 +29,7 @@ type publisher struct {
 	batches batchLimits
 	end     *endCache
 	watch   *streamWatch
+	sends   sendHistory
 
 	mu    sync.Mutex
 	known map[string]knownEnd // of subjects that were published to from here

@@ -143,7 +143,7 @@ func (r *run) send(ctx context.Context, n int) (uint64, error) {
 		}
 		mark = txnMark{r.txn.Checkpoint, r.next + i + 1, len(r.chunks), chunkDigest(c)}
 		m.Header[headerTxn] = []string{mark.String()}
-		if r.txn.Republished {
+		if r.txn.Republished || r.sends.includes(r.txn.Writer, r.partition, mark) {
 			m.Header[headerRepair] = []string{strconv.FormatUint(r.meta.Last, 10)}
 		}
 		if i == 0 {
@@ -162,6 +162,9 @@ func (r *run) send(ctx context.Context, n int) (uint64, error) {
 	var sequence uint64
 	if err == nil {
 		sequence, err = r.commit(ctx, m)
+	}
+	if !wrongSequence(err) && !errors.Is(err, nats.ErrNoResponders) {
+		r.sends.add(r.txn.Writer, r.partition, mark)
 	}
 	if refusedForGood(err) {
 		return 0, fmt.Errorf("%w: chunk %d of %d: %w", connector.ErrUnpublishable, mark.chunk, mark.of, err)

@@ -6,7 +6,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// headerRepair marks a message that a sink has published again after a rollback of the stream. The lost original had a
+// headerRepair marks a message that a sink may have published before a rollback of the stream. A lost original had a
 // higher sequence than the header's value.
 const headerRepair = "Weir-Repair"
 

@@ -67,9 +67,9 @@ func TestASourceThatSkipsARollbackReadsRepairedRowsOnce(t *testing.T) {
 		d, _ := json.NewDecoder(rowSchema, format.Options{})
 		return d
 	}
-	for i := range 4 {
-		layout, restored := []Layout{Frames, Records}[i%2], i >= 2
-		t.Run(fmt.Sprint(layout, " restored=", restored), func(t *testing.T) {
+	for i := range 12 {
+		layout, restored, cause := []Layout{Frames, Records}[i%2], i%4 >= 2, []string{"repair", "retry", "restore"}[i/4]
+		t.Run(fmt.Sprint(layout, " ", cause, " restored=", restored), func(t *testing.T) {
 			server := &restorableServer{dir: t.TempDir() + "/nats"}
 			server.restart(t, nil, func() error { return nil })
 			t.Cleanup(server.stop)
@@ -95,9 +95,15 @@ func TestASourceThatSkipsARollbackReadsRepairedRowsOnce(t *testing.T) {
 			lost := h.transactions
 			h.writers = []connector.Writer{writerOf(t, h.sink, 2)} // it moves the repaired rows to other sequences
 			h.write(1 + h.r.IntN(3))
+			sink := h.sink
+			if cause == "restore" {
+				sink = sinkOf(t, nc, SinkConfig{Topic: topic, NewEncoder: encoder})
+			}
 			for _, txn := range lost {
-				txn.Republished = true
-				publish(t, h.sink, txn)
+				if txn.Republished = cause == "repair"; !txn.Republished {
+					txn.Doubt = connector.PublishAgain // the stream can be shorter than it was at Prepare
+				}
+				publish(t, sink, txn)
 			}
 			if h.write(1); restored {
 				h.reader = h.open(h.at)

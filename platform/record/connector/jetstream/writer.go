@@ -220,6 +220,7 @@ func (w *writer) meta(ctx context.Context, checkpoint uint64) (txnMeta, error) {
 			return txnMeta{}, fmt.Errorf("stream %s was deleted and recreated (its ID is %d, expected %d): %w", p.topic.Stream, s.incarnation, p.topic.Incarnation, ErrUnfit)
 		}
 		p.batches.observe(s)
+		p.sends.prepared(w.id, checkpoint)
 		if w.forgets[i] {
 			l, err := p.ledger(ctx, w.id)
 			if err == nil {
