@@ -50,7 +50,7 @@ func (l *recordLayout) changelogDecoder(name string, o, keyOptions format.Option
 func changelogKeyDecoder(name string, key *schema.Schema, unit format.Unit, o format.Options) (format.Decoder, error) {
 	switch form := rowkey.Form(name); form {
 	case rowkey.Auto, rowkey.JSON:
-		return changejson.NewKeyDecoder(key, unit)
+		return changejson.NewKeyDecoder(key, unit, o.ExactNumbers)
 	case rowkey.Raw:
 		return rowkey.NewTextDecoder(key, form)
 	default:

@@ -95,3 +95,12 @@ func TestAChangelogInACompactedTopic(t *testing.T) {
 		}
 	}
 }
+
+func TestATombstoneDoesNotDeleteTheRowOfARoundedKey(t *testing.T) {
+	for exact, deletes := range map[string]int{"true": 0, "false": 1} {
+		with := map[string]string{"brokers": "unused:9092", "topic": "t", "format": "debezium-json", "key": "id", "exact_numbers": exact}
+		if got, _ := decodeRecords(t, with, schema.MustParse("id:float64"), format.Record{Key: []byte(`{"id":9007199254740993}`)}); len(got) != deletes {
+			t.Errorf("exact_numbers = %s: got %q", exact, got)
+		}
+	}
+}

@@ -112,7 +112,7 @@ func withTextKey(v connector.Values) connector.Values {
 }
 
 func (l *recordLayout) keyOptions() format.Options {
-	return format.Options{Schema: l.options.Text("key_schema"), RecordKey: true}
+	return format.Options{Schema: l.options.Text("key_schema"), RecordKey: true, ExactNumbers: l.options.Flag(formatoptions.ExactNumbers)}
 }
 
 // keyRegistry returns the options with the schema registry of keys in place of that of values.

@@ -14,7 +14,7 @@ func FuzzRecordKeys(f *testing.F) {
 	f.Add([]byte(`{"payload":{},"schema":`))
 	key := schema.MustParse("id:decimal(10,2),day:date32")
 	f.Fuzz(func(t *testing.T, text []byte) {
-		d, err := NewKeyDecoder(key, format.Options{}.TimeUnit)
+		d, err := NewKeyDecoder(key, format.Options{}.TimeUnit, true)
 		if err != nil {
 			t.Fatal(err)
 		}
