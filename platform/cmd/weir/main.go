@@ -2,6 +2,7 @@
 package main
 
 import (
+	"github.com/weirstream/weir/platform/cmd/weir/ballast"
 	_ "github.com/weirstream/weir/platform/cmd/weir/nosubstrait"
 	"github.com/weirstream/weir/platform/program"
 )
@@ -9,4 +10,7 @@ import (
 // version and revision are set by the build: -ldflags "-X main.version=v1.2.3".
 var version, revision string
 
-func main() { program.Program{Version: version, Revision: revision}.Main() }
+func main() {
+	ballast.Release()
+	program.Program{Version: version, Revision: revision}.Main()
+}
