@@ -36,7 +36,7 @@ tasks:
     desc: Build bin/weir
     run: once
     cmds:
-      - go build -ldflags "-s -w -X main.version={{.VERSION}}" -o bin/weir ./platform/cmd/weir
+      - go build -tags grpcnotrace -ldflags "-s -w -X main.version={{.VERSION}}" -o bin/weir ./platform/cmd/weir
 
   demo:
     desc: Start a temporary server with a SQL pipeline and the fraud example

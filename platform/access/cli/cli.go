@@ -127,14 +127,10 @@ error. A file name of - means standard input or output. Every listing supports
 Client commands use only the public API. They connect to --server or WEIR_SERVER. If
 you list several URLs, separated by commas, the first reachable server is used. The
 default is ` + DefaultServer + `.`,
-		Version:       a.env.Build.String(),
 		SilenceUsage:  true,
 		SilenceErrors: true,
-		Args:          noSuchCommand,
-		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	root.SetVersionTemplate("weir {{.Version}}\n")
-	root.Flags().Bool("version", false, "print the client version")
+	a.addVersionFlag(root)
 	root.SetIn(a.env.Stdin)
 	root.SetOut(a.env.Stdout)
 	root.SetErr(a.env.Stderr)

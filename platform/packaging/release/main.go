@@ -164,7 +164,7 @@ func builder(root, work string) func(context.Context, source, target) (string, e
 	return func(ctx context.Context, s source, t target) (string, error) {
 		program := filepath.Join(work, t.os+"_"+t.arch, "weir")
 		// Go detects the commit in some clones but not in linked work trees, which would produce different binaries.
-		cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false",
+		cmd := exec.CommandContext(ctx, "go", "build", "-tags=grpcnotrace", "-trimpath", "-buildvcs=false",
 			"-ldflags=-s -w -X main.version=v"+s.version+" -X main.revision="+s.commit[:12], "-o", program, "./platform/cmd/weir")
 		cmd.Dir, cmd.Stderr = root, os.Stderr
 		cmd.Env = append(os.Environ(), "GOOS="+t.os, "GOARCH="+t.arch, "CGO_ENABLED=0",

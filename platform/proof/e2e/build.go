@@ -28,7 +28,7 @@ func Root() (string, error) {
 // BuildServer builds the command weir into dir.
 func BuildServer(ctx context.Context, root, dir string) (string, error) {
 	binary := filepath.Join(dir, "weir")
-	return binary, run(ctx, root, nil, "go", "build", "-ldflags=-s -w", "-o", binary, "./platform/cmd/weir")
+	return binary, run(ctx, root, nil, "go", "build", "-tags=grpcnotrace", "-ldflags=-s -w", "-o", binary, "./platform/cmd/weir")
 }
 
 // BuildGuest builds the Go module of the crash tests into dir.

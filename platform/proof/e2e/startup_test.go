@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 )
 
@@ -19,6 +20,9 @@ func TestInitializationIsCheap(t *testing.T) {
 	}
 	total := 0
 	for _, line := range regexp.MustCompile(`(?m)^init (\S+) .* (\d+) bytes`).FindAllStringSubmatch(string(trace), -1) {
+		if strings.HasSuffix(line[1], "/cmd/weir/ballast") { // its block is never written
+			continue
+		}
 		bytes, _ := strconv.Atoi(line[2])
 		if total += bytes; bytes > maxPackageBytes {
 			t.Errorf("package %s allocates %d bytes, but the limit is %d", line[1], bytes, maxPackageBytes)
@@ -26,5 +30,16 @@ func TestInitializationIsCheap(t *testing.T) {
 	}
 	if t.Logf("%d bytes", total); total == 0 || total > maxTotalBytes {
 		t.Errorf("initialization allocates %d bytes, but the limit is %d", total, maxTotalBytes)
+	}
+}
+
+func TestTheBinaryIsSmall(t *testing.T) {
+	const maxBytes = 160_000_000
+	info, err := os.Stat(built.binary)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if info.Size() > maxBytes {
+		t.Errorf("the binary has %d bytes, but the limit is %d; check that it executes no template (ADR 192)", info.Size(), maxBytes)
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"text/template"
 	"unicode"
 )
 
@@ -104,15 +103,7 @@ func render(dir, name string, p Project) (File, error) {
 	}
 	f := File{Path: strings.TrimPrefix(name, dir+"/"), Data: data, Mode: 0o644}
 	if text, ok := strings.CutSuffix(f.Path, ".tmpl"); ok {
-		t, err := template.New(name).Option("missingkey=error").Parse(string(data))
-		if err != nil {
-			return File{}, err
-		}
-		var out strings.Builder
-		if err := t.Execute(&out, p); err != nil {
-			return File{}, err
-		}
-		f.Path, f.Data = text, []byte(out.String())
+		f.Path, f.Data = text, []byte(p.placeholders().Replace(string(data)))
 	}
 	f.Path = strings.Replace(f.Path, "script.", strings.TrimSuffix(p.File, path.Ext(p.File))+".", 1)
 	if strings.HasSuffix(f.Path, ".sh") {
