@@ -10,6 +10,10 @@ func (c *ColumnBuilder) AppendRows(col *Column, rows []int32) {
 	switch kind := col.Type.Kind; {
 	case len(rows) == 0:
 		return
+	case kind.VarLen() && col.Validity == nil:
+		offsets, end := extend(&c.values, len(rows)*4), len(c.bytes)
+		extend(&c.bytes, selectedBytes(col, rows, len(rows)))
+		gatherStrings(offsets, c.bytes, end, col, rows)
 	case kind.VarLen():
 		offsets := extend(&c.values, len(rows)*4)
 		src, end := col.Offsets(), len(c.bytes)
@@ -17,7 +21,7 @@ func (c *ColumnBuilder) AppendRows(col *Column, rows []int32) {
 		for i, r := range rows {
 			binary.LittleEndian.PutUint32(offsets[i*4:], uint32(end))
 			if !col.Null(int(r)) {
-				end += copyValue(c.bytes[end:], col.Bytes[src[r]:], int(src[r+1]-src[r]))
+				end += copy(c.bytes[end:], col.Bytes[src[r]:src[r+1]])
 			}
 		}
 	case kind.Width() > 0:
@@ -63,6 +67,21 @@ func (c *ColumnBuilder) AppendRange(col *Column, from, to int) {
 		return
 	}
 	c.appendValidity(col, nil, from, to-from)
+}
+
+// AppendDecimals appends the unscaled values that rows lists, or all if it is nil, to a decimal column.
+func (c *ColumnBuilder) AppendDecimals(values []int64, rows []int32) {
+	n := len(values)
+	if rows != nil {
+		n = len(rows)
+	}
+	out := decimalBytes(extend(&c.values, n*16))
+	for i := range out {
+		v := values[at(rows, i)]
+		binary.LittleEndian.PutUint64(out[i][:8], uint64(v))
+		binary.LittleEndian.PutUint64(out[i][8:], uint64(v>>63))
+	}
+	c.appendValidity(&Column{}, nil, 0, n)
 }
 
 // Reserve makes room for the given number of further values, whose strings have the given total size.

@@ -108,6 +108,9 @@ func (c *Column) Decimal(i int) (hi int64, lo uint64) {
 	return int64(binary.LittleEndian.Uint64(v[8:])), binary.LittleEndian.Uint64(v)
 }
 
+// Decimals returns the values of a decimal column, in little-endian two's complement.
+func (c *Column) Decimals() [][16]byte { return decimalBytes(c.Values)[:c.Length] }
+
 // IntAt is value i of an integer, date32 or timestamp column, widened.
 func (c *Column) IntAt(i int) int64 {
 	switch c.Type.Kind.Width() {

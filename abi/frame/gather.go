@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"unsafe"
 
 	"github.com/weirstream/weir/abi"
 	"github.com/weirstream/weir/abi/schema"
@@ -344,8 +345,9 @@ func gatherFixed(dst []byte, c *Column, sel []int32, rows int) {
 	}
 	switch width {
 	case 16:
+		out, in := decimalBytes(dst)[:len(sel)], decimalBytes(src)
 		for i, r := range sel {
-			*(*[16]byte)(dst[i*16:]) = [16]byte(src[int(r)*16:])
+			out[i] = in[r]
 		}
 	case 8:
 		gather[uint64](dst, src, sel)
@@ -358,6 +360,13 @@ func gatherFixed(dst []byte, c *Column, sel []int32, rows int) {
 			dst[i] = src[r]
 		}
 	}
+}
+
+func decimalBytes(b []byte) [][16]byte {
+	if len(b) < 16 {
+		return nil
+	}
+	return unsafe.Slice((*[16]byte)(b), len(b)/16)
 }
 
 func gather[T fixed](dst, src []byte, sel []int32) {
@@ -386,10 +395,8 @@ func gatherBytes(offsets, dst []byte, c *Column, sel []int32, rows int) {
 	end := 0
 	le.PutUint32(offsets, 0)
 	if c.Validity == nil {
-		for i, r := range sel {
-			end += copyValue(dst[end:], from[src[r]:], int(src[r+1]-src[r]))
-			le.PutUint32(offsets[i*4+4:], uint32(end))
-		}
+		gatherStrings(offsets, dst, 0, c, sel)
+		le.PutUint32(offsets[len(sel)*4:], uint32(len(dst)))
 		return
 	}
 	for i := range rows {
@@ -400,14 +407,26 @@ func gatherBytes(offsets, dst []byte, c *Column, sel []int32, rows int) {
 	}
 }
 
-// copyValue copies n bytes and returns n. It can overwrite the bytes of dst that follow them, because a move of
-// constant size is several times faster than a call of copy for short values.
-func copyValue(dst, src []byte, n int) int {
-	if n <= 16 && len(dst) >= 16 && len(src) >= 16 {
-		*(*[16]byte)(dst) = [16]byte(src)
-		return n
+// ShortString is the length up to which a string is copied by a move of constant size, which is several times faster than
+// a call of copy. That many bytes of its column must follow the start of the string.
+const ShortString = 32
+
+// gatherStrings copies the listed values of a column without NULL to dst[at:], and writes their start offsets.
+func gatherStrings(starts, dst []byte, at int, c *Column, rows []int32) {
+	offsets, src := c.Offsets(), c.Bytes
+	lastSrc, lastDst := len(src)-ShortString, len(dst)-ShortString
+	for i, r := range rows {
+		from, to := int(offsets[r]), int(offsets[r+1])
+		binary.LittleEndian.PutUint32(starts[i*4:i*4+4:i*4+4], uint32(at))
+		if uint(to-from) <= ShortString && from <= lastSrc && at <= lastDst {
+			in, out := (*[2][16]byte)(unsafe.Pointer(&src[from])), (*[2][16]byte)(unsafe.Pointer(&dst[at]))
+			out[0] = in[0]
+			out[1] = in[1]
+		} else {
+			copy(dst[at:], src[from:to])
+		}
+		at += to - from
 	}
-	return copy(dst, src[:n])
 }
 
 func putOffsets(dst []byte, c *Column, sel []int32, rows int) {

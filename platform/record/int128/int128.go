@@ -3,6 +3,7 @@
 package int128
 
 import (
+	"encoding/binary"
 	"math"
 	"math/big"
 	"math/bits"
@@ -18,6 +19,17 @@ type Int struct {
 
 // Of widens an int64.
 func Of(v int64) Int { return Int{v >> 63, uint64(v)} }
+
+// Load reads a little-endian value.
+func Load(b *[16]byte) Int {
+	return Int{int64(binary.LittleEndian.Uint64(b[8:])), binary.LittleEndian.Uint64(b[:8])}
+}
+
+// Store writes the value for Load.
+func (a Int) Store(b *[16]byte) {
+	binary.LittleEndian.PutUint64(b[:8], a.Lo)
+	binary.LittleEndian.PutUint64(b[8:], uint64(a.Hi))
+}
 
 // MaxDigits is the maximum precision of a decimal.
 const MaxDigits = 38
