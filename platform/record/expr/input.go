@@ -39,9 +39,10 @@ func (p *Program) column(u *unit) error {
 		load = func(out *Vector, c *frame.Column) { out.Reals = c.Float64s() }
 	case schema.Decimal:
 		load = func(out *Vector, c *frame.Column) {
-			for i := range out.Wides {
-				hi, lo := c.Decimal(i)
-				out.Wides[i] = int128.Int{Hi: hi, Lo: lo}
+			wides := out.Wides
+			values := c.Decimals()[:len(wides)]
+			for i := range values {
+				wides[i] = int128.Load(&values[i])
 			}
 		}
 	case schema.Utf8, schema.Binary:

@@ -1,7 +1,6 @@
 package expr
 
 import (
-	"encoding/binary"
 	"unsafe"
 
 	"github.com/weirstream/weir/abi/frame"
@@ -48,10 +47,14 @@ func (v *Vector) Column(t *schema.Type, rows int, sel []int32, keep *batch.Batch
 	case schema.Float64:
 		copy(out.Float64s(), v.Reals)
 	case schema.Decimal:
-		for i, w := range v.Wides[:rows] {
-			value := (*[16]byte)(out.Values[i*16:])
-			binary.LittleEndian.PutUint64(value[:], w.Lo)
-			binary.LittleEndian.PutUint64(value[8:], uint64(w.Hi))
+		values := out.Decimals()
+		if sel == nil {
+			for i, w := range v.Wides[:len(values)] {
+				w.Store(&values[i])
+			}
+		}
+		for _, i := range sel {
+			v.Wides[i].Store(&values[i])
 		}
 	default:
 		copy(out.Int64s(), v.Ints)

@@ -27,7 +27,7 @@ func timeTexts() []Function {
 		{Name: "TO_DATE", Args: "text[, pattern]", Doc: "Parses a string as a date. Returns NULL for invalid input.", Example: "TO_DATE('2024-02-29')", Answer: "2024-02-29",
 			least: 1, most: 2, bind: bindParsed(date.Null()), run: parsed(parseDate, func(v int64) int64 { return sqlvalue.FloorDiv(v, microsPerDay) })},
 		{Name: "TO_TIMESTAMP_LTZ", Args: "number[, precision]|text[, pattern[, zone]]", Doc: "Converts epoch milliseconds (seconds with precision 0, or microseconds with precision 6) to TIMESTAMP_LTZ, or parses a string in UTC or the given time zone. Returns NULL outside the years 0 to 9999. As in Flink, fractional seconds require a DOUBLE rather than a DECIMAL.",
-			Example: "TO_TIMESTAMP_LTZ(1700000000, 0) = TO_TIMESTAMP_LTZ(1700000000000)", Answer: "TRUE", least: 1, most: 3, bind: bindInstant, run: byRow(instantOf)},
+			Example: "TO_TIMESTAMP_LTZ(1700000000, 0) = TO_TIMESTAMP_LTZ(1700000000000)", Answer: "TRUE", least: 1, most: 3, bind: bindInstant, run: byRowUnless(epochInstants, instantOf)},
 		{Name: "UNIX_TIMESTAMP", Args: "[text[, pattern]]", Doc: "Returns the current Unix time in seconds, or converts a string in the session time zone to Unix time.", Example: "UNIX_TIMESTAMP('1970-01-01 00:01:00')", Answer: "60", most: 2, Impure: true,
 			bind: func(b *binding) (sqltype.Type, error) {
 				b.used = len(b.args) > 0
@@ -288,18 +288,9 @@ func instantOf(e *Eval, u *unit, i int32, a []*Vector) {
 		}
 		return
 	}
-	unit := int64(microsPerMilli)
-	if len(u.args) == 2 {
-		switch u.args[1].node.Value.Int {
-		case 0:
-			unit = microsPerSecond
-		case microsPrecision:
-			unit = 1
-		}
-	}
-	const first, last = -62167219200 * microsPerSecond, 253402300800*microsPerSecond - 1 // the years 0 to 9999
+	unit, first, last := epochUnit(u)
 	v := a[0].Ints[i]
-	if u.out.Ints[i] = v * unit; v < first/unit || v > last/unit {
+	if u.out.Ints[i] = v * unit; v < first || v > last {
 		u.null(e, i)
 	}
 }
