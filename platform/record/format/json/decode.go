@@ -25,6 +25,9 @@ type Decoder struct {
 	dates   scalar.Dates
 	numbers scalar.Numbers // for numbers in strings
 
+	padded   []byte // see pad
+	matching bool   // padded contains src
+
 	// careful: a name was found twice in one object. Records with that are read
 	// in two passes, in which the last of equal names wins.
 	careful bool
@@ -75,8 +78,9 @@ func (d *Decoder) Decode(b *batch.Builder, rec *format.Record) error {
 		return &format.Error{Reason: "the record has no value"}
 	}
 	rows := b.Column(0).Len() // those of a record of several rows may be begun
+	d.pad(rec.Value)
 	err := d.record(rec.Value)
-	d.started = true
+	d.started, d.matching = true, false
 	if err == errRepeated {
 		b.Rows.Truncate(rows)
 		d.careful, d.spans = true, d.spans[:0]
@@ -117,6 +121,12 @@ func (d *Decoder) object(o *object, depth int) error {
 		return d.absent(o, base)
 	}
 	for k := 0; ; k++ {
+		if d.matching && k < len(o.patterns) && (o.patterns[k].strings || o.patterns[k].integers) {
+			members, columns := d.simpleMembers(o.patterns[k:], base)
+			if k, filled = k+members, filled+columns; d.src[d.pos-1] == '}' {
+				break
+			}
+		}
 		if d.blanks() != '"' {
 			return d.syntax("a quoted field name")
 		}
@@ -152,11 +162,12 @@ func (d *Decoder) object(o *object, depth int) error {
 		default:
 			return d.syntax("a comma or }")
 		}
-		if filled == len(o.fields) {
-			return nil
-		}
-		return d.absent(o, base)
+		break
 	}
+	if filled == len(o.fields) {
+		return nil
+	}
+	return d.absent(o, base)
 }
 
 // name reads a member's name and colon, and gives its field or -1.

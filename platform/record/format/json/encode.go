@@ -103,8 +103,8 @@ func appendValue(dst []byte, w *written, c *frame.Column, row int) []byte {
 		return append(dst, "null"...)
 	}
 	switch c.Type.Kind {
-	case schema.Int64:
-		return strconv.AppendInt(dst, c.IntAt(row), 10)
+	case schema.Int64, schema.Int32:
+		return appendInt(dst, c.IntAt(row))
 	case schema.Utf8:
 		return AppendString(dst, c.BytesAt(row))
 	case schema.Binary:
@@ -182,7 +182,11 @@ func (w *written) appendFloat(dst []byte, f float64, size int) []byte {
 		return append(dst, `"NaN"`...)
 	}
 	from := len(dst)
-	dst = strconv.AppendFloat(dst, f, 'g', -1, size)
+	if size == 64 {
+		dst = appendFloat64(dst, f)
+	} else {
+		dst = strconv.AppendFloat(dst, f, 'g', -1, size)
+	}
 	if w.fraction && !bytes.ContainsAny(dst[from:], ".e") {
 		dst = append(dst, ".0"...)
 	}

@@ -25,7 +25,8 @@ type object struct {
 	folded map[string]int // see format.AppendFolded
 	// last holds the members of the previous object, because the records of a stream mostly have the same members in the
 	// same order.
-	last []member
+	last     []member
+	patterns []pattern // of last
 }
 
 func newObject(fields []schema.Field, prefix string) *object {
@@ -102,10 +103,11 @@ func (o *object) remember(k int, name, text []byte) int {
 		field = -1
 	}
 	if k == len(o.last) && k < maxRemembered {
-		o.last = append(o.last, member{})
+		o.last, o.patterns = append(o.last, member{}), append(o.patterns, pattern{})
 	}
 	if k < len(o.last) && len(text) <= maxRememberedName {
 		o.last[k] = member{append(o.last[k].text[:0], text...), field}
+		o.patterns[k] = o.newPattern(o.last[k])
 	}
 	return field
 }
