@@ -81,8 +81,13 @@ type Batch struct {
 var batches = sync.Pool{New: func() any { return new(Batch) }}
 
 // New gives an empty batch with one reference.
-func New(s *schema.Schema) *Batch {
-	b := batches.Get().(*Batch)
+func New(s *schema.Schema) *Batch { return batches.Get().(*Batch).start(s) }
+
+// NewLongLived is like New for a batch that is stored. A pooled one would keep the selection, times and origin of its
+// earlier uses allocated, which no memory account includes.
+func NewLongLived(s *schema.Schema) *Batch { return new(Batch).start(s) }
+
+func (b *Batch) start(s *schema.Schema) *Batch {
 	b.Schema = s
 	b.refs.Store(1)
 	live.Add(1)

@@ -20,6 +20,7 @@ type Builder struct {
 	kinds     []Kind
 	sequences []uint64
 	rows      []int32
+	untimed   int // rows that EndReads has ended
 }
 
 // NewBuilder makes an empty builder.
@@ -44,16 +45,20 @@ func (b *Builder) EndRead(time int64, sequence uint64, row int32) {
 	b.rows = append(b.rows, row)
 }
 
-// EndReads ends n rows without event times that have consecutive sequences, starting at first.
-func (b *Builder) EndReads(first uint64, n int) {
+// EndReads ends n rows without event times. Their sequences are first plus offsets, or consecutive if offsets is nil.
+func (b *Builder) EndReads(first uint64, n int, offsets []int32) {
 	times, sequences, rows := len(b.times), len(b.sequences), len(b.rows)
 	b.times = slices.Grow(b.times, n)[:times+n]
 	b.sequences = slices.Grow(b.sequences, n)[:sequences+n]
 	b.rows = slices.Grow(b.rows, n)[:rows+n]
+	b.untimed += n
 	clear(b.rows[rows:])
 	newTimes, newSequences := b.times[times:][:n], b.sequences[sequences:][:n]
 	for i := range newTimes {
 		newTimes[i], newSequences[i] = NoTime, first+uint64(i)
+	}
+	for i, offset := range offsets {
+		newSequences[i] = first + uint64(offset)
 	}
 }
 
@@ -89,7 +94,9 @@ func (b *Builder) Finish(topic string, partition int32) *Batch {
 	buf := NewBuffer(b.Rows.Size())
 	b.Rows.WriteTo(buf.Bytes)
 	out.SetBlock(buf, n)
-	copy(out.MakeTimes(), b.times)
+	if n == 0 || b.untimed < n {
+		copy(out.MakeTimes(), b.times)
+	}
 	if len(b.kinds) == n && n > 0 {
 		copy(out.MakeKinds(), b.kinds)
 	}
@@ -105,6 +112,7 @@ func (b *Builder) Finish(topic string, partition int32) *Batch {
 // Reset forgets all rows.
 func (b *Builder) Reset() {
 	b.Rows.Reset()
+	b.untimed = 0
 	b.times, b.kinds, b.sequences, b.rows = b.times[:0], b.kinds[:0], b.sequences[:0], b.rows[:0]
 }
 

@@ -121,6 +121,9 @@ func (r *tableReader) Next(ctx context.Context) (connector.Fetch, error) {
 			err = fmt.Errorf("read %s: %w", r.name, lastingTable(err))
 		}
 		r.broken, fetch.Bytes = err, r.builder.Rows.Size()
+		if r.builder.Len() == before && ctx.Err() != nil { // ranges can exclude any number of rows
+			break
+		}
 	}
 	if r.builder.Len() > 0 {
 		fetch.Batch = r.builder.Finish(r.name, 0)

@@ -17,7 +17,7 @@ func flat(parts []node) bool {
 }
 
 // readColumns appends at most the given number of rows of the open row group, one column at a time. It returns how many
-// rows it appended, and an upper bound of the size of their strings. If a page is damaged or has an invalid value, it
+// rows it consumed, and an upper bound of the size of their strings. If a page is damaged or has an invalid value, it
 // appends nothing, and the row reader must take over.
 func (r *rows) readColumns(b *batch.Builder, most, maxBytes int) (n, size int) {
 	before := b.Len()
@@ -44,16 +44,20 @@ func (r *rows) readColumns(b *batch.Builder, most, maxBytes int) (n, size int) {
 		return 0, 0
 	}
 	n = min(n, maxBytes/max(widest, 1)+1)
+	kept, count := r.filter.apply(r.leaves, n), n
+	if kept != nil {
+		count = len(kept)
+	}
 	for i := range r.parts {
 		if part := &r.parts[i]; part.do != absent {
-			r.leaves[part.leaf].vector.appendTo(part.col, n)
+			r.leaves[part.leaf].vector.appendTo(part.col, n, kept)
 		} else {
-			for range n {
+			for range count {
 				part.col.AppendNull()
 			}
 		}
 	}
-	b.EndReads(uint64(r.place.Rows)+1, n)
+	b.EndReads(uint64(r.place.Rows)+1, count, kept)
 	r.place.Row += int64(n)
 	r.place.Rows += int64(n)
 	return n, n * widest
@@ -67,13 +71,26 @@ type vector struct {
 
 	plain, dictionary converter
 	hasDictionary     bool // dictionary holds that of the current column chunk
-	spread            []int32
+	spread, picked    []int32
 }
 
-func (v *vector) appendTo(to *frame.ColumnBuilder, n int) {
-	if v.indexes == nil {
+// appendTo consumes n rows. It appends those that kept lists, or all if it is nil.
+func (v *vector) appendTo(to *frame.ColumnBuilder, n int, kept []int32) {
+	switch {
+	case v.values.narrow != nil:
+		to.AppendDecimals(v.values.narrow[v.at:v.at+n], kept)
+	case kept != nil:
+		v.picked = slices.Grow(v.picked[:0], len(kept))[:len(kept)]
+		picked, at, indexes := v.picked, int32(v.at), v.indexes
+		for i, row := range kept {
+			if picked[i] = at + row; indexes != nil {
+				picked[i] = indexes[at+row]
+			}
+		}
+		to.AppendRows(&v.values.column, picked)
+	case v.indexes == nil:
 		to.AppendRange(&v.values.column, v.at, v.at+n)
-	} else {
+	default:
 		to.AppendRows(&v.values.column, v.indexes[v.at:v.at+n])
 	}
 	v.at += n
@@ -92,13 +109,14 @@ func (r *rows) nextPage(n *node, l *leaf) (err error) {
 	v.at, v.rows, v.indexes = 0, int(l.page.NumValues()), nil
 	source := &v.plain
 	if dictionary := l.page.Dictionary(); dictionary == nil {
-		err = source.convert(r, n, l.page)
+		err = source.convert(r, n, l.page, nulls == 0)
 	} else {
 		data := l.page.Data()
 		source, v.indexes = &v.dictionary, data.Int32()
 		if !v.hasDictionary {
-			err = source.convert(r, n, dictionary.Page())
+			err = source.convert(r, n, dictionary.Page(), false)
 			v.hasDictionary = err == nil
+			source.padStrings()
 		}
 	}
 	if err != nil {

@@ -16,7 +16,8 @@ import (
 // values are the values of a page or of a dictionary.
 type values struct {
 	column frame.Column
-	widest int // length of the longest string
+	narrow []int64 // decimals that are widened only when they are appended; column then has no values
+	widest int     // length of the longest string
 }
 
 // converter turns the non-null values of a page into a column. The column can share the page's memory.
@@ -27,6 +28,7 @@ type converter struct {
 	hasNull           bool // nullable holds the current values
 	offsets           []int32
 	words             []int64
+	padded            []byte
 }
 
 func resetBuilder(b **frame.Builder, t *schema.Type) *frame.ColumnBuilder {
@@ -45,10 +47,19 @@ func (c *converter) withNull() values {
 		to.AppendNull()
 		c.hasNull = true
 	}
-	return values{c.nullable.Columns()[0], c.values.widest}
+	return values{column: c.nullable.Columns()[0], widest: c.values.widest}
 }
 
-func (c *converter) convert(r *rows, n *node, page pq.Page) error {
+// padStrings lets the last strings of a small dictionary be copied as fast as the others; see frame.ShortString.
+func (c *converter) padStrings() {
+	if bytes := &c.values.column.Bytes; len(*bytes) > 0 && len(*bytes) < 32*frame.ShortString {
+		c.padded = append(append(c.padded[:0], *bytes...), make([]byte, frame.ShortString)...)
+		*bytes = c.padded
+	}
+}
+
+// convert sets c.values. dense is set if each value belongs to exactly one row, and each row has one.
+func (c *converter) convert(r *rows, n *node, page pq.Page, dense bool) error {
 	c.values, c.hasNull = values{}, false
 	data, width := page.Data(), n.column.Kind.Width()
 	switch {
@@ -59,6 +70,10 @@ func (c *converter) convert(r *rows, n *node, page pq.Page) error {
 	case n.do == int32s && n.ints.Unscaled() && n.column.Kind == schema.Decimal:
 		return convertDecimals(c, n.column, data.Int32())
 	case n.do == int64s && n.ints.Unscaled() && n.column.Kind == schema.Decimal:
+		if dense {
+			c.values = values{column: frame.Column{Type: n.column, Length: len(data.Int64())}, narrow: data.Int64()}
+			return checkDecimals(n.column, data.Int64())
+		}
 		return convertDecimals(c, n.column, data.Int64())
 	case n.do == doubles:
 		c.values.column = frame.Fixed(n.column, data.Double(), nil)
@@ -74,19 +89,28 @@ func (c *converter) convert(r *rows, n *node, page pq.Page) error {
 // maxInt64Digits is the largest precision whose limit fits in an int64.
 const maxInt64Digits = 18
 
+func checkDecimals[T int32 | int64](t *schema.Type, unscaled []T) error {
+	if t.Precision > maxInt64Digits {
+		return nil
+	}
+	limit := int128.Pow10(t.Precision).Lo - 1
+	for _, v := range unscaled {
+		if uint64(int64(v))+limit > 2*limit {
+			return errRowByRow
+		}
+	}
+	return nil
+}
+
 func convertDecimals[T int32 | int64](c *converter, t *schema.Type, unscaled []T) error {
 	c.words = slices.Grow(c.words[:0], 2*len(unscaled))[:2*len(unscaled)]
-	low, high, words := int64(0), int64(0), c.words
+	words := c.words
 	for i, v := range unscaled {
 		words[2*i], words[2*i+1] = int64(v), int64(v)>>63
-		low, high = min(low, int64(v)), max(high, int64(v))
-	}
-	if t.Precision <= maxInt64Digits && (!int128.Of(low).Fits(t.Precision) || !int128.Of(high).Fits(t.Precision)) {
-		return errRowByRow
 	}
 	c.values.column = frame.Fixed(t, words, nil)
 	c.values.column.Length = len(unscaled)
-	return nil
+	return checkDecimals(t, unscaled)
 }
 
 func (c *converter) convertStrings(t *schema.Type, bytes []byte, offsets []uint32) error {
@@ -105,7 +129,7 @@ func (c *converter) convertStrings(t *schema.Type, bytes []byte, offsets []uint3
 		}
 		c.offsets[i], widest, previous = int32(offset), max(widest, offset-previous), offset
 	}
-	c.values = values{frame.VarLen(t, c.offsets, bytes, nil), int(widest)}
+	c.values = values{column: frame.VarLen(t, c.offsets, bytes, nil), widest: int(widest)}
 	return nil
 }
 

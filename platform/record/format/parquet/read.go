@@ -95,7 +95,8 @@ type rows struct {
 	open     bool
 	failed   *format.Error
 	skipped  map[int64]bool // row groups; see Restrict
-	rowBytes int            // size of the strings in the current row
+	filter   rowFilter
+	rowBytes int // size of the strings in the current row
 
 	flat          bool  // see readColumns
 	columnarBlock int64 // the first row group that can be read as columns; earlier ones have failed to
@@ -132,7 +133,7 @@ func (r *rows) Read(b *batch.Builder, most int, bad func(format.BadRow)) (err er
 		}
 		if r.flat && r.place.Block >= r.columnarBlock {
 			n, bytes := r.readColumns(b, most, maxReadBytes-size)
-			whole, most, size = whole+n, most-n, size+bytes
+			whole, most, size = b.Len(), most-n, size+bytes
 			if n == 0 {
 				r.columnarBlock, r.failed = r.place.Block+1, nil
 				if err := r.close(); err != nil {

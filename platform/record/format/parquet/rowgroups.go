@@ -13,7 +13,7 @@ import (
 // timestampSlack covers the rounding of a timestamp to the precision of its column, in microseconds.
 const timestampSlack = 1_000_000
 
-// Restrict implements valuerange.Restricter. It skips the row groups whose statistics exclude a range.
+// Restrict implements valuerange.Restricter. It skips the row groups whose statistics exclude a range, and filters the others.
 func (r *rows) Restrict(ranges []valuerange.Range) {
 	groups := r.file.Metadata().RowGroups
 	r.skipped = map[int64]bool{}
@@ -22,6 +22,7 @@ func (r *rows) Restrict(ranges []valuerange.Range) {
 		if at < 0 {
 			continue
 		}
+		r.filter.add(&r.parts[at], wanted)
 		column := r.file.Root().Column(wanted.Column)
 		for i := range groups {
 			if column.Index() >= len(groups[i].Columns) {

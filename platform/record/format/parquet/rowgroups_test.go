@@ -53,6 +53,7 @@ func TestRowGroupsOutsideARangeAreSkipped(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.(valuerange.Restricter).Restrict([]valuerange.Range{c.wanted})
+		r.(*rows).filter = rowFilter{}
 		b := batch.NewBuilder(columns)
 		for err == nil {
 			err = r.Read(b, 7, func(bad format.BadRow) { t.Error(bad.Why) })
