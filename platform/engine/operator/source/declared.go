@@ -28,10 +28,13 @@ type declared struct {
 	rows       []int32
 	// clock is set if rows use processing time. Time then advances without records, and idle splits hold nothing back.
 	clock bool
+	// untimed is set if every time is 0 and there is no watermark, as in batch mode.
+	untimed bool
 }
 
 func newDeclared(d *Declared, in *schema.Schema) (*declared, error) {
 	out := &declared{program: expr.NewProgram(in), clock: d.clocked()}
+	out.untimed = d.Time.Op == expr.OpConstant && !d.Time.Value.Null && d.Time.Value.Int == 0 && d.Watermark.Op == expr.OpConstant && d.Watermark.Value.Null
 	var err error
 	if out.time, err = out.program.Add(d.Time); err == nil {
 		out.mark, err = out.program.Add(d.Watermark)
@@ -58,6 +61,11 @@ func covered(micros int64) int64 {
 func (o *Operator) emitDeclared(i int, b *batch.Batch, now int64) error {
 	defer b.Release()
 	d, s := o.declared, o.splits[i]
+	if d.untimed && b.Len() > 0 {
+		v := b.Retain().View()
+		v.ZeroTimes()
+		return o.give(v)
+	}
 	d.program.Load(b, now)
 	at, marks := d.program.Value(d.time), d.program.Value(d.mark)
 	times := b.MakeTimes()
