@@ -96,7 +96,7 @@ func (b *Buffer) Flush() error {
 func (b *Buffer) addBlock(columns []frame.Column, sel []int32, rows int) error {
 	memory := batch.NewBuffer(b.encoder.Size(b.schema, columns, sel, rows))
 	b.encoder.Put(memory.Bytes, b.schema, columns, sel, rows)
-	next := block{rows: rows, bytes: len(memory.Bytes), batch: batch.New(b.schema), memory: memory}
+	next := block{rows: rows, bytes: len(memory.Bytes), batch: batch.NewLongLived(b.schema), memory: memory}
 	next.batch.SetBlock(memory, rows)
 	b.blocks = append(b.blocks, next)
 	b.size.Rows += rows
