@@ -127,10 +127,15 @@ func (j *joiner) match(t *table, b *batch.Batch) error {
 // findChains sets j.cursors to the rows of a batch that may have a partner. This loop has no branches that depend on
 // the buckets, so their cache misses overlap.
 func (j *joiner) findChains(t *table, b *batch.Batch) {
-	rows := j.rows.Of(b)
+	rows, key := j.rows.Of(b), j.keys[1-t.side]
+	if t.keySet != nil {
+		key.Load(b.Columns)
+		j.scratch = slices.Grow(j.scratch[:0], len(rows))[:len(rows)]
+		rows = t.keySet.filter(j.scratch, key.Columns, rows)
+	}
 	cursors, n := slices.Grow(j.cursors[:0], len(rows))[:len(rows)], 0
 	mask := uint64(len(t.buckets) - 1)
-	for i, hash := range j.keys[1-t.side].Hash(b.Columns, rows) {
+	for i, hash := range key.Hash(b.Columns, rows) {
 		found := t.buckets[hash&mask]
 		cursors[n] = cursor{hash, rows[i], found.first}
 		n += int(found.filter >> (hash >> 59) & 1)

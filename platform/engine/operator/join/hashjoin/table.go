@@ -23,6 +23,7 @@ type table struct {
 	side     int
 	columns  []frame.Column
 	keys     []frame.Column
+	keySet   *keySet // can be nil
 	buckets  []bucket
 	hashes   []uint64
 	next     []int32
@@ -103,6 +104,7 @@ func (j *joiner) setRows(t *table, columns []frame.Column) {
 	t.columns, t.keys, t.exact, t.widest = columns, slices.Clone(key.Columns), key.Exact(), hashkey.WidestRow(columns)
 	clear(key.Columns)
 	t.index(j.config.NullsMatch)
+	t.keySet = newKeySet(t.keys, j.config.NullsMatch)
 }
 
 // cluster stores the rows of each chain next to each other, so that a key causes the same few cache misses however many
@@ -132,6 +134,7 @@ func (t *table) index(nullsMatch []int) {
 		}
 	}
 	t.buckets = make([]bucket, 1<<bits.Len(uint(len(t.hashes))))
+	clear(t.buckets) // a new page that is read before it is written faults twice
 	mask := uint64(len(t.buckets) - 1)
 	for row, hash := range slices.Backward(t.hashes) {
 		if nullable != nil && slices.ContainsFunc(nullable, func(c *frame.Column) bool { return c.Null(row) }) {
