@@ -30,7 +30,7 @@ func (a *accumulators) of(group int) []byte { return a.bytes[group*a.set.Width()
 func (a *accumulators) grow(n int) {
 	at, size := len(a.bytes), n*a.set.Width()
 	if size > cap(a.bytes) {
-		a.bytes = slices.Grow(a.bytes, max(size-at, at))
+		a.bytes = append(make([]byte, 0, max(size, 2*at)), a.bytes...) // slices.Grow would touch the unused pages
 	}
 	a.bytes = a.bytes[:size]
 	clear(a.bytes[at:])

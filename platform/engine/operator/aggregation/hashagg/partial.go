@@ -19,8 +19,8 @@ const PartialKind = "partial_aggregate"
 const (
 	// maxPartialBytes is the size at which a partial aggregation emits its groups.
 	maxPartialBytes = 32 << 20
-	// minReduction is the number of rows per group below which a full table was not worth its cache misses. The operator
-	// then combines rows only within a batch.
+	// minReduction is the number of runs of adjacent rows per group below which a full table was not worth its cache misses.
+	// The operator then combines rows only within a batch.
 	minReduction = 2
 )
 
@@ -77,7 +77,7 @@ type Partial struct {
 	out          *batch.Builder
 	sequence     hashkey.Sequence
 
-	rows     int // since the groups were last emitted
+	runs     int // since the groups were last emitted
 	charged  int
 	perBatch bool // see minReduction
 }
@@ -122,7 +122,7 @@ func (o *Partial) Process(_ int, b *batch.Batch) (err error) {
 	if err := o.accumulators.add(b.Columns, rows, groups); err != nil {
 		return err
 	}
-	o.rows += len(rows)
+	o.runs += countRuns(groups)
 	size := o.table.Size() + o.accumulators.size()
 	o.ctx.Memory.Charge(int64(size - o.charged))
 	o.charged = size
@@ -132,8 +132,19 @@ func (o *Partial) Process(_ int, b *batch.Batch) (err error) {
 	case size < maxPartialBytes && !o.ctx.Memory.ShouldSpill():
 		return nil
 	}
-	o.perBatch = o.rows < minReduction*o.table.Len()
+	o.perBatch = o.runs < minReduction*o.table.Len()
 	return o.emitAndFree()
+}
+
+func countRuns(groups []int32) (n int) {
+	previous := int32(hashkey.Absent)
+	for _, group := range groups {
+		if group != previous {
+			n++
+		}
+		previous = group
+	}
+	return n
 }
 
 func (o *Partial) emit() error {
@@ -156,7 +167,7 @@ func (o *Partial) emit() error {
 		}
 	}
 	o.table.Reset()
-	o.accumulators.bytes, o.rows = o.accumulators.bytes[:0], 0
+	o.accumulators.bytes, o.runs = o.accumulators.bytes[:0], 0
 	return nil
 }
 

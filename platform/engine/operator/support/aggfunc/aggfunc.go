@@ -124,6 +124,7 @@ type Set struct {
 	texts    []textLimit
 	strict   []int   // the calls that Check asks
 	counts   []int64 // of AddRunning
+	merging  merging // a local variable would be allocated for each call
 	width    int
 	usesMaps bool
 
@@ -434,8 +435,8 @@ func (s *Set) Merge(into, from []byte, groupMaps GroupMaps, group uint32, other 
 		if c.implied {
 			continue
 		}
-		m := merging{into: into[c.offset:], from: from[c.offset:], groupMaps: groupMaps, other: other, group: group, fromGroup: fromGroup}
-		if err := c.merge(&m); err != nil {
+		s.merging = merging{into: into[c.offset:], from: from[c.offset:], groupMaps: groupMaps, other: other, group: group, fromGroup: fromGroup}
+		if err := c.merge(&s.merging); err != nil {
 			return err
 		}
 	}

@@ -21,6 +21,7 @@ type summaries struct {
 	filter  filterBits
 	column  int // that values describes, or -1
 	values  []summary
+	sums    []int64 // by group; see addDecimals
 }
 
 // summary describes the 64-bit integers of one group.
@@ -85,6 +86,9 @@ func (s *summaries) add(c *call, r *Rows) bool {
 		addCounts(r.Accs, c.offset, s.passing)
 		return true
 	}
+	if sum, ok := c.function.(sumDecimals); ok && c.filter < 0 {
+		return s.addDecimals(sum, c.offset, r)
+	}
 	f, ok := c.function.(summarizer)
 	if !ok || c.filter >= 0 {
 		return false
@@ -100,6 +104,32 @@ func (s *summaries) add(c *call, r *Rows) bool {
 	for g, n := range s.rows {
 		if n > 0 {
 			f.addSummary(r.Accs[g][c.offset:], n, &s.values[g])
+		}
+	}
+	return true
+}
+
+// addDecimals sums decimals in 64 bits. It reports false if a value is NULL, or so large that a sum could overflow.
+func (s *summaries) addDecimals(f sumDecimals, offset int, r *Rows) bool {
+	col := &r.Columns[f.column]
+	if col.HasNulls() {
+		return false
+	}
+	s.sums = zeroed(s.sums, len(r.Accs))
+	sums, values, rows := s.sums, col.Decimals(), r.Rows[:len(r.Groups)]
+	var high, magnitudes int64
+	for i, g := range r.Groups {
+		v := int128.Load(&values[rows[i]])
+		low := int64(v.Lo)
+		sums[g] += low
+		high, magnitudes = high|(v.Hi^low>>63), magnitudes|(low^low>>63)
+	}
+	if high != 0 || bits.Len64(uint64(magnitudes))+bits.Len(uint(len(rows))) > 63 {
+		return false
+	}
+	for g, n := range s.rows {
+		if n > 0 {
+			f.addSum(r.Accs[g][offset:], n, int128.Of(sums[g]))
 		}
 	}
 	return true

@@ -51,27 +51,26 @@ func (s sumDecimals) add(r *Rows) error {
 		if sign < 0 {
 			v = v.Neg()
 		}
-		bump(acc, sign)
-		sum, fits := loadWide(acc[valuesBytes:]).Add(v)
-		storeWide(acc[valuesBytes:], sum)
-		if !fits && s.precise {
-			bump(acc[carryOffset:], int64(v.Sign()))
-		}
+		s.addSum(acc, sign, v)
 	}
 	return nil
 }
 
+// addSum adds the sum of some values.
+func (s sumDecimals) addSum(acc []byte, count int64, v int128.Int) {
+	bump(acc, count)
+	stored := (*[16]byte)(acc[valuesBytes:])
+	sum, fits := int128.Load(stored).Add(v)
+	sum.Store(stored)
+	if !fits && s.precise {
+		bump(acc[carryOffset:], int64(v.Sign()))
+	}
+}
+
 func (s sumDecimals) merge(m *merging) error {
-	bump(m.into, load(m.from))
-	v := loadWide(m.from[valuesBytes:])
-	sum, fits := loadWide(m.into[valuesBytes:]).Add(v)
-	storeWide(m.into[valuesBytes:], sum)
+	s.addSum(m.into, load(m.from), loadWide(m.from[valuesBytes:]))
 	if s.precise {
-		carry := load(m.from[carryOffset:])
-		if !fits {
-			carry += int64(v.Sign())
-		}
-		bump(m.into[carryOffset:], carry)
+		bump(m.into[carryOffset:], load(m.from[carryOffset:]))
 	}
 	return nil
 }

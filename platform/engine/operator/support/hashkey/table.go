@@ -193,6 +193,7 @@ func (t *Table) reserve(n int) {
 		clear(t.slots)
 	} else {
 		t.slots = make([]uint64, size)
+		clear(t.slots) // a new page that is read before it is written faults twice
 	}
 	t.hashes = slices.Grow(t.hashes, size/2-len(t.hashes))
 	mask := uint64(size - 1)
