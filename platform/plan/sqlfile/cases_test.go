@@ -304,6 +304,11 @@ func runInto(t testing.TB, sql string, out *result) (*result, error) {
 	if len(problems) > 0 {
 		return nil, problems[0]
 	}
+	return runCompiled(t, script, out)
+}
+
+func runCompiled(t testing.TB, script *sqlfile.Script, out *result) (*result, error) {
+	t.Helper()
 	plan, problems := planner.Make(script.File, world{})
 	if len(problems) > 0 {
 		return nil, fmt.Errorf("plan: %w", problems[0])

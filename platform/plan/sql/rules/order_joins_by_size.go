@@ -1,7 +1,9 @@
 package rules
 
 import (
+	"cmp"
 	"math"
+	"slices"
 
 	"github.com/weirstream/weir/platform/plan/sql/query"
 )
@@ -14,23 +16,80 @@ func orderJoinsBySize(o *Optimizer, root *query.Relation) *query.Relation {
 	}
 	e := newEstimator(o)
 	return traverse(root, func(r *query.Relation, visit func(*query.Relation) *query.Relation) *query.Relation {
-		g := newJoinGraph(r)
-		if g == nil {
-			return mapInputs(r, visit)
+		if out := e.orderJoins(r, visit); out != nil {
+			return out
 		}
-		for i := range g.inputs {
-			in := &g.inputs[i]
-			in.relation = visit(in.relation)
-			in.rows = e.rows(in.relation)
-		}
-		rows, sizes := 0.0, newJoinSizes(e, g)
-		out, _ := g.rebuild(r, func(a, b *joinTree) float64 {
-			rows = sizes.of(a, b)
-			return rows
-		})
-		e.sizes[out] = rows // the last estimate is that of the last join
-		return out
+		return e.pushSemiJoin(mapInputs(r, visit))
 	})
+}
+
+// orderJoins orders the inner joins at the root of a relation, after it has applied visit to their inputs. It returns nil if
+// they cannot be reordered.
+func (e *estimator) orderJoins(r *query.Relation, visit func(*query.Relation) *query.Relation) *query.Relation {
+	g := newJoinGraph(r)
+	if g == nil {
+		return nil
+	}
+	for i := range g.inputs {
+		in := &g.inputs[i]
+		in.relation = visit(in.relation)
+		in.rows = e.rows(in.relation)
+	}
+	rows, sizes := 0.0, newJoinSizes(e, g)
+	out, _ := g.rebuild(r, func(a, b *joinTree) float64 {
+		rows = sizes.of(a, b)
+		return rows
+	})
+	e.sizes[out] = rows // the last estimate is that of the last join
+	return out
+}
+
+// pushSemiJoin moves a semi join below inner joins if it reads only one of their inputs, and that input is smaller than their
+// result. It returns other relations unchanged.
+func (e *estimator) pushSemiJoin(r *query.Relation) *query.Relation {
+	j, ok := r.Op.(*query.Join)
+	if !ok || j.Kind != query.Semi || !j.Regular() || j.Condition == nil || !query.Movable(j.Condition) || !containsJoins(j.Left) {
+		return r
+	}
+	if moved := e.withSemiJoin(*j, e.rows(j.Left), false); moved != nil {
+		out := r.With(moved.Op)
+		e.sizes[out] = e.rows(r)
+		return out
+	}
+	return r
+}
+
+// withSemiJoin returns the left input of a semi join with the join applied to an input of fewer than limit rows, or nil. It
+// orders the inner joins again, unless the caller does.
+func (e *estimator) withSemiJoin(semi query.Join, limit float64, callerOrders bool) *query.Relation {
+	r := semi.Left
+	if !readsOnly(semi.Condition, func(id string) bool { return r.Find(id) != nil || semi.Right.Find(id) != nil }) ||
+		slices.ContainsFunc(r.Columns, func(c query.Column) bool { return semi.Right.Find(c.ID) != nil }) {
+		return nil
+	}
+	if !containsJoins(r) {
+		if e.rows(r) >= limit {
+			return nil
+		}
+		return semi.Relation()
+	}
+	if c, ok := r.Op.(*query.Calc); ok {
+		semi.Condition = query.Substitute(semi.Condition, definitions(r, c))
+	}
+	inputs := slices.Clone(r.Op.Inputs())
+	for i := range inputs {
+		semi.Left = inputs[i]
+		moved := e.withSemiJoin(semi, limit, callerOrders || reorderable(r))
+		if moved == nil {
+			continue
+		}
+		inputs[i] = moved
+		if r = r.WithInputs(inputs...); callerOrders {
+			return r
+		}
+		return cmp.Or(e.orderJoins(r, func(in *query.Relation) *query.Relation { return in }), r)
+	}
+	return nil
 }
 
 // joinSizes estimates the results of joins within a graph. Without statistics on values, it assumes foreign

@@ -66,6 +66,7 @@ var version2 = slices.Concat(clauseRules, []Rule{
 	{"limit-predictions", limitPredictions},
 	{"remove-empty-inputs", removeEmptyInputs},
 	{"order-joins-by-size", orderJoinsBySize},
+	{"reduce-aggregations", reduceAggregations},
 	{"null-aware-anti-joins", nullAwareAntiJoins},
 	{"extract-join-keys", extractJoinKeys},
 	{"keep-empty-aggregates", keepEmptyAggregates},

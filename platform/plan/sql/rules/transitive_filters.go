@@ -21,10 +21,15 @@ func transitiveFilters(o *Optimizer, root *query.Relation) *query.Relation {
 // filtersOfPartner returns the filters of one column of an equality, applied to the column on the given side.
 func filtersOfPartner(j *query.Join, pair [2]*expr.Node, side int) []*expr.Node {
 	own, partner := pair[side], pair[1-side]
-	if !own.Type.Same(partner.Type) || own.Type.Kind.Approximate() || own.Type.Kind.Nested() { // equal values can differ
+	if !interchangeable(pair) {
 		return nil
 	}
 	return replaceColumn(knownFilters(j.Inputs()[1-side], partner.Name), partner.Name, own)
+}
+
+// interchangeable reports whether equal values of two columns are identical.
+func interchangeable(pair [2]*expr.Node) bool {
+	return pair[0].Type.Same(pair[1].Type) && !pair[0].Type.Kind.Approximate() && !pair[0].Type.Kind.Nested()
 }
 
 // knownFilters returns conditions on one column that are true for all rows of a relation.
