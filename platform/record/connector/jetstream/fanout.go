@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Limits of a fanout.
+// Limits of a fanout. Numbers of messages are multiplied by feed.weight.
 const (
 	// fanoutMessages and fanoutBytes limit one round of reading.
 	fanoutMessages = 4096
@@ -25,13 +25,15 @@ const (
 	// A fanout is dissolved when it has read maxFanoutWaste messages more than fanoutGain times those it has queued.
 	fanoutGain     = 3
 	maxFanoutWaste = 32 << 10
+	// Large messages gain less. They require this many partitions, all read by this process, and have half the fanoutGain.
+	minLargeFanout = 4
 )
 
-// A fanout reads a backlog of small messages with one unfiltered consumer and distributes them to the partitions' feeds.
+// A fanout reads a backlog with one unfiltered consumer and distributes them to the partitions' feeds.
 //
 // For each message that a filtered consumer delivers, NATS visits every matching subject of the storage block and then
-// skips the messages of other partitions. Plain clients put the key into the subject, so this costs several times as
-// much as the delivery. An unfiltered consumer does neither.
+// copies each message of another partition that it skips. Plain clients put the key into the subject, so this costs several
+// times as much as the delivery. An unfiltered consumer does neither.
 //
 // A fanout has no goroutine: a member whose queue is empty reads the next round. It is only an optimization. A member
 // receives exactly the messages that its own consumer would deliver, and returns to its own consumer whenever the
@@ -107,13 +109,14 @@ func (o *fanout) release() {
 
 // join adds a partition that has been read up to a sequence. It returns nil if this process reads too few of the
 // stream's partitions, or if the other members are too far away.
-func (o *fanout) join(partition int, after uint64) *member {
+func (o *fanout) join(partition int, after uint64, weight int) *member {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if len(o.members) == 0 {
 		o.position, o.waste = after, 0
 	}
-	if 2*o.readers < o.topic.width() || max(after, o.position)-min(after, o.position) > maxFanoutSpread {
+	tooFew := 2*o.readers < o.topic.width() || weight > 1 && o.readers < max(o.topic.width(), minLargeFanout)
+	if tooFew || max(after, o.position)-min(after, o.position) > uint64(maxFanoutSpread/weight) {
 		return nil
 	}
 	m := &member{partition: partition, upTo: after}
@@ -189,15 +192,17 @@ func (o *fanout) round(ctx context.Context) {
 	o.mu.Unlock()
 	var read []queued
 	var err error
+	weight := 1
 	if f == nil {
 		f, err = openFeed(ctx, o.key.nc, o.topic, allPartitions, startAt{sequence: after + 1})
 	}
 	if err == nil {
 		read, err = f.readRound(ctx)
+		weight = f.weight()
 	}
 	o.mu.Lock()
 	o.feed, o.reading = f, false
-	o.waste = max(0, o.waste+len(read)-fanoutGain*o.distribute(read, members))
+	o.waste = max(0, o.waste+weight*(len(read)-fanoutGain*o.distribute(read, members)/min(weight, 2)))
 	if err != nil || o.waste > maxFanoutWaste {
 		for _, m := range members {
 			m.dismissed = true
@@ -212,7 +217,7 @@ func (o *fanout) round(ctx context.Context) {
 
 // readRound reads until a round is full or the stream ends. The messages are valid even if there is an error.
 func (f *feed) readRound(ctx context.Context) ([]queued, error) {
-	read := make([]queued, 0, fanoutMessages)
+	read := make([]queued, 0, fanoutMessages/f.weight())
 	for bytes := 0; len(read) < fanoutMessages && bytes < fanoutBytes; {
 		m, d, err := f.next(ctx, fanoutStall)
 		if err != nil || f.replay.current != nil { // each member reads its own blocks of an archive

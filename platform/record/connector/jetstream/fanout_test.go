@@ -152,3 +152,23 @@ func TestRecordsPurgedDuringAFanoutAreReportedAsLost(t *testing.T) {
 		}
 	}
 }
+
+func TestLargeMessagesShareAFanout(t *testing.T) {
+	nc := serve(t)
+	topic := create(t, nc, Topic{Name: "t", Partitions: minLargeFanout})
+	want := plainBacklog(t, nc, topic, 1500, 32<<10)
+	for _, parallel := range []int{minLargeFanout, 1} { // one at a time, the paused partitions stall the fanout
+		src, readers := openBacklog(t, nc, topic, connector.UntilEnd)
+		readers[1].reopen(t, src, 1)
+		for first := 0; first < len(readers); first += parallel {
+			if err := concurrently(parallel, func(i int) error { return readers[first+i].readUpTo(within(t), everyRecord) }); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for p, r := range readers {
+			if !slices.Equal(r.got, want[p]) {
+				t.Errorf("partition %d: read %d records, want %d in order", p, len(r.got), len(want[p]))
+			}
+		}
+	}
+}

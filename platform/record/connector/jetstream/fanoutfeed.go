@@ -10,7 +10,7 @@ import (
 // The thresholds that determine when a feed joins a fanout.
 const (
 	minFanoutBacklog = 2048    // pending messages of the partition
-	maxFanoutSize    = 4 << 10 // average bytes per message
+	smallMessage     = 4 << 10 // bytes; see feed.weight
 	// After leaving, a feed reads this many messages by itself. The number doubles each time.
 	firstSolo, maxSolo = 2048, 1 << 20
 )
@@ -28,17 +28,20 @@ type sharing struct {
 	penalty int
 }
 
+// weight returns how many small messages the average message counts as.
+func (f *feed) weight() int { return 1 + f.avgSize/smallMessage }
+
 // share switches to the fanout if that is worthwhile, and reports whether it did. d is the message just delivered.
 func (f *feed) share(d delivery) bool {
 	s := &f.sharing
 	if s.solo > 0 {
-		s.solo--
+		s.solo -= f.weight()
 		return false
 	}
-	if s.fanout == nil || d.pending < minFanoutBacklog || f.avgSize > maxFanoutSize {
+	if s.fanout == nil || d.pending*uint64(f.weight()) < minFanoutBacklog || d.pending < minFeed {
 		return false
 	}
-	m := s.fanout.join(f.partition, d.stream)
+	m := s.fanout.join(f.partition, d.stream, f.weight())
 	if m == nil {
 		s.solo = minFeed
 		return false
@@ -55,7 +58,7 @@ func (f *feed) shared() bool { return f.sharing.member != nil }
 // consumer can tell whether the partition is drained.
 func (f *feed) nextShared(ctx context.Context, wait time.Duration) (*nats.Msg, delivery, error) {
 	s := &f.sharing
-	stay := s.left > 1 && (len(s.ready) > 0 || s.refill(ctx, wait))
+	stay := s.left > 1 && (len(s.ready) > 0 || f.refill(ctx, wait))
 	switch {
 	case wait > 0 && ctx.Err() != nil:
 		return nil, delivery{}, context.Cause(ctx)
@@ -78,13 +81,16 @@ func (f *feed) nextShared(ctx context.Context, wait time.Duration) (*nats.Msg, d
 }
 
 // refill takes the next messages from the fanout, and reports whether the feed should remain a member.
-func (s *sharing) refill(ctx context.Context, wait time.Duration) bool {
-	now := time.Now()
+func (f *feed) refill(ctx context.Context, wait time.Duration) bool {
+	s, now := &f.sharing, time.Now()
 	if s.starved.IsZero() && wait > 0 {
 		s.starved = now
 	}
 	var ok bool
 	s.ready, ok = s.fanout.take(ctx, s.member, now.Add(min(wait, fanoutStall)))
+	if f.nc.Stats().Reconnects != f.reconnects { // the reader must check that the stream was not rolled back
+		s.ready, ok = nil, false
+	}
 	if len(s.ready) > 0 {
 		s.starved = time.Time{}
 	}

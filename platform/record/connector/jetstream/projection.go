@@ -156,9 +156,9 @@ var errNull = errors.New("null value in a non-nullable column")
 func (d *decoding) convert(n int, fetch *connector.Fetch) {
 	d.kinds = d.kinds[:0]
 	for row := d.row; row < d.row+n; row++ {
-		rejected, err := d.convertRow(row)
-		if err != nil {
-			fetch.Rejected = append(fetch.Rejected, d.reject(rejected, d.delivery.stream, d.numbers.number(row), err, d.mode != decodeRows))
+		r := record{timeMicros: d.whole.Time(row)}
+		if err := d.convertRow(row, &r); err != nil {
+			fetch.Rejected = append(fetch.Rejected, d.reject(cloneRecord(r), d.delivery.stream, d.numbers.number(row), err, d.mode != decodeRows))
 			continue
 		}
 		if d.stored.Kinds != nil {
@@ -171,25 +171,21 @@ func (d *decoding) convert(n int, fetch *connector.Fetch) {
 	}
 }
 
-// convertRow gives, with an error, the record as it stood.
-func (d *decoding) convertRow(row int) (record, error) {
-	r := record{timeMicros: d.whole.Time(row)}
+// convertRow appends a row, and fills r with the record as it is stored.
+func (d *decoding) convertRow(row int, r *record) error {
 	cols := d.stored.Columns
 	if d.mode == decodeRows {
 		r.key = nullableBytes(&cols[rawKey], row)
-		readRawRow(cols, row, &r)
-		if err := d.append(&r, d.delivery.stream, d.numbers.number(row)); err != nil {
-			return cloneRecord(r), err
-		}
-		return record{}, nil
+		readRawRow(cols, row, r)
+		return d.append(r, d.delivery.stream, d.numbers.number(row))
 	}
 	if err := d.fitting.appendRow(d.builder, cols, row); err != nil {
 		d.builder.Cancel()
-		return r, err
+		return err
 	}
-	d.describe(&r, d.delivery.stream, 1)
+	d.describe(r, d.delivery.stream, 1)
 	d.builder.EndRead(d.whole.Time(row), d.delivery.stream, int32(row))
-	return record{}, nil
+	return nil
 }
 
 // cloneRecord copies what views a frame's memory.
