@@ -213,6 +213,25 @@ class DuckDB:
         return seconds, result
 
 
+class Minimal:
+    """Runs the program in the directory minimal, which has no output to compare."""
+
+    def __init__(self, stack: contextlib.ExitStack, data: pathlib.Path) -> None:
+        self.stack, self.data, self.program = stack, data, data.resolve() / "minimal"
+        self.processes: dict[pathlib.Path, subprocess.Popen[str]] = {}
+        subprocess.run(["go", "build", "-o", self.program, "./minimal"], cwd=kafkapeer.HERE, check=True)
+
+    def run(self, case: str, path: pathlib.Path, verify: bool) -> tuple[float, Summary | None]:
+        if path not in self.processes:
+            directory = self.stack.enter_context(tempfile.TemporaryDirectory(dir=self.data))
+            started = subprocess.Popen([self.program, directory, path], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            self.processes[path] = self.stack.enter_context(started)
+        process = self.processes[path]
+        assert process.stdout is not None
+        print(file=process.stdin, flush=True)
+        return float(process.stdout.readline()), None
+
+
 class OnKafka:
     """Runs the Kafka cases on a Weir server, or on Flink if there is none."""
 
@@ -230,7 +249,7 @@ def summary(lines: list[str]) -> Summary:
     return len(lines), sum(json.loads(line)["auction"] for line in lines)
 
 
-def compare(case: str, engines: Mapping[str, Server | DuckDB | OnKafka], args: argparse.Namespace) -> bool:
+def compare(case: str, engines: Mapping[str, Server | DuckDB | Minimal | OnKafka], args: argparse.Namespace) -> bool:
     """Prints the median CPU time per record of each engine, and returns whether their outputs are equal."""
     large = args.records // (PLAIN_SHARE if CASES[case][1] == "plain" else 1)
     small = large // 10
@@ -243,8 +262,8 @@ def compare(case: str, engines: Mapping[str, Server | DuckDB | OnKafka], args: a
             outputs.setdefault(name, output)
             costs[name].append((long - short) / (large - small) * 1e6)
     for name, values in costs.items():
-        print(f"{case:16} {name:30} {statistics.median(values):6.2f} µs per record", flush=True)
-    if len(set(outputs.values())) > 1:
+        print(f"{case:16} {name:30} {statistics.median(values):6.2f} µs per record, {min(values):.2f} to {max(values):.2f}", flush=True)
+    if len(set(outputs.values()) - {None}) > 1:
         print(f"{case}: the outputs differ: {outputs}")
         return False
     return True
@@ -274,7 +293,8 @@ def main() -> None:
                 broker = broker or stack.enter_context(kafkapeer.Broker(args.data, free_ports(2), args.partitions))
                 equal &= compare(case, {name: OnKafka(broker, server, args.data) for name, server in [*servers.items(), ("flink", None)]}, args)
             else:
-                equal &= compare(case, {**servers, "duckdb": DuckDB(args)}, args)
+                floor = {"minimal": Minimal(stack, args.data)} if case == "window" else {}
+                equal &= compare(case, {**servers, "duckdb": DuckDB(args), **floor}, args)
     sys.exit(0 if equal else 1)
 
 

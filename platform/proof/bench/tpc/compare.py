@@ -12,6 +12,7 @@ import math
 import os
 import pathlib
 import re
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -137,6 +138,7 @@ def main() -> None:
     parser.add_argument("suite", choices=["tpch", "tpcds"])
     parser.add_argument("--scale", default="0.1")
     parser.add_argument("--only", type=int, nargs="+", help="query numbers")
+    parser.add_argument("--rounds", type=int, default=1, help="alternating runs of each query, of which the median counts")
     parser.add_argument("--weir", default="bin/weir")
     parser.add_argument("--data", default="bin/tpc", help="directory for the generated files")
     args = parser.parse_args()
@@ -153,11 +155,14 @@ def main() -> None:
         if args.only and number not in args.only:
             continue
         query = portable(query)
-        got, weir_seconds = run_weir(args.weir, script(query, tables))
-        start = time.process_time()
-        want = db.execute(query).fetchall()
-        duckdb_seconds = time.process_time() - start
-        problem = difference(db, query, got, want)
+        rounds, problem = [], ""
+        for _ in range(args.rounds):
+            got, seconds = run_weir(args.weir, script(query, tables))
+            start = time.process_time()
+            want = db.execute(query).fetchall()
+            rounds.append((seconds, time.process_time() - start))
+            problem = problem or difference(db, query, got, want)
+        weir_seconds, duckdb_seconds = (statistics.median(times) for times in zip(*rounds, strict=True))
         print(f"{number:5} {weir_seconds:7.2f} {duckdb_seconds:9.2f}  {problem}".rstrip(), flush=True)
         weir_total, duckdb_total = weir_total + weir_seconds, duckdb_total + duckdb_seconds
         failures += bool(problem)
