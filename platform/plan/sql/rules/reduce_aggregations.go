@@ -28,7 +28,7 @@ func reduceAggregations(o *Optimizer, root *query.Relation) *query.Relation {
 		inputs := slices.Clone(j.Inputs())
 		for _, pair := range equalColumns(&j) {
 			for side := range inputs {
-				if !requiresPartner(&j, side) || !interchangeable(pair) {
+				if j.Preserves(side) || !interchangeable(pair) {
 					continue
 				}
 				k := keyReducer{o: o, e: e}
@@ -39,11 +39,6 @@ func reduceAggregations(o *Optimizer, root *query.Relation) *query.Relation {
 		}
 		return r.WithInputs(inputs...)
 	})
-}
-
-// requiresPartner reports whether the rows of an input affect the result of a join only if they match.
-func requiresPartner(j *query.Join, side int) bool {
-	return !j.Preserves(side) && (j.Kind != query.Anti || side == 1)
 }
 
 // keyReducer filters an aggregation by a column of a table.
@@ -78,7 +73,7 @@ func (k *keyReducer) search(r *query.Relation, id string) {
 		}
 		k.search(op.Inputs()[side], id)
 		for _, pair := range equalColumns(op) {
-			if pair[side].Name == id && requiresPartner(op, side) && interchangeable(pair) {
+			if pair[side].Name == id && !op.Preserves(side) && interchangeable(pair) {
 				k.search(op.Inputs()[1-side], pair[1-side].Name)
 			}
 		}
