@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
+	"os"
 	"strings"
 	"sync/atomic"
 )
@@ -55,14 +57,15 @@ func (f *failover) RoundTrip(r *http.Request) (*http.Response, error) {
 		return f.next.RoundTrip(r)
 	}
 	for i, left := f.current.Load(), len(f.servers)-1; ; i, left = (i+1)%int64(len(f.servers)), left-1 {
-		attempt := r.Clone(r.Context())
+		var connected atomic.Bool
+		attempt := r.Clone(httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}))
 		attempt.URL.Host, attempt.Host = f.servers[i].Host, ""
 		body := &reusableBody{ReadCloser: r.Body}
 		if r.Body != nil && r.Body != http.NoBody {
 			attempt.Body = body
 		}
 		response, err := f.next.RoundTrip(attempt)
-		if !notReached(err) {
+		if !notReached(err) && (connected.Load() || !os.IsTimeout(err)) { // a starting server does not answer the TLS handshake
 			f.current.Store(i)
 		} else if left > 0 && r.Context().Err() == nil && !body.read.Load() {
 			continue
