@@ -37,6 +37,7 @@ func TestOnlyAdminsProfileControllersAndWorkers(t *testing.T) {
 			}
 		}
 	}
+	a.run(int(cli.ExitUsage), "debug profile --duration 11m --token "+admin)
 	a.run(int(cli.ExitNotFound), command+filepath.Join(dir, "none")+" --token "+admin+" w2")
 	for _, c := range []struct {
 		url, token string

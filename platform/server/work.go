@@ -10,6 +10,7 @@ import (
 	"os"
 	"time"
 
+	"connectrpc.com/connect"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
@@ -115,6 +116,9 @@ func (s *process) engage() {
 // work enters the worker into the cluster and lets it take tasks.
 func (s *process) work(ctx, running context.Context) error {
 	if _, err := s.session.Join(ctx); err != nil {
+		if s.options.Token != "" && connect.CodeOf(err) == connect.CodeUnauthenticated {
+			err = fmt.Errorf("%w; check --token and WEIR_TOKEN, which a server uses too", err)
+		}
 		return fmt.Errorf("cannot join as worker %s: %w", s.options.WorkerID, err)
 	}
 	s.tasks.Go(func() { s.usage.Run(running) })

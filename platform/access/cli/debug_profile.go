@@ -32,12 +32,12 @@ receives the request. This command requires the admin role.`,
 		Example: "  weir debug profile\n  weir debug profile worker-2 --duration 1m --dir slow-join",
 		Args:    atMostOne,
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
-			if duration < time.Second {
-				return usageError(fmt.Errorf("invalid --duration %s", duration), "specify at least 1s")
+			if duration < time.Second || duration.Truncate(time.Second) > 10*time.Minute {
+				return usageError(fmt.Errorf("invalid --duration %s", duration), "specify 1s to 10m")
 			}
 			dir := orDefault(dir, time.Now().Format("profile-20060102-150405"))
 			if err := os.Mkdir(dir, 0o700); err != nil {
-				return fail(ExitFailure, err, "choose a new directory with --dir")
+				return fail(ExitFailure, err, "use --dir to choose a new directory whose parent exists")
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), duration+profileTimeout)
 			defer cancel()
