@@ -13,6 +13,8 @@ if [ ! -x "$lint" ]; then
 fi
 since=$(cat .ci/linted)
 git cat-file -e "$since^{commit}" || { echo "commit $since is missing from this clone; run git fetch --unshallow" >&2; exit 1; }
+# With git's default limit, files that have moved since then would count as new.
+export GIT_CONFIG_PARAMETERS="${GIT_CONFIG_PARAMETERS:+$GIT_CONFIG_PARAMETERS }'diff.renameLimit=0'"
 # Cache entries contain the paths of their checkout, so each checkout requires its own cache.
 export GOLANGCI_LINT_CACHE="$root/bin/lint-cache"
 export GOGC="${GOGC:-300}" GOMEMLIMIT="${GOMEMLIMIT:-6GiB}" # trades memory for CPU time
