@@ -89,14 +89,14 @@ func (a *account) settle(ctx context.Context) (missing, last uint64, err error) 
 		case all == s.last:
 			a.sound = true
 			return 0, 0, a.moveOn(ctx, s.last)
-		case all < s.last && !behind && a.complete && s.leader == "": // replicas can differ briefly
+		case all < s.last && !behind && a.complete && s.replicas <= 1: // replicas can differ briefly
 			notes, err := a.topic.notes(ctx, a.nc)
 			if err != nil || notes {
 				return 0, 0, err
 			}
 			a.sound = true
 			return s.last - all, s.last, nil
-		case s.leader == "":
+		case s.replicas <= 1:
 			return 0, 0, nil
 		}
 	}

@@ -167,8 +167,11 @@ func TestAStaleLeaderIsRetriedAndNotMistakenForANewStream(t *testing.T) {
 	var stale atomic.Int32 // the number of stale responses that remain
 	nc := serveChanged(t, func(s *nats_js.StreamInfo) {
 		s.Config.Replicas, s.Cluster = 3, &nats_js.ClusterInfo{Leader: "n1"}
-		if stale.Add(-1) >= 0 {
+		if left := stale.Add(-1); left >= 0 {
 			s.State.LastSeq, s.State.Msgs = 2, 2
+			if left%2 == 0 { // during an election
+				s.Cluster.Leader = ""
+			}
 		}
 	})
 	for _, policy := range []connector.LostPolicy{connector.FailOnLoss, connector.SkipLoss} {

@@ -141,7 +141,7 @@ func (r *reader) recount(ctx context.Context, s state) error {
 			return err
 		}
 		*b = newBacklog(n, r.seen)
-		if s.leader != "" {
+		if s.replicas > 1 {
 			return nil // the replica that was counted may be ahead of the one that reported the stream's end
 		}
 		if s, err = r.standing(ctx); err == nil {
@@ -149,10 +149,10 @@ func (r *reader) recount(ctx context.Context, s state) error {
 		}
 		return err
 	case b.until == 0:
-		if s.leader == "" || time.Since(b.counted) > r.cfg.Patience {
+		if s.replicas <= 1 || time.Since(b.counted) > r.cfg.Patience {
 			b.until = s.last
 		}
-	case s.first > b.start+1 && s.leader == "" && !r.feed.shared():
+	case s.first > b.start+1 && s.replicas <= 1 && !r.feed.shared():
 		return r.stillThere(ctx, s)
 	}
 	return nil

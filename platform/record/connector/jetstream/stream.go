@@ -254,7 +254,7 @@ type state struct {
 	largest     int64  // message that it takes; 0: no limit of its own
 	created     int64  // when the stream was made, in nanoseconds
 	lastStored  int64  // when the message at last was, in nanoseconds
-	leader      string // who answered; empty: the stream has one copy only
+	leader      string // empty if the stream has one replica, or during an election, when a stale replica can answer
 	server      string // the leader's name even if there is one copy; empty outside a cluster
 	replicas    int
 	window      time.Duration         // of deduplication by message ID

@@ -179,7 +179,7 @@ func (r *reader) nothingLeft(ctx context.Context, before state) (onItsWay bool, 
 		}
 	}
 	if b := &r.backlog; b.left > 0 {
-		if s.leader != "" && b.until == 0 {
+		if s.replicas > 1 && b.until == 0 {
 			return true, nil // the replica that was counted may be ahead
 		}
 		b.widen(r.seen, before.last+1)

@@ -26,11 +26,11 @@ func (r *reader) standing(ctx context.Context) (state, error) {
 	for {
 		s, err := r.cfg.Topic.logInfo(ctx, r.nc)
 		if err == nil {
-			r.replicated = s.leader != ""
+			r.replicated = s.replicas > 1
 		}
-		behind := err == nil && s.leader != "" && s.incarnation == r.pos.Incarnation && s.last < max(r.pos.reach(), r.seen)
+		behind := err == nil && s.replicas > 1 && s.incarnation == r.pos.Incarnation && s.last < max(r.pos.reach(), r.seen)
 		gone := errors.Is(err, ErrNoTopic)
-		if errors.Is(err, ErrRestarting) {
+		if errors.Is(err, ErrRestarting) || behind && s.leader == "" {
 			gone, began = true, time.Now() // however long it takes
 		}
 		if !behind && !gone || time.Since(began) > r.cfg.Patience {
