@@ -24,7 +24,7 @@ const maxBusyShare = 0.05
 func main() {
 	var r report
 	flag.IntVar(&r.Rounds, "rounds", 5, "rounds of each end-to-end case")
-	flag.IntVar(&r.Records, "records", 8_000_000, "records of each end-to-end case")
+	flag.IntVar(&r.Records, "records", 6_000_000, "records of each end-to-end case")
 	flag.IntVar(&r.FlinkSeconds, "seconds", 30, "CPU seconds of Flink's warm-up, and of its measurement, for each Nexmark query")
 	flag.Parse()
 	if err := run(context.Background(), &r); err != nil {
