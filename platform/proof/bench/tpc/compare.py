@@ -88,16 +88,19 @@ def script(query: str, tables: dict[str, str]) -> str:
 
 def run_weir(weir: str, text: str) -> tuple[list[Row] | str, float]:
     """Returns the rows or an error message, and the CPU seconds."""
-    with tempfile.NamedTemporaryFile("w", suffix=".sql") as file, tempfile.TemporaryFile("w+") as output:
+    with tempfile.NamedTemporaryFile("w", suffix=".sql") as file, tempfile.TemporaryFile("w+") as output, tempfile.TemporaryFile("w+") as errors:
         file.write(text)
         file.flush()
-        process = subprocess.Popen([weir, "run", "-q", file.name], stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+        process = subprocess.Popen([weir, "run", "-q", file.name], stdin=subprocess.DEVNULL, stdout=output, stderr=errors)
         _, process.returncode, usage = os.wait4(process.pid, 0)
         output.seek(0)
-        lines = output.read().splitlines()
+        errors.seek(0)
+        lines, messages = output.read().splitlines(), errors.read().splitlines()
     seconds = usage.ru_utime + usage.ru_stime
     if process.returncode:
-        return " ".join(lines[:1]) or "killed", seconds
+        return " ".join(messages[:1]) or "killed", seconds
+    for message in messages:
+        print(message, file=sys.stderr)
     return parse_rows(lines), seconds
 
 
