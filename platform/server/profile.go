@@ -6,6 +6,7 @@ import (
 	"net/http/httputil"
 	"net/http/pprof"
 	"net/url"
+	runtimepprof "runtime/pprof"
 	"strconv"
 
 	"github.com/weirstream/weir/platform/base/auth"
@@ -76,7 +77,7 @@ func writeProfile(w http.ResponseWriter, r *http.Request) {
 	}
 	switch name := r.PathValue("name"); name {
 	case "":
-		pprof.Index(w, r)
+		writeProfileIndex(w, r.FormValue("process"))
 	case "profile":
 		pprof.Profile(w, r)
 	case "trace":
@@ -84,4 +85,18 @@ func writeProfile(w http.ResponseWriter, r *http.Request) {
 	default:
 		pprof.Handler(name).ServeHTTP(w, r)
 	}
+}
+
+// writeProfileIndex replaces pprof.Index, whose links would lose the process.
+func writeProfileIndex(w http.ResponseWriter, process string) {
+	names := []string{"profile", "trace"}
+	for _, p := range runtimepprof.Profiles() {
+		names = append(names, url.QueryEscape(p.Name()))
+	}
+	page := []byte("<!doctype html>\n<title>Profiles</title>\n")
+	for _, name := range names {
+		page = fmt.Appendf(page, "<p><a href='%s?debug=1&amp;process=%s'>%[1]s</a>\n", name, url.QueryEscape(process))
+	}
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	_, _ = w.Write(page) // fails only if the client has disconnected
 }

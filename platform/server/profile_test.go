@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"testing"
@@ -60,5 +61,13 @@ func TestOnlyAdminsProfileControllersAndWorkers(t *testing.T) {
 		if a.check(response.Body.Close()); response.StatusCode != c.want {
 			t.Errorf("%s: status %d, want %d", c.url, response.StatusCode, c.want)
 		}
+	}
+}
+
+func TestProfileLinksKeepTheProcess(t *testing.T) {
+	index := httptest.NewRecorder()
+	writeProfile(index, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/?process=w'<1", nil))
+	if page := index.Body.Bytes(); !bytes.Contains(page, []byte("'heap?debug=1&amp;process=w%27%3C1'")) || bytes.Contains(page, []byte("cmdline")) {
+		t.Errorf("got %s", page)
 	}
 }
