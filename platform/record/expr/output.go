@@ -48,13 +48,8 @@ func (v *Vector) Column(t *schema.Type, rows int, sel []int32, keep *batch.Batch
 		copy(out.Float64s(), v.Reals)
 	case schema.Decimal:
 		values := out.Decimals()
-		if sel == nil {
-			for i, w := range v.Wides[:len(values)] {
-				w.Store(&values[i])
-			}
-		}
-		for _, i := range sel {
-			v.Wides[i].Store(&values[i])
+		for i, w := range v.Wides[:len(values)] {
+			w.Store(&values[i])
 		}
 	default:
 		copy(out.Int64s(), v.Ints)

@@ -1,8 +1,8 @@
 // Package ballast prevents repeated garbage collections while packages are initialized.
 //
 // Go first collects at 4 MiB, and initialization allocates three times that. A block that is never written raises the
-// threshold without using physical memory. This package has no dependencies, so it is initialized before those that
-// allocate; importing runtime/debug would move it after them.
+// threshold without using physical memory. This package has no dependencies, so it is initialized before the large
+// libraries; importing runtime/debug would move it after them.
 package ballast
 
 var blocks = [][]byte{make([]byte, 24<<20)}

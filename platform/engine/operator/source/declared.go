@@ -28,7 +28,7 @@ type declared struct {
 	rows       []int32
 	// clock is set if rows use processing time. Time then advances without records, and idle splits hold nothing back.
 	clock bool
-	// untimed is set if every time is 0 and there is no watermark, as in batch mode.
+	// untimed is set if every time is 0 and the watermark is NULL, as in batch mode.
 	untimed bool
 }
 

@@ -29,7 +29,7 @@ const (
 	minLargeFanout = 4
 )
 
-// A fanout reads a backlog with one unfiltered consumer and distributes them to the partitions' feeds.
+// A fanout reads a backlog with one unfiltered consumer and distributes its messages to the partitions' feeds.
 //
 // For each message that a filtered consumer delivers, NATS visits every matching subject of the storage block and then
 // copies each message of another partition that it skips. Plain clients put the key into the subject, so this costs several

@@ -32,8 +32,8 @@ func appendInt(dst []byte, v int64) []byte {
 
 // appendFloat64 is equivalent to strconv.AppendFloat with the shortest 'g' format.
 //
-// Most values in streams are short decimals. No two decimals of up to 15 digits round to the same float, so one that rounds
-// to f is its shortest form.
+// Most values in streams are short decimals. No two decimals of up to 15 digits round to the same float, so such a decimal
+// for f is its shortest form.
 func appendFloat64(dst []byte, f float64) []byte {
 	const decimals, scale = 6, 1e6
 	size := math.Abs(f)

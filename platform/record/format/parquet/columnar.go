@@ -74,7 +74,7 @@ type vector struct {
 	spread, picked    []int32
 }
 
-// appendTo consumes n rows. It appends those that kept lists, or all if it is nil.
+// appendTo consumes n rows. It appends the rows in kept, or all rows if kept is nil.
 func (v *vector) appendTo(to *frame.ColumnBuilder, n int, kept []int32) {
 	switch {
 	case v.values.narrow != nil:

@@ -19,12 +19,11 @@ func store(b []byte, v int64) { binary.LittleEndian.PutUint64(b, uint64(v)) }
 func bump(b []byte, by int64) { store(b, load(b)+by) }
 
 func loadWide(b []byte) int128.Int {
-	return int128.Int{Lo: binary.LittleEndian.Uint64(b), Hi: load(b[8:])}
+	return int128.Load((*[16]byte)(b))
 }
 
 func storeWide(b []byte, v int128.Int) {
-	binary.LittleEndian.PutUint64(b, v.Lo)
-	store(b[8:], v.Hi)
+	v.Store((*[16]byte)(b))
 }
 
 func functionOf(c *Call, id byte, at int, in *schema.Schema, changes bool) (function, error) {

@@ -59,9 +59,8 @@ func (s sumDecimals) add(r *Rows) error {
 // addSum adds the sum of some values.
 func (s sumDecimals) addSum(acc []byte, count int64, v int128.Int) {
 	bump(acc, count)
-	stored := (*[16]byte)(acc[valuesBytes:])
-	sum, fits := int128.Load(stored).Add(v)
-	sum.Store(stored)
+	sum, fits := loadWide(acc[valuesBytes:]).Add(v)
+	storeWide(acc[valuesBytes:], sum)
 	if !fits && s.precise {
 		bump(acc[carryOffset:], int64(v.Sign()))
 	}
