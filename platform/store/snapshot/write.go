@@ -18,6 +18,7 @@ const (
 	InlineBytes = 64 << 10
 	// smallChunkBytes is up to where a chunk is inline although there is an object.
 	smallChunkBytes = 1 << 10
+	largeItemBytes  = 1 << 20
 	pipeBytes       = 256 << 10
 )
 
@@ -41,6 +42,9 @@ func WritePart(ctx context.Context, store blob.Store, id PartID, snaps []Operato
 }
 
 func writePart(ctx context.Context, store blob.Store, id PartID, snaps []OperatorSnapshot) (*Part, error) {
+	if onlyLargeItems(snaps) {
+		ctx = blob.RarelyRead(ctx)
+	}
 	w := newObjectWriter(ctx, store, id)
 	p := &Part{ID: id}
 	p.Operators = slices.Grow(p.Operators, len(snaps))
@@ -56,6 +60,23 @@ func writePart(ctx context.Context, store blob.Store, id PartID, snaps []Operato
 		return nil, fmt.Errorf("cannot write checkpoint file %s: %w", id, err)
 	}
 	return p, nil
+}
+
+// onlyLargeItems reports whether an object has large items, such as pending output, and no keyed state. Compaction and lookups do
+// not read it.
+func onlyLargeItems(snaps []OperatorSnapshot) bool {
+	size := 0
+	for _, s := range snaps {
+		if s.Keyed != nil && s.Keyed.Len() > 0 {
+			return false
+		}
+		for _, item := range s.Items {
+			for _, data := range item.Data {
+				size += len(data)
+			}
+		}
+	}
+	return size >= largeItemBytes
 }
 
 // WriteChunks stores the chunks of an item ahead of its checkpoint; see Item.Stored. It does not retain a chunk after

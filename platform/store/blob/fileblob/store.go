@@ -37,7 +37,7 @@ type Store struct {
 	wal   *wal.Log
 
 	// Tests replace these functions.
-	write   func(name string, r io.Reader) (int64, error)
+	write   func(name string, r io.Reader, direct bool) (int64, error)
 	link    func(from, to string) error
 	syncDir func(dir string) error
 }
@@ -79,7 +79,7 @@ func (s *Store) Put(ctx context.Context, name string, r io.Reader) (blob.Info, e
 func (s *Store) putFile(ctx context.Context, name string, r io.Reader) (blob.Info, error) {
 	temp := filepath.Join(s.aside, strconv.FormatUint(s.next.Add(1), 36))
 	defer func() { _ = os.Remove(temp) }() // gone already if all went well; else the next open takes it
-	size, err := s.write(temp, &contextReader{ctx: ctx, r: r})
+	size, err := s.write(temp, &contextReader{ctx: ctx, r: r}, blob.IsRarelyRead(ctx))
 	if err != nil {
 		return blob.Info{}, describe("put object", name, s.root, err)
 	}
@@ -97,14 +97,18 @@ var copyBuffers = sync.Pool{New: func() any { return new([copyBytes]byte) }}
 
 const copyBytes = 256 << 10
 
-func writeFile(name string, r io.Reader) (size int64, err error) {
+func writeFile(name string, r io.Reader, direct bool) (size int64, err error) {
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return 0, err
 	}
-	buffer := copyBuffers.Get().(*[copyBytes]byte)
-	size, err = io.CopyBuffer(struct{ io.Writer }{f}, r, buffer[:]) // the file itself would take memory of its own
-	copyBuffers.Put(buffer)
+	if direct {
+		size, err = copyDirect(f, r)
+	} else {
+		buffer := copyBuffers.Get().(*[copyBytes]byte)
+		size, err = io.CopyBuffer(struct{ io.Writer }{f}, r, buffer[:]) // the file itself would take memory of its own
+		copyBuffers.Put(buffer)
+	}
 	if err == nil {
 		err = f.Sync()
 	}

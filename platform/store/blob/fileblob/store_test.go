@@ -121,8 +121,8 @@ func TestAFullDiskIsSaidWithTheWayOutAndLeavesNothing(t *testing.T) {
 	s := open(t, t.TempDir())
 	defer s.Close()
 	for _, cause := range []error{syscall.ENOSPC, syscall.EDQUOT} {
-		s.write = func(name string, r io.Reader) (int64, error) {
-			if _, err := writeFile(name, io.LimitReader(r, 3)); err != nil {
+		s.write = func(name string, r io.Reader, direct bool) (int64, error) {
+			if _, err := writeFile(name, io.LimitReader(r, 3), direct); err != nil {
 				return 0, err
 			}
 			return 3, &os.PathError{Op: "write", Path: name, Err: cause}

@@ -166,7 +166,7 @@ func TestObjectsAreNotAcknowledgedInADeletedLog(t *testing.T) {
 func TestAFailedMoveKeepsTheObjectInTheLog(t *testing.T) {
 	writer := openLogging(t, t.TempDir())
 	succeed(t, blob.PutContent(t.Context(), writer, "a", []byte("a")))
-	writer.write = func(string, io.Reader) (int64, error) { return 0, blob.ErrFull }
+	writer.write = func(string, io.Reader, bool) (int64, error) { return 0, blob.ErrFull }
 	if err := writer.Close(); !errors.Is(err, blob.ErrFull) {
 		t.Errorf("Close returned %v", err)
 	}
