@@ -1,11 +1,11 @@
 package program
 
 import (
-	"regexp"
 	"runtime"
 	"runtime/debug"
 
 	"github.com/weirstream/weir/platform/access/cli"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // Build returns the version of the program.
@@ -19,7 +19,7 @@ func (p Program) Build() cli.Build {
 
 // commitInVersion finds the commit in the version of a program that was installed from
 // a branch: v0.0.0-20260105100000-0123456789ab.
-var commitInVersion = regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12})(?:\+.*)?$`)
+var commitInVersion = lazyregexp.New(`[-.]\d{14}-([0-9a-f]{12})(?:\+.*)?$`)
 
 func describe(told cli.Build, info *debug.BuildInfo) cli.Build {
 	b := cli.Build{Version: told.Version, Revision: "unknown", Go: runtime.Version()}

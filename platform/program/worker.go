@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"runtime"
 
 	"github.com/weirstream/weir/platform/access/cli"
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/server"
 )
@@ -61,7 +61,7 @@ func (p Program) runWorker(ctx context.Context, o cli.WorkerOptions) error {
 }
 
 // notInNames matches what no worker's name may have.
-var notInNames = regexp.MustCompile(`[^A-Za-z0-9_]+`)
+var notInNames = lazyregexp.New(`[^A-Za-z0-9_]+`)
 
 // startWorker starts a worker in its folder, or in the first of this machine's
 // that no other uses: the same number gives the same caches and the same name.

@@ -4,16 +4,16 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 // uidPattern matches the UIDs of pipelines, imported savepoints and topic archives.
-var uidPattern = regexp.MustCompile(`^(p[0-9]+(-[0-9a-z]+)?|(` + catalog.ImportPrefix + `|` + catalog.ArchivePrefix + `)[0-9a-z]+)$`)
+var uidPattern = lazyregexp.New(`^(p[0-9]+(-[0-9a-z]+)?|(` + catalog.ImportPrefix + `|` + catalog.ArchivePrefix + `)[0-9a-z]+)$`)
 
 // storeInventory classifies the checkpoints and savepoints in the object store.
 type storeInventory struct {

@@ -3,8 +3,9 @@ package cli
 import (
 	_ "embed"
 	"encoding/json"
-	"regexp"
 	"strings"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // releasedReasons lists the message templates from which the releases a1daa13 and de01b096 build
@@ -15,7 +16,7 @@ import (
 var releasedReasons string
 
 // quotedValue matches a quoted column name or value in a reason.
-var quotedValue = regexp.MustCompile(`"((?:[^"\\]|\\.)*)"`)
+var quotedValue = lazyregexp.New(`"((?:[^"\\]|\\.)*)"`)
 
 // splitReason returns the reason of a dead letter and a key made of all its other fields.
 func (r goldenRow) splitReason() (reason, rest string, ok bool) {

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/platform/access/cli/scaffold"
 	"github.com/weirstream/weir/platform/access/cli/sdkbundle"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 func (a *app) initCommand() *cobra.Command {
@@ -64,7 +64,7 @@ binary. Run weir test in the directory to build and test it.
 }
 
 // notInNames is what a pipeline's name cannot have.
-var notInNames = regexp.MustCompile(`[^a-z0-9_-]+`)
+var notInNames = lazyregexp.New(`[^a-z0-9_-]+`)
 
 func (a *app) initProject(dir, lang, kind string) (name string, err error) {
 	abs, err := filepath.Abs(dir)

@@ -9,18 +9,18 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 
 	"connectrpc.com/connect"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/service/stateedit"
 )
 
 // binaryType matches the SQL names of the binary types.
-var binaryType = regexp.MustCompile(`^(BYTES|BINARY|VARBINARY)\b`)
+var binaryType = lazyregexp.New(`^(BYTES|BINARY|VARBINARY)\b`)
 
 // addServerRows adds the result of an ad hoc query to an edit.
 func (a *app) addServerRows(ctx context.Context, c *clients, query string, edit *stateedit.Edit) error {

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // errNotBuiltIn refuses a command whose function the program was built without.
@@ -179,7 +179,7 @@ func peersOf(o *ServerOptions) error {
 }
 
 // nodeName matches what no name may have.
-var nodeName = regexp.MustCompile(`[^A-Za-z0-9_]+`)
+var nodeName = lazyregexp.New(`[^A-Za-z0-9_]+`)
 
 // must reports a mistake in this package's own tables.
 func must(err error) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 type topicSpec struct {
@@ -33,7 +33,7 @@ var (
 	layouts   = map[string]weirv1.Layout{"frames": weirv1.Layout_LAYOUT_FRAMES, "records": weirv1.Layout_LAYOUT_RECORDS}
 	ageUnits  = map[string]uint64{"s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000} // in milliseconds
 	sizeUnits = map[string]uint64{"": 1, "Ki": 1 << 10, "Mi": 1 << 20, "Gi": 1 << 30, "Ti": 1 << 40}
-	quantity  = regexp.MustCompile(`^([0-9]+)([A-Za-z]*)$`)
+	quantity  = lazyregexp.New(`^([0-9]+)([A-Za-z]*)$`)
 )
 
 // parseQuantity parses an integer with a unit. An empty text is 0.

@@ -6,9 +6,10 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // omittedAsset lists files of the project that are not uploaded, in the format of dataAsset. The sandbox reports that
@@ -18,9 +19,9 @@ const omittedAsset = sourcesFolder + "omitted"
 const maxOmittedFiles = 1000
 
 var (
-	fileAccess = regexp.MustCompile(`__file__|\b(?:open|pathlib|os\.path|listdir|scandir|glob|resources|pkgutil)\b`)
+	fileAccess = lazyregexp.New(`__file__|\b(?:open|pathlib|os\.path|listdir|scandir|glob|resources|pkgutil)\b`)
 	// pathPart matches the text between quotes, slashes, wildcards and placeholders.
-	pathPart = regexp.MustCompile(`(?:["'/*}]|%s)([\pL\pN_. -]+)`)
+	pathPart = lazyregexp.New(`(?:["'/*}]|%s)([\pL\pN_. -]+)`)
 )
 
 // omitted returns the files that are not uploaded although the code mentions their name, extension or directory. Listing

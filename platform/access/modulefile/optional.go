@@ -4,9 +4,10 @@ import (
 	"errors"
 	"maps"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // maxOptionalBytes bounds the code of all packages that are uploaded only because another package tries to import them.
@@ -19,7 +20,7 @@ const omittedSuffix = ".omitted"
 var errOptionalLimit = errors.New("optional packages exceed their size limit")
 
 // guardedCode matches a try block, the first statement under suppress, or the argument of find_spec.
-var guardedCode = regexp.MustCompile(`\btry:((?s:.*?))\n[ \t]*(?:except|finally)\b|\bsuppress\(.*\):(\s*.*)|\bfind_spec\(["'](\w+)`)
+var guardedCode = lazyregexp.New(`\btry:((?s:.*?))\n[ \t]*(?:except|finally)\b|\bsuppress\(.*\):(\s*.*)|\bfind_spec\(["'](\w+)`)
 
 // optionalImports returns the top-level names of the modules that a file uses if they are installed.
 func optionalImports(file string, text []byte) (names []string) {

@@ -10,12 +10,12 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // The assets that archive the files of installed packages, because there are more files than a module can have assets.
@@ -104,7 +104,7 @@ func packed(files map[string][]byte) []byte {
 	return append(index.Bytes(), all.Bytes()...)
 }
 
-var identifier = regexp.MustCompile(`^[\pL_][\pL\pN_]*$`)
+var identifier = lazyregexp.New(`^[\pL_][\pL\pN_]*$`)
 
 // take adds the packages of some modules. One that is not installed is left to the sandbox, which reports the importing line.
 func (c *collector) take(modules []string) error {
@@ -171,7 +171,7 @@ func isNative(file string) bool { return slices.Contains(nativeExtensions, path.
 func isCode(file string) bool   { return path.Ext(file) == ".py" || isNative(file) }
 
 // requirement matches a dependency in a distribution's METADATA, and the rest of its line.
-var requirement = regexp.MustCompile(`(?m)^Requires-Dist: *([\w-]+)(.*)`)
+var requirement = lazyregexp.New(`(?m)^Requires-Dist: *([\w-]+)(.*)`)
 
 // requiredBy returns the probable top-level names of the dependencies that a package always has.
 func requiredBy(site fs.FS, files []string) (names []string) {

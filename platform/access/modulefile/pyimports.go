@@ -3,21 +3,22 @@ package modulefile
 import (
 	"bytes"
 	"path"
-	"regexp"
 	"strings"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 var (
 	// importStatement matches the indentation or separator before a statement, and then either the module and the names of
 	// "from ... import", or the modules of "import".
-	importStatement = regexp.MustCompile(`(?m)(^[ \t]*|[;:][ \t]*)(?:from[ \t]+([\pL\pN_.]+)[ \t]+import\b[ \t]*(\([^)]*|[^#;\r\n]*)|import[ \t]+([^#;\r\n]+))`)
+	importStatement = lazyregexp.New(`(?m)(^[ \t]*|[;:][ \t]*)(?:from[ \t]+([\pL\pN_.]+)[ \t]+import\b[ \t]*(\([^)]*|[^#;\r\n]*)|import[ \t]+([^#;\r\n]+))`)
 	// literalImport matches a dynamic import of a fixed module.
-	literalImport = regexp.MustCompile(`\b(?:import_module|__import__)\(\s*["']([A-Za-z_][\w.]*)["']\s*[,)]`)
-	dynamicImport = regexp.MustCompile(`\b(?:import_module|__import__)\(`)
+	literalImport = lazyregexp.New(`\b(?:import_module|__import__)\(\s*["']([A-Za-z_][\w.]*)["']\s*[,)]`)
+	dynamicImport = lazyregexp.New(`\b(?:import_module|__import__)\(`)
 	// includeComment lists modules that a file imports dynamically.
-	includeComment = regexp.MustCompile(`(?m)#[ \t]*weir:[ \t]*include[ \t]+(.*)`)
-	comment        = regexp.MustCompile(`#.*`)
-	continuation   = regexp.MustCompile(`\\\r?\n`)
+	includeComment = lazyregexp.New(`(?m)#[ \t]*weir:[ \t]*include[ \t]+(.*)`)
+	comment        = lazyregexp.New(`#.*`)
+	continuation   = lazyregexp.New(`\\\r?\n`)
 )
 
 // importsOf returns the absolute names that a Python file can import as modules. Some may be attributes or occur in

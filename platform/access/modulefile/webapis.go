@@ -6,7 +6,6 @@ import (
 	_ "embed" // for the names of the time zones
 	"fmt"
 	"path"
-	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/evanw/esbuild/pkg/api"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/sdk"
 )
 
@@ -21,21 +21,21 @@ import (
 // that a script mentions keeps the others out of its memory and its startup time.
 var webAPIs = []struct {
 	file     string
-	mentions *regexp.Regexp
+	mentions *lazyregexp.Regexp
 }{
-	{"encoding.ts", regexp.MustCompile(`\b(atob|btoa|TextEncoder|TextDecoder)\b`)},
-	{"self.ts", regexp.MustCompile(`[^.\w]self\b`)},
-	{"buffer.ts", regexp.MustCompile(`\bBuffer\b`)},
-	{"exception.ts", regexp.MustCompile(`\bDOMException\b`)},
-	{"bigint.ts", regexp.MustCompile(`\basUintN\b`)},
-	{"clone.ts", regexp.MustCompile(`\bstructuredClone\b`)},
-	{"microtask.ts", regexp.MustCompile(`\bqueueMicrotask\b`)},
-	{"digest.ts", regexp.MustCompile(`\bsubtle\b`)},
-	{"url.ts", regexp.MustCompile(`\bURL(SearchParams)?\b`)},
-	{"intl.ts", regexp.MustCompile(`\bIntl\b`)},
-	{"collator.ts", regexp.MustCompile(`\b(Collator|localeCompare|toLocale(Lower|Upper)Case)\b`)},
-	{"numberformat.ts", regexp.MustCompile(`\b(NumberFormat|toLocaleString)\b`)},
-	{"datetimeformat.ts", regexp.MustCompile(`\b(DateTimeFormat|toLocale(Date|Time)?String)\b`)},
+	{"encoding.ts", lazyregexp.New(`\b(atob|btoa|TextEncoder|TextDecoder)\b`)},
+	{"self.ts", lazyregexp.New(`[^.\w]self\b`)},
+	{"buffer.ts", lazyregexp.New(`\bBuffer\b`)},
+	{"exception.ts", lazyregexp.New(`\bDOMException\b`)},
+	{"bigint.ts", lazyregexp.New(`\basUintN\b`)},
+	{"clone.ts", lazyregexp.New(`\bstructuredClone\b`)},
+	{"microtask.ts", lazyregexp.New(`\bqueueMicrotask\b`)},
+	{"digest.ts", lazyregexp.New(`\bsubtle\b`)},
+	{"url.ts", lazyregexp.New(`\bURL(SearchParams)?\b`)},
+	{"intl.ts", lazyregexp.New(`\bIntl\b`)},
+	{"collator.ts", lazyregexp.New(`\b(Collator|localeCompare|toLocale(Lower|Upper)Case)\b`)},
+	{"numberformat.ts", lazyregexp.New(`\b(NumberFormat|toLocaleString)\b`)},
+	{"datetimeformat.ts", lazyregexp.New(`\b(DateTimeFormat|toLocale(Date|Time)?String)\b`)},
 }
 
 const (

@@ -2,19 +2,19 @@ package nexmark
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	texts "github.com/weirstream/weir/examples/06-nexmark"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
 // events matches the table option that sets the number of events in the examples.
-var events = regexp.MustCompile(`'events' = '\d+'`)
+var events = lazyregexp.New(`'events' = '\d+'`)
 
 // question matches the start of the query, after the table definitions.
-var question = regexp.MustCompile(`(?m)^(SELECT|WITH)\s`)
+var question = lazyregexp.New(`(?m)^(SELECT|WITH)\s`)
 
 // pipeline returns a pipeline that runs a query and discards its output.
 func pipeline(name string, o *Options) (string, error) {

@@ -2,12 +2,12 @@ package pgwire
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/plan/sql/dialect"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -16,7 +16,7 @@ import (
 // typeInformationQuery is the WITH table that identifies the query of typeInformation.
 const typeInformationQuery = "typeinfo_tree"
 
-var digitRuns = regexp.MustCompile(`\d+`)
+var digitRuns = lazyregexp.New(`\d+`)
 
 // elementOID returns the element type of an array type, or 0.
 func elementOID(array uint32) uint32 {

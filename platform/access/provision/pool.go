@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"log/slog"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,10 +14,11 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // workerID matches the IDs that Pool assigns. They are safe as arguments, file names and DNS labels.
-var workerID = regexp.MustCompile(`^weir-[a-z2-7]{12}$`)
+var workerID = lazyregexp.New(`^weir-[a-z2-7]{12}$`)
 
 func newWorkerID() string { return "weir-" + strings.ToLower(rand.Text()[:12]) }
 

@@ -3,8 +3,9 @@ package frontend
 import (
 	"bytes"
 	"path/filepath"
-	"regexp"
 	"strings"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 const (
@@ -16,9 +17,9 @@ const (
 
 var (
 	// statement matches the start of a SQL script. No field of a pipeline file starts this way.
-	statement = regexp.MustCompile(`(?is)^` + blanks + `*(CREATE|SET|INSERT|SELECT|WITH|VALUES|EXECUTE|BEGIN|EXPLAIN|USE|DROP|ALTER|SHOW|DESCRIBE)` + blanks)
+	statement = lazyregexp.New(`(?is)^` + blanks + `*(CREATE|SET|INSERT|SELECT|WITH|VALUES|EXECUTE|BEGIN|EXPLAIN|USE|DROP|ALTER|SHOW|DESCRIBE)` + blanks)
 	// phrase matches two words at the start, as in a misspelled statement. A pipeline file starts with a field name and a colon.
-	phrase = regexp.MustCompile(`(?s)^` + blanks + `*\pL+[ \t\p{Z}]+\pL[^:\n]*(?:;|\(|\n|$)`)
+	phrase = lazyregexp.New(`(?s)^` + blanks + `*\pL+[ \t\p{Z}]+\pL[^:\n]*(?:;|\(|\n|$)`)
 )
 
 // IsSQL reports whether text is a SQL script rather than a pipeline file.

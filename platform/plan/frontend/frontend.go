@@ -4,11 +4,11 @@ package frontend
 import (
 	"bytes"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/engine/operator/recursive"
 	"github.com/weirstream/weir/platform/plan/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
@@ -151,7 +151,7 @@ func NameOf(path string) string {
 }
 
 // notInName matches the characters of a file name that a pipeline name cannot contain.
-var notInName = regexp.MustCompile(`[^A-Za-z0-9_-]+`)
+var notInName = lazyregexp.New(`[^A-Za-z0-9_-]+`)
 
 // Named sets the name of an unnamed SQL script from its file name. It appends the statement, so
 // positions in the script do not change.

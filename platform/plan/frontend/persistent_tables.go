@@ -3,10 +3,10 @@ package frontend
 import (
 	"bytes"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
@@ -103,7 +103,7 @@ func isCatalog(s syntax.Statement) bool {
 }
 
 // heading matches the start of a statement that creates a persistent object.
-var heading = regexp.MustCompile("^(?:CREATE|DECLARE)(?: AGGREGATE)? (TABLE|VIEW|FUNCTION|MODEL|CATALOG) `?([\\w-]+)")
+var heading = lazyregexp.New("^(?:CREATE|DECLARE)(?: AGGREGATE)? (TABLE|VIEW|FUNCTION|MODEL|CATALOG) `?([\\w-]+)")
 
 // AttributeProblems attributes problems in the appended definitions to their tables.
 func AttributeProblems(text, completed []byte, problems []pipelinespec.Problem) []pipelinespec.Problem {

@@ -2,11 +2,11 @@ package legacy
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/over"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
@@ -57,7 +57,7 @@ var knownFaults = []struct {
 }
 
 // compiledID matches the IDs that the SQL compiler assigns.
-var compiledID = regexp.MustCompile(`_[0-9a-f]{10}($|\.)`)
+var compiledID = lazyregexp.New(`_[0-9a-f]{10}($|\.)`)
 
 // KnownFaults describes the faults of its plan version that can affect a SQL pipeline. It returns an empty string if there
 // are none, or if the graph is that of a pipeline file.

@@ -1,8 +1,7 @@
 package physical
 
 import (
-	"regexp"
-
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -20,7 +19,7 @@ func Label(o *jobgraph.Operator) string {
 }
 
 // generatedID matches the IDs that the SQL compiler and the planner assign.
-var generatedID = regexp.MustCompile(`_[0-9a-f]{10}($|\.)|^(table|key|before|last)\.`)
+var generatedID = lazyregexp.New(`_[0-9a-f]{10}($|\.)|^(table|key|before|last)\.`)
 
 // IsGeneratedID reports whether an operator ID was assigned by Weir, and therefore means nothing to users.
 func IsGeneratedID(id string) bool { return generatedID.MatchString(id) }

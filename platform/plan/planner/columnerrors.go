@@ -3,10 +3,10 @@ package planner
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // typeSynonyms maps the names that types have in SQL and in programming languages to those of a schema.
@@ -16,8 +16,8 @@ var typeSynonyms = map[string]string{
 }
 
 var (
-	columnBeforeType = regexp.MustCompile("(`[^`]*`|\\w+):$")
-	leadingWord      = regexp.MustCompile(`^\w+`)
+	columnBeforeType = lazyregexp.New("(`[^`]*`|\\w+):$")
+	leadingWord      = lazyregexp.New(`^\w+`)
 )
 
 // explainColumns describes an error of schema.Parse by its column. A byte offset would be useless, because a pipeline file

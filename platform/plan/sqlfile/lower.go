@@ -7,11 +7,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/operator/transform/repeat"
@@ -121,7 +121,7 @@ func named(columns []query.Column, taken map[string]bool) []string {
 }
 
 // numbered matches the suffix that distinguishes columns with the same name in a script.
-var numbered = regexp.MustCompile(`_[0-9]+$`)
+var numbered = lazyregexp.New(`_[0-9]+$`)
 
 // plainID derives a name for an unnamed column from its ID, without the parts that depend on the rest of the script.
 func plainID(id string, at int) string {

@@ -2,10 +2,11 @@ package sqlfile
 
 import (
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // durationUnits are Flink's duration units. A number without a unit is in milliseconds.
@@ -44,7 +45,7 @@ func span(v string) (time.Duration, bool) {
 func ParseDuration(v string) (time.Duration, bool) { return span(v) }
 
 // wholeHourOffset matches a time zone such as GMT+08:00.
-var wholeHourOffset = regexp.MustCompile(`^GMT([+-])0?(\d{1,2}):00$`)
+var wholeHourOffset = lazyregexp.New(`^GMT([+-])0?(\d{1,2}):00$`)
 
 // zoneName returns the IANA name of a whole-hour offset, and any other name unchanged. The sign of an Etc zone
 // is the opposite of its offset.

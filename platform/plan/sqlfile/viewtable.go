@@ -1,10 +1,10 @@
 package sqlfile
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/connector/viewsource"
@@ -19,7 +19,7 @@ func hasNullableKey(d *syntax.CreateTable) bool {
 }
 
 // emptyLiteralType matches the types of empty literals, which cannot be declared.
-var emptyLiteralType = regexp.MustCompile(`\b(?:VAR)?(CHAR|BINARY)\(0\)`)
+var emptyLiteralType = lazyregexp.New(`\b(?:VAR)?(CHAR|BINARY)\(0\)`)
 
 // ViewTable returns the CREATE TABLE statement that reads a view whose rows are stored by key. All columns are nullable, so
 // that the nullability of the view's columns can change.

@@ -3,11 +3,12 @@ package expr
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/theory/jsonpath"
 	"github.com/theory/jsonpath/spec"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // path is a JSON path. Its prefix of plain names and indexes is evaluated on the text. Only the values that wildcards
@@ -59,9 +60,9 @@ func parsePath(s string) (*path, error) {
 
 var (
 	// nameOrBrackets matches a name after one or two dots, or a selector in brackets.
-	nameOrBrackets = regexp.MustCompile(`\.\.?[^.\[\]()*'"\\\s]+|\[(?:'[^']*'|"[^"]*"|[^\]])*\]`)
+	nameOrBrackets = lazyregexp.New(`\.\.?[^.\[\]()*'"\\\s]+|\[(?:'[^']*'|"[^"]*"|[^\]])*\]`)
 	// longInteger matches a comparison with an integer that a float64 may not represent exactly.
-	longInteger = regexp.MustCompile(`[=<>]\s*-?\d{16}|\d{16}\s*[=<>!]`)
+	longInteger = lazyregexp.New(`[=<>]\s*-?\d{16}|\d{16}\s*[=<>!]`)
 )
 
 // quoteNames puts the names of a path in brackets. Flink accepts names such as user-agent and @timestamp without them.

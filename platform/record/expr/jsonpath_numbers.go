@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"maps"
 	"math/big"
-	"regexp"
 	"slices"
 	"strconv"
 
 	"github.com/theory/jsonpath/spec"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // The JSON path library compares numbers as float64, which cannot distinguish neighboring integers from 2^53 on. A filter only
@@ -21,9 +22,9 @@ const (
 )
 
 var (
-	pathFilter = regexp.MustCompile(`[\[,]\s*\?`)
+	pathFilter = lazyregexp.New(`[\[,]\s*\?`)
 	// jsonToken matches a string, a name or a number without its sign.
-	jsonToken = regexp.MustCompile(`"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[.\pL_]\w*|\d+(?:\.\d+)?(?:[eE][+-]?\d+)?`)
+	jsonToken = lazyregexp.New(`"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[.\pL_]\w*|\d+(?:\.\d+)?(?:[eE][+-]?\d+)?`)
 )
 
 // comparable returns the segments that follow the path's prefix, and the decoder for the values that their filters read.

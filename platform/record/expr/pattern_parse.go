@@ -2,11 +2,11 @@ package expr
 
 import (
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
@@ -24,7 +24,7 @@ type parsedTime struct {
 }
 
 // standardTimestamp matches the strings that Flink accepts as a timestamp regardless of the pattern.
-var standardTimestamp = regexp.MustCompile(`^\s*\d{4}-\d\d?-\d\d?( \d\d?:\d\d?:\d\d?(\.\d{1,9})?)?\s*$`)
+var standardTimestamp = lazyregexp.New(`^\s*\d{4}-\d\d?-\d\d?( \d\d?:\d\d?:\d\d?(\.\d{1,9})?)?\s*$`)
 
 // parsePattern parses a whole string as a local time.
 func parsePattern(s, pattern string) (int64, bool) {
@@ -243,8 +243,8 @@ func (t *parsedTime) setField(token patternToken, v, digits int) (ok bool) {
 }
 
 var (
-	leadingOffset = regexp.MustCompile(`^(?:Z|[+-]\d\d(?::?\d\d)?)`)
-	leadingZone   = regexp.MustCompile(`^(?:(?:GMT|UTC)?[+-]\d\d?(?::?\d\d)?|[A-Za-z_]+(?:/[A-Za-z_+\-\d]+)*)`)
+	leadingOffset = lazyregexp.New(`^(?:Z|[+-]\d\d(?::?\d\d)?)`)
+	leadingZone   = lazyregexp.New(`^(?:(?:GMT|UTC)?[+-]\d\d?(?::?\d\d)?|[A-Za-z_]+(?:/[A-Za-z_+\-\d]+)*)`)
 )
 
 // abbreviatedOffsets are the zone abbreviations that denote a fixed offset, in hours.

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
@@ -88,7 +89,7 @@ func extractAll(e *Eval, u *unit, i int32, a []*Vector) {
 }
 
 // classNames matches the names of character classes, as in [[:ALPHA:]].
-var classNames = regexp.MustCompile(`\[:[A-Za-z]+:\]`)
+var classNames = lazyregexp.New(`\[:[A-Za-z]+:\]`)
 
 // similar converts a SIMILAR TO pattern, which must match the whole string, to a regular expression. A character after
 // the escape character is literal.

@@ -4,11 +4,11 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
@@ -16,10 +16,10 @@ import (
 // This file has the text forms of values in PostgreSQL.
 
 var (
-	decimalSyntax = regexp.MustCompile(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d{1,3})?$`)
-	specialFloat  = regexp.MustCompile(`^(?i:nan|[+-]?inf(inity)?)$`)
+	decimalSyntax = lazyregexp.New(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d{1,3})?$`)
+	specialFloat  = lazyregexp.New(`^(?i:nan|[+-]?inf(inity)?)$`)
 	// momentSyntax is an ISO 8601 date with an optional time and UTC offset.
-	momentSyntax = regexp.MustCompile(`^(\d{4}-\d\d?-\d\d?)(?:[ T](\d\d?:\d\d)(:\d\d(?:\.\d{1,6})?)?)? ?(Z|UTC|GMT|([+-])(\d\d?)(?::?(\d\d))?(?::(\d\d))?)?$`)
+	momentSyntax = lazyregexp.New(`^(\d{4}-\d\d?-\d\d?)(?:[ T](\d\d?:\d\d)(:\d\d(?:\.\d{1,6})?)?)? ?(Z|UTC|GMT|([+-])(\d\d?)(?::?(\d\d))?(?::(\d\d))?)?$`)
 )
 
 // PostgresFloat formats a floating-point number of 32 or 64 bits as PostgreSQL does.
@@ -158,7 +158,7 @@ func parseMoment(s string) (wall, east int64, zoned, ok bool) {
 }
 
 // arrayElement matches one element of an array literal and the delimiter after it.
-var arrayElement = regexp.MustCompile(`(?s)^\s*(?:"((?:[^"\\]|\\.)*)"|((?:[^"\\{},]|\\.)+?))\s*(,|$)`)
+var arrayElement = lazyregexp.New(`(?s)^\s*(?:"((?:[^"\\]|\\.)*)"|((?:[^"\\{},]|\\.)+?))\s*(,|$)`)
 
 // parsePgArray splits a one-dimensional array literal such as {a,"b c",NULL} into strings.
 func parsePgArray(literal string) ([]Constant, error) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
@@ -128,7 +129,7 @@ func likeSource(pattern, escape string, similar bool) (string, error) {
 
 // foreignSyntax matches the constructs that Go accepts with another meaning than PostgreSQL:
 // most letter escapes, non-greedy quantifiers, embedded options and collating elements.
-var foreignSyntax = regexp.MustCompile(`^(?:[^\\]|\\.)*?(?:\\[^dDsSwWnrtA[:punct:] ]|[*+?}]\?|\(\?[^:]|\[\[[.=]|\{,)`)
+var foreignSyntax = lazyregexp.New(`^(?:[^\\]|\\.)*?(?:\\[^dDsSwWnrtA[:punct:] ]|[*+?}]\?|\(\?[^:]|\[\[[.=]|\{,)`)
 
 func (c *pgCall) regexp(pattern, flags string) (*regexp.Regexp, error) {
 	return c.compile(pattern, flags, func() (string, error) {
@@ -188,7 +189,7 @@ func pgRegexpReplace(c *pgCall, a []Constant) (Constant, error) {
 	return Constant{Text: b.String() + s[done:]}, nil
 }
 
-var groupReference = regexp.MustCompile(`\\[1-9]`)
+var groupReference = lazyregexp.New(`\\[1-9]`)
 
 // checkGroups fails if the groups of the matches depend on the order of alternatives. Go prefers the first alternative,
 // and PostgreSQL the longest.

@@ -3,11 +3,11 @@ package expr
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
@@ -56,7 +56,7 @@ func bindPrinted(p *pgBinder, a []*Node) *Node {
 	return p.node(text, a...)
 }
 
-var formatSpecifier = regexp.MustCompile(`^(?:%|(?:([1-9]\d{0,3})\$)?([sIL]))`)
+var formatSpecifier = lazyregexp.New(`^(?:%|(?:([1-9]\d{0,3})\$)?([sIL]))`)
 
 // pgFormat is format, without widths.
 func pgFormat(c *pgCall, a []Constant) (Constant, error) {

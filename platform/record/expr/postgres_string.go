@@ -3,12 +3,12 @@ package expr
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
@@ -16,8 +16,8 @@ var (
 	errTextLength      = fmt.Errorf("the result exceeds the limit of %d bytes", MaxTextBytes)
 	errSubstringLength = errors.New("negative substring length not allowed")
 
-	plainIdentifier = regexp.MustCompile(`^[a-z_][a-z0-9_]*$`)
-	uuidSyntax      = regexp.MustCompile(`^([0-9a-f]{8})-?([0-9a-f]{4})-?([0-9a-f]{4})-?([0-9a-f]{4})-?([0-9a-f]{12})$`)
+	plainIdentifier = lazyregexp.New(`^[a-z_][a-z0-9_]*$`)
+	uuidSyntax      = lazyregexp.New(`^([0-9a-f]{8})-?([0-9a-f]{4})-?([0-9a-f]{4})-?([0-9a-f]{4})-?([0-9a-f]{12})$`)
 )
 
 // stringFunction defines a function that returns a string.

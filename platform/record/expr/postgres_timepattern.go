@@ -2,9 +2,10 @@ package expr
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // maxPatternBytes limits a pattern of to_char, to_date and to_timestamp.
@@ -24,7 +25,7 @@ type pgTimeField struct {
 const pgTimeFieldNames = `A\.D\.|A\.M\.|AD|AM|B\.C\.|BC|CC|DAY|DDD|DD|DY|D|FF[1-6]|FX|HH24|HH12|HH|IDDD|ID|IW|IYYY|IYY|IY|I|J|MI|MM|MONTH|MON|MS|OF|` +
 	`P\.M\.|PM|Q|RM|SSSSS|SSSS|SS|TZH|TZM|TZ|US|WW|W|Y,YYY|YYYY|YYY|YY|Y`
 
-var pgTimeFieldSyntax = regexp.MustCompile(`^(FM|fm|TM|tm)?(?:(Day|Dy|Month|Mon|` + pgTimeFieldNames + `|` + strings.ToLower(pgTimeFieldNames) + `)(TH|th|SP)?)?`)
+var pgTimeFieldSyntax = lazyregexp.New(`^(FM|fm|TM|tm)?(?:(Day|Dy|Month|Mon|` + pgTimeFieldNames + `|` + strings.ToLower(pgTimeFieldNames) + `)(TH|th|SP)?)?`)
 
 func parseTimePattern(pattern string) (fields []pgTimeField, _ error) {
 	if len(pattern) > maxPatternBytes {

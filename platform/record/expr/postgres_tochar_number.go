@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
@@ -18,7 +18,7 @@ type numberPattern struct {
 }
 
 var (
-	numberPatternSyntax = regexp.MustCompile(`^(FM|fm)?([\p{Sc} ]*)([09](?:[,G]?[09])*)(?:[.D]([09]+))?([\p{Sc} %]*)$`)
+	numberPatternSyntax = lazyregexp.New(`^(FM|fm)?([\p{Sc} ]*)([09](?:[,G]?[09])*)(?:[.D]([09]+))?([\p{Sc} %]*)$`)
 
 	errFloatDigits = errors.New("to_char cannot print this floating-point number with the digits of the pattern; cast it to numeric")
 )

@@ -2,11 +2,11 @@ package expr
 
 import (
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
@@ -14,7 +14,7 @@ import (
 func bindPrintf(b *binding) (sqltype.Type, error) { return text.Null(), b.want(0, text) }
 
 // specifierSyntax is %[index$][flags][width][.precision]conversion of java.util.Formatter.
-var specifierSyntax = regexp.MustCompile(`^%(?:([1-9]\d{0,6})\$)?([-#+ 0,(<]*)(\d{1,7})?(?:\.(\d{1,7}))?([a-zA-Z%])`)
+var specifierSyntax = lazyregexp.New(`^%(?:([1-9]\d{0,6})\$)?([-#+ 0,(<]*)(\d{1,7})?(?:\.(\d{1,7}))?([a-zA-Z%])`)
 
 // specifier is one parsed format specifier. Width and precision are -1 if absent.
 type specifier struct {

@@ -1,9 +1,10 @@
 package expr
 
 import (
-	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // located returns the position of a substring at or after a position, both 1-based, or 0 if there is none. An empty
@@ -56,7 +57,7 @@ func occurring(s, part string, from, nth int64) int64 {
 }
 
 // urlPattern splits a URL into its undecoded scheme, authority, path, query and fragment.
-var urlPattern = regexp.MustCompile(`(?s)^([a-zA-Z][a-zA-Z0-9+.-]*):(?://([^/?#]*))?([^?#]*)(?:\?([^#]*))?(?:#(.*))?$`)
+var urlPattern = lazyregexp.New(`(?s)^([a-zA-Z][a-zA-Z0-9+.-]*):(?://([^/?#]*))?([^?#]*)(?:\?([^#]*))?(?:#(.*))?$`)
 
 // urlPart returns a part of a URL without decoding it.
 func urlPart(e *Eval, u *unit, i int32, a []*Vector) {

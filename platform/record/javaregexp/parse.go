@@ -5,11 +5,12 @@ package javaregexp
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 type kind uint8
@@ -38,7 +39,7 @@ const (
 )
 
 // quoted matches the characters that a backslash can escape.
-var quoted = regexp.MustCompile(`[^\pL\pN]`)
+var quoted = lazyregexp.New(`[^\pL\pN]`)
 
 type class func(r rune) bool
 

@@ -1,16 +1,16 @@
 package sqltype
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // physicalType matches a quoted string, or the start of a type in the notation of pipeline files with the word before it.
 // "Syntax for type" counts as one word, because it introduces a PostgreSQL type.
-var physicalType = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|(syntax for type |\w+ )?\b(?:(?:list|map|struct)<|decimal\(\d+,\d+\)\??|` +
+var physicalType = lazyregexp.New(`"(?:[^"\\]|\\.)*"|(syntax for type |\w+ )?\b(?:(?:list|map|struct)<|decimal\(\d+,\d+\)\??|` +
 	`(?:bool|int8|int16|int32|int64|float32|float64|utf8|binary|date32|datetime|timestamp|time)\b\??)`)
 
 // introducesType lists the words after which a name is a type, and not a column or an ordinary word.

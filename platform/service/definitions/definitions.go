@@ -6,12 +6,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"sync"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
@@ -108,7 +108,7 @@ func (x *execution) next(ctx context.Context, list []*frontend.Definition) (n in
 	return 1, kinds[d.Kind].create(x, ctx, d)
 }
 
-var persistentKeyword = regexp.MustCompile(`(?i)\bPERSISTENT\b`)
+var persistentKeyword = lazyregexp.New(`(?i)\bPERSISTENT\b`)
 
 // only returns the script with spaces in place of other statements and of the keyword PERSISTENT, so that offsets do not change.
 func (x *execution) only(list ...*frontend.Definition) string {

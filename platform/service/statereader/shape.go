@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/weirstream/weir/abi/row"
 	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
@@ -85,7 +85,7 @@ func resolveOperator(g *jobgraph.Graph, name string) string {
 }
 
 // hashSuffix matches the end of the ID of a SQL operator.
-var hashSuffix = regexp.MustCompile(`^_[0-9a-f]{10}$`)
+var hashSuffix = lazyregexp.New(`^_[0-9a-f]{10}$`)
 
 func hasKeyedState(o *jobgraph.Operator) bool {
 	return len(o.Key) > 0 && len(o.Key[0]) > 0 || o.Broadcasts()

@@ -10,12 +10,12 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"regexp"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/raftmeta/journal"
 )
 
-var journalName = regexp.MustCompile(`^` + journalPrefix + `[0-9a-f]{16}$`)
+var journalName = lazyregexp.New(`^` + journalPrefix + `[0-9a-f]{16}$`)
 
 // blockAppend is an entry of the stream journal.
 type blockAppend struct {

@@ -9,10 +9,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // largeBytes is the size from which a file is identified by its size and modification time. Reading it on every run
@@ -111,7 +112,7 @@ func (m Module) note(source string) {
 }
 
 // replaced returns the directories of the replace directives in go.mod.
-var replaced = regexp.MustCompile(`(?m)=>\s*(\.\.?/\S*)`)
+var replaced = lazyregexp.New(`(?m)=>\s*(\.\.?/\S*)`)
 
 // embeds is the directive with which Go can include any file in a module.
 var embeds = []byte("//go:embed ")

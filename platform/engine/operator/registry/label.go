@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/support/ordering"
@@ -116,7 +116,7 @@ func callsLabel(calls []aggfunc.Call) string {
 const constantKey, constantRightKey = "all", "every"
 
 // renamedSuffix is what the compiler appends to a column of a join's right input if the left input has the same name.
-var renamedSuffix = regexp.MustCompile(`_2$`)
+var renamedSuffix = lazyregexp.New(`_2$`)
 
 func joinLabel(keys [][]string) string {
 	if len(keys) != 2 || len(keys[0]) != len(keys[1]) {

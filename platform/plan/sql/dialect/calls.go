@@ -1,11 +1,11 @@
 package dialect
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
@@ -55,7 +55,7 @@ var fixedCalls = map[string]constant{
 	"pg_table_size": nullNumber, "pg_relation_size": nullNumber, "pg_total_relation_size": nullNumber, "pg_database_size": nullNumber,
 }
 
-var readPrivilege = regexp.MustCompile(`(?i)select|usage|connect`)
+var readPrivilege = lazyregexp.New(`(?i)select|usage|connect`)
 
 // niladic lists the session functions that are written without parentheses.
 var niladic = []string{"user", "current_user", "session_user", "current_role", "current_catalog", "current_schema"}

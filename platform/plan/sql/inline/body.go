@@ -2,21 +2,21 @@ package inline
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/evanw/esbuild/pkg/api"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
 var (
 	// definition matches a line that starts a named function. Its groups are the indentation, export, async and the name.
-	definition = regexp.MustCompile(`(?m)^([ \t]*)(export[ \t]+)?(async[ \t]+)?(?:def|function)[ \t]+(\w+)[ \t]*\(`)
+	definition = lazyregexp.New(`(?m)^([ \t]*)(export[ \t]+)?(async[ \t]+)?(?:def|function)[ \t]+(\w+)[ \t]*\(`)
 	// firstStatement matches the indentation of the first line that is not a Python comment.
-	firstStatement = regexp.MustCompile(`(?m)^([ \t]*)[^\s#]`)
-	exit           = regexp.MustCompile(`\b(return|raise|throw)\b`)
-	word           = regexp.MustCompile(`\w+`)
+	firstStatement = lazyregexp.New(`(?m)^([ \t]*)[^\s#]`)
+	exit           = lazyregexp.New(`\b(return|raise|throw)\b`)
+	word           = lazyregexp.New(`\w+`)
 )
 
 // completeBody returns the statements of a function. A body can also define a function with the SQL function's name, as

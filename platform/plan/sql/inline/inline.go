@@ -5,11 +5,11 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -33,7 +33,7 @@ type Script struct {
 }
 
 // identifier matches the names that are valid in both languages, and short enough for the name of a module.
-var identifier = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]{0,39}$`)
+var identifier = lazyregexp.New(`^[A-Za-z_][A-Za-z0-9_]{0,39}$`)
 
 // Is reports whether a function has an inline body.
 func Is(f *syntax.CreateFunction) bool {

@@ -3,10 +3,11 @@
 package syntax
 
 import (
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // Span is a byte range of the source.
@@ -183,7 +184,7 @@ func (l *lexer) quote(from int, mark byte, kind tokenKind) token {
 }
 
 // dollarQuote opens a string without escapes, such as $$…$$ or $body$…$body$.
-var dollarQuote = regexp.MustCompile(`^\$([A-Za-z_]\w*)?\$`)
+var dollarQuote = lazyregexp.New(`^\$([A-Za-z_]\w*)?\$`)
 
 func (l *lexer) dollarQuoted(from int, mark string) token {
 	body, _, closed := strings.Cut(l.s[from+len(mark):], mark)

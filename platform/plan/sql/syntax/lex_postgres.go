@@ -1,11 +1,12 @@
 package syntax
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // nestedComment returns the length of the comment that s starts with, or 0 if the comment is unterminated.
@@ -25,8 +26,8 @@ func nestedComment(s string) int {
 }
 
 var (
-	parameterNumber = regexp.MustCompile(`^\$\d+`)
-	dollarTag       = regexp.MustCompile(`^\$[\pL\p{Nd}_]*\$`)
+	parameterNumber = lazyregexp.New(`^\$\d+`)
+	dollarTag       = lazyregexp.New(`^\$[\pL\p{Nd}_]*\$`)
 )
 
 const unterminatedQuote = "unterminated quoted string or identifier"
@@ -73,7 +74,7 @@ func (l *lexer) reject(from int, message string) token {
 
 var (
 	escapes       = map[byte]byte{'n': '\n', 't': '\t', 'r': '\r', 'b': '\b', 'f': '\f'}
-	numericEscape = regexp.MustCompile(`^(?:[0-7]{1,3}|x[[:xdigit:]]{1,2}|u[[:xdigit:]]{4}|U[[:xdigit:]]{8})`)
+	numericEscape = lazyregexp.New(`^(?:[0-7]{1,3}|x[[:xdigit:]]{1,2}|u[[:xdigit:]]{4}|U[[:xdigit:]]{8})`)
 )
 
 // escapeString reads E'…'.

@@ -3,8 +3,9 @@ package syntax
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"regexp"
 	"strings"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // Catalog is CREATE CATALOG, which makes the tables of an external database available to the rest of a script. The
@@ -84,7 +85,7 @@ func (c *Catalog) catalogPath(path []Name) []Name {
 // maxFlatName is the length above which the flat name of a catalog table is shortened.
 const maxFlatName = 56
 
-var notInFlatName = regexp.MustCompile(`[^A-Za-z0-9_]`)
+var notInFlatName = lazyregexp.New(`[^A-Za-z0-9_]`)
 
 // flatCatalogName joins the parts of a name with hyphens, which no unquoted identifier contains. The result becomes an
 // operator ID, so a hash stands for any characters that are replaced or cut off.

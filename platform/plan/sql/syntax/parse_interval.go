@@ -1,12 +1,13 @@
 package syntax
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // countAndUnit matches the string of INTERVAL '1 hour', which is PostgreSQL's spelling of INTERVAL '1' HOUR.
-var countAndUnit = regexp.MustCompile(`(?i)^\s*([+-]?\d+)\s*(year|month|week|day|hour|minute|min|second|sec|millisecond)s?\s*$`)
+var countAndUnit = lazyregexp.New(`(?i)^\s*([+-]?\d+)\s*(year|month|week|day|hour|minute|min|second|sec|millisecond)s?\s*$`)
 
 var unitAbbreviations = map[string]string{"MIN": "MINUTE", "SEC": "SECOND"}
 

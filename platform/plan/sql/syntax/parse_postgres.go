@@ -1,9 +1,10 @@
 package syntax
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // postgresPrimary reads a value that only PostgreSQL's dialect has. It returns nil for any other value.
@@ -159,7 +160,7 @@ func (p *parser) cast(at Span, value Expr, t Type, try bool) Expr {
 }
 
 // numberAndUnit matches the parts of an interval such as 1h30m.
-var numberAndUnit = regexp.MustCompile(`(\d)([a-zA-Z]+)`)
+var numberAndUnit = lazyregexp.New(`(\d)([a-zA-Z]+)`)
 
 // shortUnits are the abbreviations of units. MS is missing because it means milliseconds.
 var shortUnits = map[string]string{

@@ -1,19 +1,20 @@
 package endpoint
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // Where a secret is used decides whether it is a credential. Only a host name is not, because DNS and TLS reveal it, and
 // successful responses contain it as data. See ADR 120.
 
 var (
-	secretReference = regexp.MustCompile(`\$\{secret:[^/}]*/([^}]*)\}`)
+	secretReference = lazyregexp.New(`\$\{secret:[^/}]*/([^}]*)\}`)
 	// urlOrigin matches the scheme, host and port, and the delimiter after them. It does not match a URL with a user name.
-	urlOrigin = regexp.MustCompile(`^https?://[^/?#@]*(/|$|[?#])`)
+	urlOrigin = lazyregexp.New(`^https?://[^/?#@]*(/|$|[?#])`)
 	// generatedLabel matches a host name that can be the only protection of a server, such as that of a Lambda function URL.
-	generatedLabel = regexp.MustCompile(`[[:alnum:]]{20}|[[:xdigit:]]{12}`)
+	generatedLabel = lazyregexp.New(`[[:alnum:]]{20}|[[:xdigit:]]{12}`)
 )
 
 // credentialNames returns the names of the secrets that a configuration uses as credentials.

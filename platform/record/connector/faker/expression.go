@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -67,7 +67,7 @@ func compileNested(expression string, depth int) (producer, error) {
 }
 
 // argumentEnd matches the quote that ends an argument. Other quotes are part of the argument.
-var argumentEnd = regexp.MustCompile(`'\s*(?:,\s*'|\})`)
+var argumentEnd = lazyregexp.New(`'\s*(?:,\s*'|\})`)
 
 // parseDirective parses the text after #{, and returns the text after the closing brace.
 func parseDirective(s string) (name string, args []string, rest string, err error) {

@@ -3,10 +3,11 @@ package file
 import (
 	"cmp"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // temporarySettle is how long a file with a temporary name must be unmodified before it is read. Browsers and copy tools
@@ -17,7 +18,7 @@ const temporarySettle = 10 * time.Minute
 var temporaryExtensions = []string{".part", ".partial", ".filepart", ".crdownload", ".download", ".tmp", ".temp", ".inprogress", "._copying_"}
 
 // downloadSuffix matches the eight random hexadecimal digits that the AWS CLI appends to a file during its download.
-var downloadSuffix = regexp.MustCompile(`\.[a-z]+\.[0-9a-fA-F]{8}$`)
+var downloadSuffix = lazyregexp.New(`\.[a-z]+\.[0-9a-fA-F]{8}$`)
 
 func isTemporary(name string) bool {
 	ext := strings.ToLower(path.Ext(name))

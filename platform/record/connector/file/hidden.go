@@ -1,16 +1,16 @@
 package file
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 )
 
 // sinkFile matches the paths that end with a result of Sink.finalName.
-var sinkFile = regexp.MustCompile(`(^|/)\w+-sink_\w*-\d+-\d{12,}\.[a-z.]+$`)
+var sinkFile = lazyregexp.New(`(^|/)\w+-sink_\w*-\d+-\d{12,}\.[a-z.]+$`)
 
 // hidden reports whether a path element has the name of an incomplete file or of metadata.
 func hidden(part string) bool { return part[0] == '.' || part[0] == '_' }

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/mirror"
 	"github.com/weirstream/weir/platform/record/connector/mirrortarget"
@@ -46,7 +46,7 @@ const (
 	concurrentTables = 8
 )
 
-var mirrorNamespace = regexp.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
+var mirrorNamespace = lazyregexp.New(`^[\w-]+(\.[\w-]+)*$`)
 
 func mirrorConfig(v connector.Values) (Config, error) {
 	if v.Text("catalog") == "" && v.Text("path") == "" {

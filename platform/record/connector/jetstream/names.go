@@ -2,8 +2,9 @@ package jetstream
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 const (
@@ -11,7 +12,7 @@ const (
 	inboxName    = "_INBOX"
 )
 
-var namePattern = regexp.MustCompile(`^\w[\w-]*(\.[\w-]+)*$`)
+var namePattern = lazyregexp.New(`^\w[\w-]*(\.[\w-]+)*$`)
 
 // CheckName validates the name of a topic. The name starts the topic's public subject, which must not overlap the subjects
 // of NATS or Weir: the topic would store their messages.

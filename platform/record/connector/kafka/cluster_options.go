@@ -3,10 +3,10 @@ package kafka
 import (
 	"cmp"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
 	"github.com/weirstream/weir/platform/record/connector/kerberosoptions"
@@ -157,7 +157,7 @@ func readLogin(c *Cluster, spec connector.Spec, v connector.Values) error {
 	return nil
 }
 
-var jaasOption = regexp.MustCompile(`(\w+)\s*=\s*(?:"([^"]*)"|'([^']*)'|([^\s;"']+))`)
+var jaasOption = lazyregexp.New(`(\w+)\s*=\s*(?:"([^"]*)"|'([^']*)'|([^\s;"']+))`)
 
 // jaasOptions returns the options of a JAAS login module configuration.
 func jaasOptions(text string) map[string]string {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"sync"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/mirror"
@@ -48,7 +48,7 @@ var mirrorSpec = connector.Spec{
 const maxTopicName = 249
 
 var (
-	mirrorPrefix  = regexp.MustCompile(`^[\w.-]{1,128}$`)
+	mirrorPrefix  = lazyregexp.New(`^[\w.-]{1,128}$`)
 	creationRetry = backoff.Policy{Initial: 5 * time.Millisecond, Max: time.Second}
 	// topicErrors concern one topic, and retrying does not help.
 	topicErrors = []error{kerr.TopicAuthorizationFailed, kerr.InvalidTopicException, kerr.PolicyViolation, kerr.InvalidPartitions, kerr.InvalidReplicationFactor, kerr.InvalidConfig}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	smithyendpoints "github.com/aws/smithy-go/endpoints"
 	"github.com/aws/smithy-go/middleware"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -49,7 +49,7 @@ func hasCode(err error, codes ...string) bool {
 }
 
 // clockSkew matches the messages for a signature with a wrong time, which shares its code with a wrong secret key.
-var clockSkew = regexp.MustCompile(`Signature (expired|not yet current)`)
+var clockSkew = lazyregexp.New(`Signature (expired|not yet current)`)
 
 // explain adds a hint to an error and marks it as permanent if retrying cannot help.
 func (c *client) explain(err error) error {

@@ -2,10 +2,11 @@ package mirrorsink
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // checkPrecision rejects a column that keeps a type in which the database would round values without an error.
@@ -42,7 +43,7 @@ type precision struct {
 }
 
 var (
-	declaration       = regexp.MustCompile(`^(\w*)(?:\((\d+)(?:, ?(-?\d+))?\))?`)
+	declaration       = lazyregexp.New(`^(\w*)(?:\((\d+)(?:, ?(-?\d+))?\))?`)
 	defaultPrecisions = map[string]precision{
 		"tinyint": {exactNumber, 3, 0}, "smallint": {exactNumber, 5, 0}, "mediumint": {exactNumber, 8, 0},
 		"int": {exactNumber, 10, 0}, "integer": {exactNumber, 10, 0}, "bigint": {exactNumber, 19, 0},

@@ -9,10 +9,10 @@ package mirrortarget
 import (
 	"crypto/sha256"
 	"fmt"
-	"regexp"
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/mirror"
@@ -35,7 +35,7 @@ func Fields(spec connector.Spec, names ...string) []connector.Field {
 }
 
 // About checks the input of a sink and the name of its schema, and returns its traits.
-func About(spec connector.Spec, v connector.Values, rows *schema.Schema, schemaName *regexp.Regexp) (traits connector.SinkTraits, err error) {
+func About(spec connector.Spec, v connector.Values, rows *schema.Schema, schemaName *lazyregexp.Regexp) (traits connector.SinkTraits, err error) {
 	if rows != nil && !rows.Equal(mirror.Events) {
 		err = spec.Fault(mirror.SchemaField.Name, "the input must be the source of a mirror; use CREATE DATABASE … AS DATABASE")
 	} else if name := v.Text(mirror.SchemaField.Name); !schemaName.MatchString(name) {
@@ -45,8 +45,8 @@ func About(spec connector.Spec, v connector.Values, rows *schema.Schema, schemaN
 }
 
 var (
-	specialCharacter = regexp.MustCompile(`\W`)
-	digestSuffix     = regexp.MustCompile(`__[0-9a-f]{16}$`)
+	specialCharacter = lazyregexp.New(`\W`)
+	digestSuffix     = lazyregexp.New(`__[0-9a-f]{16}$`)
 )
 
 // Name returns prefix followed by a table's name, in at most limit bytes. A name that must be changed ends with a digest of

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/connector/mirrorsink"
 )
 
@@ -15,8 +15,8 @@ import (
 const ownerComment = "Weir mirror "
 
 var (
-	ownerOption    = regexp.MustCompile(`\n\).* COMMENT='` + ownerComment + `(\w+)`)
-	charsetClauses = regexp.MustCompile(`^( CHARACTER SET \w+)?( COLLATE \w+)?`)
+	ownerOption    = lazyregexp.New(`\n\).* COMMENT='` + ownerComment + `(\w+)`)
+	charsetClauses = lazyregexp.New(`^( CHARACTER SET \w+)?( COLLATE \w+)?`)
 )
 
 func (s *mirrorSession) Inspect(ctx context.Context, name string) (*mirrorsink.Layout, error) {

@@ -3,18 +3,18 @@ package mysql
 import (
 	"cmp"
 	"context"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/mirror"
 	"github.com/weirstream/weir/platform/record/connector/mirrorsink"
 )
 
 // typeSyntax matches column types, but nothing that could extend a statement.
-var typeSyntax = regexp.MustCompile(`(?i)^((\w+)(?:\((\d+)(?:, ?(\d+))?\)|\((?:'(?:[^'\\]|\\.)*',?)+\))?( unsigned)?(?: zerofill)?)(?: CHARACTER SET (\w+))?(?: COLLATE (\w+))?$`)
+var typeSyntax = lazyregexp.New(`(?i)^((\w+)(?:\((\d+)(?:, ?(\d+))?\)|\((?:'(?:[^'\\]|\\.)*',?)+\))?( unsigned)?(?: zerofill)?)(?: CHARACTER SET (\w+))?(?: COLLATE (\w+))?$`)
 
 // parsedType is a column type. Its kind is empty if the syntax is invalid.
 type parsedType struct {

@@ -3,12 +3,12 @@ package nats
 import (
 	"context"
 	"errors"
-	"regexp"
 	"slices"
 
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
@@ -61,7 +61,7 @@ var bucketSinkSpec = connector.Spec{
 	Fields: slices.Concat(bucketFields, []connector.Field{formatoptions.StrictPresenceField, formatoptions.NonFiniteField}),
 }
 
-var validBucket = regexp.MustCompile(`^[-\w]+$`)
+var validBucket = lazyregexp.New(`^[-\w]+$`)
 
 func bucketStream(name string) string { return "KV_" + name }
 

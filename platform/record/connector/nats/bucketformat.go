@@ -3,13 +3,13 @@ package nats
 import (
 	"bytes"
 	"fmt"
-	"regexp"
 	"slices"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format"
@@ -30,7 +30,7 @@ func isTombstone(h nats.Header) bool {
 }
 
 // validKey matches the keys that NATS clients accept.
-var validKey = regexp.MustCompile(`^[-/=\w]+(\.[-/=\w]+)*$`)
+var validKey = lazyregexp.New(`^[-/=\w]+(\.[-/=\w]+)*$`)
 
 func keyText(column *frame.Column, row int) []byte {
 	if column.Type.Kind.VarLen() {

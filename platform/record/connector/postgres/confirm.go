@@ -2,8 +2,9 @@ package postgres
 
 import (
 	"context"
-	"regexp"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // A replication connection that has reported a flush position is a candidate for synchronous standby, and the * in
@@ -20,7 +21,7 @@ const (
 )
 
 // matchesWeir finds the entries of synchronous_standby_names that select Weir's connections.
-var matchesWeir = regexp.MustCompile(`(?i)\*|(^|[\s,("])` + applicationName + `($|[\s,)"])`)
+var matchesWeir = lazyregexp.New(`(?i)\*|(^|[\s,("])` + applicationName + `($|[\s,)"])`)
 
 // confirmDue reports whether a checkpoint allows the slot to advance.
 func (l *logReader) confirmDue() bool {

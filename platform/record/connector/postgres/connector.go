@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/cdc"
@@ -216,7 +216,7 @@ func captureConfig(v connector.Values, rows *schema.Schema) (cfg CaptureConfig, 
 	return cfg, nil
 }
 
-var slotName = regexp.MustCompile(`^[a-z0-9_]{1,63}$`)
+var slotName = lazyregexp.New(`^[a-z0-9_]{1,63}$`)
 
 func openCapture(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {
 	cfg, err := captureConfig(v, rows)

@@ -4,10 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/mirror"
@@ -65,7 +65,7 @@ func (s *mirrorSession) checkTriggers(ctx context.Context, name database.Name) e
 }
 
 // formattedType matches the results of format_type, but nothing that could extend a statement.
-var formattedType = regexp.MustCompile(`^(\w+|("[^"\x00]*")+)(\.(\w+|("[^"\x00]*")+))?( (varying|precision|year|month|day|hour|minute|second|to))*` +
+var formattedType = lazyregexp.New(`^(\w+|("[^"\x00]*")+)(\.(\w+|("[^"\x00]*")+))?( (varying|precision|year|month|day|hour|minute|second|to))*` +
 	`(\(\w+(, ?-?\w+)?\))?( with(out)? time zone)?(\[\])*$`)
 
 func (s *mirrorSession) ColumnTypes(ctx context.Context, t *mirror.Table) ([]string, error) {
@@ -139,7 +139,7 @@ func (s *mirrorSession) AlterStatements(table string, l *mirrorsink.Layout, a *m
 	return all
 }
 
-var typeModifiers = regexp.MustCompile(`\((\d+)(?:, ?(-?\d+))?\)`)
+var typeModifiers = lazyregexp.New(`\((\d+)(?:, ?(-?\d+))?\)`)
 
 // capacityOf describes a result of format_type or createdType.
 func capacityOf(declared string) mirrorsink.Capacity {

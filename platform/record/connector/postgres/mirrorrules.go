@@ -6,9 +6,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/mirror"
 )
@@ -59,7 +59,7 @@ const storedRulesOf = rulesOf + ` || jsonb_build_object(
 		SELECT 2, conname, format('ALTER TABLE %s DROP CONSTRAINT %I', c.oid::regclass, conname) FROM pg_constraint WHERE conrelid = c.oid AND contype <> 'p') AS k(priority, name, sql)))`
 
 // partitionBound matches bounds that consist of literals, so that the source cannot make the destination call a function.
-var partitionBound = regexp.MustCompile(`^(DEFAULT|FOR VALUES( (IN|FROM|TO|WITH) \(('[^'\x00]*'|-?\d|[., ]|NULL|M(IN|AX)VALUE|true|false|modulus|remainder)+\))+)$`)
+var partitionBound = lazyregexp.New(`^(DEFAULT|FOR VALUES( (IN|FROM|TO|WITH) \(('[^'\x00]*'|-?\d|[., ]|NULL|M(IN|AX)VALUE|true|false|modulus|remainder)+\))+)$`)
 
 // RelaxStatements implements mirrorsink.Relaxer.
 func (s *mirrorSession) RelaxStatements(ctx context.Context, table string, rules *mirror.Rules, dropped []string) (all [][]string, commit bool, _ error) {

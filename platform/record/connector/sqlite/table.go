@@ -1,12 +1,12 @@
 package sqlite
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
@@ -31,7 +31,7 @@ type table struct {
 
 func (t *table) affinity(column string) affinity { return t.affinities[strings.ToLower(column)] }
 
-var rollbackClause = regexp.MustCompile(`(?i)\bON\s+CONFLICT\s+ROLLBACK\b`)
+var rollbackClause = lazyregexp.New(`(?i)\bON\s+CONFLICT\s+ROLLBACK\b`)
 
 // describe looks up a table. It returns nil if the table does not exist.
 func (c *conn) describe(name string) (*table, error) {

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"sync"
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
@@ -38,7 +38,7 @@ var mirrorSpec = connector.Spec{
 
 const maxTopicName = 63
 
-var mirrorPrefix = regexp.MustCompile(`^\w[\w-]{0,31}$`)
+var mirrorPrefix = lazyregexp.New(`^\w[\w-]{0,31}$`)
 
 func aboutMirror(v connector.Values, rows *schema.Schema) (connector.SinkTraits, error) {
 	if n := v.Number("partitions"); n < 1 || n > jetstream.MaxPartitions {

@@ -3,12 +3,12 @@ package csv
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/format"
 )
 
@@ -241,7 +241,7 @@ func (h *Head) match(s *schema.Schema) ([]int, error) {
 }
 
 // period matches a year, a month or a day.
-var period = regexp.MustCompile(`^(19|20)\d\d(-?\d\d){0,2}$`)
+var period = lazyregexp.New(`^(19|20)\d\d(-?\d\d){0,2}$`)
 
 // IsPeriod reports whether a field looks like a heading of a pivot table, such as 2023 or 2023-01.
 func IsPeriod(field string) bool { return period.MatchString(field) }

@@ -3,14 +3,15 @@ package timezone
 
 import (
 	"cmp"
-	"regexp"
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // customID matches a fixed offset such as GMT+8, GMT+0530, UTC-03:30 or +08:00.
-var customID = regexp.MustCompile(`^(?:GMT|UTC|UT)?([+-])(\d{1,2})(?::?([0-5]\d))?$`)
+var customID = lazyregexp.New(`^(?:GMT|UTC|UT)?([+-])(\d{1,2})(?::?([0-5]\d))?$`)
 
 // maxOffsetHours is the largest offset that Java accepts.
 const maxOffsetHours = 18

@@ -8,17 +8,17 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"sync"
 	"sync/atomic"
 	"syscall"
 
 	"github.com/weirstream/weir/platform/base/durable"
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
 
 // fileName matches a sequence number and a random string. Other files in the directory are left alone.
-var fileName = regexp.MustCompile(`^[0-9a-f]{16}-[A-Z2-7]{26,}$`)
+var fileName = lazyregexp.New(`^[0-9a-f]{16}-[A-Z2-7]{26,}$`)
 
 // file is one file of the log.
 type file struct {
