@@ -51,7 +51,7 @@ binary. Run weir test in the directory to build and test it.
 			if err := a.ensureRuntimes(cmd.Context(), pipelineOf(args[0])); err != nil {
 				a.caution(err.Error(), "the project was created; run weir test to retry the installation")
 			}
-			a.confirm("created %s: template %s in %s\nnext:\n  cd %s\n  weir test\n  weir dev", name, kind, lang, args[0])
+			a.confirm("created %s: template %s in %s\nnext:\n  cd %s\n  weir test\n  weir dev", name, kind, lang, shellWord(args[0]))
 			return nil
 		},
 	}
