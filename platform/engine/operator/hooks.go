@@ -74,6 +74,13 @@ type InputAligner interface {
 	AlignsInputs() bool
 }
 
+// RowDeferrer is an operator with one input that stores each row until the watermark passes it. If the released rows are
+// slow to process, the task delays the channels that are ahead. It applies only to the head of a chain.
+type RowDeferrer interface {
+	// DefersRows reports whether the operator's configuration does that.
+	DefersRows() bool
+}
+
 // Linker is an operator that shares a connection or a transaction with other operators of its task.
 type Linker interface {
 	// Link is called with the task's operators, in stream order, when all of them are open.

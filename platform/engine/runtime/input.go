@@ -31,7 +31,7 @@ func (t *Task) handle(m local.Message) (held bool, err error) {
 	if t.cyclic(m.Channel) {
 		return t.handleCyclic(m)
 	}
-	if t.braking() || t.chain.blocks(input) || t.delays(input) {
+	if t.braking() || t.chain.blocks(input) || t.delays(&m) {
 		t.braked = true
 		return true, nil
 	}
@@ -40,11 +40,13 @@ func (t *Task) handle(m local.Message) (held bool, err error) {
 		if t.aligner.OnElement(m.Channel) == barrier.Hold {
 			return true, nil
 		}
+		t.leadLimit.received(m.Channel, &e)
 		return false, t.deliver(input, e)
 	case element.KindWatermark:
 		if t.aligner.OnElement(m.Channel) == barrier.Hold {
 			return true, nil
 		}
+		t.leadLimit.received(m.Channel, &e)
 		return false, t.onWatermark(m.Channel, input, e.Watermark)
 	case element.KindBarrier:
 		if _, active := t.aligner.Current(); !active {
@@ -97,6 +99,9 @@ func (t *Task) onWatermark(channel, input int, w element.Watermark) error {
 	}
 	if t.inputPacer != nil {
 		t.inputPacer.advance(input, out, time.Now())
+	}
+	if t.leadLimit != nil {
+		defer t.leadLimit.advanced(out.Time, time.Now())
 	}
 	defer t.capacity.worked(t.capacity.begin(), 0)
 	for i := range t.chain.heads[input] {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/runtime/exchange/local"
 	"github.com/weirstream/weir/platform/record/element"
 )
 
@@ -79,18 +80,26 @@ func (t *Task) newInputPacer() *inputPacer {
 	return nil
 }
 
-// delays reports whether the pacer delays an input. A checkpoint does not wait for it.
-func (t *Task) delays(input int) bool {
-	if t.inputPacer == nil {
+// paced reports whether the task can delay elements.
+func (t *Task) paced() bool { return t.inputPacer != nil || t.leadLimit != nil }
+
+// delays reports whether the pacer or the lead limit delays an element. A checkpoint does not wait for them.
+func (t *Task) delays(m *local.Message) bool {
+	if !t.paced() {
 		return false
 	}
-	_, aligning := t.aligner.Current()
-	return !aligning && t.trigger.ID <= t.done && t.inputPacer.delays(input, time.Now())
+	if _, aligning := t.aligner.Current(); aligning || t.trigger.ID > t.done {
+		return false
+	}
+	if t.inputPacer != nil {
+		return t.inputPacer.delays(t.spec.Inputs[m.Channel], time.Now())
+	}
+	return m.Element.Kind == element.KindBatch && t.leadLimit.delays(m.Channel)
 }
 
 // untilDelayedInput returns when to offer the delayed elements to the pacer again, or limit if that is shorter.
 func (t *Task) untilDelayedInput(limit time.Duration) time.Duration {
-	if t.inputPacer != nil && t.braked {
+	if t.paced() && t.braked {
 		return min(limit, maxInputStall)
 	}
 	return limit

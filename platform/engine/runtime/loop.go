@@ -112,7 +112,7 @@ func (t *Task) runInputs(ctx context.Context) error {
 	defer t.offWork()
 	start := t.atWork()
 	fired, began, last := start, start, start
-	t.inputPacer = t.newInputPacer()
+	t.inputPacer, t.leadLimit = t.newInputPacer(), t.newLeadLimit()
 	for {
 		// Triggers come first. If they competed with an operator that is always awake, they would pile up.
 		for len(t.control) > 0 {
@@ -149,7 +149,7 @@ func (t *Task) runInputs(ctx context.Context) error {
 			}
 			if alarm.expired() {
 				fired = time.Time{} // due now, however recent the last firing was
-				if err == nil && t.inputPacer != nil {
+				if err == nil && t.paced() {
 					err = t.relieve()
 				}
 			}

@@ -88,6 +88,7 @@ type Task struct {
 	over bool
 
 	inputPacer *inputPacer // nil unless the inputs are aligned
+	leadLimit  *leadLimit  // nil unless the head operator defers rows
 }
 
 // NewTask makes a task; Run starts it.

@@ -216,3 +216,6 @@ func (o *Operator) EndOfInput(int) error { return nil }
 
 // Close does nothing.
 func (o *Operator) Close() error { return nil }
+
+// DefersRows implements operator.RowDeferrer.
+func (o *Operator) DefersRows() bool { return !o.queue.AtEnd() }

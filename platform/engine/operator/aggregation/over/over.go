@@ -186,6 +186,9 @@ func (o *Operator) Watermark(input int, w element.Watermark) error {
 	return o.queue.Watermark(input, w, o.release, o.flush)
 }
 
+// DefersRows implements operator.RowDeferrer.
+func (o *Operator) DefersRows() bool { return o.live == nil && !o.queue.AtEnd() }
+
 // Timers does nothing.
 func (o *Operator) Timers(int64) error { return nil }
 
