@@ -36,7 +36,7 @@ func (r *reader) restrictSources() {
 func coveringRanges(a, b []valuerange.Range) (out []valuerange.Range) {
 	for _, x := range a {
 		if at := slices.IndexFunc(b, func(y valuerange.Range) bool { return y.Column == x.Column }); at >= 0 {
-			out = append(out, valuerange.Range{Column: x.Column, Min: min(x.Min, b[at].Min), Max: max(x.Max, b[at].Max)})
+			out = append(out, x.Union(b[at]))
 		}
 	}
 	return out

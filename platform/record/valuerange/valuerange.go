@@ -5,6 +5,7 @@ package valuerange
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
 )
@@ -15,6 +16,28 @@ type Range struct {
 	Column string `json:"column"`
 	Min    int64  `json:"min"`
 	Max    int64  `json:"max"`
+	// Strings, unless empty, lists the accepted values of a string column. Both ends are then open.
+	Strings []string `json:"strings,omitempty"`
+}
+
+// maxStrings is the longest list of a range. With more strings, the range accepts all values.
+const maxStrings = 32
+
+// Union returns a range of the same column that accepts at least the values of r and those of other.
+func (r Range) Union(other Range) Range {
+	union := Range{Column: r.Column, Min: min(r.Min, other.Min), Max: max(r.Max, other.Max)}
+	if len(r.Strings) > 0 && len(other.Strings) > 0 && len(r.Strings)+len(other.Strings) <= maxStrings {
+		union.Strings = slices.Concat(r.Strings, other.Strings)
+	}
+	return union
+}
+
+// Intersection returns a range of the same column that accepts at least the values that both r and other accept.
+func (r Range) Intersection(other Range) Range {
+	if len(r.Strings) == 0 {
+		r.Strings = other.Strings
+	}
+	return Range{r.Column, max(r.Min, other.Min), min(r.Max, other.Max), r.Strings}
 }
 
 // Restricter is a source or a reader that can skip rows outside ranges. Restrict is called before the first read.

@@ -3,6 +3,7 @@ package rules
 import (
 	"maps"
 	"math"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -29,22 +30,23 @@ func scanRanges(o *Optimizer, root *query.Relation) *query.Relation {
 		restricted, accepted := query.Scan{Table: scan.Table}, acceptedRanges(c.Where)
 		for _, column := range c.In.Columns {
 			if bounds, ok := accepted[column.ID]; ok {
-				restricted.Ranges = append(restricted.Ranges, valuerange.Range{Column: column.Name, Min: bounds[0], Max: bounds[1]})
+				bounds.Column = column.Name
+				restricted.Ranges = append(restricted.Ranges, bounds)
 			}
 		}
 		return r.WithInputs(c.In.With(&restricted))
 	})
 }
 
-// acceptedRanges returns, by column, the least and the greatest value for which a normalized condition can be true.
-func acceptedRanges(n *expr.Node) map[string][2]int64 {
+// acceptedRanges returns, by column, the values for which a normalized condition can be true.
+func acceptedRanges(n *expr.Node) map[string]valuerange.Range {
 	switch {
 	case isCall(n, "AND"):
-		all := map[string][2]int64{}
+		all := map[string]valuerange.Range{}
 		for _, a := range n.Args {
 			for id, r := range acceptedRanges(a) {
 				if other, ok := all[id]; ok {
-					r = [2]int64{max(r[0], other[0]), min(r[1], other[1])}
+					r = r.Intersection(other)
 				}
 				all[id] = r
 			}
@@ -54,9 +56,9 @@ func acceptedRanges(n *expr.Node) map[string][2]int64 {
 		all := acceptedRanges(n.Args[0])
 		for _, a := range n.Args[1:] {
 			branch := acceptedRanges(a)
-			maps.DeleteFunc(all, func(id string, _ [2]int64) bool { _, ok := branch[id]; return !ok })
+			maps.DeleteFunc(all, func(id string, _ valuerange.Range) bool { _, ok := branch[id]; return !ok })
 			for id, r := range all {
-				all[id] = [2]int64{min(r[0], branch[id][0]), max(r[1], branch[id][1])}
+				all[id] = r.Union(branch[id])
 			}
 		}
 		return all
@@ -64,18 +66,21 @@ func acceptedRanges(n *expr.Node) map[string][2]int64 {
 		return nil
 	}
 	column := n.Args[0]
+	if t, text := column.Type, n.Args[1].Value.Text; n.Name == "=" && column.Op == expr.OpColumn && t.Kind == sqltype.Varchar && t.Precision == sqltype.Unbounded && n.Args[1].Type.Kind.Text() && utf8.ValidString(text) {
+		return map[string]valuerange.Range{column.Name: {Min: math.MinInt64, Max: math.MaxInt64, Strings: []string{text}}}
+	}
 	if isCall(column, "CAST") && widens(column.Args[0].Type, column.Type) {
 		column = column.Args[0]
 	}
 	if kind := column.Type.Kind; column.Op != expr.OpColumn || !kind.Integer() && !kind.Instant() && kind != sqltype.Date {
 		return nil
 	}
-	bounds := [2]int64{n.Args[1].Value.Int, n.Args[1].Value.Int}
+	bounds := valuerange.Range{Min: n.Args[1].Value.Int, Max: n.Args[1].Value.Int}
 	switch n.Name[0] {
 	case '<':
-		bounds[0] = math.MinInt64
+		bounds.Min = math.MinInt64
 	case '>':
-		bounds[1] = math.MaxInt64
+		bounds.Max = math.MaxInt64
 	}
-	return map[string][2]int64{column.Name: bounds}
+	return map[string]valuerange.Range{column.Name: bounds}
 }

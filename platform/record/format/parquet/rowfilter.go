@@ -12,6 +12,7 @@ import (
 type rowFilter struct {
 	ranges    []leafRange
 	all, kept []int32
+	listed    []int32 // 1 for each dictionary entry that a range lists
 }
 
 type leafRange struct {
@@ -21,7 +22,7 @@ type leafRange struct {
 
 // add adds a range, unless its column is narrow, or is a timestamp, which the query may still round.
 func (f *rowFilter) add(n *node, r valuerange.Range) {
-	if k := n.column.Kind; r.Min <= r.Max && (k == schema.Int32 || k == schema.Int64 || k == schema.Date32) {
+	if k := n.column.Kind; k == schema.Utf8 && len(r.Strings) > 0 || r.Min <= r.Max && (k == schema.Int32 || k == schema.Int64 || k == schema.Date32) {
 		f.ranges = append(f.ranges, leafRange{n.leaf, r})
 	}
 }
@@ -37,9 +38,12 @@ func (f *rowFilter) apply(leaves []leaf, n int) []int32 {
 	rows := f.all[:n]
 	f.kept = slices.Grow(f.kept[:0], n)[:n]
 	for _, r := range f.ranges {
-		if v := &leaves[r.leaf].vector; v.values.column.Type.Kind == schema.Int64 {
+		switch v := &leaves[r.leaf].vector; v.values.column.Type.Kind {
+		case schema.Int64:
 			rows = inRange(f.kept, rows, v, v.values.column.Int64s(), r.Range)
-		} else {
+		case schema.Utf8:
+			rows = f.inList(rows, v, r.Strings)
+		default:
 			rows = inRange(f.kept, rows, v, v.values.column.Int32s(), r.Range)
 		}
 	}
@@ -47,6 +51,21 @@ func (f *rowFilter) apply(leaves []leaf, n int) []int32 {
 		return nil
 	}
 	return rows
+}
+
+// inList compares the entries of a small dictionary instead of the rows. Without one, it keeps all rows.
+func (f *rowFilter) inList(rows []int32, v *vector, accepted []string) []int32 {
+	entries := &v.values.column
+	if v.indexes == nil || entries.Length*len(accepted) > len(rows) {
+		return rows
+	}
+	f.listed = append(f.listed[:0], make([]int32, entries.Length)...)
+	for i := range f.listed {
+		if slices.Contains(accepted, string(entries.BytesAt(i))) {
+			f.listed[i] = 1
+		}
+	}
+	return inRange(f.kept, rows, v, f.listed, valuerange.Range{Min: 1, Max: 1})
 }
 
 func inRange[T int32 | int64](out, rows []int32, v *vector, values []T, r valuerange.Range) []int32 {

@@ -18,7 +18,9 @@ func (r *rows) Restrict(ranges []valuerange.Range) {
 	groups := r.file.Metadata().RowGroups
 	r.skipped = map[int64]bool{}
 	for _, wanted := range ranges {
-		at := slices.IndexFunc(r.parts, func(n node) bool { return n.path == wanted.Column && (n.do == int32s || n.do == int64s) })
+		at := slices.IndexFunc(r.parts, func(n node) bool {
+			return n.path == wanted.Column && (n.do == int32s || n.do == int64s || n.do == text)
+		})
 		if at < 0 {
 			continue
 		}
