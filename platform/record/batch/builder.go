@@ -20,7 +20,8 @@ type Builder struct {
 	kinds     []Kind
 	sequences []uint64
 	rows      []int32
-	untimed   int // rows that EndReads has ended
+	untimed   int      // rows that EndReads has ended
+	unset     [][2]int // their ranges of times and rows, which are filled only if there are other rows
 }
 
 // NewBuilder makes an empty builder.
@@ -52,13 +53,15 @@ func (b *Builder) EndReads(first uint64, n int, offsets []int32) {
 	b.sequences = slices.Grow(b.sequences, n)[:sequences+n]
 	b.rows = slices.Grow(b.rows, n)[:rows+n]
 	b.untimed += n
-	clear(b.rows[rows:])
-	newTimes, newSequences := b.times[times:][:n], b.sequences[sequences:][:n]
-	for i := range newTimes {
-		newTimes[i], newSequences[i] = NoTime, first+uint64(i)
+	b.unset = append(b.unset, [2]int{times, times + n})
+	added := b.sequences[sequences:]
+	if offsets == nil {
+		for i := range added {
+			added[i] = first + uint64(i)
+		}
 	}
 	for i, offset := range offsets {
-		newSequences[i] = first + uint64(offset)
+		added[i] = first + uint64(offset)
 	}
 }
 
@@ -95,6 +98,11 @@ func (b *Builder) Finish(topic string, partition int32) *Batch {
 	b.Rows.WriteTo(buf.Bytes)
 	out.SetBlock(buf, n)
 	if n == 0 || b.untimed < n {
+		for _, span := range b.unset {
+			for i := span[0]; i < span[1]; i++ {
+				b.times[i] = NoTime
+			}
+		}
 		copy(out.MakeTimes(), b.times)
 	}
 	if len(b.kinds) == n && n > 0 {
@@ -103,16 +111,29 @@ func (b *Builder) Finish(topic string, partition int32) *Batch {
 	if len(b.sequences) == n && n > 0 {
 		o := out.MakeOrigin(topic, partition)
 		copy(o.Sequences, b.sequences)
-		copy(o.Rows, b.rows)
+		b.finishRows(out)
 	}
 	b.Reset()
 	return out
 }
 
+// finishRows sets the index of each row within its message.
+func (b *Builder) finishRows(out *Batch) {
+	if n := b.untimed; n == len(b.rows) && n <= sharedRows {
+		out.foreign = out.origin
+		out.Origin, out.foreign.Rows = &out.foreign, zeroRows[:n:n]
+		return
+	}
+	for _, span := range b.unset {
+		clear(b.rows[span[0]:span[1]])
+	}
+	copy(out.origin.Rows, b.rows)
+}
+
 // Reset forgets all rows.
 func (b *Builder) Reset() {
 	b.Rows.Reset()
-	b.untimed = 0
+	b.untimed, b.unset = 0, b.unset[:0]
 	b.times, b.kinds, b.sequences, b.rows = b.times[:0], b.kinds[:0], b.sequences[:0], b.rows[:0]
 }
 

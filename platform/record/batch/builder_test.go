@@ -1,6 +1,8 @@
 package batch
 
 import (
+	"math/rand/v2"
+	"reflect"
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -65,5 +67,35 @@ func TestBuildingAllocatesNothingInTheSteadyState(t *testing.T) {
 	build()
 	if n := testing.AllocsPerRun(50, build); n > 1 { // a pool may be emptied by a collection
 		t.Fatalf("%v allocations for 1000 rows", n)
+	}
+}
+
+func TestEndReadsAgreesWithEndRead(t *testing.T) {
+	r, s := rand.New(rand.NewPCG(1, 2)), schema.MustParse("n:int8")
+	bulk, plain := NewBuilder(s), NewBuilder(s)
+	for round := range 300 {
+		for range 1 + r.IntN(3) {
+			first, n, time, row := r.Uint64N(1000), 1+r.IntN(3000), NoTime, int32(0)
+			if r.IntN(3) == 0 {
+				n, time, row = 1, r.Int64(), r.Int32()
+				bulk.EndRead(time, first, row)
+			} else {
+				bulk.EndReads(first, n, nil)
+			}
+			for i := range uint64(n) {
+				bulk.Column(0).AppendInt8(0)
+				plain.Column(0).AppendInt8(0)
+				plain.EndRead(time, first+i, row)
+			}
+		}
+		got, want := bulk.Finish("t", 1), plain.Finish("t", 1)
+		same := reflect.DeepEqual(got.Origin, want.Origin)
+		for i := range want.Len() {
+			same = same && got.Time(i) == want.Time(i)
+		}
+		got.Release()
+		if want.Release(); !same {
+			t.Fatalf("round %d: the times or the origins differ", round)
+		}
 	}
 }
