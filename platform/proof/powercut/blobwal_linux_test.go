@@ -75,6 +75,28 @@ func TestShortLivedObjectsSurviveCuts(t *testing.T) {
 	}
 }
 
+func TestDirectWritesSurviveCuts(t *testing.T) {
+	dir := t.TempDir()
+	disk, err := MountStrict(dir, testseed.Next(t))
+	if err != nil {
+		t.Skipf("FUSE requires root: %v", err)
+	}
+	defer disk.Unmount()
+	for _, size := range []int{1 << 20, 2<<20 + 4} {
+		name, want := fmt.Sprint("p/", size), bytes.Repeat([]byte("data"), size/4)
+		store, err := fileblob.Open(dir)
+		succeed(t, err)
+		succeed(t, blob.PutContent(blob.RarelyRead(t.Context()), store, name, want))
+		succeed(t, disk.Cut(func() { _ = store.Close() }))
+		store, err = fileblob.Open(dir)
+		succeed(t, err)
+		if got, err := blob.ReadRange(t.Context(), store, name, 0, -1); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%s has %d bytes: %v", name, len(got), err)
+		}
+		succeed(t, store.Close())
+	}
+}
+
 func writeUntilKilled(t *testing.T, dir string) {
 	store, err := fileblob.Open(dir)
 	succeed(t, err)
