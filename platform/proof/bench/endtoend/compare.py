@@ -180,7 +180,10 @@ class Server(contextlib.AbstractContextManager):
         query, client, layout = CASES[case]
         source, sink = self.input(path, client), self.topic(layout)
         seconds = self.finish(sink, sql_script(query, topic_options(source) + ", 'scan.bounded.mode' = 'latest-offset'", topic_options(sink)))
-        return seconds, summary(self.weir("topic", "read", sink, "--from", "start", "--until-end").splitlines()) if verify else None
+        output = summary(self.weir("topic", "read", sink, "--from", "start", "--until-end").splitlines()) if verify else None
+        for kind in ("pipeline", "topic"):  # as with DuckDB's file, so that the page cache does not grow from round to round
+            self.weir(kind, "delete", sink, "--yes")
+        return seconds, output
 
     def trickle(self, case: str, path: pathlib.Path, seconds: int) -> float:
         """Returns the share of a CPU that a trickle of single messages takes, after two seconds of warm-up."""

@@ -35,6 +35,7 @@ type decoding struct {
 	decoder format.Decoder
 	changes format.Changes // the decoder, where its records tell of changes; else nil
 	input   format.Record  // a local variable would be allocated for each record
+	runs    format.Runs
 	builder *batch.Builder
 	frames  frame.StoredDecoder
 	fitting *projection // for the last foreign schema
@@ -66,6 +67,7 @@ func newDecoding(cfg SourceConfig, partition int, follows bool) *decoding {
 	if cfg.NewDecoder != nil {
 		d.decoder = cfg.NewDecoder()
 		d.changes, _ = d.decoder.(format.Changes)
+		d.runs = format.NewRuns(d.decoder)
 	}
 	return d
 }

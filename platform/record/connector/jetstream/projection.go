@@ -156,6 +156,12 @@ var errNull = errors.New("null value in a non-nullable column")
 func (d *decoding) convert(n int, fetch *connector.Fetch) {
 	d.kinds = d.kinds[:0]
 	for row := d.row; row < d.row+n; row++ {
+		if d.runs.Due(d.row + n - row) {
+			if rows := d.decodeRun(row, d.row+n); rows > 0 {
+				row += rows - 1
+				continue
+			}
+		}
 		r := record{timeMicros: d.whole.Time(row)}
 		if err := d.convertRow(row, &r); err != nil {
 			fetch.Rejected = append(fetch.Rejected, d.reject(cloneRecord(r), d.delivery.stream, d.numbers.number(row), err, d.mode != decodeRows))
@@ -169,6 +175,30 @@ func (d *decoding) convert(n int, fetch *connector.Fetch) {
 	if fetch.Batch != nil && d.stored.Kinds != nil {
 		copy(fetch.Batch.MakeKinds(), d.kinds)
 	}
+}
+
+// decodeRun decodes the leading rows of a range together, and returns their number. It stops before a record that requires
+// more than its value to be decoded.
+func (d *decoding) decodeRun(start, end int) int {
+	if d.mode != decodeRows || len(d.cfg.Metadata) > 0 || d.stored.Kinds != nil {
+		return 0
+	}
+	values, times, headers := &d.stored.Columns[rawValue], &d.stored.Columns[rawTime], &d.stored.Columns[rawHeaders]
+	valueAt, headerAt := values.Offsets(), headers.Offsets()
+	for row := start; row < end; row++ {
+		if headerAt[row] != headerAt[row+1] || values.Null(row) || !d.runs.Add(values.Bytes[valueAt[row]:valueAt[row+1]]) {
+			break
+		}
+	}
+	rows := d.runs.Decode(d.builder)
+	for row := start; row < start+rows; row++ {
+		micros := d.whole.Time(row)
+		if micros == batch.NoTime {
+			micros = times.IntAt(row)
+		}
+		d.builder.EndRead(micros, d.delivery.stream, d.numbers.number(row))
+	}
+	return rows
 }
 
 // convertRow appends a row, and fills r with the record as it is stored.

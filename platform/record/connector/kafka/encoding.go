@@ -81,7 +81,7 @@ func (e *encoding) renew() {
 // make converts a row to a record, or returns the reason why it cannot. The record's bytes are valid until the next call.
 func (e *encoding) make(b *batch.Batch, row int, now time.Time) (*kgo.Record, error) {
 	r := &e.record
-	*r = kgo.Record{Key: e.keyOf(b, row), Timestamp: now, Headers: r.Headers[:0]}
+	r.Topic, r.Key, r.Value, r.Timestamp, r.Headers = "", e.keyOf(b, row), nil, now, r.Headers[:0]
 	if r.Key == nil && (e.cfg.Mode == connector.Upsert || e.cfg.Changelog && e.keys != nil) {
 		return nil, errors.New("a key column is null")
 	}

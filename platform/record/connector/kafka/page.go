@@ -185,6 +185,9 @@ func number(b []byte) (v int64, rest []byte) {
 	if len(b) > 0 && b[0] < 0x80 { // the common case
 		return int64(b[0]>>1) ^ -int64(b[0]&1), b[1:]
 	}
+	if len(b) > 1 && b[1] < 0x80 {
+		return (int64(b[0]&0x7f>>1) | int64(b[1])<<6) ^ -int64(b[0]&1), b[2:]
+	}
 	v, n := binary.Varint(b)
 	if n <= 0 {
 		return -2, nil // never a valid length

@@ -27,6 +27,7 @@ type reader struct {
 	feed      *feed
 	decoder   format.Decoder
 	changes   format.Changes // the decoder if it reads a changelog, otherwise nil
+	runs      format.Runs
 	builder   *batch.Builder
 	headers   bool               // the columns include the headers
 	follows   bool               // the caller wants the trace contexts of records
@@ -89,6 +90,7 @@ func (s *Source) open(ctx context.Context, partition int32, after connector.Posi
 	}
 	r.empty = r.pos.Offset >= r.end
 	r.decoder, r.builder = s.cfg.NewDecoder(), batch.NewBuilder(s.cfg.Schema)
+	r.runs = format.NewRuns(r.decoder)
 	r.changes, _ = r.decoder.(format.Changes)
 	from := r.pos.Offset
 	if start, err := s.offset(now.start, partition); err == nil && r.pos.Last != (recordStamp{}) && r.pos.Last.Offset >= start {
@@ -200,6 +202,9 @@ func (r *reader) turn(ctx context.Context) error {
 func (r *reader) decode(fetch *connector.Fetch, limit *fetchsize.Limit) error {
 	var rec entry
 	for r.builder.Len() < maxBatchRows && !limit.Reached(r.builder.Len()) {
+		if room := min(int(r.page.left), limit.Room(r.builder.Len())); r.runs.Due(room) && r.decodeRun(fetch, room) {
+			continue
+		}
 		more, err := r.page.next(&rec)
 		if err != nil {
 			return fmt.Errorf("topic %s, partition %d: %w", r.cfg.Topic, r.partition, err)

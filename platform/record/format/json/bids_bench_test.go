@@ -3,6 +3,7 @@ package json
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -35,6 +36,17 @@ func BenchmarkBids(b *testing.B) {
 			}
 		}
 		b.Run(fmt.Sprint("decode-", len(s.Fields)), func(b *testing.B) { run(b, lines, decode) })
+		b.Run(fmt.Sprint("decode-runs-", len(s.Fields)), func(b *testing.B) {
+			decode()
+			run(b, lines, func() {
+				builder.Reset()
+				for values := range slices.Chunk(lines, format.MaxRunRecords) {
+					if n := d.DecodeRun(builder, values); n != len(values) {
+						b.Fatalf("decoded %d of %d records", n, len(values))
+					}
+				}
+			})
+		})
 		b.Run(fmt.Sprint("encode-", len(s.Fields)), func(b *testing.B) {
 			decode()
 			cols, e := builder.Rows.Columns(), NewEncoder(s)

@@ -124,6 +124,7 @@ func (d *Decoder) object(o *object, depth int) error {
 		if d.matching && k < len(o.patterns) && (o.patterns[k].strings || o.patterns[k].integers) {
 			members, columns := d.simpleMembers(o.patterns[k:], base)
 			if k, filled = k+members, filled+columns; d.src[d.pos-1] == '}' {
+				o.members = k
 				break
 			}
 		}
@@ -162,6 +163,7 @@ func (d *Decoder) object(o *object, depth int) error {
 		default:
 			return d.syntax("a comma or }")
 		}
+		o.members = k + 1
 		break
 	}
 	if filled == len(o.fields) {

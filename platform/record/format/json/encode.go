@@ -16,18 +16,40 @@ import (
 // Encoder writes rows as JSON objects with the schema's names in its order.
 // Nulls are written as null, and so are NaN and infinities, which JSON has not.
 type Encoder struct {
-	names []string // `{"a":` and `,"b":`
+	names []label // `{"a":` and `,"b":`
 	types []written
 }
 
 // written is a type with the names of its members made ready.
 type written struct {
-	names []string
+	names []label
 	types []written
 	// fraction makes floating-point values always have a fraction or an exponent.
 	fraction bool
 	// nonFinite makes NaN and the infinities strings instead of null.
 	nonFinite bool
+}
+
+// label is the text before a member's value.
+type label struct {
+	text  string
+	short [16]byte // the start of text, which is copied without a call
+}
+
+func newLabel(text string) label {
+	l := label{text: text}
+	copy(l.short[:], text)
+	return l
+}
+
+// appendTo can overwrite spare capacity.
+func (l *label) appendTo(dst []byte) []byte {
+	at := len(dst)
+	if len(l.text) > len(l.short) || cap(dst)-at < len(l.short) {
+		return append(dst, l.text...)
+	}
+	*(*[16]byte)(dst[at:cap(dst)]) = l.short
+	return dst[:at+len(l.text)]
 }
 
 // NewEncoder makes an encoder of a schema's rows.
@@ -71,7 +93,7 @@ func prepare(fields []schema.Field) written {
 		if i == 0 {
 			before = "{"
 		}
-		w.names = append(w.names, before+string(AppendString(nil, []byte(fields[i].Name)))+":")
+		w.names = append(w.names, newLabel(before+string(AppendString(nil, []byte(fields[i].Name)))+":"))
 		w.types = append(w.types, prepareType(&fields[i].Type))
 	}
 	return w
@@ -92,7 +114,7 @@ func prepareType(t *schema.Type) written {
 // Append implements format.Encoder.
 func (e *Encoder) Append(dst []byte, cols []frame.Column, row int) []byte {
 	for i := range cols {
-		dst = append(dst, e.names[i]...)
+		dst = e.names[i].appendTo(dst)
 		dst = appendValue(dst, &e.types[i], &cols[i], row)
 	}
 	return append(dst, '}')
@@ -131,7 +153,7 @@ func appendValue(dst []byte, w *written, c *frame.Column, row int) []byte {
 		return append(dst, ']')
 	case schema.Struct:
 		for i := range c.Children {
-			dst = append(dst, w.names[i]...)
+			dst = w.names[i].appendTo(dst)
 			dst = appendValue(dst, &w.types[i], &c.Children[i], row)
 		}
 		return append(dst, '}')

@@ -6,3 +6,5 @@ package json
 const hasPatterns = false
 
 func matchPatterns(*byte, int, []pattern) int { return 0 }
+
+func matchColumn(*byte, *pattern, []int, *int64, byte) int { return 0 }

@@ -27,6 +27,7 @@ type object struct {
 	// same order.
 	last     []member
 	patterns []pattern // of last
+	members  int       // of the previous object; last can be longer or shorter
 }
 
 func newObject(fields []schema.Field, prefix string) *object {

@@ -108,6 +108,7 @@ func read(ctx context.Context, conn *nats.Conn, stream string, records int) erro
 	if err != nil {
 		return err
 	}
+	runs := format.NewRuns(decoder)
 	var frames frame.StoredDecoder
 	var f frame.Stored
 	for buffer := []byte(nil); records > 0; records -= f.Rows {
@@ -120,10 +121,18 @@ func read(ctx context.Context, conn *nats.Conn, stream string, records int) erro
 		}
 		rows.Reset()
 		values := &f.Columns[f.Schema.Index("value")]
-		for i := range f.Rows {
+		for i := 0; i < f.Rows; {
+			if runs.Due(f.Rows - i) {
+				for next := i; next < f.Rows && runs.Add(values.BytesAt(next)); {
+					next++
+				}
+				i += runs.Decode(rows)
+				continue
+			}
 			if err := decoder.Decode(rows, &format.Record{Value: values.BytesAt(i)}); err != nil {
 				return err
 			}
+			i++
 		}
 	}
 	return nil
