@@ -74,3 +74,6 @@ func (r *Regexp) ReplaceAllString(src, repl string) string {
 func (r *Regexp) ReplaceAllStringFunc(src string, repl func(string) string) string {
 	return r.compiled().ReplaceAllStringFunc(src, repl)
 }
+
+// String returns the expression.
+func (r *Regexp) String() string { return r.compiled().String() }
