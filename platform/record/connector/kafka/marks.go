@@ -77,7 +77,7 @@ func (s *Sink) CheckMarks(ctx context.Context, marks []connector.Mark) error {
 			n++
 		}
 		name := s.publisher.name(w)
-		offsets, err := s.client.groupOffsets(ctx, name)
+		offsets, err := s.client.offsetsCovering(ctx, name, marks[:n])
 		if err == nil {
 			err = s.publisher.compareMarks(ctx, name, offsets, marks[:n])
 		}
@@ -87,6 +87,21 @@ func (s *Sink) CheckMarks(ctx context.Context, marks []connector.Mark) error {
 		marks = marks[n:]
 	}
 	return nil
+}
+
+// offsetsCovering is like groupOffsets, but does not wait for an open transaction if the committed offsets already have all
+// marks. After a crash, that transaction remains open until the next publication, which waits for the check.
+func (c *client) offsetsCovering(ctx context.Context, name string, marks []connector.Mark) (kadm.OffsetResponses, error) {
+	offsets, err := c.admin.FetchOffsets(ctx, name)
+	missing := func(m connector.Mark) bool {
+		at := placeOf(m)
+		o, ok := offsets.Lookup(at.topic, at.partition)
+		return !ok || o.Err != nil || o.At < int64(m.Checkpoint)
+	}
+	if err != nil || slices.ContainsFunc(marks, missing) {
+		return c.groupOffsets(ctx, name)
+	}
+	return offsets, nil
 }
 
 // ReadMarks implements connector.RollbackDetector. It omits the marks whose records are lost.

@@ -1,10 +1,12 @@
 package kafka
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -115,4 +117,41 @@ func TestMarksAreComparedWithTheGroupAndThePartition(t *testing.T) {
 	if _, err := admin.DeleteGroup(t.Context(), group); errors.Join(err, open().CheckMarks(t.Context(), txn.Marks)) != nil {
 		t.Errorf("a deleted group was reported as a rollback (%v)", err)
 	}
+}
+
+// A crash can leave a transaction open after any step. Only the next publication ends it, and that waits for the check.
+func TestMarksAreCheckedWhileATransactionIsOpen(t *testing.T) {
+	name, id := topic(t, 2), connector.WriterID{Pipeline: "p", Sink: "s"}
+	open := func() *Sink {
+		return sinkOf(t, SinkConfig{Topic: name, Prefix: name, NewKey: byText, TransactionTimeout: 10 * time.Minute})
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var marks []connector.Mark
+	for done := range 4 {
+		check := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatalf("with a crash after %d steps: %v", done, err)
+			}
+		}
+		crashed, restarted := open(), open()
+		w, err := crashed.Open(ctx, id)
+		check(err)
+		write(t, w, done*20, 20)
+		txn, err := w.Prepare(ctx, uint64(done+1))
+		check(err)
+		pr, err := crashed.publisher.begin(ctx, crashed.publisher.name(id), nil, marks)
+		check(err)
+		queues, err := pr.queues(ctx, txn)
+		check(err)
+		mark := func(ctx context.Context, q []queue) error { return pr.leaveMark(ctx, q, txn.Checkpoint) }
+		for _, step := range []func(context.Context, []queue) error{pr.join, pr.send, mark}[:done] {
+			check(step(ctx, queues))
+		}
+		check(restarted.CheckMarks(ctx, marks))
+		check(restarted.Publish(ctx, txn))
+		marks = txn.Marks
+	}
+	same(t, "visible", visible(t, name, 2), upTo(0, 80, 1))
 }

@@ -46,6 +46,8 @@ func (p *publisher) begin(ctx context.Context, name string, previous *producer, 
 	pr := &producer{publisher: p, name: name, rooms: map[int32]*wireRoom{}}
 	if previous != nil {
 		pr.rooms = previous.rooms
+	} else {
+		clear(p.epochs) // a check may have seen the records of the transaction before one that was still ending
 	}
 	if err := pr.bumpEpoch(ctx); err != nil {
 		return nil, err
