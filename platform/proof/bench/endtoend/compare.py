@@ -258,6 +258,9 @@ def compare(case: str, engines: Mapping[str, Server | DuckDB | Minimal | OnKafka
     small = large // 10
     costs: dict[str, list[float]] = {name: [] for name in engines}
     outputs: dict[str, Summary | None] = {}
+    if CASES[case][1] != "kafka":  # keeps the server's work on newly stored input out of the first round
+        for engine, count in itertools.product(engines.values(), (small, large)):
+            engine.run(case, bids(args.data, count), verify=False)
     for i in range(args.rounds):
         for name, engine in engines.items():
             short, output = engine.run(case, bids(args.data, small), verify=i == 0)
