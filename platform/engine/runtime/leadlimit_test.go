@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 )
 
-// deferring stores rows, and takes time for each one that a watermark releases. The time of a row is its number.
+// deferring stores rows, and takes time for each row that a watermark releases. The time of a row is its number.
 type deferring struct {
 	gated
 	perRow         time.Duration
@@ -82,7 +82,7 @@ func TestAChannelThatIsAheadDefersLimitedWork(t *testing.T) {
 				t.Errorf("seed %d: %s of work is deferred", seed, work)
 			}
 			if <-time.After(3 * time.Second); head.rows.Load() < rows+1000 || len(run.Heard().Failures) > 0 {
-				t.Errorf("seed %d: the channel still waits for one that has stopped; failures: %v", seed, run.Heard().Failures)
+				t.Errorf("seed %d: the channel still waits for a stopped channel; failures: %v", seed, run.Heard().Failures)
 			}
 		})
 	}

@@ -9,7 +9,7 @@ const (
 	minRunRecords = 4
 )
 
-// pausePerRecord is how many records are decoded singly for each one that a run has left. It bounds the wasted work on
+// pausePerRecord is how many records are decoded singly for each record that a run has left. It bounds the wasted work on
 // irregular input.
 const pausePerRecord = 16
 

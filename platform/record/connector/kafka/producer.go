@@ -47,7 +47,7 @@ func (p *publisher) begin(ctx context.Context, name string, previous *producer, 
 	if previous != nil {
 		pr.rooms = previous.rooms
 	} else {
-		clear(p.epochs) // a check may have seen the records of the transaction before one that was still ending
+		clear(p.epochs) // a check may have seen older offsets while the last transaction was still ending
 	}
 	if err := pr.bumpEpoch(ctx); err != nil {
 		return nil, err

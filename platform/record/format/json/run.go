@@ -13,7 +13,7 @@ import (
 // record, each offset depends on the previous value. Across records, the CPU can overlap the work.
 type recordRun struct {
 	text    []byte   // the records, each between zeros; see Decoder.pad
-	records [][]byte // those that have been regular so far
+	records [][]byte // the records that have been regular so far
 	starts  [format.MaxRunRecords]int
 	next    [format.MaxRunRecords]int   // the offset in text of each record's next member
 	values  [format.MaxRunRecords]int64 // see pattern.value
@@ -85,7 +85,7 @@ func (d *Decoder) readMembers(r *recordRun, k int) int {
 	return n
 }
 
-// appendMatches appends the matched values of a range of records. It returns the index of the first one that is out of range
+// appendMatches appends the matched values of a range of records. It returns the index of the first value that is out of range
 // for its column, or end.
 func (r *recordRun) appendMatches(p *pattern, start, end int) int {
 	if p.node == nil {
