@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/access/cli/scaffold"
 	"github.com/weirstream/weir/platform/access/cli/sdkbundle"
 	"github.com/weirstream/weir/platform/base/lazyregexp"
+	"github.com/weirstream/weir/platform/base/shellquote"
 )
 
 func (a *app) initCommand() *cobra.Command {
@@ -51,7 +52,7 @@ binary. Run weir test in the directory to build and test it.
 			if err := a.ensureRuntimes(cmd.Context(), pipelineOf(args[0])); err != nil {
 				a.caution(err.Error(), "the project was created; run weir test to retry the installation")
 			}
-			a.confirm("created %s: template %s in %s\nnext:\n  cd %s\n  weir test\n  weir dev", name, kind, lang, shellWord(args[0]))
+			a.confirm("created %s: template %s in %s\nnext:\n  cd %s\n  weir test\n  weir dev", name, kind, lang, shellquote.Word(args[0]))
 			return nil
 		},
 	}

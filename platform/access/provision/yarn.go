@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/kerberos"
+	"github.com/weirstream/weir/platform/base/shellquote"
 )
 
 //go:embed ApplicationMaster.java Kerberos.java NodeExclusion.java
@@ -87,16 +88,14 @@ func (y *YARN) scriptPath() string { return filepath.Join(y.dir, "worker.sh") }
 func (y *YARN) script() []byte {
 	var text []byte
 	for _, name := range slices.Sorted(maps.Keys(y.WorkerEnv)) {
-		text = fmt.Appendf(text, "export %s\n", shellQuote(name+"="+y.WorkerEnv[name]))
+		text = fmt.Appendf(text, "export %s\n", shellquote.Word(name+"="+y.WorkerEnv[name]))
 	}
 	text = fmt.Appendf(text, `exec ./weir worker --id "$1" --listen "$2:0" --data-dir "$PWD/data" --memory-limit %dMiB`, y.MemoryMiB)
 	for _, arg := range y.WorkerArgs {
-		text = append(text, " "+shellQuote(arg)...)
+		text = append(text, " "+shellquote.Word(arg)...)
 	}
 	return append(text, '\n')
 }
-
-func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
 // List implements Launcher. It includes the workers that wait for a container.
 func (y *YARN) List(ctx context.Context) ([]string, error) { return y.send(ctx, "list") }

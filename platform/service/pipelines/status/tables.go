@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/shellquote"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/runtime/omissions"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -75,19 +76,11 @@ func staleWarnings(pipeline string, tables []*weirv1.TableStatus) (warnings []st
 	for _, t := range tables {
 		if t.GetPhase() == string(connector.TableStale) {
 			warnings = append(warnings, fmt.Sprintf("table %s is stale: %s; fix the cause, then run weir pipeline resync %s %s",
-				t.GetName(), t.GetDetail(), pipeline, shellWord(t.GetName())))
+				t.GetName(), t.GetDetail(), pipeline, shellquote.Word(t.GetName())))
 		}
 	}
 	if len(warnings) > maxStaleWarnings {
 		return []string{fmt.Sprintf("%d tables are stale; fix the causes that weir pipeline status %s lists, then run weir pipeline resync %[2]s", len(warnings), pipeline)}
 	}
 	return warnings
-}
-
-// shellWord quotes a name if a shell would interpret it.
-func shellWord(name string) string {
-	if strings.Trim(strings.ToLower(name), "abcdefghijklmnopqrstuvwxyz0123456789_.") == "" {
-		return name
-	}
-	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 }

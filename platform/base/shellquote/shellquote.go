@@ -1,12 +1,13 @@
-package cli
+// Package shellquote quotes text for POSIX shells.
+package shellquote
 
 import (
 	"strings"
 	"unicode"
 )
 
-// shellWord quotes text, if necessary, for a POSIX shell command that the user may copy.
-func shellWord(text string) string {
+// Word returns text as one argument of a command, with quotes only if it requires them.
+func Word(text string) string {
 	special := func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_./:", r)
 	}

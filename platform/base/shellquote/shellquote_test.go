@@ -1,6 +1,6 @@
 //go:build unix
 
-package cli
+package shellquote
 
 import (
 	"os/exec"
@@ -11,7 +11,7 @@ func TestAShellReadsQuotedWordsUnchanged(t *testing.T) {
 	script, want := "printf '[%s]'", ""
 	for c := rune(1); c < 200; c++ {
 		for _, word := range []string{string(c), "a" + string(c) + "b", ""} {
-			script, want = script+" "+shellWord(word), want+"["+word+"]"
+			script, want = script+" "+Word(word), want+"["+word+"]"
 		}
 	}
 	sh := exec.Command("sh", "-c", script)
