@@ -43,32 +43,27 @@ type Source struct {
 // Views returns the views of the job graph, without their pipeline. The caller must not modify them.
 func (u *Uses) Views() []View { return u.views }
 
-// Users names the pipelines that use a topic: by their names, or, in another
-// namespace than the topic's, as namespace/name.
+// Users names the pipelines that use a topic. Only pipelines in its namespace can do so.
 func (s *Service) Users(ctx context.Context, namespace, topic string) (topics.Users, error) {
 	var out topics.Users
 	key := catalog.Key(namespace, topic)
-	for p := range s.Catalog().Pipelines("") {
+	for p := range s.Catalog().Pipelines(namespace) {
 		u, err := s.UsesOf(ctx, p)
 		if err != nil {
 			return out, fmt.Errorf("pipeline %s: %w", catalog.Key(p.Namespace, p.Name), err)
 		}
-		name := p.Name
-		if p.Namespace != namespace {
-			name = catalog.Key(p.Namespace, p.Name)
-		}
 		reads, writes := slices.Contains(u.Reads, key), slices.Contains(u.Writes, key)
 		if reads {
-			out.Readers = append(out.Readers, name)
+			out.Readers = append(out.Readers, p.Name)
 		}
 		if writes {
-			out.Writers = append(out.Writers, name)
+			out.Writers = append(out.Writers, p.Name)
 		}
 		if slices.Contains(u.upserts, key) {
-			out.UpsertWriters = append(out.UpsertWriters, name)
+			out.UpsertWriters = append(out.UpsertWriters, p.Name)
 		}
 		if (reads || writes) && Runs(p) {
-			out.Running = append(out.Running, name)
+			out.Running = append(out.Running, p.Name)
 		}
 	}
 	return out, nil
