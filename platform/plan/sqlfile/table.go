@@ -66,7 +66,7 @@ func (r *reader) Table(name string) (*query.Table, error) {
 		if r.topics == nil {
 			return nil, nil
 		}
-		t = &table{bound: true}
+		t = &table{bound: true, version: r.options.version}
 		var err error
 		found := false
 		if kept, ok := r.topics.(StateCatalog); ok {
