@@ -66,6 +66,7 @@ func (s *syncer) unsynced() (paths []string) {
 		}
 	}
 	now := time.Now()
+	s.blocks.expire(now)
 	for one := range s.busy {
 		// The watch starts before the stream is polled for the last time, so no write is missed.
 		if one.sure && one.blocks.sure && now.After(one.pollUntil) {
@@ -85,6 +86,7 @@ func (s *syncer) unsynced() (paths []string) {
 
 // poll makes the rounds examine a stream's directories, unless it has been deleted.
 func (s *syncer) poll(one *stream) {
+	s.blocks.close(one)
 	if s.streams[one.path] == one {
 		s.busy[one] = true
 	}
@@ -106,6 +108,7 @@ func (s *syncer) enter(in *folder) {
 	}
 	for path, one := range s.streams {
 		if filepath.Dir(path) == in.path && !there[path] {
+			s.blocks.close(one)
 			delete(s.streams, path)
 			delete(s.busy, one)
 		}
@@ -153,11 +156,11 @@ func (s *syncer) newMessages(paths []string, one *stream) []string {
 // readAppend advances a stream's size and anchor, and reports whether its newest block requires no sync. It avoids os.File,
 // which doubles the number of system calls.
 func (s *syncer) readAppend(one *stream) (durable bool, err error) {
-	fd, err := unix.Open(one.newest, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	fd, err := s.blocks.open(one)
 	if err != nil {
 		return false, err
 	}
-	defer func() { _ = unix.Close(fd) }()
+	defer s.blocks.release(one, !s.busy[one] && one.blocks.sure)
 	var info unix.Stat_t
 	if err := unix.Fstat(fd, &info); err != nil {
 		return false, err

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sys/unix"
 
 	"github.com/weirstream/weir/platform/base/testseed"
 )
@@ -77,6 +78,8 @@ func TestTheJournalRestoresUnsyncedMessagesAndChangesNoOthers(t *testing.T) {
 	dir, disk, restored := server.recovery.config.StoreDir, sync.Map{}, 0
 	s := newSyncer(dir, func(err error) { t.Error(err) })
 	defer s.watch.close()
+	defer s.blocks.closeAll()
+	s.blocks.limit = 2 // of three streams
 	s.sync = func(path string) error {
 		data, _ := os.ReadFile(path)
 		disk.Store(strings.TrimPrefix(path, dir), data)
@@ -102,6 +105,7 @@ func TestTheJournalRestoresUnsyncedMessagesAndChangesNoOthers(t *testing.T) {
 		if s.round(); s.journal.flushed != nil {
 			s.report(s.journal.awaitFlush())
 		}
+		checkOpenBlocks(t, s.blocks)
 		for name, current := range blocks {
 			data, _ := disk.Load(name)
 			durable[name], _ = data.([]byte)
@@ -116,6 +120,19 @@ func TestTheJournalRestoresUnsyncedMessagesAndChangesNoOthers(t *testing.T) {
 	}
 	if err := s.journal.close(nil); err != nil || restored == 0 || len(readFiles(dir, journalPrefix+"*")) > 0 {
 		t.Errorf("%d blocks were restored, or the journal remains: %v", restored, err)
+	}
+}
+
+func checkOpenBlocks(t *testing.T, blocks openBlocks) {
+	t.Helper()
+	if len(blocks.descriptors) > blocks.limit {
+		t.Fatalf("%d blocks are open", len(blocks.descriptors))
+	}
+	for one, fd := range blocks.descriptors {
+		var open, named unix.Stat_t
+		if err := errors.Join(unix.Fstat(fd, &open), unix.Stat(one.newest, &named)); err != nil || open.Ino != named.Ino {
+			t.Fatalf("a replaced or deleted version of %s is open: %v", one.newest, err)
+		}
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/backoff"
 )
 
 // Limits of syncing.
@@ -53,6 +55,7 @@ type syncer struct {
 	wanted    chan struct{} // somebody waits for a round
 	exposed   exposure
 	journal   streamJournal
+	blocks    openBlocks
 	buffer    []byte        // for reading blocks
 	broken    chan struct{} // closed when an fsync has failed
 	failure   error         // read after broken is closed
@@ -74,13 +77,14 @@ func newSyncer(storeDir string, failed func(error)) *syncer {
 	return &syncer{
 		accounts: folder{path: filepath.Join(storeDir, "jetstream")}, streamsOf: map[string]*folder{}, streams: map[string]*stream{}, busy: map[*stream]bool{},
 		again: []string{storeDir, filepath.Dir(storeDir)}, since: time.Now().Add(-settled), failed: failed, sync: syncFile, done: make(chan struct{}), wanted: make(chan struct{}, 1),
-		broken: make(chan struct{}), journal: streamJournal{dir: storeDir, sync: syncFile},
+		broken: make(chan struct{}), journal: streamJournal{dir: storeDir, sync: syncFile}, blocks: newOpenBlocks(),
 	}
 }
 
 func (s *syncer) run(ctx context.Context, interval time.Duration) {
 	defer close(s.done)
 	defer s.watch.close()
+	defer s.blocks.closeAll()
 	defer func() { s.report(s.journal.close(s.failure)) }()
 	least, pause := leastPause, leastPause // the first round finds out how long the disk takes
 	covered := time.Now()                  // what had been written by then is on the disk
@@ -110,21 +114,16 @@ func (s *syncer) run(ctx context.Context, interval time.Duration) {
 
 // pause waits for the next round, which is sooner if somebody waits for it; false: it is the last.
 func (s *syncer) pause(ctx context.Context, least, most time.Duration) bool {
-	timer := time.NewTimer(least)
+	earliest, timer := time.Now().Add(least), time.NewTimer(most)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
-	case <-ctx.Done():
-		return false
-	}
-	timer.Reset(most - least)
-	select {
-	case <-timer.C:
+		return true
 	case <-s.wanted:
+		return backoff.Sleep(ctx, time.Until(earliest))
 	case <-ctx.Done():
 		return false
 	}
-	return true
 }
 
 // await calls done when everything that has been written up to now is on the disk. It returns false if the limit of
@@ -148,6 +147,10 @@ func (s *syncer) await(done func()) bool {
 func (s *syncer) round() (synced, whole bool) {
 	if s.failure != nil {
 		return false, false
+	}
+	select {
+	case <-s.wanted: // this round serves all earlier calls of await
+	default:
 	}
 	s.mu.Lock()
 	waiting := s.waiting

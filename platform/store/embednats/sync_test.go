@@ -300,6 +300,7 @@ func TestAStreamThatRestsIsSyncedAsSoonAsItIsWritten(t *testing.T) {
 	dir, msgs := folderWith(t, 1)
 	s := newSyncer(dir, func(err error) { t.Error(err) })
 	defer s.watch.close()
+	defer s.blocks.closeAll()
 	changed := time.Now().Add(-time.Minute)
 	rest := func() { // as if nothing had been written for long
 		t.Helper()
