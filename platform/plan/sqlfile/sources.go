@@ -13,7 +13,6 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
@@ -30,12 +29,8 @@ func (t *table) source(fields []query.Field, once bool) (pipelinespec.Source, er
 	} else if t.connector == nil { // a topic without CREATE TABLE
 		s.Topic = text(t.options["topic"])
 		s.Format = text(t.options["format"])
-		if t.definition == nil { // a field with values of several types is inferred as a string
-			options := map[string]any{"any_text": true}
-			if t.version.Has(planversion.CorrectedValues) {
-				options[formatoptions.ExactNumbers] = nil // see requestDefaults
-			}
-			s.Options = raw(options)
+		if t.definition == nil {
+			s.Options = raw(t.where)
 		}
 	} else {
 		if t.connector.Source == nil {
