@@ -23,9 +23,9 @@ const maxBusyShare = 0.05
 
 func main() {
 	var r report
-	flag.IntVar(&r.Rounds, "rounds", 5, "rounds of each end-to-end case")
+	flag.IntVar(&r.Rounds, "rounds", 5, "rounds of each end-to-end case and Nexmark query")
 	flag.IntVar(&r.Records, "records", 6_000_000, "records of each end-to-end case")
-	flag.IntVar(&r.FlinkSeconds, "seconds", 30, "CPU seconds of Flink's warm-up, and of its measurement, for each Nexmark query")
+	flag.IntVar(&r.FlinkSeconds, "seconds", 20, "CPU seconds of Flink's warm-up, and of its measurement, for each Nexmark query")
 	flag.Parse()
 	if err := run(context.Background(), &r); err != nil {
 		fmt.Fprintln(os.Stderr, "error:", err)
@@ -53,11 +53,18 @@ func run(ctx context.Context, r *report) (err error) {
 		return err
 	}
 	seconds := strconv.Itoa(r.FlinkSeconds)
-	nexmark, err := output(ctx, "env", "WEIR=", "STATE=", "QUERIES=", "CHECKPOINT=", "WARMUP_CPU_S="+seconds, "SPAN_CPU_S="+seconds, "sh", "examples/06-nexmark/flink/compare.sh")
-	if err != nil {
-		return err
+	var nexmark strings.Builder
+	for range r.Rounds {
+		round, err := output(ctx, "env", "WEIR=", "STATE=", "QUERIES=", "CHECKPOINT=", "WARMUP_CPU_S="+seconds, "SPAN_CPU_S="+seconds, "sh", "examples/06-nexmark/flink/compare.sh")
+		if err == nil {
+			_, err = parseNexmark(round) // each round must be complete
+		}
+		if err != nil {
+			return err
+		}
+		nexmark.WriteString(round + "\n")
 	}
-	if r.Nexmark, err = parseNexmark(nexmark); err != nil {
+	if r.Nexmark, err = parseNexmark(nexmark.String()); err != nil {
 		return err
 	}
 	return errors.Join(r.update("README.md"), r.update("docs/internals/benchmarks.md"))

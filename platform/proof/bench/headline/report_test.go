@@ -52,3 +52,10 @@ func TestMissingAndInvalidFiguresAreRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestNexmarkFiguresAreMediansOfTheRounds(t *testing.T) {
+	got, err := parseNexmark(exampleOutput() + "| q0 | 5.0 M | 100 K | 900 K | 9.0 |\n| q0 | 5.0 M | 200 K | 1000 K | 5.0 |\n")
+	if want := (result{Name: "q0", Description: "Pass-through", Weir: 900, Peer: 200, Ratio: 5}); err != nil || got[0] != want {
+		t.Errorf("got %v, want %v first: %v", got, want, err)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -55,7 +56,7 @@ func parseEndToEnd(output string) (results []result, _ error) {
 	return results, nil
 }
 
-// parseNexmark parses the output of flink/compare.sh.
+// parseNexmark parses the output of any number of runs of flink/compare.sh.
 func parseNexmark(output string) (results []result, _ error) {
 	for _, query := range nexmarkQueries {
 		r := result{Name: query[0], Description: query[1]}
@@ -70,16 +71,24 @@ func parseNexmark(output string) (results []result, _ error) {
 // mavenColorReset is printed by Maven even in batch mode, before the first result.
 const mavenColorReset = "\x1b[0m"
 
-// scan reads the figures of the line that starts with a pattern. They are differences, which noise can make negative.
-func scan(output, pattern string, figures ...*float64) (err error) {
-	match := regexp.MustCompile("(?m)^" + pattern).FindStringSubmatch(strings.ReplaceAll(output, mavenColorReset, ""))
-	if match == nil {
+// scan sets each figure to its median in the lines that start with a pattern. The figures are differences, which noise can
+// make negative.
+func scan(output, pattern string, figures ...*float64) error {
+	matches := regexp.MustCompile("(?m)^"+pattern).FindAllStringSubmatch(strings.ReplaceAll(output, mavenColorReset, ""), -1)
+	if matches == nil {
 		return fmt.Errorf("no line of the output matches %s", pattern)
 	}
-	for i, f := range figures {
-		if *f, err = strconv.ParseFloat(match[i+1], 64); err != nil || *f <= 0 || math.IsNaN(*f) || math.IsInf(*f, 0) {
-			return fmt.Errorf("expected a positive figure, got %q; measure for longer", match[i+1])
+	for i, figure := range figures {
+		var values []float64
+		for _, match := range matches {
+			v, err := strconv.ParseFloat(match[i+1], 64)
+			if err != nil || v <= 0 || math.IsNaN(v) || math.IsInf(v, 0) {
+				return fmt.Errorf("expected a positive figure, got %q; measure for longer", match[i+1])
+			}
+			values = append(values, v)
 		}
+		slices.Sort(values)
+		*figure = (values[(len(values)-1)/2] + values[len(values)/2]) / 2
 	}
 	return nil
 }
