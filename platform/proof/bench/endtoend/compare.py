@@ -48,7 +48,8 @@ CASES = {
     "kafka-projection": ("projection", "kafka", ""),
     "kafka-window": ("window", "kafka", ""),
 }
-PLAIN_SHARE = 8  # plain clients publish this many times fewer records
+# Multiples of --records. Plain clients publish slowly, and the rounds of the projection vary the most.
+SCALES = {"plain-in": 1 / 8, "plain-in-out": 1 / 8, "projection": 2}
 TRICKLE_RATE = 1000
 # The settings of the trickle cases.
 TRICKLES = {"trickle": "", "trickle-1s": "SET 'execution.checkpointing.interval' = '1s';\n"}
@@ -254,7 +255,7 @@ def summary(lines: list[str]) -> Summary:
 
 def compare(case: str, engines: Mapping[str, Server | DuckDB | Minimal | OnKafka], args: argparse.Namespace) -> bool:
     """Prints the median CPU time per record of each engine, and returns whether their outputs are equal."""
-    large = args.records // (PLAIN_SHARE if CASES[case][1] == "plain" else 1)
+    large = int(args.records * SCALES.get(case, 1))
     small = large // 10
     costs: dict[str, list[float]] = {name: [] for name in engines}
     outputs: dict[str, Summary | None] = {}
@@ -279,8 +280,8 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("programs", nargs="*", default=["bin/weir"], help="the builds of Weir to run in turn")
     parser.add_argument("--cases", default=",".join([*CASES, *TRICKLES]), help="default: %(default)s")
-    parser.add_argument("--records", type=int, default=2_000_000)
-    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--records", type=int, default=6_000_000)
+    parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--partitions", type=int, default=8)
     parser.add_argument("--keys", type=int, default=1000, help="keys of the plain client")
     parser.add_argument("--seconds", type=int, default=10, help="duration of the trickle")
