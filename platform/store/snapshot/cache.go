@@ -124,6 +124,7 @@ func (c *Cache) put(x *segmentIndex, key cacheKey, item *cacheItem) {
 	x.cached[key], item.bytes, c.bytes = item, size, c.bytes+size
 	if key.page == directoryPage {
 		x.directories[key.block].Store(item)
+		x.directoryReads.Add(1)
 	} else {
 		c.pageBytes += size
 	}

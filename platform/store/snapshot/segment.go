@@ -81,6 +81,7 @@ type segmentIndex struct {
 	copied  int  // the number of blocks that have a copyOffset
 	// directoryMemory is the size of all directories in a Cache.
 	directoryMemory int
+	directoryReads  atomic.Int64 // cache misses
 
 	// The remaining fields belong to the Cache. Directories are looked up without its lock.
 	directories []atomic.Pointer[cacheItem]

@@ -2,8 +2,12 @@ package snapshot
 
 import "slices"
 
-// maxUncachedSegments is the number of directories that a lookup may have to read before segments are merged for its sake.
-const maxUncachedSegments = 3
+const (
+	// maxUncachedSegments is the number of directories that a lookup may have to read before segments are merged for its sake.
+	maxUncachedSegments = 3
+	// mergedBytesPerRead is about how much can be merged in the time of reading one directory.
+	mergedBytesPerRead = 4 << 10
+)
 
 // Thrashes reports whether lookups read many directories, because the reader's part of a cache cannot hold them. The cache
 // is divided equally among a number of readers.
@@ -12,7 +16,7 @@ const maxUncachedSegments = 3
 // segment costs a read. Merging does not shrink the directories, but it limits these reads at any size of the state.
 func (r *Reader) Thrashes(c *Cache, readers int) bool {
 	capacity, full := c.directoryCapacity()
-	if !full {
+	if !full || !r.readsOutweighMerging() {
 		return false
 	}
 	var groups int64
@@ -33,6 +37,21 @@ func (r *Reader) Thrashes(c *Cache, readers int) bool {
 		}
 		return len(sizes) > maxUncachedSegments
 	})
+}
+
+// readsOutweighMerging reports whether reading directories has already cost as much as merging all segments would. A few
+// lookups in large state must not cause it to be rewritten.
+func (r *Reader) readsOutweighMerging() bool {
+	var balance int64
+	seen := map[*segmentIndex]bool{}
+	for _, u := range r.stack.units {
+		for _, s := range u.live {
+			if balance -= s.bytesIn(u.groups); !seen[s.index] {
+				seen[s.index], balance = true, balance+s.index.directoryReads.Load()*mergedBytesPerRead
+			}
+		}
+	}
+	return balance >= 0
 }
 
 // directoryCapacity returns the memory that pages cannot take from directories, and whether directories have nearly filled it.
