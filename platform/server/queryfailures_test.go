@@ -14,8 +14,8 @@ import (
 func TestAQueryFailsInsteadOfOmittingValidRows(t *testing.T) {
 	t.Parallel()
 	r := startShadowRig(t, Options{}, "events", "changes")
-	r.send("events", 2000, func(i int) string { return fmt.Sprintf(`{"id":%d,"flag":true,"small":0.5,"large":0.5}`, i) })
-	r.publish("events", 1, `{"id":0,"flag":"unknown","small":3,"large":9007199254740993}`)
+	r.send("events", 2000, func(i int) string { return fmt.Sprintf(`{"id":%d,"flag":true}`, i) })
+	r.publish("events", 1, `{"id":0,"flag":"unknown"}`)
 	r.publish("events", 1, `not JSON`)
 	for _, change := range []string{`0},"op":"+I"`, `0},"op":"-D"`, `4},"op":"+I"`} {
 		r.publish("changes", 1, `{"data":{"v":%s}`, change)
@@ -26,8 +26,6 @@ func TestAQueryFailsInsteadOfOmittingValidRows(t *testing.T) {
 		"SELECT COUNT(id) FROM events":         "[[2001]] <nil>",
 		"SELECT MIN(1 / id) FROM events":       "by zero",
 		"SELECT COUNT(flag) FROM events":       "does not fit the schema that was inferred",
-		"SELECT MAX(large) FROM events":        "does not fit the schema that was inferred",
-		"SELECT COUNT(small) FROM events":      "[[2001]] <nil>",
 		declared + "SELECT COUNT(flag) FROM e": "[[2000]] <nil>",
 		changes + "SELECT SUM(8 / v) FROM c":   "[[2]] <nil>",
 	} {

@@ -29,15 +29,6 @@ func (t *table) requestDefaults(spec connector.Spec, options map[string]any) {
 	}
 }
 
-// undeclaredTopicOptions returns the source options of a topic that a query reads by its name.
-func undeclaredTopicOptions(version planversion.Version) map[string]any {
-	options := map[string]any{"any_text": true} // a field with values of several types is inferred as a string
-	if version.Has(planversion.CorrectedValues) {
-		options[formatoptions.ExactNumbers] = nil // see requestDefaults
-	}
-	return options
-}
-
 // setStrictFlags enables the flags of strict mode that the table does not set itself. See ADR 159.
 func (t *table) setStrictFlags(spec connector.Spec, with map[string]string) {
 	for _, f := range spec.Fields {

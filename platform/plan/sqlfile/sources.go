@@ -29,8 +29,8 @@ func (t *table) source(fields []query.Field, once bool) (pipelinespec.Source, er
 	} else if t.connector == nil { // a topic without CREATE TABLE
 		s.Topic = text(t.options["topic"])
 		s.Format = text(t.options["format"])
-		if t.definition == nil {
-			s.Options = raw(t.where)
+		if t.definition == nil { // a field with values of several types is inferred as a string
+			s.Options = raw(map[string]any{"any_text": true})
 		}
 	} else {
 		if t.connector.Source == nil {

@@ -27,7 +27,7 @@ type table struct {
 	definition *syntax.CreateTable
 	bound      bool
 	kept       string         // the connector that reads checkpointed data; empty for other tables
-	where      map[string]any // its options, or those of a topic without CREATE TABLE
+	where      map[string]any // its options
 	options    map[string]string
 	time       *expr.Node // event time over the columns that are read
 	watermarks watermarkOptions
@@ -79,7 +79,6 @@ func (r *reader) Table(name string) (*query.Table, error) {
 		}
 		if err == nil && !found {
 			t.options = map[string]string{"connector": "topic", "topic": name}
-			t.where = undeclaredTopicOptions(r.options.version)
 			if t.Columns, found, err = r.topics.Columns(name); !found {
 				return nil, err
 			}
