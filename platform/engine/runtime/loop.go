@@ -49,7 +49,7 @@ func (t *Task) runSource(ctx context.Context) error {
 	defer alarm.stop()
 	defer t.offWork()
 	start := t.atWork()
-	fired, began := start, start
+	fired, turns := start, turnTimer{began: start}
 	for {
 		now := time.Now()
 		if now.Sub(fired) >= TickEvery/2 { // also while the source never rests
@@ -59,7 +59,7 @@ func (t *Task) runSource(ctx context.Context) error {
 				return err
 			}
 		}
-		began = share(began, now)
+		turns.share(now)
 		if handled, err := t.serveRequest(); err != nil || ctx.Err() != nil {
 			return err
 		} else if handled {
@@ -100,7 +100,7 @@ func (t *Task) runSource(ctx context.Context) error {
 		if tryReceive(t.wake); alarm.expired() { // the next poll handles the wake-up
 			fired = time.Time{}
 		}
-		began = start
+		turns.began = start
 		t.still.Store(0)
 	}
 }
@@ -111,7 +111,7 @@ func (t *Task) runInputs(ctx context.Context) error {
 	defer alarm.stop()
 	defer t.offWork()
 	start := t.atWork()
-	fired, began, last := start, start, start
+	fired, last, turns := start, start, turnTimer{began: start}
 	t.inputPacer, t.leadLimit = t.newInputPacer(), t.newLeadLimit()
 	for {
 		// Triggers come first. If they competed with an operator that is always awake, they would pile up.
@@ -153,7 +153,7 @@ func (t *Task) runInputs(ctx context.Context) error {
 					err = t.relieve()
 				}
 			}
-			began, last = start, start
+			turns.began, last = start, start
 			t.still.Store(0)
 		}
 		if err != nil {
@@ -175,7 +175,7 @@ func (t *Task) runInputs(ctx context.Context) error {
 				return err
 			}
 		}
-		began = share(began, now)
+		turns.share(now)
 	}
 }
 

@@ -9,13 +9,23 @@ import (
 // short request, such as a call to another pipeline's function.
 const turn = time.Millisecond
 
-// share yields if the turn that started at began is over, and returns the start of the current turn.
-func share(began, now time.Time) time.Time {
-	if now.Sub(began) < turn {
-		return began
+// busyWithin is the most time between two full turns of a busy task. A single turn can also end because the task
+// was preempted, or assisted the garbage collector. Hundreds of small tasks would then wait for each other in yield.
+const busyWithin = 100 * time.Millisecond
+
+// turnTimer divides the work of a task into turns.
+type turnTimer struct{ began, lastEnded time.Time }
+
+// share starts a new turn if the current one is over. A busy task yields first.
+func (t *turnTimer) share(now time.Time) {
+	if now.Sub(t.began) < turn {
+		return
 	}
-	yield()
-	return time.Now()
+	if t.began.Sub(t.lastEnded) < busyWithin {
+		yield()
+		now = time.Now()
+	}
+	t.began, t.lastEnded = now, now
 }
 
 // yielding admits tasks to Go's global run queue; the others wait here, in order. A goroutine that the network wakes

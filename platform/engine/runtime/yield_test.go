@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -65,4 +66,40 @@ func TestWokenTasksOfAWideStageWaitForTheirTurn(t *testing.T) {
 			t.Error("the task of the wide stage did not get its turn")
 		}
 	})
+}
+
+func TestOnlyTasksWithRepeatedFullTurnsWaitBehindBusyTasks(t *testing.T) {
+	defer func(original chan struct{}) { yielding = original }(yielding)
+	for _, c := range []struct {
+		idle, work time.Duration
+		steps      int64 // of 10, before the task waits
+	}{
+		{time.Second, 50 * time.Millisecond, 10},
+		{time.Millisecond, 100 * time.Microsecond, 10},
+		{time.Millisecond, 2 * time.Millisecond, 1},
+		{0, time.Second, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			yielding = make(chan struct{}, 1)
+			yielding <- struct{}{} // a busy task
+			var steps atomic.Int64
+			var task sync.WaitGroup
+			task.Go(func() {
+				var turns turnTimer
+				for range 10 {
+					time.Sleep(c.idle)
+					turns.began = time.Now()
+					time.Sleep(c.work)
+					turns.share(time.Now())
+					steps.Add(1)
+				}
+			})
+			time.Sleep(time.Minute)
+			if got := steps.Load(); got != c.steps {
+				t.Errorf("idle for %v, working for %v: %d steps, expected %d", c.idle, c.work, got, c.steps)
+			}
+			<-yielding
+			task.Wait()
+		})
+	}
 }
