@@ -322,12 +322,17 @@ func TestAStreamThatRestsIsSyncedAsSoonAsItIsWritten(t *testing.T) {
 		t.Skip("only there the kernel says which streams are written to")
 	}
 	rest()
+	write(t, filepath.Join(msgs, "index.db"))
+	if got := s.unsynced(); len(got)+len(s.busy) > 0 {
+		t.Errorf("a new index caused syncs of %v, and polling of %d streams", got, len(s.busy))
+	}
 	for _, c := range []struct {
 		name  string
 		write func(name string) error
 		want  string
 	}{
 		{"1.blk", func(name string) error { return os.WriteFile(name, []byte("other messages"), 0o600) }, "1.blk"},
+		{"index.db", os.Remove, "."}, // an outdated index must not return
 		{"1.blk", func(name string) error { return os.Truncate(name, 3) }, "1.blk"},
 		{"2.blk", func(name string) error { return os.WriteFile(name, nil, 0o600) }, "2.blk"},
 		{"../meta.inf", func(name string) error {

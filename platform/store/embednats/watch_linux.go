@@ -18,6 +18,9 @@ type watch struct {
 // changes are the events that modify a directory or a file in it. The removal of the directory is reported too.
 const changes = unix.IN_MODIFY | unix.IN_CREATE | unix.IN_DELETE | unix.IN_MOVE | unix.IN_MOVE_SELF | unix.IN_ONLYDIR
 
+// indexFile is a summary that JetStream rebuilds from the blocks if it is missing, so its creation requires no sync.
+const indexFile = "index.db"
+
 // maxEvents is the number of events per round above which a stream is polled, so that it does not fill the kernel's queue.
 const maxEvents = 256
 
@@ -56,10 +59,12 @@ func (w *watch) events(poll func(*stream)) (written map[*stream]int, overflow bo
 		for event := w.buffer[:n]; len(event) >= unix.SizeofInotifyEvent; {
 			id, mask := int32(binary.NativeEndian.Uint32(event)), binary.NativeEndian.Uint32(event[4:])
 			overflow = overflow || mask&unix.IN_Q_OVERFLOW != 0
-			if one := w.streams[id]; one != nil && !w.count(id, mask, one) {
+			end := unix.SizeofInotifyEvent + binary.NativeEndian.Uint32(event[12:])
+			newIndex := mask == unix.IN_CREATE && unix.ByteSliceToString(event[unix.SizeofInotifyEvent:end]) == indexFile
+			if one := w.streams[id]; one != nil && !newIndex && !w.count(id, mask, one) {
 				poll(one)
 			}
-			event = event[unix.SizeofInotifyEvent+binary.NativeEndian.Uint32(event[12:]):]
+			event = event[end:]
 		}
 		if n < len(w.buffer)/2 {
 			break // the queue was empty, and later events belong to the next round
