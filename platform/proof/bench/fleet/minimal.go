@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -12,12 +13,11 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/store/embednats"
-	"github.com/weirstream/weir/raftmeta/journal"
 )
 
-// The minimal program is a lower bound for any exactly-once engine on embedded NATS. It reads each input with a consumer,
-// updates a map, makes the results of all pipelines durable with one sync, and publishes them. It has no tasks, barriers,
-// manifests or Raft log, and cannot recover.
+// The minimal program is a lower bound for an exactly-once engine on embedded NATS and Raft. It reads each input with a
+// consumer, updates a map, waits until the input is durable, commits the results of all pipelines in one Raft entry, and
+// publishes them. It has no tasks, barriers or manifests, and cannot recover.
 const (
 	serveMinimalCommand = "serve-minimal"
 	startSubject        = "start"
@@ -54,8 +54,18 @@ func serveMinimal(ctx context.Context, dir, address string) error {
 	}); err != nil {
 		return err
 	}
+	node, err := startRaft(filepath.Join(dir, "commits"))
+	if err != nil {
+		return err
+	}
+	defer node.Shutdown()
 	fmt.Println("ready")
-	return process(ctx, js, journal.NewWriter(filepath.Join(dir, "commits")), inputs)
+	return process(ctx, js, inputs, func(results []byte) error {
+		if err := s.Sync(ctx); err != nil {
+			return err
+		}
+		return node.Apply(bytes.Clone(results), 0).Error()
+	})
 }
 
 func consume(ctx context.Context, js jetstream.JetStream, pipeline string, inputs chan<- input) error {
@@ -72,7 +82,7 @@ func consume(ctx context.Context, js jetstream.JetStream, pipeline string, input
 	return err
 }
 
-func process(ctx context.Context, js jetstream.JetStream, commits *journal.Writer, inputs chan input) error {
+func process(ctx context.Context, js jetstream.JetStream, inputs chan input, store func([]byte) error) error {
 	counts := map[string]int{}
 	var batch []input
 	var commit []byte
@@ -97,7 +107,7 @@ func process(ctx context.Context, js jetstream.JetStream, commits *journal.Write
 			commit = fmt.Appendf(commit, `{"k":%q,"sent":%d,"n":%d}`, r.Key, r.Sent, counts[r.Key])
 			batch[i].data = commit[from:]
 		}
-		if err := commits.Append(commit); err != nil {
+		if err := store(commit); err != nil {
 			return err
 		}
 		for _, result := range batch {
