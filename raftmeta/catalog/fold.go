@@ -51,14 +51,14 @@ func (j *Job) useCopy() {
 func (p *Pipeline) retain(tx *txn, cp *Checkpoint) {
 	job, keep := &p.Job, p.Current.Retain
 	if cp != nil && !cp.Logged {
-		job.Retained = slices.Insert(job.Retained, 0, *cp)
+		job.Retained = slices.Concat([]Checkpoint{*cp}, job.Retained)
 	}
 	if job.Last.Logged {
 		keep = max(keep, 1)
 	}
 	if len(job.Retained) > keep {
 		tx.result.Dropped = append(tx.result.Dropped, job.Retained[keep:]...)
-		job.Retained = slices.Clone(job.Retained[:keep])
+		job.Retained = job.Retained[:keep:keep]
 	}
 }
 

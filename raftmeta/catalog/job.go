@@ -135,7 +135,7 @@ type Job struct {
 	Last     *Checkpoint  `json:"last,omitempty"`
 	Newest   uint64       `json:"newest,omitempty"`    // the highest id ever committed
 	Publish  uint64       `json:"published,omitempty"` // the highest id whose output is visible
-	Retained []Checkpoint `json:"retained,omitempty"`  // older ones that can be chosen, newest first
+	Retained []Checkpoint `json:"retained,omitempty"`  // older ones that can be chosen, newest first; shared, never modified
 	Base     *Base        `json:"base,omitempty"`      // what it starts from while Last is nil
 	Doubt    Doubt        `json:"doubt,omitempty"`     // decided about Last's output while it is not published
 	// LossAccepted makes sinks ignore the marks in Last, until the next checkpoint is committed.

@@ -449,7 +449,6 @@ func (p *Pipeline) worstBytes() int {
 func (p *Pipeline) clone() *Pipeline {
 	next := *p
 	next.Job.Regions = slices.Clone(p.Job.Regions)
-	next.Job.Retained = slices.Clone(p.Job.Retained)
 	return &next
 }
 

@@ -67,9 +67,10 @@ func (a *Agent) Tasks(uid string, attempt uint64) []cluster.TaskNumbers {
 	if j == nil || j.Attempt() != attempt {
 		return a.finalTasks(uid, attempt)
 	}
-	var out []cluster.TaskNumbers
+	tasks := j.Tasks()
+	out := make([]cluster.TaskNumbers, 0, len(tasks))
 	checkpoint, owing := j.Owing()
-	for _, t := range j.Tasks() {
+	for _, t := range tasks {
 		n := numbersOf(t)
 		if slices.Contains(owing, t) {
 			n.Owes = checkpoint

@@ -71,14 +71,12 @@ const (
 
 // Encode gives the bytes and their digest. Equal manifests give equal bytes.
 func (m *Manifest) Encode() ([]byte, Digest) {
-	b, digest, _ := m.encode()
+	b, digest, _ := m.encode(new(draft))
 	return b, digest
 }
 
-// encode also returns the offsets of the inline extents, in the order of extents.
-func (m *Manifest) encode() (b []byte, digest Digest, inlineAt []int64) {
-	d := drafts.Get().(*draft)
-	defer d.release()
+// encode also returns the offsets of the inline extents, in the order of extents. Both slices belong to d.
+func (m *Manifest) encode(d *draft) (b []byte, digest Digest, inlineAt []int64) {
 	t, body := &d.table, &d.body
 	body.str(m.Meta.Pipeline)
 	body.uvarint(m.Meta.Checkpoint)
@@ -99,7 +97,7 @@ func (m *Manifest) encode() (b []byte, digest Digest, inlineAt []int64) {
 			body.items(t, task.Items)
 		}
 	}
-	e := encoder{b: make([]byte, 0, t.messageBytes(body))}
+	e := encoder{b: slices.Grow(d.message[:0], t.messageBytes(body))}
 	e.b = append(e.b, manifestMagic...)
 	e.u16(manifestVersion)
 	t.encodeTo(&e)
@@ -108,7 +106,8 @@ func (m *Manifest) encode() (b []byte, digest Digest, inlineAt []int64) {
 	}
 	e.b = append(e.b, body.b...)
 	digest = sha256.Sum256(e.b)
-	return append(e.b, digest[:]...), digest, slices.Clone(t.inlineAt)
+	d.message = append(e.b, digest[:]...)
+	return d.message, digest, t.inlineAt
 }
 
 // DecodeManifest reads a manifest of any version.
@@ -165,7 +164,8 @@ func WriteManifest(ctx context.Context, store blob.Store, m *Manifest) (name str
 }
 
 func writeManifest(ctx context.Context, store blob.Store, m *Manifest) (cachedManifest, error) {
-	b, digest, inlineAt := m.encode()
+	d := drafts.Get().(*draft)
+	b, digest, inlineAt := m.encode(d)
 	name := m.Name(digest)
 	if err := blob.PutContent(ctx, store, name, b); err != nil {
 		return cachedManifest{}, fmt.Errorf("cannot write the manifest for checkpoint %d: %w", m.Meta.Checkpoint, err)
@@ -175,6 +175,7 @@ func writeManifest(ctx context.Context, store blob.Store, m *Manifest) (cachedMa
 			x.Held, x.HeldAt, inlineAt = name, inlineAt[0], inlineAt[1:]
 		}
 	})
+	d.release() // not after an error, when an abandoned upload may still be reading
 	return cachedManifest{m, name, digest, len(b)}, nil
 }
 

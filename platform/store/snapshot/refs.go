@@ -94,8 +94,9 @@ func (t *objectTable) number(name string) uint64 {
 
 // draft is a message whose table of names is not complete yet.
 type draft struct {
-	table objectTable
-	body  encoder
+	table   objectTable
+	body    encoder
+	message []byte
 }
 
 var drafts = sync.Pool{New: func() any { return new(draft) }}

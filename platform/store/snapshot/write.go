@@ -18,8 +18,10 @@ const (
 	InlineBytes = 64 << 10
 	// smallChunkBytes is up to where a chunk is inline although there is an object.
 	smallChunkBytes = 1 << 10
-	largeItemBytes  = 1 << 20
-	pipeBytes       = 256 << 10
+	// firstBufferBytes has room for a segment with one small entry.
+	firstBufferBytes = 256
+	largeItemBytes   = 1 << 20
+	pipeBytes        = 256 << 10
 )
 
 // WritePart writes what a worker's tasks hold at a barrier: one object, none if it is small, or two; see
@@ -107,21 +109,8 @@ func (w *objectWriter) operator(id PartID, s OperatorSnapshot) (PartOperator, er
 		return o, fmt.Errorf("the key group range %s is invalid; it must be within %s", s.Groups, AllGroups())
 	}
 	if s.Keyed != nil && s.Keyed.Len() > 0 {
-		sw, err := w.segment(id)
-		if err != nil {
-			return o, err
-		}
-		defer sw.copies.close()
-		sw.cheapWrites = id.Local && id.Paged
-		for e := range s.Keyed.Entries() {
-			if err := sw.add(&e); err != nil {
-				return o, err
-			}
-		}
-		if f, may := s.Keyed.(state.Failing); may && f.Err() != nil {
-			return o, fmt.Errorf("cannot read the state snapshot: %w", f.Err())
-		}
-		if o.Segments, err = w.closeSegment(sw, s.Groups, id.Checkpoint); err != nil {
+		var err error
+		if o.Segments, err = w.keyed(id, s.Keyed, s.Groups); err != nil {
 			return o, err
 		}
 	}
@@ -141,6 +130,25 @@ func (w *objectWriter) operator(id PartID, s OperatorSnapshot) (PartOperator, er
 		o.Items = append(o.Items, ref)
 	}
 	return o, nil
+}
+
+// keyed writes the changes of keyed state as a segment.
+func (w *objectWriter) keyed(id PartID, changes state.Frozen, groups Groups) ([]SegmentRef, error) {
+	sw, err := w.segment(id)
+	if err != nil {
+		return nil, err
+	}
+	defer sw.copies.close()
+	sw.cheapWrites = id.Local && id.Paged
+	for e := range changes.Entries() {
+		if err := sw.add(&e); err != nil {
+			return nil, err
+		}
+	}
+	if f, may := changes.(state.Failing); may && f.Err() != nil {
+		return nil, fmt.Errorf("cannot read the state snapshot: %w", f.Err())
+	}
+	return w.closeSegment(sw, groups, id.Checkpoint)
 }
 
 // objectWriter keeps the first bytes in memory; when they are too many to be
@@ -176,7 +184,7 @@ func (w *objectWriter) Write(b []byte) (int, error) {
 		return w.out.Write(b)
 	}
 	if len(w.buf)+len(b) > cap(w.buf) {
-		w.buf = slices.Grow(w.buf, max(len(b), len(w.buf))) // append would copy a large buffer many more times
+		w.buf = slices.Grow(w.buf, max(len(b), len(w.buf), firstBufferBytes)) // append would copy a large buffer many more times
 	}
 	w.buf = append(w.buf, b...)
 	if len(w.buf) <= w.buffered {

@@ -176,15 +176,16 @@ func (s *Service) running(p *catalog.Pipeline, g *jobgraph.Graph, f *diagnose.Fa
 		}
 		id := idOf(t)
 		out := diagnose.Task{Busy: busy[id], Waited: waited[id], Owes: t.Owes != 0 && t.Owes == f.Checkpoint.ID}
-		old, span := before.spent[id], f.Now.Sub(before.at)
-		out.Records = perSecond(now.spent[id].records, old.records, span)
+		old, span := before.of(id), f.Now.Sub(before.at)
+		out.Records = perSecond(now.of(id).records, old.records, span)
 		for k := range t.Operators {
 			m := &t.Operators[k]
 			o := diagnose.Operator{ID: m.ID, Messages: m.MessagesWaiting, Requests: m.RequestsInFlight, Quarantined: m.Quarantined, Lag: m.Lag,
 				ExternalProblem: diagnose.ExternalProblem{Problem: m.Problem, At: moment(m.ProblemMicros), From: moment(m.ProblemSince)}}
-			if k < len(old.calls) {
-				o.Calls, o.Held = perSecond(m.GuestNanos, old.calls[k], span)/1e9, perSecond(m.GuestHeldNanos, old.held[k], span)/1e9
-				o.Worked = perSecond(m.GuestProcessorNanos, old.worked[k], span) / 1e9
+			if k < len(old.functions) {
+				was := old.functions[k]
+				o.Calls, o.Held = perSecond(m.GuestNanos, was.calls, span)/1e9, perSecond(m.GuestHeldNanos, was.held, span)/1e9
+				o.Worked = perSecond(m.GuestProcessorNanos, was.worked, span) / 1e9
 			}
 			if k < len(g.Stages[t.Stage].Operators) {
 				o.Kind, o.Topic = kindOf(m.Kind), connected(p, &g.Stages[t.Stage].Operators[k])

@@ -1,10 +1,12 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/raftmeta/catalog"
+	"slices"
 	"sync"
 	"time"
 )
@@ -39,31 +41,44 @@ type lately struct {
 
 // sample is the time that tasks had spent up to some moment.
 type sample struct {
-	at     time.Time
-	busy   map[taskID]time.Duration
-	waited map[taskID]time.Duration
-	spent  map[taskID]spent
-	tasks  []cluster.TaskNumbers // the metrics that the sample is based on
+	at    time.Time
+	spent []spent               // ordered by task
+	tasks []cluster.TaskNumbers // the metrics that the sample is based on
 }
 
-// spent is the number of records that a task has processed, and the time of its functions, by operator.
+// spent contains the counters of a task.
 type spent struct {
-	records             uint64
-	calls, worked, held []uint64 // nanoseconds
+	task         taskID
+	busy, waited time.Duration
+	records      uint64
+	functions    []functionNanos // by operator
 }
+
+type functionNanos struct{ calls, worked, held uint64 }
 
 type taskID struct{ stage, index int }
 
 func idOf(t *cluster.TaskNumbers) taskID { return taskID{t.Stage, t.Index} }
 
+func (s spent) compare(id taskID) int {
+	return cmp.Or(cmp.Compare(s.task.stage, id.stage), cmp.Compare(s.task.index, id.index))
+}
+
 func take(tasks []cluster.TaskNumbers, at time.Time) sample {
-	s := sample{at: at, tasks: tasks, busy: map[taskID]time.Duration{}, waited: map[taskID]time.Duration{}, spent: map[taskID]spent{}}
+	s := sample{at: at, tasks: tasks, spent: make([]spent, len(tasks))}
 	for i := range tasks {
-		id := idOf(&tasks[i])
-		s.spent[id] = spentBy(&tasks[i])
-		s.busy[id], s.waited[id] = tasks[i].Busy, tasks[i].Waited
+		s.spent[i] = spentBy(&tasks[i])
 	}
+	slices.SortFunc(s.spent, func(a, b spent) int { return a.compare(b.task) })
 	return s
+}
+
+// of returns the counters of a task, which are zero if the sample does not include it.
+func (s sample) of(id taskID) spent {
+	if i, found := slices.BinarySearchFunc(s.spent, id, spent.compare); found {
+		return s.spent[i]
+	}
+	return spent{}
 }
 
 // Run samples metrics until ctx is canceled.
@@ -183,9 +198,9 @@ func (l *live) rates(uid string, attempt uint64, now sample) (busy, waited map[t
 	if span <= 0 {
 		return busy, waited
 	}
-	for id, d := range now.busy {
-		busy[id] = ratio(d-old.busy[id], span)
-		waited[id] = ratio(now.waited[id]-old.waited[id], span)
+	for _, is := range now.spent {
+		id, was := is.task, old.of(is.task)
+		busy[id], waited[id] = ratio(is.busy-was.busy, span), ratio(is.waited-was.waited, span)
 		// A task's busy time includes its waits for other tasks, which are not work.
 		busy[id] = max(busy[id]-waited[id], 0)
 	}
@@ -204,13 +219,13 @@ func (l *live) past(uid string, attempt uint64) (sample, time.Time) {
 }
 
 func spentBy(t *cluster.TaskNumbers) spent {
-	var s spent
+	s := spent{task: idOf(t), busy: t.Busy, waited: t.Waited, functions: make([]functionNanos, len(t.Operators))}
 	for i := range t.Operators {
 		o := &t.Operators[i]
 		if i == 0 {
 			s.records = o.RecordsIn
 		}
-		s.calls, s.worked, s.held = append(s.calls, o.GuestNanos), append(s.worked, o.GuestProcessorNanos), append(s.held, o.GuestHeldNanos)
+		s.functions[i] = functionNanos{o.GuestNanos, o.GuestProcessorNanos, o.GuestHeldNanos}
 	}
 	return s
 }

@@ -32,7 +32,7 @@ func TestRatesCoverTheLastSeconds(t *testing.T) {
 	l := live{jobs: map[string]*lately{}}
 	id := taskID{stage: 1}
 	at := func(seconds int, busy time.Duration) sample {
-		return sample{at: time.Unix(int64(seconds), 0), busy: map[taskID]time.Duration{id: busy}, waited: map[taskID]time.Duration{id: busy / 4}}
+		return sample{at: time.Unix(int64(seconds), 0), spent: []spent{{task: id, busy: busy, waited: busy / 4}}}
 	}
 	if busy, _ := l.rates("p", 1, at(0, 0)); len(busy) != 0 {
 		t.Errorf("a rate without samples: %v", busy)
