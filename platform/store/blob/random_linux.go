@@ -1,6 +1,7 @@
 package blob
 
 import (
+	"context"
 	"errors"
 	"io"
 
@@ -22,20 +23,27 @@ func readOrPrefetch(file uintptr, b []byte, offset int64) (supported bool, err e
 	return false, nil
 }
 
-// FillFromPath is RandomReader.Fill for a file that is not kept open. It avoids os.Open, whose additional system calls cost
-// more than the read.
-func FillFromPath(path string, b []byte, offset int64, wait bool) error {
+// OpenRandomFile opens a file for random reads. It must be closed once, and not during a read. It avoids os.Open, whose
+// additional system calls cost more than a read.
+func OpenRandomFile(path string) (RandomReader, error) {
 	file, err := unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer func() { _ = unix.Close(file) }() // it was only read
+	return descriptor(file), nil
+}
+
+type descriptor int
+
+func (d descriptor) Close() error { return unix.Close(int(d)) }
+
+func (d descriptor) Fill(_ context.Context, b []byte, offset int64, wait bool) error {
 	if !wait {
-		if supported, err := readOrPrefetch(uintptr(file), b, offset); supported {
+		if supported, err := readOrPrefetch(uintptr(d), b, offset); supported {
 			return err
 		}
 	}
-	n, err := unix.Pread(file, b, offset)
+	n, err := unix.Pread(int(d), b, offset)
 	if err == nil && n < len(b) {
 		return io.ErrUnexpectedEOF
 	}

@@ -8,13 +8,11 @@ func disableReadAhead(uintptr) {}
 
 func readOrPrefetch(uintptr, []byte, int64) (supported bool, err error) { return false, nil }
 
-// FillFromPath is RandomReader.Fill for a file that is not kept open.
-func FillFromPath(path string, b []byte, offset int64, _ bool) error {
+// OpenRandomFile opens a file for random reads. It must not be closed during a read.
+func OpenRandomFile(path string) (RandomReader, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer f.Close()
-	_, err = f.ReadAt(b, offset)
-	return err
+	return RandomFile(f), nil
 }

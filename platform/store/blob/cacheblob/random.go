@@ -46,7 +46,7 @@ type randomReader struct {
 func (r *randomReader) Fill(ctx context.Context, b []byte, offset int64, wait bool) error {
 	for len(b) > 0 {
 		n := min(int64(len(b)), chunkBytes-offset%chunkBytes)
-		switch err := r.fillFromChunk(b[:n], offset, wait); {
+		switch err := r.fillFromChunk(ctx, b[:n], offset, wait); {
 		case err == nil:
 			r.store.hits.Add(1)
 			b, offset = b[n:], offset+n
@@ -61,16 +61,17 @@ func (r *randomReader) Fill(ctx context.Context, b []byte, offset int64, wait bo
 	return nil
 }
 
-func (r *randomReader) fillFromChunk(b []byte, offset int64, wait bool) error {
+func (r *randomReader) fillFromChunk(ctx context.Context, b []byte, offset int64, wait bool) error {
 	shelf, at := r.store.shelf, place{r.object, uint32(offset / chunkBytes)}
-	if !shelf.use(at) {
-		return errAbsent
+	f, err := shelf.acquire(at)
+	if err != nil {
+		if errors.Is(err, fs.ErrNotExist) {
+			shelf.drop(at)
+		}
+		return err
 	}
-	err := blob.FillFromPath(shelf.path(at), b, headBytes+offset%chunkBytes, wait)
-	if err != nil && errors.Is(err, fs.ErrNotExist) {
-		shelf.drop(at)
-	}
-	return err
+	defer f.release()
+	return f.Fill(ctx, b, headBytes+offset%chunkBytes, wait)
 }
 
 func (r *randomReader) fetch(ctx context.Context, b []byte, offset int64) error {
@@ -109,7 +110,7 @@ func (r *randomReader) fetchCluster(ctx context.Context, b []byte, offset, chunk
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if int64(len(b)) <= chunkBytes-offset%chunkBytes && r.fillFromChunk(b, offset, true) == nil {
+	if int64(len(b)) <= chunkBytes-offset%chunkBytes && r.fillFromChunk(ctx, b, offset, true) == nil {
 		return nil
 	}
 	return r.fetchChunks(ctx, b, offset, cluster*chunks, chunks)

@@ -130,7 +130,7 @@ func TestAChunkThatIsDroppedWhileItIsReplacedHasAFileOrNoEntry(t *testing.T) {
 		dropping.Go(func() { s.drop(at) })
 		err = second.keep()
 		dropping.Wait()
-		if _, absent := os.Stat(s.path(at)); errors.Join(firstErr, err) != nil || s.use(at) != (absent == nil) {
+		if _, absent := os.Stat(s.path(at)); errors.Join(firstErr, err) != nil || (s.use(at) != nil) != (absent == nil) {
 			t.Fatalf("entry: %v, file: %v, errors: %v, %v", s.use(at), absent, firstErr, err)
 		}
 	}

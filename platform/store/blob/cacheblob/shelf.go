@@ -39,16 +39,20 @@ type shelf struct {
 	order   list.List // of *entry, the one that was used last in front
 	objects map[object]map[uint32]*list.Element
 	evicted uint64
+
+	opened    list.List // of the *entry that have a file, newest first
+	maxOpened int
 }
 
 type entry struct {
 	at    place
 	bytes int64
 	used  time.Time // that the file has
+	file  *openFile // can be nil
 }
 
 func openShelf(dir string, limit int64) (*shelf, error) {
-	s := &shelf{dir: dir, max: limit, objects: map[object]map[uint32]*list.Element{}}
+	s := &shelf{dir: dir, max: limit, maxOpened: openFileLimit(), objects: map[object]map[uint32]*list.Element{}}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
@@ -78,14 +82,14 @@ func (s *shelf) list() (found []entry, _ error) {
 		for i, number := range numbers {
 			at := place{o, number}
 			if i%statEvery > 0 && i+1 < len(numbers) && numbers[i-1]+1 == number { // only an object's last chunk is shorter
-				found = append(found, entry{at, headBytes + chunkBytes, found[len(found)-1].used})
+				found = append(found, entry{at: at, bytes: headBytes + chunkBytes, used: found[len(found)-1].used})
 				continue
 			}
 			info, err := os.Lstat(s.path(at))
 			if err != nil {
 				return nil, err
 			}
-			found = append(found, entry{at, info.Size(), info.ModTime()})
+			found = append(found, entry{at: at, bytes: info.Size(), used: info.ModTime()})
 		}
 	}
 	return found, nil
@@ -138,7 +142,7 @@ func placeOf(file string) (at place, ok bool) {
 
 // read gives a chunk that is here, and notes that it was used.
 func (s *shelf) read(at place, into *chunk) error {
-	if !s.use(at) {
+	if s.use(at) == nil {
 		return errAbsent
 	}
 	f, err := os.Open(s.path(at))
@@ -153,14 +157,14 @@ func (s *shelf) read(at place, into *chunk) error {
 	return into.open(at, f)
 }
 
-// use records a use of a chunk, and reports whether the chunk is cached.
-func (s *shelf) use(at place) bool {
+// use records a use of a chunk, and returns nil if it is not cached.
+func (s *shelf) use(at place) (e *entry) {
 	s.mu.Lock()
 	at1, known := s.objects[at.object][at.number]
 	stale := false
 	if known {
 		s.order.MoveToFront(at1)
-		e := at1.Value.(*entry) //nolint:forcetypeassert // of this list
+		e = at1.Value.(*entry) //nolint:forcetypeassert // of this list
 		if stale = time.Since(e.used) > usedEvery; stale {
 			e.used = time.Now()
 		}
@@ -170,7 +174,7 @@ func (s *shelf) use(at place) bool {
 		now := time.Now()
 		_ = os.Chtimes(s.path(at), now, now) // it only helps to choose who goes first
 	}
-	return known
+	return e
 }
 
 // draft writes a chunk beside its place; keep puts it there, or discard takes it away.
@@ -217,7 +221,7 @@ func (d *draft) keep() error {
 	if err := os.Rename(d.path, s.path(d.at)); err != nil {
 		return fmt.Errorf("store chunk: %w", errors.Join(err, os.Remove(d.path)))
 	}
-	s.enter(entry{d.at, d.bytes, time.Now()})
+	s.enter(entry{at: d.at, bytes: d.bytes, used: time.Now()})
 	return nil
 }
 
@@ -251,7 +255,9 @@ func (s *shelf) remove(at place) bool {
 	if !ok {
 		return false
 	}
-	s.bytes -= s.order.Remove(el).(*entry).bytes //nolint:forcetypeassert // of this list
+	e := s.order.Remove(el).(*entry)
+	s.bytes -= e.bytes
+	s.closeFile(e)
 	delete(of, at.number)
 	if len(of) == 0 {
 		delete(s.objects, at.object)

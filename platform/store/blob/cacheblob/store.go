@@ -137,7 +137,10 @@ func (s *Store) Delete(ctx context.Context, name string) error {
 func (s *Store) Forget(name string) { s.shelf.dropObject(objectOf(name)) }
 
 // Close closes the store behind. What is in the folder stays.
-func (s *Store) Close() error { return s.inner.Close() }
+func (s *Store) Close() error {
+	s.shelf.limitOpenFiles(0)
+	return s.inner.Close()
+}
 
 // find reads a chunk that is here; false if it is not, or not what was written.
 func (s *Store) find(at place, into *chunk) bool {
