@@ -210,7 +210,13 @@ func FuzzSkipMatchesNext(f *testing.F) {
 	w, _ := newSegmentWriter(io.Discard, segmentVersion)
 	for i, e := range values(12, 150) {
 		e.Expires, e.Tombstone = int64(i%2), i == 7
-		_ = w.add(&e)
+		if i%4 != 2 {
+			_ = w.add(&e)
+		}
+		for n := range i % 4 {
+			e.Sub, e.Value = append(bytes.Repeat([]byte{'s'}, i*i*i/8), byte(n)), []byte{byte(n)}
+			_ = w.add(&e)
+		}
 		f.Add(bytes.Clone(w.raw.b), e.Hash)
 	}
 	f.Fuzz(func(t *testing.T, raw []byte, hash uint64) {

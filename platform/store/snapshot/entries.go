@@ -109,31 +109,66 @@ func Compare(x, y *state.Entry) int {
 // skipBelow skips entries whose hashes are below a hash, faster than next. It leaves unusual and invalid entries to next,
 // which must be called before the entry is used again.
 func (r *blockEntries) skipBelow(hash uint64) {
-	const (
-		hashAt = 2
-		keyAt  = hashAt + 8 + 2
-		large  = 0x80 // a varint of several bytes
-	)
-	b, key := r.d.b, r.key
-	if r.fresh {
-		key = key[:0]
+	b, key, sub := r.d.b, r.key, r.sub
+	last, hasSub, fresh := r.entry.Hash, r.entry.Sub != nil, r.fresh
+	if fresh {
+		key, hasSub = key[:0], false
 	}
-	for len(b) > keyAt && b[0]&^entryExpires == 0 && b[1]|b[keyAt-2]|b[keyAt-1] < large {
-		own, shared, keyEnd := binary.LittleEndian.Uint64(b[hashAt:]), int(b[keyAt-2]), keyAt+int(b[keyAt-1])
-		at := keyEnd + int(b[0])/entryExpires*8
-		if own >= hash || shared > len(key) || at >= len(b) {
+	for len(b) > 2+8 && b[0] <= entryKnownFlags && b[1] < largeVarint && (!fresh || b[0]&(entrySameHash|entrySameKey) == 0) {
+		flags, own, at := b[0], last, 2
+		if flags&entrySameHash == 0 {
+			own, at = binary.LittleEndian.Uint64(b[at:]), at+8
+		}
+		if own >= hash {
 			break
 		}
-		length, n := binary.Uvarint(b[at:])
-		if n <= 0 || length > uint64(len(b)-at-n) {
+		if !hasSub {
+			sub = sub[:0]
+		}
+		keyAt := at
+		if flags&entrySameKey == 0 {
+			at = shortKeyEnd(b, at, key)
+		}
+		subAt := at
+		if flags&entryHasSub != 0 {
+			at = shortKeyEnd(b, at, sub)
+		}
+		subEnd := at
+		if at += int(flags&entryExpires) / entryExpires * 8; at >= len(b) {
 			break
 		}
-		r.entry.Hash, key, b = own, append(key[:shared], b[keyAt:keyEnd]...), b[at+n+int(length):]
+		if flags&entryTombstone == 0 {
+			length, n := binary.Uvarint(b[at:])
+			if n <= 0 || length > uint64(len(b)-at-n) {
+				break
+			}
+			at += n + int(length)
+		}
+		if keyAt < subAt {
+			key = append(key[:b[keyAt]], b[keyAt+2:subAt]...)
+		}
+		if hasSub = subAt < subEnd; hasSub {
+			sub = append(sub[:b[subAt]], b[subAt+2:subEnd]...)
+		}
+		b, last, fresh = b[at:], own, false
 	}
 	if len(b) < len(r.d.b) {
-		r.d.b, r.key, r.entry.Sub, r.fresh = b, key, nil, false
+		if r.d.b, r.key, r.sub, r.entry.Hash, r.entry.Sub, r.fresh = b, key, sub, last, nil, false; hasSub {
+			r.entry.Sub = sub
+		}
 	}
 }
+
+// shortKeyEnd returns the end of the key at an offset. That is at least len(b) if the key is long or invalid.
+func shortKeyEnd(b []byte, at int, previous []byte) int {
+	if at+2 > len(b) || b[at]|b[at+1] >= largeVarint || int(b[at]) > len(previous) {
+		return len(b)
+	}
+	return at + 2 + int(b[at+1])
+}
+
+// largeVarint is the least first byte of a varint of several bytes.
+const largeVarint = 0x80
 
 // Position is a copy of the fields that order an entry. The zero value precedes all entries.
 type Position struct {

@@ -105,6 +105,10 @@ func (r *pageReader) readPage(block int, dir *cacheItem, page int) (raw []byte) 
 				return nil
 			}
 		}
+		if r.of.NoWait && r.of.merger.err != nil { // the search will be repeated, so it only prefetches
+			r.err = r.of.merger.err
+			return nil
+		}
 		if raw, err = openPage(r.buffered(begin, end), &r.raw); err == nil {
 			return raw
 		}

@@ -50,6 +50,9 @@ const (
 	pageBytes       = 4 << 10
 	pagedBlockBytes = 256 << 10
 	blockBytes      = 32 << 10 // before version 4
+	// A page with fewer than minPageEntries grows to sparsePageBytes, so that more directories fit in the cache.
+	minPageEntries  = 8
+	sparsePageBytes = 2 * pageBytes
 	// maxBlockHashes closes a block of small entries early, to limit the size of its filter.
 	maxBlockHashes = 4096
 

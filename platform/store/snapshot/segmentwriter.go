@@ -40,6 +40,7 @@ type segmentWriter struct {
 	directory   directoryWriter
 	copies      directoryCopies
 	rawBytes    int // of the closed pages
+	pageEntries int // of the open page
 
 	names  []string
 	number uint64 // of the last entry's state
@@ -91,13 +92,23 @@ func (s *segmentWriter) add(e *state.Entry) error {
 	s.info.entries++
 	s.info.lastHash = e.Hash
 	s.last.Set(e)
-	if len(s.raw.b) < pageBytes || s.version == plainVersion && len(s.raw.b) < blockBytes {
+	if s.pageEntries++; !s.pageIsFull() {
 		return nil
 	}
 	if s.closePage(); s.version == plainVersion || s.rawBytes >= pagedBlockBytes || len(s.directory.hashes) >= maxBlockHashes {
 		return s.closeBlock()
 	}
 	return nil
+}
+
+func (s *segmentWriter) pageIsFull() bool {
+	switch {
+	case s.version == plainVersion:
+		return len(s.raw.b) >= blockBytes
+	case s.pageEntries < minPageEntries:
+		return len(s.raw.b) >= sparsePageBytes
+	}
+	return len(s.raw.b) >= pageBytes
 }
 
 func (s *segmentWriter) encode(e *state.Entry) {
@@ -218,7 +229,7 @@ func (s *segmentWriter) closePage() {
 	if s.version == segmentVersion {
 		s.directory.addPage(s.info.lastHash, len(s.stored))
 	}
-	s.rawBytes, s.raw.b = s.rawBytes+len(raw), raw[:0]
+	s.rawBytes, s.raw.b, s.pageEntries = s.rawBytes+len(raw), raw[:0], 0
 }
 
 // sealPage fills in the header of a page.
