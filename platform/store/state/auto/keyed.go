@@ -90,8 +90,8 @@ func (b *keyed) Advance(clockMicros int64) {
 	b.clock, b.slotsHeld = max(b.clock, clockMicros), false
 	b.firstClock = cmp.Or(b.firstClock, b.clock)
 	if b.disk != nil {
-		// The rest is for free cells, and for what a batch adds before the tier is trimmed.
-		b.disk.LimitMemory(b.account.SpillableLimit() / 2)
+		// The rest is for free cells. A batch can briefly exceed the limit, until the tier is trimmed.
+		b.disk.LimitMemory(b.account.SpillableLimit() / 3 * 2)
 	}
 	b.active.Advance(b.clock)
 	b.balance()

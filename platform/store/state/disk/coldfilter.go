@@ -4,7 +4,7 @@ import "github.com/weirstream/weir/platform/store/snapshot"
 
 // A coldFilter is dropped if fewer than one in minNewShare of trialLookups consecutive lookups are for new keys.
 const (
-	trialLookups = 1 << 20
+	trialLookups = 1 << 17
 	minNewShare  = 16
 )
 
