@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/raftmeta/baseline"
 )
 
 // The minimal program is a lower bound for an exactly-once engine on embedded NATS and Raft. It reads each input with a
@@ -54,7 +55,7 @@ func serveMinimal(ctx context.Context, dir, address string) error {
 	}); err != nil {
 		return err
 	}
-	node, err := startRaft(filepath.Join(dir, "commits"))
+	node, err := baseline.Start(filepath.Join(dir, "commits"))
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,5 @@
-package main
+// Package baseline runs Raft without a catalog, as a lower bound for benchmarks. It cannot recover.
+package baseline
 
 import (
 	"errors"
@@ -9,8 +10,8 @@ import (
 	"github.com/weirstream/weir/raftmeta/journal"
 )
 
-// startRaft returns the leader of a single-node cluster that syncs its entries to a journal and has no state.
-func startRaft(path string) (*raft.Raft, error) {
+// Start returns the leader of a single-node cluster that syncs its entries to a journal and has no state.
+func Start(path string) (*raft.Raft, error) {
 	config := raft.DefaultConfig()
 	config.LocalID, config.LogOutput = "minimal", io.Discard
 	address, transport := raft.NewInmemTransport("")
