@@ -30,6 +30,7 @@ type Info struct {
 // many goroutines.
 type Store interface {
 	// Put writes an object that does not exist yet; ErrExists otherwise.
+	// After it has succeeded, it must not read r, because callers reuse the memory.
 	Put(ctx context.Context, name string, r io.Reader) (Info, error)
 	// Get opens a range; length -1 reads to the end. ErrNotFound if absent.
 	Get(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error)
