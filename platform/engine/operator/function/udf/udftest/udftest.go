@@ -16,7 +16,8 @@ func Build(dir, version string) ([]byte, error) {
 	}
 	defer os.RemoveAll(temp)
 	target := filepath.Join(temp, "guest.wasm")
-	cmd := exec.Command("go", "build", "-buildmode=c-shared", "-ldflags=-X main.version="+version, "-o", target, ".")
+	// With version control information, each commit would change the module and miss the compilation cache.
+	cmd := exec.Command("go", "build", "-buildmode=c-shared", "-buildvcs=false", "-ldflags=-X main.version="+version, "-o", target, ".")
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "GOWORK=off", "GOFLAGS=")
 	if text, err := cmd.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("build the guest in %s: %w: %s", dir, err, text)
