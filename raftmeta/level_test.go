@@ -15,7 +15,7 @@ func TestACommandEntersTheRaftLogOnlyAtItsLevel(t *testing.T) {
 	if err := n.Ready(ctx); err != nil {
 		t.Fatal(err)
 	}
-	before := n.Applied()
+	before := n.raft.LastIndex() // the applied index can still be behind the barrier of Ready
 	for _, c := range []catalog.Command{&catalog.RegisterWorker{ID: "w", Slots: 1, Level: catalog.LevelJoin}, &catalog.RaiseLevel{Level: catalog.LevelJoin}} {
 		if _, err := n.Propose(ctx, c); !errors.Is(err, catalog.ErrOlder) {
 			t.Errorf("%s: %v", catalog.Name(c), err)
@@ -24,8 +24,8 @@ func TestACommandEntersTheRaftLogOnlyAtItsLevel(t *testing.T) {
 	if err := n.Raise(ctx, catalog.LevelJoin); !errors.Is(err, old) {
 		t.Errorf("raised although a process is older: %v", err)
 	}
-	if n.Applied() != before || n.View().Settings.Level != 0 {
-		t.Errorf("the log went from entry %d to %d, the level is %d", before, n.Applied(), n.View().Settings.Level)
+	if n.raft.LastIndex() != before || n.View().Settings.Level != 0 {
+		t.Errorf("the log went from entry %d to %d, the level is %d", before, n.raft.LastIndex(), n.View().Settings.Level)
 	}
 	old = nil
 	if err := n.Raise(ctx, catalog.LevelJoin); err != nil {
