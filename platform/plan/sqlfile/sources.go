@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
@@ -30,7 +31,11 @@ func (t *table) source(fields []query.Field, once bool) (pipelinespec.Source, er
 		s.Topic = text(t.options["topic"])
 		s.Format = text(t.options["format"])
 		if t.definition == nil { // a field with values of several types is inferred as a string
-			s.Options = raw(map[string]any{"any_text": true})
+			options := map[string]any{"any_text": true}
+			if t.sampled {
+				options[formatoptions.ExactNumbers] = nil // see requestDefaults
+			}
+			s.Options = raw(options)
 		}
 	} else {
 		if t.connector.Source == nil {

@@ -41,6 +41,7 @@ type table struct {
 	needs     []string             // the columns that its connector requires
 
 	ignoresKey bool // its connector is not given the primary key; see options.appending
+	sampled    bool // an undeclared topic whose integers must fit its inferred columns exactly
 	namesUTC   bool // its server time zone is explicitly UTC
 	readsToEnd bool // an ad hoc batch query reads it, so a stream is bounded by default
 
@@ -79,6 +80,7 @@ func (r *reader) Table(name string) (*query.Table, error) {
 		}
 		if err == nil && !found {
 			t.options = map[string]string{"connector": "topic", "topic": name}
+			t.sampled = r.options.version.Has(planversion.CorrectedValues)
 			if t.Columns, found, err = r.topics.Columns(name); !found {
 				return nil, err
 			}
