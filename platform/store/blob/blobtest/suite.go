@@ -28,6 +28,7 @@ func Run(t *testing.T, open func(t *testing.T) blob.Store) {
 func RunFlat(t *testing.T, open func(t *testing.T) blob.Store) {
 	for name, test := range map[string]func(*testing.T, blob.Store){
 		"an object is read back whole and in ranges":             readBack,
+		"the caller can reuse its buffer after Put":              reusedBuffer,
 		"a name is given once":                                   givenOnce,
 		"many writers of one name have one winner":               oneWinner,
 		"an object whose source fails does not appear":           sourceFails,
@@ -282,5 +283,24 @@ func deletingBesidePutting(t *testing.T, s blob.Store) {
 	wg.Wait()
 	if got := names(t, s, "f/g/"); len(got) != rounds {
 		t.Errorf("%d objects are left, want %d", len(got), rounds)
+	}
+}
+
+func reusedBuffer(t *testing.T, s blob.Store) {
+	const content = "0123456789"
+	for name, ctx := range map[string]context.Context{"ordinary": t.Context(), "short-lived": blob.ShortLived(t.Context())} {
+		buffer := []byte(content)
+		if _, err := s.Put(ctx, name, bytes.NewReader(buffer)); err != nil {
+			t.Fatal(err)
+		}
+		clear(buffer)
+		r, err := s.Get(t.Context(), name, 0, -1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := io.ReadAll(r)
+		if err := errors.Join(err, r.Close()); err != nil || string(got) != content {
+			t.Errorf("%s contains %q, want %q: %v", name, got, content, err)
+		}
 	}
 }
