@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"context"
 	"encoding/json"
 	"log/slog"
 
@@ -82,7 +83,7 @@ type Context struct {
 	Clock     func() int64    // processing time in microseconds
 	Wake      func()          // schedules Source.Poll or Async.Woken; safe for concurrent use
 	Fail      func(error)     // ends the task from another goroutine
-	Ending    <-chan struct{} // closed when the task is to end: who waits gives up with context.Canceled
+	Lifetime  context.Context // canceled when the task stops; nil if it never does. See Ending and Life
 	Published func(checkpoint uint64)
 	// Crowded is true while more is on its way round the task's cycle than it
 	// takes: who makes messages of its own accord waits for the next call of Timers.

@@ -7,23 +7,26 @@ import (
 	"github.com/weirstream/weir/platform/base/memory"
 )
 
+// Ending returns a channel that is closed when the task stops. A waiting operator then returns context.Canceled.
+func (c *Context) Ending() <-chan struct{} {
+	if c.Lifetime == nil {
+		return nil
+	}
+	return c.Lifetime.Done()
+}
+
 // Life returns a context for an operator's external calls. It is canceled when the task stops, even
 // while the operator is blocked in such a call. It carries the operator's memory account.
 // The caller must call end in Close.
 func (c *Context) Life(parent context.Context) (life context.Context, end func()) {
 	life, cancel := context.WithCancel(memory.NewContext(parent, c.Memory))
-	watched := make(chan struct{})
-	go func() {
-		defer close(watched)
-		select {
-		case <-c.Ending:
-			cancel()
-		case <-life.Done():
-		}
-	}()
+	if c.Lifetime == nil {
+		return life, cancel
+	}
+	detach := context.AfterFunc(c.Lifetime, cancel)
 	return life, func() {
+		detach()
 		cancel()
-		<-watched
 	}
 }
 

@@ -52,8 +52,9 @@ func TestAnUnresponsiveServerIsReportedBeforeARequestFails(t *testing.T) {
 
 func TestLifetimeEndsWithTheTaskOrWithItsOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ending := make(chan struct{})
-		c := &Context{Ending: ending}
+		ending, endTask := context.WithCancel(context.Background())
+		defer endTask()
+		c := &Context{Lifetime: ending}
 		life, end := c.Life(t.Context())
 		other, endOther := c.Life(t.Context())
 		endOther()
@@ -64,7 +65,7 @@ func TestLifetimeEndsWithTheTaskOrWithItsOwner(t *testing.T) {
 		if err := UnlessCanceled(life, why); !errors.Is(err, why) || errors.Is(err, context.Canceled) {
 			t.Errorf("before the end: %v", err)
 		}
-		close(ending)
+		endTask()
 		<-life.Done()
 		if err := UnlessCanceled(life, why); !errors.Is(err, context.Canceled) || UnlessCanceled(life, nil) != nil {
 			t.Errorf("after the end: %v", err)

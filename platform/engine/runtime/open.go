@@ -188,11 +188,11 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 
 		Output: n, Refuse: n.refuse, RefusePermanently: n.refusePermanently,
 		RetractableErrors: n.spec.RetractableErrors, NarrowKeys: t.spec.Job.NarrowKeys,
-		Log:    t.services.Log.With("operator", n.spec.ID, "task", t.id.Index),
-		Clock:  func() int64 { return max(t.clock, sinceMicros(t.services.Clock())) },
-		Wake:   t.signal,
-		Fail:   t.fail,
-		Ending: ctx.Done(),
+		Log:      t.services.Log.With("operator", n.spec.ID, "task", t.id.Index),
+		Clock:    func() int64 { return max(t.clock, sinceMicros(t.services.Clock())) },
+		Wake:     t.signal,
+		Fail:     t.fail,
+		Lifetime: ctx,
 		Published: func(checkpoint uint64) {
 			t.events.Published(t.id, n.spec.ID, checkpoint)
 		},

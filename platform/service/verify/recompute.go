@@ -166,7 +166,7 @@ func (r *recomputation) openSource(s *source.Operator, job runtime.Job, o *jobgr
 	return s.Open(&operator.Context{
 		Identity: operator.Identity{Pipeline: job.Pipeline, PipelineUID: job.PipelineUID, Born: job.Born, Operator: o.ID, Parallelism: 1, Attempt: job.Attempt},
 		Config:   bounded.Config, Outputs: outputs, Output: tracker, Log: discardLog, Clock: r.clock,
-		Wake: func() {}, Fail: r.cancel, Ending: r.ctx.Done(), Meter: &operator.Meter{}, Memory: r.memory,
+		Wake: func() {}, Fail: r.cancel, Lifetime: r.ctx, Meter: &operator.Meter{}, Memory: r.memory,
 	})
 }
 

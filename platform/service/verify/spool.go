@@ -90,7 +90,7 @@ func (s *spool) each(visit func(*group) error) error {
 
 func (s *spool) partition(records *spill.Buffer, depth, parentRows int, visit func(*group) error) error {
 	select {
-	case <-s.ctx.Ending:
+	case <-s.ctx.Ending():
 		return context.Canceled
 	default:
 	}

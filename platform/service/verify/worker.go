@@ -133,7 +133,7 @@ func (e *execution) explain(err error) string {
 
 // spillContext returns the resources of a spool.
 func (e *execution) spillContext() *operator.Context {
-	return &operator.Context{Memory: e.memory.Child(memory.Operator, "comparison", 0), SpillDir: e.SpillDir, Ending: e.ctx.Done()}
+	return &operator.Context{Memory: e.memory.Child(memory.Operator, "comparison", 0), SpillDir: e.SpillDir, Lifetime: e.ctx}
 }
 
 func (e *execution) compareAll(release func()) (outcomes []*Outcome, err error) {

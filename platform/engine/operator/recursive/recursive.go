@@ -121,7 +121,7 @@ func (o *Operator) EndOfInput(input int) error {
 			return o.finish()
 		}
 		select {
-		case <-o.ctx.Ending:
+		case <-o.ctx.Ending():
 			return context.Canceled
 		default:
 		}

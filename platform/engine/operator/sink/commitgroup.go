@@ -61,9 +61,9 @@ func (o *Operator) Link(all []operator.Operator) error {
 // run publishes and watches the destination until ctx ends or the task fails.
 func (g *commitGroup) run(ctx context.Context) {
 	first := g.members[0]
-	first.committer.watchers = append(first.committer.watchers, func(ctx context.Context) error { return first.watchDestination(ctx, g.checkOrRepair) })
+	first.committer.watchers = append(first.committer.watchers, first.watchDestination(g.checkOrRepair))
 	if first.pending.retrier != nil {
-		first.committer.watchers = append(first.committer.watchers, g.watchPending)
+		first.committer.watchers = append(first.committer.watchers, func(ctx context.Context) (time.Duration, error) { return 0, g.watchPending(ctx) })
 	}
 	first.committer.run(ctx, g.publishOrRepair)
 }

@@ -30,7 +30,7 @@ const (
 // An epoch that is not committed at the next barrier may have been aborted, so the next snapshot carries its output.
 type committer struct {
 	show     func(context.Context, connector.Transaction) error
-	watchers []func(context.Context) error // run concurrently with publishing, and their errors fail the task
+	watchers []watcher
 	// together can publish several transactions at once, and returns the others. It can be nil.
 	together func(context.Context, uint64, []connector.Transaction) ([]connector.Transaction, error)
 	marks    *markTracker
@@ -225,17 +225,7 @@ func (c *committer) latestCommitted() uint64 {
 // run calls publish whenever there may be committed output, and again for as long as it reports progress.
 func (c *committer) run(ctx context.Context, publish func(context.Context) (progress bool, err error)) {
 	defer close(c.done)
-	var watching sync.WaitGroup
-	defer watching.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	for _, watch := range c.watchers {
-		watching.Go(func() {
-			if err := panics.Catch(func() error { return watch(ctx) }); err != nil && ctx.Err() == nil {
-				c.ctx.Fail(err)
-			}
-		})
-	}
+	defer startWatchers(ctx, c.watchers, c.ctx.Fail)()
 	for {
 		for progress := true; progress; {
 			if err := panics.Catch(func() (err error) {

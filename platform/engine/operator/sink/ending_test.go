@@ -36,14 +36,15 @@ func (d *deafWriter) Write(*batch.Batch) error {
 
 func TestATaskStopsWhileItsSinkWaitsForAResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ending := make(chan struct{})
+		ending, endTask := context.WithCancel(context.Background())
+		defer endTask()
 		meter := &operator.Meter{}
 		op := New(Deps{Open: func(context.Context, string, json.RawMessage, *schema.Schema, connector.SinkPlan) (connector.Sink, error) {
 			return deaf{}, nil
 		}})
 		if err := op.Open(&operator.Context{
 			Config: json.RawMessage(`{"guarantee":"at_least_once"}`), Inputs: []*schema.Schema{rowSchema}, Log: slog.New(slog.DiscardHandler),
-			Meter: meter, Ending: ending, Fail: func(err error) { t.Error(err) }, Published: func(uint64) {},
+			Meter: meter, Lifetime: ending, Fail: func(err error) { t.Error(err) }, Published: func(uint64) {},
 		}); err != nil {
 			t.Fatal(err)
 		}
@@ -59,7 +60,7 @@ func TestATaskStopsWhileItsSinkWaitsForAResponse(t *testing.T) {
 		if got := meter.Newest(); got.Text != silent || got.Since == 0 {
 			t.Errorf("people see %+v", got)
 		}
-		close(ending)
+		endTask()
 		if err := <-wrote; !errors.Is(err, context.Canceled) || !errors.Is(err, errHungUp) {
 			t.Error(err)
 		}

@@ -19,26 +19,23 @@ const (
 
 var errAdoptedTooEarly = errors.New("the NATS host restarted while the marks were being read")
 
-// watchDestination calls check immediately and then periodically. It returns when output is lost or ctx ends.
-func (o *Operator) watchDestination(ctx context.Context, check func(context.Context) error) error {
+// watchDestination returns a watcher that calls check periodically. It fails when output is lost.
+func (o *Operator) watchDestination(check func(context.Context) error) watcher {
 	policy := backoff.Policy{Initial: firstCheckRetry, Max: checkInterval}
 	retry, failing := policy.Start(), false
-	for {
-		err, wait := check(ctx), checkInterval
+	return func(ctx context.Context) (time.Duration, error) {
+		err := check(ctx)
 		switch {
-		case errors.As(err, new(*connector.OutputLost)):
-			return err
 		case err == nil:
 			retry, failing = policy.Start(), false
-		case ctx.Err() == nil:
-			if !failing {
-				o.ctx.Log.Warn("cannot check whether the destination has lost output; retrying", "error", err)
-			}
-			wait, failing = retry.Next(), true
+			return checkInterval, nil
+		case errors.As(err, new(*connector.OutputLost)) || ctx.Err() != nil:
+			return 0, err
+		case !failing:
+			o.ctx.Log.Warn("cannot check whether the destination has lost output; retrying", "error", err)
 		}
-		if !backoff.Sleep(ctx, wait) {
-			return nil
-		}
+		failing = true
+		return retry.Next(), nil
 	}
 }
 

@@ -88,7 +88,7 @@ type Operator struct {
 	asked      int64             // when the writer was last asked what is ripe
 	answer     *operator.Wait    // for what is written to; the lock guards it
 
-	adopt       bool        // see adoptMarks; only watchDestination's goroutine uses it
+	adopt       bool        // see adoptMarks; only watchDestination uses it
 	destination *sync.Mutex // held while the sink publishes or checks marks; a commit group shares one
 
 	mu      sync.Mutex // the linger timer's goroutine writes too

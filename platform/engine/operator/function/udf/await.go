@@ -264,7 +264,7 @@ func (a *awaiter) drain() error {
 		case <-a.arrived:
 		case <-timeout.C:
 			return nil
-		case <-a.ctx.Ending:
+		case <-a.ctx.Ending():
 			return context.Canceled
 		}
 		if err := a.Woken(); err != nil {

@@ -56,7 +56,7 @@ func (g *guest) beginTurn() (turn quota.Turn, err error) {
 	if g.quota == nil {
 		return turn, nil
 	}
-	return g.quota.Begin(g.ctx.Ending, &g.ctx.Meter.GuestHeld)
+	return g.quota.Begin(g.ctx.Ending(), &g.ctx.Meter.GuestHeld)
 }
 
 // renew replaces the instance. That counts toward the quota, because the module's start functions run.

@@ -60,7 +60,8 @@ func TestATaskOfANamespaceAtItsShareWaitsBetweenCalls(t *testing.T) {
 func TestATaskThatWaitsForItsShareEndsWhenItIsToldTo(t *testing.T) {
 	alive(t)
 	var quotas quota.Accounts
-	ending := make(chan struct{})
+	ending, endTask := context.WithCancel(context.Background())
+	defer endTask()
 	r := open(t, plan{module: cModule, function: "count_sum", pipeline: "team/p", ending: ending, deps: Deps{Quotas: &quotas}})
 	batches := counted(r, 10, 1)
 	quotas.Of("team").Limit(quota.Limits{Share: 50})
@@ -69,7 +70,7 @@ func TestATaskThatWaitsForItsShareEndsWhenItIsToldTo(t *testing.T) {
 		t.Fatal(err)
 	}
 	turn.End(time.Hour)
-	close(ending)
+	endTask()
 	if err := r.Process(0, batches[0]); !errors.Is(err, context.Canceled) {
 		t.Errorf("%v", err)
 	}
@@ -91,10 +92,11 @@ func BenchmarkNeighbour(b *testing.B) {
 			light.discard = true
 			own := counted(light, 1000, 4)
 			quotas.Of("heavy").Limit(quota.Limits{Share: c.share})
-			ending := make(chan struct{})
+			ending, endTask := context.WithCancel(context.Background())
+			defer endTask()
 			var busy sync.WaitGroup
 			if c.name == "spin" {
-				busy.Go(func() { spin(ending) })
+				busy.Go(func() { spin(ending.Done()) })
 			}
 			for range c.tasks {
 				r := open(b, plan{module: cModule, function: "count_sum", pipeline: "heavy/p", ending: ending, deps: Deps{Quotas: &quotas}})
@@ -103,7 +105,7 @@ func BenchmarkNeighbour(b *testing.B) {
 				busy.Go(func() {
 					for i := 0; ; i++ {
 						select {
-						case <-ending:
+						case <-ending.Done():
 							return
 						default:
 						}
@@ -126,7 +128,7 @@ func BenchmarkNeighbour(b *testing.B) {
 				took = append(took, time.Since(due))
 			}
 			every.Stop()
-			close(ending)
+			endTask()
 			busy.Wait()
 			slices.Sort(took)
 			b.ReportMetric(float64(took[len(took)/2].Microseconds()), "p50-us")

@@ -167,7 +167,7 @@ type plan struct {
 	segments                         [][]state.Entry // what it starts from
 	shapes                           []jobgraph.State
 	pipeline                         string // "test" without
-	ending                           chan struct{}
+	ending                           context.Context
 	trial                            bool
 	checkpoints                      *operator.CheckpointControl
 	repeatableInput, sendUncommitted bool
@@ -256,7 +256,7 @@ func tryOpen(t testing.TB, p plan) (*rig, error) {
 		Identity: operator.Identity{Pipeline: cmp.Or(p.pipeline, "test"), PipelineUID: "uid", Operator: p.function, Parallelism: 1, LastGroup: 255, Attempt: 4},
 		Config:   config.text(), Inputs: r.inputs, Outputs: f.Signature().Outputs, State: r.state, Shapes: p.shapes, Output: (*collector)(r),
 		Log:   slog.New(slog.NewTextHandler(&r.log, nil)),
-		Clock: func() int64 { return r.now }, Wake: func() {}, Ending: p.ending, Fail: func(err error) { t.Error(err) },
+		Clock: func() int64 { return r.now }, Wake: func() {}, Lifetime: p.ending, Fail: func(err error) { t.Error(err) },
 		Published: func(uint64) {}, Meter: &r.meter, Trial: p.trial, PreviousConfig: previous, Checkpoints: p.checkpoints, RepeatableInput: p.repeatableInput,
 	})
 }

@@ -53,7 +53,7 @@ type value struct {
 func openValue(ctx *operator.Context, deps Deps, c Config, unfit func(*manifest.Function) error) (*value, error) {
 	v := &value{}
 	inner := &operator.Context{
-		Identity: ctx.Identity, Log: ctx.Log, Clock: ctx.Clock, Wake: ctx.Wake, Fail: ctx.Fail, Ending: ctx.Ending, Meter: &v.meter, Memory: ctx.Memory,
+		Identity: ctx.Identity, Log: ctx.Log, Clock: ctx.Clock, Wake: ctx.Wake, Fail: ctx.Fail, Lifetime: ctx.Lifetime, Meter: &v.meter, Memory: ctx.Memory,
 	}
 	s, err := newSetup(deps, inner, c)
 	if err != nil {

@@ -26,7 +26,7 @@ type pairing struct {
 }
 
 func newPairing(ctx *operator.Context, pair *schema.Schema, condition *expr.Node, nullsMatch []int) (pairing, error) {
-	p := pairing{clock: ctx.Clock, ending: ctx.Ending, refuse: ctx.Refuse, tried: batch.NewBuilder(pair)}
+	p := pairing{clock: ctx.Clock, ending: ctx.Ending(), refuse: ctx.Refuse, tried: batch.NewBuilder(pair)}
 	var err error
 	for i := range sides {
 		if p.sides[i], err = newSide(i, ctx.Inputs[i], ctx.Key[i], nullsMatch); err != nil {

@@ -250,7 +250,7 @@ func (o *Operator) meter() {
 
 func (o *Operator) ending() bool {
 	select {
-	case <-o.ctx.Ending:
+	case <-o.ctx.Ending():
 		return true
 	default:
 		return false

@@ -54,7 +54,7 @@ func open(t *testing.T, c Config, entries ...state.Entry) *rig {
 			default:
 			}
 		},
-		Ending: make(chan struct{}), Meter: &operator.Meter{},
+		Meter: &operator.Meter{},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -56,7 +56,7 @@ func openModule(ctx *operator.Context, config udf.Config, deps udf.Deps) (*modul
 	m := &module{op: udf.New(deps), ctx: ctx, rows: batch.NewBuilder(ModuleRequest)}
 	inner := &operator.Context{
 		Identity: ctx.Identity, Config: text, Inputs: []*schema.Schema{ModuleRequest}, Outputs: []*schema.Schema{ModuleReply, deadletter.Schema},
-		Output: m, Log: ctx.Log, Clock: ctx.Clock, Wake: ctx.Wake, Fail: ctx.Fail, Ending: ctx.Ending, Meter: &m.meter, Memory: ctx.Memory,
+		Output: m, Log: ctx.Log, Clock: ctx.Clock, Wake: ctx.Wake, Fail: ctx.Fail, Lifetime: ctx.Lifetime, Meter: &m.meter, Memory: ctx.Memory,
 	}
 	if err := m.op.Open(inner); err != nil {
 		return nil, errors.Join(err, m.op.Close())

@@ -15,7 +15,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 	defer o.program.Release()
 	for from := 0; from < b.Len(); {
 		select {
-		case <-o.ctx.Ending:
+		case <-o.ctx.Ending():
 			return context.Canceled
 		default:
 		}

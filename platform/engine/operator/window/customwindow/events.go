@@ -76,7 +76,7 @@ func (o *Operator) advance(clock int, now int64) error {
 		}
 		state.MakeRoom(o.ctx.State)
 		select {
-		case <-o.ctx.Ending: // a periodic timer can have many steps to catch up on
+		case <-o.ctx.Ending(): // a periodic timer can have many steps to catch up on
 			return context.Canceled
 		default:
 		}
