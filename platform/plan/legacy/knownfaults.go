@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
+	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planversion"
@@ -44,6 +45,7 @@ var knownFaults = []struct {
 	{planversion.CorrectedValues, hasUncorrectedValues, "some functions and nested group keys are wrong for NaN and other unusual values"},
 	{planversion.StableWindows, joinsWindowsByInterval, "a filter on an outer interval join can make later operators use the window of the wrong input"},
 	{planversion.WindowRankTimes, joinsAfterWindowedOver, "a join on the event time can lose rows that an OVER window has held back until the end of their window"},
+	{planversion.SessionRows, aggregatesSessionsWithoutLateness, "late rows do not extend or merge sessions, despite the allowed lateness"},
 	{planversion.TableBoundedState, expiresRowsOfTable, "the state TTL applies to the rows of an upsert or CDC table, so their updates can leave wrong results"},
 	{planversion.NetChanges, writesIntermediateRows, "a sink can receive intermediate rows that were never part of the result"},
 	{planversion.NetChanges, writesUncommittedUpserts, "an at-least-once sink can keep outdated rows after a failure"},
@@ -157,6 +159,16 @@ func joinsAfterWindowedOver(g *jobgraph.Graph) bool {
 	}
 	for n := range downstreamWhere(g, func(n *physical.Node) bool { return n.Kind == over.Kind && windowed[n.Stored.ID] }) {
 		if n.Kind == equijoin.IntervalKind {
+			return true
+		}
+	}
+	return false
+}
+
+// aggregatesSessionsWithoutLateness reports whether an aggregation allows lateness, but the sessions that it reads do not.
+func aggregatesSessionsWithoutLateness(g *jobgraph.Graph) bool {
+	for n := range downstreamOf(g, sessionagg.Kind) { // sessions with lateness cannot feed a window
+		if c := physical.As[groupagg.Config](n.Stored); c != nil && c.Emit.Lateness > 0 {
 			return true
 		}
 	}

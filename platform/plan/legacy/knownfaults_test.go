@@ -82,6 +82,8 @@ INSERT INTO counts SELECT r.n FROM t JOIN r FOR SYSTEM_TIME AS OF t.ts ON t.n = 
 		{planversion.V1, "FULL window join", insert + "a.n FROM w a FULL JOIN w b ON a.n = b.n AND a.window_start = b.window_start AND a.window_end = b.window_end"},
 		{planversion.V1, "outdated versions", versioned},
 		{planversion.V2, "held back", insert + "a.c FROM (SELECT ts, COUNT(*) OVER (PARTITION BY window_start, window_end ORDER BY window_time) AS c FROM w) a JOIN t ON a.ts = t.ts"},
+		{planversion.V2, "merge sessions", "SET 'table.exec.emit.allow-lateness' = '1 h';" + insert +
+			"COUNT(*) FROM SESSION(TABLE t, DESCRIPTOR(ts), INTERVAL '1' HOUR) WHERE n > 0 GROUP BY window_start, window_end"},
 		{planversion.V2, "far apart", versioned},
 		{planversion.V2, "intermediate rows", insert + "COUNT(*) FROM u"},
 		{planversion.V2, "scalar subquery", insert + "(SELECT n FROM u) FROM t"},

@@ -59,6 +59,7 @@ const (
 
 	AlignedViews        // the view sources of a pipeline share a log of consistent checkpoints
 	EmptyAggregateViews // a view of a global aggregate has a row while its input is empty
+	SessionRows         // aggregates can read the bounds of a session, and allowed lateness applies to any aggregation of its rows
 
 	featureCount
 )
@@ -119,6 +120,7 @@ var since = [featureCount]Version{
 
 	AlignedViews:        V3,
 	EmptyAggregateViews: V3,
+	SessionRows:         V3,
 }
 
 // Has reports whether plans of version v have a feature.

@@ -95,6 +95,24 @@ func TestEveryAggregateInEveryContext(t *testing.T) {
 	}
 }
 
+// The rows with k = 1 are at seconds 1 to 5, and both windows span seconds 1 to 7.
+func TestAggregatesCanReadTheBoundsOfTheirWindow(t *testing.T) {
+	ddl := aggregateTables(t)
+	for _, window := range []string{
+		"TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '6' SECOND, INTERVAL '1' SECOND)",
+		"SESSION(TABLE t PARTITION BY k, DESCRIPTOR(ts), INTERVAL '2' SECOND)",
+	} {
+		for call, want := range map[string]string{
+			"COUNT(window_end)": "5", "COUNT(DISTINCT window_end)": "1", "APPROX_COUNT_DISTINCT(window_time)": "1",
+			"SECOND(MAX(window_end))": "7", "SUM(TIMESTAMPDIFF(SECOND, window_start, ts))": "10", "COUNT(*) FILTER (WHERE ts > window_start)": "4",
+		} {
+			t.Run(call+" "+window, func(t *testing.T) {
+				requireRows(t, ddl+"SELECT "+call+" AS v FROM "+window+" GROUP BY k, window_start, window_end HAVING k = 1", []string{want})
+			})
+		}
+	}
+}
+
 func aggregateTables(t *testing.T) (ddl string) {
 	t.Helper()
 	row := func(id, k int, x string) string {

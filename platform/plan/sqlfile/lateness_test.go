@@ -23,21 +23,25 @@ func windowQuery(window string) string {
 }
 
 func TestLateRowsConvergeToTheBatchResultThroughKills(t *testing.T) {
-	for i, window := range []string{
-		"TUMBLE(TABLE readings, DESCRIPTOR(ts), INTERVAL '20' SECOND)",
-		"HOP(TABLE readings, DESCRIPTOR(ts), INTERVAL '10' SECOND, INTERVAL '20' SECOND)",
-		"CUMULATE(TABLE readings, DESCRIPTOR(ts), INTERVAL '10' SECOND, INTERVAL '30' SECOND)",
-		"SESSION(TABLE readings PARTITION BY sensor, DESCRIPTOR(ts), INTERVAL '4' SECOND)",
+	const sessions = "SESSION(TABLE readings PARTITION BY sensor, DESCRIPTOR(ts), INTERVAL '4' SECOND)"
+	for i, query := range []string{
+		windowQuery("TUMBLE(TABLE readings, DESCRIPTOR(ts), INTERVAL '20' SECOND)"),
+		windowQuery("HOP(TABLE readings, DESCRIPTOR(ts), INTERVAL '10' SECOND, INTERVAL '20' SECOND)"),
+		windowQuery("CUMULATE(TABLE readings, DESCRIPTOR(ts), INTERVAL '10' SECOND, INTERVAL '30' SECOND)"),
+		windowQuery(sessions),
+		"SELECT sensor, window_end, MAX(n), COUNT(*) FROM " + sessions + " WHERE MOD(n, 5) > 0 GROUP BY sensor, window_start, window_end",
+		"SELECT MOD(n, 2), window_end, SUM(n) FROM " + sessions + " GROUP BY MOD(n, 2), window_start, window_end",
+		"SELECT sensor, window_end, SUM(TIMESTAMPDIFF(SECOND, window_start, ts)) FROM " + sessions + " GROUP BY sensor, window_start, window_end",
 	} {
-		batch, err := runInto(t, "SET 'execution.runtime-mode' = 'batch';"+shuffledReadings+windowQuery(window), &result{counts: map[string]int{}})
+		batch, err := runInto(t, "SET 'execution.runtime-mode' = 'batch';"+shuffledReadings+query, &result{counts: map[string]int{}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, early := range []bool{false, true} {
-			t.Run(fmt.Sprint(window, " early ", early), func(t *testing.T) {
+			t.Run(fmt.Sprint(query, " early ", early), func(t *testing.T) {
 				settings := fmt.Sprintf("SET 'table.exec.emit.allow-lateness' = '1 min'; SET 'table.exec.emit.early-fire.enabled' = '%t';", early)
 				synctest.Test(t, func(t *testing.T) {
-					through(t, settings+shuffledReadings+windowQuery(window), batch.counts, rand.New(rand.NewPCG(uint64(i), 1)))
+					through(t, settings+shuffledReadings+query, batch.counts, rand.New(rand.NewPCG(uint64(i), 1)))
 				})
 			})
 		}

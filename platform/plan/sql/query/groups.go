@@ -382,7 +382,7 @@ func (b *Binder) grouped(in *Relation, keys []string, g *groups) *Relation {
 		out.Columns = append(out.Columns, g.results...)
 	}
 	if op.Close != "" {
-		op.Emit = b.emitUpdates(out)
+		op.In, op.Emit = b.withSessionLateness(in), b.emitUpdates(out)
 	}
 	return out
 }
@@ -425,60 +425,4 @@ func (b *Binder) groupedByParts(in *Relation, keys []string, g *groups) *Relatio
 		}
 	}
 	return b.calc(r, nil, columns, values)
-}
-
-// bySession reports whether each group is exactly one session, with the same keys.
-func (g *groups) bySession(r *Relation) bool {
-	w, of := r.Window, r.Op.(*Sessions).Keys
-	ends, others := 0, 0
-	for _, k := range g.keys {
-		switch id := k.column.ID; {
-		case id == w.Start || id == w.End:
-			ends++
-		case id == w.Time:
-		case !slices.Contains(of, id):
-			return false
-		default:
-			others++
-		}
-	}
-	return ends == 2 && others == len(of)
-}
-
-// ofSessions aggregates the rows of each session.
-func (g *groups) ofSessions(s *Sessions) *Relation {
-	w := g.in.Window
-	inWindow := func(id string) bool { return id == w.Start || id == w.End || id == w.Time }
-	op := &Sessions{Time: s.Time, Gap: s.Gap, Calls: g.calls, Ambiguous: w.Ambiguous}
-	out := &Relation{Bounded: s.In.Bounded, Op: op, Window: w}
-	var columns []Column
-	var values []*expr.Node
-	for i, c := range g.columns { // values that are computed per row cannot read the session
-		if !inWindow(c.ID) {
-			columns, values = append(columns, c), append(values, g.values[i])
-		}
-	}
-	if !slices.ContainsFunc(columns, func(c Column) bool { return c.ID == s.Time }) {
-		t := *s.In.Find(s.Time)
-		t.Name = ""
-		columns, values = append(columns, t), append(values, t.node())
-	}
-	for _, k := range g.keys {
-		if k.column.Type.Kind.Nested() {
-			fail(syntax.Span{}, "group by a field or element of the value instead", "session windows cannot be partitioned by a value of type %s", k.column.Type.Plain())
-		}
-		if !inWindow(k.column.ID) {
-			op.Keys = append(op.Keys, k.column.ID)
-			out.Columns = append(out.Columns, k.column)
-		}
-	}
-	op.In = g.b.calc(s.In, nil, columns, values)
-	out.Columns = append(out.Columns, g.results...)
-	for _, id := range []string{w.Start, w.End, w.Time} {
-		c := *g.in.Find(id)
-		c.Name = ""
-		out.Columns = append(out.Columns, c)
-	}
-	op.Emit = g.b.emitUpdates(out)
-	return out
 }

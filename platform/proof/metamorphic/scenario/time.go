@@ -69,6 +69,9 @@ func (g *generator) aggregateWindows(in stream, window model.Relation) stream {
 	for _, c := range r.Keys {
 		r.Types = append(r.Types, s.Types[c])
 	}
+	if (window.Kind != "SESSION" || g.c.Options.PlanVersion != 2 && !g.c.Options.EarlyFire) && g.oneIn(5) {
+		in = s // aggregates can read the window's bounds
+	}
 	g.addCalls(r, in, false)
 	n := len(keys)
 	s.Relation, s.key, s.window, s.time = r, model.Sequence(n+2), []int{n, n + 1}, n+2

@@ -27,13 +27,12 @@ func storeWide(b []byte, v int128.Int) {
 }
 
 func functionOf(c *Call, id byte, at int, in *schema.Schema, changes bool) (function, error) {
-	if c.Fn == "COUNT" {
-		if at < 0 {
-			return countRows{}, nil
-		}
+	switch {
+	case c.Fn == "COUNT" && at >= 0:
 		return countValues{at}, nil
-	}
-	if at < 0 {
+	case c.Fn == "COUNT" && !c.Distinct:
+		return countRows{}, nil
+	case at < 0:
 		return nil, fmt.Errorf("%s requires a column", c.Fn)
 	}
 	if c.Outside() {
