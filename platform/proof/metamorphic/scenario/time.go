@@ -70,7 +70,7 @@ func (g *generator) aggregateWindows(in stream, window model.Relation) stream {
 		r.Types = append(r.Types, s.Types[c])
 	}
 	if (window.Kind != "SESSION" || g.c.Options.PlanVersion != 2 && !g.c.Options.EarlyFire) && g.oneIn(5) {
-		in = s // aggregates can read the window's bounds
+		in = g.measured(s) // aggregates can read the window's bounds
 	}
 	g.addCalls(r, in, false)
 	n := len(keys)
