@@ -8,7 +8,7 @@ import (
 
 // A barrier waits for all rows that the sources have emitted before it, so that work must be bounded in time. Each task
 // therefore estimates its capacity: the number of input rows that it and the tasks downstream process within
-// local.Patience. A task with inputs divides its capacity among its channels, and each share is that channel's window. A
+// local.Patience. A task with inputs divides its capacity among its senders, and each share is that channel's window. A
 // source task limits the size of its fetches. The credits of a channel then bound the number of batches in its queue.
 //
 // Only the time spent in the task's own operators is measured. The cost of the tasks downstream is derived from their
@@ -29,9 +29,6 @@ const (
 	// estimateEvery is how often the capacity is recomputed at least, while rows arrive.
 	estimateEvery = 10 * time.Millisecond
 )
-
-// windowed is a Sender that knows the window of its channel, in rows. 0 means that there is no limit.
-type windowed interface{ Window() int }
 
 // fetchLimiter is a source whose fetches can be limited to about a number of rows. 0 means that there is no limit.
 type fetchLimiter interface{ LimitFetches(rows int) }
@@ -131,7 +128,7 @@ func (c *capacity) estimate() {
 	patience := local.Patience.Seconds()
 	cost := max(c.newCost, 0)
 	for _, e := range c.edges {
-		cost = max(cost, e.takeWindowsUsed()*patience)
+		cost = max(cost, e.load.takeWindowsUsed(e.targets)*patience)
 	}
 	if rows := float64(c.newRows); rows > 0 && cost >= patience/surprise && cost*c.rows > surprise*c.cost*rows {
 		c.rows, c.cost = 0, 0 // the rows have become much more expensive
@@ -152,23 +149,6 @@ func (c *capacity) estimate() {
 		c.limit = limit
 		c.publish(limit)
 	}
-}
-
-// takeWindowsUsed returns the rows that were sent since the last call, as a multiple of the window, for the target that
-// requires the most time for them.
-func (e *outEdge) takeWindowsUsed() (most float64) {
-	for t, rows := range e.sentRows {
-		if rows == 0 {
-			continue
-		}
-		e.sentRows[t] = 0
-		if target, ok := e.targets[t].(windowed); ok {
-			if window := target.Window(); window > 0 {
-				most = max(most, float64(rows)/float64(window))
-			}
-		}
-	}
-	return most
 }
 
 // batchOverhead estimates the time that a batch takes regardless of its size, such as the round trip of a lookup join.

@@ -234,3 +234,52 @@ func TestACostPerBatchDoesNotShrinkBatches(t *testing.T) {
 		})
 	}
 }
+
+// countingBacklog counts the fetches and the rows of its first splits.
+type countingBacklog struct {
+	backlog
+	splits        int
+	fetches, rows atomic.Int64
+}
+
+func (s *countingBacklog) Splits(ctx context.Context) ([]connector.Split, error) {
+	all, err := s.backlog.Splits(ctx)
+	return all[:s.splits], err
+}
+
+func (s *countingBacklog) Open(ctx context.Context, split connector.Split, at connector.Position) (connector.Reader, error) {
+	r, err := s.backlog.Open(ctx, split, at)
+	return countingReader{r, s}, err
+}
+
+type countingReader struct {
+	connector.Reader
+	counts *countingBacklog
+}
+
+func (r countingReader) Next(ctx context.Context) (connector.Fetch, error) {
+	f, err := r.Reader.Next(ctx)
+	r.counts.fetches.Add(1)
+	r.counts.rows.Add(int64(f.Batch.Len()))
+	return f, err
+}
+
+// The ideal fetch is a split's share of 100 ms of work for all tasks. The start and uneven shares make the mean smaller.
+func TestWideShufflesDoNotShrinkFetches(t *testing.T) {
+	const parallelism, perRow = 32, 2 * time.Millisecond
+	for _, splits := range []int{1, 8} {
+		for shuffles := 1; shuffles <= 3; shuffles++ {
+			t.Run(fmt.Sprint(splits, " splits, ", shuffles, " shuffles"), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					input := &countingBacklog{backlog: backlog{manyKeys}, splits: splits}
+					longest, _ := slowJob{parallelism, shuffles, manyKeys, 0, perRow}.runOn(t, input, time.Time{}, 4*time.Second)
+					mean, ideal := int(input.rows.Load()/input.fetches.Load()), parallelism*int(100*time.Millisecond/perRow)/splits
+					t.Logf("a fetch had %d rows, and the longest checkpoint took %s", mean, longest)
+					if mean < ideal/20 || longest > 5*time.Second {
+						t.Errorf("want at least %d rows, and at most 5s", ideal/20)
+					}
+				})
+			})
+		}
+	}
+}

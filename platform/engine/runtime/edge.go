@@ -30,7 +30,7 @@ type outEdge struct {
 	noWatermarks bool
 
 	capacity *capacity
-	sentRows []int // by target; see takeWindowsUsed
+	load     edgeLoad
 
 	// For Hash edges.
 	keyer  *batch.Keyer
@@ -48,7 +48,7 @@ type outEdge struct {
 
 func newOutEdge(spec jobgraph.Edge, targets []Sender) (*outEdge, error) {
 	e := &outEdge{spec: spec, targets: targets, counts: make([]int32, len(targets)), parts: make([]*batch.Batch, len(targets)), fill: make([][]int32, len(targets))}
-	e.sentRows = make([]int, len(targets))
+	e.load = newEdgeLoad(len(targets))
 	if spec.Partitioning == jobgraph.Hash {
 		s, err := schema.Parse(spec.Schema)
 		if err != nil {
@@ -91,7 +91,7 @@ func (e *outEdge) send(ctx context.Context, b *batch.Batch) error {
 }
 
 func (e *outEdge) sendTo(ctx context.Context, target int, b *batch.Batch) error {
-	e.sentRows[target] += b.Len()
+	e.load.add(target, b.Len())
 	return e.targets[target].Send(ctx, element.Element{Kind: element.KindBatch, Batch: b})
 }
 

@@ -43,8 +43,9 @@ type Message struct {
 type Inbox struct {
 	C        chan Message
 	channels []*Channel
-	maxBytes int // per channel
-	window   atomic.Int64
+	maxBytes int          // per channel
+	capacity atomic.Int64 // see SetCapacity
+	senders  atomic.Int64 // the channels that have carried rows
 
 	// Owned by the receiver.
 	cost time.Duration // of an element, about: it rises at once and falls slowly
@@ -69,7 +70,7 @@ func (in *Inbox) ShareMemory(inboxes int) {
 // Doubt lets only two elements of a channel wait until it is known how long they take. It is
 // said before anything is sent.
 func (in *Inbox) Doubt() {
-	in.window.Store(1)
+	in.capacity.Store(1)
 	for _, c := range in.channels {
 		for ; c.kept < Credits-InitialCredits; c.kept++ {
 			c.credits <- struct{}{}
@@ -102,14 +103,9 @@ func (in *Inbox) Pace(took time.Duration) {
 	in.keep = Credits - max(credits, 1)
 }
 
-// SetCapacity divides the number of rows that the receiver processes within Patience among the channels. 0 means that
-// the receiver is fast enough for batches of any size.
-func (in *Inbox) SetCapacity(rows int) {
-	if rows > 0 {
-		rows = max(rows/max(len(in.channels), 1), 1)
-	}
-	in.window.Store(int64(rows))
-}
+// SetCapacity sets the number of rows that the receiver processes within Patience. 0 means that the receiver is fast
+// enough for batches of any size.
+func (in *Inbox) SetCapacity(rows int) { in.capacity.Store(int64(rows)) }
 
 // Done gives back the credit of a message that has been handled.
 func (in *Inbox) Done(m Message) {
@@ -153,7 +149,8 @@ type Channel struct {
 	number  int
 	credits chan struct{}
 	waited  stopwatch.Watch
-	kept    int // of the credits, by the receiver
+	kept    int  // of the credits, by the receiver
+	hasSent bool // it is counted in Inbox.senders
 
 	returned func(bytes int) // nil: the sender is in this process
 }
@@ -179,8 +176,16 @@ func (c *Channel) Send(ctx context.Context, e element.Element) error {
 	if e.Batch != nil {
 		m.Bytes = e.Batch.Size()
 	}
-	c.inbox.C <- m
+	c.enqueue(m)
 	return nil
+}
+
+func (c *Channel) enqueue(m Message) {
+	if !c.hasSent && m.Element.Batch != nil {
+		c.hasSent = true
+		c.inbox.senders.Add(1)
+	}
+	c.inbox.C <- m
 }
 
 // Put queues an element without ever waiting, and takes over the batch's
@@ -188,7 +193,7 @@ func (c *Channel) Send(ctx context.Context, e element.Element) error {
 func (c *Channel) Put(e element.Element, bytes int) bool {
 	select {
 	case c.credits <- struct{}{}:
-		c.inbox.C <- Message{Channel: c.number, Element: e, Bytes: bytes}
+		c.enqueue(Message{Channel: c.number, Element: e, Bytes: bytes})
 		return true
 	default:
 		return false
@@ -196,7 +201,14 @@ func (c *Channel) Put(e element.Element, bytes int) bool {
 }
 
 // Window returns the channel's share of the receiver's capacity, in rows, or 0 if there is no limit.
-func (c *Channel) Window() int { return int(c.inbox.window.Load()) }
+// Channels that have never carried rows get no share, such as those of source tasks without a split.
+func (c *Channel) Window() int {
+	rows := c.inbox.capacity.Load()
+	if rows == 0 {
+		return 0
+	}
+	return int(max(rows/max(c.inbox.senders.Load(), 1), 1))
+}
 
 // Withheld returns how many credits the sender should leave unused. Only the receiver's goroutine can call it.
 func (c *Channel) Withheld() int { return c.inbox.keep }
