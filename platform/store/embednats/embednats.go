@@ -13,6 +13,7 @@ import (
 	"net"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -108,8 +109,9 @@ type Server struct {
 	auth       *tokenAuth
 	listens    bool // for clients in other processes
 	recovery   *recovery
-	stop       context.CancelFunc // of the recovery
-	syncer     *syncer            // nil: each message is synced before it is acknowledged
+	stop       context.CancelFunc // of the recovery and the background goroutines
+	background sync.WaitGroup
+	syncer     *syncer // nil: each message is synced before it is acknowledged
 	stopSyncer context.CancelFunc
 	disk       *nats.Conn // on which it says what is on the disk
 }
@@ -160,6 +162,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		return nil, err
 	}
 	if o.Cluster != nil {
+		out.background.Go(func() { keepLogsWriteThrough(watching, opts.StoreDir, log.log) })
 		if err := serveStatus(out.disk, func() memberStatus { return out.memberStatus(o.Cluster) }); err != nil {
 			out.Close()
 			return nil, err
@@ -257,6 +260,7 @@ func (s *Server) Close() {
 	if s.recovery != nil {
 		s.stop()
 		<-s.recovery.done
+		s.background.Wait()
 	}
 	s.server.Shutdown()
 	s.server.WaitForShutdown()

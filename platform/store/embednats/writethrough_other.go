@@ -1,0 +1,7 @@
+//go:build !linux
+
+package embednats
+
+import "errors"
+
+func setWriteThrough(string) error { return errors.ErrUnsupported }
