@@ -7,7 +7,7 @@ const (
 	negligibleRows = 0.05
 )
 
-// windowed is a Sender that knows the window of its channel, in rows. 0 means that there is no limit.
+// windowed is a Sender that reports the window of its channel, in rows. 0 means that there is no limit.
 type windowed interface{ Window() int }
 
 // edgeLoad tracks how the rows of an edge are distributed over its targets. A small batch reaches few targets, and would

@@ -19,7 +19,7 @@ import (
 const CheckpointStreamPrefix = "WEIR+checkpoints-"
 
 const (
-	// A new checkpoint log is found within firstLogSearch. Later searches only find one that was created again.
+	// The intervals between searches, before and after a checkpoint log has been found.
 	firstLogSearch = time.Second
 	laterLogSearch = 10 * time.Second
 )
