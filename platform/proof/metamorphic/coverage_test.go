@@ -23,16 +23,21 @@ var notOnAWorker = map[string]string{
 	view.IndexKind:  "only queries on a server read it; see TestIndexesDoNotChangeResults",
 }
 
-// checkCoverage fails if an operator, a function or a type was never used, or if too many results are empty.
-func checkCoverage(t *testing.T, reached map[string]int) {
-	features := slices.Concat(registry.Kinds(registry.SQL), []string{hashagg.LocalKind, udf.CalcKind}, slices.Collect(maps.Keys(aggfunc.Functions)))
+// queryFeatures returns the scalar functions, the aggregate functions and the types. They are known before a case runs.
+func queryFeatures() []string {
+	features := slices.Collect(maps.Keys(aggfunc.Functions))
 	for _, f := range expr.Functions() {
 		features = append(features, f.Name)
 	}
 	for _, kind := range model.Kinds {
 		features = append(features, string(kind))
 	}
-	for _, feature := range features {
+	return features
+}
+
+// checkCoverage fails if an operator, a function or a type was never used, or if too many results are empty.
+func checkCoverage(t *testing.T, reached map[string]int) {
+	for _, feature := range slices.Concat(registry.Kinds(registry.SQL), []string{hashagg.LocalKind, udf.CalcKind}, queryFeatures()) {
 		if reached[feature] == 0 && notOnAWorker[feature] == "" {
 			t.Errorf("no case uses %s; extend package scenario", feature)
 		}
@@ -42,14 +47,14 @@ func checkCoverage(t *testing.T, reached map[string]int) {
 	}
 }
 
-// runMissingFunctions runs further cases that call the functions that the search has missed. Each new function changes
-// which cases call the others.
+// runMissingFunctions runs further cases that use the functions and types that the search has missed. Any change to the
+// generator changes which cases use them.
 func runMissingFunctions(t *testing.T, reached map[string]int) {
 	const maxSeeds = 3000
 	missing := map[string]bool{}
-	for _, f := range expr.Functions() {
-		if reached[f.Name] == 0 {
-			missing[f.Name] = true
+	for _, feature := range queryFeatures() {
+		if reached[feature] == 0 {
+			missing[feature] = true
 		}
 	}
 	for seed := uint64(0); len(missing) > 0 && seed < maxSeeds; seed++ {
