@@ -32,7 +32,7 @@ func Fold(ctx context.Context, store blob.Store, m, base *Manifest, volumeBits i
 	}
 	for _, item := range base.retained() {
 		for _, c := range item.Chunks {
-			if c.Length > smallChunkBytes { // a smaller chunk is inline, and shares its offset with the next one
+			if c.Inline == nil || c.Length > smallChunkBytes { // a small inline chunk shares its offset with the next one
 				moved[segmentID{c.Object, c.Offset}] = c.carried()
 			}
 		}

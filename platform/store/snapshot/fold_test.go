@@ -74,3 +74,44 @@ func TestFoldWritesOneObjectAndCopiesEachSegmentOnce(t *testing.T) {
 		}
 	}
 }
+
+// A manifest that uses the copies of one fold can be committed after the next fold, and after its garbage collection.
+func TestFoldKeepsTheCopiesOfRetainedOutput(t *testing.T) {
+	for _, volumeBits := range []int{7, 10, DefaultVolumeBits} {
+		for size := 1; size < 4*InlineBytes; size += size/2 + 1 {
+			ctx, store := t.Context(), memblob.New(memblob.Options{})
+			check := func(err error) {
+				t.Helper()
+				if err != nil {
+					t.Fatalf("%d bytes in volumes of %d: %v", size, 1<<volumeBits, err)
+				}
+			}
+			commit := func(prev *Manifest, id uint64, data ...[]byte) *Manifest {
+				p, err := WritePart(ctx, store, PartID{Pipeline: "p", Checkpoint: id, Attempt: 1, Worker: "w", Logged: true, VolumeBits: volumeBits},
+					[]OperatorSnapshot{{Operator: "sink", Groups: AllGroups(), Items: []Item{{Kind: KindRetained, Key: "output", Data: data}}}})
+				check(err)
+				m, err := BuildManifest(prev, Meta{Pipeline: "p", Checkpoint: id, Attempt: 1, Kind: Checkpoint}, []*Part{p})
+				check(err)
+				digest, _, err := WriteLoggedManifest(ctx, store, m)
+				check(err)
+				m, err = ReadManifest(ctx, store, blob.LogName(m.Name(digest)), digest)
+				check(err)
+				return m
+			}
+			fold := func(m, base *Manifest) *Manifest {
+				folded, err := Fold(ctx, store, m, base, volumeBits)
+				check(err)
+				_, _, err = WriteManifest(ctx, store, folded)
+				check(err)
+				return folded
+			}
+			older := commit(commit(nil, 1, []byte("header"), make([]byte, size)), 2)
+			last := commit(older, 3)
+			first, next := fold(older, nil), commit(last, 4)
+			next.UseFolded(first)
+			_, err := Sweep(ctx, store, Roots{Pipeline: "p", Newest: 3, Kept: []*Manifest{last, fold(last, first)}})
+			check(err)
+			check(Verify(ctx, store, next))
+		}
+	}
+}
