@@ -81,7 +81,7 @@ func New(o Options) (*Log, error) {
 }
 
 // Stream returns the name of the stream.
-func (l *Log) Stream() string { return embednats.CheckpointStreamPrefix + l.options.Cluster() }
+func (l *Log) Stream() string { return "WEIR+checkpoints-" + l.options.Cluster() }
 
 func (l *Log) prefix() string { return "_weir.checkpoints." + l.options.Cluster() + "." }
 

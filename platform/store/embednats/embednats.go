@@ -162,7 +162,14 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		return nil, err
 	}
 	if o.Cluster != nil {
-		out.background.Go(func() { keepLogsWriteThrough(watching, opts.StoreDir, log.log) })
+		out.background.Go(func() {
+			var once sync.Once
+			keepNewBlocksWriteThrough(watching, opts.StoreDir, func(err error) {
+				once.Do(func() {
+					log.log.Warn("cannot control synchronous writes to new message blocks; writes can be slow, or a power cut of all servers can leave an emptied stream without a leader", "error", err)
+				})
+			})
+		})
 		if err := serveStatus(out.disk, func() memberStatus { return out.memberStatus(o.Cluster) }); err != nil {
 			out.Close()
 			return nil, err

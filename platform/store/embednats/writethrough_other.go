@@ -2,6 +2,11 @@
 
 package embednats
 
-import "errors"
+import (
+	"context"
+	"errors"
+)
 
-func setWriteThrough(string) error { return errors.ErrUnsupported }
+func keepNewBlocksWriteThrough(_ context.Context, _ string, warn func(error)) {
+	warn(errors.ErrUnsupported)
+}
