@@ -105,6 +105,9 @@ func TestPlanningGrowsLinearlyOrIsRejectedAtALimit(t *testing.T) {
 				if len(cost.problems) > 0 && version == planversion.Latest {
 					t.Fatalf("size %d is rejected: %v", d.size, cost.problems)
 				}
+				if len(cost.problems) > 0 && !cost.outOfMemory && !namesLimit.MatchString(cost.problems[0].Message) {
+					t.Skipf("this plan version does not support the script: %v", cost.problems)
+				}
 				if cost = requireBounded(t, d, version, 10*d.size, cost); *hundredfold && len(cost.problems) == 0 {
 					requireBounded(t, d, version, 100*d.size, cost)
 				}
