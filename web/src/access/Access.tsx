@@ -7,7 +7,7 @@ import { Tokens } from './Tokens'
 
 const parts = ['namespaces', 'tokens', 'secrets', 'audit'] as const
 
-/** Access is who may do what, and who has done it. */
+/** Access is the page for access control and the audit log. */
 export default function Access() {
   useTitle('Access')
   const [part, show] = useTab(parts)

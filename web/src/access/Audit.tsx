@@ -11,7 +11,7 @@ import { Show, viewOf } from '../ui/view'
 const dayMs = 86_400_000
 const shown = 300
 
-/** Audit is who changed what within the last day, the newest first. */
+/** Audit shows the audit log of the last day, newest first. */
 export function Audit() {
   const [wanted, setWanted] = useFilter('contains')
   const list = useQuery({

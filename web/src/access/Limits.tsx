@@ -4,7 +4,7 @@ import type { Namespace } from '../api/gen/weir/v1/system_pb'
 import { Act } from '../ui/Act'
 import { limitFields, limitsOf, written } from './bounds'
 
-/** Limits is what a namespace may have, to be changed. An empty field is no limit. */
+/** Limits is the form that edits a namespace's limits. An empty field means no limit. */
 export function Limits({ of, done }: { of: Namespace; done: () => void }) {
   const [typed, type] = useState(() => written(of.limits))
   const limits = limitsOf(typed)

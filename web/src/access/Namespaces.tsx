@@ -10,7 +10,7 @@ import { Table } from '../ui/Table'
 import { Show, viewOf } from '../ui/view'
 import { Limits } from './Limits'
 
-/** Namespaces hold topics, modules and pipelines apart, each within its limits. */
+/** Namespaces lists the namespaces, which isolate topics, modules and pipelines and have their own limits. */
 export function Namespaces() {
   const list = useQuery({ queryKey: ['namespaces'], queryFn: () => system.listNamespaces({}) })
   const [name, setName] = useState('')

@@ -8,7 +8,7 @@ import { Act } from '../ui/Act'
 import { Table } from '../ui/Table'
 import { Show, viewOf } from '../ui/view'
 
-/** Secrets are values that pipelines name and nobody reads. */
+/** Secrets manages secrets. Pipelines refer to them by name, and users cannot read their values. */
 export function Secrets() {
   const [namespace, choose] = useFilter('namespace', 'default')
   const spaces = useQuery({ queryKey: ['namespaces'], queryFn: () => system.listNamespaces({}) })

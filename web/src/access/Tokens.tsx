@@ -17,7 +17,7 @@ function standing(t: Token): [name: string, tone: string] {
   return [t.expires ? `expires ${moment(t.expires)}` : 'never expires', 'good']
 }
 
-/** Tokens are what calls carry. The secret of one is told once. */
+/** Tokens manages the tokens that authenticate API calls. A token's secret is shown only once. */
 export function Tokens() {
   const list = useQuery({ queryKey: ['tokens'], queryFn: () => tokens.listTokens({}) })
   const spaces = useQuery({ queryKey: ['namespaces'], queryFn: () => system.listNamespaces({}) })

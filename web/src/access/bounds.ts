@@ -6,9 +6,9 @@ type Name = 'slots' | 'pipelines' | 'modules' | 'moduleBytes' | 'guestShare' | '
 interface Field {
   name: Name
   shown: string
-  /** How many of the API's units one of those is that people write. */
+  /** The number of API units per displayed unit. */
   unit?: number
-  /** An example, of what is no number. */
+  /** An example value. It is set only for fields that are not numeric. */
   text?: string
 }
 
@@ -28,12 +28,12 @@ export const limitFields: readonly Field[] = [
   { name: 'folders', shown: 'Allowed directories', text: '/data/team-a' },
 ]
 
-/** written gives limits as people write them. */
+/** written formats limits as the values of the form's fields. */
 export function written(l: NamespaceLimits | undefined): Partial<Record<Name, string>> {
   return Object.fromEntries(limitFields.map((f) => [f.name, f.text ? (l?.[f.name] ?? '') : l?.[f.name] ? String(Number(l[f.name]) / (f.unit ?? 1)) : '']))
 }
 
-/** limitsOf reads what somebody has written; undefined: one of them is no number. */
+/** limitsOf parses the form's fields. It returns undefined if a numeric field is invalid. */
 export function limitsOf(typed: Partial<Record<Name, string>>): MessageInitShape<typeof NamespaceLimitsSchema> | undefined {
   const number = (name: Name) => Math.round(Number(typed[name]?.trim() || 0) * (limitFields.find((f) => f.name === name)?.unit ?? 1))
   if (limitFields.some((f) => !f.text && !(number(f.name) >= 0 && Number.isSafeInteger(number(f.name))))) return undefined

@@ -1,7 +1,7 @@
 import { useSyncExternalStore } from 'react'
 
-// Whether the server answers. A single call may fail for a moment, as when a leader changes:
-// only the second in a row says that it is gone.
+// Tracks whether the server is reachable. A single call can fail briefly, for example during a leader change, so the
+// server counts as unreachable only after two consecutive failures.
 const enough = 2
 const listeners = new Set<() => void>()
 let failures = 0
@@ -20,7 +20,7 @@ function subscribe(tell: () => void): () => void {
   return () => listeners.delete(tell)
 }
 
-/** useGone tells whether the server does not answer. */
+/** useGone reports whether the server is unreachable. */
 export function useGone(): boolean {
   return useSyncExternalStore(subscribe, () => failures >= enough)
 }

@@ -10,7 +10,7 @@ const authorize: Interceptor = (next) => (request) => {
   return next(request)
 }
 
-/** heed notes of every call whether the server is there. */
+/** heed records for every call whether the server was reachable. */
 const heed: Interceptor = (next) => async (request) => {
   try {
     const answer = await next(request)
@@ -22,5 +22,5 @@ const heed: Interceptor = (next) => async (request) => {
   }
 }
 
-// The console is served by the port that answers the API.
+// The console is served on the same port as the API.
 export const transport = createConnectTransport({ baseUrl: '/', useBinaryFormat: true, interceptors: [heed, authorize] })

@@ -5,7 +5,7 @@ import { useGone } from '../api/link'
 
 const againMs = 2000
 
-/** Gone says, once for all parts of the page, that the server does not answer, and goes on when it does. */
+/** Gone shows one notice for the whole page while the server is unreachable, and refreshes the data when it is back. */
 export function Gone() {
   const gone = useGone()
   const queries = useQueryClient()

@@ -2,7 +2,7 @@ import { Component, type ReactNode } from 'react'
 import { useLocation } from 'wouter'
 import { ProblemBox } from '../ui/view'
 
-/** Guard keeps a page that breaks from taking the navigation with it, and other pages. */
+/** Guard is an error boundary, so that an error in one page does not break the navigation or other pages. */
 export function Guard({ children }: { children: ReactNode }) {
   const [place] = useLocation()
   return <Catch place={place}>{children}</Catch>

@@ -12,7 +12,7 @@ interface Goal {
 
 const most = 12
 
-/** find gives the goals that a text means: those whose names begin with it first. */
+/** find returns the destinations whose names contain a string, with prefix matches first. */
 export function find(goals: Goal[], wanted: string): Goal[] {
   const text = wanted.trim().toLowerCase()
   const rank = (g: Goal) => g.name.toLowerCase().indexOf(text)
@@ -22,7 +22,7 @@ export function find(goals: Goal[], wanted: string): Goal[] {
     .slice(0, most)
 }
 
-/** useJumpKey calls for the dialog by / or Ctrl-K, unless somebody types. */
+/** useJumpKey opens the dialog on Ctrl-K, or on / unless the user is typing in a field. */
 export function useJumpKey(open: () => void): void {
   const latest = useRef(open)
   latest.current = open
@@ -39,7 +39,7 @@ export function useJumpKey(open: () => void): void {
   }, [])
 }
 
-/** Jump leads to anything of a namespace by a part of its name. */
+/** Jump is a dialog that navigates to any object in a namespace by a part of its name. */
 export function Jump({ namespace, close }: { namespace: string; close: () => void }) {
   const [, go] = useLocation()
   const [wanted, setWanted] = useState('')

@@ -24,7 +24,7 @@ const everywhere: [path: string, shown: string, icon: Picture][] = [
 ]
 const next: Record<Theme, Theme> = { system: 'dark', dark: 'light', light: 'system' }
 
-/** Navigation stands beside every page. */
+/** Navigation is the sidebar of every page. */
 export function Navigation() {
   const [place, go] = useLocation()
   const [, namespace = 'default', kind] = place.match(/^\/n\/([^/]+)\/([^/?]+)/) ?? []

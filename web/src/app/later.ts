@@ -5,7 +5,7 @@ const againMs = 2000
 const key = 'weir-loaded-anew'
 const soonMs = 20_000
 
-/** there waits until the server answers. */
+/** there waits until the server is reachable. */
 async function there(): Promise<void> {
   while (!(await fetch('/livez').then((a) => a.ok, () => false))) {
     unanswered()
@@ -14,8 +14,8 @@ async function there(): Promise<void> {
 }
 
 /**
- * later is a part of the console that is loaded when it is shown. Where that fails, the server is away, or it was
- * upgraded and has other files: the page waits for it, and is loaded anew at the same place.
+ * later loads a component lazily. If loading fails, the server is unavailable, or it was upgraded and serves different
+ * files. The page then waits for the server and reloads at the same URL.
  */
 export function later<T extends ComponentType<any>>(load: () => Promise<{ default: T }>) {
   return lazy(async () => {
@@ -23,7 +23,7 @@ export function later<T extends ComponentType<any>>(load: () => Promise<{ defaul
       return await load()
     } catch (err) {
       await there()
-      if (Date.now() - Number(sessionStorage.getItem(key)) < soonMs) throw err // that has not helped
+      if (Date.now() - Number(sessionStorage.getItem(key)) < soonMs) throw err // a recent reload did not help
       sessionStorage.setItem(key, String(Date.now()))
       location.reload()
       return new Promise<never>(() => undefined)

@@ -1,6 +1,6 @@
 import { useSyncExternalStore } from 'react'
 
-// A reader's choice of colours outlives the tab; without one it is that of the system.
+// The user's choice of theme persists after the tab is closed. The default is the system's theme.
 export type Theme = 'system' | 'light' | 'dark'
 const key = 'weir-theme'
 const dark = window.matchMedia('(prefers-color-scheme: dark)')
@@ -34,7 +34,7 @@ function subscribe(tell: () => void): () => void {
 
 export const useTheme = () => useSyncExternalStore(subscribe, theme)
 
-/** useDark tells which colours are shown, for what draws them itself. */
+/** useDark reports whether the dark theme is active, for components that apply colors themselves. */
 export function useDark(): boolean {
   return useSyncExternalStore(subscribe, () => (theme() === 'system' ? dark.matches : theme() === 'dark'))
 }

@@ -1,6 +1,6 @@
 import { useEffect } from 'react'
 
-/** useTitle names the page in the browser's tab, and in its history. */
+/** useTitle sets the page title, which the browser shows in its tab and history. */
 export function useTitle(...parts: string[]): void {
   const title = [...parts, 'Weir'].join(' · ')
   useEffect(() => {

@@ -10,10 +10,10 @@ import { Lines } from '../ui/Lines'
 import { OpenTable } from '../ui/OpenTable'
 import { Show, viewOf } from '../ui/view'
 
-const lines = 200 // of a log
+const lines = 200 // the number of log lines to show
 const full = 0.9
 
-/** Workers has a line for each, which opens on what it runs and what it logged last. */
+/** Workers shows a row for each worker, which expands to show what the worker runs and its latest log lines. */
 export function Workers({ list }: { list: Worker[] }) {
   return (
     <OpenTable
@@ -42,7 +42,7 @@ export function Workers({ list }: { list: Worker[] }) {
   )
 }
 
-/** Part is a share of something, as a bar and in numbers. */
+/** Part shows the usage of a resource as a bar and as text. */
 function Part({ used, of, said }: { used: number; of: number; said: string }) {
   const share = of > 0 ? Math.min(used / of, 1) : 0
   return (

@@ -2,7 +2,7 @@ import type { Diagnostic } from '@codemirror/lint'
 import type { Text } from '@codemirror/state'
 import type { Problem } from '../api/gen/weir/v1/pipeline_pb'
 
-/** diagnostics place problems in a text: from where each stands to the end of its word. */
+/** diagnostics converts problems to editor diagnostics, each from the problem's position to the end of that word. */
 export function diagnostics(doc: Text, problems: readonly Pick<Problem, 'line' | 'column' | 'message' | 'hint'>[]): Diagnostic[] {
   return problems.map((p) => {
     const line = doc.line(Math.min(Math.max(p.line, 1), doc.lines))

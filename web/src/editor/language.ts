@@ -5,7 +5,7 @@ import { yaml } from '@codemirror/lang-yaml'
 import type { Extension } from '@codemirror/state'
 import type { Language } from './spoken'
 
-/** Tables are columns by table. */
+/** Tables maps table names to column names. */
 export type Tables = Record<string, readonly string[]>
 
 const flink = SQLDialect.define({
@@ -17,10 +17,10 @@ const flink = SQLDialect.define({
   doubleQuotedStrings: false,
 })
 
-/** languageOf gives a language its colours and completion. */
+/** languageOf returns the syntax highlighting and completion for a language. */
 export function languageOf(language: Language, tables: Tables = {}): Extension {
   if (language === 'python') return python()
   if (language === 'javascript') return javascript()
-  const named = Object.keys(tables).find((t) => tables[t]?.length) // whose columns need no name before them
+  const named = Object.keys(tables).find((t) => tables[t]?.length) // its columns are completed without a qualifier
   return language === 'yaml' ? yaml() : sql({ dialect: flink, schema: tables, upperCaseKeywords: true, ...(named && { defaultTable: named }) })
 }

@@ -8,7 +8,7 @@ import { drawSelection, EditorView, highlightActiveLine, keymap, lineNumbers } f
 import { tags } from '@lezer/highlight'
 import { typeOver } from './typeOver'
 
-// The colours are those of the page, whose variables reach in here.
+// The colors are the page's CSS variables, which the shadow DOM inherits.
 const colours = HighlightStyle.define([
   { tag: [tags.keyword, tags.definition(tags.propertyName), tags.propertyName], color: 'var(--accent)', fontWeight: '550' },
   { tag: [tags.string, tags.special(tags.string)], color: 'var(--good)' },
@@ -34,7 +34,7 @@ const look = {
   '.cm-diagnostic-error': { borderLeft: '3px solid var(--bad)' },
 }
 
-/** setup is what every editor has. */
+/** setup returns the extensions that all editors share. */
 export function setup({ label, dark, submit }: { label: string; dark: boolean; submit: (text: string) => void }): Extension {
   return [
     lineNumbers(),

@@ -1,8 +1,8 @@
 import { EditorView } from '@codemirror/view'
 
 /**
- * typeOver puts what is typed in the place of a selection. A browser that does it by itself
- * keeps the style of what was there, as a style of its own, which the page's policy forbids.
+ * typeOver replaces the selection with the typed text. The browser's default behavior keeps the style of the replaced text
+ * as an inline style, which the page's content security policy forbids.
  */
 export const typeOver = EditorView.domEventHandlers({
   beforeinput(e, view) {

@@ -4,10 +4,10 @@ import { state } from '../api/more'
 import { has } from '../ui/Search'
 import { idsOf } from './ids'
 
-const looked = 2000n // entries of the last checkpoint
+const looked = 2000n // the number of entries to read from the last checkpoint
 const shown = 60
 
-/** Addresses find one of a type: by its id, or among those that the last checkpoint holds something for. */
+/** Addresses selects an address of a function type, either by ID or from those that have state in the last checkpoint. */
 export function Addresses({ namespace, pipeline, type, id, choose }: { namespace: string; pipeline: string; type: string; id: string; choose: (id: string) => void }) {
   const [wanted, want] = useState(id)
   const known = useQuery({

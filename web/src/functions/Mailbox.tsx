@@ -3,7 +3,7 @@ import { count, text } from '../format/format'
 import { OpenTable } from '../ui/OpenTable'
 import { What, Whole } from './Timeline'
 
-/** Mailbox has the first messages that wait for an address, whose function is elsewhere and has not answered. */
+/** Mailbox shows the first queued messages of an address whose remote function has not responded yet. */
 export function Mailbox({ namespace, waiting, messages }: { namespace: string; waiting: bigint; messages: FunctionEvent[] }) {
   return (
     <>

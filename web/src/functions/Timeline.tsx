@@ -9,7 +9,7 @@ import { Content } from '../ui/Content'
 import { OpenTable } from '../ui/OpenTable'
 import { Show, viewOf } from '../ui/view'
 
-const kept = 500 // events on the page
+const kept = 500 // the maximum number of events on the page
 
 const words: Record<Kind, [what: string, tone: string]> = {
   [Kind.UNSPECIFIED]: ['', ''],
@@ -21,7 +21,7 @@ const words: Record<Kind, [what: string, tone: string]> = {
   [Kind.REFUSED]: ['rejected', 'bad'],
 }
 
-/** Timeline has the messages of an address, the newest first, from when the page was opened on. */
+/** Timeline shows the messages of an address since the page was opened, newest first. */
 export function Timeline({ namespace, type, id }: { namespace: string; type: string; id: string }) {
   const seen = useRef<FunctionEvent[]>([])
   const watch = useQuery({
@@ -64,7 +64,7 @@ export function Timeline({ namespace, type, id }: { namespace: string; type: str
   )
 }
 
-/** What says what a message is to the address, and whose it is besides. */
+/** What shows the kind of a message event and the other party of the message. */
 export function What({ event: e }: { event: FunctionEvent }) {
   const [what, tone] = words[e.kind]
   if (e.kind === Kind.REFUSED) return <span className={tone}>rejected: {e.reason}</span>
@@ -77,7 +77,7 @@ export function What({ event: e }: { event: FunctionEvent }) {
   )
 }
 
-/** Whole has all that is known of a message. */
+/** Whole shows all details of a message. */
 export function Whole({ namespace, event: e }: { namespace: string; event: FunctionEvent }) {
   const cut = e.value && e.valueBytes > BigInt(e.value.length)
   return (

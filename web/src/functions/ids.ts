@@ -1,4 +1,4 @@
-/** idsOf gives the ids of addresses by the keys of their state, once each: a text, or a list with it. */
+/** idsOf returns the distinct address IDs in state keys. A key is the ID, or a list that ends with the ID. */
 export function idsOf(keys: readonly string[]): string[] {
   const out = new Set<string>()
   for (const key of keys) {

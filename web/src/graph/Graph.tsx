@@ -17,9 +17,9 @@ const ways = { way: Way }
 const desk = { width: 1060, height: 460 }
 const phone = { width: 340, height: 920 }
 const [least, most] = [150, 920]
-const readable = 0.75 // the scale of a part of a graph
-const [edge, buttons] = [8, 44] // px at the sides, and of the buttons at the right
-const handles = (['source', 'target'] as const).map((type) => ({ type, position: Position.Left, x: 0, y: 0, width: 1, height: 1 })) // lines have ways of their own
+const readable = 0.75 // the zoom level if only a part of the graph is shown
+const [edge, buttons] = [8, 44] // pixels: the margin, and the width of the buttons on the right
+const handles = (['source', 'target'] as const).map((type) => ({ type, position: Position.Left, x: 0, y: 0, width: 1, height: 1 })) // edges have their own routes
 const colours = { hot: 'var(--hot)', held: 'var(--held)', work: 'var(--accent)', rest: 'var(--edge)' }
 
 interface Props {
@@ -29,7 +29,7 @@ interface Props {
   choose?: (operator: string) => void
 }
 
-/** Graph shows a job: who reads from whom, how fast, and what holds whom up. */
+/** Graph shows a job's data flow, throughput and backpressure. */
 export default function Graph(props: Props) {
   return (
     <ReactFlowProvider>
@@ -43,7 +43,7 @@ function Flow({ graph, live, chosen = '', choose }: Props) {
   const numbers = useMemo(() => new Map(live?.status.operators.map((o) => [o.operator, o])), [live])
   const letters = graph.some((o) => isLetters(o.operator) && (numbers.get(o.operator)?.recordsIn ?? 0n) > 0n)
   const nodes = useMemo(() => {
-    // Every operator may have dead letters: their sink is shown once it has any.
+    // Any operator can produce dead letters, so their sink is shown only when it has received some.
     const out = (n: Node) => (isLetters(n.operator) ? !letters : every === '' && isInner(n))
     return fold(graph, out)
   }, [graph, every, letters])
@@ -53,7 +53,7 @@ function Flow({ graph, live, chosen = '', choose }: Props) {
     id: node.operator,
     type: 'operator',
     ...size,
-    handles, // said here, so that lines need not wait until nodes are measured
+    handles, // declared here, so that edges can be drawn before the nodes are measured
     position: drawn?.places.get(node.operator) ?? { x: 0, y: 0 },
     data: { node, status: numbers.get(node.operator), rates: live?.rates.get(node.operator), chosen: node.operator === chosen, down: drawn?.down ?? false, plan: !live, choose },
   }))
@@ -61,13 +61,14 @@ function Flow({ graph, live, chosen = '', choose }: Props) {
   const all = !drawn || drawn.scale >= legible
   const height = drawn ? Math.min(Math.max(drawn.height * drawn.scale + 16, least), all ? most : desk.height) : least
   const flow = useReactFlow()
-  const [wide, tall] = [useStore((s) => s.width), useStore((s) => s.height)] // which flow learns after the page has them
+  const [wide, tall] = [useStore((s) => s.width), useStore((s) => s.height)] // React Flow gets the size only after the page is laid out
   const whole = useCallback(() => {
     if (!drawn) return
     const zoom = Math.min(1, (wide - 2 * edge - buttons) / drawn.width, tall / drawn.height)
     void flow.setViewport({ zoom, x: Math.max(0, (wide - buttons - drawn.width * zoom) / 2), y: (tall - drawn.height * zoom) / 2 })
   }, [drawn, wide, tall, flow])
-  // Where not all can be read, what has too much to do is looked at first, or else where the rows come from.
+  // If the whole graph is not legible, focus on the selected operator, an overloaded one or the first source, in that
+  // order.
   const first = shown.find((n) => n.id === chosen) ?? shown.find((n) => toneOf(n.data.status, 0) === 'hot') ?? shown[0]
   const at = useRef(first)
   at.current = first
@@ -92,7 +93,7 @@ function Flow({ graph, live, chosen = '', choose }: Props) {
           nodesFocusable={false}
           elementsSelectable={false}
           zoomOnScroll={false}
-          panOnDrag={room === desk || !all} // else a finger scrolls the page
+          panOnDrag={room === desk || !all} // otherwise a swipe scrolls the page
           preventScrolling={false}
           proOptions={{ hideAttribution: true }}
         >

@@ -1,4 +1,4 @@
-/** Legend says what the colours of a graph mean. */
+/** Legend explains the colors of a graph. */
 export function Legend({ folded, every, setEvery, live }: { folded: number; every: boolean; setEvery: (on: boolean) => void; live: boolean }) {
   if (!live && folded === 0) return null
   return (

@@ -7,7 +7,7 @@ import type { Node } from './fold'
 
 export type OperatorNode = FlowNode<{ node: Node; status: OperatorStatus | undefined; rates: { in: number; out: number } | undefined; chosen: boolean; down: boolean; plan: boolean; choose?: ((operator: string) => void) | undefined }, 'operator'>
 
-/** toneOf says what holds an operator back: it has all it can do, or waits for those behind it. */
+/** toneOf classifies an operator as overloaded, backpressured, working or idle. */
 export function toneOf(o: OperatorStatus | undefined, flow: number): 'hot' | 'held' | 'work' | 'rest' {
   if (!o) return 'rest'
   if (o.busyRatio >= much.busy) return 'hot'

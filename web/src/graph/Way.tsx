@@ -3,7 +3,7 @@ import type { Line } from './arrange'
 
 export type WayEdge = Edge<{ line: Line }, 'way'>
 
-/** Way is the line between two nodes, where there is room for it. */
+/** Way draws an edge along the route that the layout has computed. */
 export function Way({ data, label, style, markerEnd }: EdgeProps<WayEdge>) {
   if (!data) return null
   const { path, label: at } = data.line

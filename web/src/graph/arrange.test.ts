@@ -10,7 +10,7 @@ const elk = new ELK()
 const desk = { width: 1100, height: 460 }
 const phone = { width: 340, height: 920 }
 const place = (nodes: Node[], room = desk) => arrange((graph) => elk.layout(graph), nodes, room)
-const minute = 60_000 // for a machine that has other things to do
+const minute = 60_000 // a timeout that allows for a busy machine
 
 const job = [node('a'), node('b'), node('clean', 'b'), node('join', 'a', 'clean', '~out'), node('out', 'join')]
 

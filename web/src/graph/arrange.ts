@@ -3,8 +3,8 @@ import type { Node } from './fold'
 
 export const size = { width: 208, height: 74 }
 
-const letter = 6.1 // px of a label's letter, on average
-const few = 4 // inputs that get a port each: more than that would not be told apart
+const letter = 6.1 // the average width of a label's character, in pixels
+const few = 4 // the maximum number of inputs with separate ports; more would be indistinguishable
 
 export interface Line {
   path: string
@@ -16,8 +16,8 @@ export interface Arranged {
   lines: Map<string, Line>
   width: number
   height: number
-  down: boolean // and not from the left to the right
-  scale: number // at which all of it can be seen where it is shown
+  down: boolean // top to bottom instead of left to right
+  scale: number // the zoom level at which the whole graph fits the viewport
 }
 
 export interface Room {
@@ -25,15 +25,15 @@ export interface Room {
   height: number
 }
 
-/** legible is the least scale at which operators can be read. */
+/** legible is the minimum zoom level at which operators are readable. */
 export const legible = 0.55
 
 export const lineOf = (from: string, to: string, k: number) => `${from} ${to} ${k}`
 export const labelOf = (i: Node['inputs'][number]) => (i.key.length > 0 && !i.feedback ? `by ${i.key.join(', ')}` : '')
 
 /**
- * arrange gives nodes their places in the first of several ways in which they can be read, or else in that which shows
- * them largest: along the longer side of the room; then across it on a phone, and in several rows elsewhere.
+ * arrange lays out nodes along the longer side of the viewport. If that is not legible, it also tries a layout across the
+ * viewport on a phone, or in several rows elsewhere, and returns the layout with the higher zoom level.
  */
 export async function arrange(layout: (graph: ElkNode) => Promise<ElkNode>, nodes: readonly Node[], room: Room): Promise<Arranged> {
   const tall = room.height > room.width
@@ -51,7 +51,7 @@ const rows = (room: Room) => ({
   'elk.layered.wrapping.additionalEdgeSpacing': '12',
 })
 
-/** isWhole tells whether every line ends at an operator: in rows, elk loses the ends of some that pass by others. */
+/** isWhole reports whether every edge ends at an operator. In rows, ELK loses the ends of some edges that bypass operators. */
 function isWhole({ children = [], edges = [] }: ElkNode): boolean {
   const touches = (p: ElkPoint | undefined, id: string | undefined) => {
     const { x = 0, y = 0, width = 0, height = 0 } = children.find((c) => c.ports?.some((port) => port.id === id)) ?? {}
@@ -61,8 +61,8 @@ function isWhole({ children = [], edges = [] }: ElkNode): boolean {
 }
 
 /**
- * wished says to elk what is to be arranged. Nodes keep the order that the server gives them, so that a graph looks the
- * same after a small change of it.
+ * wished returns the input graph for ELK. Nodes keep the server's order, so that a small change to a graph does not
+ * rearrange it.
  */
 function wished(nodes: readonly Node[], down: boolean): ElkNode {
   const known = new Set(nodes.map((n) => n.operator))
@@ -111,7 +111,7 @@ function wished(nodes: readonly Node[], down: boolean): ElkNode {
   }
 }
 
-/** arranged reads what elk has answered. */
+/** arranged converts the layout that ELK returns. */
 function arranged({ children = [], edges = [], width = 0, height = 0 }: ElkNode, down: boolean, room: Room): Arranged {
   return {
     places: new Map(children.map((c) => [c.id, { x: c.x ?? 0, y: c.y ?? 0 }])),
@@ -134,7 +134,7 @@ function arranged({ children = [], edges = [], width = 0, height = 0 }: ElkNode,
   }
 }
 
-/** pathOf draws a way with round corners. */
+/** pathOf returns the SVG path of an edge, with rounded corners. */
 function pathOf({ startPoint, bendPoints = [], endPoint }: ElkEdgeSection): string {
   const points = [startPoint, ...bendPoints, endPoint]
   const corner = (before: ElkPoint, at: ElkPoint, after: ElkPoint) => {

@@ -2,21 +2,21 @@ import type { GraphInput, GraphOperator } from '../api/gen/weir/v1/pipeline_pb'
 
 export type Node = Pick<GraphOperator, 'operator' | 'kind' | 'parallelism' | 'topic' | 'state'> & Partial<Pick<GraphOperator, 'label' | 'line'>> & { inputs: Pick<GraphInput, 'operator' | 'partitioning' | 'key' | 'feedback'>[] }
 
-// What a planner adds between the parts that a person has named: it neither keeps rows nor
-// decides about them.
+// The operator kinds that the planner inserts between the operators that the user has named. They neither store rows nor
+// make decisions about them.
 const innerKinds = new Set(['calc', 'project', 'union', 'unnest', 'repeat', 'udf.calc', 'ingress', 'outbox', 'parked', 'fetch'])
 
-/** isInner tells what is of no use to who wants to see what a pipeline does. */
+/** isInner reports whether a node is an internal detail that does not help to understand the pipeline. */
 export function isInner(n: Node): boolean {
   return innerKinds.has(n.kind) || isLetters(n.operator) || ['functions.messages', 'functions.replies', 'functions.committed', 'functions.stored'].includes(n.operator)
 }
 
-/** isLetters tells a sink of dead letters: parts of a pipeline that have nothing to do with each other have one each. */
+/** isLetters reports whether an operator is a dead-letter sink. Each independent part of a pipeline has its own. */
 export function isLetters(operator: string): boolean {
   return operator.split('.')[0] === 'dead_letters'
 }
 
-/** fold leaves nodes out and leads their inputs to those that read from them. At least one node stays. */
+/** fold removes nodes and connects their inputs to their consumers. At least one node remains. */
 export function fold(graph: readonly Node[], out: (n: Node) => boolean): Node[] {
   const byName = new Map(graph.map((n) => [n.operator, n]))
   const kept = graph.filter((n) => !out(n))

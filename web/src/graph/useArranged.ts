@@ -8,10 +8,10 @@ export interface Drawn extends Arranged {
   nodes: readonly Node[]
 }
 
-// One worker arranges the graphs of all pages: a large one does not hold up the page that it is for.
+// One web worker lays out the graphs of all pages, so that a large graph does not block its page.
 let elk: InstanceType<typeof ELK> | undefined
 
-/** useArranged gives nodes their places. Until there are new ones, the last that were drawn stay. */
+/** useArranged lays out nodes. It returns the previous layout until the new one is ready. */
 export function useArranged(nodes: readonly Node[], room: Room): Drawn | undefined {
   const [drawn, set] = useState<Drawn>()
   useEffect(() => {

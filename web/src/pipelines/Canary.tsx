@@ -3,7 +3,7 @@ import { count, duration } from '../format/format'
 import { Table } from '../ui/Table'
 import { some } from './Operators'
 
-/** shareOf is a part of the keys, which the API counts of 10,000. */
+/** shareOf formats a share of the keys, which the API reports in parts per 10,000. */
 export function shareOf(keys: number): string {
   return `${keys / 100}% of keys`
 }
@@ -20,7 +20,7 @@ interface Row {
   numbers: CodeNumbers
 }
 
-/** Canary compares the new code that some keys have with that of all others. */
+/** Canary compares the keys that run the new code with the keys that run the baseline. */
 export function Canary({ operators }: { operators: OperatorStatus[] }) {
   const rows = operators.flatMap((o): Row[] =>
     o.canary && o.others

@@ -12,7 +12,7 @@ const kinds: Record<Kind, [text: string, tone: string]> = {
   [Kind.INCOMPATIBLE]: ['incompatible', 'bad'],
 }
 
-/** Changes are what applying a text would do: to the text, to the job, and to what it keeps. */
+/** Changes shows how applying a definition would change the pipeline's text, job and state. */
 export function Changes({ diff, lines }: { diff: DiffPipelineResponse; lines: Part[] }) {
   const state = diff.state.filter((s) => diff.exists && s.kind !== Kind.KEPT)
   return (

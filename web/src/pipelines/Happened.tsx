@@ -8,7 +8,7 @@ import { Show, viewOf } from '../ui/view'
 import { eventKinds } from './eventKinds'
 import { recordIn } from './recordIn'
 
-/** Happened lists failures, restarts and changes, the newest first. */
+/** Happened lists failures, restarts and changes, newest first. */
 export default function Happened({ namespace, name }: { namespace: string; name: string }) {
   const past = useQuery({ queryKey: ['history', namespace, name, 60], queryFn: () => observe.getHistory({ namespace, name, minutes: 60 }), refetchInterval: 10_000 })
   return (

@@ -1,9 +1,9 @@
 import { percent } from '../format/format'
 
-/** From this share of the time on, something holds a pipeline back. */
+/** The shares of time from which an operator counts as a bottleneck or as backpressured. */
 export const much = { busy: 0.8, held: 0.4 }
 
-/** Load is how tasks spend their time: at work, or waiting for those that take what they give. */
+/** Load shows the shares of time for which tasks are busy and backpressured. */
 export function Load({ busy, held }: { busy: number; held: number }) {
   const says = `busy ${percent(busy)}, backpressured ${percent(held)}`
   return (

@@ -23,7 +23,7 @@ const durationSteps = [
   ...[1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10_000, 100_000].map((days) => days * 86_400_000),
 ]
 
-/** Metrics are the last hours of a pipeline, which the server keeps, with marks for what happened to it. */
+/** Metrics plots the last hours of a pipeline's metrics, which the server stores, and marks its events. */
 export default function Metrics({ namespace, name }: { namespace: string; name: string }) {
   const [span, choose] = useFilter('over', '1h')
   const minutes = spans.find(([value]) => value === span)?.[2] ?? 60

@@ -15,7 +15,7 @@ import { Width } from './Width'
 const Metrics = later(() => import('./Metrics'))
 const Graph = later(() => import('../graph/Graph'))
 
-/** Overview is how a pipeline does: over time, as a graph, and task by task. */
+/** Overview shows a pipeline's status over time, as a graph and per task. */
 export function Overview({ namespace, name, live, graph, file }: { namespace: string; name: string; live: Live; graph: GraphOperator[]; file: string }) {
   const { status } = live
   const p = status.pipeline

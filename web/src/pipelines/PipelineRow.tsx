@@ -10,15 +10,15 @@ import { brief, rests } from './standings'
 interface Props {
   namespace: string
   standing: Standing
-  checkpoint: string // how long ago the last one was
-  numbers: number // columns behind the state: one that has none to show says its problem there
+  checkpoint: string // the age of the last checkpoint
+  numbers: number // the number of metric columns after the state; a pipeline without metrics shows its problem there
 }
 
 function problemOf(s: Standing): string {
   return s.error || s.waiting || s.incomplete.map((r) => r.message).join('; ')
 }
 
-/** same tells whether a row would look as it does. */
+/** same reports whether two statuses render as the same row. */
 function same(a: Standing, b: Standing): boolean {
   return (
     a === b ||

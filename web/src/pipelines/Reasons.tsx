@@ -6,7 +6,7 @@ import { OperatorLink } from './OperatorSql'
 
 const few = 12
 
-/** Reasons are why records were refused, the most frequent first; a choice narrows the letters down to one. */
+/** Reasons lists why records were rejected, most frequent first. Selecting a reason filters the dead letters. */
 export function Reasons({ reasons, graph, chosen, choose }: { reasons: DeadLetterReason[]; graph: GraphOperator[]; chosen: string; choose: (reason: string) => void }) {
   const [every, setEvery] = useState(false)
   if (reasons.length < 2 && !chosen) return null

@@ -10,7 +10,7 @@ import { TextDifference } from './TextDifference'
 import { shareOf } from './Canary'
 import type { Part } from './difference'
 
-/** partsOf reads the lines of a change as the API writes them. */
+/** partsOf parses the diff lines that the API returns. */
 function partsOf(changes: readonly string[]): Part[] {
   return changes.map((line) => ({ kind: line.startsWith('+') ? 'added' : line.startsWith('-') ? 'removed' : 'same', text: line.replace(/^[+-] ?/, '') }))
 }
@@ -23,7 +23,7 @@ function summary(r: PipelineRevision): string {
   return lines.length > 0 ? `${lines.length} ${lines.length === 1 ? 'line' : 'lines'}: ${lines[0] ?? ''}` : ''
 }
 
-/** Revisions are what was applied, by whom, and what it changed. Any of them can come back. */
+/** Revisions lists the revisions with their authors and changes. The user can roll back to any of them. */
 export default function Revisions({ namespace, name }: { namespace: string; name: string }) {
   const list = useQuery({ queryKey: ['revisions', namespace, name], queryFn: () => pipelines.listRevisions({ namespace, name }), refetchInterval: 15_000 })
   return (

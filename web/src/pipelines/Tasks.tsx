@@ -13,7 +13,7 @@ import { eventTime, some } from './Operators'
 import { OperatorSql } from './OperatorSql'
 import { skewOf } from './skew'
 
-/** Tasks are those of one operator, side by side: what one has more of than the others is seen there. */
+/** Tasks shows the tasks of one operator side by side, which makes data skew visible. */
 export function Tasks({ namespace, name, id, graph, file, close }: { namespace: string; name: string; id: string; graph: GraphOperator[]; file: string; close: () => void }) {
   const operator = graph.find((o) => o.operator === id)
   const list = useQuery({ queryKey: ['tasks', namespace, name, id], queryFn: () => observe.listTasks({ namespace, name, operator: id }), refetchInterval: 3000 })

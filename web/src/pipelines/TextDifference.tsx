@@ -2,7 +2,7 @@ import type { Part } from './difference'
 
 const signs: Record<Part['kind'], string> = { added: '+ ', removed: '− ', same: '  ', skipped: '  ' }
 
-/** TextDifference shows line by line what becomes of a text. */
+/** TextDifference shows a line-by-line diff. */
 export function TextDifference({ parts }: { parts: readonly Part[] }) {
   return (
     <div className="card diff" tabIndex={0} role="region" aria-label="Definition diff">

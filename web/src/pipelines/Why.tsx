@@ -6,13 +6,13 @@ import { Show, viewOf } from '../ui/view'
 const everyMs = 5000
 const well = new Set(['well', 'idle', 'asleep', 'stopped', 'finished', 'starting'])
 
-/** toneOf says how loud a cause is: what is broken, what holds it, or nothing at all. */
+/** toneOf returns the CSS class for the severity of a cause: a failure, a slowdown, or no problem. */
 function toneOf(reason: string): string {
   if (reason === 'failed' || reason === 'restarts') return 'bad'
   return well.has(reason) ? '' : 'hot'
 }
 
-/** Why says what holds a pipeline, in the words of `weir why`. */
+/** Why shows the diagnosis of a pipeline, as `weir why` prints it. */
 export function Why({ namespace, name }: { namespace: string; name: string }) {
   const causes = useQuery({
     queryKey: ['why', namespace, name],

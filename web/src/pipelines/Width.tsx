@@ -4,7 +4,7 @@ import type { Pipeline } from '../api/gen/weir/v1/pipeline_pb'
 import { ago } from '../format/format'
 import { Act } from '../ui/Act'
 
-/** Width is a pipeline's parallelism: chosen by a person, or by its load and then for nobody to change. */
+/** Width shows a pipeline's parallelism. The user can change it unless autoscaling is enabled. */
 export function Width({ pipeline: p }: { pipeline: Pipeline }) {
   const [next, set] = useState<number>()
   const now = p.runningParallelism || p.parallelism

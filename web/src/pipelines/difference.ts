@@ -3,10 +3,10 @@ export interface Part {
   text: string
 }
 
-const around = 3 // lines that are shown before and behind a change
+const around = 3 // context lines before and after a change
 const most = 4_000_000 // pairs of lines to compare
 
-/** difference says line by line what becomes of a text; empty if nothing does. */
+/** difference returns a line-by-line diff, which is empty if the texts are equal. */
 export function difference(was: string, is: string): Part[] {
   const a = was.replace(/\n$/, '').split('\n')
   const b = is.replace(/\n$/, '').split('\n')
@@ -20,13 +20,13 @@ export function difference(was: string, is: string): Part[] {
   return shortened([...same(a.slice(0, head)), ...middle, ...same(a.slice(a.length - tail))])
 }
 
-/** compare finds the most lines that both have in the same order. */
+/** compare computes a diff from the longest common subsequence of lines. */
 function compare(a: string[], b: string[]): Part[] {
   const removed = (text: string): Part => ({ kind: 'removed', text })
   const added = (text: string): Part => ({ kind: 'added', text })
   if (a.length * b.length > most) return [...a.map(removed), ...b.map(added)]
   const width = b.length + 1
-  const common = new Uint32Array((a.length + 1) * width) // from each pair of lines to the end
+  const common = new Uint32Array((a.length + 1) * width) // the subsequence's length for each pair of suffixes
   for (let i = a.length - 1; i >= 0; i--) {
     for (let k = b.length - 1; k >= 0; k--) {
       common[i * width + k] = a[i] === b[k] ? (common[(i + 1) * width + k + 1] ?? 0) + 1 : Math.max(common[(i + 1) * width + k] ?? 0, common[i * width + k + 1] ?? 0)
@@ -45,7 +45,7 @@ function compare(a: string[], b: string[]): Part[] {
   return out
 }
 
-/** shortened leaves out what is far from any change. */
+/** shortened omits the lines that are far from any change. */
 function shortened(parts: Part[]): Part[] {
   const near = parts.map((_, i) => parts.slice(Math.max(i - around, 0), i + around + 1).some((p) => p.kind !== 'same'))
   const out: Part[] = []

@@ -1,6 +1,6 @@
 import { HistoryEvent_Kind as Kind } from '../api/gen/weir/v1/observe_pb'
 
-/** eventKinds says what happened, and how loud that is. */
+/** eventKinds maps each kind of event to its label and severity. */
 export const eventKinds: Record<Kind, [name: string, tone: string]> = {
   [Kind.UNSPECIFIED]: ['', 'rest'],
   [Kind.REVISION]: ['New revision', 'good'],

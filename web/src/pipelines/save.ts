@@ -1,4 +1,4 @@
-/** save gives what a call streams to the reader as a file. */
+/** save downloads the response of a streaming call as a file. */
 export async function save(name: string, pieces: AsyncIterable<{ data: Uint8Array }>): Promise<void> {
   const all: BlobPart[] = []
   for await (const { data } of pieces) all.push(data as Uint8Array<ArrayBuffer>)

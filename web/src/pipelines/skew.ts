@@ -1,8 +1,8 @@
 import { percent } from '../format/format'
 
-const few = 1000 // records, from which on shares say something
+const few = 1000 // the minimum number of records for shares to be significant
 
-/** skewOf says whether one task has far more to do than the others; empty if none has. */
+/** skewOf returns a warning if one task processes far more records than the others, and otherwise an empty string. */
 export function skewOf(records: readonly number[]): string {
   const all = records.reduce((a, b) => a + b, 0)
   const most = Math.max(...records, 0)

@@ -5,16 +5,16 @@ import { StateChange_Kind, type DiffPipelineResponse, type Problem } from '../ap
 import { problemOf, type Problem as Failure } from '../api/problem'
 import { difference, type Part } from './difference'
 
-const restMs = 500 // of typing, after which the server is asked
+const restMs = 500 // the pause in typing after which the server is called
 
 export interface Checked {
   problems: Problem[]
   diff?: DiffPipelineResponse
-  /** What changes in the text of the pipeline that has this name now. */
+  /** The diff against the definition of the existing pipeline with this name. */
   lines: Part[]
 }
 
-/** useRested is a value once it has not changed for a while. */
+/** useRested debounces a value. */
 export function useRested<T>(value: T, ms = restMs): T {
   const [rested, rest] = useState(value)
   useEffect(() => {
@@ -24,7 +24,7 @@ export function useRested<T>(value: T, ms = restMs): T {
   return rested
 }
 
-/** useChecked asks the server what a text comes to, whenever the typing rests. */
+/** useChecked validates a definition on the server whenever the user pauses typing. */
 export function useChecked(namespace: string, text: string, fromSavepoint: string): { checked: Checked | undefined; checking: boolean; problem: Failure | undefined } {
   const file = useRested(text)
   const check = useQuery({
@@ -48,7 +48,7 @@ export function useChecked(namespace: string, text: string, fromSavepoint: strin
   }
 }
 
-/** losing tells whether a change takes state away. */
+/** losing reports whether a change discards state. */
 export function losing(diff: DiffPipelineResponse | undefined): boolean {
   return diff?.state.some((s) => s.kind === StateChange_Kind.DROPPED || s.kind === StateChange_Kind.INCOMPATIBLE) ?? false
 }

@@ -6,7 +6,7 @@ import { colourOf } from './colour'
 
 export interface Line {
   name: string
-  colour: string // a name of the style's
+  colour: string // the name of a CSS variable
   /** A null is a gap in the line. */
   values: readonly (number | null)[]
 }
@@ -23,7 +23,7 @@ interface Props {
   lines: readonly Line[]
   marks: readonly Mark[]
   show: (value: number) => string
-  /** The axis reaches this high at least. */
+  /** The minimum upper bound of the axis. */
   top?: number
   /** The possible distances between the ticks of the axis, if its unit is not decimal. */
   steps?: number[]
@@ -32,7 +32,7 @@ interface Props {
 const tickSeconds = [60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 43_200] // the labels have no seconds
 const near = 6 // pixels from a mark
 
-/** TimePlot draws lines over time. The pointer reads them, in all plots of the page at once. */
+/** TimePlot draws time series. The cursor shows their values, and is synchronized across all plots of the page. */
 export function TimePlot({ name, times, lines, marks, show, top = 0, steps }: Props) {
   const place = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot>(null)

@@ -1,7 +1,7 @@
-// A canvas knows no variables of the style: a colour is read from an element that has it.
+// A canvas cannot use CSS variables, so a color is read from an element that has it.
 let sample: HTMLElement | undefined
 
-/** colourOf gives a colour of the style by its name, as it is now. */
+/** colourOf returns the current color of a CSS variable. */
 export function colourOf(name: string, opacity = 1): string {
   if (!sample) {
     sample = document.createElement('span')

@@ -9,7 +9,7 @@ import { hand } from './handover'
 import { pipelineOf, viewsRead } from './pipelineOf'
 import type { Answer } from './run'
 
-/** Save makes a pipeline of a query: its text opens where pipelines are applied, to be looked at first. */
+/** Save converts a query to a pipeline definition, and opens it in the pipeline editor for review. */
 export function Save({ namespace, text, plan }: { namespace: string; text: string; plan: Answer | undefined }) {
   const [, go] = useLocation()
   const [name, setName] = useState<string>()

@@ -24,7 +24,7 @@ const parts = ['rows', 'plan', 'history'] as const
 const firstQuery = 'SHOW TABLES'
 const key = (namespace: string) => `weir-sql-${namespace}`
 
-/** Sql is a place to ask: of what topics and views hold now, or as it changes. What proves good becomes a pipeline. */
+/** Sql is the page for bounded and continuous queries against topics and views. A query can be saved as a pipeline. */
 export default function Sql() {
   const namespace = useNamespace()
   useTitle('SQL', namespace)
@@ -106,7 +106,7 @@ function Desk({ namespace }: { namespace: string }) {
   )
 }
 
-/** useTables gives what can be named: all tables, and the columns of those that the text names. */
+/** useTables returns the names for completion: all tables, and the columns of the tables that the text mentions. */
 function useTables(namespace: string, text: string): Record<string, readonly string[]> {
   const names = useQuery({ queryKey: ['tables', namespace], queryFn: () => tablesOf(namespace), refetchInterval: false })
   const named = (names.data ?? []).filter((n) => text.includes(n)).slice(0, 5)

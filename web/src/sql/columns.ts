@@ -5,7 +5,7 @@ export interface Column {
   type: string
 }
 
-/** quoted is a name as SQL takes any. */
+/** quoted returns name as a quoted SQL identifier. */
 export function quoted(name: string): string {
   return `\`${name.replaceAll('`', '``')}\``
 }
@@ -15,7 +15,7 @@ export function literal(text: string): string {
   return `'${text.replaceAll("'", "''")}'`
 }
 
-/** columnsOf gives those of a table, a view or a topic, with the types that SQL has for them. */
+/** columnsOf returns the columns of a table, a view or a topic, with their SQL types. */
 export async function columnsOf(namespace: string, table: string): Promise<Column[]> {
   const { rows } = await all(namespace, `DESCRIBE ${quoted(table)}`)
   return rows.map((row) => {

@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'react'
 
-// A query that becomes a pipeline is handed over through the tab's own memory: it may be too long for an address.
+// A query that becomes a pipeline is passed through session storage, because it may be too long for a URL.
 const key = 'weir-draft'
 
 export function hand(text: string): void {

@@ -2,7 +2,7 @@ import { query } from '../api/more'
 import type { GraphOperator, IncompleteResult } from '../api/gen/weir/v1/pipeline_pb'
 import type { QueryColumn } from '../api/gen/weir/v1/query_pb'
 
-/** Answer is what a query has given so far. */
+/** Answer is the result that a query has returned so far. */
 export interface Answer {
   columns: QueryColumn[]
   rows: string[] // each a JSON array
@@ -11,7 +11,7 @@ export interface Answer {
   refused: bigint
   reason: string
   graph: GraphOperator[]
-  /** Rows may take others back. */
+  /** The result is a changelog, which can contain retractions. */
   changes: boolean
   /** The query is continuous. */
   follows: boolean
@@ -23,10 +23,10 @@ const firstRows = 100_000 // kept of a bounded query, for export
 
 const nothing: Answer = { columns: [], rows: [], notes: [], incomplete: [], refused: 0n, reason: '', graph: [], changes: false, follows: false, total: 0 }
 
-// What a row does, as the API numbers it.
+// The API's numbers for the row kinds that are retractions.
 const takesBack = new Set([1, 3])
 
-/** apply adds rows, and takes those away that are taken back. The newest come last. */
+/** apply appends inserted rows and removes retracted ones. The newest rows come last. */
 export function apply(rows: string[], more: readonly string[], kinds: Uint8Array): string[] {
   const out = [...rows]
   more.forEach((row, i) => {
@@ -45,7 +45,7 @@ export function append(rows: string[], more: readonly string[], limit = firstRow
   return more.length === 0 || rows.length >= limit ? rows : rows.concat(more.slice(0, limit - rows.length))
 }
 
-/** run asks a query and tells what has come, from time to time, until it ends. */
+/** run runs a query, and passes the result so far to a callback after each response until the query ends. */
 export async function run(namespace: string, sql: string, follow: boolean, signal: AbortSignal, tell: (answer: Answer) => void): Promise<void> {
   let so: Answer = nothing
   for await (const a of query.run({ namespace, sql, follow }, { signal })) {
@@ -72,7 +72,7 @@ export async function define(namespace: string, sql: string, signal: AbortSignal
   return { ...nothing, columns, notes, rows: done.map((line) => JSON.stringify([line])), total: done.length }
 }
 
-/** all gives the whole answer to a short query. */
+/** all returns the complete result of a short query. */
 export async function all(namespace: string, sql: string, signal = new AbortController().signal): Promise<Answer> {
   let last = nothing
   await run(namespace, sql, false, signal, (a) => (last = a))

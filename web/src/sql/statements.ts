@@ -34,10 +34,10 @@ export function statementAt(script: string, line: number): Excerpt | undefined {
   return first && last && { firstLine: first.firstLine, lastLine: last.lastLine, text: found.map((s) => s.text).join(' ') }
 }
 
-/** lastStatement is where the last statement of a text begins: behind the last semicolon that more than blanks and comments follow. */
+/** lastStatement returns the offset of the last statement: after the last semicolon that is followed by more than whitespace and comments. */
 export function lastStatement(text: string): number {
   let begin = 0
-  let pending = -1 // behind the last semicolon
+  let pending = -1 // the offset after the last semicolon
   for (const m of text.matchAll(parts)) {
     if (m[0] === ';') pending = m.index + 1
     else if (pending >= 0 && !/^(\s|--|\/\*)/.test(m[0])) {
@@ -63,13 +63,13 @@ export function hasPlan(script: string): boolean {
   return script.trim() !== '' && (!/^(create|alter|drop)\b/i.test(last) || /^create\s+table\b[^]*\)\s*as\s+(select|with)\b/i.test(last))
 }
 
-/** explained asks for the plan of a text's last statement, where the text does not do that itself. */
+/** explained adds EXPLAIN to the last statement of a script, unless that is an EXPLAIN, SHOW or DESCRIBE statement. */
 export function explained(text: string): string {
   const at = lastStatement(text)
   return /^(explain|show|describe|desc)\b/i.test(text.slice(at)) ? text : text.slice(0, at) + explain + text.slice(at)
 }
 
-/** asWritten gives a problem of an explained text its place in the text that somebody wrote. */
+/** asWritten maps the position of an error in the output of explained back to the user's text. */
 export function asWritten<P extends { line: number; column: number }>(text: string, problem: P): P {
   const at = lastStatement(text)
   const line = text.slice(0, at).split('\n').length

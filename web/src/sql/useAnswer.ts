@@ -5,7 +5,7 @@ import { recordQuery } from './history'
 import { define, run, type Answer } from './run'
 import { defines } from './statements'
 
-const drawMs = 150 // between two looks at rows that come fast
+const drawMs = 150 // the interval between renders while rows arrive
 
 export interface Asked {
   answer: Answer | undefined
@@ -15,7 +15,7 @@ export interface Asked {
   stop: () => void
 }
 
-/** useAnswer runs one query at a time. It ends with the page. */
+/** useAnswer runs one query at a time, and cancels it when the page is unmounted. */
 export function useAnswer(namespace: string): Asked {
   const [answer, setAnswer] = useState<Answer>()
   const [problem, setProblem] = useState<Problem>()

@@ -3,7 +3,7 @@ import { count, moment } from '../format/format'
 import { Facts } from '../ui/Facts'
 import { Table } from '../ui/Table'
 
-/** About is how a topic is kept, and how its partitions stand to each other. */
+/** About shows a topic's storage settings and the relative sizes of its partitions. */
 export function About({ info: t }: { info: GetTopicResponse }) {
   const fullest = Math.max(...t.partitions.map((p) => Number(p.messages)), 1)
   return (

@@ -8,10 +8,10 @@ import { has } from '../ui/Search'
 import { ProblemBox } from '../ui/view'
 import { RecordTable } from './RecordTable'
 
-const most = 200 // on the page
+const most = 200 // the maximum number of records on the page
 const againMs = 2000
 
-/** Following shows records as they come, the newest first. */
+/** Following shows records as they arrive, newest first. */
 export function Following({ namespace, name, contains }: { namespace: string; name: string; contains: string }) {
   const [records, setRecords] = useState<TopicRecord[]>([])
   const [problem, setProblem] = useState<Problem>()

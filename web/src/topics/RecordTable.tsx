@@ -6,7 +6,7 @@ import { OpenTable } from '../ui/OpenTable'
 const sizeOf = (r: TopicRecord) => r.value?.length ?? r.json.length
 const valueOf = (r: TopicRecord) => r.json || text(r.value)
 
-/** RecordTable has a line for each record, which opens to all of it. */
+/** RecordTable shows a row for each record, which expands to show the whole record. */
 export function RecordTable({ records }: { records: readonly TopicRecord[] }) {
   const keys = records.some((r) => r.key !== undefined)
   return (

@@ -1,6 +1,6 @@
 import { bytes, duration } from '../format/format'
 
-/** kept says for how long a topic keeps its records. */
+/** kept formats the retention limits of a topic. */
 export function kept(ageMs: number, size: number): string {
   const limits = [ageMs && duration(ageMs), size && bytes(size)].filter(Boolean)
   return limits.join(', ') || 'unlimited'

@@ -15,7 +15,7 @@ interface Request {
   beforeTime?: Timestamp
 }
 
-/** requestOf makes a search of what a person has typed. A number is a sequence, which is shown too; anything else is a time, in UTC. */
+/** requestOf builds a search request from the form. In `from`, a number is an inclusive sequence; anything else is a time, by default in UTC. */
 export function requestOf({ contains, key, partition, from }: Wanted): Request {
   const out: Request = { contains, partitions: partition === '' ? [] : [Number(partition)] }
   if (key) out.key = new TextEncoder().encode(key)

@@ -1,11 +1,11 @@
-/** Field is a column that a record of a topic should have. */
+/** Field is a column that the records of a topic are expected to have. */
 export interface Field {
   name: string
   type: string
   nullable: boolean
 }
 
-/** fieldsOf reads columns as the API writes them: a:utf8,b:list<int32>?,… with names in backquotes where they need it. */
+/** fieldsOf parses columns in the API's notation: a:utf8,b:list<int32>?,… Names are in backquotes where required. */
 export function fieldsOf(columns: string): Field[] {
   const out: Field[] = []
   let depth = 0
@@ -29,7 +29,7 @@ export function fieldsOf(columns: string): Field[] {
 
 const numbers = /^(int|float|decimal)/
 
-/** valueOf makes JSON of what was typed for a field; undefined leaves it out. Numbers keep every digit, so they are written as text where JavaScript would lose some. */
+/** valueOf converts a field's input to a JSON value, or to undefined to omit the field. A number that JavaScript would round stays a string. */
 export function valueOf(f: Field, typed: string): unknown {
   if (typed === '') return f.nullable ? undefined : f.type === 'utf8' ? '' : undefined
   if (f.type === 'bool') return typed === 'true'
@@ -38,13 +38,13 @@ export function valueOf(f: Field, typed: string): unknown {
     try {
       return JSON.parse(typed)
     } catch {
-      return typed // the server says what is wrong with it
+      return typed // the server reports the error
     }
   }
   return typed
 }
 
-/** recordOf is the record of a form. */
+/** recordOf returns the JSON record for the values of a form. */
 export function recordOf(fields: readonly Field[], typed: Readonly<Record<string, string>>): string {
   const members = fields.flatMap((f) => {
     const input = typed[f.name] ?? ''

@@ -4,7 +4,7 @@ import { parsed } from '../ui/Json'
 import { text } from '../format/format'
 import { fieldsOf, type Field } from './shape'
 
-/** useFields finds out what a record of a topic looks like: as a pipeline reads it, or else as the newest one does. */
+/** useFields infers the fields of a topic from a pipeline that reads it, or otherwise from its newest record. */
 export function useFields(namespace: string, topic: string, readers: readonly string[]) {
   return useQuery({
     queryKey: ['fields', namespace, topic, readers.join()],

@@ -5,7 +5,7 @@ export interface Chip<T extends string> {
   bad?: boolean
 }
 
-/** Chips narrow a list down; each says how much it would show. */
+/** Chips shows filter buttons for a list, each with its number of matches. */
 export function Chips<T extends string>({ label, chips, chosen, choose }: { label: string; chips: Chip<T>[]; chosen: T; choose: (value: T) => void }) {
   return (
     <div className="chips" role="group" aria-label={label}>

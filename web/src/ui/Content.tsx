@@ -1,7 +1,7 @@
 import { bytes, text } from '../format/format'
 import { Json, parsedExactly } from './Json'
 
-/** Content is a record in whole: its key, headers, and its value, folded if it is JSON. */
+/** Content shows a record's key, headers and value. A JSON value is collapsible. */
 export function Content({ recordKey, value, headers = {}, size }: { recordKey: Uint8Array | undefined; value: string; headers?: Record<string, Uint8Array>; size: number }) {
   const json = parsedExactly(value)
   const named = Object.entries(headers)

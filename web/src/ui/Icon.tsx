@@ -1,4 +1,4 @@
-// Drawn on a grid of 16, in one stroke of the text's colour.
+// Each icon is one path on a 16-by-16 grid, stroked in the text color.
 const pictures = {
   pipelines: 'M2 4.5h4l4 7h4M2 11.5h4l1.3-2.2M10 4.5h4M8.7 6.7 10 4.5',
   topics: 'M2.5 4h11M2.5 8h11M2.5 12h7',

@@ -1,6 +1,6 @@
 const most = 200 // entries of one object or list
 
-/** parsed reads a text as JSON; undefined if it is none. */
+/** parsed parses JSON. It returns undefined if the text is invalid. */
 export function parsed(text: string): unknown {
   try {
     return JSON.parse(text)
@@ -26,7 +26,7 @@ export function parsedExactly(text: string): unknown {
   return JSON.parse(indexed, (_, value: unknown) => (typeof value === 'number' ? new ExactNumber(numbers[value] ?? '') : value))
 }
 
-/** Json shows a value, with all but its first levels folded. */
+/** Json shows a value, with all but its first levels collapsed. */
 export function Json({ value, name, depth = 0 }: { value: unknown; name?: string | undefined; depth?: number }) {
   const label = name !== undefined && <span className="name">{name}: </span>
   if (typeof value !== 'object' || value === null || value instanceof ExactNumber) {

@@ -1,7 +1,7 @@
 import type { LogLine } from '../api/gen/weir/v1/pipeline_pb'
 import { moment } from '../format/format'
 
-/** Lines are those of a log; from numbers the first of them, so that a line stays the same when older ones go. */
+/** Lines shows log lines. `from` is the number of the first, so that a line keeps its React key when older ones are dropped. */
 export function Lines({ lines, from = 0 }: { lines: readonly LogLine[]; from?: number }) {
   return lines.map((l, i) => (
     <p key={from + i} className={l.level}>

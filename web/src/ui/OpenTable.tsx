@@ -4,7 +4,7 @@ export interface OpenColumn<T> {
   name: string
   width?: string
   className?: string
-  /** The one that opens and closes the row by the keyboard. */
+  /** Marks the column that expands and collapses the row from the keyboard. */
   opens?: boolean
   cell: (row: T) => ReactNode
 }
@@ -14,11 +14,11 @@ interface Props<T> {
   columns: OpenColumn<T>[]
   rows: readonly T[]
   rowKey: (row: T) => string
-  /** What a row holds when it is opened. */
+  /** Renders the content of an expanded row. */
   children: (row: T) => ReactNode
 }
 
-/** OpenTable has a line for each row, which opens below itself. */
+/** OpenTable is a table with expandable rows. */
 export function OpenTable<T>({ caption, columns, rows, rowKey, children }: Props<T>) {
   const [open, setOpen] = useState<ReadonlySet<string>>(new Set())
   const toggle = (key: string) =>

@@ -2,7 +2,7 @@ import { useEffect, useState } from 'react'
 
 const restMs = 250
 
-/** Search is what is typed to find something. It is told when the typing rests: what follows may ask the server. */
+/** Search is a search field. With `wait`, it calls `set` only after a pause in typing, because that may cause a request. */
 export function Search({ label, value, set, wait = false }: { label: string; value: string; set: (value: string) => void; wait?: boolean }) {
   const [typed, type] = useState(value)
   useEffect(() => type(value), [value])
@@ -25,7 +25,7 @@ export function Search({ label, value, set, wait = false }: { label: string; val
   )
 }
 
-/** has tells whether a text contains another, in any case. */
+/** has reports whether a string contains another, ignoring case. */
 export function has(text: string, wanted: string): boolean {
   return text.toLowerCase().includes(wanted.trim().toLowerCase())
 }

@@ -1,6 +1,6 @@
 import { useCallback, useSyncExternalStore } from 'react'
 
-/** useNarrow tells whether the page is as narrow as that of a phone, or as px says. The stylesheets change at the same widths. */
+/** useNarrow reports whether the page is at most px wide, by default as on a phone. The stylesheets use the same breakpoints. */
 export function useNarrow(px: 820 | 1180 = 820): boolean {
   const query = `(max-width: ${px}px)`
   const subscribe = useCallback(

@@ -1,9 +1,9 @@
 import { useEffect, useRef, useState, type RefObject } from 'react'
 
-/** rowHeight is that of a line in a long list. */
+/** rowHeight is the height of a row in a long list. */
 export const rowHeight = 37
-const step = 20 // rows, after which others are drawn
-const around = 30 // rows above and below those that are seen
+const step = 20 // the number of rows to scroll before the rendered range changes
+const around = 30 // extra rows above and below the visible ones
 
 export interface Shown {
   from: number
@@ -11,14 +11,14 @@ export interface Shown {
   body: RefObject<HTMLTableSectionElement | null>
 }
 
-/** rowsAt gives the rows to draw where the first of them stands so far above the window's top. */
+/** rowsAt returns the range of rows to render if the list starts `above` pixels above the top of the window. */
 export function rowsAt(above: number, windowHeight: number, length: number): { from: number; to: number } {
   const first = Math.floor(Math.max(above, 0) / rowHeight / step) * step
   const seen = Math.ceil(windowHeight / rowHeight) + step
   return { from: Math.min(Math.max(first - around, 0), length), to: Math.min(first + seen + around, length) }
 }
 
-/** useShown draws only those rows of a long list that are near the window. */
+/** useShown renders only the rows of a long list that are near the viewport. */
 export function useShown(length: number): Shown {
   const body = useRef<HTMLTableSectionElement>(null)
   const [range, setRange] = useState(() => rowsAt(0, window.innerHeight, length))
