@@ -45,7 +45,7 @@ const (
 
 // demand is what the workers of an attempt have requested.
 type demand struct {
-	// requested and urgent are the lowest checkpoint IDs that satisfy the newest requests; 0: there was none.
+	// requested and urgent are the lowest checkpoint IDs that satisfy the newest requests; 0 if there was none.
 	requested, urgent uint64
 	requestedAt       int64
 	follows           bool // the next checkpoint contains a commit of another pipeline
@@ -54,7 +54,7 @@ type demand struct {
 	costs       [3]int64
 	durations   [3]int64 // of the last checkpoints, from the trigger to the commit
 	minInterval int64    // the highest that a worker reported for the last checkpoint
-	publishedAt int64    // when all workers had published the last checkpoint; 0: they have not
+	publishedAt int64    // when all workers had published the last checkpoint; 0 if they have not
 }
 
 // OnDemand enables on-demand checkpoints for pipelines without an explicit interval, and sets the number of CPUs whose

@@ -15,15 +15,15 @@ import (
 
 // Options select a demo and its output.
 type Options struct {
-	Name   string // one of Names; empty: fraud if Go is installed, otherwise sql
-	Listen string // address of the server; empty: the default address if it is free
+	Name   string // one of Names; defaults to fraud if Go is installed, otherwise to sql
+	Listen string // the server's address; if empty, the default address is used if it is free
 	Out    io.Writer
 	Log    io.Writer // receives the server's errors
 }
 
 // demo is an example that runs after the SQL pipeline that all demos share.
 type demo struct {
-	example string // directory of the Go source that it compiles; empty: none
+	example string // the directory of the Go source that it compiles, if any
 	run     func(context.Context, *stage) error
 }
 

@@ -26,7 +26,7 @@ type runIdentity struct {
 
 	once  sync.Once
 	value string
-	file  *os.File // nil: the UID is not recorded
+	file  *os.File // nil if the UID is not recorded
 }
 
 // uid returns the UID, which is allocated at the first call.

@@ -14,7 +14,7 @@ import (
 // fetching is a FETCH of rows from a cursor, which is a portal with its own statement.
 type fetching struct {
 	cursor *portal
-	rows   int // 0: all
+	rows   int // 0 means all rows
 }
 
 // declare creates a cursor, which is closed when its transaction ends.

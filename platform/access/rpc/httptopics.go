@@ -46,7 +46,7 @@ type jsonRecord struct {
 	Partition int    `json:"partition"`
 	Sequence  uint64 `json:"sequence"`
 	Cursor    string `json:"cursor"`
-	// Damage says why a stored message cannot be decoded. The value contains its bytes.
+	// Damage is the reason why a stored message cannot be decoded. The value contains its bytes.
 	Damage string `json:"damage,omitempty"`
 }
 

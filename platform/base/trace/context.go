@@ -14,7 +14,7 @@ const Header = "traceparent"
 // Context identifies a span of a trace. The zero value means that nothing is traced.
 type Context struct {
 	High, Low uint64 // the trace ID
-	Span      uint64 // 0: none
+	Span      uint64 // 0 if there is none
 }
 
 // On reports whether the context belongs to a trace.

@@ -26,7 +26,7 @@ type CheckpointControl struct {
 	// PauseChanged is called when the result of Pausing or Paused may have changed. It must not block.
 	PauseChanged func()
 
-	requested, urgent atomic.Uint64 // the highest After plus one; 0: none
+	requested, urgent atomic.Uint64 // the highest After plus one; 0 if there is none
 	minInterval       atomic.Int64
 	pauses            atomic.Int64
 	remotePause       atomic.Bool

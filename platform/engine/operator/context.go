@@ -16,12 +16,12 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Identity says which operator of which task this is.
+// Identity identifies an operator and the task that runs it.
 type Identity struct {
-	Pipeline    string // name, for people
+	Pipeline    string // the display name
 	PipelineUID string
-	Born        int64  // when the pipeline was made, in microseconds
-	Operator    string // stable id
+	Born        int64  // the creation time of the pipeline, in microseconds
+	Operator    string // the stable ID
 	Task        int
 	Parallelism int
 	Attempt     uint64
@@ -29,25 +29,25 @@ type Identity struct {
 	LastGroup   int
 }
 
-// Context is what an operator is given at Open.
+// Context contains the configuration and services that an operator receives in Open.
 type Context struct {
 	Identity
 	Config  json.RawMessage
 	Inputs  []*schema.Schema
 	Outputs []*schema.Schema
 	Key     [][]string // key columns per input
-	// Upstream are the operators of the same chain that the inputs come from; nil
-	// where an edge leads. They open later.
+	// Upstream contains, for each input, the operator of the same chain that produces it, or nil if the input comes from
+	// an edge. These operators are opened later.
 	Upstream []Operator
 
 	State    state.Backend    // nil without keyed state; already restored
-	Shapes   []jobgraph.State // of what State holds, by its ids
-	Restored []snapshot.Item  // the operator's items of the checkpoint that fall to this task
-	// RestoredFrom is the checkpoint the job was restored from; 0: a first start.
+	Shapes   []jobgraph.State // describes the states in State, by ID
+	Restored []snapshot.Item  // the operator's checkpoint items that are assigned to this task
+	// RestoredFrom is the checkpoint from which the job was restored, or 0 on a first start.
 	RestoredFrom uint64
-	// Doubt is what the user decided about output of that checkpoint that is in doubt.
+	// Doubt is the user's decision about that checkpoint's in-doubt output.
 	Doubt connector.Doubt
-	// Trial: the revision has shown nothing yet, and one that ran well can take its place.
+	// Trial reports that the revision is unproven, and can be rolled back automatically to one that ran successfully.
 	Trial bool
 	// PreviousConfig is the operator's configuration in that other revision, or nil if it is unknown or had no such operator.
 	PreviousConfig json.RawMessage
@@ -72,26 +72,26 @@ type Context struct {
 	RepeatableInput bool
 	// FeedsFinalResult reports that the operator is a source whose end of input makes a downstream result final.
 	FeedsFinalResult bool
-	// DeadLetters is the configuration of the sink of the job's dead letters; nil: it has none.
+	// DeadLetters is the configuration of the job's dead-letter sink, or nil if there is none.
 	DeadLetters json.RawMessage
 
 	Output Output
-	// Refuse takes a row, by its physical number, out of the stream: it becomes a dead
-	// letter with the reason. An error says that the pipeline has no place for those.
+	// Refuse rejects the row with a physical index, which becomes a dead letter with the given reason. It returns an
+	// error if the pipeline has no destination for dead letters.
 	Refuse    func(reason string, b *batch.Batch, row int) error
 	Log       *slog.Logger
 	Clock     func() int64    // processing time in microseconds
 	Wake      func()          // schedules Source.Poll or Async.Woken; safe for concurrent use
-	Fail      func(error)     // ends the task from another goroutine
+	Fail      func(error)     // fails the task from another goroutine
 	Lifetime  context.Context // canceled when the task stops; nil if it never does. See Ending and Life
 	Published func(checkpoint uint64)
-	// Crowded is true while more is on its way round the task's cycle than it
-	// takes: who makes messages of its own accord waits for the next call of Timers.
+	// Crowded reports whether the task's feedback cycle has too much data in flight. An operator that generates messages
+	// without input must then wait for the next call of Timers.
 	Crowded func() bool
 	Meter   *Meter
-	// Witness sees the messages of stateful functions; nil: nobody looks at them.
+	// Witness observes the messages of stateful functions. It is nil if they are not observed.
 	Witness *messagetap.Tap
-	// Tracer follows single records; nil: nobody does.
+	// Tracer traces individual records. It is nil if tracing is disabled.
 	Tracer *trace.Tracer
 	// Watermarks shares the progress of sources among tasks. If it is nil, each task is on its own.
 	Watermarks *WatermarkTracker

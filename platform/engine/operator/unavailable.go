@@ -42,7 +42,7 @@ type Wait struct {
 	timer *time.Timer
 
 	mu    sync.Mutex // guards the fields below
-	since time.Time  // zero: no request is in progress
+	since time.Time  // zero if no request is in progress
 	told  *Problem
 }
 

@@ -39,7 +39,7 @@ type capacity struct {
 	edges   []*outEdge
 	publish func(rows int)
 
-	limit    int // 0: ample
+	limit    int // 0 if the capacity is at least ampleCapacity
 	overhead batchOverhead
 	burst    *burstLimit // nil unless the task is a source
 	// The recent past, in which cost seconds were spent on rows. The cost is at most local.Patience.

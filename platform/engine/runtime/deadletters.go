@@ -12,7 +12,7 @@ import (
 // letters receives the rows that an operator or a downstream edge rejects. It is the dead letter output of the operator or
 // of an earlier one in the chain.
 type letters struct {
-	writer *deadletter.Writer // nil: there is no such output, and a rejected row fails the job
+	writer *deadletter.Writer // nil if there is no such output, in which case a rejected row fails the job
 	meter  *operator.Meter
 }
 

@@ -41,7 +41,7 @@ type heavy struct {
 
 type heavyCount struct {
 	hash uint64
-	rows uint32 // 0: the counter is unused
+	rows uint32 // 0 if the counter is unused
 	key  []byte
 }
 

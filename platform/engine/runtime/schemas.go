@@ -15,7 +15,7 @@ const (
 // parsedSchemas lets the operators and tasks that start together share their schemas.
 var parsedSchemas, _ = lru.New[string, *schema.Schema](maxParsedSchemas) // fails only for a size below 1
 
-// Schemas parses the texts of schemas.
+// Schemas parses schema strings.
 func Schemas(texts []string) ([]*schema.Schema, error) {
 	out := make([]*schema.Schema, len(texts))
 	for i, text := range texts {

@@ -22,7 +22,7 @@ const (
 //
 // Only an advance in time is delayed. It is replaced by later ones, and sent before the next barrier at the latest.
 type watermarkPacer struct {
-	interval time.Duration // 0: watermarks are sent immediately
+	interval time.Duration // 0 if watermarks are sent immediately
 	status   element.Status
 	next     time.Time // the earliest time for the next watermark
 	delayed  *element.Watermark

@@ -8,12 +8,12 @@ import (
 // Functions configures the stateful functions of a pipeline: the function types that its modules provide, and their
 // ingresses and egresses.
 type Functions struct {
-	Modules     []Text        `json:"Modules"`     // empty: the pipeline's
-	Types       []Text        `json:"Types"`       // empty: all types of the modules
-	Parallelism int           `json:"Parallelism"` // 0: the pipeline's
+	Modules     []Text        `json:"Modules"`     // defaults to the pipeline's
+	Types       []Text        `json:"Types"`       // defaults to all types of the modules
+	Parallelism int           `json:"Parallelism"` // defaults to the pipeline's
 	Errors      Policy        `json:"Errors"`
-	CallTimeout time.Duration `json:"CallTimeout"` // per function call; 0: the default
-	MemoryMiB   int           `json:"MemoryMiB"`   // per instance; 0: the default
+	CallTimeout time.Duration `json:"CallTimeout"` // per function call; 0 selects the default
+	MemoryMiB   int           `json:"MemoryMiB"`   // per instance; 0 selects the default
 	Config      []TypeConfig  `json:"Config"`
 	Ingress     []Ingress     `json:"Ingress"`
 	Egress      []Egress      `json:"Egress"`
@@ -21,7 +21,7 @@ type Functions struct {
 	Remote      []Remote      `json:"Remote"`
 	Pos         Pos           `json:"Pos"`
 
-	WorkflowRetention time.Duration `json:"WorkflowRetention,omitempty"` // of results and idempotency keys; 0: the default
+	WorkflowRetention time.Duration `json:"WorkflowRetention,omitempty"` // of results and idempotency keys; 0 selects the default
 }
 
 // Remote configures functions that use the StateFun protocol and run on an HTTP server or in a module.
@@ -29,9 +29,9 @@ type Remote struct {
 	Types       []Text        `json:"Types"` // each a type, or namespace/*
 	URL         Text          `json:"URL"`
 	Module      Text          `json:"Module"`      // replaces the URL and all connection settings
-	MaxBatch    int           `json:"MaxBatch"`    // messages per request; 0: the default
-	MaxInFlight int           `json:"MaxInFlight"` // concurrent requests per task; 0: the default
-	CallTimeout time.Duration `json:"CallTimeout"` // per call, including retries; 0: the default
+	MaxBatch    int           `json:"MaxBatch"`    // messages per request; 0 selects the default
+	MaxInFlight int           `json:"MaxInFlight"` // concurrent requests per task; 0 selects the default
+	CallTimeout time.Duration `json:"CallTimeout"` // per call, including retries; 0 selects the default
 	// The timeouts for each phase of an attempt. Zero selects the default.
 	ConnectTimeout time.Duration `json:"ConnectTimeout"`
 	WriteTimeout   time.Duration `json:"WriteTimeout"`
@@ -59,7 +59,7 @@ type ClientTLS struct {
 // HTTP specifies the servers to which functions may send HTTP requests.
 type HTTP struct {
 	Allow       []Text `json:"Allow"`
-	MaxInFlight int    `json:"MaxInFlight"` // concurrent requests per task; 0: the default
+	MaxInFlight int    `json:"MaxInFlight"` // concurrent requests per task; 0 selects the default
 }
 
 // TypeConfig is the configuration that a module receives for one function type.
@@ -75,7 +75,7 @@ type Ingress struct {
 	Connector Text            `json:"Connector,omitzero"` // instead of Topic; configured by Options
 	Input     Text            `json:"Input,omitzero"`     // instead of Topic: the source or operator whose rows become messages
 	To        []Text          `json:"To"`                 // types
-	Field     Text            `json:"Field"`              // the JSON field with the ID; empty: the record's key
+	Field     Text            `json:"Field"`              // the JSON field with the ID; defaults to the record's key
 	Typename  Text            `json:"Typename"`
 	Wrap      bool            `json:"Wrap"`
 	Start     Text            `json:"Start"`

@@ -31,20 +31,20 @@ type Pipeline struct {
 	Name        Text `json:"Name"` // field pipeline
 	Namespace   Text `json:"Namespace"`
 	Module      Text `json:"Module"`      // the default module of operators
-	Parallelism int  `json:"Parallelism"` // 0: the default
+	Parallelism int  `json:"Parallelism"` // 0 selects the default
 	// Follows is the autoscaling range, if any. Parallelism is then the value to plan for.
 	Follows     Range         `json:"Follows,omitzero"`
 	Errors      Policy        `json:"Errors"`
 	DeadLetters Text          `json:"DeadLetters"` // topic
 	Checkpoint  Checkpoint    `json:"Checkpoint"`
 	State       State         `json:"State"`
-	SleepAfter  time.Duration `json:"SleepAfter"`          // the idle time before it sleeps; NoLimit: never; 0: not set
+	SleepAfter  time.Duration `json:"SleepAfter"`          // idle time before sleep; NoLimit means never, 0 unset
 	Freshness   time.Duration `json:"Freshness,omitempty"` // how long input may accumulate while it sleeps
 	MaxRestarts int           `json:"MaxRestarts"`
 	Sources     []Source      `json:"Sources"`
 	Operators   []Operator    `json:"Operators"`
 	Sinks       []Sink        `json:"Sinks"`
-	Functions   *Functions    `json:"Functions"` // nil: the pipeline has none
+	Functions   *Functions    `json:"Functions"` // nil if the pipeline has none
 	// AllChanges makes sinks receive intermediate rows too, instead of the net changes of each checkpoint.
 	AllChanges bool `json:"AllChanges,omitempty"`
 	// Endpoints are the HTTP APIs that functions can await.
@@ -119,7 +119,7 @@ type Source struct {
 	Start     Text            `json:"Start"`
 	Bounded   bool            `json:"Bounded"`
 	Errors    Policy          `json:"Errors"`
-	Options   json.RawMessage `json:"Options,omitempty"` // of the connector and the format; nil: none
+	Options   json.RawMessage `json:"Options,omitempty"` // the connector and format options, if any
 	Places    Places          `json:"Places"`            // of the options
 	// Alone is set if the source has one split, such as a single file, so one task reads it. Operators that read it
 	// without a shuffle run in that task, and watermarks stay in step with the rows.
@@ -149,11 +149,11 @@ type EventTime struct {
 	// Time and Watermark are the SQL declarations, over the physical columns. If they are nil, Column applies.
 	Time      *expr.Node    `json:"Time"`
 	Watermark *expr.Node    `json:"Watermark"`
-	Column    Text          `json:"Column"` // empty: the time the record was stored
+	Column    Text          `json:"Column"` // if empty, the time when the record was stored is used
 	Lateness  time.Duration `json:"Lateness"`
-	Idle      time.Duration `json:"Idle"`     // a drained split is idle after this; 0: the default
-	MaxDrift  time.Duration `json:"MaxDrift"` // how far a split may run ahead of the slowest; 0: no limit
-	MaxAhead  time.Duration `json:"MaxAhead"` // how far a row may be ahead of the clock; 0: the default, NoLimit: none
+	Idle      time.Duration `json:"Idle"`     // a drained split is idle after this; 0 selects the default
+	MaxDrift  time.Duration `json:"MaxDrift"` // how far a split may run ahead of the slowest; 0 means no limit
+	MaxAhead  time.Duration `json:"MaxAhead"` // the limit on future event times, or NoLimit; 0 selects the default
 }
 
 // Operator is either a function in a module or a native operator of a given kind.
@@ -169,8 +169,8 @@ type Operator struct {
 	Gives       Text            `json:"Gives"`           // the output columns that a query expects of a function, if any
 	Calls       []Call          `json:"Calls,omitempty"` // functions that its expressions call
 	Errors      Policy          `json:"Errors"`
-	CallTimeout time.Duration   `json:"CallTimeout"` // per function call; 0: the default
-	MemoryMiB   int             `json:"MemoryMiB"`   // per instance; 0: the default
+	CallTimeout time.Duration   `json:"CallTimeout"` // per function call; 0 selects the default
+	MemoryMiB   int             `json:"MemoryMiB"`   // per instance; 0 selects the default
 	Config      json.RawMessage `json:"Config,omitempty"`
 	Window      json.RawMessage `json:"Window,omitempty"` // makes the function a window function
 	Pos         Pos             `json:"Pos"`
@@ -210,9 +210,9 @@ type FunctionLimits struct {
 	MemoryMiB   int           `json:"MemoryMiB"`
 }
 
-// Input wires an input to an output: "name" or "name.output".
+// Input connects an input to an output, which is written as "name" or "name.output".
 type Input struct {
-	Name Text `json:"Name"` // of the function's input; empty: its only input
+	Name Text `json:"Name"` // the name of the function's input; can be empty if it has only one
 	From Text `json:"From"`
 	// Broadcast is set if the file states that the function declares a broadcast input.
 	Broadcast bool `json:"Broadcast"`

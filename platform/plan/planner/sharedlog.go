@@ -37,7 +37,7 @@ func (l *logical) sharesConnections() (*jobgraph.Graph, bool) {
 // logGroup is a set of sources that share a log.
 type logGroup struct {
 	key      string // identifies the connection
-	previous string // the name of the log that their predecessors shared; empty: they have none
+	previous string // the name of the log that their predecessors shared; empty if they have none
 	members  []*node
 	// continues is set if a member continues at its position, which requires the slot of the previous name.
 	continues bool

@@ -35,7 +35,7 @@ type options struct {
 	noBackfill  bool
 	sleep       time.Duration // as in pipelinespec.Pipeline
 	lateness    time.Duration // the allowed lateness of windows
-	lateFire    *bool         // nil: late results are enabled by setting lateness
+	lateFire    *bool         // if nil, setting lateness enables late results
 	earlyFire   bool
 	idle        time.Duration // the idle timeout of tables that do not set their own
 

@@ -49,7 +49,7 @@ type table struct {
 	strict  bool
 	warn    func(at syntax.Node, message, hint string)
 
-	sinkParallelism int // 0: the pipeline's
+	sinkParallelism int // 0 selects the pipeline's
 	// sinkDefinition is set for a table of a catalog, and catalogSink once INSERT INTO has used it.
 	sinkDefinition *syntax.CreateTable
 	catalogSink    *table

@@ -23,7 +23,7 @@ const bucketInterval = 1500 * time.Millisecond
 type logContents struct {
 	mu       sync.Mutex // guards the fields below
 	objects  map[string][]byte
-	capacity int     // in objects; 0: unlimited
+	capacity int     // in objects; 0 means unlimited
 	failRate float64 // of accesses through a logClient
 }
 

@@ -24,13 +24,13 @@ func (s Spec) Read(options json.RawMessage) (Values, error) {
 		}
 	}
 	given, errs := settle(s, given, func(raw json.RawMessage) (inner map[string]json.RawMessage) {
-		_ = json.Unmarshal(raw, &inner) // no object: it has no members
+		_ = json.Unmarshal(raw, &inner) // a value that is not an object has no members
 		return inner
 	})
 	var missing []Field
 	for _, f := range s.Fields {
 		if strings.Contains(f.Name, AnyName) {
-			continue // what was given of it follows
+			continue // the options that match this pattern are read below
 		}
 		raw, ok := given[f.Name]
 		delete(given, f.Name)
@@ -55,7 +55,7 @@ func (s Spec) Read(options json.RawMessage) (Values, error) {
 		if f == nil {
 			near := s.near(name)
 			errs = append(errs, s.fault(name, s.unknown(name, near)))
-			missing = slices.DeleteFunc(missing, func(f Field) bool { return slices.Contains(f.Names(), near) }) // it is there, misspelt
+			missing = slices.DeleteFunc(missing, func(f Field) bool { return slices.Contains(f.Names(), near) }) // it is present, but misspelled
 			continue
 		}
 		v.given = append(v.given, name)
@@ -81,7 +81,7 @@ func (s Spec) fault(field, why string) error {
 // clientPrefix starts the names under which Flink passes options to a client library, such as Kafka's.
 const clientPrefix = "properties."
 
-// near finds the option that was probably meant; empty: none is close.
+// near returns the option that was probably meant, or an empty string if none is similar.
 func (s Spec) near(name string) string {
 	if s.Has(clientPrefix + name) {
 		return clientPrefix + name
@@ -91,7 +91,7 @@ func (s Spec) near(name string) string {
 		if strings.HasPrefix(name, clientPrefix) {
 			names = append(names, s.Fields[i].Also...)
 		}
-		// fields.price.mni is near to fields.price.min
+		// fields.price.mni is similar to fields.price.min
 		before, after, pattern := strings.Cut(s.Fields[i].Name, AnyName)
 		if rest, ok := strings.CutPrefix(name, before); pattern && before != "" && ok {
 			if at := strings.LastIndex(rest, "."); at > 0 && after != "" {
@@ -102,7 +102,7 @@ func (s Spec) near(name string) string {
 	return Nearest(name, names)
 }
 
-// unknown says that there is no such option, and which one was meant.
+// unknown returns the error message for an unknown option, with a suggestion.
 func (s Spec) unknown(name, near string) string {
 	if near != "" {
 		return fmt.Sprintf("unknown option; did you mean %q?", near)
@@ -126,12 +126,12 @@ func (s Spec) Settle(options map[string]any) map[string]any {
 		return inner
 	})
 	if len(errs) > 0 {
-		return options // which Read refuses in the same words
+		return options // Read reports the same errors
 	}
 	return settled
 }
 
-// settle does it for values of any form. Two names of one option are a mistake.
+// settle implements Settle for any value type. Setting an option under two of its names is an error.
 func settle[V any](s Spec, given map[string]V, members func(V) map[string]V) (map[string]V, []error) {
 	out := make(map[string]V, len(given))
 	var errs []error
@@ -158,7 +158,7 @@ func settle[V any](s Spec, given map[string]V, members func(V) map[string]V) (ma
 	return out, errs
 }
 
-// within tells whether names of options begin like this.
+// within reports whether any option name starts with prefix.
 func (s Spec) within(prefix string) bool {
 	for i := range s.Fields {
 		for _, name := range s.Fields[i].Names() {
@@ -174,12 +174,12 @@ func (s Spec) within(prefix string) bool {
 func quoteDefault(f Field) json.RawMessage {
 	switch f.Type {
 	case Text, Duration, Size, Value, Secret:
-		return json.RawMessage(strconv.Quote(f.Default)) // defaults are plain words: Go's quotes are JSON's
+		return json.RawMessage(strconv.Quote(f.Default)) // defaults are plain words, which Go and JSON quote identically
 	}
 	return json.RawMessage(f.Default)
 }
 
-// set stores one value; a reason says why it is refused.
+// set stores one value. If the value is invalid, it returns the reason.
 func (v Values) set(name string, f *Field, raw json.RawMessage) (why string) {
 	var text string
 	isText := json.Unmarshal(raw, &text) == nil && raw[0] == '"'

@@ -15,7 +15,7 @@ type LogSource interface {
 // LogTable is a table of a shared log.
 type LogTable struct {
 	Source Source
-	After  Position // nil: the table is new
+	After  Position // nil if the table is new
 	// StoredValues allows changerow.Placeholder in place of a string or bytes value that an update has not changed.
 	StoredValues bool
 }

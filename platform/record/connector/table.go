@@ -23,8 +23,8 @@ type Connector struct {
 	Also []string
 	// Example is working SQL, except for its addresses.
 	Example string
-	Source  *SourceKind // nil: it cannot be read
-	Sink    *SinkKind   // nil: it cannot be written
+	Source  *SourceKind // nil if it cannot be read
+	Sink    *SinkKind   // nil if it cannot be written
 	Lookup  *LookupKind // nil if lookups are not supported
 
 	// Catalog is nil if CREATE CATALOG does not support the connector.
@@ -89,7 +89,8 @@ type SourceKind struct {
 	About func(Values, *schema.Schema) (SourceTraits, error)
 	// Open creates a source that returns rows of the schema. An error that only a configuration change can fix is ErrPermanent.
 	Open func(context.Context, Env, Values, *schema.Schema) (Source, error)
-	// Describe infers the columns and the key from the external system; nil: the connector cannot.
+	// Describe infers the columns and the key from the external system. It is nil if the connector does not support
+	// that.
 	Describe func(context.Context, Env, Values) (Description, error)
 	// LogKey returns a string that is equal for sources that can be read through one connection, and empty for a source
 	// that requires its own. It is nil unless the sources implement LogSource.
@@ -105,7 +106,7 @@ type SourceKind struct {
 
 // Description is the schema of a source as its external system defines it.
 type Description struct {
-	Columns *schema.Schema // nil: the system defines none
+	Columns *schema.Schema // nil if the system defines none
 	Key     []string
 	Options map[string]string // that the table requires in addition to its own; the values have no line breaks
 	// NativeTypes names, by column, the types that are read as strings although the system compares them differently.

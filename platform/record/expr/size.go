@@ -49,7 +49,7 @@ func (e *SizeError) UserFault() bool { return true }
 // allowance tracks the size of the values that were computed for the current batch.
 type allowance struct {
 	spent    int
-	limit    int // 0: MaxRowBytes
+	limit    int // 0 means MaxRowBytes
 	account  *memory.Account
 	reserved int // of spent
 	stale    int // spent since the results of earlier batches were dropped

@@ -5,9 +5,8 @@ import (
 	"strings"
 )
 
-// An egress is named like a type. A record may name a topic besides, as those for
-// StateFun's egresses of Kafka and Kinesis do: it is then given to "namespace/name/topic",
-// or, where nothing is called that, to "namespace/name".
+// An egress is named like a function type. A record may also name a topic, as the records for StateFun's Kafka and
+// Kinesis egresses do. It is then routed to "namespace/name/topic" or, if no egress has that name, to "namespace/name".
 
 // MaxNamedTopicBytes is Kafka's maximum length of a topic name.
 const MaxNamedTopicBytes = 249

@@ -14,7 +14,7 @@ const (
 // WorkflowRetry is the control message that continues a paused handler.
 type WorkflowRetry struct {
 	LatestCode bool // continue on the current module and configuration
-	FromStep   int  // the first step that runs again, counted from 1; 0: only the failed ones do
+	FromStep   int  // the first step that runs again, counted from 1; 0 reruns only the failed steps
 }
 
 const retryFormat = "retry %t %d"

@@ -203,7 +203,7 @@ type matcher struct {
 	begin int
 	undo  []change
 
-	visited visitedSet // nil: alternatives can be tried repeatedly
+	visited visitedSet // nil if alternatives can be tried repeatedly
 }
 
 // change is an untried alternative (slot -1), or the previous value of a slot.

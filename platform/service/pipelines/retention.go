@@ -12,7 +12,7 @@ import (
 // DefaultLetterLimits is the default retention of a dead-letter topic.
 var DefaultLetterLimits = catalog.Retention{MaxAgeMs: (30 * 24 * time.Hour).Milliseconds(), MaxBytes: 64 << 20}
 
-// restartSpare is about what a restart takes, the lease of a lost worker included.
+// restartSpare is the approximate duration of a restart, including the lease of a lost worker.
 const restartSpare = 5 * time.Second
 
 // RetentionWarnings returns a warning for each topic whose retention is shorter than the period that a restart rereads.

@@ -38,7 +38,7 @@ type queryViews struct {
 // held is a view at a checkpoint.
 type held struct {
 	pipelines.View
-	manifest *snapshot.Manifest // nil: there is none yet, so it has no rows
+	manifest *snapshot.Manifest // nil if there is none yet, so it has no rows
 	keys     [][]byte           // whose rows the query needs; nil for all
 	limit    *limit             // nil if the query needs all rows
 	index    *indexPlan         // nil if the query uses no index

@@ -24,7 +24,7 @@ import (
 
 // Options select the state to edit.
 type Options struct {
-	Operator string // empty: the only operator with keyed state
+	Operator string // empty means the only operator with keyed state
 	// State is the state of a function. If it is empty, Set uses the only state, and Delete removes all states and timers.
 	State  string
 	Delete bool   // rows name keys to delete, instead of keys and their new values

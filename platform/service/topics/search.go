@@ -65,7 +65,7 @@ type search struct {
 	request    *weirv1.SearchRequest
 	topic      jetstream.Topic // the shard that is being searched
 	partitions []int           // the requested ones of that shard
-	start      uint64          // the sequence in it before which to search; 0: its end
+	start      uint64          // the sequence in that shard before which to search; 0 means its end
 	needle     []byte
 	limit      int
 
@@ -144,7 +144,7 @@ func (l *search) bounds(ctx context.Context) (first, end uint64, err error) {
 	}
 	first, end = max(first, 1), last+1
 	switch before, at := l.start, l.request.GetBeforeTime(); {
-	case before != 0 && l.request.GetBeforeRow() > 0: // some of that message is wanted too
+	case before != 0 && l.request.GetBeforeRow() > 0: // a part of that message is requested too
 		end = min(end, before+1)
 	case before != 0:
 		end = min(end, before)

@@ -25,7 +25,7 @@ const (
 	batchBytes = 1 << 20
 )
 
-// side tells the recomputed rows from the stored rows.
+// side distinguishes the recomputed rows from the stored rows.
 type side int
 
 const (

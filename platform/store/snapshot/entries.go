@@ -13,7 +13,7 @@ import (
 type blockEntries struct {
 	d      decoder
 	states []string
-	fresh  bool // nothing to share with yet
+	fresh  bool // there is no previous entry to share a prefix with
 	entry  state.Entry
 	key    []byte
 	sub    []byte
@@ -26,8 +26,7 @@ func (r *blockEntries) reset(raw []byte, states []string) {
 	}
 }
 
-// next reads an entry; false at the end or at an error. Its slices hold until
-// the next call.
+// next reads an entry, and returns false at the end or on an error. The entry's slices are valid until the next call.
 func (r *blockEntries) next() bool {
 	if len(r.d.b) == 0 {
 		return false
@@ -81,7 +80,7 @@ func (d *decoder) shared(last []byte) []byte {
 	return append(last[:n], d.bytes()...)
 }
 
-// Compare is the order of segments.
+// Compare compares two entries in the order in which segments store them.
 func Compare(x, y *state.Entry) int {
 	if x.Hash != y.Hash {
 		if x.Hash < y.Hash {

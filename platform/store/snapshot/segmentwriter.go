@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// segmentInfo is what a writer knows of its segment at the end.
+// segmentInfo describes a segment that has been written completely.
 type segmentInfo struct {
 	length     int64
 	tailBytes  int64 // index and footer
@@ -69,7 +69,7 @@ func (s *segmentWriter) write(b []byte) error {
 	return err
 }
 
-// add takes the next entry; it copies what it keeps.
+// add appends the next entry. It does not retain the memory of e.
 func (s *segmentWriter) add(e *state.Entry) error {
 	if s.info.entries == 0 {
 		s.info.firstHash = e.Hash
@@ -174,12 +174,12 @@ func appendShared(dst, last, b []byte) []byte {
 	return append(binary.AppendUvarint(binary.AppendUvarint(dst, uint64(n)), uint64(len(b)-n)), b[n:]...)
 }
 
-// patience is how long a segment lets others go first.
+// patience is how long the writer of a segment keeps yielding to other goroutines.
 const patience = time.Second
 
-// letOthersRun is called now and then, since segments are written beside the tasks: one
-// that waits for a processor goes first. Where tasks never rest that takes tens of
-// milliseconds each time, and a large segment would hardly come to its end.
+// letOthersRun yields the CPU to waiting tasks, because segments are written concurrently with them. If the tasks are
+// never idle, each yield takes tens of milliseconds and a large segment would hardly finish, so yielding stops after
+// patience.
 func (s *segmentWriter) letOthersRun() {
 	if time.Since(s.begun) < patience {
 		runtime.Gosched()

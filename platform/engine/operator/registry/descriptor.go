@@ -106,7 +106,7 @@ type Descriptor struct {
 	bound func(*jobgraph.Operator) StateBound
 }
 
-// MessageRole is what an operator does with the messages between stateful functions.
+// MessageRole is an operator's role in passing messages between stateful functions.
 type MessageRole uint8
 
 // The roles.

@@ -35,7 +35,7 @@ type sharedLog struct {
 	// notice is the snapshot's progress in the status, and warning is what it has displaced. It stays until the first
 	// consistent checkpoint is committed, because views are read from checkpoints.
 	notice, warning *operator.Problem
-	consistentFrom  uint64 // that checkpoint; 0: it has not been taken
+	consistentFrom  uint64 // that checkpoint; 0 if it has not been taken
 	committed       atomic.Uint64
 
 	lastBarrier        uint64

@@ -1,6 +1,6 @@
 // Package dialect gives PostgreSQL's meaning to the syntax trees of its dialect, in two steps. Statement.Resolve replaces
 // what depends on the session or the system catalogs. Rewrite replaces operators, casts and functions with those that have
-// PostgreSQL's semantics. The package must not know where tables are stored, sessions, or the wire protocol.
+// PostgreSQL's semantics. The package must not depend on table storage, sessions, or the wire protocol.
 package dialect
 
 import (

@@ -85,7 +85,7 @@ func (r *rewriter) rowCount(e syntax.Expr) syntax.Expr {
 	return castTo(r.expr(e), syntax.Type{Name: "BIGINT"})
 }
 
-// order sorts NULL as the largest value, unless the query says otherwise.
+// order sorts NULL as the largest value, unless the query specifies otherwise.
 func (r *rewriter) order(order []syntax.Order) {
 	for i := range order {
 		o := &order[i]

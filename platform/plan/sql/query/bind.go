@@ -17,7 +17,7 @@ import (
 
 // Options configures how queries are bound.
 type Options struct {
-	Zone string // of the session, such as Europe/Oslo; empty: UTC
+	Zone string // of the session, such as Europe/Oslo; empty means UTC
 	// Once selects batch mode, which emits results at the end of the input. Otherwise they are emitted immediately and
 	// updated.
 	Once bool

@@ -28,7 +28,7 @@ type groups struct {
 	inner  *scope // of the rows that are grouped
 	in     *Relation
 	keys   []key
-	sets   [][]int // the key numbers of each grouping set; nil: one set of all keys
+	sets   [][]int // the key numbers of each grouping set; nil means one set of all keys
 	which  string  // the column with the set number
 	setsAt int     // their offset in the script
 

@@ -33,8 +33,8 @@ func isFilteredWindowBound(in *Relation, id string) bool {
 	return filtered
 }
 
-// OrderedTemporalFilters returns the temporal filters of a plan whose output order affects its result. ordered says whether
-// the order of the plan's own output matters.
+// OrderedTemporalFilters returns the temporal filters of a plan whose output order affects its result. ordered is true
+// if the order of the plan's own output matters.
 func OrderedTemporalFilters(r *Relation, ordered bool) (filters []*TemporalFilter) {
 	switch op := r.Op.(type) {
 	case *Group:

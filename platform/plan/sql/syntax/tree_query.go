@@ -50,7 +50,7 @@ type (
 		Distinct   bool
 		DistinctOn []Expr // if set, Distinct is false
 		Items      []Item
-		From       Table // nil: one row without columns
+		From       Table // nil means one row without columns
 		Where      Expr
 		Group      []Expr
 		Grouped    bool // there is a GROUP BY clause, which can be empty

@@ -135,7 +135,7 @@ type Change interface{ change() }
 type (
 	// Rename renames a table or one of its columns.
 	Rename struct {
-		Column *Name // nil: the table
+		Column *Name // nil for the table itself
 		To     Name
 	}
 	// Put adds or replaces parts of a definition.

@@ -24,7 +24,7 @@ const MaxListBytes = 4 << 10
 // Limits are the access rules of a namespace. A nil *Limits allows everything.
 type Limits struct {
 	namespace      string
-	hosts, folders string // as they were written; empty: any
+	hosts, folders string // as they were written; empty means any
 	rules          []rule
 	roots          []string
 	protected      *Protected // nil without authentication
@@ -36,7 +36,7 @@ type Limits struct {
 type rule struct {
 	name   string
 	net    netip.Prefix // valid if the rule matches by address
-	port   uint16       // 0: any
+	port   uint16       // 0 means any
 	within bool         // matches subdomains
 }
 

@@ -26,7 +26,7 @@ type CheckpointDelay struct {
 	maxIdle         time.Duration // overrides maxIdleDelay
 }
 
-// Active reports whether checkpoints have to wait. required says whether the results are inconsistent. A delay that has
+// Active reports whether checkpoints have to wait. required is true while the results are inconsistent. A delay that has
 // exceeded a limit stays inactive until required has been false.
 func (d *CheckpointDelay) Active(required bool) bool {
 	if !required {

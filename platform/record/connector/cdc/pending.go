@@ -19,8 +19,8 @@ func (p *Pending) discard(rows *database.RowReader) {
 	*p = Pending{Fetch: connector.Fetch{Warning: p.Warning, Skipped: p.Skipped}}
 }
 
-// flush appends the table's part to a fetch, unless it has nothing to report. drained says whether the log has been
-// read to its end.
+// flush appends the table's part to a fetch, unless it has nothing to report. drained is true if the log has been read
+// to its end.
 func (p *Pending) flush(to *connector.LogFetch, table int, drained bool) {
 	if p.Batch == nil && len(p.Rejected) == 0 && p.Warning == "" && p.Skipped == nil && !p.Advanced && p.Hold == connector.BeforeHold && (!drained || p.drained) {
 		return

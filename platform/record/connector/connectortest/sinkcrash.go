@@ -23,7 +23,7 @@ type fuse struct {
 	left  int
 	sends bool
 	blown func()
-	lasts time.Duration // 0: permanently
+	lasts time.Duration // 0 means permanent
 
 	mu    sync.Mutex
 	conns []net.Conn
@@ -66,7 +66,7 @@ func (c *fused) Write(b []byte) (int, error) {
 	if f.dead() {
 		return 0, net.ErrClosed
 	}
-	if f.left--; f.left != 0 { // negative: a temporary outage has ended
+	if f.left--; f.left != 0 { // negative if a temporary outage has ended
 		return c.Conn.Write(b)
 	}
 	f.since = time.Now()

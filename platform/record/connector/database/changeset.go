@@ -36,7 +36,7 @@ func kindOf(b *batch.Batch, row int) changeKind {
 // chunkIndex describes the rows of a chunk.
 type chunkIndex struct {
 	kinds      changeKind
-	superseded []uint64 // a bit for each row whose key occurs in a later chunk; nil: there is none
+	superseded []uint64 // a bit for each row whose key occurs in a later chunk; nil if there is none
 	searched   bool     // all earlier chunks have been searched for its keys
 }
 
@@ -48,7 +48,7 @@ func (c *chunkIndex) isSuperseded(i int) bool {
 type changeSet struct {
 	sink         *Sink
 	transactions []connector.Transaction
-	chunks       [][]chunkIndex // by transaction; nil: the sink has no key, so every row is appended
+	chunks       [][]chunkIndex // by transaction; nil if the sink has no key, so every row is appended
 }
 
 // contains reports whether a transaction may have rows of some kinds.

@@ -1,5 +1,5 @@
 // Package database contains the code that database connectors share: table names, user-facing errors, retries, text
-// decoding, exactly-once sinks and scans in key order. It must not know any specific database.
+// decoding, exactly-once sinks and scans in key order. It must not depend on any specific database.
 package database
 
 import (

@@ -90,7 +90,7 @@ type scanReader struct {
 	link    Ordered
 	split   int
 	at      scanned
-	rows    *RowReader // nil: there is no connection
+	rows    *RowReader // nil if there is no connection
 	about   int64
 	key     LastKey
 	trouble ReadRetry

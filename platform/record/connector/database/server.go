@@ -24,12 +24,12 @@ type Server struct {
 	Database string
 	User     string
 	Password string
-	TLS      *tls.Config // nil: connections are not encrypted
+	TLS      *tls.Config // nil if connections are not encrypted
 	PlainToo bool        // fall back to plaintext if the server has no TLS
 	Dial     func(ctx context.Context, network, address string) (net.Conn, error)
 	Log      *slog.Logger
 	Role     Role
-	Zone     *time.Location // of the MySQL instants that are declared as local times; nil: UTC
+	Zone     *time.Location // of the MySQL instants that are declared as local times; nil means UTC
 
 	hosts *hostList // nil unless the URL has several, of which Host is the first
 }

@@ -26,7 +26,7 @@ type writer struct {
 	sink   *Sink
 	id     connector.WriterID
 	rows   *batch.Builder
-	newest *batch.LastPerKey // nil: rows have no key
+	newest *batch.LastPerKey // nil if rows have no key
 	frames frame.StoredEncoder
 	chunks [][]byte
 	bytes  int          // of chunks, before compression

@@ -21,7 +21,7 @@ type pattern struct {
 
 type part struct {
 	text   string // the literal text before the column
-	column int    // -1: none
+	column int    // -1 if there is none
 	name   string
 	layout string // of a time
 }

@@ -79,7 +79,7 @@ type link struct {
 	database.NoTransactions
 	cfg     *SinkConfig
 	known   bool
-	version uint64 // 0: rows are visible immediately and have no version
+	version uint64 // 0 if rows are visible immediately and have no version
 	prefix  []byte // of the ids of rows without a key
 }
 

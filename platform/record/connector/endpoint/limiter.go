@@ -17,7 +17,7 @@ const (
 // limiter bounds the number of concurrent attempts and spaces their starts evenly.
 type limiter struct {
 	slots    chan struct{}
-	interval time.Duration // 0: no rate limit
+	interval time.Duration // 0 means no rate limit
 
 	mu   sync.Mutex
 	next time.Time // the earliest start of the next attempt

@@ -15,7 +15,7 @@ import (
 // checksums, because it reads the files anyway.
 const (
 	maxCheckedBytes = 256 << 20
-	minCheckedBytes = 32 << 10 // what a file counts at least, for opening it
+	minCheckedBytes = 32 << 10 // the minimum that a file counts, for the cost of opening it
 )
 
 // historyCheck compares files with the versions that were read.

@@ -60,7 +60,7 @@ type lanePosition struct {
 
 type openFile struct {
 	Name    string          `json:"name"`
-	At      json.RawMessage `json:"at,omitempty"` // empty: at its beginning
+	At      json.RawMessage `json:"at,omitempty"` // empty at the start of the file
 	Version *version        `json:"version,omitempty"`
 }
 
@@ -90,7 +90,7 @@ type lane struct {
 	source     *Source
 	ctx        context.Context //nolint:containedctx // the task's, which files are opened with
 	number, of int
-	bound      *laneBound // nil: it is not held
+	bound      *laneBound // nil if it is not held
 
 	found    []string // new files that have not been started
 	behind   string   // in a bucket, the name after which listing continues

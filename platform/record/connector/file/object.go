@@ -53,7 +53,7 @@ type object struct {
 	from Remote
 	info bucket.File
 	at   int64
-	body io.ReadCloser // nil: no download is in progress
+	body io.ReadCloser // nil if no download is in progress
 }
 
 func (o *object) size() (int64, error) { return o.info.SizeBytes, nil }

@@ -8,7 +8,7 @@ import (
 // selection describes the names that a path selects: a file, everything below a directory, or the matches of a pattern.
 type selection struct {
 	prefix  string // of all names
-	pattern string // empty: there is none
+	pattern string // empty if there is none
 
 	partitions []string // see isVisible
 }

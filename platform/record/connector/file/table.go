@@ -30,7 +30,7 @@ type tableReader struct {
 	rows    format.Rows
 	memory  *memory.Account
 	builder *batch.Builder
-	broken  error // what ended the last fetch early
+	broken  error // the error that ended the last fetch early
 	about   []frame.Column
 	emitted bool // a batch has been returned
 

@@ -52,7 +52,7 @@ func (e *events) Receive(ctx context.Context) (messaging.Message, error) {
 		line, err := e.line()
 		if err != nil {
 			if errors.Is(err, io.EOF) {
-				err = io.ErrUnexpectedEOF // servers end connections now and then
+				err = io.ErrUnexpectedEOF // servers occasionally close connections
 			}
 			return messaging.Message{}, fmt.Errorf("%s: %w", e.host, err)
 		}

@@ -43,10 +43,10 @@ const (
 
 // batchLimits is what a publisher has learned about the atomic batches of its stream.
 type batchLimits struct {
-	least atomic.Int64 // messages from which a batch is worthwhile; 0: the stream does not allow batches
-	most  atomic.Int64 // messages that the server accepts; 0: maxAtomicMessages
+	least atomic.Int64 // messages from which a batch is worthwhile; 0 if the stream does not allow batches
+	most  atomic.Int64 // messages that the server accepts; 0 means maxAtomicMessages
 
-	roundTrip atomic.Int64 // moving average of a single message, in nanoseconds; 0: unknown
+	roundTrip atomic.Int64 // moving average of a single message, in nanoseconds; 0 if it is unknown
 	resume    atomic.Pointer[time.Time]
 }
 

@@ -17,7 +17,7 @@ const (
 
 // sharing is the part of a feed that switches between its own consumer and a fanout.
 type sharing struct {
-	fanout *fanout // nil: the feed always uses its own consumer
+	fanout *fanout // nil if the feed always uses its own consumer
 	member *member // nil while it does
 
 	ready   []queued

@@ -14,7 +14,7 @@ import (
 type backlog struct {
 	left  uint64 // messages that are still expected,
 	start uint64 // after this sequence
-	until uint64 // and up to this one; 0: the next check determines it
+	until uint64 // and up to this one; if 0, the next check determines it
 	// counted is the time of the count. The replicas of a stream can differ briefly, and it is unknown which one was counted.
 	counted time.Time
 	from    uint64 // the widest gap between two received messages starts after from

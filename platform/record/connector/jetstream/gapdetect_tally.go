@@ -14,7 +14,7 @@ type tally struct {
 	mu    sync.Mutex // guards the fields below
 	lanes []lane
 	sure  uint64 // all messages up to here were received at some time
-	base  *base  // nil: not known yet
+	base  *base  // nil until it is known
 	early uint64 // messages that were reported as lost and that a backlog may still find missing
 }
 

@@ -19,7 +19,7 @@ import (
 // place is the hold of one partition.
 type place struct {
 	incarnation, sequence uint64
-	row                   int32 // includes only the rows before this one in the message at sequence; 0: all rows
+	row                   int32 // includes only the rows before this one in the message at sequence; 0 means all rows
 }
 
 // errHold reports a string that is not a valid hold.

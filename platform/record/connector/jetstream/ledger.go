@@ -29,7 +29,7 @@ type ledger struct {
 
 	mu       sync.Mutex // held while one of the writer's transactions is published; guards the fields below
 	entry    entry
-	sequence uint64 // of the last entry; 0: there is none
+	sequence uint64 // of the last entry; 0 if there is none
 }
 
 // entry records a writer's progress.

@@ -9,7 +9,7 @@ import (
 
 // way chooses the partition of rows without a key. A retraction must follow its row in the same partition.
 type way struct {
-	columns *rowkey.Encoder // nil: no common columns are known
+	columns *rowkey.Encoder // nil if no common columns are known
 	row     *json.Encoder
 	text    []byte
 }

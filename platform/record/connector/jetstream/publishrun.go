@@ -20,7 +20,7 @@ type run struct {
 	partition int
 	subject   string
 	chunks    [][]byte
-	ledger    *ledger // nil: the topic keeps its messages
+	ledger    *ledger // nil if the topic keeps its messages
 
 	next   int    // chunk to publish, from 0
 	expect uint64 // sequence of the subject's last message

@@ -8,7 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// removalAnswer is the part of a stream's description that tells which messages are gone.
+// removalAnswer is the part of a stream's description that shows which messages were removed.
 type removalAnswer struct {
 	apiError
 	Config struct {

@@ -24,7 +24,7 @@ import (
 // prepared. If that mark is gone, the transaction's outcome is unknown, and the user decides.
 type publisher struct {
 	*Sink
-	compressor kgo.Compressor // nil: nothing is compressed
+	compressor kgo.Compressor // nil if nothing is compressed
 
 	mu       sync.Mutex
 	producer *producer             // of the writer whose output was published last, or nil

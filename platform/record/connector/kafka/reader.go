@@ -30,7 +30,7 @@ type reader struct {
 	runs      format.Runs
 	builder   *batch.Builder
 	headers   bool               // the columns include the headers
-	follows   bool               // the caller wants the trace contexts of records
+	follows   bool               // the caller requests the trace contexts of records
 	traced    []connector.Traced // of the current rows
 	origin    string             // the topic, in a form that differs from any Weir topic name
 

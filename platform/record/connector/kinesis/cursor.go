@@ -22,7 +22,7 @@ type cursor struct {
 	at        place         // after the last record that was fetched
 	iterator  string        // empty if a new one is required
 	verifying bool          // the iterator starts at the record at.After, which has not been returned yet
-	limit     int           // the most records of a page; 0: maxRecords
+	limit     int           // the most records of a page; 0 means maxRecords
 }
 
 // checkInterval is the resolution of place.Checked. An idle shard changes its position this often.

@@ -161,7 +161,7 @@ type reader struct {
 	at      position
 	drained bool
 	trouble database.ReadRetry
-	follows bool // the caller wants the trace contexts of messages
+	follows bool // the caller requests the trace contexts of messages
 	once    bool // the caller only previews the first messages, and stops when none arrive for a while
 }
 

@@ -14,7 +14,7 @@ import (
 
 // position is the position of a mirror's source.
 type position struct {
-	Log    json.RawMessage `json:"log,omitempty"` // nil: no table is being read
+	Log    json.RawMessage `json:"log,omitempty"` // nil if no table is being read
 	Tables []byte          `json:"tables"`        // a tableSet as JSON, compressed with zstd
 }
 

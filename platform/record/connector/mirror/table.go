@@ -1,6 +1,6 @@
 // Package mirror copies all tables of a database schema. One source emits the changes of all tables as events that carry their
 // table's definition, and one sink applies them, so neither a new table nor a new column changes the job graph. It must not
-// know any specific database.
+// depend on any specific database.
 package mirror
 
 import (

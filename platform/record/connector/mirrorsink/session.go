@@ -1,4 +1,4 @@
-// Package mirrorsink applies the events of a mirror to a SQL database. It must not know any specific database.
+// Package mirrorsink applies the events of a mirror to a SQL database. It must not depend on any specific database.
 //
 // A publication reads the events of a checkpoint in order, and collects their rows by table. It first writes them with
 // pipelined statements, and falls back on database.WriteTables if the database rejects any. The state of each table is stored

@@ -34,7 +34,7 @@ type Sink struct {
 	mu      sync.Mutex
 	session Session
 	decoder mirror.Decoder
-	tables  map[string]*table // nil: they must be read from StateTable
+	tables  map[string]*table // nil if they must be read from StateTable
 	asOf    uint64            // the checkpoint that tables describes
 	// reported is the end of the rows whose rejections the last call of Publish has returned, or nil.
 	reported *position

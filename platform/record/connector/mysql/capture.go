@@ -46,7 +46,7 @@ type Capture struct {
 	// previous are the tables of a mirror's last reader whose definitions are still current. It is nil for other sources.
 	previous map[Name]*tableReader
 	cfg      CaptureConfig
-	bound    *storedPosition // nil: readers are not held
+	bound    *storedPosition // nil if readers are not held
 }
 
 // NewCapture returns a source that connects when a split is opened.
@@ -77,7 +77,7 @@ type position struct {
 	Server string          `json:"server,omitempty"`
 	Spot   spot            `json:"spot,omitzero"`
 	Last   lastTransaction `json:"last,omitzero"`
-	// Created is the creation time of Spot's file in Unix seconds, in MySQL without GTIDs; 0: unknown.
+	// Created is the creation time of Spot's file in Unix seconds, in MySQL without GTIDs; 0 if it is unknown.
 	Created int64   `json:"created,omitempty"`
 	Lineage lineage `json:"lineage,omitzero"`
 	// Unlogged is nil if the server logs the changes that it replicates, or if that is unknown. It is replaced, never modified.
@@ -91,17 +91,18 @@ type tablePosition struct {
 	// Txn is the next transaction, if Rows of its changes have been delivered.
 	Txn  string `json:"txn,omitempty"`
 	Rows int    `json:"rows,omitempty"`
-	// Copying is the position within the snapshot; nil: the snapshot is complete.
+	// Copying is the position within the snapshot; nil if the snapshot is complete.
 	Copying json.RawMessage `json:"copying,omitempty"`
-	// Columns is the table's definition at this position; nil: unknown. It is replaced, never modified.
+	// Columns is the table's definition at this position; nil if it is unknown. It is replaced, never modified.
 	Columns []definition `json:"columns,omitempty"`
 	// Prepared lists the XA transactions whose outcome follows. It is replaced, never modified.
 	Prepared []prepared `json:"prepared,omitempty"`
-	// Table is the quoted name of the table that the position belongs to; empty: unknown.
+	// Table is the quoted name of the table that the position belongs to; empty if it is unknown.
 	Table string `json:"table,omitempty"`
 	// Resnapshot is set until a resync is complete, so that an earlier release would repeat it.
 	Resnapshot bool `json:"resnapshot,omitempty"`
-	// Names are the current names of a mirrored table's columns, or "" for dropped ones; nil: unchanged. It is never modified.
+	// Names are the current names of a mirrored table's columns, or "" for dropped ones; nil if they are unchanged. It
+	// is never modified.
 	Names []string `json:"names,omitempty"`
 	// Contains is the position of the snapshot of a table without a key, until the reader has passed it.
 	Contains *position `json:"contains,omitempty"`

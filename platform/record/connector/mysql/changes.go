@@ -19,9 +19,9 @@ type transaction struct {
 	at      spot
 	rotated spot                  // where the last rotation led
 	file    uint64                // the number in the name of the file
-	made    *gomysql.MysqlGTIDSet // MySQL's transactions that have been read; nil: GTIDs are not used
+	made    *gomysql.MysqlGTIDSet // MySQL's transactions that have been read; nil if GTIDs are not used
 
-	txn   string                 // the current transaction; empty: none
+	txn   string                 // the current transaction; empty if there is none
 	id    gtid                   // its GTID in MariaDB
 	gtid  *replication.GTIDEvent // its GTID in MySQL
 	whole bool                   // it has a BEGIN and an end, as opposed to a single statement
@@ -37,7 +37,7 @@ type changes struct {
 	n          int            // its changes in the current transaction so far
 	given      int            // how many of them were emitted before the connection was made
 	savepoints map[string]int // the value of n at each
-	xa         *prepared      // nil: it is not an XA transaction
+	xa         *prepared      // nil if it is not an XA transaction
 	xaRoom     int            // how many bytes of it can be held back
 
 	before, after [][]byte // buffers for the values of a row

@@ -52,7 +52,7 @@ func (l *logReader) harmlessAmong(ctx context.Context, wanted gtidSet, server *s
 	}
 	defer f.close()
 	defer f.interrupt(ctx)()
-	var current gtidSet // nil: the transaction is not wanted, or not harmless
+	var current gtidSet // nil if the transaction is not wanted, or not harmless
 	parse, begun := parseSets(&err), false
 	for err == nil && (len(wanted) > 0 || current != nil) && f.behind() {
 		var e event

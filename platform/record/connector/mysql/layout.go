@@ -61,8 +61,8 @@ func (d *definition) logged(kind byte) bool {
 
 // layout locates the captured columns in the row images of a table map.
 type layout struct {
-	source  []byte    // the table map without its table ID; nil: none has been read
-	columns []int     // the index of each captured column; -1: it did not exist yet
+	source  []byte    // the table map without its table ID; nil if none has been read
+	columns []int     // the index of each captured column; -1 if it did not exist yet
 	readers []*reader // nil where the index is -1
 }
 

@@ -17,7 +17,7 @@ type logReader struct {
 
 	server *Server
 	master *master
-	bound  *storedPosition // nil: the reader is not held
+	bound  *storedPosition // nil if the reader is not held
 	// boundScheduled is set if the original pipeline has yet to take a new snapshot at the bound.
 	boundScheduled bool
 
@@ -46,7 +46,7 @@ type tableReader struct {
 	table *table
 	at    tablePosition
 
-	scan     connector.Reader // of the snapshot; nil: it is not open
+	scan     connector.Reader // of the snapshot; nil if it is not open
 	changes  changes
 	unusable bool     // the table could not be captured when it was last described
 	cascades []string // the foreign keys that were reported

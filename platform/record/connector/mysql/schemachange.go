@@ -123,8 +123,8 @@ func (r *tableReader) unlogged(cause string) error {
 	return r.log.LoseRows(r, &connector.DataLost{Split: changesSplit, Reason: cause}, "; the results keep the previous rows")
 }
 
-// correct schedules a new snapshot for rows that may have changed without row events. Stale says that
-// rows may also have disappeared, which a snapshot does not show.
+// correct schedules a new snapshot for rows that may have changed without row events. If stale is set, rows may also
+// have disappeared, which a snapshot does not show.
 func (r *tableReader) correct(cause string, stale bool) {
 	r.log.Correct(r, fmt.Sprintf("%s may have changed rows of table %s without row events", cause, r.table.name), stale)
 }

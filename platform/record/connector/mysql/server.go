@@ -1,4 +1,4 @@
-// Package mysql implements the sink, bounded source, lookup and CDC source for MySQL and MariaDB. It must not know
+// Package mysql implements the sink, bounded source, lookup and CDC source for MySQL and MariaDB. It must not depend on
 // when a checkpoint is taken.
 package mysql
 

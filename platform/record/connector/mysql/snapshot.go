@@ -42,7 +42,7 @@ func (s *Server) awaitVisible(ctx context.Context, c *conn, t *table, gtids stri
 // beginning is a link that calls a function within its first snapshot.
 type beginning struct {
 	*ordered
-	note func(context.Context, *conn) error // nil: it has been called
+	note func(context.Context, *conn) error // nil if it has been called
 }
 
 // Open takes the snapshot.

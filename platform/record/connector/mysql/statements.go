@@ -27,7 +27,7 @@ type statements struct {
 	columns []*encoder
 	key     []int    // column indexes in the schema; nil means append-only
 	names   []string // of the key, quoted
-	exact   []string // per key column, a format that makes a value compare byte by byte; empty: not needed
+	exact   []string // per key column, a format that makes a value compare byte by byte; empty if none is required
 
 	schema     *schema.Schema
 	plannedFor []column

@@ -62,7 +62,7 @@ type Capture struct {
 	own    string        // the name of objects that are created for this source alone
 	kept   atomic.Uint64 // the LSN up to which all changes are checkpointed
 	report chan struct{} // signaled when kept advances
-	bound  *bound        // nil: readers are not held
+	bound  *bound        // nil if readers are not held
 
 	timeColumns []int // see RejectsNullIn
 	// mirrored is set if the tables of the slot can change at any position, including positions that are not checkpointed.

@@ -46,7 +46,7 @@ type columnState struct {
 // storageState identifies the file of a table or partition.
 type storageState struct {
 	Name     string `json:"name"`
-	File     string `json:"file,omitempty"`     // empty: the partition is only known from the WAL
+	File     string `json:"file,omitempty"`     // empty if the partition is only known from the WAL
 	Attached string `json:"attached,omitempty"` // the transaction that made it a partition
 	Empty    bool   `json:"empty,omitempty"`
 	// Written is the first transaction that the WAL has shown to write to the partition since the state was read.

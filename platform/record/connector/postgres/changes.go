@@ -26,7 +26,7 @@ type changes struct {
 	enums        []int // the columns that are read and have an enum type
 
 	afterRoot bool   // the previous message described the table
-	leaf      uint32 // the relation that was described directly after it; 0: none
+	leaf      uint32 // the relation that was described directly after it; 0 if there is none
 
 	// The WAL omits unchanged TOAST values. From the first row that lacks one, the messages of a batch are held until all missing values
 	// have been read from the table.

@@ -41,7 +41,7 @@ type inspection struct {
 
 	err          error
 	table        *table
-	published    *publication // nil: the publication does not exist
+	published    *publication // nil if the publication does not exist
 	unidentified []string     // partitions
 	now          *catalogState
 	rules        *mirror.Rules

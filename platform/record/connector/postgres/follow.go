@@ -21,7 +21,7 @@ const (
 // transaction is the state of reading the WAL.
 type transaction struct {
 	message change
-	lsn     lsn   // of the commit; 0: no transaction is being read
+	lsn     lsn   // of the commit; 0 if no transaction is being read
 	time    int64 // of the commit
 	xid     uint32
 	n       int // its changes so far

@@ -21,7 +21,7 @@ type logReader struct {
 	source *Capture // which receives the committed positions
 	server *Server
 	slot   string
-	bound  *bound // nil: the reader is not held
+	bound  *bound // nil if the reader is not held
 	// byOID are the tables of the open stream, and partitioned is a subset of them.
 	byOID       map[uint32][]*tableReader
 	partitioned []*tableReader
@@ -33,9 +33,9 @@ type logReader struct {
 
 	at  logPlace // its LSN and Txn are only set in encoded positions
 	lsn lsn
-	txn lsn // the transaction of which at.Rows changes have been delivered; 0: none
+	txn lsn // the transaction of which at.Rows changes have been delivered; 0 if there is none
 
-	snapshot *snapshot // nil: none is open
+	snapshot *snapshot // nil if none is open
 	stream   *stream
 	current  transaction
 
@@ -58,12 +58,12 @@ type tableReader struct {
 	table *table
 	rows  *rowReader
 	at    tablePlace
-	bound *bound // nil: the table is not held
+	bound *bound // nil if the table is not held
 
 	publication  string       // contains the table
 	storedValues bool         // see connector.LogTable
 	timeColumns  []int        // see Capture.RejectsNullIn
-	page         *page        // of the snapshot; nil: none has been requested
+	page         *page        // of the snapshot; nil if none has been requested
 	preparing    *keylessScan // nil unless a scan has yet to begin
 	changes      changes
 

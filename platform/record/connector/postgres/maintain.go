@@ -81,7 +81,7 @@ func (l *logReader) startCheck(ctx context.Context) {
 	})
 }
 
-// stopCheck ends any check, and takes back its connection.
+// stopCheck stops any running check, and reclaims its connection.
 func (l *logReader) stopCheck() error {
 	err := l.task.Stop()
 	if l.running != nil && l.side == nil {

@@ -21,7 +21,7 @@ const (
 // keeps up with it would otherwise pay for several system calls and a wakeup per row.
 type pacedConn struct {
 	net.Conn
-	delay    time.Duration // 0: pacing is disabled
+	delay    time.Duration // 0 if pacing is disabled
 	earliest time.Time     // of the next read
 }
 

@@ -70,7 +70,7 @@ type relationColumn struct {
 
 // field is a value of a row.
 type field struct {
-	text      []byte // nil: NULL
+	text      []byte // nil means NULL
 	unchanged bool   // an unchanged TOAST value
 }
 

@@ -123,7 +123,7 @@ type column struct {
 	anyScale bool
 	// looseEquality is set if different strings can be equal, as in citext or with a nondeterministic collation.
 	looseEquality bool
-	modifier      int // atttypmod; negative: none
+	modifier      int // atttypmod; negative if there is none
 	dimensions    int // as declared for an array
 }
 

@@ -73,7 +73,7 @@ const (
 type server struct {
 	url, host      string
 	user, password string
-	tls            *tls.Config // nil: connections are plain
+	tls            *tls.Config // nil if connections are plain
 	dial           func(ctx context.Context, network, address string) (net.Conn, error)
 	// existed is set once the queue or exchange has been found. If it disappears later, its owner may declare it again.
 	existed atomic.Bool

@@ -153,7 +153,7 @@ func (l *link) Mark(ctx context.Context, writer string, checkpoint uint64) (newe
 	return newer, err
 }
 
-// Run commits or discards the transaction. After a commit, *connector.Refused names the rows that were left out.
+// Run commits or discards the transaction. After a commit, *connector.Refused lists the rejected rows.
 func (l *link) Run(ctx context.Context, command string) error {
 	tx := l.tx
 	switch {
@@ -194,7 +194,7 @@ func (l *link) Run(ctx context.Context, command string) error {
 	return refusal(tx.refused)
 }
 
-// Refusal returns nil, because statements name the refused rows themselves.
+// Refusal returns nil, because statements report the rejected rows themselves.
 func (l *link) Refusal(error) error { return nil }
 
 func refusal(rows []connector.RefusedRow) error {

@@ -58,7 +58,7 @@ func (l *link) Plan(_ context.Context, rows *schema.Schema) (database.Statements
 	return s, nil
 }
 
-// Write writes rows with distinct keys. Inside a transaction, refused rows are reported by the commit.
+// Write writes rows with distinct keys. Inside a transaction, rejected rows are reported by the commit.
 func (s *statements) Write(ctx context.Context, b *batch.Batch, rows []int32) error {
 	var refused []connector.RefusedRow
 	for len(rows) > 0 {
@@ -97,7 +97,7 @@ func (s *statements) send(ctx context.Context, b *batch.Batch, rows []int32, ref
 		case !retracts && len(fields) == 0:
 			*refused = append(*refused, connector.RefusedRow{Of: b, Row: row, Why: errNoFields})
 		case ambiguous(b.Columns, s.key, row):
-			if !retracts { // retracting a row that was refused has no effect
+			if !retracts { // retracting a row that was rejected has no effect
 				guarded[pipe.Len()] = guardedRow{b, row, name}
 			}
 			pipe.Do(ctx, append(s.eval(name, b, row), fields...)...)

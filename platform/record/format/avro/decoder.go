@@ -18,10 +18,10 @@ type Decoder struct {
 	exact   bool // see format.Options.ExactNumbers
 	warn    func(string)
 	key     bool  // see format.Options.RecordKey
-	reader  *Type // nil: columns are found by their names alone
+	reader  *Type // nil if columns are found by their names alone
 	plan    *plan // of the current schema
 
-	registry format.Schemas // nil: records are not framed
+	registry format.Schemas // nil if records are not framed
 	id       int32          // of the current schema
 	plans    map[int32]planned
 }

@@ -21,7 +21,7 @@ type keyCheck struct {
 	registry format.Schemas
 	versions map[int32]keyVersion // by schema ID
 
-	keys *Decoder // nil: keys are not compared with values
+	keys *Decoder // nil if keys are not compared with values
 	key  *batch.Builder
 
 	inKey, inValue []byte // buffers for comparing a column

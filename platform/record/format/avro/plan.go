@@ -59,7 +59,7 @@ type node struct {
 	symbols  []string
 	bytes    []byte // of a default
 	reason   string
-	child    int // index in the enclosing column; -1: a map's key or value, or no column
+	child    int // index in the enclosing column; -1 for a map's key or value, or if there is no column
 
 	width int                            // the number of fields in a union row
 	field func(int) *frame.ColumnBuilder // returns their builders

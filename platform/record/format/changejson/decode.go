@@ -46,7 +46,7 @@ type Decoder struct {
 	rows    *json.Decoder
 	key     *rowkey.Decoder // nil if retractions contain the whole row
 	members json.Members
-	parts   [places][]byte // values as they are written; nil: missing or null
+	parts   [places][]byte // values as they are written; nil if missing or null
 	record  format.Record
 	kinds   []batch.Kind
 	merged  []byte

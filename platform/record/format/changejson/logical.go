@@ -28,7 +28,7 @@ type connectSchema struct {
 	} `json:"parameters"`
 }
 
-// noSchema stands in for a schema that the record does not contain.
+// noSchema is the placeholder for a schema that the record does not contain.
 var noSchema = &connectSchema{}
 
 func (s *connectSchema) field(name string) *connectSchema {

@@ -79,7 +79,7 @@ func Check(name string) error {
 
 // Decoder converts complete texts. It is not safe for concurrent use.
 type Decoder struct {
-	decoder *encoding.Decoder // nil: they are in UTF-8
+	decoder *encoding.Decoder // nil if they are in UTF-8
 	room    []byte
 }
 

@@ -67,7 +67,7 @@ type planner struct {
 	file   *pqformat.FileMetaData
 	unit   format.Unit
 	exact  bool                  // see format.Options.ExactNumbers
-	ids    map[*schema.Field]int // nil: fields are matched by name
+	ids    map[*schema.Field]int // nil if fields are matched by name
 	index  *rangeIndex
 	warn   func(string)
 	leaves []*pq.Column // that have to be read

@@ -23,10 +23,10 @@ type Decoder struct {
 	builder *batch.Builder // that plan is bound to
 
 	registry format.Schemas
-	expected string                         // the message type of framed records; empty: any
+	expected string                         // the message type of framed records; empty means any
 	reader   protoreflect.MessageDescriptor // see planner
 	frame    []byte                         // of the current plan
-	plans    map[string]planned             // by frame; nil: records are not framed
+	plans    map[string]planned             // by frame; nil if records are not framed
 
 	whole   []byte // the record
 	careful bool   // a field occurs twice

@@ -60,7 +60,7 @@ type node struct {
 	presence bool
 	standard []byte // the default value, if it is not zero
 	oneof    uint64 // the bit of the field's oneof; 0 if there is none
-	child    int    // of the columns around it; -1: none
+	child    int    // of the columns around it; -1 if there is none
 }
 
 // fewNumbers is the limit below which field numbers are found without a map.

@@ -65,7 +65,7 @@ type Encoder struct {
 	spec
 	values []frame.Column // the key columns
 	object format.Encoder
-	reader *Decoder // detects ambiguous keys; nil: there are none
+	reader *Decoder // detects ambiguous keys; nil if there are none
 }
 
 // NewEncoder returns an encoder for a schema's rows.

@@ -38,9 +38,9 @@ type Plan struct {
 	// Topics maps the IDs of topic sinks to the topics that they write until the cutover. Other sinks write nothing.
 	Topics      map[string]string
 	Differences []Difference
-	// Complete is set if the backfill is to fail when a source has lost records.
+	// Complete is set if the backfill must fail when a source has lost records.
 	Complete bool
-	// Lossless lists the original's sources for which the backfill is to fail if they report missed changes before the cutover.
+	// Lossless lists the original's sources that fail the backfill if they report missed changes before the cutover.
 	Lossless []string
 	// Guards contains the guards of sources, by ID.
 	Guards map[string]*source.Guard

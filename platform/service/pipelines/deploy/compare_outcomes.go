@@ -24,9 +24,9 @@ type outcome struct {
 	stale bool
 	// leftovers: it is a maintained result whose destination contains the rows of a sink that an earlier update removed.
 	leftovers bool
-	// incomplete: the graph is to record that it does not equal its query, because a later backfill changes it.
+	// incomplete is set if the graph must record that it does not equal its query, because a later backfill changes it.
 	incomplete bool
-	// fromNow: it is an added view that omits the earlier input on request.
+	// fromNow is set for an added view that omits the earlier input on request.
 	fromNow bool
 	// cause explains the fate if the query itself is unchanged.
 	cause string

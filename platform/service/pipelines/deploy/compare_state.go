@@ -162,7 +162,7 @@ func (p *plan) unreadableStates(changes []*weirv1.StateChange) {
 	}
 }
 
-// unsaved is the state that a file sink has: rows of the file that is open.
+// unsaved names the state of a file sink, which consists of the rows of its open file.
 const unsaved = "open file"
 
 // unsavedRows are those that a savepoint holds of sinks which the new graph does not have.
@@ -184,7 +184,7 @@ func (p *plan) unsavedRows() []*weirv1.StateChange {
 	return out
 }
 
-// Shape is a state as people read it.
+// Shape is a human-readable description of a state.
 type Shape struct{ Operator, State, Text string }
 
 // Shapes lists the states of a graph, as a difference shows them.

@@ -28,7 +28,7 @@ func (s *Service) prepareSink(ctx context.Context, b *rebuild, o outcome) error 
 		}
 	}
 	if b.explicit && o.topic() != "" && !o.leftovers && !writes(b.oldGraph, o.topic()) {
-		b.Topics[o.ID] = o.topic() // nobody reads it yet
+		b.Topics[o.ID] = o.topic() // it has no readers yet
 		return nil
 	}
 	maintained := o.maintained || previous != nil && previous.maintained && o.fate == changed

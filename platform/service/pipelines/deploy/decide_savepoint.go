@@ -50,7 +50,7 @@ func (s *Service) checkPositions(ctx context.Context, p *plan, what string, poli
 		items := p.saved.Items(o.ID, snapshot.KindSplit)
 		switch {
 		case len(items) == 0:
-			continue // it begins where the file says
+			continue // the source starts at its configured position
 		case policy == catalog.PositionsEnd && kind != connectors.Topic:
 			return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "%s: source %s reads %s, which does not support starting from the latest offset", what, o.ID, pipelines.Endpoint(o)), "use --positions %s or %s", positionsKeep, catalog.PositionsStart)
 		case policy == catalog.PositionsStart && sourcebound.IsCDC(o):
@@ -67,7 +67,7 @@ func (s *Service) checkPositions(ctx context.Context, p *plan, what string, poli
 	return found, nil
 }
 
-// foreign says why positions are of another topic than the one that is there; empty if they are not.
+// foreign returns the reason why positions do not belong to the existing topic, or an empty string if they do.
 func (s *Service) foreign(ctx context.Context, state *catalog.State, sp *catalog.Savepoint, topic string, items []snapshot.ItemRef) string {
 	namespace, name, _ := strings.Cut(topic, "/")
 	t, ok := state.Topic(namespace, name)

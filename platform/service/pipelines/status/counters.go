@@ -12,7 +12,7 @@ import (
 type counters struct {
 	kind                                                        string
 	recordsIn, recordsOut, bytesIn, bytesOut, late, deadLetters uint64
-	canary, others                                              *weirv1.CodeNumbers // nil: all keys had the same code
+	canary, others                                              *weirv1.CodeNumbers // nil if all keys had the same code
 }
 
 func (c *counters) add(o *cluster.OperatorNumbers) {

@@ -89,7 +89,7 @@ func (m *meters) sweep() {
 // standing contains the current lag, state size and watermark of a task.
 type standing struct {
 	lag, state uint64
-	watermark  int64 // 0: none
+	watermark  int64 // 0 if there is none
 }
 
 func tallyOf(t *cluster.TaskNumbers) (c tally, s standing) {

@@ -98,7 +98,7 @@ type sweptBlock struct {
 	bytes []byte
 	room  int
 	rows  int    // with cells to free
-	after uint32 // the generation; 0: none
+	after uint32 // the generation; 0 if there is none
 }
 
 func (p *panes) giveBytes(b []byte, room int, after uint32) {

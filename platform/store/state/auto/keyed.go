@@ -16,7 +16,7 @@ type keyed struct {
 	core
 	// active is the arena or the disk backend. It serves the methods that the disk backend does not leave to its tier.
 	active     state.LateLoader
-	disk       *disk.Backend // nil: the state is in memory
+	disk       *disk.Backend // nil if the state is in memory
 	movable    bool          // false if the operator also has panes
 	firstClock int64         // at which the TTL of restored entries has started
 	// slotsHeld is true if the operator may be using slots, which a move would invalidate.

@@ -17,8 +17,8 @@ type expiryWalk struct {
 	seen, lastSeen int
 }
 
-// lapsedAtOnce is how many keys an Advance brings to memory because something of them
-// has expired, unless more than half as many came to the disk since the last.
+// lapsedAtOnce limits the keys with expired entries that one Advance loads into memory. The limit rises to twice the
+// number of keys that were evicted since the last Advance, if that is higher.
 const lapsedAtOnce = 512
 
 // next returns the next entry, or nil at the end of a round.
@@ -32,8 +32,7 @@ func (w *expiryWalk) next() *state.Entry {
 	return w.iter.Next()
 }
 
-// expireCold brings keys to the tier of which something has expired, and takes
-// that away, as any other change.
+// expireCold loads keys with expired entries into the tier, and deletes those entries like any other change.
 func (b *Backend) expireCold() {
 	w := &b.expiry
 	gone := w.gone
@@ -85,5 +84,5 @@ type expiredEntry struct {
 	key  []byte
 }
 
-// Behind says that more may have expired than an Advance takes away.
+// Behind reports whether more entries may have expired than one Advance deletes.
 func (b *Backend) Behind() bool { return b.hot.Behind() || b.expiry.pace.Behind() }

@@ -17,7 +17,7 @@ type schema struct {
 type stateInfo struct {
 	name      string
 	id        state.ID
-	form      state.Form // 0: timers
+	form      state.Form // 0 for timers
 	ttlMicros int64
 	// renewedOnRead is true if reading restarts the time to live.
 	renewedOnRead bool

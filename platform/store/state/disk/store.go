@@ -29,10 +29,9 @@ import (
 
 // StoreOptions are the settings of a process.
 type StoreOptions struct {
-	// Dir is a folder of our own. What is in it is deleted.
+	// Dir is a directory that the store owns exclusively. Its contents are deleted.
 	Dir string
-	// MemoryBytes is shared by all backends: their tiers, and the blocks of files
-	// that are kept in memory. 0 is DefaultMemoryBytes.
+	// MemoryBytes is shared by the tiers of all backends and the cached file blocks. 0 selects DefaultMemoryBytes.
 	MemoryBytes int64
 	// TierBytes, unless it is 0, is the memory of each tier. Tests use it to evict small state.
 	TierBytes int64
@@ -45,7 +44,7 @@ type StoreOptions struct {
 	Log   *slog.Logger
 }
 
-// Memory of a process for state on disk.
+// The memory that a process uses for on-disk state.
 const (
 	DefaultMemoryBytes = 256 << 20
 	MinMemoryBytes     = 16 << 20
@@ -53,20 +52,20 @@ const (
 	// its live size.
 	cacheShare  = 5
 	heapPerByte = 2
-	// MinBackendBytes is the memory of one backend at least, with its share of
-	// blocks. One more than there is memory for is refused.
+	// MinBackendBytes is the minimum memory of one backend, including its share of the block cache. The store rejects a
+	// backend for which that much is not available.
 	MinBackendBytes = 1 << 20
-	// minTierBytes is what its tier has of that.
+	// minTierBytes is the tier's part of MinBackendBytes.
 	minTierBytes = MinBackendBytes - heapPerByte*(MinBackendBytes/cacheShare)
 )
 
-// Store is what the backends of a process share: a folder and its memory.
+// Store contains the directory and the memory that the backends of a process share.
 type Store struct {
 	dir        string
 	log        *slog.Logger
-	most       int64 // backends
-	tiers      int64 // bytes
-	least      int64 // bytes of a tier
+	most       int64 // the maximum number of backends
+	tiers      int64 // the total bytes of all tiers
+	least      int64 // the minimum bytes of a tier
 	minPaged   int64 // minPagedBytes
 	cache      *snapshot.Cache
 	wrapWriter func(io.Writer) io.Writer // see lsm.Dir
@@ -120,7 +119,7 @@ func OpenStore(o StoreOptions) (*Store, error) {
 	return s, nil
 }
 
-// admit counts a backend in, unless there is no memory for it.
+// admit registers a backend, or returns an error if there is no memory for it.
 func (s *Store) admit() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -160,8 +159,8 @@ func (s *Store) Share() int64 {
 	return max(s.least, s.tiers/max(1, s.open.Load()))
 }
 
-// remove deletes a folder beside the work: gigabytes take seconds, for which a task
-// that begins anew is not to wait.
+// remove deletes a directory in the background. Deleting gigabytes takes seconds, which must not delay a task that
+// restarts.
 func (s *Store) remove(dir string) {
 	s.limiter.remove(dir)
 	s.removing.Go(func() {
@@ -171,7 +170,7 @@ func (s *Store) remove(dir string) {
 	})
 }
 
-// Close comes after all backends are closed.
+// Close deletes the store's directory. Call it after all backends are closed.
 func (s *Store) Close() error {
 	s.limiter.close()
 	s.removing.Wait()

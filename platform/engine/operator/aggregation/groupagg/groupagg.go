@@ -38,9 +38,9 @@ type Operator struct {
 	written     []uint32 // the groups whose results write appends
 	writtenRows []int32  // a row of each
 
-	renewing *aggfunc.Renewing // nil: there are no maps with a TTL
+	renewing *aggfunc.Renewing // nil if there are no maps with a TTL
 
-	clock   *trigger.Clock // nil: there is no window
+	clock   *trigger.Clock // nil if there is no window
 	keyRows *frame.Builder
 	hidden  []bool // by group: its window has no result yet; nil unless windows have several results
 

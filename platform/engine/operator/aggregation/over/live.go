@@ -26,7 +26,7 @@ type live struct {
 	table  keytable.Table
 	key    []byte
 	row    []byte
-	reach  *reach // nil: no key has an index
+	reach  *reach // nil if no key has an index
 
 	tails   map[string]*tail       // by key
 	indexes map[string]*blockIndex // by key

@@ -36,7 +36,7 @@ type Operator struct {
 	cursor state.Cursor
 	reader *eventtimebuffer.Reader
 
-	live *live          // nil: results are final
+	live *live          // nil if results are final
 	made *batch.Builder // of the output's schema, for live results
 }
 

@@ -25,7 +25,7 @@ type Reader struct {
 	clock   int64
 	format  *packed.Format
 	keys    *batch.Builder
-	rest    *batch.Builder // nil: the key has all columns
+	rest    *batch.Builder // nil if the key has all columns
 	wanted  *schema.Schema
 	columns []frame.Column
 }

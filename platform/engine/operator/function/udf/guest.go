@@ -22,7 +22,7 @@ type guest struct {
 	resumable bool // its imports can park a call
 
 	timeout  time.Duration
-	quota    *quota.Account // nil: no limits
+	quota    *quota.Account // nil means no limits
 	reserved int64          // bytes of the quota's memory
 
 	writer    frame.CallWriter

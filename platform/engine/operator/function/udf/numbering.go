@@ -12,7 +12,7 @@ import (
 // numbering translates state fields whose IDs in the backend differ from the function's IDs. Editing a struct renumbers
 // its fields, while stored data keeps its IDs. Most functions need no translation.
 type numbering struct {
-	states []renumbered // by state; nil: all ids are the same
+	states []renumbered // by state; nil if all ids are the same
 	room   []byte       // holds the call's values, which are views until the call is made
 	out    []byte       // of the value that is written next
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// input is one input of the function: which columns of the batch it declared.
+// input is one input of the function, with the batch columns that it declares.
 type input struct {
-	number  int   // of the function's
+	number  int   // the index among the function's inputs
 	columns []int // declared column -> column of the batch
 	keyer   *batch.Keyer
 	keyCols []int
@@ -59,8 +59,8 @@ func (r *runner) bindInput(i int, have *schema.Schema) (input, error) {
 	return in, err
 }
 
-// fits says whether a column can be handed on without a conversion: the same
-// type, or the same without nulls where nulls are allowed.
+// fits reports whether a column can be passed without a conversion. The types must be equal, except that a non-nullable
+// column also fits a nullable one.
 func fits(have, want schema.Type) bool {
 	if want.Nullable {
 		have.Nullable = true

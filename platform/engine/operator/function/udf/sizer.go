@@ -8,21 +8,21 @@ type sizer struct {
 	leastRows   int           // the lower bound of tune
 	wary        int           // the number of further calls that do not grow
 	statePerRow int           // bytes of framed state per cause of the last call
-	turn        time.Duration // that calls have taken since the task last yielded
+	turn        time.Duration // the time spent in calls since the task last yielded
 }
 
-// cut makes calls smaller, because one was too much for the guest. Later ones
-// grow again, but not at once: each such death costs an instance.
+// cut reduces the call size after a call has exceeded the guest's limits. The size grows again only after a delay,
+// because each such failure costs an instance.
 func (s *sizer) cut(rows int) {
 	s.rowsPerCall = max(1, rows)
 	s.leastRows = min(s.leastRows, s.rowsPerCall)
 	s.wary = waryCalls
 }
 
-// tune moves the cut towards TargetCallTime, slowly upwards.
+// tune adjusts the call size toward TargetCallTime. It increases the size only gradually.
 func (s *sizer) tune(rows int, took time.Duration) {
 	if rows < s.rowsPerCall/2 {
-		return // the batch was small; it says little about the function
+		return // a small batch is not representative of the function
 	}
 	want := MaxRowsPerCall
 	if took > 0 {

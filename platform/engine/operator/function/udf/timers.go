@@ -55,8 +55,8 @@ func AdoptTimers(stored, now []manifest.Timer) (names []string, lost []manifest.
 // timerNumbers translates the timers of a function whose own numbers differ from the stored ones.
 type timerNumbers struct {
 	timers []frame.TimerSignature
-	stored []uint16 // by its own number; nil: they are the same
-	own    []int    // by the stored number; -1: it has no such timer
+	stored []uint16 // indexed by the function's own number; nil if the numbers are equal
+	own    []int    // by the stored number; -1 if it has no such timer
 }
 
 func (n *timerNumbers) open(timers []frame.TimerSignature, names []string) error {

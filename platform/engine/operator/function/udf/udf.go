@@ -31,8 +31,8 @@ const (
 	MaxRowsPerCall  = 4096
 	MinRowsPerCall  = 16
 	firstRows       = 512
-	waryCalls       = 64               // do not grow after one was too much
-	TargetCallTime  = time.Millisecond // what cuts aim at
+	waryCalls       = 64               // calls that do not grow after one has exceeded a limit
+	TargetCallTime  = time.Millisecond // the duration for which calls are sized
 	aimBytesPerCall = 1 << 20
 	CallTimeout     = time.Second
 	MaxFirings      = 1024 // per call
@@ -42,20 +42,20 @@ const (
 type Config struct {
 	Module   string          `json:"module" lineage:"code"` // digest
 	Function string          `json:"function" lineage:"identity"`
-	Config   json.RawMessage `json:"config,omitempty"` // the function's own
-	// Address is the type of a stateful function: its outputs get the caller's columns.
+	Config   json.RawMessage `json:"config,omitempty"` // the function's own configuration
+	// Address is the type of a stateful function, whose outputs get the caller's columns.
 	Address string `json:"address,omitempty"`
-	// Broadcast: the operator handles the function's broadcast inputs, and no others.
+	// Broadcast is set if the operator handles only the function's broadcast inputs.
 	Broadcast bool `json:"broadcast,omitempty" lineage:"identity"`
-	// DeadLetters: refused rows go to the output after the function's own; otherwise they fail the job.
+	// DeadLetters sends rejected rows to the output after the function's own outputs. Otherwise they fail the job.
 	DeadLetters bool `json:"dead_letters,omitempty"`
 	// CallTimeoutMs and MemoryPages override the defaults.
 	CallTimeoutMs int64  `json:"call_timeout_ms,omitempty"`
 	MemoryPages   uint32 `json:"memory_pages,omitempty"`
-	// Timers are the names of the function's timers by the number under which they are stored, where
-	// that is not the function's own; empty for one that it has no more.
+	// Timers lists the names of the function's timers by stored number, if those numbers differ from the function's own.
+	// The name of a timer that the function no longer declares is empty.
 	Timers []string `json:"timers,omitempty"`
-	// Canary: all this is for some of the keys only.
+	// Canary, if set, restricts this configuration to a subset of the keys.
 	Canary *Canary `json:"canary,omitempty"`
 	// Endpoints are the endpoints that the function declares, by name.
 	Endpoints map[string]endpoint.Config `json:"endpoints,omitempty"`
@@ -78,44 +78,44 @@ func (c *Config) text() json.RawMessage {
 	return b
 }
 
-// Modules gives compiled modules by digest.
+// Modules provides compiled modules by digest.
 type Modules interface {
 	Module(ctx context.Context, digest string) (*wasmhost.Module, *manifest.Manifest, error)
-	// Assets are those of the module's bundle.
+	// Assets returns the assets of the module's bundle.
 	Assets(ctx context.Context, digest string) ([]frame.Asset, error)
 }
 
-// UserMetrics takes metrics that a function reports; any goroutine.
+// UserMetrics receives the metrics that a function reports. It must be safe for concurrent use.
 type UserMetrics interface {
 	Metric(pipelineUID, operator string, gauge bool, name string, value float64)
 }
 
-// Deps is what the operator needs from its server.
+// Deps contains the operator's dependencies on its server.
 type Deps struct {
 	Modules Modules
-	Metrics UserMetrics     // nil: dropped
-	Quotas  *quota.Accounts // nil: no limits
-	Trials  *Trials         // nil: each task has its own trial
+	Metrics UserMetrics     // if nil, metrics are dropped
+	Quotas  *quota.Accounts // if nil, there are no limits
+	Trials  *Trials         // if nil, each task has its own trial
 	// Endpoints returns the environment of endpoint clients for the pipeline that ctx identifies.
 	Endpoints func(ctx context.Context) endpoint.Env
-	// BeforeCall, if set, may look at the instance before every call or close it,
-	// as tests do: the host may replace an instance between any two calls.
+	// BeforeCall, if set, can inspect or close the instance before every call. Tests close it, because the host may
+	// replace an instance between any two calls.
 	BeforeCall func(*wasmhost.Instance) error
 	Residency  Residency
 }
 
-// UserError is a failure that only the user can mend: it fails the job.
+// UserError is an error that only the user can fix. It fails the job.
 type UserError struct {
 	Text   string
-	Canary bool // the new code of a canary is to blame
+	Canary bool // the new code of a canary caused the error
 }
 
 func (e *UserError) Error() string { return e.Text }
 
-// UserFault marks the error for whoever decides about restarts.
+// UserFault marks the error as the user's fault for the restart policy.
 func (e *UserError) UserFault() bool { return true }
 
-// trapOf finds the report of a call that ended badly.
+// trapOf returns the trap of a failed call, if err contains one.
 func trapOf(err error) (*wasmhost.Trap, bool) {
 	var t *wasmhost.Trap
 	ok := errors.As(err, &t)

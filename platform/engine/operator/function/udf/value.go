@@ -43,7 +43,7 @@ type value struct {
 
 	// The current call from an expression.
 	columns []frame.Column
-	rows    []int32 // nil: the first n
+	rows    []int32 // nil selects the first n rows
 	answers *expr.Answers
 	from    int // the first row of the guest call
 	picked  []int32

@@ -85,7 +85,7 @@ type stored struct {
 	row            []byte
 	count, matches int64
 	at             int64 // the row's time in an interval join
-	expires        int64 // in microseconds; 0: the row expires with its state entry
+	expires        int64 // in microseconds; 0 if the row expires with its state entry
 }
 
 func read(key, value []byte) stored {

@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/platform/record/int128"
 )
 
-// wideBytes is what an integer of 128 bits takes in state and in a column.
+// wideBytes is the size of a 128-bit integer in state and in a column.
 const wideBytes = 16
 
 func loadWide(b []byte) int128.Int {

@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/platform/record/statefun/wire"
 )
 
-// PlaceOf is where an operator's configuration has the functions of a type, or of a
-// pattern as it stands there: the URL of their server, or their module by its digest.
+// PlaceOf returns where an operator's configuration runs the functions of a type, or of a pattern as it is configured:
+// the URL of their server, or the digest of their module.
 func PlaceOf(config []byte, typ string) string {
 	var c Config
 	if json.Unmarshal(config, &c) != nil {
@@ -32,19 +32,19 @@ func PlaceOf(config []byte, typ string) string {
 	return ""
 }
 
-// IsPart says that an entry of ValuesState is a part of a large value, which stands
-// under its state's name.
+// IsPart reports whether an entry of ValuesState is a part of a large value. The value itself is stored under its
+// state's name.
 func IsPart(key []byte) bool { return isPart(key) }
 
 // Waiting is a message in a mailbox.
 type Waiting struct {
-	Number   uint64            // rises
-	Caller   functions.Address // empty: it came from outside
+	Number   uint64            // increases with each message
+	Caller   functions.Address // empty for an external message
 	Typename string
-	Value    []byte // nil: it has none
+	Value    []byte // nil if the message has no value
 }
 
-// ShowMail reads an entry of MailState.
+// ShowMail decodes an entry of MailState.
 func ShowMail(key, stored []byte) (Waiting, error) {
 	var m mail
 	if err := m.read(stored); err != nil || len(key) != 8 {
@@ -53,8 +53,8 @@ func ShowMail(key, stored []byte) (Waiting, error) {
 	return Waiting{number(key), functions.Address{Type: string(m.callerType), ID: string(m.callerID)}, string(m.typename), m.value}, nil
 }
 
-// ShowValue is a state's value as JSON: that of a type of StateFun's own as it is,
-// any other with its type name and its bytes, or their number if they are many.
+// ShowValue returns a state's value as JSON. A value of a built-in StateFun type is shown directly. Any other value is
+// shown as its type name and its bytes, or only its size if it is large.
 func ShowValue(stored []byte) (string, error) {
 	v, err := readValue(stored)
 	if err != nil {

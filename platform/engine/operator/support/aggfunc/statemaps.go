@@ -12,7 +12,7 @@ type StateMaps struct {
 	Backend state.Backend
 	ID      state.ID
 	Slots   []state.Slot // by group
-	Prefix  [][]byte     // by group; nil: none has one
+	Prefix  [][]byte     // by group; nil if none has one
 
 	key    []byte
 	cursor state.Cursor

@@ -17,7 +17,7 @@ type checker interface {
 	check(acc []byte, s GroupMaps, group uint32, col *frame.Column, row int, sign int64) verdict
 }
 
-// verdict tells whether a value can be added or retracted.
+// verdict specifies whether a value can be added or retracted.
 type verdict uint8
 
 const (

@@ -45,7 +45,7 @@ func byOrder(a, b *Entry) int { return cmp.Compare(a.order, b.order) }
 
 func byID(a, b *Entry) int { return cmp.Or(bytes.Compare(a.ID, b.ID), byOrder(a, b)) }
 
-// Phase says whether and when Table.Drain visits an entry.
+// Phase determines whether and when Table.Drain visits an entry.
 type Phase uint64
 
 // The phases.

@@ -17,12 +17,12 @@ import (
 // Input is a stream that an operator reads.
 type Input = Stream
 
-// Plan is a native operator whose configuration and inputs fit together.
+// Plan describes a native operator whose configuration is valid for its inputs.
 type Plan struct {
 	Config any // what the operator reads at Open
 	State  []jobgraph.State
 	Output *schema.Schema
-	Key    [][]string // per input; nil: not keyed
+	Key    [][]string // per input; nil if the operator is not keyed
 	Side   []Side     // further outputs
 }
 
@@ -61,21 +61,21 @@ func ConfigAs[C any](config any) (c C, err error) {
 	return c, fmt.Errorf("the configuration is a %T, but a %T is required", config, c)
 }
 
-// Side is an output beside the main one, which others read as OPERATOR.NAME.
+// Side is a side output, which other operators read as OPERATOR.NAME.
 type Side struct {
 	Name   string
 	Schema *schema.Schema
 }
 
-// Problem is a configuration that only its author can mend.
+// Problem is a configuration error that only the pipeline's author can fix.
 type Problem = problem.Problem
 
-// Refuse makes a Problem.
+// Refuse returns a Problem with a hint and a formatted message.
 func Refuse(hint, format string, args ...any) error {
 	return Problem{Message: fmt.Sprintf(format, args...), Hint: hint}
 }
 
-// Decode reads a configuration and refuses fields that it does not know.
+// Decode parses a configuration and rejects unknown fields.
 func Decode(raw json.RawMessage, into any) error {
 	if len(raw) == 0 {
 		raw = json.RawMessage("{}")
@@ -92,16 +92,15 @@ func Decode(raw json.RawMessage, into any) error {
 	return nil
 }
 
-// RowError is a row that an operator cannot take in: a dead letter, where the
-// pipeline has those. Else it fails the job, since only the author of the pipeline
-// or of the data can mend it.
+// RowError reports a row that an operator cannot process. The row becomes a dead letter if the pipeline has dead
+// letters. Otherwise it fails the job, because only the author of the pipeline or of the data can fix it.
 type RowError struct {
 	Text string
-	// Permanent says that later results would be wrong without the row: it fails the job in any case.
+	// Permanent is set if later results would be wrong without the row. The error then always fails the job.
 	Permanent bool
 }
 
 func (e *RowError) Error() string { return e.Text }
 
-// UserFault marks the error for whoever decides about restarts.
+// UserFault marks the error as the user's fault for the restart policy.
 func (e *RowError) UserFault() bool { return true }

@@ -89,7 +89,7 @@ func (c *Config) output() (*schema.Schema, error) {
 // compiled is a configuration that is ready to run.
 type compiled struct {
 	program *expr.Program
-	where   int   // -1: none
+	where   int   // -1 if there is none
 	values  []int // by column: its expression, or -1
 	passed  []int // by column: the input column that it passes through
 

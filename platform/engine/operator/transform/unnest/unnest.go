@@ -89,7 +89,7 @@ type Operator struct {
 	at     int
 	out    *batch.Builder
 
-	chosen  *expr.Program // nil: there is no condition
+	chosen  *expr.Program // nil if there is no condition
 	matches []int32
 	fitting *batch.Builder
 	of      []int // the input row of each row of out, if there is a condition

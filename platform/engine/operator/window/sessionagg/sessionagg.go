@@ -181,7 +181,7 @@ type Operator struct {
 	of    []*session
 	rows  aggfunc.Rows
 
-	folders aggfunc.Folders // nil: user-defined aggregates are not available
+	folders aggfunc.Folders // nil if user-defined aggregates are not available
 }
 
 var _ operator.Preparer = (*Operator)(nil)

@@ -18,7 +18,7 @@ type frames struct {
 	kind                string
 	size, slide, offset int64
 	slice               int64
-	zone                *time.Location // nil: times are already local
+	zone                *time.Location // nil if times are already local
 }
 
 func newFrames(c *Config, instants bool) (*frames, error) {

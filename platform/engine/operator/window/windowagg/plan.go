@@ -18,7 +18,7 @@ const Kind = "window"
 // Config is the operator's configuration in a job graph. Durations are in microseconds.
 type Config struct {
 	Window string `json:"window"`                          // a window kind of package assigner
-	Time   string `json:"time,omitempty" lineage:"column"` // the column; empty: the event time of the row
+	Time   string `json:"time,omitempty" lineage:"column"` // the column; empty means the event time of the row
 	Size   int64  `json:"size"`
 	Slide  int64  `json:"slide,omitempty"`
 	Offset int64  `json:"offset,omitempty"`

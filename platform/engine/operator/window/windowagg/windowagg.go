@@ -27,7 +27,7 @@ import (
 type Operator struct {
 	ctx     *operator.Context
 	config  Config
-	time    int // the column; -1: the event time of the row
+	time    int // the column; -1 means the event time of the row
 	keyer   *batch.Keyer
 	set     *aggfunc.Set
 	frames  *frames

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// storedChunks stands in for spilled output.
+// storedChunks is a fake for spilled output.
 type storedChunks [][]byte
 
 // Load implements connector.ChunkLoader.

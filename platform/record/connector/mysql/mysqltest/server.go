@@ -56,7 +56,7 @@ func Shared(t testing.TB) *Server {
 // Stop stops the shared server, if it was started, and deletes its data. Call it from TestMain.
 func Stop() { shared.Stop() }
 
-// mysqld is the MySQL server that the tests use instead of MariaDB; empty: they use MariaDB.
+// mysqld is the MySQL server that the tests use instead of MariaDB; if it is empty, they use MariaDB.
 var mysqld = os.Getenv("WEIR_MYSQLD")
 
 // Installed returns the path of the MySQL server in the repository's bin directory, for use as WEIR_MYSQLD.
