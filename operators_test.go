@@ -16,11 +16,11 @@ import (
 const operatorFolder = "platform/engine/operator"
 
 var (
-	// aboveThePlan are the folders that use job graphs, but neither plan nor execute them.
+	// aboveThePlan are the directories that use job graphs, but neither plan nor execute them.
 	aboveThePlan = []string{"platform/control", "platform/service", "platform/access", "platform/server"}
 	// generalOperatorPackages can be imported anywhere. Sources, sinks and views are the ends of every graph.
 	generalOperatorPackages = []string{"registry", "support", "source", "sink", "changelog/view"}
-	// operatorUsers lists the files and folders that may name other operators, with the reason.
+	// operatorUsers lists the files and directories that may name other operators, with the reason.
 	operatorUsers = map[string]string{
 		"platform/server/operators.go":      "supplies registry.Deps",
 		"platform/server/server.go":         "owns some of those dependencies",

@@ -101,7 +101,7 @@ func TestALoadThatRisesThreeHundredfoldIsCaughtUpWithinAMinuteAndFourChanges(t *
 	}
 }
 
-func TestNoiseAndShortPeaksChangeNoWidth(t *testing.T) {
+func TestNoiseAndShortPeaksDoNotChangeTheParallelism(t *testing.T) {
 	for seed := range uint64(20) {
 		p := newPlant(t, 32, 10_000)
 		p.span.Width = 4
@@ -177,7 +177,7 @@ func TestAnIntermittentLoadDoesNotCauseEndlessRescaling(t *testing.T) {
 	}
 }
 
-func TestADayIsFollowedInAFewSteps(t *testing.T) {
+func TestADailyLoadCycleRequiresFewRescales(t *testing.T) {
 	p := newPlant(t, 32, 10_000)
 	p.noise = rand.New(rand.NewPCG(1, 1))
 	tasks, needed, behind := 0.0, 0.0, 0 // minutes
@@ -222,7 +222,7 @@ func TestAJobThatSleepsOccasionallyKeepsItsParallelism(t *testing.T) {
 	}
 }
 
-func TestPartsThatMoreTasksDoNotHelpAreLeftAsTheyAre(t *testing.T) {
+func TestStagesThatDoNotBenefitFromMoreTasksAreNotScaledUp(t *testing.T) {
 	for name, c := range map[string]struct {
 		stage StageLoad
 		read  uint64

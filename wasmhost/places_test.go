@@ -20,7 +20,7 @@ func TestATrapNamesTheLineOfTheGuestsCode(t *testing.T) {
 		what     string
 		cmd, arg uint32
 		kind     error
-		at       string // begins the line
+		at       string // the expected prefix of the line
 	}{
 		{"a loop", cmdEndless, 0, ErrDeadline, "static NOINLINE void endless("},
 		{"a loop without memory", cmdEndlessRegisters, 1, ErrDeadline, "static NOINLINE void endless_registers("},
@@ -62,7 +62,7 @@ func TestAGoTrapNamesTheLineOfTheUsersFunction(t *testing.T) {
 		cmd  uint32
 		kind error
 		name string
-		at   string // is on the line
+		at   string // an expected substring of the line
 	}{
 		{"a loop", 3, ErrDeadline, "call", "func call("},
 		{"memory", 6, ErrMemory, "call", "make([]byte, 1<<20)"},

@@ -50,7 +50,7 @@ func TestAModuleBeginsWithThePresetMemory(t *testing.T) {
 }
 
 func TestSegmentsStayWhereOnlyTheEngineCanPlaceThem(t *testing.T) {
-	outside := bytes.Replace(withData, []byte{opI32Const, 8, opEnd}, []byte{opI32Const, 0x7f, opEnd}, 1) // -1: the end of 4 GiB
+	outside := bytes.Replace(withData, []byte{opI32Const, 8, opEnd}, []byte{opI32Const, 0x7f, opEnd}, 1) // -1 means the end of 4 GiB
 	for _, c := range []struct {
 		wasm  []byte
 		taken int

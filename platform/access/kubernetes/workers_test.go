@@ -23,7 +23,7 @@ func (f fixedWorkers) ListWorkers(context.Context, *connect.Request[weirv1.ListW
 	return connect.NewResponse(&weirv1.ListWorkersResponse{Workers: f.list}), nil
 }
 
-func TestWorkersAreAsManyAsPipelinesNeed(t *testing.T) {
+func TestTheNumberOfWorkersMatchesTheDemandOfPipelines(t *testing.T) {
 	t.Parallel()
 	c := Shared.Shared(t)
 	namespace := c.Namespace(t)

@@ -24,7 +24,7 @@ func runScript(t *testing.T, script string, inputs map[string]Input) (out []stri
 	return out
 }
 
-func TestFilesAreReadAsPeopleSaveThem(t *testing.T) {
+func TestFilesAreReadAsEditorsSaveThem(t *testing.T) {
 	const (
 		orders, order, row = "id INT, due DATE", "id,due\n1,2026-03-04\n", `{"id":1,"due":"2026-03-04"}`
 		csv                = "'format' = 'csv'"

@@ -13,14 +13,14 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// coded is the graph with code for its counter.
+// coded returns the test graph with the given code for its counter.
 func coded(code string) *jobgraph.Graph {
 	g := graph()
 	g.Stages[1].Operators[0].Config = json.RawMessage(strconv.Quote(code))
 	return g
 }
 
-// keeping has the catalog keep revisions.
+// keeping raises the catalog level so that the catalog retains revisions.
 func (h *house) keeping() {
 	h.t.Helper()
 	if err := h.node.Raise(h.t.Context(), catalog.LevelRevisions); err != nil {
@@ -36,7 +36,7 @@ func (h *house) runs(uid string, revision, attempt uint64) {
 	}
 }
 
-func TestTasksGoOverToNewCodeWithoutAStop(t *testing.T) {
+func TestTasksAreHotSwappedWithoutARestart(t *testing.T) {
 	w := runtimetest.NewWorld(3, 500)
 	open(t, w, inMemory(), func(t *testing.T, h *house) {
 		h.keeping()
@@ -51,7 +51,7 @@ func TestTasksGoOverToNewCodeWithoutAStop(t *testing.T) {
 		if one, two := w.Counted("one"), w.Counted("two"); one != 300 || two != 300 {
 			t.Errorf("the code before has counted %d rows, the new one %d, want 300 each", one, two)
 		}
-		// What is started again has the code that runs, on the state that both have made.
+		// After a restart, the tasks run the current code on the state that both versions have produced.
 		var failed atomic.Bool
 		w.SetBefore(func(operator.Identity, int) error {
 			if !failed.Swap(true) {
@@ -66,7 +66,7 @@ func TestTasksGoOverToNewCodeWithoutAStop(t *testing.T) {
 		if one := w.Counted("one"); one != 300 {
 			t.Errorf("the code of then has counted %d rows", one)
 		}
-		// What cannot be exchanged begins anew.
+		// A change that cannot be hot swapped restarts the job.
 		g := coded("two")
 		g.Stages[1].Operators[1].Config = json.RawMessage(`{"other":true}`)
 		h.give(g, nil, true)
@@ -77,7 +77,7 @@ func TestTasksGoOverToNewCodeWithoutAStop(t *testing.T) {
 	})
 }
 
-func TestCodeThatDiesAtOnceIsTakenBack(t *testing.T) {
+func TestCodeThatFailsImmediatelyIsRolledBack(t *testing.T) {
 	for name, alike := range map[string]bool{"behind a barrier": true, "by a restart": false} {
 		t.Run(name, func(t *testing.T) {
 			w := runtimetest.NewWorld(3, 300)
@@ -97,7 +97,7 @@ func TestCodeThatDiesAtOnceIsTakenBack(t *testing.T) {
 				if !ok || failed.Number() != 2 || !mentions(failed.Failed.Text, "this code is broken") {
 					t.Errorf("taken back is %+v", failed)
 				}
-				// The same again is no better, and somebody mends it.
+				// The broken code is applied again, and then fixed.
 				h.give(coded(runtimetest.Broken), nil, alike)
 				h.give(coded("two"), nil, true)
 				w.Allow(300)

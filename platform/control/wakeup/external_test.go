@@ -44,7 +44,7 @@ func (f *far) say(news bool, away error) {
 	f.news, f.away = news, away
 }
 
-// until waits for a state of the place.
+// until waits until a condition on the fake system is true.
 func (f *far) until(t *testing.T, what string, is func() bool) {
 	t.Helper()
 	for begin := time.Now(); ; time.Sleep(time.Millisecond) {

@@ -278,7 +278,7 @@ func TestTheFirstRecordWakesAPipelineThatHasNeverRun(t *testing.T) {
 }
 
 // Whenever a record arrives, either the poll or the subscription detects it.
-func TestNoRecordFallsBetweenListeningAndLooking(t *testing.T) {
+func TestNoRecordIsMissedBetweenSubscribingAndPolling(t *testing.T) {
 	r := newRig(t)
 	r.run()
 	r.create("a")

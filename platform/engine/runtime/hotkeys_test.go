@@ -51,7 +51,7 @@ func TestAKeyWithALargeShareIsFoundAndNoOther(t *testing.T) {
 	}
 }
 
-func TestWhatWasHeavyIsForgotten(t *testing.T) {
+func TestAFormerHotKeyIsNoLongerReported(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	h := &heavy{}
 	for range 2000 {

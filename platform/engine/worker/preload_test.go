@@ -40,7 +40,7 @@ func delayed(parallelism int) *jobgraph.Graph {
 }
 
 // A pipeline is rescaled repeatedly. While it runs, a varying share of the next tasks' state is preloaded from the latest checkpoint.
-func TestStateThatIsLoadedAheadIsThatOfTheCheckpointFromWhichTheAttemptStarts(t *testing.T) {
+func TestPreloadedStateMatchesTheStartingCheckpoint(t *testing.T) {
 	const splits, rows = 3, 600
 	taken, anew := 0, 0
 	for range 8 {

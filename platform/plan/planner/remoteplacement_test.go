@@ -91,9 +91,9 @@ func TestATypesStateStaysInPlaceWhenPatternsChange(t *testing.T) {
 	}
 }
 
-// TestRevisionsNeverPartATypeFromItsState plans random files. The model records where each type's state was at its last
+// TestRevisionsNeverSeparateATypeFromItsState plans random files. The model records where each type's state was at its last
 // call.
-func TestRevisionsNeverPartATypeFromItsState(t *testing.T) {
+func TestRevisionsNeverSeparateATypeFromItsState(t *testing.T) {
 	seed := testseed.Next(t)
 	r, w := rand.New(rand.NewPCG(seed, 0)), readWorld(t)
 	types := []string{"a/x", "a/y", "a/z", "b/x", "b/y"}

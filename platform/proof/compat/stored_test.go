@@ -84,7 +84,7 @@ func (s *site) unpack(only ...string) {
 	}
 }
 
-func TestAStoredFolderGoesOnExactlyOnce(t *testing.T) {
+func TestAStoredDataDirectoryResumesExactlyOnce(t *testing.T) {
 	n := readNotes(t, storedNotes)
 	s := newSite(t)
 	s.unpack()

@@ -42,7 +42,7 @@ func TestAQueryKeepsItsStateThroughReapplyRescalingAndAKill(t *testing.T) {
 	}
 	operator := regexp.MustCompile(`window_\w+`).FindString(w.mustWeir(t, "", "pipeline", "plan", "hourly"))
 	eventually(t, `"sum": 10`, func() string {
-		out, _ := w.weir(t, "", "state", "get", "hourly", operator, "Rome", "-o", "json") // before the next checkpoint there is nothing
+		out, _ := w.weir(t, "", "state", "get", "hourly", operator, "Rome", "-o", "json") // the state is empty until the next checkpoint
 		return out
 	})
 	w.refusedWeir(t, "only keyed state can be read live", "", "state", "get", "hourly", operator, "Rome", "--live")

@@ -282,7 +282,7 @@ func (c *testCase) cleanUp() {
 	c.check(err)
 	for _, topic := range list.Msg.GetTopics() { // each one reserves storage
 		if strings.HasPrefix(topic.GetName(), c.name) {
-			_, _ = c.topics.DeleteTopic(c.t.Context(), connect.NewRequest(&weirv1.DeleteTopicRequest{Name: topic.GetName()})) // a backfill's topic goes with its own
+			_, _ = c.topics.DeleteTopic(c.t.Context(), connect.NewRequest(&weirv1.DeleteTopicRequest{Name: topic.GetName()})) // a backfill's topic is deleted with the original
 		}
 	}
 }

@@ -190,7 +190,7 @@ func FuzzDecimalsAgreeWithMathBig(f *testing.F) {
 			if p == "" && !strings.ContainsAny(text, "eE") {
 				t.Fatalf("%q was read as %v", text, v)
 			}
-			return // long exponents: it must not panic nor take for ever
+			return // long exponents must not cause a panic or a hang
 		}
 		want, ok := new(big.Rat).SetString(text)
 		if !ok {

@@ -106,7 +106,7 @@ func TestARateCoversTheLastSeconds(t *testing.T) {
 
 // shelf is an in-memory Log.
 type shelf struct {
-	pages     [][]byte // nil: dropped
+	pages     [][]byte // if nil, pages are dropped
 	dropped   int
 	unplugged bool // all writes are lost
 }

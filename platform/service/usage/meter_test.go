@@ -63,7 +63,7 @@ func (m *model) reading(now time.Time) Reading {
 
 // A worker runs many pipelines for four hours. Its tasks start and stop, it is killed every 20 minutes, and the store rejects
 // 10% of the pages. The stored totals must equal the actual usage.
-func TestSumsAreWhatWasUsedThroughKillsAndRefusals(t *testing.T) {
+func TestTotalsMatchUsageDespiteKillsAndRejectedWrites(t *testing.T) {
 	seed := testseed.Next(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -148,7 +148,7 @@ func TestSumsAreWhatWasUsedThroughKillsAndRefusals(t *testing.T) {
 	})
 }
 
-func TestAnHourEndsWithItsSums(t *testing.T) {
+func TestTotalsAreStoredAtTheEndOfAnHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := &shelf{pages: map[string][]byte{}, r: rand.New(&never{})}
 		m := &model{name: "p", began: time.Now(), rate: time.Second / 2, bytes: 1 << 20}

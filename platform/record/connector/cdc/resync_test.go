@@ -36,7 +36,7 @@ type model struct {
 	at, confirmed int     // snapshots contain at least the version confirmed
 	place         Position
 	in            *Input
-	key           []string // nil: the table has none
+	key           []string // nil if the table has none
 	contains      int      // the version of its last Scan
 }
 

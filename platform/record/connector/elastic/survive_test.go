@@ -11,7 +11,7 @@ import (
 )
 
 // The documents have no key that could hide duplicates.
-func TestAnIndexSurvivesItsProcessesAndOutages(t *testing.T) {
+func TestAnIndexSurvivesKillsAndOutages(t *testing.T) {
 	server, feed := elastictest.Shared(t), new(databasetest.Feed)
 	server.Ask(t, http.MethodPut, "/survivors", `{"mappings":{"properties":{"n":{"type":"long"}}}}`)
 	connectortest.Survive(t, connectortest.Way{

@@ -13,7 +13,7 @@ import (
 )
 
 // Files that arrive in one directory of a bucket are written to another.
-func TestAWayFromFolderToFolderSurvivesItsProcessesAndOutages(t *testing.T) {
+func TestACopyBetweenDirectoriesSurvivesKillsAndOutages(t *testing.T) {
 	server, next := miniotest.Shared(t), 0
 	name := server.Bucket(t)
 	in := func(t *testing.T, dial connectortest.Dial) *bucket.Files {

@@ -27,7 +27,7 @@ var rowSchema = schema.MustParse("n:int64,s:utf8")
 // taker is a server that records what it accepts.
 type taker struct {
 	mu       sync.Mutex
-	answer   func(r *http.Request, body string) int // 0: 204
+	answer   func(r *http.Request, body string) int // 0 means 204
 	requests []string
 	keys     []string
 }

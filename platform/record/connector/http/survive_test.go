@@ -47,7 +47,7 @@ func (s *shop) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func TestAWayFromEventsToRequestsSurvivesItsProcessesAndOutages(t *testing.T) {
+func TestForwardingEventsAsRequestsSurvivesKillsAndOutages(t *testing.T) {
 	s := &shop{}
 	s.more = sync.NewCond(&s.mu)
 	url := serve(t, s)

@@ -109,7 +109,7 @@ func begin(t *testing.T, cfg Config, number, of int, at map[string]connector.Pos
 	return k
 }
 
-// read takes one fetch of a split; false: the split has ended.
+// read reads one fetch of a split. It returns false if the split has ended.
 func (k *task) read(t *testing.T, id string) bool {
 	t.Helper()
 	f, err := k.readers[id].Next(t.Context())

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/miniotest"
 )
 
-func TestATableSurvivesItsProcessesAndOutages(t *testing.T) {
+func TestATableSurvivesKillsAndOutages(t *testing.T) {
 	columns := databasetest.Schema.String()
 	for name, config := range map[string]func(t *testing.T) func(connectortest.Dial) Config{
 		"a folder of a bucket": func(t *testing.T) func(connectortest.Dial) Config {

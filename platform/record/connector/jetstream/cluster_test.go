@@ -213,7 +213,7 @@ func TestAStaleLeaderIsRetriedAndNotMistakenForANewStream(t *testing.T) {
 	}
 }
 
-func TestAStreamThatComesBackIsAwaitedAndOneThatDoesNotIsGone(t *testing.T) {
+func TestAnUnavailableStreamIsAwaitedBeforeItIsReportedMissing(t *testing.T) {
 	var away atomic.Bool
 	nc := serveChanged(t, func(s *nats_js.StreamInfo) {
 		if away.Load() {

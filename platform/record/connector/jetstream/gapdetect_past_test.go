@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/platform/base/testseed"
 )
 
-func TestTheCountsOfTwoPartitionsAreKnownAtACommonPlace(t *testing.T) {
+func TestTheCountsOfTwoPartitionsAreKnownAtACommonPosition(t *testing.T) {
 	seed := testseed.Next(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	for range 200 {

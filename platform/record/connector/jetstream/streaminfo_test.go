@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Many callers ask concurrently, and each knows what the stream contained when it asked.
+// Many callers send requests concurrently, and each records what the stream contained at the time of its request.
 func TestSharedResponsesAreNotOlderThanTheirRequests(t *testing.T) {
 	nc := serve(t)
 	topic := create(t, nc, Topic{Name: "t", Partitions: 1})

@@ -107,7 +107,7 @@ func (m *tierModel) compareOtherReaders() {
 	m.must(Read(within(m), m.nc, m.topic, ReadOptions{Bound: connector.UntilEnd}, func(f Found) error { return add(read, f) }))
 	for _, shard := range m.topic.Shards() {
 		from := shard.Earliest()
-		for err := errQuiet; errors.Is(err, errQuiet); { // resumes from a cursor now and then
+		for err := errQuiet; errors.Is(err, errQuiet); { // occasionally resumes from a cursor
 			err = Tail(within(m), m.nc, shard, TailOptions{From: from, Bound: connector.UntilEnd}, func(f Found, next Offset) error {
 				if m.rng.IntN(150) == 0 {
 					return errQuiet

@@ -57,7 +57,7 @@ func TestTheInitialSnapshotPrecedesChanges(t *testing.T) {
 	databasetest.Same(t, late.Take(1), []string{`-{"n":5,"s":null}`})
 }
 
-func TestATableIsTheSameBehindAnyCuts(t *testing.T) {
+func TestATableIsTheSameAfterAnyInterruptions(t *testing.T) {
 	s := mysqltest.Shared(t)
 	name := s.Table(t, "n bigint PRIMARY KEY, s text")
 	s.Exec(t, "INSERT INTO "+name+" SELECT n, repeat(n, 3000) FROM "+s.Numbers(t, 300))

@@ -158,7 +158,7 @@ func TestEventsMatchTheReferenceValues(t *testing.T) {
 }
 
 // A column has the same values in any projection as in the full table.
-func TestAColumnIsTheSameWhateverStandsBesideIt(t *testing.T) {
+func TestAColumnIsTheSameInEveryProjection(t *testing.T) {
 	for kind, table := range tables {
 		whole := map[string][]string{}
 		options := fmt.Sprintf(`{"table":%q,"events":20000,"first_event":777}`, tableNames[kind])

@@ -58,7 +58,7 @@ func TestTheInitialSnapshotPrecedesChanges(t *testing.T) {
 	}
 }
 
-func TestATableIsTheSameBehindAnyCuts(t *testing.T) {
+func TestATableIsTheSameAfterAnyInterruptions(t *testing.T) {
 	s := postgrestest.Shared(t)
 	name := s.Table(t, "n bigint PRIMARY KEY, s text")
 	s.Exec(t, "ALTER TABLE "+name+" ALTER s SET STORAGE EXTERNAL")

@@ -13,7 +13,7 @@ func TestEveryProjectionReadsTheSameValues(t *testing.T) {
 	columns := []string{"id", "qty", "discount", "tax"}
 	for _, c := range []struct {
 		header, row string
-		want        [4]string // empty: NULL
+		want        [4]string // empty means NULL
 		topicOnly   bool
 	}{
 		{header: "id,qty", row: "1,10", want: [4]string{"1", "10"}},

@@ -61,7 +61,7 @@ func TestAKeyOfAnotherTypeIsRejectedWithTheExpectedType(t *testing.T) {
 }
 
 // Any key that can be parsed can also be formatted, and survives the round trip.
-func FuzzAKeyFromAnywhereIsReadOrRefused(f *testing.F) {
+func FuzzAnyKeyIsParsedOrRejected(f *testing.F) {
 	s := schema.MustParse("user:utf8,id:int64?")
 	for _, text := range []string{"ann,7", `["a",null]`, "[", "a,b", ""} {
 		f.Add(text)

@@ -65,7 +65,7 @@ func fillUntilFailure(t *testing.T, b *Backend, perBarrier int) (err error) {
 	return nil
 }
 
-func TestAFullDiskEndsTheTaskOnceWithItsReason(t *testing.T) {
+func TestAFullDiskFailsTheTaskOnceWithItsReason(t *testing.T) {
 	for name, perBarrier := range map[string]int{"by large files": 1000, "by small generations": 1} {
 		t.Run(name, func(t *testing.T) {
 			var log bytes.Buffer

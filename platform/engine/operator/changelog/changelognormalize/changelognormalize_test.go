@@ -25,7 +25,7 @@ var spec = operatortest.Spec{
 }
 
 // Upserts become changes that include the row that they replace.
-func TestEachRowIsToldWithWhatItReplaces(t *testing.T) {
+func TestEachUpsertIsEmittedWithTheRowThatItReplaces(t *testing.T) {
 	checkAgainstModel(t, Config{})
 	checkAgainstModel(t, Config{ForwardUnchanged: true})
 }

@@ -61,7 +61,7 @@ func contents(t *testing.T, s operatortest.Spec, r *operatortest.Run, wanted str
 
 // A keyed view holds the latest row of each key, and an unkeyed view holds every copy of a row that was not retracted, for
 // any batching and any checkpoints.
-func TestAViewHoldsWhatWasNotTakenBack(t *testing.T) {
+func TestAViewContainsTheRowsThatWereNotRetracted(t *testing.T) {
 	for _, c := range []struct {
 		columns, wanted string
 		key             []string

@@ -121,7 +121,7 @@ func showRules(rules map[int64]string) string {
 	return strings.Join(all, ",")
 }
 
-func TestEveryTaskKnowsTheRulesThatAModelKnowsThroughRestartsAtOtherParallelisms(t *testing.T) {
+func TestBroadcastRulesMatchTheModelInEveryTaskAcrossRescaling(t *testing.T) {
 	alive(t)
 	seed := testseed.Next(t)
 	rng := rand.New(rand.NewPCG(seed, 0))

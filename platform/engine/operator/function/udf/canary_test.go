@@ -219,7 +219,7 @@ func TestACanaryThatFailsOnItsRecordsIsBlamed(t *testing.T) {
 		failing bool   // without dead letters
 		script  string // of all records
 		keys    int
-		want    string // empty: no failure
+		want    string // empty if no failure is expected
 		canary  bool   // the canary is at fault
 	}{
 		"dies on trial":                    {code: dies, trial: true, script: "add 1", keys: 200, want: "crashed on every record since this revision started", canary: true},

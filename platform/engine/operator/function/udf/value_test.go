@@ -75,7 +75,7 @@ func calculating(t testing.TB, deps Deps, columns string, c calc.Config) operato
 
 // Runs a query like SELECT s, CASE WHEN n > 50 THEN weigh(s) ELSE -1 END, same(s) FROM rows WHERE n > 10 AND weigh(s) >= 0
 // over rows of which some make the function fail, crash or never return.
-func TestAFunctionGivesValuesAndEachBadRowCostsItself(t *testing.T) {
+func TestAScalarFunctionRejectsOnlyTheRowsThatFail(t *testing.T) {
 	s, n := expr.Column("s", text), expr.Column("n", bigint)
 	weigh := invoke(t, "go#weigh", bigint, []sqltype.Type{text}, s)
 	spec := calculating(t, Deps{}, "s:utf8?,n:int64", calc.Config{

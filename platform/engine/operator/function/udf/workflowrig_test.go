@@ -60,14 +60,14 @@ type stage struct {
 	tick      time.Duration // passes with each read of the clock, so that time slices end
 	residency Residency
 	memory    *memory.Account
-	timeout   time.Duration // of a call; 0: a minute
+	timeout   time.Duration // of a call; 0 selects one minute
 	committed stageCheckpoint
 	script    *Operator
 	operators [3]operator.Operator
 	backends  [3]state.Backend
 	head      operator.Operator // precedes test/script; can be nil
 
-	server          string // the endpoint's URL; empty: a stub responds
+	server          string // the endpoint's URL; if empty, a stub responds
 	sendUncommitted bool   // the endpoint has wait_for_checkpoint: false
 
 	mu       sync.Mutex

@@ -21,7 +21,7 @@ var inputsOfTest = []native.Input{
 }
 
 // The table ends at a random point in the stream. Every row joins with the table's final content, whenever it arrives.
-func TestRowsMeetAllThatTheTableHadAtItsEnd(t *testing.T) {
+func TestRowsAreJoinedWithTheCompleteTable(t *testing.T) {
 	long := sqltype.Of(sqltype.BigInt)
 	enough, err := expr.Call(">=", "", expr.Column("price", long), expr.Column("least", long))
 	if err != nil {

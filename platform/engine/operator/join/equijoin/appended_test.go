@@ -30,7 +30,7 @@ func specOf(t testing.TB, c Config) operatortest.Spec {
 	return operatortest.Spec{Plan: Plan, New: func() operator.Operator { return New() }, Config: string(b), Inputs: sidesOfTest, Key: []string{"id"}}
 }
 
-func TestRowsThatStayMeetEachPartnerOnce(t *testing.T) {
+func TestAppendOnlyRowsAreJoinedWithEachMatchOnce(t *testing.T) {
 	long := sqltype.Of(sqltype.BigInt)
 	enough, err := expr.Call(">=", "", expr.Column("price", long), expr.Column("least", long))
 	if err != nil {

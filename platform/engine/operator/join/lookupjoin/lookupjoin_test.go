@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// shelf has n rows for the key n: n*10, n*10+1, …; none for 0.
+// shelf is a fake lookup table with n rows for the key n. Their values are n*10, n*10+1, …, and the key 0 has no rows.
 type shelf struct {
 	rows  *schema.Schema
 	asked map[int64]int
@@ -73,7 +73,7 @@ func config(t *testing.T, keep bool, cache int64) string {
 	return string(c)
 }
 
-func TestRowsMeetWhatThereIsForTheirKeys(t *testing.T) {
+func TestRowsAreJoinedWithTheLookupResultsOfTheirKeys(t *testing.T) {
 	generate := func(r *rand.Rand) (out []operatortest.Event) {
 		for range 10 + r.IntN(100) {
 			id := any(r.Int64N(5))

@@ -25,7 +25,7 @@ func spec(config string, changes, letters bool) operatortest.Spec {
 
 // The output equals that of a stable sort, however the rows are divided into runs, and even if the operator is stopped
 // between two barriers.
-func TestRowsComeInTheirOrderOnceTheInputHasEnded(t *testing.T) {
+func TestRowsAreEmittedInOrderAtTheEndOfInput(t *testing.T) {
 	for _, c := range []struct {
 		config          string
 		changes         bool

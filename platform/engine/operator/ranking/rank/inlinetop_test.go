@@ -19,7 +19,7 @@ import (
 var bids = native.Input{Schema: schema.MustParse("item:int64,price:int64?,note:int64")}
 
 // Compares the top rows of each group by descending price with a full sort.
-func TestTheFirstRowsAreThoseOfAllSorted(t *testing.T) {
+func TestTheFirstRowsMatchAFullSort(t *testing.T) {
 	generate := func(r *rand.Rand) (out []operatortest.Event) {
 		for i := range 20 + r.IntN(300) {
 			price := any(r.Int64N(30))

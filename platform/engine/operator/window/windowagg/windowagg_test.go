@@ -135,7 +135,7 @@ func naive(c *Config, zone *time.Location) operatortest.Model {
 	}
 }
 
-func TestWindowsAreWhatANaiveCountGives(t *testing.T) {
+func TestWindowsMatchANaiveCount(t *testing.T) {
 	for _, c := range []*Config{
 		{Window: "tumble", Size: 10 * second},
 		{Window: "hop", Size: 10 * second, Slide: 4 * second},
