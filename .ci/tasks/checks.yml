@@ -33,7 +33,7 @@ tasks:
     desc: Check that generated code, archives and reference pages are current, and the imports and links
     cmds:
       - go test -vet=off . ./abi/abigen ./platform/api/generate ./platform/access/cli/sdkbundle ./platform/record/connector/all
-      - go test -vet=off -run 'PageOfFunctionsIsUpToDate|BringsTheExampleAsItIs' ./platform/plan/sql/scalar ./platform/access/demo
+      - go test -vet=off -run 'FunctionsPageIsCurrent|EmbeddedExampleIsCurrent' ./platform/plan/sql/scalar ./platform/access/demo
 
   check:console:
     desc: Type-check the console, and check that web/dist is current (requires Node.js 20 or later)

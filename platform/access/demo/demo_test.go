@@ -45,7 +45,7 @@ func exampleFiles(t *testing.T) map[string][]byte {
 	return files
 }
 
-func TestTheDemoBringsTheExampleAsItIs(t *testing.T) {
+func TestEmbeddedExampleIsCurrent(t *testing.T) {
 	want := exampleFiles(t)
 	if *packAnew {
 		data, err := pack.Zip(want)

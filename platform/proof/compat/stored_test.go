@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-var store = flag.Bool("store", false, "with TestStoreWhatTheReleaseLeaves, regenerate testdata/stored with the first release")
+var store = flag.Bool("store", false, "with TestRegenerateStoredData, regenerate testdata/stored with the first release")
 
 // The data that the released program stored, and the notes that this test needs to use it.
 const (
@@ -38,7 +38,7 @@ func readNotes(t *testing.T, path string) (n notes) {
 }
 
 // Function topics retain messages for a week, so a data directory that is stored for longer cannot contain any. The backup contains them.
-func TestStoreWhatTheReleaseLeaves(t *testing.T) {
+func TestRegenerateStoredData(t *testing.T) {
 	if !*store {
 		t.Skip("only with -store")
 	}

@@ -3,13 +3,13 @@ import { expect, test } from 'vitest'
 import { NamespaceLimitsSchema } from '../api/gen/weir/v1/system_pb'
 import { limitsOf, written } from './bounds'
 
-test('limits are read as they were written', () => {
+test('limits survive formatting and parsing', () => {
   const l = create(NamespaceLimitsSchema, { slots: 8, moduleBytes: 5n << 20n, guestShare: 500, hosts: '10.0.0.0/8' })
   expect(written(l)).toMatchObject({ slots: '8', moduleBytes: '5', guestShare: '0.5', pipelines: '', hosts: '10.0.0.0/8', folders: '' })
   expect(limitsOf(written(l))).toEqual({ slots: 8, pipelines: 0, modules: 0, moduleBytes: 5n << 20n, guestShare: 500, guestMemory: 0n, totalMemory: 0n, pipelineMemory: 0n, queryMemory: 0n, hosts: '10.0.0.0/8', folders: '' })
 })
 
-test('what is no number is no limit', () => {
+test('non-numeric and negative limits are invalid', () => {
   expect(limitsOf({ slots: 'many' })).toBeUndefined()
   expect(limitsOf({ slots: '-1' })).toBeUndefined()
 })

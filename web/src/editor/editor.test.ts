@@ -3,11 +3,11 @@ import { expect, test } from 'vitest'
 import { diagnostics } from './diagnostics'
 import { spoken } from './spoken'
 
-test('SQL is told from pipeline files', () => {
+test('SQL scripts are distinguished from pipeline files', () => {
   expect(['-- a comment\n/* and\nanother */ insert\ninto', 'CREATE TABLE t (a INT)', 'pipeline: select\nsources: {}', '# create table\npipeline: x', ''].map(spoken)).toEqual(['sql', 'sql', 'yaml', 'yaml', 'yaml'])
 })
 
-test('a problem stands at its word, also if the text has changed since', () => {
+test('a diagnostic marks its word, and stays within an edited document', () => {
   const doc = Text.of(['pipeline: x', 'sorces: {}'])
   const at = (line: number, column: number) => diagnostics(doc, [{ line, column, message: 'no', hint: 'yes' }])[0]
   expect(at(2, 1)).toMatchObject({ from: 12, to: 18, message: 'no\nyes' })

@@ -42,7 +42,7 @@ test('no line runs through an operator', async () => {
   expect(lines.get(lineOf('in', 'one', 0))?.label).toBeDefined()
 }, minute)
 
-test('what is added to a graph leaves the others in their order', async () => {
+test('added operators keep the order of existing ones', async () => {
   const branches = (...names: string[]) => [node('in'), ...names.map((n) => node(n, 'in')), node('out', ...names)]
   const order = async (nodes: Node[]) => {
     const { places } = await place(nodes)
@@ -54,13 +54,13 @@ test('what is added to a graph leaves the others in their order', async () => {
   expect(await order(branches(...more))).toEqual(more)
 }, minute)
 
-test('a long graph goes on in rows, and a wide one stands upright on a phone', async () => {
+test('a long graph wraps into rows, and a wide graph is rotated on a phone', async () => {
   const long = await place([node('0'), ...Array.from({ length: 14 }, (_, i) => node(String(i + 1), String(i)))])
   expect(long.scale).toBeGreaterThanOrEqual(legible)
   expect((await place([node('in'), ...Array.from({ length: 20 }, (_, i) => node(String(i), 'in'))], phone)).down).toBe(false)
 }, minute)
 
-test('a line that rows would cut off keeps a graph in one', async () => {
+test('a graph does not wrap if that would disconnect an edge', async () => {
   const nodes = [node('a'), node('b'), ...Array.from({ length: 12 }, (_, i) => node(`s${i}`, i ? `s${i - 1}` : 'a', ...(i % 5 === 2 ? ['b'] : [])))]
   const { places, lines } = await place(nodes)
   for (const n of nodes) {

@@ -12,14 +12,14 @@ const node = (operator: string, ...from: string[]): Node => ({
 const edges = (nodes: Node[]) => nodes.map((n) => `${n.operator} < ${n.inputs.map((i) => `${i.feedback ? '~' : ''}${i.operator}${i.partitioning === 'hash' ? `#${i.key.join()}` : ''}`).join(' ')}`)
 const inner = (n: Node) => n.kind === 'calc'
 
-test('what is left out leads on to what it reads from, by the way that rows are spread', () => {
+test('hidden operators are replaced by their inputs, and the partitioning is kept', () => {
   expect(edges(fold([node('a'), node('x1', 'a'), node('x2', '#x1'), node('b', 'x2'), node('c', 'x1', 'a')], inner))).toEqual(['a < ', 'b < a#k', 'c < a'])
 })
 
-test('a cycle through inner nodes ends', () => {
+test('folding terminates for a cycle through internal operators', () => {
   expect(edges(fold([node('in'), node('x1', 'in', '~x2'), node('f', 'x1'), node('x2', 'f')], inner))).toEqual(['in < ', 'f < in ~f'])
 })
 
-test('a graph of nothing else is shown as it is', () => {
+test('a graph with only internal operators is not folded', () => {
   expect(fold([node('x1'), node('x2', 'x1')], inner)).toHaveLength(2)
 })

@@ -14,33 +14,33 @@ const all = [
 ]
 const names = (...by: Parameters<typeof choose> extends [unknown, ...infer R] ? R : never) => choose(all, ...by).map((s) => s.name)
 
-test('what is broken comes first, then what lacks something, then what refused records', () => {
+test('failed pipelines sort first, then blocked pipelines, then pipelines with dead letters', () => {
   expect(names('', 'all', 'state')).toEqual(['Broken', 'again', 'poor', 'calm', 'busy', 'night', 'off'])
 })
 
-test('a list is sorted by what is largest', () => {
+test('numeric columns sort in descending order', () => {
   expect(names('', 'running', 'read')).toEqual(['busy', 'calm'])
   expect(names('', 'running', 'dead')).toEqual(['calm', 'busy'])
   expect(names('', 'all', 'name')[0]).toBe('Broken')
 })
 
-test('a name is found in any case, also a part of it', () => {
+test('the name filter matches substrings and ignores case', () => {
   expect(names(' BRO', 'all', 'state')).toEqual(['Broken'])
   expect(names('n', 'asleep', 'state')).toEqual(['night'])
 })
 
-test('what never ran, or was stopped, is stopped', () => {
+test('created and stopped pipelines are grouped as stopped', () => {
   expect(['created', 'stopped', 'draining'].map((state) => groupOf({ state, asleep: false, waiting: '' }))).toEqual(['stopped', 'stopped', 'running'])
 })
 
-test('a problem is its reason', () => {
+test('an error summary contains only the cause', () => {
   expect(brief('sink.shop cannot write: http://shop answers 503')).toBe('http://shop answers 503')
   expect(brief('http sink: failed after retrying for 26.4s: http://shop answers 503')).toBe('http://shop answers 503')
   expect(brief('operator sink.dst: open writer p1.sink.dst.0: file /out: non-retryable error: open /out: no such file')).toBe('file /out: open /out: no such file')
   expect(brief('slots: 3 are missing')).toBe('slots: 3 are missing')
 })
 
-test('what lacks something is blocked, whatever its state is called', () => {
+test('a waiting pipeline is grouped as blocked unless it has failed', () => {
   expect(['created', 'running', 'failed'].map((state) => groupOf({ state, asleep: false, waiting: 'needs 200 slots' }))).toEqual(['blocked', 'blocked', 'failed'])
   expect(rests({ state: 'created', error: '', waiting: 'needs 200 slots' })).toBe(true)
   expect(rests({ state: 'running', error: '', waiting: 'it cannot write' })).toBe(false)

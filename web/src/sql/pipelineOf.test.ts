@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { pipelineOf, viewsRead } from './pipelineOf'
 
-test('a query becomes a view, behind the tables that it reads', () => {
+test('a query becomes a view that follows the tables it reads', () => {
   const text = pipelineOf('dear', "SET 'a' = 'b';\nSELECT id FROM orders;\n", [{ topic: 'orders', columns: [{ name: 'id', type: 'BIGINT' }] }])
   expect(text).toBe(`SET 'pipeline.name' = 'dear';
 

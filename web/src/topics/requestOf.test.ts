@@ -4,11 +4,11 @@ import { requestOf } from './requestOf'
 
 const of = (from: string) => requestOf({ contains: '', key: '', partition: '', from })
 
-test('a sequence is shown with what is before it', () => {
+test('a sequence selects its record and earlier records', () => {
   expect(of(' 41 ').before).toBe(42n)
 })
 
-test('times are in UTC unless they say otherwise, and half of one is none', () => {
+test('times default to UTC, and incomplete times are ignored', () => {
   const ms = (text: string) => {
     const t = of(text).beforeTime
     return t && timestampMs(t)
@@ -18,6 +18,6 @@ test('times are in UTC unless they say otherwise, and half of one is none', () =
   ])
 })
 
-test('partition 0 is one, and none is all', () => {
+test('partition 0 is a filter, and an empty partition selects all', () => {
   expect([requestOf({ contains: '', key: 'é', partition: '0', from: '' }), of('')]).toEqual([{ contains: '', key: new Uint8Array([0xc3, 0xa9]), partitions: [0] }, { contains: '', partitions: [] }])
 })

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { fieldsOf, recordOf } from './shape'
 
-test('columns are read with their types, also those within others', () => {
+test('columns are parsed with their types, including nested columns', () => {
   expect(fieldsOf('a:utf8,b:struct<c:int32,d:map<utf8,int8>>?,`e,f`:int64')).toEqual([
     { name: 'a', type: 'utf8', nullable: false },
     { name: 'b', type: 'struct<c:int32,d:map<utf8,int8>>', nullable: true },

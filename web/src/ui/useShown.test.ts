@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { rowHeight, rowsAt } from './useShown'
 
-test('every row in the window is drawn, wherever it stands, and few others', () => {
+test('all visible rows and few others are rendered at any scroll position', () => {
   const length = 1000
   const height = 900
   for (let above = -200; above < length * rowHeight; above += 61) {
