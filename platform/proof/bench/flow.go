@@ -52,7 +52,7 @@ func runFlow(ctx context.Context, c *config) error {
 			if err != nil {
 				return err
 			}
-			fmt.Printf("  round %d  %-7s %8.0f records/s  %6.0f ns of CPU, %.4f objects and %.1f B allocated per record\n", round+1, op.name, m.rate, m.cpuNs, m.objects, m.bytes/m.objects)
+			fmt.Printf("  round %d  %-7s %8.0f records/s  %6.0f ns of CPU, %.4f objects and %.1f B allocated per record\n", round+1, op.name, m.rate, m.cpuNs, m.objects, m.bytes)
 			rates[op.name] = append(rates[op.name], m.rate)
 			cpus[op.name] = append(cpus[op.name], m.cpuNs)
 			objects[op.name] = append(objects[op.name], m.objects)
