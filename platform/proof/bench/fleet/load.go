@@ -59,6 +59,9 @@ func outputPrefix(pipeline int) string { return fmt.Sprintf("weir.t.default.out%
 func (l *load) receive(m *nats.Msg) {
 	var r record
 	err := json.Unmarshal(m.Data, &r)
+	if r.Key == historyKey {
+		return
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.received, l.delays = l.received+1, append(l.delays, time.Since(time.UnixMicro(r.Sent)))

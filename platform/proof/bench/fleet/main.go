@@ -23,6 +23,7 @@ const (
 
 type config struct {
 	pipelines, rate int
+	historyKiB      int
 	duration        time.Duration
 	serverFlags     []string
 }
@@ -31,6 +32,7 @@ func main() {
 	var c config
 	flag.IntVar(&c.pipelines, "pipelines", 100, "number of pipelines")
 	flag.IntVar(&c.rate, "rate", 10, "records per second and pipeline")
+	flag.IntVar(&c.historyKiB, "history", 0, "fill the topics first, with sizes spread evenly up to this many KiB; NATS's blocks have up to 8000")
 	flag.DurationVar(&c.duration, "duration", 2*time.Minute, "duration of the measurement")
 	serverFlags := flag.String("server-flags", "", "additional flags for weir server")
 	flag.Parse()
@@ -66,6 +68,11 @@ func measure(ctx context.Context, c config, program string) error {
 	if err := createAll(ctx, c.pipelines, s.createTopics); err != nil {
 		return err
 	}
+	if c.historyKiB > 0 {
+		if err := s.addHistory(ctx, c); err != nil {
+			return err
+		}
+	}
 	l, err := newLoad(s, c)
 	if err != nil {
 		return err
@@ -79,6 +86,11 @@ func measure(ctx context.Context, c config, program string) error {
 	}
 	if _, _, err := l.run(ctx, warmUpDuration); err != nil {
 		return err
+	}
+	if c.historyKiB > 0 {
+		if err := l.settle(ctx); err != nil {
+			return err
+		}
 	}
 	fmt.Fprintf(os.Stderr, "measuring process %d at %s\n", s.process.Process.Pid, s.url)
 	used, delays, err := l.run(ctx, c.duration)

@@ -36,9 +36,9 @@ type creator interface {
 // server is the process that is measured.
 type server struct {
 	creator
-	dir, url string
-	process  *exec.Cmd
-	conn     *nats.Conn
+	dir, url, natsAddress string
+	process               *exec.Cmd
+	conn                  *nats.Conn
 }
 
 func startServer(ctx context.Context, program string, flags []string) (*server, error) {
@@ -52,14 +52,14 @@ func startServer(ctx context.Context, program string, flags []string) (*server, 
 		return nil, err
 	}
 	httpAddress, natsAddress := fmt.Sprint("127.0.0.1:", httpPort), fmt.Sprint("127.0.0.1:", natsPort)
-	s := &server{dir: dir, url: "http://" + httpAddress}
+	s := &server{dir: dir, url: "http://" + httpAddress, natsAddress: natsAddress}
 	if program == "minimal" {
 		s.creator, s.process = minimalClient{s}, exec.CommandContext(ctx, "/proc/self/exe", serveMinimalCommand, dir, natsAddress)
 	} else {
 		args := []string{"server", "--data-dir", dir, "--listen", httpAddress, "--nats-listen", natsAddress, "--log-level", "warn"}
 		s.creator, s.process = weirClient{s.url}, exec.CommandContext(ctx, program, append(args, flags...)...)
 	}
-	if err := s.start(natsAddress); err != nil {
+	if err := s.start(); err != nil {
 		s.stop()
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func startServer(ctx context.Context, program string, flags []string) (*server, 
 }
 
 // start waits for the line that the server prints when it is ready.
-func (s *server) start(natsAddress string) error {
+func (s *server) start() error {
 	s.process.Stderr = os.Stderr
 	stdout, err := s.process.StdoutPipe()
 	if err == nil {
@@ -77,7 +77,7 @@ func (s *server) start(natsAddress string) error {
 		_, err = bufio.NewReader(stdout).ReadString('\n')
 	}
 	if err == nil {
-		s.conn, err = nats.Connect("nats://" + natsAddress)
+		s.conn, err = nats.Connect("nats://" + s.natsAddress)
 	}
 	return err
 }
