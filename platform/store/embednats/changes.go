@@ -38,6 +38,7 @@ type stream struct {
 // unsynced lists files with new messages, changed configurations, and directories with new files. It adds small appends
 // to the journal instead.
 func (s *syncer) unsynced() (paths []string) {
+	clear(s.filled)
 	paths = s.changed(paths, &s.accounts)
 	for _, account := range s.accounts.names {
 		in := s.streamsOf[account]
@@ -204,7 +205,7 @@ func (s *syncer) newBlocks(paths []string, one *stream) []string {
 			continue
 		}
 		if info, err := os.Stat(one.block(n)); err == nil && !info.ModTime().Before(s.since) {
-			paths = append(paths, one.block(n))
+			paths, s.filled[one.block(n)] = append(paths, one.block(n)), true
 		}
 	}
 	return paths

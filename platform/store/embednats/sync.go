@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -45,6 +47,7 @@ type syncer struct {
 	streamsOf map[string]*folder // by account
 	streams   map[string]*stream // by folder
 	busy      map[*stream]bool   // those to look at
+	filled    map[string]bool    // the unsynced blocks that are not the newest of their stream
 	watch     watch              // hears of the others
 	since     time.Time          // what was written before is on the disk; zero behind the first round
 	again     []string           // to be synced whether it has changed or not
@@ -77,7 +80,7 @@ func newSyncer(storeDir string, failed func(error)) *syncer {
 	return &syncer{
 		accounts: folder{path: filepath.Join(storeDir, "jetstream")}, streamsOf: map[string]*folder{}, streams: map[string]*stream{}, busy: map[*stream]bool{},
 		again: []string{storeDir, filepath.Dir(storeDir)}, since: time.Now().Add(-settled), failed: failed, sync: syncFile, done: make(chan struct{}), wanted: make(chan struct{}, 1),
-		broken: make(chan struct{}), journal: streamJournal{dir: storeDir, sync: syncFile}, blocks: newOpenBlocks(),
+		broken: make(chan struct{}), journal: streamJournal{dir: storeDir, sync: syncFile}, blocks: newOpenBlocks(), filled: map[string]bool{},
 	}
 }
 
@@ -159,7 +162,9 @@ func (s *syncer) round() (synced, whole bool) {
 	paths := append(s.again, s.unsynced()...)
 	s.again, synced = nil, len(paths)+len(s.journal.appended) > 0
 	s.report(s.journal.rotate())
-	s.syncFiles(paths)
+	// Filled blocks come first, because a power failure that keeps only the next block leaves a gap in the stream.
+	s.syncFiles(slices.Collect(maps.Keys(s.filled)))
+	s.syncFiles(slices.DeleteFunc(paths, func(path string) bool { return s.filled[path] }))
 	if s.syncFiles(s.journal.commit()); s.failure != nil {
 		return true, false
 	}

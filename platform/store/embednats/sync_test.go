@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -119,6 +120,29 @@ func TestTheFirstRoundSyncsAllThatAFormerProcessMayHaveLeftUnsynced(t *testing.T
 	want := []string{"jetstream", "jetstream/$G", "jetstream/$G/streams", s, s + "/meta.inf", s + "/meta.sum", s + "/msgs", s + "/msgs/2.blk", s + "/msgs/3.blk", s + "/msgs/4.blk"}
 	if !slices.Equal(got, want) {
 		t.Errorf("synced %v, want %v", got, want)
+	}
+}
+
+func TestANewBlockIsSyncedAfterTheBlocksBeforeIt(t *testing.T) {
+	for blocks := 2; blocks <= 2*maxSyncs; blocks++ {
+		dir, msgs := folderWith(t, blocks)
+		newest := filepath.Join(msgs, fmt.Sprintf("%d.blk", blocks))
+		s := newSyncer(dir, func(err error) { t.Error(err) })
+		var durable, beforeNewest atomic.Int64
+		s.sync = func(path string) error {
+			if path == newest {
+				beforeNewest.Store(durable.Load())
+			} else if time.Sleep(time.Millisecond); filepath.Dir(path) == msgs {
+				durable.Add(1)
+			}
+			return nil
+		}
+		synctest.Test(t, func(*testing.T) { s.round() })
+		s.watch.close()
+		s.blocks.closeAll()
+		if want := int64(blocks - 1); beforeNewest.Load() != want || durable.Load() != want {
+			t.Errorf("%d older blocks had %d syncs before the newest one, and %d in total", want, beforeNewest.Load(), durable.Load())
+		}
 	}
 }
 
