@@ -161,6 +161,11 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		out.Close()
 		return nil, err
 	}
+	out.background.Go(func() {
+		if err := adaptBlockSizes(watching, s.GlobalAccount()); err != nil {
+			log.log.Warn("cannot adapt the size of message blocks in this NATS version; each active topic can take 8 MiB of memory", "error", err)
+		}
+	})
 	if o.Cluster != nil {
 		out.background.Go(func() {
 			var once sync.Once

@@ -92,6 +92,9 @@ func TestTheJournalRestoresUnsyncedMessagesAndChangesNoOthers(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+		if r.IntN(10) == 0 {
+			setBlockSizes(t, server, 1<<(10+r.IntN(14)))
+		}
 		ageDirectories(dir)
 		blocks, durable := readFiles(dir, blockPattern), map[string][]byte{}
 		if !maps.EqualFunc(replayed(t, dir, blocks), blocks, bytes.Equal) {
@@ -120,6 +123,21 @@ func TestTheJournalRestoresUnsyncedMessagesAndChangesNoOthers(t *testing.T) {
 	}
 	if err := s.journal.close(nil); err != nil || restored == 0 || len(readFiles(dir, journalPrefix+"*")) > 0 {
 		t.Errorf("%d blocks were restored, or the journal remains: %v", restored, err)
+	}
+}
+
+// setBlockSizes lets streams start new blocks early, as slow ones do.
+func setBlockSizes(t *testing.T, s *Server, size uint64) {
+	stores, err := streamStores(s.server.GlobalAccount())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, store := range stores {
+		f, err := asFileStore(store)
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.setBlockSize(size)
 	}
 }
 
