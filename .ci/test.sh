@@ -14,7 +14,7 @@ packages=$(go list ./...)
 # The flags are part of the key of the test cache, so they must equal those of the task test:go. The slowest package starts first.
 status=0
 # shellcheck disable=SC2046 # one word per package
-go tool gotestsum --format-hide-empty-pkg --hide-summary skipped -- -vet=off -p "$(($(getconf _NPROCESSORS_ONLN) + 2))" -timeout 60m \
+sh .ci/gotestsum.sh --hide-summary skipped -- -vet=off -p "$(($(getconf _NPROCESSORS_ONLN) + 2))" -timeout 60m \
     ./platform/server $(echo "$packages" | grep -vE "$slow") || status=1
 go -C sdk/go test ./... || status=1
 

@@ -67,7 +67,7 @@ tasks:
     cmds:
       # The tests mostly wait, so run one more package than there are CPUs, and start the slowest first.
       # The linter includes go vet.
-      - go tool gotestsum --format-hide-empty-pkg -- -vet=off -p {{add numCPU 1}} -timeout 60m {{.CLI_ARGS}} {{.PACKAGES}}
+      - sh .ci/gotestsum.sh -- -vet=off -p {{add numCPU 1}} -timeout 60m {{.CLI_ARGS}} {{.PACKAGES}}
       - |
         if [ "${WEIR_TEST_SIZE:-}" = full ]; then go tool task test:processes -- {{.CLI_ARGS}}
         else go tool gotestsum -- -vet=off -timeout 30m -run '{{.CORE_E2E}}' {{.CLI_ARGS}} ./platform/proof/e2e; fi
