@@ -1,6 +1,7 @@
 package syntax
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -23,6 +24,9 @@ func Bind(script string, parameters []Parameter) (string, error) {
 	tokens := lex(script, Flink)
 	for i := 1; i < len(tokens); i++ {
 		dollar, digits := &tokens[i-1], &tokens[i]
+		if rest := script[dollar.From:]; strings.HasPrefix(rest, "/*") && !strings.HasPrefix(rest, "/*+") {
+			return "", errors.New("unterminated comment: /* has no matching */") // a value could end it, and become SQL
+		}
 		if dollar.kind != symbol || dollar.text != "$" || digits.kind != number || digits.From != dollar.To {
 			continue
 		}
