@@ -3,6 +3,8 @@ package csv
 import (
 	"bytes"
 	stdcsv "encoding/csv"
+	"errors"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -176,10 +178,10 @@ func TestRowsAreNotReadAgainAndAgain(t *testing.T) {
 
 // FuzzRowsAgreeWithTheStandardLibrary cuts and reads a text of two columns both ways.
 func FuzzRowsAgreeWithTheStandardLibrary(f *testing.F) {
-	for _, s := range []string{"a,b\n", "\"x,\"\"y\"\"\",\"1\n2\"\n", ",\n\n,", "a\n", "\"a\"b,c", "a,b,c", "x,\"", "a\r,b\r\n"} {
+	for _, s := range []string{"a,b\n", "\"x,\"\"y\"\"\",\"1\n2\"\n", ",\n\n,", "a\n", "\"a\"b,c", "a,b,c", "x,\"", "a\r,b\r\n", `a,5"`} {
 		f.Add(s)
 	}
-	s := schema.MustParse("a:utf8,b:utf8")
+	s, inchMark := schema.MustParse("a:utf8,b:utf8"), regexp.MustCompile(`[0-9]"`)
 	f.Fuzz(func(t *testing.T, text string) {
 		if strings.ContainsAny(text, "\r") || !isText(text) {
 			return // encoding/csv turns \r\n within quotes into \n, which loses bytes
@@ -187,6 +189,9 @@ func FuzzRowsAgreeWithTheStandardLibrary(f *testing.F) {
 		r := stdcsv.NewReader(strings.NewReader(text))
 		r.FieldsPerRecord = -1
 		want, wantErr := r.ReadAll()
+		if errors.Is(wantErr, stdcsv.ErrBareQuote) && inchMark.MatchString(text) {
+			return // encoding/csv rejects 5" nail
+		}
 		for i, row := range want {
 			for len(row) > 2 && strings.Trim(row[len(row)-1], " \t") == "" {
 				row = row[:len(row)-1]
