@@ -1,7 +1,6 @@
 package syntax
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -25,7 +24,7 @@ func Bind(script string, parameters []Parameter) (string, error) {
 	for i := 1; i < len(tokens); i++ {
 		dollar, digits := &tokens[i-1], &tokens[i]
 		if rest := script[dollar.From:]; strings.HasPrefix(rest, "/*") && !strings.HasPrefix(rest, "/*+") {
-			return "", errors.New("unterminated comment: /* has no matching */") // a value could end it, and become SQL
+			break // a value could end this unterminated comment, and become SQL; the parser reports the comment
 		}
 		if dollar.kind != symbol || dollar.text != "$" || digits.kind != number || digits.From != dollar.To {
 			continue

@@ -16,7 +16,7 @@ func TestBindReplacesOnlyPlaceholders(t *testing.T) {
 		{"COALESCE($1)", "1,2", "parameter 1 is an array, so it must be non-empty and can be used only in IN ($1) or ARRAY[$1]"},
 		{"SELECT $2", "1", "no value was supplied for placeholder $2 (got 1 parameters)"},
 		{"SELECT $0", "1", "no value was supplied for placeholder $0 (got 1 parameters)"},
-		{"SELECT 1 /* $1", "'*/ + 2 --'", "unterminated comment: /* has no matching */"},
+		{"SELECT $1 /* $1", "'*/ + 2 --'", "SELECT  '*/ + 2 --'  /* $1"},
 		{"SELECT '$1'", "1", "parameter 1 is not used: the script has no placeholder $1"},
 	} {
 		var parameters []Parameter
