@@ -12,18 +12,10 @@ import (
 
 // Image writes an image now and drops the log before it, as far as followers need none of it.
 func (n *Node) Image(ctx context.Context) error {
-	future := n.raft.Snapshot()
-	done := make(chan error, 1)
-	n.spawn(func() { done <- future.Error() })
-	select {
-	case err := <-done:
-		if err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
-			return fmt.Errorf("write snapshot: %w", err)
-		}
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("write snapshot: %w", ctx.Err())
+	if err := n.result(ctx, n.raft.Snapshot()); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+		return fmt.Errorf("write snapshot: %w", err)
 	}
+	return nil
 }
 
 // Backup returns the whole catalog as bytes that catalog.DecodeImage reads.
@@ -36,7 +28,7 @@ func (n *Node) imageIfGrown() {
 	}
 	n.spawn(func() {
 		defer n.imaging.Store(false)
-		if err := n.raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) && !errors.Is(err, raft.ErrRaftShutdown) {
+		if err := n.Image(context.Background()); err != nil && !errors.Is(err, raft.ErrRaftShutdown) {
 			n.options.Logger.Warn("write snapshot", "error", err)
 		}
 	})

@@ -231,16 +231,13 @@ func (n *Node) succeeded(ctx context.Context) error {
 }
 
 func (n *Node) await(ctx context.Context, what string, future raft.Future) error {
-	done := make(chan error, 1)
-	n.spawn(func() { done <- future.Error() })
-	select {
-	case err := <-done:
-		if err != nil {
-			return fmt.Errorf("%s: %w", what, n.proposeError(err))
-		}
+	switch err := n.result(ctx, future); {
+	case err == nil:
 		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("%s: %w", what, ctx.Err())
+	case errors.Is(err, ctx.Err()):
+		return fmt.Errorf("%s: %w", what, err)
+	default:
+		return fmt.Errorf("%s: %w", what, n.proposeError(err))
 	}
 }
 

@@ -163,7 +163,7 @@ func (n *Node) openTransport() (raft.Transport, raft.ServerAddress, error) {
 	if o.TLS != nil {
 		t, err = secureTransport(o, advertise)
 	} else {
-		t, err = raft.NewTCPTransportWithLogger(o.Bind, advertise, transportConnections, transportTimeout, newLogger(o.Logger))
+		t, err = raft.NewTCPTransportWithConfig(o.Bind, advertise, o.transportConfig(nil))
 	}
 	if err != nil {
 		return nil, "", fmt.Errorf("cannot listen on Raft address %s: %w", o.Bind, err)
@@ -235,17 +235,13 @@ func (n *Node) Applied() uint64 { return n.raft.AppliedIndex() }
 
 // Barrier returns when everything that was committed before it is in View. Only the leader can.
 func (n *Node) Barrier(ctx context.Context) error {
-	future := n.raft.Barrier(n.options.ApplyTimeout)
-	done := make(chan error, 1)
-	n.spawn(func() { done <- future.Error() })
-	select {
-	case err := <-done:
-		if err != nil {
-			return n.proposeError(err)
-		}
+	switch err := n.result(ctx, n.raft.Barrier(n.options.ApplyTimeout)); {
+	case err == nil:
 		return n.machine.failure()
-	case <-ctx.Done():
-		return fmt.Errorf("stopped waiting for the Raft log to be applied: %w", ctx.Err())
+	case errors.Is(err, ctx.Err()):
+		return fmt.Errorf("stopped waiting for the Raft log to be applied: %w", err)
+	default:
+		return n.proposeError(err)
 	}
 }
 

@@ -126,3 +126,13 @@ func orDefault[T comparable](v *T, fallback T) {
 		*v = fallback
 	}
 }
+
+// transportConfig returns the settings of a network transport.
+//
+// Pipelining is disabled, because it can deadlock in hashicorp/raft 1.8: after a follower rejects an entry, nothing reads
+// the responses to further requests. The follower then receives heartbeats but no entries, and the sender cannot shut down.
+func (o *Options) transportConfig(stream raft.StreamLayer) *raft.NetworkTransportConfig {
+	return &raft.NetworkTransportConfig{
+		Stream: stream, MaxPool: transportConnections, MaxRPCsInFlight: 1, Timeout: transportTimeout, Logger: newLogger(o.Logger),
+	}
+}

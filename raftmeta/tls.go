@@ -31,7 +31,7 @@ func secureTransport(o *Options, advertise net.Addr) (raft.Transport, error) {
 		return nil, err
 	}
 	stream := &secureStream{Listener: l, advertise: advertise, dial: o.TLS.Dial}
-	return raft.NewNetworkTransportWithLogger(stream, transportConnections, transportTimeout, newLogger(o.Logger)), nil
+	return raft.NewNetworkTransportWithConfig(o.transportConfig(stream)), nil
 }
 
 // Dial implements raft.StreamLayer.
