@@ -26,6 +26,7 @@ import (
 const (
 	readyLimit = 60 * time.Second // shared machines are slow; the process is usually ready in a fraction of a second
 	stopLimit  = 60 * time.Second
+	dumpLimit  = 5 * time.Second // for a process that hangs to write its goroutines
 )
 
 // ErrDied says that the process ended before it was ready, as a failpoint asks.
@@ -195,7 +196,12 @@ func (p *Process) Stop() error {
 		}
 		return nil
 	case <-time.After(stopLimit):
-		p.Kill()
+		_ = p.cmd.Process.Signal(syscall.SIGQUIT) // writes all goroutines to the log
+		select {
+		case <-p.ended:
+		case <-time.After(dumpLimit):
+			p.Kill()
+		}
 		return fmt.Errorf("the server did not stop within %s", stopLimit)
 	}
 }
