@@ -312,7 +312,7 @@ func TestLongRecordsAreNotReadAgainForEveryPiece(t *testing.T) {
 
 // FuzzPiecesMakeNoDifference reads a file whole, in pieces, and again from the end of its first record.
 func FuzzPiecesMakeNoDifference(f *testing.F) {
-	for _, s := range []string{"a,b\n1,\"x\ny\"\n2,\"z\n", "sep=;\na;b\r\n1;2\r\n", "[{\"a\":1},\n{\"a\":x},{\"a\":2}]", "{\n\"a\":1}\n{\"a\":2}", "\ufeff{\"a\":1}\r{\"a\":2}", "\xff\xfea\x00,\x00b\x00\n\x00", "\n\x00\x01\x00", "\n\r\r\rO"} {
+	for _, s := range []string{"a,b\n1,\"x\ny\"\n2,\"z\n", "sep=;\na;b\r\n1;2\r\n", "[{\"a\":1},\n{\"a\":x},{\"a\":2}]", "{\n\"a\":1}\n{\"a\":2}", "\ufeff{\"a\":1}\r{\"a\":2}", "\xff\xfea\x00,\x00b\x00\n\x00", "\n\x00\x01\x00", "\n\r\r\rO", "e9=;\na;b\r\n"} {
 		for _, kind := range []string{"csv", "json", "raw"} {
 			f.Add([]byte(s), kind, 3)
 		}
@@ -325,7 +325,9 @@ func FuzzPiecesMakeNoDifference(f *testing.F) {
 			return
 		}
 		want, positions := readAll(t, whole)
-		slow := open(t, &pieces{text: string(text), size: max(size&63, 1)}, o)
+		// A pipe is searched for a header below a title only as far as it has arrived, so such input must be stored.
+		o.Stored = slices.ContainsFunc(whole.Notes(), func(note string) bool { return strings.HasPrefix(note, "the header is on line") })
+		slow := open(t, &pieces{text: string(text), size: max(size&63, 1), steady: o.Stored}, o)
 		err := slow.Begin()
 		for errors.Is(err, errPause) {
 			err = slow.Begin()
