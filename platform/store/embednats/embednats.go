@@ -18,6 +18,8 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
+
+	"github.com/weirstream/weir/platform/store/embednats/streamindex"
 )
 
 // DefaultSyncInterval bounds what a power cut can take: a killed process loses
@@ -145,6 +147,9 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	if err := replayJournal(opts.StoreDir, log.log); err != nil {
 		return nil, fmt.Errorf("cannot replay the stream journal in %s: %w", o.DataDir, err)
 	}
+	if o.Cluster == nil {
+		streamindex.Restore(opts.StoreDir, log.log)
+	}
 	s.Start()
 	out := &Server{server: s, mappings: mapped, auth: auth, listens: o.Listen != ""}
 	if err := awaitReady(ctx, s, log, true); err != nil {
@@ -166,7 +171,9 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 			log.log.Warn("cannot adapt the size of message blocks in this NATS version; each active topic can take 8 MiB of memory", "error", err)
 		}
 	})
-	if o.Cluster != nil {
+	if o.Cluster == nil {
+		out.background.Go(func() { streamindex.NewSummarizer(opts.StoreDir, out.Sync).Run(watching, log.log) })
+	} else {
 		out.background.Go(func() {
 			var once sync.Once
 			keepNewBlocksWriteThrough(watching, opts.StoreDir, func(err error) {

@@ -4,14 +4,20 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// BenchmarkStartAfterACrash is the lower bound for restarting a server with a 2 GB topic. JetStream discards a stream's
-// index if any message is newer, and then reads all blocks.
+// BenchmarkStartAfterACrash restarts a server with a 2 GB topic whose index is lost. NATS reads the messages within the
+// deduplication window at every start, so the second case is the lower bound for a topic that was just loaded.
 func BenchmarkStartAfterACrash(b *testing.B) {
-	const streamBytes, messageBytes = 2_000_000_000, 256 << 10
+	b.Run("older than the deduplication window", func(b *testing.B) { benchmarkStart(b, time.Second) })
+	b.Run("within the deduplication window", func(b *testing.B) { benchmarkStart(b, time.Hour) })
+}
+
+func benchmarkStart(b *testing.B, window time.Duration) {
+	const streamBytes, messageBytes = 2_000_000_000, 64 << 10
 	check := func(err error) {
 		b.Helper()
 		if err != nil {
@@ -25,7 +31,7 @@ func BenchmarkStartAfterACrash(b *testing.B) {
 	check(err)
 	js, err := jetstream.New(nc)
 	check(err)
-	_, err = js.CreateStream(b.Context(), jetstream.StreamConfig{Name: "S"})
+	_, err = js.CreateStream(b.Context(), jetstream.StreamConfig{Name: "S", Duplicates: window})
 	check(err)
 	message := make([]byte, messageBytes)
 	for range streamBytes / messageBytes {
@@ -33,6 +39,7 @@ func BenchmarkStartAfterACrash(b *testing.B) {
 		check(err)
 	}
 	nc.Close()
+	time.Sleep(15 * time.Second) // for the summaries
 	for b.Loop() {
 		b.StopTimer()
 		s.Close()

@@ -1,0 +1,72 @@
+package streamindex
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"runtime"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// Restore replaces the outdated indexes of large streams. It must run before JetStream starts. A failure is only logged,
+// because NATS then rebuilds that index from the blocks.
+func Restore(storeDir string, log *slog.Logger) {
+	var group errgroup.Group
+	group.SetLimit(runtime.GOMAXPROCS(0))
+	for _, s := range listStreams(storeDir) {
+		group.Go(func() error {
+			if err := s.restore(); err != nil {
+				log.Info("cannot restore the index of a stream from its summaries; NATS may have to read the whole stream", "stream", s.name(), "error", err)
+			}
+			return nil
+		})
+	}
+	_ = group.Wait() // always nil
+}
+
+func (s stream) restore() error {
+	blocks := s.blocks()
+	if blocks == nil {
+		return nil
+	}
+	old, known := s.readIndexHead()
+	if !known {
+		return errors.New("the index has an unknown format")
+	}
+	lastChecksum, err := s.lastChecksum(blocks[len(blocks)-1])
+	if err != nil {
+		return err
+	}
+	if old.last > 0 && old.lastChecksum == lastChecksum {
+		if first, err := s.firstSequence(blocks[0]); err != nil || first <= old.first { // otherwise, blocks have expired since
+			return err
+		}
+	}
+	var x index
+	for i, n := range blocks {
+		if err := s.addBlock(&x, n, i > 0 && i < len(blocks)-1); err != nil {
+			return fmt.Errorf("block %d: %w", n, err)
+		}
+	}
+	if old.last > x.last.sequence { // NATS must not reuse the sequences of lost messages
+		return fmt.Errorf("the blocks end at sequence %d, but the index ends at %d", x.last.sequence, old.last)
+	}
+	return os.WriteFile(s.indexPath(), x.encode(s.name(), lastChecksum), 0o600) // NATS rejects a partially written index
+}
+
+// addBlock uses a stored summary only for an inner block. NATS appends to the last block, and replaces the first one
+// without a sync.
+func (s stream) addBlock(x *index, n uint64, inner bool) (err error) {
+	var sum *summary
+	if inner {
+		sum = s.storedSummary(n)
+	}
+	if sum == nil {
+		if sum, err = s.scanBlock(n, true); err != nil {
+			return err
+		}
+	}
+	return x.add(n, sum)
+}
