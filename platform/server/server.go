@@ -200,19 +200,16 @@ func (s *process) start(parent context.Context) error {
 			return err
 		}
 	}
-	ctx, cancel := context.WithTimeout(parent, startLimit)
-	defer cancel()
-	if err := s.engines(ctx); err != nil {
+	if err := s.engines(parent); err != nil {
 		return err
 	}
 	if s.options.AwaitJoin {
 		if err := s.awaitJoin(parent); err != nil {
 			return err
 		}
-		again, cancel := context.WithTimeout(parent, startLimit)
-		defer cancel()
-		ctx = again
 	}
+	ctx, cancel := context.WithTimeout(parent, startLimit)
+	defer cancel()
 	if err := s.traceRecords(); err != nil {
 		return err
 	}
@@ -255,7 +252,9 @@ func (s *process) start(parent context.Context) error {
 }
 
 // engines opens storage, log, sandbox and catalog beside each other.
-func (s *process) engines(ctx context.Context) error {
+func (s *process) engines(parent context.Context) error {
+	ctx, cancel := context.WithTimeout(parent, startLimit)
+	defer cancel()
 	if !s.options.has(RoleController) {
 		if !s.options.has(RoleWorker) {
 			return nil
@@ -267,7 +266,7 @@ func (s *process) engines(ctx context.Context) error {
 	var wait sync.WaitGroup
 	errs := make([]error, 4)
 	if s.conn == nil {
-		wait.Go(func() { errs[0] = s.openNATS(ctx) })
+		wait.Go(func() { errs[0] = s.openNATS(parent) }) // embedded NATS may have to read large topics
 	}
 	if s.options.has(RoleController) {
 		wait.Go(func() { errs[1] = s.openNode(ctx) })
