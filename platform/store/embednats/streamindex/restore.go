@@ -35,15 +35,10 @@ func (s stream) restore() error {
 	if !known {
 		return errors.New("the index has an unknown format")
 	}
-	lastChecksum, err := s.lastChecksum(blocks[len(blocks)-1])
-	if err != nil {
+	if current, err := s.describes(old, blocks); current || err != nil {
 		return err
 	}
-	if old.last > 0 && old.lastChecksum == lastChecksum {
-		if first, err := s.firstSequence(blocks[0]); err != nil || first <= old.first { // otherwise, blocks have expired since
-			return err
-		}
-	}
+	blocks, empty := s.splitEmptyBlocks(blocks)
 	var x index
 	for i, n := range blocks {
 		if err := s.addBlock(&x, n, i > 0 && i < len(blocks)-1); err != nil {
@@ -53,7 +48,37 @@ func (s stream) restore() error {
 	if old.last > x.last.sequence { // NATS must not reuse the sequences of lost messages
 		return fmt.Errorf("the blocks end at sequence %d, but the index ends at %d", x.last.sequence, old.last)
 	}
+	for _, n := range empty { // as NATS would
+		if err := os.Remove(s.blockPath(n)); err != nil {
+			return err
+		}
+	}
+	lastChecksum, err := s.lastChecksum(x.lastNumber)
+	if err != nil {
+		return err
+	}
 	return os.WriteFile(s.indexPath(), x.encode(s.name(), lastChecksum), 0o600) // NATS rejects a partially written index
+}
+
+// describes reports whether no message has been added and no block has expired since an index was written.
+func (s stream) describes(head indexHead, blocks []uint64) (bool, error) {
+	lastChecksum, err := s.lastChecksum(blocks[len(blocks)-1])
+	if err != nil || head.last == 0 || head.lastChecksum != lastChecksum {
+		return false, err
+	}
+	first, err := s.firstSequence(blocks[0])
+	return first <= head.first, err
+}
+
+// splitEmptyBlocks separates the empty files that a power failure can leave at the end of a stream.
+func (s stream) splitEmptyBlocks(blocks []uint64) (filled, empty []uint64) {
+	end := len(blocks)
+	for ; end > 1; end-- {
+		if info, err := os.Stat(s.blockPath(blocks[end-1])); err != nil || info.Size() > 0 {
+			break
+		}
+	}
+	return blocks[:end], blocks[end:]
 }
 
 // addBlock uses a stored summary only for an inner block. NATS appends to the last block, and replaces the first one

@@ -70,7 +70,12 @@ func powerCut(s stream, rng *rand.Rand) (intact bool) {
 		if path := s.blockPath(block); must(os.Stat(path)).Size() > 0 && (block == blocks[0] || !slices.Contains(summaries, block)) {
 			flip(path, rng.IntN)
 		}
-	case n < 6 && len(summaries) > 0:
+	case n == 3 || n == 4: // the newest files exist, but have no data
+		for i := range 1 + rng.Uint64N(3) {
+			check(os.WriteFile(s.blockPath(blocks[len(blocks)-1]+1+i), nil, 0o600))
+		}
+		return true
+	case n < 7 && len(summaries) > 0:
 		flip(s.summaryPath(summaries[rng.IntN(len(summaries))]), rng.IntN)
 		return true
 	default:
