@@ -281,32 +281,24 @@ type writer func([]byte)
 func (w writer) Write(b []byte) (int, error) { w(b); return len(b), nil }
 
 func TestTheLanguageSupportPageMatchesTheCases(t *testing.T) {
-	var table strings.Builder
-	table.WriteString("| |")
-	for _, l := range languages {
-		table.WriteString(" " + l.name + " |")
-	}
-	table.WriteString("\n|---|" + strings.Repeat("---|", len(languages)) + "\n")
+	var list strings.Builder
 	for _, b := range behaviours {
-		table.WriteString("| [" + b.title + "](../../sdk/conformance/cases/" + b.folder + ") |")
+		list.WriteString("- [" + b.title + "](../../sdk/conformance/cases/" + b.folder + ")\n")
 		for _, l := range languages {
-			if l.has(b.folder) {
-				table.WriteString(" yes |")
-			} else {
-				table.WriteString(" |")
+			if !l.has(b.folder) {
+				t.Errorf("cases/%s has no example in %s", b.folder, l.name)
 			}
 		}
-		table.WriteByte('\n')
 	}
-	if page := string(read(t, "../../docs/functions/language-support.md")); !strings.Contains(page, table.String()) {
-		t.Errorf("docs/functions/language-support.md does not have this table:\n%s", table.String())
+	if page := string(read(t, "../../docs/functions/language-support.md")); !strings.Contains(page, list.String()) {
+		t.Errorf("docs/functions/language-support.md does not have this list:\n%s", list.String())
 	}
 	folders, err := os.ReadDir("cases")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, f := range folders {
-		if exists(filepath.Join("cases", f.Name(), "expected.jsonl")) && !strings.Contains(table.String(), "/"+f.Name()+")") {
+		if exists(filepath.Join("cases", f.Name(), "expected.jsonl")) && !strings.Contains(list.String(), "/"+f.Name()+")") {
 			t.Errorf("nothing runs cases/%s", f.Name())
 		}
 	}
