@@ -117,18 +117,26 @@ func TestARestoredIndexEqualsARebuiltOne(t *testing.T) {
 	}
 }
 
-func TestRestoreDoesNotReadSummarizedBlocks(t *testing.T) {
+func TestRestoreReadsOnlyBlocksWithoutAValidSummary(t *testing.T) {
 	r := newRig(t)
 	r.publish(rand.New(rand.NewPCG(1, 1)), 300_000)
-	for _, summarized := range []bool{false, true} {
-		if summarized {
-			r.summarize()
-		}
+	// reads reports whether Restore notices a wrong checksum in an inner block.
+	reads := func(modified bool) bool {
 		crashed := copyOf(t, r.dir)
-		flip(streamIn(crashed).blockPath(2), func(size int) int { return size - 1 })
-		if wrote := restored(t, crashed); wrote != summarized {
-			t.Errorf("with summaries %t, a wrong checksum went unnoticed: %t", summarized, wrote)
+		block := streamIn(crashed).blockPath(2)
+		if flip(block, func(size int) int { return size - 1 }); modified {
+			check(os.Chtimes(block, time.Time{}, time.Now().Add(time.Minute)))
 		}
+		return !restored(t, crashed)
+	}
+	if !reads(false) {
+		t.Error("a block without a summary was not read")
+	}
+	if r.summarize(); reads(false) {
+		t.Error("a summarized block was read")
+	}
+	if !reads(true) {
+		t.Error("a block that had changed since its summary was not read")
 	}
 }
 
