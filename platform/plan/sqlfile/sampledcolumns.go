@@ -89,5 +89,5 @@ func (r *reader) noteSampledColumns(t *table) {
 	}
 	message := "inferred schema of " + t.Name + ": (" + strings.Join(columns, ", ") + ")"
 	r.script.Sampled, r.script.Notes = append(r.script.Sampled, sourceName(t.Name)), append(r.script.Notes, message)
-	r.warnOnce(t.at(), message, "a record that does not fit becomes a dead letter; for other types or a primary key, declare them with CREATE TABLE")
+	r.warnOnce(r.userPosition(t.definition), message, "a record that does not fit becomes a dead letter; for other types or a primary key, declare them with CREATE TABLE")
 }

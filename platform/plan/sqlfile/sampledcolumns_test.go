@@ -41,6 +41,17 @@ func TestSampledColumnsSurviveOtherSamples(t *testing.T) {
 	}
 }
 
+func TestTheSchemaOfAnAppendedTableIsReportedAtItsUse(t *testing.T) {
+	sql, _ := sqlfile.Infer("\nSELECT * FROM t;\n\n"+sqlfile.TopicTable("t"), sampleOf(`{"a":1}`))
+	script, problems := sqlfile.Parse("test", sql, nil)
+	if len(problems) > 0 {
+		t.Fatal(problems)
+	}
+	if w := script.File.Warnings; len(w) != 1 || w[0].Pos.Line != 2 {
+		t.Errorf("got %v, expected one warning on line 2", w)
+	}
+}
+
 func TestSinksAndTablesOfMetadataAreNotSampled(t *testing.T) {
 	const with = " WITH ('connector' = 'topic', 'format' = 'json', 'topic' = 't');"
 	for _, sql := range []string{

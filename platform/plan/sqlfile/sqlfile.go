@@ -127,8 +127,9 @@ type reader struct {
 	tables    map[string]*table
 	gone      []*table // tables that no longer have a name
 	views     map[string]*syntax.CreateView
-	ahead     map[string][]syntax.Statement // the unprocessed statements that create tables and views, by name
-	functions map[string]*query.Function    // by uppercase name
+	ahead     map[string][]syntax.Statement    // the unprocessed statements that create tables and views, by name
+	firstUses map[syntax.Statement]syntax.Node // of the statements that were processed early
+	functions map[string]*query.Function       // by uppercase name
 	models    map[string]*query.Model
 	unclear   bool // the result type of a function is unknown
 	options   options
