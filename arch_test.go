@@ -102,7 +102,7 @@ func TestImportsFollowTheArrows(t *testing.T) {
 			return
 		}
 		to := strings.TrimPrefix(imported, module)
-		if test && (strings.HasPrefix(to, "platform/") == strings.HasPrefix(pkg, "platform/") || to == "platform/base/testport") {
+		if test && (strings.HasPrefix(to, "platform/") == strings.HasPrefix(pkg, "platform/") || to == "platform/base/testport" || to == "platform/base/testseed") {
 			return // tests of the platform may bring its parts together
 		}
 		folder := longest(pkg, keys(rules))

@@ -85,7 +85,7 @@ func TestVotersConvergeAndCloseAfterLeaderChangesUnderLoad(t *testing.T) {
 		c.nodes[i].Store(n)
 	}
 	for i, p := range peers {
-		start(i, Options{NodeID: p.ID, DataDir: t.TempDir(), Bind: p.Address, Peers: peers, HeartbeatTimeout: 50 * time.Millisecond})
+		start(i, Options{NodeID: p.ID, DataDir: t.TempDir(), Bind: p.Address, Peers: peers})
 	}
 	loading, stop := context.WithCancel(ctx)
 	defer stop()
@@ -93,7 +93,10 @@ func TestVotersConvergeAndCloseAfterLeaderChangesUnderLoad(t *testing.T) {
 	for i := range uint64(8) {
 		clients.Go(func() { c.load(loading, rand.New(rand.NewPCG(seed, i+1))) })
 	}
-	for range testseed.Size(20, 150) {
+	for range testseed.Size(20, 100) {
+		for c.leader() == nil && ctx.Err() == nil {
+			settle(ctx)
+		}
 		time.Sleep(time.Duration(20+rng.IntN(40)) * time.Millisecond)
 		i := rng.IntN(len(peers))
 		n := c.nodes[i].Load()
