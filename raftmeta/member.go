@@ -13,13 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Times of members that come and go.
-const (
-	beatLimit    = 2 * time.Second        // for the answer to a heartbeat
-	handOverPoll = 5 * time.Millisecond   // while the next leader is not known yet
-	handOverRest = 100 * time.Millisecond // before it is tried again
-	nextLimit    = time.Second            // for the next leader to be known: it is elected at once, or later than is waited for
-)
+// beatLimit is the timeout for the answer to a heartbeat.
+const beatLimit = 2 * time.Second
 
 // ErrMajority is wrapped by *MajorityError.
 var ErrMajority = errors.New("the cluster would lose its quorum")
@@ -176,58 +171,6 @@ func (n *Node) Removed() error {
 		return nil //nolint:nilerr // without a configuration, there is nothing to compare
 	}
 	return &RemovedError{ID: n.options.NodeID, Address: n.options.Advertise}
-}
-
-// HandOver gives leadership to another voter, before a planned stop, and returns when it
-// leads. A node without others that answer keeps it, as long as it can. Whom to ask is said
-// here: Raft by itself may choose one that is dead.
-func (n *Node) HandOver(ctx context.Context) error {
-	for n.Leads() {
-		members, err := n.Members()
-		if err != nil {
-			return err
-		}
-		asked := false
-		for _, m := range members {
-			if m.ID == n.options.NodeID || !m.Voter || !m.Silent.IsZero() {
-				continue
-			}
-			asked = true
-			err = n.await(ctx, "transfer leadership to "+m.ID, n.raft.LeadershipTransferToServer(raft.ServerID(m.ID), raft.ServerAddress(m.Address)))
-			if err == nil {
-				return n.succeeded(ctx)
-			}
-		}
-		if !asked {
-			return nil
-		}
-		select {
-		case <-time.After(handOverRest):
-		case <-ctx.Done():
-			return errors.Join(err, ctx.Err())
-		}
-	}
-	return nil
-}
-
-// succeeded returns when another node is known to lead.
-func (n *Node) succeeded(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, nextLimit)
-	defer cancel()
-	tick := time.NewTicker(handOverPoll)
-	defer tick.Stop()
-	for {
-		if id, _ := n.Leader(); id != "" {
-			return nil
-		}
-		select {
-		case <-tick.C:
-		case <-n.closing:
-			return ErrClosed
-		case <-ctx.Done():
-			return fmt.Errorf("stopped waiting for the next leader: %w", ctx.Err())
-		}
-	}
 }
 
 func (n *Node) await(ctx context.Context, what string, future raft.Future) error {

@@ -26,7 +26,8 @@ type Node struct {
 	store     *logStore
 	transport raft.Transport
 	contact   contact
-	met       atomic.Bool // whether Ready has found a leader
+	met       atomic.Bool  // whether Ready has found a leader
+	transfers atomic.Int32 // leadership transfers in progress, which keep new entries out of the log
 	proposals chan *proposal
 	leading   chan bool
 
@@ -235,6 +236,9 @@ func (n *Node) Applied() uint64 { return n.raft.AppliedIndex() }
 
 // Barrier returns when everything that was committed before it is in View. Only the leader can.
 func (n *Node) Barrier(ctx context.Context) error {
+	if n.transfers.Load() > 0 {
+		return n.notLeader()
+	}
 	switch err := n.result(ctx, n.raft.Barrier(n.options.ApplyTimeout)); {
 	case err == nil:
 		return n.machine.failure()

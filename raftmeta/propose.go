@@ -143,7 +143,7 @@ func (n *Node) send(queue []*proposal, landed chan<- struct{}) {
 	var future raft.ApplyFuture
 	if err == nil {
 		// Called from the loop, so that entries enter the log in the order of their proposals.
-		future = n.raft.Apply(entry, n.options.ApplyTimeout)
+		future, err = n.apply(entry)
 	}
 	n.spawn(func() {
 		n.deliver(queue, future, err)
@@ -161,9 +161,17 @@ func (n *Node) land(landed chan<- struct{}) {
 func (n *Node) commit(queue []*proposal, entry []byte, err error) {
 	var future raft.ApplyFuture
 	if err == nil {
-		future = n.raft.Apply(entry, n.options.ApplyTimeout)
+		future, err = n.apply(entry)
 	}
 	n.deliver(queue, future, err)
+}
+
+// apply passes an entry to Raft, unless leadership is being transferred.
+func (n *Node) apply(entry []byte) (raft.ApplyFuture, error) {
+	if n.transfers.Load() > 0 {
+		return nil, n.notLeader()
+	}
+	return n.raft.Apply(entry, n.options.ApplyTimeout), nil
 }
 
 func (n *Node) deliver(queue []*proposal, future raft.ApplyFuture, err error) {
@@ -191,7 +199,7 @@ func (n *Node) deliver(queue []*proposal, future raft.ApplyFuture, err error) {
 
 func (n *Node) proposeError(err error) error {
 	switch {
-	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress):
+	case errors.Is(err, raft.ErrNotLeader):
 		return n.notLeader()
 	case errors.Is(err, raft.ErrEnqueueTimeout):
 		return fmt.Errorf("cannot propose a catalog change: the Raft log has not accepted an entry for %s; the disk or the other voters are slow: %w", n.options.ApplyTimeout, err)

@@ -102,6 +102,8 @@ func TestVotersConvergeAndCloseAfterLeaderChangesUnderLoad(t *testing.T) {
 		n := c.nodes[i].Load()
 		switch leader := c.leader(); {
 		case leader == nil:
+		case rng.IntN(4) == 0:
+			handOverPastAStalledDisk(ctx, t, leader, n)
 		case rng.IntN(3) == 0:
 			mustClose(t, n)
 			start(i, n.options)
@@ -126,6 +128,17 @@ func TestVotersConvergeAndCloseAfterLeaderChangesUnderLoad(t *testing.T) {
 	for _, n := range nodes {
 		mustClose(t, n)
 	}
+}
+
+// handOverPastAStalledDisk transfers leadership while a follower answers heartbeats, but cannot store entries.
+func handOverPastAStalledDisk(ctx context.Context, t *testing.T, leader, stalled *Node) {
+	t.Helper()
+	if stalled != leader {
+		defer stallDisk(stalled)()
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_ = leader.HandOver(ctx) // the other follower may still be restarting
 }
 
 // depose makes a follower start an election without the leader's knowledge, as it does while the leader is paused.
