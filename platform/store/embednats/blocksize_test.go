@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/base/testseed"
+	"github.com/weirstream/weir/platform/store/embednats/blockfile"
 )
 
 const kib, mib, gib = 1 << 10, 1 << 20, 1 << 30
@@ -46,7 +47,7 @@ func lastBlock(t *testing.T, dataDir, stream string) (last uint64, size int64) {
 		t.Fatal(err)
 	}
 	for _, e := range entries {
-		if n, ok := blockNumber(e.Name()); ok && n > last {
+		if n, ok := blockfile.Number(e.Name()); ok && n > last {
 			info, err := e.Info()
 			if err != nil {
 				t.Fatal(err)

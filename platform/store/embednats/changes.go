@@ -8,11 +8,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/weirstream/weir/platform/store/embednats/blockfile"
 )
 
 // folder caches the entries of a directory.
@@ -191,7 +192,7 @@ func (s *syncer) newBlocks(paths []string, one *stream) []string {
 	before := one.last
 	one.last = 0
 	for _, name := range one.blocks.names {
-		if n, ok := blockNumber(name); ok {
+		if n, ok := blockfile.Number(name); ok {
 			one.last = max(one.last, n)
 		}
 	}
@@ -200,7 +201,7 @@ func (s *syncer) newBlocks(paths []string, one *stream) []string {
 		paths = append(paths, one.blocks.path)
 	}
 	for _, name := range one.blocks.names {
-		n, ok := blockNumber(name)
+		n, ok := blockfile.Number(name)
 		if !ok || n < before || n == one.last {
 			continue
 		}
@@ -211,15 +212,7 @@ func (s *syncer) newBlocks(paths []string, one *stream) []string {
 	return paths
 }
 
-func (s *stream) block(n uint64) string {
-	return filepath.Join(s.blocks.path, strconv.FormatUint(n, 10)+".blk")
-}
-
-func blockNumber(name string) (n uint64, ok bool) {
-	number, ok := strings.CutSuffix(name, ".blk")
-	n, err := strconv.ParseUint(number, 10, 64)
-	return n, ok && err == nil
-}
+func (s *stream) block(n uint64) string { return blockfile.Path(s.blocks.path, n) }
 
 // read lists the directory if it may have changed, and reports whether it has.
 func (f *folder) read() bool {

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/weirstream/weir/platform/base/diskspace"
+	"github.com/weirstream/weir/platform/store/embednats/blockfile"
 )
 
 // The disk space that streams leave free unless a storage limit is configured. The catalog and checkpoints are written
@@ -38,7 +39,7 @@ func taken(storeDir string) (bytes int64) {
 		if err != nil || d.IsDir() {
 			return nil //nolint:nilerr // see above
 		}
-		if _, block := blockNumber(d.Name()); block {
+		if _, block := blockfile.Number(d.Name()); block {
 			if info, err := d.Info(); err == nil {
 				bytes += info.Size()
 			}

@@ -1,7 +1,6 @@
 package embednats
 
 import (
-	"encoding/binary"
 	"errors"
 	"io"
 	"io/fs"
@@ -9,6 +8,8 @@ import (
 	"path/filepath"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/weirstream/weir/platform/store/embednats/blockfile"
 )
 
 // PurgePoint returns the highest sequence, up to wanted, before which a stream can be purged safely. It is 0 if none exists.
@@ -23,30 +24,16 @@ func (s *Server) PurgePoint(stream string, wanted uint64) (point uint64, err err
 	dir := filepath.Join(config.StoreDir, server.DEFAULT_GLOBAL_ACCOUNT, "streams", stream, "msgs")
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
-		if filepath.Ext(e.Name()) != ".blk" {
+		if _, ok := blockfile.Number(e.Name()); !ok {
 			continue
 		}
-		first, err := firstSequence(filepath.Join(dir, e.Name()))
+		first, err := blockfile.FirstSequence(filepath.Join(dir, e.Name()))
 		if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, fs.ErrNotExist) {
 			return 0, err
 		}
-		if first <= wanted { // the flag of a tombstone makes its sequence too high
+		if first <= wanted {
 			point = max(point, first)
 		}
 	}
 	return point, err
-}
-
-// firstSequence reads the start of a block: | length 4 | sequence 8 |.
-func firstSequence(block string) (uint64, error) {
-	f, err := os.Open(block)
-	if err != nil {
-		return 0, err
-	}
-	defer f.Close()
-	var sequence [8]byte
-	if _, err := f.ReadAt(sequence[:], 4); err != nil {
-		return 0, err
-	}
-	return binary.LittleEndian.Uint64(sequence[:]), nil
 }

@@ -4,11 +4,14 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
 
+// The server summarizes the inner blocks while it runs, and restores the index from the summaries when it starts.
 func TestTheIndexOfALargeStreamIsRestoredAtStartup(t *testing.T) {
+	t.Parallel()
 	o := Options{DataDir: t.TempDir()}
 	s := start(t, o)
 	js, _ := jetstream.New(connect(t, s))
@@ -21,8 +24,18 @@ func TestTheIndexOfALargeStreamIsRestoredAtStartup(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	dir := filepath.Join(o.DataDir, "jetstream/$G/streams/S")
+	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
+		summaries, _ := os.ReadDir(filepath.Join(dir, "weir-summaries")) // missing at first
+		if len(summaries) == messages-2 {
+			break
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("the server stored %d summaries, expected %d", len(summaries), messages-2)
+		}
+	}
 	s.Close()
-	index := filepath.Join(o.DataDir, "jetstream/$G/streams/S/msgs/index.db")
+	index := filepath.Join(dir, "msgs/index.db")
 	if err := os.Remove(index); err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,8 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 	"golang.org/x/sys/unix"
+
+	"github.com/weirstream/weir/platform/store/embednats/blockfile"
 )
 
 const (
@@ -147,7 +149,7 @@ func (w *blockWatcher) visitDirectory(dir *os.File, depth int) (failure error) {
 func newestBlock(names []string) (newest []string) {
 	var highest uint64
 	for i, name := range names {
-		if n, ok := blockNumber(name); ok && n >= highest {
+		if n, ok := blockfile.Number(name); ok && n >= highest {
 			highest, newest = n, names[i:i+1]
 		}
 	}

@@ -12,6 +12,8 @@ import (
 	"slices"
 
 	"github.com/minio/highwayhash"
+
+	"github.com/weirstream/weir/platform/store/embednats/blockfile"
 )
 
 // A block is a sequence of little-endian records. The header length is present if the top bit of the length is set. The
@@ -23,9 +25,7 @@ const (
 	checksumBytes  = 8
 	maxRecordBytes = 32 << 20
 
-	hasHeaders  = 1 << 31 // in the length
-	isTombstone = 1 << 62 // in the sequence: the record deletes that message
-	isErased    = 1 << 63 // in the sequence
+	hasHeaders = 1 << 31 // in the length
 )
 
 // A read covers the next readAheadBytes, unless the previous record was so large that its payload is better skipped.
@@ -90,10 +90,10 @@ func (b *blockScan) run() (*summary, error) {
 		m := message{binary.LittleEndian.Uint64(record[4:]), int64(binary.LittleEndian.Uint64(record[12:]))}
 		subject := subjectOf(record)
 		switch {
-		case m.sequence&isTombstone != 0:
-			sum.tombstone = max(sum.tombstone, m.sequence&^isTombstone)
+		case m.sequence&blockfile.Tombstone != 0:
+			sum.tombstone = max(sum.tombstone, m.sequence&^blockfile.Tombstone)
 			continue
-		case m.sequence&isErased != 0 || m.sequence == 0 || len(subject) == 0 || !sum.empty() && m.sequence != sum.last.sequence+1:
+		case m.sequence&blockfile.Erased != 0 || m.sequence == 0 || len(subject) == 0 || !sum.empty() && m.sequence != sum.last.sequence+1:
 			return new(summary), errUnsupported
 		case sum.empty():
 			sum.first = m
@@ -178,19 +178,4 @@ func (s stream) lastChecksum(n uint64) (checksum [checksumBytes]byte, err error)
 		_, err = f.ReadAt(checksum[:], info.Size()-checksumBytes)
 	}
 	return checksum, err
-}
-
-// firstSequence returns the sequence of a block's first record, or 0 if that is a tombstone or is erased.
-func (s stream) firstSequence(n uint64) (uint64, error) {
-	f, err := os.Open(s.blockPath(n))
-	if err != nil {
-		return 0, err
-	}
-	defer f.Close()
-	var prefix [prefixBytes]byte
-	_, err = f.ReadAt(prefix[:], 0)
-	if sequence := binary.LittleEndian.Uint64(prefix[4:]); err == nil && sequence < isTombstone {
-		return sequence, nil
-	}
-	return 0, err
 }

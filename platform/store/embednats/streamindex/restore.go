@@ -8,6 +8,8 @@ import (
 	"runtime"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/weirstream/weir/platform/store/embednats/blockfile"
 )
 
 // Restore replaces the outdated indexes of large streams. It must run before JetStream starts. A failure is only logged,
@@ -66,7 +68,7 @@ func (s stream) describes(head indexHead, blocks []uint64) (bool, error) {
 	if err != nil || head.last == 0 || head.lastChecksum != lastChecksum {
 		return false, err
 	}
-	first, err := s.firstSequence(blocks[0])
+	first, err := blockfile.FirstSequence(s.blockPath(blocks[0]))
 	return first <= head.first, err
 }
 

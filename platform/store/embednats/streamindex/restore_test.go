@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/base/testseed"
+	"github.com/weirstream/weir/platform/store/embednats/blockfile"
 )
 
 // history applies random operations, and reports whether they only appended messages and removed the oldest ones.
@@ -31,7 +32,7 @@ func history(r *rig, rng *rand.Rand) (last *rig, plain bool) {
 			r.config.MaxBytes = int64(200_000 + rng.IntN(200_000))
 			r.update()
 		case n < 16: // as for tiering
-			blocks := numberedFiles(streamIn(r.dir).blockDir(), blockSuffix)
+			blocks := numberedFiles(streamIn(r.dir).blockDir(), blockfile.Suffix)
 			if first := must(streamIn(r.dir).firstSequence(blocks[rng.IntN(min(3, len(blocks)))])); first > 1 {
 				check(r.stream.Purge(ctx, jetstream.WithPurgeSequence(first)))
 			}
@@ -57,7 +58,7 @@ func history(r *rig, rng *rand.Rand) (last *rig, plain bool) {
 
 // powerCut damages files that may not have been synced, and reports whether all blocks are intact.
 func powerCut(s stream, rng *rand.Rand) (intact bool) {
-	blocks, summaries := numberedFiles(s.blockDir(), blockSuffix), numberedFiles(s.summaryDir(), summarySuffix)
+	blocks, summaries := numberedFiles(s.blockDir(), blockfile.Suffix), numberedFiles(s.summaryDir(), summarySuffix)
 	last := s.blockPath(blocks[len(blocks)-1])
 	size := must(os.Stat(last)).Size()
 	switch n := rng.IntN(12); {
@@ -163,7 +164,7 @@ func TestOnlyDurableAndSettledBlocksAreSummarized(t *testing.T) {
 	blocks := s.blocks()
 	expect("later", blocks[1:len(blocks)-1])
 	later := time.Now().Add(time.Minute) // the purge may be too quick for the clock of the file system
-	check(r.stream.Purge(t.Context(), jetstream.WithPurgeSequence(must(s.firstSequence(blocks[2])))))
+	check(r.stream.Purge(t.Context(), jetstream.WithPurgeSequence(must(blockfile.FirstSequence(s.blockPath(blocks[2]))))))
 	check(os.Chtimes(s.blockDir(), later, later))
 	expect("after a purge", blocks[3:len(blocks)-1])
 }

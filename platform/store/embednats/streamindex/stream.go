@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/weirstream/weir/platform/store/embednats/blockfile"
 )
 
 // minBlocks is the size from which a stream gets summaries. Restore reads the first and the last block in any case.
@@ -35,11 +37,9 @@ func (s stream) blockDir() string   { return filepath.Join(string(s), "msgs") }
 func (s stream) indexPath() string  { return filepath.Join(s.blockDir(), "index.db") }
 func (s stream) summaryDir() string { return filepath.Join(string(s), "weir-summaries") }
 
-const blockSuffix, summarySuffix = ".blk", ".sum"
+const summarySuffix = ".sum"
 
-func (s stream) blockPath(n uint64) string {
-	return filepath.Join(s.blockDir(), strconv.FormatUint(n, 10)+blockSuffix)
-}
+func (s stream) blockPath(n uint64) string { return blockfile.Path(s.blockDir(), n) }
 
 func (s stream) summaryPath(n uint64) string {
 	return filepath.Join(s.summaryDir(), strconv.FormatUint(n, 10)+summarySuffix)
@@ -47,7 +47,7 @@ func (s stream) summaryPath(n uint64) string {
 
 // blocks returns the numbers of the blocks in ascending order, or nil if the stream is small or not supported.
 func (s stream) blocks() []uint64 {
-	if numbers := numberedFiles(s.blockDir(), blockSuffix); len(numbers) >= minBlocks && s.supported() {
+	if numbers := numberedFiles(s.blockDir(), blockfile.Suffix); len(numbers) >= minBlocks && s.supported() {
 		return numbers
 	}
 	return nil
