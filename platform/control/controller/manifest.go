@@ -44,7 +44,7 @@ func (c *Controller) writeManifest(ctx context.Context, a scheduler.WriteManifes
 		if err == nil {
 			return written
 		}
-		if !c.lives(a) || final(err) {
+		if !c.lives(a) || final(err) || ctx.Err() != nil {
 			return scheduler.ManifestFailed{UID: a.UID, Attempt: a.Attempt, ID: a.ID, Reason: err.Error()}
 		}
 		if c.stuck.set(a.UID, err.Error()) {
