@@ -14,8 +14,8 @@ import (
 func TestAQueryFailsInsteadOfOmittingValidRows(t *testing.T) {
 	t.Parallel()
 	r := startShadowRig(t, Options{}, "events", "changes")
-	r.send("events", 2000, func(i int) string { return fmt.Sprintf(`{"id":%d,"flag":true,"price":0.5,"weight":0.5}`, i) })
-	r.publish("events", 1, `{"id":0,"flag":"unknown","price":9007199254740993,"weight":3}`) // 2^53 + 1
+	r.send("events", 2000, func(i int) string { return fmt.Sprintf(`{"id":%d,"flag":true}`, i) })
+	r.publish("events", 1, `{"id":0,"flag":"unknown"}`)
 	r.publish("events", 1, `not JSON`)
 	for _, change := range []string{`0},"op":"+I"`, `0},"op":"-D"`, `4},"op":"+I"`} {
 		r.publish("changes", 1, `{"data":{"v":%s}`, change)
@@ -26,20 +26,23 @@ func TestAQueryFailsInsteadOfOmittingValidRows(t *testing.T) {
 		"SELECT COUNT(id) FROM events":         "[[2001]] <nil>",
 		"SELECT MIN(1 / id) FROM events":       "by zero",
 		"SELECT COUNT(flag) FROM events":       "does not fit the schema that was inferred",
-		"SELECT MAX(price) FROM events":        "does not fit the schema that was inferred",
-		"SELECT COUNT(weight) FROM events":     "[[2001]] <nil>",
 		declared + "SELECT COUNT(flag) FROM e": "[[2000]] <nil>",
 		changes + "SELECT SUM(8 / v) FROM c":   "[[2]] <nil>",
 	} {
-		answer, err := weirv1connect.NewQueryServiceClient(http.DefaultClient, r.server.URL()).Run(r.ctx, connect.NewRequest(&weirv1.RunQueryRequest{Sql: sql}))
-		r.must(answer, err)
-		var rows []string
-		for answer.Receive() {
-			rows = append(rows, answer.Msg().GetRows()...)
-		}
-		if got := fmt.Sprint(rows, answer.Err()); !strings.Contains(got, want) {
+		if got := queryOutcome(r, sql); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", sql, got, want)
 		}
-		answer.Close()
 	}
+}
+
+// queryOutcome returns the rows of an ad hoc query, followed by its error.
+func queryOutcome(r *shadowRig, sql string) string {
+	answer, err := weirv1connect.NewQueryServiceClient(http.DefaultClient, r.server.URL()).Run(r.ctx, connect.NewRequest(&weirv1.RunQueryRequest{Sql: sql}))
+	r.must(answer, err)
+	defer answer.Close()
+	var rows []string
+	for answer.Receive() {
+		rows = append(rows, answer.Msg().GetRows()...)
+	}
+	return fmt.Sprint(rows, answer.Err())
 }

@@ -72,6 +72,8 @@ type source struct {
 	scans   [][]string // the columns of each scan
 	// versioned is set if an event-time temporal join reads the table.
 	versioned bool
+	// exact is set if rounding an integer in a DOUBLE column can change a result.
+	exact bool
 }
 
 // place is a lowered relation: an operator, and the names of its columns by ID.

@@ -19,7 +19,8 @@ import (
 )
 
 // source returns the source that reads some columns of a table.
-func (t *table) source(fields []query.Field, once bool) (pipelinespec.Source, error) {
+func (t *table) source(read *source, once bool) (pipelinespec.Source, error) {
+	fields := read.columns
 	columns, err := columnsOf(fields)
 	if err != nil {
 		return pipelinespec.Source{}, fmt.Errorf("table %s: %w", t.Name, err)
@@ -32,7 +33,7 @@ func (t *table) source(fields []query.Field, once bool) (pipelinespec.Source, er
 		s.Format = text(t.options["format"])
 		if t.definition == nil { // a field with values of several types is inferred as a string
 			options := map[string]any{"any_text": true}
-			if t.sampled {
+			if t.sampled && read.exact {
 				options[formatoptions.ExactNumbers] = nil // see requestDefaults
 			}
 			s.Options = raw(options)
@@ -65,6 +66,7 @@ func sourceName(table string) string { return strings.ReplaceAll(table, ".", "~"
 // tables records the tables and columns that a relation reads.
 func (l *lowering) tables(plan *query.Relation) {
 	var versioned []*query.Table
+	sensitive := query.RoundingSensitive(plan)
 	plan.Walk(func(r *query.Relation) {
 		switch op := r.Op.(type) {
 		case *query.Scan:
@@ -75,6 +77,9 @@ func (l *lowering) tables(plan *query.Relation) {
 			for _, c := range r.Columns {
 				names = append(names, c.Name)
 				l.sources[op.Table].want(query.Field{Name: c.Name, Type: c.Type})
+				if sensitive[c.ID] && c.Type.Contains(func(k sqltype.Kind) bool { return k == sqltype.Double }) {
+					l.sources[op.Table].exact = true
+				}
 			}
 			l.sources[op.Table].scans = append(l.sources[op.Table].scans, names)
 		case *query.Versions:
@@ -124,7 +129,7 @@ func (r *reader) sources(l *lowering) *syntax.Error {
 			}
 			return at(a) - at(b)
 		})
-		made, err := t.source(s.columns, r.options.once)
+		made, err := t.source(s, r.options.once)
 		if err != nil {
 			return refuse(t.at(), "remove the column", "%v", err)
 		}
