@@ -3,6 +3,7 @@ package agent
 import (
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/engine/worker"
 )
 
@@ -24,21 +25,19 @@ func still(j *worker.Job) bool {
 	return true
 }
 
-// The interval and duration of fast polling after a job has woken up or restarted for a new revision. Users are waiting
-// for its output then, and exactly-once output waits for the checkpoint that the job's first progress triggers.
+// The pace of fast polling after a job has woken up or restarted for a new revision. Users are waiting for its output
+// then, and exactly-once output waits for the checkpoint that the job's first progress triggers.
 const (
 	hurryEvery = time.Millisecond
-	hurryLimit = time.Second
+	// hurryBackoff divides the elapsed time to give the next interval, so that a job without input costs few polls.
+	hurryBackoff = 16
+	hurryLimit   = time.Second
 )
 
 // hurry reports the first progress of an attempt immediately.
 func (a *Agent) hurry(uid string, attempt uint64) {
-	tick := time.NewTicker(hurryEvery)
-	defer tick.Stop()
-	for end := time.Now().Add(hurryLimit); time.Now().Before(end); {
-		select {
-		case <-tick.C:
-		case <-a.ctx.Done():
+	for start := time.Now(); time.Since(start) < hurryLimit; {
+		if !backoff.Sleep(a.ctx, max(hurryEvery, time.Since(start)/hurryBackoff)) {
 			return
 		}
 		j := a.worker.Job(uid)
