@@ -52,7 +52,8 @@ type sleepers struct {
 	pid    int // 0: the server runs in this process, for profiling
 }
 
-// runSleepers lets many pipelines sleep in one server process, measures the process, restarts it, and wakes the pipelines within a minute.
+// runSleepers creates many sleeping pipelines in one server process, wakes them within a minute, and restarts the process.
+// It measures the process after each step.
 func runSleepers(ctx context.Context, c *config) (err error) {
 	dir, err := os.MkdirTemp("", "weir-bench-")
 	if err != nil {
@@ -78,24 +79,29 @@ func runSleepers(ctx context.Context, c *config) (err error) {
 	if err != nil {
 		return err
 	}
-	s.watch(ctx, "asleep")
-	if s.pid != 0 {
-		s.conn.Close()
-		if err := end(); err != nil {
-			return err
-		}
-		begin := time.Now()
-		if end, err = s.open(ctx, c, dir); err != nil {
-			return err
-		}
-		fmt.Printf("restarted      ready %.1f s after SIGKILL%s\n", time.Since(begin).Seconds(), s.used(0))
-		s.watch(ctx, "asleep again")
+	s.watch(ctx, "first starts") // the leader starts each pipeline once; see ADR 61
+	if stop, err = c.profiled("wake"); err == nil {
+		err = s.wake(ctx)
+		stop()
 	}
-	if stop, err = c.profiled("wake"); err != nil {
+	if err != nil {
 		return err
 	}
-	defer stop()
-	return s.wake(ctx)
+	s.watch(ctx, "asleep")
+	if s.pid == 0 {
+		return nil
+	}
+	s.conn.Close()
+	if err := end(); err != nil {
+		return err
+	}
+	begin := time.Now()
+	if end, err = s.open(ctx, c, dir); err != nil {
+		return err
+	}
+	fmt.Printf("restarted      ready %.1f s after SIGKILL%s\n", time.Since(begin).Seconds(), s.used(0))
+	s.watch(ctx, "asleep again")
+	return nil
 }
 
 // open starts the server and returns a function that stops it.
