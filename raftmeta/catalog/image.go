@@ -116,7 +116,7 @@ func (im *image) state() (*State, error) {
 		if len(p.Current.Widths) == 0 || transitions[p.Job.State] == nil {
 			return nil, refuse(ErrDamaged, "cannot decode the catalog snapshot: pipeline %s has an invalid region count (%d) or job state (%q)", p.UID, len(p.Current.Widths), p.Job.State)
 		}
-		s.names = s.names.with(Key(p.Namespace, p.Name), p.UID)
+		s.names = s.names.with(Key(p.Namespace, p.Name), p)
 		s.count(p, 1)
 		s.hide(p)
 	}

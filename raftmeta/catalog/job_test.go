@@ -10,12 +10,11 @@ import (
 // inState is a catalog with one pipeline whose job stands in a state, everything published.
 func inState(state JobState) *State {
 	s := New()
-	s.pipelines = s.pipelines.with("p1", &Pipeline{
+	s.keep(&Pipeline{
 		UID: "p1", Namespace: "default", Name: "p", Desired: DesiredRunning,
 		Current: Revision{Number: 1, Graph: testDigest(0), Spec: testDigest(1), Widths: []int{1}, Delivery: ExactlyOnce},
 		Job:     Job{State: state, Attempt: 3, Regions: []uint64{3}, Revision: 1},
 	})
-	s.names = s.names.with("default/p", "p1")
 	return s
 }
 

@@ -175,6 +175,7 @@ func (s *State) keep(p *Pipeline) {
 		s.count(p, 1)
 	}
 	s.pipelines = s.pipelines.with(p.UID, p)
+	s.names = s.names.with(Key(p.Namespace, p.Name), p)
 	s.hide(p)
 }
 
@@ -182,6 +183,7 @@ func (s *State) keep(p *Pipeline) {
 func (s *State) drop(p *Pipeline) {
 	s.count(p, -1)
 	s.pipelines = s.pipelines.without(p.UID)
+	s.names = s.names.without(Key(p.Namespace, p.Name))
 	s.beside = s.beside.without(p.UID)
 }
 

@@ -246,7 +246,6 @@ func (c *ApplyPipeline) create(tx *txn, what string) error {
 		tx.remember(&PastRevision{UID: p.UID, Revision: p.Current, By: c.By})
 	}
 	before := tx.usedBefore(c.Namespace)
-	tx.names = tx.names.with(Key(c.Namespace, c.Name), p.UID)
 	tx.result.UID, tx.result.Number = p.UID, 1
 	if err := tx.putPipeline(what, p); err != nil {
 		return err
@@ -383,7 +382,6 @@ func (c *DeletePipeline) apply(tx *txn) error {
 	}
 	tx.drop(p)
 	tx.forget(p.UID)
-	tx.names = tx.names.without(Key(p.Namespace, p.Name))
 	tx.result.UID = p.UID
 	tx.result.Dropped = p.Job.kept()
 	tx.deleted(KindPipeline, p.UID)

@@ -51,6 +51,7 @@ func randomCommands(t *testing.T, seed uint64) {
 			t.Fatalf("%s: %v wraps no sentinel", Name(c), err)
 		}
 		m.check(s, next, c, result, err)
+		checkNameIndex(t, next)
 		s = next
 		log = append(log, entry)
 		if at%50 == 0 {
@@ -76,6 +77,19 @@ func randomCommands(t *testing.T, seed uint64) {
 	}
 	if !bytes.Equal(mustImage(t, replayed), mustImage(t, s)) {
 		t.Fatal("replaying the log gives another state")
+	}
+}
+
+// checkNameIndex checks that the current version of each pipeline is found by its name, and that no other is listed.
+func checkNameIndex(t *testing.T, s *State) {
+	t.Helper()
+	for p := range values(s.pipelines, "") {
+		if named, _ := s.PipelineNamed(p.Namespace, p.Name); named != p {
+			t.Fatalf("the name of %+v returns %+v", p, named)
+		}
+	}
+	if listed := len(slices.Collect(s.Pipelines(""))); listed != s.pipelines.len() {
+		t.Fatalf("%d of %d pipelines are listed", listed, s.pipelines.len())
 	}
 }
 

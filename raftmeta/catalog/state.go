@@ -31,7 +31,7 @@ type State struct {
 	topics     tree[*Topic]        // by namespace/name
 	modules    tree[*Module]       // by namespace/name
 	pipelines  tree[*Pipeline]     // by uid
-	names      tree[string]        // namespace/name of a pipeline to its uid
+	names      tree[*Pipeline]     // by namespace/name, so that a listing requires no lookups
 	held       tree[held]          // by namespace
 	revisions  tree[*PastRevision] // by uid and number
 	beside     tree[string]        // uids of hidden pipelines to those that they succeed, if any
@@ -176,22 +176,12 @@ func (s *State) Pipeline(uid string) (*Pipeline, bool) { return s.pipelines.get(
 
 // PipelineNamed finds a pipeline by its name.
 func (s *State) PipelineNamed(namespace, name string) (*Pipeline, bool) {
-	uid, ok := s.names.get(Key(namespace, name))
-	if !ok {
-		return nil, false
-	}
-	return s.pipelines.get(uid)
+	return s.names.get(Key(namespace, name))
 }
 
 // Pipelines yields a namespace's pipelines by name; an empty namespace means all.
 func (s *State) Pipelines(namespace string) iter.Seq[*Pipeline] {
-	return func(yield func(*Pipeline) bool) {
-		for uid := range values(s.names, prefix(namespace)) {
-			if p, ok := s.pipelines.get(uid); ok && !yield(p) {
-				return
-			}
-		}
-	}
+	return values(s.names, prefix(namespace))
 }
 
 // Savepoint finds a savepoint by its id.

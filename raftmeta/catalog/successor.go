@@ -130,7 +130,6 @@ func (c *TakeOver) apply(tx *txn) error {
 	}
 	tx.succeedTo(next, gone)
 	for _, one := range []*Pipeline{next, gone} {
-		tx.names = tx.names.with(Key(one.Namespace, one.Name), one.UID)
 		if err := tx.putPipeline(what, one); err != nil {
 			return err
 		}
