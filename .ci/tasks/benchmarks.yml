@@ -3,7 +3,7 @@ version: '3'
 
 tasks:
   bench:
-    desc: Run the benchmarks of docs/internals/benchmarks.md (about 12 minutes on an idle machine)
+    desc: Run the benchmarks of docs/internals/benchmarks.md (about an hour on an idle machine)
     deps: [build, 'guests:bench', 'bench:remote']
     cmds:
       - go run ./platform/proof/bench {{.CLI_ARGS}}
