@@ -33,7 +33,7 @@ func history(r *rig, rng *rand.Rand) (last *rig, plain bool) {
 			r.update()
 		case n < 16: // as for tiering
 			blocks := numberedFiles(streamIn(r.dir).blockDir(), blockfile.Suffix)
-			if first := must(streamIn(r.dir).firstSequence(blocks[rng.IntN(min(3, len(blocks)))])); first > 1 {
+			if first := must(blockfile.FirstSequence(streamIn(r.dir).blockPath(blocks[rng.IntN(min(3, len(blocks)))]))); first > 1 {
 				check(r.stream.Purge(ctx, jetstream.WithPurgeSequence(first)))
 			}
 		case n < 17:
