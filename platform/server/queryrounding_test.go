@@ -7,7 +7,7 @@ import (
 )
 
 // The expected rows are those of exact arithmetic on 2,000 prices of 0.5, one of 2^53 and one of 2^53 + 1.
-func TestAnInferredDoubleFailsAQueryOnlyIfRoundingCanChangeItsResult(t *testing.T) {
+func TestARoundedIntegerDoesNotFailCountsAndFilters(t *testing.T) {
 	t.Parallel()
 	r := startShadowRig(t, Options{}, "events")
 	r.send("events", 2000, func(i int) string { return fmt.Sprintf(`{"id":%d,"price":0.5,"weight":0.5}`, i) })

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/weirstream/weir/platform/engine/runtime/runtimetest"
 	"github.com/weirstream/weir/platform/store/blob"
@@ -37,6 +38,7 @@ func TestAShutdownIsNotReportedAsABlockedCheckpoint(t *testing.T) {
 		store := &brokenManifests{Store: inMemory(), err: failure}
 		open(t, runtimetest.NewWorld(1, 10), store, func(t *testing.T, h *house) {
 			h.until(h.apply(nil), "the first manifest", func(catalog.Job) bool { return store.writes.Load() > 0 })
+			synctest.Wait() // the controller has handled the result of the write
 			h.stop()
 			h.tasks.Wait()
 			if blocked := strings.Contains(h.log.String(), "is blocked"); blocked != (failure != nil) {

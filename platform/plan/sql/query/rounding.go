@@ -12,7 +12,7 @@ import (
 const exactDoubleLimit = 1 << 53
 
 // RoundingSensitive returns the IDs of the columns in which rounding an integer to a DOUBLE can change the result of a
-// plan. That is every column, except those that the plan only counts, tests for NULL or compares with small constants.
+// plan. It omits a column if its only uses are COUNT, NULL tests and comparisons with constants below 2^53.
 func RoundingSensitive(plan *Relation) map[string]bool {
 	u := roundingUses{sensitive: map[string]bool{}, origins: map[string][]string{}}
 	u.markAll(plan)
