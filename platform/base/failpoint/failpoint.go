@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -52,13 +53,18 @@ const (
 // n-th passing of the place kills the process as kill -9 does.
 const EnvVar = "WEIR_FAILPOINT"
 
+// TrapDirVar names a directory of traps, which lets a test arm processes that are already running. A trap is a file with
+// the name of a failpoint. The first process to pass that failpoint deletes the file and kills itself.
+const TrapDirVar = "WEIR_FAILPOINT_DIR"
+
 // ErrInjected is what a place armed by Fail returns.
 var ErrInjected = errors.New("injected failure")
 
 var (
-	armed  atomic.Bool
-	mu     sync.Mutex
-	places = map[string]*place{}
+	armed   atomic.Bool
+	mu      sync.Mutex
+	places  = map[string]*place{}
+	trapDir string // set before armed, and then constant
 )
 
 type place struct {
@@ -75,6 +81,9 @@ func Hit(name string) error {
 }
 
 func hit(name string) error {
+	if trapDir != "" && os.Remove(filepath.Join(trapDir, name)) == nil {
+		return kill()
+	}
 	mu.Lock()
 	p := places[name]
 	if p == nil {
@@ -100,7 +109,7 @@ func Arm(name string, n int, act func() error) (disarm func()) {
 		mu.Lock()
 		defer mu.Unlock()
 		delete(places, name)
-		armed.Store(len(places) > 0)
+		armed.Store(len(places) > 0 || trapDir != "")
 	}
 }
 
@@ -109,8 +118,11 @@ func Fail(name string, n int) (disarm func()) {
 	return Arm(name, n, func() error { return fmt.Errorf("%s: %w", name, ErrInjected) })
 }
 
-// FromEnv arms what EnvVar asks for. main calls it once.
+// FromEnv arms what EnvVar and TrapDirVar ask for. main calls it once.
 func FromEnv() error {
+	if trapDir = os.Getenv(TrapDirVar); trapDir != "" {
+		armed.Store(true)
+	}
 	text := os.Getenv(EnvVar)
 	if text == "" {
 		return nil

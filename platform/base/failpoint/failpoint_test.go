@@ -2,8 +2,10 @@ package failpoint
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"testing"
 )
 
@@ -48,6 +50,21 @@ func TestTheEnvironmentKillsAProcessAtTheNthPassing(t *testing.T) {
 	}
 	if _, err := run("here:0:kill"); err == nil || err.Error() != "exit status 3" {
 		t.Errorf("wrong: %v", err)
+	}
+}
+
+func TestATrapKillsOneProcess(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "here"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{`"" signal: killed`, `"one\ntwo\n" <nil>`} {
+		cmd := exec.Command(os.Args[0], "-test.run=^TestTheEnvironmentKillsAProcessAtTheNthPassing$")
+		cmd.Env = append(os.Environ(), "FAILPOINT_CHILD=1", TrapDirVar+"="+dir)
+		out, err := cmd.Output()
+		if got := fmt.Sprintf("%q %v", out, err); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	}
 }
 

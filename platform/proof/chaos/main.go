@@ -18,6 +18,9 @@ import (
 	"github.com/weirstream/weir/platform/proof/e2e"
 )
 
+// minCheckedKills is the number of targeted kills from which a run fails if most of them miss.
+const minCheckedKills = 10
+
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx)
@@ -101,6 +104,9 @@ func run(ctx context.Context) error {
 		o.Seed, r.Random, r.Aimed, r.Reached, r.Plain, r.Checkpoint, r.Files, r.Took.Round(time.Second))
 	if err != nil {
 		return fmt.Errorf("seed %d: %w; logs and data are in %s", o.Seed, err, o.Dir)
+	}
+	if r.Aimed >= minCheckedKills && 2*r.Reached < r.Aimed {
+		return fmt.Errorf("seed %d: only %d of %d targeted kills hit their target, expected at least half; logs and data are in %s", o.Seed, r.Reached, r.Aimed, o.Dir)
 	}
 	fmt.Println("all checks passed")
 	if temporary {

@@ -12,7 +12,6 @@ import (
 	"connectrpc.com/connect"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/proof/powercut"
 	"github.com/weirstream/weir/platform/store/blob/s3test"
 )
@@ -56,7 +55,8 @@ type clusterChaos struct {
 	disk    powercut.Disk // of three servers
 	rng     *rand.Rand
 	faults  []fault
-	now     int // the fault under way
+	now     int            // the fault under way
+	trapped map[string]int // the number of traps so far, by failpoint
 }
 
 // fault is a way in which processes or what is between them fail.
@@ -111,6 +111,9 @@ func RunClusterChaos(ctx context.Context, o ClusterChaosOptions) (ChaosReport, e
 		Binary: o.Binary, Other: o.Other, Dir: o.Dir, Controllers: o.Controllers, Workers: o.Workers, Slots: o.Slots, BlobURL: c.blobs, WorkerArgs: stateArgs(o.State), Network: o.Network,
 	})
 	if err != nil {
+		return c.report, err
+	}
+	if err := c.enableTraps(); err != nil {
 		return c.report, err
 	}
 	if o.ThreeServers {
@@ -276,47 +279,6 @@ func (c *clusterChaos) killLog(ctx context.Context) error {
 	c.report.Random++
 	c.cluster.natsMembers()[0].Kill()
 	return pause(ctx, time.Duration(c.rng.Int64N(int64(2*time.Second))))
-}
-
-// Places where a worker, and a controller, is killed.
-var (
-	workerPlaces = []string{
-		failpoint.SinkPrepared, failpoint.SinkBeforePublish, failpoint.SinkChunkPublished, failpoint.SinkAckLost, failpoint.SinkPublished,
-		failpoint.PartWritten, failpoint.CommitNoticed, failpoint.PublishedNoticed, failpoint.AttemptStarting, failpoint.BlobAside, failpoint.MergeWritten,
-	}
-	controllerPlaces = []string{
-		failpoint.ManifestBuilt, failpoint.CheckpointWritten, failpoint.CheckpointCommit, failpoint.PublishedCommit, failpoint.SweepDeleted,
-	}
-)
-
-func (c *clusterChaos) aimAtWorker(ctx context.Context) error {
-	return c.aim(ctx, c.anyWorker(), workerPlaces[c.rng.IntN(len(workerPlaces))])
-}
-
-// aimAtController arms the leader: it is started anew, and may not lead any more;
-// then the death comes when it does, or at the end of the fault.
-func (c *clusterChaos) aimAtController(ctx context.Context) error {
-	return c.aim(ctx, c.leader(ctx), controllerPlaces[c.rng.IntN(len(controllerPlaces))])
-}
-
-func (c *clusterChaos) aim(ctx context.Context, m *Member, place string) error {
-	c.report.Aimed++
-	m.Kill()
-	d := Death{Place: place, Nth: 1 + c.rng.IntN(3)}
-	if err := m.Start(ctx, d.env()...); err != nil && !errors.Is(err, ErrDied) {
-		return err
-	}
-	select {
-	case <-m.process.Ended():
-		c.report.Reached++
-		if !m.process.Killed() {
-			return fmt.Errorf("%s exited unexpectedly: %w; see %s", m.Name, orNil(m.process.err), m.Log)
-		}
-	case <-time.After(faultTime):
-		m.Kill()
-	case <-ctx.Done():
-	}
-	return nil
 }
 
 func (c *clusterChaos) suspendWorker(ctx context.Context) error {
