@@ -98,6 +98,7 @@ func (im *image) state() (*State, error) {
 	load(&s.modules, im.Modules, func(m *Module) string { return Key(m.Namespace, m.Name) }, &err)
 	load(&s.pipelines, im.Pipelines, func(p *Pipeline) string { return p.UID }, &err)
 	load(&s.savepoints, im.Savepoints, func(p *Savepoint) string { return p.ID }, &err)
+	load(&s.saved, im.Savepoints, func(p *Savepoint) string { return Key(p.UID, p.ID) }, &err)
 	load(&s.workers, im.Workers, func(w *Worker) string { return epochKey(w.Epoch) }, &err)
 	load(&s.nodes, im.Nodes, func(n *Node) string { return n.ID }, &err)
 	load(&s.tokens, im.Tokens, func(t *Token) string { return t.ID }, &err)

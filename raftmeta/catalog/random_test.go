@@ -52,6 +52,7 @@ func randomCommands(t *testing.T, seed uint64) {
 		}
 		m.check(s, next, c, result, err)
 		checkNameIndex(t, next)
+		checkSavepointIndex(t, next)
 		s = next
 		log = append(log, entry)
 		if at%50 == 0 {
@@ -90,6 +91,27 @@ func checkNameIndex(t *testing.T, s *State) {
 	}
 	if listed := len(slices.Collect(s.Pipelines(""))); listed != s.pipelines.len() {
 		t.Fatalf("%d of %d pipelines are listed", listed, s.pipelines.len())
+	}
+}
+
+func checkSavepointIndex(t *testing.T, s *State) {
+	t.Helper()
+	want := map[string][]*Savepoint{}
+	for sp := range s.Savepoints() {
+		want[sp.UID] = append(want[sp.UID], sp)
+	}
+	for p := range s.Pipelines("") {
+		if want[p.UID] == nil && s.HasSavepoints(p.UID) {
+			t.Fatalf("pipeline %s is reported to have savepoints", p.UID)
+		}
+	}
+	for uid, own := range want {
+		if got := slices.Collect(s.SavepointsOf(uid)); !slices.Equal(got, own) || !s.HasSavepoints(uid) {
+			t.Fatalf("pipeline %s has the savepoints %v, want %v", uid, got, own)
+		}
+	}
+	if s.saved.len() != s.savepoints.len() {
+		t.Fatalf("%d of %d savepoints are indexed", s.saved.len(), s.savepoints.len())
 	}
 }
 

@@ -68,10 +68,14 @@ func (c *CreateSavepoint) apply(tx *txn) error {
 	if !c.Manifest.IsZero() {
 		s.Manifest = c.Manifest
 	}
-	tx.savepoints = tx.savepoints.with(s.ID, s)
+	tx.addSavepoint(s)
 	tx.result.UID, tx.result.Number = s.UID, tx.counters.Savepoint
 	tx.changed(KindSavepoint, s.ID)
 	return nil
+}
+
+func (s *State) addSavepoint(sp *Savepoint) {
+	s.savepoints, s.saved = s.savepoints.with(sp.ID, sp), s.saved.with(Key(sp.UID, sp.ID), sp)
 }
 
 // ImportSavepoint enters a savepoint whose files were brought here.
@@ -114,10 +118,8 @@ func (c *ImportSavepoint) apply(tx *txn) error {
 	if c.Checkpoint == 0 || c.Manifest.IsZero() || c.Graph.IsZero() || c.Spec.IsZero() {
 		return refuse(ErrInvalid, "%s: a checkpoint ID is required, along with the manifest, graph and specification digests", what)
 	}
-	for s := range tx.Savepoints() {
-		if s.UID == c.UID {
-			return refuse(ErrExists, "%s: savepoint %s already has the UID %s", what, s.ID, c.UID)
-		}
+	for s := range tx.SavepointsOf(c.UID) {
+		return refuse(ErrExists, "%s: savepoint %s already has the UID %s", what, s.ID, c.UID)
 	}
 	tx.counters.Savepoint++
 	s := &Savepoint{
@@ -125,7 +127,7 @@ func (c *ImportSavepoint) apply(tx *txn) error {
 		Checkpoint: c.Checkpoint, Manifest: c.Manifest, Revision: c.Revision, Graph: c.Graph, Spec: c.Spec,
 		Label: c.Label, Created: c.At, Cluster: c.Cluster, Changed: tx.Revision,
 	}
-	tx.savepoints = tx.savepoints.with(s.ID, s)
+	tx.addSavepoint(s)
 	tx.result.UID, tx.result.Number = s.UID, tx.counters.Savepoint
 	tx.changed(KindSavepoint, s.ID)
 	return nil
@@ -138,7 +140,8 @@ type DeleteSavepoint struct {
 }
 
 func (c *DeleteSavepoint) apply(tx *txn) error {
-	if _, ok := tx.Savepoint(c.ID); !ok {
+	s, ok := tx.Savepoint(c.ID)
+	if !ok {
 		return refuse(ErrNotFound, "cannot delete savepoint %s: the savepoint does not exist", c.ID)
 	}
 	for p := range tx.Pipelines("") {
@@ -146,7 +149,7 @@ func (c *DeleteSavepoint) apply(tx *txn) error {
 			return refuse(ErrInUse, "cannot delete savepoint %s: pipeline %s is being restored from it; wait until the pipeline completes its first checkpoint", c.ID, p.Name)
 		}
 	}
-	tx.savepoints = tx.savepoints.without(c.ID)
+	tx.savepoints, tx.saved = tx.savepoints.without(s.ID), tx.saved.without(Key(s.UID, s.ID))
 	tx.deleted(KindSavepoint, c.ID)
 	return nil
 }

@@ -37,7 +37,8 @@ type State struct {
 	beside     tree[string]        // uids of hidden pipelines to those that they succeed, if any
 	subjects   tree[string]        // of topics to their namespace/name
 	savepoints tree[*Savepoint]
-	workers    tree[*Worker] // by epoch
+	saved      tree[*Savepoint] // by pipeline UID/ID
+	workers    tree[*Worker]    // by epoch
 	nodes      tree[*Node]
 	tokens     tree[*Token]
 	secrets    tree[*Secret] // by namespace/name
@@ -189,6 +190,12 @@ func (s *State) Savepoint(id string) (*Savepoint, bool) { return s.savepoints.ge
 
 // Savepoints yields all savepoints by id.
 func (s *State) Savepoints() iter.Seq[*Savepoint] { return values(s.savepoints, "") }
+
+// SavepointsOf yields the savepoints of a pipeline or an import by ID.
+func (s *State) SavepointsOf(uid string) iter.Seq[*Savepoint] { return values(s.saved, Key(uid, "")) }
+
+// HasSavepoints reports whether a pipeline or an import has a savepoint.
+func (s *State) HasSavepoints(uid string) bool { return s.saved.root.first(Key(uid, "")) != nil }
 
 // Worker finds a registration by its epoch.
 func (s *State) Worker(epoch uint64) (*Worker, bool) { return s.workers.get(epochKey(epoch)) }
