@@ -30,6 +30,8 @@ type Uses struct {
 	outside              []string   // what it reads that is no topic
 	Sources              []Source
 	upserts              []string // the topics in Writes that receive upserts
+	// NotBackfilled is set if an operator was changed without a backfill.
+	NotBackfilled bool
 	// KnownFaults is the result of legacy.KnownFaults. Only UsesOf sets it.
 	KnownFaults string
 }
@@ -108,6 +110,7 @@ func GraphUses(g *jobgraph.Graph) Uses {
 		for j := range g.Stages[i].Operators {
 			o := &g.Stages[i].Operators[j]
 			kind, at := Connection(o)
+			u.NotBackfilled = u.NotBackfilled || o.Incomplete
 			if o.Kind == source.Kind {
 				u.Sources = append(u.Sources, Source{o.ID, OwnTopic(o)})
 			}

@@ -44,7 +44,7 @@ type Operator struct {
 // inputs determine a report. The ledger and the census are nil until they have been read.
 type inputs struct {
 	version version
-	layout  *layout
+	layout  *layout // nil while nothing is missing, because it retains the job graph
 	tally   omissions.Tally
 	renames renames
 	ledger  *ledger
@@ -94,6 +94,9 @@ func layoutOf(g *jobgraph.Graph) *layout {
 
 func newReport(in inputs) *Report {
 	r := &Report{inputs: in, Operators: in.operators()}
+	if in.layout == nil {
+		return r
+	}
 	results := map[resultName]*weirv1.IncompleteResult{}
 	mark := func(ids []string, add func(*weirv1.IncompleteResult)) {
 		for _, id := range ids {

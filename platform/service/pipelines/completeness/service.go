@@ -150,29 +150,35 @@ func (s *Service) read(ctx context.Context, t *tracker, p *catalog.Pipeline) (*R
 	}
 	now := versionOf(p)
 	if in.version.graph != now.graph {
+		in.layout, in.renames = nil, nil
+	}
+	uses, err := s.base.UsesOf(ctx, p)
+	if err == nil && in.version.manifest != now.manifest {
+		in.tally, err = s.readTally(ctx, p)
+	}
+	if err != nil {
+		return nil, err
+	}
+	in.version, in.census = now, t.census.Load()
+	hasOmissions := len(in.tally) > 0 || uses.NotBackfilled || p.Divergences > 0
+	if in.layout == nil && (hasOmissions || in.census != nil && len(in.census.open) > 0) {
 		g, err := s.base.StoredGraph(ctx, now.graph)
 		if err != nil {
 			return nil, err
 		}
-		in.layout, in.renames = layoutOf(g), nil
-	}
-	var err error
-	if in.version.manifest != now.manifest {
-		if in.tally, err = s.readTally(ctx, p); err != nil {
-			return nil, err
-		}
+		in.layout = layoutOf(g)
 	}
 	if in.renames, err = s.readRenames(ctx, p, &in); err != nil {
 		return nil, err
 	}
-	if t.ledger.Load() == nil && (len(in.tally) > 0 || len(in.layout.notBackfilled) > 0 || p.Divergences > 0) {
+	if t.ledger.Load() == nil && hasOmissions {
 		l, err := readLedger(ctx, s.base.Options.Blobs, p.UID, nil)
 		if err != nil {
 			return nil, err
 		}
 		t.ledger.CompareAndSwap(nil, l)
 	}
-	in.version, in.ledger, in.census = now, t.ledger.Load(), t.census.Load()
+	in.ledger = t.ledger.Load()
 	r := newReport(in)
 	t.report.Store(r)
 	return r, nil
