@@ -28,6 +28,7 @@ func (s *Service) Sweep(ctx context.Context, now time.Time) (deleted []string, e
 	}
 	named := s.named()
 	orphans := map[string]time.Time{}
+	var expired []string
 	for _, name := range names {
 		if named[name] {
 			continue
@@ -36,35 +37,43 @@ func (s *Service) Sweep(ctx context.Context, now time.Time) (deleted []string, e
 		if !seen {
 			since = now
 		}
-		if now.Sub(since) < OrphanAge {
-			orphans[name] = since
-			continue
-		}
-		gone, err := s.discard(ctx, name)
-		if err != nil {
-			orphans[name] = since
-			return deleted, fmt.Errorf("cannot garbage-collect pipeline definitions: %w", err)
-		}
-		if gone {
-			deleted = append(deleted, name)
+		if orphans[name] = since; now.Sub(since) >= OrphanAge {
+			expired = append(expired, name)
 		}
 	}
 	s.orphans = orphans
+	for len(expired) > 0 {
+		var gone []string
+		gone, expired, err = s.discard(ctx, expired)
+		if deleted = append(deleted, gone...); err != nil {
+			return deleted, fmt.Errorf("cannot garbage-collect pipeline definitions: %w", err)
+		}
+	}
 	return deleted, nil
 }
 
 // Naming is what others hold who keep a graph or a file until the catalog names it.
 func (s *Service) Naming() sync.Locker { return s.naming.RLocker() }
 
-// discard deletes an object unless something names it by now. Nobody is between
-// finding it there and naming it: that holds the other side of the lock.
-func (s *Service) discard(ctx context.Context, name string) (bool, error) {
+// discardFor is how long discard continues to delete, during which deployments wait.
+const discardFor = 100 * time.Millisecond
+
+// discard deletes some objects unless the catalog refers to them by now, and returns the others for the next call. The lock
+// excludes everyone who has stored an object but not yet added it to the catalog.
+func (s *Service) discard(ctx context.Context, names []string) (deleted, rest []string, err error) {
 	s.naming.Lock()
 	defer s.naming.Unlock()
-	if s.named()[name] {
-		return false, nil
+	named := s.named()
+	for start := time.Now(); len(names) > 0 && (len(deleted) == 0 || time.Since(start) < discardFor); names = names[1:] {
+		if name := names[0]; !named[name] {
+			if err := s.Options.Blobs.Delete(ctx, name); err != nil {
+				return deleted, names, err
+			}
+			deleted = append(deleted, name)
+		}
+		delete(s.orphans, names[0])
 	}
-	return true, s.Options.Blobs.Delete(ctx, name)
+	return deleted, names, nil
 }
 
 // named are the objects that the catalog names.
