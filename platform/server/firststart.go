@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"iter"
 	"time"
 
 	"github.com/weirstream/weir/platform/base/backoff"
@@ -15,27 +16,26 @@ const firstStartInterval = time.Second
 // runFirstStarts wakes each pipeline that was created asleep once, so that its startup errors appear without input. It
 // returns when ctx is canceled. See ADR 61.
 func (s *process) runFirstStarts(ctx context.Context) {
-	var settled *catalog.State // contains no such pipeline
+	var unstarted catalog.Selection
 	for backoff.Sleep(ctx, firstStartInterval) {
-		view := s.node.View()
-		if view == settled || !s.node.Leads() {
+		if !s.node.Leads() {
 			continue
 		}
-		next := oldestUnstarted(view)
-		if len(next) == 0 {
-			settled = view
-		}
-		for _, p := range next {
+		for _, p := range oldestByNamespace(unstarted.Update(s.node.View(), isUnstarted)) {
+			// It stays the oldest until it has started, so at most one per namespace waits for slots.
 			s.controller.Tell(scheduler.Called{UID: p.UID, News: true})
 		}
 	}
 }
 
-// oldestUnstarted returns a pipeline by namespace. It stays the oldest until it has started, so at most one waits for slots.
-func oldestUnstarted(view *catalog.State) map[string]*catalog.Pipeline {
+func isUnstarted(p *catalog.Pipeline) bool {
+	return p.Job.State == catalog.JobDormant && p.Job.Attempt == 0
+}
+
+func oldestByNamespace(pipelines iter.Seq[*catalog.Pipeline]) map[string]*catalog.Pipeline {
 	oldest := map[string]*catalog.Pipeline{}
-	for p := range view.Pipelines("") {
-		if first := oldest[p.Namespace]; p.Job.State == catalog.JobDormant && p.Job.Attempt == 0 && (first == nil || p.Created < first.Created) {
+	for p := range pipelines {
+		if first := oldest[p.Namespace]; first == nil || p.Created < first.Created {
 			oldest[p.Namespace] = p
 		}
 	}

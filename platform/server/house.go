@@ -146,10 +146,8 @@ type sweepMark struct {
 // savepointsOf names the savepoints whose files stand below a uid.
 func savepointsOf(view *catalog.State, uid string) string {
 	var ids strings.Builder
-	for sp := range view.Savepoints() {
-		if sp.UID == uid {
-			ids.WriteString(sp.ID + " ")
-		}
+	for sp := range view.SavepointsOf(uid) {
+		ids.WriteString(sp.ID + " ")
 	}
 	return ids.String()
 }

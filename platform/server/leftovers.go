@@ -113,10 +113,7 @@ func savepointName(sp *catalog.Savepoint) string {
 // savedManifests reads the manifests of the savepoints whose files stand below a uid.
 func (s *process) savedManifests(ctx context.Context, view *catalog.State, uid string) ([]*snapshot.Manifest, error) {
 	var out []*snapshot.Manifest
-	for sp := range view.Savepoints() {
-		if sp.UID != uid {
-			continue
-		}
+	for sp := range view.SavepointsOf(uid) {
 		m, err := snapshot.ReadManifest(ctx, s.blobs, savepointName(sp), snapshot.Digest(sp.Manifest))
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the manifest of savepoint %s: %w", sp.ID, err)

@@ -78,12 +78,9 @@ func (s *process) releaseRemoved(ctx context.Context, view *catalog.State, marks
 		_, exists := view.Pipeline(uid)
 		return !exists
 	})
-	now, saved := s.options.Clock(), map[string]bool{}
-	for sp := range view.Savepoints() {
-		saved[sp.UID] = true
-	}
+	now := s.options.Clock()
 	for p := range view.Pipelines("") {
-		last, mark := marks[p.UID], releaseMark{revision: p.Current.Number, savepoints: saved[p.UID]}
+		last, mark := marks[p.UID], releaseMark{revision: p.Current.Number, savepoints: view.HasSavepoints(p.UID)}
 		handled := last.revision == mark.revision && last.savepoints == mark.savepoints && (last.retry.IsZero() || now.Before(last.retry))
 		if p.Current.Number == 1 || handled || !revisionSettled(p, now) {
 			continue
@@ -128,10 +125,8 @@ func (s *process) releaseSources(ctx context.Context, p *catalog.Pipeline, sourc
 }
 
 func (s *process) mayRelease(ctx context.Context, p *catalog.Pipeline) error {
-	for sp := range s.node.View().Savepoints() {
-		if sp.UID == p.UID {
-			return errors.New("a savepoint of the pipeline still requires these resources")
-		}
+	if s.node.View().HasSavepoints(p.UID) {
+		return errors.New("a savepoint of the pipeline still requires these resources")
 	}
 	if err := s.verifyOwner(ctx); err != nil { // a copy of the catalog names the same resources as the original
 		return err

@@ -30,9 +30,10 @@ const (
 
 // folder tracks the pipelines whose last checkpoint exists only in the log.
 type folder struct {
-	mu      sync.Mutex // guards the fields below and those of each backlog
-	backlog map[string]*backlog
-	running int
+	mu       sync.Mutex // guards the fields below and those of each backlog
+	unfolded catalog.Selection
+	backlog  map[string]*backlog
+	running  int
 }
 
 type backlog struct {
@@ -153,10 +154,7 @@ func (c *Controller) startFolds(ctx context.Context) {
 		f.backlog = nil
 		return
 	}
-	for p := range c.options.Node.View().Pipelines("") {
-		if !p.Job.Unfolded() {
-			continue
-		}
+	for p := range f.unfolded.Update(c.options.Node.View(), func(p *catalog.Pipeline) bool { return p.Job.Unfolded() }) {
 		b := f.backlog[p.UID]
 		if b == nil {
 			b = &backlog{since: now}

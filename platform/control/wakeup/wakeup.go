@@ -6,6 +6,7 @@ package wakeup
 import (
 	"context"
 	"errors"
+	"iter"
 	"log/slog"
 	"slices"
 	"sync"
@@ -47,8 +48,8 @@ type Options struct {
 	Graph func(uid string, digest catalog.Digest) *jobgraph.Graph
 	// Streams returns all streams of the embedded JetStream in one call. If it is nil, each stream is queried individually.
 	Streams func() (map[string]embednats.Stream, error)
-	// Due reports whether a pipeline must run although it has no new records. It can be nil.
-	Due func(ctx context.Context, uid string) (bool, error)
+	// Due yields the UIDs of the sleeping pipelines that must run although they have no new records. It can be nil.
+	Due func(ctx context.Context, asleep func(uid string) bool) iter.Seq[string]
 	// AwaitViews returns when a view that a pipeline reads has changed. It calls idle once if none has changed so far.
 	AwaitViews func(ctx context.Context, uid string, idle func())
 	Log        *slog.Logger

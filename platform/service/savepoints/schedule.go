@@ -87,6 +87,8 @@ func (s *Service) RunSchedule(ctx context.Context) {
 	var creating sync.WaitGroup
 	defer creating.Wait()
 	var busy sync.Map // UIDs
+	var selection catalog.Selection
+	hasSchedule := func(p *catalog.Pipeline) bool { return s.options.Schedule.of(p).Interval > 0 }
 	slots := make(chan struct{}, maxScheduling)
 	for backoff.Sleep(ctx, scheduleEvery) {
 		if !s.options.Node.Leads() {
@@ -95,7 +97,7 @@ func (s *Service) RunSchedule(ctx context.Context) {
 		view, now := s.options.Node.View(), s.options.Clock()
 		kept := scheduled(view)
 		s.deleteExpired(ctx, view, kept, now)
-		for p := range view.Pipelines("") {
+		for p := range selection.Update(view, hasSchedule) {
 			schedule := s.options.Schedule.of(p)
 			if _, waits := busy.Load(p.UID); waits || len(slots) == cap(slots) || !schedule.due(p, kept[p.UID], now) {
 				continue

@@ -49,14 +49,17 @@ type namespace struct {
 	lock chan struct{} // guards the fields below, and all that they refer to
 
 	round    uint64
-	now      time.Time // when the round started
-	revision uint64    // of the catalog
+	now      time.Time       // when the round started
+	indexed  *catalog.State  // the state that the round uses
+	outdated map[string]bool // the UIDs of the pipelines that differ from that state
 
 	pipelines  map[string]*pipeline // by UID
 	writers    map[string][]*writer // by topic, like the following maps; nil if they are outdated
 	readers    map[string][]*reader
 	downstream map[string]map[string]bool
 	ends       map[string]topicEnds
+	// followers are the UIDs of the pipelines whose event time a writer can advance. The map is replaced, never modified.
+	followers map[string]bool
 }
 
 type topicEnds struct {
@@ -77,10 +80,8 @@ func (s *Service) with(ctx context.Context, name string, f func(*namespace) erro
 		return ctx.Err()
 	}
 	if now := n.Clock(); now.Sub(n.now).Abs() >= roundLength {
-		if state := n.Catalog(); state.Revision != n.revision || n.writers == nil {
-			if err := n.index(ctx, state); err != nil {
-				return err
-			}
+		if err := n.index(ctx, n.Catalog()); err != nil {
+			return err
 		}
 		n.round, n.now = n.round+1, now
 	}
@@ -96,7 +97,7 @@ func (s *Service) namespace(name string) *namespace {
 			_, exists := state.Namespace(other)
 			return !exists && other != catalog.DefaultNamespace
 		})
-		s.namespaces[name] = &namespace{Options: &s.options, name: name, lock: make(chan struct{}, 1), pipelines: map[string]*pipeline{}}
+		s.namespaces[name] = &namespace{Options: &s.options, name: name, lock: make(chan struct{}, 1), pipelines: map[string]*pipeline{}, outdated: map[string]bool{}}
 	}
 	return s.namespaces[name]
 }

@@ -37,6 +37,8 @@ type reader struct {
 	wokenFor *int64    // the watermark for which Due has last woken it
 }
 
+func (r *reader) hasEventTime() bool { return r.time.Column != "" || r.time.Expression != "" }
+
 // topicOf returns the name of an operator's topic without the namespace, or an empty string.
 func topicOf(o *jobgraph.Operator) string {
 	name := pipelines.OwnTopic(o)
@@ -44,8 +46,8 @@ func topicOf(o *jobgraph.Operator) string {
 }
 
 // newPipeline derives the readers and writers of a job graph of any plan version.
-func newPipeline(digest catalog.Digest, g *jobgraph.Graph) *pipeline {
-	p, plan := &pipeline{graph: digest, readers: map[string]*reader{}}, physical.LoadPlan(g)
+func newPipeline(current *catalog.Pipeline, g *jobgraph.Graph) *pipeline {
+	p, plan := &pipeline{Pipeline: current, graph: current.Current.Graph, readers: map[string]*reader{}}, physical.LoadPlan(g)
 	for o, c := range physical.Nodes[source.Config](g) {
 		p.readers[o.ID] = &reader{pipeline: p, id: o.ID, topic: topicOf(o), time: c.TimeAttribute(), earliest: source.IdleUntilFirstRecord(o.Config)}
 	}
@@ -72,30 +74,45 @@ func newPipeline(digest catalog.Digest, g *jobgraph.Graph) *pipeline {
 
 // index brings the namespace's pipelines up to date with the catalog. It reads only job graphs that have changed.
 func (n *namespace) index(ctx context.Context, state *catalog.State) error {
-	changed, complete, listed := n.writers == nil, true, 0
-	for current := range state.Pipelines(n.name) {
-		p := n.pipelines[current.UID]
-		if p == nil || p.graph != current.Current.Graph {
-			if g, err := n.Graph(ctx, current); err == nil {
-				p, changed, n.writers = newPipeline(current.Current.Graph, g), true, nil
-				n.pipelines[current.UID] = p
-			} else if complete = false; ctx.Err() != nil {
-				return err
-			} else if p == nil { // one damaged pipeline must not hold all readers
-				continue
-			}
+	for uid := range state.ChangedPipelines(n.indexed, n.name) {
+		n.outdated[uid] = true
+	}
+	n.indexed = state
+	for uid := range n.outdated {
+		// One damaged pipeline must not hold all readers. It stays outdated, so the next round reads it again.
+		if err := n.indexPipeline(ctx, state, uid); err == nil {
+			delete(n.outdated, uid)
+		} else if ctx.Err() != nil {
+			return err
 		}
-		changed = changed || isLive(p.Pipeline) != isLive(current)
-		p.Pipeline = current
-		listed++
 	}
-	if complete {
-		n.revision = state.Revision
-	}
-	if changed || listed != len(n.pipelines) {
+	if n.writers == nil {
 		n.link(state)
 	}
 	return nil
+}
+
+// indexPipeline updates one pipeline, and invalidates the links if its connections to topics have changed.
+func (n *namespace) indexPipeline(ctx context.Context, state *catalog.State, uid string) error {
+	current, exists := state.Pipeline(uid)
+	if !exists {
+		n.writers = nil
+		return nil
+	}
+	p := n.pipelines[uid]
+	if p != nil {
+		if isLive(p.Pipeline) != isLive(current) {
+			n.writers = nil
+		}
+		if p.Pipeline = current; p.graph == current.Current.Graph {
+			return nil
+		}
+	}
+	g, err := n.Graph(ctx, current)
+	if err == nil {
+		n.pipelines[uid], n.writers = newPipeline(current, g), nil
+	}
+	return err
 }
 
 // isLive reports whether a pipeline writes to its sinks. A backfill does so only after its cutover.
@@ -119,6 +136,14 @@ func (n *namespace) link(state *catalog.State) {
 		}
 		for _, r := range p.readers {
 			n.readers[r.topic] = append(n.readers[r.topic], r)
+		}
+	}
+	n.followers = map[string]bool{}
+	for uid, p := range n.pipelines {
+		for _, r := range p.readers {
+			if r.hasEventTime() && len(n.writers[r.topic]) > 0 {
+				n.followers[uid] = true
+			}
 		}
 	}
 }

@@ -2,24 +2,48 @@ package topicprogress
 
 import (
 	"context"
+	"iter"
+	"math/rand/v2"
+	"slices"
 
 	"github.com/weirstream/weir/platform/record/element"
 )
 
-// Due reports whether a sleeping pipeline must run because its writers have advanced without writing rows, and results
-// wait for that in the pipeline or downstream of it. It reports each advance once.
-func (s *Service) Due(ctx context.Context, uid string) (due bool, err error) {
-	current, ok := s.options.Catalog().Pipeline(uid)
-	if !ok {
-		return false, nil
+// Due yields the UIDs of the sleeping pipelines that must run because their writers have advanced without writing rows, and
+// results wait for that in the pipeline or downstream of it. It reports each advance once. It skips a pipeline after an
+// error, which the next call retries.
+func (s *Service) Due(ctx context.Context, asleep func(uid string) bool) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		// The order is random, so that a slow namespace cannot use up the time of the same others in every call.
+		all := slices.Collect(s.options.Catalog().Namespaces())
+		rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+		for _, one := range all {
+			for uid := range s.followers(ctx, one.Name) {
+				if asleep(uid) && s.isDue(ctx, one.Name, uid) && !yield(uid) {
+					return
+				}
+			}
+		}
 	}
-	err = s.with(ctx, current.Namespace, func(n *namespace) error {
+}
+
+func (s *Service) followers(ctx context.Context, name string) (uids map[string]bool) {
+	_ = s.with(ctx, name, func(n *namespace) error { // fails only if ctx is canceled
+		uids = n.followers
+		return nil
+	})
+	return uids
+}
+
+// isDue locks the namespace for one pipeline only, because running sources wait for the same lock.
+func (s *Service) isDue(ctx context.Context, name, uid string) (due bool) {
+	err := s.with(ctx, name, func(n *namespace) error {
 		p := n.pipelines[uid]
-		if p == nil || p.examined == n.revision {
+		if p == nil || p.examined == n.indexed.Revision {
 			return nil
 		}
 		for _, r := range p.readers {
-			if r.time.Column == "" && r.time.Expression == "" {
+			if !r.hasEventTime() {
 				continue
 			}
 			writers, err := n.progress(ctx, r)
@@ -38,10 +62,10 @@ func (s *Service) Due(ctx context.Context, uid string) (due bool, err error) {
 				return nil
 			}
 		}
-		p.examined = n.revision
+		p.examined = n.indexed.Revision
 		return nil
 	})
-	return due, err
+	return due && err == nil
 }
 
 // awaits reports whether advancing a source to a watermark can produce results, in its pipeline or downstream.

@@ -46,10 +46,10 @@ func (s *Service) RunArchivers(ctx context.Context) {
 		if !s.options.Node.Leads() || seen == nil && s.options.Node.Barrier(ctx) != nil {
 			view = nil
 		}
-		if view != seen {
-			seen = view
+		if view != seen && (view == nil || seen == nil || view.TopicsChanged(seen)) {
 			s.setArchivers(ctx, view)
 		}
+		seen = view
 	}
 }
 

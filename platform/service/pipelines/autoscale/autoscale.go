@@ -38,6 +38,7 @@ type followed struct {
 // loads holds the autoscaled pipelines. The list is rebuilt when the catalog changes.
 type loads struct {
 	revision uint64
+	relevant catalog.Selection
 	list     []*catalog.Pipeline
 	known    map[string]*followed // by uid
 	free     int                  // slots
@@ -48,13 +49,13 @@ func (l *loads) update(state *catalog.State, patience scheduler.ScaleDelays) {
 	if state.Revision == l.revision {
 		return
 	}
-	next := loads{revision: state.Revision, known: map[string]*followed{}}
-	for p := range state.Pipelines("") {
+	next := loads{revision: state.Revision, relevant: l.relevant, known: map[string]*followed{}}
+	for p := range next.relevant.Update(state, func(p *catalog.Pipeline) bool { return p.Current.Load != nil || p.Job.State != catalog.JobDormant }) {
 		load, job := p.Current.Load, p.Job.State
 		switch {
 		case p.Desired != catalog.DesiredRunning || job == catalog.JobFailed || job == catalog.JobFinished:
 		case p.Succeeds != nil && !p.Succeeds.Graph.IsZero(): // it still runs a staging graph
-		case load == nil && !job.HasTasks() && job != catalog.JobDormant:
+		case load == nil && !job.HasTasks():
 			next.others = append(next.others, p)
 		case load == nil:
 		case job == catalog.JobDormant && load.Width == load.Least:

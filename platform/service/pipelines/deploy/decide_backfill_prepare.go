@@ -160,11 +160,8 @@ func (s *Service) prepare(ctx context.Context, b *rebuild) (err error) {
 			return err
 		}
 	}
-	for sp := range s.Catalog().Savepoints() {
-		if sp.UID == b.old.UID {
-			b.warnings.add("to start from one of them, use weir pipeline apply --from-savepoint", "after the backfill, weir pipeline restore cannot select the existing savepoints of pipeline %s", b.old.Name)
-			break
-		}
+	if s.Catalog().HasSavepoints(b.old.UID) {
+		b.warnings.add("to start from one of them, use weir pipeline apply --from-savepoint", "after the backfill, weir pipeline restore cannot select the existing savepoints of pipeline %s", b.old.Name)
 	}
 	if b.old.Desired == catalog.DesiredStopped {
 		b.warnings.add("resume the pipeline if the backfill waits for it to catch up", "pipeline %s is stopped, and will be running after the backfill", b.old.Name)

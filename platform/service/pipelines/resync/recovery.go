@@ -24,22 +24,24 @@ const recoveryInterval = 2 * time.Second
 // Run resyncs the pipelines with on_data_lost = resync whose destination has lost output, until ctx is canceled.
 func (s *Service) Run(ctx context.Context) {
 	var handled []catalog.Digest // graphs that require a user's decision
+	var failed catalog.Selection
 	for backoff.Sleep(ctx, recoveryInterval) {
 		if !s.base.Options.Node.Leads() {
 			continue
 		}
 		var manual []catalog.Digest
-		for p := range s.base.Catalog().Pipelines("") {
-			// A job that fails again before its next checkpoint would restart endlessly.
-			if !p.Job.HasLostOutput() || p.Job.LossAccepted || p.Desired != catalog.DesiredRunning {
-				continue
-			}
+		for p := range failed.Update(s.base.Catalog(), awaitsRecovery) {
 			if slices.Contains(handled, p.Current.Graph) || !s.recoverOutput(ctx, p) {
 				manual = append(manual, p.Current.Graph)
 			}
 		}
 		handled = manual
 	}
+}
+
+// awaitsRecovery excludes a job that fails again before its next checkpoint, which would restart endlessly.
+func awaitsRecovery(p *catalog.Pipeline) bool {
+	return p.Job.HasLostOutput() && !p.Job.LossAccepted && p.Desired == catalog.DesiredRunning
 }
 
 // recoverOutput requests a resync. It returns false if the pipeline does not allow an automatic one.
@@ -80,10 +82,11 @@ var repairRetries = backoff.Policy{Initial: recoveryInterval, Max: 10 * time.Min
 func (s *Service) RunRepairs(ctx context.Context, repair Repairer) {
 	var repairs sync.WaitGroup
 	defer repairs.Wait()
+	var diverged catalog.Selection
 	for started := map[string]uint64{}; backoff.Sleep(ctx, recoveryInterval); {
 		wanted := map[string]uint64{}
-		for p := range s.base.Catalog().Pipelines("") {
-			if !s.repairs(p) {
+		for p := range diverged.Update(s.base.Catalog(), awaitsRepair) {
+			if !s.base.Options.Node.Leads() {
 				continue
 			}
 			if wanted[p.UID] = p.Divergences; started[p.UID] != p.Divergences {
@@ -94,14 +97,14 @@ func (s *Service) RunRepairs(ctx context.Context, repair Repairer) {
 	}
 }
 
-func (s *Service) repairs(p *catalog.Pipeline) bool {
-	return p.Resyncs.Repair != 0 && p.Resyncs.Repair == p.Divergences && p.Desired == catalog.DesiredRunning && s.base.Options.Node.Leads()
+func awaitsRepair(p *catalog.Pipeline) bool {
+	return p.Resyncs.Repair != 0 && p.Resyncs.Repair == p.Divergences && p.Desired == catalog.DesiredRunning
 }
 
 func (s *Service) repairSinks(ctx context.Context, uid string, divergences uint64, repair Repairer) {
 	for retry := repairRetries.Start(); backoff.Sleep(ctx, recoveryInterval); {
 		p, ok := s.base.Catalog().Pipeline(uid)
-		if !ok || !s.repairs(p) || p.Divergences != divergences {
+		if !ok || !awaitsRepair(p) || !s.base.Options.Node.Leads() || p.Divergences != divergences {
 			return
 		}
 		if !streaming(p, s.status.Tables(ctx, p)) {

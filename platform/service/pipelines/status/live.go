@@ -21,7 +21,8 @@ const (
 type live struct {
 	mu       sync.Mutex // guards what follows
 	jobs     map[string]*lately
-	revision uint64              // the catalog revision at which run was listed
+	state    *catalog.State // from which run was listed
+	awake    catalog.Selection
 	run      []*catalog.Pipeline // the pipelines that have tasks
 	finished []*catalog.Pipeline
 	begins   int // the pipelines that were starting then, or were created since
@@ -117,35 +118,33 @@ func (s *Service) sample() {
 }
 
 // running lists the pipelines that have tasks, and drops the samples of all others, except those that sleep or have
-// finished. It scans all pipelines only if the catalog has changed.
+// finished.
 func (l *live) running(state *catalog.State) []*catalog.Pipeline {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if state.Revision == l.revision {
+	if state == l.state {
 		return l.run
 	}
-	l.revision, l.run, l.finished, l.begins = state.Revision, nil, nil, 0
-	known := make(map[string]*lately, len(l.jobs))
-	for p := range state.Pipelines("") {
-		runs, h := p.Job.State.HasTasks(), l.jobs[p.UID]
-		if runs {
-			l.run = append(l.run, p)
-		} else if p.Job.State == catalog.JobCreated && p.Desired == catalog.DesiredRunning {
-			l.begins++
-		}
-		if p.Job.State == catalog.JobFinished {
-			l.finished = append(l.finished, p)
-		}
-		switch {
-		case h == nil:
-		case runs, p.Job.State == catalog.JobFinished:
-			known[p.UID] = h
-		case p.Job.State == catalog.JobDormant:
-			h.samples, h.slept = nil, true // only its totals are still reported
-			known[p.UID] = h
+	for uid := range state.ChangedPipelines(l.state, "") {
+		switch p, exists := state.Pipeline(uid); {
+		case l.jobs[uid] == nil:
+		case exists && p.Job.State == catalog.JobDormant:
+			l.jobs[uid].samples, l.jobs[uid].slept = nil, true // only its totals are still reported
+		case !exists || !p.Job.State.HasTasks() && p.Job.State != catalog.JobFinished:
+			delete(l.jobs, uid)
 		}
 	}
-	l.jobs = known
+	l.state, l.run, l.finished, l.begins = state, nil, nil, 0
+	for p := range l.awake.Update(state, func(p *catalog.Pipeline) bool { return p.Job.State != catalog.JobDormant }) {
+		switch job := p.Job.State; {
+		case job.HasTasks():
+			l.run = append(l.run, p)
+		case job == catalog.JobCreated && p.Desired == catalog.DesiredRunning:
+			l.begins++
+		case job == catalog.JobFinished:
+			l.finished = append(l.finished, p)
+		}
+	}
 	return l.run
 }
 
