@@ -308,7 +308,7 @@ func (c *clusterChaos) leave(context.Context) error { return c.anyWorker().Stop(
 func (c *clusterChaos) rescaleNow(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, faultTime)
 	defer cancel()
-	if err := c.client.Rescale(limited, "chaos", c.o.Widths[c.rng.IntN(len(c.o.Widths))]); err == nil {
+	if err := c.client.Rescale(limited, "chaos", c.o.Widths[c.report.Rescales%len(c.o.Widths)]); err == nil {
 		c.report.Rescales++
 	}
 	return nil

@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/platform/base/failpoint"
 )
 
-// trapTimeout is how long a trap waits for a process. It exceeds the interval of garbage collection.
-const trapTimeout = 12 * time.Second
+// trapTimeout is how long a trap waits for a process. It allows for a failover, a fold and a garbage collection.
+const trapTimeout = 40 * time.Second
 
 // The failpoints at which workers and controllers are killed.
 var (
@@ -24,7 +24,6 @@ var (
 	}
 	controllerFailpoints = []string{
 		failpoint.ManifestBuilt, failpoint.CheckpointWritten, failpoint.CheckpointCommit, failpoint.PublishedCommit, failpoint.SweepDeleted,
-		failpoint.FoldWritten,
 	}
 )
 
@@ -51,7 +50,11 @@ func (c *clusterChaos) aimAtWorker(ctx context.Context) error {
 }
 
 func (c *clusterChaos) aimAtController(ctx context.Context) error {
-	return c.trap(ctx, c.leastTrapped(controllerFailpoints))
+	names := controllerFailpoints
+	if c.o.Network != nil { // the object store is a bucket, so checkpoints use the checkpoint log
+		names = append(slices.Clip(names), failpoint.FoldWritten)
+	}
+	return c.trap(ctx, c.leastTrapped(names))
 }
 
 // leastTrapped returns a random failpoint among the least used ones, so that a long run covers all.
