@@ -24,11 +24,12 @@ import (
 )
 
 const (
-	sleepersSlots   = 64               // far fewer than pipelines: they take turns
-	sleepersTopic   = 10               // pipelines that read one topic, each of which writes to a topic of its own
-	sleepersClients = 16               // concurrent clients that create them
-	sleepersWatched = 30 * time.Second // long enough for the bell to check each stream once
-	sleepersWake    = time.Minute      // in which each topic gets a record
+	sleepersSlots   = 64                     // far fewer than pipelines: they take turns
+	sleepersTopic   = 10                     // pipelines that read one topic, each of which writes to a topic of its own
+	sleepersClients = 16                     // concurrent clients that create them
+	sleepersWatched = 30 * time.Second       // long enough for the bell to check each stream once
+	sleepersWake    = time.Minute            // in which each topic gets a record
+	sleepersBusy    = 500 * time.Millisecond // between the records of the topic that stays busy
 	sleepersPatient = 10 * time.Minute
 )
 
@@ -88,6 +89,9 @@ func runSleepers(ctx context.Context, c *config) (err error) {
 		return err
 	}
 	s.watch(ctx, "asleep")
+	if err := s.watchBusy(ctx); err != nil {
+		return err
+	}
 	if s.pid == 0 {
 		return nil
 	}
@@ -141,6 +145,22 @@ func (s *sleepers) watch(ctx context.Context, what string) {
 	begin, used := time.Now(), processorTime(s.pid)
 	rest(ctx, sleepersWatched)
 	fmt.Printf("%-14s %.1f %% of a core, %d MiB resident\n", what, 100*(processorTime(s.pid)-used).Seconds()/time.Since(begin).Seconds(), resident(s.pid)>>20)
+}
+
+// watchBusy is like watch, but keeps the pipelines of one topic awake, whose checkpoints change the catalog continuously.
+func (s *sleepers) watchBusy(ctx context.Context) error {
+	feeding, stop := context.WithCancel(ctx)
+	failed := make(chan error)
+	go func() {
+		var err error
+		for ; err == nil && feeding.Err() == nil; rest(feeding, sleepersBusy) {
+			err = s.conn.Publish("in-0.key", fmt.Appendf(nil, `{"key":0,"at":%d}`, time.Now().UnixMicro()))
+		}
+		failed <- err
+	}()
+	s.watch(ctx, "ten awake")
+	stop()
+	return <-failed
 }
 
 // used describes the CPU time that the process has used since an earlier reading.
