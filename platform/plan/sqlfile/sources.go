@@ -145,6 +145,9 @@ func (r *reader) sources(l *lowering) *syntax.Error {
 			made.Projections = s.projections(t)
 		}
 		r.noteSampledColumns(t)
+		if t.definition == nil && t.kept == "" {
+			r.script.Undeclared = append(r.script.Undeclared, made.Name.Value)
+		}
 		t.watermarks.apply(&made.EventTime, r.options.idle)
 		r.script.File.Sources = append(r.script.File.Sources, made)
 		l.unbounded = l.unbounded || !t.Bounded && !r.options.asks // an ad hoc query reads a topic to its current end

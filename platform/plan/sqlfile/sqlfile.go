@@ -60,6 +60,8 @@ type Script struct {
 	Endless []pipelinespec.Text
 	// Sampled lists the sources of declared tables whose columns were inferred from records.
 	Sampled []string
+	// Undeclared lists the sources of topics that the script reads without a CREATE TABLE statement.
+	Undeclared []string
 	// Explain is set if the script has an EXPLAIN statement.
 	Explain bool
 	// ResultPos is the position of the query whose columns are in Result.

@@ -36,6 +36,10 @@ type Job struct {
 	NonFinite bool                 `json:"non_finite,omitempty"` // see Service.KeepNonFinite
 	Progress  bool                 `json:"progress,omitempty"`
 	Limits    catalog.MemoryLimits `json:"limits,omitzero"` // of the namespace
+	// Filters contains the filters of undeclared topics, by source.
+	Filters map[string]SourceFilter `json:"filters,omitempty"`
+	// SufficientRows, unless 0, is the number of result rows that makes records outside the inferred schema irrelevant.
+	SufficientRows int64 `json:"sufficient_rows,omitempty"`
 }
 
 // Send receives the results of a query.
@@ -76,7 +80,8 @@ func (s *Service) execute(ctx context.Context, job *Job, sources source.Deps, se
 	account.OnAbort(cancel)
 	out := newAnswers(ctx, account)
 	out.nonFinite, out.fail, out.sources = job.NonFinite, cancel, sourcesOf(job.Graph)
-	out.inferred, out.sampled = job.Inferred, job.Sampled
+	out.inferred, out.sampled, out.filters = job.Inferred, job.Sampled, job.Filters
+	out.sufficient = job.SufficientRows
 	end := &ending{ended: make(chan struct{}), cancel: cancel}
 	scope := new(connector.QueryScope)
 	defer scope.Close()

@@ -41,25 +41,27 @@ func (t *tables) narrow(f *pipelinespec.Pipeline) {
 	}
 }
 
-// onlyReader returns the operator that reads a source or another operator, or nil if there is any other reader.
-func onlyReader(f *pipelinespec.Pipeline, name string) (reader *pipelinespec.Operator) {
+// readers returns the operators that read a source or another operator, once per input, and whether a sink reads it.
+func readers(f *pipelinespec.Pipeline, name string) (operators []*pipelinespec.Operator, hasSink bool) {
 	for i := range f.Sinks {
-		if f.Sinks[i].Input.Value == name {
-			return nil
-		}
+		hasSink = hasSink || f.Sinks[i].Input.Value == name
 	}
 	for i := range f.Operators {
 		for _, in := range f.Operators[i].Inputs {
-			if in.From.Value != name {
-				continue
+			if in.From.Value == name {
+				operators = append(operators, &f.Operators[i])
 			}
-			if reader != nil {
-				return nil
-			}
-			reader = &f.Operators[i]
 		}
 	}
-	return reader
+	return operators, hasSink
+}
+
+// onlyReader returns the operator that reads a source or another operator, or nil if there is any other reader.
+func onlyReader(f *pipelinespec.Pipeline, name string) *pipelinespec.Operator {
+	if operators, hasSink := readers(f, name); len(operators) == 1 && !hasSink {
+		return operators[0]
+	}
+	return nil
 }
 
 // calcOf returns the configuration of a calc operator, and nil for any other.

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -36,15 +37,19 @@ type answers struct {
 	account  *memory.Account
 	portions chan portion
 	// fail ends the query when a row cannot be computed. Malformed records are only counted.
-	fail      context.CancelCauseFunc
-	sources   map[string]bool // by operator ID
-	inferred  []string        // see Job.Inferred
-	sampled   []string        // see Job.Sampled
-	nonFinite bool            // see Service.KeepNonFinite
+	fail       context.CancelCauseFunc
+	sources    map[string]bool         // by operator ID
+	inferred   []string                // see Job.Inferred
+	sampled    []string                // see Job.Sampled
+	filters    map[string]SourceFilter // see Job.Filters
+	sufficient int64                   // see Job.SufficientRows
+	nonFinite  bool                    // see Service.KeepNonFinite
 
 	mu      sync.Mutex // guards what follows
 	refused uint64
 	reason  string
+	rows    int64 // of the result
+	misfit  error // the failure of the query, unless it has sufficient rows
 }
 
 func newAnswers(ctx context.Context, account *memory.Account) *answers {
@@ -74,6 +79,9 @@ func (a *answers) send(p portion, send Send) error {
 func (a *answers) finish(send Send) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if a.misfit != nil && a.rows < a.sufficient {
+		return a.misfit
+	}
 	if a.refused == 0 {
 		return nil
 	}
@@ -83,8 +91,9 @@ func (a *answers) finish(send Send) error {
 // answer is the sink of a query, or that of its dead letters, which are counted.
 type answer struct {
 	*answers
-	letters bool
-	encoder *json.Encoder
+	letters  bool
+	encoder  *json.Encoder
+	compiled map[string]compiledFilter // by source
 }
 
 // Open implements operator.Operator.
@@ -92,6 +101,19 @@ func (a *answer) Open(ctx *operator.Context) error {
 	a.letters = planner.IsDeadLetters(ctx.Operator)
 	if a.encoder = json.NewEncoder(ctx.Inputs[0]); a.nonFinite {
 		a.encoder.KeepNonFinite()
+	}
+	if a.letters {
+		return a.compileFilters()
+	}
+	return nil
+}
+
+func (a *answer) compileFilters() (err error) {
+	a.compiled = map[string]compiledFilter{}
+	for source, filter := range a.filters {
+		if a.compiled[source], err = filter.compile(); err != nil {
+			return fmt.Errorf("compile the filter of source %s: %w", source, err)
+		}
 	}
 	return nil
 }
@@ -101,19 +123,16 @@ func (a *answer) Process(_ int, b *batch.Batch) error {
 	defer b.Release()
 	if a.letters {
 		for i := range b.Len() {
-			if err := a.failureOf(b, b.Row(i)); err != nil {
+			if err := a.reject(b, b.Row(i)); err != nil {
 				a.fail(err)
 				break
 			}
 		}
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		if a.refused == 0 && b.Len() > 0 {
-			a.reason = string(append([]byte(nil), b.Columns[reasonColumn].BytesAt(b.Row(0))...))
-		}
-		a.refused += uint64(b.Len())
 		return nil
 	}
+	a.mu.Lock()
+	a.rows += int64(b.Len())
+	a.mu.Unlock()
 	m, bytes := &weirv1.RunQueryResponse{}, 0
 	var row []byte
 	for i := range b.Len() {
@@ -134,15 +153,29 @@ func (a *answer) Process(_ int, b *batch.Batch) error {
 	return a.put(m, bytes)
 }
 
-// failureOf returns an error unless a dead letter is a malformed record, which a query skips.
-func (a *answers) failureOf(letters *batch.Batch, row int) error {
+// reject handles a dead letter. It counts a malformed record, which a query skips, and returns an error if the result would
+// lack a valid row.
+func (a *answer) reject(letters *batch.Batch, row int) error {
 	field := func(column int) []byte { return letters.Columns[column].BytesAt(row) }
+	var misfit error
 	switch topic, source := string(field(topicColumn)), string(field(operatorColumn)); {
 	case !a.sources[source]:
 		return &EvaluationError{Reason: string(field(reasonColumn))}
 	case (slices.Contains(a.inferred, topic) || slices.Contains(a.sampled, source)) && isJSONObject(field(valueColumn)):
-		return &EvaluationError{Reason: fmt.Sprintf("a record of topic %s does not fit the schema that was inferred from its first records: %s; define the schema with CREATE TABLE",
+		if a.compiled[source].excludes(field(valueColumn)) {
+			return nil
+		}
+		misfit = &EvaluationError{Reason: fmt.Sprintf("a record of topic %s does not fit the schema that was inferred from its first records: %s; define the schema with CREATE TABLE",
 			topic, field(reasonColumn))}
+		if a.sufficient == 0 {
+			return misfit
+		}
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.misfit = cmp.Or(a.misfit, misfit)
+	if a.refused++; a.refused == 1 {
+		a.reason = string(field(reasonColumn))
 	}
 	return nil
 }
