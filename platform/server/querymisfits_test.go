@@ -3,9 +3,12 @@ package server
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 )
+
+const misfitMessage = "does not fit the schema that was inferred"
 
 // fieldState describes a field of a record that follows the sample of its topic.
 type fieldState int
@@ -116,45 +119,82 @@ func TestARecordThatAFilterExcludesNeedNotFitTheInferredColumns(t *testing.T) {
 		count, fails := misfitOutcome(scans, records)
 		want := fmt.Sprintf("[[%d]] <nil>", count)
 		if outcomes[fails]++; fails {
-			want = "does not fit the schema that was inferred"
+			want = misfitMessage
 		}
 		if got := queryOutcome(r, sql); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", sql, got, want)
 		}
 	}
-	if outcomes[true] < 20 || outcomes[false] < 20 {
-		t.Errorf("%d queries failed and %d succeeded in the model, want at least 20 of each", outcomes[true], outcomes[false])
+	requireBothOutcomes(t, outcomes)
+}
+
+// The records have unique IDs and scores, of which one is NULL. The model sorts all of them, including the ill-typed ones.
+func TestARecordBeyondALimitNeedNotFitTheInferredColumns(t *testing.T) {
+	t.Parallel()
+	const sampled, later, nullScore = 2000, 12, -1
+	type record struct {
+		id, score int
+		misfit    bool
+	}
+	random := rand.New(rand.NewPCG(3, 4))
+	var records []record
+	for i := range sampled {
+		records = append(records, record{id: i + 1, score: 100 + i})
+	}
+	for i, rank := range random.Perm(later) { // half of these scores are below those of the sample, and half above
+		records = append(records, record{id: sampled + i + 1, score: rank + nullScore + rank/(later/2)*10000, misfit: i%4 == 0})
+	}
+	r := startShadowRig(t, Options{}, "events")
+	r.send("events", len(records), func(i int) string {
+		e := records[i-1]
+		score := strings.Replace(fmt.Sprint(e.score), fmt.Sprint(nullScore), "null", 1)
+		return fmt.Sprintf(`{"id":%d,"score":%s,"n":%s}`, e.id, score, map[bool]string{false: "1", true: "7.5"}[e.misfit])
+	})
+	orders := []struct {
+		sql string
+		key func(record) int
+	}{
+		{"", func(e record) int { return map[bool]int{true: 1}[e.misfit] }}, // any rows are correct
+		{"ORDER BY id", func(e record) int { return e.id }},
+		{"ORDER BY id DESC", func(e record) int { return -e.id }},
+		{"ORDER BY score NULLS FIRST", func(e record) int { return e.score }},
+		{"ORDER BY score DESC NULLS LAST, id", func(e record) int { return -e.score }},
+		{"ORDER BY score NULLS LAST", func(e record) int { return e.score + map[int]int{nullScore: 1 << 20}[e.score] }},
+	}
+	outcomes := map[bool]int{}
+	for range 120 {
+		order, limit, offset := orders[random.IntN(len(orders))], 1+random.IntN(4), random.IntN(2)
+		selected, where := slices.Clone(records), ""
+		if random.IntN(2) == 0 {
+			after := sampled - 2 + random.IntN(later)
+			selected, where = selected[after:], fmt.Sprint("WHERE id > ", after)
+		}
+		slices.SortStableFunc(selected, func(a, b record) int { return order.key(a) - order.key(b) })
+		selected = selected[:min(len(selected), offset+limit)]
+		fails := slices.ContainsFunc(selected, func(e record) bool { return e.misfit })
+		outcomes[fails]++
+		selected = selected[min(len(selected), offset):]
+		sql := fmt.Sprintf("SELECT id AS renamed, n + 1, score FROM events %s %s LIMIT %d OFFSET %d", where, order.sql, limit, offset)
+		got := queryOutcome(r, sql)
+		correct := strings.HasSuffix(got, "<nil>") && strings.Count(got, ",2,") == len(selected)
+		for _, e := range selected {
+			correct = correct && (order.sql == "" || strings.Contains(got, fmt.Sprintf("[%d,2,", e.id)))
+		}
+		if fails && !strings.Contains(got, misfitMessage) || !fails && !correct {
+			t.Errorf("%s: got %s, want the records %v (failure: %t)", sql, got, selected, fails)
+		}
+	}
+	requireBothOutcomes(t, outcomes)
+	for _, sql := range []string{"SELECT n FROM events ORDER BY n DESC LIMIT 1", "SELECT SUM(n) FROM events LIMIT 1", "SELECT DISTINCT n FROM events LIMIT 2"} {
+		if got := queryOutcome(r, sql); !strings.Contains(got, misfitMessage) {
+			t.Errorf("%s: got %s, want an error because the ill-typed records change the result", sql, got)
+		}
 	}
 }
 
-func TestALimitWithoutAnOrderRequiresOnlyEnoughRecordsThatFit(t *testing.T) {
-	t.Parallel()
-	const fitting = 2000
-	r := startShadowRig(t, Options{}, "events")
-	r.send("events", fitting, func(i int) string { return fmt.Sprintf(`{"id":%d,"n":1}`, i) })
-	r.publish("events", 1, `{"id":%d,"n":7.5}`, fitting+1)
-	for _, columns := range []string{"n", "n, id", "*", "n + 1"} {
-		for _, matching := range []int{0, 2, 4, fitting} {
-			where := fmt.Sprint("WHERE id > ", fitting-matching)
-			if matching == fitting {
-				where = ""
-			}
-			for _, limit := range []struct{ rows, offset int }{{1, 0}, {2, 0}, {3, 0}, {1, 1}, {1, 2}, {3, 1}} {
-				sql := fmt.Sprintf("SELECT %s FROM events %s LIMIT %d OFFSET %d", columns, where, limit.rows, limit.offset)
-				got := queryOutcome(r, sql)
-				if limit.rows+limit.offset > matching {
-					if !strings.Contains(got, "does not fit the schema that was inferred") {
-						t.Errorf("%s: got %s, want an error because the result lacks a row", sql, got)
-					}
-				} else if !strings.HasSuffix(got, "<nil>") || strings.Count(got, "[") != limit.rows+1 {
-					t.Errorf("%s: got %s, want %d rows", sql, got, limit.rows)
-				}
-			}
-		}
-	}
-	for _, sql := range []string{"SELECT n FROM events ORDER BY id DESC LIMIT 1", "SELECT SUM(n) FROM events LIMIT 1"} {
-		if got := queryOutcome(r, sql); !strings.Contains(got, "does not fit the schema that was inferred") {
-			t.Errorf("%s: got %s, want an error because the last record changes the result", sql, got)
-		}
+func requireBothOutcomes(t *testing.T, failures map[bool]int) {
+	t.Helper()
+	if failures[true] < 20 || failures[false] < 20 {
+		t.Errorf("%d queries failed and %d succeeded in the model, want at least 20 of each", failures[true], failures[false])
 	}
 }

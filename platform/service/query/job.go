@@ -38,8 +38,7 @@ type Job struct {
 	Limits    catalog.MemoryLimits `json:"limits,omitzero"` // of the namespace
 	// Filters contains the filters of undeclared topics, by source.
 	Filters map[string]SourceFilter `json:"filters,omitempty"`
-	// SufficientRows, unless 0, is the number of result rows that makes records outside the inferred schema irrelevant.
-	SufficientRows int64 `json:"sufficient_rows,omitempty"`
+	Cutoff  *Cutoff                 `json:"cutoff,omitempty"`
 }
 
 // Send receives the results of a query.
@@ -81,7 +80,12 @@ func (s *Service) execute(ctx context.Context, job *Job, sources source.Deps, se
 	out := newAnswers(ctx, account)
 	out.nonFinite, out.fail, out.sources = job.NonFinite, cancel, sourcesOf(job.Graph)
 	out.inferred, out.sampled, out.filters = job.Inferred, job.Sampled, job.Filters
-	out.sufficient = job.SufficientRows
+	if job.Cutoff != nil {
+		var err error
+		if out.cutoff, err = newCutoffCheck(job.Cutoff); err != nil {
+			return err
+		}
+	}
 	end := &ending{ended: make(chan struct{}), cancel: cancel}
 	scope := new(connector.QueryScope)
 	defer scope.Close()

@@ -15,11 +15,13 @@ import (
 
 // limit specifies that a query needs only the first rows of a source that pass a calc operator.
 type limit struct {
-	rows   int64 // including the offset
-	offset int64
-	calc   *calc.Config
+	rows int64
+	calc *calc.Config
 	// order defines the first rows by the source's columns. A computed column has an empty name.
 	order []ordering.By
+
+	operator string // the name of the top-N operator
+	rank     *rank.Config
 }
 
 // limitAfter returns the limit of a chain of calc operators that starts at first and ends in LIMIT, or nil.
@@ -50,26 +52,7 @@ func limitAfter(f *pipelinespec.Pipeline, first *pipelinespec.Operator) *limit {
 			return nil
 		}
 	}
-	return &limit{rows: r.Last, offset: max(r.First, 1) - 1, calc: chain[0], order: sourceOrder(chain, r.Order)}
-}
-
-// sufficientRows returns the size of a full result if a query selects arbitrary rows with LIMIT, and otherwise 0. A full
-// result of such a query is correct even if the source has skipped records.
-func sufficientRows(f *pipelinespec.Pipeline) int64 {
-	others := 0
-	for i := range f.Operators {
-		if calcOf(&f.Operators[i]) == nil {
-			others++
-		}
-	}
-	if len(f.Sources) != 1 || others != 1 {
-		return 0
-	}
-	l := limitAfter(f, onlyReader(f, f.Sources[0].Name.Value))
-	if l == nil || len(l.order) > 0 {
-		return 0
-	}
-	return l.rows - l.offset
+	return &limit{rows: r.Last, calc: chain[0], order: sourceOrder(chain, r.Order), operator: o.Name.Value, rank: r}
 }
 
 // sourceOrder traces the columns of an order to the input of a chain.

@@ -157,7 +157,7 @@ func (s *Service) answer(ctx context.Context, r *weirv1.RunQueryRequest, out *be
 	job.Bounded, job.Inferred, job.Sampled = script.Once, tables.inferred, script.Sampled
 	job.Filters = sourceFilters(script.File, script.Undeclared)
 	if script.Once && len(script.Undeclared) > 0 {
-		job.SufficientRows = sufficientRows(script.File)
+		job.Cutoff = cutoffOf(script.File)
 	}
 	job.Progress = r.GetProgress() && script.Once && len(tables.views.held) == 0
 	if err := s.run(ctx, job, tables, out.put); err != nil {

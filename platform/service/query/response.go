@@ -1,7 +1,6 @@
 package query
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -37,19 +36,17 @@ type answers struct {
 	account  *memory.Account
 	portions chan portion
 	// fail ends the query when a row cannot be computed. Malformed records are only counted.
-	fail       context.CancelCauseFunc
-	sources    map[string]bool         // by operator ID
-	inferred   []string                // see Job.Inferred
-	sampled    []string                // see Job.Sampled
-	filters    map[string]SourceFilter // see Job.Filters
-	sufficient int64                   // see Job.SufficientRows
-	nonFinite  bool                    // see Service.KeepNonFinite
+	fail      context.CancelCauseFunc
+	sources   map[string]bool         // by operator ID
+	inferred  []string                // see Job.Inferred
+	sampled   []string                // see Job.Sampled
+	filters   map[string]SourceFilter // see Job.Filters
+	cutoff    *cutoffCheck
+	nonFinite bool // see Service.KeepNonFinite
 
 	mu      sync.Mutex // guards what follows
 	refused uint64
 	reason  string
-	rows    int64 // of the result
-	misfit  error // the failure of the query, unless it has sufficient rows
 }
 
 func newAnswers(ctx context.Context, account *memory.Account) *answers {
@@ -77,11 +74,11 @@ func (a *answers) send(p portion, send Send) error {
 
 // finish reports the rejected rows once the job has ended.
 func (a *answers) finish(send Send) error {
+	if err := a.cutoff.verdict(); err != nil {
+		return err
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.misfit != nil && a.rows < a.sufficient {
-		return a.misfit
-	}
 	if a.refused == 0 {
 		return nil
 	}
@@ -130,9 +127,9 @@ func (a *answer) Process(_ int, b *batch.Batch) error {
 		}
 		return nil
 	}
-	a.mu.Lock()
-	a.rows += int64(b.Len())
-	a.mu.Unlock()
+	if err := a.cutoff.observe(b); err != nil {
+		return err
+	}
 	m, bytes := &weirv1.RunQueryResponse{}, 0
 	var row []byte
 	for i := range b.Len() {
@@ -157,7 +154,6 @@ func (a *answer) Process(_ int, b *batch.Batch) error {
 // lack a valid row.
 func (a *answer) reject(letters *batch.Batch, row int) error {
 	field := func(column int) []byte { return letters.Columns[column].BytesAt(row) }
-	var misfit error
 	switch topic, source := string(field(topicColumn)), string(field(operatorColumn)); {
 	case !a.sources[source]:
 		return &EvaluationError{Reason: string(field(reasonColumn))}
@@ -165,15 +161,14 @@ func (a *answer) reject(letters *batch.Batch, row int) error {
 		if a.compiled[source].excludes(field(valueColumn)) {
 			return nil
 		}
-		misfit = &EvaluationError{Reason: fmt.Sprintf("a record of topic %s does not fit the schema that was inferred from its first records: %s; define the schema with CREATE TABLE",
+		misfit := &EvaluationError{Reason: fmt.Sprintf("a record of topic %s does not fit the schema that was inferred from its first records: %s; define the schema with CREATE TABLE",
 			topic, field(reasonColumn))}
-		if a.sufficient == 0 {
+		if !a.cutoff.skip(field(valueColumn), misfit) {
 			return misfit
 		}
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.misfit = cmp.Or(a.misfit, misfit)
 	if a.refused++; a.refused == 1 {
 		a.reason = string(field(reasonColumn))
 	}

@@ -6,10 +6,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/expr"
-	"github.com/weirstream/weir/platform/record/format"
-	"github.com/weirstream/weir/platform/record/format/json"
 )
 
 // SourceFilter contains the filters that a query applies to all rows of an undeclared topic. A record that they exclude
@@ -88,8 +85,7 @@ func (f compiledFilter) excludes(record []byte) bool {
 
 // recordCondition evaluates a condition on a JSON record, and decodes only the fields that the condition reads.
 type recordCondition struct {
-	decoder *json.Decoder
-	row     *batch.Builder
+	decoder *fieldDecoder
 	program *expr.Program
 	root    int
 }
@@ -98,18 +94,15 @@ type recordCondition struct {
 func newRecordCondition(columns *schema.Schema, condition *expr.Node) *recordCondition {
 	var names []string
 	condition.Walk(func(n *expr.Node) {
-		if n.Op == expr.OpColumn && !slices.Contains(names, n.Name) {
+		if n.Op == expr.OpColumn {
 			names = append(names, n.Name)
 		}
 	})
-	read, err := columns.Project(names...)
+	decoder, err := newFieldDecoder(columns, names)
 	if err != nil || !condition.Pure() {
 		return nil
 	}
-	c := &recordCondition{row: batch.NewBuilder(read), program: expr.NewProgram(read)}
-	if c.decoder, err = json.NewDecoder(read, format.Options{AnyText: true, ExactNumbers: true}); err != nil {
-		return nil
-	}
+	c := &recordCondition{decoder: decoder, program: expr.NewProgram(decoder.row.Schema())}
 	if c.root, err = c.program.Add(condition); err != nil {
 		return nil // it calls a UDF
 	}
@@ -118,11 +111,10 @@ func newRecordCondition(columns *schema.Schema, condition *expr.Node) *recordCon
 
 // excludes reports whether the condition can be evaluated for a record, and is not true.
 func (c *recordCondition) excludes(record []byte) bool {
-	if c.decoder.Decode(c.row, &format.Record{Value: record}) != nil {
+	b := c.decoder.decode(record)
+	if b == nil {
 		return false
 	}
-	c.row.EndRow(0)
-	b := c.row.Finish("", 0)
 	defer b.Release()
 	passed := 0
 	err := c.program.Bounded(expr.MaxRowBytes, nil, func() {
