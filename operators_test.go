@@ -40,7 +40,7 @@ var (
 		"platform/service/pipelines/deploy/plan_workflows.go":     "checks their suspended handlers",
 
 		"platform/service/pipelines/backfill":     "adds operators to a graph, and stops the clocks in it",
-		"platform/service/query/keypushdown.go":   "is an optimizer rule for ad hoc queries",
+		"platform/service/query/planreaders.go":   "finds the filters for the optimizer rules of ad hoc queries",
 		"platform/service/query/limitpushdown.go": "is an optimizer rule for ad hoc queries",
 	}
 )

@@ -3,15 +3,11 @@ package query
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/support/ordering"
-	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
-	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/expr"
 )
 
 // Cutoff describes a batch query that returns the first rows of an undeclared topic. If the result is full, a record that
@@ -22,37 +18,6 @@ type Cutoff struct {
 	// SourceOrder and ResultOrder are the same order, which can be empty, by the columns of the source and of the result.
 	SourceOrder []ordering.By `json:"source_order,omitempty"`
 	ResultOrder []ordering.By `json:"result_order,omitempty"`
-}
-
-// cutoffOf returns nil unless a plan has one source, a LIMIT and otherwise only calc operators, and both the source and
-// the result have the columns of the order.
-func cutoffOf(f *pipelinespec.Pipeline) *Cutoff {
-	if len(f.Sources) != 1 {
-		return nil
-	}
-	l := limitAfter(f, onlyReader(f, f.Sources[0].Name.Value))
-	if l == nil || slices.ContainsFunc(l.order, func(by ordering.By) bool { return by.Column == "" }) {
-		return nil
-	}
-	order, name := slices.Clone(l.rank.Order), l.operator
-	for {
-		operators, hasSink := readers(f, name)
-		if hasSink && len(operators) == 0 {
-			return &Cutoff{Rows: l.rows - max(l.rank.First, 1) + 1, Columns: f.Sources[0].Columns.Value, SourceOrder: l.order, ResultOrder: order}
-		}
-		c := calcOf(onlyReader(f, name))
-		if c == nil {
-			return nil
-		}
-		for i, by := range order {
-			at := slices.IndexFunc(c.Columns, func(c calc.Column) bool { return c.Value.Op == expr.OpColumn && c.Value.Name == by.Column })
-			if at < 0 {
-				return nil
-			}
-			order[i].Column = c.Columns[at].Name
-		}
-		name = operators[0].Name.Value
-	}
 }
 
 // cutoffCheck compares the records that a query has skipped with its result. A nil cutoffCheck lets it skip none.

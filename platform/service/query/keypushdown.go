@@ -8,8 +8,6 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
-	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -40,32 +38,6 @@ func (t *tables) narrow(f *pipelinespec.Pipeline) {
 		h.conditions, h.limit = conjuncts(nil, c.Where), limitAfter(f, reader)
 	}
 }
-
-// readers returns the operators that read a source or another operator, once per input, and whether a sink reads it.
-func readers(f *pipelinespec.Pipeline, name string) (operators []*pipelinespec.Operator, hasSink bool) {
-	for i := range f.Sinks {
-		hasSink = hasSink || f.Sinks[i].Input.Value == name
-	}
-	for i := range f.Operators {
-		for _, in := range f.Operators[i].Inputs {
-			if in.From.Value == name {
-				operators = append(operators, &f.Operators[i])
-			}
-		}
-	}
-	return operators, hasSink
-}
-
-// onlyReader returns the operator that reads a source or another operator, or nil if there is any other reader.
-func onlyReader(f *pipelinespec.Pipeline, name string) *pipelinespec.Operator {
-	if operators, hasSink := readers(f, name); len(operators) == 1 && !hasSink {
-		return operators[0]
-	}
-	return nil
-}
-
-// calcOf returns the configuration of a calc operator, and nil for any other.
-func calcOf(o *pipelinespec.Operator) *calc.Config { return physical.As[calc.Config](o.Stored()) }
 
 // keysOf returns the keys of all rows that can satisfy a condition, or nil if they are unknown. If exact is true, all rows
 // with these keys satisfy it.

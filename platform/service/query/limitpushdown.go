@@ -70,6 +70,37 @@ func sourceOrder(chain []*calc.Config, order []ordering.By) (out []ordering.By) 
 	return out
 }
 
+// cutoffOf returns nil unless a plan has one source, a LIMIT and otherwise only calc operators, and both the source and
+// the result have the columns of the order.
+func cutoffOf(f *pipelinespec.Pipeline) *Cutoff {
+	if len(f.Sources) != 1 {
+		return nil
+	}
+	l := limitAfter(f, onlyReader(f, f.Sources[0].Name.Value))
+	if l == nil || slices.ContainsFunc(l.order, func(by ordering.By) bool { return by.Column == "" }) {
+		return nil
+	}
+	order, name := slices.Clone(l.rank.Order), l.operator
+	for {
+		operators, hasSink := readers(f, name)
+		if hasSink && len(operators) == 0 {
+			return &Cutoff{Rows: l.rows - max(l.rank.First, 1) + 1, Columns: f.Sources[0].Columns.Value, SourceOrder: l.order, ResultOrder: order}
+		}
+		c := calcOf(onlyReader(f, name))
+		if c == nil {
+			return nil
+		}
+		for i, by := range order {
+			at := slices.IndexFunc(c.Columns, func(c calc.Column) bool { return c.Value.Op == expr.OpColumn && c.Value.Name == by.Column })
+			if at < 0 {
+				return nil
+			}
+			order[i].Column = c.Columns[at].Name
+		}
+		name = operators[0].Name.Value
+	}
+}
+
 // counter returns a function that receives the source's batches and reports whether they contain enough rows. Without a
 // limit, or if the operator's result is not predictable, they never do.
 func (l *limit) counter(in *schema.Schema, nowMicros int64) func(*batch.Batch) bool {

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/expr"
 )
@@ -28,31 +27,6 @@ func sourceFilters(f *pipelinespec.Pipeline, undeclared []string) map[string]Sou
 	}
 	return filters
 }
-
-// filtersOf returns the filter of each reader of a source, or nil if any reader takes all rows.
-func filtersOf(f *pipelinespec.Pipeline, name string) (filters []*expr.Node) {
-	operators, hasSink := readers(f, name)
-	if hasSink {
-		return nil
-	}
-	for _, o := range operators {
-		switch c := calcOf(o); {
-		case c == nil:
-			return nil
-		case c.Where != nil:
-			filters = append(filters, c.Where)
-		default: // a query that scans a table twice first selects the columns of each scan
-			next := filtersOf(f, o.Name.Value)
-			if next == nil || c.KindColumn != "" || slices.ContainsFunc(c.Columns, isComputed) {
-				return nil
-			}
-			filters = append(filters, next...)
-		}
-	}
-	return filters
-}
-
-func isComputed(c calc.Column) bool { return c.Value.Op != expr.OpColumn || c.Value.Name != c.Name }
 
 // compiledFilter contains the conjuncts of each filter of a source. It is not safe for concurrent use.
 type compiledFilter [][]*recordCondition
