@@ -75,6 +75,10 @@ func TestTheJournalRestoresUnsyncedMessagesAndChangesNoOthers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// After the last stream is deleted, NATS removes the account's directory in the background, which can fail the next creation.
+	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "permanent"}); err != nil {
+		t.Fatal(err)
+	}
 	dir, disk, restored := server.recovery.config.StoreDir, sync.Map{}, 0
 	s := newSyncer(dir, func(err error) { t.Error(err) })
 	defer s.watch.close()
