@@ -7,40 +7,63 @@ import (
 	"runtime/metrics"
 )
 
-// A garbage collection delays commits, and makes embedded NATS read the last block of every stream again. A busy process
-// with a small heap therefore collects less often than by Go's default.
+// A garbage collection delays commits, so a busy process with a small heap collects less often than by Go's default. A
+// large heap of buffers is cheap to mark, so such a process collects more often instead of doubling it. See ADR 189.
 const (
 	// collectEverySteps is the intended time between two collections.
 	collectEverySteps = 10
-	// The garbage that can accumulate for that purpose: at most maxGarbageBytes, and a part of the memory limit.
-	maxGarbageBytes   = 384 << 20
+	// For that purpose, garbage can fill the heap up to maxPacedHeapBytes, and take a part of the memory limit.
+	maxPacedHeapBytes = 768 << 20
 	garbagePerLimit   = 16
-	defaultGCPercent  = 100
-	maxGCPercent      = 400
-	gcPercentRounding = 100 // because a change stops the world
 	// Each goroutine that allocates during a collection must scan 64 KiB. From manyGoroutines on, that stalls the process
-	// until the collection ends, so the interval and its limits double, except for the part of the memory limit.
+	// until the collection ends, so the interval and the highest setting double.
 	manyGoroutines = 1000
+	// A large heap can always accumulate minGarbageBytes.
+	minGarbageBytes = 256 << 20
+
+	minGCPercent, defaultGCPercent, maxGCPercent = 25, 100, 400
+	// A change stops the world, so settings are rounded down to these steps below and above the default.
+	fineGCPercent, coarseGCPercent = 5, 100
 )
 
-// gcPercent returns the GOGC setting for a live heap, the bytes allocated in the last step, and a memory limit.
-func gcPercent(live, rate, limit uint64, goroutines int) int {
-	scale := uint64(1)
-	if goroutines >= manyGoroutines {
+// heapState contains the inputs of the pacing, in bytes.
+type heapState struct {
+	live       uint64 // after the last collection
+	scannable  uint64 // the memory that can contain pointers, including stacks
+	rate       uint64 // allocated in the last step
+	limit      uint64
+	goroutines int
+}
+
+// gcPercent returns the GOGC setting. It allows at least as much garbage as a collection scans, which limits the cost
+// of collections as Go's default does for a heap of pointers.
+func (h heapState) gcPercent() int {
+	scale, live := uint64(1), max(h.live, 1)
+	if h.goroutines >= manyGoroutines {
 		scale = 2
 	}
-	garbage := min(scale*rate*collectEverySteps, scale*maxGarbageBytes, limit/garbagePerLimit)
-	percent := garbage * 100 / max(live, 1) / gcPercentRounding * gcPercentRounding
-	return int(min(max(percent, defaultGCPercent), scale*maxGCPercent))
+	required := min(max(h.scannable, minGarbageBytes), live)
+	paced := min(scale*h.rate*collectEverySteps, maxPacedHeapBytes-min(live, maxPacedHeapBytes), h.limit/garbagePerLimit)
+	percent := min(max(max(required, paced)*100/live, minGCPercent), scale*maxGCPercent)
+	if percent < defaultGCPercent {
+		return int(percent - percent%fineGCPercent)
+	}
+	return int(percent - percent%coarseGCPercent)
 }
 
 // gcPacer adjusts GOGC, unless the environment sets it.
-type gcPacer struct{ percent int }
+type gcPacer struct {
+	percent           int
+	cycles, scannable uint64
+}
 
 func (p *gcPacer) step(rate uint64) {
-	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/gomemlimit:bytes"}}
+	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/gomemlimit:bytes"}, {Name: "/gc/cycles/total:gc-cycles"}, {Name: "/gc/scan/total:bytes"}}
 	metrics.Read(s)
-	p.set(gcPercent(s[0].Value.Uint64(), rate, s[1].Value.Uint64(), runtime.NumGoroutine()))
+	if cycles := s[2].Value.Uint64(); cycles != p.cycles { // later, the metric includes more and more garbage
+		p.cycles, p.scannable = cycles, s[3].Value.Uint64()
+	}
+	p.set(heapState{live: s[0].Value.Uint64(), scannable: p.scannable, rate: rate, limit: s[1].Value.Uint64(), goroutines: runtime.NumGoroutine()}.gcPercent())
 }
 
 func (p *gcPacer) set(percent int) {

@@ -29,7 +29,7 @@ func tend(every time.Duration) (stop func()) {
 		defer close(stopped)
 		tick := time.NewTicker(every)
 		defer tick.Stop()
-		pacer := gcPacer{defaultGCPercent}
+		pacer := gcPacer{percent: defaultGCPercent}
 		defer pacer.set(defaultGCPercent)
 		for {
 			select {
