@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -36,6 +35,9 @@ type feed struct {
 	sub      *nats.Subscription
 	inbox    string
 	msgs     chan *nats.Msg
+	// backlogged is set once the feed has fallen behind by more than smallFeed messages, and requires a large channel.
+	backlogged bool
+
 	requests int // number of the last request
 	asked    int // messages that open requests may still bring
 	expect   uint64
@@ -86,10 +88,9 @@ func (f *feed) start(ctx context.Context, from startAt) error {
 		f.replay.start(ctx, f.partition, at)
 		return nil
 	}
-	f.inbox = nats.NewInbox() + "."
-	f.msgs = feedChannels.Get().(chan *nats.Msg)
-	if f.sub, err = f.nc.ChanSubscribe(f.inbox+"*", f.msgs); err != nil {
-		return fmt.Errorf("cannot open partition %d of topic %s: %w", f.partition, f.topic.Name, err)
+	f.backlogged = f.consumer.pending > smallFeed
+	if err := f.subscribe(); err != nil {
+		return err
 	}
 	f.heard, f.reconnects = time.Now(), f.nc.Stats().Reconnects
 	return f.ask()
@@ -101,27 +102,9 @@ func (f *feed) stop() {
 	if f.sub == nil {
 		return
 	}
-	if f.sub.Unsubscribe() == nil { // fails only if the connection is closed, which does the same
-		f.recycle() // nothing comes any more
-	}
+	f.unsubscribe()
 	f.consumer.delete(f.nc)
 	f.sub = nil
-}
-
-// feedChannels have room for everything asked for and for the status of each request. One takes
-// 33 KB, and a pipeline that is woken for one record needs it for a moment.
-var feedChannels = sync.Pool{New: func() any { return make(chan *nats.Msg, 2*maxFeed+64) }}
-
-func (f *feed) recycle() {
-	for {
-		select {
-		case <-f.msgs:
-		default:
-			feedChannels.Put(f.msgs)
-			f.msgs = nil
-			return
-		}
-	}
 }
 
 func (f *feed) close() {
@@ -141,7 +124,16 @@ func (f *feed) batch() int {
 
 // ask keeps at least half a batch of messages on their way.
 func (f *feed) ask() error {
-	batch := f.batch()
+	if f.backlogged && f.room() < maxFeed {
+		if f.asked > 0 { // those messages would arrive at the old subscription
+			return nil
+		}
+		f.unsubscribe()
+		if err := f.subscribe(); err != nil {
+			return err
+		}
+	}
+	batch := min(f.batch(), f.room())
 	if f.asked > batch/2 {
 		return nil
 	}
@@ -188,6 +180,7 @@ func (f *feed) next(ctx context.Context, wait time.Duration) (*nats.Msg, deliver
 		f.replay.archive = f.replay.current
 		f.expect++
 		f.asked--
+		f.backlogged = f.backlogged || d.pending > smallFeed
 		f.last = d.stream
 		f.weigh(messageSize(m))
 		if f.share(d) {
