@@ -318,9 +318,18 @@ func (s *Service) ReadObject(ctx context.Context, name string, want catalog.Dige
 
 // StoredGraph reads a revision's graph.
 func (s *Service) StoredGraph(ctx context.Context, d catalog.Digest) (*jobgraph.Graph, error) {
+	b, err := s.EncodedGraph(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	return jobgraph.Decode(b)
+}
+
+// EncodedGraph reads a revision's graph without decoding it.
+func (s *Service) EncodedGraph(ctx context.Context, d catalog.Digest) ([]byte, error) {
 	b, err := s.ReadObject(ctx, objects.Graph(d), d)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read job graph %s: %w", d.Short(), err)
 	}
-	return jobgraph.Decode(b)
+	return b, nil
 }

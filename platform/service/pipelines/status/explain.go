@@ -106,7 +106,7 @@ func (s *Service) facts(ctx context.Context, p *catalog.Pipeline) *diagnose.Fact
 	if job.Unpublished() {
 		f.Publishing = moment(job.Last.Time)
 	}
-	if g, err := s.Graph(ctx, p); err == nil {
+	if g, err := s.sharedGraph(ctx, p); err == nil {
 		s.running(p, g, f)
 		s.addWriters(ctx, p, f)
 	} else {

@@ -15,7 +15,7 @@ func (s *Service) addLabels(ctx context.Context, p *catalog.Pipeline, out *weirv
 	if len(out.GetOperators()) == 0 {
 		return
 	}
-	g, err := s.Graph(ctx, p)
+	g, err := s.sharedGraph(ctx, p)
 	if err != nil {
 		return // the metrics are useful without labels
 	}
@@ -37,7 +37,7 @@ func (s *Service) useLabels(ctx context.Context, p *catalog.Pipeline, causes []*
 		if !planner.IsGeneratedID(c.GetOperator()) {
 			continue
 		}
-		g, err := s.Graph(ctx, p)
+		g, err := s.sharedGraph(ctx, p)
 		if err != nil {
 			return
 		}

@@ -34,7 +34,7 @@ func (s *Service) addStalledLag(ctx context.Context, p *catalog.Pipeline, out *w
 }
 
 func (s *Service) checkpointLag(ctx context.Context, p *catalog.Pipeline) (lag uint64, err error) {
-	g, err := s.Graph(ctx, p)
+	g, err := s.sharedGraph(ctx, p)
 	if err != nil {
 		return 0, err
 	}

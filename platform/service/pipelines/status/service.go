@@ -17,6 +17,7 @@ type Service struct {
 	completeness *completeness.Service
 
 	live    live
+	graphs  *graphCache
 	history *history.Store
 	meters  meters // owned by Run
 }
@@ -24,7 +25,7 @@ type Service struct {
 // New returns a service for the pipelines of base.
 func New(base *pipelines.Service, backfills *backfill.Service, letters *deadletters.Service, reports *completeness.Service) *Service {
 	return &Service{
-		Service: base, backfill: backfills, deadletters: letters, completeness: reports,
+		Service: base, backfill: backfills, deadletters: letters, completeness: reports, graphs: newGraphCache(),
 		live: live{jobs: map[string]*lately{}}, history: history.New(), meters: meters{began: base.Options.Clock(), jobs: map[string]*meter{}},
 	}
 }

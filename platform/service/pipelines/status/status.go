@@ -46,7 +46,7 @@ func (s *Service) Get(ctx context.Context, r *weirv1.GetPipelineRequest) (*weirv
 	ctx, cancel := context.WithTimeout(ctx, pipelines.DetailTimeout)
 	defer cancel()
 	file, err := s.ReadObject(ctx, objects.File(p.Current.Spec), p.Current.Spec)
-	g, failed := s.Graph(ctx, p)
+	g, failed := s.sharedGraph(ctx, p)
 	if err = errors.Join(err, failed); err != nil { // users look at the status especially during failures
 		out.Status.Warnings = append(out.Status.Warnings, "cannot read the pipeline file and job graph: "+firstLine(err)+"; run weir doctor to check the storage")
 		return out, nil

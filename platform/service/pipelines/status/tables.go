@@ -40,7 +40,7 @@ func (s *Service) Tables(ctx context.Context, p *catalog.Pipeline) (tables []*we
 		}
 	}
 	if len(stale) > 0 {
-		g, err := s.Graph(ctx, p)
+		g, err := s.sharedGraph(ctx, p)
 		if err != nil {
 			return nil // the status reports the unreadable graph, and must not show a stale table as streaming
 		}
