@@ -26,7 +26,7 @@ var (
 )
 
 func TestRelativeLinksOfAllPagesLeadSomewhere(t *testing.T) {
-	seen := 0
+	seen, headings := 0, map[string]map[string]bool{}
 	eachPage(t, func(page, text string) {
 		prose := codeSpan.ReplaceAllString(fence.ReplaceAllString(text, ""), "")
 		for _, m := range link.FindAllStringSubmatch(prose, -1) {
@@ -43,7 +43,10 @@ func TestRelativeLinksOfAllPagesLeadSomewhere(t *testing.T) {
 				t.Errorf("%s: the link %s leads nowhere", page, m[1])
 				continue
 			}
-			if anchor != "" && !anchors(t, target)[anchor] {
+			if anchor != "" && headings[target] == nil {
+				headings[target] = anchors(t, target)
+			}
+			if anchor != "" && !headings[target][anchor] {
 				t.Errorf("%s: %s has no heading #%s", page, target, anchor)
 			}
 		}

@@ -116,7 +116,7 @@ INSERT INTO database_table SELECT k, SUM(CAST(%[1]s AS BIGINT)), COUNT(*) FROM t
 // untilStatus waits until the status of a pipeline satisfies a condition.
 func (e *editing) untilStatus(name string, done func(*weirv1.Pipeline) bool) {
 	e.t.Helper()
-	for last := (*weirv1.Pipeline)(nil); !done(last); time.Sleep(20 * time.Millisecond) {
+	for start, last := time.Now(), (*weirv1.Pipeline)(nil); !done(last); pause(start) {
 		got, err := e.pipelines.GetPipeline(e.ctx, connect.NewRequest(&weirv1.GetPipelineRequest{Name: name}))
 		if err != nil {
 			e.t.Fatalf("%v; last status: %v", err, last)

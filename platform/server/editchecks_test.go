@@ -68,7 +68,7 @@ func TestExpiredDeadLettersCountUntilTheyAreDeleted(t *testing.T) {
 
 func (e *editing) untilDeadLetters(total uint64) {
 	e.t.Helper()
-	for ; ; time.Sleep(20 * time.Millisecond) {
+	for start := time.Now(); ; pause(start) {
 		letters, err := e.pipelines.ListDeadLetters(e.ctx, connect.NewRequest(&weirv1.ListDeadLettersRequest{Name: "p"}))
 		if err != nil {
 			e.t.Fatal(err)

@@ -76,7 +76,7 @@ func (e *editing) apply(r *weirv1.ApplyPipelineRequest, meanwhile func()) (*weir
 		return nil, err
 	}
 	applied := answer.Msg.GetPipeline()
-	for last := ""; ; time.Sleep(20 * time.Millisecond) {
+	for start, last := time.Now(), ""; ; pause(start) {
 		got, err := e.pipelines.GetPipeline(e.ctx, connect.NewRequest(&weirv1.GetPipelineRequest{Name: "p"}))
 		if err != nil {
 			e.t.Fatalf("%v; last status: %s\n%s", err, last, r.GetFile())
@@ -133,7 +133,7 @@ func (e *editing) untilTable(declarations, table string, want []string) {
 // untilReadable waits until a query succeeds, because a pipeline has created its table.
 func (e *editing) untilReadable(sql string) {
 	var first error
-	for client := weirv1connect.NewQueryServiceClient(http.DefaultClient, e.url); e.ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
+	for start, client := time.Now(), weirv1connect.NewQueryServiceClient(http.DefaultClient, e.url); e.ctx.Err() == nil; pause(start) {
 		answer, err := client.Run(e.ctx, connect.NewRequest(&weirv1.RunQueryRequest{Sql: sql}))
 		if err != nil {
 			continue

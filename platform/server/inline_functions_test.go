@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/access/modulefile"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf/udftest"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -34,7 +35,7 @@ func TestInlineFunctions(t *testing.T) {
 		t.Run(l.name, func(t *testing.T) {
 			t.Parallel()
 			requireRuntime(t, l.variable)
-			s := launchForTest(t, Options{})
+			s := launchForTest(t, Options{wasmCacheDir: udftest.CacheDir()})
 			function := func(signature, body string) string {
 				return fmt.Sprintf("CREATE FUNCTION %s LANGUAGE %s AS $$%s$$;\n", signature, l.name, body)
 			}
@@ -99,7 +100,7 @@ func TestInlineFunctions(t *testing.T) {
 func TestALocaleMethodWithAComputedNameFails(t *testing.T) {
 	t.Parallel()
 	requireRuntime(t, modulefile.JavaScriptVariable)
-	s := launchForTest(t, Options{})
+	s := launchForTest(t, Options{wasmCacheDir: udftest.CacheDir()})
 	const sql = "CREATE FUNCTION f(s STRING) RETURNS STRING LANGUAGE JAVASCRIPT AS $$ try { return 1234[s]('de-DE') } catch { return '' } $$;" +
 		"SELECT f('toLocaleString')"
 	ctx := auth.With(t.Context(), auth.Principal{ID: "id", Role: catalog.RoleDeploy, Namespace: "default"})
@@ -112,7 +113,7 @@ func TestALocaleMethodWithAComputedNameFails(t *testing.T) {
 func TestJavaScriptStillParsesEuropeanTimeZones(t *testing.T) {
 	t.Parallel()
 	requireRuntime(t, modulefile.JavaScriptVariable)
-	s := launchForTest(t, Options{})
+	s := launchForTest(t, Options{wasmCacheDir: udftest.CacheDir()})
 	const sql = "CREATE FUNCTION f(s STRING) RETURNS STRING LANGUAGE JAVASCRIPT AS $$ return new Date(s).toISOString() $$;" +
 		"SELECT f('1 July 2026 12:00 CEST')"
 	var got string

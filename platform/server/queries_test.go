@@ -21,10 +21,15 @@ func numbersTable(rows, perSecond int) string {
 		'fields.n.kind' = 'sequence', 'fields.n.start' = '1', 'fields.n.end' = '%d');`, perSecond, rows)
 }
 
+// pause separates the polls of a wait. It grows, because polling would otherwise be most of a long wait's CPU time.
+func pause(start time.Time) {
+	time.Sleep(min(max(time.Since(start)/4, 10*time.Millisecond), 100*time.Millisecond))
+}
+
 func eventually(t *testing.T, what string, done func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(3 * time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
+	for start := time.Now(); !done(); pause(start) {
+		if time.Since(start) > 3*time.Minute {
 			t.Fatalf("timed out waiting until %s", what)
 		}
 	}

@@ -83,7 +83,7 @@ func TestWorkflowsSleepAndSurviveADeployment(t *testing.T) {
 	// awaiting waits until an address awaits a step. An empty step means that it has no suspended handler.
 	awaiting := func(id, step string) *weirv1.SuspendedWorkflow {
 		t.Helper()
-		for ; ; time.Sleep(20 * time.Millisecond) {
+		for start := time.Now(); ; pause(start) {
 			r, err := functions.ListWorkflows(ctx, connect.NewRequest(&weirv1.ListWorkflowsRequest{Type: "test/script", Id: id}))
 			if connect.CodeOf(err) == connect.CodeAborted {
 				continue
@@ -104,7 +104,7 @@ func TestWorkflowsSleepAndSurviveADeployment(t *testing.T) {
 	}
 	send("c", "io.weir/text", "bank charge;bug")
 	awaiting("c", "a retry")
-	for asleep := false; !asleep; time.Sleep(20 * time.Millisecond) {
+	for start, asleep := time.Now(), false; !asleep; pause(start) {
 		r, err := pipelines.ListPipelines(ctx, connect.NewRequest(&weirv1.ListPipelinesRequest{}))
 		must(r, err)
 		asleep = r.Msg.GetPipelines()[0].GetAsleepSince() != nil

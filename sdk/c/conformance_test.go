@@ -36,7 +36,11 @@ var build = sync.OnceValues(func() (string, error) {
 		return "", fmt.Errorf("compile test/conformance.c: no C compiler: install clang or gcc, or set CC")
 	}
 	program := filepath.Join(dir, "conformance")
-	args := []string{"-std=c11", "-g", "-O1", "-Wall", "-Wextra", "-Werror", "-Wno-format-security", "-o", program, "test/conformance.c"}
+	optimization := "-O0" // with the sanitizers, -O1 takes three times as long to compile
+	if os.Getenv("WEIR_TEST_SIZE") == "full" {
+		optimization = "-O1"
+	}
+	args := []string{"-std=c11", "-g", optimization, "-Wall", "-Wextra", "-Werror", "-Wno-format-security", "-o", program, "test/conformance.c"}
 	sanitized := append([]string{"-fsanitize=address,undefined", "-fno-sanitize-recover=all"}, args...)
 	if exec.Command(cc, sanitized...).Run() == nil {
 		return program, nil

@@ -1,8 +1,9 @@
 package planner
 
 import (
+	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/record/connector/heavy"
+	"github.com/weirstream/weir/platform/record/connector/kafka"
 )
 
-func init() { connectors.Include(heavy.Connectors) }
+func init() { connectors.Include([]connector.Connector{kafka.Connector}) }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
@@ -37,7 +38,7 @@ func TestLateRowsConvergeToTheBatchResultThroughKills(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, early := range []bool{false, true} {
+		for _, early := range []bool{i%2 == 0, i%2 == 1}[:testseed.Size(1, 2)] {
 			t.Run(fmt.Sprint(query, " early ", early), func(t *testing.T) {
 				settings := fmt.Sprintf("SET 'table.exec.emit.allow-lateness' = '1 min'; SET 'table.exec.emit.early-fire.enabled' = '%t';", early)
 				synctest.Test(t, func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
@@ -41,7 +42,7 @@ func TestSemiJoinsFilterLargeInputsEarly(t *testing.T) {
 // Streaming mode does not apply the rules that depend on sizes.
 func TestPlansBySizeAgreeWithStreamingMode(t *testing.T) {
 	reduced := 0
-	for seed := range uint64(300) {
+	for seed := range uint64(testseed.Size(120, 300)) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		one := func(of ...string) string { return of[r.IntN(len(of))] }
 		join := func() string { return one(" JOIN ", " JOIN ", " LEFT JOIN ", " RIGHT JOIN ", " FULL JOIN ") }
@@ -72,7 +73,7 @@ func TestPlansBySizeAgreeWithStreamingMode(t *testing.T) {
 			requireRows(t, "SET 'execution.runtime-mode' = 'streaming';\n"+sql, got.rows)
 		})
 	}
-	if reduced < 15 {
+	if reduced < testseed.Size(5, 15) {
 		t.Errorf("only %d aggregations were reduced", reduced)
 	}
 }

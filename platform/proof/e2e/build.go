@@ -49,7 +49,7 @@ func BuildCommands(ctx context.Context, root, dir string) (string, error) {
 func buildModule(ctx context.Context, root, dir, name string) (string, error) {
 	wasm := filepath.Join(dir, name+".wasm")
 	return wasm, run(ctx, filepath.Join(root, "sdk", "go"), []string{"GOOS=wasip1", "GOARCH=wasm", "GOWORK=off"},
-		"go", "build", "-buildmode=c-shared", "-ldflags=-s -w", "-o", wasm, "./internal/"+name)
+		"go", "build", "-buildmode=c-shared", "-buildvcs=false", "-ldflags=-s -w", "-o", wasm, "./internal/"+name)
 }
 
 func run(ctx context.Context, dir string, env []string, name string, args ...string) error {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -53,7 +54,11 @@ func TestAPoisonedRecordInABatchOfAThousandCostsOnlyItself(t *testing.T) {
 		"its output is too large":   {"fill 9000", "emit less data per row", 0, false},
 		"it does what is not there": {"nothing", "no operation nothing", 0, false},
 	} {
-		for _, at := range []int{0, 371, rows - 1} {
+		positions := []int{371, 0, rows - 1}
+		if c.endless { // each isolation step runs until the time limit
+			positions = positions[:testseed.Size(1, 3)]
+		}
+		for _, at := range positions {
 			t.Run(fmt.Sprint(name, " at ", at), func(t *testing.T) {
 				alive(t)
 				// Only a call that cannot end by itself meets its time limit: how long the others
