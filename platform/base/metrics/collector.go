@@ -211,9 +211,9 @@ func NewRegistry(read func() Snapshot) *prometheus.Registry {
 	return registry
 }
 
-// Handler serves /metrics.
+// Handler serves /metrics. Concurrent requests share one collection, which can take hundreds of megabytes.
 func Handler(read func() Snapshot) http.Handler {
-	return promhttp.HandlerFor(NewRegistry(read), promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError})
+	return promhttp.HandlerFor(NewRegistry(read), promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError, CoalesceGather: true})
 }
 
 type collector struct {
