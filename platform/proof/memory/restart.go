@@ -17,6 +17,8 @@ const (
 	// The store is quiet once it transfers less than quietBytes in quietFor.
 	quietBytes = 1 << 20
 	quietFor   = 3 * time.Second
+	// downloadBytes is more than a restore reads.
+	downloadBytes = 256 << 20
 )
 
 // restarts measures how long the first updates of a GROUP BY take to commit after each kind of restart.
@@ -46,6 +48,7 @@ func runRestarts(ctx context.Context, k *cluster, w workload) error {
 		{"wake, warm cache", []step{r.awaitSleep}, nil},
 		{"rescale, warm cache", []step{r.update}, []step{r.rescale(2)}},
 		{"kill -9, empty cache", []step{r.update, r.kill, r.emptyCache}, []step{r.start}},
+		{"while the cache fills", []step{r.update, r.kill, r.emptyCache, r.start, r.awaitDownload}, nil},
 		{"wake, empty cache", []step{r.awaitSleep, r.kill, r.emptyCache, r.start}, nil},
 		{"rescale, a new worker", []step{r.awaitQuiet, r.update, r.addWorker}, []step{r.rescale(4)}},
 	} {
@@ -58,11 +61,16 @@ func runRestarts(ctx context.Context, k *cluster, w workload) error {
 		if err := runSteps(ctx, append(c.timed, r.update)...); err != nil {
 			return fmt.Errorf("%s: %w", c.name, err)
 		}
-		fmt.Printf("%-12s %-22s %d random keys committed after %4.1f s; %5d reads of the store with %4d MiB and %.1f CPU seconds; peak %d MiB\n", "restart", c.name,
+		fmt.Printf("%-12s %-22s %d random keys committed after %4.1f s; %5d reads of the store with %4d MiB and %.1f CPU seconds; peak %d MiB; %s\n", "restart", c.name,
 			restartKeys, time.Since(started).Seconds(), k.store.reads.Load()-reads, (k.store.readBytes.Load()-bytes)>>20,
-			minio.cpuSeconds()-cpu, r.worker.peakMiB.Load())
+			minio.cpuSeconds()-cpu, r.worker.peakMiB.Load(), r.describeSegments(ctx))
 	}
 	return nil
+}
+
+func (r *restarts) describeSegments(ctx context.Context) string {
+	m := r.worker.metrics(ctx)
+	return fmt.Sprintf("%.0f segments, %.0f MiB to compact", m.highest("weir_operator_live_segments", ""), m.highest("weir_operator_compaction_debt_bytes", "")/(1<<20))
 }
 
 func runSteps(ctx context.Context, steps ...step) error {
@@ -162,6 +170,15 @@ func (r *restarts) awaitTotals(ctx context.Context) error {
 func (r *restarts) awaitSleep(ctx context.Context) error {
 	_, err := r.controller.await(ctx, "state", func(now status) bool { return now.Pipeline.AsleepSince != "" || now.ended() || !r.worker.alive() })
 	return err
+}
+
+// awaitDownload waits until the worker is filling its cache in the background.
+func (r *restarts) awaitDownload(ctx context.Context) error {
+	before := r.store.readBytes.Load()
+	for started := time.Now(); r.store.readBytes.Load()-before < downloadBytes && time.Since(started) < quietFor; {
+		time.Sleep(pollInterval)
+	}
+	return ctx.Err()
 }
 
 // awaitQuiet waits for the end of compactions and downloads.
