@@ -10,7 +10,8 @@ import (
 // stillFor is how long a job must have nothing to do for sleep to be worthwhile.
 const stillFor = 5 * time.Second
 
-// still reports whether a job's tasks on this worker are idle and no timer is due soon.
+// still reports whether a job's tasks on this worker are idle and no timer is due soon. A compaction keeps the job awake:
+// sleep would abandon it after every wake, until the segments reach the number at which the sources pause.
 func still(j *worker.Job) bool {
 	for _, t := range j.Tasks() {
 		if !t.Still(stillFor) {
@@ -22,7 +23,7 @@ func still(j *worker.Job) bool {
 			}
 		}
 	}
-	return true
+	return !j.Compacting()
 }
 
 // The pace of fast polling after a job has woken up or restarted for a new revision. Users are waiting for its output

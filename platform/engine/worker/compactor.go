@@ -79,6 +79,7 @@ type round struct {
 	cancel    context.CancelFunc
 	result    *snapshot.Part // nil while it runs
 	carriedBy uint64         // the checkpoint that took the result
+	failed    atomic.Bool    // at least once
 }
 
 // Compact plans compactions in the background after a commit or a restore. It does nothing without Start.Storage.
@@ -102,6 +103,15 @@ func (c *compactor) postponed() bool {
 
 // Compactions counts the finished compactions. Each requires a checkpoint, like a processed record.
 func (j *Job) Compactions() uint64 { return j.compactor.finished.Load() }
+
+// Compacting reports whether a compaction is running or about to start. It ignores those that have failed, which are
+// retried indefinitely.
+func (j *Job) Compacting() bool {
+	c := j.compactor
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.ContainsFunc(c.rounds, func(r *round) bool { return r.result == nil && !r.failed.Load() })
+}
 
 // reset abandons the compactions of the previous attempt.
 func (c *compactor) reset(s *Start) {
@@ -252,7 +262,7 @@ func (c *compactor) start(merges []snapshot.Merge, bytes int64) {
 				c.finish(ctx, r, part)
 				return
 			}
-			if ctx.Err() == nil {
+			if r.failed.Store(true); ctx.Err() == nil {
 				c.job.options.Log.Warn("failed to compact state segments; retrying", "pipeline", c.job.pipeline, "error", err)
 			}
 			if !retry.Wait(ctx) {
