@@ -54,6 +54,8 @@ type compactor struct {
 	work  sync.WaitGroup
 	// finished counts the rounds of all attempts. Heartbeats read it without mu, which is held during planning.
 	finished atomic.Uint64
+	// working counts the rounds that have neither ended nor failed. Heartbeats read it too.
+	working atomic.Int64
 
 	mu       sync.Mutex // guards the fields below
 	attempt  uint64
@@ -79,7 +81,6 @@ type round struct {
 	cancel    context.CancelFunc
 	result    *snapshot.Part // nil while it runs
 	carriedBy uint64         // the checkpoint that took the result
-	failed    atomic.Bool    // at least once
 }
 
 // Compact plans compactions in the background after a commit or a restore. It does nothing without Start.Storage.
@@ -104,14 +105,9 @@ func (c *compactor) postponed() bool {
 // Compactions counts the finished compactions. Each requires a checkpoint, like a processed record.
 func (j *Job) Compactions() uint64 { return j.compactor.finished.Load() }
 
-// Compacting reports whether a compaction is running or about to start. It ignores those that have failed, which are
-// retried indefinitely.
-func (j *Job) Compacting() bool {
-	c := j.compactor
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return slices.ContainsFunc(c.rounds, func(r *round) bool { return r.result == nil && !r.failed.Load() })
-}
+// Compacting reports whether a compaction is running or about to start. It ignores failed compactions, which are retried
+// indefinitely.
+func (j *Job) Compacting() bool { return j.compactor.working.Load() > 0 }
 
 // reset abandons the compactions of the previous attempt.
 func (c *compactor) reset(s *Start) {
@@ -251,7 +247,10 @@ func (c *compactor) start(merges []snapshot.Merge, bytes int64) {
 	r := &round{id: c.job.partID(c.acked+1, c.attempt), merges: merges, cancel: cancel}
 	r.id.Worker, r.id.Logged = snapshot.MergeWorker, c.job.logging.Load()
 	c.rounds = append(c.rounds, r)
+	c.working.Add(1)
 	c.work.Go(func() {
+		stopCounting := sync.OnceFunc(func() { c.working.Add(-1) })
+		defer stopCounting()
 		if delay > 0 && !backoff.Sleep(ctx, delay) {
 			return
 		}
@@ -262,7 +261,7 @@ func (c *compactor) start(merges []snapshot.Merge, bytes int64) {
 				c.finish(ctx, r, part)
 				return
 			}
-			if r.failed.Store(true); ctx.Err() == nil {
+			if stopCounting(); ctx.Err() == nil {
 				c.job.options.Log.Warn("failed to compact state segments; retrying", "pipeline", c.job.pipeline, "error", err)
 			}
 			if !retry.Wait(ctx) {
