@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"sync"
 )
 
 // The errors of a read that must not wait.
@@ -69,7 +70,7 @@ func (RangeRequests) Close() error { return nil }
 
 // RandomFile returns a reader that owns a file. It must not be closed during a read.
 func RandomFile(f *os.File) RandomReader {
-	r := randomFile{f, f.Fd()}
+	r := &randomFile{File: f, descriptor: f.Fd()}
 	disableReadAhead(r.descriptor)
 	return r
 }
@@ -77,9 +78,29 @@ func RandomFile(f *os.File) RandomReader {
 type randomFile struct {
 	*os.File
 	descriptor uintptr
+
+	openDirect sync.Once
+	direct     *SharedFile // can be nil
+	directErr  error
 }
 
-func (f randomFile) Fill(_ context.Context, b []byte, offset int64, wait bool) error {
+func (f *randomFile) Locate(offset, _ int64) (*SharedFile, int64, error) {
+	f.openDirect.Do(func() { f.direct, f.directErr = OpenSharedFile(f.Name(), true) })
+	if f.directErr != nil {
+		return nil, 0, f.directErr
+	}
+	return f.direct.Retain(), offset, nil
+}
+
+func (f *randomFile) Close() error {
+	if f.direct != nil {
+		f.direct.Release()
+		f.direct, f.directErr = nil, os.ErrClosed
+	}
+	return f.File.Close()
+}
+
+func (f *randomFile) Fill(_ context.Context, b []byte, offset int64, wait bool) error {
 	if !wait {
 		if supported, err := readOrPrefetch(f.descriptor, b, offset); supported {
 			return err

@@ -23,20 +23,25 @@ func readOrPrefetch(file uintptr, b []byte, offset int64) (supported bool, err e
 	return false, nil
 }
 
-// OpenRandomFile opens a file for random reads. It must be closed once, and not during a read. It avoids os.Open, whose
-// additional system calls cost more than a read.
-func OpenRandomFile(path string) (RandomReader, error) {
-	file, err := unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC, 0)
-	if err != nil {
-		return nil, err
-	}
-	return descriptor(file), nil
-}
-
+// descriptor avoids os.Open, whose additional system calls cost more than a read.
 type descriptor int
 
-func (d descriptor) Close() error { return unix.Close(int(d)) }
+func openDescriptor(path string, direct bool) (descriptor, error) {
+	flags := unix.O_RDONLY | unix.O_CLOEXEC
+	if direct {
+		flags |= unix.O_DIRECT
+	}
+	file, err := unix.Open(path, flags, 0)
+	if direct && errors.Is(err, unix.EINVAL) {
+		err = errors.ErrUnsupported
+	}
+	return descriptor(file), err
+}
 
+func (d descriptor) number() uintptr { return uintptr(d) }
+func (d descriptor) close() error    { return unix.Close(int(d)) }
+
+// Fill is like RandomReader.Fill.
 func (d descriptor) Fill(_ context.Context, b []byte, offset int64, wait bool) error {
 	if !wait {
 		if supported, err := readOrPrefetch(uintptr(d), b, offset); supported {

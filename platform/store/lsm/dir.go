@@ -170,11 +170,15 @@ func (f *file) Fill(ctx context.Context, b []byte, offset int64, wait bool) erro
 	return nil
 }
 
+func (f *file) Locate(offset, length int64) (*blob.SharedFile, int64, error) {
+	return blob.Locate(f.random, offset, length)
+}
+
 func (f *file) Close() error {
 	if f.releaseMemory(); f.disk == nil {
 		return nil
 	}
-	return errors.Join(f.disk.Close(), os.RemoveAll(f.disk.Name()))
+	return errors.Join(f.random.Close(), os.RemoveAll(f.disk.Name()))
 }
 
 // Writer writes one run.

@@ -6,6 +6,7 @@ import (
 	"sort"
 	"sync"
 
+	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/state"
 )
 
@@ -63,6 +64,8 @@ type IteratorOptions struct {
 	Concurrent bool
 	// NoWait stops a read that requires the disk or the network; see WouldBlock.
 	NoWait bool
+	// Batch, unless it is nil, performs the reads of NoWait.
+	Batch *blob.Batch
 }
 
 // Iterator reads a stack of segments as one. Its methods return nil if there is no entry and after a failure, so check
@@ -95,7 +98,8 @@ func pooledIterator(ctx context.Context, s Stack, o IteratorOptions) *Iterator {
 
 // Reset sets the stack to read.
 func (it *Iterator) Reset(ctx context.Context, s Stack) {
-	it.ctx, it.stack, it.unit, it.exclusions.hashes = ctx, s, nil, it.exclusions.hashes[:0]
+	it.ctx, it.stack, it.unit = ctx, s, nil
+	it.exclusions.hashes, it.exclusions.next = it.exclusions.hashes[:0], 0
 	it.merger.reset()
 	for i := range it.segments {
 		it.segments[i].reset(it, nil)

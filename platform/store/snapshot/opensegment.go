@@ -112,7 +112,7 @@ func WouldBlock(err error) bool {
 }
 
 // read returns a range of the segment that starts in a block. It can use and grow the buffer.
-func (s *Segment) read(ctx context.Context, block int, offset, length int64, mode readMode, buffer *[]byte) (b []byte, err error) {
+func (s *Segment) read(ctx context.Context, block int, offset, length int64, mode readMode, batch *blob.Batch, buffer *[]byte) (b []byte, err error) {
 	if mode == readVerified {
 		ctx = blob.Refetch(ctx)
 	}
@@ -121,7 +121,11 @@ func (s *Segment) read(ctx context.Context, block int, offset, length int64, mod
 	} else {
 		*buffer = slices.Grow((*buffer)[:0], int(length))
 		b = (*buffer)[:length]
-		err = s.random.Fill(ctx, b, offset, mode != readNoWait)
+		if mode == readNoWait && batch != nil {
+			err = batch.Fill(ctx, s.random, b, offset)
+		} else {
+			err = s.random.Fill(ctx, b, offset, mode != readNoWait)
+		}
 	}
 	switch {
 	case err == nil:

@@ -80,7 +80,7 @@ func (r *pageReader) readDirectory(block int, offset int64, mode readMode) ([]by
 	if offset == ref.copyOffset && mode == readWait {
 		ctx = blob.Clustered(ctx)
 	}
-	stored, err := r.segment.read(ctx, block, offset, int64(ref.directoryBytes), mode, &stored)
+	stored, err := r.segment.read(ctx, block, offset, int64(ref.directoryBytes), mode, r.of.Batch, &stored)
 	if r.segment.Inline != nil {
 		stored = bytes.Clone(stored) // the cache must not retain a manifest
 	}
@@ -100,7 +100,7 @@ func (r *pageReader) readPage(block int, dir *cacheItem, page int) (raw []byte) 
 				until = max(end, min(begin+ahead, r.requiredEnd(ref, dir)))
 			}
 			r.storedAt = begin
-			if r.stored, err = r.segment.read(r.of.ctx, block, begin, until-begin, mode, &r.buffer); err != nil {
+			if r.stored, err = r.segment.read(r.of.ctx, block, begin, until-begin, mode, r.of.Batch, &r.buffer); err != nil {
 				r.err = err
 				return nil
 			}

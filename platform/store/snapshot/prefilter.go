@@ -11,12 +11,15 @@ const PrefilterHashes = 64
 // exclusions is the result of the last Prefilter.
 type exclusions struct {
 	hashes []uint64
-	next   int      // the first hash that can still be searched
+	next   int      // the position of the last search
 	byAge  []uint64 // masks of the hashes that the segment of an age does not contain
 }
 
-// maskOf returns the bit of a hash, or 0 if the hash was not filtered or is searched out of order.
+// maskOf returns the bit of a hash, or 0 if the hash was not filtered. It is fastest for ascending hashes.
 func (x *exclusions) maskOf(hash uint64) uint64 {
+	if x.next > 0 && x.hashes[x.next-1] >= hash {
+		x.next = 0
+	}
 	for x.next < len(x.hashes) && x.hashes[x.next] < hash {
 		x.next++
 	}
@@ -30,8 +33,8 @@ func (x *exclusions) excludes(age int, mask uint64) bool { return mask != 0 && x
 
 // Prefilter returns a mask of the hashes that can have entries, judging only by cached filters. The hashes must be sorted.
 //
-// Nearly every probe of a filter misses the CPU cache. Here the misses overlap. The searches for these hashes that follow,
-// in order, skip the segments that were excluded.
+// Nearly every probe of a filter misses the CPU cache. Here the misses overlap. The searches for these hashes that follow
+// skip the segments that were excluded.
 func (it *Iterator) Prefilter(hashes []uint64) (possible uint64) {
 	x := &it.exclusions
 	x.hashes, x.next, x.byAge = append(x.hashes[:0], hashes...), 0, x.byAge[:0]

@@ -185,6 +185,13 @@ func (r *randomVolumes) Fill(ctx context.Context, b []byte, offset int64, wait b
 	return nil
 }
 
+func (r *randomVolumes) Locate(offset, length int64) (*blob.SharedFile, int64, error) {
+	if offset += r.offset; length > r.size-offset%r.size {
+		return nil, 0, blob.ErrNotCached
+	}
+	return blob.Locate(r.volumes[offset/r.size], offset%r.size, length)
+}
+
 func (r *randomVolumes) Close() (err error) {
 	for _, v := range r.volumes {
 		err = errors.Join(err, v.Close())

@@ -2,7 +2,8 @@ package cacheblob
 
 import (
 	"container/list"
-	"sync/atomic"
+	"errors"
+	"io/fs"
 	"syscall"
 
 	"github.com/weirstream/weir/platform/store/blob"
@@ -11,8 +12,8 @@ import (
 // Chunks stay open after a random read, because opening and closing one costs as much CPU time as reading from the disk.
 const (
 	maxOpenFiles = 16 << 10 // each pins about 1.5 KiB of kernel memory
-	// descriptorsPerOpenFile leaves most of the process's file descriptors to connections and other files.
-	descriptorsPerOpenFile = 4
+	// descriptorsPerOpenFile leaves half of the process's file descriptors to connections and other files.
+	descriptorsPerOpenFile = 2
 )
 
 func openFileLimit() int {
@@ -21,59 +22,53 @@ func openFileLimit() int {
 	return int(min(files.Cur/descriptorsPerOpenFile, maxOpenFiles))
 }
 
-// openFile is shared by its entry and its reads. The last of them closes it.
+// openFile is the reference of an entry to its file.
 type openFile struct {
-	blob.RandomReader
-	references atomic.Int32
-	element    *list.Element // in shelf.opened
-}
-
-func (f *openFile) release() {
-	if f.references.Add(-1) == 0 {
-		_ = f.Close() // it was only read
-	}
+	*blob.SharedFile
+	element *list.Element // in shelf.opened
 }
 
 // acquire records a use of a chunk, and returns its file, which the caller must release.
-func (s *shelf) acquire(at place) (*openFile, error) {
+func (s *shelf) acquire(at place, direct bool) (*blob.SharedFile, error) {
 	e := s.use(at)
 	if e == nil {
 		return nil, errAbsent
 	}
-	if f := s.sharedFile(e); f != nil {
+	if f := s.sharedFile(e, direct); f != nil {
 		return f, nil
 	}
-	reader, err := blob.OpenRandomFile(s.path(at))
+	f, err := blob.OpenSharedFile(s.path(at), direct)
 	if err != nil {
+		if errors.Is(err, fs.ErrNotExist) {
+			s.drop(at)
+		}
 		return nil, err
 	}
-	f := &openFile{RandomReader: reader}
-	f.references.Store(1)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if current := s.objects[at.object][at.number]; current != nil && current.Value == e && e.file == nil {
-		f.references.Add(1)
-		e.file, f.element = f, s.opened.PushFront(e)
+	if current := s.objects[at.object][at.number]; current != nil && current.Value == e {
+		s.closeFile(e)
+		e.file = &openFile{f.Retain(), s.opened.PushFront(e)}
 		s.trimOpenFiles()
 	}
 	return f, nil
 }
 
-// sharedFile returns a new reference to an entry's file, or nil if it is not open.
-func (s *shelf) sharedFile(e *entry) *openFile {
+// sharedFile returns a new reference to an entry's file, or nil if it is not open in the given mode.
+func (s *shelf) sharedFile(e *entry, direct bool) *blob.SharedFile {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e.file != nil {
-		e.file.references.Add(1)
+	if e.file == nil || e.file.Direct != direct {
+		return nil
 	}
-	return e.file
+	return e.file.Retain()
 }
 
 // closeFile releases an entry's file, if it is open. The lock is held.
 func (s *shelf) closeFile(e *entry) {
 	if e.file != nil {
 		s.opened.Remove(e.file.element)
-		e.file.release()
+		e.file.Release()
 		e.file = nil
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/base/testseed"
+	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 )
 
@@ -36,8 +37,17 @@ func TestOpenChunksAreLimitedAndClosedOnlyAfterTheirReads(t *testing.T) {
 	_, _ = rand.NewChaCha8([32]byte{}).Read(object)
 	put(t, s, "o", object)
 	read := func(at int) {
-		b := make([]byte, page)
-		if err := s.OpenRandom("o").Fill(t.Context(), b, int64(at), true); err != nil || !bytes.Equal(b, object[at:][:page]) {
+		b, reader, batch := make([]byte, page), s.OpenRandom("o"), blob.Batch{Direct: at%2 == 1}
+		defer batch.Reset()
+		err := batch.Fill(t.Context(), reader, b, int64(at))
+		if batch.Pending() {
+			batch.Run()
+			err = batch.Fill(t.Context(), reader, b, int64(at))
+		}
+		if err != nil {
+			err = reader.Fill(t.Context(), b, int64(at), true)
+		}
+		if err != nil || !bytes.Equal(b, object[at:][:page]) {
 			t.Errorf("the page at %d is wrong: %v", at, err)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"io/fs"
 
 	"github.com/weirstream/weir/platform/store/blob"
 )
@@ -62,16 +61,24 @@ func (r *randomReader) Fill(ctx context.Context, b []byte, offset int64, wait bo
 }
 
 func (r *randomReader) fillFromChunk(ctx context.Context, b []byte, offset int64, wait bool) error {
-	shelf, at := r.store.shelf, place{r.object, uint32(offset / chunkBytes)}
-	f, err := shelf.acquire(at)
+	f, err := r.store.shelf.acquire(place{r.object, uint32(offset / chunkBytes)}, false)
 	if err != nil {
-		if errors.Is(err, fs.ErrNotExist) {
-			shelf.drop(at)
-		}
 		return err
 	}
-	defer f.release()
+	defer f.Release()
 	return f.Fill(ctx, b, headBytes+offset%chunkBytes, wait)
+}
+
+// Locate implements blob.Locator.
+func (r *randomReader) Locate(offset, length int64) (*blob.SharedFile, int64, error) {
+	if offset%chunkBytes+length > chunkBytes {
+		return nil, 0, blob.ErrNotCached
+	}
+	f, err := r.store.shelf.acquire(place{r.object, uint32(offset / chunkBytes)}, true)
+	if err == nil {
+		r.store.hits.Add(1)
+	}
+	return f, headBytes + offset%chunkBytes, err
 }
 
 func (r *randomReader) fetch(ctx context.Context, b []byte, offset int64) error {

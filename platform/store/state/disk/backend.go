@@ -38,11 +38,12 @@ type Backend struct {
 	lapsed    []state.Slot // expireCold's
 	paged     paging
 
-	filter  coldFilter
-	filling []state.Slot
-	missing []miss
-	readers []*reader
-	filled  int // slots, since the last Advance
+	pageCache pageCachePolicy
+	filter    coldFilter
+	filling   []state.Slot
+	missing   []miss
+	readers   []*reader
+	filled    int // slots, since the last Advance
 
 	replacesAll func() bool // set during ResolveToReplace
 

@@ -17,7 +17,8 @@ import (
 )
 
 // The misses of a batch are read in two passes. The first never waits: it finds what is in the page cache, and starts to load
-// the rest. A disk and an object store reach their rates only with many requests in flight.
+// the rest. A disk and an object store reach their rates only with many requests in flight. If the page cache is
+// bypassed, the first pass also reads the disk; see pageCachePolicy.
 const (
 	// The first pass has up to cachedReaders goroutines, each with at least readerMisses misses.
 	cachedReaders = 4
@@ -27,6 +28,8 @@ const (
 	storeReaders = 128
 	// Up to fewMisses search all segments in the object store at the same time. The first batches of a task are that small.
 	fewMisses = 16
+	// Each round of direct reads repeats the searches up to their next read, so the second pass takes over after a few.
+	directRounds = 4
 	// pointReadBytes is the memory of a reader per segment: a stored page and a raw one.
 	pointReadBytes = 16 << 10
 )
@@ -85,16 +88,29 @@ func (r *reader) read(misses []miss) {
 		for i := range chunk {
 			hashes[i] = chunk[i].hash
 		}
-		for left := r.Prefilter(hashes[:len(chunk)]); left != 0 && r.err == nil; left &= left - 1 {
-			m, entries, size := &chunk[bits.TrailingZeros64(left)], len(r.found), len(r.bytes)
-			if err := r.find(m); err != nil && snapshot.WouldBlock(err) {
-				r.found, r.bytes, r.pending = r.found[:entries], r.bytes[:size], append(r.pending, *m)
-				r.remote = r.remote || errors.Is(err, blob.ErrNotCached)
-			} else {
-				r.err = err
-			}
+		blocked := r.search(chunk, r.Prefilter(hashes[:len(chunk)]))
+		for round := 0; round < directRounds && r.Batch.Pending(); round++ {
+			r.Batch.Run()
+			blocked = r.search(chunk, blocked)
+		}
+		for r.Batch.Reset(); blocked != 0; blocked &= blocked - 1 {
+			r.pending = append(r.pending, chunk[bits.TrailingZeros64(blocked)])
 		}
 	}
+}
+
+// search reads the misses that a mask selects, and returns the mask of those that would block.
+func (r *reader) search(misses []miss, mask uint64) (blocked uint64) {
+	for ; mask != 0 && r.err == nil; mask &= mask - 1 {
+		i, entries, size := bits.TrailingZeros64(mask), len(r.found), len(r.bytes)
+		if err := r.find(&misses[i]); err != nil && snapshot.WouldBlock(err) {
+			r.found, r.bytes, blocked = r.found[:entries], r.bytes[:size], blocked|1<<i
+			r.remote = r.remote || errors.Is(err, blob.ErrNotCached)
+		} else {
+			r.err = err
+		}
+	}
+	return blocked
 }
 
 func (r *reader) find(m *miss) error {
@@ -147,16 +163,16 @@ func (b *Backend) lookUp(misses []miss, only *stateInfo, visit func(*found, stat
 	readers, pagedBytes := min(cachedReaders, runtime.GOMAXPROCS(0), 1+len(misses)/readerMisses), b.pagedBytes(len(misses))
 	for noWait := true; len(misses) > 0; noWait = false {
 		for len(b.readers) < readers {
-			b.readers = append(b.readers, &reader{Iterator: b.tree.NewIterator(snapshot.IteratorOptions{}), schema: &b.schema, bytes: []byte{}})
+			b.readers = append(b.readers, &reader{Iterator: b.tree.NewIterator(snapshot.IteratorOptions{Batch: new(blob.Batch)}), schema: &b.schema, bytes: []byte{}})
 		}
 		active := b.readers[:min(readers, len(misses))]
-		remote := readers == storeReaders
+		remote, direct := readers == storeReaders, noWait && b.pageCache.nextIsDirect()
 		for _, r := range active {
 			r.NoWait, r.only, r.pagedBytes, r.remote = noWait, only, pagedBytes, false
-			r.Concurrent = remote && len(misses) <= fewMisses
+			r.Concurrent, r.Batch.Direct = remote && len(misses) <= fewMisses, direct
 			r.found, r.bytes, r.pending = r.found[:0], r.bytes[:0], r.pending[:0]
 		}
-		if noWait {
+		if noWait && !direct {
 			readConcurrently(active, misses)
 		} else {
 			began := time.Now()
@@ -168,6 +184,7 @@ func (b *Backend) lookUp(misses []miss, only *stateInfo, visit func(*found, stat
 		misses, readers = misses[:0], diskReaders
 		for _, r := range active {
 			b.check(r.err)
+			b.pageCache.observe(r.Batch, b.tree.Bytes())
 			for i := range r.found {
 				visit(&r.found[i], r.entry(&r.found[i]))
 			}
