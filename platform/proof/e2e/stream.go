@@ -2,7 +2,9 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"strconv"
 	"strings"
 	"time"
@@ -37,7 +39,7 @@ func ReadStream(ctx context.Context, nc *nats.Conn, stream string, from uint64, 
 	if err != nil {
 		return 0, err
 	}
-	s, err := js.Stream(ctx, stream)
+	s, err := lookUpStream(ctx, js, stream)
 	if err != nil {
 		return 0, fmt.Errorf("read stream %s: %w", stream, err)
 	}
@@ -73,6 +75,19 @@ func ReadStream(ctx context.Context, nc *nats.Conn, stream string, from uint64, 
 		}
 		if meta.Sequence.Stream >= last {
 			return last, nil
+		}
+	}
+}
+
+// lookUpStream retries while a replicated stream has no leader, as after the last fault of a run.
+func lookUpStream(ctx context.Context, js jetstream.JetStream, name string) (jetstream.Stream, error) {
+	for began := time.Now(); ; {
+		s, err := js.Stream(ctx, name)
+		var rejection *jetstream.APIError
+		unavailable := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, nats.ErrNoResponders) ||
+			errors.As(err, &rejection) && rejection.Code == http.StatusServiceUnavailable
+		if !unavailable || time.Since(began) > patience || pause(ctx, pollEvery) != nil {
+			return s, err
 		}
 	}
 }
