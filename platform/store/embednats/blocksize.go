@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/platform/base/backoff"
 )
 
-// NATS holds the whole last block of each active stream in memory, and reads it again after a garbage collection or an
-// idle period. Its blocks have 8 MiB at any rate, so slow streams get smaller ones. See ADR 194.
+// NATS holds the whole last block of each active stream in memory, and reads it again after an idle period. Its blocks
+// have 8 MiB at any rate, so slow streams get smaller ones. See ADR 194.
 const (
 	resizeInterval = time.Second
 	// A block holds at least the input of about blockIntervals intervals. Idle intervals do not count, so that a stream
@@ -20,6 +20,13 @@ const (
 	bytesPerBlockCount = 256
 	// minResizedBytes exempts new streams, whose rate is not known yet.
 	minResizedBytes = 128 << 10
+)
+
+// NATS keeps a block in memory for ten seconds after its last read, so a stream with a reader would take ten times its bytes
+// per second. The blocks of a stream that receives fastBytes per interval expire after fastExpiry instead.
+const (
+	fastBytes  = 4 << 20
+	fastExpiry = time.Second
 )
 
 // smallBlockSizes are the sizes of NATS's pooled buffers below its default block size.
@@ -44,10 +51,11 @@ type blockSizer struct {
 
 type sizedStream struct {
 	fileStore
-	original, size uint64 // NATS's block size and the current one; 0 if the stream is exempt
-	totals         totals // at the last step
-	recent         uint64 // the bytes written, decaying with each active interval
-	seenAt         uint64 // the last step that listed the stream
+	original, size         uint64 // NATS's block size and the current one; 0 if the stream is exempt
+	originalExpiry, expiry time.Duration
+	totals                 totals // at the last step
+	recent                 uint64 // the bytes written, decaying with each active interval
+	seenAt                 uint64 // the last step that listed the stream
 }
 
 // adaptBlockSizes runs until ctx ends. An error means that this NATS version is not supported.
@@ -97,17 +105,25 @@ func newSizedStream(store server.StreamStore, now totals) (s *sizedStream, err e
 	if s.fileStore, err = asFileStore(store); err != nil {
 		return nil, err
 	}
-	if config := s.readConfig(); config.Compression == server.NoCompression { // NATS rewrites each full block to compress it
+	config := s.readConfig()
+	if s.originalExpiry, s.expiry = config.CacheExpire, config.CacheExpire; config.Compression == server.NoCompression { // NATS rewrites each full block to compress it
 		s.original, s.size = config.BlockSize, config.BlockSize
 	}
 	return s, nil
 }
 
 func (s *sizedStream) adapt(now totals) {
+	expiry := s.originalExpiry
 	if now.sequence > s.totals.sequence {
-		s.recent = s.recent - s.recent/blockIntervals + now.writtenSince(s.totals)
+		written := now.writtenSince(s.totals)
+		if s.recent = s.recent - s.recent/blockIntervals + written; written >= fastBytes {
+			expiry = min(expiry, fastExpiry)
+		}
 	}
-	s.totals = now
+	if s.totals = now; expiry != s.expiry {
+		s.expiry = expiry
+		s.setCacheExpiry(expiry)
+	}
 	if size := blockSizeFor(uint64(now.bytes), s.recent, s.original); size != s.size {
 		s.size = size
 		s.setBlockSize(size)

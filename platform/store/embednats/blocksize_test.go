@@ -166,6 +166,29 @@ func TestSlowStreamsGetSmallBlocksAndKeepTheirMessages(t *testing.T) {
 	}
 }
 
+func TestTheBlocksOfAFastStreamExpireSooner(t *testing.T) {
+	r := newSizerRig(t, jetstream.StreamConfig{Name: "s"})
+	r.step()
+	for _, c := range []struct {
+		messages int // of 512 KiB in the last interval
+		want     time.Duration
+	}{{1, 10 * time.Second}, {9, time.Second}, {0, 10 * time.Second}} {
+		r.step()
+		r.publish("s", c.messages, 512*kib)
+		r.step()
+		r.publish("s", 17, 512*kib) // starts a block
+		for store := range r.sizer.streams {
+			var got time.Duration
+			err := readLocked(reflect.ValueOf(store), "lmb", reflect.Pointer, func(block reflect.Value) {
+				got = time.Duration(privateField(block, "cexp").Int())
+			})
+			if err != nil || got != c.want {
+				t.Errorf("after %d messages, a block expires in %s, want %s: %v", c.messages, got, c.want, err)
+			}
+		}
+	}
+}
+
 func TestAServerEndsTheLargeBlockOfASlowStream(t *testing.T) {
 	for _, strict := range []bool{false, true} {
 		t.Run(fmt.Sprint("strict ", strict), func(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"sync"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 )
@@ -60,6 +61,13 @@ func (f fileStore) setBlockSize(bytes uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.config.BlockSize = bytes
+}
+
+// setCacheExpiry sets how long new blocks stay in memory after their last use.
+func (f fileStore) setCacheExpiry(d time.Duration) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.config.CacheExpire = d
 }
 
 // readLocked calls read with a field of a struct, while it holds the struct's lock mu.
