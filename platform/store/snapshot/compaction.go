@@ -9,7 +9,7 @@ import (
 // PlanMerge returns the merges that are due in a range of an operator's key groups. Segments up to the newest input of
 // a running merge are left out, so that a long merge does not keep newer segments from being merged.
 func (m *Manifest) PlanMerge(operator string, g Groups, running []Merge) []Merge {
-	return m.planMerge(operator, g, running, chooseRun)
+	return m.planMerge(operator, g, running, chooseNewest)
 }
 
 // Limits of PlanPagedMerge.
@@ -32,24 +32,34 @@ func (m *Manifest) PlanPagedMerge(operator string, g Groups, running []Merge, li
 	return m.planMerge(operator, g, running, chooseLarge)
 }
 
-// chooseLarge returns how many of the newest segments to merge. It minimizes their size divided by the cube of the
-// number of segments that disappear. With lower powers, the same few segments are merged repeatedly as the state grows.
-func chooseLarge(live []SegmentRef, g Groups) (best int) {
+// chooseLarge returns the range of segments to merge. It minimizes their size divided by the cube of the number of segments
+// that disappear. With lower powers, the same few segments are merged repeatedly as the state grows. The range usually
+// includes the newest segments, unless a burst has made them much larger than those before.
+func chooseLarge(live []SegmentRef, g Groups) (from, to int) {
 	large := len(live)
 	for large > 0 && live[large-1].bytesIn(g) < largeSegmentBytes {
 		large--
 	}
 	if large < mergeLargeAt {
-		return chooseRun(live[large:], g)
+		from, to = chooseNewest(live[large:], g)
+		return large + from, large + to
 	}
-	sum, lowest := 0.0, math.Inf(1)
-	for i, s := range slices.Backward(live) {
-		sum += float64(s.bytesIn(g))
-		if cost := sum / math.Pow(float64(large-i-1), 3); large-i >= mergeFrom && cost < lowest {
-			best, lowest = len(live)-i, cost
+	lowest := math.Inf(1)
+	for end := len(live); end >= mergeFrom; end = min(end, large) - 1 {
+		sum := 0.0
+		for i, s := range slices.Backward(live[:end]) {
+			sum += float64(s.bytesIn(g))
+			count := min(end, large) - i
+			if cost := sum / math.Pow(float64(count-1), 3); count >= mergeFrom && cost < lowest {
+				from, to, lowest = i, end, cost
+			}
 		}
 	}
-	return best
+	return from, to
+}
+
+func chooseNewest(live []SegmentRef, g Groups) (from, to int) {
+	return len(live) - chooseRun(live, g), len(live)
 }
 
 // bytesIn estimates the size of a segment within some of its key groups.
@@ -64,7 +74,7 @@ func (s *SegmentRef) storedGroups() int64 {
 	return max(int64(s.Groups.Last-s.Groups.First), int64(s.LastHash>>shift)-int64(s.FirstHash>>shift)) + 1
 }
 
-func (m *Manifest) planMerge(operator string, g Groups, running []Merge, choose func([]SegmentRef, Groups) int) []Merge {
+func (m *Manifest) planMerge(operator string, g Groups, running []Merge, choose func([]SegmentRef, Groups) (from, to int)) []Merge {
 	o := m.Operator(operator)
 	if o == nil {
 		return nil
@@ -77,8 +87,9 @@ func (m *Manifest) planMerge(operator string, g Groups, running []Merge, choose 
 				free = u.live[i+1:]
 			}
 		}
-		if n := choose(free, u.groups); n > 0 {
-			out = append(out, Merge{Operator: operator, Groups: u.groups, Inputs: free[len(free)-n:], Bottom: n == len(u.live), floors: o.paneFloors()})
+		if from, to := choose(free, u.groups); from < to {
+			bottom := from == 0 && len(free) == len(u.live)
+			out = append(out, Merge{Operator: operator, Groups: u.groups, Inputs: free[from:to:to], Bottom: bottom, floors: o.paneFloors()})
 		}
 	}
 	return out

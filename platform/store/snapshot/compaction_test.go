@@ -26,6 +26,27 @@ func TestLiveStateIsRewrittenLess(t *testing.T) {
 	}
 }
 
+func TestABurstIsNotMergedWithTheSmallerSegmentsBeforeIt(t *testing.T) {
+	const small, burst = 14, mergeLargeAt - 14
+	m := &Manifest{Operators: []OperatorState{{Operator: "op"}}}
+	o := &m.Operators[0]
+	for i := range int64(small + burst) {
+		size := int64(largeSegmentBytes)
+		if i >= small {
+			size *= 100
+		}
+		o.Segments = append(o.Segments, SegmentRef{Extent: Extent{Object: "part", Offset: i, Length: size}, Groups: AllGroups()})
+	}
+	merges := m.PlanPagedMerge("op", AllGroups(), nil, m.StateBytes("op", AllGroups()))
+	if len(merges) != 1 || merges[0].InputBytes() != small*largeSegmentBytes || !merges[0].Bottom {
+		t.Fatalf("got %+v, want one merge of the %d oldest segments", merges, small)
+	}
+	o.apply(Merged{merges[0], []SegmentRef{{Extent: Extent{Object: "merged", Length: 1}, Groups: AllGroups()}}})
+	if len(o.Segments) != 1+burst || o.Segments[0].Object != "merged" {
+		t.Errorf("the result does not precede the burst: %+v", o.Segments)
+	}
+}
+
 func TestAMergeAfterARescaleKeepsTheSizeOfOtherTasks(t *testing.T) {
 	const size, tasks = 1 << 30, 8
 	first, last := AllGroups().Hashes()
