@@ -45,6 +45,7 @@ type Core struct {
 	cpus       int64 // see OnDemand; 0: there are no on-demand checkpoints
 	busy       int64 // jobs that request them
 	dueAt      int64 // see Due
+	hurried    bool  // a job has not been steady since the last scan
 	leading    bool
 	roundsFrom int64 // see RoundsFrom
 	round      round
@@ -307,6 +308,7 @@ func (c *Core) tick() {
 // scan reconciles all jobs that time can change.
 func (c *Core) scan() {
 	c.countBusy()
+	c.hurried = false
 	for _, uid := range slices.Clone(c.awake) {
 		if j := c.jobs[uid]; j != nil {
 			c.reconcile(j)

@@ -169,6 +169,17 @@ func (c *Core) demanded(j *job) bool {
 // Due returns the microseconds until a Tick would trigger an on-demand checkpoint, or false if the regular ticks suffice.
 func (c *Core) Due() (us int64, soon bool) { return max(c.dueAt-c.now, 0), c.dueAt != 0 }
 
+// Relaxed reports whether ticks can be a tenth of a second apart, because events and Due drive all jobs.
+func (c *Core) Relaxed() bool {
+	return !c.hurried && len(c.waiting) == 0 && !c.inRounds() && c.interval >= DefaultInterval
+}
+
+// steady reports whether a job runs normally, and takes its checkpoints on demand without waiting for ticks.
+func (c *Core) steady(j *job) bool {
+	return j.p.Job.State == catalog.JobRunning && j.p.Job.Last != nil && c.onDemand(j) && c.healthy(j) && j.next == nil &&
+		len(j.savepoints) == 0 && !j.asked && c.now >= max(j.retryAt, j.notBefore) && j.minPause() == 0 && c.pacedInterval(j) < preciseBelow
+}
+
 // countBusy counts the jobs that share the CPU time for checkpoints.
 func (c *Core) countBusy() {
 	c.busy, c.round.heavy = 0, 0

@@ -108,6 +108,7 @@ func (c *Core) reconcile(j *job) {
 	c.awake = put(c.awake, j.uid, !sound && !waits)
 	c.unseated = put(c.unseated, j.uid, !sound && !waits && j.waiting != "")
 	c.queue(j, !sound && waits)
+	c.hurried = c.hurried || !sound && !c.steady(j)
 }
 
 func (c *Core) advise(j *job) {

@@ -219,6 +219,10 @@ func (s *script) line(line string) {
 		s.core.OnDemand(int(s.number(f[1])))
 	case "needs":
 		s.step(CheckpointNeeded{UID: f[1], Attempt: attempt, After: s.number(f[2]), Urgent: arg(3) == "urgent"})
+	case "relaxed":
+		if got := s.core.Relaxed(); got != (f[1] == "yes") {
+			s.t.Errorf("at %d ms, Relaxed is %t", s.now/millisecond, got)
+		}
 	case "hold":
 		s.holding = true
 	case "release":

@@ -25,9 +25,10 @@ import (
 
 // Limits of the shell.
 const (
-	tickEvery = 25 * time.Millisecond
-	idleTick  = 500 * time.Millisecond // while no job is awake, and no timer due
-	maxEvents = 4096
+	tickEvery   = 25 * time.Millisecond
+	relaxedTick = 100 * time.Millisecond // see scheduler.Core.Relaxed
+	idleTick    = 500 * time.Millisecond // while no job is awake, and no timer due
+	maxEvents   = 4096
 	// maxBatchedEvents is how many further events are handled before the other channels are checked again.
 	maxBatchedEvents = 64
 	proposeLimit     = 10 * time.Second
@@ -251,7 +252,10 @@ func (c *Controller) Run(ctx context.Context) {
 // not tick forty times a second.
 func paceOf(core *scheduler.Core) time.Duration {
 	wait, busy := core.Wait()
-	if busy {
+	switch {
+	case busy && core.Relaxed():
+		return relaxedTick
+	case busy:
 		return tickEvery
 	}
 	return min(max(time.Duration(wait)*time.Microsecond, time.Millisecond), idleTick)
