@@ -125,6 +125,9 @@ func (c *Core) due(j *job) (CheckpointKind, bool) {
 	// The tick nearest to the interval's end is the right one: the one behind it
 	// would make every other interval longer by a tick.
 	interval := orDefault(rev.IntervalMs*millisecond, c.interval)
+	if c.paced(j) {
+		interval = max(interval, j.postponed)
+	}
 	elapsed := c.now-j.triggered >= interval-min(interval/8, tickSlack) && c.now-j.coordinator.ended >= j.minPause()
 	return Periodic, elapsed && j.moved() != j.base
 }

@@ -54,6 +54,7 @@ type demand struct {
 	costs       [3]int64
 	durations   [3]int64 // of the last checkpoints, from the trigger to the commit
 	minInterval int64    // the highest that a worker reported for the last checkpoint
+	postponed   int64    // the same, of the parts with Postpones
 	publishedAt int64    // when all workers had published the last checkpoint; 0 if they have not
 }
 
@@ -195,9 +196,12 @@ func (c *Core) countBusy() {
 // measure takes what the workers report with their parts of a checkpoint.
 func (j *job) measure(cp *checkpoint) {
 	copy(j.costs[1:], j.costs[:])
-	j.costs[0], j.minInterval = 0, 0
+	j.costs[0], j.minInterval, j.postponed = 0, 0, 0
 	for _, part := range cp.parts {
 		j.costs[0], j.minInterval = max(j.costs[0], part.Cost), max(j.minInterval, part.MinInterval)
+		if part.Postpones {
+			j.postponed = max(j.postponed, part.MinInterval)
+		}
 		cp.commit.LastTransaction = max(cp.commit.LastTransaction, part.LastTransaction)
 	}
 	j.ids.First = max(j.ids.First, cp.commit.LastTransaction+1)

@@ -100,6 +100,8 @@ type Part struct {
 	// Cost is the time that the worker spent on the part, and MinInterval the shortest interval between on-demand
 	// checkpoints that it accepts, both in microseconds.
 	Cost, MinInterval int64
+	// Postpones extends MinInterval to periodic checkpoints, unless the pipeline sets an interval.
+	Postpones bool
 }
 
 // CheckpointNeeded requests any checkpoint later than After, because output is waiting for it. An urgent request

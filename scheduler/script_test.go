@@ -274,6 +274,9 @@ func (s *script) line(line string) {
 		if ms, ok := strings.CutPrefix(arg(4), "every:"); ok {
 			part.MinInterval = int64(s.number(ms)) * millisecond
 		}
+		if ms, ok := strings.CutPrefix(arg(4), "postpone:"); ok {
+			part.MinInterval, part.Postpones = int64(s.number(ms))*millisecond, true
+		}
 		if ms, ok := strings.CutPrefix(arg(4), "cost:"); ok {
 			part.Cost = int64(s.number(ms)) * millisecond
 		}

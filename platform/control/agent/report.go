@@ -55,7 +55,7 @@ func (a *Agent) Acknowledged(ack worker.Ack) {
 	a.leader.Measured(cluster.Measure{UID: ack.UID, Checkpoint: ack.Checkpoint, Align: ack.AlignTook, Freeze: ack.FreezeTook})
 	part := scheduler.Part{
 		Inline: ack.Part.Marshal(), Prepared: ack.Prepared, Moved: ack.Moved, Same: ack.Same, LastTransaction: ack.LastTransaction,
-		Cost: (ack.FreezeTook + ack.WriteTook).Microseconds(), MinInterval: ack.MinInterval.Microseconds(),
+		Cost: (ack.FreezeTook + ack.WriteTook).Microseconds(), MinInterval: ack.MinInterval.Microseconds(), Postpones: ack.Postpones,
 	}
 	if len(part.Inline) > scheduler.MaxPartBytes {
 		var random [8]byte

@@ -151,6 +151,7 @@ func eventMessage(e scheduler.Event) (*weirv1.WorkerEvent, error) {
 	case scheduler.Ack:
 		p := &weirv1.CheckpointPart{Id: e.ID, Inline: e.Part.Inline, Object: e.Part.Object, Prepared: e.Part.Prepared, Moved: e.Part.Moved, Same: e.Part.Same}
 		p.LastTransaction, p.CostMicros, p.MinIntervalMicros = e.Part.LastTransaction, e.Part.Cost, e.Part.MinInterval
+		p.Postpones = e.Part.Postpones
 		if !e.Part.Digest.IsZero() {
 			p.Digest = e.Part.Digest[:]
 		}
@@ -231,6 +232,7 @@ func eventOf(epoch uint64, m *weirv1.WorkerEvent) (scheduler.Event, error) {
 		p := e.Part
 		out := scheduler.Ack{Worker: epoch, UID: uid, Attempt: attempt, ID: p.GetId(), Part: scheduler.Part{Inline: p.GetInline(), Object: p.GetObject(), Prepared: p.GetPrepared(), Moved: p.GetMoved(), Same: p.GetSame()}}
 		out.Part.LastTransaction, out.Part.Cost, out.Part.MinInterval = p.GetLastTransaction(), p.GetCostMicros(), p.GetMinIntervalMicros()
+		out.Part.Postpones = p.GetPostpones()
 		err := digestInto(&out.Part.Digest, p.GetDigest())
 		return out, err
 	case *weirv1.WorkerEvent_Needed:

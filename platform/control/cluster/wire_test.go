@@ -66,7 +66,7 @@ func TestReportsArriveAsTheyWereSent(t *testing.T) {
 
 // What is younger than the messages in testdata.
 func TestAPartSaysWhetherItIsNeeded(t *testing.T) {
-	sent := Report{Epoch: 7, Events: []scheduler.Event{scheduler.Ack{Worker: 7, UID: "p", Attempt: 2, ID: 12, Part: scheduler.Part{Moved: 8, Same: 11}}}}
+	sent := Report{Epoch: 7, Events: []scheduler.Event{scheduler.Ack{Worker: 7, UID: "p", Attempt: 2, ID: 12, Part: scheduler.Part{Moved: 8, Same: 11, Postpones: true}}}}
 	m, err := reportMessage(sent)
 	if err != nil {
 		t.Fatal(err)

@@ -80,7 +80,8 @@ func (j *Job) write(p *pending, attempt uint64) {
 	if stuck {
 		j.options.Reporter.Stuck(j.uid, attempt, p.barrier.ID, "")
 	}
-	ack.left, ack.MinInterval = standingOf(&ack, ops), j.minInterval(ack.Part)
+	ack.left = standingOf(&ack, ops)
+	ack.MinInterval, ack.Postpones = j.minInterval(ack.Part, ops)
 	j.registerFollowers(p.got, id)
 	release() // before the acknowledgement, after which the next barrier can freeze the state again
 	j.mu.Lock()

@@ -3,25 +3,10 @@ package worker
 import (
 	"context"
 	"iter"
-	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/store/snapshot"
 )
-
-// A source is catching up if its oldest unread record has waited for catchUpLag. Frequent checkpoints would then reduce
-// throughput without reducing latency, so they are taken at most once per catchUpInterval.
-const (
-	catchUpLag      = time.Second
-	catchUpInterval = time.Second
-)
-
-// bulkLoadInterval applies while a CDC source reads one large transaction after another. A checkpoint for each of them, and
-// the compaction of its segments, would take several times as much CPU time as their rows.
-const bulkLoadInterval = 500 * time.Millisecond
-
-// expensiveSinkInterval is the minimum interval of sinks such as files and Iceberg, which write objects for each commit.
-const expensiveSinkInterval = time.Second
 
 // newControl returns the checkpoint control of a job, whose events go to the callbacks of its first attempt here.
 func (j *Job) newControl(s *Start) *operator.CheckpointControl {
@@ -54,25 +39,6 @@ func (j *Job) UsePages(use bool) { j.paged.Store(use) }
 
 // UseLog sets whether the job's parts and compactions are written to the checkpoint log.
 func (j *Job) UseLog(use bool) { j.logging.Store(use) }
-
-// minInterval returns the shortest interval between on-demand checkpoints that suits the tasks on this worker.
-func (j *Job) minInterval(part *snapshot.Part) time.Duration {
-	interval := max(j.control.MinInterval(), j.compactor.minInterval())
-	if part.Overflowed || j.control.MinInterval() >= expensiveSinkInterval {
-		interval = max(interval, j.options.BucketInterval)
-	}
-	behind := j.options.Clock().Add(-catchUpLag).UnixMicro()
-	for _, t := range j.Tasks() {
-		meter := t.Meters()[0]
-		if since := meter.LagSince.Load(); since != 0 && since < behind {
-			return max(interval, catchUpInterval)
-		}
-		if meter.BulkLoad.Load() {
-			interval = max(interval, bulkLoadInterval)
-		}
-	}
-	return interval
-}
 
 // partID names objects that this worker writes.
 func (j *Job) partID(id, attempt uint64) snapshot.PartID {

@@ -104,6 +104,8 @@ type Ack struct {
 	LastTransaction uint64
 	// MinInterval is the shortest interval between on-demand checkpoints that the tasks accept.
 	MinInterval time.Duration
+	// Postpones extends MinInterval to periodic checkpoints, unless the pipeline sets an interval.
+	Postpones bool
 
 	left standing
 }

@@ -14,7 +14,7 @@ import (
 const (
 	// Runs are merged when there are mergeAt of them, or mergeFollowingAt if a checkpoint will probably replace them.
 	mergeAt          = 10
-	mergeFollowingAt = 20
+	mergeFollowingAt = 40
 	maxMerges        = 3
 	// ScanBytes is the read-ahead per segment for reading large ranges.
 	ScanBytes = 256 << 10

@@ -34,6 +34,8 @@ type Follower interface {
 	Committed(m *Manifest)
 	// LiveBytes estimates the uncompressed size of the state at the barrier.
 	LiveBytes() int64
+	// SpillsConstantly reports whether large changes have exceeded memory at least once per second.
+	SpillsConstantly() bool
 	// Thrashes reports whether lookups would be much faster with fewer segments; see Reader.Thrashes.
 	Thrashes() bool
 }

@@ -1674,6 +1674,7 @@ type CheckpointPart struct {
 	LastTransaction   uint64                 `protobuf:"varint,8,opt,name=last_transaction,json=lastTransaction,proto3" json:"last_transaction,omitempty"`          // The highest transaction ID of the sinks, if it exceeds the checkpoint ID.
 	CostMicros        int64                  `protobuf:"varint,9,opt,name=cost_micros,json=costMicros,proto3" json:"cost_micros,omitempty"`                         // The time that the worker spent on the checkpoint.
 	MinIntervalMicros int64                  `protobuf:"varint,10,opt,name=min_interval_micros,json=minIntervalMicros,proto3" json:"min_interval_micros,omitempty"` // The shortest interval between on-demand checkpoints that the worker accepts.
+	Postpones         bool                   `protobuf:"varint,11,opt,name=postpones,proto3" json:"postpones,omitempty"`                                            // min_interval_micros also applies to periodic checkpoints, unless the pipeline sets an interval.
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -1776,6 +1777,13 @@ func (x *CheckpointPart) GetMinIntervalMicros() int64 {
 		return x.MinIntervalMicros
 	}
 	return 0
+}
+
+func (x *CheckpointPart) GetPostpones() bool {
+	if x != nil {
+		return x.Postpones
+	}
+	return false
 }
 
 type CheckpointDecline struct {
@@ -3843,7 +3851,7 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\bevidence\x18\x04 \x01(\fR\bevidence\x12\x10\n" +
 	"\x03own\x18\x05 \x01(\bR\x03own\x12\x16\n" +
 	"\x06canary\x18\x06 \x01(\bR\x06canary\x12\x1a\n" +
-	"\bsubclass\x18\a \x01(\tR\bsubclass\"\xaa\x02\n" +
+	"\bsubclass\x18\a \x01(\tR\bsubclass\"\xc8\x02\n" +
 	"\x0eCheckpointPart\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06inline\x18\x02 \x01(\fR\x06inline\x12\x16\n" +
@@ -3856,7 +3864,8 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\vcost_micros\x18\t \x01(\x03R\n" +
 	"costMicros\x12.\n" +
 	"\x13min_interval_micros\x18\n" +
-	" \x01(\x03R\x11minIntervalMicros\";\n" +
+	" \x01(\x03R\x11minIntervalMicros\x12\x1c\n" +
+	"\tpostpones\x18\v \x01(\bR\tpostpones\";\n" +
 	"\x11CheckpointDecline\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"S\n" +

@@ -58,10 +58,11 @@ type Backend struct {
 	below    uint32      // the last generation that is known to be merged
 	deferral deferral
 
-	epoch   uint64       // the number of barriers so far
-	runs    []*run       // spilled in this epoch
-	changes int          // written in this epoch
-	spilled atomic.Int64 // see Store.spilled
+	epoch      uint64       // the number of barriers so far
+	epochBegan int64        // by clock
+	runs       []*run       // spilled in this epoch
+	changes    int          // written in this epoch
+	spilled    atomic.Int64 // see Store.spilled
 }
 
 var (

@@ -11,6 +11,9 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
+// constantSpillBytes is the memory of the changes per second from which a backend can spill constantly.
+const constantSpillBytes = 32 << 20
+
 // run is changes that have left memory before their checkpoint.
 type run struct {
 	written  chan struct{}       // closed when the other fields are set
@@ -67,10 +70,12 @@ var (
 // follower is changes that the tree also contains.
 type follower struct {
 	*frozen
-	liveBytes int64
+	liveBytes        int64
+	spillsConstantly bool
 }
 
 func (f follower) LiveBytes() int64                              { return f.liveBytes }
+func (f follower) SpillsConstantly() bool                        { return f.spillsConstantly }
 func (f follower) Thrashes() bool                                { return f.b.tree.Thrashes(int(f.b.store.open.Load())) }
 func (f follower) Written(o snapshot.Origin, id snapshot.PartID) { f.b.tree.Written(o, id, f.epoch) }
 func (f follower) Committed(m *snapshot.Manifest)                { f.b.tree.Committed(m) }
@@ -86,15 +91,22 @@ func (b *Backend) Freeze() state.Frozen {
 	} else {
 		inMemory = b.freezeLast()
 	}
+	constantly := b.spillsConstantly()
 	b.deferral.nextEpoch(b.tree.Follows())
 	const entryOverhead = 16 // bytes in a segment
 	stats := b.Stats()
-	return follower{b.endEpoch(inMemory), stats.StateBytes + entryOverhead*int64(stats.Keys+stats.Timers)}
+	return follower{b.endEpoch(inMemory), stats.StateBytes + entryOverhead*int64(stats.Keys+stats.Timers), constantly}
+}
+
+// spillsConstantly reports whether each second of the epoch has had a run, and enough changes to make compaction expensive.
+func (b *Backend) spillsConstantly() bool {
+	seconds := max(float64(b.clock-b.epochBegan)/1e6, 1)
+	return float64(len(b.runs)) >= seconds && float64(b.deferral.frozenBytes) >= seconds*constantSpillBytes
 }
 
 func (b *Backend) endEpoch(inMemory *generation) *frozen {
 	f := &frozen{b: b, epoch: b.epoch, memory: inMemory, runs: b.runs, length: b.changes}
-	b.epoch, b.runs, b.changes = b.epoch+1, nil, 0
+	b.epoch, b.epochBegan, b.runs, b.changes = b.epoch+1, b.clock, nil, 0
 	b.holds.Add(1)
 	return f
 }

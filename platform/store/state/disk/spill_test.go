@@ -4,9 +4,11 @@ import (
 	"encoding/binary"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
 )
 
@@ -76,5 +78,29 @@ func TestSpilledChangesPauseTheSourcesUntilACheckpointIsWritten(t *testing.T) {
 		if end(); pauses != 0 || s.spilled.Load() != 0 {
 			t.Errorf("%d pauses and %d bytes remain", pauses, s.spilled.Load())
 		}
+	}
+}
+
+func TestOnlyLargeChangesThatExceedMemoryEverySecondSpillConstantly(t *testing.T) {
+	b := open(t, testStore(t, 4<<20), state.Options{Descriptors: []state.Descriptor{{Name: "v", Form: state.Single}}})
+	defer b.Close()
+	clock, next := time.Hour, 0
+	b.Advance(clock.Microseconds())
+	b.Freeze().Release()
+	for _, c := range []struct {
+		mib  int
+		took time.Duration
+		want bool
+	}{{40, time.Second, true}, {40, 4 * time.Second, false}, {12, time.Millisecond, false}} {
+		for range c.mib * 16 {
+			next, clock = next+1, clock+c.took/time.Duration(c.mib*16)
+			check(b.Put(slotOf(b, next), 0, make([]byte, 64<<10)))
+			b.Advance(clock.Microseconds())
+		}
+		f := b.Freeze()
+		if got := f.(snapshot.Follower).SpillsConstantly(); got != c.want {
+			t.Errorf("%+v: got %t", c, got)
+		}
+		f.Release()
 	}
 }
