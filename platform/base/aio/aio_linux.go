@@ -7,15 +7,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// request is struct iocb of linux/aio_abi.h on little-endian machines. The operation 0 is a read.
+// request is struct iocb of linux/aio_abi.h on little-endian machines.
 type request struct {
-	index               uint64
-	key, readFlags      uint32
-	operation, priority uint16
-	descriptor          uint32
-	buffer, length      uint64
-	offset              int64
-	_                   [2]uint64
+	index          uint64
+	_, readFlags   uint32
+	_, _           uint16 // the operation, of which 0 is a read, and the priority
+	descriptor     uint32
+	buffer, length uint64
+	offset         int64
+	_              [2]uint64
 }
 
 // event is struct io_event.
