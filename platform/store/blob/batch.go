@@ -128,7 +128,7 @@ func (b *Batch) add(key rangeKey, length int) bool {
 // Pending reports whether reads have been collected since the last Run.
 func (b *Batch) Pending() bool { return b.reads != nil && len(b.reads.files) > 0 }
 
-// Run waits for the pending reads. Fill repeats those that fail through the page cache, and then reports any error.
+// Run waits for the pending reads. Fill repeats a failed read through the page cache, and then reports any error.
 func (b *Batch) Run() {
 	d := b.reads
 	reads := d.all[len(d.all)-len(d.files):]

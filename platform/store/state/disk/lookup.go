@@ -99,7 +99,7 @@ func (r *reader) read(misses []miss) {
 	}
 }
 
-// search reads the misses that a mask selects, and returns the mask of those that would block.
+// search reads the misses that a mask selects, and returns a mask of the misses that would block.
 func (r *reader) search(misses []miss, mask uint64) (blocked uint64) {
 	for ; mask != 0 && r.err == nil; mask &= mask - 1 {
 		i, entries, size := bits.TrailingZeros64(mask), len(r.found), len(r.bytes)
