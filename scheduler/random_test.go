@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -197,6 +198,9 @@ func (w *world) step(in Event) {
 				w.t.Fatalf("savepoint request %d is answered twice or was never made", a.Token)
 			}
 			delete(w.asked, a.Token)
+			if j := w.core.jobs[a.UID]; errors.Is(a.Err, errNoCheckpoint) && j.p.Desired == catalog.DesiredRunning && j.waiting == "" && j.p.Job.State != catalog.JobFailed {
+				w.fail("savepoint request %d is rejected, although pipeline %s is about to start", a.Token, a.UID)
+			}
 		}
 	}
 }
@@ -359,6 +363,12 @@ func (w *world) elect() {
 	w.step(BecameLeader{Seed: w.rng.Uint64(), State: w.state})
 }
 
+func (w *world) askSavepoint(uid string) {
+	w.token++
+	w.asked[w.token] = true
+	w.step(SavepointRequested{UID: uid, Label: "x", Token: w.token})
+}
+
 func (w *world) disturb(next *int) {
 	uid := w.uids[w.rng.IntN(len(w.uids))]
 	p, _ := w.state.Pipeline(uid)
@@ -368,6 +378,9 @@ func (w *world) disturb(next *int) {
 		w.must(&catalog.SetDesired{At: w.now, UID: uid, Desired: catalog.DesiredStopped})
 	case 1, 2:
 		w.must(&catalog.SetDesired{At: w.now, UID: uid, Desired: catalog.DesiredRunning})
+		if w.rng.IntN(4) == 0 {
+			w.askSavepoint(uid)
+		}
 	case 3:
 		if len(epochs) > 0 {
 			epoch := epochs[w.rng.IntN(len(epochs))]
@@ -402,9 +415,7 @@ func (w *world) disturb(next *int) {
 		}
 		w.must(&catalog.ApplyPipeline{At: w.now, Namespace: "default", Name: p.Name, Revision: rev, ByLoad: byLoad, Alike: alike})
 	case 8:
-		w.token++
-		w.asked[w.token] = true
-		w.step(SavepointRequested{UID: uid, Label: "x", Token: w.token})
+		w.askSavepoint(uid)
 	case 9:
 		w.step(CheckpointRequested{UID: uid})
 	case 10:

@@ -48,8 +48,8 @@ func (c *Core) makeSavepoints(j *job) {
 		if s.checkpoint == 0 && !j.p.Job.State.Active() {
 			// The job stands still: it is what its last checkpoint says.
 			switch {
-			case last == nil && j.p.Job.State == catalog.JobDormant && j.p.Desired == catalog.DesiredRunning:
-				continue // it has slept from its beginning, and is started for that
+			case last == nil && j.aboutToStart():
+				continue // the savepoint is its first checkpoint
 			case last == nil:
 				c.endSavepoint(j, s, "", errNoCheckpoint)
 				continue
@@ -74,6 +74,17 @@ func (c *Core) makeSavepoints(j *job) {
 			At: c.at(), UID: j.uid, Checkpoint: s.checkpoint, Manifest: s.manifest, Label: s.label, Scheduled: s.scheduled,
 		})
 	}
+}
+
+// aboutToStart reports whether a job that is not active will start without further action by the user.
+func (j *job) aboutToStart() bool {
+	switch j.p.Job.State {
+	case catalog.JobCreated, catalog.JobStopped:
+		return j.wanted() && j.waiting == ""
+	case catalog.JobDormant: // a savepoint request wakes it
+		return j.p.Desired == catalog.DesiredRunning
+	}
+	return false
 }
 
 func (c *Core) savepointWritten(e SavepointWritten) {

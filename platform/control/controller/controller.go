@@ -279,6 +279,8 @@ func (c *Controller) catchUp(ctx context.Context, core *scheduler.Core, event sc
 		uid = e.UID
 	case scheduler.InterruptRequested:
 		uid = e.UID
+	case scheduler.SavepointRequested:
+		uid = e.UID
 	case scheduler.CheckpointNeeded:
 		if uid = e.UID; e.Urgent {
 			c.raiseLevel(ctx)
