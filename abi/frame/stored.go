@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"runtime"
 	"slices"
 	"sync"
 
@@ -192,8 +193,11 @@ func storedChecksum(frame []byte) uint32 {
 	return crc32.Update(crc32.Checksum(frame[:28], castagnoli), castagnoli, frame[abi.StoredHeaderSize:])
 }
 
+// zstdConcurrency is read at startup, because GOMAXPROCS can be lower when the first frame is compressed.
+var zstdConcurrency = runtime.GOMAXPROCS(0)
+
 var zstdEncoder = sync.OnceValue(func() *zstd.Encoder {
-	e, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderCRC(false))
+	e, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderCRC(false), zstd.WithEncoderConcurrency(zstdConcurrency))
 	if err != nil {
 		panic(err) // the options above are constants
 	}
@@ -201,7 +205,7 @@ var zstdEncoder = sync.OnceValue(func() *zstd.Encoder {
 })
 
 var zstdDecoder = sync.OnceValue(func() *zstd.Decoder {
-	d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderMaxMemory(MaxStoredRaw), zstd.WithDecodeAllCapLimit(true))
+	d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(zstdConcurrency), zstd.WithDecoderMaxMemory(MaxStoredRaw), zstd.WithDecodeAllCapLimit(true))
 	if err != nil {
 		panic(err) // the options above are constants
 	}

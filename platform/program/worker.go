@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 
 	"github.com/weirstream/weir/platform/access/cli"
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/base/lazyregexp"
+	"github.com/weirstream/weir/platform/base/maxprocs"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/server"
 )
@@ -39,7 +39,7 @@ func (p Program) runWorker(ctx context.Context, o cli.WorkerOptions) error {
 		Auth: o.Auth, PlainHTTP: o.PlainHTTP, TLS: o.TLS, Trust: o.Trust, Token: o.Token, NATSURL: o.NATSURL, NATSLogin: natsLogin(o.NATSLogin), Slots: o.Slots, WorkerID: o.ID, Version: p.Build().Version, Revision: p.Build().Revision, Log: log,
 	}
 	if options.Slots == 0 {
-		options.Slots = max(runtime.GOMAXPROCS(0), leastSlots) // unlike NumCPU, it follows a container's CPU limit
+		options.Slots = max(maxprocs.Available(), leastSlots) // unlike NumCPU, it follows a container's CPU limit
 	}
 	if options.DiskBytes = signed(o.DiskBytes); options.DiskBytes > 0 {
 		options.CacheBytes = min(options.CacheBytes, max(options.DiskBytes/2, 1))

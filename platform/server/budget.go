@@ -8,8 +8,10 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/access/rpc"
+	"github.com/weirstream/weir/platform/base/maxprocs"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/metrics"
+	"github.com/weirstream/weir/platform/base/procstats"
 	"github.com/weirstream/weir/platform/service/diagnose"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -29,6 +31,9 @@ func (s *process) openBudget() error {
 			<-s.closing
 			stop()
 		}()
+		if !s.options.Unmetered { // an unmetered function would block the only thread
+			go maxprocs.Adapt(s.closing, procstats.CPUTime)
+		}
 	}
 	return nil
 }

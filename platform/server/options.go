@@ -9,13 +9,13 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"time"
 
 	"github.com/weirstream/weir/platform/access/signin"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
+	"github.com/weirstream/weir/platform/base/maxprocs"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/metrics/push"
 	"github.com/weirstream/weir/platform/base/trace"
@@ -255,7 +255,7 @@ func (o Options) normalize() (Options, error) {
 		return o, fmt.Errorf("invalid --memory-limit %s: the minimum is %s", memory.FormatBytes(o.MemoryBytes), memory.FormatBytes(memory.MinLimit))
 	}
 	if o.Slots == 0 {
-		o.Slots = defaultSlots(o.MemoryBytes, runtime.GOMAXPROCS(0))
+		o.Slots = defaultSlots(o.MemoryBytes, maxprocs.Available())
 	}
 	if o.QueryBytes == 0 {
 		o.QueryBytes = memory.Budget(o.MemoryBytes) / 2

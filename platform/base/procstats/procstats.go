@@ -2,9 +2,10 @@
 package procstats
 
 import (
-	"runtime"
 	"sync"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/maxprocs"
 )
 
 // Snapshot holds the resource usage of a process.
@@ -32,6 +33,9 @@ type reading struct {
 	used time.Duration
 }
 
+// CPUTime returns the total CPU time of the process.
+func CPUTime() time.Duration { return processorTime() }
+
 // NewMeter returns a meter that starts now.
 func NewMeter() *Meter { return newMeter(time.Now, processorTime) }
 
@@ -45,7 +49,7 @@ func newMeter(now func() time.Time, used func() time.Duration) *Meter {
 // Read returns the current resource usage.
 func (m *Meter) Read() Snapshot {
 	memory, limit := memoryBytes()
-	return Snapshot{Used: m.busy(), Processors: runtime.GOMAXPROCS(0), MemoryBytes: memory, LimitBytes: limit}
+	return Snapshot{Used: m.busy(), Processors: maxprocs.Available(), MemoryBytes: memory, LimitBytes: limit}
 }
 
 // busy returns the average number of CPUs in use since the older reading, which is one or two spans old.

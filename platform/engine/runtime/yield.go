@@ -3,6 +3,8 @@ package runtime
 import (
 	"runtime"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/maxprocs"
 )
 
 // turn is how long a busy task keeps its CPU. Go preempts a goroutine only after 10 ms, which would delay each step of a
@@ -31,7 +33,7 @@ func (t *turnTimer) share(now time.Time) {
 // yielding admits tasks to Go's global run queue; the others wait here, in order. A goroutine that the network wakes
 // joins the end of that queue. Behind hundreds of busy tasks it would wait for seconds, and the worker would lose its
 // lease and its connections.
-var yielding = make(chan struct{}, runtime.GOMAXPROCS(0))
+var yielding = make(chan struct{}, maxprocs.Available())
 
 // yield lets other goroutines run.
 func yield() {

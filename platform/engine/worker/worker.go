@@ -9,11 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	goruntime "runtime"
 	"sync"
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/maxprocs"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/engine/operator"
@@ -211,13 +211,14 @@ type Worker struct {
 
 // New makes a worker.
 func New(o Options) *Worker {
-	slots := make(chan struct{}, max(goruntime.GOMAXPROCS(0)/2, 1))
+	slots := make(chan struct{}, max(maxprocs.Available()/2, 1))
 	return &Worker{options: o, compactions: slots, jobs: map[string]*Job{}, ahead: map[string]*ahead{}}
 }
 
 // Start runs an attempt's tasks. What runs of an older attempt of the same
 // pipeline is stopped first, but for regions that do not restart.
 func (w *Worker) Start(s Start) error {
+	maxprocs.Restore()
 	j := w.job(s.UID)
 	if j != nil {
 		if old := j.Attempt(); old >= s.Attempt {

@@ -13,6 +13,8 @@ import (
 	pq "github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/compress"
 	pqformat "github.com/parquet-go/parquet-go/format"
+
+	"github.com/weirstream/weir/platform/base/maxprocs"
 )
 
 // maxPageBytes limits a decompressed page for which no memory is reserved, because its header understates its size or the
@@ -30,7 +32,7 @@ type pageCodec struct {
 
 func newPageCodec(c compress.Codec, limit int) pageCodec {
 	return pageCodec{c, limit, sync.OnceValues(func() (*zstd.Decoder, error) {
-		return zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderMaxMemory(uint64(limit)))
+		return zstd.NewReader(nil, zstd.WithDecoderConcurrency(maxprocs.Available()), zstd.WithDecoderMaxMemory(uint64(limit)))
 	})}
 }
 

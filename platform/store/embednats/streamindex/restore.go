@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"runtime"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weirstream/weir/platform/base/maxprocs"
 	"github.com/weirstream/weir/platform/store/embednats/blockfile"
 )
 
@@ -16,7 +16,7 @@ import (
 // because NATS then rebuilds that index from the blocks.
 func Restore(storeDir string, log *slog.Logger) {
 	var group errgroup.Group
-	group.SetLimit(runtime.GOMAXPROCS(0))
+	group.SetLimit(maxprocs.Available())
 	for _, s := range listStreams(storeDir) {
 		group.Go(func() error {
 			if err := s.restore(); err != nil {

@@ -5,11 +5,11 @@ import (
 	"cmp"
 	"errors"
 	"math/bits"
-	"runtime"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/maxprocs"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/lsm"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -160,7 +160,7 @@ func (b *Backend) lookUp(misses []miss, only *stateInfo, visit func(*found, stat
 	slices.SortFunc(misses, func(x, y miss) int { return cmp.Compare(x.hash, y.hash) })
 	misses = slices.CompactFunc(misses, func(x, y miss) bool { return x.hash == y.hash && x.key == nil && y.key == nil })
 	b.tree.CountLookups(len(misses))
-	readers, pagedBytes := min(cachedReaders, runtime.GOMAXPROCS(0), 1+len(misses)/readerMisses), b.pagedBytes(len(misses))
+	readers, pagedBytes := min(cachedReaders, maxprocs.Available(), 1+len(misses)/readerMisses), b.pagedBytes(len(misses))
 	for noWait := true; len(misses) > 0; noWait = false {
 		for len(b.readers) < readers {
 			b.readers = append(b.readers, &reader{Iterator: b.tree.NewIterator(snapshot.IteratorOptions{Batch: new(blob.Batch)}), schema: &b.schema, bytes: []byte{}})

@@ -2,11 +2,12 @@ package quota
 
 import (
 	"context"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/maxprocs"
 )
 
 // rivalFor is how long a namespace counts as competing for CPUs after it last had to request one.
@@ -113,4 +114,4 @@ func (s *turns) admit() {
 }
 
 // look updates the number of CPUs.
-func (s *turns) look() { s.most.Store(int64(runtime.GOMAXPROCS(0))) }
+func (s *turns) look() { s.most.Store(int64(maxprocs.Available())) }

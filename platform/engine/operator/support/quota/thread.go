@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/maxprocs"
 )
 
 // idleThread is how long a thread waits for the next call before it ends.
@@ -25,6 +27,8 @@ type threads struct {
 	mu     sync.Mutex // guards what follows
 	number int
 	idle   []*thread
+
+	removeSpare func()
 }
 
 type thread struct {
@@ -62,7 +66,7 @@ func (s *threads) take() *thread {
 		return t
 	}
 	if s.number++; s.number == 1 {
-		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1)
+		s.removeSpare = maxprocs.AddSpare()
 	}
 	t := &thread{work: make(chan func()), done: make(chan outcome)}
 	go s.serve(t)
@@ -99,7 +103,7 @@ func (s *threads) leave(t *thread) bool {
 		if other == t {
 			s.idle = append(s.idle[:i], s.idle[i+1:]...)
 			if s.number--; s.number == 0 {
-				runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) - 1)
+				s.removeSpare()
 			}
 			return true
 		}
