@@ -42,8 +42,9 @@ func (j *Job) registerFollowers(snapshots []runtime.TaskSnapshot, id snapshot.Pa
 
 // stateUsage determines how eagerly a task's state of an operator is compacted.
 type stateUsage struct {
-	liveBytes int64
-	thrashes  bool
+	liveBytes  int64
+	thrashes   bool
+	fragmented []snapshot.Extent
 }
 
 // notifyFollowers offers them a committed manifest, and describes their state.
@@ -53,7 +54,7 @@ func (j *Job) notifyFollowers(m *snapshot.Manifest) map[statePart]stateUsage {
 	usages := map[statePart]stateUsage{}
 	for _, r := range j.regions {
 		for part, f := range r.followers {
-			usages[part] = stateUsage{f.LiveBytes(), f.Thrashes()}
+			usages[part] = stateUsage{f.LiveBytes(), f.Thrashes(), f.Fragmented()}
 			if m.Meta.Attempt == j.attempt {
 				f.Committed(m)
 			}
@@ -68,7 +69,7 @@ func (c *compactor) planMerges(m *snapshot.Manifest, part statePart, running []s
 		usage.liveBytes = m.StateBytes(part.operator, part.groups)
 	}
 	if c.job.paged.Load() && !usage.thrashes {
-		return m.PlanPagedMerge(part.operator, part.groups, running, usage.liveBytes)
+		return m.PlanPagedMerge(part.operator, part.groups, running, usage.liveBytes, usage.fragmented...)
 	}
 	return m.PlanMerge(part.operator, part.groups, running)
 }

@@ -68,6 +68,14 @@ func (t *Tree) Thrashes(trees int) bool {
 	return base != nil && base.Thrashes(t.dir.Cache, trees)
 }
 
+// Fragmented is snapshot.Reader.Fragmented for the base.
+func (t *Tree) Fragmented() []snapshot.Extent {
+	if base := t.current.Load().base; base != nil {
+		return base.Fragmented()
+	}
+	return nil
+}
+
 // AwaitCommit waits until the base contains an epoch, or until stop is closed. It reports whether the epoch's last changes,
 // whose hashes are between first and last, can be read without being added. No later changes may have been added.
 func (t *Tree) AwaitCommit(stop <-chan struct{}, epoch, first, last uint64) bool {

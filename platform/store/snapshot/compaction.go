@@ -24,12 +24,12 @@ const (
 
 // PlanPagedMerge is PlanMerge for segments of version 4. While they contain little obsolete data, a merge would hardly
 // shorten a restore, and filters let point reads skip most segments. It therefore keeps more segments, and rewrites less
-// than half as much. liveBytes estimates the uncompressed size of the state.
-func (m *Manifest) PlanPagedMerge(operator string, g Groups, running []Merge, liveBytes int64) []Merge {
+// than half as much. liveBytes estimates the uncompressed size of the state, and fragmented is from Reader.Fragmented.
+func (m *Manifest) PlanPagedMerge(operator string, g Groups, running []Merge, liveBytes int64, fragmented ...Extent) []Merge {
 	if m.StateBytes(operator, g) > maxSpaceAmplification*liveBytes {
 		return m.PlanMerge(operator, g, running)
 	}
-	return m.planMerge(operator, g, running, chooseLarge)
+	return m.planMerge(operator, g, running, func(live []SegmentRef, g Groups) (from, to int) { return chooseFragmented(live, g, fragmented) })
 }
 
 // chooseLarge returns the range of segments to merge. It minimizes their size divided by the cube of the number of segments

@@ -38,4 +38,6 @@ type Follower interface {
 	SpillsConstantly() bool
 	// Thrashes reports whether lookups would be much faster with fewer segments; see Reader.Thrashes.
 	Thrashes() bool
+	// Fragmented is Reader.Fragmented for the segments that the backend reads.
+	Fragmented() []Extent
 }

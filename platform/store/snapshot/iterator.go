@@ -187,8 +187,15 @@ func (it *Iterator) position(at *state.Entry) {
 		for age, valid := range it.seekConcurrently(at, last, 0) {
 			it.merger.add(&it.segments[age], age, valid)
 		}
-		return
+	} else {
+		it.seekInTurn(at, last)
 	}
+	if last == at.Hash && it.merger.err == nil && !it.CachePages {
+		it.countFragments()
+	}
+}
+
+func (it *Iterator) seekInTurn(at *state.Entry, last uint64) {
 	mask := it.exclusions.maskOf(at.Hash)
 	for age := range it.segments {
 		if last == at.Hash && it.exclusions.excludes(age, mask) {

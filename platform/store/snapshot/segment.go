@@ -85,6 +85,7 @@ type segmentIndex struct {
 	// directoryMemory is the size of all directories in a Cache.
 	directoryMemory int
 	directoryReads  atomic.Int64 // cache misses
+	fragmentReads   atomic.Int64 // see countFragments
 
 	// The remaining fields belong to the Cache. Directories are looked up without its lock.
 	directories []atomic.Pointer[cacheItem]

@@ -77,6 +77,7 @@ type follower struct {
 func (f follower) LiveBytes() int64                              { return f.liveBytes }
 func (f follower) SpillsConstantly() bool                        { return f.spillsConstantly }
 func (f follower) Thrashes() bool                                { return f.b.tree.Thrashes(int(f.b.store.open.Load())) }
+func (f follower) Fragmented() []snapshot.Extent                 { return f.b.tree.Fragmented() }
 func (f follower) Written(o snapshot.Origin, id snapshot.PartID) { f.b.tree.Written(o, id, f.epoch) }
 func (f follower) Committed(m *snapshot.Manifest)                { f.b.tree.Committed(m) }
 
