@@ -2,9 +2,11 @@ package cacheblob
 
 import (
 	"bytes"
+	"errors"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -74,5 +76,23 @@ func TestOpenChunksAreLimitedAndClosedOnlyAfterTheirReads(t *testing.T) {
 		if end(); len(openPaths(dir)) > 0 {
 			t.Errorf("still open: %v", openPaths(dir))
 		}
+	}
+}
+
+func TestChunksThatPointReadsKeepUsingAreNotEvicted(t *testing.T) {
+	const room, hot = 12, 4
+	s, r := open(t, memblob.New(memblob.Options{}), t.TempDir(), room*(chunkBytes+headBytes)), rand.New(rand.NewPCG(testseed.Next(t), 0))
+	put(t, s, "hot", content(0, hot*chunkBytes-1))
+	reader := s.OpenRandom("hot")
+	for round := range 40 {
+		for _, chunk := range r.Perm(hot) {
+			if err := reader.Fill(t.Context(), make([]byte, 1), int64(chunk*chunkBytes), false); errors.Is(err, blob.ErrNotCached) {
+				t.Fatalf("round %d: chunk %d was evicted", round, chunk)
+			}
+		}
+		put(t, s, strconv.Itoa(round), content(round, 1+r.IntN(2*chunkBytes-1)))
+	}
+	if _, evicted := s.shelf.numbers(); evicted == 0 {
+		t.Error("no chunk was evicted")
 	}
 }

@@ -48,7 +48,9 @@ type entry struct {
 	at    place
 	bytes int64
 	used  time.Time // that the file has
-	file  *openFile // can be nil
+	file  openFile
+	// reused is set by point reads instead of moving the entry to the front, which would miss the CPU cache several times.
+	reused bool
 }
 
 func openShelf(dir string, limit int64) (*shelf, error) {
@@ -265,17 +267,22 @@ func (s *shelf) remove(at place) bool {
 	return true
 }
 
-// makeRoom lets those go that were not used for longest; the lock is held, so
-// that nobody takes a file into account whose name is being unlinked.
+// makeRoom evicts the least recently used chunks, but gives a reused one a second chance. The lock is held, so that no
+// file is counted while it is being unlinked.
 func (s *shelf) makeRoom(bytes int64) bool {
 	for s.bytes+bytes > s.max {
 		oldest := s.order.Back()
 		if oldest == nil {
 			return false
 		}
-		at := oldest.Value.(*entry).at //nolint:forcetypeassert // of this list
-		s.remove(at)
-		_ = os.Remove(s.path(at)) // what is left is found at the next start
+		e := oldest.Value.(*entry) //nolint:forcetypeassert // of this list
+		if e.reused {
+			e.reused = false
+			s.order.MoveToFront(oldest)
+			continue
+		}
+		s.remove(e.at)
+		_ = os.Remove(s.path(e.at)) // what is left is found at the next start
 		s.evicted++
 	}
 	return true
