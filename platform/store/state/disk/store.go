@@ -48,15 +48,15 @@ type StoreOptions struct {
 const (
 	DefaultMemoryBytes = 256 << 20
 	MinMemoryBytes     = 16 << 20
-	// One part in cacheShare is for the directories and pages of segments. They are on the heap, which can grow to twice
-	// its live size.
-	cacheShare  = 5
-	heapPerByte = 2
+	// One part in cacheShare is for the directories and pages of segments. They are on the heap, so they take
+	// heapPercent of their size, including garbage.
+	cacheShare  = 4
+	heapPercent = 150
 	// MinBackendBytes is the minimum memory of one backend, including its share of the block cache. The store rejects a
 	// backend for which that much is not available.
 	MinBackendBytes = 1 << 20
 	// minTierBytes is the tier's part of MinBackendBytes.
-	minTierBytes = MinBackendBytes - heapPerByte*(MinBackendBytes/cacheShare)
+	minTierBytes = MinBackendBytes - MinBackendBytes/cacheShare*heapPercent/100
 )
 
 // Store contains the directory and the memory that the backends of a process share.
@@ -103,9 +103,10 @@ func OpenStore(o StoreOptions) (*Store, error) {
 		return nil, fmt.Errorf("cannot clear the state cache: %w", err)
 	}
 	cacheBytes := o.MemoryBytes / cacheShare
+	heapBytes := cacheBytes * heapPercent / 100
 	s := &Store{
-		localCopy: o.LocalCopy, dir: o.Dir, log: o.Log, most: o.MemoryBytes / MinBackendBytes, tiers: o.MemoryBytes - heapPerByte*cacheBytes, least: minTierBytes,
-		cache: snapshot.NewCache(int(cacheBytes)), minPaged: minPagedBytes, account: o.Account, caches: heapPerByte * cacheBytes,
+		localCopy: o.LocalCopy, dir: o.Dir, log: o.Log, most: o.MemoryBytes / MinBackendBytes, tiers: o.MemoryBytes - heapBytes, least: minTierBytes,
+		cache: snapshot.NewCache(int(cacheBytes)), minPaged: minPagedBytes, account: o.Account, caches: heapBytes,
 	}
 	if o.TierBytes > 0 {
 		s.tiers, s.least, s.minPaged = o.TierBytes, o.TierBytes, 0
