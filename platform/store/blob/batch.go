@@ -23,6 +23,8 @@ const (
 // of the CPU time of misses in the page cache, but also reads cached pages from the disk.
 type Batch struct {
 	Direct bool
+	// MinFileBytes is the size of the smallest file for which callers use the batch.
+	MinFileBytes int64
 	// Hits and Misses count the reads in the page cache while Direct is false.
 	Hits, Misses int64
 	// Unsupported is set if the system has rejected direct reads.

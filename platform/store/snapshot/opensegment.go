@@ -121,7 +121,7 @@ func (s *Segment) read(ctx context.Context, block int, offset, length int64, mod
 	} else {
 		*buffer = slices.Grow((*buffer)[:0], int(length))
 		b = (*buffer)[:length]
-		if mode == readNoWait && batch != nil {
+		if mode == readNoWait && batch != nil && s.Length >= batch.MinFileBytes {
 			err = batch.Fill(ctx, s.random, b, offset)
 		} else {
 			err = s.random.Fill(ctx, b, offset, mode != readNoWait)

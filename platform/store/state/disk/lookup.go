@@ -169,7 +169,7 @@ func (b *Backend) lookUp(misses []miss, only *stateInfo, visit func(*found, stat
 		remote, direct := readers == storeReaders, noWait && b.pageCache.nextIsDirect()
 		for _, r := range active {
 			r.NoWait, r.only, r.pagedBytes, r.remote = noWait, only, pagedBytes, false
-			r.Concurrent, r.Batch.Direct = remote && len(misses) <= fewMisses, direct
+			r.Concurrent, r.Batch.Direct, r.Batch.MinFileBytes = remote && len(misses) <= fewMisses, direct, b.tree.Bytes()/smallShare
 			r.found, r.bytes, r.pending = r.found[:0], r.bytes[:0], r.pending[:0]
 		}
 		if noWait && !direct {

@@ -18,6 +18,8 @@ const (
 	minTrialReads = 4096
 	// One in probeEvery batches of lookups still uses the page cache while it is bypassed.
 	probeEvery = 32
+	// Segments below one in smallShare of the stored bytes always use the page cache, and do not count toward its hit rate.
+	smallShare = 256
 )
 
 // pageCachePolicy decides whether lookups bypass the page cache. They do if its hit rate is low and no longer rises, as
