@@ -24,6 +24,7 @@ type config struct {
 	limitMiB               int64
 	only                   *regexp.Regexp
 	stateMiB, updates      int64
+	uniform                int64
 	keyBytes, rate         int64
 	duration, caseCPU      time.Duration
 	cacheMiB               int64
@@ -48,7 +49,8 @@ func run() (err error) {
 	flag.StringVar(&c.minio, "minio", "bin/minio-server/bin/minio", "the MinIO server to run")
 	flag.Int64Var(&c.stateMiB, "state", 3072, "state, churn, backlog: size of the state or backlog in MiB")
 	flag.Int64Var(&c.keyBytes, "bytes", 200, "state, churn: bytes per key")
-	flag.Int64Var(&c.updates, "updates", 2_000_000, "state: skewed updates, which a quarter as many uniform updates follow; parallelism: records")
+	flag.Int64Var(&c.updates, "updates", 2_000_000, "state: skewed updates; parallelism: records")
+	flag.Int64Var(&c.uniform, "uniform", 0, "state: uniform updates, which follow the skewed ones; 0 selects a quarter of -updates")
 	flag.StringVar(&c.engines, "engines", "weir", "state: a comma-separated list of weir and the Flink backends rocksdb, forst and forst-async")
 	flag.BoolVar(&c.uncached, "uncached", false, "state: evict the state from the page cache during all updates")
 	flag.Int64Var(&c.cacheMiB, "cache", 0, "state, churn: fixed size of a worker's disk cache in MiB; 0 lets it grow")

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,9 +12,9 @@ import (
 )
 
 // workload is the input of the benchmark. Its records have four phases: one record for each key, updates of which 90%
-// go to 1% of the keys, a quarter as many uniform updates, and up to uncachedRecords uniform updates during which the
+// go to 1% of the keys, uniform updates, and up to uncachedRecords uniform updates during which the
 // worker's files are evicted from the page cache. The worker is killed after these, and up to finalRecords more follow.
-type workload struct{ keys, updates, bytes int64 }
+type workload struct{ keys, updates, uniform, bytes int64 }
 
 const (
 	uncachedRecords = 150_000
@@ -26,7 +27,7 @@ var phases = [...]string{"load", "90% on 1% of the keys", "uniform", "uniform, n
 
 // phaseEnds returns the number of records up to the end of each phase.
 func (w workload) phaseEnds() [len(phases)]int64 {
-	uniform := w.keys + w.updates + w.updates/4
+	uniform := w.keys + w.updates + w.uniform
 	return [...]int64{w.keys, w.keys + w.updates, uniform, uniform + min(uncachedRecords, w.updates*3/20)}
 }
 
@@ -83,7 +84,7 @@ type stateCase struct {
 }
 
 func runState(ctx context.Context, c config) error {
-	w := workload{keys: c.stateMiB << 20 / c.keyBytes, updates: c.updates, bytes: c.keyBytes}
+	w := workload{keys: c.stateMiB << 20 / c.keyBytes, updates: c.updates, uniform: cmp.Or(c.uniform, c.updates/4), bytes: c.keyBytes}
 	counted, joined, highest := w.model()
 	reads, err := randomReadRate(c.dir)
 	if err != nil {
