@@ -12,7 +12,7 @@ import (
 // process has a simulated CPU load, and adapts the real setting.
 type process struct {
 	mu      sync.Mutex
-	percent time.Duration
+	percent int
 	since   time.Time
 	used    time.Duration
 }
@@ -20,14 +20,14 @@ type process struct {
 func (p *process) cpuTime() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.used, p.since = p.used+time.Since(p.since)*p.percent/100, time.Now()
+	p.used, p.since = p.used+time.Since(p.since)*time.Duration(p.percent)/100, time.Now()
 	return p.used
 }
 
 func (p *process) run(percent int, d time.Duration) {
 	p.cpuTime()
 	p.mu.Lock()
-	p.percent = time.Duration(percent)
+	p.percent = percent
 	p.mu.Unlock()
 	time.Sleep(d)
 	synctest.Wait()
