@@ -61,10 +61,24 @@ func lower() bool {
 	return state.original != 0
 }
 
-// Adapt adjusts the setting until stop is closed, unless the environment sets GOMAXPROCS. cpuTime returns the total CPU
-// time of the process.
-func Adapt(stop <-chan struct{}, cpuTime func() time.Duration) {
+// isDefault reports whether neither the environment nor a custom binary has chosen the setting.
+func isDefault() bool {
 	if os.Getenv("GOMAXPROCS") != "" {
+		return false
+	}
+	state.Lock()
+	defer state.Unlock()
+	chosen := runtime.GOMAXPROCS(0)
+	if runtime.SetDefaultGOMAXPROCS(); runtime.GOMAXPROCS(0) == chosen {
+		return true
+	}
+	runtime.GOMAXPROCS(chosen)
+	return false
+}
+
+// Adapt adjusts the setting until stop is closed, if it is Go's default. cpuTime returns the total CPU time of the process.
+func Adapt(stop <-chan struct{}, cpuTime func() time.Duration) {
+	if !isDefault() {
 		return
 	}
 	defer Restore()

@@ -90,6 +90,24 @@ func TestTheEnvironmentVariableDisablesAdapting(t *testing.T) {
 	})
 }
 
+func TestTheProgramsOwnSettingDisablesAdapting(t *testing.T) {
+	t.Setenv("GOMAXPROCS", "")
+	own := runtime.NumCPU() + 3
+	runtime.GOMAXPROCS(own)
+	defer runtime.SetDefaultGOMAXPROCS()
+	synctest.Test(t, func(t *testing.T) {
+		Restore()
+		p, stop := &process{since: time.Now()}, make(chan struct{})
+		defer close(stop)
+		go Adapt(stop, p.cpuTime)
+		p.run(0, time.Minute)
+		p.run(100, time.Second)
+	})
+	if got := runtime.GOMAXPROCS(0); got != own {
+		t.Errorf("GOMAXPROCS is %d, want %d", got, own)
+	}
+}
+
 func TestAStalledProcessIsNotIdle(t *testing.T) {
 	if new(policy).idle(true, time.Second, 0) {
 		t.Error("the process is idle after a sample that was 900 ms late")
