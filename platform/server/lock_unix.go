@@ -3,6 +3,7 @@
 package server
 
 import (
+	"errors"
 	"os"
 
 	"golang.org/x/sys/unix"
@@ -19,4 +20,10 @@ func lockFile(name string) (*os.File, error) {
 		return nil, err
 	}
 	return f, nil
+}
+
+// unlockFile releases the lock and closes the file. Closing is not enough, because a child process shares the lock
+// between fork and exec.
+func unlockFile(f *os.File) error {
+	return errors.Join(unix.Flock(int(f.Fd()), unix.LOCK_UN), f.Close())
 }

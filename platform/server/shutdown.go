@@ -84,7 +84,7 @@ func (s *process) Close() error {
 		errs = append(errs, s.audit.Close())
 	}
 	if s.lock != nil {
-		errs = append(errs, s.lock.Close())
+		errs = append(errs, unlockFile(s.lock))
 	}
 	return errors.Join(errs...)
 }

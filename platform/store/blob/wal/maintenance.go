@@ -46,7 +46,7 @@ func (l *Log) Close() error {
 	defer l.mu.Unlock()
 	if w := l.writer; w != nil {
 		w.seal()
-		l.writer, err = nil, errors.Join(err, w.lock.Close())
+		l.writer, err = nil, errors.Join(err, w.unlock())
 	}
 	return err
 }

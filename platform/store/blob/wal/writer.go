@@ -55,6 +55,11 @@ func (l *Log) Acquire(move Mover) error {
 	return nil
 }
 
+// unlock releases the lock explicitly, because a child process shares it between fork and exec.
+func (w *writer) unlock() error {
+	return errors.Join(syscall.Flock(int(w.lock.Fd()), syscall.LOCK_UN), w.lock.Close())
+}
+
 // Append stores an object durably. The error is fs.ErrExist if the log already has a durable object of that name. After
 // any other error, the caller should store the object elsewhere.
 func (l *Log) Append(name string, data []byte) error {
