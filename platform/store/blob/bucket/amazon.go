@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/signer"
@@ -28,6 +29,8 @@ type amazon struct {
 	region string
 	keys   func(context.Context) (amazonKeys, error)
 	policy Policy
+
+	requiresMD5 atomic.Bool // the server has rejected data without it
 }
 
 const unsignedPayload = "UNSIGNED-PAYLOAD"
@@ -99,9 +102,27 @@ func (a *amazon) writing(token string) http.Header {
 func (a *amazon) put(ctx context.Context, key, token string, c content) error {
 	h := a.writing(token)
 	h.Set("If-None-Match", "*")
-	h.Set("Content-Md5", c.md5())
-	_, _, err := a.do(ctx, request{method: http.MethodPut, url: a.at(key, nil), header: h, body: c, again: []string{conflicting, "OperationAborted"}})
+	_, err := a.putData(ctx, request{url: a.at(key, nil), header: h, body: c, again: []string{conflicting, "OperationAborted"}})
 	return err
+}
+
+// putData sends an object or a part with a checksum. A signed payload already has a SHA-256, so it gets an MD5, which
+// takes twice as long, only if the server requires one, as for buckets with Object Lock.
+func (a *amazon) putData(ctx context.Context, r request) (http.Header, error) {
+	r.method = http.MethodPut
+	keys, err := a.keys(ctx)
+	tried := err == nil && keys.id != "" && r.url.Scheme == "http" && !a.requiresMD5.Load()
+	if tried {
+		if h, _, err := a.do(ctx, r); status(err) != http.StatusBadRequest {
+			return h, err
+		}
+	}
+	r.header.Set("Content-Md5", r.body.md5())
+	h, _, err := a.do(ctx, r)
+	if tried && err == nil {
+		a.requiresMD5.Store(true)
+	}
+	return h, err
 }
 
 func (a *amazon) get(ctx context.Context, key string, offset, length int64) (found, error) {
@@ -192,9 +213,8 @@ type amazonPart struct {
 func (u *amazonUpload) inOrder() bool { return false }
 
 func (u *amazonUpload) part(ctx context.Context, number int, b []byte, _ bool) error {
-	c := content{b}
 	at := u.at(u.key, url.Values{"uploadId": {u.id}, "partNumber": {strconv.Itoa(number)}})
-	h, _, err := u.do(ctx, request{method: http.MethodPut, url: at, header: http.Header{"Content-Md5": {c.md5()}}, body: c})
+	h, err := u.putData(ctx, request{url: at, header: http.Header{}, body: content{b}})
 	if err != nil {
 		return u.again(err)
 	}

@@ -121,10 +121,7 @@ func (f *Files) Replace(ctx context.Context, key string, b []byte) error {
 	if f.amazon == nil {
 		return fmt.Errorf("cannot replace a file in %s: %w", f.Root(), errors.ErrUnsupported)
 	}
-	c := content{b}
-	h := f.amazon.writing(newToken())
-	h.Set("Content-Md5", c.md5())
-	_, _, err := f.amazon.do(ctx, request{method: http.MethodPut, url: f.amazon.at(key, nil), header: h, body: c})
+	_, err := f.amazon.putData(ctx, request{url: f.amazon.at(key, nil), header: f.amazon.writing(newToken()), body: content{b}})
 	if err != nil {
 		return f.store.describe("write", key, err)
 	}

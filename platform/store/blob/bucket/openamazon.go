@@ -48,6 +48,8 @@ type amazonSettings struct {
 // amazonKeys are the credentials that sign a request. Without an ID the request is anonymous.
 type amazonKeys struct{ id, secret, session string }
 
+func noAmazonKeys(context.Context) (amazonKeys, error) { return amazonKeys{}, nil }
+
 // amazonDefaults are the settings from the environment and the profile. The strings may be empty.
 type amazonDefaults struct {
 	region, endpoint string
@@ -104,7 +106,7 @@ func (s *amazonSettings) connect(ctx context.Context, access Access, limits Limi
 	}
 	a := &amazon{wire: wire{client: limits.client(), limits: limits}, region: s.region, keys: defaults.keys, policy: s.policy}
 	if access.Anonymous && access.KeyID == "" {
-		a.keys = func(context.Context) (amazonKeys, error) { return amazonKeys{}, nil }
+		a.keys = noAmazonKeys
 	}
 	a.sign, a.judge = a.show, a.refusal
 	return a, nil

@@ -43,6 +43,7 @@ func vended(c cloud, where string, limits Limits) *Files {
 // SignWith makes an S3 bucket pass each request to sign instead of signing it. Call it before the first request.
 func (f *Files) SignWith(sign func(r *http.Request, region string) error) {
 	a := f.amazon
+	a.keys = noAmazonKeys
 	a.sign = func(r *http.Request, _ content) error {
 		r.Header.Set("X-Amz-Content-Sha256", unsignedPayload)
 		a.policy.setPayer(r.Header)
