@@ -41,7 +41,7 @@ func (s *process) openBlobs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.acquireBlobWAL(store)
+	s.blobFiles, _ = store.(*fileblob.Store)
 	s.store = meterblob.New(store)
 	s.blobs, s.remoteBlobs = s.store, distant
 	s.bucket, _ = store.(*bucket.Store)

@@ -4,8 +4,6 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/platform/base/backoff"
-	"github.com/weirstream/weir/platform/store/blob"
-	"github.com/weirstream/weir/platform/store/blob/fileblob"
 	"github.com/weirstream/weir/platform/store/blob/wal"
 )
 
@@ -13,14 +11,14 @@ import (
 const maxMovesAtShutdown = 500
 
 // acquireBlobWAL enables the write-ahead log of the default store. Another directory can be on a network file system, where
-// other machines do not reliably see appended data.
-func (s *process) acquireBlobWAL(store blob.Store) {
-	files, ok := store.(*fileblob.Store)
-	if !ok || s.options.BlobURL != "" || !s.options.has(RoleController) {
+// other machines do not reliably see appended data. Embedded NATS must have started, because its journal restores the log
+// after a power failure.
+func (s *process) acquireBlobWAL() {
+	if s.blobFiles == nil || s.options.BlobURL != "" || !s.options.has(RoleController) {
 		return
 	}
 	var err error
-	if s.blobWAL, err = files.AcquireWAL(); err != nil {
+	if s.blobWAL, err = s.blobFiles.AcquireWAL(s.nats.FileSyncer()); err != nil {
 		s.log().Warn("every checkpoint is written to a file of its own, which is slower", "error", err)
 	}
 }

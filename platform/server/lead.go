@@ -10,8 +10,10 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/logbook"
 	"github.com/weirstream/weir/platform/base/maxprocs"
+	"github.com/weirstream/weir/platform/base/tick"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/control/controller"
 	"github.com/weirstream/weir/platform/control/wakeup"
@@ -46,11 +48,11 @@ func (s *process) lead(ctx, running context.Context) error {
 	// The view service is created after the controller, but before anything runs.
 	ring.AwaitViews = func(ctx context.Context, uid string, idle func()) { s.views.AwaitInput(ctx, uid, idle) }
 	leased := func(ctx context.Context, uid string) []catalog.Checkpoint { return s.views.Leased(ctx, uid) }
-	sleepers, roundsFrom := wakeup.New(ring), 0
+	sleepers, roundsFrom, syncTopics := wakeup.New(ring), 0, s.nats.StartSync
 	if s.blobWAL != nil {
-		roundsFrom = scheduler.DefaultRoundsFrom
+		roundsFrom, syncTopics = scheduler.DefaultRoundsFrom, s.nats.JoinSync // the manifest's sync covers the topics
 	}
-	s.controller = controller.New(controller.Options{Bell: sleepers, Leased: leased, Node: s.node, Blobs: s.blobs, Manifests: &s.manifests, Log: s.log(), Interval: s.checkpointInterval(), OnDemandCPUs: maxprocs.Available(), Tier: s.tier, SyncTopics: s.nats.StartSync, RoundsFrom: roundsFrom, Ownership: storeOwnership{s}, Clock: s.options.Clock})
+	s.controller = controller.New(controller.Options{Bell: sleepers, Leased: leased, Node: s.node, Blobs: s.blobs, Manifests: &s.manifests, Log: s.log(), Interval: s.checkpointInterval(), OnDemandCPUs: maxprocs.Available(), Tier: s.tier, SyncTopics: syncTopics, RoundsFrom: roundsFrom, Ownership: storeOwnership{s}, Clock: s.options.Clock})
 	s.desk = cluster.NewDesk(cluster.DeskOptions{Node: s.node, Scheduler: s.controller, About: s.aboutCluster, Lines: s.takeLines, Closing: s.closing, Clock: s.options.Clock})
 	s.controller.SetWorkers(s.desk)
 	if err := s.services(); err != nil {
@@ -167,8 +169,6 @@ func (s *process) found(ctx context.Context) error {
 // are needed again if it is taken in anew.
 func (s *process) announce(ctx context.Context) {
 	me := catalog.PutNode{ID: s.options.NodeID, RaftAddress: s.options.RaftListen, HTTPAddress: s.advertised(), Version: s.options.Version}
-	tick := time.NewTicker(announceEvery)
-	defer tick.Stop()
 	for {
 		known, ok := s.node.View().Node(me.ID)
 		if !ok || known.HTTPAddress != me.HTTPAddress || known.RaftAddress != me.RaftAddress || known.Version != me.Version {
@@ -176,9 +176,7 @@ func (s *process) announce(ctx context.Context) {
 				s.log().Debug("this controller's addresses are not registered in the catalog yet", "error", err)
 			}
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, tick.Next(announceEvery)) {
 			return
 		}
 	}

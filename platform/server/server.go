@@ -53,6 +53,7 @@ import (
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/bucket"
 	"github.com/weirstream/weir/platform/store/blob/cacheblob"
+	"github.com/weirstream/weir/platform/store/blob/fileblob"
 	"github.com/weirstream/weir/platform/store/blob/meterblob"
 	"github.com/weirstream/weir/platform/store/blob/tierblob"
 	"github.com/weirstream/weir/platform/store/blob/wal"
@@ -88,6 +89,7 @@ type process struct {
 	served          *meterblob.Store // of a controller: the store as others use it through its port; nil: they need not
 	store           *meterblob.Store // where objects are
 	remoteBlobs     bool
+	blobFiles       *fileblob.Store    // nil unless the store is a directory
 	blobWAL         *wal.Log           // nil unless this process writes it
 	bucket          *bucket.Store      // the same; nil: it is none
 	cache           *cacheblob.Store   // before a store that is far away; nil: none
@@ -288,6 +290,7 @@ func (s *process) engines(parent context.Context) error {
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
+	s.acquireBlobWAL()
 	jetstream.SetArchiveStore(s.conn, s.store) // not through the cache, from which a backfill would evict all state
 	s.opened.Store(true)
 	s.cluster = s.clusterID()

@@ -4,9 +4,11 @@ import (
 	"bufio"
 	"bytes"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +18,8 @@ import (
 	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/fileblob"
+	"github.com/weirstream/weir/platform/store/blob/wal"
+	"github.com/weirstream/weir/platform/store/embednats"
 )
 
 func contentOf(name string) []byte { return bytes.Repeat([]byte(name), 700) }
@@ -28,9 +32,20 @@ func succeed(t *testing.T, err error) {
 }
 
 // The power fails during concurrent appends, deletions, moves and truncations. Every other round follows a plain kill.
-func TestShortLivedObjectsSurviveCuts(t *testing.T) {
+func TestShortLivedObjectsSurviveCuts(t *testing.T) { cutShortLivedObjects(t, false) }
+
+func TestTheStreamJournalRestoresShortLivedObjects(t *testing.T) { cutShortLivedObjects(t, true) }
+
+func startNATS(t *testing.T, dir string) *embednats.Server {
+	options := embednats.Options{DataDir: filepath.Join(dir, "nats"), UseJournal: func() bool { return true }, Log: slog.New(slog.DiscardHandler)}
+	server, err := embednats.Start(t.Context(), options)
+	succeed(t, err)
+	return server
+}
+
+func cutShortLivedObjects(t *testing.T, sharedSyncs bool) {
 	if dir := os.Getenv(dirVariable); dir != "" {
-		writeUntilKilled(t, dir)
+		writeUntilKilled(t, dir, sharedSyncs)
 		return
 	}
 	dir, seed := t.TempDir(), testseed.Next(t)
@@ -65,7 +80,10 @@ func TestShortLivedObjectsSurviveCuts(t *testing.T) {
 			succeed(t, disk.Cut(func() {}))
 		}
 	}
-	store, err := fileblob.Open(dir)
+	if sharedSyncs {
+		startNATS(t, dir).Close()
+	}
+	store, err := fileblob.Open(filepath.Join(dir, "blobs"))
 	succeed(t, err)
 	defer store.Close()
 	for _, name := range acknowledged {
@@ -97,10 +115,15 @@ func TestDirectWritesSurviveCuts(t *testing.T) {
 	}
 }
 
-func writeUntilKilled(t *testing.T, dir string) {
-	store, err := fileblob.Open(dir)
+func writeUntilKilled(t *testing.T, dir string, sharedSyncs bool) {
+	store, err := fileblob.Open(filepath.Join(dir, "blobs"))
 	succeed(t, err)
-	log, err := store.AcquireWAL()
+	var shared wal.Syncer
+	interval := time.Millisecond
+	if sharedSyncs {
+		shared, interval = startNATS(t, dir).FileSyncer(), 60*time.Millisecond // the journal omits the first round of a file
+	}
+	log, err := store.AcquireWAL(shared)
 	succeed(t, err)
 	writers, ctx := errgroup.WithContext(blob.ShortLived(t.Context()))
 	for writer := range 3 {
@@ -119,7 +142,7 @@ func writeUntilKilled(t *testing.T, dir string) {
 		})
 	}
 	for ctx.Err() == nil {
-		time.Sleep(time.Millisecond)
+		time.Sleep(interval)
 		succeed(t, log.Maintain())
 	}
 	t.Fatal(writers.Wait())

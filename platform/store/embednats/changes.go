@@ -155,6 +155,18 @@ func (s *syncer) newMessages(paths []string, one *stream) []string {
 	return append(paths, one.newest)
 }
 
+// otherAppends treats files outside the streams like blocks. The first round syncs such a file directly.
+func (s *syncer) otherAppends(paths, files []string) []string {
+	for _, path := range files {
+		if s.other == nil || s.other.newest != path {
+			s.blocks.close(s.other)
+			s.other = &stream{blocks: folder{sure: true}, last: 1, newest: path, size: -1}
+		}
+		paths = s.newMessages(paths, s.other)
+	}
+	return paths
+}
+
 // readAppend advances a stream's size and anchor, and reports whether its newest block requires no sync. It avoids os.File,
 // which doubles the number of system calls.
 func (s *syncer) readAppend(one *stream) (durable bool, err error) {

@@ -179,7 +179,7 @@ func FuzzJournalEntries(f *testing.F) {
 		appends := map[string][]blockAppend{}
 		collectAppends(appends, record)
 		for name, list := range appends {
-			if !filepath.IsLocal(name) || list[0].completes(nil) {
+			if !filepath.IsLocal(filepath.Join("nats", name)) || list[0].completes(nil) {
 				t.Errorf("the entry for %q could write to another file", name)
 			}
 		}

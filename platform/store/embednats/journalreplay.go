@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/raftmeta/journal"
@@ -70,7 +71,7 @@ func collectAppends(appends map[string][]blockAppend, b []byte) {
 		if end > int64(len(b)) {
 			return
 		}
-		if name := string(b[header:nameEnd]); end-nameEnd > anchorBytes && filepath.IsLocal(name) {
+		if name := string(b[header:nameEnd]); end-nameEnd > anchorBytes && isJournaled(name) {
 			appends[name] = append(appends[name], blockAppend{int64(binary.LittleEndian.Uint64(b[6:])), b[nameEnd:end]})
 		} else {
 			delete(appends, name)
@@ -78,6 +79,9 @@ func collectAppends(appends map[string][]blockAppend, b []byte) {
 		b = b[end:]
 	}
 }
+
+// isJournaled reports whether a path, relative to the journal's directory, is within the parent of that directory.
+func isJournaled(name string) bool { return filepath.IsLocal(strings.TrimPrefix(name, "../")) }
 
 // repairBlock fills in the bytes that are missing or zero. Any other difference means that the block has been replaced.
 func repairBlock(path string, appends []blockAppend) error {

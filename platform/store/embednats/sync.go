@@ -59,12 +59,14 @@ type syncer struct {
 	exposed   exposure
 	journal   streamJournal
 	blocks    openBlocks
+	other     *stream       // the last file outside the streams, or nil
 	buffer    []byte        // for reading blocks
 	broken    chan struct{} // closed when an fsync has failed
 	failure   error         // read after broken is closed
 
-	mu      sync.Mutex
-	waiting []func() // called when a round that begins from now on is over
+	mu       sync.Mutex
+	waiting  []func() // called when a round that begins from now on is over
+	appended []string // the files outside the streams that the next round covers
 }
 
 // startSyncer syncs until ctx ends, and then once more. What is written is on the disk
@@ -132,17 +134,29 @@ func (s *syncer) pause(ctx context.Context, least, most time.Duration) bool {
 // await calls done when everything that has been written up to now is on the disk. It returns false if the limit of
 // waiting calls is reached.
 func (s *syncer) await(done func()) bool {
+	defer s.request()
+	return s.join(done, "")
+}
+
+// join is like await, but does not advance the next round. That round also covers a file, unless the path is empty.
+func (s *syncer) join(done func(), path string) bool {
 	s.mu.Lock()
-	accepted := len(s.waiting) < maxWaiting
-	if accepted {
-		s.waiting = append(s.waiting, done)
+	defer s.mu.Unlock()
+	if len(s.waiting) >= maxWaiting {
+		return false
 	}
-	s.mu.Unlock()
+	if s.waiting = append(s.waiting, done); path != "" && !slices.Contains(s.appended, path) {
+		s.appended = append(s.appended, path)
+	}
+	return true
+}
+
+// request starts the next round as soon as possible.
+func (s *syncer) request() {
 	select {
 	case s.wanted <- struct{}{}:
 	default:
 	}
-	return accepted
 }
 
 // round syncs what has been written since the last one: whether there was anything, and
@@ -156,10 +170,10 @@ func (s *syncer) round() (synced, whole bool) {
 	default:
 	}
 	s.mu.Lock()
-	waiting := s.waiting
-	s.waiting = nil
+	waiting, appended := s.waiting, s.appended
+	s.waiting, s.appended = nil, nil
 	s.mu.Unlock()
-	paths := append(s.again, s.unsynced()...)
+	paths := s.otherAppends(append(s.again, s.unsynced()...), appended)
 	s.again, synced = nil, len(paths)+len(s.journal.appended) > 0
 	s.report(s.journal.rotate())
 	// Filled blocks come first, because a power failure that keeps only the next block leaves a gap in the stream.

@@ -37,7 +37,7 @@ func (s loggingStore) Put(ctx context.Context, name string, r io.Reader) (blob.I
 
 func openLogging(t *testing.T, dir string) loggingStore {
 	s := open(t, dir)
-	_, err := s.AcquireWAL()
+	_, err := s.AcquireWAL(nil)
 	succeed(t, err)
 	return loggingStore{s}
 }
@@ -73,7 +73,7 @@ func TestTheWriterAndAReaderOfTheLogMatchAMap(t *testing.T) {
 	r, want := rand.New(rand.NewPCG(testseed.Next(t), 0)), map[string]string{}
 	writer := openLogging(t, t.TempDir())
 	reader := open(t, writer.root)
-	if _, err := reader.AcquireWAL(); err == nil {
+	if _, err := reader.AcquireWAL(nil); err == nil {
 		t.Fatal("the log has two writers")
 	}
 	for step := range 600 {
@@ -171,4 +171,37 @@ func TestAFailedMoveKeepsTheObjectInTheLog(t *testing.T) {
 		t.Errorf("Close returned %v", err)
 	}
 	checkObjects(t, openLogging(t, writer.root), "", map[string]string{"a": "a"})
+}
+
+func TestAFailedSharedSyncIsReplacedByTheLogsOwn(t *testing.T) {
+	s, calls := loggingStore{open(t, t.TempDir())}, 0
+	_, err := s.AcquireWAL(func(string) error {
+		calls++
+		return os.ErrClosed
+	})
+	succeed(t, err)
+	succeed(t, blob.PutContent(t.Context(), s, "p/a", []byte("a")))
+	if calls != 1 || s.wal.Len() != 1 {
+		t.Errorf("got %d shared syncs and %d objects in the log, want one of each", calls, s.wal.Len())
+	}
+}
+
+func TestTheWriterFindsRecordsThatWereRestoredAfterAnEarlierRead(t *testing.T) {
+	crashed := openLogging(t, t.TempDir())
+	want := map[string]string{"p/a": "first", "p/b": "second"}
+	for _, name := range slices.Sorted(maps.Keys(want)) {
+		succeed(t, blob.PutContent(t.Context(), crashed, name, []byte(want[name])))
+	}
+	original, restarted := logFiles(t, crashed)[0], open(t, t.TempDir())
+	data, err := os.ReadFile(original)
+	succeed(t, err)
+	path := filepath.Join(restarted.root, walDir, filepath.Base(original))
+	succeed(t, os.Mkdir(filepath.Dir(path), 0o700))
+	succeed(t, os.WriteFile(path, bytes.Replace(data, []byte("first"), make([]byte, 5), 1), 0o600))
+	checkObjects(t, restarted, "p/", map[string]string{"p/b": "second"})
+
+	succeed(t, os.WriteFile(path, data, 0o600))
+	_, err = restarted.AcquireWAL(nil)
+	succeed(t, err)
+	checkObjects(t, restarted, "p/", want)
 }

@@ -29,7 +29,8 @@ type file struct {
 	objects map[string]struct{} // the names of its live objects; guarded by Log.mu
 	age     int                 // in rounds of maintenance; guarded by Log.mu
 
-	out *os.File // nil for a file that another process wrote
+	out    *os.File // nil for a file that another process wrote
+	shared Syncer   // can be nil
 
 	writing sync.Mutex // guards the next two fields
 	pending []byte     // the records that are not written yet
@@ -77,6 +78,23 @@ func (f *file) flush() error {
 	return f.failure
 }
 
+// makeDurable is like syncTo, but prefers the shared sync.
+func (f *file) makeDurable(end int64) error {
+	if f.shared != nil {
+		runtime.Gosched() // appends that are ready to run share this write
+		if f.flush() == nil && f.shared(f.path) == nil && f.verify() == nil {
+			return nil
+		}
+	}
+	return f.syncTo(end)
+}
+
+// verify fails if the file has been deleted, because writes to it still succeed.
+func (f *file) verify() error {
+	_, err := os.Stat(f.path)
+	return err
+}
+
 // syncTo makes the file durable up to an offset. The callers that wait during one sync share the next.
 func (f *file) syncTo(end int64) error {
 	f.mu.Lock()
@@ -109,7 +127,7 @@ func (f *file) sync() (size int64, err error) {
 		err = f.out.Sync()
 	}
 	if err == nil {
-		_, err = os.Stat(f.path) // writes to a deleted file succeed
+		err = f.verify()
 	}
 	f.writing.Lock()
 	defer f.writing.Unlock()
