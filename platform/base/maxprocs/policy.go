@@ -1,6 +1,10 @@
 package maxprocs
 
-import "time"
+import (
+	"time"
+
+	"github.com/weirstream/weir/platform/base/tick"
+)
 
 const (
 	// A process is idle after a window in which it has used less than idlePercent of one CPU.
@@ -20,7 +24,7 @@ type policy struct{ elapsed, used time.Duration }
 // interval returns the time until the next sample.
 func interval(lowered bool) time.Duration {
 	if lowered {
-		return sampleInterval
+		return tick.Next(sampleInterval)
 	}
 	return window
 }

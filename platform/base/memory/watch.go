@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/procstats"
+	"github.com/weirstream/weir/platform/base/tick"
 )
 
 // A process is sampled more often once it uses a quarter of its limit.
 const (
-	calmInterval = 250 * time.Millisecond
+	calmInterval = 200 * time.Millisecond
 	busyInterval = 50 * time.Millisecond
 )
 
@@ -159,7 +160,7 @@ func Watch(limit int64, root *Account) (stop func()) {
 					root.abortLargest(&PressureError{Limit: limit})
 				}
 			}
-			timer.Reset(interval)
+			timer.Reset(tick.Next(interval))
 		}
 	}()
 	return func() {

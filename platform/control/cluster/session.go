@@ -283,6 +283,9 @@ func (s *Session) report(ctx context.Context) {
 			s.options.Host.RemoteSources(reply.Sources)
 			s.options.Host.RemotePaused(reply.Paused)
 		}
+		if len(r.Events) > 0 && next != idleHeartbeat {
+			next = min(2*next, maxHeartbeat) // the next event probably comes by then, and saves a separate report
+		}
 		timer.Reset(time.Until(progressed.Add(next)))
 	}
 }
@@ -307,9 +310,12 @@ func (s *Session) collect(progress []scheduler.Progress) Report {
 // send delivers a report; what was not taken is queued again in front.
 func (s *Session) send(ctx context.Context, r Report) (reply Reply, delivered bool) {
 	begin := time.Now()
-	limited, cancel := context.WithTimeout(ctx, reportLimit)
-	reply, err := s.options.Leader.Report(limited, r)
-	cancel()
+	if _, local := s.options.Leader.(*Desk); !local { // a Desk ignores the context
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, reportLimit)
+		defer cancel()
+	}
+	reply, err := s.options.Leader.Report(ctx, r)
 	if err == nil {
 		s.extendLease(begin)
 		return reply, true

@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/base/stack"
+	"github.com/weirstream/weir/platform/base/tick"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/tierblob"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -101,6 +102,7 @@ type Controller struct {
 	requests   chan func(*scheduler.Core)
 	done       chan struct{} // closed when Run has returned
 	jobs       sync.WaitGroup
+	stacks     stack.Pool // for the jobs of each checkpoint
 	start      time.Time
 	base       int64
 	history    history
@@ -166,6 +168,7 @@ func (c *Controller) Run(ctx context.Context) {
 		core.Every(c.options.Interval.Microseconds())
 	}
 	ctx, cancel := context.WithCancel(ctx)
+	defer c.stacks.Release()
 	defer c.jobs.Wait()
 	defer cancel()
 	updates := make(chan raftmeta.Update)
@@ -182,8 +185,8 @@ func (c *Controller) Run(ctx context.Context) {
 			}
 		}
 	})
-	tick := time.NewTicker(tickEvery)
-	defer tick.Stop()
+	ticker := time.NewTicker(tickEvery)
+	defer ticker.Stop()
 	pace := tickEvery
 	due := time.NewTimer(idleTick)
 	defer due.Stop()
@@ -209,8 +212,10 @@ func (c *Controller) Run(ctx context.Context) {
 		case request := <-c.requests:
 			request(core)
 			continue
-		case <-tick.C:
-			event = scheduler.Tick{}
+		case <-ticker.C:
+			if event = (scheduler.Tick{}); pace == relaxedTick {
+				ticker.Reset(tick.Next(pace))
+			}
 		case <-due.C:
 			event = scheduler.Tick{}
 		case <-ctx.Done():
@@ -243,7 +248,7 @@ func (c *Controller) Run(ctx context.Context) {
 		}
 		if next := paceOf(core); next != pace {
 			pace = next
-			tick.Reset(pace)
+			ticker.Reset(pace)
 		}
 	}
 }
@@ -334,7 +339,7 @@ func (c *Controller) act(ctx context.Context, a scheduler.Action) {
 	switch a := a.(type) {
 	case scheduler.Propose:
 		lost := c.losing(a.Command)
-		c.jobs.Go(func() { c.propose(ctx, a, lost) })
+		c.stacks.Go(&c.jobs, func() { c.propose(ctx, a, lost) })
 	case scheduler.Trigger:
 		c.history.triggered(a.UID, a.Attempt, a.ID)
 		for _, w := range a.Workers {
@@ -349,7 +354,7 @@ func (c *Controller) act(ctx context.Context, a scheduler.Action) {
 			c.outbox.put(func() { c.options.Workers.Prepare(w, a) })
 		}
 	case scheduler.WriteManifest:
-		c.jobs.Go(func() { c.Tell(c.writeManifest(ctx, a)) })
+		c.stacks.Go(&c.jobs, func() { c.Tell(c.writeManifest(ctx, a)) })
 	case scheduler.WriteSavepoint:
 		c.jobs.Go(func() { c.Tell(c.writeSavepoint(ctx, a)) })
 	case scheduler.SavepointDone:
@@ -373,7 +378,6 @@ func (c *Controller) act(ctx context.Context, a scheduler.Action) {
 }
 
 func (c *Controller) propose(parent context.Context, a scheduler.Propose, lost *Lost) {
-	stack.Grow()
 	a.Command = c.keepFailure(parent, a.Command)
 	ctx, cancel := context.WithTimeout(parent, proposeLimit)
 	defer cancel()

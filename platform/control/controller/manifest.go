@@ -10,7 +10,6 @@ import (
 
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/failpoint"
-	"github.com/weirstream/weir/platform/base/stack"
 	"github.com/weirstream/weir/platform/engine/runtime/omissions"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -28,7 +27,6 @@ const (
 // store that is full or away is tried again for as long as the attempt lives:
 // what changed in the epoch is in no other checkpoint.
 func (c *Controller) writeManifest(ctx context.Context, a scheduler.WriteManifest) scheduler.Event {
-	stack.Grow()
 	if a.Same && !c.merges(a.UID, a.Attempt) && !c.lastIsLogged(a.UID) {
 		c.history.dropped(a.UID, a.ID)
 		return scheduler.ManifestWritten{UID: a.UID, Attempt: a.Attempt, ID: a.ID, Same: true}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/failpoint"
-	"github.com/weirstream/weir/platform/base/stack"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/blob"
@@ -30,7 +29,6 @@ type pending struct {
 
 // write writes the part to durable storage, and retries until the attempt ends.
 func (j *Job) write(p *pending, attempt uint64) {
-	stack.Grow()
 	release := sync.OnceFunc(func() { releaseAll(p.got) })
 	defer release()
 	ack := Ack{UID: j.uid, Attempt: attempt, Checkpoint: p.barrier.ID}
@@ -147,7 +145,7 @@ func (j *Job) collect(s runtime.TaskSnapshot) {
 	}
 	j.pending = nil
 	attempt := j.attempt
-	j.writing.Go(func() { j.write(p, attempt) })
+	j.options.stacks.Go(&j.writing, func() { j.write(p, attempt) })
 }
 
 // Waiting returns the names of the tasks that a checkpoint in progress is waiting for.

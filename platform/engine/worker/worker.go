@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/maxprocs"
 	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/base/stack"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/runtime"
@@ -64,6 +65,8 @@ type Options struct {
 	// Tracer and Spans are as runtime.Services has them.
 	Tracer *trace.Tracer
 	Spans  map[string]trace.Kind
+
+	stacks *stack.Pool // for writing checkpoints
 }
 
 func (o *Options) openAccount(pipeline string) *memory.Account {
@@ -212,6 +215,7 @@ type Worker struct {
 // New makes a worker.
 func New(o Options) *Worker {
 	slots := make(chan struct{}, max(maxprocs.Available()/2, 1))
+	o.stacks = new(stack.Pool)
 	return &Worker{options: o, compactions: slots, jobs: map[string]*Job{}, ahead: map[string]*ahead{}}
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/base/tick"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -41,7 +42,7 @@ type archiver struct {
 func (s *Service) RunArchivers(ctx context.Context) {
 	defer s.setArchivers(ctx, nil)
 	var seen *catalog.State
-	for backoff.Sleep(ctx, archiverCheck) {
+	for backoff.Sleep(ctx, tick.Next(archiverCheck)) {
 		view := s.options.Node.View()
 		if !s.options.Node.Leads() || seen == nil && s.options.Node.Barrier(ctx) != nil {
 			view = nil
