@@ -3,7 +3,7 @@
 package aio
 
 // Alignment is a multiple of the block size of all common disks. The offset, length and address of a direct read must
-// be multiples of it.
+// be multiples of that size.
 const Alignment = 4 << 10
 
 // Read is a request and its result.

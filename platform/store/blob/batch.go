@@ -3,6 +3,7 @@ package blob
 import (
 	"context"
 	"errors"
+	"slices"
 	"syscall"
 	"unsafe"
 
@@ -17,6 +18,9 @@ const (
 	maxDirectBytes   = 64 << 10 // per read
 )
 
+// sectorBytes is the alignment that most disks require of a direct read. Others require aio.Alignment. Tests change it.
+var sectorBytes = 512
+
 // Batch performs reads that must not wait, for one goroutine. By default, it only counts them.
 //
 // With Direct, it collects reads, and Run submits them together, bypassing the page cache. That takes less than a third
@@ -30,7 +34,8 @@ type Batch struct {
 	// Unsupported is set if the system has rejected direct reads.
 	Unsupported bool
 
-	reads *directReads
+	wholePages bool // the system has rejected reads of sectors
+	reads      *directReads
 }
 
 // directReads is the memory and the kernel's queue for the reads of a Batch.
@@ -119,13 +124,19 @@ func (b *Batch) add(key rangeKey, length int) bool {
 		b.Unsupported = errors.Is(err, errors.ErrUnsupported)
 		return false
 	}
-	skip := int(at % aio.Alignment)
-	size := (skip + length + aio.Alignment - 1) / aio.Alignment * aio.Alignment
+	unit := sectorBytes
+	if b.wholePages {
+		unit = aio.Alignment
+	}
+	skip := int(at % int64(unit))
+	size := roundUp(skip+length, unit)
 	d.indexes[key] = len(d.all)
 	d.all = append(d.all, aio.Read{Descriptor: f.number(), Offset: at - int64(skip), Buffer: d.memory[d.used:][:size]})
-	d.skips, d.files, d.used = append(d.skips, skip), append(d.files, f), d.used+size
+	d.skips, d.files, d.used = append(d.skips, skip), append(d.files, f), d.used+roundUp(size, aio.Alignment)
 	return true
 }
+
+func roundUp(n, unit int) int { return (n + unit - 1) / unit * unit }
 
 // Pending reports whether reads have been collected since the last Run.
 func (b *Batch) Pending() bool { return b.reads != nil && len(b.reads.files) > 0 }
@@ -137,12 +148,14 @@ func (b *Batch) Run() {
 	if d.queue.Run(reads) != nil {
 		d.broken, b.Unsupported = true, true
 	}
-	for _, r := range reads {
-		if r.Err != nil && (errors.Is(r.Err, errors.ErrUnsupported) || errors.Is(r.Err, syscall.EINVAL)) {
-			b.Unsupported = true
-		}
+	if slices.ContainsFunc(reads, rejected) {
+		b.Unsupported, b.wholePages = b.Unsupported || b.wholePages, true
 	}
 	d.releaseFiles()
+}
+
+func rejected(r aio.Read) bool {
+	return r.Err != nil && (errors.Is(r.Err, errors.ErrUnsupported) || errors.Is(r.Err, syscall.EINVAL))
 }
 
 func (d *directReads) releaseFiles() {

@@ -98,3 +98,33 @@ func TestADirectReadOutlivesItsReader(t *testing.T) {
 		t.Errorf("got %q with %d reads of the page cache, and the errors %v and %v", got, f.reads, first, err)
 	}
 }
+
+func TestADiskWithLargeSectorsGetsReadsOfWholePages(t *testing.T) {
+	defer func(original int) { sectorBytes = original }(sectorBytes)
+	sectorBytes = 1 // no disk accepts that
+	f, batch, got := writeRandomFile(t, bytes.Repeat([]byte("0123456789"), 1000), true), Batch{Direct: true}, make([]byte, 4)
+	defer f.Close()
+	for range 2 {
+		err := batch.Fill(t.Context(), f, got, 3)
+		if batch.Pending() {
+			batch.Run()
+			err = batch.Fill(t.Context(), f, got, 3)
+		}
+		if batch.Reset(); err != nil || string(got) != "3456" {
+			t.Fatalf("got %q: %v", got, err)
+		}
+		clear(got)
+	}
+	if f.reads > 1 && supportsDirectReads(t, f) {
+		t.Errorf("%d reads used the page cache, want at most the first", f.reads)
+	}
+}
+
+func supportsDirectReads(t *testing.T, f *countedFile) bool {
+	batch := Batch{Direct: true, wholePages: true}
+	defer batch.Reset()
+	if _ = batch.Fill(t.Context(), f, make([]byte, 1), 0); batch.Pending() {
+		batch.Run()
+	}
+	return !batch.Unsupported
+}

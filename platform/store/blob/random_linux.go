@@ -31,7 +31,10 @@ func openDescriptor(path string, direct bool) (descriptor, error) {
 	if direct {
 		flags |= unix.O_DIRECT
 	}
-	file, err := unix.Open(path, flags, 0)
+	file, err := unix.Open(path, flags|unix.O_NOATIME, 0)
+	if errors.Is(err, unix.EPERM) { // another user owns the file
+		file, err = unix.Open(path, flags, 0)
+	}
 	if direct && errors.Is(err, unix.EINVAL) {
 		err = errors.ErrUnsupported
 	}

@@ -49,7 +49,7 @@ func (s *shelf) acquire(at place, direct bool) (*blob.SharedFile, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if current := s.objects[at.object][at.number]; current == nil || current.Value != e {
+	if s.objects[at.object][at.number] != e {
 		return f, nil
 	}
 	if e.file.SharedFile != nil && e.file.Direct != direct && !e.file.bypassed {
@@ -65,13 +65,8 @@ func (s *shelf) acquire(at place, direct bool) (*blob.SharedFile, error) {
 // sharedFile is acquire for a file that is open in the given mode, and otherwise returns nil.
 func (s *shelf) sharedFile(at place, direct bool) *blob.SharedFile {
 	s.mu.Lock()
-	element := s.objects[at.object][at.number]
-	if element == nil {
-		s.mu.Unlock()
-		return nil
-	}
-	e := element.Value.(*entry)
-	if e.file.SharedFile == nil || e.file.Direct != direct {
+	e := s.objects[at.object][at.number]
+	if e == nil || e.file.SharedFile == nil || e.file.Direct != direct {
 		s.mu.Unlock()
 		return nil
 	}

@@ -37,24 +37,27 @@ type shelf struct {
 	max     int64
 	bytes   int64     // of files that are there or promised
 	order   list.List // of *entry, the one that was used last in front
-	objects map[object]map[uint32]*list.Element
+	objects map[object]map[uint32]*entry
 	evicted uint64
 
 	opened    list.List // of the *entry that have a file, newest first
 	maxOpened int
 }
 
+// entry is a cached chunk. The fields that point reads use come first, so that they share a cache line.
 type entry struct {
-	at    place
-	bytes int64
-	used  time.Time // that the file has
-	file  openFile
+	file openFile
+	used time.Time // the modification time of the file
 	// reused is set by point reads instead of moving the entry to the front, which would miss the CPU cache several times.
 	reused bool
+
+	at      place
+	bytes   int64
+	element *list.Element // in shelf.order
 }
 
 func openShelf(dir string, limit int64) (*shelf, error) {
-	s := &shelf{dir: dir, max: limit, maxOpened: openFileLimit(), objects: map[object]map[uint32]*list.Element{}}
+	s := &shelf{dir: dir, max: limit, maxOpened: openFileLimit(), objects: map[object]map[uint32]*entry{}}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
@@ -162,11 +165,9 @@ func (s *shelf) read(at place, into *chunk) error {
 // use records a use of a chunk, and returns nil if it is not cached.
 func (s *shelf) use(at place) (e *entry) {
 	s.mu.Lock()
-	at1, known := s.objects[at.object][at.number]
 	stale := false
-	if known {
-		s.order.MoveToFront(at1)
-		e = at1.Value.(*entry) //nolint:forcetypeassert // of this list
+	if e = s.objects[at.object][at.number]; e != nil {
+		s.order.MoveToFront(e.element)
 		if stale = time.Since(e.used) > usedEvery; stale {
 			e.used = time.Now()
 		}
@@ -243,21 +244,21 @@ func (s *shelf) enter(e entry) {
 	s.remove(e.at)
 	of := s.objects[e.at.object]
 	if of == nil {
-		of = map[uint32]*list.Element{}
+		of = map[uint32]*entry{}
 		s.objects[e.at.object] = of
 	}
-	of[e.at.number] = s.order.PushFront(&e)
+	of[e.at.number], e.element = &e, s.order.PushFront(&e)
 	s.bytes += e.bytes
 }
 
 // remove takes a file out of account; the lock is held.
 func (s *shelf) remove(at place) bool {
 	of := s.objects[at.object]
-	el, ok := of[at.number]
+	e, ok := of[at.number]
 	if !ok {
 		return false
 	}
-	e := s.order.Remove(el).(*entry)
+	s.order.Remove(e.element)
 	s.bytes -= e.bytes
 	s.closeFile(e)
 	delete(of, at.number)

@@ -17,7 +17,7 @@ const (
 	steadyHitRate = 0.03
 	minTrialReads = 4096
 	// One in probeEvery batches of lookups still uses the page cache while it is bypassed.
-	probeEvery = 32
+	probeEvery = 128
 	// Segments below one in smallShare of the stored bytes always use the page cache, and do not count toward its hit rate.
 	smallShare = 256
 )
