@@ -18,6 +18,9 @@ const (
 	// Growing state is rewritten once in its first mergeLargeAt²/2 checkpoints, and twice in about 1,000.
 	mergeLargeAt      = 20
 	largeSegmentBytes = 2 << 20
+	// So are segments below one part in cheapShare of the stored bytes. They slow down lookups as much as the others, but cost
+	// little to merge.
+	cheapShare = 256
 	// maxSpaceAmplification is the stored size, relative to the live entries, at which PlanMerge takes over.
 	maxSpaceAmplification = 2
 )
@@ -36,13 +39,12 @@ func (m *Manifest) PlanPagedMerge(operator string, g Groups, running []Merge, li
 // that disappear. With lower powers, the same few segments are merged repeatedly as the state grows. The range usually
 // includes the newest segments, unless a burst has made them much larger than those before.
 func chooseLarge(live []SegmentRef, g Groups) (from, to int) {
-	large := len(live)
-	for large > 0 && live[large-1].bytesIn(g) < largeSegmentBytes {
-		large--
-	}
+	large := countUpToLast(live, g, largeSegmentBytes)
 	if large < mergeLargeAt {
-		from, to = chooseNewest(live[large:], g)
-		return large + from, large + to
+		total := (&Merge{Inputs: live, Groups: g}).InputBytes()
+		kept := countUpToLast(live[:large], g, total/cheapShare)
+		from, to = chooseNewest(live[kept:], g)
+		return kept + from, kept + to
 	}
 	lowest := math.Inf(1)
 	for end := len(live); end >= mergeFrom; end = min(end, large) - 1 {
@@ -56,6 +58,15 @@ func chooseLarge(live []SegmentRef, g Groups) (from, to int) {
 		}
 	}
 	return from, to
+}
+
+// countUpToLast returns the number of segments up to the newest one of at least a size.
+func countUpToLast(live []SegmentRef, g Groups, bytes int64) int {
+	n := len(live)
+	for n > 0 && live[n-1].bytesIn(g) < bytes {
+		n--
+	}
+	return n
 }
 
 func chooseNewest(live []SegmentRef, g Groups) (from, to int) {

@@ -62,3 +62,20 @@ func TestAMergeAfterARescaleKeepsTheSizeOfOtherTasks(t *testing.T) {
 		m.Operators[0].apply(Merged{Merge{Groups: g, Inputs: []SegmentRef{whole}}, []SegmentRef{output}})
 	}
 }
+
+func TestSegmentsThatAreTinyForTheStateAreMergedEarly(t *testing.T) {
+	const size = 2 * largeSegmentBytes
+	for baseBytes, want := range map[int64]int64{size * cheapShare / 2: 0, size * cheapShare: mergeAt * size} {
+		o := OperatorState{Operator: "op", Segments: []SegmentRef{{Extent: Extent{Object: "base", Length: baseBytes}, Groups: AllGroups()}}}
+		for i := range int64(mergeAt) {
+			o.Segments = append(o.Segments, SegmentRef{Extent: Extent{Object: "part", Offset: i, Length: size}, Groups: AllGroups(), Entries: 1})
+		}
+		m, merged := &Manifest{Operators: []OperatorState{o}}, int64(0)
+		for _, merge := range m.PlanPagedMerge("op", AllGroups(), nil, baseBytes) {
+			merged += merge.InputBytes()
+		}
+		if merged != want {
+			t.Errorf("after a segment of %d bytes, %d bytes are merged, want %d", baseBytes, merged, want)
+		}
+	}
+}
