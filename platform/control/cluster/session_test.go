@@ -279,3 +279,31 @@ func TestAWorkerThatIsRefusedGivesUp(t *testing.T) {
 		}
 	})
 }
+
+func TestFrequentEventsCarryTheProgress(t *testing.T) {
+	run(t, func(t *testing.T, l *leader, _ *host, s *cluster.Session) {
+		// count returns the reports since its last call, and how many of them have the progress.
+		count := func() (all, withProgress int) {
+			synctest.Wait()
+			l.set(func() {
+				all = len(l.reports)
+				withProgress, l.reports = len(slices.DeleteFunc(l.reports, func(r cluster.Report) bool { return r.Progress == nil })), nil
+			})
+			return all, withProgress
+		}
+		time.Sleep(10 * time.Millisecond)
+		s.Tell(scheduler.CheckpointNeeded{UID: "p", Attempt: 1})
+		count()
+		for range 20 {
+			time.Sleep(70 * time.Millisecond)
+			s.Tell(scheduler.CheckpointNeeded{UID: "p", Attempt: 1})
+		}
+		if all, withProgress := count(); all != 20 || withProgress != 20 {
+			t.Errorf("20 events took %d reports, %d of them with the progress", all, withProgress)
+		}
+		time.Sleep(time.Second) // 100 ms to the first heartbeat, and then 50 ms each
+		if all, withProgress := count(); all != 19 || withProgress != 19 {
+			t.Errorf("a second without events has %d reports, %d of them with the progress; want 19", all, withProgress)
+		}
+	})
+}
