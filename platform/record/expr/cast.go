@@ -115,6 +115,10 @@ func prepareCast(u *unit) error {
 				u.out.Wides[i] = int128.Of(a.Ints[i])
 			}
 		}
+	case from.Kind.Integer() && to.Kind == sqltype.Varchar && to.Precision == sqltype.Unbounded:
+		u.run = textOf(func(dst []byte, _ *unit, i int32, a []*Vector) []byte {
+			return strconv.AppendInt(dst, a[0].Ints[i], 10)
+		})
 	default:
 		u.run = byRow(castRow)
 	}

@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -56,6 +57,11 @@ func TestKernelsMatchAModel(t *testing.T) {
 		call(t, "CASE", both, Text("yes"), s): func(r modelRow) any { return choose(!r.null && r.x > r.y && r.y > 1, "yes", r.s) },
 		call(t, "CASE", both, y, x):           func(r modelRow) any { return choose(r.null, nil, choose(r.x > r.y && r.y > 1, r.y, r.x)) },
 	}
+	text, err := Cast(x, sqltype.String(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	models[text] = func(r modelRow) any { return choose(r.null, nil, fmt.Sprint(r.x)) }
 	for n := -1; n < 5; n++ {
 		models[call(t, "SPLIT_INDEX", s, Text("/"), Integer(int64(n)))] = func(r modelRow) any {
 			if parts := strings.Split(r.s, "/"); r.s != "" && n >= 0 && n < len(parts) {
