@@ -13,8 +13,8 @@ import (
 // Limits of direct reads. Reads beyond them use the page cache.
 const (
 	maxDirectBatches = 8   // per process
-	maxBatchReads    = 256 // between two calls of Reset
-	maxBatchBytes    = 1 << 20
+	maxBatchReads    = 512 // between two calls of Reset
+	maxBatchBytes    = 2 << 20
 	maxDirectBytes   = 64 << 10 // per read
 )
 

@@ -95,9 +95,9 @@ func (it *Iterator) try(read func() *state.Entry) *state.Entry {
 }
 
 // Prefilter is snapshot.Iterator.Prefilter.
-func (it *Iterator) Prefilter(hashes []uint64) uint64 {
+func (it *Iterator) Prefilter(positions []int, hashes []uint64) []int {
 	it.refresh()
-	return it.Iterator.Prefilter(hashes)
+	return it.Iterator.Prefilter(positions, hashes)
 }
 
 // Get is snapshot.Iterator.Get.

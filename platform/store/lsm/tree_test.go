@@ -265,7 +265,11 @@ func (w *world) read() {
 		present |= uint64(min(len(w.now[key]), 1)) << len(hashes)
 		hashes = append(hashes, position(key, -1).Hash)
 	}
-	if excluded := present &^ w.iter.Prefilter(hashes); excluded != 0 {
+	excluded := present
+	for _, i := range w.iter.Prefilter(nil, hashes) {
+		excluded &^= 1 << i
+	}
+	if excluded != 0 {
 		w.Fatalf("the filters exclude the keys %b", excluded)
 	}
 	w.tree.CountLookups(20)

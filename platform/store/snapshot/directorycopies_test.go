@@ -96,12 +96,12 @@ func TestSearchesAfterPrefilterMatchPlainOnes(t *testing.T) {
 	for range 50 {
 		var hashes []uint64
 		var searches []state.Entry
-		for i := r.IntN(100); i < len(entries) && len(hashes) < PrefilterHashes; i += r.IntN(150) {
+		for i, step := r.IntN(100), 2+r.IntN(150); i < len(entries) && len(hashes) < PrefilterHashes; i += r.IntN(step) {
 			if hashes, searches = append(hashes, entries[i].Hash), append(searches, entries[i]); r.IntN(60) == 0 {
 				searches = append(searches, entries[r.IntN(len(entries))])
 			}
 		}
-		fast.Prefilter(hashes)
+		fast.Prefilter(nil, hashes)
 		for _, at := range searches {
 			search := []func(*Iterator) *state.Entry{
 				func(it *Iterator) *state.Entry { return it.Get(&at) },

@@ -145,9 +145,9 @@ func (it *Iterator) find(at *state.Entry, oldest int) (*state.Entry, int) {
 	if it.Concurrent { // the searches below then find their pages in memory
 		it.seekConcurrently(at, at.Hash, oldest)
 	}
-	mask := it.exclusions.maskOf(at.Hash)
+	position := it.exclusions.positionOf(at.Hash)
 	for age := len(it.segments) - 1; age >= oldest && it.merger.err == nil; age-- {
-		if it.exclusions.excludes(age, mask) {
+		if it.exclusions.excludes(age, position) {
 			continue
 		}
 		s := &it.segments[age]
@@ -196,9 +196,9 @@ func (it *Iterator) position(at *state.Entry) {
 }
 
 func (it *Iterator) seekInTurn(at *state.Entry, last uint64) {
-	mask := it.exclusions.maskOf(at.Hash)
+	position := it.exclusions.positionOf(at.Hash)
 	for age := range it.segments {
-		if last == at.Hash && it.exclusions.excludes(age, mask) {
+		if last == at.Hash && it.exclusions.excludes(age, position) {
 			continue
 		}
 		if it.merger.err == nil || it.NoWait { // the pages of all segments are prefetched together

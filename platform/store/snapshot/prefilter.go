@@ -2,21 +2,30 @@ package snapshot
 
 import (
 	"encoding/binary"
+	"math/bits"
 	"sort"
 )
 
-// PrefilterHashes is the most hashes that Prefilter accepts.
-const PrefilterHashes = 64
+const (
+	// PrefilterHashes is the most hashes that Prefilter accepts.
+	PrefilterHashes = 2 * maskHashes
+	maskHashes      = 64
+)
+
+// hashSet has a bit for each position in a list of hashes.
+type hashSet [PrefilterHashes / maskHashes]uint64
+
+func (s *hashSet) has(i int) bool { return s[uint(i)/maskHashes]>>(uint(i)%maskHashes)&1 != 0 }
 
 // exclusions is the result of the last Prefilter.
 type exclusions struct {
 	hashes []uint64
-	next   int      // the position of the last search
-	byAge  []uint64 // masks of the hashes that the segment of an age does not contain
+	next   int       // the position of the last search
+	byAge  []hashSet // the hashes that the segment of an age does not contain
 }
 
-// maskOf returns the bit of a hash, or 0 if the hash was not filtered. It is fastest for ascending hashes.
-func (x *exclusions) maskOf(hash uint64) uint64 {
+// positionOf returns the position of a hash, or -1 if it was not filtered. It is fastest for ascending hashes.
+func (x *exclusions) positionOf(hash uint64) int {
 	if x.next > 0 && x.hashes[x.next-1] >= hash {
 		x.next = 0
 	}
@@ -24,39 +33,46 @@ func (x *exclusions) maskOf(hash uint64) uint64 {
 		x.next++
 	}
 	if x.next < len(x.hashes) && x.hashes[x.next] == hash {
-		return 1 << x.next
+		return x.next
 	}
-	return 0
+	return -1
 }
 
-func (x *exclusions) excludes(age int, mask uint64) bool { return mask != 0 && x.byAge[age]&mask != 0 }
+func (x *exclusions) excludes(age, position int) bool {
+	return position >= 0 && x.byAge[age].has(position)
+}
 
-// Prefilter returns a mask of the hashes that can have entries, judging only by cached filters. The hashes must be sorted.
+// Prefilter appends the positions of the hashes that can have entries, judging only by cached filters. The hashes must be
+// sorted.
 //
 // Nearly every probe of a filter misses the CPU cache. Here the misses overlap. The searches for these hashes that follow
 // skip the segments that were excluded.
-func (it *Iterator) Prefilter(hashes []uint64) (possible uint64) {
+func (it *Iterator) Prefilter(positions []int, hashes []uint64) []int {
 	x := &it.exclusions
 	x.hashes, x.next, x.byAge = append(x.hashes[:0], hashes...), 0, x.byAge[:0]
 	for begin := 0; begin < len(hashes); {
 		u := it.stack.unitOf(uint16(hashes[begin] >> (64 - GroupBits)))
 		_, last := u.groups.Hashes()
-		n := sort.Search(len(hashes)-begin, func(i int) bool { return hashes[begin+i] > last })
+		n := sort.Search(min(len(hashes)-begin, maskHashes-begin%maskHashes), func(i int) bool { return hashes[begin+i] > last })
+		var possible uint64
 		for age, s := range u.live {
 			if age == len(x.byAge) {
-				x.byAge = append(x.byAge, 0)
+				x.byAge = append(x.byAge, hashSet{})
 			}
 			mask := s.index.prefilter(hashes[begin : begin+n])
-			possible |= mask << begin
-			x.byAge[age] |= (1<<n - 1) &^ mask << begin
+			possible |= mask
+			x.byAge[age][begin/maskHashes] |= (1<<n - 1) &^ mask << (begin % maskHashes)
+		}
+		for ; possible != 0; possible &= possible - 1 {
+			positions = append(positions, begin+bits.TrailingZeros64(possible))
 		}
 		begin += n
 	}
-	return possible
+	return positions
 }
 
 func (x *segmentIndex) prefilter(hashes []uint64) (possible uint64) {
-	var items [PrefilterHashes]*cacheItem
+	var items [maskHashes]*cacheItem
 	block := 0
 	for i, hash := range hashes {
 		if block = x.blockFrom(block, hash); block == len(x.lasts) {
@@ -66,8 +82,8 @@ func (x *segmentIndex) prefilter(hashes []uint64) (possible uint64) {
 		items[i] = x.directories[block].Load()
 	}
 	var anyWord [wordBytes]byte
-	var words [PrefilterHashes]*[wordBytes]byte
-	var masks [PrefilterHashes]uint64 // the empty mask matches any word
+	var words [maskHashes]*[wordBytes]byte
+	var masks [maskHashes]uint64 // the empty mask matches any word
 	for i, item := range items[:len(hashes)] {
 		if words[i] = &anyWord; item != nil && item.touch().filter != nil {
 			word, mask := item.filter.probe(hashes[i])

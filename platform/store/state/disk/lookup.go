@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"math/bits"
 	"slices"
 	"sync"
 	"time"
@@ -84,27 +83,33 @@ func (r *reader) add(m *miss, s *stateInfo, e *state.Entry) {
 func (r *reader) read(misses []miss) {
 	defer r.Release()
 	var hashes [snapshot.PrefilterHashes]uint64
+	var positions [len(hashes)]int
 	for chunk := range slices.Chunk(misses, len(hashes)) {
 		for i := range chunk {
 			hashes[i] = chunk[i].hash
 		}
-		blocked := r.search(chunk, r.Prefilter(hashes[:len(chunk)]))
+		blocked := r.search(chunk, r.Prefilter(positions[:0], hashes[:len(chunk)]))
 		for round := 0; round < directRounds && r.Batch.Pending(); round++ {
 			r.Batch.Run()
 			blocked = r.search(chunk, blocked)
 		}
-		for r.Batch.Reset(); blocked != 0; blocked &= blocked - 1 {
-			r.pending = append(r.pending, chunk[bits.TrailingZeros64(blocked)])
+		r.Batch.Reset()
+		for _, i := range blocked {
+			r.pending = append(r.pending, chunk[i])
 		}
 	}
 }
 
-// search reads the misses that a mask selects, and returns a mask of the misses that would block.
-func (r *reader) search(misses []miss, mask uint64) (blocked uint64) {
-	for ; mask != 0 && r.err == nil; mask &= mask - 1 {
-		i, entries, size := bits.TrailingZeros64(mask), len(r.found), len(r.bytes)
+// search reads the misses at some positions. It returns the positions of the misses that would block, in the same memory.
+func (r *reader) search(misses []miss, positions []int) (blocked []int) {
+	blocked = positions[:0]
+	for _, i := range positions {
+		if r.err != nil {
+			break
+		}
+		entries, size := len(r.found), len(r.bytes)
 		if err := r.find(&misses[i]); err != nil && snapshot.WouldBlock(err) {
-			r.found, r.bytes, blocked = r.found[:entries], r.bytes[:size], blocked|1<<i
+			r.found, r.bytes, blocked = r.found[:entries], r.bytes[:size], append(blocked, i)
 			r.remote = r.remote || errors.Is(err, blob.ErrNotCached)
 		} else {
 			r.err = err
