@@ -20,8 +20,9 @@ const sweepEvery = 10 * time.Second
 // definitionsEvery is how often graphs and pipeline files are looked through.
 const definitionsEvery = 10 * time.Minute
 
-// keepHouse deletes what is not needed any more, while this node leads.
-func (s *process) keepHouse(ctx context.Context) {
+// keepHouse deletes what is not needed any more, while this node leads. recovered is the catalog before this process has
+// committed a checkpoint or served a reader.
+func (s *process) keepHouse(ctx context.Context, recovered *catalog.State) {
 	tick := time.NewTicker(sweepEvery)
 	defer tick.Stop()
 	swept, released := map[string]sweepMark{}, map[string]releaseMark{}
@@ -29,6 +30,9 @@ func (s *process) keepHouse(ctx context.Context) {
 	var clean *catalog.State // nothing was left to do behind this one
 	var looked time.Time     // when definitions were swept last
 	led := s.node.Leads()    // then the start has done what a new leader does
+	if led && s.verifyStore(ctx) == nil {
+		s.sweepPipelines(ctx, recovered, swept) // a server in a crash loop never reaches the first tick
+	}
 	for {
 		select {
 		case <-ctx.Done():

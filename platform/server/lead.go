@@ -70,13 +70,14 @@ func (s *process) lead(ctx, running context.Context) error {
 			return err
 		}
 	}
+	recovered := s.node.View()
 	s.followCatalogInNATS(running)
 	s.tasks.Go(func() { s.watchStorage(running) })
 	s.tasks.Go(func() { sleepers.Run(running) })
 	deciding, rest := context.WithCancel(running)
 	s.rest = rest
 	s.tasks.Go(func() { s.controller.Run(deciding) })
-	s.tasks.Go(func() { s.keepHouse(running) })
+	s.tasks.Go(func() { s.keepHouse(running, recovered) })
 	s.tasks.Go(func() { s.maintainBlobWAL(running) })
 	s.tasks.Go(func() { s.topics.RunArchivers(running) })
 	s.tasks.Go(func() { s.watchOrigin(running) })

@@ -78,7 +78,7 @@ const (
 	soonest    = 20 * time.Millisecond // in the middle of the start
 	latest     = 2500 * time.Millisecond
 	aimLimit   = 8 * time.Second  // for a place to be passed; then the death comes at random
-	sweepPause = 14 * time.Second // the first sweep comes ten seconds after the start
+	sweepPause = 14 * time.Second // garbage is collected every ten seconds
 )
 
 // Deaths plans n of them: every second one is aimed, and no place comes again
