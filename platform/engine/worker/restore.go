@@ -9,8 +9,9 @@ import (
 	"github.com/weirstream/weir/platform/store/state/lazy"
 )
 
-// wokenEagerBytes is what a job that was woken loads at once: some milliseconds' work.
-const wokenEagerBytes = 256 << 10
+// minimalEagerBytes takes a few milliseconds to load. It is the limit for a job that was woken, and for state on disk, which
+// loading would copy to temporary files.
+const minimalEagerBytes = 256 << 10
 
 // restore restores a backend from the checkpoint. Large state is read in place if it is on disk, and otherwise loaded while
 // it is used. Small state is loaded immediately. So is the state of a savepoint, because the first checkpoint must contain it.
@@ -18,12 +19,12 @@ func (r *region) restore(backend state.Backend, operator string, states []state.
 	m, clock := r.start.Manifest, r.job.options.Clock().UnixMicro()
 	backend.Advance(clock) // a state that gains a time to live begins it now
 	var err error
-	eager := r.job.options.EagerBytes
-	if r.start.Woken {
-		eager = min(eager, wokenEagerBytes)
+	eager, restorer := r.job.options.EagerBytes, inPlaceRestorer(backend)
+	if r.start.Woken || restorer != nil {
+		eager = min(eager, minimalEagerBytes)
 	}
 	large := !r.start.Foreign && m.StateBytes(operator, g) > max(eager, 0)
-	if restorer := inPlaceRestorer(backend); restorer != nil && large {
+	if restorer != nil && large {
 		if err = restorer.RestoreInPlace(r.origin(operator, g), m); err == nil {
 			return backend, nil
 		}
