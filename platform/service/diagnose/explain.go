@@ -327,10 +327,15 @@ const restsSoon = time.Minute
 
 // awake explains what keeps an idle pipeline from releasing its slots.
 func (f *Facts) awake(drained time.Time) string {
-	if f.Awake == "" || f.Now.Sub(drained) < restsSoon {
+	switch {
+	case f.Now.Sub(drained) < restsSoon:
 		return ""
+	case f.Awake != "":
+		return sentence(" It does not sleep because new records in %s cannot wake it", f.Awake)
+	case f.ByProcessingTime:
+		return sentence(" It does not sleep because it has windows or an ORDER BY on processing time, which advances without records")
 	}
-	return sentence(" It does not sleep because new records in %s cannot wake it", f.Awake)
+	return ""
 }
 
 // canary reports a canary that is waiting for a decision, and any evidence against promoting it.

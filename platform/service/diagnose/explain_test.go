@@ -213,6 +213,12 @@ func TestEachCauseIsFoundAtTheEndOfItsChain(t *testing.T) {
 				f.Stages[0].Tasks[i].Records = 0
 			}
 		}), Idle, []string{"p is idle", "It does not sleep because new records in mysql-cdc cannot wake it."}, "", nil},
+		{"a source whose watermark follows the clock", running(func(f *Facts) {
+			f.ByProcessingTime = true
+			for i := range f.Stages[0].Tasks {
+				f.Stages[0].Tasks[i].Records = 0
+			}
+		}), Idle, []string{"p is idle", "It does not sleep because it has windows or an ORDER BY on processing time"}, "", nil},
 		{"records that come no faster", running(func(f *Facts) {
 			f.Behind = ago(time.Minute)
 			f.Stages[0].Tasks[0].Operators[0].Lag = 10_000

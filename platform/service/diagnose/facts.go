@@ -34,6 +34,8 @@ type Facts struct {
 	Awake   string // a source that prevents sleep, and its kind; empty if there is none
 	WakesOn []string
 	WakesAt time.Time
+	// ByProcessingTime is true if windows or sorting by processing time prevent sleep.
+	ByProcessingTime bool
 
 	Log         string // why JetStream rejects messages
 	Store       string // why the object store cannot be read

@@ -60,5 +60,10 @@ func SourceWithoutWakeup(g *jobgraph.Graph) (name string) {
 	return name
 }
 
+// UsesProcessingTime reports whether the watermark of a source follows the clock, which keeps the pipeline awake.
+func UsesProcessingTime(g *jobgraph.Graph) bool {
+	return AnyOperator(g, func(o *jobgraph.Operator) bool { return o.Kind == source.Kind && source.UsesProcessingTime(o.Config) })
+}
+
 // functionsWake stands for the topic of calls and messages to a pipeline's functions.
 const functionsWake = "its functions"

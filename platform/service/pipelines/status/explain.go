@@ -153,7 +153,7 @@ func (s *Service) running(p *catalog.Pipeline, g *jobgraph.Graph, f *diagnose.Fa
 	before, behind := s.live.past(p.UID, p.Job.Attempt)
 	f.Behind, f.Memory = behind, memoryFacts(tasks)
 	if p.Current.SleepMs > 0 {
-		f.Awake = pipelines.SourceWithoutWakeup(g)
+		f.Awake, f.ByProcessingTime = pipelines.SourceWithoutWakeup(g), pipelines.UsesProcessingTime(g)
 	}
 	for i := range g.Stages {
 		f.Stages = append(f.Stages, diagnose.Stage{Name: StageName(&g.Stages[i])})
