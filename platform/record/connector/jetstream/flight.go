@@ -135,7 +135,7 @@ func (f *flight) wait(ctx context.Context) error {
 		return nil
 	}
 	defer f.mu.Unlock()
-	f.fail(fmt.Errorf("none of the %d pending messages were acknowledged within %s; check that the NATS server is reachable", f.next-f.oldest, ackTimeout))
+	f.fail(fmt.Errorf("none of the %d pending messages were acknowledged within %s; check that the NATS server is reachable and has free disk space", f.next-f.oldest, ackTimeout))
 	return f.err
 }
 
