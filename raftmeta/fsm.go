@@ -22,6 +22,7 @@ type machine struct {
 	view    atomic.Pointer[catalog.State]
 	written atomic.Int64  // bytes applied since the last image
 	applied atomic.Uint64 // index of the last applied log entry
+	entries entryCache
 
 	mu      sync.Mutex
 	history []step        // the newest maxHistory steps, oldest first
@@ -64,7 +65,7 @@ func (m *machine) Apply(log *raft.Log) (response any) {
 			response = answer{err: m.stop(fmt.Errorf("cannot apply Raft log entry %d: %w: %v", log.Index, ErrDamaged, r))}
 		}
 	}()
-	commands, err := catalog.DecodeEntry(log.Data)
+	commands, err := m.entries.decode(log.Data)
 	if err != nil {
 		return answer{err: m.stop(fmt.Errorf("cannot apply Raft log entry %d: %w", log.Index, err))}
 	}

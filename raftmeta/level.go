@@ -61,6 +61,9 @@ func (n *Node) RaiseNew(ctx context.Context) error {
 // within rejects a command that would permanently stop nodes of an older version.
 func (n *Node) within(commands []catalog.Command) error {
 	at := n.View().Settings.Level
+	if at >= catalog.HighestLevel {
+		return nil
+	}
 	for _, c := range commands {
 		if need := catalog.Needs(c); need > at {
 			return fmt.Errorf("cannot propose %s: the command requires catalog level %d (%s), but the current level is %d: %w", catalog.Name(c), need, catalog.LevelFeatures(need), at, catalog.ErrOlder)

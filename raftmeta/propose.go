@@ -128,7 +128,7 @@ func (n *Node) send(queue []*proposal, landed chan<- struct{}) {
 	for _, p := range queue {
 		all = append(all, p.commands...)
 	}
-	entry, err := catalog.EncodeEntry(all...)
+	entry, err := n.machine.entries.encode(all...)
 	if err != nil && len(queue) > 1 {
 		// One of them is too large or cannot be encoded: alone, each gets its own answer.
 		n.spawn(func() {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"sync"
 )
 
 // EntryVersion is the version byte in front of an encoded entry.
@@ -69,13 +70,19 @@ var commands = []struct {
 
 // Name returns the name of a command as it stands in the log.
 func Name(c Command) string {
-	for i := range commands {
-		if reflect.TypeOf(commands[i].make()) == reflect.TypeOf(c) {
-			return commands[i].op
-		}
+	if name, ok := commandNames()[reflect.TypeOf(c)]; ok {
+		return name
 	}
 	return fmt.Sprintf("%T", c)
 }
+
+var commandNames = sync.OnceValue(func() map[reflect.Type]string {
+	names := make(map[reflect.Type]string, len(commands))
+	for i := range commands {
+		names[reflect.TypeOf(commands[i].make())] = commands[i].op
+	}
+	return names
+})
 
 func newCommand(op string) (Command, bool) {
 	for i := range commands {
