@@ -29,10 +29,14 @@ func AnonymousBytes() int64 {
 }
 
 // residentBytes returns zeros if the sizes are not available.
+// statm stays open, because it is read ten times per second. It is nil without /proc, and reads then fail.
+var statm, _ = os.Open("/proc/self/statm")
+
 func residentBytes() (resident, shared int64) {
-	text, _ := os.ReadFile("/proc/self/statm")
+	var text [128]byte
+	n, _ := statm.ReadAt(text[:], 0) // ends with io.EOF
 	var total int64
-	_, _ = fmt.Sscan(string(text), &total, &resident, &shared)
+	_, _ = fmt.Sscan(string(text[:n]), &total, &resident, &shared)
 	page := int64(os.Getpagesize())
 	return resident * page, shared * page
 }
