@@ -3,7 +3,7 @@
 //
 // Integers are little-endian. The salt is random, so that the data of a record cannot imitate another record.
 //
-//	file:   | "WJN1" 4 | salt 8 | CRC32C of both 4 | records | zeros up to a multiple of 4 KiB |
+//	file:   | "WJN1" 4 | salt 8 | CRC32C of both 4 | records | zeros |
 //	record: | salt 8 | CRC32C of the rest 4 | length 4 | data |
 package journal
 
@@ -26,6 +26,8 @@ const (
 	headerBytes = 16 // of the file, and of a record
 	// The file grows by whole pages, because a sync is cheaper if the size has not changed.
 	pageBytes = 4 << 10
+	// Space is allocated ahead, so that a sync does not have to write the free space map too.
+	preallocateBytes = 256 << 10
 )
 
 // ErrDamaged means that a durable part of a journal is invalid.
@@ -39,6 +41,7 @@ type Writer struct {
 	file      *os.File // nil before the first record
 	salt      [saltBytes]byte
 	end, size int64 // of the records, and of the file
+	allocated int64 // by preallocate, if it has succeeded
 	buffer    []byte
 	failure   error
 }
@@ -61,7 +64,11 @@ func (w *Writer) Append(data []byte) error {
 	b = append(binary.LittleEndian.AppendUint32(b, uint32(len(data))), data...)
 	binary.LittleEndian.PutUint32(b[saltBytes:], crc32.Checksum(b[saltBytes+4:], castagnoli))
 	at := w.end
-	if w.end += int64(len(b)); w.end > w.size {
+	if w.end += int64(len(b)); w.end > w.allocated {
+		w.allocated = w.end + preallocateBytes
+		preallocate(w.file, at, w.allocated-at)
+	}
+	if w.end > w.size {
 		w.size = (w.end + pageBytes - 1) / pageBytes * pageBytes
 		b = append(b, make([]byte, w.size-w.end)...)
 	}

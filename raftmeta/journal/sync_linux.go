@@ -14,3 +14,8 @@ func syncData(f *os.File) error {
 		}
 	}
 }
+
+// preallocate extends a file with zeros. If the file system cannot, the writes allocate their own space.
+func preallocate(f *os.File, offset, length int64) {
+	_ = syscall.Fallocate(int(f.Fd()), 0, offset, length)
+}

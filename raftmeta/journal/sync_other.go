@@ -5,3 +5,5 @@ package journal
 import "os"
 
 func syncData(f *os.File) error { return f.Sync() }
+
+func preallocate(*os.File, int64, int64) {}
