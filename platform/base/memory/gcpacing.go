@@ -35,16 +35,19 @@ type heapState struct {
 	goroutines int
 }
 
-// gcPercent returns the GOGC setting. It allows at least as much garbage as a collection scans, which limits the cost
-// of collections as Go's default does for a heap of pointers.
+// gcPercent returns the GOGC setting. It allows about as much garbage as a collection scans, which limits the cost of
+// collections as Go's default does for a heap of pointers.
 func (h heapState) gcPercent() int {
 	scale, live := uint64(1), max(h.live, 1)
+	required := max(min(max(h.scannable, minGarbageBytes), live)*100/live, minGCPercent)
 	if h.goroutines >= manyGoroutines {
 		scale = 2
+		if live > minGarbageBytes {
+			required = required * 2 / 3 // memory limits the number of pipelines before the cost of collections does
+		}
 	}
-	required := min(max(h.scannable, minGarbageBytes), live)
 	paced := min(scale*h.rate*collectEverySteps, maxPacedHeapBytes-min(live, maxPacedHeapBytes), h.limit/garbagePerLimit)
-	percent := min(max(max(required, paced)*100/live, minGCPercent), scale*maxGCPercent)
+	percent := min(max(required, paced*100/live), scale*maxGCPercent)
 	if percent < defaultGCPercent {
 		return int(percent - percent%fineGCPercent)
 	}
