@@ -1,0 +1,7 @@
+//go:build !linux || !(amd64 || arm64)
+
+package sysmon
+
+import "time"
+
+func setTimerSlack(time.Duration) {}
