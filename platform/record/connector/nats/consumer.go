@@ -90,11 +90,18 @@ func buffered(sub *nats.Subscription) uint64 {
 
 func (n *consumer) pull() error {
 	for n.requested-n.received <= n.batch {
-		if n.received+buffered(n.sub) >= n.requested {
-			n.starvedAt = n.requested
-		}
+		starved := n.received+max(buffered(n.sub), n.pending) >= n.requested
 		if err := n.nc.PublishRequest(jsdomain.Subject(n.nc, "CONSUMER.MSG.NEXT."+n.stream+"."+n.name), n.sub.Subject, n.request); err != nil {
 			return err
+		}
+		if !starved && n.received > 0 { // the last requested messages can be in transit
+			if err := n.nc.FlushTimeout(connectFor); err != nil {
+				return err
+			}
+			starved = n.received+buffered(n.sub) >= n.requested
+		}
+		if starved {
+			n.starvedAt = n.requested
 		}
 		n.requested += n.batch
 	}

@@ -1,10 +1,14 @@
 package nats
 
 import (
+	"context"
 	"errors"
+	"net"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -45,18 +49,55 @@ func TestASinkWaitsForTheStreamsThatStoreItsSubjects(t *testing.T) {
 	}
 }
 
+// laggingConn delays each read by the current latency.
+type laggingConn struct {
+	net.Conn
+	latency *atomic.Int64
+}
+
+func (c laggingConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	time.Sleep(time.Duration(c.latency.Load()))
+	return n, err
+}
+
+// awaitDelivery waits until the stream's only consumer has sent n messages. It cannot report messages that it has never seen.
+func (f *fixture) awaitDelivery(n uint64) {
+	for f.t.Context().Err() == nil {
+		for info := range f.stream.ListConsumers(f.t.Context()).Info() {
+			if info.Delivered.Consumer >= n {
+				return
+			}
+		}
+	}
+}
+
 func TestAFilteredSourceDetectsOnlyAPurgeOfItsBacklog(t *testing.T) {
 	t.Parallel()
-	for _, purged := range []string{"rows.a", "rows.b"} {
-		f := newFixture(t, jetstream.StreamConfig{})
-		f.put("rows.a", 1)
-		r := databasetest.Follow(t, f.source(filterA), nil)
-		r.Take(1)
-		f.put(purged, 3*pullMessages)
-		f.must(f.stream.Purge(t.Context()))
-		f.put("rows.a", 1)
-		if _, err := f.readAll(r); errors.As(err, new(*connector.DataLost)) != (purged == "rows.a") {
-			t.Errorf("after a purge of subject %s: got %v", purged, err)
+	for _, lag := range []time.Duration{0, 200 * time.Millisecond} {
+		for _, purged := range []string{"rows.a", "rows.b"} {
+			f := newFixture(t, jetstream.StreamConfig{})
+			f.put("rows.a", 1)
+			var latency atomic.Int64
+			s, err := openSource(t.Context(), envOf(func(ctx context.Context, network, address string) (net.Conn, error) {
+				conn, err := new(net.Dialer).DialContext(ctx, network, address)
+				return laggingConn{conn, &latency}, err
+			}), f.values(filterA), databasetest.Schema)
+			f.must(err)
+			r := databasetest.Follow(t, s, nil)
+			r.Take(1)
+			f.put(purged, pullMessages+1)
+			latency.Store(int64(lag)) // the end of the second request is still in transit when the reader sends the third
+			f.put(purged, pullMessages-2)
+			if purged == "rows.a" {
+				f.awaitDelivery(2 * pullMessages)
+			}
+			f.put(purged, pullMessages)
+			f.must(f.stream.Purge(t.Context()))
+			f.put("rows.a", 1)
+			if _, err := f.readAll(r); errors.As(err, new(*connector.DataLost)) != (purged == "rows.a") {
+				t.Errorf("after a purge of subject %s, with a latency of %v: got %v", purged, lag, err)
+			}
 		}
 	}
 }
