@@ -28,16 +28,7 @@ func (in *Instance) goFrames(frames []string) []string {
 	if stack == nil {
 		return nil
 	}
-	name := frames[0]
-	if at := signature.FindStringIndex(name); at != nil {
-		name = name[:at[0]]
-	}
-	running, known := uint32(0), false
-	if n, err := strconv.Atoi(strings.TrimPrefix(name, "$")); err == nil {
-		running, known = sourcelines.Numbered(n-len(in.module.report.Imports)-1), true // and the meter's own import
-	} else {
-		running, known = stack.Named(name)
-	}
+	running, known := in.goFunction(stack, frames[0])
 	if !known {
 		return nil
 	}
@@ -46,7 +37,26 @@ func (in *Instance) goFrames(frames []string) []string {
 		// The Go runtime exits on a separate stack, after it has printed the program's stack.
 		found = append(found, saidFrames(in.log.lines())...)
 	}
+	if !slices.ContainsFunc(found, placed.MatchString) {
+		// The runtime also allocates and grows stacks on that stack. The engine still has the caller, but not its line.
+		for _, frame := range frames {
+			if n, known := in.goFunction(stack, frame); known && placed.MatchString(stack.Function(n)) {
+				return append(found, stack.Function(n))
+			}
+		}
+	}
 	return found
+}
+
+// goFunction returns Go's number for the function in one of the engine's frames.
+func (in *Instance) goFunction(stack *sourcelines.GoStack, frame string) (n uint32, known bool) {
+	if at := signature.FindStringIndex(frame); at != nil {
+		frame = frame[:at[0]]
+	}
+	if index, err := strconv.Atoi(strings.TrimPrefix(frame, "$")); err == nil {
+		return sourcelines.Numbered(index - len(in.module.report.Imports) - 1), true // and the meter's own import
+	}
+	return stack.Named(frame)
 }
 
 // goLine matches the line below each function in a Go stack trace.

@@ -80,3 +80,11 @@ func TestAGoTrapNamesTheLineOfTheUsersFunction(t *testing.T) {
 		}
 	}
 }
+
+func TestAGoTrapOnTheSystemStackNamesTheUsersFunction(t *testing.T) {
+	in, handle := newInstance(t, goHost(t), buildGoGuest(t), InstanceOptions{})
+	_, err := call(t.Context(), in, handle, text(16, 1, ""), CallOptions{})
+	if !errors.Is(err, ErrDeadline) || !strings.Contains(err.Error(), " in main.trace(main.go:") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -163,8 +163,7 @@ func (s *GoStack) Frames(sp uint32, running uint32, most int) (frames []string) 
 	if f == 0 {
 		return nil
 	}
-	name := s.text(s.names + uint64(s.number(f+4)))
-	at := Place{path.Base(s.place(f, 0).File), int(int32(s.number(f + 36)))}
+	name, at := s.start(f)
 	// A function that has just been entered has no frame yet.
 	size := s.frame(f)
 	if _, ok := s.caller(sp, size); !ok {
@@ -181,6 +180,19 @@ func (s *GoStack) Frames(sp uint32, running uint32, most int) (frames []string) 
 		name, size = s.text(s.names+uint64(s.number(f+4))), s.frame(f)
 		at = s.place(f, pc&0xffff-1)
 	}
+}
+
+// Function returns a frame at the first line of a function, or an empty string for an invalid number.
+func (s *GoStack) Function(n uint32) string {
+	if f := s.function(n); f != 0 {
+		return GoFrame(s.start(f))
+	}
+	return ""
+}
+
+// start returns a function's name and first line.
+func (s *GoStack) start(f uint64) (name string, at Place) {
+	return s.text(s.names + uint64(s.number(f+4))), Place{path.Base(s.place(f, 0).File), int(int32(s.number(f + 36)))}
 }
 
 // GoFrame is a stack frame. It has a source location if the function is the user's.

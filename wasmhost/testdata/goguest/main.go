@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand"
 	"os"
+	"runtime"
 	"sort"
 	"strings"
 	"time"
@@ -127,6 +128,8 @@ func call(handle, ptr, size int32) int64 {
 		b := make([]byte, 16)
 		crand.Read(b)
 		output = fmt.Appendf(output, "%x", b)
+	case 16: // a loop that is almost always on the system stack
+		trace(make([]byte, 4096))
 	case 15:
 		output = append(output, readAtOpen...)
 	case 13: // the time in a zone
@@ -153,3 +156,10 @@ func call(handle, ptr, size int32) int64 {
 
 //go:noinline
 func deep(n int) int { return deep(n+1) + 1 }
+
+//go:noinline
+func trace(b []byte) {
+	for {
+		runtime.Stack(b, false)
+	}
+}
