@@ -110,7 +110,13 @@ func Definitions(script string) (out []*Definition) {
 }
 
 // DefinesInSession reports whether a script changes persistent objects if it is entered in an interactive session, after the
-// local statements in before.
+// local statements in before. A script that alters or drops an object of the session never does.
 func DefinesInSession(before, script string) bool {
+	earlier, _ := syntax.Parse(before)
+	local := localTablesAfter(earlier)
+	statements, _ := syntax.Parse(script)
+	if slices.ContainsFunc(statements, func(s syntax.Statement) bool { return local.has(changed(s)) }) {
+		return false
+	}
 	return OnlyCatalogDDL(before, script) || slices.ContainsFunc(Definitions(script), func(d *Definition) bool { return d.Explicit })
 }

@@ -32,31 +32,27 @@ func WithDefinitions(text []byte, tables Tables, objects Objects, extra ...synta
 	if len(errs) > 0 {
 		return text // the errors are reported when the script is compiled
 	}
-	known := map[string]bool{}
+	local, seen := localTablesAfter(statements), map[string]bool{}
 	var found []string
-	for _, s := range statements {
-		known[made(s)] = true
-	}
-	hasDatabases := createsDatabase(statements)
-	for len(statements) > 0 {
-		s := statements[0]
-		statements = statements[1:]
-		for _, name := range syntax.Reads(s) {
-			if known[name] {
-				continue
+	for names := outerReads(statements); len(names) > 0; names = names[1:] {
+		name := names[0]
+		if seen[name] || local.has(name) {
+			continue
+		}
+		seen[name] = true
+		if statement := tables(name); statement != "" {
+			declared.add(syntax.Mentions(statement))
+			more, _ := declared.parse(statement) // it was validated when it was created
+			for _, s := range more {
+				names = append(names, syntax.Reads(s)...)
 			}
-			known[name] = true
-			if statement := tables(name); statement != "" {
-				declared.add(syntax.Mentions(statement))
-				more, _ := declared.parse(statement) // it was validated when it was created
-				statements, found = append(statements, more...), append(found, statement)
-			}
+			found = append(found, statement)
 		}
 	}
 	if found = append(found, declared.statements...); len(found) == 0 {
 		return text
 	}
-	if hasDatabases {
+	if createsDatabase(statements) {
 		found = slices.Insert(found, 0, "USE "+syntax.DefaultDatabase)
 	}
 	return fmt.Appendf(bytes.Clone(text), "\n;\n%s\n%s;\n", copied, strings.Join(found, ";\n"))
@@ -132,14 +128,11 @@ func AttributeProblems(text, completed []byte, problems []pipelinespec.Problem) 
 // before contains the preceding statements, whose tables are local. After CREATE DATABASE or
 // CREATE CATALOG, all tables are.
 func OnlyCatalogDDL(before, text string) bool {
-	own := map[string]bool{}
 	earlier, _ := syntax.Parse(before)
 	if createsDatabase(earlier) || slices.ContainsFunc(earlier, isCatalog) {
 		return false
 	}
-	for _, s := range earlier {
-		own[made(s)] = true
-	}
+	local := localTablesAfter(earlier)
 	statements, errs := syntax.Parse(text)
 	for _, s := range statements {
 		switch s := s.(type) {
@@ -152,11 +145,11 @@ func OnlyCatalogDDL(before, text string) bool {
 				return false
 			}
 		case *syntax.Alter:
-			if own[s.Name[len(s.Name)-1].Text] {
+			if local.has(changed(s)) {
 				return false
 			}
 		case *syntax.Drop:
-			if s.What != "TABLE" && s.What != "VIEW" || s.Temporary || own[s.Name[len(s.Name)-1].Text] {
+			if s.What != "TABLE" && s.What != "VIEW" || s.Temporary || local.has(changed(s)) {
 				return false
 			}
 		default:

@@ -48,13 +48,17 @@ type script struct {
 // scriptOf returns the script for a statement whose last verbatim bytes are as the user wrote them.
 func (x *execution) scriptOf(d *frontend.Definition, pipeline, statement string, verbatim int) (*script, error) {
 	var b strings.Builder
+	previewed := false // the session has a preview of the same view, which the script omits
 	for _, l := range x.locals {
 		set, isSetting := l.Statement.(*syntax.Set)
 		switch {
 		case l.Kind == "" && !isSetting:
 			return nil, reject(d.Statement, "run the statement in a new session", "a persistent %s cannot be created after %s", d.Kind, l.text)
 		case isSetting && set.Option.Key == nameSetting:
-		case l.Kind == d.Kind && l.Name().Text == d.Name().Text: // the session's preview of the same view
+		case l.Kind == d.Kind && l.Name().Text == d.Name().Text:
+			previewed = true
+		case previewed && l.Verb == "DROP" && l.Kind == frontend.KindView && l.Name().Text == d.Name().Text:
+			previewed = false
 		default:
 			b.WriteString(l.text + ";\n")
 		}
