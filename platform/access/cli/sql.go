@@ -61,7 +61,7 @@ To run several statements in one pipeline, use weir pipeline apply FILE.sql.`,
 				return usageError(errors.New("--escape-formulas applies only to CSV output"), "add -o csv")
 			}
 			if statement == "" && file == "" && terminal(a.env.Stdin) {
-				return a.sqlShell(cmd, c)
+				return a.sqlShell(cmd, c, o)
 			}
 			text, err := a.sqlText(statement, file)
 			if err != nil {

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
 // sqlWords are the keywords, which are completed in uppercase.
@@ -61,8 +63,11 @@ func (s *session) columnsOf(table string) []string {
 }
 
 // complete extends the word before the cursor by the prefix that its candidates share. If that adds nothing, it returns
-// the candidates.
+// the candidates. In a string, it inserts a tab, because not every terminal marks pasted text.
 func (s *session) complete(line string, at int) (completed string, cursor int, candidates []string) {
+	if syntax.EndsInString(line[:at]) {
+		return line[:at] + "\t" + line[at:], at + 1, nil
+	}
 	from, found := s.completions(line, at)
 	switch len(found) {
 	case 0:

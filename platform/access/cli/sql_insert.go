@@ -15,14 +15,36 @@ import (
 	"github.com/weirstream/weir/platform/plan/planner"
 )
 
-// insertCleanupTimeout limits the deletion of the pipeline of an INSERT, which also happens after Ctrl-C.
-const insertCleanupTimeout = 30 * time.Second
+const (
+	// insertGrace is how long an INSERT can continue after Ctrl-C. It cannot be undone, so the user must learn its outcome.
+	insertGrace = 3 * time.Second
+	// insertCleanupTimeout limits the deletion of the pipeline of an INSERT, which also happens after Ctrl-C.
+	insertCleanupTimeout = 30 * time.Second
+)
+
+// unknownOutcome describes a failure after which the rows of an INSERT can still have been written. It does not wrap the
+// cause, because a cancellation would be reported as if nothing had happened.
+func unknownOutcome(err error) error {
+	f := explain(fmt.Errorf("insert rows: %w", err))
+	if errors.Is(err, context.Canceled) {
+		f.exit = ExitInterrupted
+	}
+	return fail(f.exit, fmt.Errorf("%s; some or all rows may have been inserted", f.text), "check the table before you repeat the statement")
+}
 
 // insertValues runs INSERT INTO … VALUES as a temporary pipeline, so that it works exactly-once with every connector.
-func (a *app) insertValues(ctx context.Context, c *clients, text string) error {
+func (a *app) insertValues(interruptible context.Context, c *clients, text string) error {
+	if err := interruptible.Err(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(interruptible))
+	defer cancel()
+	defer context.AfterFunc(interruptible, func() { time.AfterFunc(insertGrace, cancel) })()
+
 	name := "insert-" + strings.ToLower(rand.Text()[:10])
 	request := &weirv1.ApplyPipelineRequest{Namespace: a.namespace, File: string(frontend.Renamed([]byte(text), name))}
-	if _, err := c.pipelines.ApplyPipeline(ctx, connect.NewRequest(request)); err != nil {
+	_, err := c.pipelines.ApplyPipeline(ctx, connect.NewRequest(request))
+	if err != nil && ctx.Err() == nil {
 		return a.refusedFile(a.sqlSource(), []byte(text), fmt.Errorf("insert rows: %w", err))
 	}
 	defer func() {
@@ -33,10 +55,19 @@ func (a *app) insertValues(ctx context.Context, c *clients, text string) error {
 		}
 	}()
 	progress := a.startProgress(waiting("inserting"))
-	err := a.awaitInsert(ctx, c, name)
+	if err == nil {
+		err = a.awaitInsert(ctx, c, name)
+	}
 	progress.end()
 	if err != nil {
-		return fmt.Errorf("insert rows: %w", err)
+		return unknownOutcome(err)
+	}
+	r, err := c.pipelines.ListDeadLetters(ctx, connect.NewRequest(&weirv1.ListDeadLettersRequest{Namespace: a.namespace, Name: name, Limit: 1}))
+	if err != nil {
+		return unknownOutcome(err)
+	}
+	if letters := r.Msg.GetLetters(); len(letters) > 0 {
+		return fmt.Errorf("insert rows: %s (rejected rows: %d; any other rows were inserted)", letters[0].GetReason(), r.Msg.GetTotal())
 	}
 	a.confirm("inserted the rows")
 	return nil
@@ -45,7 +76,7 @@ func (a *app) insertValues(ctx context.Context, c *clients, text string) error {
 // maxInsertRestarts is how often the pipeline of an INSERT can restart, for example because its sink is unavailable.
 const maxInsertRestarts = 2
 
-// awaitInsert waits until a pipeline has finished, and reports its failure or its dead letters.
+// awaitInsert waits until a pipeline has finished or failed.
 func (a *app) awaitInsert(ctx context.Context, c *clients, name string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -57,11 +88,7 @@ func (a *app) awaitInsert(ctx context.Context, c *clients, name string) error {
 	for s.Receive() {
 		switch p := s.Msg().GetStatus().GetPipeline(); {
 		case p.GetState() == "finished":
-			r, err := c.pipelines.ListDeadLetters(ctx, connect.NewRequest(&weirv1.ListDeadLettersRequest{Namespace: a.namespace, Name: name, Limit: 1}))
-			if err != nil || len(r.Msg.GetLetters()) == 0 {
-				return err
-			}
-			return fmt.Errorf("%s (rejected rows: %d; any other rows were inserted)", r.Msg.GetLetters()[0].GetReason(), r.Msg.GetTotal())
+			return nil
 		case p.GetState() == "failed" || p.GetState() == "stopped" || p.GetRestarts() > maxInsertRestarts:
 			return errors.New(cmp.Or(p.GetError(), "the pipeline was stopped"))
 		}

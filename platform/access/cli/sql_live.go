@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-	"unicode/utf8"
 
 	"golang.org/x/term"
 )
@@ -183,27 +182,4 @@ func (l *liveTable) widest(rows, screen int) int {
 }
 
 // clip truncates a line to the width of the terminal.
-func clip(line string, columns int) string {
-	if width(line) <= columns {
-		return line
-	}
-	text := line
-	var out strings.Builder
-	for n := 0; len(text) > 0; {
-		if strings.HasPrefix(text, "\x1b[") {
-			if to := strings.IndexByte(text, 'm'); to >= 0 {
-				out.WriteString(text[:to+1])
-				text = text[to+1:]
-				continue
-			}
-		}
-		_, size := utf8.DecodeRuneInString(text)
-		if n++; n < columns {
-			out.WriteString(text[:size])
-		} else if n == columns {
-			out.WriteString("…")
-		}
-		text = text[size:]
-	}
-	return out.String()
-}
+func clip(line string, columns int) string { return display.TruncateString(line, columns, "…") }

@@ -85,11 +85,13 @@ func TestLiveTableUpdatesRowsInPlace(t *testing.T) {
 			}
 		}
 	}
+	l.size = func() (int, int) { return 30, 20 }
 	l.change(false, []string{strings.Repeat("long ", 20), "7"})
+	l.change(false, []string{strings.Repeat("語", 20), "8"})
 	l.draw()
 	s.write(out.String())
 	for _, line := range s.lines {
-		if width(line) > 30 {
+		if len([]rune(line))+strings.Count(line, "語") > 30 { // that character takes two columns
 			t.Errorf("%q is wider than the screen", line)
 		}
 	}

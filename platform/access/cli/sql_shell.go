@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -24,11 +23,12 @@ import (
 
 // session is the state that the statements of a shell leave for later statements.
 type session struct {
-	app  *app
-	cmd  *cobra.Command
-	c    *clients
-	held []string // CREATE TEMPORARY, SET and other statements that last for the session, each ending with a newline
-	kept string   // the concatenation of held
+	app    *app
+	cmd    *cobra.Command
+	c      *clients
+	format outputFormat
+	held   []string // CREATE TEMPORARY, SET and other statements that last for the session, each ending with a newline
+	kept   string   // the concatenation of held
 
 	history  *lineeditor.History
 	previous string // the last statement that was entered
@@ -40,9 +40,9 @@ type session struct {
 }
 
 // sqlShell reads statements from a terminal.
-func (a *app) sqlShell(cmd *cobra.Command, c *clients) error {
+func (a *app) sqlShell(cmd *cobra.Command, c *clients, format outputFormat) error {
 	cmd.SetContext(context.WithoutCancel(cmd.Context())) // a signal ends a query: see ask
-	s := &session{app: a, cmd: cmd, c: c, columns: map[string][]string{}, history: lineeditor.OpenHistory(historyPath())}
+	s := &session{app: a, cmd: cmd, c: c, format: format, columns: map[string][]string{}, history: lineeditor.OpenHistory(historyPath())}
 	s.learn()
 	editor := lineeditor.New(lineeditor.Options{Prompt: "weir> ", Continuation: "   -> ", Ready: inputReady, Complete: s.complete, History: s.history})
 	fmt.Fprintf(a.env.Stdout, "Weir SQL shell, namespace %s. Type \\? for help.\n", a.namespace)
@@ -56,20 +56,11 @@ func (a *app) sqlShell(cmd *cobra.Command, c *clients) error {
 		case err != nil:
 			return fmt.Errorf("cannot read from the terminal: %w", err)
 		default:
-			s.history.Add(input)
+			s.remember(input)
 			pending, quit = s.execute(input)
 		}
 	}
 	return nil
-}
-
-// historyPath returns the path of the history file, or an empty string if the user has no cache directory.
-func historyPath() string {
-	dir, err := os.UserCacheDir()
-	if err != nil {
-		return ""
-	}
-	return filepath.Join(dir, "weir", "sql_history")
 }
 
 func isQuit(input string) bool {
@@ -121,9 +112,9 @@ func (s *session) execute(input string) (pending string, quit bool) {
 				s.report(err)
 			}
 			if err != nil || edited == original { // leaving the editor must not repeat an INSERT
-				return original, false
+				return statement, false
 			}
-			s.history.Add(edited)
+			s.remember(edited)
 			input = edited + "\n" + after
 		default:
 			s.command(words[0], words[1:])
@@ -170,7 +161,7 @@ var lasting = map[string]bool{"CREATE": true, "SET": true, "DROP": true, "ALTER"
 // run executes one statement. A table definition or a setting is validated by the server immediately, and then kept for
 // later statements.
 func (s *session) run(text string) bool {
-	if frontend.DefinesInSession(s.kept, text) {
+	if text = frontend.WithSessionDrops(s.kept, text); frontend.DefinesInSession(s.kept, text) {
 		return s.define(text)
 	}
 	if !isLasting(text) {
@@ -239,14 +230,14 @@ func (s *session) ask(text string, show bool) bool {
 	if show {
 		cmd := *s.cmd
 		cmd.SetContext(ctx)
-		err = s.app.runSQL(&cmd, s.c, &weirv1.RunQueryRequest{Namespace: s.app.namespace, Sql: full}, formatTable)
+		err = s.app.runSQL(&cmd, s.c, &weirv1.RunQueryRequest{Namespace: s.app.namespace, Sql: full}, s.format)
 	} else {
 		s.names, err = s.rows(full)
 	}
 	switch {
 	case err == nil:
 		return true
-	case ctx.Err() != nil:
+	case ctx.Err() != nil && (errors.Is(err, context.Canceled) || !frontend.InsertsValues(full)): // an INSERT reports its outcome
 		fmt.Fprintln(s.app.env.Stderr, "canceled")
 	default:
 		s.report(err)

@@ -1,9 +1,13 @@
 package cli
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/platform/access/cli/lineeditor"
 )
 
 func TestTabCompletesTablesColumnsAndFunctions(t *testing.T) {
@@ -16,6 +20,8 @@ func TestTabCompletesTablesColumnsAndFunctions(t *testing.T) {
 		{"SELECT * FROM cl", "SELECT * FROM cli"},
 		{"SELECT subst", "SELECT SUBSTRING("},
 		{"SELECT price FROM orders WHERE\npr", "SELECT price FROM orders WHERE\nprice "},
+		{"SELECT 'it''s ord", "SELECT 'it''s ord\t"},
+		{"SELECT 'a' FROM ord", "SELECT 'a' FROM orders "},
 		{"SELECT pr", "SELECT pr"}, // the column is not in a table of the statement
 	} {
 		if got, at, _ := s.complete(c.line, len(c.line)); got != c.want || at != len(c.want) {
@@ -97,8 +103,9 @@ func TestShellCommands(t *testing.T) {
 	s.sees("value\nNULL\n'NULL'\n·[2J\n3 rows\nweir>")
 	s.runs("\\e\r", "SELECT new;")
 	s.press("\\e\r") // the editor changes nothing
-	s.sees("weir> \\e\nweir> SELECT new;")
-	s.press("\x05\x15SELECT 2, old\r\\e\r")
+	s.sees("3 rows\nweir> \\e\nweir>")
+	s.awaitPrompt()
+	s.press("SELECT 2, old\r\\e\r")
 	s.sees("weir> SELECT 2, new\n   ->")
 	s.runs(";\r", "SELECT 2, new\n;")
 	s.runs("\\x\r\\timing on\rSELECT 3;\r", "SELECT 3;")
@@ -108,4 +115,35 @@ func TestShellCommands(t *testing.T) {
 	s.sees("table   kind\norders  topic\n")
 	s.press("\\z\r")
 	s.sees(`error: unknown command \z`)
+}
+
+func TestAFailedEditorDoesNotRepeatAStatement(t *testing.T) {
+	t.Parallel()
+	s := startShell(t, t.TempDir(), "EDITOR=false")
+	s.runs("SELECT 1;\r", "SELECT 1;")
+	for failures := 1; failures <= 2; failures++ {
+		s.press("\\e\r")
+		s.await("the error", func() bool { return strings.Count(s.text(), "the statement was not run") == failures })
+		s.awaitPrompt()
+	}
+	s.runs("SELECT 2;\r", "SELECT 2;")
+}
+
+func TestTheHistoryFileContainsNoPassword(t *testing.T) {
+	for option, stored := range map[string]bool{
+		"'password' = 'hunter2'":            false,
+		"'password' /* c */ = 'hunter2'":    false,
+		`'password'="hunter2"`:              false,
+		"'url' = 'postgres://u:hunter2@db'": false,
+		"'password' = '${secret:db}'":       true,
+		"'url' = 'postgres://db:5432/shop'": true,
+	} {
+		path := filepath.Join(t.TempDir(), "history")
+		s := &session{history: lineeditor.OpenHistory(path)}
+		s.remember("SELECT 1;")
+		s.remember("CREATE TABLE t (a INT) WITH ('connector' = 'postgres', " + option + ");")
+		if file, err := os.ReadFile(path); err != nil || strings.Contains(string(file), option) != stored {
+			t.Errorf("%s: the file contains %q, %v", option, file, err)
+		}
+	}
 }

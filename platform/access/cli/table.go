@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
+	"github.com/clipperhouse/displaywidth"
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
@@ -66,22 +66,10 @@ func (t *table) print(w io.Writer, p paint) error {
 	return err
 }
 
-// width counts the characters that show.
-func width(s string) int {
-	n := 0
-	for len(s) > 0 {
-		if strings.HasPrefix(s, "\x1b[") {
-			if end := strings.IndexByte(s, 'm'); end >= 0 {
-				s = s[end+1:]
-				continue
-			}
-		}
-		_, size := utf8.DecodeRuneInString(s)
-		s = s[size:]
-		n++
-	}
-	return n
-}
+// display measures text as a terminal shows it: colors take no columns, and wide characters take two.
+var display = displaywidth.Options{ControlSequences: true}
+
+func width(s string) int { return display.String(s) }
 
 // pairs prints "name: value" lines with the values aligned; empty values are left out.
 func pairs(w io.Writer, p paint, namesAndValues ...string) error {

@@ -39,10 +39,9 @@ func OpenHistory(path string) *History {
 
 // Add appends an entry, unless it is blank or repeats the last one.
 func (h *History) Add(entry string) {
-	if entry = strings.TrimSpace(entry); entry == "" || len(h.entries) > 0 && h.entries[len(h.entries)-1] == entry {
+	if entry = strings.TrimSpace(entry); !h.AddForSession(entry) {
 		return
 	}
-	h.entries = append(h.entries, entry)
 	if h.path == "" || strings.Contains(entry, storedNewline) { // it would be loaded as a different statement
 		return
 	}
@@ -52,6 +51,15 @@ func (h *History) Add(entry string) {
 	}
 	_, _ = f.WriteString(strings.ReplaceAll(entry, "\n", storedNewline) + "\n")
 	_ = f.Close()
+}
+
+// AddForSession is like Add, but does not write to the file. It reports whether it has added the entry.
+func (h *History) AddForSession(entry string) bool {
+	if entry = strings.TrimSpace(entry); entry == "" || len(h.entries) > 0 && h.entries[len(h.entries)-1] == entry {
+		return false
+	}
+	h.entries = append(h.entries, entry)
+	return true
 }
 
 // historySource gives the library read access to a History.

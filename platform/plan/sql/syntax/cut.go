@@ -32,3 +32,13 @@ func CutStatement(input string) (statement, rest string, terminated bool) {
 		previous = t
 	}
 }
+
+// EndsInString reports whether input ends within a string literal.
+func EndsInString(input string) bool {
+	tokens := lex(input, Flink)
+	if len(tokens) < 2 {
+		return false
+	}
+	last := tokens[len(tokens)-2] // before the end marker
+	return last.kind == broken && input[last.From] == '\''
+}
