@@ -9,10 +9,10 @@ export interface Problem {
 
 /** problemOf reads the server's words; an error without any gives its own. */
 export function problemOf(err: unknown): Problem {
-  if (isGone(err)) return { text: 'The server is not responding.', hint: 'It may be restarting. This page retries automatically.' }
+  if (isGone(err)) return { text: 'The server is not responding.', hint: 'It may be restarting. Status updates resume automatically, but you must repeat a query or an action.' }
   const e = ConnectError.from(err)
   const [detail] = e.findDetails(ProblemSchema)
-  return { text: e.rawMessage, hint: detail?.hint ?? '' }
+  return { text: e.rawMessage, hint: detail && !e.rawMessage.includes(detail.hint) ? detail.hint : '' }
 }
 
 /** placesOf are the problems of a text, each with its line and column. */

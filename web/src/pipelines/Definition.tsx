@@ -13,6 +13,7 @@ import { Changes } from './Changes'
 import { CreateTopics } from './CreateTopics'
 import { UpdateOptions } from './UpdateOptions'
 import { losing, useChecked } from './useChecked'
+import { useDraft } from './useDraft'
 
 const Editor = later(() => import('../editor/Editor'))
 
@@ -28,7 +29,7 @@ interface Props {
 
 /** Definition is a pipeline's text, to read and to change. What a change would do is said before it does it, with the name of whom it does it to. */
 export default function Definition({ namespace, file, of = '', savepoint = '', tab }: Props) {
-  const [text, setText] = useState(file)
+  const { text, setText, outdated, forget } = useDraft(of && `${namespace}/${of}`, file)
   const [allowDroppedState, allow] = useState(false)
   const [wantsBackfill, setBackfill] = useState(false)
   const [line] = useFilter('line')
@@ -42,6 +43,7 @@ export default function Definition({ namespace, file, of = '', savepoint = '', t
   const apply = useMutation({
     mutationFn: () => pipelines.applyPipeline({ namespace, file: text, allowDroppedState, fromSavepoint: savepoint, backfill }),
     onSuccess: async ({ pipeline, warnings }) => {
+      forget()
       await queries.invalidateQueries()
       if (pipeline) go(at(namespace, 'pipelines', pipeline.replaces || pipeline.name) + (tab ? `?show=${tab}` : ''), { state: warningsState(diff?.exists ? warnings : []) })
     },
@@ -55,6 +57,7 @@ export default function Definition({ namespace, file, of = '', savepoint = '', t
   useEffect(() => setSure(''), [diff?.name])
   return (
     <>
+      {outdated && <ProblemBox problem={{ text: 'The pipeline has changed since you started editing.', hint: 'Applying your draft reverts that change. Check the differences below.' }} />}
       <Suspense fallback={<div className="card editor" />}>
         <Editor label="Pipeline file" value={text} change={setText} language={spoken(text)} problems={found.checked?.problems ?? []} highlight={highlight} />
       </Suspense>
@@ -71,6 +74,11 @@ export default function Definition({ namespace, file, of = '', savepoint = '', t
         <button type="button" className="primary" disabled={blocked} onClick={() => apply.mutate()}>
           {apply.isPending ? 'Applying …' : verb}
         </button>
+        {of && text !== file && (
+          <button type="button" onClick={() => setText(file)}>
+            Discard draft
+          </button>
+        )}
         <CreateTopics namespace={namespace} problems={found.checked?.problems ?? []} />
         {another && (
           <label className="hot">

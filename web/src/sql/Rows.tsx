@@ -13,7 +13,7 @@ const exact = (n: number | bigint) => n.toLocaleString('en-US')
 export function Rows({ answer, running, problem }: Pick<Asked, 'answer' | 'running' | 'problem'>) {
   if (problem) return <ProblemBox problem={problem} />
   if (!answer) return running ? <p className="dim appears">Running …</p> : <p className="empty">Run a query to see its results here.</p>
-  const total = answer.changes ? answer.rows.length : answer.total
+  const { total } = answer
   const csv = () => new Blob(['\uFEFF', csvOf(answer.columns.map((c) => c.name), answer.rows)], { type: 'text/csv;charset=utf-8' })
   return (
     <>

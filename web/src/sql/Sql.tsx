@@ -10,7 +10,7 @@ import { Tabs, useTab } from '../ui/Tabs'
 import { ProblemBox } from '../ui/view'
 import { columnsOf, tablesOf } from './columns'
 import { QueryHistory } from './QueryHistory'
-import { redacted } from './redact'
+import { mask, redacted } from './redact'
 import { Rows } from './Rows'
 import { all } from './run'
 import { Save } from './Save'
@@ -86,7 +86,7 @@ function Desk({ namespace }: { namespace: string }) {
           </button>
         )}
         <span className="dim small">Ctrl+Enter to run</span>
-        <Save namespace={namespace} text={text} plan={plan.data} />
+        <Save namespace={namespace} text={text} plan={text.includes(mask) ? undefined : plan.data} />
       </div>
       {plan.error && problems.length === 0 && !answer.problem && <ProblemBox problem={problemOf(plan.error)} />}
       {problems.map((p) => (

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { withEntry, type Entry } from './history'
-import { redacted } from './redact'
+import { mask, redacted } from './redact'
 
 const entry = (sql: string): Entry => ({ sql, startedMs: 0 })
 
@@ -15,7 +15,9 @@ test.each([
   [`'properties.sasl.jaas.config'='M required password="x";'`, "'properties.sasl.jaas.config'='***'"],
   ["'url' = 'postgres://me:p@ss@db/shop'", "'url' = 'postgres://me:***@db/shop'"],
   ["'url' = 'jdbc:mysql://db:3306/shop?password=x&ssl=1'", "'url' = 'jdbc:mysql://db:3306/shop?password=***&ssl=1'"],
+  ["'password' /* c */ = 'x'", "'password' /* c */ = '***'"],
+  [`'password'="it's"`, `'password'="***"`],
   ["'password' = 'unfinish", "'password' = '***"],
-])('the password in %s is removed', (sql, expected) => expect(redacted(sql)).toBe(expected))
+])('the password in %s is removed', (sql, expected) => expect(redacted(sql)).toBe(expected.replace('***', mask)))
 
-test.each(["'password' = '${secret:pw}'", "'url' = 'postgres://me:${secret:pw}@db/shop'", "'key' = 'id', 'url' = 'mysql://db:3306/shop'"])('%s is kept', (sql) => expect(redacted(sql)).toBe(sql))
+test.each(["'https://x.example:8080/@bob'", "'password' = '${secret:pw}'", "'url' = 'postgres://me:${secret:pw}@db/shop'", "'key' = 'id', 'url' = 'mysql://db:3306/shop'"])('%s is kept', (sql) => expect(redacted(sql)).toBe(sql))

@@ -15,6 +15,7 @@ export interface Answer {
   changes: boolean
   /** The query is continuous. */
   follows: boolean
+  /** The number of rows in the result, which can exceed the number that is kept. */
   total: number
 }
 
@@ -40,6 +41,11 @@ export function apply(rows: string[], more: readonly string[], kinds: Uint8Array
   return out.slice(-newestRows)
 }
 
+/** netRows returns by how many rows a response grows the result. */
+export function netRows(rows: number, kinds: Uint8Array): number {
+  return rows - 2 * kinds.filter((kind) => takesBack.has(kind)).length
+}
+
 /** append adds rows of a bounded query. The first ones are kept, because the result may be sorted. */
 export function append(rows: string[], more: readonly string[], limit = firstRows): string[] {
   return more.length === 0 || rows.length >= limit ? rows : rows.concat(more.slice(0, limit - rows.length))
@@ -59,7 +65,7 @@ export async function run(namespace: string, sql: string, follow: boolean, signa
       graph: a.graph.length > 0 ? a.graph : so.graph,
       changes: so.changes || a.changes,
       follows: follow,
-      total: so.total + a.rows.length,
+      total: so.total + netRows(a.rows.length, a.kinds),
     }
     tell(so)
   }

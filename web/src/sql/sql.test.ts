@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { append, apply } from './run'
+import { append, apply, netRows } from './run'
 import { asWritten, explained, lastStatement } from './statements'
 
 test('the last statement starts after the last semicolon outside strings and comments', () => {
@@ -29,4 +29,8 @@ test('a bounded result keeps its first rows', () => {
 test('each retraction removes one row', () => {
   expect(apply(['[1]', '[2]', '[1]'], ['[1]', '[3]', '[2]', '[9]'], new Uint8Array([1, 2, 3, 3]))).toEqual(['[1]', '[3]'])
   expect(apply([], ['[1]', '[1]'], new Uint8Array())).toEqual(['[1]', '[1]'])
+})
+
+test('the row count excludes retracted rows', () => {
+  expect([netRows(2000, new Uint8Array()), netRows(4, new Uint8Array([0, 1, 2, 0])), netRows(1, new Uint8Array([3]))]).toEqual([2000, 2, -1])
 })

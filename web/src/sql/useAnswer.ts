@@ -2,6 +2,7 @@ import { useQueryClient } from '@tanstack/react-query'
 import { useEffect, useRef, useState } from 'react'
 import { problemOf, type Problem } from '../api/problem'
 import { recordQuery } from './history'
+import { mask } from './redact'
 import { define, run, type Answer } from './run'
 import { defines } from './statements'
 
@@ -29,8 +30,10 @@ export function useAnswer(namespace: string): Asked {
     const own = new AbortController()
     ending.current = own
     setAnswer(undefined)
-    setProblem(undefined)
-    setRunning(true)
+    const masked = sql.includes(mask)
+    setProblem(masked ? { text: 'The browser did not store a password in this query.', hint: `Replace ${mask} with the value.` } : undefined)
+    setRunning(!masked)
+    if (masked) return
     const recordOutcome = recordQuery(namespace, sql)
     let failed = false
     let latest: Answer | undefined

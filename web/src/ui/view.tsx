@@ -26,14 +26,13 @@ export function Show<T>({ view, empty, children }: { view: View<T>; empty?: Reac
     case 'empty':
       return <div className="empty">{empty}</div>
     case 'stale':
+    case 'ready': // both have the same elements, so that forms keep their input while the server is unreachable
       return (
         <>
-          {view.problem && <ProblemBox problem={view.problem} />}
-          <div className="stale">{children(view.data)}</div>
+          {view.kind === 'stale' && view.problem && <ProblemBox problem={view.problem} />}
+          <div className={view.kind === 'stale' ? 'stale' : 'current'}>{children(view.data)}</div>
         </>
       )
-    case 'ready':
-      return children(view.data)
   }
 }
 
