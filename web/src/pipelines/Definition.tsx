@@ -36,7 +36,7 @@ export default function Definition({ namespace, file, of = '', savepoint = '', t
   const highlight = useMemo(() => (line && text === file ? statementAt(file, Number(line)) : undefined), [line, text, file])
   const [, go] = useLocation()
   const queries = useQueryClient()
-  const found = useChecked(namespace, text, savepoint)
+  const found = useChecked(namespace, text, savepoint, file)
   const diff = found.checked?.diff
   const canBackfill = diff !== undefined && diff.exists && !savepoint
   const backfill = canBackfill && wantsBackfill

@@ -24,11 +24,11 @@ export function useRested<T>(value: T, ms = restMs): T {
   return rested
 }
 
-/** useChecked validates a definition on the server whenever the user pauses typing. */
-export function useChecked(namespace: string, text: string, fromSavepoint: string): { checked: Checked | undefined; checking: boolean; problem: Failure | undefined } {
+/** useChecked validates a definition on the server whenever the user pauses typing, or the pipeline's current file changes. */
+export function useChecked(namespace: string, text: string, fromSavepoint: string, current: string): { checked: Checked | undefined; checking: boolean; problem: Failure | undefined } {
   const file = useRested(text)
   const check = useQuery({
-    queryKey: ['check', namespace, file, fromSavepoint],
+    queryKey: ['check', namespace, file, fromSavepoint, current],
     refetchInterval: false,
     enabled: file.trim() !== '',
     placeholderData: keepPreviousData,
