@@ -58,7 +58,7 @@ export function TimePlot({ name, times, lines, marks, show, top = 0, steps }: Pr
           { ...axis, grid: { show: false }, size: 22, space: 70, incrs: tickSeconds, values: (_, ticks) => ticks.map(clock) },
           { ...axis, size: 70, space: 30, ...(steps && { incrs: steps }), values: (_, ticks) => ticks.map((v) => latest.current.show(v)) },
         ],
-        series: [{}, ...lines.map((l, i) => ({ stroke: colourOf(l.colour), width: 1.6, points: { show: false }, ...(i === 0 && { fill: `${colourOf(l.colour, 0.12)}` }) }))],
+        series: [{}, ...lines.map((l, i) => ({ stroke: colourOf(l.colour), width: 1.6, points: { show: false, filter: isolated }, ...(i === 0 && { fill: `${colourOf(l.colour, 0.12)}` }) }))],
         hooks: {
           setCursor: [(u) => setAt(u.cursor.idx ?? undefined), (u) => setMark(nearest(u, latest.current.marks))],
           draw: [(u) => drawMarks(u, latest.current.marks)],
@@ -125,4 +125,10 @@ function drawMarks(u: uPlot, marks: readonly Mark[]): void {
     ctx.stroke()
   }
   ctx.restore()
+}
+
+/** isolated returns the indexes of a series' values that have gaps on both sides, so that no line shows them. */
+function isolated(u: uPlot, series: number): number[] {
+  const values = Array.from(u.data[series] ?? [], (v) => v ?? null)
+  return values.flatMap((v, i) => (v !== null && (values[i - 1] ?? null) === null && (values[i + 1] ?? null) === null ? [i] : []))
 }
