@@ -1,12 +1,8 @@
 package server
 
 import (
-	"errors"
-	"log/slog"
-	"net"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/weirstream/weir/platform/access/console"
 	"github.com/weirstream/weir/platform/access/rpc"
@@ -20,12 +16,6 @@ import (
 	"github.com/weirstream/weir/platform/store/blob/httpblob"
 	"github.com/weirstream/weir/platform/store/blob/meterblob"
 	"github.com/weirstream/weir/web"
-)
-
-// Limits of the HTTP port.
-const (
-	readHeaderLimit = 10 * time.Second
-	maxHeaderBytes  = 64 << 10
 )
 
 // serve answers on the one port: gRPC, gRPC-Web, Connect, JSON, metrics, health,
@@ -71,30 +61,7 @@ func (s *process) serve() error {
 	if err != nil {
 		return err
 	}
-	var protocols http.Protocols
-	protocols.SetHTTP1(true)
-	protocols.SetHTTP2(true)
-	protocols.SetUnencryptedHTTP2(true)
-	s.http = &http.Server{
-		Handler: handler, Protocols: &protocols, ReadHeaderTimeout: readHeaderLimit, MaxHeaderBytes: maxHeaderBytes,
-		// What goes wrong with one connection is its caller's to see: handshakes of those who do not trust us, mostly.
-		ErrorLog: slog.NewLogLogger(s.log().Handler(), slog.LevelDebug), ConnState: s.fresh.note,
-	}
-	serve := s.http.Serve
-	if s.tls != nil {
-		config, err := s.tls.ServerConfig()
-		if err != nil {
-			return err
-		}
-		s.http.TLSConfig = config
-		serve = func(l net.Listener) error { return s.http.ServeTLS(l, "", "") }
-	}
-	s.tasks.Go(func() {
-		if err := serve(s.listener); err != nil && !errors.Is(err, http.ErrServerClosed) {
-			s.log().Error("the HTTP server stopped", "error", err)
-		}
-	})
-	return nil
+	return s.serveHTTP(handler)
 }
 
 // internal is what other processes of the cluster ask beside the API.
