@@ -59,7 +59,7 @@ func TestNothingDisappearsFromThePublicSurface(t *testing.T) {
 	now.addAliases(helpOfToday, released)
 	for _, entry := range slices.Sorted(maps.Keys(released)) {
 		if !now[entry] && !exceptions[entry] {
-			t.Errorf("%s: released, but missing or changed today; keep it, and add the new form next to it", entry)
+			t.Errorf("%s: released, but missing or changed today; restore it, or add it to %s and the upgrade step to the changelog", entry, exceptionsFile)
 		}
 	}
 	for entry := range exceptions {
