@@ -24,7 +24,7 @@ func openSnapshotStore(dir string, logger hclog.Logger) (*snapshotStore, error) 
 	if err != nil {
 		return nil, err
 	}
-	return &snapshotStore{files, dir}, errors.Join(syncDirectory(dir), syncDirectory(filepath.Dir(dir)))
+	return &snapshotStore{files, dir}, errors.Join(makePrivate(filepath.Join(dir, "snapshots")), syncDirectory(dir), syncDirectory(filepath.Dir(dir)))
 }
 
 // Create implements raft.SnapshotStore. The snapshot's files exist in a temporary directory when the file store returns.
@@ -33,10 +33,24 @@ func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64,
 	if err != nil {
 		return nil, err
 	}
-	if err := syncDirectory(filepath.Join(s.dir, "snapshots", sink.ID()+".tmp")); err != nil {
+	dir := filepath.Join(s.dir, "snapshots", sink.ID()+".tmp")
+	if err := errors.Join(makePrivate(dir), syncDirectory(dir)); err != nil {
 		return nil, errors.Join(err, sink.Cancel())
 	}
 	return sink, nil
+}
+
+// makePrivate removes the permissions that the file store gives to other users. Some file systems have no modes, and the
+// parent directory is private, so it ignores a failure to change one.
+func makePrivate(dir string) error {
+	entries, err := os.ReadDir(dir)
+	_ = os.Chmod(dir, 0o700)
+	for _, e := range entries {
+		if e.Type().IsRegular() {
+			_ = os.Chmod(filepath.Join(dir, e.Name()), 0o600)
+		}
+	}
+	return err
 }
 
 // syncDirectory makes the entries of a directory durable, on file systems that require and support it.

@@ -22,7 +22,7 @@ func blobCacheDir(dataDir, address string) (string, error) {
 			return "", fmt.Errorf("cannot clear the cache of the previous object store: %w", err)
 		}
 	}
-	if os.MkdirAll(dir, 0o755) == nil {
+	if os.MkdirAll(dir, 0o700) == nil {
 		_ = os.WriteFile(marker, store, 0o600) // a full disk must not prevent the start
 	}
 	return dir, nil

@@ -13,7 +13,7 @@ import (
 // leaveBehind moves a folder of a former process into another, from where discard
 // deletes it: with gigabytes in it that may take the disk longer than all else of a start.
 func leaveBehind(dir, former string) error {
-	if err := os.MkdirAll(former, 0o755); err != nil {
+	if err := os.MkdirAll(former, 0o700); err != nil {
 		return fmt.Errorf("cannot create a directory for files awaiting deletion: %w", err)
 	}
 	to, err := os.MkdirTemp(former, "")

@@ -88,9 +88,9 @@ func (a *app) writeArchive(name string, in io.Reader) (err error) {
 		_, err := io.Copy(a.env.Stdout, in)
 		return err
 	case strings.HasSuffix(name, ".tar"):
-		return writeNew(name, in, 0o666)
+		return writeNew(name, in, 0o600)
 	}
-	if err := os.Mkdir(name, 0o777); err != nil {
+	if err := os.Mkdir(name, 0o700); err != nil {
 		return fail(ExitConflict, err, "choose a directory that does not exist yet")
 	}
 	defer func() {
@@ -102,7 +102,7 @@ func (a *app) writeArchive(name string, in io.Reader) (err error) {
 	for {
 		h, err := r.Next()
 		if errors.Is(err, io.EOF) {
-			return durable.MkdirAll(name, 0o777) // syncs its entry
+			return durable.MkdirAll(name, 0o700) // syncs its entry
 		}
 		if err != nil {
 			return err
@@ -111,10 +111,10 @@ func (a *app) writeArchive(name string, in io.Reader) (err error) {
 			return fmt.Errorf("archive entry %q points outside the target directory", h.Name)
 		}
 		path := filepath.Join(name, filepath.FromSlash(h.Name))
-		if err := durable.MkdirAll(filepath.Dir(path), 0o777); err != nil {
+		if err := durable.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			return err
 		}
-		if err := writeNew(path, r, 0o666); err != nil {
+		if err := writeNew(path, r, 0o600); err != nil {
 			return err
 		}
 	}
@@ -273,7 +273,7 @@ func packFile(w *tar.Writer, path, name string) error {
 	if err != nil {
 		return err
 	}
-	if err := w.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: info.Size()}); err != nil {
+	if err := w.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: info.Size()}); err != nil {
 		return err
 	}
 	_, err = io.Copy(w, f)

@@ -10,7 +10,7 @@ import (
 
 // Of returns the total and the free size of a directory's disk, or 0 if they are unknown.
 func Of(dir string) (total, free int64) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return 0, 0 // the code that uses the directory reports the error
 	}
 	var st unix.Statfs_t

@@ -76,7 +76,7 @@ type archiveWriter struct {
 }
 
 func (w *archiveWriter) entry(name string, size int64, write func(put func([]byte) error) error) error {
-	if err := w.tar.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: size, ModTime: w.at, Format: tar.FormatPAX}); err != nil {
+	if err := w.tar.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: size, ModTime: w.at, Format: tar.FormatPAX}); err != nil {
 		return fmt.Errorf("write %s: %w", name, err)
 	}
 	sum := sha256.New()

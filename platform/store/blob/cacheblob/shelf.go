@@ -58,7 +58,7 @@ type entry struct {
 
 func openShelf(dir string, limit int64) (*shelf, error) {
 	s := &shelf{dir: dir, max: limit, maxOpened: openFileLimit(), objects: map[object]map[uint32]*entry{}}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
 	found, err := s.list()
@@ -196,7 +196,7 @@ func (s *shelf) draft(at place, c *chunk) (*draft, error) {
 	d.path = filepath.Join(filepath.Dir(s.path(at)), draftPrefix+strconv.FormatUint(s.drafts.Add(1), 16))
 	err := os.WriteFile(d.path, b, 0o600)
 	if errors.Is(err, fs.ErrNotExist) {
-		if err = os.MkdirAll(filepath.Dir(d.path), 0o755); err == nil {
+		if err = os.MkdirAll(filepath.Dir(d.path), 0o700); err == nil {
 			err = os.WriteFile(d.path, b, 0o600)
 		}
 	}

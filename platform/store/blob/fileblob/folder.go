@@ -37,7 +37,7 @@ func takeAside(root string) (aside string, lock *os.File, err error) {
 	if aside, err = os.MkdirTemp(parent, "p"); err != nil {
 		return "", nil, err
 	}
-	if lock, err = os.OpenFile(aside+lockSuffix, os.O_RDWR|os.O_CREATE, 0o644); err != nil {
+	if lock, err = os.OpenFile(aside+lockSuffix, os.O_RDWR|os.O_CREATE, 0o600); err != nil {
 		return "", nil, err
 	}
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
@@ -48,7 +48,7 @@ func takeAside(root string) (aside string, lock *os.File, err error) {
 
 // lockGate excludes all other users of the store's gate until the returned file is closed.
 func lockGate(root string) (*os.File, error) {
-	gate, err := os.OpenFile(filepath.Join(root, asideFolder, gateFile), os.O_RDWR|os.O_CREATE, 0o644)
+	gate, err := os.OpenFile(filepath.Join(root, asideFolder, gateFile), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +68,7 @@ func clearAside(parent string) error {
 			continue
 		}
 		aside := filepath.Join(parent, e.Name())
-		lock, err := os.OpenFile(aside+lockSuffix, os.O_RDWR|os.O_CREATE, 0o644)
+		lock, err := os.OpenFile(aside+lockSuffix, os.O_RDWR|os.O_CREATE, 0o600)
 		if err != nil {
 			return err
 		}

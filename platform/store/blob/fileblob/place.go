@@ -38,7 +38,7 @@ func (s *Store) name(temp, final string) error {
 		if _, err := os.Stat(s.root); err != nil {
 			return err // for example, an unmounted volume; MkdirAll would create an empty store in its place
 		}
-		err := os.MkdirAll(dir, 0o755)
+		err := os.MkdirAll(dir, 0o700)
 		if errors.Is(err, fs.ErrExist) {
 			continue // the directory was created and removed concurrently
 		}

@@ -51,7 +51,7 @@ func Open(dir string) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot open blob directory %s: %w", dir, err)
 	}
-	if err := errors.Join(durable.MkdirAll(root, 0o755), os.MkdirAll(filepath.Join(root, asideFolder), 0o755)); err != nil {
+	if err := errors.Join(durable.MkdirAll(root, 0o700), os.MkdirAll(filepath.Join(root, asideFolder), 0o700)); err != nil {
 		return nil, describe("open blob directory", dir, root, err)
 	}
 	aside, lock, err := takeAside(root)
@@ -98,7 +98,7 @@ var copyBuffers = sync.Pool{New: func() any { return new([copyBytes]byte) }}
 const copyBytes = 256 << 10
 
 func writeFile(name string, r io.Reader, direct bool) (size int64, err error) {
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return 0, err
 	}

@@ -25,8 +25,9 @@ const (
 	defaultPort = "8020"
 	dialTimeout = 10 * time.Second
 	// ioTimeout limits a NameNode request, and one read or write of a file.
-	ioTimeout = time.Minute
-	dirMode   = 0o755
+	ioTimeout    = time.Minute
+	dirMode      = 0o755 // of the output of sinks
+	storeDirMode = 0o700
 	// hostnamesVariable corresponds to Hadoop's dfs.client.use.datanode.hostname.
 	hostnamesVariable = "WEIR_HDFS_USE_DATANODE_HOSTNAME"
 )

@@ -68,7 +68,7 @@ func (s *Store) Put(ctx context.Context, name string, r io.Reader) (blob.Info, e
 	info := blob.Info{Name: name}
 	err := s.withObject(ctx, "put", name, func(c *session) (err error) {
 		upload := s.dir + uploadDir + rand.Text()
-		if err := c.MkdirAll(upload, dirMode); err != nil {
+		if err := c.MkdirAll(upload, storeDirMode); err != nil {
 			return err
 		}
 		if info.SizeBytes, err = c.write(upload+dataFile, r); err == nil {
@@ -84,7 +84,7 @@ func (s *Store) Put(ctx context.Context, name string, r io.Reader) (blob.Info, e
 
 func (s *Store) place(c *session, upload, name string) (err error) {
 	for range renameAttempts {
-		if err = c.MkdirAll(path.Dir(s.object(name)), dirMode); err != nil {
+		if err = c.MkdirAll(path.Dir(s.object(name)), storeDirMode); err != nil {
 			return err
 		}
 		if err = c.Rename(upload, s.object(name)); !errors.Is(err, fs.ErrNotExist) {

@@ -45,7 +45,7 @@ func (f *file) name() string { return filepath.Base(f.path) }
 
 func createFile(dir string, sequence uint64) (*file, error) {
 	path := filepath.Join(dir, fmt.Sprintf("%016x-%s", sequence, rand.Text()))
-	out, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	out, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return nil, err
 	}

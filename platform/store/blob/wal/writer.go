@@ -38,7 +38,7 @@ type writer struct {
 func (l *Log) Acquire(move Mover, shared Syncer) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := durable.MkdirAll(l.dir, 0o755); err != nil {
+	if err := durable.MkdirAll(l.dir, 0o700); err != nil {
 		return err
 	}
 	lock, err := os.Open(l.dir)
