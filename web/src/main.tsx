@@ -4,7 +4,7 @@ import { createRoot } from 'react-dom/client'
 import { Router } from 'wouter'
 import { isGone, isRefusal } from './api/problem'
 import { App } from './app/App'
-import { refused } from './app/session'
+import { refused, signInFromLink } from './app/session'
 import { applyTheme } from './app/theme'
 import './style/tokens.css'
 import './style/base.css'
@@ -20,6 +20,8 @@ const queries = new QueryClient({
   },
 })
 
+signInFromLink()
+addEventListener('hashchange', () => signInFromLink() && void queries.resetQueries())
 applyTheme()
 const root = document.getElementById('root')
 if (!root) throw new Error('element #root not found')

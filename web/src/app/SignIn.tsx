@@ -50,7 +50,8 @@ export function SignIn() {
         </p>
       )}
       <p className="dim small">
-        An administrator can create a token with <code>weir token create --role read</code>. The token is stored until you close this tab.
+        An administrator can create a token with <code>weir token create --role read</code>. For a server on this machine, run <code>weir token local</code>. The
+        token is stored until you close this tab.
       </p>
     </main>
   )

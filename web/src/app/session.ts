@@ -30,6 +30,15 @@ export function signIn(value: string): void {
   changed()
 }
 
+/** signInFromLink moves a token from the URL's fragment to the session, and reports whether there was one. */
+export function signInFromLink(): boolean {
+  const value = new URLSearchParams(location.hash.slice(1)).get('token')
+  if (!value) return false
+  history.replaceState(history.state, '', location.pathname + location.search)
+  signIn(value)
+  return true
+}
+
 /** leaves notes that the reader goes to a provider, and comes back with a token of its own. */
 export function leaves(): void {
   sessionStorage.setItem(broughtKey, 'yes')
