@@ -161,7 +161,7 @@ func (n *Node) openTransport() (raft.Transport, raft.ServerAddress, error) {
 		return nil, "", fmt.Errorf("cannot resolve Raft address %s: %w", o.Advertise, err)
 	}
 	var t raft.Transport
-	if o.TLS != nil {
+	if o.TLS != nil || o.Admit != nil {
 		t, err = secureTransport(o, advertise)
 	} else {
 		t, err = raft.NewTCPTransportWithConfig(o.Bind, advertise, o.transportConfig(nil))

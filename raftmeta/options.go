@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -55,6 +56,8 @@ type Options struct {
 	Start Start
 	// TLS, when set, is what connections to and from other voters use.
 	TLS *TLS
+	// Admit, when set, reports whether to serve an incoming connection.
+	Admit func(net.Conn) bool
 	// Transport replaces TCP, for tests; the node closes it.
 	Transport raft.Transport
 	// HeartbeatTimeout is how long a follower waits for its leader. Zero: 250 ms, and alone it does not wait.

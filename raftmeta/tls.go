@@ -17,21 +17,36 @@ type TLS struct {
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// secureStream is Raft's stream layer over TLS.
+// secureStream is Raft's stream layer with TLS, or with a check of incoming connections.
 type secureStream struct {
 	net.Listener
 	advertise net.Addr
+	admit     func(net.Conn) bool // can be nil
 	dial      func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // secureTransport listens like Raft's own transport over TCP.
 func secureTransport(o *Options, advertise net.Addr) (raft.Transport, error) {
-	l, err := tls.Listen("tcp", o.Bind, o.TLS.Server)
+	l, err := net.Listen("tcp", o.Bind)
 	if err != nil {
 		return nil, err
 	}
-	stream := &secureStream{Listener: l, advertise: advertise, dial: o.TLS.Dial}
+	stream := &secureStream{Listener: l, advertise: advertise, admit: o.Admit, dial: new(net.Dialer).DialContext}
+	if o.TLS != nil {
+		stream.Listener, stream.dial = tls.NewListener(l, o.TLS.Server), o.TLS.Dial
+	}
 	return raft.NewNetworkTransportWithConfig(o.transportConfig(stream)), nil
+}
+
+// Accept returns the next admitted connection.
+func (s *secureStream) Accept() (net.Conn, error) {
+	for {
+		conn, err := s.Listener.Accept()
+		if err != nil || s.admit == nil || s.admit(conn) {
+			return conn, err
+		}
+		_ = conn.Close()
+	}
 }
 
 // Dial implements raft.StreamLayer.
@@ -40,7 +55,7 @@ func (s *secureStream) Dial(address raft.ServerAddress, timeout time.Duration) (
 	defer cancel()
 	conn, err := s.dial(ctx, "tcp", string(address))
 	if err != nil {
-		return nil, fmt.Errorf("cannot connect to voter %s with TLS: %w", address, err)
+		return nil, fmt.Errorf("cannot connect to voter %s: %w", address, err)
 	}
 	return conn, nil
 }

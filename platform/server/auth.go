@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/audit"
+	"github.com/weirstream/weir/platform/base/auth/localuser"
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/base/durable"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -25,12 +26,34 @@ const (
 	auditFile      = "audit.log"
 )
 
-// gate is nil on a server that only this machine reaches and that nobody told to ask for tokens.
+// gate returns nil with --auth off.
 func (s *process) gate() *rpc.Gate {
-	if !s.gated {
+	if s.options.Auth == auth.ModeOff {
 		return nil
 	}
-	return rpc.NewGate(s.node, s.options.Clock, s.log().With("part", "auth"))
+	return rpc.NewGate(s.node, s.options.Clock, s.log().With("part", "auth")).AdmitOwner(s.localToken)
+}
+
+func (s *process) guard() rpc.Guard {
+	return rpc.Guard{Mode: s.options.Auth, Advertised: bracketIPv6(s.options.Advertise), LocalToken: s.localToken, VerifiesTokens: s.node != nil && s.options.Auth != auth.ModeOff}
+}
+
+// createLocalToken replaces the local token of the address that this process listens on. Only a process without --auth
+// has one.
+func (s *process) createLocalToken() error {
+	if s.options.Auth != auth.ModeAuto {
+		localuser.RemoveToken(s.listener.Addr())
+		return nil
+	}
+	s.localToken = localuser.NewToken()
+	err := localuser.WriteToken(s.listener.Addr(), s.localToken)
+	if err != nil && !localuser.NamesPeers {
+		return fmt.Errorf("cannot write the local token: %w", err)
+	}
+	if err != nil {
+		s.log().Debug("cannot write the local token, which the programs of this user do not need", "error", err)
+	}
+	return nil
 }
 
 // openSecurity opens what a controller has of its own: the key of secrets, the audit log.

@@ -118,7 +118,8 @@ func (s *process) reachable(address string) bool {
 		return false
 	}
 	mark, err := os.ReadFile(filepath.Join(dir, markName))
-	return err == nil && string(mark) == s.about.Cluster
+	// The controller could not read the private files of another user, such as root.
+	return err == nil && string(mark) == s.about.Cluster && ownsFile(filepath.Join(dir, markName))
 }
 
 // blobNumbers are what this process asks of the store.

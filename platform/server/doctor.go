@@ -49,7 +49,7 @@ func (s *process) checks() []rpc.Check {
 
 // ports are those that others may reach, with what protects them.
 func (s *process) ports() []rpc.Port {
-	raftTLS := s.options.TLS.CA != "" || s.options.RaftTLS
+	raftTLS := s.options.raftAuth() != raftOpen // only exposed ports are reported
 	return []rpc.Port{
 		{Flag: "--listen", Address: s.options.Listen, Authenticates: s.gated, Encrypts: s.tls != nil},
 		{Flag: "--nats-listen", Address: s.options.NATSListen, Authenticates: s.options.NATSAuth, Encrypts: s.options.NATSAuth && s.tls != nil},

@@ -57,7 +57,7 @@ func (s *process) serve() error {
 	default:
 		s.own(mux)
 	}
-	handler, err := rpc.AllowOrigins(s.options.CORSOrigins, rpc.KeepEventSources(rpc.KeepIDs(mux)))
+	handler, err := rpc.AllowOrigins(s.options.CORSOrigins, s.guard().Wrap(rpc.KeepEventSources(rpc.KeepIDs(mux))))
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"github.com/weirstream/weir/platform/access/rpc"
 )
 
 // Limits of the HTTP port.
@@ -23,7 +25,7 @@ func (s *process) serveHTTP(handler http.Handler) error {
 	s.http = &http.Server{
 		Handler: handler, Protocols: &protocols, ReadHeaderTimeout: readHeaderLimit, MaxHeaderBytes: maxHeaderBytes,
 		// Errors of a single connection, mostly failed TLS handshakes, are visible to its client.
-		ErrorLog: slog.NewLogLogger(s.log().Handler(), slog.LevelDebug), ConnState: s.fresh.note,
+		ErrorLog: slog.NewLogLogger(s.log().Handler(), slog.LevelDebug), ConnState: s.fresh.note, ConnContext: rpc.WithPeer,
 	}
 	serve := s.http.Serve
 	if s.tls != nil {

@@ -239,7 +239,7 @@ func (o Options) normalize() (Options, error) {
 	case !o.has(RoleController) && len(o.Join) == 0:
 		return o, fmt.Errorf("a process with role %v requires a controller: specify --join http://HOST:PORT", o.Roles)
 	}
-	if err := errors.Join(o.checkNATSCluster(), o.checkNATSAuth()); err != nil {
+	if err := errors.Join(o.checkNATSCluster(), o.checkNATSAuth(), o.checkRaftAuth()); err != nil {
 		return o, err
 	}
 	if o.SavepointInterval < 0 || o.SavepointRetention < 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/access/rpc"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+	"github.com/weirstream/weir/platform/base/auth/localuser"
 )
 
 // postgresProtocol is the ALPN protocol that PostgreSQL clients request in the TLS handshake.
@@ -29,6 +30,9 @@ func (s *process) servePostgres() error {
 	}
 	if gate := s.gate(); gate != nil {
 		o.Gate = gate
+	}
+	if !s.gated {
+		o.IsOwner = localuser.IsOwner
 	}
 	if s.tls != nil {
 		var err error

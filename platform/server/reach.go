@@ -14,7 +14,9 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/base/auth/localuser"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/upgrade"
@@ -57,7 +59,7 @@ func (s *process) reach() error {
 	}
 	s.trust.SetClusterNames(hosts...)
 	if !single {
-		s.toControllers = &http.Client{Transport: &shown{secret: s.secret, next: s.transport()}}
+		s.toControllers = &http.Client{Transport: &shown{secret: s.secret, next: localuser.Transport{Next: s.transport()}}}
 		s.client = cluster.NewClient(s.toControllers, urls...)
 	}
 	return nil
@@ -104,13 +106,13 @@ func (s *process) transport() *http.Transport {
 // passing is the transport by which calls of others are passed on: gRPC needs trailers,
 // streams need both ways. Many calls share a connection, so none of them ends one whose
 // other end went away without a word.
-func (s *process) passing() *http.Transport {
+func (s *process) passing() rpc.Forwarder {
 	var speaks http.Protocols
 	speaks.SetHTTP2(true)
 	speaks.SetUnencryptedHTTP2(true)
 	t := s.speaking(speaks)
 	t.HTTP2 = &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: pongLimit}
-	return t
+	return rpc.Forwarder{Next: t}
 }
 
 func (s *process) speaking(speaks http.Protocols) *http.Transport {
@@ -198,10 +200,17 @@ type natsDialer struct{ s *process }
 
 // Dial opens a tunnel; the address is of no account.
 func (d *natsDialer) Dial(string, string) (net.Conn, error) {
-	leader := d.s.client.URL()
+	leader, err := url.Parse(d.s.client.URL() + natsPath)
+	if err != nil {
+		return nil, err
+	}
+	token := d.s.secret()
+	if token == "" {
+		token, leader = localuser.FindToken(leader)
+	}
 	return upgrade.Dial(context.Background(), upgrade.Target{
-		URL: leader + natsPath, Protocol: natsProtocol, Header: http.Header{"Authorization": {auth.Bearer(d.s.secret())}},
-		TLS: d.s.trust.PeerConfig(hostOf(leader), "http/1.1"),
+		URL: leader.String(), Protocol: natsProtocol, Header: http.Header{"Authorization": {auth.Bearer(token)}},
+		TLS: d.s.trust.PeerConfig(leader.Hostname(), "http/1.1"),
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/auth"
 )
 
@@ -31,9 +32,9 @@ type scrapers struct {
 	admitted map[[sha256.Size]byte]time.Time
 }
 
-// toScrapers puts the question before the metrics of a process that asks for tokens.
+// toScrapers restricts the metrics to the owner, and to the callers that a controller admits.
 func (s *process) toScrapers(next http.Handler) http.Handler {
-	if !s.gated {
+	if s.options.Auth == auth.ModeOff {
 		return next
 	}
 	a := &scrapers{
@@ -53,6 +54,9 @@ func (s *process) toScrapers(next http.Handler) http.Handler {
 }
 
 func (a *scrapers) admit(r *http.Request) (status int, why string) {
+	if rpc.FromOwner(r.Context()) {
+		return http.StatusOK, ""
+	}
 	header := r.Header.Get("Authorization")
 	who := sha256.Sum256([]byte(header))
 	if a.knows(who, admittedFor) {
@@ -62,6 +66,7 @@ func (a *scrapers) admit(r *http.Request) (status int, why string) {
 	if err != nil {
 		return http.StatusInternalServerError, err.Error()
 	}
+	rpc.MarkForwarded(ask.Header, false)
 	if header != "" {
 		ask.Header.Set("Authorization", header)
 	}

@@ -81,7 +81,8 @@ type process struct {
 	answers         answerlog.Log
 	verifier        *verify.Service   // of a controller
 	shadows         *shadow.Service   // of a controller
-	gated           bool              // whether the API asks for tokens
+	gated           bool              // whether every caller needs a token
+	localToken      string            // identifies the owner; empty with --auth on or off
 	nats            *embednats.Server // nil with an existing NATS
 	conn            *nats.Conn
 	topicThrottle   *sink.Throttle // nil without an embedded NATS
@@ -190,6 +191,9 @@ func (s *process) start(parent context.Context) error {
 	// The port is bound first: a port in use should be known before anything is written.
 	if s.listener, err = net.Listen("tcp", s.options.Listen); err != nil {
 		return fmt.Errorf("cannot listen on %s: %w; if another server uses this address, specify a different address with --listen", s.options.Listen, err)
+	}
+	if err := s.createLocalToken(); err != nil {
+		return err
 	}
 	if err := s.openSecurity(); err != nil {
 		return err
@@ -337,15 +341,15 @@ func startOf(await bool) raftmeta.Start {
 	return raftmeta.StartNew
 }
 
-func (s *process) openNode(ctx context.Context) error {
-	secure, err := s.raftTLS()
-	if err != nil {
+func (s *process) openNode(ctx context.Context) (err error) {
+	o := raftmeta.Options{
+		NodeID: s.options.NodeID, DataDir: filepath.Join(s.options.DataDir, raftFolder),
+		Bind: s.options.RaftListen, Peers: s.options.RaftPeers, Start: startOf(s.options.AwaitJoin), Logger: s.options.Log.With("part", "raft"), Survey: s.survey,
+	}
+	if err := s.protectRaft(&o); err != nil {
 		return err
 	}
-	s.node, err = raftmeta.Open(ctx, raftmeta.Options{
-		NodeID: s.options.NodeID, DataDir: filepath.Join(s.options.DataDir, raftFolder),
-		Bind: s.options.RaftListen, Peers: s.options.RaftPeers, Start: startOf(s.options.AwaitJoin), TLS: secure, Logger: s.options.Log.With("part", "raft"), Survey: s.survey,
-	})
+	s.node, err = raftmeta.Open(ctx, o)
 	return err
 }
 
@@ -354,7 +358,7 @@ var ErrInUse = errors.New("the data directory is in use")
 
 // claim keeps two servers out of one data directory.
 func (s *process) claim() error {
-	if err := durable.MkdirAll(s.options.DataDir, 0o755); err != nil {
+	if err := durable.MkdirAll(s.options.DataDir, 0o700); err != nil {
 		return fmt.Errorf("cannot create the data directory: %w", err)
 	}
 	lock, err := lockFile(filepath.Join(s.options.DataDir, "lock"))
@@ -362,6 +366,7 @@ func (s *process) claim() error {
 		return fmt.Errorf("%w: %s: %w; stop the other server or choose another --data-dir", ErrInUse, s.options.DataDir, err)
 	}
 	s.lock = lock
+	s.makeDirectoriesPrivate()
 	marker := filepath.Join(s.options.DataDir, allowlist.DataDirMarker)
 	if err := os.WriteFile(marker, nil, 0o600); err != nil { // a full disk must not prevent the start
 		s.options.Log.Warn("cannot write the marker file in the data directory; pipelines in other Weir processes on this machine may be able to access the directory", "error", err)

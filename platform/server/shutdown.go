@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/auth/localuser"
 )
 
 // Close stops the tasks first, and then the components that they use.
@@ -22,6 +24,9 @@ func (s *process) Close() error {
 	}
 	if s.postgres != nil {
 		errs = append(errs, s.postgres.Close())
+	}
+	if s.localToken != "" {
+		localuser.RemoveToken(s.listener.Addr())
 	}
 	if s.http != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), shutdownLimit)

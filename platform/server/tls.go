@@ -2,18 +2,12 @@ package server
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net"
 	"time"
 
 	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
-	"github.com/weirstream/weir/raftmeta"
 )
-
-// Names of what is spoken over TLS besides HTTP, so that no port takes another's clients.
-const raftProtocol = "weir-raft"
 
 // renewWithin is how long before its end a certificate is worth a word.
 const renewWithin = 14 * 24 * time.Hour
@@ -44,25 +38,6 @@ func (s *process) keepTLS(ctx context.Context) {
 	if s.trust != nil {
 		s.tasks.Go(func() { s.trust.Run(ctx) })
 	}
-}
-
-// raftTLS returns the mutual TLS configuration for Raft, or nil if Raft uses plain TCP.
-func (s *process) raftTLS() (*raftmeta.TLS, error) {
-	files := s.tls
-	switch o := &s.options; {
-	case o.TLS.CA != "":
-	case !o.RaftTLS:
-		return nil, nil
-	case o.TLS.Cert == "" || o.Trust == "":
-		return nil, errors.New("--raft-tls requires --tls-cert, --tls-key and --tls-ca")
-	default:
-		files = s.trust
-	}
-	config, err := files.ServerConfig(raftProtocol)
-	if err != nil {
-		return nil, err
-	}
-	return &raftmeta.TLS{Server: config, Dial: files.Dialer(new(net.Dialer), raftProtocol)}, nil
 }
 
 // checkTLS looks at the certificate in use and at newer files.

@@ -12,6 +12,7 @@ import (
 
 	"connectrpc.com/connect"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
 	"github.com/weirstream/weir/platform/base/procstats"
@@ -82,7 +83,8 @@ func (s *process) exchange(w http.ResponseWriter, r *http.Request) {
 // ofCluster refuses callers that do not show the cluster's key.
 func (s *process) ofCluster(w http.ResponseWriter, r *http.Request) bool {
 	key := s.exchangeKey()
-	if key != "" && subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte(key)) != 1 {
+	// A follower of a new cluster can listen before the key exists.
+	if key == "" && !rpc.FromOwner(r.Context()) || key != "" && subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte(key)) != 1 {
 		http.Error(w, "this worker exchanges records only with processes in its own cluster", http.StatusForbidden)
 		return false
 	}

@@ -35,7 +35,7 @@ export async function start(...flags) {
     url = String(line).match(/http:\S+/)?.[0]
     if (url) break
   }
-  browser = await chromium.launch({ executablePath: find('chromium', 'google-chrome', 'chromium-browser') })
+  browser = await chromium.launch({ executablePath: find('chromium', 'google-chrome', 'chromium-browser'), args: ['--host-resolver-rules=MAP pages.example 127.0.0.1'] })
   page = await browser.newPage({ viewport: { width: 1280, height: 900 } })
   page.setDefaultTimeout(limitMs)
   page.on('pageerror', (err) => said.push(String(err)))

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+	"github.com/weirstream/weir/platform/base/auth/localuser"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
 	"github.com/weirstream/weir/platform/base/rpcretry"
 )
@@ -74,7 +75,7 @@ func (a *app) connect() (*clients, error) {
 		}
 		transport.TLSClientConfig = keeper.ClientConfig()
 	}
-	servers := &failover{servers: urls, next: transport}
+	servers := &failover{servers: urls, next: localuser.Transport{Next: transport}}
 	httpc := &http.Client{Transport: &bearer{token: token, next: servers}}
 	opts := []connect.ClientOption{connect.WithHTTPGet(), connect.WithInterceptors(rpcretry.Interceptor())}
 	return &clients{

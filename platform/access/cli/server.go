@@ -45,11 +45,11 @@ interval (or of two syncs on a slow disk). With --durability strict, every write
 synced. In both cases, pipelines continue with exactly-once results, because a
 checkpoint is committed only when its files and its input are on disk.
 
-Authentication: on a loopback address, authentication is off by default. On any other
-address, --auth on is required, and every call needs a token (see weir token). The
-initial admin token is written to admin.token in the data directory. The embedded NATS
-port requires a token only with --nats-auth. The Raft port requires a client
-certificate if --tls-client-ca or --raft-tls is set.`,
+Authentication: by default, the server's own user has full access on loopback, and
+other users need a token (see weir token). On any other address, --auth on is required,
+and every client needs a token. The initial admin token is then written to admin.token
+in the data directory. On the Raft port, controllers authenticate each other with
+certificates (--raft-tls) or with the key in --secrets-key-file.`,
 		Example: `  weir server --data-dir ./weir-data
   weir server --data-dir /var/lib/weir --listen 127.0.0.1:7070 --durability strict
   weir server --data-dir ./weir-data --nats-listen 127.0.0.1:4222
@@ -79,7 +79,7 @@ certificate if --tls-client-ca or --raft-tls is set.`,
 			if _, err := (auth.Protection{Listen: o.Listen, Mode: o.Auth, TLS: o.TLS.Cert != "", PlainHTTP: o.PlainHTTP}).Decide(); err != nil {
 				return explain(err).as(ExitUsage)
 			}
-			protected := map[string]bool{"--nats-listen": o.NATSAuth, "--raft-listen": o.TLS.CA != "" || o.RaftTLS}
+			protected := map[string]bool{"--nats-listen": o.NATSAuth, "--raft-listen": o.TLS.CA != "" || o.RaftTLS || o.Auth != auth.ModeOff}
 			for _, port := range []struct{ flag, address string }{{"--nats-listen", o.NATSListen}, {"--raft-listen", o.RaftListen}} {
 				if auth.Exposed(port.address) && !protected[port.flag] {
 					fmt.Fprintf(a.env.Stderr, "%s %s %s is exposed to the network without authentication, so anyone who can reach it has full access; use a loopback "+
@@ -106,7 +106,7 @@ certificate if --tls-client-ca or --raft-tls is set.`,
 	f.StringVar(&o.DataDir, "data-dir", "", "directory for all persistent data (required)")
 	f.StringVar(&o.Listen, "listen", "127.0.0.1:7070", "listen address of the API and the console; port 0 selects a free port")
 	f.StringVar(&o.Postgres, "postgres", "", "listen address for PostgreSQL clients, which can query views and topics; :7432 uses the host of --listen (default: disabled)")
-	f.StringVar(&mode, "auth", "", "on: every call requires a token; off: no authentication, allowed only on loopback (default: off on loopback)")
+	f.StringVar(&mode, "auth", "", "on: every call requires a token; off: no authentication, allowed only on loopback (default: other users of this machine require a token)")
 	f.StringVar(&o.TLS.Cert, "tls-cert", "", "PEM file of the server's certificate chain; enables TLS for the API")
 	f.StringVar(&o.TLS.Key, "tls-key", "", "PEM file of the private key of --tls-cert")
 	f.StringVar(&o.TLS.CA, "tls-client-ca", "", "PEM file of CA certificates; enables mutual TLS for all clients and other controllers")

@@ -74,14 +74,16 @@ func (a *app) versionCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use: "version", Short: "Show the client and server versions",
-		Long:    "Show the client and server versions. If the server is unreachable, the command shows\nonly the client version and still succeeds.",
+		Long:    "Show the client and server versions. If the server is unreachable, or you have not\ngiven the token that it requires, the command shows only the client version and\nstill succeeds.",
 		Example: "  weir version\n  weir version --client\n  weir version -o json",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
 			var server *weirv1.GetVersionResponse
 			if !client {
 				r, err := c.system.GetVersion(cmd.Context(), connect.NewRequest(&weirv1.GetVersionRequest{}))
-				if err != nil && !notReached(err) {
+				if connect.CodeOf(err) == connect.CodeUnauthenticated && a.bearerToken() == "" {
+					a.confirm("the server at %s requires a token to report its version", c.url)
+				} else if err != nil && !notReached(err) {
 					return fmt.Errorf("cannot get the version of %s: %w", c.url, err)
 				}
 				if err == nil {

@@ -14,8 +14,8 @@ var roles = []string{"admin", "deploy", "read", "app", "worker"}
 
 func (a *app) tokenCommand() *cobra.Command {
 	return group("token", "Manage API tokens",
-		`A server started with --auth on requires a token for every call. A token has a role,
-applies to one namespace or to all, and can have an expiration time.
+		`A server requires a token from other users, and with --auth on for every call. A token
+has a role, applies to one namespace or to all, and can have an expiration time.
 
   read    view everything: lists, status, logs and the records of topics
   deploy  read, plus manage topics, modules and pipelines, and publish records
@@ -24,7 +24,7 @@ applies to one namespace or to all, and can have an expiration time.
   worker  join the cluster as a worker, with no other access
 
 Pass a token to other commands with --token or WEIR_TOKEN.`,
-		a.tokenCreate(), a.tokenList(), a.tokenRevoke())
+		a.tokenCreate(), a.tokenList(), a.tokenRevoke(), a.tokenLocal())
 }
 
 func (a *app) tokenCreate() *cobra.Command {

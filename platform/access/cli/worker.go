@@ -75,7 +75,7 @@ other workers from their latest checkpoints.`,
 	f.StringVar(&o.DataDir, "data-dir", "", "directory for caches (default: an unused directory in the user's cache directory)")
 	f.StringVar(&o.Listen, "listen", "127.0.0.1:0", "listen address for other workers, metrics and health checks; port 0 selects a free port")
 	f.StringVar(&o.Advertise, "advertise", "", "HOST:PORT at which other processes reach this one (default: --listen)")
-	f.StringVar(&mode, "auth", "", "on: connections require a cluster token; off: no authentication, allowed only on loopback (default: off on loopback)")
+	f.StringVar(&mode, "auth", "", "on: connections require a cluster token; off: no authentication, allowed only on loopback (default: other users of this machine require a token)")
 	f.BoolVar(&o.PlainHTTP, "plain-http", false, "allow a non-loopback address without TLS, for use on a private network")
 	f.StringVar(&o.TLS.Cert, "tls-cert", "", "PEM file of the worker's certificate, used as both server and client certificate")
 	f.StringVar(&o.TLS.Key, "tls-key", "", "PEM file of the private key of --tls-cert")

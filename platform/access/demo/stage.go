@@ -23,6 +23,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+	"github.com/weirstream/weir/platform/base/auth/localuser"
 	"github.com/weirstream/weir/platform/server"
 )
 
@@ -256,7 +257,7 @@ func (s *stage) stay(ctx context.Context, alerts <-chan string, visit func(alert
     WEIR sql -e '` + revenueQuery + `'
     WEIR sql --follow -e 'SELECT * FROM orders WHERE amount > 190'` + try
 	fmt.Fprintf(s.out, "\nWeir is ready at %s. Open it in a browser to see the console with live data.\n"+
-		"Press Ctrl-C to stop the server and delete its data. In another terminal, try:\n%s", s.server.URL(), strings.ReplaceAll(try, "WEIR", s.command()))
+		"Press Ctrl-C to stop the server and delete its data. In another terminal, try:\n%s", localuser.BrowserURL(s.server.URL()), strings.ReplaceAll(try, "WEIR", s.command()))
 	for {
 		select {
 		case a, open := <-alerts:

@@ -57,8 +57,10 @@ type Gate interface {
 // Options configures a server.
 type Options struct {
 	// TLS protects tokens in transit. It is nil if the port is reachable only from this machine, or if a proxy terminates TLS.
-	TLS     *tls.Config
-	Gate    Gate // nil disables authentication
+	TLS  *tls.Config
+	Gate Gate // nil disables authentication
+	// IsOwner reports whether a connection has full access without a token. It can be nil.
+	IsOwner func(net.Conn) bool
 	Queries Queries
 	// Define authorizes, runs and audits the definitions of a client at an address. If it is nil, the port only runs queries.
 	Define func(ctx context.Context, address, token string, r *weirv1.DefineTablesRequest) (*weirv1.DefineTablesResponse, error)

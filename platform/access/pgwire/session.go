@@ -148,7 +148,7 @@ func (c *session) login() error {
 		c.namespace = catalog.DefaultNamespace
 	}
 	c.principal = auth.Anyone
-	if o.Gate != nil {
+	if o.Gate != nil && (o.IsOwner == nil || !o.IsOwner(c.conn)) {
 		if o.TLS != nil && !c.secure {
 			return c.fatal(&refusal{code: badLogin, text: "token authentication requires TLS", hint: "connect with sslmode=require"})
 		}

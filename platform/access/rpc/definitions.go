@@ -47,8 +47,9 @@ var forwardedCodes = map[connect.Code]error{
 // ForwardDefinitions runs the script of a client on the leader, with that client's token.
 func ForwardDefinitions(ctx context.Context, leader weirv1connect.QueryServiceClient, address, token string, r *weirv1.DefineTablesRequest) (*weirv1.DefineTablesResponse, error) {
 	request := connect.NewRequest(r)
-	request.Header().Set(forwarded, "1")
-	if request.Header().Set("X-Forwarded-For", host(address)); token != "" {
+	owner := auth.From(ctx).ID == auth.Loopback
+	MarkForwarded(request.Header(), owner)
+	if request.Header().Set("X-Forwarded-For", host(address)); token != "" && !owner {
 		request.Header().Set("Authorization", "Bearer "+token)
 	}
 	response, err := leader.DefineTables(ctx, request)

@@ -11,7 +11,7 @@ import (
 func CheckNamespaces(view func() *catalog.State, authenticated bool) Check {
 	return Check{Name: "namespaces", Do: func(context.Context) ([]Finding, error) {
 		if !authenticated {
-			return []Finding{{OK, "authentication is off, so namespaces are not isolated", ""}}, nil
+			return []Finding{{OK, "namespaces are isolated only with --auth on", ""}}, nil
 		}
 		var open []string
 		for n := range view().Namespaces() {

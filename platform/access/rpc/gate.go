@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/audit"
+	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -27,6 +28,8 @@ type Gate struct {
 	clock func() time.Time
 	log   *slog.Logger
 	audit *audit.Log // nil: nothing is written down
+	// localToken is set if the owner needs no token, as on a server without --auth.
+	localToken string
 
 	mu      sync.Mutex // guards limiter
 	limiter auth.Limiter
@@ -39,6 +42,15 @@ func NewGate(node *raftmeta.Node, clock func() time.Time, log *slog.Logger) *Gat
 	return &Gate{find: find, key: key, clock: clock, log: log}
 }
 
+// AdmitOwner gives the owner of the server full access, and returns g. See Guard.
+func (g *Gate) AdmitOwner(localToken string) *Gate {
+	g.localToken = localToken
+	return g
+}
+
+// requiresTokens reports whether every caller needs a token, as with --auth on.
+func (g *Gate) requiresTokens() bool { return g != nil && g.localToken == "" }
+
 // writeTo has refusals of calls that would change something written down.
 func (g *Gate) writeTo(l *audit.Log) {
 	if g != nil {
@@ -49,12 +61,11 @@ func (g *Gate) writeTo(l *audit.Log) {
 // wrap puts the gate before a handler. A nil gate lets everybody through as Anyone.
 func (g *Gate) wrap(next *Router) http.Handler {
 	if g == nil {
-		return sameMachine(next)
+		return next
 	}
-	errorWriter := connect.NewErrorWriter()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		access := auth.AccessTo(r.URL.Path)
-		if access.Open() {
+		if access.Open() || FromOwner(r.Context()) {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -69,20 +80,29 @@ func (g *Gate) wrap(next *Router) http.Handler {
 		if g.audit != nil && auth.TraceOf(r.URL.Path) != auth.TraceNone && !errors.Is(err, auth.ErrThrottled) {
 			g.audit.Write(entryOf(r.URL.Path, r.RemoteAddr, r.Header, p, err))
 		}
-		if errors.Is(err, auth.ErrUnauthenticated) {
-			w.Header().Set("WWW-Authenticate", "Bearer")
-		}
-		if strings.HasPrefix(r.URL.Path, "/v1/") {
-			refusePage(w, err)
-			return
-		}
-		if errorWriter.IsSupported(r) {
-			_ = errorWriter.Write(w, r, wire(err)) // the caller is gone if it fails
-			return
-		}
-		http.Error(w, err.Error(), statusOf(err))
+		refuse(w, r, err)
 	})
 }
+
+var errorWriter = connect.NewErrorWriter()
+
+// refuse writes an authentication or authorization error in the protocol of the request.
+func refuse(w http.ResponseWriter, r *http.Request, err error) {
+	if errors.Is(err, auth.ErrUnauthenticated) {
+		w.Header().Set("WWW-Authenticate", "Bearer")
+	}
+	switch {
+	case strings.HasPrefix(r.URL.Path, "/v1/"):
+		refusePage(w, err)
+	case errorWriter.IsSupported(r):
+		_ = errorWriter.Write(w, r, wire(err)) // the caller is gone if it fails
+	default:
+		http.Error(w, err.Error(), statusOf(err))
+	}
+}
+
+var errNotOwner = problem.Hint(problem.Refuse(auth.ErrUnauthenticated, "this server requires a token, because it cannot attribute the request to the user who runs it"),
+	"as that user, create a token with weir token create, and pass it in WEIR_TOKEN; for the packaged service, join the group weir")
 
 func (g *Gate) identify(r *http.Request) (auth.Principal, error) {
 	return g.known(r.Header.Get("Authorization"), r.RemoteAddr, r.URL.Path)
@@ -109,6 +129,12 @@ func (g *Gate) Still(p auth.Principal) error { return g.still(p) }
 func (g *Gate) known(header, remote, path string) (auth.Principal, error) {
 	if auth.ShowsKey(header, g.key()) {
 		return auth.Principal{ID: auth.Cluster, Role: catalog.RoleWorker}, nil
+	}
+	if auth.ShowsKey(header, g.localToken) {
+		return auth.Anyone, nil
+	}
+	if header == "" && !g.requiresTokens() {
+		return auth.Principal{}, errNotOwner
 	}
 	p, err := auth.IdentifyWithSessions(header, g.find, g.key(), g.clock())
 	if err == nil || header == "" || errors.Is(err, auth.ErrSessionExpired) {

@@ -75,12 +75,7 @@ type call struct {
 // handler must return nil once it has started one.
 func operation(pattern, procedure string, handle func(http.ResponseWriter, *call) error, parameters ...string) route {
 	parameters = append(parameters, "namespace")
-	origins := http.NewCrossOriginProtection()
 	serve := func(w http.ResponseWriter, r *http.Request) error {
-		// Without authentication, any web page could post a form to a local server.
-		if err := origins.Check(r); err != nil {
-			return problem.Refuse(auth.ErrDenied, "%w", err)
-		}
 		query, err := parseQuery(r.URL.RawQuery, parameters)
 		if err != nil {
 			return err

@@ -128,9 +128,6 @@ func TestBatchesArePublishedAndReadBack(t *testing.T) {
 			t.Errorf("%s %.60s: got %s, want %s", c.line, c.body, got, c.want)
 		}
 	}
-	if got := w.exchange(t, publish, `{"value":1}`, "Sec-Fetch-Site", "cross-site"); !strings.HasPrefix(got, "403") {
-		t.Errorf("a request from another site gets %s", got)
-	}
 
 	// Every request reads one record, from the cursor of the one before.
 	cursor := "start"

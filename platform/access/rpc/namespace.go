@@ -54,7 +54,7 @@ func (h *systemHandler) createNamespace(ctx context.Context, r *weirv1.CreateNam
 // processes that predate limits; the doctor then reports the namespace.
 func (h *systemHandler) proposeNamespace(ctx context.Context, name string) error {
 	create := &catalog.CreateNamespace{At: time.Now().UnixMicro(), Name: name}
-	if h.deps.Gate != nil {
+	if h.deps.Gate.requiresTokens() {
 		err := h.deps.Node.Raise(ctx, catalog.LevelReach)
 		if err != nil && !errors.Is(err, catalog.ErrOlder) {
 			return fmt.Errorf("cannot create namespace %s: %w", name, err)

@@ -93,7 +93,8 @@ func Proxy(way *rpcretry.Transport) http.Handler {
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.Out.Host = "" // that of the URL, which the way fills in
 			p.SetXForwarded()
-			p.Out.Header.Set(forwarded, "1")
+			p.Out.Header.Del("Origin") // the Guard has checked it against this process's host name
+			MarkForwarded(p.Out.Header, FromOwner(p.In.Context()))
 		},
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

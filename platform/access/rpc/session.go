@@ -54,7 +54,7 @@ func (h *httpAPI) createSession(w http.ResponseWriter, c *call) error {
 
 // exchangeIDToken returns a session token that is bound to the claims of an ID token.
 func (h *httpAPI) exchangeIDToken(w http.ResponseWriter, c *call) error {
-	if h.Gate == nil {
+	if !h.Gate.requiresTokens() {
 		return problem.Refuse(catalog.ErrInvalid, "session tokens require authentication: start the server with --auth on")
 	}
 	parent, err := h.applicationToken(c.PathValue("token"))

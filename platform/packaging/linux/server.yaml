@@ -6,6 +6,7 @@ data-dir: /var/lib/weir
 # To accept remote clients, use 0.0.0.0:7070 and enable authentication and TLS below.
 listen: 127.0.0.1:7070
 
+# By default, only root and the members of the group weir can use the server without a token.
 # Require a token for every request. The initial admin token is written to /var/lib/weir/admin.token.
 # auth: on
 

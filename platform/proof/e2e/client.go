@@ -15,6 +15,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/base/auth/localuser"
 )
 
 // Namespace is where the tests work.
@@ -54,7 +55,7 @@ func (s shown) RoundTrip(r *http.Request) (*http.Response, error) {
 func NewClientWith(url, token string) *Client { return newTLSClient(url, token, nil) }
 
 func newTLSClient(url, token string, trust *tls.Config) *Client {
-	h := &http.Client{Transport: &http.Transport{TLSClientConfig: trust}}
+	h := &http.Client{Transport: localuser.Transport{Next: &http.Transport{TLSClientConfig: trust}}}
 	if token != "" {
 		h.Transport = shown{token, h.Transport}
 	}

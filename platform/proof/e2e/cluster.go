@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
 )
 
@@ -63,8 +64,11 @@ func NewCluster(s ClusterSetup) (*Cluster, error) {
 		return address
 	}
 	var open []string // what a process needs that is open to the network, or seems to be
+	keyFile := filepath.Join(s.Dir, "secrets.key")
 	if s.Network != nil {
 		open = []string{"--auth", "on", "--plain-http"}
+		_, err := secrets.GenerateKey(keyFile)
+		errs = append(errs, err)
 	}
 	scheme := "http://"
 	if s.TLS.Any() {
@@ -77,7 +81,7 @@ func NewCluster(s ClusterSetup) (*Cluster, error) {
 	c.Log = member("log")
 	nats := port(c.Log, 4222)
 	c.NATSURL = "nats://" + nats
-	args(c.Log, append([]string{"server", "--role", "controller", "--listen", port(c.Log, 7070), "--nats-listen", nats}, open...)...)
+	args(c.Log, "server", "--role", "controller", "--listen", "127.0.0.1:0", "--nats-listen", nats, "--auth", "off") // stands for an external NATS server
 	var raft, listen []string
 	for i := range s.Controllers {
 		m := member(fmt.Sprintf("controller-%d", i+1))
@@ -89,6 +93,9 @@ func NewCluster(s ClusterSetup) (*Cluster, error) {
 		more := []string{"server", "--role", "controller,gateway", "--listen", listen[i], "--nats", c.NATSURL, "--blob", s.BlobURL}
 		if s.Controllers > 1 {
 			more = append(more, "--raft-listen", raft[i], "--peers", strings.Join(raft, ","))
+		}
+		if s.Network != nil {
+			more = append(more, "--secrets-key-file", keyFile) // it authenticates the Raft port
 		}
 		args(m, append(more, open...)...)
 	}

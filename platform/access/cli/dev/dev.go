@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/access/cli"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+	"github.com/weirstream/weir/platform/base/auth/localuser"
 )
 
 // How quick the loop is: a change counts once no other has followed for settle;
@@ -59,7 +60,7 @@ func Run(ctx context.Context, o cli.DevOptions, server Server) (err error) {
 	select {
 	case url := <-ready:
 		l.connect(url)
-		o.Say(cli.DevEvent{Step: cli.DevServing, Text: url})
+		o.Say(cli.DevEvent{Step: cli.DevServing, Text: localuser.BrowserURL(url)})
 	case err := <-ended:
 		return fmt.Errorf("cannot start the server: %w", err)
 	case <-ctx.Done():
