@@ -45,10 +45,10 @@ const (
 
 // demand is what the workers of an attempt have requested.
 type demand struct {
-	// requested and urgent are the lowest checkpoint IDs that satisfy the newest requests; 0 if there was none.
-	requested, urgent uint64
-	requestedAt       int64
-	follows           bool // the next checkpoint contains a commit of another pipeline
+	// requested, urgent and awaited are the lowest checkpoint IDs that satisfy the newest requests; 0 if there was none.
+	requested, urgent, awaited uint64
+	requestedAt                int64
+	follows                    bool // the next checkpoint contains a commit of another pipeline
 	// costs are the highest that a worker reported for each of the last checkpoints. Workers measure elapsed time, which
 	// includes every stall of the process or the disk, so the lowest one is the estimate of the CPU time.
 	costs       [3]int64
@@ -66,6 +66,9 @@ func (c *Core) need(j *job, e CheckpointNeeded) {
 	if e.Urgent {
 		j.urgent = max(j.urgent, e.After+1)
 		return
+	}
+	if e.Awaited {
+		j.awaited = max(j.awaited, e.After+1)
 	}
 	if j.requestedAt == 0 || c.now-j.requestedAt >= busyFor {
 		c.busy++ // until the next tick counts again
@@ -87,8 +90,10 @@ func (c *Core) paced(j *job) bool {
 // onDemand reports whether requests that are not urgent cause checkpoints. A revision on trial keeps the full interval,
 // because it can be rolled back automatically only until its first checkpoint.
 func (c *Core) onDemand(j *job) bool {
-	return c.paced(j) && (j.p.Job.Revision != j.p.Current.Number || !j.p.OnTrial())
+	return c.paced(j) && !j.runsTrial()
 }
+
+func (j *job) runsTrial() bool { return j.p.Job.Revision == j.p.Current.Number && j.p.OnTrial() }
 
 // frequent reports whether a checkpoint is one of a series of on-demand checkpoints. The final one of an attempt is not,
 // so a job that has stopped or sleeps does not depend on the checkpoint log.
@@ -158,6 +163,11 @@ func (c *Core) demanded(j *job) bool {
 		if c.inRounds() {
 			return c.round.open && at <= c.now
 		}
+	case j.open(j.awaited):
+		if interval = max(2*slices.Min(j.durations[:]), j.minInterval, MinOnDemandInterval); j.runsTrial() {
+			interval = max(interval, c.interval)
+		}
+		at = j.triggered + interval
 	default:
 		return false
 	}

@@ -52,3 +52,19 @@ func TestManyBusyJobsShareRaftEntries(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAwaitedReplyOverridesAnExplicitInterval(t *testing.T) {
+	for _, awaited := range []bool{false, true} {
+		c := New()
+		c.now = second
+		j := &job{p: &catalog.Pipeline{}}
+		j.p.Current.IntervalMs, j.p.Job.Last = 60_000, &catalog.Checkpoint{ID: 7}
+		c.need(j, CheckpointNeeded{After: 7, Awaited: awaited})
+		if c.demanded(j) != awaited {
+			t.Errorf("awaited is %t, but a checkpoint is due: %t", awaited, !awaited)
+		}
+		if j.p.Job.Last.ID = 8; c.demanded(j) {
+			t.Error("a checkpoint is due after the reply was committed")
+		}
+	}
+}

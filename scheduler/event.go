@@ -105,13 +105,14 @@ type Part struct {
 }
 
 // CheckpointNeeded requests any checkpoint later than After, because output is waiting for it. An urgent request
-// overrides the interval and the pause.
+// overrides the interval and the pause. An awaited one overrides an explicit interval, because a caller would time out.
 type CheckpointNeeded struct {
 	Worker  uint64
 	UID     string
 	Attempt uint64
 	After   uint64
 	Urgent  bool
+	Awaited bool
 }
 
 // Decline: a worker cannot take part, and says why: a full disk, a blob store that is away.

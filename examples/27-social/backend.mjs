@@ -26,7 +26,7 @@ function userName(name) {
 
 /** @param {string} type @param {string} user @param {Fields} message */
 async function call(type, user, message) {
-  const verdict = /** @type {{ error?: string }} */ (await weir.call(type, user, message, { committed: true }))
+  const verdict = /** @type {{ error?: string }} */ (await weir.call(type, user, message))
   if (verdict.error) throw new Rejection(verdict.error)
 }
 

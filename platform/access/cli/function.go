@@ -146,15 +146,14 @@ func (a *app) functionCall() *cobra.Command {
 json, the output has the fields type, id, typename and value (value_base64 if the
 value is not JSON).
 
-By default, the reply is returned immediately; if the pipeline fails before the next
-checkpoint, the function processes the message again. With --committed, the reply is
-returned only after its checkpoint is committed, so its effects cannot be rolled back.
-This adds up to one checkpoint interval of latency.
+The reply is returned after its checkpoint is committed, so its effects cannot be
+rolled back. With --committed=false, the reply is returned immediately; if the pipeline
+fails before the next checkpoint, the function processes the message again.
 
 A call that times out (exit code 1) may still be processed. A retry with the same
 --idempotency-key returns the reply of the first call. If the pipeline is not running
 or the function rejects the message, the exit code is 4.`,
-		Example:           "  weir function call com.example/counter/acct-7 --json '{\"get\":true}'\n  weir function call com.example/counter/acct-7 --json '{\"n\":1}' --committed --timeout 30s | jq .n",
+		Example:           "  weir function call com.example/counter/acct-7 --json '{\"get\":true}'\n  weir function call com.example/counter/acct-7 --json '{\"n\":1}' --timeout 30s | jq .n",
 		Args:              names("ADDRESS"),
 		ValidArgsFunction: a.completeAddress,
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
@@ -167,7 +166,7 @@ or the function rejects the message, the exit code is 4.`,
 			}
 			p := a.startProgress(waiting("waiting for a reply from " + args[0]))
 			r, err := c.functions.Call(cmd.Context(), connect.NewRequest(&weirv1.CallRequest{
-				Namespace: a.namespace, Message: m, TimeoutMs: uint32(min(timeout, time.Hour).Milliseconds()), Committed: committed, IdempotencyKey: v.key,
+				Namespace: a.namespace, Message: m, TimeoutMs: uint32(min(timeout, time.Hour).Milliseconds()), Committed: &committed, IdempotencyKey: v.key,
 			}))
 			p.end()
 			if err != nil {
@@ -181,7 +180,7 @@ or the function rejects the message, the exit code is 4.`,
 	}
 	v.add(cmd)
 	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Second, "how long to wait for the reply, at most 5m")
-	cmd.Flags().BoolVar(&committed, "committed", false, "wait until the checkpoint that contains the reply is committed")
+	cmd.Flags().BoolVar(&committed, "committed", true, "wait until the checkpoint that contains the reply is committed")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }

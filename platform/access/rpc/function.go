@@ -89,7 +89,7 @@ const (
 // functionPages answers plain HTTP to an address: PUT stores a message, POST calls.
 //
 //	PUT  /v1/functions/<namespace>/<name>/<id>?namespace=
-//	POST /v1/functions/<namespace>/<name>/<id>?namespace=&timeout=5s&committed=true
+//	POST /v1/functions/<namespace>/<name>/<id>?namespace=&timeout=5s&committed=false
 //
 // The body is the value as it is. Its type name is io.weir/json where the content
 // type is JSON or what curl -d calls it, otherwise what the header Weir-Typename
@@ -187,8 +187,8 @@ func (h *functionPages) call(w http.ResponseWriter, r *http.Request, namespace s
 		q.TimeoutMs = uint32(min(d, 2*gateway.MaxTimeout).Milliseconds())
 	}
 	if text := r.URL.Query().Get("committed"); text != "" {
-		var err error
-		if q.Committed, err = strconv.ParseBool(text); err != nil {
+		committed, err := strconv.ParseBool(text)
+		if q.Committed = &committed; err != nil {
 			return fmt.Errorf("invalid value %q for the 'committed' parameter: expected true or false: %w", text, catalog.ErrInvalid)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
 	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/service/gateway"
 	"github.com/weirstream/weir/platform/service/topics"
@@ -60,6 +61,7 @@ func shop(t *testing.T) *guarded {
 // "silent" is sent is not answered.
 func (g *guarded) echo() {
 	topic, _ := g.topics.Topic("team", planner.MessagesTopic("shop"))
+	replies, _ := g.topics.Topic("team", planner.RepliesTopic("shop"))
 	ended := make(chan struct{})
 	ctx := g.t.Context()
 	go func() {
@@ -75,11 +77,20 @@ func (g *guarded) echo() {
 				if err != nil || c[functions.MessageID].StringAt(row) == "silent" {
 					continue
 				}
-				r := functions.Reply{Call: id.String(), Typename: string(c[functions.MessageTypename].BytesAt(row)), Value: c[functions.MessageValue].BytesAt(row)}
-				if string(r.Value) == "nothing" {
-					r.Value = nil
+				b := frame.NewBuilder(functions.Message)
+				for i, text := range []string{functions.CallType, id.String(), "", "", c[functions.MessageTypename].StringAt(row)} {
+					b.Column(i).AppendString(text)
 				}
-				if err := g.conn.Publish(functions.ReplySubject(id.Gateway), r.Append(nil)); err != nil {
+				if value := c[functions.MessageValue].BytesAt(row); string(value) == "nothing" {
+					b.Column(functions.MessageValue).AppendNull()
+				} else {
+					b.Column(functions.MessageValue).AppendBytes(value)
+				}
+				stored, err := frame.AppendStored(nil, frame.Stored{Schema: functions.Message, Rows: 1, Columns: b.Columns(), Times: []int64{1}}, frame.CodecNone)
+				if err == nil {
+					_, err = jetstream.StoreFrame(ctx, g.conn, replies, 0, stored, "")
+				}
+				if err != nil {
 					return err
 				}
 			}

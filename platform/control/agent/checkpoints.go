@@ -53,7 +53,7 @@ func (w *wish) storage() bool { return w.Level >= catalog.LevelWorkerStorage }
 func (w *wish) paged() bool { return w.Level >= catalog.LevelPagedSegments }
 
 func needed(epoch uint64, uid string, attempt uint64, r operator.CheckpointRequest) scheduler.Event {
-	return scheduler.CheckpointNeeded{Worker: epoch, UID: uid, Attempt: attempt, After: r.After, Urgent: r.Urgent}
+	return scheduler.CheckpointNeeded{Worker: epoch, UID: uid, Attempt: attempt, After: r.After, Urgent: r.Urgent, Awaited: r.Awaited}
 }
 
 // requests returns a job's newest checkpoint requests, for a leader or an attempt that has not seen them.

@@ -157,7 +157,7 @@ func eventMessage(e scheduler.Event) (*weirv1.WorkerEvent, error) {
 		}
 		return &weirv1.WorkerEvent{Uid: e.UID, Attempt: e.Attempt, Event: &weirv1.WorkerEvent_Part{Part: p}}, nil
 	case scheduler.CheckpointNeeded:
-		return &weirv1.WorkerEvent{Uid: e.UID, Attempt: e.Attempt, Event: &weirv1.WorkerEvent_Needed{Needed: &weirv1.CheckpointNeeded{After: e.After, Urgent: e.Urgent}}}, nil
+		return &weirv1.WorkerEvent{Uid: e.UID, Attempt: e.Attempt, Event: &weirv1.WorkerEvent_Needed{Needed: &weirv1.CheckpointNeeded{After: e.After, Urgent: e.Urgent, Awaited: e.Awaited}}}, nil
 	case scheduler.Decline:
 		return &weirv1.WorkerEvent{Uid: e.UID, Attempt: e.Attempt, Event: &weirv1.WorkerEvent_Decline{Decline: &weirv1.CheckpointDecline{Id: e.ID, Reason: e.Reason}}}, nil
 	case scheduler.Holding:
@@ -236,7 +236,7 @@ func eventOf(epoch uint64, m *weirv1.WorkerEvent) (scheduler.Event, error) {
 		err := digestInto(&out.Part.Digest, p.GetDigest())
 		return out, err
 	case *weirv1.WorkerEvent_Needed:
-		return scheduler.CheckpointNeeded{Worker: epoch, UID: uid, Attempt: attempt, After: e.Needed.GetAfter(), Urgent: e.Needed.GetUrgent()}, nil
+		return scheduler.CheckpointNeeded{Worker: epoch, UID: uid, Attempt: attempt, After: e.Needed.GetAfter(), Urgent: e.Needed.GetUrgent(), Awaited: e.Needed.GetAwaited()}, nil
 	case *weirv1.WorkerEvent_Decline:
 		return scheduler.Decline{Worker: epoch, UID: uid, Attempt: attempt, ID: e.Decline.GetId(), Reason: e.Decline.GetReason()}, nil
 	case *weirv1.WorkerEvent_Holding:

@@ -16,6 +16,8 @@ type CheckpointRequest struct {
 	After uint64
 	// Urgent overrides the checkpoint interval, because memory is running out or the sources are paused.
 	Urgent bool
+	// Awaited overrides an explicit interval, because a caller waits for the output.
+	Awaited bool
 }
 
 // CheckpointControl lets the operators of a job on one worker request checkpoints and pause the job's sources. It is
@@ -26,10 +28,10 @@ type CheckpointControl struct {
 	// PauseChanged is called when the result of Pausing or Paused may have changed. It must not block.
 	PauseChanged func()
 
-	requested, urgent atomic.Uint64 // the highest After plus one; 0 if there is none
-	minInterval       atomic.Int64
-	pauses            atomic.Int64
-	remotePause       atomic.Bool
+	requested, urgent, awaited atomic.Uint64 // the highest After plus one; 0 if there is none
+	minInterval                atomic.Int64
+	pauses                     atomic.Int64
+	remotePause                atomic.Bool
 }
 
 // Request asks for a checkpoint. A repeated request costs one atomic load.
@@ -40,6 +42,8 @@ func (c *CheckpointControl) Request(r CheckpointRequest) {
 	highest := &c.requested
 	if r.Urgent {
 		highest = &c.urgent
+	} else if r.Awaited {
+		highest = &c.awaited
 	}
 	for {
 		old := highest.Load()
@@ -60,6 +64,9 @@ func (c *CheckpointControl) Requests() (out []CheckpointRequest) {
 	}
 	if n := c.urgent.Load(); n > 0 {
 		out = append(out, CheckpointRequest{After: n - 1, Urgent: true})
+	}
+	if n := c.awaited.Load(); n > 0 {
+		out = append(out, CheckpointRequest{After: n - 1, Awaited: true})
 	}
 	return out
 }

@@ -79,7 +79,7 @@ func calls(ctx context.Context, r *rig, l load) ([]float64, error) {
 	defer connections.CloseIdleConnections()
 	client := weirv1connect.NewFunctionServiceClient(connections, r.server.URL())
 	return timeCalls(l.rate, l.last, func(id string) error {
-		_, err := client.Call(ctx, connect.NewRequest(&weirv1.CallRequest{Message: l.message(id), Committed: l.committed}))
+		_, err := client.Call(ctx, connect.NewRequest(&weirv1.CallRequest{Message: l.message(id), Committed: &l.committed}))
 		return err
 	})
 }

@@ -173,7 +173,7 @@ func payment(id, account, merchant string, amount int) string {
 // the checkpoint that has what the answer tells.
 func (c *cards) ask(typ, id, typename string, answer any) error {
 	r, err := c.client.Functions.Call(c.t.Context(), connect.NewRequest(&weirv1.CallRequest{
-		Namespace: Namespace, Message: &weirv1.FunctionMessage{Type: typ, Id: id, Typename: typename, Value: []byte("{}")}, Committed: true, TimeoutMs: 60_000,
+		Namespace: Namespace, Message: &weirv1.FunctionMessage{Type: typ, Id: id, Typename: typename, Value: []byte("{}")}, TimeoutMs: 60_000,
 	}))
 	if err != nil {
 		return err

@@ -27,6 +27,7 @@ type order struct {
 	Get   bool     `json:"get,omitempty"`
 	Reply bool     `json:"reply,omitempty"`
 	Bad   bool     `json:"bad,omitempty"`
+	Clock bool     `json:"clock,omitempty"`
 }
 
 type count struct {
@@ -113,7 +114,7 @@ func (a *application) send(key string, messages ...*weirv1.FunctionMessage) {
 
 func (a *application) call(address string, o order, committed bool, timeout time.Duration) (count, error) {
 	r, err := a.client.Functions.Call(within(a.t, 2*timeout), connect.NewRequest(&weirv1.CallRequest{
-		Namespace: Namespace, Message: a.message(address, o), Committed: committed, TimeoutMs: uint32(timeout.Milliseconds()),
+		Namespace: Namespace, Message: a.message(address, o), Committed: &committed, TimeoutMs: uint32(timeout.Milliseconds()),
 	}))
 	var c count
 	if err == nil {
@@ -127,7 +128,7 @@ func (a *application) insist(key string, m *weirv1.FunctionMessage, committed bo
 	a.t.Helper()
 	ctx := within(a.t, patience)
 	for {
-		r, err := a.client.Functions.Call(ctx, connect.NewRequest(&weirv1.CallRequest{Namespace: Namespace, Message: m, Committed: committed, IdempotencyKey: key, TimeoutMs: 5000}))
+		r, err := a.client.Functions.Call(ctx, connect.NewRequest(&weirv1.CallRequest{Namespace: Namespace, Message: m, Committed: &committed, IdempotencyKey: key, TimeoutMs: 5000}))
 		if err == nil {
 			if r.Msg.GetType() != m.GetType() || r.Msg.GetId() != m.GetId() {
 				a.t.Fatalf("%s/%s was called, %s/%s has answered", m.GetType(), m.GetId(), r.Msg.GetType(), r.Msg.GetId())

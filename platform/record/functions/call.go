@@ -15,6 +15,8 @@ type Way byte
 const (
 	// Committed answers are stored in the topic of replies, with their checkpoint.
 	Committed Way = 'c'
+	// Unkeyed is like Committed, but the call has no idempotency key.
+	Unkeyed Way = 'd'
 	// Keyed calls have an idempotency key: their answers come at once and are stored
 	// too, because the caller may come back for one that was lost.
 	Keyed Way = 'k'
@@ -43,6 +45,9 @@ func (c CallID) String() string { return string(rune(c.Way)) + "/" + c.Gateway +
 // Instant tells whether the answer comes at once.
 func (c CallID) Instant() bool { return c.Way == AtOnce || c.Way == Keyed }
 
+// Repeatable reports whether the caller can ask for the answer again.
+func (c CallID) Repeatable() bool { return c.Way == Committed || c.Way == Keyed }
+
 // ParseCallID reads an id. Functions can send to any id, so it trusts none: both
 // parts are lower-case hexadecimal digits.
 func ParseCallID(id string) (CallID, error) {
@@ -52,7 +57,7 @@ func ParseCallID(id string) (CallID, error) {
 		return CallID{}, fmt.Errorf("%w: %.80q", ErrCallID, id)
 	}
 	c := CallID{Way: Way(way[0]), Gateway: gateway, Call: call}
-	if c.Way != Committed && c.Way != Keyed && c.Way != AtOnce {
+	if !c.Repeatable() && c.Way != Unkeyed && c.Way != AtOnce {
 		return CallID{}, fmt.Errorf("%w: %.80q", ErrCallID, id)
 	}
 	return c, nil

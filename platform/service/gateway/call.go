@@ -15,10 +15,9 @@ import (
 )
 
 // Call sends a message whose caller is the call, and waits for what is sent to that
-// caller first. Without committed the answer comes as soon as the function has
-// given it: after a crash the function may do its work again, and then what it
-// tells may be another answer. With committed it is in the topic of replies, as
-// part of the checkpoint that has the function's state.
+// caller first. The reply comes from the topic of replies, so it belongs to the checkpoint
+// that contains the function's state. If committed is false, the reply comes directly from
+// the function, which can run again after a crash, with a different result.
 func (g *Gateway) Call(ctx context.Context, r *weirv1.CallRequest) (out *weirv1.CallResponse, err error) {
 	m := r.GetMessage()
 	what := "call " + addressText(m)
@@ -77,31 +76,27 @@ func (g *Gateway) failed(ctx context.Context, what string, p *catalog.Pipeline, 
 // exchange stores the call's message and waits.
 func (g *Gateway) exchange(ctx context.Context, p *catalog.Pipeline, r *weirv1.CallRequest) (functions.Reply, error) {
 	id := functions.CallID{Way: functions.AtOnce, Gateway: g.id, Call: token()}
-	key := r.GetIdempotencyKey()
+	key, committed := r.GetIdempotencyKey(), r.Committed == nil || r.GetCommitted()
 	if key != "" && auth.From(ctx).IsApplication() {
 		// Replies are matched by key, so a shared key could return the reply of a function outside the caller's scope.
 		key = keyToken(r.GetMessage().GetType() + "\x00" + key)
 	}
-	switch {
-	case key != "":
+	if key != "" {
 		// The token comes from the key, so that whoever calls again waits for the same answer.
 		id.Way, id.Call = functions.Keyed, keyToken(p.UID+"/"+key)
-	case r.GetCommitted():
-		id.Way = functions.Committed
-	}
-	if key != "" && r.GetCommitted() {
-		id.Way = functions.Committed
 	}
 	name := id.Call
-	if r.GetCommitted() {
-		name = committedPrefix + id.Call
+	if committed {
+		if id.Way, name = functions.Committed, committedPrefix+id.Call; key == "" {
+			id.Way = functions.Unkeyed
+		}
 	}
 	w, err := g.wait(name)
 	if err != nil {
 		return functions.Reply{}, err
 	}
 	defer g.give(name, w)
-	follows := r.GetCommitted()
+	follows := committed
 	if key != "" && !follows { // the handler of an earlier call can still be suspended, and replies to that call's gateway
 		if _, follows, err = g.workflowType(ctx, p, r.GetMessage().GetType()); err != nil {
 			return functions.Reply{}, err
@@ -115,7 +110,11 @@ func (g *Gateway) exchange(ctx context.Context, p *catalog.Pipeline, r *weirv1.C
 		}
 		defer release()
 	}
-	duplicate, err := g.put(ctx, p, []*weirv1.FunctionMessage{r.GetMessage()}, id, messageID('c', key))
+	put := g.putDurably
+	if committed {
+		put = g.put
+	}
+	duplicate, err := put(ctx, p, []*weirv1.FunctionMessage{r.GetMessage()}, id, messageID('c', key))
 	if err != nil {
 		return functions.Reply{}, err
 	}

@@ -243,7 +243,7 @@ func TestAnIdempotencyKeyCannotBeReusedForAnotherAddress(t *testing.T) {
 		{to("ann", "1"), nil},
 	} {
 		_, sendErr := w.gateway.Send(t.Context(), &weirv1.SendRequest{Messages: []*weirv1.FunctionMessage{c.message}, IdempotencyKey: "k"})
-		_, callErr := w.gateway.Call(t.Context(), &weirv1.CallRequest{Message: c.message, IdempotencyKey: "k", Committed: true, TimeoutMs: 20_000})
+		_, callErr := w.gateway.Call(t.Context(), &weirv1.CallRequest{Message: c.message, IdempotencyKey: "k", TimeoutMs: 20_000})
 		if !errors.Is(sendErr, c.want) || !errors.Is(callErr, c.want) {
 			t.Errorf("%v: send returned %v and call %v, want %v", c.message, sendErr, callErr, c.want)
 		}
@@ -308,7 +308,7 @@ func TestACallGetsTheFirstAnswerToItself(t *testing.T) {
 	var calls sync.WaitGroup
 	for i := range 100 {
 		calls.Go(func() {
-			a, err := w.gateway.Call(t.Context(), &weirv1.CallRequest{Message: to("a", fmt.Sprint(i)), TimeoutMs: 20_000})
+			a, err := w.gateway.Call(t.Context(), &weirv1.CallRequest{Message: to("a", fmt.Sprint(i)), TimeoutMs: 20_000, Committed: new(false)})
 			if err != nil || string(a.GetValue()) != fmt.Sprint(i)+"!" || a.GetType() != "com.example/counter" || a.GetId() != "a" || a.GetTypename() != functions.JSONTypename {
 				t.Errorf("call %d: %v, %v", i, a, err)
 			}
@@ -324,13 +324,13 @@ func TestACallThatAFunctionRefusesSaysWhy(t *testing.T) {
 	w := newWorld(t)
 	w.apply("shop", catalog.DesiredRunning, "com.example/counter")
 	w.play("shop", func(m message) { w.reply(m.caller, functions.RefusalTypename, "it is bad") })
-	_, err := w.gateway.Call(t.Context(), &weirv1.CallRequest{Message: to("a", "1"), TimeoutMs: 20_000})
+	_, err := w.gateway.Call(t.Context(), &weirv1.CallRequest{Message: to("a", "1"), TimeoutMs: 20_000, Committed: new(false)})
 	if !errors.Is(err, gateway.ErrRefused) || !strings.HasSuffix(err.Error(), "rejected the message: it is bad") {
 		t.Errorf("it says %v", err)
 	}
 }
 
-func TestACommittedCallWaitsForTheStoredAnswer(t *testing.T) {
+func TestACallWaitsForTheCommittedAnswerByDefault(t *testing.T) {
 	w := newWorld(t)
 	w.apply("shop", catalog.DesiredRunning, "com.example/counter")
 	w.play("shop", func(m message) {
@@ -338,13 +338,13 @@ func TestACommittedCallWaitsForTheStoredAnswer(t *testing.T) {
 		w.commit("shop", m.caller, m.value+" committed")
 	})
 	for i := range 3 {
-		a, err := w.gateway.Call(t.Context(), &weirv1.CallRequest{Message: to("a", fmt.Sprint(i)), TimeoutMs: 20_000, Committed: true})
+		a, err := w.gateway.Call(t.Context(), &weirv1.CallRequest{Message: to("a", fmt.Sprint(i)), TimeoutMs: 20_000})
 		if err != nil || string(a.GetValue()) != fmt.Sprint(i)+" committed" {
 			t.Errorf("call %d: %v, %v", i, a, err)
 		}
 	}
 	// With a key the answer comes at once too, and must not be taken for the committed one.
-	a, err := w.gateway.Call(t.Context(), &weirv1.CallRequest{Message: to("a", "k"), TimeoutMs: 20_000, Committed: true, IdempotencyKey: "k"})
+	a, err := w.gateway.Call(t.Context(), &weirv1.CallRequest{Message: to("a", "k"), TimeoutMs: 20_000, IdempotencyKey: "k"})
 	if err != nil || string(a.GetValue()) != "k committed" {
 		t.Errorf("with a key: %v, %v", a, err)
 	}
@@ -370,7 +370,7 @@ func TestACallThatComesAgainIsGivenTheFirstOnesAnswer(t *testing.T) {
 	again := w.open() // the first gateway's process is gone
 	r.TimeoutMs = 20_000
 	for _, committed := range []bool{false, true} {
-		r.Committed = committed
+		r.Committed = &committed
 		a, err := again.Call(t.Context(), r)
 		if err != nil || string(a.GetValue()) != "the answer" {
 			t.Errorf("committed %t: %v, %v", committed, a, err)
@@ -408,7 +408,7 @@ func TestACallThatNobodyAnswersSaysWhy(t *testing.T) {
 	other := w.open()
 	ended := make(chan error, 1)
 	go func() {
-		_, err := other.Call(t.Context(), &weirv1.CallRequest{Message: account, TimeoutMs: 60_000, Committed: true})
+		_, err := other.Call(t.Context(), &weirv1.CallRequest{Message: account, TimeoutMs: 60_000})
 		ended <- err
 	}()
 	for deadline := time.Now().Add(time.Minute); other.Numbers().Calls == 0; time.Sleep(time.Millisecond) {

@@ -158,7 +158,7 @@ func (g *Gateway) Control(ctx context.Context, r *weirv1.ControlQuarantineReques
 		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "%s: only remote functions can be quarantined, but this function type runs in a WebAssembly module", what), "messages that the function rejects are stored as dead letters; run weir deadletter list %s to see them", p.Name)
 	}
 	m := &weirv1.FunctionMessage{Type: r.GetType(), Id: r.GetId(), Typename: functions.ControlTypename, Value: []byte(command)}
-	if _, err := g.put(ctx, p, []*weirv1.FunctionMessage{m}, functions.CallID{}, ""); err != nil {
+	if _, err := g.putDurably(ctx, p, []*weirv1.FunctionMessage{m}, functions.CallID{}, ""); err != nil {
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
 	return &weirv1.ControlQuarantineResponse{}, nil

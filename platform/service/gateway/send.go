@@ -61,7 +61,7 @@ func (g *Gateway) Send(ctx context.Context, r *weirv1.SendRequest) (*weirv1.Send
 	}
 	out := &weirv1.SendResponse{Stored: uint64(len(r.GetMessages())), Duplicate: true}
 	for _, p := range order {
-		duplicate, err := g.put(ctx, p, byUID[p.UID], functions.CallID{}, messageID('s', r.GetIdempotencyKey()))
+		duplicate, err := g.putDurably(ctx, p, byUID[p.UID], functions.CallID{}, messageID('s', r.GetIdempotencyKey()))
 		if err != nil {
 			return nil, fmt.Errorf("cannot send messages to the functions in pipeline %s: %w", p.Name, err)
 		}
@@ -158,6 +158,14 @@ func (g *Gateway) put(ctx context.Context, p *catalog.Pipeline, messages []*weir
 		return false, g.together(ctx, p, messages, call)
 	}
 	return g.store(ctx, p, []*request{{messages: messages, call: call}}, id)
+}
+
+// putDurably is like put, but also waits for the disk. A committed call does not require it, because a checkpoint follows.
+func (g *Gateway) putDurably(ctx context.Context, p *catalog.Pipeline, messages []*weirv1.FunctionMessage, call functions.CallID, id string) (duplicate bool, err error) {
+	if duplicate, err = g.put(ctx, p, messages, call, id); err != nil {
+		return duplicate, err
+	}
+	return duplicate, g.options.Topics.Acknowledge(ctx)
 }
 
 // messageID is by which the log knows a request that comes again; empty: by nothing.

@@ -134,7 +134,7 @@ func (g *Gateway) workflowAt(ctx context.Context, verb, namespace string, addres
 
 func (g *Gateway) command(ctx context.Context, t *workflowTarget, command []byte, caller functions.CallID) error {
 	m := &weirv1.FunctionMessage{Type: t.Name, Id: t.address.ID, Typename: functions.ControlTypename, Value: command}
-	if _, err := g.put(ctx, t.pipeline, []*weirv1.FunctionMessage{m}, caller, ""); err != nil {
+	if _, err := g.putDurably(ctx, t.pipeline, []*weirv1.FunctionMessage{m}, caller, ""); err != nil {
 		return fmt.Errorf("%s: %w", t.what, err)
 	}
 	return nil

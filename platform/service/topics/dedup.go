@@ -31,7 +31,10 @@ func (s *Service) PublishOnce(ctx context.Context, namespace, topic string, rec 
 		out.Position, err = s.PublishRecords(ctx, t, []jetstream.Record{rec})
 		return out, err
 	}
-	return s.publishOnce(ctx, t, rec, id)
+	if out, err = s.publishOnce(ctx, t, rec, id); err != nil {
+		return out, err
+	}
+	return out, s.Acknowledge(ctx)
 }
 
 // PublishBatch stores records in order. With an ID, it stores them one at a time and skips those that an earlier call with
@@ -56,7 +59,7 @@ func (s *Service) PublishBatch(ctx context.Context, r *weirv1.PublishRequest, id
 		}
 		out.Position, out.Duplicates = one.Position, out.Duplicates+one.Duplicates
 	}
-	return out, nil
+	return out, s.Acknowledge(ctx)
 }
 
 // findForID finds the topic of a request that can have a deduplication ID.

@@ -217,6 +217,15 @@ func (s *Service) PublishRecords(ctx context.Context, t *catalog.Topic, records 
 	})
 }
 
+// Acknowledge waits until the messages that were published on Conn are as durable as the server promises. Every request
+// that stores messages must call it before it reports success, even for a duplicate, whose original can still be unsynced.
+func (s *Service) Acknowledge(ctx context.Context) error {
+	if s.options.Acknowledge == nil {
+		return nil
+	}
+	return s.options.Acknowledge(ctx)
+}
+
 func (s *Service) publish(ctx context.Context, t *catalog.Topic, send func(*jetstream.Publisher) error) (position string, err error) {
 	p, err := s.acquire(ctx, t)
 	if err != nil {
@@ -225,6 +234,9 @@ func (s *Service) publish(ctx context.Context, t *catalog.Topic, send func(*jets
 	defer func() { s.release(p, err) }()
 	if err = send(p.pub); err == nil {
 		err = p.pub.Flush(ctx)
+	}
+	if err == nil {
+		err = s.Acknowledge(ctx)
 	}
 	s.noteWrite(t, err)
 	if gone := jetstream.Gone(ctx, s.options.Conn, err); errors.Is(gone, jetstream.ErrRestarting) {

@@ -52,6 +52,8 @@ type Options struct {
 	Trouble func() string
 	// Sync waits until the changes to streams are durable. It can be nil.
 	Sync func(context.Context) error
+	// Acknowledge waits until the messages that Conn has published can be confirmed to a client. It can be nil.
+	Acknowledge func(context.Context) error
 	// SyncDelay is the age at which a message is durable if Sync cannot make it so.
 	SyncDelay time.Duration
 	// PurgePoint is jetstream.ArchiverOptions.PurgePoint.

@@ -114,7 +114,7 @@ export class Client {
   }
 
   /** @param {string} type @param {string} id @param {unknown} value @param {PublishOptions & { committed?: boolean }} [options] */
-  async call(type, id, value, { committed = false, idempotencyKey, signal } = {}) {
+  async call(type, id, value, { committed = true, idempotencyKey, signal } = {}) {
     const path = `functions/${[...type.split("/"), id].map(encodeURIComponent).join("/")}`
     const response = await this.#send(path, [["committed", String(committed)]], { body: value ?? null, idempotencyKey, signal })
     if (response.status === 204) return undefined

@@ -1520,8 +1520,9 @@ func (*WorkerEvent_Needed) isWorkerEvent_Event() {}
 // CheckpointNeeded requests a checkpoint for waiting output.
 type CheckpointNeeded struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	After         uint64                 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`   // Any later checkpoint satisfies the request.
-	Urgent        bool                   `protobuf:"varint,2,opt,name=urgent,proto3" json:"urgent,omitempty"` // The request overrides the checkpoint interval.
+	After         uint64                 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`     // Any later checkpoint satisfies the request.
+	Urgent        bool                   `protobuf:"varint,2,opt,name=urgent,proto3" json:"urgent,omitempty"`   // The request overrides the checkpoint interval.
+	Awaited       bool                   `protobuf:"varint,3,opt,name=awaited,proto3" json:"awaited,omitempty"` // A caller waits for the output.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1566,6 +1567,13 @@ func (x *CheckpointNeeded) GetAfter() uint64 {
 func (x *CheckpointNeeded) GetUrgent() bool {
 	if x != nil {
 		return x.Urgent
+	}
+	return false
+}
+
+func (x *CheckpointNeeded) GetAwaited() bool {
+	if x != nil {
+		return x.Awaited
 	}
 	return false
 }
@@ -3840,10 +3848,11 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	" \x01(\v2\x17.weir.v1.CheckpointHeldH\x00R\x04held\x127\n" +
 	"\bprepared\x18\v \x01(\v2\x19.weir.v1.RevisionPreparedH\x00R\bprepared\x123\n" +
 	"\x06needed\x18\f \x01(\v2\x19.weir.v1.CheckpointNeededH\x00R\x06neededB\a\n" +
-	"\x05event\"@\n" +
+	"\x05event\"Z\n" +
 	"\x10CheckpointNeeded\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x16\n" +
-	"\x06urgent\x18\x02 \x01(\bR\x06urgent\"\xb1\x01\n" +
+	"\x06urgent\x18\x02 \x01(\bR\x06urgent\x12\x18\n" +
+	"\aawaited\x18\x03 \x01(\bR\aawaited\"\xb1\x01\n" +
 	"\vTaskFailure\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\rR\x06region\x12\x14\n" +
 	"\x05class\x18\x02 \x01(\tR\x05class\x12\x12\n" +

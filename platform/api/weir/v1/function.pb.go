@@ -320,7 +320,8 @@ type CallRequest struct {
 	Message   *FunctionMessage       `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	TimeoutMs uint32                 `protobuf:"varint,3,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"` // Defaults to 10 seconds.
 	// Wait until the checkpoint that contains the reply is committed, so that the reply cannot be rolled back.
-	Committed bool `protobuf:"varint,4,opt,name=committed,proto3" json:"committed,omitempty"`
+	// Defaults to true.
+	Committed *bool `protobuf:"varint,4,opt,name=committed,proto3,oneof" json:"committed,omitempty"`
 	// A call with the same key within two minutes is not executed again; it returns the first call's reply.
 	IdempotencyKey string `protobuf:"bytes,5,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	unknownFields  protoimpl.UnknownFields
@@ -379,8 +380,8 @@ func (x *CallRequest) GetTimeoutMs() uint32 {
 }
 
 func (x *CallRequest) GetCommitted() bool {
-	if x != nil {
-		return x.Committed
+	if x != nil && x.Committed != nil {
+		return *x.Committed
 	}
 	return false
 }
@@ -3007,14 +3008,16 @@ const file_weir_v1_function_proto_rawDesc = "" +
 	"\x0fidempotency_key\x18\x03 \x01(\tR\x0eidempotencyKey\"D\n" +
 	"\fSendResponse\x12\x16\n" +
 	"\x06stored\x18\x01 \x01(\x04R\x06stored\x12\x1c\n" +
-	"\tduplicate\x18\x02 \x01(\bR\tduplicate\"\xc5\x01\n" +
+	"\tduplicate\x18\x02 \x01(\bR\tduplicate\"\xd8\x01\n" +
 	"\vCallRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x122\n" +
 	"\amessage\x18\x02 \x01(\v2\x18.weir.v1.FunctionMessageR\amessage\x12\x1d\n" +
 	"\n" +
-	"timeout_ms\x18\x03 \x01(\rR\ttimeoutMs\x12\x1c\n" +
-	"\tcommitted\x18\x04 \x01(\bR\tcommitted\x12'\n" +
-	"\x0fidempotency_key\x18\x05 \x01(\tR\x0eidempotencyKey\"s\n" +
+	"timeout_ms\x18\x03 \x01(\rR\ttimeoutMs\x12!\n" +
+	"\tcommitted\x18\x04 \x01(\bH\x00R\tcommitted\x88\x01\x01\x12'\n" +
+	"\x0fidempotency_key\x18\x05 \x01(\tR\x0eidempotencyKeyB\f\n" +
+	"\n" +
+	"_committed\"s\n" +
 	"\fCallResponse\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x1a\n" +
@@ -3399,6 +3402,7 @@ func file_weir_v1_function_proto_init() {
 	}
 	file_weir_v1_state_proto_init()
 	file_weir_v1_function_proto_msgTypes[0].OneofWrappers = []any{}
+	file_weir_v1_function_proto_msgTypes[3].OneofWrappers = []any{}
 	file_weir_v1_function_proto_msgTypes[4].OneofWrappers = []any{}
 	file_weir_v1_function_proto_msgTypes[9].OneofWrappers = []any{}
 	type x struct{}

@@ -30,14 +30,14 @@ func (t *trickle) reset() {
 
 // requestCheckpoint is called for each batch of an on-demand sink. The lock is held.
 func (o *Operator) requestCheckpoint(rows int) {
-	t, request := &o.trickle, operator.CheckpointRequest{After: o.lastBarrier}
+	t, request := &o.trickle, operator.CheckpointRequest{After: o.lastBarrier, Awaited: o.ctx.Operator == o.deps.AwaitedID}
 	first := t.rows == 0
 	t.rows += rows
 	switch {
 	case t.rows*o.ctx.Parallelism >= trickleRows:
 	case t.timer != nil:
 		return
-	case first && o.ctx.Operator != o.deps.AwaitedID && o.committer.inFlight():
+	case first && !request.Awaited && o.committer.inFlight():
 		t.timer = time.AfterFunc(trickleDelay, func() { o.ctx.Checkpoints.Request(request) })
 		return
 	}

@@ -28,8 +28,12 @@ func TestOnlyASteadyTrickleDelaysTheCheckpointRequest(t *testing.T) {
 			o := New(Deps{AwaitedID: "replies"})
 			o.committer = &committer{epochs: []*epoch{c.last}}
 			o.ctx = &operator.Context{
-				Identity:    operator.Identity{Operator: c.id, Parallelism: 2},
-				Checkpoints: &operator.CheckpointControl{Requested: func(operator.CheckpointRequest) { requests.Add(1) }},
+				Identity: operator.Identity{Operator: c.id, Parallelism: 2},
+				Checkpoints: &operator.CheckpointControl{Requested: func(r operator.CheckpointRequest) {
+					if requests.Add(1); r.Awaited != (c.id == "replies") {
+						t.Errorf("%s: the request is %+v", c.name, r)
+					}
+				}},
 			}
 			for _, rows := range c.batches {
 				o.requestCheckpoint(rows)

@@ -18,6 +18,7 @@ type Order struct {
 	Get   bool     `json:"get,omitempty"`   // answer, and count nothing
 	Reply bool     `json:"reply,omitempty"` // count, and answer
 	Bad   bool     `json:"bad,omitempty"`   // refuse the message
+	Clock bool     `json:"clock,omitempty"` // count from the current time, so that a repetition has another result
 }
 
 // Count is an answer, and what an egress is told.
@@ -49,6 +50,9 @@ func declare(kind string) {
 			return errors.New("it is bad")
 		}
 		n, _ := count.Get(ctx)
+		if o.Clock {
+			n = ctx.Now().UnixMicro()
+		}
 		if !o.Get {
 			n++
 			count.Set(ctx, n)

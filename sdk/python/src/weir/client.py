@@ -206,7 +206,7 @@ class Client:
         """Exchanges an OpenID Connect ID token for a session of the application token with the ID token_id."""
         return _decode_session(self._call(f"sessions/oidc/{_segment(token_id)}", body={"id_token": id_token}))
 
-    def call(self, type: str, id: str, value: Any, *, committed: bool = False, idempotency_key: str | None = None) -> Any:
+    def call(self, type: str, id: str, value: Any, *, committed: bool = True, idempotency_key: str | None = None) -> Any:
         """Calls a stateful function with a JSON value. A reply of another type than io.weir/json is returned as bytes."""
         headers = {"Idempotency-Key": idempotency_key} if idempotency_key else {}
         return self._call(f"functions/{quote(type)}/{_segment(id)}", {"committed": committed}, _dumps(value).encode(), headers)

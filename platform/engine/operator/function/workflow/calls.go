@@ -22,7 +22,7 @@ func (m *message) callRecord() string {
 	if chain := m.chain(); len(chain) > 0 {
 		return "c" + chain[len(chain)-1]
 	}
-	if call, ok := m.apiCall(); ok && call.Way != functions.AtOnce {
+	if call, ok := m.apiCall(); ok && call.Repeatable() {
 		return "k" + call.Call
 	}
 	return ""

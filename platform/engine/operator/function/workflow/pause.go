@@ -50,7 +50,7 @@ func (a address) pause(h *handler, failure string) error {
 	ctx, text := a.w.ctx, fmt.Sprintf("workflow %s is paused: %s", a.name(), h.status.Failure)
 	ctx.Log.Error("a workflow has failed and is paused", "address", a.name().String(), "error", h.status.Failure)
 	ctx.Meter.Problem.Store(&operator.Problem{Text: text + "; see weir function workflow list --paused", Micros: ctx.Clock()})
-	if call, ok := h.message.apiCall(); !ok || call.Way != functions.AtOnce {
+	if call, ok := h.message.apiCall(); !ok || call.Repeatable() {
 		return nil
 	}
 	b := a.batchOf(h.message)
