@@ -178,6 +178,11 @@ tasks:
       - '{{.TEST}} -power-cut-ext4 {{.CLI_ARGS}}'
       - '{{.TEST}} {{.CLI_ARGS}}'
 
+  chaos:power:three:
+    desc: 'Cut the power of three servers, and check every acknowledged write (requires root): task chaos:power:three CUTS=200'
+    cmds:
+      - go test ./platform/proof/e2e -count 1 -timeout 0 -v -run PowerCutsLoseNo -args -power-cut-three -power-cuts {{.CUTS | default 200}}
+
   chaos:versions:
     desc: 'Run the cluster chaos test with half of the workers at an earlier commit: task chaos:versions REV=HEAD~10'
     deps: ['guests:bench']

@@ -8,7 +8,7 @@ import (
 
 // checks are what the doctor looks at.
 func (s *process) checks() []rpc.Check {
-	hint := "start the server with --durability strict"
+	hint := "start the server without --durability interval"
 	guarantee := "acknowledged writes are synced to disk"
 	if s.nats == nil && !s.options.NATSSyncsAlways {
 		guarantee = "no topic has a single replica; acknowledged writes survive a simultaneous power failure of the NATS servers only with sync_interval: always, which you can declare with --nats-sync-always"

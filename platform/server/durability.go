@@ -17,14 +17,14 @@ func (s *process) syncNATS(ctx context.Context) error {
 	return s.nats.Sync(ctx)
 }
 
-// natsSyncsAlways reports whether NATS syncs every message before it acknowledges the message.
+// natsSyncsAlways reports whether NATS syncs every message before it acknowledges the message to this process.
 func (s *process) natsSyncsAlways() bool {
-	return s.options.NATSSyncsAlways || s.about.Strict || s.options.clustersNATS() || s.nats != nil && s.options.Durability == Strict
+	return s.options.NATSSyncsAlways || s.about.Strict || s.options.clustersNATS()
 }
 
 // durability returns warnings about the data that a power failure can lose.
 func (s *process) durability(d catalog.Delivery) []string {
-	if d != catalog.ExactlyOnce || s.natsSyncsAlways() {
+	if d != catalog.ExactlyOnce || s.natsSyncsAlways() || s.nats != nil && s.options.Durability == Strict {
 		return nil
 	}
 	if s.nats == nil {
@@ -38,5 +38,5 @@ func (s *process) durability(d catalog.Delivery) []string {
 	if took := s.nats.Unsynced(); took > 2*embednats.DefaultSyncInterval {
 		slow = fmt.Sprintf(", but this disk is slow (in the last two minutes, a power failure could have lost up to %s of data)", took.Round(10*time.Millisecond))
 	}
-	return []string{"topics are synced to disk every 100 ms" + slow + ": a power failure can lose the most recently acknowledged input, unless you use --durability strict"}
+	return []string{"with --durability interval, topics are synced to disk every 100 ms" + slow + ": a power failure can lose the most recently acknowledged input"}
 }

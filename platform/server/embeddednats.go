@@ -63,7 +63,7 @@ func (o *Options) checkNATSAuth() error {
 // startNATS starts the embedded NATS server, and connects to it.
 func (s *process) startNATS(ctx context.Context) (err error) {
 	o := embednats.Options{
-		DataDir: filepath.Join(s.options.DataDir, "nats"), Name: s.options.NodeID, Strict: s.options.Durability == Strict,
+		DataDir: filepath.Join(s.options.DataDir, "nats"), Name: s.options.NodeID, AcknowledgeEarly: s.options.Durability == Interval, Memory: s.memory,
 		Listen: s.options.NATSListen, RequireTokens: s.options.NATSAuth, MaxStoreBytes: s.options.LogBytes, Log: s.options.Log.With("part", "nats"),
 		UseJournal: func() bool { return s.opened.Load() && s.node.View().Settings.Level >= catalog.LevelJournals },
 	}

@@ -23,7 +23,7 @@ func (s *process) topicOptions() topics.Options {
 	o.AlwaysReplicate = s.options.clustersNATS()
 	if s.nats != nil {
 		o.PurgePoint = s.nats.PurgePoint
-		o.SetMapping, o.Trouble = s.nats.SetMapping, s.nats.Trouble
+		o.SetMapping, o.Trouble, o.Acknowledge = s.nats.SetMapping, s.nats.Trouble, s.nats.Acknowledge
 		return o
 	}
 	o.CheckMapping = func(ctx context.Context, t jetstream.Topic) error {

@@ -35,8 +35,8 @@ type Durability string
 // The durabilities of the embedded NATS server. A killed process
 // loses nothing under either.
 const (
-	Interval Durability = "interval" // at most the last 100 ms
-	Strict   Durability = "strict"   // nothing
+	Interval Durability = "interval" // at most the last 100 ms; the default with an external NATS, which Weir cannot sync
+	Strict   Durability = "strict"   // nothing that was acknowledged; the default
 )
 
 // Role is what a process does in its cluster.
@@ -205,14 +205,18 @@ func (o Options) normalize() (Options, error) {
 			return o, err
 		}
 	}
-	if o.Durability == "" {
+	switch {
+	case o.Durability != "":
+	case o.NATSURL == "" && len(o.Join) == 0:
+		o.Durability = Strict
+	default:
 		o.Durability = Interval
 	}
 	if o.Durability != Interval && o.Durability != Strict {
 		return o, fmt.Errorf("invalid --durability %s: expected %s or %s", o.Durability, Interval, Strict)
 	}
 	if o.NATSSyncsAlways && o.NATSURL == "" {
-		return o, errors.New("--nats-sync-always requires --nats; for the embedded NATS server, use --durability strict")
+		return o, errors.New("--nats-sync-always requires --nats; the embedded NATS server syncs before it acknowledges by default")
 	}
 	if o.NATSDomain != "" && o.NATSURL == "" {
 		return o, errors.New("--nats-domain requires --nats; workers and gateways use the domain of their controllers")

@@ -19,7 +19,7 @@ func errNotBuiltIn(cmd *cobra.Command) error {
 
 func (a *app) serverCommand() *cobra.Command {
 	o := ServerOptions{Log: a.env.Stderr}
-	durability, mode, oidcSecret := string(Interval), "", ""
+	durability, mode, oidcSecret := "", "", ""
 	cmd := &cobra.Command{
 		Use:   "server --data-dir DIR",
 		Short: "Run a Weir server",
@@ -39,11 +39,10 @@ schedules jobs and serves the API. A gateway forwards API calls to the controlle
 worker but not a controller hands over its tasks to other workers before it shuts
 down.
 
-Durability: with --durability interval, topics are synced to disk every 100 ms. A
-process crash loses nothing, and a power failure loses at most the writes of that
-interval (or of two syncs on a slow disk). With --durability strict, every write is
-synced. In both cases, pipelines continue with exactly-once results, because a
-checkpoint is committed only when its files and its input are on disk.
+Durability: a record is synced to disk before it is acknowledged. With --durability
+interval, acknowledgements do not wait, and a power failure can lose those of the last
+100 ms (or of two syncs on a slow disk). In both cases, pipelines continue with
+exactly-once results. An external NATS server has its own durability settings.
 
 Authentication: by default, the server's own user has full access on loopback, and
 other users need a token (see weir token). On any other address, --auth on is required,
@@ -51,7 +50,7 @@ and every client needs a token. The initial admin token is then written to admin
 in the data directory. On the Raft port, controllers authenticate each other with
 certificates (--raft-tls) or with the key in --secrets-key-file.`,
 		Example: `  weir server --data-dir ./weir-data
-  weir server --data-dir /var/lib/weir --listen 127.0.0.1:7070 --durability strict
+  weir server --data-dir /var/lib/weir --listen 127.0.0.1:7070
   weir server --data-dir ./weir-data --nats-listen 127.0.0.1:4222
   weir server --data-dir ./weir-data --postgres :7432
   weir server --data-dir ./weir-data --role controller,gateway
@@ -65,7 +64,7 @@ certificates (--raft-tls) or with the key in --secrets-key-file.`,
 				return err
 			}
 			switch o.Durability = Durability(durability); o.Durability {
-			case Interval, Strict:
+			case "", Interval, Strict:
 			default:
 				return usageError(fmt.Errorf("unknown durability %q", durability), "use --durability interval or --durability strict")
 			}
@@ -115,7 +114,7 @@ certificates (--raft-tls) or with the key in --secrets-key-file.`,
 	f.StringVar(&o.FirstTokens, "initial-tokens", "", "file of initial tokens for a new cluster, one \"ROLE TOKEN\" per line, including an admin token; a "+
 		"token consists of \"weir_\", 9 lowercase letters, \"a_\", 51 lowercase letters and a final \"a\" (default: generate admin.token in the data directory)")
 	f.BoolVar(&o.PlainHTTP, "plain-http", false, "allow a non-loopback address without TLS, for use behind a TLS-terminating proxy")
-	f.StringVar(&durability, "durability", durability, "when topics are synced to disk: interval or strict")
+	f.StringVar(&durability, "durability", durability, "strict syncs topics before each acknowledgement, and interval every 100 ms (default strict, or interval with --nats)")
 	f.StringVar(&o.NATSURL, "nats", "", "URL of an external NATS server (2.15 or later, with JetStream) to use instead of the embedded one")
 	f.StringVar(&o.NATSDomain, "nats-domain", "", "JetStream domain that stores the topics, if it is behind a leaf node connection (default: that of the connected server)")
 	f.BoolVar(&o.NATSSyncsAlways, "nats-sync-always", false, "declare that the external NATS servers sync every write to disk (sync_interval: always)")

@@ -119,7 +119,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: 'the NATS disk is slow: a power failure could lose up to {{ $value | humanizeDuration }} of records'
-          do: 'use a faster disk, or set --durability strict'
+          do: 'use a faster disk, or remove --durability interval'
       - alert: WeirFunctionsQuarantined
         expr: sum by (namespace, pipeline) (weir_function_quarantined) > 0
         for: 5m

@@ -49,7 +49,7 @@ func run(ctx context.Context) error {
 	types := flag.Int("types", 100, "number of function types")
 	ids := flag.Int("ids", 10_000, "number of IDs per function type")
 	flag.BoolVar(&o.Sleeps, "sleeps", false, "publish records in bursts, so that the pipeline sleeps in between")
-	strict := flag.Bool("strict", false, "sync all writes to disk before they are acknowledged")
+	interval := flag.Bool("interval", false, "acknowledge records before they are synced to disk")
 	flag.StringVar(&o.State, "state", pipelinespec.Memory, "state backend: memory, or disk with a small cache")
 	flag.Parse()
 	if o.Keys == 0 {
@@ -58,8 +58,8 @@ func run(ctx context.Context) error {
 	if *rescale {
 		o.Widths = []int{5, 3, 2}
 	}
-	if *strict {
-		o.ServerArgs = append(o.ServerArgs, "--durability", "strict")
+	if *interval {
+		o.ServerArgs = append(o.ServerArgs, "--durability", "interval")
 	}
 	if o.Seed == 0 {
 		o.Seed = rand.Uint64N(1 << 32)

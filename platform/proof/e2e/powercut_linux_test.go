@@ -27,7 +27,7 @@ var (
 	powerCuts      = flag.Int("power-cuts", 10, "number of cuts in TestPowerCuts")
 	powerCutExt4   = flag.Bool("power-cut-ext4", false, "run TestPowerCuts on ext4 on a loop device")
 	powerCutTiered = flag.Bool("power-cut-tiered", false, "run TestPowerCuts with tiered topics")
-	powerCutStrict = flag.Bool("power-cut-strict", false, "run TestPowerCuts with --durability strict, and require every acknowledged record")
+	powerCutEarly  = flag.Bool("power-cut-interval", false, "run TestPowerCuts with --durability interval, which can lose acknowledged records")
 )
 
 // powerCutPlaces are the steps of a commit at which half of the cuts are aimed.
@@ -69,8 +69,8 @@ func newPowerCutRun(t *testing.T, flags ...string) (*powerCutRun, powercut.Disk)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if setup.NATSListen, setup.Args = "", flags; *powerCutStrict {
-		setup.Args = append(setup.Args, "--durability", "strict")
+	if setup.NATSListen, setup.Args = "", flags; *powerCutEarly {
+		setup.Args = append(setup.Args, "--durability", "interval")
 	}
 	disk := mountPowerCutDisk(t, setup, seed)
 	r := &powerCutRun{world: &world{setup: setup, client: NewClient(setup.URL())}, t: t, random: rand.New(rand.NewPCG(seed, 1)), required: map[int64]bool{}}
@@ -184,7 +184,7 @@ func (r *powerCutRun) deploy() {
 	}
 }
 
-// publish sends a batch once. Its records may or may not survive.
+// publish sends a batch once. Its records must survive if it succeeds.
 func (r *powerCutRun) publish(ctx context.Context) error {
 	return r.publishPadded(ctx, 1+r.random.IntN(6), 0)
 }
@@ -208,7 +208,7 @@ func (r *powerCutRun) publishPadded(ctx context.Context, records, padBytes int) 
 		r.nextID++
 	}
 	_, err := r.client.Topics.Publish(ctx, connect.NewRequest(request))
-	for id := first; id < r.nextID && err == nil && *powerCutStrict; id++ {
+	for id := first; id < r.nextID && err == nil && !*powerCutEarly; id++ {
 		r.required[id] = true
 	}
 	return err

@@ -2,7 +2,6 @@ package embednats
 
 import (
 	"bytes"
-	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -190,21 +189,17 @@ func TestTheBlocksOfAFastStreamExpireSooner(t *testing.T) {
 }
 
 func TestAServerEndsTheLargeBlockOfASlowStream(t *testing.T) {
-	for _, strict := range []bool{false, true} {
-		t.Run(fmt.Sprint("strict ", strict), func(t *testing.T) {
-			r := newSizerRig(t, jetstream.StreamConfig{Name: "s"})
-			r.publish("s", 2, mib)
-			r.Close()
-			r.js, _ = jetstream.New(connect(t, start(t, Options{DataDir: r.dir, Strict: strict})))
-			for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
-				r.publish("s", 1, 1)
-				if last, _ := lastBlock(t, r.dir, "s"); last > 1 {
-					return
-				}
-			}
-			t.Error("the stream still has one block")
-		})
+	r := newSizerRig(t, jetstream.StreamConfig{Name: "s"})
+	r.publish("s", 2, mib)
+	r.Close()
+	r.js, _ = jetstream.New(connect(t, start(t, Options{DataDir: r.dir})))
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+		r.publish("s", 1, 1)
+		if last, _ := lastBlock(t, r.dir, "s"); last > 1 {
+			return
+		}
 	}
+	t.Error("the stream still has one block")
 }
 
 func TestAnotherLayoutOfNATSIsAnError(t *testing.T) {

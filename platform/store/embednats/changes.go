@@ -34,12 +34,16 @@ type stream struct {
 	size      int64             // its durable bytes, or -1 if it must be synced
 	anchor    [anchorBytes]byte // the last of those bytes
 	pollUntil time.Time
+	watched   bool      // the kernel reports its renames
+	renamed   bool      // JetStream may have replaced an older block with a smaller copy
+	searched  time.Time // no older block that was replaced before this time is unsynced
 }
 
 // unsynced lists files with new messages, changed configurations, and directories with new files. It adds small appends
 // to the journal instead.
 func (s *syncer) unsynced() (paths []string) {
 	clear(s.filled)
+	s.began, s.unread = time.Now(), nil
 	paths = s.changed(paths, &s.accounts)
 	for _, account := range s.accounts.names {
 		in := s.streamsOf[account]
@@ -48,7 +52,7 @@ func (s *syncer) unsynced() (paths []string) {
 			s.streamsOf[account] = in
 			paths = append(paths, filepath.Dir(in.path))
 		}
-		if !in.read() {
+		if !s.read(in) {
 			continue
 		}
 		if !in.changed.Before(s.since) {
@@ -59,6 +63,7 @@ func (s *syncer) unsynced() (paths []string) {
 	written, overflow := s.watch.events(s.poll)
 	if overflow {
 		for _, one := range s.streams {
+			one.renamed = true
 			s.poll(one)
 		}
 	}
@@ -71,14 +76,15 @@ func (s *syncer) unsynced() (paths []string) {
 	s.blocks.expire(now)
 	for one := range s.busy {
 		// The watch starts before the stream is polled for the last time, so no write is missed.
-		if one.sure && one.blocks.sure && now.After(one.pollUntil) {
-			if s.watch.add(one) {
-				delete(s.busy, one)
-			} else {
+		one.renamed = one.renamed || !one.watched
+		if quiet := one.sure && one.blocks.sure; (quiet || !one.watched) && now.After(one.pollUntil) {
+			if one.watched = s.watch.add(one); !one.watched && quiet {
 				one.pollUntil = now.Add(pollFor)
+			} else if quiet {
+				delete(s.busy, one)
 			}
 		}
-		if paths = s.unsyncedOf(paths, one); !one.blocks.sure && one.last != 0 {
+		if paths = s.unsyncedOf(paths, one); !one.sure || !one.blocks.sure && one.last != 0 {
 			s.busy[one] = true
 		}
 	}
@@ -119,7 +125,7 @@ func (s *syncer) enter(in *folder) {
 
 // changed adds a directory whose entries have changed since the last round.
 func (s *syncer) changed(paths []string, f *folder) []string {
-	if f.read() && !f.changed.Before(s.since) {
+	if s.read(f) && !f.changed.Before(s.since) {
 		paths = append(paths, f.path)
 	}
 	return paths
@@ -134,7 +140,7 @@ func (s *syncer) unsyncedOf(paths []string, one *stream) []string {
 			}
 		}
 	}
-	if one.blocks.read() {
+	if s.read(&one.blocks) || one.renamed && one.watched {
 		paths = s.newBlocks(paths, one)
 	}
 	return s.newMessages(paths, one)
@@ -199,7 +205,7 @@ func (s *syncer) readAppend(one *stream) (durable bool, err error) {
 	return continues && (small || added == 0) || time.Unix(info.Mtim.Unix()).Before(s.since), nil
 }
 
-// newBlocks finds the newest block, and adds the blocks that were filled since the last round.
+// newBlocks finds the newest block, and adds the blocks that were filled or replaced since the last round.
 func (s *syncer) newBlocks(paths []string, one *stream) []string {
 	before := one.last
 	one.last = 0
@@ -212,12 +218,18 @@ func (s *syncer) newBlocks(paths []string, one *stream) []string {
 	if !one.blocks.changed.Before(s.since) {
 		paths = append(paths, one.blocks.path)
 	}
+	searched, renamed := one.searched, one.renamed
+	one.searched, one.renamed = s.began, false
 	for _, name := range one.blocks.names {
 		n, ok := blockfile.Number(name)
-		if !ok || n < before || n == one.last {
+		if !ok || n < before && !renamed || n == one.last {
 			continue
 		}
-		if info, err := os.Stat(one.block(n)); err == nil && !info.ModTime().Before(s.since) {
+		var info unix.Stat_t
+		err := unix.Stat(one.block(n), &info)
+		filled := n >= before && !time.Unix(info.Mtim.Unix()).Before(s.since)
+		replaced := n < before && time.Unix(info.Ctim.Unix()).After(searched.Add(-fresh))
+		if err == nil && (filled || replaced) {
 			paths, s.filled[one.block(n)] = append(paths, one.block(n)), true
 		}
 	}
@@ -226,26 +238,32 @@ func (s *syncer) newBlocks(paths []string, one *stream) []string {
 
 func (s *stream) block(n uint64) string { return blockfile.Path(s.blocks.path, n) }
 
-// read lists the directory if it may have changed, and reports whether it has.
-func (f *folder) read() bool {
+// read lists a directory if it may have changed, and reports whether it has. After an error, the round confirms nothing.
+func (s *syncer) read(f *folder) bool {
+	now := time.Now()
 	info, err := os.Stat(f.path)
-	if err != nil {
+	if err == nil && f.sure && info.ModTime().Equal(f.changed) {
+		return false
+	}
+	var entries []os.DirEntry
+	if err == nil {
+		entries, err = os.ReadDir(f.path)
+	}
+	switch {
+	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) || errors.Is(err, fs.ErrPermission): // JetStream cannot use it either
 		again := len(f.names) > 0
 		*f = folder{path: f.path}
 		return again
-	}
-	if f.sure && info.ModTime().Equal(f.changed) {
-		return false
-	}
-	entries, err := os.ReadDir(f.path)
-	if err != nil {
+	case err != nil:
+		f.sure, s.unread = false, err
 		return false
 	}
 	names := make([]string, len(entries))
 	for i, e := range entries {
 		names[i] = e.Name()
 	}
-	sure := time.Since(info.ModTime()) > fresh
+	age := now.Sub(info.ModTime())
+	sure := age > fresh || age > freshFine && info.ModTime().Nanosecond() != 0
 	again := sure || !info.ModTime().Equal(f.changed) || !slices.Equal(names, f.names)
 	f.changed, f.sure, f.names = info.ModTime(), sure, names
 	return again

@@ -33,11 +33,8 @@ func (g *Grant) user() *server.User {
 	return &server.User{Username: g.User, Permissions: &server.Permissions{Publish: only(g.Publish), Subscribe: only(g.Subscribe)}}
 }
 
-// inProcessOnly admits the connections of Connect and Pipe.
-type inProcessOnly struct{}
-
-// Check implements server.Authentication.
-func (inProcessOnly) Check(c server.ClientAuthentication) bool {
+// inProcess reports whether a connection comes from Connect or Pipe. Those of the client port have their client's address.
+func inProcess(c server.ClientAuthentication) bool {
 	address := c.RemoteAddress()
 	return address != nil && address.Network() == "pipe"
 }
@@ -45,6 +42,7 @@ func (inProcessOnly) Check(c server.ClientAuthentication) bool {
 // tokenAuth admits network clients by token, and tracks them so that their grants can change.
 type tokenAuth struct {
 	server *server.Server
+	port   *clientPort
 
 	mu        sync.Mutex
 	authorize Authorizer
@@ -60,8 +58,11 @@ type tokenClient struct {
 
 // Check implements server.Authentication.
 func (a *tokenAuth) Check(c server.ClientAuthentication) bool {
-	if (inProcessOnly{}).Check(c) {
+	if inProcess(c) {
 		return true
+	}
+	if socket := a.port.socket(c.GetID()); socket == nil || !a.port.tokens {
+		return socket != nil
 	}
 	id, token := c.GetID(), cmp.Or(c.GetOpts().Token, c.GetOpts().Password)
 	a.mu.Lock()

@@ -71,10 +71,8 @@ func (c *Cluster) configure(opts *server.Options) {
 	for _, peer := range c.Peers {
 		opts.Routes = append(opts.Routes, &url.URL{Scheme: "nats-route", Host: peer})
 	}
-	if opts.DontListen { // NATS opens its routes only after a client port
-		opts.DontListen, opts.Host, opts.Port = false, "127.0.0.1", server.RANDOM_PORT
-		opts.CustomClientAuthentication = inProcessOnly{}
-	}
+	// NATS opens its routes only after a client port of its own, on which tokenAuth admits nobody.
+	opts.DontListen, opts.Host, opts.Port = false, "127.0.0.1", server.RANDOM_PORT
 }
 
 // IsClusterMember reports whether a data directory has joined a cluster.

@@ -12,27 +12,22 @@ import (
 )
 
 func TestAcknowledgedMessagesAreSyncedWhenDiskReturns(t *testing.T) {
-	for _, strict := range []bool{false, true} {
-		s := start(t, Options{Strict: strict, SyncInterval: time.Hour}) // only a request causes a sync
-		nc := connect(t, s)
-		js, _ := jetstream.New(nc)
-		if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "S", Subjects: []string{"s"}}); err != nil {
-			t.Fatal(err)
-		}
-		onDisk := NewDisk(nc).Begin()
-		if _, err := js.Publish(t.Context(), "s", []byte("x")); err != nil {
-			t.Fatal(err)
-		}
-		if lost, err := onDisk(t.Context()); lost || err != nil {
-			t.Errorf("strict %v: lost %v, error %v", strict, lost, err)
-		}
-		if strict {
-			continue
-		}
-		block := s.syncer.streams[filepath.Join(s.recovery.config.StoreDir, "jetstream", "$G", "streams", "S")]
-		if block == nil || block.last != 1 || block.size <= 0 {
-			t.Errorf("synced %+v", block)
-		}
+	s := start(t, Options{SyncInterval: time.Hour}) // only a request causes a sync
+	nc := connect(t, s)
+	js, _ := jetstream.New(nc)
+	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "S", Subjects: []string{"s"}}); err != nil {
+		t.Fatal(err)
+	}
+	onDisk := NewDisk(nc).Begin()
+	if _, err := js.Publish(t.Context(), "s", []byte("x")); err != nil {
+		t.Fatal(err)
+	}
+	if lost, err := onDisk(t.Context()); lost || err != nil {
+		t.Errorf("lost %v, error %v", lost, err)
+	}
+	block := s.syncer.streams[filepath.Join(s.recovery.config.StoreDir, "jetstream", "$G", "streams", "S")]
+	if block == nil || block.last != 1 || block.size <= 0 {
+		t.Errorf("synced %+v", block)
 	}
 }
 

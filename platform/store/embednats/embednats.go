@@ -19,11 +19,11 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/store/embednats/streamindex"
 )
 
-// DefaultSyncInterval bounds what a power cut can take: a killed process loses
-// nothing that was acknowledged. Shorter ones cost about nothing down to here.
+// DefaultSyncInterval is how long messages stay unsynced if nobody waits for them.
 const DefaultSyncInterval = 100 * time.Millisecond
 
 // jetStreamSync is how often JetStream itself syncs, and gives up room in its files;
@@ -48,9 +48,9 @@ type Options struct {
 	Name string
 	// SyncInterval is how long written data may be off the disk.
 	SyncInterval time.Duration
-	// Strict syncs before every acknowledgement: nothing acknowledged is lost
-	// in a power cut.
-	Strict bool
+	// AcknowledgeEarly makes the client port and Acknowledge not wait for a sync, so a power failure can lose the messages of
+	// the last SyncInterval. It has no effect in a cluster.
+	AcknowledgeEarly bool
 	// UseJournal reports whether the catalog level allows the stream journal. It can be nil.
 	UseJournal func() bool
 	// Listen is host:port for clients outside; empty: no port at all.
@@ -59,7 +59,9 @@ type Options struct {
 	TLS *tls.Config
 	// RequireTokens admits only the clients that the Authorizer accepts, and none before SetAuthorizer.
 	RequireTokens bool
-	// Cluster is nil for a single server. A cluster is always Strict.
+	// Memory is the budget of the process, from which the clients of that port take a share. It can be nil.
+	Memory *memory.Account
+	// Cluster is nil for a single server.
 	Cluster *Cluster
 	// MaxStoreBytes bounds the streams on disk; 0: what the disk has, but for a reserve.
 	MaxStoreBytes int64
@@ -109,11 +111,12 @@ type Server struct {
 	server     *server.Server
 	mappings   *mappings
 	auth       *tokenAuth
-	listens    bool // for clients in other processes
+	port       *clientPort
+	early      bool // see Options.AcknowledgeEarly
 	recovery   *recovery
 	stop       context.CancelFunc // of the recovery and the background goroutines
 	background sync.WaitGroup
-	syncer     *syncer // nil: each message is synced before it is acknowledged
+	syncer     *syncer // nil in a cluster, where NATS syncs each message before it acknowledges the message
 	stopSyncer context.CancelFunc
 	disk       *nats.Conn // on which it says what is on the disk
 }
@@ -127,10 +130,11 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	if err := ensureMembership(ctx, o); err != nil {
 		return nil, err
 	}
-	o.Strict = o.Strict || o.Cluster != nil // Raft is safe only if a replica syncs before it acknowledges
-	opts := serverOptions(o)
-	auth := &tokenAuth{clients: map[uint64]*tokenClient{}}
-	if o.RequireTokens {
+	opts, log := serverOptions(o), newLogger(o.Log)
+	out := &Server{early: o.AcknowledgeEarly}
+	out.port = newClientPort(o, out.Pipe, log.log)
+	auth := &tokenAuth{port: out.port, clients: map[uint64]*tokenClient{}}
+	if o.RequireTokens || o.Cluster != nil {
 		opts.CustomClientAuthentication = auth
 	}
 	s, err := server.NewServer(opts)
@@ -138,7 +142,6 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		return nil, fmt.Errorf("cannot create the embedded NATS server in %s: %w", o.DataDir, err)
 	}
 	auth.server = s
-	log := newLogger(o.Log)
 	s.SetLoggerV2(log, false, false, false)
 	mapped, err := loadMappings(s.GlobalAccount(), opts.StoreDir)
 	if err != nil {
@@ -151,12 +154,12 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		streamindex.Restore(opts.StoreDir, log.log)
 	}
 	s.Start()
-	out := &Server{server: s, mappings: mapped, auth: auth, listens: o.Listen != ""}
+	out.server, out.mappings, out.auth = s, mapped, auth
 	if err := awaitReady(ctx, s, log, true); err != nil {
 		out.Close()
 		return nil, fmt.Errorf("cannot start the embedded NATS server in %s: %w", o.DataDir, err)
 	}
-	if !o.Strict {
+	if o.Cluster == nil {
 		syncing, stop := context.WithCancel(context.Background())
 		out.stopSyncer, out.syncer = stop, startSyncer(syncing, opts.StoreDir, cmp.Or(o.SyncInterval, DefaultSyncInterval), o.UseJournal, log.unsynced)
 	}
@@ -171,17 +174,23 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 			log.log.Warn("cannot adapt the size of message blocks in this NATS version; each active topic can take 8 MiB of memory", "error", err)
 		}
 	})
-	if o.Cluster == nil {
-		out.background.Go(func() { streamindex.NewSummarizer(opts.StoreDir, out.Sync).Run(watching, log.log) })
-	} else {
+	if err := out.openPort(o.Listen); err != nil {
+		out.Close()
+		return nil, err
+	}
+	if o.Cluster != nil || commitsRenamesEarly(opts.StoreDir) {
 		out.background.Go(func() {
 			var once sync.Once
 			keepNewBlocksWriteThrough(watching, opts.StoreDir, func(err error) {
 				once.Do(func() {
-					log.log.Warn("cannot control synchronous writes to new message blocks; writes can be slow, or a power cut of all servers can leave an emptied stream without a leader", "error", err)
+					log.log.Warn("cannot control synchronous writes to new message blocks; writes can be slow, or a power failure can damage a stream that was just purged", "error", err)
 				})
 			})
 		})
+	}
+	if o.Cluster == nil {
+		out.background.Go(func() { streamindex.NewSummarizer(opts.StoreDir, out.Sync).Run(watching, log.log) })
+	} else {
 		if err := serveStatus(out.disk, func() memberStatus { return out.memberStatus(o.Cluster) }); err != nil {
 			out.Close()
 			return nil, err
@@ -189,6 +198,16 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		out.awaitElection(ctx, log.log)
 	}
 	return out, nil
+}
+
+func (s *Server) openPort(address string) error {
+	switch {
+	case address == "":
+		return nil
+	case s.early:
+		return s.port.open(address, nil)
+	}
+	return s.port.open(address, s.syncer)
 }
 
 func awaitReady(ctx context.Context, s *server.Server, log *logger, jetStream bool) error {
@@ -216,10 +235,11 @@ func serverOptions(o Options) *server.Options {
 		StoreDir:               filepath.Clean(o.DataDir),
 		JetStreamMaxStore:      o.MaxStoreBytes,
 		SyncInterval:           jetStreamSync,
-		SyncAlways:             o.Strict,
+		SyncAlways:             o.Cluster != nil, // Raft is safe only if a replica syncs before it acknowledges
 		MaxPayload:             MaxPayloadBytes,
 		MaxPending:             maxPendingBytes,
 		DontListen:             true,
+		ProxyProtocol:          o.Listen != "",
 		AuthTimeout:            handshakeTimeout.Seconds(),
 		NoSigs:                 true,
 		DisableJetStreamBanner: true,
@@ -232,11 +252,6 @@ func serverOptions(o Options) *server.Options {
 	}
 	if opts.ServerName == "" {
 		opts.ServerName = "weir"
-	}
-	if o.Listen != "" {
-		opts.DontListen = false
-		opts.Host, opts.Port, _ = hostPort(o.Listen)
-		opts.TLSConfig, opts.TLSTimeout = o.TLS, handshakeTimeout.Seconds()
 	}
 	if o.Cluster != nil {
 		o.Cluster.configure(opts)
@@ -261,10 +276,10 @@ func (s *Server) Connect(name string, extra ...nats.Option) (*nats.Conn, error) 
 
 // URL is where clients outside connect; empty if the server has no port.
 func (s *Server) URL() string {
-	if !s.listens || s.server.Addr() == nil {
+	if s.port.listener == nil {
 		return ""
 	}
-	return "nats://" + s.server.Addr().String()
+	return "nats://" + s.port.listener.Addr().String()
 }
 
 // Trouble says why streams refuse messages, a full disk for instance, and what
@@ -273,6 +288,7 @@ func (s *Server) Trouble() string { return s.recovery.trouble() }
 
 // Close stops the server and returns when its files are closed.
 func (s *Server) Close() {
+	s.port.close()
 	if s.disk != nil {
 		s.disk.Close()
 	}

@@ -49,8 +49,8 @@ func TestAServerOnAnEmptyDirectoryIsReadyWithin200Milliseconds(t *testing.T) {
 }
 
 func TestAcknowledgedMessagesAreThereAfterARestart(t *testing.T) {
-	for _, strict := range []bool{false, true} {
-		o := Options{DataDir: t.TempDir(), Strict: strict}
+	for _, early := range []bool{false, true} {
+		o := Options{DataDir: t.TempDir(), AcknowledgeEarly: early}
 		s := start(t, o)
 		js, _ := jetstream.New(connect(t, s))
 		if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "S", Subjects: []string{"s"}}); err != nil {
@@ -68,20 +68,8 @@ func TestAcknowledgedMessagesAreThereAfterARestart(t *testing.T) {
 		}
 		m, err := stream.GetMsg(t.Context(), 1)
 		if err != nil || string(m.Data) != "kept" {
-			t.Errorf("strict %v: message %v, error %v", strict, m, err)
+			t.Errorf("early %v: message %v, error %v", early, m, err)
 		}
-	}
-}
-
-func TestAStrictServerSyncsAlwaysAndNeedsNoSyncer(t *testing.T) {
-	if s := start(t, Options{}); s.syncer == nil {
-		t.Error("by default nothing syncs")
-	}
-	if o := serverOptions(Options{DataDir: "d", Strict: true}); !o.SyncAlways {
-		t.Error("strict does not sync always")
-	}
-	if s := start(t, Options{Strict: true}); s.syncer != nil {
-		t.Error("strict has a syncer")
 	}
 }
 

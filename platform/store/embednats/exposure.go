@@ -31,7 +31,7 @@ func (e *exposure) worst() time.Duration {
 // Unsynced returns the longest time within the last two minutes for which acknowledged messages
 // were not synced to disk. It is 0 if messages are synced before they are acknowledged.
 func (s *Server) Unsynced() time.Duration {
-	if s.syncer == nil {
+	if s.syncer == nil || !s.early {
 		return 0
 	}
 	return s.syncer.exposed.worst()

@@ -58,83 +58,79 @@ func eventually(t *testing.T, what string, holds func() bool) {
 }
 
 func TestAStreamThatTookAWriteErrorOnAFullDiskTakesMessagesWhenThereIsSpaceAgain(t *testing.T) {
-	for _, strict := range []bool{false, true} {
-		t.Run(fmt.Sprintf("strict %v", strict), func(t *testing.T) {
-			dir := t.TempDir()
-			smallDisk(t, dir)
-			s := start(t, Options{DataDir: dir, Strict: strict})
-			nc := connect(t, s)
-			js, _ := jetstream.New(nc)
-			for _, name := range []string{"HIT", "BYSTANDER"} {
-				if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: name, Subjects: []string{name}}); err != nil {
-					t.Fatal(err)
-				}
-			}
-			if _, err := js.Publish(t.Context(), "BYSTANDER", []byte("kept")); err != nil {
-				t.Fatal(err)
-			}
-			var stored []string // what was acknowledged
-			publish := func(quick time.Duration) bool {
-				text := fmt.Sprint(len(stored), strings.Repeat("x", 2000))
-				m, err := nc.Request("HIT", []byte(text), quick)
-				if err != nil || !strings.Contains(string(m.Data), `"seq"`) {
-					return false
-				}
-				stored = append(stored, text)
-				return true
-			}
-			for range 20 {
-				if !publish(5 * time.Second) {
-					t.Fatal("a message was refused on an empty disk")
-				}
-			}
-			filler := filepath.Join(dir, "filler")
-			fill(t, filler)
-			eventually(t, "a refusal", func() bool { return !publish(300 * time.Millisecond) })
-			eventually(t, "the word of it", func() bool { return s.Trouble() != "" })
-			if text := s.Trouble(); !strings.Contains(text, "HIT") || !strings.Contains(text, "no space left") || !strings.Contains(text, dir) {
-				t.Errorf("it says %q", text)
-			}
-			if publish(300 * time.Millisecond) {
-				t.Error("a message was taken on a full disk")
-			}
-			if err := os.Remove(filler); err != nil {
-				t.Fatal(err)
-			}
-			eventually(t, "the stream to take messages", func() bool { return publish(300 * time.Millisecond) })
-			eventually(t, "the end of the trouble", func() bool { return s.Trouble() == "" })
-			for range 20 {
-				if !publish(5 * time.Second) {
-					t.Fatal("a message was refused with space on the disk")
-				}
-			}
-			stream, err := js.Stream(t.Context(), "HIT")
-			if err != nil {
-				t.Fatal(err)
-			}
-			// What was not acknowledged may be there or not, as with any publication
-			// without an answer; what was acknowledged is there once, in order.
-			next := 0
-			for seq := stream.CachedInfo().State.FirstSeq; seq <= stream.CachedInfo().State.LastSeq; seq++ {
-				m, err := stream.GetMsg(t.Context(), seq)
-				if err != nil {
-					t.Fatalf("message %d of the stream: %v", seq, err)
-				}
-				if next < len(stored) && string(m.Data) == stored[next] {
-					next++
-				}
-			}
-			if next != len(stored) {
-				t.Errorf("%d of %d acknowledged messages are there", next, len(stored))
-			}
-			by, err := js.Stream(t.Context(), "BYSTANDER")
-			if err == nil {
-				_, err = by.GetMsg(t.Context(), 1)
-			}
-			if err != nil {
-				t.Errorf("the stream beside it: %v", err)
-			}
-		})
+	dir := t.TempDir()
+	smallDisk(t, dir)
+	s := start(t, Options{DataDir: dir})
+	nc := connect(t, s)
+	js, _ := jetstream.New(nc)
+	for _, name := range []string{"HIT", "BYSTANDER"} {
+		if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: name, Subjects: []string{name}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := js.Publish(t.Context(), "BYSTANDER", []byte("kept")); err != nil {
+		t.Fatal(err)
+	}
+	var stored []string // what was acknowledged
+	publish := func(quick time.Duration) bool {
+		text := fmt.Sprint(len(stored), strings.Repeat("x", 2000))
+		m, err := nc.Request("HIT", []byte(text), quick)
+		if err != nil || !strings.Contains(string(m.Data), `"seq"`) {
+			return false
+		}
+		stored = append(stored, text)
+		return true
+	}
+	for range 20 {
+		if !publish(5 * time.Second) {
+			t.Fatal("a message was refused on an empty disk")
+		}
+	}
+	filler := filepath.Join(dir, "filler")
+	fill(t, filler)
+	eventually(t, "a refusal", func() bool { return !publish(300 * time.Millisecond) })
+	eventually(t, "the word of it", func() bool { return s.Trouble() != "" })
+	if text := s.Trouble(); !strings.Contains(text, "HIT") || !strings.Contains(text, "no space left") || !strings.Contains(text, dir) {
+		t.Errorf("it says %q", text)
+	}
+	if publish(300 * time.Millisecond) {
+		t.Error("a message was taken on a full disk")
+	}
+	if err := os.Remove(filler); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the stream to take messages", func() bool { return publish(300 * time.Millisecond) })
+	eventually(t, "the end of the trouble", func() bool { return s.Trouble() == "" })
+	for range 20 {
+		if !publish(5 * time.Second) {
+			t.Fatal("a message was refused with space on the disk")
+		}
+	}
+	stream, err := js.Stream(t.Context(), "HIT")
+	if err != nil {
+		t.Fatal(err)
+	}
+	// What was not acknowledged may be there or not, as with any publication
+	// without an answer; what was acknowledged is there once, in order.
+	next := 0
+	for seq := stream.CachedInfo().State.FirstSeq; seq <= stream.CachedInfo().State.LastSeq; seq++ {
+		m, err := stream.GetMsg(t.Context(), seq)
+		if err != nil {
+			t.Fatalf("message %d of the stream: %v", seq, err)
+		}
+		if next < len(stored) && string(m.Data) == stored[next] {
+			next++
+		}
+	}
+	if next != len(stored) {
+		t.Errorf("%d of %d acknowledged messages are there", next, len(stored))
+	}
+	by, err := js.Stream(t.Context(), "BYSTANDER")
+	if err == nil {
+		_, err = by.GetMsg(t.Context(), 1)
+	}
+	if err != nil {
+		t.Errorf("the stream beside it: %v", err)
 	}
 }
 

@@ -18,12 +18,14 @@ const (
 	// maxSyncs is how many files are brought to the disk at a time: a journal takes
 	// them together.
 	maxSyncs = 8
-	// leastPause is between two rounds, however many wait for the next one.
+	// leastPause is the time between two rounds, unless a client waits for an acknowledgement.
 	leastPause = 5 * time.Millisecond
 	// maxWaiting bounds those who wait for a round; others ask again.
 	maxWaiting = 1 << 16
-	// fresh is how long after a change of a folder another one may not show in its time.
-	fresh = time.Second
+	// A second change to a directory within this time can leave its modification time unchanged. fresh applies to file
+	// systems that store whole seconds.
+	fresh     = time.Second
+	freshFine = 100 * time.Millisecond
 	// settled is how long after its last change the kernel has certainly written a
 	// file by itself: what a former process left is looked through only that far back.
 	settled = time.Hour
@@ -51,11 +53,14 @@ type syncer struct {
 	watch     watch              // hears of the others
 	since     time.Time          // what was written before is on the disk; zero behind the first round
 	again     []string           // to be synced whether it has changed or not
+	began     time.Time          // of this round
+	unread    error              // of a directory that this round could not list
 	told      time.Time          // when it was said last that the disk does not sync
 	failed    func(error)
 	sync      func(path string) error
 	done      chan struct{} // closed when the last round is over
 	wanted    chan struct{} // somebody waits for a round
+	urgent    chan struct{} // a client waits for an acknowledgement
 	exposed   exposure
 	journal   streamJournal
 	blocks    openBlocks
@@ -65,8 +70,10 @@ type syncer struct {
 	failure   error         // read after broken is closed
 
 	mu       sync.Mutex
-	waiting  []func() // called when a round that begins from now on is over
-	appended []string // the files outside the streams that the next round covers
+	waiting  []func()      // called when a round that begins from now on is over
+	next     chan struct{} // closed by one of those functions; nil until it is required
+	appended []string      // the files outside the streams that the next round covers
+	written  []string      // other files and directories that it syncs
 }
 
 // startSyncer syncs until ctx ends, and then once more. What is written is on the disk
@@ -82,6 +89,7 @@ func newSyncer(storeDir string, failed func(error)) *syncer {
 	return &syncer{
 		accounts: folder{path: filepath.Join(storeDir, "jetstream")}, streamsOf: map[string]*folder{}, streams: map[string]*stream{}, busy: map[*stream]bool{},
 		again: []string{storeDir, filepath.Dir(storeDir)}, since: time.Now().Add(-settled), failed: failed, sync: syncFile, done: make(chan struct{}), wanted: make(chan struct{}, 1),
+		urgent: make(chan struct{}, 1),
 		broken: make(chan struct{}), journal: streamJournal{dir: storeDir, sync: syncFile}, blocks: newOpenBlocks(), filled: map[string]bool{},
 	}
 }
@@ -94,10 +102,11 @@ func (s *syncer) run(ctx context.Context, interval time.Duration) {
 	least, pause := leastPause, leastPause // the first round finds out how long the disk takes
 	covered := time.Now()                  // what had been written by then is on the disk
 	var takes time.Duration
-	for more := true; more; {
-		more = s.pause(ctx, min(least, pause), pause)
+	for more, whole := true, true; more; {
+		more = (whole || backoff.Sleep(ctx, leastPause)) && s.pause(ctx, min(least, pause), pause)
 		began := time.Now()
-		synced, whole := s.round()
+		var synced bool
+		synced, whole = s.round()
 		ended := time.Now()
 		if whole {
 			s.exposed.note(ended, ended.Sub(covered))
@@ -121,13 +130,17 @@ func (s *syncer) run(ctx context.Context, interval time.Duration) {
 func (s *syncer) pause(ctx context.Context, least, most time.Duration) bool {
 	earliest, timer := time.Now().Add(least), time.NewTimer(most)
 	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-s.wanted:
-		return backoff.Sleep(ctx, time.Until(earliest))
-	case <-ctx.Done():
-		return false
+	for wanted := s.wanted; ; wanted = nil {
+		select {
+		case <-timer.C:
+			return true
+		case <-s.urgent:
+			return ctx.Err() == nil
+		case <-wanted:
+			timer.Reset(time.Until(earliest))
+		case <-ctx.Done():
+			return false
+		}
 	}
 }
 
@@ -135,27 +148,62 @@ func (s *syncer) pause(ctx context.Context, least, most time.Duration) bool {
 // waiting calls is reached.
 func (s *syncer) await(done func()) bool {
 	defer s.request()
-	return s.join(done, "")
-}
-
-// join is like await, but does not advance the next round. That round also covers a file, unless the path is empty.
-func (s *syncer) join(done func(), path string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.waiting) >= maxWaiting {
 		return false
 	}
-	if s.waiting = append(s.waiting, done); path != "" && !slices.Contains(s.appended, path) {
-		s.appended = append(s.appended, path)
-	}
+	s.waiting = append(s.waiting, done)
 	return true
 }
 
-// request starts the next round as soon as possible.
-func (s *syncer) request() {
+// nextRound returns a channel that is closed when everything that has been written up to now is on the disk. That includes
+// the appends to a file outside the streams, unless the path is empty. It does not start the round.
+func (s *syncer) nextRound(path string) <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if path != "" && !slices.Contains(s.appended, path) {
+		s.appended = append(s.appended, path)
+	}
+	return s.joinRound()
+}
+
+// urgentRound is like nextRound, but starts the round as soon as the current one has ended. The round also syncs some files
+// in JetStream's directory.
+func (s *syncer) urgentRound(files []string) <-chan struct{} {
+	defer signal(s.urgent)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, name := range files {
+		s.written = append(s.written, filepath.Join(s.accounts.path, name))
+	}
+	return s.joinRound()
+}
+
+func (s *syncer) joinRound() <-chan struct{} {
+	if s.next == nil {
+		next := make(chan struct{})
+		s.next, s.waiting = next, append(s.waiting, func() { close(next) })
+	}
+	return s.next
+}
+
+// request starts the next round after the shortest pause.
+func (s *syncer) request() { signal(s.wanted) }
+
+func signal(c chan<- struct{}) {
 	select {
-	case s.wanted <- struct{}{}:
+	case c <- struct{}{}:
 	default:
+	}
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
 	}
 }
 
@@ -165,16 +213,19 @@ func (s *syncer) round() (synced, whole bool) {
 	if s.failure != nil {
 		return false, false
 	}
-	select {
-	case <-s.wanted: // this round serves all earlier calls of await
-	default:
+	for _, requests := range [...]chan struct{}{s.wanted, s.urgent} { // this round serves all earlier requests
+		select {
+		case <-requests:
+		default:
+		}
 	}
 	s.mu.Lock()
-	waiting, appended := s.waiting, s.appended
-	s.waiting, s.appended = nil, nil
+	waiting, appended, paths := s.waiting, s.appended, append(s.again, s.written...)
+	s.waiting, s.next, s.appended, s.written = nil, nil, nil, nil
 	s.mu.Unlock()
-	paths := s.otherAppends(append(s.again, s.unsynced()...), appended)
+	paths = s.otherAppends(append(paths, s.unsynced()...), appended)
 	s.again, synced = nil, len(paths)+len(s.journal.appended) > 0
+	s.report(s.unread)
 	s.report(s.journal.rotate())
 	// Filled blocks come first, because a power failure that keeps only the next block leaves a gap in the stream.
 	s.syncFiles(slices.Collect(maps.Keys(s.filled)))
@@ -182,7 +233,7 @@ func (s *syncer) round() (synced, whole bool) {
 	if s.syncFiles(s.journal.commit()); s.failure != nil {
 		return true, false
 	}
-	if len(s.again) > 0 {
+	if len(s.again) > 0 || s.unread != nil {
 		s.mu.Lock()
 		s.waiting = append(waiting, s.waiting...)
 		s.mu.Unlock()
@@ -199,6 +250,8 @@ func (s *syncer) syncFiles(paths []string) {
 	if len(paths) == 0 {
 		return
 	}
+	slices.Sort(paths)
+	paths = slices.Compact(paths)
 	errs := s.syncAll(paths)
 	for i, err := range errs {
 		if err != nil {

@@ -34,6 +34,8 @@ func TestEveryFileThatAStreamWritesIsSynced(t *testing.T) {
 	}
 	dir := server.recovery.config.StoreDir
 	s := newSyncer(dir, func(err error) { t.Error(err) })
+	defer s.watch.close()
+	defer s.blocks.closeAll()
 	synced := map[string]int64{} // a block's size when it was last synced
 	messages := make([]byte, 3<<20)
 	for step := range 60 {
@@ -44,6 +46,16 @@ func TestEveryFileThatAStreamWritesIsSynced(t *testing.T) {
 		for range r.IntN(4) { // a block holds 8 MiB
 			if _, err := js.Publish(t.Context(), name, messages[:1+r.IntN(len(messages))]); err != nil {
 				t.Fatal(err)
+			}
+		}
+		if stream, err := js.Stream(t.Context(), name); err == nil && r.IntN(2) == 0 { // JetStream replaces the blocks that shrink
+			if state := stream.CachedInfo().State; state.Msgs > 2 {
+				sequence := state.FirstSeq + r.Uint64N(state.LastSeq-state.FirstSeq)
+				if r.IntN(4) == 0 {
+					stream.Purge(t.Context(), jetstream.WithPurgeSequence(sequence))
+				}
+				stream.DeleteMsg(t.Context(), sequence)
+				stream.DeleteMsg(t.Context(), sequence+1)
 			}
 		}
 		if step > 0 && r.IntN(20) == 0 {
@@ -70,8 +82,11 @@ func TestEveryFileThatAStreamWritesIsSynced(t *testing.T) {
 			}
 		}
 	}
+	for time.Sleep(freshFine); len(s.busy) > 0 && runtime.GOOS == "linux"; time.Sleep(time.Millisecond) {
+		s.unsynced() // a directory is synced again once its modification time is reliable
+	}
 	for _, path := range s.unsynced() {
-		if strings.HasSuffix(path, ".blk") {
+		if strings.HasSuffix(path, ".blk") && runtime.GOOS == "linux" {
 			t.Errorf("%s is synced though nothing was written", path)
 		}
 	}

@@ -56,29 +56,30 @@ var errStopped = errors.New("cannot sync the embedded NATS server: it has stoppe
 
 // ticket joins the next round, and returns a function that waits for it.
 func (s *syncer) ticket(path string) (wait func(context.Context) error) {
-	done := make(chan struct{})
-	accepted := s.join(func() { close(done) }, path)
+	round := s.nextRound(path)
 	return func(ctx context.Context) error {
-		if !accepted {
-			return fmt.Errorf("cannot sync the embedded NATS server: %d requests are already waiting for the disk", maxWaiting)
-		}
-		select {
-		case <-done:
-			return nil
-		default:
+		if !isClosed(round) {
 			s.request()
 		}
-		select {
-		case <-done:
-			return nil
-		case <-s.broken:
-			return s.failure
-		case <-s.done:
-			return cmp.Or(s.failure, errStopped)
-		case <-ctx.Done():
-			return fmt.Errorf("cannot sync the embedded NATS server: %w", context.Cause(ctx))
-		}
+		return s.wait(ctx, round)
 	}
+}
+
+// wait returns nil when a round has succeeded.
+func (s *syncer) wait(ctx context.Context, round <-chan struct{}) error {
+	select {
+	case <-round:
+	case <-s.broken:
+	case <-s.done:
+	case <-ctx.Done():
+	}
+	switch {
+	case isClosed(round):
+		return nil
+	case isClosed(s.broken) || isClosed(s.done):
+		return cmp.Or(s.failure, errStopped)
+	}
+	return fmt.Errorf("cannot sync the embedded NATS server: %w", context.Cause(ctx))
 }
 
 // Failed returns a channel that is closed when an fsync has failed. The process must then exit with Err, so that the

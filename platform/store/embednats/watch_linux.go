@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/weirstream/weir/platform/store/embednats/blockfile"
 )
 
 // watch receives inotify events for the directories of streams.
@@ -60,8 +62,10 @@ func (w *watch) events(poll func(*stream)) (written map[*stream]int, overflow bo
 			id, mask := int32(binary.NativeEndian.Uint32(event)), binary.NativeEndian.Uint32(event[4:])
 			overflow = overflow || mask&unix.IN_Q_OVERFLOW != 0
 			end := unix.SizeofInotifyEvent + binary.NativeEndian.Uint32(event[12:])
-			newIndex := mask == unix.IN_CREATE && unix.ByteSliceToString(event[unix.SizeofInotifyEvent:end]) == indexFile
-			if one := w.streams[id]; one != nil && !newIndex && !w.count(id, mask, one) {
+			name := unix.ByteSliceToString(event[unix.SizeofInotifyEvent:end])
+			if one := w.streams[id]; one != nil && (mask != unix.IN_CREATE || name != indexFile) && !w.count(id, mask, one) {
+				_, block := blockfile.Number(name)
+				one.renamed = one.renamed || block && mask&unix.IN_MOVED_TO != 0
 				poll(one)
 			}
 			event = event[end:]
@@ -78,13 +82,16 @@ func (w *watch) count(id int32, mask uint32, one *stream) bool {
 	if mask&unix.IN_IGNORED != 0 {
 		delete(w.streams, id)
 	}
+	if mask&(unix.IN_IGNORED|unix.IN_MOVE_SELF) != 0 {
+		one.watched = false
+	}
 	if mask != unix.IN_MODIFY {
 		return false
 	}
 	if w.written[one]++; w.written[one] != maxEvents {
 		return true
 	}
-	_, _ = unix.InotifyRmWatch(w.fd, uint32(id)) // fails only if the directory is gone
+	_, _ = unix.InotifyAddWatch(w.fd, one.blocks.path, changes&^unix.IN_MODIFY) // fails only if the directory is gone
 	one.pollUntil = time.Now().Add(pollFor)
 	return false
 }

@@ -52,7 +52,7 @@ func Run(ctx context.Context, o cli.DevOptions, server Server) (err error) {
 	ready, ended := make(chan string, 1), make(chan error, 1)
 	running.Go(func() {
 		ended <- server(ctx, cli.ServerOptions{
-			DataDir: data, Listen: o.Listen, Durability: cli.Interval, Log: o.Log, LogLevel: "warn", LogFormat: "text",
+			DataDir: data, Listen: o.Listen, Log: o.Log, LogLevel: "warn", LogFormat: "text",
 			Ready: func(url string) { ready <- url },
 		})
 	})

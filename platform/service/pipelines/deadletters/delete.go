@@ -75,7 +75,7 @@ func (s *Service) DeleteLetters(ctx context.Context, r *weirv1.DeleteDeadLetters
 		err = s.OnDelete(ctx, p, expired)
 	}
 	if err == nil && out.Letters > 0 {
-		err = s.dropMessages(ctx, p, t, b.gone)
+		err = errors.Join(s.dropMessages(ctx, p, t, b.gone), s.Options.Topics.Acknowledge(ctx))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", what, err)

@@ -96,6 +96,9 @@ func (s *Service) Replay(ctx context.Context, r *weirv1.ReplayDeadLettersRequest
 		err = b.finish(ctx)
 	}
 	if err == nil {
+		err = s.Options.Topics.Acknowledge(ctx)
+	}
+	if err == nil {
 		err = s.markHandled(ctx, p, t, false)
 	}
 	if err == nil {
@@ -310,6 +313,10 @@ func (b *replay) append(ctx context.Context, n *note) error {
 	if most := b.journal.MaxBytes(); len(data) > most {
 		return problem.Refuse(catalog.ErrTooLarge, "a replay journal entry is %d bytes long, but the limit is %d: raise max_payload on the NATS server", len(data), most)
 	}
+	// An entry can mark earlier records as published, and later records must not outlast it in a power failure.
+	if err := b.service.Options.Topics.Acknowledge(ctx); err != nil {
+		return err
+	}
 	sequence, err := b.journal.Append(ctx, b.entry.Sequence, data)
 	if errors.Is(err, jetstream.ErrOvertaken) {
 		return problem.Hint(problem.Refuse(catalog.ErrConflict, "the dead letters of this pipeline are already being replayed"), retryHint)
@@ -318,7 +325,7 @@ func (b *replay) append(ctx context.Context, n *note) error {
 		return err
 	}
 	b.entry = jetstream.JournalEntry{Sequence: sequence, End: sequence}
-	return nil
+	return b.service.Options.Topics.Acknowledge(ctx)
 }
 
 // prepare encodes a portion's records of a topic to the messages that are published.

@@ -1,0 +1,60 @@
+package embednats
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+// acknowledgeTimeout limits the wait for a disk that neither completes nor fails a sync.
+const acknowledgeTimeout = time.Minute
+
+// Acknowledge waits until the caller can acknowledge the messages that the server has stored so far. Concurrent callers
+// share a sync. s can be nil.
+func (s *Server) Acknowledge(ctx context.Context) error {
+	if s == nil || s.syncer == nil || s.early {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, acknowledgeTimeout)
+	defer cancel()
+	return s.syncer.wait(ctx, s.syncer.urgentRound(nil))
+}
+
+// streamChanges are the types of the JetStream API's responses that confirm a change to a stream.
+var streamChanges = []string{
+	server.JSApiStreamCreateResponseType, server.JSApiStreamUpdateResponseType, server.JSApiStreamDeleteResponseType,
+	server.JSApiStreamPurgeResponseType, server.JSApiMsgDeleteResponseType,
+}
+
+// confirmsWrite reports whether the payload of a response can confirm a write, and returns the written files that the syncer
+// does not find by itself, relative to JetStream's directory. A false positive costs only the wait for a sync.
+func confirmsWrite(payload []byte) (confirms bool, files []string) {
+	if !bytes.Contains(payload, []byte(`"io.nats.jetstream.api.`)) {
+		return bytes.Contains(payload, []byte(`"seq":`)), nil // the acknowledgement of a message or a batch
+	}
+	var response struct {
+		Type   string `json:"type"`
+		Stream string `json:"stream_name"`
+		Name   string `json:"name"`
+		Config struct {
+			InMemory bool `json:"mem_storage"`
+		} `json:"config"`
+	}
+	if json.Unmarshal(payload, &response) != nil || response.Type == "" {
+		return true, nil
+	}
+	if response.Type != server.JSApiConsumerCreateResponseType {
+		return slices.Contains(streamChanges, response.Type), nil
+	}
+	if response.Config.InMemory || strings.ContainsAny(response.Stream+response.Name, "./\x00") || max(len(response.Stream), len(response.Name)) > server.JSMaxNameLen {
+		return false, nil
+	}
+	dir := filepath.Join(server.DEFAULT_GLOBAL_ACCOUNT, "streams", response.Stream, "obs", response.Name)
+	return true, []string{filepath.Join(dir, server.JetStreamMetaFile), filepath.Join(dir, server.JetStreamMetaFileSum), dir, filepath.Dir(dir)}
+}

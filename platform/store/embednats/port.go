@@ -1,0 +1,184 @@
+package embednats
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/base/memory"
+)
+
+// Limits of the client port.
+const (
+	// portShare divides the memory budget. One such share is for connections, and one for the messages in transit.
+	portShare = 4
+	// clientBytes is the memory of a connection without a backlog, in the relay and in NATS.
+	clientBytes = 64 << 10
+	minClients  = 1024
+	maxClients  = 1 << 16
+	// minTransitBytes lets a few messages of the largest size pass under any budget.
+	minTransitBytes = 4 * MaxPayloadBytes
+	acceptRetry     = 100 * time.Millisecond
+)
+
+// clientPort accepts the clients in other processes, and relays each to an in-process connection of the server. The relays
+// hold acknowledgements until they are synced, and bound the memory of slow clients. See ADR 199.
+type clientPort struct {
+	listener   net.Listener
+	pipe       func() (net.Conn, error)
+	tls        *tls.Config // can be nil
+	tokens     bool
+	syncer     *syncer // nil if acknowledgements are not held
+	memory     *memory.Account
+	log        *slog.Logger
+	maxClients int
+	maxTransit int64
+	stall      time.Duration // ends a transfer without progress
+	stop       context.CancelFunc
+	running    sync.WaitGroup
+
+	mu      sync.Mutex // guards the following fields, and relay.id, held and heldSince
+	relays  map[*relay]bool
+	byID    map[uint64]*relay
+	transit int64 // the sum of relay.held
+}
+
+func newClientPort(o Options, pipe func() (net.Conn, error), log *slog.Logger) *clientPort {
+	share := o.Memory.Capacity() / portShare
+	return &clientPort{
+		pipe: pipe, tls: o.TLS, tokens: o.RequireTokens, memory: o.Memory, log: log, stall: stallTimeout,
+		maxClients: int(min(max(share/clientBytes, minClients), maxClients)), maxTransit: max(share, minTransitBytes),
+		relays: map[*relay]bool{}, byID: map[uint64]*relay{},
+	}
+}
+
+// open starts to accept clients. Acknowledgements wait for s, unless it is nil.
+func (p *clientPort) open(address string, s *syncer) (err error) {
+	if p.listener, err = net.Listen("tcp", address); err != nil {
+		return fmt.Errorf("cannot open the NATS client port: %w", err)
+	}
+	var ctx context.Context
+	ctx, p.stop = context.WithCancel(context.Background())
+	p.syncer = s
+	p.running.Go(func() {
+		for {
+			conn, err := p.listener.Accept()
+			if err == nil {
+				p.running.Go(func() { p.serve(ctx, conn) })
+			} else if errors.Is(err, net.ErrClosed) || !backoff.Sleep(ctx, acceptRetry) {
+				return
+			}
+		}
+	})
+	return nil
+}
+
+func (p *clientPort) close() {
+	if p != nil && p.listener != nil {
+		p.stop()
+		_ = p.listener.Close()
+		p.running.Wait()
+	}
+}
+
+func (p *clientPort) serve(ctx context.Context, conn net.Conn) {
+	defer conn.Close()
+	r := &relay{port: p, socket: conn, wake: make(chan struct{}, 1)}
+	ctx, r.end = context.WithCancelCause(ctx)
+	defer r.end(nil)
+	if !p.add(r) {
+		_, _ = conn.Write([]byte("-ERR 'maximum connections exceeded'\r\n")) // as NATS does; it fits into the socket's buffer
+		return
+	}
+	defer p.remove(r)
+	if err := r.run(ctx); errors.Is(err, errSlowClient) {
+		p.log.Warn("closed the connection of a NATS client", "client", conn.RemoteAddr().String(), "error", err)
+	} else {
+		p.log.Debug("a NATS client has disconnected", "client", conn.RemoteAddr().String(), "error", err)
+	}
+}
+
+func (p *clientPort) add(r *relay) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.relays) >= p.maxClients {
+		return false
+	}
+	p.relays[r] = true
+	p.memory.Charge(clientBytes)
+	return true
+}
+
+// identify records the ID that the server has given to a client.
+func (p *clientPort) identify(r *relay, id uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r.id, p.byID[id] = id, r
+}
+
+// socket returns the TCP connection of a client, or nil if the client has not connected through this port.
+func (p *clientPort) socket(id uint64) net.Conn {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if r := p.byID[id]; r != nil {
+		return r.socket
+	}
+	return nil
+}
+
+func (p *clientPort) remove(r *relay) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.drop(r)
+}
+
+func (p *clientPort) drop(r *relay) {
+	if p.relays[r] {
+		delete(p.relays, r)
+		delete(p.byID, r.id)
+		p.transit -= r.held
+		p.memory.Release(r.held + clientBytes)
+	}
+}
+
+// hold changes the bytes in transit of a client. While a limit is exceeded, it disconnects the client that has held the most
+// memory for the longest time, so that slow clients cannot keep others from being served.
+func (p *clientPort) hold(r *relay, bytes int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.relays[r] {
+		return
+	}
+	if r.held == 0 {
+		r.heldSince = time.Now()
+	}
+	r.held, p.transit = r.held+bytes, p.transit+bytes
+	p.memory.Charge(bytes)
+	if r.held > maxPendingBytes {
+		p.evict(r, maxPendingBytes)
+	}
+	for p.transit > p.maxTransit {
+		p.evict(p.slowest(), p.maxTransit)
+	}
+}
+
+func (p *clientPort) slowest() (slowest *relay) {
+	now, highest := time.Now(), -1.0
+	for r := range p.relays {
+		if cost := float64(r.held) * now.Sub(r.heldSince).Seconds(); r.held > 0 && cost > highest {
+			slowest, highest = r, cost
+		}
+	}
+	return slowest
+}
+
+func (p *clientPort) evict(r *relay, limit int64) {
+	r.end(fmt.Errorf("%w: it has %s in transit, and the limit of %s was reached", errSlowClient, memory.FormatBytes(r.held), memory.FormatBytes(limit)))
+	p.drop(r)
+}

@@ -1,0 +1,263 @@
+package embednats
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"sync"
+	"time"
+)
+
+const (
+	// stallTimeout ends a message that a client neither continues to send nor to receive.
+	stallTimeout = 30 * time.Second
+	// A read buffer doubles whenever a read fills it, so that idle clients take little memory.
+	minReadBytes = 1 << 10
+	maxReadBytes = 64 << 10
+	pageBytes    = 32 << 10
+)
+
+var errSlowClient = errors.New("slow client")
+
+// page is a part of the server's output to one client.
+type page struct {
+	data []byte
+	// synced is closed when the last acknowledgement that ends in the page is durable. It is nil if there is none.
+	synced <-chan struct{}
+}
+
+var pages = sync.Pool{New: func() any { return &page{data: make([]byte, 0, pageBytes)} }}
+
+// relay connects one client to the server. It reads the server's output without delay, so NATS buffers almost nothing, and
+// all acknowledgements that arrive during a sync share the next one.
+type relay struct {
+	port   *clientPort
+	socket net.Conn
+	end    context.CancelCauseFunc
+
+	id        uint64
+	held      int64 // the bytes in transit
+	heldSince time.Time
+
+	wake   chan struct{}
+	mu     sync.Mutex // guards the following fields
+	output []*page
+	ended  bool // the server has closed its connection
+}
+
+// run returns the reason why the connection has ended.
+func (r *relay) run(ctx context.Context) error {
+	server, err := r.port.pipe()
+	if err != nil {
+		return err
+	}
+	var copies sync.WaitGroup
+	copies.Go(func() {
+		<-ctx.Done()
+		_, _ = server.Close(), r.socket.Close()
+	})
+	client, err := r.handshake(ctx, server)
+	if err == nil {
+		copies.Go(func() { r.receive(server) })
+		copies.Go(func() {
+			if err := r.upload(server, client); err != nil {
+				r.end(err)
+			}
+		})
+		err = r.deliver(ctx, client)
+	}
+	r.end(err)
+	copies.Wait()
+	return context.Cause(ctx)
+}
+
+// handshake passes the client's address to the server, and the server's greeting to the client. It then starts TLS.
+func (r *relay) handshake(ctx context.Context, server net.Conn) (net.Conn, error) {
+	line, err := bufio.NewReader(server).ReadBytes('\n') // the server sends nothing else before it has read
+	if err != nil {
+		return nil, err
+	}
+	var info map[string]any
+	if err := json.Unmarshal(bytes.TrimPrefix(line, []byte("INFO ")), &info); err != nil {
+		return nil, fmt.Errorf("invalid greeting %q: %w", line, err)
+	}
+	id, _ := info["client_id"].(float64)
+	r.port.identify(r, uint64(id))
+	from, to := r.socket.RemoteAddr().(*net.TCPAddr), r.socket.LocalAddr().(*net.TCPAddr)
+	family := "TCP4"
+	if from.IP.To4() == nil {
+		family = "TCP6"
+	}
+	// The PROXY header distinguishes the client from the connections of this process, which have all permissions.
+	if _, err := fmt.Fprintf(server, "PROXY %s %s %s %d %d\r\n", family, from.IP, to.IP, from.Port, to.Port); err != nil {
+		return nil, err
+	}
+	config := r.port.tls
+	info["host"], info["port"], info["client_ip"] = to.IP, to.Port, from.IP
+	info["auth_required"], info["tls_required"] = r.port.tokens, config != nil
+	if line, err = json.Marshal(info); err != nil {
+		return nil, err
+	}
+	if _, err := fmt.Fprintf(r.socket, "INFO %s\r\n", line); err != nil || config == nil {
+		return r.socket, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	client := tls.Server(r.socket, config)
+	return client, client.HandshakeContext(ctx)
+}
+
+// readChunks calls use with everything that it reads, until either fails.
+func readChunks(from io.Reader, use func(chunk []byte) error) error {
+	for buffer := make([]byte, minReadBytes); ; {
+		n, err := from.Read(buffer)
+		if n > 0 {
+			if err := use(buffer[:n]); err != nil {
+				return err
+			}
+		}
+		if err != nil {
+			return err
+		}
+		if n == len(buffer) && n < maxReadBytes {
+			buffer = make([]byte, 2*n)
+		}
+	}
+}
+
+// upload copies the client's input to the server, which allocates a whole message when the message starts. It returns nil if
+// the server has closed the connection, because its last output can contain the reason.
+func (r *relay) upload(server, client net.Conn) error {
+	var input scanner
+	held := 0
+	err := readChunks(client, func(chunk []byte) error {
+		if err := input.scan(chunk); err != nil {
+			return err
+		}
+		size := min(input.incomplete(), MaxPayloadBytes)
+		if size != held {
+			r.port.hold(r, int64(-held))
+			r.port.hold(r, int64(size))
+		}
+		if _, err := server.Write(chunk); err != nil {
+			return err
+		}
+		var deadline time.Time
+		if size > 0 {
+			deadline = time.Now().Add(r.port.stall)
+		} else if held == 0 {
+			return nil
+		}
+		held = size
+		return client.SetReadDeadline(deadline)
+	})
+	if errors.Is(err, io.ErrClosedPipe) {
+		return nil
+	}
+	return r.stalled(err)
+}
+
+func (r *relay) stalled(err error) error {
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return fmt.Errorf("%w: a message has made no progress for %s", errSlowClient, r.port.stall)
+	}
+	return err
+}
+
+// receive queues the server's output until the server closes the connection.
+func (r *relay) receive(server net.Conn) {
+	var output scanner
+	var confirms bool
+	var files []string
+	if r.port.syncer != nil {
+		output.response = func(payload []byte) {
+			ok, written := confirmsWrite(payload)
+			confirms, files = confirms || ok, append(files, written...)
+		}
+	}
+	_ = readChunks(server, func(chunk []byte) error { // any error ends the connection
+		confirms, files = false, nil
+		err := output.scan(chunk)
+		var synced <-chan struct{}
+		if confirms {
+			synced = r.port.syncer.urgentRound(files)
+		}
+		r.queue(chunk, synced, false)
+		return err
+	})
+	r.queue(nil, nil, true)
+}
+
+func (r *relay) queue(chunk []byte, synced <-chan struct{}, last bool) {
+	r.mu.Lock()
+	added := 0
+	for len(chunk) > 0 {
+		if n := len(r.output); n == 0 || !r.output[n-1].accepts(synced) {
+			r.output, added = append(r.output, pages.Get().(*page)), added+1
+		}
+		p := r.output[len(r.output)-1]
+		n := min(len(chunk), pageBytes-len(p.data))
+		if p.data, chunk = append(p.data, chunk[:n]...), chunk[n:]; synced != nil {
+			p.synced = synced
+		}
+	}
+	if r.ended = last; added > 0 {
+		r.port.hold(r, int64(added)*pageBytes)
+	}
+	r.mu.Unlock()
+	signal(r.wake)
+}
+
+// accepts reports whether output can be appended without delaying the page's acknowledgements by another sync.
+func (p *page) accepts(synced <-chan struct{}) bool {
+	return len(p.data) < pageBytes && (synced == nil || p.synced == nil || p.synced == synced || isClosed(p.synced))
+}
+
+// deliver writes the queued output to the client, in order.
+func (r *relay) deliver(ctx context.Context, client net.Conn) error {
+	for {
+		p, err := r.next(ctx)
+		if err != nil {
+			return err
+		}
+		_ = client.SetWriteDeadline(time.Now().Add(r.port.stall)) // the write fails too
+		_, err = client.Write(p.data)
+		p.data, p.synced = p.data[:0], nil
+		pages.Put(p)
+		if r.port.hold(r, -pageBytes); err != nil {
+			return r.stalled(err)
+		}
+	}
+}
+
+// next waits for the next page that can be written. A page leaves the queue before its sync, so no later output delays it.
+func (r *relay) next(ctx context.Context) (p *page, err error) {
+	for {
+		r.mu.Lock()
+		ended := r.ended
+		if len(r.output) > 0 {
+			p, r.output[0], r.output = r.output[0], nil, r.output[1:]
+		}
+		r.mu.Unlock()
+		switch {
+		case p != nil && p.synced != nil:
+			return p, r.port.syncer.wait(ctx, p.synced)
+		case p != nil:
+			return p, nil
+		case ended:
+			return nil, io.EOF
+		}
+		select {
+		case <-r.wake:
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+}

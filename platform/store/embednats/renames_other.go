@@ -1,0 +1,5 @@
+//go:build !linux
+
+package embednats
+
+func commitsRenamesEarly(string) bool { return false }
