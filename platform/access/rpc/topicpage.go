@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/audit"
+	"github.com/weirstream/weir/platform/base/auth/credential"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -74,8 +75,8 @@ const headerPosition = "Weir-Position"
 func requestRecord(r *http.Request, key, body []byte) jetstream.Record {
 	rec := jetstream.Record{Key: key, Value: append([]byte{}, body...), Headers: map[string][]byte{}}
 	for name, values := range r.Header {
-		if isRecordHeader(name) {
-			rec.Headers[name] = []byte(strings.Join(values, ", "))
+		if value := strings.Join(values, ", "); isRecordHeader(name, value) {
+			rec.Headers[name] = []byte(value)
 		}
 	}
 	return rec
@@ -98,14 +99,10 @@ func recordKey(r *http.Request) ([]byte, error) {
 	return []byte(keys[0]), nil
 }
 
-var (
-	connectionHeaders = []string{"Connection", "Accept-Encoding", "Content-Length"}
-	// credentialSuffixes end the names of headers that carry credentials. Signatures are stored, so that pipelines can verify them.
-	credentialSuffixes = []string{"Authorization", "Cookie", "Api-Key", "Apikey", "Auth-Token", "Access-Token", "Security-Token"}
-)
+var connectionHeaders = []string{"Connection", "Accept-Encoding", "Content-Length"}
 
-// isRecordHeader reports whether a request header, given its canonical name, is stored with the record.
-func isRecordHeader(name string) bool {
-	return !slices.Contains(connectionHeaders, name) && !strings.HasPrefix(name, "Weir-") &&
-		!slices.ContainsFunc(credentialSuffixes, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
+// isRecordHeader reports whether a request header, given its canonical name, is stored with the record. Signatures are
+// stored, so that pipelines can verify them.
+func isRecordHeader(name, value string) bool {
+	return !slices.Contains(connectionHeaders, name) && !strings.HasPrefix(name, "Weir-") && !credential.InHeader(name, value)
 }

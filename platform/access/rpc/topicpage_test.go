@@ -41,7 +41,7 @@ func TestARecordPostedOverPlainHTTPIsStoredOnce(t *testing.T) {
 		status                  int
 		want                    string
 	}{
-		{"a record", "hooks?tags=a;b&namespace=team&share=100%", deploy, `{"n":1}`, []string{"Idempotency-Key", "a", "X-Event", "push", "Cookie", "private", "X-API-Key", "private"}, 200, stored},
+		{"a record", "hooks?tags=a;b&namespace=team&share=100%", deploy, `{"n":1}`, []string{"Idempotency-Key", "a", "X-Event", "push", "Cookie", "private", "X-API-Key", "private", "X-Gitlab-Token", "private"}, 200, stored},
 		{"the same again", "hooks?namespace=team", deploy, `{"n":1}`, []string{"Idempotency-Key", "a"}, 200, again},
 		{"another", "hooks?namespace=team", deploy, `{"n":2}`, []string{"Idempotency-Key", "b"}, 200, stored},
 		{"one known by another header", "hooks?namespace=team&id_header=x-delivery", deploy, `{"n":3}`, []string{"X-Delivery", "c"}, 200, stored},
@@ -72,7 +72,7 @@ func TestARecordPostedOverPlainHTTPIsStoredOnce(t *testing.T) {
 	got := map[string]int{}
 	for _, r := range g.read(t, &weirv1.ReadRequest{Namespace: "team", Topic: "hooks", From: &weirv1.ReadRequest_Start{Start: true}, UntilEnd: true}) {
 		got[string(r.GetValue())]++
-		if string(r.GetValue()) == `{"n":1}` && (string(r.GetHeaders()["X-Event"]) != "push" || r.GetHeaders()["Cookie"] != nil || r.GetHeaders()["X-Api-Key"] != nil || r.GetHeaders()["Authorization"] != nil) {
+		if string(r.GetValue()) == `{"n":1}` && (string(r.GetHeaders()["X-Event"]) != "push" || r.GetHeaders()["Cookie"] != nil || r.GetHeaders()["X-Api-Key"] != nil || r.GetHeaders()["X-Gitlab-Token"] != nil || r.GetHeaders()["Authorization"] != nil) {
 			t.Errorf("headers %q", r.GetHeaders())
 		}
 	}
