@@ -31,9 +31,9 @@ func (s *session) remember(input string) {
 var optionPattern = lazyregexp.New(`(?s)['"]([\w.-]+)['"](?:\s|/\*.*?\*/|--[^\n]*\n)*=(?:\s|/\*.*?\*/|--[^\n]*\n)*['"]?([^']*)`)
 
 func containsPassword(input string) bool {
-	var table syntax.CreateTable
+	var options []syntax.Option
 	for _, m := range optionPattern.FindAllStringSubmatch(input, -1) {
-		table.Options = append(table.Options, syntax.Option{Key: m[1], Value: m[2]})
+		options = append(options, syntax.Option{Key: m[1], Value: m[2]})
 	}
-	return sqlfile.PlainSecret(&table) != nil
+	return sqlfile.PlainSecret(options) != nil
 }

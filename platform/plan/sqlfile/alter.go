@@ -1,15 +1,10 @@
 package sqlfile
 
 import (
-	"net/url"
 	"slices"
-	"strings"
 
-	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
-	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 )
 
 // lastingHint is the hint for a script that alters an object that it has not created.
@@ -218,46 +213,4 @@ func (a *altering) set(c *syntax.SetOptions) *syntax.Error {
 		a.Options = slices.Delete(a.Options, i, i+1)
 	}
 	return nil
-}
-
-// PlainSecret returns a table option that contains a literal secret instead of a reference.
-func PlainSecret(t *syntax.CreateTable) *syntax.Option {
-	var c *connector.Connector
-	for _, o := range t.Options {
-		if o.Key == "connector" {
-			c, _ = connectors.Find(o.Value) // binding the table reports an unknown connector
-		}
-	}
-	for i := range t.Options {
-		if secret(c, t.Options[i]) {
-			return &t.Options[i]
-		}
-	}
-	return nil
-}
-
-// secretWords occur in the names of secret options that no connector declares individually, such as headers.
-var secretWords = []string{"password", "secret", "token", "authorization", "api-key", "apikey"}
-
-func secret(c *connector.Connector, o syntax.Option) bool {
-	if secrets.HasRef(o.Value) {
-		return false
-	}
-	if u, err := url.Parse(o.Value); err == nil && u.User != nil {
-		if _, ok := u.User.Password(); ok {
-			return true
-		}
-	}
-	if slices.ContainsFunc(secretWords, func(w string) bool { return strings.Contains(strings.ToLower(o.Key), w) }) {
-		return true
-	}
-	name := o.Key
-	if renamed[name] != "" {
-		name = renamed[name]
-	}
-	is := func(spec connector.Spec) bool {
-		f, _ := spec.Field(name)
-		return f != nil && f.IsSecret(o.Value)
-	}
-	return c != nil && (c.Source != nil && is(c.Source.Spec) || c.Sink != nil && is(c.Sink.Spec))
 }

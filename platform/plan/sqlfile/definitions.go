@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 )
 
 const definitionHint = "run the statement with weir sql, in a script without queries"
@@ -62,18 +61,4 @@ func (r *reader) showDefinitions(s *syntax.Look) (*Answer, *syntax.Error) {
 		return nil, refuse(s, "", "%v", err)
 	}
 	return answer, nil
-}
-
-// PlainObjectSecret is PlainSecret for the options of a function, a model or a catalog.
-func PlainObjectSecret(options []syntax.Option) *syntax.Option {
-	c, _ := connectors.ForCatalog(optionsOf(&syntax.CreateTable{Options: options})["type"])
-	for i, o := range options {
-		if strings.HasSuffix(o.Key, "tokens") || strings.HasSuffix(o.Key, "url") { // max-tokens and token-url are not credentials
-			o.Key = ""
-		}
-		if secret(c, o) {
-			return &options[i]
-		}
-	}
-	return nil
 }

@@ -72,7 +72,7 @@ func (s *Service) objectStatement(ctx context.Context, namespace, script string,
 			return "", refuse(o.Name, "choose another name", "%s already qualifies the tables of the namespace", o.Name.Text)
 		}
 	}
-	if o := sqlfile.PlainObjectSecret(options); o != nil {
+	if o := sqlfile.PlainSecret(options); o != nil {
 		return "", refuse(o, "store the value with weir secret set NAME, and use ${secret:NAME}", "option '%s' is a secret and cannot be stored as plain text in a persistent %s", o.Key, d.Kind)
 	}
 	if err := s.options.Check(ctx, namespace, script+";\nSHOW DATABASES", nil); err != nil {

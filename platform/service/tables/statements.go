@@ -91,7 +91,7 @@ func (d *drafts) createTable(s *syntax.CreateTable) error {
 		}
 		s = sqlfile.Merged(s, like)
 	}
-	if o := sqlfile.PlainSecret(s); o != nil {
+	if o := sqlfile.PlainSecret(s.Options); o != nil {
 		return refuse(o, "store the value with weir secret set NAME, and use ${secret:NAME}", "option '%s' is a secret and cannot be stored as plain text in a persistent table", o.Key)
 	}
 	return d.make(name, s.String(), s.Replace, false)
@@ -219,7 +219,7 @@ func (d *drafts) alter(s *syntax.Alter) error {
 	case *syntax.CreateTable:
 		var next *syntax.CreateTable
 		if next, wrong = sqlfile.Altered(was, s); wrong == nil {
-			if o := sqlfile.PlainSecret(next); o != nil {
+			if o := sqlfile.PlainSecret(next.Options); o != nil {
 				return refuse(s, "store the value with weir secret set NAME, and use ${secret:NAME}", "option '%s' is a secret and cannot be stored as plain text in a persistent table", o.Key)
 			}
 			to, statement = last(next.Name).Text, next.String()

@@ -89,6 +89,8 @@ type parser struct {
 	depth   int
 	closes  []int // see closing
 
+	optionLists map[int][]Option // by position; nil except in OptionLists
+
 	repeated, height, joinCount int // see limits.go
 
 	flat, ambiguous bool // see Source.Flat and Parsed.Ambiguous

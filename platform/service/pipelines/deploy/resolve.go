@@ -96,7 +96,11 @@ func (s *Service) resolve(ctx context.Context, namespace, text, savepoint string
 		return nil, err
 	}
 	in.replan = replan && frontend.IsSQL(in.text) // the operators of a pipeline file could not keep their state
-	return s.define(ctx, in)
+	d, err := s.define(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	return d, s.checkCredentials(ctx, d, savepoint)
 }
 
 // resolveRequest is like resolve, but also applies the flags of a request.
