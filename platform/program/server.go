@@ -42,7 +42,7 @@ func (p Program) runServer(ctx context.Context, o cli.ServerOptions) error {
 		MetricsTo: o.MetricsTo, MetricsEvery: o.MetricsEvery, MetricsHeaders: o.MetricsHeaders, TracesTo: o.TracesTo, TracesShare: o.TracesShare,
 		SavepointInterval: o.SavepointInterval, SavepointRetention: o.SavepointRetention,
 		LetterAge: cmp.Or(o.LetterAge, -1), LetterBytes: cmp.Or(signed(o.LetterBytes), -1),
-		Roles: rolesOf(o.Roles), Join: o.Join, Advertise: o.Advertise, Trust: o.Trust, RaftTLS: o.RaftTLS, SignIn: o.SignIn, CORSOrigins: o.CORSOrigins, LocalReads: o.LocalReads, Token: o.Token,
+		Roles: rolesOf(o.Roles), Join: o.Join, Advertise: o.Advertise, Trust: o.Trust, RaftTLS: o.RaftTLS, SignIn: o.SignIn, CORSOrigins: o.CORSOrigins, ShareCredentials: o.ShareCredentials, LocalReads: o.LocalReads, Token: o.Token,
 	})
 	if err != nil {
 		return err

@@ -36,7 +36,7 @@ func (p Program) runWorker(ctx context.Context, o cli.WorkerOptions) error {
 		EagerBytes: orNone(o.EagerMiB), StateBytes: int64(o.StateMiB) << 20, CacheBytes: orNone(o.CacheMiB), CachePercent: o.CachePercent,
 		MetricsTo: o.MetricsTo, MetricsEvery: o.MetricsEvery, MetricsHeaders: o.MetricsHeaders, TracesTo: o.TracesTo, TracesShare: o.TracesShare,
 		Roles: []server.Role{server.RoleWorker}, Join: o.Join, DataDir: o.DataDir, Listen: o.Listen, Advertise: o.Advertise,
-		Auth: o.Auth, PlainHTTP: o.PlainHTTP, TLS: o.TLS, Trust: o.Trust, Token: o.Token, NATSURL: o.NATSURL, NATSLogin: natsLogin(o.NATSLogin), Slots: o.Slots, WorkerID: o.ID, Version: p.Build().Version, Revision: p.Build().Revision, Log: log,
+		Auth: o.Auth, PlainHTTP: o.PlainHTTP, TLS: o.TLS, Trust: o.Trust, Token: o.Token, ShareCredentials: o.ShareCredentials, NATSURL: o.NATSURL, NATSLogin: natsLogin(o.NATSLogin), Slots: o.Slots, WorkerID: o.ID, Version: p.Build().Version, Revision: p.Build().Revision, Log: log,
 	}
 	if options.Slots == 0 {
 		options.Slots = max(maxprocs.Available(), leastSlots) // unlike NumCPU, it follows a container's CPU limit

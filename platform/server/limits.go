@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -39,6 +40,9 @@ func (s *process) findReach(ctx context.Context) (*allowlist.Limits, error) {
 	}
 	if strings.HasPrefix(who.PipelineUID, cluster.OfflineQueryUID) {
 		l = l.Offline()
+	}
+	if slices.Contains(s.options.ShareCredentials, l.Namespace()) {
+		l = l.ShareCredentials()
 	}
 	return l.Protect(s.protected()), nil
 }

@@ -78,6 +78,8 @@ type Options struct {
 	FirstTokens string
 	// CORSOrigins are the origins of the web pages that can use the plain HTTP API.
 	CORSOrigins []string
+	// ShareCredentials are the namespaces that may use the cloud and Kerberos credentials of this process.
+	ShareCredentials []string
 	// LocalReads makes a controller answer lookups and subscriptions itself while another controller leads.
 	LocalReads bool
 	// Trust is a PEM file of the authorities that other processes of the cluster

@@ -4,11 +4,13 @@ import (
 	"net"
 	"net/url"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/weirstream/weir/platform/base/auth/localuser"
 	"github.com/weirstream/weir/platform/base/kerberos"
 	"github.com/weirstream/weir/platform/record/connector/allowlist"
 )
@@ -27,12 +29,28 @@ func (s *process) protected() *allowlist.Protected {
 		o.DataDir, s.blobDir(), o.SecretsKeyFile, o.FirstTokens, o.SignIn.SecretFile,
 		o.TLS.Cert, o.TLS.Key, o.NATSLogin.File, o.NATSLogin.Cert, o.NATSLogin.Key,
 		identity.KeytabFile, identity.CacheFile, kerberos.ConfigFile(os.Getenv),
+		localuser.Dir(),
 		"/proc", // exposes the environment and memory of this process
 	}
+	paths = append(paths, cloudCredentialFiles()...)
 	if dir, ok := strings.CutPrefix(s.about.BlobURL, folderScheme); ok {
 		paths = append(paths, dir)
 	}
 	return &allowlist.Protected{Paths: paths, Addresses: s.internalAddresses}
+}
+
+// cloudCredentialFiles returns the paths from which the AWS, Google Cloud and Azure libraries read credentials.
+func cloudCredentialFiles() (paths []string) {
+	for _, variable := range []string{
+		"AWS_SHARED_CREDENTIALS_FILE", "AWS_CONFIG_FILE", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
+		"GOOGLE_APPLICATION_CREDENTIALS", "AZURE_FEDERATED_TOKEN_FILE", "AZURE_CLIENT_CERTIFICATE_PATH",
+	} {
+		paths = append(paths, os.Getenv(variable))
+	}
+	if home, err := os.UserHomeDir(); err == nil {
+		paths = append(paths, filepath.Join(home, ".aws"), filepath.Join(home, ".config", "gcloud"), filepath.Join(home, ".azure"))
+	}
+	return paths
 }
 
 // internalAddresses returns the addresses of the cluster's NATS servers and Raft ports.

@@ -109,13 +109,14 @@ type ServerOptions struct {
 	// SavepointInterval and SavepointRetention are the defaults of scheduled savepoints.
 	SavepointInterval, SavepointRetention time.Duration
 	// LetterAge and LetterBytes are how much a new topic of dead letters keeps; 0: all.
-	LetterAge   time.Duration
-	LetterBytes uint64
-	Trust       string // PEM file of the authorities of other processes' certificates
-	SignIn      signin.Options
-	CORSOrigins []string
-	LocalReads  bool
-	Token       string // for a process that joins
+	LetterAge        time.Duration
+	LetterBytes      uint64
+	Trust            string // PEM file of the authorities of other processes' certificates
+	SignIn           signin.Options
+	CORSOrigins      []string
+	ShareCredentials []string // namespaces
+	LocalReads       bool
+	Token            string // for a process that joins
 	Pushing
 	LogLevel  string // debug, info, warn, error
 	LogFormat string // text, json
@@ -143,25 +144,26 @@ type Pushing struct {
 
 // WorkerOptions are the flags of `weir worker`.
 type WorkerOptions struct {
-	Join         []string // URLs of controllers
-	ID           string   // who it is across restarts; empty: made from the machine's name
-	DataDir      string   // caches only; empty: a folder of the user's caches
-	Listen       string
-	Advertise    string // host:port where other processes reach Listen; empty: Listen itself
-	Auth         auth.Mode
-	PlainHTTP    bool
-	TLS          tlsfiles.Files // of its own port
-	Trust        string         // PEM file of the authorities of other processes' certificates
-	Token        string         // of the role worker
-	NATSURL      string         // the log, if it is not where the controllers say
-	NATSLogin    NATSLogin
-	Slots        int
-	EagerMiB     int
-	Memory       MemoryLimits
-	StateMiB     int
-	CacheMiB     int
-	CachePercent int
-	DiskBytes    uint64 // the size limit of DataDir; 0: none
+	ShareCredentials []string // namespaces
+	Join             []string // URLs of controllers
+	ID               string   // who it is across restarts; empty: made from the machine's name
+	DataDir          string   // caches only; empty: a folder of the user's caches
+	Listen           string
+	Advertise        string // host:port where other processes reach Listen; empty: Listen itself
+	Auth             auth.Mode
+	PlainHTTP        bool
+	TLS              tlsfiles.Files // of its own port
+	Trust            string         // PEM file of the authorities of other processes' certificates
+	Token            string         // of the role worker
+	NATSURL          string         // the log, if it is not where the controllers say
+	NATSLogin        NATSLogin
+	Slots            int
+	EagerMiB         int
+	Memory           MemoryLimits
+	StateMiB         int
+	CacheMiB         int
+	CachePercent     int
+	DiskBytes        uint64 // the size limit of DataDir; 0: none
 	Pushing
 	LogLevel  string
 	LogFormat string

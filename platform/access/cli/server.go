@@ -149,6 +149,7 @@ certificates (--raft-tls) or with the key in --secrets-key-file.`,
 	patienceFlag(cmd, &o.Leaving)
 	cmd.Flags().BoolVar(&o.LocalReads, "local-reads", false, "answer lookups and subscriptions of views on this controller, instead of forwarding them to the leader")
 	cmd.Flags().StringSliceVar(&o.CORSOrigins, "cors-origin", nil, "comma-separated origins of web pages that can use the plain HTTP API, such as https://app.example.com")
+	shareCredentialsFlag(cmd, &o.ShareCredentials)
 	signInFlags(cmd, &o.SignIn, &oidcSecret)
 	a.pushFlags(cmd, &o.Pushing)
 	f.StringVar(&o.LogLevel, "log-level", "info", "log level: debug, info, warn or error")
@@ -156,6 +157,11 @@ certificates (--raft-tls) or with the key in --secrets-key-file.`,
 	must(cmd.MarkFlagDirname("data-dir"))
 	a.settings(cmd, "WEIR_SERVER_")
 	return cmd
+}
+
+func shareCredentialsFlag(cmd *cobra.Command, namespaces *[]string) {
+	cmd.Flags().StringSliceVar(namespaces, "share-credentials", nil, "comma-separated namespaces whose connectors can use the AWS, Kerberos and HDFS identity of this "+
+		"process (default: none with --auth on, otherwise those without allowlists)")
 }
 
 // peersOf gives controllers without an id one made from their address, and this

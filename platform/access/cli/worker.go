@@ -83,6 +83,7 @@ other workers from their latest checkpoints.`,
 	f.StringVar(&o.NATSURL, "nats", "", "NATS URL, overriding the one that the controllers advertise")
 	a.natsFlags(cmd, &o.NATSLogin)
 	patienceFlag(cmd, &o.Leaving)
+	shareCredentialsFlag(cmd, &o.ShareCredentials)
 	f.IntVar(&o.EagerMiB, "eager-restore", DefaultEagerMiB, "maximum size in MiB of operator state that is restored before a task starts; larger state is loaded on demand (0: always on demand)")
 	memoryFlags(cmd, &o.Memory)
 	f.IntVar(&o.StateMiB, "state-memory", 0, stateMemoryUsage)

@@ -38,6 +38,12 @@ func userDir() (string, error) {
 	return filepath.Join(dir, "weir", "local"), nil
 }
 
+// Dir returns the directory of this user's local tokens and shared key, or "" if there is none.
+func Dir() string {
+	dir, _ := userDir()
+	return dir
+}
+
 func tokenFile(dir string, server netip.AddrPort) string {
 	return filepath.Join(dir, fmt.Sprintf("%s-%d.token", server.Addr(), server.Port()))
 }

@@ -18,7 +18,7 @@ import (
 
 func awsSigner(ctx context.Context, env connector.Env, aws endpoint.AWS) (endpoint.Signer, error) {
 	if env.Guest && aws.AccessKey == "" {
-		return nil, errors.New("a namespace with resource limits cannot use the server's AWS credentials: set an access key and a secret key")
+		return nil, errors.New("a namespace that is not listed in --share-credentials cannot use the server's AWS credentials: set an access key and a secret key")
 	}
 	config, err := awsconfig.Load(ctx, awsconfig.Options{
 		Region: aws.Region, KeyID: aws.AccessKey, Secret: aws.SecretKey, Session: aws.SessionToken,

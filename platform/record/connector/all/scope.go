@@ -62,7 +62,7 @@ func (env Environment) env(ctx context.Context) connector.Env {
 		return l.File(path)
 	}
 	l, err := env.Reach(ctx)
-	e.Guest = err != nil || l.Limited()
+	e.Guest = err != nil || l.DeniesServerCredentials()
 	return e
 }
 

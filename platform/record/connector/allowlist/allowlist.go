@@ -30,6 +30,8 @@ type Limits struct {
 	protected      *Protected // nil without authentication
 	readToken      bool
 	offline        bool
+	// sharesCredentials is set if the namespace may use the server's own credentials.
+	sharesCredentials bool
 }
 
 // rule allows a host by name or by address. A name that starts with *. matches subdomains.
@@ -121,9 +123,6 @@ func (l *Limits) Namespace() string {
 	return l.namespace
 }
 
-// Limited reports whether the namespace has a limit on hosts or directories.
-func (l *Limits) Limited() bool { return l != nil && (l.hosts != "" || l.folders != "") }
-
 // HostsLimited reports whether the namespace has a limit on hosts.
 func (l *Limits) HostsLimited() bool { return l != nil && l.hosts != "" }
 
@@ -142,6 +141,9 @@ func (l *Limits) Dial(ctx context.Context, network, address string) (net.Conn, e
 	}
 	d := net.Dialer{ControlContext: func(ctx context.Context, _, resolved string, _ syscall.RawConn) error {
 		at, err := netip.ParseAddrPort(resolved)
+		if err == nil && l.deniesCredentialService(at.Addr()) {
+			return &Denial{l.namespace, "host " + address, "the address provides the server's cloud credentials", "ask an admin to list the namespace in --share-credentials"}
+		}
 		if err == nil {
 			internal, err := l.protected.containsAddress(ctx, at)
 			if err != nil {

@@ -59,7 +59,7 @@ func TestInvalidListsAreRejected(t *testing.T) {
 			t.Errorf("%.30q is %+v", c, l)
 		}
 	}
-	if l := limits(t, "", ""); l.Limited() || l.HostsLimited() {
+	if l := limits(t, "", ""); l.DeniesServerCredentials() || l.HostsLimited() {
 		t.Error("no limit is one")
 	}
 }

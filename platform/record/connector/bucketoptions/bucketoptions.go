@@ -34,7 +34,7 @@ func Split(path string) (name, key string, ok bool) {
 }
 
 // ErrServerCredentials rejects the use of the server's AWS identity by a namespace with limits.
-var ErrServerCredentials = errors.New("a namespace with resource limits cannot use the server's credentials: set access_key and secret_key")
+var ErrServerCredentials = errors.New("a namespace that is not listed in --share-credentials cannot use the server's credentials: set access_key and secret_key")
 
 // Open opens a bucket. lent holds storage properties from a catalog, under Iceberg's names, which apply where the
 // options are not set. With unsigned, no credentials are loaded, because the caller has requests signed elsewhere.

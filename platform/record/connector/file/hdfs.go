@@ -41,7 +41,7 @@ func hdfsAuthentication(env connector.Env, v connector.Values, a hdfs.Address) (
 	case hasKerberosOptions(v):
 		err = errors.New("the Kerberos options require " + nameNodeOption + ", such as nn/_HOST")
 	case env.Guest && a.User == "":
-		err = errors.New("a namespace with resource limits cannot use the server's HDFS user; specify a user, as in hdfs://USER@NAMENODE/PATH")
+		err = errors.New("a namespace that is not listed in --share-credentials cannot use the server's HDFS user; specify a user, as in hdfs://USER@NAMENODE/PATH")
 	}
 	return k, err
 }

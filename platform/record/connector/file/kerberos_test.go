@@ -53,7 +53,7 @@ func TestKerberos(t *testing.T) {
 		options, _ := json.Marshal(spec.Options(c.options))
 		v, err := spec.Read(options)
 		check(err)
-		remote, key, err := openHDFS(connector.Env{Dial: limits.Dial, Guest: limits.Limited()}, v, c.path)
+		remote, key, err := openHDFS(connector.Env{Dial: limits.Dial, Guest: limits.DeniesServerCredentials()}, v, c.path)
 		if err == nil {
 			err = remote.Create(t.Context(), key, []byte("row"))
 		}

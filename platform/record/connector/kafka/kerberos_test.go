@@ -28,7 +28,7 @@ func TestKerberos(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return clusterOf(sourceSpec, connector.Env{Dial: limits.Dial, Guest: limits.Limited(), Log: slog.New(slog.DiscardHandler)}, v)
+		return clusterOf(sourceSpec, connector.Env{Dial: limits.Dial, Guest: limits.DeniesServerCredentials(), Log: slog.New(slog.DiscardHandler)}, v)
 	}
 	own, err := open("", "properties.sasl.mechanism", "GSSAPI")
 	if err != nil {

@@ -25,7 +25,7 @@ var Fields = []connector.Field{
 }
 
 // ErrServerCredentials reports that a namespace with limits has not provided its own keytab.
-var ErrServerCredentials = fmt.Errorf("a namespace with resource limits cannot use a keytab or ticket cache on the server; set the %s option: %w", Keytab, connector.ErrPermanent)
+var ErrServerCredentials = fmt.Errorf("a namespace that is not listed in --share-credentials cannot use a keytab or ticket cache on the server; set the %s option: %w", Keytab, connector.ErrPermanent)
 
 // Login returns the login that the options select, without reading files or connecting. principal and keytabFile are
 // optional defaults from a JAAS configuration.

@@ -96,7 +96,7 @@ func connect(ctx context.Context, env connector.Env, v connector.Values, t targe
 		NoMachineRole: !v.Flag("machine_role"), Dial: env.Dial, Proxy: env.Proxy,
 	}
 	if env.Guest && o.KeyID == "" {
-		return nil, fmt.Errorf("%w: a namespace with resource limits cannot use the server's credentials: set access_key and secret_key", connector.ErrPermanent)
+		return nil, fmt.Errorf("%w: a namespace that is not listed in --share-credentials cannot use the server's credentials: set access_key and secret_key", connector.ErrPermanent)
 	}
 	if stream, err := arn.Parse(t.StreamARN); err == nil && o.Region == "" {
 		o.Region = stream.Region
